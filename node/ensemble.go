@@ -80,15 +80,12 @@ func (n *Node) zooKeeperProber() check.Prober {
 			return c, err
 		}
 		host, _, _ := net.SplitHostPort(addr)
-		settings, err := n.secure.ClientConfig(zooKeeperName, host)
-		if err == nil {
-			secured := tls.Client(c, settings)
-			if err = secured.HandshakeContext(ctx); err == nil {
-				return secured, nil
-			}
+		secured := tls.Client(c, n.zooKeeperTLS()(host))
+		if err := secured.HandshakeContext(ctx); err != nil {
+			_ = c.Close()
+			return nil, err
 		}
-		_ = c.Close()
-		return nil, err
+		return secured, nil
 	}}
 }
 

@@ -51,7 +51,7 @@ func realConnect(ctx context.Context, c *config.Config) (check.Reader, error) {
 			if err != nil { // New has read the stores, so this cannot happen
 				return &tls.Config{MinVersion: tls.VersionTLS13}
 			}
-			return secured
+			return secure.ZooKeeperHosts(secured, host)
 		}
 	}
 	s, err := zkstore.Connect(ctx, settings)
