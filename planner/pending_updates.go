@@ -254,7 +254,7 @@ func (bu *brokerUpdates) confirmedByLeaders(slots *cluster.Slots) bool {
 	for slot := range slots.All() {
 		_, p := bu.m.image.At(slot)
 		l := bu.byBroker[p.State.Leader]
-		if l != nil && l.up && (l.leaderAndISR.Has(slot) || l.inFlight != nil && l.inFlight.kind == LeaderAndISR && l.inFlight.items.Has(slot)) || bu.mayHaveReplaced(p) {
+		if l != nil && l.up && l.lacksLeaderAndISR(slot) || bu.mayHaveReplaced(p) {
 			return false
 		}
 		done.Add(slot)
@@ -262,12 +262,17 @@ func (bu *brokerUpdates) confirmedByLeaders(slots *cluster.Slots) bool {
 	return true
 }
 
-// inAllMetadata reports whether all connected brokers can tell clients the newest states of these partitions.
-func (bu *brokerUpdates) inAllMetadata(slots *cluster.Slots) bool {
+// knownToAll reports whether all connected brokers have confirmed the metadata of some partitions, and their replicas LeaderAndIsr.
+func (bu *brokerUpdates) knownToAll(slots *cluster.Slots) bool {
 	for _, l := range bu.byBroker {
-		if l.up && (l.metadata.Intersects(slots) || l.inFlight != nil && l.inFlight.kind == UpdateMetadata && l.inFlight.items.Intersects(slots)) {
+		if l.up && (l.metadata.Intersects(slots) || l.leaderAndISR.Intersects(slots) || l.inFlight != nil && l.inFlight.kind != StopReplica && l.inFlight.items.Intersects(slots)) {
 			return false
 		}
 	}
 	return true
+}
+
+// lacksLeaderAndISR reports whether the broker has not confirmed the newest LeaderAndIsr of a partition.
+func (l *pendingUpdates) lacksLeaderAndISR(slot int32) bool {
+	return l.leaderAndISR.Has(slot) || l.inFlight != nil && l.inFlight.kind == LeaderAndISR && l.inFlight.items.Has(slot)
 }
