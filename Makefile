@@ -33,7 +33,7 @@ WEEK     ?= -seeds 1-3
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.
 CLASSES  ?=
 
-.PHONY: run install dist test-packages run-kafka test test-go tools test-fast test-matrix test-kafka lint vet race sizes whatif crash fingerprint e2e fuzz bench bench-smoke bench-go failover week disks soak bugs build docs clean help
+.PHONY: run install dist test-packages run-kafka test test-go tools test-fast test-matrix test-kafka lint vet race sizes whatif crash fingerprint e2e fuzz bench bench-smoke bench-go failover week disks soak bugs build docs screenshots clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -152,6 +152,9 @@ bugs: ## plant bugs in copies of the tree; which kind of test catches which (sev
 docs: ## write the pages that are made from the code: the reference, and the recorded session of make run
 	$(GO) test -count=1 ./docs ./admin ./cmd/controller -run '^TestReference$$' -rewrite
 	NO_COLOR=1 $(MAKE) -s run < /dev/null | docs/session.sh
+
+screenshots: tools ## docs/page: each state of the web page, on a phone and a laptop, light and dark
+	$(GO) test -count=1 ./e2e/page -run '^TestStates$$' -pictures '$(CURDIR)/docs/page'
 
 clean:
 	rm -rf bin dist

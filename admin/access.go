@@ -49,10 +49,11 @@ var routes = []Route{
 	{"GET", "/version", ForEveryone, nil, func(_ *Server, w http.ResponseWriter, _ *http.Request) { writeJSON(w, http.StatusOK, VersionInfo()) }},
 
 	{"GET", "/{$}", ForReaders, nil, (*Server).page},
-	{"GET", pathMetrics, ForReaders, nil, func(s *Server, w http.ResponseWriter, r *http.Request) { s.metrics.ServeHTTP(w, r) }},
+	{"GET", pathMetrics, ForReaders, nil, (*Server).serveMetrics},
 	{"GET", PathStatus, ForReaders, []string{"status", "takeover", "handback", "handover", "elect", "drain"}, (*Server).status},
 	{"GET", PathSnapshot, ForReaders, []string{"snapshot", "explain", "whatif", "can-stop", "restart-order", "elect", "drain"}, byActive((*Server).snapshot)},
-	{"GET", PathProblems, ForReaders, nil, byActive((*Server).problems)},
+	{"GET", PathProblems, ForReaders, []string{"status", "partitions", "explain"}, (*Server).problems},
+	{"GET", PathLosses, ForReaders, []string{"confirm-loss"}, (*Server).losses},
 	{"GET", PathBrokers, ForReaders, nil, byActive((*Server).brokers)},
 	{"GET", PathExplain + "/{topic}", ForReaders, nil, byActive((*Server).explainTopic)},
 	{"GET", PathExplain + "/{topic}/{partition}", ForReaders, nil, byActive((*Server).explainPartition)},
@@ -76,6 +77,10 @@ var routes = []Route{
 	{"POST", PathState, ForCommanders, nil, (*Server).dumpState},
 	{"POST", PathMeasure, ForCommanders, []string{"elect"}, (*Server).measure},
 	{"POST", PathElect, ForCommanders, []string{"elect"}, (*Server).elect},
+	{"POST", PathMeasureMany, ForCommanders, []string{"elect"}, (*Server).measureMany},
+	{"POST", PathElectMany, ForCommanders, []string{"elect"}, (*Server).electMany},
+	{"POST", PathElectPreferred, ForCommanders, []string{"elect"}, (*Server).electPreferred},
+	{"POST", PathConfirmLoss, ForCommanders, []string{"confirm-loss"}, (*Server).confirmLoss},
 	{"POST", PathDrain, ForCommanders, []string{"drain", "undrain"}, (*Server).drain},
 	{"", "/debug/pprof/", ForCommanders, nil, profile(pprof.Index)},
 	{"", "/debug/pprof/cmdline", ForCommanders, nil, profile(pprof.Cmdline)},
@@ -122,10 +127,20 @@ func (s *Server) authorized(over transport, rt Route) http.Handler {
 		}
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		if r.Method == http.MethodPost {
-			r.Body = http.MaxBytesReader(w, r.Body, 64<<10)
+			r.Body = http.MaxBytesReader(w, r.Body, maxBody(rt.Path))
 		}
 		rt.serve(s, w, r.WithContext(context.WithValue(r.Context(), transportKey{}, over)))
 	})
+}
+
+// maxList limits a command that names many partitions, and its result, in bytes.
+const maxList = 8 << 20
+
+func maxBody(path string) int64 {
+	if slices.Contains([]string{PathMeasureMany, PathElectMany, PathElectPreferred, PathConfirmLoss}, path) {
+		return maxList
+	}
+	return 64 << 10
 }
 
 type transportKey struct{}

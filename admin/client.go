@@ -91,7 +91,7 @@ func (c *Client) command(ctx context.Context, path string, b body, progress func
 	}
 	defer closeBody(resp)
 	lines := bufio.NewScanner(resp.Body)
-	lines.Buffer(nil, 1<<20)
+	lines.Buffer(nil, maxList)
 	for lines.Scan() {
 		var l Line
 		if err := json.Unmarshal(lines.Bytes(), &l); err != nil {

@@ -32,6 +32,10 @@ type body struct {
 	Question *Question `json:"question,omitempty"` // measure
 	Choice   *Choice   `json:"choice,omitempty"`   // elect
 	Drain    *Drain    `json:"drain,omitempty"`    // drain
+
+	Questions []Question `json:"questions,omitempty"` // measure-many, elect-preferred
+	Choices   []Choice   `json:"choices,omitempty"`   // elect-many
+	Confirm   *Losses    `json:"confirm,omitempty"`   // confirm-loss
 }
 
 // HandbackResult is the JSON form of Handback.
@@ -134,6 +138,7 @@ func (s *Server) command(w http.ResponseWriter, r *http.Request, name string, do
 	result, err := func() (any, error) {
 		// Before the last line is sent, because the client may then send the next command.
 		defer s.endCommand()
+		defer s.reports.outdate()
 		return do(r.Context(), b, func(text string) { out.write(Line{Progress: text}) })
 	}()
 	last := Line{Done: true}

@@ -74,6 +74,8 @@ type MeasuredLog struct {
 	LossMin *int64 `json:"lossMin,omitempty"`
 	LossMax *int64 `json:"lossMax,omitempty"`
 	From    string `json:"lossComparedWith,omitempty"`
+	// KeepsAcksAll: by min.insync.replicas, none of the lost records was acknowledged with acks=all.
+	KeepsAcksAll bool `json:"keepsAcksAll,omitempty"`
 	// Epochs are the newest leader epochs of the log, oldest first. They are present if the last leader epochs of the replicas differ.
 	Epochs       []EpochEntry `json:"epochs,omitempty"`
 	EpochsUnread string       `json:"epochsUnread,omitempty"` // why they could not be read

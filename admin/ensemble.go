@@ -1,5 +1,7 @@
 package admin
 
+import "baton/explain/problems"
+
 // ZooKeeperServer is a member of the ZooKeeper ensemble, and its response to the command srvr.
 type ZooKeeperServer struct {
 	Address string `json:"address"`
@@ -9,5 +11,15 @@ type ZooKeeperServer struct {
 	// The time for a request, since the server has started.
 	LatencyMS    float64 `json:"latencyMs"`
 	MaxLatencyMS int64   `json:"maxLatencyMs"`
-	Error        string  `json:"error,omitempty"` // why the role is unknown
+	Error        string  `json:"error,omitempty"`   // why the role is unknown
+	Offline      bool    `json:"offline,omitempty"` // it does not respond
+}
+
+// Ensemble returns the servers as a report has them.
+func Ensemble(servers []ZooKeeperServer) []problems.ZooKeeperServer {
+	out := make([]problems.ZooKeeperServer, len(servers))
+	for i, s := range servers {
+		out[i] = problems.ZooKeeperServer{Address: s.Address, Role: s.Role, Offline: s.Offline}
+	}
+	return out
 }

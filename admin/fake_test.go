@@ -108,3 +108,19 @@ func (f *fakeNode) StreamJournal(ctx context.Context, w io.Writer, flush func() 
 	<-ctx.Done()
 	return nil
 }
+
+func (f *fakeNode) MeasureMany(_ context.Context, questions []Question) ([]Measurement, error) {
+	return make([]Measurement, len(questions)), nil
+}
+
+func (f *fakeNode) ElectMany(_ context.Context, choices []Choice, _ Request) ([]Outcome, error) {
+	return make([]Outcome, len(choices)), nil
+}
+
+func (f *fakeNode) ElectPreferred(_ context.Context, partitions []Question, _ Request) ([]Outcome, error) {
+	return make([]Outcome, len(partitions)), nil
+}
+
+func (f *fakeNode) Losses(context.Context) (Losses, error) { return Losses{}, nil }
+
+func (f *fakeNode) ConfirmLosses(context.Context, Losses, Request) error { return nil }

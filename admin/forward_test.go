@@ -97,12 +97,13 @@ func TestPage(t *testing.T) {
 	w := httptest.NewRecorder()
 	localHandler(&fakeNode{}, Options{}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
 	policy := w.Header().Get("Content-Security-Policy")
-	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "<title>Baton</title>") || !strings.Contains(policy, "default-src 'none'") || strings.Contains(policy, "unsafe") ||
+	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "<title>? Baton</title>") || !strings.Contains(policy, "default-src 'none'") || strings.Contains(policy, "unsafe") ||
 		strings.Count(policy, "'sha256-") != 2 {
 		t.Errorf("status %d, policy %q", w.Code, policy)
 	}
+	page := strings.ReplaceAll(w.Body.String(), `xmlns="http://www.w3.org/2000/svg"`, "") // a name, which no browser loads
 	for _, banned := range []string{"http://", "https://", "innerHTML", "insertAdjacentHTML", "document.write", " style=", " onclick="} {
-		if strings.Contains(w.Body.String(), banned) {
+		if strings.Contains(page, banned) {
 			t.Errorf("the page has %q", banned)
 		}
 	}

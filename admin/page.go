@@ -6,23 +6,28 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
-	"regexp"
+	"strings"
 )
 
-//go:embed page/index.html
-var pageHTML []byte
+var (
+	//go:embed page/index.html
+	pageFrame string
+	//go:embed page/page.css
+	pageStyle string
+	//go:embed page/page.js
+	pageScript string
+)
+
+// pageHTML is one file, so that it arrives as a whole or not at all.
+var pageHTML = []byte(strings.NewReplacer("/* page.css */", pageStyle, "/* page.js */", pageScript).Replace(pageFrame))
 
 // pagePolicy allows the page's own script and style, and requests to this Baton. So a text that the page shows can never run as a script.
 var pagePolicy = fmt.Sprintf("default-src 'none'; img-src data:; script-src %s; style-src %s; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-	pageHash("script"), pageHash("style"))
+	pageHash(pageScript), pageHash(pageStyle))
 
 // pageHash is the hash of the content of an element, as browsers compute it.
-func pageHash(element string) string {
-	m := regexp.MustCompile(`(?s)<` + element + `>(.*?)</` + element + `>`).FindSubmatch(pageHTML)
-	if m == nil {
-		return "'none'"
-	}
-	sum := sha256.Sum256(m[1])
+func pageHash(content string) string {
+	sum := sha256.Sum256([]byte(content))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 

@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"baton/explain"
@@ -34,10 +33,6 @@ const (
 	// defaultLimit and maxLimit are for the lists in a response.
 	defaultLimit = 100
 	maxLimit     = 1000
-	// An overview serves all requests within overviewMin, or within four times the time that it took, but not longer than overviewMax. So pages
-	// that are open in many browsers use a fifth of one processor at most.
-	overviewMin = time.Second
-	overviewMax = 30 * time.Second
 )
 
 // WhatIf is the response of PathWhatIf.
@@ -59,64 +54,6 @@ type Why struct {
 type Brokers struct {
 	Taken   time.Time         `json:"taken"`   // the time of the cluster state
 	Brokers []problems.Broker `json:"brokers"` // the offline ones first
-}
-
-// overview is what the web page shows of the whole cluster.
-type overview struct {
-	report  problems.Report
-	brokers Brokers
-}
-
-// overviews computes one overview at a time, and gives it to all requests.
-type overviews struct {
-	mu   sync.Mutex
-	last *overviewCall
-}
-
-// overviewCall is an overview that is being computed until done is closed.
-type overviewCall struct {
-	done  chan struct{}
-	value *overview
-	err   error
-	until time.Time // when it is outdated
-}
-
-func (c *overviewCall) outdated() bool {
-	select {
-	case <-c.done:
-		return c.err != nil || time.Now().After(c.until)
-	default:
-		return false
-	}
-}
-
-func (s *Server) overview(ctx context.Context) (*overview, error) {
-	s.overviews.mu.Lock()
-	c := s.overviews.last
-	if c == nil || c.outdated() {
-		c = &overviewCall{done: make(chan struct{})}
-		s.overviews.last = c
-		go s.makeOverview(c) // not with ctx: others may wait for it, too
-	}
-	s.overviews.mu.Unlock()
-	select {
-	case <-c.done:
-		return c.value, c.err
-	case <-ctx.Done():
-		return nil, Unreachable("timed out waiting for the cluster state: %w", ctx.Err())
-	}
-}
-
-func (s *Server) makeOverview(c *overviewCall) {
-	defer close(c.done)
-	ctx, cancel := context.WithTimeout(s.stopping, queryTime)
-	defer cancel()
-	begun := time.Now()
-	c.err = s.withSnapshot(ctx, nil, func(d *snapshot.Document) error {
-		c.value = &overview{problems.List(d, maxLimit), Brokers{d.Taken, problems.Brokers(d)}}
-		return nil
-	})
-	c.until = time.Now().Add(min(max(overviewMin, 4*time.Since(begun)), overviewMax))
 }
 
 // withSnapshot calls do with the cluster state. Only a few requests have one at a time, because it is large.
@@ -153,27 +90,15 @@ func answer[T any](w http.ResponseWriter, r *http.Request, query func(ctx contex
 	}
 }
 
-func (s *Server) problems(w http.ResponseWriter, r *http.Request) {
-	answer(w, r, func(ctx context.Context) (problems.Report, error) {
-		limit, err := limitOf(r.URL.Query())
-		if err != nil {
-			return problems.Report{}, err
-		}
-		o, err := s.overview(ctx)
-		if err != nil {
-			return problems.Report{}, err
-		}
-		return o.report.First(limit), nil
-	})
-}
-
 func (s *Server) brokers(w http.ResponseWriter, r *http.Request) {
 	answer(w, r, func(ctx context.Context) (Brokers, error) {
-		o, err := s.overview(ctx)
-		if err != nil {
-			return Brokers{}, err
-		}
-		return o.brokers, nil
+		return s.brokerLists.get(ctx, s.stopping, func(ctx context.Context) (out Brokers, _ error) {
+			err := s.withSnapshot(ctx, nil, func(d *snapshot.Document) error {
+				out = Brokers{d.Taken, problems.Brokers(d)}
+				return nil
+			})
+			return out, err
+		})
 	})
 }
 
@@ -181,11 +106,17 @@ func (s *Server) brokers(w http.ResponseWriter, r *http.Request) {
 func (s *Server) explainTopic(w http.ResponseWriter, r *http.Request) {
 	answer(w, r, func(ctx context.Context) (list []*explain.Explanation, _ error) {
 		topic := r.PathValue("topic")
+		limit, err := limitOf(r.URL.Query())
+		if err != nil {
+			return nil, err
+		}
 		return list, s.withSnapshot(ctx, []string{topic}, func(d *snapshot.Document) (err error) {
 			if d.Topic(topic) == nil {
 				return &whatif.UnknownTopicError{Topic: topic}
 			}
-			list, err = explain.Topic(d, topic)
+			if list, err = explain.Topic(d, topic); r.URL.Query().Has("limit") {
+				list = list[:min(len(list), limit)]
+			}
 			return err
 		})
 	})

@@ -43,11 +43,11 @@ const (
 
 // examples has every route of the API. A new route needs an example here; `make docs` then writes the page and openapi.json.
 var examples = []example{
-	{route: "GET /api/v1/problems", text: "What is wrong, grouped by cause, the worst first, and what to do about it. All clients get the same report for a second, or for four times as long as it took, but 30 s at most.",
-		query: "limit: maximum number of problems: 100 by default, 1000 at most\n", send: "/api/v1/problems?limit=2", body: problems.Report{}, inPage: true},
+	{route: "GET /api/v1/problems", text: "The verdict, its first step, and each cause of a problem. It is there without ZooKeeper, too. All clients get the same report for 1 to 5 s.",
+		query: "limit: maximum number of problems: 100 by default, 1000 at most\nfresh: true for a new report\n", send: "/api/v1/problems?limit=0", body: problems.Report{}, inPage: true},
 	{route: "GET /api/v1/brokers", text: "All brokers, the offline ones first, and whether each can be stopped. As old as the list of problems.", send: "/api/v1/brokers", body: Brokers{}},
 	{route: "GET /api/v1/explain/{topic}/{partition}", text: "Why a partition has its leader or is offline, and what each possible action would do, like `controller explain`.", send: "/api/v1/explain/ledger/0", body: explain.Explanation{}},
-	{route: "GET /api/v1/explain/{topic}", text: "The same for all partitions of a topic, without the actions.", send: "/api/v1/explain/ledger", body: []explain.Explanation{}},
+	{route: "GET /api/v1/explain/{topic}", text: "The same for all partitions of a topic, without the actions.", query: limitQuery, send: "/api/v1/explain/ledger", body: []explain.Explanation{}},
 	{route: "GET /api/v1/can-stop/{broker}", text: "Whether a broker, or several at the same time (`3,4`), can be shut down safely, like `controller can-stop`.",
 		query: "accept-single-replica: true accepts that partitions whose only replica is on the broker go offline\naccept-offline: accepts that partitions of this topic go offline; repeatable\n" +
 			"accept-delay: accepts that a reassignment or deletion of this topic waits; repeatable\naccept-offline-broker: accepts that these other brokers are offline; repeatable\n",
@@ -77,6 +77,14 @@ var examples = []example{
 		send: `{"who": "anna", "question": {"topic": "ledger", "partition": 0, "candidate": "longest"}}`, body: Measurement{}},
 	{route: "POST /api/v1/elect", text: "Elects a given replica, if the partition is still as it was measured, like `controller elect unclean --candidate`.",
 		send: `{"who": "anna", "choice": {"topic": "ledger", "partition": 0, "unclean": true, "leader": 3, "partitionEpoch": 4, "live": {"3": 33}}}`},
+	{route: "POST /api/v1/measure-many", text: "Measures up to 1,000 partitions.", send: `{"questions": [{"topic": "ledger", "partition": 0, "candidate": "longest"}]}`, body: []Measurement{}},
+	{route: "POST /api/v1/elect-many", text: "Elects given replicas of up to 1,000 partitions.", body: []Outcome{},
+		send: `{"who": "anna", "choices": [{"topic": "ledger", "partition": 0, "unclean": true, "leader": 3, "partitionEpoch": 4, "live": {"3": 33}}]}`},
+	{route: "POST /api/v1/elect-preferred", text: "Elects the preferred leaders of up to 1,000 partitions, whichever controller is active.", body: []Outcome{},
+		send: `{"who": "anna", "questions": [{"topic": "orders", "partition": 0}]}`},
+	{route: "GET /api/v1/losses", text: "Losses of records that no operator has confirmed.", send: "/api/v1/losses", body: Losses{}},
+	{route: "POST /api/v1/confirm-loss", text: "Confirms some of these, like `controller confirm-loss`.",
+		send: `{"who": "anna", "confirm": {"losses": [{"topic": "ledger", "partition": 0, "when": "2026-11-23T02:31:02Z", "records": 50}]}}`},
 	{route: "POST /api/v1/drain", text: "Drains brokers, like `controller drain`, or with `leadersPerSecond` 0 ends that. It does not wait until the leaders have moved: the status shows that.",
 		send: `{"who": "anna", "drain": {"brokers": [3], "leadersPerSecond": 100}}`},
 	{route: "GET /version", text: "The version.", send: "/version", body: version.Info{}},

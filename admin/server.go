@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"go.uber.org/zap"
 
+	"baton/explain/problems"
 	"baton/internal/version"
 )
 
@@ -39,7 +40,8 @@ type Server struct {
 	// readSlots and streamSlots limit concurrent readers of the journals.
 	readSlots, streamSlots chan struct{}
 	forwardSlots           chan struct{} // limits concurrent requests to the active Baton
-	overviews              overviews
+	reports                shared[problems.Report]
+	brokerLists            shared[Brokers]
 	stopping               context.Context // cancelled when the server stops
 	stop                   context.CancelFunc
 	foreign                func(*http.Request) string // whyNotOwner

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"baton/explain/problems"
 	"baton/snapshot"
 )
 
@@ -11,7 +12,7 @@ import (
 // does not stop an operation that has started.
 type Node interface {
 	Status(ctx context.Context) (Status, error)
-	// Snapshot returns the cluster state with the named topics, or with all topics if topics is nil. Only the active Baton has it.
+	// Snapshot returns the cluster state with the named topics, or with all topics if topics is nil. It fails while another Baton is active.
 	Snapshot(ctx context.Context, topics []string) (*snapshot.Document, error)
 	// Takeover removes /baton/hold and claims the controller role. It returns when this Baton is active and has loaded the cluster state.
 	Takeover(ctx context.Context, req Request, progress func(string)) error
@@ -63,6 +64,10 @@ const (
 // Status is the output of `controller status`. A standby takes it from ZooKeeper, so it lacks what only the active
 // controller knows.
 type Status struct {
+	// Verdict is what /api/v1/problems returns. Only `controller status` adds it.
+	Verdict *problems.Report `json:"verdict,omitempty"`
+	// Secured: clients of the brokers may need TLS, a login or permissions.
+	Secured  bool     `json:"secured,omitempty"`
 	Instance Instance `json:"instance"`
 	Holder   *Holder  `json:"holder"` // null: /controller does not exist
 	Epoch    int32    `json:"controllerEpoch"`
@@ -194,6 +199,12 @@ type Counts struct {
 	Offline         int `json:"offline"` // without a leader
 	UnderReplicated int `json:"underReplicated"`
 	UnderMinISR     int `json:"underMinIsr"`
+}
+
+// CountsOf returns the numbers of a report.
+func CountsOf(r *problems.Report) *Counts {
+	c := r.Counts
+	return &Counts{Topics: c.Topics, Partitions: c.Partitions, Offline: c.Offline, UnderReplicated: c.UnderReplicated, UnderMinISR: c.UnderMinISR}
 }
 
 // BadZnode is a znode with invalid content.

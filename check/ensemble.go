@@ -13,6 +13,8 @@ import (
 	"baton/config"
 )
 
+const noQuorum = "the server is running, but its ensemble has no quorum"
+
 // parse adds a line of the response to srvr.
 func (s *Server) parse(line string) {
 	key, value, _ := strings.Cut(line, ": ")
@@ -32,7 +34,7 @@ func (s *Server) parse(line string) {
 		}
 	default:
 		if strings.HasPrefix(line, "This ZooKeeper instance is not currently serving requests") {
-			s.Err = "the server is running, but its ensemble has no quorum"
+			s.Err = noQuorum
 		}
 	}
 }
@@ -96,7 +98,8 @@ func (p Prober) Ensemble(ctx context.Context, addrs []string) []admin.ZooKeeperS
 	out := make([]admin.ZooKeeperServer, len(addrs))
 	inParallel(len(addrs), func(i int) {
 		s := p.zooKeeper(ctx, addrs[i])
-		out[i] = admin.ZooKeeperServer{Address: s.Addr, Role: s.Mode, Version: s.Version, Epoch: s.Epoch, LatencyMS: s.Latency, MaxLatencyMS: s.MaxLatency, Error: s.Err}
+		out[i] = admin.ZooKeeperServer{Address: s.Addr, Role: s.Mode, Version: s.Version, Epoch: s.Epoch, LatencyMS: s.Latency, MaxLatencyMS: s.MaxLatency, Error: s.Err,
+			Offline: s.Err != "" && s.Err != noQuorum}
 		if s.Mode == "" && s.Err == "" {
 			out[i].Error = "reachable, but it does not answer srvr: see 4lw.commands.whitelist in its configuration"
 		}

@@ -98,7 +98,6 @@ func (e *evaluation) topics() {
 
 // addTo adds the offline brokers and partitions to a status.
 func (o Offline) addTo(st *admin.Status) {
-	st.Counts.Offline = len(o.Partitions)
 	st.OfflineBrokers = o.Brokers
 	for _, id := range o.Partitions[:min(len(o.Partitions), admin.MaxNamed)] {
 		st.OfflinePartitions = append(st.OfflinePartitions, id.String())

@@ -6,6 +6,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
+	"baton/planner"
 )
 
 // ReadStatus reads a status from ZooKeeper, for `status` without a running Baton. It lacks what only the active controller
@@ -77,25 +78,12 @@ func readCluster(ctx context.Context, c *config.Config, r Reader, st *admin.Stat
 	for _, b := range append(bad, s.Bad...) {
 		st.BadZnodes = append(st.BadZnodes, admin.BadZnode{Path: b.Path, Reason: b.Reason})
 	}
-	st.Counts = &admin.Counts{Topics: s.Count, Partitions: s.Partitions}
-	replicas := map[string]map[int32]int{}
-	for _, t := range topics {
-		replicas[t.Name] = map[int32]int{}
-		for _, p := range t.Partitions {
-			replicas[t.Name][p.Number] = len(p.Assignment.Replicas)
-		}
+	read := planner.Claimed{ID: int32(c.NodeID), Brokers: brokers, BadIDs: registered(nil, bad), Topics: topics, States: states, Batons: batons, Deleting: deletions,
+		Settings: planner.Settings{MinISR: int32(c.MinInsyncReplicas), UncleanElection: c.UncleanLeaderElection, DeleteTopics: c.DeleteTopic}}
+	if st.Verdict, err = verdict(ctx, c, r, st, &read); err != nil {
+		return admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
-	for _, x := range states {
-		if !x.Exists || x.Bad != "" {
-			continue
-		}
-		if len(x.State.ISR) < replicas[x.ID.Topic][x.ID.Number] {
-			st.Counts.UnderReplicated++
-		}
-		if len(x.State.ISR) < min(c.MinInsyncReplicas, replicas[x.ID.Topic][x.ID.Number]) {
-			st.Counts.UnderMinISR++
-		}
-	}
+	st.Counts = admin.CountsOf(st.Verdict)
 	offline(topics, states, deletions, registered(brokers, bad), batons).addTo(st)
 	return nil
 }

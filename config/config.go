@@ -103,6 +103,7 @@ type Config struct {
 	LogComparisonWait           time.Duration // log.comparison.wait.ms, 0 = off
 	StandbyImage                string        // standby.image: warm|cold
 	StandbyImageReads           int           // standby.image.reads.per.second
+	ClusterName                 string
 	InstanceName                string
 	BrokerConfig                string  // broker.config
 	MetricsLabels               []Label // sorted by name

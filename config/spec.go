@@ -267,6 +267,8 @@ func ownSpecs() []spec {
 			func(c *Config) *int { return &c.StandbyImageReads }),
 		text(brokerConfigKey, "", "Path of a broker's server.properties. Its settings apply unless this file or --set has them, except for node.id and the listeners.",
 			func(c *Config) *string { return &c.BrokerConfig }),
+		text("cluster.name", "", "Name of the cluster on the web page and in its title. Default: the cluster's id.",
+			func(c *Config) *string { return &c.ClusterName }),
 		text("instance.name", "", "Name of this Baton in /controller, log lines and command output. Default: the host name.",
 			func(c *Config) *string { return &c.InstanceName }),
 		build("metrics.labels", "", "Labels to add to every metric, name=value, comma-separated.",

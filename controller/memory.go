@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"baton/cluster"
 	"baton/planner"
 )
 
@@ -22,15 +23,21 @@ func (t *Term) Began() time.Time { return t.started }
 // Remember copies the machine's state of the given topics, or of all topics if only is nil. The event loop processes other events between the
 // slices of the copy. torn means that the set of online brokers changed during each attempt.
 func (t *Term) Remember(ctx context.Context, only []string) (mem planner.Memory, torn bool, err error) {
+	return t.RememberSome(ctx, only, func(*cluster.Image, *planner.TopicMemory) {})
+}
+
+// RememberSome is Remember with a function that may remove partitions from the copy of each topic, so that the whole cluster is never in memory twice. Each
+// attempt has another image.
+func (t *Term) RememberSome(ctx context.Context, only []string, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, torn bool, err error) {
 	for range memoryTries {
-		if mem, torn, err = t.remember(ctx, only); err != nil || !torn {
+		if mem, torn, err = t.remember(ctx, only, trim); err != nil || !torn {
 			return mem, torn, err
 		}
 	}
 	return mem, torn, nil
 }
 
-func (t *Term) remember(ctx context.Context, only []string) (mem planner.Memory, torn bool, err error) {
+func (t *Term) remember(ctx context.Context, only []string, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, torn bool, err error) {
 	names := slices.Clone(only)
 	err = t.ViewMachine(ctx, func(m *planner.Machine) {
 		mem = m.Snapshot()
@@ -44,15 +51,18 @@ func (t *Term) remember(ctx context.Context, only []string) (mem planner.Memory,
 	slices.Sort(names)
 	names = slices.Compact(names)
 	for first := true; first || len(names) > 0; first = false {
+		var some []planner.TopicMemory
 		err := t.ViewMachine(ctx, func(m *planner.Machine) {
-			var some []planner.TopicMemory
 			some, names = m.SnapshotTopics(names, memorySlice)
-			mem.Topics = append(mem.Topics, some...)
 			torn = torn || m.Live() != mem.Live
 		})
 		if err != nil {
 			return mem, false, err
 		}
+		for i := range some {
+			trim(mem.Image, &some[i])
+		}
+		mem.Topics = append(mem.Topics, some...)
 	}
 	slices.SortFunc(mem.Topics, func(a, b planner.TopicMemory) int { return cmp.Compare(a.Name, b.Name) })
 	return mem, torn, nil

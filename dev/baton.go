@@ -1,9 +1,11 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
+	"baton/journal"
 	"baton/metrics"
 	"baton/node"
 )
@@ -23,6 +26,7 @@ const firstBaton = 2000001
 type baton struct {
 	id     int32
 	life   int
+	page   string // host:port
 	node   *node.Node
 	cancel context.CancelFunc
 }
@@ -46,7 +50,7 @@ func (w *World) startBaton(b *baton) error {
 	}
 	// No automatic preferred leader elections, so that each run of the demo has the same events.
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s\ncontroller.mode=standby\nzookeeper.session.timeout.ms=%d\n"+
-		"instance.name=dev-%d\nadmin.listener=\nadmin.socket=\nauto.create.topics.enable=false\nauto.leader.rebalance.enable=false\n"+
+		"cluster.name=demo\ninstance.name=dev-%d\nadmin.listener=\nadmin.socket=\nauto.create.topics.enable=false\nauto.leader.rebalance.enable=false\n"+
 		"leader.log.sample.interval.ms=%d\nlog.comparison.wait.ms=%d\n%s",
 		b.id, w.cluster.ZooKeeper, w.cluster.Session.Milliseconds(), b.id-firstBaton+1, samples, wait, w.cluster.Baton)
 	var cfg *config.Config
@@ -59,7 +63,8 @@ func (w *World) startBaton(b *baton) error {
 	if err != nil {
 		return err
 	}
-	set, err := metrics.New(prometheus.NewRegistry(), nil, metrics.Build{})
+	registry := prometheus.NewRegistry()
+	set, err := metrics.New(registry, nil, metrics.Build{})
 	if err != nil {
 		return err
 	}
@@ -69,13 +74,39 @@ func (w *World) startBaton(b *baton) error {
 			w.net.Cut(brokerHost(br.ID()), b.host())
 		}
 	}
-	n := node.New(cfg, node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: w.net.Host(b.host()),
-		Notes: w.elections.note})
+	o := node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: w.net.Host(b.host()), Notes: w.elections.note}
+	if w.journals != "" {
+		o.Journal = journal.New(journal.Options{Dir: filepath.Join(w.journals, b.host()), MaxBytes: 16 << 20, Baton: b.id, Log: zap.NewNop(), Metrics: set.Journal()})
+	}
+	n := node.New(cfg, o)
 	ctx, cancel := context.WithCancel(context.Background())
+	if w.o.Page {
+		if err := w.servePage(ctx, b, n, registry); err != nil {
+			cancel()
+			return err
+		}
+	}
 	go func() { _ = n.Run(ctx) }() // only a killed node returns an error
 	b.node, b.cancel = n, cancel
 	return nil
 }
+
+// servePage serves a Baton's web page until ctx ends. After a restart it has the same address, so that an open page finds it again.
+func (w *World) servePage(ctx context.Context, b *baton, n *node.Node, registry prometheus.Gatherer) (err error) {
+	for _, addr := range []string{cmp.Or(b.page, anyPort), anyPort} {
+		server := admin.NewServer(n, admin.Options{Listener: addr, Gatherer: registry})
+		if err = server.Listen(); err == nil {
+			b.page = server.Addr()
+			n.ServedAt(b.page)
+			w.out.Say("web page of Baton %d: http://%s/", b.id, b.page)
+			go func() { _ = server.Run(ctx) }() // the demo works without it
+			return nil
+		}
+	}
+	return err
+}
+
+const anyPort = "127.0.0.1:0"
 
 // abandon is kill -9: it cuts the node off from the network. Its goroutines end later.
 func (b *baton) abandon(n *Net) {

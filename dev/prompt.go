@@ -39,6 +39,9 @@ func Prompt(ctx context.Context, o Options, out *Screen, in io.Reader) error {
 		return err
 	}
 	out.Say("Kafka clients can connect to %s", join(w.Seeds()))
+	if w.o.Page {
+		out.Say("open http://%s/ in a browser, and see what each failure does", w.batons[1].page)
+	}
 	if w.cluster.security != nil {
 		out.Text("\n" + w.Guide() + "\nCommands of this prompt:")
 	}

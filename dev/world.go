@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -34,6 +35,9 @@ type Options struct {
 
 	// Secure: the simulated brokers and their Batons use SASL_SSL, ACLs and a protected ZooKeeper.
 	Secure bool
+
+	// Page: each Baton serves its web page on a loopback port, and keeps a journal in a temporary directory.
+	Page bool
 
 	// Cluster starts ZooKeeper and the brokers. nil: simulated ones.
 	Cluster func(context.Context, Site) (*Cluster, error)
@@ -74,6 +78,7 @@ type World struct {
 	load    *producer
 	unclean map[partition.ID]bool // partitions with an unclean election
 
+	journals  string // their directory; empty: none
 	elections *elections
 	events    chan history.Event
 	stopped   chan struct{}
@@ -100,6 +105,11 @@ func Start(ctx context.Context, o Options, out *Screen) (*World, error) {
 
 func (w *World) start(ctx context.Context) (err error) {
 	w.wg.Go(w.printEvents)
+	if w.o.Page {
+		if w.journals, err = os.MkdirTemp("", "baton-demo-"); err != nil {
+			return err
+		}
+	}
 	w.cluster, err = w.o.Cluster(ctx, Site{w.o, w.net, w.history.Apply, w.history.LeadersWriteISR})
 	if err != nil {
 		return err
@@ -163,6 +173,7 @@ func (w *World) Close() {
 	}
 	close(w.stopped)
 	w.wg.Wait()
+	_ = os.RemoveAll(w.journals) // it is a temporary directory
 }
 
 // Seeds are the bootstrap servers.

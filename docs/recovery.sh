@@ -67,7 +67,7 @@ cat disk-1/replication-offset-checkpoint
 until controller elect unclean orders-0 --candidate longest --dry-run -o json > plan.json; do sleep 0.2; done
 controller elect unclean orders-0 --candidate first --yes || [ $? = 3 ]
 controller elect unclean orders-0 --candidate longest --dry-run
-controller elect unclean orders-0 --candidate longest --yes --reason 'broker 2 is dead'
+controller elect unclean orders-0 --candidate longest --yes --accept-data-loss --reason 'broker 2 is dead'
 controller why orders-0
 
 # Kafka's own controller recovers partition 1.

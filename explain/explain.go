@@ -158,7 +158,7 @@ func Offline(doc *snapshot.Document) []*Explanation {
 		t := &doc.Topics[i]
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			if b := doc.Broker(p.Leader); !t.Deleting && (b == nil || b.Suspected || slices.Contains(p.FailedDirs, p.Leader)) {
+			if doc.Health(t, p).Offline {
 				out = append(out, describe(doc, t, p))
 			}
 		}
@@ -169,7 +169,7 @@ func Offline(doc *snapshot.Document) []*Explanation {
 func describe(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) *Explanation {
 	e := &Explanation{Topic: t.Name, Number: p.Number, Taken: doc.Taken, Controller: doc.Controller, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, ISR: p.ISR, Logs: p.Logs,
 		MinISR: t.MinISR, Unclean: t.Unclean, Recovery: t.Recovery, Rescue: p.Rescue, NeededISR: doc.NeededISR(t, p), Actions: []Action{}, drained: doc.Drained}
-	e.UnderMinISR = !p.New && !t.Deleting && len(p.ISR) < e.NeededISR
+	e.UnderMinISR = doc.Health(t, p).UnderMinISR
 	for _, id := range replicas(p) {
 		e.Replicas = append(e.Replicas, replica(doc, p, id, t.Deleting))
 	}
@@ -225,14 +225,16 @@ func absent(doc *snapshot.Document, id int32) (time.Time, string) {
 		how := "failed, or stopped without a controlled shutdown,"
 		if a.InOrder {
 			how = "controlled shutdown"
+		} else if a.Watched {
+			how = "went offline"
 		}
 		return a.Since, fmt.Sprintf("%s at %s", how, Stamp(a.Since))
 	}
-	return time.Time{}, fmt.Sprintf("offline since before this Baton became active (%s)", Stamp(doc.Controller.Since))
+	return time.Time{}, "offline since " + unseen(doc)
 }
 
 func present(doc *snapshot.Document, p *snapshot.Partition, b *snapshot.Broker, inISR bool) (state, text string) {
-	since := "registered before this Baton became active (" + Stamp(doc.Controller.Since) + ")"
+	since := "registered " + unseen(doc)
 	if !b.Since.IsZero() {
 		since = "registered at " + Stamp(b.Since)
 	}
@@ -263,7 +265,19 @@ func lastLeader(doc *snapshot.Document, p *snapshot.Partition) *LastLeader {
 	case len(p.ISR) == 1:
 		return &LastLeader{Broker: p.ISR[0], Lost: p.Written, How: "the only member of the ISR, which includes the leader"}
 	}
-	return &LastLeader{Broker: isr.NoLeader, Lost: p.Written, How: fmt.Sprintf("one of the ISR, before this Baton became active (%s)", Stamp(doc.Controller.Since))}
+	how := "one of the ISR"
+	if !doc.Controller.Watching {
+		how += ", " + unseen(doc)
+	}
+	return &LastLeader{Broker: isr.NoLeader, Lost: p.Written, How: how}
+}
+
+// unseen names the time of which this Baton knows nothing.
+func unseen(doc *snapshot.Document) string {
+	if doc.Controller.Watching {
+		return "before this Baton started (" + Stamp(doc.Controller.Since) + ")"
+	}
+	return "before this Baton became active (" + Stamp(doc.Controller.Since) + ")"
 }
 
 func doubts(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) []string {
@@ -274,6 +288,7 @@ func doubts(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) []
 		}
 	}
 	add(doc.Doubt != "", "%s", doc.Doubt)
+	add(doc.Controller.Watching && doc.Health(t, p).Offline, "this Baton only watches: it does not see failed log directories, and --candidate needs `controller takeover` first")
 	add(doc.Torn, "brokers registered or went offline while the snapshot was taken: run the command again")
 	add(t.Held != "", "no leader is elected for this topic any more: %s", t.Held)
 	add(t.Marked && t.Held == "", "the topic is marked for deletion, which starts after its reassignment")
@@ -375,6 +390,9 @@ func (e *Explanation) comparing(lost bool) string {
 // leaderless describes why a partition is offline.
 func (e *Explanation) leaderless() string {
 	if live := e.ids(func(r *Replica) bool { return r.InISR && r.Live() }); len(live) > 0 {
+		if e.Controller.Watching {
+			return fmt.Sprintf("offline, although %s of the ISR %v is registered: the controller has not elected it yet, or its log directory has failed", list(live), e.ISR)
+		}
 		return fmt.Sprintf("offline, but %s of the ISR %v can become leader: an election is in progress", list(live), e.ISR)
 	}
 	why := fmt.Sprintf("offline: no replica of the ISR %v is online", e.ISR)

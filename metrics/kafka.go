@@ -139,6 +139,9 @@ func (s *Set) SetCounts(c Counts) {
 // export updates the gauges from s.counts. s.mu must be locked.
 func (s *Set) export() {
 	c, k := s.counts, &s.kafka
+	if v := s.own.verdict.now.Load(); v != nil && v.UnderMinISR != nil {
+		c.UnderMinISR = *v.UnderMinISR
+	}
 	if !s.active {
 		c = Counts{}
 	}

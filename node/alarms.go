@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/explain/problems"
 	"baton/partition"
 	"baton/planner"
 )
@@ -33,12 +34,17 @@ const (
 	causeDenied                   // brokers deny Baton's requests
 	causeConnections              // Baton and the brokers cannot work with each other
 	causeAbstained                // Baton does not take over from a broker
+	causeRefused                  // Baton could not claim the role; the alarm is kept
+	causeReported                 // a loss or an invalid znode, which the verdict has for as long as it lasts; the alarm is kept
 )
 
 func (a *alarms) add(n planner.Note) {
 	one := alarm{}
 	if n.Offline {
 		one.offline = &n.Partition
+	}
+	if n.Kind == planner.NoteBad {
+		one.cause = causeReported
 	}
 	a.raise(one, n.Text)
 }
@@ -71,6 +77,21 @@ func (a *alarms) list() []admin.Alarm {
 	out := make([]admin.Alarm, len(a.all))
 	for i := range a.all {
 		out[i] = a.all[i].Alarm
+	}
+	return out
+}
+
+// problems returns the alarms whose cause the verdict does not find by itself.
+func (a *alarms) problems(active bool) (out []problems.Alarm) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, one := range a.all {
+		switch {
+		case one.cause == causeDenied:
+			out = append(out, problems.Alarm{Text: one.Text})
+		case one.cause == lasting && one.offline == nil, !active && (one.cause == causeRefused || one.cause == causeAbstained):
+			out = append(out, problems.Alarm(one.Alarm))
+		}
 	}
 	return out
 }

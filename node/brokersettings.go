@@ -43,6 +43,7 @@ func (n *Node) brokersNow(ctx context.Context, brokers []cluster.Broker, slots c
 	n.role.registered = brokers
 	n.role.links.register(time.Now(), n.role.facts.live)
 	n.role.mu.Unlock()
+	n.hosts.sawBrokers(brokers, n.config().InterBrokerListener, time.Now())
 	n.signalRetest()
 	n.heartbeats.follow(ctx, brokers, n.keepHeartbeat)
 	for _, b := range ask {

@@ -91,7 +91,7 @@ func (n *Node) publishBad(v zkstore.RoleView, holding bool) {
 	for _, path := range paths {
 		if why := v.Bad[path]; holding && n.loggedBad[path] != why {
 			n.log.Error(string(planner.NoteBad), zap.String("text", path+": "+why))
-			n.alarm(path + ": " + why)
+			n.alarms.raise(alarm{cause: causeReported}, path+": "+why)
 		}
 	}
 	n.loggedBad = v.Bad
@@ -141,12 +141,16 @@ func (n *Node) act(ctx, inner context.Context, s session) {
 		if n.mayReplace(ctx, s, v) {
 			n.claim(ctx, inner, s, v, why)
 		}
+	case takeBack:
+		if n.mayTakeBack(ctx, s, v) {
+			n.claim(ctx, inner, s, v, why)
+		}
 	case claim:
 		n.claim(ctx, inner, s, v, why)
 	case refuse:
 		if n.role.setReason(why) {
 			n.log.Error("refusing to claim", zap.String("reason", why))
-			n.alarm("refusing to claim: " + why)
+			n.alarms.raise(alarm{cause: causeRefused}, "refusing to claim: "+why)
 		}
 	case wait:
 		if n.role.setReason(why) {

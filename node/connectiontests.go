@@ -84,6 +84,7 @@ func (n *Node) testConnections(ctx context.Context, s session) {
 	var told *zkstore.Reach
 	inbound := make(chan struct{}, 1) // held by the test of the addresses
 	var next time.Time
+	toldMode := n.config().Mode // a reload can change it
 	for ctx.Err() == nil {
 		now, steady := time.Now(), s.Connected() && s.LeaseValid()
 		n.role.mu.Lock()
@@ -115,9 +116,10 @@ func (n *Node) testConnections(ctx context.Context, s session) {
 			default:
 			}
 		}
-		if r, complete := n.role.reachNow(); complete && steady && (told == nil || !reflect.DeepEqual(*told, r)) {
-			if n.tellReach(ctx, s, r) {
-				told = &r
+		if r, complete := n.role.reachNow(); complete && steady {
+			r.Expires = n.certificatesExpire()
+			if mode := n.config().Mode; (told == nil || !reflect.DeepEqual(*told, r) || mode != toldMode) && n.tellReach(ctx, s, r) {
+				told, toldMode = &r, mode
 			}
 		}
 		select {

@@ -138,6 +138,7 @@ func (d *directory) learn(ctx context.Context, brokers []cluster.Broker) {
 				return
 			}
 			d.n.server.SetBrokerVersions(b.ID, facts)
+			d.n.hosts.sawVersions(b.ID, facts)
 		})
 	}
 	wg.Wait()

@@ -27,12 +27,9 @@ func (n *Node) Drain(ctx context.Context, d admin.Drain, req admin.Request) (err
 		what += fmt.Sprintf(", %d leaders a second", d.PerSecond)
 	}
 	defer func() { n.recordCommand(what, req, begun, err) }()
-	t := n.current()
-	if t == nil {
-		n.role.mu.Lock()
-		v := n.role.view
-		n.role.mu.Unlock()
-		return notActive(n.id(), v)
+	t, err := n.active()
+	if err != nil {
+		return err
 	}
 	call := planner.ChangeDrained{}
 	if d.PerSecond == 0 {

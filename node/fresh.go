@@ -51,6 +51,13 @@ func (f *fresh[T]) get() T {
 	return f.value
 }
 
+// last returns the value without reading it.
+func (f *fresh[T]) last() T {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.value
+}
+
 // outdate reports that the value has changed. The next call of get reads it again.
 func (f *fresh[T]) outdate() {
 	f.mu.Lock()

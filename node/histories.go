@@ -10,8 +10,9 @@ import (
 )
 
 // histories reads the leader epochs of the measured logs, if their last epochs differ. Then the end offsets cannot be compared, and the
-// operator has to see where the logs diverge. wanted are the requests with which live was measured.
-func (n *Node) histories(ctx context.Context, wanted []measure.Wanted, live []recovery.Candidate) {
+// operator has to see where the logs diverge.
+func (n *Node) histories(ctx context.Context, b *ballot) {
+	live := b.live
 	measured := func(c recovery.Candidate) bool { return c.Log != nil }
 	first := slices.IndexFunc(live, measured)
 	if first < 0 || !slices.ContainsFunc(live, func(c recovery.Candidate) bool { return measured(c) && c.Log.Last != live[first].Log.Last }) {
@@ -21,7 +22,7 @@ func (n *Node) histories(ctx context.Context, wanted []measure.Wanted, live []re
 	var of []*recovery.Candidate
 	for i := range live {
 		if c := &live[i]; c.Log != nil {
-			asked = append(asked, measure.Asked{Addr: wanted[i].Addr, ID: wanted[i].Logs[0].ID, Log: *c.Log})
+			asked = append(asked, measure.Asked{Addr: b.addrs[i], ID: b.id, Log: *c.Log})
 			of = append(of, c)
 		}
 	}

@@ -42,7 +42,7 @@ func (n *Node) enroll(ctx context.Context, s session) error {
 		}
 		if n.role.setReason(inUse.Error()) {
 			n.log.Error("this Baton cannot claim the controller role: another process uses its id", zap.Error(inUse))
-			n.alarm(inUse.Error())
+			n.alarms.raise(alarm{cause: causeRefused}, inUse.Error())
 		}
 		select {
 		case <-ctx.Done():

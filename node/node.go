@@ -65,6 +65,10 @@ type Node struct {
 	role       role
 	heartbeats heartbeats
 	alarms     alarms
+	hosts      *hosts
+	losses     *losses
+
+	highestMinISR fresh[int32]
 
 	authorization atomic.Pointer[authorization]
 	newACLs       atomic.Pointer[chan struct{}] // closed when the reported changes of ACLs are read; nil: they are
@@ -92,7 +96,8 @@ type Options struct {
 func New(cfg *config.Config, o Options) *Node {
 	n := &Node{log: o.Log, metrics: o.Metrics, states: o.States, journal: o.Journal, load: o.Load, level: o.Level, started: time.Now(),
 		wake: make(chan struct{}, 1), retest: make(chan struct{}, 1), acting: make(chan struct{}, 1), stopped: make(chan struct{}),
-		version: version.Get().Version}
+		version: version.Get().Version, hosts: newHosts(), losses: newLosses()}
+	n.highestMinISR = fresh[int32]{good: time.Minute, read: n.readHighestMinISR}
 	n.cfg.Store(cfg)
 	n.role = newRole(n.config)
 	n.network, n.notes, n.serving = o.Network, o.Notes, o.Serving

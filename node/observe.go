@@ -24,6 +24,8 @@ type observer struct {
 	brokers  map[int32]bool // brokers with metric series; only the event loop uses it
 	denying  map[int32]bool // brokers that deny Baton's requests; only the event loop uses it
 	lastBulk atomic.Int64   // when the last request with many partitions was sent or expected, as UnixNano
+	// pendingSince has since when brokers have pending partitions and have accepted no request; only the event loop uses it.
+	pendingSince map[int32]time.Time
 }
 
 const (
@@ -50,6 +52,7 @@ func (o *observer) forget(now map[int32]planner.BrokerStats) {
 		if _, ok := now[id]; !ok {
 			o.node.metrics.ForgetBroker(id)
 			delete(o.brokers, id)
+			delete(o.pendingSince, id)
 			o.accepted(id)
 		}
 	}
@@ -96,6 +99,7 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 		o.node.alarms.add(n)
 	case planner.NoteReturned:
 		m.ReturnedLog(n.Returned.Measured, n.Returned.Lost)
+		o.node.losses.measured(n.Partition, n.Returned.Lost, n.Returned.Intact)
 		log.Warn("replica is online again", zap.String("text", n.Text))
 		o.term.remark(n.Partition, remarkNow(n.Returned.Text))
 	case planner.NoteSuspected, planner.NoteSuspicionWithdrawn, planner.NoteSuspicionPrevented, planner.NoteSuspectReplaced:
@@ -145,6 +149,9 @@ func (o *observer) Sending(f epoch.Fence, r planner.Request) {
 func (o *observer) Answered(f epoch.Fence, a planner.BrokerReplied) {
 	o.node.states.Answered(o.identity(f), a.Kind, a)
 	o.node.journal.Answered(int32(f.Epoch), a)
+	if a.Code == 0 {
+		delete(o.pendingSince, a.Broker)
+	}
 	if a.Code == kerr.ClusterAuthorizationFailed.Code {
 		o.denied(a.Broker)
 	} else if len(o.denying) > 0 {
@@ -198,7 +205,7 @@ func (o *observer) Measured(_ planner.Measure, logs []planner.MeasuredLog, took 
 func (o *observer) Stats(st planner.Stats) {
 	m := o.node.metrics
 	m.SetCounts(metrics.Counts{Topics: st.Topics, Partitions: st.Led, Offline: st.Offline, PreferredImbalance: st.Imbalanced,
-		Brokers: len(st.Brokers), UnderMinISR: o.term.underMinISR(st), UnderReplicated: st.UnderReplicated, Reassigning: st.Reassigning,
+		Brokers: len(st.Brokers), UnderMinISR: o.node.hosts.underMinISR(st), UnderReplicated: st.UnderReplicated, Reassigning: st.Reassigning,
 		TopicsToDelete: st.TopicsToDelete, ReplicasToDelete: st.ReplicasToDelete,
 		TopicsIneligibleToDelete: st.TopicsIneligible, ReplicasIneligibleToDelete: st.ReplicasIneligible, OfflineWithLive: st.OfflineWithLive, Registered: st.Registered})
 	m.Recovering(st.Rescues.Waiting, st.Rescues.Measuring, st.Rescues.Doubtful)
@@ -212,6 +219,11 @@ func (o *observer) Stats(st planner.Stats) {
 	o.forget(st.Brokers)
 	for id, b := range st.Brokers {
 		o.brokers[id] = true
+		if b.Untold > 0 {
+			o.pendingSince[id] = cmp.Or(o.pendingSince[id], time.Now())
+		} else {
+			delete(o.pendingSince, id)
+		}
 		m.Untold(id, b.Untold)
 		m.ChannelQueueSize(id, b.Requests)
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -40,13 +41,14 @@ func (n *Node) takenOver(ctx context.Context, s session) (bool, error) {
 }
 
 // learnApproval reads /baton/takeover in mode observe. It returns false after an error: then this Baton must not claim. In the other modes it only
-// matters while a broker is the controller, for replacedByBroker.
+// matters while a broker is the controller, or another Baton has that mode.
 func (n *Node) learnApproval(ctx context.Context, s session) bool {
 	observes := Mode(n.config().Mode) == Observe
 	n.role.mu.Lock()
 	v := n.role.view
 	due := observes && (v.Controller == nil || v.Handover != nil) || time.Since(n.role.approved.read) >= approvalEvery
-	due = due && !n.role.approved.given && (observes || v.Controller != nil && v.Controller.Baton == nil)
+	due = due && !n.role.approved.given && (observes || v.Controller != nil && v.Controller.Baton == nil ||
+		slices.ContainsFunc(v.Members, func(m zkstore.Member) bool { return Mode(m.Mode) == Observe }))
 	n.role.mu.Unlock()
 	if !due {
 		return true
@@ -59,7 +61,7 @@ func (n *Node) learnApproval(ctx context.Context, s session) bool {
 }
 
 // replacedByBroker reports whether a broker is the active controller, although an operator has run `takeover` and has not handed back since. This is so
-// after the only Baton has restarted.
+// until a Baton has taken the role back.
 func replacedByBroker(v zkstore.RoleView, takenOver bool) bool {
 	return takenOver && v.Controller != nil && v.Controller.Baton == nil && v.Hold == nil && unsafe(v) == ""
 }
@@ -68,6 +70,9 @@ func replacedByBroker(v zkstore.RoleView, takenOver bool) bool {
 func (n *Node) recordTakeover(ctx context.Context, s session, req admin.Request) error {
 	if err := s.RecordTakeover(ctx, zkstore.Takeover{Who: req.Who, When: time.Now(), Why: req.Why}); err != nil {
 		return admin.Partly("this Baton holds the role, but /baton/takeover could not be written, so Batons with controller.mode=observe still only watch: %v; run takeover again", err)
+	}
+	if err := s.PutReturns(ctx, zkstore.Returns{}); err != nil {
+		n.log.Warn("cannot reset the pause before the role is taken back from a broker", zap.Error(err))
 	}
 	n.role.mu.Lock()
 	defer n.role.mu.Unlock()

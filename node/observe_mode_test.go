@@ -94,28 +94,64 @@ func TestCommandsWithoutZooKeeper(t *testing.T) {
 	})
 }
 
-// After the only Baton has restarted, a broker is the controller. The status says so until the operator decides.
-func TestReplacedByBroker(t *testing.T) {
+// After the only Baton has restarted, it takes the role back from a broker: at once, then after growing pauses, and not after a hand-back. Meanwhile status
+// and verdict say that a broker has the role.
+func TestTakeBack(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
-		a := w.join(t, a1, Standby)
-		replaced := func(x *actor, want bool, when string) {
+		a := w.join(t, a1, Observe)
+		after := func(d time.Duration, leads, replaced bool, when string) {
 			t.Helper()
-			time.Sleep(2 * approvalEvery)
-			if st, err := x.Status(t.Context()); err != nil || st.ReplacedByBroker != want {
-				t.Errorf("%s: %v, holder %+v, %v", when, st.ReplacedByBroker, st.Holder, err)
+			time.Sleep(d)
+			st, err := a.Status(t.Context())
+			if r := a.Problems(t.Context(), 0, ""); err != nil || a.leads() != leads || st.ReplacedByBroker != replaced || (r.Kinds["replaced-by-broker"] != "") != replaced {
+				t.Errorf("%s: leads %t, replaced %t, verdict %v, %v", when, a.leads(), st.ReplacedByBroker, r.Kinds, err)
 			}
 		}
-		replaced(a, false, "before the first takeover")
-		if err := a.Takeover(t.Context(), admin.Request{Who: "ann"}, quiet); err != nil {
+		restart := func() {
+			a.stop()
+			<-a.over
+			w.brokerClaims(2)
+			a = w.join(t, a1, Observe)
+		}
+		takeover := func() {
+			if err := a.Takeover(t.Context(), admin.Request{Who: "ann"}, quiet); err != nil {
+				t.Fatal(err)
+			}
+		}
+		after(time.Minute, false, false, "before the first takeover")
+		takeover()
+		restart()
+		after(3*time.Second, true, false, "after the first restart")
+		for _, pause := range []time.Duration{15 * time.Second, 30 * time.Second, time.Minute} {
+			restart()
+			after(pause-6*time.Second, false, true, "during a pause of "+pause.String())
+			after(6*time.Second, true, false, "after a pause of "+pause.String())
+		}
+		restart()
+		after(3*time.Second, false, true, "during the next pause")
+		takeover()
+		restart()
+		after(3*time.Second, true, false, "an operator's takeover has ended the pauses")
+		w.change(func(v *zkstore.RoleView) { v.Hold = &zkstore.Hold{Who: "ann"} })
+		restart()
+		after(5*time.Minute, false, false, "after a hand-back")
+	})
+}
+
+// The other Batons learn of a mode that a reload has changed.
+func TestReloadedMode(t *testing.T) {
+	inWorld(t, 0, func(t *testing.T, w *world) {
+		a := w.join(t, a1, Standby)
+		time.Sleep(time.Second)
+		b := w.join(t, b2, Observe)
+		time.Sleep(5 * time.Second)
+		b.load = w.newActor(t, b2, Standby).load
+		if _, _, err := b.Reload(t.Context(), admin.Request{}); err != nil {
 			t.Fatal(err)
 		}
-		replaced(a, false, "while Baton leads")
-		a.stop()
-		<-a.over
-		w.brokerClaims(2)
-		b := w.join(t, a1, Standby)
-		replaced(b, true, "after a restart")
-		w.change(func(v *zkstore.RoleView) { v.Hold = &zkstore.Hold{Who: "ann"} })
-		replaced(b, false, "after a hand-back")
+		time.Sleep(time.Second)
+		if err := a.Handover(t.Context(), b2, admin.Request{}, quiet); err != nil {
+			t.Error(err)
+		}
 	})
 }

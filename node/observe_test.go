@@ -20,7 +20,7 @@ func TestMetricsOfOfflineBrokersAreRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := &observer{node: &Node{log: zap.NewNop(), metrics: set}, term: &term{registration: &registration{}}, brokers: map[int32]bool{}}
+	o := &observer{node: &Node{log: zap.NewNop(), metrics: set, hosts: newHosts(), losses: newLosses()}, term: &term{registration: &registration{}}, brokers: map[int32]bool{}}
 	series := func() (n int) {
 		families, err := reg.Gather()
 		if err != nil {

@@ -2,51 +2,72 @@ package node
 
 import (
 	"context"
+	"slices"
 
+	"baton/cluster"
+	"baton/explain/problems"
 	"baton/planner"
 	"baton/snapshot"
-	"baton/zkstore"
 )
 
-// Partitions lists the partitions that are in one of the states. It reads only the topics' configurations that matter, so it is faster than a
-// snapshot.
+// Partitions lists the partitions that are in one of the states.
 func (n *Node) Partitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
-	d, err := n.document(ctx, nil, addMinISRs)
+	c, err := n.copyCluster(ctx, selection{unhealthy: true, wait: factsWait})
 	if err != nil {
 		return nil, err
 	}
-	return d.ListPartitions(states, limit), nil
+	return c.ListPartitions(states, limit), nil
 }
 
-// addMinISRs reads the configurations of the topics of which a partition can be in a list: it shows how many in-sync replicas the partition needs.
-func addMinISRs(ctx context.Context, s session, mem planner.Memory, f *snapshot.Facts) error {
-	if s == nil {
-		return errNoSession
-	}
-	var want zkstore.FactsWanted
-	for i := range mem.Topics {
-		if t := &mem.Topics[i]; f.StrictMinISR || canBeListed(t) {
-			want.Topics = append(want.Topics, t.Name)
+// healthFilter leaves healthy partitions out of a copy of the cluster, and counts them. Monitoring asks every few seconds what is wrong, and a complete
+// copy with all topics' configurations would cost too much memory, and too many requests to ZooKeeper.
+type healthFilter struct {
+	replicas int // a partition with fewer may be under min ISR although all are in sync
+	image    *cluster.Image
+	left     problems.Healthy
+}
+
+// usualMinISR is assumed for topics that were created after the highest value was read.
+const usualMinISR = 3
+
+func (n *Node) newHealthFilter(readZooKeeper bool) *healthFilter {
+	f := &healthFilter{replicas: 1}
+	if strict, _ := n.hosts.strictMinISR(); strict {
+		if f.replicas = max(usualMinISR, n.config().MinInsyncReplicas); readZooKeeper {
+			f.replicas = max(f.replicas, int(n.highestMinISR.get()))
 		}
 	}
-	facts, err := s.ReadFacts(ctx, want)
-	if err != nil {
-		return err
-	}
-	f.Defaults, f.Config = decidingConfig(facts.Defaults), map[string]snapshot.Config{}
-	for i, name := range want.Topics {
-		f.Config[name] = decidingConfig(facts.Topics[i])
-	}
-	return nil
+	return f
 }
 
-// canBeListed reports whether a partition of the topic has a replica that is not in sync, or another leader than the preferred one.
-func canBeListed(t *planner.TopicMemory) bool {
+func (n *Node) readHighestMinISR(ctx context.Context) (int32, bool) {
+	s := n.currentSession()
+	if s == nil {
+		return 0, false
+	}
+	highest, err := s.HighestMinISR(ctx)
+	return highest, err == nil
+}
+
+// trim removes the healthy partitions from the copy of a topic.
+func (f *healthFilter) trim(im *cluster.Image, t *planner.TopicMemory) {
+	if f.image != im { // the copy has begun, or begun again
+		f.image, f.left = im, problems.Healthy{Leaders: map[int32]int{}, Replicas: map[int32]int{}}
+	}
+	var kept []cluster.Partition
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		if r := p.Assignment.Replicas; p.Known && (len(p.State.ISR) < len(r) || len(r) > 0 && p.State.Leader != r[0]) {
-			return true
+		r := p.Assignment.Replicas
+		if t.Deleting || !p.Known || len(r) < f.replicas || p.State.Leader != r[0] || len(p.State.ISR) < len(r) || len(p.FailedDirBrokers()) > 0 ||
+			slices.ContainsFunc(r, func(id int32) bool { return im.Broker(id) == nil || im.Suspected(id) }) {
+			kept = append(kept, *p)
+			continue
+		}
+		f.left.Partitions++
+		f.left.Leaders[r[0]]++
+		for _, id := range r {
+			f.left.Replicas[id]++
 		}
 	}
-	return false
+	t.Partitions = kept
 }

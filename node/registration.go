@@ -19,12 +19,6 @@ import (
 // allocateProducerIDsKey is an API that brokers support since 3.0.
 const allocateProducerIDsKey int16 = 67
 
-// Brokers support Fetch v16 since 3.7.
-const (
-	fetchKey     int16 = 1
-	fetchSince37 int16 = 16
-)
-
 // registration is Baton's own entry in /brokers/ids during one term. Brokers up to 2.8 look for the controller there when they shut down.
 // Without it, their controlled shutdown fails. Later ones know the controller from UpdateMetadata. Other tools count the entry as a broker.
 // So it exists only if there are old brokers, only after the claim, and is removed before /controller is released.
@@ -40,8 +34,6 @@ type registration struct {
 
 	mu  sync.Mutex
 	old map[int32]bool // by broker: whether it is older than 3.0
-	// before37 are the brokers that are older than 3.7.
-	before37 map[int32]bool
 }
 
 // registrar is the part of a session that a registration uses.
@@ -52,7 +44,7 @@ type registrar interface {
 }
 
 func (n *Node) newRegistration(ctx context.Context, s session, t *controller.Term) *registration {
-	r := &registration{s: s, fence: t.Fence, info: n.info(), log: n.log, wake: make(chan struct{}, 1), done: make(chan struct{}), old: map[int32]bool{}, before37: map[int32]bool{}}
+	r := &registration{s: s, fence: t.Fence, info: n.info(), log: n.log, wake: make(chan struct{}, 1), done: make(chan struct{}), old: map[int32]bool{}}
 	r.view = func(ctx context.Context) (self cluster.Broker, live map[int32]bool, err error) {
 		err = t.View(ctx, func(v planner.View) {
 			self, live = v.Self, map[int32]bool{}
@@ -71,7 +63,7 @@ func (n *Node) newRegistration(ctx context.Context, s session, t *controller.Ter
 func (r *registration) learned(broker int32, keys map[int16][2]int16) {
 	_, has := keys[allocateProducerIDsKey]
 	r.mu.Lock()
-	r.old[broker], r.before37[broker] = !has, keys[fetchKey][1] < fetchSince37
+	r.old[broker] = !has
 	r.mu.Unlock()
 	select {
 	case r.wake <- struct{}{}:
@@ -86,19 +78,6 @@ func (r *registration) wanted(live map[int32]bool) bool {
 	maps.DeleteFunc(r.old, func(id int32, _ bool) bool { return !live[id] })
 	for _, old := range r.old {
 		if old {
-			return true
-		}
-	}
-	return false
-}
-
-// strict reports whether a broker older than 3.7 is online. For a partition with fewer replicas than min.insync.replicas, it rejects
-// acks=all; later releases need all replicas.
-func (r *registration) strict(online func(int32) bool) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for id, older := range r.before37 {
-		if older && online(id) {
 			return true
 		}
 	}

@@ -25,7 +25,7 @@ func TestRegistrationForOldBrokers(t *testing.T) {
 		start := func(fence int32) *registration {
 			ctx, cancel := context.WithCancel(context.Background())
 			r := &registration{s: s, fence: func() epoch.Fence { return epoch.Fence{Version: fence} }, log: zap.NewNop(), wake: make(chan struct{}, 1), done: make(chan struct{}),
-				old: map[int32]bool{}, before37: map[int32]bool{}, stop: cancel}
+				old: map[int32]bool{}, stop: cancel}
 			r.view = func(context.Context) (cluster.Broker, map[int32]bool, error) { return cluster.Broker{ID: 7}, live, nil }
 			go r.run(ctx)
 			return r
@@ -78,18 +78,17 @@ func TestRegistrationForOldBrokers(t *testing.T) {
 
 // For a partition with fewer replicas than min.insync.replicas, brokers older than 3.7 reject acks=all, and later ones do not.
 func TestStrictMinISR(t *testing.T) {
-	r := &registration{wake: make(chan struct{}, 1), old: map[int32]bool{}, before37: map[int32]bool{}}
-	online := map[int32]bool{1: true, 2: true}
-	strict := func() bool { return r.strict(func(id int32) bool { return online[id] }) }
-	r.learned(1, map[int16][2]int16{fetchKey: {0, 17}})
+	h := newHosts()
+	strict := func() bool { is, _ := h.strictMinISR(); return is }
+	h.sawVersions(1, map[int16][2]int16{fetchKey: {0, 17}})
 	if strict() {
 		t.Error("3.9 is taken for a release before 3.7")
 	}
-	r.learned(2, map[int16][2]int16{fetchKey: {0, 15}})
+	h.sawVersions(2, map[int16][2]int16{fetchKey: {0, 15}})
 	if !strict() {
 		t.Error("3.6 is not recognised")
 	}
-	if delete(online, 2); strict() {
+	if h.sawBrokers([]cluster.Broker{{ID: 1}}, "", time.Now()); strict() {
 		t.Error("an offline broker counts")
 	}
 }

@@ -23,7 +23,7 @@ const (
 type Mode string
 
 const (
-	// Standby claims only when there is no active controller.
+	// Standby claims when there is no active controller. Between `takeover` and `handback`, it also takes the role back from a broker.
 	Standby Mode = "standby"
 	// Active also takes over from a broker, never from another Baton.
 	Active Mode = "active"
@@ -256,6 +256,7 @@ const (
 	withdraw             // the Baton that was allowed to take over is offline: withdraw the consent
 	pass                 // hand over to a Baton that is better connected
 	yield                // return the role to the brokers, because this Baton cannot work with them
+	takeBack             // replace, after a pause that grows: an operator has given the role to Baton
 )
 
 // ownState is the input of next that is not in ZooKeeper.
@@ -306,10 +307,12 @@ func next(v zkstore.RoleView, s ownState) (step, string) {
 		return later, ""
 	case c == nil || c.Baton != nil || c.Owner == s.session || s.force:
 		return claim, why
-	case s.unable != "":
+	case s.unable != "" && !s.taken:
 		return abstain, fmt.Sprintf("this Baton failed as controller: %s; `controller takeover` retries", s.unable)
 	case s.unasked, s.resting:
 		return later, "" // their replies wake the campaign
+	case s.mode != Active || s.unable != "":
+		return takeBack, why
 	}
 	return replace, why
 }
@@ -372,7 +375,7 @@ func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 		return wait, heldBy(v.Hold)
 	}
 	if s.mode == Observe && !s.taken && !s.force && !ours {
-		return wait, "controller.mode=observe: this Baton only watches until an operator runs `controller takeover`; " + holder(v)
+		return wait, "controller.mode=observe: this Baton only watches until an operator runs `controller takeover`"
 	}
 	switch {
 	case v.Handover != nil && v.Handover.Consent == v.Epoch && v.Handover.To == s.id && s.cutOff != "" && !ours && c != nil:
@@ -395,10 +398,12 @@ func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 		return wait, holder(v)
 	case s.force:
 		return claim, "taking over from " + holder(v)
-	case s.mode == Active && v.Phase() == zkstore.Provisioned:
+	case (s.mode == Active || s.taken) && v.Phase() == zkstore.Provisioned:
 		return wait, provisioned + "; not taking over from " + holder(v)
 	case s.mode == Active:
 		return claim, "taking over from " + holder(v)
+	case s.taken:
+		return claim, "taking the role back from " + holder(v) + ", because an operator has given it to Baton"
 	}
 	return wait, holder(v)
 }

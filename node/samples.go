@@ -37,7 +37,8 @@ func (n *Node) lostRecords(t *term, id partition.ID, leader int32, offset, recor
 	t.remark(id, remarkNow(text))
 	text = fmt.Sprintf("%v: %s", id, text)
 	n.log.Error("records lost", zap.String("text", text))
-	n.alarm(text)
+	n.alarms.raise(alarm{cause: causeReported}, text)
+	n.losses.measured(id, records, false)
 	n.metrics.LostRecords(records)
 	n.journal.Note(int32(t.Fence().Epoch), planner.Note{Kind: entry.LeaderLog, Partition: id, Broker: leader, Text: text})
 }
@@ -45,6 +46,9 @@ func (n *Node) lostRecords(t *term, id partition.ID, leader int32, offset, recor
 // moved passes a state change to the sampler. If the partition is offline now, the last sample of its leader's log is written to the log and
 // the journal, so that it is available after this process has ended.
 func (o *observer) moved(f epoch.Fence, note planner.Note) {
+	if note.Strategy == partition.Unclean && note.Decision != nil {
+		o.node.losses.elected(note.Decision, o.term.samples.Lost(note.Partition))
+	}
 	o.term.samples.Moved(note.Partition, note.From, note.To)
 	if note.To.Leader != isr.NoLeader {
 		o.node.alarms.endOffline(func(id partition.ID) bool { return id == note.Partition })
@@ -52,6 +56,7 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 	offline := note.From.Leader != isr.NoLeader && note.To.Leader == isr.NoLeader
 	if offline || note.To.LeaderEpoch == 0 { // the remarks are about an earlier failure, or about a deleted topic of the same name
 		o.term.forgetRemarks(note.Partition)
+		o.node.losses.wentOffline(note.Partition)
 	}
 	if !offline {
 		return

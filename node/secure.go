@@ -67,6 +67,16 @@ func (n *Node) checkCertificates() {
 	}
 }
 
+// certificatesExpire is zkstore.Reach.Expires.
+func (n *Node) certificatesExpire() (first int64) {
+	for _, at := range n.secure.Expiry() {
+		if first == 0 || at.Unix() < first {
+			first = at.Unix()
+		}
+	}
+	return first
+}
+
 // dial returns the function that connects to a listener of the brokers. The host in its address is the one that the broker advertises.
 func (n *Node) dial(listener string) func(ctx context.Context, addr string) (net.Conn, error) {
 	if p := n.config().ListenerSecurity(listener).Protocol; p == "" || p == config.Plaintext {

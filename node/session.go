@@ -14,6 +14,7 @@ import (
 	"baton/epoch"
 	"baton/internal/acl"
 	"baton/internal/sleep"
+	"baton/partition"
 	"baton/planner"
 	"baton/zkstore"
 )
@@ -21,6 +22,7 @@ import (
 // session is one ZooKeeper session as a node uses it. zkSession adapts the one of zkstore. Tests implement it in memory.
 type session interface {
 	roleSession
+	recordSession
 	ID() int64
 	Timeout() time.Duration
 	Connected() bool
@@ -37,6 +39,9 @@ type session interface {
 	Follow(readsPerSecond int)
 	Image() zkstore.ImageStatus
 	ReadBrokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error)
+	ReadCluster(ctx context.Context, only []string) (*planner.Claimed, error)
+	HighestMinISR(ctx context.Context) (int32, error)
+	ElectPreferred(ctx context.Context, ids []partition.ID) ([]planner.StateRead, error)
 	ReadClusterID(ctx context.Context) (string, error)
 	ReadFacts(ctx context.Context, want zkstore.FactsWanted) (zkstore.Facts, error)
 	ReadFeatures(ctx context.Context) (version int32, enabled bool, err error)
@@ -55,12 +60,22 @@ type roleSession interface {
 	PutHold(ctx context.Context, h zkstore.Hold) error
 	TakenOver(ctx context.Context) (bool, error)
 	RecordTakeover(ctx context.Context, t zkstore.Takeover) error
+	ReadReturns(ctx context.Context) (zkstore.Returns, error)
+	PutReturns(ctx context.Context, r zkstore.Returns) error
 	PutHandover(ctx context.Context, h zkstore.Handover) error
 	ClearHandover(ctx context.Context) error
 	PutHandoverConsent(ctx context.Context, fence epoch.Fence, h zkstore.Handover) error
 	OfferHandover(ctx context.Context, fence epoch.Fence, h zkstore.Handover) error
 	RegisterBroker(ctx context.Context, fence epoch.Fence, b cluster.Broker, info zkstore.BatonInfo) error
 	UnregisterBroker(ctx context.Context, id int32) error
+}
+
+// recordSession is the part of a session for what operators must still know after a restart.
+type recordSession interface {
+	ReadLosses(ctx context.Context) (zkstore.Losses, error)
+	ChangeLosses(ctx context.Context, change func(*zkstore.Losses)) error
+	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
+	AddHosts(ctx context.Context, registered map[int32]zkstore.Host) error
 }
 
 // zkSession is a zkstore.Session whose Store has the type that a term needs.
@@ -114,6 +129,7 @@ func (n *Node) runSession(ctx context.Context) error {
 	watching.Go(func() { n.watchACLs(inner, s) })
 	watching.Go(func() { n.watchHolder(inner) })
 	watching.Go(func() { n.testConnections(inner, s) })
+	watching.Go(func() { n.keepRecords(inner, s) })
 	go n.answerWitnesses(s) // ends with the session
 	err = n.campaign(ctx, inner, s)
 	cancel()
@@ -163,6 +179,7 @@ func (n *Node) leave() {
 
 // setView stores a new role view and wakes the campaign.
 func (n *Node) setView(v zkstore.RoleView) {
+	n.hosts.sawBatons(v.Members, time.Now())
 	n.role.mu.Lock()
 	n.role.view, n.role.viewSeen = v, true
 	n.role.sawController(v, time.Now())

@@ -9,9 +9,13 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/cluster"
 	"baton/controller"
+	"baton/epoch"
+	"baton/explain/problems"
 	"baton/partition"
 	"baton/planner"
+	"baton/recovery"
 	"baton/snapshot"
 	"baton/zkstore"
 )
@@ -25,50 +29,125 @@ const (
 	timedStates = 1000
 )
 
-// Snapshot implements admin.Node. It returns the image of the active controller.
+const unconfirmedSession = "ZooKeeper has not confirmed the session recently: another controller may be active"
+
+// Snapshot implements admin.Node.
 func (n *Node) Snapshot(ctx context.Context, only []string) (*snapshot.Document, error) {
-	return n.document(ctx, only, func(ctx context.Context, s session, mem planner.Memory, f *snapshot.Facts) error {
-		return addFacts(ctx, s, mem, f, only != nil)
-	})
+	c, err := n.copyCluster(ctx, selection{only: only, wait: factsWait})
+	return c.Document, err
 }
 
-// document copies the image of the active controller. read adds what only ZooKeeper has; after an error, the document lacks it.
-func (n *Node) document(ctx context.Context, only []string, read func(context.Context, session, planner.Memory, *snapshot.Facts) error) (*snapshot.Document, error) {
+// selection says what copyCluster copies.
+type selection struct {
+	only      []string      // topics; nil: all
+	unhealthy bool          // only the partitions that may need attention
+	anyRole   bool          // also while another Baton is active, which knows more
+	wait      time.Duration // for the topics' configurations
+	doubt     string        // why ZooKeeper is not asked at all
+}
+
+// clusterCopy is the state of the cluster.
+type clusterCopy struct {
+	*snapshot.Document
+	healthy problems.Healthy // what was left out
+	bad     []planner.Bad    // invalid znodes, if this Baton only watches
+}
+
+// copyCluster copies the image of the active controller, or what ZooKeeper has while this Baton watches.
+func (n *Node) copyCluster(ctx context.Context, sel selection) (out clusterCopy, err error) {
 	n.role.mu.Lock()
 	t, s, v := n.role.term, n.role.session, n.role.view
 	n.role.mu.Unlock()
-	if t == nil {
-		return nil, notActive(n.id(), v)
+	f := snapshot.Facts{Only: sel.only, Name: n.config().InstanceName, Doubt: sel.doubt, Watching: t == nil, Claimed: n.started}
+	if f.Doubt == "" && (s == nil || !s.LeaseValid()) {
+		f.Doubt, sel.wait = unconfirmedSession, factsWaitOffline
 	}
+	if f.Watching && f.Doubt == "" {
+		n.dir.list() // asks new brokers for their versions
+	}
+	filter, trim := &healthFilter{}, func(*cluster.Image, *planner.TopicMemory) {}
+	if sel.unhealthy {
+		filter = n.newHealthFilter(f.Doubt == "")
+		trim = filter.trim
+	}
+	var mem planner.Memory
+	start := time.Now()
+	switch {
+	case t != nil:
+		mem, err = n.remember(ctx, t, v, &f, trim)
+	case batonIsActive(v) && !sel.anyRole:
+		err = notActive(n.id(), v)
+	case f.Doubt != "":
+		err = admin.Unreachable("this Baton is not the active controller, and %s", errNoSession)
+	default:
+		mem, out.bad, err = n.watched(ctx, s, v, sel.only)
+		for i := range mem.Topics {
+			trim(mem.Image, &mem.Topics[i])
+		}
+	}
+	if err != nil {
+		return out, err
+	}
+	n.hosts.addOffline(&mem, f.Claimed)
+	f.Taken, f.Took, f.Unread = time.Now(), time.Since(start), sel.doubt
+	f.StrictMinISR, f.Lenient = n.hosts.strictMinISR()
+	if sel.doubt == "" {
+		ctx, cancel := context.WithTimeout(ctx, sel.wait)
+		defer cancel()
+		if err := addFacts(ctx, s, mem, &f, sel); err != nil {
+			f.Unread = err.Error()
+		}
+	}
+	out.Document, out.healthy = snapshot.Make(mem, f), filter.left
+	return out, nil
+}
+
+// remember copies the image of a term.
+func (n *Node) remember(ctx context.Context, t *term, v zkstore.RoleView, f *snapshot.Facts, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, err error) {
 	select {
 	case <-t.Ready():
 	default:
-		return nil, admin.Unreachable("this Baton has just claimed the role and is loading the cluster; try again")
+		return mem, admin.Unreachable("this Baton has just claimed the role and is loading the cluster; try again")
 	}
-	start := time.Now()
-	mem, torn, err := t.Remember(ctx, only)
+	mem, f.Torn, err = t.RememberSome(ctx, f.Only, trim)
 	switch {
 	case errors.Is(err, controller.ErrNotActive):
-		return nil, notActive(n.id(), v)
+		return mem, notActive(n.id(), v)
 	case err != nil:
-		return nil, admin.Unreachable("the controller's event loop does not respond (last progress %s ago): %w", time.Since(t.Progress()).Round(time.Second), err)
+		return mem, admin.Unreachable("the controller's event loop does not respond (last progress %s ago): %w", time.Since(t.Progress()).Round(time.Second), err)
 	}
-	f := snapshot.Facts{Taken: time.Now(), Took: time.Since(start), Torn: torn, Only: only, Name: n.config().InstanceName, Claimed: t.Began()}
-	if only != nil {
+	if f.Claimed = t.Began(); f.Only != nil {
 		f.Logs = t.logRemarks(&mem)
 	}
-	f.StrictMinISR = t.registration.strict(func(id int32) bool { return mem.Image.Broker(id) != nil })
-	wait := factsWait
-	if s == nil || !s.LeaseValid() {
-		f.Doubt = "ZooKeeper has not confirmed the session recently: another controller may be active"
-		wait = factsWaitOffline
-	}
-	facts, cancel := context.WithTimeout(ctx, wait)
+	return mem, nil
+}
+
+// watched reads the cluster from the standby cache and from ZooKeeper.
+func (n *Node) watched(ctx context.Context, s session, v zkstore.RoleView, only []string) (planner.Memory, []planner.Bad, error) {
+	ctx, cancel := context.WithTimeout(ctx, factsWait)
 	defer cancel()
-	if err := read(facts, s, mem, &f); err != nil {
-		f.Unread = err.Error()
+	read, err := s.ReadCluster(ctx, only)
+	if err != nil {
+		return planner.Memory{}, nil, admin.Unreachable("cannot read the cluster from ZooKeeper: %w", err)
 	}
-	return snapshot.Make(mem, f), nil
+	read.ID, read.Fence, read.Settings = n.id(), epoch.Fence{Epoch: epoch.Controller(v.Epoch)}, n.settings()
+	if !batonIsActive(v) {
+		read.Settings.Recovery = recovery.Policy{} // Kafka's controller has no such strategies
+	}
+	mem, bad := planner.Watched(read)
+	return mem, bad, nil
+}
+
+func batonIsActive(v zkstore.RoleView) bool { return v.Controller != nil && v.Controller.Baton != nil }
+
+// active returns the current term, or an error that names the active controller.
+func (n *Node) active() (*term, error) {
+	if t := n.current(); t != nil {
+		return t, nil
+	}
+	n.role.mu.Lock()
+	defer n.role.mu.Unlock()
+	return nil, notActive(n.id(), n.role.view)
 }
 
 // Active implements admin.Forwarder.
@@ -76,13 +155,10 @@ func (n *Node) Active(remote bool) (*admin.Peer, error) {
 	n.role.mu.Lock()
 	active, v := n.role.term != nil, n.role.view
 	n.role.mu.Unlock()
-	if active {
+	if active || !batonIsActive(v) {
 		return nil, nil //nolint:nilnil // as documented
 	}
 	why := notActive(n.id(), v)
-	if v.Controller == nil || v.Controller.Baton == nil {
-		return nil, why
-	}
 	i := slices.IndexFunc(v.Members, func(m zkstore.Member) bool { return m.ID == v.Controller.BrokerID && m.ID != n.id() })
 	if i < 0 {
 		return nil, why
@@ -111,20 +187,22 @@ func notActive(id int32, v zkstore.RoleView) error {
 	if v.Controller != nil && v.Controller.BrokerID == id {
 		return admin.Unreachable("this Baton holds the role, but cannot act now: ZooKeeper has not confirmed its session recently, or the claim is not complete; try again")
 	}
-	return admin.Unreachable("this Baton is not the active controller (%s), and only the active controller has the cluster state", holder(v))
+	return admin.Unreachable("this Baton is not the active controller (%s); this command needs `controller takeover` first", holder(v))
 }
 
 // addFacts reads the data that the machine does not have. The document lists what could not be read.
-func addFacts(ctx context.Context, s session, mem planner.Memory, f *snapshot.Facts, times bool) error {
+func addFacts(ctx context.Context, s session, mem planner.Memory, f *snapshot.Facts, sel selection) error {
 	if s == nil {
 		return errNoSession
 	}
 	var want zkstore.FactsWanted
 	for i := range mem.Topics {
 		t := &mem.Topics[i]
-		want.Topics = append(want.Topics, t.Name)
+		if len(t.Partitions) > 0 || !sel.unhealthy {
+			want.Topics = append(want.Topics, t.Name)
+		}
 		for j := range t.Partitions {
-			if times && len(want.States) < timedStates {
+			if sel.only != nil && len(want.States) < timedStates {
 				want.States = append(want.States, partition.ID{Topic: t.Name, Number: t.Partitions[j].Number})
 			}
 		}

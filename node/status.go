@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
 	"baton/admin"
 	"baton/cluster"
+	"baton/config"
 	"baton/controller"
+	"baton/internal/phrase"
 	"baton/internal/version"
 	"baton/planner"
 	"baton/zkstore"
@@ -88,6 +91,9 @@ func (n *Node) Status(ctx context.Context) (admin.Status, error) {
 	}
 	n.role.mu.Lock()
 	v, s, t, taken := n.role.view, n.role.session, n.role.term, n.role.approved.given
+	out.Secured = n.role.needsACLs() || slices.ContainsFunc(securitySettings(c), func(l config.ListenerSecurity) bool {
+		return l.Protocol != config.Plaintext && l.Listener != zooKeeperName
+	})
 	if t == nil && why == "" {
 		out.Instance.Why = n.role.reason
 	}
@@ -120,12 +126,9 @@ func (n *Node) Status(ctx context.Context) (admin.Status, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	var thin map[string][]thinISR
-	var strict bool
 	err := t.ViewMachine(ctx, func(m *planner.Machine) {
-		n.fill(&out, t, m)
-		thin = thinISRs(m, c.MinInsyncReplicas)
-		strict = t.registration.strict(func(id int32) bool { return m.View().Image.Broker(id) != nil })
+		n.fill(&out, t, m, m.Stats())
+		fillOffline(&out, m, t.Began())
 	})
 	switch {
 	case errors.Is(err, controller.ErrNotActive):
@@ -135,9 +138,19 @@ func (n *Node) Status(ctx context.Context) (admin.Status, error) {
 		out.Instance.Ready = false
 		out.Instance.Why = fmt.Sprintf("the controller's event loop does not respond (last progress %s ago)", time.Since(t.Progress()).Round(time.Second))
 	default:
-		n.countUnderMinISR(ctx, s, thin, strict, out.Counts)
+		n.countUnderMinISR(ctx, out.Counts)
 	}
 	return out, nil
+}
+
+// countUnderMinISR counts by each topic's own min.insync.replicas, which the machine does not know. Without ZooKeeper, the count by the default stays.
+func (n *Node) countUnderMinISR(ctx context.Context, counts *admin.Counts) {
+	if strict, _ := n.hosts.strictMinISR(); n.current() == nil || counts.UnderReplicated == 0 && !strict {
+		return
+	}
+	if c, err := n.copyCluster(ctx, selection{unhealthy: true, wait: statusWait}); err == nil && c.Unread == "" {
+		counts.UnderMinISR = c.Counts().UnderMinISR
+	}
 }
 
 // roleNow reads the role view from ZooKeeper. If ZooKeeper does not respond, it returns the watched view. That one lags slightly, and an
@@ -155,9 +168,8 @@ func (n *Node) roleNow(ctx context.Context, s session, seen zkstore.RoleView) zk
 }
 
 // fill adds the data of the active controller. It runs on the goroutine of the event loop.
-func (n *Node) fill(out *admin.Status, t *term, m *planner.Machine) {
-	st := m.Stats()
-	out.Counts = &admin.Counts{Topics: st.Topics, Partitions: st.Partitions, Offline: st.Offline, UnderReplicated: st.UnderReplicated, UnderMinISR: t.underMinISR(st)}
+func (n *Node) fill(out *admin.Status, t *term, m *planner.Machine, st planner.Stats) {
+	out.Counts = &admin.Counts{Topics: st.Topics, Partitions: st.Partitions, Offline: st.Offline, UnderReplicated: st.UnderReplicated, UnderMinISR: n.hosts.underMinISR(st)}
 	for _, b := range m.View().Image.Brokers() {
 		row := brokerStatus(*b)
 		tell := st.Brokers[b.ID]
@@ -169,7 +181,6 @@ func (n *Node) fill(out *admin.Status, t *term, m *planner.Machine) {
 	for _, b := range st.Bad {
 		out.BadZnodes = append(out.BadZnodes, admin.BadZnode{Path: b.Path, Reason: b.Reason})
 	}
-	fillOffline(out, m, t.Began())
 	out.Operations = operations(m.View().Image, &st)
 	fillDrained(out, m)
 	out.InProgress = append(out.InProgress, st.Deleting...)
@@ -186,7 +197,7 @@ func (n *Node) fill(out *admin.Status, t *term, m *planner.Machine) {
 		out.InProgress = append(out.InProgress, fmt.Sprintf("partitions without a leader until an operator decides, because their in-sync replicas have lost records: %d, see controller explain %v", n, st.LostRecords[0]))
 	}
 	if st.Reassigning > 0 {
-		out.InProgress = append(out.InProgress, fmt.Sprintf("%d partitions being reassigned", st.Reassigning))
+		out.InProgress = append(out.InProgress, phrase.Count(st.Reassigning, "partition")+" being reassigned")
 	}
 }
 

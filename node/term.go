@@ -37,7 +37,7 @@ type term struct {
 
 // newTerm returns the complete term of a claim. It does nothing before lead.
 func (n *Node) newTerm(ctx context.Context, s session, fence epoch.Fence, before zkstore.RoleView) *term {
-	o := &observer{node: n, id: n.id(), brokers: map[int32]bool{}}
+	o := &observer{node: n, id: n.id(), brokers: map[int32]bool{}, pendingSince: map[int32]time.Time{}}
 	t := &term{Term: controller.NewTerm(fence, s.Store(fence), o), claimed: time.Now(), cleared: before.Hold, unbroken: n.role.follows(before),
 		observer: o, remarks: map[partition.ID][]remark{}}
 	o.term = t
@@ -59,6 +59,7 @@ func (n *Node) channelConfig(t *term, s session) channel.Config {
 		Gate: gate(t, s),
 		OnVersions: func(broker int32, keys map[int16][2]int16) {
 			n.server.SetBrokerVersions(broker, keys)
+			n.hosts.sawVersions(broker, keys)
 			t.registration.learned(broker, keys)
 		},
 		Dial: n.dial(c.ControllerListener()), Loss: func() channel.Loss { return n.loss(s) },
@@ -99,6 +100,7 @@ func (n *Node) runTerm(ctx context.Context, t *term) error {
 	stop()
 	sampler.Wait()
 	t.observer.close()
+	n.losses.endTerm()
 	t.registration.end()
 	n.alarms.endOffline(func(partition.ID) bool { return true }) // the next controller looks after them
 	return err
@@ -124,7 +126,7 @@ func (n *Node) ended(ctx context.Context, s session, t *term, err error) {
 	if errors.Is(err, epoch.ErrFenced) || errors.Is(err, zkstore.ErrRoleLost) {
 		n.role.replaced()
 	}
-	n.recordRole(int32(t.Fence().Epoch), "Baton %d (%s) is no longer the active controller: %v", n.id(), n.config().InstanceName, err)
+	n.recordRole(int32(t.Fence().Epoch), "Baton %d (%s) is no longer the active controller: %v", n.id(), n.config().InstanceName, whyEnded(err))
 	n.role.mu.Lock()
 	if n.role.term == t {
 		n.role.term = nil
@@ -154,6 +156,18 @@ func (n *Node) ended(ctx context.Context, s session, t *term, err error) {
 	if err := s.Release(ctx, t.Fence()); err != nil {
 		n.log.Warn("cannot delete /controller", zap.Error(err))
 	}
+}
+
+// whyEnded describes the end of a term for operators.
+func whyEnded(err error) string {
+	switch {
+	case errors.Is(err, errEnded):
+	case errors.Is(err, epoch.ErrFenced):
+		return "another controller has taken the role"
+	case errors.Is(err, zkstore.ErrSession), errors.Is(err, context.Canceled):
+		return "its ZooKeeper session has ended"
+	}
+	return fmt.Sprint(err)
 }
 
 // errEnded is the cause when this process ended a term on purpose.

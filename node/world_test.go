@@ -43,6 +43,8 @@ type world struct {
 	looks    int     // for expired tokens
 
 	takeover *zkstore.Takeover // an operator has run `takeover`
+	returns  zkstore.Returns
+	losses   zkstore.Losses
 
 	taken   error          // a broker has the id
 	dead    map[int64]bool // sessions whose process was killed
@@ -440,6 +442,59 @@ func (s *fakeSession) TakenOver(ctx context.Context) (bool, error) {
 
 func (s *fakeSession) RecordTakeover(ctx context.Context, t zkstore.Takeover) error {
 	return s.do(ctx, "record takeover", func(*zkstore.RoleView) error { s.w.takeover = &t; return nil })
+}
+
+// record reads or writes a znode that no node watches.
+func (s *fakeSession) record(ctx context.Context, f func()) error {
+	if err := s.w.reach(ctx, s); err != nil {
+		return err
+	}
+	s.w.mu.Lock()
+	defer s.w.mu.Unlock()
+	f()
+	return nil
+}
+
+func (s *fakeSession) ReadReturns(ctx context.Context) (r zkstore.Returns, err error) {
+	err = s.record(ctx, func() { r = s.w.returns })
+	return r, err
+}
+
+func (s *fakeSession) PutReturns(ctx context.Context, r zkstore.Returns) error {
+	return s.record(ctx, func() { s.w.returns = r })
+}
+
+func (s *fakeSession) ReadLosses(ctx context.Context) (l zkstore.Losses, err error) {
+	err = s.record(ctx, func() { l.List = slices.Clone(s.w.losses.List) })
+	return l, err
+}
+
+func (s *fakeSession) ChangeLosses(ctx context.Context, change func(*zkstore.Losses)) error {
+	return s.record(ctx, func() {
+		l := zkstore.Losses{List: slices.Clone(s.w.losses.List)}
+		change(&l)
+		change(&l) // as after a lost reply
+		s.w.losses = l
+	})
+}
+
+func (s *fakeSession) ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error) {
+	return nil, s.w.reach(ctx, s)
+}
+
+func (s *fakeSession) AddHosts(ctx context.Context, _ map[int32]zkstore.Host) error {
+	return s.w.reach(ctx, s)
+}
+
+func (s *fakeSession) HighestMinISR(ctx context.Context) (int32, error) { return 0, s.w.reach(ctx, s) }
+
+func (s *fakeSession) ReadCluster(ctx context.Context, _ []string) (c *planner.Claimed, err error) {
+	err = s.record(ctx, func() { c = &planner.Claimed{Brokers: s.w.brokers} })
+	return c, err
+}
+
+func (s *fakeSession) ElectPreferred(context.Context, []partition.ID) ([]planner.StateRead, error) {
+	return nil, errTest
 }
 
 func (s *fakeSession) PutHandover(ctx context.Context, h zkstore.Handover) error {

@@ -42,6 +42,7 @@ type Away struct {
 	Epoch   epoch.Broker // of the registration that ended
 	At      Millis
 	Leaving bool // it had requested a controlled shutdown
+	Watched bool // another controller was active then, so Leaving is unknown
 }
 
 // TopicMemory is a topic with the other state that the machine has of it.

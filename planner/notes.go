@@ -38,6 +38,7 @@ type Note struct {
 	From, To  partition.State // elections and ISR changes
 	Reason    string          // why the controller has made the change; such notes have no Text
 	Refused   map[string]int  // number of items, by the error's name
+	Decision  *Decision       // of a NoteElection
 	Returned  *Returned       // of a NoteReturned
 	Offline   bool            // of a NoteAlarm that ends when the partition has a leader
 	Deleted   bool            // of a NoteTopic: the topic no longer exists

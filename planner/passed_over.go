@@ -31,7 +31,9 @@ type unmeasuredReplica struct {
 type Returned struct {
 	Measured bool
 	Lost     int64 // if Measured: the number of offsets that the leader does not have
-	Text     string
+	// Intact: nothing shows that its own log has lost records, so Lost is the whole loss.
+	Intact bool
+	Text   string
 }
 
 // keepPassedOver keeps which in-sync replicas were passed over in an election that may have lost records. That is an unclean election, or one that no
@@ -176,6 +178,7 @@ func (bu *brokerUpdates) reportComparison(l *pendingUpdates, got MeasuredLog) {
 		return
 	}
 	lost := max(got.Log.End-got.Parted, 0)
+	intact := got.Log.End > 0 && got.LeastLost <= lost
 	text := fmt.Sprintf("the leader has all records of its log, which ends at %d", got.Log.End)
 	switch {
 	case got.LeastLost > lost:
@@ -184,7 +187,7 @@ func (bu *brokerUpdates) reportComparison(l *pendingUpdates, got MeasuredLog) {
 	case lost > 0:
 		text = fmt.Sprintf("%d records are lost, offsets %d to %d", lost, got.Parted, got.Log.End-1)
 	}
-	bu.reportReturned(got.Broker, l, got.ID, text, Returned{Measured: true, Lost: lost})
+	bu.reportReturned(got.Broker, l, got.ID, text, Returned{Measured: true, Lost: lost, Intact: intact})
 }
 
 func (bu *brokerUpdates) notMeasured(broker int32, l *pendingUpdates, id partition.ID, why string) {

@@ -68,8 +68,9 @@ type BrokerStats struct {
 func (m *Machine) Stats() Stats {
 	st := Stats{Topics: m.image.TopicCount(), Brokers: map[int32]BrokerStats{}, Inflight: m.scheduler.beingWritten().Len(), OfflineStats: OfflineStats{Registered: registeredBrokers(m.image)}}
 	for _, t := range m.image.Topics() {
+		marked := m.topicDeletions.queued(t)
 		for i := range t.Partitions {
-			st.count(m, t, &t.Partitions[i])
+			st.count(m, t, &t.Partitions[i], marked)
 		}
 	}
 	for id, l := range m.brokerUpdates.all() {
@@ -107,7 +108,7 @@ func (bu *brokerUpdates) countDue(l *pendingUpdates) int {
 	return n
 }
 
-func (st *Stats) count(m *Machine, t *cluster.Topic, p *cluster.Partition) {
+func (st *Stats) count(m *Machine, t *cluster.Topic, p *cluster.Partition, marked bool) {
 	st.Partitions++
 	if p.Assignment.Reassigning() {
 		st.Reassigning++
@@ -115,33 +116,41 @@ func (st *Stats) count(m *Machine, t *cluster.Topic, p *cluster.Partition) {
 	if p.StateError() != "" {
 		st.Bad = append(st.Bad, Bad{fmt.Sprintf("/brokers/topics/%s/partitions/%d/state", t.Name, p.Number), p.StateError()})
 	}
-	if !p.Known {
-		if !t.Deleting {
-			st.addOffline(m.image, p)
-		}
-		return
+	if p.Known {
+		st.Led++
 	}
-	st.Led++
-	if t.Deleting {
-		return // offline partitions of such a topic need no alarm
-	}
-	if !m.image.HasLeader(p) || m.suspicions.has(p.State.Leader) || slices.Contains(p.FailedDirBrokers(), p.State.Leader) {
+	leader := p.State.Leader
+	online := m.image.HasLeader(p) && !m.suspicions.has(leader) || m.image.Standing(p, leader) == partition.Unreadable
+	h := partition.Condition{
+		Replicas: p.Assignment.Replicas, Adding: len(p.Assignment.Adding), Leader: leader, InSync: len(p.State.ISR), MinISR: int(m.settings.MinISR),
+		LeaderOnline: online && !slices.Contains(p.FailedDirBrokers(), leader), New: !p.Known, Marked: marked, Deleting: t.Deleting,
+	}.Health()
+	if h.Offline {
 		st.addOffline(m.image, p)
 	}
-	visible := p.VisibleAssignment()
-	wanted := len(visible.Replicas)
-	if len(visible.Adding) > 0 { // replicas being added do not count, as in the brokers' own metric
-		wanted = len(visible.OriginReplicas())
-	}
-	if len(p.State.ISR) < wanted {
+	if h.UnderReplicated {
 		st.UnderReplicated++
 	}
-	if n := len(p.State.ISR); n < min(int(m.settings.MinISR), len(visible.Replicas)) {
+	if h.UnderMinISR {
 		st.UnderMinISR++
-	} else if n < int(m.settings.MinISR) {
+	} else if p.Known && !t.Deleting && len(p.State.ISR) < int(m.settings.MinISR) {
 		st.FewReplicas++
 	}
-	if len(p.Assignment.Replicas) > 0 && p.State.Leader != p.Assignment.Replicas[0] && !m.topicDeletions.queued(t) {
+	if h.NotPreferred {
 		st.Imbalanced++
 	}
+}
+
+// UnconfirmedLeaders returns the partitions for which this controller has written a state with a broker as the leader, which the broker has not confirmed.
+func (m *Machine) UnconfirmedLeaders(broker int32) (out []partition.ID) {
+	l := m.brokerUpdates.of(broker)
+	if l == nil {
+		return nil
+	}
+	for slot := range m.image.HostedBy(broker).All() {
+		if t, p := m.image.At(slot); p.Known && !t.Deleting && p.State.Leader == broker && p.State.ControllerEpoch == m.fence.Epoch && l.lacksLeaderAndISR(slot) {
+			out = append(out, m.image.ID(slot))
+		}
+	}
+	return out
 }

@@ -309,7 +309,7 @@ func (su *suspicions) confirmed(broker int32, r *replacing) bool {
 		_, p := su.m.image.At(slot)
 		if p.State.Leader != broker && p.State.Leader != isr.NoLeader {
 			l := su.m.brokerUpdates.of(p.State.Leader)
-			if l != nil && (l.leaderAndISR.Has(slot) || l.inFlight != nil && l.inFlight.kind == LeaderAndISR && l.inFlight.items.Has(slot)) {
+			if l != nil && l.lacksLeaderAndISR(slot) {
 				return false
 			}
 			r.moved++

@@ -270,7 +270,7 @@ func (tz *topicZnodes) updateHeld(t *cluster.Topic) {
 func (tz *topicZnodes) heldReason(t *cluster.Topic) string {
 	switch {
 	case t.Deleting:
-		return "it is being deleted"
+		return beingDeleted
 	case tz.m.topicDeletions.queued(t):
 		return "it is marked for deletion"
 	case tz.m.topicIDConflicts.preventsLeaders(t):
@@ -311,3 +311,5 @@ func (tz *topicZnodes) intakeEarly(name string) {
 		tz.repairTopic(topic)
 	}
 }
+
+const beingDeleted = "it is being deleted"

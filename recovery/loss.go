@@ -1,6 +1,9 @@
 package recovery
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Sample is the last measurement of the failed leader's log.
 type Sample struct {
@@ -117,4 +120,17 @@ func (s *Sample) String() string {
 		text += fmt.Sprintf(", if it grew no faster than in the %.0f s before that", float64(s.PaceMS)/1000)
 	}
 	return text
+}
+
+// KeepsAcksAll reports whether c has all records that were acknowledged with acks=all, if the disks of the live replicas are intact. Each such record was on
+// at least copies of the partition's replicas. If fewer replicas than that are missing, a live one has the newest of these records, and so has a log that
+// is not behind any other. An empty log counts as missing, because it may be on a new disk, and so does a member of the ISR, which would lead otherwise.
+func KeepsAcksAll(c Candidate, live []Candidate, inSync []int32, replicas, copies int) bool {
+	missing := replicas
+	for _, other := range live {
+		if other.Log != nil && other.Log.End > 0 && !slices.Contains(inSync, other.ID) {
+			missing--
+		}
+	}
+	return c.Log != nil && missing < copies && len(doubts(live, &c)) == 0
 }

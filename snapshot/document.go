@@ -9,6 +9,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"baton/partition"
 )
 
 // Format and Version of the documents that this package writes and reads.
@@ -39,7 +41,7 @@ type Document struct {
 	Brokers []Broker `json:"brokers"` // registered brokers
 	// Registered brokers whose registration has never been valid.
 	Unreadable []int32 `json:"unreadableBrokers,omitempty"`
-	// Brokers that are not registered and have replicas of these topics, or went offline since this Baton became active.
+	// Brokers that are not registered and have replicas of these topics, or went offline since this Baton started.
 	Away []Away `json:"awayBrokers"`
 	// Drained brokers, registered or not.
 	Drained []int32 `json:"drainedBrokers,omitempty"`
@@ -52,6 +54,8 @@ type Controller struct {
 	Name  string    `json:"name"`  // its instance.name
 	Epoch int32     `json:"epoch"` // controller epoch
 	Since time.Time `json:"since"` // when it became active; it has no information about earlier events
+	// This Baton only watches, and `since` is its start. It does not know failed log directories, nor which brokers are shutting down.
+	Watching bool `json:"watching,omitempty"`
 }
 
 // Static has the settings from the Baton's configuration file that affect elections.
@@ -87,15 +91,19 @@ type Broker struct {
 	Endpoints []string  `json:"endpoints"`           // NAME://host:port
 	Leaving   bool      `json:"leaving,omitempty"`   // in a controlled shutdown
 	Suspected bool      `json:"suspected,omitempty"` // refuses connections: its process has probably ended
+	// It has release 3.7 or later, so `strictMinIsr` does not apply to the partitions that it leads.
+	LenientMinISR bool `json:"lenientMinIsr,omitempty"`
 }
 
 // Away is a broker that is not registered.
 type Away struct {
 	ID    int32     `json:"id"`              // broker.id
 	Epoch int64     `json:"epoch,omitempty"` // broker epoch of its last registration
-	Since time.Time `json:"since,omitzero"`  // when it went offline; absent: before this Baton became active
+	Since time.Time `json:"since,omitzero"`  // when it went offline; absent: before this Baton started
 	// It went offline after a controlled shutdown.
 	InOrder bool `json:"inOrder,omitempty"`
+	// Another controller was active then, so it is unknown whether it was a controlled shutdown.
+	Watched bool `json:"watched,omitempty"`
 }
 
 // Origin is the source of a setting's value.
@@ -213,12 +221,9 @@ func (d *Document) OfflineBrokers() []Away {
 	})
 }
 
-// NeededISR returns how many in-sync replicas writes with acks=all need.
+// NeededISR returns how many in-sync replicas writes with acks=all need, whichever replica leads.
 func (d *Document) NeededISR(t *Topic, p *Partition) int {
-	if d.Static.StrictMinISR {
-		return int(t.MinISR.Value)
-	}
-	return min(int(t.MinISR.Value), len(p.Replicas))
+	return partition.NeededISR(int(t.MinISR.Value), len(p.Replicas), d.Static.StrictMinISR)
 }
 
 // PartitionCount returns the number of partitions in all topics.

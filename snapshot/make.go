@@ -34,6 +34,8 @@ type Facts struct {
 	Logs       map[partition.ID][]string
 	// StrictMinISR: see Static.
 	StrictMinISR bool
+	Lenient      []int32 // brokers to which it does not apply
+	Watching     bool    // see Controller
 }
 
 // Config has the relevant settings of a configuration znode. nil: not set.
@@ -47,7 +49,7 @@ type Config struct {
 func Make(mem planner.Memory, f Facts) *Document {
 	d := &Document{
 		Format: Format, Version: Version, Taken: f.Taken.UTC(), TookMS: f.Took.Milliseconds(), Torn: f.Torn, Doubt: f.Doubt, ClusterID: f.ClusterID, Only: f.Only,
-		Controller: Controller{ID: mem.ID, Name: f.Name, Epoch: int32(mem.Fence.Epoch), Since: f.Claimed.UTC()},
+		Controller: Controller{ID: mem.ID, Name: f.Name, Epoch: int32(mem.Fence.Epoch), Since: f.Claimed.UTC(), Watching: f.Watching},
 		Static: Static{Unclean: mem.Settings.UncleanElection, MinISR: mem.Settings.MinISR, DeleteTopics: mem.Settings.DeleteTopics,
 			LeaderRecovery: mem.Settings.LeaderRecovery, StrictMinISR: f.StrictMinISR},
 		Defaults: Defaults{Unclean: mem.UncleanDynamic, MinISR: f.Defaults.MinISR, Unreadable: mem.DefaultsBad},
@@ -57,7 +59,7 @@ func Make(mem planner.Memory, f Facts) *Document {
 	at := func(m planner.Millis) time.Time { return f.Claimed.Add(time.Duration(m) * time.Millisecond).UTC() }
 	for _, b := range mem.Image.Brokers() {
 		row := makeBroker(b, mem.Image.ShuttingDown(b.ID))
-		row.Suspected = mem.Image.Suspected(b.ID)
+		row.Suspected, row.LenientMinISR = mem.Image.Suspected(b.ID), f.StrictMinISR && slices.Contains(f.Lenient, b.ID)
 		if row.Since = f.Registered[b.ID].UTC(); f.Registered[b.ID].IsZero() {
 			row.Since = time.Time{}
 			if m, ok := mem.Registered[b.ID]; ok {
@@ -103,7 +105,7 @@ func hostPort(e cluster.Endpoint) string {
 func makeOfflineBrokers(mem planner.Memory, withReplicas map[int32]bool, at func(planner.Millis) time.Time) []Away {
 	out := []Away{}
 	for _, a := range mem.Away {
-		out = append(out, Away{ID: a.Broker, Epoch: int64(a.Epoch), Since: at(a.At), InOrder: a.Leaving})
+		out = append(out, Away{ID: a.Broker, Epoch: int64(a.Epoch), Since: at(a.At), InOrder: a.Leaving, Watched: a.Watched})
 		delete(withReplicas, a.Broker)
 	}
 	unread := mem.Image.UnreadableBrokers()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"baton/isr"
+	"baton/partition"
 )
 
 // PartitionState is a state of a partition that needs attention. The values are those of the API and of the flags.
@@ -21,7 +22,7 @@ const (
 	Offline PartitionState = "offline"
 	// UnderMinISR: the ISR is too small for writes with acks=all.
 	UnderMinISR PartitionState = "under-min-isr"
-	// NotPreferred: the partition is online, and another replica than the preferred leader leads it.
+	// NotPreferred: the preferred leader does not lead the partition.
 	NotPreferred PartitionState = "not-preferred"
 )
 
@@ -116,23 +117,12 @@ func (d *Document) ListPartitions(states []PartitionState, limit int) *Partition
 			wanted |= 1 << i
 		}
 	}
-	online := make(map[int32]bool, len(d.Brokers))
-	for i := range d.Brokers {
-		online[d.Brokers[i].ID] = !d.Brokers[i].Suspected
-	}
-	for _, id := range d.Unreadable {
-		online[id] = true
-	}
 	var byUrgency [3][]ListPartition
 	for i := range d.Topics {
 		t := &d.Topics[i]
-		if t.Deleting {
-			continue
-		}
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			needed := d.NeededISR(t, p)
-			set := wanted & p.states(online[p.Leader], needed)
+			set := wanted & statesOf(d.Health(t, p))
 			if set == 0 {
 				continue
 			}
@@ -149,7 +139,7 @@ func (d *Document) ListPartitions(states []PartitionState, limit int) *Partition
 			if limit > 0 && len(byUrgency[first]) >= limit {
 				continue
 			}
-			row := ListPartition{Topic: t.Name, Number: p.Number, States: combinations[set], Leader: p.Leader, Preferred: isr.NoLeader, ISR: p.ISR, Replicas: p.Replicas, NeededISR: needed}
+			row := ListPartition{Topic: t.Name, Number: p.Number, States: combinations[set], Leader: p.Leader, Preferred: isr.NoLeader, ISR: p.ISR, Replicas: p.Replicas, NeededISR: d.NeededISR(t, p)}
 			if len(p.Replicas) > 0 {
 				row.Preferred = p.Replicas[0]
 			}
@@ -168,17 +158,12 @@ func (d *Document) ListPartitions(states []PartitionState, limit int) *Partition
 	return out
 }
 
-// states returns the set of the partition's states, one bit for each in the order of PartitionStates.
-func (p *Partition) states(leaderOnline bool, needed int) (set int) {
-	online := leaderOnline && !slices.Contains(p.FailedDirs, p.Leader)
-	if !online {
-		set |= 1
-	}
-	if !p.New && len(p.ISR) < needed {
-		set |= 2
-	}
-	if online && len(p.Replicas) > 0 && p.Leader != p.Replicas[0] {
-		set |= 4
+// statesOf returns the set of a partition's states, one bit for each in the order of PartitionStates.
+func statesOf(h partition.Health) (set int) {
+	for i, is := range [...]bool{h.Offline, h.UnderMinISR, h.NotPreferred} {
+		if is {
+			set |= 1 << i
+		}
 	}
 	return set
 }

@@ -34,12 +34,12 @@ func TestListPartitions(t *testing.T) {
 		limit  int
 		want   string
 	}{
-		{PartitionStates, 0, "8: 3[offline under-min-isr] 4[offline] 5[offline] 7[offline] 10[offline] 1[under-min-isr not-preferred] 9[under-min-isr] 2[not-preferred]"},
+		{PartitionStates, 0, "8: 3[offline under-min-isr not-preferred] 4[offline] 5[offline] 7[offline] 10[offline] 1[under-min-isr not-preferred] 9[under-min-isr] 2[not-preferred]"},
 		{[]PartitionState{Offline}, 0, "5: 3[offline] 4[offline] 5[offline] 7[offline] 10[offline]"},
 		{[]PartitionState{Offline}, 2, "5: 3[offline] 4[offline]"},
 		{[]PartitionState{UnderMinISR}, 0, "3: 1[under-min-isr] 3[under-min-isr] 9[under-min-isr]"},
-		{[]PartitionState{NotPreferred}, 5, "2: 1[not-preferred] 2[not-preferred]"},
-		{[]PartitionState{NotPreferred, Offline}, 5, "7: 3[offline] 4[offline] 5[offline] 7[offline] 10[offline]"},
+		{[]PartitionState{NotPreferred}, 5, "3: 1[not-preferred] 2[not-preferred] 3[not-preferred]"},
+		{[]PartitionState{NotPreferred, Offline}, 5, "7: 3[offline not-preferred] 4[offline] 5[offline] 7[offline] 10[offline]"},
 	} {
 		l := d.ListPartitions(c.states, c.limit)
 		var text bytes.Buffer

@@ -97,11 +97,15 @@ func (s *Session) Follow(rate int) {
 	go f.run(ctx)
 }
 
+func (s *Session) currentFollower() *follower {
+	s.followMu.Lock()
+	defer s.followMu.Unlock()
+	return s.follower
+}
+
 // Image returns the state of the standby cache.
 func (s *Session) Image() ImageStatus {
-	s.followMu.Lock()
-	f := s.follower
-	s.followMu.Unlock()
+	f := s.currentFollower()
 	if f == nil {
 		return ImageStatus{Why: "no standby cache"}
 	}

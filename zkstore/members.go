@@ -95,22 +95,30 @@ func (s *Session) put(ctx context.Context, path string, data []byte, check func(
 		if n.exists && string(n.data) == string(data) {
 			return nil
 		}
-		op := s.opCreate(path, data, 0)
 		if n.exists {
 			if err := check(n.data); errors.Is(err, errHeld) {
 				return nil
 			} else if err != nil {
 				return fmt.Errorf("%s: %w", path, err)
 			}
-			op = s.opSet(path, data, n.stat.Version)
 		}
-		_, err = retryCall(ctx, s, "set", path, func(c zkConn) ([]opResult, error) { return c.Multi(op) })
-		switch classify(err) {
-		case classNoNode, classBadVersion, classNodeExists:
-			continue // the znode has changed, or the answer was lost: read it again
+		if again, err := s.replace(ctx, path, n, data); !again {
+			return err
 		}
-		return err
 	}
+}
+
+// replace writes a znode if it is still as it was read. again: it has changed, or the answer was lost, so it has to be read again.
+func (s *Session) replace(ctx context.Context, path string, read node, data []byte) (again bool, err error) {
+	op := s.opCreate(path, data, 0)
+	if read.exists {
+		op = s.opSet(path, data, read.stat.Version)
+	}
+	_, err = retryCall(ctx, s, "set", path, func(c zkConn) ([]opResult, error) { return c.Multi(op) })
+	if c := classify(err); c == classBadVersion || c == classNodeExists || c == classNoNode && read.exists {
+		return true, nil
+	}
+	return false, err
 }
 
 func (s *Session) remove(ctx context.Context, path string) error {

@@ -18,6 +18,8 @@ type Reach struct {
 	Doubt string `json:"doubt,omitempty"`
 	// Batons are other Batons to whose addresses for brokers it cannot connect.
 	Batons []int32 `json:"batons,omitempty"`
+	// Expires is when the first of its certificates expires, in Unix seconds; 0: it has none.
+	Expires int64 `json:"expires,omitempty"`
 	// Question is set by an active Baton that has a problem. The others test their connections again, and copy it to Answer.
 	Question int64 `json:"question,omitempty"`
 	Answer   int64 `json:"answer,omitempty"`

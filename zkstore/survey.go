@@ -49,9 +49,7 @@ func highest(states []planner.StateRead) (top epoch.Controller, id partition.ID)
 
 // imageTop is highest for the standby cache; ok is false if that is not complete.
 func (s *Session) imageTop() (top epoch.Controller, id partition.ID, ok bool) {
-	s.followMu.Lock()
-	f := s.follower
-	s.followMu.Unlock()
+	f := s.currentFollower()
 	if f == nil {
 		return 0, id, false
 	}

@@ -89,8 +89,8 @@ func (a *app) takeoverCommand() *cobra.Command {
 	return a.changeCommand(change{
 		use: "takeover", short: "Make this Baton the active controller", args: cobra.NoArgs,
 		long: "Removes /baton/hold and takes the controller role from the broker that has it. Refused while the cluster migrates to\n" +
-			"KRaft, and if this Baton cannot control the cluster. Run `controller check` before the first takeover. After it, Batons\n" +
-			"with controller.mode=observe work as standby. Does nothing if this Baton is already the active controller.",
+			"KRaft, and if this Baton cannot control the cluster. Run `controller check` before the first takeover. After it, and\n" +
+			"until `controller handback`, Batons of any mode take the role back from a broker.",
 		example: "  controller takeover --reason 'controller upgrade'\n  controller takeover --socket /run/baton/admin.sock --yes -o json",
 		plan: func(st admin.Status, _ []string) (string, error) {
 			if h := st.Holder; st.Hold == nil && h != nil && h.Kind == admin.HolderBaton && h.ID == st.Instance.ID && st.Instance.Role == admin.RoleActive {
@@ -119,6 +119,9 @@ func (a *app) handbackCommand() *cobra.Command {
 			const hold = "\n      /baton/hold is set: no Baton claims the controller role until `controller takeover`."
 			if st.Holder != nil && st.Holder.Kind == admin.HolderBroker {
 				return fmt.Sprintf("Plan: %s stays the active controller.", activeController(st)) + hold, nil
+			}
+			if h := st.Holder; h != nil && h.Kind == admin.HolderBaton && h.ID != st.Instance.ID {
+				return "", admin.Refused("%s holds the role: run the command on that Baton", activeController(st))
 			}
 			return fmt.Sprintf("Plan: a broker becomes the active controller. Active controller now: %s.", activeController(st)) + hold + unfinished(st) + drainedAtHandback(st), nil
 		},

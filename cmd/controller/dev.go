@@ -25,7 +25,7 @@ type devFlags struct {
 }
 
 func (a *app) devCommand() *cobra.Command {
-	var f devFlags
+	f := devFlags{Options: dev.Options{Page: true}}
 	c := &cobra.Command{
 		Use: "dev", Short: "Run a demo cluster in one process", Args: cobra.NoArgs,
 		Long: "Starts an embedded ZooKeeper, simulated brokers, two Batons and a producer in one process, without Java. On a terminal,\n" +

@@ -83,23 +83,24 @@ func (a *app) electCommand() *cobra.Command {
 		ValidArgs: []string{"preferred", "unclean", "leader"},
 		Long: "preferred moves leadership to the preferred leader of each partition, if it is online and in sync.\n" +
 			"unclean elects a replica outside the ISR where no in-sync replica is online. This loses records, so it lists the\n" +
-			"partitions and asks for confirmation.\n\n" +
+			"partitions and asks for confirmation. Scripts set --yes --accept-data-loss.\n\n" +
 			"Both accept the options of kafka-leader-election, print the same output and work with any controller. Without\n" +
-			"--bootstrap-server, they connect to the brokers that the running Baton knows. If the brokers use TLS or SASL, give the\n" +
-			"client properties file of Kafka's tools with --command-config.\n\n" +
+			"--bootstrap-server, they use the running Baton. If the brokers use TLS or SASL, unclean and --bootstrap-server need the\n" +
+			"client properties file of Kafka's tools: --command-config.\n\n" +
 			"unclean with --candidate elects the replica that loses the fewest records, or a given one. The active Baton measures\n" +
 			"the log of each online replica, and the command shows the logs and the loss, and asks for confirmation. Candidates:\n" +
 			"  longest  highest leader epoch in the last record, then highest log end offset\n" +
 			"  first    the replica that Kafka's own controller would elect\n" +
 			"  ID       the replica on this broker\n" +
-			"If another replica has or may have more records, --accept-data-loss is required. If the partition changes before your\n" +
-			"confirmation, the logs are measured again.\n\n" +
+			"If another online replica may have more records, --accept-data-loss is always required. If the partition changes before\n" +
+			"your confirmation, the logs are measured again.\n\n" +
 			"leader moves leadership to the in-sync replica given with --replica.\n\n" +
 			"With --dry-run, the command only shows the plan.\n\n" + exitCodes,
 		Example: "  controller elect preferred --all-topic-partitions --dry-run\n" +
 			"  controller elect preferred --bootstrap-server b1:9092 --path-to-json-file partitions.json -o json\n" +
 			"  controller elect preferred --bootstrap-server b1:9093 --command-config admin.properties --topic orders\n" +
-			"  controller elect unclean --topic orders --partition 3 --yes\n" +
+			"  controller elect unclean --topic orders --partition 3 --yes --accept-data-loss\n" +
+			"  controller elect unclean --offline --candidate longest\n" +
 			"  controller elect unclean orders-3 --candidate longest --reason 'disk of broker 1 failed'\n" +
 			"  controller elect leader orders-3 --replica 2 --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -110,6 +111,10 @@ func (a *app) electCommand() *cobra.Command {
 					err = a.orUnknownTopic(cmd.Context(), err, args[1])
 				}
 				return err
+			case n.offline:
+				return a.withClient(func(cl *admin.Client, req admin.Request) error {
+					return a.electOffline(cmd.Context(), cl, req, n, f.topic)
+				})
 			case named:
 				return a.electNamed(cmd.Context(), n, strings.EqualFold(args[0], "unclean"), args[1])
 			}
@@ -121,20 +126,12 @@ func (a *app) electCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			secured, err := f.security(a.environ)
+			cluster, err := a.connectElector(cmd.Context(), f, unclean)
 			if err != nil {
 				return err
-			}
-			addrs, err := a.bootstrap(cmd.Context(), f.bootstrap)
-			if err != nil {
-				return err
-			}
-			cluster, err := a.elector(addrs, secured)
-			if err != nil {
-				return f.connectError(addrs, secured != nil, err)
 			}
 			defer cluster.Close()
-			return a.elect(cluster, unclean, n.dryRun, f, named)
+			return a.elect(cmd.Context(), cluster, unclean, n, f, named)
 		},
 	}
 	a.socketFlag(c)
@@ -149,7 +146,7 @@ func (a *app) electCommand() *cobra.Command {
 	fl.BoolVar(&f.all, "all-topic-partitions", false, "elect leaders for all partitions of all topics")
 	fl.StringVar(&f.properties, "admin.config", "", "the same as --command-config")
 	fl.StringVar(&f.commandConfig, "command-config", "", "client properties `file` of Kafka's tools, with the settings for TLS and SASL")
-	fl.BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation")
+	fl.BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation. Without --offline, it also accepts the loss of records that only offline replicas have (deprecated)")
 	a.namedFlags(c, n)
 	a.timeoutFlag(c, electTime)
 	return c
@@ -260,32 +257,44 @@ func (f *electFlags) connectError(addrs []string, secured bool, err error) error
 	switch {
 	case errors.As(err, &rejected) && rejected.Rejected:
 		return fmt.Errorf("%s: %w", file, loginRejected(rejected))
-	case !secured && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
+	case !secured && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)):
 		err = fmt.Errorf("%w. If the listener uses TLS or SASL, set --command-config to a client properties file with its security.protocol", err)
 	}
 	return admin.Unreachable("cannot connect to a broker at %s: %w", strings.Join(addrs, ","), err)
 }
 
-// bootstrap returns the given brokers, or those that the running Baton knows.
-func (a *app) bootstrap(ctx context.Context, given string) ([]string, error) {
-	if given != "" {
-		var addrs []string
-		for addr := range strings.SplitSeq(given, ",") {
-			if addr = strings.TrimSpace(addr); addr != "" {
-				addrs = append(addrs, addr)
-			}
+// connectElector connects to the given brokers, or to those that the running Baton knows. If these need client properties that are not given, the Baton
+// itself is asked for preferred elections.
+func (a *app) connectElector(ctx context.Context, f *electFlags, unclean bool) (elector, error) {
+	secured, err := f.security(a.environ)
+	if err != nil {
+		return nil, err
+	}
+	addrs := strings.Fields(strings.ReplaceAll(f.bootstrap, ",", " "))
+	if f.bootstrap == "" {
+		cl, err := a.client()
+		if err != nil {
+			return nil, err
 		}
-		return addrs, nil
+		st, err := cl.Status(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if st.Secured && !unclean && f.commandConfig+f.properties == "" {
+			return batonElector{ctx, a, cl}, nil
+		}
+		if addrs = brokerAddresses(st); len(addrs) == 0 {
+			return nil, admin.Unreachable("the Baton at %s knows no broker; set --bootstrap-server", cl)
+		}
 	}
-	cl, err := a.client()
+	cluster, err := a.elector(addrs, secured)
 	if err != nil {
-		return nil, err
+		return nil, f.connectError(addrs, secured != nil, err)
 	}
-	st, err := cl.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var addrs []string
+	return cluster, nil
+}
+
+func brokerAddresses(st admin.Status) (addrs []string) {
 	for _, b := range st.Brokers {
 		for _, e := range b.Endpoints {
 			if _, addr, ok := strings.Cut(e, "://"); ok {
@@ -293,15 +302,12 @@ func (a *app) bootstrap(ctx context.Context, given string) ([]string, error) {
 			}
 		}
 	}
-	if len(addrs) == 0 {
-		return nil, admin.Unreachable("the Baton at %s knows no broker; set --bootstrap-server", cl)
-	}
-	return addrs, nil
+	return addrs
 }
 
 // elect asks for confirmation if necessary, runs the elections and prints their results.
-func (a *app) elect(cluster elector, unclean, dryRun bool, f *electFlags, named []partition.ID) error {
-	ids := named
+func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *namedFlags, f *electFlags, named []partition.ID) error {
+	ids, dryRun := named, n.dryRun
 	var current []partitionInfo
 	if unclean || dryRun || len(named) == 0 {
 		var err error
@@ -320,7 +326,8 @@ func (a *app) elect(cluster elector, unclean, dryRun bool, f *electFlags, named 
 			return fmt.Errorf("no partitions found")
 		}
 		if unclean && !dryRun && len(ids) > 0 {
-			if err := a.confirm(uncleanPlan(ids, current)); err != nil {
+			plan, offline := uncleanPlan(ids, current)
+			if err := a.confirmUnclean(n, a.lossByKafkasRule(ctx, f, offline), plan); err != nil {
 				return err
 			}
 		}
@@ -349,13 +356,18 @@ func (a *app) elect(cluster elector, unclean, dryRun bool, f *electFlags, named 
 	if err := a.print(out, out.table); err != nil {
 		return err
 	}
-	switch n := len(out.Failed); {
+	return out.result(len(results), len(ids), stopped)
+}
+
+// result returns the error of the command. stopped is why only some of all elections were tried.
+func (o electOutput) result(tried, all int, stopped error) error {
+	switch n := len(o.Failed); {
 	case stopped != nil:
-		return admin.Partly("stopped after %d of %d partitions: %w", len(results), len(ids), stopped)
+		return admin.Partly("stopped after %d of %d partitions: %w", tried, all, stopped)
 	case n == 0:
 		return nil
-	case n < len(ids):
-		return admin.Partly("no leader was elected for %d of %d partitions", n, len(ids))
+	case n < all:
+		return admin.Partly("no leader was elected for %d of %d partitions", n, all)
 	default:
 		return fmt.Errorf("%d replica(s) could not be elected", n) // kafka-leader-election's text
 	}
@@ -371,10 +383,9 @@ func (a *app) runElections(cluster elector, unclean bool, ids []partition.ID) (r
 			a.progress(fmt.Sprintf("%d of %d partitions", len(results), len(ids)))
 		}
 		more, err := cluster.Elect(unclean, batch)
-		if err != nil {
+		if results = append(results, more...); err != nil {
 			return results, err
 		}
-		results = append(results, more...)
 	}
 	return results, nil
 }
@@ -396,7 +407,7 @@ func topicsOf(f *electFlags, named []partition.ID) []string {
 const maxShown = 20
 
 // uncleanPlan describes unclean elections: the partitions, and which records may be lost.
-func uncleanPlan(ids []partition.ID, current []partitionInfo) string {
+func uncleanPlan(ids []partition.ID, current []partitionInfo) (_ string, offline []partition.ID) {
 	requested := map[partition.ID]bool{}
 	for _, id := range ids {
 		requested[id] = true
@@ -404,6 +415,7 @@ func uncleanPlan(ids []partition.ID, current []partitionInfo) string {
 	var lines []string
 	for _, p := range current {
 		if requested[p.ID] && p.Leader < 0 {
+			offline = append(offline, p.ID)
 			lines = append(lines, fmt.Sprintf("      %v is offline: ISR %v, replicas %v, offline replicas %v", p.ID, p.ISR, p.Replicas, p.Offline))
 		}
 	}
@@ -413,7 +425,7 @@ func uncleanPlan(ids []partition.ID, current []partitionInfo) string {
 	if n := len(lines); n > maxShown {
 		lines = append(lines[:maxShown], fmt.Sprintf("      and %d more", n-maxShown))
 	}
-	return strings.Join(append([]string{plan}, lines...), "\n")
+	return strings.Join(append([]string{plan}, lines...), "\n"), offline
 }
 
 // table prints the results in the words of kafka-leader-election.

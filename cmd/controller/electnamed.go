@@ -22,6 +22,7 @@ type namedFlags struct {
 	candidate  string
 	replica    int32
 	acceptLoss bool
+	offline    bool
 	dryRun     bool
 }
 
@@ -32,7 +33,8 @@ func (a *app) namedFlags(c *cobra.Command, f *namedFlags) {
 	fl := c.Flags()
 	fl.StringVar(&f.candidate, "candidate", "", "`replica` to elect although it is not in sync: longest, first, or a broker id")
 	fl.Int32Var(&f.replica, "replica", -1, "in-sync replica to elect, by its broker `id`")
-	fl.BoolVar(&f.acceptLoss, "accept-data-loss", false, "elect the candidate even if another replica has, or may have, more records")
+	fl.BoolVar(&f.acceptLoss, "accept-data-loss", false, "accept that an unclean election loses acknowledged records")
+	fl.BoolVar(&f.offline, "offline", false, "elect the --candidate of all offline partitions, or of those of --topic")
 	fl.BoolVar(&f.dryRun, "dry-run", false, "show the plan without changing anything")
 	fl.StringVar(&a.flags.reason, "reason", "", "reason `text`, recorded in the log and the journal; only with --candidate or --replica")
 	_ = c.RegisterFlagCompletionFunc("candidate", cobra.FixedCompletions([]string{"longest", "first"}, cobra.ShellCompDirectiveNoFileComp))
@@ -42,7 +44,8 @@ func (a *app) namedFlags(c *cobra.Command, f *namedFlags) {
 // to all commands. --dry-run stays, because ignoring it would change the cluster.
 func (a *app) ignoreOtherKinds(c *cobra.Command, args []string) {
 	kind, given := strings.ToLower(strings.Join(args[:min(len(args), 1)], "")), c.Flags().Changed
-	if kind != "unclean" || len(args) < 2 {
+	a.ignoreVariables(c, "offline") // it is meant for partitions or explain
+	if kind != "unclean" || len(args) < 2 && !given("offline") {
 		a.ignoreVariables(c, "candidate")
 	}
 	if kind != "leader" {
@@ -57,7 +60,9 @@ func (a *app) ignoreOtherKinds(c *cobra.Command, args []string) {
 	if a.ignoreVariables(c, "reason") {
 		a.stderrf("The reason is not recorded, because Kafka's ElectLeaders request has no field for it.")
 	}
-	a.ignoreVariables(c, "accept-data-loss")
+	if kind == "preferred" {
+		a.ignoreVariables(c, "accept-data-loss")
+	}
 	if len(args) > 0 {
 		a.ignoreVariables(c, "election-type")
 	}
@@ -76,9 +81,12 @@ func (a *app) ignoreOtherKinds(c *cobra.Command, args []string) {
 func (f *namedFlags) isNamed(c *cobra.Command, args []string) (bool, error) {
 	kind := strings.ToLower(strings.Join(args[:min(len(args), 1)], ""))
 	candidate, replica := c.Flags().Changed("candidate"), c.Flags().Changed("replica")
+	if f.offline && (kind != "unclean" || len(args) > 1 || !candidate || replica) {
+		return true, admin.Usage("expected elect unclean --offline --candidate longest|first|ID")
+	}
 	if kind != "leader" && !candidate && !replica {
-		if c.Flags().Changed("accept-data-loss") {
-			return false, admin.Usage("--accept-data-loss requires --candidate")
+		if f.acceptLoss && kind == "preferred" {
+			return false, admin.Usage("--accept-data-loss is only for elect unclean")
 		}
 		if c.Flags().Changed("reason") {
 			return false, admin.Usage("--reason requires --candidate or --replica: Kafka's ElectLeaders request has no field for it")
@@ -89,12 +97,12 @@ func (f *namedFlags) isNamed(c *cobra.Command, args []string) (bool, error) {
 		return false, nil
 	}
 	for _, name := range kafkaFlags {
-		if c.Flags().Changed(name) {
+		if c.Flags().Changed(name) && !(f.offline && name == "topic") {
 			return true, admin.Usage("--%s cannot be used with --candidate or --replica", name)
 		}
 	}
 	switch {
-	case len(args) != 2:
+	case len(args) != 2 && !f.offline:
 		return true, admin.Usage("missing partition: expected elect %s TOPIC-PARTITION", kind)
 	case kind == "unclean" && candidate && !replica, kind == "leader" && replica && !candidate && !f.acceptLoss:
 		return true, nil
@@ -214,7 +222,7 @@ func (a *app) uncleanChoice(ctx context.Context, cl *admin.Client, req admin.Req
 	case f.dryRun:
 		return admin.Choice{}, nil
 	}
-	return m.Choice(), a.confirm(fmt.Sprintf("Plan: broker %d becomes the leader of %s-%d, as the only in-sync replica. Records that it does not have are lost\n"+
+	return m.Choice(), a.confirmUnclean(f, sumLosses([]admin.Measurement{m}), fmt.Sprintf("Plan: broker %d becomes the leader of %s-%d, as the only in-sync replica. Records that it does not have are lost\n"+
 		"      permanently, including acknowledged ones: the other replicas delete them. Nothing is changed if the partition's\n"+
 		"      state changes or a replica restarts before the election.", m.Leader, topic, number))
 }
@@ -230,7 +238,7 @@ func (a *app) measured(w io.Writer, m *admin.Measurement) {
 				live, epoch, end, loss = "no", "", "", ""
 			}
 			if l := r.Log; l != nil {
-				epoch, end, loss = epochRange(l.EpochMin, l.EpochMax), fmt.Sprint(l.End), lossText(l)
+				epoch, end, loss = epochRange(l.EpochMin, l.EpochMax), fmt.Sprint(l.End), lossOf(l).String()
 			}
 			if r.Broker == m.Leader {
 				mark = strings.TrimPrefix(mark+"; candidate", "; ")
@@ -240,6 +248,9 @@ func (a *app) measured(w io.Writer, m *admin.Measurement) {
 	})
 	for _, from := range comparedWith(m) {
 		_, _ = fmt.Fprintf(w, "\nLost records: compared with %s\n", from)
+	}
+	if slices.ContainsFunc(m.Replicas, func(r admin.Measured) bool { return r.Broker == m.Leader && r.Log != nil && r.Log.KeepsAcksAll }) {
+		_, _ = fmt.Fprintf(w, "\nBy min.insync.replicas, broker %d has all records that were acknowledged with acks=all, if the online replicas' disks are intact.\n", m.Leader)
 	}
 	epochHistories(w, m)
 	for _, d := range m.Doubts {
@@ -290,18 +301,6 @@ func epochRange(lo, hi int32) string {
 		return fmt.Sprint(lo)
 	}
 	return fmt.Sprintf("%d…%d", lo, hi)
-}
-
-func lossText(l *admin.MeasuredLog) string {
-	switch {
-	case l.LossMin == nil:
-		return "unknown"
-	case l.LossMax == nil:
-		return fmt.Sprintf("at least %d", *l.LossMin)
-	case *l.LossMin == *l.LossMax:
-		return fmt.Sprint(*l.LossMin)
-	}
-	return fmt.Sprintf("%d…%d", *l.LossMin, *l.LossMax)
 }
 
 // comparedWith lists what the logs were compared with, and the replicas if that differs between them.

@@ -28,10 +28,12 @@ func (a *app) explainCommand() *cobra.Command {
 			case offline && (len(args) > 0 || number >= 0):
 				return admin.Usage("--offline cannot be used with a topic or a partition")
 			case offline:
+				a.noteVerdict(cmd.Context(), file)
 				return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error { return a.explainOffline(ctx, w, file) })
 			case len(args) == 0:
 				return admin.Usage("missing argument: expected TOPIC, TOPIC-PARTITION or --offline")
 			}
+			a.noteVerdict(cmd.Context(), file)
 			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error { return a.explain(ctx, w, file, args[0], number) })
 		},
 	}

@@ -17,6 +17,7 @@ import (
 	"baton/check"
 	"baton/cluster"
 	"baton/config"
+	"baton/explain/problems"
 	"baton/journal/entry"
 	"baton/planner"
 	"baton/snapshot"
@@ -232,3 +233,9 @@ func (f *fakeNode) Journals() ([]entry.Info, error) { return nil, f.err }
 func (f *fakeNode) StreamJournal(context.Context, io.Writer, func() error, string, uint64) error {
 	return f.err
 }
+
+func (f *fakeNode) Losses(context.Context) (admin.Losses, error) {
+	return admin.Losses{Losses: []problems.Loss{{Topic: "t", Records: 50}}}, f.err
+}
+
+func (f *fakeNode) ConfirmLosses(context.Context, admin.Losses, admin.Request) error { return f.err }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -121,15 +120,9 @@ func room(width, used int) int {
 	return max(width-used, minimum)
 }
 
-// wrap breaks a text into lines of at most width characters, between words if possible. It replaces control characters, because operators and
-// clients write parts of the texts.
+// wrap breaks a text into lines of at most width characters, between words if possible.
 func wrap(text string, width int) (lines []string) {
-	text = strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return unicode.ReplacementChar
-		}
-		return r
-	}, text)
+	text = printable(text)
 	if width == 0 {
 		return []string{text}
 	}
@@ -306,7 +299,7 @@ func stateChange(from, to entry.State, isNew bool) string {
 
 // causeText describes the cause of a decision.
 func causeText(trigger, detail, cause, who, why string) string {
-	text := cmp.Or(detail, trigger)
+	text := cmp.Or(detail, triggerTexts[trigger], trigger)
 	if cause != "" {
 		text = cause
 	}
@@ -346,4 +339,13 @@ func formatISR(ids []int32) string {
 		return "none"
 	}
 	return strings.Trim(strings.ReplaceAll(fmt.Sprint(ids), " ", ","), "[]")
+}
+
+// triggerTexts describe the events for which the journal has only the name of their type.
+var triggerTexts = map[string]string{
+	"Committed": "the previous step was written to ZooKeeper", "Measured": "the replicas' logs were measured", "Refreshed": "the state was read again",
+	"Tick": "a waiting time has ended", "Continue": "a large change was continued", "ISRChanged": "a leader has changed the ISR",
+	"WorkChanged": "a deletion or reassignment was requested", "SettingsChanged": "settings have changed", "LeadersFenced": "the leader has another leader epoch",
+	"BrokersChanged": "the registered brokers have changed", "ChannelUp": "a broker was connected", "ChannelDown": "a broker was disconnected",
+	"LogDirFailed": "a log directory has failed", "BrokerRefused": "a broker refuses connections",
 }

@@ -97,20 +97,10 @@ func (a *app) snapshotCommand() *cobra.Command {
 
 // snapshotTable prints a summary.
 func snapshotTable(w io.Writer, d *snapshot.Document) {
-	offline, under, held := 0, 0, 0
+	counts, held := d.Counts(), 0
 	for i := range d.Topics {
-		t := &d.Topics[i]
-		if t.Held != "" {
+		if d.Topics[i].Held != "" {
 			held++
-		}
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			if d.Broker(p.Leader) == nil {
-				offline++
-			}
-			if !p.New && len(p.ISR) < d.NeededISR(t, p) {
-				under++
-			}
 		}
 	}
 	absent := make([]string, len(d.Away))
@@ -122,8 +112,8 @@ func snapshotTable(w io.Writer, d *snapshot.Document) {
 		line("Brokers:", len(d.Brokers))
 		line("Offline brokers:", list(absent))
 		line("Topics:", fmt.Sprintf("%d, %d partitions", len(d.Topics), d.PartitionCount()))
-		line("Offline partitions:", offline)
-		line("Under min ISR:", under)
+		line("Offline partitions:", counts.Offline)
+		line("Under min ISR:", counts.UnderMinISR)
 		line("Topics being deleted or invalid:", held)
 	})
 }

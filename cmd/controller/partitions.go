@@ -44,6 +44,7 @@ func (a *app) partitionsCommand() *cobra.Command {
 			if states == nil {
 				states = snapshot.PartitionStates
 			}
+			a.noteVerdict(cmd.Context(), file)
 			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
 				if a.flags.output == "json" && file == "" {
 					cl, err := a.client()
@@ -63,7 +64,7 @@ func (a *app) partitionsCommand() *cobra.Command {
 			})
 		},
 	}
-	for i, text := range []string{"partitions without an online leader", "partitions that reject writes with acks=all", "partitions that another replica than the preferred leader leads"} {
+	for i, text := range []string{"partitions without an online leader", "partitions that reject writes with acks=all", "partitions that their preferred leader does not lead"} {
 		c.Flags().BoolVar(&chosen[i], string(snapshot.PartitionStates[i]), false, text)
 	}
 	c.Flags().IntVar(&limit, "limit", 0, "list at most this `number` of partitions; 0: all. Default for tables: 50")

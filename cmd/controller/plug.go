@@ -80,6 +80,9 @@ func (r reader) ReadEnsemble(ctx context.Context) ([]string, int, error) {
 	return r.s.ReadEnsemble(ctx)
 }
 
+// Records implements check.RecordReader.
+func (r reader) Records() *zkstore.Session { return r.s }
+
 func (r reader) Brokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error) {
 	return r.s.ReadBrokers(ctx)
 }

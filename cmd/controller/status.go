@@ -7,18 +7,20 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"baton/admin"
 	"baton/check"
+	"baton/explain/problems"
 )
 
 func (a *app) statusCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "status", Short: "Show the active controller and the cluster's health", Args: cobra.NoArgs,
-		Long: "Requests the status from the running Baton. If no Baton is running, and with --config, reads it from ZooKeeper.\n\n" +
+		Long: "Begins with what is wrong, and the first step. If no Baton is running, and with --config, reads ZooKeeper.\n\n" +
 			"In the table of brokers, EPOCH is the broker epoch. CONFIRMED is the number of partitions whose current state the broker\n" +
 			"has acknowledged, PENDING the number of those that it has not acknowledged yet. In the table of ZooKeeper servers, EPOCH is\n" +
 			"higher after each election of their leader, and LATENCY is the time for a request since the server has started.\n\n" + exitCodes,
@@ -31,7 +33,14 @@ func (a *app) statusCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				return a.printTo(w, st, func(w io.Writer) { statusTable(w, st) })
+				return a.printTo(w, st, func(w io.Writer) {
+					if st.Verdict != nil {
+						a.verdict(w, st.Verdict)
+						causes(w, st.Verdict)
+						_, _ = fmt.Fprintln(w)
+					}
+					statusTable(w, st)
+				})
 			})
 		},
 	}
@@ -45,7 +54,7 @@ func (a *app) status(ctx context.Context) (admin.Status, error) {
 	if err != nil {
 		return admin.Status{}, err
 	}
-	st, err := cl.Status(ctx)
+	st, err := a.statusWithVerdict(ctx, cl)
 	if err == nil || a.flags.config == "" || a.flags.socket != "" || a.flags.address != "" || a.connect == nil {
 		return st, err
 	}
@@ -65,7 +74,44 @@ func (a *app) status(ctx context.Context) (admin.Status, error) {
 	return check.ReadStatus(ctx, cfg, r)
 }
 
+// statusWithVerdict asks for both at the same time, because each may wait for a ZooKeeper that is offline.
+func (a *app) statusWithVerdict(ctx context.Context, cl *admin.Client) (admin.Status, error) {
+	var verdict problems.Report
+	var noVerdict error
+	var asking sync.WaitGroup
+	asking.Go(func() { verdict, noVerdict = cl.Problems(ctx, !a.flags.watch) })
+	st, err := cl.Status(ctx)
+	switch asking.Wait(); {
+	case err == nil && noVerdict != nil:
+		a.stderrf("%s: cannot say what is wrong: %v", a.paint(yellow, "warning"), noVerdict)
+	case verdict.Headline != "": // older releases have none
+		st.Verdict = &verdict
+	}
+	return st, err
+}
+
+// statusCounts returns the numbers of the verdict, which a standby has, too. It returns nil if none are known.
+func statusCounts(st admin.Status) *admin.Counts {
+	if st.Verdict == nil || !st.Verdict.Counted || st.Verdict.Outdated {
+		return st.Counts
+	}
+	return admin.CountsOf(st.Verdict)
+}
+
+// placeOf returns the host and rack of a broker, "-" if they are unknown.
+func placeOf(st admin.Status, id int32) (host, rack string) {
+	if st.Verdict != nil {
+		for _, b := range st.Verdict.Brokers {
+			if b.ID == id {
+				host, rack = b.Host, b.Rack
+			}
+		}
+	}
+	return cmp.Or(host, "-"), cmp.Or(rack, "-")
+}
+
 func statusTable(w io.Writer, st admin.Status) {
+	st.Counts = statusCounts(st)
 	columns(w, func(line func(...any)) {
 		line("Active controller:", activeControllerLine(st))
 		line("Controller epoch:", st.Epoch)
@@ -109,6 +155,13 @@ func statusTable(w io.Writer, st admin.Status) {
 	}
 	for _, x := range st.Alarms {
 		_, _ = fmt.Fprintf(w, "ALARM %s %s\n", timestamp(x.When), x.Text)
+	}
+	if v := st.Verdict; v != nil { // the alarms above end with their process
+		for _, c := range v.Causes {
+			if c.Impact == problems.RecordsLost {
+				_, _ = fmt.Fprintf(w, "ALARM %s %s\n", timestamp(c.Since), printable(c.Title))
+			}
+		}
 	}
 	zooKeeperServers(w, st.ZooKeeper.Servers)
 	members(w, st)
@@ -180,11 +233,12 @@ func brokers(w io.Writer, st admin.Status) {
 			line(append(row, list(b.Endpoints))...)
 		}
 		for _, b := range st.OfflineBrokers {
-			row := []any{b.ID, "-", "-", offlineState(b)}
+			host, rack := placeOf(st, b.ID)
+			row := []any{b.ID, "-", rack, offlineState(b)}
 			if active {
 				row = append(row, "-", "-")
 			}
-			line(append(row, "-")...)
+			line(append(row, host)...)
 		}
 	})
 }

@@ -19,7 +19,7 @@ import (
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	var o dev.Options
+	o := dev.Options{Page: true}
 	version := flag.String("kafka", kafka.DefaultVersion, "version of the brokers")
 	script := flag.Bool("script", false, "tell the story; otherwise ask what to do")
 	color := flag.Bool("color", false, "in colours")

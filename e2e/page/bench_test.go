@@ -1,33 +1,33 @@
 package page
 
 import (
-	"errors"
 	"fmt"
-	"io"
-	"net/http"
+	"math/rand/v2"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/admin"
-	"baton/simbroker"
+	"baton/explain/problems"
+	"baton/internal/phrase"
 )
 
 const (
 	manyTopics    = 1000
 	manyOfATopic  = 100
-	offlineBroker = 9
+	allBrokers    = 24
+	onlineBrokers = 15
 )
 
-// manyPartitions creates 100,000 partitions. Half of them have a problem: a replica on a broker that is offline, which is the only in-sync one of every
-// tenth partition.
+// manyPartitions creates 100,000 partitions with three replicas on 24 brokers, of which nine are offline.
 func manyPartitions(s *site) {
 	s.Helper()
 	c, _, err := zk.Connect(s.zk.Servers, 30*time.Second, zk.WithLogInfo(false))
 	must(s.TB, err)
 	defer c.Close()
 	var ops []any
+	random := rand.New(rand.NewPCG(1, 1))
 	flush := func() {
 		if len(ops) > 0 {
 			_, err := c.Multi(ops...)
@@ -47,13 +47,15 @@ func manyPartitions(s *site) {
 	for i := range manyTopics {
 		topic, assignment, states := fmt.Sprintf("/brokers/topics/topic-%d", i), "", make([]string, manyOfATopic)
 		for n := range manyOfATopic {
-			leader := n%3 + 1
-			replicas, isr := fmt.Sprint(leader), fmt.Sprint(leader)
-			if n%2 == 0 {
-				replicas = fmt.Sprintf("%d,%d", leader, offlineBroker)
+			var all, online []int32
+			for _, b := range random.Perm(allBrokers)[:3] {
+				if all = append(all, int32(b)+1); b < onlineBrokers {
+					online = append(online, int32(b)+1)
+				}
 			}
-			if n%10 == 0 {
-				leader, isr = -1, fmt.Sprint(offlineBroker)
+			leader, replicas, isr := int32(-1), phrase.IDs(all), fmt.Sprint(all[0])
+			if len(online) > 0 {
+				leader, isr = online[0], phrase.IDs(online)
 			}
 			assignment += fmt.Sprintf(`,"%d":[%s]`, n, replicas)
 			states[n] = fmt.Sprintf(`{"controller_epoch":1,"leader":%d,"version":1,"leader_epoch":1,"isr":[%s]}`, leader, isr)
@@ -68,49 +70,68 @@ func manyPartitions(s *site) {
 	flush()
 }
 
-// BenchmarkQueries100000 sends the page's requests and all queries to the active Baton of a cluster with 100,000 partitions, after a broker has failed.
+// BenchmarkQueries100000 sends the page's requests and all queries to the active Baton of that cluster, and measures what an open page costs.
 func BenchmarkQueries100000(b *testing.B) {
-	s := newSite(b, 3, 20*time.Second, manyPartitions)
-	must(b, s.brokers[0].Crash(simbroker.CrashOptions{}))
-	var c admin.Counts
-	eventually(b, "elections", func() error {
-		var st admin.Status
-		err := get(b, s.batons[0]+"api/v1/status", &st)
-		if err != nil || st.Counts == nil || len(st.OfflineBrokers) != 2 {
-			return fmt.Errorf("%+v, %w", st.OfflineBrokers, err)
-		}
-		for _, broker := range st.Brokers {
-			if broker.Untold > 0 {
-				return fmt.Errorf("broker %d lacks the states of %d partitions", broker.ID, broker.Untold)
-			}
-		}
-		c = *st.Counts
-		return nil
-	})
-	b.Logf("%+v", c)
-	for _, path := range []string{"", "api/v1/problems", "api/v1/brokers", "api/v1/status", "api/v1/explain/topic-7/7", "api/v1/why/topic-7/3", "api/v1/history?limit=50", "api/v1/events?limit=30",
-		"api/v1/whatif?fail=2", "api/v1/can-stop/2", "api/v1/partitions?limit=100"} {
+	s := newSite(b, onlineBrokers, 20*time.Minute, manyPartitions)
+	for settled := false; !settled; time.Sleep(5 * time.Second) { // all brokers have restarted, so it takes minutes
+		var r problems.Report
+		settled = get(b, s.batons[0]+"api/v1/problems?limit=0", &r) == nil && r.Counted && len(r.Causes) == 1
+	}
+	for _, path := range []string{"", "metrics", "api/v1/problems?limit=0&fresh=true", "api/v1/problems", "api/v1/brokers", "api/v1/status", "api/v1/explain/topic-7/7", "api/v1/explain/topic-7?limit=21",
+		"api/v1/why/topic-7/3", "api/v1/history?limit=50", "api/v1/events?limit=50", "api/v1/whatif?limit=0&fail=2", "api/v1/can-stop/2", "api/v1/partitions?limit=100"} {
 		b.Run("/"+path, func(b *testing.B) {
 			for b.Loop() {
-				must(b, read(b, s.batons[0]+path))
+				body, err := read(s.batons[0] + path)
+				must(b, err)
+				b.ReportMetric(float64(len(body)), "bytes")
 			}
 		})
 	}
+	b.Run("an open page", func(b *testing.B) {
+		page := openBrowser(b)
+		idle := percentOfACore(ownTime)
+		page.open(s.batons[0])
+		page.wait("9 of 24 brokers are offline", "Start them in this order")
+		page.devTools("Performance.enable", map[string]any{}, nil)
+		open := percentOfACore(ownTime, page.processorTime)
+		b.ReportMetric(open[0]-idle[0], "%core-baton")
+		b.ReportMetric(open[1], "%core-tab")
+	})
 }
 
-func read(b *testing.B, url string) error {
-	r, err := http.NewRequestWithContext(b.Context(), http.MethodGet, url, nil)
-	if err != nil {
-		return err
+// percentOfACore reads clocks of processor time, in seconds, half a minute apart.
+func percentOfACore(clocks ...func() float64) []float64 {
+	const period = 30 * time.Second
+	out := make([]float64, len(clocks))
+	for i, clock := range clocks {
+		out[i] = clock()
 	}
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return err
+	time.Sleep(period)
+	for i, clock := range clocks {
+		out[i] = 100 * (clock() - out[i]) / period.Seconds()
 	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = errors.New(string(body))
+	return out
+}
+
+func ownTime() float64 {
+	var used syscall.Rusage
+	syscall.Getrusage(syscall.RUSAGE_SELF, &used)
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano()).Seconds()
+}
+
+func (b *browser) processorTime() float64 {
+	var all struct {
+		Metrics []struct {
+			Name  string
+			Value float64
+		}
 	}
-	return err
+	b.devTools("Performance.getMetrics", map[string]any{}, &all)
+	for _, m := range all.Metrics {
+		if m.Name == "ProcessTime" {
+			return m.Value
+		}
+	}
+	b.Fatalf("no processor time among %v", all.Metrics)
+	return 0
 }

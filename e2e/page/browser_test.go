@@ -27,14 +27,14 @@ import (
 
 // browser is a headless Chromium. ChromeDriver controls it over HTTP (https://www.w3.org/TR/webdriver2).
 type browser struct {
-	*testing.T
+	testing.TB
 	session string // URL
 }
 
 var driverPort = regexp.MustCompile(`started successfully on port (\d+)`)
 
 // openBrowser starts Chromium, which e2e/install.sh installs, until the test ends.
-func openBrowser(t *testing.T) *browser {
+func openBrowser(t testing.TB) *browser {
 	t.Helper()
 	chromium, err := exec.LookPath("chromium")
 	driver, driverErr := exec.LookPath("chromedriver")
@@ -79,7 +79,7 @@ func openBrowser(t *testing.T) *browser {
 	return b
 }
 
-func readPort(t *testing.T, out io.Reader) string {
+func readPort(t testing.TB, out io.Reader) string {
 	t.Helper()
 	var text []byte
 	for chunk := make([]byte, 1000); ; {
@@ -101,29 +101,57 @@ func (b *browser) call(method, path string, body, result any) {
 	var r io.Reader
 	if body != nil {
 		text, err := json.Marshal(body)
-		must(b.T, err)
+		must(b.TB, err)
 		r = bytes.NewReader(text)
 	}
 	req, err := http.NewRequestWithContext(b.Context(), method, b.session+path, r)
-	must(b.T, err)
+	must(b.TB, err)
 	resp, err := http.DefaultClient.Do(req)
-	must(b.T, err)
+	must(b.TB, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	must(b.T, err)
+	must(b.TB, err)
 	if resp.StatusCode != http.StatusOK {
 		b.Fatalf("%s: %s", path, text)
 	}
 	if result != nil {
-		must(b.T, json.Unmarshal(text, &struct{ Value any }{result}))
+		must(b.TB, json.Unmarshal(text, &struct{ Value any }{result}))
 	}
 }
 
-// open shows a page in a window of the given width.
-func (b *browser) open(url string, width, height int) {
+func (b *browser) open(url string) {
 	b.Helper()
-	b.call(http.MethodPost, "/window/rect", map[string]any{"width": width, "height": height}, nil)
 	b.call(http.MethodPost, "/url", map[string]any{"url": url}, nil)
+}
+
+// devTools sends a command of Chromium's own protocol.
+func (b *browser) devTools(command string, params map[string]any, result any) {
+	b.Helper()
+	b.call(http.MethodPost, "/goog/cdp/execute", map[string]any{"cmd": command, "params": params}, result)
+}
+
+// resize sets the width of the page. A window cannot be as narrow as a phone.
+func (b *browser) resize(width int) {
+	b.Helper()
+	b.devTools("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": 844, "deviceScaleFactor": 1, "mobile": false}, nil)
+}
+
+// media sets a preference of the reader.
+func (b *browser) media(name, value string) {
+	b.Helper()
+	b.devTools("Emulation.setEmulatedMedia", map[string]any{"features": []any{map[string]string{"name": name, "value": value}}}, nil)
+}
+
+// holds waits until an expression is true in the page.
+func (b *browser) holds(what, expression string) {
+	b.Helper()
+	eventually(b.TB, "page on which this holds: "+what, func() error {
+		var is bool
+		if b.run("return !!("+expression+")", &is); !is {
+			return fmt.Errorf("false: %s", expression)
+		}
+		return nil
+	})
 }
 
 // run runs a script in the page.
@@ -136,14 +164,9 @@ func (b *browser) run(script string, result any) {
 func (b *browser) wait(texts ...string) {
 	b.Helper()
 	var shown string
-	eventually(b.T, fmt.Sprintf("page with %q", texts), func() error {
+	eventually(b.TB, fmt.Sprintf("page with %q", texts), func() error {
 		b.run("return document.body.innerText", &shown)
-		for _, text := range texts {
-			if !bytes.Contains([]byte(shown), []byte(text)) {
-				return fmt.Errorf("%q is not on the page:\n%s", text, shown)
-			}
-		}
-		return nil
+		return contains(shown, texts)
 	})
 }
 
@@ -163,7 +186,7 @@ func (b *browser) screenshot(file string) {
 	var encoded string
 	b.call(http.MethodGet, "/screenshot", nil, &encoded)
 	picture, err := png.Decode(base64.NewDecoder(base64.StdEncoding, strings.NewReader(encoded)))
-	must(b.T, err)
+	must(b.TB, err)
 	area, used := picture.Bounds(), map[color.Color]int{}
 	for y := area.Min.Y; y < area.Max.Y; y++ {
 		for x := area.Min.X; x < area.Max.X; x++ {
@@ -174,8 +197,8 @@ func (b *browser) screenshot(file string) {
 	small := image.NewPaletted(area, colors[:min(len(colors), 256)])
 	draw.Draw(small, area, picture, area.Min, draw.Src)
 	var out bytes.Buffer
-	must(b.T, (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, small))
-	must(b.T, os.WriteFile(file, out.Bytes(), 0o644)) //nolint:gosec // a picture for the documentation
+	must(b.TB, (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, small))
+	must(b.TB, os.WriteFile(file, out.Bytes(), 0o644)) //nolint:gosec // a picture for the documentation
 }
 
 func must(t testing.TB, err error) {
@@ -188,7 +211,7 @@ func must(t testing.TB, err error) {
 func eventually(t testing.TB, what string, f func() error) {
 	t.Helper()
 	var err error
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(250 * time.Millisecond) {
 		if err = f(); err == nil {
 			return
 		}

@@ -1,56 +1,110 @@
-// Package page tests the web page of a Baton in a browser.
+// Package page tests the verdict and the web page: in a browser, and on clusters of simulated brokers.
 package page
 
 import (
 	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
-	"baton/simbroker"
+	"baton/explain/problems"
 )
 
-var picture = flag.String("picture", "", "write a screenshot to this file: ../../docs/page.png")
+var pictures = flag.String("pictures", "", "write screenshots of each state into this directory")
 
-// markup is a topic that would run a script if a page took its name for HTML. Kafka allows no such name, but ZooKeeper does.
-const markup = "<img src=x onerror=document.title=1>"
-
-// TestPage shows a cluster in which broker 2 has failed: it was the only in-sync replica of one partition.
-func TestPage(t *testing.T) {
+// TestStates shows each state on a phone, a laptop and a wall monitor.
+func TestStates(t *testing.T) {
 	t.Parallel()
-	b := openBrowser(t)
-	s := newSite(t, 5, 4*time.Second)
-	s.create("ledger", "1", []int32{2, 3})
-	s.create("orders", "2", []int32{1, 2}, []int32{2, 4}, []int32{4, 5}, []int32{5, 1})
-	s.create("payments", "2", []int32{1, 2, 3}, []int32{4, 5, 1}, []int32{2, 4, 5})
-	s.create("old-clicks", "1", []int32{1, 2}, []int32{2, 5})
-	s.write("ledger")
-	s.isr("ledger", "2 [2 3]")
-	_, err := s.brokers[2].Stop(t.Context())
-	must(t, err)
-	s.isr("ledger", "2 [2]")
-	s.write("ledger")
-	must(t, s.brokers[1].Crash(simbroker.CrashOptions{}))
-	s.isr("ledger", "-1 [2]")
-	must(t, s.brokers[2].Start(t.Context()))
-	s.delete("old-clicks")
-
-	if *picture != "" {
-		b.open(s.batons[0], 1440, 1050)
-		b.wait("ledger-0 has no leader", "offline for", "delete topic old-clicks", "claimed /controller")
-		b.screenshot(*picture)
-	}
-	must(t, simbroker.CreateZnodes(t.Context(), s.zk, simbroker.Znode{Path: "/brokers/topics/" + markup, Data: `{"version":1,"partitions":{"0":[2]}}`}))
-	for _, url := range s.batons { // the second one forwards the queries
-		b.open(url, 1440, 1100)
-		b.wait("no leader", "ledger-0 has no leader", markup+"-0 has no leader", "Start broker 2", "loses nothing", "controller elect unclean ledger-0 --candidate longest",
-			"orders reject writes with acks=all", "offline for", "baton-a is the active controller", "delete topic old-clicks")
-		var images int
-		if b.run("return document.images.length", &images); images != 0 {
-			t.Errorf("the page has %d images: it took a name for HTML", images)
+	b, s := openBrowser(t), newStage(t, nil)
+	look := func(name string) {
+		for _, width := range []int{390, 1440, 2560} {
+			b.resize(width)
+			b.holds(name+": nothing is cut off", "document.documentElement.scrollWidth <= innerWidth")
+			b.holds(name+": the first screen has the verdict and the start of the first card", "[...document.querySelectorAll('.verdict, #causes h3')].slice(0, 2).every(e => e.getBoundingClientRect().bottom < 480)")
+			b.holds(name+": the page is as wide as the window, and aligned with its head", "byId('verdict').offsetWidth > 0.8 * innerWidth && byId('verdict').offsetLeft === byId('head').firstChild.offsetLeft")
+			b.holds(name+": a finger hits the buttons", "innerWidth > 390 || [...document.querySelectorAll('button')].every(e => !e.checkVisibility() || e.offsetHeight >= 36)")
+			b.holds(name+": the brokers are near", "byId('brokers').offsetTop < 2000")
+			if *pictures == "" || width == 2560 {
+				continue
+			}
+			for _, scheme := range []string{"dark", "light"} {
+				b.media("prefers-color-scheme", scheme)
+				must(t, os.MkdirAll(*pictures, 0o750))
+				b.screenshot(filepath.Join(*pictures, fmt.Sprintf("%s-%d-%s.png", name, width, scheme)))
+			}
 		}
-		b.click("ledger-0")
-		b.wait("no replica of the ISR [2] is online")
-		b.click("4")
-		b.wait("If broker 4 failed now")
 	}
+	for _, scene := range scenes {
+		s.set(scene.facts, "")
+		b.open(s.url)
+		b.wait(scene.verdict, "16 Nov 02:14") // an event of last week has its date
+		b.holds("the title names the cluster", "document.title.endsWith('shop · Baton')")
+		look(scene.name)
+	}
+	b.media("forced-colors", "active")
+	b.holds("buttons have a border in forced colours", "getComputedStyle(document.querySelector('form button')).borderTopWidth === '1px'")
+	b.media("forced-colors", "none")
+
+	s.set(shop(nil), "api")
+	b.wait("This page has no connection to its Baton")
+	b.holds("no verdict without fresh data", "document.title.startsWith('?') && !document.querySelector('.ok') && document.querySelector('#head time.bad')")
+	b.holds("a link to the other Baton", `document.querySelector('.verdict a[href="http://host-b.example:9190/"]')`)
+	look("disconnected")
+	s.set(shop(nil), "")
+	b.wait("All is well")
+
+	resp, err := http.Get(s.url)
+	must(t, err)
+	defer resp.Body.Close()
+	if size, _ := io.Copy(io.Discard, resp.Body); size > 40_000 {
+		t.Errorf("the page has %d bytes", size)
+	}
+}
+
+// TestChanges keeps one page open while the cluster changes. Its request for events never gets a response.
+func TestChanges(t *testing.T) {
+	t.Parallel()
+	b, s := openBrowser(t), newStage(t, nil)
+	s.set(shop(nil), "events")
+	b.open(s.url + "#orders-37")
+	b.wait("All is well", "orders-37: leader 2 is the preferred leader")
+	b.click("3")
+	b.wait("kafka-3.example, rack c", "It can be stopped", "If broker 3 failed now: 20 partitions would get another leader")
+	b.holds("the brokers are one stop for the Tab key", `document.querySelectorAll('.broker[tabindex="0"]').length === 1`)
+
+	s.set(shop(nil, 2), "events")
+	b.wait("Broker 2 is offline for 9 min", "Do not stop it now", "60 partitions would reject writes", "orders-37: leader 3, because the preferred leader 2 is offline")
+	b.holds("the command that loses records is folded", "!document.body.innerText.includes('elect unclean')")
+	b.run(`const d = document.querySelector('#causes .loses'); d.open = true; d.querySelector('button').focus(); getSelection().selectAllChildren(d.querySelector('code'))`, nil)
+	s.set(shop(func(f *problems.Facts) {
+		f.Now, f.Healthy.Partitions, f.Work = night.Add(time.Minute), 39, []string{"12 offline partitions wait"}
+		f.Control.Batons[0].CannotLead = "it reaches no broker" // another card comes first
+	}, 2), "events")
+	b.wait("100 partitions", "Broker 2 is offline for 10 min", "12 offline partitions wait", "This loses records")
+	b.holds("selection and focus stay", `String(getSelection()) === 'controller elect unclean ledger-0 --candidate longest' && document.activeElement.dataset.copy`)
+
+	b.run(`document.querySelector('[data-broker="3"]').dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))`, nil)
+	b.wait("Broker 2: kafka-2.example, rack b, offline for 10 min")
+	for name, want := range map[string]string{"orders": "orders-19: leader", "nothing-1": "Unknown topic nothing"} {
+		b.run(fmt.Sprintf("byId('name').value = %q; byId('ask').requestSubmit()", name), nil)
+		b.wait(want)
+	}
+
+	// A tab in the background. The clock is set forward instead of waiting for its next request.
+	s.set(shop(nil), "events")
+	b.wait("All is well")
+	b.run(`window.hide = true; Object.defineProperty(document, 'hidden', {get: () => hide}); window.skip = () => { const now = Date.now; Date.now = () => now() + 30000 }`, nil)
+	var green bool
+	b.run("skip(); hide = false; document.dispatchEvent(new Event('visibilitychange')); hide = true; return !!document.querySelector('.ok')", &green)
+	if green {
+		t.Error("a tab that is shown again is green by old data")
+	}
+	s.set(shop(nil, 1, 2, 3), "events")
+	b.holds("the title of a hidden tab changes", "(skip(), document.title === '✕ shop · Baton')")
+	b.run("hide = false", nil)
+	b.holds("no broker online is bad", "document.querySelector('#brokers .bad')?.textContent.startsWith('0 of 3 brokers')")
 }

@@ -33,29 +33,32 @@ type site struct {
 	zk      simbroker.ZooKeeper
 	brokers []*simbroker.Broker
 	batons  []string // URLs of their pages, the active one first
+	stop    []func() // of the Batons
+	server  *zkserver.Server
 }
 
 // newSite starts the processes. A cluster with much to do needs a longer session time-out.
 // prepare creates znodes before the brokers start.
 func newSite(t testing.TB, brokers int, session time.Duration, prepare ...func(*site)) *site {
 	t.Helper()
-	s := &site{TB: t, zk: simbroker.ZooKeeper{Servers: []string{zooKeeper(t, session)}, SessionTimeout: session}}
+	server, address := zooKeeper(t, session)
+	s := &site{TB: t, server: server, zk: simbroker.ZooKeeper{Servers: []string{address}, SessionTimeout: session}}
 	for _, f := range prepare {
 		f(s)
 	}
 	for id := range int32(brokers) { //nolint:gosec // a few
 		rack := string(rune('a' + id%3))
-		b := simbroker.New(simbroker.Options{ID: id + 1, Rack: rack, LagTime: 4 * time.Second, FetchWait: 200 * time.Millisecond, FetchBackoff: 200 * time.Millisecond, ZooKeeper: s.zk})
+		b := simbroker.New(simbroker.Options{ID: id + 1, Rack: rack, LagTime: 4 * session, FetchWait: session / 40, FetchBackoff: 200 * time.Millisecond, ZooKeeper: s.zk})
 		must(t, b.Start(t.Context()))
 		t.Cleanup(b.Close)
 		s.brokers = append(s.brokers, b)
 	}
-	s.baton(2000001, "baton-a", admin.RoleActive)
-	s.baton(2000002, "baton-b", admin.RoleStandby)
+	s.baton(2000001, "baton-a", admin.RoleActive, "standby")
+	s.baton(2000002, "baton-b", admin.RoleStandby, "standby")
 	return s
 }
 
-func zooKeeper(t testing.TB, session time.Duration) (address string) {
+func zooKeeper(t testing.TB, session time.Duration) (_ *zkserver.Server, address string) {
 	t.Helper()
 	zk, err := zkserver.New(zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: session})
 	must(t, err)
@@ -67,14 +70,14 @@ func zooKeeper(t testing.TB, session time.Duration) (address string) {
 		_ = zk.Close()
 		serving.Wait()
 	})
-	return l.Addr().String()
+	return zk, l.Addr().String()
 }
 
 // baton starts a Baton with its admin endpoints, and waits for its role.
-func (s *site) baton(id int, name, role string) {
+func (s *site) baton(id int, name, role, mode string) {
 	s.Helper()
-	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s\ncontroller.mode=standby\nzookeeper.session.timeout.ms=%d\ninstance.name=%s\nlisteners=PLAINTEXT://127.0.0.1:0\n"+
-		"inter.broker.protocol.version=3.9\nauto.leader.rebalance.enable=false\n", id, s.zk.Servers[0], s.zk.SessionTimeout.Milliseconds(), name)
+	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s\ncontroller.mode=%s\nzookeeper.session.timeout.ms=%d\ninstance.name=%s\nlisteners=PLAINTEXT://127.0.0.1:0\n"+
+		"inter.broker.protocol.version=3.9\nauto.leader.rebalance.enable=false\n", id, s.zk.Servers[0], mode, s.zk.SessionTimeout.Milliseconds(), name)
 	cfg, _, err := config.Parse(strings.NewReader(text), "test", nil)
 	must(s.TB, err)
 	reg := prometheus.NewRegistry()
@@ -89,10 +92,12 @@ func (s *site) baton(id int, name, role string) {
 	var running sync.WaitGroup
 	running.Go(func() { _ = srv.Run(ctx) })
 	running.Go(func() { _ = n.Run(ctx) })
-	s.Cleanup(func() {
+	stop := func() {
 		cancel()
 		running.Wait()
-	})
+	}
+	s.Cleanup(stop)
+	s.stop = append(s.stop, stop)
 	url := "http://" + srv.Addr() + "/"
 	s.batons = append(s.batons, url)
 	eventually(s.TB, name, func() error {
@@ -150,25 +155,6 @@ func (s *site) create(name, minISR string, partitions ...[]int32) {
 		}
 		if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != nil && err != kerr.TopicAlreadyExists { //nolint:errorlint // returned as it is
 			return err
-		}
-		return nil
-	})
-}
-
-// delete marks a topic for deletion.
-func (s *site) delete(name string) {
-	s.Helper()
-	req := kmsg.NewPtrDeleteTopicsRequest()
-	topic := kmsg.NewDeleteTopicsRequestTopic()
-	topic.Topic = &name
-	req.TopicNames, req.Topics, req.TimeoutMillis = []string{name}, append(req.Topics, topic), 100
-	s.request("deletion", func(client *kgo.Client) error {
-		resp, err := req.RequestWith(s.Context(), client)
-		if err != nil {
-			return err
-		}
-		if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != kerr.RequestTimedOut { //nolint:errorlint // returned as it is
-			return err // it waits for an offline broker
 		}
 		return nil
 	})

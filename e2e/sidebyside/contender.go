@@ -131,6 +131,9 @@ var heapUsed = regexp.MustCompile(`heap\s+total \d+K, used (\d+)K`)
 
 // goHeap has the profile of the heap collect the garbage first, and asks the metrics what is left.
 func goHeap(ctx context.Context, b *batonproc.Baton) (int64, error) {
+	if _, _, err := b.Get(ctx, "/metrics"); err != nil { // the next request reuses its verdict, and leaves no garbage
+		return 0, err
+	}
 	if status, _, err := b.Get(ctx, "/debug/pprof/heap?gc=1"); err != nil || status != http.StatusOK {
 		return 0, fmt.Errorf("/debug/pprof/heap: %d, %w", status, err)
 	}

@@ -47,8 +47,8 @@ const batch = 250
 // place is the place of a partition in a document.
 type place struct{ topic, partition int }
 
-// Brokers returns all brokers, the offline ones first.
-func Brokers(d *snapshot.Document) []Broker {
+// countReplicas returns the registered brokers and some offline ones, without whether they can be stopped.
+func countReplicas(d *snapshot.Document, offline []snapshot.Away) map[int32]*Broker {
 	rows := map[int32]*Broker{}
 	for _, b := range d.Brokers {
 		row := &Broker{ID: b.ID, State: Online, Since: b.Since}
@@ -66,7 +66,7 @@ func Brokers(d *snapshot.Document) []Broker {
 	for _, id := range d.Unreadable {
 		rows[id] = &Broker{ID: id, State: Unreadable}
 	}
-	for _, a := range d.OfflineBrokers() {
+	for _, a := range offline {
 		rows[a.ID] = &Broker{ID: a.ID, State: Away, Since: a.Since, ShutDown: a.InOrder}
 	}
 	for _, id := range d.Drained {
@@ -74,13 +74,10 @@ func Brokers(d *snapshot.Document) []Broker {
 			rows[id].Drained = true
 		}
 	}
-	suspected := func(id int32) bool { return rows[id] != nil && rows[id].State == Suspected }
-	risky := map[int32][]place{}
 	for i := range d.Topics {
 		t := &d.Topics[i]
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
-			safe := canLoseAny(d, t, p) && !slices.ContainsFunc(p.Replicas, suspected)
 			for _, id := range p.Replicas {
 				row := rows[id]
 				if row == nil {
@@ -93,7 +90,22 @@ func Brokers(d *snapshot.Document) []Broker {
 				if !p.New && !slices.Contains(p.ISR, id) {
 					row.NotInSync++
 				}
-				if !safe {
+			}
+		}
+	}
+	return rows
+}
+
+// Brokers returns all brokers, the offline ones first.
+func Brokers(d *snapshot.Document) []Broker {
+	rows := countReplicas(d, d.OfflineBrokers())
+	suspected := func(id int32) bool { return rows[id] != nil && rows[id].State == Suspected }
+	risky := map[int32][]place{}
+	for i := range d.Topics {
+		t := &d.Topics[i]
+		for j := range t.Partitions {
+			if p := &t.Partitions[j]; !canLoseAny(d, t, p) || slices.ContainsFunc(p.Replicas, suspected) {
+				for _, id := range p.Replicas {
 					risky[id] = append(risky[id], place{i, j})
 				}
 			}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"baton/explain"
-	"baton/internal/phrase"
 	"baton/snapshot"
 )
 
@@ -14,7 +13,7 @@ import (
 func (s *scan) describe(g *Problem) {
 	switch g.Kind {
 	case Offline:
-		g.Title = g.subject() + g.verb(" has no leader", " have no leader")
+		g.Title = g.subject() + verb(g.Partitions, " has no leader", " have no leader")
 		g.Effect = "Clients cannot write or read."
 		if p := g.first; plain(g.firstTopic, p) && !s.anyInSync(p) {
 			s.describeOffline(g)
@@ -22,17 +21,17 @@ func (s *scan) describe(g *Problem) {
 			s.describeSpecial(g)
 		}
 	case UnderMinISR:
-		g.Title = g.subject() + g.verb(" rejects writes with acks=all", " reject writes with acks=all")
+		g.Title = g.subject() + verb(g.Partitions, " rejects writes with acks=all", " reject writes with acks=all")
 		g.Effect = "Producers with acks=all get errors. Consumers still work."
 		s.describeLagging(g, "writes with acks=all succeed again")
 	case UnderReplicated:
-		g.Title = g.subject() + g.verb(" lacks in-sync replicas", " lack in-sync replicas")
+		g.Title = g.subject() + verb(g.Partitions, " lacks in-sync replicas", " lack in-sync replicas")
 		g.Effect = "Clients notice nothing, but another failure could stop them."
 		s.describeLagging(g, "all replicas are in sync again")
 	case NotPreferred:
-		g.Title = g.subject() + g.verb(" is not led by the preferred leader", " are not led by their preferred leader")
+		g.Title = g.subject() + verb(g.Partitions, " is not led by the preferred leader", " are not led by their preferred leader")
 		g.Effect = "Some brokers have more work than others."
-		g.Cause = "Leadership moved when a broker was offline. The preferred leader is in sync again."
+		g.Cause = "The preferred leader is in sync, and has not been elected yet."
 		g.Solutions = []explain.Action{{Do: "Elect the preferred leaders", Then: "leadership is balanced again", Command: "controller elect preferred --all-topic-partitions"}}
 	}
 }
@@ -69,7 +68,7 @@ func (s *scan) describeOffline(g *Problem) {
 		elect.Then = fmt.Sprintf("loses the records that only %s have; the command first shows how many", where)
 	}
 	if g.Partitions > 1 {
-		elect.Do += ", partition by partition"
+		elect.Command = "controller elect unclean --offline --candidate longest"
 	}
 	g.Solutions = append(g.Solutions, elect)
 }
@@ -145,93 +144,16 @@ func (s *scan) describeLagging(g *Problem, then string) {
 }
 
 // sentence makes a text a sentence.
-func sentence(text string) string { return upper(text) + "." }
+func sentence(text string) string {
+	if text == "" {
+		return ""
+	}
+	return upper(text) + "."
+}
 
 func upper(text string) string {
 	if text == "" {
 		return text
 	}
 	return strings.ToUpper(text[:1]) + text[1:]
-}
-
-// summarize sets the severity, the most important problem and what to do.
-func (r *Report) summarize(d *snapshot.Document, offline []snapshot.Away) {
-	c := &r.Counts
-	var gone []int32
-	for _, a := range offline {
-		gone = append(gone, a.ID)
-	}
-	switch {
-	case c.Offline > 0 && c.UnderMinISR > 0:
-		r.Severity, r.Summary = Critical, fmt.Sprintf("%s no leader, and %s writes with acks=all.", have(c.Offline), reject(c.UnderMinISR))
-	case c.Offline > 0:
-		r.Severity, r.Summary = Critical, fmt.Sprintf("%s no leader.", have(c.Offline))
-	case c.UnderMinISR > 0:
-		r.Severity, r.Summary = Critical, fmt.Sprintf("%s writes with acks=all.", reject(c.UnderMinISR))
-	case len(gone) > 0:
-		r.Severity, r.Summary = Warning, upper(brokerNames(gone))+map[bool]string{true: " is", false: " are"}[len(gone) == 1]+" offline. All partitions accept writes."
-	case c.UnderReplicated > 0:
-		r.Severity, r.Summary = Warning, fmt.Sprintf("%s not all replicas in sync. All partitions accept writes.", have(c.UnderReplicated))
-	default:
-		r.Severity, r.Summary = OK, "No problems: all partitions have a leader, and all replicas are in sync."
-	}
-	if r.Severity != OK {
-		r.Advice = r.advice(d)
-	}
-}
-
-func have(n int) string {
-	if n == 1 {
-		return "1 partition has"
-	}
-	return phrase.Thousands(n) + " partitions have"
-}
-
-func reject(n int) string {
-	if n == 1 {
-		return "1 partition rejects"
-	}
-	return phrase.Thousands(n) + " partitions reject"
-}
-
-// advice says which brokers to start, and whether that solves the worst problems without a loss.
-func (r *Report) advice(d *snapshot.Document) string {
-	var start []int32
-	solved := true
-	for i := range r.Problems {
-		p := &r.Problems[i]
-		if p.Kind != r.Problems[0].Kind {
-			break
-		}
-		gone := slices.DeleteFunc(slices.Clone(p.Brokers), func(id int32) bool { return d.Broker(id) != nil })
-		solved = solved && len(gone) > 0 && len(p.Solutions) > 0 && !p.Solutions[0].Loses
-		for _, id := range gone {
-			if !slices.Contains(start, id) {
-				start = append(start, id)
-			}
-		}
-	}
-	if len(r.Problems) == 0 || len(start) == 0 {
-		if len(r.Problems) > 0 && len(r.Problems[0].Solutions) > 0 {
-			return r.Problems[0].Solutions[0].Do + ": " + r.Problems[0].Solutions[0].Then + "."
-		}
-		return ""
-	}
-	slices.Sort(start)
-	const named = 5
-	text := "Start " + brokerNames(start)
-	if len(start) > named {
-		text = fmt.Sprintf("Start %s and %s", brokerNames(start[:named]), plural(len(start)-named, "more broker"))
-	}
-	if len(start) == 1 {
-		for _, a := range d.Away {
-			if a.ID == start[0] && !a.Since.IsZero() {
-				text += ", which has been offline since " + a.Since.UTC().Format("15:04:05 UTC")
-			}
-		}
-	}
-	if solved && r.Omitted == 0 {
-		return text + ". If the disk is intact, no records are lost."
-	}
-	return text + "."
 }

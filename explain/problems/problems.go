@@ -1,5 +1,5 @@
-// Package problems finds what is wrong with a cluster, groups it by cause, and says what an operator can do about it. It reads a snapshot. The
-// web page and `GET /api/v1/problems` show the result.
+// Package problems finds what is wrong with a cluster, groups it by cause, and says what an operator can do about it. Judge is the one function
+// that does so: the web page, `GET /api/v1/problems`, the commands and the metrics show its result.
 //
 // The package is part of the pure core: no I/O, no clock, no goroutine.
 package problems
@@ -37,35 +37,50 @@ type Severity string
 
 // The severities.
 const (
-	Critical Severity = "critical" // clients get errors
+	Critical Severity = "critical" // clients get errors, records were lost, or no failure can be repaired
 	Warning  Severity = "warning"  // another failure could cause errors
 	OK       Severity = "ok"
 )
 
 // Report lists the problems of a cluster.
 type Report struct {
-	Taken      time.Time           `json:"taken"`      // the time of the cluster state
-	Controller snapshot.Controller `json:"controller"` // the active Baton
-	ClusterID  string              `json:"clusterId,omitempty"`
-	Severity   Severity            `json:"severity"` // critical: clients get errors; warning: another failure could cause errors; ok
-	Summary    string              `json:"summary"`  // the most important problem in one sentence
-	Advice     string              `json:"advice"`   // what to do about it
-	Counts     Counts              `json:"counts"`
-	Problems   []Problem           `json:"problems"`          // by cause, worst first
-	Omitted    int                 `json:"omitted,omitempty"` // problems beyond the limit
-	Doubts     []string            `json:"doubts"`            // why the report may be incomplete or outdated
+	Taken       time.Time           `json:"taken"`      // the time of the cluster state
+	Controller  snapshot.Controller `json:"controller"` // the active Baton
+	ClusterID   string              `json:"clusterId,omitempty"`
+	ClusterName string              `json:"clusterName,omitempty"` // cluster.name
+	// Severity is critical if clients get errors, records were lost or no failure can be repaired; otherwise warning or ok.
+	Severity      Severity          `json:"severity"`
+	Impact        Impact            `json:"impact"`         // client-errors, records-lost, no-repair, unknown, unnoticed or none
+	Headline      string            `json:"headline"`       // the impact in words
+	Summary       string            `json:"summary"`        // the most important problem, in at most 80 characters
+	Advice        string            `json:"advice"`         // the first step, in words
+	Step          *explain.Action   `json:"step,omitempty"` // the same with its command
+	Causes        []Cause           `json:"causes"`         // at most 10, in the order in which to deal with them
+	OmittedCauses int               `json:"omittedCauses,omitempty"`
+	Kinds         map[string]Impact `json:"kinds"`              // of all causes, with their worst impact
+	Counted       bool              `json:"counted"`            // false: the state of brokers and partitions is unknown, and their counts are 0
+	Outdated      bool              `json:"outdated,omitempty"` // that state is the last one before ZooKeeper stopped responding
+	Counts        Counts            `json:"counts"`
+	Brokers       []Load            `json:"brokers"` // by id
+	Control       *Control          `json:"control,omitempty"`
+	Work          []string          `json:"workInProgress"`    // some deletions, reassignments and waits
+	Problems      []Problem         `json:"problems"`          // the partitions by state and by their offline replicas, worst first
+	Omitted       int               `json:"omitted,omitempty"` // problems beyond the limit
+	Doubts        []string          `json:"doubts"`            // why the report may be incomplete or outdated
 }
 
 // Counts has the numbers of partitions and brokers, and of those with problems.
 type Counts struct {
-	Topics          int `json:"topics"`
-	Partitions      int `json:"partitions"`
-	Offline         int `json:"offline"`         // partitions without a leader
-	UnderMinISR     int `json:"underMinIsr"`     // partitions with a leader that reject writes with acks=all
-	UnderReplicated int `json:"underReplicated"` // partitions whose replicas are not all in sync, including the above
-	NotPreferred    int `json:"notPreferred"`    // partitions with another leader than the preferred one
-	Brokers         int `json:"brokers"`         // brokers that are online
-	KnownBrokers    int `json:"knownBrokers"`    // brokers that are online or have replicas
+	Topics          int   `json:"topics"`
+	Partitions      int   `json:"partitions"`
+	Offline         int   `json:"offline"`         // partitions without a leader
+	UnderMinISR     int   `json:"underMinIsr"`     // partitions whose ISR is too small for writes with acks=all
+	RejectWrites    int   `json:"rejectWrites"`    // those of them that have a leader
+	UnderReplicated int   `json:"underReplicated"` // partitions whose replicas are not all in sync
+	NotPreferred    int   `json:"notPreferred"`    // partitions that their preferred leader does not lead
+	Brokers         int   `json:"brokers"`         // brokers that are online
+	KnownBrokers    int   `json:"knownBrokers"`    // brokers that are online or have replicas
+	LostRecords     int64 `json:"lostRecords"`     // at least, in losses that no operator has confirmed
 }
 
 // Problem is a number of partitions with the same problem and the same cause.
@@ -92,16 +107,23 @@ const (
 	maxNames    = 3 // topics in a title
 )
 
-// List returns the problems of a cluster, at most limit of them.
+// List is Judge for a snapshot alone.
 func List(d *snapshot.Document, limit int) Report {
-	r := Report{Taken: d.Taken, Controller: d.Controller, ClusterID: d.ClusterID, Problems: []Problem{}, Doubts: doubts(d)}
-	s := scan{d: d, online: map[int32]bool{}, groups: map[string]*Problem{}, counts: &r.Counts}
+	return Judge(&Facts{Now: d.Taken, ClusterID: d.ClusterID, Cluster: d}, limit)
+}
+
+// scan counts and groups the partitions.
+func (r *Report) scan(f *Facts, limit int) *scan {
+	d, c := f.Cluster, f.Cluster.Counts()
+	r.Controller, r.Doubts = d.Controller, doubts(d)
+	r.Counts = Counts{Partitions: f.Healthy.Partitions, Offline: c.Offline, UnderMinISR: c.UnderMinISR, RejectWrites: c.RejectWrites, UnderReplicated: c.UnderReplicated, NotPreferred: c.NotPreferred}
+	s := &scan{f: f, d: d, online: map[int32]bool{}, groups: map[string]*Problem{}, load: map[int32]*Load{}, damage: map[origin]*damage{}, demands: map[string]*demand{}}
+	s.findBrokers()
 	for _, b := range d.Brokers {
 		s.online[b.ID] = !b.Suspected
 	}
 	r.Counts.Brokers, r.Counts.Topics = len(d.Brokers), len(d.Topics)
-	offline := d.OfflineBrokers()
-	r.Counts.KnownBrokers = len(d.Brokers) + len(d.Unreadable) + len(offline)
+	r.Counts.KnownBrokers = len(d.Brokers) + len(d.Unreadable) + len(d.OfflineBrokers())
 	for i := range d.Topics {
 		t := &d.Topics[i]
 		r.Counts.Partitions += len(t.Partitions)
@@ -124,8 +146,7 @@ func List(d *snapshot.Document, limit int) Report {
 		s.describe(p)
 		r.Problems = append(r.Problems, *p)
 	}
-	r.summarize(d, offline)
-	return r
+	return s
 }
 
 func doubts(d *snapshot.Document) []string {
@@ -141,36 +162,33 @@ func doubts(d *snapshot.Document) []string {
 
 // scan groups the partitions of a document.
 type scan struct {
+	f      *Facts
 	d      *snapshot.Document
 	online map[int32]bool // registered brokers, and whether they accept connections
 	groups map[string]*Problem
-	counts *Counts
-	key    []byte
+	load   map[int32]*Load
+	down   []int32 // brokers that are offline, have probably ended, or are shutting down; ascending
+	// deadInSync: a broker that has probably ended is in the ISR of a partition with a leader.
+	deadInSync bool
+	damage     map[origin]*damage
+	demands    map[string]*demand
+	key        []byte
 }
 
 func (s *scan) partition(t *snapshot.Topic, p *snapshot.Partition) {
-	inSync := len(p.ISR)
-	needed := s.d.NeededISR(t, p)
-	led := !p.New && s.online[p.Leader] && !slices.Contains(p.FailedDirs, p.Leader)
-	short := !p.New && inSync < len(p.Replicas)-len(p.Adding)
-	under := !p.New && inSync < needed
-	if short || under {
-		s.counts.UnderReplicated++
-	}
-	if led && len(p.Replicas) > 0 && p.Leader != p.Replicas[0] && !t.Marked {
-		s.counts.NotPreferred++
+	h := s.d.Health(t, p)
+	s.deadInSync = s.deadInSync || !h.Offline && slices.ContainsFunc(p.ISR, func(id int32) bool { return !s.online[id] })
+	if h.Offline || h.UnderMinISR || h.UnderReplicated {
+		s.blame(t, p, h)
 	}
 	switch {
-	case !led:
-		s.counts.Offline++
+	case h.Offline:
 		s.offline(t, p)
-	case under:
-		s.counts.UnderMinISR++
+	case h.UnderMinISR:
 		s.lagging(UnderMinISR, t, p)
-	case short:
+	case h.UnderReplicated:
 		s.lagging(UnderReplicated, t, p)
-	case len(p.Replicas) > 0 && p.Leader != p.Replicas[0] && !t.Marked && slices.Contains(p.ISR, p.Replicas[0]) && s.accepts(p, p.Replicas[0]) &&
-		!slices.Contains(s.d.Drained, p.Replicas[0]):
+	case h.NotPreferred && slices.Contains(p.ISR, p.Replicas[0]) && s.accepts(p, p.Replicas[0]) && !slices.Contains(s.d.Drained, p.Replicas[0]):
 		s.key = append(s.key[:0], NotPreferred...)
 		s.add(NotPreferred, t, p)
 	}
@@ -192,7 +210,7 @@ func (s *scan) offline(t *snapshot.Topic, p *snapshot.Partition) {
 	s.key = append(s.key[:0], Offline...)
 	if !plain(t, p) || s.anyInSync(p) {
 		// The explanation of the first partition applies to those with the same flags only.
-		s.key = fmt.Appendf(s.key, " special %t %t %t %t %s", p.New, p.LostRecords, p.Unreadable != "", p.Rescue != nil && p.Rescue.Comparing, t.Held)
+		s.key = fmt.Appendf(s.key, " special %t %t %t %t %s", p.New, p.LostRecords, p.Unreadable != "", comparing(p), t.Held)
 		if t.Recovery != nil {
 			s.key = append(s.key, t.Recovery.Value...)
 		}
@@ -211,7 +229,7 @@ func (s *scan) offline(t *snapshot.Topic, p *snapshot.Partition) {
 
 // plain reports whether a partition without a leader waits for its in-sync replicas or an operator, and for nothing else.
 func plain(t *snapshot.Topic, p *snapshot.Partition) bool {
-	return !p.New && !p.LostRecords && p.Unreadable == "" && t.Held == "" && (p.Rescue == nil || !p.Rescue.Comparing) && !t.Unclean.Value && t.Recovery == nil
+	return !p.New && !p.LostRecords && p.Unreadable == "" && t.Held == "" && !comparing(p) && !t.Unclean.Value && t.Recovery == nil
 }
 
 // candidates reports whether a replica that is not in sync is online.
@@ -294,8 +312,8 @@ func (p *Problem) subject() string {
 }
 
 // verb returns the singular or the plural form.
-func (p *Problem) verb(one, many string) string {
-	if p.Partitions == 1 {
+func verb(n int, one, many string) string {
+	if n == 1 {
 		return one
 	}
 	return many

@@ -78,11 +78,11 @@ func TestList(t *testing.T) {
 	}
 	stop(d, 2)
 	r := List(d, 10)
-	if want := (Counts{Topics: 4, Partitions: 6, Offline: 2, UnderMinISR: 2, UnderReplicated: 4, NotPreferred: 2, Brokers: 3, KnownBrokers: 4}); r.Counts != want {
+	if want := (Counts{Topics: 4, Partitions: 6, Offline: 2, UnderMinISR: 2, RejectWrites: 2, UnderReplicated: 4, NotPreferred: 4, Brokers: 3, KnownBrokers: 4}); r.Counts != want {
 		t.Errorf("counts %+v, want %+v", r.Counts, want)
 	}
-	if r.Severity != Critical || r.Summary != "2 partitions have no leader, and 2 partitions reject writes with acks=all." ||
-		r.Advice != "Start broker 2, which has been offline since 07:38:09 UTC. If the disk is intact, no records are lost." {
+	if r.Severity != Critical || r.Summary != "Broker 2 is offline, and 2 partitions have no leader." ||
+		r.Advice != "Start broker 2. Then 2 partitions have a leader again. If its disk is intact, no records are lost." {
 		t.Errorf("%s: %s %s", r.Severity, r.Summary, r.Advice)
 	}
 	var got []string
@@ -99,7 +99,7 @@ func TestList(t *testing.T) {
 		"audit-0 has no leader. The only replica is on broker 2, which is offline. | Start broker 2: loses nothing",
 		"2 partitions of orders reject writes with acks=all. Replicas are on broker 2, which is offline. | Start broker 2: writes with acks=all succeed again when it has caught up",
 		"payments-0 lacks in-sync replicas. Replicas are on broker 2, which is offline. | Start broker 2: all replicas are in sync again when it has caught up",
-		"orders-2 is not led by the preferred leader. Leadership moved when a broker was offline. The preferred leader is in sync again. | " +
+		"orders-2 is not led by the preferred leader. The preferred leader is in sync, and has not been elected yet. | " +
 			"Elect the preferred leaders: leadership is balanced again controller elect preferred --all-topic-partitions",
 	}
 	if !slices.Equal(got, want) {
@@ -161,7 +161,7 @@ func TestSuspectedBroker(t *testing.T) {
 	}
 	d.Brokers[1].Suspected = true
 	r := List(d, 10)
-	if want := (Counts{Topics: 4, Partitions: 5, Offline: 3, UnderReplicated: 2, NotPreferred: 1, Brokers: 4, KnownBrokers: 4}); r.Counts != want || r.Severity != Critical {
+	if want := (Counts{Topics: 4, Partitions: 5, Offline: 3, UnderReplicated: 2, NotPreferred: 2, Brokers: 4, KnownBrokers: 4}); r.Counts != want || r.Severity != Critical {
 		t.Errorf("%s: counts %+v, want %+v", r.Severity, r.Counts, want)
 	}
 	var got []string
@@ -197,6 +197,10 @@ func TestNoProblems(t *testing.T) {
 		t.Errorf("the only topic is being deleted: %+v", r)
 	}
 	d.Topics = nil
+	if r := List(d, 10); r.Severity != Warning {
+		t.Errorf("broker 3 has failed, and has no replicas: %+v", r)
+	}
+	d.Away[0].InOrder, d.Taken = true, d.Taken.Add(time.Hour)
 	if r := List(d, 10); r.Severity != OK || r.Counts.KnownBrokers != 2 || len(Brokers(d)) != 2 {
 		t.Errorf("broker 3 was removed from the cluster: %+v", r)
 	}

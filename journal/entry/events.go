@@ -3,6 +3,7 @@ package entry
 import (
 	"cmp"
 	"fmt"
+	"hash/maphash"
 	"slices"
 	"strings"
 	"time"
@@ -51,7 +52,10 @@ const (
 
 // Events combines entries, and returns the newest events first. The entries may have Alike rows, so Parse is not necessary. Requests to brokers
 // and their responses are ignored.
-func Events(entries []Entry) []Event {
+func Events(entries []Entry) []Event { return newestEvents(entries, 0) }
+
+// newestEvents is Events up to a limit. Zero is no limit.
+func newestEvents(entries []Entry, limit int) []Event {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, byTime)
 	g := grouper{open: map[string]*event{}, suspected: map[string]*event{}, writes: map[string][]writeRef{}}
@@ -60,7 +64,7 @@ func Events(entries []Entry) []Event {
 	}
 	out := make([]Event, 0, len(g.all))
 	for _, e := range slices.Backward(g.all) {
-		if e.rows > 0 || e.always {
+		if (e.rows > 0 || e.always) && (limit <= 0 || len(out) < limit) {
 			out = append(out, e.finish())
 		}
 	}
@@ -77,7 +81,7 @@ type grouper struct {
 }
 
 // change is what a decision does to a partition.
-type change int
+type change uint8
 
 const (
 	newLeader   change = iota // another leader
@@ -98,8 +102,9 @@ type event struct {
 	brokers []int32  // which verb applies to
 	causes  []string // texts of notes that say no more than the event
 	rows    int
-	changes [changeCount]int
-	unclean int // of newLeader and leaderAgain: elected from outside the ISR
+	decided []partitionChange // in the order of time
+	changes [changeCount]int  // of partitions; see countPartitions
+	unclean int               // of newLeader and leaderAgain: elected from outside the ISR
 	topics  map[string]*newPartitions
 	reason  string // of rejections
 	took    string // from the end of a broker until its partitions had new leaders
@@ -119,6 +124,14 @@ type writeRef struct {
 	event   *event
 	change  change
 	unclean bool
+	index   int // in event.decided
+}
+
+// partitionChange is one decision of an event.
+type partitionChange struct {
+	partition       uint64 // a hash of its name, because an event can have a million
+	change          change
+	unclean, failed bool
 }
 
 func (e *Entry) id() string { return fmt.Sprintf("%s/%d", e.Origin, e.Seq) }
@@ -213,8 +226,9 @@ func (g *grouper) decided(e *Entry) {
 			return nil // damaged
 		}
 		for _, r := range refs[index] {
-			r.write = write
-			r.count(1)
+			r.write, r.index = write, len(r.event.decided)
+			r.event.decided = append(r.event.decided, partitionChange{partition: maphash.String(nameSeed, name), change: r.change, unclean: r.unclean})
+			r.event.rows++
 			if r.change == created {
 				r.event.created(name)
 			}
@@ -231,11 +245,22 @@ func (g *grouper) decided(e *Entry) {
 	slices.SortStableFunc(g.writes[journal][before:], func(a, b writeRef) int { return cmp.Compare(a.write, b.write) })
 }
 
-func (r writeRef) count(n int) {
-	r.event.changes[r.change] += n
-	r.event.rows += n
-	if r.unclean {
-		r.event.unclean += n
+var nameSeed = maphash.MakeSeed()
+
+// countPartitions counts each partition once: by the last change of its leader, or else of its ISR.
+func (e *event) countPartitions() {
+	weight := [changeCount]int{newLeader: 2, leaderAgain: 2, noLeader: 2, smallerISR: 1, largerISR: 1}
+	last := make(map[uint64]partitionChange, len(e.decided))
+	for _, d := range e.decided {
+		if before, ok := last[d.partition]; !d.failed && (!ok || weight[d.change] >= weight[before.change]) {
+			d.unclean = d.unclean || before.unclean
+			last[d.partition] = d
+		}
+	}
+	for _, d := range last {
+		if e.changes[d.change]++; d.unclean {
+			e.unclean++
+		}
 	}
 }
 
@@ -270,7 +295,7 @@ func (g *grouper) isrChanged(e *Entry, d *Decision) (out []writeRef) {
 	add := func(ids, without []int32, verb string, c change) {
 		for _, id := range ids {
 			if !slices.Contains(without, id) {
-				ev := g.event(e, fmt.Sprintf("%s %d", verb, id), EventISR, eventGap)
+				ev := g.event(e, isrKey(e, verb, id), EventISR, eventGap)
 				ev.verb, ev.brokers = verb, []int32{id}
 				out = append(out, writeRef{event: ev, change: c})
 			}
@@ -338,12 +363,19 @@ func (g *grouper) news(e *Entry, text string) *event {
 				}
 			}
 		}
+		delete(g.open, isrKey(e, joined, id))
+		delete(g.open, isrKey(e, removed, id))
 		g.open[newsKey(verb, id)] = ev
 	}
 	return ev
 }
 
 func newsKey(verb string, broker int32) string { return fmt.Sprintf("%s %d", verb, broker) }
+
+// isrKey has the controller epoch, because no controller sees the brokers fail when everything fails at once.
+func isrKey(e *Entry, verb string, broker int32) string {
+	return fmt.Sprintf("%s %d %d", verb, broker, e.Epoch)
+}
 
 // with adds brokers to an event.
 func (e *event) with(verb string, ids []int32) *event {
@@ -372,7 +404,8 @@ func (g *grouper) learned(e *Entry) {
 		}
 		i, _ := slices.BinarySearchFunc(refs, write, func(r writeRef, write uint64) int { return cmp.Compare(r.write, write) })
 		for ; i < len(refs) && refs[i].write == write; i++ {
-			refs[i].count(-1)
+			refs[i].event.decided[refs[i].index].failed = true
+			refs[i].event.rows--
 		}
 		return nil
 	}
@@ -452,9 +485,5 @@ type EventList struct {
 
 // EventsOf combines the entries of an answer, and returns the newest events up to a limit. Zero is no limit.
 func EventsOf(a Answer, limit int) EventList {
-	l := EventList{Events: Events(a.Entries), Journals: a.Journals, Unreached: a.Unreached, Missing: a.Missing, Gone: a.Gone}
-	if limit > 0 && len(l.Events) > limit {
-		l.Events = l.Events[:limit]
-	}
-	return l
+	return EventList{Events: newestEvents(a.Entries, limit), Journals: a.Journals, Unreached: a.Unreached, Missing: a.Missing, Gone: a.Gone}
 }

@@ -105,7 +105,7 @@ func TestOneCauseIsOneEvent(t *testing.T) {
 	r.note("leader-log", "single-0", "single-0: the log of the former leader 2 ended at 0 (its log 4.1 s before)")
 	r.note("timed", "", "broker_lost: 91 writes")
 	r.after(time.Second)
-	r.add(OfOutcomes(4, []planner.Learned{{Seq: 1}, {Seq: conflict + 1, What: planner.Conflict}, {Seq: conflict + 2, What: planner.Conflict}})...)
+	r.add(OfOutcomes(4, []planner.Learned{{Seq: 1}, {Seq: conflict, What: planner.Conflict}, {Seq: conflict + 1, What: planner.Conflict}})...)
 	r.decide(2, "late", because(offline, moved(3, 3, isr.Set{3, 2}, isr.Set{3}))) // decided again
 	r.want("Baton 1 (one) claimed /controller: no active controller",
 		"broker 2 is offline: 1,397 partitions have a new leader, 2 have none, 3 have a smaller ISR")
@@ -251,4 +251,25 @@ func TestUncleanElectionOfTheLeader(t *testing.T) {
 	unclean.Strategy = partition.Unclean
 	r.decide(1, "orders", unclean)
 	r.want("broker 7 registered: 1 partition has a new leader epoch")
+}
+
+// An event counts partitions, not their changes, and does not go on over a restart of its broker.
+func TestEventsCountPartitions(t *testing.T) {
+	r := record(t)
+	join := moved(1, 1, isr.Set{1}, isr.Set{1, 3})
+	join.Strategy = planner.ISRChange
+	r.decide(43, "orders", join)
+	r.after(time.Second)
+	r.decide(8, "orders", because("broker 2 is offline", moved(2, 3, isr.Set{2, 3}, isr.Set{3})))
+	r.decide(13, "orders", because("broker 3 is offline", moved(3, -1, isr.Set{3}, isr.Set{3})))
+	r.after(time.Second)
+	r.decide(26, "orders", join)
+	var got []string
+	for _, e := range Events(r.entries) {
+		got = append(got, e.Text)
+	}
+	want := []string{"broker 3 joined the ISR of 26 partitions", "brokers 2 and 3 are offline: 13 partitions have no leader", "broker 3 joined the ISR of 43 partitions"}
+	if !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
 }

@@ -40,6 +40,7 @@ func brokerNews(text string) (verb string, ids []int32) {
 
 // finish returns the event with its text.
 func (e *event) finish() Event {
+	e.countPartitions()
 	out := e.Event
 	out.Entries = max(e.rows, 1)
 	effects := strings.Join(e.effects(), ", ")

@@ -5,6 +5,21 @@
 groups:
   - name: baton
     rules:
+      # These two say what the web page and `controller status` say. The others are for single numbers.
+      - alert: BatonVerdictCritical
+        expr: baton_verdict == 2
+        for: 1m
+        labels: {severity: critical}
+        annotations: &verdict
+          summary: '{{ with printf "baton_verdict_info{instance=%q}" $labels.instance | query }}{{ first . | label "verdict_summary" }}{{ end }}'
+          description: '{{ with printf "baton_verdict_info{instance=%q}" $labels.instance | query }}{{ first . | label "verdict_advice" }}{{ end }}'
+
+      - alert: BatonVerdictWarning
+        expr: baton_verdict == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations: *verdict
+
       - alert: BatonNoActiveController
         expr: |
           sum without (instance, pod) (
@@ -24,7 +39,7 @@ groups:
         annotations:
           summary: A broker is the controller, and no longer a Baton.
           description: >-
-            This is so after the only Baton has restarted, or could not work with the brokers. `controller status` says why. Run `controller takeover`.
+            Baton has failed several times, or cannot work with the brokers. `controller status` says why. Run `controller takeover`.
 
       - alert: BatonSeveralActiveControllers
         expr: |

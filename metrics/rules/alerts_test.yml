@@ -132,3 +132,24 @@ tests:
       - {series: 'baton_reassigning_partitions{instance="baton1"}', values: '9x50 8x50 7x50 6x50'}
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 190m, exp_samples: []}
+
+  - name: the alerts have the words of the verdict, and go on when these change
+    interval: 1m
+    input_series:
+      - {series: 'baton_verdict{instance="baton1"}', values: '2x9 1x30'}
+      - {series: 'baton_verdict_info{instance="baton1", verdict_summary="ledger-0 has no leader.", verdict_advice="Start broker 2."}', values: '1x4 stale'}
+      - {series: 'baton_verdict_info{instance="baton1", verdict_summary="Broker 3 is offline.", verdict_advice="Start broker 3."}', values: '_x5 1x35'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: BatonVerdictCritical
+        exp_alerts:
+          - {exp_labels: {severity: critical, instance: baton1}, exp_annotations: {summary: ledger-0 has no leader., description: Start broker 2.}}
+      - eval_time: 5m
+        alertname: BatonVerdictCritical
+        exp_alerts:
+          - {exp_labels: {severity: critical, instance: baton1}, exp_annotations: {summary: Broker 3 is offline., description: Start broker 3.}}
+      - {eval_time: 20m, alertname: BatonVerdictWarning, exp_alerts: []}
+      - eval_time: 30m
+        alertname: BatonVerdictWarning
+        exp_alerts:
+          - {exp_labels: {severity: warning, instance: baton1}, exp_annotations: {summary: Broker 3 is offline., description: Start broker 3.}}

@@ -1,0 +1,79 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+)
+
+// Paths of the commands for many partitions.
+const (
+	PathMeasureMany    = "/api/v1/measure-many"
+	PathElectMany      = "/api/v1/elect-many"
+	PathElectPreferred = "/api/v1/elect-preferred"
+)
+
+// MaxElections is how many partitions one of these commands may name.
+const MaxElections = 1000
+
+// BulkElector is a Node that elects leaders for many partitions at once. Results are in the order of the arguments.
+type BulkElector interface {
+	// MeasureMany is Measure without the logs' leader epochs. Why a partition cannot get a leader is among its doubts.
+	MeasureMany(ctx context.Context, questions []Question) ([]Measurement, error)
+	ElectMany(ctx context.Context, choices []Choice, req Request) ([]Outcome, error)
+	// ElectPreferred works with any active controller. It ignores Question.Candidate.
+	ElectPreferred(ctx context.Context, partitions []Question, req Request) ([]Outcome, error)
+}
+
+// Outcome is the result of one of many elections.
+type Outcome struct {
+	Error   string `json:"error,omitempty"` // the name of Kafka's error code; absent: the partition has a new leader
+	Message string `json:"message,omitempty"`
+}
+
+// bulk runs a command for a list of partitions.
+func (s *Server) bulk(w http.ResponseWriter, r *http.Request, name string, do func(context.Context, BulkElector, body) (any, error)) {
+	s.command(w, r, name, func(ctx context.Context, b body, _ func(string)) (any, error) {
+		n, err := nodeAs[BulkElector](s)
+		if err != nil {
+			return nil, err
+		}
+		if count := len(b.Questions) + len(b.Choices); count == 0 || count > MaxElections {
+			return nil, Usage("the body names %d partitions: expected 1 to %d", count, MaxElections)
+		}
+		return do(ctx, n, b)
+	})
+}
+
+func (s *Server) measureMany(w http.ResponseWriter, r *http.Request) {
+	s.bulk(w, r, "measure", func(ctx context.Context, n BulkElector, b body) (any, error) { return n.MeasureMany(ctx, b.Questions) })
+}
+
+func (s *Server) electMany(w http.ResponseWriter, r *http.Request) {
+	s.bulk(w, r, "elect", func(ctx context.Context, n BulkElector, b body) (any, error) {
+		return n.ElectMany(ctx, b.Choices, b.Request)
+	})
+}
+
+func (s *Server) electPreferred(w http.ResponseWriter, r *http.Request) {
+	s.bulk(w, r, "elect", func(ctx context.Context, n BulkElector, b body) (any, error) {
+		return n.ElectPreferred(ctx, b.Questions, b.Request)
+	})
+}
+
+// MeasureMany runs the command.
+func (c *Client) MeasureMany(ctx context.Context, questions []Question, req Request) (out []Measurement, err error) {
+	err = c.command(ctx, PathMeasureMany, body{Request: req, Questions: questions}, nil, &out)
+	return out, err
+}
+
+// ElectMany runs the command.
+func (c *Client) ElectMany(ctx context.Context, choices []Choice, req Request) (out []Outcome, err error) {
+	err = c.command(ctx, PathElectMany, body{Request: req, Choices: choices}, nil, &out)
+	return out, err
+}
+
+// ElectPreferred runs the command.
+func (c *Client) ElectPreferred(ctx context.Context, partitions []Question, req Request) (out []Outcome, err error) {
+	err = c.command(ctx, PathElectPreferred, body{Request: req, Questions: partitions}, nil, &out)
+	return out, err
+}

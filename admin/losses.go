@@ -1,0 +1,70 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"baton/explain/problems"
+)
+
+// Paths for losses of records.
+const (
+	PathLosses      = "/api/v1/losses"
+	PathConfirmLoss = "/api/v1/confirm-loss"
+)
+
+// Losses are losses of records that no operator has confirmed.
+type Losses struct {
+	Losses []problems.Loss `json:"losses"` // oldest first
+	// Incomplete: there were more, which only the journal has.
+	Incomplete bool `json:"incomplete,omitempty"`
+}
+
+// LossKeeper is a Node that keeps losses until an operator confirms them.
+type LossKeeper interface {
+	Losses(ctx context.Context) (Losses, error)
+	// ConfirmLosses forgets the losses that an operator has seen, unless they have turned out to be larger.
+	ConfirmLosses(ctx context.Context, shown Losses, req Request) error
+}
+
+// nodeAs returns the node as one of the interfaces that not every Node has.
+func nodeAs[T any](s *Server) (T, error) {
+	n, ok := s.node.(T)
+	if !ok {
+		return n, Refused("this Baton does not support the request")
+	}
+	return n, nil
+}
+
+func (s *Server) losses(w http.ResponseWriter, r *http.Request) {
+	answer(w, r, func(ctx context.Context) (Losses, error) {
+		n, err := nodeAs[LossKeeper](s)
+		if err != nil {
+			return Losses{}, err
+		}
+		return n.Losses(ctx)
+	})
+}
+
+func (s *Server) confirmLoss(w http.ResponseWriter, r *http.Request) {
+	s.command(w, r, "confirm-loss", func(ctx context.Context, b body, _ func(string)) (any, error) {
+		n, err := nodeAs[LossKeeper](s)
+		if err != nil {
+			return nil, err
+		}
+		if b.Confirm == nil {
+			return nil, Usage("confirm: expected losses as %s returns them", PathLosses)
+		}
+		return nil, n.ConfirmLosses(ctx, *b.Confirm, b.Request)
+	})
+}
+
+// Losses returns the losses that no operator has confirmed.
+func (c *Client) Losses(ctx context.Context) (Losses, error) {
+	return fetch[Losses](ctx, c, PathLosses)
+}
+
+// ConfirmLosses runs the command.
+func (c *Client) ConfirmLosses(ctx context.Context, shown Losses, req Request) error {
+	return c.command(ctx, PathConfirmLoss, body{Request: req, Confirm: &shown}, nil, nil)
+}

@@ -1,0 +1,334 @@
+'use strict';
+
+// Times in milliseconds.
+const POLL = 3000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000;
+const MAX_EVENTS = 50, MAX_PARTITIONS = 20, FEW_BROKERS = 24;
+
+// Drawing. Texts only ever become text nodes, so no name is taken for HTML.
+
+const byId = id => document.getElementById(id);
+const nodes = content => content.flat(Infinity).filter(c => c || c === 0);
+
+// el('p.dim', {title: 'x'}, 'text') makes an element. The attributes are optional.
+function el(selector, ...content) {
+  const [tag, ...classes] = selector.split('.'), e = document.createElement(tag);
+  if (classes.length) e.className = classes.join(' ');
+  if (content[0]?.constructor === Object) for (const [name, value] of Object.entries(content.shift())) e.setAttribute(name, value);
+  e.append(...nodes(content));
+  return e;
+}
+
+// patch changes only what differs, so that selected text, the focus and opened details stay.
+function patch(parent, wanted) {
+  const kind = n => n.nodeName + ' ' + (n.dataset?.key ?? n.classList?.[0] ?? '');
+  const old = [...parent.childNodes];
+  const pairs = wanted.map(next => {
+    const i = old.findIndex(n => kind(n) === kind(next));
+    return [i < 0 ? next : old.splice(i, 1)[0], next];
+  });
+  old.forEach(n => n.remove());
+  pairs.forEach(([node, next], i) => {
+    if (parent.childNodes[i] !== node) parent.insertBefore(node, parent.childNodes[i] ?? null);
+    if (node === next) return;
+    if (node.nodeType === Node.TEXT_NODE) {
+      if (node.data !== next.data) node.data = next.data;
+      return;
+    }
+    for (const name of node.getAttributeNames()) if (!next.hasAttribute(name) && name !== 'open' && name !== 'style') node.removeAttribute(name);
+    for (const { name, value } of next.attributes) if (node.getAttribute(name) !== value) node.setAttribute(name, value);
+    patch(node, [...next.childNodes]);
+  });
+}
+
+function draw(id, ...content) {
+  const part = byId(id), wanted = nodes(content);
+  part.hidden = !wanted.length;
+  patch(part, wanted);
+  for (const e of part.querySelectorAll('[data-n]')) e.style.setProperty('--n', e.dataset.n); // the content policy forbids style attributes
+}
+
+const number = n => n.toLocaleString('en-US');
+const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? '' : 's'}`;
+const sentence = text => text ? text[0].toUpperCase() + text.slice(1) + '. ' : '';
+const clock = time => new Date(time).toISOString().slice(11, 19);
+const day = time => new Date(time).toUTCString().slice(5, 11);
+
+function duration(ms) {
+  const s = Math.max(0, Math.floor(ms / 1000));
+  if (s < 120) return s + ' s';
+  if (s < 7200) return Math.floor(s / 60) + ' min';
+  return s < 172800 ? Math.floor(s / 3600) + ' hours' : Math.floor(s / 86400) + ' days';
+}
+
+// Data. Each source asks for itself, so that a slow one delays no other.
+
+async function get(path) {
+  const response = await fetch('api/v1/' + path, { cache: 'no-store', signal: AbortSignal.timeout(path.startsWith('problems') ? LOST : TIMEOUT) });
+  const body = await response.json().catch(() => ({ error: 'invalid response, HTTP status ' + response.status }));
+  if (!response.ok || body.error) throw Object.assign(new Error(body.error), { status: response.status });
+  return body;
+}
+
+// A Source has the answer to one question. It drops the answer as soon as the question changes.
+class Source {
+  constructor(question, load, pause) { Object.assign(this, { question, load, pause, asked: 0, answered: 0, took: 0 }); }
+
+  poll(now) {
+    const question = this.question();
+    if (question !== this.current) Object.assign(this, { current: question, value: null, error: null, asked: 0 });
+    if (question && !this.busy && (now || Math.abs(Date.now() - this.asked) >= this.pause(this.took))) this.ask(question);
+  }
+
+  async ask(question) {
+    const begun = this.asked = Date.now();
+    this.busy = true;
+    const result = await this.load().then(value => ({ value, error: null, answered: Date.now() }), error => ({ error }));
+    Object.assign(this, { busy: false, took: Date.now() - begun }, question === this.current && result);
+    update();
+  }
+}
+
+const view = { broker: null, measure: 'leaders', events: 10, copied: null };
+
+// Questions that cost more in a large cluster are repeated less often, but at once when the cluster changes.
+const thrifty = took => Math.min(Math.max(POLL, 100 * took), 120000);
+let clusterState = '';
+const about = what => !document.hidden && what && what + ' ' + clusterState;
+
+function explained() {
+  try { return decodeURIComponent(location.hash.slice(1)); } catch { return location.hash.slice(1); }
+}
+
+async function explain(name) {
+  const [, topic, partition] = name.match(/^(.+)-(\d+)$/) ?? [];
+  const whole = () => get(`explain/${encodeURIComponent(name)}?limit=${MAX_PARTITIONS + 1}`);
+  if (!topic) return whole();
+  return get(`explain/${encodeURIComponent(topic)}/${partition}`).catch(error => whole().catch(() => Promise.reject(error))); // a topic's name can end in a number
+}
+
+const isDown = b => b.state === 'offline' || b.state === 'suspected';
+const selected = () => report.value?.brokers.find(b => b.id === view.broker);
+
+const report = new Source(() => 'all', () => get('problems?limit=0'), () => document.hidden ? POLL_HIDDEN : POLL);
+const events = new Source(() => 'all', () => get('events?limit=' + MAX_EVENTS), thrifty);
+const explanation = new Source(() => about(explained()), () => explain(explained()), thrifty);
+const failure = new Source(() => about(selected() && !isDown(selected()) && 'broker ' + view.broker),
+  () => Promise.all([get('can-stop/' + view.broker), get('whatif?limit=0&fail=' + view.broker)]), thrifty);
+
+const opened = Date.now();
+const silence = () => Date.now() - (report.answered || opened);
+// Ages count from Baton's clock, because that of the browser may be wrong.
+const batonTime = () => report.value ? Date.parse(report.value.taken) + silence() : Date.now();
+const age = since => duration(batonTime() - Date.parse(since));
+
+// A hidden tab asks less often, so there only a request without an answer counts.
+function isStale() {
+  if (!report.value) return true;
+  return silence() > LOST && (!document.hidden || !!report.error);
+}
+
+// The parts of the page.
+
+const title = (text, ...more) => el('h2', el('span', text), more);
+const link = name => el('a', { href: '#' + encodeURIComponent(name), 'data-key': name }, name);
+const batonName = b => /^https?:\/\//.test(b.page) && !b.offlineSince ? el('a', { href: b.page }, b.name) : el('b', b.name);
+
+function command(text) {
+  return text && el('div.command', el('code', text), el('button', { 'data-copy': text, 'aria-label': 'copy ' + text }, view.copied === text ? 'copied' : 'copy'));
+}
+
+// A command that loses records is folded below the words that say when it is needed.
+function step(s) {
+  if (s.loses && s.command) return el('details.loses', { 'data-key': s.do }, el('summary', sentence(s.do)), el('div.step', el('b.bad', 'This loses records. '), sentence(s.then), command(s.command)));
+  return el('div.step', el('b', sentence(s.do)), el(s.loses ? 'span.bad' : 'span', sentence(s.then)), command(s.command));
+}
+
+const SIGNS = { critical: ['✕', '#a5211b'], warning: ['!', '#d68000'], unknown: ['?', '#566274'], ok: ['✓', '#1b6c40'] };
+
+function drawVerdict(r) {
+  const stale = isStale(), level = stale || r.impact === 'unknown' ? 'unknown' : r.severity, [sign, color] = SIGNS[level];
+  const name = r?.clusterName || r?.clusterId || 'Kafka';
+  draw('verdict', el('div.verdict.' + level, el('span.sign', { 'aria-hidden': true }, sign), el('div', stale ? noVerdict(r) : [
+    el('p.headline', r.headline), el('h1', r.summary),
+    r.step ? [el('p', el('b', sentence(r.step.do)), sentence(r.step.then)), command(r.step.command)] : el('p', 'Nothing to do.', r.controller.watching && ' Baton only watches.'),
+  ])));
+  const late = silence() > LATE;
+  draw('head', el('b', name), r?.control?.active && el('span.dim', 'controller: ' + r.control.active),
+    r && el(late ? 'time.bad' : 'time', clock(r.taken) + ' UTC', late && `, ${duration(silence())} old`));
+  const tab = `${level === 'ok' ? '' : sign + ' '}${name} · Baton`;
+  if (document.title !== tab) {
+    document.title = tab;
+    byId('icon').href = 'data:image/svg+xml,' + encodeURIComponent(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16"><circle cx="8" cy="8" r="8" fill="${color}"/>` +
+      `<text x="8" y="12" font-size="12" text-anchor="middle" fill="#fff">${sign}</text></svg>`);
+  }
+  document.body.className = stale ? 'stale' : r.outdated ? 'outdated' : '';
+}
+
+function noVerdict(r) {
+  const waits = !report.error && Date.now() - report.asked < LATE;
+  const batons = r?.control?.batons.filter(b => b.page && !b.offlineSince && b.page !== location.origin + '/') ?? [];
+  return [el('p.headline', 'Unknown'), el('h1', waits ? 'Waiting for Baton…' : 'This page has no connection to its Baton.'),
+    el('p', report.error?.status && sentence(report.error.message), r && `Everything below is from ${clock(r.taken)} UTC. `,
+      batons.length > 0 && el('b', 'Open the page of ', batons.map((b, i) => [i > 0 && ' or ', batonName(b)]), '.'))];
+}
+
+const EFFECTS = [['offline', 'stopped', 'without a leader'], ['unconfirmed', 'stopped', 'without a confirmed leader'],
+  ['rejectWrites', 'rejecting', 'without writes with acks=all'], ['underReplicated', 'lacking', 'under-replicated']];
+
+function effects(of, all) {
+  const parts = EFFECTS.filter(([key]) => of[key]).map(([key, look, text]) => [of[key], 'i.' + look, text]);
+  const rest = all - parts.reduce((sum, [n]) => sum + n, 0);
+  if (rest > 0) parts.push([rest, 'i', 'not affected']);
+  return el('div.effects', el('div.shares', parts.map(([n, look]) => el(look, { 'data-n': n }))),
+    el('div.legend', parts.map(([n, look, text], i) => el('span', el(look), el('b', i ? number(n) : count(n, 'partition')), ' ' + text))));
+}
+
+function startOrder(gains) {
+  const most = Math.max(1, ...gains.map(g => g.leaders + g.writes));
+  const gain = g => [g.leaders && count(g.leaders, 'leader'), g.writes && 'writes to ' + count(g.writes, 'partition')].filter(Boolean).join(', ') || 'replicas';
+  return el('div.order', el('p', 'Start them in this order. Each one brings back:'), el('div.gains', gains.map(g => [
+    el('span', el('b', 'Broker ' + g.broker), g.host && ' on ' + g.host), el('i', { 'data-n': 100 * (g.leaders + g.writes) / most }), el('span', gain(g))])));
+}
+
+function drawCauses(r) {
+  const card = (c, i) => el('article', { 'data-key': c.kind },
+    el('h3', c.title, c.since && el('span.dim', c.kind === 'records-lost' || c.kind === 'alarm' ? ` ${age(c.since)} ago` : ' for ' + age(c.since))),
+    c.effects && effects(c.effects, r.counts.partitions), c.details.map(text => el('p', text)), c.start?.length > 1 && startOrder(c.start),
+    c.examples && el('p.names', 'Explain: ', c.examples.map(name => [link(name), ' '])), c.steps.slice(i ? 0 : 1).map(step)); // the verdict has the first step
+  const doubts = r.outdated ? [] : r.doubts;
+  draw('causes', r.causes.length + doubts.length > 0 && [title('What to do'), r.causes.map(card), r.omittedCauses && el('p', `and ${r.omittedCauses} more`), doubts.map(d => el('p.bad', sentence(d)))]);
+  draw('work', r.workInProgress.length > 0 && [title('In progress'), el('ul', r.workInProgress.map(text => el('li', text)))]);
+}
+
+function describeBroker(b) {
+  const state = isDown(b) ? (b.state === 'suspected' ? 'refuses connections' : 'offline') + (b.since ? ' for ' + age(b.since) : '') : b.state;
+  return [b.host, b.rack && 'rack ' + b.rack, state].filter(Boolean).join(', ') + `. ${count(b.leaders, 'leader')}, ${count(b.replicas, 'replica')}.`;
+}
+
+function aboutBroker(b, r) {
+  if (!b) return el('p.dim', 'Select a broker: where is it, and can it be stopped?');
+  const head = el('p', el('b', `Broker ${b.id}: `), describeBroker(b));
+  if (isDown(b)) return head;
+  if (isStale() || Object.values(r.kinds).includes('no-repair')) return [head, el('p.bad', 'Do not stop it now.')];
+  if (failure.error || !failure.value) return [head, el('p.dim', sentence(failure.error?.message) || 'Asking whether it can be stopped…')];
+  const [stop, { totals }] = failure.value;
+  const results = [[totals.uncleanElections, 'lose records'], [totals.offline, 'go offline'], [totals.underMinIsr, 'reject writes with acks=all'], [totals.leaderMoves, 'get another leader']];
+  return [head, stop.ok ? el('p', el('b', 'It can be stopped.')) : [el('p.bad', el('b', 'Do not stop it now. '), 'This command says why:'), command('controller can-stop ' + b.id)],
+    el('p', `If broker ${b.id} failed now: `, results.filter(([n]) => n).map(([n, text]) => `${count(n, 'partition')} would ${text}`).join(', ') || 'no leader would change', '.')];
+}
+
+function drawBrokers(r) {
+  const all = r.brokers, few = all.length <= FEW_BROKERS, most = Math.max(1, ...all.map(b => b[view.measure])), online = all.filter(b => !isDown(b)).length;
+  const tabStop = selected() ?? all[0], racks = [...new Set(all.map(b => b.rack ?? ''))].sort();
+  const bar = b => el(isDown(b) ? 'button.broker.down' : 'button.broker',
+    { 'data-key': b.id, 'data-broker': b.id, tabindex: b === tabStop ? 0 : -1, 'aria-pressed': b.id === view.broker, 'aria-label': `Broker ${b.id}, ${b.state}` },
+    el('i', { 'data-n': 100 * b[view.measure] / most }), few && (isDown(b) ? '✕' : '') + b.id);
+  const rack = name => {
+    const brokers = all.filter(b => (b.rack ?? '') === name);
+    return el('div.rack', { 'data-key': name, 'data-n': brokers.length }, name && el('span.dim', 'rack ' + name), el('div', brokers.map(bar)));
+  };
+  const c = r.counts, measures = [['leaders', 'Leaders'], ['replicas', 'Replicas']];
+  draw('brokers', all.length > 0 && [title('Brokers', measures.map(([key, text]) => el('button', { 'data-measure': key, 'aria-pressed': key === view.measure }, text))),
+    el('div', el('p', r.outdated && 'Before ZooKeeper went offline: ', el(online < all.length ? 'b.bad' : 'b', `${online} of ${count(all.length, 'broker')} online. `),
+      `${count(c.topics, 'topic')}, ${count(c.partitions, 'partition')}. `, c.notPreferred > 0 && `${number(c.notPreferred)} not led by the preferred leader.`),
+    el(few ? 'div.racks.few' : 'div.racks', racks.map(rack)), el('div', { id: 'about' }, aboutBroker(selected(), r)))]);
+}
+
+function drawBatons({ control: c, kinds, counts }) {
+  if (!c) return draw('batons');
+  const state = b => {
+    if (c.noSession) return 'state unknown';
+    if (b.offlineSince) return el('span.bad', 'offline for ' + age(b.offlineSince));
+    return [b.active ? 'the controller' : b.cannotLead ? el('span.bad', 'cannot take over') : b.watches || c.held ? 'watches' : 'can take over',
+      b.brokers >= 0 && `, reaches ${b.brokers} of ${count(Math.max(b.brokers, counts.brokers), 'broker')}`,
+      b.certificateExpires && ', certificate valid until ' + b.certificateExpires.slice(0, 10)];
+  };
+  const list = el('ul', c.batons.map(b => el('li', batonName(b), ` on ${b.host}: `, state(b))),
+    c.zookeeper.map(s => el(s.offline ? 'li.bad' : 'li', `ZooKeeper ${s.address}: ${s.offline ? 'does not respond' : s.role ?? 'runs'}`)));
+  const trouble = ['zookeeper-offline', 'zookeeper-server', 'no-controller', 'cannot-lead', 'no-standby', 'certificate', 'replaced-by-broker', 'unknown-state'].some(kind => kinds[kind]);
+  draw('batons', title('Batons and ZooKeeper'), trouble || isStale() ? list :
+    el('details', el('summary', `${count(c.batons.filter(b => !b.offlineSince).length, 'Baton')} and ${count(c.zookeeper.length, 'ZooKeeper server')} are online`), list));
+}
+
+function drawExplanation() {
+  const e = explanation.value, name = p => `${p.topic}-${p.partition}`;
+  if (!explained()) return draw('explanation');
+  if (explanation.error) return draw('explanation', el('p.bad', sentence(explanation.error.message)));
+  byId('explanation').classList.toggle('dim', !e);
+  if (!e) return; // the last answer stays, in grey, so that what the reader has opened or selected does, too
+  if (Array.isArray(e)) {
+    return draw('explanation', el('ul', e.slice(0, MAX_PARTITIONS).map(p => el('li', link(name(p)), ': ' + p.summary)), e.length > MAX_PARTITIONS && el('li.dim', 'and more: ask for one by its number')));
+  }
+  draw('explanation', el('article', { 'data-key': name(e) }, el('p', el('b', name(e) + ': '), e.summary + '.'),
+    el('ul', e.replicas.map(r => el('li', el('b', `Broker ${r.broker}, ${r.state === 'away' ? 'offline' : r.state}: `), r.text)), [...e.logs ?? [], ...e.doubts].map(text => el('li.dim', text))),
+    e.actions.map(step)));
+}
+
+function drawEvents() {
+  const all = events.value?.events.filter(e => e.kind !== 'rejected') ?? [], today = new Date(batonTime()).toISOString().slice(0, 10);
+  const time = t => new Date(t).toISOString().startsWith(today) ? clock(t) : `${day(t)} ${clock(t).slice(0, 5)}`;
+  draw('events', all.length > 0 && [title('What happened', el(events.error ? 'span.bad' : 'span.dim', events.error ? 'newer events are missing' : 'UTC')),
+    el('ul', all.slice(0, view.events).map(e => el('li', { 'data-key': e.first + e.kind }, el('time', time(e.time)), el('span', e.text)))),
+    all.length > view.events && el('div', el('button', { 'data-more': '' }, 'more'))]);
+}
+
+let lastSummary;
+
+function update() {
+  const r = report.value;
+  clusterState = r ? JSON.stringify([r.counts, r.brokers]) : '';
+  [report, explanation, failure].forEach(source => source.poll());
+  drawVerdict(r);
+  if (document.hidden) return;
+  const summary = r && JSON.stringify([r.kinds, r.counts.brokers, r.control?.active]);
+  if (!events.busy) {
+    events.poll(summary !== lastSummary);
+    lastSummary = summary;
+  }
+  if (r) [drawCauses, drawBrokers, drawBatons].forEach(part => part(r));
+  drawExplanation();
+  drawEvents();
+}
+
+// What the reader does.
+
+document.addEventListener('click', event => {
+  const button = event.target.closest('button'), data = button?.dataset ?? {};
+  if (data.broker) view.broker = Number(data.broker);
+  if (data.measure) view.measure = data.measure;
+  if ('more' in data) view.events = MAX_EVENTS;
+  if (data.copy) {
+    getSelection().selectAllChildren(button.previousSibling);
+    if (document.execCommand('copy')) view.copied = data.copy; // navigator.clipboard needs HTTPS
+  }
+  update();
+});
+
+byId('brokers').addEventListener('keydown', event => {
+  const bars = [...document.querySelectorAll('.broker')], at = bars.indexOf(event.target), next = at >= 0 && bars[at + { ArrowLeft: -1, ArrowRight: 1 }[event.key]];
+  if (!next) return;
+  event.preventDefault();
+  next.focus();
+  next.click();
+});
+
+byId('ask').addEventListener('submit', event => {
+  event.preventDefault();
+  location.hash = encodeURIComponent(byId('name').value.trim());
+});
+
+addEventListener('hashchange', () => {
+  byId('name').value = explained();
+  draw('explanation');
+  byId('ask').scrollIntoView({ block: 'center' });
+  update();
+});
+
+document.addEventListener('visibilitychange', () => {
+  report.poll(!document.hidden);
+  update();
+});
+
+byId('name').value = explained();
+setInterval(update, 1000);
+update();

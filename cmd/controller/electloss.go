@@ -1,0 +1,153 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"baton/admin"
+	"baton/partition"
+	"baton/recovery"
+)
+
+// lossSum is what unclean elections lose together.
+type lossSum struct {
+	partitions int
+	all        recovery.Loss
+	acksAll    recovery.Loss // the part that may have been acknowledged with acks=all
+}
+
+// unknownLoss is the loss of elections whose logs could not be measured.
+var unknownLoss = recovery.Loss{Max: recovery.Unbounded}
+
+// lossOf returns the loss if the replica with this log is elected. l may be nil.
+func lossOf(l *admin.MeasuredLog) recovery.Loss {
+	switch {
+	case l == nil || l.LossMin == nil:
+		return unknownLoss
+	case l.LossMax == nil:
+		return recovery.Loss{Min: *l.LossMin, Max: recovery.Unbounded, Known: true}
+	}
+	return recovery.Loss{Min: *l.LossMin, Max: *l.LossMax, Known: true}
+}
+
+// sumLosses adds the losses with the chosen replicas.
+func sumLosses(all []admin.Measurement) (sum lossSum) {
+	add := func(to *recovery.Loss, l recovery.Loss) {
+		if to.Min += l.Min; to.Max == recovery.Unbounded || l.Max == recovery.Unbounded {
+			to.Max = recovery.Unbounded
+		} else {
+			to.Max += l.Max
+		}
+	}
+	for i := range all {
+		for _, r := range all[i].Replicas {
+			if r.Broker != all[i].Leader {
+				continue
+			}
+			sum.partitions++
+			if add(&sum.all, lossOf(r.Log)); r.Log == nil || !r.Log.KeepsAcksAll {
+				add(&sum.acksAll, lossOf(r.Log))
+			}
+		}
+	}
+	sum.all.Known = sum.all.Min > 0 || sum.all.Max != recovery.Unbounded
+	return sum
+}
+
+// acksAllText is only an upper limit: logs do not show with which acks a record was written.
+func (s lossSum) acksAllText() string {
+	switch s.acksAll.Max {
+	case 0:
+		return "none"
+	case recovery.Unbounded:
+		return "unknown"
+	}
+	return fmt.Sprintf("up to %d", s.acksAll.Max)
+}
+
+func (s lossSum) String() string {
+	return fmt.Sprintf("Lost records: %v. Of these, acknowledged with acks=all: %s.", s.all, s.acksAllText())
+}
+
+// confirmUnclean shows the plan with the loss, and asks. A loss that no operator sees needs its own flag, even an estimate of 0: the former leader may have
+// accepted records after its last sample. Recovery scripts for earlier releases have only --yes, and must not fail in an emergency, so the forms that
+// these releases have get a warning.
+func (a *app) confirmUnclean(f *namedFlags, loss lossSum, plan string) error {
+	if loss.partitions == 0 {
+		return a.confirm(plan)
+	}
+	switch plan += "\n      " + loss.String(); {
+	case !a.flags.yes || f.acceptLoss:
+	case f.offline:
+		return admin.Refused("nothing was changed: acknowledged records may be lost, so --yes requires --accept-data-loss")
+	default:
+		plan += "\n" + a.paint(yellow, "warning") + ": --yes alone accepts this loss, which is deprecated: add --accept-data-loss"
+	}
+	return a.confirm(plan)
+}
+
+// lossTable prints the losses of many elections, those that producers with acks=all notice first. It has one row for each topic if there are too many
+// partitions.
+func lossTable(w io.Writer, all []admin.Measurement) {
+	if len(all) == 0 {
+		_, _ = fmt.Fprintln(w, "No partition is offline.")
+		return
+	}
+	head, rows := "PARTITION", map[string][]admin.Measurement{}
+	for _, m := range all {
+		name := partition.ID{Topic: m.Topic, Number: m.Partition}.String()
+		if len(all) > tableRows {
+			head, name = "TOPIC", m.Topic
+		}
+		rows[name] = append(rows[name], m)
+	}
+	sums := map[string]lossSum{}
+	for name, some := range rows {
+		sums[name] = sumLosses(some)
+	}
+	names := slices.SortedFunc(maps.Keys(rows), func(a, b string) int { // Unbounded is the largest number without a sign
+		return cmp.Or(cmp.Compare(uint64(sums[b].acksAll.Max), uint64(sums[a].acksAll.Max)), cmp.Compare(sums[b].all.Min, sums[a].all.Min), cmp.Compare(a, b))
+	})
+	columns(w, func(line func(...any)) {
+		line(head, "ELECTIONS", "CANDIDATES", "LOST RECORDS", "WITH ACKS=ALL", "")
+		for _, name := range names[:min(len(names), tableRows)] {
+			leaders, warning := map[int32]bool{}, ""
+			for _, m := range rows[name] {
+				leaders[m.Leader], warning = true, cmp.Or(warning, strings.Join(m.Doubts, "; "))
+			}
+			delete(leaders, -1)
+			s := sums[name]
+			line(name, fmt.Sprintf("%d of %d", s.partitions, len(rows[name])), ints(slices.Sorted(maps.Keys(leaders))), s.all, s.acksAllText(), warning)
+		}
+	})
+	if more := len(names) - tableRows; more > 0 {
+		_, _ = fmt.Fprintf(w, "and %d more; --dry-run -o json has all\n", more)
+	}
+	sum := sumLosses(all)
+	_, _ = fmt.Fprintf(w, "\n%d of %s can get a leader. %v\n", sum.partitions, count(len(all), "offline partition"), sum)
+}
+
+// lossByKafkasRule returns what unclean elections of the first online replicas lose. Only the active Baton can measure that, and --bootstrap-server may name
+// another cluster than that of the Baton on this host.
+func (a *app) lossByKafkasRule(ctx context.Context, f *electFlags, offline []partition.ID) lossSum {
+	sum := lossSum{len(offline), unknownLoss, unknownLoss}
+	if len(offline) == 0 || f.bootstrap != "" {
+		return sum
+	}
+	err := a.withClient(func(cl *admin.Client, req admin.Request) error {
+		all, err := a.measureMany(ctx, cl, req, offline, "first")
+		if measured := sumLosses(all); err == nil && measured.partitions > 0 {
+			sum = measured
+		}
+		return err
+	})
+	if err != nil {
+		a.stderrf("Cannot measure the logs: %v", err)
+	}
+	return sum
+}

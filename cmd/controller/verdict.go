@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"baton/explain/problems"
+)
+
+var severityColors = map[problems.Severity]string{problems.Critical: red, problems.Warning: yellow, problems.OK: green}
+
+// verdict prints the verdict and its first step, as the web page begins.
+func (a *app) verdict(w io.Writer, r *problems.Report) {
+	_, _ = fmt.Fprintf(w, "%s %s\n", a.paint(severityColors[r.Severity], r.Headline+"."), printable(r.Summary))
+	if r.Step != nil {
+		_, _ = fmt.Fprintf(w, "First step: %s\n", printable(r.Advice+prefixed(" -> ", r.Step.Command)))
+	}
+}
+
+// causes prints what the verdict leaves out.
+func causes(w io.Writer, r *problems.Report) {
+	for i, c := range r.Causes {
+		if i > 0 {
+			_, _ = fmt.Fprintf(w, "Also: %s\n", printable(c.Title+". "+c.Steps[0].Do+prefixed(" -> ", c.Steps[0].Command)))
+		}
+		for _, text := range c.Details {
+			_, _ = fmt.Fprintf(w, "  %s\n", printable(text))
+		}
+	}
+	if r.OmittedCauses > 0 {
+		_, _ = fmt.Fprintf(w, "Also: %s.\n", count(r.OmittedCauses, "more problem"))
+	}
+}
+
+// noteVerdict says on standard error what the running Baton finds critical, because that comes before single partitions. file is that of --snapshot.
+func (a *app) noteVerdict(ctx context.Context, file string) {
+	if file != "" || a.flags.output != "table" || a.flags.watch {
+		return
+	}
+	cl, err := a.client()
+	if err != nil {
+		return // the command itself reports it
+	}
+	if r, err := cl.Problems(ctx, true); err == nil && r.Severity == problems.Critical && r.Headline != "" {
+		var text strings.Builder
+		a.verdict(&text, &r)
+		a.stderrf("%s", text.String())
+	}
+}

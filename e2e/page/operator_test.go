@@ -1,0 +1,100 @@
+package page
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+
+	"github.com/go-zookeeper/zk"
+
+	"baton/e2e/batonproc"
+	"baton/simbroker"
+)
+
+// cli repeats a command to a Baton until it has an exit code and prints some texts.
+func (s *site) cli(baton, code int, command string, texts ...string) (out string) {
+	s.Helper()
+	binary, err := batonproc.Build(s.Context())
+	must(s.TB, err)
+	eventually(s.TB, "result of "+command, func() error {
+		r, err := batonproc.Run(s.Context(), binary, append(strings.Fields(command), "--address", strings.TrimSuffix(s.batons[baton], "/"))...)
+		if out = r.Stderr + r.Stdout; err != nil || r.ExitCode != code {
+			return fmt.Errorf("exit code %d, %w:\n%s", r.ExitCode, err, out)
+		}
+		return contains(out, texts)
+	})
+	return out
+}
+
+// says waits until the status of a Baton has some texts.
+func (s *site) says(baton int, texts ...string) {
+	s.Helper()
+	s.cli(baton, 0, "status", texts...)
+}
+
+func (s *site) metric(baton int, texts ...string) {
+	s.Helper()
+	eventually(s.TB, "metrics", func() error {
+		body, err := read(s.batons[baton] + "metrics")
+		if err != nil {
+			return err
+		}
+		return contains(body, texts)
+	})
+}
+
+func read(url string) (string, error) {
+	resp, err := http.Get(url)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s", resp.Status, body)
+	}
+	return string(body), err
+}
+
+func contains(all string, texts []string) error {
+	for _, text := range texts {
+		if !strings.Contains(all, text) {
+			return fmt.Errorf("%q is missing:\n%s", text, all)
+		}
+	}
+	return nil
+}
+
+func (s *site) stopBroker(id int) {
+	s.Helper()
+	_, err := s.brokers[id-1].Stop(s.Context())
+	must(s.TB, err)
+}
+
+func (s *site) znode(path, data string) {
+	s.Helper()
+	must(s.TB, simbroker.CreateZnodes(s.Context(), s.zk, simbroker.Znode{Path: path, Data: data}))
+}
+
+// brokerClaims stands in for Kafka's own controller, which simulated brokers do not have.
+func (s *site) brokerClaims(id int) {
+	s.Helper()
+	c, _, err := zk.Connect(s.zk.Servers, s.zk.SessionTimeout, zk.WithLogInfo(false))
+	must(s.TB, err)
+	s.Cleanup(c.Close)
+	eventually(s.TB, "claim", func() error {
+		_, err := c.Create("/controller", fmt.Appendf(nil, `{"version":1,"brokerid":%d,"timestamp":"1"}`, id), zk.FlagEphemeral, zk.WorldACL(zk.PermAll))
+		return err
+	})
+}
+
+// muteBroker registers a broker that accepts connections and never responds.
+func (s *site) muteBroker(id int) {
+	s.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	must(s.TB, err)
+	s.Cleanup(func() { l.Close() })
+	s.znode(fmt.Sprint("/brokers/ids/", id), fmt.Sprintf(`{"version":4,"endpoints":["PLAINTEXT://%s"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`, l.Addr()))
+}

@@ -1,0 +1,173 @@
+package page
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"baton/admin"
+	"baton/explain/problems"
+	"baton/journal/entry"
+	"baton/snapshot"
+)
+
+// stage is Baton's own HTTP server with an invented cluster, for states and delays that a test has to control.
+type stage struct {
+	admin.Node
+	url string
+
+	mu     sync.Mutex
+	scene  func() *problems.Facts
+	broken string // requests with this in their path get no response
+}
+
+var night = time.Date(2026, 11, 23, 2, 14, 9, 0, time.UTC)
+
+func newStage(t *testing.T, scene func() *problems.Facts) *stage {
+	s := &stage{scene: scene}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		for s.hangs(r.URL.Path) {
+			select {
+			case <-r.Context().Done():
+				return
+			case <-t.Context().Done():
+				return
+			case <-time.After(50 * time.Millisecond):
+			}
+		}
+		admin.NewServer(s, admin.Options{}).Handler().ServeHTTP(w, r) // a new one has no report of an earlier scene
+	}))
+	t.Cleanup(server.Close)
+	s.url = server.URL + "/"
+	return s
+}
+
+func (s *stage) hangs(path string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.broken != "" && strings.Contains(path, s.broken)
+}
+
+func (s *stage) set(scene func() *problems.Facts, broken string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.scene, s.broken = scene, broken
+}
+
+func (s *stage) facts() *problems.Facts {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.scene()
+}
+
+func (s *stage) Problems(_ context.Context, limit int, _ string) problems.Report {
+	return problems.Judge(s.facts(), limit)
+}
+
+func (s *stage) Publish(*problems.Report) {}
+
+func (s *stage) Snapshot(context.Context, []string) (*snapshot.Document, error) {
+	return s.facts().Cluster, nil
+}
+
+func (s *stage) History(context.Context, entry.Filter, bool) (entry.Answer, error) {
+	a := entry.Answer{Entries: []entry.Entry{{At: night.AddDate(0, 0, -7), Kind: entry.Command, Text: "config reload", Who: "anna@host-a"}}}
+	for i, b := range s.facts().Cluster.Away {
+		a.Entries = append(a.Entries, entry.Entry{At: b.Since, Seq: uint64(i), Kind: entry.Noted, Notes: []entry.Note{{Kind: "broker", Text: fmt.Sprintf("broker %d is offline", b.ID)}}})
+	}
+	return a, nil
+}
+
+// cluster has brokers in three racks, and 20 partitions of a topic for each. ledger-0 is in sync on broker 2 only, if that is among the offline ones.
+func cluster(brokers int32, topic string, offline ...int32) *problems.Facts {
+	d := &snapshot.Document{Taken: night, Controller: snapshot.Controller{ID: 2000001, Name: "baton-a", Since: night.AddDate(0, 0, -9)}}
+	f := &problems.Facts{Now: night, ClusterName: "shop", Cluster: d, Brokers: map[int32]problems.BrokerFacts{}, Control: &problems.Control{Self: "baton-a", Active: "baton-a"}}
+	for i, x := range []string{"a", "b"} {
+		f.Control.Batons = append(f.Control.Batons, problems.Baton{Name: "baton-" + x, Host: "host-" + x, Page: "http://host-" + x + ".example:9190/", Active: i == 0})
+	}
+	for i, role := range []string{"follower", "leader", "follower"} {
+		f.Control.ZooKeeper = append(f.Control.ZooKeeper, problems.ZooKeeperServer{Address: fmt.Sprintf("zk-%d.example:2181", i+1), Role: role})
+	}
+	for id := int32(1); id <= brokers; id++ {
+		f.Brokers[id] = problems.BrokerFacts{Host: fmt.Sprintf("kafka-%d.example", id), Rack: string('a' + (id-1)%3)}
+		if slices.Contains(offline, id) {
+			d.Away = append(d.Away, snapshot.Away{ID: id, Since: night.Add(-9 * time.Minute)})
+		} else {
+			d.Brokers = append(d.Brokers, snapshot.Broker{ID: id, Epoch: int64(id), Since: d.Controller.Since})
+		}
+	}
+	on := func(n int32, replicas ...int32) snapshot.Partition {
+		p := snapshot.Partition{Number: n, Replicas: replicas, Leader: -1, ISR: replicas[:1]}
+		p.Offline = slices.DeleteFunc(slices.Clone(replicas), func(id int32) bool { return d.Broker(id) != nil })
+		if online := slices.DeleteFunc(slices.Clone(replicas), func(id int32) bool { return d.Broker(id) == nil }); len(online) > 0 {
+			p.Leader, p.ISR = online[0], online
+		}
+		return p
+	}
+	for i, name := range []string{"ledger", topic} {
+		d.Topics = append(d.Topics, snapshot.Topic{Name: name, MinISR: snapshot.Setting[int32]{Value: int32(i) + 1, From: snapshot.FromTopic}, Unclean: snapshot.Setting[bool]{From: snapshot.FromStatic}})
+	}
+	ledger := on(0, 2, 3)
+	if slices.Contains(offline, 2) {
+		ledger.Leader, ledger.ISR = -1, []int32{2}
+	}
+	d.Topics[0].Partitions = []snapshot.Partition{ledger}
+	for n := range 20 * brokers {
+		gap := n/brokers%(brokers/3) + 1
+		d.Topics[1].Partitions = append(d.Topics[1].Partitions, on(n, n%brokers+1, (n+gap)%brokers+1, (n+2*gap)%brokers+1))
+	}
+	return f
+}
+
+func shop(change func(*problems.Facts), offline ...int32) func() *problems.Facts {
+	return func() *problems.Facts {
+		f := cluster(3, "orders", offline...)
+		if change != nil {
+			change(f)
+		}
+		return f
+	}
+}
+
+// scenes are the states of the page, each with a text of its verdict.
+var scenes = []struct {
+	name, verdict string
+	facts         func() *problems.Facts
+}{
+	{"well", "All is well", shop(nil)},
+	{"failed", "Start broker 2 on kafka-2.example", shop(nil, 2)},
+	{"many", "9 of 24 brokers are offline", func() *problems.Facts {
+		return cluster(24, strings.Repeat("orders", 41), 1, 2, 4, 7, 8, 11, 13, 14, 20)
+	}},
+	{"rack", "Rack c is offline", func() *problems.Facts {
+		var rack []int32
+		for id := int32(3); id < 100; id += 3 {
+			rack = append(rack, id)
+		}
+		return cluster(100, "orders", rack...)
+	}},
+	{"lost", "ledger-0 has lost 50 records", shop(func(f *problems.Facts) {
+		f.Losses = []problems.Loss{{Topic: "ledger", When: night.Add(-time.Hour), Records: 50, Exact: true, Unclean: true, Who: "anna@host-a", Why: "disk of broker 2 is lost"}}
+	})},
+	{"batons", "The certificate of baton-a expires", shop(func(f *problems.Facts) {
+		f.Control.Batons[0].Expires, f.Control.Batons[1].CannotLead = night.AddDate(0, 0, 5), "it reaches no broker; broker 3: the password of user baton is wrong"
+	})},
+	{"zookeeper", "ZooKeeper is offline", shop(func(f *problems.Facts) {
+		f.Control.NoSession, f.Cluster.Doubt = "this Baton has lost its connection to ZooKeeper", "no session"
+		for i := range f.Control.ZooKeeper {
+			f.Control.ZooKeeper[i].Role, f.Control.ZooKeeper[i].Offline = "", i > 0
+		}
+	})},
+	{"watching", "Baton only watches", shop(func(f *problems.Facts) {
+		f.Control.Active, f.Cluster.Controller.Watching = "broker 2", true
+		for i := range f.Control.Batons {
+			f.Control.Batons[i].Active, f.Control.Batons[i].Watches = false, true
+		}
+	})},
+}

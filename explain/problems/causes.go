@@ -1,0 +1,265 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"baton/explain"
+	"baton/isr"
+	"baton/partition"
+	"baton/snapshot"
+)
+
+// This file finds the cause of each partition that needs attention.
+
+const (
+	// A broker may take leaderPatience to confirm that it leads, and changePatience to confirm other changes, before that is a problem.
+	leaderPatience = 3 * time.Second
+	changePatience = 10 * time.Second
+	// maxNamed is the length of a partition's name that a title has room for.
+	maxNamed = 40
+)
+
+// origin identifies a cause of partitions' problems.
+type origin struct {
+	kind   string
+	broker int32
+	detail string
+}
+
+// Kinds of origins. Of causes with the same effects, the earlier one comes first.
+const (
+	brokersOffline = "brokers-offline"
+	logDirectory   = "log-directory"
+	brokerSilent   = "broker-silent"
+	replicasLost   = "replicas-lost-records"
+	noLeader       = "no-leader"
+	fewReplicas    = "few-replicas"
+	catchingUp     = "catching-up"
+)
+
+var origins = []string{brokersOffline, logDirectory, brokerSilent, replicasLost, noLeader, fewReplicas, catchingUp}
+
+// damage is the partitions with one origin.
+type damage struct {
+	Effects
+	examples  [4][]partition.ID // in the order of the fields of Effects
+	electable int               // offline partitions with an online replica
+	since     time.Time         // when the first one lost its leader
+	waitUntil time.Time         // when the last election stops waiting for offline replicas
+}
+
+func (s *scan) damageOf(o origin) *damage {
+	if s.damage[o] == nil {
+		s.damage[o] = &damage{}
+	}
+	return s.damage[o]
+}
+
+// blame adds a partition that needs attention to its cause.
+func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Health) {
+	o := s.origin(t, p, h)
+	if o.kind == brokersOffline {
+		s.need(t, p, h)
+	}
+	dm, worst := s.damageOf(o), 0
+	switch {
+	case h.Offline:
+		dm.Offline++
+		if p.Leader == isr.NoLeader && !p.New && t.Held == "" && (s.candidates(p) || s.anyInSync(p)) {
+			dm.electable++
+		}
+		if l := p.LastLeader; l != nil && (dm.since.IsZero() || l.Lost.Before(dm.since)) {
+			dm.since = l.Lost
+		}
+		if p.Rescue != nil && p.Rescue.Until.After(dm.waitUntil) {
+			dm.waitUntil = p.Rescue.Until
+		}
+	case h.UnderMinISR:
+		dm.RejectWrites, worst = dm.RejectWrites+1, 2
+	default:
+		dm.UnderReplicated, worst = dm.UnderReplicated+1, 3
+	}
+	if len(dm.examples[worst]) < maxExamples {
+		dm.examples[worst] = append(dm.examples[worst], partition.ID{Topic: t.Name, Number: p.Number})
+	}
+}
+
+func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Health) origin {
+	switch {
+	case h.Offline && p.Unreadable != "":
+		return origin{kind: noLeader, detail: "invalid"}
+	case h.Offline && t.Held != "":
+		return origin{kind: noLeader, detail: t.Held}
+	case h.Offline && p.LostRecords:
+		return origin{kind: replicasLost}
+	case !h.Offline && h.UnderMinISR && len(p.ISR) >= len(p.Replicas):
+		return origin{kind: fewReplicas}
+	}
+	needed := s.helpers(p, h)
+	if slices.ContainsFunc(needed, s.isDown) {
+		return origin{kind: brokersOffline}
+	}
+	for _, id := range needed {
+		if slices.Contains(p.FailedDirs, id) {
+			return origin{kind: logDirectory, broker: id}
+		}
+	}
+	for _, id := range p.Replicas {
+		if s.silentFor(id) >= changePatience {
+			return origin{kind: brokerSilent, broker: id}
+		}
+	}
+	if h.Offline {
+		return origin{kind: noLeader}
+	}
+	return origin{kind: catchingUp}
+}
+
+// helpers returns the replicas whose return can help a partition.
+func (s *scan) helpers(p *snapshot.Partition, h partition.Health) []int32 {
+	if !h.Offline || p.New || comparing(p) && !slices.ContainsFunc(p.ISR, s.isDown) {
+		return p.Replicas
+	}
+	return p.ISR
+}
+
+func comparing(p *snapshot.Partition) bool { return p.Rescue != nil && p.Rescue.Comparing }
+
+func (s *scan) silentFor(id int32) time.Duration {
+	if since := s.f.Brokers[id].Silent; !since.IsZero() && !s.isDown(id) {
+		return s.f.Now.Sub(since)
+	}
+	return 0
+}
+
+// causes describes what blame has found, and the brokers that are a problem without any partition.
+func (s *scan) causes() (out []Cause) {
+	if len(s.down) > 0 {
+		s.damageOf(origin{kind: brokersOffline})
+	}
+	for _, b := range s.d.Brokers {
+		ids := s.f.Brokers[b.ID].Unconfirmed
+		if waited := s.silentFor(b.ID); waited >= changePatience || waited >= leaderPatience && len(ids) > 0 {
+			dm := s.damageOf(origin{kind: brokerSilent, broker: b.ID})
+			dm.Unconfirmed, dm.examples[1] = len(ids), ids[:min(len(ids), maxExamples)]
+		}
+	}
+	order := slices.SortedFunc(maps.Keys(s.damage), func(a, b origin) int {
+		x, y := s.damage[a], s.damage[b]
+		return cmp.Or(cmp.Compare(y.Offline, x.Offline), cmp.Compare(y.Unconfirmed, x.Unconfirmed), cmp.Compare(y.RejectWrites, x.RejectWrites),
+			cmp.Compare(slices.Index(origins, a.kind), slices.Index(origins, b.kind)), cmp.Compare(a.broker, b.broker), cmp.Compare(a.detail, b.detail))
+	})
+	for _, o := range order {
+		out = append(out, s.cause(o, s.damage[o]))
+	}
+	return out
+}
+
+func (s *scan) cause(o origin, dm *damage) Cause {
+	c := Cause{Kind: o.kind, Impact: Unnoticed, Effects: dm.Effects, Since: dm.since, Details: []string{}}
+	ids := slices.Concat(dm.examples[:]...)
+	for _, id := range ids[:min(len(ids), maxExamples)] {
+		c.Examples = append(c.Examples, id.String())
+	}
+	if dm.Offline+dm.Unconfirmed+dm.RejectWrites > 0 {
+		c.Impact = ClientErrors
+	}
+	worst := c.worst()
+	switch c.Title = worst; o.kind {
+	case brokersOffline:
+		s.offlineBrokers(&c)
+	case logDirectory:
+		c.Title = fmt.Sprintf("A log directory of broker %d has failed", o.broker)
+		c.Steps = step("Repair the disk of "+s.place(o.broker)+", and restart Kafka there", "its log names the directory", "")
+	case brokerSilent:
+		s.silentBroker(&c, o.broker)
+	case replicasLost:
+		c.Details = append(c.Details, "The in-sync replicas have lost records, for example with a new disk. Other replicas may lack some, too.")
+		c.Steps = step("Bring back the old disks, if you can", "this command names their brokers", "controller explain "+explain.Quote(c.Examples[0]))
+	case noLeader:
+		if e, err := explain.Partition(s.d, ids[0].Topic, ids[0].Number); err == nil {
+			c.Details = append(c.Details, shorten(c.Examples[0]+": "+e.Summary+".", maxText))
+		}
+		c.Steps = step("See what the election waits for", "", "controller explain "+explain.Quote(c.Examples[0]))
+	case fewReplicas:
+		c.Details = append(c.Details, "There are fewer replicas than min.insync.replicas, which brokers before Kafka 3.7 do not allow.")
+		c.Steps = step("Add replicas, or reduce min.insync.replicas", "", "")
+	case catchingUp:
+		c.Details = append(c.Details, "All brokers with these replicas are online.")
+		c.Steps = step("Wait until the replicas have caught up", "if the number does not fall, read the logs of their brokers", "")
+	}
+	if c.Impact == ClientErrors && c.Title != worst {
+		worst = c.worst()
+		if c.summary = c.Title + ", and " + worst + "."; len(c.summary) > maxSummary {
+			c.summary = worst + "."
+		}
+	}
+	if dm.waitUntil.After(s.f.Now) {
+		c.Details = append(c.Details, "Elections wait until "+clock(dm.waitUntil)+" at the latest for replicas that may have more records.")
+	}
+	if dm.electable > 0 && o.kind != noLeader && o.kind != brokerSilent {
+		c.Steps = append(c.Steps, s.uncleanElection(&c, dm.electable))
+	}
+	return c
+}
+
+// worst describes the worst effect.
+func (c *Cause) worst() string {
+	say := func(n int, one, many string) string { return subject(n, c.Examples) + verb(n, one, many) }
+	switch e := c.Effects; {
+	case e.Offline > 0:
+		return say(e.Offline, " has no leader", " have no leader")
+	case e.Unconfirmed > 0:
+		return plural(e.Unconfirmed, "partition") + verb(e.Unconfirmed, " has", " have") + " no confirmed leader"
+	case e.RejectWrites > 0:
+		return say(e.RejectWrites, " rejects writes with acks=all", " reject writes with acks=all")
+	}
+	return say(c.Effects.UnderReplicated, " is under-replicated", " are under-replicated")
+}
+
+// subject names a single partition, and counts several.
+func subject(n int, examples []string) string {
+	if n == 1 && len(examples[0]) <= maxNamed {
+		return examples[0]
+	}
+	return plural(n, "partition")
+}
+
+func (s *scan) silentBroker(c *Cause, id int32) {
+	b := s.f.Brokers[id]
+	c.Title, c.Since = fmt.Sprintf("Broker %d does not answer Baton", id), b.Silent
+	if b.Pending > 0 {
+		c.Details = append(c.Details, "It is registered, but has not confirmed the state of "+plural(b.Pending, "partition")+".")
+	} else if s.load[id].Leaders > 0 && c.Impact == Unnoticed {
+		c.Impact = Unknown // whether it answers its clients
+	}
+	if b.Why != "" {
+		c.Details = append(c.Details, sentence(shorten(b.Why, maxText)))
+	}
+	c.Steps = step("Check "+s.place(id)+", and Baton's connection to it", "if Kafka hangs there, restart it", checkCommand)
+}
+
+func (s *scan) uncleanElection(c *Cause, electable int) explain.Action {
+	which := "--offline"
+	if c.Effects.Offline == 1 {
+		which = explain.Quote(c.Examples[0])
+	}
+	then := plural(electable, "partition") + verb(electable, " has", " have") + " an online replica that may lack records. This command shows how many would be lost, and asks before it elects"
+	if s.d.Controller.Watching {
+		then += ". It needs a Baton as the controller"
+	}
+	return explain.Action{Do: "If the disks are lost, elect replicas that are not in sync", Then: then, Loses: true,
+		Command: "controller elect unclean " + which + " --candidate longest"}
+}
+
+// place names a broker with its host.
+func (s *scan) place(id int32) string {
+	if host := s.f.Brokers[id].Host; host != "" {
+		return fmt.Sprintf("broker %d on %s", id, host)
+	}
+	return fmt.Sprint("broker ", id)
+}

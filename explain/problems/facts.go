@@ -1,0 +1,103 @@
+package problems
+
+import (
+	"time"
+
+	"baton/partition"
+	"baton/snapshot"
+)
+
+// Facts is what a Baton knows about the cluster and about itself.
+type Facts struct {
+	Now                    time.Time
+	ClusterName, ClusterID string
+	// Cluster is nil if its state is unknown. NoCluster says why.
+	Cluster   *snapshot.Document
+	NoCluster string
+	// Healthy counts the partitions that Cluster leaves out, because nothing is wrong with them.
+	Healthy Healthy
+	Brokers map[int32]BrokerFacts
+	// Control is nil if only the cluster is known, as from a saved snapshot.
+	Control *Control
+	Losses  []Loss // that no operator has confirmed
+	// MoreLosses: only the journal has the others.
+	MoreLosses bool
+	Invalid    []string // znodes, each with the reason
+	Alarms     []Alarm  // oldest first, without those that the other facts show
+	Work       []string // deletions, reassignments and waits
+}
+
+// Healthy counts partitions, and their leaders and replicas by broker.
+type Healthy struct {
+	Partitions        int
+	Leaders, Replicas map[int32]int
+}
+
+// BrokerFacts is what a snapshot does not say about a broker.
+type BrokerFacts struct {
+	Host, Rack string // of its last registration
+	// Refuses is since when it refuses connections although it is registered. SessionEnds is when it can register again at the latest.
+	Refuses, SessionEnds time.Time
+	// Silent is since when it has not confirmed requests, or answered tests of the connection. Why is the last error.
+	Silent time.Time
+	Why    string
+	// Pending counts the partitions whose state it has not confirmed. It should lead those in Unconfirmed.
+	Pending     int
+	Unconfirmed []partition.ID
+}
+
+// Control describes the controllers and ZooKeeper.
+type Control struct {
+	Self string `json:"self,omitempty"` // name of the Baton that has made the report
+	// Active is the name of the active Baton, or a text such as "broker 2"; absent: there is no active controller, or it is unknown.
+	Active string    `json:"active,omitempty"`
+	Since  time.Time `json:"since,omitzero"` // when it became active, or since when there is none
+	// ReplacedByBroker: a broker is active, although an operator has given the role to Baton.
+	ReplacedByBroker bool    `json:"replacedByBroker,omitempty"`
+	Held             bool    `json:"held,omitempty"`    // an operator has handed the role back
+	Waits            string  `json:"waits,omitempty"`   // why this Baton does not claim the role
+	Unasked          string  `json:"unasked,omitempty"` // why the report is not that of the active Baton
+	Batons           []Baton `json:"batons"`
+	// NoSession is why this Baton cannot use ZooKeeper.
+	NoSession string            `json:"noSession,omitempty"`
+	ZooKeeper []ZooKeeperServer `json:"zookeeper"`
+}
+
+// Baton is a Baton that runs, or did so until a short time ago.
+type Baton struct {
+	ID         int32     `json:"id"`
+	Name       string    `json:"name"`
+	Host       string    `json:"host"`
+	Page       string    `json:"page,omitempty"` // address of its web page
+	Active     bool      `json:"active,omitempty"`
+	Watches    bool      `json:"watches,omitempty"`           // it waits for an operator's takeover
+	Offline    time.Time `json:"offlineSince,omitzero"`       // absent: it is registered
+	Brokers    *int      `json:"brokers,omitempty"`           // how many brokers accept it; absent: unknown
+	CannotLead string    `json:"cannotLead,omitempty"`        // why it cannot work with the brokers
+	Expires    time.Time `json:"certificateExpires,omitzero"` // the first of its certificates
+}
+
+// ZooKeeperServer is a member of the ensemble.
+type ZooKeeperServer struct {
+	Address string `json:"address"`
+	Role    string `json:"role,omitempty"`    // absent: it has no quorum, or does not say
+	Offline bool   `json:"offline,omitempty"` // it does not respond
+}
+
+// Loss is a loss of a partition's records.
+type Loss struct {
+	Topic     string    `json:"topic"`
+	Partition int32     `json:"partition"`
+	When      time.Time `json:"when"`
+	Records   int64     `json:"records"`           // at least so many
+	Exact     bool      `json:"exact,omitempty"`   // and no more
+	Unclean   bool      `json:"unclean,omitempty"` // by an unclean election; otherwise no replica had the records any more
+	Who       string    `json:"who,omitempty"`     // the operator or client who requested the election
+	Why       string    `json:"why,omitempty"`
+}
+
+// Alarm is an event that an operator should look at.
+type Alarm struct {
+	When time.Time // zero: its cause lasts
+	Text string
+}

@@ -1,0 +1,210 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"baton/explain"
+	"baton/partition"
+	"baton/snapshot"
+)
+
+// All offline brokers are one cause, because most of their effects come from several of them together.
+
+// A broker without replicas may have been removed on purpose. It counts as offline for this long, after a controlled shutdown and after a failure.
+const (
+	emptyStopped = time.Hour
+	emptyFailed  = 24 * time.Hour
+)
+
+// maxGains limits Cause.Start.
+const maxGains = 10
+
+// Load is a broker in the picture of the cluster.
+type Load struct {
+	ID       int32     `json:"id"`
+	Host     string    `json:"host,omitempty"`
+	Rack     string    `json:"rack,omitempty"`
+	State    State     `json:"state"`          // online, offline, shutting down, suspected or unreadable
+	Since    time.Time `json:"since,omitzero"` // when it went offline; absent: unknown, or it is online
+	Leaders  int       `json:"leaders"`
+	Replicas int       `json:"replicas"`
+}
+
+// Gain is what the start of a broker repairs, if those before it in the list run.
+type Gain struct {
+	Broker  int32  `json:"broker"`
+	Host    string `json:"host,omitempty"`
+	Leaders int    `json:"leaders"` // partitions that have a leader again
+	Writes  int    `json:"writes"`  // other partitions that accept writes with acks=all again, when it has caught up
+}
+
+// findBrokers counts leaders and replicas, and finds the brokers that are offline.
+func (s *scan) findBrokers() {
+	for id, b := range countReplicas(s.d, s.d.Away) {
+		facts := s.f.Brokers[id]
+		l := &Load{ID: id, Host: facts.Host, Rack: cmp.Or(b.Rack, facts.Rack), State: b.State, Leaders: b.Leaders + s.f.Healthy.Leaders[id], Replicas: b.Replicas + s.f.Healthy.Replicas[id]}
+		switch age := s.f.Now.Sub(b.Since); {
+		case b.State == Away && l.Replicas == 0 && (age > emptyFailed || b.ShutDown && age > emptyStopped):
+			continue
+		case b.State == Away:
+			l.Since = b.Since
+		case !facts.Refuses.IsZero():
+			l.State, l.Since = Suspected, facts.Refuses
+		}
+		if s.load[id] = l; s.isDown(id) {
+			s.down = append(s.down, id)
+		}
+	}
+	slices.Sort(s.down)
+}
+
+func (s *scan) isDown(id int32) bool {
+	l := s.load[id]
+	return l != nil && (l.State == Away || l.State == Suspected || l.State == ShuttingDown)
+}
+
+func (s *scan) loads() []Load {
+	out := []Load{}
+	for _, id := range slices.Sorted(maps.Keys(s.load)) {
+		out = append(out, *s.load[id])
+	}
+	return out
+}
+
+// demand is partitions that work again when some of the same offline brokers run.
+type demand struct {
+	brokers    []int32
+	missing    int // how many of them
+	offline    bool
+	partitions int
+}
+
+// need adds the demand of a partition whose clients get errors.
+func (s *scan) need(t *snapshot.Topic, p *snapshot.Partition, h partition.Health) {
+	if !h.Offline && !h.UnderMinISR {
+		return
+	}
+	d := demand{brokers: slices.DeleteFunc(slices.Clone(s.helpers(p, h)), func(id int32) bool { return !s.isDown(id) }), missing: 1, offline: h.Offline}
+	switch {
+	case comparing(p):
+		d.missing = len(d.brokers)
+	case !h.Offline:
+		d.missing = max(1, s.d.NeededISR(t, p)-(len(p.Replicas)-len(d.brokers)-len(p.FailedDirs)))
+	}
+	s.key = fmt.Append(s.key[:0], d.missing, d.offline)
+	s.brokers(d.brokers, nil)
+	if s.demands[string(s.key)] == nil {
+		s.demands[string(s.key)] = &d
+	}
+	s.demands[string(s.key)].partitions++
+}
+
+// startOrder returns the offline brokers, each time the one that repairs most.
+func (s *scan) startOrder() (out []Gain) {
+	for left := slices.Clone(s.down); len(left) > 0 && len(out) < maxGains; {
+		leaders, writes, wanted := map[int32]int{}, map[int32]int{}, map[int32]int{}
+		for _, d := range s.demands {
+			for _, id := range d.brokers {
+				switch {
+				case d.missing > 1:
+					wanted[id] += d.partitions
+				case d.missing == 1 && d.offline:
+					leaders[id] += d.partitions
+				case d.missing == 1:
+					writes[id] += d.partitions
+				}
+			}
+		}
+		best := slices.MaxFunc(left, func(a, b int32) int {
+			return cmp.Or(cmp.Compare(leaders[a], leaders[b]), cmp.Compare(writes[a], writes[b]), cmp.Compare(wanted[a], wanted[b]), cmp.Compare(s.load[a].Replicas, s.load[b].Replicas))
+		})
+		out = append(out, Gain{Broker: best, Host: s.load[best].Host, Leaders: leaders[best], Writes: writes[best]})
+		left = slices.DeleteFunc(left, func(id int32) bool { return id == best })
+		for _, d := range s.demands {
+			if slices.Contains(d.brokers, best) {
+				d.missing--
+			}
+		}
+	}
+	return out
+}
+
+func (s *scan) offlineBrokers(c *Cause) {
+	c.Start = s.startOrder()
+	c.Steps, c.Since = []explain.Action{s.start(c.Start[0])}, time.Time{}
+	stuck, inSync := 0, s.deadInSync
+	for _, id := range s.down {
+		l := s.load[id]
+		if !l.Since.IsZero() && (c.Since.IsZero() || l.Since.Before(c.Since)) {
+			c.Since = l.Since
+		}
+		if b := s.d.Broker(id); l.State == Suspected && !b.Suspected && !b.Leaving {
+			stuck, inSync = stuck+l.Leaders, inSync || l.Replicas > 0
+		}
+	}
+	first := s.load[s.down[0]]
+	switch n := len(s.down); {
+	case n == 1 && first.State == ShuttingDown:
+		c.Title = fmt.Sprintf("Broker %d is shutting down", first.ID)
+	case n == 1:
+		c.Title = fmt.Sprintf("Broker %d is offline", first.ID)
+	case n == len(s.load):
+		c.Title = fmt.Sprintf("All %d brokers are offline", n)
+	case first.Rack != "" && !slices.ContainsFunc(s.loads(), func(l Load) bool { return s.isDown(l.ID) != (l.Rack == first.Rack) }):
+		c.Title = "Rack " + shorten(first.Rack, maxNamed) + " is offline"
+		c.Details = append(c.Details, fmt.Sprintf("All of its %d brokers are offline, and no other one: check the power and the network of the rack.", n))
+	case n <= maxNames:
+		c.Title = upper(brokerNames(s.down)) + " are offline"
+	default:
+		c.Title = fmt.Sprintf("%d of %d brokers are offline", n, len(s.load))
+	}
+	switch {
+	case stuck > 0:
+		c.Impact = ClientErrors
+		c.Effects.Unconfirmed = stuck
+		c.Details = append(c.Details, "A leader that refuses connections keeps "+plural(stuck, "partition")+" until its ZooKeeper session has expired.")
+	case inSync:
+		c.Details = append(c.Details, "Where it is still in the ISR, writes with acks=all wait until its ZooKeeper session has expired.")
+	case c.Impact == Unnoticed && s.allConfirmed():
+		c.summary = c.Title + ". All partitions accept writes."
+	}
+	if len(s.down) == 1 && first.Replicas == 0 {
+		c.Details = append(c.Details, "It has no replicas. If you have removed it, this ends an hour after a controlled shutdown, or a day after a failure.")
+	}
+}
+
+// allConfirmed reports whether all online brokers know the state of the partitions.
+func (s *scan) allConfirmed() bool {
+	for id, b := range s.f.Brokers {
+		if !s.isDown(id) && (b.Pending > 0 || !b.Silent.IsZero()) {
+			return false
+		}
+	}
+	return true
+}
+
+// start is the step that starts a broker.
+func (s *scan) start(g Gain) explain.Action {
+	a := explain.Action{Do: "Start " + s.place(g.Broker)}
+	switch ends := s.f.Brokers[g.Broker].SessionEnds; {
+	case s.load[g.Broker].State == ShuttingDown:
+		a.Do += " when it has stopped"
+	case !ends.IsZero(): // Kafka exits if it is still registered
+		a.Do += " after " + clock(ends) + ", when its old ZooKeeper session has expired"
+	case s.load[g.Broker].State == Suspected:
+		a.Do += " when its old ZooKeeper session has expired"
+	case len(s.down) > 1:
+		a.Do += " first"
+	}
+	switch {
+	case g.Leaders > 0:
+		a.Then = "then " + plural(g.Leaders, "partition") + verb(g.Leaders, " has", " have") + " a leader again. If its disk is intact, no records are lost"
+	case g.Writes > 0:
+		a.Then = "when it has caught up, " + plural(g.Writes, "partition") + verb(g.Writes, " accepts", " accept") + " all writes again"
+	}
+	return a
+}

@@ -1,0 +1,69 @@
+package metrics
+
+import (
+	"strings"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Verdict is what the web page and `controller status` say about the cluster.
+type Verdict struct {
+	Severity, Impact, Summary, Advice string
+	Kinds                             map[string]string // the impact of each kind of problem
+	LostRecords                       int64
+	UnderMinISR                       *int // by each topic's own min.insync.replicas; nil: unknown
+}
+
+// verdictMetrics exports one verdict as a whole, so that no scrape has parts of two.
+type verdictMetrics struct {
+	now                      atomic.Pointer[Verdict]
+	level, info, kinds, lost *prometheus.Desc
+}
+
+func newVerdictMetrics(s *Set) *verdictMetrics {
+	desc := func(name, help string, labels ...string) *prometheus.Desc {
+		s.checkLabels(name, labels...)
+		return prometheus.NewDesc(name, help, labels, nil)
+	}
+	return register(s, &verdictMetrics{
+		level: desc("baton_verdict", "The verdict of the web page and of `controller status`: 0 ok, 1 warning, 2 critical. Absent while another Baton is active."),
+		info:  desc("baton_verdict_info", "The verdict and its first step in words. Always 1.", "verdict_impact", "verdict_summary", "verdict_advice"),
+		kinds: desc("baton_problem", "1 for each kind of problem that the verdict has found, with what clients notice of it.", "kind", "verdict_impact"),
+		lost:  desc("baton_lost_records_unconfirmed", "Lost records that no operator has confirmed with `controller confirm-loss`, as far as their number is known."),
+	})
+}
+
+// Describe implements prometheus.Collector.
+func (m *verdictMetrics) Describe(out chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{m.level, m.info, m.kinds, m.lost} {
+		out <- d
+	}
+}
+
+var verdictLevels = map[string]float64{"warning": 1, "critical": 2}
+
+// Collect implements prometheus.Collector.
+func (m *verdictMetrics) Collect(out chan<- prometheus.Metric) {
+	v := m.now.Load()
+	if v == nil {
+		return
+	}
+	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
+		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	gauge(m.level, verdictLevels[v.Severity])
+	gauge(m.info, 1, v.Impact, strings.ToValidUTF8(v.Summary, "?"), strings.ToValidUTF8(v.Advice, "?"))
+	gauge(m.lost, float64(v.LostRecords))
+	for kind, impact := range v.Kinds {
+		gauge(m.kinds, 1, kind, impact)
+	}
+}
+
+// SetVerdict replaces the verdict. nil: this Baton has none.
+func (s *Set) SetVerdict(v *Verdict) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.own.verdict.now.Store(v)
+	s.export()
+}

@@ -1,0 +1,192 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"baton/admin"
+	"baton/epoch"
+	"baton/isr"
+	"baton/measure"
+	"baton/partition"
+	"baton/recovery"
+	"baton/snapshot"
+)
+
+// ballot is an offline partition with the logs of its online replicas.
+type ballot struct {
+	id    partition.ID
+	which recovery.Selection
+	err   error // why it cannot have an unclean election; the following fields are empty then
+	p     *snapshot.Partition
+	// copies is on how many replicas each record was that was acknowledged with acks=all, at least.
+	copies int
+	live   []recovery.Candidate // in the order of the assignment
+	addrs  []string             // of their brokers
+}
+
+// Measure implements admin.Elector.
+func (n *Node) Measure(ctx context.Context, q admin.Question) (admin.Measurement, error) {
+	begun := time.Now()
+	all, err := n.ballots(ctx, []admin.Question{q})
+	if err != nil {
+		return admin.Measurement{}, err
+	}
+	n.histories(ctx, all[0])
+	return n.measurement(all[0], begun), all[0].err
+}
+
+// MeasureMany implements admin.BulkElector.
+func (n *Node) MeasureMany(ctx context.Context, questions []admin.Question) (out []admin.Measurement, _ error) {
+	begun := time.Now()
+	all, err := n.ballots(ctx, questions)
+	for _, b := range all {
+		out = append(out, n.measurement(b, begun))
+	}
+	return out, err
+}
+
+// named returns the partitions of some questions, and their topics.
+func named(questions []admin.Question) (ids []partition.ID, topics []string) {
+	for _, q := range questions {
+		ids, topics = append(ids, partition.ID{Topic: q.Topic, Number: q.Partition}), append(topics, q.Topic)
+	}
+	return ids, slices.Compact(topics)
+}
+
+// ballots measures the logs of the online replicas, with one connection to each broker.
+func (n *Node) ballots(ctx context.Context, questions []admin.Question) ([]*ballot, error) {
+	ids, topics := named(questions)
+	all := make([]*ballot, len(ids))
+	for i, q := range questions {
+		which, err := recovery.ParseSelection(q.Candidate)
+		if err != nil {
+			return nil, admin.Usage("candidate %w", err)
+		}
+		all[i] = &ballot{id: ids[i], which: which}
+	}
+	if _, err := n.active(); err != nil {
+		return nil, err
+	}
+	doc, err := n.Snapshot(ctx, topics)
+	if err != nil {
+		return nil, err
+	}
+	listener := n.config().InterBrokerListener
+	var wanted []measure.Wanted
+	asked := map[int32][]*recovery.Candidate{} // in the order of each broker's logs
+	for _, b := range all {
+		b.findReplicas(doc, listener)
+		for i := range b.live {
+			c := &b.live[i]
+			at := slices.IndexFunc(wanted, func(w measure.Wanted) bool { return w.Broker == c.ID })
+			if at < 0 {
+				at, wanted = len(wanted), append(wanted, measure.Wanted{Broker: c.ID, Addr: b.addrs[i]})
+			}
+			wanted[at].Logs, asked[c.ID] = append(wanted[at].Logs, measure.Partition{ID: b.id, Epoch: b.p.LeaderEpoch}), append(asked[c.ID], c)
+		}
+	}
+	for i, logs := range (measure.Measurer{Dial: n.dial(listener), Timeout: measureWait}).Measure(ctx, wanted) {
+		for j, c := range asked[wanted[i].Broker] {
+			c.Log, c.Silent = logs[j].Log, logs[j].Silent
+		}
+	}
+	return all, nil
+}
+
+func (b *ballot) findReplicas(doc *snapshot.Document, listener string) {
+	var t *snapshot.Topic
+	if t, b.p, b.err = offlinePartition(doc, b.id); b.err != nil {
+		return
+	}
+	if t.MinISR.From != snapshot.Unknown {
+		b.copies = min(int(t.MinISR.Value), len(b.p.Replicas)-len(b.p.Adding))
+	}
+	for _, id := range b.p.Replicas {
+		if broker := doc.Broker(id); broker != nil && !broker.Leaving && !slices.Contains(b.p.FailedDirs, id) {
+			b.live, b.addrs = append(b.live, recovery.Candidate{ID: id, Epoch: epoch.Broker(broker.Epoch)}), append(b.addrs, addr(broker, listener))
+		}
+	}
+}
+
+// measurement chooses a replica, and estimates the loss with each one.
+func (n *Node) measurement(b *ballot, begun time.Time) admin.Measurement {
+	m := admin.Measurement{Topic: b.id.Topic, Partition: b.id.Number, Leader: isr.NoLeader, TookMS: time.Since(begun).Milliseconds()}
+	if b.err != nil {
+		m.Doubts = []string{b.err.Error()}
+		return m
+	}
+	p, choice, leader := b.p, recovery.Choose(b.live, b.which), n.lostLeader(b.id)
+	m.LeaderEpoch, m.PartitionEpoch, m.ISR, m.Leader, m.Doubts = p.LeaderEpoch, p.PartitionEpoch, p.ISR, choice.Leader, append([]string{}, choice.Doubts...)
+	for _, id := range p.Replicas {
+		r := admin.Measured{Broker: id, InISR: slices.Contains(p.ISR, id)}
+		if i := slices.IndexFunc(b.live, func(c recovery.Candidate) bool { return c.ID == id }); i >= 0 {
+			c := b.live[i]
+			if r.Epoch, r.Silent, r.Log = int64(c.Epoch), c.Silent, measuredLog(b.live, c, leader); r.Log != nil {
+				fillHistory(r.Log, b.live, c, m.Leader)
+				// With LostRecords, or while logs are compared, disks are not known to be intact.
+				r.Log.KeepsAcksAll = !p.LostRecords && (p.Rescue == nil || !p.Rescue.Comparing) && recovery.KeepsAcksAll(c, b.live, p.ISR, len(p.Replicas), b.copies)
+			}
+		}
+		m.Replicas = append(m.Replicas, r)
+	}
+	return m
+}
+
+// offlinePartition returns a partition for which an unclean election is possible.
+func offlinePartition(doc *snapshot.Document, id partition.ID) (*snapshot.Topic, *snapshot.Partition, error) {
+	t := doc.Topic(id.Topic)
+	if t == nil {
+		return nil, nil, fmt.Errorf("there is no topic %s", id.Topic)
+	}
+	p := t.Partition(id.Number)
+	switch {
+	case p == nil:
+		return nil, nil, fmt.Errorf("topic %s has no partition %d", id.Topic, id.Number)
+	case t.Held != "":
+		return nil, nil, admin.Refused("no leader is elected for %s: %s", t.Name, t.Held)
+	case p.Unreadable != "":
+		return nil, nil, admin.Refused("no leader is elected for %s-%d: its state is invalid: %s", t.Name, p.Number, p.Unreadable)
+	case p.Leader != isr.NoLeader || p.New:
+		return nil, nil, admin.Refused("%s-%d is led by %d: an unclean election is for partitions without a leader", t.Name, p.Number, p.Leader)
+	}
+	return t, p, nil
+}
+
+// lostLeader returns the last sample of the log of a partition's offline leader, nil if there is none.
+func (n *Node) lostLeader(id partition.ID) *recovery.Sample {
+	n.role.mu.Lock()
+	defer n.role.mu.Unlock()
+	if n.role.term == nil {
+		return nil
+	}
+	return n.role.term.samples.Lost(id)
+}
+
+// addr returns the address of a broker's listener, "" if the broker does not have it. The measurement then reports an error.
+func addr(b *snapshot.Broker, listener string) string {
+	for _, e := range b.Endpoints {
+		if name, at, ok := strings.Cut(e, "://"); ok && name == listener {
+			return at
+		}
+	}
+	return ""
+}
+
+func measuredLog(live []recovery.Candidate, c recovery.Candidate, leader *recovery.Sample) *admin.MeasuredLog {
+	if c.Log == nil {
+		return nil
+	}
+	l := &admin.MeasuredLog{Start: c.Log.Start, End: c.Log.End, EpochMin: c.Log.Last.Min, EpochMax: c.Log.Last.Max}
+	loss := recovery.EstimateLoss(c, live, leader)
+	if loss.Known {
+		l.From, l.LossMin = loss.From, &loss.Min
+		if loss.Max != recovery.Unbounded {
+			l.LossMax = &loss.Max
+		}
+	}
+	return l
+}

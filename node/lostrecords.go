@@ -1,0 +1,260 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"baton/admin"
+	"baton/explain/problems"
+	"baton/internal/phrase"
+	"baton/partition"
+	"baton/planner"
+	"baton/recovery"
+	"baton/zkstore"
+)
+
+const (
+	// maxUnsaved limits the losses in memory. The znode has room for fewer.
+	maxUnsaved = 50_000
+	// maxReason limits what is stored of an operator's name and reason, in bytes.
+	maxReason = 200
+	// saveAgain is the pause after a failed write, and between two looks for new hosts.
+	saveAgain = 5 * time.Second
+)
+
+// losses keeps losses of records until an operator confirms them. They are in /baton/losses, and in memory until that is written.
+type losses struct {
+	wake   chan struct{} // one slot
+	saving chan struct{} // one slot: held during a write
+
+	mu      sync.Mutex
+	unsaved []lossNews
+	stored  zkstore.Losses // as last read or written
+	// latest is the loss by each partition's last unclean election. Replicas that return show its real size.
+	latest map[partition.ID]zkstore.Loss
+}
+
+func newLosses() *losses {
+	return &losses{wake: make(chan struct{}, 1), saving: make(chan struct{}, 1), latest: map[partition.ID]zkstore.Loss{}}
+}
+
+// lossNews is a new loss, or better knowledge about one.
+type lossNews struct {
+	zkstore.Loss
+	noWorse bool // than what was known: if an operator has confirmed that, it stays confirmed
+}
+
+type lossKey struct {
+	id   partition.ID
+	when int64
+}
+
+func keyOf(l zkstore.Loss) lossKey { return lossKey{problems.Loss(l).ID(), l.When.UnixMilli()} }
+
+// withNews returns the losses after the news. The same news again change nothing.
+func withNews(list []zkstore.Loss, news []lossNews) []zkstore.Loss {
+	list = slices.Clone(list)
+	at := make(map[lossKey]int, len(list))
+	for i, l := range list {
+		at[keyOf(l)] = i
+	}
+	for _, n := range news {
+		if i, ok := at[keyOf(n.Loss)]; ok {
+			list[i] = n.Loss
+		} else if !n.noWorse {
+			at[keyOf(n.Loss)], list = len(list), append(list, n.Loss)
+		}
+	}
+	return slices.DeleteFunc(list, func(l zkstore.Loss) bool { return l.Exact && l.Records == 0 })
+}
+
+func newLoss(id partition.ID) zkstore.Loss {
+	return zkstore.Loss{Topic: id.Topic, Partition: id.Number, When: time.Now().UTC().Truncate(time.Millisecond)}
+}
+
+// elected records an unclean election. leader is the last sample of the former leader's log, nil if there is none.
+func (ls *losses) elected(d *planner.Decision, leader *recovery.Sample) {
+	l := newLoss(d.ID)
+	l.Unclean = true
+	if i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader }); i >= 0 {
+		l.Records = recovery.EstimateLoss(d.Measured[i], d.Measured, leader).Min
+	}
+	if a := d.Asked; a != nil {
+		cut := func(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxReason)], "") }
+		l.Who, l.Why = cut(a.Who), cut(a.Why)
+	}
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if len(ls.latest) < maxUnsaved {
+		ls.latest[d.ID] = l
+	}
+	ls.add(lossNews{Loss: l})
+}
+
+// measured records what logs have shown: so many records are lost, or if it is not exact, at least so many.
+func (ls *losses) measured(id partition.ID, records int64, exact bool) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	l, known := ls.latest[id]
+	if !known {
+		l = newLoss(id)
+	}
+	noWorse := records <= l.Records
+	if records >= l.Records {
+		l.Records, l.Exact = records, exact || noWorse && l.Exact
+	}
+	if known {
+		ls.latest[id] = l
+	}
+	ls.add(lossNews{l, noWorse})
+}
+
+// wentOffline notes that what a partition loses from now on is another loss.
+func (ls *losses) wentOffline(id partition.ID) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	delete(ls.latest, id)
+}
+
+// endTerm does the same for all partitions: this Baton does not see what happens to them next.
+func (ls *losses) endTerm() {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	clear(ls.latest)
+}
+
+// add queues news; ls.mu is held.
+func (ls *losses) add(n lossNews) {
+	if len(ls.unsaved) < maxUnsaved {
+		ls.unsaved = append(ls.unsaved, n)
+	}
+	select {
+	case ls.wake <- struct{}{}:
+	default:
+	}
+}
+
+// save writes the news to ZooKeeper.
+func (ls *losses) save(ctx context.Context, s recordSession) error {
+	select {
+	case ls.saving <- struct{}{}:
+		defer func() { <-ls.saving }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	ls.mu.Lock()
+	news := ls.unsaved
+	ls.mu.Unlock()
+	if len(news) == 0 {
+		return nil
+	}
+	var written *zkstore.Losses
+	if err := s.ChangeLosses(ctx, func(l *zkstore.Losses) { l.List, written = withNews(l.List, news), l }); err != nil {
+		return err
+	}
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.unsaved, ls.stored = slices.Clone(ls.unsaved[len(news):]), *written
+	return nil
+}
+
+// read returns the losses that are not confirmed. With an error, it returns what it knew before. s may be nil.
+func (ls *losses) read(ctx context.Context, s recordSession) (out admin.Losses, err error) {
+	ls.mu.Lock()
+	news, stored := ls.unsaved, ls.stored // before the read, which a write may overtake
+	ls.mu.Unlock()
+	if s == nil {
+		err = errNoSession
+	} else if now, failed := s.ReadLosses(ctx); failed != nil {
+		err = failed
+	} else {
+		ls.mu.Lock()
+		ls.stored, stored = now, now
+		ls.mu.Unlock()
+	}
+	out = admin.Losses{Losses: []problems.Loss{}, Incomplete: stored.Incomplete}
+	for _, l := range withNews(stored.List, news) {
+		out.Losses = append(out.Losses, problems.Loss(l))
+	}
+	return out, err
+}
+
+// keepRecords writes losses at once, and the hosts of brokers while this Baton is active, until ctx ends.
+func (n *Node) keepRecords(ctx context.Context, s session) {
+	again := time.NewTicker(saveAgain)
+	defer again.Stop()
+	var saved map[int32]zkstore.Host
+	for failed := false; ctx.Err() == nil; {
+		select {
+		case <-ctx.Done(): // the losses of the last moment are still written
+		case <-n.losses.wake:
+		case <-again.C:
+		}
+		try, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		err := n.losses.save(try, s)
+		cancel()
+		if now := n.hosts.registered(); err == nil && n.current() != nil && !maps.Equal(now, saved) {
+			if err = s.AddHosts(ctx, now); err == nil {
+				saved = now
+			}
+		}
+		if err != nil && !failed && !errors.Is(err, context.Canceled) {
+			n.log.Warn("cannot write a znode of Baton, retrying", zap.Error(err))
+		}
+		failed = err != nil
+	}
+}
+
+// Losses implements admin.LossKeeper.
+func (n *Node) Losses(ctx context.Context) (admin.Losses, error) {
+	s, _, err := n.ready(ctx)
+	if err != nil {
+		return admin.Losses{}, err
+	}
+	return n.losses.read(ctx, s)
+}
+
+// ConfirmLosses implements admin.LossKeeper.
+func (n *Node) ConfirmLosses(ctx context.Context, shown admin.Losses, req admin.Request) (err error) {
+	begun, records, seen := time.Now(), int64(0), map[lossKey]int64{}
+	for _, l := range shown.Losses {
+		seen[keyOf(zkstore.Loss(l))], records = l.Records, records+l.Records
+	}
+	what := phrase.Count(len(shown.Losses), "partition")
+	if len(shown.Losses) == 1 {
+		what = shown.Losses[0].ID().String()
+	}
+	defer func() {
+		n.recordCommand(fmt.Sprintf("confirm-loss of at least %s of %s", phrase.Count(int(records), "record"), what), req, begun, err)
+	}()
+	s, _, err := n.ready(ctx)
+	if err != nil {
+		return err
+	}
+	if err := n.losses.save(ctx, s); err != nil {
+		return err
+	}
+	larger := 0
+	err = s.ChangeLosses(ctx, func(stored *zkstore.Losses) {
+		larger, stored.Incomplete = 0, stored.Incomplete && !shown.Incomplete
+		stored.List = slices.DeleteFunc(stored.List, func(l zkstore.Loss) bool {
+			records, ok := seen[keyOf(l)]
+			if ok && l.Records > records {
+				larger++
+			}
+			return ok && l.Records <= records
+		})
+	})
+	if err == nil && larger > 0 {
+		return admin.Partly("more records are lost than was shown for %s: run the command again", phrase.Count(larger, "partition"))
+	}
+	return err
+}

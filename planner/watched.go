@@ -1,0 +1,53 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+
+	"baton/cluster"
+	"baton/partition"
+)
+
+// Watched returns the cluster as it was read from ZooKeeper while another controller is active. Nothing is decided or repaired. ZooKeeper does not show
+// failed log directories, nor which brokers are shutting down. bad are the invalid znodes.
+func Watched(c *Claimed) (mem Memory, bad []Bad) {
+	im := cluster.NewImage(append([]int32{c.ID}, c.Batons...))
+	for _, b := range c.Brokers {
+		im.PutBroker(b)
+	}
+	im.SetUnreadableBrokers(c.BadIDs)
+	mem = Memory{ID: c.ID, Fence: c.Fence, Settings: c.Settings, Image: im, UncleanDynamic: c.Defaults.Unclean, DefaultsBad: c.Defaults.Bad}
+	bad = slices.Clone(c.BadBrokers)
+	marked := map[string]bool{}
+	for _, name := range c.Deleting {
+		marked[name] = c.Settings.DeleteTopics
+	}
+	states := indexStates(c.States)
+	for _, read := range c.Topics {
+		if read.Bad != "" {
+			bad = append(bad, Bad{"/brokers/topics/" + read.Name, read.Bad})
+			continue
+		}
+		t := TopicMemory{Topic: cluster.Topic{Name: read.Name, ID: read.ID, Version: read.Version, Partitions: make([]cluster.Partition, len(read.Partitions))}, Marked: marked[read.Name]}
+		reassigning := false
+		for i, pr := range read.Partitions {
+			p, id := &t.Partitions[i], partition.ID{Topic: read.Name, Number: pr.Number}
+			p.Number, p.Assignment, p.Decided = pr.Number, im.InternAssignment(pr.Assignment), im.RegistrationCount()
+			reassigning = reassigning || p.Assignment.Reassigning()
+			switch s := states.of(id); {
+			case s == nil:
+			case s.Bad != "":
+				p.SetStateError(s.Bad)
+				bad = append(bad, Bad{statePath(id), s.Bad})
+			default:
+				p.Known, p.State = s.Exists, s.State
+			}
+		}
+		if t.Marked && !reassigning {
+			t.Deleting, t.Held = true, beingDeleted
+		}
+		mem.Topics = append(mem.Topics, t)
+	}
+	slices.SortFunc(mem.Topics, func(a, b TopicMemory) int { return cmp.Compare(a.Name, b.Name) })
+	return mem, bad
+}

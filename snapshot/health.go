@@ -1,0 +1,45 @@
+package snapshot
+
+import (
+	"slices"
+
+	"baton/partition"
+)
+
+// Health returns what needs attention about a partition.
+func (d *Document) Health(t *Topic, p *Partition) partition.Health {
+	leader := d.Broker(p.Leader)
+	online := leader != nil && !leader.Suspected || slices.Contains(d.Unreadable, p.Leader)
+	return partition.Condition{
+		Replicas: p.Replicas, Adding: len(p.Adding), Leader: p.Leader, InSync: len(p.ISR), LeaderOnline: online && !slices.Contains(p.FailedDirs, p.Leader),
+		New: p.New, Marked: t.Marked, Deleting: t.Deleting,
+		MinISR: int(t.MinISR.Value), StrictMinISR: d.Static.StrictMinISR && (leader == nil || !leader.LenientMinISR),
+	}.Health()
+}
+
+// Counts has the numbers of partitions by their health. A partition can count several times.
+type Counts struct {
+	Offline, UnderMinISR, UnderReplicated, NotPreferred int
+	RejectWrites                                        int // under min ISR, with a leader
+}
+
+// Counts counts the partitions that need attention.
+func (d *Document) Counts() (c Counts) {
+	add := func(n *int, is bool) {
+		if is {
+			*n++
+		}
+	}
+	for i := range d.Topics {
+		t := &d.Topics[i]
+		for j := range t.Partitions {
+			h := d.Health(t, &t.Partitions[j])
+			add(&c.Offline, h.Offline)
+			add(&c.UnderMinISR, h.UnderMinISR)
+			add(&c.UnderReplicated, h.UnderReplicated)
+			add(&c.NotPreferred, h.NotPreferred)
+			add(&c.RejectWrites, h.UnderMinISR && !h.Offline)
+		}
+	}
+	return c
+}

@@ -1,0 +1,65 @@
+package zkstore
+
+import (
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// The formats are released: later releases have to read them.
+func TestRecordFormats(t *testing.T) {
+	a, b := pair(t)
+	at := time.Date(2026, 12, 25, 2, 31, 2, 0, time.UTC)
+	if err := errors.Join(
+		a.ChangeLosses(t.Context(), func(l *Losses) { l.List = []Loss{{"ledger", 0, at, 50, true, true, "ann", "disk"}} }),
+		a.AddHosts(t.Context(), map[int32]Host{1: {"old", ""}, 2: {"kafka2", "b"}}), b.AddHosts(t.Context(), map[int32]Host{1: {"kafka1", ""}}),
+		a.PutReturns(t.Context(), Returns{2, at}),
+	); err != nil {
+		t.Fatal(err)
+	}
+	for path, want := range map[string]string{
+		PathLosses:  `{"version":1,"data":{"losses":[{"topic":"ledger","partition":0,"when":"2026-12-25T02:31:02Z","records":50,"exact":true,"unclean":true,"who":"ann","why":"disk"}]}}`,
+		pathHosts:   `{"version":1,"data":{"1":{"host":"kafka1"},"2":{"host":"kafka2","rack":"b"}}}`,
+		pathReturns: `{"version":1,"data":{"count":2,"last":"2026-12-25T02:31:02Z"}}`,
+	} {
+		if n, err := b.get(t.Context(), path); err != nil || string(n.data) != want {
+			t.Errorf("%s: %s, %v", path, n.data, err)
+		}
+	}
+}
+
+func TestChangeLosses(t *testing.T) {
+	a, b := pair(t)
+	add := func(s *Session, n int) error {
+		return s.ChangeLosses(t.Context(), func(l *Losses) {
+			for range n {
+				l.List = append(l.List, Loss{Topic: strings.Repeat("t", 249)})
+			}
+		})
+	}
+	var both sync.WaitGroup
+	for _, s := range []*Session{a, b, a, b, a, b} {
+		both.Go(func() {
+			if err := add(s, 1); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	both.Wait()
+	if l, err := b.ReadLosses(t.Context()); err != nil || len(l.List) != 6 || l.Incomplete {
+		t.Errorf("after six writes at once: %d losses, %v", len(l.List), err)
+	}
+	written := add(a, 10_000)
+	if l, err := b.ReadLosses(t.Context()); written != nil || err != nil || len(l.List) < 3000 || !l.Incomplete {
+		t.Errorf("after too many: %d losses, incomplete %t, %v, %v", len(l.List), l.Incomplete, written, err)
+	}
+	for _, invalid := range []string{`{oops`, `{"version":2}`} {
+		write(t, b, PathLosses, invalid)
+		err := add(a, 1)
+		if n, _ := b.get(t.Context(), PathLosses); !errors.Is(err, ErrInvalid) || string(n.data) != invalid {
+			t.Errorf("%s has become %s: %v", invalid, n.data, err)
+		}
+	}
+}
