@@ -74,9 +74,7 @@ func (s *Server) askActive(ctx context.Context, active *Peer, limit int, fresh b
 	defer cancel()
 	err := s.askPeer(ctx, active, fmt.Sprintf("%s?limit=%d&fresh=%t", PathProblems, limit, fresh), func(resp *http.Response) (err error) {
 		if resp.StatusCode != http.StatusOK {
-			var refusal struct {
-				Error string `json:"error"`
-			}
+			var refusal errorBody
 			_ = json.NewDecoder(io.LimitReader(resp.Body, 4096)).Decode(&refusal) // the status stands in for a body that is not Baton's
 			return Unreachable("the active Baton responded: %s", cmp.Or(refusal.Error, resp.Status))
 		}

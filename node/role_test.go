@@ -105,14 +105,14 @@ func TestNext(t *testing.T) {
 		"an observer takes no handover": {watching, func(v *zkstore.RoleView) {
 			v.Controller, v.Handover = baton(2_000_002, 12, "b"), &zkstore.Handover{From: 2_000_002, To: 2_000_001, Consent: 5}
 		}, wait},
-		"an observer claims after a takeover":        {taken, func(v *zkstore.RoleView) { v.Controller = nil }, claim},
-		"an observer then does not replace a broker": {taken, nil, wait},
-		"a hold stops even an active one":            {active, func(v *zkstore.RoleView) { v.Hold = &zkstore.Hold{When: time.Now()} }, wait},
-		"a takeover deletes the hold":                {forced, func(v *zkstore.RoleView) { v.Hold = &zkstore.Hold{Who: "x"} }, claim},
-		"the deleted hold may still be visible":      {over, func(v *zkstore.RoleView) { ours(v); v.Hold = &zkstore.Hold{Who: "x"} }, keep},
-		"a new hold ends the term":                   {over, func(v *zkstore.RoleView) { ours(v); v.Hold = &zkstore.Hold{Who: "y"} }, release},
-		"a hold prevents a claim":                    {us, func(v *zkstore.RoleView) { v.Controller, v.Hold = nil, &zkstore.Hold{} }, wait},
-		"an unreadable epoch refuses":                {active, func(v *zkstore.RoleView) { v.Bad["/controller_epoch"] = "x" }, refuse},
+		"an observer claims after a takeover":   {taken, func(v *zkstore.RoleView) { v.Controller = nil }, claim},
+		"an observer then takes the role back":  {taken, nil, takeBack},
+		"a hold stops even an active one":       {active, func(v *zkstore.RoleView) { v.Hold = &zkstore.Hold{When: time.Now()} }, wait},
+		"a takeover deletes the hold":           {forced, func(v *zkstore.RoleView) { v.Hold = &zkstore.Hold{Who: "x"} }, claim},
+		"the deleted hold may still be visible": {over, func(v *zkstore.RoleView) { ours(v); v.Hold = &zkstore.Hold{Who: "x"} }, keep},
+		"a new hold ends the term":              {over, func(v *zkstore.RoleView) { ours(v); v.Hold = &zkstore.Hold{Who: "y"} }, release},
+		"a hold prevents a claim":               {us, func(v *zkstore.RoleView) { v.Controller, v.Hold = nil, &zkstore.Hold{} }, wait},
+		"an unreadable epoch refuses":           {active, func(v *zkstore.RoleView) { v.Bad["/controller_epoch"] = "x" }, refuse},
 		"overwritten, it is still ours": {holding, func(v *zkstore.RoleView) {
 			v.Epoch, v.EpochVersion, v.Bad["/controller"] = 6, 6, "x"
 			v.Controller = &zkstore.Registration{BrokerID: -1, KRaftEpoch: -1, Owner: 11}

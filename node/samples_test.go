@@ -24,7 +24,7 @@ func TestOutdatedRemarks(t *testing.T) {
 		t.Fatal(err)
 	}
 	x := &term{remarks: map[partition.ID][]remark{}, samples: sample.New(sample.Options{})}
-	o := &observer{node: &Node{log: zap.NewNop(), metrics: set}, term: x}
+	o := &observer{node: &Node{losses: newLosses(), log: zap.NewNop(), metrics: set}, term: x}
 	id := partition.ID{Topic: "t"}
 	const former = "the log of the former leader 2 ended at 100"
 	// shown returns the remarks while the partition has this leader. Broker 2 has this registration.

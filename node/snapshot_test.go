@@ -39,8 +39,8 @@ func TestSnapshot(t *testing.T) {
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Standby)
 		time.Sleep(10 * time.Second)
-		if _, err := a.Snapshot(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "broker 1") {
-			t.Errorf("while a broker holds: %v", err)
+		if d, err := a.Snapshot(t.Context(), nil); err != nil || !d.Controller.Watching {
+			t.Errorf("while a broker is the active controller: %+v, %v", d, err)
 		}
 	})
 }

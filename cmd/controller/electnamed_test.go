@@ -117,7 +117,6 @@ func TestElectLongest(t *testing.T) {
 		{2, "missing partition", []string{"--candidate", "longest"}},
 		{2, `"orders": expected TOPIC-PARTITION`, []string{"orders", "--candidate", "longest"}},
 		{2, "--topic cannot be used with --candidate or --replica", []string{"orders-0", "--candidate", "longest", "--topic", "orders"}},
-		{2, "--accept-data-loss requires --candidate", []string{"--topic", "orders", "--accept-data-loss"}},
 		{2, "missing --candidate", []string{"orders-0"}},
 		{1, "unknown topic nosuch", []string{"nosuch-0", "--yes"}},
 		{2, "--reason requires --candidate or --replica", []string{"--topic", "orders", "--reason", "x"}},

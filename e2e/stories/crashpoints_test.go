@@ -142,6 +142,7 @@ func (s *story) batonStops(b *batonproc.Baton, proxy *kafka.TCPProxy, c crash) {
 		s.ends(w, s.cluster.Broker(s.embedded()).Addr())
 	}
 	if !c.handback {
+		s.forgetTakeover()
 		s.must(b.Start())
 	}
 	s.stands(b)

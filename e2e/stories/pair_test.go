@@ -48,6 +48,7 @@ func (s *story) stands(b *batonproc.Baton) {
 // step runs a part of the story. Its Batons end with it, and then a broker has the role.
 func (s *story) step(name string, f func(*story)) {
 	s.Helper()
+	defer s.forgetTakeover()
 	ctx, cancel := context.WithTimeout(s.ctx, 3*time.Minute)
 	defer cancel()
 	ok := s.Run(name, func(t *testing.T) {
@@ -103,4 +104,15 @@ func soak(brief, long time.Duration) time.Duration {
 		return long
 	}
 	return brief
+}
+
+// forgetTakeover keeps the next Baton that starts from taking the role back from a broker.
+func (s *story) forgetTakeover() {
+	s.Helper()
+	const path = "/baton/takeover"
+	taken, _, err := s.cluster.Conn.Exists(path)
+	s.must(err)
+	if taken {
+		s.must(s.cluster.Conn.Delete(path, -1))
+	}
 }
