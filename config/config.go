@@ -101,6 +101,7 @@ type Config struct {
 	LeaderLogSamplePartitions   int           // leader.log.sample.partitions.per.second
 	ReturnedLogTimeout          time.Duration // returned.log.measure.timeout.ms, 0 = off
 	LogComparisonWait           time.Duration // log.comparison.wait.ms, 0 = off
+	MinComparisonWait           time.Duration // log.comparison.min.wait.ms
 	StandbyImage                string        // standby.image: warm|cold
 	StandbyImageReads           int           // standby.image.reads.per.second
 	ClusterName                 string

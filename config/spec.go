@@ -260,6 +260,9 @@ func ownSpecs() []spec {
 		build("log.comparison.wait.ms", "600000", "When the brokers of all in-sync replicas have restarted: how long an election waits for offline replicas that may have more records, in ms. "+
 			"0: the first in-sync replica that is online leads, even if its log has lost records, as under Kafka's own controller.",
 			func(c *Config) *time.Duration { return &c.LogComparisonWait }, parseMillisOrOff, formatMillis, reload),
+		build("log.comparison.min.wait.ms", "60000", "How long such an election waits if no log shows that records are lost, in ms. 0: if two in-sync replicas are online, one leads at once, "+
+			"as under Kafka's own controller. Records that both have lost in a power failure then stay lost.",
+			func(c *Config) *time.Duration { return &c.MinComparisonWait }, parseMillisOrOff, formatMillis, reload),
 		word("standby.image", "warm", "warm: a standby keeps topics and partition states in memory, so that a takeover does not have to read them (ZooKeeper 3.6 or later). cold: "+
 			"a takeover reads everything.",
 			func(c *Config) *string { return &c.StandbyImage }, words("warm", "cold")),

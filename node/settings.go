@@ -60,6 +60,7 @@ func settings(c *config.Config, p protocols) planner.Settings {
 
 		Recovery: recoveryPolicy(c), MeasureReturned: planner.Millis(c.ReturnedLogTimeout.Milliseconds()),
 		LogComparisonWait:  planner.Millis(c.LogComparisonWait.Milliseconds()),
+		MinComparisonWait:  planner.Millis(c.MinComparisonWait.Milliseconds()),
 		MaxSuspectsPercent: c.LossMaxSuspects, SuspectNone: c.LossWitnesses == 0, DistrustFor: planner.Millis(c.LossDistrust.Milliseconds()),
 		QuotaWindow:   planner.Millis(c.QuotaWindows) * planner.Millis(c.QuotaWindowSize.Milliseconds()),
 		AutoRebalance: c.AutoLeaderRebalance, RebalanceEvery: planner.Millis(c.ImbalanceCheckInterval.Milliseconds()), RebalancePercent: c.ImbalancePercentage,

@@ -1,10 +1,9 @@
 package planner
 
 import (
-	"slices"
-
 	"baton/cluster"
 	"baton/isr"
+	"baton/partition"
 )
 
 // A leader commits a record when every member of the ISR that it was sent last has it. In a power loss the brokers' sessions expire one after
@@ -39,21 +38,25 @@ func (li *leaderISRs) noteISR(c *change) {
 	}
 }
 
-// lastKnownISR returns the ISR that a partition's last leader was sent, without replicas that the partition no longer has, or that a reassignment adds.
+// lastKnownISR returns the ISR that a partition's last leader was sent, without replicas that the partition no longer has.
 func (li *leaderISRs) lastKnownISR(p *cluster.Partition) isr.Set {
 	if !li.unsent.Has(p.Slot()) {
 		return p.State.ISR
 	}
-	known := li.known[p.Slot()].Filter(func(b int32) bool {
-		addedAgain := slices.Contains(p.Assignment.Adding, b) && !p.State.ISR.Has(b) // its log may have been deleted meanwhile
-		return p.IsVisibleOn(b) && !addedAgain
-	})
+	known := li.known[p.Slot()].Filter(p.IsVisibleOn)
 	for _, b := range p.State.ISR {
 		if !known.Has(b) {
 			return p.State.ISR
 		}
 	}
 	return known
+}
+
+// logDeleted notes that a replica loses its records. A later reassignment may add it again.
+func (li *leaderISRs) logDeleted(id partition.ID, broker int32) {
+	if p := li.m.image.Partition(id); p != nil && li.unsent.Has(p.Slot()) {
+		li.known[p.Slot()] = li.known[p.Slot()].Filter(func(b int32) bool { return b != broker })
+	}
 }
 
 // secondsOf converts a time of the machine to the seconds of Partition.ISRSince.

@@ -21,7 +21,7 @@ import (
 //  3. The logs are measured, with one request for many logs of a broker. The results are kept until there is a leader, because the logs cannot
 //     change before.
 //  4. The replica with the best log becomes the leader, unless an offline replica may have more records. That replica has
-//     log.comparison.wait.ms to return, if there are signs of a loss (lost_records.go).
+//     log.comparison.wait.ms to return, and less if there is no sign of a loss (lost_records.go).
 //
 // One case is not recognised: a broker loses the end of its log and registers again during the milliseconds of a state write that names it as
 // in-sync, and another controller takes over before this one has reacted.
@@ -62,7 +62,7 @@ type comparison struct {
 	paused     bool   // no in-sync replica is online any more
 	waitUntil  Millis // when the wait for replicas that may have more records ends; 0: there is no wait
 	waitsFor   []int32
-	loneUntil  Millis // when the only known in-sync replica may lead without the others; 0: it is not the only one
+	trustedAt  Millis // when a known log may lead without the offline replicas, because none shows a loss; 0: not before waitUntil
 	decideAt   Millis // when the partition is decided again
 	measuredAt Millis // when a log was measured last
 	logs       []comparedLog
@@ -558,8 +558,8 @@ func (lc *logComparisons) noLeaderYet(id partition.ID, p *cluster.Partition, c *
 	switch {
 	case len(d.Waits) > 0 && !timeUp:
 		c.reason, c.waitUntil = d.Why, c.since+lc.m.settings.LogComparisonWait
-		if c.loneUntil > lc.m.now {
-			c.waitUntil = min(c.waitUntil, c.loneUntil)
+		if c.trustedAt > lc.m.now {
+			c.waitUntil = min(c.waitUntil, c.trustedAt)
 		}
 		lc.compareAgain(c, c.waitUntil)
 		lc.awaiting.until = max(lc.awaiting.until, c.waitUntil)

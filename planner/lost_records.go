@@ -7,11 +7,12 @@ import (
 )
 
 // After an outage of all in-sync replicas, one of them may stay offline. It can only have more committed records than the others if these have lost some.
-// A process that ends loses nothing, because the operating system still writes its records to disk. A power failure costs each broker a different part of
-// its logs, while the high watermarks on disk are at most some seconds old. So after a power failure, logs lack committed records. If none does, elections
-// do not wait for offline replicas, just as under Kafka's controller.
+// A process that ends loses nothing, because the operating system still writes its records to disk. A power failure usually costs each broker a different
+// part of its logs, while the high watermarks on disk are at most some seconds old. So after a power failure, some log lacks committed records, and
+// elections wait for long. If none does, that proves nothing: all online replicas may have lost the same records. So elections still wait, for
+// Settings.MinComparisonWait. Brokers that lost power together usually return within that time.
 
-// loneWait is how long an election waits for offline replicas if too few logs are known to be sure.
+// loneWait is the least time that an election waits for offline replicas if only few logs are known.
 const loneWait Millis = 60_000
 
 // noteLosses looks for in-sync replicas that lack committed records.
@@ -26,10 +27,10 @@ func (lc *logComparisons) noteLosses(p *cluster.Partition, c *comparison) {
 	}
 }
 
-// nothingLost reports whether the in-sync replicas that are online have all committed records. Each record that was acknowledged with acks=all was on all
-// of them, and at least min.insync.replicas of them must have the same records now, but no fewer than two.
+// nothingLost reports whether the in-sync replicas that are online count as having all committed records. Each record that was acknowledged with
+// acks=all was on all of them. They are few unless there are min.insync.replicas of them, and at least two.
 func (lc *logComparisons) nothingLost(c *comparison, r recovery.RestartedPartition) bool {
-	c.loneUntil = 0
+	c.trustedAt = 0
 	if lc.m.now < lc.lossesUntil {
 		return false
 	}
@@ -40,12 +41,13 @@ func (lc *logComparisons) nothingLost(c *comparison, r recovery.RestartedPartiti
 			records = records || h.Log.End > 0
 		}
 	}
-	if known >= max(2, r.MinISR) {
-		return true
+	wait := lc.m.settings.MinComparisonWait
+	if known < max(2, r.MinISR) {
+		if !records { // they may be on new disks
+			return false
+		}
+		wait = max(wait, loneWait)
 	}
-	if !records { // it may be on a new disk
-		return false
-	}
-	c.loneUntil = c.since + loneWait
-	return lc.m.now >= c.loneUntil
+	c.trustedAt = c.since + wait
+	return lc.m.now >= c.trustedAt
 }

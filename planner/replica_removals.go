@@ -32,6 +32,7 @@ func (r *removal) cancellable() bool { return r.epoch != epoch.LeaderDuringDelet
 // the new log instead of the old one. A second call for the same replica replaces the first. But a removal for a topic that is being deleted stays
 // one.
 func (bu *brokerUpdates) stopAndDelete(broker int32, id partition.ID, e epoch.Leader, done func(code int16)) bool {
+	bu.m.leaderISRs.logDeleted(id, broker)
 	l := bu.byBroker[broker]
 	if l == nil {
 		return false

@@ -184,6 +184,7 @@ func (w *world) settings() planner.Settings {
 		Partitions: 1, Factor: 2, RetryAfter: 1000, ToldWait: 5000, MaxSuspectsPercent: 50, DistrustFor: 60_000, SuspectNone: w.args.has("suspect-none"), DeleteTopics: !w.args.has("no-delete"), QuotaWindow: 11_000,
 		AutoRebalance: w.args.has("rebalance"), RebalancePercent: int(w.num("rebalance", 0)), RebalanceEvery: planner.Millis(w.num("every", 60000)),
 		MeasureReturned: planner.Millis(w.num("measure-returned", 0)), LogComparisonWait: planner.Millis(w.num("log-wait", 600_000)), MinISR: int32(w.num("min-isr", 1)), //nolint:gosec // small
+		MinComparisonWait:  planner.Millis(w.num("min-log-wait", 0)),
 		RebalancePerSecond: int(w.num("per-second", 0)), SettledAfter: planner.Millis(w.num("settled", 0)), MaxUnderWay: int(w.num("in-flight", 0)),
 		Recovery: recovery.Policy{Default: recovery.Strategy(w.args.text("recovery", "")), WaitMS: w.num("recovery-wait", 0)},
 	}

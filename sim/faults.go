@@ -255,9 +255,7 @@ func (w *world) killBaton(b *baton) {
 			w.net.End(b.host(), h)
 		}
 	}
-	b.cancel()
-	b.node = nil
-	b.running.Store(nil)
+	w.endBaton(b)
 }
 
 func (w *world) stopBaton(b *baton) {
@@ -265,6 +263,16 @@ func (w *world) stopBaton(b *baton) {
 		return
 	}
 	w.trace.add("step: SIGTERM of %s", b.host())
+	if w.net.Apart(b.host(), zooKeeper) { // it closes its port, and cannot give up the role
+		w.refused.Store(b.id, true)
+	}
+	w.endBaton(b)
+}
+
+func (w *world) endBaton(b *baton) {
+	if role := w.history.Role(); role.Holder == b.id {
+		b.endedSession.Store(role.Session)
+	}
 	b.cancel()
 	b.node = nil
 	b.running.Store(nil)

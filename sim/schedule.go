@@ -35,6 +35,10 @@ func (m mix) String() string {
 	return fmt.Sprintf("%d brokers, %d Batons, min ISR %d, %d steps each %v, latency %v: %s", m.brokers, m.batons, m.minISR, m.steps, m.pace, m.latency, strings.Join(parts, ", "))
 }
 
+// losesRecords reports whether brokers may lose records. Only then is it right to wait for an offline replica if no log shows a loss. The other runs have
+// log.comparison.min.wait.ms=0.
+func (m mix) losesRecords() bool { return m.weights[powerOff]+m.weights[blackout] > 0 }
+
 func newMix(rng *rand.Rand) mix {
 	m := mix{brokers: 3 + rng.IntN(2), batons: 1 + min(rng.IntN(4), 1), minISR: 1 + rng.IntN(2), steps: 6 + rng.IntN(14),
 		pace:    []time.Duration{50 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second}[rng.IntN(3)],

@@ -159,6 +159,8 @@ type baton struct {
 	cancel context.CancelFunc
 
 	running atomic.Pointer[processNetwork] // net, nil while the process does not run
+
+	endedSession atomic.Int64 // that owned /controller when a process of this Baton ended last
 }
 
 func (b *baton) host() string { return fmt.Sprintf("10.0.%d.%d", b.id-firstBaton+1, b.life.Load()) }
@@ -281,6 +283,9 @@ func (w *world) startBaton(b *baton) error {
 		"instance.name=sim-%d\nadmin.listener=\nadmin.socket=\nmin.insync.replicas=%d\nrequest.timeout.ms=8000\n",
 		b.id, zooKeeper, w.secured.name(), b.host(), w.mode(b), b.id, w.mix.minISR) + w.secured.batonSettings()
 	text += w.misleading.settings()
+	if !w.mix.losesRecords() {
+		text += "log.comparison.min.wait.ms=0\n"
+	}
 	if w.mix.recoveryTopics != "" {
 		text += "unclean.recovery.wait.minutes=1\nunclean.recovery.strategy.topics=" + w.mix.recoveryTopics + "\n"
 	}

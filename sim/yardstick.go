@@ -33,7 +33,7 @@ const (
 	joinTime    = 3 * time.Second // two fetches, a back-off after an error, and the controller's answer
 	allowance   = 5 * time.Second // that Baton may be slower
 	lateFailure = time.Minute     // brokers that failed this long before the leader cannot have more records
-	loneTime    = time.Minute     // how long Baton waits for other replicas if too few are online to be sure that none has lost records
+	minWait     = time.Minute     // how long Baton waits for offline replicas if no log shows a loss
 
 	sampleEvery = 250 * time.Millisecond
 )
@@ -54,12 +54,12 @@ type yardstick struct {
 	disturbed time.Time                            // until when ZooKeeper does not work
 	isr       map[partition.ID][]int32             // the last one with a leader
 	synced    map[partition.ID]map[int32]time.Time // when replicas were last in the ISR, as far as states were written
-	offline   map[int32]time.Time                  // when brokers were last unregistered
+	offline   map[int32][]time.Time                // when brokers were unregistered
 }
 
 func newYardstick(w *world) *yardstick {
 	return &yardstick{world: w, waiting: map[partition.ID]want{}, isr: map[partition.ID][]int32{}, synced: map[partition.ID]map[int32]time.Time{},
-		offline: map[int32]time.Time{}}
+		offline: map[int32][]time.Time{}}
 }
 
 // run checks all partitions until the context ends.
@@ -99,7 +99,7 @@ func (y *yardstick) onEvent(e history.Event) {
 	if e.Kind == history.Unregistered {
 		y.mu.Lock()
 		defer y.mu.Unlock()
-		y.offline[e.Broker] = time.Now()
+		y.offline[e.Broker] = append(y.offline[e.Broker], time.Now())
 	}
 }
 
@@ -183,7 +183,7 @@ func (y *yardstick) controllerWorks(role history.Role, brokers map[int32]replica
 		return false
 	}
 	active := slices.IndexFunc(y.batons, func(b *baton) bool { return b.id == role.Holder })
-	if active < 0 || y.canLead(y.batons[active], brokers) {
+	if active < 0 || y.canLead(y.batons[active], brokers) && !y.claimHasEnded(y.batons[active], role) {
 		y.unable = time.Time{}
 		return true
 	}
@@ -191,6 +191,11 @@ func (y *yardstick) controllerWorks(role history.Role, brokers map[int32]replica
 		y.unable = time.Now()
 	}
 	return time.Since(y.unable) > sessionTime && y.chosen.situation != nil // other faults may move the role too often
+}
+
+// claimHasEnded reports whether the role belongs to a process of a Baton that has ended, although the Baton runs again.
+func (y *yardstick) claimHasEnded(b *baton, role history.Role) bool {
+	return b.endedSession.Load() == role.Session
 }
 
 // canLead reports whether a Baton runs and all working brokers and ZooKeeper reach it.
@@ -244,10 +249,10 @@ func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, regis
 	case stayed, !y.mayHaveMore(p, brokers):
 		return "working leader", decideTime
 	case y.records.damaged.Load(): // an offline replica may have what these have lost
-	case online >= max(2, y.mix.minISR):
+	case online >= max(2, y.mix.minISR) && !y.mix.losesRecords():
 		return "working leader", decideTime
-	case acknowledged:
-		return "working leader, with few in-sync replicas online", loneTime
+	case online >= max(2, y.mix.minISR), acknowledged:
+		return "working leader, with an offline replica that may have more records", minWait
 	}
 	return "", 0
 }
@@ -276,8 +281,10 @@ func (y *yardstick) mayHaveMore(p history.Partition, brokers map[int32]replicas)
 	defer y.mu.Unlock()
 	failed := time.Now() // the leader, or the first other in-sync replica
 	for _, id := range p.State.ISR {
-		if at := y.offline[id]; at.After(p.State.Led) && at.Before(failed) {
-			failed = at
+		for _, at := range y.offline[id] {
+			if at.After(p.State.Led) && at.Before(failed) {
+				failed = at
+			}
 		}
 	}
 	return slices.ContainsFunc(slices.Concat(p.Replicas, p.State.ISR), func(id int32) bool {
@@ -287,6 +294,6 @@ func (y *yardstick) mayHaveMore(p history.Partition, brokers map[int32]replicas)
 		if slices.Contains(p.Adding, id) {
 			return false
 		}
-		return slices.Contains(p.State.ISR, id) || failed.Sub(y.offline[id]) < lateFailure
+		return slices.Contains(p.State.ISR, id) || slices.ContainsFunc(y.offline[id], func(at time.Time) bool { return failed.Sub(at) < lateFailure })
 	})
 }
