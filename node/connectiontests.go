@@ -219,10 +219,14 @@ func (n *Node) heard(opened time.Time) {
 	}
 }
 
-// brokersUnheard records why brokers probably cannot connect to this Baton, "" if they can.
-func (n *Node) brokersUnheard(why string) {
-	if why != "" && n.server.HasBroker() {
-		return
+// leadersUnheard records that brokers probably cannot connect to this Baton, if one that reports no ISR changes has no connection either. The connections
+// of other brokers prove nothing: a new firewall rule leaves open ones alone.
+func (n *Node) leadersUnheard(reasons map[int32]string) {
+	why := ""
+	for _, leader := range slices.Sorted(maps.Keys(reasons)) {
+		if why == "" && !n.server.HasLeader(leader) {
+			why = reasons[leader]
+		}
 	}
 	n.role.mu.Lock()
 	links := &n.role.links

@@ -215,7 +215,7 @@ func (o *observer) Stats(st planner.Stats) {
 	}
 	m.BadZnodes(metrics.SourceCluster, paths)
 	m.Rejected(rejections(st.Rejected))
-	o.node.brokersUnheard(st.Unreached)
+	o.node.leadersUnheard(st.Unheard)
 	o.forget(st.Brokers)
 	for id, b := range st.Brokers {
 		o.brokers[id] = true

@@ -98,7 +98,7 @@ func (ic *isrChanges) alterPartition(token uint64, c AlterPartition) {
 		ic.m.reply(token, AlterPartitionReply{Err: kerr.StaleBrokerEpoch})
 		return
 	}
-	ic.m.stuckISRs.reported()
+	ic.m.stuckISRs.reported(c.Broker)
 	call := &alterCall{token: token, broker: c.Broker, version: c.Version, open: len(c.Items),
 		asked: Asked{Cause: fmt.Sprintf("AlterPartition of broker %d", c.Broker)}}
 	call.reply.Items = make([]AlterItemReply, len(c.Items))

@@ -180,6 +180,7 @@ func (bu *brokerUpdates) leaderAndISRReplied(e BrokerReplied, l *pendingUpdates,
 	}
 	l.maybeStored.RemoveAll(&accepted)
 	l.alreadyStored.RemoveAll(&accepted)
+	l.ignored.RemoveAll(&accepted)
 	if len(l.delayed) > 0 {
 		for slot := range accepted.All() {
 			delete(l.delayed, bu.m.image.ID(slot))
@@ -208,6 +209,9 @@ func (bu *brokerUpdates) leaderAndISRReplied(e BrokerReplied, l *pendingUpdates,
 			bu.m.setLogDirState(e.Broker, id, false)
 		case answered && code == kerr.StaleControllerEpoch.Code:
 			delete(l.delayed, id)
+			if _, p := bu.m.image.At(d.slot); p.State.ControllerEpoch == bu.m.fence.Epoch {
+				l.ignored.Add(d.slot)
+			}
 		case answered && code == kerr.KafkaStorageError.Code:
 			delete(l.delayed, id)
 			bu.m.setLogDirState(e.Broker, id, true)

@@ -97,6 +97,16 @@ func (ms *measurements) measure(asks []Ask, within Millis, then func([]MeasuredL
 	ms.m.plan.Measures = append(ms.m.plan.Measures, q)
 }
 
+// asksOf returns the questions for the logs of each broker, without brokers that are offline.
+func (ms *measurements) asksOf(logs map[int32][]AskedLog) (asks []Ask) {
+	for _, id := range sortedKeys(logs) {
+		if b := ms.m.image.Broker(id); b != nil {
+			asks = append(asks, Ask{Broker: *b, Logs: logs[id]})
+		}
+	}
+	return asks
+}
+
 // measured handles the answer to a Measure.
 func (ms *measurements) measured(e Measured) {
 	q := ms.unanswered[e.Token]

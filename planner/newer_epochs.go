@@ -156,16 +156,10 @@ func (ne *newerEpochs) measure(some []FencedLeader, newest map[partition.ID]epoc
 			top = math.MaxInt32
 		}
 		for _, b := range p.VisibleAssignment().Replicas {
-			if ne.m.image.Broker(b) != nil {
-				logs[b] = append(logs[b], AskedLog{ID: f.ID, Epoch: top})
-			}
+			logs[b] = append(logs[b], AskedLog{ID: f.ID, Epoch: top})
 		}
 	}
-	var asks []Ask
-	for _, b := range sortedKeys(logs) {
-		asks = append(asks, Ask{Broker: *ne.m.image.Broker(b), Logs: logs[b]})
-	}
-	ne.m.measurements.measure(asks, epochsWait, then)
+	ne.m.measurements.measure(ne.m.measurements.asksOf(logs), epochsWait, then)
 }
 
 // raise continues the partitions above the newest epochs. It leaves out those with an in-sync replica that was not measured, which may have the most

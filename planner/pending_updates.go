@@ -67,6 +67,8 @@ type pendingUpdates struct {
 	opened, inMetadata cluster.Slots
 	// sent are the partitions of which it was sent a leader. Its answers about them do not show whether its process has ended.
 	sent cluster.Slots
+	// ignored are the partitions for which it has answered that it already knows a leader epoch that this controller has written; see stuck_isrs.go.
+	ignored cluster.Slots
 	// toCompare are the logs to measure before an election, comparing those that are being measured; see log_comparisons.go.
 	toCompare, comparing cluster.Slots
 	hasRecords           bool // one of the measured logs has a record
@@ -141,6 +143,7 @@ func (l *pendingUpdates) forget(id partition.ID, slot int32) {
 	l.inMetadata.Remove(slot)
 	l.toCompare.Remove(slot)
 	l.sent.Remove(slot)
+	l.ignored.Remove(slot)
 	l.leads.Remove(slot)
 	l.suspects.Remove(slot)
 	l.maybeStored.Remove(slot)

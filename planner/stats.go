@@ -35,7 +35,8 @@ type Stats struct {
 	AwaitedBrokers []int32
 	// LostRecords are the offline partitions whose in-sync replicas have lost records. An operator has to decide about them.
 	LostRecords []partition.ID
-	// Unreached is why brokers probably cannot connect to this Baton, empty if they can.
+	// Unheard has the leaders that probably cannot connect to this Baton, with the reasons. Unreached is the first reason, empty if there is none.
+	Unheard   map[int32]string
 	Unreached string
 	// Reassigning counts partitions with replicas being added or removed.
 	Reassigning int
@@ -81,7 +82,7 @@ func (m *Machine) Stats() Stats {
 		st.Brokers[id] = BrokerStats{Connected: l.up, Untold: untold, Requests: m.brokerUpdates.countDue(l)}
 	}
 	m.suspicions.addToStats(&st)
-	st.Unreached = m.stuckISRs.whyUnreached()
+	m.stuckISRs.addToStats(&st)
 	st.Rejected = m.brokerUpdates.rejectedNow()
 	m.topicDeletions.countDeletions(&st)
 	m.uncleanRecovery.countRecoveries(&st.Rescues)

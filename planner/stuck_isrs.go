@@ -14,8 +14,11 @@ import (
 // the replicas that are online and out of sync. If one has all committed records twice in a row, the partition gets a new leader epoch, with which its
 // leader starts again from the state in ZooKeeper.
 //
-// If that does not help, and no leader has reported anything since, then brokers probably cannot connect to this Baton. An open connection of a broker rules
-// that out (see the node's brokersUnheard): a replica that is cut off from its leader also has all records while nobody writes.
+// If that does not help, and the leader has not reported anything since, then it probably cannot connect to this Baton. An open connection of that broker
+// rules this out (see the node's leadersUnheard): a replica that is cut off from its leader also has all records while nobody writes.
+//
+// A replica does not catch up at all if it has ignored its state, because it knows this leader epoch with another leader, as after ZooKeeper was
+// restored from an older copy. That needs a new leader epoch, too.
 
 const (
 	// joinLimit is how long a replica may take to join the ISR after its broker has registered or the ISR has changed.
@@ -38,32 +41,60 @@ const (
 type laggard struct {
 	next   Millis // the next measurement
 	pause  Millis
-	found  partition.State // the state with which a replica was found caught up
-	caught bool
-	raised Millis // when the leader epoch was raised for this reason, 0: never
-	wait   Millis // from then on
+	found  stuckReplica    // by the last measurement
+	state  partition.State // at that time
+	raised Millis          // when the leader epoch was raised for this reason, 0: never
+	wait   Millis          // from then on
+}
+
+// stuckReplica is a replica that will not join the ISR if a second measurement finds the same. The zero value is none.
+type stuckReplica struct {
+	broker   int32
+	caughtUp bool
+	ignores  bool  // it is behind, and has ignored its state
+	end      int64 // of its log, if it ignores
+}
+
+// unheardLeader is a partition whose leader reports nothing, not even with a new leader epoch.
+type unheardLeader struct {
+	id  partition.ID
+	why string
 }
 
 type stuckISRs struct {
 	base
-	from      int32 // the first slot of the next scan
-	laggards  map[partition.ID]*laggard
-	asking    bool
-	heard     Millis // when a leader has reported an ISR change last
-	unreached string
+	from     int32 // the first slot of the next scan
+	laggards map[partition.ID]*laggard
+	asking   bool
+	heard    map[int32]Millis // when each leader has reported an ISR change last
+	unheard  map[int32]unheardLeader
 }
 
 func (si *stuckISRs) reset(m *Machine) {
-	*si = stuckISRs{base: base{m}, laggards: map[partition.ID]*laggard{}}
+	*si = stuckISRs{base: base{m}, laggards: map[partition.ID]*laggard{}, heard: map[int32]Millis{}, unheard: map[int32]unheardLeader{}}
 }
 
 func (si *stuckISRs) forgetPartition(id partition.ID, _ *cluster.Partition) { delete(si.laggards, id) }
 
 // reported notes that a leader has connected and reported ISR changes.
-func (si *stuckISRs) reported() { si.heard, si.unreached = si.m.now, "" }
+func (si *stuckISRs) reported(leader int32) {
+	si.heard[leader] = si.m.now
+	delete(si.unheard, leader)
+}
 
-// whyUnreached returns why brokers probably cannot connect to this Baton, empty if they can.
-func (si *stuckISRs) whyUnreached() string { return si.unreached }
+// addToStats adds the leaders that probably cannot connect to this Baton, as long as their partitions are stuck.
+func (si *stuckISRs) addToStats(st *Stats) {
+	for _, leader := range sortedKeys(si.unheard) {
+		u := si.unheard[leader]
+		if p := si.m.image.Partition(u.id); si.laggards[u.id] == nil || p == nil || p.State.Leader != leader {
+			continue
+		}
+		if st.Unreached == "" {
+			st.Unreached, st.Unheard = u.why, map[int32]string{}
+		}
+		st.Unheard[leader] = u.why
+	}
+}
 
 func (si *stuckISRs) tick() {
 	if si.asking {
@@ -73,7 +104,7 @@ func (si *stuckISRs) tick() {
 	if si.from >= end {
 		si.from = 0
 	}
-	logs, asked := map[int32][]AskedLog{}, 0
+	leaders, followers, asked := map[int32][]AskedLog{}, map[int32][]AskedLog{}, 0
 	for to := min(si.from+stuckScan, end); si.from < to && asked < maxStuckAsked; si.from++ {
 		t, p := si.m.image.At(si.from)
 		if t == nil {
@@ -102,19 +133,20 @@ func (si *stuckISRs) tick() {
 			continue
 		}
 		asked++
-		for _, b := range append(late, p.State.Leader) {
-			logs[b] = append(logs[b], AskedLog{ID: id, Epoch: p.State.LeaderEpoch})
+		log := AskedLog{ID: id, Epoch: p.State.LeaderEpoch}
+		leaders[p.State.Leader] = append(leaders[p.State.Leader], log)
+		for _, b := range late {
+			followers[b] = append(followers[b], log)
 		}
 	}
 	if asked == 0 {
 		return
 	}
-	var asks []Ask
-	for _, b := range sortedKeys(logs) {
-		asks = append(asks, Ask{Broker: *si.m.image.Broker(b), Logs: logs[b]})
-	}
+	// Leaders come first. If a busy one answered after its follower, its high watermark would be above the end of a log that has caught up.
 	si.asking = true
-	si.m.measurements.measure(asks, stuckWait, si.measured)
+	si.m.measurements.measure(si.m.measurements.asksOf(leaders), stuckWait, func(led []MeasuredLog) {
+		si.m.measurements.measure(si.m.measurements.asksOf(followers), stuckWait, func(followed []MeasuredLog) { si.measured(slices.Concat(led, followed)) })
+	})
 }
 
 // late returns the replicas that should have joined the ISR by now if they have caught up.
@@ -149,18 +181,18 @@ func (si *stuckISRs) measured(got []MeasuredLog) {
 	for _, l := range got {
 		byPartition[l.ID] = append(byPartition[l.ID], l)
 	}
-	raised, first := 0, ""
+	raised, example := 0, ""
 	for _, id := range sorted(byPartition) {
 		l, p := si.laggards[id], si.m.image.Partition(id)
 		if l == nil || p == nil {
 			continue
 		}
-		replica, ok := caughtUp(p, byPartition[id])
-		if ok && len(si.late(si.m.image.Topic(id.Topic), p)) == 0 {
-			ok = false // the state has changed since
-		}
-		again := ok && l.caught && l.found.LeaderAndISR.LeaderEpoch == p.State.LeaderEpoch && l.found.PartitionEpoch == p.State.PartitionEpoch
-		if l.caught, l.found = ok && !again, p.State; l.caught {
+		found := si.stuck(p, byPartition[id])
+		stuck := found != stuckReplica{}
+		again := stuck && l.found == found && l.state.LeaderEpoch == p.State.LeaderEpoch && l.state.PartitionEpoch == p.State.PartitionEpoch
+		first := stuck && !again && (found.caughtUp || !l.found.ignores) // a replica whose log grows is not measured more often
+		l.found, l.state = found, p.State
+		if first {
 			l.next = si.m.now + stuckAgain
 			continue
 		}
@@ -168,33 +200,43 @@ func (si *stuckISRs) measured(got []MeasuredLog) {
 			l.next, l.pause = si.m.now+l.pause, min(2*l.pause, maxLaggardPause)
 			continue
 		}
-		what := fmt.Sprintf("replica %d of %v has all records, but leader %d does not report that", replica, id, p.State.Leader)
-		if l.raised > 0 && si.heard <= l.raised && !si.m.settings.LeadersWriteISR {
-			si.unreached = "brokers do not connect to it: " + what + ", not even with a new leader epoch"
+		l.found = stuckReplica{}
+		what := fmt.Sprintf("replica %d of %v has all records, but leader %d does not report that", found.broker, id, p.State.Leader)
+		switch {
+		case found.ignores:
+			what = fmt.Sprintf("replica %d of %v has ignored leader epoch %d, and does not fetch", found.broker, id, p.State.LeaderEpoch)
+		case l.raised > 0 && si.heard[p.State.Leader] <= l.raised && !si.m.settings.LeadersWriteISR:
+			si.unheard[p.State.Leader] = unheardLeader{id, "brokers do not connect to it: " + what + ", not even with a new leader epoch"}
 		}
 		l.raised, l.wait = max(si.m.now, 1), min(max(2*l.wait, joinLimit), maxRaisePause)
 		l.next = si.m.now + l.wait
 		si.m.neededEpochs.need(id, partition.Refence)
 		si.m.scheduler.recheckFirst(id)
-		if raised++; first == "" {
-			first = what
+		if raised++; example == "" {
+			example = what
 		}
 	}
 	if raised > 0 {
-		si.m.note(Note{Kind: NoteAlarm, Broker: -1, Text: fmt.Sprintf("%d partitions get a new leader epoch, because a replica does not return to the ISR: %s", raised, first)})
+		si.m.note(Note{Kind: NoteAlarm, Broker: -1, Text: fmt.Sprintf("%d partitions get a new leader epoch, because a replica does not return to the ISR: %s", raised, example)})
 	}
 }
 
-// caughtUp returns a replica outside of the ISR that has all committed records.
-func caughtUp(p *cluster.Partition, logs []MeasuredLog) (replica int32, ok bool) {
+// stuck returns a replica outside of the ISR that has all committed records, or else one that has ignored its state.
+func (si *stuckISRs) stuck(p *cluster.Partition, logs []MeasuredLog) (out stuckReplica) {
 	leader := slices.IndexFunc(logs, func(l MeasuredLog) bool { return l.Broker == p.State.Leader })
 	if leader < 0 || logs[leader].Log == nil {
-		return 0, false
+		return out
 	}
+	t, _ := si.m.image.At(p.Slot())
+	late := si.late(t, p) // the state may have changed during the measurement
 	for _, l := range logs {
-		if l.Log != nil && !p.State.ISR.Has(l.Broker) && l.Log.End >= logs[leader].High {
-			return l.Broker, true
+		switch {
+		case l.Log == nil || !slices.Contains(late, l.Broker):
+		case l.Log.End >= logs[leader].High:
+			return stuckReplica{broker: l.Broker, caughtUp: true}
+		case si.m.brokerUpdates.of(l.Broker).ignored.Has(p.Slot()):
+			out = stuckReplica{broker: l.Broker, ignores: true, end: l.Log.End}
 		}
 	}
-	return 0, false
+	return out
 }

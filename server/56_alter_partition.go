@@ -26,6 +26,7 @@ func alterPartitionAPI() api {
 }
 
 func alterPartition(ctx context.Context, r *request, req *kmsg.AlterPartitionRequest) (kmsg.Response, error) {
+	r.noteLeader(r.connection, req.BrokerID)
 	call := planner.AlterPartition{Broker: req.BrokerID, BrokerEpoch: epoch.Broker(req.BrokerEpoch), Version: req.Version}
 	for _, t := range req.Topics {
 		for i := range t.Partitions {

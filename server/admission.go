@@ -33,6 +33,7 @@ type client struct {
 	busy        atomic.Bool  // a request is being handled
 	lastRequest atomic.Int64 // Unix time of the last request, in ns
 	isBroker    atomic.Bool  // it has sent a request that only brokers send
+	leader      *int32       // the broker that has sent AlterPartition on it, nil if none has; guarded by Server.mu
 }
 
 // beginRequest marks the connection as busy until endRequest, and reports the first request that only brokers send.
@@ -47,6 +48,8 @@ func (c *client) beginRequest(key int16, fromBroker func(opened time.Time)) {
 func (c *client) endRequest() { c.busy.Store(false) }
 
 // HasBroker reports whether a broker has an open connection on which it has sent a request to the controller.
+//
+// Deprecated: Use HasLeader. One broker's connection says nothing about the others.
 func (s *Server) HasBroker() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -56,6 +59,27 @@ func (s *Server) HasBroker() bool {
 		}
 	}
 	return false
+}
+
+// HasLeader reports whether a broker has an open connection on which it has sent AlterPartition.
+func (s *Server) HasLeader(broker int32) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.conns {
+		if c != nil && c.leader != nil && *c.leader == broker {
+			return true
+		}
+	}
+	return false
+}
+
+// noteLeader records that a broker sends AlterPartition on a connection.
+func (s *Server) noteLeader(nc net.Conn, broker int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if c := s.conns[nc]; c != nil {
+		c.leader = &broker
+	}
 }
 
 // brokerAPIs are the APIs that only brokers use.
