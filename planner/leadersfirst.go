@@ -66,7 +66,7 @@ func (bu *brokerUpdates) afterLeader(leader int32, slot int32) bool {
 	if l == nil || !l.up || bu.m.now < l.retryAt || l.suspects.Has(slot) {
 		return false
 	}
-	return l.leaderAndISR.Has(slot) || l.inFlight != nil && l.inFlight.kind == LeaderAndISR && l.inFlight.items.Has(slot)
+	return l.lacksLeaderAndISR(slot)
 }
 
 // awaitsLeaders reports whether a broker that would only be sent partitions to follow waits for more of them.

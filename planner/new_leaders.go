@@ -71,6 +71,17 @@ func (bu *brokerUpdates) newLeaders(l *pendingUpdates) *metadataBody {
 	return news
 }
 
+// metadataBeforeFollowing reports whether a broker is sent its metadata now, before the partitions that it will follow. During a controlled shutdown the
+// old leader rejects its clients. They have to find the new one before its connections close, so they hear of it as soon as it leads.
+func (bu *brokerUpdates) metadataBeforeFollowing(l *pendingUpdates) bool {
+	if !bu.m.shutdowns.anyWaits() || !l.knowsAll || l.leaderAndISR.Len() == 0 || l.metadata.Len() > firstDecided || !bu.news.leaders.Intersects(&l.metadata) ||
+		!l.metadata.SubsetOf(&l.inMetadata) || l.metadata.Intersects(bu.undecided) {
+		return false
+	}
+	pending := l.metadata.Clone()
+	return bu.confirmedByLeaders(&pending) && len(bu.finalStates(&l.metadata, true)) > 0
+}
+
 // precedeRest reports whether the new leaders are sent before the rest of a broker's pending metadata.
 func (bu *brokerUpdates) precedeRest(l *pendingUpdates, leaders int) bool {
 	all, left := l.metadata.Len(), bu.m.scheduler.backlog()

@@ -23,13 +23,15 @@ func (bu *brokerUpdates) sendUpdates() {
 	}
 	bu.undecided = undecided
 	bu.sendReplaced()
-	for _, b := range bu.m.image.Brokers() {
-		l := bu.byBroker[b.ID]
-		if l == nil || !l.up || l.inFlight != nil || bu.m.now < l.retryAt {
-			continue
-		}
-		if r, ok := bu.nextRequest(b, l); ok {
-			bu.m.plan.Requests = append(bu.m.plan.Requests, r)
+	for _, stopping := range []bool{true, false} { // the successors of a broker that shuts down wait for its request
+		for _, b := range bu.m.image.Brokers() {
+			l := bu.byBroker[b.ID]
+			if l == nil || !l.up || l.inFlight != nil || bu.m.now < l.retryAt || bu.m.image.ShuttingDown(b.ID) != stopping {
+				continue
+			}
+			if r, ok := bu.nextRequest(b, l); ok {
+				bu.m.plan.Requests = append(bu.m.plan.Requests, r)
+			}
 		}
 	}
 }
@@ -99,6 +101,9 @@ func (bu *brokerUpdates) nextRequest(b *cluster.Broker, l *pendingUpdates) (Requ
 func (bu *brokerUpdates) nextUnrejected(b *cluster.Broker, l *pendingUpdates) (Request, bool) {
 	if news := bu.newLeaders(l); news != nil {
 		return bu.updateMetadata(b, l, news), true
+	}
+	if bu.metadataBeforeFollowing(l) {
+		return bu.updateMetadata(b, l, bu.nextMetadata(&l.metadata, true)), true
 	}
 	if bu.delaysRequest(l) {
 		return Request{}, false

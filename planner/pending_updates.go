@@ -265,10 +265,10 @@ func (bu *brokerUpdates) confirmedByLeaders(slots *cluster.Slots) bool {
 	return true
 }
 
-// inAllMetadata reports whether all connected brokers can tell clients the newest states of these partitions.
-func (bu *brokerUpdates) inAllMetadata(slots *cluster.Slots) bool {
+// knownToAll reports whether all connected brokers have confirmed the metadata of some partitions, and their replicas LeaderAndIsr.
+func (bu *brokerUpdates) knownToAll(slots *cluster.Slots) bool {
 	for _, l := range bu.byBroker {
-		if l.up && (l.metadata.Intersects(slots) || l.inFlight != nil && l.inFlight.kind == UpdateMetadata && l.inFlight.items.Intersects(slots)) {
+		if l.up && (l.metadata.Intersects(slots) || l.leaderAndISR.Intersects(slots) || l.inFlight != nil && l.inFlight.kind != StopReplica && l.inFlight.items.Intersects(slots)) {
 			return false
 		}
 	}

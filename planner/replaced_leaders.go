@@ -15,7 +15,9 @@ import (
 // A leader that was replaced goes on accepting records until it is sent the new leader epoch. Nobody copies them, and it truncates them afterwards, so
 // with acks=1 records are lost that were acknowledged. So a leader that is online is told no later than its successor:
 //
-//   - If it has left the ISR, as at a controlled shutdown or at the end of a reassignment, it is told first, and its successor once it has answered.
+//   - If it has left the ISR, as at the end of a reassignment, it is told first, and its successor once it has answered.
+//   - If it is shutting down, its successor is told as soon as its own request is on the way. It stops leading at the start of that request, and
+//     answers 100 ms later or more, which clients would have to wait.
 //   - If it stays in the ISR, both are sent their requests in the same step. If it were told much earlier, its successor would reject its first fetch,
 //     and writes with acks=all would wait for it; see leadersfirst.go. It goes on leading until both connections are free.
 //
@@ -104,7 +106,7 @@ func (bu *brokerUpdates) followsReplaced(p *cluster.Partition) bool {
 		return false
 	}
 	for b, l := range bu.replacedLeaders(p) {
-		if !p.State.ISR.Has(b) || l.inFlight == nil || !l.inFlight.stops.Has(p.Slot()) {
+		if !p.State.ISR.Has(b) && !bu.m.image.ShuttingDown(b) || l.inFlight == nil || !l.inFlight.stops.Has(p.Slot()) {
 			return true
 		}
 	}

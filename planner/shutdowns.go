@@ -20,6 +20,9 @@ func (sd *shutdowns) reset(m *Machine) {
 	*sd = shutdowns{base: base{m}}
 }
 
+// anyWaits reports whether a broker waits for the answer.
+func (sd *shutdowns) anyWaits() bool { return len(sd.calls) > 0 }
+
 func (sd *shutdowns) resign() {
 	for _, c := range sd.calls {
 		sd.m.reply(c.token, ControlledShutdownReply{Err: kerr.StaleControllerEpoch})
@@ -146,10 +149,10 @@ func (sd *shutdowns) written(c *shutdownCall) bool {
 	return sd.delivered(c)
 }
 
-// delivered reports whether the new leaders have confirmed that they lead, the broker knows that it does not, and all brokers can tell that to clients;
+// delivered reports whether the new leaders have confirmed that they lead, the broker knows that it does not, and all other brokers know it;
 // or whether shutdownWait has passed.
 func (sd *shutdowns) delivered(c *shutdownCall) bool {
-	return sd.m.now-c.writtenAt >= shutdownWait || sd.m.brokerUpdates.confirmedByLeaders(&c.unconfirmed) && sd.m.brokerUpdates.inAllMetadata(&c.led)
+	return sd.m.now-c.writtenAt >= shutdownWait || sd.m.brokerUpdates.confirmedByLeaders(&c.unconfirmed) && sd.m.brokerUpdates.knownToAll(&c.led)
 }
 
 // stillLed returns the partitions with more than one replica that a broker leads. busy is true if a state of the broker's partitions is being

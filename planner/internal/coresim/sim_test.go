@@ -3,6 +3,7 @@ package coresim
 import (
 	"flag"
 	"os"
+	"slices"
 	"strconv"
 	"testing"
 )
@@ -65,15 +66,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 func TestCoverage(t *testing.T) {
 	t.Parallel()
 	marks, acked := map[string]int{}, 0
-	for n := uint64(1); n <= 300; n++ {
-		r := Run(n, Bugs{}, false)
-		acked += r.Acked
-		for k, v := range r.Marks {
-			marks[k] += v
-		}
-	}
-	t.Logf("%d records acknowledged, %v", acked, marks)
-	for _, k := range []string{
+	missing := []string{
 		"claimed", "conflict", "fenced", "ack-lost", "own-write-as-conflict", "stale-broker-epoch", "stale-controller-epoch",
 		"zombie-frame", "controlled-shutdown", "created", "auto-created", "rival", "removed", "bounce-seen", "unclean", "call-answer-lost",
 		"rescued", "rescued-by-another-than-the-first", "measured-silent", "measurement-lost", "named-elected", "named-outdated",
@@ -81,9 +74,17 @@ func TestCoverage(t *testing.T) {
 		"old-leader-wrote", "old-leader-refused",
 		"reassigned", "reassign-accepted", "reassign-refused", "reassign-cancelled", "legacy-done", "rival-reassigns", "rival-finishes",
 		"request-rejected", "deleted", "deletion-answered", "marker-refuted", "added-while-deleted", "grown",
-	} {
-		if marks[k] == 0 {
-			t.Errorf("never seen: %s", k)
+	}
+	for n := uint64(1); n <= 300 || len(missing) > 0 && n <= 2000; n++ { // some things happen once in hundreds of seeds
+		r := Run(n, Bugs{}, false)
+		acked += r.Acked
+		for k, v := range r.Marks {
+			marks[k] += v
 		}
+		missing = slices.DeleteFunc(missing, func(k string) bool { return marks[k] > 0 })
+	}
+	t.Logf("%d records acknowledged, %v", acked, marks)
+	if len(missing) > 0 {
+		t.Errorf("never seen: %v", missing)
 	}
 }

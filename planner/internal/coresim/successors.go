@@ -22,6 +22,12 @@ type handovers struct {
 type sentEpoch struct {
 	conn  uint64
 	epoch epoch.Leader
+	leads bool
+}
+
+// ends reports whether the request ends a leadership of an older epoch.
+func (s sentEpoch) ends(conn uint64, led epoch.Leader) bool {
+	return s.conn == conn && s.epoch > led && !s.leads
 }
 
 func newHandovers(c planner.Claimed) handovers {
@@ -56,7 +62,7 @@ func (b *baton) checkSuccessors(requests []planner.Request) {
 						begin = append(begin, news{at.id, ps})
 					}
 				}
-				b.handovers.told[at] = sentEpoch{r.Conn, ps.State.LeaderEpoch}
+				b.handovers.told[at] = sentEpoch{r.Conn, ps.State.LeaderEpoch, ps.State.Leader == r.Broker}
 			}
 		}
 	}
@@ -82,7 +88,7 @@ func (b *baton) predecessor(id partition.ID, ps *planner.PartitionState) int32 {
 			continue
 		}
 		h := ch.proc.parts[id]
-		if told := b.handovers.told[at]; h != nil && h.leading && h.epoch < ps.State.LeaderEpoch && (told.conn != ch.conn || told.epoch < ps.State.LeaderEpoch) {
+		if h != nil && h.leading && h.epoch < ps.State.LeaderEpoch && !b.handovers.told[at].ends(ch.conn, h.epoch) {
 			return m
 		}
 	}
