@@ -120,8 +120,8 @@ func (bh *brokerHistory) load(h *BrokerHistory) {
 			bh.outOfSync[b][p.Slot()] = p.ISRSince
 		}
 	})
-	if len(bh.outOfSync) > 0 {
-		bh.isrShrunk()
+	if len(bh.outOfSync) > 0 || len(bh.m.image.OfflineHosts()) > 0 { // offline members of an ISR leave it only when the partition has a leader again
+		bh.saveAt(bh.m.now + recordAfter)
 	}
 }
 
