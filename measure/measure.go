@@ -47,6 +47,8 @@ type Measured struct {
 	High int64
 	// Newer is the leader epoch of the last record, if it is above that of the question. Then Log is nil.
 	Newer int32
+	// GrownTo is the last end of a log that has grown during the measurement, as on a busy partition. Then Log is nil.
+	GrownTo int64
 }
 
 // Measurer sends the requests.

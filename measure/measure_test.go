@@ -140,6 +140,9 @@ func measureOne(b *broker, epochs int32) []Measured {
 }
 
 func text(m Measured) string {
+	if m.GrownTo > 0 {
+		return fmt.Sprintf("grown to %d: %s", m.GrownTo, m.Silent)
+	}
 	if m.Log == nil {
 		return m.Silent
 	}
@@ -159,7 +162,7 @@ func TestMeasure(t *testing.T) {
 		{held{start: 0, end: 0, first: 3}, "0…0 epoch -1"},
 		{held{start: 5, end: 5, first: 2}, "5…5 epoch 2…9"},
 		{held{start: 0, end: 10, first: 2, last: batch(11, 2)}, "its last record has leader epoch 11, but the epoch in ZooKeeper is 9"},
-		{held{start: 0, end: 10, first: 2, last: batch(7, 2), grows: 2}, "its log is changing: the end moved from 10 to 12"},
+		{held{start: 0, end: 10, first: 2, last: batch(7, 2), grows: 2}, "grown to 12: its log is changing: the end moved from 10 to 12"},
 		{held{code: kerr.UnknownTopicOrPartition.Code}, "it has not opened the log: " + kerr.UnknownTopicOrPartition.Message},
 		{held{code: kerr.KafkaStorageError.Code}, kerr.KafkaStorageError.Message},
 		{held{left: true}, "its response does not contain the partition"},

@@ -44,6 +44,7 @@ type row struct {
 	settled bool
 	high    int64 // the replica's own high watermark, 0 if it has no record
 	newer   int32 // the leader epoch of its last record, if that is above Epoch
+	grownTo int64 // its last end, if it has grown
 	sent    int32 // the last leader epoch that the broker has received, -1: none since its start
 	// answered is the last request with a result for the log.
 	answered int
@@ -83,6 +84,9 @@ func (s *sheet) fill(c *conn) error {
 	return s.offsets(c, latest, func(r *row, offset int64, _ int32) {
 		if offset != r.log.End {
 			r.silent = fmt.Sprintf("its log is changing: the end moved from %d to %d", r.log.End, offset)
+		}
+		if offset > r.log.End {
+			r.grownTo = offset
 		}
 	})
 }
@@ -271,7 +275,7 @@ func (s *sheet) results(err error) []Measured {
 	out := make([]Measured, len(s.rows))
 	for i := range s.rows {
 		r := &s.rows[i]
-		out[i].High, out[i].Newer = r.high, r.newer
+		out[i].High, out[i].Newer, out[i].GrownTo = r.high, r.newer, r.grownTo
 		if r.sent >= 0 {
 			out[i].WasSent, out[i].Sent = true, r.sent
 		}

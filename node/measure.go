@@ -47,7 +47,8 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 		for j, got := range logs {
 			committed, age := x.samples.LastCommitted(wanted[i].Logs[j].ID)
 			out = append(out, planner.MeasuredLog{Broker: wanted[i].Broker, ID: wanted[i].Logs[j].ID, Log: got.Log, Silent: got.Silent,
-				WasSent: got.WasSent, Sent: epoch.Leader(got.Sent), Newer: epoch.Leader(got.Newer), High: got.High, Committed: committed, CommittedAge: planner.Millis(age.Milliseconds()) + 1})
+				WasSent: got.WasSent, Sent: epoch.Leader(got.Sent), Newer: epoch.Leader(got.Newer), High: got.High, GrownTo: got.GrownTo,
+				Committed: committed, CommittedAge: planner.Millis(age.Milliseconds()) + 1})
 		}
 	}
 	return out

@@ -44,6 +44,8 @@ type MeasuredLog struct {
 	Newer epoch.Leader
 	// High is the replica's own high watermark. Records below it were committed.
 	High int64
+	// GrownTo is the last end of a log that has grown during the measurement, as on a busy partition. Then Log is nil.
+	GrownTo int64
 	// LeastLost is how many committed records were lost, at least, when AskedLog.Leader was elected.
 	LeastLost int64
 	// Committed is the last known high watermark of the partition, nil if none is known. CommittedAge is how long before the measurement its

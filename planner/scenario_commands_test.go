@@ -316,6 +316,10 @@ func measured(w *world) {
 				l.High = w.parseNum(v)
 				return true
 			}
+			if v, ok := strings.CutPrefix(x, "grown="); ok { // the last end of a log that has grown during the measurement
+				l.GrownTo = w.parseNum(v)
+				return true
+			}
 			if v, ok := strings.CutPrefix(x, "committed="); ok { // OFFSET/EPOCH, or OFFSET/EPOCH/AGE
 				end, e, _ := strings.Cut(v, "/")
 				if of, age, known := strings.Cut(e, "/"); known {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
 )
@@ -217,24 +218,24 @@ func (si *stuckISRs) measured(got []MeasuredLog) {
 		}
 	}
 	if raised > 0 {
-		si.m.note(Note{Kind: NoteAlarm, Broker: -1, Text: fmt.Sprintf("%d partitions get a new leader epoch, because a replica does not return to the ISR: %s", raised, example)})
+		si.m.note(Note{Kind: NoteAlarm, Broker: -1, Text: fmt.Sprintf("new leader epoch for %s, because a replica does not return to the ISR: %s", phrase.Count(raised, "partition"), example)})
 	}
 }
 
 // stuck returns a replica outside of the ISR that has all committed records, or else one that has ignored its state.
 func (si *stuckISRs) stuck(p *cluster.Partition, logs []MeasuredLog) (out stuckReplica) {
 	leader := slices.IndexFunc(logs, func(l MeasuredLog) bool { return l.Broker == p.State.Leader })
-	if leader < 0 || logs[leader].Log == nil {
+	if leader < 0 || logs[leader].Log == nil && logs[leader].GrownTo == 0 {
 		return out
 	}
 	t, _ := si.m.image.At(p.Slot())
 	late := si.late(t, p) // the state may have changed during the measurement
 	for _, l := range logs {
 		switch {
-		case l.Log == nil || !slices.Contains(late, l.Broker):
-		case l.Log.End >= logs[leader].High:
+		case !slices.Contains(late, l.Broker):
+		case l.Log != nil && l.Log.End >= logs[leader].High, l.GrownTo > 0 && l.GrownTo >= logs[leader].High:
 			return stuckReplica{broker: l.Broker, caughtUp: true}
-		case si.m.brokerUpdates.of(l.Broker).ignored.Has(p.Slot()):
+		case l.Log != nil && si.m.brokerUpdates.of(l.Broker).ignored.Has(p.Slot()):
 			out = stuckReplica{broker: l.Broker, ignores: true, end: l.Log.End}
 		}
 	}
