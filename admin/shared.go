@@ -18,6 +18,8 @@ type sharedCall[T any] struct {
 	value T
 	err   error
 	until time.Time // when it is outdated
+
+	begun, stale bool // guarded by shared.mu
 }
 
 // A result serves for sharedFactor times as long as it took, within these limits.
@@ -40,11 +42,17 @@ func (c *sharedCall[T]) outdated() bool {
 func (s *shared[T]) get(ctx, server context.Context, compute func(context.Context) (T, error)) (zero T, _ error) {
 	s.mu.Lock()
 	c := s.last
-	if c == nil || c.outdated() {
+	if before := c; c == nil || c.stale || c.outdated() {
 		c = &sharedCall[T]{done: make(chan struct{})}
 		s.last = c
 		go func() {
 			defer close(c.done)
+			if before != nil {
+				<-before.done
+			}
+			s.mu.Lock()
+			c.begun = true
+			s.mu.Unlock()
 			ctx, cancel := context.WithTimeout(server, queryTime)
 			defer cancel()
 			begun := time.Now()
@@ -61,16 +69,11 @@ func (s *shared[T]) get(ctx, server context.Context, compute func(context.Contex
 	}
 }
 
-// outdate makes the next request compute a new result, unless one is being computed.
+// outdate makes the next request get a result whose computation begins after this call.
 func (s *shared[T]) outdate() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.last == nil {
-		return
-	}
-	select {
-	case <-s.last.done:
-		s.last = nil
-	default:
+	if s.last != nil && s.last.begun {
+		s.last.stale = true
 	}
 }
