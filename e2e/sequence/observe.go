@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
@@ -116,8 +117,8 @@ func (s *Site) view(ctx context.Context, id int, all bool) (View, error) {
 	v := View{Topics: map[string]TopicView{}}
 	addr := s.Cluster.Broker(id).Addr()
 	req := kmsg.NewPtrMetadataRequest()
-	req.Version = s.newest(12, 11)
-	m, err := ask[*kmsg.MetadataResponse](ctx, addr, req)
+	req.Version = 12
+	m, err := ask[*kmsg.MetadataResponse](ctx, addr, s.supported(req))
 	if err != nil {
 		return v, err
 	}
@@ -139,19 +140,25 @@ func (s *Site) view(ctx context.Context, id int, all bool) (View, error) {
 	if !all {
 		return v, nil
 	}
-	if v.Configs, err = configs(ctx, addr, id, m); err != nil {
+	if v.Configs, err = s.configs(ctx, addr, id, m); err != nil {
 		return v, err
 	}
-	v.Logs, err = logs(ctx, addr, s.newest(4, 2))
+	v.Logs, err = s.logs(ctx, addr)
 	return v, err
 }
 
-// newest returns the version of a request for the brokers: that of Kafka 3.9, or that of 2.8.
-func (s *Site) newest(now, before int16) int16 {
-	if kafka.AtLeast(s.Cluster.Version(), 3, 3) {
-		return now
+// supported lowers the version of a request for brokers before Kafka 3.3.
+func (s *Site) supported(req kmsg.Request) kmsg.Request {
+	release := kversion.V2_4_0()
+	switch v := s.Cluster.Version(); {
+	case kafka.AtLeast(v, 3, 3):
+		return req
+	case kafka.AtLeast(v, 2, 8):
+		release = kversion.V2_8_0()
 	}
-	return before
+	highest, _ := release.LookupMaxKeyVersion(req.Key())
+	req.SetVersion(min(req.GetVersion(), highest))
+	return req
 }
 
 func topicView(t kmsg.MetadataResponseTopic) TopicView {
@@ -163,14 +170,14 @@ func topicView(t kmsg.MetadataResponseTopic) TopicView {
 }
 
 // configs are the settings of topics and of the broker that somebody has made.
-func configs(ctx context.Context, addr string, id int, m *kmsg.MetadataResponse) (map[string]string, error) {
+func (s *Site) configs(ctx context.Context, addr string, id int, m *kmsg.MetadataResponse) (map[string]string, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Version = 4
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(id)}}
 	for _, t := range m.Topics {
 		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: *t.Topic})
 	}
-	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, addr, req)
+	resp, err := ask[*kmsg.DescribeConfigsResponse](ctx, addr, s.supported(req))
 	if err != nil {
 		return nil, err
 	}
@@ -191,10 +198,10 @@ func configs(ctx context.Context, addr string, id int, m *kmsg.MetadataResponse)
 var dynamic = []kmsg.ConfigSource{kmsg.ConfigSourceDynamicTopicConfig, kmsg.ConfigSourceDynamicBrokerConfig, kmsg.ConfigSourceDynamicDefaultBrokerConfig}
 
 // logs are the partitions on a broker's disks.
-func logs(ctx context.Context, addr string, version int16) (out []string, err error) {
+func (s *Site) logs(ctx context.Context, addr string) (out []string, err error) {
 	req := kmsg.NewPtrDescribeLogDirsRequest()
-	req.Version = version
-	resp, err := ask[*kmsg.DescribeLogDirsResponse](ctx, addr, req)
+	req.Version = 4
+	resp, err := ask[*kmsg.DescribeLogDirsResponse](ctx, addr, s.supported(req))
 	if err != nil {
 		return nil, err
 	}

@@ -78,7 +78,7 @@ func deleteRequest(o Op, timeout int32, topicID func(string) ([16]byte, error)) 
 	t := kmsg.NewDeleteTopicsRequestTopic()
 	switch {
 	case !o.ByID:
-		t.Topic = &o.Topic
+		t.Topic, req.TopicNames = &o.Topic, []string{o.Topic} // the names are for versions before 6
 	case o.Invalid != "":
 		t.TopicID = [16]byte{1, 2, 3}
 	default:

@@ -26,6 +26,17 @@ type Site struct {
 	RoleMoves bool
 	// Every is the time between two looks at the cluster, which cost the brokers something. The default is 50 ms.
 	Every time.Duration
+	// Baton is the only Baton of the site.
+	//
+	// Deprecated: use Batons.
+	Baton *batonproc.Baton
+}
+
+func (s *Site) batons() []*batonproc.Baton {
+	if s.Baton != nil {
+		return append([]*batonproc.Baton{s.Baton}, s.Batons...)
+	}
+	return s.Batons
 }
 
 // settles bounds how long an operation may take to have had all its effects, a broker's start included.
@@ -151,6 +162,7 @@ func (s *Site) moveController(ctx context.Context, m *Model, from int32) error {
 func (s *Site) ask(ctx context.Context, o Op) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*answered)
 	defer cancel()
+	o.ByID = o.ByID && s.Cluster.TopicIDs()
 	req, err := request(o, s.topicID)
 	if err != nil {
 		return "", err
@@ -162,7 +174,7 @@ func (s *Site) ask(ctx context.Context, o Op) (string, error) {
 	if o.Kind == BrokerConfig { // clients ask the broker itself
 		c.BrokerID = int(o.Broker)
 	}
-	resp, err := kafka.Ask(ctx, s.addr(c.BrokerID), req)
+	resp, err := kafka.Ask(ctx, s.addr(c.BrokerID), s.supported(req))
 	if err != nil {
 		return "", err
 	}
@@ -170,7 +182,7 @@ func (s *Site) ask(ctx context.Context, o Op) (string, error) {
 }
 
 func (s *Site) addr(id int) string {
-	for _, b := range s.Batons {
+	for _, b := range s.batons() {
 		if id == b.ID() {
 			return b.Addr()
 		}
@@ -218,11 +230,11 @@ func (s *Site) controllerEpoch() (string, error) {
 
 // sameController fails if somebody else than Baton was the controller since the beginning. Kafka's own come and go.
 func (s *Site) sameController(holder int) error {
-	if len(s.Batons) == 0 || s.RoleMoves {
+	if len(s.batons()) == 0 || s.RoleMoves {
 		return nil
 	}
 	epoch, err := s.controllerEpoch()
-	if err == nil && (holder != s.Batons[0].ID() || epoch != s.epoch) {
+	if err == nil && (holder != s.batons()[0].ID() || epoch != s.epoch) {
 		err = fmt.Errorf("%w: %d is the controller, with epoch %s; it was Baton with %s", kafka.ErrHopeless, holder, epoch, s.epoch)
 	}
 	return err

@@ -114,7 +114,7 @@ func fits(o sequence.Op) bool {
 		}
 	}
 	switch o.Kind {
-	case sequence.Delete, sequence.TopicConfig, sequence.AddPartitions:
+	case sequence.Create, sequence.Delete, sequence.TopicConfig, sequence.AddPartitions:
 		return !loaded(o.Topic)
 	}
 	return true
