@@ -62,6 +62,7 @@ var routes = []Route{
 	{"GET", PathWhy + "/{topic}/{partition}", ForReaders, nil, (*Server).why},
 	{"GET", PathPartitions, ForReaders, []string{"partitions"}, byActive((*Server).partitions)},
 	{"GET", PathHistory, ForReaders, []string{"history", "why"}, (*Server).history},
+	{"GET", PathCompare, ForReaders, []string{"compare"}, (*Server).compare},
 	{"GET", PathEvents, ForReaders, []string{"history"}, (*Server).events},
 	{"GET", PathJournals, ForReaders, nil, (*Server).journals},
 	{"GET", PathJournals + "/{origin}", ForReaders, nil, (*Server).streamJournal},

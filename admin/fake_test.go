@@ -10,6 +10,7 @@ import (
 
 	"baton/journal/entry"
 	"baton/snapshot"
+	"baton/whatif/compare"
 )
 
 // fakeNode is a Node that does what its functions say.
@@ -124,3 +125,7 @@ func (f *fakeNode) ElectPreferred(_ context.Context, partitions []Question, _ Re
 func (f *fakeNode) Losses(context.Context) (Losses, error) { return Losses{}, nil }
 
 func (f *fakeNode) ConfirmLosses(context.Context, Losses, Request) error { return nil }
+
+func (f *fakeNode) Compare(_ context.Context, q compare.Query) (compare.Report, error) {
+	return compare.Summarize(nil, q), nil
+}

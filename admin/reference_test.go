@@ -22,6 +22,7 @@ import (
 	"baton/journal/entry"
 	"baton/snapshot"
 	"baton/whatif"
+	"baton/whatif/compare"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the generated page")
@@ -63,6 +64,8 @@ var examples = []example{
 	{route: "GET /api/v1/history", text: "Entries of the journals of all Batons, like `controller history --details`.", query: timesQuery + "tellings: true for the requests to brokers, too\n",
 		send: "/api/v1/history?topic=orders&limit=1", body: entry.Answer{}},
 	{route: "GET /api/v1/events", text: "What has happened, with one event for each cause, newest first, like `controller history`.", query: timesQuery, send: "/api/v1/events?limit=2", body: entry.EventList{}},
+	{route: "GET /api/v1/compare", text: "The decisions of Kafka's controller beside Baton's, like `controller compare`.", query: "since: a time as in RFC 3339\nall: true for each incident\n",
+		send: "/api/v1/compare?all=true", body: compare.Report{}},
 	{route: "GET /api/v1/journals", text: "The journals on this host.", send: "/api/v1/journals"},
 	{route: "GET /api/v1/journals/{origin}", text: "A journal, as other Batons copy it. Each line has the length of its JSON and the CRC-32C, both in hex, and the JSON.", query: "from: number of the first entry\n",
 		send: "/api/v1/journals/2000001-1764554696013?from=1"},

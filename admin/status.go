@@ -94,6 +94,8 @@ type Status struct {
 	// whose offline replicas may have more records than the online ones.
 	LostRecords []string `json:"lostRecords,omitempty"`
 	Awaiting    int      `json:"awaitingReplicas,omitempty"`
+	// Compared sums up `controller compare`, while a broker is the controller.
+	Compared string `json:"compared,omitempty"`
 	// Drained are the drained brokers. Only the active controller lists them.
 	Drained []DrainedBroker `json:"drainedBrokers,omitempty"`
 }

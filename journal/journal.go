@@ -129,7 +129,7 @@ func (j *Journal) Note(epoch int32, n planner.Note) {
 	}
 }
 
-// Add records an entry that does not come from the planner: a Role or a Command.
+// Add records an entry that does not come from the planner: a Role, a Command or a comparison.
 func (j *Journal) Add(epoch int32, e entry.Entry) {
 	if j != nil {
 		j.q.add(item{j.now(), epoch, e, 1})

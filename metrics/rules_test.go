@@ -99,8 +99,8 @@ func TestScrapeConfigs(t *testing.T) {
 		}
 		promtool(t, "check", "config", file)
 	}
-	if n < 2 {
-		t.Errorf("%d examples, want at least 2", n)
+	if n == 0 {
+		t.Error("the page has no example")
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 type standbyMetrics struct {
 	imageWarm, imageAge, imagePartitions, imagePending              prometheus.Gauge
 	imageRequests, imageReads, imageBytes, imageEvents, imageLosses prometheus.Counter
-	claimLoads                                                      *prometheus.CounterVec
+	claimLoads, compared                                            *prometheus.CounterVec
 }
 
 func newStandbyMetrics(s *Set) standbyMetrics {
@@ -24,6 +24,7 @@ func newStandbyMetrics(s *Set) standbyMetrics {
 		imageBytes:      s.counter("baton_image_received_bytes_total", image+"bytes received from ZooKeeper."),
 		imageEvents:     s.counter("baton_image_events_total", image+"watch events received."),
 		imageLosses:     s.counter("baton_image_losses_total", image+"times that it was discarded after a lost connection, or could not be built."),
+		compared:        newCompared(s),
 		claimLoads:      s.counters("baton_claim_loads_total", "Takeovers by this Baton: warm (used the standby cache) or cold (read everything from ZooKeeper).", "image"),
 	}
 }

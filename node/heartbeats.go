@@ -1,13 +1,17 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync"
+	"syscall"
 	"time"
 
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/sleep"
+	"baton/whatif/observed"
 )
 
 // Each Baton keeps a heartbeat connection to each registered broker. It shows what refused connections leave open: whether the broker's process has
@@ -62,11 +66,21 @@ func (hs *heartbeats) follow(ctx context.Context, brokers []cluster.Broker, keep
 func (n *Node) keepHeartbeat(ctx context.Context, b cluster.Broker, h *brokerHeartbeat) {
 	listener := n.config().ControllerListener()
 	addr := brokerAddr(b, listener)
+	refusing := observed.Refusal{Broker: b.ID, Epoch: int64(b.Epoch)}
+	var closed time.Time // when the last connection ended, if nothing was tried since
 	for wait := firstHeartbeat; addr != "" && ctx.Err() == nil; wait = min(2*wait, lastHeartbeat) {
 		attempt, cancel := context.WithTimeout(ctx, loginLimit)
 		nc, err := n.dial(listener)(attempt, addr)
 		cancel()
-		if err == nil {
+		switch {
+		case err == nil && !refusing.Since.IsZero():
+			refusing.Since = time.Time{}
+			n.compared.refused(refusing)
+		case errors.Is(err, syscall.ECONNREFUSED) && refusing.Since.IsZero():
+			refusing.Since = cmp.Or(closed, time.Now())
+			n.compared.refused(refusing)
+		}
+		if closed = (time.Time{}); err == nil {
 			next := newHeartbeat(nc)
 			n.heartbeats.mu.Lock()
 			h.served, h.last = h.worked(), next
@@ -75,6 +89,7 @@ func (n *Node) keepHeartbeat(ctx context.Context, b cluster.Broker, h *brokerHea
 			if next.run(ctx, n.id()); time.Since(begun) > lastHeartbeat {
 				wait = firstHeartbeat / 2
 			}
+			closed = time.Now()
 		}
 		sleep.For(ctx, wait)
 	}

@@ -22,6 +22,7 @@ import (
 	"baton/planner"
 	"baton/server"
 	"baton/statelog"
+	"baton/whatif/compare"
 	"baton/zkstore"
 )
 
@@ -67,6 +68,7 @@ type Node struct {
 	alarms     alarms
 	hosts      *hosts
 	losses     *losses
+	compared   comparison
 
 	highestMinISR fresh[int32]
 
@@ -98,6 +100,10 @@ func New(cfg *config.Config, o Options) *Node {
 		wake: make(chan struct{}, 1), retest: make(chan struct{}, 1), acting: make(chan struct{}, 1), stopped: make(chan struct{}),
 		version: version.Get().Version, hosts: newHosts(), losses: newLosses()}
 	n.highestMinISR = fresh[int32]{good: time.Minute, read: n.readHighestMinISR}
+	n.compared.stored = fresh[[]compare.Record]{good: storedRecordsAge, read: func(ctx context.Context) ([]compare.Record, bool) {
+		records, err := n.storedRecords(ctx)
+		return records, err == nil
+	}}
 	n.cfg.Store(cfg)
 	n.role = newRole(n.config)
 	n.network, n.notes, n.serving = o.Network, o.Notes, o.Serving
@@ -140,7 +146,12 @@ func (n *Node) Run(ctx context.Context) error {
 	go n.secure.Watch(serving)
 	copied := make(chan struct{})
 	go func() { n.copyJournals(serving); close(copied) }()
+	var comparing sync.WaitGroup
+	compares, stopComparing := context.WithCancel(ctx)
+	comparing.Go(func() { n.compareDecisions(compares) })
 	err := n.takePart(ctx)
+	stopComparing()
+	comparing.Wait() // its last record goes into the journal
 	stop()
 	<-journalled
 	<-copied

@@ -16,6 +16,7 @@ import (
 	"baton/internal/sleep"
 	"baton/partition"
 	"baton/planner"
+	"baton/whatif/observed"
 	"baton/zkstore"
 )
 
@@ -38,6 +39,7 @@ type session interface {
 	// Follow starts the standby cache for the next claim, if it is not running.
 	Follow(readsPerSecond int)
 	Image() zkstore.ImageStatus
+	TakeChanges() []observed.Change
 	ReadBrokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error)
 	ReadCluster(ctx context.Context, only []string) (*planner.Claimed, error)
 	HighestMinISR(ctx context.Context) (int32, error)
@@ -90,7 +92,7 @@ func (n *Node) connectZooKeeper(ctx context.Context) (session, error) {
 	cfg := zkstore.Config{
 		Servers: c.ZooKeeperServers, Chroot: c.ZooKeeperChroot, Log: n.log.Named("zookeeper"),
 		SessionTimeout: c.ZooKeeperSessionTimeout, ConnectTimeout: c.ZooKeeperConnectionTimeout, Metrics: n.metrics.ZooKeeper(),
-		ProtectACLs: c.ZooKeeperSetACL, TLS: n.zooKeeperTLS(), LeaderEpoch: n.sawEpoch,
+		ProtectACLs: c.ZooKeeperSetACL, TLS: n.zooKeeperTLS(), LeaderEpoch: n.sawEpoch, Observe: true,
 	}
 	if l := c.ZooKeeperLogin; l != nil {
 		cfg.Login = &zkstore.Login{User: l.User, Password: l.Password.Reveal(), Context: c.ZooKeeperSASLContext}

@@ -109,6 +109,9 @@ func (n *Node) Status(ctx context.Context) (admin.Status, error) {
 		out.Instance.Role = admin.RoleHeld
 	}
 	if t == nil {
+		if out.Holder != nil && out.Holder.Kind == admin.HolderBroker {
+			out.Compared = n.comparedLine()
+		}
 		if s != nil {
 			img := s.Image()
 			out.Image = &admin.Image{Warm: img.Warm, Topics: img.Topics, Partitions: img.Partitions, AgeMS: img.Age.Milliseconds(), Why: img.Why}

@@ -23,6 +23,7 @@ import (
 	"baton/metrics"
 	"baton/partition"
 	"baton/planner"
+	"baton/whatif/observed"
 	"baton/zkstore"
 )
 
@@ -322,6 +323,8 @@ func (s *fakeSession) WatchACLs(ctx context.Context, callback func(bool, []acl.Z
 }
 
 func (s *fakeSession) Follow(int) {}
+
+func (s *fakeSession) TakeChanges() []observed.Change { return nil }
 
 func (s *fakeSession) Image() zkstore.ImageStatus { return zkstore.ImageStatus{} }
 

@@ -109,7 +109,13 @@ func (lc *logComparisons) comparesLogs(p *cluster.Partition, in partition.Input,
 	if why != partition.OfflineElection { // the leader stays, or the new one has not restarted; a leader that shuts down may stay although it has restarted
 		return next.Leader == p.State.Leader && lc.m.image.ShuttingDown(next.Leader) && lc.m.image.Restarted(p, next.Leader)
 	}
-	return p.State.Leader == isr.NoLeader || lc.m.image.Restarted(p, next.Leader)
+	return ElectsByLogs(len(in.Replicas), p.State.Leader, next.Leader, why, lc.m.image.Restarted(p, next.Leader))
+}
+
+// ElectsByLogs reports whether the replicas' logs decide an election that would otherwise replace one leader by the next: the partition was offline, or
+// the next leader has restarted since the ISR was written.
+func ElectsByLogs(replicas int, leader, next int32, why partition.Strategy, restarted bool) bool {
+	return why == partition.OfflineElection && replicas > 1 && next != isr.NoLeader && (leader == isr.NoLeader || restarted)
 }
 
 // electByLogs decides who leads a partition whose in-sync replicas have all been offline.

@@ -61,6 +61,9 @@ type Config struct {
 	// ProtectACLs is zookeeper.set.acl: whether new znodes can be changed only by the identity that created them.
 	ProtectACLs bool
 
+	// Observe: the standby cache reports what it sees while a broker is the controller, see Session.TakeChanges.
+	Observe bool
+
 	// LeaderEpoch is called with the epoch of the ensemble's leader when this session first sees it. It must not block.
 	LeaderEpoch func(epoch int64)
 

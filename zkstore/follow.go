@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
 	"baton/jute"
 	"baton/partition"
+	"baton/whatif/observed"
 
 	"go.uber.org/zap"
 )
@@ -39,6 +41,7 @@ type ImageStatus struct {
 	Dirty              int           // changed znodes that have to be read again
 	Age                time.Duration // time since it last matched its server
 	Why                string        // reason if it is not warm
+	Unsupported        bool          // the reason is that the servers are older than 3.6
 }
 
 // follower maintains an image of topics and states while this process is a standby. It uses a connection and session of its own with
@@ -63,9 +66,10 @@ type follower struct {
 
 // request is a request in progress.
 type request struct {
-	xid int32
-	op  jute.Op
-	ids []partition.ID // of a multiRead
+	xid   int32
+	op    jute.Op
+	ids   []partition.ID // of a multiRead for the image
+	paths []string       // of a request for the reporter
 }
 
 // verification is a claim that waits for the image.
@@ -122,13 +126,24 @@ func (s *Session) takeImage(ctx context.Context, zxid int64) (*image, error) {
 		return nil, errors.New("no standby cache")
 	}
 	defer f.stop()
+	f.mu.Lock()
+	f.endWatch(observed.Takeover)
+	f.mu.Unlock()
 	return f.verify(ctx, zxid)
+}
+
+// endWatch ends the reports of changes over this connection; f.mu is held.
+func (f *follower) endWatch(why string) {
+	if f.img != nil {
+		f.img.reporter.end(why)
+		f.img.reporter = nil
+	}
 }
 
 func (f *follower) status() ImageStatus {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	st := ImageStatus{Why: f.reason}
+	st := ImageStatus{Why: f.reason, Unsupported: f.reason == errNoAddWatch.Error()}
 	if f.img != nil {
 		st.Topics, st.Partitions, st.Dirty = len(f.img.topics), f.img.partitions, len(f.img.waiting)
 		if st.Warm = f.img.complete; st.Warm {
@@ -172,6 +187,9 @@ func (f *follower) run(ctx context.Context) {
 	pause := pauseFirst
 	for ctx.Err() == nil {
 		err := f.follow(ctx)
+		f.mu.Lock()
+		f.endWatch(observed.Disconnected)
+		f.mu.Unlock()
 		if ctx.Err() != nil {
 			return
 		}
@@ -212,6 +230,10 @@ func (f *follower) follow(ctx context.Context) error {
 	}
 	f.mu.Lock()
 	f.img, f.inFlight, f.reason = newImage(), nil, "reading topics and states"
+	watched := []string{pathTopics}
+	if f.s.cfg.Observe {
+		f.img.reporter, watched = newReporter(&f.s.changes), append(watched, observedPaths...)
+	}
 	f.mu.Unlock()
 	received := make(chan error, 1)
 	defer func() {
@@ -223,11 +245,12 @@ func (f *follower) follow(ctx context.Context) error {
 		defer close(received)
 		received <- f.receive(c)
 	}()
-	topics := f.s.abs(pathTopics)
-	if err := f.send(c, jute.OpAddWatch, &jute.PathKindRequest{Path: topics, Kind: jute.WatchPersistentRecursive}, nil); err != nil {
-		return err
+	for _, path := range watched {
+		if err := f.send(c, request{op: jute.OpAddWatch}, &jute.PathKindRequest{Path: f.s.abs(path), Kind: jute.WatchPersistentRecursive}); err != nil {
+			return err
+		}
 	}
-	if err := f.send(c, jute.OpGetChildren, &jute.PathWatchRequest{Path: topics}, nil); err != nil {
+	if err := f.send(c, request{op: jute.OpGetChildren}, &jute.PathWatchRequest{Path: f.s.abs(pathTopics)}); err != nil {
 		return err
 	}
 	ping := time.NewTicker(c.wait / 3)
@@ -270,7 +293,14 @@ func (f *follower) sendDue(c *readConn, due *time.Time) (early bool, err error) 
 		if p := f.verification; p != nil && p.sync {
 			p.sync = false
 			f.mu.Unlock()
-			if err := f.send(c, jute.OpSync, &jute.PathRequest{Path: f.s.abs("/")}, nil); err != nil {
+			if err := f.send(c, request{op: jute.OpSync}, &jute.PathRequest{Path: f.s.abs("/")}); err != nil {
+				return false, err
+			}
+			continue
+		}
+		if op, paths := f.img.reporter.take(); len(paths) > 0 {
+			f.mu.Unlock()
+			if err := f.send(c, request{op: op, paths: paths}, f.s.requestFor(op, paths)); err != nil {
 				return false, err
 			}
 			continue
@@ -285,20 +315,27 @@ func (f *follower) sendDue(c *readConn, due *time.Time) (early bool, err error) 
 			return early, nil
 		}
 		ids, full := f.img.take()
-		f.mu.Unlock()
 		wait := coalesce
-		if full {
-			wait = time.Duration(len(ids)) * time.Second / time.Duration(f.rate)
+		if f.img.reporter.reports() {
+			wait = observedCoalesce
+		}
+		f.mu.Unlock()
+		if paced := time.Duration(len(ids)) * time.Second / time.Duration(f.rate); full || wait < coalesce && paced > wait {
+			wait = paced
 		}
 		*due = now.Add(wait)
-		if err := f.send(c, jute.OpMultiRead, f.s.readsOf(ids), ids); err != nil {
+		if err := f.send(c, request{op: jute.OpMultiRead, ids: ids}, f.s.requestFor(jute.OpMultiRead, imagePaths(ids))); err != nil {
 			return false, err
 		}
 	}
 }
 
-func (s *Session) readsOf(ids []partition.ID) jute.Record {
-	return &reads{chroot: s.cfg.Chroot, paths: imagePaths(ids)}
+// requestFor returns a request for the children of one znode, or for the contents of several.
+func (s *Session) requestFor(op jute.Op, paths []string) jute.Record {
+	if op == jute.OpGetChildren {
+		return &jute.PathWatchRequest{Path: s.abs(paths[0])}
+	}
+	return &reads{chroot: s.cfg.Chroot, paths: paths}
 }
 
 func imagePaths(ids []partition.ID) []string {
@@ -317,12 +354,13 @@ func imagePath(id partition.ID) string {
 }
 
 // send sends a request. Only the goroutine of follow calls it.
-func (f *follower) send(c *readConn, op jute.Op, r jute.Record, ids []partition.ID) error {
+func (f *follower) send(c *readConn, q request, r jute.Record) error {
+	q.xid = c.xid + 1
 	f.mu.Lock()
-	f.inFlight = append(f.inFlight, request{c.xid + 1, op, ids})
+	f.inFlight = append(f.inFlight, q)
 	f.mu.Unlock()
-	f.s.cfg.Metrics.ImageRequest(len(ids))
-	return c.ask(op, r)
+	f.s.cfg.Metrics.ImageRequest(len(q.ids) + len(q.paths))
+	return c.ask(q.op, r)
 }
 
 // receive handles the server's frames in their order.
@@ -359,7 +397,11 @@ func (f *follower) handle(h jute.ReplyHeader, d *jute.Decoder) error {
 		if ev.Decode(d); d.Err() != nil {
 			return d.Err()
 		}
-		f.img.event(f.s.relative(ev.Path))
+		path := f.s.relative(ev.Path)
+		if o := f.img.reporter; o != nil && !strings.HasPrefix(path, pathTopics) {
+			o.event(ev.Type, path)
+		}
+		f.img.event(path)
 		return nil
 	case jute.XidPing:
 	default:
@@ -372,6 +414,10 @@ func (f *follower) handle(h jute.ReplyHeader, d *jute.Decoder) error {
 			return err
 		}
 	}
+	if o := f.img.reporter; o != nil {
+		o.zxid = max(o.zxid, h.Zxid)
+		o.begin(f.img)
+	}
 	if f.img.upToDate() && len(f.inFlight) == 0 {
 		f.currentAt = time.Now()
 	}
@@ -380,6 +426,11 @@ func (f *follower) handle(h jute.ReplyHeader, d *jute.Decoder) error {
 
 func (f *follower) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error {
 	switch {
+	case q.paths != nil:
+		if o := f.img.reporter; o != nil {
+			return o.answer(q, h, d)
+		}
+		return nil
 	case h.Err == jute.Unimplemented && q.op == jute.OpAddWatch:
 		return errNoAddWatch
 	case h.Err != jute.OK:

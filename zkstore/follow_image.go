@@ -1,6 +1,7 @@
 package zkstore
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +22,8 @@ type image struct {
 	refused    map[partition.ID]bool // may not be read, so their changes are not reported either
 	cache      stateCache            // of states
 	listed     bool
-	complete   bool // everything was read at least once
+	complete   bool      // everything was read at least once
+	reporter   *reporter // nil: changes are not reported
 }
 
 // marks counts what has to be read and was read.
@@ -135,9 +137,11 @@ func (m *image) merge(id partition.ID, n node, err error) {
 		if towards {
 			m.states.goal = m.states.marked // its states have to be verified, too
 		}
-	} else if at := m.state(id); at != nil && (err != nil || !n.exists || n.stat.Mzxid >= at.mzxid) {
+	} else if t, i := m.find(id); t != nil && (err != nil || !n.exists || n.stat.Mzxid >= t.states[i].mzxid) {
 		r := stateRead(id, n, err, &m.cache)
-		*at = stateImage{state: r.State, mzxid: n.stat.Mzxid, time: n.stat.Mtime, bad: r.Bad}
+		next := stateImage{state: r.State, mzxid: n.stat.Mzxid, time: n.stat.Mtime, bad: r.Bad}
+		m.reporter.written(id, &t.read.Partitions[i].Assignment, &t.states[i], &next, n.stat.Czxid)
+		t.states[i] = next
 	}
 	m.complete = m.complete || m.upToDate()
 }
@@ -172,6 +176,7 @@ func (m *image) topic(name string, n node, err error) {
 		}
 		if at < len(had) && had[at].Number == p.Number {
 			t.states[i] = old.states[at]
+			m.reporter.assigned(partition.ID{Topic: name, Number: p.Number}, n.stat.Mzxid, &had[at].Assignment, &t.read.Partitions[i].Assignment)
 			continue
 		}
 		m.mark(partition.ID{Topic: name, Number: p.Number})
@@ -180,22 +185,27 @@ func (m *image) topic(name string, n node, err error) {
 
 // state returns the entry of a partition's state, or nil if the topic does not have the partition.
 func (m *image) state(id partition.ID) *stateImage {
-	if t := m.topics[id.Topic]; t != nil {
-		return t.state(id)
+	if t, i := m.find(id); t != nil {
+		return &t.states[i]
 	}
 	return nil
 }
 
-func (t *topicImage) state(id partition.ID) *stateImage {
-	if i := int(id.Number); i < len(t.read.Partitions) && t.read.Partitions[i].Number == id.Number {
-		return &t.states[i]
-	}
-	for i, p := range t.read.Partitions { // partition numbers are missing
-		if p.Number == id.Number {
-			return &t.states[i]
+// find returns a partition's topic and its index there, or nil if the topic does not have the partition.
+func (m *image) find(id partition.ID) (*topicImage, int) {
+	if t := m.topics[id.Topic]; t != nil {
+		if i := t.index(id.Number); i >= 0 {
+			return t, i
 		}
 	}
-	return nil
+	return nil, 0
+}
+
+func (t *topicImage) index(number int32) int {
+	if i := int(number); i < len(t.read.Partitions) && t.read.Partitions[i].Number == number {
+		return i
+	}
+	return slices.IndexFunc(t.read.Partitions, func(p planner.PartitionRead) bool { return p.Number == number }) // partition numbers are missing
 }
 
 // setGoal is called when the server has reported all changes up to the claim. It marks everything that must be read for the
@@ -238,7 +248,8 @@ func (m *image) readStates(ids []partition.ID, now time.Time) []planner.StateRea
 		if t == nil {
 			continue
 		}
-		if at := t.state(id); at != nil && (at.mzxid != 0 || at.bad != "") {
+		if k := t.index(id.Number); k >= 0 && (t.states[k].mzxid != 0 || t.states[k].bad != "") {
+			at := &t.states[k]
 			out[i] = planner.StateRead{ID: id, Exists: true, State: at.state, Zxid: at.mzxid, Bad: at.bad}
 			if at.mzxid != 0 {
 				out[i].Age = stateAge(at.time, now)

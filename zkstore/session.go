@@ -76,6 +76,7 @@ type Session struct {
 
 	followMu sync.Mutex
 	follower *follower // nil: this session has no standby cache
+	changes  changeQueue
 
 	ids        reviewedIDs
 	answering  sync.Once // starts answering other processes that check the id of this Baton

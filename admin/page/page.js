@@ -1,8 +1,8 @@
 'use strict';
 
 // Times in milliseconds.
-const POLL = 3000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000;
-const MAX_EVENTS = 50, MAX_PARTITIONS = 20, FEW_BROKERS = 24;
+const POLL = 3000, POLL_SLOW = 60000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000;
+const MAX_EVENTS = 50, MAX_PARTITIONS = 20, MAX_DIFFERENCES = 10, FEW_BROKERS = 24;
 
 // Drawing. Texts only ever become text nodes, so no name is taken for HTML.
 
@@ -115,6 +115,8 @@ const explanation = new Source(() => about(explained()), () => explain(explained
 const failure = new Source(() => about(selected() && !isDown(selected()) && 'broker ' + view.broker),
   () => Promise.all([get('can-stop/' + view.broker), get('whatif?limit=0&fail=' + view.broker)]), thrifty);
 
+const comparison = new Source(() => !document.hidden && report.value?.controller.watching && 'all', () => get('compare'), () => POLL_SLOW);
+
 const opened = Date.now();
 const silence = () => Date.now() - (report.answered || opened);
 // Ages count from Baton's clock, because that of the browser may be wrong.
@@ -200,6 +202,25 @@ function drawCauses(r) {
   draw('work', r.workInProgress.length > 0 && [title('In progress'), el('ul', r.workInProgress.map(text => el('li', text)))]);
 }
 
+function drawComparison() {
+  const c = comparison.value;
+  if (!c) return draw('comparison');
+  const when = t => `${day(t)} ${clock(t)}`;
+  const shares = [[c.same, 'the same as Baton\'s'], [c.dependOnLogs, 'depend on logs that Kafka\'s controller does not compare'], [c.different, 'different'], [c.notJudged, 'not judged']];
+  const leader = l => `${l.leader < 0 ? 'no leader' : 'leader ' + l.leader}, ISR ${l.isr.join(', ')}`;
+  const difference = d => el('li', el('time', when(d.at)), el('span', link(d.partition), ': ' + d.text,
+    el('span.dim', ` Before: ${leader(d.before)}. Kafka: ${leader(d.kafka)}. Baton: ${leader(d.baton)}.`)));
+  const outage = ({ first, cause, outages: [o] }) => el('li', el('time', when(first)),
+    el('span', `${o.atLeast ? 'at least ' : ''}${o.ms / 1000} s, ${cause}: `, link(o.partitions[0]), o.count > 1 && ` and ${number(o.count - 1)} more`));
+  const differences = [...c.differences].reverse().sort((a, b) => a.explained - b.explained).slice(0, MAX_DIFFERENCES);
+  draw('comparison', title('Compared with Kafka\'s controller', c.watchedMs > 0 && el('span.dim', 'for ' + duration(c.watchedMs))), el('div',
+    el('p', c.decisions ? [el('b', count(c.decisions, 'decision') + ': '), shares.filter(([n]) => n).map(([n, text]) => `${number(n)} ${text}`).join(', ') + '.'] : sentence(c.unable || c.summary)),
+    c.unexplained > 0 && el('p.bad', `Baton cannot explain ${count(c.unexplained, 'difference')}. Please report this.`),
+    differences.length > 0 && el('ul', { 'data-key': 'differences' }, differences.map(difference)),
+    c.longestOutages.length > 0 && [el('h3', 'Longest without a leader'), el('ul', { 'data-key': 'outages' }, c.longestOutages.slice(0, 3).map(outage))],
+    c.decisions > 0 && command('controller compare')));
+}
+
 function describeBroker(b) {
   const state = isDown(b) ? (b.state === 'suspected' ? 'refuses connections' : 'offline') + (b.since ? ' for ' + age(b.since) : '') : b.state;
   return [b.host, b.rack && 'rack ' + b.rack, state].filter(Boolean).join(', ') + `. ${count(b.leaders, 'leader')}, ${count(b.replicas, 'replica')}.`;
@@ -277,7 +298,7 @@ let lastSummary;
 function update() {
   const r = report.value;
   clusterState = r ? JSON.stringify([r.counts, r.brokers]) : '';
-  [report, explanation, failure].forEach(source => source.poll());
+  [report, explanation, failure, comparison].forEach(source => source.poll());
   drawVerdict(r);
   if (document.hidden) return;
   const summary = r && JSON.stringify([r.kinds, r.counts.brokers, r.control?.active]);
@@ -286,6 +307,7 @@ function update() {
     lastSummary = summary;
   }
   if (r) [drawCauses, drawBrokers, drawBatons].forEach(part => part(r));
+  drawComparison();
   drawExplanation();
   drawEvents();
 }

@@ -97,6 +97,9 @@ func (a *app) takeoverCommand() *cobra.Command {
 				return "", nil
 			}
 			plan := fmt.Sprintf("Plan: this Baton (%d, %s) becomes the active controller.\n      Active controller now: %s, controller epoch %d.", st.Instance.ID, st.Instance.Name, activeController(st), st.Epoch)
+			if st.Compared != "" {
+				plan += "\n      Compared: " + st.Compared + "."
+			}
 			if st.Hold != nil {
 				plan += fmt.Sprintf("\n      The znode /baton/hold, set by %s (%s), is removed.", st.Hold.Who, cmp.Or(st.Hold.Why, "no reason given"))
 			}

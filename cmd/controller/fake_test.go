@@ -21,6 +21,7 @@ import (
 	"baton/journal/entry"
 	"baton/planner"
 	"baton/snapshot"
+	"baton/whatif/compare"
 	"baton/zkstore"
 )
 
@@ -28,6 +29,8 @@ var rewrite = flag.Bool("rewrite", false, "write the golden files anew; read eac
 
 // fakeNode is a node that does nothing and remembers what it was asked.
 type fakeNode struct {
+	compared []compare.Record
+
 	st       admin.Status
 	err      error
 	snapshot func(topics []string) *snapshot.Document
@@ -239,3 +242,7 @@ func (f *fakeNode) Losses(context.Context) (admin.Losses, error) {
 }
 
 func (f *fakeNode) ConfirmLosses(context.Context, admin.Losses, admin.Request) error { return f.err }
+
+func (f *fakeNode) Compare(_ context.Context, q compare.Query) (compare.Report, error) {
+	return compare.Summarize(f.compared, q), f.err
+}

@@ -136,6 +136,9 @@ func statusTable(w io.Writer, st admin.Status) {
 		} else if i != nil {
 			line("Standby cache:", "cold: "+i.Why)
 		}
+		if st.Compared != "" {
+			line("Compared:", st.Compared+" -> controller compare")
+		}
 		line("ZooKeeper:", zooKeeperLine(st.ZooKeeper))
 		if c := st.Counts; c != nil {
 			line("Topics:", fmt.Sprintf("%d, %d partitions", c.Topics, c.Partitions))

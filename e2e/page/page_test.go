@@ -42,6 +42,9 @@ func TestStates(t *testing.T) {
 		s.set(scene.facts, "")
 		b.open(s.url)
 		b.wait(scene.verdict, "16 Nov 02:14") // an event of last week has its date
+		if scene.facts().Cluster.Controller.Watching {
+			b.wait("1,214 decisions")
+		}
 		b.holds("the title names the cluster", "document.title.endsWith('shop · Baton')")
 		look(scene.name)
 	}

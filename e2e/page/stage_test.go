@@ -15,6 +15,7 @@ import (
 	"baton/explain/problems"
 	"baton/journal/entry"
 	"baton/snapshot"
+	"baton/whatif/compare"
 )
 
 // stage is Baton's own HTTP server with an invented cluster, for states and delays that a test has to control.
@@ -82,6 +83,19 @@ func (s *stage) History(context.Context, entry.Filter, bool) (entry.Answer, erro
 		a.Entries = append(a.Entries, entry.Entry{At: b.Since, Seq: uint64(i), Kind: entry.Noted, Notes: []entry.Note{{Kind: "broker", Text: fmt.Sprintf("broker %d is offline", b.ID)}}})
 	}
 	return a, nil
+}
+
+func (s *stage) Compare(_ context.Context, q compare.Query) (compare.Report, error) {
+	day := func(n int) time.Time { return night.AddDate(0, 0, -n) }
+	all := compare.Leader{Leader: 3, ISR: []int32{3, 1, 2}}
+	return compare.Summarize([]compare.Record{{Began: day(9), Until: night, Incidents: []compare.Incident{
+		{Cause: compare.ShutDown, First: day(8), Last: day(8), Tally: compare.Tally{Decisions: 1010, Same: 1010}},
+		{Cause: compare.BrokerLost, First: day(5), Last: day(5), Tally: compare.Tally{Decisions: 203, Same: 167, ByLogs: 36},
+			Outages: []compare.Outage{{MS: 15_200, Count: 20, Partitions: []string{"orders-1"}}}},
+		{Cause: compare.MissedRestart, First: day(2), Last: day(2), Tally: compare.Tally{Decisions: 1, Different: 1}, Differences: []compare.Difference{{
+			At: day(2), Partition: "orders-2", Explained: true, Before: all, Kafka: all, Baton: compare.Leader{Leader: 1, ISR: []int32{1, 2}},
+			Text: "Broker 3 restarted and may have lost records, but stayed in the ISR under Kafka's controller; Baton keeps only replicas that have not restarted."}}},
+	}}}, q), nil
 }
 
 // cluster has brokers in three racks, and 20 partitions of a topic for each. ledger-0 is in sync on broker 2 only, if that is among the offline ones.

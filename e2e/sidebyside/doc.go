@@ -38,6 +38,8 @@ package main
 //	one topic, many topics      the znodes are written: at once, or each       all stubs know their leaders
 //	                            after the one before
 //	memory at rest              a failover is over                             live heap after a forced collection: /debug/pprof/heap?gc=1, jcmd GC.run
+//	a Baton watches             a broker is lost under Kafka's controller      Baton has judged all decisions; figures: its memory and processor time
+//	takeover while it compares  controller takeover starts after such a loss   the command has ended; "at rest": the same without a loss
 //
 // "First told" is the arrival of the first byte of the first LeaderAndIsr with a new state. It includes ZooKeeper's share: ending the session and
 // sending the event. Baton's own phases (baton_phase_seconds) begin when Baton has the event. CPU seconds are those of the controller and of ZooKeeper,

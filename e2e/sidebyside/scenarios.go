@@ -36,6 +36,7 @@ var scenarios = []scenario{
 	{"one", "one topic of -storm partitions is created", (*rig).oneTopic},
 	{"many", "-storm topics of one partition are created at once", (*rig).manyTopics},
 	{"each", "the same, one after the other", (*rig).eachTopic},
+	{"watched", "a Baton compares the decisions of Kafka's controller about a lost broker, and takes over", (*rig).watched},
 }
 
 // play runs the chosen scenarios, one after the other.

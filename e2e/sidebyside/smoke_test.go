@@ -27,7 +27,8 @@ func TestBothArriveAtTheSame(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.options.scenarios = slices.DeleteFunc(f.options.scenarios, func(s string) bool { return s == fresh }) // TestFreshZooKeeper
+	// TestFreshZooKeeper plays the first, and only Kafka's controller plays the second.
+	f.options.scenarios = slices.DeleteFunc(f.options.scenarios, func(s string) bool { return s == fresh || s == "watched" })
 	var all []result
 	if err := f.play(ctx, func(r result) { all = append(all, r) }); err != nil {
 		t.Fatal(err)

@@ -30,6 +30,8 @@ func main() {
 	only := flag.String("only", "", "play only these kinds of incidents, in turns, as many as -incidents says: "+strings.Join(names(), ","))
 	results := flag.String("results", "", "add the weeks to this file, and print the table of all that are there")
 	keep := flag.Bool("keep", false, "keep the logs in e2e/logs")
+	watchFor := flag.Duration("watch", 0, "instead, play weeks under Kafka's controller for this long, from the first seed on, and print what a watching Baton has compared")
+	record := flag.String("record", "", "with -watch: write what it sees to this file, for the tests in whatif/compare")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -40,6 +42,12 @@ func main() {
 	numbers, err := parseSeeds(*seeds)
 	if err != nil {
 		fail(err)
+	}
+	if *watchFor > 0 && len(numbers) > 0 {
+		if err := watched(ctx, numbers[0], *watchFor, *record); err != nil {
+			fail(err)
+		}
+		return
 	}
 	var failed error
 	played := weeks{keep: *keep}
@@ -120,7 +128,7 @@ func (w *weeks) open(ctx context.Context, seed uint64) (err error) {
 	if w.env, err = kafka.NewRunIn(inMemory(), fmt.Sprint("week-", seed), say); err != nil {
 		return err
 	}
-	w.world, err = open(ctx, w.env)
+	w.world, err = open(ctx, w.env, "")
 	return err
 }
 

@@ -14,7 +14,7 @@ func TestWeek(t *testing.T) {
 	kafka.RequireJava(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Minute)
 	defer cancel()
-	w, err := open(ctx, t)
+	w, err := open(ctx, t, "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,8 +18,9 @@ type world struct {
 	all     []*batonproc.Baton // when they have been started once
 }
 
-func open(ctx context.Context, env kafka.Env) (*world, error) {
-	c, err := kafka.New(ctx, env, kafka.Options{Brokers: brokers, LogDirs: 2, BrokerSession: 9 * time.Second, Overrides: map[string]string{
+// open starts a cluster. zooKeeper is the Kafka release whose ZooKeeper runs, empty for that of the brokers.
+func open(ctx context.Context, env kafka.Env, zooKeeper string) (*world, error) {
+	c, err := kafka.New(ctx, env, kafka.Options{ZooKeeper: kafka.ZooKeeperOptions{Version: zooKeeper}, Brokers: brokers, LogDirs: 2, BrokerSession: 9 * time.Second, Overrides: map[string]string{
 		"log.segment.delete.delay.ms": "200", "replica.high.watermark.checkpoint.interval.ms": "500",
 	}})
 	return &world{env: env, cluster: c}, err
@@ -136,9 +137,13 @@ func (r *run) week(ctx context.Context, steps []step) (out week, err error) {
 // step does one step, and waits until all replicas are in sync and all clients work. An incident ends with an election of the preferred leaders, as
 // operators run it after a restart.
 func (r *run) step(ctx context.Context, s step) (answers []string, err error) {
+	do := incidents[s.incident].do
+	if s.incident == twoLost {
+		do = (*run).loseTwo
+	}
 	if s.incident == "" {
 		answers, err = r.site.Run(ctx, r.model, s.ops)
-	} else if err = incidents[s.incident].do(r, ctx, r.cluster.Broker(s.broker)); err == nil {
+	} else if err = do(r, ctx, r.cluster.Broker(s.broker)); err == nil {
 		if err = r.site.Settle(ctx, r.model); err == nil {
 			_, err = r.site.Run(ctx, r.model, []sequence.Op{{Kind: sequence.ElectPreferred}})
 		}

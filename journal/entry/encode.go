@@ -49,6 +49,9 @@ func (e *Entry) Append(b []byte) []byte {
 	b = optional(b, `,"text":`, e.Text)
 	b = optional(b, `,"error":`, e.Error)
 	b = optionalInt(b, `,"count":`, e.Count)
+	if len(e.Compared) > 0 {
+		b = append(append(b, `,"compared":`...), e.Compared...)
+	}
 	return append(b, '}')
 }
 

@@ -26,6 +26,10 @@ func scramble(r *rand.Rand, v reflect.Value) {
 	case reflect.Uint64:
 		v.SetUint([]uint64{0, 1, r.Uint64()}[r.IntN(3)])
 	case reflect.Slice:
+		if v.Type() == reflect.TypeFor[json.RawMessage]() {
+			v.SetBytes([][]byte{nil, []byte(`{"seq":1}`)}[r.IntN(2)])
+			return
+		}
 		if n := r.IntN(5); n > 0 {
 			v.Set(reflect.MakeSlice(v.Type(), n-1, n-1))
 			for i := range n - 1 {

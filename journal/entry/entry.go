@@ -4,6 +4,7 @@
 package entry
 
 import (
+	"encoding/json"
 	"fmt"
 	"strconv"
 	"strings"
@@ -25,6 +26,7 @@ const (
 	Noted    Kind = "noted"    // other lines of the controller's log
 	Role     Kind = "role"     // a change of the active controller
 	Command  Kind = "command"  // an operator's command to this Baton, and its result
+	Compared Kind = "compared" // decisions of Kafka's controller that were compared with Baton's
 	Dropped  Kind = "dropped"  // the number of steps that are missing here, because the queue was full or the disk failed
 )
 
@@ -63,6 +65,8 @@ type Entry struct {
 	Text  string `json:"text,omitempty"`
 	Error string `json:"error,omitempty"` // Command: why it failed
 	Count int    `json:"count,omitempty"` // Dropped: the number of steps
+
+	Compared json.RawMessage `json:"compared,omitempty"` // for `controller compare`
 }
 
 // State is a partition's state. Version is the version of its znode. In Decision.To, it is the version that the znode must have

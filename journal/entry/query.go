@@ -6,7 +6,7 @@ import (
 	"baton/partition"
 )
 
-// Filter selects entries. Fields with the zero value do not limit the selection, except Tellings.
+// Filter selects entries. Fields with the zero value do not limit the selection, except Tellings and Compared.
 type Filter struct {
 	Topic     string
 	Partition *int32 // of Topic
@@ -14,6 +14,7 @@ type Filter struct {
 	Until     time.Time
 	Limit     int  // maximum number of entries, the newest ones
 	Tellings  bool // include requests to brokers and their responses
+	Compared  bool // the entries of this kind instead of all others
 }
 
 // Of returns the filter for all entries about one partition.
@@ -39,7 +40,7 @@ func (s *Selector) MayMatch(text []byte) bool {
 	switch {
 	case !ok: // written by another version
 		return true
-	case at.Before(s.f.Since), !s.f.Until.IsZero() && at.After(s.f.Until):
+	case (kind == Compared) != s.f.Compared, at.Before(s.f.Since), !s.f.Until.IsZero() && at.After(s.f.Until):
 		return false
 	case kind == Answered:
 		return s.f.Tellings && (s.f.Topic == "" || len(s.sent) > 0)
@@ -54,7 +55,7 @@ func (s *Selector) Independent() bool { return s.f.Topic == "" || !s.f.Tellings 
 
 // Select removes the parts of an entry that the filter does not select. ok is false if nothing is left.
 func (s *Selector) Select(e Entry) (_ Entry, ok bool) {
-	if e.At.Before(s.f.Since) || !s.f.Until.IsZero() && e.At.After(s.f.Until) {
+	if (e.Kind == Compared) != s.f.Compared || e.At.Before(s.f.Since) || !s.f.Until.IsZero() && e.At.After(s.f.Until) {
 		return e, false
 	}
 	if !s.f.Tellings && (e.Kind == Sent || e.Kind == Answered) {

@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"baton/whatif/compare"
+)
+
+// PathCompare has the comparison with Kafka's controller.
+const PathCompare = "/api/v1/compare"
+
+// Comparer is a Node that compares the decisions of Kafka's controller with its own.
+type Comparer interface {
+	Compare(ctx context.Context, q compare.Query) (compare.Report, error)
+}
+
+func (s *Server) compare(w http.ResponseWriter, r *http.Request) {
+	if !tryAcquire(w, s.readSlots) {
+		return
+	}
+	defer func() { <-s.readSlots }()
+	answer(w, r, func(ctx context.Context) (compare.Report, error) {
+		n, err := nodeAs[Comparer](s)
+		if err != nil {
+			return compare.Report{}, err
+		}
+		query := r.URL.Query()
+		f, _, err := filterOf(url.Values{"since": query["since"]})
+		if err != nil {
+			return compare.Report{}, err
+		}
+		return n.Compare(ctx, compare.Query{Since: f.Since, All: query.Get("all") == "true"})
+	})
+}
+
+// Compare returns the comparison with Kafka's controller.
+func (c *Client) Compare(ctx context.Context, q compare.Query) (compare.Report, error) {
+	v := url.Values{}
+	if !q.Since.IsZero() {
+		v.Set("since", q.Since.Format(time.RFC3339Nano))
+	}
+	if q.All {
+		v.Set("all", "true")
+	}
+	return fetch[compare.Report](ctx, c, PathCompare+"?"+v.Encode())
+}

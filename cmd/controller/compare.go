@@ -1,0 +1,219 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"baton/admin"
+	"baton/internal/phrase"
+	"baton/whatif/compare"
+)
+
+// shownOutages and shownDifferences limit the lists of a report, unless each incident is asked for.
+const (
+	shownOutages     = 3
+	shownDifferences = 10
+)
+
+func (a *app) compareCommand() *cobra.Command {
+	var q compare.Query
+	var since string
+	c := &cobra.Command{
+		Use: "compare", Short: "Compare the decisions of Kafka's controller with Baton's", Args: cobra.NoArgs,
+		Long: "While a broker is the controller, each Baton computes what it would have decided. This shows where the two differ, and how\n" +
+			"long partitions had no leader. A decision appears after 10 s, or when its broker has finished a controlled shutdown.\n\n" +
+			"Exit codes: 0 the same, or known differences; 1 nothing can be compared; 2 usage error; 3 a difference that Baton cannot\n" +
+			"explain; 5 Baton unreachable.",
+		Example: "  controller compare\n  controller compare --since 24h --all\n  controller compare --all -o json > comparison.json",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var err error
+			if q.Since, err = parseTime("--since", since, time.Now()); err != nil {
+				return err
+			}
+			cl, err := a.client()
+			if err != nil {
+				return err
+			}
+			r, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (compare.Report, error) { return cl.Compare(ctx, q) })
+			if err != nil {
+				return err
+			}
+			if r.Unable != "" && r.WatchedMS == 0 {
+				return errors.New("nothing is compared: " + r.Unable)
+			}
+			if err := a.print(r, func(w io.Writer) { comparison(w, &r, q.All) }); err != nil || r.Unexplained == 0 {
+				return err
+			}
+			return admin.Refused("Baton cannot explain %s. Please report this with the output of `controller compare -o json`", phrase.Count(r.Unexplained, "difference"))
+		},
+	}
+	c.Flags().StringVar(&since, "since", "", "only from this time on, or this long ago, such as 24h")
+	c.Flags().BoolVar(&q.All, "all", false, "show each incident, and up to 100 differences")
+	a.clientFlags(c, time.Minute)
+	return c
+}
+
+func comparison(w io.Writer, r *compare.Report, all bool) {
+	for _, line := range comparisonHead(r) {
+		_, _ = fmt.Fprintln(w, printable(line))
+	}
+	if r.Decisions == 0 {
+		return
+	}
+	_, _ = fmt.Fprintln(w)
+	columns(w, func(line func(...any)) {
+		line("CAUSE", "TIMES", "DECISIONS", "SAME", "NEW LEADERS", "WITHOUT A LEADER")
+		for _, c := range r.Causes {
+			line(c.Cause, c.Times, c.Decisions, c.Same, c.NewLeaders, timeRange(c.ShortestMS, c.LongestMS))
+		}
+	})
+	if all {
+		incidentTable(w, r.Incidents)
+	} else if len(r.Longest) > 0 {
+		_, _ = fmt.Fprintln(w, "\nLongest without a leader:")
+		for _, in := range r.Longest[:min(len(r.Longest), shownOutages)] {
+			_, _ = fmt.Fprintf(w, "  %s %s: %s\n", timestamp(in.First), incidentCause(&in), outageText(in.Outages[0]))
+		}
+	}
+	differenceList(w, r, all)
+	if len(r.Longest) > 0 {
+		_, _ = fmt.Fprintln(w, "\nThese times count from the moment when the leader's host refused connections. If it did not, they count from the end of\n"+
+			"its ZooKeeper session, and say \"at least\".")
+	}
+}
+
+// comparisonHead returns the sentences at the top.
+func comparisonHead(r *compare.Report) (out []string) {
+	add := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }
+	if r.Since.IsZero() {
+		return []string{"Nothing was compared. A Baton compares while a broker is the controller."}
+	}
+	watched := "Watched for " + compare.Duration(r.WatchedMS)
+	if !r.Watching {
+		watched += ", until " + timestamp(r.Until)
+	}
+	if r.GapsMS >= 1000 {
+		watched += fmt.Sprintf(", with gaps of %s (%s)", compare.Duration(r.GapsMS), strings.Join(r.GapReasons, "; "))
+	}
+	add("%s.", watched)
+	if r.Unable != "" {
+		add("Nothing is compared now: %s.", r.Unable)
+	}
+	if r.Decisions == 0 {
+		add("Kafka's controller has decided nothing since %s. A preferred election or the restart of a broker gives it something to decide.", timestamp(r.Since))
+		return out
+	}
+	n := phrase.Thousands
+	add("Kafka's controller made %s. Baton decides the same in %s, differently in %s.", compare.Decisions(r.Decisions), n(r.Same), n(r.Different))
+	if r.ByLogs > 0 {
+		add("In %s, all in-sync replicas had been offline, and Kafka's controller elected one of them unchecked. Baton compares the logs first.", n(r.ByLogs))
+	}
+	if r.OlderBrokers > 0 {
+		add("In %s, Kafka's controller had not yet noticed the latest failure or start of a broker, so Baton was asked without it, too.", n(r.OlderBrokers))
+	}
+	if r.NotJudged > 0 {
+		add("Not judged: %s, because several writes were seen as one, or a watch had just begun or ended.", n(r.NotJudged))
+	}
+	return out
+}
+
+func incidentTable(w io.Writer, incidents []compare.Incident) {
+	_, _ = fmt.Fprintln(w)
+	columns(w, func(line func(...any)) {
+		line("TIME", "CAUSE", "DECISIONS", "SAME", "NEW LEADERS", "WITHOUT A LEADER")
+		for _, in := range incidents {
+			row := []any{timestamp(in.First), incidentCause(&in), in.Decisions, in.Same, in.NewLeaders}
+			if len(in.Outages) == 0 {
+				line(append(row, "-")...)
+			}
+			for _, o := range in.Outages {
+				line(append(row, outageText(o))...)
+				row = []any{"", "", "", "", ""}
+			}
+		}
+	})
+}
+
+func differenceList(w io.Writer, r *compare.Report, all bool) {
+	if len(r.Differences) == 0 {
+		return
+	}
+	_, _ = fmt.Fprintln(w, "\nDifferences:")
+	groups, shown := alike(r.Differences), 0
+	for i, group := range groups {
+		d := group[0]
+		if !all && d.Explained && i < len(groups)-shownDifferences {
+			continue
+		}
+		var names []string
+		for _, x := range group {
+			names = append(names, x.Partition)
+		}
+		shown += len(names)
+		_, _ = fmt.Fprintf(w, "  %s %s: %s\n", timestamp(d.At), someNames(names, len(names)), printable(d.Text))
+		if !d.Explained {
+			_, _ = fmt.Fprintf(w, "    replicas %v, online %v, restarted %v; before: %v; Kafka: %v; Baton: %v\n", d.Replicas, d.Online, d.Restarted, d.Before, d.Kafka, d.Baton)
+		}
+	}
+	if more := r.Different - shown; more > 0 {
+		_, _ = fmt.Fprintf(w, "  and %s more\n", phrase.Thousands(more))
+	}
+}
+
+func incidentCause(in *compare.Incident) string {
+	if in.Broker == nil {
+		return in.Cause
+	}
+	return fmt.Sprintf("%s (%d)", in.Cause, *in.Broker)
+}
+
+// alike groups the explained differences of the same minute that have the same text.
+func alike(all []compare.Difference) (groups [][]compare.Difference) {
+	for _, d := range all {
+		i := slices.IndexFunc(groups, func(g []compare.Difference) bool {
+			return d.Explained && g[0].Text == d.Text && d.At.Sub(g[0].At) < time.Minute
+		})
+		if i < 0 {
+			i, groups = len(groups), append(groups, nil)
+		}
+		groups[i] = append(groups[i], d)
+	}
+	return groups
+}
+
+func outageText(o compare.Outage) string {
+	text := secondsText(o.MS) + ": " + someNames(o.Partitions, o.Count)
+	if o.AtLeast {
+		return "at least " + text
+	}
+	return text
+}
+
+// someNames has the first three of that many partitions.
+func someNames(names []string, all int) string {
+	names = names[:min(len(names), 3)]
+	text := printable(strings.Join(names, ", "))
+	if all > len(names) {
+		text += fmt.Sprintf(" and %s more", phrase.Thousands(all-len(names)))
+	}
+	return text
+}
+
+func timeRange(shortest, longest *int64) string {
+	switch {
+	case shortest == nil || longest == nil:
+		return "-"
+	case *shortest == *longest:
+		return secondsText(*longest)
+	}
+	return strings.TrimSuffix(secondsText(*shortest), " s") + " to " + secondsText(*longest)
+}
+
+func secondsText(ms int64) string { return fmt.Sprintf("%g s", float64(ms)/1000) }
