@@ -28,10 +28,10 @@ func TestVerdictAgrees(t *testing.T) {
 	defer cancel()
 	s.ctx = ctx
 	for topic, x := range verdictTopics {
-		s.must(s.cluster.CreateTopic(ctx, topic, 6, x.replicas, fmt.Sprint("min.insync.replicas=", x.minISR)))
+		s.must(s.cluster.CreateTopic(ctx, topic, 6, x.replicas, "min.insync.replicas", strconv.Itoa(x.minISR)))
 		s.write(3, topic)
 	}
-	sets := map[string]string{"zookeeper.session.timeout.ms": id(int(ensembleSession.Milliseconds()))}
+	sets := map[string]string{"zookeeper.session.timeout.ms": id(int(ensembleSession.Milliseconds())), "log.comparison.wait.ms": "10000"} // the operator starts one broker at a time
 	batons := []*batonproc.Baton{s.baton(batonproc.Options{Sets: sets})}
 	s.leads(batons[0])
 	batons = append(batons, s.baton(batonproc.Options{ID: secondID, Sets: sets}))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/explain"
+	"baton/internal/phrase"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -19,6 +20,9 @@ const (
 	emptyStopped = time.Hour
 	emptyFailed  = 24 * time.Hour
 )
+
+// sameCause is how long before its leader a replica may have gone offline, and still be waited for.
+const sameCause = time.Minute
 
 // maxGains limits Cause.Start.
 const maxGains = 10
@@ -40,6 +44,8 @@ type Gain struct {
 	Host    string `json:"host,omitempty"`
 	Leaders int    `json:"leaders"` // partitions that have a leader again
 	Writes  int    `json:"writes"`  // other partitions that accept writes with acks=all again, when it has caught up
+	// Waiting is how many of Leaders may first wait for other offline replicas, which may have more records.
+	Waiting int `json:"waiting,omitempty"`
 }
 
 // findBrokers counts leaders and replicas, and finds the brokers that are offline.
@@ -80,6 +86,7 @@ type demand struct {
 	brokers    []int32
 	missing    int // how many of them
 	offline    bool
+	awaited    []int32 // the election may wait for those that are still offline then
 	partitions int
 }
 
@@ -94,13 +101,24 @@ func (s *scan) need(t *snapshot.Topic, p *snapshot.Partition, h partition.Health
 		d.missing = len(d.brokers)
 	case !h.Offline:
 		d.missing = max(1, s.d.NeededISR(t, p)-(len(p.Replicas)-len(d.brokers)-len(p.FailedDirs)))
+	case !p.New:
+		d.awaited = slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !s.mayHaveMore(p, id) })
 	}
-	s.key = fmt.Append(s.key[:0], d.missing, d.offline)
+	s.key = fmt.Append(s.key[:0], d.missing, d.offline, d.awaited)
 	s.brokers(d.brokers, nil)
 	if s.demands[string(s.key)] == nil {
 		s.demands[string(s.key)] = &d
 	}
 	s.demands[string(s.key)].partitions++
+}
+
+// mayHaveMore reports whether an offline replica may have been in sync shortly before the partition lost its leader.
+func (s *scan) mayHaveMore(p *snapshot.Partition, id int32) bool {
+	if !s.isDown(id) || slices.Contains(p.Adding, id) {
+		return false
+	}
+	since := s.load[id].Since
+	return slices.Contains(p.ISR, id) || p.LastLeader == nil || since.IsZero() || p.LastLeader.Lost.Sub(since) <= sameCause
 }
 
 // startOrder returns the offline brokers, each time the one that repairs most.
@@ -122,13 +140,17 @@ func (s *scan) startOrder() (out []Gain) {
 		best := slices.MaxFunc(left, func(a, b int32) int {
 			return cmp.Or(cmp.Compare(leaders[a], leaders[b]), cmp.Compare(writes[a], writes[b]), cmp.Compare(wanted[a], wanted[b]), cmp.Compare(s.load[a].Replicas, s.load[b].Replicas))
 		})
-		out = append(out, Gain{Broker: best, Host: s.load[best].Host, Leaders: leaders[best], Writes: writes[best]})
+		gain := Gain{Broker: best, Host: s.load[best].Host, Leaders: leaders[best], Writes: writes[best]}
 		left = slices.DeleteFunc(left, func(id int32) bool { return id == best })
 		for _, d := range s.demands {
-			if slices.Contains(d.brokers, best) {
-				d.missing--
+			if !slices.Contains(d.brokers, best) {
+				continue
+			}
+			if d.missing--; d.missing == 0 && slices.ContainsFunc(d.awaited, func(id int32) bool { return slices.Contains(left, id) }) {
+				gain.Waiting += d.partitions
 			}
 		}
+		out = append(out, gain)
 	}
 	return out
 }
@@ -202,7 +224,11 @@ func (s *scan) start(g Gain) explain.Action {
 	}
 	switch {
 	case g.Leaders > 0:
-		a.Then = "then " + plural(g.Leaders, "partition") + verb(g.Leaders, " has", " have") + " a leader again. If its disk is intact, no records are lost"
+		a.Then = "then " + plural(g.Leaders, "partition") + verb(g.Leaders, " has", " have") + " a leader again"
+		if g.Waiting > 0 {
+			a.Then += " (" + phrase.Thousands(g.Waiting) + " may first wait for other offline replicas)"
+		}
+		a.Then += ". If its disk is intact, no records are lost"
 	case g.Writes > 0:
 		a.Then = "when it has caught up, " + plural(g.Writes, "partition") + verb(g.Writes, " accepts", " accept") + " all writes again"
 	}

@@ -115,6 +115,24 @@ func TestList(t *testing.T) {
 	}
 }
 
+// The first step must not promise a leader at once where the election waits for a replica that went offline at about the same time.
+func TestFirstStepNamesTheWait(t *testing.T) {
+	for earlier, want := range map[time.Duration]string{
+		5 * time.Second:  "Start broker 1 first. Then 2 partitions have a leader again (1 may first wait for other offline replicas). If its disk is intact, no records are lost.",
+		10 * time.Minute: "Start broker 1 first. Then 2 partitions have a leader again. If its disk is intact, no records are lost.",
+	} {
+		d := document(3)
+		d.Topics = []snapshot.Topic{topic("audit", 1, led(1, []int32{1}, 1)), topic("ledger", 1, led(1, []int32{1, 2}, 1, 2))}
+		stop(d, 2)
+		d.Away[0].Since = d.Away[0].Since.Add(-earlier)
+		d.Topics[1].Partitions[0].Offline = nil
+		stop(d, 1)
+		if got := List(d, 10).Advice; got != want {
+			t.Errorf("broker 2 went offline %v earlier: %s", earlier, got)
+		}
+	}
+}
+
 // The explanation of a partition and the counts of the planner know more cases than a group: these must not be lost, whatever the cause.
 func TestSpecialCauses(t *testing.T) {
 	for name, c := range map[string]struct {
