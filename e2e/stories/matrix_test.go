@@ -3,6 +3,7 @@ package stories
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -177,4 +178,24 @@ func TestRollingUpgradeOfBaton(t *testing.T) {
 	s.must(s.cluster.Broker(2).Restart(s.ctx))
 	s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))
 	s.neverLeaderless(s.finish())
+	if _, err := os.Stat(old.JournalDir()); err == nil { // the eldest build stores nothing
+		s.must(upgraded.Terminate(s.ctx))
+		s.opensDataOf(old)
+	}
+}
+
+// opensDataOf replaces an old Baton by this build, which has to read its snapshot and its journal.
+func (s *story) opensDataOf(old *batonproc.Baton) {
+	s.Helper()
+	saved, err := old.CLI(s.ctx, "snapshot")
+	s.must(err)
+	file := filepath.Join(s.TempDir(), "snapshot.json")
+	s.must(os.WriteFile(file, []byte(saved.Stdout), 0o600))
+	s.must(old.Terminate(s.ctx))
+	sets := short()
+	sets["journal.dir"] = old.JournalDir()
+	b := s.baton(batonproc.Options{ID: old.ID(), Mode: batonproc.Active, Sets: sets})
+	s.leads(b)
+	contains(s.T, s.cli(b, 0, "explain", "orders-0", "--snapshot", file), "orders-0")
+	contains(s.T, s.cli(b, 0, "history", "--details", "--topic", "handed-over"), "handed-over-0")
 }
