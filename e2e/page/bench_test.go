@@ -1,6 +1,7 @@
 package page
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"syscall"
@@ -41,9 +42,11 @@ func manyPartitions(s *site) {
 			flush()
 		}
 	}
-	add("/controller_epoch", "1")
-	add("/brokers", "")
-	add("/brokers/topics", "")
+	for path, data := range map[string]string{"/controller_epoch": "1", "/brokers/topics": ""} {
+		if _, err := c.Create(path, []byte(data), 0, zk.WorldACL(zk.PermAll)); !errors.Is(err, zk.ErrNodeExists) {
+			must(s.TB, err)
+		}
+	}
 	for i := range manyTopics {
 		topic, assignment, states := fmt.Sprintf("/brokers/topics/topic-%d", i), "", make([]string, manyOfATopic)
 		for n := range manyOfATopic {
@@ -73,7 +76,7 @@ func manyPartitions(s *site) {
 // BenchmarkQueries100000 sends the page's requests and all queries to the active Baton of that cluster, and measures what an open page costs.
 func BenchmarkQueries100000(b *testing.B) {
 	s := newSite(b, onlineBrokers, 20*time.Minute, manyPartitions)
-	for settled := false; !settled; time.Sleep(5 * time.Second) { // all brokers have restarted, so it takes minutes
+	for settled := false; !settled; time.Sleep(5 * time.Second) {
 		var r problems.Report
 		settled = get(b, s.batons[0]+"api/v1/problems?limit=0", &r) == nil && r.Counted && len(r.Causes) == 1
 	}

@@ -38,20 +38,20 @@ type site struct {
 }
 
 // newSite starts the processes. A cluster with much to do needs a longer session time-out.
-// prepare creates znodes before the brokers start.
+// prepare creates znodes after the brokers have registered, so that they do not count as restarted.
 func newSite(t testing.TB, brokers int, session time.Duration, prepare ...func(*site)) *site {
 	t.Helper()
 	server, address := zooKeeper(t, session)
 	s := &site{TB: t, server: server, zk: simbroker.ZooKeeper{Servers: []string{address}, SessionTimeout: session}}
-	for _, f := range prepare {
-		f(s)
-	}
 	for id := range int32(brokers) { //nolint:gosec // a few
 		rack := string(rune('a' + id%3))
 		b := simbroker.New(simbroker.Options{ID: id + 1, Rack: rack, LagTime: 4 * session, FetchWait: session / 40, FetchBackoff: 200 * time.Millisecond, ZooKeeper: s.zk})
 		must(t, b.Start(t.Context()))
 		t.Cleanup(b.Close)
 		s.brokers = append(s.brokers, b)
+	}
+	for _, f := range prepare {
+		f(s)
 	}
 	s.baton(2000001, "baton-a", admin.RoleActive, "standby")
 	s.baton(2000002, "baton-b", admin.RoleStandby, "standby")
