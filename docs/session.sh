@@ -13,7 +13,7 @@ awk '
 		reason = $0; sub(/.*leader epoch [0-9]+: /, "", reason); gsub(/[0-9]+/, "N", reason)
 		if (seen[reason]++) next
 	}
-	/^$| is registered$| is not registered any more| records acknowledged | restarting |all replicas are|a producer writes| has stopped;| is the active controller after/ { next }
+	/^$| is registered$| is not registered any more| records acknowledged | restarting |all replicas are|a producer writes| has stopped;|web page of| claims .controller|ZooKeeper: |still believes|works again|by the controller:|partition states written| is the active controller after/ { next }
 	{ print; last = $0 }
 	END { if (last !~ /  finished in /) { print "session.sh: the session has failed" > "/dev/stderr"; exit 1 } }
 ' > "$short"
