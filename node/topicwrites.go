@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/journal/entry"
 	"baton/planner"
 )
 
@@ -63,7 +64,7 @@ func (n *Node) recordWrite(body planner.CallBody, reply planner.ReplyBody, begun
 		err = fmt.Errorf("refused: %s", some(refused))
 	}
 	if client != "" {
-		client = fmt.Sprintf("a client with id %q", client)
+		client = fmt.Sprintf("%s%q", entry.ClientWithID, client)
 	}
 	n.recordCommand(what+" "+some(names), admin.Request{Who: client}, begun, err)
 }

@@ -286,7 +286,7 @@ function drawExplanation() {
 }
 
 function drawEvents() {
-  const all = events.value?.events.filter(e => e.kind !== 'rejected') ?? [], today = new Date(batonTime()).toISOString().slice(0, 10);
+  const all = events.value?.events.filter(e => e.kind !== 'rejected' && !e.byClient) ?? [], today = new Date(batonTime()).toISOString().slice(0, 10);
   const time = t => new Date(t).toISOString().startsWith(today) ? clock(t) : `${day(t)} ${clock(t).slice(0, 5)}`;
   draw('events', all.length > 0 && [title('What happened', el(events.error ? 'span.bad' : 'span.dim', events.error ? 'newer events are missing' : 'UTC')),
     el('ul', all.slice(0, view.events).map(e => el('li', { 'data-key': e.first + e.kind }, el('time', time(e.time)), el('span', e.text)))),

@@ -45,6 +45,7 @@ func TestStates(t *testing.T) {
 		if scene.facts().Cluster.Controller.Watching {
 			b.wait("1,214 decisions")
 		}
+		b.holds("requests of clients are no events", "!byId('events').innerText.includes('create topics')")
 		b.holds("the title names the cluster", "document.title.endsWith('shop · Baton')")
 		look(scene.name)
 	}

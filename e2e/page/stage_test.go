@@ -78,7 +78,8 @@ func (s *stage) Snapshot(context.Context, []string) (*snapshot.Document, error) 
 }
 
 func (s *stage) History(context.Context, entry.Filter, bool) (entry.Answer, error) {
-	a := entry.Answer{Entries: []entry.Entry{{At: night.AddDate(0, 0, -7), Kind: entry.Command, Text: "config reload", Who: "anna@host-a"}}}
+	a := entry.Answer{Entries: []entry.Entry{{At: night.AddDate(0, 0, -7), Kind: entry.Command, Text: "config reload", Who: "anna@host-a"},
+		{At: night.AddDate(0, 0, -6), Kind: entry.Command, Text: "create topics clicks", Who: entry.ClientWithID + `"etl"`}}}
 	for i, b := range s.facts().Cluster.Away {
 		a.Entries = append(a.Entries, entry.Entry{At: b.Since, Seq: uint64(i), Kind: entry.Noted, Notes: []entry.Note{{Kind: "broker", Text: fmt.Sprintf("broker %d is offline", b.ID)}}})
 	}

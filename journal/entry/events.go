@@ -24,7 +24,12 @@ type Event struct {
 	Entries int    `json:"entries"`
 	First   string `json:"first"`
 	Last    string `json:"last"`
+	// ByClient: the command is the request of a Kafka client.
+	ByClient bool `json:"byClient,omitempty"`
 }
+
+// ClientWithID is the start of Entry.Who for the request of a Kafka client.
+const ClientWithID = "a client with id "
 
 // The kinds of events that combine more than notes of one kind.
 const (
@@ -171,7 +176,7 @@ func (g *grouper) add(e *Entry) {
 		if e.Why != "" {
 			text = fmt.Sprintf("%s by %s (%s): %s", e.Text, e.Who, e.Why, cmp.Or(e.Error, "done"))
 		}
-		g.repeated(e, "command "+text, EventCommand, text)
+		g.repeated(e, "command "+text, EventCommand, text).ByClient = strings.HasPrefix(e.Who, ClientWithID)
 	case Dropped:
 		ev := g.event(e, "dropped", string(Dropped), eventGap)
 		ev.rows += e.Count
