@@ -111,7 +111,7 @@ func comparisonHead(r *compare.Report) (out []string) {
 		return out
 	}
 	n := phrase.Thousands
-	add("Kafka's controller made %s. Baton decides the same in %s, differently in %s.", compare.Decisions(r.Decisions), n(r.Same), n(r.Different))
+	add("Kafka's controller made %s. Baton decides the same in %s, differently in %s.", phrase.Many(r.Decisions, "decision"), n(r.Same), n(r.Different))
 	if r.ByLogs > 0 {
 		add("In %s, all in-sync replicas had been offline, and Kafka's controller elected one of them unchecked. Baton compares the logs first.", n(r.ByLogs))
 	}

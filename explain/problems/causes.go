@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/explain"
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
@@ -214,7 +215,7 @@ func (c *Cause) worst() string {
 	case e.Offline > 0:
 		return say(e.Offline, " has no leader", " have no leader")
 	case e.Unconfirmed > 0:
-		return plural(e.Unconfirmed, "partition") + verb(e.Unconfirmed, " has", " have") + " no confirmed leader"
+		return phrase.Many(e.Unconfirmed, "partition") + verb(e.Unconfirmed, " has", " have") + " no confirmed leader"
 	case e.RejectWrites > 0:
 		return say(e.RejectWrites, " rejects writes with acks=all", " reject writes with acks=all")
 	}
@@ -226,14 +227,14 @@ func subject(n int, examples []string) string {
 	if n == 1 && len(examples[0]) <= maxNamed {
 		return examples[0]
 	}
-	return plural(n, "partition")
+	return phrase.Many(n, "partition")
 }
 
 func (s *scan) silentBroker(c *Cause, id int32) {
 	b := s.f.Brokers[id]
 	c.Title, c.Since = fmt.Sprintf("Broker %d does not answer Baton", id), b.Silent
 	if b.Pending > 0 {
-		c.Details = append(c.Details, "It is registered, but has not confirmed the state of "+plural(b.Pending, "partition")+".")
+		c.Details = append(c.Details, "It is registered, but has not confirmed the state of "+phrase.Many(b.Pending, "partition")+".")
 	} else if s.load[id].Leaders > 0 && c.Impact == Unnoticed {
 		c.Impact = Unknown // whether it answers its clients
 	}
@@ -248,7 +249,7 @@ func (s *scan) uncleanElection(c *Cause, electable int) explain.Action {
 	if c.Effects.Offline == 1 {
 		which = explain.Quote(c.Examples[0])
 	}
-	then := plural(electable, "partition") + verb(electable, " has", " have") + " an online replica that may lack records. This command shows how many would be lost, and asks before it elects"
+	then := phrase.Many(electable, "partition") + verb(electable, " has", " have") + " an online replica that may lack records. This command shows how many would be lost, and asks before it elects"
 	if s.d.Controller.Watching {
 		then += ". It needs a Baton as the controller"
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"baton/internal/phrase"
 )
 
 // This file has the causes that are not about partitions: ZooKeeper, the controller role and the Batons.
@@ -105,7 +107,7 @@ func (f *Facts) risks() (out []Cause) {
 		out = c.risks(f.Now)
 	}
 	if n := len(f.Invalid); n > 0 {
-		out = append(out, Cause{Kind: "invalid-znodes", Impact: Unnoticed, Title: plural(n, "znode") + verb(n, " is", " are") + " invalid", Details: some(f.Invalid),
+		out = append(out, Cause{Kind: "invalid-znodes", Impact: Unnoticed, Title: phrase.Many(n, "znode") + verb(n, " is", " are") + " invalid", Details: some(f.Invalid),
 			Steps: step("Correct or delete "+verb(n, "it", "them")+" with zookeeper-shell", "Baton does not change what it cannot read", "")})
 	}
 	var alarms []string
@@ -116,7 +118,7 @@ func (f *Facts) risks() (out []Cause) {
 		}
 	}
 	if n := len(alarms); n > 0 {
-		out = append(out, Cause{Kind: "alarm", Impact: Unnoticed, Title: "Baton has raised " + plural(n, "alarm"), Since: since, Details: some(alarms),
+		out = append(out, Cause{Kind: "alarm", Impact: Unnoticed, Title: "Baton has raised " + phrase.Many(n, "alarm"), Since: since, Details: some(alarms),
 			Steps: step("Read "+verb(n, "it", "them")+", and what happened at that time", "", "controller history --since 1h")})
 	}
 	return out
@@ -168,7 +170,7 @@ func (c *Control) risks(now time.Time) (out []Cause) {
 func certificate(b *Baton, now time.Time) Cause {
 	when := "has expired"
 	if left := b.Expires.Sub(now); left > 0 {
-		when = "expires within " + plural(int(left.Hours()/24)+1, "day")
+		when = "expires within " + phrase.Many(int(left.Hours()/24)+1, "day")
 	}
 	return Cause{Kind: "certificate", Impact: Unnoticed, Title: "The certificate of " + b.Name + " " + when,
 		Details: []string{"Without a valid one, brokers cannot connect to it, so it cannot be the controller."},

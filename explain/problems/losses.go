@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/explain"
+	"baton/internal/phrase"
 	"baton/partition"
 )
 
@@ -34,7 +35,7 @@ func lost(partitions int, records int64, exact bool) string {
 	case !exact:
 		text += "at least "
 	}
-	return text + plural(int(records), "record")
+	return text + phrase.Many(int(records), "record")
 }
 
 // lostRecords returns the cause for all losses that no operator has confirmed.

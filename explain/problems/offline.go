@@ -188,7 +188,7 @@ func (s *scan) offlineBrokers(c *Cause) {
 	case stuck > 0:
 		c.Impact = ClientErrors
 		c.Effects.Unconfirmed = stuck
-		c.Details = append(c.Details, "A leader that refuses connections keeps "+plural(stuck, "partition")+" until its ZooKeeper session has expired.")
+		c.Details = append(c.Details, "A leader that refuses connections keeps "+phrase.Many(stuck, "partition")+" until its ZooKeeper session has expired.")
 	case inSync:
 		c.Details = append(c.Details, "Where it is still in the ISR, writes with acks=all wait until its ZooKeeper session has expired.")
 	case c.Impact == Unnoticed && s.allConfirmed():
@@ -224,13 +224,13 @@ func (s *scan) start(g Gain) explain.Action {
 	}
 	switch {
 	case g.Leaders > 0:
-		a.Then = "then " + plural(g.Leaders, "partition") + verb(g.Leaders, " has", " have") + " a leader again"
+		a.Then = "then " + phrase.Many(g.Leaders, "partition") + verb(g.Leaders, " has", " have") + " a leader again"
 		if g.Waiting > 0 {
 			a.Then += " (" + phrase.Thousands(g.Waiting) + " may first wait for other offline replicas)"
 		}
 		a.Then += ". If its disk is intact, no records are lost"
 	case g.Writes > 0:
-		a.Then = "when it has caught up, " + plural(g.Writes, "partition") + verb(g.Writes, " accepts", " accept") + " all writes again"
+		a.Then = "when it has caught up, " + phrase.Many(g.Writes, "partition") + verb(g.Writes, " accepts", " accept") + " all writes again"
 	}
 	return a
 }

@@ -306,7 +306,7 @@ func (p *Problem) subject() string {
 	}
 	names := strings.Join(p.names, ", ")
 	if more := p.Topics - len(p.names); more > 0 {
-		names += fmt.Sprintf(" and %s more", plural(more, "topic"))
+		names += fmt.Sprintf(" and %s more", phrase.Many(more, "topic"))
 	}
 	return fmt.Sprintf("%s partitions of %s", phrase.Thousands(p.Partitions), names)
 }
@@ -317,13 +317,6 @@ func verb(n int, one, many string) string {
 		return one
 	}
 	return many
-}
-
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return phrase.Thousands(n) + " " + noun + "s"
 }
 
 // and joins broker ids: "1, 2 and 3".

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/explain"
+	"baton/internal/phrase"
 )
 
 // Impact says what clients notice. JSON output and metrics have these values, so they do not change.
@@ -136,7 +137,7 @@ func some(texts []string) []string {
 		out = append(out, shorten(text, maxText))
 	}
 	if more := len(texts) - len(out); more > 0 {
-		out = append(out, "And "+plural(more, "other")+".")
+		out = append(out, "And "+phrase.Many(more, "other")+".")
 	}
 	return out
 }

@@ -14,6 +14,14 @@ func Count(n int, noun string) string {
 	return strconv.Itoa(n) + " " + noun + "s"
 }
 
+// Many is Count with commas: "1,397 topics".
+func Many(n int, noun string) string {
+	if n == 1 {
+		return Count(n, noun)
+	}
+	return Thousands(n) + " " + noun + "s"
+}
+
 // Thousands returns a number with commas: 1,397.
 func Thousands(n int) string {
 	s := strconv.Itoa(n)

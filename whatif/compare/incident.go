@@ -2,7 +2,6 @@ package compare
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -174,7 +173,7 @@ func (is *incidents) put(c cause, one *Incident) {
 
 // take returns the incidents so far, oldest first.
 func (is *incidents) take() (out []Incident, isrChanges int) {
-	for in := range maps.Values(is.open) {
+	for _, in := range is.open {
 		out = append(out, *in)
 	}
 	slices.SortFunc(out, func(a, b Incident) int {

@@ -225,7 +225,7 @@ func joined(parts []Incident) (out []Incident) {
 }
 
 func (r *Report) summary() string {
-	text := fmt.Sprintf("%s of Kafka's controller in %s", Decisions(r.Decisions), Duration(r.WatchedMS))
+	text := fmt.Sprintf("%s of Kafka's controller in %s", phrase.Many(r.Decisions, "decision"), Duration(r.WatchedMS))
 	switch {
 	case r.Decisions == 0:
 		return "no decision of Kafka's controller yet"
@@ -235,14 +235,6 @@ func (r *Report) summary() string {
 		return text + ", 1 differs"
 	}
 	return fmt.Sprintf("%s, %s differ", text, phrase.Thousands(r.Different))
-}
-
-// Decisions returns a phrase such as "1,214 decisions".
-func Decisions(n int) string {
-	if n == 1 {
-		return "1 decision"
-	}
-	return phrase.Thousands(n) + " decisions"
 }
 
 // Duration formats a time in its largest unit.
