@@ -151,8 +151,16 @@ func (st *Store) readTopics(ctx context.Context, names []string) (planner.Topics
 	return st.compare(reads, nodes, func(ids []partition.ID) ([]planner.StateRead, error) { return st.ReadStates(ctx, ids) })
 }
 
-// compare returns the changes between the delivered topics and those that were read. It reads the states of new partitions by
-// states.
+// compare returns what has to be delivered of the topics that were read, and records it as delivered. states reads partition states.
+// What has to hold, in the order of TestWhatIsDeliveredOfATopic:
+//
+//   - Each version of a topic's znode that is read is delivered, once.
+//   - A version that is older than the delivered one comes from a server that lags. It is neither delivered nor recorded.
+//   - The state of a partition is read when the partition is first delivered, and never again: later, only Commit's results and ISR
+//     notifications tell the planner of it. A recreated topic has only new partitions.
+//   - While a topic's znode is unreadable, its partitions stay delivered: the planner keeps the last valid assignment.
+//   - The deletion of a topic is delivered once, and only if the topic was. Its configuration is not followed any more.
+//   - After an error nothing is recorded, so the next read delivers the same.
 func (st *Store) compare(reads []planner.TopicRead, nodes []node, states func([]partition.ID) ([]planner.StateRead, error)) (out planner.TopicsChanged, err error) {
 	partitions := 0
 	for _, t := range reads {

@@ -23,6 +23,8 @@ type tree struct {
 	multis []int // sizes, the check included
 	// lose is called before each multi: "before" and "after" lose the answer without and with the multi applied.
 	lose func(n int) string
+	// unreadable has the errors of reads, by path.
+	unreadable map[string]error
 }
 
 type treeNode struct {
@@ -47,6 +49,9 @@ func (t *tree) put(path, data string) *treeNode {
 func (t *tree) Get(path string) ([]byte, *zk.Stat, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if err := t.unreadable[path]; err != nil {
+		return nil, &zk.Stat{}, err
+	}
 	n := t.nodes[path]
 	if n == nil {
 		return nil, &zk.Stat{}, zk.ErrNoNode
