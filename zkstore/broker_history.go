@@ -2,7 +2,6 @@ package zkstore
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -41,11 +40,8 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 
 func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	var in brokerHistoryJSON
-	if err := json.Unmarshal(data, &in); err != nil {
-		return nil, fmt.Errorf("expected JSON, found %s: %w", excerpt(data), err)
-	}
-	if in.Version != 1 {
-		return nil, fmt.Errorf("expected \"version\" 1, found %d", in.Version)
+	if err := decodeOwn(data, &in, &in.Version); err != nil {
+		return nil, err
 	}
 	out := &planner.BrokerHistory{ControllerEpoch: epoch.Controller(in.ControllerEpoch), Seen: planner.Millis(in.SeenMS), Unknown: in.Unknown}
 	bad := in.SeenMS < 0

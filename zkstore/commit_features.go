@@ -2,8 +2,6 @@ package zkstore
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 
 	"baton/jute"
 	"baton/planner"
@@ -43,30 +41,10 @@ func (c *commit) enableFeatures(ctx context.Context, seq uint64, w planner.Enabl
 
 // featuresCurrent reports whether /feature is enabled, and of the version or higher.
 func featuresCurrent(data []byte, version int32) (bool, error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return false, err
-	}
-	if err := checkVersion(o, 1, 2); err != nil {
-		return false, err
-	}
-	has, err := required[int32](o, "version", kindInt)
-	if err != nil {
-		return false, err
-	}
-	status, err := required[int32](o, "status", kindInt)
-	if err != nil {
-		return false, err
-	}
-	if status != 0 && status != 1 {
-		return false, fmt.Errorf("expected status 0 or 1, found %d", status)
-	}
-	features, _, err := field[map[string]json.RawMessage](o, "features", kindObject)
-	if err != nil {
-		return false, err
-	}
-	if len(features) > 0 {
-		return false, fmt.Errorf("expected no features, as brokers that use ZooKeeper support none, found %s", excerpt(data))
-	}
-	return status == 1 && has >= version, nil
+	d := versioned(data, 1, 2)
+	found, status := d.number("version"), d.number("status")
+	d.expect(status == 0 || status == 1, "status 0 or 1, found %d", status)
+	features := optional[object](d, "features", kindObject, nil)
+	d.expect(len(features) == 0, "no features, as brokers that use ZooKeeper support none, found %s", excerpt(data))
+	return decoded(d, status == 1 && found >= version)
 }

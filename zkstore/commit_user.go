@@ -93,13 +93,6 @@ func isAltered(config object, w planner.AlterUser) bool {
 	return true
 }
 
-func encodeConfig(config object) []byte {
-	return mustJSON(struct {
-		Version int    `json:"version"`
-		Config  object `json:"config"`
-	}{1, config})
-}
-
 // opNotify creates the notification for brokers that the configuration of an entity, such as "users/alice", has changed.
 func (s *Session) opNotify(entity string) jute.MultiOp {
 	return s.opCreate(pathConfigChanges+"/config_change_", mustJSON(struct {

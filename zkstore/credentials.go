@@ -20,12 +20,10 @@ func (s *Session) Scram(ctx context.Context, mechanism, user string) (string, er
 		return "", err
 	}
 	config, err := decodeConfig(n.data)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", path, withoutContent(err))
-	}
-	text, _, err := field[string](config, mechanism, kindString)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", path, withoutContent(err))
+	d := &decoder{config, err}
+	text := optional(d, mechanism, kindString, "")
+	if d.err != nil {
+		return "", fmt.Errorf("%s: %w", path, withoutContent(d.err))
 	}
 	return text, nil
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -39,11 +38,8 @@ func encodeDrained(brokers []planner.DrainedBroker) []byte {
 
 func decodeDrained(data []byte) ([]planner.DrainedBroker, error) {
 	var in drainedJSON
-	if err := json.Unmarshal(data, &in); err != nil {
-		return nil, fmt.Errorf("expected JSON, found %s: %w", excerpt(data), err)
-	}
-	if in.Version != 1 {
-		return nil, fmt.Errorf("expected \"version\" 1, found %d", in.Version)
+	if err := decodeOwn(data, &in, &in.Version); err != nil {
+		return nil, err
 	}
 	var out []planner.DrainedBroker
 	for _, b := range in.Brokers {

@@ -108,3 +108,11 @@ func failedOp(res []opResult) (int, error) {
 	}
 	return -1, nil
 }
+
+// errorText is empty for nil.
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -103,23 +102,4 @@ func (s *Session) readDecidingConfig(ctx context.Context, path string) (c Decidi
 		c.Bad = strings.ReplaceAll(bad.Error(), "\n", "; ")
 	}
 	return c, nil
-}
-
-// decodeMinISR finds min.insync.replicas in a configuration; nil if it is not set.
-func decodeMinISR(data []byte) (*int32, error) {
-	config, err := decodeConfig(data)
-	if err != nil {
-		return nil, err
-	}
-	const key = "min.insync.replicas"
-	text, ok, err := field[string](config, key, kindString)
-	if err != nil || !ok {
-		return nil, err
-	}
-	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 32)
-	if err != nil || n < 1 || n > math.MaxInt32 {
-		return nil, fmt.Errorf("expected %s to be a number from 1, found %s", key, excerpt([]byte(text)))
-	}
-	v := int32(n)
-	return &v, nil
 }

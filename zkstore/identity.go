@@ -142,12 +142,9 @@ func (s *Session) markID(ctx context.Context, e batonID) error {
 	if err != nil || !n.exists {
 		return err
 	}
-	info, err := decodeBatonInfo(n.data)
-	if err != nil {
-		info = &BatonInfo{} // the content is not needed
-	}
+	info, _ := decodeBatonInfo(n.data) // invalid content is not needed
 	_, err = retryCall(ctx, s, "set", path, func(c zkConn) ([]opResult, error) {
-		return c.Multi(s.opSet(path, encodeID(*info), n.stat.Version))
+		return c.Multi(s.opSet(path, encodeID(info), n.stat.Version))
 	})
 	if c := classify(err); c == classBadVersion || c == classNoNode {
 		return nil // another Baton has changed it

@@ -2,7 +2,6 @@ package zkstore
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"baton/partition"
@@ -82,30 +81,14 @@ func (r *runner) isrChanges(ctx context.Context) (changed bool, err error) {
 
 // decodeISRChange returns the partitions that a notification names.
 func decodeISRChange(data []byte) ([]partition.ID, error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return nil, err
+	d := versioned(data, 1, 1)
+	list := required[[]object](d, "partitions", "a list of objects")
+	ids := make([]partition.ID, len(list))
+	for i, keys := range list {
+		entry := &decoder{object: keys}
+		ids[i] = entry.partition()
+		d.fail(entry.err)
+		d.expect(ids[i].Number >= 0, "a partition of 0 or more, found %d", ids[i].Number)
 	}
-	if err := checkVersion(o, 1, 1); err != nil {
-		return nil, err
-	}
-	list, err := required[[]object](o, "partitions", "a list of objects")
-	if err != nil {
-		return nil, err
-	}
-	ids := make([]partition.ID, 0, len(list))
-	for _, p := range list {
-		var id partition.ID
-		if id.Topic, err = required[string](p, "topic", kindString); err != nil {
-			return nil, err
-		}
-		if id.Number, err = required[int32](p, "partition", kindInt); err != nil {
-			return nil, err
-		}
-		if id.Number < 0 {
-			return nil, fmt.Errorf("expected a partition of 0 or more, found %d", id.Number)
-		}
-		ids = append(ids, id)
-	}
-	return ids, nil
+	return decoded(d, ids)
 }

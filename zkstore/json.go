@@ -11,81 +11,146 @@ import (
 	"strings"
 
 	"baton/internal/plaintext"
+	"baton/partition"
 )
 
 // object is a JSON object. Only the keys that Baton uses are checked, strictly: a wrong type is an error, an unknown key is not.
 // Kafka does the same. It also reads UTF-16 and byte-order marks, which tools on Windows may write.
 type object map[string]json.RawMessage
 
-func parseObject(data []byte) (object, error) {
-	var o object
-	if len(data) == 0 {
-		return nil, fmt.Errorf("expected a JSON object, found nothing")
-	}
-	if err := json.Unmarshal(plaintext.Bytes(data), &o); err != nil || o == nil {
-		return nil, fmt.Errorf("expected a JSON object, found %s", excerpt(data))
-	}
-	return o, nil
-}
-
-// field decodes a key. Null counts as missing; encoding/json would return a zero.
-func field[T any](o object, key, kind string) (v T, ok bool, err error) {
-	raw, ok := o[key]
-	if !ok || bytes.Equal(raw, []byte("null")) {
-		return v, false, nil
-	}
-	if err := json.Unmarshal(raw, &v); err != nil {
-		return v, false, fmt.Errorf("expected %q to be %s, found %s", key, kind, excerpt(raw))
-	}
-	return v, true, nil
-}
-
-func required[T any](o object, key, kind string) (T, error) {
-	v, ok, err := field[T](o, key, kind)
-	if err == nil && !ok {
-		err = fmt.Errorf("expected a key %q with %s, found none", key, kind)
-	}
-	return v, err
+// decoder reads the keys of an object. It keeps the first error, so that its caller checks it once, at the end. After an error, the values that
+// it returns have no meaning.
+type decoder struct {
+	object
+	err error
 }
 
 const (
 	kindInt     = "a 32-bit integer"
+	kindLong    = "a 64-bit integer"
 	kindString  = "a string"
 	kindObject  = "an object"
 	kindInts    = "a list of 32-bit integers"
 	kindStrings = "a list of strings"
 )
 
-// checkVersion accepts a missing version, as Kafka ignores it where this is used.
-func checkVersion(o object, lo, hi int32) error {
-	v, ok, err := field[int32](o, "version", kindInt)
-	if err == nil && ok && (v < lo || v > hi) {
-		if lo == hi {
-			return fmt.Errorf("expected version %d, found %d", lo, v)
-		}
-		return fmt.Errorf("expected version %d to %d, found %d", lo, hi, v)
+func newDecoder(data []byte) *decoder {
+	d := &decoder{}
+	if len(data) == 0 {
+		d.expected("a JSON object, found nothing")
+	} else if err := json.Unmarshal(plaintext.Bytes(data), &d.object); err != nil || d.object == nil {
+		d.expected("a JSON object, found %s", excerpt(data))
 	}
-	return err
+	return d
 }
 
-// ints decodes a list of ids. Elements are pointers because a null element would
-// otherwise become broker 0.
-func ints(raw json.RawMessage, what string) ([]int32, error) {
+// versioned is newDecoder for an object with a version from lo to hi. It accepts a missing version, as Kafka ignores it where this is used.
+func versioned(data []byte, lo, hi int32) *decoder {
+	d := newDecoder(data)
+	v := optional(d, "version", kindInt, lo)
+	d.expect(lo != hi || v == lo, "version %d, found %d", lo, v)
+	d.expect(v >= lo && v <= hi, "version %d to %d, found %d", lo, hi, v)
+	return d
+}
+
+// lenient returns a decoder of the same object whose errors do not count.
+func (d *decoder) lenient() *decoder { return &decoder{object: d.object} }
+
+// fail records an error, unless there is one already. err may be nil.
+func (d *decoder) fail(err error) {
+	if d.err == nil {
+		d.err = err
+	}
+}
+
+// expected records an error that begins with this word.
+func (d *decoder) expected(format string, args ...any) {
+	d.fail(fmt.Errorf("expected "+format, args...))
+}
+
+// expect is expected, unless ok.
+func (d *decoder) expect(ok bool, format string, args ...any) {
+	if !ok {
+		d.expected(format, args...)
+	}
+}
+
+// decoded returns a value if the decoder has no error.
+func decoded[T any](d *decoder, v T) (T, error) {
+	if d.err != nil {
+		var zero T
+		return zero, d.err
+	}
+	return v, nil
+}
+
+// field decodes a key. Null counts as missing; encoding/json would return a zero.
+func field[T any](d *decoder, key, kind string) (v T, ok bool) {
+	raw, ok := d.object[key]
+	if !ok || bytes.Equal(raw, []byte("null")) {
+		return v, false
+	}
+	if err := json.Unmarshal(raw, &v); err != nil {
+		d.expected("%q to be %s, found %s", key, kind, excerpt(raw))
+		return v, false
+	}
+	return v, true
+}
+
+// optional returns absent if the key is missing.
+func optional[T any](d *decoder, key, kind string, absent T) T {
+	if v, ok := field[T](d, key, kind); ok {
+		return v
+	}
+	return absent
+}
+
+func required[T any](d *decoder, key, kind string) T {
+	v, ok := field[T](d, key, kind)
+	d.expect(ok, "a key %q with %s, found none", key, kind)
+	return v
+}
+
+// number and text return the values of required keys.
+func (d *decoder) number(key string) int32 { return required[int32](d, key, kindInt) }
+func (d *decoder) text(key string) string  { return required[string](d, key, kindString) }
+
+// partition decodes an entry of a list of partitions.
+func (d *decoder) partition() partition.ID {
+	return partition.ID{Topic: d.text("topic"), Number: d.number("partition")}
+}
+
+// ids decodes a list of broker ids. Elements are pointers because a null element would otherwise become broker 0.
+func (d *decoder) ids(raw json.RawMessage, what string) []int32 {
 	var list []*int32
 	if err := json.Unmarshal(raw, &list); err != nil {
-		return nil, fmt.Errorf("expected %s to be %s, found %s", what, kindInts, excerpt(raw))
+		d.expected("%s to be %s, found %s", what, kindInts, excerpt(raw))
+		return nil
 	}
 	out := make([]int32, 0, len(list))
 	for _, p := range list {
 		switch {
 		case p == nil || *p < 0:
-			return nil, fmt.Errorf("expected %s to hold ids of 0 and more, found %s", what, excerpt(raw))
+			d.expected("%s to hold ids of 0 and more, found %s", what, excerpt(raw))
+			return nil
 		case slices.Contains(out, *p):
-			return nil, fmt.Errorf("expected %s to hold distinct ids, found %s", what, excerpt(raw))
+			d.expected("%s to hold distinct ids, found %s", what, excerpt(raw))
+			return nil
 		}
 		out = append(out, *p)
 	}
-	return out, nil
+	return out
+}
+
+// decodeOwn decodes version 1 of a znode that only Batons write. version points into the struct v.
+func decodeOwn(data []byte, v any, version *int) error {
+	if err := json.Unmarshal(data, v); err != nil {
+		return fmt.Errorf("expected JSON, found %s: %w", excerpt(data), err)
+	}
+	if *version != 1 {
+		return fmt.Errorf("expected \"version\" 1, found %d", *version)
+	}
+	return nil
 }
 
 // excerpt shortens a value for an error message.

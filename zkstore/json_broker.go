@@ -11,55 +11,25 @@ import (
 
 // decodeBroker decodes a registration. The caller sets ID and Epoch. Versions above 5 are accepted, as by Kafka.
 func decodeBroker(data []byte) (b cluster.Broker, err error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return b, err
-	}
-	version, err := required[int32](o, "version", kindInt)
-	if err != nil {
-		return b, err
-	}
-	if version < 1 {
-		return b, fmt.Errorf("expected a version of 1 and more, found %d", version)
-	}
-	if b.Rack, b.HasRack, err = field[string](o, "rack", kindString); err != nil {
-		return b, err
-	}
+	d := newDecoder(data)
+	version := d.number("version")
+	d.expect(version >= 1, "a version of 1 and more, found %d", version)
+	b.Rack, b.HasRack = field[string](d, "rack", kindString)
 	if version == 1 {
-		b.Endpoints, err = firstEndpoint(o)
+		host, port := d.text("host"), d.number("port")
+		d.expect(host != "" && port >= 1 && port <= 65535, "a host and a port, found %q and %d", host, port)
+		b.Endpoints = []cluster.Endpoint{{Listener: "PLAINTEXT", Protocol: cluster.Plaintext, Host: host, Port: port}}
 	} else {
-		b.Endpoints, err = endpoints(o)
+		b.Endpoints = endpoints(d)
 	}
-	return b, err
+	return decoded(d, b)
 }
 
-func firstEndpoint(o object) ([]cluster.Endpoint, error) {
-	host, err := required[string](o, "host", kindString)
-	if err != nil {
-		return nil, err
-	}
-	port, err := required[int32](o, "port", kindInt)
-	if err != nil {
-		return nil, err
-	}
-	if host == "" || port < 1 || port > 65535 {
-		return nil, fmt.Errorf("expected a host and a port, found %q and %d", host, port)
-	}
-	return []cluster.Endpoint{{Listener: "PLAINTEXT", Protocol: cluster.Plaintext, Host: host, Port: port}}, nil
-}
-
-func endpoints(o object) ([]cluster.Endpoint, error) {
-	list, err := required[[]string](o, "endpoints", kindStrings)
-	if err != nil {
-		return nil, err
-	}
-	if len(list) == 0 {
-		return nil, fmt.Errorf("expected at least one endpoint, found none")
-	}
-	given, _, err := field[map[string]string](o, "listener_security_protocol_map", "an object of strings")
-	if err != nil {
-		return nil, err
-	}
+// endpoints decodes the listeners of a registration of version 2 or higher.
+func endpoints(d *decoder) []cluster.Endpoint {
+	list := required[[]string](d, "endpoints", kindStrings)
+	d.expect(len(list) > 0, "at least one endpoint, found none")
+	given := optional[map[string]string](d, "listener_security_protocol_map", "an object of strings", nil)
 	byName := make(map[string]string, len(given))
 	for name, p := range given {
 		byName[strings.ToUpper(name)] = p
@@ -67,19 +37,16 @@ func endpoints(o object) ([]cluster.Endpoint, error) {
 	out := make([]cluster.Endpoint, 0, len(list))
 	for _, text := range list {
 		e, err := parseEndpoint(text)
-		if err != nil {
-			return nil, err
-		}
+		d.fail(err)
 		name, ok := byName[e.Listener]
 		if !ok && given == nil {
 			name = e.Listener // before the map existed, a listener's name was its protocol
 		}
-		if e.Protocol, ok = cluster.ProtocolNumber(strings.ToUpper(name)); !ok {
-			return nil, fmt.Errorf("expected a security protocol for listener %s, found %q", e.Listener, name)
-		}
+		e.Protocol, ok = cluster.ProtocolNumber(strings.ToUpper(name))
+		d.expect(ok, "a security protocol for listener %s, found %q", e.Listener, name)
 		out = append(out, e)
 	}
-	return out, nil
+	return out
 }
 
 // parseEndpoint parses NAME://host:port.

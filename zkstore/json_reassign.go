@@ -15,19 +15,11 @@ import (
 // invalid has the errors of single entries. The other entries are reassigned. If a partition has two entries the last one counts, as
 // in Kafka.
 func decodeReassign(data []byte) (items []planner.Reassignment, invalid []string, err error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := onlyKeys(o, "version", "partitions"); err != nil {
-		return nil, nil, err
-	}
-	if err := checkVersion(o, 1, 1); err != nil {
-		return nil, nil, err
-	}
-	list, err := required[[]json.RawMessage](o, "partitions", "a list")
-	if err != nil {
-		return nil, nil, err
+	d := versioned(data, 1, 1)
+	d.onlyKeys("version", "partitions")
+	list := required[[]json.RawMessage](d, "partitions", "a list")
+	if d.err != nil {
+		return nil, nil, d.err
 	}
 	out := make([]planner.Reassignment, 0, len(list))
 	seen := map[partition.ID]int{}
@@ -50,35 +42,20 @@ func decodeReassign(data []byte) (items []planner.Reassignment, invalid []string
 	return out, invalid, nil
 }
 
-func decodeReassignment(raw json.RawMessage) (r planner.Reassignment, err error) {
-	p, err := parseObject(raw)
-	if err != nil {
-		return r, err
-	}
-	if err := onlyKeys(p, "topic", "partition", "replicas"); err != nil {
-		return r, err
-	}
-	if r.ID.Topic, err = required[string](p, "topic", kindString); err != nil {
-		return r, err
-	}
-	if r.ID.Number, err = required[int32](p, "partition", kindInt); err != nil {
-		return r, err
-	}
-	replicas, err := required[json.RawMessage](p, "replicas", kindInts)
-	if err != nil {
-		return r, err
-	}
-	r.Replicas, err = ints(replicas, fmt.Sprintf("replicas of %v", r.ID))
-	return r, err
+func decodeReassignment(raw json.RawMessage) (planner.Reassignment, error) {
+	d := newDecoder(raw)
+	d.onlyKeys("topic", "partition", "replicas")
+	id := d.partition()
+	replicas := d.ids(required[json.RawMessage](d, "replicas", kindInts), fmt.Sprintf("replicas of %v", id))
+	return decoded(d, planner.Reassignment{ID: id, Replicas: replicas})
 }
 
-func onlyKeys(o object, known ...string) error {
-	for _, k := range sortedKeys(o) {
+func (d *decoder) onlyKeys(known ...string) {
+	for _, k := range sortedKeys(d.object) {
 		if !slices.Contains(known, k) {
-			return fmt.Errorf("expected no keys but %q, found %s", known, excerpt([]byte(k)))
+			d.expected("no keys but %q, found %s", known, excerpt([]byte(k)))
 		}
 	}
-	return nil
 }
 
 func encodeReassign(left []planner.Reassignment) []byte {

@@ -21,55 +21,36 @@ func encodeController(id int32, info BatonInfo, at time.Time) []byte {
 	return mustJSON(controllerJSON{2, id, strconv.FormatInt(at.UnixMilli(), 10), -1, &info})
 }
 
+// decodeController decodes /controller. Kafka ignores its version. But a newer controller than all known ones may write something that
+// Baton does not understand.
 func decodeController(data []byte, stat zk.Stat) (*Registration, error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return nil, err
-	}
-	// Kafka ignores the version. But a newer controller than all known ones may write something that Baton does not understand.
-	if err := checkVersion(o, 1, 2); err != nil {
-		return nil, err
-	}
-	r := &Registration{KRaftEpoch: -1, Version: stat.Version, Czxid: stat.Czxid, Owner: stat.EphemeralOwner}
-	if r.BrokerID, err = required[int32](o, "brokerid", kindInt); err != nil {
-		return nil, err
-	}
-	if r.BrokerID < 0 {
-		return nil, fmt.Errorf("expected a brokerid of 0 and more, found %d", r.BrokerID)
-	}
-	e, ok, err := field[int32](o, "kraftControllerEpoch", kindInt)
-	if err != nil {
-		return nil, err
-	}
-	if ok {
-		r.KRaftEpoch = e
-	}
+	d := versioned(data, 1, 2)
+	r := &Registration{BrokerID: d.number("brokerid"), Version: stat.Version, Czxid: stat.Czxid, Owner: stat.EphemeralOwner}
+	d.expect(r.BrokerID >= 0, "a brokerid of 0 and more, found %d", r.BrokerID)
+	r.KRaftEpoch = optional[int32](d, "kraftControllerEpoch", kindInt, -1)
 	// An unreadable key must not make a Baton look like a broker, from which the role may be taken.
-	if raw, ok := o["baton"]; ok {
-		if r.Baton, err = decodeBatonInfo(raw); err != nil {
-			return nil, err
-		}
+	if raw, ok := d.object["baton"]; ok {
+		info, err := decodeBatonInfo(raw)
+		d.fail(err)
+		r.Baton = &info
 	}
 	// The timestamp is only shown, so an invalid one is ignored.
-	if text, ok, err := field[string](o, "timestamp", kindString); err == nil && ok {
-		if ms, err := strconv.ParseInt(text, 10, 64); err == nil {
-			r.Claimed = time.UnixMilli(ms)
-		}
+	if ms, err := strconv.ParseInt(optional(d.lenient(), "timestamp", kindString, ""), 10, 64); err == nil {
+		r.Claimed = time.UnixMilli(ms)
 	}
-	return r, nil
+	return decoded(d, r)
 }
 
-func decodeBatonInfo(raw json.RawMessage) (*BatonInfo, error) {
-	o, err := parseObject(raw)
-	if err != nil {
-		return nil, fmt.Errorf("key \"baton\": %w", err)
+func decodeBatonInfo(raw json.RawMessage) (BatonInfo, error) {
+	d := newDecoder(raw)
+	if d.err != nil {
+		return BatonInfo{}, fmt.Errorf("key \"baton\": %w", d.err)
 	}
-	var info BatonInfo
-	if info.Name, err = required[string](o, "name", kindString); err != nil {
-		return nil, err
-	}
-	info.Version, _, err = field[string](o, "version", kindString)
-	return &info, err
+	return decoded(d, d.batonInfo())
+}
+
+func (d *decoder) batonInfo() BatonInfo {
+	return BatonInfo{Name: d.text("name"), Version: optional(d, "version", kindString, "")}
 }
 
 func decodeEpoch(data []byte) (int32, error) {
@@ -98,36 +79,19 @@ func encodeMember(m Member) []byte {
 }
 
 func decodeMember(data []byte) (Member, error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return Member{}, err
-	}
-	info, err := decodeBatonInfo(data)
-	if err != nil {
-		return Member{}, err
-	}
-	m := Member{BatonInfo: *info}
-	if m.Mode, _, err = field[string](o, "mode", kindString); err != nil {
-		return m, err
-	}
-	if m.Host, _, err = field[string](o, "host", kindString); err != nil {
-		return m, err
-	}
-	if m.PID, _, err = field[int](o, "pid", "an integer"); err != nil {
-		return m, err
-	}
-	if m.Admin, _, err = field[string](o, "admin", kindString); err != nil {
-		return m, err
-	}
-	if m.AdminProtocol, _, err = field[string](o, "adminProtocol", kindString); err != nil {
-		return m, err
-	}
-	if m.Endpoint, _, err = field[string](o, "endpoint", kindString); err != nil {
-		return m, err
-	}
-	m.Answers = string(o["answers"]) == "true"
-	m.Reach, _, _ = field[*Reach](o, "reach", "an object") // the member takes part anyway, as one of an older release
-	return m, nil
+	d := newDecoder(data)
+	reach, _ := field[*Reach](d.lenient(), "reach", kindObject) // the member takes part even if it is invalid
+	return decoded(d, Member{
+		BatonInfo:     d.batonInfo(),
+		Mode:          optional(d, "mode", kindString, ""),
+		Host:          optional(d, "host", kindString, ""),
+		PID:           optional(d, "pid", "an integer", 0),
+		Admin:         optional(d, "admin", kindString, ""),
+		AdminProtocol: optional(d, "adminProtocol", kindString, ""),
+		Endpoint:      optional(d, "endpoint", kindString, ""),
+		Answers:       string(d.object["answers"]) == "true",
+		Reach:         reach,
+	})
 }
 
 // idJSON is the content of /baton/ids/<id>.
@@ -139,37 +103,18 @@ type idJSON struct {
 
 func encodeID(info BatonInfo) []byte { return mustJSON(idJSON{info, true}) }
 
-func isProven(data []byte) bool {
-	o, err := parseObject(data)
-	return err == nil && string(o["proven"]) == "true"
-}
+func isProven(data []byte) bool { return string(newDecoder(data).object["proven"]) == "true" }
 
 // decodeHold decodes a hold. Any content is a hold: an error forbids claiming, too.
 func decodeHold(data []byte) (*Hold, error) {
-	if _, err := parseObject(data); err != nil {
-		return nil, err
-	}
-	var h Hold
-	if err := json.Unmarshal(data, &h); err != nil {
-		return nil, fmt.Errorf("expected who, when and why, found %s", excerpt(data))
-	}
-	return &h, nil
+	d, h := newDecoder(data), &Hold{}
+	d.expect(json.Unmarshal(data, h) == nil, "who, when and why, found %s", excerpt(data))
+	return decoded(d, h)
 }
 
 func decodeHandover(data []byte, version int32) (*Handover, error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return nil, err
-	}
-	for _, key := range []string{"from", "to"} {
-		if _, err := required[int32](o, key, kindInt); err != nil {
-			return nil, err
-		}
-	}
-	h := Handover{}
-	if err := json.Unmarshal(data, &h); err != nil {
-		return nil, fmt.Errorf("expected from, to, when and consent, found %s", excerpt(data))
-	}
-	h.Version = version
-	return &h, nil
+	d := newDecoder(data)
+	h := &Handover{From: d.number("from"), To: d.number("to"), Version: version}
+	d.expect(json.Unmarshal(data, h) == nil, "from, to, when and consent, found %s", excerpt(data))
+	return decoded(d, h)
 }

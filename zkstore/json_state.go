@@ -46,20 +46,19 @@ func appendIDs(b []byte, ids []int32) []byte {
 
 // lastISR returns the in-sync replicas of a partition whose ISR is empty because all of them have lost records. Kafka's own
 // controller ignores the key and elects no replica. Nil if the state does not have the key.
-func lastISR(o object) (isr.Set, error) {
-	own, ok := o["baton"]
+func lastISR(d *decoder) isr.Set {
+	raw, ok := d.object["baton"]
 	if !ok {
-		return nil, nil
+		return nil
 	}
-	about, err := parseObject(own)
-	if err != nil {
-		return nil, fmt.Errorf("key \"baton\": %w", err)
+	own := newDecoder(raw)
+	if own.err != nil {
+		d.fail(fmt.Errorf("key \"baton\": %w", own.err))
 	}
-	raw, ok := about["isr"]
-	if !ok {
-		return nil, nil
+	if raw, ok = own.object["isr"]; !ok {
+		return nil
 	}
-	return ints(raw, `"isr" of "baton"`)
+	return d.ids(raw, `"isr" of "baton"`)
 }
 
 // decodeState decodes a state znode. It has a fast path for the format that Kafka and Baton write.
@@ -70,67 +69,30 @@ func decodeState(data []byte, version int32) (st partition.State, err error) {
 	return parseState(data, version)
 }
 
-func parseState(data []byte, version int32) (st partition.State, err error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return st, err
+// parseState decodes a state in any layout, and says what is wrong with an invalid one.
+func parseState(data []byte, version int32) (partition.State, error) {
+	d := versioned(data, 1, 1)
+	leader, leaderEpoch, controllerEpoch := d.number("leader"), d.number("leader_epoch"), d.number("controller_epoch")
+	raw, ok := d.object["isr"]
+	d.expect(ok, "a key %q with %s, found none", "isr", kindInts)
+	set := d.ids(raw, `"isr"`)
+	recovery := isr.Recovery(optional[int8](d, "leader_recovery_state", "0 or 1", 0))
+	lost := len(set) == 0 && leader == isr.NoLeader
+	if lost {
+		set = lastISR(d)
 	}
-	if err := checkVersion(o, 1, 1); err != nil {
-		return st, err
-	}
-	leader, err := required[int32](o, "leader", kindInt)
-	if err != nil {
-		return st, err
-	}
-	leaderEpoch, err := required[int32](o, "leader_epoch", kindInt)
-	if err != nil {
-		return st, err
-	}
-	controllerEpoch, err := required[int32](o, "controller_epoch", kindInt)
-	if err != nil {
-		return st, err
-	}
-	raw, ok := o["isr"]
-	if !ok {
-		return st, fmt.Errorf("expected a key %q with %s, found none", "isr", kindInts)
-	}
-	set, err := ints(raw, `"isr"`)
-	if err != nil {
-		return st, err
-	}
-	recovery, _, err := field[int8](o, "leader_recovery_state", "0 or 1")
-	if err != nil {
-		return st, err
-	}
-	lost := false
-	if len(set) == 0 && leader == isr.NoLeader {
-		last, err := lastISR(o)
-		if err != nil {
-			return st, err
-		}
-		set, lost = last, len(last) > 0
-	}
-	switch {
-	case len(set) == 0:
-		return st, fmt.Errorf("expected an ISR with at least one id, found %s", excerpt(raw))
-	case leader < isr.NoLeader:
-		return st, fmt.Errorf("expected a leader of -1 and more, found %d", leader)
-	case leader != isr.NoLeader && !slices.Contains(set, leader):
-		return st, fmt.Errorf("expected the leader to be in the ISR, found leader %d and ISR %v", leader, set)
-	case leaderEpoch == math.MaxInt32: // an election would write a negative one, which brokers reject
-		return st, fmt.Errorf("expected a leader_epoch below %d, found %d", leaderEpoch, leaderEpoch)
-	case leaderEpoch < 0 || controllerEpoch < 0:
-		return st, fmt.Errorf("expected epochs of 0 and more, found leader_epoch %d and controller_epoch %d", leaderEpoch, controllerEpoch)
-	case recovery != int8(isr.Recovered) && recovery != int8(isr.Recovering):
-		return st, fmt.Errorf("expected \"leader_recovery_state\" to be 0 or 1, found %d", recovery)
-	}
-	return partition.State{
-		LeaderAndISR: isr.LeaderAndISR{
-			Leader: leader, LeaderEpoch: epoch.Leader(leaderEpoch), ISR: set,
-			Recovery: isr.Recovery(recovery), PartitionEpoch: epoch.Partition(version),
-		},
+	d.expect(len(set) > 0, "an ISR with at least one id, found %s", excerpt(raw))
+	d.expect(leader >= isr.NoLeader, "a leader of -1 and more, found %d", leader)
+	d.expect(leader == isr.NoLeader || slices.Contains(set, leader), "the leader to be in the ISR, found leader %d and ISR %v", leader, set)
+	// After the largest leader epoch an election would write a negative one, which brokers reject.
+	d.expect(leaderEpoch < math.MaxInt32, "a leader_epoch below %d, found %d", math.MaxInt32, leaderEpoch)
+	d.expect(leaderEpoch >= 0 && controllerEpoch >= 0, "epochs of 0 and more, found leader_epoch %d and controller_epoch %d", leaderEpoch, controllerEpoch)
+	d.expect(recovery == isr.Recovered || recovery == isr.Recovering, "\"leader_recovery_state\" to be 0 or 1, found %d", recovery)
+	return decoded(d, partition.State{
+		LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: epoch.Leader(leaderEpoch), ISR: set, Recovery: recovery,
+			PartitionEpoch: epoch.Partition(version)},
 		ControllerEpoch: epoch.Controller(controllerEpoch), LostRecords: lost,
-	}, nil
+	})
 }
 
 // parseStateFast parses the format of encodeState and Kafka, character by character. If it returns false, parseState decides, which
@@ -141,20 +103,8 @@ func parseStateFast(data []byte, version int32) (st partition.State, ok bool) {
 	leader := in.number(`,"leader":`)
 	in.text(`,"version":1`)
 	leaderEpoch := in.number(`,"leader_epoch":`)
-	in.text(`,"isr":[`)
-	set := make([]int32, 0, 3)
-	for first := true; len(in.rest) > 0 && in.rest[0] != ']'; first = false {
-		comma := ","
-		if first {
-			comma = ""
-		}
-		id := in.number(comma)
-		if in.rest == nil || id < 0 || slices.Contains(set, id) {
-			return st, false
-		}
-		set = append(set, id)
-	}
-	in.text("]")
+	in.text(`,"isr":`)
+	set := in.ids(make([]int32, 0, 3))
 	recovery := isr.Recovered
 	if len(in.rest) > 1 {
 		in.text(`,"leader_recovery_state":1`)

@@ -98,7 +98,7 @@ func TestDecodeTopic(t *testing.T) {
 	if _, fast, ok := parseTopicFast(short); !ok || !reflect.DeepEqual(fast, parts) || wantedReplicas(short) != 3 {
 		t.Errorf("%s: %+v, %d replicas wanted", short, fast, wantedReplicas(short))
 	}
-	if _, slow, err := anyTopic(short); err != nil || !reflect.DeepEqual(slow, parts) { // as earlier releases read it
+	if _, slow, err := parseTopic(short); err != nil || !reflect.DeepEqual(slow, parts) { // as earlier releases read it
 		t.Errorf("%s: %+v, %v", short, slow, err)
 	}
 	for _, data := range []string{string(encodeTopic(id, parts, 0)), `{}`, ``, `{"version":3,"baton_replicas":-1}`, `{"version":3,"baton_replicas":99999}`} {
@@ -149,6 +149,7 @@ func TestDecodeBroker(t *testing.T) {
 		{`{"version":5,"endpoints":["X://h:1"]}`, "security protocol"},
 		{`{"version":5,"endpoints":["SSL://h:1"],"listener_security_protocol_map":{}}`, "security protocol"},
 		{`{"version":5,"endpoints":["SSL://:1"]}`, "NAME://host:port"},
+		{`{"version":5,"endpoints":["SSL://h:0"]}`, "NAME://host:port"},
 		{`{"version":5,"endpoints":["SSL://h:99999"]}`, "NAME://host:port"},
 		{`{"version":5,"endpoints":["SSL://h:1"],"rack":7}`, "rack"},
 	} {
@@ -245,7 +246,7 @@ func TestParseTopicFast(t *testing.T) {
 		{`{"version":1,"partitions":{"0":[1]},"adding_replicas":null}`, false},
 	} {
 		id, parts, usual := parseTopicFast([]byte(c.data))
-		longID, long, err := anyTopic([]byte(c.data))
+		longID, long, err := parseTopic([]byte(c.data))
 		if usual != c.usual || err != nil || usual && (id != longID || !reflect.DeepEqual(parts, long)) {
 			t.Errorf("%s: %v, %v %+v by the short way, %v %+v, %v by the long one", c.data, usual, id, parts, longID, long, err)
 		}
@@ -261,7 +262,7 @@ func BenchmarkDecodeTopic(b *testing.B) {
 	for _, way := range []struct {
 		name string
 		f    func([]byte) (cluster.TopicID, []planner.PartitionRead, error)
-	}{{"usual", decodeTopic}, {"any", anyTopic}} {
+	}{{"usual", decodeTopic}, {"any", parseTopic}} {
 		b.Run(way.name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
@@ -294,7 +295,7 @@ func FuzzDecode(f *testing.F) {
 			}
 		}
 		if id, parts, ok := parseTopicFast(data); ok {
-			if longID, long, err := anyTopic(data); err != nil || id != longID || !reflect.DeepEqual(parts, long) {
+			if longID, long, err := parseTopic(data); err != nil || id != longID || !reflect.DeepEqual(parts, long) {
 				t.Errorf("%s: %v %+v by the short way, %v %+v, %v by the long one", data, id, parts, longID, long, err)
 			}
 		}

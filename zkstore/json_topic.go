@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"strings"
 
 	"baton/cluster"
+	"baton/partition"
 	"baton/planner"
 )
 
@@ -50,79 +50,51 @@ func decodeTopic(data []byte) (id cluster.TopicID, parts []planner.PartitionRead
 	if id, parts, ok := parseTopicFast(data); ok {
 		return id, parts, nil
 	}
-	return anyTopic(data)
+	return parseTopic(data)
 }
 
-func anyTopic(data []byte) (id cluster.TopicID, parts []planner.PartitionRead, err error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return id, nil, err
+// parseTopic decodes an assignment in any layout, and says what is wrong with an invalid one.
+func parseTopic(data []byte) (id cluster.TopicID, parts []planner.PartitionRead, err error) {
+	d := versioned(data, 1, 3)
+	if text, ok := field[string](d, "topic_id", kindString); ok {
+		id, err = parseTopicID(text)
+		d.fail(err)
 	}
-	if err := checkVersion(o, 1, 3); err != nil {
-		return id, nil, err
-	}
-	text, ok, err := field[string](o, "topic_id", kindString)
-	if err != nil {
-		return id, nil, err
-	}
-	if ok {
-		if id, err = parseTopicID(text); err != nil {
-			return id, nil, err
-		}
-	}
-	replicas, err := required[map[string]json.RawMessage](o, "partitions", kindObject)
-	if err != nil {
-		return id, nil, err
-	}
-	adding, err := replicaLists(o, "adding_replicas")
-	if err != nil {
-		return id, nil, err
-	}
-	removing, err := replicaLists(o, "removing_replicas")
-	if err != nil {
-		return id, nil, err
-	}
+	replicas := required[object](d, "partitions", kindObject)
+	adding, removing := replicaLists(d, "adding_replicas"), replicaLists(d, "removing_replicas")
 	parts = make([]planner.PartitionRead, 0, len(replicas))
 	for key, raw := range replicas {
-		n, ok := parseID(key)
-		if !ok {
-			return id, nil, fmt.Errorf("expected partition numbers as keys of \"partitions\", found %s", excerpt([]byte(key)))
-		}
-		list, err := ints(raw, "partition "+key)
-		if err != nil {
-			return id, nil, err
-		}
-		if len(list) == 0 {
-			return id, nil, fmt.Errorf("expected replicas of partition %s, found an empty list", key)
-		}
-		p := planner.PartitionRead{Number: n}
-		p.Assignment.Replicas, p.Assignment.Adding, p.Assignment.Removing = list, adding[n], removing[n]
-		parts = append(parts, p)
+		n, list := d.partitionNumber("partitions", key), d.ids(raw, "partition "+key)
+		d.expect(len(list) > 0, "replicas of partition %s, found an empty list", key)
+		parts = append(parts, planner.PartitionRead{Number: n, Assignment: partition.Assignment{Replicas: list, Adding: adding[n], Removing: removing[n]}})
 	}
-	slices.SortFunc(parts, func(a, b planner.PartitionRead) int { return cmp.Compare(a.Number, b.Number) })
-	return id, parts, nil
+	slices.SortFunc(parts, byNumber)
+	parts, err = decoded(d, parts)
+	return id, parts, err
 }
 
-func replicaLists(o object, key string) (map[int32][]int32, error) {
-	m, _, err := field[map[string]json.RawMessage](o, key, kindObject)
-	if err != nil {
-		return nil, err
-	}
-	out := make(map[int32][]int32, len(m))
-	for _, k := range sortedKeys(m) {
-		n, ok := parseID(k)
-		if !ok {
-			return nil, fmt.Errorf("expected partition numbers as keys of %q, found %s", key, excerpt([]byte(k)))
-		}
-		list, err := ints(m[k], key+" of partition "+k)
-		if err != nil {
-			return nil, err
-		}
-		if len(list) > 0 {
+func byNumber(a, b planner.PartitionRead) int { return cmp.Compare(a.Number, b.Number) }
+
+// replicaLists decodes the lists of a key by partition, without the empty ones.
+func replicaLists(d *decoder, key string) map[int32][]int32 {
+	lists := optional[object](d, key, kindObject, nil)
+	out := make(map[int32][]int32, len(lists))
+	for _, name := range sortedKeys(lists) {
+		n := d.partitionNumber(key, name)
+		if list := d.ids(lists[name], key+" of partition "+name); len(list) > 0 {
 			out[n] = list
 		}
 	}
-	return out, nil
+	return out
+}
+
+// partitionNumber parses a name in the object of a key.
+func (d *decoder) partitionNumber(key, name string) int32 {
+	n, ok := parseID(name)
+	if !ok {
+		d.expected("partition numbers as keys of %q, found %s", key, excerpt([]byte(name)))
+	}
+	return n
 }
 
 func parseTopicID(text string) (id cluster.TopicID, err error) {
@@ -147,58 +119,6 @@ func freshTopicID() cluster.TopicID {
 			return id
 		}
 	}
-}
-
-// encodeTopicConfig encodes the content of /config/topics/TOPIC.
-func encodeTopicConfig(configs []planner.TopicConfig) []byte {
-	m := map[string]string{}
-	for _, c := range configs {
-		if c.Value != nil {
-			m[c.Name] = *c.Value
-		}
-	}
-	return mustJSON(struct {
-		Version int               `json:"version"`
-		Config  map[string]string `json:"config"`
-	}{1, m})
-}
-
-func decodeConfig(data []byte) (object, error) {
-	if len(data) == 0 {
-		return nil, nil
-	}
-	o, err := parseObject(data)
-	if err != nil {
-		return nil, withoutContent(err)
-	}
-	if err := checkVersion(o, 1, 1); err != nil {
-		return nil, err
-	}
-	config, err := required[map[string]json.RawMessage](o, "config", kindObject)
-	return config, withoutContent(err)
-}
-
-// decodeUnclean finds unclean.leader.election.enable in a topic's configuration; nil
-// if the topic has none of its own. No content means no overrides.
-func decodeUnclean(data []byte) (*bool, error) {
-	config, err := decodeConfig(data)
-	if err != nil {
-		return nil, err
-	}
-	const key = "unclean.leader.election.enable"
-	text, ok, err := field[string](config, key, kindString)
-	if err != nil || !ok {
-		return nil, err
-	}
-	var v bool
-	switch strings.ToLower(strings.TrimSpace(text)) {
-	case "true":
-		v = true
-	case "false":
-	default:
-		return nil, fmt.Errorf("expected %s to be true or false, found %s", key, excerpt([]byte(text)))
-	}
-	return &v, nil
 }
 
 // wantedReplicas returns the value of baton_replicas, 0 if a topic's znode does not have it at its end, where only Baton writes it.

@@ -2,7 +2,6 @@ package zkstore
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 
 	"baton/cluster"
@@ -63,7 +62,6 @@ func parseTopicFast(data []byte) (id cluster.TopicID, parts []planner.PartitionR
 			parts[i].Assignment.Adding, parts[i].Assignment.Removing = adding[n], removing[n]
 		}
 	}
-	byNumber := func(a, b planner.PartitionRead) int { return cmp.Compare(a.Number, b.Number) }
 	if !slices.IsSortedFunc(parts, byNumber) {
 		slices.SortFunc(parts, byNumber)
 	}

@@ -59,11 +59,8 @@ func (s *Session) ReadMigrationFacts(ctx context.Context) (out MigrationFacts, e
 			if strings.HasPrefix(key, "SCRAM-") {
 				continue
 			}
-			text, _, err := field[string](config, key, kindString)
-			if err == nil {
-				_, err = strconv.ParseFloat(strings.TrimSpace(text), 64)
-			}
-			if err != nil && !errors.Is(err, strconv.ErrRange) {
+			text := optional(&decoder{object: config}, key, kindString, "")
+			if _, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err != nil && !errors.Is(err, strconv.ErrRange) {
 				bad(path, fmt.Sprintf("expected %s to be a number, found %s", key, excerpt([]byte(text))))
 			}
 		}

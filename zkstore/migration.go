@@ -92,29 +92,11 @@ func decodeMigration(data []byte) (*Migration, error) {
 	if len(bytes.TrimSpace(data)) == 0 {
 		return &Migration{ControllerID: -1, ControllerEpoch: -1, MetadataEpoch: -1, Offset: -1, Empty: true}, nil
 	}
-	o, err := parseObject(data)
-	if err != nil {
-		return nil, err
-	}
-	if err := checkVersion(o, 0, 0); err != nil {
-		return nil, err
-	}
-	m := &Migration{MetadataEpoch: -1, Offset: -1}
-	if m.ControllerID, err = required[int32](o, "kraft_controller_id", kindInt); err != nil {
-		return nil, err
-	}
-	if m.ControllerEpoch, err = required[int32](o, "kraft_controller_epoch", kindInt); err != nil {
-		return nil, err
-	}
-	if e, ok, err := field[int32](o, "kraft_metadata_epoch", kindInt); err != nil {
-		return nil, err
-	} else if ok {
-		m.MetadataEpoch = e
-	}
-	if e, ok, err := field[int64](o, "kraft_metadata_offset", kindInt); err != nil {
-		return nil, err
-	} else if ok {
-		m.Offset = e
-	}
-	return m, nil
+	d := versioned(data, 0, 0)
+	return decoded(d, &Migration{
+		ControllerID:    d.number("kraft_controller_id"),
+		ControllerEpoch: d.number("kraft_controller_epoch"),
+		MetadataEpoch:   optional[int32](d, "kraft_metadata_epoch", kindInt, -1),
+		Offset:          optional[int64](d, "kraft_metadata_offset", kindInt, -1),
+	})
 }

@@ -3,10 +3,8 @@ package zkstore
 import (
 	"context"
 	"fmt"
-	"math"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
 	"baton/planner"
@@ -227,43 +225,11 @@ func quotaEntity(path string) (e quota.Entity, err error) {
 
 // decodeConfigChange returns the changed entity as a path below /config. Brokers and tools before 0.10.1 write version 1.
 func decodeConfigChange(data []byte) (string, error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return "", err
+	d := newDecoder(data)
+	version := d.number("version")
+	d.expect(version == 1 || version == 2, "version 1 or 2, found %d", version)
+	if version == 1 {
+		return decoded(d, d.text("entity_type")+"/"+d.text("entity_name"))
 	}
-	switch v, err := required[int32](o, "version", kindInt); {
-	case err != nil:
-		return "", err
-	case v == 1:
-		kind, err := required[string](o, "entity_type", kindString)
-		if err != nil {
-			return "", err
-		}
-		name, err := required[string](o, "entity_name", kindString)
-		return kind + "/" + name, err
-	case v == 2:
-		return required[string](o, "entity_path", kindString)
-	default:
-		return "", fmt.Errorf("expected version 1 or 2, found %d", v)
-	}
-}
-
-// decodeQuota finds controller_mutation_rate in a configuration.
-func decodeQuota(data []byte) (q quotaRead) {
-	const key = "controller_mutation_rate"
-	config, err := decodeConfig(data)
-	var text string
-	if err == nil {
-		text, q.limited, err = field[string](config, key, kindString)
-	}
-	if err == nil && q.limited {
-		q.rate, err = strconv.ParseFloat(strings.TrimSpace(text), 64)
-		if err != nil || math.IsNaN(q.rate) || math.IsInf(q.rate, 0) {
-			err = fmt.Errorf("expected %s to be a number, found %s", key, excerpt([]byte(text)))
-		}
-	}
-	if err != nil {
-		return quotaRead{bad: err.Error()}
-	}
-	return q
+	return decoded(d, d.text("entity_path"))
 }

@@ -90,11 +90,4 @@ func encodeRegistration(b cluster.Broker, info BatonInfo, now time.Time) []byte 
 }
 
 // isBatonRegistration reports whether a registration belongs to a Baton.
-func isBatonRegistration(data []byte) bool {
-	o, err := parseObject(data)
-	if err != nil {
-		return false
-	}
-	_, ok := o["baton"]
-	return ok
-}
+func isBatonRegistration(data []byte) bool { return newDecoder(data).object["baton"] != nil }

@@ -52,16 +52,12 @@ func encodeRemoved(t planner.RemovedTopic) []byte {
 func decodeRemoved(name string, n node) (planner.RemovedTopic, error) {
 	out := planner.RemovedTopic{Name: name, Zxid: n.stat.Mzxid}
 	var in removedJSON
-	err := json.Unmarshal(n.data, &in)
-	switch {
-	case err != nil:
-		return out, fmt.Errorf("expected JSON, found %s: %w", excerpt(n.data), err)
-	case in.Version != 1:
-		return out, fmt.Errorf("expected \"version\" 1, found %d", in.Version)
-	case in.TopicID != "":
-		if out.ID, err = parseTopicID(in.TopicID); err != nil {
-			return out, err
-		}
+	err := decodeOwn(n.data, &in, &in.Version)
+	if err == nil && in.TopicID != "" {
+		out.ID, err = parseTopicID(in.TopicID)
+	}
+	if err != nil {
+		return out, err
 	}
 	if in.SupersededBy != "" {
 		out.SupersededBy, err = parseTopicID(in.SupersededBy)

@@ -53,17 +53,9 @@ func (s *Session) ExpireTokens(ctx context.Context, fence epoch.Fence, now time.
 
 // decodeToken returns when a token expires, in milliseconds since 1970.
 func decodeToken(data []byte) (until int64, err error) {
-	o, err := parseObject(data)
-	if err != nil {
-		return 0, withoutContent(err)
+	d := versioned(data, 1, 3)
+	if d.object == nil {
+		return 0, withoutContent(d.err)
 	}
-	if err := checkVersion(o, 1, 3); err != nil {
-		return 0, err
-	}
-	maxTimestamp, err := required[int64](o, "maxTimestamp", "a 64-bit integer")
-	if err != nil {
-		return 0, err
-	}
-	expiry, err := required[int64](o, "expiryTimestamp", "a 64-bit integer")
-	return min(maxTimestamp, expiry), err
+	return decoded(d, min(required[int64](d, "maxTimestamp", kindLong), required[int64](d, "expiryTimestamp", kindLong)))
 }
