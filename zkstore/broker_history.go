@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/jute"
 	"baton/planner"
 )
 
@@ -73,25 +72,16 @@ func (st *Store) readBrokerHistory(ctx context.Context) (*planner.BrokerHistory,
 	return h, nil
 }
 
-func (c *commit) saveBrokerHistory(ctx context.Context, seq uint64, w planner.SaveBrokerHistory) error {
+// saveBrokerHistory does not replace an unreadable history: a later release may have written it.
+func (c *commit) saveBrokerHistory(ctx context.Context, w planner.SaveBrokerHistory) (planner.Result, error) {
 	data := encodeBrokerHistory(w.BrokerHistory)
 	if len(data) > maxZnode {
-		c.failed(seq, fmt.Errorf("%s: %w: %d bytes", pathBrokers, errTooLarge, len(data)))
-		return nil
+		return tooLarge(pathBrokers, len(data)), nil
 	}
-	return c.retry(ctx, seq, pathBrokers, func(n node) (bool, error) {
-		op := c.s.opCreate(pathBrokers, data, 0)
-		if n.exists {
-			if _, err := decodeBrokerHistory(n.data); err != nil { // a later release may have written it
-				c.failed(seq, fmt.Errorf("%s is left as it is: %w", pathBrokers, err))
-				return true, nil
-			}
-			op = c.s.opSet(pathBrokers, data, n.stat.Version)
+	return c.update(ctx, pathBrokers, func(n node) (planner.Result, error) {
+		if _, err := decodeBrokerHistory(n.data); n.exists && err != nil {
+			return failed(pathBrokers+" is left as it is", err), nil
 		}
-		a, err := c.attempt(ctx, "saving "+pathBrokers, []jute.MultiOp{op})
-		if err != nil {
-			return false, err
-		}
-		return c.reported(pathBrokers, a, planner.Result{Seq: seq, Outcome: planner.Applied}), nil
+		return c.send(ctx, pathBrokers, applied(0), c.s.opPut(pathBrokers, n, data))
 	})
 }

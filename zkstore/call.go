@@ -111,6 +111,14 @@ func (s *Session) children(ctx context.Context, path string) ([]string, error) {
 	return names, err
 }
 
+// exists does not transfer the content, and needs no permission to read it.
+func (s *Session) exists(ctx context.Context, path string) (bool, error) {
+	return retryCall(ctx, s, "exists", path, func(c zkConn) (bool, error) {
+		exists, _, err := c.Exists(s.abs(path))
+		return exists, err
+	})
+}
+
 // sync makes the connected server catch up with the leader of the ensemble.
 func (s *Session) sync(ctx context.Context) error {
 	_, err := retryCall(ctx, s, "sync", "/", func(c zkConn) (string, error) { return c.Sync(s.abs("/")) })
@@ -128,6 +136,14 @@ func (s *Session) opCreate(path string, data []byte, flags int32) jute.MultiOp {
 
 func (s *Session) opSet(path string, data []byte, version int32) jute.MultiOp {
 	return jute.MultiOp{Op: jute.OpSetData, Request: &jute.SetDataRequest{Path: s.abs(path), Data: data, Version: version}}
+}
+
+// opPut writes a znode if it is still as it was read.
+func (s *Session) opPut(path string, read node, data []byte) jute.MultiOp {
+	if read.exists {
+		return s.opSet(path, data, read.stat.Version)
+	}
+	return s.opCreate(path, data, 0)
 }
 
 func (s *Session) opDelete(path string, version int32) jute.MultiOp {
@@ -150,4 +166,12 @@ func parallel(ctx context.Context, n, width int, f func(ctx context.Context, i i
 		return context.Cause(ctx)
 	}
 	return err
+}
+
+func mapped[In, Out any](in []In, f func(In) Out) []Out {
+	out := make([]Out, len(in))
+	for i, v := range in {
+		out[i] = f(v)
+	}
+	return out
 }

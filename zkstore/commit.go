@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"baton/epoch"
@@ -13,10 +14,9 @@ import (
 )
 
 const (
-	// splitAfter unknown outcomes in a row a batch is halved: the server may drop the connection because of its size.
+	// After splitAfter unknown outcomes in a row, a batch is halved: the server may drop the connection because of its size.
 	splitAfter = 3
-	// giveUpAfter unknown outcomes in a row a single write fails: a server that is set to a
-	// smaller jute.maxbuffer drops the connection each time.
+	// A write fails after it was repeated maxAttempts times: a server with a smaller jute.maxbuffer drops the connection each time.
 	maxAttempts = 10
 	// parentRounds bounds how often the parents of new state znodes are looked for.
 	parentRounds = 5
@@ -87,39 +87,11 @@ func (c *commit) plan(writes []planner.Write) []func(context.Context) error {
 			sets = append(sets, item(w.Seq, b.ID, b.State))
 		case planner.CreateState:
 			creates = append(creates, item(w.Seq, b.ID, b.State))
-		case planner.SaveRemovedTopic:
-			add(func(ctx context.Context) error { return c.saveRemoved(ctx, w.Seq, b) })
-		case planner.SaveDrained:
-			add(func(ctx context.Context) error { return c.saveDrained(ctx, w.Seq, b) })
-		case planner.SaveBrokerHistory:
-			add(func(ctx context.Context) error { return c.saveBrokerHistory(ctx, w.Seq, b) })
-		case planner.RestoreState:
-			add(func(ctx context.Context) error { return c.restoreState(ctx, w.Seq, b) })
-		case planner.SetTopic:
-			add(func(ctx context.Context) error { return c.setTopic(ctx, w.Seq, b) })
-		case planner.CreateTopic:
-			add(func(ctx context.Context) error { return c.createTopic(ctx, w.Seq, b) })
-		case planner.NextProducerIDs:
-			add(func(ctx context.Context) error { return c.nextProducerIDs(ctx, w.Seq, b) })
-		case planner.SetLegacyReassignments:
-			add(func(ctx context.Context) error { return c.setReassign(ctx, w.Seq, b) })
-		case planner.DeleteNotifications:
-			add(func(ctx context.Context) error { return c.deleteNotifications(ctx, w.Seq, b) })
-		case planner.ConfirmMarker:
-			add(func(ctx context.Context) error { return c.confirmMarker(ctx, w.Seq, b) })
-		case planner.MarkTopic:
-			add(func(ctx context.Context) error { return c.markTopic(ctx, w.Seq, b) })
-		case planner.DropMarker:
-			add(func(ctx context.Context) error { return c.dropMarker(ctx, w.Seq, b) })
-		case planner.DeleteTopic:
-			add(func(ctx context.Context) error { return c.deleteTopic(ctx, w.Seq, b) })
-		case planner.EnableFeatures:
-			add(func(ctx context.Context) error { return c.enableFeatures(ctx, w.Seq, b) })
-		case planner.AlterUser:
-			add(func(ctx context.Context) error { return c.alterUser(ctx, w.Seq, b) })
+		default:
+			add(func(ctx context.Context) error { return c.writeAndReport(ctx, w) })
 		}
 	}
-	sortByTopic(creates)
+	slices.SortStableFunc(creates, func(a, b *stateItem) int { return partition.Compare(a.id, b.id) })
 	for _, batch := range pack(sets, c.s.cfg.MaxBatch, opsOfSet) {
 		add(func(ctx context.Context) error { return c.setStates(ctx, batch) })
 	}
@@ -161,10 +133,73 @@ func opsOfCreate(before, it *stateItem) int {
 	return 3
 }
 
-func (c *commit) result(r planner.Result) { c.done([]planner.Result{r}) }
+// writeAndReport applies a write that is not batched.
+func (c *commit) writeAndReport(ctx context.Context, w planner.Write) error {
+	r, err := c.write(ctx, w.Body)
+	if err != nil {
+		return err
+	}
+	r.Seq = w.Seq
+	c.done([]planner.Result{r})
+	if topic, ok := w.Body.(planner.CreateTopic); ok && r.Outcome == planner.Applied {
+		c.st.topicCreated(topic.Name)
+	}
+	return nil
+}
 
-func (c *commit) failed(seq uint64, err error) {
-	c.result(planner.Result{Seq: seq, Outcome: planner.Failed, Reason: err.Error()})
+// write returns the result of a write, without its Seq. As in all functions that it calls, an error ends the whole commit. A write that
+// ZooKeeper refuses is no error, but has the outcome Failed.
+func (c *commit) write(ctx context.Context, body planner.WriteBody) (planner.Result, error) {
+	switch w := body.(type) {
+	case planner.SaveRemovedTopic:
+		return c.saveRemoved(ctx, w)
+	case planner.SaveDrained:
+		return c.saveDrained(ctx, w)
+	case planner.SaveBrokerHistory:
+		return c.saveBrokerHistory(ctx, w)
+	case planner.RestoreState:
+		return c.restoreState(ctx, w)
+	case planner.SetTopic:
+		return c.setTopic(ctx, w)
+	case planner.CreateTopic:
+		return c.createTopic(ctx, w)
+	case planner.NextProducerIDs:
+		return c.nextProducerIDs(ctx, w)
+	case planner.SetLegacyReassignments:
+		return c.setReassign(ctx, w)
+	case planner.DeleteNotifications:
+		return c.deleteAll(ctx, w.Paths)
+	case planner.ConfirmMarker:
+		return c.marker(ctx, w.Topic, c.s.opCheck(markerPath(w.Topic), -1))
+	case planner.MarkTopic:
+		return c.marker(ctx, w.Topic, c.s.opCreate(markerPath(w.Topic), nil, 0))
+	case planner.DropMarker:
+		return c.dropMarker(ctx, w)
+	case planner.DeleteTopic:
+		return c.deleteTopic(ctx, w)
+	case planner.EnableFeatures:
+		return c.enableFeatures(ctx, w)
+	case planner.AlterUser:
+		return c.alterUser(ctx, w)
+	}
+	return planner.Result{}, fmt.Errorf("unknown write %T", body)
+}
+
+// applied is the result of a write. version is that of the znode, where the planner needs it.
+func applied(version int32) planner.Result {
+	return planner.Result{Outcome: planner.Applied, Version: version}
+}
+
+func conflict(reason string) planner.Result {
+	return planner.Result{Outcome: planner.Conflict, Reason: reason}
+}
+
+func failed(path string, err error) planner.Result {
+	return planner.Result{Outcome: planner.Failed, Reason: path + ": " + err.Error(), Gone: errors.Is(err, errNoTopic)}
+}
+
+func tooLarge(path string, size int) planner.Result {
+	return failed(path, fmt.Errorf("%w: %d bytes", errTooLarge, size))
 }
 
 // attempt is the result of a multi that checks the controller epoch.
@@ -180,7 +215,7 @@ type attempt struct {
 // attempt sends one multi with the check of the controller epoch. An error ends the commit: another controller has claimed, the
 // session has ended, or ctx is done. After an unknown outcome it returns when a server is connected and has caught up, so that the
 // next read shows whether the multi was applied.
-func (c *commit) attempt(ctx context.Context, what string, ops []jute.MultiOp) (attempt, error) {
+func (c *commit) attempt(ctx context.Context, what string, ops ...jute.MultiOp) (attempt, error) {
 	all := append([]jute.MultiOp{c.s.opCheck(pathControllerEpoch, c.st.fence.Version)}, ops...)
 	for {
 		res, err := c.s.multi(ctx, what, all)
@@ -216,44 +251,79 @@ func (c *commit) attempt(ctx context.Context, what string, ops []jute.MultiOp) (
 }
 
 // conflicted: a znode was not as expected, or the outcome is unknown. The caller has to read it.
-func (a attempt) conflicted() bool {
-	return a.unknown || a.class == classBadVersion || a.class == classNoNode || a.class == classNodeExists
-}
+func (a attempt) conflicted() bool { return a.unknown || a.class.changed() }
 
-// retry reads a znode and calls change with it, again until change has settled the write.
-func (c *commit) retry(ctx context.Context, seq uint64, path string, change func(node) (settled bool, err error)) error {
-	for range maxAttempts + 1 {
-		n, err := c.s.get(ctx, path)
-		if classify(err) == classRefused {
-			c.failed(seq, err)
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if settled, err := change(n); settled || err != nil {
-			return err
-		}
-	}
-	c.failed(seq, fmt.Errorf("%s: %w", path, errUnstable))
-	return nil
-}
-
-// reported reports the result of an attempt. False: the znode has to be read again, because it has changed or the outcome is
-// unknown.
-func (c *commit) reported(path string, a attempt, applied planner.Result) bool {
+// result returns success if the multi was applied, and errAgain if the znode has to be read again.
+func (a attempt) result(path string, success planner.Result) (planner.Result, error) {
 	switch {
 	case a.ok:
-		c.result(applied)
+		return success, nil
 	case a.conflicted():
-		return false
-	default:
-		c.failed(applied.Seq, fmt.Errorf("%s: %w", path, a.err))
+		return planner.Result{}, errAgain
 	}
-	return true
+	return failed(path, a.err), nil
+}
+
+// repeat is the loop of writes that are not batched. It calls try again as long as that returns errAgain, but not for ever.
+func repeat(path string, try func() (planner.Result, error)) (planner.Result, error) {
+	for range maxAttempts + 1 {
+		if r, err := try(); !errors.Is(err, errAgain) {
+			return r, err
+		}
+	}
+	return failed(path, errUnstable), nil
+}
+
+// update is repeat for a write that depends on what a znode contains. It reads the znode before each call of change.
+func (c *commit) update(ctx context.Context, path string, change func(node) (planner.Result, error)) (planner.Result, error) {
+	return repeat(path, func() (planner.Result, error) {
+		switch n, err := c.s.get(ctx, path); {
+		case classify(err) == classRefused:
+			return planner.Result{Outcome: planner.Failed, Reason: err.Error()}, nil
+		case err != nil:
+			return planner.Result{}, err
+		default:
+			return change(n)
+		}
+	})
+}
+
+// send sends the operations of an update once. See attempt.result.
+func (c *commit) send(ctx context.Context, path string, success planner.Result, ops ...jute.MultiOp) (planner.Result, error) {
+	a, err := c.attempt(ctx, "writing "+path, ops...)
+	if err != nil {
+		return planner.Result{}, err
+	}
+	return a.result(path, success)
+}
+
+// rewrite is repeat for an operation that the planner has decided on a version of a znode. If the znode has another one, isOurs decides whether
+// this write has made it. lost: the reply to an attempt was lost.
+func (c *commit) rewrite(ctx context.Context, path string, version int32, op jute.MultiOp, isOurs func(n node, lost bool) bool) (planner.Result, error) {
+	lost := false
+	return repeat(path, func() (planner.Result, error) {
+		a, err := c.attempt(ctx, "rewriting "+path, op)
+		if err != nil {
+			return planner.Result{}, err
+		}
+		if !a.conflicted() {
+			return a.result(path, applied(version+1))
+		}
+		lost = lost || a.unknown
+		switch n, err := c.s.get(ctx, path); {
+		case err != nil:
+			return planner.Result{}, err
+		case a.unknown && n.exists && n.stat.Version == version:
+			return planner.Result{}, errAgain // not applied
+		case isOurs(n, lost):
+			return applied(version + 1), nil
+		}
+		return conflict(path + ": found another version"), nil
+	})
 }
 
 var (
+	errAgain    = errors.New("the write has to be repeated") // never leaves repeat
 	errTooLarge = errors.New("too large for a znode")
 	errUnstable = errors.New("the connection was lost on every attempt")
 	errNoTopic  = errors.New("the topic's znode does not exist")

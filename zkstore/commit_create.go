@@ -20,7 +20,7 @@ type creation struct {
 // createStates creates state znodes and their missing parents in one multi.
 func (c *commit) createStates(ctx context.Context, items []*stateItem) error {
 	missing := c.st.parents.missing(items)
-	unknowns, looked := 0, 0
+	unknowns, parentReads := 0, 0
 	for len(items) > 0 {
 		if unknowns >= splitAfter && len(items) > 1 {
 			half := len(items) / 2
@@ -34,17 +34,20 @@ func (c *commit) createStates(ctx context.Context, items []*stateItem) error {
 			c.failItems(items, errUnstable)
 			return nil
 		}
-		ops, what := c.creations(items, missing)
-		a, err := c.attempt(ctx, fmt.Sprintf("creating %d states", len(items)), ops)
+		what := c.creations(items, missing)
+		a, err := c.attempt(ctx, fmt.Sprintf("creating %d states", len(items)), mapped(what, func(k creation) jute.MultiOp { return k.op })...)
 		switch {
 		case err != nil:
 			return err
 		case a.ok:
-			c.applied(items, func(int) int32 { return 0 }) // a new znode's version
+			c.report(items, func(int) planner.Result { return applied(0) }) // a new znode's version
 			return nil
 		case a.unknown:
 			unknowns++
-			if items, err = c.readBackCreates(ctx, items, true); err == nil {
+			for _, it := range items {
+				it.maybeCreated = true
+			}
+			if items, err = c.readBack(ctx, items, c.outcomeOfCreate); err == nil {
 				err = c.findParents(ctx, items, missing)
 			}
 		case a.failed < 0:
@@ -52,10 +55,10 @@ func (c *commit) createStates(ctx context.Context, items []*stateItem) error {
 			return nil
 		case a.class == classNodeExists && what[a.failed].state:
 			// Others of the batch may exist, too: all are read in one round trip.
-			items, err = c.readBackCreates(ctx, items, false)
+			items, err = c.readBack(ctx, items, c.outcomeOfCreate)
 		case a.class == classNodeExists, a.class == classNoNode:
-			looked++
-			items, err = c.parentsMoved(ctx, items, missing, what[a.failed], a, looked)
+			parentReads++
+			items, err = c.parentsChanged(ctx, items, missing, what[a.failed], a, parentReads)
 		default:
 			items = c.dropFailed(items, what[a.failed], a.err)
 		}
@@ -67,47 +70,43 @@ func (c *commit) createStates(ctx context.Context, items []*stateItem) error {
 }
 
 // creations lists the operations, parents first.
-func (c *commit) creations(items []*stateItem, missing map[string]bool) (ops []jute.MultiOp, what []creation) {
-	add := func(k creation) {
-		ops = append(ops, k.op)
-		what = append(what, k)
-	}
+func (c *commit) creations(items []*stateItem, missing map[string]bool) (what []creation) {
 	begun := map[string]bool{}
 	for _, it := range items {
 		t := it.id.Topic
 		if missing[t] && !begun[t] {
 			begun[t] = true
-			add(creation{op: c.s.opCreate(partitionsPath(t), nil, 0), topic: t})
+			what = append(what, creation{op: c.s.opCreate(partitionsPath(t), nil, 0), topic: t})
 		}
 		if it.parent || missing[t] {
-			add(creation{op: c.s.opCreate(partitionPath(it.id), nil, 0), item: it, topic: t})
+			what = append(what, creation{op: c.s.opCreate(partitionPath(it.id), nil, 0), item: it, topic: t})
 		}
-		add(creation{op: c.s.opCreate(statePath(it.id), encodeState(it.state), 0), item: it, topic: t, state: true})
+		what = append(what, creation{op: c.s.opCreate(statePath(it.id), encodeState(it.state), 0), item: it, topic: t, state: true})
 	}
-	return ops, what
+	return what
 }
 
-// parentsMoved finds out which parents exist after the create of a parent or below a parent failed. If a topic's partitions znode
+// parentsChanged finds out which parents exist after the create of a parent or below a parent failed. If a topic's partitions znode
 // exists, its children may exist or not: another batch of the same new topic may have created it a moment ago.
-func (c *commit) parentsMoved(ctx context.Context, items []*stateItem, missing map[string]bool,
-	failed creation, a attempt, looked int) ([]*stateItem, error) {
+func (c *commit) parentsChanged(ctx context.Context, items []*stateItem, missing map[string]bool,
+	cause creation, a attempt, parentReads int) ([]*stateItem, error) {
 	switch {
-	case failed.item == nil && a.class == classNoNode:
-		return c.dropFailed(items, failed, errNoTopic), nil
-	case failed.item == nil && len(missing) == 1:
-		missing[failed.topic] = false
+	case cause.item == nil && a.class == classNoNode:
+		return c.dropFailed(items, cause, errNoTopic), nil
+	case cause.item == nil && len(missing) == 1:
+		missing[cause.topic] = false
 		return items, nil
-	case looked > parentRounds:
-		return c.dropFailed(items, failed, a.err), nil
+	case parentReads > parentRounds:
+		return c.dropFailed(items, cause, a.err), nil
 	}
 	return items, c.findParents(ctx, items, missing)
 }
 
 // dropFailed reports what cannot be created: one item, or all items of a topic.
-func (c *commit) dropFailed(items []*stateItem, failed creation, err error) []*stateItem {
+func (c *commit) dropFailed(items []*stateItem, cause creation, err error) []*stateItem {
 	var rest, bad []*stateItem
 	for _, it := range items {
-		if it == failed.item || (failed.item == nil && it.id.Topic == failed.topic) {
+		if it == cause.item || (cause.item == nil && it.id.Topic == cause.topic) {
 			bad = append(bad, it)
 		} else {
 			rest = append(rest, it)
@@ -176,24 +175,13 @@ func (p *parents) forget(topic string) {
 	delete(p.of, topic)
 }
 
-// readBackCreates reports the items whose state exists and returns the others.
-func (c *commit) readBackCreates(ctx context.Context, items []*stateItem, tried bool) ([]*stateItem, error) {
-	found, err := c.readStates(ctx, items)
-	if err != nil {
-		return nil, err
+// outcomeOfCreate: a state with the epoch of this claim was written by this claim. The outcome is not known if no state exists.
+func (c *commit) outcomeOfCreate(it *stateItem, found planner.StateRead) (r planner.Result, known bool) {
+	switch {
+	case !found.Exists:
+		return r, false
+	case found.Bad == "" && found.State.SameZnode(it.state) && (it.maybeCreated || found.State.ControllerEpoch == c.st.fence.Epoch):
+		return applied(int32(found.State.PartitionEpoch)), true
 	}
-	var rest []*stateItem
-	var out []planner.Result
-	for i, it := range items {
-		it.maybeWritten = it.maybeWritten || tried
-		if !found[i].Exists {
-			rest = append(rest, it)
-			continue
-		}
-		out = append(out, it.outcomeOfCreate(found[i], c.st.fence.Epoch))
-	}
-	if len(out) > 0 {
-		c.done(out)
-	}
-	return rest, nil
+	return planner.Result{Outcome: planner.Conflict, Found: &found, Reason: "found a state already"}, true
 }

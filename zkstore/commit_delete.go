@@ -3,7 +3,7 @@ package zkstore
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"strconv"
 
 	"baton/jute"
@@ -14,62 +14,80 @@ import (
 
 func markerPath(topic string) string { return childPath(pathDeleteTopics, topic) }
 
-// confirmMarker checks that a topic and its marker both exist.
-func (c *commit) confirmMarker(ctx context.Context, seq uint64, w planner.ConfirmMarker) error {
-	return c.marker(ctx, seq, w.Topic, c.s.opCheck(topicPath(w.Topic), -1), c.s.opCheck(markerPath(w.Topic), -1))
-}
-
-// markTopic creates a marker if the topic exists.
-func (c *commit) markTopic(ctx context.Context, seq uint64, w planner.MarkTopic) error {
-	return c.marker(ctx, seq, w.Topic, c.s.opCheck(topicPath(w.Topic), -1), c.s.opCreate(markerPath(w.Topic), nil, 0))
-}
-
-// marker sends a multi about a marker. It may be repeated: if the marker was created already, it has the same effect.
-func (c *commit) marker(ctx context.Context, seq uint64, topic string, ops ...jute.MultiOp) error {
-	for tries := 0; ; tries++ {
-		a, err := c.attempt(ctx, "marker of topic "+topic, ops)
-		switch {
+// marker checks or creates a topic's marker if the topic exists. That may be repeated: if the marker was created already, it has the same effect.
+func (c *commit) marker(ctx context.Context, topic string, op jute.MultiOp) (planner.Result, error) {
+	return repeat(markerPath(topic), func() (planner.Result, error) {
+		switch a, err := c.attempt(ctx, "marker of topic "+topic, c.s.opCheck(topicPath(topic), -1), op); {
 		case err != nil:
-			return err
-		case a.ok, a.class == classNodeExists:
-			c.result(planner.Result{Seq: seq, Outcome: planner.Applied})
+			return planner.Result{}, err
+		case a.class == classNodeExists:
+			return applied(0), nil
 		case a.class == classNoNode:
-			c.result(planner.Result{Seq: seq, Outcome: planner.Conflict, Reason: "topic " + topic + " or its marker does not exist"})
-		case a.unknown && tries < maxAttempts:
-			continue
+			return conflict("topic " + topic + " or its marker does not exist"), nil
 		default:
-			c.failed(seq, fmt.Errorf("%s: %w", markerPath(topic), a.err))
+			return a.result(markerPath(topic), applied(0))
 		}
-		return nil
-	}
+	})
 }
 
 // dropMarker removes a marker unless the topic exists. No controller creates a topic while its marker exists, so a read before the
 // deletion is enough. Kafka's controller removes topic, configuration and marker one after the other. If it was stopped in between,
 // this deletes the rest: the next topic of that name would get the old configuration.
-func (c *commit) dropMarker(ctx context.Context, seq uint64, w planner.DropMarker) error {
-	paths := []string{markerPath(w.Topic)}
-	if !w.Known {
-		switch there, err := c.exists(ctx, topicPath(w.Topic)); {
-		case err != nil:
-			return err
-		case there:
-			c.result(planner.Result{Seq: seq, Outcome: planner.Conflict, Reason: topicPath(w.Topic) + " exists"})
-			return nil
-		}
-		paths = []string{topicConfigPath(w.Topic), paths[0]}
+func (c *commit) dropMarker(ctx context.Context, w planner.DropMarker) (planner.Result, error) {
+	if w.Known {
+		return c.deleteAll(ctx, []string{markerPath(w.Topic)})
 	}
-	return c.deleteNotifications(ctx, seq, planner.DeleteNotifications{Paths: paths})
+	switch exists, err := c.s.exists(ctx, topicPath(w.Topic)); {
+	case err != nil:
+		return planner.Result{}, err
+	case exists:
+		return conflict(topicPath(w.Topic) + " exists"), nil
+	}
+	return c.deleteAll(ctx, []string{topicConfigPath(w.Topic), markerPath(w.Topic)})
+}
+
+// deleteAll deletes znodes in their order, whatever their versions are. One that does not exist counts as deleted.
+func (c *commit) deleteAll(ctx context.Context, paths []string) (planner.Result, error) {
+	paths = slices.Clone(paths)
+	for len(paths) > 0 {
+		n := min(len(paths), c.s.cfg.MaxBatch)
+		switch a, err := c.attempt(ctx, "deleting notifications", c.s.opDeletes(paths[:n])...); {
+		case err != nil:
+			return planner.Result{}, err
+		case a.ok:
+			paths = paths[n:]
+		case a.unknown: // deleting again finds out
+		case a.failed >= 0 && a.class == classNoNode:
+			paths = slices.Delete(paths, a.failed, a.failed+1)
+		default:
+			return failed(paths[max(a.failed, 0)], a.err), nil
+		}
+	}
+	return applied(0), nil
+}
+
+func (s *Session) opDeletes(paths []string) []jute.MultiOp {
+	return mapped(paths, func(path string) jute.MultiOp { return s.opDelete(path, -1) })
+}
+
+// deleteIfExists deletes one of Baton's znodes. It sends no multi if that does not exist.
+func (c *commit) deleteIfExists(ctx context.Context, path string) (planner.Result, error) {
+	return c.update(ctx, path, func(n node) (planner.Result, error) {
+		if !n.exists {
+			return applied(0), nil
+		}
+		return c.send(ctx, path, applied(0), c.s.opDelete(path, n.stat.Version))
+	})
 }
 
 // removal is the deletion of some of a topic's znodes in one multi.
 type removal struct {
-	*commit
-	planner.DeleteTopic
-	paths       []string       // to be deleted, in order
-	ops         []jute.MultiOp // a check of the topic's version, if the topic still exists, and the deletions
-	more        bool
-	topicExists bool // the topic's znode exists
+	s     *Session
+	topic string
+	// paths have to be deleted, children before their parents. The marker is the last one, and only there if nothing else is left of the topic.
+	paths       []string
+	more        bool // the topic has more znodes than paths
+	topicExists bool // then the multi begins with a check of the topic's version
 }
 
 // expandRounds limits how often the unexpected children of a znode are added to a multi.
@@ -77,56 +95,48 @@ const expandRounds = 20
 
 // deleteTopic deletes as many of a topic's znodes as one multi takes, children first. The last multi deletes the topic, its
 // configuration and its marker together, so that none of them is left without the others.
-func (c *commit) deleteTopic(ctx context.Context, seq uint64, w planner.DeleteTopic) error {
+func (c *commit) deleteTopic(ctx context.Context, w planner.DeleteTopic) (planner.Result, error) {
 	c.st.parents.forget(w.Name)
-	r := removal{commit: c, DeleteTopic: w}
-	if err := r.choose(ctx); err != nil {
-		return err
-	}
-	unclear, expanded := 0, 0
-	for len(r.paths) > 0 {
-		r.operations()
-		a, err := c.attempt(ctx, "deleting topic "+w.Name, r.ops)
-		if err != nil {
-			return err
-		}
-		at := a.failed
+	r := removal{s: c.s, topic: w.Name}
+	err := r.choose(ctx)
+	for unknowns, expanded := 0, 0; err == nil && len(r.paths) > 0; {
+		var check []jute.MultiOp
 		if r.topicExists {
-			at-- // the check of its version
+			check = append(check, c.s.opCheck(topicPath(w.Name), w.Version))
 		}
-		switch {
+		var a attempt
+		if a, err = c.attempt(ctx, "deleting topic "+w.Name, append(check, c.s.opDeletes(r.paths)...)...); err != nil {
+			break
+		}
+		switch at := a.failed - len(check); {
 		case a.ok:
 			r.paths = nil
-		case a.unknown && unclear < maxAttempts:
-			unclear++
-			if err := r.choose(ctx); err != nil {
-				return err
-			}
-		case a.failed >= 0 && at < 0:
-			return r.conflicted(ctx, seq, a)
+		case a.unknown && unknowns < maxAttempts:
+			unknowns++
+			err = r.choose(ctx)
+		case a.failed == 0 && r.topicExists && a.class == classNoNode:
+			err = r.choose(ctx)
+		case a.failed == 0 && r.topicExists:
+			return conflict(topicPath(w.Name) + ": found another version"), nil
 		case at >= 0 && a.class == classNoNode:
-			r.paths = append(r.paths[:at:at], r.paths[at+1:]...)
+			r.paths = slices.Delete(r.paths, at, at+1)
 		case at >= 0 && errors.Is(a.err, zk.ErrNotEmpty) && expanded < expandRounds:
 			expanded++
-			if err := r.expand(ctx, at); err != nil {
-				return err
-			}
+			err = r.expand(ctx, at)
 		default:
-			c.failed(seq, fmt.Errorf("%s: %w", r.paths[max(at, 0)], a.err))
-			return nil
+			return failed(r.paths[max(at, 0)], a.err), nil
 		}
 	}
-	c.result(planner.Result{Seq: seq, Outcome: planner.Applied, More: r.more})
-	return nil
+	return planner.Result{Outcome: planner.Applied, More: r.more}, err
 }
 
 // choose selects the znodes of the next multi.
 func (r *removal) choose(ctx context.Context) error {
 	var err error
-	if r.topicExists, err = r.exists(ctx, topicPath(r.Name)); err != nil {
+	if r.topicExists, err = r.s.exists(ctx, topicPath(r.topic)); err != nil {
 		return err
 	}
-	names, err := r.s.children(ctx, partitionsPath(r.Name))
+	names, err := r.s.children(ctx, partitionsPath(r.topic))
 	if err != nil {
 		return err
 	}
@@ -135,34 +145,15 @@ func (r *removal) choose(ctx context.Context) error {
 	r.more = len(names) > each
 	r.paths = nil
 	for _, name := range names[:min(each, len(names))] {
-		partition := childPath(partitionsPath(r.Name), name)
+		partition := childPath(partitionsPath(r.topic), name)
 		if n, err := strconv.Atoi(name); err == nil && strconv.Itoa(n) == name {
 			r.paths = append(r.paths, partition+"/state")
 		}
 		r.paths = append(r.paths, partition)
 	}
 	if !r.more {
-		r.paths = append(r.paths, partitionsPath(r.Name), topicPath(r.Name), topicConfigPath(r.Name), markerPath(r.Name))
+		r.paths = append(r.paths, partitionsPath(r.topic), topicPath(r.topic), topicConfigPath(r.topic), markerPath(r.topic))
 	}
-	return nil
-}
-
-func (r *removal) operations() {
-	r.ops = r.ops[:0]
-	if r.topicExists {
-		r.ops = append(r.ops, r.s.opCheck(topicPath(r.Name), r.Version))
-	}
-	for _, p := range r.paths {
-		r.ops = append(r.ops, r.s.opDelete(p, -1))
-	}
-}
-
-// conflicted: the topic's znode does not exist, or it has another version than the deletion expects.
-func (r *removal) conflicted(ctx context.Context, seq uint64, a attempt) error {
-	if a.class == classNoNode {
-		return r.deleteTopic(ctx, seq, r.DeleteTopic)
-	}
-	r.result(planner.Result{Seq: seq, Outcome: planner.Conflict, Reason: topicPath(r.Name) + ": found another version"})
 	return nil
 }
 
@@ -173,25 +164,13 @@ func (r *removal) expand(ctx context.Context, at int) error {
 		return err
 	}
 	sortNames(names)
-	most := r.s.cfg.MaxBatch
-	if len(names) > most {
-		names, r.more = names[:most], true
-	}
-	var below []string
-	for _, name := range names {
-		below = append(below, childPath(r.paths[at], name))
-	}
-	if r.more && len(names) == most {
+	limit := r.s.cfg.MaxBatch
+	r.more = r.more || len(names) > limit
+	below := childPaths(r.paths[at], names[:min(len(names), limit)])
+	if r.more && len(below) == limit {
 		r.paths = below // the others are deleted by the next multi
 		return nil
 	}
-	r.paths = append(r.paths[:at:at], append(below, r.paths[at:]...)...)
+	r.paths = slices.Insert(r.paths, at, below...)
 	return nil
-}
-
-func (c *commit) exists(ctx context.Context, path string) (bool, error) {
-	return retryCall(ctx, c.s, "exists", path, func(conn zkConn) (bool, error) {
-		there, _, err := conn.Exists(c.s.abs(path))
-		return there, err
-	})
 }

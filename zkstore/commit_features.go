@@ -3,7 +3,6 @@ package zkstore
 import (
 	"context"
 
-	"baton/jute"
 	"baton/planner"
 )
 
@@ -16,26 +15,16 @@ type featureJSON struct {
 
 // enableFeatures creates /feature, or rewrites it if it is disabled or has a lower version. It leaves a higher version, which all
 // brokers read as long as it has no features. It also leaves a znode that has features.
-func (c *commit) enableFeatures(ctx context.Context, seq uint64, w planner.EnableFeatures) error {
+func (c *commit) enableFeatures(ctx context.Context, w planner.EnableFeatures) (planner.Result, error) {
 	data := mustJSON(featureJSON{Version: w.Version, Status: 1})
-	return c.retry(ctx, seq, pathFeature, func(n node) (bool, error) {
-		op := c.s.opCreate(pathFeature, data, 0)
-		if n.exists {
-			switch current, err := featuresCurrent(n.data, w.Version); {
-			case err != nil:
-				c.result(planner.Result{Seq: seq, Outcome: planner.Failed, Reason: err.Error(), Bad: []planner.Bad{{Path: pathFeature, Reason: err.Error()}}})
-				return true, nil
-			case current:
-				c.result(planner.Result{Seq: seq, Outcome: planner.Applied})
-				return true, nil
-			}
-			op = c.s.opSet(pathFeature, data, n.stat.Version)
+	return c.update(ctx, pathFeature, func(n node) (planner.Result, error) {
+		switch current, err := featuresCurrent(n.data, w.Version); {
+		case n.exists && err != nil:
+			return planner.Result{Outcome: planner.Failed, Reason: err.Error(), Bad: []planner.Bad{{Path: pathFeature, Reason: err.Error()}}}, nil
+		case current:
+			return applied(0), nil
 		}
-		a, err := c.attempt(ctx, "enabling features", []jute.MultiOp{op})
-		if err != nil {
-			return false, err
-		}
-		return c.reported(pathFeature, a, planner.Result{Seq: seq, Outcome: planner.Applied}), nil
+		return c.send(ctx, pathFeature, applied(0), c.s.opPut(pathFeature, n, data))
 	})
 }
 

@@ -13,29 +13,26 @@ const setsOfRestore = 500
 
 // restoreState writes the state of a partition whose topic was removed from ZooKeeper and created again, as often as needed to give
 // the znode a version that brokers accept. If it is interrupted, the next attempt continues from the version that it finds.
-func (c *commit) restoreState(ctx context.Context, seq uint64, w planner.RestoreState) error {
+func (c *commit) restoreState(ctx context.Context, w planner.RestoreState) (planner.Result, error) {
 	path, data := statePath(w.ID), encodeState(w.State)
 	begun := false
 	for tries := 0; tries <= maxAttempts; tries++ {
 		nodes, refused, err := c.nodes(ctx, []string{topicPath(w.ID.Topic), partitionsPath(w.ID.Topic), partitionPath(w.ID), path})
 		if err != nil {
-			return fmt.Errorf("reading %s: %w", path, err)
+			return planner.Result{}, fmt.Errorf("reading %s: %w", path, err)
 		}
 		exists := func(i int) bool { return nodes[i].exists || refused[i] != nil } // a znode that may not be read exists
 		if !exists(0) {
-			c.result(planner.Result{Seq: seq, Outcome: planner.Failed, Reason: path + ": " + errNoTopic.Error(), Gone: true})
-			return nil
+			return failed(path, errNoTopic), nil
 		}
 		found := stateRead(w.ID, nodes[3], refused[3], &stateCache{})
 		ours := begun && found.Exists && found.Bad == "" && found.State.SameZnode(w.State)
 		version := int32(found.State.PartitionEpoch)
 		switch {
 		case ours && version >= w.Least:
-			c.result(planner.Result{Seq: seq, Outcome: planner.Applied, Version: version})
-			return nil
+			return applied(version), nil
 		case !ours && (found.Exists == w.New || found.Bad != "" || !w.New && found.State.PartitionEpoch != w.State.PartitionEpoch):
-			c.result(planner.Result{Seq: seq, Outcome: planner.Conflict, Found: &found, Reason: "found another version"})
-			return nil
+			return planner.Result{Outcome: planner.Conflict, Found: &found, Reason: "found another version"}, nil
 		}
 		var ops []jute.MultiOp
 		if !found.Exists {
@@ -52,21 +49,18 @@ func (c *commit) restoreState(ctx context.Context, seq uint64, w planner.Restore
 		for ; version < w.Least && len(ops) < setsOfRestore; version++ {
 			ops = append(ops, c.s.opSet(path, data, version))
 		}
-		a, err := c.attempt(ctx, "restoring "+path, ops)
+		a, err := c.attempt(ctx, "restoring "+path, ops...)
 		switch {
 		case err != nil:
-			return err
+			return planner.Result{}, err
 		case a.ok && version >= w.Least:
-			c.result(planner.Result{Seq: seq, Outcome: planner.Applied, Version: version})
-			return nil
+			return applied(version), nil
 		case a.ok:
-			tries = -1
+			tries = -1 // progress is no repetition
 		case !a.conflicted():
-			c.failed(seq, fmt.Errorf("%s: %w", path, a.err))
-			return nil
+			return failed(path, a.err), nil
 		}
 		begun = begun || a.ok || a.unknown
 	}
-	c.failed(seq, fmt.Errorf("%s: %w", path, errUnstable))
-	return nil
+	return failed(path, errUnstable), nil
 }

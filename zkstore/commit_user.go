@@ -3,7 +3,7 @@ package zkstore
 import (
 	"context"
 	"encoding/json"
-	"fmt"
+	"maps"
 	"net/url"
 	"strings"
 
@@ -15,56 +15,45 @@ import (
 
 // alterUser changes keys of a user's configuration if it has the expected version, and creates the notification that makes brokers
 // read it, in one multi. It deletes an empty configuration, as Kafka does, unless quotas of the user's clients are below it.
-func (c *commit) alterUser(ctx context.Context, seq uint64, w planner.AlterUser) error {
+func (c *commit) alterUser(ctx context.Context, w planner.AlterUser) (planner.Result, error) {
 	entity := "users/" + sanitized(w.User)
-	path := pathConfig + "/" + entity
-	tried, keep := false, false
-	return c.retry(ctx, seq, path, func(n node) (bool, error) {
+	path := childPath(pathConfig, entity)
+	lost, hasChildren := false, false
+	return c.update(ctx, path, func(n node) (planner.Result, error) {
 		config, err := decodeConfig(n.data)
+		next, missing := altered(config, w)
+		data := encodeConfig(next)
 		switch {
 		case err != nil:
-			c.failed(seq, fmt.Errorf("%s: %w", path, err))
-			return true, nil
-		case tried && isAltered(config, w):
-			c.result(planner.Result{Seq: seq, Outcome: planner.Applied})
-			return true, nil
+			return failed(path, err), nil
+		case lost && isAltered(config, w):
+			return applied(0), nil
+		case missing != "":
+			return conflict(path + ": no " + missing), nil
+		case len(data) > maxZnode:
+			return tooLarge(path, len(data)), nil
 		}
-		next, missing := altered(config, w)
-		if missing != "" {
-			c.result(planner.Result{Seq: seq, Outcome: planner.Conflict, Reason: path + ": no " + missing})
-			return true, nil
-		}
-		data := encodeConfig(next)
-		if len(data) > maxZnode {
-			c.failed(seq, fmt.Errorf("%s: %w: %d bytes", path, errTooLarge, len(data)))
-			return true, nil
-		}
-		change := c.s.opSet(path, data, n.stat.Version)
-		switch {
-		case !n.exists:
-			change = c.s.opCreate(path, data, 0)
-		case len(next) == 0 && !keep:
+		change := c.s.opPut(path, n, data)
+		if n.exists && len(next) == 0 && !hasChildren {
 			change = c.s.opDelete(path, n.stat.Version)
 		}
-		a, err := c.attempt(ctx, "changing "+path, []jute.MultiOp{change, c.s.opNotify(entity)})
+		a, err := c.attempt(ctx, "changing "+path, change, c.s.opNotify(entity))
 		if err != nil {
-			return false, err
+			return planner.Result{}, err
 		}
-		tried = tried || a.unknown
-		if a.failed == 0 && len(next) == 0 && !keep && a.class == classRefused {
-			keep = true // it has children
-			return false, nil
+		lost = lost || a.unknown
+		if a.failed == 0 && a.class == classRefused && change.Op == jute.OpDelete {
+			hasChildren = true
+			return planner.Result{}, errAgain
 		}
-		return c.reported(path, a, planner.Result{Seq: seq, Outcome: planner.Applied}), nil
+		return a.result(path, applied(0))
 	})
 }
 
 // altered returns the changed configuration, or a key that it should have and does not.
 func altered(config object, w planner.AlterUser) (next object, missing string) {
 	next = object{}
-	for k, v := range config {
-		next[k] = v
-	}
+	maps.Copy(next, config)
 	for _, k := range w.Remove {
 		if _, ok := next[k]; !ok {
 			return nil, k

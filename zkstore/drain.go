@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"baton/jute"
 	"baton/planner"
 )
 
@@ -66,29 +65,18 @@ func (st *Store) readDrained(ctx context.Context) ([]planner.DrainedBroker, erro
 }
 
 // saveDrained writes the drained brokers, or deletes the znode if there are none.
-func (c *commit) saveDrained(ctx context.Context, seq uint64, w planner.SaveDrained) error {
+func (c *commit) saveDrained(ctx context.Context, w planner.SaveDrained) (planner.Result, error) {
+	if len(w.Brokers) == 0 {
+		return c.deleteIfExists(ctx, pathDrained)
+	}
 	data := encodeDrained(w.Brokers)
 	if len(data) > maxZnode {
-		c.failed(seq, fmt.Errorf("%s: %w: %d bytes", pathDrained, errTooLarge, len(data)))
-		return nil
+		return tooLarge(pathDrained, len(data)), nil
 	}
-	return c.retry(ctx, seq, pathDrained, func(n node) (bool, error) {
-		var op jute.MultiOp
-		switch {
-		case len(w.Brokers) == 0 && !n.exists, n.exists && len(w.Brokers) > 0 && bytes.Equal(n.data, data):
-			c.result(planner.Result{Seq: seq, Outcome: planner.Applied}) // also after a lost reply
-			return true, nil
-		case len(w.Brokers) == 0:
-			op = c.s.opDelete(pathDrained, n.stat.Version)
-		case n.exists:
-			op = c.s.opSet(pathDrained, data, n.stat.Version)
-		default:
-			op = c.s.opCreate(pathDrained, data, 0)
+	return c.update(ctx, pathDrained, func(n node) (planner.Result, error) {
+		if bytes.Equal(n.data, data) {
+			return applied(0), nil // also after a lost reply
 		}
-		a, err := c.attempt(ctx, "saving "+pathDrained, []jute.MultiOp{op})
-		if err != nil {
-			return false, err
-		}
-		return c.reported(pathDrained, a, planner.Result{Seq: seq, Outcome: planner.Applied}), nil
+		return c.send(ctx, pathDrained, applied(0), c.s.opPut(pathDrained, n, data))
 	})
 }

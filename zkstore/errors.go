@@ -34,6 +34,11 @@ const (
 	classEnded            // the session is over
 )
 
+// changed reports that a znode was not as the request expected.
+func (c class) changed() bool {
+	return c == classNoNode || c == classBadVersion || c == classNodeExists
+}
+
 // classify is the only place that knows the client library's errors.
 func classify(err error) class {
 	switch {

@@ -89,6 +89,10 @@ func idPath(dir string, id int32) string { return dir + "/" + strconv.Itoa(int(i
 func lastElement(path string) string     { return path[strings.LastIndexByte(path, '/')+1:] }
 func parentOf(path string) string        { return path[:strings.LastIndexByte(path, '/')] }
 
+func childPaths(dir string, names []string) []string {
+	return mapped(names, func(name string) string { return childPath(dir, name) })
+}
+
 // EnsurePaths creates the missing persistent paths, with the chroot.
 //
 // With a login, it also corrects the ACLs of Baton's znodes. If it is not known yet whether the brokers have the same login, it creates only

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"sync"
 
-	"baton/jute"
 	"baton/partition"
 	"baton/planner"
 )
@@ -123,37 +122,21 @@ func (st *Store) readRemoved(ctx context.Context) ([]planner.RemovedTopic, error
 }
 
 // saveRemoved saves what the next controller needs of a removed topic, or deletes it.
-func (c *commit) saveRemoved(ctx context.Context, seq uint64, w planner.SaveRemovedTopic) error {
+func (c *commit) saveRemoved(ctx context.Context, w planner.SaveRemovedTopic) (planner.Result, error) {
 	path, data := childPath(pathRemoved, w.Name), encodeRemoved(w.RemovedTopic)
-	keeps := len(w.Partitions) > 0 || !w.SupersededBy.IsZero()
-	if keeps && len(data) > maxZnode {
-		c.failed(seq, fmt.Errorf("%s: %w: %d bytes", path, errTooLarge, len(data)))
-		return nil
+	switch {
+	case len(w.Partitions) == 0 && w.SupersededBy.IsZero():
+		return c.deleteIfExists(ctx, path)
+	case len(data) > maxZnode:
+		return tooLarge(path, len(data)), nil
 	}
-	return c.retry(ctx, seq, path, func(n node) (bool, error) {
-		var ops []jute.MultiOp
-		switch {
-		case !keeps && !n.exists:
-			c.result(planner.Result{Seq: seq, Outcome: planner.Applied})
-			return true, nil
-		case !keeps:
-			ops = append(ops, c.s.opDelete(path, n.stat.Version))
-		case n.exists:
-			ops = append(ops, c.s.opSet(path, data, n.stat.Version))
-		default:
-			parent, err := c.s.get(ctx, pathRemoved)
-			if err != nil {
-				return false, err
-			}
-			if !parent.exists {
-				ops = append(ops, c.s.opCreate(pathRemoved, nil, 0))
-			}
-			ops = append(ops, c.s.opCreate(path, data, 0))
+	return c.update(ctx, path, func(n node) (planner.Result, error) {
+		switch exists, err := c.s.exists(ctx, pathRemoved); {
+		case err != nil:
+			return planner.Result{}, err
+		case !exists:
+			return c.send(ctx, path, applied(0), c.s.opCreate(pathRemoved, nil, 0), c.s.opPut(path, n, data))
 		}
-		a, err := c.attempt(ctx, "saving "+path, ops)
-		if err != nil {
-			return false, err
-		}
-		return c.reported(path, a, planner.Result{Seq: seq, Outcome: planner.Applied}), nil
+		return c.send(ctx, path, applied(0), c.s.opPut(path, n, data))
 	})
 }
