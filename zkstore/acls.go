@@ -174,7 +174,7 @@ func (w *aclWatch) list(ctx context.Context, d *aclChanges, check bool) (news []
 	if d.created == 0 {
 		return nil, missed, nil // an event reports its creation
 	}
-	names, err := w.s.childrenW(ctx, d.path)
+	names, err := w.s.listW(ctx, d.path)
 	if err != nil {
 		return nil, false, err
 	}
@@ -203,16 +203,9 @@ func sequenceNumber(name string) (int64, bool) {
 // changedPatterns reads change znodes and returns the patterns that they name. missed: a pattern is not known, because a znode is
 // unreadable or was deleted meanwhile.
 func (w *aclWatch) changedPatterns(ctx context.Context, paths []string) (patterns []acl.Pattern, missed bool, err error) {
-	var mu sync.Mutex
-	found := make([]acl.Pattern, len(paths))
-	errs := make([]error, len(paths))
-	err = w.s.getMany(ctx, paths, aclsOfBatch, func(i int, n node, err error) {
-		mu.Lock()
-		defer mu.Unlock()
-		found[i] = acl.Pattern{}
-		if errs[i] = err; err == nil && n.exists {
-			found[i], errs[i] = acl.ParseChange(paths[i], n.data)
-		}
+	found, errs := make([]acl.Pattern, len(paths)), make([]error, len(paths))
+	err = w.s.getMany(ctx, paths, aclsOfBatch, func(i int, n node) {
+		found[i], errs[i] = content(n, func(data []byte) (acl.Pattern, error) { return acl.ParseChange(paths[i], data) })
 	})
 	if err != nil {
 		return nil, false, err
@@ -260,16 +253,9 @@ func (w *aclWatch) readAll(ctx context.Context) error {
 
 // entries reads the znodes of patterns.
 func (w *aclWatch) entries(ctx context.Context, patterns []acl.Pattern) ([]acl.Znode, error) {
-	paths, znodes := make([]string, len(patterns)), make([]acl.Znode, len(patterns))
-	for i, p := range patterns {
-		paths[i], znodes[i].Pattern = p.Path(), p
-	}
-	var mu sync.Mutex
-	err := w.s.getMany(ctx, paths, aclsOfBatch, func(i int, n node, err error) {
-		data := bytes.Clone(n.data)
-		mu.Lock()
-		defer mu.Unlock()
-		znodes[i].Data, znodes[i].Err = data, err
+	znodes := make([]acl.Znode, len(patterns))
+	err := w.s.getMany(ctx, mapped(patterns, acl.Pattern.Path), aclsOfBatch, func(i int, n node) {
+		znodes[i] = acl.Znode{Pattern: patterns[i], Data: bytes.Clone(n.data), Err: n.refused}
 	})
 	return znodes, err
 }

@@ -17,6 +17,36 @@ type node struct {
 	data   []byte
 	stat   zk.Stat
 	exists bool
+	// refused is the error of a server that does not return the znode, usually because of its ACL. The znode then exists, without data and stat.
+	// Only orRefused and multiRead set it; other reads return that error.
+	refused error
+}
+
+// getter reads a znode, with or without a watch.
+type getter func(ctx context.Context, path string) (node, error)
+
+// nodeOf converts the result of the library's Get.
+func nodeOf(data []byte, stat *zk.Stat, err error) (node, error) {
+	if err != nil {
+		return node{}, unless(classNoNode, err)
+	}
+	return node{data: data, stat: *stat, exists: true}, nil
+}
+
+// orRefused is for reads that continue if the server refuses one znode.
+func orRefused(n node, err error) (node, error) {
+	if classify(err) == classRefused {
+		return node{exists: true, refused: err}, nil
+	}
+	return n, err
+}
+
+// content decodes a znode. It returns the zero value if that does not exist, and an error if it was refused or is invalid.
+func content[T any](n node, decode func([]byte) (T, error)) (v T, err error) {
+	if !n.exists || n.refused != nil {
+		return v, n.refused
+	}
+	return decode(n.data)
 }
 
 // call runs one blocking request of the library so that ctx can end the wait for it.
@@ -87,27 +117,30 @@ func (s *Session) abs(path string) string {
 func (s *Session) relative(path string) string { return strings.TrimPrefix(path, s.cfg.Chroot) }
 
 func (s *Session) get(ctx context.Context, path string) (node, error) {
-	n, err := retryCall(ctx, s, "get", path, func(c zkConn) (node, error) {
-		data, stat, err := c.Get(s.abs(path))
-		if err != nil {
-			return node{}, err
-		}
-		return node{data, *stat, true}, nil
-	})
-	if classify(err) == classNoNode {
-		return node{}, nil
-	}
-	return n, err
+	return retryCall(ctx, s, "get", path, func(c zkConn) (node, error) { return nodeOf(c.Get(s.abs(path))) })
 }
 
+// getAll reads znodes one by one, many at a time. Some may be refused.
+func (s *Session) getAll(ctx context.Context, paths []string, get getter) ([]node, error) {
+	return collect(ctx, s.cfg.reads(), paths, func(ctx context.Context, path string) (node, error) { return orRefused(get(ctx, path)) })
+}
+
+// children returns the sorted names of a znode's children, none if it does not exist.
 func (s *Session) children(ctx context.Context, path string) ([]string, error) {
+	return sorted(s.list(ctx, path))
+}
+
+// list is children in any order.
+func (s *Session) list(ctx context.Context, path string) ([]string, error) {
 	names, err := retryCall(ctx, s, "list", path, func(c zkConn) ([]string, error) {
 		names, _, err := c.Children(s.abs(path))
 		return names, err
 	})
-	if classify(err) == classNoNode {
-		return nil, nil
-	}
+	return names, unless(classNoNode, err)
+}
+
+func sorted(names []string, err error) ([]string, error) {
+	sortNames(names)
 	return names, err
 }
 
@@ -174,4 +207,14 @@ func mapped[In, Out any](in []In, f func(In) Out) []Out {
 		out[i] = f(v)
 	}
 	return out
+}
+
+// collect is parallel for a function with a result. The results have the order of in.
+func collect[In, Out any](ctx context.Context, width int, in []In, f func(context.Context, In) (Out, error)) ([]Out, error) {
+	out := make([]Out, len(in))
+	err := parallel(ctx, len(in), width, func(ctx context.Context, i int) (err error) {
+		out[i], err = f(ctx, in[i])
+		return err
+	})
+	return out, err
 }

@@ -26,11 +26,11 @@ const (
 // from any goroutine, with the results as they are known. A write whose outcome is unknown is read back over the same session. An
 // error (epoch.ErrFenced, ErrSession or ctx's) means that some writes get no result.
 func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error {
-	c := &commit{st: st, s: st.s, done: done, again: rereads{turn: make(chan struct{}, 1)}}
+	c := &commit{st: st, s: st.s, done: done, reads: st.s.newBulkReader(2)}
 	tasks := c.plan(writes)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer c.again.close()
+	defer c.reads.close()
 	var wg sync.WaitGroup
 	for _, task := range tasks {
 		// The slots belong to the store, so that concurrent commits share the limit.
@@ -67,8 +67,9 @@ type commit struct {
 	st   *Store
 	s    *Session
 	done func([]planner.Result)
-
-	again rereads
+	// reads reads the znodes of batches with conflicts or unknown outcomes, over one connection for the whole commit. So a batch with conflicts costs
+	// one more multi, sync and read, however many conflicts it has.
+	reads *bulkReader
 }
 
 // plan groups the writes into tasks, each of which is one multi if all goes well.
@@ -277,11 +278,11 @@ func repeat(path string, try func() (planner.Result, error)) (planner.Result, er
 // update is repeat for a write that depends on what a znode contains. It reads the znode before each call of change.
 func (c *commit) update(ctx context.Context, path string, change func(node) (planner.Result, error)) (planner.Result, error) {
 	return repeat(path, func() (planner.Result, error) {
-		switch n, err := c.s.get(ctx, path); {
-		case classify(err) == classRefused:
-			return planner.Result{Outcome: planner.Failed, Reason: err.Error()}, nil
+		switch n, err := orRefused(c.s.get(ctx, path)); {
 		case err != nil:
 			return planner.Result{}, err
+		case n.refused != nil:
+			return planner.Result{Outcome: planner.Failed, Reason: n.refused.Error()}, nil
 		default:
 			return change(n)
 		}

@@ -119,23 +119,19 @@ func (c *commit) dropFailed(items []*stateItem, cause creation, err error) []*st
 // findParents reads which parents exist.
 func (c *commit) findParents(ctx context.Context, items []*stateItem, missing map[string]bool) error {
 	topics := sortedKeys(missing)
-	paths := make([]string, 0, len(topics)+len(items))
-	for _, t := range topics {
-		paths = append(paths, partitionsPath(t))
-	}
+	paths := mapped(topics, partitionsPath)
 	for _, it := range items {
 		paths = append(paths, partitionPath(it.id))
 	}
-	nodes, refused, err := c.nodes(ctx, paths)
+	nodes, err := c.reads.nodes(ctx, paths)
 	if err != nil {
 		return err
 	}
-	exists := func(i int) bool { return nodes[i].exists || refused[i] != nil } // a znode that may not be read exists
 	for i, t := range topics {
-		missing[t] = !exists(i)
+		missing[t] = !nodes[i].exists
 	}
 	for i, it := range items {
-		it.parent = !exists(len(topics) + i)
+		it.parent = !nodes[len(topics)+i].exists
 	}
 	return nil
 }

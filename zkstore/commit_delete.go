@@ -140,7 +140,6 @@ func (r *removal) choose(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	sortNames(names)
 	each := max(1, r.s.cfg.MaxBatch/2-2) // two deletions each, and room for the last ones
 	r.more = len(names) > each
 	r.paths = nil
@@ -163,7 +162,6 @@ func (r *removal) expand(ctx context.Context, at int) error {
 	if err != nil {
 		return err
 	}
-	sortNames(names)
 	limit := r.s.cfg.MaxBatch
 	r.more = r.more || len(names) > limit
 	below := childPaths(r.paths[at], names[:min(len(names), limit)])

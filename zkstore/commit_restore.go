@@ -17,15 +17,14 @@ func (c *commit) restoreState(ctx context.Context, w planner.RestoreState) (plan
 	path, data := statePath(w.ID), encodeState(w.State)
 	begun := false
 	for tries := 0; tries <= maxAttempts; tries++ {
-		nodes, refused, err := c.nodes(ctx, []string{topicPath(w.ID.Topic), partitionsPath(w.ID.Topic), partitionPath(w.ID), path})
+		nodes, err := c.reads.nodes(ctx, []string{topicPath(w.ID.Topic), partitionsPath(w.ID.Topic), partitionPath(w.ID), path})
 		if err != nil {
 			return planner.Result{}, fmt.Errorf("reading %s: %w", path, err)
 		}
-		exists := func(i int) bool { return nodes[i].exists || refused[i] != nil } // a znode that may not be read exists
-		if !exists(0) {
+		if !nodes[0].exists {
 			return failed(path, errNoTopic), nil
 		}
-		found := stateRead(w.ID, nodes[3], refused[3], &stateCache{})
+		found := stateRead(w.ID, nodes[3], &stateCache{})
 		ours := begun && found.Exists && found.Bad == "" && found.State.SameZnode(w.State)
 		version := int32(found.State.PartitionEpoch)
 		switch {
@@ -36,10 +35,10 @@ func (c *commit) restoreState(ctx context.Context, w planner.RestoreState) (plan
 		}
 		var ops []jute.MultiOp
 		if !found.Exists {
-			if !exists(1) {
+			if !nodes[1].exists {
 				ops = append(ops, c.s.opCreate(partitionsPath(w.ID.Topic), nil, 0))
 			}
-			if !exists(2) {
+			if !nodes[2].exists {
 				ops = append(ops, c.s.opCreate(partitionPath(w.ID), nil, 0))
 			}
 			ops, version = append(ops, c.s.opCreate(path, data, 0)), 0

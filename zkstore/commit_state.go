@@ -110,7 +110,7 @@ func outcomeOfSet(it *stateItem, found planner.StateRead) (r planner.Result, kno
 
 // readBack reads all znodes of a batch, reports the results that are known, and returns the items that have to be sent again.
 func (c *commit) readBack(ctx context.Context, items []*stateItem, outcome func(*stateItem, planner.StateRead) (planner.Result, bool)) ([]*stateItem, error) {
-	found, err := c.readStates(ctx, items)
+	found, err := c.reads.states(ctx, mapped(items, func(it *stateItem) partition.ID { return it.id }))
 	if err != nil {
 		return nil, err
 	}

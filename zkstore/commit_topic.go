@@ -69,14 +69,11 @@ func (c *commit) createTopic(ctx context.Context, w planner.CreateTopic) (planne
 
 // mayReplaceConfig returns errAgain if a configuration may be replaced. An unreadable one is never overwritten, so the write fails.
 func (c *commit) mayReplaceConfig(ctx context.Context, path string) (planner.Result, error) {
-	n, err := c.s.get(ctx, path)
-	if err != nil && classify(err) != classRefused {
+	n, err := orRefused(c.s.get(ctx, path))
+	if err != nil {
 		return planner.Result{}, err
 	}
-	if err == nil {
-		_, err = decodeConfig(n.data)
-	}
-	if err != nil {
+	if _, err := content(n, decodeConfig); err != nil {
 		return failed(path, err), nil
 	}
 	return planner.Result{}, errAgain

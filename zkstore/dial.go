@@ -28,42 +28,36 @@ const watchesWithin = 200 * time.Millisecond
 var errSessionCrossed = errors.New("zkstore: refusing to open a second session on one connection object")
 
 // openSession does all that comes between the TCP connection and the first request. Every connection to ZooKeeper passes through it, the
-// client library's and readConn's. A *tlsConn makes its handshake before the connect request. The login follows the answer, unless the session
-// has expired.
-// The caller uses the connection that is returned. limit bounds all of it: a server that is starting may accept a connection and never answer.
-func openSession(c net.Conn, connect *jute.ConnectRequest, login *Login, limit time.Duration) (_ net.Conn, answer []byte, _ error) {
+// client library's and ownConn's. A *tlsConn makes its handshake before the connect request. The login follows the answer, unless the session
+// has expired. limit bounds all of it: a server that is starting may accept a connection and never answer.
+func openSession(c net.Conn, connect *jute.ConnectRequest, login *Login, limit time.Duration) (r jute.ConnectResponse, err error) {
 	if err := c.SetDeadline(time.Now().Add(limit)); err != nil {
-		return c, nil, err
+		return r, err
 	}
-	_, err := c.Write(jute.AppendFrame(nil, connect))
-	if err == nil {
+	var answer []byte
+	if _, err = c.Write(jute.AppendFrame(nil, connect)); err == nil {
 		answer, err = jute.ReadFrame(c, maxConnectAnswer)
 	}
+	if t, ok := c.(*tlsConn); ok && err != nil {
+		return r, t.explain(err)
+	}
+	if err == nil {
+		err = jute.Unmarshal(answer, &r)
+	}
+	if err == nil && login != nil && r.SessionID != 0 {
+		err = login.login(c)
+	}
 	if err != nil {
-		if t, ok := c.(*tlsConn); ok {
-			err = t.explain(err)
-		}
-		return c, nil, err
+		return r, err
 	}
-	if login != nil {
-		var r jute.ConnectResponse
-		if err := jute.Unmarshal(answer, &r); err != nil {
-			return c, nil, err
-		}
-		if r.SessionID != 0 {
-			if err := login.login(c); err != nil {
-				return c, nil, err
-			}
-		}
-	}
-	return c, answer, c.SetDeadline(time.Time{})
+	return r, c.SetDeadline(time.Time{})
 }
 
 // libraryConn sits between the client library and a TCP connection to do what the library cannot:
 //
 //   - It learns the negotiated timeout and keeps a zk.Conn from crossing into a new session.
 //   - It repairs SetWatches. The library builds SetWatches with the zxid of the newest reply while replies already come in, so that changes
-//     made during the disconnect are silently not reported (measured: thousands of 20,000). The zxid that the library sent when it connected is
+//     made during the disconnect are silently not reported. The zxid that the library sent when it connected is
 //     the right one. Replies are also held back until SetWatches is sent, because the library builds it without a lock against them.
 //   - It sends the multis for which the library has create requests (multi.go).
 //
@@ -145,19 +139,12 @@ func (c *libraryConn) connect(frame []byte) error {
 	if request.SessionID != 0 {
 		c.watches = make(chan struct{})
 	}
-	var answer []byte
-	var err error
-	c.Conn, answer, err = openSession(c.Conn, &request, c.login, c.handshake)
-	var r jute.ConnectResponse
-	if err == nil {
-		err = jute.Unmarshal(answer, &r)
-	}
+	r, err := openSession(c.Conn, &request, c.login, c.handshake)
 	c.answered(err)
 	if err != nil {
 		return err
 	}
-	c.in = bufio.NewReader(c.Conn)
-	c.start = append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...) //nolint:gosec // at most maxConnectAnswer
+	c.in, c.start = bufio.NewReader(c.Conn), jute.AppendFrame(nil, &r)
 	return c.established(r.SessionID, time.Duration(r.Timeout)*time.Millisecond)
 }
 

@@ -19,18 +19,9 @@ func (s *Session) sawZxid(zxid int64) {
 
 // ReadEnsemble returns the client addresses of the ensemble's members, as far as /zookeeper/config has them. members is their number.
 func (s *Session) ReadEnsemble(ctx context.Context) (addrs []string, members int, err error) {
-	text, err := retryCall(ctx, s, "get", pathEnsemble, func(c zkConn) (string, error) {
-		data, _, err := c.Get(pathEnsemble)
-		return string(data), err
-	})
-	if classify(err) == classNoNode {
-		return nil, 0, nil
-	}
-	if err != nil {
-		return nil, 0, err
-	}
-	addrs, members = parseEnsemble(text)
-	return addrs, members, nil
+	n, err := retryCall(ctx, s, "get", pathEnsemble, func(c zkConn) (node, error) { return nodeOf(c.Get(pathEnsemble)) })
+	addrs, members = parseEnsemble(string(n.data))
+	return addrs, members, err
 }
 
 // parseEnsemble parses lines such as server.1=zk1:2888:3888:participant;0.0.0.0:2181. A member whose client port is only in its own configuration file

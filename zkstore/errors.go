@@ -70,6 +70,14 @@ func classify(err error) class {
 	return classUnknown
 }
 
+// unless returns nil for an error of a class.
+func unless(c class, err error) error {
+	if classify(err) == c {
+		return nil
+	}
+	return err
+}
+
 // explained replaces the only code without a name that an operator has to understand.
 func explained(err error) error {
 	if strings.HasSuffix(err.Error(), "unknown error: -124") { // jute.LoginRequired

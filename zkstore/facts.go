@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -32,74 +31,49 @@ type DecidingConfig struct {
 	Bad     string // error if it is unreadable
 }
 
-// ReadFacts needs no claim and sets no watches.
+// ReadFacts needs no claim and sets no watches. After an error, the result has what was read before it, in lists of the wanted lengths.
 func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error) {
 	out := Facts{Topics: make([]DecidingConfig, len(want.Topics)), States: make([]time.Time, len(want.States)), Registered: map[int32]time.Time{}}
 	var err error
 	if out.Defaults, err = s.readDecidingConfig(ctx, pathBrokerDefaults); err != nil {
 		return out, fmt.Errorf("reading %s: %w", pathBrokerDefaults, err)
 	}
-	ids, err := s.children(ctx, pathBrokerIDs)
+	names, err := s.children(ctx, pathBrokerIDs)
 	if err != nil {
 		return out, fmt.Errorf("reading %s: %w", pathBrokerIDs, err)
 	}
-	for _, child := range ids {
-		id, err := strconv.ParseInt(child, 10, 32)
+	for _, name := range names {
+		n, err := orRefused(s.get(ctx, childPath(pathBrokerIDs, name)))
 		if err != nil {
-			continue // readBrokers reports it
+			return out, fmt.Errorf("reading %s/%s: %w", pathBrokerIDs, name, err)
 		}
-		n, err := s.get(ctx, pathBrokerIDs+"/"+child)
-		switch {
-		case classify(err) == classRefused:
-		case err != nil:
-			return out, fmt.Errorf("reading %s/%s: %w", pathBrokerIDs, child, err)
-		case n.exists:
-			out.Registered[int32(id)] = time.UnixMilli(n.stat.Ctime)
+		if id, ok := parseID(name); ok && n.exists && n.refused == nil { // readBrokers reports the others
+			out.Registered[id] = time.UnixMilli(n.stat.Ctime)
 		}
 	}
 	// A quarter of the reads that a load may have in progress, to leave capacity for the controller's own reads.
 	width := max(1, s.cfg.reads()/4)
-	err = parallel(ctx, len(want.Topics), width, func(ctx context.Context, i int) (err error) {
-		out.Topics[i], err = s.readDecidingConfig(ctx, topicConfigPath(want.Topics[i]))
-		return err
-	})
-	if err != nil {
+	if out.Topics, err = collect(ctx, width, mapped(want.Topics, topicConfigPath), s.readDecidingConfig); err != nil {
 		return out, fmt.Errorf("reading topics' configurations: %w", err)
 	}
-	err = parallel(ctx, len(want.States), width, func(ctx context.Context, i int) error {
-		n, err := s.get(ctx, statePath(want.States[i]))
-		if err == nil && n.exists {
-			out.States[i] = time.UnixMilli(n.stat.Mtime)
-		}
-		if classify(err) == classRefused {
-			return nil
-		}
-		return err
-	})
-	if err != nil {
+	if out.States, err = collect(ctx, width, statePaths(want.States), s.readMtime); err != nil {
 		return out, fmt.Errorf("reading partitions' states: %w", err)
 	}
 	return out, nil
 }
 
-func (s *Session) readDecidingConfig(ctx context.Context, path string) (c DecidingConfig, err error) {
+// readMtime returns zero if the znode does not exist or is refused.
+func (s *Session) readMtime(ctx context.Context, path string) (time.Time, error) {
 	n, err := s.get(ctx, path)
-	switch {
-	case classify(err) == classRefused:
-		c.Bad = err.Error()
-		return c, nil
-	case err != nil || !n.exists:
-		return c, err
+	if !n.exists {
+		return time.Time{}, unless(classRefused, err)
 	}
-	var bad error
-	if c.Unclean, err = decodeUnclean(n.data); err != nil {
-		bad = err
-	}
-	if c.MinISR, err = decodeMinISR(n.data); err != nil {
-		bad = errors.Join(bad, err)
-	}
-	if bad != nil {
-		c.Bad = strings.ReplaceAll(bad.Error(), "\n", "; ")
-	}
-	return c, nil
+	return time.UnixMilli(n.stat.Mtime), nil
+}
+
+func (s *Session) readDecidingConfig(ctx context.Context, path string) (DecidingConfig, error) {
+	n, err := orRefused(s.get(ctx, path))
+	unclean, badUnclean := content(n, decodeUnclean)
+	minISR, badMinISR := decodeMinISR(n.data)
+	return DecidingConfig{unclean, minISR, strings.ReplaceAll(errorText(errors.Join(badUnclean, badMinISR)), "\n", "; ")}, err
 }

@@ -29,10 +29,7 @@ const (
 	noWatchPause = 5 * time.Minute
 )
 
-var (
-	errNoAddWatch = errors.New("the server does not support addWatch (ZooKeeper 3.6)")
-	errLags       = errors.New("the server lags behind the claim")
-)
+var errNoAddWatch = errors.New("the server does not support addWatch (ZooKeeper 3.6)")
 
 // ImageStatus is the state of the standby cache.
 type ImageStatus struct {
@@ -224,7 +221,7 @@ func (f *follower) discard(why error) (whole bool) {
 
 // follow maintains an image over one connection until it fails.
 func (f *follower) follow(ctx context.Context) error {
-	c, err := f.s.dialReads(ctx)
+	c, err := f.s.dialOwn(ctx)
 	if err != nil {
 		return err
 	}
@@ -253,7 +250,7 @@ func (f *follower) follow(ctx context.Context) error {
 	if err := f.send(c, request{op: jute.OpGetChildren}, &jute.PathWatchRequest{Path: f.s.abs(pathTopics)}); err != nil {
 		return err
 	}
-	ping := time.NewTicker(c.wait / 3)
+	ping := time.NewTicker(c.timeout / 3)
 	defer ping.Stop()
 	var due time.Time
 	for {
@@ -283,7 +280,7 @@ func (f *follower) follow(ctx context.Context) error {
 
 // sendDue sends the requests that are due. Reads wait until due, unless a claim waits for the image, and each read sets the next due.
 // early: reads are waiting for due.
-func (f *follower) sendDue(c *readConn, due *time.Time) (early bool, err error) {
+func (f *follower) sendDue(c *ownConn, due *time.Time) (early bool, err error) {
 	for {
 		f.mu.Lock()
 		if f.img == nil {
@@ -324,7 +321,7 @@ func (f *follower) sendDue(c *readConn, due *time.Time) (early bool, err error) 
 			wait = paced
 		}
 		*due = now.Add(wait)
-		if err := f.send(c, request{op: jute.OpMultiRead, ids: ids}, f.s.requestFor(jute.OpMultiRead, imagePaths(ids))); err != nil {
+		if err := f.send(c, request{op: jute.OpMultiRead, ids: ids}, f.s.requestFor(jute.OpMultiRead, mapped(ids, imagePath))); err != nil {
 			return false, err
 		}
 	}
@@ -338,14 +335,6 @@ func (s *Session) requestFor(op jute.Op, paths []string) jute.Record {
 	return &reads{chroot: s.cfg.Chroot, paths: paths}
 }
 
-func imagePaths(ids []partition.ID) []string {
-	paths := make([]string, len(ids))
-	for i, id := range ids {
-		paths[i] = imagePath(id)
-	}
-	return paths
-}
-
 func imagePath(id partition.ID) string {
 	if id.Number == topicItself {
 		return topicPath(id.Topic)
@@ -354,28 +343,23 @@ func imagePath(id partition.ID) string {
 }
 
 // send sends a request. Only the goroutine of follow calls it.
-func (f *follower) send(c *readConn, q request, r jute.Record) error {
+func (f *follower) send(c *ownConn, q request, r jute.Record) error {
 	q.xid = c.xid + 1
 	f.mu.Lock()
 	f.inFlight = append(f.inFlight, q)
 	f.mu.Unlock()
 	f.s.cfg.Metrics.ImageRequest(len(q.ids) + len(q.paths))
-	return c.ask(q.op, r)
+	return c.send(q.op, r)
 }
 
 // receive handles the server's frames in their order.
-func (f *follower) receive(c *readConn) error {
+func (f *follower) receive(c *ownConn) error {
 	for {
-		raw, err := c.read()
+		h, d, err := c.receive()
 		if err != nil {
 			return err
 		}
-		d := jute.NewDecoder(raw)
-		var h jute.ReplyHeader
-		if h.Decode(d); d.Err() != nil {
-			return d.Err()
-		}
-		f.s.cfg.Metrics.ImageReceived(len(raw), h.Xid == jute.XidNotification)
+		f.s.cfg.Metrics.ImageReceived(len(c.frame), h.Xid == jute.XidNotification)
 		f.mu.Lock()
 		err = f.handle(h, d)
 		f.mu.Unlock()
@@ -442,7 +426,7 @@ func (f *follower) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 		}
 		f.img.list(r.Strings)
 	case q.op == jute.OpMultiRead:
-		if err := readAnswers(d, imagePaths(q.ids), func(i int, n node, err error) { f.img.merge(q.ids[i], n, err) }); err != nil {
+		if err := readAnswers(d, mapped(q.ids, imagePath), func(i int, n node) { f.img.merge(q.ids[i], n) }); err != nil {
 			return err
 		}
 	case q.op == jute.OpSync && f.verification != nil:
@@ -459,14 +443,14 @@ func (f *follower) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 func (f *follower) synced(zxid int64) {
 	p := f.verification
 	p.tries++
-	switch {
-	case zxid >= p.zxid:
+	switch err := checkLag(zxid, p.zxid); {
+	case err == nil:
 		p.synced = true
 		f.img.setGoal()
 	case p.tries < syncTries:
 		p.sync = true
 	default:
-		p.done <- fmt.Errorf("%w: server zxid 0x%x, claim zxid 0x%x", errLags, zxid, p.zxid)
+		p.done <- err
 		f.verification = nil
 	}
 }

@@ -171,10 +171,10 @@ func (o *reporter) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 		return nil
 	case q.op == jute.OpMultiRead:
 		var holder *Registration
-		return readAnswers(d, q.paths, func(i int, n node, err error) {
+		return readAnswers(d, q.paths, func(i int, n node) {
 			switch path := q.paths[i]; path {
 			case pathController:
-				if holder = nil; n.exists {
+				if holder = nil; n.exists && n.refused == nil {
 					holder = o.controller(n)
 				}
 			case pathControllerEpoch:
@@ -183,7 +183,7 @@ func (o *reporter) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 					o.report(observed.Change{Claimed: o.claim})
 				}
 			default:
-				o.read(path, n, err)
+				o.read(path, n)
 			}
 		})
 	}
@@ -211,10 +211,10 @@ func (o *reporter) controller(n node) *Registration {
 }
 
 // read handles a registration, the report of a failed log directory, or a configuration.
-func (o *reporter) read(path string, n node, err error) {
+func (o *reporter) read(path string, n node) {
 	switch name := lastElement(path); parentOf(path) {
 	case pathBrokerIDs:
-		if id, ok := parseID(name); ok && n.exists && o.brokers[id] != n.stat.Czxid {
+		if id, ok := parseID(name); ok && n.exists && n.refused == nil && o.brokers[id] != n.stat.Czxid {
 			o.brokers[id] = n.stat.Czxid
 			o.report(observed.Change{Registered: &observed.Registration{Broker: id, Zxid: n.stat.Czxid}})
 			if o.reporting {
@@ -228,14 +228,11 @@ func (o *reporter) read(path string, n node, err error) {
 		}
 		o.report(observed.Change{FailedDir: &broker})
 	default:
-		c := &observed.Config{Zxid: n.stat.Mzxid}
+		unclean, err := content(n, decodeUnclean)
+		c := &observed.Config{Zxid: n.stat.Mzxid, Unclean: unclean, Unknown: err != nil}
 		if path != pathBrokerDefaults {
 			c.Topic = name
 		}
-		if n.exists {
-			c.Unclean, err = decodeUnclean(n.data)
-		}
-		c.Unknown = err != nil
 		o.report(observed.Change{Config: c})
 	}
 }

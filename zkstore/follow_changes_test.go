@@ -44,7 +44,7 @@ func (r *reported) answer(number int32, created int64, data string) {
 	id := partition.ID{Topic: "t", Number: number}
 	r.mark(id)
 	r.take()
-	r.merge(id, r.znode(created, data), nil)
+	r.merge(id, r.znode(created, data))
 }
 
 func (r *reported) controllerIs(data string) {
@@ -109,10 +109,10 @@ func TestDeletionsAreNoDecisions(t *testing.T) {
 func TestStatesFromBeforeARestartAreReported(t *testing.T) {
 	r := newReported()
 	r.expect(t, begins)
-	member := r.state(partition.ID{Topic: "t"}).state.ISR[0]
+	member := r.topics["t"].states[0].state.ISR[0]
 	path := fmt.Sprint("/brokers/ids/", member)
 	r.reporter.event(jute.EventDeleted, path)
-	r.reporter.read(path, r.znode(r.zxid+1, "{}"), nil)
+	r.reporter.read(path, r.znode(r.zxid+1, "{}"))
 	r.reporter.review(r.image)
 	r.expect(t, "unregistered registered")
 	r.reporter.reviews[member] = time.Now().Add(-reviewAfter)
@@ -124,7 +124,7 @@ func TestStatesFromBeforeARestartAreReported(t *testing.T) {
 func TestTooManyChangesEndTheWatch(t *testing.T) {
 	r := newReported()
 	for range maxChanges + 10 {
-		r.reporter.read("/log_dir_event_notification/log_dir_event_1", node{}, nil)
+		r.reporter.read("/log_dir_event_notification/log_dir_event_1", node{})
 		r.reporter.begin(r.image)
 	}
 	if all := r.queue.take(); len(all) != maxChanges+1 || all[maxChanges].Ended == "" {

@@ -1,6 +1,7 @@
 package zkstore
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -34,13 +35,10 @@ type marks struct {
 	goal   int // the image is verified when read has reached it
 }
 
-func (m *marks) waits() int { return len(m.queue) }
-
 // topicItself is the partition number that stands for the topic's znode.
 const topicItself = -1
 
 type topicImage struct {
-	node   node // without the content
 	read   planner.TopicRead
 	states []stateImage // of read.Partitions, one by one
 }
@@ -78,8 +76,9 @@ func (m *image) event(path string) {
 	}
 	rest, ok = strings.CutPrefix(rest, "partitions/")
 	number, ok2 := strings.CutSuffix(rest, "/state")
-	if n, ok3 := parseID(number); ok && ok2 && ok3 && m.state(partition.ID{Topic: name, Number: n}) != nil {
-		m.mark(partition.ID{Topic: m.topics[name].read.Name, Number: n})
+	n, ok3 := parseID(number)
+	if t := m.topics[name]; ok && ok2 && ok3 && t != nil && t.index(n) >= 0 {
+		m.mark(partition.ID{Topic: t.read.Name, Number: n}) // name would keep the whole path in memory
 	}
 }
 
@@ -104,10 +103,10 @@ func (m *image) mark(id partition.ID) {
 // size.
 func (m *image) take() (ids []partition.ID, full bool) {
 	from, limit := &m.states, readsOfBatch
-	if m.names.waits() > 0 {
+	if len(m.names.queue) > 0 {
 		from, limit = &m.names, topicsOfBatch
 	}
-	n := min(from.waits(), limit)
+	n := min(len(from.queue), limit)
 	ids, from.queue = from.queue[:n:n], from.queue[n:]
 	if len(from.queue) == 0 {
 		from.queue = nil
@@ -124,21 +123,21 @@ func (m *image) upToDate() bool {
 }
 
 // merge stores the answer for an id that take has returned.
-func (m *image) merge(id partition.ID, n node, err error) {
+func (m *image) merge(id partition.ID, n node) {
 	of := m.marksOf(id)
 	towards := of.read < of.goal
 	of.read++
 	delete(m.refused, id)
-	if err != nil {
+	if n.refused != nil {
 		m.refused[id] = true
 	}
 	if id.Number == topicItself {
-		m.topic(id.Topic, n, err)
+		m.mergeTopic(id.Topic, n)
 		if towards {
 			m.states.goal = m.states.marked // its states have to be verified, too
 		}
-	} else if t, i := m.find(id); t != nil && (err != nil || !n.exists || n.stat.Mzxid >= t.states[i].mzxid) {
-		r := stateRead(id, n, err, &m.cache)
+	} else if t, i := m.find(id); t != nil && !older(n.stat.Mzxid, t.states[i].mzxid) {
+		r := stateRead(id, n, &m.cache)
 		next := stateImage{state: r.State, mzxid: n.stat.Mzxid, time: n.stat.Mtime, bad: r.Bad}
 		m.reporter.written(id, &t.read.Partitions[i].Assignment, &t.states[i], &next, n.stat.Czxid)
 		t.states[i] = next
@@ -146,27 +145,25 @@ func (m *image) merge(id partition.ID, n node, err error) {
 	m.complete = m.complete || m.upToDate()
 }
 
-func (m *image) topic(name string, n node, err error) {
+// mergeTopic replaces a topic. It keeps the states of the partitions that the topic had, unless it was recreated, and marks the others.
+func (m *image) mergeTopic(name string, n node) {
 	old := m.topics[name]
-	if old != nil && err == nil && n.exists && n.stat.Mzxid < old.node.stat.Mzxid {
+	if old != nil && older(n.stat.Mzxid, old.read.Zxid) {
 		return
 	}
 	if old != nil {
 		m.partitions -= len(old.states)
 		delete(m.topics, name)
 	}
-	if err == nil && !n.exists {
+	if !n.exists {
 		return
 	}
-	t := &topicImage{}
-	t.read, t.node = topicRead(name, n, err)
-	t.node.data = nil
-	t.node.stat.NumChildren = -1 // unknown: the watch does not report new children
+	t := &topicImage{read: topicRead(name, n).TopicRead}
 	t.states = make([]stateImage, len(t.read.Partitions))
 	m.topics[name] = t
 	m.partitions += len(t.states)
 	var had []planner.PartitionRead
-	if old != nil && old.node.stat.Czxid == t.node.stat.Czxid {
+	if old != nil && old.read.Created == t.read.Created {
 		had = old.read.Partitions
 	}
 	at := 0
@@ -181,14 +178,6 @@ func (m *image) topic(name string, n node, err error) {
 		}
 		m.mark(partition.ID{Topic: name, Number: p.Number})
 	}
-}
-
-// state returns the entry of a partition's state, or nil if the topic does not have the partition.
-func (m *image) state(id partition.ID) *stateImage {
-	if t, i := m.find(id); t != nil {
-		return &t.states[i]
-	}
-	return nil
 }
 
 // find returns a partition's topic and its index there, or nil if the topic does not have the partition.
@@ -223,17 +212,10 @@ func (m *image) goalReached() bool {
 }
 
 // reads returns the topics as if they were read now.
-func (m *image) reads() ([]planner.TopicRead, []node) {
-	names := make([]string, 0, len(m.topics))
-	for name := range m.topics {
-		names = append(names, name)
-	}
+func (m *image) reads() []planner.TopicRead {
+	names := slices.Collect(maps.Keys(m.topics))
 	sortNames(names)
-	reads, nodes := make([]planner.TopicRead, len(names)), make([]node, len(names))
-	for i, name := range names {
-		reads[i], nodes[i] = m.topics[name].read, m.topics[name].node
-	}
-	return reads, nodes
+	return mapped(names, func(name string) planner.TopicRead { return m.topics[name].read })
 }
 
 // readStates returns states as if they were read at a time, in the order of ids.

@@ -377,7 +377,7 @@ func (m *model) answer() {
 	m.asked = m.asked[1:]
 	for _, id := range ids {
 		n := m.nodes[imagePath(id)]
-		m.back = append(m.back, func(img *image) { img.merge(id, n, nil) })
+		m.back = append(m.back, func(img *image) { img.merge(id, n) })
 	}
 }
 
@@ -448,7 +448,7 @@ func TestImageIsExact(t *testing.T) {
 
 func (m *model) compare(t *testing.T, img *image, seed uint64) {
 	t.Helper()
-	reads, _ := img.reads()
+	reads := img.reads()
 	topics := 0
 	for p, n := range m.nodes {
 		if name := strings.TrimPrefix(p, pathTopics+"/"); !strings.Contains(name, "/") {
@@ -483,7 +483,7 @@ func TestRefusedZnodesAreReadForAProof(t *testing.T) {
 	img := newImage()
 	img.list([]string{"a"})
 	ids, _ := img.take()
-	img.merge(ids[0], node{}, zk.ErrNoAuth)
+	img.merge(ids[0], node{exists: true, refused: zk.ErrNoAuth})
 	if !img.complete || img.topics["a"].read.Bad == "" {
 		t.Fatalf("%+v", img.topics["a"])
 	}
@@ -491,12 +491,12 @@ func TestRefusedZnodesAreReadForAProof(t *testing.T) {
 		t.Fatal("nobody looked")
 	}
 	ids, _ = img.take()
-	img.merge(ids[0], node{exists: true, data: []byte(topicText("1")), stat: zk.Stat{Czxid: 1, Mzxid: 1}}, nil)
+	img.merge(ids[0], node{exists: true, data: []byte(topicText("1")), stat: zk.Stat{Czxid: 1, Mzxid: 1}})
 	if img.goalReached() {
 		t.Fatal("the topic's state was not read")
 	}
 	ids, _ = img.take()
-	if img.merge(ids[0], node{}, nil); !img.goalReached() || img.partitions != 1 {
+	if img.merge(ids[0], node{}); !img.goalReached() || img.partitions != 1 {
 		t.Errorf("%+v", img)
 	}
 }

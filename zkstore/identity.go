@@ -34,7 +34,7 @@ type batonID struct {
 	proven  bool // a Baton has checked that it does not belong to a broker
 }
 
-// knownIDs are the children of /baton/ids that this session has reviewed.
+// reviewedIDs are the children of /baton/ids that this session has reviewed.
 type reviewedIDs struct {
 	mu     sync.Mutex
 	batons map[int32]bool
@@ -68,11 +68,7 @@ func (s *Session) reviewIDs(ctx context.Context, self *Member) error {
 	if err != nil {
 		return err
 	}
-	known := self == nil
-	for _, e := range entries {
-		known = known || e.id == self.ID
-	}
-	if !known {
+	if self != nil && !slices.ContainsFunc(entries, func(e batonID) bool { return e.id == self.ID }) {
 		entries = append(entries, batonID{id: self.ID, version: -1})
 	}
 	brokers, err := s.findBrokers(ctx, entries)
@@ -88,9 +84,7 @@ func (s *Session) reviewIDs(ctx context.Context, self *Member) error {
 			err = s.remove(ctx, path)
 		case isBroker:
 		case e.version < 0:
-			if err = s.createAbs(ctx, s.abs(path), encodeID(self.BatonInfo)); classify(err) == classNodeExists {
-				err = nil
-			}
+			err = unless(classNodeExists, s.createAbs(ctx, s.abs(path), encodeID(self.BatonInfo)))
 		case !e.proven:
 			err = s.markID(ctx, e)
 		}
@@ -105,34 +99,19 @@ func (s *Session) reviewIDs(ctx context.Context, self *Member) error {
 	return nil
 }
 
-func (s *Session) readIDs(ctx context.Context) ([]batonID, error) {
-	names, err := s.children(ctx, pathBatonIDs)
+// readIDs reads the entries of /baton/ids whose names are ids. readBatons reports the others.
+func (s *Session) readIDs(ctx context.Context) (entries []batonID, err error) {
+	ids, err := s.ReadBatons(ctx)
 	if err != nil {
 		return nil, err
 	}
-	sortNames(names)
-	found := make([]*batonID, len(names))
-	err = parallel(ctx, len(names), s.cfg.reads(), func(ctx context.Context, i int) error {
-		id, ok := parseID(names[i])
-		if !ok {
-			return nil // readBatons reports it
-		}
-		n, err := s.get(ctx, childPath(pathBatonIDs, names[i]))
-		if err == nil && n.exists {
-			found[i] = &batonID{id: id, version: n.stat.Version, czxid: n.stat.Czxid, proven: isProven(n.data)}
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	var out []batonID
-	for _, e := range found {
-		if e != nil {
-			out = append(out, *e)
+	nodes, err := collect(ctx, s.cfg.reads(), ids, func(ctx context.Context, id int32) (node, error) { return s.get(ctx, idPath(pathBatonIDs, id)) })
+	for i, n := range nodes {
+		if n.exists {
+			entries = append(entries, batonID{id: ids[i], version: n.stat.Version, czxid: n.stat.Czxid, proven: isProven(n.data)})
 		}
 	}
-	return out, nil
+	return entries, err
 }
 
 // markID marks an entry as checked and keeps its content.
@@ -155,28 +134,26 @@ func (s *Session) markID(ctx context.Context, e batonID) error {
 // findBrokers returns the ids that belong to brokers, each with the reason.
 func (s *Session) findBrokers(ctx context.Context, entries []batonID) (map[int32]string, error) {
 	out := map[int32]string{}
-	var doubtful []batonID
+	var unchecked []batonID
 	for _, e := range entries {
-		n, err := s.get(ctx, idPath(pathBrokerIDs, e.id))
-		if err != nil && classify(err) != classRefused {
+		switch n, err := orRefused(s.get(ctx, idPath(pathBrokerIDs, e.id))); {
+		case err != nil:
 			return nil, err
-		}
-		switch {
-		case err != nil || n.exists && !isBatonRegistration(n.data):
+		case n.exists && !isBatonRegistration(n.data):
 			out[e.id] = "a broker is registered with it"
 		case !e.proven:
-			doubtful = append(doubtful, e)
+			unchecked = append(unchecked, e)
 		}
 	}
-	if len(doubtful) == 0 {
+	if len(unchecked) == 0 {
 		return out, nil
 	}
-	topics, err := s.topicsWithReplicas(ctx, doubtful)
+	topics, err := s.topicsWithReplicas(ctx, unchecked)
 	if err != nil {
 		return nil, err
 	}
-	for _, e := range doubtful {
-		why, err := s.whyBroker(ctx, e, topics[e.id])
+	for _, e := range unchecked {
+		why, err := s.whyBroker(ctx, e, topics)
 		if err != nil {
 			return nil, err
 		}
@@ -187,75 +164,52 @@ func (s *Session) findBrokers(ctx context.Context, entries []batonID) (map[int32
 	return out, nil
 }
 
-// topicsWithReplicas returns the topics that have replicas on the ids.
-func (s *Session) topicsWithReplicas(ctx context.Context, ids []batonID) (map[int32][]planner.TopicRead, error) {
+// topicsWithReplicas returns the topics that have replicas on one of the ids.
+func (s *Session) topicsWithReplicas(ctx context.Context, ids []batonID) ([]*planner.TopicRead, error) {
 	names, err := s.children(ctx, pathTopics)
 	if err != nil {
 		return nil, err
 	}
-	sortNames(names)
-	paths := make([]string, len(names))
-	for i, name := range names {
-		paths[i] = topicPath(name)
-	}
-	var mu sync.Mutex
-	found := make([]map[int32]planner.TopicRead, len(names))
-	err = s.getMany(ctx, paths, topicsOfBatch, func(i int, n node, err error) {
-		t, _ := topicRead(names[i], n, err)
-		on := map[int32]planner.TopicRead{}
-		for _, e := range ids {
-			if slices.ContainsFunc(t.Partitions, func(p planner.PartitionRead) bool { return slices.Contains(p.Assignment.Replicas, e.id) }) {
-				on[e.id] = t
-			}
+	topics := make([]*planner.TopicRead, len(names))
+	err = s.getMany(ctx, mapped(names, topicPath), topicsOfBatch, func(i int, n node) {
+		t := topicRead(names[i], n).TopicRead
+		if topics[i] = nil; slices.ContainsFunc(ids, func(e batonID) bool { return len(replicasOn(&t, e.id)) > 0 }) {
+			topics[i] = &t
 		}
-		mu.Lock()
-		defer mu.Unlock()
-		found[i] = on
 	})
-	if err != nil {
-		return nil, err
-	}
-	out := map[int32][]planner.TopicRead{}
-	for _, on := range found {
-		for id, t := range on {
-			out[id] = append(out[id], t)
-		}
-	}
-	return out, nil
+	return slices.DeleteFunc(topics, func(t *planner.TopicRead) bool { return t == nil }), err
 }
 
-// whyBroker returns why an id must belong to a broker, given the topics with replicas on it, or an empty string.
-func (s *Session) whyBroker(ctx context.Context, e batonID, topics []planner.TopicRead) (string, error) {
-	var older []string
-	var states []string
+func replicasOn(t *planner.TopicRead, broker int32) (ids []partition.ID) {
+	for _, p := range t.Partitions {
+		if slices.Contains(p.Assignment.Replicas, broker) {
+			ids = append(ids, partition.ID{Topic: t.Name, Number: p.Number})
+		}
+	}
+	return ids
+}
+
+// whyBroker returns why an id must belong to a broker, or an empty string. topics include all that have replicas on it.
+func (s *Session) whyBroker(ctx context.Context, e batonID, topics []*planner.TopicRead) (string, error) {
+	var earlier []string
 	var ids []partition.ID
 	for _, t := range topics {
-		if e.version < 0 || t.Created < e.czxid {
-			older = append(older, t.Name)
-			continue
+		replicas := replicasOn(t, e.id)
+		if len(replicas) > 0 && (e.version < 0 || t.Created < e.czxid) {
+			earlier = append(earlier, t.Name)
 		}
-		for _, p := range t.Partitions {
-			if slices.Contains(p.Assignment.Replicas, e.id) {
-				id := partition.ID{Topic: t.Name, Number: p.Number}
-				ids, states = append(ids, id), append(states, statePath(id))
-			}
+		ids = append(ids, replicas...)
+	}
+	if len(earlier) > 0 {
+		return fmt.Sprintf("it was never a Baton's when %s got replicas on it", describeTopics(earlier)), nil
+	}
+	states, err := s.unclaimed().ReadStates(ctx, ids)
+	for _, r := range states {
+		if r.State.ISR.Has(e.id) { // the leader is in it, too
+			return fmt.Sprintf("it has an in-sync replica of %v", r.ID), nil
 		}
 	}
-	if len(older) > 0 {
-		return fmt.Sprintf("it was never a Baton's when %s got replicas on it", describeTopics(older)), nil
-	}
-	var mu sync.Mutex
-	var cache stateCache
-	synced := ""
-	err := s.getMany(ctx, states, readsOfBatch, func(i int, n node, err error) {
-		mu.Lock()
-		defer mu.Unlock()
-		r := stateRead(ids[i], n, err, &cache)
-		if r.Bad == "" && r.Exists && (r.State.Leader == e.id || r.State.ISR.Has(e.id)) {
-			synced = fmt.Sprintf("it has an in-sync replica of %v", ids[i])
-		}
-	})
-	return synced, err
+	return "", err
 }
 
 // describeTopics names the first topics of a list.

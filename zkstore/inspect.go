@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"baton/cluster"
-	"baton/epoch"
 	"baton/internal/plaintext"
 	"baton/planner"
 )
@@ -18,9 +17,7 @@ const pathClusterID = "/cluster/id"
 
 // ReadBrokers reads all registrations. It returns the unreadable ones separately.
 func (s *Session) ReadBrokers(ctx context.Context) ([]cluster.Broker, []planner.Bad, error) {
-	st := s.Store(epoch.Fence{})
-	defer st.unsubscribe()
-	b, _, err := st.readBrokers(ctx)
+	b, _, err := s.unclaimed().readBrokers(ctx)
 	return b.Brokers, b.Bad, err
 }
 
@@ -30,9 +27,7 @@ func (s *Session) ReadTopics(ctx context.Context) ([]planner.TopicRead, []planne
 	if err != nil {
 		return nil, nil, err
 	}
-	st := s.Store(epoch.Fence{})
-	defer st.unsubscribe()
-	t, err := st.readTopics(ctx, names)
+	t, err := s.unclaimed().readTopics(ctx, names)
 	return t.Topics, t.States, err
 }
 
@@ -42,21 +37,13 @@ func (s *Session) ReadBatons(ctx context.Context) ([]int32, error) {
 	if err != nil {
 		return nil, err
 	}
-	sortNames(names)
-	ids := make([]int32, 0, len(names))
-	for _, name := range names {
-		if id, ok := parseID(name); ok {
-			ids = append(ids, id)
-		}
-	}
+	ids, _ := parseBatonIDs(names)
 	return ids, nil
 }
 
 // ReadDeletions reads which topics are marked for deletion.
 func (s *Session) ReadDeletions(ctx context.Context) ([]string, error) {
-	names, err := s.children(ctx, pathDeleteTopics)
-	sortNames(names)
-	return names, err
+	return s.children(ctx, pathDeleteTopics)
 }
 
 // ReadClusterID returns the id in /cluster/id, empty if no broker has ever started.

@@ -21,7 +21,6 @@ func (r *runner) isrChanges(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	sortNames(names)
 	seen := map[string]string{} // errors of the notifications that were read; empty: delivered
 	bad := 0
 	names = slices.DeleteFunc(names, func(name string) bool {

@@ -77,12 +77,7 @@ func (s *Session) eachConfig(ctx context.Context, dirs []string, take func(path 
 		if err != nil {
 			return fmt.Errorf("reading %s: %w", dir, err)
 		}
-		sortNames(names)
-		nodes := make([]node, len(names))
-		err = parallel(ctx, len(names), s.cfg.reads(), func(ctx context.Context, i int) (err error) {
-			nodes[i], err = s.get(ctx, childPath(dir, names[i]))
-			return err
-		})
+		nodes, err := collect(ctx, s.cfg.reads(), childPaths(dir, names), s.get)
 		if err != nil {
 			return fmt.Errorf("reading %s: %w", dir, err)
 		}

@@ -96,7 +96,7 @@ func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
 // loadTopics returns the topics and states of the standby cache if it can be verified, and reads them otherwise.
 func (st *Store) loadTopics(ctx context.Context) (planner.TopicsChanged, error) {
 	// This sets the watch before the cache is verified, so later changes are reported.
-	names, err := st.s.childrenW(ctx, pathTopics)
+	names, err := st.s.listW(ctx, pathTopics)
 	if err != nil {
 		return planner.TopicsChanged{}, err
 	}
@@ -112,43 +112,35 @@ func (st *Store) loadTopics(ctx context.Context) (planner.TopicsChanged, error) 
 	st.mu.Lock()
 	st.markLists(pathTopics) // topics may have been created or deleted since the verification
 	st.mu.Unlock()
-	reads, nodes := img.reads()
-	return st.compare(reads, nodes, func(ids []partition.ID) ([]planner.StateRead, error) { return img.readStates(ids, time.Now()), nil })
+	// The cache does not know which topics have children: its watch does not report them.
+	topics := mapped(img.reads(), func(t planner.TopicRead) foundTopic { return foundTopic{TopicRead: t, exists: true} })
+	return st.compare(ctx, topics, func(_ context.Context, ids []partition.ID) ([]planner.StateRead, error) {
+		return img.readStates(ids, time.Now()), nil
+	})
 }
 
 // topicsAtOnce is readTopics for many topics. It uses multiRead and sets no watches.
 func (st *Store) topicsAtOnce(ctx context.Context, names []string) (planner.TopicsChanged, error) {
 	sortNames(names)
-	reads := make([]planner.TopicRead, len(names))
-	nodes := make([]node, len(names))
-	paths := make([]string, len(names))
-	for i, name := range names {
-		paths[i] = topicPath(name)
-	}
-	err := st.s.getMany(ctx, paths, topicsOfBatch, func(i int, n node, err error) {
-		reads[i], nodes[i] = topicRead(names[i], n, err)
-		nodes[i].data = nil // take must not keep it
-	})
-	if err != nil {
+	topics := make([]foundTopic, len(names))
+	if err := st.s.getMany(ctx, mapped(names, topicPath), topicsOfBatch, func(i int, n node) { topics[i] = topicRead(names[i], n) }); err != nil {
 		return planner.TopicsChanged{}, fmt.Errorf("reading topics: %w", err)
 	}
-	return st.compare(reads, nodes, func(ids []partition.ID) ([]planner.StateRead, error) { return st.ReadStates(ctx, ids) })
+	return st.compare(ctx, topics, st.ReadStates)
 }
 
 // readTopics reads and watches topics. It returns those that have changed since they were delivered, with the states of their new
 // partitions.
 func (st *Store) readTopics(ctx context.Context, names []string) (planner.TopicsChanged, error) {
 	sortNames(names)
-	reads := make([]planner.TopicRead, len(names))
-	nodes := make([]node, len(names))
-	err := parallel(ctx, len(names), st.s.cfg.reads(), func(ctx context.Context, i int) (err error) {
-		reads[i], nodes[i], err = st.readTopic(ctx, names[i])
-		return err
+	topics, err := collect(ctx, st.s.cfg.reads(), names, func(ctx context.Context, name string) (foundTopic, error) {
+		n, err := orRefused(st.s.getExistingW(ctx, topicPath(name)))
+		return topicRead(name, n), err
 	})
 	if err != nil {
 		return planner.TopicsChanged{}, err
 	}
-	return st.compare(reads, nodes, func(ids []partition.ID) ([]planner.StateRead, error) { return st.ReadStates(ctx, ids) })
+	return st.compare(ctx, topics, st.ReadStates)
 }
 
 // compare returns what has to be delivered of the topics that were read, and records it as delivered. states reads partition states.
@@ -158,69 +150,62 @@ func (st *Store) readTopics(ctx context.Context, names []string) (planner.Topics
 //   - A version that is older than the delivered one comes from a server that lags. It is neither delivered nor recorded.
 //   - The state of a partition is read when the partition is first delivered, and never again: later, only Commit's results and ISR
 //     notifications tell the planner of it. A recreated topic has only new partitions.
-//   - While a topic's znode is unreadable, its partitions stay delivered: the planner keeps the last valid assignment.
+//   - While a topic's znode is unreadable, its partitions stay delivered: the planner keeps the last valid assignment. That is so
+//     even if the topic was recreated meanwhile.
 //   - The deletion of a topic is delivered once, and only if the topic was. Its configuration is not followed any more.
 //   - After an error nothing is recorded, so the next read delivers the same.
-func (st *Store) compare(reads []planner.TopicRead, nodes []node, states func([]partition.ID) ([]planner.StateRead, error)) (out planner.TopicsChanged, err error) {
+func (st *Store) compare(ctx context.Context, topics []foundTopic, states func(context.Context, []partition.ID) ([]planner.StateRead, error)) (out planner.TopicsChanged, err error) {
 	partitions := 0
-	for _, t := range reads {
+	for _, t := range topics {
 		partitions += len(t.Partitions)
 	}
 	ids := make([]partition.ID, 0, partitions)
-	for i, t := range reads {
-		n, old := nodes[i], st.delivered.topics[t.Name]
-		switch {
-		case !n.exists && old == nil:
-			continue
-		case !n.exists:
+	for _, t := range topics {
+		last := st.delivered.topics[t.Name]
+		if !t.exists && last != nil {
 			out.Gone = append(out.Gone, t.Name)
-			continue
-		case older(n, old):
-			continue
-		case old != nil && old.stamp == stampOf(n):
-			continue
-		case old != nil && old.czxid != 0 && old.czxid != n.stat.Czxid && t.Bad == "":
-			old = nil // deleted and created again, which the planner sees by Created
 		}
-		out.Topics = append(out.Topics, t)
-		if n.stat.NumChildren == 0 { // a new topic, without states yet; -1 in a standby cache
+		if !t.exists || last != nil && (last.stamp == stamp{t.Created, t.Zxid} || older(t.Zxid, last.mzxid)) {
 			continue
 		}
+		out.Topics = append(out.Topics, t.TopicRead)
+		isNew := last == nil || last.czxid != 0 && last.czxid != t.Created // the planner sees a recreated topic by Created, too
 		for _, p := range t.Partitions {
-			if old == nil || !old.numbers.has(p.Number) {
+			if !t.childless && (isNew || !last.partitions.has(p.Number)) {
 				ids = append(ids, partition.ID{Topic: t.Name, Number: p.Number})
 			}
 		}
 	}
-	found, err := states(ids)
+	found, err := states(ctx, ids)
 	if err != nil {
 		return out, err
 	}
 	out.States = slices.DeleteFunc(found, func(s planner.StateRead) bool { return !s.Exists })
-	// This comes last: if the states cannot be read, nothing is delivered.
-	for i, t := range reads {
-		if !nodes[i].exists {
+	for _, t := range topics {
+		if !t.exists {
 			delete(st.delivered.topics, t.Name)
 			delete(st.delivered.configs, t.Name)
-			continue
 		}
-		k := st.delivered.topics[t.Name]
-		if older(nodes[i], k) {
-			continue
-		}
-		if k == nil || (k.czxid != nodes[i].stat.Czxid && t.Bad == "") {
-			k = &deliveredTopic{}
-			st.delivered.topics[t.Name] = k
-		}
-		k.stamp = stampOf(nodes[i])
-		for _, p := range t.Partitions {
-			k.numbers.add(p.Number)
-		}
+	}
+	for _, t := range out.Topics {
+		st.delivered.recordTopic(t)
 	}
 	return out, nil
 }
 
-// older reports that a read came from a server that is behind what was delivered.
-func older(n node, last *deliveredTopic) bool {
-	return last != nil && n.stat.Mzxid != 0 && n.stat.Mzxid < last.mzxid
+// recordTopic records a delivery. The partitions of a recreated topic start anew.
+func (d *delivered) recordTopic(t planner.TopicRead) {
+	last := d.topics[t.Name]
+	if last == nil || last.czxid != t.Created && t.Bad == "" {
+		last = &deliveredTopic{}
+		d.topics[t.Name] = last
+	}
+	last.stamp = stamp{t.Created, t.Zxid}
+	for _, p := range t.Partitions {
+		last.partitions.add(p.Number)
+	}
 }
+
+// older reports that a read with this mzxid came from a server that is behind an earlier read. A znode that is missing or refused has mzxid 0,
+// and is never older.
+func older(mzxid, earlier int64) bool { return mzxid != 0 && mzxid < earlier }

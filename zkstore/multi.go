@@ -12,8 +12,8 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
-// conn is the client library's connection with a Multi of its own. The library's Multi encodes requests and decodes answers by reflection. With
-// it the loss of a broker with 60,000 partitions took the controller 0.44 s of processor time instead of 0.34 s.
+// conn is the client library's connection with a Multi of its own. The library's Multi encodes requests and decodes answers by reflection,
+// which would be a large part of the processor time that a failover takes.
 type conn struct {
 	*zk.Conn
 	multis *multis

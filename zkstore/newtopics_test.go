@@ -1,18 +1,19 @@
 package zkstore
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"
 	"baton/zkserver"
+
+	"github.com/go-zookeeper/zk"
 )
 
 // Many new topics are read by multiRead, and their later changes are reported.
@@ -70,18 +71,16 @@ func waitUntil(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-// No states are read for a topic without children. The standby cache does not know the number of children.
+// No states are read for a topic without children.
 func TestNewTopicsHaveNoStates(t *testing.T) {
 	_, st := newTree(t, Config{})
-	var reads []planner.TopicRead
-	var nodes []node
-	for i, children := range []int32{0, 1, 0, -1} {
+	var topics []foundTopic
+	for i, children := range []int32{0, 1, 0, 2} {
 		n := node{exists: true, stat: zk.Stat{Czxid: 5, Mzxid: 5, NumChildren: children}, data: []byte(topicText("1,2", "2,1"))}
-		r, kept := topicRead(fmt.Sprint("t", i), n, nil)
-		reads, nodes = append(reads, r), append(nodes, kept)
+		topics = append(topics, topicRead(fmt.Sprint("t", i), n))
 	}
 	var asked []partition.ID
-	out, err := st.compare(reads, nodes, func(ids []partition.ID) ([]planner.StateRead, error) {
+	out, err := st.compare(t.Context(), topics, func(_ context.Context, ids []partition.ID) ([]planner.StateRead, error) {
 		asked = ids
 		return make([]planner.StateRead, len(ids)), nil
 	})

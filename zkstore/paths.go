@@ -132,10 +132,7 @@ func (s *Session) ensure(ctx context.Context, abs string) error {
 		}
 		err = s.createAbs(ctx, abs, nil)
 	}
-	if classify(err) == classNodeExists {
-		return nil
-	}
-	return err
+	return unless(classNodeExists, err)
 }
 
 func (s *Session) createAbs(ctx context.Context, abs string, data []byte) error {

@@ -22,8 +22,8 @@ func TestStatePaths(t *testing.T) {
 }
 
 // Numbers are added in any order, with gaps and repetitions.
-func TestNumbers(t *testing.T) {
-	var s numbers
+func TestPartitionSet(t *testing.T) {
+	var s partitionSet
 	for i, n := range []int32{5, 0, 1, 1, 3, 2, 5, 4, 9} {
 		if had := i == 3 || i == 6; s.has(n) != had {
 			t.Errorf("%d: %v", n, !had)

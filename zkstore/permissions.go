@@ -280,7 +280,6 @@ func (s *Session) compareRegistrations(ctx context.Context, own []clientIdentity
 		return "", "", err
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(batons, name) })
-	sortNames(names)
 	var mu sync.Mutex
 	open, protected := 0, 0
 	stranger := len(names)

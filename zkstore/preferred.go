@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"baton/epoch"
 	"baton/internal/sleep"
 	"baton/partition"
 	"baton/planner"
@@ -31,9 +30,7 @@ func (s *Session) ElectPreferred(ctx context.Context, ids []partition.ID) ([]pla
 		case write:
 			write, err = s.replace(ctx, pathPreferred, n, data)
 		default:
-			st := s.Store(epoch.Fence{})
-			defer st.unsubscribe()
-			return st.ReadStates(ctx, ids)
+			return s.unclaimed().ReadStates(ctx, ids)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("waiting for the active controller to delete %s: %w", pathPreferred, err)

@@ -27,7 +27,7 @@ type quotaRead struct {
 // quotaChanges queues the entities named by new notifications for reading, or all entities the first time. It always queues the
 // unreadable ones.
 func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
-	names, err := r.st.s.childrenW(ctx, pathConfigChanges)
+	names, err := r.st.s.listW(ctx, pathConfigChanges)
 	if err != nil {
 		return false, err
 	}
@@ -40,7 +40,7 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 	}
 	if first {
 		r.quotas[pathUserConfigs], r.quotas[pathClientConfigs] = true, true
-	} else if err := r.announced(ctx, news, seen); err != nil {
+	} else if err := r.readChanges(ctx, news, seen); err != nil {
 		return false, err
 	}
 	for path, q := range k.quotas {
@@ -56,27 +56,15 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 	return changed, nil
 }
 
-// announced reads notifications and records their errors in seen.
-func (r *runner) announced(ctx context.Context, names []string, seen map[string]string) error {
-	nodes, bad := make([]node, len(names)), make([]error, len(names))
-	err := parallel(ctx, len(names), r.st.s.cfg.reads(), func(ctx context.Context, i int) (err error) {
-		nodes[i], err = r.st.s.get(ctx, childPath(pathConfigChanges, names[i]))
-		if classify(err) == classRefused {
-			bad[i], err = err, nil
-		}
-		return err
-	})
+// readChanges reads notifications, queues the entities that they name, and records their errors in seen.
+func (r *runner) readChanges(ctx context.Context, names []string, seen map[string]string) error {
+	nodes, err := r.st.s.getAll(ctx, childPaths(pathConfigChanges, names), r.st.s.get)
 	if err != nil {
 		return err
 	}
 	for i, n := range nodes {
-		var entity string
-		if bad[i] == nil && n.exists {
-			entity, bad[i] = decodeConfigChange(n.data)
-		}
-		if bad[i] != nil {
-			seen[names[i]] = bad[i].Error()
-		}
+		entity, err := content(n, decodeConfigChange)
+		seen[names[i]] = errorText(err)
 		if path := childPath(pathConfig, entity); isQuotaPath(path) {
 			r.quotas[path] = true
 		}
@@ -171,7 +159,7 @@ func (r *runner) readQuota(ctx context.Context, path string) (q quotaRead, below
 			q = decodeQuota(n.data)
 		}
 		if err != nil || n.stat.NumChildren == 0 {
-			return q.orRefused(err), nil, unlessRefused(err)
+			return q.orRefused(err), nil, unless(classRefused, err)
 		}
 		dir += "/clients"
 	}
@@ -179,7 +167,7 @@ func (r *runner) readQuota(ctx context.Context, path string) (q quotaRead, below
 	for _, name := range names {
 		below = append(below, childPath(dir, name))
 	}
-	return q.orRefused(err), below, unlessRefused(err)
+	return q.orRefused(err), below, unless(classRefused, err)
 }
 
 // orRefused adds the error of a read that is not allowed.
@@ -188,13 +176,6 @@ func (q quotaRead) orRefused(err error) quotaRead {
 		q.bad = err.Error()
 	}
 	return q
-}
-
-func unlessRefused(err error) error {
-	if classify(err) == classRefused {
-		return nil
-	}
-	return err
 }
 
 // quotaEntity parses a znode's path: users/U, users/U/clients/C or clients/C below /config. Names are URL-encoded, except <default>.

@@ -1,15 +1,15 @@
 package zkstore
 
 import (
-	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"sync"
 	"time"
 
 	"baton/jute"
+	"baton/partition"
+	"baton/planner"
 
 	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"
@@ -25,10 +25,6 @@ const (
 	topicsOfBatch = 15
 	// batchesAhead is how many requests are in progress, so that the server never waits for the next one.
 	batchesAhead = 4
-	// readAnswer limits an answer. A thousand states have a sixth of a megabyte.
-	readAnswer = 16 << 20
-	// readsDialWait limits the wait for the TCP connection to one server, as there are others.
-	readsDialWait = 2 * time.Second
 )
 
 var (
@@ -36,225 +32,144 @@ var (
 	errNotAnswered = errors.New("expected an answer to every read of a multiRead")
 )
 
-// getMany reads znodes, at most perRequest of them by one request. It calls take with each znode and its index, in any order, from
-// several goroutines, and perhaps twice (the newer content last). The data is valid until take returns. A znode that cannot be read
-// has the server's error. getMany itself fails only if ctx is done or the session has ended.
+// bulkReader reads many znodes by multiRead (ZooKeeper 3.6). It opens an ownConn when it first needs one, and keeps it until close. Its methods may
+// be called from any goroutine.
+type bulkReader struct {
+	s     *Session
+	least int           // fewer znodes are read one by one
+	turn  chan struct{} // one slot, whose holder may use conn
+	conn  *ownConn      // nil before the first read and after a failure; no request is in progress between two reads
+}
+
+func (s *Session) newBulkReader(least int) *bulkReader {
+	return &bulkReader{s: s, least: least, turn: make(chan struct{}, 1)}
+}
+
+// close closes the connection. No read may be in progress.
+func (r *bulkReader) close() {
+	if r.conn != nil {
+		r.conn.close()
+		r.conn = nil
+	}
+}
+
+// getMany is bulkReader.read for a single use.
+func (s *Session) getMany(ctx context.Context, paths []string, perRequest int, take func(i int, n node)) error {
+	r := s.newBulkReader(manyReads)
+	defer r.close()
+	return r.read(ctx, paths, perRequest, take)
+}
+
+// read reads znodes, at most perRequest of them by one request. It calls take with each znode and its index, in any order, and perhaps twice (the
+// newer content last). Calls for different indexes may be concurrent. The data is valid until take returns. Some znodes may be refused: read itself
+// fails only if ctx is done or the session has ended.
 //
-// For many znodes it uses multiRead (ZooKeeper 3.6), which the client library does not support, over a connection and session of its
-// own. That connection may lead to a server that is behind. So it begins with a sync, and the result includes all writes that were
-// acknowledged to any client before the call. If multiRead fails, getMany reads the remaining znodes one by one.
-func (s *Session) getMany(ctx context.Context, paths []string, perRequest int, take func(i int, n node, err error)) error {
-	done := 0
-	if len(paths) >= manyReads && !s.noMultiRead.Load() {
+// A multiRead follows a sync, so it includes all writes that were acknowledged to any client before the call. If it fails, the remaining znodes are
+// read one by one over the library's connection.
+func (r *bulkReader) read(ctx context.Context, paths []string, perRequest int, take func(i int, n node)) error {
+	s, done := r.s, 0
+	if len(paths) >= r.least && !s.noMultiRead.Load() {
 		var err error
-		if done, err = s.multiReads(ctx, paths, perRequest, take); errors.Is(err, errNoMultiRead) {
+		if done, err = r.multiRead(ctx, paths, perRequest, take); errors.Is(err, errNoMultiRead) {
 			s.noMultiRead.Store(true)
 		}
 		if err != nil && ctx.Err() == nil {
 			s.log.Info("multiRead failed, falling back to single reads", zap.Int("znodes", len(paths)-done), zap.Error(err))
 		}
 	}
-	return parallel(ctx, len(paths)-done, s.cfg.reads(), func(ctx context.Context, k int) error {
-		i := done + k
-		n, err := s.get(ctx, paths[i])
-		if err != nil && classify(err) != classRefused {
-			return err
+	return parallel(ctx, len(paths)-done, s.cfg.reads(), func(ctx context.Context, i int) error {
+		n, err := orRefused(s.get(ctx, paths[done+i]))
+		if err == nil {
+			take(done+i, n)
 		}
-		take(i, n, err)
-		return nil
+		return err
 	})
 }
 
-// multiReads reads from the first path on, and returns how many znodes it has passed to take.
-func (s *Session) multiReads(ctx context.Context, paths []string, perRequest int, take func(i int, n node, err error)) (done int, err error) {
-	c, err := s.dialReads(ctx)
-	if err != nil {
-		return 0, err
+// multiRead reads from the first path on, and returns how many znodes it has passed to take.
+func (r *bulkReader) multiRead(ctx context.Context, paths []string, perRequest int, take func(i int, n node)) (done int, err error) {
+	select {
+	case r.turn <- struct{}{}:
+		defer func() { <-r.turn }()
+	case <-ctx.Done():
+		return 0, context.Cause(ctx)
 	}
-	c.reuseBuffer = true                    // take does not keep data
-	batches := make(chan int, batchesAhead) // sizes of the requests in progress
-	stop := make(chan struct{})
-	var asked error
-	var asking sync.WaitGroup
-	asking.Go(func() {
-		defer close(batches)
-		asked = c.askAll(s, paths, perRequest, func(n int) bool {
-			select {
-			case batches <- n:
-				return true
-			case <-stop:
-				return false
-			}
-		})
-	})
-	defer func() {
-		close(stop)
-		if err != nil {
-			_ = c.net.Close() // a write may be blocked
+	if r.conn != nil && r.conn.sync() != nil {
+		r.close() // its session may have expired while it was idle
+	}
+	if r.conn == nil {
+		if r.conn, err = r.s.dialOwn(ctx); err != nil {
+			return 0, err
 		}
-		asking.Wait()
-		c.close()
+	}
+	if done, err = r.conn.readAll(paths, perRequest, take); err != nil {
+		r.close()
+	}
+	return done, err
+}
+
+// readAll sends the requests from another goroutine, because a server may not read more of them until its answers are read.
+func (c *ownConn) readAll(paths []string, perRequest int, take func(i int, n node)) (done int, err error) {
+	sizes := make(chan int, batchesAhead) // of the requests in progress
+	var sendErr error
+	go func() {
+		defer close(sizes)
+		for rest := paths; len(rest) > 0 && sendErr == nil; {
+			n := c.requestSize(rest[:min(len(rest), perRequest)])
+			sizes <- n
+			sendErr = c.send(jute.OpMultiRead, &reads{chroot: c.s.cfg.Chroot, paths: rest[:n]})
+			rest = rest[n:]
+		}
 	}()
-	for n := range batches {
-		if err := c.answers(paths[done:done+n], func(i int, n node, err error) { take(done+i, n, err) }); err != nil {
+	for n := range sizes {
+		_, d, err := c.reply()
+		if err == nil {
+			err = readAnswers(d, paths[done:done+n], func(i int, n node) { take(done+i, n) })
+		}
+		if err != nil {
+			_ = c.conn.Close() // the sender's write fails
+			for range sizes {  // until it has returned
+			}
 			return done, err
 		}
 		done += n
 	}
-	return done, asked
+	return done, sendErr
 }
 
-// readConn is a connection of its own for multiRead.
-type readConn struct {
-	net net.Conn
-	in  *bufio.Reader
-	xid int32
-	out []byte
-	// reuseBuffer: each answer is decoded before the next one is read, so all use the same buffer.
-	reuseBuffer bool
-	buffer      []byte
-	wait        time.Duration
-	stop        func() bool
-}
-
-// dialReads opens a session with any server and syncs that server.
-func (s *Session) dialReads(ctx context.Context) (*readConn, error) {
-	if len(s.cfg.Servers) == 0 {
-		return nil, errors.New("no ZooKeeper server given")
+// requestSize returns how many of the paths fit into one request.
+func (c *ownConn) requestSize(paths []string) (n int) {
+	for size := 0; n < len(paths) && (n == 0 || size+len(paths[n]) < readBytes); n++ {
+		size += len(c.s.cfg.Chroot) + len(paths[n]) + 16
 	}
-	var last error
-	for _, server := range s.reachableFirst() {
-		c, err := s.openReads(ctx, server)
-		if err == nil {
-			return c, nil
-		}
-		last = fmt.Errorf("connecting to %s for multiRead: %w", server, err)
-		if ctx.Err() != nil {
-			break
-		}
-	}
-	return nil, last
+	return n
 }
 
-func (s *Session) openReads(ctx context.Context, server string) (*readConn, error) {
-	wait := s.cfg.SessionTimeout
-	nc, err := s.dialServer("tcp", server, min(wait/2, readsDialWait))
+// states reads state znodes; the result has the order of ids.
+func (r *bulkReader) states(ctx context.Context, ids []partition.ID) ([]planner.StateRead, error) {
+	out, written := make([]planner.StateRead, len(ids)), make([]int64, len(ids))
+	var cache stateCache
+	err := r.read(ctx, statePaths(ids), readsOfBatch, func(i int, n node) { out[i], written[i] = stateRead(ids[i], n, &cache), n.stat.Mtime })
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("reading partition states: %w", err)
 	}
-	c := &readConn{net: nc}
-	c.stop = context.AfterFunc(ctx, func() { _ = nc.Close() })
-	if err := c.begin(s, wait); err != nil {
-		c.close()
-		if ctx.Err() == nil {
-			s.noteAttempt(server, err)
+	now := time.Now() // once, because it takes as long as decoding a state
+	for i, mtime := range written {
+		if mtime != 0 {
+			out[i].Age = stateAge(mtime, now)
 		}
-		return nil, err
 	}
-	s.noteAttempt(server, nil)
-	return c, nil
+	return out, nil
 }
 
-func (c *readConn) begin(s *Session, timeout time.Duration) error {
-	hello := &jute.ConnectRequest{Timeout: int32(timeout.Milliseconds()), Password: make([]byte, 16)}
-	conn, answer, err := openSession(c.net, hello, s.cfg.Login, s.handshake())
-	if err != nil {
-		return err
-	}
-	c.net, c.in = conn, bufio.NewReaderSize(conn, 256<<10)
-	var welcome jute.ConnectResponse
-	if err := jute.Unmarshal(answer, &welcome); err != nil {
-		return err
-	}
-	if welcome.SessionID == 0 {
-		return errors.New("the server rejected the session")
-	}
-	if c.wait = timeout; welcome.Timeout > 0 {
-		c.wait = time.Duration(welcome.Timeout) * time.Millisecond
-	}
-	return c.sync(s)
-}
-
-// sync makes the server catch up with all acknowledged writes, above all with the claim.
-func (c *readConn) sync(s *Session) error {
-	if err := c.ask(jute.OpSync, &jute.PathRequest{Path: s.abs("/")}); err != nil {
-		return err
-	}
-	zxid, _, err := c.reply()
-	if claimed := s.claimed.Load(); err == nil && zxid < claimed {
-		err = fmt.Errorf("%w: server zxid 0x%x, claim zxid 0x%x", errLags, zxid, claimed)
-	}
-	return err
-}
-
-func (c *readConn) close() {
-	c.stop()
-	_ = c.ask(jute.OpCloseSession, nil) // else the server keeps the session until it expires
-	_ = c.net.Close()
-}
-
-func (c *readConn) write(records ...jute.Record) error {
-	if err := c.net.SetWriteDeadline(time.Now().Add(c.wait)); err != nil {
-		return err
-	}
-	c.out = jute.AppendFrame(c.out[:0], records...)
-	_, err := c.net.Write(c.out)
-	return err
-}
-
-func (c *readConn) ask(op jute.Op, r jute.Record) error {
-	c.xid++
-	return c.write(&jute.RequestHeader{Xid: c.xid, Op: op}, r)
-}
-
-func (c *readConn) read() (frame []byte, err error) {
-	if err := c.net.SetReadDeadline(time.Now().Add(c.wait)); err != nil {
-		return nil, err
-	}
-	if !c.reuseBuffer {
-		return jute.ReadFrame(c.in, readAnswer)
-	}
-	c.buffer, err = jute.ReadFrameInto(c.buffer, c.in, readAnswer)
-	return c.buffer, err
-}
-
-// reply reads the next answer and the server's zxid. Without watches there are no events in between.
-func (c *readConn) reply() (zxid int64, _ *jute.Decoder, err error) {
-	raw, err := c.read()
-	if err != nil {
-		return 0, nil, err
-	}
-	d := jute.NewDecoder(raw)
-	var h jute.ReplyHeader
-	h.Decode(d)
-	switch {
-	case d.Err() != nil:
-		return 0, nil, d.Err()
-	case h.Err == jute.Unimplemented:
-		return 0, nil, errNoMultiRead
-	case h.Err != jute.OK:
-		return 0, nil, fmt.Errorf("server error: %v", h.Err)
-	}
-	return h.Zxid, d, nil
-}
-
-// askAll sends all requests, each as soon as reserve returns.
-func (c *readConn) askAll(s *Session, paths []string, perRequest int, reserve func(n int) bool) error {
-	for len(paths) > 0 {
-		n, size := 0, 0
-		for n < min(len(paths), perRequest) && (n == 0 || size+len(paths[n]) < readBytes) {
-			size += len(s.cfg.Chroot) + len(paths[n]) + 16
-			n++
-		}
-		if !reserve(n) {
-			return nil
-		}
-		if err := c.ask(jute.OpMultiRead, &reads{chroot: s.cfg.Chroot, paths: paths[:n]}); err != nil {
-			return err
-		}
-		paths = paths[n:]
-	}
-	return nil
+// nodes reads a few znodes and keeps their data.
+func (r *bulkReader) nodes(ctx context.Context, paths []string) ([]node, error) {
+	nodes := make([]node, len(paths))
+	err := r.read(ctx, paths, readsOfBatch, func(i int, n node) {
+		n.data = bytes.Clone(n.data)
+		nodes[i] = n
+	})
+	return nodes, err
 }
 
 // reads is a multiRead of znodes' contents, encoded without a record for each znode.
@@ -274,17 +189,8 @@ func (r *reads) Append(b []byte) []byte {
 	return (&jute.MultiHeader{Op: jute.OpError, Done: true, Err: -1}).Append(b)
 }
 
-// answers decodes the answer to one request.
-func (c *readConn) answers(paths []string, take func(i int, n node, err error)) error {
-	_, d, err := c.reply()
-	if err != nil {
-		return err
-	}
-	return readAnswers(d, paths, take)
-}
-
 // readAnswers calls take with each znode of a multiRead's answer.
-func readAnswers(d *jute.Decoder, paths []string, take func(i int, n node, err error)) error {
+func readAnswers(d *jute.Decoder, paths []string, take func(i int, n node)) error {
 	for i := range paths {
 		var h jute.MultiHeader
 		h.Decode(d)
@@ -296,9 +202,9 @@ func readAnswers(d *jute.Decoder, paths []string, take func(i int, n node, err e
 		case h.Op == jute.OpError:
 			switch code := jute.Code(d.Int()); code {
 			case jute.NoNode:
-				take(i, node{}, nil)
+				take(i, node{})
 			default:
-				take(i, node{}, fmt.Errorf("get %s: %w", paths[i], codeError(code)))
+				take(i, node{exists: true, refused: fmt.Errorf("get %s: %w", paths[i], codeError(code))})
 			}
 			continue
 		case h.Op != jute.OpGetData:
@@ -308,7 +214,7 @@ func readAnswers(d *jute.Decoder, paths []string, take func(i int, n node, err e
 		if r.Decode(d); d.Err() != nil {
 			return d.Err()
 		}
-		take(i, node{data: r.Data, stat: statOf(&r.Stat), exists: true}, nil)
+		take(i, node{data: r.Data, stat: statOf(&r.Stat), exists: true})
 	}
 	return nil
 }

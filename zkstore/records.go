@@ -111,9 +111,8 @@ type record[T any] struct {
 
 // readRecord returns the zero value if the znode does not exist.
 func readRecord[T any](ctx context.Context, s *Session, path string) (zero T, n node, err error) {
-	n, err = s.get(ctx, path)
-	if classify(err) == classRefused {
-		return zero, n, fmt.Errorf("%s: %w: %w", path, ErrInvalid, err)
+	if n, err = orRefused(s.get(ctx, path)); n.refused != nil {
+		return zero, n, fmt.Errorf("%s: %w: %w", path, ErrInvalid, n.refused)
 	}
 	if err != nil || !n.exists {
 		return zero, n, err

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 
 	"baton/partition"
 	"baton/planner"
@@ -89,23 +88,10 @@ func (st *Store) readRemoved(ctx context.Context) ([]planner.RemovedTopic, error
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}
-	sortNames(names)
-	paths := make([]string, len(names))
-	for i, name := range names {
-		paths[i] = childPath(pathRemoved, name)
-	}
-	var mu sync.Mutex
-	topics, errs := make([]*planner.RemovedTopic, len(names)), make([]error, len(names))
-	err = st.s.getMany(ctx, paths, topicsOfBatch, func(i int, n node, err error) {
-		var found *planner.RemovedTopic
-		if err == nil && n.exists {
-			var t planner.RemovedTopic
-			t, err = decodeRemoved(names[i], n)
-			found = &t
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		topics[i], errs[i] = found, err
+	paths := childPaths(pathRemoved, names)
+	topics, errs := make([]planner.RemovedTopic, len(names)), make([]error, len(names))
+	err = st.s.getMany(ctx, paths, topicsOfBatch, func(i int, n node) {
+		topics[i], errs[i] = content(n, func([]byte) (planner.RemovedTopic, error) { return decodeRemoved(names[i], n) })
 	})
 	if err != nil {
 		return nil, err
@@ -114,8 +100,8 @@ func (st *Store) readRemoved(ctx context.Context) ([]planner.RemovedTopic, error
 	for i, t := range topics {
 		if errs[i] != nil {
 			st.alarms = append(st.alarms, fmt.Sprintf("%s: the saved state of a removed topic is ignored, correct or delete the znode: %v", paths[i], errs[i]))
-		} else if t != nil {
-			out = append(out, *t)
+		} else if t.Name != "" { // it still exists
+			out = append(out, t)
 		}
 	}
 	return out, nil

@@ -177,7 +177,6 @@ func (r *runner) logDirs(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	sortNames(names)
 	var ev planner.LogDirFailed
 	seen := make(map[string]bool, len(names))
 	for _, name := range names {
@@ -218,7 +217,7 @@ func (r *runner) logDirs(ctx context.Context) (changed bool, err error) {
 // topicList finds new and missing topics. After a reconnect the others are read as well.
 func (r *runner) topicList(ctx context.Context) (changed bool, err error) {
 	all := r.reading.resync
-	names, err := r.st.s.childrenW(ctx, pathTopics)
+	names, err := r.st.s.listW(ctx, pathTopics) // a long list, read after each new topic
 	if err != nil {
 		return false, err
 	}

@@ -67,32 +67,26 @@ func (l *Login) context() string { return cmp.Or(l.Context, "Client") }
 
 // exchange sends one message and returns the answer, nil if it is null.
 func (l *Login) exchange(c net.Conn, xid int32, message []byte) ([]byte, error) {
-	failed := func(err error) error {
+	noAnswer := func(err error) error {
 		return &loginError{fmt.Sprintf("no answer to the login of user %q: %s", l.User, causeOf(err)), false}
 	}
 	if _, err := c.Write(jute.AppendFrame(nil, &jute.RequestHeader{Xid: xid, Op: jute.OpSASL}, &jute.SASLToken{Token: message})); err != nil {
-		return nil, failed(err)
+		return nil, noAnswer(err)
 	}
-	frame, err := jute.ReadFrame(c, maxLoginAnswer)
-	if err != nil {
-		return nil, failed(err)
-	}
-	d := jute.NewDecoder(frame)
-	var h jute.ReplyHeader
-	h.Decode(d)
+	h, d, err := decodeReply(jute.ReadFrame(c, maxLoginAnswer))
 	switch {
-	case d.Err() != nil:
-		return nil, failed(d.Err())
+	case err != nil:
+		return nil, noAnswer(err)
 	case h.Xid != xid:
-		return nil, failed(fmt.Errorf("unexpected answer to request %d", h.Xid))
+		return nil, noAnswer(fmt.Errorf("unexpected answer to request %d", h.Xid))
 	case h.Err == jute.AuthFailed, h.Err == jute.LoginRequired:
 		return nil, l.rejected()
 	case h.Err != jute.OK:
-		return nil, failed(h.Err)
+		return nil, noAnswer(h.Err)
 	}
 	var answer jute.SASLToken
 	if answer.Decode(d); d.Err() != nil {
-		return nil, failed(d.Err())
+		return nil, noAnswer(d.Err())
 	}
 	return answer.Token, nil
 }

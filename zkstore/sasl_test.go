@@ -55,9 +55,11 @@ func TestLogin(t *testing.T) {
 	}
 	read := func() {
 		t.Helper()
-		done, err := s.multiReads(t.Context(), paths, manyReads, func(_ int, n node, err error) {
-			if err != nil || !n.exists {
-				t.Errorf("multiRead: %v, %v", n, err)
+		r := s.newBulkReader(0)
+		defer r.close()
+		done, err := r.multiRead(t.Context(), paths, manyReads, func(_ int, n node) {
+			if n.refused != nil || !n.exists {
+				t.Errorf("multiRead: %+v", n)
 			}
 		})
 		if err != nil || done != len(paths) {
@@ -195,7 +197,7 @@ func TestLoginWithBadServers(t *testing.T) {
 				go func() { _, _ = io.Copy(io.Discard, server) }()
 				_, _ = server.Write(append(hello[:len(hello):len(hello)], c.send...))
 			}()
-			_, _, err := openSession(client, &jute.ConnectRequest{Password: make([]byte, 16)}, &Login{User: "kafka", Password: "hidden"}, 300*time.Millisecond)
+			_, err := openSession(client, &jute.ConnectRequest{Password: make([]byte, 16)}, &Login{User: "kafka", Password: "hidden"}, 300*time.Millisecond)
 			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hidden") {
 				t.Errorf("%s: got %v, want %s", name, err, c.want)
 			}

@@ -104,7 +104,7 @@ func TestServersThatDoNotAnswerDoNotMatter(t *testing.T) {
 	s := open(t, n.config(3*time.Second, "unknown:2181", "hangs:2181", "starting:2181", "down:2181", "good:2181"))
 	// A connection for multiRead has to find that server, too, in any order of attempts.
 	for range 4 {
-		c, err := s.dialReads(t.Context())
+		c, err := s.dialOwn(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}

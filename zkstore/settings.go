@@ -34,37 +34,29 @@ func (st *Store) WatchTopicConfig(topic string) {
 	signal(st.wake)
 }
 
-// electionConfig is the part of a configuration that elections need; nil is not set.
+// electionConfig is the part of a configuration that elections need, and the version that it was read from.
 type electionConfig struct {
-	unclean *bool  // unclean.leader.election.enable
-	minISR  *int32 // min.insync.replicas, 0 if it is invalid
-	age     planner.Millis
+	planner.DefaultsChanged
+	found settingsStamp
 }
 
-// readElectionConfig reads and watches a configuration.
-func (st *Store) readElectionConfig(ctx context.Context, path string) (c electionConfig, found settingsStamp, err error) {
-	n, err := st.s.getW(ctx, path)
-	if err != nil && classify(err) != classRefused {
-		return c, settingsStamp{}, err
+// readElectionConfig reads and watches a configuration. An invalid min.insync.replicas is 0.
+func (s *Session) readElectionConfig(ctx context.Context, path string) (electionConfig, error) {
+	n, err := orRefused(s.getW(ctx, path))
+	unclean, bad := content(n, decodeUnclean)
+	c := planner.DefaultsChanged{Unclean: unclean, Bad: errorText(bad)}
+	if c.MinISR, bad = decodeMinISR(n.data); bad != nil {
+		c.MinISR = new(int32)
 	}
-	if err == nil && n.exists {
-		found.stamp = stampOf(n)
-		c.age = stateAge(n.stat.Mtime, time.Now())
-		c.unclean, err = decodeUnclean(n.data)
-		var bad error
-		if c.minISR, bad = decodeMinISR(n.data); bad != nil {
-			c.minISR = new(int32)
-		}
+	if n.exists && n.refused == nil {
+		c.Age = stateAge(n.stat.Mtime, time.Now())
 	}
-	if err != nil {
-		found.bad = err.Error()
-	}
-	return c, found, nil
+	return electionConfig{c, settingsStamp{stampOf(n), c.Bad}}, err
 }
 
 func (st *Store) readDefaults(ctx context.Context) (planner.DefaultsChanged, settingsStamp, error) {
-	c, found, err := st.readElectionConfig(ctx, pathBrokerDefaults)
-	return planner.DefaultsChanged{Unclean: c.unclean, MinISR: c.minISR, Age: c.age, Bad: found.bad}, found, err
+	c, err := st.s.readElectionConfig(ctx, pathBrokerDefaults)
+	return c.DefaultsChanged, c.found, err
 }
 
 func (r *runner) defaults(ctx context.Context) (changed bool, err error) {
@@ -100,28 +92,21 @@ func (r *runner) queueConfigs(news map[string]need, all bool) {
 func (r *runner) readConfigs(ctx context.Context) error {
 	topics := sortedKeys(r.configs)
 	topics = topics[:min(len(topics), settingsSlice)]
-	reads := make([]planner.TopicConfigRead, len(topics))
-	stamps := make([]settingsStamp, len(topics))
-	err := parallel(ctx, len(topics), r.st.s.cfg.reads(), func(ctx context.Context, i int) (err error) {
-		var c electionConfig
-		c, stamps[i], err = r.st.readElectionConfig(ctx, topicConfigPath(topics[i]))
-		reads[i] = planner.TopicConfigRead{Topic: topics[i], Unclean: c.unclean, MinISR: c.minISR, Age: c.age, Bad: stamps[i].bad}
-		return err
-	})
+	reads, err := collect(ctx, r.st.s.cfg.reads(), mapped(topics, topicConfigPath), r.st.s.readElectionConfig)
 	if err != nil {
 		return err
 	}
 	for i, topic := range topics {
 		last, ok := r.st.delivered.configs[topic]
-		why := r.configs[topic]
+		c, why := reads[i], r.configs[topic]
 		delete(r.configs, topic)
-		r.st.delivered.configs[topic] = stamps[i]
-		changed := !ok || last != stamps[i]
+		r.st.delivered.configs[topic] = c.found
+		changed := !ok || last != c.found
 		if changed && why == needPolled {
 			r.unreported(false, topicConfigPath(topic))
 		}
 		if changed || why == needRequested {
-			r.sink(reads[i])
+			r.sink(planner.TopicConfigRead{Topic: topic, Unclean: c.Unclean, MinISR: c.MinISR, Age: c.Age, Bad: c.Bad})
 		}
 	}
 	return nil
@@ -129,27 +114,13 @@ func (r *runner) readConfigs(ctx context.Context) error {
 
 // preferred delivers /admin/preferred_replica_election once for each write.
 func (r *runner) preferred(ctx context.Context) (changed bool, err error) {
-	n, err := r.st.s.getW(ctx, pathPreferred)
-	refused := classify(err) == classRefused
-	if err != nil && !refused {
+	n, err := orRefused(r.st.s.getW(ctx, pathPreferred))
+	ids, bad := content(n, decodePreferred)
+	found := settingsStamp{stampOf(n), errorText(bad)}
+	if err != nil || found == r.st.delivered.preferred {
 		return false, err
 	}
-	ev := planner.PreferredRequested{Exists: n.exists || refused}
-	var found settingsStamp
-	switch {
-	case refused:
-		found.bad = err.Error()
-	case n.exists:
-		found.stamp = stampOf(n)
-		if ev.Partitions, err = decodePreferred(n.data); err != nil {
-			found.bad = err.Error()
-		}
-	}
-	if found == r.st.delivered.preferred {
-		return false, nil
-	}
-	ev.Bad = found.bad
 	r.st.delivered.preferred = found
-	r.sink(ev)
+	r.sink(planner.PreferredRequested{Exists: n.exists, Partitions: ids, Bad: found.bad})
 	return true, nil
 }

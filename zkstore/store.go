@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"time"
 
 	"baton/cluster"
 	"baton/epoch"
@@ -79,7 +78,7 @@ func stampOf(n node) stamp { return stamp{n.stat.Czxid, n.stat.Mzxid} }
 
 type deliveredTopic struct {
 	stamp
-	numbers numbers // of the delivered partitions
+	partitions partitionSet
 }
 
 // neverRead reports whether no read has found the topic so far.
@@ -88,15 +87,15 @@ func (d *delivered) neverRead(topic string) bool {
 	return t == nil || t.stamp == stamp{}
 }
 
-// numbers is a set of partition numbers. It nearly always has all numbers from 0 to the highest.
-type numbers struct {
+// partitionSet is a set of partition numbers. It nearly always has all numbers from 0 to the highest.
+type partitionSet struct {
 	below int32 // the set has all numbers below this one
 	more  map[int32]bool
 }
 
-func (s *numbers) has(n int32) bool { return n < s.below || s.more[n] }
+func (s *partitionSet) has(n int32) bool { return n < s.below || s.more[n] }
 
-func (s *numbers) add(n int32) {
+func (s *partitionSet) add(n int32) {
 	switch {
 	case n == s.below:
 		s.below++
@@ -111,10 +110,16 @@ func (s *numbers) add(n int32) {
 // Store returns access to the cluster's data under a claim. It collects events from now on, so that no change between Load and Run
 // is missed.
 func (s *Session) Store(fence epoch.Fence) *Store {
-	st := &Store{s: s, fence: fence, slots: make(chan struct{}, s.cfg.InFlight), wake: make(chan struct{}, 1), lists: watchedLists()}
+	st := s.unclaimed()
+	st.fence, st.unsubscribe = fence, s.subscribe(st.event)
+	return st
+}
+
+// unclaimed returns a Store for reads without a claim. It collects no events.
+func (s *Session) unclaimed() *Store {
+	st := &Store{s: s, slots: make(chan struct{}, s.cfg.InFlight), wake: make(chan struct{}, 1), lists: watchedLists()}
 	st.pending = st.newPendingReads()
-	st.delivered = delivered{brokers: map[string]stamp{}, topics: map[string]*deliveredTopic{}, logDirs: map[string]bool{}, configs: map[string]settingsStamp{}, quotas: map[string]quotaRead{}}
-	st.unsubscribe = s.subscribe(st.event)
+	st.delivered = delivered{topics: map[string]*deliveredTopic{}, configs: map[string]settingsStamp{}, quotas: map[string]quotaRead{}}
 	return st
 }
 
@@ -192,7 +197,7 @@ func (st *Store) VerifyFence(ctx context.Context) error {
 }
 
 // checkRole compares /controller and /controller_epoch with the claim.
-func (st *Store) checkRole(ctx context.Context, get func(context.Context, string) (node, error)) error {
+func (st *Store) checkRole(ctx context.Context, get getter) error {
 	e, err := get(ctx, pathControllerEpoch)
 	if err != nil {
 		return err
@@ -215,68 +220,35 @@ func (st *Store) checkRole(ctx context.Context, get func(context.Context, string
 
 // ReadStates reads state znodes; the result has the order of ids.
 func (st *Store) ReadStates(ctx context.Context, ids []partition.ID) ([]planner.StateRead, error) {
-	out := make([]planner.StateRead, len(ids))
-	paths := statePaths(ids)
-	written := make([]int64, len(ids))
-	var cache stateCache
-	err := st.s.getMany(ctx, paths, readsOfBatch, func(i int, n node, err error) { out[i], written[i] = stateRead(ids[i], n, err, &cache), n.stat.Mtime })
-	if err != nil {
-		return nil, fmt.Errorf("reading partition states: %w", err)
-	}
-	setAges(out, func(i int) int64 { return written[i] })
-	return out, nil
-}
-
-// setAges sets the ages of states by their znodes' mtimes. It reads the clock once, because that takes as long as decoding a state.
-func setAges(states []planner.StateRead, mtime func(i int) int64) {
-	now := time.Now()
-	for i := range states {
-		if at := mtime(i); at != 0 {
-			states[i].Age = stateAge(at, now)
-		}
-	}
+	r := st.s.newBulkReader(manyReads)
+	defer r.close()
+	return r.states(ctx, ids)
 }
 
 // stateRead decodes a state znode. The caller sets the age.
-func stateRead(id partition.ID, n node, err error, cache *stateCache) planner.StateRead {
-	r := planner.StateRead{ID: id, Exists: n.exists || err != nil, Zxid: n.stat.Mzxid}
-	switch {
-	case err != nil:
-		r.Bad = err.Error()
-	case n.exists:
-		if r.State, err = cache.state(n.data, n.stat.Version); err != nil {
-			r.Bad = err.Error()
+func stateRead(id partition.ID, n node, cache *stateCache) planner.StateRead {
+	state, err := content(n, func(data []byte) (partition.State, error) { return cache.state(data, n.stat.Version) })
+	return planner.StateRead{ID: id, Exists: n.exists, State: state, Zxid: n.stat.Mzxid, Bad: errorText(err)}
+}
+
+// foundTopic is a topic as it was read.
+type foundTopic struct {
+	planner.TopicRead
+	exists    bool
+	childless bool // it is known to have no states yet
+}
+
+// topicRead decodes a topic's znode. The result does not refer to its data.
+func topicRead(name string, n node) foundTopic {
+	t := planner.TopicRead{Name: name, FreshID: freshTopicID(), Version: n.stat.Version, Created: n.stat.Czxid, Zxid: n.stat.Mzxid, Bad: errorText(n.refused)}
+	if n.exists && n.refused == nil {
+		var err error
+		if t.ID, t.Partitions, err = decodeTopic(n.data); err != nil {
+			t.ID, t.Bad = cluster.TopicID{}, err.Error()
 		}
+		t.WithoutReassignments, t.Wanted = withoutReassignments(n.data), wantedReplicas(n.data)
 	}
-	return r
-}
-
-// readTopic reads a topic's znode and watches it.
-func (st *Store) readTopic(ctx context.Context, name string) (planner.TopicRead, node, error) {
-	n, err := st.s.getExistingW(ctx, topicPath(name))
-	if err != nil && classify(err) != classRefused {
-		return planner.TopicRead{Name: name}, n, err
-	}
-	t, n := topicRead(name, n, err)
-	return t, n, nil
-}
-
-// topicRead decodes a topic's znode. err is the server's error if the znode may not be read.
-func topicRead(name string, n node, err error) (planner.TopicRead, node) {
-	t := planner.TopicRead{Name: name, FreshID: freshTopicID()}
-	if err != nil {
-		t.Bad = err.Error()
-		return t, node{exists: true}
-	}
-	if !n.exists {
-		return t, n
-	}
-	t.Version, t.Created, t.Zxid = n.stat.Version, n.stat.Czxid, n.stat.Mzxid
-	if t.ID, t.Partitions, err = decodeTopic(n.data); err != nil {
-		t.ID, t.Partitions, t.Bad = cluster.TopicID{}, nil, err.Error()
-	}
-	t.WithoutReassignments, t.Wanted = withoutReassignments(n.data), wantedReplicas(n.data)
-	return t, n
+	return foundTopic{t, n.exists, n.stat.NumChildren == 0}
 }
 
 // readBrokers reads all registrations, and returns their stamps by the znodes' names.
@@ -286,31 +258,19 @@ func (st *Store) readBrokers(ctx context.Context) (planner.BrokersChanged, map[s
 	if err != nil {
 		return out, nil, err
 	}
-	sortNames(names)
-	nodes := make([]node, len(names))
-	refused := make([]error, len(names))
-	err = parallel(ctx, len(names), st.s.cfg.reads(), func(ctx context.Context, i int) (err error) {
-		nodes[i], err = st.s.getExistingW(ctx, childPath(pathBrokerIDs, names[i]))
-		if classify(err) == classRefused {
-			nodes[i].exists, refused[i], err = true, err, nil
-		}
-		return err
-	})
+	nodes, err := st.s.getAll(ctx, childPaths(pathBrokerIDs, names), st.s.getExistingW)
 	if err != nil {
 		return out, nil, err
 	}
 	stamps := make(map[string]stamp, len(names))
 	for i, n := range nodes {
-		if !n.exists || refused[i] == nil && isBatonRegistration(n.data) {
+		if !n.exists || isBatonRegistration(n.data) {
 			continue // deleted since, which the watch of the list reports; or a Baton's registration for old brokers
 		}
 		stamps[names[i]] = stampOf(n)
 		id, numeric := parseID(names[i])
-		b, err := decodeBroker(n.data)
-		switch {
-		case refused[i] != nil:
-			err = refused[i]
-		case !numeric:
+		b, err := content(n, decodeBroker)
+		if !numeric && n.refused == nil {
 			err = fmt.Errorf("expected a broker id as the znode's name, found %s", excerpt([]byte(names[i])))
 		}
 		if err != nil {
@@ -333,31 +293,23 @@ func (st *Store) readBrokers(ctx context.Context) (planner.BrokersChanged, map[s
 }
 
 // readWork reads the topic deletions and reassignments requested under /admin.
-func (st *Store) readWork(ctx context.Context) (planner.WorkChanged, error) {
-	var w planner.WorkChanged
-	names, err := st.s.childrenW(ctx, pathDeleteTopics)
+func (st *Store) readWork(ctx context.Context) (w planner.WorkChanged, err error) {
+	if w.Deleting, err = st.s.childrenW(ctx, pathDeleteTopics); err != nil {
+		return w, err
+	}
+	n, err := orRefused(st.s.getW(ctx, pathReassign))
 	if err != nil {
 		return w, err
 	}
-	sortNames(names)
-	w.Deleting = names
-	n, err := st.s.getW(ctx, pathReassign)
-	if classify(err) != classRefused && (err != nil || !n.exists) {
-		return w, err
-	}
-	var items []planner.Reassignment
-	var invalid []string
-	if err == nil {
-		items, invalid, err = decodeReassign(n.data)
-	}
+	w.Reassigning, err = content(n, func(data []byte) (planner.LegacyReassignments, error) {
+		items, invalid, err := decodeReassign(data)
+		return planner.LegacyReassignments{Exists: true, Version: n.stat.Version, Zxid: n.stat.Mzxid, Items: items, Invalid: invalid}, err
+	})
 	if err != nil {
 		// The znode is left as it is, and the reassignments that it named before continue. Unlike Kafka's controller, Baton notices when it
 		// is corrected later.
-		w.Bad = []planner.Bad{{Path: pathReassign, Reason: err.Error()}}
-		w.Reassigning = st.delivered.work.Reassigning
-		return w, nil
+		w.Bad, w.Reassigning = []planner.Bad{{Path: pathReassign, Reason: err.Error()}}, st.delivered.work.Reassigning
 	}
-	w.Reassigning = planner.LegacyReassignments{Exists: true, Version: n.stat.Version, Zxid: n.stat.Mzxid, Items: items, Invalid: invalid}
 	return w, nil
 }
 
@@ -367,16 +319,24 @@ func (st *Store) readBatons(ctx context.Context) (planner.BatonsChanged, error) 
 	if err != nil {
 		return planner.BatonsChanged{}, err
 	}
-	sortNames(names)
-	out := planner.BatonsChanged{IDs: make([]int32, 0, len(names))}
+	ids, bad := parseBatonIDs(names)
+	ids, err = st.s.keepBatons(ctx, ids)
+	return planner.BatonsChanged{IDs: ids, Bad: bad}, err
+}
+
+// parseBatonIDs parses the children of /baton/ids.
+func parseBatonIDs(names []string) (ids []int32, bad []planner.Bad) {
+	ids = make([]int32, 0, len(names))
 	for _, name := range names {
 		if id, ok := parseID(name); ok {
-			out.IDs = append(out.IDs, id)
-			continue
+			ids = append(ids, id)
+		} else {
+			bad = append(bad, planner.Bad{Path: childPath(pathBatonIDs, name), Reason: notABatonID(name)})
 		}
-		out.Bad = append(out.Bad, planner.Bad{Path: childPath(pathBatonIDs, name),
-			Reason: "expected a Baton's id as the znode's name, found " + excerpt([]byte(name))})
 	}
-	out.IDs, err = st.s.keepBatons(ctx, out.IDs)
-	return out, err
+	return ids, bad
+}
+
+func notABatonID(name string) string {
+	return "expected a Baton's id as the znode's name, found " + excerpt([]byte(name))
 }

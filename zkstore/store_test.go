@@ -330,9 +330,13 @@ func TestLargeTopic(t *testing.T) {
 		t.Fatal(len(data.data), err)
 	}
 	st := a.Store(claim(t, a, 2000001))
-	r, _, err := st.readTopic(t.Context(), "big")
-	if err != nil || r.Bad != "" || len(r.Partitions) != n {
-		t.Fatal(len(r.Partitions), r.Bad, err)
+	ev, err := st.readTopics(t.Context(), []string{"big"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := ev.Topics[0]
+	if r.Bad != "" || len(r.Partitions) != n {
+		t.Fatal(len(r.Partitions), r.Bad)
 	}
 	got, err := commitAll(t, st, planner.SetTopic{Name: "big", Version: r.Version, ID: r.ID, Partitions: r.Partitions})
 	if err != nil || got[0].Outcome != planner.Applied {

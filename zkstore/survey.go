@@ -12,8 +12,7 @@ import (
 // Survey reads what a claim would load, without a claim, and returns an error if the cluster could not be led. It uses the standby
 // cache if there is one.
 func (s *Session) Survey(ctx context.Context) error {
-	st := s.Store(epoch.Fence{})
-	defer st.unsubscribe()
+	st := s.unclaimed()
 	if _, _, err := st.readBrokers(ctx); err != nil {
 		return fmt.Errorf("%s cannot be read: %w", pathBrokerIDs, err)
 	}

@@ -138,7 +138,9 @@ func TestTLS(t *testing.T) {
 			for i := range paths {
 				paths[i] = pathTopics
 			}
-			if done, err := s.multiReads(t.Context(), paths, manyReads, func(int, node, error) {}); err != nil || done != len(paths) {
+			r := s.newBulkReader(0)
+			defer r.close()
+			if done, err := r.multiRead(t.Context(), paths, manyReads, func(int, node) {}); err != nil || done != len(paths) {
 				t.Errorf("%d znodes read, %v", done, err)
 			}
 
@@ -191,7 +193,7 @@ func TestTLSErrors(t *testing.T) {
 			defer nc.Close()
 			settings := good.Clone()
 			c.change(settings)
-			_, _, err = openSession(newTLSConn(nc, c.host, settings), &jute.ConnectRequest{Timeout: 10000, Password: make([]byte, 16)}, nil, time.Minute)
+			_, err = openSession(newTLSConn(nc, c.host, settings), &jute.ConnectRequest{Timeout: 10000, Password: make([]byte, 16)}, nil, time.Minute)
 			if err == nil || !strings.Contains(causeOf(err), c.want) {
 				t.Errorf("got %v, want %s", err, c.want)
 			}

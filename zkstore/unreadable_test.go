@@ -70,8 +70,8 @@ func TestConfigIsNotOverwritten(t *testing.T) {
 // The path is reported together with the reason, so the reason does not repeat it.
 func TestReasonsHaveNoPath(t *testing.T) {
 	n := node{exists: true, data: []byte("{")}
-	topic, _ := topicRead("t", n, nil)
-	state := stateRead(partition.ID{Topic: "t"}, n, nil, &stateCache{})
+	topic := topicRead("t", n)
+	state := stateRead(partition.ID{Topic: "t"}, n, &stateCache{})
 	for _, bad := range []string{topic.Bad, state.Bad} {
 		if !strings.HasPrefix(bad, "expected ") {
 			t.Errorf("%q", bad)

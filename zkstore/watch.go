@@ -114,7 +114,10 @@ func (s *Session) getW(ctx context.Context, path string) (node, error) {
 		if s.watches.begin(k) {
 			return s.get(ctx, path)
 		}
-		exists, err := s.existsW(ctx, path)
+		exists, err := retryCall(ctx, s, "exists", path, func(c zkConn) (bool, error) {
+			exists, _, _, err := c.ExistsW(s.abs(path))
+			return exists, err
+		})
 		s.watches.end(k, err == nil)
 		if err != nil || !exists {
 			return node{}, err
@@ -131,30 +134,22 @@ func (s *Session) getExistingW(ctx context.Context, path string) (node, error) {
 	}
 	n, err := retryCall(ctx, s, "get", path, func(c zkConn) (node, error) {
 		data, stat, _, err := c.GetW(s.abs(path))
-		if err != nil {
-			return node{}, err
-		}
-		return node{data, *stat, true}, nil
+		return nodeOf(data, stat, err)
 	})
-	s.watches.end(k, err == nil)
-	if classify(err) == classNoNode {
-		return node{}, nil
-	}
+	s.watches.end(k, n.exists)
 	return n, err
 }
 
-func (s *Session) existsW(ctx context.Context, path string) (bool, error) {
-	return retryCall(ctx, s, "exists", path, func(c zkConn) (bool, error) {
-		ok, _, _, err := c.ExistsW(s.abs(path))
-		return ok, err
-	})
+// childrenW is children with a watch of the list.
+func (s *Session) childrenW(ctx context.Context, path string) ([]string, error) {
+	return sorted(s.listW(ctx, path))
 }
 
-// childrenW lists a znode's children and watches the list. EnsurePaths creates the znode; if it does not exist, it has no children.
-func (s *Session) childrenW(ctx context.Context, path string) ([]string, error) {
+// listW is childrenW in any order.
+func (s *Session) listW(ctx context.Context, path string) ([]string, error) {
 	k := watchKey{path, true}
 	if s.watches.begin(k) {
-		return s.children(ctx, path)
+		return s.list(ctx, path)
 	}
 	names, err := retryCall(ctx, s, "list", path, func(c zkConn) ([]string, error) {
 		names, _, _, err := c.ChildrenW(s.abs(path))

@@ -3,10 +3,8 @@ package zkstore
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
-	"baton/epoch"
 	"baton/partition"
 	"baton/planner"
 )
@@ -17,8 +15,7 @@ const maxCacheLag = 10 * time.Second
 // ReadCluster reads what a claim would load, for questions of operators while another controller is active. only names the topics, nil means all. Those
 // come from the standby cache if there is one.
 func (s *Session) ReadCluster(ctx context.Context, only []string) (*planner.Claimed, error) {
-	st := s.Store(epoch.Fence{})
-	defer st.unsubscribe()
+	st := s.unclaimed()
 	brokers, _, err := st.readBrokers(ctx)
 	if err != nil {
 		return nil, err
@@ -56,7 +53,7 @@ func (s *Session) copyCache(c *planner.Claimed) bool {
 	if f.img == nil || !f.img.complete || !f.img.upToDate() && time.Since(f.currentAt) > maxCacheLag {
 		return false
 	}
-	c.Topics, _ = f.img.reads()
+	c.Topics = f.img.reads()
 	ids := make([]partition.ID, 0, f.img.partitions)
 	for _, t := range c.Topics {
 		for _, p := range t.Partitions {
@@ -73,17 +70,12 @@ func (s *Session) HighestMinISR(ctx context.Context) (highest int32, err error) 
 	if err != nil {
 		return 0, err
 	}
-	paths := []string{pathBrokerDefaults}
-	for _, name := range names {
-		paths = append(paths, topicConfigPath(name))
-	}
-	var mu sync.Mutex
-	err = s.getMany(ctx, paths, topicsOfBatch, func(_ int, n node, _ error) {
+	paths := append(mapped(names, topicConfigPath), pathBrokerDefaults)
+	values := make([]int32, len(paths))
+	err = s.getMany(ctx, paths, topicsOfBatch, func(i int, n node) {
 		if value, _ := decodeMinISR(n.data); value != nil { // ReadFacts reports invalid configurations
-			mu.Lock()
-			defer mu.Unlock()
-			highest = max(highest, *value)
+			values[i] = *value
 		}
 	})
-	return highest, err
+	return slices.Max(values), err
 }
