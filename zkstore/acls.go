@@ -39,29 +39,15 @@ func (s *Session) WatchACLs(ctx context.Context, changed func(all bool, znodes [
 		w.dirs[i] = aclChanges{path: path, last: -1}
 	}
 	defer s.subscribe(w.event)()
-	tick := time.NewTicker(aclPoll)
-	defer tick.Stop()
-	for {
-		if err := w.read(ctx, w.takeDue()); err != nil {
-			return err
-		}
+	return s.watchLoop(ctx, w.wake, aclPoll, func(polled bool) error {
+		err := w.read(ctx, w.takeDue(polled))
 		w.mu.Lock()
-		if w.due == (aclReads{}) {
+		defer w.mu.Unlock()
+		if err == nil && w.due == (aclReads{}) {
 			reading(false)
 		}
-		w.mu.Unlock()
-		select {
-		case <-w.wake:
-		case <-tick.C:
-			w.mu.Lock()
-			w.due.polled = true
-			w.mu.Unlock()
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-s.done:
-			return s.sessionError()
-		}
-	}
+		return err
+	})
 }
 
 var aclChangeDirs = [2]string{acl.LiteralChanges, acl.PrefixedChanges}
@@ -113,11 +99,11 @@ func (w *aclWatch) event(ev zk.Event) {
 	signal(w.wake)
 }
 
-func (w *aclWatch) takeDue() aclReads {
+func (w *aclWatch) takeDue(polled bool) aclReads {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	due := w.due
-	w.due = aclReads{}
+	w.due, due.polled = aclReads{}, due.polled || polled
 	return due
 }
 
@@ -128,13 +114,13 @@ func (w *aclWatch) read(ctx context.Context, due aclReads) error {
 		if !due.all && !due.polled && !due.lists[i] {
 			continue
 		}
-		news, missed, err := w.list(ctx, d, due.all || due.polled)
+		created, missed, err := w.list(ctx, d, due.all || due.polled)
 		if err != nil {
 			return err
 		}
-		paths = append(paths, news...)
+		paths = append(paths, created...)
 		due.all = due.all || missed
-		if due.polled && (missed || len(news) > 0) {
+		if due.polled && (missed || len(created) > 0) {
 			// A watch did not report the change, or is about to: set it again.
 			w.s.watches.forget(false, d.path)
 			w.event(zk.Event{Type: zk.EventNodeChildrenChanged, Path: d.path})
@@ -161,7 +147,7 @@ func (w *aclWatch) read(ctx context.Context, due aclReads) error {
 
 // list reads the list of change znodes, watches it and returns the new ones. missed: there may have been others. With check, it also
 // finds out whether the directory was created or deleted, and watches that.
-func (w *aclWatch) list(ctx context.Context, d *aclChanges, check bool) (news []string, missed bool, err error) {
+func (w *aclWatch) list(ctx context.Context, d *aclChanges, check bool) (created []string, missed bool, err error) {
 	if check {
 		n, err := w.s.getW(ctx, d.path)
 		if err != nil {
@@ -185,14 +171,14 @@ func (w *aclWatch) list(ctx context.Context, d *aclChanges, check bool) (news []
 		if d.seen[name] {
 			continue
 		}
-		news = append(news, childPath(d.path, name))
+		created = append(created, childPath(d.path, name))
 		if n, ok := sequenceNumber(name); ok {
 			missed = missed || d.last >= 0 && n != d.last+1
 			d.last = n
 		}
 	}
 	d.seen = seen
-	return news, missed, nil
+	return created, missed, nil
 }
 
 func sequenceNumber(name string) (int64, bool) {

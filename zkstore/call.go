@@ -53,7 +53,7 @@ func content[T any](n node, decode func([]byte) (T, error)) (v T, err error) {
 // Errors carry the operation and the path. After the end of the session it sends nothing.
 func call[T any](ctx context.Context, s *Session, op, path string, f func(zkConn) (T, error)) (T, error) {
 	var zero T
-	if s.ended.Load() {
+	if s.ended() {
 		return zero, s.sessionError()
 	}
 	type answer struct {
@@ -82,7 +82,7 @@ func call[T any](ctx context.Context, s *Session, op, path string, f func(zkConn
 		s.end("expired")
 		go s.closeConn()
 	}
-	if s.ended.Load() && classify(a.err) != classRefused {
+	if s.ended() && classify(a.err) != classRefused {
 		return a.v, fmt.Errorf("%s %s: %w", op, path, s.sessionError())
 	}
 	return a.v, fmt.Errorf("%s %s: %w", op, path, a.err)

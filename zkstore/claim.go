@@ -46,7 +46,7 @@ func (s *Session) Claim(ctx context.Context, c Claim) (epoch.Fence, error) {
 		}
 	}
 	if c.EpochVersion < 0 {
-		switch err := s.createEpoch(ctx); {
+		switch err := s.createAbs(ctx, s.abs(pathControllerEpoch), []byte("0")); {
 		case classify(err) == classNodeExists:
 			return epoch.Fence{}, fmt.Errorf("claim: %w: %s was created", ErrTaken, pathControllerEpoch)
 		case err != nil:
@@ -95,10 +95,6 @@ func (s *Session) Claim(ctx context.Context, c Claim) (epoch.Fence, error) {
 	}
 }
 
-func (s *Session) createEpoch(ctx context.Context) error {
-	return s.createAbs(ctx, s.abs(pathControllerEpoch), []byte("0"))
-}
-
 // verifyClaim reads whether a claim with an unknown outcome was applied. It compares the owner, too: a broker or an earlier session
 // may have used the same id.
 func (s *Session) verifyClaim(ctx context.Context, id int32, want epoch.Controller) (epoch.Fence, error) {
@@ -114,7 +110,7 @@ func (s *Session) verifyClaim(ctx context.Context, id int32, want epoch.Controll
 	if err != nil {
 		return fail(err)
 	}
-	if n.exists && e.exists && n.stat.EphemeralOwner == s.ID() {
+	if s.owns(n) && e.exists {
 		reg, rerr := decodeController(n.data, n.stat)
 		value, eerr := decodeEpoch(e.data)
 		if rerr == nil && eerr == nil && reg.BrokerID == id && epoch.Controller(value) == want {
@@ -131,7 +127,7 @@ func (s *Session) Release(ctx context.Context, fence epoch.Fence) error {
 		if err != nil {
 			return fmt.Errorf("release: %w", err)
 		}
-		if !n.exists || n.stat.EphemeralOwner != s.ID() {
+		if !s.owns(n) {
 			return fmt.Errorf("release: %w", ErrRoleLost)
 		}
 		err = s.fenced(ctx, "release", fence, s.opDelete(pathController, n.stat.Version))
@@ -144,32 +140,11 @@ func (s *Session) Release(ctx context.Context, fence epoch.Fence) error {
 		if !errors.Is(err, errOutcomeUnknown) {
 			return err
 		}
-		if err := s.waitConnected(ctx); err != nil {
+		if err := s.sync(ctx); err != nil { // waits for a connection
 			return fmt.Errorf("release: %w", err)
 		}
-		if err := s.sync(ctx); err != nil {
-			return fmt.Errorf("release: %w", err)
-		}
-		if n, err = s.get(ctx, pathController); err == nil && (!n.exists || n.stat.EphemeralOwner != s.ID()) {
+		if n, err = s.get(ctx, pathController); err == nil && !s.owns(n) {
 			return nil
 		}
 	}
-}
-
-// errOutcomeUnknown: the request may have been applied, or it was not sent. The caller reads the znodes and tries again.
-var errOutcomeUnknown = errors.New("outcome unknown")
-
-// fenced sends operations once, together with the check of the controller epoch.
-func (s *Session) fenced(ctx context.Context, what string, fence epoch.Fence, ops ...jute.MultiOp) error {
-	res, err := s.multi(ctx, what, append([]jute.MultiOp{s.opCheck(pathControllerEpoch, fence.Version)}, ops...))
-	if err == nil {
-		return nil
-	}
-	if at, _ := failedOp(res); at == 0 {
-		return fmt.Errorf("%s: %w", what, epoch.ErrFenced)
-	}
-	if c := classify(err); (c == classUnknown || c == classNotSent) && ctx.Err() == nil {
-		return fmt.Errorf("%s: %w: %w", what, errOutcomeUnknown, err)
-	}
-	return err
 }

@@ -39,7 +39,7 @@ func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([
 		case st.slots <- struct{}{}:
 			held = true
 		case <-ctx.Done():
-		case <-st.s.done:
+		case <-st.s.Done():
 			cancel(st.s.sessionError())
 		}
 		if ctx.Err() != nil {

@@ -1,6 +1,7 @@
 package zkstore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"baton/jute"
+
 	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"
 )
@@ -99,16 +101,11 @@ func (s *Session) Enroll(ctx context.Context, e Enrollment) (replaced int64, err
 		if at, _ := failedOp(res); question && at == 0 && classify(err) == classNoNode {
 			return fail(s.inUse(e.ID, n, "has answered"))
 		}
-		switch classify(err) {
-		case classOK, classNoNode, classBadVersion, classNodeExists, classUnknown, classNotSent:
-			// Read it again: the znode has changed, or the outcome is unknown.
-			if ctx.Err() != nil {
-				return fail(ctx.Err())
-			}
-			if err := s.waitConnected(ctx); err != nil {
-				return fail(err)
-			}
-		default:
+		if c := classify(err); c == classRefused || c == classEnded {
+			return fail(err)
+		}
+		// The znode is read again: it was written, it has changed, or the outcome is unknown.
+		if err := cmp.Or(ctx.Err(), s.waitConnected(ctx)); err != nil {
 			return fail(err)
 		}
 	}
@@ -116,8 +113,7 @@ func (s *Session) Enroll(ctx context.Context, e Enrollment) (replaced int64, err
 
 // inUse records that the owner of a member znode is running.
 func (s *Session) inUse(id int32, n node, why string) error {
-	m, err := decodeMember(n.data)
-	e := &IDInUseError{ID: id, Owner: describeMember(m, err), Why: why}
+	e := &IDInUseError{ID: id, Owner: describeMember(decodeMember(n.data)), Why: why}
 	s.lastOwner, s.lastAnswer, s.lastInUse = n.stat.EphemeralOwner, time.Now(), e
 	return e
 }
@@ -132,6 +128,7 @@ func (s *Session) ask(ctx context.Context, e Enrollment, n node) error {
 	if s.lastOwner == n.stat.EphemeralOwner && time.Since(s.lastAnswer) < askAgain {
 		return s.lastInUse
 	}
+	path := s.questionPath(e.ID)
 	owner, err := decodeMember(n.data)
 	probed := make(chan Liveness, 1)
 	if e.Probe == nil || err != nil {
@@ -145,21 +142,16 @@ func (s *Session) ask(ctx context.Context, e Enrollment, n node) error {
 		// Older releases do not answer questions.
 		switch <-probed {
 		case Ended:
-			return s.writeQuestion(ctx, e)
+			return s.createEphemeral(ctx, path, encodeMember(e.Member))
 		case Alive:
 			return s.inUse(e.ID, n, "accepts connections")
 		default:
 			return s.inUse(e.ID, n, "may be alive: its session has not expired yet")
 		}
 	}
-	path := s.questionPath(e.ID)
-	wake := make(chan struct{}, 1)
-	defer s.subscribe(func(ev zk.Event) {
-		if ev.Type == zk.EventSession || ev.Path == path {
-			signal(wake)
-		}
-	})()
-	if err := s.writeQuestion(ctx, e); err != nil {
+	wake, cancel := s.wakeOn(path, false)
+	defer cancel()
+	if err := s.createEphemeral(ctx, path, encodeMember(e.Member)); err != nil {
 		return err
 	}
 	timer := time.NewTimer(answerTime)
@@ -198,64 +190,30 @@ func (s *Session) ask(ctx context.Context, e Enrollment, n node) error {
 	}
 }
 
-func (s *Session) writeQuestion(ctx context.Context, e Enrollment) error {
-	path := s.questionPath(e.ID)
-	_, err := retryCall(ctx, s, "create", path, func(c zkConn) ([]opResult, error) {
-		return c.Multi(s.opCreate(path, encodeMember(e.Member), zk.FlagEphemeral))
-	})
-	if classify(err) == classNodeExists { // created earlier; the answer was lost
-		return nil
-	}
-	return err
-}
-
 // answer deletes the questions about an id while this session owns the id.
 func (s *Session) answer(id int32) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	wake := make(chan struct{}, 1)
-	defer s.subscribe(func(ev zk.Event) {
-		if ev.Type == zk.EventSession || ev.Path == pathQuestions {
-			signal(wake)
-		}
-	})()
-	prefix := strconv.Itoa(int(id)) + "-"
-	for {
-		names, err := s.childrenW(ctx, pathQuestions)
+	s.serveChildren(pathQuestions, func(names []string) error {
 		for _, name := range names {
-			if !strings.HasPrefix(name, prefix) {
+			if !strings.HasPrefix(name, strconv.Itoa(int(id))+"-") {
 				continue
 			}
-			n, err := s.get(ctx, idPath(pathBatonMembers, id))
-			if err != nil || !n.exists || n.stat.EphemeralOwner != s.ID() {
+			n, err := s.get(s.life, idPath(pathBatonMembers, id))
+			if err != nil || !s.owns(n) {
 				break // another process owns the id now, and answers
 			}
 			path := childPath(pathQuestions, name)
-			q, err := s.get(ctx, path)
-			if err == nil && q.exists && q.stat.EphemeralOwner != s.ID() {
-				asker, derr := decodeMember(q.data)
+			q, err := s.get(s.life, path)
+			if q.exists && !s.owns(q) {
 				s.log.Warn("rejected another process that was started with the id of this Baton",
-					zap.Int32("id", id), zap.String("process", describeMember(asker, derr)))
+					zap.Int32("id", id), zap.String("process", describeMember(decodeMember(q.data))))
 			}
-			if err == nil && q.exists {
-				err = s.remove(ctx, path)
+			if q.exists {
+				err = s.remove(s.life, path)
 			}
-			if err != nil && !s.ended.Load() {
+			if err != nil && !s.ended() {
 				s.log.Warn("cannot answer a process that checks the id of this Baton", zap.Error(err))
 			}
 		}
-		if err != nil && !s.ended.Load() {
-			s.log.Warn("cannot read /baton/questions", zap.Error(err))
-			select {
-			case <-time.After(time.Second):
-				continue
-			case <-s.done:
-			}
-		}
-		select {
-		case <-wake:
-		case <-s.done:
-			return
-		}
-	}
+		return nil
+	}, func(err error) { s.log.Warn("cannot read /baton/questions", zap.Error(err)) })
 }

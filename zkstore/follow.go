@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/sleep"
 	"baton/jute"
 	"baton/partition"
 	"baton/whatif/observed"
@@ -82,19 +83,12 @@ type verification struct {
 func (s *Session) Follow(rate int) {
 	s.followMu.Lock()
 	defer s.followMu.Unlock()
-	if s.follower != nil || s.ended.Load() {
+	if s.follower != nil || s.ended() {
 		return
 	}
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(s.life)
 	f := &follower{s: s, rate: rate, stop: cancel, wake: make(chan struct{}, 1), reason: "reading topics and states"}
 	s.follower = f
-	go func() {
-		select {
-		case <-s.done:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
 	go f.run(ctx)
 }
 
@@ -102,6 +96,17 @@ func (s *Session) currentFollower() *follower {
 	s.followMu.Lock()
 	defer s.followMu.Unlock()
 	return s.follower
+}
+
+// withFollower calls use with f.mu held, if there is a follower with an image.
+func (s *Session) withFollower(use func(f *follower)) {
+	if f := s.currentFollower(); f != nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if f.img != nil {
+			use(f)
+		}
+	}
 }
 
 // Image returns the state of the standby cache.
@@ -123,14 +128,14 @@ func (s *Session) takeImage(ctx context.Context, zxid int64) (*image, error) {
 		return nil, errors.New("no standby cache")
 	}
 	defer f.stop()
-	f.mu.Lock()
 	f.endWatch(observed.Takeover)
-	f.mu.Unlock()
 	return f.verify(ctx, zxid)
 }
 
-// endWatch ends the reports of changes over this connection; f.mu is held.
+// endWatch ends the reports of changes over this connection.
 func (f *follower) endWatch(why string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	if f.img != nil {
 		f.img.reporter.end(why)
 		f.img.reporter = nil
@@ -184,9 +189,7 @@ func (f *follower) run(ctx context.Context) {
 	pause := pauseFirst
 	for ctx.Err() == nil {
 		err := f.follow(ctx)
-		f.mu.Lock()
 		f.endWatch(observed.Disconnected)
-		f.mu.Unlock()
 		if ctx.Err() != nil {
 			return
 		}
@@ -198,10 +201,7 @@ func (f *follower) run(ctx context.Context) {
 		if errors.Is(err, errNoAddWatch) {
 			pause = noWatchPause
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		sleep.For(ctx, pause)
 		pause = min(2*pause, pauseMost)
 	}
 }

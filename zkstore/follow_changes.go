@@ -51,13 +51,7 @@ func (q *changeQueue) take() []observed.Change {
 
 // TakeChanges returns what the standby cache has seen since the last call, while a broker was the controller. It needs Config.Observe.
 func (s *Session) TakeChanges() []observed.Change {
-	if f := s.currentFollower(); f != nil {
-		f.mu.Lock()
-		if f.img != nil {
-			f.img.reporter.review(f.img)
-		}
-		f.mu.Unlock()
-	}
+	s.withFollower(func(f *follower) { f.img.reporter.review(f.img) })
 	return s.changes.take()
 }
 

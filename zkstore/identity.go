@@ -121,13 +121,8 @@ func (s *Session) markID(ctx context.Context, e batonID) error {
 	if err != nil || !n.exists {
 		return err
 	}
-	info, _ := decodeBatonInfo(n.data) // invalid content is not needed
-	_, err = retryCall(ctx, s, "set", path, func(c zkConn) ([]opResult, error) {
-		return c.Multi(s.opSet(path, encodeID(info), n.stat.Version))
-	})
-	if c := classify(err); c == classBadVersion || c == classNoNode {
-		return nil // another Baton has changed it
-	}
+	info, _ := decodeBatonInfo(n.data)               // invalid content is not needed
+	_, err = s.replace(ctx, path, n, encodeID(info)) // not again: another Baton has changed it
 	return err
 }
 

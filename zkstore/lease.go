@@ -1,10 +1,11 @@
 package zkstore
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"baton/internal/sleep"
 )
 
 var processStart = time.Now()
@@ -51,21 +52,16 @@ func (l *lease) valid() bool { return int64(monotonic()) < l.until.Load() }
 
 // LeaseValid reports whether the servers cannot have expired the session yet, so no other controller can have claimed because of its
 // expiry. It is cheap.
-func (s *Session) LeaseValid() bool { return !s.ended.Load() && s.lease.valid() }
+func (s *Session) LeaseValid() bool { return !s.ended() && s.lease.valid() }
 
 // keepLease renews the lease until the session ends.
 func (s *Session) keepLease() {
-	ctx := context.Background()
-	for {
+	for !s.ended() {
 		at := monotonic()
-		_, err := call(ctx, s, "sync", "/", func(c zkConn) (string, error) { return c.Sync(s.abs("/")) })
+		_, err := call(s.life, s, "sync", "/", func(c zkConn) (string, error) { return c.Sync(s.abs("/")) })
 		if err == nil || classify(err) == classNoNode {
 			s.lease.confirm(at, s.Timeout())
 		}
-		select {
-		case <-s.done:
-			return
-		case <-time.After(s.Timeout() / 8):
-		}
+		sleep.For(s.life, s.Timeout()/8)
 	}
 }

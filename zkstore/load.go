@@ -73,23 +73,21 @@ func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
 		return fail(err)
 	}
 	c.Alarms, st.alarms = st.alarms, nil
-	news, err := st.loadTopics(ctx)
+	read, err := st.loadTopics(ctx)
 	if err != nil {
 		return fail(err)
 	}
-	c.Topics, c.States = news.Topics, news.States
+	c.Topics, c.States = read.Topics, read.States
 	// Topics and states came over another connection, perhaps from a server that is ahead of the connected one. Run must not deliver
 	// older data as changes.
 	if err := st.s.sync(ctx); err != nil {
 		return fail(err)
 	}
-	st.mu.Lock()
-	// Run delivers the existing data that is not part of Claimed.
-	for i, l := range st.lists {
-		st.pending.lists[i] = st.pending.lists[i] || !l.loaded
-	}
-	st.mu.Unlock()
-	signal(st.wake)
+	st.request(func(d *pendingReads) { // Run delivers the existing data that is not part of Claimed
+		for i, l := range st.lists {
+			d.lists[i] = d.lists[i] || !l.loaded
+		}
+	})
 	return c, nil
 }
 
@@ -109,9 +107,7 @@ func (st *Store) loadTopics(ctx context.Context) (planner.TopicsChanged, error) 
 	}
 	st.s.log.Info("using the topics and states of the standby cache", zap.Int("topics", len(img.topics)), zap.Int("partitions", img.partitions),
 		zap.Duration("proof", time.Since(begun)))
-	st.mu.Lock()
-	st.markLists(pathTopics) // topics may have been created or deleted since the verification
-	st.mu.Unlock()
+	st.request(func(*pendingReads) { st.markLists(pathTopics) }) // topics may have been created or deleted since the verification
 	// The cache does not know which topics have children: its watch does not report them.
 	topics := mapped(img.reads(), func(t planner.TopicRead) foundTopic { return foundTopic{TopicRead: t, exists: true} })
 	return st.compare(ctx, topics, func(_ context.Context, ids []partition.ID) ([]planner.StateRead, error) {

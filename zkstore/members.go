@@ -1,11 +1,13 @@
 package zkstore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 
 	"baton/epoch"
+	"baton/jute"
 )
 
 func describeMember(m Member, err error) string {
@@ -57,74 +59,13 @@ func (s *Session) PutHandoverConsent(ctx context.Context, fence epoch.Fence, h H
 // OfferHandover consents to a handover without a request, conditional on the controller epoch. It replaces an existing request.
 func (s *Session) OfferHandover(ctx context.Context, fence epoch.Fence, h Handover) error {
 	data := mustJSON(h)
-	for {
-		n, err := s.get(ctx, pathHandover)
-		op := s.opCreate(pathHandover, data, 0)
-		switch {
-		case err != nil:
-			return fmt.Errorf("offering a handover: %w", err)
-		case n.exists && string(n.data) == string(data):
-			return nil // written earlier; the answer was lost
-		case n.exists:
-			if _, err := decodeHandover(n.data, 0); err != nil {
-				return fmt.Errorf("offering a handover: %s: %w", pathHandover, err)
-			}
-			op = s.opSet(pathHandover, data, n.stat.Version)
+	return s.updateFenced(ctx, "offering a handover", fence, pathHandover, func(n node) ([]jute.MultiOp, error) {
+		if bytes.Equal(n.data, data) {
+			return nil, nil // written earlier; the answer was lost
 		}
-		err = s.fenced(ctx, "offering a handover", fence, op)
-		switch c := classify(err); {
-		case errors.Is(err, epoch.ErrFenced):
-			return err
-		case errors.Is(err, errOutcomeUnknown), c == classNoNode, c == classBadVersion, c == classNodeExists:
-			continue // the znode has changed, or the outcome is unknown: read it again
+		if _, err := decodeHandover(n.data, 0); n.exists && err != nil {
+			return nil, fmt.Errorf("%s: %w", pathHandover, err)
 		}
-		return err
-	}
-}
-
-// errHeld: the existing content has the same effect as the new one.
-var errHeld = errors.New("already in force")
-
-// put writes one of Baton's own znodes. It does not overwrite unreadable content.
-func (s *Session) put(ctx context.Context, path string, data []byte, check func([]byte) error) error {
-	for {
-		n, err := s.get(ctx, path)
-		if err != nil {
-			return err
-		}
-		if n.exists && string(n.data) == string(data) {
-			return nil
-		}
-		if n.exists {
-			if err := check(n.data); errors.Is(err, errHeld) {
-				return nil
-			} else if err != nil {
-				return fmt.Errorf("%s: %w", path, err)
-			}
-		}
-		if again, err := s.replace(ctx, path, n, data); !again {
-			return err
-		}
-	}
-}
-
-// replace writes a znode if it is still as it was read. again: it has changed, or the answer was lost, so it has to be read again.
-func (s *Session) replace(ctx context.Context, path string, read node, data []byte) (again bool, err error) {
-	op := s.opCreate(path, data, 0)
-	if read.exists {
-		op = s.opSet(path, data, read.stat.Version)
-	}
-	_, err = retryCall(ctx, s, "set", path, func(c zkConn) ([]opResult, error) { return c.Multi(op) })
-	if c := classify(err); c == classBadVersion || c == classNodeExists || c == classNoNode && read.exists {
-		return true, nil
-	}
-	return false, err
-}
-
-func (s *Session) remove(ctx context.Context, path string) error {
-	_, err := retryCall(ctx, s, "delete", path, func(c zkConn) ([]opResult, error) { return c.Multi(s.opDelete(path, -1)) })
-	if classify(err) == classNoNode {
-		return nil
-	}
-	return err
+		return []jute.MultiOp{s.opPut(pathHandover, n, data)}, nil
+	})
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"baton/jute"
 
@@ -42,11 +41,7 @@ func (s *Session) aclOf(path string) []jute.ACL {
 func isBatons(path string) bool { return path == pathBaton || strings.HasPrefix(path, pathBaton+"/") }
 
 func libraryACL(acl []jute.ACL) []zk.ACL {
-	out := make([]zk.ACL, len(acl))
-	for i, a := range acl {
-		out[i] = zk.ACL{Perms: a.Perms, Scheme: a.Scheme, ID: a.ID}
-	}
-	return out
+	return mapped(acl, func(a jute.ACL) zk.ACL { return zk.ACL(a) })
 }
 
 // prepareProtected creates the missing znodes of Kafka, and corrects the ACLs of Baton's. It does so only once it is known that the brokers
@@ -117,12 +112,35 @@ func (s *Session) getACL(ctx context.Context, path string) ([]zk.ACL, error) {
 	})
 }
 
+// foundACL is the ACL of a znode. It is empty if the znode does not exist, or if the server refuses to return it.
+type foundACL struct {
+	acl     []zk.ACL
+	exists  bool
+	refused error
+}
+
+func (s *Session) findACL(ctx context.Context, path string) (foundACL, error) {
+	acl, err := s.getACL(ctx, path)
+	if classify(err) == classRefused {
+		return foundACL{refused: err}, nil
+	}
+	return foundACL{acl: acl, exists: err == nil}, unless(classNoNode, err)
+}
+
+// protected reports that the znode exists and that not all clients can change it.
+func (f foundACL) protected() bool { return f.exists && !slices.Contains(writers(f.acl), anyone) }
+
+// excludes reports that the znode exists and that a client with these identities cannot change it.
+func (f foundACL) excludes(own []clientIdentity) bool {
+	return f.protected() && !slices.ContainsFunc(writers(f.acl), func(id clientIdentity) bool { return slices.Contains(own, id) })
+}
+
 // repairACLs gives a znode and those below it the ACLs that they would get now. Kafka's tool for this does not know Baton's znodes.
 func (s *Session) repairACLs(ctx context.Context, path string) error {
 	var want []zk.ACL
 	for _, a := range s.aclOf(path) {
 		if a.Scheme != "auth" {
-			want = append(want, zk.ACL{Perms: a.Perms, Scheme: a.Scheme, ID: a.ID})
+			want = append(want, zk.ACL(a))
 			continue
 		}
 		for _, id := range *s.identities.Load() {
@@ -146,10 +164,7 @@ func (s *Session) repairACLs(ctx context.Context, path string) error {
 	}
 	names, err := s.children(ctx, path)
 	if err != nil {
-		if classify(err) == classRefused {
-			return nil // the error above
-		}
-		return err
+		return unless(classRefused, err) // that was logged above
 	}
 	return parallel(ctx, len(names), s.cfg.InFlight, func(ctx context.Context, i int) error { return s.repairACLs(ctx, childPath(path, names[i])) })
 }
@@ -163,19 +178,19 @@ type clientIdentity struct{ scheme, id string }
 
 var anyone = clientIdentity{"world", "anyone"}
 
-// describe lists identities without the hashes of passwords.
+// String omits the hash of a password.
+func (c clientIdentity) String() string {
+	if c.scheme == "digest" {
+		c.id, _, _ = strings.Cut(c.id, ":")
+	}
+	return c.scheme + ":" + c.id
+}
+
 func describe(ids []clientIdentity) string {
 	if len(ids) == 0 {
 		return "no identity"
 	}
-	texts := make([]string, len(ids))
-	for i, id := range ids {
-		name := id.id
-		if id.scheme == "digest" {
-			name, _, _ = strings.Cut(name, ":")
-		}
-		texts[i] = id.scheme + ":" + name
-	}
+	texts := mapped(ids, clientIdentity.String)
 	slices.Sort(texts)
 	return strings.Join(texts, ", ")
 }
@@ -188,10 +203,6 @@ func writers(acl []zk.ACL) (ids []clientIdentity) {
 		}
 	}
 	return ids
-}
-
-func common(a, b []clientIdentity) bool {
-	return slices.ContainsFunc(a, func(id clientIdentity) bool { return slices.Contains(b, id) })
 }
 
 const (
@@ -228,36 +239,18 @@ func (s *Session) compareIdentities(ctx context.Context) (why, fix string, err e
 			"configure authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider on the ZooKeeper servers", nil
 	}
 	paths := []string{pathTopics, pathControllerEpoch}
-	found := make([][]clientIdentity, len(paths)) // nil: the znode does not exist
-	refused := make([]error, len(paths))
-	err = parallel(ctx, len(paths), len(paths), func(ctx context.Context, i int) error {
-		acl, err := s.getACL(ctx, paths[i])
-		switch classify(err) {
-		case classOK:
-			found[i] = append([]clientIdentity{}, writers(acl)...)
-		case classNoNode:
-		case classRefused:
-			refused[i] = err
-		default:
-			return err
-		}
-		return nil
-	})
+	found, err := collect(ctx, len(paths), paths, s.findACL)
 	if err != nil {
 		return "", "", err
 	}
-	protected, exist := 0, 0
-	for i, path := range paths {
-		open := slices.Contains(found[i], anyone)
+	protected := 0
+	for i, f := range found {
 		switch {
-		case refused[i] != nil:
-			return fmt.Sprintf("Baton logs in to ZooKeeper as %s, which may not read the ACL of %s (%v)", describe(own), path, refused[i]), s.fixIdentity(), nil
-		case found[i] != nil && !open && !common(found[i], own):
-			return fmt.Sprintf("Baton logs in to ZooKeeper as %s, but only %s can change %s", describe(own), describe(found[i]), path), s.fixIdentity(), nil
-		case found[i] != nil:
-			exist++
-		}
-		if found[i] != nil && !open {
+		case f.refused != nil:
+			return fmt.Sprintf("Baton logs in to ZooKeeper as %s, which may not read the ACL of %s (%v)", describe(own), paths[i], f.refused), s.fixIdentity(), nil
+		case f.excludes(own):
+			return fmt.Sprintf("Baton logs in to ZooKeeper as %s, but only %s can change %s", describe(own), describe(writers(f.acl)), paths[i]), s.fixIdentity(), nil
+		case f.protected():
 			protected++
 		}
 	}
@@ -265,7 +258,7 @@ func (s *Session) compareIdentities(ctx context.Context) (why, fix string, err e
 		return "", "", nil // the usual states need no more reads
 	}
 	// A new cluster has /brokers/topics before its first broker registers.
-	return s.compareRegistrations(ctx, own, exist == len(paths) || protected > 0)
+	return s.compareRegistrations(ctx, own, found[0].exists && found[1].exists || protected > 0)
 }
 
 // compareRegistrations compares Baton's identities and settings with those of the brokers, by the ACLs of their registrations. It is needed
@@ -280,44 +273,23 @@ func (s *Session) compareRegistrations(ctx context.Context, own []clientIdentity
 		return "", "", err
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(batons, name) })
-	var mu sync.Mutex
-	open, protected := 0, 0
-	stranger := len(names)
-	var identities []clientIdentity // of the first broker without a common one
-	err = parallel(ctx, len(names), s.cfg.reads(), func(ctx context.Context, i int) error {
-		acl, err := s.getACL(ctx, childPath(pathBrokerIDs, names[i]))
-		if c := classify(err); c == classNoNode || c == classRefused {
-			return nil
-		} else if err != nil {
-			return err
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		switch ids := writers(acl); {
-		case slices.Contains(ids, anyone):
-			open++
-		default:
-			protected++
-			if !common(ids, own) && i < stranger {
-				stranger, identities = i, ids
-			}
-		}
-		return nil
-	})
-	switch {
+	found, err := collect(ctx, s.cfg.reads(), childPaths(pathBrokerIDs, names), s.findACL)
+	open := slices.ContainsFunc(found, func(f foundACL) bool { return f.exists && !f.protected() })
+	protected := slices.ContainsFunc(found, foundACL.protected)
+	switch other := slices.IndexFunc(found, func(f foundACL) bool { return f.excludes(own) }); {
 	case err != nil:
 		return "", "", err
-	case !s.cfg.ProtectACLs && open == 0 && protected > 0:
+	case !s.cfg.ProtectACLs && !open && protected:
 		return "every client could change the znodes that Baton creates, because zookeeper.set.acl is false for Baton and true for the brokers", fixSetting, nil
 	case !s.cfg.ProtectACLs:
 		return "", "", nil // Kafka's own controller creates open znodes, too, until the brokers protect them
-	case stranger < len(names):
+	case other >= 0:
 		return fmt.Sprintf("Baton logs in to ZooKeeper as %s, but broker %s as %s, so the brokers could not change the znodes that Baton creates",
-			describe(own), names[stranger], describe(identities)), s.fixIdentity(), nil
-	case open > 0 && protected == 0:
+			describe(own), names[other], describe(writers(found[other].acl))), s.fixIdentity(), nil
+	case open && !protected:
 		return fmt.Sprintf("the brokers might not be able to change the znodes that Baton creates as %s, because zookeeper.set.acl is true for Baton and false for the brokers",
 			describe(own)), fixSetting, nil
-	case protected == 0 && !known:
+	case !protected && !known:
 		return fmt.Sprintf("no broker has been the controller of this cluster yet, so it is unknown whether the brokers log in to ZooKeeper as %s, too", describe(own)), "start a broker", nil
 	}
 	return "", "", nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/go-zookeeper/zk"
@@ -23,30 +22,20 @@ func (s *Session) readProtection(ctx context.Context) (why, fix string, err erro
 		return s.compareIdentities(ctx)
 	}
 	const text = "Baton has no login for ZooKeeper, so it could not write all znodes"
-	acl, err := s.getACL(ctx, pathTopics)
-	switch classify(err) {
-	case classOK:
-	case classNoNode: // no broker has started yet
-		return "", "", nil
-	case classRefused:
-		return fmt.Sprintf("the ACL of %s cannot be read (%v); %s", pathTopics, err, text), ProtectionFix, nil
-	default:
+	f, err := s.findACL(ctx, pathTopics)
+	switch {
+	case f.refused != nil:
+		return fmt.Sprintf("the ACL of %s cannot be read (%v); %s", pathTopics, f.refused, text), ProtectionFix, nil
+	case !f.protected(): // also if no broker has started yet
 		return "", "", err
 	}
-	if slices.Contains(writers(acl), anyone) {
-		return "", "", nil
-	}
-	return fmt.Sprintf("%s has the ACL %s instead of world:anyone:cdrwa; %s", pathTopics, formatACL(acl), text), fixWithoutIdentity(acl), nil
+	return fmt.Sprintf("%s has the ACL %s instead of world:anyone:cdrwa; %s", pathTopics, formatACL(f.acl), text), fixWithoutIdentity(f.acl), nil
 }
 
 // formatACL formats an ACL as zookeeper-shell reads it. It omits the hash of a password.
 func formatACL(acl []zk.ACL) string {
 	parts := make([]string, len(acl))
 	for i, a := range acl {
-		id := a.ID
-		if a.Scheme == "digest" {
-			id, _, _ = strings.Cut(id, ":")
-		}
 		perms := ""
 		for _, p := range []struct {
 			bit    int32
@@ -56,7 +45,7 @@ func formatACL(acl []zk.ACL) string {
 				perms += p.letter
 			}
 		}
-		parts[i] = a.Scheme + ":" + id + ":" + perms
+		parts[i] = clientIdentity{a.Scheme, a.ID}.String() + ":" + perms
 	}
 	return strings.Join(parts, ",")
 }
@@ -69,8 +58,8 @@ func (s *Session) explainRefusal(ctx context.Context, err error) error {
 	if why, fix, rerr := s.readProtection(ctx); rerr == nil && why != "" {
 		return fmt.Errorf("%w: %s; %s", err, why, fix)
 	}
-	if acl, rerr := s.getACL(ctx, pathBaton); rerr == nil && !slices.Contains(writers(acl), anyone) && !common(writers(acl), s.ownIdentities()) {
-		return fmt.Errorf("%w: only %s can change %s; with that login, run `setAcl -R %s world:anyone:cdrwa` in zookeeper-shell", err, describe(writers(acl)), pathBaton, s.abs(pathBaton))
+	if f, rerr := s.findACL(ctx, pathBaton); rerr == nil && f.excludes(s.ownIdentities()) {
+		return fmt.Errorf("%w: only %s can change %s; with that login, run `setAcl -R %s world:anyone:cdrwa` in zookeeper-shell", err, describe(writers(f.acl)), pathBaton, s.abs(pathBaton))
 	}
 	return err
 }

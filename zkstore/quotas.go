@@ -33,14 +33,14 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 	}
 	k := &r.st.delivered
 	first := k.changes == nil
-	news := slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, known := k.changes[name]; return known })
+	unread := slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, known := k.changes[name]; return known })
 	seen := make(map[string]string, len(names))
 	for _, name := range names {
 		seen[name] = k.changes[name]
 	}
 	if first {
 		r.quotas[pathUserConfigs], r.quotas[pathClientConfigs] = true, true
-	} else if err := r.readChanges(ctx, news, seen); err != nil {
+	} else if err := r.readChanges(ctx, unread, seen); err != nil {
 		return false, err
 	}
 	for path, q := range k.quotas {
@@ -48,7 +48,7 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 			r.quotas[path] = true
 		}
 	}
-	changed = len(news) > 0 && !first
+	changed = len(unread) > 0 && !first
 	if badNow := badChanges(seen); !slices.Equal(badNow, badChanges(k.changes)) {
 		r.quotas[""] = true // delivers the unreadable notifications even if no quota has changed
 	}

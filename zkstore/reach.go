@@ -3,8 +3,6 @@ package zkstore
 import (
 	"context"
 	"fmt"
-
-	"baton/jute"
 )
 
 // Reach says how well a Baton can work with the brokers. Each Baton tests it and writes it into its member znode, so that the active one knows
@@ -29,17 +27,10 @@ type Reach struct {
 func (s *Session) PutMember(ctx context.Context, m Member) error {
 	path, data := idPath(pathBatonMembers, m.ID), encodeMember(m)
 	n, err := s.get(ctx, path)
-	if err != nil || !n.exists || n.stat.EphemeralOwner != s.ID() || string(n.data) == string(data) {
+	if err != nil || !s.owns(n) || string(n.data) == string(data) {
 		return err
 	}
-	_, err = retryCall(ctx, s, "set", path, func(c zkConn) ([]opResult, error) {
-		return c.Multi([]jute.MultiOp{s.opSet(path, data, n.stat.Version)}...)
-	})
-	switch classify(err) {
-	case classNoNode, classBadVersion: // another process has replaced it, or the answer was lost
-		return nil
-	}
-	if err != nil {
+	if _, err := s.replace(ctx, path, n, data); err != nil { // not again: another process has replaced it, or the answer was lost
 		return fmt.Errorf("writing %s: %w", path, err)
 	}
 	return nil

@@ -214,12 +214,7 @@ func readAnswers(d *jute.Decoder, paths []string, take func(i int, n node)) erro
 		if r.Decode(d); d.Err() != nil {
 			return d.Err()
 		}
-		take(i, node{data: r.Data, stat: statOf(&r.Stat), exists: true})
+		take(i, node{data: r.Data, stat: zk.Stat(r.Stat), exists: true})
 	}
 	return nil
-}
-
-func statOf(s *jute.Stat) zk.Stat {
-	return zk.Stat{Czxid: s.Czxid, Mzxid: s.Mzxid, Ctime: s.Ctime, Mtime: s.Mtime, Version: s.Version, Cversion: s.Cversion, Aversion: s.Aversion,
-		EphemeralOwner: s.EphemeralOwner, DataLength: s.DataLength, NumChildren: s.NumChildren, Pzxid: s.Pzxid}
 }

@@ -2,7 +2,6 @@ package zkstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -20,33 +19,18 @@ import (
 // replaces the registration of an earlier session of a Baton, but not that of a broker.
 func (s *Session) RegisterBroker(ctx context.Context, fence epoch.Fence, b cluster.Broker, info BatonInfo) error {
 	path, data := idPath(pathBrokerIDs, b.ID), encodeRegistration(b, info, time.Now())
-	for {
-		n, err := s.get(ctx, path)
-		if err != nil {
-			return fmt.Errorf("registering as a broker: %w", err)
-		}
-		ops := []jute.MultiOp{s.opCreate(path, data, zk.FlagEphemeral)}
+	return s.updateFenced(ctx, "registering as a broker", fence, path, func(n node) ([]jute.MultiOp, error) {
+		create := s.opCreate(path, data, zk.FlagEphemeral)
 		switch {
-		case n.exists && n.stat.EphemeralOwner == s.ID():
-			return nil // created earlier; the answer was lost
-		case n.exists && !isBatonRegistration(n.data):
-			return fmt.Errorf("registering as a broker: %s belongs to a broker: %s", path, excerpt(n.data))
-		case n.exists:
-			ops = []jute.MultiOp{s.opDelete(path, n.stat.Version), ops[0]}
+		case !n.exists:
+			return []jute.MultiOp{create}, nil
+		case s.owns(n):
+			return nil, nil // created earlier; the answer was lost
+		case !isBatonRegistration(n.data):
+			return nil, fmt.Errorf("%s belongs to a broker: %s", path, excerpt(n.data))
 		}
-		err = s.fenced(ctx, "registering as a broker", fence, ops...)
-		switch c := classify(err); {
-		case errors.Is(err, epoch.ErrFenced):
-			return err
-		case errors.Is(err, errOutcomeUnknown), c == classNoNode, c == classBadVersion, c == classNodeExists:
-			// The znode has changed, or the outcome is unknown: read it again.
-			if err := s.waitConnected(ctx); err != nil {
-				return fmt.Errorf("registering as a broker: %w", err)
-			}
-			continue
-		}
-		return err
-	}
+		return []jute.MultiOp{s.opDelete(path, n.stat.Version), create}, nil
+	})
 }
 
 // UnregisterBroker removes the registration that RegisterBroker has created in this session. It does not check the controller epoch,
@@ -54,7 +38,7 @@ func (s *Session) RegisterBroker(ctx context.Context, fence epoch.Fence, b clust
 func (s *Session) UnregisterBroker(ctx context.Context, id int32) error {
 	path := idPath(pathBrokerIDs, id)
 	n, err := s.get(ctx, path)
-	if err == nil && n.exists && n.stat.EphemeralOwner == s.ID() {
+	if s.owns(n) {
 		err = s.remove(ctx, path)
 	}
 	if err != nil {

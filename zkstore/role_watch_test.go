@@ -20,7 +20,7 @@ func TestTheDeletionDoesNotOvertakeTheHold(t *testing.T) {
 		"a migration":       {[]zk.Event{{Type: zk.EventNodeDataChanged, Path: pathMigration}}, false},
 		"a reconnect":       {[]zk.Event{{Type: zk.EventSession, State: zk.StateHasSession}}, false},
 	} {
-		w := &roleWatch{reread: make(chan struct{}, 1), news: make(chan struct{}, 1),
+		w := &roleWatch{reread: make(chan struct{}, 1), undelivered: make(chan struct{}, 1),
 			view: &RoleView{Controller: &Registration{BrokerID: 1}, Bad: map[string]string{}}}
 		for _, ev := range c.before {
 			w.event(ev)

@@ -27,34 +27,28 @@ const (
 func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
 	defer st.unsubscribe()
 	r := newRunner(st, sink)
-	tick := time.NewTicker(reconcileEvery / reconcileSteps)
-	defer tick.Stop()
-	for {
-		for r.busy || len(r.topics) > 0 || len(r.configs) > 0 || len(r.quotas) > 0 {
-			r.busy = false
-			if err := r.step(ctx, st.takePending()); err != nil {
-				return fmt.Errorf("following the cluster: %w", err)
-			}
-		}
-		select {
-		case <-st.wake:
-			r.busy = true
-		case <-tick.C:
+	err := st.s.watchLoop(ctx, st.wake, reconcileEvery/reconcileSteps, func(polled bool) error {
+		if polled {
 			r.watchTopics()
 			r.reconcile()
-		case <-st.s.done:
-			return fmt.Errorf("following the cluster: %w", st.s.sessionError())
-		case <-ctx.Done():
-			return ctx.Err()
 		}
+		for due := !polled; due || len(r.topics)+len(r.configs)+len(r.quotas) > 0; due = false {
+			if err := r.step(ctx, st.takePending()); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
+	return fmt.Errorf("following the cluster: %w", err)
 }
 
 // runner is Run's state.
 type runner struct {
 	st      *Store
 	sink    func(planner.Event)
-	busy    bool
 	reading pendingReads    // the reads of the current step
 	topics  map[string]bool // waiting to be read; true: polled
 	configs map[string]need // topics whose configurations are waiting to be read
@@ -171,49 +165,6 @@ func (r *runner) batons(ctx context.Context) (changed bool, err error) {
 	return changed, nil
 }
 
-// logDirs delivers each notification once. An unreadable one stays in ZooKeeper and is watched, because an operator may correct it.
-func (r *runner) logDirs(ctx context.Context) (changed bool, err error) {
-	names, err := r.st.s.childrenW(ctx, pathLogDirEvents)
-	if err != nil {
-		return false, err
-	}
-	var ev planner.LogDirFailed
-	seen := make(map[string]bool, len(names))
-	for _, name := range names {
-		if r.st.delivered.logDirs[name] {
-			seen[name] = true
-			continue
-		}
-		path := childPath(pathLogDirEvents, name)
-		n, err := r.st.s.getExistingW(ctx, path)
-		switch {
-		case classify(err) == classRefused:
-			ev.Bad = append(ev.Bad, planner.Bad{Path: path, Reason: err.Error()})
-			continue
-		case err != nil:
-			return false, err
-		case !n.exists:
-			continue
-		}
-		broker, err := decodeLogDirEvent(n.data)
-		if err != nil {
-			ev.Bad = append(ev.Bad, planner.Bad{Path: path, Reason: err.Error()})
-			continue
-		}
-		seen[name] = true
-		ev.Paths = append(ev.Paths, path)
-		if !slices.Contains(ev.Brokers, broker) {
-			ev.Brokers = append(ev.Brokers, broker)
-		}
-	}
-	changed = len(ev.Paths) > 0 || !slices.Equal(ev.Bad, r.st.delivered.badDirs)
-	r.st.delivered.logDirs, r.st.delivered.badDirs = seen, ev.Bad
-	if changed {
-		r.sink(ev)
-	}
-	return changed, nil
-}
-
 // topicList finds new and missing topics. After a reconnect the others are read as well.
 func (r *runner) topicList(ctx context.Context) (changed bool, err error) {
 	all := r.reading.resync
@@ -317,14 +268,12 @@ func (r *runner) reconcile() {
 	if r.ticks%reconcileSteps == 0 {
 		r.round = sortedKeys(r.st.delivered.topics)
 		r.slice = (len(r.round) + reconcileSteps - 1) / reconcileSteps
-		r.st.mu.Lock()
-		d := &r.st.pending
-		d.role, d.polled = true, true
-		for i := range d.lists {
-			d.lists[i] = true
-		}
-		r.st.mu.Unlock()
-		r.busy = true
+		r.st.request(func(d *pendingReads) {
+			d.role, d.polled = true, true
+			for i := range d.lists {
+				d.lists[i] = true
+			}
+		})
 	}
 	r.ticks++
 	n := min(r.slice, len(r.round))

@@ -211,7 +211,7 @@ func (s *Session) noteAttempt(server string, err error) {
 		delete(s.unreachable, server)
 	}
 	s.mu.Unlock()
-	if why != "" && why != before && !known && !s.ended.Load() {
+	if why != "" && why != before && !known && !s.ended() {
 		s.log.Warn("cannot connect to a ZooKeeper server", zap.String("server", server), zap.String("error", why))
 	}
 	s.mu.Lock() // after the log line, because a session that gives up has ended

@@ -49,12 +49,12 @@ type Session struct {
 	lease   lease
 	watches watches
 	multis  multis
-	done    chan struct{}
-	ended   atomic.Bool
+	// life is done, with ErrSession as its cause, when the session has expired or was closed. No request is sent afterwards.
+	life    context.Context
+	endLife context.CancelCauseFunc
 
 	mu        sync.Mutex
 	closing   bool // conn.Close has been started
-	endReason string
 	connected bool
 	changed   chan struct{} // closed and replaced whenever connected changes
 	lost      time.Time     // when the connection was lost, or when the session was created
@@ -86,9 +86,7 @@ type Session struct {
 
 	good sync.Map // last good registration of a broker, by the znode's name
 
-	subsMu sync.RWMutex
-	subs   map[int]func(zk.Event)
-	subSeq int
+	subscribers subscribers
 }
 
 // Connect opens a session and waits for it.
@@ -109,13 +107,10 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connecting to ZooKeeper %s: %w", strings.Join(cfg.Servers, ","), err)
 	}
-	s.mu.Lock()
-	s.conn = conn{c, &s.multis}
-	s.mu.Unlock()
 	wait, cancel := context.WithTimeout(ctx, cfg.ConnectTimeout)
 	defer cancel()
 	s.mu.Lock()
-	s.giveUp = cancel
+	s.conn, s.giveUp = conn{c, &s.multis}, cancel
 	s.giveUpIfRejected()
 	s.mu.Unlock()
 	if err := s.waitConnected(wait); err != nil {
@@ -137,8 +132,9 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 }
 
 func newSession(cfg Config) *Session {
-	return &Session{cfg: cfg, log: cfg.Log, done: make(chan struct{}), changed: make(chan struct{}),
-		lost: time.Now(), unreachable: map[string]string{}, rejecting: map[string]bool{}, subs: map[int]func(zk.Event){}}
+	s := &Session{cfg: cfg, log: cfg.Log, changed: make(chan struct{}), lost: time.Now(), unreachable: map[string]string{}, rejecting: map[string]bool{}}
+	s.life, s.endLife = context.WithCancelCause(context.Background())
+	return s
 }
 
 // ID returns the session id, as ephemeralOwner shows it.
@@ -148,7 +144,7 @@ func (s *Session) ID() int64 { return s.id.Load() }
 func (s *Session) Timeout() time.Duration { return time.Duration(s.timeout.Load()) }
 
 // Done is closed when the session has expired or was closed.
-func (s *Session) Done() <-chan struct{} { return s.done }
+func (s *Session) Done() <-chan struct{} { return s.life.Done() }
 
 // Connected reports whether a server is connected at the moment.
 func (s *Session) Connected() bool {
@@ -163,24 +159,22 @@ func (s *Session) Close() {
 	s.closeConn()
 }
 
-// end makes all later requests fail. It must not block: it is called from the
-// library's goroutines.
+// end makes all later requests fail. It must not block: it is called from the library's goroutines.
 func (s *Session) end(reason string) {
-	if s.ended.Swap(true) {
-		return
-	}
 	s.mu.Lock()
-	s.endReason = reason
+	first := !s.ended()
 	s.connected = false
-	close(s.changed)
-	s.changed = make(chan struct{})
+	s.endLife(fmt.Errorf("%w: %s", ErrSession, reason))
 	s.mu.Unlock()
-	close(s.done)
-	if s.ID() == 0 {
-		return // there was none
+	if first && s.ID() != 0 {
+		s.log.Info("ZooKeeper session ended", zap.String("reason", reason), zap.Int64("session", s.ID()))
 	}
-	s.log.Info("ZooKeeper session ended", zap.String("reason", reason), zap.Int64("session", s.ID()))
 }
+
+func (s *Session) ended() bool { return s.life.Err() != nil }
+
+// sessionError is nil until the session has ended.
+func (s *Session) sessionError() error { return context.Cause(s.life) }
 
 func (s *Session) closeConn() {
 	s.mu.Lock()
@@ -194,7 +188,7 @@ func (s *Session) closeConn() {
 
 // dial fails once the session has ended, so that the library cannot open another one.
 func (s *Session) dial(network, address string, timeout time.Duration) (net.Conn, error) {
-	if s.ended.Load() {
+	if s.ended() {
 		return nil, errSessionCrossed
 	}
 	c, err := s.dialServer(network, address, timeout)
@@ -233,7 +227,7 @@ func (s *Session) established(id int64, timeout time.Duration) error {
 	if id == 0 {
 		return nil // expired; the library reports StateExpired
 	}
-	if s.ended.Load() || (s.ID() != 0 && s.ID() != id) {
+	if s.ended() || (s.ID() != 0 && s.ID() != id) {
 		s.end("the server opened another session")
 		go s.closeConn()
 		return errSessionCrossed
@@ -274,33 +268,14 @@ func (s *Session) onEvent(ev zk.Event) {
 	}
 	ev.Path = s.relative(ev.Path)
 	s.watches.fired(ev)
-	s.subsMu.RLock()
-	defer s.subsMu.RUnlock()
-	for _, f := range s.subs {
-		f(ev)
-	}
-}
-
-// subscribe hands every watch event, and every (re)connection as a session event, to
-// f, which must not block.
-func (s *Session) subscribe(f func(zk.Event)) (cancel func()) {
-	s.subsMu.Lock()
-	defer s.subsMu.Unlock()
-	s.subSeq++
-	n := s.subSeq
-	s.subs[n] = f
-	return func() {
-		s.subsMu.Lock()
-		defer s.subsMu.Unlock()
-		delete(s.subs, n)
-	}
+	s.subscribers.notify(ev)
 }
 
 func (s *Session) setConnected(now bool) (was bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	was = s.connected
-	if s.ended.Load() || was == now {
+	if s.ended() || was == now {
 		return was
 	}
 	s.connected = now
@@ -319,24 +294,18 @@ func (s *Session) waitConnected(ctx context.Context) error {
 		ok, changed := s.connected, s.changed
 		s.mu.Unlock()
 		switch {
-		case s.ended.Load():
+		case s.ended():
 			return s.sessionError()
 		case ok:
 			return nil
 		}
 		select {
 		case <-changed:
-		case <-s.done:
+		case <-s.Done():
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-}
-
-func (s *Session) sessionError() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return fmt.Errorf("%w: %s", ErrSession, s.endReason)
 }
 
 // zapLogger writes the library's log lines at level debug. The library would write them to standard output.

@@ -28,10 +28,7 @@ type settingsStamp struct {
 // WatchTopicConfig delivers a topic's configuration, now and after each change. Run makes all deliveries, so that they stay in
 // order.
 func (st *Store) WatchTopicConfig(topic string) {
-	st.mu.Lock()
-	st.pending.configs[topic] = needRequested
-	st.mu.Unlock()
-	signal(st.wake)
+	st.request(func(d *pendingReads) { d.configs[topic] = needRequested })
 }
 
 // electionConfig is the part of a configuration that elections need, and the version that it was read from.
@@ -70,7 +67,7 @@ func (r *runner) defaults(ctx context.Context) (changed bool, err error) {
 }
 
 // queueConfigs queues configurations for reading; with all, every configuration that WatchTopicConfig was called for.
-func (r *runner) queueConfigs(news map[string]need, all bool) {
+func (r *runner) queueConfigs(needs map[string]need, all bool) {
 	if all {
 		for topic := range r.st.delivered.configs {
 			if _, waits := r.configs[topic]; !waits {
@@ -78,7 +75,7 @@ func (r *runner) queueConfigs(news map[string]need, all bool) {
 			}
 		}
 	}
-	for topic, n := range news {
+	for topic, n := range needs {
 		if _, asked := r.st.delivered.configs[topic]; !asked && n != needRequested {
 			continue // its topic was deleted
 		}

@@ -57,14 +57,10 @@ type delivered struct {
 	topics  map[string]*deliveredTopic
 	work    planner.WorkChanged
 	batons  planner.BatonsChanged
-	logDirs map[string]bool          // notifications that were delivered
-	badDirs []planner.Bad            // unreadable notifications
 	configs map[string]settingsStamp // of the topics that WatchTopicConfig was called with
 
 	defaults, preferred settingsStamp
-	// isrChanges has the ISR notifications that were read, each with its error. Those without an error were delivered.
-	isrChanges    map[string]string
-	badISRChanges []planner.Bad
+	logDirs, isrChanges notifications
 	// changes has the notifications under /config/changes that were read, each with its error; nil before the first read. quotas has the
 	// entities that have a quota or may have one.
 	changes map[string]string
@@ -160,6 +156,14 @@ func (st *Store) markLists(path string) (found bool) {
 	return found
 }
 
+// request adds to the pending reads and wakes Run; st.mu is held during mark.
+func (st *Store) request(mark func(*pendingReads)) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	mark(&st.pending)
+	signal(st.wake)
+}
+
 // takePending returns the pending reads and resets them.
 func (st *Store) takePending() pendingReads {
 	st.mu.Lock()
@@ -173,19 +177,15 @@ func (st *Store) takePending() pendingReads {
 // result. If the topic was removed by hand since, the list of topics may never have contained it, and only this read reports its end.
 // It must follow the result, so that the planner is told in this order.
 func (st *Store) topicCreated(name string) {
-	st.mu.Lock()
-	st.pending.created[name] = true
-	st.mu.Unlock()
-	signal(st.wake)
+	st.request(func(d *pendingReads) { d.created[name] = true })
 }
 
 // RereadBrokers makes Run sync, read /brokers/ids again, and deliver the brokers even without a change.
 func (st *Store) RereadBrokers() {
-	st.mu.Lock()
-	st.pending.rereadBrokers = true
-	st.markLists(pathBrokerIDs)
-	st.mu.Unlock()
-	signal(st.wake)
+	st.request(func(d *pendingReads) {
+		d.rereadBrokers = true
+		st.markLists(pathBrokerIDs)
+	})
 }
 
 // VerifyFence checks with the quorum that the claim is still valid.

@@ -30,38 +30,39 @@ func (s *Session) ReadCluster(ctx context.Context, only []string) (*planner.Clai
 	if c.Defaults, _, err = st.readDefaults(ctx); err != nil {
 		return nil, err
 	}
-	if only == nil && s.copyCache(c) {
-		return c, nil
-	}
-	names, err := s.children(ctx, pathTopics)
-	if err != nil {
-		return nil, err
-	}
-	news, err := st.topicsAtOnce(ctx, slices.DeleteFunc(names, func(name string) bool { return only != nil && !slices.Contains(only, name) }))
-	c.Topics, c.States = news.Topics, news.States
+	read, err := s.readAllTopics(ctx, only, maxCacheLag)
+	c.Topics, c.States = read.Topics, read.States
 	return c, err
 }
 
-// copyCache adds the topics and states of the standby cache. It returns false if that is incomplete or far behind.
-func (s *Session) copyCache(c *planner.Claimed) bool {
-	f := s.currentFollower()
-	if f == nil {
-		return false
+// readAllTopics returns topics and states without a claim. They come from the standby cache if that is complete and at most maxLag behind.
+// only names the topics, which are then read from ZooKeeper; nil means all.
+func (s *Session) readAllTopics(ctx context.Context, only []string, maxLag time.Duration) (out planner.TopicsChanged, err error) {
+	cached := false
+	s.withFollower(func(f *follower) {
+		if cached = only == nil && f.img.complete && (f.img.upToDate() || time.Since(f.currentAt) <= maxLag); cached {
+			out = f.img.copy()
+		}
+	})
+	if cached {
+		return out, nil
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.img == nil || !f.img.complete || !f.img.upToDate() && time.Since(f.currentAt) > maxCacheLag {
-		return false
+	names, err := s.list(ctx, pathTopics)
+	if err != nil {
+		return out, err
 	}
-	c.Topics = f.img.reads()
-	ids := make([]partition.ID, 0, f.img.partitions)
-	for _, t := range c.Topics {
+	return s.unclaimed().topicsAtOnce(ctx, slices.DeleteFunc(names, func(name string) bool { return only != nil && !slices.Contains(only, name) }))
+}
+
+// copy returns all topics and states.
+func (m *image) copy() planner.TopicsChanged {
+	topics, ids := m.reads(), make([]partition.ID, 0, m.partitions)
+	for _, t := range topics {
 		for _, p := range t.Partitions {
 			ids = append(ids, partition.ID{Topic: t.Name, Number: p.Number})
 		}
 	}
-	c.States = f.img.readStates(ids, time.Now())
-	return true
+	return planner.TopicsChanged{Topics: topics, States: m.readStates(ids, time.Now())}
 }
 
 // HighestMinISR returns the highest min.insync.replicas of the topics and of the cluster's dynamic default, 0 if none is set.

@@ -10,7 +10,6 @@ import (
 
 	"baton/epoch"
 
-	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"
 )
 
@@ -39,6 +38,8 @@ const (
 
 const asks = "ask"
 
+var errEnough = errors.New("enough Batons have answered") // never leaves AskWitnesses
+
 func (r Refusal) name(word string, baton int32) string {
 	return fmt.Sprintf("%d-%d-%s-%d", r.Broker, r.Epoch, word, baton)
 }
@@ -58,7 +59,7 @@ func parseWitness(name string) (r Refusal, word string, baton int32, ok bool) {
 // AskWitnesses asks all other Batons. It returns the answers by Baton as soon as enough returns true for them, or ctx ends.
 func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[int32]Testimony) bool) (map[int32]Testimony, error) {
 	path := childPath(pathWitnesses, r.name(asks, r.Asker))
-	if err := s.createWitness(ctx, path); err != nil {
+	if err := s.createEphemeral(ctx, path, nil); err != nil {
 		return nil, err
 	}
 	defer func() { // the caller does not wait for it
@@ -69,92 +70,48 @@ func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[i
 		}()
 	}()
 	answers := map[int32]Testimony{}
-	err := s.followNames(ctx, pathWitnesses, func(names []string) bool {
+	err := s.watchChildren(ctx, pathWitnesses, func(names []string) error {
 		for _, name := range names {
 			about, word, baton, ok := parseWitness(name)
 			if about.Asker = r.Asker; ok && about == r && word != asks && baton != r.Asker {
 				answers[baton] = Testimony(word)
 			}
 		}
-		return enough(answers)
+		if enough(answers) {
+			return errEnough
+		}
+		return nil
 	})
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || errors.Is(err, errEnough) {
 		err = nil
 	}
 	return answers, err
 }
 
-// Testify answers the questions of other Batons until the session ends. look connects to the broker.
-func (s *Session) Testify(baton int32, look func(context.Context, Refusal) Testimony) {
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	given := map[Refusal]string{} // the znode of each answer, while its question exists
-	for {
-		err := s.followNames(ctx, pathWitnesses, func(names []string) bool {
-			open := map[Refusal]bool{}
-			for _, name := range names {
-				r, word, asker, ok := parseWitness(name)
-				if r.Asker = asker; !ok || word != asks || asker == baton {
-					continue
-				}
-				open[r] = true
-				if given[r] != "" {
-					continue
-				}
-				given[r] = childPath(pathWitnesses, r.name(string(look(ctx, r)), baton))
-				if err := s.createWitness(ctx, given[r]); err != nil && !s.ended.Load() {
-					s.log.Warn("cannot answer another Baton whose connections a broker refuses", zap.Int32("broker", r.Broker), zap.Error(err))
-				}
+// Testify answers the questions of other Batons until the session ends. connect connects to the broker.
+func (s *Session) Testify(baton int32, connect func(context.Context, Refusal) Testimony) {
+	answers := map[Refusal]string{} // the znode of each answer, while its question exists
+	s.serveChildren(pathWitnesses, func(names []string) error {
+		open := map[Refusal]bool{}
+		for _, name := range names {
+			r, word, asker, ok := parseWitness(name)
+			if r.Asker = asker; !ok || word != asks || asker == baton {
+				continue
 			}
-			for r, path := range given {
-				if !open[r] && s.remove(ctx, path) == nil {
-					delete(given, r)
-				}
+			open[r] = true
+			if answers[r] != "" {
+				continue
 			}
-			return false
-		})
-		if s.ended.Load() {
-			return
+			answers[r] = childPath(pathWitnesses, r.name(string(connect(s.life, r)), baton))
+			if err := s.createEphemeral(s.life, answers[r], nil); err != nil && !s.ended() {
+				s.log.Warn("cannot answer another Baton whose connections a broker refuses", zap.Int32("broker", r.Broker), zap.Error(err))
+			}
 		}
-		s.log.Debug("cannot read the questions of other Batons", zap.Error(err))
-		select {
-		case <-time.After(time.Second):
-		case <-s.done:
-			return
+		for r, path := range answers {
+			if !open[r] && s.remove(s.life, path) == nil {
+				delete(answers, r)
+			}
 		}
-	}
-}
-
-func (s *Session) createWitness(ctx context.Context, path string) error {
-	_, err := retryCall(ctx, s, "create", path, func(c zkConn) ([]opResult, error) { return c.Multi(s.opCreate(path, nil, zk.FlagEphemeral)) })
-	if classify(err) == classNodeExists { // created earlier; the answer was lost
 		return nil
-	}
-	return err
-}
-
-// followNames calls f with the children of a znode, and after each change, until f returns true, ctx ends or the session ends.
-func (s *Session) followNames(ctx context.Context, path string, f func(names []string) bool) error {
-	wake := make(chan struct{}, 1)
-	defer s.subscribe(func(ev zk.Event) {
-		if ev.Type == zk.EventSession || ev.Path == path {
-			signal(wake)
-		}
-	})()
-	for {
-		names, err := s.childrenW(ctx, path)
-		if err != nil {
-			return err
-		}
-		if f(names) {
-			return nil
-		}
-		select {
-		case <-wake:
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-s.done:
-			return ErrSession
-		}
-	}
+	}, func(err error) { s.log.Debug("cannot read the questions of other Batons", zap.Error(err)) })
 }

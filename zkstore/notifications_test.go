@@ -11,7 +11,7 @@ import (
 // KAFKA-6469: a backlog of notifications of any length is read in parts, between other reads, and removed.
 func TestISRChangeBacklog(t *testing.T) {
 	a, b := pair(t)
-	const total = 2*isrSlice + 100
+	const total = 2*notificationSlice + 100
 	for i := range total {
 		write(t, b, fmt.Sprintf("%s/isr_change_%010d", pathISRChanges, i), fmt.Sprintf(`{"version":1,"partitions":[{"topic":"t","partition":%d},{"topic":"t","partition":7}]}`, i))
 	}
@@ -20,7 +20,7 @@ func TestISRChangeBacklog(t *testing.T) {
 	seen := map[partition.ID]bool{}
 	for n := 0; n < total-1; {
 		e := until(t, f, "a slice", func(e planner.ISRChanged) bool { return len(e.Paths) > 0 })
-		if len(e.Paths) > isrSlice+1 || len(e.Bad) != 1 {
+		if len(e.Paths) > notificationSlice+1 || len(e.Bad) != 1 {
 			t.Fatalf("%d notifications at once, bad: %v", len(e.Paths), e.Bad)
 		}
 		if n += len(e.Paths); n > total-1 {

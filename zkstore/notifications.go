@@ -1,0 +1,111 @@
+package zkstore
+
+import (
+	"context"
+	"slices"
+
+	"baton/partition"
+	"baton/planner"
+
+	"github.com/go-zookeeper/zk"
+)
+
+// notificationSlice is how many notifications are read before other pending reads. A backlog whose child list was too long for the client
+// stopped Kafka's controller for good (KAFKA-6469).
+const notificationSlice = 512
+
+// notifications is what was delivered of a directory in which brokers create znodes for the controller, which deletes them.
+type notifications struct {
+	delivered map[string]bool // by name; all were in the last list of the directory
+	bad       []planner.Bad   // the unreadable ones of the last read; none of them is in delivered
+}
+
+// readNotifications passes each readable notification to decode, once, and returns their paths. An unreadable one stays in ZooKeeper and is
+// watched, because an operator may correct it. changed: the caller has to deliver the paths and last.bad.
+func (r *runner) readNotifications(ctx context.Context, dir string, last *notifications, decode func([]byte) error) (paths []string, changed bool, err error) {
+	names, err := r.st.s.childrenW(ctx, dir)
+	if err != nil {
+		return nil, false, err
+	}
+	next := notifications{delivered: map[string]bool{}}
+	var unread []string
+	for _, name := range names {
+		if last.delivered[name] {
+			next.delivered[name] = true
+		} else {
+			unread = append(unread, childPath(dir, name))
+		}
+	}
+	if limit := notificationSlice + len(last.bad); len(unread) > limit {
+		unread = unread[:limit]
+		r.st.event(zk.Event{Type: zk.EventNodeChildrenChanged, Path: dir}) // the next step reads the rest
+	}
+	nodes, err := r.st.s.getAll(ctx, unread, r.st.s.getExistingW)
+	if err != nil {
+		return nil, false, err
+	}
+	for i, n := range nodes {
+		if !n.exists {
+			continue
+		}
+		if err = n.refused; err == nil {
+			err = decode(n.data)
+		}
+		if err != nil {
+			next.bad = append(next.bad, planner.Bad{Path: unread[i], Reason: err.Error()})
+			continue
+		}
+		next.delivered[lastElement(unread[i])] = true
+		paths = append(paths, unread[i])
+	}
+	changed = len(paths) > 0 || !slices.Equal(next.bad, last.bad)
+	*last = next
+	return paths, changed, nil
+}
+
+// logDirs delivers which brokers have lost a log directory.
+func (r *runner) logDirs(ctx context.Context) (changed bool, err error) {
+	last := &r.st.delivered.logDirs
+	var brokers []int32
+	paths, changed, err := r.readNotifications(ctx, pathLogDirEvents, last, func(data []byte) error {
+		broker, err := decodeLogDirEvent(data)
+		if err == nil && !slices.Contains(brokers, broker) {
+			brokers = append(brokers, broker)
+		}
+		return err
+	})
+	if changed {
+		r.sink(planner.LogDirFailed{Paths: paths, Brokers: brokers, Bad: last.bad})
+	}
+	return changed, err
+}
+
+// isrChanges delivers which states were written by leaders (below inter-broker protocol 2.7-IV2).
+func (r *runner) isrChanges(ctx context.Context) (changed bool, err error) {
+	last := &r.st.delivered.isrChanges
+	var all []partition.ID
+	paths, changed, err := r.readNotifications(ctx, pathISRChanges, last, func(data []byte) error {
+		ids, err := decodeISRChange(data)
+		all = append(all, ids...)
+		return err
+	})
+	if changed {
+		slices.SortFunc(all, partition.Compare)
+		r.sink(planner.ISRChanged{Paths: paths, Partitions: slices.Compact(all), Bad: last.bad})
+	}
+	return changed, err
+}
+
+// decodeISRChange returns the partitions that a notification names.
+func decodeISRChange(data []byte) ([]partition.ID, error) {
+	d := versioned(data, 1, 1)
+	list := required[[]object](d, "partitions", "a list of objects")
+	ids := make([]partition.ID, len(list))
+	for i, keys := range list {
+		entry := &decoder{object: keys}
+		ids[i] = entry.partition()
+		d.fail(entry.err)
+		d.expect(ids[i].Number >= 0, "a partition of 0 or more, found %d", ids[i].Number)
+	}
+	return decoded(d, ids)
+}

@@ -1,0 +1,104 @@
+package zkstore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"baton/epoch"
+	"baton/jute"
+
+	"github.com/go-zookeeper/zk"
+)
+
+// The writes of this file belong to the session. Those of a claim's planner are in commit*.go.
+
+// owns reports whether a znode is an ephemeral one of this session.
+func (s *Session) owns(n node) bool { return n.exists && n.stat.EphemeralOwner == s.ID() }
+
+// write sends an operation until the server answers. After a lost reply, the error may be caused by the first attempt, which was applied.
+func (s *Session) write(ctx context.Context, verb, path string, op jute.MultiOp) error {
+	_, err := retryCall(ctx, s, verb, path, func(c zkConn) ([]opResult, error) { return c.Multi(op) })
+	return err
+}
+
+// createEphemeral creates a znode whose name only this session uses.
+func (s *Session) createEphemeral(ctx context.Context, path string, data []byte) error {
+	return unless(classNodeExists, s.write(ctx, "create", path, s.opCreate(path, data, zk.FlagEphemeral)))
+}
+
+func (s *Session) remove(ctx context.Context, path string) error {
+	return unless(classNoNode, s.write(ctx, "delete", path, s.opDelete(path, -1)))
+}
+
+// replace writes a znode if it is still as it was read. again: it has changed, or the answer was lost, so it has to be read again.
+func (s *Session) replace(ctx context.Context, path string, read node, data []byte) (again bool, err error) {
+	err = s.write(ctx, "set", path, s.opPut(path, read, data))
+	if c := classify(err); c.changed() && (read.exists || c != classNoNode) { // a missing parent is an error
+		return true, nil
+	}
+	return false, err
+}
+
+// errHeld: the existing content has the same effect as the new one.
+var errHeld = errors.New("already in force")
+
+// put writes one of Baton's own znodes. It does not overwrite content for which check returns an error.
+func (s *Session) put(ctx context.Context, path string, data []byte, check func([]byte) error) error {
+	for {
+		n, err := s.get(ctx, path)
+		if err != nil || n.exists && bytes.Equal(n.data, data) {
+			return err
+		}
+		if n.exists {
+			if err := check(n.data); errors.Is(err, errHeld) {
+				return nil
+			} else if err != nil {
+				return fmt.Errorf("%s: %w", path, err)
+			}
+		}
+		if again, err := s.replace(ctx, path, n, data); !again {
+			return err
+		}
+	}
+}
+
+// errOutcomeUnknown: the request may have been applied, or it was not sent. The caller reads the znodes and tries again.
+var errOutcomeUnknown = errors.New("outcome unknown")
+
+// fenced sends operations once, together with the check of the controller epoch.
+func (s *Session) fenced(ctx context.Context, what string, fence epoch.Fence, ops ...jute.MultiOp) error {
+	res, err := s.multi(ctx, what, append([]jute.MultiOp{s.opCheck(pathControllerEpoch, fence.Version)}, ops...))
+	if err == nil {
+		return nil
+	}
+	if at, _ := failedOp(res); at == 0 {
+		return fmt.Errorf("%s: %w", what, epoch.ErrFenced)
+	}
+	if c := classify(err); (c == classUnknown || c == classNotSent) && ctx.Err() == nil {
+		return fmt.Errorf("%s: %w: %w", what, errOutcomeUnknown, err)
+	}
+	return err
+}
+
+// updateFenced reads a znode and sends the operations that change returns for it, if any. It begins again if the znode has changed meanwhile or the
+// outcome is unknown, so change has to recognise its own write.
+func (s *Session) updateFenced(ctx context.Context, what string, fence epoch.Fence, path string, change func(node) ([]jute.MultiOp, error)) error {
+	for {
+		var ops []jute.MultiOp
+		n, err := s.get(ctx, path) // waits for a connection
+		if err == nil {
+			ops, err = change(n)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", what, err)
+		}
+		if len(ops) == 0 {
+			return nil
+		}
+		if err := s.fenced(ctx, what, fence, ops...); !errors.Is(err, errOutcomeUnknown) && !classify(err).changed() {
+			return err
+		}
+	}
+}
