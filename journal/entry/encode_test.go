@@ -142,18 +142,3 @@ func BenchmarkTold(b *testing.B) {
 		buf = e.Append(buf[:0])
 	}
 }
-
-// BenchmarkEntriesByReflection is the same with encoding/json, to compare.
-func BenchmarkEntriesByReflection(b *testing.B) {
-	ds, ls := storm(20_000)
-	b.ReportAllocs()
-	for b.Loop() {
-		for _, all := range [][]Entry{OfDecisions(7, ds), OfOutcomes(7, ls)} {
-			for i := range all {
-				if _, err := json.Marshal(all[i]); err != nil {
-					b.Fatal(err)
-				}
-			}
-		}
-	}
-}
