@@ -1,8 +1,11 @@
 package principal
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -22,9 +25,14 @@ type pattern struct {
 const lineTerminators = "\n\r\u0085\u2028\u2029"
 
 func compile(text string) (*pattern, error) {
-	t := translator{rest: text}
-	if err := t.expression(flags{}, 0); err != nil {
-		return nil, err
+	t := translator{last: -1}
+	for _, token := range tokens.FindAllString(text, -1) {
+		if err := t.translate(token); err != nil {
+			return nil, err
+		}
+	}
+	if len(t.open) > 0 {
+		return nil, errors.New("invalid pattern: a ( without a )")
 	}
 	for _, e := range []struct {
 		to            **regexp.Regexp
@@ -69,315 +77,185 @@ func (p *pattern) findFrom(name string, from int) []int {
 	return m
 }
 
-type flags struct{ ignoreCase, dotAll bool }
+const (
+	oneCharacter = `\\x\{[[:xdigit:]]+\}|\\x[[:xdigit:]]{2}|\\u[[:xdigit:]]{4}|\\?.`
+	groupStart   = `\((?:\?(?:<[A-Za-z][A-Za-z0-9]*>|[ims-]*[:)]|<?.?))?`
+	repetition   = `(?:[*+?]|\{[0-9]+(?:,[0-9]*)?\})[?+]?`
+	brackets     = `\[\^?(?:\\.|[^\\])(?:\\.|[^\\\]])*\]`
+)
 
-var groupName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9]*$`)
+var (
+	// tokens splits any text into the parts of a pattern, and ranges the text within brackets.
+	tokens = regexp.MustCompile(`(?s)` + groupStart + `|` + repetition + `|` + brackets + `|` + oneCharacter)
+	ranges = regexp.MustCompile(`(?s)\\[dDwWsS]|&&|(` + oneCharacter + `)(?:-(` + oneCharacter + `))?`)
 
-// translator writes an expression of Java as one of Go.
+	// The classes that are also within brackets. Go's \s does not have the vertical tab.
+	classes  = map[string]string{`\d`: `\d`, `\D`: `\D`, `\w`: `\w`, `\W`: `\W`, `\s`: `\t-\r `, `\S`: `\x{0}-\x{8}\x{e}-\x{1f}!-\x{10ffff}`}
+	anchors  = map[string]string{"^": `\A`, `\A`: `\A`, "$": `\z`, `\Z`: `\z`, `\z`: `\z`, `\b`: `\b`, `\B`: `\B`}
+	controls = map[string]rune{`\t`: '\t', `\n`: '\n', `\r`: '\r', `\f`: '\f', `\a`: '\a', `\e`: 0x1b}
+)
+
+// translator writes an expression of Java as one of Go, token by token. The result has no flags, because those of Go have other meanings.
 type translator struct {
 	pattern
-	rest string
+	flags
 	out  strings.Builder
+	open []group // the innermost one last
+	last int     // where the part of out begins that a repetition would repeat; -1: there is none
 }
 
-// maxGroups limits how many groups can be in each other.
-const maxGroups = 100
+type flags struct{ ignoreCase, dotAll bool }
 
-func (t *translator) take(prefix string) (ok bool) {
-	t.rest, ok = strings.CutPrefix(t.rest, prefix)
-	return ok
-}
-
-func (t *translator) char() rune {
-	r, n := utf8.DecodeRuneInString(t.rest)
-	t.rest = t.rest[n:]
-	return r
+// group is a group that has not ended yet.
+type group struct {
+	start int   // in out
+	outer flags // they apply again after it
 }
 
 func unsupported(what, instead string) error {
 	return fmt.Errorf("Baton does not support %s in a pattern: %s", what, instead) //nolint:staticcheck // a name
 }
 
-// expression translates up to the end of its group.
-func (t *translator) expression(f flags, depth int) error {
-	if depth > maxGroups {
-		return unsupported(fmt.Sprintf("more than %d groups in each other", maxGroups), "write a simpler one")
-	}
-	for t.rest != "" && t.rest[0] != ')' {
-		if t.take("|") {
-			t.out.WriteByte('|')
-			continue
+func (t *translator) translate(token string) error {
+	last := t.last
+	t.last = t.out.Len()
+	switch {
+	case token == "|":
+		t.last = -1
+		t.out.WriteString(token)
+	case token[0] == '(':
+		t.last = -1
+		return t.beginGroup(token)
+	case token == ")":
+		if len(t.open) == 0 {
+			return errors.New("invalid pattern: a ) without a (")
 		}
-		var err error
-		repeatable, start := true, t.out.Len()
-		if t.take("(") {
-			if repeatable, err = t.group(&f, depth); err == nil && repeatable {
-				err = t.checkRepeated(t.out.String()[start:])
-			}
-		} else {
-			err = t.atom(f)
-		}
-		if err == nil && repeatable {
-			err = t.quantifier()
-		}
-		if err != nil {
-			return err
-		}
-	}
-	if depth == 0 && t.rest != "" {
-		return fmt.Errorf("invalid pattern: a ) without a (")
+		g := t.open[len(t.open)-1]
+		t.open, t.flags, t.last = t.open[:len(t.open)-1], g.outer, g.start
+		t.out.WriteString(token)
+	case strings.Contains("*+?{", token[:1]):
+		t.last = -1
+		return t.repeat(token, last)
+	case anchors[token] != "":
+		t.lineEnd = t.lineEnd || token == "$" || token == `\Z`
+		t.boundary = t.boundary || token == `\b` || token == `\B`
+		t.out.WriteString(anchors[token])
+	case token == "." && t.dotAll:
+		t.out.WriteString(`(?s:.)`)
+	case token == ".":
+		t.out.WriteString(`[^` + lineTerminators + `]`)
+	case token == "[", token == "[^]":
+		return errors.New("invalid pattern: a [ without a ]")
+	case strings.HasPrefix(token, "[^"):
+		return t.class("[^", token[2:len(token)-1])
+	case token[0] == '[':
+		return t.class("[", token[1:len(token)-1])
+	default:
+		return t.class("[", token)
 	}
 	return nil
 }
 
-// group translates what follows a parenthesis: a group, or flags for the rest of the group that they are in.
-func (t *translator) group(f *flags, depth int) (repeatable bool, err error) {
-	inner := *f
-	switch {
-	case !strings.HasPrefix(t.rest, "?"):
-		t.out.WriteByte('(')
-	case t.take("?="), t.take("?!"), t.take("?<="), t.take("?<!"):
-		return false, unsupported("look-around, as (?=, (?!, (?<= and (?<!",
+// beginGroup translates the start of a group, or flags for the rest of the group that they are in.
+func (t *translator) beginGroup(token string) error {
+	g := group{t.out.Len(), t.flags}
+	switch end := token[len(token)-1]; {
+	case token == "(":
+	case end == '=', end == '!':
+		return unsupported("look-around, as (?=, (?!, (?<= and (?<!",
 			"match the text itself in a group that the replacement does not use, or write several rules, of which the first match wins")
-	case t.take("?>"):
-		return false, unsupported("(?>", "write (?: instead")
-	case t.take("?<"):
-		name, rest, ok := strings.Cut(t.rest, ">")
-		if !ok || !groupName.MatchString(name) {
-			return false, fmt.Errorf("invalid pattern: expected (?<name>, with letters and digits")
+	case token == "(?>":
+		return unsupported(token, "write (?: instead")
+	case end == '>' && token != "(?<>":
+		if strings.Contains(t.out.String(), token) {
+			return fmt.Errorf("invalid pattern: two groups have the name %s", token[3:len(token)-1])
 		}
-		if strings.Contains(t.out.String(), "(?P<"+name+">") {
-			return false, fmt.Errorf("invalid pattern: two groups have the name %s", name)
-		}
-		t.out.WriteString("(?P<" + name + ">")
-		t.rest = rest
+	case strings.HasPrefix(token, "(?<"):
+		return errors.New("invalid pattern: expected (?<name>, with letters and digits")
+	case end != ':' && end != ')':
+		return unsupported("this group with (?", "only the flags i, m and s")
 	default:
-		t.take("?")
-		if inner, err = t.flags(inner); err != nil {
-			return false, err
+		on, off, _ := strings.Cut(token, "-")
+		t.ignoreCase = (t.ignoreCase || strings.Contains(on, "i")) && !strings.Contains(off, "i")
+		t.dotAll = (t.dotAll || strings.Contains(on, "s")) && !strings.Contains(off, "s")
+		t.lines = t.lines || strings.Contains(token, "m")
+		if end == ')' {
+			return nil
 		}
-		if t.take(")") {
-			*f = inner
-			return false, nil
-		}
-		t.take(":")
-		t.out.WriteString("(?:")
+		token = "(?:"
 	}
-	if err := t.expression(inner, depth+1); err != nil {
-		return false, err
-	}
-	if !t.take(")") {
-		return false, fmt.Errorf("invalid pattern: a ( without a )")
-	}
-	t.out.WriteByte(')')
-	return true, nil
-}
-
-// checkRepeated rejects the repetition of a group that can be empty: Java repeats it once more, so that $1 is empty.
-func (t *translator) checkRepeated(group string) error {
-	if t.rest == "" || !strings.ContainsRune("*+{", rune(t.rest[0])) {
-		return nil
-	}
-	if p, err := regexp.Compile(`\A` + group + `\z`); err == nil && p.NumSubexp() > 0 && p.MatchString("") {
-		return unsupported("the repetition of a group that can be empty", "write (a*) instead of (a*)*")
-	}
+	t.open = append(t.open, g)
+	t.out.WriteString(token)
 	return nil
 }
 
-// flags reads the flags of a group, up to : or ).
-func (t *translator) flags(f flags) (flags, error) {
-	for on := true; ; t.char() {
-		switch {
-		case t.rest == "":
-			return f, fmt.Errorf("invalid pattern: a ( without a )")
-		case t.rest[0] == ':', t.rest[0] == ')':
-			return f, nil
-		case t.rest[0] == '-':
-			on = false
-		case t.rest[0] == 'i':
-			f.ignoreCase = on
-		case t.rest[0] == 's':
-			f.dotAll = on
-		case t.rest[0] == 'm':
-			t.lines = true
-		default:
-			return f, unsupported(fmt.Sprintf("(?%c)", t.char()), "only the flags i, m and s")
-		}
-	}
-}
-
-var repetition = regexp.MustCompile(`^\{[0-9]+(,[0-9]*)?$`)
-
-func (t *translator) quantifier() error {
+// repeat translates a repetition of what out has from an index on.
+func (t *translator) repeat(token string, from int) error {
 	switch {
-	case t.take("*"):
-		t.out.WriteByte('*')
-	case t.take("+"):
-		t.out.WriteByte('+')
-	case t.take("?"):
-		t.out.WriteByte('?')
-	case strings.HasPrefix(t.rest, "{"):
-		count, rest, ok := strings.Cut(t.rest, "}")
-		if !ok || !repetition.MatchString(count) {
-			return fmt.Errorf(`invalid pattern: expected {n}, {n,} or {n,m}; write \{ for the character`)
-		}
-		t.out.WriteString(count + "}")
-		t.rest = rest
-	default:
-		return nil
-	}
-	if t.take("?") {
-		t.out.WriteByte('?')
-	} else if strings.HasPrefix(t.rest, "+") {
+	case token == "{", token[0] == '{' && from < 0: // Java accepts some of them, and ignores them
+		return unsupported("a { that is not {n}, {n,} or {n,m} after something to repeat", `write \{ for the character`)
+	case from < 0:
+		return fmt.Errorf(`invalid pattern: %c has nothing to repeat; write \%[1]c for the character`, token[0])
+	case strings.HasSuffix(token[1:], "+"):
 		return unsupported("possessive quantifiers, as *+ and ++", "leave out the second +")
 	}
+	// Java repeats a group that can be empty once more, so that $1 is empty.
+	if p, err := regexp.Compile(`\A` + t.out.String()[from:] + `\z`); token[0] != '?' && err == nil && p.NumSubexp() > 0 && p.MatchString("") {
+		return unsupported("the repetition of a group that can be empty", "write (a*) instead of (a*)*")
+	}
+	t.out.WriteString(token)
 	return nil
 }
 
-// atom translates one character or class.
-func (t *translator) atom(f flags) error {
-	switch c := t.char(); c {
-	case '{': // Java accepts some of them, and ignores them
-		return unsupported("a { with nothing to repeat", `write \{ for the character`)
-	case '*', '+', '?':
-		return fmt.Errorf(`invalid pattern: %c has nothing to repeat; write \%c for the character`, c, c)
-	case '[':
-		return t.class(f)
-	case '.':
-		if f.dotAll {
-			t.out.WriteString(`(?s:.)`)
-		} else {
-			t.out.WriteString(`[^` + lineTerminators + `]`)
-		}
-	case '^':
-		t.out.WriteString(`\A`)
-	case '$':
-		t.lineEnd = true
-		t.out.WriteString(`\z`)
-	case '\\':
-		return t.escaped(f)
-	default:
-		t.out.WriteString("[")
-		t.characters(f, c, c)
-		t.out.WriteString("]")
-	}
-	return nil
-}
-
-func (t *translator) escaped(f flags) error {
-	switch {
-	case t.take("A"):
-		t.out.WriteString(`\A`)
-		return nil
-	case t.take("z"):
-		t.out.WriteString(`\z`)
-		return nil
-	case t.take("Z"):
-		t.lineEnd = true
-		t.out.WriteString(`\z`)
-		return nil
-	case t.take("b"):
-		t.boundary = true
-		t.out.WriteString(`\b`)
-		return nil
-	case t.take("B"):
-		t.boundary = true
-		t.out.WriteString(`\B`)
-		return nil
-	}
-	t.out.WriteString("[")
-	c, single, err := t.escapedCharacter()
-	if single {
-		t.characters(f, c, c)
-	}
-	t.out.WriteString("]")
-	return err
-}
-
-// The classes that are also within brackets. Go's \s does not have the vertical tab.
-var classes = map[rune]string{'d': `\d`, 'D': `\D`, 'w': `\w`, 'W': `\W`, 's': `\t-\r `, 'S': `\x{0}-\x{8}\x{e}-\x{1f}!-\x{10ffff}`}
-
-var controls = map[rune]rune{'t': '\t', 'n': '\n', 'r': '\r', 'f': '\f', 'a': '\a', 'e': 0x1b}
-
-// escapedCharacter reads what follows a backslash. It writes a class, and returns a single character.
-func (t *translator) escapedCharacter() (c rune, single bool, err error) {
-	if t.rest == "" {
-		return 0, false, fmt.Errorf("invalid pattern: nothing follows the last backslash")
-	}
-	c = t.char()
-	switch class, control := classes[c], controls[c]; {
-	case class != "":
-		t.out.WriteString(class)
-		return 0, false, nil
-	case control != 0:
-		return control, true, nil
-	case c == 'x', c == 'u':
-		var digits, rest string
-		n := map[rune]int{'x': 2, 'u': 4}[c]
-		if c == 'x' && t.take("{") {
-			digits, rest, _ = strings.Cut(t.rest, "}")
-		} else if len(t.rest) >= n {
-			digits, rest = t.rest[:n], t.rest[n:]
-		}
-		if _, err := fmt.Sscanf(digits+" ", "%x ", &c); err != nil || strings.Trim(digits, "0123456789abcdefABCDEF") != "" || c > utf8.MaxRune {
-			return 0, false, fmt.Errorf(`invalid pattern: \%c has no valid number`, c)
-		}
-		t.rest = rest
-		return c, true, nil
-	case c >= '1' && c <= '9', c == 'k':
-		return 0, false, unsupported(fmt.Sprintf(`back-references, as \%c`, c), "write the text itself, with one rule for each")
-	case c < utf8.RuneSelf && (c == '0' || c|0x20 >= 'a' && c|0x20 <= 'z'):
-		return 0, false, unsupported(fmt.Sprintf(`\%c`, c), "write the characters themselves, as in [A-Za-z]")
-	}
-	return c, true, nil
-}
-
-// class translates what follows an opening bracket.
-func (t *translator) class(f flags) error {
-	t.out.WriteString("[")
-	if t.take("^") {
-		t.out.WriteString("^")
-	}
-	for first := true; first || !t.take("]"); first = false {
-		if t.rest == "" {
-			return fmt.Errorf("invalid pattern: a [ without a ]")
-		}
-		if t.rest[0] == '[' || strings.HasPrefix(t.rest, "&&") {
+// class translates the text within brackets, or a single character.
+func (t *translator) class(bracket, text string) error {
+	t.out.WriteString(bracket)
+	for _, m := range ranges.FindAllStringSubmatch(text, -1) {
+		if m[0] == "&&" || m[1] == "[" || m[2] == "[" {
 			return unsupported("[ and && within brackets", `list the characters; write \[ for the character`)
 		}
-		low, single, err := t.classCharacter()
+		if class, ok := classes[m[0]]; ok {
+			t.out.WriteString(class)
+			continue
+		}
+		low, err := character(m[1])
 		if err != nil {
 			return err
 		}
-		if !single {
-			continue
+		high, err := character(cmp.Or(m[2], m[1]))
+		if err != nil {
+			return err
 		}
-		high := low
-		if strings.HasPrefix(t.rest, "-") && !strings.HasPrefix(t.rest, "-]") && !strings.HasPrefix(t.rest, "-[") {
-			t.take("-")
-			if high, single, err = t.classCharacter(); err != nil {
-				return err
-			} else if !single || high < low {
-				return fmt.Errorf("invalid pattern: invalid range of characters within brackets")
-			}
-		}
-		t.characters(f, low, high)
+		t.characters(low, high)
 	}
 	t.out.WriteString("]")
 	return nil
 }
 
-func (t *translator) classCharacter() (c rune, single bool, err error) {
-	if t.take(`\`) {
-		return t.escapedCharacter()
+// character returns the character that a match of oneCharacter stands for.
+func character(text string) (rune, error) {
+	rest, escaped := strings.CutPrefix(text, `\`)
+	switch c, size := utf8.DecodeRuneInString(rest); {
+	case rest == "":
+		return 0, errors.New("invalid pattern: nothing follows the last backslash")
+	case size < len(rest):
+		n, err := strconv.ParseInt(strings.Trim(rest[1:], "{}"), 16, 32)
+		return rune(n), err
+	case controls[text] != 0:
+		return controls[text], nil
+	case escaped && (c >= '1' && c <= '9' || c == 'k'):
+		return 0, unsupported("back-references, as "+text, "write the text itself, with one rule for each")
+	case escaped && (c == '0' || c|0x20 >= 'a' && c|0x20 <= 'z'):
+		return 0, unsupported(text, "write the characters themselves, as in [A-Za-z]")
+	default:
+		return c, nil
 	}
-	return t.char(), true, nil
 }
 
 // characters writes a range within brackets. Without their case, Java compares the letters of ASCII, and Go also others.
-func (t *translator) characters(f flags, low, high rune) {
+func (t *translator) characters(low, high rune) {
 	fmt.Fprintf(&t.out, `\x{%x}-\x{%x}`, low, high)
-	if !f.ignoreCase {
+	if !t.ignoreCase {
 		return
 	}
 	for _, letters := range [][2]rune{{'a', 'z'}, {'A', 'Z'}} {
