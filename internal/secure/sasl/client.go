@@ -172,9 +172,8 @@ func clientMechanism(s *config.SASL) (first []byte, next func([]byte) (answer []
 	if s.User == "" {
 		return nil, nil, fmt.Errorf("no user name is configured: set username and password in the listener's JAAS entry for %s", s.Mechanism)
 	}
-	if h := scramHash(s.Mechanism); h != nil {
-		c := newScramClient(h, s.User, s.Password.Reveal(), s.Token)
-		return c.start(), c.next, nil
+	if scramHash(s.Mechanism) != nil {
+		return scramClient(s)
 	}
 	if s.Mechanism != Plain {
 		return nil, nil, fmt.Errorf("Baton does not support this mechanism: set sasl.mechanism.inter.broker.protocol to one of %v", Mechanisms()) //nolint:staticcheck // a name

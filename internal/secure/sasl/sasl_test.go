@@ -3,7 +3,9 @@ package sasl
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -46,6 +48,39 @@ func serve(ctx context.Context, nc net.Conn, s *Session) error {
 		if r.Err != nil {
 			return r.Err
 		}
+	}
+}
+
+// The client checks the server as well.
+func TestScramClientRejectsServer(t *testing.T) {
+	for serverFirst, want := range map[string]string{
+		"r=%sx,s=c2FsdA==,i=4096":    errNotTheBroker.Error(),
+		"r=%sx,s=c2FsdA==,i=4095":    "requires 4095 iterations",
+		"r=%sx,s=c2FsdA==,i=1048577": "requires 1048577 iterations",
+		"r=%s,s=c2FsdA==,i=4096":     "invalid",
+		"r=x%s,s=c2FsdA==,i=4096":    "nonce",
+	} {
+		first, next, err := scramClient(new(settings(ScramSHA256, "alice", "secret")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, nonce, _ := strings.Cut(string(first), ",r=")
+		if _, _, err = next(fmt.Appendf(nil, serverFirst, nonce)); err == nil {
+			_, _, err = next([]byte("v=AAAA"))
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", serverFirst, err, want)
+		}
+	}
+}
+
+func TestScramWithEmptyPassword(t *testing.T) {
+	s := settings(ScramSHA256, "alice", "")
+	client, server := net.Pipe()
+	defer client.Close()
+	go serve(t.Context(), server, NewServer(s, users{"alice": ""}).NewSession())
+	if _, err := Login(t.Context(), client, s); err != nil {
+		t.Error(err)
 	}
 }
 

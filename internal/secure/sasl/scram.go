@@ -1,12 +1,13 @@
 package sasl
 
 import (
+	"bytes"
+	"cmp"
+	"context"
 	"crypto/hmac"
 	"crypto/pbkdf2"
-	"crypto/rand"
 	"crypto/sha256"
 	"crypto/sha512"
-	"crypto/subtle"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -14,6 +15,10 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"baton/config"
+
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 // SCRAM, RFC 5802, as Kafka has it: without channel binding, and without the preparation of names and passwords.
@@ -37,7 +42,6 @@ var (
 	serverFirstPattern = regexp.MustCompile(`^r=(` + printable + `),s=(` + base64Text + `),i=([0-9]+)` + extensions + `$`)
 	clientFinalPattern = regexp.MustCompile(`^(c=` + base64Text + `,r=(` + printable + `)` + extensions + `),p=(` + base64Text + `)$`)
 
-	nameEscaper   = strings.NewReplacer("=", "=3D", ",", "=2C")
 	nameUnescaper = strings.NewReplacer("=3D", "=", "=2C", ",")
 )
 
@@ -63,8 +67,6 @@ func digest(h func() hash.Hash, b []byte) []byte {
 	_, _ = d.Write(b)
 	return d.Sum(nil)
 }
-
-func newNonce() string { return rand.Text() }
 
 // scramCredential is what a server knows of a user's password.
 type scramCredential struct {
@@ -106,61 +108,41 @@ func parseScram(mechanism, text string) (c scramCredential, err error) {
 	return c, nil
 }
 
-// scramClient is the client's side of one login.
-type scramClient struct {
-	hash        func() hash.Hash
-	password    string
-	nonce, bare string // bare is the first message without its header
-	signature   []byte // the expected signature of the server
-	sent        bool   // the proof
-}
-
-func newScramClient(h func() hash.Hash, user, password string, token bool) *scramClient {
-	c := &scramClient{hash: h, password: password, nonce: newNonce()}
-	c.bare = "n=" + nameEscaper.Replace(user) + ",r=" + c.nonce
-	if token {
-		c.bare += ",tokenauth=true"
-	}
-	return c
-}
-
-func (c *scramClient) start() []byte { return []byte("n,," + c.bare) }
-
 var errNotTheBroker = errors.New("the broker does not know the user's password, so it can be another server: check its address")
 
-// next returns the answer to the server's message. done means that the server has proved that it knows the password.
-func (c *scramClient) next(message []byte) (answer []byte, done bool, err error) {
-	if c.sent {
-		got, ok := strings.CutPrefix(string(message), "v=")
-		got, _, _ = strings.Cut(got, ",")
-		signature, err := base64.StdEncoding.DecodeString(got)
-		if !ok || err != nil || subtle.ConstantTimeCompare(signature, c.signature) != 1 {
-			return nil, false, errNotTheBroker
+// scramClient is clientMechanism for SCRAM. A login is done when the broker has proved that it knows the password.
+func scramClient(s *config.SASL) (first []byte, next func([]byte) (answer []byte, done bool, err error), err error) {
+	// The library rejects an empty password. HMAC pads its key with zeros, so a single zero is the same password.
+	auth := scram.Auth{User: s.User, Pass: cmp.Or(s.Password.Reveal(), "\x00"), IsToken: s.Token}
+	mechanism := auth.AsSha256Mechanism()
+	if s.Mechanism == ScramSHA512 {
+		mechanism = auth.AsSha512Mechanism()
+	}
+	session, first, err := mechanism.Authenticate(context.Background(), "")
+	proved := false // the client has sent its proof
+	return first, func(message []byte) ([]byte, bool, error) {
+		if !proved {
+			if err := checkServerFirst(first, message); err != nil {
+				return nil, false, err
+			}
 		}
-		return nil, true, nil
-	}
+		done, answer, err := session.Challenge(message)
+		if err != nil && proved {
+			err = errNotTheBroker
+		}
+		proved = true
+		return answer, done, err
+	}, err
+}
+
+// checkServerFirst rejects what the library accepts: a nonce to which the broker has added nothing, and iterations that would take hours.
+func checkServerFirst(clientFirst, message []byte) error {
 	m := serverFirstPattern.FindSubmatch(message)
-	if m == nil {
-		return nil, false, errors.New("the broker's first SCRAM message is invalid")
+	if m == nil || bytes.Contains(clientFirst, m[1]) {
+		return errors.New("the broker's first SCRAM message is invalid")
 	}
-	nonce, salt := string(m[1]), make([]byte, base64.StdEncoding.DecodedLen(len(m[2])))
-	n, err := base64.StdEncoding.Decode(salt, m[2])
-	if err != nil || !strings.HasPrefix(nonce, c.nonce) || nonce == c.nonce {
-		return nil, false, errors.New("the broker's first SCRAM message is invalid")
+	if n, err := strconv.Atoi(string(m[3])); err != nil || n < minIterations || n > maxIterations {
+		return fmt.Errorf("the broker requires %s iterations for SCRAM: expected %d to %d", m[3], minIterations, maxIterations)
 	}
-	iterations, err := strconv.Atoi(string(m[3]))
-	if err != nil || iterations < minIterations || iterations > maxIterations {
-		return nil, false, fmt.Errorf("the broker requires %s iterations for SCRAM: expected %d to %d", m[3], minIterations, maxIterations)
-	}
-	salted, err := pbkdf2.Key(c.hash, c.password, salt[:n], iterations, c.hash().Size())
-	if err != nil {
-		return nil, false, err
-	}
-	final := "c=biws,r=" + nonce // biws: "n,,", the header of the first message
-	all := c.bare + "," + string(message) + "," + final
-	proof := mac(c.hash, salted, "Client Key")
-	subtle.XORBytes(proof, proof, mac(c.hash, digest(c.hash, proof), all))
-	c.signature = mac(c.hash, mac(c.hash, salted, "Server Key"), all)
-	c.sent = true
-	return []byte(final + ",p=" + base64.StdEncoding.EncodeToString(proof)), false, nil
+	return nil
 }

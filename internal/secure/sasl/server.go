@@ -166,7 +166,7 @@ func (s *scramServer) first(ctx context.Context, message string) ([]byte, error)
 	if s.failure != "" {
 		s.credential = s.server.unknownUser(s.mechanism, s.name)
 	}
-	s.nonce = m[4] + newNonce()
+	s.nonce = m[4] + rand.Text()
 	answer := fmt.Sprintf("r=%s,s=%s,i=%d", s.nonce, base64.StdEncoding.EncodeToString(s.credential.salt), s.credential.iterations)
 	s.all = m[2] + "," + answer + ","
 	return []byte(answer), nil
