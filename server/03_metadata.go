@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -24,13 +25,9 @@ import (
 //     no leader yet.
 //   - Topics without Describe permission are left out if the client asked for all topics. Otherwise they come last, with
 //     TOPIC_AUTHORIZATION_FAILED: by name whether they exist or not, by id without their name.
-func metadataAPI() api {
-	return api{key: keyMetadata, max: 12, active: typed(metadata)}
-}
 
 func metadata(ctx context.Context, r *request, req *kmsg.MetadataRequest) (kmsg.Response, error) {
 	resp := respond[*kmsg.MetadataResponse](req)
-	resp.Brokers, resp.Topics = []kmsg.MetadataResponseBroker{}, []kmsg.MetadataResponseTopic{}
 	if rejectMetadata(req, resp) {
 		return resp, nil
 	}
@@ -43,7 +40,7 @@ func metadata(ctx context.Context, r *request, req *kmsg.MetadataRequest) (kmsg.
 	}
 	err := r.view(ctx, func(v planner.View) {
 		b.View = v
-		b.nodes()
+		resp.Brokers = nodesOf(v, r.listener)
 		if requestsAll(req) {
 			b.allTopics()
 		} else {
@@ -132,11 +129,7 @@ func rejectMetadata(req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) bool
 		return false
 	}
 	for _, t := range req.Topics {
-		name := ""
-		if t.Topic != nil {
-			name = *t.Topic
-		}
-		out := newMetadataTopic(&name, kerr.InvalidRequest.Code)
+		out := newMetadataTopic(cmp.Or(t.Topic, new("")), kerr.InvalidRequest.Code)
 		out.TopicID = t.TopicID
 		resp.Topics = append(resp.Topics, out)
 	}
@@ -155,7 +148,6 @@ func requestsByID(req *kmsg.MetadataRequest) bool {
 func newMetadataTopic(name *string, code int16) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.Topic, t.ErrorCode = name, code
-	t.Partitions = []kmsg.MetadataResponseTopicPartition{}
 	return t
 }
 
@@ -176,14 +168,6 @@ func (b *metadataBuilder) copyIDs(ids []int32) []int32 {
 	at := len(b.ids)
 	b.ids = append(b.ids, ids...)
 	return slices.Clip(b.ids[at:])
-}
-
-func (b *metadataBuilder) nodes() {
-	for _, n := range nodesOf(b.View, b.listener) {
-		out := kmsg.NewMetadataResponseBroker()
-		out.NodeID, out.Host, out.Port, out.Rack = n.id, n.host, n.port, n.rack
-		b.resp.Brokers = append(b.resp.Brokers, out)
-	}
 }
 
 func (b *metadataBuilder) mayDescribe(t *cluster.Topic) bool {
@@ -266,7 +250,6 @@ func (b *metadataBuilder) partition(p *cluster.Partition) kmsg.MetadataResponseT
 	out := kmsg.NewMetadataResponseTopicPartition()
 	out.Partition, out.Leader = p.Number, -1
 	out.Replicas = b.copyIDs(p.VisibleAssignment().Replicas)
-	out.ISR = []int32{}
 	out.OfflineReplicas = b.Image.OfflineReplicas(p)
 	if p.StateError() != "" {
 		out.ErrorCode = kerr.LeaderNotAvailable.Code
@@ -288,17 +271,16 @@ func (b *metadataBuilder) partition(p *cluster.Partition) kmsg.MetadataResponseT
 		out.Leader = leader.ID
 	}
 	if b.version == 0 {
-		b.filterForV0(&out)
+		filterForV0(&out, func(id int32) bool {
+			n := b.Image.Broker(id)
+			return n == nil || !hasListener(n, b.listener)
+		})
 	}
 	return out
 }
 
 // filterForV0 removes unknown nodes: v0 clients fail on a replica that is not in the list of nodes.
-func (b *metadataBuilder) filterForV0(out *kmsg.MetadataResponseTopicPartition) {
-	isUnknown := func(id int32) bool {
-		n := b.Image.Broker(id)
-		return n == nil || !hasListener(n, b.listener)
-	}
+func filterForV0(out *kmsg.MetadataResponseTopicPartition, isUnknown func(id int32) bool) {
 	before := len(out.Replicas) + len(out.ISR)
 	out.Replicas = slices.DeleteFunc(out.Replicas, isUnknown)
 	out.ISR = slices.DeleteFunc(out.ISR, isUnknown)

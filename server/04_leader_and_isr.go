@@ -1,10 +1,6 @@
 package server
 
 import (
-	"context"
-
-	"baton/internal/acl"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -12,34 +8,17 @@ import (
 // LeaderAndIsr, v0-7: only Kafka's own controller sends it, if it has the role and finds Baton registered as a
 // broker. Baton has no replicas and does nothing. It answers NONE, because that controller would react to an error.
 // v0-4 have topic names, v5 and later topic ids.
-func leaderAndISRAPI() api {
-	return api{
-		key: keyLeaderAndISR, max: 7, active: typed(leaderAndISR), standby: typed(leaderAndISR),
-		requires: acl.ClusterAction, denied: typed(leaderAndISRDenied),
-	}
-}
 
-func leaderAndISR(_ context.Context, _ *request, req *kmsg.LeaderAndISRRequest) (kmsg.Response, error) {
-	return leaderAndISRResult(req, 0), nil
-}
-
-func leaderAndISRDenied(_ context.Context, _ *request, req *kmsg.LeaderAndISRRequest) (kmsg.Response, error) {
-	return leaderAndISRResult(req, kerr.ClusterAuthorizationFailed.Code), nil
-}
-
-func leaderAndISRResult(req *kmsg.LeaderAndISRRequest, code int16) kmsg.Response {
+func leaderAndISR(_ *request, req *kmsg.LeaderAndISRRequest, e *kerr.Error) kmsg.Response {
 	resp := respond[*kmsg.LeaderAndISRResponse](req)
-	resp.ErrorCode = code
-	resp.Partitions = []kmsg.LeaderAndISRResponseTopicPartition{}
-	resp.Topics = []kmsg.LeaderAndISRResponseTopic{}
+	resp.ErrorCode = codeOf(e)
 	for _, p := range req.PartitionStates {
-		resp.Partitions = append(resp.Partitions, kmsg.LeaderAndISRResponseTopicPartition{Topic: p.Topic, Partition: p.Partition, ErrorCode: code})
+		resp.Partitions = append(resp.Partitions, kmsg.LeaderAndISRResponseTopicPartition{Topic: p.Topic, Partition: p.Partition, ErrorCode: resp.ErrorCode})
 	}
 	for _, t := range req.TopicStates {
-		out := kmsg.NewLeaderAndISRResponseTopic()
-		out.TopicID, out.Partitions = t.TopicID, []kmsg.LeaderAndISRResponseTopicPartition{}
+		out := kmsg.LeaderAndISRResponseTopic{TopicID: t.TopicID}
 		for _, p := range t.PartitionStates {
-			answer := kmsg.LeaderAndISRResponseTopicPartition{Topic: t.Topic, Partition: p.Partition, ErrorCode: code}
+			answer := kmsg.LeaderAndISRResponseTopicPartition{Topic: t.Topic, Partition: p.Partition, ErrorCode: resp.ErrorCode}
 			if req.Version < 5 {
 				resp.Partitions = append(resp.Partitions, answer)
 			} else {

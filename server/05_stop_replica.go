@@ -1,10 +1,6 @@
 package server
 
 import (
-	"context"
-
-	"baton/internal/acl"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -12,27 +8,12 @@ import (
 // StopReplica, v0-4: like LeaderAndIsr, answered with NONE for every partition. v0 has one partition per entry, v1-2
 // a list of numbers, v3 and later structs. kmsg swaps two header fields of v4. That does not matter here: they are
 // not used, and both orders have the same length.
-func stopReplicaAPI() api {
-	return api{
-		key: keyStopReplica, max: 4, active: typed(stopReplica), standby: typed(stopReplica),
-		requires: acl.ClusterAction, denied: typed(stopReplicaDenied),
-	}
-}
 
-func stopReplica(_ context.Context, _ *request, req *kmsg.StopReplicaRequest) (kmsg.Response, error) {
-	return stopReplicaResult(req, 0), nil
-}
-
-func stopReplicaDenied(_ context.Context, _ *request, req *kmsg.StopReplicaRequest) (kmsg.Response, error) {
-	return stopReplicaResult(req, kerr.ClusterAuthorizationFailed.Code), nil
-}
-
-func stopReplicaResult(req *kmsg.StopReplicaRequest, code int16) kmsg.Response {
+func stopReplica(_ *request, req *kmsg.StopReplicaRequest, e *kerr.Error) kmsg.Response {
 	resp := respond[*kmsg.StopReplicaResponse](req)
-	resp.ErrorCode = code
-	resp.Partitions = []kmsg.StopReplicaResponsePartition{}
+	resp.ErrorCode = codeOf(e)
 	add := func(topic string, n int32) {
-		resp.Partitions = append(resp.Partitions, kmsg.StopReplicaResponsePartition{Topic: topic, Partition: n, ErrorCode: code})
+		resp.Partitions = append(resp.Partitions, kmsg.StopReplicaResponsePartition{Topic: topic, Partition: n, ErrorCode: resp.ErrorCode})
 	}
 	for _, t := range req.Topics {
 		if req.Version == 0 {

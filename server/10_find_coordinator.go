@@ -18,25 +18,10 @@ import (
 //
 // Like brokers, Baton creates a missing topic whatever auto.create.topics.enable says, and answers
 // COORDINATOR_NOT_AVAILABLE. The client then asks again. That needs no permission beyond Describe for the key.
-func findCoordinatorAPI() api {
-	return api{key: keyFindCoordinator, max: 6, active: typed(findCoordinator)}
-}
 
 func findCoordinator(ctx context.Context, r *request, req *kmsg.FindCoordinatorRequest) (kmsg.Response, error) {
 	resp := respond[*kmsg.FindCoordinatorResponse](req)
-	resp.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{}
-	keys := req.CoordinatorKeys
-	if req.Version < 4 {
-		keys = []string{req.CoordinatorKey}
-	}
-	topic := offsetsTopic
-	switch req.CoordinatorType {
-	case 0:
-	case 1:
-		topic = transactionsTopic
-	default:
-		topic = ""
-	}
+	keys, topic := coordinatorKeys(req), coordinatorTopics[req.CoordinatorType]
 	found := make([]kmsg.FindCoordinatorResponseCoordinator, len(keys))
 	if r.acls != nil && r.denyCoordinators(req, keys, found) == len(keys) {
 		topic = ""
@@ -58,6 +43,16 @@ func findCoordinator(ctx context.Context, r *request, req *kmsg.FindCoordinatorR
 	resp.ErrorCode, resp.ErrorMessage = f.ErrorCode, f.ErrorMessage
 	resp.NodeID, resp.Host, resp.Port = f.NodeID, f.Host, f.Port
 	return resp, nil
+}
+
+// coordinatorTopics has the topic for each type of coordinator.
+var coordinatorTopics = map[int8]string{0: offsetsTopic, 1: transactionsTopic}
+
+func coordinatorKeys(req *kmsg.FindCoordinatorRequest) []string {
+	if req.Version < 4 {
+		return []string{req.CoordinatorKey}
+	}
+	return req.CoordinatorKeys
 }
 
 // denyCoordinators sets the results of the keys that the client may not describe, and returns their number.
@@ -108,7 +103,7 @@ func (r *request) coordinators(ctx context.Context, topic string, keys []string,
 				continue
 			}
 			if n, ok := nodeOf(leader, r.listener); ok {
-				found[i] = kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: n.id, Host: n.host, Port: n.port}
+				found[i] = kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: n.NodeID, Host: n.Host, Port: n.Port}
 			}
 		}
 	})

@@ -8,12 +8,7 @@ import (
 
 // ListGroups, v0-5: tools send it to every node and combine the responses. Baton coordinates no groups. If it
 // forwarded the request, some groups would be counted twice. Clients without permission get an empty list from brokers too.
-func listGroupsAPI() api {
-	return api{key: keyListGroups, partly: true, max: 5, active: typed(listGroups), standby: typed(listGroups)}
-}
 
 func listGroups(_ context.Context, _ *request, req *kmsg.ListGroupsRequest) (kmsg.Response, error) {
-	resp := respond[*kmsg.ListGroupsResponse](req)
-	resp.Groups = []kmsg.ListGroupsResponseGroup{}
-	return resp, nil
+	return req.ResponseKind(), nil
 }

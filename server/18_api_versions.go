@@ -18,9 +18,6 @@ import (
 //   - v3 and later have the client's software name and version, which must match a pattern.
 //   - No feature is offered, and ZkMigrationReady is never set, because brokers would take Baton for a KRaft
 //     controller in a migration. As with brokers, the epoch is the version of /feature.
-func apiVersionsAPI() api {
-	return api{key: keyAPIVersions, max: 4, active: typed(apiVersions), standby: typed(apiVersions)}
-}
 
 var software = regexp.MustCompile(`^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$`)
 
@@ -32,9 +29,7 @@ func apiVersions(_ context.Context, r *request, req *kmsg.ApiVersionsRequest) (k
 	}
 	resp.FinalizedFeaturesEpoch = r.cfg.FeatureEpoch()
 	for key, v := range r.offered() {
-		k := kmsg.NewApiVersionsResponseApiKey()
-		k.ApiKey, k.MinVersion, k.MaxVersion = key, v[0], v[1]
-		resp.ApiKeys = append(resp.ApiKeys, k)
+		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MinVersion: v[0], MaxVersion: v[1]})
 	}
 	if strings.HasPrefix(r.protocol, saslOver) {
 		// Without these keys, clients use SaslHandshake v0, and do not authenticate again when their session ends.
@@ -47,8 +42,6 @@ func apiVersions(_ context.Context, r *request, req *kmsg.ApiVersionsRequest) (k
 func unsupportedAPIVersions(a *api) kmsg.Response {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.ErrorCode = kerr.UnsupportedVersion.Code
-	k := kmsg.NewApiVersionsResponseApiKey()
-	k.ApiKey, k.MinVersion, k.MaxVersion = a.key, a.min, a.max
-	resp.ApiKeys = append(resp.ApiKeys, k)
+	resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.ApiVersions.Int16(), MinVersion: a.min, MaxVersion: a.max}}
 	return resp
 }

@@ -18,16 +18,12 @@ import (
 //
 // Without permission to describe a topic's configs, its response has no details. An error of the topic itself replaces that error,
 // unless the request for the topic was rejected here.
-func createTopicsAPI() api {
-	return api{key: keyCreateTopics, max: 7, active: typed(createTopics), standby: typed(createTopicsStandby)}
-}
 
 // clusterMetadataTopic cannot be created. The planner rejects it, whatever the client's permissions.
 const clusterMetadataTopic = "__cluster_metadata"
 
 func createTopics(ctx context.Context, r *request, req *kmsg.CreateTopicsRequest) (kmsg.Response, error) {
 	resp := respond[*kmsg.CreateTopicsResponse](req)
-	resp.Topics = []kmsg.CreateTopicsResponseTopic{}
 	count := map[string]int{}
 	for _, t := range req.Topics {
 		count[t.Topic]++
@@ -123,11 +119,10 @@ func messageOf(e *kerr.Error, message string) *string {
 	return &message
 }
 
-func createTopicsStandby(_ context.Context, _ *request, req *kmsg.CreateTopicsRequest) (kmsg.Response, error) {
+func createTopicsError(_ *request, req *kmsg.CreateTopicsRequest, e *kerr.Error) kmsg.Response {
 	resp := respond[*kmsg.CreateTopicsResponse](req)
-	resp.Topics = []kmsg.CreateTopicsResponseTopic{}
 	for _, t := range req.Topics {
-		resp.Topics = append(resp.Topics, createTopicsResult(t.Topic, kerr.NotController, ""))
+		resp.Topics = append(resp.Topics, createTopicsResult(t.Topic, e, ""))
 	}
-	return resp, nil
+	return resp
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 
 	"baton/internal/acl"
 	"baton/planner"
@@ -20,9 +19,6 @@ import (
 //   - The response waits until the topic is deleted; see the planner.
 //   - Permissions are checked first, so that clients cannot find out which topics exist. By id, a client without Describe
 //     permission does not get the topic's name either.
-func deleteTopicsAPI() api {
-	return api{key: keyDeleteTopics, max: 6, active: typed(deleteTopics), standby: typed(deleteTopicsStandby)}
-}
 
 func deleteTopics(ctx context.Context, r *request, req *kmsg.DeleteTopicsRequest) (kmsg.Response, error) {
 	call := planner.DeleteTopics{Caller: r.caller(5), Timeout: planner.Millis(req.TimeoutMillis)}
@@ -35,21 +31,21 @@ func deleteTopics(ctx context.Context, r *request, req *kmsg.DeleteTopicsRequest
 			want.Name = *t.Topic
 		}
 		if t.Topic != nil && !want.ID.IsZero() {
-			return deleteTopicsResult(req, kerr.InvalidRequest), nil
+			return deleteTopicsResult(r, req, kerr.InvalidRequest), nil
 		}
 		call.Topics = append(call.Topics, want)
 	}
-	resp := deleteTopicsResult(req, nil)
+	resp := deleteTopicsResult(r, req, nil)
 	var at []int // the results of call.Topics; nil if they have the same order
 	if r.acls != nil {
 		if !r.cfg.DeleteTopics() { // brokers check this before permissions
-			return deleteTopicsResult(req, deletionDisabled(req.Version)), nil
+			return deleteTopicsResult(r, req, deletionDisabled(req.Version)), nil
 		}
 		switch failed, err := r.denyDeletions(ctx, call.Topics, resp.Topics); {
 		case err != nil:
 			return nil, err
 		case failed != nil:
-			return deleteTopicsResult(req, failed), nil
+			return deleteTopicsResult(r, req, failed), nil
 		}
 		allowed := call.Topics[:0]
 		for i, t := range call.Topics {
@@ -67,7 +63,7 @@ func deleteTopics(ctx context.Context, r *request, req *kmsg.DeleteTopicsRequest
 	case err != nil:
 		return nil, err
 	case failed != nil:
-		return deleteTopicsResult(req, failed), nil
+		return deleteTopicsResult(r, req, failed), nil
 	case len(reply.Topics) != len(call.Topics):
 		return nil, errReply
 	}
@@ -114,13 +110,8 @@ func (r *request) denyDeletions(ctx context.Context, topics []planner.TopicToDel
 				}
 			}
 		})
-		switch {
-		case errors.Is(err, ErrNotActive):
-			return kerr.NotController, nil
-		case errors.Is(err, context.DeadlineExceeded):
-			return kerr.RequestTimedOut, nil
-		case err != nil:
-			return nil, err
+		if err != nil {
+			return errorCode(err)
 		}
 	}
 	for i, t := range topics {
@@ -138,23 +129,13 @@ func (r *request) denyDeletions(ctx context.Context, topics []planner.TopicToDel
 }
 
 // deleteTopicsResult returns a response with the same error for every topic; nil means success.
-func deleteTopicsResult(req *kmsg.DeleteTopicsRequest, e *kerr.Error) *kmsg.DeleteTopicsResponse {
+func deleteTopicsResult(_ *request, req *kmsg.DeleteTopicsRequest, e *kerr.Error) *kmsg.DeleteTopicsResponse {
 	resp := respond[*kmsg.DeleteTopicsResponse](req)
-	resp.Topics = []kmsg.DeleteTopicsResponseTopic{}
-	add := func(name *string, id [16]byte) {
-		t := kmsg.NewDeleteTopicsResponseTopic()
-		t.Topic, t.TopicID, t.ErrorCode = name, id, codeOf(e)
-		resp.Topics = append(resp.Topics, t)
-	}
 	for i := range req.TopicNames {
-		add(&req.TopicNames[i], [16]byte{})
+		resp.Topics = append(resp.Topics, kmsg.DeleteTopicsResponseTopic{Topic: &req.TopicNames[i], ErrorCode: codeOf(e)})
 	}
 	for _, t := range req.Topics {
-		add(t.Topic, t.TopicID)
+		resp.Topics = append(resp.Topics, kmsg.DeleteTopicsResponseTopic{Topic: t.Topic, TopicID: t.TopicID, ErrorCode: codeOf(e)})
 	}
 	return resp
-}
-
-func deleteTopicsStandby(_ context.Context, _ *request, req *kmsg.DeleteTopicsRequest) (kmsg.Response, error) {
-	return deleteTopicsResult(req, kerr.NotController), nil
 }

@@ -16,9 +16,6 @@ import (
 // DescribeConfigs, v0-4: Baton answers requests for its own id as a broker, which tools send for every node. All
 // others are forwarded to a broker. If a request has both, the other resources get an error, as from a broker that is
 // asked about another broker.
-func describeConfigsAPI() api {
-	return api{key: keyDescribeConfigs, partly: true, max: 4, commonVersions: true, active: typed(describeConfigs), standby: typed(describeConfigs)}
-}
 
 // isBaton reports whether a config resource is Baton itself.
 func (r *request) isBaton(kind kmsg.ConfigResourceType, name string) bool {
@@ -32,14 +29,11 @@ func describeConfigs(_ context.Context, r *request, req *kmsg.DescribeConfigsReq
 	resp := respond[*kmsg.DescribeConfigsResponse](req)
 	var denied []kmsg.DescribeConfigsResponseResource // last, as brokers have them
 	for _, q := range req.Resources {
-		out := kmsg.NewDescribeConfigsResponseResource()
-		out.ResourceType, out.ResourceName = q.ResourceType, q.ResourceName
-		out.Configs = []kmsg.DescribeConfigsResponseResourceConfig{}
 		if e, message := r.configsDenied(acl.DescribeConfigs, q.ResourceType, q.ResourceName); e != nil {
-			out.ErrorCode, out.ErrorMessage = e.Code, &message
-			denied = append(denied, out)
+			denied = append(denied, undescribed(q, e, message))
 			continue
 		}
+		out := kmsg.DescribeConfigsResponseResource{ResourceType: q.ResourceType, ResourceName: q.ResourceName}
 		switch {
 		case !r.isBaton(q.ResourceType, q.ResourceName):
 			message := "A request for the configs of Baton (node " + strconv.Itoa(int(r.cfg.ID)) + ") cannot have other resources."
@@ -67,18 +61,14 @@ func (r *request) configsDenied(o acl.Operation, kind kmsg.ConfigResourceType, n
 
 // ownConfigs returns the settings with the given names, sorted. nil means all.
 func ownConfigs(all map[string]string, names []string) []kmsg.DescribeConfigsResponseResourceConfig {
-	out := []kmsg.DescribeConfigsResponseResourceConfig{}
+	var out []kmsg.DescribeConfigsResponseResourceConfig
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if names != nil && !slices.Contains(names, name) {
 			continue
 		}
-		value := all[name]
-		c := kmsg.NewDescribeConfigsResponseResourceConfig()
-		c.Name, c.ReadOnly, c.Source = name, true, kmsg.ConfigSourceStaticBrokerConfig
-		c.ConfigType = kmsg.ConfigTypeString
-		c.ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{}
+		c := kmsg.DescribeConfigsResponseResourceConfig{Name: name, ReadOnly: true, Source: kmsg.ConfigSourceStaticBrokerConfig, ConfigType: kmsg.ConfigTypeString}
 		if c.IsSensitive = sensitive.Name(name); !c.IsSensitive {
-			c.Value = &value
+			c.Value = new(all[name])
 		}
 		out = append(out, c)
 	}

@@ -13,9 +13,6 @@ import (
 // AlterConfigs, v0-2: rejected for Baton's own id, because its settings are in its configuration file. All other
 // requests are forwarded to a broker. A request that includes Baton is rejected as a whole, so it is never applied in
 // part.
-func alterConfigsAPI() api {
-	return api{key: keyAlterConfigs, partly: true, max: 2, commonVersions: true, active: typed(alterConfigs), standby: typed(alterConfigs)}
-}
 
 const ownConfigMessage = "This node is Baton. Change its settings in its configuration file and reload it with SIGHUP."
 
@@ -25,8 +22,7 @@ func alterConfigs(_ context.Context, r *request, req *kmsg.AlterConfigsRequest) 
 	}
 	resp := respond[*kmsg.AlterConfigsResponse](req)
 	for _, q := range req.Resources {
-		out := kmsg.NewAlterConfigsResponseResource()
-		out.ResourceType, out.ResourceName = q.ResourceType, q.ResourceName
+		out := kmsg.AlterConfigsResponseResource{ResourceType: q.ResourceType, ResourceName: q.ResourceName}
 		out.ErrorCode, out.ErrorMessage = kerr.InvalidRequest.Code, kmsg.StringPtr(ownConfigMessage)
 		if e, _ := r.configsDenied(acl.AlterConfigs, q.ResourceType, q.ResourceName); e != nil {
 			out.ErrorCode, out.ErrorMessage = e.Code, nil

@@ -12,9 +12,6 @@ import (
 
 // CreatePartitions, v0-3. v3 is rejected if the client is over its quota. Like brokers, Baton rejects a topic that
 // occurs twice, with one result for it. The planner does all other checks. Topics without Alter permission come last in the response.
-func createPartitionsAPI() api {
-	return api{key: keyCreatePartitions, max: 3, active: typed(createPartitions), standby: typed(createPartitionsStandby)}
-}
 
 func createPartitions(ctx context.Context, r *request, req *kmsg.CreatePartitionsRequest) (kmsg.Response, error) {
 	count := map[string]int{}
@@ -22,7 +19,6 @@ func createPartitions(ctx context.Context, r *request, req *kmsg.CreatePartition
 		count[t.Topic]++
 	}
 	resp := respond[*kmsg.CreatePartitionsResponse](req)
-	resp.Topics = []kmsg.CreatePartitionsResponseTopic{}
 	call := planner.CreatePartitions{Caller: r.caller(3), ValidateOnly: req.ValidateOnly, Timeout: planner.Millis(req.TimeoutMillis)}
 	var at []int
 	var denied []kmsg.CreatePartitionsResponseTopic
@@ -71,19 +67,17 @@ func createPartitions(ctx context.Context, r *request, req *kmsg.CreatePartition
 
 // createPartitionsResult has a message only if the planner gives one, as Kafka does.
 func createPartitionsResult(name string, e *kerr.Error, message string) kmsg.CreatePartitionsResponseTopic {
-	t := kmsg.NewCreatePartitionsResponseTopic()
-	t.Topic, t.ErrorCode = name, codeOf(e)
+	t := kmsg.CreatePartitionsResponseTopic{Topic: name, ErrorCode: codeOf(e)}
 	if message != "" {
 		t.ErrorMessage = &message
 	}
 	return t
 }
 
-func createPartitionsStandby(_ context.Context, _ *request, req *kmsg.CreatePartitionsRequest) (kmsg.Response, error) {
+func createPartitionsError(_ *request, req *kmsg.CreatePartitionsRequest, e *kerr.Error) kmsg.Response {
 	resp := respond[*kmsg.CreatePartitionsResponse](req)
-	resp.Topics = []kmsg.CreatePartitionsResponseTopic{}
 	for _, t := range req.Topics {
-		resp.Topics = append(resp.Topics, createPartitionsResult(t.Topic, kerr.NotController, standbyMessage))
+		resp.Topics = append(resp.Topics, createPartitionsResult(t.Topic, e, standbyMessage))
 	}
-	return resp, nil
+	return resp
 }

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strconv"
 
-	"baton/internal/acl"
+	"baton/journal/entry"
 	"baton/partition"
 	"baton/planner"
 
@@ -16,12 +18,6 @@ import (
 // then leaves out those that need no election. Each partition has an error code. From v1 on the response has one as
 // well. A standby sets NOT_CONTROLLER there, because some clients read only that one, and because a null list names
 // no partitions.
-func electLeadersAPI() api {
-	return api{
-		key: keyElectLeaders, max: 2, active: typed(electLeaders), standby: typed(electLeadersStandby),
-		requires: acl.Alter, denied: typed(electLeadersDenied),
-	}
-}
 
 func electLeaders(ctx context.Context, r *request, req *kmsg.ElectLeadersRequest) (kmsg.Response, error) {
 	call := planner.ElectLeaders{Type: planner.ElectionType(req.ElectionType), All: req.Topics == nil, Timeout: planner.Millis(req.TimeoutMillis)}
@@ -29,13 +25,13 @@ func electLeaders(ctx context.Context, r *request, req *kmsg.ElectLeadersRequest
 	case r.acls != nil:
 		call.Who = fmt.Sprintf("%s with client id %q", r.principal, r.clientID)
 	case r.clientID != "":
-		call.Who = fmt.Sprintf("a client with id %q", r.clientID)
+		call.Who = entry.ClientWithID + strconv.Quote(r.clientID)
 	}
 	if req.Version == 0 {
 		call.Type = planner.Preferred
 	}
 	if call.Type != planner.Preferred && call.Type != planner.Unclean {
-		return electLeadersError(req, kerr.UnknownServerError, ""), nil // as a broker does
+		return electLeadersError(r, req, kerr.UnknownServerError), nil // as a broker does
 	}
 	for _, t := range req.Topics {
 		for _, n := range t.Partitions {
@@ -44,15 +40,12 @@ func electLeaders(ctx context.Context, r *request, req *kmsg.ElectLeadersRequest
 	}
 	reply, failed, err := callTimed[planner.ElectLeadersReply](ctx, r, call, call.Timeout)
 	switch {
-	case failed == kerr.NotController, reply.Err == kerr.NotController:
-		return electLeadersError(req, kerr.NotController, standbyMessage), nil
-	case failed != nil:
-		return electLeadersError(req, failed, ""), nil
+	case failed != nil, reply.Err == kerr.NotController:
+		return electLeadersError(r, req, cmp.Or(failed, reply.Err)), nil
 	case err != nil:
 		return nil, err
 	}
 	resp := respond[*kmsg.ElectLeadersResponse](req)
-	resp.Topics = []kmsg.ElectLeadersResponseTopic{}
 	for _, e := range reply.Results {
 		addElection(resp, e.ID, e.Err, e.Message)
 	}
@@ -62,12 +55,9 @@ func electLeaders(ctx context.Context, r *request, req *kmsg.ElectLeadersRequest
 // addElection adds the result of a partition. All partitions of a topic have to be added together.
 func addElection(resp *kmsg.ElectLeadersResponse, id partition.ID, e *kerr.Error, message string) {
 	if n := len(resp.Topics); n == 0 || resp.Topics[n-1].Topic != id.Topic {
-		t := kmsg.NewElectLeadersResponseTopic()
-		t.Topic = id.Topic
-		resp.Topics = append(resp.Topics, t)
+		resp.Topics = append(resp.Topics, kmsg.ElectLeadersResponseTopic{Topic: id.Topic})
 	}
-	p := kmsg.NewElectLeadersResponseTopicPartition()
-	p.Partition, p.ErrorCode = id.Number, codeOf(e)
+	p := kmsg.ElectLeadersResponseTopicPartition{Partition: id.Number, ErrorCode: codeOf(e)}
 	switch {
 	case message != "":
 		p.ErrorMessage = &message
@@ -82,21 +72,15 @@ func addElection(resp *kmsg.ElectLeadersResponse, id partition.ID, e *kerr.Error
 var electionNotNeeded = "Leader election not needed for topic partition."
 
 // electLeadersError returns a response with the same error for the request and for all of its partitions.
-func electLeadersError(req *kmsg.ElectLeadersRequest, e *kerr.Error, message string) kmsg.Response {
-	resp := respond[*kmsg.ElectLeadersResponse](req)
-	resp.Topics, resp.ErrorCode = []kmsg.ElectLeadersResponseTopic{}, e.Code
+func electLeadersError(_ *request, req *kmsg.ElectLeadersRequest, e *kerr.Error) kmsg.Response {
+	resp, message := respond[*kmsg.ElectLeadersResponse](req), ""
+	if resp.ErrorCode = e.Code; e == kerr.NotController {
+		message = standbyMessage
+	}
 	for _, t := range req.Topics {
 		for _, n := range t.Partitions {
 			addElection(resp, partition.ID{Topic: t.Topic, Number: n}, e, message)
 		}
 	}
 	return resp
-}
-
-func electLeadersDenied(_ context.Context, _ *request, req *kmsg.ElectLeadersRequest) (kmsg.Response, error) {
-	return electLeadersError(req, kerr.ClusterAuthorizationFailed, ""), nil
-}
-
-func electLeadersStandby(_ context.Context, _ *request, req *kmsg.ElectLeadersRequest) (kmsg.Response, error) {
-	return electLeadersError(req, kerr.NotController, standbyMessage), nil
 }

@@ -12,12 +12,6 @@ import (
 
 // IncrementalAlterConfigs, v0-1: like AlterConfigs, but deleting a setting of Baton succeeds, as on a broker that
 // does not have it. kafka-reassign-partitions deletes the throttles of every node in the metadata.
-func incrementalAlterConfigsAPI() api {
-	return api{
-		key: keyIncrementalAlterConfigs, partly: true, max: 1, commonVersions: true,
-		active: typed(incrementalAlterConfigs), standby: typed(incrementalAlterConfigs),
-	}
-}
 
 func incrementalAlterConfigs(_ context.Context, r *request, req *kmsg.IncrementalAlterConfigsRequest) (kmsg.Response, error) {
 	if !slices.ContainsFunc(req.Resources, func(q kmsg.IncrementalAlterConfigsRequestResource) bool {
@@ -27,8 +21,7 @@ func incrementalAlterConfigs(_ context.Context, r *request, req *kmsg.Incrementa
 	}
 	resp := respond[*kmsg.IncrementalAlterConfigsResponse](req)
 	for _, q := range req.Resources {
-		out := kmsg.NewIncrementalAlterConfigsResponseResource()
-		out.ResourceType, out.ResourceName = q.ResourceType, q.ResourceName
+		out := kmsg.IncrementalAlterConfigsResponseResource{ResourceType: q.ResourceType, ResourceName: q.ResourceName}
 		if e, _ := r.configsDenied(acl.AlterConfigs, q.ResourceType, q.ResourceName); e != nil {
 			out.ErrorCode = e.Code
 		} else if !r.isBaton(q.ResourceType, q.ResourceName) || !deletesOnly(q) {

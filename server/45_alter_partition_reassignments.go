@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"baton/internal/acl"
 	"baton/partition"
 	"baton/planner"
 
@@ -18,12 +17,6 @@ import (
 //
 // If a partition occurs twice, the last entry applies and the response has one result, because Kafka puts the
 // partitions into a map.
-func alterReassignmentsAPI() api {
-	return api{
-		key: keyAlterReassignments, active: typed(alterReassignments), standby: typed(alterReassignmentsStandby),
-		requires: acl.Alter, denied: typed(alterReassignmentsDenied),
-	}
-}
 
 func alterReassignments(ctx context.Context, r *request, req *kmsg.AlterPartitionAssignmentsRequest) (kmsg.Response, error) {
 	call := planner.AlterReassignments{Timeout: planner.Millis(min(max(req.TimeoutMillis, 0), 600_000)), ClientID: r.clientID}
@@ -41,8 +34,6 @@ func alterReassignments(ctx context.Context, r *request, req *kmsg.AlterPartitio
 	}
 	reply, failed, err := callTimed[planner.AlterReassignmentsReply](ctx, r, call, call.Timeout)
 	switch {
-	case failed == kerr.NotController:
-		return alterReassignmentsStandby(ctx, r, req)
 	case failed != nil:
 		return newAlterReassignments(req, failed, ""), nil
 	case errors.Is(err, errReply), err == nil && reply.Err == nil && len(reply.Items) != len(call.Items):
@@ -59,40 +50,32 @@ func alterReassignments(ctx context.Context, r *request, req *kmsg.AlterPartitio
 		if !ok {
 			i = len(resp.Topics)
 			index[it.ID.Topic] = i
-			t := kmsg.NewAlterPartitionAssignmentsResponseTopic()
-			t.Topic = it.ID.Topic
-			resp.Topics = append(resp.Topics, t)
+			resp.Topics = append(resp.Topics, kmsg.AlterPartitionAssignmentsResponseTopic{Topic: it.ID.Topic})
 		}
-		p := kmsg.NewAlterPartitionAssignmentsResponseTopicPartition()
-		p.Partition, p.ErrorCode, p.ErrorMessage = it.ID.Number, codeOf(it.Err), messageOf(it.Err, it.Message)
+		p := kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: it.ID.Number, ErrorCode: codeOf(it.Err), ErrorMessage: messageOf(it.Err, it.Message)}
 		resp.Topics[i].Partitions = append(resp.Topics[i].Partitions, p)
 	}
 	return resp, nil
 }
 
-func alterReassignmentsStandby(_ context.Context, _ *request, req *kmsg.AlterPartitionAssignmentsRequest) (kmsg.Response, error) {
-	return newAlterReassignments(req, kerr.NotController, standbyMessage), nil
-}
-
-// alterReassignmentsDenied repeats the error for each partition, as brokers do.
-func alterReassignmentsDenied(_ context.Context, r *request, req *kmsg.AlterPartitionAssignmentsRequest) (kmsg.Response, error) {
-	message := r.clusterAuthorizationMessage()
-	resp := newAlterReassignments(req, kerr.ClusterAuthorizationFailed, message)
+// alterReassignmentsError repeats an authorization error for each partition, as brokers do.
+func alterReassignmentsError(r *request, req *kmsg.AlterPartitionAssignmentsRequest, e *kerr.Error) kmsg.Response {
+	if e == kerr.NotController {
+		return newAlterReassignments(req, e, standbyMessage)
+	}
+	resp := newAlterReassignments(req, e, r.clusterAuthorizationMessage())
 	for _, t := range req.Topics {
-		out := kmsg.NewAlterPartitionAssignmentsResponseTopic()
-		out.Topic = t.Topic
+		out := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
-			out.Partitions = append(out.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{
-				Partition: p.Partition, ErrorCode: kerr.ClusterAuthorizationFailed.Code, ErrorMessage: &message})
+			out.Partitions = append(out.Partitions, kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: p.Partition, ErrorCode: e.Code, ErrorMessage: resp.ErrorMessage})
 		}
 		resp.Topics = append(resp.Topics, out)
 	}
-	return resp, nil
+	return resp
 }
 
 func newAlterReassignments(req *kmsg.AlterPartitionAssignmentsRequest, e *kerr.Error, message string) *kmsg.AlterPartitionAssignmentsResponse {
 	resp := respond[*kmsg.AlterPartitionAssignmentsResponse](req)
-	resp.Topics = []kmsg.AlterPartitionAssignmentsResponseTopic{}
 	resp.ErrorMessage = emptyMessage()
 	if e != nil {
 		resp.ErrorCode, resp.ErrorMessage = e.Code, messageOf(e, message)

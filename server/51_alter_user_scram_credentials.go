@@ -13,9 +13,6 @@ import (
 
 // AlterUserScramCredentials, v0: the response has one result for each user. Any broker can answer
 // DescribeUserScramCredentials.
-func alterUserSCRAMAPI() api {
-	return api{key: keyAlterUserSCRAM, active: typed(alterUserSCRAM), standby: typed(alterUserSCRAMStandby)}
-}
 
 func scramCall(req *kmsg.AlterUserSCRAMCredentialsRequest) (call planner.AlterScram) {
 	for _, d := range req.Deletions {
@@ -38,10 +35,9 @@ func alterUserSCRAM(ctx context.Context, r *request, req *kmsg.AlterUserSCRAMCre
 	case err != nil:
 		return nil, err
 	case failed != nil:
-		return alterUserSCRAMError(req, call, failed, failed.Description), nil
+		return alterUserSCRAMError(r, req, failed), nil
 	}
 	resp := respond[*kmsg.AlterUserSCRAMCredentialsResponse](req)
-	resp.Results = []kmsg.AlterUserSCRAMCredentialsResponseResult{}
 	for _, u := range reply.Users {
 		resp.Results = append(resp.Results, scramResult(u.User, u.Err, u.Message))
 	}
@@ -49,31 +45,22 @@ func alterUserSCRAM(ctx context.Context, r *request, req *kmsg.AlterUserSCRAMCre
 }
 
 func scramResult(user string, e *kerr.Error, message string) kmsg.AlterUserSCRAMCredentialsResponseResult {
-	out := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
-	out.User, out.ErrorCode, out.ErrorMessage = user, codeOf(e), messageOf(e, message)
-	return out
+	return kmsg.AlterUserSCRAMCredentialsResponseResult{User: user, ErrorCode: codeOf(e), ErrorMessage: messageOf(e, message)}
 }
 
 // alterUserSCRAMDenied returns the response of brokers, which has sorted users and no messages.
 func alterUserSCRAMDenied(req *kmsg.AlterUserSCRAMCredentialsRequest, call planner.AlterScram) kmsg.Response {
 	resp := respond[*kmsg.AlterUserSCRAMCredentialsResponse](req)
 	for _, user := range slices.Sorted(slices.Values(call.Users())) {
-		out := kmsg.NewAlterUserSCRAMCredentialsResponseResult()
-		out.User, out.ErrorCode = user, kerr.ClusterAuthorizationFailed.Code
-		resp.Results = append(resp.Results, out)
+		resp.Results = append(resp.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: user, ErrorCode: kerr.ClusterAuthorizationFailed.Code})
 	}
 	return resp
 }
 
-func alterUserSCRAMError(req *kmsg.AlterUserSCRAMCredentialsRequest, call planner.AlterScram, e *kerr.Error, message string) kmsg.Response {
+func alterUserSCRAMError(_ *request, req *kmsg.AlterUserSCRAMCredentialsRequest, e *kerr.Error) kmsg.Response {
 	resp := respond[*kmsg.AlterUserSCRAMCredentialsResponse](req)
-	resp.Results = []kmsg.AlterUserSCRAMCredentialsResponseResult{}
-	for _, user := range call.Users() {
-		resp.Results = append(resp.Results, scramResult(user, e, message))
+	for _, user := range scramCall(req).Users() {
+		resp.Results = append(resp.Results, scramResult(user, e, ""))
 	}
 	return resp
-}
-
-func alterUserSCRAMStandby(_ context.Context, _ *request, req *kmsg.AlterUserSCRAMCredentialsRequest) (kmsg.Response, error) {
-	return alterUserSCRAMError(req, scramCall(req), kerr.NotController, standbyMessage), nil
 }

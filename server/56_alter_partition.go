@@ -2,10 +2,8 @@ package server
 
 import (
 	"context"
-	"errors"
 
 	"baton/epoch"
-	"baton/internal/acl"
 	"baton/isr"
 	"baton/planner"
 
@@ -18,12 +16,6 @@ import (
 //
 // The response always has the same topics and partitions as the request. A broker stops if it cannot parse the
 // response, and repeats its request forever for a partition that is missing in it.
-func alterPartitionAPI() api {
-	return api{
-		key: keyAlterPartition, max: 3, active: typed(alterPartition), standby: typed(alterPartitionStandby),
-		requires: acl.ClusterAction, denied: typed(alterPartitionDenied),
-	}
-}
 
 func alterPartition(ctx context.Context, r *request, req *kmsg.AlterPartitionRequest) (kmsg.Response, error) {
 	r.noteLeader(r.connection, req.BrokerID)
@@ -34,13 +26,10 @@ func alterPartition(ctx context.Context, r *request, req *kmsg.AlterPartitionReq
 		}
 	}
 	reply, err := callAs[planner.AlterPartitionReply](ctx, r, call)
-	if errors.Is(err, ErrNotActive) {
-		return alterPartitionStandby(ctx, r, req)
-	}
 	if err != nil {
 		return nil, err
 	}
-	resp := newAlterPartition(req, reply.Err)
+	resp := newAlterPartition(r, req, reply.Err)
 	if reply.Err != nil {
 		return resp, nil
 	}
@@ -50,8 +39,7 @@ func alterPartition(ctx context.Context, r *request, req *kmsg.AlterPartitionReq
 	}
 	items := reply.Items
 	for _, t := range req.Topics {
-		out := kmsg.NewAlterPartitionResponseTopic()
-		out.Topic, out.TopidID = t.Topic, t.TopicID
+		out := kmsg.AlterPartitionResponseTopic{Topic: t.Topic, TopidID: t.TopicID}
 		out.Partitions = make([]kmsg.AlterPartitionResponseTopicPartition, 0, len(t.Partitions))
 		for _, p := range t.Partitions {
 			out.Partitions = append(out.Partitions, alterPartitionResult(p.Partition, items[0]))
@@ -78,8 +66,7 @@ func alterItem(version int16, t *kmsg.AlterPartitionRequestTopic, p *kmsg.AlterP
 }
 
 func alterPartitionResult(number int32, re planner.AlterItemReply) kmsg.AlterPartitionResponseTopicPartition {
-	p := kmsg.NewAlterPartitionResponseTopicPartition()
-	p.Partition, p.ErrorCode, p.ISR = number, codeOf(re.Err), []int32{}
+	p := kmsg.AlterPartitionResponseTopicPartition{Partition: number, ErrorCode: codeOf(re.Err)}
 	if re.Err == nil {
 		p.LeaderID, p.LeaderEpoch = re.State.Leader, int32(re.State.LeaderEpoch)
 		p.ISR = append(p.ISR, re.State.ISR...)
@@ -88,16 +75,6 @@ func alterPartitionResult(number int32, re planner.AlterItemReply) kmsg.AlterPar
 	return p
 }
 
-func alterPartitionStandby(_ context.Context, _ *request, req *kmsg.AlterPartitionRequest) (kmsg.Response, error) {
-	return newAlterPartition(req, kerr.NotController), nil
-}
-
-func alterPartitionDenied(_ context.Context, _ *request, req *kmsg.AlterPartitionRequest) (kmsg.Response, error) {
-	return newAlterPartition(req, kerr.ClusterAuthorizationFailed), nil
-}
-
-func newAlterPartition(req *kmsg.AlterPartitionRequest, e *kerr.Error) *kmsg.AlterPartitionResponse {
-	resp := respond[*kmsg.AlterPartitionResponse](req)
-	resp.ErrorCode, resp.Topics = codeOf(e), []kmsg.AlterPartitionResponseTopic{}
-	return resp
+func newAlterPartition(_ *request, req *kmsg.AlterPartitionRequest, e *kerr.Error) *kmsg.AlterPartitionResponse {
+	return &kmsg.AlterPartitionResponse{Version: req.Version, ErrorCode: codeOf(e)}
 }

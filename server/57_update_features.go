@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"baton/internal/acl"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -13,12 +11,6 @@ import (
 // UpdateFeatures, v0-1: brokers in ZooKeeper mode support no features, so every update is rejected. The order of the
 // checks and the messages must equal Kafka's. A standby sets NOT_CONTROLLER for the whole response, where clients
 // expect it.
-func updateFeaturesAPI() api {
-	return api{
-		key: keyUpdateFeatures, max: 1, active: typed(updateFeatures), standby: typed(updateFeaturesStandby),
-		requires: acl.Alter, denied: typed(updateFeaturesDenied),
-	}
-}
 
 // The upgrade types of v1. v0 has the flag AllowDowngrade instead.
 const (
@@ -29,7 +21,6 @@ const (
 
 func updateFeatures(_ context.Context, r *request, req *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
 	resp := respond[*kmsg.UpdateFeaturesResponse](req)
-	resp.Results = []kmsg.UpdateFeaturesResponseResult{}
 	if !r.cfg.Features() {
 		resp.ErrorCode, resp.ErrorMessage = kerr.InvalidRequest.Code, kmsg.StringPtr("Feature versioning system is disabled.")
 		return resp, nil
@@ -42,9 +33,8 @@ func updateFeatures(_ context.Context, r *request, req *kmsg.UpdateFeaturesReque
 		case req.Version == 0:
 			kind = upgradeFeature
 		}
-		out := kmsg.NewUpdateFeaturesResponseResult()
-		out.Feature, out.ErrorCode, out.ErrorMessage = f.Feature, kerr.InvalidRequest.Code, kmsg.StringPtr(featureError(f.Feature, f.MaxVersionLevel, kind))
-		resp.Results = append(resp.Results, out)
+		message := featureError(f.Feature, f.MaxVersionLevel, kind)
+		resp.Results = append(resp.Results, kmsg.UpdateFeaturesResponseResult{Feature: f.Feature, ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: &message})
 	}
 	return resp, nil
 }
@@ -63,17 +53,10 @@ func featureError(name string, level int16, kind int8) string {
 	return "Could not apply finalized feature update because the provided feature is not supported."
 }
 
-func updateFeaturesStandby(_ context.Context, _ *request, req *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
-	return updateFeaturesError(req, kerr.NotController, standbyMessage), nil
-}
-
-func updateFeaturesDenied(_ context.Context, _ *request, req *kmsg.UpdateFeaturesRequest) (kmsg.Response, error) {
-	return updateFeaturesError(req, kerr.ClusterAuthorizationFailed, clusterDeniedMessage), nil
-}
-
-func updateFeaturesError(req *kmsg.UpdateFeaturesRequest, e *kerr.Error, message string) kmsg.Response {
-	resp := respond[*kmsg.UpdateFeaturesResponse](req)
-	resp.Results = []kmsg.UpdateFeaturesResponseResult{}
-	resp.ErrorCode, resp.ErrorMessage = e.Code, &message
-	return resp
+func updateFeaturesError(_ *request, req *kmsg.UpdateFeaturesRequest, e *kerr.Error) kmsg.Response {
+	message := clusterDeniedMessage
+	if e == kerr.NotController {
+		message = standbyMessage
+	}
+	return &kmsg.UpdateFeaturesResponse{Version: req.Version, ErrorCode: e.Code, ErrorMessage: &message}
 }

@@ -13,13 +13,9 @@ import (
 
 // DescribeCluster, v0-1: the same nodes as in Metadata. v1 asks either for brokers or for KRaft controllers, which do
 // not exist here. The error messages must equal Kafka's.
-func describeClusterAPI() api {
-	return api{key: keyDescribeCluster, max: 1, active: typed(describeCluster)}
-}
 
 func describeCluster(ctx context.Context, r *request, req *kmsg.DescribeClusterRequest) (kmsg.Response, error) {
 	resp := respond[*kmsg.DescribeClusterResponse](req)
-	resp.Brokers = []kmsg.DescribeClusterResponseBroker{}
 	if req.Version >= 1 && req.EndpointType != 1 {
 		e, message := kerr.MismatchedEndpointType, "The request was sent to an endpoint of type BROKER, but we wanted an endpoint of type CONTROLLER"
 		if req.EndpointType != 2 {
@@ -30,9 +26,7 @@ func describeCluster(ctx context.Context, r *request, req *kmsg.DescribeClusterR
 	}
 	err := r.view(ctx, func(v planner.View) {
 		for _, n := range nodesOf(v, r.listener) {
-			out := kmsg.NewDescribeClusterResponseBroker()
-			out.NodeID, out.Host, out.Port, out.Rack = n.id, n.host, n.port, n.rack
-			resp.Brokers = append(resp.Brokers, out)
+			resp.Brokers = append(resp.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.NodeID, Host: n.Host, Port: n.Port, Rack: n.Rack})
 		}
 	})
 	if err != nil {

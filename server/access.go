@@ -10,7 +10,6 @@ import (
 
 	"baton/internal/acl"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 )
 
@@ -92,7 +91,7 @@ func (r *request) permits(o acl.Operation, t acl.ResourceType, name string) bool
 		return true
 	}
 	if entry := r.log.Check(zap.DebugLevel, "permission denied"); entry != nil {
-		entry.Write(zap.String("api", kmsg.NameForKey(r.key)), zap.String("principal", r.principal), zap.String("host", r.host),
+		entry.Write(zap.String("api", r.key.Name()), zap.String("principal", r.principal), zap.String("host", r.host),
 			zap.String("listener", r.listener), zap.Stringer("operation", o), zap.Stringer("resource_type", t), zap.String("resource", name))
 	}
 	return false
@@ -108,9 +107,9 @@ func (r *request) permitsCluster(o acl.Operation) bool {
 		return true
 	}
 	if m, ok := r.cfg.Metrics.(DenialMetrics); ok {
-		m.Denied(r.key)
+		m.Denied(r.key.Int16())
 	}
-	r.denialLog.warn(r.log, "broker request denied", zap.String("api", kmsg.NameForKey(r.key)), zap.String("principal", r.principal),
+	r.denialLog.warn(r.log, "broker request denied", zap.String("api", r.key.Name()), zap.String("principal", r.principal),
 		zap.String("host", r.host), zap.String("listener", r.listener), zap.String("missing_acl", "ClusterAction on Cluster "+acl.ClusterName))
 	return false
 }

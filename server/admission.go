@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -37,7 +39,7 @@ type client struct {
 }
 
 // beginRequest marks the connection as busy until endRequest, and reports the first request that only brokers send.
-func (c *client) beginRequest(key int16, fromBroker func(opened time.Time)) {
+func (c *client) beginRequest(key kmsg.Key, fromBroker func(opened time.Time)) {
 	c.busy.Store(true)
 	c.lastRequest.Store(time.Now().UnixNano())
 	if slices.Contains(brokerAPIs, key) && !c.isBroker.Swap(true) && fromBroker != nil {
@@ -83,7 +85,7 @@ func (s *Server) noteLeader(nc net.Conn, broker int32) {
 }
 
 // brokerAPIs are the APIs that only brokers use.
-var brokerAPIs = []int16{keyLeaderAndISR, keyStopReplica, keyUpdateMetadata, keyControlledShutdown, keyAlterPartition, keyAllocateProducerIDs}
+var brokerAPIs = []kmsg.Key{kmsg.LeaderAndISR, kmsg.StopReplica, kmsg.UpdateMetadata, kmsg.ControlledShutdown, kmsg.AlterPartition, kmsg.AllocateProducerIDs}
 
 // add admits a connection, unless the server is closed or the limits, raised by extra, are reached.
 func (s *Server) add(nc net.Conn, extra, files int) (*client, error) {

@@ -1,14 +1,17 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"sync"
 	"time"
 
 	"baton/internal/secure/sasl"
+	"baton/internal/sleep"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
@@ -231,13 +234,13 @@ func (c *conn) versionsAnswered(resp any) {
 
 // loginLimit limits how many connections of a listener authenticate at a time.
 type loginLimit struct {
-	slots *semaphore
+	slots *budget
 	mu    sync.Mutex
 	since map[*client]time.Time
 }
 
 func newLoginLimit(n int) *loginLimit {
-	return &loginLimit{slots: newSemaphore(n), since: map[*client]time.Time{}}
+	return &loginLimit{slots: newBudget(n), since: map[*client]time.Time{}}
 }
 
 // begin waits until a connection may authenticate. Peers that open connections and send nothing cannot keep others waiting: if there
@@ -269,10 +272,7 @@ func (l *loginLimit) begin(ctx context.Context, c *client) (end func(), err erro
 func (l *loginLimit) closeSlowUntil(ctx context.Context) {
 	for ctx.Err() == nil {
 		l.closeSlow()
-		select {
-		case <-ctx.Done():
-		case <-time.After(slowLogin / 10):
-		}
+		sleep.For(ctx, slowLogin/10)
 	}
 }
 
@@ -305,27 +305,9 @@ func (f *failures) wait(ctx context.Context, host string, delay time.Duration) {
 	if f.next == nil {
 		f.next = map[string]time.Time{}
 	}
-	for h, at := range f.next {
-		if at.Before(now) {
-			delete(f.next, h)
-		}
-	}
-	at := now.Add(delay)
-	if last, ok := f.next[host]; ok {
-		at = last.Add(delay)
-	}
-	at = earlier(at, now.Add(max(loginTimeout, delay)))
-	f.next[host] = at
+	maps.DeleteFunc(f.next, func(_ string, at time.Time) bool { return at.Before(now) })
+	wait := min(cmp.Or(f.next[host], now).Sub(now)+delay, max(loginTimeout, delay))
+	f.next[host] = now.Add(wait)
 	f.mu.Unlock()
-	select {
-	case <-time.After(at.Sub(now)):
-	case <-ctx.Done():
-	}
-}
-
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
+	sleep.For(ctx, wait)
 }

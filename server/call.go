@@ -24,29 +24,30 @@ var errReply = errors.New("unexpected reply from the controller")
 // controller, or the timeout has passed, it returns the error code for every item of the request in failed. Normally
 // the planner answers REQUEST_TIMED_OUT at the client's timeout. The later limit here applies only during a takeover.
 func callTimed[T planner.ReplyBody](ctx context.Context, r *request, body planner.CallBody, timeout planner.Millis) (reply T, failed *kerr.Error, err error) {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.CallTimeout+time.Duration(min(max(timeout, 0), 600_000))*time.Millisecond)
-	defer cancel()
-	answer, err := r.ctl.Call(ctx, body)
+	reply, err = callWithin[T](ctx, r, body, r.cfg.CallTimeout+time.Duration(min(max(timeout, 0), 600_000))*time.Millisecond)
+	failed, err = errorCode(err)
+	return reply, failed, err
+}
+
+// errorCode returns the error code for an error of the controller, or the error itself if clients have no code for it.
+func errorCode(err error) (*kerr.Error, error) {
 	switch {
 	case errors.Is(err, ErrNotActive):
-		return reply, kerr.NotController, nil
+		return kerr.NotController, nil
 	case errors.Is(err, context.DeadlineExceeded):
-		return reply, kerr.RequestTimedOut, nil
-	case err != nil:
-		return reply, nil, err
+		return kerr.RequestTimedOut, nil
 	}
-	reply, ok := answer.(T)
-	if !ok {
-		return reply, nil, fmt.Errorf("%w: %T", errReply, answer)
-	}
-	return reply, nil, nil
+	return nil, err
 }
 
 // callAs calls the controller and waits no longer than its sender would.
 func callAs[T planner.ReplyBody](ctx context.Context, r *request, body planner.CallBody) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.CallTimeout)
+	return callWithin[T](ctx, r, body, r.cfg.CallTimeout)
+}
+
+func callWithin[T planner.ReplyBody](ctx context.Context, r *request, body planner.CallBody, limit time.Duration) (zero T, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var zero T
 	reply, err := r.ctl.Call(ctx, body)
 	if err != nil {
 		return zero, err

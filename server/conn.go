@@ -11,8 +11,10 @@ import (
 	"runtime/debug"
 	"time"
 
+	"baton/internal/sleep"
 	"baton/wire"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 )
 
@@ -37,10 +39,7 @@ func (s *Server) accept(ctx context.Context, ln net.Listener, name string) error
 			// The usual cause is a lack of file descriptors, which is temporary. Closing the listener would cut off
 			// all brokers from their controller.
 			s.logLimiter.warn(s.log, "cannot accept connections", zap.String("listener", name), zap.Error(err))
-			select {
-			case <-ctx.Done():
-			case <-time.After(50 * time.Millisecond):
-			}
+			sleep.For(ctx, 50*time.Millisecond)
 			continue
 		}
 		c, err := s.add(nc, 0, s.fileLimits.clients)
@@ -194,7 +193,7 @@ func (c *conn) serveUnauthenticated(ctx context.Context, br *bufio.Reader, frame
 }
 
 // peekRequest returns the size of the next frame and its API key, which is -1 if the frame is too short.
-func peekRequest(br *bufio.Reader) (size int, key int16, err error) {
+func peekRequest(br *bufio.Reader) (size int, key kmsg.Key, err error) {
 	b, err := br.Peek(4)
 	if err != nil {
 		return 0, -1, err
@@ -205,7 +204,7 @@ func peekRequest(br *bufio.Reader) (size int, key int16, err error) {
 	if b, err = br.Peek(6); err != nil {
 		return size, -1, err
 	}
-	return size, int16(binary.BigEndian.Uint16(b[4:])), nil
+	return size, kmsg.Key(binary.BigEndian.Uint16(b[4:])), nil
 }
 
 // logEnd logs why the connection ends, unless the peer has closed it or the server stops.
@@ -252,7 +251,7 @@ func (c *conn) serve(ctx context.Context, frame []byte) error {
 			proxied, err = c.forwardAuthorized(ctx, who, h, frame)
 		}
 		if err == nil {
-			c.cfg.Metrics.Request(h.key, proxied, time.Since(start))
+			c.cfg.Metrics.Request(h.key.Int16(), proxied, time.Since(start))
 		}
 		return err
 	}
@@ -264,7 +263,7 @@ func (c *conn) serve(ctx context.Context, frame []byte) error {
 		return err
 	}
 	c.versionsAnswered(resp)
-	c.cfg.Metrics.Request(h.key, false, time.Since(start))
+	c.cfg.Metrics.Request(h.key.Int16(), false, time.Since(start))
 	c.throttle(ctx, h.key, throttleTime(resp))
 	return nil
 }

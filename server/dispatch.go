@@ -8,6 +8,7 @@ import (
 	"baton/internal/acl"
 	"baton/wire"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -23,10 +24,11 @@ const standbyMessage = "This is not the correct controller for this cluster."
 
 // header is a request's header. body is the offset of the request's body in the frame.
 type header struct {
-	key, version int16
-	correlation  int32
-	body         int
-	clientID     string // empty if the request has none
+	key         kmsg.Key
+	version     int16
+	correlation int32
+	body        int
+	clientID    string // empty if the request has none
 }
 
 // request is a request while it is handled.
@@ -40,68 +42,88 @@ type request struct {
 // handler answers a decoded request. errForward forwards it to a broker; any other error closes the connection.
 type handler func(ctx context.Context, r *request, req kmsg.Request) (kmsg.Response, error)
 
-// api is an API that Baton answers itself, at least for some requests.
+// api is an API that Baton answers itself, at least for some requests. Its file describes it.
 type api struct {
-	key, min, max int16
-	// active answers while this process is the active controller, standby while it is not. If standby is nil, a
-	// broker answers.
-	active, standby handler
-	// requires is an operation on the cluster, or zero. Without permission for it, denied answers, whether this process is the
+	min, max int16
+	// handle answers a request. If it is nil, the response is that of withError, without an error.
+	handle handler
+	// withError returns a handler whose response has one error for the whole request.
+	withError func(*kerr.Error) handler
+	standby   standbyRule
+	// requires is an operation on the cluster, or zero. Without permission for it, the error is CLUSTER_AUTHORIZATION_FAILED, whether this process is the
 	// active controller or not.
 	requires acl.Operation
-	denied   handler
 	// commonVersions: advertise the versions that all brokers support, because some requests are forwarded to one.
 	commonVersions bool
 	// partly: Baton answers only requests about itself, so they are decoded by wire.InspectRequest.
 	partly bool
 }
 
-// apiTable returns the APIs that Baton answers itself.
-func apiTable() []api {
-	return []api{
-		metadataAPI(), leaderAndISRAPI(), stopReplicaAPI(), updateMetadataAPI(),
-		controlledShutdownAPI(), findCoordinatorAPI(), listGroupsAPI(), apiVersionsAPI(),
-		createTopicsAPI(), deleteTopicsAPI(), describeConfigsAPI(), alterConfigsAPI(),
-		alterReplicaLogDirsAPI(), describeLogDirsAPI(), createPartitionsAPI(),
-		electLeadersAPI(), incrementalAlterConfigsAPI(), alterReassignmentsAPI(),
-		listReassignmentsAPI(), alterUserSCRAMAPI(), alterPartitionAPI(),
-		updateFeaturesAPI(), describeClusterAPI(), describeProducersAPI(),
-		listTransactionsAPI(), allocateProducerIDsAPI(),
-	}
+// standbyRule is what happens to a request while this process is not the active controller.
+type standbyRule int
+
+const (
+	answers  standbyRule = iota // as the active controller does
+	forwards                    // to a broker
+	rejects                     // with NOT_CONTROLLER, also if the role is lost during the request
+)
+
+// apiTable has the APIs that Baton answers itself.
+var apiTable = map[kmsg.Key]*api{
+	kmsg.Metadata:                   {max: 12, handle: typed(metadata), standby: forwards},
+	kmsg.LeaderAndISR:               {max: 7, withError: typedError(leaderAndISR), requires: acl.ClusterAction},
+	kmsg.StopReplica:                {max: 4, withError: typedError(stopReplica), requires: acl.ClusterAction},
+	kmsg.UpdateMetadata:             {max: 8, withError: typedError(updateMetadata), requires: acl.ClusterAction},
+	kmsg.ControlledShutdown:         {min: 1, max: 3, handle: typed(controlledShutdown), withError: typedError(newControlledShutdown), standby: rejects, requires: acl.ClusterAction},
+	kmsg.FindCoordinator:            {max: 6, handle: typed(findCoordinator), standby: forwards},
+	kmsg.ListGroups:                 {max: 5, handle: typed(listGroups), partly: true},
+	kmsg.ApiVersions:                {max: 4, handle: typed(apiVersions)},
+	kmsg.CreateTopics:               {max: 7, handle: typed(createTopics), withError: typedError(createTopicsError), standby: rejects},
+	kmsg.DeleteTopics:               {max: 6, handle: typed(deleteTopics), withError: typedError(deleteTopicsResult), standby: rejects},
+	kmsg.DescribeConfigs:            {max: 4, handle: typed(describeConfigs), partly: true, commonVersions: true},
+	kmsg.AlterConfigs:               {max: 2, handle: typed(alterConfigs), partly: true, commonVersions: true},
+	kmsg.AlterReplicaLogDirs:        {max: 2, withError: typedError(alterReplicaLogDirs), requires: acl.Alter, partly: true},
+	kmsg.DescribeLogDirs:            {max: 4, withError: typedError(describeLogDirs), requires: acl.Describe, partly: true},
+	kmsg.CreatePartitions:           {max: 3, handle: typed(createPartitions), withError: typedError(createPartitionsError), standby: rejects},
+	kmsg.ElectLeaders:               {max: 2, handle: typed(electLeaders), withError: typedError(electLeadersError), standby: rejects, requires: acl.Alter},
+	kmsg.IncrementalAlterConfigs:    {max: 1, handle: typed(incrementalAlterConfigs), partly: true, commonVersions: true},
+	kmsg.AlterPartitionAssignments:  {handle: typed(alterReassignments), withError: typedError(alterReassignmentsError), standby: rejects, requires: acl.Alter},
+	kmsg.ListPartitionReassignments: {handle: typed(listReassignments), withError: typedError(listReassignmentsError), standby: rejects, requires: acl.Describe},
+	kmsg.AlterUserSCRAMCredentials:  {handle: typed(alterUserSCRAM), withError: typedError(alterUserSCRAMError), standby: rejects},
+	kmsg.AlterPartition:             {max: 3, handle: typed(alterPartition), withError: typedError(newAlterPartition), standby: rejects, requires: acl.ClusterAction},
+	kmsg.UpdateFeatures:             {max: 1, handle: typed(updateFeatures), withError: typedError(updateFeaturesError), standby: rejects, requires: acl.Alter},
+	kmsg.DescribeCluster:            {max: 1, handle: typed(describeCluster), standby: forwards},
+	kmsg.DescribeProducers:          {handle: typed(describeProducers), partly: true},
+	kmsg.ListTransactions:           {max: 1, handle: typed(listTransactions), partly: true},
+	kmsg.AllocateProducerIDs:        {handle: typed(allocateProducerIDs), withError: typedError(newAllocateProducerIDs), standby: rejects, requires: acl.ClusterAction},
 }
 
 // answer returns the response to one frame. If the error is errForward, the header is complete.
 func (s *Server) answer(ctx context.Context, who access, frame []byte) (header, kmsg.Response, error) {
 	rh, body, err := wire.ParseRequestHeader(frame)
-	h := header{key: rh.Key, version: rh.Version, correlation: rh.CorrelationID, body: len(frame) - len(body)}
+	h := header{key: kmsg.Key(rh.Key), version: rh.Version, correlation: rh.CorrelationID, body: len(frame) - len(body)}
 	if rh.ClientID != nil {
 		h.clientID = *rh.ClientID
 	}
 	a := s.apis[h.key]
-	if len(frame) >= 8 && h.key == keyAPIVersions && (h.version < 0 || h.version > a.max) {
+	if len(frame) >= 8 && h.key == kmsg.ApiVersions && (h.version < 0 || h.version > a.max) {
 		// The rest of such a header is unknown, but the client has to learn the supported versions.
 		return h, unsupportedAPIVersions(a), nil
 	}
 	if err != nil {
 		return h, nil, fmt.Errorf("%w: %w", errMalformed, err)
 	}
-	if who.err != nil && h.key != keyAPIVersions {
+	if who.err != nil && h.key != kmsg.ApiVersions {
 		return h, nil, who.err
 	}
-	if a == nil {
-		return h, nil, s.checkForward(h)
-	}
-	handle := a.standby
-	if s.ctl.Active() {
-		handle = a.active
-	}
-	if handle == nil {
+	active := s.ctl.Active()
+	if a == nil || !active && a.standby == forwards {
 		return h, nil, s.checkForward(h)
 	}
 	if h.version < a.min || h.version > a.max {
 		return h, nil, fmt.Errorf("%w: API key %d has no version %d", errMalformed, h.key, h.version)
 	}
-	resp, err := s.handle(ctx, a, handle, &request{Server: s, header: h, access: who, frame: frame})
+	resp, err := s.handle(ctx, a, active, &request{Server: s, header: h, access: who, frame: frame})
 	if errors.Is(err, errForward) {
 		err = s.checkForward(h)
 	}
@@ -116,7 +138,8 @@ func (s *Server) checkForward(h header) error {
 	return errForward
 }
 
-func (s *Server) handle(ctx context.Context, a *api, f handler, r *request) (kmsg.Response, error) {
+// handle decodes a request and answers it. It occupies the memory for decoding until then.
+func (s *Server) handle(ctx context.Context, a *api, active bool, r *request) (kmsg.Response, error) {
 	body := r.frame[r.body:]
 	wait, cancel := context.WithTimeout(ctx, s.cfg.CallTimeout)
 	end, err := s.memoryFor(r.key).startDecoding(wait, len(body))
@@ -125,22 +148,29 @@ func (s *Server) handle(ctx context.Context, a *api, f handler, r *request) (kms
 		return nil, err
 	}
 	defer end()
-	req, err := decode(a, r.header, body)
+	req, err := decode(r.header, body, a.partly)
 	if err != nil {
 		return nil, err
 	}
-	if a.denied != nil && !r.permitsCluster(a.requires) {
-		f = a.denied
+	switch {
+	case a.requires != 0 && !r.permitsCluster(a.requires):
+		return a.withError(kerr.ClusterAuthorizationFailed)(ctx, r, req)
+	case a.handle == nil:
+		return a.withError(nil)(ctx, r, req)
+	case active || a.standby != rejects:
+		if resp, err := a.handle(ctx, r, req); a.standby != rejects || !errors.Is(err, ErrNotActive) {
+			return resp, err
+		}
 	}
-	return f(ctx, r, req)
+	return a.withError(kerr.NotController)(ctx, r, req)
 }
 
-func decode(a *api, h header, body []byte) (kmsg.Request, error) {
+func decode(h header, body []byte, partly bool) (kmsg.Request, error) {
 	read := wire.DecodeRequest
-	if a.partly {
+	if partly {
 		read = wire.InspectRequest
 	}
-	req, err := read(a.key, h.version, body)
+	req, err := read(h.key.Int16(), h.version, body)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errMalformed, err)
 	}
@@ -158,14 +188,21 @@ func (s *Server) Handle(ctx context.Context, listener string, frame []byte) ([]b
 }
 
 // typed converts a handler for one request type. The type always matches, because requests are created by their key.
-// A mismatch would be a bug in apiTable and closes the connection.
-func typed[R kmsg.Request](f func(context.Context, *request, R) (kmsg.Response, error)) handler {
-	return func(ctx context.Context, r *request, req kmsg.Request) (kmsg.Response, error) {
+// A mismatch would be a bug in a table of handlers and closes the connection.
+func typed[C any, R kmsg.Request](f func(context.Context, C, R) (kmsg.Response, error)) func(context.Context, C, kmsg.Request) (kmsg.Response, error) {
+	return func(ctx context.Context, c C, req kmsg.Request) (kmsg.Response, error) {
 		t, ok := req.(R)
 		if !ok {
-			return nil, fmt.Errorf("API key %d is decoded as %T", r.key, req)
+			return nil, fmt.Errorf("API key %d is decoded as %T", req.Key(), req)
 		}
-		return f(ctx, r, t)
+		return f(ctx, c, t)
+	}
+}
+
+// typedError is typed for api.withError.
+func typedError[R kmsg.Request, T kmsg.Response](f func(*request, R, *kerr.Error) T) func(*kerr.Error) handler {
+	return func(e *kerr.Error) handler {
+		return typed(func(_ context.Context, r *request, req R) (kmsg.Response, error) { return f(r, req, e), nil })
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 // Table returns the versions of every API that Baton answers itself, so tests can cover all of them.
 func Table() map[int16][2]int16 {
 	out := map[int16][2]int16{}
-	for _, a := range apiTable() {
-		out[a.key] = [2]int16{a.min, a.max}
+	for key, a := range apiTable {
+		out[key.Int16()] = [2]int16{a.min, a.max}
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"baton/internal/acl"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,30 +36,30 @@ type forwardHandler func(ctx context.Context, f *forwarding, req kmsg.Request) (
 //   - Only a leader or coordinator can answer Produce, Fetch, OffsetCommit and others. No metadata lists Baton as one,
 //     so a client that sends such a request to Baton has outdated metadata, and renews it after a disconnection.
 //   - Requests for delegation tokens: see tokenResponse.
-var forwardHandlers = map[int16]forwardHandler{
-	keyMetadata:                typedForward(forwardMetadata),
-	keyFindCoordinator:         typedForward(forwardFindCoordinator),
-	keyInitProducerID:          typedForward(forwardInitProducerID),
-	keyDescribeACLs:            typedForward(forwardDescribeACLs),
-	keyCreateACLs:              typedForward(forwardCreateACLs),
-	keyDeleteACLs:              typedForward(forwardDeleteACLs),
-	keyDescribeConfigs:         typedForward(forwardDescribeConfigs),
-	keyAlterConfigs:            typedForward(forwardAlterConfigs),
-	keyIncrementalAlterConfigs: typedForward(forwardIncrementalAlterConfigs),
-	keyDescribeClientQuotas:    typedForward(forwardDescribeClientQuotas),
-	keyAlterClientQuotas:       typedForward(forwardAlterClientQuotas),
-	keyDescribeUserSCRAM:       typedForward(forwardDescribeUserSCRAM),
-	keyDescribeCluster:         typedForward(forwardDescribeCluster),
+var forwardHandlers = map[kmsg.Key]forwardHandler{
+	kmsg.Metadata:                     typed(forwardMetadata),
+	kmsg.FindCoordinator:              typed(forwardFindCoordinator),
+	kmsg.InitProducerID:               typed(forwardInitProducerID),
+	kmsg.DescribeACLs:                 forwardIf(acl.Describe, describeACLsDenied),
+	kmsg.CreateACLs:                   forwardIf(acl.Alter, createACLsDenied),
+	kmsg.DeleteACLs:                   forwardIf(acl.Alter, deleteACLsDenied),
+	kmsg.DescribeConfigs:              typed(forwardDescribeConfigs),
+	kmsg.AlterConfigs:                 typed(forwardAlterConfigs),
+	kmsg.IncrementalAlterConfigs:      typed(forwardIncrementalAlterConfigs),
+	kmsg.DescribeClientQuotas:         forwardIf(acl.DescribeConfigs, describeClientQuotasDenied),
+	kmsg.AlterClientQuotas:            forwardIf(acl.AlterConfigs, alterClientQuotasDenied),
+	kmsg.DescribeUserSCRAMCredentials: forwardIf(acl.Describe, describeUserSCRAMDenied),
+	kmsg.DescribeCluster:              typed(forwardDescribeCluster),
 }
 
-func typedForward[R kmsg.Request](f func(context.Context, *forwarding, R) (kmsg.Response, error)) forwardHandler {
-	return func(ctx context.Context, fw *forwarding, req kmsg.Request) (kmsg.Response, error) {
-		t, ok := req.(R)
-		if !ok {
-			return nil, fmt.Errorf("API key %d is decoded as %T", fw.key, req)
+// forwardIf returns the handler of an API that needs an operation on the cluster, and nothing else.
+func forwardIf[R kmsg.Request](o acl.Operation, denied func(*forwarding, R) kmsg.Response) forwardHandler {
+	return typed(func(_ context.Context, f *forwarding, req R) (kmsg.Response, error) {
+		if f.permitsCluster(o) {
+			return nil, errForward
 		}
-		return f(ctx, fw, t)
-	}
+		return denied(f, req), nil
+	})
 }
 
 // forwardAuthorized answers a request that a broker has to answer, on a cluster with an authorizer. proxied tells
@@ -95,7 +96,8 @@ func (f *forwarding) answer(ctx context.Context, handle forwardHandler) (authori
 			f.release()
 		}
 	}()
-	req, err := decodeForwarded(f.header, f.frame[f.body:])
+	_, served := wire.ServedRange(f.key.Int16())
+	req, err := decode(f.header, f.frame[f.body:], !served)
 	if err != nil {
 		return nil, err
 	}
@@ -109,18 +111,6 @@ func (f *forwarding) answer(ctx context.Context, handle forwardHandler) (authori
 	}
 	f.conn.out = wire.AppendResponse(f.conn.out[:0], f.correlation, resp)
 	return nil, nil
-}
-
-func decodeForwarded(h header, body []byte) (kmsg.Request, error) {
-	read := wire.InspectRequest
-	if _, ok := wire.ServedRange(h.key); ok {
-		read = wire.DecodeRequest
-	}
-	req, err := read(h.key, h.version, body)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errMalformed, err)
-	}
-	return req, nil
 }
 
 // encode returns the frame of a request to a broker. It has the header of the client's request, so brokers apply the
@@ -205,7 +195,7 @@ func (f *forwarding) copyUnlessDenied(c *conn, start []byte, n int64) (started b
 	if _, err := io.ReadFull(c.backend.br, frame[8:]); err != nil {
 		return false, err
 	}
-	resp, err := decodeResponse(frame[4:], f.key, f.version)
+	resp, err := decodeResponse(frame[4:], f.key.Int16(), f.version)
 	if err != nil {
 		return false, err
 	}

@@ -58,9 +58,7 @@ func forwardDescribeConfigs(ctx context.Context, f *forwarding, req *kmsg.Descri
 }
 
 func undescribed(q kmsg.DescribeConfigsRequestResource, e *kerr.Error, message string) kmsg.DescribeConfigsResponseResource {
-	out := kmsg.NewDescribeConfigsResponseResource()
-	out.ResourceType, out.ResourceName, out.ErrorCode, out.ErrorMessage = q.ResourceType, q.ResourceName, e.Code, &message
-	return out
+	return kmsg.DescribeConfigsResponseResource{ResourceType: q.ResourceType, ResourceName: q.ResourceName, ErrorCode: e.Code, ErrorMessage: &message}
 }
 
 func forwardAlterConfigs(ctx context.Context, f *forwarding, req *kmsg.AlterConfigsRequest) (kmsg.Response, error) {

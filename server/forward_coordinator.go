@@ -12,10 +12,7 @@ import (
 
 // forwardFindCoordinator forwards FindCoordinator in a standby, without the denied keys.
 func forwardFindCoordinator(ctx context.Context, f *forwarding, req *kmsg.FindCoordinatorRequest) (kmsg.Response, error) {
-	keys := req.CoordinatorKeys
-	if req.Version < 4 {
-		keys = []string{req.CoordinatorKey}
-	}
+	keys := coordinatorKeys(req)
 	results := make([]kmsg.FindCoordinatorResponseCoordinator, len(keys))
 	resp := respond[*kmsg.FindCoordinatorResponse](req)
 	switch denied := f.denyCoordinators(req, keys, results); {

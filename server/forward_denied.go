@@ -28,7 +28,7 @@ func (r *request) clusterAuthorizationMessage() string {
 	if r.connection != nil {
 		ends = javaAddress(r.connection.LocalAddr()) + "-" + javaAddress(r.connection.RemoteAddr()) + "-0"
 	}
-	if n := len(r.frame); r.key != keyDescribeACLs {
+	if n := len(r.frame); r.key != kmsg.DescribeACLs {
 		buffer = fmt.Sprintf("java.nio.HeapByteBuffer[pos=%d lim=%d cap=%d]", n, n, n)
 	}
 	return fmt.Sprintf("Request Request(processor=0, connectionId=%s, session=org.apache.kafka.network.Session@0, "+

@@ -173,9 +173,7 @@ func (m *metadataFilter) createMissing(ctx context.Context, req *kmsg.MetadataRe
 // brokers only, so they are sent as v4. Its response has the same fields as that to v3.
 func (m *metadataFilter) ask(ctx context.Context, req *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
 	sent := *req
-	if sent.Version < 4 {
-		sent.Version = 4
-	}
+	sent.Version = max(sent.Version, 4)
 	resp, err := askAs[*kmsg.MetadataResponse](ctx, m.forwarding, &sent)
 	if err != nil {
 		return nil, err
@@ -186,21 +184,15 @@ func (m *metadataFilter) ask(ctx context.Context, req *kmsg.MetadataRequest) (*k
 	return resp, nil
 }
 
-// filterMetadataForV0 removes unknown nodes, like filterForV0.
+// filterMetadataForV0 removes the nodes that a broker's response does not list.
 func filterMetadataForV0(resp *kmsg.MetadataResponse) {
 	known := make(map[int32]bool, len(resp.Brokers))
 	for _, b := range resp.Brokers {
 		known[b.NodeID] = true
 	}
-	isUnknown := func(id int32) bool { return !known[id] }
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
-			p := &t.Partitions[i]
-			before := len(p.Replicas) + len(p.ISR)
-			p.Replicas, p.ISR = slices.DeleteFunc(p.Replicas, isUnknown), slices.DeleteFunc(p.ISR, isUnknown)
-			if p.ErrorCode == 0 && len(p.Replicas)+len(p.ISR) < before {
-				p.ErrorCode = kerr.ReplicaNotAvailable.Code
-			}
+			filterForV0(&t.Partitions[i], func(id int32) bool { return !known[id] })
 		}
 	}
 }

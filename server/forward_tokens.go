@@ -11,22 +11,17 @@ import (
 // Delegation tokens (API keys 38 to 41) belong to the principal that requests them, so Baton cannot forward these requests: a broker
 // would take Baton's own principal for it. Like brokers, Baton rejects them if the client has no principal of its own.
 
-const (
-	keyCreateToken   int16 = 38
-	keyDescribeToken int16 = 41
-)
-
 // tokenResponse returns the response to a request for delegation tokens that brokers reject on this connection. Otherwise, err closes
 // the connection, and Java's admin client sends the request to another node. Both are nil for other requests, and for those that are
 // forwarded unchanged, because brokers reject them on this listener, too.
 func tokenResponse(who access, h header, frame []byte) (resp kmsg.Response, err error) {
-	if h.key < keyCreateToken || h.key > keyDescribeToken || who.protocol == plaintext && who.acls == nil {
+	if h.key < kmsg.CreateDelegationToken || h.key > kmsg.DescribeDelegationToken || who.protocol == plaintext && who.acls == nil {
 		return nil, nil //nolint:nilnil // see above
 	}
 	if who.protocol != plaintext && (who.protocol != ssl || who.principal != "User:"+anonymous) {
 		return nil, fmt.Errorf("%w: Baton does not forward requests for delegation tokens", errBackend)
 	}
-	resp = kmsg.ResponseForKey(h.key)
+	resp = h.key.Response()
 	resp.SetVersion(h.version)
 	code := kerr.DelegationTokenRequestNotAllowed.Code
 	switch resp := resp.(type) {

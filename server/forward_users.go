@@ -1,10 +1,6 @@
 package server
 
 import (
-	"context"
-
-	"baton/internal/acl"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -12,43 +8,31 @@ import (
 // DescribeClientQuotas, AlterClientQuotas and DescribeUserScramCredentials: any broker serves them. They need
 // DescribeConfigs, AlterConfigs or Describe on the cluster.
 
-func forwardDescribeClientQuotas(_ context.Context, f *forwarding, req *kmsg.DescribeClientQuotasRequest) (kmsg.Response, error) {
-	if f.permitsCluster(acl.DescribeConfigs) {
-		return nil, errForward
-	}
+func describeClientQuotasDenied(_ *forwarding, req *kmsg.DescribeClientQuotasRequest) kmsg.Response {
 	resp := respond[*kmsg.DescribeClientQuotasResponse](req) // the message and the entries are null
 	resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-	return resp, nil
+	return resp
 }
 
-func forwardAlterClientQuotas(_ context.Context, f *forwarding, req *kmsg.AlterClientQuotasRequest) (kmsg.Response, error) {
-	if f.permitsCluster(acl.AlterConfigs) {
-		return nil, errForward
-	}
+func alterClientQuotasDenied(_ *forwarding, req *kmsg.AlterClientQuotasRequest) kmsg.Response {
 	resp := respond[*kmsg.AlterClientQuotasResponse](req)
 	for _, e := range req.Entries {
-		out := kmsg.NewAlterClientQuotasResponseEntry()
-		out.ErrorCode, out.ErrorMessage = kerr.ClusterAuthorizationFailed.Code, kmsg.StringPtr(clusterDeniedMessage)
+		out := kmsg.AlterClientQuotasResponseEntry{ErrorCode: kerr.ClusterAuthorizationFailed.Code, ErrorMessage: new(clusterDeniedMessage)}
 		for _, part := range e.Entity {
 			out.Entity = append(out.Entity, kmsg.AlterClientQuotasResponseEntryEntity{Type: part.Type, Name: part.Name})
 		}
 		resp.Entries = append(resp.Entries, out)
 	}
-	return resp, nil
+	return resp
 }
 
-// forwardDescribeUserSCRAM rejects a request for all users (null) like one for no users. A broker fails to encode its
+// describeUserSCRAMDenied rejects a request for all users (null) like one for no users. A broker fails to encode its
 // response to it, and the client waits until its timeout.
-func forwardDescribeUserSCRAM(_ context.Context, f *forwarding, req *kmsg.DescribeUserSCRAMCredentialsRequest) (kmsg.Response, error) {
-	if f.permitsCluster(acl.Describe) {
-		return nil, errForward
-	}
+func describeUserSCRAMDenied(_ *forwarding, req *kmsg.DescribeUserSCRAMCredentialsRequest) kmsg.Response {
 	resp := respond[*kmsg.DescribeUserSCRAMCredentialsResponse](req)
 	resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 	for range req.Users { // brokers leave the names empty
-		out := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
-		out.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-		resp.Results = append(resp.Results, out)
+		resp.Results = append(resp.Results, kmsg.DescribeUserSCRAMCredentialsResponseResult{ErrorCode: resp.ErrorCode})
 	}
-	return resp, nil
+	return resp
 }

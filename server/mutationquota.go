@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/sleep"
 	"baton/planner"
 	"baton/quota"
 
@@ -45,13 +46,10 @@ func throttleTime(resp kmsg.Response) time.Duration {
 }
 
 // throttle reads nothing from the connection for the throttle time, at most for the idle timeout.
-func (c *conn) throttle(ctx context.Context, key int16, wait time.Duration) {
+func (c *conn) throttle(ctx context.Context, key kmsg.Key, wait time.Duration) {
 	if wait <= 0 {
 		return
 	}
-	c.cfg.Metrics.Throttled(key)
-	select {
-	case <-time.After(min(wait, c.cfg.IdleTimeout)):
-	case <-ctx.Done():
-	}
+	c.cfg.Metrics.Throttled(key.Int16())
+	sleep.For(ctx, min(wait, c.cfg.IdleTimeout))
 }

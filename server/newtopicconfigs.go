@@ -114,9 +114,7 @@ func addExpectedConfigs(req *kmsg.CreateTopicsRequest, described *kmsg.DescribeC
 
 func addResources(req *kmsg.DescribeConfigsRequest, kind kmsg.ConfigResourceType, names ...string) {
 	for _, name := range names {
-		res := kmsg.NewDescribeConfigsRequestResource()
-		res.ResourceType, res.ResourceName = kind, name
-		req.Resources = append(req.Resources, res)
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kind, ResourceName: name})
 	}
 }
 

@@ -6,15 +6,12 @@ import (
 
 	"baton/cluster"
 	"baton/planner"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// node is one node in a metadata response.
-type node struct {
-	id   int32
-	host string
-	port int32
-	rack *string
-}
+// node is a node in a response. DescribeCluster has the same fields.
+type node = kmsg.MetadataResponseBroker
 
 // nodesOf returns the nodes with an endpoint on a listener: the brokers, then Baton.
 func nodesOf(v planner.View, listener string) []node {
@@ -35,10 +32,9 @@ func nodeOf(b *cluster.Broker, listener string) (node, bool) {
 	if !ok {
 		return node{}, false
 	}
-	n := node{id: b.ID, host: e.Host, port: e.Port}
+	n := node{NodeID: b.ID, Host: e.Host, Port: e.Port}
 	if b.HasRack {
-		rack := b.Rack
-		n.rack = &rack
+		n.Rack = new(b.Rack)
 	}
 	return n, true
 }

@@ -9,6 +9,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // errBackend: no broker could answer, or a broker may have executed the request but its response was lost. The
@@ -46,7 +48,7 @@ func (c *conn) dropBackend() {
 // forward sends a request unchanged to a broker, including its correlation id, and returns the response to the
 // client.
 func (c *conn) forward(ctx context.Context, h header, frame []byte) error {
-	if h.key == keyProduce && !wantsResponse(h, frame) {
+	if h.key == kmsg.Produce && !wantsResponse(h, frame) {
 		// There is no response to wait for. A broker that does not lead the partition closes the connection too, and
 		// the producer then looks for the leader.
 		return fmt.Errorf("%w: Produce request with acks=0, but Baton leads no partitions", errBackend)
@@ -172,7 +174,7 @@ func (c *conn) copyBuffer() []byte {
 // canRetry reports whether a request may be sent to another broker although the first one may have executed it.
 // Allocating a second producer id wastes one id only. With a transactional id it would fence another producer.
 func canRetry(h header, frame []byte) bool {
-	if h.key == keyInitProducerID {
+	if h.key == kmsg.InitProducerID {
 		id, _, ok := firstString(frame[h.body:], h.version >= 2)
 		return ok && id < 0
 	}

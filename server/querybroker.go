@@ -36,41 +36,17 @@ func (r *request) queryAnyBroker(ctx context.Context, question func(broker int32
 		if resp, err = r.queryBroker(ctx, e, question(e.ID)); err == nil {
 			return resp, nil
 		}
+		err = fmt.Errorf("broker %d: %w", e.ID, err)
 	}
 	return nil, err
 }
 
 func (r *request) queryBroker(ctx context.Context, e Endpoint, req kmsg.Request) (kmsg.Response, error) {
-	fail := func(err error) (kmsg.Response, error) { return nil, fmt.Errorf("broker %d: %w", e.ID, err) }
-	name, correlation := "baton", int32(1)
-	frame, err := wire.AppendRequest(nil, &name, correlation, req)
-	if err != nil {
-		return fail(err)
-	}
 	nc, err := r.cfg.Dial(ctx, r.listener, e.Addr)
 	if err != nil {
-		return fail(err)
+		return nil, err
 	}
 	defer func() { _ = nc.Close() }()
-	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
-	defer stop()
-	if _, err := nc.Write(frame); err != nil {
-		return fail(err)
-	}
-	answer, err := wire.ReadFrame(bufio.NewReader(nc), nil, r.cfg.MaxFrame)
-	if err != nil {
-		return fail(err)
-	}
-	got, body, err := wire.ParseResponseHeader(answer, req.Key(), req.GetVersion())
-	if err != nil {
-		return fail(err)
-	}
-	if got != correlation {
-		return fail(fmt.Errorf("response with correlation id %d to request %d", got, correlation))
-	}
-	resp, err := wire.DecodeResponse(req.Key(), req.GetVersion(), body)
-	if err != nil {
-		return fail(err)
-	}
-	return resp, nil
+	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
+	return wire.Ask(nc, bufio.NewReader(nc), "baton", 1, req)
 }

@@ -4,12 +4,15 @@ import (
 	"context"
 	"slices"
 	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/semaphore"
 )
 
 // requestMemory limits the memory of requests larger than largeBody.
 type requestMemory struct {
-	frames   *semaphore // bytes of frames, from the start of reading until the response is sent
-	decoding *semaphore // decodingSlots, taken while a request is decoded and handled
+	frames   *budget // bytes of frames, from the start of reading until the response is sent
+	decoding *budget // decodingSlots, taken while a request is decoded and handled
 }
 
 const (
@@ -19,10 +22,10 @@ const (
 )
 
 func newRequestMemory(maxFrame int) requestMemory {
-	return requestMemory{frames: newSemaphore(max(maxFrame, decodingSlots*hugeBody)), decoding: newSemaphore(decodingSlots)}
+	return requestMemory{frames: newBudget(max(maxFrame, decodingSlots*hugeBody)), decoding: newBudget(decodingSlots)}
 }
 
-func (s *Server) memoryFor(key int16) requestMemory {
+func (s *Server) memoryFor(key kmsg.Key) requestMemory {
 	if slices.Contains(brokerAPIs, key) {
 		return s.brokerMemory
 	}
@@ -41,65 +44,20 @@ func (m requestMemory) startDecoding(ctx context.Context, size int) (end func(),
 	return m.decoding.acquire(ctx, decodingSlots)
 }
 
-// semaphore limits the total weight of concurrent requests. It serves them in their order, so a large request does
+// budget limits the total weight of concurrent requests. It serves them in their order, so a large request does
 // not wait forever.
-type semaphore struct {
-	mu      sync.Mutex
-	size    int
-	free    int
-	waiters []*waiter
+type budget struct {
+	size  int
+	units *semaphore.Weighted
 }
 
-type waiter struct {
-	n     int
-	ready chan struct{}
-}
+func newBudget(size int) *budget { return &budget{size, semaphore.NewWeighted(int64(size))} }
 
-func newSemaphore(size int) *semaphore { return &semaphore{size: size, free: size} }
-
-// acquire waits for n units, or for all units if n is larger. release returns them.
-func (r *semaphore) acquire(ctx context.Context, n int) (release func(), err error) {
-	r.mu.Lock()
-	n = min(n, r.size)
-	release = sync.OnceFunc(func() { r.release(n) })
-	if len(r.waiters) == 0 && n <= r.free {
-		r.free -= n
-		r.mu.Unlock()
-		return release, nil
+// acquire waits for n units, or for all units if n is larger. release returns them, and may be called several times.
+func (b *budget) acquire(ctx context.Context, n int) (release func(), err error) {
+	units := int64(min(n, b.size))
+	if err := b.units.Acquire(ctx, units); err != nil {
+		return nil, err
 	}
-	w := &waiter{n: n, ready: make(chan struct{})}
-	r.waiters = append(r.waiters, w)
-	r.mu.Unlock()
-	select {
-	case <-w.ready:
-		return release, nil
-	case <-ctx.Done():
-	}
-	r.mu.Lock()
-	if i := slices.Index(r.waiters, w); i >= 0 {
-		r.waiters = slices.Delete(r.waiters, i, i+1)
-		r.wakeWaiters()
-		r.mu.Unlock()
-		return nil, ctx.Err()
-	}
-	r.mu.Unlock()
-	release() // acquired at the same moment
-	return nil, ctx.Err()
-}
-
-func (r *semaphore) release(n int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.free += n
-	r.wakeWaiters()
-}
-
-// wakeWaiters admits the next waiters as long as there are enough free units. The caller holds r.mu.
-func (r *semaphore) wakeWaiters() {
-	for len(r.waiters) > 0 && r.waiters[0].n <= r.free {
-		w := r.waiters[0]
-		r.waiters = slices.Delete(r.waiters, 0, 1)
-		r.free -= w.n
-		close(w.ready)
-	}
+	return sync.OnceFunc(func() { b.units.Release(units) }), nil
 }

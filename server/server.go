@@ -7,10 +7,11 @@
 // (forward_authorized.go).
 //
 // One goroutine serves each connection: it reads a request, answers it and reads the next one, as brokers do. Clients
-// rely on that order. Each API has its own file, NN_name.go.
+// rely on that order. dispatch.go has the table of APIs, and each API has its own file, NN_name.go.
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -24,6 +25,7 @@ import (
 	"baton/internal/secure/sasl"
 	"baton/planner"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 )
 
@@ -139,8 +141,8 @@ type Server struct {
 	brokers        Brokers
 	log            *zap.Logger
 	logLimiter     logLimiter
-	denialLog      logLimiter // separate, so that it is not suppressed by other warnings
-	apis           map[int16]*api
+	denialLog      logLimiter        // separate, so that it is not suppressed by other warnings
+	apis           map[kmsg.Key]*api // apiTable, to which a handler cannot refer
 	brokerVersions supportedVersions
 	fileLimits     fileLimits
 	brokerAddrs    brokerAddrs
@@ -168,7 +170,7 @@ func New(cfg Config, c Controller, b Brokers) *Server {
 	cfg.setDefaults()
 	s := &Server{
 		cfg: cfg, ctl: c, brokers: b, log: cfg.Log,
-		apis: map[int16]*api{}, conns: map[net.Conn]*client{}, fileLimits: readFileLimits(), brokerChecks: make(chan struct{}, maxBrokerChecks),
+		apis: apiTable, conns: map[net.Conn]*client{}, fileLimits: readFileLimits(), brokerChecks: make(chan struct{}, maxBrokerChecks),
 		brokerMemory: newRequestMemory(cfg.MaxFrame), clientMemory: newRequestMemory(cfg.MaxFrame),
 		forwardMemory: newRequestMemory(cfg.MaxFrame), logins: map[string]*loginLimit{},
 	}
@@ -176,9 +178,6 @@ func New(cfg Config, c Controller, b Brokers) *Server {
 		s.logins[l.Name] = newLoginLimit(maxLogins)
 	}
 	s.brokerVersions.byBroker = map[int32]map[int16][2]int16{}
-	for _, a := range apiTable() {
-		s.apis[a.key] = &a
-	}
 	return s
 }
 
@@ -187,16 +186,11 @@ func (c *Config) setDefaults() {
 	for i := range c.Listeners {
 		c.Listeners[i].Name = strings.ToUpper(c.Listeners[i].Name) // as in znodes and requests
 	}
-	orInt := func(v *int, d int) {
-		if *v <= 0 {
-			*v = d
-		}
+	if c.MaxFrame <= 0 {
+		c.MaxFrame = 100 << 20
 	}
-	orInt(&c.MaxFrame, 100<<20)
-	orInt(&c.MaxConnections, math.MaxInt32)
-	if c.ConnectionLimit == nil {
-		most := c.MaxConnections
-		c.ConnectionLimit = func() int { return most }
+	if c.MaxConnections <= 0 {
+		c.MaxConnections = math.MaxInt32
 	}
 	c.BrokerListeners = slices.Clone(c.BrokerListeners)
 	for i := range c.BrokerListeners {
@@ -211,24 +205,13 @@ func (c *Config) setDefaults() {
 	if c.CallTimeout <= 0 {
 		c.CallTimeout = 30 * time.Second
 	}
-	if c.ClusterID == nil {
-		c.ClusterID = func() string { return "" }
-	}
-	if c.FeatureEpoch == nil {
-		c.FeatureEpoch = func() int64 { return -1 }
-	}
-	if c.AutoCreate == nil {
-		c.AutoCreate = func() bool { return true }
-	}
-	if c.DeleteTopics == nil {
-		c.DeleteTopics = func() bool { return true }
-	}
-	if c.Features == nil {
-		c.Features = func() bool { return true }
-	}
-	if c.BrokerConfig == nil {
-		c.BrokerConfig = func() map[string]string { return nil }
-	}
+	setDefault(&c.ConnectionLimit, c.MaxConnections)
+	setDefault(&c.ClusterID, "")
+	setDefault(&c.FeatureEpoch, -1)
+	setDefault(&c.AutoCreate, true)
+	setDefault(&c.DeleteTopics, true)
+	setDefault(&c.Features, true)
+	setDefault(&c.BrokerConfig, nil)
 	if c.ACLs == nil {
 		c.ACLs = func() (*acl.ACLs, error) { return nil, nil } //nolint:nilnil // there is no authorizer
 	}
@@ -254,29 +237,18 @@ func (c *Config) setDefaults() {
 	c.Transactions = withTopicDefaults(c.Transactions, InternalTopic{Partitions: 50, Factor: 3, SegmentBytes: 100 << 20, MinISR: 2})
 }
 
-func withTopicDefaults(now func() InternalTopic, d InternalTopic) func() InternalTopic {
-	return func() InternalTopic {
-		var t InternalTopic
-		if now != nil {
-			t = now()
-		}
-		t.setDefaults(d)
-		return t
+// setDefault makes a function that is nil return a constant.
+func setDefault[T any](f *func() T, value T) {
+	if *f == nil {
+		*f = func() T { return value }
 	}
 }
 
-func (t *InternalTopic) setDefaults(d InternalTopic) {
-	if t.Partitions == 0 {
-		t.Partitions = d.Partitions
-	}
-	if t.Factor == 0 {
-		t.Factor = d.Factor
-	}
-	if t.SegmentBytes == 0 {
-		t.SegmentBytes = d.SegmentBytes
-	}
-	if t.MinISR == 0 {
-		t.MinISR = d.MinISR
+func withTopicDefaults(now func() InternalTopic, d InternalTopic) func() InternalTopic {
+	setDefault(&now, d)
+	return func() InternalTopic {
+		t := now()
+		return InternalTopic{cmp.Or(t.Partitions, d.Partitions), cmp.Or(t.Factor, d.Factor), cmp.Or(t.SegmentBytes, d.SegmentBytes), cmp.Or(t.MinISR, d.MinISR)}
 	}
 }
 
