@@ -7,6 +7,8 @@ package cluster
 import (
 	"encoding/base64"
 	"slices"
+	"strconv"
+	"strings"
 
 	"baton/epoch"
 )
@@ -41,6 +43,14 @@ type Endpoint struct {
 	Protocol int16  // Plaintext … SASLSSL
 	Host     string
 	Port     int32
+}
+
+// Address returns host:port, with brackets around an IPv6 address.
+func (e Endpoint) Address() string {
+	if strings.Contains(e.Host, ":") {
+		return "[" + e.Host + "]:" + strconv.Itoa(int(e.Port))
+	}
+	return e.Host + ":" + strconv.Itoa(int(e.Port))
 }
 
 // Broker is one registration under /brokers/ids, or Baton's own entry in the live brokers of UpdateMetadata requests.

@@ -34,7 +34,7 @@ type Metrics interface {
 	LoginFailed(listener string)
 }
 
-// Listeners has the stores of all listeners. Its methods can be called concurrently.
+// Listeners  has the stores of all listeners. Its methods can be called concurrently.
 type Listeners struct {
 	log       *zap.Logger
 	metrics   Metrics // may be nil
@@ -363,4 +363,22 @@ func (l *Listeners) Expiry() map[string]time.Time {
 		}
 	}
 	return out
+}
+
+// Dial opens a connection, and lets upgrade do TLS and SASL on it with the host of the address. After an error, the connection is closed.
+func Dial(ctx context.Context, addr string, dial func(context.Context, string) (net.Conn, error), upgrade func(nc net.Conn, host string) (net.Conn, error)) (net.Conn, error) {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	nc, err := dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	secured, err := upgrade(nc, host)
+	if err != nil {
+		_ = nc.Close()
+		return nil, err
+	}
+	return secured, nil
 }

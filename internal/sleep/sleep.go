@@ -17,3 +17,11 @@ func For(ctx context.Context, d time.Duration) bool {
 		return true
 	}
 }
+
+// Wake wakes the goroutine that waits for a channel with one slot. It never blocks: if the slot is full, that goroutine wakes anyway.
+func Wake(slot chan<- struct{}) {
+	select {
+	case slot <- struct{}{}:
+	default:
+	}
+}
