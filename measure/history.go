@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/parallel"
 	"baton/partition"
 	"baton/recovery"
 )
@@ -34,16 +34,7 @@ const Depth = 8
 // header of one batch. In a log of a billion records, this takes about 30 reads for an epoch.
 func (m Measurer) Histories(ctx context.Context, asked []Asked) []Heard {
 	out := make([]Heard, len(asked))
-	slots := make(chan struct{}, atOnce)
-	var wg sync.WaitGroup
-	for i, a := range asked {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			out[i] = m.history(ctx, a)
-		})
-	}
-	wg.Wait()
+	parallel.For(len(asked), atOnce, func(i int) { out[i] = m.history(ctx, asked[i]) })
 	return out
 }
 
@@ -89,7 +80,7 @@ func (c *conn) begins(a Asked, epoch int32, end int64) (first int64, before head
 	first = end
 	for lo < hi {
 		mid := lo + (hi-lo)/2
-		b, found, err := c.batch(a, mid)
+		b, found, err := c.batch(a.ID, mid)
 		switch {
 		case err != nil:
 			return 0, head{}, false, err
@@ -109,14 +100,12 @@ func (c *conn) begins(a Asked, epoch int32, end int64) (first int64, before head
 }
 
 // batch reads the batch with the given offset, or the next one if there is none.
-func (c *conn) batch(a Asked, offset int64) (b head, found bool, err error) {
+func (c *conn) batch(id partition.ID, offset int64) (b head, found bool, err error) {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.ReplicaID, req.MaxBytes, req.SessionEpoch = fetchVersion, futureLocal, maxAnswer, -1
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = a.ID.Number, offset, 1 // the first batch is always complete
-	t := kmsg.NewFetchRequestTopic()
-	t.Topic, t.Partitions = a.ID.Topic, []kmsg.FetchRequestTopicPartition{p}
-	req.Topics = []kmsg.FetchRequestTopic{t}
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = id.Number, offset, 1 // the first batch is always complete
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: id.Topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
 	resp, err := c.ask(req)
 	if err != nil {
 		return head{}, false, err
@@ -144,20 +133,14 @@ type head struct {
 	base, next int64 // its first offset, and the one after its last
 }
 
-// Offsets in the header of a batch of format 2.
-const (
-	atLastDelta = 23
-	headerEnd   = 27
-)
-
 // firstBatch reads the header of the first batch. The epoch is -1 in formats without epochs.
 func firstBatch(raw []byte) (head, bool) {
 	switch {
-	case len(raw) < headerEnd:
+	case len(raw) < atDelta+4:
 		return head{}, false
 	case raw[atMagic] != 2:
 		return head{epoch: -1}, true
 	}
 	base := int64(binary.BigEndian.Uint64(raw))
-	return head{epoch: int32(binary.BigEndian.Uint32(raw[atEpoch:])), base: base, next: base + int64(int32(binary.BigEndian.Uint32(raw[atLastDelta:]))) + 1}, true
+	return head{epoch: int32(binary.BigEndian.Uint32(raw[atEpoch:])), base: base, next: base + int64(int32(binary.BigEndian.Uint32(raw[atDelta:]))) + 1}, true
 }

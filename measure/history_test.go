@@ -45,7 +45,7 @@ func (k *kept) answer(req kmsg.Request) kmsg.Response {
 func whole(b head, old bool) []byte {
 	raw := batch(b.epoch, 2)
 	binary.BigEndian.PutUint64(raw, uint64(b.base))
-	binary.BigEndian.PutUint32(raw[atLastDelta:], uint32(b.next-b.base-1))
+	binary.BigEndian.PutUint32(raw[atDelta:], uint32(b.next-b.base-1))
 	if old {
 		raw[atMagic] = 1
 	}

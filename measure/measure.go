@@ -15,9 +15,9 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"sync"
 	"time"
 
+	"baton/internal/parallel"
 	"baton/partition"
 	"baton/recovery"
 )
@@ -76,16 +76,7 @@ const (
 // Measure measures several brokers concurrently. The result has an entry for each log, in the order of wanted.
 func (m Measurer) Measure(ctx context.Context, wanted []Wanted) [][]Measured {
 	out := make([][]Measured, len(wanted))
-	slots := make(chan struct{}, atOnce)
-	var wg sync.WaitGroup
-	for i, w := range wanted {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			out[i] = m.broker(ctx, w)
-		})
-	}
-	wg.Wait()
+	parallel.For(len(wanted), atOnce, func(i int) { out[i] = m.broker(ctx, wanted[i]) })
 	return out
 }
 
@@ -100,7 +91,7 @@ func (m Measurer) broker(ctx context.Context, w Wanted) []Measured {
 		defer c.close()
 	}
 	for logs := range slices.Chunk(w.Logs, perRequest) {
-		s := newSheet(logs)
+		s := newLogSet(logs)
 		if err == nil {
 			err = s.fill(c)
 		}

@@ -2,7 +2,6 @@ package measure
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -39,7 +38,7 @@ func (m Measurer) Parted(ctx context.Context, w Wanted, against []Against) []Par
 	for i, got := range m.broker(ctx, w) {
 		out[i].Measured = got
 	}
-	p := &parting{m: m, leaders: map[string]*conn{}}
+	p := &comparison{m: m, leaders: map[string]*conn{}}
 	defer p.close()
 	for i := range out {
 		o := &out[i]
@@ -56,14 +55,14 @@ func (m Measurer) Parted(ctx context.Context, w Wanted, against []Against) []Par
 	return out
 }
 
-// parting has the connections for one comparison.
-type parting struct {
+// comparison has the connections for one comparison.
+type comparison struct {
 	m       Measurer
 	own     *conn // to the broker whose logs are measured
 	leaders map[string]*conn
 }
 
-func (p *parting) close() {
+func (p *comparison) close() {
 	if p.own != nil {
 		p.own.close()
 	}
@@ -73,7 +72,7 @@ func (p *parting) close() {
 }
 
 // leader returns the connection to a leader.
-func (p *parting) leader(ctx context.Context, addr string) (*conn, error) {
+func (p *comparison) leader(ctx context.Context, addr string) (*conn, error) {
 	if c := p.leaders[addr]; c != nil {
 		return c, nil
 	}
@@ -84,7 +83,7 @@ func (p *parting) leader(ctx context.Context, addr string) (*conn, error) {
 	return c, err
 }
 
-func (p *parting) find(ctx context.Context, w Wanted, log Partition, a Against, o *Parted) error {
+func (p *comparison) find(ctx context.Context, w Wanted, log Partition, a Against, o *Parted) error {
 	if !o.Log.Last.Known() {
 		return fmt.Errorf("the leader epoch of its last record is unknown: %v", o.Log.Last)
 	}
@@ -125,12 +124,8 @@ func (p *parting) find(ctx context.Context, w Wanted, log Partition, a Against, 
 func epochEnd(c *conn, log Partition, current, asked int32) (epoch int32, end int64, err error) {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.Version, req.ReplicaID = epochEndVersion, debugging
-	t := kmsg.NewOffsetForLeaderEpochRequestTopic()
-	t.Topic = log.ID.Topic
-	p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
-	p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = log.ID.Number, current, asked
-	t.Partitions = append(t.Partitions, p)
-	req.Topics = append(req.Topics, t)
+	p := kmsg.OffsetForLeaderEpochRequestTopicPartition{Partition: log.ID.Number, CurrentLeaderEpoch: current, LeaderEpoch: asked}
+	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: log.ID.Topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}}}
 	resp, err := c.ask(req)
 	if err != nil {
 		return 0, 0, err
@@ -148,50 +143,20 @@ func epochEnd(c *conn, log Partition, current, asked int32) (epoch int32, end in
 
 // before searches between two offsets of a log for the end of the epochs up to upTo. It returns this offset and the newest of these epochs, NoEpoch
 // if there is none.
-func (p *parting) before(log Partition, start, end int64, upTo int32) (at int64, newest int32, err error) {
+func (p *comparison) before(log Partition, start, end int64, upTo int32) (at int64, newest int32, err error) {
 	newest = recovery.NoEpoch
 	for start < end {
 		mid := start + (end-start)/2
-		epoch, base, next, err := p.batchAt(log, mid)
-		switch {
+		switch b, found, err := p.own.batch(log.ID, mid); {
 		case err != nil:
 			return 0, 0, err
-		case epoch <= upTo:
-			newest, start = epoch, min(max(next, mid+1), end)
+		case !found:
+			return 0, 0, fmt.Errorf("no record with a leader epoch at offset %d", mid)
+		case b.epoch <= upTo:
+			newest, start = b.epoch, min(max(b.next, mid+1), end)
 		default:
-			end = max(min(base, mid), start)
+			end = max(min(b.base, mid), start)
 		}
 	}
 	return start, newest, nil
-}
-
-// batchAt reads the batch with the given offset, or the next one. It returns the leader epoch, the first offset, and the one after the last.
-func (p *parting) batchAt(log Partition, offset int64) (epoch int32, base, next int64, err error) {
-	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.ReplicaID, req.MaxBytes, req.SessionEpoch = fetchVersion, futureLocal, maxAnswer, -1
-	t := kmsg.NewFetchRequestTopic()
-	t.Topic = log.ID.Topic
-	fp := kmsg.NewFetchRequestTopicPartition()
-	fp.Partition, fp.FetchOffset, fp.PartitionMaxBytes = log.ID.Number, offset, 1
-	t.Partitions = append(t.Partitions, fp)
-	req.Topics = append(req.Topics, t)
-	resp, err := p.own.ask(req)
-	if err != nil {
-		return 0, 0, 0, err
-	}
-	f := resp.(*kmsg.FetchResponse)
-	if len(f.Topics) != 1 || len(f.Topics[0].Partitions) != 1 {
-		return 0, 0, 0, errors.New("its response does not contain the partition")
-	}
-	got := f.Topics[0].Partitions[0]
-	switch raw := got.RecordBatches; {
-	case got.ErrorCode != 0:
-		return 0, 0, 0, errors.New(refused(got.ErrorCode))
-	case len(raw) < headerLen || raw[atMagic] != 2:
-		return 0, 0, 0, fmt.Errorf("no record with a leader epoch at offset %d", offset)
-	default:
-		base = int64(binary.BigEndian.Uint64(raw)) //nolint:gosec // an offset
-		delta := int32(binary.BigEndian.Uint32(raw[atDelta:]))
-		return int32(binary.BigEndian.Uint32(raw[atEpoch:])), base, base + int64(delta) + 1, nil
-	}
 }

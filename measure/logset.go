@@ -28,8 +28,8 @@ const (
 	maxAnswer  = 16 << 20
 )
 
-// sheet has the results for some logs of one broker.
-type sheet struct {
+// logSet has the results for some logs of one broker.
+type logSet struct {
 	rows  []row
 	at    map[partition.ID]int
 	asked int // requests
@@ -37,31 +37,29 @@ type sheet struct {
 
 type row struct {
 	Partition
-	log    recovery.Log
-	silent string
-	done   bool
+	Measured // without Log, which is log if the measurement succeeds
+	log      recovery.Log
+	done     bool // the epoch of the last record is as exact as it can be
 	// settled: the last batch ends at the log's end, so the log has not grown, and no more requests are needed.
 	settled bool
-	high    int64 // the replica's own high watermark, 0 if it has no record
-	newer   int32 // the leader epoch of its last record, if that is above Epoch
-	grownTo int64 // its last end, if it has grown
-	sent    int32 // the last leader epoch that the broker has received, -1: none since its start
 	// answered is the last request with a result for the log.
 	answered int
 }
 
-func newSheet(logs []Partition) *sheet {
-	s := &sheet{rows: make([]row, 0, len(logs)), at: make(map[partition.ID]int, len(logs))}
+func newLogSet(logs []Partition) *logSet {
+	s := &logSet{rows: make([]row, 0, len(logs)), at: make(map[partition.ID]int, len(logs))}
 	for i, l := range logs {
-		s.rows, s.at[l.ID] = append(s.rows, row{Partition: l, sent: -1}), i
+		s.rows, s.at[l.ID] = append(s.rows, row{Partition: l}), i
 	}
 	return s
 }
 
 // fill reads the ends and the last batches, which is enough for most logs. For the others, it reads the starts, the last batches, and the ends
 // again. A log that has grown meanwhile belongs to a follower that is fetching, so its end cannot be compared.
-func (s *sheet) fill(c *conn) error {
-	if err := s.offsets(c, latest, func(r *row, offset int64, epoch int32) { r.log.End, r.sent = offset, epoch }); err != nil {
+func (s *logSet) fill(c *conn) error {
+	if err := s.offsets(c, latest, func(r *row, offset int64, epoch int32) {
+		r.log.End, r.WasSent, r.Sent = offset, epoch >= 0, max(epoch, 0)
+	}); err != nil {
 		return err
 	}
 	if s.open() > 0 {
@@ -83,10 +81,10 @@ func (s *sheet) fill(c *conn) error {
 	}
 	return s.offsets(c, latest, func(r *row, offset int64, _ int32) {
 		if offset != r.log.End {
-			r.silent = fmt.Sprintf("its log is changing: the end moved from %d to %d", r.log.End, offset)
+			r.Silent = fmt.Sprintf("its log is changing: the end moved from %d to %d", r.log.End, offset)
 		}
 		if offset > r.log.End {
-			r.grownTo = offset
+			r.GrownTo = offset
 		}
 	})
 }
@@ -103,7 +101,7 @@ func (r *row) begin(offset int64, epoch int32) {
 	}
 }
 
-func (s *sheet) open() (n int) {
+func (s *logSet) open() (n int) {
 	for i := range s.rows {
 		if s.rows[i].open() {
 			n++
@@ -113,18 +111,17 @@ func (s *sheet) open() (n int) {
 }
 
 // asks reports whether a log needs more requests.
-func (r *row) asks() bool { return r.silent == "" && !r.settled }
+func (r *row) asks() bool { return r.Silent == "" && !r.settled }
 
 // open reports whether the last batch of a log has not been read yet.
 func (r *row) open() bool { return r.asks() && !r.done && r.log.End > 0 }
 
 // offsets reads one offset of each log that needs more requests.
-func (s *sheet) offsets(c *conn, which int64, take func(r *row, offset int64, epoch int32)) error {
+func (s *logSet) offsets(c *conn, which int64, take func(r *row, offset int64, epoch int32)) error {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Version, req.ReplicaID = listOffsetsVersion, debugging
 	s.each((*row).asks, func(topic string, rows []*row) {
-		t := kmsg.NewListOffsetsRequestTopic()
-		t.Topic, t.Partitions = topic, make([]kmsg.ListOffsetsRequestTopicPartition, 0, len(rows))
+		t := kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: make([]kmsg.ListOffsetsRequestTopicPartition, 0, len(rows))}
 		for _, r := range rows {
 			p := kmsg.NewListOffsetsRequestTopicPartition()
 			p.Partition, p.Timestamp = r.ID.Number, which
@@ -150,9 +147,9 @@ func (s *sheet) offsets(c *conn, which int64, take func(r *row, offset int64, ep
 			r.answered = s.asked
 			switch {
 			case p.ErrorCode != 0:
-				r.silent = refused(p.ErrorCode)
+				r.Silent = refused(p.ErrorCode)
 			case p.Offset < 0:
-				r.silent = "its response has no offset"
+				r.Silent = "its response has no offset"
 			default:
 				take(r, p.Offset, p.LeaderEpoch)
 			}
@@ -164,12 +161,11 @@ func (s *sheet) offsets(c *conn, which int64, take func(r *row, offset int64, ep
 
 // lastBatches reads the last batch of each open log. The first batch of a response is always complete, so each request completes at least one log.
 // In the first round, the starts of the logs are unknown: a batch that cannot be read may have been deleted.
-func (s *sheet) lastBatches(c *conn, first bool) error {
+func (s *logSet) lastBatches(c *conn, first bool) error {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.ReplicaID, req.MaxBytes, req.SessionEpoch = fetchVersion, futureLocal, maxAnswer, -1
 	s.each((*row).open, func(topic string, rows []*row) {
-		t := kmsg.NewFetchRequestTopic()
-		t.Topic, t.Partitions = topic, make([]kmsg.FetchRequestTopicPartition, 0, len(rows))
+		t := kmsg.FetchRequestTopic{Topic: topic, Partitions: make([]kmsg.FetchRequestTopicPartition, 0, len(rows))}
 		for _, r := range rows {
 			p := kmsg.NewFetchRequestTopicPartition()
 			p.Partition, p.FetchOffset, p.PartitionMaxBytes = r.ID.Number, r.log.End-1, batchShare
@@ -195,7 +191,7 @@ func (s *sheet) lastBatches(c *conn, first bool) error {
 				continue
 			}
 			r.answered = s.asked
-			r.high = max(r.high, p.HighWatermark)
+			r.High = max(r.High, p.HighWatermark)
 			bytes += len(p.RecordBatches)
 			epoch, end, found := lastBatch(p.RecordBatches)
 			if first {
@@ -206,9 +202,9 @@ func (s *sheet) lastBatches(c *conn, first bool) error {
 			}
 			switch {
 			case p.ErrorCode != 0:
-				r.silent = refused(p.ErrorCode)
+				r.Silent = refused(p.ErrorCode)
 			case found && epoch > r.Epoch:
-				r.silent, r.newer = fmt.Sprintf("its last record has leader epoch %d, but the epoch in ZooKeeper is %d", epoch, r.Epoch), epoch
+				r.Silent, r.Newer = fmt.Sprintf("its last record has leader epoch %d, but the epoch in ZooKeeper is %d", epoch, r.Epoch), epoch
 			case found:
 				r.done = true
 				if epoch >= 0 { // records of a format before 0.11 have none
@@ -232,7 +228,7 @@ func (s *sheet) lastBatches(c *conn, first bool) error {
 }
 
 // each calls do with the selected rows of each topic, in order.
-func (s *sheet) each(meant func(*row) bool, do func(topic string, rows []*row)) {
+func (s *logSet) each(meant func(*row) bool, do func(topic string, rows []*row)) {
 	rows := make([]*row, 0, len(s.rows))
 	for i := range s.rows {
 		if meant(&s.rows[i]) {
@@ -253,7 +249,7 @@ func (s *sheet) each(meant func(*row) bool, do func(topic string, rows []*row)) 
 	}
 }
 
-func (s *sheet) row(topic string, number int32) *row {
+func (s *logSet) row(topic string, number int32) *row {
 	i, ok := s.at[partition.ID{Topic: topic, Number: number}]
 	if !ok {
 		return nil
@@ -262,26 +258,21 @@ func (s *sheet) row(topic string, number int32) *row {
 }
 
 // missing marks the logs that were in the last request, but not in the response.
-func (s *sheet) missing(meant func(*row) bool) {
+func (s *logSet) missing(meant func(*row) bool) {
 	for i := range s.rows {
 		if r := &s.rows[i]; meant(r) && r.answered != s.asked {
-			r.silent = "its response does not contain the partition"
+			r.Silent = "its response does not contain the partition"
 		}
 	}
 }
 
 // results returns the rows. err is the reason for logs without a result.
-func (s *sheet) results(err error) []Measured {
+func (s *logSet) results(err error) []Measured {
 	out := make([]Measured, len(s.rows))
 	for i := range s.rows {
 		r := &s.rows[i]
-		out[i].High, out[i].Newer, out[i].GrownTo = r.high, r.newer, r.grownTo
-		if r.sent >= 0 {
-			out[i].WasSent, out[i].Sent = true, r.sent
-		}
-		switch {
-		case r.silent != "":
-			out[i].Silent = r.silent
+		switch out[i] = r.Measured; {
+		case r.Silent != "":
 		case err != nil:
 			out[i].Silent = err.Error()
 		default:
