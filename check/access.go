@@ -14,6 +14,7 @@ import (
 
 	"baton/config"
 	"baton/internal/acl"
+	"baton/internal/parallel"
 )
 
 // ACLReader is a Reader that can also read the ACLs of Kafka's own authorizer.
@@ -105,9 +106,7 @@ func (a *Access) askSome(c net.Conn, topics []string) error {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version, req.IncludeTopicAuthorizedOperations = 8, true
 	for i := range topics {
-		t := kmsg.NewMetadataRequestTopic()
-		t.Topic = &topics[i]
-		req.Topics = append(req.Topics, t)
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topics[i]})
 	}
 	resp, err := ask[*kmsg.MetadataResponse](c, req)
 	if err != nil {
@@ -162,7 +161,7 @@ func (f *Facts) readACLs(ctx context.Context, r Reader) error {
 // resolveBrokers finds the addresses from which brokers probably connect.
 func (f *Facts) resolveBrokers(ctx context.Context, listener string) {
 	found := make([][]string, len(f.Brokers))
-	inParallel(len(f.Brokers), func(i int) {
+	parallel.For(len(f.Brokers), maxParallel, func(i int) {
 		e, ok := f.Brokers[i].Endpoint(listener)
 		if !ok || f.Brokers[i].Baton {
 			return

@@ -18,14 +18,11 @@ type Address struct {
 
 // address connects to the running Baton as brokers do.
 func (p Prober) address(ctx context.Context, members []zkstore.Member, id int32) (a Address) {
-	i := slices.IndexFunc(members, func(m zkstore.Member) bool { return m.ID == id })
-	if i < 0 {
+	m, _ := memberByID(members, id)
+	if _, port, err := net.SplitHostPort(m.Endpoint); err != nil || port == "0" {
 		return a
 	}
-	if _, port, err := net.SplitHostPort(members[i].Endpoint); err != nil || port == "0" {
-		return a
-	}
-	a.Addr = members[i].Endpoint
+	a.Addr = m.Endpoint
 	var login *sasl.LoginError // it concerns this Baton's own login, which the checks of the brokers report
 	if err := p.Ping(ctx, a.Addr); err != nil && !errors.As(err, &login) {
 		a.Err = err.Error()

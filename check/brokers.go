@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -16,12 +17,7 @@ const (
 )
 
 func (e *evaluation) registrations() {
-	var ids []string
-	for _, b := range e.Brokers {
-		if !b.Baton {
-			ids = append(ids, fmt.Sprint(b.ID))
-		}
-	}
+	ids := e.brokerIDs(func(b Broker) bool { return !b.Baton })
 	if len(ids) == 0 {
 		e.add(Warn, "brokers", "start the brokers, then check again", "no broker is registered")
 	} else {
@@ -66,16 +62,8 @@ func (e *evaluation) brokers() {
 
 // racks checks that all brokers have a rack, or none. Otherwise, neither Baton nor Kafka's own controller can assign replicas.
 func (e *evaluation) racks() {
-	var with, without []string
-	for _, b := range e.Brokers {
-		switch {
-		case b.Baton:
-		case b.HasRack:
-			with = append(with, fmt.Sprint(b.ID))
-		default:
-			without = append(without, fmt.Sprint(b.ID))
-		}
-	}
+	with := e.brokerIDs(func(b Broker) bool { return !b.Baton && b.HasRack })
+	without := e.brokerIDs(func(b Broker) bool { return !b.Baton && !b.HasRack })
 	if len(with) > 0 && len(without) > 0 {
 		e.add(Warn, "broker.rack", "set broker.rack on all brokers or on none", "brokers %s have a rack, brokers %s have none: replicas cannot be assigned automatically, so topics need a manual assignment and partitions cannot be added",
 			joinFirst(with), joinFirst(without))
@@ -142,27 +130,12 @@ func (e *evaluation) settings() {
 	e.policy()
 	e.authorizers()
 	e.protection()
-	rules := []struct {
-		key  string
-		bad  func(string) bool
-		text string
-		fix  string
-		lvl  Level
-	}{
-		{"create.topic.policy.class.name", isSet, createPolicyIgnored, "remove the setting, or keep the controller role on the brokers", Fail},
-	}
-	for _, r := range rules {
-		byValue := map[string][]string{}
-		for _, b := range e.Brokers {
-			if v := b.Configs[r.key]; r.bad(v) {
-				byValue[v] = append(byValue[v], fmt.Sprint(b.ID))
-			}
-		}
-		for _, v := range sortedKeys(byValue) {
-			e.add(r.lvl, r.key, r.fix, "%s on brokers %s: %s", v, joinFirst(byValue[v]), r.text)
-		}
+	for class, ids := range e.brokersBy(func(b Broker) (string, bool) { return b.Configs[policyKey], isSet(b.Configs[policyKey]) }) {
+		e.add(Fail, policyKey, "remove the setting, or keep the controller role on the brokers", "%s on brokers %s: %s", class, ids, createPolicyIgnored)
 	}
 }
+
+const policyKey = "create.topic.policy.class.name"
 
 // Baton cannot run the policy for new topics, so it would create topics that the policy rejects. The policy for configuration changes
 // (alter.config.policy.class.name) still applies: Baton forwards such requests to a broker, which runs it.
@@ -171,7 +144,7 @@ const createPolicyIgnored = "the policy is not applied to topics created through
 // policy checks Baton's own configuration for a policy; settings checks the brokers'.
 func (e *evaluation) policy() {
 	if class := e.Config.CreateTopicPolicy; isSet(class) {
-		e.add(Fail, "create.topic.policy.class.name", "remove the setting, or keep the controller role on the brokers", "%s in Baton's own configuration: %s", class, createPolicyIgnored)
+		e.add(Fail, policyKey, "remove the setting, or keep the controller role on the brokers", "%s in Baton's own configuration: %s", class, createPolicyIgnored)
 	}
 }
 
@@ -199,12 +172,7 @@ func (e *evaluation) differences() {
 		}
 	}
 	for _, key := range sortedKeys(where) {
-		vs := make([]value, 0, len(where[key]))
-		for v := range where[key] {
-			vs = append(vs, v)
-		}
-		slices.SortFunc(vs, func(a, b value) int { return strings.Compare(a.theirs, b.theirs) })
-		for _, v := range vs {
+		for _, v := range slices.SortedFunc(maps.Keys(where[key]), func(a, b value) int { return strings.Compare(a.theirs, b.theirs) }) {
 			e.add(Warn, key, "set "+key+"="+v.theirs+" for Baton", "Baton has %q, brokers %s have %q", v.ours, joinFirst(where[key][v]), v.theirs)
 		}
 	}

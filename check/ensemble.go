@@ -11,6 +11,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
+	"baton/internal/parallel"
 )
 
 const noQuorum = "the server is running, but its ensemble has no quorum"
@@ -96,7 +97,7 @@ func sameAddr(a, b string) bool {
 // Ensemble asks ZooKeeper servers for their role, in parallel.
 func (p Prober) Ensemble(ctx context.Context, addrs []string) []admin.ZooKeeperServer {
 	out := make([]admin.ZooKeeperServer, len(addrs))
-	inParallel(len(addrs), func(i int) {
+	parallel.For(len(addrs), maxParallel, func(i int) {
 		s := p.zooKeeper(ctx, addrs[i])
 		out[i] = admin.ZooKeeperServer{Address: s.Addr, Role: s.Mode, Version: s.Version, Epoch: s.Epoch, LatencyMS: s.Latency, MaxLatencyMS: s.MaxLatency, Error: s.Err,
 			Offline: s.Err != "" && s.Err != noQuorum}
@@ -123,6 +124,6 @@ func (p Prober) otherMembers(ctx context.Context, known []Server, r Reader) []Se
 	}
 	more := Members(ctx, connect, members)[len(known):]
 	others := make([]Server, len(more))
-	inParallel(len(more), func(i int) { others[i] = p.zooKeeper(ctx, more[i]) })
+	parallel.For(len(more), maxParallel, func(i int) { others[i] = p.zooKeeper(ctx, more[i]) })
 	return append(known, others...)
 }

@@ -1,7 +1,9 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -59,6 +61,33 @@ type evaluation struct {
 
 func (e *evaluation) add(l Level, item, fix, detail string, args ...any) {
 	e.found = append(e.found, Finding{Level: l, Item: item, Detail: fmt.Sprintf(detail, args...), Fix: fix})
+}
+
+// brokersBy groups the brokers for which value returns true. It yields each value in ascending order, with the ids of its brokers as a text.
+func (e *evaluation) brokersBy(value func(Broker) (string, bool)) iter.Seq2[string, string] {
+	ids := map[string][]string{}
+	for _, b := range e.Brokers {
+		if v, ok := value(b); ok {
+			ids[v] = append(ids[v], fmt.Sprint(b.ID))
+		}
+	}
+	return func(yield func(string, string) bool) {
+		for _, v := range sortedKeys(ids) {
+			if !yield(v, joinFirst(ids[v])) {
+				return
+			}
+		}
+	}
+}
+
+// brokerIDs returns the ids of the brokers that match.
+func (e *evaluation) brokerIDs(match func(Broker) bool) (ids []string) {
+	for _, b := range e.Brokers {
+		if match(b) {
+			ids = append(ids, fmt.Sprint(b.ID))
+		}
+	}
+	return ids
 }
 
 func (e *evaluation) servers() {
@@ -160,7 +189,7 @@ func (e *evaluation) role() {
 	e.migration()
 	if h := e.Role.Hold; h != nil {
 		e.add(Warn, "/baton/hold", "`controller takeover` removes it", "set by %s at %s: %s",
-			h.Who, h.When.UTC().Format("2006-01-02 15:04:05Z"), orNoReason(h.Why))
+			h.Who, h.When.UTC().Format("2006-01-02 15:04:05Z"), cmp.Or(h.Why, "no reason given"))
 	} else if e.Role.Bad["/baton/hold"] == "" {
 		e.add(OK, "/baton/hold", "", "not set")
 	}
@@ -243,13 +272,6 @@ func joinFirst(items []string) string {
 		return strings.Join(items[:limit], ", ") + fmt.Sprintf(", and %d more", n)
 	}
 	return strings.Join(items, ", ")
-}
-
-func orNoReason(s string) string {
-	if s == "" {
-		return "no reason given"
-	}
-	return s
 }
 
 // memberByID finds a running Baton by its id.

@@ -6,11 +6,11 @@ import (
 	"net"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/parallel"
 	"baton/isr"
 	"baton/planner"
 	"baton/zkstore"
@@ -43,13 +43,16 @@ type Prober struct {
 	leave         *LeaveFacts // not nil: read these, too
 }
 
+// maxParallel limits the concurrent requests, because a cluster can have hundreds of slow brokers.
+const maxParallel = 16
+
 // Gather collects the facts. It records errors as facts, too.
 func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *Facts {
 	f := &Facts{Config: c, Leave: p.leave}
 	f.readCertificates(ctx)
 	p = p.secured(c)
 	f.Servers = make([]Server, len(c.ZooKeeperServers))
-	inParallel(len(f.Servers), func(i int) { f.Servers[i] = p.zooKeeper(ctx, c.ZooKeeperServers[i]) })
+	parallel.For(len(f.Servers), maxParallel, func(i int) { f.Servers[i] = p.zooKeeper(ctx, c.ZooKeeperServers[i]) })
 	r, err := connect(ctx, c)
 	if err != nil {
 		f.Session.Err = err.Error()
@@ -60,7 +63,7 @@ func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *
 	f.read(ctx, r)
 	f.Address = p.address(ctx, f.Role.Members, int32(c.NodeID))
 	listener := c.ControllerListener()
-	inParallel(len(f.Brokers), func(i int) {
+	parallel.For(len(f.Brokers), maxParallel, func(i int) {
 		b := &f.Brokers[i]
 		if p.broker(ctx, b, listener, c); b.hasAuthorizer() && !isKRaft(*b) {
 			p.access(ctx, b, f.Topics.Names)
@@ -70,21 +73,6 @@ func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *
 		f.resolveBrokers(ctx, listener)
 	}
 	return f
-}
-
-// inParallel calls f for 0 … n-1, several at a time, because a cluster can have hundreds of slow brokers.
-func inParallel(n int, f func(i int)) {
-	const maxParallel = 16
-	slots := make(chan struct{}, maxParallel)
-	var wg sync.WaitGroup
-	for i := range n {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			f(i)
-		})
-	}
-	wg.Wait()
 }
 
 func (f *Facts) read(ctx context.Context, r Reader) {

@@ -16,8 +16,6 @@ const (
 	apiListOffsets, listOffsets39 = 2, 9
 )
 
-const migrationFlag = "zookeeper.metadata.migration.enable"
-
 // EvaluateLeave checks what prevents a migration of the cluster to KRaft. The facts are those of GatherLeave. Kafka's own checks only log what is
 // missing, and some obstacles lose data instead of stopping the migration.
 func EvaluateLeave(f *Facts) Report {
@@ -79,10 +77,7 @@ func (e *evaluation) leavePhase() (running bool) {
 		e.add(Warn, item, "look for errors in the KRaft controller's log if this takes longer than a minute", "%s", e.Role.Migration)
 		return true
 	case zkstore.Migrated:
-		var ids []string
-		for _, b := range e.Brokers {
-			ids = append(ids, fmt.Sprint(b.ID))
-		}
+		ids := e.brokerIDs(func(Broker) bool { return true })
 		switch {
 		case !e.Leave.Still && len(ids) > 0:
 			e.add(OK, item, "", "KRaft controller %d leads the cluster; brokers in ZooKeeper mode: %s", m.ControllerID, joinFirst(ids))
@@ -178,7 +173,7 @@ func (e *evaluation) leaveBroker(b Broker, running bool) {
 	}
 	if limit, err := strconv.Atoi(b.Configs["reserved.broker.max.id"]); err == nil && b.Configs["broker.id.generation.enable"] == "true" && int(b.ID) > limit {
 		e.add(Fail, item, fmt.Sprintf("set broker.id=%d and broker.id.generation.enable=false, and restart the broker", b.ID),
-			"its id was generated (it is above reserved.broker.max.id=%d): the broker would not start with %s", limit, migrationFlag)
+			"its id was generated (it is above reserved.broker.max.id=%d): the broker would not start with %s", limit, MigrationKey)
 	}
 	for _, voter := range strings.Split(b.Configs["controller.quorum.voters"], ",") {
 		id, _, _ := strings.Cut(strings.TrimSpace(voter), "@")
@@ -187,7 +182,7 @@ func (e *evaluation) leaveBroker(b Broker, running bool) {
 		}
 	}
 	if b.Migrating() && !running && e.Role.Phase() == zkstore.NotStarted {
-		e.add(Warn, item, "start the KRaft controllers, or remove the setting", "%s=true, but no KRaft controller has run yet", migrationFlag)
+		e.add(Warn, item, "start the KRaft controllers, or remove the setting", "%s=true, but no KRaft controller has run yet", MigrationKey)
 	}
 	e.leaveWarnings(item, b)
 	if len(e.found) == before {
@@ -285,10 +280,7 @@ func (e *evaluation) leaveConfigs() {
 }
 
 func (e *evaluation) leaveManually() {
-	var ids []string
-	for _, b := range e.Brokers {
-		ids = append(ids, fmt.Sprint(b.ID))
-	}
+	ids := e.brokerIDs(func(Broker) bool { return true })
 	e.add(Warn, "manual checks", fmt.Sprintf("KRaft controllers need metadata.version 3.9, cluster id %s and a node.id other than %s; each partition's log directory needs the file partition.metadata",
 		e.ClusterID, joinFirst(ids)), "some requirements cannot be checked from here")
 }

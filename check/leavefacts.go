@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/sleep"
 	"baton/partition"
 	"baton/planner"
 	"baton/zkstore"
@@ -60,10 +61,8 @@ func (f *Facts) readLeave(ctx context.Context, r Reader, wait time.Duration) (er
 
 // isStill reports whether nobody writes /migration any more.
 func isStill(ctx context.Context, r Reader, before zkstore.RoleView, wait time.Duration) (bool, error) {
-	select {
-	case <-ctx.Done():
+	if !sleep.For(ctx, wait) {
 		return false, ctx.Err()
-	case <-time.After(wait):
 	}
 	now, err := r.ReadRole(ctx)
 	return err == nil && now.KRaft != nil && before.KRaft != nil && now.KRaft.Version == before.KRaft.Version, err

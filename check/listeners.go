@@ -1,7 +1,6 @@
 package check
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -57,21 +56,15 @@ func (e *evaluation) listener(name string, protocols []int16) {
 
 // compareListenerSetting compares a listener setting with the brokers'.
 func (e *evaluation) compareListenerSetting(key, ours string) {
-	differ := map[string][]string{}
-	for _, b := range e.Brokers {
-		if b.Configs == nil {
-			continue
-		}
+	differs := func(b Broker) (string, bool) {
 		theirs := strings.ToUpper(b.Configs[key])
 		if theirs == "" && key == "inter.broker.listener.name" {
 			theirs = b.Configs["security.inter.broker.protocol"]
 		}
-		if theirs != ours {
-			differ[theirs] = append(differ[theirs], fmt.Sprint(b.ID))
-		}
+		return theirs, b.Configs != nil && theirs != ours
 	}
-	for _, v := range sortedKeys(differ) {
-		e.add(Fail, key, "set "+key+"="+v+" for Baton", "Baton has %q, brokers %s have %q", ours, joinFirst(differ[v]), v)
+	for v, ids := range e.brokersBy(differs) {
+		e.add(Fail, key, "set "+key+"="+v+" for Baton", "Baton has %q, brokers %s have %q", ours, ids, v)
 	}
 }
 

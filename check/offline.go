@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"baton/admin"
 	"baton/cluster"
@@ -79,18 +78,14 @@ func (e *evaluation) topics() {
 	if len(ids) > 0 {
 		e.add(Warn, "offline brokers", "start them, or reassign their replicas", "have replicas, but are not registered: %s", joinFirst(ids))
 	}
-	for _, id := range e.Offline.Partitions[:min(len(e.Offline.Partitions), 11)] {
+	for _, id := range e.Offline.Partitions {
 		names = append(names, id.String())
 	}
 	t := e.Topics
 	text := fmt.Sprintf("%s, %s", phrase.Count(t.Count, "topic"), phrase.Count(t.Partitions, "partition"))
 	if n := len(e.Offline.Partitions); n > 0 {
-		list := strings.Join(names[:min(n, 10)], ", ")
-		if n > 10 {
-			list += fmt.Sprintf(", and %d more", n-10)
-		}
 		e.add(Warn, "topics", "start the brokers with their in-sync replicas, or repair their log directories; once Baton is active, `controller explain "+names[0]+"` says what else can be done",
-			"%s; %d offline: %s", text, n, list)
+			"%s; %d offline: %s", text, n, joinFirst(names))
 		return
 	}
 	e.add(OK, "topics", "", "%s, none of them offline", text)

@@ -46,32 +46,20 @@ func (e *evaluation) principalBuilders() {
 	if len(e.Config.PrincipalMap) > 0 {
 		return
 	}
-	byClass := map[string][]string{}
-	for _, b := range e.Brokers {
-		if class := b.Configs[builderKey]; isSet(class) && class != "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder" {
-			byClass[class] = append(byClass[class], fmt.Sprint(b.ID))
-		}
-	}
-	for _, class := range sortedKeys(byClass) {
+	for class, ids := range e.brokersBy(func(b Broker) (string, bool) {
+		class := b.Configs[builderKey]
+		return class, isSet(class) && class != "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"
+	}) {
 		e.add(Fail, builderKey, "set controller.principal.map to the principals that this class returns, for example INTERNAL/*=User:kafka;CLIENT/*=User:client",
-			"%s on brokers %s: Baton cannot run Java classes, so it does not know the principals of its clients", class, joinFirst(byClass[class]))
+			"%s on brokers %s: Baton cannot run Java classes, so it does not know the principals of its clients", class, ids)
 	}
 }
 
 // unshownSettings compares which settings of the authorizer are given. Brokers do not show their values.
 func (e *evaluation) unshownSettings() {
 	for _, key := range []string{superUsersKey, allowEveryoneKey, aclEnsembleKey} {
-		var with, without []string
-		for _, b := range e.Brokers {
-			if b.Configs == nil || !b.hasAuthorizer() {
-				continue
-			}
-			if slices.Contains(b.Unshown, key) {
-				with = append(with, fmt.Sprint(b.ID))
-			} else {
-				without = append(without, fmt.Sprint(b.ID))
-			}
-		}
+		with := e.brokerIDs(func(b Broker) bool { return b.Configs != nil && b.hasAuthorizer() && slices.Contains(b.Unshown, key) })
+		without := e.brokerIDs(func(b Broker) bool { return b.Configs != nil && b.hasAuthorizer() && !slices.Contains(b.Unshown, key) })
 		switch given := e.Config.Given(key); {
 		case !given && len(with) > 0:
 			e.add(Fail, key, "set it for Baton as in the brokers' server.properties", "brokers %s have this setting, Baton does not", joinFirst(with))
@@ -284,17 +272,11 @@ func shellWord(s string) string {
 func (e *evaluation) protection() {
 	const key = "zookeeper.set.acl"
 	ours := fmt.Sprint(e.Config.ZooKeeperSetACL)
-	differ := map[string][]string{}
-	for _, b := range e.Brokers {
-		if v := b.Configs[key]; v != "" && v != ours {
-			differ[v] = append(differ[v], fmt.Sprint(b.ID))
-		}
-	}
-	for _, v := range sortedKeys(differ) {
+	for v, ids := range e.brokersBy(func(b Broker) (string, bool) { return b.Configs[key], b.Configs[key] != "" && b.Configs[key] != ours }) {
 		fix := "set " + key + "=" + v + " for Baton"
 		if v == "true" {
 			fix += ", and java.security.auth.login.config to the brokers' JAAS file, or zookeeper.ssl.* as on the brokers"
 		}
-		e.add(Fail, key, fix, "Baton has %s, brokers %s have %s: some znodes would be open, or the brokers could not change them", ours, joinFirst(differ[v]), v)
+		e.add(Fail, key, fix, "Baton has %s, brokers %s have %s: some znodes would be open, or the brokers could not change them", ours, ids, v)
 	}
 }

@@ -84,7 +84,7 @@ func (p Prober) APIs(ctx context.Context, b cluster.Broker, listener string) map
 	if !ok || !p.supports(e) {
 		return nil
 	}
-	c, err := p.dial(ctx, net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
+	c, err := p.dial(ctx, e.Address())
 	if err != nil {
 		return nil
 	}
@@ -118,16 +118,10 @@ func (p Prober) Controller(ctx context.Context, addr string) (int32, error) {
 		return -1, err
 	}
 	defer closeQuietly(c)
-	req := kmsg.NewPtrMetadataRequest()
-	req.Version = 1                            // every broker supports it
-	req.Topics = []kmsg.MetadataRequestTopic{} // not nil, which means all topics
-	resp, err := call(c, req)
+	// Every broker supports version 1. No list would mean all topics.
+	m, err := ask[*kmsg.MetadataResponse](c, &kmsg.MetadataRequest{Version: 1, Topics: []kmsg.MetadataRequestTopic{}})
 	if err != nil {
-		return -1, fmt.Errorf("Metadata: %w", err) //nolint:staticcheck // the request's name
-	}
-	m, ok := resp.(*kmsg.MetadataResponse)
-	if !ok {
-		return -1, fmt.Errorf("Metadata: answered by %T", resp) //nolint:staticcheck // the request's name
+		return -1, err
 	}
 	return m.ControllerID, nil
 }
@@ -143,7 +137,7 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 	if b.Baton || !ok {
 		return
 	}
-	b.Addr = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	b.Addr = e.Address()
 	if !p.supports(e) {
 		b.Err = "the listener uses " + cluster.ProtocolName(e.Protocol)
 		return
@@ -167,14 +161,11 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 }
 
 func apiVersions(c net.Conn) (map[int16]Range, error) {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.Version = 0 // every broker supports version 0
-	resp, err := call(c, req)
+	v, err := ask[*kmsg.ApiVersionsResponse](c, kmsg.NewPtrApiVersionsRequest()) // every broker supports version 0
 	if err != nil {
-		return nil, fmt.Errorf("ApiVersions: %w", err)
+		return nil, err
 	}
-	v, ok := resp.(*kmsg.ApiVersionsResponse)
-	if !ok || kerr.ErrorForCode(v.ErrorCode) != nil {
+	if v.ErrorCode != 0 {
 		return nil, errors.New("ApiVersions: rejected")
 	}
 	out := make(map[int16]Range, len(v.ApiKeys))
@@ -198,16 +189,12 @@ func describe(c net.Conn, broker int32, apis map[int16]Range) (shown map[string]
 		return nil, nil, errors.New("the broker does not support DescribeConfigs on this listener")
 	}
 	req.Version = min(have.Max, describeVersion)
-	res := kmsg.NewDescribeConfigsRequestResource()
-	res.ResourceType = kmsg.ConfigResourceTypeBroker
-	res.ResourceName = strconv.Itoa(int(broker))
-	req.Resources = append(req.Resources, res)
-	resp, err := call(c, req)
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(broker))}}
+	d, err := ask[*kmsg.DescribeConfigsResponse](c, req)
 	if err != nil {
-		return nil, nil, fmt.Errorf("DescribeConfigs: %w", err)
+		return nil, nil, err
 	}
-	d, ok := resp.(*kmsg.DescribeConfigsResponse)
-	if !ok || len(d.Resources) != 1 {
+	if len(d.Resources) != 1 {
 		return nil, nil, errors.New("DescribeConfigs: unexpected response")
 	}
 	if err := kerr.ErrorForCode(d.Resources[0].ErrorCode); err != nil {

@@ -47,13 +47,13 @@ func (p Prober) secured(c *config.Config) Prober {
 			if err != nil {
 				return nil, err
 			}
-			return upgrade(ctx, addr, dial, func(nc net.Conn, host string) (net.Conn, error) { return listeners.Client(ctx, nc, s.Listener, host) })
+			return secure.Dial(ctx, addr, dial, func(nc net.Conn, host string) (net.Conn, error) { return listeners.Client(ctx, nc, s.Listener, host) })
 		}
 	}
 	p.DialZooKeeper = dial
 	if t := c.ZooKeeperTLS(); t != nil {
 		p.DialZooKeeper = func(ctx context.Context, addr string) (net.Conn, error) {
-			return upgrade(ctx, addr, dial, func(nc net.Conn, host string) (net.Conn, error) {
+			return secure.Dial(ctx, addr, dial, func(nc net.Conn, host string) (net.Conn, error) {
 				settings, err := secure.ClientConfig(*t, host)
 				if err != nil {
 					return nil, err
@@ -64,24 +64,6 @@ func (p Prober) secured(c *config.Config) Prober {
 		}
 	}
 	return p
-}
-
-// upgrade opens a connection and has f do TLS and SASL on it.
-func upgrade(ctx context.Context, addr string, dial func(context.Context, string) (net.Conn, error), f func(nc net.Conn, host string) (net.Conn, error)) (net.Conn, error) {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
-	}
-	nc, err := dial(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	ready, err := f(nc, host)
-	if err != nil {
-		closeQuietly(nc)
-		return nil, err
-	}
-	return ready, nil
 }
 
 // readCertificates opens the key stores and trust stores of all listeners, and those for ZooKeeper.
@@ -287,18 +269,15 @@ func (e *evaluation) authentication() {
 				continue
 			}
 			own := "listener.name." + strings.ToLower(l.Name) + "." + key
-			ours, differ := e.Config.ListenerValue(l.Name, key), map[string][]string{}
-			for _, b := range e.Brokers {
+			ours := e.Config.ListenerValue(l.Name, key)
+			for theirs, ids := range e.brokersBy(func(b Broker) (string, bool) {
 				theirs, known := b.Configs[own]
 				if !known {
 					theirs, known = b.Configs[key]
 				}
-				if known && !sameSetting(ours, theirs) {
-					differ[theirs] = append(differ[theirs], fmt.Sprint(b.ID))
-				}
-			}
-			for _, theirs := range sortedKeys(differ) {
-				e.add(Fail, own, "set it for Baton as on the brokers", "Baton has %q, brokers %s have %q: they would authenticate clients differently", ours, joinFirst(differ[theirs]), theirs)
+				return theirs, known && !sameSetting(ours, theirs)
+			}) {
+				e.add(Fail, own, "set it for Baton as on the brokers", "Baton has %q, brokers %s have %q: they would authenticate clients differently", ours, ids, theirs)
 			}
 		}
 	}
