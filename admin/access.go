@@ -35,8 +35,11 @@ type Route struct {
 	Access Access
 	// Commands are the commands of `controller` that send the request.
 	Commands []string
-	serve    func(*Server, http.ResponseWriter, *http.Request)
+	serve    handler
 }
+
+// handler answers the requests of a route.
+type handler func(*Server, http.ResponseWriter, *http.Request)
 
 // Routes returns all routes.
 func Routes() []Route { return slices.Clone(routes) }
@@ -52,37 +55,37 @@ var routes = []Route{
 	{"GET", pathMetrics, ForReaders, nil, (*Server).serveMetrics},
 	{"GET", PathStatus, ForReaders, []string{"status", "takeover", "handback", "handover", "elect", "drain"}, (*Server).status},
 	{"GET", PathSnapshot, ForReaders, []string{"snapshot", "explain", "whatif", "can-stop", "restart-order", "elect", "drain"}, byActive((*Server).snapshot)},
-	{"GET", PathProblems, ForReaders, []string{"status", "partitions", "explain"}, (*Server).problems},
-	{"GET", PathLosses, ForReaders, []string{"confirm-loss"}, (*Server).losses},
-	{"GET", PathBrokers, ForReaders, nil, byActive((*Server).brokers)},
-	{"GET", PathExplain + "/{topic}", ForReaders, nil, byActive((*Server).explainTopic)},
-	{"GET", PathExplain + "/{topic}/{partition}", ForReaders, nil, byActive((*Server).explainPartition)},
-	{"GET", PathCanStop + "/{broker}", ForReaders, nil, byActive((*Server).canStop)},
-	{"GET", PathWhatIf, ForReaders, nil, byActive((*Server).whatIf)},
-	{"GET", PathWhy + "/{topic}/{partition}", ForReaders, nil, (*Server).why},
+	{"GET", PathProblems, ForReaders, []string{"status", "partitions", "explain"}, query((*Server).problems)},
+	{"GET", PathLosses, ForReaders, []string{"confirm-loss"}, query((*Server).losses)},
+	{"GET", PathBrokers, ForReaders, nil, byActive(query((*Server).brokers))},
+	{"GET", PathExplain + "/{topic}", ForReaders, nil, byActive(query((*Server).explainTopic))},
+	{"GET", PathExplain + "/{topic}/{partition}", ForReaders, nil, byActive(query((*Server).explainPartition))},
+	{"GET", PathCanStop + "/{broker}", ForReaders, nil, byActive(query((*Server).canStop))},
+	{"GET", PathWhatIf, ForReaders, nil, byActive(query((*Server).whatIf))},
+	{"GET", PathWhy + "/{topic}/{partition}", ForReaders, nil, reading(query((*Server).why))},
 	{"GET", PathPartitions, ForReaders, []string{"partitions"}, byActive((*Server).partitions)},
 	{"GET", PathHistory, ForReaders, []string{"history", "why"}, (*Server).history},
-	{"GET", PathCompare, ForReaders, []string{"compare"}, (*Server).compare},
+	{"GET", PathCompare, ForReaders, []string{"compare"}, reading(query((*Server).compare))},
 	{"GET", PathEvents, ForReaders, []string{"history"}, (*Server).events},
-	{"GET", PathJournals, ForReaders, nil, (*Server).journals},
+	{"GET", PathJournals, ForReaders, nil, reading((*Server).journals)},
 	{"GET", PathJournals + "/{origin}", ForReaders, nil, (*Server).streamJournal},
 	{"GET", PathOpenAPI, ForReaders, nil, func(_ *Server, w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, json.RawMessage(openAPI))
 	}},
 
-	{"POST", PathTakeover, ForCommanders, []string{"takeover"}, (*Server).takeover},
-	{"POST", PathHandback, ForCommanders, []string{"handback"}, (*Server).handback},
-	{"POST", PathHandover, ForCommanders, []string{"handover"}, (*Server).handover},
-	{"POST", PathReload, ForCommanders, []string{"config reload"}, (*Server).reload},
-	{"POST", PathLogLevel, ForCommanders, []string{"config log-level"}, (*Server).logLevel},
-	{"POST", PathState, ForCommanders, nil, (*Server).dumpState},
-	{"POST", PathMeasure, ForCommanders, []string{"elect"}, (*Server).measure},
-	{"POST", PathElect, ForCommanders, []string{"elect"}, (*Server).elect},
-	{"POST", PathMeasureMany, ForCommanders, []string{"elect"}, (*Server).measureMany},
-	{"POST", PathElectMany, ForCommanders, []string{"elect"}, (*Server).electMany},
-	{"POST", PathElectPreferred, ForCommanders, []string{"elect"}, (*Server).electPreferred},
-	{"POST", PathConfirmLoss, ForCommanders, []string{"confirm-loss"}, (*Server).confirmLoss},
-	{"POST", PathDrain, ForCommanders, []string{"drain", "undrain"}, (*Server).drain},
+	{"POST", PathTakeover, ForCommanders, []string{"takeover"}, command("takeover", (*Server).takeover)},
+	{"POST", PathHandback, ForCommanders, []string{"handback"}, command("handback", (*Server).handback)},
+	{"POST", PathHandover, ForCommanders, []string{"handover"}, command("handover", (*Server).handover)},
+	{"POST", PathReload, ForCommanders, []string{"config reload"}, command("reload", (*Server).reload)},
+	{"POST", PathLogLevel, ForCommanders, []string{"config log-level"}, command("log-level", (*Server).logLevel)},
+	{"POST", PathState, ForCommanders, nil, command("state", (*Server).dumpState)},
+	{"POST", PathMeasure, ForCommanders, []string{"elect"}, command("measure", (*Server).measure)},
+	{"POST", PathElect, ForCommanders, []string{"elect"}, command("elect", (*Server).elect)},
+	{"POST", PathMeasureMany, ForCommanders, []string{"elect"}, bulk("measure", measureMany)},
+	{"POST", PathElectMany, ForCommanders, []string{"elect"}, bulk("elect", electMany)},
+	{"POST", PathElectPreferred, ForCommanders, []string{"elect"}, bulk("elect", electPreferred)},
+	{"POST", PathConfirmLoss, ForCommanders, []string{"confirm-loss"}, command("confirm-loss", (*Server).confirmLoss)},
+	{"POST", PathDrain, ForCommanders, []string{"drain", "undrain"}, command("drain", (*Server).drain)},
 	{"", "/debug/pprof/", ForCommanders, nil, profile(pprof.Index)},
 	{"", "/debug/pprof/cmdline", ForCommanders, nil, profile(pprof.Cmdline)},
 	{"", "/debug/pprof/profile", ForCommanders, nil, profile(pprof.Profile)},
@@ -90,7 +93,7 @@ var routes = []Route{
 	{"", "/debug/pprof/trace", ForCommanders, nil, profile(pprof.Trace)},
 }
 
-func profile(f http.HandlerFunc) func(*Server, http.ResponseWriter, *http.Request) {
+func profile(f http.HandlerFunc) handler {
 	return func(_ *Server, w http.ResponseWriter, r *http.Request) { f(w, r) }
 }
 

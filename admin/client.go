@@ -51,9 +51,7 @@ func (c *Client) Takeover(ctx context.Context, req Request, progress func(string
 
 // Handback runs the command.
 func (c *Client) Handback(ctx context.Context, req Request, progress func(string)) (HandbackResult, error) {
-	var out HandbackResult
-	err := c.command(ctx, PathHandback, body{Request: req}, progress, &out)
-	return out, err
+	return resultOf[HandbackResult](ctx, c, PathHandback, body{Request: req}, progress)
 }
 
 // Handover runs the command.
@@ -63,21 +61,23 @@ func (c *Client) Handover(ctx context.Context, to int32, req Request, progress f
 
 // Reload runs the command.
 func (c *Client) Reload(ctx context.Context, req Request) (ReloadResult, error) {
-	var out ReloadResult
-	err := c.command(ctx, PathReload, body{Request: req}, nil, &out)
-	return out, err
+	return resultOf[ReloadResult](ctx, c, PathReload, body{Request: req}, nil)
 }
 
 // SetLogLevel runs the command.
 func (c *Client) SetLogLevel(ctx context.Context, level string, req Request) (LevelResult, error) {
-	var out LevelResult
-	err := c.command(ctx, PathLogLevel, body{Request: req, Level: level}, nil, &out)
-	return out, err
+	return resultOf[LevelResult](ctx, c, PathLogLevel, body{Request: req, Level: level}, nil)
 }
 
 // DumpState makes the Baton write its status to its log.
 func (c *Client) DumpState(ctx context.Context, req Request) error {
 	return c.command(ctx, PathState, body{Request: req}, nil, nil)
+}
+
+// resultOf runs a command that has a result.
+func resultOf[T any](ctx context.Context, c *Client, path string, b body, progress func(string)) (out T, _ error) {
+	err := c.command(ctx, path, b, progress, &out)
+	return out, err
 }
 
 func (c *Client) command(ctx context.Context, path string, b body, progress func(string), result any) error {
@@ -151,11 +151,7 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 		return resp, nil
 	}
 	defer closeBody(resp)
-	var f errorBody
-	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&f); err != nil || f.Error == "" {
-		return nil, &statusError{c.socket, resp.Status, resp.StatusCode}
-	}
-	return nil, &Error{Kind: f.Kind, Err: errors.New(f.Error)}
+	return nil, responseError(resp, c.socket)
 }
 
 // timeoutError is the error of a command that timed out. The Baton may still execute it.

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -57,52 +58,36 @@ type LevelResult struct {
 	Now string `json:"now"`
 }
 
-func (s *Server) takeover(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "takeover", func(ctx context.Context, b body, progress func(string)) (any, error) {
-		return nil, s.node.Takeover(ctx, b.Request, progress)
-	})
+func (s *Server) takeover(ctx context.Context, b body, progress func(string)) (any, error) {
+	return nil, s.node.Takeover(ctx, b.Request, progress)
 }
 
-func (s *Server) handback(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "handback", func(ctx context.Context, b body, progress func(string)) (any, error) {
-		h, err := s.node.Handback(ctx, b.Request, progress)
-		return HandbackResult{h.Broker, h.Epoch, h.Took.Milliseconds()}, err
-	})
+func (s *Server) handback(ctx context.Context, b body, progress func(string)) (any, error) {
+	h, err := s.node.Handback(ctx, b.Request, progress)
+	return HandbackResult{h.Broker, h.Epoch, h.Took.Milliseconds()}, err
 }
 
-func (s *Server) handover(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "handover", func(ctx context.Context, b body, progress func(string)) (any, error) {
-		to := AnyMember
-		if b.To != nil {
-			to = *b.To
-		}
-		return nil, s.node.Handover(ctx, to, b.Request, progress)
-	})
+func (s *Server) handover(ctx context.Context, b body, progress func(string)) (any, error) {
+	return nil, s.node.Handover(ctx, *cmp.Or(b.To, new(AnyMember)), b.Request, progress)
 }
 
-func (s *Server) reload(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "reload", func(ctx context.Context, b body, _ func(string)) (any, error) {
-		applied, restart, err := s.node.Reload(ctx, b.Request)
-		return ReloadResult{orEmpty(applied), orEmpty(restart)}, err
-	})
+func (s *Server) reload(ctx context.Context, b body, _ func(string)) (any, error) {
+	applied, restart, err := s.node.Reload(ctx, b.Request)
+	return ReloadResult{orEmpty(applied), orEmpty(restart)}, err
 }
 
-func (s *Server) logLevel(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "log-level", func(_ context.Context, b body, _ func(string)) (any, error) {
-		var level zapcore.Level
-		if err := level.UnmarshalText([]byte(strings.ToLower(b.Level))); err != nil || b.Level == "" || level > zapcore.ErrorLevel {
-			return nil, Usage("log level %q: expected debug, info, warn or error", b.Level)
-		}
-		was := s.opts.Level.Level()
-		s.opts.Level.SetLevel(level)
-		return LevelResult{was.String(), level.String()}, nil
-	})
+func (s *Server) logLevel(_ context.Context, b body, _ func(string)) (any, error) {
+	var level zapcore.Level
+	if err := level.UnmarshalText([]byte(strings.ToLower(b.Level))); err != nil || b.Level == "" || level > zapcore.ErrorLevel {
+		return nil, Usage("log level %q: expected debug, info, warn or error", b.Level)
+	}
+	was := s.opts.Level.Level()
+	s.opts.Level.SetLevel(level)
+	return LevelResult{was.String(), level.String()}, nil
 }
 
-func (s *Server) dumpState(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "state", func(ctx context.Context, _ body, _ func(string)) (any, error) {
-		return nil, s.LogState(ctx)
-	})
+func (s *Server) dumpState(ctx context.Context, _ body, _ func(string)) (any, error) {
+	return nil, s.LogState(ctx)
 }
 
 // LogState writes the status to the log.
@@ -119,8 +104,16 @@ func (s *Server) LogState(ctx context.Context) error {
 	return nil
 }
 
-// command runs one command at a time, and streams its progress and result.
-func (s *Server) command(w http.ResponseWriter, r *http.Request, name string, do func(context.Context, body, func(string)) (any, error)) {
+// commandFunc does the work of a command, and may report its progress.
+type commandFunc func(*Server, context.Context, body, func(string)) (any, error)
+
+// command returns the handler of a command.
+func command(name string, do commandFunc) handler {
+	return func(s *Server, w http.ResponseWriter, r *http.Request) { s.runCommand(w, r, name, do) }
+}
+
+// runCommand runs one command at a time, and streams its progress and result.
+func (s *Server) runCommand(w http.ResponseWriter, r *http.Request, name string, do commandFunc) {
 	b, err := readBody(r.Body)
 	if err != nil {
 		writeError(w, http.StatusBadRequest, err)
@@ -139,7 +132,7 @@ func (s *Server) command(w http.ResponseWriter, r *http.Request, name string, do
 		// Before the last line is sent, because the client may then send the next command.
 		defer s.endCommand()
 		defer s.reports.outdate()
-		return do(r.Context(), b, func(text string) { out.write(Line{Progress: text}) })
+		return do(s, r.Context(), b, func(text string) { out.write(Line{Progress: text}) })
 	}()
 	last := Line{Done: true}
 	if err != nil {

@@ -17,23 +17,17 @@ type Comparer interface {
 	Compare(ctx context.Context, q compare.Query) (compare.Report, error)
 }
 
-func (s *Server) compare(w http.ResponseWriter, r *http.Request) {
-	if !tryAcquire(w, s.readSlots) {
-		return
+func (s *Server) compare(ctx context.Context, r *http.Request) (compare.Report, error) {
+	n, err := nodeAs[Comparer](s)
+	if err != nil {
+		return compare.Report{}, err
 	}
-	defer func() { <-s.readSlots }()
-	answer(w, r, func(ctx context.Context) (compare.Report, error) {
-		n, err := nodeAs[Comparer](s)
-		if err != nil {
-			return compare.Report{}, err
-		}
-		query := r.URL.Query()
-		f, _, err := filterOf(url.Values{"since": query["since"]})
-		if err != nil {
-			return compare.Report{}, err
-		}
-		return n.Compare(ctx, compare.Query{Since: f.Since, All: query.Get("all") == "true"})
-	})
+	query := r.URL.Query()
+	f, _, err := filterOf(url.Values{"since": query["since"]})
+	if err != nil {
+		return compare.Report{}, err
+	}
+	return n.Compare(ctx, compare.Query{Since: f.Since, All: query.Get("all") == "true"})
 }
 
 // Compare returns the comparison with Kafka's controller.

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"net/http"
 	"time"
 )
 
@@ -42,20 +41,18 @@ type DrainedBroker struct {
 	Staying []string `json:"staying,omitempty"`
 }
 
-func (s *Server) drain(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "drain", func(ctx context.Context, b body, _ func(string)) (any, error) {
-		n, ok := s.node.(Drainer)
-		switch d := b.Drain; {
-		case !ok:
-			return nil, Refused("this Baton cannot drain brokers")
-		case d == nil || len(d.Brokers) == 0 || len(d.Brokers) > MaxDrainedAtOnce:
-			return nil, Usage("drain: expected the ids of 1 to %d brokers", MaxDrainedAtOnce)
-		case d.PerSecond < 0 || d.PerSecond > MaxDrainPerSecond:
-			return nil, Usage("leadersPerSecond %d: expected 1 to %d, or 0 to end the drain", d.PerSecond, MaxDrainPerSecond)
-		default:
-			return nil, n.Drain(ctx, *d, b.Request)
-		}
-	})
+func (s *Server) drain(ctx context.Context, b body, _ func(string)) (any, error) {
+	n, ok := s.node.(Drainer)
+	switch d := b.Drain; {
+	case !ok:
+		return nil, Refused("this Baton cannot drain brokers")
+	case d == nil || len(d.Brokers) == 0 || len(d.Brokers) > MaxDrainedAtOnce:
+		return nil, Usage("drain: expected the ids of 1 to %d brokers", MaxDrainedAtOnce)
+	case d.PerSecond < 0 || d.PerSecond > MaxDrainPerSecond:
+		return nil, Usage("leadersPerSecond %d: expected 1 to %d, or 0 to end the drain", d.PerSecond, MaxDrainPerSecond)
+	default:
+		return nil, n.Drain(ctx, *d, b.Request)
+	}
 }
 
 // Drain runs the command.

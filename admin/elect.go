@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
-	"net/http"
+
+	"baton/recovery"
 )
 
 // Paths of the commands that elect a given replica.
@@ -83,6 +85,15 @@ type MeasuredLog struct {
 	PartsAt *int64 `json:"partsAt,omitempty"`
 }
 
+// Loss returns what is lost if the replica with this log is elected. l may be nil.
+func (l *MeasuredLog) Loss() recovery.Loss {
+	loss := recovery.Loss{Max: recovery.Unbounded}
+	if l != nil && l.LossMin != nil {
+		loss.Known, loss.From, loss.Min, loss.Max = true, l.From, *l.LossMin, *cmp.Or(l.LossMax, &loss.Max)
+	}
+	return loss
+}
+
 // EpochEntry is a leader epoch with its first offset in a log.
 type EpochEntry struct {
 	Epoch int32 `json:"epoch"`
@@ -107,34 +118,26 @@ type Elected struct {
 	NotNeeded bool `json:"notNeeded,omitempty"`
 }
 
-func (s *Server) measure(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "measure", func(ctx context.Context, b body, _ func(string)) (any, error) {
-		if b.Question == nil {
-			return nil, Usage("the body names no partition")
-		}
-		return s.node.Measure(ctx, *b.Question)
-	})
+func (s *Server) measure(ctx context.Context, b body, _ func(string)) (any, error) {
+	if b.Question == nil {
+		return nil, Usage("the body names no partition")
+	}
+	return s.node.Measure(ctx, *b.Question)
 }
 
-func (s *Server) elect(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "elect", func(ctx context.Context, b body, _ func(string)) (any, error) {
-		if b.Choice == nil {
-			return nil, Usage("the body names no partition")
-		}
-		return s.node.Elect(ctx, *b.Choice, b.Request)
-	})
+func (s *Server) elect(ctx context.Context, b body, _ func(string)) (any, error) {
+	if b.Choice == nil {
+		return nil, Usage("the body names no partition")
+	}
+	return s.node.Elect(ctx, *b.Choice, b.Request)
 }
 
 // Measure runs the command.
 func (c *Client) Measure(ctx context.Context, q Question, req Request) (Measurement, error) {
-	var out Measurement
-	err := c.command(ctx, PathMeasure, body{Request: req, Question: &q}, nil, &out)
-	return out, err
+	return resultOf[Measurement](ctx, c, PathMeasure, body{Request: req, Question: &q}, nil)
 }
 
 // Elect runs the command.
 func (c *Client) Elect(ctx context.Context, choice Choice, req Request) (Elected, error) {
-	var out Elected
-	err := c.command(ctx, PathElect, body{Request: req, Choice: &choice}, nil, &out)
-	return out, err
+	return resultOf[Elected](ctx, c, PathElect, body{Request: req, Choice: &choice}, nil)
 }

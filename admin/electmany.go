@@ -1,9 +1,6 @@
 package admin
 
-import (
-	"context"
-	"net/http"
-)
+import "context"
 
 // Paths of the commands for many partitions.
 const (
@@ -30,9 +27,9 @@ type Outcome struct {
 	Message string `json:"message,omitempty"`
 }
 
-// bulk runs a command for a list of partitions.
-func (s *Server) bulk(w http.ResponseWriter, r *http.Request, name string, do func(context.Context, BulkElector, body) (any, error)) {
-	s.command(w, r, name, func(ctx context.Context, b body, _ func(string)) (any, error) {
+// bulk returns the handler of a command for a list of partitions.
+func bulk(name string, do func(context.Context, BulkElector, body) (any, error)) handler {
+	return command(name, func(s *Server, ctx context.Context, b body, _ func(string)) (any, error) {
 		n, err := nodeAs[BulkElector](s)
 		if err != nil {
 			return nil, err
@@ -44,36 +41,29 @@ func (s *Server) bulk(w http.ResponseWriter, r *http.Request, name string, do fu
 	})
 }
 
-func (s *Server) measureMany(w http.ResponseWriter, r *http.Request) {
-	s.bulk(w, r, "measure", func(ctx context.Context, n BulkElector, b body) (any, error) { return n.MeasureMany(ctx, b.Questions) })
+func measureMany(ctx context.Context, n BulkElector, b body) (any, error) {
+	return n.MeasureMany(ctx, b.Questions)
 }
 
-func (s *Server) electMany(w http.ResponseWriter, r *http.Request) {
-	s.bulk(w, r, "elect", func(ctx context.Context, n BulkElector, b body) (any, error) {
-		return n.ElectMany(ctx, b.Choices, b.Request)
-	})
+func electMany(ctx context.Context, n BulkElector, b body) (any, error) {
+	return n.ElectMany(ctx, b.Choices, b.Request)
 }
 
-func (s *Server) electPreferred(w http.ResponseWriter, r *http.Request) {
-	s.bulk(w, r, "elect", func(ctx context.Context, n BulkElector, b body) (any, error) {
-		return n.ElectPreferred(ctx, b.Questions, b.Request)
-	})
+func electPreferred(ctx context.Context, n BulkElector, b body) (any, error) {
+	return n.ElectPreferred(ctx, b.Questions, b.Request)
 }
 
 // MeasureMany runs the command.
-func (c *Client) MeasureMany(ctx context.Context, questions []Question, req Request) (out []Measurement, err error) {
-	err = c.command(ctx, PathMeasureMany, body{Request: req, Questions: questions}, nil, &out)
-	return out, err
+func (c *Client) MeasureMany(ctx context.Context, questions []Question, req Request) ([]Measurement, error) {
+	return resultOf[[]Measurement](ctx, c, PathMeasureMany, body{Request: req, Questions: questions}, nil)
 }
 
 // ElectMany runs the command.
-func (c *Client) ElectMany(ctx context.Context, choices []Choice, req Request) (out []Outcome, err error) {
-	err = c.command(ctx, PathElectMany, body{Request: req, Choices: choices}, nil, &out)
-	return out, err
+func (c *Client) ElectMany(ctx context.Context, choices []Choice, req Request) ([]Outcome, error) {
+	return resultOf[[]Outcome](ctx, c, PathElectMany, body{Request: req, Choices: choices}, nil)
 }
 
 // ElectPreferred runs the command.
-func (c *Client) ElectPreferred(ctx context.Context, partitions []Question, req Request) (out []Outcome, err error) {
-	err = c.command(ctx, PathElectPreferred, body{Request: req, Questions: partitions}, nil, &out)
-	return out, err
+func (c *Client) ElectPreferred(ctx context.Context, partitions []Question, req Request) ([]Outcome, error) {
+	return resultOf[[]Outcome](ctx, c, PathElectPreferred, body{Request: req, Questions: partitions}, nil)
 }

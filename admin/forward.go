@@ -23,7 +23,7 @@ const maxForwarding = 16
 
 // byActive returns the handler of a query that only the active Baton can answer. A standby forwards it. It has checked the client's access
 // already; the active Baton then checks that of the standby, which is a reader.
-func byActive(serve func(*Server, http.ResponseWriter, *http.Request)) func(*Server, http.ResponseWriter, *http.Request) {
+func byActive(serve handler) handler {
 	return func(s *Server, w http.ResponseWriter, r *http.Request) {
 		active, err := s.activePeer(r)
 		switch {

@@ -56,6 +56,16 @@ func tryAcquire(w http.ResponseWriter, slots chan struct{}) bool {
 	}
 }
 
+// reading returns a handler that counts among the readers of the journals.
+func reading(serve handler) handler {
+	return func(s *Server, w http.ResponseWriter, r *http.Request) {
+		if tryAcquire(w, s.readSlots) {
+			defer func() { <-s.readSlots }()
+			serve(s, w, r)
+		}
+	}
+}
+
 func (s *Server) history(w http.ResponseWriter, r *http.Request) {
 	s.readJournals(w, r, func(f entry.Filter, local bool) (any, error) { return s.node.History(r.Context(), f, local) })
 }
@@ -83,11 +93,7 @@ func (s *Server) readJournals(w http.ResponseWriter, r *http.Request, read func(
 	defer func() { <-s.readSlots }()
 	// A remote client can send requests to the other Batons itself.
 	found, err := read(f, local || isRemotePlaintext(r))
-	if err != nil {
-		writeError(w, http.StatusServiceUnavailable, err)
-		return
-	}
-	writeJSON(w, http.StatusOK, found)
+	writeResult(w, found, err)
 }
 
 func (s *Server) readEvents(ctx context.Context, f entry.Filter, local bool) (entry.EventList, error) {
@@ -101,16 +107,8 @@ func (s *Server) readEvents(ctx context.Context, f entry.Filter, local bool) (en
 }
 
 func (s *Server) journals(w http.ResponseWriter, _ *http.Request) {
-	if !tryAcquire(w, s.readSlots) {
-		return
-	}
-	defer func() { <-s.readSlots }()
 	infos, err := s.node.Journals()
-	if err != nil {
-		writeError(w, http.StatusServiceUnavailable, err)
-		return
-	}
-	writeJSON(w, http.StatusOK, infos)
+	writeResult(w, infos, err)
 }
 
 func (s *Server) streamJournal(w http.ResponseWriter, r *http.Request) {
@@ -207,6 +205,15 @@ func (c *Client) Events(ctx context.Context, f entry.Filter) (entry.EventList, e
 	return l, err
 }
 
+// responseError returns the error in a response whose status is not 200.
+func responseError(resp *http.Response, from string) error {
+	var f errorBody
+	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&f); err != nil || f.Error == "" {
+		return &statusError{from, resp.Status, resp.StatusCode}
+	}
+	return &Error{Kind: f.Kind, Err: errors.New(f.Error)}
+}
+
 // statusError is a response without an error in the form that Batons use.
 type statusError struct {
 	from, status string
@@ -268,11 +275,7 @@ func (p *Peer) get(ctx context.Context, path string) (*http.Response, error) {
 		return resp, err
 	}
 	defer closeBody(resp)
-	var f errorBody
-	if err := json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&f); err != nil || f.Error == "" {
-		return nil, fmt.Errorf("%s responded with %s", p.addr, resp.Status)
-	}
-	return nil, errors.New(f.Error)
+	return nil, errors.New(responseError(resp, p.addr).Error()) // without its kind, which is about the request of this Baton
 }
 
 // decode returns what a response has, or the error of the request.

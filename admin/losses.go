@@ -36,27 +36,23 @@ func nodeAs[T any](s *Server) (T, error) {
 	return n, nil
 }
 
-func (s *Server) losses(w http.ResponseWriter, r *http.Request) {
-	answer(w, r, func(ctx context.Context) (Losses, error) {
-		n, err := nodeAs[LossKeeper](s)
-		if err != nil {
-			return Losses{}, err
-		}
-		return n.Losses(ctx)
-	})
+func (s *Server) losses(ctx context.Context, _ *http.Request) (Losses, error) {
+	n, err := nodeAs[LossKeeper](s)
+	if err != nil {
+		return Losses{}, err
+	}
+	return n.Losses(ctx)
 }
 
-func (s *Server) confirmLoss(w http.ResponseWriter, r *http.Request) {
-	s.command(w, r, "confirm-loss", func(ctx context.Context, b body, _ func(string)) (any, error) {
-		n, err := nodeAs[LossKeeper](s)
-		if err != nil {
-			return nil, err
-		}
-		if b.Confirm == nil {
-			return nil, Usage("confirm: expected losses as %s returns them", PathLosses)
-		}
-		return nil, n.ConfirmLosses(ctx, *b.Confirm, b.Request)
-	})
+func (s *Server) confirmLoss(ctx context.Context, b body, _ func(string)) (any, error) {
+	n, err := nodeAs[LossKeeper](s)
+	if err != nil {
+		return nil, err
+	}
+	if b.Confirm == nil {
+		return nil, Usage("confirm: expected losses as %s returns them", PathLosses)
+	}
+	return nil, n.ConfirmLosses(ctx, *b.Confirm, b.Request)
 }
 
 // Losses returns the losses that no operator has confirmed.

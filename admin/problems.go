@@ -29,14 +29,12 @@ const (
 	verdictWait = 7 * time.Second
 )
 
-func (s *Server) problems(w http.ResponseWriter, r *http.Request) {
-	answer(w, r, func(ctx context.Context) (problems.Report, error) {
-		limit, err := limitOf(r.URL.Query())
-		if err != nil {
-			return problems.Report{}, err
-		}
-		return s.report(ctx, r, limit, r.URL.Query().Get("fresh") == "true")
-	})
+func (s *Server) problems(ctx context.Context, r *http.Request) (problems.Report, error) {
+	limit, err := limitOf(r.URL.Query())
+	if err != nil {
+		return problems.Report{}, err
+	}
+	return s.report(ctx, r, limit, r.URL.Query().Get("fresh") == "true")
 }
 
 // activePeer is Forwarder.Active for any node.

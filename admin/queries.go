@@ -71,146 +71,129 @@ func (s *Server) withSnapshot(ctx context.Context, topics []string, do func(*sna
 	return do(d)
 }
 
-// answer runs a query and writes its result.
-func answer[T any](w http.ResponseWriter, r *http.Request, query func(ctx context.Context) (T, error)) {
-	ctx, cancel := context.WithTimeout(r.Context(), queryTime)
-	defer cancel()
-	v, err := query(ctx)
-	var noBroker *whatif.UnknownBrokerError
-	var noTopic *whatif.UnknownTopicError
-	switch {
-	case err == nil:
-		writeJSON(w, http.StatusOK, v)
-	case errors.As(err, &noBroker), errors.As(err, &noTopic):
-		writeError(w, http.StatusNotFound, Usage("%w", err))
-	case KindOf(err) == KindUsage:
-		writeError(w, http.StatusBadRequest, err)
-	default:
-		writeError(w, http.StatusServiceUnavailable, err)
+// query returns the handler that runs a query and writes its result.
+func query[T any](run func(*Server, context.Context, *http.Request) (T, error)) handler {
+	return func(s *Server, w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), queryTime)
+		defer cancel()
+		var noBroker *whatif.UnknownBrokerError
+		var noTopic *whatif.UnknownTopicError
+		switch v, err := run(s, ctx, r); {
+		case errors.As(err, &noBroker), errors.As(err, &noTopic):
+			writeError(w, http.StatusNotFound, Usage("%w", err))
+		case KindOf(err) == KindUsage:
+			writeError(w, http.StatusBadRequest, err)
+		default:
+			writeResult(w, v, err)
+		}
 	}
 }
 
-func (s *Server) brokers(w http.ResponseWriter, r *http.Request) {
-	answer(w, r, func(ctx context.Context) (Brokers, error) {
-		return s.brokerLists.get(ctx, s.stopping, func(ctx context.Context) (out Brokers, _ error) {
-			err := s.withSnapshot(ctx, nil, func(d *snapshot.Document) error {
-				out = Brokers{d.Taken, problems.Brokers(d)}
-				return nil
-			})
-			return out, err
+func (s *Server) brokers(ctx context.Context, _ *http.Request) (Brokers, error) {
+	return s.brokerLists.get(ctx, s.stopping, func(ctx context.Context) (out Brokers, _ error) {
+		err := s.withSnapshot(ctx, nil, func(d *snapshot.Document) error {
+			out = Brokers{d.Taken, problems.Brokers(d)}
+			return nil
 		})
+		return out, err
 	})
 }
 
 // explainTopic explains all partitions of a topic, without the possible actions.
-func (s *Server) explainTopic(w http.ResponseWriter, r *http.Request) {
-	answer(w, r, func(ctx context.Context) (list []*explain.Explanation, _ error) {
-		topic := r.PathValue("topic")
-		limit, err := limitOf(r.URL.Query())
-		if err != nil {
-			return nil, err
+func (s *Server) explainTopic(ctx context.Context, r *http.Request) (list []*explain.Explanation, _ error) {
+	topic := r.PathValue("topic")
+	limit, err := limitOf(r.URL.Query())
+	if err != nil {
+		return nil, err
+	}
+	return list, s.withSnapshot(ctx, []string{topic}, func(d *snapshot.Document) (err error) {
+		if d.Topic(topic) == nil {
+			return &whatif.UnknownTopicError{Topic: topic}
 		}
-		return list, s.withSnapshot(ctx, []string{topic}, func(d *snapshot.Document) (err error) {
-			if d.Topic(topic) == nil {
-				return &whatif.UnknownTopicError{Topic: topic}
-			}
-			if list, err = explain.Topic(d, topic); r.URL.Query().Has("limit") {
-				list = list[:min(len(list), limit)]
-			}
-			return err
-		})
+		if list, err = explain.Topic(d, topic); r.URL.Query().Has("limit") {
+			list = list[:min(len(list), limit)]
+		}
+		return err
 	})
 }
 
-func (s *Server) explainPartition(w http.ResponseWriter, r *http.Request) {
-	answer(w, r, func(ctx context.Context) (e *explain.Explanation, _ error) {
-		id, err := partitionOf(r)
-		if err != nil {
-			return nil, err
+func (s *Server) explainPartition(ctx context.Context, r *http.Request) (e *explain.Explanation, _ error) {
+	id, err := partitionOf(r)
+	if err != nil {
+		return nil, err
+	}
+	return e, s.withSnapshot(ctx, []string{id.Topic}, func(d *snapshot.Document) (err error) {
+		switch t := d.Topic(id.Topic); {
+		case t == nil:
+			return &whatif.UnknownTopicError{Topic: id.Topic}
+		case t.Partition(id.Number) == nil:
+			return Usage("topic %s has no partition %d", id.Topic, id.Number)
 		}
-		return e, s.withSnapshot(ctx, []string{id.Topic}, func(d *snapshot.Document) (err error) {
-			switch t := d.Topic(id.Topic); {
-			case t == nil:
-				return &whatif.UnknownTopicError{Topic: id.Topic}
-			case t.Partition(id.Number) == nil:
-				return Usage("topic %s has no partition %d", id.Topic, id.Number)
-			}
-			e, err = explain.Partition(d, id.Topic, id.Number)
-			return err
-		})
+		e, err = explain.Partition(d, id.Topic, id.Number)
+		return err
 	})
 }
 
-func (s *Server) canStop(w http.ResponseWriter, r *http.Request) {
-	answer(w, r, func(ctx context.Context) (v *whatif.Verdict, _ error) {
-		ids, err := brokerIDs(r.PathValue("broker"))
-		if err != nil {
-			return nil, Usage("%q: expected a broker id, or several, comma-separated", r.PathValue("broker"))
+func (s *Server) canStop(ctx context.Context, r *http.Request) (v *whatif.Verdict, _ error) {
+	ids, err := brokerIDs(r.PathValue("broker"))
+	if err != nil {
+		return nil, Usage("%q: expected a broker id, or several, comma-separated", r.PathValue("broker"))
+	}
+	q := r.URL.Query()
+	accept := whatif.Accept{SingleReplica: q.Get("accept-single-replica") == "true", Offline: q["accept-offline"], Delay: q["accept-delay"]}
+	if list := q.Get("accept-offline-broker"); list != "" {
+		if accept.OfflineBrokers, err = brokerIDs(list); err != nil {
+			return nil, Usage("accept-offline-broker=%q: expected broker ids, comma-separated", list)
 		}
-		q := r.URL.Query()
-		accept := whatif.Accept{SingleReplica: q.Get("accept-single-replica") == "true", Offline: q["accept-offline"], Delay: q["accept-delay"]}
-		if list := q.Get("accept-offline-broker"); list != "" {
-			if accept.OfflineBrokers, err = brokerIDs(list); err != nil {
-				return nil, Usage("accept-offline-broker=%q: expected broker ids, comma-separated", list)
-			}
-		}
-		return v, s.withSnapshot(ctx, nil, func(d *snapshot.Document) (err error) {
-			v, err = problems.CanStop(d, ids, accept)
-			return err
-		})
+	}
+	return v, s.withSnapshot(ctx, nil, func(d *snapshot.Document) (err error) {
+		v, err = problems.CanStop(d, ids, accept)
+		return err
 	})
 }
 
-func (s *Server) whatIf(w http.ResponseWriter, r *http.Request) {
-	answer(w, r, func(ctx context.Context) (out WhatIf, _ error) {
-		q := r.URL.Query()
-		limit, err := limitOf(q)
-		if err != nil {
-			return out, err
+func (s *Server) whatIf(ctx context.Context, r *http.Request) (out WhatIf, _ error) {
+	q := r.URL.Query()
+	limit, err := limitOf(q)
+	if err != nil {
+		return out, err
+	}
+	ids, err := brokerIDs(q.Get("fail"))
+	if err != nil {
+		return out, Usage("fail=%q: expected broker ids, comma-separated", q.Get("fail"))
+	}
+	return out, s.withSnapshot(ctx, nil, func(d *snapshot.Document) (err error) {
+		if out.Result, err = problems.WhatIf(d, ids, whatif.Options{Unclean: q.Get("unclean") == "true"}); err != nil {
+			return err
 		}
-		ids, err := brokerIDs(q.Get("fail"))
-		if err != nil {
-			return out, Usage("fail=%q: expected broker ids, comma-separated", q.Get("fail"))
-		}
-		return out, s.withSnapshot(ctx, nil, func(d *snapshot.Document) (err error) {
-			if out.Result, err = problems.WhatIf(d, ids, whatif.Options{Unclean: q.Get("unclean") == "true"}); err != nil {
-				return err
-			}
-			out.Omitted = max(0, len(out.Changes)-limit)
-			out.Changes = out.Changes[:len(out.Changes)-out.Omitted]
-			return nil
-		})
+		out.Omitted = max(0, len(out.Changes)-limit)
+		out.Changes = out.Changes[:len(out.Changes)-out.Omitted]
+		return nil
 	})
 }
 
 // maxResultDelay is how long after the requested time the entries about the write to ZooKeeper and the requests to brokers may follow.
 const maxResultDelay = 10 * time.Minute
 
-func (s *Server) why(w http.ResponseWriter, r *http.Request) {
-	if !tryAcquire(w, s.readSlots) {
-		return
+func (s *Server) why(ctx context.Context, r *http.Request) (out Why, _ error) {
+	id, err := partitionOf(r)
+	if err != nil {
+		return out, err
 	}
-	defer func() { <-s.readSlots }()
-	answer(w, r, func(ctx context.Context) (out Why, _ error) {
-		id, err := partitionOf(r)
-		if err != nil {
-			return out, err
+	f := entry.Of(id)
+	var at time.Time
+	if text := r.URL.Query().Get("at"); text != "" {
+		if at, err = time.Parse(time.RFC3339Nano, text); err != nil {
+			return out, Usage("at=%q: expected a time as in RFC 3339", text)
 		}
-		f := entry.Of(id)
-		var at time.Time
-		if text := r.URL.Query().Get("at"); text != "" {
-			if at, err = time.Parse(time.RFC3339Nano, text); err != nil {
-				return out, Usage("at=%q: expected a time as in RFC 3339", text)
-			}
-			out.At, f.Until = &at, at.Add(maxResultDelay)
-		}
-		a, err := s.node.History(ctx, f, isRemotePlaintext(r))
-		if err != nil {
-			return out, err
-		}
-		out.Explanation, out.Gone, out.Unreached, out.Missing = entry.Why(id, at, a.Entries), orEmpty(a.Gone), orEmpty(a.Unreached), orEmpty(a.Missing)
-		return out, nil
-	})
+		out.At, f.Until = &at, at.Add(maxResultDelay)
+	}
+	a, err := s.node.History(ctx, f, isRemotePlaintext(r))
+	if err != nil {
+		return out, err
+	}
+	out.Explanation, out.Gone, out.Unreached, out.Missing = entry.Why(id, at, a.Entries), orEmpty(a.Gone), orEmpty(a.Unreached), orEmpty(a.Missing)
+	return out, nil
 }
 
 func partitionOf(r *http.Request) (partition.ID, error) {

@@ -110,11 +110,16 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) ownStatus(w http.ResponseWriter, r *http.Request) {
 	st, err := s.node.Status(r.Context())
+	writeResult(w, st, err)
+}
+
+// writeResult sends what the node has returned, or its error.
+func writeResult(w http.ResponseWriter, v any, err error) {
 	if err != nil {
 		writeError(w, http.StatusServiceUnavailable, err)
 		return
 	}
-	writeJSON(w, http.StatusOK, st)
+	writeJSON(w, http.StatusOK, v)
 }
 
 func writeJSON(w http.ResponseWriter, code int, v any) {

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+
+	"baton/internal/secure"
 )
 
 // TLS secures admin.listener.
@@ -181,23 +183,16 @@ func isAlert(err error) bool {
 type Secure func(ctx context.Context, nc net.Conn, host string) (net.Conn, error)
 
 // DialTLS opens a connection to the admin.listener of another Baton. Errors of the handshake are of type HandshakeError.
-func DialTLS(ctx context.Context, addr string, dial func(ctx context.Context, addr string) (net.Conn, error), secure Secure) (net.Conn, error) {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
-	}
-	nc, err := dial(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
-	defer cancel()
-	c, err := secure(ctx, nc, host)
-	if err != nil {
-		_ = nc.Close()
-		return nil, &HandshakeError{addr, err}
-	}
-	return &freshConn{Conn: c, addr: addr}, nil
+func DialTLS(ctx context.Context, addr string, dial func(ctx context.Context, addr string) (net.Conn, error), handshake Secure) (net.Conn, error) {
+	return secure.Dial(ctx, addr, dial, func(nc net.Conn, host string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, handshakeTime)
+		defer cancel()
+		c, err := handshake(ctx, nc, host)
+		if err != nil {
+			return nil, &HandshakeError{addr, err}
+		}
+		return &freshConn{Conn: c, addr: addr}, nil
+	})
 }
 
 // freshConn is a connection whose handshake can still fail: with TLS 1.3, a client sends its certificate last, and learns only from the first
@@ -231,7 +226,7 @@ func (c *freshConn) Write(p []byte) (int, error) {
 }
 
 // NewRemoteClient returns a Client for the admin.listener of a Baton, https://host:port or http://host:port. The default port is 9190.
-func NewRemoteClient(address string, secure Secure) (*Client, error) {
+func NewRemoteClient(address string, handshake Secure) (*Client, error) {
 	scheme, addr, err := parseAddress(address)
 	if err != nil {
 		return nil, err
@@ -243,7 +238,7 @@ func NewRemoteClient(address string, secure Secure) (*Client, error) {
 	return &Client{socket: addr, base: scheme + "://" + addr, http: &http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true,
 		DialContext:       func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx, addr) },
-		DialTLSContext:    func(ctx context.Context, _, _ string) (net.Conn, error) { return DialTLS(ctx, addr, dial, secure) },
+		DialTLSContext:    func(ctx context.Context, _, _ string) (net.Conn, error) { return DialTLS(ctx, addr, dial, handshake) },
 	}}}, nil
 }
 

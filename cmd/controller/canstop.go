@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/internal/phrase"
 	"baton/internal/sleep"
 	"baton/snapshot"
 	"baton/whatif"
@@ -55,18 +56,11 @@ func (a *app) canStopCommand() *cobra.Command {
 			case wait > 0 && file != "":
 				return admin.Usage("--wait cannot be used with --snapshot, which does not change")
 			}
-			check := func(ctx context.Context) (*whatif.Verdict, error) {
-				d, err := a.readSnapshot(ctx, file)
-				if err != nil {
-					return nil, err
-				}
-				return canStop(d, ids, accept)
-			}
 			var v *whatif.Verdict
 			if wait > 0 {
 				v, err = a.waitUntilStoppable(cmd.Context(), wait, ids, accept)
 			} else {
-				v, err = callWithTimeout(cmd.Context(), a, check)
+				v, err = a.canStopNow(cmd.Context(), file, ids, accept)
 			}
 			if err != nil {
 				return err
@@ -108,6 +102,14 @@ func brokerIDs(text string) ([]int32, error) {
 	return out, nil
 }
 
+func (a *app) canStopNow(ctx context.Context, file string, ids []int32, accept whatif.Accept) (*whatif.Verdict, error) {
+	d, err := a.readSnapshot(ctx, file)
+	if err != nil {
+		return nil, err
+	}
+	return canStop(d, ids, accept)
+}
+
 func canStop(d *snapshot.Document, ids []int32, accept whatif.Accept) (*whatif.Verdict, error) {
 	v, err := whatif.CanStopTogether(d, ids, accept)
 	if noTopic := (*whatif.UnknownTopicError)(nil); errors.As(err, &noTopic) {
@@ -134,7 +136,7 @@ func (a *app) waitUntilStoppable(ctx context.Context, wait time.Duration, ids []
 		}
 		notYet = acceptable(v.Reasons[0])
 		if more := len(v.Reasons) - 1; more > 0 {
-			notYet += fmt.Sprintf(", and %s", count(more, "other reason"))
+			notYet += fmt.Sprintf(", and %s", phrase.Count(more, "other reason"))
 		}
 		return notYet, nil
 	})
@@ -157,11 +159,7 @@ func (a *app) waitFor(ctx context.Context, wait time.Duration, check func(*snaps
 	var reported time.Time
 	for {
 		start := time.Now()
-		notYet, err := callWithTimeout(ctx, a, func(ctx context.Context) (string, error) {
-			cl, err := a.client() // the Baton may be starting, and have no socket yet
-			if err != nil {
-				return "", err
-			}
+		notYet, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (string, error) { // the Baton may be starting, and have no socket yet
 			d, err := cl.Snapshot(ctx)
 			if err != nil {
 				return "", err

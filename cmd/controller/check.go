@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"baton/admin"
 	"baton/check"
+	"baton/internal/phrase"
 )
 
 func (a *app) checkCommand() *cobra.Command {
@@ -28,9 +28,6 @@ func (a *app) checkCommand() *cobra.Command {
 			cfg, warnings, err := a.load()
 			if err != nil {
 				return err
-			}
-			if a.connect == nil {
-				return admin.Refused("this build cannot read ZooKeeper")
 			}
 			a.warn(warnings)
 			ctx, cancel := a.withTimeout(cmd.Context())
@@ -71,9 +68,5 @@ func (a *app) checkTable(w io.Writer, r check.Report) {
 			_, _ = fmt.Fprintf(w, "%*s  -> %s\n", width+6, "", f.Fix)
 		}
 	}
-	verdict := ""
-	if r.Verdict != "" {
-		verdict = ": " + r.Verdict
-	}
-	_, _ = fmt.Fprintf(w, "\n%d ok, %s, %s%s\n", r.OK, count(r.Warnings, "warning"), count(r.Failures, "failure"), verdict)
+	_, _ = fmt.Fprintf(w, "\n%d ok, %s, %s%s\n", r.OK, phrase.Count(r.Warnings, "warning"), phrase.Count(r.Failures, "failure"), prefixed(": ", r.Verdict))
 }

@@ -72,10 +72,9 @@ func (a *app) sockets() (found []string) {
 
 // client returns a client for the Baton at --address, or for the one on this host.
 func (a *app) client() (*admin.Client, error) {
-	if remote, err := a.isRemote(); err != nil || remote {
-		if err != nil {
-			return nil, err
-		}
+	if remote, err := a.isRemote(); err != nil {
+		return nil, err
+	} else if remote {
 		return a.remoteClient()
 	}
 	path, err := a.socket()
@@ -91,7 +90,7 @@ func (a *app) withClient(do func(*admin.Client, admin.Request) error) error {
 	if err != nil {
 		return err
 	}
-	return do(cl, admin.Request{Who: a.who(), Why: a.flags.reason})
+	return do(cl, a.request())
 }
 
 // callWithTimeout limits one call to --timeout. The time that an operator needs to answer a confirmation prompt does not count.
@@ -100,6 +99,18 @@ func callWithTimeout[T any](ctx context.Context, a *app, call func(context.Conte
 	defer cancel()
 	return call(ctx)
 }
+
+// ask is callWithTimeout for one request to the running Baton.
+func ask[T any](ctx context.Context, a *app, request func(context.Context, *admin.Client) (T, error)) (zero T, _ error) {
+	cl, err := a.client()
+	if err != nil {
+		return zero, err
+	}
+	return callWithTimeout(ctx, a, func(ctx context.Context) (T, error) { return request(ctx, cl) })
+}
+
+// request names the operator and the reason of a command.
+func (a *app) request() admin.Request { return admin.Request{Who: a.who(), Why: a.flags.reason} }
 
 // who is the operator as user@host; with sudo, the user who called it.
 func (a *app) who() string {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/internal/phrase"
 )
 
 // outcome is the output of a command that changes the controller role.
@@ -153,7 +154,7 @@ func unfinished(st admin.Status) (text string) {
 		if st.Awaiting == 1 {
 			wait = "waits"
 		}
-		text += fmt.Sprintf("\n      %s %s for offline replicas that may have more records. Kafka's own controller does not wait, so these records may be lost.", count(st.Awaiting, "partition"), wait)
+		text += fmt.Sprintf("\n      %s %s for offline replicas that may have more records. Kafka's own controller does not wait, so these records may be lost.", phrase.Count(st.Awaiting, "partition"), wait)
 	}
 	return text
 }

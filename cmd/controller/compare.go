@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/explain"
 	"baton/internal/phrase"
 	"baton/whatif/compare"
 )
@@ -37,11 +38,7 @@ func (a *app) compareCommand() *cobra.Command {
 			if q.Since, err = parseTime("--since", since, time.Now()); err != nil {
 				return err
 			}
-			cl, err := a.client()
-			if err != nil {
-				return err
-			}
-			r, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (compare.Report, error) { return cl.Compare(ctx, q) })
+			r, err := ask(cmd.Context(), a, func(ctx context.Context, cl *admin.Client) (compare.Report, error) { return cl.Compare(ctx, q) })
 			if err != nil {
 				return err
 			}
@@ -67,8 +64,7 @@ func comparison(w io.Writer, r *compare.Report, all bool) {
 	if r.Decisions == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("CAUSE", "TIMES", "DECISIONS", "SAME", "NEW LEADERS", "WITHOUT A LEADER")
 		for _, c := range r.Causes {
 			line(c.Cause, c.Times, c.Decisions, c.Same, c.NewLeaders, timeRange(c.ShortestMS, c.LongestMS))
@@ -79,7 +75,7 @@ func comparison(w io.Writer, r *compare.Report, all bool) {
 	} else if len(r.Longest) > 0 {
 		_, _ = fmt.Fprintln(w, "\nLongest without a leader:")
 		for _, in := range r.Longest[:min(len(r.Longest), shownOutages)] {
-			_, _ = fmt.Fprintf(w, "  %s %s: %s\n", timestamp(in.First), incidentCause(&in), outageText(in.Outages[0]))
+			_, _ = fmt.Fprintf(w, "  %s %s: %s\n", explain.Stamp(in.First), incidentCause(&in), outageText(in.Outages[0]))
 		}
 	}
 	differenceList(w, r, all)
@@ -97,7 +93,7 @@ func comparisonHead(r *compare.Report) (out []string) {
 	}
 	watched := "Watched for " + compare.Duration(r.WatchedMS)
 	if !r.Watching {
-		watched += ", until " + timestamp(r.Until)
+		watched += ", until " + explain.Stamp(r.Until)
 	}
 	if r.GapsMS >= 1000 {
 		watched += fmt.Sprintf(", with gaps of %s (%s)", compare.Duration(r.GapsMS), strings.Join(r.GapReasons, "; "))
@@ -107,7 +103,7 @@ func comparisonHead(r *compare.Report) (out []string) {
 		add("Nothing is compared now: %s.", r.Unable)
 	}
 	if r.Decisions == 0 {
-		add("Kafka's controller has decided nothing since %s. A preferred election or the restart of a broker gives it something to decide.", timestamp(r.Since))
+		add("Kafka's controller has decided nothing since %s. A preferred election or the restart of a broker gives it something to decide.", explain.Stamp(r.Since))
 		return out
 	}
 	n := phrase.Thousands
@@ -125,11 +121,10 @@ func comparisonHead(r *compare.Report) (out []string) {
 }
 
 func incidentTable(w io.Writer, incidents []compare.Incident) {
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("TIME", "CAUSE", "DECISIONS", "SAME", "NEW LEADERS", "WITHOUT A LEADER")
 		for _, in := range incidents {
-			row := []any{timestamp(in.First), incidentCause(&in), in.Decisions, in.Same, in.NewLeaders}
+			row := []any{explain.Stamp(in.First), incidentCause(&in), in.Decisions, in.Same, in.NewLeaders}
 			if len(in.Outages) == 0 {
 				line(append(row, "-")...)
 			}
@@ -157,7 +152,7 @@ func differenceList(w io.Writer, r *compare.Report, all bool) {
 			names = append(names, x.Partition)
 		}
 		shown += len(names)
-		_, _ = fmt.Fprintf(w, "  %s %s: %s\n", timestamp(d.At), someNames(names, len(names)), printable(d.Text))
+		_, _ = fmt.Fprintf(w, "  %s %s: %s\n", explain.Stamp(d.At), someNames(names, len(names)), printable(d.Text))
 		if !d.Explained {
 			_, _ = fmt.Fprintf(w, "    replicas %v, online %v, restarted %v; before: %v; Kafka: %v; Baton: %v\n", d.Replicas, d.Online, d.Restarted, d.Before, d.Kafka, d.Baton)
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -91,14 +92,14 @@ func (a *app) reloadCommand() *cobra.Command {
 		Long:    "Works like SIGHUP: applies the changed settings that do not need a restart, and lists those that do.\n\n" + exitCodes,
 		Example: "  controller config reload --socket /run/baton/admin.sock",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withClient(func(cl *admin.Client, who admin.Request) error {
-				r, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (admin.ReloadResult, error) { return cl.Reload(ctx, who) })
-				if err != nil {
-					return err
-				}
-				return a.print(r, func(w io.Writer) {
-					_, _ = fmt.Fprintf(w, "applied: %s\nrestart needed: %s\n", list(r.Applied), list(r.NeedsRestart))
-				})
+			r, err := ask(cmd.Context(), a, func(ctx context.Context, cl *admin.Client) (admin.ReloadResult, error) {
+				return cl.Reload(ctx, a.request())
+			})
+			if err != nil {
+				return err
+			}
+			return a.print(r, func(w io.Writer) {
+				_, _ = fmt.Fprintf(w, "applied: %s\nrestart needed: %s\n", list(r.Applied), list(r.NeedsRestart))
 			})
 		},
 	}
@@ -114,22 +115,17 @@ func (a *app) logLevelCommand() *cobra.Command {
 		Long:    "LEVEL is debug, info, warn or error.\n\n" + exitCodes,
 		Example: "  controller config log-level debug\n  controller config log-level info --socket /run/baton/admin.sock",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withClient(func(cl *admin.Client, who admin.Request) error {
-				r, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (admin.LevelResult, error) { return cl.SetLogLevel(ctx, args[0], who) })
-				if err != nil {
-					return err
-				}
-				return a.print(r, func(w io.Writer) { _, _ = fmt.Fprintf(w, "log level %s, was %s\n", r.Now, r.Was) })
+			r, err := ask(cmd.Context(), a, func(ctx context.Context, cl *admin.Client) (admin.LevelResult, error) {
+				return cl.SetLogLevel(ctx, args[0], a.request())
 			})
+			if err != nil {
+				return err
+			}
+			return a.print(r, func(w io.Writer) { _, _ = fmt.Fprintf(w, "log level %s, was %s\n", r.Now, r.Was) })
 		},
 	}
 	a.clientFlags(c, 30*time.Second)
 	return c
 }
 
-func list(items []string) string {
-	if len(items) == 0 {
-		return "none"
-	}
-	return strings.Join(items, ", ")
-}
+func list(items []string) string { return cmp.Or(strings.Join(items, ", "), "none") }

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/explain"
+	"baton/internal/phrase"
 	"baton/internal/sleep"
 	"baton/snapshot"
 	"baton/whatif"
@@ -43,16 +45,13 @@ func (a *app) drainCommand() *cobra.Command {
 				return admin.Usage("--per-second %d: expected 1 to %d", perSecond, admin.MaxDrainPerSecond)
 			}
 			return a.withClient(func(cl *admin.Client, req admin.Request) error {
-				plan, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (*whatif.DrainPlan, error) {
-					d, err := a.readSnapshot(ctx, "")
-					if err != nil {
-						return nil, err
-					}
-					p, err := whatif.Drain(d, ids)
-					return p, unknownBroker(err)
-				})
+				d, err := a.readSnapshot(cmd.Context(), "")
 				if err != nil {
 					return err
+				}
+				plan, err := whatif.Drain(d, ids)
+				if err != nil {
+					return unknownBroker(err)
 				}
 				if dry {
 					return a.print(plan, func(w io.Writer) {
@@ -155,9 +154,9 @@ func drainedText(b admin.DrainedBroker) string {
 	case b.Leaders == 0:
 		return fmt.Sprintf("Broker %d is drained: it leads no partitions.", b.ID)
 	case b.Moving > 0:
-		return fmt.Sprintf("Broker %d is being drained: %d of its %s still move.", b.ID, b.Moving, count(b.Leaders, "leader"))
+		return fmt.Sprintf("Broker %d is being drained: %d of its %s still move.", b.ID, b.Moving, phrase.Count(b.Leaders, "leader"))
 	}
-	return fmt.Sprintf("Broker %d is drained. It still leads %s without another in-sync replica (%s).", b.ID, count(b.Leaders, "partition"), names(b.Staying, b.Leaders))
+	return fmt.Sprintf("Broker %d is drained. It still leads %s without another in-sync replica (%s).", b.ID, phrase.Count(b.Leaders, "partition"), names(b.Staying, b.Leaders))
 }
 
 // names lists some of n names.
@@ -228,7 +227,7 @@ func (a *app) undrainCommand() *cobra.Command {
 // drainedLines adds the drained brokers to the table of `status`.
 func drainedLines(line func(...any), st admin.Status) {
 	for _, b := range st.Drained {
-		text := fmt.Sprintf("broker %d since %s by %s: %s; leaders: %d", b.ID, timestamp(b.Since), b.Who, cmp.Or(b.Why, "no reason given"), b.Leaders)
+		text := fmt.Sprintf("broker %d since %s by %s: %s; leaders: %d", b.ID, explain.Stamp(b.Since), b.Who, cmp.Or(b.Why, "no reason given"), b.Leaders)
 		if b.Moving > 0 {
 			text += fmt.Sprintf(", of which %d move", b.Moving)
 		}

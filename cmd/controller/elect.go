@@ -19,6 +19,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/clientprops"
+	"baton/internal/phrase"
 	"baton/internal/plaintext"
 	"baton/internal/secure"
 	"baton/internal/secure/sasl"
@@ -421,7 +422,7 @@ func uncleanPlan(ids []partition.ID, current []partitionInfo) (_ string, offline
 	}
 	plan := fmt.Sprintf("Plan: unclean elections for %s, of which %d are offline; the others keep their leaders.\n"+
 		"      Where no in-sync replica is online, the first online replica becomes leader. Records that it does not have are\n"+
-		"      lost permanently, including acknowledged ones: the other replicas delete them when they come online.", count(len(ids), "partition"), len(lines))
+		"      lost permanently, including acknowledged ones: the other replicas delete them when they come online.", phrase.Count(len(ids), "partition"), len(lines))
 	if n := len(lines); n > maxShown {
 		lines = append(lines[:maxShown], fmt.Sprintf("      and %d more", n-maxShown))
 	}

@@ -64,26 +64,19 @@ func (d *secureDialer) Dial(network, addr string) (net.Conn, error) {
 	if rejected := d.rejected.Load(); rejected != nil {
 		return nil, rejected
 	}
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
+	dialer := net.Dialer{Timeout: connectTimeout}
+	dial := func(ctx context.Context, addr string) (net.Conn, error) {
+		return dialer.DialContext(ctx, network, addr)
 	}
-	nc, err := net.DialTimeout(network, addr, connectTimeout)
-	if err != nil {
-		return nil, err
+	nc, err := secure.Dial(context.Background(), addr, dial, func(nc net.Conn, host string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(context.Background(), 2*connectTimeout)
+		defer cancel()
+		return d.listeners.Client(ctx, nc, clientprops.Listener, host)
+	})
+	if login := (*sasl.LoginError)(nil); errors.As(err, &login) && login.Rejected {
+		d.rejected.Store(login)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*connectTimeout)
-	defer cancel()
-	secured, err := d.listeners.Client(ctx, nc, clientprops.Listener, host)
-	if err != nil {
-		_ = nc.Close()
-		var login *sasl.LoginError
-		if errors.As(err, &login) && login.Rejected {
-			d.rejected.Store(login)
-		}
-		return nil, err
-	}
-	return secured, nil
+	return nc, err
 }
 
 // loginRejected names the client properties to correct. The text of a LoginError names settings of Baton.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
 )
@@ -69,7 +70,7 @@ func (p *partitionInfo) elect(unclean bool) (leader int32, ok bool) {
 
 // plan prints the new leaders, the first maxShown line by line.
 func (o electOutput) plan(w io.Writer) {
-	_, _ = fmt.Fprintf(w, "Plan (%s): new leaders for %s.\n", o.Type, count(len(o.Moves), "partition"))
+	_, _ = fmt.Fprintf(w, "Plan (%s): new leaders for %s.\n", o.Type, phrase.Count(len(o.Moves), "partition"))
 	for _, m := range o.Moves[:min(len(o.Moves), maxShown)] {
 		loss := ""
 		if m.Loses {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"baton/admin"
+	"baton/internal/phrase"
 	"baton/partition"
 	"baton/recovery"
 )
@@ -23,17 +24,6 @@ type lossSum struct {
 
 // unknownLoss is the loss of elections whose logs could not be measured.
 var unknownLoss = recovery.Loss{Max: recovery.Unbounded}
-
-// lossOf returns the loss if the replica with this log is elected. l may be nil.
-func lossOf(l *admin.MeasuredLog) recovery.Loss {
-	switch {
-	case l == nil || l.LossMin == nil:
-		return unknownLoss
-	case l.LossMax == nil:
-		return recovery.Loss{Min: *l.LossMin, Max: recovery.Unbounded, Known: true}
-	}
-	return recovery.Loss{Min: *l.LossMin, Max: *l.LossMax, Known: true}
-}
 
 // sumLosses adds the losses with the chosen replicas.
 func sumLosses(all []admin.Measurement) (sum lossSum) {
@@ -50,8 +40,8 @@ func sumLosses(all []admin.Measurement) (sum lossSum) {
 				continue
 			}
 			sum.partitions++
-			if add(&sum.all, lossOf(r.Log)); r.Log == nil || !r.Log.KeepsAcksAll {
-				add(&sum.acksAll, lossOf(r.Log))
+			if add(&sum.all, r.Log.Loss()); r.Log == nil || !r.Log.KeepsAcksAll {
+				add(&sum.acksAll, r.Log.Loss())
 			}
 		}
 	}
@@ -125,11 +115,9 @@ func lossTable(w io.Writer, all []admin.Measurement) {
 			line(name, fmt.Sprintf("%d of %d", s.partitions, len(rows[name])), ints(slices.Sorted(maps.Keys(leaders))), s.all, s.acksAllText(), warning)
 		}
 	})
-	if more := len(names) - tableRows; more > 0 {
-		_, _ = fmt.Fprintf(w, "and %d more; --dry-run -o json has all\n", more)
-	}
+	andMore(w, len(names)-tableRows, "--dry-run -o json has all")
 	sum := sumLosses(all)
-	_, _ = fmt.Fprintf(w, "\n%d of %s can get a leader. %v\n", sum.partitions, count(len(all), "offline partition"), sum)
+	_, _ = fmt.Fprintf(w, "\n%d of %s can get a leader. %v\n", sum.partitions, phrase.Count(len(all), "offline partition"), sum)
 }
 
 // lossByKafkasRule returns what unclean elections of the first online replicas lose. Only the active Baton can measure that, and --bootstrap-server may name

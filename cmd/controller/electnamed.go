@@ -14,7 +14,6 @@ import (
 
 	"baton/admin"
 	"baton/explain"
-	"baton/snapshot"
 )
 
 // namedFlags are the flags of elections that name the new leader.
@@ -238,7 +237,7 @@ func (a *app) measured(w io.Writer, m *admin.Measurement) {
 				live, epoch, end, loss = "no", "", "", ""
 			}
 			if l := r.Log; l != nil {
-				epoch, end, loss = epochRange(l.EpochMin, l.EpochMax), fmt.Sprint(l.End), lossOf(l).String()
+				epoch, end, loss = epochRange(l.EpochMin, l.EpochMax), fmt.Sprint(l.End), l.Loss().String()
 			}
 			if r.Broker == m.Leader {
 				mark = strings.TrimPrefix(mark+"; candidate", "; ")
@@ -263,8 +262,7 @@ func epochHistories(w io.Writer, m *admin.Measurement) {
 	if !slices.ContainsFunc(m.Replicas, func(r admin.Measured) bool { return r.Log != nil && len(r.Log.Epochs) > 0 }) {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("REPLICA", "LEADER EPOCHS WITH START OFFSETS", "")
 		for _, r := range m.Replicas {
 			if l := r.Log; l != nil {
@@ -324,7 +322,7 @@ func comparedWith(m *admin.Measurement) (out []string) {
 
 // cleanChoice checks that the replica is in sync, shows the plan and asks for confirmation.
 func (a *app) cleanChoice(ctx context.Context, f *namedFlags, topic string, number int32) (admin.Choice, error) {
-	d, err := callWithTimeout(ctx, a, func(ctx context.Context) (*snapshot.Document, error) { return a.readSnapshot(ctx, "", topic) })
+	d, err := a.readSnapshot(ctx, "", topic)
 	if err != nil {
 		return admin.Choice{}, err
 	}

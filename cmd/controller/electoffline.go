@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"baton/admin"
+	"baton/internal/phrase"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -54,7 +55,7 @@ func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Requ
 		return admin.Refused("nothing was changed: no replica can be elected")
 	}
 	if err := a.confirmUnclean(f, sumLosses(all), fmt.Sprintf("Plan: unclean elections for %s. Records that the candidates do not have are lost permanently: the other\n"+
-		"      replicas delete them. A partition is left out if its state changes or a replica restarts before its election.", count(len(choices), "partition"))); err != nil {
+		"      replicas delete them. A partition is left out if its state changes or a replica restarts before its election.", phrase.Count(len(choices), "partition"))); err != nil {
 		return err
 	}
 	outcomes, stopped := inBatches(ctx, a, choices, func(ctx context.Context, some []admin.Choice) ([]admin.Outcome, error) {
@@ -75,13 +76,11 @@ func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Requ
 
 // brief prints the results of many elections.
 func (o electOutput) brief(w io.Writer) {
-	_, _ = fmt.Fprintf(w, "Leaders were elected for %s.\n", count(len(o.Elected), "partition"))
+	_, _ = fmt.Fprintf(w, "Leaders were elected for %s.\n", phrase.Count(len(o.Elected), "partition"))
 	for _, f := range o.Failed[:min(len(o.Failed), maxShown)] {
 		_, _ = fmt.Fprintf(w, "Not for %s: %s\n", f.Partition, cmp.Or(f.Message, f.Error))
 	}
-	if more := len(o.Failed) - maxShown; more > 0 {
-		_, _ = fmt.Fprintf(w, "and %d more; -o json has all\n", more)
-	}
+	andMore(w, len(o.Failed)-maxShown, "-o json has all")
 }
 
 // inBatches sends a command for many partitions in several requests. With an error, it also returns the results so far.

@@ -91,9 +91,7 @@ func (a *app) explainOffline(ctx context.Context, w io.Writer, file string) erro
 			return
 		}
 		explainTopic(w, list[:min(len(list), tableRows)])
-		if more := len(list) - tableRows; more > 0 {
-			_, _ = fmt.Fprintf(w, "and %d more; use -o json to show all\n", more)
-		}
+		andMore(w, len(list)-tableRows, "use -o json to show all")
 		_, _ = fmt.Fprintf(w, "\nShow possible actions: controller explain %s-%d\n", list[0].Topic, list[0].Number)
 	})
 }
@@ -131,15 +129,10 @@ func (a *app) explainTable(w io.Writer, e *explain.Explanation) {
 		}
 		line("Source:", fmt.Sprintf("Baton %d (%s), active controller since %s", e.Controller.ID, e.Controller.Name, explain.Stamp(e.Controller.Since)))
 	})
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("REPLICA", "STATE", "IN ISR", "")
 		for _, r := range e.Replicas {
-			in := "no"
-			if r.InISR {
-				in = "yes"
-			}
-			line(r.Broker, replicaState(r.State), in, r.Text)
+			line(r.Broker, replicaState(r.State), yesNo(r.InISR), r.Text)
 		}
 	})
 	for _, d := range e.Doubts {
@@ -148,8 +141,7 @@ func (a *app) explainTable(w io.Writer, e *explain.Explanation) {
 	if len(e.Actions) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("ACTION OR EVENT", "RESULT", "COMMAND")
 		for _, x := range e.Actions {
 			line(x.Do, x.Then, x.Command)

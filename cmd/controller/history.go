@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/explain"
 	"baton/journal/entry"
 )
 
@@ -82,14 +83,8 @@ func (a *app) readEvents(ctx context.Context, f entry.Filter, details bool) (h h
 			return h, err
 		}
 	}
-	cl, err := a.client()
-	if err != nil {
-		return h, err
-	}
-	ctx, cancel := a.withTimeout(ctx)
-	defer cancel()
 	f.Tellings = false
-	l, err := cl.Events(ctx, f)
+	l, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (entry.EventList, error) { return cl.Events(ctx, f) })
 	if h.Events = l.Events; a.flags.output == "table" {
 		h.Unreached, h.Missing, h.Gone = l.Unreached, l.Missing, l.Gone
 	}
@@ -102,7 +97,7 @@ func eventTable(w io.Writer, h history, width int) {
 		_, _ = fmt.Fprintln(w, "No entries.")
 	}
 	for _, e := range slices.Backward(h.Events) {
-		at := timestamp(e.Time) + "  "
+		at := explain.Stamp(e.Time) + "  "
 		for _, line := range wrap(e.Text, room(width, len(at))) {
 			_, _ = fmt.Fprintln(w, at+line)
 			at = strings.Repeat(" ", len(at))
@@ -142,13 +137,7 @@ func wrap(text string, width int) (lines []string) {
 }
 
 func (a *app) readHistory(ctx context.Context, f entry.Filter) (entry.Answer, error) {
-	cl, err := a.client()
-	if err != nil {
-		return entry.Answer{}, err
-	}
-	ctx, cancel := a.withTimeout(ctx)
-	defer cancel()
-	return cl.History(ctx, f)
+	return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (entry.Answer, error) { return cl.History(ctx, f) })
 }
 
 // parseTime parses a time, or an age before now. An empty text is the zero time.
@@ -292,9 +281,9 @@ func prefixed(prefix, text string) string {
 // stateChange describes a change of a partition's state.
 func stateChange(from, to entry.State, isNew bool) string {
 	if isNew {
-		return fmt.Sprintf("leader %s, ISR %s, leader epoch %d", leader(to.Leader), formatISR(to.ISR), to.Epoch)
+		return fmt.Sprintf("leader %s, ISR %s, leader epoch %d", leader(to.Leader), commaSeparated(to.ISR), to.Epoch)
 	}
-	return fmt.Sprintf("leader %s, ISR %s, leader epoch %d", arrow(leader(from.Leader), leader(to.Leader)), arrow(formatISR(from.ISR), formatISR(to.ISR)), to.Epoch)
+	return fmt.Sprintf("leader %s, ISR %s, leader epoch %d", arrow(leader(from.Leader), leader(to.Leader)), arrow(commaSeparated(from.ISR), commaSeparated(to.ISR)), to.Epoch)
 }
 
 // causeText describes the cause of a decision.
@@ -331,14 +320,6 @@ func responseText(code int16, refused int) string {
 		return fmt.Sprintf("%d partitions rejected", refused)
 	}
 	return "accepted"
-}
-
-// formatISR formats an ISR.
-func formatISR(ids []int32) string {
-	if len(ids) == 0 {
-		return "none"
-	}
-	return strings.Trim(strings.ReplaceAll(fmt.Sprint(ids), " ", ","), "[]")
 }
 
 // triggerTexts describe the events for which the journal has only the name of their type.

@@ -36,21 +36,16 @@ func (a *app) readSnapshot(ctx context.Context, file string, topics ...string) (
 		defer f.Close() //nolint:errcheck // opened for reading
 		return decode(file, f)
 	}
-	cl, err := a.client()
+	d, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+		return cl.Snapshot(ctx, topics...)
+	})
 	if err != nil {
 		return nil, err
 	}
-	d, err := cl.Snapshot(ctx, topics...)
-	if err != nil {
-		return nil, err
-	}
-	for _, text := range []string{d.Doubt, d.Unread} {
-		if text != "" {
-			a.stderrf("%s: %s", a.paint(yellow, "warning"), text)
-		}
-	}
+	a.warning("", d.Doubt)
+	a.warning("", d.Unread)
 	if d.Torn {
-		a.stderrf("%s: brokers registered or went offline while the snapshot was taken", a.paint(yellow, "warning"))
+		a.warning("", "brokers registered or went offline while the snapshot was taken")
 	}
 	return d, nil
 }
@@ -71,9 +66,7 @@ func (a *app) snapshotCommand() *cobra.Command {
 			"can read the output; docs/reference/snapshot.md describes its format. -o table prints a summary. Changes nothing.\n\n" + exitCodes,
 		Example: "  controller snapshot > cluster.json\n  controller snapshot orders payments -o yaml\n  controller snapshot -o table",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx, cancel := a.withTimeout(cmd.Context())
-			defer cancel()
-			d, err := a.readSnapshot(ctx, "", args...)
+			d, err := a.readSnapshot(cmd.Context(), "", args...)
 			if err != nil {
 				return err
 			}
@@ -103,14 +96,14 @@ func snapshotTable(w io.Writer, d *snapshot.Document) {
 			held++
 		}
 	}
-	absent := make([]string, len(d.Away))
+	absent := make([]int32, len(d.Away))
 	for i, b := range d.Away {
-		absent[i] = fmt.Sprint(b.ID)
+		absent[i] = b.ID
 	}
 	columns(w, func(line func(...any)) {
 		line("Baton:", fmt.Sprintf("%d (%s), controller epoch %d", d.Controller.ID, d.Controller.Name, d.Controller.Epoch))
 		line("Brokers:", len(d.Brokers))
-		line("Offline brokers:", list(absent))
+		line("Offline brokers:", ints(absent))
 		line("Topics:", fmt.Sprintf("%d, %d partitions", len(d.Topics), d.PartitionCount()))
 		line("Offline partitions:", counts.Offline)
 		line("Under min ISR:", counts.UnderMinISR)

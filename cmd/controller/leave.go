@@ -11,6 +11,7 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/internal/sleep"
 	"baton/zkstore"
 )
 
@@ -103,10 +104,8 @@ func (a *app) finishRollback(ctx context.Context, r check.Reader, offline []int3
 			out.Done = fmt.Sprintf("ZooKeeper is cleaned up, and %d is the active controller with controller epoch %d. %s", role.Controller.BrokerID, role.Epoch, next)
 			return out, nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 200*time.Millisecond) {
 			return out, admin.Unreachable("ZooKeeper is cleaned up, but no controller is active yet. %s The first one that restarts takes the role", next)
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"syscall"
 
 	"golang.org/x/term"
@@ -29,11 +31,10 @@ func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
 
 // lookup is os.LookupEnv for a.environ.
 func (a *app) lookup(name string) (string, bool) {
-	value, found := "", false
-	for _, kv := range a.environ {
-		if len(kv) > len(name) && kv[len(name)] == '=' && kv[:len(name)] == name {
-			value, found = kv[len(name)+1:], true
+	for _, kv := range slices.Backward(a.environ) {
+		if value, ok := strings.CutPrefix(kv, name+"="); ok {
+			return value, true
 		}
 	}
-	return value, found
+	return "", false
 }

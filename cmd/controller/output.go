@@ -87,6 +87,26 @@ func columns(w io.Writer, rows func(line func(cells ...any))) {
 	_ = t.Flush()
 }
 
+// nextTable is columns after an empty line.
+func nextTable(w io.Writer, rows func(line func(cells ...any))) {
+	_, _ = fmt.Fprintln(w)
+	columns(w, rows)
+}
+
+// andMore prints how many rows a list leaves out, if there are any.
+func andMore(w io.Writer, more int, hint string) {
+	if more > 0 {
+		_, _ = fmt.Fprintf(w, "and %d more; %s\n", more, hint)
+	}
+}
+
+// warning writes a warning to standard error, unless its text is empty.
+func (a *app) warning(prefix, text string) {
+	if text != "" {
+		a.stderrf("%s: %s%s", a.paint(yellow, "warning"), prefix, text)
+	}
+}
+
 // Colours, used on a terminal unless NO_COLOR is set.
 const (
 	red    = "31"
@@ -101,14 +121,6 @@ func (a *app) paint(color, text string) string {
 		return text
 	}
 	return "\x1b[" + color + "m" + text + "\x1b[0m"
-}
-
-// count is a number with its noun.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 func leader(id int32) string {

@@ -82,20 +82,14 @@ func (a *app) listPartitions(ctx context.Context, file string, states []snapshot
 		}
 		return d.ListPartitions(states, limit), nil
 	}
-	cl, err := a.client()
+	l, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.PartitionList, error) {
+		return cl.Partitions(ctx, states, limit)
+	})
 	if err != nil {
 		return nil, err
 	}
-	l, err := cl.Partitions(ctx, states, limit)
-	if err != nil {
-		return nil, err
-	}
-	if l.Doubt != "" {
-		a.stderrf("%s: %s", a.paint(yellow, "warning"), l.Doubt)
-	}
-	if l.Unread != "" {
-		a.stderrf("%s: cannot read the topics' min.insync.replicas, so the default applies to all: %s", a.paint(yellow, "warning"), l.Unread)
-	}
+	a.warning("", l.Doubt)
+	a.warning("cannot read the topics' min.insync.replicas, so the default applies to all: ", l.Unread)
 	return l, nil
 }
 
@@ -113,8 +107,7 @@ func partitionsTable(w io.Writer, l *snapshot.PartitionList, states []snapshot.P
 	if l.Total == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("PARTITION", "STATE", "LEADER", "PREFERRED", "ISR", "NEEDED", "REPLICAS")
 		for i := range l.Partitions {
 			p := &l.Partitions[i]
@@ -125,9 +118,7 @@ func partitionsTable(w io.Writer, l *snapshot.PartitionList, states []snapshot.P
 			line(fmt.Sprintf("%s-%d", p.Topic, p.Number), strings.Join(names, ","), leader(p.Leader), leader(p.Preferred), fmt.Sprint(p.ISR), p.NeededISR, fmt.Sprint(p.Replicas))
 		}
 	})
-	if more := l.Total - len(l.Partitions); more > 0 {
-		_, _ = fmt.Fprintf(w, "and %d more; use --limit 0 to show all\n", more)
-	}
+	andMore(w, l.Total-len(l.Partitions), "use --limit 0 to show all")
 	if l.Partitions[0].States[0] == snapshot.Offline {
 		_, _ = fmt.Fprintf(w, "\nShow the cause and possible actions: controller explain %s-%d\n", l.Partitions[0].Topic, l.Partitions[0].Number)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/internal/phrase"
 	"baton/whatif"
 )
 
@@ -26,9 +28,7 @@ func (a *app) restartOrderCommand() *cobra.Command {
 			if atOnce < 0 {
 				return admin.Usage("--at-once %d: expected a number of brokers, 0 for no limit", atOnce)
 			}
-			ctx, cancel := a.withTimeout(cmd.Context())
-			defer cancel()
-			d, err := a.readSnapshot(ctx, file)
+			d, err := a.readSnapshot(cmd.Context(), file)
 			if err != nil {
 				return err
 			}
@@ -49,7 +49,7 @@ func (a *app) restartOrderCommand() *cobra.Command {
 	return c
 }
 
-// commaSeparated returns ids as `can-stop` accepts them.
+// commaSeparated returns ids without spaces, as `can-stop` accepts them.
 func commaSeparated(ids []int32) string { return strings.ReplaceAll(ints(ids), " ", "") }
 
 func restartTable(w io.Writer, o *whatif.Order) {
@@ -59,15 +59,11 @@ func restartTable(w io.Writer, o *whatif.Order) {
 	columns(w, func(line func(...any)) {
 		line("STEP", "BROKERS", "RACK", "LEADERS", "REPLICAS", "REASON")
 		for i, s := range o.Steps {
-			rack := s.Rack
-			if rack == "" {
-				rack = "-"
-			}
 			why := s.Why
 			if s.Single > 0 {
-				why += fmt.Sprintf("; offline during the restart: %s with a single replica", count(s.Single, "partition"))
+				why += fmt.Sprintf("; offline during the restart: %s with a single replica", phrase.Count(s.Single, "partition"))
 			}
-			line(i+1, commaSeparated(s.Brokers), rack, s.Leads, s.Hosts, why)
+			line(i+1, commaSeparated(s.Brokers), cmp.Or(s.Rack, "-"), s.Leads, s.Hosts, why)
 		}
 	})
 }

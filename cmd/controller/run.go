@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -97,9 +98,6 @@ func (a *app) run(ctx context.Context) error {
 	set, err := metrics.New(reg, labels(cfg), metrics.Build{Version: build.Version, Commit: build.Commit, Go: build.Go})
 	if err != nil {
 		return err
-	}
-	if a.newNode == nil {
-		return admin.Refused("this build cannot run a Baton")
 	}
 	if err := writable(cfg.JournalDir); err != nil {
 		log.Error("cannot write the journal, so decisions are not recorded; check journal.dir and its permissions", zap.Error(err))
@@ -212,14 +210,13 @@ func (d *daemon) run(ctx context.Context, signals func() (<-chan os.Signal, func
 	defer stop()
 	adminCtx, stopAdmin := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopAdmin()
-	served := make(chan struct{})
-	go func() {
-		defer close(served)
+	var served sync.WaitGroup
+	served.Go(func() {
 		if err := d.admin.Run(adminCtx); err != nil {
 			// Not fatal: the node keeps working as controller.
 			d.log.Error("admin endpoints failed", zap.Error(err))
 		}
-	}()
+	})
 	go watchdog(adminCtx, d.log, d.node.Alive)
 	ended := make(chan error, 1)
 	go func() { ended <- d.node.Run(ctx) }()
@@ -230,7 +227,7 @@ func (d *daemon) run(ctx context.Context, signals func() (<-chan os.Signal, func
 		select {
 		case err := <-ended:
 			stopAdmin()
-			<-served
+			served.Wait()
 			return err
 		case sig := <-received:
 			switch sig {

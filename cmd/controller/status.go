@@ -14,7 +14,9 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/explain"
 	"baton/explain/problems"
+	"baton/internal/phrase"
 )
 
 func (a *app) statusCommand() *cobra.Command {
@@ -116,7 +118,7 @@ func statusTable(w io.Writer, st admin.Status) {
 		line("Active controller:", activeControllerLine(st))
 		line("Controller epoch:", st.Epoch)
 		if st.Hold != nil {
-			line("Hold:", fmt.Sprintf("set by %s at %s: %s", st.Hold.Who, timestamp(st.Hold.When), cmp.Or(st.Hold.Why, "no reason given")))
+			line("Hold:", fmt.Sprintf("set by %s at %s: %s", st.Hold.Who, explain.Stamp(st.Hold.When), cmp.Or(st.Hold.Why, "no reason given")))
 		}
 		if st.Migration != "" {
 			line("Migration:", st.Migration)
@@ -157,12 +159,12 @@ func statusTable(w io.Writer, st admin.Status) {
 		_, _ = fmt.Fprintf(w, "  %s: %s\n", b.Path, b.Reason)
 	}
 	for _, x := range st.Alarms {
-		_, _ = fmt.Fprintf(w, "ALARM %s %s\n", timestamp(x.When), x.Text)
+		_, _ = fmt.Fprintf(w, "ALARM %s %s\n", explain.Stamp(x.When), x.Text)
 	}
 	if v := st.Verdict; v != nil { // the alarms above end with their process
 		for _, c := range v.Causes {
 			if c.Impact == problems.RecordsLost {
-				_, _ = fmt.Fprintf(w, "ALARM %s %s\n", timestamp(c.Since), printable(c.Title))
+				_, _ = fmt.Fprintf(w, "ALARM %s %s\n", explain.Stamp(c.Since), printable(c.Title))
 			}
 		}
 	}
@@ -177,8 +179,7 @@ func zooKeeperServers(w io.Writer, servers []admin.ZooKeeperServer) {
 	if len(servers) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("ZOOKEEPER", "ROLE", "EPOCH", "LATENCY", "VERSION")
 		for _, s := range servers {
 			if s.Role == "" {
@@ -194,8 +195,7 @@ func members(w io.Writer, st admin.Status) {
 	if len(st.Members) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("BATON", "NAME", "MODE", "VERSION", "HOST")
 		for _, m := range st.Members {
 			line(m.ID, m.Name, m.Mode, m.Version, m.Host)
@@ -212,9 +212,8 @@ func brokers(w io.Writer, st admin.Status) {
 	if len(st.Brokers)+len(st.OfflineBrokers) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
 	active := st.Instance.Role == admin.RoleActive
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		head := []any{"BROKER", "EPOCH", "RACK"}
 		if active {
 			head = append(head, "STATE", "CONFIRMED", "PENDING")
@@ -223,11 +222,7 @@ func brokers(w io.Writer, st admin.Status) {
 		}
 		line(append(head, "ENDPOINTS")...)
 		for _, b := range st.Brokers {
-			rack := b.Rack
-			if rack == "" {
-				rack = "-"
-			}
-			row := []any{b.ID, b.Epoch, rack}
+			row := []any{b.ID, b.Epoch, cmp.Or(b.Rack, "-")}
 			if active {
 				row = append(row, brokerState(b), b.Told, b.Untold)
 			} else if len(st.OfflineBrokers) > 0 {
@@ -249,7 +244,7 @@ func brokers(w io.Writer, st admin.Status) {
 func brokerState(b admin.Broker) string {
 	switch {
 	case b.Suspected:
-		return "suspected since " + timestamp(b.SuspectedSince)
+		return "suspected since " + explain.Stamp(b.SuspectedSince)
 	case !b.Connected:
 		return "disconnected"
 	case b.Leaving:
@@ -263,7 +258,7 @@ func failedDirs(st admin.Status) string {
 	var out []string
 	for _, b := range st.Brokers {
 		if b.FailedReplicas > 0 {
-			out = append(out, fmt.Sprintf("broker %d (%s)", b.ID, count(b.FailedReplicas, "replica")))
+			out = append(out, fmt.Sprintf("broker %d (%s)", b.ID, phrase.Count(b.FailedReplicas, "replica")))
 		}
 	}
 	return strings.Join(out, ", ")
@@ -272,12 +267,12 @@ func failedDirs(st admin.Status) string {
 func offlineState(b admin.OfflineBroker) string {
 	state := "offline"
 	if !b.Since.IsZero() {
-		state += " since " + timestamp(b.Since)
+		state += " since " + explain.Stamp(b.Since)
 	}
 	if b.ShutDown {
 		state += " (shut down)"
 	}
-	return state + ", " + count(b.Replicas, "replica")
+	return state + ", " + phrase.Count(b.Replicas, "replica")
 }
 
 // offlinePartitions has the number of offline partitions, the first names, and the command that explains them.
@@ -317,10 +312,8 @@ func since(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
-	return " since " + timestamp(t)
+	return " since " + explain.Stamp(t)
 }
-
-func timestamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
 func zooKeeperLine(z admin.ZooKeeper) string {
 	if !z.Connected {

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"baton/admin"
+	"baton/explain"
 )
 
 // refusingBrokers says of registered brokers that refuse connections what that means for their partitions and for a restart.
@@ -13,13 +14,13 @@ func refusingBrokers(w io.Writer, st admin.Status) {
 		if b.RefusesSince.IsZero() {
 			continue
 		}
-		text := fmt.Sprintf("Broker %d has refused connections since %s, so its process has probably ended.", b.ID, timestamp(b.RefusesSince))
+		text := fmt.Sprintf("Broker %d has refused connections since %s, so its process has probably ended.", b.ID, explain.Stamp(b.RefusesSince))
 		if b.NotSuspected != "" {
 			text += " It keeps its partitions until its ZooKeeper session expires: " + b.NotSuspected + "."
 		}
 		until := ""
 		if !b.SessionExpiresBy.IsZero() {
-			until = ", at " + timestamp(b.SessionExpiresBy) + " at the latest"
+			until = ", at " + explain.Stamp(b.SessionExpiresBy) + " at the latest"
 		}
 		_, _ = fmt.Fprintf(w, "\n%s\nIf you start it again, it cannot register until its old ZooKeeper session has expired%s. Until then,\nKafka logs \"node already exists\" and exits.\n", text, until)
 	}

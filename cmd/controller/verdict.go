@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"baton/explain/problems"
+	"baton/internal/phrase"
 )
 
 var severityColors = map[problems.Severity]string{problems.Critical: red, problems.Warning: yellow, problems.OK: green}
@@ -30,7 +31,7 @@ func causes(w io.Writer, r *problems.Report) {
 		}
 	}
 	if r.OmittedCauses > 0 {
-		_, _ = fmt.Fprintf(w, "Also: %s.\n", count(r.OmittedCauses, "more problem"))
+		_, _ = fmt.Fprintf(w, "Also: %s.\n", phrase.Count(r.OmittedCauses, "more problem"))
 	}
 }
 

@@ -41,8 +41,11 @@ func (a *app) watch(ctx context.Context, look func(ctx context.Context, w io.Wri
 	for {
 		var out bytes.Buffer
 		if err := once(ctx, &out); err != nil {
-			if ctx.Err() != nil || admin.KindOf(err) == admin.KindUsage {
-				return onlyUsage(err)
+			switch {
+			case admin.KindOf(err) == admin.KindUsage:
+				return err
+			case ctx.Err() != nil:
+				return nil // an interrupt ends --watch successfully
 			}
 			out.Reset()
 			_, _ = fmt.Fprintf(&out, "%s: %v\n", a.paint(red, "error"), err)
@@ -62,12 +65,4 @@ func (a *app) watch(ctx context.Context, look func(ctx context.Context, w io.Wri
 		case <-ticker.C:
 		}
 	}
-}
-
-// onlyUsage returns only usage errors: an interrupt ends --watch successfully.
-func onlyUsage(err error) error {
-	if admin.KindOf(err) == admin.KindUsage {
-		return err
-	}
-	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/internal/phrase"
 	"baton/whatif"
 )
 
@@ -36,9 +38,7 @@ func (a *app) whatifCommand() *cobra.Command {
 			if len(failed) == 0 {
 				return admin.Usage("missing --fail: expected the ids of the brokers that fail")
 			}
-			ctx, cancel := a.withTimeout(cmd.Context())
-			defer cancel()
-			d, err := a.readSnapshot(ctx, file)
+			d, err := a.readSnapshot(cmd.Context(), file)
 			if err != nil {
 				return err
 			}
@@ -83,16 +83,13 @@ func (a *app) whatifTable(w io.Writer, r *whatif.Result) {
 	if len(r.Changes) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("PARTITION", "EFFECT", "LEADER", "ISR", "MIN ISR", "REASON")
 		for _, c := range r.Changes[:min(len(r.Changes), tableRows)] {
 			line(c.ID, effect(c.Effects[0]), arrow(leader(c.Before.Leader), leader(c.After.Leader)), arrow(fmt.Sprint(c.Before.ISR), fmt.Sprint(c.After.ISR)), c.MinISR.Value, c.Why)
 		}
 	})
-	if more := len(r.Changes) - tableRows; more > 0 {
-		_, _ = fmt.Fprintf(w, "and %d more; use -o json to show all\n", more)
-	}
+	andMore(w, len(r.Changes)-tableRows, "use -o json to show all")
 }
 
 // effect is an effect as the table shows it. The values in JSON are fixed.
@@ -117,8 +114,7 @@ func leaderTable(w io.Writer, list []whatif.Gain) {
 	if len(list) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("BROKER", "LEADERS NOW", "LEADERS THEN")
 		for _, g := range list {
 			line(g.Broker, g.Before, g.After)
@@ -126,10 +122,4 @@ func leaderTable(w io.Writer, list []whatif.Gain) {
 	})
 }
 
-func ints(ids []int32) string {
-	out := make([]string, len(ids))
-	for i, id := range ids {
-		out[i] = strconv.Itoa(int(id))
-	}
-	return list(out)
-}
+func ints(ids []int32) string { return cmp.Or(phrase.IDs(ids), "none") }

@@ -13,15 +13,6 @@ import (
 	"baton/journal/entry"
 )
 
-// explained is the output of `why`.
-type explained struct {
-	entry.Explanation
-	At        *time.Time `json:"at,omitempty"` // the time given with --at
-	Gone      []string   `json:"gone"`
-	Unreached []string   `json:"unreached"`
-	Missing   []string   `json:"missing"`
-}
-
 // maxResultDelay is how long after --at the entries about the write to ZooKeeper and the requests to brokers may follow.
 const maxResultDelay = 10 * time.Minute
 
@@ -51,7 +42,7 @@ func (a *app) whyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			x := explained{Explanation: entry.Why(id, when, answer.Entries), Gone: answer.Gone, Unreached: answer.Unreached, Missing: answer.Missing}
+			x := admin.Why{Explanation: entry.Why(id, when, answer.Entries), Gone: answer.Gone, Unreached: answer.Unreached, Missing: answer.Missing}
 			if !when.IsZero() {
 				x.At = &when
 			}
@@ -69,15 +60,15 @@ func (a *app) whyCommand() *cobra.Command {
 	return c
 }
 
-func whyTable(w io.Writer, x explained, answer entry.Answer) {
+func whyTable(w io.Writer, x admin.Why, answer entry.Answer) {
 	printLine := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
 	switch {
 	case x.ISR == nil:
 		printLine("%s: no decision found.", x.Partition)
 	case x.Leader == nil:
-		printLine("%s: leader %s, ISR %s. The leader was elected before the first journal entry.", x.Partition, leader(x.ISR.To.Leader), formatISR(x.ISR.To.ISR))
+		printLine("%s: leader %s, ISR %s. The leader was elected before the first journal entry.", x.Partition, leader(x.ISR.To.Leader), commaSeparated(x.ISR.To.ISR))
 	default:
-		printLine("%s: leader %s, ISR %s, leader epoch %d.", x.Partition, leader(x.ISR.To.Leader), formatISR(x.ISR.To.ISR), x.ISR.To.Epoch)
+		printLine("%s: leader %s, ISR %s, leader epoch %d.", x.Partition, leader(x.ISR.To.Leader), commaSeparated(x.ISR.To.ISR), x.ISR.To.Epoch)
 	}
 	if x.Others > 0 {
 		printLine("Since then, the state has been written %d times by others: by the partition leader (with inter.broker.protocol.version below 2.7-IV2) or by another controller.", x.Others)
@@ -119,16 +110,14 @@ func stepTable(w io.Writer, s *entry.Step) {
 			line("  Written:", fmt.Sprintf("version %d, at an unknown time: only later entries show it", s.Version))
 		}
 	})
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("  REPLICA", "IN ISR", "STATE", "RESULT")
 		for _, r := range s.Considered {
 			line(fmt.Sprintf("  %d", r.ID), fmt.Sprintf("%s -> %s", yesNo(r.InISR), yesNo(slices.Contains(s.To.ISR, r.ID))), r.Stood, r.Verdict)
 		}
 	})
 	if len(s.Measured) > 0 {
-		_, _ = fmt.Fprintln(w)
-		columns(w, func(line func(...any)) {
+		nextTable(w, func(line func(...any)) {
 			line("  MEASURED", "LAST EPOCH", "LOG END")
 			for _, m := range s.Measured {
 				line(fmt.Sprintf("  %d", m.ID), epochRange(m.EpochMin, m.EpochMax), m.End)
@@ -138,8 +127,7 @@ func stepTable(w io.Writer, s *entry.Step) {
 	if len(s.Told) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w)
-	columns(w, func(line func(...any)) {
+	nextTable(w, func(line func(...any)) {
 		line("  BROKER", "REQUEST", "SENT", "RESPONSE AT", "RESPONSE")
 		for _, t := range s.Told {
 			when, what := "-", "none recorded"
