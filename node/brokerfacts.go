@@ -12,6 +12,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/epoch"
+	"baton/internal/phrase"
 	"baton/planner"
 )
 
@@ -171,8 +172,7 @@ func (f *brokerFacts) barred(now time.Time, c *config.Config) string {
 	var why []string
 	if len(migrating) > 0 {
 		slices.Sort(migrating)
-		ids := strings.ReplaceAll(strings.Trim(fmt.Sprint(migrating), "[]"), " ", ", ")
-		why = append(why, fmt.Sprintf("a migration to KRaft has started: %s=true on brokers %s; %s", check.MigrationKey, ids, holdAdvice))
+		why = append(why, fmt.Sprintf("a migration to KRaft has started: %s=true on brokers %s; %s", check.MigrationKey, phrase.IDs(migrating), holdAdvice))
 	}
 	if _, problem := f.authorizer(now, c); problem != "" {
 		why = append(why, problem)
@@ -201,13 +201,8 @@ func (n *Node) followProtocols() {
 	n.role.mu.Lock()
 	t, now := n.role.term, n.protocols()
 	n.role.mu.Unlock()
-	if t == nil || !t.outdated(now) {
-		return
-	}
-	select {
-	case <-t.Ready(): // earlier ones are replaced when the cluster is loaded
+	if t != nil && t.outdated(now) && t.loaded() { // earlier ones are replaced when the cluster is loaded
 		t.Push(planner.SettingsChanged{Settings: n.termSettings(t)})
-	default:
 	}
 }
 

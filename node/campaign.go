@@ -10,6 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/epoch"
+	"baton/internal/sleep"
 	"baton/metrics"
 	"baton/planner"
 	"baton/zkstore"
@@ -111,7 +112,7 @@ func (n *Node) act(ctx, inner context.Context, s session) {
 	}
 	v, st := n.role.now(s)
 	if st.news {
-		n.wakeTests()
+		sleep.Wake(n.retest)
 	}
 	todo, why := next(v, st)
 	if todo == idle {
@@ -164,9 +165,7 @@ func (n *Node) consent(ctx context.Context, s session, v zkstore.RoleView, why s
 	h := *v.Handover
 	h.From, h.Consent = n.id(), v.Epoch
 	n.log.Info("consenting to a handover", zap.String("reason", why))
-	n.role.mu.Lock()
-	t := n.role.term
-	n.role.mu.Unlock()
+	t, _ := n.role.seen()
 	if t == nil {
 		return
 	}

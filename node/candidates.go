@@ -89,7 +89,7 @@ func (n *Node) ballots(ctx context.Context, questions []admin.Question) ([]*ball
 			wanted[at].Logs, asked[c.ID] = append(wanted[at].Logs, measure.Partition{ID: b.id, Epoch: b.p.LeaderEpoch}), append(asked[c.ID], c)
 		}
 	}
-	for i, logs := range (measure.Measurer{Dial: n.dial(listener), Timeout: measureWait}).Measure(ctx, wanted) {
+	for i, logs := range n.logReader().Measure(ctx, wanted) {
 		for j, c := range asked[wanted[i].Broker] {
 			c.Log, c.Silent = logs[j].Log, logs[j].Silent
 		}
@@ -125,8 +125,8 @@ func (n *Node) measurement(b *ballot, begun time.Time) admin.Measurement {
 		r := admin.Measured{Broker: id, InISR: slices.Contains(p.ISR, id)}
 		if i := slices.IndexFunc(b.live, func(c recovery.Candidate) bool { return c.ID == id }); i >= 0 {
 			c := b.live[i]
-			if r.Epoch, r.Silent, r.Log = int64(c.Epoch), c.Silent, measuredLog(b.live, c, leader); r.Log != nil {
-				fillHistory(r.Log, b.live, c, m.Leader)
+			if r.Epoch, r.Silent = int64(c.Epoch), c.Silent; c.Log != nil {
+				r.Log = measuredLog(b.live, c, leader, m.Leader)
 				// With LostRecords, or while logs are compared, disks are not known to be intact.
 				r.Log.KeepsAcksAll = !p.LostRecords && (p.Rescue == nil || !p.Rescue.Comparing) && recovery.KeepsAcksAll(c, b.live, p.ISR, len(p.Replicas), b.copies)
 			}
@@ -176,17 +176,44 @@ func addr(b *snapshot.Broker, listener string) string {
 	return ""
 }
 
-func measuredLog(live []recovery.Candidate, c recovery.Candidate, leader *recovery.Sample) *admin.MeasuredLog {
-	if c.Log == nil {
-		return nil
-	}
-	l := &admin.MeasuredLog{Start: c.Log.Start, End: c.Log.End, EpochMin: c.Log.Last.Min, EpochMax: c.Log.Last.Max}
-	loss := recovery.EstimateLoss(c, live, leader)
-	if loss.Known {
+// measuredLog describes a candidate's log: its epochs, what is lost with it, and where it diverges from the log of the chosen replica.
+func measuredLog(live []recovery.Candidate, c recovery.Candidate, leader *recovery.Sample, chosen int32) *admin.MeasuredLog {
+	l := &admin.MeasuredLog{Start: c.Log.Start, End: c.Log.End, EpochMin: c.Log.Last.Min, EpochMax: c.Log.Last.Max, EpochsUnread: c.Unread}
+	if loss := recovery.EstimateLoss(c, live, leader); loss.Known {
 		l.From, l.LossMin = loss.From, &loss.Min
 		if loss.Max != recovery.Unbounded {
 			l.LossMax = &loss.Max
 		}
 	}
+	for _, b := range c.History {
+		l.Epochs = append(l.Epochs, admin.EpochEntry{Epoch: b.Epoch, From: b.Offset})
+	}
+	if i := slices.IndexFunc(live, func(o recovery.Candidate) bool { return o.ID == chosen }); i >= 0 && chosen != c.ID {
+		if at, known := recovery.DivergesAt(c, live[i]); known {
+			l.PartsAt = &at
+		}
+	}
 	return l
+}
+
+// histories reads the leader epochs of the measured logs, if their last epochs differ. Then the end offsets cannot be compared, and the
+// operator has to see where the logs diverge.
+func (n *Node) histories(ctx context.Context, b *ballot) {
+	live := b.live
+	measured := func(c recovery.Candidate) bool { return c.Log != nil }
+	first := slices.IndexFunc(live, measured)
+	if first < 0 || !slices.ContainsFunc(live, func(c recovery.Candidate) bool { return measured(c) && c.Log.Last != live[first].Log.Last }) {
+		return
+	}
+	var asked []measure.Asked
+	var of []*recovery.Candidate
+	for i := range live {
+		if c := &live[i]; c.Log != nil {
+			asked = append(asked, measure.Asked{Addr: b.addrs[i], ID: b.id, Log: *c.Log})
+			of = append(of, c)
+		}
+	}
+	for i, got := range n.logReader().Histories(ctx, asked) {
+		of[i].History, of[i].Unread = got.History, got.Silent
+	}
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/internal/parallel"
 	"baton/planner"
 	"baton/zkstore"
 )
@@ -68,7 +70,7 @@ func (n *Node) Takeover(ctx context.Context, req admin.Request, progress func(st
 		return admin.Refused("not taking over: %s", why)
 	}
 	id := n.id()
-	if v.Controller != nil && v.Controller.Baton != nil && v.Controller.BrokerID != id {
+	if otherBatonIsActive(v, id) {
 		return admin.Refused("%s holds the role; use `controller handover`", holder(v))
 	}
 	if v.Controller != nil && v.Controller.Baton == nil {
@@ -90,7 +92,7 @@ func (n *Node) Takeover(ctx context.Context, req admin.Request, progress func(st
 	first := ""
 	err = n.awaitState(ctx, func() bool {
 		n.nudge()
-		if c := n.role.view.Controller; c != nil && c.Baton != nil && c.BrokerID != id {
+		if otherBatonIsActive(n.role.view, id) {
 			first = holder(n.role.view)
 		}
 		t = n.role.term
@@ -140,7 +142,7 @@ func (n *Node) Handback(ctx context.Context, req admin.Request, progress func(st
 		return admin.Handback{}, err
 	}
 	id := n.id()
-	if v.Controller != nil && v.Controller.Baton != nil && v.Controller.BrokerID != id {
+	if otherBatonIsActive(v, id) {
 		return admin.Handback{}, admin.Refused("%s holds the role: run the command on that Baton", holder(v))
 	}
 	n.log.Info("handback requested", zap.String("who", req.Who), zap.String("why", req.Why))
@@ -215,6 +217,21 @@ func (n *Node) awaitAnnounced(ctx context.Context, id int32) error {
 			return fmt.Errorf("%d of %d responding brokers return it as controller: %w", matching, replied, ctx.Err())
 		}
 	}
+}
+
+// askController sends a Metadata request to every online broker. It counts the brokers that replied, and those that returned id as the
+// controller.
+func (n *Node) askController(ctx context.Context, id int32) (replied, matching int32) {
+	var replies, matches atomic.Int32
+	brokers := n.dir.Endpoints(n.config().ControllerListener())
+	parallel.For(len(brokers), len(brokers), func(i int) {
+		if got, err := n.prober(3*time.Second).Controller(ctx, brokers[i].Addr); err == nil {
+			if replies.Add(1); got == id {
+				matches.Add(1)
+			}
+		}
+	})
+	return replies.Load(), matches.Load()
 }
 
 // Handover moves the controller role to another Baton. If this one is not active, it requests the handover from the active one.
@@ -304,10 +321,7 @@ func (n *Node) Reload(_ context.Context, req admin.Request) (applied, needsResta
 			return nil, nil, err
 		}
 	}
-	n.role.mu.Lock()
-	t := n.role.term // even if its lease has expired: ZooKeeper may confirm the session again
-	n.role.mu.Unlock()
-	if t != nil {
+	if t, _ := n.role.seen(); t != nil { // even if its lease has expired: ZooKeeper may confirm the session again
 		t.Push(planner.SettingsChanged{Settings: n.termSettings(t)})
 	}
 	for _, c := range a {

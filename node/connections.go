@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -166,10 +167,7 @@ func (c *connections) whyClosed(now time.Time) string {
 
 // unfit returns why this Baton must not get the role from a working controller, "" if it may. Brokers that have ended or are starting do not count.
 func (c *connections) unfit(now time.Time) string {
-	if why := c.whyClosed(now); why != "" {
-		return why
-	}
-	if why := c.cutOff(now); why != "" {
+	if why := cmp.Or(c.whyClosed(now), c.cutOff(now)); why != "" {
 		return why
 	}
 	reached, lost, why := 0, 0, ""

@@ -9,7 +9,6 @@ import (
 	"net"
 	"reflect"
 	"slices"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"baton/config"
 	"baton/internal/refusal"
 	"baton/internal/secure"
+	"baton/internal/sleep"
 	"baton/zkstore"
 )
 
@@ -206,7 +206,7 @@ func (n *Node) channelOpen(broker int32, up bool) {
 	}
 	n.role.mu.Unlock()
 	if l != nil && !up {
-		n.wakeTests()
+		sleep.Wake(n.retest)
 	}
 }
 
@@ -243,15 +243,8 @@ func (n *Node) leadersUnheard(reasons map[int32]string) {
 
 // signalRetest wakes testConnections and the campaign.
 func (n *Node) signalRetest() {
-	n.wakeTests()
+	sleep.Wake(n.retest)
 	n.nudge()
-}
-
-func (n *Node) wakeTests() {
-	select {
-	case n.retest <- struct{}{}:
-	default:
-	}
 }
 
 // tryBroker connects to a broker, logs in and requests its API versions.
@@ -261,7 +254,7 @@ func (n *Node) tryBroker(ctx context.Context, b cluster.Broker) (sign, error) {
 	if !ok {
 		return rejected, fmt.Errorf("it has no listener %s", listener)
 	}
-	addr := net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	addr := e.Address()
 	connecting, cancel := context.WithTimeout(ctx, connectLimit)
 	nc, err := n.network.Dial(connecting, addr)
 	cancel()

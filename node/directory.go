@@ -3,15 +3,14 @@ package node
 import (
 	"context"
 	"math"
-	"net"
-	"strconv"
-	"sync"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/parallel"
 	"baton/planner"
 	"baton/server"
 )
@@ -57,7 +56,7 @@ func (d *directory) Endpoints(listener string) []server.Endpoint {
 	var out []server.Endpoint
 	for _, b := range d.list() {
 		if e, ok := b.Endpoint(listener); ok {
-			out = append(out, server.Endpoint{ID: b.ID, Addr: net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))})
+			out = append(out, server.Endpoint{ID: b.ID, Addr: e.Address()})
 		}
 	}
 	return out
@@ -118,30 +117,24 @@ func (d *directory) forget(brokers []cluster.Broker) {
 
 // learn sends ApiVersions to new brokers. A standby's endpoint then offers only versions that the brokers support, as it forwards requests.
 func (d *directory) learn(ctx context.Context, brokers []cluster.Broker) {
-	listener := d.n.config().ControllerListener()
-	var wg sync.WaitGroup
-	var mu sync.Mutex
-	for _, b := range brokers {
-		mu.Lock()
+	due := slices.DeleteFunc(slices.Clone(brokers), func(b cluster.Broker) bool {
 		was := d.asked[b.ID]
-		mu.Unlock()
-		if was.epoch == b.Epoch && (was.answered || time.Since(was.when) < askAgain) {
-			continue
+		return was.epoch == b.Epoch && (was.answered || time.Since(was.when) < askAgain)
+	})
+	results := make([]asked, len(due))
+	parallel.For(len(due), len(due), func(i int) {
+		b := due[i]
+		facts := d.n.prober(time.Second).APIs(ctx, b, d.n.config().ControllerListener())
+		if results[i] = (asked{epoch: b.Epoch, when: time.Now(), answered: facts != nil}); facts == nil {
+			d.n.log.Debug("cannot read a broker's API versions", zap.Int32("broker", b.ID))
+			return
 		}
-		wg.Go(func() {
-			facts := d.n.prober(time.Second).APIs(ctx, b, listener)
-			mu.Lock()
-			d.asked[b.ID] = asked{epoch: b.Epoch, when: time.Now(), answered: facts != nil}
-			mu.Unlock()
-			if facts == nil {
-				d.n.log.Debug("cannot read a broker's API versions", zap.Int32("broker", b.ID))
-				return
-			}
-			d.n.server.SetBrokerVersions(b.ID, facts)
-			d.n.hosts.sawVersions(b.ID, facts)
-		})
+		d.n.server.SetBrokerVersions(b.ID, facts)
+		d.n.hosts.sawVersions(b.ID, facts)
+	})
+	for i, b := range due {
+		d.asked[b.ID] = results[i]
 	}
-	wg.Wait()
 }
 
 // ClusterID returns the id in /cluster/id, or "" if it could not be read yet.

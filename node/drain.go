@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/internal/phrase"
 	"baton/planner"
 )
 
@@ -18,27 +19,18 @@ const drainWait = 20 * time.Second
 // Drain implements admin.Drainer.
 func (n *Node) Drain(ctx context.Context, d admin.Drain, req admin.Request) (err error) {
 	begun := time.Now()
-	what := "drain"
-	if d.PerSecond == 0 {
-		what = "undrain"
-	}
-	what += " " + strings.Trim(strings.ReplaceAll(fmt.Sprint(d.Brokers), " ", ","), "[]")
-	if d.PerSecond > 0 {
-		what += fmt.Sprintf(", %d leaders a second", d.PerSecond)
+	brokers := strings.ReplaceAll(phrase.IDs(d.Brokers), " ", "")
+	what, call := "undrain "+brokers, planner.ChangeDrained{Undrain: d.Brokers}
+	if d.PerSecond != 0 {
+		what, call.Undrain = fmt.Sprintf("drain %s, %d leaders a second", brokers, d.PerSecond), nil
+		for _, id := range d.Brokers {
+			call.Drain = append(call.Drain, planner.DrainedBroker{ID: id, Who: req.Who, Why: req.Why, Since: begun.UnixMilli(), PerSecond: d.PerSecond})
+		}
 	}
 	defer func() { n.recordCommand(what, req, begun, err) }()
 	t, err := n.active()
 	if err != nil {
 		return err
-	}
-	call := planner.ChangeDrained{}
-	if d.PerSecond == 0 {
-		call.Undrain = d.Brokers
-	}
-	for _, id := range d.Brokers {
-		if d.PerSecond > 0 {
-			call.Drain = append(call.Drain, planner.DrainedBroker{ID: id, Who: req.Who, Why: req.Why, Since: begun.UnixMilli(), PerSecond: d.PerSecond})
-		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, drainWait)
 	defer cancel()

@@ -90,12 +90,9 @@ func shown(c admin.Choice) (live []recovery.Candidate, loss recovery.Loss) {
 		one := recovery.Candidate{ID: r.Broker, Epoch: epoch.Broker(r.Epoch), Silent: r.Silent}
 		if l := r.Log; l != nil {
 			one.Log = &recovery.Log{Start: l.Start, End: l.End, Last: recovery.Epochs{Min: l.EpochMin, Max: l.EpochMax}}
-			if r.Broker == c.Leader && l.LossMin != nil {
-				loss.Min, loss.Known, loss.From = *l.LossMin, true, l.From
-				if l.LossMax != nil {
-					loss.Max = *l.LossMax
-				}
-			}
+		}
+		if r.Broker == c.Leader {
+			loss = r.Log.Loss()
 		}
 		live = append(live, one)
 	}

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/internal/parallel"
 	"baton/internal/phrase"
 	"baton/partition"
 	"baton/planner"
@@ -28,20 +28,13 @@ func (n *Node) ElectMany(ctx context.Context, choices []admin.Choice, req admin.
 		return nil, err
 	}
 	out = make([]admin.Outcome, len(choices))
-	slots := make(chan struct{}, electionsAtOnce)
-	var running sync.WaitGroup
-	for i, c := range choices {
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
-			if results, err := t.elect(ctx, chosen(c), req); err != nil {
-				out[i] = admin.Outcome{Error: kerr.UnknownServerError.Message, Message: err.Error()}
-			} else {
-				out[i] = outcome(results[0])
-			}
-		})
-	}
-	running.Wait()
+	parallel.For(len(choices), electionsAtOnce, func(i int) {
+		if results, err := t.elect(ctx, chosen(choices[i]), req); err != nil {
+			out[i] = admin.Outcome{Error: kerr.UnknownServerError.Message, Message: err.Error()}
+		} else {
+			out[i] = outcome(results[0])
+		}
+	})
 	return out, nil
 }
 

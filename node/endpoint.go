@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,9 +48,9 @@ func (n *Node) serverConfig() server.Config {
 	}
 	for _, l := range c.Servable() {
 		if l.Protocol == config.SSL || l.Protocol == config.SASLSSL {
-			out.Secure = n.accept
+			out.Secure = n.secure.Server
 		}
-		out.Listeners = append(out.Listeners, server.Listener{Name: l.Name, Bind: net.JoinHostPort(l.Host, strconv.Itoa(l.Port))})
+		out.Listeners = append(out.Listeners, server.Listener{Name: l.Name, Bind: l.Address()})
 	}
 	return out
 }
@@ -107,12 +106,7 @@ func (e endpointController) Call(ctx context.Context, body planner.CallBody) (pl
 // View implements server.Controller.
 func (e endpointController) View(ctx context.Context, f func(planner.View)) error {
 	t := e.n.current()
-	if t == nil {
-		return planner.ErrNotActive
-	}
-	select {
-	case <-t.Ready():
-	default:
+	if t == nil || !t.loaded() {
 		return planner.ErrNotActive // until the cluster is loaded, the endpoint forwards the request to a broker
 	}
 	return t.View(ctx, f)

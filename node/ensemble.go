@@ -10,6 +10,7 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/internal/secure"
 	"baton/internal/sleep"
 	"baton/journal/entry"
 )
@@ -75,17 +76,14 @@ func (n *Node) recordZooKeeperLeader(at time.Time, before, epoch int64) {
 // zooKeeperProber connects to ZooKeeper servers as the session does, but without a login, which srvr does not need.
 func (n *Node) zooKeeperProber() check.Prober {
 	return check.Prober{Timeout: serverTimeout, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-		c, err := n.network.Dial(ctx, addr)
-		if err != nil || n.config().ZooKeeperTLS() == nil {
-			return c, err
+		settings := n.zooKeeperTLS()
+		if settings == nil {
+			return n.network.Dial(ctx, addr)
 		}
-		host, _, _ := net.SplitHostPort(addr)
-		secured := tls.Client(c, n.zooKeeperTLS()(host))
-		if err := secured.HandshakeContext(ctx); err != nil {
-			_ = c.Close()
-			return nil, err
-		}
-		return secured, nil
+		return secure.Dial(ctx, addr, n.network.Dial, func(nc net.Conn, host string) (net.Conn, error) {
+			secured := tls.Client(nc, settings(host))
+			return secured, secured.HandshakeContext(ctx)
+		})
 	}}
 }
 

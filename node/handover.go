@@ -17,14 +17,11 @@ func (n *Node) stop(ctx context.Context, s session) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	n.role.mu.Lock()
-	holding, v := n.role.term != nil, n.role.view
+	holding, v, fit := n.role.term != nil, n.role.view, n.role.links.unfit(time.Now()) == ""
 	n.role.mu.Unlock()
 	if !holding {
 		return
 	}
-	n.role.mu.Lock()
-	fit := n.role.links.unfit(time.Now()) == ""
-	n.role.mu.Unlock()
 	for _, m := range v.Members {
 		if m.ID == n.id() || fit && unfit(v, m.ID) != "" || n.onlyWatches(ctx, s, m.ID, v) {
 			continue
@@ -49,9 +46,7 @@ func (n *Node) stop(ctx context.Context, s session) {
 
 // handOver writes the consent and waits until the other Baton has claimed /controller. This Baton stays the active controller until then.
 func (n *Node) handOver(ctx context.Context, s session, h zkstore.Handover) error {
-	n.role.mu.Lock()
-	t := n.role.term
-	n.role.mu.Unlock()
+	t, _ := n.role.seen()
 	if t == nil {
 		return errors.New("not the active controller")
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/sleep"
 	"baton/wire"
 )
 
@@ -117,10 +118,7 @@ func (h *heartbeat) answers(ctx context.Context) bool {
 	h.mu.Lock()
 	answered := h.answered
 	h.mu.Unlock()
-	select {
-	case h.send <- struct{}{}:
-	default:
-	}
+	sleep.Wake(h.send)
 	select {
 	case <-answered:
 		return true

@@ -10,7 +10,6 @@ import (
 	"go.uber.org/zap"
 
 	"baton/channel"
-	"baton/config"
 	"baton/epoch"
 	"baton/internal/refusal"
 	"baton/internal/sleep"
@@ -100,36 +99,26 @@ func (n *Node) watchOnce(ctx context.Context, w *holderWatch, addr string) time.
 
 // dialHolder connects to the active Baton as brokers do. If it rejects the login, a connection without one shows the end of the process, too.
 func (n *Node) dialHolder(ctx context.Context, w *holderWatch, addr string) (net.Conn, error) {
-	connect := func(dial func(context.Context, string) (net.Conn, error), limit time.Duration) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, limit)
+	connect := func() (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, holderTimeout)
 		defer cancel()
-		return dial(ctx, addr)
+		return n.network.Dial(ctx, addr)
 	}
-	nc, err := connect(n.network.Dial, holderTimeout)
+	nc, err := connect()
 	if err != nil || w.plain {
 		return nc, err
 	}
-	secured, err := connect(func(ctx context.Context, addr string) (net.Conn, error) { return n.login(ctx, nc, addr) }, loginLimit)
+	login, cancel := context.WithTimeout(ctx, loginLimit)
+	defer cancel()
+	host, _, _ := net.SplitHostPort(addr) // watchedHolder has parsed it
+	secured, err := n.secureTo(login, nc, n.config().ControllerListener(), host)
 	if err == nil {
 		return secured, nil
 	}
 	_ = nc.Close()
 	w.plain = true
 	n.log.Warn("the active Baton does not accept this one's login; its end is still detected", zap.String("address", addr), zap.Error(err))
-	return connect(n.network.Dial, holderTimeout)
-}
-
-// login does TLS and SASL on a connection to the listener for brokers, if it has them.
-func (n *Node) login(ctx context.Context, nc net.Conn, addr string) (net.Conn, error) {
-	listener := n.config().ControllerListener()
-	if p := n.config().ListenerSecurity(listener).Protocol; p == "" || p == config.Plaintext {
-		return nc, nil
-	}
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
-	}
-	return n.secure.Client(ctx, nc, listener, host)
+	return connect()
 }
 
 // whileHolder uses a connection until it ends or another Baton has the role. ended reports whether the host of the active Baton has closed it.
@@ -158,9 +147,8 @@ func (r *role) held(h endedHolder) bool {
 // holderLives asks the other Batons about the active one. If it answers itself, it is alive and has its ZooKeeper session, although a firewall may
 // reject connections between the two.
 func (n *Node) holderLives(ctx context.Context) bool {
-	n.role.mu.Lock()
-	c := n.role.view.Controller
-	n.role.mu.Unlock()
+	_, v := n.role.seen()
+	c := v.Controller
 	w, ok := n.currentSession().(witnesses)
 	if !ok || c == nil {
 		return false

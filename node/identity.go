@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"os"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -61,7 +60,7 @@ func (n *Node) member() zkstore.Member {
 	m := zkstore.Member{ID: n.id(), BatonInfo: n.info(), Mode: string(c.Mode), Host: host, PID: os.Getpid(), Admin: n.adminAt, AdminProtocol: n.adminProtocol()}
 	self := n.self()
 	if e, ok := self.Endpoint(c.ControllerListener()); ok {
-		m.Endpoint = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+		m.Endpoint = e.Address()
 	}
 	return m
 }
@@ -122,10 +121,8 @@ func (n *Node) displaced(s session) string {
 	if n.role.term != nil || !n.role.viewSeen {
 		return ""
 	}
-	for _, m := range n.role.view.Members {
-		if m.ID == n.id() && m.Owner != 0 && m.Owner != s.ID() {
-			return "another process now uses the id of this Baton: " + label(m) + " on " + m.Host
-		}
+	if m := memberOf(n.role.view, n.id()); m != nil && m.Owner != 0 && m.Owner != s.ID() {
+		return "another process now uses the id of this Baton: " + label(*m) + " on " + m.Host
 	}
 	return ""
 }

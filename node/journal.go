@@ -17,6 +17,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/internal/parallel"
 	"baton/internal/sleep"
 	"baton/journal"
 	"baton/journal/entry"
@@ -136,19 +137,15 @@ func (n *Node) History(ctx context.Context, f entry.Filter, local bool) (entry.A
 		answers = append(answers, entry.Answer{Unreached: []string{"other Batons: unknown while ZooKeeper is offline"}})
 	}
 	asked := make([]entry.Answer, len(others))
-	var wg sync.WaitGroup
-	for i, m := range others {
-		wg.Go(func() {
-			p, err := n.peer(m)
-			if err == nil {
-				asked[i], err = p.History(ctx, f)
-			}
-			if err != nil {
-				asked[i] = entry.Answer{Unreached: []string{label(m) + ": " + err.Error()}}
-			}
-		})
-	}
-	wg.Wait()
+	parallel.For(len(others), len(others), func(i int) {
+		p, err := n.peer(others[i])
+		if err == nil {
+			asked[i], err = p.History(ctx, f)
+		}
+		if err != nil {
+			asked[i] = entry.Answer{Unreached: []string{label(others[i]) + ": " + err.Error()}}
+		}
+	})
 	a := entry.Merge(f, append(answers, asked...)...)
 	if known {
 		a.Gone = n.offlineJournals(a.Journals, others)

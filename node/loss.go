@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -55,7 +54,7 @@ func (n *Node) confirmLoss(ctx context.Context, s session, b cluster.Broker) (ev
 	switch {
 	case own == beating:
 		return "", planner.GuardReachable, "it still answers on an open connection of this Baton"
-	case own == neverBeat && !n.role.hasServed(b):
+	case own == neverBeat && n.role.lastServed(b.ID) != b.Epoch:
 		return "", planner.GuardUnconfirmed, "it has not accepted a connection of this Baton since it registered, so it may be starting"
 	}
 	others, _ := n.others()
@@ -188,7 +187,7 @@ func (n *Node) testify(ctx context.Context, r zkstore.Refusal) zkstore.Testimony
 	if n.heartbeats.pulse(ctx, brokers[j]) == beating {
 		return zkstore.Accepted // although it may refuse new connections
 	}
-	addr := net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	addr := e.Address()
 	for range max(n.config().LossRefusals, 1) {
 		attempt, cancel := context.WithTimeout(ctx, lookTimeout)
 		got := n.knock(attempt, addr)

@@ -15,6 +15,7 @@ import (
 	"baton/admin"
 	"baton/explain/problems"
 	"baton/internal/phrase"
+	"baton/internal/sleep"
 	"baton/partition"
 	"baton/planner"
 	"baton/recovery"
@@ -136,10 +137,7 @@ func (ls *losses) add(n lossNews) {
 	if len(ls.unsaved) < maxUnsaved {
 		ls.unsaved = append(ls.unsaved, n)
 	}
-	select {
-	case ls.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(ls.wake)
 }
 
 // save writes the news to ZooKeeper.

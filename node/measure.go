@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"net"
-	"strconv"
 
 	"baton/cluster"
 	"baton/epoch"
@@ -16,6 +14,11 @@ import (
 type measurer struct {
 	n       *Node
 	samples *sample.Sampler
+}
+
+// logReader reads logs over the listener that brokers use among each other.
+func (n *Node) logReader() measure.Measurer {
+	return measure.Measurer{Dial: n.dial(n.config().InterBrokerListener), Timeout: measureWait}
 }
 
 // Measure reads what the machine has to know about the logs of replicas.
@@ -37,13 +40,13 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 			with = append(with, measure.Against{Addr: brokerAddr(*l.Leader, listener), Epoch: log.Epoch})
 		}
 		wanted = append(wanted, w)
-		for i, got := range (measure.Measurer{Dial: x.n.dial(listener), Timeout: measureWait}).Parted(ctx, compared, with) {
+		for i, got := range x.n.logReader().Parted(ctx, compared, with) {
 			id := compared.Logs[i].ID
 			x.samples.Elected(id, got.Elected)
 			out = append(out, planner.MeasuredLog{Broker: w.Broker, ID: id, Log: got.Log, Silent: got.Silent, Parted: got.At, LeastLost: x.samples.LeastLost(id)})
 		}
 	}
-	for i, logs := range (measure.Measurer{Dial: x.n.dial(listener), Timeout: measureWait}).Measure(ctx, wanted) {
+	for i, logs := range x.n.logReader().Measure(ctx, wanted) {
 		for j, got := range logs {
 			committed, age := x.samples.LastCommitted(wanted[i].Logs[j].ID)
 			out = append(out, planner.MeasuredLog{Broker: wanted[i].Broker, ID: wanted[i].Logs[j].ID, Log: got.Log, Silent: got.Silent,
@@ -60,5 +63,5 @@ func brokerAddr(b cluster.Broker, listener string) string {
 	if !ok {
 		return ""
 	}
-	return net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+	return e.Address()
 }

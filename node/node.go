@@ -132,7 +132,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if err := boot.Await(ctx, boot.NoAddress, waiting, n.server.Listen); ctx.Err() != nil && boot.NoAddress(err) {
 		return nil
 	} else if err != nil {
-		return &listenError{err}
+		return &configError{err}
 	}
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
@@ -141,11 +141,10 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.serving != nil {
 		n.serving()
 	}
-	journalled := make(chan struct{})
-	go func() { n.journal.Run(serving); close(journalled) }()
+	var journals sync.WaitGroup
+	journals.Go(func() { n.journal.Run(serving) })
+	journals.Go(func() { n.copyJournals(serving) })
 	go n.secure.Watch(serving)
-	copied := make(chan struct{})
-	go func() { n.copyJournals(serving); close(copied) }()
 	var comparing sync.WaitGroup
 	compares, stopComparing := context.WithCancel(ctx)
 	comparing.Go(func() { n.compareDecisions(compares) })
@@ -153,18 +152,17 @@ func (n *Node) Run(ctx context.Context) error {
 	stopComparing()
 	comparing.Wait() // its last record goes into the journal
 	stop()
-	<-journalled
-	<-copied
+	journals.Wait()
 	return errors.Join(err, <-served)
 }
 
-// listenError means that an address in listeners is in use.
-type listenError struct{ error }
+// configError means that an address in listeners is in use, or that a key store or trust store cannot be used.
+type configError struct{ error }
 
-func (e *listenError) Unwrap() error { return e.error }
+func (e *configError) Unwrap() error { return e.error }
 
 // WrongConfiguration marks an error that a restart does not solve.
-func (e *listenError) WrongConfiguration() bool { return true }
+func (e *configError) WrongConfiguration() bool { return true }
 
 // takePart runs one session after another until ctx ends. It returns an error if a broker has the id of this process.
 func (n *Node) takePart(ctx context.Context) error {
@@ -193,12 +191,8 @@ func (n *Node) config() *config.Config { return n.cfg.Load() }
 
 func (n *Node) id() int32 { return n.role.id() }
 
-func (n *Node) nudge() {
-	select {
-	case n.wake <- struct{}{}:
-	default:
-	}
-}
+// nudge wakes the campaign.
+func (n *Node) nudge() { sleep.Wake(n.wake) }
 
 func (n *Node) alarm(text string) { n.alarms.add(planner.Note{Text: text}) }
 

@@ -174,9 +174,7 @@ func (o *observer) denied(broker int32) {
 	c := o.node.config()
 	text := fmt.Sprintf("broker %d denies the controller's requests, so it does not learn which partitions it leads: Baton's principal, %[2]s, has no ClusterAction permission. "+
 		"Requests are repeated until it has. Run `controller check` on this host, which prints the command, or kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %[2]s --operation ClusterAction --cluster", broker, cmp.Or(o.node.ownPrincipal(c), "User:NAME"))
-	o.node.metrics.Alarm(string(planner.NoteAlarm))
-	o.node.log.Error(string(planner.NoteAlarm), zap.String("text", text))
-	o.node.alarms.raise(alarm{cause: causeDenied}, text)
+	o.node.raise(alarm{cause: causeDenied}, text)
 }
 
 // accepted is called when a broker does not deny requests any more, or is offline.

@@ -82,11 +82,9 @@ func (n *Node) recordTakeover(ctx context.Context, s session, req admin.Request)
 
 // onlyWatches reports whether a Baton would not accept a handover, because it is in mode observe.
 func (n *Node) onlyWatches(ctx context.Context, s session, id int32, v zkstore.RoleView) bool {
-	for _, m := range v.Members {
-		if m.ID == id && Mode(m.Mode) == Observe {
-			given, err := n.takenOver(ctx, s)
-			return err == nil && !given
-		}
+	if m := memberOf(v, id); m == nil || Mode(m.Mode) != Observe {
+		return false
 	}
-	return false
+	given, err := n.takenOver(ctx, s)
+	return err == nil && !given
 }

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"baton/admin"
 	"baton/cluster"
+	"baton/internal/phrase"
 	"baton/planner"
 )
 
@@ -64,14 +64,11 @@ func reassignment(im *cluster.Image, t *cluster.Topic) (o admin.Operation, ok bo
 }
 
 // idList joins the first ids.
-func idList(ids map[int32]bool) string {
+func idList(set map[int32]bool) string {
 	const named = 10
-	var out []string
-	for _, id := range slices.Sorted(maps.Keys(ids)) {
-		out = append(out, strconv.Itoa(int(id)))
+	ids := slices.Sorted(maps.Keys(set))
+	if more := len(ids) - named; more > 0 {
+		return fmt.Sprintf("%s, %d more", phrase.IDs(ids[:named]), more)
 	}
-	if more := len(out) - named; more > 0 {
-		out = append(out[:named], fmt.Sprintf("%d more", more))
-	}
-	return strings.Join(out, ", ")
+	return phrase.IDs(ids)
 }

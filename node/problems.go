@@ -11,6 +11,7 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
+	"baton/internal/status"
 	"baton/metrics"
 	"baton/planner"
 	"baton/zkstore"
@@ -140,7 +141,7 @@ func (n *Node) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	var st admin.Status
 	n.role.mu.Lock()
 	t := n.role.term
-	fillRole(&st, n.role.view)
+	status.AddRole(&st, n.role.view)
 	for id, l := range n.role.links.brokers {
 		if b := f.Brokers[id]; l.failures > 0 {
 			b.Silent, b.Why = l.failed, l.why

@@ -12,6 +12,7 @@ import (
 	"baton/cluster"
 	"baton/controller"
 	"baton/epoch"
+	"baton/internal/sleep"
 	"baton/planner"
 	"baton/zkstore"
 )
@@ -65,10 +66,7 @@ func (r *registration) learned(broker int32, keys map[int16][2]int16) {
 	r.mu.Lock()
 	r.old[broker] = !has
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	sleep.Wake(r.wake)
 }
 
 // wanted reports whether an old broker is online, and removes the offline ones.

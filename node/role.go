@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,7 +69,7 @@ type role struct {
 }
 
 func newRole(config func() *config.Config) role {
-	return role{config: config, changed: make(chan struct{}), reason: "not connected to ZooKeeper yet"}
+	return role{config: config, changed: make(chan struct{}), served: map[int32]epoch.Broker{}, reason: "not connected to ZooKeeper yet"}
 }
 
 // id returns node.id.
@@ -78,6 +79,13 @@ func (r *role) id() int32 { return int32(r.config().NodeID) }
 func (r *role) broadcast() {
 	close(r.changed)
 	r.changed = make(chan struct{})
+}
+
+// seen returns the term, nil if there is none, and the last role view. Unlike Node.current, it also returns a term whose lease has expired.
+func (r *role) seen() (*term, zkstore.RoleView) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.term, r.view
 }
 
 func (r *role) setReason(why string) (changed bool) {
@@ -137,9 +145,6 @@ func (r *role) loaded(e epoch.Controller) map[int32]epoch.Broker {
 func (r *role) sent(broker int32, e epoch.Broker) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.served == nil {
-		r.served = map[int32]epoch.Broker{}
-	}
 	r.served[broker] = e
 }
 
@@ -153,11 +158,11 @@ func (r *role) sawController(v zkstore.RoleView, now time.Time) {
 	}
 }
 
-// hasServed reports whether this process has sent requests to a registration of a broker.
-func (r *role) hasServed(b cluster.Broker) bool {
+// lastServed returns the broker epoch to which this process has sent the last request, 0 if there was none.
+func (r *role) lastServed(broker int32) epoch.Broker {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.served[b.ID] == b.Epoch
+	return r.served[broker]
 }
 
 // stable forgets failures after a term that has lasted.
@@ -172,10 +177,7 @@ func (r *role) barred() string {
 	if _, taken := r.facts.live[r.id()]; taken {
 		return fmt.Sprintf("a broker is registered with the id of this Baton, %d: change one of the two ids", r.id())
 	}
-	if why := r.facts.barred(time.Now(), r.config()); why != "" {
-		return why
-	}
-	if why := r.settingsDenied(); why != "" {
+	if why := cmp.Or(r.facts.barred(time.Now(), r.config()), r.settingsDenied()); why != "" {
 		return why
 	}
 	if r.awaitsACLs() {
@@ -195,10 +197,7 @@ func (r *role) awaitsACLs() bool { return r.acls.now == nil && r.needsACLs() }
 
 // unsafe returns why this Baton may not claim, "" if it may; r.mu is held.
 func (r *role) unsafe(v zkstore.RoleView) string {
-	if why := unsafe(v); why != "" {
-		return why
-	}
-	return r.barred()
+	return cmp.Or(unsafe(v), r.barred())
 }
 
 // now returns the input of next.
@@ -224,10 +223,7 @@ func (r *role) now(s session) (zkstore.RoleView, ownState) {
 func (r *role) connected(st *ownState, now time.Time) {
 	r.links.session = r.facts.longestSession()
 	st.news = r.links.observe(now, st.id, r.view.Members, r.term != nil)
-	st.cutOff = r.links.whyClosed(now)
-	if st.cutOff == "" {
-		st.cutOff = r.links.cutOff(now)
-	}
+	st.cutOff = cmp.Or(r.links.whyClosed(now), r.links.cutOff(now))
 	st.untested = r.links.untested()
 	st.yields = r.vacant.IsZero() || now.Sub(r.vacant) < yieldTime
 	st.resting = now.Before(r.moves.until)
@@ -358,11 +354,7 @@ func nextOfActive(v zkstore.RoleView, s ownState) (step, string) {
 func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 	c, ours := v.Controller, s.ours(v)
 	// If this session owns the znode without a term, no other controller can claim until the session ends.
-	why := unsafe(v)
-	if why == "" {
-		why = s.barred
-	}
-	if why != "" {
+	if why := cmp.Or(unsafe(v), s.barred); why != "" {
 		if ours {
 			return release, why
 		}
@@ -436,9 +428,15 @@ func unsafe(v zkstore.RoleView) string {
 	return strings.Join(why, "; ")
 }
 
-func isMember(v zkstore.RoleView, id int32) bool {
-	return slices.ContainsFunc(v.Members, func(m zkstore.Member) bool { return m.ID == id })
+// memberOf returns the running Baton with an id, nil if there is none.
+func memberOf(v zkstore.RoleView, id int32) *zkstore.Member {
+	if i := slices.IndexFunc(v.Members, func(m zkstore.Member) bool { return m.ID == id }); i >= 0 {
+		return &v.Members[i]
+	}
+	return nil
 }
+
+func isMember(v zkstore.RoleView, id int32) bool { return memberOf(v, id) != nil }
 
 func sameHold(a, b *zkstore.Hold) bool {
 	return a != nil && b != nil && a.Who == b.Who && a.Why == b.Why && a.When.Equal(b.When)

@@ -66,7 +66,7 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 		return
 	}
 	text := fmt.Sprintf("the log of the former leader %d ended at %d (%v)", note.From.Leader, s.End, s)
-	o.term.remark(note.Partition, remark{text, note.From.Leader, o.node.role.registration(note.From.Leader)})
+	o.term.remark(note.Partition, remark{text, note.From.Leader, o.node.role.lastServed(note.From.Leader)})
 	text = fmt.Sprintf("%v: %s", note.Partition, text)
 	o.node.log.Warn("partition is offline", zap.String("text", text))
 	o.node.journal.Note(int32(f.Epoch), planner.Note{Kind: entry.LeaderLog, Partition: note.Partition, Broker: note.From.Leader, Text: text})
@@ -92,13 +92,6 @@ func remarkNow(text string) remark {
 // outdated reports whether the partition has a leader and the former leader is online again: its log is the leader's then, or is truncated to it.
 func (r *remark) outdated(p *cluster.Partition, registered map[int32]epoch.Broker) bool {
 	return r.formerLeader != isr.NoLeader && p.State.Leader != isr.NoLeader && registered[r.formerLeader] > r.brokerEpoch
-}
-
-// registration returns the broker epoch to which this process has sent the last request.
-func (r *role) registration(broker int32) epoch.Broker {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.served[broker]
 }
 
 func (t *term) remark(id partition.ID, r remark) {

@@ -12,7 +12,6 @@ import (
 	"baton/config"
 	"baton/internal/secure"
 	"baton/internal/secure/sasl"
-	"baton/metrics"
 )
 
 // zooKeeperName is the name of the settings for ZooKeeper among those of the listeners. No listener can have it: theirs are upper case.
@@ -32,22 +31,14 @@ func securitySettings(c *config.Config) []config.ListenerSecurity {
 	return out
 }
 
-// storeError means that a key store or trust store cannot be used.
-type storeError struct{ error }
-
-func (e *storeError) Unwrap() error { return e.error }
-
-// WrongConfiguration marks an error that a restart does not solve.
-func (e *storeError) WrongConfiguration() bool { return true }
-
 // openStores reads the stores of the listeners. Run returns its error.
 func (n *Node) openStores() {
 	l, err := secure.Start(securitySettings(n.config()), n.log.Named("security"))
 	if err != nil {
-		n.storeErr = &storeError{err}
+		n.storeErr = &configError{err}
 		return
 	}
-	l.Count(securityMetrics{n.metrics})
+	l.Count(n.metrics)
 	n.secure = l
 	n.metrics.CertificateExpiry(l.Expiry)
 }
@@ -83,20 +74,7 @@ func (n *Node) dial(listener string) func(ctx context.Context, addr string) (net
 		return n.network.Dial
 	}
 	return func(ctx context.Context, addr string) (net.Conn, error) {
-		host, _, err := net.SplitHostPort(addr)
-		if err != nil {
-			return nil, err
-		}
-		nc, err := n.network.Dial(ctx, addr)
-		if err != nil {
-			return nil, err
-		}
-		c, err := n.secure.Client(ctx, nc, listener, host)
-		if err != nil {
-			_ = nc.Close()
-			return nil, err
-		}
-		return c, nil
+		return secure.Dial(ctx, addr, n.network.Dial, func(nc net.Conn, host string) (net.Conn, error) { return n.secure.Client(ctx, nc, listener, host) })
 	}
 }
 
@@ -106,11 +84,6 @@ func (n *Node) secureTo(ctx context.Context, nc net.Conn, listener, host string)
 		return nc, nil
 	}
 	return n.secure.Client(ctx, nc, listener, host)
-}
-
-// accept is server.Config.Secure.
-func (n *Node) accept(ctx context.Context, nc net.Conn, listener string) (net.Conn, string, error) {
-	return n.secure.Server(ctx, nc, listener)
 }
 
 // logins returns server.Config.SASL.
@@ -151,9 +124,6 @@ func (n *Node) zooKeeperTLS() func(host string) *tls.Config {
 		return secure.ZooKeeperHosts(c, host)
 	}
 }
-
-// securityMetrics implements secure.Metrics.
-type securityMetrics struct{ *metrics.Set }
 
 // Authenticated implements server.AuthenticationMetrics.
 func (e endpointMetrics) Authenticated(listener string, again bool) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"time"
 
 	"baton/admin"
@@ -104,9 +103,7 @@ func (n *Node) copyCluster(ctx context.Context, sel selection) (out clusterCopy,
 
 // remember copies the image of a term.
 func (n *Node) remember(ctx context.Context, t *term, v zkstore.RoleView, f *snapshot.Facts, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, err error) {
-	select {
-	case <-t.Ready():
-	default:
+	if !t.loaded() {
 		return mem, admin.Unreachable("this Baton has just claimed the role and is loading the cluster; try again")
 	}
 	mem, f.Torn, err = t.RememberSome(ctx, f.Only, trim)
@@ -140,34 +137,34 @@ func (n *Node) watched(ctx context.Context, s session, v zkstore.RoleView, only 
 
 func batonIsActive(v zkstore.RoleView) bool { return v.Controller != nil && v.Controller.Baton != nil }
 
+func otherBatonIsActive(v zkstore.RoleView, id int32) bool {
+	return batonIsActive(v) && v.Controller.BrokerID != id
+}
+
 // active returns the current term, or an error that names the active controller.
 func (n *Node) active() (*term, error) {
 	if t := n.current(); t != nil {
 		return t, nil
 	}
-	n.role.mu.Lock()
-	defer n.role.mu.Unlock()
-	return nil, notActive(n.id(), n.role.view)
+	_, v := n.role.seen()
+	return nil, notActive(n.id(), v)
 }
 
 // Active implements admin.Forwarder.
 func (n *Node) Active(remote bool) (*admin.Peer, error) {
-	n.role.mu.Lock()
-	active, v := n.role.term != nil, n.role.view
-	n.role.mu.Unlock()
-	if active || !batonIsActive(v) {
+	t, v := n.role.seen()
+	if t != nil || !batonIsActive(v) {
 		return nil, nil //nolint:nilnil // as documented
 	}
 	why := notActive(n.id(), v)
-	i := slices.IndexFunc(v.Members, func(m zkstore.Member) bool { return m.ID == v.Controller.BrokerID && m.ID != n.id() })
-	if i < 0 {
+	m := memberOf(v, v.Controller.BrokerID)
+	if m == nil || m.ID == n.id() {
 		return nil, why
 	}
-	m := v.Members[i]
 	if host, _, _ := net.SplitHostPort(m.Admin); remote && isLoopback(host) {
 		return nil, admin.Unreachable("%w: its admin.listener %s accepts connections from that host only", why, m.Admin)
 	}
-	p, err := n.peer(m)
+	p, err := n.peer(*m)
 	if err != nil {
 		return nil, admin.Unreachable("%w: %w", why, err)
 	}
@@ -176,11 +173,9 @@ func (n *Node) Active(remote bool) (*admin.Peer, error) {
 
 // notActive returns an error with the active controller.
 func notActive(id int32, v zkstore.RoleView) error {
-	if v.Controller != nil && v.Controller.Baton != nil && v.Controller.BrokerID != id {
-		for _, m := range v.Members {
-			if m.ID == v.Controller.BrokerID && m.Host != "" {
-				return admin.Unreachable("this Baton is not the active controller; connect to %s on %s", holder(v), location(m))
-			}
+	if otherBatonIsActive(v, id) {
+		if m := memberOf(v, v.Controller.BrokerID); m != nil && m.Host != "" {
+			return admin.Unreachable("this Baton is not the active controller; connect to %s on %s", holder(v), location(*m))
 		}
 		return admin.Unreachable("this Baton is not the active controller; connect to %s", holder(v))
 	}
@@ -211,10 +206,10 @@ func addFacts(ctx context.Context, s session, mem planner.Memory, f *snapshot.Fa
 	if err != nil {
 		return fmt.Errorf("ZooKeeper: %w", err)
 	}
-	f.Registered, f.Defaults = facts.Registered, decidingConfig(facts.Defaults)
+	f.Registered, f.Defaults = facts.Registered, snapshot.Config(facts.Defaults)
 	f.Config, f.Written = map[string]snapshot.Config{}, map[partition.ID]time.Time{}
 	for i, name := range want.Topics {
-		f.Config[name] = decidingConfig(facts.Topics[i])
+		f.Config[name] = snapshot.Config(facts.Topics[i])
 	}
 	for i, id := range want.States {
 		if !facts.States[i].IsZero() {
@@ -226,8 +221,4 @@ func addFacts(ctx context.Context, s session, mem planner.Memory, f *snapshot.Fa
 		f.ClusterID = "" // no decision depends on it
 	}
 	return nil
-}
-
-func decidingConfig(c zkstore.DecidingConfig) snapshot.Config {
-	return snapshot.Config{Unclean: c.Unclean, MinISR: c.MinISR, Bad: c.Bad}
 }

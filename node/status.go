@@ -4,16 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"time"
 
 	"baton/admin"
-	"baton/cluster"
 	"baton/config"
 	"baton/controller"
 	"baton/internal/phrase"
+	"baton/internal/status"
 	"baton/internal/version"
 	"baton/planner"
 	"baton/zkstore"
@@ -27,17 +25,8 @@ const statusWait = 3 * time.Second
 
 // Alive implements admin.Node.
 func (n *Node) Alive() bool {
-	n.role.mu.Lock()
-	defer n.role.mu.Unlock()
-	if n.role.term == nil {
-		return true
-	}
-	select {
-	case <-n.role.term.Ready():
-		return time.Since(n.role.term.Progress()) < stuck
-	default:
-		return true // still loading
-	}
+	t, _ := n.role.seen()
+	return t == nil || !t.loaded() || time.Since(t.Progress()) < stuck
 }
 
 // Ready implements admin.Node.
@@ -55,12 +44,8 @@ func (n *Node) Ready() (bool, string) {
 		return false, n.role.unsafe(n.role.view)
 	case n.role.awaitsACLs():
 		return false, "the ACLs are not read yet"
-	case n.role.term != nil:
-		select {
-		case <-n.role.term.Ready():
-		default:
-			return false, "loading the cluster"
-		}
+	case n.role.term != nil && !n.role.term.loaded():
+		return false, "loading the cluster"
 	}
 	return true, ""
 }
@@ -103,7 +88,10 @@ func (n *Node) Status(ctx context.Context) (admin.Status, error) {
 	}
 	out.ZooKeeper.Servers = n.zooKeeperServers(ctx, s)
 	v = n.roleNow(ctx, s, v)
-	fillRole(&out, v)
+	status.AddRole(&out, v)
+	for i := range out.Members {
+		out.Members[i].CannotLead = unfit(v, out.Members[i].ID)
+	}
 	out.ReplacedByBroker = replacedByBroker(v, taken)
 	if v.Hold != nil {
 		out.Instance.Role = admin.RoleHeld
@@ -117,14 +105,12 @@ func (n *Node) Status(ctx context.Context) (admin.Status, error) {
 			out.Image = &admin.Image{Warm: img.Warm, Topics: img.Topics, Partitions: img.Partitions, AgeMS: img.Age.Milliseconds(), Why: img.Why}
 		}
 		for _, b := range n.dir.list() {
-			out.Brokers = append(out.Brokers, brokerStatus(b))
+			out.Brokers = append(out.Brokers, status.Broker(b))
 		}
 		return out, nil
 	}
 	out.Instance.Role = admin.RoleActive
-	select {
-	case <-t.Ready():
-	default:
+	if !t.loaded() {
 		return out, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
@@ -174,7 +160,7 @@ func (n *Node) roleNow(ctx context.Context, s session, seen zkstore.RoleView) zk
 func (n *Node) fill(out *admin.Status, t *term, m *planner.Machine, st planner.Stats) {
 	out.Counts = &admin.Counts{Topics: st.Topics, Partitions: st.Partitions, Offline: st.Offline, UnderReplicated: st.UnderReplicated, UnderMinISR: n.hosts.underMinISR(st)}
 	for _, b := range m.View().Image.Brokers() {
-		row := brokerStatus(*b)
+		row := status.Broker(*b)
 		tell := st.Brokers[b.ID]
 		row.Connected, row.Untold, row.Told = tell.Connected, tell.Untold, st.Partitions-min(tell.Untold, st.Partitions)
 		row.Leaving = m.View().Image.ShuttingDown(b.ID)
@@ -202,35 +188,4 @@ func (n *Node) fill(out *admin.Status, t *term, m *planner.Machine, st planner.S
 	if st.Reassigning > 0 {
 		out.InProgress = append(out.InProgress, phrase.Count(st.Reassigning, "partition")+" being reassigned")
 	}
-}
-
-// fillRole copies the role view.
-func fillRole(out *admin.Status, v zkstore.RoleView) {
-	out.Epoch, out.Migration = v.Epoch, v.MigrationText()
-	for path, why := range v.Bad {
-		out.BadZnodes = append(out.BadZnodes, admin.BadZnode{Path: path, Reason: why})
-	}
-	if c := v.Controller; c != nil {
-		out.Holder = &admin.Holder{ID: c.BrokerID, Kind: admin.HolderBroker, Since: c.Claimed}
-		if v.Bad[pathController] != "" {
-			out.Holder.Kind = admin.HolderUnknown
-		}
-		if c.Baton != nil {
-			out.Holder.Kind, out.Holder.Instance = admin.HolderBaton, c.Baton.Name
-		}
-	}
-	if v.Hold != nil {
-		out.Hold = &admin.Hold{Who: v.Hold.Who, Why: v.Hold.Why, When: v.Hold.When}
-	}
-	for _, m := range v.Members {
-		out.Members = append(out.Members, admin.Member{ID: m.ID, Name: m.Name, Mode: m.Mode, Version: m.Version, Host: m.Host, CannotLead: unfit(v, m.ID)})
-	}
-}
-
-func brokerStatus(b cluster.Broker) admin.Broker {
-	out := admin.Broker{ID: b.ID, Epoch: int64(b.Epoch), Rack: b.Rack, Endpoints: []string{}}
-	for _, e := range b.Endpoints {
-		out.Endpoints = append(out.Endpoints, e.Listener+"://"+net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
-	}
-	return out
 }

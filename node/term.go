@@ -35,6 +35,16 @@ type term struct {
 	decidesBy protocols                 // of the settings that the machine has
 }
 
+// loaded reports whether the term has loaded the cluster.
+func (t *term) loaded() bool {
+	select {
+	case <-t.Ready():
+		return true
+	default:
+		return false
+	}
+}
+
 // newTerm returns the complete term of a claim. It does nothing before lead.
 func (n *Node) newTerm(ctx context.Context, s session, fence epoch.Fence, before zkstore.RoleView) *term {
 	o := &observer{node: n, id: n.id(), brokers: map[int32]bool{}, pendingSince: map[int32]time.Time{}}
@@ -175,9 +185,7 @@ var errEnded = errors.New("ended")
 
 // endTerm stops the term, if there is one. When it returns, no more frames are written.
 func (n *Node) endTerm(reason error, drain bool) *term {
-	n.role.mu.Lock()
-	t := n.role.term
-	n.role.mu.Unlock()
+	t, _ := n.role.seen()
 	if t == nil {
 		return nil
 	}

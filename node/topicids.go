@@ -69,9 +69,7 @@ func (n *Node) topicIDs(ctx context.Context, addr string, topics map[string]*pla
 	req.Version = 10 // the first with ids
 	req.Topics = []kmsg.MetadataRequestTopic{}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
-		t := kmsg.NewMetadataRequestTopic()
-		t.Topic = kmsg.StringPtr(name)
-		req.Topics = append(req.Topics, t)
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
 	resp, err := wire.Ask(nc, bufio.NewReader(nc), "baton", 1, req)
 	if err != nil {

@@ -17,8 +17,9 @@ const transferTime = 3 * time.Second
 // pass hands the role over to a Baton that is better connected.
 func (n *Node) pass(ctx context.Context, s session, t transfer) {
 	m := n.moved()
+	_, v := n.role.seen()
 	n.log.Error("handing over the controller role, because another Baton is better connected", zap.Int32("to", t.to), zap.String("reason", t.why))
-	n.recordRole(n.epoch(), "Baton %d hands over the controller role to Baton %d, which is better connected: %s", n.id(), t.to, t.why)
+	n.recordRole(v.Epoch, "Baton %d hands over the controller role to Baton %d, which is better connected: %s", n.id(), t.to, t.why)
 	ctx, cancel := context.WithTimeout(ctx, transferTime)
 	defer cancel()
 	if err := n.handOver(ctx, s, zkstore.Handover{To: t.to, Moves: m.count, Why: t.why}); err != nil {
@@ -50,18 +51,10 @@ func (n *Node) received(h zkstore.Handover) {
 	n.raise(alarm{}, fmt.Sprintf("took over from Baton %d, because this Baton is better connected: %s", h.From, h.Why))
 }
 
-func (n *Node) epoch() int32 {
-	n.role.mu.Lock()
-	defer n.role.mu.Unlock()
-	return n.role.view.Epoch
-}
-
 // unfit returns why a Baton must not get the role, "" if it may or has not said so.
 func unfit(v zkstore.RoleView, id int32) string {
-	for _, m := range v.Members {
-		if m.ID == id && m.Reach != nil {
-			return m.Reach.Unfit
-		}
+	if m := memberOf(v, id); m != nil && m.Reach != nil {
+		return m.Reach.Unfit
 	}
 	return ""
 }
