@@ -2,8 +2,6 @@ package channel
 
 import (
 	"context"
-	"net"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -74,7 +72,7 @@ func (c *channel) run(before <-chan struct{}) {
 		<-c.ctx.Done()
 		return
 	}
-	addr := net.JoinHostPort(ep.Host, strconv.Itoa(int(ep.Port)))
+	addr := ep.Address()
 	defer c.inquiry.end()
 	for c.ctx.Err() == nil {
 		if !cfg.Gate() {

@@ -142,7 +142,7 @@ func MostAccept(ctx context.Context, brokers []cluster.Broker, listener string, 
 	addrs := map[int32]string{}
 	for _, b := range brokers {
 		if ep, ok := b.Endpoint(listener); ok && len(addrs) < othersAsked {
-			addrs[b.ID] = net.JoinHostPort(ep.Host, strconv.Itoa(int(ep.Port)))
+			addrs[b.ID] = ep.Address()
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, othersTimeout)

@@ -1,6 +1,9 @@
 package config
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // brokerKeys are the settings of brokers 2.4 to 3.9 that Baton does not use. The list comes from Kafka 3.9.1
 // (KafkaConfig.configNames), plus the settings that only older brokers have and those of Kafka's authorizers.
@@ -268,23 +271,7 @@ var brokerPrefixes = []string{
 
 var brokerKeyList = strings.Fields(brokerKeys)
 
-var brokerKeySet = func() map[string]bool {
-	set := make(map[string]bool)
-	for _, k := range brokerKeyList {
-		set[k] = true
-	}
-	return set
-}()
-
 // isBrokerKey reports whether key is a broker setting that Baton does not use.
 func isBrokerKey(key string) bool {
-	if brokerKeySet[key] {
-		return true
-	}
-	for _, p := range brokerPrefixes {
-		if strings.HasPrefix(key, p) {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(brokerKeyList, key) || slices.ContainsFunc(brokerPrefixes, func(p string) bool { return strings.HasPrefix(key, p) })
 }

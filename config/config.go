@@ -246,10 +246,7 @@ func merged[V any](a, b map[string]V) map[string]V {
 // a restart keep the values that the process still uses.
 func (c *Config) Reload(next *Config) *Config {
 	out := *c
-	out.origins = make(map[string]given, len(c.origins))
-	for k, g := range c.origins {
-		out.origins[k] = g
-	}
+	out.origins = merged(map[string]given{}, c.origins)
 	out.reloadTLS(next)
 	for _, s := range specs {
 		if !s.reload || s.scoped {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -127,10 +128,7 @@ func (l *loader) assignProtocols() {
 
 // interBrokerName returns the listener over which brokers connect to each other, and to Baton.
 func (l *loader) interBrokerName() string {
-	if l.c.InterBrokerListener != "" {
-		return l.c.InterBrokerListener
-	}
-	return l.c.securityInterBrokerProtocol
+	return cmp.Or(l.c.InterBrokerListener, l.c.securityInterBrokerProtocol)
 }
 
 // brokersUse returns the listener that Baton needs because the broker's file names it, with the reason. Without such a file it is empty.

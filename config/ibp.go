@@ -54,25 +54,6 @@ func mustIBP(s string) IBP {
 // LatestIBP is the default: 3.9-IV0, the last protocol a ZooKeeper-mode broker can speak.
 var LatestIBP = mustIBP("3.9-IV0")
 
-// The versions that change what a controller sends or decides.
-var (
-	ibp0100IV1 = mustIBP("0.10.0-IV1")
-	ibp0102IV0 = mustIBP("0.10.2-IV0")
-	ibp10IV0   = mustIBP("1.0-IV0")
-	ibp22IV0   = mustIBP("2.2-IV0")
-	ibp24IV0   = mustIBP("2.4-IV0")
-	ibp24IV1   = mustIBP("2.4-IV1")
-	ibp26IV0   = mustIBP("2.6-IV0")
-	ibp27IV0   = mustIBP("2.7-IV0")
-	ibp27IV2   = mustIBP("2.7-IV2")
-	ibp28IV0   = mustIBP("2.8-IV0")
-	ibp28IV1   = mustIBP("2.8-IV1")
-	ibp30IV0   = mustIBP("3.0-IV0")
-	ibp32IV0   = mustIBP("3.2-IV0")
-	ibp33IV0   = mustIBP("3.3-IV0")
-	ibp34IV0   = mustIBP("3.4-IV0")
-)
-
 // ParseIBP accepts what MetadataVersion.fromVersionString of Kafka 3.9 accepts from 0.9.0 up to 3.9-IV0: a release
 // ("2.4", meaning its latest internal version), an internal version ("2.4-IV1"), or a full release number of which
 // everything after the release is ignored ("2.4.1" is 2.4). White space around it is trimmed, case counts. The error
@@ -108,14 +89,14 @@ func (v IBP) String() string {
 func (v IBP) Compare(o IBP) int { return cmp.Compare(v, o) }
 
 type versionStep struct {
-	from    IBP
+	from    string
 	version int16
 }
 
 // at returns the version of the newest step that is not newer than v; steps are oldest first.
 func (v IBP) at(base int16, steps ...versionStep) int16 {
 	for _, s := range steps {
-		if v >= s.from {
+		if v >= mustIBP(s.from) {
 			base = s.version
 		}
 	}
@@ -125,37 +106,37 @@ func (v IBP) at(base int16, steps ...versionStep) int16 {
 // LeaderAndIsr is the highest LeaderAndIsr version that a controller with this protocol sends. The caller limits it to
 // the highest version that the broker supports.
 func (v IBP) LeaderAndIsr() int16 {
-	return v.at(0, versionStep{ibp10IV0, 1}, versionStep{ibp22IV0, 2}, versionStep{ibp24IV0, 3},
-		versionStep{ibp24IV1, 4}, versionStep{ibp28IV1, 5}, versionStep{ibp32IV0, 6}, versionStep{ibp34IV0, 7})
+	return v.at(0, versionStep{"1.0-IV0", 1}, versionStep{"2.2-IV0", 2}, versionStep{"2.4-IV0", 3},
+		versionStep{"2.4-IV1", 4}, versionStep{"2.8-IV1", 5}, versionStep{"3.2-IV0", 6}, versionStep{"3.4-IV0", 7})
 }
 
 // UpdateMetadata is the highest UpdateMetadata version a controller with this protocol sends.
 func (v IBP) UpdateMetadata() int16 {
-	return v.at(1, versionStep{ibp0100IV1, 2}, versionStep{ibp0102IV0, 3}, versionStep{ibp10IV0, 4},
-		versionStep{ibp22IV0, 5}, versionStep{ibp24IV1, 6}, versionStep{ibp28IV1, 7}, versionStep{ibp34IV0, 8})
+	return v.at(1, versionStep{"0.10.0-IV1", 2}, versionStep{"0.10.2-IV0", 3}, versionStep{"1.0-IV0", 4},
+		versionStep{"2.2-IV0", 5}, versionStep{"2.4-IV1", 6}, versionStep{"2.8-IV1", 7}, versionStep{"3.4-IV0", 8})
 }
 
 // StopReplica is the highest StopReplica version Baton sends with this protocol. From 3.4-IV0 Kafka's controller
 // sends v4; Baton stays at v3, because kmsg writes two of v4's fields in the wrong order: a broker would read a huge
 // controller epoch and reject all later requests. v3 has the same content, and every broker since 2.6 supports it.
 func (v IBP) StopReplica() int16 {
-	return v.at(0, versionStep{ibp22IV0, 1}, versionStep{ibp24IV1, 2}, versionStep{ibp26IV0, 3})
+	return v.at(0, versionStep{"2.2-IV0", 1}, versionStep{"2.4-IV1", 2}, versionStep{"2.6-IV0", 3})
 }
 
 // FeatureNode is the format version of the znode /feature with this protocol. 0: the znode does not exist (before 2.7-IV0,
 // KIP-584). 2: without min_version_level (since 3.3-IV0, KIP-778).
 func (v IBP) FeatureNode() int32 {
-	return int32(v.at(0, versionStep{ibp27IV0, 1}, versionStep{ibp33IV0, 2}))
+	return int32(v.at(0, versionStep{"2.7-IV0", 1}, versionStep{"3.3-IV0", 2}))
 }
 
 // AlterPartition reports whether leaders change the ISR through the controller (KIP-497, 2.7-IV2), not directly in ZooKeeper.
-func (v IBP) AlterPartition() bool { return v >= ibp27IV2 }
+func (v IBP) AlterPartition() bool { return v >= mustIBP("2.7-IV2") }
 
 // TopicIDs reports whether topics get ids (KIP-516, 2.8-IV0).
-func (v IBP) TopicIDs() bool { return v >= ibp28IV0 }
+func (v IBP) TopicIDs() bool { return v >= mustIBP("2.8-IV0") }
 
 // AllocateProducerIDs reports whether brokers request producer id blocks from the controller (KIP-730, 3.0-IV0).
-func (v IBP) AllocateProducerIDs() bool { return v >= ibp30IV0 }
+func (v IBP) AllocateProducerIDs() bool { return v >= mustIBP("3.0-IV0") }
 
 // LeaderRecovery reports whether an unclean election marks the leader RECOVERING (KIP-704, 3.2-IV0).
-func (v IBP) LeaderRecovery() bool { return v >= ibp32IV0 }
+func (v IBP) LeaderRecovery() bool { return v >= mustIBP("3.2-IV0") }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -180,8 +181,5 @@ func (c *Config) Publishable(bound map[string]int) []Listener {
 // ControllerListener is the name of the listener for communication between brokers and controller:
 // control.plane.listener.name if it is set, otherwise the inter-broker listener.
 func (c *Config) ControllerListener() string {
-	if c.ControlPlaneListener != "" {
-		return c.ControlPlaneListener
-	}
-	return c.InterBrokerListener
+	return cmp.Or(c.ControlPlaneListener, c.InterBrokerListener)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unique"
 
@@ -54,7 +55,7 @@ func IsSecret(key string) bool {
 		if s := specByKey[name]; s != nil && s.scoped {
 			return s.secret
 		}
-		if brokerKeySet[name] {
+		if slices.Contains(brokerKeyList, name) {
 			return isSecretBrokerKey(name)
 		}
 	}

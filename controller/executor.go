@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"baton/epoch"
+	"baton/internal/sleep"
 	"baton/planner"
 )
 
@@ -77,10 +78,7 @@ func (x *executor) add(p planner.Plan) {
 	reads.above = max(reads.above, p.Above)
 	x.mu.Unlock()
 	for c := range x.signals {
-		select {
-		case x.signals[c] <- struct{}{}:
-		default:
-		}
+		sleep.Wake(x.signals[c])
 	}
 }
 

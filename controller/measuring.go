@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/sleep"
 	"baton/planner"
 )
 
@@ -43,10 +44,7 @@ func (x *measuring) ask(qs []planner.Measure) {
 		x.waits = append(x.waits, question{q, time.Now().Add(time.Duration(q.Within) * time.Millisecond)})
 	}
 	x.mu.Unlock()
-	select {
-	case x.signal <- struct{}{}:
-	default:
-	}
+	sleep.Wake(x.signal)
 }
 
 func (x *measuring) take() []question {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/sleep"
 	"baton/planner"
 )
 
@@ -107,10 +108,7 @@ func (q *queue) add(e entry) error {
 	}
 	e.since = time.Now()
 	q.waiting[e.class] = append(q.waiting[e.class], e)
-	select {
-	case q.signal <- struct{}{}:
-	default:
-	}
+	sleep.Wake(q.signal)
 	return nil
 }
 

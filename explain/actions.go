@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/phrase"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"
@@ -53,7 +54,7 @@ func (a asker) try(do func(*whatif.World) error) (*whatif.World, string, error) 
 	}
 	s := w.Partition(a.e.id()).State
 	if live := w.Unmeasured(a.e.id()); live != nil {
-		return w, fmt.Sprintf("offline until the logs of replicas %s are measured; then the one that loses the fewest records becomes leader", list(live)), nil
+		return w, fmt.Sprintf("offline until the logs of replicas %s are measured; then the one that loses the fewest records becomes leader", phrase.IDs(live)), nil
 	}
 	if !w.Led(a.e.id()) {
 		return w, "no leader", nil
@@ -94,9 +95,9 @@ func (a asker) whenNot() ([]Action, error) {
 		return nil, err
 	}
 	if act.Loses = w.Why(a.e.id()) == partition.Unclean; act.Loses {
-		only := list(a.e.ISR)
+		only := phrase.IDs(a.e.ISR)
 		if len(disks) > 0 {
-			only = "the old disk of " + list(disks)
+			only = "the old disk of " + phrase.IDs(disks)
 		}
 		act.Then += fmt.Sprintf("; records that are only on %s are lost", only)
 		out = append(out, Action{Do: "elect unclean, by their logs", Command: fmt.Sprintf("controller elect unclean %s --candidate longest", Quote(a.e.id().String())),
@@ -214,7 +215,7 @@ func (a asker) whenLed() ([]Action, error) {
 		out = append(out, act)
 	}
 	if behind := a.e.ids(func(r *Replica) bool { return !r.InISR }); len(behind) > 0 {
-		out = append(out, Action{Do: "replica " + list(behind) + " catches up", Then: fmt.Sprintf("leader %d adds it to the ISR", leader)})
+		out = append(out, Action{Do: "replica " + phrase.IDs(behind) + " catches up", Then: fmt.Sprintf("leader %d adds it to the ISR", leader)})
 	}
 	return out, nil
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
@@ -126,11 +127,7 @@ func Partition(doc *snapshot.Document, topic string, number int32) (*Explanation
 	}
 	p := t.Partition(number)
 	if p == nil {
-		noun := "partitions"
-		if len(t.Partitions) == 1 {
-			noun = "partition"
-		}
-		return nil, fmt.Errorf("topic %s has no partition %d; it has %d %s", topic, number, len(t.Partitions), noun)
+		return nil, fmt.Errorf("topic %s has no partition %d; it has %s", topic, number, phrase.Count(len(t.Partitions), "partition"))
 	}
 	e := describe(doc, t, p)
 	var err error
@@ -391,9 +388,9 @@ func (e *Explanation) comparing(lost bool) string {
 func (e *Explanation) leaderless() string {
 	if live := e.ids(func(r *Replica) bool { return r.InISR && r.Live() }); len(live) > 0 {
 		if e.Controller.Watching {
-			return fmt.Sprintf("offline, although %s of the ISR %v is registered: the controller has not elected it yet, or its log directory has failed", list(live), e.ISR)
+			return fmt.Sprintf("offline, although %s of the ISR %v is registered: the controller has not elected it yet, or its log directory has failed", phrase.IDs(live), e.ISR)
 		}
-		return fmt.Sprintf("offline, but %s of the ISR %v can become leader: an election is in progress", list(live), e.ISR)
+		return fmt.Sprintf("offline, but %s of the ISR %v can become leader: an election is in progress", phrase.IDs(live), e.ISR)
 	}
 	why := fmt.Sprintf("offline: no replica of the ISR %v is online", e.ISR)
 	outside := e.ids(func(r *Replica) bool { return r.State == Catching || r.State == Restarted && !r.InISR })
@@ -401,11 +398,11 @@ func (e *Explanation) leaderless() string {
 	case len(outside) == 0:
 		return why + ", nor any other replica"
 	case e.Recovery != nil:
-		return fmt.Sprintf("%s; %s could lead, with loss of records: %s", why, list(outside), e.rescue())
+		return fmt.Sprintf("%s; %s could lead, with loss of records: %s", why, phrase.IDs(outside), e.rescue())
 	case e.Unclean.Value:
-		return fmt.Sprintf("%s; %s could lead, with loss of records; unclean election is on (%s), and in progress", why, list(outside), e.Unclean.From)
+		return fmt.Sprintf("%s; %s could lead, with loss of records; unclean election is on (%s), and in progress", why, phrase.IDs(outside), e.Unclean.From)
 	}
-	return fmt.Sprintf("%s; %s could lead, but with loss of records, and unclean election is off (%s)", why, list(outside), e.Unclean.From)
+	return fmt.Sprintf("%s; %s could lead, but with loss of records, and unclean election is off (%s)", why, phrase.IDs(outside), e.Unclean.From)
 }
 
 // rescue describes what unclean.recovery.strategy does.
@@ -464,14 +461,6 @@ func word(r Replica) string {
 		return "restarted"
 	}
 	return r.State
-}
-
-func list(ids []int32) string {
-	out := make([]string, len(ids))
-	for i, id := range ids {
-		out[i] = strconv.Itoa(int(id))
-	}
-	return strings.Join(out, ", ")
 }
 
 // id is the partition's id.

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/sleep"
 	"baton/journal/entry"
 	"baton/planner"
 )
@@ -43,10 +44,7 @@ func (q *queue) add(i item) {
 		q.items, q.rows = append(q.items, i), q.rows+i.rows
 	}
 	q.mu.Unlock()
-	select {
-	case q.signal <- struct{}{}:
-	default:
-	}
+	sleep.Wake(q.signal)
 }
 
 // take returns the queued items and empties the queue, which then reuses buf.

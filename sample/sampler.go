@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -228,7 +227,7 @@ func (s *Sampler) choose(v planner.View, r *round, out batches, limit int, liste
 		if out[b.ID] == nil {
 			out[b.ID] = &batch{}
 			if e, ok := b.Endpoint(listener); ok {
-				out[b.ID].addr = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+				out[b.ID].addr = e.Address()
 			}
 		}
 		l := leader{id: id, broker: b.ID, epoch: int32(p.State.LeaderEpoch)}

@@ -7,6 +7,7 @@ package problems
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -134,11 +135,7 @@ func (r *Report) scan(f *Facts, limit int) *scan {
 			s.partition(t, &t.Partitions[j])
 		}
 	}
-	all := make([]*Problem, 0, len(s.groups))
-	for _, p := range s.groups {
-		all = append(all, p)
-	}
-	slices.SortFunc(all, func(a, b *Problem) int {
+	all := slices.SortedFunc(maps.Values(s.groups), func(a, b *Problem) int {
 		return cmp.Or(cmp.Compare(slices.Index(kinds, a.Kind), slices.Index(kinds, b.Kind)), cmp.Compare(b.Partitions, a.Partitions), cmp.Compare(a.key, b.key))
 	})
 	r.Omitted = max(0, len(all)-limit)
@@ -319,27 +316,12 @@ func verb(n int, one, many string) string {
 	return many
 }
 
-// and joins broker ids: "1, 2 and 3".
-func and(ids []int32) string {
-	var b strings.Builder
-	for i, id := range ids {
-		switch {
-		case i == 0:
-		case i == len(ids)-1:
-			b.WriteString(" and ")
-		default:
-			b.WriteString(", ")
-		}
-		b.WriteString(strconv.Itoa(int(id)))
-	}
-	return b.String()
-}
-
+// brokerNames returns "broker 1" or "brokers 1, 2 and 3".
 func brokerNames(ids []int32) string {
-	if len(ids) == 1 {
-		return "broker " + and(ids)
+	if n := len(ids); n > 1 {
+		return "brokers " + phrase.IDs(ids[:n-1]) + " and " + phrase.IDs(ids[n-1:])
 	}
-	return "brokers " + and(ids)
+	return verb(len(ids), "broker ", "brokers ") + phrase.IDs(ids)
 }
 
 // First returns the report with at most limit problems.
