@@ -95,7 +95,7 @@ const (
 	// openTimeout is how long an online broker may take to open its logs. After that the other logs are compared without it.
 	openTimeout Millis = 60_000
 	// sameCause is how long before its leader a replica may have gone offline from the same cause, such as a power loss.
-	sameCause Millis = 60_000
+	sameCause Millis = recovery.SameCauseMS
 )
 
 // comparesLogs reports whether the pending election would choose a replica that may have lost records in a restart.

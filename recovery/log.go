@@ -18,6 +18,9 @@ import (
 // NoEpoch is the last epoch of a log that never had a record.
 const NoEpoch int32 = -1
 
+// SameCauseMS is how long before its leader a replica may have gone offline from the same cause, such as a power loss. An election waits for such a replica.
+const SameCauseMS = 60_000
+
 // Epochs is a range of possible leader epochs, from Min to Max inclusive.
 type Epochs struct{ Min, Max int32 }
 

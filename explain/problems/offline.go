@@ -10,6 +10,7 @@ import (
 	"baton/explain"
 	"baton/internal/phrase"
 	"baton/partition"
+	"baton/recovery"
 	"baton/snapshot"
 )
 
@@ -20,9 +21,6 @@ const (
 	emptyStopped = time.Hour
 	emptyFailed  = 24 * time.Hour
 )
-
-// sameCause is how long before its leader a replica may have gone offline, and still be waited for.
-const sameCause = time.Minute
 
 // maxGains limits Cause.Start.
 const maxGains = 10
@@ -118,7 +116,7 @@ func (s *scan) mayHaveMore(p *snapshot.Partition, id int32) bool {
 		return false
 	}
 	since := s.load[id].Since
-	return slices.Contains(p.ISR, id) || p.LastLeader == nil || since.IsZero() || p.LastLeader.Lost.Sub(since) <= sameCause
+	return slices.Contains(p.ISR, id) || p.LastLeader == nil || since.IsZero() || p.LastLeader.Lost.Sub(since) <= recovery.SameCauseMS*time.Millisecond
 }
 
 // startOrder returns the offline brokers, each time the one that repairs most.
