@@ -14,6 +14,7 @@ import (
 
 	"baton/config"
 	"baton/internal/bubble"
+	"baton/journal"
 	"baton/metrics"
 	"baton/node"
 	"baton/partition"
@@ -24,12 +25,13 @@ import (
 
 // cluster has ZooKeeper, three brokers and Batons. It injects no faults by itself.
 type cluster struct {
-	t       *testing.T
-	net     *simbroker.Memory
-	zk      *zk.Conn
-	brokers map[int32]*simbroker.Broker
-	nodes   int // number of Batons ever started
-	notes   func(epoch int32, n planner.Note)
+	t         *testing.T
+	net       *simbroker.Memory
+	zk        *zk.Conn
+	brokers   map[int32]*simbroker.Broker
+	nodes     int // number of Batons ever started
+	notes     func(epoch int32, n planner.Note)
+	journaled bool // Batons keep a journal
 }
 
 // inCluster runs a test in fake time. elections: the brokers take part in controller elections, like real ones.
@@ -115,22 +117,32 @@ func (c *cluster) topic(name string, epoch int, replicas ...int32) {
 // process is a started Baton.
 type process struct {
 	*node.Node
-	host string
-	stop func() error // returns the result of Run
+	host     string
+	stop     func() error // returns the result of Run
+	settings []string     // Reload reads them again
+	metrics  *prometheus.Registry
 }
 
 // start starts a Baton on a separate host.
 func (c *cluster) start(settings ...string) *process {
 	c.t.Helper()
 	c.nodes++
-	p := &process{host: fmt.Sprintf("10.0.1.%d", c.nodes)}
+	p := &process{host: fmt.Sprintf("10.0.1.%d", c.nodes), settings: settings, metrics: prometheus.NewRegistry()}
 	text := fmt.Sprintf("node.id=%d\nzookeeper.connect=%s:2181\nlisteners=PLAINTEXT://%s:9092\ncontroller.mode=active\nzookeeper.session.timeout.ms=18000\n"+
 		"instance.name=baton\nadmin.listener=\nadmin.socket=\njournal.dir=\n", firstBaton, zooKeeper, p.host)
-	cfg, _, err := config.Parse(strings.NewReader(text), "test", settings)
+	load := func() (*config.Config, error) {
+		cfg, _, err := config.Parse(strings.NewReader(text), "test", p.settings)
+		return cfg, err
+	}
+	cfg, err := load()
 	c.must(err)
-	set, err := metrics.New(prometheus.NewRegistry(), nil, metrics.Build{})
+	set, err := metrics.New(p.metrics, nil, metrics.Build{})
 	c.must(err)
-	p.Node = node.New(cfg, node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: c.net.Host(p.host), Notes: c.notes})
+	o := node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Network: c.net.Host(p.host), Notes: c.notes, Load: load}
+	if c.journaled {
+		o.Journal = journal.New(journal.Options{Dir: c.t.TempDir(), MaxBytes: 10 << 20, Baton: int32(cfg.NodeID), Log: o.Log, Metrics: set.Journal()})
+	}
+	p.Node = node.New(cfg, o)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() { err = p.Run(ctx); close(ended) }()

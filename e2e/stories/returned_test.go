@@ -119,3 +119,20 @@ func (s *story) sampled(b *batonproc.Baton, more int) {
 	before := count()
 	s.must(kafka.Eventually(ctx, "samples", func(context.Context) (bool, error) { return count() >= before+more, nil }))
 }
+
+// dying makes topics of one partition on brokers 2, 3 and 1 and returns what kills a broker and waits until the others go on as
+// they should without it: leader, -1 if none, and ISR.
+func (s *story) dying(topics []string) (kill func(broker int, leader int, isr ...int)) {
+	s.Helper()
+	for _, topic := range topics {
+		s.must(s.cluster.CreateTopicOn(s.ctx, topic, []int32{2, 3, 1}))
+	}
+	s.must(s.cluster.WaitISRFull(s.ctx, topics...))
+	return func(broker int, leader int, isr ...int) {
+		s.Helper()
+		s.must(s.cluster.Broker(broker).Kill())
+		s.until(fmt.Sprintf("%d to be gone", broker), func(_ []int, st kafka.PartitionState) bool {
+			return st.Leader == leader && slices.Equal(st.ISR, isr)
+		}, topics...)
+	}
+}

@@ -157,3 +157,12 @@ func contains(t *testing.T, text, part string) {
 
 // id is a broker's or a Baton's id as text.
 func id(n int) string { return strconv.Itoa(n) }
+
+// back starts brokers again, one after the other.
+func (s *story) back(brokers ...int) {
+	s.Helper()
+	for _, broker := range brokers {
+		s.must(s.cluster.Broker(broker).Start())
+		s.must(s.cluster.Broker(broker).WaitRegistered(s.ctx))
+	}
+}
