@@ -18,7 +18,7 @@ LONGEST  := ./sim ./zkserver/conformance ./zkstore
 CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\)\(/\|$$\)
 # The Kafkas of make test-matrix, and the stories that are told on each.
 KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1
-STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestBrokerKilledAndRestarted|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestPartitionsAddedInZooKeeper|TestLogDirFailure|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestLossOfABusyLeader|TestReturnedLeader|TestEveryVerb|TestSecuredCluster
+STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestEveryVerb|TestSecuredCluster
 # The Baton that its rolling upgrade begins with: a tag or a commit. Empty is the last tag, or the oldest one that has to work.
 OLD      ?= $(BATON_OLD)
 # Seeds of the simulation in a soak.
@@ -116,7 +116,7 @@ test-matrix: tools ## the stories of operators on each Kafka from 2.4.1 to 3.9.1
 		BATON_KAFKA=$$v $(GO) test -count=1 -timeout 40m -v -run '^($(STORIES))$$' ./e2e/stories || failed="$$failed $$v"; \
 	done; \
 	echo '=== upgrades'; \
-	BATON_MATRIX=1 BATON_OLD=$(OLD) $(GO) test -count=1 -timeout 40m -v -run '^(TestOldestProtocolOnNewestKafka|TestRollingUpgrade|TestRollingUpgradeOfBaton|TestMaintenancePage|TestLeaveZooKeeper)$$' ./e2e/stories || failed="$$failed upgrades"; \
+	BATON_MATRIX=1 BATON_OLD=$(OLD) $(GO) test -count=1 -timeout 40m -v -run '^(TestOldestProtocolOnNewestKafka|TestRollingUpgrade|TestRollingUpgradeOfBaton|TestABrokerRejectsOnePartition|TestMaintenancePage|TestLeaveZooKeeper)$$' ./e2e/stories || failed="$$failed upgrades"; \
 	if [ -n "$$failed" ]; then echo "test-matrix: failed:$$failed"; exit 1; fi
 
 test-kafka: tools ## Kafka's own integration tests with Baton as the controller; CLASSES=A,B for others than the usual ones

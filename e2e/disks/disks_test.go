@@ -182,7 +182,7 @@ func TestLongerLogOfAnOlderEpoch(t *testing.T) {
 		w.kill(1, 2, 3)
 		_, all := w.log(2, "older")
 		w.replaceLog(1, "older", "donor")
-		w.disks["older"], w.best["older"] = w.ends("older"), all[len(all)-1].next
+		w.disks["older"], w.best["older"] = w.ends("older"), all[len(all)-1].Next
 		w.start(1)
 		w.start(2, 3)
 		w.verify("a longer log of an older epoch returns first", "older")

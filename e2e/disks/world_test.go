@@ -4,7 +4,6 @@ package disks
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -184,43 +183,11 @@ func (w *world) awaitRefusal(topics ...string) {
 	w.await("no leader and an empty ISR", topics, func(s kafka.PartitionState) bool { return s.Leader == -1 && len(s.ISR) == 0 })
 }
 
-// batch is one record batch of a log on disk.
-type batch struct {
-	base, next int64
-	epoch      int32
-	at         int64 // its place in the file
-}
-
-const (
-	batchHeader = 61
-	batchLength = 8 // offsets within the header
-	batchEpoch  = 12
-	batchDelta  = 23
-)
-
 // log reads the last segment of a replica from the disk.
-func (w *world) log(broker int, topic string) (file string, all []batch) {
+func (w *world) log(broker int, topic string) (file string, all []kafka.Batch) {
 	w.Helper()
-	for _, dir := range w.cluster.Broker(broker).DataDirs() {
-		files, err := filepath.Glob(filepath.Join(dir, topic+"-0", "*.log"))
-		w.must(err)
-		if len(files) == 0 {
-			continue
-		}
-		file = files[len(files)-1]
-		raw, err := os.ReadFile(file) //nolint:gosec // a broker's log in the test's folder
-		w.must(err)
-		for at := int64(0); len(raw) >= batchHeader; {
-			size := int64(binary.BigEndian.Uint32(raw[batchLength:])) + 12
-			if size > int64(len(raw)) || size < batchHeader {
-				break
-			}
-			base := int64(binary.BigEndian.Uint64(raw)) //nolint:gosec // an offset
-			last := int64(binary.BigEndian.Uint32(raw[batchDelta:]))
-			all = append(all, batch{base, base + last + 1, int32(binary.BigEndian.Uint32(raw[batchEpoch:])), at}) //nolint:gosec // an epoch
-			raw, at = raw[size:], at+size
-		}
-	}
+	file, all, err := w.cluster.Broker(broker).Log(topic)
+	w.must(err)
 	return file, all
 }
 
@@ -231,7 +198,7 @@ func (w *world) ends(topic string) string {
 	for b := 1; b <= len(w.cluster.Brokers); b++ {
 		if _, all := w.log(b, topic); len(all) > 0 {
 			last := all[len(all)-1]
-			out = append(out, fmt.Sprintf("%d: %d (epoch %d)", b, last.next, last.epoch))
+			out = append(out, fmt.Sprintf("%d: %d (epoch %d)", b, last.Next, last.Epoch))
 		} else {
 			out = append(out, fmt.Sprintf("%d: empty", b))
 		}
@@ -242,7 +209,7 @@ func (w *world) ends(topic string) string {
 func (w *world) longest(topic string) (end int64) {
 	for b := 1; b <= len(w.cluster.Brokers); b++ {
 		if _, all := w.log(b, topic); len(all) > 0 {
-			end = max(end, all[len(all)-1].next)
+			end = max(end, all[len(all)-1].Next)
 		}
 	}
 	return end
@@ -278,11 +245,11 @@ func (w *world) cut(broker, n int, topic string) {
 	if len(all) == 0 {
 		w.Fatalf("broker %d has no record of %s", broker, topic)
 	}
-	end, i := all[len(all)-1].next, len(all)-1
-	for i > 0 && end-all[i].base < int64(n) {
+	end, i := all[len(all)-1].Next, len(all)-1
+	for i > 0 && end-all[i].Base < int64(n) {
 		i--
 	}
-	w.must(os.Truncate(file, all[i].at))
+	w.must(os.Truncate(file, all[i].At))
 	stem := strings.TrimSuffix(file, ".log")
 	for _, x := range []string{".index", ".timeindex", ".txnindex"} {
 		_ = os.Remove(stem + x)

@@ -55,7 +55,8 @@ func TestAdminAnswers(t *testing.T) {
 		if r.newest && !kafka.AtLeast(s.cluster.Version(), 3, 9) {
 			continue
 		}
-		if theirs[i] != ours[i] {
+		// What follows HashMap( is Scala's way of writing an assignment.
+		if start, _, cut := strings.Cut(theirs[i], "HashMap("); theirs[i] != ours[i] && (!cut || !strings.HasPrefix(ours[i], start)) {
 			t.Errorf("%s:\nKafka %s\nBaton %s", r.what, theirs[i], ours[i])
 		} else {
 			t.Logf("%s: %s", r.what, ours[i])
@@ -87,6 +88,20 @@ func adminRequests() []adminRequest {
 		{what: "no replica", create: []newTopic{{name: "@x", replicas: [][]int32{{1}, {1, 2}}}}},
 		with("message.format.version", "9.9"), with("local.retention.ms", "1000"), with("message.timestamp.after.max.ms", "1000"),
 		with("compression.zstd.level", "5"), with("remote.log.copy.disable", "false"), with("remote.storage.enable", "false"),
+	}
+	placed := func(partitions int32, factor int16) adminRequest {
+		return adminRequest{what: fmt.Sprintf("%d partitions, %d replicas", partitions, factor), create: []newTopic{{name: "@x", partitions: partitions, factor: factor}}}
+	}
+	for _, r := range []adminRequest{ // kafka-topics does not send these
+		placed(1, 0), placed(1, -5), placed(-5, 1),
+		{what: "a replica twice", create: []newTopic{{name: "@x", replicas: twice}}},
+		{what: "a partition is left out", create: []newTopic{{name: "@x", replicas: [][]int32{{1}, nil, {2}}}}},
+		with("retention.ms", "soon"), with("no.such.config", "1"), with("cleanup.policy", "forget"), with("min.insync.replicas", "0"),
+		with("message.timestamp.type", "Never"), with("compression.type", "paper"), with("follower.replication.throttled.replicas", "all"),
+		with("segment.bytes", "1"),
+	} {
+		r.newest = true
+		out = append(out, r)
 	}
 	for _, release := range []string{"0.10.0-IV1", "2.4", "2.5", "2.8", "3.0", "3.3-IV3", "3.4", "3.9"} {
 		out = append(out, with("message.format.version", release))
@@ -150,7 +165,9 @@ func (n newTopic) asked(name string) kmsg.CreateTopicsRequestTopic {
 		t.NumPartitions, t.ReplicationFactor = -1, -1
 	}
 	for i, l := range n.replicas {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: l})
+		if l != nil {
+			t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: l})
+		}
 	}
 	for k, v := range n.configs {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: k, Value: v})

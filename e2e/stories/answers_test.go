@@ -10,9 +10,11 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	"baton/e2e/batonproc"
+	"baton/e2e/javaclient"
 	"baton/e2e/kafka"
 	"baton/wire"
 
@@ -26,8 +28,27 @@ type question struct {
 	ask  func(version int16) kmsg.Request
 }
 
-// answersLikeABroker compares, at every version that Baton serves, the responses of Baton and of a broker to the same request.
-func (s *story) answersLikeABroker(b *batonproc.Baton) {
+// At every version that Baton serves, Baton and a broker give the same response to the same request. AdminClient finds the controller at
+// every node, and reads its settings. TestSameTools has all that Kafka's tools ask.
+func TestAnswersLikeABroker(t *testing.T) {
+	s := begin(t, kafka.Options{Racks: []string{"a", "b", "c"}})
+	b := s.baton(batonproc.Options{})
+	s.leads(b)
+	s.must(s.knownAsController(b))
+	s.findCoordinator(b.Addr(), 0)
+	s.findCoordinator(s.cluster.Broker(1).Addr(), 1)
+	s.leavesBaton(b, 3, "__consumer_offsets", "__transaction_state")
+
+	java := javaclient.New(t)
+	for _, addr := range s.nodes(b) {
+		out, err := java.Do("cluster", addr)
+		s.must(err)
+		contains(t, out, fmt.Sprintf("controller=%d@%s nodes=1,2,3,%d ", b.ID(), b.Addr(), b.ID()))
+	}
+	out, err := java.Do("configs", b.Addr(), "BROKER", id(b.ID()))
+	s.must(err)
+	contains(t, out, "node.id="+id(b.ID()))
+
 	topic := "answers"
 	s.must(s.cluster.CreateTopic(s.ctx, topic, 3, 3))
 	s.must(s.cluster.CreateTopicOn(s.ctx, topic+"-manual", []int32{2, 1}, []int32{3, 2}))

@@ -3,6 +3,7 @@ package stories
 import (
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"baton/check"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/zkserver"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,7 +20,7 @@ import (
 
 // Brokers with AclAuthorizer, where ANONYMOUS has ClusterAction and nothing else, as brokers need it among themselves: Baton leaves the role with them
 // until it has DescribeConfigs, too. Then it claims, and denies what Kafka's controller denies. A Baton that cannot run the
-// authorizer leaves the role with the brokers.
+// authorizer leaves the role with the brokers. The real brokers run on the embedded ZooKeeper, which they cannot tell from a real one.
 func TestClusterWithAnAuthorizer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real Kafka")
@@ -61,6 +63,8 @@ func TestClusterWithAnAuthorizer(t *testing.T) {
 	s.must(b.WaitActive(s.ctx))
 	s.must(b.WaitReady(s.ctx))
 	denied(b.Addr())
+	s.cli(b, 0, "handback", "--yes", "--reason", "test")
+	s.embedded()
 }
 
 // allow writes the ACLs of the cluster resource. Brokers that are running read them because of the notification.
@@ -102,4 +106,20 @@ func (s *story) create(addr, topic string) int16 {
 		s.Fatalf("answer %+v", topics)
 	}
 	return topics[0].ErrorCode
+}
+
+// embeddedZooKeeper serves on a loopback port for the length of the test.
+func embeddedZooKeeper(t *testing.T) *kafka.External {
+	t.Helper()
+	s, err := zkserver.New(zkserver.Options{TickTime: 500 * time.Millisecond, MaxSession: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go s.Serve(l)
+	t.Cleanup(func() { s.Close() })
+	return &kafka.External{Port: l.Addr().(*net.TCPAddr).Port}
 }

@@ -43,7 +43,7 @@ func TestAutoCreatedTopicsLeaveBaton(t *testing.T) {
 	s.must(s.knownAsController(b))
 
 	topics := s.autoCreateAtEveryNode(b)
-	// One internal topic through a broker, the other through Baton; the story of the tools has it the other way round.
+	// One internal topic through a broker, the other through Baton; TestAnswersLikeABroker has it the other way round.
 	s.findCoordinator(s.cluster.Broker(2).Addr(), 0)
 	s.findCoordinator(b.Addr(), 1)
 	s.leavesBaton(b, 2, topics[2]...)

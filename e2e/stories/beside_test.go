@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -79,35 +78,14 @@ func (s *story) cruiseControl(java *javaclient.Client, b *batonproc.Baton) {
 	}
 }
 
-// generate: kafka-reassign-partitions proposes what it is told to, and a proposal with a Baton in it is not carried out.
+// generate: all nodes are the same to kafka-reassign-partitions, so it proposes a Baton if it is told to. testdata/tools/4-reassign.txt
+// shows that such a proposal is refused, and that there is none otherwise.
 func (s *story) generate(b *batonproc.Baton) {
 	topics := filepath.Join(s.TempDir(), "topics.json")
 	s.must(os.WriteFile(topics, []byte(`{"version":1,"topics":[{"topic":"orders"}]}`), 0o600))
-	propose := func(brokers ...string) string {
-		out := s.reassign(0, "--generate", "--topics-to-move-json-file", topics, "--broker-list", strings.Join(brokers, ","))
-		_, proposal, found := strings.Cut(out, "Proposed partition reassignment configuration\n")
-		if !found {
-			s.Fatalf("no proposal in:\n%s", out)
-		}
-		return strings.TrimSpace(proposal)
-	}
-	if proposal := propose("1", "2", "3"); strings.Contains(proposal, id(b.ID())) {
-		s.Errorf("Baton is proposed: %s", proposal)
-	}
-	proposal := propose("1", "2", "3", id(b.ID()))
-	contains(s.T, proposal, id(b.ID())) // nodes are all the same to the tool
-	before := s.assignment("orders")
-	file := filepath.Join(s.TempDir(), "proposal.json")
-	s.must(os.WriteFile(file, []byte(proposal), 0o600))
-	out := s.reassign(1, "--execute", "--reassignment-json-file", file)
-	contains(s.T, out, "Error reassigning partition(s):")
-	contains(s.T, out, "Replica assignment has brokers that are not alive.")
-	for n, replicas := range s.assignment("orders").Partitions {
-		if slices.Contains(replicas, b.ID()) {
-			s.Errorf("orders-%s was on %v and is on %v", n, before.Partitions[n], replicas)
-		}
-	}
-	s.must(s.cluster.WaitISRFull(s.ctx, "orders"))
+	out := s.reassign(0, "--generate", "--topics-to-move-json-file", topics, "--broker-list", "1,2,3,"+id(b.ID()))
+	_, proposal, _ := strings.Cut(out, "Proposed partition reassignment configuration\n")
+	contains(s.T, proposal, id(b.ID()))
 }
 
 // librdkafka: producers and groups that know the brokers, or nobody but the Baton, notice nothing when it is killed and

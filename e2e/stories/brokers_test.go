@@ -10,19 +10,6 @@ import (
 	"baton/e2e/kafka"
 )
 
-// A broker is killed and comes back, another is stopped in order and comes back; nobody
-// loses a message, and an orderly restart never shows a partition without a leader.
-func TestBrokerKilledAndRestarted(t *testing.T) {
-	s := begin(t, kafka.Options{}, "orders", "payments")
-	b := s.baton(batonproc.Options{Mode: batonproc.Active})
-	s.must(b.WaitActive(s.ctx))
-	s.must(b.WaitReady(s.ctx))
-
-	s.prompt(s.killed(2))
-	s.isBack(2)
-	s.neverLeaderless(s.finish())
-}
-
 // killed ends a broker with kill -9, and returns how long it took until other brokers led its partitions.
 func (s *story) killed(id int) time.Duration {
 	s.Helper()
@@ -65,12 +52,15 @@ func (s *story) stoppedInOrder(broker *kafka.Broker, times int) {
 	}
 }
 
-// Every broker in turn is stopped by SIGTERM and started again, as in a rolling restart.
+// A broker is killed and returns. Then every broker in turn is stopped by SIGTERM and started again. No message is lost, and no partition
+// is ever without a leader.
 func TestRollingRestart(t *testing.T) {
 	s := begin(t, kafka.Options{Chroot: "/kafka"}, "orders", "payments")
 	b := s.baton(batonproc.Options{Mode: batonproc.Active})
 	s.must(b.WaitActive(s.ctx))
 	s.must(b.WaitReady(s.ctx))
+	s.prompt(s.killed(2))
+	s.isBack(2)
 	for _, broker := range s.cluster.Brokers {
 		begun := time.Now()
 		s.must(broker.Terminate(s.ctx))

@@ -154,7 +154,7 @@ func (w *work) configures(s *story, b *batonproc.Baton) {
 	s.leads(b)
 	contains(s.T, s.cliOut(b, "config", "log-level", "debug"), "log level debug, was info")
 	s.must(s.cluster.CreateTopic(s.ctx, "debugged", 1, 3))
-	s.logs(b, "debugged-0")
+	s.logs(b.Process, "debugged-0")
 	contains(s.T, s.cliOut(b, "config", "log-level", "info"), "log level info, was debug")
 
 	w.add(s, "min.insync.replicas=2", "broker.rack=elsewhere")
@@ -163,10 +163,10 @@ func (w *work) configures(s *story, b *batonproc.Baton) {
 	w.add(s, "num.partitions=5")
 	s.must(os.Rename(w.states, w.states+".1"))
 	s.must(b.Signal(syscall.SIGHUP))
-	s.logs(b, `num.partitions: \"1\" -> \"5\"`)
+	s.logs(b.Process, `num.partitions: \"1\" -> \"5\"`)
 	w.add(s, "num.partitions=none")
 	s.must(b.Signal(syscall.SIGHUP))
-	s.logs(b, "cannot reload the configuration; the old one stays in effect")
+	s.logs(b.Process, "cannot reload the configuration; the old one stays in effect")
 	w.add(s, "num.partitions=5")
 
 	s.must(s.cluster.Broker(3).Kill())
@@ -219,13 +219,13 @@ func (s *story) metrics(b *batonproc.Baton) (string, error) {
 	return body, err
 }
 
-// logs waits until the Baton has logged this.
-func (s *story) logs(b *batonproc.Baton, text string) {
+// logs waits until a process has logged a text.
+func (s *story) logs(p *kafka.Process, text string) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 	defer cancel()
-	s.must(kafka.Eventually(ctx, fmt.Sprintf("%q in the log of Baton %d", text, b.ID()), func(context.Context) (bool, error) {
-		return b.LogContains(text)
+	s.must(kafka.Eventually(ctx, fmt.Sprintf("%q in %s", text, p.LogPath()), func(context.Context) (bool, error) {
+		return p.LogContains(text)
 	}))
 }
 

@@ -19,8 +19,8 @@ import (
 // Topics are deleted by Kafka's own tool while others are written to: at once, after an absent broker's return, and
 // across a hand-back and a takeover in the middle. The brokers delete the logs from their disks.
 func TestTopicDeletion(t *testing.T) {
-	// Brokers keep what they have deleted for a minute by default.
-	s := begin(t, kafka.Options{Overrides: map[string]string{"log.segment.delete.delay.ms": "200"}}, "busy")
+	// By default, brokers keep what they have deleted for a minute, and delete nothing in the half minute after their start.
+	s := begin(t, kafka.Options{Overrides: map[string]string{"log.segment.delete.delay.ms": "200", "log.initial.task.delay.ms": "1000"}}, "busy")
 	s.embedded()
 	b := s.baton(batonproc.Options{Mode: batonproc.Active})
 	s.leads(b)
@@ -163,4 +163,15 @@ func (s *story) delete(addr, topic string) {
 	if code := resp.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode; code != 0 {
 		s.Fatalf("deleting %s at %s: %v", topic, addr, kerr.ErrorForCode(code))
 	}
+}
+
+// topicsTool runs kafka-topics and fails unless it exits with want.
+func (s *story) topicsTool(c *kafka.Cluster, want int, args ...string) string {
+	s.Helper()
+	r, err := c.Topics(s.ctx, args...)
+	s.must(err)
+	if r.ExitCode != want {
+		s.Fatalf("kafka-topics %v: exit %d, want %d\n%s%s", args, r.ExitCode, want, r.Stdout, r.Stderr)
+	}
+	return r.Stdout + r.Stderr
 }

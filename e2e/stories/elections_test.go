@@ -186,6 +186,6 @@ func (s *story) rebalancing(before *batonproc.Baton) *batonproc.Baton {
 	s.until("leaders to come home by themselves", func(replicas []int, st kafka.PartitionState) bool {
 		return st.Leader == replicas[0] && len(st.ISR) == 2
 	}, "home-baton", "home-stock")
-	s.logs(b, "auto leader rebalance")
+	s.logs(b.Process, "auto leader rebalance")
 	return b
 }

@@ -2,11 +2,15 @@ package stories
 
 import (
 	"context"
+	"encoding/json"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/journal/entry"
 )
 
 // ensembleSession is Baton's session timeout beside an ensemble whose members die: a client needs some tries to find
@@ -22,6 +26,9 @@ func TestEnsemble(t *testing.T) {
 	s.leads(e.active)
 	e.standby = s.baton(batonproc.Options{ID: secondID, Mode: batonproc.Standby, Sets: sets})
 	s.stands(e.standby)
+	if kafka.Soaking() {
+		e.leaderAndBrokerKilled(s)
+	}
 	for _, misfortune := range []func(*story){e.leaderKilled, e.followerPaused, e.rollingRestart, e.noQuorum} {
 		misfortune(s)
 	}
@@ -94,7 +101,7 @@ func (e *ensemble) noQuorum(s *story) {
 	blind := time.Now()
 	// On a new connection to broker 1, Baton could send it everything, from a state that it cannot confirm.
 	s.cluster.Broker(1).Proxy(kafka.Internal).Cut()
-	for end := blind.Add(time.Minute); time.Now().Before(end); { // a minute is what is promised to be survived
+	for end := blind.Add(soak(20*time.Second, time.Minute)); time.Now().Before(end); { // longer than every session
 		s.more(10)
 	}
 	for _, b := range []*batonproc.Baton{e.active, e.standby} {
@@ -109,5 +116,42 @@ func (e *ensemble) noQuorum(s *story) {
 		s.must(server.Start())
 	}
 	s.must(s.cluster.ZooKeeper.WaitServing(s.ctx))
+	e.sound(s)
+}
+
+// leaderAndBrokerKilled: the history has the election in the ensemble and what became of the broker, in this order.
+func (e *ensemble) leaderAndBrokerKilled(s *story) {
+	const broker = 2
+	leader, err := s.cluster.ZooKeeper.Leader(s.ctx)
+	s.must(err)
+	s.must(leader.Kill())
+	s.must(s.cluster.Broker(broker).Kill())
+	s.must(s.cluster.ZooKeeper.WaitServing(s.ctx))
+	var texts []string
+	s.must(kafka.Eventually(s.ctx, "both events in the history", func(ctx context.Context) (bool, error) {
+		_, body, err := e.standby.Get(ctx, "/api/v1/events?limit=200")
+		var l entry.EventList
+		if err != nil || json.Unmarshal([]byte(body), &l) != nil {
+			return false, err
+		}
+		slices.Reverse(l.Events) // oldest first
+		texts = nil
+		elected := false
+		for _, ev := range l.Events {
+			texts = append(texts, ev.Text)
+			elected = elected || ev.Kind == entry.ZooKeeper
+			if ev.Kind == entry.EventBrokerOffline && ev.Broker != nil && *ev.Broker == broker {
+				if !elected {
+					s.Errorf("the broker went offline before the election in the ensemble")
+				}
+				return true, nil
+			}
+		}
+		return false, nil
+	}))
+	s.Log(strings.Join(texts, "\n"))
+	s.Log(s.cli(e.active, 0, "status"))
+	s.must(s.cluster.Broker(broker).Start())
+	s.must(leader.Restart(s.ctx))
 	e.sound(s)
 }

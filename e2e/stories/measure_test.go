@@ -257,17 +257,12 @@ func (m *measured) fetch(p int, offset int64, replica int32, version int16) kmsg
 	return r.Topics[0].Partitions[0]
 }
 
-// lastEpochOf is the leader epoch in the header of the last whole batch, -1 if there is none.
+// lastEpochOf returns the leader epoch and the first offset of the last whole batch, -1 if there is none.
 func lastEpochOf(raw []byte) (epoch int32, base int64) {
-	epoch, base = -1, -1
-	for len(raw) >= 61 {
-		size := int(binary.BigEndian.Uint32(raw[8:])) + 12
-		if size > len(raw) {
-			break
-		}
-		base, epoch, raw = int64(binary.BigEndian.Uint64(raw)), int32(binary.BigEndian.Uint32(raw[12:])), raw[size:]
+	if all := kafka.Batches(raw); len(all) > 0 {
+		return all[len(all)-1].Epoch, all[len(all)-1].Base
 	}
-	return epoch, base
+	return -1, -1
 }
 
 func (m *measured) raw(when string) {

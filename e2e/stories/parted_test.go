@@ -3,9 +3,6 @@ package stories
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"testing"
 
@@ -64,15 +61,14 @@ func TestLongerLogIsTheWrongOne(t *testing.T) {
 	s.allowUnclean("kafkas")
 	s.until("1 to lead, as by Kafka's rule", ledBy(1), "kafkas")
 
-	kept := s.dumped(2, topics...)
-	batons, kafkas := missing(kept["batons"], s.dumped(3, "batons")["batons"]), missing(kept["kafkas"], s.dumped(1, "kafkas")["kafkas"])
-	t.Logf("of %d records on the dead leader's disk\n  %d are lost with Baton's choice, 3: %v\n  %d are lost with Kafka's, 1, the longer log: %v",
-		len(kept["batons"]), len(batons), batons, len(kafkas), kafkas)
-	if len(kept["batons"]) != 68 || len(kept["kafkas"]) != 68 || len(batons) != 3 || len(kafkas) != 8 {
-		t.Error("expected 68 records, of which Baton loses the 3 that only 2 had, and Kafka also the 5 that 3 had")
+	batonsHad, kafkasHad := s.batches(2, "batons"), s.batches(2, "kafkas")
+	batons, kafkas := s.lacks(3, "batons", batonsHad), s.lacks(1, "kafkas", kafkasHad)
+	if len(batonsHad) != 68 || len(kafkasHad) != 68 || batons != 3 || kafkas != 8 {
+		t.Errorf("Baton loses %d of %d records, Kafka %d of %d; want 68 records, of which Baton loses the 3 that only 2 had, and Kafka also the 5 that 3 had",
+			batons, len(batonsHad), kafkas, len(kafkasHad))
 	}
-	within(t, right, len(batons))
-	within(t, long, len(kafkas))
+	within(t, right, batons)
+	within(t, long, kafkas)
 }
 
 // partsFromItsFollowers makes 1, the leader, write what the others never get, and kills it.
@@ -149,41 +145,4 @@ func (s *story) allowUnclean(topic string) {
 	resp, err := req.RequestWith(s.ctx, cl)
 	s.must(err)
 	s.must(kerr.ErrorForCode(resp.Resources[0].ErrorCode))
-}
-
-var dumpedRecord = regexp.MustCompile(`(?m)\boffset: \d+ .*\bpayload: (.*)$`)
-
-// dumped reads the log of each topic's partition 0 from a broker's disk with Kafka's own tool: offsets with values. The broker may be
-// dead.
-func (s *story) dumped(broker int, topics ...string) map[string][]string {
-	s.Helper()
-	out := map[string][]string{}
-	for _, topic := range topics {
-		files, err := filepath.Glob(filepath.Join(s.cluster.Broker(broker).DataDirs()[0], topic+"-0", "*.log"))
-		s.must(err)
-		if len(files) != 1 {
-			s.Fatalf("the log of %s at %d: %q", topic, broker, files)
-		}
-		r, err := s.cluster.Tool(s.ctx, "kafka.tools.DumpLogSegments", "--print-data-log", "--files", files[0])
-		s.must(err)
-		if r.ExitCode != 0 {
-			s.Fatalf("dump of %s: exit %d\n%s%s", files[0], r.ExitCode, r.Stdout, r.Stderr)
-		}
-		for _, m := range dumpedRecord.FindAllStringSubmatch(r.Stdout, -1) {
-			out[topic] = append(out[topic], m[1])
-		}
-	}
-	return out
-}
-
-// missing are the records that are not among those that there are.
-func missing(had, have []string) []string {
-	rest := map[string]bool{}
-	for _, r := range had {
-		rest[r] = true
-	}
-	for _, r := range have {
-		delete(rest, r)
-	}
-	return slices.Sorted(maps.Keys(rest))
 }

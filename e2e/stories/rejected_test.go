@@ -17,6 +17,9 @@ import (
 func TestABrokerRejectsOnePartition(t *testing.T) {
 	for _, version := range []string{"2.8.2", newest} {
 		t.Run(version, func(t *testing.T) {
+			if version != newest {
+				matrixOnly(t)
+			}
 			s := begin(t, kafka.Options{Version: version}, "before")
 			b := s.baton(batonproc.Options{Mode: batonproc.Active})
 			s.leads(b)

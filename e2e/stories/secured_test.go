@@ -10,12 +10,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
 
+	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -82,6 +84,15 @@ func securedCluster(t *testing.T, protocol string) {
 	h := s.finishReading(reader)
 	s.neverLeaderless(h)
 	s.znodesAreProtected(h)
+
+	if !certificates {
+		conn, _, err := zk.Connect(s.cluster.ZooKeeper.Addrs(), 5*time.Second, zk.WithLogInfo(false))
+		s.must(err)
+		defer conn.Close()
+		if _, _, err := conn.Get("/brokers/topics"); err == nil || errors.Is(err, zk.ErrNoNode) {
+			t.Errorf("ZooKeeper answers without a login: %v", err)
+		}
+	}
 }
 
 // renewCertificate replaces the certificate in the key store that Baton uses, too, and waits until Baton uses the new one. Connections of clients stay

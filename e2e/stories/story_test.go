@@ -166,3 +166,10 @@ func (s *story) back(brokers ...int) {
 		s.must(s.cluster.Broker(broker).WaitRegistered(s.ctx))
 	}
 }
+
+// on is the same story in a subtest.
+func (s *story) on(t *testing.T) *story {
+	sub := *s
+	sub.T = t
+	return &sub
+}

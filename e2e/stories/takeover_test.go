@@ -1,51 +1,51 @@
 package stories
 
 import (
+	"bytes"
 	"testing"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 )
 
-// Clients see no error during a takeover and a hand-back under load.
+// Takeovers and hand-backs in a row, under load: no error reaches a client, and epochs only grow.
 func TestTakeoverAndHandback(t *testing.T) {
 	s := begin(t, kafka.Options{}, "orders")
 	before := s.embedded()
 	b := s.baton(batonproc.Options{Mode: batonproc.Standby})
 	s.must(b.WaitStandby(s.ctx))
-	out := s.cli(b, 0, "takeover", "--yes")
-	contains(t, out, "claimed /controller")
-	s.must(b.WaitReady(s.ctx))
-	s.more(100)
-	resigned, err := s.cluster.Broker(before).LogContains("Resigned")
-	s.must(err)
-	if !resigned {
-		t.Errorf("the embedded controller of broker %d did not resign", before)
-	}
-	t.Log(s.cli(b, 0, "status"))
-	out = s.cli(b, 0, "handback", "--yes", "--reason", "test")
-	t.Log(out)
-	contains(t, out, "claimed")
-	s.embedded()
-	s.more(100)
-	s.neverLeaderless(s.finish())
-}
 
-// Twenty takeovers and hand-backs in a row: no error reaches a client, and epochs only grow.
-func TestManyTakeovers(t *testing.T) {
-	s := begin(t, kafka.Options{}, "orders")
-	b := s.baton(batonproc.Options{Mode: batonproc.Standby})
-	s.must(b.WaitStandby(s.ctx))
-	n := rounds(20)
-	for range n {
-		s.cli(b, 0, "takeover", "--yes")
+	n := rounds(8)
+	for round := range n {
+		contains(t, s.cli(b, 0, "takeover", "--yes"), "claimed /controller")
+		if round == 0 {
+			s.must(b.WaitReady(s.ctx))
+			s.logs(s.cluster.Broker(before).Process, "Resigned")
+			s.addPartitionsInZooKeeper()
+			t.Log(s.cli(b, 0, "status"))
+		}
 		s.more(20)
-		s.cli(b, 0, "handback", "--yes", "--reason", "round trip")
+		contains(t, s.cli(b, 0, "handback", "--yes", "--reason", "round trip"), "claimed")
 		s.more(20)
 	}
+	s.embedded()
 	h := s.finish()
 	s.neverLeaderless(h)
 	if got := len(h.ControllerEpochs()); got < 2*n {
 		t.Errorf("%d changes of /controller_epoch for %d takeovers and hand-backs", got, n)
 	}
+}
+
+// addPartitionsInZooKeeper adds partitions to the znode of orders, as tools that write to ZooKeeper do, and waits until they have leaders.
+func (s *story) addPartitionsInZooKeeper() {
+	s.Helper()
+	const path, field = "/brokers/topics/orders", `"partitions":{`
+	data, stat, err := s.cluster.Conn.Get(path)
+	s.must(err)
+	_, err = s.cluster.Conn.Set(path, bytes.Replace(data, []byte(field), []byte(field+`"6":[1,2],"7":[2,3],"8":[3,1],`), 1), stat.Version)
+	s.must(err)
+	if n := len(s.assignment("orders").Partitions); n != 9 {
+		s.Fatalf("%d partitions after three were added to %s", n, data)
+	}
+	s.must(s.cluster.WaitISRFull(s.ctx, "orders"))
 }

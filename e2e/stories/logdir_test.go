@@ -7,42 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/go-zookeeper/zk"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 )
-
-// Partitions that somebody adds to a topic's znode, as tools that write to ZooKeeper do,
-// get leaders, and clients can write to them.
-func TestPartitionsAddedInZooKeeper(t *testing.T) {
-	s := begin(t, kafka.Options{}, "orders")
-	b := s.baton(batonproc.Options{Mode: batonproc.Active})
-	s.must(b.WaitActive(s.ctx))
-	conn, _, err := zk.Connect(s.cluster.ZooKeeper.Addrs(), 5*time.Second, zk.WithLogInfo(false))
-	s.must(err)
-	t.Cleanup(conn.Close)
-	const path = "/brokers/topics/orders"
-	data, stat, err := conn.Get(path)
-	s.must(err)
-	var topic map[string]json.RawMessage
-	s.must(json.Unmarshal(data, &topic))
-	var partitions map[string][]int
-	s.must(json.Unmarshal(topic["partitions"], &partitions))
-	for n := 6; n < 9; n++ {
-		partitions[fmt.Sprint(n)] = []int{n%3 + 1, (n+1)%3 + 1}
-	}
-	topic["partitions"], err = json.Marshal(partitions)
-	s.must(err)
-	data, err = json.Marshal(topic)
-	s.must(err)
-	_, err = conn.Set(path, data, stat.Version)
-	s.must(err)
-	s.must(s.cluster.WaitISRFull(s.ctx, "orders"))
-	s.finish()
-}
 
 // A log directory of a broker fails under a leader: another replica takes over, and the
 // directory's replicas come back with the broker.
