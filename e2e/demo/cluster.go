@@ -42,7 +42,7 @@ func start(ctx context.Context, env *kafka.Run, version string, s dev.Site) (*de
 	if err != nil {
 		return nil, err
 	}
-	if before(version, 2, 7) { // since then leaders ask the controller for each change of an ISR
+	if !kafka.AtLeast(version, 2, 7) { // since then leaders ask the controller for each change of an ISR
 		s.LeadersWriteISR()
 	}
 	stopFeed, err := feed(env, k, s.Apply)
@@ -65,13 +65,6 @@ func batonSettings(version string) string {
 
 // protocol is the inter.broker.protocol.version of brokers that are not told another one.
 func protocol(version string) string { return version[:strings.LastIndexByte(version, '.')] }
-
-// before: the version is older than major.minor.
-func before(version string, major, minor int) bool {
-	var have, sub int
-	_, err := fmt.Sscanf(version, "%d.%d", &have, &sub)
-	return err == nil && (have < major || have == major && sub < minor)
-}
 
 // broker is a real one as dev breaks it.
 type broker struct {
@@ -99,26 +92,15 @@ func (b broker) Resume() error { return b.k.Resume() }
 
 // Stop looks into the broker's log for what the controller said to its leave.
 func (b broker) Stop(ctx context.Context) (clean bool, err error) {
-	earlier, err := b.leaves()
+	earlier, err := b.k.ControlledShutdowns()
 	if err != nil {
 		return false, err
 	}
 	if err := b.k.Terminate(ctx); err != nil {
 		return false, err
 	}
-	after, err := b.leaves()
+	after, err := b.k.ControlledShutdowns()
 	return after > earlier, err
-}
-
-func (b broker) leaves() (n int, err error) {
-	for _, said := range []string{"Controlled shutdown succeeded", "Controlled shutdown request returned successfully"} { // before 3.0, since
-		count, err := b.k.LogCount(said)
-		if err != nil {
-			return 0, err
-		}
-		n += count
-	}
-	return n, nil
 }
 
 // Cut ends what connects the broker with ZooKeeper, and others with the broker. What it asks of other brokers as a

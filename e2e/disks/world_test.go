@@ -4,7 +4,6 @@ package disks
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/batonproc"
@@ -95,24 +92,8 @@ func (w *world) must(err error) {
 // topic creates a topic with one partition on these brokers, the first of which leads.
 func (w *world) topic(name string, minISR int, replicas ...int32) {
 	w.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(w.cluster.Seeds()...), kgo.AlwaysRetryEOF())
-	w.must(err)
-	defer client.Close()
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis = 30_000
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = name, -1, -1
-	assignment := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
-	assignment.Replicas = replicas
-	t.ReplicaAssignment = append(t.ReplicaAssignment, assignment)
-	config, value := kmsg.NewCreateTopicsRequestTopicConfig(), fmt.Sprint(minISR)
-	config.Name, config.Value = "min.insync.replicas", &value
-	t.Configs = append(t.Configs, config)
-	req.Topics = append(req.Topics, t)
-	resp, err := req.RequestWith(w.ctx, client)
-	w.must(err)
-	w.must(kerr.ErrorForCode(resp.Topics[0].ErrorCode))
-	w.must(w.cluster.WaitISRFull(w.ctx, name))
+	w.must(w.cluster.Create(w.ctx, kafka.NewTopic{Name: name, Replicas: [][]int32{replicas},
+		Configs: map[string]*string{"min.insync.replicas": kmsg.StringPtr(fmt.Sprint(minISR))}}))
 }
 
 // write has at least n more records acknowledged in each topic, by all in-sync replicas.
@@ -156,11 +137,10 @@ func (w *world) start(ids ...int) {
 }
 
 // state is a topic's partition state in ZooKeeper.
-func (w *world) state(topic string) (s kafka.PartitionState) {
+func (w *world) state(topic string) kafka.PartitionState {
 	w.Helper()
-	data, _, err := w.cluster.Conn.Get(w.cluster.Chroot() + "/brokers/topics/" + topic + "/partitions/0/state")
+	s, err := w.cluster.State(topic, "0")
 	w.must(err)
-	w.must(json.Unmarshal(data, &s))
 	return s
 }
 

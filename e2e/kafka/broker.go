@@ -3,7 +3,6 @@ package kafka
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -251,25 +250,13 @@ func (b *Broker) waitRegistration(ctx context.Context, not int64) error {
 	if err != nil {
 		return err
 	}
-	return b.waitListening(ctx)
+	return b.waitPorts(ctx)
 }
 
-// waitListening waits for the ports: a broker registers itself some time before it opens them, and a client that
-// knocks in between may give up for good.
-func (b *Broker) waitListening(ctx context.Context) error {
-	var d net.Dialer
+// waitPorts waits for the listeners: a broker registers some time before it opens them, and a client that connects in between may give up.
+func (b *Broker) waitPorts(ctx context.Context) error {
 	for _, e := range b.listeners {
-		err := Eventually(ctx, fmt.Sprintf("broker %d to listen on %s", b.id, e.name), func(ctx context.Context) (bool, error) {
-			if !b.Running() {
-				return false, b.ended()
-			}
-			conn, err := d.DialContext(ctx, "tcp", e.host.Addr(e.port))
-			if err != nil {
-				return false, err
-			}
-			return true, conn.Close()
-		})
-		if err != nil {
+		if err := b.waitListening(ctx, e.host.Addr(e.port)); err != nil {
 			return err
 		}
 	}
@@ -319,4 +306,14 @@ func (b *Broker) Become(ctx context.Context, version, ibp string) error {
 	}
 	b.setCommand(b.command(classpath))
 	return b.Restart(ctx)
+}
+
+// ControlledShutdowns counts those that have succeeded, by the broker's log.
+func (b *Broker) ControlledShutdowns() (int, error) {
+	old, err := b.LogCount("Controlled shutdown succeeded") // up to Kafka 2.8
+	if err != nil {
+		return 0, err
+	}
+	n, err := b.LogCount("Controlled shutdown request returned successfully")
+	return old + n, err
 }

@@ -2,9 +2,7 @@ package kafka
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -53,21 +51,7 @@ func (c *Cluster) StartQuorum(ctx context.Context, epoch int) (*Quorum, error) {
 	if err != nil {
 		return nil, err
 	}
-	return q, q.waitListening(ctx)
-}
-
-func (q *Quorum) waitListening(ctx context.Context) error {
-	return Eventually(ctx, "the KRaft controller to listen", func(ctx context.Context) (bool, error) {
-		if !q.Running() {
-			return false, q.ended()
-		}
-		var d net.Dialer
-		conn, err := d.DialContext(ctx, "tcp", loopback(q.port))
-		if err != nil {
-			return false, err
-		}
-		return true, conn.Close()
-	})
+	return q, q.waitListening(ctx, loopback(q.port))
 }
 
 func (q *Quorum) configure(migrate bool) error {
@@ -104,16 +88,12 @@ func (q *Quorum) voters() properties {
 
 // format prepares the controller's log directory for this cluster.
 func (q *Quorum) format(ctx context.Context, epoch int) error {
-	data, _, err := q.cluster.Conn.Get(q.cluster.Chroot() + "/cluster/id")
+	clusterID, err := q.cluster.ClusterID()
 	if err != nil {
-		return fmt.Errorf("/cluster/id: %w", err)
-	}
-	var cluster struct{ ID string }
-	if err := json.Unmarshal(data, &cluster); err != nil {
-		return fmt.Errorf("/cluster/id: %w", err)
+		return err
 	}
 	// The id can begin with a hyphen.
-	r, err := q.cluster.Tool(ctx, "kafka.tools.StorageTool", "format", "--cluster-id="+cluster.ID, "--release-version", q.cluster.opts.IBP, "--config", q.properties)
+	r, err := q.cluster.Tool(ctx, "kafka.tools.StorageTool", "format", "--cluster-id="+clusterID, "--release-version", q.cluster.opts.IBP, "--config", q.properties)
 	if err != nil || r.ExitCode != 0 {
 		return fmt.Errorf("format the quorum's directory: exit code %d, %w\n%s%s", r.ExitCode, err, r.Stdout, r.Stderr)
 	}
@@ -136,7 +116,7 @@ func (q *Quorum) Finalize(ctx context.Context) error {
 	if err := q.Start(); err != nil {
 		return err
 	}
-	return q.waitListening(ctx)
+	return q.waitListening(ctx, loopback(q.port))
 }
 
 // BecomeMigrating restarts the broker with zookeeper.metadata.migration.enable.
@@ -171,7 +151,7 @@ func (b *Broker) BecomeKRaft(ctx context.Context, q *Quorum) error {
 	if err := b.Start(); err != nil {
 		return err
 	}
-	return b.waitListening(ctx)
+	return b.waitPorts(ctx)
 }
 
 // BecomeZooKeeper starts the broker again as it was before the migration, after the quorum has ended. It kills the broker, because a controlled

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"runtime"
@@ -252,4 +253,18 @@ func deadline(ctx context.Context, d time.Duration) (context.Context, context.Ca
 		return context.WithCancel(ctx)
 	}
 	return context.WithTimeout(ctx, d)
+}
+
+// waitListening waits until the process accepts connections at an address.
+func (p *Process) waitListening(ctx context.Context, addr string) error {
+	return Eventually(ctx, p.name+" to listen on "+addr, func(ctx context.Context) (bool, error) {
+		if !p.Running() {
+			return false, p.ended()
+		}
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+		if err != nil {
+			return false, err
+		}
+		return true, conn.Close()
+	})
 }

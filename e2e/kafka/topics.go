@@ -10,31 +10,53 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CreateTopic creates a topic through the controller and waits until every partition has all its replicas in sync.
+// NewTopic is a topic to create.
+type NewTopic struct {
+	Name       string
+	Partitions int32 // with Factor, if no Replicas are given
+	Factor     int16
+	Replicas   [][]int32 // by partition, the preferred leader first; nil leaves a partition out
+	Configs    map[string]*string
+}
+
+// CreateTopics returns the request for new topics.
+func CreateTopics(topics ...NewTopic) *kmsg.CreateTopicsRequest {
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.TimeoutMillis = 30_000
+	for _, n := range topics {
+		t := kmsg.CreateTopicsRequestTopic{Topic: n.Name, NumPartitions: n.Partitions, ReplicationFactor: n.Factor}
+		if n.Replicas != nil {
+			t.NumPartitions, t.ReplicationFactor = -1, -1
+		}
+		for i, replicas := range n.Replicas {
+			if replicas != nil {
+				t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
+			}
+		}
+		for name, value := range n.Configs {
+			t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: value})
+		}
+		req.Topics = append(req.Topics, t)
+	}
+	return req
+}
+
+// CreateTopic is Create for a topic that the controller places. configs are keys and values in turns.
 func (c *Cluster) CreateTopic(ctx context.Context, topic string, partitions, replicas int, configs ...string) error {
-	req := kmsg.NewCreateTopicsRequestTopic()
-	req.Topic, req.NumPartitions, req.ReplicationFactor = topic, int32(partitions), int16(replicas)
+	t := NewTopic{Name: topic, Partitions: int32(partitions), Factor: int16(replicas), Configs: map[string]*string{}}
 	for i := 0; i+1 < len(configs); i += 2 {
-		cfg := kmsg.NewCreateTopicsRequestTopicConfig()
-		cfg.Name, cfg.Value = configs[i], &configs[i+1]
-		req.Configs = append(req.Configs, cfg)
+		t.Configs[configs[i]] = &configs[i+1]
 	}
-	return c.createTopic(ctx, req)
+	return c.Create(ctx, t)
 }
 
-// CreateTopicOn creates a topic whose partition i lives on the brokers assignment[i], the first one preferred.
+// CreateTopicOn is Create for a topic whose partition i is on the brokers assignment[i].
 func (c *Cluster) CreateTopicOn(ctx context.Context, topic string, assignment ...[]int32) error {
-	req := kmsg.NewCreateTopicsRequestTopic()
-	req.Topic, req.NumPartitions, req.ReplicationFactor = topic, -1, -1
-	for i, replicas := range assignment {
-		a := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
-		a.Partition, a.Replicas = int32(i), replicas
-		req.ReplicaAssignment = append(req.ReplicaAssignment, a)
-	}
-	return c.createTopic(ctx, req)
+	return c.Create(ctx, NewTopic{Name: topic, Replicas: assignment})
 }
 
-func (c *Cluster) createTopic(ctx context.Context, topic kmsg.CreateTopicsRequestTopic) error {
+// Create creates a topic through the controller and waits until every partition has all its replicas in sync.
+func (c *Cluster) Create(ctx context.Context, topic NewTopic) error {
 	ctx, cancel := deadline(ctx, time.Minute)
 	defer cancel()
 	client, err := kgo.NewClient(append(ClientOptions(c.Seeds()...), kgo.AlwaysRetryEOF())...)
@@ -42,12 +64,9 @@ func (c *Cluster) createTopic(ctx context.Context, topic kmsg.CreateTopicsReques
 		return err
 	}
 	defer client.Close()
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis = 30_000
-	req.Topics = []kmsg.CreateTopicsRequestTopic{topic}
-	resp, err := req.RequestWith(ctx, client)
+	resp, err := CreateTopics(topic).RequestWith(ctx, client)
 	if err != nil {
-		return fmt.Errorf("create topic %s: %w", topic.Topic, err)
+		return fmt.Errorf("create topic %s: %w", topic.Name, err)
 	}
 	for _, t := range resp.Topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
@@ -58,5 +77,5 @@ func (c *Cluster) createTopic(ctx context.Context, topic kmsg.CreateTopicsReques
 			return fmt.Errorf("create topic %s: %w: %s", t.Topic, err, message)
 		}
 	}
-	return c.WaitISRFull(ctx, topic.Topic)
+	return c.WaitISRFull(ctx, topic.Name)
 }

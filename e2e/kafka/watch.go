@@ -195,13 +195,7 @@ func (w *Watcher) WaitController(ctx context.Context, want func(id int) bool) (C
 
 // WaitBrokers waits until exactly these brokers are registered.
 func (w *Watcher) WaitBrokers(ctx context.Context, ids ...int) error {
-	return w.waitIDs(ctx, fmt.Sprintf("brokers %v alone to be registered", ids), func(have []int) bool {
-		slices.Sort(ids)
-		return slices.Equal(have, ids)
-	})
-}
-
-func (w *Watcher) waitIDs(ctx context.Context, what string, ok func([]int) bool) error {
+	what := fmt.Sprintf("brokers %v alone to be registered", ids)
 	ctx, cancel := deadline(ctx, time.Minute)
 	defer cancel()
 	return w.Until(ctx, what, func(r *Reads) (string, error) {
@@ -218,7 +212,7 @@ func (w *Watcher) waitIDs(ctx context.Context, what string, ok func([]int) bool)
 			have = append(have, id)
 		}
 		slices.Sort(have)
-		if !ok(have) {
+		if !slices.Equal(have, slices.Sorted(slices.Values(ids))) {
 			return "registered are " + strings.Join(names, ","), nil
 		}
 		return "", nil
@@ -231,6 +225,46 @@ type PartitionState struct {
 	LeaderEpoch     int   `json:"leader_epoch"`
 	ControllerEpoch int   `json:"controller_epoch"`
 	ISR             []int `json:"isr"`
+}
+
+// Assignment is the content of a topic's znode. The maps are by partition number.
+type Assignment struct {
+	TopicID    string           `json:"topic_id"`
+	Partitions map[string][]int `json:"partitions"`
+	Adding     map[string][]int `json:"adding_replicas"`
+	Removing   map[string][]int `json:"removing_replicas"`
+}
+
+// Reassigning reports whether a partition has a reassignment in progress.
+func (a Assignment) Reassigning(partition string) bool {
+	return len(a.Adding[partition])+len(a.Removing[partition]) > 0
+}
+
+// Assignment reads a topic's znode.
+func (w *Watcher) Assignment(topic string) (Assignment, error) {
+	return readJSON[Assignment](w, "/brokers/topics/"+topic)
+}
+
+// State reads a partition's state.
+func (w *Watcher) State(topic, partition string) (PartitionState, error) {
+	return readJSON[PartitionState](w, "/brokers/topics/"+topic+"/partitions/"+partition+"/state")
+}
+
+// ClusterID reads /cluster/id.
+func (w *Watcher) ClusterID() (string, error) {
+	cluster, err := readJSON[struct{ ID string }](w, "/cluster/id")
+	return cluster.ID, err
+}
+
+func readJSON[T any](w *Watcher, path string) (v T, err error) {
+	data, _, err := w.Conn.Get(w.chroot + path)
+	if err == nil {
+		err = json.Unmarshal(data, &v)
+	}
+	if err != nil {
+		err = fmt.Errorf("%s: %w", path, err)
+	}
+	return v, err
 }
 
 // WaitPartitions waits until ok holds for every partition of the topics, which must exist.
@@ -253,9 +287,7 @@ func (r *Reads) partitions(topic string, ok func([]int, PartitionState) bool) (s
 	if err != nil || data == nil {
 		return "topic " + topic + " does not exist", err
 	}
-	var assignment struct {
-		Partitions map[string][]int `json:"partitions"`
-	}
+	var assignment Assignment
 	if err := json.Unmarshal(data, &assignment); err != nil {
 		return "", fmt.Errorf("topic %s: %w", topic, err)
 	}

@@ -78,7 +78,7 @@ func BenchmarkQueries100000(b *testing.B) {
 	s := newSite(b, onlineBrokers, 20*time.Minute, manyPartitions)
 	for settled := false; !settled; time.Sleep(5 * time.Second) {
 		var r problems.Report
-		settled = get(b, s.batons[0]+"api/v1/problems?limit=0", &r) == nil && r.Counted && len(r.Causes) == 1
+		settled = get(s.batons[0]+"api/v1/problems?limit=0", &r) == nil && r.Counted && len(r.Causes) == 1
 	}
 	for _, path := range []string{"", "metrics", "api/v1/problems?limit=0&fresh=true", "api/v1/problems", "api/v1/brokers", "api/v1/status", "api/v1/explain/topic-7/7", "api/v1/explain/topic-7?limit=21",
 		"api/v1/why/topic-7/3", "api/v1/history?limit=50", "api/v1/events?limit=50", "api/v1/whatif?limit=0&fail=2", "api/v1/can-stop/2", "api/v1/partitions?limit=100"} {

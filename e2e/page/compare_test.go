@@ -52,7 +52,7 @@ func TestComparison(t *testing.T) {
 		s.metric(i, `baton_compared_decisions_total{result="different"} 1`, `baton_compared_decisions_total{result="same"} 1`)
 	}
 	var r compare.Report
-	must(t, get(t, s.batons[2]+"api/v1/compare", &r))
+	must(t, get(s.batons[2]+"api/v1/compare", &r))
 	if len(r.Longest) != 1 || r.Longest[0].Outages[0].AtLeast || r.Longest[0].Outages[0].MS < session.Milliseconds()/2 {
 		t.Errorf("the time without a leader does not count from the crash: %+v", r.Longest)
 	}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -14,11 +13,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"
 
 	"baton/admin"
 	"baton/config"
+	"baton/e2e/kafka"
 	"baton/explain"
 	"baton/journal"
 	"baton/metrics"
@@ -102,26 +101,19 @@ func (s *site) baton(id int, name, role, mode string) {
 	s.batons = append(s.batons, url)
 	eventually(s.TB, name, func() error {
 		var st admin.Status
-		if err := get(s.TB, url+"api/v1/status", &st); err != nil || st.Instance.Role != role || !st.Instance.Ready {
+		if err := get(url+"api/v1/status", &st); err != nil || st.Instance.Role != role || !st.Instance.Ready {
 			return fmt.Errorf("%+v, %w", st.Instance, err)
 		}
 		return nil
 	})
 }
 
-func get(t testing.TB, url string, v any) error {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-	must(t, err)
-	resp, err := http.DefaultClient.Do(r)
+func get(url string, v any) error {
+	body, err := read(url)
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", url, resp.Status)
-	}
-	return json.NewDecoder(resp.Body).Decode(v)
+	return json.Unmarshal([]byte(body), v)
 }
 
 // isr waits for the leader and the ISR of partition 0.
@@ -129,7 +121,7 @@ func (s *site) isr(topic, want string) {
 	s.Helper()
 	eventually(s.TB, topic+" "+want, func() error {
 		var e explain.Explanation
-		err := get(s.TB, s.batons[0]+"api/v1/explain/"+topic+"/0", &e)
+		err := get(s.batons[0]+"api/v1/explain/"+topic+"/0", &e)
 		if have := fmt.Sprint(e.Leader, e.ISR); err != nil || have != want {
 			return fmt.Errorf("%s, %w", have, err)
 		}
@@ -140,14 +132,7 @@ func (s *site) isr(topic, want string) {
 // create makes a topic with these replicas of its partitions.
 func (s *site) create(name, minISR string, partitions ...[]int32) {
 	s.Helper()
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
-	topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: &minISR}}
-	for i, replicas := range partitions {
-		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas}) //nolint:gosec // a few
-	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Topics, req.TimeoutMillis = append(req.Topics, topic), 30_000
+	req := kafka.CreateTopics(kafka.NewTopic{Name: name, Replicas: partitions, Configs: map[string]*string{"min.insync.replicas": &minISR}})
 	s.request("topic "+name, func(client *kgo.Client) error {
 		resp, err := req.RequestWith(s.Context(), client)
 		if err != nil {

@@ -22,8 +22,6 @@ import (
 func TestZooKeeperServersThatMove(t *testing.T) {
 	hosts := newHosts(t)
 	s := begin(t, kafka.Options{Brokers: 2})
-	binary, err := batonproc.Build(s.ctx)
-	s.must(err)
 	ports, err := kafka.ReservePorts(t, 2)
 	s.must(err)
 	names := []string{fmt.Sprintf("zk-1.test:%d", ports[0]), fmt.Sprintf("zk-2.test:%d", ports[1])}
@@ -42,7 +40,7 @@ func TestZooKeeperServersThatMove(t *testing.T) {
 		hosts.write(t, host+" zk-1.test zk-2.test")
 	}
 	move("127.0.0.2")
-	b := s.baton(batonproc.Options{Binary: hosts.wrap(t, binary), Sets: map[string]string{
+	b := s.baton(batonproc.Options{Binary: hosts.wrap(t, s.binary()), Sets: map[string]string{
 		"zookeeper.connect": strings.Join(append(names, "not-ready.test:2181"), ","),
 	}})
 	s.leads(b)

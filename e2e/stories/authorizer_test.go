@@ -60,8 +60,7 @@ func TestClusterWithAnAuthorizer(t *testing.T) {
 	s.checked(b, "ACLs", 3, nil, row{check.Fail, "cluster permissions", "DescribeConfigs"}, row{check.OK, "permissions", "as the brokers do"})
 	contains(t, s.cli(b, 3, "takeover", "--yes"), "--allow-principal User:ANONYMOUS --operation DescribeConfigs --cluster")
 	allow(t, z, "ClusterAction", "DescribeConfigs")
-	s.must(b.WaitActive(s.ctx))
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	denied(b.Addr())
 	s.cli(b, 0, "handback", "--yes", "--reason", "test")
 	s.embedded()
@@ -96,16 +95,9 @@ func allow(t *testing.T, z *kafka.External, operations ...string) {
 // create asks a node for a topic and returns the error code.
 func (s *story) create(addr, topic string) int16 {
 	s.Helper()
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Version, req.TimeoutMillis = 4, 20_000
-	req.Topics = append(req.Topics, newTopic{partitions: 1, factor: 1}.asked(topic))
-	resp, err := kafka.Ask(s.ctx, addr, req)
-	s.must(err)
-	topics := resp.(*kmsg.CreateTopicsResponse).Topics
-	if len(topics) != 1 || !strings.EqualFold(topics[0].Topic, topic) {
-		s.Fatalf("answer %+v", topics)
-	}
-	return topics[0].ErrorCode
+	req := kafka.CreateTopics(kafka.NewTopic{Name: topic, Partitions: 1, Factor: 1})
+	req.Version = 4
+	return ask[*kmsg.CreateTopicsResponse](s, addr, req).Topics[0].ErrorCode
 }
 
 // embeddedZooKeeper serves on a loopback port for the length of the test.

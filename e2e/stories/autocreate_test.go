@@ -2,26 +2,20 @@ package stories
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/history"
 	"baton/e2e/kafka"
-	"baton/e2e/load"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-// awhile bounds every wait; on an idle machine they are over in a moment.
-const awhile = time.Minute
 
 // Brokers that create a topic by themselves choose from the live brokers they know, Baton among them. No replica ever
 // stays there, whichever node was asked, and none is ever in an ISR; what a broker's own controller has initialised is
@@ -38,8 +32,7 @@ func TestAutoCreatedTopicsLeaveBaton(t *testing.T) {
 		},
 	})
 	b := s.baton(batonproc.Options{})
-	s.must(b.WaitActive(s.ctx))
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	s.must(s.knownAsController(b))
 
 	topics := s.autoCreateAtEveryNode(b)
@@ -173,9 +166,7 @@ func (s *story) autoCreateAtEveryNode(b *batonproc.Baton) map[int][]string {
 // findCoordinator asks a node until it names one, which creates the internal topic.
 func (s *story) findCoordinator(addr string, kind int8) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, awhile)
-	defer cancel()
-	s.must(kafka.Eventually(ctx, addr+" to name a coordinator", func(ctx context.Context) (bool, error) {
+	s.eventually(addr+" to name a coordinator", func(ctx context.Context) (bool, error) {
 		req := kmsg.NewPtrFindCoordinatorRequest()
 		req.CoordinatorType, req.CoordinatorKey, req.CoordinatorKeys = kind, "somebody", []string{"somebody"}
 		resp, err := at[*kmsg.FindCoordinatorResponse](ctx, addr, req)
@@ -187,7 +178,7 @@ func (s *story) findCoordinator(addr string, kind int8) {
 			code = resp.Coordinators[0].ErrorCode
 		}
 		return code == 0, kerr.ErrorForCode(code)
-	}))
+	})
 }
 
 // leavesBaton waits until every partition has so many replicas, all of them on brokers and in sync.
@@ -215,33 +206,17 @@ func (s *story) spreadOverRacks(racks map[int]string, topics ...string) {
 	}
 }
 
-type assignment struct {
-	TopicID    string           `json:"topic_id"`
-	Partitions map[string][]int `json:"partitions"`
-}
-
-func (s *story) assignment(topic string) (a assignment) {
+func (s *story) assignment(topic string) kafka.Assignment {
 	s.Helper()
-	data, _, err := s.cluster.Conn.Get("/brokers/topics/" + topic)
+	a, err := s.cluster.Assignment(topic)
 	s.must(err)
-	s.must(json.Unmarshal(data, &a))
 	return a
-}
-
-func (s *story) state(topic, partition string) (p kafka.PartitionState) {
-	s.Helper()
-	data, _, err := s.cluster.Conn.Get("/brokers/topics/" + topic + "/partitions/" + partition + "/state")
-	s.must(err)
-	s.must(json.Unmarshal(data, &p))
-	return p
 }
 
 // nobodySeesReplicasOn waits until no node's metadata has a replica on Baton.
 func (s *story) nobodySeesReplicasOn(b *batonproc.Baton) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, awhile)
-	defer cancel()
-	s.must(kafka.Eventually(ctx, "metadata without replicas on Baton", func(ctx context.Context) (bool, error) {
+	s.eventually("metadata without replicas on Baton", func(ctx context.Context) (bool, error) {
 		for node, addr := range s.nodes(b) {
 			m, err := metadata(ctx, addr)
 			if err != nil {
@@ -256,7 +231,7 @@ func (s *story) nobodySeesReplicasOn(b *batonproc.Baton) {
 			}
 		}
 		return true, nil
-	}))
+	})
 }
 
 // strandOn has the embedded controller create topics with replicas on Baton: it does not ask whether they exist. One
@@ -268,10 +243,7 @@ func (s *story) strandOn(b *batonproc.Baton) states {
 	s.createOn("orphan", []int32{baton}, []int32{1})
 	s.must(s.cluster.WaitPartitions(s.ctx, "the embedded controller to lead stranded", []string{"stranded"},
 		func(_ []int, st kafka.PartitionState) bool { return st.Leader >= 0 && len(st.ISR) == 2 }))
-	p, err := load.Start(load.Options{Seeds: s.cluster.Seeds(), Targets: load.Partitions("stranded", 3)})
-	s.must(err)
-	s.load, s.topics = p, []string{"stranded"}
-	s.more(50)
+	s.produce(s.cluster.Seeds(), 3, "stranded")
 	return s.statesOf("stranded")
 }
 
@@ -284,7 +256,9 @@ func (s *story) statesOf(topics ...string) states {
 	for _, topic := range topics {
 		out[topic] = map[string]kafka.PartitionState{}
 		for n := range s.assignment(topic).Partitions {
-			out[topic][n] = s.state(topic, n)
+			st, err := s.cluster.State(topic, n)
+			s.must(err)
+			out[topic][n] = st
 		}
 	}
 	return out
@@ -325,13 +299,8 @@ func (s *story) createOn(topic string, lists ...[]int32) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.cluster.Seeds()...))
 	s.must(err)
 	defer client.Close()
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = topic, -1, -1
-	for i, replicas := range lists {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
-	}
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis, req.Topics = 1000, []kmsg.CreateTopicsRequestTopic{t}
+	req := kafka.CreateTopics(kafka.NewTopic{Name: topic, Replicas: lists})
+	req.TimeoutMillis = 1000
 	resp, err := req.RequestWith(s.ctx, client)
 	s.must(err)
 	if code := resp.Topics[0].ErrorCode; code != 0 && code != kerr.RequestTimedOut.Code {

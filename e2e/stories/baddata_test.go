@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/batonproc"
@@ -158,8 +157,7 @@ func (s *story) needsConfig(topic string) {
 func (s *story) allows(topic string) string {
 	s.Helper()
 	path := "/config/topics/" + topic
-	_, err := s.cluster.Conn.Create(path, []byte(`{"version":1,"config":{"unclean.leader.election.enable":"true"}}`), 0, zk.WorldACL(zk.PermAll))
-	s.must(err)
+	s.znode(path, `{"version":1,"config":{"unclean.leader.election.enable":"true"}}`)
 	return path
 }
 
@@ -263,16 +261,12 @@ func (s *story) allocate(b *batonproc.Baton) (start int64, code int16) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, 30*time.Second)
 	defer cancel()
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
-	s.must(err)
-	defer client.Close()
 	req := kmsg.NewPtrAllocateProducerIDsRequest()
 	epoch, err := s.cluster.Broker(1).Epoch()
 	s.must(err)
 	req.BrokerID, req.BrokerEpoch = 1, epoch
-	resp, err := client.SeedBrokers()[0].Request(ctx, req)
+	r, err := at[*kmsg.AllocateProducerIDsResponse](ctx, b.Addr(), req)
 	s.must(err)
-	r := resp.(*kmsg.AllocateProducerIDsResponse)
 	return r.ProducerIDStart, r.ErrorCode
 }
 
@@ -294,7 +288,7 @@ func (g *garbage) epochAtRunTime(s *story, b *batonproc.Baton) {
 	data, _ := brokerJSON.of("truncated")
 	broker := s.spoil("/brokers/ids/3", data)
 	s.names(b, broker)
-	led := s.leaders(s.topics...)
+	led := s.leaders("orders")
 	for _, shape := range shapes {
 		data, ok := epochText.of(shape)
 		if !ok {
@@ -310,9 +304,19 @@ func (g *garbage) epochAtRunTime(s *story, b *batonproc.Baton) {
 	}
 	s.more(50)
 	s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))
-	if now := s.leaders(s.topics...); !maps.Equal(now, led) {
+	if now := s.leaders("orders"); !maps.Equal(now, led) {
 		s.Errorf("leaders were %v, are %v", led, now)
 	}
 	s.mend(broker)
 	s.names(b)
+}
+
+// leaders reads the leaders and leader epochs of a topic's partitions.
+func (s *story) leaders(topic string) map[string][2]int {
+	s.Helper()
+	out := map[string][2]int{}
+	for n, st := range s.statesOf(topic)[topic] {
+		out[n] = [2]int{st.Leader, st.LeaderEpoch}
+	}
+	return out
 }

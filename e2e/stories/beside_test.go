@@ -27,7 +27,7 @@ func TestBesideOtherSoftware(t *testing.T) {
 	b, standby := s.pair(batonproc.Standby)
 	s.must(s.knownAsController(b))
 	java := javaclient.New(t)
-	t.Run("page", func(t *testing.T) { s.on(t).besidePage(kcat, b) })
+	t.Run("page", func(t *testing.T) { s.on(t).besidePage(b) })
 	t.Run("generate", func(t *testing.T) { s.on(t).generate(b) })
 	t.Run("Cruise Control's calls", func(t *testing.T) { s.on(t).cruiseControl(java, b) })
 	if !t.Run("librdkafka", func(t *testing.T) { s.on(t).librdkafka(kcat, b, standby) }) {
@@ -41,24 +41,14 @@ func TestBesideOtherSoftware(t *testing.T) {
 }
 
 // besidePage runs the commands of the page, which need kcat and Kafka's tools on the path.
-func (s *story) besidePage(kcat string, b *batonproc.Baton) {
-	classpath, err := kafka.Fetch(s.ctx, kafka.DefaultVersion)
-	s.must(err)
-	dir := s.TempDir()
-	s.must(os.Symlink(kcat, filepath.Join(dir, "kcat")))
-	s.must(os.WriteFile(filepath.Join(dir, "kafka-reassign-partitions"), []byte("#!/bin/sh\nexec java -cp '"+classpath+
-		"' org.apache.kafka.tools.reassign.ReassignPartitionsCommand \"$@\"\n"), 0o700)) //nolint:gosec // to be run
-	s.must(os.WriteFile(filepath.Join(dir, "topics.json"), []byte(`{"version":1,"topics":[{"topic":"orders"}]}`), 0o600))
-	cmd := exec.CommandContext(s.ctx, "bash", "-euo", "pipefail", "-c", docs.Commands(docs.Text("compatibility.md")))
-	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "BROKERS="+strings.Join(s.cluster.Seeds(), ","))
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		s.Fatalf("%v\n%s", err, out)
-	}
-	contains(s.T, string(out), " 4 brokers:")
-	contains(s.T, string(out), fmt.Sprintf("broker %d at %s (controller)", b.ID(), b.Addr()))
-	contains(s.T, string(out), "Proposed partition reassignment configuration")
+func (s *story) besidePage(b *batonproc.Baton) {
+	sh := s.shell()
+	sh.java("kafka-reassign-partitions", "org.apache.kafka.tools.reassign.ReassignPartitionsCommand")
+	s.must(os.WriteFile(filepath.Join(sh.dir, "topics.json"), []byte(`{"version":1,"topics":[{"topic":"orders"}]}`), 0o600))
+	out := sh.run(docs.Commands(docs.Text("compatibility.md")), "BROKERS="+strings.Join(s.cluster.Seeds(), ","))
+	contains(s.T, out, " 4 brokers:")
+	contains(s.T, out, fmt.Sprintf("broker %d at %s (controller)", b.ID(), b.Addr()))
+	contains(s.T, out, "Proposed partition reassignment configuration")
 }
 
 // cruiseControl makes the calls that Cruise Control 2.5 takes its view of the nodes from: what it takes for alive, what
@@ -83,7 +73,7 @@ func (s *story) cruiseControl(java *javaclient.Client, b *batonproc.Baton) {
 func (s *story) generate(b *batonproc.Baton) {
 	topics := filepath.Join(s.TempDir(), "topics.json")
 	s.must(os.WriteFile(topics, []byte(`{"version":1,"topics":[{"topic":"orders"}]}`), 0o600))
-	out := s.reassign(0, "--generate", "--topics-to-move-json-file", topics, "--broker-list", "1,2,3,"+id(b.ID()))
+	out := s.tool(s.cluster.Reassign, 0, "--generate", "--topics-to-move-json-file", topics, "--broker-list", "1,2,3,"+id(b.ID()))
 	_, proposal, _ := strings.Cut(out, "Proposed partition reassignment configuration\n")
 	contains(s.T, proposal, id(b.ID()))
 }
@@ -176,9 +166,7 @@ func (f *flow) more(n int) {
 		f.must(err)
 		f.sent++
 	}
-	ctx, cancel := context.WithTimeout(f.ctx, awhile)
-	defer cancel()
-	f.must(kafka.Eventually(ctx, f.topic+" to be read", func(context.Context) (bool, error) {
+	f.eventually(f.topic+" to be read", func(context.Context) (bool, error) {
 		text := f.read.String()
 		for i := range f.sent {
 			if got := strings.Count(text, fmt.Sprintf("%s line %d.", f.topic, i)); got != 1 {
@@ -186,7 +174,7 @@ func (f *flow) more(n int) {
 			}
 		}
 		return true, nil
-	}))
+	})
 }
 
 // ends lets the producer end: it has delivered all, and has complained of nothing but the node at this address.

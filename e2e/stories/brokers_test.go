@@ -1,8 +1,6 @@
 package stories
 
 import (
-	"bytes"
-	"os"
 	"testing"
 	"time"
 
@@ -38,17 +36,11 @@ func (s *story) isBack(id int) {
 	s.more(50)
 }
 
-// stoppedInOrder fails unless the controller has let the broker go so many times.
-func (s *story) stoppedInOrder(broker *kafka.Broker, times int) {
+// shutDownCleanly fails unless the broker has had this number of controlled shutdowns.
+func (s *story) shutDownCleanly(broker *kafka.Broker, times int) {
 	s.Helper()
-	log, err := os.ReadFile(broker.LogPath())
-	s.must(err)
-	n := 0
-	for _, line := range []string{"Controlled shutdown request returned successfully", "Controlled shutdown succeeded"} { // up to 2.8
-		n += bytes.Count(log, []byte(line))
-	}
-	if n != times {
-		s.Errorf("broker %d was stopped in order %d times, want %d", broker.ID(), n, times)
+	if n, err := broker.ControlledShutdowns(); err != nil || n != times {
+		s.Errorf("broker %d had %d controlled shutdowns, want %d (%v)", broker.ID(), n, times, err)
 	}
 }
 
@@ -57,15 +49,14 @@ func (s *story) stoppedInOrder(broker *kafka.Broker, times int) {
 func TestRollingRestart(t *testing.T) {
 	s := begin(t, kafka.Options{Chroot: "/kafka"}, "orders", "payments")
 	b := s.baton(batonproc.Options{Mode: batonproc.Active})
-	s.must(b.WaitActive(s.ctx))
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	s.prompt(s.killed(2))
 	s.isBack(2)
 	for _, broker := range s.cluster.Brokers {
 		begun := time.Now()
 		s.must(broker.Terminate(s.ctx))
 		t.Logf("broker %d stopped in %v", broker.ID(), time.Since(begun).Round(time.Millisecond))
-		s.stoppedInOrder(broker, 1)
+		s.shutDownCleanly(broker, 1)
 		s.more(100)
 		s.must(broker.Restart(s.ctx))
 		s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))

@@ -14,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-
 	"baton/check"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
@@ -25,12 +23,7 @@ import (
 func TestCheckAndConfig(t *testing.T) {
 	s := begin(t, kafka.Options{TwoListeners: true, Proxies: []string{kafka.Internal},
 		Overrides: map[string]string{"inter.broker.protocol.version": "3.6"}}, "orders")
-	own, err := os.ReadFile(s.cluster.Broker(1).PropertiesPath())
-	s.must(err)
-	w := &work{dir: t.TempDir()}
-	w.config = filepath.Join(w.dir, "baton.properties")
-	s.must(os.WriteFile(w.config, own, 0o600))
-	w.states = filepath.Join(w.dir, "state-change.log")
+	w := &work{config: s.ownConfig(), states: filepath.Join(t.TempDir(), "state-change.log")}
 	b := s.baton(batonproc.Options{Mode: batonproc.Standby, Config: w.config, Sets: map[string]string{
 		"zookeeper.session.timeout.ms": "2000", "state.change.log": w.states}})
 	s.stands(b)
@@ -130,7 +123,7 @@ func (s *story) checks(b *batonproc.Baton) {
 }
 
 // work is what a Baton of its own file is asked to do.
-type work struct{ dir, config, states string }
+type work struct{ config, states string }
 
 // configures looks at the configuration, and changes it while Baton runs.
 func (w *work) configures(s *story, b *batonproc.Baton) {
@@ -143,9 +136,7 @@ func (w *work) configures(s *story, b *batonproc.Baton) {
 	}) {
 		s.Errorf("config check: %+v", report.Settings)
 	}
-	binary, err := batonproc.Build(s.ctx)
-	s.must(err)
-	r, err := batonproc.Run(s.ctx, binary, "config", "check", "--config", w.config, "--set", "min.insync.replicas=many")
+	r, err := batonproc.Run(s.ctx, s.binary(), "config", "check", "--config", w.config, "--set", "min.insync.replicas=many")
 	if err != nil || r.ExitCode != 1 || !strings.Contains(r.Stderr, "min.insync.replicas") {
 		s.Errorf("config check of a wrong value: exit code %d, %v\n%s", r.ExitCode, err, r.Stderr)
 	}
@@ -204,10 +195,8 @@ func (s *story) cliOut(b *batonproc.Baton, verb string, args ...string) string {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 	defer cancel()
-	binary, err := batonproc.Build(ctx)
-	s.must(err)
 	// The configuration's flags belong to the second word.
-	r, err := batonproc.Run(ctx, binary, slices.Concat([]string{verb}, args, b.ConfigArgs())...)
+	r, err := batonproc.Run(ctx, s.binary(), slices.Concat([]string{verb}, args, b.ConfigArgs())...)
 	if err != nil || r.ExitCode != 0 {
 		s.Fatalf("%s %v: exit code %d (%v)\n%s%s", verb, args, r.ExitCode, err, r.Stdout, r.Stderr)
 	}
@@ -222,29 +211,7 @@ func (s *story) metrics(b *batonproc.Baton) (string, error) {
 // logs waits until a process has logged a text.
 func (s *story) logs(p *kafka.Process, text string) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
-	defer cancel()
-	s.must(kafka.Eventually(ctx, fmt.Sprintf("%q in %s", text, p.LogPath()), func(context.Context) (bool, error) {
+	s.eventually(fmt.Sprintf("%q in %s", text, p.LogPath()), func(context.Context) (bool, error) {
 		return p.LogContains(text)
-	}))
-}
-
-// leaders reads the leaders and leader epochs of the topics' partitions.
-func (s *story) leaders(topics ...string) map[string][2]int {
-	s.Helper()
-	out := map[string][2]int{}
-	for _, t := range topics {
-		for p := range 6 {
-			path := fmt.Sprintf("/brokers/topics/%s/partitions/%d/state", t, p)
-			data, _, err := s.cluster.Conn.Get(path)
-			if errors.Is(err, zk.ErrNoNode) {
-				continue
-			}
-			s.must(err)
-			var st kafka.PartitionState
-			s.must(json.Unmarshal(data, &st))
-			out[path] = [2]int{st.Leader, st.LeaderEpoch}
-		}
-	}
-	return out
+	})
 }

@@ -1,14 +1,10 @@
 package stories
 
 import (
-	"context"
-	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
@@ -17,24 +13,11 @@ import (
 // TestCheckSecuredCluster: with a broker's own file, `controller check` finds nothing to correct on a cluster in which all connections use TLS and
 // logins. With a mistake in the file, it names the mistake.
 func TestCheckSecuredCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real Kafka")
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
-	c := kafka.Start(t, kafka.Options{Brokers: 1, Protocol: "SASL_SSL", Authorizer: true, ZooKeeperTLS: true})
-	binary, err := batonproc.Build(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := begin(t, kafka.Options{Brokers: 1, Protocol: "SASL_SSL", Authorizer: true, ZooKeeperTLS: true})
 	ports, err := kafka.ReservePorts(t, 2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	properties, err := os.ReadFile(c.Broker(1).PropertiesPath())
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.must(err)
+	properties, err := os.ReadFile(s.cluster.Broker(1).PropertiesPath())
+	s.must(err)
 	file := filepath.Join(t.TempDir(), "server.properties")
 	const scram = "org.apache.kafka.common.security.scram.ScramLoginModule required username=internal password=wrong;"
 	for _, x := range []struct {
@@ -51,26 +34,20 @@ func TestCheckSecuredCluster(t *testing.T) {
 		{"host of the certificate", "baton.example", "", 3, []string{"FAIL  certificate INTERNAL", `not valid for "baton.example"`}},
 		{"certificate for ZooKeeper", "127.0.0.1", "zookeeper.ssl.keystore.location=/none", 5, []string{"FAIL  certificate ZooKeeper", "/none: no such file"}},
 	} {
-		if err := os.WriteFile(file, []byte(string(properties)+"\n"+x.added+"\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		s.must(os.WriteFile(file, []byte(string(properties)+"\n"+x.added+"\n"), 0o600))
 		args := []string{"check", "--config", file, "--set", "node.id=2000001", "--set", "admin.listener=",
 			"--set", "listeners=INTERNAL://" + x.host + ":" + id(ports[0]) + ",CLIENT://" + x.host + ":" + id(ports[1])}
-		for key, value := range c.ControllerSettings() {
+		for key, value := range s.cluster.ControllerSettings() {
 			args = append(args, "--set", key+"="+value)
 		}
-		cmd := exec.CommandContext(ctx, binary, args...) //nolint:gosec // Baton
-		cmd.Env = append(os.Environ(), "NO_COLOR=1")
-		out, err := cmd.CombinedOutput()
-		var exit *exec.ExitError
-		if err != nil && !errors.As(err, &exit) {
-			t.Fatal(err)
-		}
-		if code := cmd.ProcessState.ExitCode(); code != x.code {
-			t.Errorf("%s: exit code %d, want %d\n%s", x.name, code, x.code, out)
+		r, err := batonproc.RunWith(s.ctx, []string{"NO_COLOR=1"}, s.binary(), args...)
+		s.must(err)
+		out := r.Stdout + r.Stderr
+		if r.ExitCode != x.code {
+			t.Errorf("%s: exit code %d, want %d\n%s", x.name, r.ExitCode, x.code, out)
 		}
 		for _, want := range x.want {
-			if !strings.Contains(string(out), want) {
+			if !strings.Contains(out, want) {
 				t.Errorf("%s: no %q in\n%s", x.name, want, out)
 			}
 		}

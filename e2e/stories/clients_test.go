@@ -1,12 +1,13 @@
 package stories
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os/exec"
+	"regexp"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,8 +37,7 @@ func TestClientsOnAnEmptyCluster(t *testing.T) {
 		Overrides: map[string]string{"num.partitions": "4", "default.replication.factor": "2"},
 	})
 	b := s.baton(batonproc.Options{})
-	s.must(b.WaitActive(s.ctx))
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	s.must(s.knownAsController(b))
 	standby := s.baton(batonproc.Options{ID: batonproc.FirstID + 1, Mode: batonproc.Standby})
 	s.must(standby.WaitStandby(s.ctx))
@@ -174,8 +174,8 @@ func runSarama(s *story, seeds []string, name string) error {
 			return fmt.Errorf("consume: %w", err)
 		}
 	}
-	if h.count() < someMessages {
-		return fmt.Errorf("consumed %d: %w", h.count(), ctx.Err())
+	if h.n.Load() < someMessages {
+		return fmt.Errorf("consumed %d: %w", h.n.Load(), ctx.Err())
 	}
 	return nil
 }
@@ -183,8 +183,7 @@ func runSarama(s *story, seeds []string, name string) error {
 // saramaHandler counts, and ends the session when it has seen all.
 type saramaHandler struct {
 	all context.CancelFunc
-	mu  sync.Mutex
-	n   int
+	n   atomic.Int64
 }
 
 func (h *saramaHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
@@ -193,22 +192,12 @@ func (h *saramaHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil 
 func (h *saramaHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for m := range claim.Messages() {
 		session.MarkMessage(m, "")
-		h.mu.Lock()
-		h.n++
-		done := h.n == someMessages
-		h.mu.Unlock()
-		if done {
+		if h.n.Add(1) == someMessages {
 			session.Commit()
 			h.all()
 		}
 	}
 	return nil
-}
-
-func (h *saramaHandler) count() int {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.n
 }
 
 // runKcat writes, lists and reads in a group.
@@ -244,19 +233,24 @@ func runKcat(ctx context.Context, kcat string, seeds []string, name string) erro
 	return nil
 }
 
-// kcatRun takes an error that kcat merely logs for a failure, too.
-func kcatRun(ctx context.Context, kcat, stdin string, args ...string) (string, error) {
+// runKcatTool runs kcat to its end. The error is about running it.
+func runKcatTool(ctx context.Context, kcat, stdin string, args ...string) (kafka.ToolResult, error) {
 	cmd := exec.CommandContext(ctx, kcat, args...)
 	var stdout, stderr strings.Builder
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &stdout, &stderr
-	err := cmd.Run()
-	for _, bad := range []string{"|FAIL|", "|ERROR|", "% ERROR"} {
-		if strings.Contains(stderr.String(), bad) {
-			err = errors.Join(err, errors.New("kcat complains"))
-		}
+	if err := cmd.Run(); cmd.ProcessState == nil || ctx.Err() != nil {
+		return kafka.ToolResult{Stderr: stderr.String()}, cmp.Or(ctx.Err(), err)
 	}
-	if err != nil {
-		return "", fmt.Errorf("kcat %v: %w\n%s", args, err, stderr.String())
+	return kafka.ToolResult{Stdout: stdout.String(), Stderr: stderr.String(), ExitCode: cmd.ProcessState.ExitCode()}, nil
+}
+
+var kcatError = regexp.MustCompile(`\|FAIL\||\|ERROR\||% ERROR`)
+
+// kcatRun takes an error that kcat merely logs for a failure, too.
+func kcatRun(ctx context.Context, kcat, stdin string, args ...string) (string, error) {
+	r, err := runKcatTool(ctx, kcat, stdin, args...)
+	if err != nil || r.ExitCode != 0 || kcatError.MatchString(r.Stderr) {
+		return "", fmt.Errorf("kcat %v: exit %d, %w\n%s", args, r.ExitCode, err, r.Stderr)
 	}
-	return stdout.String(), nil
+	return r.Stdout, nil
 }

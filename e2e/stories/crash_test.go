@@ -19,20 +19,10 @@ func TestTakeoverBeforeSessionsExpire(t *testing.T) {
 	s.stands(standby)
 	s.must(s.cluster.Broker(1).Kill())
 	s.until("the ISRs to be without broker 1", func(_ []int, p kafka.PartitionState) bool { return len(p.ISR) == 2 && p.Leader > 1 }, "orders")
-	s.open("/brokers/ids/1")
+	s.exists("/brokers/ids/1") // its session has not expired
 	s.more(20)
 	s.must(active.Kill())
 	s.leads(standby)
-	s.open("/baton/members/" + id(active.ID()))
+	s.exists("/baton/members/" + id(active.ID())) // its session has not expired
 	s.neverLeaderless(s.finish())
-}
-
-// open checks that the session of a dead process has not expired: its znode exists.
-func (s *story) open(path string) {
-	s.Helper()
-	exists, _, err := s.cluster.Conn.Exists(path)
-	s.must(err)
-	if !exists {
-		s.Errorf("%s does not exist any more: the session has expired", path)
-	}
 }

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/javaclient"
 	"baton/e2e/kafka"
+	"baton/e2e/normal"
 )
 
 // SCRAM credentials and features are changed through Baton as through Kafka's own controller: the same answers, and in
@@ -29,20 +29,11 @@ func TestCredentialsFeaturesAndTokens(t *testing.T) {
 	s.must(b.WaitReady(s.ctx))
 	s.must(s.knownAsController(b))
 	batons := s.credentials(java, b.Addr(), broker)
-	for i := range max(len(kafkas), len(batons)) {
-		if theirs, ours := nth(kafkas, i), nth(batons, i); ours != theirs {
-			t.Errorf("under Kafka's controller %s\nunder Baton              %s", theirs, ours)
-		}
+	if !slices.Equal(kafkas, batons) {
+		t.Errorf("- under Kafka's controller, + under Baton:\n%s", normal.Diff(strings.Join(kafkas, "\n"), strings.Join(batons, "\n")))
 	}
 	s.tokenExpires()
 	s.must(s.finish().CheckNeverServed(b.ID()))
-}
-
-func nth(lines []string, i int) string {
-	if i < len(lines) {
-		return lines[i]
-	}
-	return "nothing"
 }
 
 // credentials asks the controller of the moment, and a broker what has become of it. It leaves nothing behind.
@@ -84,30 +75,18 @@ func (s *story) finalized(broker string) string {
 	s.Helper()
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.Version, req.ClientSoftwareName, req.ClientSoftwareVersion = 3, "story", "1"
-	resp, err := kafka.Ask(s.ctx, broker, req)
-	s.must(err)
-	answer, ok := resp.(*kmsg.ApiVersionsResponse)
-	if !ok {
-		s.Fatalf("%T", resp)
-	}
+	answer := ask[*kmsg.ApiVersionsResponse](s, broker, req)
 	return fmt.Sprintf("finalized features %v at epoch %d", answer.FinalizedFeatures, answer.FinalizedFeaturesEpoch)
 }
 
 // validated returns the configs that a topic would have, from the controller's response.
 func (s *story) validated(controller string) (configs []string) {
 	s.Helper()
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Version, req.ValidateOnly, req.TimeoutMillis = 7, true, 10_000
-	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "would-be", 2, 1
-	value := "60000"
-	topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: &value}}
-	req.Topics = append(req.Topics, topic)
-	resp, err := kafka.Ask(s.ctx, controller, req)
-	s.must(err)
-	answer, ok := resp.(*kmsg.CreateTopicsResponse)
-	if !ok || len(answer.Topics) != 1 || answer.Topics[0].ErrorCode != 0 {
-		s.Fatalf("%+v", resp)
+	req := kafka.CreateTopics(kafka.NewTopic{Name: "would-be", Partitions: 2, Factor: 1, Configs: map[string]*string{"retention.ms": kmsg.StringPtr("60000")}})
+	req.Version, req.ValidateOnly = 7, true
+	answer := ask[*kmsg.CreateTopicsResponse](s, controller, req)
+	if len(answer.Topics) != 1 || answer.Topics[0].ErrorCode != 0 {
+		s.Fatalf("%+v", answer)
 	}
 	for _, c := range answer.Topics[0].Configs {
 		text, err := json.Marshal(c)
@@ -140,18 +119,12 @@ func (s *story) tokenExpires() {
 	write := func(id string, until int64) {
 		token := fmt.Sprintf(`{"version":3,"owner":"User:alice","tokenRequester":"User:alice","renewers":[],"issueTimestamp":%d,"maxTimestamp":%d,"expiryTimestamp":%d,"tokenId":%q}`,
 			now-60_000, until, until, id)
-		_, err := s.cluster.Conn.Create("/delegation_token/tokens/"+id, []byte(token), 0, zk.WorldACL(zk.PermAll))
-		s.must(err)
+		s.znode("/delegation_token/tokens/"+id, token)
 	}
 	write("good", now+600_000)
 	write("expired", now-1)
-	s.must(kafka.Eventually(s.ctx, "the expired token to go", func(context.Context) (bool, error) {
-		there, _, err := s.cluster.Conn.Exists("/delegation_token/tokens/expired")
-		return !there, err
-	}))
-	if there, _, err := s.cluster.Conn.Exists("/delegation_token/tokens/good"); err != nil || !there {
-		s.Errorf("the good token is there: %t, %v", there, err)
-	}
+	s.gone("/delegation_token/tokens/expired")
+	s.exists("/delegation_token/tokens/good")
 	changes, _, err := s.cluster.Conn.Children("/delegation_token/token_changes")
 	s.must(err)
 	for _, name := range changes {

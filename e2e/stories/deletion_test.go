@@ -26,13 +26,13 @@ func TestTopicDeletion(t *testing.T) {
 	s.leads(b)
 
 	s.fill("doomed", 3)
-	s.topicsTool(s.cluster, 0, "--delete", "--topic", "doomed")
+	s.tool(s.cluster.Topics, 0, "--delete", "--topic", "doomed")
 	s.deleted(time.Minute, "doomed")
-	s.topicsTool(s.cluster, 0, "--create", "--topic", "doomed", "--partitions", "2", "--replication-factor", "3")
-	s.topicsTool(s.cluster, 0, "--alter", "--topic", "doomed", "--partitions", "5")
-	contains(t, s.topicsTool(s.cluster, 0, "--describe", "--topic", "doomed"), "PartitionCount: 5")
+	s.tool(s.cluster.Topics, 0, "--create", "--topic", "doomed", "--partitions", "2", "--replication-factor", "3")
+	s.tool(s.cluster.Topics, 0, "--alter", "--topic", "doomed", "--partitions", "5")
+	contains(t, s.tool(s.cluster.Topics, 0, "--describe", "--topic", "doomed"), "PartitionCount: 5")
 	s.must(s.cluster.WaitISRFull(s.ctx, "doomed"))
-	contains(t, s.topicsTool(s.cluster, 1, "--alter", "--topic", "doomed", "--partitions", "5"), "Topic already has 5 partitions.")
+	contains(t, s.tool(s.cluster.Topics, 1, "--alter", "--topic", "doomed", "--partitions", "5"), "Topic already has 5 partitions.")
 
 	// The response comes before the znodes and logs are deleted. The topic can be created again at once.
 	s.fill("again", 3)
@@ -45,19 +45,19 @@ func TestTopicDeletion(t *testing.T) {
 	s.must(s.cluster.WaitISRFull(s.ctx, "other"))
 	s.must(s.cluster.Broker(3).Kill())
 	s.must(s.cluster.Broker(3).WaitGone(s.ctx))
-	s.topicsTool(s.cluster, 0, "--delete", "--topic", "absent")
+	s.tool(s.cluster.Topics, 0, "--delete", "--topic", "absent")
 	s.metric(b, "kafka_controller_kafkacontroller_topicsineligibletodeletecount 1")
 	s.metric(b, "kafka_controller_kafkacontroller_replicastodeletecount 3")
 	contains(t, s.cli(b, 0, "status"), "absent: being deleted, 3 replicas left, waits: brokers [3] are offline")
-	contains(t, s.topicsTool(s.cluster, 1, "--create", "--topic", "absent"), "Topic 'absent' is marked for deletion.")
+	contains(t, s.tool(s.cluster.Topics, 1, "--create", "--topic", "absent"), "Topic 'absent' is marked for deletion.")
 	s.delete(b.Addr(), "other")
 	s.deleted(20*time.Second, "other")
-	s.is("absent", true)
+	s.exists("/brokers/topics/absent")
 
 	// Kafka's own controller resumes it.
 	s.cli(b, 0, "handback", "--yes", "--reason", "in the middle of a deletion")
 	s.embedded()
-	s.is("absent", true)
+	s.exists("/brokers/topics/absent")
 	s.must(s.cluster.Broker(3).Restart(s.ctx))
 	s.deleted(time.Minute, "absent")
 
@@ -67,11 +67,11 @@ func TestTopicDeletion(t *testing.T) {
 	s.must(s.cluster.Broker(2).Kill())
 	s.must(s.cluster.Broker(2).WaitGone(s.ctx))
 	s.delete(s.cluster.Broker(s.embedded()).Addr(), "second")
-	s.is("second", true)
+	s.exists("/brokers/topics/second")
 	s.cli(b, 0, "takeover", "--yes")
 	s.leads(b)
 	s.metric(b, "kafka_controller_kafkacontroller_topicstodeletecount 1")
-	s.is("second", true)
+	s.exists("/brokers/topics/second")
 	s.must(s.cluster.Broker(2).Restart(s.ctx))
 	s.deleted(time.Minute, "second")
 	s.metric(b, "kafka_controller_kafkacontroller_topicstodeletecount 0")
@@ -89,16 +89,6 @@ func (s *story) fill(topic string, partitions int) {
 	_, err = p.Stop(s.ctx)
 	s.must(err)
 	s.must(s.cluster.WaitISRFull(s.ctx, topic))
-}
-
-// is checks whether a topic exists now.
-func (s *story) is(topic string, there bool) {
-	s.Helper()
-	now, _, err := s.cluster.Conn.Exists("/brokers/topics/" + topic)
-	s.must(err)
-	if now != there {
-		s.Errorf("topic %s is there: %v, want %v", topic, now, there)
-	}
 }
 
 // deleted waits until a topic has no znodes, metadata or logs any more.
@@ -144,9 +134,8 @@ func (s *story) unknown(topic string) {
 		}
 		req := kmsg.NewPtrMetadataRequest()
 		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-		resp, err := kafka.Ask(s.ctx, broker.Addr(), req)
-		s.must(err)
-		if code := resp.(*kmsg.MetadataResponse).Topics[0].ErrorCode; code != kerr.UnknownTopicOrPartition.Code {
+		resp := ask[*kmsg.MetadataResponse](s, broker.Addr(), req)
+		if code := resp.Topics[0].ErrorCode; code != kerr.UnknownTopicOrPartition.Code {
 			s.Errorf("broker %d says %d of topic %s", broker.ID(), code, topic)
 		}
 	}
@@ -158,20 +147,8 @@ func (s *story) delete(addr, topic string) {
 	req := kmsg.NewPtrDeleteTopicsRequest()
 	req.Version, req.TimeoutMillis = 4, 20_000 // the newest that 2.4 knows
 	req.TopicNames = []string{topic}
-	resp, err := kafka.Ask(s.ctx, addr, req)
-	s.must(err)
-	if code := resp.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode; code != 0 {
+	resp := ask[*kmsg.DeleteTopicsResponse](s, addr, req)
+	if code := resp.Topics[0].ErrorCode; code != 0 {
 		s.Fatalf("deleting %s at %s: %v", topic, addr, kerr.ErrorForCode(code))
 	}
-}
-
-// topicsTool runs kafka-topics and fails unless it exits with want.
-func (s *story) topicsTool(c *kafka.Cluster, want int, args ...string) string {
-	s.Helper()
-	r, err := c.Topics(s.ctx, args...)
-	s.must(err)
-	if r.ExitCode != want {
-		s.Fatalf("kafka-topics %v: exit %d, want %d\n%s%s", args, r.ExitCode, want, r.Stdout, r.Stderr)
-	}
-	return r.Stdout + r.Stderr
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/batonproc"
@@ -70,20 +69,16 @@ func (e *electionScript) play() {
 
 	e.asks(0, "home", 0, "home", 2, "down", 0, "by-request", 0, "none", 0, "home", 9)
 	e.asks(1, "home", 0, "home", 2, "down", 0, "by-request", 0, "none", 0, "home", 9)
-	e.configs("--entity-type", "topics", "--entity-name", e.topic("by-topic"), "--add-config", "unclean.leader.election.enable=true")
+	e.tool(e.cluster.Configs, 0, "--alter", "--entity-type", "topics", "--entity-name", e.topic("by-topic"), "--add-config", "unclean.leader.election.enable=true")
 	e.until("the topic's setting to take effect", ledBy(1), e.topic("by-topic"))
-	e.configs("--entity-type", "brokers", "--entity-default", "--add-config", "unclean.leader.election.enable=true")
+	e.tool(e.cluster.Configs, 0, "--alter", "--entity-type", "brokers", "--entity-default", "--add-config", "unclean.leader.election.enable=true")
 	e.until("the cluster's default to take effect", ledBy(1), e.topic("by-default"))
-	e.configs("--entity-type", "brokers", "--entity-default", "--delete-config", "unclean.leader.election.enable")
+	e.tool(e.cluster.Configs, 0, "--alter", "--entity-type", "brokers", "--entity-default", "--delete-config", "unclean.leader.election.enable")
 
 	e.back(3)
 	e.allInSync()
-	e.znode(e.topic("by-request"))
-	r, err := e.cluster.LeaderElection(e.ctx, "--election-type", "preferred", "--all-topic-partitions")
-	e.must(err)
-	if r.ExitCode != 0 {
-		e.Fatalf("kafka-leader-election: exit %d\n%s%s", r.ExitCode, r.Stdout, r.Stderr)
-	}
+	e.electInZooKeeper(e.topic("by-request"))
+	e.tool(e.cluster.LeaderElection, 0, "--election-type", "preferred", "--all-topic-partitions")
 	e.until("all leaders to be at home", func(replicas []int, st kafka.PartitionState) bool { return st.Leader == replicas[0] },
 		append(unclean, e.topic("home"), e.topic("down"))...)
 }
@@ -121,12 +116,7 @@ func (e *electionScript) asks(kind int8, named ...any) {
 			name, n := e.topic(named[i].(string)), int32(named[i+1].(int)) //nolint:forcetypeassert // ours
 			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: name, Partitions: []int32{n}})
 		}
-		resp, err := kafka.Ask(e.ctx, e.controller(), req)
-		e.must(err)
-		answer, ok := resp.(*kmsg.ElectLeadersResponse)
-		if !ok {
-			e.Fatalf("%T", resp)
-		}
+		answer := ask[*kmsg.ElectLeadersResponse](e.story, e.controller(), req)
 		var lines []string
 		for _, t := range answer.Topics {
 			for _, p := range t.Partitions {
@@ -140,21 +130,11 @@ func (e *electionScript) asks(kind int8, named ...any) {
 	}
 }
 
-func (e *electionScript) configs(args ...string) {
-	e.Helper()
-	r, err := e.cluster.Configs(e.ctx, append(args, "--alter")...)
-	e.must(err)
-	if r.ExitCode != 0 {
-		e.Fatalf("kafka-configs %v: exit %d\n%s%s", args, r.ExitCode, r.Stdout, r.Stderr)
-	}
-}
-
-// znode requests an election for a partition without its preferred leader through ZooKeeper, like the tools of early releases.
-func (e *electionScript) znode(topic string) {
+// electInZooKeeper requests an election for a partition without its preferred leader through ZooKeeper, like the tools of early releases.
+func (e *electionScript) electInZooKeeper(topic string) {
 	e.Helper()
 	const path = "/admin/preferred_replica_election"
-	_, err := e.cluster.Conn.Create(path, []byte(`{"version":1,"partitions":[{"topic":"`+topic+`","partition":0}]}`), 0, zk.WorldACL(zk.PermAll))
-	e.must(err)
+	e.znode(path, `{"version":1,"partitions":[{"topic":"`+topic+`","partition":0}]}`)
 	e.until("the election asked for in ZooKeeper", ledBy(3), topic)
 	e.gone(path)
 }

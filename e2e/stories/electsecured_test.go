@@ -1,9 +1,7 @@
 package stories
 
 import (
-	"bytes"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -19,8 +17,6 @@ func TestElectOnSecuredBroker(t *testing.T) {
 		t.Run(mechanism, func(t *testing.T) {
 			s := begin(t, kafka.Options{Brokers: 1, Protocol: kafka.SASLSSL, Mechanism: mechanism})
 			s.must(s.cluster.CreateTopic(s.ctx, "orders", 1, 1))
-			controller, err := batonproc.Build(s.ctx)
-			s.must(err)
 			addr := s.cluster.Broker(1).Addr(kafka.Internal)
 			properties, err := os.ReadFile(kafka.ClientFile(addr))
 			s.must(err)
@@ -30,11 +26,9 @@ func TestElectOnSecuredBroker(t *testing.T) {
 				kafka.ClientFile(addr): "Valid replica already elected for partitions orders-0",
 				wrong:                  "or the password, with sasl.mechanism=" + mechanism,
 			} {
-				var out bytes.Buffer
-				cmd := exec.CommandContext(s.ctx, controller, "elect", "preferred", "--topic", "orders", "--bootstrap-server", addr, "--command-config", file)
-				cmd.Stdout, cmd.Stderr = &out, &out
-				if err := cmd.Run(); !strings.Contains(out.String(), want) || (err == nil) != (file != wrong) {
-					t.Errorf("%v\n%s\nexpected %q, with\n%s", err, out.String(), want, properties)
+				r, err := batonproc.Run(s.ctx, s.binary(), "elect", "preferred", "--topic", "orders", "--bootstrap-server", addr, "--command-config", file)
+				if err != nil || !strings.Contains(r.Stdout+r.Stderr, want) || (r.ExitCode == 0) != (file != wrong) {
+					t.Errorf("%+v, %v\nexpected %q, with\n%s", r, err, want, properties)
 				}
 			}
 		})

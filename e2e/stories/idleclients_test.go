@@ -2,10 +2,8 @@ package stories
 
 import (
 	"bufio"
-	"context"
 	"net"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -30,9 +28,7 @@ func TestIdleClients(t *testing.T) {
 		s.step("limited "+strconv.FormatBool(limited), func(s *story) {
 			b := s.baton(batonproc.Options{Sets: sets})
 			s.leads(b)
-			before := s.resident(b)
 			s.crowd(b, clients)
-			s.Logf("%d idle clients: %d MB, %d MB before", clients, s.resident(b)>>20, before>>20)
 			// A broker that restarts connects to Baton again, and the leaders ask it for ISR changes.
 			s.must(s.cluster.Broker(3).Kill())
 			s.must(s.cluster.WaitNotLeading(s.ctx, 3, "orders"))
@@ -81,33 +77,9 @@ func (s *story) visit(addr string) error {
 	}
 	for i, req := range []kmsg.Request{kmsg.NewPtrApiVersionsRequest(), kmsg.NewPtrMetadataRequest()} {
 		req.SetVersion(3)
-		frame, err := wire.AppendRequest(nil, nil, int32(i), req)
-		if err != nil {
-			return err
-		}
-		if _, err := nc.Write(frame); err != nil {
-			return err
-		}
-		if _, err := wire.ReadFrame(in, nil, wire.MaxFrame); err != nil {
+		if _, err := wire.Ask(nc, in, "idle", int32(i), req); err != nil {
 			return err
 		}
 	}
 	return nc.SetDeadline(time.Time{})
-}
-
-// resident is how much memory the Baton's process takes.
-func (s *story) resident(b *batonproc.Baton) int {
-	s.Helper()
-	var bytes float64
-	s.must(kafka.Eventually(s.ctx, "the memory of the process", func(ctx context.Context) (bool, error) {
-		_, body, err := b.Get(ctx, "/metrics")
-		_, rest, found := strings.Cut(body, "\nprocess_resident_memory_bytes ")
-		if err != nil || !found {
-			return false, err
-		}
-		line, _, _ := strings.Cut(rest, "\n")
-		bytes, err = strconv.ParseFloat(line, 64)
-		return err == nil, err
-	}))
-	return int(bytes)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -24,11 +23,7 @@ func TestLeaveZooKeeper(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 25*time.Minute) // each broker starts five times
 	defer cancel()
 	s.ctx = ctx
-	own, err := os.ReadFile(s.cluster.Broker(1).PropertiesPath())
-	s.must(err)
-	config := filepath.Join(t.TempDir(), "baton.properties") // the brokers' files change
-	s.must(os.WriteFile(config, own, 0o600))
-	b := s.baton(batonproc.Options{Mode: batonproc.Standby, Config: config})
+	b := s.baton(batonproc.Options{Mode: batonproc.Standby, Config: s.ownConfig()})
 	s.must(b.WaitStandby(s.ctx))
 	s.cli(b, 0, "takeover", "--yes")
 	contains(t, s.cli(b, 3, "check", "--leave"), "is the active controller")
@@ -63,9 +58,7 @@ func TestLeaveZooKeeper(t *testing.T) {
 	s.must(quorum.Finalize(s.ctx))
 	s.more(50)
 	for _, topic := range topics {
-		r, err := s.cluster.Topics(s.ctx, "--describe", "--topic", topic)
-		s.must(err)
-		contains(t, r.Stdout, fmt.Sprintf("Topic: %s\tPartition: 2\tLeader: ", topic))
+		contains(t, s.tool(s.cluster.Topics, 0, "--describe", "--topic", topic), fmt.Sprintf("Topic: %s\tPartition: 2\tLeader: ", topic))
 	}
 	s.verified()
 }

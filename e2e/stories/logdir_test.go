@@ -1,7 +1,7 @@
 package stories
 
 import (
-	"encoding/json"
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -17,33 +17,22 @@ import (
 func TestLogDirFailure(t *testing.T) {
 	s := begin(t, kafka.Options{LogDirs: 2, Overrides: map[string]string{"replica.high.watermark.checkpoint.interval.ms": "500"}}, "orders")
 	b := s.baton(batonproc.Options{Mode: batonproc.Active})
-	s.must(b.WaitActive(s.ctx))
-	s.must(b.WaitReady(s.ctx))
-	const victim = 2
-	dir := s.cluster.Broker(victim).DataDirs()[0]
+	s.leads(b)
+	const broker = 2
+	dir := s.cluster.Broker(broker).DataDirs()[0]
 	failed := s.replicasIn(dir)
 	s.must(os.Rename(dir, dir+".gone")) // the next checkpoint of the high watermark finds no directory
 	for _, n := range failed {
-		s.must(s.cluster.Until(s.ctx, "the failed replica to leave the ISR", func(r *kafka.Reads) (string, error) {
-			data, err := r.Get(fmt.Sprintf("/brokers/topics/orders/partitions/%s/state", n))
-			if err != nil {
-				return "", err
-			}
-			var p kafka.PartitionState
-			if err := json.Unmarshal(data, &p); err != nil {
-				return "", err
-			}
-			if p.Leader < 0 || p.Leader == victim || slices.Contains(p.ISR, victim) {
-				return fmt.Sprintf("orders-%s is %s", n, data), nil
-			}
-			return "", nil
-		}))
+		s.eventually("the failed replica to leave the ISR", func(context.Context) (bool, error) {
+			p, err := s.cluster.State("orders", n)
+			return err == nil && p.Leader >= 0 && p.Leader != broker && !slices.Contains(p.ISR, broker), fmt.Errorf("orders-%s is %+v, %w", n, p, err)
+		})
 	}
 	s.more(200)
-	s.must(s.cluster.Broker(victim).Kill())
-	s.must(s.cluster.Broker(victim).WaitGone(s.ctx)) // a broker does not start beside its own old registration
+	s.must(s.cluster.Broker(broker).Kill())
+	s.must(s.cluster.Broker(broker).WaitGone(s.ctx)) // a broker does not start beside its own old registration
 	s.must(os.Rename(dir+".gone", dir))
-	s.must(s.cluster.Broker(victim).Restart(s.ctx))
+	s.must(s.cluster.Broker(broker).Restart(s.ctx))
 	s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))
 	s.finish()
 }

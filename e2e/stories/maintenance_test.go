@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -15,7 +12,6 @@ import (
 	"baton/docs"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/e2e/load"
 )
 
 // An operator restarts five brokers with the script of operations.md, and drains one. Meanwhile, no partition is offline or
@@ -27,34 +23,18 @@ func TestMaintenancePage(t *testing.T) {
 	t.Cleanup(cancel)
 	s.ctx = ctx
 	b := s.baton(batonproc.Options{Mode: batonproc.Active, Sets: map[string]string{"auto.leader.rebalance.enable": "true", "min.insync.replicas": "2"}})
-	s.must(b.WaitActive(s.ctx))
-	s.must(b.WaitReady(s.ctx))
-	s.topics = []string{"orders", "payments"}
-	var targets []load.Target
-	for _, topic := range s.topics {
+	s.leads(b)
+	for _, topic := range []string{"orders", "payments"} {
 		s.must(s.cluster.CreateTopic(s.ctx, topic, 15, 3))
-		targets = append(targets, load.Partitions(topic, 15)...)
 	}
-	var err error
-	s.load, err = load.Start(load.Options{Seeds: s.cluster.Seeds(), Client: kafka.ClientOptions(s.cluster.Seeds()...), Targets: targets})
-	s.must(err)
-	s.more(50)
+	s.produce(s.cluster.Seeds(), 15, "orders", "payments")
 
-	binary, err := batonproc.Build(s.ctx)
-	s.must(err)
-	bin := t.TempDir()
-	s.must(os.Symlink(binary, filepath.Join(bin, "controller")))
-	s.must(os.WriteFile(filepath.Join(bin, "ssh"), []byte("#!/bin/sh\nexec curl -fsS http://"+s.restarts()+"/$1\n"), 0o700)) //nolint:gosec // to be run
+	sh := s.shell()
+	sh.command("ssh", "exec curl -fsS http://"+s.restarts()+"/$1")
 	page := docs.Text("operations.md")
 	restart, drain := docs.Section(page, "## Restart all brokers"), docs.Section(page, "## Drain a broker")
-	cmd := exec.CommandContext(s.ctx, "bash", "-euxo", "pipefail", "-c", docs.Commands(restart+drain)) //nolint:gosec // the page's commands
-	cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "BATON_SOCKET="+b.AdminSocket())
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	t.Logf("%s", out)
-	if n := strings.Count(string(out), "restarted kafka"); n != 5 {
+	out := sh.run("set -x\n"+docs.Commands(restart+drain), "BATON_SOCKET="+b.AdminSocket())
+	if n := strings.Count(out, "restarted kafka"); n != 5 {
 		t.Errorf("%d restarts", n)
 	}
 	h := s.finish()

@@ -61,14 +61,11 @@ func TestOldestProtocolOnNewestKafka(t *testing.T) {
 
 func (s *story) killStopHandBack() {
 	s.Helper()
-	b := s.baton(batonproc.Options{Mode: batonproc.Standby})
-	s.must(b.WaitStandby(s.ctx))
-	s.cli(b, 0, "takeover", "--yes")
-	s.must(b.WaitReady(s.ctx))
+	b := s.takesOver(nil)
 	s.prompt(s.killed(2))
 	s.isBack(2)
 	s.must(s.cluster.Broker(3).Terminate(s.ctx))
-	s.stoppedInOrder(s.cluster.Broker(3), 1)
+	s.shutDownCleanly(s.cluster.Broker(3), 1)
 	s.more(100)
 	s.must(s.cluster.Broker(3).Restart(s.ctx))
 	s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))
@@ -92,7 +89,7 @@ func TestRollingUpgrade(t *testing.T) {
 		for i, broker := range s.cluster.Brokers {
 			begun := time.Now()
 			s.must(broker.Become(s.ctx, step.version, step.ibp))
-			s.stoppedInOrder(broker, round+1)
+			s.shutDownCleanly(broker, round+1)
 			s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))
 			t.Logf("broker %d is %s with protocol %s, after %v", broker.ID(), step.version, step.ibp, time.Since(begun).Round(time.Millisecond))
 			s.more(100)

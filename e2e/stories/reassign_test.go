@@ -1,6 +1,7 @@
 package stories
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -27,15 +28,14 @@ type targets map[int32][]int32
 func TestReassignment(t *testing.T) {
 	s := begin(t, kafka.Options{Brokers: 4, BrokerSession: 10 * time.Second}, "moved")
 	b := s.baton(batonproc.Options{Sets: short()})
-	s.must(b.WaitActive(s.ctx))
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 
 	// The whole topic leaves broker 4, with a throttle that the tool sets and removes.
 	plan := targets{0: {1, 2, 3}, 1: {2, 3, 1}, 2: {3, 1, 2}, 3: {1, 3, 2}, 4: {2, 1, 3}, 5: {3, 2, 1}}
 	file := s.plan("moved", plan)
-	contains(t, s.reassign(0, "--execute", "--reassignment-json-file", file, "--throttle", "100000000"), "Successfully started partition reassignments for moved-0,moved-1,moved-2,moved-3,moved-4,moved-5")
+	contains(t, s.tool(s.cluster.Reassign, 0, "--execute", "--reassignment-json-file", file, "--throttle", "100000000"), "Successfully started partition reassignments for moved-0,moved-1,moved-2,moved-3,moved-4,moved-5")
 	s.moved("moved", plan)
-	out := s.reassign(0, "--verify", "--reassignment-json-file", file)
+	out := s.tool(s.cluster.Reassign, 0, "--verify", "--reassignment-json-file", file)
 	contains(t, out, "Reassignment of partition moved-5 is complete") // completed, since 3.0
 	// Baton is a node, and has no throttle.
 	if got, want := clearedBrokers(out), []string{"1", "2", id(b.ID()), "3", "4"}; !slices.Equal(got, want) {
@@ -48,13 +48,13 @@ func TestReassignment(t *testing.T) {
 	// Broker 4 is to take part, and dies.
 	busy := targets{0: {4, 1, 2}, 1: {4, 2, 3}, 2: {3, 4, 1}}
 	s.stuck(b.Addr(), 4, busy)
-	contains(t, s.reassign(0, "--list"), "moved-0: replicas: 4,1,2,3. adding: 4. removing: 3.")
-	contains(t, s.reassign(1, "--execute", "--reassignment-json-file", file), "Cannot execute because there is an existing partition assignment")
+	contains(t, s.tool(s.cluster.Reassign, 0, "--list"), "moved-0: replicas: 4,1,2,3. adding: 4. removing: 3.")
+	contains(t, s.tool(s.cluster.Reassign, 1, "--execute", "--reassignment-json-file", file), "Cannot execute because there is an existing partition assignment")
 	if got := s.alterAssignments(b.Addr(), targets{0: {1, 2}})[0]; got != "0 " { // instead of what is in progress
 		t.Errorf("another target: %s", got)
 	}
 	// The tool would wait for broker 4 to remove its throttles.
-	s.reassign(0, "--cancel", "--preserve-throttles", "--reassignment-json-file", s.plan("moved", targets{1: busy[1]}))
+	s.tool(s.cluster.Reassign, 0, "--cancel", "--preserve-throttles", "--reassignment-json-file", s.plan("moved", targets{1: busy[1]}))
 	s.moved("moved", targets{0: {1, 2}, 1: {2, 3, 1}})
 	if got := s.listed(b.Addr()); fmt.Sprint(got) != "map[2:[3 4 1 2]]" {
 		t.Errorf("listed: %v", got)
@@ -115,27 +115,10 @@ func clearedBrokers(out string) []string {
 func (s *story) reassignInZooKeeper(ts targets) {
 	s.Helper()
 	file := s.plan("moved", ts)
-	for _, args := range [][]string{{"--execute"}, {"--verify"}} {
-		r, err := s.cluster.ReassignInZooKeeper(s.ctx, append(args, "--reassignment-json-file", file)...)
-		s.must(err)
-		if r.ExitCode != 0 {
-			s.Fatalf("kafka-reassign-partitions --zookeeper %v: exit %d\n%s%s", args, r.ExitCode, r.Stdout, r.Stderr)
-		}
+	for _, action := range []string{"--execute", "--verify"} {
+		s.Log(s.tool(s.cluster.ReassignInZooKeeper, 0, action, "--reassignment-json-file", file))
 		s.moved("moved", ts)
-		s.Logf("%v:\n%s", args, r.Stdout)
 	}
-}
-
-// gone waits until a znode does not exist.
-func (s *story) gone(path string) {
-	s.Helper()
-	s.must(s.cluster.Until(s.ctx, path+" to go", func(r *kafka.Reads) (string, error) {
-		data, err := r.Get(path)
-		if err != nil || data != nil {
-			return "it is there", err
-		}
-		return "", nil
-	}))
 }
 
 // plan writes a plan as kafka-reassign-partitions reads it.
@@ -154,47 +137,24 @@ func (s *story) plan(topic string, ts targets) string {
 	return f
 }
 
-func (s *story) reassign(want int, args ...string) string {
-	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, awhile)
-	defer cancel()
-	r, err := s.cluster.Reassign(ctx, args...)
-	if err != nil || r.ExitCode != want {
-		s.Fatalf("kafka-reassign-partitions %v: exit %d, want %d, %v\n%s%s", args, r.ExitCode, want, err, r.Stdout, r.Stderr)
-	}
-	return r.Stdout + r.Stderr
-}
-
 // moved waits until the assignments are in ZooKeeper and nothing is in progress any more.
 func (s *story) moved(topic string, ts targets) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, awhile)
-	defer cancel()
-	s.must(s.cluster.Until(ctx, fmt.Sprintf("%s to be on %v", topic, ts), func(r *kafka.Reads) (string, error) {
-		data, err := r.Get("/brokers/topics/" + topic)
-		if err != nil {
-			return "", err
-		}
-		var a struct {
-			Partitions map[int32][]int32 `json:"partitions"`
-			Adding     map[int32][]int32 `json:"adding_replicas"`
-			Removing   map[int32][]int32 `json:"removing_replicas"`
-		}
-		if err := json.Unmarshal(data, &a); err != nil {
-			return "", err
-		}
-		for n, want := range ts {
-			if !same(a.Partitions[n], want) || len(a.Adding[n])+len(a.Removing[n]) > 0 {
-				return string(data), nil
+	s.eventually(fmt.Sprintf("%s to be on %v", topic, ts), func(context.Context) (bool, error) {
+		a := s.assignment(topic)
+		for number, want := range ts {
+			// A cancelled reassignment keeps the replicas, not their order.
+			if n := fmt.Sprint(number); ordered(a.Partitions[n]) != ordered(want) || a.Reassigning(n) {
+				return false, fmt.Errorf("it is %+v", a)
 			}
 		}
-		return "", nil
-	}))
+		return true, nil
+	})
 }
 
-// same: a cancelled reassignment keeps the replicas, not their order.
-func same(a, b []int32) bool {
-	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+// ordered is a set of brokers as text.
+func ordered[T cmp.Ordered](brokers []T) string {
+	return fmt.Sprint(slices.Sorted(slices.Values(brokers)))
 }
 
 // stuck starts reassignments that cannot end, because a broker in the target stands still
@@ -278,9 +238,7 @@ func (s *story) listed(addr string) map[int32][]int32 {
 // noLogs waits until a broker has no log of that prefix; one that is being deleted has another name.
 func (s *story) noLogs(broker int, prefix string) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.ctx, awhile)
-	defer cancel()
-	s.must(kafka.Eventually(ctx, fmt.Sprintf("broker %d to have no log of %s", broker, prefix), func(context.Context) (bool, error) {
+	s.eventually(fmt.Sprintf("broker %d to have no log of %s", broker, prefix), func(context.Context) (bool, error) {
 		for _, dir := range s.cluster.Broker(broker).DataDirs() {
 			found, err := filepath.Glob(filepath.Join(dir, prefix+"*"))
 			if err != nil {
@@ -293,5 +251,5 @@ func (s *story) noLogs(broker int, prefix string) {
 			}
 		}
 		return true, nil
-	}))
+	})
 }

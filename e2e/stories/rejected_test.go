@@ -8,8 +8,6 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-
-	"github.com/go-zookeeper/zk"
 )
 
 // TestABrokerRejectsOnePartition: a topic has a configuration that brokers cannot read, so they reject each LeaderAndIsr that names it. Topics
@@ -37,12 +35,6 @@ func TestABrokerRejectsOnePartition(t *testing.T) {
 			s.verified()
 		})
 	}
-}
-
-func (s *story) znode(path, data string) {
-	s.Helper()
-	_, err := s.cluster.Conn.Create(path, []byte(data), 0, zk.WorldACL(zk.PermAll))
-	s.must(err)
 }
 
 // says waits until the status contains a text.

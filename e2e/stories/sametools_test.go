@@ -3,13 +3,11 @@ package stories
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -40,17 +38,8 @@ type toolSide struct {
 // Kafka's tools print the same output under Baton as under Kafka's own controller, except for what package normal
 // names: the scripts in testdata/tools, step by step on two clusters of the same shape.
 func TestSameTools(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real Kafka")
-	}
-	kafka.Room(t, 2)
-	kafka.RequireJava(t)
-	if kafka.SelectedVersion() != kafka.DefaultVersion {
-		t.Skipf("the scripts are written for the tools of Kafka %s", kafka.DefaultVersion)
-	}
-	kcat := kafka.RequireKcat(t)
 	kafkas, batons := twoSides(t, kafka.Options{Racks: []string{"a", "b", "c"}})
-	playTools(t, &toolPlay{T: t, sides: []*toolSide{kafkas, batons}, kcat: kcat}, "testdata/tools/*.txt")
+	playTools(t, &toolPlay{T: t, sides: []*toolSide{kafkas, batons}, kcat: kafka.RequireKcat(t)}, "testdata/tools/*.txt")
 }
 
 func playTools(t *testing.T, p *toolPlay, scripts string) {
@@ -71,27 +60,16 @@ func playTools(t *testing.T, p *toolPlay, scripts string) {
 	}
 }
 
-// twoSides starts both clusters at once.
 func twoSides(t *testing.T, o kafka.Options) (kafkas, batons *toolSide) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
-	t.Cleanup(cancel)
+	if kafka.SelectedVersion() != kafka.DefaultVersion {
+		t.Skipf("the scripts are written for the tools of Kafka %s", kafka.DefaultVersion)
+	}
 	o.Overrides = map[string]string{"controlled.shutdown.retry.backoff.ms": "100", "replica.fetch.max.bytes": "100000"}
 	kafkas, batons = &toolSide{who: "Kafka"}, &toolSide{who: "Baton"}
-	errs := make([]error, 2)
-	var wg sync.WaitGroup
-	for i, side := range []*toolSide{kafkas, batons} {
-		side.jvm, side.dir, side.story = javatools.New(t, kafka.DefaultVersion), t.TempDir(), &story{T: t, ctx: ctx}
-		wg.Go(func() {
-			side.cluster, errs[i] = kafka.New(ctx, t, o)
-		})
-	}
-	wg.Wait()
-	kafkas.must(errors.Join(errs...))
-	batons.baton = batons.story.baton(batonproc.Options{})
-	batons.must(batons.baton.WaitReady(batons.ctx))
-	batons.must(batons.knownAsController(batons.baton))
+	kafkas.story, batons.story, batons.baton = twoStories(t, 10*time.Minute, o)
 	for _, side := range []*toolSide{kafkas, batons} {
+		side.jvm, side.dir = javatools.New(t, kafka.DefaultVersion), t.TempDir()
 		side.names()
 	}
 	return kafkas, batons
@@ -115,13 +93,9 @@ func (s *toolSide) names() {
 	for _, addr := range s.cluster.ZooKeeper.Addrs() {
 		s.normal.Names[addr] = "zookeeper:port"
 	}
-	data, _, err := s.cluster.Conn.Get("/cluster/id")
+	var err error
+	s.normal.ID, err = s.cluster.ClusterID()
 	s.must(err)
-	var id struct {
-		ID string `json:"id"`
-	}
-	s.must(json.Unmarshal(data, &id))
-	s.normal.ID = id.ID
 }
 
 // toolPlay plays scripts on both sides.
@@ -266,9 +240,11 @@ func (p *toolPlay) run(s *toolSide, st *toolStep) (kafka.ToolResult, error) {
 	if s.baton != nil && (st.line+st.turn)%2 == 1 {
 		addr = s.baton.Addr(listener)
 	}
+	ctx, cancel := context.WithTimeout(s.ctx, toolLimit)
+	defer cancel()
 	switch name {
 	case "kcat":
-		return p.runKcat(append([]string{"-b", addr}, args...), st.input)
+		return runKcatTool(ctx, p.kcat, st.input, append([]string{"-b", addr}, args...)...)
 	case "kafka-cluster":
 		args = append(args, "--bootstrap-server", addr)
 	case "kafka-producer-perf-test":
@@ -282,24 +258,9 @@ func (p *toolPlay) run(s *toolSide, st *toolStep) (kafka.ToolResult, error) {
 	}
 	if strings.HasPrefix(name, "kafka-verifiable-") {
 		// They end their JVM, and print what matters while it ends.
-		ctx, cancel := context.WithTimeout(s.ctx, toolLimit)
-		defer cancel()
 		return s.cluster.ToolStdin(ctx, strings.NewReader(st.input), class, args...)
 	}
 	return s.jvm.Run(toolLimit, st.input, class, args...)
-}
-
-func (p *toolPlay) runKcat(args []string, input string) (r kafka.ToolResult, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), toolLimit)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, p.kcat, args...)
-	var out, errs strings.Builder
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &errs
-	err = cmd.Run()
-	if cmd.ProcessState == nil || ctx.Err() != nil {
-		return r, cmp.Or(ctx.Err(), err)
-	}
-	return kafka.ToolResult{Stdout: out.String(), Stderr: errs.String(), ExitCode: cmd.ProcessState.ExitCode()}, nil
 }
 
 // argument fills in @FILE and $ID(topic).
@@ -308,13 +269,7 @@ func (s *toolSide) argument(a string) string {
 		return filepath.Join(s.dir, name)
 	}
 	if topic, ok := strings.CutPrefix(a, "$ID("); ok {
-		data, _, err := s.cluster.Conn.Get("/brokers/topics/" + strings.TrimSuffix(topic, ")"))
-		s.must(err)
-		var t struct {
-			ID string `json:"topic_id"`
-		}
-		s.must(json.Unmarshal(data, &t))
-		return t.ID
+		return s.assignment(strings.TrimSuffix(topic, ")")).TopicID
 	}
 	return a
 }
@@ -351,100 +306,65 @@ func (s *toolSide) do(st *toolStep) error {
 func (s *toolSide) wait(args []string) error {
 	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 	defer cancel()
-	what := strings.Join(args, " ")
-	return s.cluster.Until(ctx, what, func(r *kafka.Reads) (string, error) {
-		switch args[0] {
-		case "gone":
-			for _, path := range []string{"/brokers/topics/", "/admin/delete_topics/"} {
-				if data, err := r.Get(path + args[1]); err != nil || data != nil {
-					return "it is there", err
-				}
-			}
-			return "", nil
-		case "reassigned":
-			return reassigned(r, args[1:])
-		}
-		names, want := args[1:], ""
-		if args[0] == "isr" || args[0] == "led" {
-			names, want = args[1:2], args[2]
+	kind, names, want := args[0], args[1:], ""
+	if kind == "isr" || kind == "led" {
+		names, want = args[1:2], args[2]
+	}
+	return kafka.Eventually(ctx, strings.Join(args, " "), func(context.Context) (bool, error) {
+		if kind == "reassigned" {
+			return s.reassigned(names)
 		}
 		for _, name := range names {
-			if missing, err := awaited(r, args[0], name, want); missing != "" || err != nil {
-				return missing, err
+			if ok, err := s.has(kind, name, want); !ok {
+				return false, err
 			}
 		}
-		return "", nil
+		return true, nil
 	})
 }
 
-// moving is a topic's znode.
-type moving struct {
-	Partitions map[string][]int `json:"partitions"`
-	Adding     map[string][]int `json:"adding_replicas"`
-	Removing   map[string][]int `json:"removing_replicas"`
-}
-
-func readTopic(r *kafka.Reads, topic string) (m moving, err error) {
-	data, err := r.Get("/brokers/topics/" + topic)
-	if err != nil || data == nil {
-		return m, cmp.Or(err, fmt.Errorf("topic %s does not exist", topic))
-	}
-	return m, json.Unmarshal(data, &m)
-}
-
-// reassigned returns which of the named partitions are still being reassigned: topics, partitions, or everything.
-func reassigned(r *kafka.Reads, names []string) (string, error) {
-	topics, err := r.Children("/brokers/topics")
-	if err != nil {
-		return "", err
-	}
+// reassigned reports whether none of the named topics and partitions is being reassigned; without names, none at all.
+func (s *toolSide) reassigned(names []string) (bool, error) {
+	topics, _, err := s.cluster.Conn.Children("/brokers/topics")
 	for _, topic := range topics {
-		m, err := readTopic(r, topic)
+		a, err := s.cluster.Assignment(topic)
 		if err != nil {
-			return "", err
+			return false, err
 		}
-		for n := range m.Partitions {
-			named := len(names) == 0 || slices.Contains(names, topic) || slices.Contains(names, topic+"-"+n)
-			if named && len(m.Adding[n])+len(m.Removing[n]) > 0 {
-				return fmt.Sprintf("%s-%s is being reassigned", topic, n), nil
+		for n := range a.Partitions {
+			if a.Reassigning(n) && (len(names) == 0 || slices.Contains(names, topic) || slices.Contains(names, topic+"-"+n)) {
+				return false, fmt.Errorf("%s-%s is being reassigned", topic, n)
 			}
 		}
 	}
-	return "", nil
+	return err == nil, err
 }
 
-func awaited(r *kafka.Reads, kind, name, want string) (string, error) {
+// has reports whether a topic or a partition meets a condition of a script.
+func (s *toolSide) has(kind, name, want string) (bool, error) {
+	if kind == "gone" {
+		topic, _, err := s.cluster.Conn.Exists("/brokers/topics/" + name)
+		marker, _, err2 := s.cluster.Conn.Exists("/admin/delete_topics/" + name)
+		err = errors.Join(err, err2)
+		return !topic && !marker && err == nil, err
+	}
 	at := strings.LastIndex(name, "-")
 	topic, n := name[:at], name[at+1:]
-	data, err := r.Get("/brokers/topics/" + topic + "/partitions/" + n + "/state")
-	if err != nil || data == nil {
-		return name + " has no state", err
+	st, err := s.cluster.State(topic, n)
+	a, err2 := s.cluster.Assignment(topic)
+	if err := errors.Join(err, err2); err != nil {
+		return false, err
 	}
-	var st kafka.PartitionState
-	if err := json.Unmarshal(data, &st); err != nil {
-		return "", err
+	ok, known := map[string]bool{
+		"isr":        strings.Trim(strings.ReplaceAll(fmt.Sprint(st.ISR), " ", ","), "[]") == want,
+		"led":        strconv.Itoa(st.Leader) == want,
+		"leaderless": st.Leader == -1,
+		"isr-full":   st.Leader >= 0 && len(st.ISR) == len(a.Partitions[n]),
+	}[kind]
+	if !known {
+		return false, fmt.Errorf("%w: unknown condition %q", kafka.ErrHopeless, kind)
 	}
-	ok := false
-	switch kind {
-	case "isr":
-		ok = strings.Trim(strings.Join(strings.Fields(fmt.Sprint(st.ISR)), ","), "[]") == want
-	case "led":
-		ok = strconv.Itoa(st.Leader) == want
-	case "leaderless":
-		ok = st.Leader == -1
-	case "isr-full":
-		m, err := readTopic(r, topic)
-		if err != nil {
-			return "", err
-		}
-		ok = st.Leader >= 0 && len(st.ISR) == len(m.Partitions[n])
-	default:
-		return "", fmt.Errorf("%w: unknown condition %q", kafka.ErrHopeless, kind)
-	}
-	if !ok {
-		return fmt.Sprintf("%s is %s", name, data), nil
-	}
-	return "", nil
+	return ok, fmt.Errorf("%s is %+v", name, st)
 }
 
 // settled waits until every node's metadata matches ZooKeeper: a controller answers a tool before the
@@ -517,12 +437,8 @@ func (s *toolSide) held() (map[string]string, error) {
 			return nil, fmt.Errorf("partitions of %s: %w", topic, err)
 		}
 		for _, n := range partitions {
-			data, _, err := s.cluster.Conn.Get("/brokers/topics/" + topic + "/partitions/" + n + "/state")
+			st, err := s.cluster.State(topic, n)
 			if err != nil {
-				return nil, fmt.Errorf("state of %s-%s: %w", topic, n, err)
-			}
-			var st kafka.PartitionState
-			if err := json.Unmarshal(data, &st); err != nil {
 				return nil, err
 			}
 			slices.Sort(st.ISR)

@@ -44,7 +44,7 @@ func securedCluster(t *testing.T, protocol string) {
 	}
 	certificates := protocol == kafka.SSL && kafka.AtLeast(kafka.SelectedVersion(), 2, 5)
 	s := begin(t, kafka.Options{Protocol: protocol, Authorizer: true, Users: []string{alice}, ZooKeeperLogin: !certificates, ZooKeeperTLS: certificates, Overrides: overrides})
-	reader := s.appWorks("orders", "payments")
+	s.appWorks("orders", "payments")
 	b := s.baton(batonproc.Options{Mode: batonproc.Standby})
 	s.stands(b)
 	s.cli(b, 0, "check")
@@ -81,7 +81,7 @@ func securedCluster(t *testing.T, protocol string) {
 		s.deleted(awhile, topic)
 	}
 	s.denied(controller.Addr(alice), "denied")
-	h := s.finishReading(reader)
+	h := s.finish()
 	s.neverLeaderless(h)
 	s.znodesAreProtected(h)
 
@@ -113,7 +113,7 @@ func (s *story) renewCertificate(b *batonproc.Baton) {
 }
 
 // appWorks creates topics, and has a client with the permission to write and read them do so.
-func (s *story) appWorks(topics ...string) *load.Reader {
+func (s *story) appWorks(topics ...string) {
 	s.Helper()
 	var seeds []string
 	for _, b := range s.cluster.Brokers {
@@ -122,11 +122,9 @@ func (s *story) appWorks(topics ...string) *load.Reader {
 	controller := s.cluster.Broker(s.embedded()).Addr()
 	s.grant(controller, kmsg.ACLResourceTypeCluster, "kafka-cluster", kmsg.ACLResourcePatternTypeLiteral, kmsg.ACLOperationIdempotentWrite)
 	s.grant(controller, kmsg.ACLResourceTypeGroup, "readers", kmsg.ACLResourcePatternTypeLiteral, kmsg.ACLOperationRead)
-	var targets []load.Target
 	for _, topic := range topics {
 		s.must(s.cluster.CreateTopic(s.ctx, topic, 6, 3))
 		s.grant(controller, kmsg.ACLResourceTypeTopic, topic, kmsg.ACLResourcePatternTypeLiteral, kmsg.ACLOperationRead, kmsg.ACLOperationWrite)
-		targets = append(targets, load.Partitions(topic, 6)...)
 	}
 	for _, addr := range seeds { // brokers read the ACLs one after the other: those who know the last one know all
 		s.must(kafka.Eventually(s.ctx, "the broker to know the ACLs", func(ctx context.Context) (bool, error) {
@@ -134,14 +132,10 @@ func (s *story) appWorks(topics ...string) *load.Reader {
 			return err == nil && m.Topics[0].ErrorCode == 0, err
 		}))
 	}
-	s.topics = topics
+	s.produce(seeds, 6, topics...)
 	var err error
-	s.load, err = load.Start(load.Options{Seeds: seeds, Client: kafka.ClientOptions(seeds...), Targets: targets})
+	s.reader, err = load.ReadWith(kafka.ClientOptions(seeds...), "readers", topics...)
 	s.must(err)
-	s.more(50)
-	reader, err := load.ReadWith(kafka.ClientOptions(seeds...), "readers", topics...)
-	s.must(err)
-	return reader
 }
 
 // grant gives alice permissions, through any node.
@@ -175,23 +169,6 @@ func (s *story) denied(addr, topic string) {
 	if code := s.create(addr, topic); code != kerr.TopicAuthorizationFailed.Code {
 		s.Errorf("%s answers %d to a user who may not create %s", addr, code, topic)
 	}
-}
-
-// finishReading is finish with a reader: it has had no error either, and has read everything.
-func (s *story) finishReading(reader *load.Reader) *history.History {
-	s.Helper()
-	s.more(100)
-	written, err := s.load.Stop(s.ctx)
-	s.must(err)
-	s.must(reader.Stop(s.ctx, written))
-	report, err := load.VerifyWith(s.ctx, kafka.ClientOptions(s.cluster.Seeds()...), written)
-	s.must(err)
-	s.Logf("%v; %v", written, report)
-	s.must(report.Err())
-	h, err := history.Read(s.cluster)
-	s.must(err)
-	s.sound(h)
-	return h
 }
 
 // znodesAreProtected compares the ACL of every znode that was ever created, by whomever, with the one that Kafka gives it. Those of Baton below /baton

@@ -2,7 +2,6 @@ package stories
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"os"
 	"strconv"
@@ -18,19 +17,25 @@ import (
 // The same operations end the same under Kafka's own controller and under Baton: every znode, and what every broker says. 8 seeds,
 // 300 in a soak; BATON_SEQUENCE_SEED chooses others.
 func TestSequences(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real Kafka")
+	o := kafka.Options{
+		Version: kafka.DefaultVersion, IBP: "3.9", // whose newest requests are sent
+		Brokers: 4, Racks: []string{"a", "b", "a", "b"}, LogDirs: 2,
+		BrokerSession: 18 * time.Second, // nobody is missed by mistake
+		Overrides: map[string]string{
+			"controlled.shutdown.retry.backoff.ms": "100", "log.segment.delete.delay.ms": "200",
+			"replica.fetch.wait.max.ms": "100", "replica.fetch.backoff.ms": "100",
+		},
 	}
-	kafka.Room(t, 2)
-	kafka.RequireJava(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Hour)
-	defer cancel()
-	pair := startPair(ctx, t)
+	kafkas, batons, b := twoStories(t, 4*time.Hour, o)
+	pair := sequence.Pair{
+		Kafka: &sequence.Site{Name: "Kafka", Cluster: kafkas.cluster},
+		Baton: &sequence.Site{Name: "Baton", Cluster: batons.cluster, Batons: []*batonproc.Baton{b}},
+	}
 	kinds := map[sequence.Kind]int{}
 	for _, seed := range seeds(t) {
 		ops := sequence.Generate(seed, 1, 2, 3, 4)
 		began := time.Now()
-		diffs, err := pair.Play(ctx, ops)
+		diffs, err := pair.Play(batons.ctx, ops)
 		if len(diffs) > 0 || err != nil {
 			t.Errorf("seed %d (BATON_SEQUENCE_SEED=%d):\n%s%s", seed, seed, sequence.Describe(ops), strings.Join(diffs, "\n"))
 		}
@@ -69,46 +74,4 @@ func seeds(t *testing.T) (out []uint64) {
 		}
 	}
 	return out
-}
-
-// named keeps the logs of two clusters of one test apart.
-type named struct {
-	*testing.T
-	name string
-}
-
-func (n named) Name() string { return n.T.Name() + "/" + n.name }
-
-func startPair(ctx context.Context, t *testing.T) sequence.Pair {
-	ctx, cancel := context.WithTimeout(ctx, 4*time.Minute)
-	defer cancel()
-	o := kafka.Options{
-		Version: kafka.DefaultVersion, IBP: "3.9", // whose newest requests are sent
-		Brokers: 4, Racks: []string{"a", "b", "a", "b"}, LogDirs: 2,
-		BrokerSession: 18 * time.Second, // nobody is missed by mistake
-		Overrides: map[string]string{
-			"controlled.shutdown.retry.backoff.ms": "100", "log.segment.delete.delay.ms": "200",
-			"replica.fetch.wait.max.ms": "100", "replica.fetch.backoff.ms": "100",
-		},
-	}
-	pair := sequence.Pair{Kafka: &sequence.Site{Name: "Kafka"}, Baton: &sequence.Site{Name: "Baton"}}
-	errs := make(chan error, 2)
-	for _, s := range []*sequence.Site{pair.Kafka, pair.Baton} {
-		go func() {
-			var err error
-			s.Cluster, err = kafka.New(ctx, named{t, s.Name}, o)
-			errs <- err
-		}()
-	}
-	for range 2 {
-		if err := <-errs; err != nil {
-			t.Fatal(err)
-		}
-	}
-	s := &story{T: t, ctx: ctx, cluster: pair.Baton.Cluster}
-	baton := batonproc.Start(t, batonproc.Options{Cluster: s.cluster})
-	pair.Baton.Batons = append(pair.Baton.Batons, baton)
-	s.must(baton.WaitReady(ctx))
-	s.must(s.knownAsController(baton))
-	return pair
 }

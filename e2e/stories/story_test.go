@@ -2,10 +2,17 @@ package stories
 
 import (
 	"context"
+	"errors"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
+
+	"github.com/go-zookeeper/zk"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/history"
@@ -20,6 +27,7 @@ type story struct {
 	cluster *kafka.Cluster
 	topics  []string
 	load    *load.Producer
+	reader  *load.Reader // nil: the messages are only read at the end
 }
 
 // begin starts a cluster and, if topics are named, an acks=all idempotent producer on
@@ -34,19 +42,27 @@ func begin(t *testing.T, o kafka.Options, topics ...string) *story {
 	cluster := kafka.Start(t, o)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(rounds(1))*8*time.Minute)
 	t.Cleanup(cancel)
-	s := &story{T: t, ctx: ctx, cluster: cluster, topics: topics}
-	var targets []load.Target
+	s := &story{T: t, ctx: ctx, cluster: cluster}
 	for _, topic := range topics {
 		s.must(s.cluster.CreateTopic(ctx, topic, 6, min(3, len(s.cluster.Brokers))))
-		targets = append(targets, load.Partitions(topic, 6)...)
 	}
 	if len(topics) > 0 {
-		p, err := load.Start(load.Options{Seeds: s.cluster.Seeds(), Client: kafka.ClientOptions(s.cluster.Seeds()...), Targets: targets})
-		s.must(err)
-		s.load = p
-		s.more(50)
+		s.produce(s.cluster.Seeds(), 6, topics...)
 	}
 	return s
+}
+
+// produce starts the story's producer, and waits for its first messages.
+func (s *story) produce(seeds []string, partitions int, topics ...string) {
+	s.Helper()
+	var targets []load.Target
+	for _, topic := range topics {
+		targets = append(targets, load.Partitions(topic, partitions)...)
+	}
+	p, err := load.Start(load.Options{Seeds: seeds, Client: kafka.ClientOptions(seeds...), Targets: targets})
+	s.must(err)
+	s.load, s.topics = p, topics
+	s.more(50)
 }
 
 func (s *story) must(err error) {
@@ -115,6 +131,9 @@ func (s *story) verified() {
 	s.more(100)
 	written, err := s.load.Stop(s.ctx)
 	s.must(err)
+	if s.reader != nil {
+		s.must(s.reader.Stop(s.ctx, written))
+	}
 	report, err := load.VerifyWith(s.ctx, kafka.ClientOptions(s.cluster.Seeds()...), written)
 	s.must(err)
 	s.Logf("%v; %v", written, report)
@@ -173,3 +192,108 @@ func (s *story) on(t *testing.T) *story {
 	sub.T = t
 	return &sub
 }
+
+// ask sends a request to one node, in exactly its version.
+func ask[R kmsg.Response](s *story, addr string, req kmsg.Request) R {
+	s.Helper()
+	resp, err := kafka.Ask(s.ctx, addr, req)
+	s.must(err)
+	return resp.(R)
+}
+
+// eventually waits for a condition, for a minute at most.
+func (s *story) eventually(what string, done func(context.Context) (bool, error)) {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.ctx, awhile)
+	defer cancel()
+	s.must(kafka.Eventually(ctx, what, done))
+}
+
+// tool runs one of Kafka's tools and fails the test unless it exits with want.
+func (s *story) tool(run func(context.Context, ...string) (kafka.ToolResult, error), want int, args ...string) string {
+	s.Helper()
+	ctx, cancel := context.WithTimeout(s.ctx, 2*awhile)
+	defer cancel()
+	r, err := run(ctx, args...)
+	if err != nil || r.ExitCode != want {
+		s.Fatalf("tool with %v: exit %d, want %d (%v)\n%s%s", args, r.ExitCode, want, err, r.Stdout, r.Stderr)
+	}
+	return r.Stdout + r.Stderr
+}
+
+// exists checks that a znode exists now.
+func (s *story) exists(path string) {
+	s.Helper()
+	if exists, _, err := s.cluster.Conn.Exists(path); err != nil || !exists {
+		s.Errorf("%s does not exist (%v)", path, err)
+	}
+}
+
+// ownConfig copies the first broker's settings into a file for a Baton, which does not change with the broker's.
+func (s *story) ownConfig() string {
+	s.Helper()
+	text, err := os.ReadFile(s.cluster.Broker(1).PropertiesPath())
+	s.must(err)
+	file := filepath.Join(s.TempDir(), "baton.properties")
+	s.must(os.WriteFile(file, text, 0o600))
+	return file
+}
+
+// takesOver starts a standby and has an operator give it the role.
+func (s *story) takesOver(sets map[string]string) *batonproc.Baton {
+	s.Helper()
+	b := s.baton(batonproc.Options{Mode: batonproc.Standby, Sets: sets})
+	s.must(b.WaitStandby(s.ctx))
+	s.cli(b, 0, "takeover", "--yes")
+	s.must(b.WaitReady(s.ctx))
+	return b
+}
+
+func (s *story) znode(path, data string) {
+	s.Helper()
+	_, err := s.cluster.Conn.Create(path, []byte(data), 0, zk.WorldACL(zk.PermAll))
+	s.must(err)
+}
+
+// gone waits until a znode does not exist.
+func (s *story) gone(path string) {
+	s.Helper()
+	s.must(s.cluster.Until(s.ctx, path+" to go", func(r *kafka.Reads) (string, error) {
+		data, err := r.Get(path)
+		if err != nil || data != nil {
+			return "it is there", err
+		}
+		return "", nil
+	}))
+}
+
+// awhile bounds every wait; on an idle machine they are over in a moment.
+const awhile = time.Minute
+
+// twoStories starts two clusters of the same shape at once. A Baton leads the second one.
+func twoStories(t *testing.T, limit time.Duration, o kafka.Options) (kafkas, batons *story, b *batonproc.Baton) {
+	t.Helper()
+	kafka.RequireSmallJava(t)
+	kafka.Room(t, 2)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	t.Cleanup(cancel)
+	kafkas, batons = &story{T: t, ctx: ctx}, &story{T: t, ctx: ctx}
+	var errs [2]error
+	var wg sync.WaitGroup
+	wg.Go(func() { kafkas.cluster, errs[0] = kafka.New(ctx, named{t, "Kafka"}, o) })
+	wg.Go(func() { batons.cluster, errs[1] = kafka.New(ctx, named{t, "Baton"}, o) })
+	wg.Wait()
+	kafkas.must(errors.Join(errs[:]...))
+	b = batons.baton(batonproc.Options{})
+	batons.must(b.WaitReady(ctx))
+	batons.must(batons.knownAsController(b))
+	return kafkas, batons, b
+}
+
+// named keeps the logs of two clusters of one test apart.
+type named struct {
+	*testing.T
+	name string
+}
+
+func (n named) Name() string { return n.T.Name() + "/" + n.name }

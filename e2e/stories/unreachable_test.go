@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 )
 
@@ -29,10 +28,7 @@ func TestBrokersDoNotFindBaton(t *testing.T) {
 	for _, name := range s.cluster.Listeners() {
 		published = append(published, name+"://"+l.Addr().String())
 	}
-	b := s.baton(batonproc.Options{Mode: batonproc.Standby, Sets: map[string]string{"advertised.listeners": strings.Join(published, ",")}})
-	s.must(b.WaitStandby(s.ctx))
-	s.cli(b, 0, "takeover", "--yes")
-	s.must(b.WaitReady(s.ctx))
+	b := s.takesOver(map[string]string{"advertised.listeners": strings.Join(published, ",")})
 	s.must(s.cluster.Broker(2).Kill())
 	s.must(s.cluster.Broker(2).Restart(s.ctx))
 	s.embedded()

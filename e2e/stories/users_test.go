@@ -15,14 +15,6 @@ import (
 // On a cluster with ACLs, Kafka's own tools tell a super user and a user with few permissions the same under Baton as under Kafka's own controller:
 // the scripts in testdata/users.
 func TestSameToolsForTwoUsers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real Kafka")
-	}
-	kafka.Room(t, 2)
-	kafka.RequireJava(t)
-	if kafka.SelectedVersion() != kafka.DefaultVersion {
-		t.Skipf("the scripts are written for the tools of Kafka %s", kafka.DefaultVersion)
-	}
 	kafkas, batons := twoSides(t, kafka.Options{Authorizer: true, Users: []string{alice}})
 	playTools(t, &toolPlay{T: t, sides: []*toolSide{kafkas, batons}, turns: 3}, "testdata/users/*.txt")
 	batons.wasAsked("ApiVersions", "Metadata", "CreateTopics", "DeleteTopics", "CreatePartitions", "AlterPartitionAssignments", "ListPartitionReassignments",

@@ -140,7 +140,7 @@ func (o operator) agree(ctx context.Context, r problems.Report) error {
 	}
 	want := problems.Counts{Topics: len(verdictTopics), Brokers: len(online), KnownBrokers: 3}
 	leaders, replicas := map[string]int{}, map[string]int{}
-	for _, m := range describedPartition.FindAllStringSubmatch(o.topicsTool(o.cluster.Via(online...), 0, "--describe"), -1) {
+	for _, m := range describedPartition.FindAllStringSubmatch(o.tool(o.cluster.Via(online...).Topics, 0, "--describe"), -1) {
 		all, inSync, offline := strings.Split(m[3], ","), len(strings.Split(m[4], ",")), m[2] == "none" || m[2] == "-1"
 		under := inSync < verdictTopics[m[1]].minISR
 		for n, is := range map[*int]bool{&want.Partitions: true, &want.Offline: offline, &want.UnderMinISR: under, &want.RejectWrites: under && !offline,

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-zookeeper/zk"
-
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 )
@@ -41,9 +39,7 @@ func TestZombie(t *testing.T) {
 func (s *story) znodeTopic(name string, replicas ...int) {
 	s.Helper()
 	list := strings.ReplaceAll(fmt.Sprint(replicas), " ", ",")
-	data := fmt.Sprintf(`{"version":1,"partitions":{"0":%s}}`, list)
-	_, err := s.cluster.Conn.Create("/brokers/topics/"+name, []byte(data), 0, zk.WorldACL(zk.PermAll))
-	s.must(err)
+	s.znode("/brokers/topics/"+name, fmt.Sprintf(`{"version":1,"partitions":{"0":%s}}`, list))
 }
 
 // sentBy matches the next request of this kind on behalf of a Baton.
@@ -85,8 +81,7 @@ func (s *story) zombieStopped() {
 	if code != 0 {
 		s.Errorf("the request before the stop was answered %d", code)
 	}
-	s.must(next.WaitActive(s.ctx))
-	s.must(next.WaitReady(s.ctx))
+	s.leads(next)
 	s.must(s.cluster.WaitISRFull(s.ctx, "orders", "zombie-1", "zombie-2", "zombie-3"))
 
 	woken := time.Now()
