@@ -27,7 +27,7 @@ SEEDS    ?= 20000
 # ("context deadline exceeded").
 FUZZTIME ?= 10000x
 # How the controllers are compared: flags of e2e/sidebyside; '-against PATH' for this Baton against another binary.
-BENCH    ?= -json bench.json -svg bench.svg
+BENCH    ?= -json bench.json
 # Which random weeks are played under both controllers: flags of e2e/week.
 WEEK     ?= -seeds 1-3
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.

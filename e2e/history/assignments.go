@@ -13,7 +13,6 @@ type AssignmentChange struct {
 	Zxid       int64
 	TopicID    string
 	Partitions map[string][]int
-	Deleted    bool
 }
 
 // Names says whether a broker is among the replicas of any partition.
@@ -41,7 +40,7 @@ func (h *History) Assignments() map[string][]AssignmentChange {
 		if c.Op != Delete && json.Unmarshal(c.Data, &v) != nil {
 			continue
 		}
-		all[topic] = append(all[topic], AssignmentChange{c.Zxid, v.TopicID, v.Partitions, c.Op == Delete})
+		all[topic] = append(all[topic], AssignmentChange{c.Zxid, v.TopicID, v.Partitions})
 	}
 	return all
 }

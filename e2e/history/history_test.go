@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+
+	"baton/jute"
 )
 
 // log builds a transaction log as ZooKeeper would write it.
@@ -25,31 +27,25 @@ func (l *log) add(zxid, session int64, kind int32, body []byte) *log {
 	r = binary.BigEndian.AppendUint32(r, uint32(kind))
 	r = append(r, body...)
 	l.b = binary.BigEndian.AppendUint64(l.b, uint64(adler32.Checksum(r)))
-	l.b = append(str(l.b, string(r)), 'B')
+	l.b = append(jute.AppendString(l.b, string(r)), 'B')
 	return l
 }
 
-func str(b []byte, s string) []byte {
-	return append(binary.BigEndian.AppendUint32(b, uint32(len(s))), s...)
-}
-
 func create(path, data string, ephemeral byte) []byte {
-	b := str(str(nil, path), data)
-	b = binary.BigEndian.AppendUint32(b, 1) // one ACL
-	b = binary.BigEndian.AppendUint32(b, 31)
-	b = str(str(b, "world"), "anyone")
+	b := jute.AppendString(jute.AppendString(nil, path), data)
+	b = jute.AppendACLs(b, []jute.ACL{{Perms: 31, Scheme: "world", ID: "anyone"}})
 	return append(b, ephemeral, 0, 0, 0, 1)
 }
 
 func set(path, data string, version int32) []byte {
-	return binary.BigEndian.AppendUint32(str(str(nil, path), data), uint32(version))
+	return binary.BigEndian.AppendUint32(jute.AppendString(jute.AppendString(nil, path), data), uint32(version))
 }
 
 func multi(kindsAndBodies ...any) []byte {
 	b := binary.BigEndian.AppendUint32(nil, uint32(len(kindsAndBodies)/2))
 	for i := 0; i < len(kindsAndBodies); i += 2 {
 		b = binary.BigEndian.AppendUint32(b, uint32(kindsAndBodies[i].(int)))
-		b = str(b, string(kindsAndBodies[i+1].([]byte)))
+		b = jute.AppendString(b, string(kindsAndBodies[i+1].([]byte)))
 	}
 	return b
 }
@@ -91,7 +87,7 @@ func sample() *log {
 		add(4, 7, typeCloseSession, nil).
 		add(5, 8, typeMulti, multi(typeSetData, set("/k/controller_epoch", "2", 2), typeCreate,
 			create("/k/controller", `{"brokerid":2}`, 1))).
-		add(6, 9, typeMulti, multi(typeSetData, set("/k/controller_epoch", "3", 3), typeDelete, str(nil, "/k/controller"),
+		add(6, 9, typeMulti, multi(typeSetData, set("/k/controller_epoch", "3", 3), typeDelete, jute.AppendString(nil, "/k/controller"),
 			typeCreate, create("/k/controller", `{"brokerid":2000001}`, 1))).
 		add(7, 9, typeSetData, set("/k/brokers/topics/a/partitions/0/state",
 			`{"leader":2,"leader_epoch":1,"isr":[2],"controller_epoch":3}`, 1)).
@@ -200,7 +196,7 @@ func TestChecksNotice(t *testing.T) {
 	for name, l := range map[string]*log{
 		"a write under an old epoch":    claimed(1).add(3, 1, typeSetData, set("/controller_epoch", "4", 2)),
 		"a write by somebody else":      claimed(2),
-		"a write after the role's end":  claimed(1).add(3, 1, typeDelete, str(nil, "/controller")),
+		"a write after the role's end":  claimed(1).add(3, 1, typeDelete, jute.AppendString(nil, "/controller")),
 		"a write after the session end": claimed(1).add(3, 1, typeCloseSession, nil),
 	} {
 		if read(t, "", state(l, 4, ok).dir(t)).CheckWriters(true) == nil {
@@ -233,7 +229,7 @@ func TestChecksNotice(t *testing.T) {
 
 // TestRefusedMultiChangesNothing is a claim that came too late: its first parts are logged as if they had been done.
 func TestRefusedMultiChangesNothing(t *testing.T) {
-	late := sample().add(10, 8, typeMulti, multi(typeDelete, str(nil, "/k/controller"),
+	late := sample().add(10, 8, typeMulti, multi(typeDelete, jute.AppendString(nil, "/k/controller"),
 		typeCreate, create("/k/controller", `{"brokerid":3}`, 1), typeError, []byte{0xff, 0xff, 0xff, 0x99}))
 	if a, b := read(t, "/k", late.dir(t)), read(t, "/k", sample().dir(t)); len(a.Changes) != len(b.Changes) {
 		t.Errorf("%v", a.Changes[len(b.Changes):])

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"baton/jute"
+
 	"github.com/go-zookeeper/zk"
 )
 
@@ -154,14 +156,14 @@ func nextRecord(r *bufio.Reader) ([]byte, error) {
 }
 
 func parseTransaction(record []byte) (transaction, error) {
-	d := &decoder{b: record}
-	t := transaction{session: d.long()}
-	d.int() // cxid: the client's own counter
-	t.zxid = d.long()
-	t.time = time.UnixMilli(d.long())
-	t.kind = d.int()
-	if d.err != nil {
-		return t, d.err
+	d := jute.NewDecoder(record)
+	t := transaction{session: d.Long()}
+	d.Int() // cxid: the client's own counter
+	t.zxid = d.Long()
+	t.time = time.UnixMilli(d.Long())
+	t.kind = d.Int()
+	if d.Err() != nil {
+		return t, d.Err()
 	}
 	err := t.parse(t.kind, d)
 	if err != nil {
@@ -172,99 +174,45 @@ func parseTransaction(record []byte) (transaction, error) {
 
 // parse appends the changes of one transaction body. Bodies may be followed by more (a digest since 3.6), and kinds
 // that change no znode are passed over.
-func (t *transaction) parse(kind int32, d *decoder) error {
+func (t *transaction) parse(kind int32, d *jute.Decoder) error {
 	c := Change{Zxid: t.zxid, Time: t.time, Session: t.session}
 	switch kind {
 	case typeCreate, typeCreate2, typeCreateContainer, typeCreateTTL:
-		c.Op, c.Path, c.Data = Create, d.string(), d.buffer()
-		c.ACL = d.acls()
-		c.Ephemeral = (kind == typeCreate || kind == typeCreate2) && d.bool()
+		c.Op, c.Path, c.Data = Create, d.String(), d.Buffer()
+		for _, a := range d.ACLs() {
+			c.ACL = append(c.ACL, zk.ACL(a))
+		}
+		c.Ephemeral = (kind == typeCreate || kind == typeCreate2) && d.Bool()
 	case typeDelete, typeDeleteContainer:
-		c.Op, c.Path = Delete, d.string()
+		c.Op, c.Path = Delete, d.String()
 	case typeSetData:
-		c.Op, c.Path, c.Data, c.Version = Set, d.string(), d.buffer(), d.int()
+		c.Op, c.Path, c.Data, c.Version = Set, d.String(), d.Buffer(), d.Int()
 	case typeMulti:
 		return t.parseMulti(d)
 	default:
 		return nil
 	}
 	t.changes = append(t.changes, c)
-	return d.err
+	return d.Err()
 }
 
 // parseMulti takes in all parts or none: a refused multi is logged too, with the parts before the failed one as they
 // would have been.
-func (t *transaction) parseMulti(d *decoder) error {
-	n := d.int()
+func (t *transaction) parseMulti(d *jute.Decoder) error {
+	n := d.Int()
 	before := len(t.changes)
-	for i := int32(0); i < n && d.err == nil; i++ {
-		kind, body := d.int(), d.buffer()
-		if d.err != nil {
+	for i := int32(0); i < n && d.Err() == nil; i++ {
+		kind, body := d.Int(), d.Buffer()
+		if d.Err() != nil {
 			break
 		}
 		if kind == typeError {
 			t.changes = t.changes[:before]
 			return nil
 		}
-		if err := t.parse(kind, &decoder{b: body}); err != nil {
+		if err := t.parse(kind, jute.NewDecoder(body)); err != nil {
 			return err
 		}
 	}
-	return d.err
-}
-
-// decoder reads ZooKeeper's jute encoding; after an error it returns zeroes.
-type decoder struct {
-	b   []byte
-	err error
-}
-
-func (d *decoder) take(n int) []byte {
-	if d.err == nil && (n < 0 || n > len(d.b)) {
-		d.err = fmt.Errorf("want %d bytes, have %d", n, len(d.b))
-	}
-	if d.err != nil {
-		return nil
-	}
-	b := d.b[:n]
-	d.b = d.b[n:]
-	return b
-}
-
-func (d *decoder) int() int32 {
-	if b := d.take(4); b != nil {
-		return int32(binary.BigEndian.Uint32(b))
-	}
-	return 0
-}
-
-func (d *decoder) long() int64 {
-	if b := d.take(8); b != nil {
-		return int64(binary.BigEndian.Uint64(b))
-	}
-	return 0
-}
-
-func (d *decoder) bool() bool {
-	b := d.take(1)
-	return b != nil && b[0] != 0
-}
-
-// buffer returns nil for a null buffer, which is not an empty one.
-func (d *decoder) buffer() []byte {
-	n := d.int()
-	if n < 0 {
-		return nil
-	}
-	return d.take(int(n))
-}
-
-func (d *decoder) string() string { return string(d.buffer()) }
-
-func (d *decoder) acls() (all []zk.ACL) {
-	n := d.int()
-	for i := int32(0); i < n && d.err == nil; i++ {
-		all = append(all, zk.ACL{Perms: d.int(), Scheme: d.string(), ID: d.string()})
-	}
-	return all
+	return d.Err()
 }

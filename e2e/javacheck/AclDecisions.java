@@ -33,7 +33,6 @@ import scala.jdk.javaapi.CollectionConverters;
  *                                      PRINCIPAL/HOST/OPERATION/TYPE/NAME is a query; without NAME it is for any resource;
  *                                      =TYPE/PATTERNTYPE/NAME/DATA replaces ACLs by those of a znode content in hex; a dash is no content
  *   znode TYPE PATTERNTYPE NAME        ok, the path of a pattern's znode, and the content of its change znode in hex
- *   host ADDRESS...                    ok and the text of each address
  *
  * Types, pattern types and operations are codes. An answer that does not begin with ok begins with FAIL and the reason.
  */
@@ -81,11 +80,6 @@ public final class AclDecisions {
                     ? LiteralAclChangeStore$.MODULE$.createChangeNode(p).bytes()
                     : ExtendedAclChangeStore$.MODULE$.createChangeNode(p).bytes();
                 result.append(ResourceZNode.path(p)).append(' ').append(HEX.formatHex(change));
-                break;
-            case "host":
-                for (int i = 1; i < words.length; i++) {
-                    result.append(InetAddress.getByName(words[i]).getHostAddress()).append(' ');
-                }
                 break;
             default:
                 throw new IllegalArgumentException("unknown command " + words[0]);

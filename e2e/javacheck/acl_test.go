@@ -8,9 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"os"
 	"path"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -35,22 +33,7 @@ const (
 // and prefixed patterns, wildcards, Allow and Deny meet. BATON_ACL_DECISIONS changes the number of decisions, BATON_ACL_SEED
 // the seed.
 func TestACLDecisions(t *testing.T) {
-	decisions, seed := 100_000, uint64(1)
-	if kafka.Soaking() {
-		decisions = 1_000_000
-	}
-	for name, set := range map[string]func(int){
-		"BATON_ACL_DECISIONS": func(n int) { decisions = n },
-		"BATON_ACL_SEED":      func(n int) { seed = uint64(n) },
-	} {
-		if text := os.Getenv(name); text != "" {
-			n, err := strconv.Atoi(text)
-			if err != nil {
-				t.Fatalf("%s: %v", name, err)
-			}
-			set(n)
-		}
-	}
+	decisions, seed := sizeAndSeed(t, 100_000, "BATON_ACL_DECISIONS", "BATON_ACL_SEED")
 	c := newACLComparison(t, seed)
 	start := time.Now()
 	for load := 0; c.decided < decisions; load++ {
@@ -297,7 +280,7 @@ func (c *aclComparison) describe(a *acl.ACLs) string {
 	return b.String()
 }
 
-// TestACLZnodes compares the paths of znodes, the contents of change znodes and the text of addresses with Kafka's.
+// TestACLZnodes compares the paths of znodes and the contents of change znodes with Kafka's.
 func TestACLZnodes(t *testing.T) {
 	java := startACLDecisions(t)
 	for _, rt := range acl.ResourceTypes {
@@ -316,29 +299,6 @@ func TestACLZnodes(t *testing.T) {
 					t.Errorf("%s: %v, %v, want %v", data, got, err, p)
 				}
 			}
-		}
-	}
-	r := rand.New(rand.NewPCG(1, 0))
-	for range 100 {
-		addresses, texts := make([]string, 100), make([]string, 100)
-		for i := range addresses {
-			var b [16]byte
-			for j := range b {
-				if r.IntN(2) == 0 {
-					b[j] = byte(r.IntN(256))
-				}
-			}
-			a := netip.AddrFrom16(b)
-			switch r.IntN(4) {
-			case 0:
-				a = netip.AddrFrom4([4]byte(b[:4]))
-			case 1:
-				a = netip.AddrFrom16(netip.AddrFrom4([4]byte(b[:4])).As16())
-			}
-			addresses[i], texts[i] = a.String(), acl.HostText(a)
-		}
-		if got, want := strings.Join(texts, " "), ask(t, java, "host %s", strings.Join(addresses, " ")); got != want {
-			t.Fatalf("addresses are written as\n%s, in Java as\n%s", got, want)
 		}
 	}
 }

@@ -228,10 +228,7 @@ func TestBrokerConfigurations(t *testing.T) {
 			valid, compared, different := 0, 0, map[string]int{}
 			for i := range 4000 {
 				f := randomBrokerFile(r, i%2 == 1)
-				theirs, err := java.Ask("%s", hex.EncodeToString([]byte(f.text())))
-				if err != nil {
-					t.Fatal(err)
-				}
+				theirs := ask(t, java, "%s", hex.EncodeToString([]byte(f.text())))
 				ours, err := f.load(t, dir)
 				reason, invalid := strings.CutPrefix(theirs, "invalid: ")
 				if invalid != (err != nil) {

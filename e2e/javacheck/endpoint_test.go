@@ -36,12 +36,7 @@ func (c coverage) add(key, version int16, shape string) {
 func answered(t *testing.T) []keyVersion {
 	t.Helper()
 	s := servertest.ServerFor(servertest.Full)
-	candidates := offered(t, s)
-	for _, k := range wire.Served() {
-		for v := k.Min; v <= k.Max; v++ {
-			candidates = append(candidates, keyVersion{k.Key, v})
-		}
-	}
+	candidates := append(offered(t, s), served()...)
 	slices.SortFunc(candidates, func(a, b keyVersion) int { return int(a.key-b.key)*100 + int(a.version-b.version) })
 	var out []keyVersion
 	for _, kv := range slices.Compact(candidates) {

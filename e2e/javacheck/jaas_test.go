@@ -68,10 +68,7 @@ func TestJAASFiles(t *testing.T) {
 		for _, n := range names {
 			question += " " + hex.EncodeToString([]byte(n))
 		}
-		theirs, err := java.Ask("%s", question)
-		if err != nil {
-			t.Fatal(err)
-		}
+		theirs := ask(t, java, "%s", question)
 		contexts, err := jaas.Parse(strings.NewReader(text), "f")
 		var meaning []string
 		for _, n := range names {

@@ -22,14 +22,14 @@ var namesSource []byte
 
 const namesPerQuestion = 2000
 
-// random tests compare as many names as BATON_NAMES, with the seed BATON_NAMES_SEED.
-func namesToCompare(t *testing.T) (count int, r *rand.Rand) {
+// sizeAndSeed returns the number of random cases, a million in a soak, and their seed. Two variables of the environment change them.
+func sizeAndSeed(t *testing.T, usual int, sizeKey, seedKey string) (int, uint64) {
 	t.Helper()
-	count, seed := 50_000, 1
+	size, seed := usual, 1
 	if kafka.Soaking() {
-		count = 1_000_000
+		size = 1_000_000
 	}
-	for name, n := range map[string]*int{"BATON_NAMES": &count, "BATON_NAMES_SEED": &seed} {
+	for name, n := range map[string]*int{sizeKey: &size, seedKey: &seed} {
 		if text := os.Getenv(name); text != "" {
 			var err error
 			if *n, err = strconv.Atoi(text); err != nil {
@@ -37,7 +37,13 @@ func namesToCompare(t *testing.T) (count int, r *rand.Rand) {
 			}
 		}
 	}
-	return count, rand.New(rand.NewPCG(uint64(seed), 0))
+	return size, uint64(seed)
+}
+
+func namesToCompare(t *testing.T) (count int, r *rand.Rand) {
+	t.Helper()
+	count, seed := sizeAndSeed(t, 50_000, "BATON_NAMES", "BATON_NAMES_SEED")
+	return count, rand.New(rand.NewPCG(seed, 0))
 }
 
 func startNames(t *testing.T) *javaprog.Program {

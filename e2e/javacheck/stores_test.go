@@ -83,9 +83,7 @@ func (m *storeMaker) store(what string) []string {
 			entries = append(entries, hex.EncodeToString(pick(m.r, m.cas).Certificate.Raw))
 		}
 	}
-	if _, err := m.java.Ask("make %s %s %s %s %s", file, format, password, ofKeys, strings.Join(entries, " ")); err != nil {
-		m.Fatal(err)
-	}
+	ask(m.T, m.java, "make %s %s %s %s %s", file, format, password, ofKeys, strings.Join(entries, " "))
 	settings := []string{"ssl." + what + ".location=" + file}
 	if m.r.IntN(20) == 0 {
 		settings[0] += ".missing"
@@ -118,11 +116,8 @@ func TestStores(t *testing.T) {
 		if m.r.IntN(3) > 0 {
 			settings = append(settings, m.store("truststore")...)
 		}
-		theirs, err := m.java.Ask("open %s", strings.Join(settings, " "))
-		if err != nil {
-			t.Fatal(err)
-		}
-		err = m.openWithBaton(settings)
+		theirs := ask(t, m.java, "open %s", strings.Join(settings, " "))
+		err := m.openWithBaton(settings)
 		if theirs == "valid" {
 			valid++
 		}

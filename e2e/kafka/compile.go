@@ -1,9 +1,11 @@
 package kafka
 
 import (
+	"archive/zip"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -11,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"testing/fstest"
 )
 
 // Compile compiles sources, by file name, against a class path that the version names, and returns the directory of the
@@ -56,4 +59,18 @@ func Compile(ctx context.Context, version, classpath string, sources map[string]
 		}
 	}
 	return dir, nil
+}
+
+// PackJar writes a jar with a directory of classes, and with more files by their names.
+func PackJar(jar, classes string, more map[string]string) error {
+	files := fstest.MapFS{}
+	for name, text := range more {
+		files[name] = &fstest.MapFile{Data: []byte(text), Mode: 0o644}
+	}
+	f, err := os.Create(jar)
+	if err != nil {
+		return err
+	}
+	z := zip.NewWriter(f)
+	return errors.Join(z.AddFS(os.DirFS(classes)), z.AddFS(files), z.Close(), f.Close())
 }

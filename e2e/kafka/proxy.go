@@ -12,14 +12,13 @@ import (
 )
 
 // TCPProxy stands before one listener of one broker and passes Kafka frames on, whole ones only. It can hold a single
-// request back, stall everything, cut all connections and refuse new ones.
+// request back, cut all connections and refuse new ones.
 type TCPProxy struct {
 	listener net.Listener
 	target   string
 	idAt     int // where a request frame has the number that its answer repeats
 
 	mu      sync.Mutex
-	gate    chan struct{} // closed while frames may pass
 	refuse  bool
 	conns   map[*proxyConn]bool
 	armed   []*Held // not yet caught
@@ -41,23 +40,32 @@ type proxyConn struct {
 }
 
 // NewTCPProxy listens on a free loopback port that is kept until env ends.
-func NewTCPProxy(env Env, target string) (*TCPProxy, error) { return newProxy(env, target, 8) }
+func NewTCPProxy(env Env, target string) (*TCPProxy, error) { return newProxy(env, "", target, 8) }
 
 // NewZooKeeperProxy is a TCPProxy before a ZooKeeper server: its frames have a length too, but then the request's
 // number and type, and Held.Response begins with the answer's zxid.
-func NewZooKeeperProxy(env Env, target string) (*TCPProxy, error) { return newProxy(env, target, 4) }
+func NewZooKeeperProxy(env Env, target string) (*TCPProxy, error) {
+	return newProxy(env, "", target, 4)
+}
 
-func newProxy(env Env, target string, idAt int) (*TCPProxy, error) {
-	ports, err := ReservePorts(env, 1)
+// NewZooKeeperProxyAt is NewZooKeeperProxy at a given address.
+func NewZooKeeperProxyAt(env Env, addr, target string) (*TCPProxy, error) {
+	return newProxy(env, addr, target, 4)
+}
+
+func newProxy(env Env, addr, target string, idAt int) (*TCPProxy, error) {
+	if addr == "" {
+		ports, err := ReservePorts(env, 1)
+		if err != nil {
+			return nil, err
+		}
+		addr = loopback(ports[0])
+	}
+	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	l, err := net.Listen("tcp", loopback(ports[0]))
-	if err != nil {
-		return nil, err
-	}
-	p := &TCPProxy{listener: l, target: target, idAt: idAt, conns: map[*proxyConn]bool{}, gate: make(chan struct{})}
-	close(p.gate)
+	p := &TCPProxy{listener: l, target: target, idAt: idAt, conns: map[*proxyConn]bool{}}
 	p.running.Go(p.accept)
 	env.Cleanup(p.Close)
 	return p, nil
@@ -65,6 +73,13 @@ func newProxy(env Env, target string, idAt int) (*TCPProxy, error) {
 
 // Addr is the address to connect to.
 func (p *TCPProxy) Addr() string { return p.listener.Addr().String() }
+
+// Connected reports whether a client is connected.
+func (p *TCPProxy) Connected() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.conns) > 0
+}
 
 // Close ends the proxy and all its connections.
 func (p *TCPProxy) Close() {
@@ -76,7 +91,6 @@ func (p *TCPProxy) Close() {
 	for _, h := range holds {
 		h.fail(net.ErrClosed)
 	}
-	p.Unblock()
 	p.Cut()
 	p.running.Wait()
 }
@@ -95,34 +109,6 @@ func (p *TCPProxy) Refuse(on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.refuse = on
-}
-
-// Block lets no frame pass in either direction, as a network that drops packets does: connections stay open.
-func (p *TCPProxy) Block() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	select {
-	case <-p.gate:
-		p.gate = make(chan struct{})
-	default:
-	}
-}
-
-// Unblock ends a Block; what piled up passes.
-func (p *TCPProxy) Unblock() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	select {
-	case <-p.gate:
-	default:
-		close(p.gate)
-	}
-}
-
-func (p *TCPProxy) passage() <-chan struct{} {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.gate
 }
 
 func (p *TCPProxy) accept() {
@@ -197,7 +183,6 @@ func (c *proxyConn) requests() {
 			c.awaited[int32(binary.BigEndian.Uint32(frame[c.p.idAt:]))] = h
 			c.mu.Unlock()
 		}
-		<-c.p.passage()
 		if _, err := c.upstream.Write(frame); err != nil {
 			c.close()
 			return
@@ -222,7 +207,6 @@ func (c *proxyConn) responses() {
 		if err != nil {
 			return
 		}
-		<-c.p.passage()
 		c.deliver(frame)
 		if _, err := c.client.Write(frame); err != nil {
 			c.clientUp.Store(false)

@@ -1,12 +1,10 @@
 package kafka
 
 import (
-	"archive/zip"
 	"context"
 	"crypto/sha1"
 	_ "embed"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -115,13 +113,7 @@ func packPrincipalBuilder(ctx context.Context, version, classpath string) (strin
 	}
 	tmp := jar + "." + strconv.Itoa(os.Getpid())
 	defer func() { _ = os.Remove(tmp) }()
-	f, err := os.Create(tmp)
-	if err != nil {
-		return "", err
-	}
-	z := zip.NewWriter(f)
-	err = z.AddFS(os.DirFS(classes))
-	if err = errors.Join(err, z.Close(), f.Close()); err != nil {
+	if err := PackJar(tmp, classes, nil); err != nil {
 		return "", err
 	}
 	return jar, os.Rename(tmp, jar)

@@ -1,13 +1,10 @@
 package main
 
 import (
-	"archive/zip"
 	"context"
 	"embed"
 	"io/fs"
-	"os"
 	"path"
-	"path/filepath"
 
 	"baton/e2e/kafka"
 )
@@ -38,35 +35,5 @@ func buildAgent(ctx context.Context, version, classpath, jar string) error {
 	if err != nil {
 		return err
 	}
-	return pack(jar, classes)
-}
-
-func pack(jar, classes string) error {
-	f, err := os.Create(jar)
-	if err != nil {
-		return err
-	}
-	z := zip.NewWriter(f)
-	err = z.AddFS(os.DirFS(classes))
-	for name, text := range services {
-		if err != nil {
-			break
-		}
-		err = add(z, name, text)
-	}
-	if closeErr := z.Close(); err == nil {
-		err = closeErr
-	}
-	if closeErr := f.Close(); err == nil {
-		err = closeErr
-	}
-	return err
-}
-
-func add(z *zip.Writer, name, text string) error {
-	w, err := z.Create(filepath.ToSlash(name))
-	if err == nil {
-		_, err = w.Write([]byte(text))
-	}
-	return err
+	return kafka.PackJar(jar, classes, services)
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"slices"
@@ -32,8 +31,7 @@ type flags struct {
 	who          []*contender
 	options      options
 	from         []string
-	json, svg    string
-	page         string
+	json         string
 }
 
 func parse(args []string) (f flags, err error) {
@@ -58,8 +56,6 @@ func parse(args []string) (f flags, err error) {
 	set.IntVar(&f.options.damaged, "damaged", 0, "restart: in every how many-th partition the preferred replica has lost its newest records; 0: none")
 	from := set.String("from", "", "`files` with figures of earlier runs, which are reported with those of this one")
 	set.StringVar(&f.json, "json", "", "`file` for all figures")
-	set.StringVar(&f.svg, "svg", "", "`file` for a plot")
-	set.StringVar(&f.page, "page", "", "Markdown `file` whose part between the lines "+pageBegin+" and "+pageEnd+" becomes the tables")
 	if err := set.Parse(args); err != nil {
 		return f, err
 	}
@@ -153,11 +149,12 @@ func run() error {
 		all = append(all, r)
 	})
 	// What was measured before something failed is reported all the same.
-	return errors.Join(played,
-		file(f.json, func(w io.Writer) error { return json.NewEncoder(w).Encode(all) }),
-		file(f.svg, func(w io.Writer) error { return plot(w, all) }),
-		page(f.page, all),
-		text(os.Stdout, report(all)))
+	err = errors.Join(played, text(os.Stdout, report(all)))
+	if f.json == "" {
+		return err
+	}
+	data, encoded := json.Marshal(all)
+	return errors.Join(err, encoded, os.WriteFile(f.json, append(data, '\n'), 0o644))
 }
 
 func read(name string) (all []result, err error) {
@@ -169,18 +166,6 @@ func read(name string) (all []result, err error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return all, nil
-}
-
-// file writes one, if it has a name.
-func file(name string, write func(io.Writer) error) error {
-	if name == "" {
-		return nil
-	}
-	f, err := os.Create(name)
-	if err != nil {
-		return err
-	}
-	return errors.Join(write(f), f.Close())
 }
 
 // play has the contenders take turns.

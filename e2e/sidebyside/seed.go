@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/binary"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"baton/internal/phrase"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -28,16 +31,8 @@ func (s state) json() []byte {
 	return fmt.Appendf(nil, `{"controller_epoch":%d,"leader":%d,"version":1,"leader_epoch":%d,"isr":[%s]}`, s.ControllerEpoch, s.Leader, s.LeaderEpoch, ids(s.ISR))
 }
 
-func ids(of []int32) string {
-	var b strings.Builder
-	for i, id := range of {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		b.WriteString(strconv.Itoa(int(id)))
-	}
-	return b.String()
-}
+// ids is a list as Kafka writes it, without spaces.
+func ids(of []int32) string { return strings.ReplaceAll(phrase.IDs(of), " ", "") }
 
 func topicPath(topic string) string { return "/brokers/topics/" + topic }
 
@@ -69,32 +64,32 @@ const (
 	width = 4   // multis under way
 )
 
-// inBatches sends operations that are made when they are due, in multis.
-func inBatches(ctx context.Context, conn *zk.Conn, n int, op func(i int) []any) error {
+// inParallel calls do for 0 to n-1, in some goroutines. A goroutine ends at its first error.
+func inParallel(ctx context.Context, goroutines, n int, do func(i int) error) error {
 	var next atomic.Int64
 	var wg sync.WaitGroup
-	errs := make(chan error, width)
-	for range width {
+	errs := make([]error, goroutines)
+	for g := range goroutines {
 		wg.Go(func() {
-			for ctx.Err() == nil {
-				from := int(next.Add(batch)) - batch
-				if from >= n {
-					return
-				}
-				var ops []any
-				for i := from; i < min(from+batch, n); i++ {
-					ops = append(ops, op(i)...)
-				}
-				if _, err := conn.Multi(ops...); err != nil {
-					errs <- err
-					return
-				}
+			for i := int(next.Add(1)) - 1; i < n && errs[g] == nil && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
+				errs[g] = do(i)
 			}
 		})
 	}
 	wg.Wait()
-	close(errs)
-	return errors.Join(<-errs, ctx.Err())
+	return errors.Join(cmp.Or(errs...), ctx.Err())
+}
+
+// inBatches sends operations that are made when they are due, in multis.
+func inBatches(ctx context.Context, conn *zk.Conn, n int, op func(i int) []any) error {
+	return inParallel(ctx, width, (n+batch-1)/batch, func(b int) error {
+		var ops []any
+		for i := b * batch; i < min((b+1)*batch, n); i++ {
+			ops = append(ops, op(i)...)
+		}
+		_, err := conn.Multi(ops...)
+		return err
+	})
 }
 
 var open = zk.WorldACL(zk.PermAll)
@@ -154,31 +149,17 @@ func (l *layout) reset(ctx context.Context, conn *zk.Conn, of func(i int) state)
 
 // states reads the state of every partition.
 func (l *layout) states(ctx context.Context, conn *zk.Conn) ([]state, error) {
-	out := make([]state, l.total())
-	var next atomic.Int64
-	var wg sync.WaitGroup
 	const readers = 64
-	errs := make(chan error, readers)
-	for range readers {
-		wg.Go(func() {
-			for ctx.Err() == nil {
-				i := int(next.Add(1)) - 1
-				if i >= len(out) {
-					return
-				}
-				path := statePath(l.spot(i))
-				data, _, err := conn.Get(path)
-				if err == nil {
-					err = json.Unmarshal(data, &out[i])
-				}
-				if err != nil {
-					errs <- fmt.Errorf("%s: %w", path, err)
-					return
-				}
-			}
-		})
-	}
-	wg.Wait()
-	close(errs)
-	return out, errors.Join(<-errs, ctx.Err())
+	out := make([]state, l.total())
+	return out, inParallel(ctx, readers, len(out), func(i int) error {
+		path := statePath(l.spot(i))
+		data, _, err := conn.Get(path)
+		if err == nil {
+			err = json.Unmarshal(data, &out[i])
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+		return nil
+	})
 }

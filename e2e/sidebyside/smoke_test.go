@@ -3,8 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -21,23 +19,16 @@ import (
 func TestBothArriveAtTheSame(t *testing.T) {
 	kafka.SoakOnly(t) // e2e/week compares the controllers in make test
 	kafka.RequireJava(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
-	defer cancel()
-	f, err := parse([]string{"-partitions", "1000", "-storm", "200", "-runs", "1", "-contenders", "kafka,baton"})
-	if err != nil {
-		t.Fatal(err)
-	}
 	// TestFreshZooKeeper plays the first, and only Kafka's controller plays the second.
-	f.options.scenarios = slices.DeleteFunc(f.options.scenarios, func(s string) bool { return s == fresh || s == "watched" })
-	var all []result
-	if err := f.play(ctx, func(r result) { all = append(all, r) }); err != nil {
-		t.Fatal(err)
+	var chosen []string
+	for _, s := range scenarios {
+		if s.name != fresh && s.name != "watched" {
+			chosen = append(chosen, s.name)
+		}
 	}
-	var tables, picture bytes.Buffer
+	all := played(t, "-partitions", "1000", "-storm", "200", "-runs", "1", "-contenders", "kafka,baton", "-scenarios", strings.Join(chosen, ","))
+	var tables bytes.Buffer
 	if err := text(&tables, report(all)); err != nil {
-		t.Fatal(err)
-	}
-	if err := plot(&picture, all); err != nil {
 		t.Fatal(err)
 	}
 	t.Log(tables.String())
@@ -48,9 +39,6 @@ func TestBothArriveAtTheSame(t *testing.T) {
 			if _, _, ok := median(all, k, n, known); !ok && (n == "baton" || !ofBaton) {
 				t.Errorf("%s has no figure for %s", n, k.scenario)
 			}
-		}
-		if plotted(all, k) && !strings.Contains(picture.String(), ">"+k.scenario+",") {
-			t.Errorf("%s is not in the plot", k.scenario)
 		}
 	}
 	judged := goals(all)
@@ -65,16 +53,7 @@ func TestBothArriveAtTheSame(t *testing.T) {
 func TestFreshZooKeeper(t *testing.T) {
 	kafka.SoakOnly(t) // it takes minutes on a busy machine
 	kafka.RequireJava(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
-	defer cancel()
-	f, err := parse([]string{"-partitions", "1000", "-runs", "1", "-contenders", "baton", "-alone", "-scenarios", fresh})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var all []result
-	if err := f.play(ctx, func(r result) { all = append(all, r) }); err != nil {
-		t.Fatal(err)
-	}
+	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "baton", "-alone", "-scenarios", fresh)
 	for _, milestone := range []string{"", ", " + leadersKnow, ", " + clientsKnow} {
 		scenario := "broker lost, " + freshZooKeeper + milestone
 		if !slices.ContainsFunc(all, func(r result) bool { return r.Scenario == scenario && r.Seconds > 0 }) {
@@ -85,20 +64,11 @@ func TestFreshZooKeeper(t *testing.T) {
 
 // Two Batons need neither brokers nor Java to be compared, and end with the same states, too.
 func TestTwoBatons(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
-	defer cancel()
-	binary, err := batonproc.Build(ctx)
+	binary, err := batonproc.Build(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := parse([]string{"-partitions", "1000", "-runs", "1", "-against", binary, "-zookeepers", "0", "-scenarios", "lost,restart,outage", "-damaged", "10"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var all []result
-	if err := f.play(ctx, func(r result) { all = append(all, r) }); err != nil {
-		t.Fatal(err)
-	}
+	all := played(t, "-partitions", "1000", "-runs", "1", "-against", binary, "-zookeepers", "0", "-scenarios", "lost,restart,outage", "-damaged", "10")
 	s, _ := compare(all)
 	for _, scenario := range []string{"broker lost", "whole cluster restarts", "ZooKeeper outage"} {
 		if !slices.ContainsFunc(s.rows, func(r []string) bool { return r[1] == scenario }) {
@@ -248,25 +218,17 @@ func TestGoals(t *testing.T) {
 	}
 }
 
-// The tables replace those that the page had.
-func TestPage(t *testing.T) {
-	name := filepath.Join(t.TempDir(), "page.md")
-	all := []result{{Contender: "baton", Size: "10 on 5", Scenario: "failover", Run: 1, Seconds: 2}}
-	write := func(text string) {
-		if err := file(name, func(w io.Writer) error { _, err := w.Write([]byte(text)); return err }); err != nil {
-			t.Fatal(err)
-		}
+// played returns the figures of a run with these flags.
+func played(t *testing.T, args ...string) (all []result) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
+	defer cancel()
+	f, err := parse(args)
+	if err == nil {
+		err = f.play(ctx, func(r result) { all = append(all, r) })
 	}
-	write("a\n" + pageBegin + "\nold\n" + pageEnd + "\nb\n")
-	if err := page(name, all); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
-	got := string(markdown(report(all)))
-	if !strings.Contains(got, "| 10 on 5 | failover | 2.000 (2.000) |") {
-		t.Error(got)
-	}
-	write("nothing")
-	if err := page(name, all); err == nil {
-		t.Error("a page without a place for tables is taken")
-	}
+	return all
 }

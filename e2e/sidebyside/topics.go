@@ -9,49 +9,40 @@ func (r *rig) created(s span) *goal {
 		met:   func(_ int, h *heard) bool { return h.leader >= 0 }}
 }
 
-// stormOf creates the topics of a span and compares what becomes of them.
-func (r *rig) stormOf(ctx context.Context, name string, s span, create func() error) error {
-	if err := r.timed(ctx, name, s.topics*s.per, nil, create, r.created(s)); err != nil {
+// createTopics times the creation of new topics, whose znodes write creates, and compares their states.
+func (r *rig) createTopics(ctx context.Context, name, kind string, topics, per int, write func(span) error) error {
+	if err := r.clean(ctx); err != nil {
+		return err
+	}
+	s := r.layout.grow(kind, topics, per)
+	if err := r.timed(ctx, name, topics*per, nil, func() error { return write(s) }, r.created(s)); err != nil {
 		return err
 	}
 	return r.same(ctx, name, true)
 }
 
-func (r *rig) oneTopic(ctx context.Context) error {
-	if err := r.clean(ctx); err != nil {
-		return err
+// oneByOne writes a topic when the one before is written, whatever the controller has made of it.
+func (r *rig) oneByOne(s span) error {
+	for n := range s.topics {
+		if _, err := r.conn.Create(topicPath(s.topic(n)), r.layout.assignment(s, n), 0, open); err != nil {
+			return err
+		}
 	}
-	s := r.layout.grow("one", 1, r.storm)
-	return r.stormOf(ctx, "one topic", s, func() error {
-		_, err := r.conn.Create(topicPath(s.topic(0)), r.layout.assignment(s, 0), 0, open)
-		return err
-	})
+	return nil
+}
+
+func (r *rig) oneTopic(ctx context.Context) error {
+	return r.createTopics(ctx, "one topic", "one", 1, r.storm, r.oneByOne)
 }
 
 func (r *rig) manyTopics(ctx context.Context) error {
-	if err := r.clean(ctx); err != nil {
-		return err
-	}
-	s := r.layout.grow("many", r.storm, 1)
-	return r.stormOf(ctx, "many topics at once", s, func() error {
+	return r.createTopics(ctx, "many topics at once", "many", r.storm, 1, func(s span) error {
 		return inBatches(ctx, r.conn, s.topics, func(n int) []any {
 			return []any{create(topicPath(s.topic(n)), r.layout.assignment(s, n))}
 		})
 	})
 }
 
-// eachTopic writes one topic when the one before is written, whatever the controller has made of it.
 func (r *rig) eachTopic(ctx context.Context) error {
-	if err := r.clean(ctx); err != nil {
-		return err
-	}
-	s := r.layout.grow("each", r.storm, 1)
-	return r.stormOf(ctx, "many topics one by one", s, func() error {
-		for n := range s.topics {
-			if _, err := r.conn.Create(topicPath(s.topic(n)), r.layout.assignment(s, n), 0, open); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	return r.createTopics(ctx, "many topics one by one", "each", r.storm, 1, r.oneByOne)
 }

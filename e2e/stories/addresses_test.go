@@ -2,15 +2,11 @@ package stories
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"baton/e2e/batonproc"
@@ -25,17 +21,16 @@ func TestZooKeeperServersThatMove(t *testing.T) {
 	ports, err := kafka.ReservePorts(t, 2)
 	s.must(err)
 	names := []string{fmt.Sprintf("zk-1.test:%d", ports[0]), fmt.Sprintf("zk-2.test:%d", ports[1])}
-	var doors []*door
+	var proxies []*kafka.TCPProxy
 	move := func(host string) {
-		for _, d := range doors {
-			d.close()
+		for _, p := range proxies {
+			p.Close()
 		}
-		doors = nil
+		proxies = nil
 		for _, port := range ports {
-			d, err := openDoor(fmt.Sprintf("%s:%d", host, port), s.cluster.ZooKeeper.Addrs()[0])
+			p, err := kafka.NewZooKeeperProxyAt(t, fmt.Sprintf("%s:%d", host, port), s.cluster.ZooKeeper.Addrs()[0])
 			s.must(err)
-			t.Cleanup(d.close)
-			doors = append(doors, d)
+			proxies = append(proxies, p)
 		}
 		hosts.write(t, host+" zk-1.test zk-2.test")
 	}
@@ -48,7 +43,7 @@ func TestZooKeeperServersThatMove(t *testing.T) {
 	for i, host := range []string{"127.0.0.3", "127.0.0.4"} {
 		move(host)
 		s.must(kafka.Eventually(s.ctx, "a connection to ZooKeeper at "+host, func(context.Context) (bool, error) {
-			return doors[0].used() || doors[1].used(), nil
+			return proxies[0].Connected() || proxies[1].Connected(), nil
 		}))
 		s.leads(b)
 		topic := fmt.Sprintf("after-%d", i)
@@ -94,69 +89,4 @@ mount --bind %[1]s/hosts /etc/hosts && mount --bind %[1]s/nsswitch.conf /etc/nss
 		t.Fatal(err)
 	}
 	return path
-}
-
-// door passes connections on to another address until it is closed.
-type door struct {
-	l     net.Listener
-	mu    sync.Mutex
-	conns []net.Conn
-	shut  bool
-}
-
-func openDoor(addr, target string) (*door, error) {
-	l, err := net.Listen("tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	d := &door{l: l}
-	go func() {
-		for {
-			in, err := l.Accept()
-			if errors.Is(err, net.ErrClosed) {
-				return
-			}
-			if err == nil {
-				go d.pass(in, target)
-			}
-		}
-	}()
-	return d, nil
-}
-
-func (d *door) pass(in net.Conn, target string) {
-	defer func() { _ = in.Close() }()
-	out, err := net.Dial("tcp", target)
-	if err != nil {
-		return
-	}
-	defer func() { _ = out.Close() }()
-	d.mu.Lock()
-	if d.shut {
-		d.mu.Unlock()
-		return
-	}
-	d.conns = append(d.conns, in, out)
-	d.mu.Unlock()
-	go func() {
-		_, _ = io.Copy(out, in)
-		_ = out.Close()
-	}()
-	_, _ = io.Copy(in, out)
-}
-
-func (d *door) used() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return len(d.conns) > 0
-}
-
-func (d *door) close() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.shut = true
-	_ = d.l.Close()
-	for _, c := range d.conns {
-		_ = c.Close()
-	}
 }

@@ -2,7 +2,9 @@ package stories
 
 import (
 	"fmt"
+	"slices"
 
+	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,12 +16,12 @@ type controlStep struct {
 	make func(epoch int64) kmsg.Request
 }
 
-// draft is what options change: one of the three requests, and its partitions.
+// draft is what options change: the header of a request, and its partitions.
 type draft struct {
-	l     *kmsg.LeaderAndISRRequest
-	u     *kmsg.UpdateMetadataRequest
-	s     *kmsg.StopReplicaRequest
-	epoch int64
+	version         int16
+	controllerEpoch int32
+	brokerEpoch     int64
+	kraft           bool
 
 	topic string
 	id    [16]byte
@@ -87,131 +89,78 @@ func cached(leader int32) option {
 
 func alive(ids ...int32) option { return func(d *draft) { d.live = ids } }
 
-func inVersion(version int16) option {
-	return func(d *draft) {
-		switch {
-		case d.l != nil:
-			d.l.Version = version
-		case d.u != nil:
-			d.u.Version = version
-		default:
-			d.s.Version = version
-		}
-	}
-}
+func inVersion(version int16) option { return func(d *draft) { d.version = version } }
 
-func controllerEpoch(e int32) option {
-	return func(d *draft) {
-		switch {
-		case d.l != nil:
-			d.l.ControllerEpoch = e
-		case d.u != nil:
-			d.u.ControllerEpoch = e
-		default:
-			d.s.ControllerEpoch = e
-		}
-	}
-}
+func controllerEpoch(e int32) option { return func(d *draft) { d.controllerEpoch = e } }
 
 // brokerEpoch is added to the broker's own; absolute if base is false.
 func brokerEpoch(e int64, base bool) option {
 	return func(d *draft) {
-		e := e
-		if base {
-			e += d.epoch
+		if !base {
+			d.brokerEpoch = 0
 		}
-		switch {
-		case d.l != nil:
-			d.l.BrokerEpoch = e
-		case d.u != nil:
-			d.u.BrokerEpoch = e
-		default:
-			d.s.BrokerEpoch = e
-		}
+		d.brokerEpoch += e
 	}
 }
 
-func kraft(d *draft) {
-	switch {
-	case d.l != nil:
-		d.l.IsKRaftController = true
-	case d.u != nil:
-		d.u.IsKRaftController = true
-	default:
-		d.s.IsKRaftController = true
-	}
+func kraft(d *draft) { d.kraft = true }
+
+// control is a step whose request is built from a draft.
+func control(name string, version int16, options []option, build func(*draft) kmsg.Request) controlStep {
+	return controlStep{name, func(epoch int64) kmsg.Request {
+		d := &draft{version: version, controllerEpoch: 10, brokerEpoch: epoch, live: []int32{1, 2, 3}}
+		for _, o := range options {
+			o(d)
+		}
+		return build(d)
+	}}
 }
 
 func lai(name string, options ...option) controlStep {
-	return controlStep{name, func(epoch int64) kmsg.Request {
-		req := kmsg.NewPtrLeaderAndISRRequest()
-		req.Version, req.ControllerID, req.ControllerEpoch, req.BrokerEpoch = 7, 2000001, 10, epoch
-		d := &draft{l: req, epoch: epoch}
-		for _, o := range options {
-			o(d)
-		}
+	return control(name, 7, options, func(d *draft) kmsg.Request {
 		for i := range d.parts {
 			d.parts[i].Topic = d.topic
 		}
-		req.PartitionStates = d.parts
-		req.TopicStates = []kmsg.LeaderAndISRRequestTopicState{{Topic: d.topic, TopicID: d.id, PartitionStates: d.parts}}
-		return req
-	}}
+		return &kmsg.LeaderAndISRRequest{Version: d.version, ControllerID: batonproc.FirstID, ControllerEpoch: d.controllerEpoch, BrokerEpoch: d.brokerEpoch,
+			IsKRaftController: d.kraft, PartitionStates: d.parts,
+			TopicStates: []kmsg.LeaderAndISRRequestTopicState{{Topic: d.topic, TopicID: d.id, PartitionStates: d.parts}}}
+	})
 }
 
 func um(name string, options ...option) controlStep {
-	return controlStep{name, func(epoch int64) kmsg.Request {
-		req := kmsg.NewPtrUpdateMetadataRequest()
-		req.Version, req.ControllerID, req.ControllerEpoch, req.BrokerEpoch = 8, 2000001, 10, epoch
-		d := &draft{u: req, epoch: epoch, live: []int32{1, 2, 3}}
-		for _, o := range options {
-			o(d)
-		}
+	return control(name, 8, options, func(d *draft) kmsg.Request {
 		for i := range d.um {
 			d.um[i].Topic, d.um[i].Partition = d.topic, int32(i)
 		}
-		req.PartitionStates = d.um
+		req := &kmsg.UpdateMetadataRequest{Version: d.version, ControllerID: batonproc.FirstID, ControllerEpoch: d.controllerEpoch, BrokerEpoch: d.brokerEpoch,
+			IsKRaftController: d.kraft, PartitionStates: d.um}
 		if d.topic != "" {
 			req.TopicStates = []kmsg.UpdateMetadataRequestTopicState{{Topic: d.topic, TopicID: d.id, PartitionStates: d.um}}
 		}
-		for _, id := range d.live {
-			b := kmsg.NewUpdateMetadataRequestLiveBroker()
-			b.ID, b.Host, b.Port = id, "127.0.0.1", 1 // no process listens there
-			name := kafka.Internal
-			b.Endpoints = []kmsg.UpdateMetadataRequestLiveBrokerEndpoint{{Port: 1, Host: "127.0.0.1", ListenerName: name}}
-			req.LiveBrokers = append(req.LiveBrokers, b)
+		for _, id := range d.live { // no process listens at their port
+			req.LiveBrokers = append(req.LiveBrokers, kmsg.UpdateMetadataRequestLiveBroker{ID: id, Host: "127.0.0.1", Port: 1,
+				Endpoints: []kmsg.UpdateMetadataRequestLiveBrokerEndpoint{{Port: 1, Host: "127.0.0.1", ListenerName: kafka.Internal}}})
 		}
 		return req
-	}}
+	})
 }
 
 func sr(name string, options ...option) controlStep {
-	return controlStep{name, func(epoch int64) kmsg.Request {
-		req := kmsg.NewPtrStopReplicaRequest()
-		req.Version, req.ControllerID, req.ControllerEpoch, req.BrokerEpoch = 3, 2000001, 10, epoch
-		d := &draft{s: req, epoch: epoch}
-		for _, o := range options {
-			o(d)
-		}
+	return control(name, 3, options, func(d *draft) kmsg.Request {
+		req := &kmsg.StopReplicaRequest{Version: d.version, ControllerID: batonproc.FirstID, ControllerEpoch: d.controllerEpoch, BrokerEpoch: d.brokerEpoch,
+			IsKRaftController: d.kraft}
 		t := kmsg.StopReplicaRequestTopic{Topic: d.topic, PartitionStates: d.stops}
 		for _, s := range d.stops {
 			t.Partition, t.Partitions, req.DeletePartitions = s.Partition, append(t.Partitions, s.Partition), s.Delete
 		}
 		req.Topics = []kmsg.StopReplicaRequestTopic{t}
 		return req
-	}}
+	})
 }
 
 // controlSteps is the duel, in an order that both brokers' memories depend on.
 func controlSteps() []controlStep {
-	return slicesOf(requestSteps(), leaderSteps(), followerSteps(), topicIDSteps(), stopSteps(), versionSteps(), epochSteps())
-}
-
-func slicesOf(groups ...[]controlStep) (out []controlStep) {
-	for _, g := range groups {
-		out = append(out, g...)
-	}
-	return out
+	return slices.Concat(requestSteps(), leaderSteps(), followerSteps(), topicIDSteps(), stopSteps(), versionSteps(), epochSteps())
 }
 
 // requestSteps is 10.1 but for controller epochs.
