@@ -325,14 +325,6 @@ func limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, time.Minute)
 }
 
-// Restart shuts the process down if it is running, and starts it again.
-func (b *Baton) Restart(ctx context.Context) error {
-	if err := b.Terminate(ctx); err != nil {
-		return err
-	}
-	return b.Start()
-}
-
 // Result is what a command left.
 type Result struct {
 	Stdout, Stderr string

@@ -26,10 +26,8 @@ func soak(t *testing.T) {
 // broker 2 has the last 10 alone. All brokers are offline afterwards.
 func (w *world) onlyInSync(name string) (one, two []string) {
 	w.Helper()
-	one, two = []string{name + "-min1"}, []string{name + "-min2"}
-	all := slices.Concat(one, two)
-	w.topic(one[0], 1, 2, 3, 1)
-	w.topic(two[0], 2, 2, 3, 1)
+	all := w.bothMinISRs(name, 2, 3, 1)
+	one, two = all[:1], all[1:]
 	w.write(60, all...)
 	w.kill(3)
 	w.awaitISR(2, []int{1, 2}, all...)
@@ -48,27 +46,30 @@ func TestOnlyInSyncReplicaReturnsEmpty(t *testing.T) {
 		one, two := w.onlyInSync("emptied")
 		w.start(1, 3)
 		w.empty(2)
-		w.damaged(slices.Concat(one, two)...)
-		w.start(2)
-		w.verify("the only in-sync replica returns empty", two...)
-		if w.baton != nil {
-			w.awaitRefusal(one...)
-			if got := w.longest(one[0]); got < w.best[one[0]] {
-				w.Errorf("a log that ended at %d was truncated to %d", w.best[one[0]], got)
-			}
-			w.acceptLoss(one[0])
-		}
-		w.verify("the only in-sync replica returns empty", one...)
+		w.returnsEmpty("the only in-sync replica returns empty", one, two)
 	})
+}
+
+// returnsEmpty starts broker 2 after the damage, and has the operator accept the loss that cannot be avoided.
+func (w *world) returnsEmpty(incident string, one, two []string) {
+	w.Helper()
+	w.damaged(slices.Concat(one, two)...)
+	w.start(2)
+	w.verify(incident, two...)
+	if w.baton != nil {
+		w.awaitRefusal(one...)
+		if got := w.longest(one[0]); got < w.best[one[0]] {
+			w.Errorf("a log that ended at %d was truncated to %d", w.best[one[0]], got)
+		}
+		w.acceptLoss(one[0])
+	}
+	w.verify(incident, one...)
 }
 
 // acceptLoss runs the command that explain and the alarm name.
 func (w *world) acceptLoss(topic string) {
 	w.Helper()
-	r, err := w.baton.CLI(w.ctx, "elect", "unclean", topic+"-0", "--candidate", "longest", "--yes")
-	if err != nil {
-		w.Fatalf("elect unclean: %v\n%s%s", err, r.Stdout, r.Stderr)
-	}
+	w.cli("elect", "unclean", topic+"-0", "--candidate", "longest", "--yes")
 }
 
 // TestOneLogDirectoryReturnsEmpty: the topics in the other directory are led at once.
@@ -79,14 +80,7 @@ func TestOneLogDirectoryReturnsEmpty(t *testing.T) {
 		w.start(1, 3)
 		file, _ := w.log(2, one[0])
 		w.empty(2, filepath.Dir(filepath.Dir(file)))
-		w.damaged(slices.Concat(one, two)...)
-		w.start(2)
-		w.verify("one of two log directories returns empty", two...)
-		if w.baton != nil {
-			w.awaitRefusal(one...)
-			w.acceptLoss(one[0])
-		}
-		w.verify("one of two log directories returns empty", one...)
+		w.returnsEmpty("one of two log directories returns empty", one, two)
 	})
 }
 
@@ -116,10 +110,7 @@ func TestOnlyInSyncReplicaIsShutDown(t *testing.T) {
 // TestPowerLoss: all brokers are killed at once, the logs of one lose their end, and that one returns first.
 func TestPowerLoss(t *testing.T) {
 	play(t, kafka.Options{}, nil, func(w *world) {
-		topics := []string{"power-min1", "power-min2"}
-		for i, topic := range topics {
-			w.topic(topic, i+1, 1, 2, 3)
-		}
+		topics := w.bothMinISRs("power", 1, 2, 3)
 		w.write(100, topics...)
 		w.kill(1, 2, 3)
 		hit := w.state(topics[0]).ISR[0]
@@ -145,10 +136,7 @@ func TestPowerLossWithoutBaton(t *testing.T) {
 		if w.baton == nil {
 			w.Skip("about Baton")
 		}
-		topics := []string{"both-min1", "both-min2"}
-		for i, topic := range topics {
-			w.topic(topic, i+1, 1, 2, 3)
-		}
+		topics := w.bothMinISRs("both", 1, 2, 3)
 		w.write(100, topics...)
 		w.must(w.baton.Kill())
 		w.kill(1, 2, 3)
@@ -218,10 +206,7 @@ func TestHandbackDoesNotLoseRecords(t *testing.T) {
 		w.damaged(slices.Concat(one, two)...)
 		w.start(2)
 		w.awaitRefusal(one...)
-		r, err := w.baton.CLI(w.ctx, "handback", "--yes")
-		if err != nil {
-			w.Fatalf("handback: %v\n%s%s", err, r.Stdout, r.Stderr)
-		}
+		w.cli("handback", "--yes")
 		// A restart has Kafka's controller decide about the partition again.
 		w.kill(2)
 		w.start(2)
@@ -229,10 +214,7 @@ func TestHandbackDoesNotLoseRecords(t *testing.T) {
 		if s := w.state(one[0]); s.Leader != -1 || w.longest(one[0]) < w.best[one[0]] {
 			w.Errorf("after the hand-back: %+v, disks %s", s, w.ends(one[0]))
 		}
-		r, err = w.baton.CLI(w.ctx, "takeover", "--yes")
-		if err != nil {
-			w.Fatalf("takeover: %v\n%s%s", err, r.Stdout, r.Stderr)
-		}
+		w.cli("takeover", "--yes")
 		w.must(w.baton.WaitActive(w.ctx))
 		w.acceptLoss(one[0])
 		w.verify("the role is handed back while no replica may lead", slices.Concat(one, two)...)
@@ -254,10 +236,7 @@ func TestFollowerReturnsEmptyUnnoticed(t *testing.T) {
 			w.must(standby.WaitReady(w.ctx))
 		}
 		follower, third := leader%3+1, (leader+1)%3+1
-		topics := []string{"follower-min1", "follower-min2"}
-		for i, topic := range topics {
-			w.topic(topic, i+1, int32(leader), int32(follower), int32(third)) //nolint:gosec // small
-		}
+		topics := w.bothMinISRs("follower", int32(leader), int32(follower), int32(third)) //nolint:gosec // small
 		w.write(100, topics...)
 		w.must(w.cluster.Broker(leader).Kill())
 		if w.baton != nil {
@@ -284,10 +263,7 @@ func TestFollowerReturnsEmptyUnnoticed(t *testing.T) {
 func TestSessionsExpire(t *testing.T) {
 	soak(t)
 	play(t, kafka.Options{}, map[string]string{"zookeeper.session.timeout.ms": "6000"}, func(w *world) {
-		topics := []string{"session-min1", "session-min2"}
-		for i, topic := range topics {
-			w.topic(topic, i+1, 1, 2, 3)
-		}
+		topics := w.bothMinISRs("session", 1, 2, 3)
 		w.write(50, topics...)
 		before := w.registrations()
 		w.expireSessions(before)

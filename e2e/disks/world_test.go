@@ -5,6 +5,7 @@ package disks
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -50,9 +51,7 @@ func play(t *testing.T, o kafka.Options, settings map[string]string, incident fu
 	o.BrokerHeapMB = 256
 	// Baton keeps the role on a busy machine: when it loses it, Kafka's own controller decides meanwhile.
 	sets := map[string]string{"zookeeper.session.timeout.ms": "40000", "leader.log.sample.interval.ms": "1000"}
-	for key, value := range settings {
-		sets[key] = value
-	}
+	maps.Copy(sets, settings)
 	controllers := []string{underBaton}
 	if os.Getenv("BATON_DISKS") == "all" {
 		controllers = []string{underKafka, underBaton}
@@ -282,4 +281,22 @@ func (w *world) offline(topics ...string) time.Duration {
 // row is a line of the table that `make disks` prints.
 func (w *world) row(incident, topic string, acked int, result string) {
 	w.Logf("TABLE | %s | %s | %s | %d | %s |", incident, w.controller, topic, acked, result)
+}
+
+// bothMinISRs creates two topics on the same brokers, with min.insync.replicas 1 and 2.
+func (w *world) bothMinISRs(name string, replicas ...int32) []string {
+	w.Helper()
+	topics := []string{name + "-min1", name + "-min2"}
+	for i, topic := range topics {
+		w.topic(topic, i+1, replicas...)
+	}
+	return topics
+}
+
+// cli runs a command of the Baton.
+func (w *world) cli(verb string, args ...string) {
+	w.Helper()
+	if r, err := w.baton.CLI(w.ctx, verb, args...); err != nil {
+		w.Fatalf("%s: %v\n%s%s", verb, err, r.Stdout, r.Stderr)
+	}
 }

@@ -1,6 +1,3 @@
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
-import java.io.PrintStream;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
@@ -45,17 +42,7 @@ public final class AclDecisions {
     public static void main(String[] args) throws Exception {
         // Without a configuration, log4j formats the debug message of each decision.
         org.apache.log4j.Logger.getRootLogger().setLevel(org.apache.log4j.Level.OFF);
-        PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
-        BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        for (String line = in.readLine(); line != null; line = in.readLine()) {
-            String answer;
-            try {
-                answer = "ok " + answer(line.split(" "));
-            } catch (Throwable e) {
-                answer = "FAIL " + String.valueOf(e).replace('\n', ' ').replace('\r', ' ');
-            }
-            out.println(answer);
-        }
+        Questions.serve(line -> answer(line.split(" ")));
     }
 
     private static String answer(String[] words) throws Exception {

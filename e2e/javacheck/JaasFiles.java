@@ -1,6 +1,3 @@
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
-import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -20,13 +17,9 @@ public final class JaasFiles {
     private JaasFiles() {}
 
     public static void main(String[] args) throws Exception {
-        PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
-        BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         Path file = Files.createTempFile("jaas", ".conf");
         file.toFile().deleteOnExit();
-        for (String line = in.readLine(); line != null; line = in.readLine()) {
-            out.println(answer(file, line.split(" ")));
-        }
+        Questions.serveLines(line -> answer(file, line.split(" ")));
     }
 
     private static String answer(Path file, String[] words) {

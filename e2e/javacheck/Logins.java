@@ -1,7 +1,4 @@
-import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
-import java.io.InputStreamReader;
-import java.io.PrintStream;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.nio.charset.StandardCharsets;
@@ -53,19 +50,15 @@ public final class Logins {
     private Logins() {}
 
     public static void main(String[] args) throws Exception {
-        PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
-        BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        for (String line = in.readLine(); line != null; line = in.readLine()) {
+        Questions.serveLines(line -> {
             try {
-                out.println("ok " + answer(line.split(" ")));
+                return "ok " + answer(line.split(" "));
             } catch (SaslAuthenticationException e) {
-                out.println("FAIL " + e.getMessage());
+                return "FAIL " + e.getMessage();
             } catch (SaslException e) {
-                out.println("FAIL " + UNEXPLAINED);
-            } catch (Exception e) {
-                out.println("FAIL " + e);
+                return "FAIL " + UNEXPLAINED;
             }
-        }
+        });
     }
 
     private static String answer(String[] words) throws Exception {

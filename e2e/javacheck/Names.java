@@ -1,6 +1,3 @@
-import java.io.BufferedReader;
-import java.io.InputStreamReader;
-import java.io.PrintStream;
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
@@ -26,11 +23,9 @@ public final class Names {
     }
 
     public static void main(String[] args) throws Exception {
-        PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
-        BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        for (String line = in.readLine(); line != null; line = in.readLine()) {
+        Questions.serve(line -> {
             String[] words = line.split(" ");
-            StringBuilder answer = new StringBuilder("ok ");
+            StringBuilder answer = new StringBuilder();
             for (int i = 1; i < words.length; i++) {
                 String word = words[i];
                 switch (words[0]) {
@@ -39,8 +34,8 @@ public final class Names {
                     default -> map(answer, word.split("/", -1));
                 }
             }
-            out.println(answer);
-        }
+            return answer.toString();
+        });
     }
 
     private static void map(StringBuilder answer, String[] words) {

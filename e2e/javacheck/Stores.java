@@ -1,10 +1,6 @@
-import java.io.BufferedReader;
 import java.io.ByteArrayInputStream;
-import java.io.InputStreamReader;
 import java.io.OutputStream;
-import java.io.PrintStream;
 import java.lang.reflect.Constructor;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyFactory;
@@ -35,16 +31,7 @@ public final class Stores {
     private Stores() {}
 
     public static void main(String[] args) throws Exception {
-        PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
-        BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        for (String line = in.readLine(); line != null; line = in.readLine()) {
-            String[] words = line.split(" ");
-            try {
-                out.println("ok " + (words[0].equals("make") ? make(words) : open(words)));
-            } catch (Exception e) {
-                out.println("FAIL " + e);
-            }
-        }
+        Questions.serve(line -> line.startsWith("make ") ? make(line.split(" ")) : open(line.split(" ")));
     }
 
     private static String make(String[] words) throws Exception {

@@ -1,15 +1,17 @@
 // Package javaprog runs small Java programs on Kafka's jars, which answer questions line by line.
 //
 // A program is compiled once into the cache. It reads a question from each line of its input and prints one line for
-// it: ok and an answer, or FAIL and why.
+// it: ok and an answer, or FAIL and why. Questions.java has this loop for all programs.
 package javaprog
 
 import (
 	"bufio"
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -19,6 +21,9 @@ import (
 
 	"baton/e2e/kafka"
 )
+
+//go:embed Questions.java
+var questionsSource []byte
 
 // Program is a running JVM. Ask may be called concurrently; questions take turns.
 type Program struct {
@@ -60,6 +65,8 @@ func start(ctx context.Context, version, main string, sources map[string][]byte)
 	if err != nil {
 		return nil, nil, err
 	}
+	sources = maps.Clone(sources)
+	sources["Questions.java"] = questionsSource
 	classes, err := kafka.Compile(ctx, version, classpath, sources)
 	if err != nil {
 		return nil, nil, err

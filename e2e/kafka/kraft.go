@@ -107,13 +107,10 @@ func (q *Quorum) format(ctx context.Context, epoch int) error {
 
 // Finalize ends the migration: the controller restarts without ZooKeeper.
 func (q *Quorum) Finalize(ctx context.Context) error {
-	if err := q.Terminate(ctx); err != nil {
-		return err
-	}
 	if err := q.configure(false); err != nil {
 		return err
 	}
-	if err := q.Start(); err != nil {
+	if err := q.Restart(ctx); err != nil {
 		return err
 	}
 	return q.waitListening(ctx, loopback(q.port))
@@ -145,10 +142,7 @@ func (b *Broker) BecomeKRaft(ctx context.Context, q *Quorum) error {
 	if err := p.write(b.properties); err != nil {
 		return err
 	}
-	if err := b.Terminate(ctx); err != nil {
-		return err
-	}
-	if err := b.Start(); err != nil {
+	if err := b.Process.Restart(ctx); err != nil {
 		return err
 	}
 	return b.waitPorts(ctx)

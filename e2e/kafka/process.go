@@ -179,7 +179,7 @@ func (p *Process) Kill() error {
 	if !p.Running() {
 		return nil
 	}
-	if err := p.signal(syscall.SIGKILL); err != nil && p.Running() {
+	if err := p.Signal(syscall.SIGKILL); err != nil && p.Running() {
 		return err
 	}
 	<-p.Exited()
@@ -191,7 +191,7 @@ func (p *Process) Terminate(ctx context.Context) error {
 	if !p.Running() {
 		return nil
 	}
-	if err := p.signal(syscall.SIGTERM); err != nil {
+	if err := p.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
 	return p.Wait(ctx)
@@ -220,16 +220,13 @@ func (p *Process) ExitCode() int {
 }
 
 // Pause stops the process where it is (SIGSTOP); its connections stay open and silent.
-func (p *Process) Pause() error { return p.signal(syscall.SIGSTOP) }
+func (p *Process) Pause() error { return p.Signal(syscall.SIGSTOP) }
 
 // Resume lets a paused process go on.
-func (p *Process) Resume() error { return p.signal(syscall.SIGCONT) }
+func (p *Process) Resume() error { return p.Signal(syscall.SIGCONT) }
 
-// Signal sends any other signal, SIGHUP for instance.
-func (p *Process) Signal(sig syscall.Signal) error { return p.signal(sig) }
-
-// signal goes to the whole group: a wrapper's children are part of the process for our purposes.
-func (p *Process) signal(sig syscall.Signal) error {
+// Signal sends a signal to the whole group: a wrapper's children are part of the process for our purposes.
+func (p *Process) Signal(sig syscall.Signal) error {
 	c := p.child()
 	if c == nil {
 		return fmt.Errorf("%s was never started", p.name)
@@ -267,4 +264,12 @@ func (p *Process) waitListening(ctx context.Context, addr string) error {
 		}
 		return true, conn.Close()
 	})
+}
+
+// Restart ends the process with SIGTERM if it is running, and starts it again.
+func (p *Process) Restart(ctx context.Context) error {
+	if err := p.Terminate(ctx); err != nil {
+		return err
+	}
+	return p.Start()
 }

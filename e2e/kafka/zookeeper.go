@@ -230,10 +230,7 @@ func (s *ZooKeeperServer) TxnLogDir() string { return filepath.Join(s.dataDir, "
 
 // Restart shuts the server down if it is running, starts it again and waits until it serves.
 func (s *ZooKeeperServer) Restart(ctx context.Context) error {
-	if err := s.Terminate(ctx); err != nil {
-		return err
-	}
-	if err := s.Start(); err != nil {
+	if err := s.Process.Restart(ctx); err != nil {
 		return err
 	}
 	return s.WaitServing(ctx)

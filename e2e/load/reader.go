@@ -24,21 +24,18 @@ type Reader struct {
 
 // ReadWith begins to read. The options of the client have the addresses of brokers.
 func ReadWith(client []kgo.Opt, group string, topics ...string) (*Reader, error) {
-	return read(append([]kgo.Opt{kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...), kgo.AlwaysRetryEOF(),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.MetadataMinAge(100 * time.Millisecond)}, client...))
-}
-
-func read(options []kgo.Opt) (*Reader, error) {
-	client, err := kgo.NewClient(options...)
+	options := append([]kgo.Opt{kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...), kgo.AlwaysRetryEOF(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.MetadataMinAge(100 * time.Millisecond)}, client...)
+	cl, err := kgo.NewClient(options...)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &Reader{client: client, end: cancel, done: make(chan struct{}), next: map[Target]int64{}}
+	r := &Reader{client: cl, end: cancel, done: make(chan struct{}), next: map[Target]int64{}}
 	go func() {
 		defer close(r.done)
 		for ctx.Err() == nil {
-			r.take(client.PollFetches(ctx))
+			r.take(cl.PollFetches(ctx))
 		}
 	}()
 	return r, nil

@@ -23,15 +23,11 @@ import (
 // above the high watermark: as a leader, as a follower, without a leader, and after a restart before it is told whom to
 // follow. doc.go of package measure has what each release answered.
 func TestReplicasAreMeasuredAboveTheHighWatermark(t *testing.T) {
-	t.Parallel()
-	kafka.RequireJava(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Minute)
-	defer cancel()
-	c := kafka.Start(t, kafka.Options{Brokers: 1})
-	takeController(t, c)
-	m := &measured{T: t, ctx: ctx, b: c.Broker(1), modern: kafka.AtLeast(c.Version(), 3, 0), diverging: kafka.AtLeast(c.Version(), 2, 7)}
+	s := begin(t, kafka.Options{Brokers: 1})
+	s.takeController()
+	m := &measured{story: s, b: s.cluster.Broker(1)}
 	m.um(1, 2, 3, 9)
-	m.write()
+	m.fillLogs()
 	m.look("leader")
 	for p := range len(m.logs()) {
 		m.lai(p, 9, 20, 20)
@@ -41,16 +37,9 @@ func TestReplicasAreMeasuredAboveTheHighWatermark(t *testing.T) {
 		m.lai(p, -1, 21, 21)
 	}
 	m.look("no leader")
-	if err := m.b.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	s.must(m.b.Kill())
 	m.killed = true
-	if err := m.b.WaitGone(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if err := m.b.Restart(ctx); err != nil {
-		t.Fatal(err)
-	}
+	s.must(m.b.Restart(s.ctx))
 	m.raw("restarted, told nothing")
 	m.um(1, 2, 3, 9)
 	for p := range len(m.logs()) {
@@ -64,13 +53,9 @@ func TestReplicasAreMeasuredAboveTheHighWatermark(t *testing.T) {
 
 // measured is the broker, and what its logs hold.
 type measured struct {
-	*testing.T
-	ctx               context.Context
-	b                 *kafka.Broker
-	modern, diverging bool
-	at                int64
-	before            string // what it answered last
-	killed            bool   // it may have forgotten where logs begin: that is written down every minute
+	*story
+	b      *kafka.Broker
+	killed bool // it may have forgotten where logs begin: that is written down every minute
 }
 
 // held is one log: its start, its end, and the epoch of its last record, -1 if there is none.
@@ -92,9 +77,7 @@ func (m *measured) do(req kmsg.Request) kmsg.Response {
 func (m *measured) control(s controlStep) {
 	m.Helper()
 	epoch, err := m.b.Epoch()
-	if err != nil {
-		m.Fatal(err)
-	}
+	m.must(err)
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(100 * time.Millisecond) {
 		got := codes(m.do(s.make(epoch)))
 		if strings.HasPrefix(got, "0 ") {
@@ -162,7 +145,7 @@ func (m *measured) deleteRecords(p int, before int64) {
 	}
 }
 
-// logs are what write makes.
+// logs are what fillLogs writes.
 func (m *measured) logs() []held {
 	return []held{
 		{"three epochs", 0, 11, 7},
@@ -176,8 +159,8 @@ func (m *measured) logs() []held {
 	}
 }
 
-// write fills the logs.
-func (m *measured) write() {
+// fillLogs fills the logs.
+func (m *measured) fillLogs() {
 	now := time.Now().UnixMilli() - 60_000
 	lead := func(p int, epoch int32, isr ...int32) { m.lai(p, 1, epoch, epoch, isr...) }
 	lead(0, 2)
@@ -217,17 +200,13 @@ func (m *measured) write() {
 
 	lead(7, 4)
 	m.produce(7, -6, now)
-	m.at = now
 }
 
 // offsets asks every partition with replica id -2 for one timestamp.
-func (m *measured) offsets(timestamp int64, replica int32) []kmsg.ListOffsetsResponseTopicPartition {
+func (m *measured) offsets(timestamp int64) []kmsg.ListOffsetsResponseTopicPartition {
 	m.Helper()
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.Version, req.ReplicaID = 5, replica
-	if timestamp == -3 {
-		req.Version = 7
-	}
+	req.Version, req.ReplicaID = 5, -2
 	topic := kmsg.NewListOffsetsRequestTopic()
 	topic.Topic = "m"
 	for p := range m.logs() {
@@ -239,35 +218,23 @@ func (m *measured) offsets(timestamp int64, replica int32) []kmsg.ListOffsetsRes
 	return m.do(req).(*kmsg.ListOffsetsResponse).Topics[0].Partitions
 }
 
-// fetch reads from an offset.
-func (m *measured) fetch(p int, offset int64, replica int32, version int16) kmsg.FetchResponseTopicPartition {
+// fetch reads from an offset, with replica id -3.
+func (m *measured) fetch(p int, offset int64) []byte {
 	m.Helper()
 	req := kmsg.NewPtrFetchRequest()
-	req.Version, req.ReplicaID, req.MaxBytes, req.SessionEpoch = version, replica, 1<<20, -1
+	req.Version, req.ReplicaID, req.MaxBytes, req.SessionEpoch = 10, -3, 1<<20, -1
 	ps := kmsg.NewFetchRequestTopicPartition()
 	ps.Partition, ps.FetchOffset, ps.PartitionMaxBytes, ps.CurrentLeaderEpoch, ps.LogStartOffset = int32(p), offset, 1, -1, -1
-	if version >= 12 {
-		ps.LastFetchedEpoch = 5
-	}
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: "m", Partitions: []kmsg.FetchRequestTopicPartition{ps}}}
 	r := m.do(req).(*kmsg.FetchResponse)
 	if len(r.Topics) == 0 {
-		return kmsg.FetchResponseTopicPartition{ErrorCode: r.ErrorCode}
+		return nil
 	}
-	return r.Topics[0].Partitions[0]
-}
-
-// lastEpochOf returns the leader epoch and the first offset of the last whole batch, -1 if there is none.
-func lastEpochOf(raw []byte) (epoch int32, base int64) {
-	if all := kafka.Batches(raw); len(all) > 0 {
-		return all[len(all)-1].Epoch, all[len(all)-1].Base
-	}
-	return -1, -1
+	return r.Topics[0].Partitions[0].RecordBatches
 }
 
 func (m *measured) raw(when string) {
 	m.Helper()
-	m.Logf("%s: latest %d, fetch %d", when, m.offsets(-1, -2)[0].ErrorCode, m.fetch(0, 0, -3, 10).ErrorCode)
 	for p, got := range m.measure() {
 		if got.Silent == "" {
 			m.Errorf("%s: %d is measured: %+v", when, p, got.Log)
@@ -278,23 +245,7 @@ func (m *measured) raw(when string) {
 // look asks for everything and compares it with what was written.
 func (m *measured) look(when string) {
 	m.Helper()
-	var out strings.Builder
-	show := func(name string, answers []kmsg.ListOffsetsResponseTopicPartition) {
-		fmt.Fprintf(&out, "\n  %-22s", name)
-		for _, a := range answers {
-			fmt.Fprintf(&out, " | %d: err %d off %d ts %d ep %d", a.Partition, a.ErrorCode, a.Offset, max(a.Timestamp-m.at, -1), a.LeaderEpoch)
-		}
-	}
-	latest, earliest := m.offsets(-1, -2), m.offsets(-2, -2)
-	show("latest", latest)
-	show("latest, consumer", m.offsets(-1, -1))
-	show("earliest", earliest)
-	show("time 5 ms", m.offsets(m.at+5, -2))
-	show("time 20 ms", m.offsets(m.at+20, -2))
-	show("time 10 s", m.offsets(m.at+10_000, -2))
-	if m.modern {
-		show("greatest", m.offsets(-3, -2))
-	}
+	latest, earliest := m.offsets(-1), m.offsets(-2)
 	logs := m.logs()
 	for p := range logs {
 		if w := &logs[p]; m.killed && w.start > 0 && earliest[p].Offset < w.start {
@@ -308,18 +259,12 @@ func (m *measured) look(when string) {
 		if latest[p].Offset != w.end || earliest[p].Offset != w.start {
 			m.Errorf("%s: %d (%s): from %d to %d, want %d to %d", when, p, w.what, earliest[p].Offset, latest[p].Offset, w.start, w.end)
 		}
-		from := max(w.end-1, 0)
-		debug, f := m.fetch(p, from, -2, 10), m.fetch(p, from, -3, 10)
-		epoch, base := lastEpochOf(f.RecordBatches)
-		dEpoch, _ := lastEpochOf(debug.RecordBatches)
-		fmt.Fprintf(&out, "\n  fetch %d (%s) at %d: replica -3: err %d hw %d bytes %d base %d epoch %d; replica -2: err %d epoch %d", p, w.what, from,
-			f.ErrorCode, f.HighWatermark, len(f.RecordBatches), base, epoch, debug.ErrorCode, dEpoch)
+		epoch := int32(-1)
+		if all := kafka.Batches(m.fetch(p, max(w.end-1, 0))); len(all) > 0 {
+			epoch = all[len(all)-1].Epoch
+		}
 		if epoch != w.epoch {
 			m.Errorf("%s: %d (%s): last epoch %d, want %d", when, p, w.what, epoch, w.epoch)
-		}
-		if m.diverging {
-			d := m.fetch(p, from, -3, 12)
-			fmt.Fprintf(&out, "; after epoch 5: err %d diverging %d/%d", d.ErrorCode, d.DivergingEpoch.Epoch, d.DivergingEpoch.EndOffset)
 		}
 	}
 	for p, got := range m.measure() {
@@ -332,12 +277,6 @@ func (m *measured) look(when string) {
 			m.Errorf("%s: %d (%s): measured %+v %s, want %+v", when, p, w.what, got.Log, got.Silent, want)
 		}
 	}
-	if out.String() == m.before {
-		m.Logf("%s: the same", when)
-		return
-	}
-	m.before = out.String()
-	m.Logf("%s:%s", when, m.before)
 }
 
 // maxEpoch is above all that is led in here.

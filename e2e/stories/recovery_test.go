@@ -21,9 +21,6 @@ import (
 // replica that loses least leads, and what is lost, read from the dead leader's disk, is what was shown before, exactly, as the
 // leader was idle when it died. Kafka's own controller loses more on the same state.
 func TestRecoveryPage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real Kafka")
-	}
 	t.Parallel()
 	kafka.RequireJava(t)
 	needsRelease(t)

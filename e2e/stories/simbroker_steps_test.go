@@ -158,7 +158,7 @@ func sr(name string, options ...option) controlStep {
 	})
 }
 
-// controlSteps is the duel, in an order that both brokers' memories depend on.
+// controlSteps are all steps before a directory fails, in an order that both brokers' memories depend on.
 func controlSteps() []controlStep {
 	return slices.Concat(requestSteps(), leaderSteps(), followerSteps(), topicIDSteps(), stopSteps(), versionSteps(), epochSteps())
 }
