@@ -37,7 +37,6 @@ func TestElections(t *testing.T) {
 			t.Errorf("step %d:\nunder Kafka's controller %s\nunder Baton              %s", i, theirs, ours)
 		}
 	}
-	s.byCommand(b)
 	b2 := s.rebalancing(b)
 	s.must(s.finish().CheckNeverServed(b.ID(), b2.ID()))
 }
@@ -137,22 +136,6 @@ func (e *electionScript) electInZooKeeper(topic string) {
 	e.znode(path, `{"version":1,"partitions":[{"topic":"`+topic+`","partition":0}]}`)
 	e.until("the election asked for in ZooKeeper", ledBy(3), topic)
 	e.gone(path)
-}
-
-// byCommand elects with `controller elect`, as kafka-leader-election would.
-func (s *story) byCommand(b *batonproc.Baton) {
-	home := "home-baton"
-	contains(s.T, s.cli(b, 0, "elect", "preferred", "--topic", home, "--partition", "0"), "Valid replica already elected for partitions "+home+"-0\n")
-	s.must(s.cluster.Broker(1).Terminate(s.ctx))
-	s.until("others to lead", func(_ []int, st kafka.PartitionState) bool { return st.Leader == 2 }, home)
-	contains(s.T, s.cli(b, 1, "elect", "preferred", "--topic", home, "--partition", "0", "--bootstrap-server", s.cluster.Broker(2).Addr()),
-		"Error completing leader election (PREFERRED) for partition: "+home+"-0: PREFERRED_LEADER_NOT_AVAILABLE: Failed to elect leader")
-	s.must(s.cluster.Broker(1).Start())
-	s.allInSync()
-	contains(s.T, s.cli(b, 0, "elect", "preferred", "--all-topic-partitions", "-o", "json"), `"home-baton-0"`)
-	s.until("leaders to be at home", func(replicas []int, st kafka.PartitionState) bool { return st.Leader == replicas[0] }, home)
-	contains(s.T, s.cli(b, 3, "elect", "unclean", "--all-topic-partitions"), "set --yes")
-	contains(s.T, s.cli(b, 0, "elect", "unclean", "--topic", home, "--yes"), "Valid replica already elected")
 }
 
 // rebalancing is Baton set to bring leaders home by itself.

@@ -196,3 +196,6 @@ func (s *story) opensDataOf(old *batonproc.Baton) {
 	contains(s.T, s.cli(b, 0, "explain", "orders-0", "--snapshot", file), "orders-0")
 	contains(s.T, s.cli(b, 0, "history", "--details", "--topic", "handed-over"), "handed-over-0")
 }
+
+// inMatrix reports whether this is make test-matrix or a soak, which have time for more than make test.
+func inMatrix() bool { return os.Getenv("BATON_KAFKA") != "" || kafka.Soaking() }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,7 +28,7 @@ const alice = "ALICE" // the listener of a user who has only the permissions tha
 // because its znodes have the ACLs that Kafka gives them.
 func TestSecuredCluster(t *testing.T) {
 	protocols := []string{kafka.SASLSSL}
-	if os.Getenv("BATON_KAFKA") != "" || kafka.Soaking() { // make test-matrix
+	if inMatrix() {
 		protocols = append(protocols, kafka.SSL, kafka.Plaintext)
 	}
 	for _, protocol := range protocols {
@@ -64,7 +63,7 @@ func securedCluster(t *testing.T, protocol string) {
 	s.prompt(s.killed(2))
 	s.isBack(2)
 	restarted := s.cluster.Brokers
-	if os.Getenv("BATON_KAFKA") == "" && !kafka.Soaking() { // make test, where TestRollingRestart has them all
+	if !inMatrix() { // TestRollingRestart has them all
 		restarted = restarted[:1]
 	}
 	for _, broker := range restarted {

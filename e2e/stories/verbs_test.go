@@ -14,6 +14,9 @@ import (
 
 // TestEveryVerb plays the script of all verbs on real brokers: what they print is what they print of the cluster of `controller dev`.
 func TestEveryVerb(t *testing.T) {
+	if !inMatrix() {
+		t.Skip("a part of make test-matrix (BATON_KAFKA=3.9.1); cmd/controller plays the script on simulated brokers")
+	}
 	s := begin(t, kafka.Options{})
 	host, err := os.Hostname()
 	s.must(err)
