@@ -24,17 +24,11 @@ type machine struct {
 func newMachine(t *testing.T) *machine {
 	t.Helper()
 	bash, err := exec.LookPath("bash")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	env, err := exec.LookPath("env")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	m := &machine{T: t, dir: t.TempDir(), bash: bash}
-	if err := os.Symlink(env, filepath.Join(m.dir, "env")); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.Symlink(env, filepath.Join(m.dir, "env")))
 	m.has("id", "echo 0")
 	m.has("gcc", "")
 	m.has("apt-cache", `echo "$3 | 17"`)
@@ -57,16 +51,12 @@ func (m *machine) has(name, script string) {
 	text := "#!" + m.bash + `
 tool() { printf '#!%s\n%s\n' "$BASH" "${2:-}" > "$HOME/$1.new"; "$CHMOD" +x "$HOME/$1.new"; "$MV" "$HOME/$1.new" "$HOME/$1"; }
 ` + script + "\n"
-	if err := os.WriteFile(filepath.Join(m.dir, name), []byte(text), 0o755); err != nil { //nolint:gosec // it is run
-		m.Fatal(err)
-	}
+	must(m.T, os.WriteFile(filepath.Join(m.dir, name), []byte(text), 0o755)) //nolint:gosec // it is run
 }
 
 func (m *machine) hasNo(name string) {
 	m.Helper()
-	if err := os.Remove(filepath.Join(m.dir, name)); err != nil {
-		m.Fatal(err)
-	}
+	must(m.T, os.Remove(filepath.Join(m.dir, name)))
 }
 
 func (m *machine) hasTools(java string) {
@@ -82,9 +72,7 @@ func (m *machine) environ() []string {
 	out := []string{"PATH=" + m.dir, "HOME=" + m.dir, "CC="}
 	for _, name := range []string{"chmod", "mv"} {
 		path, err := exec.LookPath(name)
-		if err != nil {
-			m.Fatal(err)
-		}
+		must(m.T, err)
 		out = append(out, strings.ToUpper(name)+"="+path)
 	}
 	return out
@@ -101,9 +89,7 @@ func (m *machine) install(answer string) (calls string, r batonproc.Result) {
 	} else {
 		r, err = batonproc.OnTerminal(ctx, m.environ(), func() string { return answer }, m.bash, "install.sh")
 	}
-	if err != nil {
-		m.Fatal(err)
-	}
+	must(m.T, err)
 	data, err := os.ReadFile(filepath.Join(m.dir, "calls"))
 	if err != nil && !os.IsNotExist(err) {
 		m.Fatal(err)
@@ -160,4 +146,11 @@ func TestInstall(t *testing.T) {
 func user(m *machine) {
 	m.has("id", "echo 1000")
 	m.has("sudo", `echo "sudo $*" >> "$HOME/calls"; "$@"`)
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"net/netip"
 	"path"
 	"strings"
@@ -82,17 +81,9 @@ func newACLComparison(t *testing.T, seed uint64) *aclComparison {
 	t.Helper()
 	c := &aclComparison{r: rand.New(rand.NewPCG(seed, 0)), ours: &acl.ACLs{}, data: map[acl.Pattern][]byte{}}
 	c.java = startACLDecisions(t)
-	server, err := zkserver.New(zkserver.Options{TickTime: time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = server.Close() })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() { _ = server.Serve(l) }()
-	c.addr = l.Addr().String()
+	_, addr, err := kafka.EmbeddedZooKeeper(t, zkserver.Options{TickTime: time.Second})
+	must(t, err)
+	c.addr = addr.String()
 	if c.zk, _, err = zk.Connect([]string{c.addr}, 20*time.Second, zk.WithLogInfo(false)); err != nil {
 		t.Fatal(err)
 	}
@@ -136,9 +127,7 @@ func (c *aclComparison) load(t *testing.T, n int) {
 	// Four loads have both values of one setting and all of the other, eight have all pairs.
 	superUsers, allowEveryone := aclSuperUsers[n%len(aclSuperUsers)], (n+n/len(aclSuperUsers))%2 == 0
 	users, err := acl.ParseSuperUsers(superUsers)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var problems acl.Problems
 	c.ours, problems = acl.New(acl.Settings{SuperUsers: users, AllowEveryoneIfNoACLFound: allowEveryone}).Reload(znodes...)
 	if len(problems.Unreadable) > 0 {
@@ -292,9 +281,7 @@ func TestACLZnodes(t *testing.T) {
 					t.Errorf("%v: path %s, Kafka's is %s", p, p.Path(), znode)
 				}
 				data, err := hex.DecodeString(change)
-				if err != nil {
-					t.Fatal(err)
-				}
+				must(t, err)
 				if got, err := acl.ParseChange("change", data); err != nil || got != p {
 					t.Errorf("%s: %v, %v, want %v", data, got, err, p)
 				}

@@ -175,9 +175,7 @@ func (f *brokerFile) load(t *testing.T, dir string) (*config.Config, error) {
 		listeners = append(listeners, fmt.Sprintf("%s://kafka1:%d", name, 9290+i))
 	}
 	for path, text := range map[string]string{broker: f.text(), own: "broker.config=" + broker + "\nnode.id=2000001\nlisteners=" + strings.Join(listeners, ",") + "\n"} {
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		must(t, os.WriteFile(path, []byte(text), 0o600))
 	}
 	c, _, err := config.Load(own, nil, nil)
 	return c, err
@@ -243,9 +241,7 @@ func TestBrokerConfigurations(t *testing.T) {
 				}
 				valid++
 				text, err := hex.DecodeString(theirs)
-				if err != nil {
-					t.Fatal(err)
-				}
+				must(t, err)
 				for line := range strings.Lines(string(text)) {
 					key, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
 					if !slices.Contains(config.Keys(), key) || ownSetting(f, key, value) {

@@ -51,17 +51,11 @@ func answered(t *testing.T) []keyVersion {
 func offered(t *testing.T, s *server.Server) []keyVersion {
 	t.Helper()
 	frame, err := s.Handle(context.Background(), servertest.Listener, frameOf(t, wire.ApiVersions, 0, nil))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	_, body, err := wire.ParseResponseHeader(frame[4:], wire.ApiVersions, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var resp kmsg.ApiVersionsResponse
-	if err := resp.ReadFrom(body); err != nil {
-		t.Fatal(err)
-	}
+	must(t, resp.ReadFrom(body))
 	var out []keyVersion
 	for _, k := range resp.ApiKeys {
 		for v := k.MinVersion; v <= k.MaxVersion; v++ {
@@ -164,9 +158,7 @@ func TestJavaRequestHeadersParseInBaton(t *testing.T) {
 	for _, kv := range served() {
 		for _, clientID := range []string{"", "someone", strings.Repeat("long", 100)} {
 			frame, err := c.RequestHeader(kv.key, kv.version, clientID)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			h, body, err := wire.ParseRequestHeader(append(frame, "body"...))
 			if err != nil || h.Key != kv.key || h.Version != kv.version || h.CorrelationID != javacheck.Correlation || string(body) != "body" {
 				t.Errorf("key %d version %d: %+v, then %q: %v", kv.key, kv.version, h, body, err)

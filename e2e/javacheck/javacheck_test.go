@@ -41,9 +41,7 @@ func TestKmsgAgreesWithKafka(t *testing.T) {
 	for _, key := range keys {
 		for _, d := range []javacheck.Direction{javacheck.Request, javacheck.Response} {
 			low, high, err := c.Versions(d, key)
-			if err != nil {
-				t.Fatal(err)
-			}
+			must(t, err)
 			b := newBody(d, key)
 			if b.MaxVersion() < high {
 				t.Logf("%s %d: kmsg knows up to v%d, Kafka v%d", d, key, b.MaxVersion(), high)
@@ -101,9 +99,7 @@ func roundTrip(c *javacheck.Checker, d javacheck.Direction, key, version int16, 
 func TestCheckerNotices(t *testing.T) {
 	c := javacheck.New(t)
 	good, err := c.Generate(javacheck.Response, 6, 8, javacheck.Full)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for what, bad := range map[string][]byte{
 		"left over": append(bytes.Clone(good), 0),
 		"truncated": good[:len(good)-1],
@@ -119,5 +115,12 @@ func TestCheckerNotices(t *testing.T) {
 	text, err := c.JSON(javacheck.Response, 6, 8, good)
 	if err != nil || !strings.Contains(text, `"errorCode"`) {
 		t.Errorf("JSON %s: %v", text, err)
+	}
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

@@ -153,9 +153,7 @@ func loginAtBaton(t *testing.T, java *javaprog.Program, s *sasl.Session, mechani
 	}
 	for {
 		token, err := hex.DecodeString(message[1:])
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		answer, err := authenticate(t, s, token)
 		if err != nil {
 			return err
@@ -199,21 +197,15 @@ func authenticate(t *testing.T, s *sasl.Session, message []byte) ([]byte, error)
 func handle(t *testing.T, s *sasl.Session, request kmsg.Request) (kmsg.Response, error) {
 	t.Helper()
 	frame, err := wire.AppendRequest(nil, nil, 7, request)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	reply, _ := s.Handle(t.Context(), frame[4:])
 	if reply.Frame == nil {
 		return nil, reply.Err
 	}
 	_, body, err := wire.ParseResponseHeader(reply.Frame[4:], request.Key(), request.GetVersion())
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	response, err := wire.DecodeResponse(request.Key(), request.GetVersion(), body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return response, reply.Err
 }
 
@@ -228,9 +220,7 @@ func TestFirstMessages(t *testing.T) {
 			",tokenauth=false", ",x=y", ",x=", ",1=y", ",x=y=z", "\x00", "\x7f", "\n"},
 	}
 	credential, err := sasl.NewScram(sasl.ScramSHA256, "secret", []byte("salt"), 4096)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	accepted := map[string]int{}
 	for i := range 10_000 {
 		mechanism := []string{sasl.Plain, sasl.ScramSHA256}[i%2]
@@ -251,9 +241,7 @@ func TestFirstMessages(t *testing.T) {
 		_, want := java.Ask("toserver =%x", message)
 		settings := config.SASL{Enabled: sasl.Mechanisms(), Users: map[string]config.Secret{"alice": config.NewSecret("secret")}}
 		s := sasl.NewServer(settings, sasl.CredentialsFunc(func(context.Context, string, string) (string, error) { return credential, nil })).NewSession()
-		if err := handshake(t, s, mechanism); err != nil {
-			t.Fatal(err)
-		}
+		must(t, handshake(t, s, mechanism))
 		_, got := authenticate(t, s, []byte(message))
 		if want == nil {
 			accepted[mechanism]++
@@ -276,9 +264,7 @@ func TestHostVerification(t *testing.T) {
 	count, r := namesToCompare(t)
 	java := startLogins(t)
 	ca, err := securetest.NewCA("CA")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	names := []string{"a", "b", "a.example", "A.Example", "*.example", "a*.example", "*a.example", "*", "a.b.example", "*.b.example", "xn--a.example",
 		"10.0.0.1", "::1", "*.0.0.1", "a-b.c", "*.c", "example"}
 	hosts := []string{"a", "A", "b", "a.example", "A.Example", "b.EXAMPLE", "ab.example", "ba.example", "c.a.example", "a.b.example", "xn--a.example", "xn--b.example", "a-b.c", "x.c",

@@ -64,9 +64,7 @@ func javaNames(t *testing.T, answer string) (out []javaName) {
 			end = len(answer)
 		}
 		text, err := hex.DecodeString(answer[1:end])
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		out, answer = append(out, javaName{text: string(text)}), answer[end:]
 	}
 	return out

@@ -40,28 +40,22 @@ type storeMaker struct {
 func newStoreMaker(t *testing.T) *storeMaker {
 	t.Helper()
 	m := &storeMaker{T: t, java: javaprog.Start(t, kafka.DefaultVersion, "Stores", map[string][]byte{"Stores.java": storesSource}), r: mathrand.New(mathrand.NewPCG(1, 0)), dir: t.TempDir()}
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	for i := range 2 {
 		ca, err := securetest.NewCA(fmt.Sprint("CA ", i))
-		must(err)
+		must(t, err)
 		m.cas = append(m.cas, ca)
 	}
 	for i := range 4 {
 		o, algorithm := securetest.Options{Hosts: []string{"kafka1"}}, "EC"
 		if i%2 == 1 {
 			key, err := rsa.GenerateKey(rand.Reader, 2048)
-			must(err)
+			must(t, err)
 			o.Key, algorithm = crypto.Signer(key), "RSA"
 		}
 		pair, err := m.cas[i/2].Issue(o)
-		must(err)
+		must(t, err)
 		key, err := x509.MarshalPKCS8PrivateKey(pair.Key)
-		must(err)
+		must(t, err)
 		m.keys = append(m.keys, fmt.Sprintf("%s/%x/%x/%x", algorithm, key, pair.Certificate.Raw, m.cas[i/2].Certificate.Raw))
 	}
 	return m
@@ -134,9 +128,7 @@ func (m *storeMaker) openWithBaton(settings []string) error {
 	m.Helper()
 	file := filepath.Join(m.dir, "baton.properties")
 	text := slices.Concat([]string{"node.id=2000001", "zookeeper.connect=zk:2181", "listeners=SSL://kafka1:9290", "security.inter.broker.protocol=SSL"}, settings)
-	if err := os.WriteFile(file, []byte(strings.Join(text, "\n")), 0o600); err != nil {
-		m.Fatal(err)
-	}
+	must(m.T, os.WriteFile(file, []byte(strings.Join(text, "\n")), 0o600))
 	c, _, err := config.Load(file, nil, nil)
 	if err != nil {
 		return err

@@ -27,9 +27,7 @@ func TestZooKeeperTLS(t *testing.T) {
 	dir := t.TempDir()
 	server := write(t, ca, dir, "server")
 	ports, err := kafka.ReservePorts(t, 1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	options := map[string]string{"secureClientPort": strconv.Itoa(ports[0]), "secureClientPortAddress": "127.0.0.1",
 		"serverCnxnFactory": "org.apache.zookeeper.server.NettyServerCnxnFactory"}
 	for from, to := range map[string]string{"ssl.keystore.": "ssl.keyStore.", "ssl.truststore.": "ssl.trustStore."} {
@@ -38,9 +36,7 @@ func TestZooKeeperTLS(t *testing.T) {
 		}
 	}
 	zoo, err := kafka.StartZooKeeper(t.Context(), t, kafka.ZooKeeperOptions{ExtraConfig: options})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	port := strconv.Itoa(ports[0])
 	connect := func(address string, files securetest.Files) (*zkstore.Session, error) {
 		settings := clientSettings(t, files)
@@ -53,9 +49,7 @@ func TestZooKeeperTLS(t *testing.T) {
 	broker, _, err := zk.Connect([]string{"127.0.0.1:" + port}, 20*time.Second, zk.WithLogInfo(false), zk.WithDialer(func(network, address string, _ time.Duration) (net.Conn, error) {
 		return tls.DialWithDialer(&net.Dialer{Timeout: time.Minute}, network, address, settings) // the server's first handshake can take seconds
 	}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer broker.Close()
 	for _, path := range []string{"/brokers", "/brokers/topics", "/brokers/ids", "/controller_epoch"} {
 		if _, err := broker.Create(path, nil, 0, []zk.ACL{{Perms: zk.PermAll, Scheme: "auth"}, {Perms: zk.PermRead, Scheme: "world", ID: "anyone"}}); err != nil {
@@ -63,9 +57,7 @@ func TestZooKeeperTLS(t *testing.T) {
 		}
 	}
 	s, err := connect("localhost:"+port, brokers)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer s.Close()
 	if v, err := s.ReadRole(t.Context()); err != nil || v.Protection != "" {
 		t.Errorf("with the brokers' certificate: %q, %v", v.Protection, err)
@@ -79,9 +71,7 @@ func TestZooKeeperTLS(t *testing.T) {
 	}
 
 	stranger, err := connect("localhost:"+port, write(t, ca, dir, "stranger"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer stranger.Close()
 	if v, err := stranger.ReadRole(t.Context()); err != nil || !strings.Contains(v.Protection, `as x509:2.5.4.5=#13023737,CN=stranger,O=Acme\, Inc., but only x509:2.5.4.5=#13023737,CN=Kafka`) {
 		t.Errorf("with another certificate: %q, %v", v.Protection, err)
@@ -125,9 +115,7 @@ func TestZooKeeperTLS(t *testing.T) {
 func newCA(t *testing.T) *securetest.Pair {
 	t.Helper()
 	ca, err := securetest.NewCA("CA")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return ca
 }
 
@@ -135,13 +123,9 @@ func write(t *testing.T, ca *securetest.Pair, dir, name string) securetest.Files
 	t.Helper()
 	pair, err := ca.Issue(securetest.Options{Hosts: []string{"localhost", "127.0.0.1"},
 		Name: pkix.Name{CommonName: name, Organization: []string{"Acme, Inc."}, SerialNumber: "77"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	files, err := pair.Write(dir, filepath.Base(name), securetest.PKCS12, "secret")
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return files
 }
 
@@ -152,9 +136,7 @@ func clientSettings(t *testing.T, files securetest.Files) func(string) *tls.Conf
 		KeyStore:   config.Store{Key: "zookeeper.ssl.keystore.location", Location: files.KeyStore, Password: config.NewSecret(files.Password)},
 		TrustStore: config.Store{Key: "zookeeper.ssl.truststore.location", Location: files.TrustStore, Password: config.NewSecret(files.Password)},
 	}}}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return func(host string) *tls.Config {
 		c, err := l.ClientConfig("zookeeper", host)
 		if err != nil {

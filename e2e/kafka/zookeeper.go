@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"baton/zkserver"
 )
 
 // ZooKeeperOptions describe an ensemble. The zero value is one server.
@@ -280,4 +282,19 @@ func (s *ZooKeeperServer) FourLetterWord(ctx context.Context, word string) (stri
 	}
 	answer, err := io.ReadAll(conn)
 	return string(answer), err
+}
+
+// EmbeddedZooKeeper runs package zkserver in this process, on a loopback port, until env ends. It needs no Java.
+func EmbeddedZooKeeper(env Env, o zkserver.Options) (*zkserver.Server, *net.TCPAddr, error) {
+	server, err := zkserver.New(o)
+	if err != nil {
+		return nil, nil, err
+	}
+	env.Cleanup(func() { _ = server.Close() })
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, nil, err
+	}
+	go func() { _ = server.Serve(l) }() // ends with Close
+	return server, l.Addr().(*net.TCPAddr), nil
 }

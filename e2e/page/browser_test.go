@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"image"
 	"image/color"
@@ -15,10 +16,9 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"regexp"
+	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -31,8 +31,6 @@ type browser struct {
 	session string // URL
 }
 
-var driverPort = regexp.MustCompile(`started successfully on port (\d+)`)
-
 // openBrowser starts Chromium, which e2e/install.sh installs, until the test ends.
 func openBrowser(t testing.TB) *browser {
 	t.Helper()
@@ -43,25 +41,18 @@ func openBrowser(t testing.TB) *browser {
 	}
 	ports, err := kafka.ReservePorts(t, 1) // with --port=0, ChromeDriver ends if IPv4 does not have the port that it gets for IPv6
 	must(t, err)
-	cmd := exec.Command(driver, fmt.Sprint("--port=", ports[0])) //nolint:gosec // as found on PATH
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	out, in, err := os.Pipe()
+	p, err := kafka.StartProcess(t, "chromedriver", filepath.Join(t.TempDir(), "chromedriver.log"), driver, fmt.Sprint("--port=", ports[0]))
 	must(t, err)
-	cmd.Stdout, cmd.Stderr = in, in
-	must(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // with the browser
-		_ = cmd.Wait()                                      // it was killed
-		_ = out.Close()
+	eventually(t, "chromedriver", func() error {
+		log, err := os.ReadFile(p.LogPath())
+		return errors.Join(err, contains(string(log), []string{"started successfully"}))
 	})
-	_ = in.Close()
-	port := readPort(t, out)
 	args := []string{"--headless=new", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
 		"--hide-scrollbars", "--user-data-dir=" + t.TempDir()}
 	if os.Geteuid() == 0 {
 		args = append(args, "--no-sandbox") // Chromium does not start as root with it
 	}
-	b := &browser{t, "http://127.0.0.1:" + port + "/session"}
+	b := &browser{t, fmt.Sprintf("http://127.0.0.1:%d/session", ports[0])}
 	var started struct {
 		SessionID string `json:"sessionId"`
 	}
@@ -77,22 +68,6 @@ func openBrowser(t testing.TB) *browser {
 		}
 	})
 	return b
-}
-
-func readPort(t testing.TB, out io.Reader) string {
-	t.Helper()
-	var text []byte
-	for chunk := make([]byte, 1000); ; {
-		n, err := out.Read(chunk)
-		text = append(text, chunk[:n]...)
-		if m := driverPort.FindSubmatch(text); m != nil {
-			go io.Copy(io.Discard, out) //nolint:errcheck // until it is killed
-			return string(m[1])
-		}
-		if err != nil {
-			t.Fatalf("chromedriver has ended: %s", text)
-		}
-	}
 }
 
 // call sends a WebDriver command.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -40,8 +39,9 @@ type site struct {
 // prepare creates znodes after the brokers have registered, so that they do not count as restarted.
 func newSite(t testing.TB, brokers int, session time.Duration, prepare ...func(*site)) *site {
 	t.Helper()
-	server, address := zooKeeper(t, session)
-	s := &site{TB: t, server: server, zk: simbroker.ZooKeeper{Servers: []string{address}, SessionTimeout: session}}
+	server, addr, err := kafka.EmbeddedZooKeeper(t, zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: session})
+	must(t, err)
+	s := &site{TB: t, server: server, zk: simbroker.ZooKeeper{Servers: []string{addr.String()}, SessionTimeout: session}}
 	for id := range int32(brokers) { //nolint:gosec // a few
 		rack := string(rune('a' + id%3))
 		b := simbroker.New(simbroker.Options{ID: id + 1, Rack: rack, LagTime: 4 * session, FetchWait: session / 40, FetchBackoff: 200 * time.Millisecond, ZooKeeper: s.zk})
@@ -55,21 +55,6 @@ func newSite(t testing.TB, brokers int, session time.Duration, prepare ...func(*
 	s.baton(2000001, "baton-a", admin.RoleActive, "standby")
 	s.baton(2000002, "baton-b", admin.RoleStandby, "standby")
 	return s
-}
-
-func zooKeeper(t testing.TB, session time.Duration) (_ *zkserver.Server, address string) {
-	t.Helper()
-	zk, err := zkserver.New(zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: session})
-	must(t, err)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = zk.Serve(l) })
-	t.Cleanup(func() {
-		_ = zk.Close()
-		serving.Wait()
-	})
-	return zk, l.Addr().String()
 }
 
 // baton starts a Baton with its admin endpoints, and waits for its role.

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"net"
 	"strings"
 	"time"
 
@@ -51,16 +50,10 @@ func startEnsemble(ctx context.Context, env *kafka.Run, o options) (*ensemble, e
 const tickTime = 2 * time.Second
 
 func startInProcess(env *kafka.Run) (*ensemble, error) {
-	server, err := zkserver.New(zkserver.Options{TickTime: tickTime, MaxSession: time.Minute})
+	server, addr, err := kafka.EmbeddedZooKeeper(env, zkserver.Options{TickTime: tickTime, MaxSession: time.Minute})
 	if err != nil {
 		return nil, err
 	}
-	env.Cleanup(func() { _ = server.Close() })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	go func() { _ = server.Serve(l) }() // ends with Close
-	return &ensemble{ZooKeeper: &kafka.ZooKeeper{}, addrs: []string{l.Addr().String()},
+	return &ensemble{ZooKeeper: &kafka.ZooKeeper{}, addrs: []string{addr.String()},
 		pause: func() error { server.Freeze(); return nil }, resume: func() error { server.Thaw(); return nil }}, nil
 }

@@ -54,7 +54,7 @@ func (l *leadership) follow(all []received) error {
 	slices.SortStableFunc(all, func(a, b received) int { return a.at.Compare(b.at) })
 	for _, f := range all {
 		from, count := 0, 0
-		_, err := walk(f.key, f.body, visitor{
+		err := walk(f.key, f.body, visitor{
 			topic: func(name, _ []byte, _ int) { from, count = l.layout.find(name) },
 			partition: func(number int32, h heard) {
 				if int(number) < count {

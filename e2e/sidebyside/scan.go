@@ -52,12 +52,6 @@ func (s *scan) tags() {
 	}
 }
 
-// control is what a request says besides partitions.
-type control struct {
-	key             int16
-	controllerEpoch int32
-}
-
 // brokerEpoch is the registration that a LeaderAndIsr or an UpdateMetadata is for.
 func brokerEpoch(body []byte) int64 {
 	const at = 4 + 1 + 4 // behind the controller's id, whether it is KRaft's, and its epoch
@@ -74,11 +68,11 @@ type visitor struct {
 }
 
 // walk visits the partitions of a LeaderAndIsr v7 or an UpdateMetadata v8 (kmsg has their fields).
-func walk(key int16, body []byte, v visitor) (control, error) {
+func walk(key int16, body []byte, v visitor) error {
 	s := &scan{b: body}
 	by := s.i32()
 	s.next(1) // whether the controller is KRaft's
-	c := control{key: key, controllerEpoch: s.i32()}
+	controllerEpoch := s.i32()
 	s.next(8) // the broker's epoch
 	if key == wire.LeaderAndIsr {
 		s.next(1) // type
@@ -91,7 +85,7 @@ func walk(key int16, body []byte, v visitor) (control, error) {
 		for range n {
 			number := s.i32()
 			s.next(4) // the epoch of the controller that wrote it
-			h := heard{by: by, controller: c.controllerEpoch, leader: s.i32(), epoch: s.i32()}
+			h := heard{by: by, controller: controllerEpoch, leader: s.i32(), epoch: s.i32()}
 			for range s.count() {
 				id := s.i32()
 				if int(h.n) < len(h.isr) {
@@ -108,20 +102,20 @@ func walk(key int16, body []byte, v visitor) (control, error) {
 			}
 			s.tags()
 			if s.err != nil {
-				return c, s.err
+				return s.err
 			}
 			v.partition(number, h)
 		}
 		s.tags()
 	}
-	return c, s.err
+	return s.err
 }
 
 // welcome answers a LeaderAndIsr with success for each of its partitions, which it shows to v.
 func welcome(body []byte, v visitor) ([]byte, error) {
 	out := make([]byte, 2+5, 64+len(body)/4) // no error; the number of topics, which is known in the end, goes before them
 	topics, first := 0, true
-	_, err := walk(wire.LeaderAndIsr, body, visitor{
+	err := walk(wire.LeaderAndIsr, body, visitor{
 		topic: func(name, id []byte, n int) {
 			v.topic(name, id, n)
 			if !first {

@@ -168,7 +168,7 @@ func TestScan(t *testing.T) {
 	for key, body := range map[int16][]byte{wire.LeaderAndIsr: lai.AppendTo(nil), wire.UpdateMetadata: um.AppendTo(nil)} {
 		var topics []string
 		var partitions int32
-		_, err := walk(key, body, visitor{
+		err := walk(key, body, visitor{
 			topic: func(name, _ []byte, n int) { topics = append(topics, string(name)) },
 			partition: func(p int32, h heard) {
 				if want := (heard{by: 9, controller: 7, leader: 101 + p, epoch: 5, isr: [4]int32{101 + p, 105}, n: 2}); h != want || p != partitions%3 {
@@ -181,7 +181,7 @@ func TestScan(t *testing.T) {
 			t.Error(key, topics, partitions, err)
 		}
 		for n := range len(body) / 2 { // live brokers come after the partitions
-			if _, err := walk(key, body[:n], visitor{topic: func(_, _ []byte, _ int) {}, partition: func(int32, heard) {}}); err == nil {
+			if err := walk(key, body[:n], visitor{topic: func(_, _ []byte, _ int) {}, partition: func(int32, heard) {}}); err == nil {
 				t.Fatalf("%d of %d bytes of request %d are enough", n, len(body), key)
 			}
 		}

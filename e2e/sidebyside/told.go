@@ -166,7 +166,7 @@ func (a *audience) fold(n int, f *frame, goals []*goal) error {
 	if f.key == wire.UpdateMetadata {
 		kind = 1
 	}
-	_, err := walk(f.key, f.body, visitor{
+	err := walk(f.key, f.body, visitor{
 		topic: func(name, _ []byte, _ int) {
 			from, count = a.layout.find(name)
 			topics++

@@ -60,9 +60,7 @@ func newHosts(t *testing.T) hosts {
 	t.Helper()
 	h := hosts{t.TempDir()}
 	h.write(t, "")
-	if err := os.WriteFile(filepath.Join(h.dir, "nsswitch.conf"), []byte("hosts: files\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(h.dir, "nsswitch.conf"), []byte("hosts: files\n"), 0o644))
 	if out, err := exec.CommandContext(t.Context(), h.wrap(t, "true")).CombinedOutput(); err != nil {
 		t.Skipf("needs unshare, mounts in a namespace of its own and /etc/nsswitch.conf: %v\n%s", err, out)
 	}
@@ -72,9 +70,7 @@ func newHosts(t *testing.T) hosts {
 // write replaces the file's content; the file itself is mounted.
 func (h hosts) write(t *testing.T, lines string) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(h.dir, "hosts"), []byte("127.0.0.1 localhost\n"+lines+"\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(filepath.Join(h.dir, "hosts"), []byte("127.0.0.1 localhost\n"+lines+"\n"), 0o644))
 }
 
 // wrap returns a script that runs a binary with this file and without DNS, under the same process id.
@@ -85,8 +81,6 @@ func (h hosts) wrap(t *testing.T, binary string) string {
 exec unshare --map-root-user --mount sh -c '
 mount --bind %[1]s/hosts /etc/hosts && mount --bind %[1]s/nsswitch.conf /etc/nsswitch.conf && exec %[2]s "$@"' sh "$@"
 `, h.dir, binary)
-	if err := os.WriteFile(path, []byte(script), 0o755); err != nil { //nolint:gosec // it is run
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path, []byte(script), 0o755)) //nolint:gosec // it is run
 	return path
 }

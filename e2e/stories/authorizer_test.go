@@ -3,7 +3,6 @@ package stories
 import (
 	"errors"
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +24,9 @@ func TestClusterWithAnAuthorizer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real Kafka")
 	}
-	z := embeddedZooKeeper(t)
+	_, addr, err := kafka.EmbeddedZooKeeper(t, zkserver.Options{TickTime: 500 * time.Millisecond, MaxSession: time.Minute})
+	must(t, err)
+	z := &kafka.External{Port: addr.Port}
 	allow(t, z, "ClusterAction")
 	s := begin(t, kafka.Options{ExternalZooKeeper: z, Overrides: map[string]string{check.AuthorizerKey: "kafka.security.authorizer.AclAuthorizer"}})
 	first := s.embedded()
@@ -70,9 +71,7 @@ func TestClusterWithAnAuthorizer(t *testing.T) {
 func allow(t *testing.T, z *kafka.External, operations ...string) {
 	t.Helper()
 	conn, _, err := zk.Connect([]string{fmt.Sprintf("127.0.0.1:%d", z.Port)}, 10*time.Second, zk.WithLogInfo(false))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	defer conn.Close()
 	var entries []string
 	for _, operation := range operations {
@@ -98,20 +97,4 @@ func (s *story) create(addr, topic string) int16 {
 	req := kafka.CreateTopics(kafka.NewTopic{Name: topic, Partitions: 1, Factor: 1})
 	req.Version = 4
 	return ask[*kmsg.CreateTopicsResponse](s, addr, req).Topics[0].ErrorCode
-}
-
-// embeddedZooKeeper serves on a loopback port for the length of the test.
-func embeddedZooKeeper(t *testing.T) *kafka.External {
-	t.Helper()
-	s, err := zkserver.New(zkserver.Options{TickTime: 500 * time.Millisecond, MaxSession: time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	go s.Serve(l)
-	t.Cleanup(func() { s.Close() })
-	return &kafka.External{Port: l.Addr().(*net.TCPAddr).Port}
 }

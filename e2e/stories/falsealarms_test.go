@@ -27,9 +27,7 @@ func TestFalseAlarms(t *testing.T) {
 	var hosts []kafka.Host
 	for range 5 {
 		h, err := n.AddHost()
-		if err != nil {
-			t.Fatal(err)
-		}
+		must(t, err)
 		hosts = append(hosts, h)
 	}
 	brokers := hosts[:3]

@@ -34,9 +34,7 @@ func TestRecoveryPage(t *testing.T) {
 		contains(t, out, want)
 	}
 	plan, err := os.ReadFile(filepath.Join(dir, "plan.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	var m admin.Measurement
 	if err := json.Unmarshal(plan, &m); err != nil {
 		t.Fatalf("%v in %s", err, plan)
@@ -56,30 +54,24 @@ func TestRecoveryPage(t *testing.T) {
 // ends with it, and with us.
 func runScript(ctx context.Context, t *testing.T, name string) (dir, out string) {
 	t.Helper()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	binary, err := batonproc.Build(ctx)
-	must(err)
+	must(t, err)
 	bin, dir := t.TempDir(), t.TempDir()
-	must(os.Symlink(binary, filepath.Join(bin, "controller")))
+	must(t, os.Symlink(binary, filepath.Join(bin, "controller")))
 	version := kafka.SelectedVersion()
-	must(kafka.Scripts(ctx, bin, version))
+	must(t, kafka.Scripts(ctx, bin, version))
 	ports, err := kafka.ReservePorts(t, 6)
-	must(err)
+	must(t, err)
 	logs, err := kafka.LogDir(t)
-	must(err)
+	must(t, err)
 	guard := fmt.Sprintf("( tail --pid=%d -f /dev/null; kill -9 -- -$$ ) &\n", os.Getpid())
 	p, err := kafka.StartProcess(t, name, filepath.Join(logs, "page.log"), "env", "PATH="+bin+":"+os.Getenv("PATH"), "DIR="+dir,
 		"PORTS="+strings.Trim(fmt.Sprint(ports), "[]"), "PROTOCOL="+version[:strings.LastIndexByte(version, '.')],
 		"bash", "-c", guard+docs.Text(name))
-	must(err)
+	must(t, err)
 	waited := p.Wait(ctx)
 	text, err := os.ReadFile(p.LogPath())
-	must(err)
+	must(t, err)
 	if waited != nil || p.ExitCode() != 0 {
 		for _, f := range []string{"baton.out", "baton.err", "broker-1.out", "zookeeper.out"} {
 			more, _ := os.ReadFile(filepath.Join(dir, f))

@@ -67,9 +67,7 @@ func (s *story) produce(seeds []string, partitions int, topics ...string) {
 
 func (s *story) must(err error) {
 	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
+	must(s.T, err)
 }
 
 // more waits until the producer has had n more acknowledgements.
@@ -297,3 +295,10 @@ type named struct {
 }
 
 func (n named) Name() string { return n.T.Name() + "/" + n.name }
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
