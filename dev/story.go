@@ -104,21 +104,21 @@ func (w *World) permissions(ctx context.Context) error {
 }
 
 func (w *World) brokerFailure(ctx context.Context) error {
-	const victim = 2
+	const failing = 2
 	w.out.Title("A broker fails and restarts")
-	w.out.Say("kill -9 broker %d; its ZooKeeper session expires after %v", victim, w.cluster.Session)
-	if err := w.Kill(victim); err != nil {
+	w.out.Say("kill -9 broker %d; its ZooKeeper session expires after %v", failing, w.cluster.Session)
+	if err := w.Kill(failing); err != nil {
 		return err
 	}
-	if err := w.awaitExpired(ctx, victim); err != nil {
+	if err := w.awaitExpired(ctx, failing); err != nil {
 		return err
 	}
 	w.elections.chapter()
 	if err := w.Progress(ctx); err != nil {
 		return err
 	}
-	w.out.Say("restarting broker %d; its replicas catch up and rejoin the ISRs", victim)
-	if err := w.Restart(ctx, victim); err != nil {
+	w.out.Say("restarting broker %d; its replicas catch up and rejoin the ISRs", failing)
+	if err := w.Restart(ctx, failing); err != nil {
 		return err
 	}
 	if err := w.awaitFullISRs(ctx); err != nil {

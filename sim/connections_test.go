@@ -21,8 +21,8 @@ func (c *cluster) controller() int {
 
 const secondBaton = firstBaton + 1
 
-// calm is how long the role must not move in these tests.
-const calm = 5 * time.Minute / slower
+// stableFor is how long the role must not move in these tests.
+const stableFor = 5 * time.Minute / slower
 
 // moves returns how often /controller_epoch changes within a time.
 func (c *cluster) moves(d time.Duration) int { return len(c.epochs(d)) - 1 }
@@ -45,13 +45,13 @@ func TestABetterConnectedBatonTakesOver(t *testing.T) {
 				if moved := c.within(10*time.Second, func() bool { return c.controller() == secondBaton }); moved == alone {
 					t.Fatalf("/controller has %d after 10 s", c.controller())
 				}
-				if n := c.moves(calm); n != 0 {
+				if n := c.moves(stableFor); n != 0 {
 					t.Errorf("the role has moved %d more times", n)
 				}
 				for id := range c.brokers {
 					c.net.Heal(first.host, brokerHost(int(id)))
 				}
-				if n := c.moves(calm); n != 0 {
+				if n := c.moves(stableFor); n != 0 {
 					t.Errorf("the role has moved %d times after the repair", n)
 				}
 			})
@@ -80,7 +80,7 @@ func TestBrokersLeadWhileNoBatonReachesThem(t *testing.T) {
 		if len(st.Alarms) != 1 || !strings.Contains(st.Alarms[0].Text, "it reaches no broker") {
 			t.Errorf("alarms: %+v", st.Alarms)
 		}
-		if n := c.moves(calm); n != 0 {
+		if n := c.moves(stableFor); n != 0 {
 			t.Errorf("the role has moved %d more times", n)
 		}
 		c.each(func(b string) { c.net.Heal(first.host, b); c.net.Heal(second.host, b) })

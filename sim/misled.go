@@ -65,7 +65,7 @@ func (w *world) mislead(ctx context.Context) {
 			w.net.Heal(h, m.host)
 		}
 	})
-	victim := r.IntN(1 << 20)
+	target := r.IntN(1 << 20)
 	w.wg.Go(func() {
 		time.Sleep(later)
 		if ctx.Err() != nil {
@@ -75,7 +75,7 @@ func (w *world) mislead(ctx context.Context) {
 		case 0:
 			w.expireBroker(m)
 		case 1:
-			w.session(expire, victim)
+			w.session(expire, target)
 		case 2:
 			w.pause(m)
 			time.Sleep(d)

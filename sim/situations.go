@@ -42,7 +42,7 @@ var situations = []situation{
 type chosen struct {
 	*situation // nil: none
 	rng        *rand.Rand
-	calm       bool // the cluster is healthy at the beginning
+	healthy    bool // the cluster is healthy at the beginning
 }
 
 // slack returns how much longer Baton may take, and how much longer replicas may take to join an ISR.
@@ -55,7 +55,7 @@ func (c chosen) slack() (any, join time.Duration) {
 
 func chooseSituation(cfg Config) chosen {
 	rng := rand.New(rand.NewPCG(cfg.Seed, 2))
-	c := chosen{rng: rng, calm: rng.IntN(3) > 0}
+	c := chosen{rng: rng, healthy: rng.IntN(3) > 0}
 	if at := rng.IntN(situationEvery * len(situations)); at < len(situations) {
 		c.situation = &situations[at]
 	}
@@ -84,7 +84,7 @@ const (
 
 func (w *world) situation(ctx context.Context) {
 	c := w.chosen
-	if c.calm {
+	if c.healthy {
 		w.heal(ctx)
 		for end := time.Now().Add(within); time.Now().Before(end) && w.unhealthy() != nil && ctx.Err() == nil; {
 			for _, m := range w.brokers {

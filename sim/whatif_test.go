@@ -247,24 +247,24 @@ func (w *world) compareWhatIf(ctx context.Context, f *whatIfFigures) error {
 	if err != nil {
 		return err
 	}
-	victims := w.victims()
+	failing := w.failing()
 	predicted, err := whatif.Open(doc, whatif.Options{})
 	if err != nil {
 		return err
 	}
-	if err := predicted.Fail(victims...); err != nil {
+	if err := predicted.Fail(failing...); err != nil {
 		return err
 	}
-	result, err := whatif.Fail(doc, victims, whatif.Options{})
+	result, err := whatif.Fail(doc, failing, whatif.Options{})
 	if err != nil {
 		return err
 	}
 	before := w.history.Writes()
-	w.trace.add("step: brokers %v fail, %d partitions are predicted to change", victims, len(result.Changes))
-	for _, id := range victims {
+	w.trace.add("step: brokers %v fail, %d partitions are predicted to change", failing, len(result.Changes))
+	for _, id := range failing {
 		w.crash(w.brokers[id-1], noLoss)
 	}
-	for _, id := range victims { // all at the same moment, as in the prediction
+	for _, id := range failing { // all at the same moment, as in the prediction
 		w.expireBroker(w.brokers[id-1])
 	}
 	if err := w.quiet(); err != nil {
@@ -333,8 +333,8 @@ func (w *world) failBefore(ctx context.Context) error {
 	return nil
 }
 
-// victims selects the brokers that fail: at least one, and not all.
-func (w *world) victims() (out []int32) {
+// failing selects the brokers that fail: at least one, and not all.
+func (w *world) failing() (out []int32) {
 	for _, i := range w.rng.Perm(len(w.brokers))[:1+w.rng.IntN(len(w.brokers)-1)] {
 		out = append(out, w.brokers[i].b.ID())
 	}

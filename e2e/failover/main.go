@@ -231,7 +231,7 @@ func (s *site) row(ctx context.Context, r row, kills int, together bool) (row, e
 		return r, err
 	}
 	for range kills {
-		if err := s.calm(ctx, w); err != nil {
+		if err := s.waitSteady(ctx, w); err != nil {
 			return r, err
 		}
 		took, err := s.kill(ctx, w, together)
@@ -267,8 +267,8 @@ func accepted(w *javaprog.Program) (half, all time.Time, err error) {
 	return time.UnixMilli(first), time.UnixMilli(last), err
 }
 
-// calm waits until all partitions acknowledge records within a tenth of a second several times in a row, or for twenty seconds.
-func (s *site) calm(ctx context.Context, w *javaprog.Program) error {
+// waitSteady waits until all partitions acknowledge records within a tenth of a second several times in a row, or for twenty seconds.
+func (s *site) waitSteady(ctx context.Context, w *javaprog.Program) error {
 	begun := time.Now()
 	var took time.Duration
 	for n := 0; n < 5 && time.Since(begun) < 20*time.Second && ctx.Err() == nil; {

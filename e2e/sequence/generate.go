@@ -221,7 +221,7 @@ func (g *generator) reassign() (Op, bool) {
 
 // reassignAndKill moves partitions to a broker that has none of them.
 func (g *generator) reassignAndKill() (Op, bool) {
-	b, ok := g.victim()
+	b, ok := g.stoppable()
 	if !ok {
 		return Op{}, false
 	}
@@ -252,8 +252,8 @@ func (g *generator) cancel() (Op, bool) {
 	return o, true
 }
 
-// victim is a broker whose process may be ended.
-func (g *generator) victim() (int32, bool) {
+// stoppable is a broker whose process may be ended.
+func (g *generator) stoppable() (int32, bool) {
 	if g.lives == 0 || len(g.model.down) >= maxDown {
 		return 0, false
 	}
@@ -262,7 +262,7 @@ func (g *generator) victim() (int32, bool) {
 
 func (g *generator) ending(kind Kind) func() (Op, bool) {
 	return func() (Op, bool) {
-		b, ok := g.victim()
+		b, ok := g.stoppable()
 		return Op{Kind: kind, Broker: b}, ok
 	}
 }

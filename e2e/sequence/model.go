@@ -130,7 +130,7 @@ func (m *Model) Apply(o Op) {
 		}
 	case Restart, ElectPreferred: // change who leads, and nothing that is known here
 	}
-	m.goOn()
+	m.advance()
 }
 
 func (m *Model) alive(brokers []int32) []int32 {
@@ -167,8 +167,8 @@ func apply(config map[string]string, settings []Setting) {
 	}
 }
 
-// goOn ends what nothing holds up any more.
-func (m *Model) goOn() {
+// advance ends what nothing holds up any more.
+func (m *Model) advance() {
 	for name, t := range m.topics {
 		for i := range t.partitions {
 			p := &t.partitions[i]

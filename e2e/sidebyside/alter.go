@@ -115,7 +115,7 @@ type asker struct {
 }
 
 func (r *rig) newAsker(ctx context.Context, i int) (*asker, error) {
-	topic, number := r.layout.spot(i)
+	topic, number := r.layout.partition(i)
 	_, stat, err := r.conn.Get(statePath(topic, number))
 	if err != nil {
 		return nil, err

@@ -51,19 +51,19 @@ package main
 // restarts. A partition counts as offline while no broker's last LeaderAndIsr makes that broker its leader, and during the outage also while any
 // broker's metadata names no leader.
 //
-// After each scenario, the run fails if leader, ISR, leader epoch or the JSON's version of any partition state differs between contenders. Epochs are not
+// After each scenario, the run fails if leader, ISR, leader epoch or the JSON's version of any partition state differs between controllers. Epochs are not
 // compared after two brokers were lost, because a controller that sees both at once elects once. Nothing is compared after AlterPartition, because the
 // number of requests depends on the duration. After a restart of the cluster and an outage, each partition must have a leader in the ISR; ISRs
 // depend on the order in which sessions ended.
 //
 // "Kafka tuned" has 1,000 requests to ZooKeeper in flight instead of 10, and its controller logs at WARN. It plays the first three scenarios.
 // Seconds are medians, with the worst in brackets. If other processes used more than 0.2 cores in the two seconds before a run, the ratio of CPU
-// seconds decides, and the table says so. Each contender first loses a broker once, which does not count: ZooKeeper's JVM is slow at first.
+// seconds decides, and the table says so. Each controller first loses a broker once, which does not count: ZooKeeper's JVM is slow at first.
 //
 // With -against, the order of the two Batons changes with each run. The noise is the difference of one Baton to itself, between the first and the second
 // half of its runs; it takes four runs.
 //
-// Limits: two cores are shared by ZooKeeper, the contender, the stubs and the rig. Loopback and a ZooKeeper that does not sync cost at most some tenths of
+// Limits: two cores are shared by ZooKeeper, the controller, the stubs and the rig. Loopback and a ZooKeeper that does not sync cost at most some tenths of
 // a millisecond a request. Real brokers need time for what they are sent. Peaks of resident memory depend on when collectors run. Failovers are measured
 // with a JVM that has done the same before; Kafka's first claim includes its start as a broker.
 //

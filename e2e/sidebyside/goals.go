@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// aim is what Baton is to reach. Those of Kafka's seconds and CPU seconds by Baton's, least, are of medians; the ratio of CPU
+// target is what Baton is to reach. Those of Kafka's seconds and CPU seconds by Baton's, least, are of medians; the ratio of CPU
 // seconds decides where the machine was not quiet.
-type aim struct {
+type target struct {
 	what     string
 	scenario string // Baton's
-	by       string // the Baton, if it is another contender than baton
+	by       string // the Baton, if it is another one than baton
 	against  string // who is compared with; nobody: the figure itself
 	theirs   string // their scenario, if it is another one
 	least    float64
@@ -21,7 +21,7 @@ type aim struct {
 	from     int // partitions from which on it is meant: in small clusters the program itself is most of its memory
 }
 
-var aims = []aim{
+var targets = []target{
 	{what: "failover, cold", scenario: "failover", against: "kafka", least: 15},
 	{what: "failover, warm standby", scenario: "failover, warm standby", against: "kafka", theirs: "failover", least: 25},
 	{what: "broker lost", scenario: "broker lost", against: "kafka", least: 20},
@@ -55,7 +55,7 @@ const quietLoad = 0.2
 func goals(all []result) section {
 	s := section{title: "Goals", head: []string{"cluster", "goal", "wanted", "by seconds", "by CPU seconds", "met"}}
 	for _, size := range sizes(all) {
-		for _, a := range aims {
+		for _, a := range targets {
 			if partitionsOf(size) < a.from {
 				continue
 			}

@@ -58,8 +58,8 @@ func (l *layout) grow(kind string, topics, per int) span {
 	return s
 }
 
-// spot is a partition's topic and its number there.
-func (l *layout) spot(i int) (topic string, number int) {
+// partition returns a partition's topic and its number there.
+func (l *layout) partition(i int) (topic string, number int) {
 	spans := *l.spans.Load()
 	for n := range spans {
 		if s := &spans[n]; i < s.end() {

@@ -29,7 +29,7 @@ type leadership struct {
 }
 
 // newLeadership begins with the first replicas leading, or, from a given time on, with no leaders at all.
-func newLeadership(a *audience, metadata bool, nobody time.Time) *leadership {
+func newLeadership(a *receivers, metadata bool, nobody time.Time) *leadership {
 	n := a.layout.total()
 	l := &leadership{layout: a.layout, stubs: a.stubs, metadata: metadata, leads: make([]bool, n*len(a.stubs)), none: make([]bool, n*len(a.stubs)),
 		leaders: make([]int8, n), unaware: make([]int8, n), since: make([]time.Time, n), was: make([]bool, n)}
@@ -56,7 +56,7 @@ func (l *leadership) follow(all []received) error {
 		from, count := 0, 0
 		err := walk(f.key, f.body, visitor{
 			topic: func(name, _ []byte, _ int) { from, count = l.layout.find(name) },
-			partition: func(number int32, h heard) {
+			partition: func(number int32, h sentState) {
 				if int(number) < count {
 					l.told(f.stub, f.key, from+int(number), h.leader, f.at)
 				}

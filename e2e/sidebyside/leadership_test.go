@@ -8,7 +8,7 @@ import (
 )
 
 func TestLeadership(t *testing.T) {
-	a := &audience{layout: newLayout(perTopic, 3), stubs: []*stub{{id: 101}, {id: 102}, {id: 103}}}
+	a := &receivers{layout: newLayout(perTopic, 3), stubs: []*stub{{id: 101}, {id: 102}, {id: 103}}}
 	begun := time.Now()
 	at := func(ms int) time.Time { return begun.Add(time.Duration(ms) * time.Millisecond) }
 	check := func(l *leadership, offline, ever int, longest time.Duration) {

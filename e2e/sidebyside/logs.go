@@ -64,7 +64,7 @@ func (l *replicaLogs) opening() visitor {
 				l.replicas = append(l.replicas, make([]replica, l.layout.total()-len(l.replicas))...)
 			}
 		},
-		partition: func(number int32, h heard) {
+		partition: func(number int32, h sentState) {
 			if int(number) < count {
 				l.replicas[from+int(number)] = replica{epoch: h.epoch, open: true, leads: h.leader == l.id}
 			}

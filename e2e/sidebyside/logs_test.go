@@ -18,7 +18,7 @@ func leaderAndISR(l *layout, s *stub, partitions int32, brokerEpoch int64) []byt
 	req := kmsg.NewPtrLeaderAndISRRequest()
 	req.Version, req.ControllerEpoch, req.BrokerEpoch = leaderAndISRVersion, 1, brokerEpoch
 	t := kmsg.NewLeaderAndISRRequestTopicState()
-	t.Topic, _ = l.spot(0)
+	t.Topic, _ = l.partition(0)
 	for p := range partitions {
 		one := kmsg.NewLeaderAndISRRequestTopicPartition()
 		one.Partition, one.Leader, one.LeaderEpoch = p, s.id+min(p, 1), 7
@@ -36,7 +36,7 @@ func TestLogsAreMeasured(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.close() }()
-	topic, _ := l.spot(0)
+	topic, _ := l.partition(0)
 	ask := func() []measure.Measured {
 		m := measure.Measurer{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)

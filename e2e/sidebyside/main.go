@@ -28,7 +28,7 @@ func main() {
 type flags struct {
 	sizes, stubs []int
 	runs         int
-	who          []*contender
+	who          []*controller
 	options      options
 	from         []string
 	json         string
@@ -38,7 +38,7 @@ func parse(args []string) (f flags, err error) {
 	set := flag.NewFlagSet("sidebyside", flag.ContinueOnError)
 	sizes := set.String("partitions", "10000,100000", "`sizes` of the cluster, multiples of "+strconv.Itoa(perTopic)+"; none: only what -from names is reported")
 	stubs := set.String("brokers", "5", "`numbers` of stub brokers")
-	who := set.String("contenders", "kafka,tuned,baton", "who plays; tuned plays "+strings.Join(contenders[1].only, ", ")+" only; "+kafkaTLS+" and "+batonTLS+" use TLS")
+	who := set.String("contenders", "kafka,tuned,baton", "who plays; tuned plays "+strings.Join(controllers[1].only, ", ")+" only; "+kafkaTLS+" and "+batonTLS+" use TLS")
 	names := make([]string, len(scenarios))
 	usage := "which scenarios are played:"
 	for i, s := range scenarios {
@@ -46,7 +46,7 @@ func parse(args []string) (f flags, err error) {
 		usage += fmt.Sprintf("\n%s: %s", s.name, s.what)
 	}
 	chosen := set.String("scenarios", strings.Join(names, ","), usage)
-	set.IntVar(&f.runs, "runs", 3, "how often each contender plays, in turns")
+	set.IntVar(&f.runs, "runs", 3, "how often each controller plays, in turns")
 	set.IntVar(&f.options.repeat, "repeat", 1, "how often each scenario is played in a run: without filling ZooKeeper again")
 	set.IntVar(&f.options.storm, "storm", 10_000, "partitions to create at once")
 	set.IntVar(&f.options.zooKeepers, "zookeepers", 1, "servers of the ensemble, 1 or 3; 0: Baton's own zkserver, to try scenarios without Java. Only -alone")
@@ -76,11 +76,11 @@ func parse(args []string) (f flags, err error) {
 		}
 	}
 	for _, name := range list(*who) {
-		i := slices.IndexFunc(contenders, func(c contender) bool { return c.name == name })
+		i := slices.IndexFunc(controllers, func(c controller) bool { return c.name == name })
 		if i < 0 {
 			return f, fmt.Errorf("-contenders %q: expected some of kafka, tuned, baton, %s and %s", name, kafkaTLS, batonTLS)
 		}
-		c := contenders[i]
+		c := controllers[i]
 		switch c.name {
 		case "baton", batonTLS:
 			c.binary = *own
@@ -103,7 +103,7 @@ func parse(args []string) (f flags, err error) {
 	if f.options.zooKeepers == 0 && !f.options.alone {
 		return f, errors.New("-zookeepers 0 needs -alone: brokers are Java processes")
 	}
-	if f.options.alone && slices.ContainsFunc(f.who, func(c *contender) bool { return !c.baton }) {
+	if f.options.alone && slices.ContainsFunc(f.who, func(c *controller) bool { return !c.baton }) {
 		return f, errors.New("-alone is for -contenders baton")
 	}
 	f.options.compared = len(f.who) > 1
@@ -168,7 +168,7 @@ func read(name string) (all []result, err error) {
 	return all, nil
 }
 
-// play has the contenders take turns.
+// play has the controllers take turns.
 func (f *flags) play(ctx context.Context, report func(result)) error {
 	for _, who := range f.who {
 		if err := who.prepare(ctx); err != nil {
@@ -180,7 +180,7 @@ func (f *flags) play(ctx context.Context, report func(result)) error {
 			o := f.options
 			o.partitions, o.brokers = partitions, stubs
 			for _, o := range o.clusters() {
-				err := f.turns(ctx, o.size(), report, func(env *kafka.Run, who *contender, report func(result)) error {
+				err := f.turns(ctx, o.size(), report, func(env *kafka.Run, who *controller, report func(result)) error {
 					return round(ctx, env, who, o, report)
 				})
 				if err != nil {
@@ -192,7 +192,7 @@ func (f *flags) play(ctx context.Context, report func(result)) error {
 	return nil
 }
 
-func (f *flags) turns(ctx context.Context, size string, report func(result), round func(env *kafka.Run, who *contender, report func(result)) error) error {
+func (f *flags) turns(ctx context.Context, size string, report func(result), round func(env *kafka.Run, who *controller, report func(result)) error) error {
 	for n := range f.runs {
 		order := slices.Clone(f.who)
 		if n%2 == 1 { // nobody is always first
@@ -236,8 +236,8 @@ func (o options) clusters() (out []options) {
 	return out
 }
 
-// round is one contender playing all scenarios with stubs.
-func round(ctx context.Context, env *kafka.Run, who *contender, o options, report func(result)) error {
+// round is one controller playing all scenarios with stubs.
+func round(ctx context.Context, env *kafka.Run, who *controller, o options, report func(result)) error {
 	if o.fresh {
 		if !who.plays(fresh) {
 			return nil

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// same compares all that ZooKeeper says of partitions after a scenario with what it said when another contender had played it.
+// same compares all that ZooKeeper says of partitions after a scenario with what it said when another controller had played it.
 func (r *rig) same(ctx context.Context, scenario string, epochs bool) error {
 	if !r.compared {
 		return nil
@@ -31,7 +31,7 @@ func (r *rig) same(ctx context.Context, scenario string, epochs bool) error {
 	for i := range states {
 		s, t := states[i], theirs.states[i]
 		if s.Version != t.Version || s.Leader != t.Leader || epochs && s.LeaderEpoch != t.LeaderEpoch || !slices.Equal(s.ISR, t.ISR) {
-			topic, number := r.layout.spot(i)
+			topic, number := r.layout.partition(i)
 			return errors.Join(errDiffers, fmt.Errorf("%s: %s-%d: %s has %+v, %s had %+v", scenario, topic, number, r.who.name, s, theirs.who, t))
 		}
 	}
@@ -46,7 +46,7 @@ type ended struct {
 }
 
 var (
-	// outcomes are the first contender's, which the others have to arrive at too.
+	// outcomes are the first controller's, which the others have to arrive at too.
 	outcomes   = map[outcome]ended{}
 	errDiffers = errors.New("speed without the same outcome does not count")
 )

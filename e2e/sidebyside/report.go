@@ -8,13 +8,13 @@ import (
 	"text/tabwriter"
 )
 
-// result is one figure of one contender, or several of the same scenario.
+// result is one figure of one controller, or several of the same scenario.
 type result struct {
 	Contender     string  `json:"contender"`
 	Binary        string  `json:"binary,omitempty"` // of a Baton: what its contents hash to
 	Size          string  `json:"size"`
 	Run           int     `json:"run"`
-	Load          float64 `json:"load"` // cores that others used before the contender began
+	Load          float64 `json:"load"` // cores that others used before the controller began
 	Scenario      string  `json:"scenario"`
 	Affected      int     `json:"affected,omitempty"` // partitions that it is about; of latencies, how many there are
 	Seconds       float64 `json:"seconds,omitempty"`
@@ -73,21 +73,21 @@ func sizes(all []result) []string {
 // names of those who have played, Baton last: it is who the others are compared with.
 func names(all []result) []string {
 	var out []string
-	for i := range contenders {
-		if slices.ContainsFunc(all, func(r result) bool { return r.Contender == contenders[i].name }) {
-			out = append(out, contenders[i].name)
+	for i := range controllers {
+		if slices.ContainsFunc(all, func(r result) bool { return r.Contender == controllers[i].name }) {
+			out = append(out, controllers[i].name)
 		}
 	}
 	return out
 }
 
-// median of what a field of the results of one contender in one row is, and the worst; false without a result. What is not
+// median of what a field of the results of one controller in one row is, and the worst; false without a result. What is not
 // known, as the live heap where nothing was collected, is 0 and does not count.
 func median(all []result, k row, who string, field func(result) float64) (middle, worst float64, ok bool) {
 	return middleOf(values(all, k, who, column{field: field}))
 }
 
-// values of one contender in one row, in the order of its runs.
+// values of one controller in one row, in the order of its runs.
 func values(all []result, k row, who string, c column) (v []float64) {
 	for _, r := range all {
 		if r.Size == k.size && r.Scenario == k.scenario && r.Contender == who && c.known(r) {

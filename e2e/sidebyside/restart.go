@@ -20,12 +20,12 @@ func (r *rig) all(do func(n int, s *stub) error) error {
 	return errors.Join(errs...)
 }
 
-// informed is the goal that all brokers know a leader of every partition, from the contender: an idle broker may have been the controller
+// informed is the goal that all brokers know a leader of every partition, from the controller: an idle broker may have been the controller
 // for a moment.
 func (r *rig) informed() *goal {
 	return &goal{name: "every broker informed",
 		needs: func(id int32, i int) (bool, bool) { return r.layout.has(i, id), true },
-		met:   func(_ int, h *heard) bool { return h.leader >= 0 && int(h.by) == r.process.id }}
+		met:   func(_ int, h *sentState) bool { return h.leader >= 0 && int(h.by) == r.process.id }}
 }
 
 // clusterRestart has all brokers crash at once, and start again when the controller has dealt with that.
@@ -117,7 +117,7 @@ func (r *rig) leaders(ctx context.Context, name string, crashed bool, trigger fu
 	if crashed {
 		nobody = begun
 	}
-	l = newLeadership(r.audience, !crashed, nobody)
+	l = newLeadership(r.receivers, !crashed, nobody)
 	if err := l.follow(r.kept); err != nil {
 		return u, begun, nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -136,7 +136,7 @@ func (r *rig) settled(ctx context.Context) error {
 	return r.calm(ctx)
 }
 
-// led makes sure that each partition's leader in ZooKeeper is one of its in-sync replicas. States are not compared between contenders:
+// led makes sure that each partition's leader in ZooKeeper is one of its in-sync replicas. States are not compared between controllers:
 // which replica left the ISR last depends on the order in which sessions end.
 func (r *rig) led(ctx context.Context, name string) error {
 	if !r.compared {
@@ -148,7 +148,7 @@ func (r *rig) led(ctx context.Context, name string) error {
 	}
 	for i, s := range states {
 		if !slices.Contains(s.ISR, s.Leader) || !r.layout.has(i, s.Leader) {
-			topic, number := r.layout.spot(i)
+			topic, number := r.layout.partition(i)
 			return errors.Join(errDiffers, fmt.Errorf("%s: %s-%d: %s has %+v", name, topic, number, r.who.name, s))
 		}
 	}

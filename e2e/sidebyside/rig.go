@@ -46,12 +46,12 @@ func (o *options) size() string {
 	return size
 }
 
-// rig is one contender in charge of one cluster of stubs.
+// rig is one controller in charge of one cluster of stubs.
 type rig struct {
-	*audience
+	*receivers
 	options
 	env       *kafka.Run
-	who       *contender
+	who       *controller
 	conn      *zk.Conn
 	zooKeeper *ensemble
 	cluster   *kafka.Cluster
@@ -63,10 +63,10 @@ type rig struct {
 	report    func(result)
 }
 
-// newRig seeds a cluster, starts the stubs, the real broker, and the contender, and returns when all was told once.
-func newRig(ctx context.Context, env *kafka.Run, who *contender, o options, report func(result)) (_ *rig, err error) {
+// newRig seeds a cluster, starts the stubs, the real broker, and the controller, and returns when all was told once.
+func newRig(ctx context.Context, env *kafka.Run, who *controller, o options, report func(result)) (_ *rig, err error) {
 	l := newLayout(o.partitions, o.brokers)
-	r := &rig{audience: &audience{layout: l}, options: o, env: env, who: who, report: report}
+	r := &rig{receivers: &receivers{layout: l}, options: o, env: env, who: who, report: report}
 	if r.zooKeeper, err = startEnsemble(ctx, env, o); err != nil {
 		return nil, err
 	}
@@ -212,7 +212,7 @@ func (r *rig) controllerEpoch() (int32, error) {
 	return int32(n), err
 }
 
-// claimedAt is when the holder of the role became it, after having made sure that it is the contender.
+// claimedAt is when the holder of the role became it, after having made sure that it is the controller.
 func (r *rig) claimedAt() (time.Time, error) {
 	data, stat, err := r.conn.Get("/controller")
 	if err != nil {
@@ -232,7 +232,7 @@ func (r *rig) claimedAt() (time.Time, error) {
 func (r *rig) everything(before int32) *goal {
 	return &goal{name: "everything",
 		needs: func(broker int32, i int) (bool, bool) { return r.layout.has(i, broker), true },
-		met:   func(_ int, h *heard) bool { return h.controller > before }}
+		met:   func(_ int, h *sentState) bool { return h.controller > before }}
 }
 
 // timed runs a scenario: it begins with trigger and ends when the last stub has been told. Goals before the last one are

@@ -64,7 +64,7 @@ func brokerEpoch(body []byte) int64 {
 // visitor is told of each topic, and then of each partition of it.
 type visitor struct {
 	topic     func(name, id []byte, partitions int)
-	partition func(number int32, h heard)
+	partition func(number int32, h sentState)
 }
 
 // walk visits the partitions of a LeaderAndIsr v7 or an UpdateMetadata v8 (kmsg has their fields).
@@ -85,7 +85,7 @@ func walk(key int16, body []byte, v visitor) error {
 		for range n {
 			number := s.i32()
 			s.next(4) // the epoch of the controller that wrote it
-			h := heard{by: by, controller: controllerEpoch, leader: s.i32(), epoch: s.i32()}
+			h := sentState{by: by, controller: controllerEpoch, leader: s.i32(), epoch: s.i32()}
 			for range s.count() {
 				id := s.i32()
 				if int(h.n) < len(h.isr) {
@@ -111,8 +111,8 @@ func walk(key int16, body []byte, v visitor) error {
 	return s.err
 }
 
-// welcome answers a LeaderAndIsr with success for each of its partitions, which it shows to v.
-func welcome(body []byte, v visitor) ([]byte, error) {
+// acceptLeaderAndISR answers a LeaderAndIsr with success for each of its partitions, which it shows to v.
+func acceptLeaderAndISR(body []byte, v visitor) ([]byte, error) {
 	out := make([]byte, 2+5, 64+len(body)/4) // no error; the number of topics, which is known in the end, goes before them
 	topics, first := 0, true
 	err := walk(wire.LeaderAndIsr, body, visitor{
@@ -124,7 +124,7 @@ func welcome(body []byte, v visitor) ([]byte, error) {
 			first, topics = false, topics+1
 			out = binary.AppendUvarint(append(out, id...), uint64(n+1))
 		},
-		partition: func(number int32, h heard) {
+		partition: func(number int32, h sentState) {
 			v.partition(number, h)
 			out = append(binary.BigEndian.AppendUint32(out, uint32(number)), 0, 0, 0)
 		},

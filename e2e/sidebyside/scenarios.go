@@ -13,7 +13,7 @@ import (
 	"baton/e2e/kafka"
 )
 
-// scenario is what contenders play. Each begins with all replicas in sync and the first ones leading.
+// scenario is what controllers play. Each begins with all replicas in sync and the first ones leading.
 type scenario struct {
 	name string
 	what string
@@ -63,7 +63,7 @@ func (r *rig) play(ctx context.Context) error {
 }
 
 // warmUp has the loss of a broker dealt with once before it counts: ZooKeeper is a JVM, as Kafka's controller is, and is many times slower
-// at what it does for the first time. With one contender it has done it a hundred thousand times by then, with the other one hardly ever.
+// at what it does for the first time. With one controller it has done it a hundred thousand times by then, with the other one hardly ever.
 func (r *rig) warmUp(ctx context.Context) error {
 	report, compared := r.report, r.compared
 	r.report, r.compared = func(result) {}, false // reading all states takes longer than the scenario
@@ -213,7 +213,7 @@ func (r *rig) without(gone []*stub) (affected int, goals []*goal) {
 		replicas := r.layout.replicas(i)
 		return replicas[slices.IndexFunc(replicas, func(id int32) bool { return !slices.ContainsFunc(gone, func(s *stub) bool { return s.id == id }) })]
 	}
-	alive := func(_ int, h *heard) bool {
+	alive := func(_ int, h *sentState) bool {
 		return h.leader >= 0 && !slices.ContainsFunc(gone, func(s *stub) bool { return s.id == h.leader })
 	}
 	return affected, []*goal{{
@@ -231,7 +231,7 @@ func (r *rig) without(gone []*stub) (affected int, goals []*goal) {
 	}, {
 		name:  "all",
 		needs: func(id int32, i int) (bool, bool) { return has(i) && r.layout.has(i, id), has(i) },
-		met: func(_ int, h *heard) bool {
+		met: func(_ int, h *sentState) bool {
 			return !slices.ContainsFunc(gone, func(s *stub) bool { return h.inSync(s.id) })
 		},
 	}}
@@ -254,7 +254,7 @@ func (r *rig) lostFresh(ctx context.Context) error {
 		}
 	}
 	// The controller's session may have expired while ZooKeeper was away. Then it claims the role again.
-	err := kafka.Eventually(ctx, "the contender to control the cluster on the new ZooKeeper", func(ctx context.Context) (bool, error) {
+	err := kafka.Eventually(ctx, "the controller to control the cluster on the new ZooKeeper", func(ctx context.Context) (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // without a controller, the answer may take minutes
 		defer cancel()
 		_, err := r.claimedAt()
@@ -320,7 +320,7 @@ func (r *rig) lost(ctx context.Context, name string, n int) error {
 	return r.rejoin(ctx, gone)
 }
 
-// phases are what Baton itself says of its last work of a kind: how long after it had heard of it, all was decided, and the first
+// phases are what Baton itself says of its last work of a kind: how long after it had the event, all was decided, and the first
 // broker had answered that it knows.
 func (r *rig) phases(ctx context.Context, name, trigger string) error {
 	if !r.who.baton {
@@ -345,7 +345,7 @@ func (r *rig) rejoin(ctx context.Context, back []*stub) error {
 		needs: func(id int32, _ int) (bool, bool) {
 			return false, slices.ContainsFunc(back, func(s *stub) bool { return s.id == id })
 		},
-		met: func(int, *heard) bool { return true }}
+		met: func(int, *sentState) bool { return true }}
 	r.begin(nil, known)
 	for _, v := range back {
 		if err := v.register(); err != nil {
@@ -403,7 +403,7 @@ func (r *rig) preferred(ctx context.Context) error {
 			moves := i < r.layout.partitions && i%2 == 0
 			return moves && r.layout.has(i, id), moves
 		},
-		met: func(i int, h *heard) bool { return h.leader == r.layout.first(i) }}
+		met: func(i int, h *sentState) bool { return h.leader == r.layout.first(i) }}
 	r.dirty = true
 	err = r.timed(ctx, "preferred election", r.partitions/2, nil, func() error {
 		req := kmsg.NewPtrElectLeadersRequest()

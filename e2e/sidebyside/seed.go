@@ -40,7 +40,7 @@ func statePath(topic string, number int) string {
 	return topicPath(topic) + "/partitions/" + strconv.Itoa(number) + "/state"
 }
 
-// topicID is an id that follows from a number, so that all contenders get the same.
+// topicID is an id that follows from a number, so that all controllers get the same.
 func topicID(n int) (id [16]byte) {
 	binary.BigEndian.PutUint64(id[:], 0xba70)
 	binary.BigEndian.PutUint64(id[8:], uint64(n))
@@ -125,7 +125,7 @@ func (l *layout) seed(ctx context.Context, conn *zk.Conn) error {
 		return fmt.Errorf("topics: %w", err)
 	}
 	err = inBatches(ctx, conn, l.partitions, func(i int) []any {
-		path := statePath(l.spot(i))
+		path := statePath(l.partition(i))
 		return []any{create(strings.TrimSuffix(path, "/state"), nil), create(path, l.initial(i, 0).json())}
 	})
 	if err != nil {
@@ -143,7 +143,7 @@ func (l *layout) initial(i int, n int32) state {
 // reset writes all states anew, as a beginning says.
 func (l *layout) reset(ctx context.Context, conn *zk.Conn, of func(i int) state) error {
 	return inBatches(ctx, conn, l.partitions, func(i int) []any {
-		return []any{&zk.SetDataRequest{Path: statePath(l.spot(i)), Data: of(i).json(), Version: -1}}
+		return []any{&zk.SetDataRequest{Path: statePath(l.partition(i)), Data: of(i).json(), Version: -1}}
 	})
 }
 
@@ -152,7 +152,7 @@ func (l *layout) states(ctx context.Context, conn *zk.Conn) ([]state, error) {
 	const readers = 64
 	out := make([]state, l.total())
 	return out, inParallel(ctx, readers, len(out), func(i int) error {
-		path := statePath(l.spot(i))
+		path := statePath(l.partition(i))
 		data, _, err := conn.Get(path)
 		if err == nil {
 			err = json.Unmarshal(data, &out[i])

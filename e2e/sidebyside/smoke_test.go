@@ -42,7 +42,7 @@ func TestBothArriveAtTheSame(t *testing.T) {
 		}
 	}
 	judged := goals(all)
-	for _, a := range aims {
+	for _, a := range targets {
 		if a.from == 0 && a.against != "tuned" && !strings.HasPrefix(a.scenario, "failover") && !slices.ContainsFunc(judged.rows, func(r []string) bool { return strings.HasPrefix(r[1], a.what) }) {
 			t.Errorf("nothing is said of the goal %q", a.what)
 		}
@@ -83,9 +83,9 @@ func TestTwoBatons(t *testing.T) {
 func TestTold(t *testing.T) {
 	l := newLayout(50, 5)
 	s, other := &stub{id: 101}, &stub{id: 102}
-	a := &audience{layout: l, stubs: []*stub{s, other}}
+	a := &receivers{layout: l, stubs: []*stub{s, other}}
 	g := &goal{name: "g", needs: func(broker int32, i int) (bool, bool) { return l.has(i, broker), i == 0 },
-		met: func(_ int, h *heard) bool { return h.leader == 102 && !h.inSync(101) }}
+		met: func(_ int, h *sentState) bool { return h.leader == 102 && !h.inSync(101) }}
 	a.begin([]*stub{other}, g)
 	if g.missing[1] != 0 {
 		t.Fatal("who is absent is waited for:", g.missing)
@@ -96,25 +96,25 @@ func TestTold(t *testing.T) {
 	}
 	begun := time.Now()
 	at := begun.Add(time.Millisecond)
-	hear := func(n, kind, i int, leader int32, isr ...int32) {
-		h := heard{leader: leader, n: int8(len(isr))}
+	note := func(n, kind, i int, leader int32, isr ...int32) {
+		h := sentState{leader: leader, n: int8(len(isr))}
 		copy(h.isr[:], isr)
-		a.hear(n, kind, &frame{begun: begun, at: at}, i, &h, []*goal{g})
+		a.note(n, kind, &frame{begun: begun, at: at}, i, &h, []*goal{g})
 	}
-	hear(0, 1, 0, 101, 101, 102) // the state of before
-	hear(0, 1, 0, 102, 101, 102)
+	note(0, 1, 0, 101, 101, 102) // the state of before
+	note(0, 1, 0, 102, 101, 102)
 	if g.missing[0] != 31 {
 		t.Error("taken for the goal:", g.missing)
 	}
-	hear(0, 1, 0, 102, 102)
-	hear(0, 1, 0, 102, 102)
+	note(0, 1, 0, 102, 102)
+	note(0, 1, 0, 102, 102)
 	if g.missing[0] != 30 || !g.first.IsZero() {
 		t.Error("not taken for it, or a leader's news for LeaderAndIsr:", g.missing, g.first)
 	}
 	for n := range a.stubs {
 		for i := range l.partitions {
-			hear(n, 0, i, 102, 102)
-			hear(n, 1, i, 102, 102)
+			note(n, 0, i, 102, 102)
+			note(n, 1, i, 102, 102)
 		}
 	}
 	if progress([]*goal{g}) != "" || !g.last().Equal(at) || !g.first.Equal(begun) {
@@ -135,7 +135,7 @@ func TestLayout(t *testing.T) {
 				t.Fatalf("partition %d on %v: %d", i, l.replicas(i), b)
 			}
 		}
-		topic, number := l.spot(i)
+		topic, number := l.partition(i)
 		if from, n := l.find([]byte(topic)); from+number != i || number >= n {
 			t.Fatal(i, topic, number, from, n)
 		}
@@ -170,8 +170,8 @@ func TestScan(t *testing.T) {
 		var partitions int32
 		err := walk(key, body, visitor{
 			topic: func(name, _ []byte, n int) { topics = append(topics, string(name)) },
-			partition: func(p int32, h heard) {
-				if want := (heard{by: 9, controller: 7, leader: 101 + p, epoch: 5, isr: [4]int32{101 + p, 105}, n: 2}); h != want || p != partitions%3 {
+			partition: func(p int32, h sentState) {
+				if want := (sentState{by: 9, controller: 7, leader: 101 + p, epoch: 5, isr: [4]int32{101 + p, 105}, n: 2}); h != want || p != partitions%3 {
 					t.Errorf("%d: %+v, expected %+v", p, h, want)
 				}
 				partitions++
@@ -181,12 +181,12 @@ func TestScan(t *testing.T) {
 			t.Error(key, topics, partitions, err)
 		}
 		for n := range len(body) / 2 { // live brokers come after the partitions
-			if err := walk(key, body[:n], visitor{topic: func(_, _ []byte, _ int) {}, partition: func(int32, heard) {}}); err == nil {
+			if err := walk(key, body[:n], visitor{topic: func(_, _ []byte, _ int) {}, partition: func(int32, sentState) {}}); err == nil {
 				t.Fatalf("%d of %d bytes of request %d are enough", n, len(body), key)
 			}
 		}
 	}
-	answer, err := welcome(lai.AppendTo(nil), visitor{topic: func(_, _ []byte, _ int) {}, partition: func(int32, heard) {}})
+	answer, err := acceptLeaderAndISR(lai.AppendTo(nil), visitor{topic: func(_, _ []byte, _ int) {}, partition: func(int32, sentState) {}})
 	if err != nil {
 		t.Fatal(err)
 	}

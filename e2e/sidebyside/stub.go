@@ -209,7 +209,7 @@ func (s *stub) serve(c net.Conn) error {
 	}
 }
 
-// room is memory for a frame of so many bytes, nil if none is free: new memory costs time that a contender could use.
+// room is memory for a frame of so many bytes, nil if none is free: new memory costs time that a controller could use.
 func (s *stub) room(size uint32) []byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -260,7 +260,7 @@ func (s *stub) answerTo(h wire.RequestHeader, body []byte) (answer []byte, curre
 	case h.Key == wire.LeaderAndIsr && current:
 		s.logs.mu.Lock()
 		defer s.logs.mu.Unlock()
-		answer, err = welcome(body, s.logs.opening())
+		answer, err = acceptLeaderAndISR(body, s.logs.opening())
 		answer = framed(h.CorrelationID, answer)
 	case h.Key == wire.LeaderAndIsr:
 		answer = framed(h.CorrelationID, []byte{0, staleBrokerEpoch, 1, 0}) // no topics, no tagged fields

@@ -6,7 +6,7 @@ import "context"
 func (r *rig) created(s span) *goal {
 	return &goal{name: "all",
 		needs: func(id int32, i int) (bool, bool) { return i >= s.from && r.layout.has(i, id), i >= s.from },
-		met:   func(_ int, h *heard) bool { return h.leader >= 0 }}
+		met:   func(_ int, h *sentState) bool { return h.leader >= 0 }}
 }
 
 // createTopics times the creation of new topics, whose znodes write creates, and compares their states.

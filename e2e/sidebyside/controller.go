@@ -19,8 +19,8 @@ import (
 	"baton/e2e/kafka"
 )
 
-// contender is a controller that plays.
-type contender struct {
+// controller is one that is measured.
+type controller struct {
 	name string
 	// broker is how the real broker is set, which is idle beside Baton.
 	broker func(*kafka.Options)
@@ -28,15 +28,15 @@ type contender struct {
 	baton  bool     // Baton controls beside the broker; otherwise the broker itself does
 	only   []string // scenarios that it plays; nil: all
 	binary string   // of Baton; built from this checkout if empty
-	sum    string   // of the binary's contents: two contenders may have the same one
+	sum    string   // of the binary's contents: two controllers may have the same one
 }
 
-func (c *contender) plays(scenario string) bool {
+func (c *controller) plays(scenario string) bool {
 	return c.only == nil || slices.Contains(c.only, scenario)
 }
 
 // prepare builds the binary if none is given, and tells it from others.
-func (c *contender) prepare(ctx context.Context) (err error) {
+func (c *controller) prepare(ctx context.Context) (err error) {
 	if !c.baton {
 		return nil
 	}
@@ -70,7 +70,7 @@ const against = "against"
 // The same as kafka and baton, with TLS.
 const kafkaTLS, batonTLS = "kafka-tls", "baton-tls"
 
-var contenders = []contender{
+var controllers = []controller{
 	{name: "kafka", broker: shipped},
 	{name: "tuned", broker: tuned, only: []string{"failover", "lost", "shutdown"}},
 	{name: kafkaTLS, broker: shipped, tls: true},

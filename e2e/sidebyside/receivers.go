@@ -10,8 +10,8 @@ import (
 	"baton/wire"
 )
 
-// heard is what a stub was last told of a partition by one kind of request.
-type heard struct {
+// sentState is a partition's state as a request has it.
+type sentState struct {
 	by         int32 // id of the controller
 	controller int32 // its epoch
 	leader     int32
@@ -20,14 +20,14 @@ type heard struct {
 	n          int8
 }
 
-func (h *heard) inSync(broker int32) bool { return slices.Contains(h.isr[:h.n], broker) }
+func (h *sentState) inSync(broker int32) bool { return slices.Contains(h.isr[:h.n], broker) }
 
 // goal is what all stubs have to have been told, and when each was.
 type goal struct {
 	name string
 	// needs says which kinds of requests have to tell a stub of a partition.
 	needs func(broker int32, i int) (leaderAndISR, metadata bool)
-	met   func(i int, h *heard) bool
+	met   func(i int, h *sentState) bool
 
 	missing []int       // by stub
 	done    [2][][]bool // by kind, stub, partition
@@ -35,8 +35,8 @@ type goal struct {
 	first   time.Time   // when the first byte of the first LeaderAndIsr came that meets it for a partition
 }
 
-// audience is all stubs, as a scenario waits for them.
-type audience struct {
+// receivers are all stubs, as a scenario waits for them.
+type receivers struct {
 	layout *layout
 	stubs  []*stub
 	// restless is a time in which somebody is told something all the time.
@@ -55,7 +55,7 @@ type received struct {
 }
 
 // begin forgets what came before. Goals are nothing for stubs that are absent.
-func (a *audience) begin(absent []*stub, goals ...*goal) {
+func (a *receivers) begin(absent []*stub, goals ...*goal) {
 	a.metadata = 0
 	for _, s := range a.stubs {
 		s.done(s.take())
@@ -88,11 +88,11 @@ func (a *audience) begin(absent []*stub, goals ...*goal) {
 	}
 }
 
-// quiet is how long nobody may have been told anything before it is looked at what was: looking costs what a contender could use.
+// quiet is how long nobody may have been told anything before it is looked at what was: looking costs what a controller could use.
 const quiet = 200 * time.Millisecond
 
 // wait returns when all goals are met, with the bytes that all stubs were sent.
-func (a *audience) wait(ctx context.Context, goals ...*goal) (sent int64, err error) {
+func (a *receivers) wait(ctx context.Context, goals ...*goal) (sent int64, err error) {
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()
 	for {
@@ -129,7 +129,7 @@ func (a *audience) wait(ctx context.Context, goals ...*goal) (sent int64, err er
 }
 
 // finished gives the memory of requests back, or keeps them.
-func (a *audience) finished(n int, frames []frame) {
+func (a *receivers) finished(n int, frames []frame) {
 	if !a.keep {
 		a.stubs[n].done(frames)
 		return
@@ -139,7 +139,7 @@ func (a *audience) finished(n int, frames []frame) {
 	}
 }
 
-func (a *audience) idle() (idle, news bool, err error) {
+func (a *receivers) idle() (idle, news bool, err error) {
 	idle = true
 	for _, s := range a.stubs {
 		s.mu.Lock()
@@ -161,7 +161,7 @@ func progress(goals []*goal) (text string) {
 	return text
 }
 
-func (a *audience) fold(n int, f *frame, goals []*goal) error {
+func (a *receivers) fold(n int, f *frame, goals []*goal) error {
 	kind, from, count, topics := 0, 0, 0, 0
 	if f.key == wire.UpdateMetadata {
 		kind = 1
@@ -171,9 +171,9 @@ func (a *audience) fold(n int, f *frame, goals []*goal) error {
 			from, count = a.layout.find(name)
 			topics++
 		},
-		partition: func(number int32, h heard) {
+		partition: func(number int32, h sentState) {
 			if int(number) < count {
-				a.hear(n, kind, f, from+int(number), &h, goals)
+				a.note(n, kind, f, from+int(number), &h, goals)
 			}
 		},
 	})
@@ -183,7 +183,7 @@ func (a *audience) fold(n int, f *frame, goals []*goal) error {
 	return err
 }
 
-func (a *audience) hear(n, kind int, f *frame, i int, h *heard, goals []*goal) {
+func (a *receivers) note(n, kind int, f *frame, i int, h *sentState, goals []*goal) {
 	for _, g := range goals {
 		if g.done[kind][n][i] || !g.met(i, h) {
 			continue
