@@ -9,6 +9,7 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -106,25 +107,16 @@ func (c *Cluster) firstClass(names ...string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		found := firstEntry(&r.Reader, names)
+		i := slices.IndexFunc(names, func(class string) bool {
+			file := strings.ReplaceAll(class, ".", "/") + ".class"
+			return slices.ContainsFunc(r.File, func(f *zip.File) bool { return f.Name == file })
+		})
 		_ = r.Close()
-		if found != "" {
-			return found, nil
+		if i >= 0 {
+			return names[i], nil
 		}
 	}
 	return "", fmt.Errorf("kafka %s has none of %v", c.opts.Version, names)
-}
-
-func firstEntry(r *zip.Reader, classes []string) string {
-	for _, name := range classes {
-		file := strings.ReplaceAll(name, ".", "/") + ".class"
-		for _, f := range r.File {
-			if f.Name == file {
-				return name
-			}
-		}
-	}
-	return ""
 }
 
 // Reassign runs kafka-reassign-partitions, the newest one if the cluster's own needs ZooKeeper.

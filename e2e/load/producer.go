@@ -196,10 +196,6 @@ func (p *Producer) fail(err error) {
 func (p *Producer) Acked() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.ackedLocked()
-}
-
-func (p *Producer) ackedLocked() int {
 	n := 0
 	for _, a := range p.acked {
 		n += len(a)

@@ -28,23 +28,15 @@ func TestBadData(t *testing.T) {
 	b := s.baton(batonproc.Options{Mode: batonproc.Standby, Sets: short()})
 	s.stands(b)
 
-	s.part("role at load", func() { g.roleAtLoad(s, b) })
-	s.part("cluster at load", func() { g.clusterAtLoad(s, b) })
-	s.part("mended", func() { g.mended(s, b) })
-	s.part("one by one", func() { g.oneByOne(s, b) })
-	s.part("cluster at run time", func() { g.clusterAtRunTime(s, b) })
-	s.part("mended again", func() { g.mended(s, b) })
-	s.part("epoch at run time", func() { g.epochAtRunTime(s, b) })
+	g.roleAtLoad(s, b)
+	g.clusterAtLoad(s, b)
+	g.mended(s, b)
+	g.oneByOne(s, b)
+	g.clusterAtRunTime(s, b)
+	g.mended(s, b)
+	g.epochAtRunTime(s, b)
 	s.verified()
 	s.soundApart()
-}
-
-// part tells how long a part of a story took.
-func (s *story) part(name string, f func()) {
-	s.Helper()
-	begun := time.Now()
-	f()
-	s.Logf("%s: %v", name, time.Since(begun).Round(time.Millisecond))
 }
 
 // garbage is what is spoilt at the moment.

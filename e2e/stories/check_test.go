@@ -28,8 +28,8 @@ func TestCheckAndConfig(t *testing.T) {
 		"zookeeper.session.timeout.ms": "2000", "state.change.log": w.states}})
 	s.stands(b)
 
-	s.part("check", func() { s.checks(b) })
-	s.part("config", func() { w.configures(s, b) })
+	s.checks(b)
+	w.configures(s, b)
 	s.verified()
 	s.soundApart()
 }

@@ -119,11 +119,6 @@ func paths(zs []*spoilt) (out []string) {
 	return out
 }
 
-// status asks a Baton over its socket.
-func (s *story) status(ctx context.Context, b *batonproc.Baton) (admin.Status, error) {
-	return admin.NewClient(b.AdminSocket()).Status(ctx)
-}
-
 // names waits until exactly these znodes are unreadable to the Baton, and are named with a reason in its status, in its
 // metrics and in its log.
 func (s *story) names(b *batonproc.Baton, zs ...*spoilt) {
@@ -132,7 +127,7 @@ func (s *story) names(b *batonproc.Baton, zs ...*spoilt) {
 	ctx, cancel := context.WithTimeout(s.ctx, 75*time.Second) // what nothing watches is read again every 30 s, or 60 s
 	defer cancel()
 	s.must(kafka.Eventually(ctx, fmt.Sprintf("%v to be named", want), func(ctx context.Context) (bool, error) {
-		st, err := s.status(ctx, b)
+		st, err := admin.NewClient(b.AdminSocket()).Status(ctx)
 		if err != nil {
 			return false, err
 		}
