@@ -149,12 +149,11 @@ func run() error {
 		all = append(all, r)
 	})
 	// What was measured before something failed is reported all the same.
-	err = errors.Join(played, text(os.Stdout, report(all)))
-	if f.json == "" {
-		return err
+	if f.json != "" {
+		data, err := json.Marshal(all)
+		played = errors.Join(played, err, os.WriteFile(f.json, append(data, '\n'), 0o644))
 	}
-	data, encoded := json.Marshal(all)
-	return errors.Join(err, encoded, os.WriteFile(f.json, append(data, '\n'), 0o644))
+	return errors.Join(played, text(os.Stdout, report(all)))
 }
 
 func read(name string) (all []result, err error) {
