@@ -226,6 +226,7 @@ func ReadPayload(r io.Reader, length int32, limit int) ([]byte, error) {
 	return readPayload(nil, r, length, limit)
 }
 
+// readPayload checks the length before it allocates, and uses b if that is large enough.
 func readPayload(b []byte, r io.Reader, length int32, limit int) ([]byte, error) {
 	if length < 0 || int(length) > limit {
 		return nil, fmt.Errorf("%w: %d bytes, limit %d", ErrTooLarge, length, limit)

@@ -95,6 +95,7 @@ func (r *MultiResponse) Append(b []byte) []byte {
 	return (&MultiHeader{Op: OpError, Done: true, Err: -1}).Append(b)
 }
 
+// newMultiResponse returns an empty record for the result of an operation, nil if that has none, and false if a multi cannot contain it.
 func newMultiResponse(op Op) (Record, bool) {
 	switch op {
 	case OpCreate:

@@ -52,16 +52,16 @@ func (s *Session) WatchACLs(ctx context.Context, changed func(all bool, znodes [
 
 var aclChangeDirs = [2]string{acl.LiteralChanges, acl.PrefixedChanges}
 
-// aclWatch is the state of WatchACLs.
+// aclWatch is the state of WatchACLs. Every change that an event has reported is passed on, is being read, or is in due.
 type aclWatch struct {
 	s       *Session
 	changed func(all bool, znodes []acl.Znode)
 	reading func(bool)    // called with mu held
-	dirs    [2]aclChanges // as in aclChangeDirs
+	dirs    [2]aclChanges // as in aclChangeDirs; only the goroutine of WatchACLs uses them
 	wake    chan struct{}
 
 	mu  sync.Mutex
-	due aclReads
+	due aclReads // whenever it is not zero, wake has been signalled
 }
 
 // aclChanges is a directory of change znodes.
@@ -107,6 +107,7 @@ func (w *aclWatch) takeDue(polled bool) aclReads {
 	return due
 }
 
+// read does the reads that are due, and passes on the ACLs of the patterns that new change znodes name, or all ACLs if a change may have been missed.
 func (w *aclWatch) read(ctx context.Context, due aclReads) error {
 	var paths []string // of new change znodes
 	for i := range w.dirs {

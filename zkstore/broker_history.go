@@ -37,6 +37,7 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 	return mustJSON(brokerHistoryJSON{Version: 1, ControllerEpoch: int32(h.ControllerEpoch), SeenMS: int64(h.Seen), Offline: list(h.Offline), Registered: list(h.Registered), Unknown: h.Unknown})
 }
 
+// decodeBrokerHistory decodes /baton/brokers. The caller sets the age.
 func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	var in brokerHistoryJSON
 	if err := decodeOwn(data, &in, &in.Version); err != nil {

@@ -40,7 +40,7 @@ func TestBrokerHistoryIsSaved(t *testing.T) {
 	}
 }
 
-// An unreadable znode does not stop a claim, and is left as it is until somebody deletes it.
+// An unreadable znode does not stop a claim, and is left as it is until an operator deletes it.
 func TestUnreadableBrokerHistory(t *testing.T) {
 	for _, data := range []string{"", "[]", "{", `{"version":2}`, `{"version":1,"offline":[{"id":-1,"ms":1}]}`, `{"version":1,"registered":[{"id":1,"ms":-1}]}`, `{"version":1,"seen_ms":-1}`} {
 		tr, st := newTree(t, Config{}, pathBatonIDs)

@@ -66,7 +66,7 @@ func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([
 type commit struct {
 	st   *Store
 	s    *Session
-	done func([]planner.Result)
+	done func([]planner.Result) // gets at most one result for each write, and exactly one unless Commit returns an error
 	// reads reads the znodes of batches with conflicts or unknown outcomes, over one connection for the whole commit. So a batch with conflicts costs
 	// one more multi, sync and read, however many conflicts it has.
 	reads *bulkReader

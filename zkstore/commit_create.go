@@ -35,7 +35,7 @@ func (c *commit) createStates(ctx context.Context, items []*stateItem) error {
 			return nil
 		}
 		what := c.creations(items, missing)
-		a, err := c.attempt(ctx, fmt.Sprintf("creating %d states", len(items)), mapped(what, func(k creation) jute.MultiOp { return k.op })...)
+		a, err := c.attempt(ctx, fmt.Sprintf("creating %d states", len(items)), mapped(what, func(one creation) jute.MultiOp { return one.op })...)
 		switch {
 		case err != nil:
 			return err
@@ -141,7 +141,7 @@ func (c *commit) findParents(ctx context.Context, items []*stateItem, missing ma
 // read which parents exist.
 type parents struct {
 	mu sync.Mutex
-	of map[string]bool
+	of map[string]bool // only a hint: a wrong entry costs a failed multi, never a wrong result
 }
 
 // maxParents limits the number of topics in parents.

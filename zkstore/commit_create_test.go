@@ -30,9 +30,9 @@ func TestPartitionsZnodeIsMadeOnce(t *testing.T) {
 	}
 	commit("the end", 0, planner.DeleteTopic{Name: "t", Version: tr.nodes[topicPath("t")].stat.Version})
 	tr.put(topicPath("t"), "")
-	commit("anew", 1, create(0))
+	commit("recreated", 1, create(0))
 	for _, below := range []string{"/0/state", "/0", ""} {
 		delete(tr.nodes, partitionsPath("t")+below)
 	}
-	commit("after somebody has removed it", 2, create(0))
+	commit("after it was removed by hand", 2, create(0))
 }

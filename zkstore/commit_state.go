@@ -10,7 +10,7 @@ import (
 	"baton/planner"
 )
 
-// stateItem is one state znode to write.
+// stateItem is one state znode to write. It belongs to one batch, and leaves it when its result is reported.
 type stateItem struct {
 	seq   uint64
 	id    partition.ID

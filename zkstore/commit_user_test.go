@@ -24,7 +24,7 @@ func alterAlice(remove []string, set map[string]string) planner.AlterUser {
 }
 
 func TestUsersConfigurationIsChangedAndTold(t *testing.T) {
-	const told = `{"version":2,"entity_path":"users/alice"}`
+	const notification = `{"version":2,"entity_path":"users/alice"}`
 	sha256, sha512 := []string{"SCRAM-SHA-256"}, map[string]string{"SCRAM-SHA-512": "new"}
 	for name, tt := range map[string]struct {
 		before, client string
@@ -67,8 +67,8 @@ func TestUsersConfigurationIsChangedAndTold(t *testing.T) {
 			if after != tt.after {
 				t.Errorf("%s, reply lost %q: found %s, want %s", name, fate, after, tt.after)
 			}
-			if n := tr.notified(); (tt.outcome == planner.Applied) != (len(n) == 1 && n[0] == told) || len(n) > 1 {
-				t.Errorf("%s, reply lost %q: told %q", name, fate, n)
+			if n := tr.notified(); (tt.outcome == planner.Applied) != (len(n) == 1 && n[0] == notification) || len(n) > 1 {
+				t.Errorf("%s, reply lost %q: notification %q", name, fate, n)
 			}
 		}
 	}

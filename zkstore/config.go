@@ -83,6 +83,7 @@ const (
 	receiveLimit = 64 << 20
 )
 
+// withDefaults checks the settings and fills in those that are not set.
 func (c Config) withDefaults() (Config, error) {
 	if len(c.Servers) == 0 {
 		return c, errors.New("zkstore: no ZooKeeper server given")

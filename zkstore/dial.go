@@ -73,7 +73,7 @@ type libraryConn struct {
 	// whether their session has expired. If all servers were restored from an older backup, that would never end.
 	omitZxid bool
 	multis   *multis
-	sawZxid  func(zxid int64) // gets the zxid of each reply; nil if nobody needs it
+	sawZxid  func(zxid int64) // gets the zxid of each reply; may be nil
 
 	// Set by the connect request.
 	in      *bufio.Reader // nil before
@@ -88,7 +88,7 @@ type libraryConn struct {
 	released bool   // replies are not held back any more
 
 	mu         sync.Mutex
-	unanswered map[int32]*multi // by xid
+	unanswered map[int32]*multi // by xid; a multi is added before it is sent, and removed when its answer begins
 }
 
 // Write is called with one whole frame. It changes frames in place, because the library does not use a frame again.

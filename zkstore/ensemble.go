@@ -12,7 +12,7 @@ const pathEnsemble = "/zookeeper/config"
 // sawZxid is called with the zxid of each reply. Its upper half is the epoch of the ensemble's leader, which is higher after each election.
 func (s *Session) sawZxid(zxid int64) {
 	epoch := zxid >> 32
-	if before := s.epoch.Load(); zxid > 0 && epoch > before-1 && s.cfg.LeaderEpoch != nil && s.epoch.CompareAndSwap(before, epoch+1) {
+	if before := s.ensembleEpoch.Load(); zxid > 0 && epoch > before-1 && s.cfg.LeaderEpoch != nil && s.ensembleEpoch.CompareAndSwap(before, epoch+1) {
 		s.cfg.LeaderEpoch(epoch)
 	}
 }

@@ -23,10 +23,10 @@ const (
 	verifyWithin = 2 * time.Second
 	// syncTries is how often a server that is behind the claim is synced.
 	syncTries = 5
-	// After a lost connection the follower waits pauseFirst before it reconnects, then longer each time, up to pauseMost. If the servers
+	// After a lost connection the follower waits firstPause before it reconnects, then longer each time, up to maxPause. If the servers
 	// are too old it waits noWatchPause.
-	pauseFirst   = time.Second
-	pauseMost    = 30 * time.Second
+	firstPause   = time.Second
+	maxPause     = 30 * time.Second
 	noWatchPause = 5 * time.Minute
 )
 
@@ -50,16 +50,17 @@ type ImageStatus struct {
 // claim's zxid or a later one, all changes up to the claim are marked. Once these have been read, the image equals what a load would
 // read.
 type follower struct {
-	s            *Session
-	rate         int // znodes read per second, at most
-	stop         context.CancelFunc
-	wake         chan struct{}
-	mu           sync.Mutex
-	img          *image // nil: there is none
-	inFlight     []request
-	verification *verification
-	currentAt    time.Time // when img last matched its server
-	reason       string    // why there is no complete image
+	s    *Session
+	rate int // znodes read per second, at most
+	stop context.CancelFunc
+	wake chan struct{}
+	mu   sync.Mutex
+	// img has only data of the current connection, and is dropped with it. Nil also after verify has taken it: the follower never touches it again.
+	img          *image
+	inFlight     []request     // in the order in which they were sent, which is that of the answers; without pings
+	verification *verification // nil unless a claim waits; it is set to nil when its done is sent to, so that happens once
+	currentAt    time.Time     // when img last matched its server
+	reason       string        // why there is no complete image
 }
 
 // request is a request in progress.
@@ -145,14 +146,14 @@ func (f *follower) endWatch(why string) {
 func (f *follower) status() ImageStatus {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	st := ImageStatus{Why: f.reason, Unsupported: f.reason == errNoAddWatch.Error()}
+	status := ImageStatus{Why: f.reason, Unsupported: f.reason == errNoAddWatch.Error()}
 	if f.img != nil {
-		st.Topics, st.Partitions, st.Dirty = len(f.img.topics), f.img.partitions, len(f.img.waiting)
-		if st.Warm = f.img.complete; st.Warm {
-			st.Age, st.Why = time.Since(f.currentAt), ""
+		status.Topics, status.Partitions, status.Dirty = len(f.img.topics), f.img.partitions, len(f.img.waiting)
+		if status.Warm = f.img.complete; status.Warm {
+			status.Age, status.Why = time.Since(f.currentAt), ""
 		}
 	}
-	return st
+	return status
 }
 
 // verify brings the image up to a zxid and takes it from the follower.
@@ -162,15 +163,15 @@ func (f *follower) verify(ctx context.Context, zxid int64) (*image, error) {
 		defer f.mu.Unlock()
 		return nil, errors.New(f.reason)
 	}
-	p := &verification{zxid: zxid, sync: true, done: make(chan error, 1)}
-	f.verification = p
+	v := &verification{zxid: zxid, sync: true, done: make(chan error, 1)}
+	f.verification = v
 	f.mu.Unlock()
 	signal(f.wake)
 	ctx, cancel := context.WithTimeout(ctx, verifyWithin)
 	defer cancel()
 	var err error
 	select {
-	case err = <-p.done:
+	case err = <-v.done:
 	case <-ctx.Done():
 		err = fmt.Errorf("verifying the standby cache: %w", ctx.Err())
 	}
@@ -186,7 +187,7 @@ func (f *follower) verify(ctx context.Context, zxid int64) (*image, error) {
 
 // run maintains an image until ctx is done.
 func (f *follower) run(ctx context.Context) {
-	pause := pauseFirst
+	pause := firstPause
 	for ctx.Err() == nil {
 		err := f.follow(ctx)
 		f.endWatch(observed.Disconnected)
@@ -194,7 +195,7 @@ func (f *follower) run(ctx context.Context) {
 			return
 		}
 		if f.discard(err) {
-			pause = pauseFirst
+			pause = firstPause
 		}
 		f.s.cfg.Metrics.ImageLost()
 		f.s.log.Warn("standby cache unavailable; a takeover will read all topics", zap.Error(err))
@@ -202,21 +203,21 @@ func (f *follower) run(ctx context.Context) {
 			pause = noWatchPause
 		}
 		sleep.For(ctx, pause)
-		pause = min(2*pause, pauseMost)
+		pause = min(2*pause, maxPause)
 	}
 }
 
 // discard drops the image and reports whether it was complete.
-func (f *follower) discard(why error) (whole bool) {
+func (f *follower) discard(why error) (complete bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	whole = f.img != nil && f.img.complete
+	complete = f.img != nil && f.img.complete
 	f.img, f.inFlight, f.reason = nil, nil, why.Error()
 	if f.verification != nil {
 		f.verification.done <- why
 		f.verification = nil
 	}
-	return whole
+	return complete
 }
 
 // follow maintains an image over one connection until it fails.
@@ -287,8 +288,8 @@ func (f *follower) sendDue(c *ownConn, due *time.Time) (early bool, err error) {
 			f.mu.Unlock()
 			return false, nil // takeImage has taken it
 		}
-		if p := f.verification; p != nil && p.sync {
-			p.sync = false
+		if v := f.verification; v != nil && v.sync {
+			v.sync = false
 			f.mu.Unlock()
 			if err := f.send(c, request{op: jute.OpSync}, &jute.PathRequest{Path: f.s.abs("/")}); err != nil {
 				return false, err
@@ -382,8 +383,8 @@ func (f *follower) handle(h jute.ReplyHeader, d *jute.Decoder) error {
 			return d.Err()
 		}
 		path := f.s.relative(ev.Path)
-		if o := f.img.reporter; o != nil && !strings.HasPrefix(path, pathTopics) {
-			o.event(ev.Type, path)
+		if r := f.img.reporter; r != nil && !strings.HasPrefix(path, pathTopics) {
+			r.event(ev.Type, path)
 		}
 		f.img.event(path)
 		return nil
@@ -398,9 +399,9 @@ func (f *follower) handle(h jute.ReplyHeader, d *jute.Decoder) error {
 			return err
 		}
 	}
-	if o := f.img.reporter; o != nil {
-		o.zxid = max(o.zxid, h.Zxid)
-		o.begin(f.img)
+	if r := f.img.reporter; r != nil {
+		r.zxid = max(r.zxid, h.Zxid)
+		r.begin(f.img)
 	}
 	if f.img.upToDate() && len(f.inFlight) == 0 {
 		f.currentAt = time.Now()
@@ -408,11 +409,12 @@ func (f *follower) handle(h jute.ReplyHeader, d *jute.Decoder) error {
 	return nil
 }
 
+// answer merges the answer to a request, and ends the verification if that has all it needs; f.mu is held. An error ends the connection.
 func (f *follower) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error {
 	switch {
 	case q.paths != nil:
-		if o := f.img.reporter; o != nil {
-			return o.answer(q, h, d)
+		if r := f.img.reporter; r != nil {
+			return r.answer(q, h, d)
 		}
 		return nil
 	case h.Err == jute.Unimplemented && q.op == jute.OpAddWatch:
@@ -432,8 +434,8 @@ func (f *follower) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 	case q.op == jute.OpSync && f.verification != nil:
 		f.synced(h.Zxid)
 	}
-	if p := f.verification; p != nil && p.synced && f.img.goalReached() {
-		p.done <- nil
+	if v := f.verification; v != nil && v.synced && f.img.goalReached() {
+		v.done <- nil
 		f.verification = nil
 	}
 	return nil
@@ -441,16 +443,16 @@ func (f *follower) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 
 // synced handles the answer to a sync, which has the server's zxid.
 func (f *follower) synced(zxid int64) {
-	p := f.verification
-	p.tries++
-	switch err := checkLag(zxid, p.zxid); {
+	v := f.verification
+	v.tries++
+	switch err := checkLag(zxid, v.zxid); {
 	case err == nil:
-		p.synced = true
+		v.synced = true
 		f.img.setGoal()
-	case p.tries < syncTries:
-		p.sync = true
+	case v.tries < syncTries:
+		v.sync = true
 	default:
-		p.done <- err
+		v.done <- err
 		f.verification = nil
 	}
 }

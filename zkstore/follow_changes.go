@@ -26,7 +26,7 @@ const (
 // changeQueue has the changes that were not taken yet.
 type changeQueue struct {
 	mu   sync.Mutex
-	list []observed.Change
+	list []observed.Change // in the order in which they were seen; at most maxChanges and the end of the watch
 }
 
 func (q *changeQueue) add(c observed.Change) {
@@ -61,15 +61,15 @@ type reporter struct {
 	queue *changeQueue
 	zxid  int64 // the newest one in a response. ZooKeeper sends an event before any response that includes its change
 
-	toList, toRead []string
-	unanswered     int
-	completeAt     int64 // the zxid at which everything had been read once, 0: not yet
+	toList, toRead []string // not requested yet
+	unanswered     int      // requests of take that answer has not had
+	completeAt     int64    // the zxid at which everything had been read once, 0: not yet
 
 	brokers  map[int32]int64 // broker epochs
 	deleting map[string]bool // topics that are marked for deletion
 	claim    *observed.Claim // of the last controller, nil if that is no broker
 
-	reporting bool
+	reporting bool  // a change with Began was reported, and none with Ended since; nothing is reported otherwise
 	since     int64 // older writes are not reported
 	writtenAt time.Time
 	reviews   map[int32]time.Time // when brokers have registered
@@ -84,135 +84,136 @@ func newReporter(queue *changeQueue) *reporter {
 }
 
 // reports reports whether a watch is in progress.
-func (o *reporter) reports() bool { return o != nil && o.reporting }
+func (r *reporter) reports() bool { return r != nil && r.reporting }
 
-func (o *reporter) report(c observed.Change) {
-	if !o.reports() {
+func (r *reporter) report(c observed.Change) {
+	if !r.reports() {
 		return
 	}
 	c.At = time.Now()
-	if o.queue.add(c); o.queue.isFull() && c.Ended == "" {
-		o.end("too many changes at once")
-		o.completeAt = 0
+	if r.queue.add(c); r.queue.isFull() && c.Ended == "" {
+		r.end("too many changes at once")
+		r.completeAt = 0
 	}
 }
 
 // end ends the watch, if there is one.
-func (o *reporter) end(why string) {
-	if o.reports() {
-		o.report(observed.Change{Ended: why})
-		o.reporting = false
+func (r *reporter) end(why string) {
+	if r.reports() {
+		r.report(observed.Change{Ended: why})
+		r.reporting = false
 	}
 }
 
 // begin begins a watch as soon as everything is known, if a broker is the controller.
-func (o *reporter) begin(img *image) {
-	if o.completeAt == 0 && img.complete && img.upToDate() && o.unanswered+len(o.toList)+len(o.toRead) == 0 {
-		o.completeAt = o.zxid
+func (r *reporter) begin(img *image) {
+	if r.completeAt == 0 && img.complete && img.upToDate() && r.unanswered+len(r.toList)+len(r.toRead) == 0 {
+		r.completeAt = r.zxid
 	}
-	if o.reporting || o.completeAt == 0 || o.claim == nil || o.queue.isFull() {
+	if r.reporting || r.completeAt == 0 || r.claim == nil || r.queue.isFull() {
 		return
 	}
-	o.reporting, o.since, o.reviews = true, max(o.completeAt, o.claim.Zxid), map[int32]time.Time{}
-	o.report(observed.Change{Began: true})
-	for _, id := range slices.Sorted(maps.Keys(o.brokers)) {
-		o.report(observed.Change{Registered: &observed.Registration{Broker: id, Zxid: o.brokers[id]}})
+	r.reporting, r.since, r.reviews = true, max(r.completeAt, r.claim.Zxid), map[int32]time.Time{}
+	r.report(observed.Change{Began: true})
+	for _, id := range slices.Sorted(maps.Keys(r.brokers)) {
+		r.report(observed.Change{Registered: &observed.Registration{Broker: id, Zxid: r.brokers[id]}})
 	}
-	o.report(observed.Change{Claimed: o.claim})
+	r.report(observed.Change{Claimed: r.claim})
 }
 
 // take returns the next request, with no paths if none is due.
-func (o *reporter) take() (op jute.Op, paths []string) {
-	if o == nil {
+func (r *reporter) take() (op jute.Op, paths []string) {
+	if r == nil {
 		return 0, nil
 	}
-	switch n := min(len(o.toRead), readsOfBatch); {
-	case len(o.toList) > 0:
-		op, paths, o.toList = jute.OpGetChildren, o.toList[:1:1], o.toList[1:]
+	switch n := min(len(r.toRead), readsOfBatch); {
+	case len(r.toList) > 0:
+		op, paths, r.toList = jute.OpGetChildren, r.toList[:1:1], r.toList[1:]
 	case n > 0:
-		op, paths, o.toRead = jute.OpMultiRead, o.toRead[:n:n], o.toRead[n:]
+		op, paths, r.toRead = jute.OpMultiRead, r.toRead[:n:n], r.toRead[n:]
 	default:
 		return 0, nil
 	}
-	o.unanswered++
+	r.unanswered++
 	return op, paths
 }
 
-func (o *reporter) event(kind jute.EventType, path string) {
+// event handles a change outside of the topics. Deletions and markers count at once; other new znodes have to be read.
+func (r *reporter) event(kind jute.EventType, path string) {
 	name, deleted := lastElement(path), kind == jute.EventDeleted
 	switch dir := strings.TrimSuffix(path, "/"+name); {
 	case path == pathController && !deleted:
-		o.toRead = append(o.toRead, pathController, pathControllerEpoch)
+		r.toRead = append(r.toRead, pathController, pathControllerEpoch)
 	case dir == pathBrokerIDs && deleted:
-		if id, ok := parseID(name); ok && o.brokers[id] != 0 {
-			delete(o.brokers, id)
-			o.report(observed.Change{Unregistered: &observed.Registration{Broker: id, Zxid: o.zxid + 1}})
+		if id, ok := parseID(name); ok && r.brokers[id] != 0 {
+			delete(r.brokers, id)
+			r.report(observed.Change{Unregistered: &observed.Registration{Broker: id, Zxid: r.zxid + 1}})
 		}
 	case dir == pathDeleteTopics && deleted:
-		delete(o.deleting, name)
+		delete(r.deleting, name)
 	case dir == pathDeleteTopics:
-		o.deleting[name] = true
-	case kind == jute.EventCreated && (dir == pathBrokerIDs || dir == pathLogDirEvents && o.reporting):
-		o.toRead = append(o.toRead, path)
+		r.deleting[name] = true
+	case kind == jute.EventCreated && (dir == pathBrokerIDs || dir == pathLogDirEvents && r.reporting):
+		r.toRead = append(r.toRead, path)
 	}
 }
 
 // answer handles the response to a request of take. An error of the server does not end the standby cache: there is only less to compare.
-func (o *reporter) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error {
-	o.unanswered--
+func (r *reporter) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error {
+	r.unanswered--
 	switch {
 	case h.Err != jute.OK:
 		return nil
 	case q.op == jute.OpMultiRead:
-		var holder *Registration
+		var controller *Registration
 		return readAnswers(d, q.paths, func(i int, n node) {
 			switch path := q.paths[i]; path {
 			case pathController:
-				if holder = nil; n.exists && n.refused == nil {
-					holder = o.controller(n)
+				if controller = nil; n.exists && n.refused == nil {
+					controller = r.controller(n)
 				}
 			case pathControllerEpoch:
-				if e, err := decodeEpoch(n.data); err == nil && holder != nil {
-					o.claim.Epoch = e
-					o.report(observed.Change{Claimed: o.claim})
+				if e, err := decodeEpoch(n.data); err == nil && controller != nil {
+					r.claim.Epoch = e
+					r.report(observed.Change{Claimed: r.claim})
 				}
 			default:
-				o.read(path, n)
+				r.read(path, n)
 			}
 		})
 	}
-	var r jute.StringsResponse
-	r.Decode(d)
-	for _, name := range r.Strings {
-		o.event(jute.EventCreated, childPath(q.paths[0], name))
+	var list jute.StringsResponse
+	list.Decode(d)
+	for _, name := range list.Strings {
+		r.event(jute.EventCreated, childPath(q.paths[0], name))
 	}
 	return d.Err()
 }
 
 // controller handles the content of /controller. It returns nil unless a broker is the controller.
-func (o *reporter) controller(n node) *Registration {
-	r, err := decodeController(n.data, n.stat)
-	switch o.claim = nil; {
-	case err != nil || r.KRaftEpoch > 0:
-		o.end("the controller is no broker")
-	case r.Baton != nil:
-		o.end(observed.Takeover)
+func (r *reporter) controller(n node) *Registration {
+	found, err := decodeController(n.data, n.stat)
+	switch r.claim = nil; {
+	case err != nil || found.KRaftEpoch > 0:
+		r.end("the controller is no broker")
+	case found.Baton != nil:
+		r.end(observed.Takeover)
 	default:
-		o.claim = &observed.Claim{Broker: r.BrokerID, Zxid: n.stat.Czxid}
-		return r
+		r.claim = &observed.Claim{Broker: found.BrokerID, Zxid: n.stat.Czxid}
+		return found
 	}
 	return nil
 }
 
 // read handles a registration, the report of a failed log directory, or a configuration.
-func (o *reporter) read(path string, n node) {
+func (r *reporter) read(path string, n node) {
 	switch name := lastElement(path); parentOf(path) {
 	case pathBrokerIDs:
-		if id, ok := parseID(name); ok && n.exists && n.refused == nil && o.brokers[id] != n.stat.Czxid {
-			o.brokers[id] = n.stat.Czxid
-			o.report(observed.Change{Registered: &observed.Registration{Broker: id, Zxid: n.stat.Czxid}})
-			if o.reporting {
-				o.reviews[id] = time.Now()
+		if id, ok := parseID(name); ok && n.exists && n.refused == nil && r.brokers[id] != n.stat.Czxid {
+			r.brokers[id] = n.stat.Czxid
+			r.report(observed.Change{Registered: &observed.Registration{Broker: id, Zxid: n.stat.Czxid}})
+			if r.reporting {
+				r.reviews[id] = time.Now()
 			}
 		}
 	case pathLogDirEvents:
@@ -220,55 +221,55 @@ func (o *reporter) read(path string, n node) {
 		if err != nil {
 			broker = observed.AnyBroker
 		}
-		o.report(observed.Change{FailedDir: &broker})
+		r.report(observed.Change{FailedDir: &broker})
 	default:
 		unclean, err := content(n, decodeUnclean)
 		c := &observed.Config{Zxid: n.stat.Mzxid, Unclean: unclean, Unknown: err != nil}
 		if path != pathBrokerDefaults {
 			c.Topic = name
 		}
-		o.report(observed.Change{Config: c})
+		r.report(observed.Change{Config: c})
 	}
 }
 
 // assigned is called for each partition of a topic that was read again.
-func (o *reporter) assigned(id partition.ID, zxid int64, before, after *partition.Assignment) {
-	if o.reports() && !o.deleting[id.Topic] && !before.Equal(after) {
-		o.report(observed.Change{Assigned: &observed.Assigned{ID: id, Zxid: zxid, Before: before, After: after}})
+func (r *reporter) assigned(id partition.ID, zxid int64, before, after *partition.Assignment) {
+	if r.reports() && !r.deleting[id.Topic] && !before.Equal(after) {
+		r.report(observed.Change{Assigned: &observed.Assigned{ID: id, Zxid: zxid, Before: before, After: after}})
 	}
 }
 
 // written is called before a state in the image is replaced. created is the czxid of its znode.
-func (o *reporter) written(id partition.ID, a *partition.Assignment, before, after *stateImage, created int64) {
-	if !o.reports() || after.mzxid <= max(o.since, before.mzxid) || before.bad != "" || after.bad != "" {
+func (r *reporter) written(id partition.ID, a *partition.Assignment, before, after *stateImage, created int64) {
+	if !r.reports() || after.mzxid <= max(r.since, before.mzxid) || before.bad != "" || after.bad != "" {
 		return
 	}
-	o.writtenAt = time.Now()
+	r.writtenAt = time.Now()
 	// A znode that is newer than the state before belongs to a recreated topic. It is reported after the topic was read.
-	if o.deleting[id.Topic] || before.mzxid == 0 && created <= o.since || before.mzxid != 0 && created > before.mzxid {
+	if r.deleting[id.Topic] || before.mzxid == 0 && created <= r.since || before.mzxid != 0 && created > before.mzxid {
 		return
 	}
-	o.report(observed.Change{Written: &observed.Write{ID: id, Assignment: a, Before: before.observed(), After: after.observed()}})
+	r.report(observed.Change{Written: &observed.Write{ID: id, Assignment: a, Before: before.observed(), After: after.observed()}})
 	// Only here does it matter whether unclean elections are allowed. So the configurations need no watch.
 	if leader := after.state.Leader; before.mzxid != 0 && (leader == isr.NoLeader || !before.state.ISR.Has(leader)) {
 		for _, path := range []string{pathBrokerDefaults, topicConfigPath(id.Topic)} {
-			if !slices.Contains(o.toRead, path) {
-				o.toRead = append(o.toRead, path)
+			if !slices.Contains(r.toRead, path) {
+				r.toRead = append(r.toRead, path)
 			}
 		}
 	}
 }
 
 // review reports the states that the controller has not changed after a member of their ISR has registered again.
-func (o *reporter) review(img *image) {
-	if !o.reports() || len(o.reviews) == 0 || !img.upToDate() || time.Since(o.writtenAt) < reviewQuiet {
+func (r *reporter) review(img *image) {
+	if !r.reports() || len(r.reviews) == 0 || !img.upToDate() || time.Since(r.writtenAt) < reviewQuiet {
 		return
 	}
 	var due isr.Set
-	for id, at := range o.reviews {
+	for id, at := range r.reviews {
 		if time.Since(at) >= reviewAfter {
 			due = append(due, id)
-			delete(o.reviews, id)
+			delete(r.reviews, id)
 		}
 	}
 	if len(due) == 0 {
@@ -277,8 +278,8 @@ func (o *reporter) review(img *image) {
 	for name, t := range img.topics {
 		for i := range t.states {
 			st, p := &t.states[i], &t.read.Partitions[i]
-			if st.bad == "" && !o.deleting[name] && due.Any(func(b int32) bool { return st.mzxid < o.brokers[b] && st.state.ISR.Has(b) }) {
-				o.report(observed.Change{Untouched: &observed.Write{ID: partition.ID{Topic: name, Number: p.Number}, Assignment: &p.Assignment, Before: st.observed(), After: st.observed()}})
+			if st.bad == "" && !r.deleting[name] && due.Any(func(b int32) bool { return st.mzxid < r.brokers[b] && st.state.ISR.Has(b) }) {
+				r.report(observed.Change{Untouched: &observed.Write{ID: partition.ID{Topic: name, Number: p.Number}, Assignment: &p.Assignment, Before: st.observed(), After: st.observed()}})
 			}
 		}
 	}

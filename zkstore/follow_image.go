@@ -16,8 +16,8 @@ import (
 // its last frame.
 type image struct {
 	topics     map[string]*topicImage
-	partitions int
-	waiting    map[partition.ID]bool // marked, and not requested yet
+	partitions int                   // the sum over all topics
+	waiting    map[partition.ID]bool // marked, and not requested yet: exactly the entries of the two queues
 	names      marks                 // of topics: IDs of number topicItself
 	states     marks
 	refused    map[partition.ID]bool // may not be read, so their changes are not reported either
@@ -27,7 +27,7 @@ type image struct {
 	reporter   *reporter // nil: changes are not reported
 }
 
-// marks counts what has to be read and was read.
+// marks counts what has to be read and was read. marked is read plus the queue plus what is requested, and goal is never above it.
 type marks struct {
 	queue  []partition.ID
 	marked int // in all
@@ -125,7 +125,7 @@ func (m *image) upToDate() bool {
 // merge stores the answer for an id that take has returned.
 func (m *image) merge(id partition.ID, n node) {
 	of := m.marksOf(id)
-	towards := of.read < of.goal
+	forGoal := of.read < of.goal
 	of.read++
 	delete(m.refused, id)
 	if n.refused != nil {
@@ -133,7 +133,7 @@ func (m *image) merge(id partition.ID, n node) {
 	}
 	if id.Number == topicItself {
 		m.mergeTopic(id.Topic, n)
-		if towards {
+		if forGoal {
 			m.states.goal = m.states.marked // its states have to be verified, too
 		}
 	} else if t, i := m.find(id); t != nil && !older(n.stat.Mzxid, t.states[i].mzxid) {

@@ -424,12 +424,12 @@ func TestImageIsExact(t *testing.T) {
 			}
 		}
 		// The answer to a sync, and then no change any more.
-		proving := false
+		verifying := false
 		for len(m.asked) > 0 {
 			m.answer()
 		}
-		m.back = append(m.back, func(img *image) { img.setGoal(); proving = true })
-		for steps := 0; !proving || !img.goalReached(); steps++ {
+		m.back = append(m.back, func(img *image) { img.setGoal(); verifying = true })
+		for steps := 0; !verifying || !img.goalReached(); steps++ {
 			if steps > 10_000 {
 				t.Fatalf("seed %d: never proven", seed)
 			}
@@ -479,7 +479,7 @@ func (m *model) compare(t *testing.T, img *image, seed uint64) {
 }
 
 // Changes of znodes that may not be read are not reported, so a verification reads them again.
-func TestRefusedZnodesAreReadForAProof(t *testing.T) {
+func TestRefusedZnodesAreReadForTheVerification(t *testing.T) {
 	img := newImage()
 	img.list([]string{"a"})
 	ids, _ := img.take()
@@ -488,7 +488,7 @@ func TestRefusedZnodesAreReadForAProof(t *testing.T) {
 		t.Fatalf("%+v", img.topics["a"])
 	}
 	if img.setGoal(); img.goalReached() {
-		t.Fatal("nobody looked")
+		t.Fatal("the goal is reached without reading the refused znode")
 	}
 	ids, _ = img.take()
 	img.merge(ids[0], node{exists: true, data: []byte(topicText("1")), stat: zk.Stat{Czxid: 1, Mzxid: 1}})

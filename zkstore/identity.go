@@ -37,7 +37,7 @@ type batonID struct {
 // reviewedIDs are the children of /baton/ids that this session has reviewed.
 type reviewedIDs struct {
 	mu     sync.Mutex
-	batons map[int32]bool
+	batons map[int32]bool // true only after a review has found no sign of a broker; an id that is missing or false is reviewed again
 }
 
 func (k *reviewedIDs) has(id int32) bool {

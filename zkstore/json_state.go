@@ -12,22 +12,23 @@ import (
 )
 
 // encodeState returns the content of a state znode; the PartitionEpoch is not part of it.
-func encodeState(st partition.State) []byte { return appendState(make([]byte, 0, 96), st) }
+func encodeState(state partition.State) []byte { return appendState(make([]byte, 0, 96), state) }
 
-func appendState(b []byte, st partition.State) []byte {
+// appendState writes the layout that parseStateFast reads, unless records are lost: see lastISR.
+func appendState(b []byte, state partition.State) []byte {
 	b = append(b, `{"controller_epoch":`...)
-	b = strconv.AppendInt(b, int64(st.ControllerEpoch), 10)
+	b = strconv.AppendInt(b, int64(state.ControllerEpoch), 10)
 	b = append(b, `,"leader":`...)
-	b = strconv.AppendInt(b, int64(st.Leader), 10)
+	b = strconv.AppendInt(b, int64(state.Leader), 10)
 	b = append(b, `,"version":1,"leader_epoch":`...)
-	b = strconv.AppendInt(b, int64(st.LeaderEpoch), 10)
-	if st.LostRecords {
-		b = appendIDs(append(b, `,"isr":[],"baton":{"isr":`...), st.ISR)
+	b = strconv.AppendInt(b, int64(state.LeaderEpoch), 10)
+	if state.LostRecords {
+		b = appendIDs(append(b, `,"isr":[],"baton":{"isr":`...), state.ISR)
 		return append(b, "}}"...)
 	}
-	b = appendIDs(append(b, `,"isr":`...), st.ISR)
+	b = appendIDs(append(b, `,"isr":`...), state.ISR)
 	// Brokers before 3.2 do not know the key, so it is written only if it is not the default.
-	if st.Recovery == isr.Recovering {
+	if state.Recovery == isr.Recovering {
 		b = append(b, `,"leader_recovery_state":1`...)
 	}
 	return append(b, '}')
@@ -62,9 +63,9 @@ func lastISR(d *decoder) isr.Set {
 }
 
 // decodeState decodes a state znode. It has a fast path for the format that Kafka and Baton write.
-func decodeState(data []byte, version int32) (st partition.State, err error) {
-	if st, ok := parseStateFast(data, version); ok {
-		return st, nil
+func decodeState(data []byte, version int32) (state partition.State, err error) {
+	if state, ok := parseStateFast(data, version); ok {
+		return state, nil
 	}
 	return parseState(data, version)
 }
@@ -97,7 +98,7 @@ func parseState(data []byte, version int32) (partition.State, error) {
 
 // parseStateFast parses the format of encodeState and Kafka, character by character. If it returns false, parseState decides, which
 // takes ten times as long.
-func parseStateFast(data []byte, version int32) (st partition.State, ok bool) {
+func parseStateFast(data []byte, version int32) (state partition.State, ok bool) {
 	in := scan{data}
 	controller := in.number(`{"controller_epoch":`)
 	leader := in.number(`,"leader":`)
@@ -112,7 +113,7 @@ func parseStateFast(data []byte, version int32) (st partition.State, ok bool) {
 	}
 	if string(in.rest) != "}" || len(set) == 0 || leader < isr.NoLeader || leader != isr.NoLeader && !slices.Contains(set, leader) ||
 		leaderEpoch < 0 || leaderEpoch == math.MaxInt32 || controller < 0 {
-		return st, false
+		return state, false
 	}
 	return partition.State{
 		LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: epoch.Leader(leaderEpoch), ISR: set, Recovery: recovery,

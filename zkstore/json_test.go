@@ -229,8 +229,8 @@ func TestFreshTopicIDs(t *testing.T) {
 // The fast and the slow parser return the same for any topic.
 func TestParseTopicFast(t *testing.T) {
 	for _, c := range []struct {
-		data  string
-		usual bool
+		data string
+		fast bool
 	}{
 		{`{"removing_replicas":{},"partitions":{"2":[3,1],"0":[1,2],"10":[5]},"topic_id":"ECEhNG0ETVS-N8y2fbVE7g","adding_replicas":{},"version":3}`, true},
 		{`{"version":2,"partitions":{"0":[1,2,3]},"adding_replicas":{"0":[3],"7":[1]},"removing_replicas":{"0":[1]}}`, true},
@@ -245,10 +245,10 @@ func TestParseTopicFast(t *testing.T) {
 		{`{"version":1,"partitions":{"0":[1]},"adding_replicas":{"0":[]}}`, false},
 		{`{"version":1,"partitions":{"0":[1]},"adding_replicas":null}`, false},
 	} {
-		id, parts, usual := parseTopicFast([]byte(c.data))
+		id, parts, fast := parseTopicFast([]byte(c.data))
 		longID, long, err := parseTopic([]byte(c.data))
-		if usual != c.usual || err != nil || usual && (id != longID || !reflect.DeepEqual(parts, long)) {
-			t.Errorf("%s: %v, %v %+v by the short way, %v %+v, %v by the long one", c.data, usual, id, parts, longID, long, err)
+		if fast != c.fast || err != nil || fast && (id != longID || !reflect.DeepEqual(parts, long)) {
+			t.Errorf("%s: %v, %v %+v by the short way, %v %+v, %v by the long one", c.data, fast, id, parts, longID, long, err)
 		}
 	}
 }
@@ -262,7 +262,7 @@ func BenchmarkDecodeTopic(b *testing.B) {
 	for _, way := range []struct {
 		name string
 		f    func([]byte) (cluster.TopicID, []planner.PartitionRead, error)
-	}{{"usual", decodeTopic}, {"any", parseTopic}} {
+	}{{"fast", decodeTopic}, {"any", parseTopic}} {
 		b.Run(way.name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

@@ -22,7 +22,7 @@ func monotonic() time.Duration { return time.Since(processStart) }
 // it. A session timeout is at least two ticks. So the lease counts from the newest sync that is at least a quarter of the timeout
 // older than the one that was just answered.
 type lease struct {
-	until atomic.Int64 // monotonic, ns
+	until atomic.Int64 // monotonic, ns; always less than a session timeout after a moment at which the leader knew of the session
 
 	mu     sync.Mutex
 	issued []time.Duration // successful syncs that may still become the base, oldest first

@@ -189,7 +189,7 @@ func (st *Store) compare(ctx context.Context, topics []foundTopic, states func(c
 	return out, nil
 }
 
-// recordTopic records a delivery. The partitions of a recreated topic start anew.
+// recordTopic records a delivery. A recreated topic has none of the earlier partitions.
 func (d *delivered) recordTopic(t planner.TopicRead) {
 	last := d.topics[t.Name]
 	if last == nil || last.czxid != t.Created && t.Bad == "" {

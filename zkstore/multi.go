@@ -46,9 +46,9 @@ func (c conn) Multi(ops ...jute.MultiOp) ([]opResult, error) {
 
 // multi is a transaction that passes the library.
 type multi struct {
-	frame  []byte // the whole request; its xid is set when it is sent
-	answer []byte // without its header
-	sent   atomic.Bool
+	frame  []byte      // the whole request; its xid is set when it is sent
+	answer []byte      // without its header
+	sent   atomic.Bool // the connection does not refer to frame any more
 }
 
 // spareMultis keeps the buffers of answered multis.
@@ -76,7 +76,7 @@ const maxSpareMulti = 1 << 20
 // multis has the multis that the library has not answered yet, by number.
 type multis struct {
 	mu      sync.Mutex
-	last    uint64
+	last    uint64 // numbers are never used twice
 	waiting map[uint64]*multi
 }
 

@@ -51,7 +51,7 @@ func (s *Session) prepareProtected(ctx context.Context) error {
 	if s.prepared.Load() {
 		return nil
 	}
-	if err := s.learnIdentities(ctx); err != nil {
+	if err := s.readIdentities(ctx); err != nil {
 		return err
 	}
 	why, fix, err := s.readProtection(ctx)
@@ -78,8 +78,8 @@ type unpreparedError struct{ why string }
 
 func (e *unpreparedError) Error() string { return e.why }
 
-// learnIdentities reads the identities of this connection from the ACL of a temporary znode.
-func (s *Session) learnIdentities(ctx context.Context) error {
+// readIdentities reads the identities of this connection from the ACL of a temporary znode.
+func (s *Session) readIdentities(ctx context.Context) error {
 	if s.identities.Load() != nil {
 		return nil
 	}
@@ -210,7 +210,7 @@ const (
 	fixSetting = "set zookeeper.set.acl to the same value for Baton and for the brokers"
 )
 
-// ownIdentities returns the identities of this connection. Until learnIdentities has read them, it returns the usual one: `controller check`
+// ownIdentities returns the identities of this connection. Until readIdentities has read them, it returns the usual one: `controller check`
 // writes nothing.
 func (s *Session) ownIdentities() []clientIdentity {
 	if ids := s.identities.Load(); ids != nil {

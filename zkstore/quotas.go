@@ -31,28 +31,28 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	k := &r.st.delivered
-	first := k.changes == nil
-	unread := slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, known := k.changes[name]; return known })
+	last := &r.st.delivered
+	first := last.changes == nil
+	unread := slices.DeleteFunc(slices.Clone(names), func(name string) bool { _, known := last.changes[name]; return known })
 	seen := make(map[string]string, len(names))
 	for _, name := range names {
-		seen[name] = k.changes[name]
+		seen[name] = last.changes[name]
 	}
 	if first {
 		r.quotas[pathUserConfigs], r.quotas[pathClientConfigs] = true, true
 	} else if err := r.readChanges(ctx, unread, seen); err != nil {
 		return false, err
 	}
-	for path, q := range k.quotas {
+	for path, q := range last.quotas {
 		if q.bad != "" {
 			r.quotas[path] = true
 		}
 	}
 	changed = len(unread) > 0 && !first
-	if badNow := badChanges(seen); !slices.Equal(badNow, badChanges(k.changes)) {
+	if badNow := badChanges(seen); !slices.Equal(badNow, badChanges(last.changes)) {
 		r.quotas[""] = true // delivers the unreadable notifications even if no quota has changed
 	}
-	k.changes = seen
+	last.changes = seen
 	return changed, nil
 }
 
@@ -101,14 +101,14 @@ func (r *runner) readQuotas(ctx context.Context) error {
 		return err
 	}
 	var ev planner.QuotasChanged
-	k := &r.st.delivered
+	last := &r.st.delivered
 	deliver := r.quotas[""]
 	for i, path := range paths {
 		delete(r.quotas, path)
 		for _, found := range below[i] {
 			r.quotas[found] = true
 		}
-		old, now := k.quotas[path], reads[i]
+		old, now := last.quotas[path], reads[i]
 		if old == now {
 			continue
 		}
@@ -125,16 +125,16 @@ func (r *runner) readQuotas(ctx context.Context) error {
 		} else {
 			now.limited, now.rate = old.limited, old.rate // the last valid quota stays in force
 		}
-		if k.quotas[path] = now; now == (quotaRead{}) {
-			delete(k.quotas, path)
+		if last.quotas[path] = now; now == (quotaRead{}) {
+			delete(last.quotas, path)
 		}
 	}
 	if !deliver {
 		return nil
 	}
-	ev.Bad = badChanges(k.changes)
-	for _, path := range sortedKeys(k.quotas) {
-		if bad := k.quotas[path].bad; bad != "" {
+	ev.Bad = badChanges(last.changes)
+	for _, path := range sortedKeys(last.quotas) {
+		if bad := last.quotas[path].bad; bad != "" {
 			ev.Bad = append(ev.Bad, planner.Bad{Path: path, Reason: bad})
 		}
 	}

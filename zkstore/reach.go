@@ -6,7 +6,7 @@ import (
 )
 
 // Reach says how well a Baton can work with the brokers. Each Baton tests it and writes it into its member znode, so that the active one knows
-// who could replace it.
+// which standby could replace it.
 type Reach struct {
 	// Brokers are the registered brokers to which its last connection and login succeeded, in ascending order.
 	Brokers []int32 `json:"brokers,omitempty"`

@@ -20,15 +20,16 @@ type removedJSON struct {
 }
 
 type removedPartitionJSON struct {
-	Replicas []int32         `json:"replicas"`
-	Adding   []int32         `json:"adding_replicas,omitempty"`
-	Removing []int32         `json:"removing_replicas,omitempty"`
-	State    json.RawMessage `json:"state,omitempty"`
-	Version  int32           `json:"state_version,omitempty"`
-	Lapsed   []int32         `json:"restarted,omitempty"`
-	Removed  []int32         `json:"removed_replicas,omitempty"`
+	Replicas  []int32         `json:"replicas"`
+	Adding    []int32         `json:"adding_replicas,omitempty"`
+	Removing  []int32         `json:"removing_replicas,omitempty"`
+	State     json.RawMessage `json:"state,omitempty"`
+	Version   int32           `json:"state_version,omitempty"`
+	Restarted []int32         `json:"restarted,omitempty"`
+	Removed   []int32         `json:"removed_replicas,omitempty"`
 }
 
+// encodeRemoved writes states in the format of their own znodes.
 func encodeRemoved(t planner.RemovedTopic) []byte {
 	out := removedJSON{Version: 1, Partitions: map[string]removedPartitionJSON{}}
 	if !t.ID.IsZero() {
@@ -38,7 +39,7 @@ func encodeRemoved(t planner.RemovedTopic) []byte {
 		out.SupersededBy = t.SupersededBy.String()
 	}
 	for _, p := range t.Partitions {
-		j := removedPartitionJSON{Replicas: p.Assignment.Replicas, Adding: p.Assignment.Adding, Removing: p.Assignment.Removing, Lapsed: p.Lapsed, Removed: p.Removed}
+		j := removedPartitionJSON{Replicas: p.Assignment.Replicas, Adding: p.Assignment.Adding, Removing: p.Assignment.Removing, Restarted: p.Lapsed, Removed: p.Removed}
 		if p.State != nil {
 			j.State, j.Version = encodeState(*p.State), int32(p.State.PartitionEpoch)
 		}
@@ -47,6 +48,7 @@ func encodeRemoved(t planner.RemovedTopic) []byte {
 	return mustJSON(out)
 }
 
+// decodeRemoved decodes a child of /baton/removed. A topic that another one has superseded has no partitions.
 func decodeRemoved(name string, n node) (planner.RemovedTopic, error) {
 	out := planner.RemovedTopic{Name: name, Zxid: n.stat.Mzxid}
 	var in removedJSON
@@ -67,7 +69,7 @@ func decodeRemoved(name string, n node) (planner.RemovedTopic, error) {
 		if !ok || len(j.Replicas) == 0 {
 			return out, fmt.Errorf("expected a partition number with its replicas, found %s", excerpt([]byte(key)))
 		}
-		p := planner.RemovedPartition{Lapsed: j.Lapsed, Removed: j.Removed}
+		p := planner.RemovedPartition{Lapsed: j.Restarted, Removed: j.Removed}
 		p.Number, p.Assignment = number, partition.Assignment{Replicas: j.Replicas, Adding: j.Adding, Removing: j.Removing}
 		if j.State != nil {
 			state, err := cache.state(j.State, j.Version)

@@ -45,17 +45,18 @@ func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
 	return fmt.Errorf("following the cluster: %w", err)
 }
 
-// runner is Run's state.
+// runner is Run's state; only its goroutine uses it. An entry leaves topics, configs or quotas only after it was read and delivered, and Run does not
+// wait while one of them has entries.
 type runner struct {
 	st      *Store
 	sink    func(planner.Event)
 	reading pendingReads    // the reads of the current step
-	topics  map[string]bool // waiting to be read; true: polled
+	topics  map[string]bool // waiting to be read; true: without an event, so a change means that the watch was lost
 	configs map[string]need // topics whose configurations are waiting to be read
 	quotas  map[string]bool // entities whose quotas are waiting to be read
 	round   []string        // topics that the current reconciliation has not reached
 	slice   int             // number of topics for each tick
-	ticks   int
+	ticks   int             // a reconciliation begins with every multiple of reconcileSteps
 	// unwatched topics were read by multiRead, which sets no watches. Each is read again after the brokers have been sent it, and
 	// watched then.
 	unwatched []string
@@ -108,6 +109,8 @@ func (r *runner) step(ctx context.Context, d pendingReads) error {
 	return r.readQuotas(ctx)
 }
 
+// brokers delivers all registrations if one has changed or RereadBrokers was called. If a broker has registered with an id of /baton/ids, the corrected
+// ids are delivered first, so that the planner never takes that broker for a Baton.
 func (r *runner) brokers(ctx context.Context) (changed bool, err error) {
 	asked := r.reading.rereadBrokers
 	if asked {

@@ -122,7 +122,7 @@ func (s *Session) certificateField() zap.Field {
 // loginPauses has the servers that have rejected a login. All sessions of the process share it: a new session follows each one that fails.
 type loginPauses struct {
 	mu     sync.Mutex
-	pauses map[loginAttempt]loginPause
+	pauses map[loginAttempt]loginPause // an entry stays after its pause, so that the next one is longer; a successful login removes it
 }
 
 type loginAttempt struct {

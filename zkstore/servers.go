@@ -29,7 +29,7 @@ const (
 type servers struct {
 	mu    sync.Mutex
 	names []string // host:port, in random order
-	next  int
+	next  int      // an index of names
 	// tried counts attempts since the last session was established. The library pauses for a second after a round.
 	tried int
 	round func() int // attempts until each address has been tried
@@ -79,14 +79,14 @@ type resolver struct {
 	dial   Dialer
 
 	mu    sync.Mutex
-	hosts map[string]*host
+	hosts map[string]*host // never removed; mu guards their fields, and each has at most one lookup in progress
 }
 
 // host is a name with its addresses.
 type host struct {
-	addrs   []string // of the newest successful lookup
-	next    int
-	err     error
+	addrs   []string      // of the newest successful lookup
+	next    int           // modulo their number: the address that is tried first
+	err     error         // of the newest lookup
 	pending chan struct{} // closed when the lookup in progress has ended; nil: there is none
 }
 
@@ -138,7 +138,7 @@ func (r *resolver) addresses(name string) ([]string, error) {
 	}
 	if h.pending == nil {
 		h.pending = make(chan struct{})
-		go r.look(name, h, h.pending)
+		go r.refresh(name, h, h.pending)
 	}
 	pending := h.pending
 	r.mu.Unlock()
@@ -161,7 +161,8 @@ func (r *resolver) addresses(name string) ([]string, error) {
 	return nil, fmt.Errorf("lookup %s: no answer from DNS within %s", name, lookupWait)
 }
 
-func (r *resolver) look(name string, h *host, done chan struct{}) {
+// refresh does the lookup that h.pending stands for, and closes done.
+func (r *resolver) refresh(name string, h *host, done chan struct{}) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupLimit)
 	defer cancel()
 	addrs, err := r.lookup(ctx, name)

@@ -43,8 +43,8 @@ type Session struct {
 	cfg Config
 	log *zap.Logger
 
-	conn    zkConn // set before Connect returns
-	id      atomic.Int64
+	conn    zkConn       // set before Connect returns
+	id      atomic.Int64 // 0 until a server has opened the session; never changes afterwards
 	timeout atomic.Int64 // time.Duration
 	lease   lease
 	watches watches
@@ -54,18 +54,18 @@ type Session struct {
 	endLife context.CancelCauseFunc
 
 	mu        sync.Mutex
-	closing   bool // conn.Close has been started
-	connected bool
-	changed   chan struct{} // closed and replaced whenever connected changes
+	closing   bool          // conn.Close has been started
+	connected bool          // never true after the session has ended
+	changed   chan struct{} // closed and replaced whenever the connection is made or lost
 	lost      time.Time     // when the connection was lost, or when the session was created
 	// unreachable has the errors of the last failed attempts to connect, by server.
 	unreachable map[string]string
 	rejecting   map[string]bool // the servers that rejected the login at the last attempt, or with which TLS failed
 	giveUp      func()          // ends the wait for the first session
 
-	noMultiRead atomic.Bool  // the servers are older than ZooKeeper 3.6
-	epoch       atomic.Int64 // the highest epoch of the ensemble's leader that a reply has shown, plus 1
-	claimed     atomic.Int64 // zxid of the newest claim; reads from a server that is behind it are rejected
+	noMultiRead   atomic.Bool  // the servers are older than ZooKeeper 3.6
+	ensembleEpoch atomic.Int64 // the highest epoch of the ensemble's leader that a reply has shown, plus 1
+	claimed       atomic.Int64 // zxid of the newest claim; reads from a server that is behind it are rejected
 
 	// subject is that of the client certificate that the server has got.
 	subject atomic.Pointer[string]
@@ -84,7 +84,7 @@ type Session struct {
 	lastAnswer time.Time
 	lastInUse  error
 
-	good sync.Map // last good registration of a broker, by the znode's name
+	lastValid sync.Map // the last valid registration of a broker, by the znode's name
 
 	subscribers subscribers
 }

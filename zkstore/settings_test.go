@@ -52,7 +52,7 @@ func TestSettingsAreFollowed(t *testing.T) {
 	f.WatchTopicConfig("t")
 	until(t, f, "the same, as asked for", of(false, true))
 	write(t, b, topicConfigPath("t"), uncleanJSON("true"))
-	until(t, f, "it mended", of(true, false))
+	until(t, f, "its correction", of(true, false))
 	if _, err := b.conn.(conn).Conn.SetACL(b.abs(topicConfigPath("t")), []zk.ACL{{Perms: zk.PermAdmin, Scheme: "world", ID: "anyone"}}, -1); err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func TestPreferredRequests(t *testing.T) {
 	if got, err := commitAll(t, f.Store, planner.DeleteNotifications{Paths: []string{pathPreferred}}); err != nil || got[0].Outcome != planner.Applied {
 		t.Errorf("%+v, %v", got, err)
 	}
-	until(t, f, "it gone", func(e planner.PreferredRequested) bool { return !e.Exists && e.Bad == "" })
+	until(t, f, "its deletion", func(e planner.PreferredRequested) bool { return !e.Exists && e.Bad == "" })
 	for _, bad := range []string{"", "{", `{"version":2,"partitions":[]}`, `{"version":1}`, `{"version":1,"partitions":[{"topic":"t"}]}`, `{"version":1,"partitions":[7]}`} {
 		write(t, b, pathPreferred, bad)
 		until(t, f, "a bad one", want(0, true))

@@ -14,25 +14,25 @@ const maxCachedStates = 1000
 // and they share the ISR, which is never changed in place. The zero value is ready; methods may be called from any goroutine.
 type stateCache struct {
 	mu     sync.Mutex
-	states map[string]partition.State
+	states map[string]partition.State // only valid ones, at most maxCachedStates; their PartitionEpoch has no meaning
 }
 
 // state is decodeState with the cache.
 func (c *stateCache) state(data []byte, version int32) (partition.State, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if st, ok := c.states[string(data)]; ok {
-		st.PartitionEpoch = epoch.Partition(version)
-		return st, nil
+	if state, ok := c.states[string(data)]; ok {
+		state.PartitionEpoch = epoch.Partition(version)
+		return state, nil
 	}
-	st, err := decodeState(data, version)
+	state, err := decodeState(data, version)
 	if err != nil {
-		return st, err
+		return state, err
 	}
 	if c.states == nil || len(c.states) == maxCachedStates {
 		c.states = map[string]partition.State{}
 	}
-	st.ISR = st.ISR[:len(st.ISR):len(st.ISR)] // append copies it
-	c.states[string(data)] = st
-	return st, nil
+	state.ISR = state.ISR[:len(state.ISR):len(state.ISR)] // append copies it
+	c.states[string(data)] = state
+	return state, nil
 }

@@ -17,7 +17,7 @@ import (
 // goroutine at any time.
 type Store struct {
 	s     *Session
-	fence epoch.Fence
+	fence epoch.Fence   // only Raise changes it, before Run and Commit
 	slots chan struct{} // one for each multi in progress
 
 	parents parents
@@ -26,6 +26,7 @@ type Store struct {
 
 	lists []watchedList
 
+	// Every change that an event has reported is in pending, in the runner's queues, or delivered. Whatever adds to pending signals wake.
 	mu      sync.Mutex
 	pending pendingReads
 	wake    chan struct{}
@@ -51,9 +52,11 @@ func (st *Store) newPendingReads() pendingReads {
 	return pendingReads{lists: make([]bool, len(st.lists)), topics: map[string]bool{}, created: map[string]bool{}, configs: map[string]need{}}
 }
 
-// delivered is what was last delivered, so that Run delivers only changes.
+// delivered is what was last delivered, so that Run delivers only changes. It changes only together with a delivery, and after all reads for that have
+// succeeded.
 type delivered struct {
-	brokers map[string]stamp
+	brokers map[string]stamp // by the znode's name, unreadable ones included
+	// topics has the topics that the planner knows, from a delivery or from the result of a creation. See compare.
 	topics  map[string]*deliveredTopic
 	work    planner.WorkChanged
 	batons  planner.BatonsChanged
@@ -73,8 +76,9 @@ type stamp struct{ czxid, mzxid int64 }
 func stampOf(n node) stamp { return stamp{n.stat.Czxid, n.stat.Mzxid} }
 
 type deliveredTopic struct {
+	// stamp is zero until the znode has been read, and while the server refuses it. Otherwise its mzxid never falls.
 	stamp
-	partitions partitionSet
+	partitions partitionSet // those whose states need not be read; it only grows until the topic is recreated
 }
 
 // neverRead reports whether no read has found the topic so far.
@@ -85,8 +89,8 @@ func (d *delivered) neverRead(topic string) bool {
 
 // partitionSet is a set of partition numbers. It nearly always has all numbers from 0 to the highest.
 type partitionSet struct {
-	below int32 // the set has all numbers below this one
-	more  map[int32]bool
+	below int32          // the set has all numbers below this one
+	more  map[int32]bool // the numbers that were added while a lower one was missing
 }
 
 func (s *partitionSet) has(n int32) bool { return n < s.below || s.more[n] }
@@ -175,7 +179,7 @@ func (st *Store) takePending() pendingReads {
 
 // topicCreated makes Run read a topic that Commit has created, unless it has read it already. The planner knows the topic from the
 // result. If the topic was removed by hand since, the list of topics may never have contained it, and only this read reports its end.
-// It must follow the result, so that the planner is told in this order.
+// It must follow the result, so that the planner gets them in this order.
 func (st *Store) topicCreated(name string) {
 	st.request(func(d *pendingReads) { d.created[name] = true })
 }
@@ -280,13 +284,13 @@ func (st *Store) readBrokers(ctx context.Context) (planner.BrokersChanged, map[s
 			}
 			out.BadIDs = append(out.BadIDs, id)
 			// The registration became unreadable before this claim. If the session has read it before, that content is still valid.
-			if old, ok := st.s.good.Load(names[i]); ok && old.(cluster.Broker).Epoch == epoch.Broker(n.stat.Czxid) {
+			if old, ok := st.s.lastValid.Load(names[i]); ok && old.(cluster.Broker).Epoch == epoch.Broker(n.stat.Czxid) {
 				out.Brokers = append(out.Brokers, old.(cluster.Broker))
 			}
 			continue
 		}
 		b.ID, b.Epoch = id, epoch.Broker(n.stat.Czxid)
-		st.s.good.Store(names[i], b)
+		st.s.lastValid.Store(names[i], b)
 		out.Brokers = append(out.Brokers, b)
 	}
 	return out, stamps, nil

@@ -106,7 +106,7 @@ func TestLoadAndRun(t *testing.T) {
 		return len(e.Topics) == 1 && len(e.Topics[0].Partitions) == 4 && len(e.States) == 1 && e.States[0].ID == pid(2)
 	})
 	erase(t, b, topicPath("u"))
-	until(t, f, "a topic gone", func(e planner.TopicsChanged) bool { return len(e.Gone) == 1 && e.Gone[0] == "u" })
+	until(t, f, "a deleted topic", func(e planner.TopicsChanged) bool { return len(e.Gone) == 1 && e.Gone[0] == "u" })
 
 	erase(t, b, pathDeleteTopics+"/d")
 	until(t, f, "the end of a deletion", func(e planner.WorkChanged) bool { return len(e.Deleting) == 0 })
@@ -158,7 +158,7 @@ func TestRecreatedTopic(t *testing.T) {
 	}
 	again := look()
 	if len(again.Gone) != 0 || len(again.Topics) != 1 || len(again.States) != 1 || again.Topics[0].Created <= first.Topics[0].Created {
-		t.Errorf("made anew: %+v", again)
+		t.Errorf("recreated: %+v", again)
 	}
 	if more := look(); len(more.Gone)+len(more.Topics) > 0 {
 		t.Errorf("nothing changed: %+v", more)
@@ -280,7 +280,7 @@ func TestNothingIsLostOverAReconnect(t *testing.T) {
 		p.allow()
 		brokers, gone, fresh, grown := false, false, false, map[string]bool{}
 		for !brokers || !gone || !fresh || len(grown) < n-1-round {
-			switch e := within(t, "the news of the disconnect", f.events).(type) {
+			switch e := within(t, "the changes during the disconnect", f.events).(type) {
 			case planner.BrokersChanged:
 				brokers = len(e.Brokers) == round+1
 			case planner.TopicsChanged:

@@ -24,6 +24,7 @@ type tlsConn struct {
 	subject string // of the certificate that it got; empty: none
 }
 
+// newTLSConn wraps a TCP connection. It records which client certificate the handshake sends, because that is an identity for ACLs.
 func newTLSConn(c net.Conn, host string, settings *tls.Config) *tlsConn {
 	t := &tlsConn{host: host}
 	settings = settings.Clone()
@@ -70,7 +71,7 @@ func subjectOf(c *tls.Certificate) (string, error) {
 type tlsError struct {
 	text  string
 	cause error
-	final bool // another attempt would fail, too, until somebody changes a certificate or a setting
+	final bool // another attempt would fail, too, until an operator changes a certificate or a setting
 }
 
 func (e *tlsError) Error() string { return e.text }

@@ -10,7 +10,7 @@ import (
 	"baton/epoch"
 )
 
-func TestExpiredTokensAreRemovedAndTold(t *testing.T) {
+func TestExpiredTokensAreRemovedWithANotification(t *testing.T) {
 	tr, st := newTree(t, Config{}, pathTokenChanges, pathTokens)
 	fence := epoch.Fence{Epoch: 5, Version: 0}
 	token := func(id string, most, expiry int64) {
@@ -29,14 +29,14 @@ func TestExpiredTokensAreRemovedAndTold(t *testing.T) {
 			t.Errorf("%s: there %t", id, got)
 		}
 	}
-	told := map[string]bool{}
+	notified := map[string]bool{}
 	for path, n := range tr.nodes {
 		if parentOf(path) == pathTokenChanges {
-			told[string(n.data)] = true
+			notified[string(n.data)] = true
 		}
 	}
-	if len(told) != 2 || !told["expired"] || !told["too-old"] {
-		t.Errorf("told %v", told)
+	if len(notified) != 2 || !notified["expired"] || !notified["too-old"] {
+		t.Errorf("notified %v", notified)
 	}
 	tr.put(pathControllerEpoch, "6")
 	if n, err := st.s.ExpireTokens(context.Background(), fence, time.UnixMilli(5000)); n != 0 || !errors.Is(err, epoch.ErrFenced) || tr.nodes[childPath(pathTokens, "good")] == nil {

@@ -19,13 +19,13 @@ func TestUnreadable(t *testing.T) {
 	until(t, f, "a Baton's name", func(e planner.BatonsChanged) bool { return len(e.Bad) == 1 })
 	until(t, f, "a notification", func(e planner.LogDirFailed) bool { return len(e.Bad) == 1 && len(e.Paths) == 0 })
 	write(t, b, event, `{"version":1,"broker":3,"event":1}`)
-	until(t, f, "it mended", func(e planner.LogDirFailed) bool { return len(e.Bad) == 0 && len(e.Paths) == 1 })
+	until(t, f, "its correction", func(e planner.LogDirFailed) bool { return len(e.Bad) == 0 && len(e.Paths) == 1 })
 
 	const change = pathISRChanges + "/isr_change_0000000001"
 	write(t, b, change, `{"version":1,"partitions":[{"topic":"t","partition":-1}]}`)
 	until(t, f, "an ISR notification", func(e planner.ISRChanged) bool { return len(e.Bad) == 1 && len(e.Paths) == 0 })
 	write(t, b, change, `{"version":1,"partitions":[]}`)
-	until(t, f, "it mended", func(e planner.ISRChanged) bool { return len(e.Bad) == 0 && len(e.Paths) == 1 })
+	until(t, f, "its correction", func(e planner.ISRChanged) bool { return len(e.Bad) == 0 && len(e.Paths) == 1 })
 
 	const good = `{"version":1,"partitions":[{"topic":"y","partition":0,"replicas":[1]}]}`
 	write(t, b, pathReassign, good)
@@ -33,7 +33,7 @@ func TestUnreadable(t *testing.T) {
 	write(t, b, pathReassign, "{")
 	until(t, f, "it spoilt", func(e planner.WorkChanged) bool { return len(e.Reassigning.Items) == 1 && len(e.Bad) == 1 })
 	write(t, b, pathReassign, good)
-	until(t, f, "it mended", func(e planner.WorkChanged) bool { return len(e.Reassigning.Items) == 1 && len(e.Bad) == 0 })
+	until(t, f, "its correction", func(e planner.WorkChanged) bool { return len(e.Reassigning.Items) == 1 && len(e.Bad) == 0 })
 
 	write(t, b, pathBrokerIDs+"/1", "{")
 	until(t, f, "a registration", func(e planner.BrokersChanged) bool {

@@ -12,7 +12,7 @@ import (
 // So a path that is watched is read without another watch. Otherwise each reconciliation would leak one channel for each topic.
 type watches struct {
 	mu sync.Mutex
-	m  map[watchKey]*watch
+	m  map[watchKey]*watch // has only watches that are set or pending
 }
 
 type watchKey struct {
@@ -21,22 +21,22 @@ type watchKey struct {
 }
 
 type watch struct {
-	set     bool
+	set     bool // the server has it and has not fired it. A wrong false costs a channel; a wrong true misses changes until a poll
 	pending int  // reads in progress that set the watch
 	fired   bool // an event arrived during these reads
 }
 
 // begin reports whether the watch is set. If not, the caller sets it and calls end.
-func (a *watches) begin(k watchKey) (set bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.m == nil {
-		a.m = map[watchKey]*watch{}
+func (ws *watches) begin(k watchKey) (set bool) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	if ws.m == nil {
+		ws.m = map[watchKey]*watch{}
 	}
-	w := a.m[k]
+	w := ws.m[k]
 	if w == nil {
 		w = &watch{}
-		a.m[k] = w
+		ws.m[k] = w
 	}
 	if w.set {
 		return true
@@ -48,34 +48,34 @@ func (a *watches) begin(k watchKey) (set bool) {
 	return false
 }
 
-func (a *watches) end(k watchKey, ok bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	w := a.m[k]
+func (ws *watches) end(k watchKey, ok bool) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	w := ws.m[k]
 	w.pending--
 	// The event may arrive before this goroutine continues.
 	w.set = w.set || (ok && !w.fired)
 	if !w.set && w.pending == 0 {
-		delete(a.m, k)
+		delete(ws.m, k)
 	}
 }
 
-func (a *watches) fired(ev zk.Event) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (ws *watches) fired(ev zk.Event) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
 	switch ev.Type {
 	case zk.EventNodeCreated, zk.EventNodeDataChanged:
-		a.clear(watchKey{ev.Path, false})
+		ws.clear(watchKey{ev.Path, false})
 	case zk.EventNodeChildrenChanged:
-		a.clear(watchKey{ev.Path, true})
+		ws.clear(watchKey{ev.Path, true})
 	case zk.EventNodeDeleted:
-		a.clear(watchKey{ev.Path, false})
-		a.clear(watchKey{ev.Path, true})
+		ws.clear(watchKey{ev.Path, false})
+		ws.clear(watchKey{ev.Path, true})
 	}
 }
 
-func (a *watches) clear(k watchKey) {
-	w := a.m[k]
+func (ws *watches) clear(k watchKey) {
+	w := ws.m[k]
 	if w == nil {
 		return
 	}
@@ -83,21 +83,21 @@ func (a *watches) clear(k watchKey) {
 	if w.pending > 0 {
 		w.fired = true
 	} else {
-		delete(a.m, k)
+		delete(ws.m, k)
 	}
 }
 
 // forget marks watches as not set, because they did not report a change: those of the paths and, with withChildren, of everything
 // below.
-func (a *watches) forget(withChildren bool, paths ...string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (ws *watches) forget(withChildren bool, paths ...string) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
 	for _, p := range paths {
-		a.clear(watchKey{p, false})
-		a.clear(watchKey{p, true})
-		for k := range a.m {
+		ws.clear(watchKey{p, false})
+		ws.clear(watchKey{p, true})
+		for k := range ws.m {
 			if withChildren && strings.HasPrefix(k.path, p+"/") {
-				a.clear(k)
+				ws.clear(k)
 			}
 		}
 	}

@@ -26,17 +26,17 @@ type Refusal struct {
 	Asker  int32
 }
 
-// Testimony is what a Baton has found when it connected to a broker.
+// Testimony is the answer of a Baton: what happened when it connected to the broker.
 type Testimony string
 
-// The testimonies.
+// The answers. Their texts are part of znode names.
 const (
 	Refused  Testimony = "refused"  // the broker's host refuses connections to its port
 	Accepted Testimony = "accepted" // the broker accepts connections
-	Silent   Testimony = "silent"   // neither: no answer, or this Baton cannot tell
+	Silent   Testimony = "silent"   // inconclusive: the broker is not responding, or this Baton cannot test it
 )
 
-const asks = "ask"
+const questionWord = "ask"
 
 var errEnough = errors.New("enough Batons have answered") // never leaves AskWitnesses
 
@@ -44,8 +44,8 @@ func (r Refusal) name(word string, baton int32) string {
 	return fmt.Sprintf("%d-%d-%s-%d", r.Broker, r.Epoch, word, baton)
 }
 
-// parseWitness reads the name of a question or an answer.
-func parseWitness(name string) (r Refusal, word string, baton int32, ok bool) {
+// parseRefusalName reads the name of a question or an answer.
+func parseRefusalName(name string) (r Refusal, word string, baton int32, ok bool) {
 	part := strings.Split(name, "-")
 	if len(part) != 4 {
 		return Refusal{}, "", 0, false
@@ -58,7 +58,7 @@ func parseWitness(name string) (r Refusal, word string, baton int32, ok bool) {
 
 // AskWitnesses asks all other Batons. It returns the answers by Baton as soon as enough returns true for them, or ctx ends.
 func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[int32]Testimony) bool) (map[int32]Testimony, error) {
-	path := childPath(pathWitnesses, r.name(asks, r.Asker))
+	path := childPath(pathWitnesses, r.name(questionWord, r.Asker))
 	if err := s.createEphemeral(ctx, path, nil); err != nil {
 		return nil, err
 	}
@@ -72,8 +72,8 @@ func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[i
 	answers := map[int32]Testimony{}
 	err := s.watchChildren(ctx, pathWitnesses, func(names []string) error {
 		for _, name := range names {
-			about, word, baton, ok := parseWitness(name)
-			if about.Asker = r.Asker; ok && about == r && word != asks && baton != r.Asker {
+			about, word, baton, ok := parseRefusalName(name)
+			if about.Asker = r.Asker; ok && about == r && word != questionWord && baton != r.Asker {
 				answers[baton] = Testimony(word)
 			}
 		}
@@ -94,8 +94,8 @@ func (s *Session) Testify(baton int32, connect func(context.Context, Refusal) Te
 	s.serveChildren(pathWitnesses, func(names []string) error {
 		open := map[Refusal]bool{}
 		for _, name := range names {
-			r, word, asker, ok := parseWitness(name)
-			if r.Asker = asker; !ok || word != asks || asker == baton {
+			r, word, asker, ok := parseRefusalName(name)
+			if r.Asker = asker; !ok || word != questionWord || asker == baton {
 				continue
 			}
 			open[r] = true

@@ -51,11 +51,11 @@ func TestWitnesses(t *testing.T) {
 
 func TestWitnessNames(t *testing.T) {
 	r := Refusal{Broker: 7, Epoch: 1234567890123}
-	if got, word, baton, ok := parseWitness(r.name("refused", 2000001)); !ok || got != r || word != "refused" || baton != 2000001 {
+	if got, word, baton, ok := parseRefusalName(r.name("refused", 2000001)); !ok || got != r || word != "refused" || baton != 2000001 {
 		t.Errorf("%+v %s %d %v", got, word, baton, ok)
 	}
 	for _, name := range []string{"", "x", "7-1-ask", "7-1-ask-x", "x-1-ask-2", "7-1-ask-2-3"} {
-		if _, _, _, ok := parseWitness(name); ok {
+		if _, _, _, ok := parseRefusalName(name); ok {
 			t.Errorf("%q is valid", name)
 		}
 	}
