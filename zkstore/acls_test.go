@@ -113,6 +113,37 @@ func TestACLsAreFollowed(t *testing.T) {
 	expectACLs(t, got, false, map[string]string{literalB: "2"})
 }
 
+// A change that is reported during a read keeps the ACLs outdated until it has been read, too.
+func TestACLChangeDuringARead(t *testing.T) {
+	a, b := pair(t)
+	makeACLDirectories(t, b)
+	calls, proceed := make(chan string, 100), make(chan struct{})
+	ended := make(chan error, 1)
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		ended <- a.WatchACLs(ctx, func(all bool, _ []acl.Znode) {
+			calls <- fmt.Sprint("changed, all: ", all)
+			select {
+			case <-proceed:
+			case <-ctx.Done():
+			}
+		}, func(reading bool) { calls <- fmt.Sprint("reading: ", reading) })
+	}()
+	defer func() { cancel(); <-ended }()
+	expect := func(want string) {
+		t.Helper()
+		if got := within(t, want, calls); got != want {
+			t.Fatalf("%q, want %q", got, want)
+		}
+	}
+	expect("changed, all: true")
+	announceACL(t, b, acl.LiteralChanges, "TOPIC:a")
+	expect("reading: true")
+	close(proceed)
+	expect("changed, all: false")
+	expect("reading: false")
+}
+
 // Brokers delete change znodes, perhaps before Baton reads them.
 func TestMissedACLChanges(t *testing.T) {
 	srv, cfg := ownServer(t, nil)

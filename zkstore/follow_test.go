@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -275,6 +276,60 @@ func TestImageIsReadAgain(t *testing.T) {
 	}
 	warm(t, a)
 	sameLoad(t, a, claim(t, a, 2000001))
+}
+
+// pinging reports the pings that are written to a connection.
+type pinging struct {
+	net.Conn
+	pings chan struct{}
+}
+
+func (p pinging) Write(b []byte) (int, error) {
+	if len(b) >= requestAt && jute.Op(binary.BigEndian.Uint32(b[8:])) == jute.OpPing {
+		signal(p.pings)
+	}
+	return p.Conn.Write(b)
+}
+
+// In an idle cluster the follower pings before its first connection times out.
+func TestImageOfAnIdleCluster(t *testing.T) {
+	t.Parallel()
+	pings := make(chan struct{}, 1)
+	var following atomic.Bool
+	_, cfg := ownServer(t, func(network, addr string, timeout time.Duration) (net.Conn, error) {
+		c, err := net.DialTimeout(network, addr, timeout)
+		if err == nil && following.Swap(false) {
+			c = pinging{c, pings}
+		}
+		return c, err
+	})
+	cfg.SessionTimeout = 6 * time.Second
+	s := open(t, cfg)
+	following.Store(true)
+	warm(t, s)
+	within(t, "a ping", pings)
+}
+
+// The verification covers only the changes up to the claim. A later topic may be missing in the cache although no watch of the session reports it.
+func TestTopicThatTheImageLacks(t *testing.T) {
+	a, b := pair(t)
+	fence := claim(t, a, 2000001)
+	putTopic(t, b, "late", 1)
+	warm(t, a)
+	a.withFollower(func(f *follower) { f.img.mergeTopic("late", node{}) })
+	st := a.Store(fence)
+	if c, err := st.Load(t.Context()); err != nil || len(c.Topics) != 0 {
+		t.Fatalf("%+v, %v", c, err)
+	}
+	var topics []planner.TopicRead
+	r := newRunner(st, func(ev planner.Event) {
+		if e, ok := ev.(planner.TopicsChanged); ok {
+			topics = append(topics, e.Topics...)
+		}
+	})
+	if err := r.step(t.Context(), st.takePending()); err != nil || len(topics) != 1 {
+		t.Errorf("the first step delivers %+v, %v", topics, err)
+	}
 }
 
 // oldServer rejects addWatch, like ZooKeeper before 3.6.
