@@ -1,6 +1,8 @@
 package coresim
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"baton/cluster"
@@ -106,8 +108,10 @@ func (b *baton) step(ev planner.Event) {
 	plan := b.mach.Step(s.now, ev)
 	b.noteBounces(ev, before)
 	b.idle = len(plan.Writes)+len(plan.Reads)+len(plan.Requests)+len(plan.Measures)+len(plan.Replies)+len(plan.Channels) == 0
-	if s.printed != nil {
-		s.printed.plan(s.now, b.id, plan)
+	slices.SortFunc(plan.Replies, func(a, b planner.Reply) int { return cmp.Compare(a.Token, b.Token) }) // their order has no meaning
+	if s.actions != nil {
+		s.actions.plan(s.now, b.id, plan)
+		s.reports.report(b.mach, ev, plan)
 	}
 	if s.tracing {
 		s.tracePlan(b, plan)

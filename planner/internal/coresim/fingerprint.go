@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash"
 	"hash/fnv"
+	"math"
 	"reflect"
 	"slices"
 	"sync"
@@ -15,10 +16,16 @@ import (
 	"baton/planner"
 )
 
-// Fingerprint simulates the seeds from 1 to last and returns a hash of everything that the planner had done: writes, reads, control requests,
-// measurements and replies. It covers ids, numbers, error codes and the contents of znodes, but no type names, messages or notes. So it stays the
-// same when code is renamed or reworded, and changes when the planner behaves differently.
-func Fingerprint(last uint64) (uint64, error) {
+// Fingerprints are two hashes of a run. Neither covers the names of types and fields, so both stay the same when code is renamed or moved.
+type Fingerprints struct {
+	// Actions covers writes, reads, control requests, measurements and replies: their ids, numbers, error codes and znode contents, but no messages.
+	Actions uint64
+	// Reports covers what operators are shown, with its texts: notes, decisions and their results, messages in replies, statistics and snapshots.
+	Reports uint64
+}
+
+// Fingerprint simulates the seeds from 1 to last and returns the hashes of everything that the planner has done and reported.
+func Fingerprint(last uint64) (Fingerprints, error) {
 	results := make([]Result, last)
 	var wg sync.WaitGroup
 	const workers = 4
@@ -30,17 +37,18 @@ func Fingerprint(last uint64) (uint64, error) {
 		})
 	}
 	wg.Wait()
-	all := newFingerprint()
+	actions, reports := newFingerprint(), newFingerprint()
 	for _, r := range results {
 		if r.Fail != "" {
-			return 0, fmt.Errorf("seed %d: %s", r.Seed, r.Fail)
+			return Fingerprints{}, fmt.Errorf("seed %d: %s", r.Seed, r.Fail)
 		}
-		all.number(r.Fingerprint)
+		actions.number(r.Fingerprints.Actions)
+		reports.number(r.Fingerprints.Reports)
 	}
-	return all.hash.Sum64(), nil
+	return Fingerprints{actions.hash.Sum64(), reports.hash.Sum64()}, nil
 }
 
-// fingerprint hashes what a planner.Plan has the controller do.
+// fingerprint hashes plans.
 type fingerprint struct{ hash hash.Hash64 }
 
 func newFingerprint() *fingerprint { return &fingerprint{fnv.New64a()} }
@@ -101,6 +109,21 @@ func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
 	f.number(partFlags)
 	f.value(reflect.ValueOf([]bool{p.Resign != "", p.Reclaim, p.Again, p.RereadBrokers}), false)
 	f.number(uint64(p.Above)) //nolint:gosec // only hashed
+}
+
+// report hashes what a step has reported. After a tick it also hashes what the machine answers to questions, which takes too long for each step.
+func (f *fingerprint) report(m *planner.Machine, ev planner.Event, p planner.Plan) {
+	all := []any{p.Notes, p.Decisions, p.Learned, p.Replies, p.Resign}
+	if _, tick := ev.(planner.Tick); tick && m.Active() {
+		mem, names := m.Snapshot(), m.TopicNames()
+		slices.Sort(names)
+		mem.Topics, _ = m.SnapshotTopics(names, math.MaxInt)
+		all = append(all, m.Stats(), m.Drained(), mem, mem.Image.Brokers())
+		for _, b := range mem.Image.Brokers() {
+			all = append(all, m.UnconfirmedLeaders(b.ID))
+		}
+	}
+	f.value(reflect.ValueOf(all), true)
 }
 
 // request hashes a control request without the fields that its kind does not have.
@@ -166,8 +189,8 @@ func writeKind(body planner.WriteBody) uint64 {
 	panic(fmt.Sprintf("no number for writes of type %T", body))
 }
 
-// value hashes a value without the names of types and fields. Fields that are zero are left out, so that a new field changes nothing while it is
-// not used. Replies are hashed without texts: their strings are messages, or repeat the request.
+// value hashes a value without the names of types and fields. Fields that are not exported are left out, and so are those that are zero, so that a
+// new field changes nothing while it is not used. Without texts, strings are left out too.
 func (f *fingerprint) value(v reflect.Value, texts bool) {
 	if !v.IsValid() {
 		f.number(0)
@@ -210,7 +233,7 @@ func (f *fingerprint) value(v reflect.Value, texts bool) {
 		f.value(v.Elem(), texts)
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if field := v.Field(i); !field.IsZero() {
+			if field := v.Field(i); field.CanInterface() && !field.IsZero() {
 				f.number(uint64(i) + 1) //nolint:gosec // only hashed
 				f.value(field, texts)
 			}

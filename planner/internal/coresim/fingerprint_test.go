@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"baton/cluster"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -75,6 +76,34 @@ func TestFingerprintIgnoresTexts(t *testing.T) {
 	p.Requests[0].Topics[0].Partitions[0].Offline = []int32{2} // LeaderAndIsr has no such field
 	if fingerprintOf(p) != fingerprintOf(samplePlan()) {
 		t.Error("another text has changed the fingerprint")
+	}
+}
+
+func TestFingerprintOfReports(t *testing.T) {
+	claimed := func(brokers ...cluster.Broker) *planner.Machine {
+		m := planner.New()
+		m.Step(0, planner.Claimed{ID: 9, Brokers: brokers})
+		return m
+	}
+	of := func(m *planner.Machine, change func(*planner.Plan)) uint64 {
+		f, p := newFingerprint(), samplePlan()
+		change(&p)
+		f.report(m, planner.Tick{}, p)
+		return f.hash.Sum64()
+	}
+	want := of(claimed(), func(*planner.Plan) {})
+	for name, change := range map[string]func(*planner.Plan){
+		"another note":     func(p *planner.Plan) { p.Notes[0].Text = "2 partitions: topic t" },
+		"another message":  func(p *planner.Plan) { p.Replies[0].Body.(planner.ElectLeadersReply).Results[0].Message = "No." },
+		"a decision":       func(p *planner.Plan) { p.Decisions = []*planner.Decision{{Unclean: "allowed"}} },
+		"a write's result": func(p *planner.Plan) { p.Learned = []planner.Learned{{What: planner.Conflict}} },
+	} {
+		if of(claimed(), change) == want {
+			t.Errorf("%s: the fingerprint has not changed", name)
+		}
+	}
+	if of(claimed(cluster.Broker{ID: 1, Epoch: 5}), func(*planner.Plan) {}) == want {
+		t.Error("other statistics and another snapshot have not changed the fingerprint")
 	}
 }
 

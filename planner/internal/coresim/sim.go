@@ -35,8 +35,8 @@ type Result struct {
 	Trace string
 	Acked int
 	Marks map[string]int // how often something interesting happened
-	// Fingerprint is that of the run, see Fingerprint; 0 if it was not asked for.
-	Fingerprint uint64
+	// Fingerprints are those of the run, zero if they were not asked for.
+	Fingerprints Fingerprints
 }
 
 type sim struct {
@@ -70,7 +70,8 @@ type sim struct {
 	ends    map[partition.ID][][]int32
 	writing map[bounce]int // members of ISRs on their way to ZooKeeper, of whatever Baton
 
-	printed *fingerprint // nil: not asked for
+	actions, reports *fingerprint // nil: not asked for
+
 	tracing bool
 	log     strings.Builder
 	hash    interface {
@@ -87,12 +88,12 @@ func run(seed uint64, bugs Bugs, trace bool, kinds []func(*sim)) Result {
 	return newSim(seed, bugs, trace).run(kinds)
 }
 
-// runPrinted is Run with a fingerprint.
+// runPrinted is Run with fingerprints.
 func runPrinted(seed uint64) Result {
 	s := newSim(seed, Bugs{}, false)
-	s.printed = newFingerprint()
+	s.actions, s.reports = newFingerprint(), newFingerprint()
 	r := s.run(nil)
-	r.Fingerprint = s.printed.hash.Sum64()
+	r.Fingerprints = Fingerprints{s.actions.hash.Sum64(), s.reports.hash.Sum64()}
 	return r
 }
 

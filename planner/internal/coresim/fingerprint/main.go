@@ -1,5 +1,5 @@
-// Command fingerprint prints a hash of how the planner behaves in 200 simulated clusters. Compare it before and after a change that must not
-// change the behaviour, such as a rename.
+// Command fingerprint prints hashes of what the planner does and reports in 200 simulated clusters. Compare them before and after a change that must
+// not change the behaviour, such as a rename.
 package main
 
 import (
@@ -15,5 +15,5 @@ func main() {
 		fmt.Fprintln(os.Stderr, "fingerprint:", err)
 		os.Exit(1)
 	}
-	fmt.Printf("%016x\n", sum)
+	fmt.Printf("actions %016x\nreports %016x\n", sum.Actions, sum.Reports)
 }
