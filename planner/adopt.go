@@ -49,9 +49,8 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 	leaderKnown := known && oldError == "" && p.State.Leader == s.State.Leader && p.State.LeaderEpoch == s.State.LeaderEpoch
 	m.image.ApplyReadState(p, s.State, s.Zxid)
 	m.image.IndexVisibleReplicas(p)
-	m.brokerUpdates.noteLeader(p)
-	m.brokerUpdates.leaderReplaced(p, from.Leader)
-	if m.leaderISRs.sent(p.Slot()); !from.ISR.Equal(p.State.ISR) {
+	m.outbox.StateRead(p, from.Leader)
+	if !from.ISR.Equal(p.State.ISR) {
 		p.ISRSince = secondsOf(m.now - s.Age)
 		if len(p.State.ISR) < len(p.Assignment.Replicas) {
 			m.brokerHistory.isrShrunk()
@@ -65,13 +64,16 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 		m.reassignments.needEpochIfUnsent(s.ID, p)
 	}
 	if !leaderKnown {
-		m.brokerUpdates.announceLeadership(s.ID, p)
+		m.queueLeadership(s.ID, p)
 		return
 	}
 	// The leader has changed the ISR itself. LeaderAndIsr is not needed: replicas ignore a leader epoch that they know.
-	m.brokerUpdates.announceMetadata(p)
+	m.outbox.QueueMetadata(p)
 	if !from.ISR.Equal(p.State.ISR) {
 		m.note(Note{Kind: NoteISRChange, Partition: s.ID, Broker: p.State.Leader, From: from, To: p.State,
 			Text: fmt.Sprintf("%v: ISR changed by its leader: %v", s.ID, p.State.LeaderAndISR)})
 	}
 }
+
+// secondsOf converts a time of the machine to the seconds of Partition.ISRSince.
+func secondsOf(at Millis) int32 { return int32(at / 1000) } //nolint:gosec // decades

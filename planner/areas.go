@@ -39,7 +39,7 @@ func (m *Machine) listAreas() []area {
 	return []area{
 		&m.isrChanges, &m.shutdowns, &m.producerBlocks, &m.scheduler, &m.topicZnodes, &m.topicCreations, &m.leaderElections, &m.measurements,
 		&m.uncleanRecovery, &m.logComparisons, &m.reassignments, &m.topicDeletions, &m.partitionAdditions, &m.scramChanges, &m.mutationQuotas,
-		&m.notifications, &m.brokerUpdates, &m.topicWrites, &m.topicConfigs, &m.topicIDConflicts, &m.removedTopics, &m.stateReads, &m.neededEpochs, &m.newerEpochs, &m.stuckISRs,
-		&m.leaderless, &m.brokerHistory, &m.leaderISRs, &m.suspicions, &m.drains, &m.decisionRecord,
+		&m.notifications, &m.brokerResponses, &m.topicWrites, &m.topicConfigs, &m.topicIDConflicts, &m.removedTopics, &m.stateReads, &m.neededEpochs, &m.newerEpochs, &m.stuckISRs,
+		&m.leaderless, &m.brokerHistory, &m.passedOver, &m.suspicions, &m.drains, &m.decisionRecord,
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/partition"
+	"baton/planner/internal/outbox"
 )
 
 // BrokersChanged has the complete content of /brokers/ids.
@@ -48,17 +48,17 @@ func (m *Machine) brokersChanged(e BrokersChanged) {
 		old := m.image.Broker(b.ID)
 		switch {
 		case old == nil:
-			m.brokerUpdates.liveChanged()
-			m.brokerRegistered(b, m.initialUpdates())
+			m.outbox.LiveChanged()
+			m.brokerRegistered(b, m.outbox.Everything())
 			m.noteBroker(b.ID, "registered")
 		case old.Epoch < b.Epoch:
-			m.brokerUpdates.liveChanged()
-			m.brokerRegistered(b, m.initialUpdates())
+			m.outbox.LiveChanged()
+			m.brokerRegistered(b, m.outbox.Everything())
 			m.noteBroker(b.ID, fmt.Sprintf("registered again: broker epoch %d -> %d", old.Epoch, b.Epoch))
 		case old.Epoch > b.Epoch:
 			// The list was read before the one that the image is from. A newer one follows.
 		case !sameAddress(*old, b):
-			m.brokerUpdates.liveChanged()
+			m.outbox.LiveChanged()
 			m.image.PutBroker(b)
 			m.plan.Channels = append(m.plan.Channels, ChannelChange{Broker: b})
 			m.noteBroker(b.ID, "changed its endpoints or rack")
@@ -66,7 +66,7 @@ func (m *Machine) brokersChanged(e BrokersChanged) {
 	}
 	for _, b := range m.image.Brokers() {
 		if !seen[b.ID] && !slices.Contains(e.BadIDs, b.ID) {
-			m.brokerUpdates.liveChanged()
+			m.outbox.LiveChanged()
 			m.brokerOffline(b.ID)
 		}
 	}
@@ -82,51 +82,26 @@ func sameAddress(a, b cluster.Broker) bool {
 }
 
 // brokerRegistered handles a new registration. The broker is sent everything, and the other brokers are sent that its replicas are online.
-func (m *Machine) brokerRegistered(b cluster.Broker, all *initialUpdates) {
+func (m *Machine) brokerRegistered(b cluster.Broker, all *outbox.Everything) {
 	if m.image.IsBaton(b.ID) {
 		return
 	}
 	m.suspicions.registrationEnded(b.ID)
 	m.topicDeletions.brokerRegistered(b.ID)
-	m.brokerUpdates.keepRestart(b.ID)
+	m.logComparisons.brokerRegistered(b)
 	m.image.PutBroker(b)
-	provenAt := m.provenAt(m.offlineBrokers[b.ID])
+	m.isrChanges.brokerRegistered(b.ID, m.offlineBrokers[b.ID])
 	delete(m.offlineBrokers, b.ID)
 	m.registeredAt[b.ID] = m.now
-	m.brokerUpdates.register(b, all, provenAt)
+	m.outbox.Register(b, all, m.reassignments.deletedOn(b.ID))
+	m.passedOver.brokerRegistered(b.ID)
 	if _, claims := m.event.(Claimed); !claims { // a claim checks all partitions
 		m.brokerHistory.brokerRegistered(b.ID)
 		m.scheduler.recheckAllOn(b.ID)
 	}
 	m.reassignments.brokerRegistered(b.ID)
-	m.brokerUpdates.deleteOrphansOn(b.ID)
+	m.outbox.DeleteOrphansOn(b.ID)
 	m.plan.Channels = append(m.plan.Channels, ChannelChange{Broker: b})
-}
-
-// initialUpdates is what a broker has to be sent after its registration.
-type initialUpdates struct {
-	known    cluster.Slots  // partitions that have a state
-	adding   cluster.Slots  // those of them to which a reassignment adds replicas
-	deleting []partition.ID // partitions of topics that are being deleted
-	// lastWrite is the zxid of the newest partition state at a claim, otherwise 0. A broker that has registered later may have received no request
-	// yet.
-	lastWrite int64
-}
-
-func (m *Machine) initialUpdates() *initialUpdates {
-	all := &initialUpdates{}
-	m.image.Each(func(t *cluster.Topic, p *cluster.Partition) {
-		switch {
-		case t.Deleting:
-			all.deleting = append(all.deleting, partition.ID{Topic: t.Name, Number: p.Number})
-		case p.Known:
-			all.known.Add(p.Slot())
-			if len(p.Assignment.Adding) > 0 {
-				all.adding.Add(p.Slot())
-			}
-		}
-	})
-	return all
 }
 
 func (m *Machine) brokerOffline(id int32) {
@@ -135,12 +110,12 @@ func (m *Machine) brokerOffline(id int32) {
 	delete(m.registeredAt, id)
 	m.brokerHistory.brokerOffline(id)
 	m.suspicions.registrationEnded(id)
-	m.brokerUpdates.keepRestart(id)
+	m.logComparisons.registrationEnded(id)
 	m.image.RemoveBroker(id)
-	m.brokerUpdates.unregister(id)
-	m.brokerUpdates.announceHosted(id)
+	m.outbox.Unregister(id)
+	m.outbox.QueueMetadataOf(id)
 	m.scheduler.recheckAllOn(id)
-	m.isrChanges.answerHeld(id)
+	m.isrChanges.brokerOffline(id)
 	m.noteBroker(id, "is offline")
 }
 
@@ -154,35 +129,11 @@ func (m *Machine) noteBroker(id int32, text string) {
 // failed log directory.
 func (m *Machine) logDirFailed(e LogDirFailed) {
 	for _, b := range e.Brokers {
-		l := m.brokerUpdates.of(b)
-		if l == nil {
-			continue
+		if m.outbox.Registered(b) {
+			m.outbox.QueueReplicasOf(b)
+			m.noteBroker(b, "reported a failed log directory")
 		}
-		for slot := range m.image.HostedBy(b).All() {
-			if _, p := m.image.At(slot); p.Known {
-				l.addLeaderAndISR(slot, false)
-			}
-		}
-		m.noteBroker(b, "reported a failed log directory")
 	}
 	m.setUnreadable(scopeLogDirs, e.Bad)
 	m.notifications.deleteNotifications(e.Paths)
-}
-
-// setLogDirState notes whether a replica's log directory has failed, according to a LeaderAndIsr response.
-func (m *Machine) setLogDirState(broker int32, id partition.ID, failed bool) {
-	p := m.image.Partition(id)
-	if p == nil || slices.Contains(p.FailedDirBrokers(), broker) == failed {
-		return
-	}
-	text := "is online again"
-	if failed {
-		text = "is offline: its log directory has failed"
-	}
-	m.image.SetFailedDir(p, broker, failed)
-	text = fmt.Sprintf("replica %d of %v %s", broker, id, text)
-	m.decisionRecord.addReplica(text)
-	m.note(Note{Kind: NoteDirectory, Broker: broker, Partition: id, Text: text})
-	m.brokerUpdates.announceMetadata(p)
-	m.scheduler.recheck(id)
 }

@@ -44,8 +44,8 @@ func (m *Machine) claim(c Claimed) {
 		m.resign() // claimed again without having lost the role in between
 	}
 	m.reset()
-	m.active, m.id, m.fence, m.settings, m.self = true, c.ID, c.Fence, c.Settings, c.Self
-	m.image = cluster.NewImage(append([]int32{c.ID}, c.Batons...))
+	c.Self.ID = c.ID
+	m.activate(c.Self, c.Fence, c.Settings, cluster.NewImage(append([]int32{c.ID}, c.Batons...)))
 	m.rereadAt, m.claimedAt = m.now+30_000, m.now
 	m.logComparisons.claimed(c.Unbroken, c.Served)
 	m.leaderElections.rebalanceAt(m.now + firstRebalance)
@@ -78,17 +78,17 @@ func (m *Machine) claim(c Claimed) {
 	for _, text := range c.Alarms {
 		m.note(Note{Kind: NoteAlarm, Broker: -1, Text: text})
 	}
-	m.brokerUpdates.liveChanged()
-	all := m.initialUpdates()
+	m.outbox.LiveChanged()
+	all := m.outbox.Everything()
 	for i := range c.States {
-		all.lastWrite = max(all.lastWrite, c.States[i].Zxid)
+		all.LastWrite = max(all.LastWrite, c.States[i].Zxid)
 	}
 	for _, b := range c.Brokers {
 		m.brokerRegistered(b, all)
 	}
 	clear(m.registeredAt) // it is unknown when these brokers registered
 	m.brokerHistory.load(c.History)
-	m.brokerUpdates.noteLeaders()
+	m.outbox.NoteLeaders()
 	m.topicZnodes.repairAll()
 	m.reassignments.legacyRead(c.Reassigning)
 	m.scheduler.recheckAll()

@@ -137,7 +137,7 @@ func (m *Machine) nextState(id partition.ID, p *cluster.Partition, in *partition
 		out.why = because
 	}
 	if out.why != partition.Keep && out.next.Leader == isr.NoLeader && p.State.Leader != isr.NoLeader {
-		out.next.ISR = m.leaderISRs.lastKnownISR(p)
+		out.next.ISR = m.outbox.LastKnownISR(p)
 	}
 	return out
 }
@@ -222,7 +222,7 @@ func (m *Machine) propose(c *change) {
 		return
 	}
 	m.scheduler.start(c)
-	m.brokerUpdates.changed()
+	m.outbox.Changed()
 	w := m.newWrite(m.removedTopics.stateWrite(c, p), func(r Result) { m.stateCommitted(c, r) })
 	w.Class = c.class()
 	if c.Strategy == partition.Shrink {
@@ -256,7 +256,7 @@ func (c *change) class() Class {
 func brokenInvariant(p *cluster.Partition, c *change) string {
 	n := c.To
 	outsider := c.Strategy == partition.Unclean || c.Strategy == partition.LogsCompared
-	// A partition that loses its leader may get the ISR that the last leader knew; see lastKnownISR.
+	// A partition that loses its leader may get the ISR that the last leader knew; see Outbox.LastKnownISR.
 	restored := c.Strategy == partition.Leaderless && n.ISR.Distinct()
 	switch {
 	case len(n.ISR) == 0:

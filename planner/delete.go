@@ -9,6 +9,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/partition"
+	"baton/planner/internal/outbox"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -78,10 +79,6 @@ type removalState struct {
 	code    int16        // the error code of the response
 	retryAt Millis       // when the request is repeated after an error
 }
-
-// removalRetry is the time until a rejected request is repeated. After a restart the broker is sent the request at once, as its log directory may be
-// online again.
-const removalRetry Millis = 30_000
 
 func (td *topicDeletions) recheck(name string) {
 	if len(td.deletions) > 0 {
@@ -228,16 +225,14 @@ func (td *topicDeletions) confirmMarker(d *deletion) {
 func (td *topicDeletions) startDeletion(d *deletion, t *cluster.Topic) {
 	t.Deleting = true
 	t.Held = td.m.topicZnodes.heldReason(t)
-	td.m.brokerUpdates.dropBodies()
+	td.m.outbox.DropBodies()
 	d.waitsFor, d.remaining = "", map[replica]removalState{}
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		id := partition.ID{Topic: t.Name, Number: p.Number}
-		for _, l := range td.m.brokerUpdates.all() {
-			l.forget(id, p.Slot())
-			l.deletions[id] = struct{}{}
-		}
-		td.m.brokerUpdates.addMissedDeletion(id)
+		td.m.outbox.Forget(id, p.Slot())
+		td.m.logComparisons.forgetReplicas(p.Slot())
+		td.m.outbox.QueueDeletion(id)
 		td.m.scheduler.forgetFailures(id)
 		td.m.neededEpochs.done(id)
 		td.m.reassignments.orphanRemovals(id)
@@ -262,15 +257,15 @@ func (td *topicDeletions) removeReplicas(d *deletion, t *cluster.Topic) {
 		for _, b := range t.Partitions[i].Assignment.Replicas {
 			r := replica{id, b}
 			asked, open := d.remaining[r]
-			l := td.m.brokerUpdates.of(b)
+			online := td.m.outbox.Registered(b)
 			switch {
 			case !open:
-			case l == nil && td.neverHosted(&t.Partitions[i], b):
+			case !online && td.neverHosted(&t.Partitions[i], b):
 				delete(d.remaining, r)
-			case l == nil:
+			case !online:
 				absent[b] = true
-			case asked.epoch != l.epoch || asked.code != 0 && asked.retryAt <= td.m.now:
-				td.requestRemoval(d, r, l.epoch)
+			case asked.epoch != td.m.image.Broker(b).Epoch || asked.code != 0 && asked.retryAt <= td.m.now:
+				td.requestRemoval(d, r, td.m.image.Broker(b).Epoch)
 			case asked.code != 0:
 				if refused++; refused == 1 {
 					first = fmt.Sprintf("broker %d with %s for %v", b, kerr.TypedErrorForCode(asked.code).Message, id)
@@ -294,24 +289,34 @@ func (td *topicDeletions) removeReplicas(d *deletion, t *cluster.Topic) {
 	}
 	// Without the znodes, another controller does not know that brokers still have to be sent the deletion. A broker that does not respond delays
 	// it for at most ToldWait.
-	if td.m.brokerUpdates.deletionDelivered(d.name) || td.m.now-d.replicasDeletedAt >= td.m.settings.ToldWait {
+	if td.m.outbox.DeletionDelivered(d.name) || td.m.now-d.replicasDeletedAt >= td.m.settings.ToldWait {
 		td.deleteZnodes(d, t)
 	}
 }
 
+// deletionRequest is the tag of a request to delete a replica.
+type deletionRequest struct {
+	deletion *deletion
+	epoch    epoch.Broker
+}
+
 func (td *topicDeletions) requestRemoval(d *deletion, r replica, e epoch.Broker) {
 	d.remaining[r] = removalState{epoch: e}
-	td.m.brokerUpdates.stopAndDelete(r.broker, r.id, epoch.LeaderDuringDelete, func(code int16) {
-		if td.deletions[d.name] != d || d.remaining[r].epoch != e {
-			return
-		}
-		if code == 0 {
-			delete(d.remaining, r)
-		} else {
-			d.remaining[r] = removalState{epoch: e, code: code, retryAt: td.m.now + removalRetry}
-		}
-		td.recheck(d.name)
-	})
+	td.m.outbox.DeleteReplica(r.broker, r.id, epoch.LeaderDuringDelete, deletionRequest{d, e})
+}
+
+// replicaDeleted handles the broker's answer, unless the deletion has ended or the broker was asked again.
+func (td *topicDeletions) replicaDeleted(req deletionRequest, r replica, code int16) {
+	d := req.deletion
+	if td.deletions[d.name] != d || d.remaining[r].epoch != req.epoch {
+		return
+	}
+	if code == 0 {
+		delete(d.remaining, r)
+	} else {
+		d.remaining[r] = removalState{epoch: req.epoch, code: code, retryAt: td.m.now + outbox.RemovalRetry}
+	}
+	td.recheck(d.name)
 }
 
 // keepAfterReply is how long the znodes of a topic stay after the DeleteTopics response. Kafka's controller takes about that long to delete logs, and
@@ -394,7 +399,7 @@ func (td *topicDeletions) deleteOrphans(name string) {
 		return cmp.Or(partition.Compare(a.id, b.id), cmp.Compare(a.broker, b.broker))
 	})
 	for _, r := range open {
-		td.m.brokerUpdates.deleteOrphan(r.broker, r.id)
+		td.m.outbox.DeleteOrphan(r.broker, r.id)
 	}
 }
 
@@ -450,7 +455,7 @@ func (td *topicDeletions) countDeletions(st *Stats) {
 		}
 		silent := map[int32]bool{}
 		for r, asked := range d.remaining {
-			if td.m.brokerUpdates.of(r.broker) == nil || asked.code != 0 {
+			if !td.m.outbox.Registered(r.broker) || asked.code != 0 {
 				st.ReplicasIneligible++
 			} else {
 				silent[r.broker] = true

@@ -152,7 +152,7 @@ func (td *topicDeletions) removedFromMetadata(c *deleteCall, i int) bool {
 	if _, seen := c.deletingSince[i]; !seen {
 		c.deletingSince[i] = td.m.now
 	}
-	return td.m.brokerUpdates.deletionDelivered(name) || td.m.now-c.deletingSince[i] >= td.m.settings.ToldWait
+	return td.m.outbox.DeletionDelivered(name) || td.m.now-c.deletingSince[i] >= td.m.settings.ToldWait
 }
 
 // deletesSoon reports whether a topic is marked for deletion, and nothing is known to delay it.

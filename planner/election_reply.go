@@ -114,7 +114,7 @@ func (le *leaderElections) delivered(e *election) bool {
 		e.undelivered = nil
 	}
 	for n := len(e.undelivered); n > 0; n-- {
-		if p := le.m.image.Partition(e.undelivered[n-1]); p != nil && !le.m.brokerUpdates.allUpToDate(p) {
+		if p := le.m.image.Partition(e.undelivered[n-1]); p != nil && !le.m.outbox.AllUpToDate(p) {
 			return false
 		}
 		e.undelivered = e.undelivered[:n-1]

@@ -2,16 +2,17 @@
 // as data. It does no I/O, reads no clock and starts no goroutine. The same events always give the same plans.
 //
 // A change reaches ZooKeeper first, then the image, then the brokers. The writes of a Plan are made under the Fence. Their results arrive as a Committed
-// event, which changes the image. Brokers are sent the difference between the image and what they have acknowledged; see pending_updates.go.
+// event, which changes the image. Brokers are sent the difference between the image and what they have acknowledged; see internal/outbox.
 package planner
 
 import (
 	"baton/cluster"
 	"baton/partition"
+	"baton/planner/internal/clock"
 )
 
 // Millis is a point in time or a duration in milliseconds. Points in time come from the monotonic clock of the caller.
-type Millis int64
+type Millis = clock.Millis
 
 // Event is an input of Machine.Step. It has the present state and not the change, and the planner compares it with the image.
 type Event interface{ event() }

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"maps"
 	"slices"
 
 	"baton/cluster"
@@ -15,13 +16,18 @@ type isrChanges struct {
 	unread   []*alterItem // whose partitions cannot be read or fenced yet; answered at the next tick
 	held     []heldItem   // see unproven_replicas.go
 	refenced map[partition.ID]refence
+	unproven map[int32]*unprovenReplicas // of registered brokers; see unproven_replicas.go
+	// missedEpochs are the partitions whose leader epoch was written while a broker was disconnected, by broker. A connected broker has none.
+	missedEpochs map[int32]*cluster.Slots
 }
 
 func (ic *isrChanges) reset(m *Machine) {
-	*ic = isrChanges{base: base{m}, waiting: map[partition.ID][]*alterItem{}, refenced: map[partition.ID]refence{}}
+	*ic = isrChanges{base: base{m}, waiting: map[partition.ID][]*alterItem{}, refenced: map[partition.ID]refence{},
+		unproven: map[int32]*unprovenReplicas{}, missedEpochs: map[int32]*cluster.Slots{}}
 }
 
 func (ic *isrChanges) tick() {
+	maps.DeleteFunc(ic.unproven, func(_ int32, u *unprovenReplicas) bool { return u.provenAt <= ic.m.now })
 	ic.forgetRefenced()
 	ic.answerUnread()
 	ic.answerHeld(isr.NoLeader)
@@ -30,6 +36,12 @@ func (ic *isrChanges) tick() {
 func (ic *isrChanges) forgetPartition(id partition.ID, p *cluster.Partition) {
 	ic.refuseWaiting(id, ic.m.scheduler.changeOf(p))
 	delete(ic.refenced, id)
+	for _, u := range ic.unproven {
+		u.slots.Remove(p.Slot())
+	}
+	for _, missed := range ic.missedEpochs {
+		missed.Remove(p.Slot())
+	}
 }
 
 func (ic *isrChanges) resign() {

@@ -32,7 +32,9 @@ import (
 // logComparisons is the partitions whose logs are compared before an election.
 type logComparisons struct {
 	base
-	comparisons map[partition.ID]*comparison
+	comparisons      map[partition.ID]*comparison
+	brokers          map[int32]*brokerLogs   // of the brokers that the outbox has
+	restartedOffline map[int32]cluster.Slots // brokerLogs.restarted for the next registration of offline brokers
 	// checking are the partitions for which brokers are asked whether their process has ended. Brokers are sent nothing about these partitions
 	// meanwhile.
 	checking       cluster.Slots
@@ -53,7 +55,8 @@ type logComparisons struct {
 }
 
 func (lc *logComparisons) reset(m *Machine) {
-	*lc = logComparisons{base: base{m}, comparisons: map[partition.ID]*comparison{}, nextComparison: never, accepted: map[partition.ID]epoch.Leader{}}
+	*lc = logComparisons{base: base{m}, comparisons: map[partition.ID]*comparison{}, nextComparison: never, accepted: map[partition.ID]epoch.Leader{},
+		brokers: map[int32]*brokerLogs{}, restartedOffline: map[int32]cluster.Slots{}}
 }
 
 // comparison is the comparison of one partition's logs.
@@ -262,7 +265,7 @@ func (lc *logComparisons) stillInSync(p *cluster.Partition, c *comparison) int32
 		return best
 	}
 	for _, b := range p.State.ISR {
-		l := lc.m.brokerUpdates.of(b)
+		l := lc.brokers[b]
 		if l == nil || !lc.m.image.EligibleForISR(p, b) {
 			return isr.NoLeader
 		}
@@ -305,7 +308,7 @@ func (lc *logComparisons) removeDamaged(p *cluster.Partition, in partition.Input
 func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comparison, b int32) recovery.Replica {
 	h := recovery.Replica{ID: b, InSync: p.State.ISR.Has(b), Joining: slices.Contains(p.Assignment.Adding, b), Failed: slices.Contains(p.FailedDirBrokers(), b)}
 	mayHaveMore := lc.mayHaveMore(id, p, b)
-	l := lc.m.brokerUpdates.of(b)
+	l := lc.brokers[b]
 	if !lc.m.image.EligibleForISR(p, b) || l == nil {
 		h.Awaited = mayHaveMore
 		if !h.InSync && lc.leftBefore(p, b, c.sampledAt) {
@@ -415,29 +418,23 @@ func (lc *logComparisons) forgetComparison(id partition.ID) {
 	delete(lc.comparisons, id)
 	if p := lc.m.image.Partition(id); p != nil {
 		lc.checking.Remove(p.Slot())
-		for _, l := range lc.m.brokerUpdates.all() {
+		for _, l := range lc.brokers {
 			l.toCompare.Remove(p.Slot())
 		}
 	}
 }
 
-// measureLogs asks brokers for the logs to compare. A broker opens a log when it is sent the partition, and can only answer for topics that
-// it knows from UpdateMetadata. So it is asked after it has confirmed both.
+// measureLogs asks brokers for the logs to compare, as soon as they have opened them. Each broker has one measurement at a time.
 func (lc *logComparisons) measureLogs() {
 	if len(lc.comparisons) == 0 {
 		return
 	}
 	for _, b := range lc.m.image.Brokers() {
-		l := lc.m.brokerUpdates.of(b.ID)
-		if l == nil || !l.up || l.comparing.Len() > 0 || l.toCompare.Len() == 0 {
+		l := lc.brokers[b.ID]
+		if l == nil || l.comparing.Len() > 0 || l.toCompare.Len() == 0 {
 			continue
 		}
-		due := l.toCompare.Clone()
-		due.RetainAll(&l.opened)
-		due.RetainAll(&l.inMetadata)
-		if due.Len() == 0 {
-			continue
-		}
+		due := lc.m.outbox.Measurable(b.ID, &l.toCompare)
 		ask := Ask{Broker: *b}
 		for slot := range due.All() {
 			if len(ask.Logs) == maxCompared {
@@ -459,7 +456,7 @@ func (lc *logComparisons) measureLogs() {
 		asked := lc.m.now
 		lc.m.measurements.measure([]Ask{ask}, comparisonTimeout, func(logs []MeasuredLog) {
 			l.comparing.Clear()
-			if lc.m.brokerUpdates.of(b.ID) == l {
+			if lc.brokers[b.ID] == l {
 				lc.comparedLogs(l, logs, asked)
 			}
 		})
@@ -467,7 +464,7 @@ func (lc *logComparisons) measureLogs() {
 }
 
 // comparedLogs handles the logs of a broker that was asked for them at a time, and has their partitions decided again.
-func (lc *logComparisons) comparedLogs(l *pendingUpdates, logs []MeasuredLog, asked Millis) {
+func (lc *logComparisons) comparedLogs(l *brokerLogs, logs []MeasuredLog, asked Millis) {
 	for _, got := range logs {
 		l.hasRecords = l.hasRecords || got.Log != nil && got.Log.End > 0
 	}
@@ -495,10 +492,10 @@ func (lc *logComparisons) comparedLogs(l *pendingUpdates, logs []MeasuredLog, as
 }
 
 // awaitsOther reports whether another broker is about to answer for its log of the partition. The partition is decided after that.
-func (lc *logComparisons) awaitsOther(p *cluster.Partition, answered *pendingUpdates) bool {
+func (lc *logComparisons) awaitsOther(p *cluster.Partition, answered *brokerLogs) bool {
 	return slices.ContainsFunc(p.VisibleAssignment().Replicas, func(b int32) bool {
-		l, slot := lc.m.brokerUpdates.of(b), p.Slot()
-		return l != nil && l != answered && l.up && (l.comparing.Has(slot) || l.toCompare.Has(slot) && l.opened.Has(slot) && l.inMetadata.Has(slot))
+		l, slot := lc.brokers[b], p.Slot()
+		return l != nil && l != answered && lc.m.outbox.Connected(b) && (l.comparing.Has(slot) || l.toCompare.Has(slot) && lc.m.outbox.IsMeasurable(b, slot))
 	})
 }
 
@@ -646,8 +643,9 @@ func (lc *logComparisons) comparisonStats(st *Stats) {
 	st.LostRecords = refused
 }
 
-func (lc *logComparisons) forgetPartition(id partition.ID, _ *cluster.Partition) {
+func (lc *logComparisons) forgetPartition(id partition.ID, p *cluster.Partition) {
 	delete(lc.accepted, id)
+	lc.forgetReplicas(p.Slot())
 	lc.forgetComparison(id)
 }
 
@@ -659,9 +657,6 @@ func (lc *logComparisons) involves(id partition.ID, p *cluster.Partition) bool {
 // comparison returns the comparison of a partition, nil if there is none.
 func (lc *logComparisons) comparison(id partition.ID) *comparison { return lc.comparisons[id] }
 
-// acceptLossOf notes the leader epoch of an unclean election.
-func (lc *logComparisons) acceptLossOf(id partition.ID, e epoch.Leader) { lc.accepted[id] = e }
-
 // claimed notes which registrations this process knew when it was the active controller before.
 func (lc *logComparisons) claimed(unbroken bool, served map[int32]epoch.Broker) {
 	lc.sameController, lc.knownRegistrations = unbroken, served
@@ -670,7 +665,5 @@ func (lc *logComparisons) claimed(unbroken bool, served map[int32]epoch.Broker) 
 // disable turns log comparisons off; see the field disabled.
 func (lc *logComparisons) disable() { lc.disabled = true }
 
-// addChecking adds the partitions for which brokers are asked whether they have restarted.
-func (lc *logComparisons) addChecking(to *cluster.Slots) { to.AddAll(&lc.checking) }
-
-func (lc *logComparisons) isChecking() bool { return lc.checking.Len() > 0 }
+// beingChecked returns the partitions for which brokers are asked whether they have restarted. The caller must not change the result.
+func (lc *logComparisons) beingChecked() *cluster.Slots { return &lc.checking }

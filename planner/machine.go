@@ -5,6 +5,8 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/partition"
+	"baton/planner/internal/outbox"
 )
 
 // Machine is the controller's state between events. One goroutine owns it. The zero value is not usable; see New.
@@ -14,8 +16,8 @@ type Machine struct {
 	id       int32
 	fence    epoch.Fence
 	settings Settings
-	self     cluster.Broker
 	image    *cluster.Image
+	outbox   *outbox.Outbox
 	plan     Plan
 	seq      uint64
 	event    Event                   // the event of this step
@@ -31,7 +33,7 @@ type Machine struct {
 	callers  []caller // those of areas that are one
 	settlers []settler
 
-	brokerUpdates      brokerUpdates
+	brokerResponses    brokerResponses
 	scheduler          scheduler
 	isrChanges         isrChanges
 	stateReads         stateReads
@@ -54,7 +56,7 @@ type Machine struct {
 	measurements       measurements
 	topicConfigs       topicConfigs
 	logComparisons     logComparisons
-	leaderISRs         leaderISRs
+	passedOver         passedOver
 	shutdowns          shutdowns
 	suspicions         suspicions
 	drains             drains
@@ -77,6 +79,7 @@ func (m *Machine) reset() {
 		plan: plan, seq: seq, now: m.now, event: m.event, image: cluster.NewImage(nil), writes: map[uint64]func(Result){},
 		unreadable: map[string][]Bad{}, registeredAt: map[int32]Millis{}, offlineBrokers: map[int32]Away{},
 	}
+	m.outbox = outbox.New(m.image, cluster.Broker{}, 0, m.now)
 	m.areas = m.listAreas()
 	for _, a := range m.areas {
 		a.reset(m)
@@ -89,16 +92,25 @@ func (m *Machine) reset() {
 	}
 }
 
+// activate makes a machine that was reset the active controller.
+func (m *Machine) activate(self cluster.Broker, fence epoch.Fence, settings Settings, image *cluster.Image) {
+	m.active, m.id, m.fence, m.image = true, self.ID, fence, image
+	m.outbox = outbox.New(image, self, fence.Epoch, m.now)
+	m.begin(settings)
+}
+
+// begin sets the settings, and passes them and the time to the outbox.
+func (m *Machine) begin(s Settings) {
+	m.settings = s
+	m.outbox.Begin(m.now, outbox.Settings{MaxPerRequest: s.MaxPerRequest, MaxRequestBytes: s.MaxRequestBytes, RetryAfter: s.RetryAfter, HoldFor: s.MeasureReturned})
+}
+
 // Active reports whether this process is the active controller.
 func (m *Machine) Active() bool { return m.active }
 
 // View returns the state for readers on the goroutine that calls Step.
 func (m *Machine) View() View {
-	v := View{ControllerID: m.id, Fence: m.fence, Self: m.self, Image: m.image}
-	if m.active {
-		v.Self = m.selfEntry() // clients get the same entry from Baton as from brokers, with the rack
-	}
-	return v
+	return View{ControllerID: m.id, Fence: m.fence, Self: m.outbox.Self(), Image: m.image} // clients get the same entry from Baton as from brokers
 }
 
 // Step handles one event at the time now, and returns what to do. now never decreases.
@@ -106,11 +118,12 @@ func (m *Machine) Step(now Millis, ev Event) Plan {
 	m.now = now
 	m.plan = Plan{}
 	m.event = ev
+	m.begin(m.settings)
 	m.decisionRecord.begin()
 	switch ev.(type) {
 	case ChannelUp, BrokerReplied, Continue, Committed: // do not change what brokers are sent, or drop the bodies themselves
 	default:
-		m.brokerUpdates.dropBodies()
+		m.outbox.DropBodies()
 	}
 	if c, ok := ev.(Claimed); ok {
 		m.claim(c)
@@ -143,7 +156,7 @@ func (m *Machine) handle(ev Event) {
 		m.isrChanges.isrChanged(e)
 	case SettingsChanged:
 		before := m.settings.FeatureVersion
-		if m.settings = e.Settings; m.settings.FeatureVersion != before {
+		if m.begin(e.Settings); m.settings.FeatureVersion != before {
 			m.enableFeatures()
 		}
 		m.suspicions.settingsChanged()
@@ -171,15 +184,17 @@ func (m *Machine) handle(ev Event) {
 			m.suspicions.answers(e.Broker)
 		}
 		m.brokerHistory.channelUp(e)
-		m.brokerUpdates.channelUp(e)
+		if m.outbox.Connect(e.Broker, e.Epoch, e.Conn) {
+			m.isrChanges.brokerConnected(e.Broker)
+		}
 	case BrokerRefused:
 		m.suspicions.brokerRefused(e)
 	case ChannelDown:
 		m.suspicions.disconnected(e.Broker)
-		m.brokerUpdates.channelDown(e)
+		m.outbox.Disconnect(e.Broker, e.Conn)
 		m.isrChanges.answerHeld(e.Broker)
 	case BrokerReplied:
-		m.brokerUpdates.brokerReplied(e)
+		m.brokerResponses.apply(m.outbox.Answered(outbox.Response(e)))
 	case LeadersFenced:
 		m.newerEpochs.leadersFenced(e)
 	case Measured:
@@ -211,7 +226,7 @@ func (m *Machine) settle() {
 	if !m.scheduler.isSliced() {
 		m.topicConfigs.endStep()
 	}
-	m.brokerUpdates.flushAnnounced() // before deletions drop pending updates, and before calls wait for them
+	m.outbox.Flush() // before deletions drop pending updates, and before calls wait for them
 	m.topicDeletions.advanceDeletions()
 	for _, c := range m.callers {
 		c.answerCalls()
@@ -220,13 +235,28 @@ func (m *Machine) settle() {
 	m.suspicions.reportReplaced()
 	m.leaderElections.requestNextStep()
 	m.plan.Writes = append(m.plan.Writes, m.scheduler.takeShrinks()...)
-	m.brokerUpdates.sendUpdates()
+	m.sendRequests()
+}
+
+// sendRequests adds the next request for each broker to the plan.
+func (m *Machine) sendRequests() {
+	pr := m.scheduler.progress()
+	pr.Checking, pr.WritingTopics, pr.ShutdownWaits, pr.LastSeq = m.logComparisons.beingChecked(), m.topicWrites.beingWritten(), m.shutdowns.anyWaits(), m.seq
+	requests, facts := m.outbox.Next(pr)
+	m.plan.Requests = requests
+	m.seq += uint64(len(requests))
+	m.brokerResponses.apply(facts)
+}
+
+// queueLeadership has the replicas of a partition sent its leader epoch, and all brokers its state.
+func (m *Machine) queueLeadership(id partition.ID, p *cluster.Partition) {
+	m.outbox.QueueLeadership(id, p, m.reassignments.deletedBy(id))
 }
 
 // write queues a write. then is called with its result.
 func (m *Machine) write(body WriteBody, then func(Result)) uint64 {
 	w := m.newWrite(body, func(r Result) {
-		m.brokerUpdates.dropBodies() // the write may have changed anything
+		m.outbox.DropBodies() // the write may have changed anything
 		then(r)
 	})
 	m.plan.Writes = append(m.plan.Writes, w)

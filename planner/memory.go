@@ -104,7 +104,7 @@ func (m *Machine) Snapshot() Memory {
 
 // Live returns the mark of the current brokers.
 func (m *Machine) Live() LiveMark {
-	mark := LiveMark{gen: m.brokerUpdates.liveGeneration()}
+	mark := LiveMark{gen: m.outbox.LiveGeneration()}
 	for _, b := range m.image.Brokers() {
 		if m.image.ShuttingDown(b.ID) {
 			mark.leaving++
@@ -148,7 +148,7 @@ func (m *Machine) SnapshotTopics(names []string, limit int) (topics []TopicMemor
 // updates, because it talks to no broker. It owns the image in mem from then on.
 func Resume(mem Memory) (*Machine, Plan) {
 	m := New()
-	m.active, m.id, m.fence, m.settings, m.image = true, mem.ID, mem.Fence, mem.Settings, mem.Image
+	m.activate(cluster.Broker{ID: mem.ID}, mem.Fence, mem.Settings, mem.Image)
 	m.topicConfigs.setDynamic(mem.UncleanDynamic)
 	m.rereadAt = math.MaxInt64
 	m.leaderElections.rebalanceAt(math.MaxInt64)

@@ -93,7 +93,7 @@ func (ne *newerEpochs) leadersFenced(e LeadersFenced) {
 		if p == nil || asked || len(ne.asked) >= maxEpochsAsked || ne.raised[f.ID] >= maxRaised {
 			continue
 		}
-		if f.Unknown && ne.raised[f.ID] == 0 || (f.Unknown || f.Follows) && !ne.m.brokerUpdates.allUpToDate(p) {
+		if f.Unknown && ne.raised[f.ID] == 0 || (f.Unknown || f.Follows) && !ne.m.outbox.AllUpToDate(p) {
 			continue // usually the new epoch is on its way
 		}
 		if f.Follows && !ne.followsStill(f) {

@@ -41,7 +41,7 @@ func (lc *logComparisons) runningReplica(p *cluster.Partition, in partition.Inpu
 		if i >= 0 {
 			b = in.Replicas[i]
 		}
-		l := lc.m.brokerUpdates.of(b)
+		l := lc.brokers[b]
 		if b == isr.NoLeader || l == nil || !p.State.ISR.Has(b) || !lc.m.image.EligibleForISR(p, b) {
 			continue
 		}
@@ -73,8 +73,8 @@ func (lc *logComparisons) askProcesses() {
 		return
 	}
 	for _, b := range lc.m.image.Brokers() {
-		l := lc.m.brokerUpdates.of(b.ID)
-		if l == nil || !l.up || l.process != processUnknown || !lc.checking.Intersects(lc.m.image.HostedBy(b.ID)) {
+		l := lc.brokers[b.ID]
+		if !lc.m.outbox.Connected(b.ID) || l.process != processUnknown || !lc.checking.Intersects(lc.m.image.HostedBy(b.ID)) {
 			continue
 		}
 		sample := lc.checking.Clone()
@@ -86,7 +86,7 @@ func (lc *logComparisons) askProcesses() {
 			if !p.State.ISR.Has(b.ID) {
 				continue
 			}
-			if waits = true; l.sent.Has(slot) {
+			if waits = true; lc.m.outbox.WasSentLeader(b.ID, slot) {
 				continue
 			}
 			switch ask := (AskedLog{ID: lc.m.image.ID(slot), Epoch: p.State.LeaderEpoch}); {
@@ -114,7 +114,7 @@ func (lc *logComparisons) askProcesses() {
 		_, ours := lc.m.registeredAt[b.ID]
 		ours = ours || lc.sameController && lc.knownRegistrations[b.ID] != b.Epoch
 		lc.m.measurements.measure([]Ask{{Broker: *b, Logs: logs[:min(len(logs), maxProcessLogs)]}}, processTimeout, func(got []MeasuredLog) {
-			if lc.m.brokerUpdates.of(b.ID) == l {
+			if lc.brokers[b.ID] == l {
 				lc.processAnswered(b.ID, l, ours, got)
 			}
 		})
@@ -122,7 +122,7 @@ func (lc *logComparisons) askProcesses() {
 }
 
 // processAnswered handles a broker's answer. ours: no other controller can have sent it anything since it registered.
-func (lc *logComparisons) processAnswered(broker int32, l *pendingUpdates, ours bool, logs []MeasuredLog) {
+func (lc *logComparisons) processAnswered(broker int32, l *brokerLogs, ours bool, logs []MeasuredLog) {
 	l.process = processEnded
 	for _, got := range logs {
 		p := lc.m.image.Partition(got.ID)
@@ -138,5 +138,5 @@ func (lc *logComparisons) processAnswered(broker int32, l *pendingUpdates, ours 
 	waits.RetainAll(lc.m.image.HostedBy(broker))
 	lc.checking.RemoveAll(&waits)
 	lc.m.scheduler.recheckSlots(&waits)
-	lc.m.brokerUpdates.changed()
+	lc.m.outbox.Changed()
 }

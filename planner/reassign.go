@@ -37,20 +37,33 @@ type replicaRemovals struct {
 
 // replicaRemoval is one of these replicas.
 type replicaRemoval struct {
-	askedOf *pendingUpdates // the registration that was asked; after the next one the broker is asked again
+	askedOf int // the registration that was asked, 0: none; after the next one the broker is asked again
 	done    bool
 	retryAt Millis // when it is asked again after an error
 	// unassigned: the replica is not in the assignment any more, so nothing waits for its deletion.
 	unassigned bool
 }
 
-// isNewOn reports whether a broker is sent a partition as new. A replica that is being added has no log anywhere, even if the broker has a
-// failed log directory (KAFKA-10314). Nor has a replica whose log was deleted.
-func (rs *reassignments) isNewOn(broker int32, id partition.ID, p *cluster.Partition) bool {
-	if d := rs.removals[id]; d != nil && d.brokers[broker] != nil && d.brokers[broker].done {
-		return true
+// deletedBy returns the brokers that have deleted their logs of a partition. If it needs them again, they are sent it as new.
+func (rs *reassignments) deletedBy(id partition.ID) (brokers []int32) {
+	if d := rs.removals[id]; d != nil {
+		for b, x := range d.brokers {
+			if x.done {
+				brokers = append(brokers, b)
+			}
+		}
 	}
-	return slices.Contains(p.Assignment.Adding, broker) && !p.State.ISR.Has(broker)
+	return brokers
+}
+
+// deletedOn returns the slots of the partitions whose logs a broker has deleted.
+func (rs *reassignments) deletedOn(broker int32) (slots []int32) {
+	for id, d := range rs.removals {
+		if p, x := rs.m.image.Partition(id), d.brokers[broker]; p != nil && x != nil && x.done {
+			slots = append(slots, p.Slot())
+		}
+	}
+	return slots
 }
 
 // assignmentChanged follows an acknowledged change of a partition's assignment. It requests a new leader epoch, because brokers ignore a new
@@ -77,9 +90,7 @@ func (rs *reassignments) assignmentChanged(id partition.ID, before, after *clust
 		rs.m.neededEpochs.need(id, partition.Repaired)
 	}
 	for _, b := range partition.RemovedReplicas(is, was) {
-		if l := rs.m.brokerUpdates.of(b); l != nil {
-			l.addLeaderAndISR(after.Slot(), true)
-		}
+		rs.m.outbox.QueueNewReplica(b, after.Slot())
 	}
 }
 
@@ -135,7 +146,7 @@ func (rs *reassignments) orphanRemovals(id partition.ID) {
 	if d := rs.removals[id]; d != nil {
 		for _, b := range slices.Sorted(maps.Keys(d.brokers)) {
 			if !d.brokers[b].done {
-				rs.m.brokerUpdates.deleteOrphan(b, id)
+				rs.m.outbox.DeleteOrphan(b, id)
 			}
 		}
 		delete(rs.removals, id)
@@ -159,14 +170,12 @@ func (rs *reassignments) removeReplicas(id partition.ID, p *cluster.Partition) {
 			d.broker(b)
 		}
 	}
-	told := p.VisibleAssignment()
+	visible := p.VisibleAssignment()
 	for _, b := range slices.Sorted(maps.Keys(d.brokers)) {
 		switch x := d.brokers[b]; {
-		case slices.Contains(told.Replicas, b): // needed again
-			if l := rs.m.brokerUpdates.of(b); l != nil && (x.askedOf != nil || x.done) {
-				if l.leaderAndISR.Has(p.Slot()) {
-					l.addLeaderAndISR(p.Slot(), true) // its log may have been deleted already
-				}
+		case slices.Contains(visible.Replicas, b): // needed again
+			if x.askedOf != 0 || x.done {
+				rs.m.outbox.MarkNew(b, p.Slot()) // its log may have been deleted already
 			}
 			delete(d.brokers, b)
 		case settled, x.unassigned && rs.m.image.HasLeader(p) && !p.State.LostRecords: // otherwise its log may be needed
@@ -180,29 +189,32 @@ func (rs *reassignments) removeReplicas(id partition.ID, p *cluster.Partition) {
 
 // requestRemoval asks a broker once for each registration, and again after an error.
 func (rs *reassignments) requestRemoval(id partition.ID, p *cluster.Partition, b int32, x *replicaRemoval) {
-	l := rs.m.brokerUpdates.of(b)
-	if l == nil || x.done || x.askedOf == l || x.retryAt > rs.m.now {
+	registration := rs.m.outbox.Registration(b)
+	if registration == 0 || x.done || x.askedOf == registration || x.retryAt > rs.m.now {
 		return // an offline broker is asked when it registers again
 	}
-	x.askedOf = l
-	rs.m.brokerUpdates.stopAndDelete(b, id, p.State.LeaderEpoch, func(code int16) {
-		d := rs.removals[id]
-		if d == nil || d.brokers[b] != x {
-			return // withdrawn, or the topic was deleted
+	x.askedOf = registration
+	rs.m.outbox.DeleteReplica(b, id, p.State.LeaderEpoch, x)
+}
+
+// replicaDeleted handles the broker's answer.
+func (rs *reassignments) replicaDeleted(x *replicaRemoval, r replica, code int16) {
+	d := rs.removals[r.id]
+	if d == nil || d.brokers[r.broker] != x {
+		return // withdrawn, or the topic was deleted
+	}
+	switch code {
+	case 0, kerr.UnknownTopicOrPartition.Code, kerr.KafkaStorageError.Code:
+		// A log in a failed directory is lost, or stays until an operator repairs the disk.
+		x.done = true
+		if x.unassigned {
+			delete(d.brokers, r.broker)
 		}
-		switch code {
-		case 0, kerr.UnknownTopicOrPartition.Code, kerr.KafkaStorageError.Code:
-			// A log in a failed directory is lost, or stays until an operator repairs the disk.
-			x.done = true
-			if x.unassigned {
-				delete(d.brokers, b)
-			}
-		default: // the broker knows a newer leader epoch; the next request has the newest
-			x.askedOf, x.retryAt = nil, rs.m.now+4*rs.m.settings.RetryAfter
-			rs.m.note(Note{Kind: NoteTold, Broker: b, Partition: id, Text: fmt.Sprintf("broker %d did not delete its replica of %v: %v", b, id, kerr.ErrorForCode(code))})
-		}
-		rs.m.scheduler.recheck(id)
-	})
+	default: // the broker knows a newer leader epoch; the next request has the newest
+		x.askedOf, x.retryAt = 0, rs.m.now+4*rs.m.settings.RetryAfter
+		rs.m.note(Note{Kind: NoteTold, Broker: r.broker, Partition: r.id, Text: fmt.Sprintf("broker %d did not delete its replica of %v: %v", r.broker, r.id, kerr.ErrorForCode(code))})
+	}
+	rs.m.scheduler.recheck(r.id)
 }
 
 // removalsDone reports whether a settled reassignment can end: online brokers have deleted their replicas, or took too long. Offline brokers are

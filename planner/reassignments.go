@@ -1,8 +1,6 @@
 package planner
 
 import (
-	"iter"
-	"maps"
 	"slices"
 
 	"baton/cluster"
@@ -51,9 +49,6 @@ func (rs *reassignments) removing(id partition.ID) (brokers []int32) {
 	slices.Sort(brokers)
 	return brokers
 }
-
-// partitions returns the partitions that have replicas to remove.
-func (rs *reassignments) partitions() iter.Seq[partition.ID] { return maps.Keys(rs.removals) }
 
 // brokerRegistered has partitions decided again that wait for a broker to delete its replica.
 func (rs *reassignments) brokerRegistered(broker int32) {

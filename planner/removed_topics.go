@@ -202,16 +202,13 @@ func (rt *removedTopics) discardRemoved(name string, topicID cluster.TopicID) {
 	for i := range r.partitions {
 		p := &r.partitions[i]
 		id := partition.ID{Topic: name, Number: p.Number}
-		for _, l := range rt.m.brokerUpdates.all() {
-			l.deletions[id] = struct{}{} // the new topic may have fewer partitions
-		}
-		rt.m.brokerUpdates.addMissedDeletion(id)
+		rt.m.outbox.QueueDeletion(id) // the new topic may have fewer partitions
 		brokers := slices.Concat(p.Assignment.Replicas, p.State.ISR, r.removing[id])
 		slices.Sort(brokers)
 		for _, b := range slices.Compact(brokers) {
 			if !rt.m.image.IsBaton(b) {
-				rt.m.brokerUpdates.deleteOrphan(b, id)
-				if rt.m.brokerUpdates.of(b) == nil {
+				rt.m.outbox.DeleteOrphan(b, id)
+				if !rt.m.outbox.Registered(b) {
 					saved.SupersededBy = topicID // if the broker registers under the next Baton, that one has to know it
 				}
 			}

@@ -1,59 +1,32 @@
 package planner
 
 import (
-	"baton/cluster"
 	"baton/epoch"
-	"baton/partition"
+	"baton/planner/internal/outbox"
 )
 
-// RequestKind is one of the three requests that a controller sends to brokers.
-type RequestKind int
+type (
+	// Request is a request to one broker. It may be sent on connection Conn only, and is answered by a BrokerReplied with the same Seq. Each broker has
+	// at most one request in flight.
+	Request = outbox.Request
+	// RequestKind is one of the three requests that a controller sends to brokers.
+	RequestKind = outbox.RequestKind
+	// TopicStates groups partitions by topic, as requests do.
+	TopicStates = outbox.TopicStates
+	// PartitionState is one partition in a request.
+	PartitionState = outbox.PartitionState
+	// PartitionCode is one partition's error code in a response.
+	PartitionCode = outbox.PartitionCode
+	// Rejected is a partition for which a broker rejects each LeaderAndIsr.
+	Rejected = outbox.Rejected
+)
 
-// They are declared in the order in which a broker is sent them.
+// The kinds of requests, in the order in which a broker is sent them.
 const (
-	LeaderAndISR RequestKind = iota
-	UpdateMetadata
-	StopReplica
+	LeaderAndISR   = outbox.LeaderAndISR
+	UpdateMetadata = outbox.UpdateMetadata
+	StopReplica    = outbox.StopReplica
 )
-
-// String returns Kafka's name of the request.
-func (k RequestKind) String() string {
-	return [...]string{"LeaderAndIsr", "UpdateMetadata", "StopReplica"}[k]
-}
-
-// Request is a request to one broker. It may be sent on connection Conn only, and is answered by a BrokerReplied with the same Seq. Each broker has
-// at most one request in flight.
-type Request struct {
-	Kind            RequestKind
-	Broker          int32
-	BrokerEpoch     epoch.Broker
-	Conn            uint64
-	Seq             uint64
-	ControllerID    int32
-	ControllerEpoch epoch.Controller
-	Topics          []TopicStates // one entry for each topic, sorted
-	Delete          bool          // StopReplica: the broker deletes the logs of all these partitions
-	// Body is used for UpdateMetadata. Requests with the same Body, if it is not 0, have the same Topics and Live. Their bytes differ only in
-	// the header, controller and broker epoch.
-	Body uint64
-	Live []cluster.Broker // UpdateMetadata: all live brokers, including Baton; LeaderAndIsr: the leaders of the partitions
-}
-
-// TopicStates groups partitions by topic, as requests do.
-type TopicStates struct {
-	Name       string
-	ID         cluster.TopicID
-	Partitions []*PartitionState // shared with other requests, and never changed
-}
-
-// PartitionState is one partition in a request.
-type PartitionState struct {
-	Number     int32
-	IsNew      bool // used in LeaderAndIsr only
-	State      partition.State
-	Assignment *partition.Assignment // never nil; shared, and never changed
-	Offline    []int32               // used in UpdateMetadata only; shared, and never changed
-}
 
 // ChannelUp reports that the connection to a broker accepts requests. Conn is unique among the connections of this process.
 type ChannelUp struct {
@@ -86,9 +59,3 @@ type BrokerReplied struct {
 }
 
 func (BrokerReplied) event() {}
-
-// PartitionCode is one partition's error code in a response.
-type PartitionCode struct {
-	ID   partition.ID
-	Code int16
-}

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"baton/cluster"
+	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
 )
@@ -14,25 +15,57 @@ import (
 // it is replaced before it has written that. The next controller finds a state that is newer than the registration, and counts the broker as online
 // since then. A key in the state would have to be in all states, because the write is on its way when the order of the two is decided.
 
-// keepRestart keeps the partitions whose ISR contains a broker since before its last restart. It is called before the image forgets that
+// brokerLogs is what is known of the logs of one registration of a broker.
+type brokerLogs struct {
+	epoch   epoch.Broker
+	process process // see process.go
+	// restarted are the partitions whose ISR contains the broker since before a restart that preceded its previous registration.
+	restarted cluster.Slots
+	// toCompare are the logs to measure before an election, comparing those that are being measured. No partition is in both.
+	toCompare, comparing cluster.Slots
+	hasRecords           bool // one of the measured logs has a record
+}
+
+// brokerRegistered is called before the image has the new registration.
+func (lc *logComparisons) brokerRegistered(b cluster.Broker) {
+	lc.registrationEnded(b.ID)
+	lc.brokers[b.ID] = &brokerLogs{epoch: b.Epoch, restarted: lc.restartedOffline[b.ID]}
+	delete(lc.restartedOffline, b.ID)
+}
+
+// registrationEnded keeps the partitions whose ISR contains a broker since before its last restart. It is called before the image forgets that
 // registration.
-func (bu *brokerUpdates) keepRestart(broker int32) {
-	l := bu.byBroker[broker]
+func (lc *logComparisons) registrationEnded(broker int32) {
+	l := lc.brokers[broker]
+	delete(lc.brokers, broker)
 	if l == nil || l.process == processRuns && l.restarted.Len() == 0 {
 		return
 	}
 	var before cluster.Slots
-	for slot := range bu.m.image.HostedBy(broker).All() {
-		if _, p := bu.m.image.At(slot); p.Known && p.State.ISR.Has(broker) && (l.restarted.Has(slot) || bu.m.logComparisons.comparison(bu.m.image.ID(slot)) != nil || l.process != processRuns && bu.m.image.Standing(p, broker) == partition.Restarted) {
+	for slot := range lc.m.image.HostedBy(broker).All() {
+		if _, p := lc.m.image.At(slot); p.Known && p.State.ISR.Has(broker) && (l.restarted.Has(slot) || lc.comparison(lc.m.image.ID(slot)) != nil || l.process != processRuns && lc.m.image.Standing(p, broker) == partition.Restarted) {
 			before.Add(slot)
 		}
 	}
-	bu.restarted[broker] = before
+	lc.restartedOffline[broker] = before
 }
 
-// clearRestarted is called for a new leader epoch. If the partition has a leader, each member of its ISR has all its records.
-func (l *pendingUpdates) clearRestarted(p *cluster.Partition) {
-	if p.State.Leader != isr.NoLeader {
-		l.restarted.Remove(p.Slot())
+// newEpoch is called when ZooKeeper has acknowledged a new leader epoch. If the partition has a leader, each member of its ISR has all its records.
+func (lc *logComparisons) newEpoch(c *change, p *cluster.Partition) {
+	if c.Strategy == partition.Unclean {
+		lc.accepted[c.ID] = c.To.LeaderEpoch
+	}
+	for _, b := range p.Assignment.Replicas {
+		if l := lc.brokers[b]; l != nil && p.State.Leader != isr.NoLeader {
+			l.restarted.Remove(p.Slot())
+		}
+	}
+}
+
+// forgetReplicas is called for a partition that is being deleted, or leaves the image.
+func (lc *logComparisons) forgetReplicas(slot int32) {
+	for _, l := range lc.brokers {
+		l.toCompare.Remove(slot)
+		l.restarted.Remove(slot)
 	}
 }

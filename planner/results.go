@@ -66,12 +66,12 @@ func (m *Machine) stillCurrent(c *change, p *cluster.Partition) bool {
 	return c.registrationCount == m.image.RegistrationCount() && c.From.Leader != isr.NoLeader && c.To.Leader != isr.NoLeader && !p.Assignment.Reassigning() && m.settled(c.ID)
 }
 
+// stateApplied puts a state that ZooKeeper has acknowledged into the image, and only then queues it for the brokers.
 func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 	isNew, was := !p.Known, p.VisibleAssignment()
 	m.scheduler.applied(c.ID)
 	m.removedTopics.stateRestored(c.ID)
 	m.leaderless.noteLeader(c.ID, c.From.Leader, c.To.Leader)
-	m.leaderISRs.noteISR(c)
 	if !c.From.ISR.Equal(c.To.ISR) {
 		p.ISRSince = secondsOf(m.now)
 		if len(c.To.ISR) < len(p.Assignment.Replicas) {
@@ -89,36 +89,20 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 	case c.alter != nil:
 		kind = NoteISRChange
 		m.reassignments.needEpochIfChanged(c.ID, was, p)
-		m.brokerUpdates.announceMetadata(p)
+		m.outbox.QueueISRChange(p)
 	case isNew:
-		m.neededEpochs.done(c.ID)
-		m.brokerUpdates.newEpoch(p)
-		m.brokerUpdates.leaderFirst(c.slot)
 		m.topicDeletions.noteFirstState(c.slot)
 		m.brokerHistory.firstState(p)
-		// Kafka sends the first state only to the ISR, and to other replicas when they register. A broker that registered during the write
-		// would never get it.
-		for _, b := range p.Assignment.Replicas {
-			if l := m.brokerUpdates.of(b); l != nil && !m.image.ShuttingDown(b) {
-				l.addLeaderAndISR(c.slot, true)
-			}
-		}
-		m.brokerUpdates.announceMetadata(p)
+		m.outbox.QueueFirstState(p)
 	default:
-		m.neededEpochs.done(c.ID)
-		m.brokerUpdates.newEpoch(p)
-		m.brokerUpdates.leaderReplaced(p, c.From.Leader)
-		if c.Strategy == partition.Shrink {
-			m.brokerUpdates.announceShrink(c.ID, p)
-		} else {
-			m.brokerUpdates.announceLeadership(c.ID, p)
-		}
-		if c.movesLeader() {
-			m.brokerUpdates.newLeader(c.slot)
-		}
-		m.stopLeavingFollowers(c, p)
+		m.outbox.QueueDecision(c.ID, p, c.From.LeaderAndISR, c.Strategy == partition.Shrink, m.reassignments.deletedBy(c.ID))
 	}
-	m.brokerUpdates.keepPassedOver(c)
+	if c.alter == nil {
+		m.neededEpochs.done(c.ID)
+		m.isrChanges.newEpoch(p)
+		m.logComparisons.newEpoch(c, p)
+	}
+	m.passedOver.elected(c)
 	reason := string(c.Strategy)
 	switch {
 	case c.election != nil:
@@ -130,17 +114,6 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 	m.note(Note{Kind: kind, Partition: c.ID, Broker: p.State.Leader, Strategy: c.Strategy, From: c.From, To: p.State, Reason: reason, Decision: &c.Decision})
 	if c.alter != nil {
 		m.isrChanges.alterApplied(c.alter, p.State.LeaderAndISR)
-	}
-}
-
-// stopLeavingFollowers stops the followers on a broker that is shutting down, instead of sending them their leader: they would fetch, and join the
-// ISR again.
-func (m *Machine) stopLeavingFollowers(c *change, p *cluster.Partition) {
-	for _, b := range p.VisibleAssignment().Replicas {
-		if l := m.brokerUpdates.of(b); l != nil && m.image.ShuttingDown(b) && b != p.State.Leader && b != c.From.Leader && !l.stopsLeading(b, p) {
-			l.dropLeaderAndISR(c.slot)
-			l.stopReplica.Add(c.slot)
-		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"baton/cluster"
 	"baton/isr"
 	"baton/partition"
+	"baton/planner/internal/outbox"
 )
 
 // scheduler selects the partitions to decide next, and keeps the state writes in flight.
@@ -134,31 +135,13 @@ func (sc *scheduler) anyBusy(slots *cluster.Slots) bool {
 	return slots.Intersects(&sc.inflight.slots) || slots.Intersects(&sc.pending)
 }
 
-// createsPartitionsOf reports whether the first state of one of the topic's partitions is being written, or is about to be decided.
-func (sc *scheduler) createsPartitionsOf(t *cluster.Topic) bool {
-	if len(t.Partitions) == 1 || sc.backlog() == 0 {
-		return false
-	}
-	return slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {
-		return !p.Known && (sc.inflight.slots.Has(p.Slot()) || sc.pending.Has(p.Slot()))
-	})
-}
-
 // isSliced reports whether pending partitions are deferred to later steps.
 func (sc *scheduler) isSliced() bool { return sc.sliced }
 
-// addDeferred adds the partitions that are deferred to later steps.
-func (sc *scheduler) addDeferred(to *cluster.Slots) {
-	if sc.sliced {
-		to.AddAll(&sc.pending)
-	}
+// progress returns how far the decisions have come.
+func (sc *scheduler) progress() outbox.Progress {
+	return outbox.Progress{Writing: &sc.inflight.slots, Pending: &sc.pending, Sliced: sc.sliced, ElectsLeaders: sc.pendingUrgent.Len()+sc.inflight.leaders > 0}
 }
-
-// backlog returns how many partitions are pending or being written.
-func (sc *scheduler) backlog() int { return sc.pending.Len() + sc.inflight.slots.Len() }
-
-// electsLeaders reports whether partitions whose leader went offline are pending, or new leaders are being written.
-func (sc *scheduler) electsLeaders() bool { return sc.pendingUrgent.Len()+sc.inflight.leaders > 0 }
 
 // canDecideMore reports whether another step could decide more partitions now.
 func (sc *scheduler) canDecideMore() bool {
@@ -304,7 +287,7 @@ func (sc *scheduler) takePending() []candidate {
 		clear(sc.pendingRemoved)
 	}
 	if len(out) > 0 {
-		sc.m.brokerUpdates.changed() // brokers may be sent the states that waited for a decision
+		sc.m.outbox.Changed() // brokers may be sent the states that waited for a decision
 	}
 	if sc.sliced = sc.pending.Len() > 0; sc.sliced {
 		sc.keepTriggers()

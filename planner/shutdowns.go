@@ -81,15 +81,9 @@ func (sd *shutdowns) controlledShutdown(token uint64, c ControlledShutdown) {
 		sd.m.image.SetShuttingDown(c.Broker)
 		sd.m.noteBroker(c.Broker, "is shutting down")
 	}
-	sd.m.brokerUpdates.announceHosted(c.Broker)
+	sd.m.outbox.QueueMetadataOf(c.Broker)
 	sd.m.scheduler.recheckAllOn(c.Broker)
-	if l := sd.m.brokerUpdates.of(c.Broker); l != nil {
-		for slot := range sd.m.image.HostedBy(c.Broker).All() {
-			if _, p := sd.m.image.At(slot); p.Known && p.State.Leader != c.Broker && len(p.VisibleAssignment().Replicas) > 1 {
-				l.stopReplica.Add(slot) // so that it stops fetching, and does not join the ISR again
-			}
-		}
-	}
+	sd.m.outbox.StopFollowers(c.Broker)
 	call := &shutdownCall{token: token, broker: c.Broker, epoch: b.Epoch, unconfirmed: sd.m.image.HostedBy(c.Broker).Clone()}
 	for slot := range call.unconfirmed.All() {
 		if _, p := sd.m.image.At(slot); p.Known && p.State.Leader == c.Broker {
@@ -152,7 +146,7 @@ func (sd *shutdowns) written(c *shutdownCall) bool {
 // delivered reports whether the new leaders have confirmed that they lead, the broker knows that it does not, and all other brokers know it;
 // or whether shutdownWait has passed.
 func (sd *shutdowns) delivered(c *shutdownCall) bool {
-	return sd.m.now-c.writtenAt >= shutdownWait || sd.m.brokerUpdates.confirmedByLeaders(&c.unconfirmed) && sd.m.brokerUpdates.knownToAll(&c.led)
+	return sd.m.now-c.writtenAt >= shutdownWait || sd.m.outbox.ConfirmedByLeaders(&c.unconfirmed) && sd.m.outbox.KnownToAll(&c.led)
 }
 
 // stillLed returns the partitions with more than one replica that a broker leads. busy is true if a state of the broker's partitions is being

@@ -74,16 +74,15 @@ func (m *Machine) Stats() Stats {
 			st.count(m, t, &t.Partitions[i], marked)
 		}
 	}
-	for id, l := range m.brokerUpdates.all() {
-		untold := max(l.leaderAndISR.Len(), l.metadata.Len(), len(l.removals), len(l.deletions))
-		if l.inFlight != nil {
-			untold = max(untold, l.inFlight.items.Len(), len(l.inFlight.removals), len(l.inFlight.deletions))
+	for _, b := range m.image.Brokers() {
+		if m.outbox.Registered(b.ID) {
+			partitions, requests := m.outbox.Backlog(b.ID)
+			st.Brokers[b.ID] = BrokerStats{Connected: m.outbox.Connected(b.ID), Untold: partitions, Requests: requests}
 		}
-		st.Brokers[id] = BrokerStats{Connected: l.up, Untold: untold, Requests: m.brokerUpdates.countDue(l)}
 	}
 	m.suspicions.addToStats(&st)
 	m.stuckISRs.addToStats(&st)
-	st.Rejected = m.brokerUpdates.rejectedNow()
+	st.Rejected = m.outbox.Rejected()
 	m.topicDeletions.countDeletions(&st)
 	m.uncleanRecovery.countRecoveries(&st.Rescues)
 	m.logComparisons.comparisonStats(&st)
@@ -96,17 +95,6 @@ func (m *Machine) Stats() Stats {
 	m.topicIDConflicts.addToStats(&st)
 	slices.SortFunc(st.Bad, func(a, b Bad) int { return cmp.Compare(a.Path, b.Path) })
 	return st
-}
-
-// countDue counts the requests that a broker has not answered: the one in flight, and one of each kind that will follow.
-func (bu *brokerUpdates) countDue(l *pendingUpdates) int {
-	n := 0
-	for _, waits := range []bool{l.inFlight != nil, l.leaderAndISR.Len() > 0, l.metadata.Len() > 0 || len(l.deletions) > 0 || l.liveGeneration != bu.liveGen, l.stopReplica.Len() > 0, len(l.removals) > 0} {
-		if waits {
-			n++
-		}
-	}
-	return n
 }
 
 func (st *Stats) count(m *Machine, t *cluster.Topic, p *cluster.Partition, marked bool) {
@@ -144,12 +132,8 @@ func (st *Stats) count(m *Machine, t *cluster.Topic, p *cluster.Partition, marke
 
 // UnconfirmedLeaders returns the partitions for which this controller has written a state with a broker as the leader, which the broker has not confirmed.
 func (m *Machine) UnconfirmedLeaders(broker int32) (out []partition.ID) {
-	l := m.brokerUpdates.of(broker)
-	if l == nil {
-		return nil
-	}
 	for slot := range m.image.HostedBy(broker).All() {
-		if t, p := m.image.At(slot); p.Known && !t.Deleting && p.State.Leader == broker && p.State.ControllerEpoch == m.fence.Epoch && l.lacksLeaderAndISR(slot) {
+		if t, p := m.image.At(slot); p.Known && !t.Deleting && p.State.Leader == broker && p.State.ControllerEpoch == m.fence.Epoch && m.outbox.LacksLeaderAndISR(broker, slot) {
 			out = append(out, m.image.ID(slot))
 		}
 	}

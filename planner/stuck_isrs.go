@@ -161,8 +161,7 @@ func (si *stuckISRs) late(t *cluster.Topic, p *cluster.Partition) (out []int32) 
 		return nil
 	}
 	ready := func(b int32) bool {
-		l := si.m.brokerUpdates.of(b)
-		return l != nil && l.up && l.isUpToDate(p.Slot()) && !si.m.suspicions.has(b) && si.m.now >= si.m.registeredAt[b]+limit && si.m.image.EligibleForISR(p, b)
+		return si.m.outbox.Connected(b) && si.m.outbox.UpToDate(b, p.Slot()) && !si.m.suspicions.has(b) && si.m.now >= si.m.registeredAt[b]+limit && si.m.image.EligibleForISR(p, b)
 	}
 	for _, b := range p.Assignment.Replicas {
 		if !p.State.ISR.Has(b) && !slices.Contains(p.Assignment.Removing, b) && ready(b) {
@@ -235,7 +234,7 @@ func (si *stuckISRs) stuck(p *cluster.Partition, logs []MeasuredLog) (out stuckR
 		case !slices.Contains(late, l.Broker):
 		case l.Log != nil && l.Log.End >= logs[leader].High, l.GrownTo > 0 && l.GrownTo >= logs[leader].High:
 			return stuckReplica{broker: l.Broker, caughtUp: true}
-		case l.Log != nil && si.m.brokerUpdates.of(l.Broker).ignored.Has(p.Slot()):
+		case l.Log != nil && si.m.outbox.Ignores(l.Broker, p.Slot()):
 			out = stuckReplica{broker: l.Broker, ignores: true, end: l.Log.End}
 		}
 	}

@@ -308,8 +308,7 @@ func (su *suspicions) confirmed(broker int32, r *replacing) bool {
 		}
 		_, p := su.m.image.At(slot)
 		if p.State.Leader != broker && p.State.Leader != isr.NoLeader {
-			l := su.m.brokerUpdates.of(p.State.Leader)
-			if l != nil && l.lacksLeaderAndISR(slot) {
+			if su.m.outbox.LacksLeaderAndISR(p.State.Leader, slot) {
 				return false
 			}
 			r.moved++

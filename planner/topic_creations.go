@@ -421,7 +421,7 @@ func (tc *topicCreations) topicReady(name string, written Millis) bool {
 	}
 	t := tc.m.image.Topic(name)
 	for i := len(t.Partitions) - 1; i >= 0; i-- {
-		if !tc.m.brokerUpdates.allUpToDate(&t.Partitions[i]) {
+		if !tc.m.outbox.AllUpToDate(&t.Partitions[i]) {
 			return false
 		}
 	}

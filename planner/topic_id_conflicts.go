@@ -56,7 +56,7 @@ func (ti *topicIDConflicts) rejected(name string) bool { return len(ti.rejection
 const newTopicFor Millis = 60_000
 
 // processIDError processes a broker's error code for one partition, and reports whether it concerns topic ids.
-func (ti *topicIDConflicts) processIDError(broker int32, l *pendingUpdates, id partition.ID, code int16) bool {
+func (ti *topicIDConflicts) processIDError(broker int32, id partition.ID, code int16) bool {
 	p := ti.m.image.Partition(id)
 	_, appeared := ti.appeared[id.Topic]
 	switch {
@@ -66,8 +66,8 @@ func (ti *topicIDConflicts) processIDError(broker int32, l *pendingUpdates, id p
 		return false
 	}
 	if ti.requested[id.Topic] {
-		l.addLeaderAndISR(p.Slot(), true)
-		ti.m.brokerUpdates.deleteOrphan(broker, id)
+		ti.m.outbox.QueueNewReplica(broker, p.Slot())
+		ti.m.outbox.DeleteOrphan(broker, id)
 		ti.m.note(Note{Kind: NoteTopic, Broker: broker, Partition: id, Text: fmt.Sprintf("broker %d deletes a log of %v from an older topic, because CreateTopics has created this one", broker, id)})
 		return true
 	}
@@ -77,7 +77,7 @@ func (ti *topicIDConflicts) processIDError(broker int32, l *pendingUpdates, id p
 	if _, known := ti.rejections[id.Topic][replica{id, broker}]; !known {
 		ti.m.note(Note{Kind: NoteAlarm, Broker: broker, Partition: id, Text: fmt.Sprintf("broker %d rejects %v, because it has a log of it with another topic id", broker, id)})
 	}
-	ti.rejections[id.Topic][replica{id, broker}] = l.epoch
+	ti.rejections[id.Topic][replica{id, broker}] = ti.m.image.Broker(broker).Epoch
 	if appeared {
 		t := ti.m.image.Topic(id.Topic)
 		for i := range t.Partitions {
@@ -88,9 +88,8 @@ func (ti *topicIDConflicts) processIDError(broker int32, l *pendingUpdates, id p
 		}
 		return true
 	}
-	leader := ti.m.brokerUpdates.of(p.State.Leader)
 	_, refuses := ti.rejections[id.Topic][replica{id, p.State.Leader}]
-	if leader == nil || refuses || !leader.isUpToDate(p.Slot()) {
+	if refuses || !ti.m.outbox.UpToDate(p.State.Leader, p.Slot()) {
 		return false // the partition is sent again later
 	}
 	ti.replicaOffline(id, p, broker)
@@ -100,7 +99,7 @@ func (ti *topicIDConflicts) processIDError(broker int32, l *pendingUpdates, id p
 func (ti *topicIDConflicts) replicaOffline(id partition.ID, p *cluster.Partition, broker int32) {
 	if !slices.Contains(p.FailedDirBrokers(), broker) {
 		ti.m.image.SetFailedDir(p, broker, true)
-		ti.m.brokerUpdates.announceMetadata(p)
+		ti.m.outbox.QueueMetadata(p)
 		ti.m.scheduler.recheck(id)
 	}
 }
@@ -109,7 +108,7 @@ func (ti *topicIDConflicts) replicaOffline(id partition.ID, p *cluster.Partition
 func (ti *topicIDConflicts) preventsLeaders(t *cluster.Topic) bool {
 	found := false
 	for r, e := range ti.rejections[t.Name] {
-		if l := ti.m.brokerUpdates.of(r.broker); l != nil && l.epoch != e {
+		if b := ti.m.image.Broker(r.broker); b != nil && b.Epoch != e {
 			continue
 		}
 		if p := t.Partition(r.id.Number); p == nil || p.Known && p.State.Leader != isr.NoLeader {
@@ -129,8 +128,8 @@ func (ti *topicIDConflicts) updateRejected() {
 	}
 	for _, name := range sortedKeys(ti.rejections) {
 		for r, e := range ti.rejections[name] {
-			l, p := ti.m.brokerUpdates.of(r.broker), ti.m.image.Partition(r.id)
-			if l != nil && (l.epoch != e || p != nil && l.isUpToDate(p.Slot()) && !slices.Contains(p.FailedDirBrokers(), r.broker)) {
+			b, p := ti.m.image.Broker(r.broker), ti.m.image.Partition(r.id)
+			if b != nil && (b.Epoch != e || p != nil && ti.m.outbox.UpToDate(b.ID, p.Slot()) && !slices.Contains(p.FailedDirBrokers(), r.broker)) {
 				delete(ti.rejections[name], r) // the broker has restarted, or accepted the partition since
 			}
 		}

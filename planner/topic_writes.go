@@ -31,6 +31,9 @@ func (tw *topicWrites) forgetTopic(name string) {
 // writing reports whether a topic's znode is being written.
 func (tw *topicWrites) writing(name string) bool { return tw.rewriting[name] != 0 }
 
+// beingWritten returns the topics for which that is so. The caller must not change the result.
+func (tw *topicWrites) beingWritten() map[string]uint64 { return tw.rewriting }
+
 // start notes that a write of a topic's znode is in flight.
 func (tw *topicWrites) start(name string, seq uint64) { tw.rewriting[name] = seq }
 
@@ -132,7 +135,7 @@ func (tw *topicWrites) topicRewritten(t *cluster.Topic, id cluster.TopicID, part
 		p := &next.Partitions[i]
 		pid := partition.ID{Topic: t.Name, Number: p.Number}
 		if named && p.Known {
-			tw.m.brokerUpdates.announceLeadership(pid, p) // brokers add the id to logs without one, even if the leader epoch is the same
+			tw.m.queueLeadership(pid, p) // brokers add the id to logs without one, even if the leader epoch is the same
 		}
 	}
 }

@@ -41,6 +41,7 @@ func (m *Machine) forgetTopic(name string) {
 		m.removedTopics.keepRemoved(t)
 	}
 	delete(m.unreadable, scopeConfig+name)
+	m.outbox.DropBodies()
 	for _, a := range m.areas {
 		a.forgetTopic(name)
 	}
@@ -48,9 +49,12 @@ func (m *Machine) forgetTopic(name string) {
 		return
 	}
 	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		id := partition.ID{Topic: name, Number: p.Number}
 		for _, a := range m.areas {
-			a.forgetPartition(partition.ID{Topic: name, Number: t.Partitions[i].Number}, &t.Partitions[i])
+			a.forgetPartition(id, p)
 		}
+		m.outbox.Forget(id, p.Slot())
 	}
 	m.image.RemoveTopic(name)
 	for i := range t.Partitions {
@@ -230,7 +234,7 @@ func (tz *topicZnodes) afterIntake(t, old *cluster.Topic, fresh cluster.TopicID)
 		switch {
 		case before == nil || !before.Known:
 			tz.m.reassignments.needEpochIfUnsent(id, p)
-			tz.m.brokerUpdates.announceLeadership(id, p)
+			tz.m.queueLeadership(id, p)
 		case !before.Assignment.Equal(p.Assignment):
 			tz.m.reassignments.assignmentChanged(id, before, p)
 		}
@@ -261,7 +265,7 @@ func (tz *topicZnodes) updateHeld(t *cluster.Topic) {
 		id := partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}
 		tz.m.scheduler.recheck(id)
 		if t.Held == "" && t.Partitions[i].Known {
-			tz.m.brokerUpdates.announceLeadership(id, &t.Partitions[i])
+			tz.m.queueLeadership(id, &t.Partitions[i])
 		}
 	}
 }

@@ -27,50 +27,52 @@ const (
 	maxHold Millis = 1000
 )
 
-// provenAt returns when the replicas of a broker that registers now are no longer unproven. away is what is known of its time offline.
-func (m *Machine) provenAt(away Away) Millis {
-	switch _, claims := m.event.(Claimed); {
-	case claims: // leaders repeat the requests that no controller has answered
-		return m.now + lateRequest
-	case away.Leaving: // after a controlled shutdown, the session is closed last
-		return min(away.At+lateRequest, m.now+lateRequest-brokerStart)
-	}
-	return m.now + lateRequest - brokerStart
+// unprovenReplicas are the replicas of one broker that may not join an ISR before provenAt.
+type unprovenReplicas struct {
+	slots    cluster.Slots
+	provenAt Millis
 }
 
-// unprove marks the replicas of a broker that has registered. Those with a leader epoch that was written while it was disconnected are proven.
-func (bu *brokerUpdates) unprove(b int32, l *pendingUpdates, until Millis) {
-	l.unproven, l.provenAt = bu.m.image.HostedBy(b).Clone(), until
-	if missed := bu.missedEpochs[b]; missed != nil {
-		l.unproven.RemoveAll(missed)
-		delete(bu.missedEpochs, b)
+// provenAt returns when the replicas of a broker that registers now are no longer unproven. offline is what is known of its time offline.
+func (ic *isrChanges) provenAt(offline Away) Millis {
+	switch _, claims := ic.m.event.(Claimed); {
+	case claims: // leaders repeat the requests that no controller has answered
+		return ic.m.now + lateRequest
+	case offline.Leaving: // after a controlled shutdown, the session is closed last
+		return min(offline.At+lateRequest, ic.m.now+lateRequest-brokerStart)
 	}
+	return ic.m.now + lateRequest - brokerStart
+}
+
+// brokerRegistered marks the replicas of a broker as unproven, except those with a leader epoch that was written while it was disconnected.
+func (ic *isrChanges) brokerRegistered(b int32, offline Away) {
+	u := &unprovenReplicas{ic.m.image.HostedBy(b).Clone(), ic.provenAt(offline)}
+	if missed := ic.missedEpochs[b]; missed != nil {
+		u.slots.RemoveAll(missed)
+		delete(ic.missedEpochs, b)
+	}
+	ic.unproven[b] = u
+}
+
+// brokerConnected is called when a broker can be sent the leader epochs that it has missed.
+func (ic *isrChanges) brokerConnected(b int32) { delete(ic.missedEpochs, b) }
+
+func (ic *isrChanges) brokerOffline(b int32) {
+	delete(ic.unproven, b)
+	ic.answerHeld(b)
 }
 
 // newEpoch notes that ZooKeeper has acknowledged a new leader epoch of the partition.
-func (bu *brokerUpdates) newEpoch(p *cluster.Partition) {
+func (ic *isrChanges) newEpoch(p *cluster.Partition) {
 	for _, b := range p.Assignment.Replicas {
-		l := bu.byBroker[b]
-		if l != nil {
-			l.unproven.Remove(p.Slot())
-			l.clearRestarted(p)
+		if u := ic.unproven[b]; u != nil {
+			u.slots.Remove(p.Slot())
 		}
-		if l == nil || !l.up {
-			missed := bu.missedEpochs[b]
-			if missed == nil {
-				missed = &cluster.Slots{}
-				bu.missedEpochs[b] = missed
+		if !ic.m.outbox.Connected(b) {
+			if ic.missedEpochs[b] == nil {
+				ic.missedEpochs[b] = &cluster.Slots{}
 			}
-			missed.Add(p.Slot())
-		}
-	}
-}
-
-// forgetProved removes replicas that are not unproven any more, to free memory.
-func (bu *brokerUpdates) forgetProved() {
-	for _, l := range bu.byBroker {
-		if l.provenAt <= bu.m.now {
-			l.unproven = cluster.Slots{}
+			ic.missedEpochs[b].Add(p.Slot())
 		}
 	}
 }
@@ -79,8 +81,8 @@ func (bu *brokerUpdates) forgetProved() {
 // the request newer.
 func (ic *isrChanges) unprovenAmong(p *cluster.Partition, it *alterItem) isr.Set {
 	return it.req.ISR.Filter(func(b int32) bool {
-		l := ic.m.brokerUpdates.of(b)
-		return p != nil && !p.State.ISR.Has(b) && l != nil && ic.m.now < l.provenAt && l.unproven.Has(p.Slot())
+		u := ic.unproven[b]
+		return p != nil && !p.State.ISR.Has(b) && u != nil && ic.m.now < u.provenAt && u.slots.Has(p.Slot())
 	})
 }
 
@@ -93,8 +95,8 @@ func (ic *isrChanges) hold(p *cluster.Partition, it *alterItem) bool {
 	it.held = true
 	until := ic.m.now
 	for _, b := range it.req.ISR {
-		if l := ic.m.brokerUpdates.of(b); l != nil && !ic.proven(p, it, b) {
-			until = max(until, min(l.provenAt, ic.m.now+maxHold))
+		if u := ic.unproven[b]; u != nil && !ic.proven(p, it, b) {
+			until = max(until, min(u.provenAt, ic.m.now+maxHold))
 		}
 	}
 	ic.held = append(ic.held, heldItem{it, until})

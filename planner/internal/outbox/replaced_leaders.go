@@ -1,8 +1,9 @@
-package planner
+package outbox
 
 import (
 	"cmp"
 	"iter"
+	"maps"
 	"slices"
 
 	"baton/cluster"
@@ -19,26 +20,26 @@ import (
 //   - If it is shutting down, its successor is told as soon as its own request is on the way. It stops leading at the start of that request, and
 //     answers 100 ms later or more, which clients would have to wait.
 //   - If it stays in the ISR, both are sent their requests in the same step. If it were told much earlier, its successor would reject its first fetch,
-//     and writes with acks=all would wait for it; see leadersfirst.go. It goes on leading until both connections are free.
+//     and writes with acks=all would wait for it; see leaders_first.go. It goes on leading until both connections are free.
 //
 // This delays the new leader for a limited time: like a new leader for its followers, a replaced one counts for leaderDelay to twice that, and until
 // the next tick. A broker that is not connected, or backs off after an error, does not count.
 
 // noteLeader notes who leads a partition by a state that was read from ZooKeeper. Another controller has sent that to the broker. A broker that has
 // restarted since leads nothing yet.
-func (bu *brokerUpdates) noteLeader(p *cluster.Partition) {
-	if l := bu.byBroker[p.State.Leader]; l != nil && !bu.m.image.Restarted(p, p.State.Leader) {
-		l.leads.Add(p.Slot())
+func (o *Outbox) noteLeader(p *cluster.Partition) {
+	if q := o.byBroker[p.State.Leader]; q != nil && !o.image.Restarted(p, p.State.Leader) {
+		q.leads.Add(p.Slot())
 	}
 }
 
-// noteLeaders does this at a claim for all partitions.
-func (bu *brokerUpdates) noteLeaders() {
-	for _, b := range bu.m.image.Brokers() {
-		if l := bu.byBroker[b.ID]; l != nil {
-			for slot := range l.leaderAndISR.All() {
-				if _, p := bu.m.image.At(slot); p.State.Leader == b.ID {
-					bu.noteLeader(p)
+// NoteLeaders does this at a claim for all partitions.
+func (o *Outbox) NoteLeaders() {
+	for _, b := range o.image.Brokers() {
+		if q := o.byBroker[b.ID]; q != nil {
+			for slot := range q.leaderAndISR.All() {
+				if _, p := o.image.At(slot); p.State.Leader == b.ID {
+					o.noteLeader(p)
 				}
 			}
 		}
@@ -46,14 +47,14 @@ func (bu *brokerUpdates) noteLeaders() {
 }
 
 // replacedLeaders returns the connected brokers that may still lead a partition although another replica should.
-func (bu *brokerUpdates) replacedLeaders(p *cluster.Partition) iter.Seq2[int32, *pendingUpdates] {
-	return func(yield func(int32, *pendingUpdates) bool) {
-		for _, b := range bu.predecessors[p.Slot()] {
-			l := bu.byBroker[b]
-			if l == nil || !l.stopsLeading(b, p) || !l.up || bu.m.now < l.retryAt || bu.m.suspicions.has(b) || slices.Contains(p.FailedDirBrokers(), b) {
+func (o *Outbox) replacedLeaders(p *cluster.Partition) iter.Seq2[int32, *brokerQueue] {
+	return func(yield func(int32, *brokerQueue) bool) {
+		for _, b := range o.predecessors[p.Slot()] {
+			q := o.byBroker[b]
+			if q == nil || !q.stopsLeading(b, p) || !q.up || o.now < q.retryAt || o.image.Suspected(b) || slices.Contains(p.FailedDirBrokers(), b) {
 				continue
 			}
-			if !yield(b, l) {
+			if !yield(b, q) {
 				return
 			}
 		}
@@ -62,51 +63,51 @@ func (bu *brokerUpdates) replacedLeaders(p *cluster.Partition) iter.Seq2[int32, 
 
 // leaderReplaced queues a new leader epoch for the broker that led a partition before, and for earlier leaders that do not know yet that they were
 // replaced. They may not be replicas any more.
-func (bu *brokerUpdates) leaderReplaced(p *cluster.Partition, from int32) {
-	before := bu.predecessors[p.Slot()]
-	if t, _ := bu.m.image.At(p.Slot()); from == p.State.Leader && len(before) == 0 || t.Deleting {
+func (o *Outbox) leaderReplaced(p *cluster.Partition, from int32) {
+	before := o.predecessors[p.Slot()]
+	if t, _ := o.image.At(p.Slot()); from == p.State.Leader && len(before) == 0 || t.Deleting {
 		return
 	}
 	if !slices.Contains(before, from) {
 		before = append(before, from)
 	}
-	bu.noneReplaced(p.Slot())
+	o.noneReplaced(p.Slot())
 	before = slices.DeleteFunc(before, func(b int32) bool {
-		l := bu.byBroker[b]
-		return l == nil || b == p.State.Leader || !l.leads.Has(p.Slot())
+		q := o.byBroker[b]
+		return q == nil || b == p.State.Leader || !q.leads.Has(p.Slot())
 	})
 	if len(before) == 0 {
 		return
 	}
-	bu.replaced.add(p.Slot())
-	bu.predecessors[p.Slot()] = before
+	o.replaced.add(p.Slot())
+	o.predecessors[p.Slot()] = before
 	for _, b := range before {
-		bu.byBroker[b].addLeaderAndISR(p.Slot(), false)
+		o.byBroker[b].addLeaderAndISR(p.Slot(), false)
 		if p.State.ISR.Has(b) {
-			bu.stayInSync.Add(p.Slot())
+			o.stayInSync.Add(p.Slot())
 		}
 	}
 }
 
 // noneReplaced notes that no broker leads a partition any more that another one should lead.
-func (bu *brokerUpdates) noneReplaced(slot int32) {
-	bu.replaced.remove(slot)
-	bu.stayInSync.Remove(slot)
-	delete(bu.predecessors, slot)
+func (o *Outbox) noneReplaced(slot int32) {
+	o.replaced.remove(slot)
+	o.stayInSync.Remove(slot)
+	delete(o.predecessors, slot)
 }
 
 // stopsLeading reports whether a broker still has to be sent that it does not lead a partition any more.
-func (l *pendingUpdates) stopsLeading(broker int32, p *cluster.Partition) bool {
-	return l.leads.Has(p.Slot()) && p.State.Leader != broker && p.State.Leader != isr.NoLeader
+func (q *brokerQueue) stopsLeading(broker int32, p *cluster.Partition) bool {
+	return q.leads.Has(p.Slot()) && p.State.Leader != broker && p.State.Leader != isr.NoLeader
 }
 
 // followsReplaced reports whether a new leader has to wait until its predecessor was told.
-func (bu *brokerUpdates) followsReplaced(p *cluster.Partition) bool {
-	if !bu.replaced.has(p.Slot()) || bu.together.Has(p.Slot()) {
+func (o *Outbox) followsReplaced(p *cluster.Partition) bool {
+	if !o.replaced.has(p.Slot()) || o.together.Has(p.Slot()) {
 		return false
 	}
-	for b, l := range bu.replacedLeaders(p) {
-		if !p.State.ISR.Has(b) && !bu.m.image.ShuttingDown(b) || l.inFlight == nil || !l.inFlight.stops.Has(p.Slot()) {
+	for b, q := range o.replacedLeaders(p) {
+		if !p.State.ISR.Has(b) && !o.image.ShuttingDown(b) || q.inFlight == nil || !q.inFlight.stops.Has(p.Slot()) {
 			return true
 		}
 	}
@@ -114,20 +115,20 @@ func (bu *brokerUpdates) followsReplaced(p *cluster.Partition) bool {
 }
 
 // staysUntilReplaced reports whether a replaced leader goes on leading until its successor can be sent a request in the same step.
-func (bu *brokerUpdates) staysUntilReplaced(broker int32, p *cluster.Partition) bool {
-	l := bu.byBroker[p.State.Leader]
-	return bu.replaced.has(p.Slot()) && !bu.together.Has(p.Slot()) && p.State.ISR.Has(broker) && l != nil && l.up && bu.m.now >= l.retryAt && l.leaderAndISR.Has(p.Slot())
+func (o *Outbox) staysUntilReplaced(broker int32, p *cluster.Partition) bool {
+	q := o.byBroker[p.State.Leader]
+	return o.replaced.has(p.Slot()) && !o.together.Has(p.Slot()) && p.State.ISR.Has(broker) && q != nil && q.up && o.now >= q.retryAt && q.leaderAndISR.Has(p.Slot())
 }
 
 // sendReplaced sends LeaderAndIsr to the replaced leaders that stay in the ISR and to their successors in one step, if the connections of both are free.
-func (bu *brokerUpdates) sendReplaced() {
-	bu.together.Clear()
-	if bu.stayInSync.Len() == 0 {
+func (o *Outbox) sendReplaced() {
+	o.together.Clear()
+	if o.stayInSync.Len() == 0 {
 		return
 	}
 	free := map[int32]bool{}
-	for b, l := range bu.byBroker {
-		if bu.takesLeaderAndISR(l) {
+	for b, q := range o.byBroker {
+		if o.takesLeaderAndISR(q) {
 			free[b] = true
 		}
 	}
@@ -135,52 +136,52 @@ func (bu *brokerUpdates) sendReplaced() {
 		return
 	}
 	due, leads := map[int32][]int32{}, map[int32]int{}
-	for slot := range bu.stayInSync.AllExcept(bu.undecided) {
-		t, p := bu.m.image.At(slot)
+	for slot := range o.stayInSync.AllExcept(o.undecided) {
+		t, p := o.image.At(slot)
 		brokers := []int32{p.State.Leader}
-		for b := range bu.replacedLeaders(p) {
+		for b := range o.replacedLeaders(p) {
 			if p.State.ISR.Has(b) {
 				brokers = append(brokers, b)
 			}
 		}
 		if len(brokers) == 1 || slices.ContainsFunc(brokers, func(b int32) bool {
-			return !free[b] || len(due[b]) == bu.maxPartitionsFor(bu.byBroker[b]) || !bu.canSend(b, t, p)
+			return !free[b] || len(due[b]) == o.maxPartitionsFor(o.byBroker[b]) || !o.canSend(b, t, p)
 		}) {
 			continue
 		}
-		bu.together.Add(slot)
+		o.together.Add(slot)
 		for _, b := range brokers {
 			due[b] = append(due[b], slot)
 		}
 		leads[p.State.Leader]++
 	}
-	order := sortedKeys(due)
+	order := slices.Sorted(maps.Keys(due))
 	slices.SortStableFunc(order, func(a, b int32) int { return cmp.Compare(leads[a], leads[b]) }) // those that only stop leading first
 	for _, b := range order {
-		l, slots := bu.byBroker[b], due[b]
-		if all, unknownLeader, _ := bu.sendableLeaderAndISR(b, l); !unknownLeader && containsAll(all, slots) {
+		q, slots := o.byBroker[b], due[b]
+		if all, unknownLeader, _ := o.sendableLeaderAndISR(b, q); !unknownLeader && containsAll(all, slots) {
 			slots = all // one request is enough for what else there is to send
 		}
-		bu.m.image.SortByName(slots)
-		bu.m.plan.Requests = append(bu.m.plan.Requests, bu.leaderAndISR(bu.m.image.Broker(b), l, slots))
+		o.image.SortByName(slots)
+		o.requests = append(o.requests, o.leaderAndISR(o.image.Broker(b), q, slots))
 	}
 }
 
 // takesLeaderAndISR reports whether a broker can be sent a LeaderAndIsr now, and nothing else has to be sent before.
-func (bu *brokerUpdates) takesLeaderAndISR(l *pendingUpdates) bool {
-	if !l.up || l.inFlight != nil || bu.m.now < l.retryAt || l.justRegistered || l.liveGeneration == 0 || len(l.deletions) > 0 || bu.delaysRequest(l) {
+func (o *Outbox) takesLeaderAndISR(q *brokerQueue) bool {
+	if !q.up || q.inFlight != nil || o.now < q.retryAt || q.justRegistered || q.liveGeneration == 0 || len(q.deletions) > 0 || o.delaysRequest(q) {
 		return false
 	}
-	return l.metadataSince == 0 || bu.delaysMetadata(l) || bu.earlyMetadata(l) == nil
+	return q.metadataSince == 0 || o.delaysMetadata(q) || o.earlyMetadata(q) == nil
 }
 
 // canSend reports whether a partition's LeaderAndIsr is pending for a broker, and can be sent now.
-func (bu *brokerUpdates) canSend(broker int32, t *cluster.Topic, p *cluster.Partition) bool {
-	l := bu.byBroker[broker]
-	if !l.leaderAndISR.Has(p.Slot()) || l.suspects.Has(p.Slot()) {
+func (o *Outbox) canSend(broker int32, t *cluster.Topic, p *cluster.Partition) bool {
+	q := o.byBroker[broker]
+	if !q.leaderAndISR.Has(p.Slot()) || q.isolated.Has(p.Slot()) {
 		return false
 	}
-	ready, unknownLeader := bu.isSendable(broker, l, t, p, false)
+	ready, unknownLeader := o.isSendable(broker, q, t, p, false)
 	return ready && !unknownLeader
 }
 
@@ -194,24 +195,24 @@ func containsAll(all, some []int32) bool {
 
 // stoppedLeading notes what a broker has stopped leading. It does not lead either what it has a newer leader epoch for, or what is in a failed log
 // directory.
-func (bu *brokerUpdates) stoppedLeading(broker int32, l *pendingUpdates, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
+func (o *Outbox) stoppedLeading(broker int32, q *brokerQueue, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
 	for slot := range out.stops.All() {
-		_, p := bu.m.image.At(slot)
+		_, p := o.image.At(slot)
 		code, answered := codes[slot]
 		if !accepted.Has(slot) && !(answered && (code == 0 || code == kerr.StaleControllerEpoch.Code || code == kerr.KafkaStorageError.Code)) && p.IsVisibleOn(broker) {
 			continue
 		}
-		if l.leads.Remove(slot); !bu.mayHaveReplaced(p) {
-			bu.noneReplaced(slot)
+		if q.leads.Remove(slot); !o.mayHaveReplaced(p) {
+			o.noneReplaced(slot)
 		}
-		if bu.m.image.ShuttingDown(broker) && p.IsVisibleOn(broker) && p.State.Leader != broker {
-			l.stopReplica.Add(slot) // it follows now, and would go on asking to join the ISR
+		if o.image.ShuttingDown(broker) && p.IsVisibleOn(broker) && p.State.Leader != broker {
+			q.stopReplica.Add(slot) // it follows now, and would go on asking to join the ISR
 		}
 	}
 }
 
-func (bu *brokerUpdates) mayHaveReplaced(p *cluster.Partition) bool {
-	for range bu.replacedLeaders(p) {
+func (o *Outbox) mayHaveReplaced(p *cluster.Partition) bool {
+	for range o.replacedLeaders(p) {
 		return true
 	}
 	return false

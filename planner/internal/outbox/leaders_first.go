@@ -1,8 +1,9 @@
-package planner
+package outbox
 
 import (
 	"baton/cluster"
 	"baton/isr"
+	"baton/planner/internal/clock"
 )
 
 // A leader rejects fetches with a leader epoch that it does not know yet. The follower then waits for replica.fetch.backoff.ms, one second by
@@ -12,22 +13,22 @@ import (
 
 const (
 	// leaderDelay is how long followers wait for their leader at least. They may wait twice as long, and until the next tick.
-	leaderDelay Millis = 200
+	leaderDelay clock.Millis = 200
 	// gatherDelay is how long a broker that would only be sent partitions to follow waits for the leaders of more such partitions, so that one
 	// request is enough. Its UpdateMetadata waits as long, so its clients find a new leader later, too.
-	gatherDelay Millis = 100
+	gatherDelay clock.Millis = 100
 )
 
 // newEpochs are the partitions with a new leader epoch, in two generations. The older generation is dropped after leaderDelay.
 type newEpochs struct {
 	young, old cluster.Slots
-	began      Millis // when young was started
+	began      clock.Millis // when young was started
 }
 
 func (n *newEpochs) add(slot int32) { n.young.Add(slot) }
 
 // age drops the partitions whose followers have waited for long enough.
-func (n *newEpochs) age(now Millis) {
+func (n *newEpochs) age(now clock.Millis) {
 	if now-n.began < leaderDelay {
 		return
 	}
@@ -47,32 +48,32 @@ func (n *newEpochs) remove(slot int32) {
 
 // waitsForOther reports whether a partition's LeaderAndIsr to a broker has to wait for another broker: for the leader that it will follow, or if the
 // broker is the new or a replaced leader, for the other one.
-func (bu *brokerUpdates) waitsForOther(broker int32, l *pendingUpdates, p *cluster.Partition) bool {
+func (o *Outbox) waitsForOther(broker int32, q *brokerQueue, p *cluster.Partition) bool {
 	switch {
 	case p.State.Leader == broker:
-		return bu.followsReplaced(p)
-	case l.stopsLeading(broker, p):
-		return bu.staysUntilReplaced(broker, p)
+		return o.followsReplaced(p)
+	case q.stopsLeading(broker, p):
+		return o.staysUntilReplaced(broker, p)
 	}
-	return bu.afterLeader(p.State.Leader, p.Slot())
+	return o.afterLeader(p.State.Leader, p.Slot())
 }
 
 // afterLeader reports whether a follower has to wait until the leader has answered.
-func (bu *brokerUpdates) afterLeader(leader int32, slot int32) bool {
-	if leader == isr.NoLeader || !bu.epochs.has(slot) {
+func (o *Outbox) afterLeader(leader int32, slot int32) bool {
+	if leader == isr.NoLeader || !o.epochs.has(slot) {
 		return false
 	}
-	l := bu.byBroker[leader]
-	if l == nil || !l.up || bu.m.now < l.retryAt || l.suspects.Has(slot) {
+	q := o.byBroker[leader]
+	if q == nil || !q.up || o.now < q.retryAt || q.isolated.Has(slot) {
 		return false
 	}
-	return l.lacksLeaderAndISR(slot)
+	return q.lacksLeaderAndISR(slot)
 }
 
 // awaitsLeaders reports whether a broker that would only be sent partitions to follow waits for more of them.
-func (bu *brokerUpdates) awaitsLeaders(l *pendingUpdates) bool {
-	if l.waitsForLeadersSince == 0 {
-		l.waitsForLeadersSince = max(bu.m.now, 1)
+func (o *Outbox) awaitsLeaders(q *brokerQueue) bool {
+	if q.waitsForLeadersSince == 0 {
+		q.waitsForLeadersSince = max(o.now, 1)
 	}
-	return bu.m.now-l.waitsForLeadersSince < gatherDelay
+	return o.now-q.waitsForLeadersSince < gatherDelay
 }

@@ -1,4 +1,4 @@
-package planner
+package outbox
 
 import (
 	"baton/cluster"
@@ -17,17 +17,17 @@ import (
 const requestOverhead = 64 << 10
 
 // fitIntoRequest returns as many partitions, sorted by name, as fit into one request.
-func (bu *brokerUpdates) fitIntoRequest(slots []int32, l *pendingUpdates) []int32 {
-	if l.maxPartitions > 0 {
-		slots = slots[:min(len(slots), l.maxPartitions)]
+func (o *Outbox) fitIntoRequest(slots []int32, q *brokerQueue) []int32 {
+	if q.maxPartitions > 0 {
+		slots = slots[:min(len(slots), q.maxPartitions)]
 	}
-	if bu.m.settings.MaxRequestBytes <= 0 {
+	if o.settings.MaxRequestBytes <= 0 {
 		return slots
 	}
-	room := max(bu.m.settings.MaxRequestBytes, 2*requestOverhead) - requestOverhead
+	room := max(o.settings.MaxRequestBytes, 2*requestOverhead) - requestOverhead
 	last := (*cluster.Topic)(nil)
 	for i, slot := range slots {
-		t, p := bu.m.image.At(slot)
+		t, p := o.image.At(slot)
 		if t != last {
 			room -= len(t.Name) + 32
 			last = t
@@ -42,49 +42,49 @@ func (bu *brokerUpdates) fitIntoRequest(slots []int32, l *pendingUpdates) []int3
 }
 
 // firstUpdateMetadata returns the first UpdateMetadata to a broker.
-func (bu *brokerUpdates) firstUpdateMetadata(b *cluster.Broker, l *pendingUpdates) Request {
-	for id := range l.deletions {
-		if t := bu.m.image.Topic(id.Topic); t != nil && !t.Deleting && t.Partition(id.Number) != nil && l.metadata.Has(t.Partition(id.Number).Slot()) {
-			delete(l.deletions, id) // another topic of that name exists now
+func (o *Outbox) firstUpdateMetadata(b *cluster.Broker, q *brokerQueue) Request {
+	for id := range q.deletions {
+		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting && t.Partition(id.Number) != nil && q.metadata.Has(t.Partition(id.Number).Slot()) {
+			delete(q.deletions, id) // another topic of that name exists now
 		}
 	}
-	r := bu.updateMetadata(b, l, bu.completeBody(l))
-	l.inFlight.allMetadata = l.metadata.Len() == 0
+	r := o.updateMetadata(b, q, o.completeBody(q))
+	q.inFlight.allMetadata = q.metadata.Len() == 0
 	return r
 }
 
 // completeBody returns the content of an UpdateMetadata that also names the partitions whose states are about to change.
-func (bu *brokerUpdates) completeBody(l *pendingUpdates) *metadataBody {
-	for _, b := range bu.bodies {
-		if b.changes == bu.changes && b.complete && b.metadata.Equal(&l.metadata) {
+func (o *Outbox) completeBody(q *brokerQueue) *metadataBody {
+	for _, b := range o.bodies {
+		if b.changes == o.changes && b.complete && b.metadata.Equal(&q.metadata) {
 			return b
 		}
 	}
-	b := &metadataBody{metadata: l.metadata.Clone(), complete: true, changes: bu.changes}
+	b := &metadataBody{metadata: q.metadata.Clone(), complete: true, changes: o.changes}
 	slots := b.metadata.List()
-	bu.m.image.SortByName(slots)
-	bu.fillBody(b, bu.fitIntoRequest(slots, l))
+	o.image.SortByName(slots)
+	o.fillBody(b, o.fitIntoRequest(slots, q))
 	return b
 }
 
 // firstLeaderAndISR returns the LeaderAndIsr that names all replicas that a broker hosts, except those of topics that are being deleted.
-func (bu *brokerUpdates) firstLeaderAndISR(b *cluster.Broker, l *pendingUpdates) (Request, bool) {
+func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	var slots []int32
 	var withoutLeader cluster.Slots
-	for slot := range l.leaderAndISR.All() {
-		t, p := bu.m.image.At(slot)
+	for slot := range q.leaderAndISR.All() {
+		t, p := o.image.At(slot)
 		switch {
-		case l.suspects.Has(slot) || t.Held != "":
+		case q.isolated.Has(slot) || t.Held != "":
 			continue
 		case !p.Known || !p.IsVisibleOn(b.ID):
-			l.dropLeaderAndISR(slot)
+			q.dropLeaderAndISR(slot)
 			continue
-		case len(l.removals) > 0 && l.removals[partition.ID{Topic: t.Name, Number: p.Number}] != nil:
+		case len(q.removals) > 0 && q.removals[partition.ID{Topic: t.Name, Number: p.Number}] != nil:
 			continue
 		}
-		ready, unknownLeader := bu.isSendable(b.ID, l, t, p, false)
-		if bu.undecided.Has(slot) || !ready || unknownLeader || bu.waitsForOther(b.ID, l, p) {
-			if l.isNew.Has(slot) {
+		ready, unknownLeader := o.isSendable(b.ID, q, t, p, false)
+		if o.undecided.Has(slot) || !ready || unknownLeader || o.waitsForOther(b.ID, q, p) {
+			if q.isNew.Has(slot) {
 				continue // a new replica has no high watermark yet
 			}
 			withoutLeader.Add(slot)
@@ -94,19 +94,19 @@ func (bu *brokerUpdates) firstLeaderAndISR(b *cluster.Broker, l *pendingUpdates)
 	if len(slots) == 0 {
 		return Request{}, false
 	}
-	bu.m.image.SortByName(slots)
-	return bu.leaderAndISRWithout(b, l, bu.fitIntoRequest(slots, l), &withoutLeader), true
+	o.image.SortByName(slots)
+	return o.leaderAndISRWithout(b, q, o.fitIntoRequest(slots, q), &withoutLeader), true
 }
 
 // removeOpenedOnly removes from a response the partitions that the request named without a leader: the broker has only opened their logs.
-func (bu *brokerUpdates) removeOpenedOnly(l *pendingUpdates, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
+func (o *Outbox) removeOpenedOnly(q *brokerQueue, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
 	var done cluster.Slots
 	for slot := range out.withoutLeader.All() {
 		if accepted.Has(slot) || codes[slot] == kerr.StaleControllerEpoch.Code {
 			done.Add(slot)
 		}
 	}
-	l.opened.AddAll(&done)
+	q.opened.AddAll(&done)
 	rest := accepted.Clone()
 	rest.RemoveAll(&done)
 	*accepted = rest

@@ -1,4 +1,4 @@
-package planner
+package outbox
 
 import (
 	"slices"
@@ -9,8 +9,8 @@ import (
 // sharedStates are the newest states that were sent, by slot. The replicas of a partition, and then all brokers, are sent the same state. Sharing it
 // takes a quarter of the memory that copies take. That matters at a claim and after a broker failure, when many states are sent.
 type sharedStates struct {
-	last []*PartitionState
-	made pieces[PartitionState]
+	last   []*PartitionState
+	unused []PartitionState // allocated many at a time
 }
 
 // of returns a partition's state for a request. It reuses the last one if that is still correct. A request ignores the fields of other kinds
@@ -25,18 +25,22 @@ func (r *sharedStates) of(kind RequestKind, slot int32, p *cluster.Partition, is
 		(kind != LeaderAndISR || last.IsNew == isNew) && (kind != UpdateMetadata || slices.Equal(last.Offline, offline)) {
 		return last
 	}
-	row := r.made.next()
+	if len(r.unused) == 0 {
+		r.unused = make([]PartitionState, 64)
+	}
+	row := &r.unused[0]
+	r.unused = r.unused[1:]
 	*row = PartitionState{Number: p.Number, State: p.State, Assignment: assignment, IsNew: isNew, Offline: offline}
 	r.last[slot] = row
 	return row
 }
 
 // freeSharedStates frees the memory when no broker has to be sent a state.
-func (bu *brokerUpdates) freeSharedStates() {
-	for _, l := range bu.byBroker {
-		if l.inFlight != nil || l.leaderAndISR.Len()+l.metadata.Len() > 0 {
+func (o *Outbox) freeSharedStates() {
+	for _, q := range o.byBroker {
+		if q.inFlight != nil || q.leaderAndISR.Len()+q.metadata.Len() > 0 {
 			return
 		}
 	}
-	bu.rows = sharedStates{}
+	o.rows = sharedStates{}
 }

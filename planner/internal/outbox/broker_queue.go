@@ -1,0 +1,186 @@
+package outbox
+
+import (
+	"baton/cluster"
+	"baton/epoch"
+	"baton/partition"
+	"baton/planner/internal/clock"
+)
+
+// brokerQueue is what a broker still has to be sent under its current registration. It has confirmed everything else. The queue only says which
+// partitions are outdated: a request is built from the image when the connection is free. So a broker always gets the newest state, and a slow one
+// costs no memory.
+type brokerQueue struct {
+	epoch        epoch.Broker
+	registration int // see Outbox.Registration
+	conn         uint64
+	up           bool
+	inFlight     *outstanding // nil unless up
+
+	leaderAndISR cluster.Slots // LeaderAndIsr to send
+	isNew        cluster.Slots // those of leaderAndISR to send as new; kept until the broker confirms them
+	metadata     cluster.Slots // UpdateMetadata to send
+	stopReplica  cluster.Slots // StopReplica without delete
+	// deletions are partitions of topics that are deleted or being deleted. The broker is sent that before anything else.
+	deletions map[partition.ID]struct{}
+	removals  map[partition.ID]*removal     // the replicas to stop and delete, except those in flight; see removals.go
+	held      map[partition.ID]*heldReplica // see held_replicas.go
+
+	knowledge
+	pacing
+	rejections // see rejected.go
+	lostRequests
+}
+
+// knowledge is what a broker knows from requests under its current registration.
+type knowledge struct {
+	// justRegistered: as far as is known, no controller has sent it a LeaderAndIsr since it registered; see first_requests.go.
+	justRegistered bool
+	// knowsAll: no metadata was pending at some time since the registration, so the broker knows every partition.
+	knowsAll       bool
+	liveGeneration uint64         // of the list of live brokers that it has confirmed, 0: none; never above the outbox's
+	liveBrokers    map[int32]bool // the brokers that it certainly knows
+	leads          cluster.Slots  // what it may lead: it was sent that, and has not confirmed another leader since; see replaced_leaders.go
+	// opened are the partitions for which it has answered a LeaderAndIsr, inMetadata those for which it has answered an UpdateMetadata.
+	opened, inMetadata cluster.Slots
+	sent               cluster.Slots // the partitions of which it was sent a leader
+	ignored            cluster.Slots // the partitions for which it has answered that it already knows a leader epoch that this controller has written
+}
+
+// pacing is when a broker is sent its next requests, and how large they are.
+type pacing struct {
+	// maxPartitions is how many partitions its next requests may name, 0: as many as for other brokers. It is set when a connection was lost
+	// with a large request, which the broker may not accept (socket.request.max.bytes) or not process in time.
+	maxPartitions int
+	// waitsForLeadersSince is since when it has waited for the leaders of partitions that it follows, 0: it does not wait; see leaders_first.go.
+	waitsForLeadersSince clock.Millis
+	metadataSince        clock.Millis // since when metadata has been pending, 0: none is
+	leaderAndISRSentAt   clock.Millis // when it was last sent a LeaderAndIsr, 0: never
+	newLeadersSentAt     clock.Millis // when it was last sent an UpdateMetadata with new leaders only, 0: never
+	sendsNewLeaders      bool         // that request did not have room for all of them
+	retryStopAt          clock.Millis // when replicas that the broker did not stop are sent again
+	retryAt              clock.Millis // back-off after a rejected request
+	failures             int
+	// delayed holds partitions that the broker has rejected. Each waits by itself, so that it does not delay the others.
+	delayed map[partition.ID]wait
+}
+
+// lostRequests is what a broker may still process of requests whose connection was closed.
+type lostRequests struct {
+	// toResend is the metadata that such a request may have overwritten. It is sent again at resendAt. Brokers apply UpdateMetadata in the order of
+	// arrival, and a request that was in flight may arrive after its successor.
+	toResend []partition.ID
+	resendAt clock.Millis
+	// lateLeaderAndISR holds partitions whose LeaderAndIsr may still arrive until the given time, and recreate a log that was deleted meanwhile.
+	lateLeaderAndISR map[partition.ID]clock.Millis
+}
+
+// resendAfter is how long such a request may take at most, in milliseconds. That is longer than a broker keeps a request that it has read.
+const resendAfter clock.Millis = 10_000
+
+type wait struct {
+	until    clock.Millis
+	failures int
+}
+
+// outstanding is the request that a broker has not answered yet.
+type outstanding struct {
+	seq            uint64
+	kind           RequestKind
+	items          cluster.Slots
+	isNew          cluster.Slots
+	stops          cluster.Slots // LeaderAndIsr: those of items that the broker may lead, and another one should
+	named          []TopicStates // LeaderAndIsr, UpdateMetadata: all that it names, also partitions that were forgotten since
+	opensLogs      bool          // LeaderAndIsr: it only opens logs
+	part           []int32       // LeaderAndIsr: the part of a rejected request that it repeats
+	withoutLeader  cluster.Slots // LeaderAndIsr: those of items that it sends without a leader, although they have one
+	allMetadata    bool          // UpdateMetadata: no other metadata was pending
+	liveGeneration uint64
+	liveBrokers    map[int32]bool
+	// removals: the request is a StopReplica with delete, items is empty then.
+	removals  map[partition.ID]*removal
+	deletions map[partition.ID]bool // UpdateMetadata: the partitions that it deletes
+}
+
+func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
+	return &brokerQueue{
+		epoch: e, registration: registration, removals: map[partition.ID]*removal{}, deletions: map[partition.ID]struct{}{}, held: map[partition.ID]*heldReplica{},
+		pacing: pacing{delayed: map[partition.ID]wait{}}, lostRequests: lostRequests{lateLeaderAndISR: map[partition.ID]clock.Millis{}},
+	}
+}
+
+// sets returns all sets of partitions in the queue.
+func (q *brokerQueue) sets() []*cluster.Slots {
+	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata, &q.sent, &q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored}
+	if q.inFlight != nil {
+		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)
+	}
+	return all
+}
+
+func (q *brokerQueue) addLeaderAndISR(slot int32, isNew bool) {
+	q.leaderAndISR.Add(slot)
+	if isNew {
+		q.isNew.Add(slot)
+	}
+}
+
+// endDelay ends the wait of a partition that has changed.
+func (q *brokerQueue) endDelay(id partition.ID) {
+	if w, waits := q.delayed[id]; waits && q.alone[id] != 0 {
+		w.until = 0 // it is still sent apart from others
+		q.delayed[id] = w
+		return
+	}
+	delete(q.delayed, id)
+}
+
+func (q *brokerQueue) dropLeaderAndISR(slot int32) {
+	q.leaderAndISR.Remove(slot)
+	q.isNew.Remove(slot)
+}
+
+// forget drops the pending updates of a partition, but not its deletion from the metadata and from the disk. A broker must be sent these before
+// the name is used again.
+func (q *brokerQueue) forget(id partition.ID, slot int32) {
+	for _, set := range q.sets() {
+		set.Remove(slot)
+	}
+	delete(q.delayed, id)
+	delete(q.alone, id)
+	delete(q.held, id)
+}
+
+// requeue makes the request in flight pending again. It was not answered, so it counts as not sent.
+func (q *brokerQueue) requeue() {
+	if q.inFlight == nil {
+		return
+	}
+	switch q.inFlight.kind {
+	case LeaderAndISR:
+		q.leaderAndISR.AddAll(&q.inFlight.items)
+		q.isNew.AddAll(&q.inFlight.isNew)
+		if len(q.inFlight.part) > 0 {
+			q.parts = append(q.parts, q.inFlight.part)
+		}
+	case UpdateMetadata:
+		q.metadata.AddAll(&q.inFlight.items)
+	case StopReplica:
+		q.stopReplica.AddAll(&q.inFlight.items)
+	}
+	q.requeueRemovals(0)
+	for id := range q.inFlight.deletions {
+		q.deletions[id] = struct{}{}
+	}
+	q.inFlight = nil
+}
+
+// isUpToDate reports whether the broker has no pending updates for a partition.
+func (q *brokerQueue) isUpToDate(slot int32) bool {
+	return !q.leaderAndISR.Has(slot) && !q.metadata.Has(slot) && (q.inFlight == nil || !q.inFlight.items.Has(slot))
+}
+
+// lacksLeaderAndISR reports whether the broker has not confirmed the newest LeaderAndIsr of a partition.
+func (q *brokerQueue) lacksLeaderAndISR(slot int32) bool {
+	return q.leaderAndISR.Has(slot) || q.inFlight != nil && q.inFlight.kind == LeaderAndISR && q.inFlight.items.Has(slot)
+}

@@ -1,0 +1,264 @@
+package outbox
+
+import (
+	"iter"
+	"slices"
+
+	"baton/cluster"
+	"baton/isr"
+	"baton/partition"
+)
+
+// request starts a request, which is in flight from now on.
+func (o *Outbox) request(kind RequestKind, b *cluster.Broker, q *brokerQueue) Request {
+	o.seq++
+	q.inFlight = &outstanding{seq: o.seq, kind: kind}
+	return Request{Kind: kind, Broker: b.ID, BrokerEpoch: b.Epoch, Conn: q.conn, Seq: o.seq, ControllerID: o.self.ID, ControllerEpoch: o.controllerEpoch}
+}
+
+func (o *Outbox) leaderAndISR(b *cluster.Broker, q *brokerQueue, due []int32) Request {
+	return o.leaderAndISRWithout(b, q, due, &cluster.Slots{})
+}
+
+// leaderAndISRWithout builds a request that has no leader for the partitions in withoutLeader. These remain queued.
+func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []int32, withoutLeader *cluster.Slots) Request {
+	r := o.request(LeaderAndISR, b, q)
+	q.waitsForLeadersSince = 0
+	q.leaderAndISRSentAt = max(o.now, 1)
+	if q.metadataSince == 0 {
+		q.metadataSince = max(o.now, 1)
+	}
+	var leaders []int32
+	offline := o.offlineLists()
+	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *PartitionState {
+		q.inFlight.items.Add(slot)
+		if withoutLeader.Has(slot) {
+			q.inFlight.withoutLeader.Add(slot)
+			return leaderlessState(p, q.isNew.Has(slot))
+		}
+		if p.State.Leader == b.ID {
+			o.leaderISRs.sent(slot)
+			q.leads.Add(slot)
+			if o.replaced.has(slot) {
+				o.epochs.add(slot) // it may have waited for its predecessor, so its followers wait from now on
+			}
+		} else if q.stopsLeading(b.ID, p) {
+			q.inFlight.stops.Add(slot)
+		}
+		if p.State.Leader != isr.NoLeader {
+			q.sent.Add(slot)
+		}
+		if len(o.orphanedLogs) > 0 {
+			o.forgetOrphan(b.ID, o.image.ID(slot))
+		}
+		if !slices.Contains(leaders, p.State.Leader) {
+			leaders = append(leaders, p.State.Leader)
+		}
+		if !p.IsVisibleOn(b.ID) {
+			return stateForRemoved(b.ID, p)
+		}
+		return o.rows.of(LeaderAndISR, slot, p, q.isNew.Has(slot), offline(p))
+	})
+	q.inFlight.named, q.inFlight.isNew = r.Topics, q.isNew.Clone()
+	q.inFlight.isNew.RetainAll(&q.inFlight.items)
+	q.leaderAndISR.RemoveAll(&q.inFlight.items)
+	q.isNew.RemoveAll(&q.inFlight.items)
+	if q.inFlight.withoutLeader.Len() > 0 {
+		q.leaderAndISR.AddAll(&q.inFlight.withoutLeader)
+		again := q.inFlight.isNew.Clone()
+		again.RetainAll(&q.inFlight.withoutLeader)
+		q.isNew.AddAll(&again)
+	}
+	for _, other := range o.image.Brokers() {
+		if slices.Contains(leaders, other.ID) {
+			r.Live = append(r.Live, *other)
+		}
+	}
+	return r
+}
+
+// metadataBody is the partitions in an UpdateMetadata request. Brokers that have to be sent the same partitions share it: after a claim or the loss
+// of a broker, these are all brokers.
+type metadataBody struct {
+	metadata cluster.Slots // what a broker still had to be sent
+	full     bool          // the broker knows every other partition
+	// complete: sent contains all of metadata, also partitions whose states are about to change
+	complete bool
+	sent     cluster.Slots // the part of metadata that the request contains
+	topics   []TopicStates
+	seq      uint64 // of the first request with this body, 0 before that
+	changes  uint64 // the value of Outbox.changes when the body was built
+}
+
+// maxBodies is how many bodies are kept for other brokers.
+const maxBodies = 4
+
+// nextMetadata returns the body of the next UpdateMetadata request to a broker. It may have been built for another broker.
+func (o *Outbox) nextMetadata(pending *cluster.Slots, whole bool) *metadataBody {
+	for _, b := range o.bodies {
+		if b.changes == o.changes && b.full == whole && !b.complete && b.metadata.Equal(pending) {
+			return b
+		}
+	}
+	b := &metadataBody{metadata: pending.Clone(), full: whole, changes: o.changes}
+	o.fillBody(b, o.finalStates(pending, whole))
+	return b
+}
+
+// fillBody adds the partition states to a body, and keeps it for other brokers.
+func (o *Outbox) fillBody(b *metadataBody, slots []int32) {
+	offline := o.offlineLists()
+	b.topics = o.topicStates(slots, func(slot int32, p *cluster.Partition) *PartitionState {
+		b.sent.Add(slot)
+		return o.rows.of(UpdateMetadata, slot, p, false, offline(p))
+	})
+	if len(o.bodies) == maxBodies {
+		o.bodies = slices.Delete(o.bodies, 0, 1)
+	}
+	o.bodies = append(o.bodies, b)
+}
+
+// offlineLists returns Image.OfflineReplicas for many partitions in one step. Nearly all partitions with the same assignment share a list.
+func (o *Outbox) offlineLists() func(*cluster.Partition) []int32 {
+	lists := map[*partition.Assignment][]int32{}
+	return func(p *cluster.Partition) []int32 {
+		if len(p.FailedDirBrokers()) > 0 || p.VisibleAssignment() != p.Assignment {
+			return o.image.OfflineReplicas(p)
+		}
+		list, ok := lists[p.Assignment]
+		if !ok {
+			list = o.image.OfflineReplicas(p)
+			lists[p.Assignment] = list
+		}
+		return list
+	}
+}
+
+// updateMetadata builds an UpdateMetadata request with the partitions in body, or with the live brokers only if body is nil.
+func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody) Request {
+	r := o.request(UpdateMetadata, b, q)
+	live := o.liveBrokers()
+	if body == nil {
+		body = &live.body
+	}
+	if body.seq == 0 {
+		body.seq = r.Seq
+	}
+	r.Topics, r.Live, r.Body = body.topics, live.brokers, body.seq
+	q.metadataSince = 0
+	q.metadata.RemoveAll(&body.sent)
+	q.inFlight.items, q.inFlight.named = body.sent.Clone(), r.Topics
+	q.inFlight.liveGeneration, q.inFlight.liveBrokers = o.liveGen, live.ids
+	// Until the broker responds, it certainly knows only the brokers that are in both lists. If the response is lost, it may have either list, and it
+	// ignores a leader that it does not know.
+	known := map[int32]bool{}
+	for id := range q.liveBrokers {
+		if live.ids[id] {
+			known[id] = true
+		}
+	}
+	q.liveBrokers = known
+	return r
+}
+
+// liveList is the list of live brokers as UpdateMetadata has it.
+type liveList struct {
+	gen     uint64
+	brokers []cluster.Broker // Baton included
+	ids     map[int32]bool   // without Baton
+	body    metadataBody     // of requests without partitions
+}
+
+// liveBrokers returns the list of live brokers, and builds it only after a change.
+func (o *Outbox) liveBrokers() *liveList {
+	if o.live.gen != o.liveGen {
+		o.live = liveList{gen: o.liveGen, ids: map[int32]bool{}}
+		for _, other := range o.image.Brokers() {
+			o.live.brokers = append(o.live.brokers, *other)
+			o.live.ids[other.ID] = true
+		}
+		o.live.brokers = append(o.live.brokers, o.Self())
+	}
+	return &o.live
+}
+
+// topicStates returns the entries of a request for partitions that are sorted by topic. They share one allocation.
+func (o *Outbox) topicStates(slots []int32, state func(slot int32, p *cluster.Partition) *PartitionState) []TopicStates {
+	var last *cluster.Topic
+	topics := 0
+	for _, slot := range slots {
+		if t, _ := o.image.At(slot); t != last {
+			topics, last = topics+1, t
+		}
+	}
+	out, all, first := make([]TopicStates, 0, topics), make([]*PartitionState, 0, len(slots)), 0
+	last = nil
+	for _, slot := range slots {
+		t, p := o.image.At(slot)
+		if t != last {
+			out, first, last = append(out, TopicStates{Name: t.Name, ID: t.ID}), len(all), t
+		}
+		all = append(all, state(slot, p))
+		out[len(out)-1].Partitions = all[first:len(all):len(all)]
+	}
+	return out
+}
+
+// partitionsOf iterates over the partitions in a request.
+func partitionsOf(topics []TopicStates) iter.Seq[partition.ID] {
+	return func(yield func(partition.ID) bool) {
+		for _, t := range topics {
+			for i := range t.Partitions {
+				if !yield(partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Self returns Baton's entry in the list of live brokers. If the brokers have racks, Baton gets the rack of one of them: with a rack of its own,
+// or none, the brokers would place the replicas of the topics that they create badly.
+func (o *Outbox) Self() cluster.Broker {
+	self := o.self
+	self.Rack, self.HasRack = "", false
+	for _, b := range o.image.Brokers() {
+		if b.HasRack {
+			self.Rack, self.HasRack = b.Rack, true
+			break
+		}
+	}
+	return self
+}
+
+// stopReplica builds a StopReplica without delete. Its partitions move from the queue to the request in flight: stopReplicaReplied returns those that the
+// broker did not stop, and requeue all of them if the request is lost or rejected.
+func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue) Request {
+	r := o.request(StopReplica, b, q)
+	most := o.stopReplicaLimit(q)
+	due := make([]int32, 0, min(q.stopReplica.Len(), most))
+	for slot := range q.stopReplica.All() {
+		if len(due) == most {
+			break
+		}
+		q.stopReplica.Remove(slot)
+		if _, p := o.image.At(slot); p.Known {
+			q.inFlight.items.Add(slot)
+			due = append(due, slot)
+		}
+	}
+	o.image.SortByName(due)
+	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *PartitionState {
+		return o.rows.of(StopReplica, slot, p, false, nil)
+	})
+	return r
+}
+
+// add appends a partition. The caller adds partitions in order, so those of a topic follow each other.
+func (r *Request) add(t *cluster.Topic, p PartitionState) {
+	if n := len(r.Topics); n == 0 || r.Topics[n-1].Name != t.Name {
+		r.Topics = append(r.Topics, TopicStates{Name: t.Name, ID: t.ID})
+	}
+	last := &r.Topics[len(r.Topics)-1]
+	last.Partitions = append(last.Partitions, &p)
+}

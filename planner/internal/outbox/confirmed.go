@@ -1,0 +1,107 @@
+package outbox
+
+import "baton/cluster"
+
+// Registration returns a number that is another one for each registration of a broker, 0 if the broker is not registered.
+func (o *Outbox) Registration(broker int32) int {
+	if q := o.byBroker[broker]; q != nil {
+		return q.registration
+	}
+	return 0
+}
+
+// Registered reports whether a broker has a queue. In a machine that only answers questions, the brokers of the image have none.
+func (o *Outbox) Registered(broker int32) bool { return o.byBroker[broker] != nil }
+
+// Connected reports whether a broker can be sent requests.
+func (o *Outbox) Connected(broker int32) bool { return o.Registered(broker) && o.byBroker[broker].up }
+
+// UpToDate reports whether a broker is registered, and has confirmed the newest state of a partition.
+func (o *Outbox) UpToDate(broker, slot int32) bool {
+	return o.Registered(broker) && o.byBroker[broker].isUpToDate(slot)
+}
+
+// LacksLeaderAndISR reports whether a broker is registered, and has not confirmed the newest LeaderAndIsr of a partition.
+func (o *Outbox) LacksLeaderAndISR(broker, slot int32) bool {
+	return o.Registered(broker) && o.byBroker[broker].lacksLeaderAndISR(slot)
+}
+
+// WasSentLeader reports whether a broker was sent a partition's leader under its current registration.
+func (o *Outbox) WasSentLeader(broker, slot int32) bool {
+	return o.Registered(broker) && o.byBroker[broker].sent.Has(slot)
+}
+
+// Ignores reports whether a broker has answered that it already knows the leader epoch that this controller has written for a partition.
+func (o *Outbox) Ignores(broker, slot int32) bool {
+	return o.Registered(broker) && o.byBroker[broker].ignored.Has(slot)
+}
+
+// IsMeasurable reports whether a connected broker can be asked what a partition's log contains. It opens the log when it is sent LeaderAndIsr, and can
+// only answer for topics that it knows from UpdateMetadata.
+func (o *Outbox) IsMeasurable(broker, slot int32) bool {
+	q := o.byBroker[broker]
+	return q != nil && q.up && q.opened.Has(slot) && q.inMetadata.Has(slot)
+}
+
+// Measurable returns those of some partitions for which that is so.
+func (o *Outbox) Measurable(broker int32, slots *cluster.Slots) (out cluster.Slots) {
+	if q := o.byBroker[broker]; q != nil && q.up {
+		out = slots.Clone()
+		out.RetainAll(&q.opened)
+		out.RetainAll(&q.inMetadata)
+	}
+	return out
+}
+
+// Backlog counts the partitions whose newest state a registered broker has not confirmed, and the requests that it has not answered: the one in flight,
+// and one of each kind that will follow.
+func (o *Outbox) Backlog(broker int32) (partitions, requests int) {
+	q := o.byBroker[broker]
+	partitions = max(q.leaderAndISR.Len(), q.metadata.Len(), len(q.removals), len(q.deletions))
+	if q.inFlight != nil {
+		partitions = max(partitions, q.inFlight.items.Len(), len(q.inFlight.removals), len(q.inFlight.deletions))
+	}
+	metadata := q.metadata.Len() > 0 || len(q.deletions) > 0 || q.liveGeneration != o.liveGen
+	for _, due := range []bool{q.inFlight != nil, q.leaderAndISR.Len() > 0, metadata, q.stopReplica.Len() > 0, len(q.removals) > 0} {
+		if due {
+			requests++
+		}
+	}
+	return partitions, requests
+}
+
+// ConfirmedByLeaders removes the partitions whose connected leaders have confirmed the newest state, up to the first one for which that is not so, or
+// which a replaced leader may still lead. It reports whether none is left.
+func (o *Outbox) ConfirmedByLeaders(slots *cluster.Slots) bool {
+	var done cluster.Slots
+	defer func() { slots.RemoveAll(&done) }()
+	for slot := range slots.All() {
+		_, p := o.image.At(slot)
+		q := o.byBroker[p.State.Leader]
+		if q != nil && q.up && q.lacksLeaderAndISR(slot) || o.mayHaveReplaced(p) {
+			return false
+		}
+		done.Add(slot)
+	}
+	return true
+}
+
+// KnownToAll reports whether all connected brokers have confirmed the metadata of some partitions, and their replicas LeaderAndIsr.
+func (o *Outbox) KnownToAll(slots *cluster.Slots) bool {
+	for _, q := range o.byBroker {
+		if q.up && (q.metadata.Intersects(slots) || q.leaderAndISR.Intersects(slots) || q.inFlight != nil && q.inFlight.kind != StopReplica && q.inFlight.items.Intersects(slots)) {
+			return false
+		}
+	}
+	return true
+}
+
+// AllUpToDate reports whether no connected broker has pending updates for a partition.
+func (o *Outbox) AllUpToDate(p *cluster.Partition) bool {
+	for _, q := range o.byBroker {
+		if q.up && !q.isUpToDate(p.Slot()) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,84 @@
+package outbox
+
+import (
+	"baton/partition"
+	"baton/planner/internal/clock"
+)
+
+// Fact is something that a broker has said, or that follows from it, and that concerns decisions or operators. It is one of the types in this file.
+type Fact interface{ fact() }
+
+// Problem is for operators: a broker has rejected something, or accepts it again.
+type Problem struct {
+	Broker    int32
+	Partition partition.ID // where it applies
+	Text      string
+	Alarm     bool // an operator has to act
+}
+
+// StaleEpoch: a broker has rejected a request because of its broker epoch or, if OfController is set, its controller epoch.
+type StaleEpoch struct{ OfController bool }
+
+// DeletionsConfirmed: a broker has removed deleted partitions from its metadata.
+type DeletionsConfirmed struct{}
+
+// ReplicaDeleted is a broker's answer to DeleteReplica.
+type ReplicaDeleted struct {
+	Broker int32
+	ID     partition.ID
+	Code   int16
+	Tag    any
+}
+
+// NeedsEpoch: a follower has stored a partition's leader epoch without starting to fetch. It ignores the partition until there is a new one.
+type NeedsEpoch struct{ ID partition.ID }
+
+// PartitionErrors are the partitions of a LeaderAndIsr with Sent partitions that a broker has not simply accepted, sorted by name.
+type PartitionErrors struct {
+	Broker int32
+	Sent   int
+	Errors []PartitionError
+}
+
+// PartitionError is one of them. Code 0 is for a replica whose log directory had failed. The partition is sent again after each code except 0,
+// KAFKA_STORAGE_ERROR and INCONSISTENT_TOPIC_ID. After the last one, it is if Retry is called.
+type PartitionError struct {
+	ID      partition.ID
+	Code    int16
+	Missing bool // the response does not name the partition
+
+	slot     int32
+	isNew    bool
+	failures int
+}
+
+// LogsOpened: a broker has opened the logs of held replicas. They can be measured Within that time, and have online leaders.
+type LogsOpened struct {
+	Broker int32
+	IDs    []partition.ID
+	Within clock.Millis
+}
+
+// HoldEnded: a held replica was released before its log was measured. Why is empty if the broker does not host the partition any more.
+type HoldEnded struct {
+	Broker int32
+	ID     partition.ID
+	Why    string
+}
+
+func (Problem) fact()            {}
+func (StaleEpoch) fact()         {}
+func (DeletionsConfirmed) fact() {}
+func (ReplicaDeleted) fact()     {}
+func (NeedsEpoch) fact()         {}
+func (PartitionErrors) fact()    {}
+func (LogsOpened) fact()         {}
+func (HoldEnded) fact()          {}
+
+func (o *Outbox) report(f Fact) { o.facts = append(o.facts, f) }
+
+func (o *Outbox) takeFacts() []Fact {
+	facts := o.facts
+	o.facts = nil
+	return facts
+}

@@ -1,0 +1,52 @@
+package outbox
+
+import (
+	"baton/cluster"
+	"baton/isr"
+)
+
+// A leader commits a record when every member of the ISR that it was sent last has it. In a power loss the brokers' sessions expire one after
+// the other. Each time the controller shrinks ISRs, and may elect leaders that are offline already. No record was committed with these smaller
+// ISRs. So when the partition goes offline, its state gets the ISR back that a leader was sent last. All members of that ISR have every
+// committed record, and any of them may lead.
+
+// leaderISRs has the ISRs that leaders were sent last, for partitions whose current ISR has not been sent yet.
+type leaderISRs struct {
+	unsent cluster.Slots
+	known  []isr.Set // by slot; valid only for slots in unsent
+}
+
+// decided keeps the previous ISR if the controller has shrunk it. slots is the number of slots in the image.
+func (li *leaderISRs) decided(p *cluster.Partition, from isr.LeaderAndISR, slots int) {
+	switch {
+	case from.Leader == isr.NoLeader || p.State.Leader == isr.NoLeader:
+		li.unsent.Remove(p.Slot())
+	case li.unsent.Has(p.Slot()) || len(from.ISR) == len(p.State.ISR):
+	default:
+		if int(p.Slot()) >= len(li.known) {
+			li.known = append(li.known, make([]isr.Set, slots-len(li.known))...)
+		}
+		li.unsent.Add(p.Slot())
+		li.known[p.Slot()] = from.ISR
+	}
+}
+
+// LastKnownISR returns the ISR that a partition's last leader was sent, without replicas that the partition no longer has.
+func (o *Outbox) LastKnownISR(p *cluster.Partition) isr.Set {
+	if o.leaderISRs.unsent.Has(p.Slot()) {
+		if known := o.leaderISRs.known[p.Slot()].Filter(p.IsVisibleOn); p.State.ISR.SubsetOf(known) {
+			return known
+		}
+	}
+	return p.State.ISR
+}
+
+// logDeleted notes that a replica loses its records. A later reassignment may add it again.
+func (li *leaderISRs) logDeleted(p *cluster.Partition, broker int32) {
+	if li.unsent.Has(p.Slot()) {
+		li.known[p.Slot()] = li.known[p.Slot()].Filter(func(b int32) bool { return b != broker })
+	}
+}
+
+// sent notes that a partition's leader knows the current ISR.
+func (li *leaderISRs) sent(slot int32) { li.unsent.Remove(slot) }

@@ -1,0 +1,349 @@
+package outbox
+
+import (
+	"math"
+	"slices"
+
+	"baton/cluster"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/clock"
+)
+
+// Progress is how far the decisions have come. Requests leave out states that are about to change, and wait for more while there is much to decide. The
+// outbox only reads it, and only during the call of Next.
+type Progress struct {
+	Writing       *cluster.Slots    // partitions whose states are being written
+	Pending       *cluster.Slots    // partitions that have to be decided
+	Sliced        bool              // there were too many of these for one step
+	Checking      *cluster.Slots    // partitions for which brokers are asked whether they have restarted
+	WritingTopics map[string]uint64 // not 0 for topics whose znodes are being written
+	ElectsLeaders bool              // partitions that have lost their leader are pending, or new leaders are being written
+	ShutdownWaits bool              // a broker waits for the answer to its ControlledShutdown
+	LastSeq       uint64            // the requests get the numbers that follow
+}
+
+// backlog returns how many partitions are pending or being written.
+func (pr *Progress) backlog() int { return pr.Pending.Len() + pr.Writing.Len() }
+
+// createsPartitionsOf reports whether the first state of one of the topic's partitions is being written, or is about to be decided.
+func (pr *Progress) createsPartitionsOf(t *cluster.Topic) bool {
+	if len(t.Partitions) == 1 || pr.backlog() == 0 {
+		return false
+	}
+	return slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {
+		return !p.Known && (pr.Writing.Has(p.Slot()) || pr.Pending.Has(p.Slot()))
+	})
+}
+
+// manyPartitions is the number of partitions above which a change takes several transactions, so that it pays to wait for the rest.
+const manyPartitions = 250
+
+// Next returns the next request for each connected broker that has none in flight. It ends a step.
+func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
+	o.progress, o.seq, o.requests, o.undecided = pr, pr.LastSeq, nil, pr.Writing
+	o.Flush()
+	o.epochs.age(o.now)
+	o.replaced.age(o.now)
+	if pr.Sliced || pr.Checking.Len() > 0 {
+		o.both.Copy(pr.Writing)
+		o.both.AddAll(pr.Checking)
+		if pr.Sliced {
+			o.both.AddAll(pr.Pending)
+		}
+		o.undecided = &o.both
+	}
+	o.sendReplaced()
+	for _, stopping := range []bool{true, false} { // the successors of a broker that shuts down wait for its request
+		for _, b := range o.image.Brokers() {
+			q := o.byBroker[b.ID]
+			if q == nil || !q.up || q.inFlight != nil || o.now < q.retryAt || o.image.ShuttingDown(b.ID) != stopping {
+				continue
+			}
+			if r, ok := o.nextRequest(b, q); ok {
+				o.requests = append(o.requests, r)
+			}
+		}
+	}
+	return o.requests, o.takeFacts()
+}
+
+// metadataDelay is how long, in milliseconds, UpdateMetadata waits while there is LeaderAndIsr to send or more to decide, as after a broker
+// failure. Clients find the new leaders through UpdateMetadata, but brokers copy all their metadata for each such request. If more partitions
+// wait for it than are left to be decided, it may wait twice as long, to be sent with the rest.
+const metadataDelay clock.Millis = 500
+
+// delaysMetadata reports whether a broker's UpdateMetadata still waits.
+func (o *Outbox) delaysMetadata(q *brokerQueue) bool {
+	wait := metadataDelay
+	if q.metadata.Len() > max(manyPartitions, o.progress.backlog()) {
+		wait *= 2
+	}
+	if o.shrinksOnly(q) {
+		wait = isrShrinkDelay
+	}
+	return q.knowsAll && q.metadata.Len() > 0 && o.now-q.metadataSince < wait
+}
+
+// leaderAndISRDelay is how long, in milliseconds, a broker that was just sent LeaderAndIsr waits for the next request while more is being decided
+// or written. Each request has a fixed cost for the broker and for Baton, and a broker failure would cause hundreds of them.
+const leaderAndISRDelay clock.Millis = 20
+
+// delaysRequest reports whether a broker's next request waits for more partitions.
+func (o *Outbox) delaysRequest(q *brokerQueue) bool {
+	return q.knowsAll && q.leaderAndISRSentAt > 0 && o.now-q.leaderAndISRSentAt < leaderAndISRDelay && o.bulk()
+}
+
+// bulk reports whether there is more to decide than one step does, or many writes are in flight.
+func (o *Outbox) bulk() bool {
+	return o.progress.Sliced || o.progress.Writing.Len() > manyPartitions
+}
+
+// nextRequest chooses in this order: the list of live brokers, if the broker has none yet or lacks a leader that it is about to follow;
+// deletions; UpdateMetadata that has waited for long enough; LeaderAndIsr; LeaderAndIsr that only opens logs; StopReplica with delete, where the
+// metadata was sent; UpdateMetadata; StopReplica. A follower ignores a leader that is not in its list of live brokers and still reports success,
+// so it would count as informed.
+func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+	switch {
+	case q.justRegistered && (q.liveGeneration == 0 || !q.knowsAll && q.metadata.Len() > 0):
+		return o.firstUpdateMetadata(b, q), true
+	case q.liveGeneration == 0:
+		return o.updateMetadata(b, q, nil), true
+	case len(q.deletions) > 0:
+		return o.metadataOfDeleted(b, q), true
+	case q.justRegistered:
+		if r, ok := o.firstLeaderAndISR(b, q); ok {
+			return r, true
+		}
+	}
+	if !q.lastWasPart {
+		if r, ok := o.nextRejectedPart(b, q); ok {
+			q.lastWasPart = true
+			return r, true
+		}
+	}
+	q.lastWasPart = false
+	if r, ok := o.nextUnrejected(b, q); ok {
+		return r, true
+	}
+	return o.nextRejectedPart(b, q)
+}
+
+// nextUnrejected is nextRequest without partitions that were rejected.
+func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+	if body := o.newLeaders(q); body != nil {
+		return o.updateMetadata(b, q, body), true
+	}
+	if o.metadataBeforeFollowing(q) {
+		return o.updateMetadata(b, q, o.nextMetadata(&q.metadata, true)), true
+	}
+	if o.delaysRequest(q) {
+		return Request{}, false
+	}
+	opens, removals := o.logsToOpen(b.ID, q), o.dueRemovals(b.ID, q)
+	due, unknownLeader, awaitsLeaders := o.sendableLeaderAndISR(b.ID, q)
+	if awaitsLeaders {
+		return Request{}, false
+	}
+	switch {
+	case q.metadata.Len() == 0:
+		q.metadataSince = 0
+	case q.metadataSince == 0:
+		q.metadataSince = max(o.now, 1)
+	}
+	early := o.delaysMetadata(q)
+	switch {
+	case unknownLeader:
+		return o.updateMetadata(b, q, nil), true
+	case len(due) > 0:
+		if !early {
+			if body := o.earlyMetadata(q); body != nil {
+				return o.updateMetadata(b, q, body), true
+			}
+		}
+		return o.leaderAndISR(b, q, due), true
+	case len(opens) > 0:
+		return o.openLogs(b, q, opens), true
+	case len(removals) > 0:
+		return o.deleteReplicas(b, q, removals), true
+	case q.metadata.Len() > 0 || q.liveGeneration != o.liveGen:
+		if early && (o.bulk() || q.metadata.Len() > manyPartitions && q.metadata.Intersects(o.progress.Writing)) {
+			return Request{}, false
+		}
+		body := o.nextMetadata(&q.metadata, q.knowsAll)
+		if body.sent.Len() == 0 && q.metadata.Len() > 0 {
+			return Request{}, false // all of it is being decided, and is sent after that
+		}
+		return o.updateMetadata(b, q, body), true
+	case q.stopReplica.Len() > 0 && o.now >= q.retryStopAt:
+		if o.dropStopReplicas(b.ID, q); q.stopReplica.Len() > 0 {
+			return o.stopReplica(b, q), true
+		}
+	}
+	return Request{}, false
+}
+
+// earlyMetadata returns the metadata that may be sent before LeaderAndIsr: that of partitions for which the broker has no LeaderAndIsr pending. It
+// returns nil if there is none, and for a broker that was not sent every partition yet, because that one has no clients. If for more than half
+// of these partitions no broker has a LeaderAndIsr pending, only they are sent: all brokers can then get the same request body, although at
+// different times.
+func (o *Outbox) earlyMetadata(q *brokerQueue) *metadataBody {
+	if !q.knowsAll {
+		return nil
+	}
+	pending := q.metadata.Clone()
+	pending.RetainAll(&q.inMetadata) // new partitions follow together: clients count the partitions of a topic
+	pending.RemoveAll(o.undecided)
+	pending.RemoveAll(&q.leaderAndISR)
+	all := pending.Clone()
+	for _, other := range o.byBroker {
+		all.RemoveAll(&other.leaderAndISR)
+	}
+	if 2*all.Len() > pending.Len() {
+		pending = all
+	}
+	for _, b := range o.bodies {
+		if b.full && 2*b.sent.Len() > pending.Len() && b.sent.SubsetOf(&pending) {
+			return b
+		}
+	}
+	if body := o.nextMetadata(&pending, true); body.sent.Len() > 0 {
+		return body
+	}
+	return nil
+}
+
+// finalStates returns the pending metadata that no write in flight and no pending decision is about to replace. So after a broker failure the
+// old leaders are not sent once more before the new ones. A broker that was not sent every partition yet gets each topic as a whole. Otherwise
+// its clients would see topics without some of their partitions, and a producer that counts them would send keys to other partitions. For the same
+// reason, new partitions wait until all new partitions of their topic have a state.
+func (o *Outbox) finalStates(pending *cluster.Slots, whole bool) []int32 {
+	var final cluster.Slots
+	last, most, creating := (*cluster.Topic)(nil), o.maxPartitions(), false
+	for slot := range pending.AllExcept(o.undecided) {
+		t, p := o.image.At(slot)
+		if t != last {
+			if final.Len() >= most {
+				break
+			}
+			creating = o.progress.createsPartitionsOf(t)
+		}
+		if creating && p.State.LeaderEpoch == 0 && p.State.PartitionEpoch == 0 {
+			last = t
+			continue
+		}
+		final.Add(slot)
+		if t != last && !whole {
+			for i := range t.Partitions {
+				if s := t.Partitions[i].Slot(); pending.Has(s) {
+					final.Add(s)
+				}
+			}
+		}
+		last = t
+	}
+	out := final.List()
+	o.image.SortByName(out)
+	return limited(o, out)
+}
+
+// sendableLeaderAndISR returns the LeaderAndIsr entries that can be sent now, and whether one of them names a leader that is not in the broker's
+// list of live brokers. Entries that no longer apply are dropped. Those whose leader is offline wait for the election. Those with a write in
+// flight wait, too: ZooKeeper may already have more ISR members than the image, and a restarted leader that is sent the older ISR would
+// acknowledge records without them. They are sent after the write's result, or after the election that the leader's restart causes.
+//
+// awaitsLeaders: the broker would only be sent partitions to follow, and more partitions wait for other brokers.
+func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32, unknownLeader, awaitsLeaders bool) {
+	most, knowsAll := o.maxPartitionsFor(q), !slices.ContainsFunc(o.image.Brokers(), func(b *cluster.Broker) bool { return !q.liveBrokers[b.ID] })
+	due = make([]int32, 0, min(q.leaderAndISR.Len(), most))
+	leads, waits := false, false
+	for slot := range q.leaderAndISR.AllExcept(o.undecided) {
+		if q.isolated.Has(slot) {
+			continue
+		}
+		t, p := o.image.At(slot)
+		ready, unknown := o.isSendable(broker, q, t, p, knowsAll)
+		if !ready {
+			continue
+		}
+		if o.waitsForOther(broker, q, p) {
+			waits = true
+			continue
+		}
+		leads = leads || p.State.Leader == broker || q.stopsLeading(broker, p)
+		unknownLeader = unknownLeader || unknown
+		if due = append(due, slot); len(due) == most {
+			break
+		}
+	}
+	if waits && !leads && o.awaitsLeaders(q) {
+		return nil, false, true
+	}
+	if !waits {
+		q.waitsForLeadersSince = 0
+	}
+	o.image.SortByName(due)
+	return due, unknownLeader, false
+}
+
+// isSendable reports whether a LeaderAndIsr entry can be sent now, and whether its leader is missing in the broker's list of live brokers. An entry
+// that no longer applies is dropped.
+func (o *Outbox) isSendable(broker int32, q *brokerQueue, t *cluster.Topic, p *cluster.Partition, knowsAll bool) (ready, unknownLeader bool) {
+	if !p.Known || !p.IsVisibleOn(broker) && !q.stopsLeading(broker, p) {
+		q.dropLeaderAndISR(p.Slot())
+		return false, false
+	}
+	if p.StateError() != "" || t.Held != "" || o.mustWait(broker, q, t, p) {
+		return false, false // the entry is kept, because it may have to tell the broker that the replica is new
+	}
+	switch leader := p.State.Leader; leader {
+	case isr.NoLeader:
+	case broker:
+		if o.image.Restarted(p, broker) {
+			return false, false
+		}
+	default:
+		if o.image.Broker(leader) == nil {
+			return false, false
+		}
+		unknownLeader = !knowsAll && !q.liveBrokers[leader]
+	}
+	return true, unknownLeader
+}
+
+// mustWait reports whether a partition is sent to a broker later: its log is measured first, the broker has just rejected it, or has to delete an
+// old replica first. A leader stops leading before it deletes its replica.
+func (o *Outbox) mustWait(broker int32, q *brokerQueue, t *cluster.Topic, p *cluster.Partition) bool {
+	if len(q.held)+len(q.delayed)+len(q.removals) == 0 {
+		return false
+	}
+	id := partition.ID{Topic: t.Name, Number: p.Number}
+	return o.isHeld(broker, q, id, p) || q.delayed[id].until > o.now || q.removals[id] != nil && !q.stopsLeading(broker, p)
+}
+
+// dropStopReplicas drops the StopReplica entries of replicas that are not assigned to the broker any more.
+func (o *Outbox) dropStopReplicas(broker int32, q *brokerQueue) {
+	for slot := range q.stopReplica.All() {
+		if _, p := o.image.At(slot); !p.IsVisibleOn(broker) {
+			q.stopReplica.Remove(slot)
+		}
+	}
+}
+
+// maxPartitions returns how many partitions one request may name.
+func (o *Outbox) maxPartitions() int {
+	if o.settings.MaxPerRequest > 0 {
+		return o.settings.MaxPerRequest
+	}
+	return math.MaxInt
+}
+
+// maxPartitionsFor returns the same for one broker.
+func (o *Outbox) maxPartitionsFor(q *brokerQueue) int {
+	if q.maxPartitions > 0 {
+		return min(q.maxPartitions, o.maxPartitions())
+	}
+	return o.maxPartitions()
+}
+
+func limited[T any](o *Outbox, list []T) []T { return list[:min(len(list), o.maxPartitions())] }

@@ -1,0 +1,179 @@
+// Package outbox knows what each broker still has to be sent, and builds the requests. It reads the image and never changes it. It calls no other part
+// of the planner: it is told what has changed, gets the progress of the decisions as a parameter, and returns what brokers have said as facts.
+package outbox
+
+import (
+	"maps"
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/partition"
+	"baton/planner/internal/clock"
+)
+
+// Outbox is what brokers still have to be sent, and what is shared between their requests.
+//
+// Invariant: each set of slots in it has only partitions of the image. For a registered broker, the newest state of a partition is pending, in flight or
+// confirmed; for a partition that it hosts, so is its LeaderAndIsr, unless its replica is stopped or deleted.
+type Outbox struct {
+	image           *cluster.Image
+	self            cluster.Broker
+	controllerEpoch epoch.Controller
+	now             clock.Millis
+	settings        Settings
+
+	byBroker      map[int32]*brokerQueue // each is in the image, with the same broker epoch
+	registrations int                    // counts them
+
+	epochs newEpochs // see leaders_first.go
+	// predecessors are the replaced leaders that may not know that yet, by slot. Their successors wait for them while the partition is in replaced.
+	// Some of the leaders of stayInSync stay in the ISR. Those of together are sent their requests in this step. See replaced_leaders.go.
+	// Invariant: each partition in replaced or stayInSync has predecessors.
+	predecessors         map[int32][]int32
+	replaced             newEpochs
+	stayInSync, together cluster.Slots
+	leaderISRs           leaderISRs
+
+	live    liveList
+	liveGen uint64 // counts the changes of the list of live brokers
+	rows    sharedStates
+	bodies  []*metadataBody // the last UpdateMetadata that brokers were sent, until it is outdated; at most maxBodies
+	changes uint64          // counts the changes that brokers may have to be sent
+	// changedNow are the partitions of the step that are not in the queues of all brokers yet; see Flush. It is empty between steps.
+	changedNow cluster.Slots
+	changed    metadataChanges // see new_leaders.go
+
+	missedDeletions map[int32]map[partition.ID]struct{} // deletions that offline brokers have missed, by broker
+	rejected        map[int32][]partition.ID            // partitions that brokers rejected under their last registration
+	orphanedLogs    map[int32]map[partition.ID]struct{} // replicas that reassignments have removed while their broker was offline, by broker
+	claimedAt       clock.Millis
+	nextStuck       clock.Millis // when followers are looked at that may not fetch
+
+	// These are valid during a call only.
+	progress  Progress
+	undecided *cluster.Slots // the partitions that no request contains, because their states may be about to change
+	both      cluster.Slots  // undecided's memory, where it is more than the writes in flight
+	seq       uint64
+	requests  []Request
+	facts     []Fact
+}
+
+// Settings limit requests and the pauses between them.
+type Settings struct {
+	MaxPerRequest   int          // partitions in one LeaderAndIsr or UpdateMetadata; 0 = no limit
+	MaxRequestBytes int          // of the first UpdateMetadata and the first LeaderAndIsr to a broker that has registered; 0 = no limit
+	RetryAfter      clock.Millis // the first pause after a failure
+	HoldFor         clock.Millis // see Hold
+}
+
+// New returns the outbox of a controller that has claimed the role at the time now. self is its entry in the list of live brokers.
+func New(image *cluster.Image, self cluster.Broker, e epoch.Controller, now clock.Millis) *Outbox {
+	return &Outbox{
+		image: image, self: self, controllerEpoch: e, now: now, claimedAt: now, byBroker: map[int32]*brokerQueue{}, predecessors: map[int32][]int32{},
+		missedDeletions: map[int32]map[partition.ID]struct{}{anyOfflineBroker: {}}, rejected: map[int32][]partition.ID{}, orphanedLogs: map[int32]map[partition.ID]struct{}{},
+	}
+}
+
+// Begin sets the time and the settings for the calls that follow.
+func (o *Outbox) Begin(now clock.Millis, s Settings) { o.now, o.settings = now, s }
+
+// Tick handles the passage of time.
+func (o *Outbox) Tick() []Fact {
+	o.endOverdueHolds()
+	o.resendOverwritten()
+	o.reportStuckFollowers()
+	o.freeSharedStates()
+	o.dropDelivered()
+	return o.takeFacts()
+}
+
+// Forget drops what is pending for a partition that is being deleted, or leaves the image.
+func (o *Outbox) Forget(id partition.ID, slot int32) {
+	for _, q := range o.byBroker {
+		q.forget(id, slot)
+	}
+	o.changedNow.Remove(slot)
+	o.epochs.remove(slot)
+	o.noneReplaced(slot)
+	o.changed.forget(slot)
+	o.leaderISRs.sent(slot)
+}
+
+// Everything is what a broker has to be sent after its registration. It is the same for all brokers that register in one step.
+type Everything struct {
+	known    cluster.Slots  // partitions that have a state
+	adding   cluster.Slots  // those of them to which a reassignment adds replicas
+	deleting []partition.ID // partitions of topics that are being deleted
+	// LastWrite is the zxid of the newest partition state at a claim, otherwise 0. A broker that has registered later may have received no request
+	// yet.
+	LastWrite int64
+}
+
+// Everything collects that from the image.
+func (o *Outbox) Everything() *Everything {
+	all := &Everything{}
+	o.image.Each(func(t *cluster.Topic, p *cluster.Partition) {
+		switch {
+		case t.Deleting:
+			all.deleting = append(all.deleting, partition.ID{Topic: t.Name, Number: p.Number})
+		case p.Known:
+			all.known.Add(p.Slot())
+			if len(p.Assignment.Adding) > 0 {
+				all.adding.Add(p.Slot())
+			}
+		}
+	})
+	return all
+}
+
+// Register queues everything for a broker that has registered, and the states of its partitions for all others. deleted are the partitions whose logs it
+// has deleted.
+func (o *Outbox) Register(b cluster.Broker, all *Everything, deleted []int32) {
+	o.Unregister(b.ID)
+	o.registrations++
+	q := newBrokerQueue(b.Epoch, o.registrations)
+	q.justRegistered = int64(b.Epoch) > all.LastWrite
+	o.byBroker[b.ID] = q
+	o.queueMissedDeletions(b.ID, q)
+	for _, id := range all.deleting {
+		q.deletions[id] = struct{}{} // the same process may have registered again, and still has the partition in its metadata
+	}
+	q.metadata, q.leaderAndISR = all.known.Clone(), o.image.HostedBy(b.ID).Clone()
+	q.leaderAndISR.RetainAll(&all.known)
+	o.queueForAll(&q.leaderAndISR)
+	for _, slot := range deleted {
+		q.isNew.Add(slot)
+	}
+	for slot := range all.adding.All() {
+		if _, p := o.image.At(slot); isBeingAdded(b.ID, p) {
+			q.isNew.Add(slot)
+		}
+	}
+	q.isNew.RetainAll(&q.leaderAndISR)
+	o.requeueRejected(b.ID, q)
+}
+
+// Unregister drops the queue of a broker whose registration has ended.
+func (o *Outbox) Unregister(broker int32) {
+	if q := o.byBroker[broker]; q != nil {
+		o.keepMissedDeletions(broker, q)
+		delete(o.byBroker, broker)
+	}
+}
+
+// Changed notes that there may be something new to send, because a decision has begun or ended.
+func (o *Outbox) Changed() { o.changes++ }
+
+// LiveChanged notes that the list of live brokers has changed.
+func (o *Outbox) LiveChanged() { o.liveGen++ }
+
+// LiveGeneration counts these changes.
+func (o *Outbox) LiveGeneration() uint64 { return o.liveGen }
+
+// DropBodies drops the contents of earlier UpdateMetadata requests, because they may be outdated.
+func (o *Outbox) DropBodies() { o.bodies = nil }
+
+func sorted[V any](set map[partition.ID]V) []partition.ID {
+	return slices.SortedFunc(maps.Keys(set), partition.Compare)
+}

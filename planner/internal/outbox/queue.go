@@ -1,0 +1,159 @@
+package outbox
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/isr"
+	"baton/partition"
+)
+
+// StateRead notes that a partition's state was read from ZooKeeper. Another controller or its leader has written it, and has sent it to the leader. from
+// is the leader before.
+func (o *Outbox) StateRead(p *cluster.Partition, from int32) {
+	o.noteLeader(p)
+	o.leaderReplaced(p, from)
+	o.leaderISRs.sent(p.Slot())
+}
+
+// QueueISRChange queues an ISR that a leader has requested. No LeaderAndIsr is needed: the leader gets it in the response.
+func (o *Outbox) QueueISRChange(p *cluster.Partition) {
+	o.leaderISRs.sent(p.Slot())
+	o.QueueMetadata(p)
+}
+
+// QueueFirstState queues the state of a new partition. Kafka sends it only to the ISR, and to other replicas when they register. But then a broker that
+// has registered during the write would never get it.
+func (o *Outbox) QueueFirstState(p *cluster.Partition) {
+	o.leaderISRs.sent(p.Slot())
+	o.epochs.add(p.Slot())
+	for _, b := range p.Assignment.Replicas {
+		if !o.image.ShuttingDown(b) {
+			o.QueueNewReplica(b, p.Slot())
+		}
+	}
+	o.QueueMetadata(p)
+}
+
+// QueueDecision queues a new leader epoch that this controller has written. from is the state before. shrink: the ISR has merely shrunk. deleted are the
+// brokers that have deleted their logs of the partition.
+func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from isr.LeaderAndISR, shrink bool, deleted []int32) {
+	o.leaderISRs.decided(p, from, o.image.SlotsEnd())
+	o.leaderReplaced(p, from.Leader)
+	if shrink {
+		o.queueShrink(id, p, deleted)
+	} else {
+		o.QueueLeadership(id, p, deleted)
+	}
+	if p.State.Leader != from.Leader && p.State.Leader != isr.NoLeader {
+		o.changed.leaders.Add(p.Slot())
+	}
+	// Followers on a broker that is shutting down are stopped instead: they would fetch, and join the ISR again.
+	for _, b := range p.VisibleAssignment().Replicas {
+		if q := o.byBroker[b]; q != nil && o.image.ShuttingDown(b) && b != p.State.Leader && b != from.Leader && !q.stopsLeading(b, p) {
+			q.dropLeaderAndISR(p.Slot())
+			q.stopReplica.Add(p.Slot())
+		}
+	}
+}
+
+// QueueLeadership queues a partition's leader epoch for all replicas, and its state for all brokers. deleted: see QueueDecision.
+func (o *Outbox) QueueLeadership(id partition.ID, p *cluster.Partition, deleted []int32) {
+	o.queueShrink(id, p, deleted)
+	o.changed.others.Add(p.Slot())
+}
+
+// queueShrink is QueueLeadership for a partition whose ISR has merely shrunk.
+func (o *Outbox) queueShrink(id partition.ID, p *cluster.Partition, deleted []int32) {
+	if len(o.byBroker) == 0 {
+		return // the claim has just begun: brokers will be sent everything
+	}
+	if t, _ := o.image.At(p.Slot()); t.Deleting {
+		return
+	}
+	o.epochs.add(p.Slot())
+	for _, b := range p.VisibleAssignment().Replicas {
+		if q := o.byBroker[b]; q != nil {
+			q.addLeaderAndISR(p.Slot(), isBeingAdded(b, p) || slices.Contains(deleted, b))
+			q.endDelay(id)
+		}
+	}
+	if p.Known {
+		o.changedNow.Add(p.Slot())
+	}
+}
+
+// isBeingAdded reports whether a reassignment adds a replica, so that it is sent as new. It has no log anywhere, even if the broker has a failed log
+// directory (KAFKA-10314).
+func isBeingAdded(broker int32, p *cluster.Partition) bool {
+	return slices.Contains(p.Assignment.Adding, broker) && !p.State.ISR.Has(broker)
+}
+
+// QueueNewReplica queues a LeaderAndIsr for a broker that has no log of the partition.
+func (o *Outbox) QueueNewReplica(broker, slot int32) {
+	if q := o.byBroker[broker]; q != nil {
+		q.addLeaderAndISR(slot, true)
+	}
+}
+
+// MarkNew does the same, but only if the partition is queued already.
+func (o *Outbox) MarkNew(broker, slot int32) {
+	if q := o.byBroker[broker]; q != nil && q.leaderAndISR.Has(slot) {
+		q.isNew.Add(slot)
+	}
+}
+
+// QueueReplicasOf queues a LeaderAndIsr with all replicas of a registered broker.
+func (o *Outbox) QueueReplicasOf(broker int32) {
+	for slot := range o.image.HostedBy(broker).All() {
+		if _, p := o.image.At(slot); p.Known {
+			o.byBroker[broker].addLeaderAndISR(slot, false)
+		}
+	}
+}
+
+// StopFollowers queues a StopReplica for the followers on a broker that is shutting down, so that they do not join the ISR again.
+func (o *Outbox) StopFollowers(broker int32) {
+	q := o.byBroker[broker]
+	for slot := range o.image.HostedBy(broker).All() {
+		if _, p := o.image.At(slot); q != nil && p.Known && p.State.Leader != broker && len(p.VisibleAssignment().Replicas) > 1 {
+			q.stopReplica.Add(slot)
+		}
+	}
+}
+
+// QueueMetadata queues a partition's state for all brokers, if it has one.
+func (o *Outbox) QueueMetadata(p *cluster.Partition) {
+	if t, _ := o.image.At(p.Slot()); p.Known && !t.Deleting {
+		o.changedNow.Add(p.Slot())
+		o.changed.others.Add(p.Slot())
+	}
+}
+
+// Flush adds what one event has changed to the pending updates of all brokers at once, because there may be hundreds of states.
+func (o *Outbox) Flush() {
+	if o.changedNow.Len() > 0 {
+		o.queueForAll(&o.changedNow)
+		o.changedNow.Clear()
+	}
+}
+
+// QueueMetadataOf queues the states of a broker's partitions for all brokers.
+func (o *Outbox) QueueMetadataOf(broker int32) {
+	var slots cluster.Slots
+	for slot := range o.image.HostedBy(broker).All() {
+		if t, p := o.image.At(slot); p.Known && !t.Deleting {
+			slots.Add(slot)
+		}
+	}
+	o.queueForAll(&slots)
+}
+
+// queueForAll queues the states of some partitions for all brokers.
+func (o *Outbox) queueForAll(slots *cluster.Slots) {
+	o.changes++
+	o.bodies = slices.DeleteFunc(o.bodies, func(b *metadataBody) bool { return b.sent.Intersects(slots) })
+	for _, q := range o.byBroker {
+		q.metadata.AddAll(slots)
+	}
+}

@@ -1,0 +1,173 @@
+package outbox
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/clock"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// removal is the removal of one replica: its broker stops it and deletes its log.
+type removal struct {
+	epoch epoch.Leader
+	tag   any // see DeleteReplica
+	// again is the earliest time to send it. It is later than now if a response was lost, see delayAfterLostRequest, or did not name the replica.
+	again clock.Millis
+}
+
+// RemovalRetry is the time until a rejected deletion of a replica is repeated. After a restart the broker is sent the request at once, as its log
+// directory may be online again.
+const RemovalRetry clock.Millis = 30_000
+
+// cancellable reports whether the removal is dropped if the replica belongs to its partition again. That is not so for topics that are being deleted.
+func (r *removal) cancellable() bool { return r.epoch != epoch.LeaderDuringDelete }
+
+// DeleteReplica makes a broker stop a replica and delete its log, by a StopReplica with deletePartition. e is the leader epoch in the request. For a
+// topic that is being deleted it is epoch.LeaderDuringDelete, which brokers do not compare. Otherwise it is the partition's own.
+//
+// The broker's error code for this replica comes as a ReplicaDeleted with the tag. Until then the request is sent again if it was rejected as a whole, or
+// lost with its connection. Nothing is sent, and no answer comes, if the broker is not registered or its registration ends.
+//
+// Until the broker has answered, it is sent no LeaderAndIsr for this partition, not even for a new topic of the same name: the broker could delete
+// the new log instead of the old one. A second call for the same replica replaces the first. But a removal for a topic that is being deleted stays
+// one.
+func (o *Outbox) DeleteReplica(broker int32, id partition.ID, e epoch.Leader, tag any) {
+	p := o.image.Partition(id)
+	if p != nil {
+		o.leaderISRs.logDeleted(p, broker)
+	}
+	q := o.byBroker[broker]
+	if q == nil {
+		return
+	}
+	r := &removal{epoch: e, tag: tag}
+	if q.inFlight != nil && q.inFlight.removals[id] != nil {
+		r.replaceUnanswered(q.inFlight.removals[id])
+		q.inFlight.removals[id] = r // the response to the request in flight answers this call too
+		return
+	}
+	if old := q.removals[id]; old != nil {
+		r.replaceUnanswered(old)
+		r.again = old.again
+	}
+	q.removals[id] = r
+	if p != nil {
+		q.stopReplica.Remove(p.Slot())
+	}
+}
+
+// replaceUnanswered makes r replace an unanswered removal.
+func (r *removal) replaceUnanswered(old *removal) {
+	if !old.cancellable() {
+		r.epoch = epoch.LeaderDuringDelete
+	}
+}
+
+// dueRemovals returns the removals that may be sent now. As in Kafka's order, a broker is first sent that the partition does not exist any more. A
+// replaced leader is first sent its successor.
+func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
+	if len(q.removals) == 0 {
+		return nil
+	}
+	o.cancelRemovals(broker, q)
+	var ids []partition.ID
+	for id, r := range q.removals {
+		// A write of the topic's znode may assign the replica to the partition again.
+		if r.again > o.now || q.lateLeaderAndISR[id] > o.now || r.cancellable() && o.progress.WritingTopics[id.Topic] != 0 {
+			continue
+		}
+		if p := o.image.Partition(id); p == nil || !q.metadata.Has(p.Slot()) && (!o.replaced.has(p.Slot()) || !q.stopsLeading(broker, p)) {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, partition.Compare) // after the selection, because many may wait
+	return ids[:min(len(ids), o.stopReplicaLimit(q))]
+}
+
+// deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
+func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partition.ID) Request {
+	r := o.request(StopReplica, b, q)
+	r.Delete = true
+	q.inFlight.removals = make(map[partition.ID]*removal, len(ids))
+	for _, id := range ids {
+		x := q.removals[id]
+		delete(q.removals, id)
+		q.inFlight.removals[id] = x
+		topic := o.image.Topic(id.Topic)
+		if topic == nil {
+			topic = &cluster.Topic{Name: id.Topic} // its znodes were deleted before the broker was sent the request
+		}
+		r.add(topic, PartitionState{Number: id.Number, Assignment: &partition.Assignment{}, State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: isr.NoLeader, LeaderEpoch: x.epoch}}})
+	}
+	return r
+}
+
+// requeueRemovals queues the removals of a request without a response again.
+func (q *brokerQueue) requeueRemovals(again clock.Millis) {
+	for id, r := range q.inFlight.removals {
+		r.again = again
+		q.removals[id] = r
+	}
+}
+
+// delayAfterLostRequest handles a connection that was closed: the broker may still process the last request. No later request fences a removal with
+// epoch.LeaderDuringDelete, or a LeaderAndIsr after the replica was removed. So removals are sent only when the broker must have processed the lost
+// request. Then a successful response means that no log is left.
+func (o *Outbox) delayAfterLostRequest(q *brokerQueue) {
+	if q.inFlight != nil && q.inFlight.kind == LeaderAndISR {
+		for id := range partitionsOf(q.inFlight.named) {
+			q.lateLeaderAndISR[id] = o.now + resendAfter
+		}
+	}
+	if q.inFlight != nil && len(q.inFlight.removals) > 0 {
+		q.requeueRemovals(o.now + resendAfter)
+		q.inFlight.removals = nil
+	}
+}
+
+// removalsReplied reports the error codes. Removals that the response does not name are sent again.
+func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
+	q.failures = 0
+	codes := make(map[partition.ID]int16, len(e.Partitions))
+	for _, p := range e.Partitions {
+		codes[p.ID] = p.Code
+	}
+	missing := 0
+	for _, id := range sorted(out.removals) {
+		code, answered := codes[id]
+		if !answered {
+			r := out.removals[id]
+			r.again = o.now + 4*o.settings.RetryAfter
+			q.removals[id] = r
+			missing++
+			continue
+		}
+		if p := o.image.Partition(id); p != nil && code == 0 {
+			q.leads.Remove(p.Slot())
+		}
+		if tag := out.removals[id].tag; tag != (orphan{}) {
+			o.report(ReplicaDeleted{e.Broker, id, code, tag})
+		} else if code != kerr.KafkaStorageError.Code { // a log in a failed directory may be readable again after the next restart
+			o.forgetOrphan(e.Broker, id)
+		}
+	}
+	if missing > 0 {
+		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d did not confirm the deletion of %d of %d replicas", e.Broker, missing, len(out.removals))})
+	}
+}
+
+// cancelRemovals drops the removals of replicas that belong to their partitions again. If a removal may have been sent on an earlier connection, the
+// broker must first have processed it, before it is sent anything else about the partition.
+func (o *Outbox) cancelRemovals(broker int32, q *brokerQueue) {
+	for id, r := range q.removals {
+		if p := o.image.Partition(id); r.cancellable() && r.again <= o.now && p != nil && p.IsVisibleOn(broker) {
+			delete(q.removals, id)
+		}
+	}
+}

@@ -1,0 +1,258 @@
+package outbox
+
+import (
+	"fmt"
+	"maps"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/partition"
+	"baton/planner/internal/clock"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Connect notes that the connection to a registration of a broker accepts requests. It reports whether that is the current registration.
+func (o *Outbox) Connect(broker int32, e epoch.Broker, conn uint64) bool {
+	q := o.byBroker[broker]
+	if q == nil || q.epoch != e {
+		return false
+	}
+	o.delayAfterLostRequest(q)
+	q.requeue()
+	q.up, q.conn, q.retryAt, q.failures = true, conn, 0, 0
+	o.startTimeLimits(q)
+	return true
+}
+
+// Disconnect notes that a connection was closed. A request without a response is sent again on the next one.
+func (o *Outbox) Disconnect(broker int32, conn uint64) {
+	if q := o.byBroker[broker]; q != nil && q.conn == conn {
+		if q.inFlight != nil && q.inFlight.items.Len() > largeRequest {
+			q.maxPartitions = q.inFlight.items.Len() / 2
+		}
+		if q.inFlight != nil && q.inFlight.kind == UpdateMetadata {
+			q.resendAt, q.toResend = o.now+resendAfter, o.partitionIDs(q.inFlight)
+			if len(q.inFlight.deletions) > 0 {
+				q.toResend = sorted(q.inFlight.deletions)
+			}
+		}
+		o.delayAfterLostRequest(q)
+		q.requeue()
+		q.up = false
+	}
+}
+
+// largeRequest is the number of partitions above which a request is large.
+const largeRequest = 10_000
+
+// partitionIDs returns the partitions of a request, without those deleted meanwhile.
+func (o *Outbox) partitionIDs(out *outstanding) []partition.ID {
+	ids := make([]partition.ID, 0, out.items.Len())
+	for slot := range out.items.All() {
+		ids = append(ids, o.image.ID(slot))
+	}
+	return ids
+}
+
+// resendOverwritten sends the partitions, and the live brokers, of an UpdateMetadata again that was lost with its connection. The broker may have
+// processed it after newer ones.
+func (o *Outbox) resendOverwritten() {
+	for _, q := range o.byBroker {
+		maps.DeleteFunc(q.lateLeaderAndISR, func(_ partition.ID, until clock.Millis) bool { return until <= o.now })
+		if q.toResend == nil || o.now < q.resendAt {
+			continue
+		}
+		for _, id := range q.toResend {
+			if t := o.image.Topic(id.Topic); t == nil || t.Deleting || t.Partition(id.Number) == nil {
+				q.deletions[id] = struct{}{}
+			} else if p := t.Partition(id.Number); p.Known { // a new topic of that name may have no state yet
+				q.metadata.Add(p.Slot())
+			}
+		}
+		q.toResend, q.liveGeneration = nil, 0
+	}
+}
+
+// Answered processes a response. One from an earlier connection is ignored.
+func (o *Outbox) Answered(e Response) []Fact {
+	switch q := o.byBroker[e.Broker]; {
+	case q == nil || q.inFlight == nil || q.conn != e.Conn || q.inFlight.seq != e.Seq:
+	case e.Code != 0:
+		o.requestRejected(e, q)
+	default:
+		o.requestAccepted(e, q)
+	}
+	return o.takeFacts()
+}
+
+// requestAccepted ends the request in flight. What the broker has not confirmed of it is pending again afterwards.
+func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
+	out := q.inFlight
+	q.inFlight = nil
+	switch out.kind {
+	case UpdateMetadata:
+		q.liveGeneration, q.liveBrokers, q.failures = out.liveGeneration, out.liveBrokers, 0
+		q.inMetadata.AddAll(&out.items)
+		q.knowsAll = q.knowsAll || out.allMetadata || q.metadata.Len() == 0
+		if len(out.deletions) > 0 {
+			o.report(DeletionsConfirmed{})
+		}
+	case StopReplica:
+		q.stopReplicaAccepted()
+		o.removalsReplied(e, q, out)
+		o.stopReplicaReplied(e, q, out)
+	case LeaderAndISR:
+		if out.opensLogs {
+			o.logsOpened(e, q, out)
+			return
+		}
+		o.leaderAndISRReplied(e, q, out)
+	}
+}
+
+// requestRejected ends the request in flight, and queues all of it again.
+func (o *Outbox) requestRejected(e Response, q *brokerQueue) {
+	kind := q.inFlight.kind
+	switch {
+	case concernsRequest(e.Code):
+	case kind == LeaderAndISR:
+		o.leaderAndISRRejected(e, q)
+		return
+	case kind == StopReplica:
+		o.stopReplicaRejected(e, q)
+		return
+	}
+	q.requeue()
+	o.backOff(q)
+	if e.Code == kerr.StaleBrokerEpoch.Code || e.Code == kerr.StaleControllerEpoch.Code {
+		o.report(StaleEpoch{OfController: e.Code == kerr.StaleControllerEpoch.Code})
+	}
+	o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d rejected %v: %v", e.Broker, kind, kerr.ErrorForCode(e.Code))})
+}
+
+func (o *Outbox) backOff(q *brokerQueue) {
+	q.failures++
+	q.retryAt = o.now + o.retryPause(q.failures)
+}
+
+// retryPause is the pause after that many failures in a row.
+func (o *Outbox) retryPause(fails int) clock.Millis {
+	return o.settings.RetryAfter << min(fails-1, 5)
+}
+
+// stopReplicaReplied queues the replicas again that the broker did not stop. They would fetch, and join the ISR that the broker has to leave. This
+// does not happen to replicas in a failed log directory, or where the broker knows a newer epoch.
+func (o *Outbox) stopReplicaReplied(e Response, q *brokerQueue, out *outstanding) {
+	q.failures = 0
+	failed := out.items.Clone()
+	for _, p := range e.Partitions {
+		switch p.Code {
+		case 0, kerr.FencedLeaderEpoch.Code, kerr.StaleControllerEpoch.Code, kerr.KafkaStorageError.Code:
+			if stopped := o.image.Partition(p.ID); stopped != nil {
+				failed.Remove(stopped.Slot())
+			}
+		}
+	}
+	q.stopReplica.AddAll(&failed)
+	if failed.Len() > 0 {
+		q.retryStopAt = o.now + 4*o.settings.RetryAfter
+		o.report(Problem{Broker: e.Broker, Text: fmt.Sprintf("broker %d did not stop %d of %d replicas", e.Broker, failed.Len(), out.items.Len())})
+	}
+}
+
+// leaderAndISRReplied processes the error code of each partition. STALE_CONTROLLER_EPOCH means that the broker already has this leader epoch.
+// KAFKA_STORAGE_ERROR means that the replica is in a failed log directory. After any other error the partition is sent again.
+func (o *Outbox) leaderAndISRReplied(e Response, q *brokerQueue, out *outstanding) {
+	o.leaderAndISRAccepted(e, q, out)
+	q.justRegistered = false
+	codes, accepted := map[int32]int16{}, cluster.Slots{}
+	for _, a := range e.Partitions {
+		p := o.image.Partition(a.ID)
+		switch {
+		case p == nil || !out.items.Has(p.Slot()): // the partition was deleted meanwhile
+		case a.Code == 0 && len(p.FailedDirBrokers()) == 0:
+			accepted.Add(p.Slot())
+		default:
+			codes[p.Slot()] = a.Code
+		}
+	}
+	if e.Whole {
+		accepted = o.withoutErrors(out, codes)
+	}
+	q.opened.AddAll(&accepted)
+	o.stoppedLeading(e.Broker, q, out, &accepted, codes)
+	if out.withoutLeader.Len() > 0 {
+		o.logsOpened(e, q, out)
+		o.removeOpenedOnly(q, out, &accepted, codes)
+	}
+	q.maybeStored.RemoveAll(&accepted)
+	q.alreadyStored.RemoveAll(&accepted)
+	q.ignored.RemoveAll(&accepted)
+	if len(q.delayed) > 0 {
+		for slot := range accepted.All() {
+			delete(q.delayed, o.image.ID(slot))
+		}
+	}
+	q.failures = 0
+	if accepted.Len() < out.items.Len() {
+		rest := out.items.Clone()
+		rest.RemoveAll(&accepted)
+		o.partitionErrors(e.Broker, q, out, rest.List(), codes)
+	}
+}
+
+// partitionErrors processes the partitions of a LeaderAndIsr that a broker has not simply accepted.
+func (o *Outbox) partitionErrors(broker int32, q *brokerQueue, out *outstanding, slots []int32, codes map[int32]int16) {
+	f := PartitionErrors{Broker: broker, Sent: out.items.Len()}
+	o.image.SortByName(slots)
+	for _, slot := range slots {
+		id := o.image.ID(slot)
+		code, answered := codes[slot]
+		e := PartitionError{ID: id, Code: code, Missing: !answered, slot: slot, isNew: out.isNew.Has(slot), failures: q.delayed[id].failures}
+		delete(q.delayed, id)
+		if answered {
+			o.reportIfStored(q, slot, code)
+		}
+		if answered && (code == 0 || code == kerr.StaleControllerEpoch.Code) && !out.withoutLeader.Has(slot) {
+			q.opened.Add(slot)
+		}
+		switch {
+		case code == kerr.StaleControllerEpoch.Code:
+			if _, p := o.image.At(slot); p.State.ControllerEpoch == o.controllerEpoch {
+				q.ignored.Add(slot)
+			}
+			continue
+		case !answered || code != 0 && code != kerr.KafkaStorageError.Code && code != kerr.InconsistentTopicID.Code:
+			o.Retry(broker, e)
+		}
+		f.Errors = append(f.Errors, e)
+	}
+	o.report(f)
+}
+
+// Retry queues a partition of the last response of a broker again, with a pause that grows with each failure.
+func (o *Outbox) Retry(broker int32, e PartitionError) {
+	q := o.byBroker[broker]
+	q.addLeaderAndISR(e.slot, e.isNew)
+	q.delayed[e.ID] = wait{until: o.now + o.retryPause(e.failures+1), failures: e.failures + 1}
+}
+
+// withoutErrors returns the partitions without an error in a response that names only those with errors. If a partition's log directory had failed,
+// it is online again. These partitions are added to codes.
+func (o *Outbox) withoutErrors(out *outstanding, codes map[int32]int16) cluster.Slots {
+	if len(codes) == 0 && !out.items.Intersects(o.image.FailedDirs()) {
+		return out.items
+	}
+	accepted := out.items.Clone()
+	for slot := range codes {
+		accepted.Remove(slot)
+	}
+	online := accepted.Clone()
+	online.RetainAll(o.image.FailedDirs())
+	for slot := range online.All() {
+		codes[slot] = 0
+	}
+	accepted.RemoveAll(&online)
+	return accepted
+}
