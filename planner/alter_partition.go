@@ -55,7 +55,6 @@ type alterCall struct {
 	asked   Asked
 	version int16
 	open    int
-	done    bool
 	shrinks bool // it removes a replica from an ISR
 	reply   AlterPartitionReply
 	refused refusals
@@ -84,13 +83,6 @@ type alterItem struct {
 	// unproven are the replicas that the request adds although the leader may not know of their restart.
 	unproven isr.Set
 	held     bool // its answer was held
-}
-
-func (c *alterCall) abort(m *Machine) {
-	if !c.done {
-		c.done = true
-		m.reply(c.token, AlterPartitionReply{Err: kerr.NotController})
-	}
 }
 
 func (ic *isrChanges) alterPartition(token uint64, c AlterPartition) {
@@ -131,14 +123,14 @@ func (ic *isrChanges) alterPartition(token uint64, c AlterPartition) {
 // decidePending makes the partition's pending decision now, because the controller's own decisions come before a leader's request.
 func (ic *isrChanges) decidePending(id partition.ID) {
 	if p := ic.m.image.Partition(id); p != nil && ic.m.scheduler.take(p.Slot()) {
-		ic.m.decide(id)
+		ic.m.rules.decide(id)
 	}
 }
 
 // alter decides about one item. If the partition is being written or read, the item waits for the result.
 func (ic *isrChanges) alter(it *alterItem) {
 	p := ic.m.image.Partition(it.id)
-	if p == nil && ic.m.topicZnodes.badReason(it.id.Topic) == "" || p != nil && ic.m.image.Topic(it.id.Topic).Deleting {
+	if p == nil && ic.m.badTopics[it.id.Topic] == "" || p != nil && ic.m.image.Topic(it.id.Topic).Deleting {
 		// The topic does not exist, is being deleted, or was not read yet. The leader cannot rely on any state.
 		ic.answerAlter(it, kerr.OperationNotAttempted, isr.LeaderAndISR{})
 		return
@@ -172,10 +164,10 @@ func (ic *isrChanges) alter(it *alterItem) {
 	switch verdict {
 	case isr.Accept:
 		c := ic.m.newChange(it.id, p, ISRChange, next)
-		c.alter = it
+		c.alter, c.Asked = it, &it.call.asked
 		c.Replicas = ic.m.decisionRecord.consider(partition.Input{Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR,
-			Standing: func(b int32) partition.Standing { return ic.m.image.Standing(p, b) }}, next)
-		ic.m.propose(c)
+			Standing: ic.m.standings(p)}, next)
+		ic.m.rules.propose(c)
 	case isr.Current:
 		ic.answerAlter(it, nil, p.State.LeaderAndISR)
 	case isr.Ahead:
@@ -209,7 +201,7 @@ func (ic *isrChanges) mayBeMember(p *cluster.Partition, b int32) bool {
 	if ic.m.image.Standing(p, b) == partition.Unreadable {
 		return p.State.ISR.Has(b)
 	}
-	if ic.m.suspicions.has(b) && !p.State.ISR.Has(b) {
+	if ic.m.image.Suspected(b) && !p.State.ISR.Has(b) {
 		return false
 	}
 	return ic.m.image.EligibleForISR(p, b) && (ic.m.image.Standing(p, b) != partition.Restarted || !p.State.ISR.Has(b))
@@ -262,7 +254,7 @@ func (ic *isrChanges) wakeWaiting(id partition.ID) {
 		return
 	}
 	delete(ic.waiting, id)
-	ic.m.decide(id)
+	ic.m.rules.decide(id)
 	for _, it := range items {
 		ic.alter(it)
 	}
@@ -304,10 +296,6 @@ func (r *refusals) add(it *alterItem, err *kerr.Error) {
 }
 
 func (ic *isrChanges) finishAlter(c *alterCall) {
-	if c.done {
-		return
-	}
-	c.done = true
 	if r := &c.refused; r.count > 0 {
 		text := strings.Join(r.texts, "; ")
 		if more := r.count - len(r.texts); more > 0 {

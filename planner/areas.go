@@ -5,19 +5,15 @@ import (
 	"baton/partition"
 )
 
-// area is one responsibility of the controller. It owns its state: other code calls its methods and never uses its fields, which
-// internal/archtest checks. An area embeds base and has only the methods that it needs.
+// area is one responsibility of the controller. It owns its state: other code calls its methods and never uses its fields.
+// internal/archtest checks that, and has the list of the areas that each one may call, which has no circle. An area embeds base and has only
+// the methods that it needs.
 type area interface {
 	reset(m *Machine)        // forgets everything, before a claim and when the role is lost
 	tick()                   // handles the passage of time
 	forgetTopic(name string) // the topic was deleted, or another one of its name was created
 	forgetPartition(id partition.ID, p *cluster.Partition)
-	resign() // rejects all open calls, because this Baton is no longer the active controller
-}
-
-// caller is an area with calls that are answered at the end of a step.
-type caller interface {
-	answerCalls() // answers the calls whose outcome is known now
+	answerCalls() // at the end of each step: answers the calls whose outcome is known now
 }
 
 // settler is an area that decisions about a partition depend on.
@@ -28,18 +24,18 @@ type settler interface {
 // base has the machine that the areas belong to, and default methods that do nothing.
 type base struct{ m *Machine }
 
+func (base) answerCalls()                                     {}
 func (base) tick()                                            {}
 func (base) forgetTopic(string)                               {}
 func (base) forgetPartition(partition.ID, *cluster.Partition) {}
-func (base) resign()                                          {}
 
 // listAreas returns all areas in the order in which their methods are called. The order decides in which order writes, replies and notes follow
 // each other in a plan.
 func (m *Machine) listAreas() []area {
 	return []area{
-		&m.isrChanges, &m.shutdowns, &m.producerBlocks, &m.scheduler, &m.topicZnodes, &m.topicCreations, &m.leaderElections, &m.measurements,
-		&m.uncleanRecovery, &m.logComparisons, &m.reassignments, &m.topicDeletions, &m.partitionAdditions, &m.scramChanges, &m.mutationQuotas,
+		&m.isrChanges, &m.shutdowns, &m.scheduler, &m.topicZnodes, &m.topicCreations, &m.leaderElections, &m.measurements,
+		&m.uncleanRecovery, &m.logComparisons, &m.reassignments, &m.topicDeletions, &m.partitionAdditions, &m.mutationQuotas,
 		&m.notifications, &m.brokerResponses, &m.topicWrites, &m.topicConfigs, &m.topicIDConflicts, &m.removedTopics, &m.stateReads, &m.neededEpochs, &m.newerEpochs, &m.stuckISRs,
-		&m.leaderless, &m.brokerHistory, &m.passedOver, &m.suspicions, &m.drains, &m.decisionRecord,
+		&m.leaderless, &m.brokerHistory, &m.passedOver, &m.suspicions, &m.drains, &m.decisionRecord, &m.rules,
 	}
 }

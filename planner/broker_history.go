@@ -72,13 +72,18 @@ type brokerHistory struct {
 	replaced bool
 	// unknown says which ids in assignments were never a broker's, of those that have not been registered since the claim.
 	unknown map[int32]bool
+	// initialised are the partitions whose first state this controller has written. everRegistered are all brokers that were registered since the
+	// claim.
+	initialised    cluster.Slots
+	everRegistered map[int32]bool
 
 	due    []Millis // when the history is written, in order
 	saving bool
 }
 
 func (bh *brokerHistory) reset(m *Machine) {
-	*bh = brokerHistory{base: base{m}, absences: map[int32][]absence{}, outOfSync: map[int32]map[int32]int32{}, connected: map[int32]epoch.Broker{}, unknown: map[int32]bool{}, seenAt: m.now - longAgo}
+	*bh = brokerHistory{base: base{m}, absences: map[int32][]absence{}, outOfSync: map[int32]map[int32]int32{}, connected: map[int32]epoch.Broker{}, unknown: map[int32]bool{},
+		everRegistered: map[int32]bool{}, seenAt: m.now - longAgo}
 }
 
 // load handles what the previous active Baton has recorded, nil if there is nothing. The image has to be complete.
@@ -103,6 +108,7 @@ func (bh *brokerHistory) load(h *BrokerHistory) {
 	}
 	for _, b := range bh.m.image.Brokers() {
 		bh.endAbsence(b.ID)
+		bh.everRegistered[b.ID] = true
 	}
 	bh.addOfflineHosts()
 	bh.findUnknown(bh.m.image.OfflineHosts())
@@ -126,6 +132,7 @@ func (bh *brokerHistory) load(h *BrokerHistory) {
 }
 
 func (bh *brokerHistory) forgetPartition(_ partition.ID, p *cluster.Partition) {
+	bh.initialised.Remove(p.Slot())
 	for _, out := range bh.outOfSync {
 		delete(out, p.Slot())
 	}
@@ -143,10 +150,10 @@ func (bh *brokerHistory) addOfflineHosts() {
 // findUnknown finds ids that were never a broker's. The partition states only show that until they change.
 func (bh *brokerHistory) findUnknown(ids []int32) {
 	for _, id := range ids {
-		if _, checked := bh.unknown[id]; checked || bh.m.image.Broker(id) != nil || bh.m.topicDeletions.wasRegistered(id) {
+		if _, checked := bh.unknown[id]; checked || bh.m.image.Broker(id) != nil || bh.everRegistered[id] {
 			continue
 		}
-		if bh.unknown[id] = bh.m.topicDeletions.neverInSync(id); bh.unknown[id] {
+		if bh.unknown[id] = bh.neverInSync(id); bh.unknown[id] {
 			bh.saveAt(bh.m.now + recordUnknownAfter)
 		}
 	}
@@ -189,6 +196,7 @@ func (bh *brokerHistory) brokerOffline(broker int32) {
 
 // brokerRegistered is called for each registration after the claim.
 func (bh *brokerHistory) brokerRegistered(broker int32) {
+	bh.everRegistered[broker] = true
 	delete(bh.unknown, broker)
 	delete(bh.outOfSync, broker)
 	if bh.isAbsent(broker) {
@@ -204,13 +212,13 @@ func (bh *brokerHistory) brokerRegistered(broker int32) {
 }
 
 // firstState is called when a partition has its first state.
-func (bh *brokerHistory) firstState(p *cluster.Partition) { bh.findUnknown(p.Assignment.Replicas) }
+func (bh *brokerHistory) firstState(p *cluster.Partition) {
+	bh.initialised.Add(p.Slot())
+	bh.findUnknown(p.Assignment.Replicas)
+}
 
 // isrShrunk is called when a replica has left an ISR.
 func (bh *brokerHistory) isrShrunk() { bh.saveAt(bh.m.now + recordAfter) }
-
-// neverExisted reports whether an id in an assignment was never a broker's.
-func (bh *brokerHistory) neverExisted(id int32) bool { return bh.unknown[id] }
 
 // channelUp is called when a broker has accepted a connection.
 func (bh *brokerHistory) channelUp(e ChannelUp) {

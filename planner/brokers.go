@@ -87,7 +87,6 @@ func (m *Machine) brokerRegistered(b cluster.Broker, all *outbox.Everything) {
 		return
 	}
 	m.suspicions.registrationEnded(b.ID)
-	m.topicDeletions.brokerRegistered(b.ID)
 	m.logComparisons.brokerRegistered(b)
 	m.image.PutBroker(b)
 	m.isrChanges.brokerRegistered(b.ID, m.offlineBrokers[b.ID])

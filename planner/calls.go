@@ -10,15 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// call starts a request of a broker, a client or an operator.
+// call starts a request of a broker, a client or an operator. It is open until its reply.
 func (m *Machine) call(c Call) {
+	m.calls[c.Token] = c.Body
 	switch b := c.Body.(type) {
 	case AlterPartition:
 		m.isrChanges.alterPartition(c.Token, b)
 	case ControlledShutdown:
 		m.shutdowns.controlledShutdown(c.Token, b)
 	case AllocateProducerIDs:
-		m.producerBlocks.allocateProducerIDs(c.Token, b)
+		m.allocateProducerIDs(c.Token, b)
 	case CreateTopics:
 		m.topicCreations.createTopics(c.Token, b)
 	case ElectLeaders:
@@ -30,9 +31,21 @@ func (m *Machine) call(c Call) {
 	case CreatePartitions:
 		m.partitionAdditions.createPartitions(c.Token, b)
 	case AlterScram:
-		m.scramChanges.alterScram(c.Token, b)
+		m.alterScram(c.Token, b)
 	case ChangeDrained:
 		m.drains.change(c.Token, b)
+	}
+}
+
+func (m *Machine) reply(token uint64, body ReplyBody) {
+	delete(m.calls, token)
+	m.plan.Replies = append(m.plan.Replies, Reply{Token: token, Body: body})
+}
+
+// resign answers all open calls. The callers find the new controller themselves.
+func (m *Machine) resign() {
+	for _, token := range sortedKeys(m.calls) {
+		m.reply(token, notController(m.calls[token]))
 	}
 }
 

@@ -20,29 +20,31 @@ type decisionRecord struct {
 	newChanges     pieces[change]
 }
 
-func (dr *decisionRecord) reset(m *Machine) {
-	*dr = decisionRecord{base: base{m}}
+func (rec *decisionRecord) reset(m *Machine) {
+	*rec = decisionRecord{base: base{m}}
 }
 
 // begin starts the record of a step.
-func (dr *decisionRecord) begin() { dr.triggerDetails, dr.stepTrigger = dr.triggerDetails[:0], nil }
+func (rec *decisionRecord) begin() { rec.triggerDetails, rec.stepTrigger = rec.triggerDetails[:0], nil }
 
 // addDetail adds to the details of the step's trigger.
-func (dr *decisionRecord) addDetail(text string) { dr.triggerDetails = append(dr.triggerDetails, text) }
+func (rec *decisionRecord) addDetail(text string) {
+	rec.triggerDetails = append(rec.triggerDetails, text)
+}
 
 // addReplica adds a detail about a replica, up to a limit, as there can be thousands.
-func (dr *decisionRecord) addReplica(text string) {
-	if len(dr.triggerDetails) < maxTriggerReplicas {
-		dr.addDetail(text)
+func (rec *decisionRecord) addReplica(text string) {
+	if len(rec.triggerDetails) < maxTriggerReplicas {
+		rec.addDetail(text)
 	}
 }
 
-func (dr *decisionRecord) newChange() *change { return dr.newChanges.next() }
+func (rec *decisionRecord) newChange() *change { return rec.newChanges.next() }
 
 // emptyNotes returns an empty list for n notes, which reuses the memory of the previous one.
-func (dr *decisionRecord) emptyNotes(n int) []Note {
-	dr.notes = slices.Grow(dr.notes[:0], n)
-	return dr.notes
+func (rec *decisionRecord) emptyNotes(n int) []Note {
+	rec.notes = slices.Grow(rec.notes[:0], n)
+	return rec.notes
 }
 
 // Decision describes why a partition state is written: the trigger, the states before and after, and the replicas that were considered. It is for
@@ -90,70 +92,34 @@ type Learned struct {
 const maxTriggerReplicas = 20
 
 // trigger returns the trigger of the step, and builds it on the first call.
-func (dr *decisionRecord) trigger() *Trigger {
-	if dr.stepTrigger == nil {
-		dr.stepTrigger = &Trigger{Event: EventName(dr.m.event), Detail: detail(dr.m.event)}
-		if len(dr.triggerDetails) > 0 {
-			dr.stepTrigger.Detail = strings.Join(dr.triggerDetails, ", ")
+func (rec *decisionRecord) trigger() *Trigger {
+	if rec.stepTrigger == nil {
+		rec.stepTrigger = &Trigger{Event: EventName(rec.m.event), Detail: detail(rec.m.event)}
+		if len(rec.triggerDetails) > 0 {
+			rec.stepTrigger.Detail = strings.Join(rec.triggerDetails, ", ")
 		}
 	}
-	return dr.stepTrigger
-}
-
-// decided records a change, whose write must be the last one that was queued.
-func (dr *decisionRecord) decided(c *change, isNew bool) {
-	d := &c.Decision
-	d.Seq, d.New = dr.m.seq, isNew
-	d.Trigger = dr.m.scheduler.takeTrigger(c.ID, c.slot)
-	switch {
-	case c.alter != nil:
-		d.Asked = &c.alter.call.asked
-	case c.election != nil:
-		d.Asked = &c.election.asker
-	case c.Strategy == partition.Drained:
-		d.Asked = dr.m.drains.asker(c.From.Leader)
-	}
-	c.decidedAt = dr.m.now
-	dr.m.plan.Decisions = append(dr.m.plan.Decisions, d)
+	return rec.stepTrigger
 }
 
 // consider calls partition.Consider. Its results for many decisions share memory.
-func (dr *decisionRecord) consider(in partition.Input, out isr.LeaderAndISR) []partition.Considered {
+func (rec *decisionRecord) consider(in partition.Input, out isr.LeaderAndISR) []partition.Considered {
 	const piece = 1024
-	if most := len(in.Replicas) + len(in.Current.ISR); cap(dr.considered)-len(dr.considered) < most {
-		dr.considered = make([]partition.Considered, 0, max(piece, most))
+	if most := len(in.Replicas) + len(in.Current.ISR); cap(rec.considered)-len(rec.considered) < most {
+		rec.considered = make([]partition.Considered, 0, max(piece, most))
 	}
-	from := len(dr.considered)
-	dr.considered = partition.Consider(dr.considered, in, out)
-	return dr.considered[from:len(dr.considered):len(dr.considered)]
+	from := len(rec.considered)
+	rec.considered = partition.Consider(rec.considered, in, out)
+	return rec.considered[from:len(rec.considered):len(rec.considered)]
 }
 
-// learned records the result of a change. If the write was not applied, the next decision about the partition has the same trigger.
-func (dr *decisionRecord) learned(c *change, r Result) {
-	o := Learned{Seq: c.Seq, ID: c.ID, What: r.Outcome, Version: r.Version, Took: dr.m.now - c.decidedAt, Reason: r.Reason}
+// learned records the result of a change.
+func (rec *decisionRecord) learned(c *change, r Result) {
+	o := Learned{Seq: c.Seq, ID: c.ID, What: r.Outcome, Version: r.Version, Took: rec.m.now - c.decidedAt, Reason: r.Reason}
 	if r.Outcome == Conflict {
 		o.Version = int32(r.Found.State.PartitionEpoch) //nolint:gosec // a version
 	}
-	dr.m.plan.Learned = append(dr.m.plan.Learned, o)
-	if r.Outcome != Applied && c.alter == nil {
-		dr.m.scheduler.keepTrigger(c.ID, c.Trigger)
-	}
-}
-
-// uncleanRule describes whether a replica outside the ISR may lead, and by which request or setting. ruled is the description of the topic's
-// setting, empty if no such replica is live.
-func (dr *decisionRecord) uncleanRule(id partition.ID, ruled string) string {
-	switch c := dr.m.leaderElections.named(id); {
-	case c != nil && len(c.Measured) > 0:
-		return fmt.Sprintf("allowed: requested with replica %d as the new leader; the loss shown was %v", c.ID, c.Loss)
-	case c != nil:
-		return fmt.Sprintf("allowed: requested with replica %d as the new leader", c.ID)
-	case dr.m.leaderElections.wantsUnclean(id):
-		return "allowed: requested"
-	case ruled != "":
-		return ruled
-	}
-	return "no replica outside the ISR is live"
+	rec.m.plan.Learned = append(rec.m.plan.Learned, o)
 }
 
 func ruleText(allowed bool, who string) string {

@@ -124,27 +124,30 @@ func (td *topicDeletions) queued(t *cluster.Topic) bool {
 	return t.Deleting || td.deletions[t.Name] != nil && td.m.settings.DeleteTopics
 }
 
-// advanceDeletions advances the deletions for which something may have changed.
-func (td *topicDeletions) advanceDeletions() {
+// advanceDeletions advances the deletions for which something may have changed. It yields each topic whose deletion starts, before that continues.
+func (td *topicDeletions) advanceDeletions(yield func(*cluster.Topic) bool) {
 	for len(td.toAdvance) > 0 {
 		names := sortedKeys(td.toAdvance)
 		clear(td.toAdvance)
 		for _, name := range names {
-			if d := td.deletions[name]; d != nil {
-				td.advanceDeletion(d)
+			d, t := td.deletions[name], td.m.image.Topic(name)
+			if d == nil || !td.advanceDeletion(d, t) {
+				continue
 			}
+			t.Deleting, t.Held = true, beingDeleted
+			if !yield(t) {
+				return
+			}
+			td.startDeletion(d, t)
 		}
 	}
 }
 
-// advanceDeletion takes the next step of a deletion, if it can be taken now.
-func (td *topicDeletions) advanceDeletion(d *deletion) {
-	t := td.m.image.Topic(d.name)
-	if d.write != 0 || d.retryAt > td.m.now {
-		return
-	}
+// advanceDeletion takes the next step of a deletion, if it can be taken now. It reports whether that is to start it.
+func (td *topicDeletions) advanceDeletion(d *deletion, t *cluster.Topic) (start bool) {
 	switch {
-	case td.m.topicZnodes.badReason(d.name) != "":
+	case d.write != 0 || d.retryAt > td.m.now:
+	case td.m.badTopics[d.name] != "":
 		// The replicas are unknown, or may have changed.
 		td.waitFor(d, "its znode is unreadable")
 	case t == nil:
@@ -159,8 +162,9 @@ func (td *topicDeletions) advanceDeletion(d *deletion) {
 	case !d.confirmed:
 		td.confirmMarker(d)
 	default:
-		td.startDeletion(d, t)
+		return true
 	}
+	return false
 }
 
 func topicNote(topic, format string, args ...any) Note {
@@ -214,29 +218,19 @@ func (td *topicDeletions) confirmMarker(d *deletion) {
 		case Conflict: // the marker or the topic was deleted; an event follows, after which a marker without a topic is deleted
 			delete(td.deletions, d.name)
 			td.markerRemoved(d.name)
-			td.m.topicZnodes.updateHeld(td.m.image.Topic(d.name))
+			td.change = deletionChange{topic: d.name}
 		case Failed:
-			td.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Partition: partition.ID{Topic: d.name, Number: -1}, Text: "cannot confirm the deletion marker of topic " + d.name + ": " + r.Reason})
+			td.m.writeFailed(d.name, "cannot confirm the deletion marker of topic "+d.name, r)
 		}
 	})
 }
 
-// startDeletion starts a deletion: nothing more is decided about the topic's partitions, and the deletion is queued for all brokers.
+// startDeletion lists the replicas to delete.
 func (td *topicDeletions) startDeletion(d *deletion, t *cluster.Topic) {
-	t.Deleting = true
-	t.Held = td.m.topicZnodes.heldReason(t)
-	td.m.outbox.DropBodies()
 	d.waitsFor, d.remaining = "", map[replica]removalState{}
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		id := partition.ID{Topic: t.Name, Number: p.Number}
-		td.m.outbox.Forget(id, p.Slot())
-		td.m.logComparisons.forgetReplicas(p.Slot())
-		td.m.outbox.QueueDeletion(id)
-		td.m.scheduler.forgetFailures(id)
-		td.m.neededEpochs.done(id)
-		td.m.reassignments.orphanRemovals(id)
-		td.m.isrChanges.refuseWaiting(id, nil)
 		for _, b := range p.Assignment.Replicas {
 			if !td.m.image.IsBaton(b) {
 				d.remaining[replica{id, b}] = removalState{}
@@ -260,7 +254,7 @@ func (td *topicDeletions) removeReplicas(d *deletion, t *cluster.Topic) {
 			online := td.m.outbox.Registered(b)
 			switch {
 			case !open:
-			case !online && td.neverHosted(&t.Partitions[i], b):
+			case !online && td.m.brokerHistory.neverHosted(&t.Partitions[i], b):
 				delete(d.remaining, r)
 			case !online:
 				absent[b] = true
@@ -344,7 +338,7 @@ func (td *topicDeletions) deleteZnodes(d *deletion, t *cluster.Topic) {
 			td.deletionDone(d)
 			td.recheckAll() // the next topic may wait for this one
 		default:
-			td.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Partition: partition.ID{Topic: d.name, Number: -1}, Text: "cannot delete the znodes of topic " + d.name + ": " + r.Reason})
+			td.m.writeFailed(d.name, "cannot delete the znodes of topic "+d.name, r)
 		}
 	})
 }
@@ -377,12 +371,7 @@ func (td *topicDeletions) deletionDone(d *deletion) {
 	td.recentlyDeleted[d.name] = deletedTopic{d.id, d.created, td.m.now + recentlyDeletedFor}
 	delete(td.deletions, d.name)
 	delete(td.deleting, d.name)
-	if t := td.m.image.Topic(d.name); t != nil && t.Deleting {
-		td.m.forgetTopic(d.name)
-	} else {
-		td.m.topicZnodes.updateHeld(t) // a new topic of the same name exists already, and had to wait for the deletion
-	}
-	td.m.note(topicNote(d.name, "topic %s is deleted", d.name))
+	td.change = deletionChange{topic: d.name, done: true}
 }
 
 // deleteOrphans queues the deletion of the remaining replicas of a topic whose znode an operator has deleted during the topic's deletion.
@@ -427,7 +416,7 @@ func (td *topicDeletions) updateDeleting(old *cluster.Topic, t TopicRead) {
 	added := slices.ContainsFunc(t.Partitions, func(p PartitionRead) bool { return old.Partition(p.Number) == nil })
 	if added && !td.m.topicWrites.writing(t.Name) && td.cleaning != td.deletions[t.Name] {
 		td.m.note(topicNote(t.Name, "topic %s is being deleted: the partitions that were added to it are removed", t.Name))
-		td.m.topicWrites.rewriteTopic(old, old.ID, assignments(old), func(Result) {})
+		td.m.topicWrites.rewrite(old, old.ID, assignments(old), old.Wanted, func(Result) {})
 	}
 	td.recheck(t.Name)
 }
@@ -436,7 +425,7 @@ func (td *topicDeletions) updateDeleting(old *cluster.Topic, t TopicRead) {
 func (td *topicDeletions) countDeletions(st *Stats) {
 	for _, name := range sortedKeys(td.deletions) {
 		d, t := td.deletions[name], td.m.image.Topic(name)
-		if t == nil && td.m.topicZnodes.badReason(name) == "" {
+		if t == nil && td.m.badTopics[name] == "" {
 			continue // a marker without a topic
 		}
 		st.TopicsToDelete++

@@ -53,7 +53,6 @@ func (MarkTopic) write() {}
 type deleteCall struct {
 	itemsCall
 	mutations
-	body          DeleteTopics
 	reply         DeleteTopicsReply
 	marked        map[int]bool // topics that have a deletion marker, by index
 	unmarked      map[int]bool // those of them whose marker was removed before the deletion has started
@@ -62,7 +61,7 @@ type deleteCall struct {
 
 // deleteTopics marks topics for deletion. It makes the same checks as Kafka's controller, in the same order. Several requests can wait for one topic.
 func (td *topicDeletions) deleteTopics(token uint64, c DeleteTopics) {
-	call := &deleteCall{itemsCall: td.m.itemsCall(token, c.Timeout), mutations: mutations{caller: c.Caller}, body: c, marked: map[int]bool{}, unmarked: map[int]bool{}, deletingSince: map[int]Millis{}}
+	call := &deleteCall{itemsCall: td.m.itemsCall(token, c.Timeout), mutations: mutations{caller: c.Caller}, marked: map[int]bool{}, unmarked: map[int]bool{}, deletingSince: map[int]Millis{}}
 	charged := map[string]*refusal{} // a topic that the request has twice counts once for the quota
 	call.reply.Topics = make([]DeletedTopic, len(c.Topics))
 	for i, want := range c.Topics {
@@ -103,13 +102,13 @@ func (td *topicDeletions) topicMarked(call *deleteCall, i int, w Result) {
 	case Applied:
 		call.marked[i] = true
 		td.queueDeletion(r.Name)
-		td.m.topicZnodes.updateHeld(td.m.image.Topic(r.Name))
+		td.change = deletionChange{topic: r.Name}
 		return
 	case Conflict:
 		r.Err = kerr.UnknownTopicOrPartition
 	case Failed:
 		r.Err = kerr.UnknownServerError
-		td.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Partition: topicNote(r.Name, "").Partition, Text: "cannot mark topic " + r.Name + " for deletion: " + w.Reason})
+		td.m.writeFailed(r.Name, "cannot mark topic "+r.Name+" for deletion", w)
 	}
 	delete(call.pending, i)
 }

@@ -77,12 +77,6 @@ func (dr *drains) settled(id partition.ID) bool {
 	return !released
 }
 
-func (dr *drains) resign() {
-	if dr.token != 0 {
-		dr.m.reply(dr.token, ChangeDrainedReply{Err: kerr.NotController, Message: "this Baton is no longer the active controller"})
-	}
-}
-
 // load replaces the drained brokers with those in ZooKeeper.
 func (dr *drains) load(brokers []DrainedBroker) {
 	before := dr.brokers
@@ -215,7 +209,7 @@ func (dr *drains) movable(t *cluster.Topic, p *cluster.Partition, broker int32) 
 		return false
 	}
 	return slices.ContainsFunc(p.VisibleAssignment().Replicas, func(id int32) bool {
-		return id != broker && p.State.ISR.Has(id) && dr.m.image.Standing(p, id) == partition.Alive && !dr.m.image.Drained(id) && !dr.m.suspicions.has(id)
+		return id != broker && p.State.ISR.Has(id) && dr.m.image.Standing(p, id) == partition.Alive && !dr.m.image.Drained(id) && !dr.m.image.Suspected(id)
 	})
 }
 
@@ -237,18 +231,6 @@ func (dr *drains) asker(broker int32) *Asked {
 		return &Asked{Cause: "requested with controller drain", Who: d.Who, Why: d.Why}
 	}
 	return nil
-}
-
-// refuseElection returns why a requested election cannot make a drained broker the leader, nil if it does not try to.
-func (dr *drains) refuseElection(e *election, id partition.ID, p *cluster.Partition) *refusal {
-	if e.kind != Preferred || dr.m.image.DrainedCount() == 0 || len(p.Assignment.Replicas) == 0 {
-		return nil
-	}
-	target := e.target(p.Assignment.Replicas)
-	if !dr.m.image.Drained(target) || p.State.Leader == target {
-		return nil
-	}
-	return refuse(kerr.PreferredLeaderNotAvailable, "No leader is elected for %v: broker %d is drained until `controller undrain %d`.", id, target, target)
 }
 
 // DrainStatus is a drained broker with what it still leads.

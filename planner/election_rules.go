@@ -56,7 +56,12 @@ func (le *leaderElections) notElectable(e *election, id partition.ID) *refusal {
 	if why := le.outdated(e, p); why != "" {
 		return refuse(kerr.InvalidUpdateVersion, "No leader is elected for %v: %s.", id, why)
 	}
-	return le.m.drains.refuseElection(e, id, p)
+	if e.kind == Preferred && len(p.Assignment.Replicas) > 0 {
+		if target := e.target(p.Assignment.Replicas); le.m.image.Drained(target) && p.State.Leader != target {
+			return refuse(kerr.PreferredLeaderNotAvailable, "No leader is elected for %v: broker %d is drained until `controller undrain %d`.", id, target, target)
+		}
+	}
+	return nil
 }
 
 // outdated describes what has changed since the candidate was chosen, empty if nothing has.
@@ -70,7 +75,7 @@ func (le *leaderElections) outdated(e *election, p *cluster.Partition) string {
 	case e.kind != Unclean:
 		return versionSince(c, p)
 	}
-	return le.changedSince(c, p)
+	return le.m.changedSince(c, p)
 }
 
 func versionSince(c *Candidate, p *cluster.Partition) string {
@@ -82,16 +87,16 @@ func versionSince(c *Candidate, p *cluster.Partition) string {
 
 // changedSince describes what has changed since a candidate was chosen for an unclean election: the version of the state, or the broker epochs of the
 // live replicas. It is empty if nothing has.
-func (le *leaderElections) changedSince(c *Candidate, p *cluster.Partition) string {
+func (m *Machine) changedSince(c *Candidate, p *cluster.Partition) string {
 	if why := versionSince(c, p); why != "" {
 		return why
 	}
 	for _, id := range p.VisibleAssignment().Replicas {
-		was, live := c.Live[id], le.m.image.EligibleForISR(p, id)
+		was, live := c.Live[id], m.image.EligibleForISR(p, id)
 		switch {
 		case live && was == 0:
 			return fmt.Sprintf("replica %d has become live since %d was chosen", id, c.ID)
-		case live && was != le.m.image.Broker(id).Epoch:
+		case live && was != m.image.Broker(id).Epoch:
 			return fmt.Sprintf("replica %d has restarted since %d was chosen", id, c.ID)
 		case !live && was != 0:
 			return fmt.Sprintf("replica %d is no longer live, and was when %d was chosen", id, c.ID)
@@ -112,14 +117,6 @@ func (le *leaderElections) dropOutdated(id partition.ID, p *cluster.Partition) {
 	}
 }
 
-// named returns the candidate of the partition's unclean election, nil if there is none.
-func (le *leaderElections) named(id partition.ID) *Candidate {
-	if e := le.firstUnclean(id); e != nil {
-		return e.named
-	}
-	return nil
-}
-
 // firstUnclean returns the first active unclean election of a partition, nil if there is none.
 func (le *leaderElections) firstUnclean(id partition.ID) *election {
 	if le.notPreferredCount == 0 {
@@ -135,7 +132,7 @@ func (le *leaderElections) firstUnclean(id partition.ID) *election {
 
 // chosen returns the broker id of the candidate of the partition's unclean election, nil if there is none.
 func (le *leaderElections) chosen(id partition.ID) *int32 {
-	if c := le.named(id); c != nil {
+	if c := le.firstUnclean(id).candidate(); c != nil {
 		return &c.ID
 	}
 	return nil
@@ -224,14 +221,6 @@ func (le *leaderElections) needsCurrentState(e *election, id partition.ID, in pa
 	return le.m.stateReads.reading(id)
 }
 
-// uncleanElection returns the requested election that an unclean election belongs to, nil if the controller decided it by itself.
-func (le *leaderElections) uncleanElection(id partition.ID, why partition.Strategy) *election {
-	if why != partition.Unclean {
-		return nil
-	}
-	return le.firstUnclean(id)
-}
-
 // refuseElections rejects the elections of a partition for which an election has become impossible.
 func (le *leaderElections) refuseElections(id partition.ID) {
 	for _, e := range slices.Clone(le.active[id]) {
@@ -249,3 +238,30 @@ func (le *leaderElections) refusePreferred(id partition.ID) {
 		}
 	}
 }
+
+// uncleanRule describes whether a replica outside the ISR may lead, and by which request or setting. ruled is the description of the topic's
+// setting, empty if no such replica is live.
+func (le *leaderElections) uncleanRule(id partition.ID, ruled string) string {
+	switch c := le.firstUnclean(id).candidate(); {
+	case c != nil && len(c.Measured) > 0:
+		return fmt.Sprintf("allowed: requested with replica %d as the new leader; the loss shown was %v", c.ID, c.Loss)
+	case c != nil:
+		return fmt.Sprintf("allowed: requested with replica %d as the new leader", c.ID)
+	case le.wantsUnclean(id):
+		return "allowed: requested"
+	case ruled != "":
+		return ruled
+	}
+	return "no replica outside the ISR is live"
+}
+
+// candidate returns the leader that an election names, nil if it names none or there is no election.
+func (e *election) candidate() *Candidate {
+	if e == nil {
+		return nil
+	}
+	return e.named
+}
+
+// request describes the election for the journal.
+func (e *election) request() *Asked { return &e.asker }

@@ -37,7 +37,7 @@ func (le *leaderElections) deletePreferred() {
 	le.m.write(DeleteNotifications{Paths: []string{scopePreferred}}, func(r Result) {
 		if r.Outcome == Failed {
 			le.retryDeleteAt = le.m.now + 4*le.m.settings.RetryAfter
-			le.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Text: "cannot delete " + scopePreferred + ": " + r.Reason})
+			le.m.writeFailed("", "cannot delete "+scopePreferred, r)
 		}
 	})
 }

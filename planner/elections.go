@@ -1,10 +1,6 @@
 package planner
 
-import (
-	"baton/partition"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-)
+import "baton/partition"
 
 // leaderElections is the elections that clients, operators or the automatic rebalancing request.
 type leaderElections struct {
@@ -25,14 +21,6 @@ func (le *leaderElections) reset(m *Machine) {
 }
 
 func (le *leaderElections) settled(id partition.ID) bool { return len(le.active[id]) == 0 }
-
-func (le *leaderElections) resign() {
-	for _, e := range le.elections {
-		if e.token != 0 && !e.answered {
-			le.m.reply(e.token, ElectLeadersReply{Err: kerr.NotController})
-		}
-	}
-}
 
 func (le *leaderElections) tick() {
 	le.rebalanceTick()

@@ -17,7 +17,7 @@ func (m *Machine) enableFeatures() {
 	m.write(EnableFeatures{Version: m.settings.FeatureVersion}, func(r Result) {
 		m.setUnreadable(scopeFeature, r.Bad)
 		if r.Outcome == Failed {
-			m.note(Note{Kind: NoteWriteFailed, Broker: -1, Text: "cannot create or change " + scopeFeature + ": " + r.Reason})
+			m.writeFailed("", "cannot create or change "+scopeFeature, r)
 		}
 	})
 }

@@ -44,25 +44,6 @@ func (ic *isrChanges) forgetPartition(id partition.ID, p *cluster.Partition) {
 	}
 }
 
-func (ic *isrChanges) resign() {
-	for _, id := range sorted(ic.waiting) {
-		for _, it := range ic.waiting[id] {
-			it.call.abort(ic.m)
-		}
-	}
-	for c := range ic.m.scheduler.changes() {
-		if c.alter != nil {
-			c.alter.call.abort(ic.m)
-		}
-	}
-	for _, it := range ic.unread {
-		it.call.abort(ic.m)
-	}
-	for _, h := range ic.held {
-		h.call.abort(ic.m)
-	}
-}
-
 // ISRChanged reports states that leaders have written to ZooKeeper themselves. Brokers below inter-broker protocol 2.7-IV2 do so, and announce
 // it in /isr_change_notification.
 type ISRChanged struct {

@@ -15,6 +15,14 @@ type leaderless struct {
 	offlineSince map[partition.ID]Millis
 }
 
+// lostLeader is a LostLeader as the machine keeps it.
+type lostLeader struct {
+	leader int32
+	at     Millis
+	// failedAt is the earliest time at which the leader may have failed; see brokerHistory.
+	failedAt Millis
+}
+
 func (ll *leaderless) reset(m *Machine) {
 	*ll = leaderless{base: base{m}, lastLeaders: map[partition.ID]lostLeader{}, offlineSince: map[partition.ID]Millis{}}
 }
@@ -25,9 +33,9 @@ func (ll *leaderless) forgetPartition(id partition.ID, _ *cluster.Partition) {
 }
 
 // lastLeader returns the last leader of a partition that has lost its leader since the claim.
-func (ll *leaderless) lastLeader(id partition.ID) (l lostLeader, ok bool) {
-	l, ok = ll.lastLeaders[id]
-	return l, ok
+func (ll *leaderless) lastLeader(id partition.ID) (LostLeader, bool) {
+	l, ok := ll.lastLeaders[id]
+	return LostLeader{Number: id.Number, Leader: l.leader, At: l.at}, ok
 }
 
 // offlineAtClaim reports whether a partition has been offline since before the claim.

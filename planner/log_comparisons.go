@@ -211,7 +211,7 @@ func (lc *logComparisons) decideByLogs(id partition.ID, p *cluster.Partition, in
 	}
 	r.Holders = make([]recovery.Replica, 0, len(in.Replicas))
 	for _, b := range in.Replicas {
-		if lc.m.image.Broker(b) != nil || !lc.m.topicDeletions.neverHosted(p, b) {
+		if lc.m.image.Broker(b) != nil || !lc.m.brokerHistory.neverHosted(p, b) {
 			r.Holders = append(r.Holders, lc.replica(id, p, c, b))
 		}
 	}
@@ -219,15 +219,15 @@ func (lc *logComparisons) decideByLogs(id partition.ID, p *cluster.Partition, in
 	says := ""
 	if d.Leader == isr.NoLeader && !pending(r.Holders) {
 		// The topic's configuration decides whether the partition waits or stays offline.
-		strategy, from, known := lc.m.uncleanRecovery.strategyOf(id.Topic)
+		strategy, from, known := lc.m.topicConfigs.strategyOf(id.Topic)
 		if !known {
 			return outcome{}
 		}
-		accepted := strategy != recovery.None || lc.m.leaderElections.wantsUnclean(id)
-		if strategy.Measures() && !r.TimeUp && !lc.m.leaderElections.wantsUnclean(id) && lc.hasUnanswered(p, r.Holders) {
+		accepted := strategy != recovery.None || in.AllowUnclean
+		if strategy.Measures() && !r.TimeUp && !in.AllowUnclean && lc.hasUnanswered(p, r.Holders) {
 			accepted = false // that replica may have the most records
 		}
-		if until := lc.m.leaderless.waitUntil(id, strategy); accepted && lc.m.now < until && !lc.m.leaderElections.wantsUnclean(id) {
+		if until := lc.m.leaderless.waitUntil(id, strategy); accepted && lc.m.now < until && !in.AllowUnclean {
 			accepted = false
 			lc.compareAgain(c, until)
 		}
@@ -538,7 +538,11 @@ func (c *comparison) live(replicas []int32) (out []recovery.Candidate) {
 
 // recordComparison records the logs by which a leader was chosen, unless they all end at the same offset. After a power loss that is so for a
 // great many partitions, and explains nothing.
-func (lc *logComparisons) recordComparison(d *change, c *comparison, replicas []int32) {
+func (lc *logComparisons) recordComparison(d *change, replicas []int32) {
+	c := lc.comparisons[d.ID]
+	if c == nil {
+		return
+	}
 	for i := range c.logs {
 		if l := &c.logs[i]; !l.known || l.log.End != c.logs[0].log.End {
 			d.Measured, d.strategySource = c.live(replicas), c.reason
@@ -654,8 +658,17 @@ func (lc *logComparisons) involves(id partition.ID, p *cluster.Partition) bool {
 	return lc.comparisons[id] != nil || lc.checking.Has(p.Slot())
 }
 
-// comparison returns the comparison of a partition, nil if there is none.
-func (lc *logComparisons) comparison(id partition.ID) *comparison { return lc.comparisons[id] }
+// compares reports whether a partition's logs are compared.
+func (lc *logComparisons) compares(id partition.ID) bool { return lc.comparisons[id] != nil }
+
+// memory returns why a partition has no leader yet, if its logs are compared.
+func (lc *logComparisons) memory(id partition.ID, p *cluster.Partition) (RescueMemory, bool) {
+	c := lc.comparisons[id]
+	if c == nil || c.paused {
+		return RescueMemory{}, false
+	}
+	return RescueMemory{Number: id.Number, Until: c.waitUntil, Live: c.live(p.VisibleAssignment().Replicas), At: c.measuredAt, Why: c.reason, Comparing: true}, true
+}
 
 // claimed notes which registrations this process knew when it was the active controller before.
 func (lc *logComparisons) claimed(unbroken bool, served map[int32]epoch.Broker) {

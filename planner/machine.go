@@ -21,19 +21,21 @@ type Machine struct {
 	plan     Plan
 	seq      uint64
 	event    Event                   // the event of this step
-	writes   map[uint64]func(Result) // by Seq; called with the write's Result
+	writes   map[uint64]pendingWrite // those without a result, by Seq
+	calls    map[uint64]CallBody     // those without a reply, by token
 
-	unreadable     map[string][]Bad // by scope
-	rereadAt       Millis           // when unreadable znodes are read again
-	registeredAt   map[int32]Millis // when brokers registered that did so under this claim
+	unreadable     map[string][]Bad  // by scope
+	badTopics      map[string]string // why the znodes of topics cannot be used; the image has their last valid content
+	rereadAt       Millis            // when unreadable znodes are read again
+	registeredAt   map[int32]Millis  // when brokers registered that did so under this claim
 	claimedAt      Millis
 	offlineBrokers map[int32]Away // brokers that went offline under this claim
 
-	areas    []area   // see areas.go
-	callers  []caller // those of areas that are one
+	areas    []area // see areas.go
 	settlers []settler
 
 	brokerResponses    brokerResponses
+	rules              rules
 	scheduler          scheduler
 	isrChanges         isrChanges
 	stateReads         stateReads
@@ -60,8 +62,6 @@ type Machine struct {
 	shutdowns          shutdowns
 	suspicions         suspicions
 	drains             drains
-	producerBlocks     producerBlocks
-	scramChanges       scramChanges
 	mutationQuotas     mutationQuotas
 	decisionRecord     decisionRecord
 }
@@ -76,16 +76,14 @@ func New() *Machine {
 func (m *Machine) reset() {
 	plan, seq := m.plan, m.seq // kept, so that a Result from before the claim never matches a write after it
 	*m = Machine{
-		plan: plan, seq: seq, now: m.now, event: m.event, image: cluster.NewImage(nil), writes: map[uint64]func(Result){},
+		plan: plan, seq: seq, now: m.now, event: m.event, image: cluster.NewImage(nil), writes: map[uint64]pendingWrite{}, calls: map[uint64]CallBody{},
+		badTopics:  map[string]string{},
 		unreadable: map[string][]Bad{}, registeredAt: map[int32]Millis{}, offlineBrokers: map[int32]Away{},
 	}
 	m.outbox = outbox.New(m.image, cluster.Broker{}, 0, m.now)
 	m.areas = m.listAreas()
 	for _, a := range m.areas {
 		a.reset(m)
-		if c, ok := a.(caller); ok {
-			m.callers = append(m.callers, c)
-		}
 		if s, ok := a.(settler); ok {
 			m.settlers = append(m.settlers, s)
 		}
@@ -210,26 +208,31 @@ func (m *Machine) handle(ev Event) {
 func (m *Machine) settle() {
 	m.leaderElections.rebalanceStep()
 	m.leaderElections.activateElections()
-	looked := m.scheduler.takePending()
-	if _, claims := m.event.(Claimed); !claims { // a claim decides few of the partitions that it looks at
-		m.plan.Decisions, m.plan.Writes = slices.Grow(m.plan.Decisions, len(looked)), slices.Grow(m.plan.Writes, len(looked))
+	pending := m.scheduler.takePending()
+	if len(pending) > 0 {
+		m.outbox.Changed() // brokers may be sent the states that waited for a decision
 	}
-	for _, d := range looked {
-		m.decide(d.id)
+	if _, claims := m.event.(Claimed); !claims { // a claim decides few of the partitions that it looks at
+		m.plan.Decisions, m.plan.Writes = slices.Grow(m.plan.Decisions, len(pending)), slices.Grow(m.plan.Writes, len(pending))
+	}
+	for _, d := range pending {
+		m.rules.decide(d.id)
 	}
 	m.scheduler.forgetDeferred()
 	m.uncleanRecovery.measureQueued()
 	m.logComparisons.askProcesses()
 	m.logComparisons.measureLogs()
 	m.logComparisons.noteAwaited()
-	m.reassignments.reassignTopics(looked)
+	m.reassignments.reassignTopics(pending)
 	if !m.scheduler.isSliced() {
 		m.topicConfigs.endStep()
 	}
 	m.outbox.Flush() // before deletions drop pending updates, and before calls wait for them
-	m.topicDeletions.advanceDeletions()
-	for _, c := range m.callers {
-		c.answerCalls()
+	for t := range m.topicDeletions.advanceDeletions {
+		m.deletionStarted(t)
+	}
+	for _, a := range m.areas {
+		a.answerCalls()
 	}
 	m.plan.Again = m.plan.Again || m.scheduler.canDecideMore()
 	m.suspicions.reportReplaced()
@@ -253,35 +256,6 @@ func (m *Machine) queueLeadership(id partition.ID, p *cluster.Partition) {
 	m.outbox.QueueLeadership(id, p, m.reassignments.deletedBy(id))
 }
 
-// write queues a write. then is called with its result.
-func (m *Machine) write(body WriteBody, then func(Result)) uint64 {
-	w := m.newWrite(body, func(r Result) {
-		m.outbox.DropBodies() // the write may have changed anything
-		then(r)
-	})
-	m.plan.Writes = append(m.plan.Writes, w)
-	return w.Seq
-}
-
-func (m *Machine) newWrite(body WriteBody, then func(Result)) Write {
-	m.seq++
-	m.writes[m.seq] = then
-	return Write{Seq: m.seq, Body: body}
-}
-
-func (m *Machine) committed(r Result) {
-	then := m.writes[r.Seq]
-	if then == nil {
-		return // from before the claim
-	}
-	delete(m.writes, r.Seq)
-	then(r)
-}
-
-func (m *Machine) reply(token uint64, body ReplyBody) {
-	m.plan.Replies = append(m.plan.Replies, Reply{Token: token, Body: body})
-}
-
 // loseRole answers all open calls and forgets everything. The next claim reads it again.
 func (m *Machine) loseRole(reason string) {
 	m.resign()
@@ -299,12 +273,5 @@ func (m *Machine) tick() {
 		m.rereadAt = m.now + 30_000
 		m.stateReads.rereadUnparsable()
 		m.topicConfigs.rereadConfigs()
-	}
-}
-
-// resign answers all open calls. The callers find the new controller themselves.
-func (m *Machine) resign() {
-	for _, a := range m.areas {
-		a.resign()
 	}
 }

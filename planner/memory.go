@@ -79,14 +79,6 @@ type LostLeader struct {
 	At     Millis
 }
 
-// lostLeader is a LostLeader as the machine keeps it.
-type lostLeader struct {
-	leader int32
-	at     Millis
-	// failedAt is the earliest time at which the leader may have failed; see brokerHistory.
-	failedAt Millis
-}
-
 // Snapshot copies everything except topics. Its cost does not depend on the number of partitions.
 func (m *Machine) Snapshot() Memory {
 	out := Memory{
@@ -125,18 +117,21 @@ func (m *Machine) SnapshotTopics(names []string, limit int) (topics []TopicMemor
 			continue
 		}
 		n += len(t.Partitions)
-		topic := TopicMemory{Topic: t, Marked: m.topicDeletions.queued(&t), Bad: m.topicZnodes.badReason(t.Name)}
+		topic := TopicMemory{Topic: t, Marked: m.topicDeletions.queued(&t), Bad: m.badTopics[t.Name]}
 		topic.DeletedBy, topic.DeletionWaitsFor = m.topicDeletions.needs(&t)
 		for i := range t.Partitions {
-			if p := &t.Partitions[i]; p.Known && p.State.Leader == isr.NoLeader {
-				if l, ok := m.leaderless.lastLeader(partition.ID{Topic: t.Name, Number: p.Number}); ok {
-					topic.Lost = append(topic.Lost, LostLeader{Number: p.Number, Leader: l.leader, At: l.at})
-				}
-				if c := m.logComparisons.comparison(partition.ID{Topic: t.Name, Number: p.Number}); c != nil && !c.paused {
-					topic.Rescues = append(topic.Rescues, RescueMemory{Number: p.Number, Until: c.waitUntil, Live: c.live(p.VisibleAssignment().Replicas), At: c.measuredAt, Why: c.reason, Comparing: true})
-				} else if r := m.uncleanRecovery.of(partition.ID{Topic: t.Name, Number: p.Number}); r != nil {
-					topic.Rescues = append(topic.Rescues, RescueMemory{Number: p.Number, Until: r.until, Live: slices.Clone(r.live), At: r.at, Why: r.why})
-				}
+			p := &t.Partitions[i]
+			if !p.Known || p.State.Leader != isr.NoLeader {
+				continue
+			}
+			id := partition.ID{Topic: t.Name, Number: p.Number}
+			if l, ok := m.leaderless.lastLeader(id); ok {
+				topic.Lost = append(topic.Lost, l)
+			}
+			if r, ok := m.logComparisons.memory(id, p); ok {
+				topic.Rescues = append(topic.Rescues, r)
+			} else if r, ok := m.uncleanRecovery.memory(id); ok {
+				topic.Rescues = append(topic.Rescues, r)
 			}
 		}
 		topics = append(topics, topic)
@@ -161,7 +156,7 @@ func Resume(mem Memory) (*Machine, Plan) {
 			m.topicDeletions.resume(t.Name)
 		}
 		if t.Bad != "" {
-			m.topicZnodes.keepBad(t.Name, t.Bad)
+			m.badTopics[t.Name] = t.Bad
 		}
 		m.image.PutTopic(t.Topic)
 	}

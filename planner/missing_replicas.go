@@ -42,7 +42,7 @@ func (tz *topicZnodes) addMissingReplicas(t *cluster.Topic) {
 	}
 	var pool []int32
 	for _, b := range tz.m.image.Brokers() {
-		if !tz.m.image.ShuttingDown(b.ID) && !tz.m.suspicions.has(b.ID) {
+		if !tz.m.image.ShuttingDown(b.ID) && !tz.m.image.Suspected(b.ID) {
 			pool = append(pool, b.ID)
 		}
 	}
@@ -90,7 +90,7 @@ func (tz *topicZnodes) addMissingReplicas(t *cluster.Topic) {
 	if added > 0 {
 		tz.m.note(topicNote(t.Name, "topic %s was created while too few brokers were online: its missing replicas are added (%d)", t.Name, added))
 	}
-	tz.m.topicWrites.rewriteTopicWanting(t, t.ID, parts, wanted, func(r Result) {
+	tz.m.topicWrites.rewrite(t, t.ID, parts, wanted, func(r Result) {
 		switch r.Outcome {
 		case Conflict:
 			tz.m.topicWrites.outdated(t.Name, t.Version)

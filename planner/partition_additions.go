@@ -22,12 +22,6 @@ func (pa *partitionAdditions) reset(m *Machine) {
 	*pa = partitionAdditions{base: base{m}}
 }
 
-func (pa *partitionAdditions) resign() {
-	for _, c := range pa.calls {
-		pa.m.reply(c.token, notController(c.body))
-	}
-}
-
 // CreatePartitions is the request of that name (API key 37, v0–3).
 type CreatePartitions struct {
 	Caller       Caller
@@ -128,7 +122,7 @@ func (pa *partitionAdditions) addPartitions(call *createPartitionsCall, i int, r
 	seq = pa.m.write(SetTopic{Name: t.Name, Version: version, ID: id, Partitions: all, Wanted: wanted}, func(w Result) {
 		ours := pa.m.topicWrites.finish(want.Name, seq)
 		if ours {
-			defer pa.m.topicWrites.topicSettled(want.Name)
+			defer pa.m.topicZnodes.topicSettled(want.Name)
 		}
 		switch w.Outcome {
 		case Applied:

@@ -41,7 +41,7 @@ type Returned struct {
 // elected keeps which in-sync replicas were passed over in an election that may have lost records. That is an unclean election, or one that no
 // longer waited for these replicas.
 func (po *passedOver) elected(c *change) {
-	compared := c.From.Leader == isr.NoLeader && po.m.logComparisons.comparison(c.ID) != nil
+	compared := c.From.Leader == isr.NoLeader && po.m.logComparisons.compares(c.ID)
 	if c.Strategy != partition.Unclean && !compared || po.m.settings.MeasureReturned <= 0 {
 		return
 	}

@@ -287,10 +287,10 @@ func (rs *reassignments) reassignTopic(name string) {
 	if changed {
 		topicID := t.ID
 		if topicID.IsZero() {
-			topicID = rs.m.topicZnodes.newID(name)
+			topicID = rs.m.topicWrites.newID(name)
 		}
 		version := t.Version
-		rs.m.topicWrites.rewriteTopicWanting(t, topicID, parts, wanted, func(r Result) { rs.reassignmentsWritten(name, version, written, r) })
+		rs.m.topicWrites.rewrite(t, topicID, parts, wanted, func(r Result) { rs.reassignmentsWritten(name, version, written, r) })
 	}
 }
 

@@ -168,7 +168,7 @@ func (rs *reassignments) shrinkLegacy() {
 		case Conflict: // the znode was replaced; its watch brings the new content
 		case Failed:
 			l.needsWrite, l.retryAt = true, rs.m.now+rs.m.settings.RetryAfter
-			rs.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Text: pathReassign + ": " + r.Reason})
+			rs.m.writeFailed("", pathReassign, r)
 		}
 	})
 }

@@ -5,8 +5,6 @@ import (
 
 	"baton/cluster"
 	"baton/partition"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // reassignments is the reassignments that are requested or in progress, and the replicas that they remove.
@@ -30,12 +28,6 @@ func (rs *reassignments) forgetPartition(id partition.ID, _ *cluster.Partition) 
 }
 
 func (rs *reassignments) settled(id partition.ID) bool { return rs.removals[id] == nil }
-
-func (rs *reassignments) resign() {
-	for _, c := range rs.calls {
-		rs.m.reply(c.token, AlterReassignmentsReply{Err: kerr.NotController})
-	}
-}
 
 // removing returns the brokers that have yet to delete their replica of a partition, sorted.
 func (rs *reassignments) removing(id partition.ID) (brokers []int32) {

@@ -117,7 +117,7 @@ func (le *leaderElections) unbalanced() []partition.ID {
 		}
 		before := len(ids)
 		for _, id := range h.notLed {
-			if p := le.m.image.Partition(id); p != nil && p.StateError() == "" && le.m.image.Standing(p, b) == partition.Alive && p.State.ISR.Has(b) && !le.m.suspicions.has(b) && !le.m.image.Drained(b) {
+			if p := le.m.image.Partition(id); p != nil && p.StateError() == "" && le.m.image.Standing(p, b) == partition.Alive && p.State.ISR.Has(b) && !le.m.image.Suspected(b) && !le.m.image.Drained(b) {
 				ids = append(ids, id)
 			}
 		}

@@ -9,7 +9,6 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/isr"
 	"baton/partition"
 )
 
@@ -149,6 +148,8 @@ func (rt *removedTopics) keepRemoved(t *cluster.Topic) {
 		Text: fmt.Sprintf("topic %s was removed from ZooKeeper without a deletion; brokers keep its logs", t.Name)})
 }
 
+func (r *removedTopic) topicID() cluster.TopicID { return r.id }
+
 // assignments returns the last known assignment.
 func (r *removedTopic) assignments() []PartitionRead {
 	return assignments(&cluster.Topic{Partitions: r.partitions})
@@ -224,11 +225,10 @@ const noZnode epoch.Partition = -1
 
 // restoreLastState gives a partition whose topic exists again its last known state, if the state in ZooKeeper is older or missing. That one may come
 // from a backup, or from a controller that did not know the old state. Brokers ignore a leader epoch or a znode version below those that they
-// know. So the next state is decided from the last known one, and written by a RestoreState. A state without a leader is written at once,
-// because the election may take a while. restoreLastState returns true in that case.
+// know. So the next state is decided from the last known one, and written by a RestoreState. restoreLastState reports whether that is so.
 func (rt *removedTopics) restoreLastState(id partition.ID, p *cluster.Partition) bool {
 	last := rt.lastStates[id]
-	if last == nil || p.StateError() != "" || rt.m.scheduler.changeOf(p) != nil || rt.m.topicZnodes.isIncomplete(id.Topic) {
+	if last == nil || p.StateError() != "" || rt.m.scheduler.changeOf(p) != nil || rt.m.topicWrites.isIncomplete(id.Topic) {
 		return false
 	}
 	found := p.State
@@ -246,12 +246,6 @@ func (rt *removedTopics) restoreLastState(id partition.ID, p *cluster.Partition)
 		rt.m.image.IndexVisibleReplicas(p)
 	}
 	rt.m.neededEpochs.need(id, partition.Refence)
-	if p.State.Leader != isr.NoLeader || rt.m.image.Topic(id.Topic).Held != "" || rt.m.topicWrites.writing(id.Topic) || rt.m.scheduler.delayed(id) {
-		return false
-	}
-	next := p.State.LeaderAndISR
-	next.LeaderEpoch++
-	rt.m.propose(rt.m.newChange(id, p, partition.Refence, next))
 	return true
 }
 
@@ -316,7 +310,7 @@ func (rt *removedTopics) stateRestored(id partition.ID) {
 func (rt *removedTopics) saveRemoved(t RemovedTopic) {
 	rt.m.write(SaveRemovedTopic{t}, func(r Result) {
 		if r.Outcome == Failed {
-			rt.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Partition: partition.ID{Topic: t.Name, Number: -1}, Text: "cannot save removed topic " + t.Name + ": " + r.Reason})
+			rt.m.writeFailed(t.Name, "cannot save removed topic "+t.Name, r)
 		}
 	})
 }

@@ -21,9 +21,9 @@ func (tz *topicZnodes) repairTopic(t *cluster.Topic) {
 		return
 	}
 	wanted := t.Wanted
-	id, missing := t.ID, t.ID.IsZero() && !tz.newIDs[t.Name].IsZero() || tz.incomplete[t.Name]
-	if t.ID.IsZero() && missing {
-		id = tz.newIDs[t.Name] // one write for both the missing id and the repair
+	id, missing := t.ID, tz.m.topicWrites.unfinished(t.Name)
+	if id.IsZero() {
+		id = tz.m.topicWrites.newID(t.Name) // one write for both the missing id and the repair
 	}
 	fixed := assignments(t)
 	if slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool { return tz.m.containsBaton(p.Assignment.Replicas) }) {
@@ -43,21 +43,20 @@ func (tz *topicZnodes) repairTopic(t *cluster.Topic) {
 	} else if !missing {
 		return
 	}
-	tz.m.topicWrites.rewriteTopicWanting(t, id, fixed, wanted, func(Result) {})
+	tz.m.topicWrites.rewrite(t, id, fixed, wanted, func(Result) {})
 }
 
 // repairAll repairs every topic that is assigned to a Baton or lacks its id. It is called whenever a repair may have become possible.
 func (tz *topicZnodes) repairAll() {
-	for _, name := range sortedKeys(tz.newIDs) {
-		tz.repairTopic(tz.m.image.Topic(name))
-	}
-	for _, name := range sortedKeys(tz.incomplete) {
+	for _, name := range tz.m.topicWrites.unfinishedTopics() {
 		tz.repairTopic(tz.m.image.Topic(name))
 	}
 	for _, name := range sortedKeys(tz.short) {
 		tz.addMissingReplicas(tz.m.image.Topic(name))
 	}
-	tz.m.topicIDConflicts.updateRejected()
+	for _, name := range tz.m.topicIDConflicts.updateRejected() {
+		tz.updateHeld(tz.m.image.Topic(name))
+	}
 	for _, b := range tz.m.image.Batons() {
 		last := ""
 		for _, id := range tz.m.image.PartitionsOn(b) {

@@ -43,7 +43,7 @@ func (lc *logComparisons) registrationEnded(broker int32) {
 	}
 	var before cluster.Slots
 	for slot := range lc.m.image.HostedBy(broker).All() {
-		if _, p := lc.m.image.At(slot); p.Known && p.State.ISR.Has(broker) && (l.restarted.Has(slot) || lc.comparison(lc.m.image.ID(slot)) != nil || l.process != processRuns && lc.m.image.Standing(p, broker) == partition.Restarted) {
+		if _, p := lc.m.image.At(slot); p.Known && p.State.ISR.Has(broker) && (l.restarted.Has(slot) || lc.compares(lc.m.image.ID(slot)) || l.process != processRuns && lc.m.image.Standing(p, broker) == partition.Restarted) {
 			before.Add(slot)
 		}
 	}

@@ -22,6 +22,9 @@ func (m *Machine) stateCommitted(c *change, r Result) {
 		r.Outcome, r.Version = Applied, int32(f.State.PartitionEpoch)
 	}
 	m.decisionRecord.learned(c, r)
+	if r.Outcome != Applied && c.alter == nil {
+		m.scheduler.keepTrigger(c.ID, c.Trigger)
+	}
 	switch r.Outcome {
 	case Applied:
 		m.stateApplied(c, p, r)
@@ -91,7 +94,6 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 		m.reassignments.needEpochIfChanged(c.ID, was, p)
 		m.outbox.QueueISRChange(p)
 	case isNew:
-		m.topicDeletions.noteFirstState(c.slot)
 		m.brokerHistory.firstState(p)
 		m.outbox.QueueFirstState(p)
 	default:

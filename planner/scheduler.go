@@ -2,7 +2,6 @@ package planner
 
 import (
 	"cmp"
-	"iter"
 	"math"
 	"slices"
 
@@ -68,17 +67,6 @@ func (sc *scheduler) finish(c *change) bool { return sc.inflight.remove(c) }
 
 // changeOf returns the change of a partition that is in flight, nil if there is none.
 func (sc *scheduler) changeOf(p *cluster.Partition) *change { return sc.inflight.of(p) }
-
-// changes returns all changes in flight.
-func (sc *scheduler) changes() iter.Seq[*change] {
-	return func(yield func(*change) bool) {
-		for slot := range sc.inflight.slots.All() {
-			if !yield(sc.inflight.changes[slot]) {
-				return
-			}
-		}
-	}
-}
 
 // beingWritten returns the partitions whose states are being written. The caller must not change the result.
 func (sc *scheduler) beingWritten() *cluster.Slots { return &sc.inflight.slots }
@@ -286,9 +274,6 @@ func (sc *scheduler) takePending() []candidate {
 		slices.SortFunc(out, compareCandidates)
 		clear(sc.pendingRemoved)
 	}
-	if len(out) > 0 {
-		sc.m.outbox.Changed() // brokers may be sent the states that waited for a decision
-	}
 	if sc.sliced = sc.pending.Len() > 0; sc.sliced {
 		sc.keepTriggers()
 	}
@@ -338,3 +323,7 @@ func (sc *scheduler) forgetDeferred() {
 func (sc *scheduler) postpone(id partition.ID, p *cluster.Partition) {
 	sc.deferredTriggers[id] = sc.triggerOf(p.Slot())
 }
+
+// maxConflicts is how many conflicts in a row are followed by a new decision at once. After that the partition waits for RetryAfter, so that two
+// writers do not overwrite each other in a tight loop.
+const maxConflicts = 5

@@ -7,20 +7,9 @@ import (
 	"encoding/base64"
 	"fmt"
 	"hash"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
-
-// scramChanges is the open calls that change SCRAM credentials.
-type scramChanges struct {
-	base
-	scrams map[uint64]*scramCall
-}
-
-func (sc *scramChanges) reset(m *Machine) {
-	*sc = scramChanges{base: base{m}, scrams: map[uint64]*scramCall{}}
-}
 
 // AlterUser changes some keys of /config/users/<user>, and notifies the brokers. If a key to remove does not exist, the result is a Conflict, and
 // nothing is changed.
@@ -84,15 +73,14 @@ func (AlterScramReply) reply() {}
 
 // scramCall is one call that is not answered yet.
 type scramCall struct {
-	body  AlterScram
 	reply AlterScramReply
 	open  int // users whose credentials are being written
 }
 
 // alterScram checks each user in Kafka's order: first for invalid credentials, then for duplicates. Whether a credential to remove exists is checked
 // by the write. All changes of one user are applied, or none.
-func (sc *scramChanges) alterScram(token uint64, b AlterScram) {
-	c := &scramCall{body: b}
+func (m *Machine) alterScram(token uint64, b AlterScram) {
+	c := &scramCall{}
 	refused := b.refusals()
 	writes := b.writes()
 	for _, user := range b.Users() {
@@ -105,18 +93,17 @@ func (sc *scramChanges) alterScram(token uint64, b AlterScram) {
 	}
 	c.open = len(writes)
 	if c.open == 0 {
-		sc.m.reply(token, c.reply)
+		m.reply(token, c.reply)
 		return
 	}
-	sc.scrams[token] = c
 	for i, r := range c.reply.Users {
 		if w, ok := writes[r.User]; ok {
-			sc.m.write(w, func(res Result) { sc.scramWritten(token, c, i, res) })
+			m.write(w, func(res Result) { m.scramWritten(token, c, i, res) })
 		}
 	}
 }
 
-func (sc *scramChanges) scramWritten(token uint64, c *scramCall, i int, w Result) {
+func (m *Machine) scramWritten(token uint64, c *scramCall, i int, w Result) {
 	r := &c.reply.Users[i]
 	switch w.Outcome {
 	case Applied:
@@ -124,11 +111,10 @@ func (sc *scramChanges) scramWritten(token uint64, c *scramCall, i int, w Result
 		r.Err, r.Message = kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist"
 	case Failed:
 		r.Err = kerr.UnknownServerError
-		sc.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Text: fmt.Sprintf("credentials of user %q: %s", r.User, w.Reason)})
+		m.note(Note{Kind: NoteWriteFailed, Broker: -1, Text: fmt.Sprintf("credentials of user %q: %s", r.User, w.Reason)})
 	}
 	if c.open--; c.open == 0 {
-		delete(sc.scrams, token)
-		sc.m.reply(token, c.reply)
+		m.reply(token, c.reply)
 	}
 }
 
@@ -229,16 +215,4 @@ func credential(h func() hash.Hash, u ScramUpsertion) string {
 	stored.Write(key("Client Key"))
 	text := base64.StdEncoding.EncodeToString
 	return fmt.Sprintf("salt=%s,stored_key=%s,server_key=%s,iterations=%d", text(u.Salt), text(stored.Sum(nil)), text(key("Server Key")), u.Iterations)
-}
-
-// resign answers the open calls when this process stops being the active controller.
-func (sc *scramChanges) resign() {
-	tokens := make([]uint64, 0, len(sc.scrams))
-	for token := range sc.scrams {
-		tokens = append(tokens, token)
-	}
-	slices.Sort(tokens)
-	for _, token := range tokens {
-		sc.m.reply(token, notController(sc.scrams[token].body))
-	}
 }

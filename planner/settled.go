@@ -62,7 +62,7 @@ func (le *leaderElections) returns(id partition.ID) bool {
 		le.balance.recheckBy(le.m.registeredAt[preferred] + le.m.settings.SettledAfter)
 		return false
 	}
-	return le.m.image.Broker(preferred) != nil && !le.m.suspicions.has(preferred) && !le.m.image.Drained(preferred)
+	return le.m.image.Broker(preferred) != nil && !le.m.image.Suspected(preferred) && !le.m.image.Drained(preferred)
 }
 
 // pace limits the elections of the auto leader rebalance.

@@ -23,12 +23,6 @@ func (sd *shutdowns) reset(m *Machine) {
 // anyWaits reports whether a broker waits for the answer.
 func (sd *shutdowns) anyWaits() bool { return len(sd.calls) > 0 }
 
-func (sd *shutdowns) resign() {
-	for _, c := range sd.calls {
-		sd.m.reply(c.token, ControlledShutdownReply{Err: kerr.StaleControllerEpoch})
-	}
-}
-
 // ControlledShutdown (API 7, v1–3): a broker asks the controller to move its leaders, before it stops.
 type ControlledShutdown struct {
 	Broker      int32

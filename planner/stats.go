@@ -86,7 +86,7 @@ func (m *Machine) Stats() Stats {
 	m.topicDeletions.countDeletions(&st)
 	m.uncleanRecovery.countRecoveries(&st.Rescues)
 	m.logComparisons.comparisonStats(&st)
-	for name, why := range m.topicZnodes.allBad() {
+	for name, why := range m.badTopics {
 		st.Bad = append(st.Bad, Bad{"/brokers/topics/" + name, why})
 	}
 	for _, bad := range m.unreadable {
@@ -109,7 +109,7 @@ func (st *Stats) count(m *Machine, t *cluster.Topic, p *cluster.Partition, marke
 		st.Led++
 	}
 	leader := p.State.Leader
-	online := m.image.HasLeader(p) && !m.suspicions.has(leader) || m.image.Standing(p, leader) == partition.Unreadable
+	online := m.image.HasLeader(p) && !m.image.Suspected(leader) || m.image.Standing(p, leader) == partition.Unreadable
 	h := partition.Condition{
 		Replicas: p.Assignment.Replicas, Adding: len(p.Assignment.Adding), Leader: leader, InSync: len(p.State.ISR), MinISR: int(m.settings.MinISR),
 		LeaderOnline: online && !slices.Contains(p.FailedDirBrokers(), leader), New: !p.Known, Marked: marked, Deleting: t.Deleting,

@@ -161,7 +161,7 @@ func (si *stuckISRs) late(t *cluster.Topic, p *cluster.Partition) (out []int32) 
 		return nil
 	}
 	ready := func(b int32) bool {
-		return si.m.outbox.Connected(b) && si.m.outbox.UpToDate(b, p.Slot()) && !si.m.suspicions.has(b) && si.m.now >= si.m.registeredAt[b]+limit && si.m.image.EligibleForISR(p, b)
+		return si.m.outbox.Connected(b) && si.m.outbox.UpToDate(b, p.Slot()) && !si.m.image.Suspected(b) && si.m.now >= si.m.registeredAt[b]+limit && si.m.image.EligibleForISR(p, b)
 	}
 	for _, b := range p.Assignment.Replicas {
 		if !p.State.ISR.Has(b) && !slices.Contains(p.Assignment.Removing, b) && ready(b) {

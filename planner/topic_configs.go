@@ -1,10 +1,12 @@
 package planner
 
 import (
+	"fmt"
 	"math"
 	"strings"
 
 	"baton/cluster"
+	"baton/recovery"
 )
 
 // topicConfigs is the settings of topics, and their defaults, that elections depend on.
@@ -18,25 +20,25 @@ type topicConfigs struct {
 	defaultsWritten Millis
 }
 
-func (tc *topicConfigs) reset(m *Machine) {
-	*tc = topicConfigs{base: base{m}, read: map[string]TopicConfigRead{}, reading: map[string]bool{}}
+func (cf *topicConfigs) reset(m *Machine) {
+	*cf = topicConfigs{base: base{m}, read: map[string]TopicConfigRead{}, reading: map[string]bool{}}
 }
 
-func (tc *topicConfigs) forgetTopic(name string) { delete(tc.reading, name) }
+func (cf *topicConfigs) forgetTopic(name string) { delete(cf.reading, name) }
 
 // of returns the settings of a topic, if they were read for this step.
-func (tc *topicConfigs) of(name string) (c TopicConfigRead, ok bool) {
-	c, ok = tc.read[name]
+func (cf *topicConfigs) of(name string) (c TopicConfigRead, ok bool) {
+	c, ok = cf.read[name]
 	return c, ok
 }
 
 // endStep forgets the settings that were read. The next step reads them again.
-func (tc *topicConfigs) endStep() { clear(tc.read) }
+func (cf *topicConfigs) endStep() { clear(cf.read) }
 
 // dynamic returns the cluster's dynamic default of unclean.leader.election.enable, nil if there is none.
-func (tc *topicConfigs) dynamic() *bool { return tc.uncleanDynamic }
+func (cf *topicConfigs) dynamic() *bool { return cf.uncleanDynamic }
 
-func (tc *topicConfigs) setDynamic(unclean *bool) { tc.uncleanDynamic = unclean }
+func (cf *topicConfigs) setDynamic(unclean *bool) { cf.uncleanDynamic = unclean }
 
 // TopicConfigRead is the result of a Plan's read of topic settings. After that it also comes whenever these settings change.
 type TopicConfigRead struct {
@@ -61,75 +63,75 @@ func (DefaultsChanged) event() {}
 
 // uncleanAllowed returns whether a topic allows unclean elections, and the source of that setting. As in Kafka, this is the topic's own setting, else
 // the cluster's dynamic default, else the static default. Settings that cannot be parsed do not allow unclean elections.
-func (tc *topicConfigs) uncleanAllowed(c TopicConfigRead) (allowed bool, who string) {
+func (cf *topicConfigs) uncleanAllowed(c TopicConfigRead) (allowed bool, who string) {
 	switch {
 	case c.Bad != "":
 		return false, "the topic's configuration, which cannot be parsed"
 	case c.Unclean != nil:
 		return *c.Unclean, "the topic's configuration"
-	case tc.uncleanDynamic != nil:
-		return *tc.uncleanDynamic, "the cluster's dynamic default"
+	case cf.uncleanDynamic != nil:
+		return *cf.uncleanDynamic, "the cluster's dynamic default"
 	}
-	return tc.uncleanDefault(), "this Baton's configuration"
+	return cf.uncleanDefault(), "this Baton's configuration"
 }
 
 // uncleanDefault returns whether topics without a setting of their own allow unclean elections.
-func (tc *topicConfigs) uncleanDefault() bool {
-	if tc.uncleanDynamic != nil {
-		return *tc.uncleanDynamic
+func (cf *topicConfigs) uncleanDefault() bool {
+	if cf.uncleanDynamic != nil {
+		return *cf.uncleanDynamic
 	}
-	return tc.m.settings.UncleanElection && len(tc.m.unreadable[scopeDefaults]) == 0
+	return cf.m.settings.UncleanElection && len(cf.m.unreadable[scopeDefaults]) == 0
 }
 
 // defaultsChanged processes the cluster's dynamic defaults. If they cannot be parsed, unclean elections are not allowed by default.
-func (tc *topicConfigs) defaultsChanged(e DefaultsChanged) {
+func (cf *topicConfigs) defaultsChanged(e DefaultsChanged) {
 	var bad []Bad
 	if e.Bad != "" {
 		bad = []Bad{{scopeDefaults, e.Bad}}
 	}
-	tc.m.setUnreadable(scopeDefaults, bad)
-	tc.uncleanDynamic, tc.minISRDynamic, tc.defaultsWritten = e.Unclean, e.MinISR, tc.m.now-e.Age
-	if tc.uncleanDefault() {
-		tc.m.scheduler.recheckLeaderless()
+	cf.m.setUnreadable(scopeDefaults, bad)
+	cf.uncleanDynamic, cf.minISRDynamic, cf.defaultsWritten = e.Unclean, e.MinISR, cf.m.now-e.Age
+	if cf.uncleanDefault() {
+		cf.m.scheduler.recheckLeaderless()
 	}
 }
 
-func (tc *topicConfigs) readConfig(topic string) {
-	if !tc.reading[topic] {
-		tc.reading[topic] = true
-		tc.m.plan.Reads = append(tc.m.plan.Reads, Read{TopicConfig: topic})
+func (cf *topicConfigs) readConfig(topic string) {
+	if !cf.reading[topic] {
+		cf.reading[topic] = true
+		cf.m.plan.Reads = append(cf.m.plan.Reads, Read{TopicConfig: topic})
 	}
 }
 
-func (tc *topicConfigs) topicConfigRead(c TopicConfigRead) {
-	delete(tc.reading, c.Topic)
-	tc.read[c.Topic] = c
-	if tc.m.image.Topic(c.Topic) == nil {
+func (cf *topicConfigs) topicConfigRead(c TopicConfigRead) {
+	delete(cf.reading, c.Topic)
+	cf.read[c.Topic] = c
+	if cf.m.image.Topic(c.Topic) == nil {
 		return // the topic was deleted meanwhile
 	}
 	var bad []Bad
 	if c.Bad != "" {
 		bad = []Bad{{scopeConfig + c.Topic, c.Bad}}
 	}
-	tc.m.setUnreadable(scopeConfig+c.Topic, bad)
-	tc.m.scheduler.recheckTopic(c.Topic)
+	cf.m.setUnreadable(scopeConfig+c.Topic, bad)
+	cf.m.scheduler.recheckTopic(c.Topic)
 }
 
 // provenCopies returns the least number of replicas that have had each acknowledged record: min.insync.replicas, if that setting is older than the
 // ISR. 0: unknown.
-func (tc *topicConfigs) provenCopies(topic string, p *cluster.Partition) int {
-	c, ok := tc.read[topic]
+func (cf *topicConfigs) provenCopies(topic string, p *cluster.Partition) int {
+	c, ok := cf.read[topic]
 	if !ok { // the strategy comes from Baton's own settings, so the topic's were not read
 		return 0
 	}
-	n, changed := tc.m.settings.MinISR, Millis(math.MinInt64)
+	n, changed := cf.m.settings.MinISR, Millis(math.MinInt64)
 	switch {
 	case c.Bad != "":
 		return 0
 	case c.MinISR != nil:
-		n, changed = *c.MinISR, tc.m.now-c.Age
-	case tc.minISRDynamic != nil:
-		n, changed = *tc.minISRDynamic, tc.defaultsWritten
+		n, changed = *c.MinISR, cf.m.now-c.Age
+	case cf.minISRDynamic != nil:
+		n, changed = *cf.minISRDynamic, cf.defaultsWritten
 	}
 	if changed > Millis(p.ISRSince+1)*1000 {
 		return 0
@@ -138,24 +140,49 @@ func (tc *topicConfigs) provenCopies(topic string, p *cluster.Partition) int {
 }
 
 // minISR returns a topic's min.insync.replicas, at most the number of its replicas. If the settings cannot be parsed, no ISR becomes smaller.
-func (tc *topicConfigs) minISR(c TopicConfigRead, p *cluster.Partition) int {
-	n := tc.m.settings.MinISR
+func (cf *topicConfigs) minISR(c TopicConfigRead, p *cluster.Partition) int {
+	n := cf.m.settings.MinISR
 	switch {
 	case c.Bad != "":
 		n = math.MaxInt32
 	case c.MinISR != nil:
 		n = *c.MinISR
-	case tc.minISRDynamic != nil:
-		n = *tc.minISRDynamic
+	case cf.minISRDynamic != nil:
+		n = *cf.minISRDynamic
 	}
 	return min(int(n), len(p.VisibleAssignment().Replicas))
 }
 
 // rereadConfigs reads topic settings again that could not be parsed or read. ZooKeeper allows no watch on a znode that may not be read.
-func (tc *topicConfigs) rereadConfigs() {
-	for _, scope := range sortedKeys(tc.m.unreadable) {
+func (cf *topicConfigs) rereadConfigs() {
+	for _, scope := range sortedKeys(cf.m.unreadable) {
 		if topic, ok := strings.CutPrefix(scope, scopeConfig); ok {
-			tc.readConfig(topic)
+			cf.readConfig(topic)
 		}
 	}
+}
+
+// strategyOf returns the recovery strategy for a partition of a topic that has lost its ISR, and the setting that it comes from. known is false
+// while the topic's settings are being read.
+//
+// Baton's own setting for the topic takes precedence over all of Kafka's. The topic's settings take precedence over Baton's strategy for the
+// cluster.
+func (cf *topicConfigs) strategyOf(topic string) (s recovery.Strategy, source string, known bool) {
+	s, by := cf.m.settings.Recovery.StrategyFor(topic)
+	if by != "" && s != recovery.None {
+		return s, fmt.Sprintf("unclean.recovery.strategy.topics (%s=%s)", by, s), true
+	}
+	c, ok := cf.of(topic)
+	if !ok {
+		cf.readConfig(topic)
+		return recovery.None, "", false
+	}
+	if s != recovery.None && c.Bad == "" && c.Unclean == nil {
+		return s, fmt.Sprintf("unclean.recovery.strategy=%s", s), true
+	}
+	allowed, source := cf.uncleanAllowed(c)
+	if allowed {
+		return recovery.TakeFirst, source, true
+	}
+	return recovery.None, source, true
 }

@@ -3,8 +3,6 @@ package planner
 import (
 	"errors"
 	"fmt"
-	"iter"
-	"maps"
 	"slices"
 	"strings"
 
@@ -19,32 +17,12 @@ import (
 // topicCreations is the open CreateTopics calls.
 type topicCreations struct {
 	base
-	creates  []*createCall
-	creating map[string]bool // topics whose znodes are being created, and that were not deleted since
+	creates []*createCall
 }
 
 func (tc *topicCreations) reset(m *Machine) {
-	*tc = topicCreations{base: base{m}, creating: map[string]bool{}}
+	*tc = topicCreations{base: base{m}}
 }
-
-// forgetTopic: if the topic was read before the result of its creation arrived, it is deleted already. Otherwise an earlier topic of that name
-// was deleted.
-func (tc *topicCreations) forgetTopic(name string) {
-	if tc.m.image.Topic(name) != nil {
-		delete(tc.creating, name)
-	}
-}
-
-func (tc *topicCreations) resign() {
-	for _, c := range tc.creates {
-		tc.m.reply(c.token, notController(c.body))
-	}
-}
-
-// writing reports whether a topic's znode is being created.
-func (tc *topicCreations) writing(name string) bool { return tc.creating[name] }
-
-func (tc *topicCreations) names() iter.Seq[string] { return maps.Keys(tc.creating) }
 
 // CreateTopics (API 19) creates topics, also automatically after a Metadata or FindCoordinator request.
 type CreateTopics struct {
@@ -161,10 +139,11 @@ func (tc *topicCreations) create(call *createCall, i int, room int32, names *top
 		r.ID = t.ID
 	}
 	if old := tc.m.removedTopics.of(t.Name); old != nil && call.body.Automatic {
-		parts, r.ID = old.assignments(), old.id
+		parts, r.ID = old.assignments(), old.topicID()
 		r.Partitions, r.Factor = int32(len(parts)), int16(len(parts[0].Assignment.Replicas)) //nolint:gosec // as they were
 	}
-	call.pending[i], tc.creating[t.Name] = true, true
+	call.pending[i] = true
+	tc.m.topicWrites.startCreating(t.Name)
 	names.add(t.Name)
 	tc.m.write(CreateTopic{Name: t.Name, ID: r.ID, Partitions: parts, Configs: t.Configs}, func(w Result) { tc.topicCreated(call, i, parts, w) })
 	return r.Partitions
@@ -191,7 +170,7 @@ func takenBy(name string, why *refusal, names *topicNames) []string {
 
 // keepsName reports whether a topic exists, and is not about to be deleted.
 func (tc *topicCreations) keepsName(name string) bool {
-	return !tc.creating[name] && !tc.m.topicDeletions.deletesSoon(name)
+	return !tc.m.topicWrites.isCreating(name) && !tc.m.topicDeletions.deletesSoon(name)
 }
 
 // validateTopic validates a new topic in Kafka's order, and returns its assignment, with at most room partitions.
@@ -199,7 +178,7 @@ func (tc *topicCreations) validateTopic(t NewTopic, room int32, names *topicName
 	if t.Name == "__cluster_metadata" {
 		return nil, refuse(kerr.InvalidRequest, "Creation of internal topic %s is prohibited.", t.Name)
 	}
-	if old := tc.m.image.Topic(t.Name); old != nil && !old.Deleting || tc.m.topicZnodes.badReason(t.Name) != "" {
+	if old := tc.m.image.Topic(t.Name); old != nil && !old.Deleting || tc.m.badTopics[t.Name] != "" {
 		return nil, refuse(kerr.TopicAlreadyExists, "Topic '%s' already exists.", t.Name)
 	}
 	configs := map[string]*string{}
@@ -340,8 +319,7 @@ func (tc *topicCreations) manualAssignment(t NewTopic) ([]PartitionRead, *refusa
 // topicCreated processes the result of creating a topic's znodes. The partitions then get their first states like those of any new topic.
 func (tc *topicCreations) topicCreated(call *createCall, i int, parts []PartitionRead, w Result) {
 	r := &call.reply.Topics[i]
-	wanted := tc.creating[r.Name]
-	delete(tc.creating, r.Name)
+	wanted := tc.m.topicWrites.finishCreating(r.Name)
 	defer tc.m.topicZnodes.intakeEarly(r.Name)
 	switch w.Outcome {
 	case Applied:
@@ -359,7 +337,7 @@ func (tc *topicCreations) topicCreated(call *createCall, i int, parts []Partitio
 		r.Err, r.Message = kerr.TopicAlreadyExists, fmt.Sprintf("Topic '%s' already exists.", r.Name)
 	case Failed:
 		r.Err, r.Message = kerr.UnknownServerError, w.Reason
-		tc.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Partition: partition.ID{Topic: r.Name, Number: -1}, Text: "cannot create topic " + r.Name + ": " + w.Reason})
+		tc.m.writeFailed(r.Name, "cannot create topic "+r.Name, w)
 	}
 	delete(call.pending, i)
 }

@@ -1,10 +1,5 @@
 package planner
 
-import (
-	"baton/cluster"
-	"baton/partition"
-)
-
 // topicDeletions is the topics that are marked for deletion, being deleted, or recently deleted.
 type topicDeletions struct {
 	base
@@ -14,14 +9,23 @@ type topicDeletions struct {
 	toAdvance       map[string]struct{}     // deletions that are checked before the step ends
 	recentlyDeleted map[string]deletedTopic // kept for a short time
 	cleaning        *deletion               // the deletion whose znodes are being deleted
-	// initialised are the partitions whose first state this controller has written. everRegistered are all brokers that were registered since the
-	// claim.
-	initialised    cluster.Slots
-	everRegistered map[int32]bool
+	change          deletionChange          // of the last write; empty between steps
+}
+
+// deletionChange says that a topic's marker was created or has disappeared or, with done, that its znodes are deleted.
+type deletionChange struct {
+	topic string
+	done  bool
+}
+
+// takeChange returns what the result of a write has changed.
+func (td *topicDeletions) takeChange() (c deletionChange, ok bool) {
+	c, td.change = td.change, deletionChange{}
+	return c, c.topic != ""
 }
 
 func (td *topicDeletions) reset(m *Machine) {
-	*td = topicDeletions{base: base{m}, deleting: map[string]bool{}, deletions: map[string]*deletion{}, toAdvance: map[string]struct{}{}, recentlyDeleted: map[string]deletedTopic{}, everRegistered: map[int32]bool{}}
+	*td = topicDeletions{base: base{m}, deleting: map[string]bool{}, deletions: map[string]*deletion{}, toAdvance: map[string]struct{}{}, recentlyDeleted: map[string]deletedTopic{}}
 }
 
 func (td *topicDeletions) tick() {
@@ -31,16 +35,6 @@ func (td *topicDeletions) tick() {
 
 func (td *topicDeletions) forgetTopic(name string) { td.topicZnodeRemoved(name) }
 
-func (td *topicDeletions) forgetPartition(_ partition.ID, p *cluster.Partition) {
-	td.initialised.Remove(p.Slot())
-}
-
-func (td *topicDeletions) resign() {
-	for _, c := range td.deletes {
-		td.m.reply(c.token, notController(c.body))
-	}
-}
-
 // has reports whether a topic is marked for deletion or being deleted.
 func (td *topicDeletions) has(name string) bool { return td.deletions[name] != nil }
 
@@ -49,8 +43,3 @@ func (td *topicDeletions) resume(name string) {
 	td.deleting[name] = true
 	td.deletions[name] = &deletion{name: name}
 }
-
-// noteNew notes that this controller has written the first state of a partition.
-func (td *topicDeletions) noteFirstState(slot int32) { td.initialised.Add(slot) }
-
-func (td *topicDeletions) brokerRegistered(id int32) { td.everRegistered[id] = true }

@@ -119,14 +119,15 @@ func (ti *topicIDConflicts) preventsLeaders(t *cluster.Topic) bool {
 	return found
 }
 
-// updateRejected stops and resumes topics, depending on whether brokers reject them.
-func (ti *topicIDConflicts) updateRejected() {
+// updateRejected drops rejections that have ended. It returns the topics that had some, because they may have to be stopped or resumed.
+func (ti *topicIDConflicts) updateRejected() []string {
 	for name, at := range ti.appeared {
 		if ti.m.now-at >= newTopicFor && len(ti.rejections[name]) == 0 {
 			delete(ti.appeared, name)
 		}
 	}
-	for _, name := range sortedKeys(ti.rejections) {
+	names := sortedKeys(ti.rejections)
+	for _, name := range names {
 		for r, e := range ti.rejections[name] {
 			b, p := ti.m.image.Broker(r.broker), ti.m.image.Partition(r.id)
 			if b != nil && (b.Epoch != e || p != nil && ti.m.outbox.UpToDate(b.ID, p.Slot()) && !slices.Contains(p.FailedDirBrokers(), r.broker)) {
@@ -136,8 +137,8 @@ func (ti *topicIDConflicts) updateRejected() {
 		if len(ti.rejections[name]) == 0 {
 			delete(ti.rejections, name)
 		}
-		ti.m.topicZnodes.updateHeld(ti.m.image.Topic(name))
 	}
+	return names
 }
 
 // explainRejection explains that brokers reject a topic, and what an operator can do.

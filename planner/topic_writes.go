@@ -1,31 +1,40 @@
 package planner
 
 import (
-	"cmp"
-	"fmt"
+	"iter"
+	"maps"
 	"slices"
 
 	"baton/cluster"
-	"baton/partition"
 )
 
-// topicWrites is the writes of topic znodes.
+// topicWrites is the writes of topic znodes: those in flight, at most one for each topic, and those that are needed.
 type topicWrites struct {
 	base
 	// rewriting has the Seq of the SetTopic in flight for each topic, so that a later topic of the same name does not take its result.
 	rewriting        map[string]uint64
 	topicRetry       map[string]Millis // when a topic's znode may be written again
 	outdatedVersions map[string]int32  // by topic: the version that was outdated when a write used it
+	creating         map[string]bool   // topics whose znodes are being created, and that were not deleted since
+	// newIDs has ids for topics without one. incomplete has the topics whose znodes lack ids, replicas or partitions that the image has. Both have only
+	// topics of the image.
+	newIDs     map[string]cluster.TopicID
+	incomplete map[string]bool
 }
 
 func (tw *topicWrites) reset(m *Machine) {
-	*tw = topicWrites{base: base{m}, rewriting: map[string]uint64{}, topicRetry: map[string]Millis{}, outdatedVersions: map[string]int32{}}
+	*tw = topicWrites{base: base{m}, rewriting: map[string]uint64{}, topicRetry: map[string]Millis{}, outdatedVersions: map[string]int32{},
+		creating: map[string]bool{}, newIDs: map[string]cluster.TopicID{}, incomplete: map[string]bool{}}
 }
 
 func (tw *topicWrites) forgetTopic(name string) {
 	delete(tw.rewriting, name)
 	delete(tw.topicRetry, name)
 	delete(tw.outdatedVersions, name)
+	tw.completed(name)
+	if tw.m.image.Topic(name) != nil { // otherwise an earlier topic of that name was deleted
+		delete(tw.creating, name)
+	}
 }
 
 // writing reports whether a topic's znode is being written.
@@ -70,74 +79,53 @@ type SetTopic struct {
 
 func (SetTopic) write() {}
 
-// rewriteTopic writes a topic znode if it still has the version that the image has. then is called with the result.
-func (tw *topicWrites) rewriteTopic(t *cluster.Topic, id cluster.TopicID, parts []PartitionRead, then func(Result)) {
-	tw.rewriteTopicWanting(t, id, parts, t.Wanted, then)
+// rewrite writes a topic znode if it still has the version that the image has. wanted: see cluster.Topic. then is called with the result.
+func (tw *topicWrites) rewrite(t *cluster.Topic, id cluster.TopicID, parts []PartitionRead, wanted int, then func(Result)) {
+	body := SetTopic{Name: t.Name, Version: t.Version, ID: id, Partitions: parts, Wanted: wanted}
+	w := tw.m.newWrite(body, pendingWrite{topic: &body, then: then})
+	tw.m.plan.Writes = append(tw.m.plan.Writes, w)
+	tw.start(t.Name, w.Seq)
 }
 
-// rewriteTopicWanting is rewriteTopic, and also changes how many replicas the partitions should have.
-func (tw *topicWrites) rewriteTopicWanting(t *cluster.Topic, id cluster.TopicID, parts []PartitionRead, wanted int, then func(Result)) {
-	name, version := t.Name, t.Version
-	var seq uint64
-	seq = tw.m.write(SetTopic{Name: name, Version: version, ID: id, Partitions: parts, Wanted: wanted}, func(r Result) {
-		if !tw.finish(name, seq) {
-			then(Result{Outcome: Failed, Reason: "the topic was deleted"}) // a topic of that name may exist again
-			return
-		}
-		if t := tw.m.image.Topic(name); t != nil && t.Version <= version {
-			tw.topicRewritten(t, id, parts, wanted, r)
-		}
-		then(r)
-		tw.topicSettled(name)
-	})
-	tw.start(name, seq)
+// startCreating notes that a topic's znodes are being created.
+func (tw *topicWrites) startCreating(name string) { tw.creating[name] = true }
+
+// finishCreating reports whether the topic still exists: it may have been read, and deleted again, before the result has arrived.
+func (tw *topicWrites) finishCreating(name string) bool {
+	exists := tw.creating[name]
+	delete(tw.creating, name)
+	return exists
 }
 
-// topicSettled checks everything that has waited for a write of a topic's znode.
-func (tw *topicWrites) topicSettled(name string) {
-	tw.m.scheduler.recheckTopic(name)
-	tw.m.topicDeletions.recheck(name)
-	if t := tw.m.image.Topic(name); t != nil {
-		for i := range t.Partitions {
-			tw.m.isrChanges.wakeWaiting(partition.ID{Topic: name, Number: t.Partitions[i].Number})
-		}
-	}
+func (tw *topicWrites) isCreating(name string) bool { return tw.creating[name] }
+
+func (tw *topicWrites) beingCreated() iter.Seq[string] { return maps.Keys(tw.creating) }
+
+// needsID notes that a topic without an id gets one when its znode is written.
+func (tw *topicWrites) needsID(name string, fresh cluster.TopicID) { tw.newIDs[name] = fresh }
+
+// newID returns that id, zero if the topic has one.
+func (tw *topicWrites) newID(name string) cluster.TopicID { return tw.newIDs[name] }
+
+// needsCompletion notes that a topic's znode lacks something that the image has.
+func (tw *topicWrites) needsCompletion(name string) { tw.incomplete[name] = true }
+
+func (tw *topicWrites) isIncomplete(name string) bool { return tw.incomplete[name] }
+
+// unfinished reports whether a topic's znode has to be written before brokers may create logs for the topic.
+func (tw *topicWrites) unfinished(name string) bool {
+	return !tw.newIDs[name].IsZero() || tw.incomplete[name]
 }
 
-func (tw *topicWrites) topicRewritten(t *cluster.Topic, id cluster.TopicID, parts []PartitionRead, wanted int, r Result) {
-	if r.Outcome != Applied {
-		// The watch on the topic delivers the current znode. The registration of a broker also leads to another write.
-		tw.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Partition: partition.ID{Topic: t.Name, Number: -1},
-			Text: fmt.Sprintf("cannot write the znode of topic %s: %s", t.Name, cmp.Or(r.Reason, "its version has changed"))})
-		return
-	}
-	if t.Deleting {
-		t.Version = r.Version
-		return
-	}
-	next := *t
-	next.ID, next.Version, next.Wanted = id, r.Version, wanted
-	next.Partitions = slices.Clone(t.Partitions)
-	for _, pr := range parts {
-		p := next.Partition(pr.Number)
-		if p != nil && !p.Assignment.Equal(&pr.Assignment) {
-			before := *p
-			p.Assignment = tw.m.image.InternAssignment(pr.Assignment)
-			tw.m.reassignments.assignmentChanged(partition.ID{Topic: t.Name, Number: pr.Number}, &before, p)
-		}
-	}
-	tw.m.topicZnodes.rewritten(t.Name)
-	tw.m.topicZnodes.noteWanted(&next)
-	named := t.ID != next.ID
-	tw.m.image.PutTopic(next)
-	tw.m.topicZnodes.updateHeld(tw.m.image.Topic(t.Name))
-	for i := range next.Partitions {
-		p := &next.Partitions[i]
-		pid := partition.ID{Topic: t.Name, Number: p.Number}
-		if named && p.Known {
-			tw.m.queueLeadership(pid, p) // brokers add the id to logs without one, even if the leader epoch is the same
-		}
-	}
+// unfinishedTopics returns these topics. One may appear twice.
+func (tw *topicWrites) unfinishedTopics() []string {
+	return append(sortedKeys(tw.newIDs), sortedKeys(tw.incomplete)...)
+}
+
+// completed notes that a topic's znode lacks nothing.
+func (tw *topicWrites) completed(name string) {
+	delete(tw.newIDs, name)
+	delete(tw.incomplete, name)
 }
 
 // writesTopicOn reports whether a topic znode is being written and the broker hosts replicas of that topic.

@@ -1,59 +1,97 @@
 package planner
 
 import (
-	"iter"
-	"maps"
+	"cmp"
+	"slices"
 
 	"baton/cluster"
+	"baton/partition"
 )
 
-// topicZnodes is the topic znodes that cannot be parsed, or that differ from the image.
+// topicZnodes keeps the topics in the image equal to their znodes, and repairs znodes that lack something.
 type topicZnodes struct {
 	base
-	newIDs       map[string]cluster.TopicID // new ids for topics without one
-	badTopics    map[string]string
-	duplicateIDs map[string]TopicRead // topics that are ignored because another topic has the same id
-	incomplete   map[string]bool      // topics whose znodes lack ids, replicas or partitions that the image has, until they are written
-	short        map[string]bool      // topics that were created with too few replicas, which are added later
+	duplicateIDs map[string]TopicRead // topics that are ignored because another topic has the same id; each is in Machine.badTopics
+	short        map[string]bool      // the topics of the image whose Wanted is above 0: their missing replicas are added later
 	earlyReads   map[string]TopicRead // removed topics that were read before the result of our CreateTopic arrived
 }
 
 func (tz *topicZnodes) reset(m *Machine) {
-	*tz = topicZnodes{base: base{m}, newIDs: map[string]cluster.TopicID{}, badTopics: map[string]string{}, duplicateIDs: map[string]TopicRead{}, incomplete: map[string]bool{},
-		short: map[string]bool{}, earlyReads: map[string]TopicRead{}}
+	*tz = topicZnodes{base: base{m}, duplicateIDs: map[string]TopicRead{}, short: map[string]bool{}, earlyReads: map[string]TopicRead{}}
 }
 
 func (tz *topicZnodes) tick() { tz.repairAll() }
 
 func (tz *topicZnodes) forgetTopic(name string) {
-	delete(tz.badTopics, name)
 	delete(tz.duplicateIDs, name)
-	delete(tz.newIDs, name)
 	delete(tz.earlyReads, name)
-	delete(tz.incomplete, name)
 	delete(tz.short, name)
 }
 
-// badReason returns why a topic's znode cannot be parsed, empty if it can be.
-func (tz *topicZnodes) badReason(name string) string { return tz.badTopics[name] }
-
-func (tz *topicZnodes) keepBad(name, reason string) { tz.badTopics[name] = reason }
-
-func (tz *topicZnodes) allBad() iter.Seq2[string, string] { return maps.All(tz.badTopics) }
-
-// newID returns the id that a topic without one gets when its znode is written, zero if the topic has an id.
-func (tz *topicZnodes) newID(name string) cluster.TopicID { return tz.newIDs[name] }
-
-// isIncomplete reports whether a topic's znode lacks something that the image has.
-func (tz *topicZnodes) isIncomplete(name string) bool { return tz.incomplete[name] }
-
-// unfinished reports whether a topic's znode has to be written before brokers may create logs for the topic.
-func (tz *topicZnodes) unfinished(name string) bool {
-	return !tz.newIDs[name].IsZero() || tz.incomplete[name]
+// topicCommitted handles the result of topicWrites.rewrite. then is called when the image has the result, and before anything that has waited for it.
+func (tz *topicZnodes) topicCommitted(w *SetTopic, r Result, then func(Result)) {
+	if !tz.m.topicWrites.finish(w.Name, r.Seq) {
+		then(Result{Outcome: Failed, Reason: "the topic was deleted"}) // a topic of that name may exist again
+		return
+	}
+	switch t := tz.m.image.Topic(w.Name); {
+	case t == nil || t.Version > w.Version: // a newer znode was read meanwhile
+	case r.Outcome != Applied:
+		// The watch on the topic delivers the current znode. The registration of a broker also leads to another write.
+		tz.m.writeFailed(t.Name, "cannot write the znode of topic "+t.Name, Result{Reason: cmp.Or(r.Reason, "its version has changed")})
+	case t.Deleting:
+		t.Version = r.Version
+	default:
+		tz.topicRewritten(t, w, r.Version)
+	}
+	then(r)
+	tz.topicSettled(w.Name)
 }
 
-// rewritten notes that a topic's znode has been completed.
-func (tz *topicZnodes) rewritten(name string) {
-	delete(tz.newIDs, name)
-	delete(tz.incomplete, name)
+// topicRewritten puts a topic znode that this controller has written into the image. Reassignments compare each partition with the one before, so they
+// are told while the image still has that one. Held is computed afterwards, from the new topic.
+func (tz *topicZnodes) topicRewritten(t *cluster.Topic, w *SetTopic, version int32) {
+	next, getsID := *t, t.ID != w.ID
+	next.ID, next.Version, next.Wanted = w.ID, version, w.Wanted
+	next.Partitions = slices.Clone(t.Partitions)
+	for _, pr := range w.Partitions {
+		p := next.Partition(pr.Number)
+		if p != nil && !p.Assignment.Equal(&pr.Assignment) {
+			before := *p
+			p.Assignment = tz.m.image.InternAssignment(pr.Assignment)
+			tz.m.reassignments.assignmentChanged(partition.ID{Topic: t.Name, Number: pr.Number}, &before, p)
+		}
+	}
+	tz.m.topicWrites.completed(t.Name)
+	tz.noteWanted(&next)
+	tz.m.image.PutTopic(next)
+	tz.updateHeld(tz.m.image.Topic(t.Name))
+	for i := range next.Partitions {
+		if p := &next.Partitions[i]; getsID && p.Known {
+			tz.m.queueLeadership(partition.ID{Topic: t.Name, Number: p.Number}, p) // brokers add the id to logs without one, even if the leader epoch is the same
+		}
+	}
+}
+
+// topicSettled checks everything that has waited for a write of a topic's znode.
+func (tz *topicZnodes) topicSettled(name string) {
+	tz.m.scheduler.recheckTopic(name)
+	tz.m.topicDeletions.recheck(name)
+	if t := tz.m.image.Topic(name); t != nil {
+		for i := range t.Partitions {
+			tz.m.isrChanges.wakeWaiting(partition.ID{Topic: name, Number: t.Partitions[i].Number})
+		}
+	}
+}
+
+// deletionChanged follows a write of a topic's deletion.
+func (tz *topicZnodes) deletionChanged(c deletionChange) {
+	if t := tz.m.image.Topic(c.topic); c.done && t != nil && t.Deleting {
+		tz.m.forgetTopic(c.topic)
+	} else {
+		tz.updateHeld(t) // after a deletion, a new topic of the same name may exist already, and had to wait for it
+	}
+	if c.done {
+		tz.m.note(topicNote(c.topic, "topic %s is deleted", c.topic))
+	}
 }

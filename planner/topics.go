@@ -30,6 +30,21 @@ func (m *Machine) topicsChanged(e TopicsChanged) {
 	}
 }
 
+// deletionStarted ends all work on a topic's partitions, and queues the deletion for all brokers.
+func (m *Machine) deletionStarted(t *cluster.Topic) {
+	m.outbox.DropBodies()
+	for i := range t.Partitions {
+		id, slot := partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}, t.Partitions[i].Slot()
+		m.outbox.Forget(id, slot)
+		m.outbox.QueueDeletion(id)
+		m.logComparisons.forgetReplicas(slot)
+		m.scheduler.forgetFailures(id)
+		m.neededEpochs.done(id)
+		m.reassignments.orphanRemovals(id)
+		m.isrChanges.refuseWaiting(id, nil)
+	}
+}
+
 // forgetTopic removes a topic from the image, together with everything that brokers still had to be sent about it. A later topic of the same name
 // is another one.
 func (m *Machine) forgetTopic(name string) {
@@ -41,6 +56,7 @@ func (m *Machine) forgetTopic(name string) {
 		m.removedTopics.keepRemoved(t)
 	}
 	delete(m.unreadable, scopeConfig+name)
+	delete(m.badTopics, name)
 	m.outbox.DropBodies()
 	for _, a := range m.areas {
 		a.forgetTopic(name)
@@ -68,11 +84,7 @@ func (m *Machine) forgetTopic(name string) {
 // requests would change the ISRs of the other topic. The topic counts as one that cannot be parsed, until one of the two is repaired or deleted.
 func (tz *topicZnodes) ignoreDuplicateID(t TopicRead, other *cluster.Topic) {
 	tz.duplicateIDs[t.Name] = t
-	why := "duplicate topic id: topic " + other.Name + " has it too"
-	if tz.badTopics[t.Name] != why {
-		tz.badTopics[t.Name] = why
-		tz.m.noteBadZnode("/brokers/topics/"+t.Name, why)
-	}
+	tz.m.setBadTopic(t.Name, "duplicate topic id: topic "+other.Name+" has it too")
 }
 
 // addIgnored adds a topic that was ignored because of its id. The other topic with that id was deleted. If the partitions have states in ZooKeeper,
@@ -88,13 +100,9 @@ func (tz *topicZnodes) addIgnored(id cluster.TopicID) {
 
 // intakeTopic updates the image with one topic znode. If the znode cannot be parsed, the image keeps its last content.
 func (tz *topicZnodes) intakeTopic(t TopicRead, states *stateIndex) {
-	path := "/brokers/topics/" + t.Name
 	delete(tz.duplicateIDs, t.Name)
 	if t.Bad != "" {
-		if tz.badTopics[t.Name] != t.Bad {
-			tz.badTopics[t.Name] = t.Bad
-			tz.m.noteBadZnode(path, t.Bad)
-		}
+		tz.m.setBadTopic(t.Name, t.Bad)
 		return
 	}
 	old := tz.m.image.Topic(t.Name)
@@ -118,7 +126,7 @@ func (tz *topicZnodes) intakeTopic(t TopicRead, states *stateIndex) {
 		if otherID {
 			t.ID = found.ID
 		}
-	case removed != nil && tz.m.topicCreations.writing(t.Name):
+	case removed != nil && tz.m.topicWrites.isCreating(t.Name):
 		tz.earlyReads[t.Name] = t // the result of our write decides whether it is our topic
 		return
 	case removed != nil:
@@ -128,7 +136,7 @@ func (tz *topicZnodes) intakeTopic(t TopicRead, states *stateIndex) {
 		tz.ignoreDuplicateID(found, other)
 		return
 	}
-	delete(tz.badTopics, t.Name)
+	delete(tz.m.badTopics, t.Name)
 	if removed != nil {
 		tz.m.removedTopics.continueTopic(t.Name)
 	}
@@ -150,8 +158,8 @@ func (tz *topicZnodes) intakeTopic(t TopicRead, states *stateIndex) {
 	for _, pr := range t.Partitions {
 		topic.Partitions = append(topic.Partitions, tz.intakePartition(t.Name, pr, old, states))
 	}
-	if tz.incomplete[t.Name] = !sameAssignment(found, t); !tz.incomplete[t.Name] {
-		delete(tz.incomplete, t.Name)
+	if tz.m.topicWrites.completed(t.Name); !sameAssignment(found, t) {
+		tz.m.topicWrites.needsCompletion(t.Name)
 	}
 	topic.Held = tz.heldReason(&topic)
 	tz.noteWanted(&topic)
@@ -215,9 +223,8 @@ func sameAssignment(a, b TopicRead) bool {
 // afterIntake marks all partitions of a topic as pending. Partitions that already have a state, and replicas that the assignment has added, are
 // sent to the brokers.
 func (tz *topicZnodes) afterIntake(t, old *cluster.Topic, fresh cluster.TopicID) {
-	delete(tz.newIDs, t.Name)
 	if t.ID.IsZero() && tz.m.settings.TopicIDs {
-		tz.newIDs[t.Name] = fresh
+		tz.m.topicWrites.needsID(t.Name, fresh)
 		tz.repairTopic(t)
 	}
 	for i := range t.Partitions {

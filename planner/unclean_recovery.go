@@ -32,9 +32,6 @@ func (ur *uncleanRecovery) forgetPartition(id partition.ID, _ *cluster.Partition
 
 func (ur *uncleanRecovery) settled(id partition.ID) bool { return ur.recoveries[id] == nil }
 
-// of returns the recovery of a partition, nil if there is none.
-func (ur *uncleanRecovery) of(id partition.ID) *partitionRecovery { return ur.recoveries[id] }
-
 const (
 	// maxMeasured limits the partitions of one measurement. One request to a broker covers a few hundred of them.
 	maxMeasured = 1_000
@@ -68,31 +65,6 @@ type partitionRecovery struct {
 	kind     string               // the same without the details that differ between measurements
 }
 
-// strategyOf returns the recovery strategy for a partition of a topic that has lost its ISR, and the setting that it comes from. known is false
-// while the topic's settings are being read.
-//
-// Baton's own setting for the topic takes precedence over all of Kafka's. The topic's settings take precedence over Baton's strategy for the
-// cluster.
-func (ur *uncleanRecovery) strategyOf(topic string) (s recovery.Strategy, source string, known bool) {
-	s, by := ur.m.settings.Recovery.StrategyFor(topic)
-	if by != "" && s != recovery.None {
-		return s, fmt.Sprintf("unclean.recovery.strategy.topics (%s=%s)", by, s), true
-	}
-	c, ok := ur.m.topicConfigs.of(topic)
-	if !ok {
-		ur.m.topicConfigs.readConfig(topic)
-		return recovery.None, "", false
-	}
-	if s != recovery.None && c.Bad == "" && c.Unclean == nil {
-		return s, fmt.Sprintf("unclean.recovery.strategy=%s", s), true
-	}
-	allowed, source := ur.m.topicConfigs.uncleanAllowed(c)
-	if allowed {
-		return recovery.TakeFirst, source, true
-	}
-	return recovery.None, source, true
-}
-
 // allowElection allows an election outside the ISR if the strategy does. If the strategy requires a measurement, the election is allowed only after a
 // conclusive one. The result is the reason for the decision record.
 func (ur *uncleanRecovery) allowElection(in *partition.Input, id partition.ID, p *cluster.Partition, s recovery.Strategy, source string) string {
@@ -111,7 +83,7 @@ func (ur *uncleanRecovery) allowElection(in *partition.Input, id partition.ID, p
 
 // conclusive returns the result of a measurement if the chosen replica may still be elected, otherwise nil.
 func (ur *uncleanRecovery) conclusive(r *partitionRecovery, p *cluster.Partition) *Candidate {
-	if r == nil || r.measured == nil || r.measured.ID == isr.NoLeader || ur.m.now-r.at >= staleMeasure || ur.m.leaderElections.changedSince(r.measured, p) != "" || len(ur.unreadReplicas(p)) > 0 {
+	if r == nil || r.measured == nil || r.measured.ID == isr.NoLeader || ur.m.now-r.at >= staleMeasure || ur.m.changedSince(r.measured, p) != "" || len(ur.unreadReplicas(p)) > 0 {
 		return nil
 	}
 	return r.measured
@@ -135,7 +107,7 @@ func (ur *uncleanRecovery) awaitMeasurement(id partition.ID, p *cluster.Partitio
 		ur.noteRecovery(id, r, fmt.Sprintf("cannot measure the logs of brokers %v: their registrations cannot be parsed", unread), "unread")
 		r.measured, r.next = nil, ur.m.now+maxRemeasure
 	case r.queued:
-	case r.measured == nil || ur.m.leaderElections.changedSince(r.measured, p) != "":
+	case r.measured == nil || ur.m.changedSince(r.measured, p) != "":
 		r.pause, r.next = 0, r.until
 	case r.measured.ID != isr.NoLeader && ur.m.now-r.at >= staleMeasure:
 		r.next = ur.m.now
@@ -197,7 +169,7 @@ func (ur *uncleanRecovery) tick() {
 // measureQueued starts queued measurements, up to the limit.
 func (ur *uncleanRecovery) measureQueued() {
 	for ur.measuring < maxMeasures && len(ur.toMeasure) > 0 {
-		batch := newBatch()
+		batch := &batch{recoveries: map[partition.ID]*partitionRecovery{}, measured: map[partition.ID]*Candidate{}, brokers: map[int32][]AskedLog{}}
 		for len(ur.toMeasure) > 0 && len(batch.recoveries) < maxMeasured {
 			id := ur.toMeasure[0]
 			ur.toMeasure = ur.toMeasure[1:]
@@ -209,15 +181,15 @@ func (ur *uncleanRecovery) measureQueued() {
 				ur.forgetRecovery(id)
 				continue
 			}
-			batch.add(ur.m, id, p, r)
+			batch.add(ur.m.image, id, p, r)
 		}
 		if len(batch.recoveries) == 0 {
 			return
 		}
 		ur.measuring++
-		ur.m.measurements.measure(batch.asks(ur.m), measureWithin, func(logs []MeasuredLog) {
+		ur.m.measurements.measure(ur.m.measurements.asksOf(batch.brokers), measureWithin, func(logs []MeasuredLog) {
 			ur.measuring--
-			batch.processResults(ur.m, logs)
+			ur.processResults(batch, logs)
 		})
 	}
 }
@@ -230,61 +202,49 @@ type batch struct {
 	brokers    map[int32][]AskedLog
 }
 
-func newBatch() *batch {
-	return &batch{recoveries: map[partition.ID]*partitionRecovery{}, measured: map[partition.ID]*Candidate{}, brokers: map[int32][]AskedLog{}}
-}
-
 // add adds a partition and its online replicas. It also keeps what this choice was based on.
-func (b *batch) add(m *Machine, id partition.ID, p *cluster.Partition, r *partitionRecovery) {
+func (b *batch) add(im *cluster.Image, id partition.ID, p *cluster.Partition, r *partitionRecovery) {
 	c := &Candidate{ID: isr.NoLeader, PartitionEpoch: p.State.PartitionEpoch, Live: map[int32]epoch.Broker{}}
 	for _, l := range p.VisibleAssignment().Replicas {
-		if m.image.EligibleForISR(p, l) {
-			c.Live[l] = m.image.Broker(l).Epoch
+		if im.EligibleForISR(p, l) {
+			c.Live[l] = im.Broker(l).Epoch
 			b.brokers[l] = append(b.brokers[l], AskedLog{ID: id, Epoch: p.State.LeaderEpoch})
 		}
 	}
 	b.ids, b.recoveries[id], b.measured[id] = append(b.ids, id), r, c
 }
 
-func (b *batch) asks(m *Machine) []Ask {
-	var out []Ask
-	for _, id := range sortedKeys(b.brokers) {
-		out = append(out, Ask{Broker: *m.image.Broker(id), Logs: b.brokers[id]})
-	}
-	return out
-}
-
 // processResults processes the result of a measurement. A conclusive result leads to an election, any other to another measurement later.
-func (b *batch) processResults(m *Machine, logs []MeasuredLog) {
+func (ur *uncleanRecovery) processResults(b *batch, logs []MeasuredLog) {
 	measured := make(map[partition.ID][]MeasuredLog, len(b.ids))
 	for _, l := range logs {
 		measured[l.ID] = append(measured[l.ID], l)
 	}
 	for _, id := range b.ids {
-		r, p := b.recoveries[id], m.image.Partition(id)
-		if m.uncleanRecovery.of(id) != r {
+		r, p := b.recoveries[id], ur.m.image.Partition(id)
+		if ur.recoveries[id] != r {
 			continue // the partition has a leader, or another strategy
 		}
-		r.queued, r.measured, r.at, r.live = false, b.measured[id], m.now, nil
+		r.queued, r.measured, r.at, r.live = false, b.measured[id], ur.m.now, nil
 		for _, l := range p.VisibleAssignment().Replicas {
 			i := slices.IndexFunc(measured[id], func(g MeasuredLog) bool { return g.Broker == l })
 			if i >= 0 {
 				r.live = append(r.live, recovery.Candidate{ID: l, Epoch: r.measured.Live[l], Log: measured[id][i].Log, Silent: measured[id][i].Silent})
 			}
 		}
-		m.scheduler.recheck(id)
+		ur.m.scheduler.recheck(id)
 		choice := recovery.Choose(r.live, recovery.Selection{By: recovery.Longest})
 		if len(choice.Doubts) == 0 && choice.Leader != isr.NoLeader {
 			r.measured.ID, r.pause = choice.Leader, 0
 			continue
 		}
-		if m.leaderElections.changedSince(r.measured, p) != "" {
+		if ur.m.changedSince(r.measured, p) != "" {
 			continue // the next measurement starts at once
 		}
 		r.pause = min(max(2*r.pause, minRemeasure), maxRemeasure)
-		r.next = m.now + r.pause
-		m.uncleanRecovery.noteRecovery(id, r, strings.Join(choice.Doubts, "; "), doubtKind(r.live))
-		m.uncleanRecovery.schedule(id, r)
+		r.next = ur.m.now + r.pause
+		ur.noteRecovery(id, r, strings.Join(choice.Doubts, "; "), doubtKind(r.live))
+		ur.schedule(id, r)
 	}
 }
 
@@ -310,4 +270,20 @@ func (ur *uncleanRecovery) noteRecovery(id partition.ID, r *partitionRecovery, w
 	}
 	r.kind = kind
 	ur.m.note(Note{Kind: NoteRescue, Partition: id, Broker: -1, Text: fmt.Sprintf("%v: no leader yet (%s): %s", id, r.source, why)})
+}
+
+// recordMeasurement adds the logs by which a leader was chosen to a change.
+func (ur *uncleanRecovery) recordMeasurement(c *change) {
+	if r := ur.recoveries[c.ID]; r != nil {
+		c.Measured, c.strategySource = r.live, r.source
+	}
+}
+
+// memory returns why a partition has no leader yet, if its strategy handles it.
+func (ur *uncleanRecovery) memory(id partition.ID) (RescueMemory, bool) {
+	r := ur.recoveries[id]
+	if r == nil {
+		return RescueMemory{}, false
+	}
+	return RescueMemory{Number: id.Number, Until: r.until, Live: slices.Clone(r.live), At: r.at, Why: r.why}, true
 }

@@ -151,7 +151,7 @@ func (ic *isrChanges) fenceStale(it *alterItem) (done bool) {
 	if due == "" {
 		ic.m.neededEpochs.need(it.id, partition.Refence)
 	}
-	ic.m.decide(it.id)
+	ic.m.rules.decide(it.id)
 	if ic.m.scheduler.changeOf(ic.m.image.Partition(it.id)) == nil {
 		if due == "" {
 			ic.m.neededEpochs.done(it.id)

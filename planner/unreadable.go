@@ -31,3 +31,11 @@ func (m *Machine) setUnreadable(scope string, now []Bad) {
 	}
 	m.unreadable[scope] = now
 }
+
+// setBadTopic notes why a topic's znode cannot be used, and reports a new reason.
+func (m *Machine) setBadTopic(name, why string) {
+	if m.badTopics[name] != why {
+		m.badTopics[name] = why
+		m.noteBadZnode("/brokers/topics/"+name, why)
+	}
+}

@@ -21,10 +21,10 @@ func (n *topicNames) colliding(name string) []string {
 		for _, t := range n.m.image.Topics() {
 			n.add(t.Name)
 		}
-		for other := range n.m.topicZnodes.allBad() {
+		for other := range n.m.badTopics {
 			n.add(other)
 		}
-		for other := range n.m.topicCreations.names() {
+		for other := range n.m.topicWrites.beingCreated() {
 			n.add(other)
 		}
 	}

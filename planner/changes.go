@@ -1,0 +1,143 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/isr"
+	"baton/partition"
+)
+
+// change is a partition state that is being written, with the decision for the journal.
+type change struct {
+	Decision
+	slot              int32
+	decidedAt         Millis     // when it was decided
+	registrationCount int64      // the image's when it was decided
+	alter             *alterItem // the leader's request that it answers, or nil
+	election          *election  // the requested election that it belongs to, or nil
+	strategySource    string     // the setting by which a measured replica becomes the leader, or empty
+	// missed: a newer version was read during the write.
+	missed bool
+	above  epoch.Leader // see outcome
+}
+
+func (m *Machine) newChange(id partition.ID, p *cluster.Partition, why partition.Strategy, next isr.LeaderAndISR) *change {
+	c := m.decisionRecord.newChange()
+	c.slot, c.registrationCount = p.Slot(), m.image.RegistrationCount()
+	c.ID, c.Strategy, c.From, c.To = id, why, p.State, partition.State{LeaderAndISR: next, ControllerEpoch: m.fence.Epoch}
+	return c
+}
+
+// write proposes a new state, with the reasons for the journal.
+func (r *rules) write(q *question, out outcome) {
+	m, in := r.m, q.in
+	if out.next.Leader == isr.NoLeader && q.p.State.Leader != isr.NoLeader {
+		out.next.ISR = m.outbox.LastKnownISR(q.p)
+	}
+	if out.why == partition.Unclean {
+		out.election = m.leaderElections.firstUnclean(q.id)
+	}
+	c := m.newChange(q.id, q.p, out.why, out.next)
+	c.above, c.election, c.To.LostRecords = out.above, out.election, out.lost
+	named := out.election.candidate()
+	if named != nil {
+		in.Chosen = &named.ID
+	}
+	c.Replicas = m.decisionRecord.consider(in, out.next)
+	if out.next.Leader == isr.NoLeader || out.why == partition.Unclean {
+		c.Unclean = m.leaderElections.uncleanRule(q.id, cmp.Or(out.uncleanRule, q.uncleanRule))
+	}
+	if out.next.Leader != isr.NoLeader {
+		m.logComparisons.recordComparison(c, in.Replicas)
+	}
+	if out.why == partition.Unclean && out.election == nil {
+		m.uncleanRecovery.recordMeasurement(c)
+	} else if out.why == partition.Unclean && named != nil {
+		c.Measured = named.Measured
+	}
+	r.propose(c)
+}
+
+// settled reports whether no area has anything pending for a partition.
+func (m *Machine) settled(id partition.ID) bool {
+	for _, s := range m.settlers {
+		if !s.settled(id) {
+			return false
+		}
+	}
+	return true
+}
+
+// propose writes a change. If the change breaks an invariant, this Baton resigns, because it does not understand the cluster. Changes that only
+// shrink an ISR are written last: a partition without a leader is more urgent.
+func (r *rules) propose(c *change) {
+	m := r.m
+	_, p := m.image.At(c.slot)
+	if why := brokenInvariant(p, c); why != "" {
+		m.plan.Resign = fmt.Sprintf("invalid decision for %v: %s: %v -> %v", c.ID, why, c.From, c.To)
+		return
+	}
+	m.scheduler.start(c)
+	m.outbox.Changed()
+	w := m.newWrite(m.removedTopics.stateWrite(c, p), pendingWrite{change: c})
+	w.Class = c.class()
+	if c.Strategy == partition.Shrink {
+		m.scheduler.writeLast(w)
+	} else {
+		m.plan.Writes = append(m.plan.Writes, w)
+	}
+	c.Seq, c.New, c.Trigger, c.decidedAt = w.Seq, !p.Known, m.scheduler.takeTrigger(c.ID, c.slot), m.now
+	switch {
+	case c.election != nil:
+		c.Asked = c.election.request()
+	case c.Strategy == partition.Drained:
+		c.Asked = m.drains.asker(c.From.Leader)
+	}
+	m.plan.Decisions = append(m.plan.Decisions, &c.Decision)
+}
+
+// movesLeader reports whether the partition gets another leader.
+func (c *change) movesLeader() bool {
+	return c.To.Leader != c.From.Leader && c.To.Leader != isr.NoLeader
+}
+
+func (c *change) class() Class {
+	switch {
+	case c.alter != nil:
+		return ISR
+	case c.election != nil:
+		return Bulk
+	}
+	switch c.Strategy {
+	case partition.Shrink, partition.OfflineElection, partition.ControlledShutdown, partition.Unclean, partition.LogsCompared, partition.Leaderless, partition.Refence:
+		return Offline
+	}
+	return Bulk
+}
+
+// brokenInvariant describes the invariant that a change would break, empty if there is none.
+func brokenInvariant(p *cluster.Partition, c *change) string {
+	n := c.To
+	outsider := c.Strategy == partition.Unclean || c.Strategy == partition.LogsCompared
+	// A partition that loses its leader may get the ISR that the last leader knew; see Outbox.LastKnownISR.
+	restored := c.Strategy == partition.Leaderless && n.ISR.Distinct()
+	switch {
+	case len(n.ISR) == 0:
+		return "the ISR is empty"
+	case n.Leader != isr.NoLeader && !n.ISR.Has(n.Leader):
+		return "the leader is not in the ISR"
+	case !outsider && p.Known && n.ISR.Any(func(id int32) bool { return !p.State.ISR.Has(id) && !slices.Contains(p.Assignment.Replicas, id) }):
+		return "the ISR has a broker that is not a replica"
+	case !outsider && !restored && c.alter == nil && p.Known && !n.ISR.SubsetOf(p.State.ISR):
+		return "a clean election adds a replica to the ISR"
+	case c.alter == nil && p.Known && n.LeaderEpoch != max(p.State.LeaderEpoch, c.above)+1:
+		return "the leader epoch does not grow by one"
+	case p.Known && n.PartitionEpoch != p.State.PartitionEpoch:
+		return "the decision is not based on the acknowledged version"
+	}
+	return ""
+}

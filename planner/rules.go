@@ -1,0 +1,239 @@
+package planner
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/isr"
+	"baton/partition"
+)
+
+// inOrder are the rules that decide a partition's next state, in order of precedence. The first one that applies ends the decision: it writes a state,
+// waits, or finds that there is nothing to do. Usually that is the second one.
+var inOrder = [...]func(*rules, *question) (applies bool){
+	// Can the partition be decided?
+	(*rules).restoreLastState, // its state znode was removed by hand: it continues from the last known state
+	(*rules).keepHealthy,      // all in-sync replicas are alive, and nothing is pending
+	(*rules).keepUnchangeable, // it does not exist, its state is unreadable, or its topic is held
+	(*rules).awaitWrite,       // its state or its topic's znode is being written, or a write has just failed
+	(*rules).awaitTopicRepair, // it is assigned to a Baton, or its topic has no id yet
+	(*rules).writeFirstState,  // it is new
+	(*rules).awaitMinISR,      // a suspect is in sync, and min.insync.replicas has to be read
+	// Does it need a leader, or a smaller ISR?
+	(*rules).electByLogs,  // all in-sync replicas have restarted: their logs are compared first
+	(*rules).electUnclean, // only replicas outside the ISR are online: a request or unclean.recovery.strategy may allow one
+	(*rules).electFromISR, // a reassignment is complete, or a member of the ISR is offline, restarted, suspected or shutting down
+	// Is a change wanted?
+	(*rules).electRequested,     // by a client, an operator or the auto leader rebalance
+	(*rules).leaveDrainedBroker, // its leader is drained, and it is this partition's turn
+	(*rules).raiseLeaderEpoch,   // its assignment has changed, or a replica ignores the epoch that it has
+	(*rules).keepState,          // nothing changes, so replicas that it does not need any more can be deleted
+}
+
+// rules decides the states of partitions. It keeps nothing from one decision to the next.
+type rules struct {
+	base
+	current question // only so that a decision allocates nothing
+}
+
+func (r *rules) reset(m *Machine) { *r = rules{base: base{m}} }
+
+// question is a partition that is being decided.
+type question struct {
+	id partition.ID
+	t  *cluster.Topic
+	p  *cluster.Partition // nil if it does not exist
+	// The other fields are set from awaitMinISR on.
+	in          partition.Input
+	clean       outcome // what follows from the reassignment and the ISR alone
+	uncleanRule string  // whether a replica outside the ISR may lead, and which setting says so; empty if none is online
+}
+
+// outcome is the state that a partition should have. If it is not settled, the decision has to wait.
+type outcome struct {
+	next        isr.LeaderAndISR
+	why         partition.Strategy // Keep: the state stays as it is
+	lost        bool               // the ISR has lost records
+	settled     bool
+	uncleanRule string       // see question
+	election    *election    // the requested election that it belongs to, or nil
+	above       epoch.Leader // records have this leader epoch, although the state's is lower
+}
+
+// decide compares the state of a partition with the state that it should have, and writes the latter if they differ. It can be called at any time
+// outside of a decision.
+func (r *rules) decide(id partition.ID) {
+	t := r.m.image.Topic(id.Topic)
+	r.current = question{id: id, t: t, p: t.Partition(id.Number)}
+	for _, applies := range &inOrder {
+		if applies(r, &r.current) {
+			return
+		}
+	}
+}
+
+// wait ends a decision that cannot be made now. What it waits for has the partition decided again.
+func (r *rules) wait(q *question) bool {
+	r.m.scheduler.postpone(q.id, q.p)
+	return true
+}
+
+// writeIfChanged ends a decision if a rule has found another state.
+func (r *rules) writeIfChanged(q *question, out outcome) bool {
+	if out.why != partition.Keep {
+		r.write(q, out)
+	}
+	return out.why != partition.Keep
+}
+
+// restoreLastState writes a state without a leader at once, because the election may take a while. Other states are written by the rules that follow.
+func (r *rules) restoreLastState(q *question) bool {
+	m, p := r.m, q.p
+	if p == nil || !m.removedTopics.restoreLastState(q.id, p) || p.State.Leader != isr.NoLeader || q.t.Held != "" || r.isWritten(q) {
+		return false
+	}
+	next := p.State.LeaderAndISR
+	next.LeaderEpoch++
+	r.propose(m.newChange(q.id, p, partition.Refence, next))
+	return true
+}
+
+// keepHealthy only saves the other checks. After a claim it applies to nearly all partitions.
+func (r *rules) keepHealthy(q *question) bool {
+	m, p := r.m, q.p
+	if p == nil || !p.Known || p.StateError() != "" || q.t.Held != "" || p.State.Leader == isr.NoLeader || p.Assignment.Reassigning() {
+		return false
+	}
+	return p.State.ISR.Has(p.State.Leader) && p.State.ISR.SubsetOf(p.Assignment.Replicas) &&
+		!p.State.ISR.Any(func(b int32) bool { return m.image.Standing(p, b) != partition.Alive || m.image.IsBaton(b) }) && !m.suspicions.involve(p) &&
+		m.settled(q.id) && !m.scheduler.busy(q.id, p) && !m.topicWrites.writing(q.t.Name) && !m.logComparisons.involves(q.id, p)
+}
+
+func (r *rules) keepUnchangeable(q *question) bool {
+	if q.p != nil && q.p.StateError() == "" && q.t.Held == "" {
+		return false
+	}
+	r.m.leaderElections.refuseElections(q.id)
+	r.m.uncleanRecovery.forgetRecovery(q.id)
+	r.m.scheduler.dropTrigger(q.id)
+	return true
+}
+
+func (r *rules) awaitWrite(q *question) bool { return r.isWritten(q) && r.wait(q) }
+
+func (r *rules) isWritten(q *question) bool {
+	return r.m.scheduler.changeOf(q.p) != nil || r.m.topicWrites.writing(q.id.Topic) || r.m.scheduler.delayed(q.id)
+}
+
+// awaitTopicRepair: the repair needs an online broker, and without it brokers would create logs without the topic id. Each tick tries it again.
+func (r *rules) awaitTopicRepair(q *question) bool {
+	return r.m.containsBaton(q.p.Assignment.Replicas) || !q.p.Known && r.m.topicWrites.unfinished(q.id.Topic)
+}
+
+// writeFirstState leaves a partition without a live replica without a state, until the broker of one registers.
+func (r *rules) writeFirstState(q *question) bool {
+	m, p := r.m, q.p
+	if p.Known {
+		return false
+	}
+	in := partition.Input{Replicas: p.Assignment.Replicas, Current: isr.LeaderAndISR{Leader: isr.NoLeader}, Drained: m.drains.of(),
+		Standing: m.suspicions.initialStanding(p.Assignment.Replicas, m.standings(p))}
+	if first, ok := partition.InitialState(m.drains.initialOrder(in.Replicas), in.Standing); ok {
+		c := m.newChange(q.id, p, partition.Initial, first)
+		c.From, c.Replicas = partition.State{LeaderAndISR: in.Current}, m.decisionRecord.consider(in, first)
+		r.propose(c)
+	}
+	return true
+}
+
+// awaitMinISR also completes the question for the rules that follow.
+func (r *rules) awaitMinISR(q *question) bool {
+	m, p := r.m, q.p
+	m.leaderElections.dropOutdated(q.id, p)
+	q.in = partition.Input{
+		Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR, Standing: m.standings(p), MarkRecovering: m.settings.LeaderRecovery,
+		AllowUnclean: m.leaderElections.wantsUnclean(q.id), Chosen: m.leaderElections.chosen(q.id), Drained: m.drains.of(),
+	}
+	if !m.suspicions.input(&q.in, q.id, p) {
+		return r.wait(q)
+	}
+	q.clean.next, q.clean.why = partition.AdvanceReassignment(p.Assignment, q.in)
+	if q.clean.why == partition.Keep || p.State.Leader == isr.NoLeader { // an offline partition needs a leader before its reassignment continues
+		q.clean.next, q.clean.why = partition.Elect(q.in)
+	}
+	return false
+}
+
+// keepsSuspect reports whether a suspect stays in the ISR. It may have the only complete log, so no other log decides.
+func (r *rules) keepsSuspect(q *question) bool { return q.clean.next.ISR.Any(r.m.image.Suspected) }
+
+// returnsOnline reports whether an offline partition gets an in-sync replica as its leader.
+func (q *question) returnsOnline() bool {
+	return q.p.State.Leader == isr.NoLeader && q.clean.next.Leader != isr.NoLeader
+}
+
+func (r *rules) electByLogs(q *question) bool {
+	lc, suspect := &r.m.logComparisons, r.keepsSuspect(q)
+	if suspect || !lc.comparesLogs(q.p, q.in, q.clean.next, q.clean.why) {
+		if suspect || !q.returnsOnline() {
+			lc.pauseComparison(q.id, q.p)
+		}
+		return false
+	}
+	out := lc.electByLogs(q.id, q.p, q.in)
+	if !out.settled {
+		r.m.leaderElections.refusePreferred(q.id)
+		return r.wait(q)
+	}
+	return r.writeIfChanged(q, out)
+}
+
+func (r *rules) electUnclean(q *question) bool {
+	m, p := r.m, q.p
+	if r.keepsSuspect(q) || q.returnsOnline() {
+		return false
+	}
+	if q.clean.next.Leader != isr.NoLeader || !slices.ContainsFunc(q.in.Replicas, func(b int32) bool { return !p.State.ISR.Has(b) && m.image.EligibleForISR(p, b) }) {
+		m.uncleanRecovery.forgetRecovery(q.id)
+		return false
+	}
+	s, source, known := m.topicConfigs.strategyOf(q.id.Topic)
+	if !known {
+		return r.wait(q) // for the topic's configuration
+	}
+	q.uncleanRule = m.uncleanRecovery.allowElection(&q.in, q.id, p, s, source)
+	if q.clean.next, q.clean.why = partition.Elect(q.in); q.clean.why == partition.Keep && s.Measures() {
+		m.uncleanRecovery.awaitMeasurement(q.id, p, s, source)
+	}
+	return r.writeIfChanged(q, q.clean)
+}
+
+func (r *rules) electFromISR(q *question) bool { return r.writeIfChanged(q, q.clean) }
+
+func (r *rules) electRequested(q *question) bool {
+	next, why, e := r.m.leaderElections.elect(q.id, q.in)
+	return r.writeIfChanged(q, outcome{next: next, why: why, election: e})
+}
+
+func (r *rules) leaveDrainedBroker(q *question) bool {
+	next, why := r.m.drains.moveLeader(q.id, q.in)
+	return r.writeIfChanged(q, outcome{next: next, why: why})
+}
+
+func (r *rules) raiseLeaderEpoch(q *question) bool {
+	out := outcome{next: q.in.Current, why: r.m.neededEpochs.reason(q.id)}
+	out.next.LeaderEpoch++
+	return out.why != "" && !r.m.suspicions.hideRestart(q.p) && r.writeIfChanged(q, out)
+}
+
+func (r *rules) keepState(q *question) bool {
+	r.m.reassignments.removeReplicas(q.id, q.p)
+	r.m.scheduler.dropTrigger(q.id)
+	return true
+}
+
+// standings returns the function for partition.Input.
+func (m *Machine) standings(p *cluster.Partition) func(int32) partition.Standing {
+	return func(b int32) partition.Standing { return m.image.Standing(p, b) }
+}
