@@ -302,6 +302,16 @@ func (im *Image) At(slot int32) (*Topic, *Partition) {
 	return at.topic, &at.topic.Partitions[at.index]
 }
 
+// HasSlots reports whether each of some slots has a partition.
+func (im *Image) HasSlots(slots *Slots) bool {
+	for slot := range slots.All() {
+		if int(slot) >= len(im.locations) || im.locations[slot].topic == nil {
+			return false
+		}
+	}
+	return true
+}
+
 // ID returns the name of the partition with a slot.
 func (im *Image) ID(slot int32) partition.ID {
 	t, p := im.At(slot)

@@ -143,7 +143,7 @@ func (ic *isrChanges) alter(it *alterItem) {
 		return
 	}
 	if ic.m.scheduler.changeOf(p) != nil || ic.m.stateReads.reading(it.id) || ic.m.topicWrites.writing(it.id.Topic) {
-		ic.waiting[it.id] = append(ic.waiting[it.id], it)
+		ic.wait(it)
 		return
 	}
 	unproven := false
@@ -215,7 +215,7 @@ func (ic *isrChanges) alterAhead(it *alterItem) {
 		return
 	}
 	it.reads++
-	ic.waiting[it.id] = append(ic.waiting[it.id], it)
+	ic.wait(it)
 	ic.m.stateReads.readStates([]partition.ID{it.id})
 }
 
@@ -239,21 +239,27 @@ func (ic *isrChanges) alterConflict(it *alterItem) {
 		ic.answerAlter(it, kerr.OperationNotAttempted, isr.LeaderAndISR{})
 		return
 	}
-	ic.waiting[it.id] = append(ic.waiting[it.id], it)
+	ic.wait(it)
 }
 
 func (ic *isrChanges) alterFailed(it *alterItem) {
 	ic.answerAlter(it, kerr.OperationNotAttempted, isr.LeaderAndISR{})
 }
 
+// wait keeps an item until the write or read of its partition has a result.
+func (ic *isrChanges) wait(it *alterItem) {
+	w := ic.m.work.add(it.id)
+	w.alters = append(w.alters, it)
+}
+
 // wakeWaiting decides about the items that waited until a partition's state was written or read. The controller's own decision comes first. If it
 // changes the state, most items are outdated.
 func (ic *isrChanges) wakeWaiting(id partition.ID) {
-	items := ic.waiting[id]
+	items := ic.m.work.of(id).alters
 	if len(items) == 0 {
 		return
 	}
-	delete(ic.waiting, id)
+	ic.m.work.of(id).alters = nil
 	ic.m.rules.decide(id)
 	for _, it := range items {
 		ic.alter(it)
@@ -262,8 +268,8 @@ func (ic *isrChanges) wakeWaiting(id partition.ID) {
 
 // refuseWaiting rejects the items of a partition that no longer exists: those that wait, and the one that is being written.
 func (ic *isrChanges) refuseWaiting(id partition.ID, c *change) {
-	items := ic.waiting[id]
-	delete(ic.waiting, id)
+	items := ic.m.work.of(id).alters
+	ic.m.work.of(id).alters = nil
 	if c != nil && c.alter != nil {
 		items = append(items, c.alter)
 	}

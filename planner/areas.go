@@ -13,18 +13,15 @@ type area interface {
 	tick()                   // handles the passage of time
 	forgetTopic(name string) // the topic was deleted, or another one of its name was created
 	forgetPartition(id partition.ID, p *cluster.Partition)
-	answerCalls() // at the end of each step: answers the calls whose outcome is known now
-}
-
-// settler is an area that decisions about a partition depend on.
-type settler interface {
-	settled(id partition.ID) bool // reports whether nothing is pending for the partition
+	verify(*violations) // see invariants.go
+	answerCalls()       // at the end of each step: answers the calls whose outcome is known now
 }
 
 // base has the machine that the areas belong to, and default methods that do nothing.
 type base struct{ m *Machine }
 
 func (base) answerCalls()                                     {}
+func (base) verify(*violations)                               {}
 func (base) tick()                                            {}
 func (base) forgetTopic(string)                               {}
 func (base) forgetPartition(partition.ID, *cluster.Partition) {}
@@ -35,7 +32,7 @@ func (m *Machine) listAreas() []area {
 	return []area{
 		&m.isrChanges, &m.shutdowns, &m.scheduler, &m.topicZnodes, &m.topicCreations, &m.leaderElections, &m.measurements,
 		&m.uncleanRecovery, &m.logComparisons, &m.reassignments, &m.topicDeletions, &m.partitionAdditions, &m.mutationQuotas,
-		&m.notifications, &m.brokerResponses, &m.topicWrites, &m.topicConfigs, &m.topicIDConflicts, &m.removedTopics, &m.stateReads, &m.neededEpochs, &m.newerEpochs, &m.stuckISRs,
+		&m.notifications, &m.brokerResponses, &m.topicWrites, &m.topicConfigs, &m.topicIDConflicts, &m.removedTopics, &m.stateReads, &m.newerEpochs, &m.stuckISRs,
 		&m.leaderless, &m.brokerHistory, &m.passedOver, &m.suspicions, &m.drains, &m.decisionRecord, &m.rules,
 	}
 }

@@ -40,10 +40,7 @@ func (br *brokerResponses) apply(facts []outbox.Fact) {
 				m.reassignments.replicaDeleted(tag, replica{f.ID, f.Broker}, f.Code)
 			}
 		case outbox.NeedsEpoch:
-			if m.neededEpochs.settled(f.ID) {
-				m.neededEpochs.need(f.ID, partition.Refence)
-				m.scheduler.recheck(f.ID)
-			}
+			m.scheduler.requestEpoch(f.ID, partition.Refence)
 		case outbox.PartitionErrors:
 			br.partitionErrors(f)
 		case outbox.LogsOpened:

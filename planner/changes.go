@@ -62,16 +62,6 @@ func (r *rules) write(q *question, out outcome) {
 	r.propose(c)
 }
 
-// settled reports whether no area has anything pending for a partition.
-func (m *Machine) settled(id partition.ID) bool {
-	for _, s := range m.settlers {
-		if !s.settled(id) {
-			return false
-		}
-	}
-	return true
-}
-
 // propose writes a change. If the change breaks an invariant, this Baton resigns, because it does not understand the cluster. Changes that only
 // shrink an ISR are written last: a partition without a leader is more urgent.
 func (r *rules) propose(c *change) {

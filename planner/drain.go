@@ -2,7 +2,6 @@ package planner
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"baton/cluster"
@@ -51,7 +50,6 @@ const (
 type drains struct {
 	base
 	brokers  map[int32]*drain
-	released map[partition.ID]Millis // partitions whose next decision moves the leadership, and since when
 	lastTick Millis
 	token    uint64 // the call whose change is being written, 0 if there is none
 }
@@ -64,17 +62,7 @@ type drain struct {
 }
 
 func (dr *drains) reset(m *Machine) {
-	*dr = drains{base: base{m}, brokers: map[int32]*drain{}, released: map[partition.ID]Millis{}, lastTick: m.now}
-}
-
-func (dr *drains) forgetPartition(id partition.ID, _ *cluster.Partition) { delete(dr.released, id) }
-
-func (dr *drains) settled(id partition.ID) bool {
-	if len(dr.released) == 0 {
-		return true
-	}
-	_, released := dr.released[id]
-	return !released
+	*dr = drains{base: base{m}, brokers: map[int32]*drain{}, lastTick: m.now}
 }
 
 // load replaces the drained brokers with those in ZooKeeper.
@@ -88,7 +76,16 @@ func (dr *drains) load(brokers []DrainedBroker) {
 		dr.m.image.SetDrained(b.ID, true)
 		dr.brokers[b.ID] = &drain{DrainedBroker: b}
 	}
-	clear(dr.released)
+	dr.withdraw(never)
+}
+
+// withdraw ends the turn of the partitions whose turn would end by a time.
+func (dr *drains) withdraw(by Millis) {
+	for _, w := range dr.m.work.byID {
+		if w.drainUntil <= by {
+			w.drainUntil = 0
+		}
+	}
 }
 
 // of returns the function for partition.Input: nil in the usual case that no broker is drained.
@@ -165,7 +162,7 @@ func (dr *drains) tick() {
 	if len(dr.brokers) == 0 {
 		return
 	}
-	maps.DeleteFunc(dr.released, func(_ partition.ID, at Millis) bool { return dr.m.now-at >= releasedFor })
+	dr.withdraw(dr.m.now)
 	for _, id := range sortedKeys(dr.brokers) {
 		dr.releaseFrom(dr.brokers[id], elapsed)
 	}
@@ -185,10 +182,10 @@ func (dr *drains) releaseFrom(d *drain, elapsed Millis) {
 		}
 		found = true
 		id := dr.m.image.ID(slot)
-		if _, waits := dr.released[id]; waits || dr.m.scheduler.busy(id, p) {
+		if dr.m.work.of(id).drainUntil != 0 || dr.m.scheduler.busy(id, p) {
 			continue
 		}
-		dr.released[id] = dr.m.now
+		dr.m.work.add(id).drainUntil = dr.m.now + releasedFor
 		dr.m.scheduler.recheck(id)
 		if d.credit -= 1000; d.credit < 1000 {
 			break
@@ -215,10 +212,10 @@ func (dr *drains) movable(t *cluster.Topic, p *cluster.Partition, broker int32) 
 
 // moveLeader moves the leadership of a released partition away from its drained broker.
 func (dr *drains) moveLeader(id partition.ID, in partition.Input) (isr.LeaderAndISR, partition.Strategy) {
-	if _, released := dr.released[id]; !released {
+	if dr.m.work.of(id).drainUntil == 0 {
 		return in.Current, partition.Keep
 	}
-	delete(dr.released, id) // if the write fails, the next check releases it again
+	dr.m.work.of(id).drainUntil = 0 // if the write fails, the next check releases it again
 	if next, ok := partition.Drain(in); ok {
 		return next, partition.Drained
 	}

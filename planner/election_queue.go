@@ -92,7 +92,8 @@ func (le *leaderElections) activateElections() {
 }
 
 func (le *leaderElections) activate(id partition.ID, e *election) {
-	le.active[id] = append(le.active[id], e)
+	w := le.m.work.add(id)
+	w.elections = append(w.elections, e)
 	e.active++
 	le.activeCount++
 	if e.automatic {
@@ -106,16 +107,12 @@ func (le *leaderElections) activate(id partition.ID, e *election) {
 
 // deactivate removes a partition from the active ones. It reports whether it was active.
 func (le *leaderElections) deactivate(id partition.ID, e *election) bool {
-	wanted := le.active[id]
-	i := slices.Index(wanted, e)
+	w := le.m.work.of(id)
+	i := slices.Index(w.elections, e)
 	if i < 0 {
 		return false
 	}
-	if len(wanted) == 1 {
-		delete(le.active, id)
-	} else {
-		le.active[id] = slices.Delete(wanted, i, i+1)
-	}
+	w.elections = slices.Delete(w.elections, i, i+1)
 	e.active--
 	le.activeCount--
 	if !e.electsPreferred() {
@@ -172,7 +169,7 @@ func (le *leaderElections) timeOut(e *election) {
 	le.m.note(Note{Kind: NoteNoElection, Broker: -1, Text: fmt.Sprintf("election of %d partitions timed out after %d s (%s)", len(e.queue)+e.active, electionTimeout/1000, e.cause)})
 	e.failed += len(e.queue) + e.active
 	e.queue = nil
-	for _, id := range sorted(le.active) {
+	for id := range le.m.work.byID {
 		for le.deactivate(id, e) { //nolint:revive // there may be several
 		}
 	}

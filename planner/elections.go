@@ -6,9 +6,7 @@ import "baton/partition"
 type leaderElections struct {
 	base
 	elections []*election
-	// active has the active elections by partition. activeCount is their number, and notPreferredCount the number of those among them that are not for
-	// preferred leaders.
-	active            map[partition.ID][]*election
+	// activeCount is the sum of the active partitions of elections, at most maxActive. notPreferredCount counts those that are not for preferred leaders.
 	activeCount       int
 	notPreferredCount int
 	// retryDeleteAt is when the deletion of /admin/preferred_replica_election is tried again, 0 if it has not failed.
@@ -17,10 +15,10 @@ type leaderElections struct {
 }
 
 func (le *leaderElections) reset(m *Machine) {
-	*le = leaderElections{base: base{m}, active: map[partition.ID][]*election{}}
+	*le = leaderElections{base: base{m}}
 }
 
-func (le *leaderElections) settled(id partition.ID) bool { return len(le.active[id]) == 0 }
+func (le *leaderElections) involves(id partition.ID) bool { return len(le.m.work.of(id).elections) > 0 }
 
 func (le *leaderElections) tick() {
 	le.rebalanceTick()

@@ -12,7 +12,6 @@ import (
 // isrChanges is the ISR changes that leaders request by AlterPartition.
 type isrChanges struct {
 	base
-	waiting  map[partition.ID][]*alterItem
 	unread   []*alterItem // whose partitions cannot be read or fenced yet; answered at the next tick
 	held     []heldItem   // see unproven_replicas.go
 	refenced map[partition.ID]refence
@@ -22,7 +21,7 @@ type isrChanges struct {
 }
 
 func (ic *isrChanges) reset(m *Machine) {
-	*ic = isrChanges{base: base{m}, waiting: map[partition.ID][]*alterItem{}, refenced: map[partition.ID]refence{},
+	*ic = isrChanges{base: base{m}, refenced: map[partition.ID]refence{},
 		unproven: map[int32]*unprovenReplicas{}, missedEpochs: map[int32]*cluster.Slots{}}
 }
 

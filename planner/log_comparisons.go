@@ -32,7 +32,7 @@ import (
 // logComparisons is the partitions whose logs are compared before an election.
 type logComparisons struct {
 	base
-	comparisons      map[partition.ID]*comparison
+	count            int                     // of the partitions whose work has a comparison
 	brokers          map[int32]*brokerLogs   // of the brokers that the outbox has
 	restartedOffline map[int32]cluster.Slots // brokerLogs.restarted for the next registration of offline brokers
 	// checking are the partitions for which brokers are asked whether their process has ended. Brokers are sent nothing about these partitions
@@ -55,7 +55,7 @@ type logComparisons struct {
 }
 
 func (lc *logComparisons) reset(m *Machine) {
-	*lc = logComparisons{base: base{m}, comparisons: map[partition.ID]*comparison{}, nextComparison: never, accepted: map[partition.ID]epoch.Leader{},
+	*lc = logComparisons{base: base{m}, nextComparison: never, accepted: map[partition.ID]epoch.Leader{},
 		brokers: map[int32]*brokerLogs{}, restartedOffline: map[int32]cluster.Slots{}}
 }
 
@@ -149,10 +149,11 @@ func (lc *logComparisons) electByLogs(id partition.ID, p *cluster.Partition, in 
 			return outcome{next: next, why: partition.Leaderless, settled: true}
 		}
 	}
-	c := lc.comparisons[id]
+	c := lc.m.work.of(id).comparison
 	if c == nil {
 		c = &comparison{since: lc.m.now, decideAt: never, logs: make([]comparedLog, 0, len(in.Replicas))}
-		lc.comparisons[id] = c
+		lc.m.work.add(id).comparison = c
+		lc.count++
 	}
 	if c.paused {
 		c.paused, c.since = false, lc.m.now
@@ -168,7 +169,7 @@ func (lc *logComparisons) electByLogs(id partition.ID, p *cluster.Partition, in 
 func (lc *logComparisons) pauseComparison(id partition.ID, p *cluster.Partition) {
 	if p.State.Leader != isr.NoLeader {
 		lc.forgetComparison(id)
-	} else if c := lc.comparisons[id]; c != nil {
+	} else if c := lc.m.work.of(id).comparison; c != nil {
 		c.paused, c.waitUntil, c.decideAt = true, 0, never
 		lc.checking.Remove(p.Slot())
 	}
@@ -401,7 +402,7 @@ func (lc *logComparisons) tick() {
 		return
 	}
 	lc.nextComparison = never
-	for id, c := range lc.comparisons {
+	for id, c := range lc.all {
 		if c.decideAt <= lc.m.now {
 			c.decideAt = never
 			lc.m.scheduler.recheck(id)
@@ -412,10 +413,13 @@ func (lc *logComparisons) tick() {
 
 // forgetComparison is called when the partition has a leader or does not exist any more.
 func (lc *logComparisons) forgetComparison(id partition.ID) {
-	if len(lc.comparisons) == 0 && lc.checking.Len() == 0 {
+	if lc.count == 0 && lc.checking.Len() == 0 {
 		return
 	}
-	delete(lc.comparisons, id)
+	if w := lc.m.work.of(id); w.comparison != nil {
+		w.comparison = nil
+		lc.count--
+	}
 	if p := lc.m.image.Partition(id); p != nil {
 		lc.checking.Remove(p.Slot())
 		for _, l := range lc.brokers {
@@ -426,7 +430,7 @@ func (lc *logComparisons) forgetComparison(id partition.ID) {
 
 // measureLogs asks brokers for the logs to compare, as soon as they have opened them. Each broker has one measurement at a time.
 func (lc *logComparisons) measureLogs() {
-	if len(lc.comparisons) == 0 {
+	if lc.count == 0 {
 		return
 	}
 	for _, b := range lc.m.image.Brokers() {
@@ -443,7 +447,7 @@ func (lc *logComparisons) measureLogs() {
 			l.toCompare.Remove(slot)
 			if _, p := lc.m.image.At(slot); p != nil && p.State.Leader == isr.NoLeader {
 				id, newest := lc.m.image.ID(slot), p.State.LeaderEpoch
-				if c := lc.comparisons[id]; c != nil {
+				if c := lc.m.work.of(id).comparison; c != nil {
 					newest = max(newest, c.newest)
 				}
 				ask.Logs = append(ask.Logs, AskedLog{ID: id, Epoch: newest})
@@ -469,7 +473,7 @@ func (lc *logComparisons) comparedLogs(l *brokerLogs, logs []MeasuredLog, asked 
 		l.hasRecords = l.hasRecords || got.Log != nil && got.Log.End > 0
 	}
 	for _, got := range logs {
-		c, p := lc.comparisons[got.ID], lc.m.image.Partition(got.ID)
+		c, p := lc.m.work.of(got.ID).comparison, lc.m.image.Partition(got.ID)
 		if c == nil || p == nil || p.State.Leader != isr.NoLeader {
 			continue
 		}
@@ -539,7 +543,7 @@ func (c *comparison) live(replicas []int32) (out []recovery.Candidate) {
 // recordComparison records the logs by which a leader was chosen, unless they all end at the same offset. After a power loss that is so for a
 // great many partitions, and explains nothing.
 func (lc *logComparisons) recordComparison(d *change, replicas []int32) {
-	c := lc.comparisons[d.ID]
+	c := lc.m.work.of(d.ID).comparison
 	if c == nil {
 		return
 	}
@@ -594,7 +598,7 @@ func (lc *logComparisons) noLeaderYet(id partition.ID, p *cluster.Partition, c *
 // noteAwaited reports which brokers partitions wait for, when these have changed.
 func (lc *logComparisons) noteAwaited() {
 	a := &lc.awaiting
-	if len(lc.comparisons) == 0 {
+	if lc.count == 0 {
 		a.noted = ""
 	}
 	var who []string
@@ -619,7 +623,7 @@ func (lc *logComparisons) comparisonStats(st *Stats) {
 	var until Millis
 	waiting := 0
 	var refused []partition.ID
-	for id, c := range lc.comparisons {
+	for id, c := range lc.all {
 		switch p := lc.m.image.Partition(id); {
 		case c.paused && (p == nil || !p.State.LostRecords):
 		case c.waitUntil > lc.m.now:
@@ -655,15 +659,24 @@ func (lc *logComparisons) forgetPartition(id partition.ID, p *cluster.Partition)
 
 // involves reports whether a partition's logs are compared, or brokers are asked whether they have restarted.
 func (lc *logComparisons) involves(id partition.ID, p *cluster.Partition) bool {
-	return lc.comparisons[id] != nil || lc.checking.Has(p.Slot())
+	return lc.m.work.of(id).comparison != nil || lc.checking.Has(p.Slot())
+}
+
+// all iterates over the comparisons.
+func (lc *logComparisons) all(yield func(partition.ID, *comparison) bool) {
+	for id, w := range lc.m.work.byID {
+		if w.comparison != nil && !yield(id, w.comparison) {
+			return
+		}
+	}
 }
 
 // compares reports whether a partition's logs are compared.
-func (lc *logComparisons) compares(id partition.ID) bool { return lc.comparisons[id] != nil }
+func (lc *logComparisons) compares(id partition.ID) bool { return lc.m.work.of(id).comparison != nil }
 
 // memory returns why a partition has no leader yet, if its logs are compared.
 func (lc *logComparisons) memory(id partition.ID, p *cluster.Partition) (RescueMemory, bool) {
-	c := lc.comparisons[id]
+	c := lc.m.work.of(id).comparison
 	if c == nil || c.paused {
 		return RescueMemory{}, false
 	}

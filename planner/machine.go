@@ -18,6 +18,7 @@ type Machine struct {
 	settings Settings
 	image    *cluster.Image
 	outbox   *outbox.Outbox
+	work     workTable
 	plan     Plan
 	seq      uint64
 	event    Event                   // the event of this step
@@ -31,8 +32,7 @@ type Machine struct {
 	claimedAt      Millis
 	offlineBrokers map[int32]Away // brokers that went offline under this claim
 
-	areas    []area // see areas.go
-	settlers []settler
+	areas []area // see areas.go
 
 	brokerResponses    brokerResponses
 	rules              rules
@@ -42,7 +42,6 @@ type Machine struct {
 	notifications      notifications
 	leaderElections    leaderElections
 	reassignments      reassignments
-	neededEpochs       neededEpochs
 	newerEpochs        newerEpochs
 	stuckISRs          stuckISRs
 	topicWrites        topicWrites
@@ -84,9 +83,6 @@ func (m *Machine) reset() {
 	m.areas = m.listAreas()
 	for _, a := range m.areas {
 		a.reset(m)
-		if s, ok := a.(settler); ok {
-			m.settlers = append(m.settlers, s)
-		}
 	}
 }
 
@@ -269,6 +265,7 @@ func (m *Machine) tick() {
 	for _, a := range m.areas {
 		a.tick()
 	}
+	m.work.dropEmpty()
 	if m.now >= m.rereadAt {
 		m.rereadAt = m.now + 30_000
 		m.stateReads.rereadUnparsable()

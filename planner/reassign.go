@@ -46,7 +46,7 @@ type replicaRemoval struct {
 
 // deletedBy returns the brokers that have deleted their logs of a partition. If it needs them again, they are sent it as new.
 func (rs *reassignments) deletedBy(id partition.ID) (brokers []int32) {
-	if d := rs.removals[id]; d != nil {
+	if d := rs.m.work.of(id).removals; d != nil {
 		for b, x := range d.brokers {
 			if x.done {
 				brokers = append(brokers, b)
@@ -58,7 +58,7 @@ func (rs *reassignments) deletedBy(id partition.ID) (brokers []int32) {
 
 // deletedOn returns the slots of the partitions whose logs a broker has deleted.
 func (rs *reassignments) deletedOn(broker int32) (slots []int32) {
-	for id, d := range rs.removals {
+	for id, d := range rs.allRemovals {
 		if p, x := rs.m.image.Partition(id), d.brokers[broker]; p != nil && x != nil && x.done {
 			slots = append(slots, p.Slot())
 		}
@@ -70,7 +70,7 @@ func (rs *reassignments) deletedOn(broker int32) (slots []int32) {
 // assignment without one.
 func (rs *reassignments) assignmentChanged(id partition.ID, before, after *cluster.Partition) {
 	if !after.Known {
-		rs.m.neededEpochs.need(id, partition.Reassign) // in case another controller has written a state already
+		rs.m.scheduler.needEpoch(id, partition.Reassign) // in case another controller has written a state already
 		return
 	}
 	for _, b := range partition.RemovedReplicas(before.Assignment, after.Assignment) {
@@ -85,9 +85,9 @@ func (rs *reassignments) assignmentChanged(id partition.ID, before, after *clust
 	if was.Equal(is) {
 		return
 	}
-	rs.m.neededEpochs.need(id, partition.Reassign)
+	rs.m.scheduler.needEpoch(id, partition.Reassign)
 	if rs.m.containsBaton(was.Replicas) {
-		rs.m.neededEpochs.need(id, partition.Repaired)
+		rs.m.scheduler.needEpoch(id, partition.Repaired)
 	}
 	for _, b := range partition.RemovedReplicas(is, was) {
 		rs.m.outbox.QueueNewReplica(b, after.Slot())
@@ -97,7 +97,7 @@ func (rs *reassignments) assignmentChanged(id partition.ID, before, after *clust
 // needEpochIfChanged requests a new leader epoch if a change of the ISR has changed the assignment that brokers are sent.
 func (rs *reassignments) needEpochIfChanged(id partition.ID, was *partition.Assignment, p *cluster.Partition) {
 	if !was.Equal(p.VisibleAssignment()) {
-		rs.m.neededEpochs.need(id, partition.Reassign)
+		rs.m.scheduler.needEpoch(id, partition.Reassign)
 	}
 }
 
@@ -118,15 +118,15 @@ func (rs *reassignments) removeDeparted(id partition.ID, was *partition.Assignme
 func (rs *reassignments) needEpochIfUnsent(id partition.ID, p *cluster.Partition) {
 	newer := rs.m.image.Topic(id.Topic).Zxid > p.Seen && p.State.Leader != isr.NoLeader && !isr.Set(p.Assignment.Replicas).SubsetOf(p.State.ISR)
 	if newer || p.Assignment.Reassigning() || !p.VisibleAssignment().Equal(p.Assignment) {
-		rs.m.neededEpochs.need(id, partition.Reassign)
+		rs.m.scheduler.needEpoch(id, partition.Reassign)
 	}
 }
 
 func (rs *reassignments) removalsOf(id partition.ID) *replicaRemovals {
-	d := rs.removals[id]
+	d := rs.m.work.of(id).removals
 	if d == nil {
 		d = &replicaRemovals{brokers: map[int32]*replicaRemoval{}}
-		rs.removals[id] = d
+		rs.m.work.add(id).removals = d
 	}
 	return d
 }
@@ -143,13 +143,13 @@ func (d *replicaRemovals) broker(b int32) *replicaRemoval {
 // orphanRemovals is called when the topic is being deleted. Nothing waits for replicas that its partitions did not need any more, but their logs
 // would conflict with the next topic of the same name.
 func (rs *reassignments) orphanRemovals(id partition.ID) {
-	if d := rs.removals[id]; d != nil {
+	if d := rs.m.work.of(id).removals; d != nil {
 		for _, b := range slices.Sorted(maps.Keys(d.brokers)) {
 			if !d.brokers[b].done {
 				rs.m.outbox.DeleteOrphan(b, id)
 			}
 		}
-		delete(rs.removals, id)
+		rs.m.work.of(id).removals = nil
 	}
 }
 
@@ -157,7 +157,7 @@ func (rs *reassignments) orphanRemovals(id partition.ID) {
 // those that are not in the assignment. It is called when leader and ISR need no change.
 func (rs *reassignments) removeReplicas(id partition.ID, p *cluster.Partition) {
 	settled := p.Assignment.TargetReached(p.State.LeaderAndISR) && rs.m.image.HasLeader(p)
-	if rs.removals[id] == nil && !settled {
+	if rs.m.work.of(id).removals == nil && !settled {
 		return
 	}
 	d := rs.removalsOf(id)
@@ -183,7 +183,7 @@ func (rs *reassignments) removeReplicas(id partition.ID, p *cluster.Partition) {
 		}
 	}
 	if len(d.brokers) == 0 && !settled {
-		delete(rs.removals, id)
+		rs.m.work.of(id).removals = nil
 	}
 }
 
@@ -199,7 +199,7 @@ func (rs *reassignments) requestRemoval(id partition.ID, p *cluster.Partition, b
 
 // replicaDeleted handles the broker's answer.
 func (rs *reassignments) replicaDeleted(x *replicaRemoval, r replica, code int16) {
-	d := rs.removals[r.id]
+	d := rs.m.work.of(r.id).removals
 	if d == nil || d.brokers[r.broker] != x {
 		return // withdrawn, or the topic was deleted
 	}
@@ -220,7 +220,7 @@ func (rs *reassignments) replicaDeleted(x *replicaRemoval, r replica, code int16
 // removalsDone reports whether a settled reassignment can end: online brokers have deleted their replicas, or took too long. Offline brokers are
 // asked when they register again.
 func (rs *reassignments) removalsDone(id partition.ID, p *cluster.Partition) bool {
-	d := rs.removals[id]
+	d := rs.m.work.of(id).removals
 	if d == nil || !d.settled {
 		return false
 	}
@@ -234,7 +234,7 @@ func (rs *reassignments) removalsDone(id partition.ID, p *cluster.Partition) boo
 
 // tick has partitions and topics decided again that wait for time to pass.
 func (rs *reassignments) tick() {
-	for id := range rs.removals {
+	for id := range rs.allRemovals {
 		rs.m.scheduler.recheck(id)
 	}
 	for name := range rs.requests {
@@ -322,8 +322,7 @@ func (rs *reassignments) deleteUnassignedReplica(id partition.ID, p *cluster.Par
 // assignment, because the controller that changed it stopped before it could send it.
 func (rs *reassignments) resendStaleAssignment(id partition.ID, p *cluster.Partition, asked isr.Set) {
 	live := asked.Filter(func(b int32) bool { return rs.m.image.Broker(b) != nil })
-	if !live.SubsetOf(p.VisibleAssignment().Replicas) && rs.m.neededEpochs.settled(id) {
-		rs.m.neededEpochs.need(id, partition.Reassign)
-		rs.m.scheduler.recheck(id)
+	if !live.SubsetOf(p.VisibleAssignment().Replicas) {
+		rs.m.scheduler.requestEpoch(id, partition.Reassign)
 	}
 }

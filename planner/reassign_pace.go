@@ -72,6 +72,6 @@ func (rs *reassignments) isDue(topic string, decided []candidate) bool {
 
 // canEnd reports whether a reassignment is complete, so that the topic znode can name the target only.
 func (rs *reassignments) canEnd(id partition.ID, p *cluster.Partition) bool {
-	return p.Assignment.Reassigning() && rs.m.scheduler.changeOf(p) == nil && rs.m.neededEpochs.settled(id) &&
+	return p.Assignment.Reassigning() && rs.m.scheduler.changeOf(p) == nil && rs.m.scheduler.neededEpoch(id) == "" &&
 		p.Assignment.TargetReached(p.State.LeaderAndISR) && rs.m.image.HasLeader(p) && rs.removalsDone(id, p)
 }

@@ -3,7 +3,6 @@ package planner
 import (
 	"slices"
 
-	"baton/cluster"
 	"baton/partition"
 )
 
@@ -12,26 +11,28 @@ type reassignments struct {
 	base
 	requests map[string][]*reassignmentItem // requests that wait for their topic's znode
 	calls    []*reassignmentCall
-	removals map[partition.ID]*replicaRemovals
 	legacy   legacy                // /admin/reassign_partitions
 	pace     map[string]*topicPace // of large topics
 }
 
 func (rs *reassignments) reset(m *Machine) {
-	*rs = reassignments{base: base{m}, requests: map[string][]*reassignmentItem{}, removals: map[partition.ID]*replicaRemovals{}, pace: map[string]*topicPace{}}
+	*rs = reassignments{base: base{m}, requests: map[string][]*reassignmentItem{}, pace: map[string]*topicPace{}}
 }
 
 func (rs *reassignments) forgetTopic(name string) { delete(rs.pace, name) }
 
-func (rs *reassignments) forgetPartition(id partition.ID, _ *cluster.Partition) {
-	delete(rs.removals, id)
+// allRemovals iterates over the partitions that have replicas to remove.
+func (rs *reassignments) allRemovals(yield func(partition.ID, *replicaRemovals) bool) {
+	for id, w := range rs.m.work.byID {
+		if w.removals != nil && !yield(id, w.removals) {
+			return
+		}
+	}
 }
-
-func (rs *reassignments) settled(id partition.ID) bool { return rs.removals[id] == nil }
 
 // removing returns the brokers that have yet to delete their replica of a partition, sorted.
 func (rs *reassignments) removing(id partition.ID) (brokers []int32) {
-	if d := rs.removals[id]; d != nil {
+	if d := rs.m.work.of(id).removals; d != nil {
 		for b, x := range d.brokers {
 			if !x.done {
 				brokers = append(brokers, b)
@@ -44,7 +45,7 @@ func (rs *reassignments) removing(id partition.ID) (brokers []int32) {
 
 // brokerRegistered has partitions decided again that wait for a broker to delete its replica.
 func (rs *reassignments) brokerRegistered(broker int32) {
-	for id, d := range rs.removals {
+	for id, d := range rs.allRemovals {
 		if d.brokers[broker] != nil {
 			rs.m.scheduler.recheck(id)
 		}

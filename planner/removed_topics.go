@@ -245,7 +245,7 @@ func (rt *removedTopics) restoreLastState(id partition.ID, p *cluster.Partition)
 		p.SetRestartedMembers(last.RestartedMembers())
 		rt.m.image.IndexVisibleReplicas(p)
 	}
-	rt.m.neededEpochs.need(id, partition.Refence)
+	rt.m.scheduler.needEpoch(id, partition.Refence)
 	return true
 }
 

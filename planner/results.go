@@ -66,7 +66,7 @@ func (m *Machine) stillCurrent(c *change, p *cluster.Partition) bool {
 	default:
 		return false
 	}
-	return c.registrationCount == m.image.RegistrationCount() && c.From.Leader != isr.NoLeader && c.To.Leader != isr.NoLeader && !p.Assignment.Reassigning() && m.settled(c.ID)
+	return c.registrationCount == m.image.RegistrationCount() && c.From.Leader != isr.NoLeader && c.To.Leader != isr.NoLeader && !p.Assignment.Reassigning() && m.work.of(c.ID).settled()
 }
 
 // stateApplied puts a state that ZooKeeper has acknowledged into the image, and only then queues it for the brokers.
@@ -100,7 +100,7 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 		m.outbox.QueueDecision(c.ID, p, c.From.LeaderAndISR, c.Strategy == partition.Shrink, m.reassignments.deletedBy(c.ID))
 	}
 	if c.alter == nil {
-		m.neededEpochs.done(c.ID)
+		m.scheduler.epochRaised(c.ID)
 		m.isrChanges.newEpoch(p)
 		m.logComparisons.newEpoch(c, p)
 	}
@@ -130,7 +130,7 @@ func (m *Machine) stateRefreshed(s StateRead) {
 	} else if !overtaken && !m.image.Topic(s.ID.Topic).Deleting {
 		m.adopt(p, s)
 		m.scheduler.recheck(s.ID)
-	} else if !m.leaderElections.settled(s.ID) {
+	} else if m.leaderElections.involves(s.ID) {
 		m.scheduler.recheck(s.ID) // an election may have waited for this read
 	}
 	m.isrChanges.wakeWaiting(s.ID)

@@ -107,7 +107,7 @@ func (r *rules) keepHealthy(q *question) bool {
 	}
 	return p.State.ISR.Has(p.State.Leader) && p.State.ISR.SubsetOf(p.Assignment.Replicas) &&
 		!p.State.ISR.Any(func(b int32) bool { return m.image.Standing(p, b) != partition.Alive || m.image.IsBaton(b) }) && !m.suspicions.involve(p) &&
-		m.settled(q.id) && !m.scheduler.busy(q.id, p) && !m.topicWrites.writing(q.t.Name) && !m.logComparisons.involves(q.id, p)
+		m.work.of(q.id).settled() && !m.scheduler.busy(q.id, p) && !m.topicWrites.writing(q.t.Name) && !m.logComparisons.involves(q.id, p)
 }
 
 func (r *rules) keepUnchangeable(q *question) bool {
@@ -222,7 +222,7 @@ func (r *rules) leaveDrainedBroker(q *question) bool {
 }
 
 func (r *rules) raiseLeaderEpoch(q *question) bool {
-	out := outcome{next: q.in.Current, why: r.m.neededEpochs.reason(q.id)}
+	out := outcome{next: q.in.Current, why: r.m.scheduler.neededEpoch(q.id)}
 	out.next.LeaderEpoch++
 	return out.why != "" && !r.m.suspicions.hideRestart(q.p) && r.writeIfChanged(q, out)
 }

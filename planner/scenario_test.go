@@ -116,6 +116,9 @@ func (w *world) printf(format string, args ...any) { fmt.Fprintf(&w.out, format+
 // step passes an event to the machine and prints its plan.
 func (w *world) step(ev planner.Event) {
 	p := w.m.Step(w.now, ev)
+	if err := w.m.Verify(); err != nil {
+		w.printf("broken invariant: %v", err)
+	}
 	for _, n := range p.Notes {
 		switch n.Kind {
 		case planner.NoteElection, planner.NoteISRChange, planner.NoteBroker: // the writes show this

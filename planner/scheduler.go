@@ -19,9 +19,6 @@ type scheduler struct {
 	pendingRemoved         map[partition.ID]struct{} // partitions to decide that do not exist any more
 	sliced                 bool                      // pending partitions are deferred to later steps
 	deferred               deferred                  // those of pending that earlier steps have deferred
-	deferredTriggers       map[partition.ID]*Trigger // the triggers of partitions that cannot be decided yet
-	retry                  map[partition.ID]Millis   // partitions whose write failed, and when to try again
-	conflicts              map[partition.ID]int      // version conflicts in a row
 	// inflight has at most one write for each partition. The partition is decided again after it.
 	inflight writesInFlight
 	// shrinks are writes that follow all other writes of the step; see propose.
@@ -29,21 +26,19 @@ type scheduler struct {
 }
 
 func (sc *scheduler) reset(m *Machine) {
-	*sc = scheduler{base: base{m}, pendingRemoved: map[partition.ID]struct{}{}, deferredTriggers: map[partition.ID]*Trigger{}, retry: map[partition.ID]Millis{}, conflicts: map[partition.ID]int{}}
+	*sc = scheduler{base: base{m}, pendingRemoved: map[partition.ID]struct{}{}}
 }
 
 func (sc *scheduler) tick() {
-	for id, at := range sc.retry {
-		if at <= sc.m.now {
-			delete(sc.retry, id)
+	for id, w := range sc.m.work.byID {
+		if w.retryAt != 0 && w.retryAt <= sc.m.now {
+			w.retryAt = 0
 			sc.recheck(id)
 		}
 	}
 }
 
 func (sc *scheduler) forgetPartition(id partition.ID, p *cluster.Partition) {
-	delete(sc.retry, id)
-	delete(sc.conflicts, id)
 	sc.pendingRemoved[id] = struct{}{} // open calls about its assignment are answered
 	if c := sc.inflight.of(p); c != nil {
 		sc.inflight.remove(c)
@@ -52,11 +47,33 @@ func (sc *scheduler) forgetPartition(id partition.ID, p *cluster.Partition) {
 	sc.pendingUrgent.Remove(p.Slot())
 }
 
-func (sc *scheduler) settled(id partition.ID) bool { return sc.deferredTriggers[id] == nil }
+// isPostponed reports whether a partition's decision waits for something.
+func (sc *scheduler) isPostponed(id partition.ID) bool { return sc.m.work.of(id).trigger != nil }
+
+// needEpoch notes that a partition needs a new leader epoch although its leader stays: its assignment was repaired or changed by a reassignment, or a
+// replica ignores the epoch that it has.
+func (sc *scheduler) needEpoch(id partition.ID, why partition.Strategy) {
+	sc.m.work.add(id).newEpoch = why
+}
+
+// requestEpoch does the same unless the partition needs one already, and has it decided.
+func (sc *scheduler) requestEpoch(id partition.ID, why partition.Strategy) {
+	if sc.neededEpoch(id) == "" {
+		sc.needEpoch(id, why)
+		sc.recheck(id)
+	}
+}
+
+// neededEpoch returns why a partition needs a new leader epoch, empty if it does not.
+func (sc *scheduler) neededEpoch(id partition.ID) partition.Strategy {
+	return sc.m.work.of(id).newEpoch
+}
+
+func (sc *scheduler) epochRaised(id partition.ID) { sc.m.work.of(id).newEpoch = "" }
 
 // busy reports whether a partition's state is being written, or will be written again after a failure.
 func (sc *scheduler) busy(id partition.ID, p *cluster.Partition) bool {
-	return sc.inflight.of(p) != nil || sc.retry[id] != 0
+	return sc.inflight.of(p) != nil || sc.m.work.of(id).retryAt != 0
 }
 
 // start notes that the write of a change is in flight.
@@ -82,22 +99,25 @@ func (sc *scheduler) takeShrinks() []Write {
 
 // conflicted notes that a write was based on an outdated version. The partition is decided again at once, after maxConflicts with a pause.
 func (sc *scheduler) conflicted(id partition.ID) {
-	if sc.conflicts[id]++; sc.conflicts[id] >= maxConflicts {
-		delete(sc.conflicts, id)
+	w := sc.m.work.add(id)
+	if w.conflicts++; w.conflicts >= maxConflicts {
+		w.conflicts = 0
 		sc.retryLater(id)
 	}
 }
 
-func (sc *scheduler) applied(id partition.ID) { delete(sc.conflicts, id) }
+func (sc *scheduler) applied(id partition.ID) { sc.m.work.of(id).conflicts = 0 }
 
-func (sc *scheduler) retryLater(id partition.ID) { sc.retry[id] = sc.m.now + sc.m.settings.RetryAfter }
+func (sc *scheduler) retryLater(id partition.ID) {
+	sc.m.work.add(id).retryAt = sc.m.now + sc.m.settings.RetryAfter
+}
 
 // delayed reports whether a partition's state may not be written yet, because the last write has failed.
-func (sc *scheduler) delayed(id partition.ID) bool { return sc.retry[id] > sc.m.now }
+func (sc *scheduler) delayed(id partition.ID) bool { return sc.m.work.of(id).retryAt > sc.m.now }
 
 func (sc *scheduler) forgetFailures(id partition.ID) {
-	delete(sc.retry, id)
-	delete(sc.conflicts, id)
+	w := sc.m.work.of(id)
+	w.retryAt, w.conflicts = 0, 0
 }
 
 // take reports whether a partition is pending, and removes it from the pending ones.
@@ -136,22 +156,22 @@ func (sc *scheduler) canDecideMore() bool {
 	return sc.pendingUrgent.Len() > 0 && sc.freeSlots(sc.inflight.losses) > 0 || sc.pending.Len() > 0 && sc.freeSlots(sc.inflight.slots.Len()) > 0
 }
 
-func (sc *scheduler) dropTrigger(id partition.ID) { delete(sc.deferredTriggers, id) }
+func (sc *scheduler) dropTrigger(id partition.ID) { sc.m.work.of(id).trigger = nil }
 
 // keepTrigger keeps the trigger of a change that was not applied, for the next decision about the partition.
 func (sc *scheduler) keepTrigger(id partition.ID, t *Trigger) {
-	if sc.deferredTriggers[id] == nil {
-		sc.deferredTriggers[id] = t
+	if sc.m.work.of(id).trigger == nil {
+		sc.m.work.add(id).trigger = t
 	}
 }
 
 // takeTrigger returns why a partition is decided: the trigger that was kept for it, or that of the step.
 func (sc *scheduler) takeTrigger(id partition.ID, slot int32) *Trigger {
-	t := sc.deferredTriggers[id]
+	t := sc.m.work.of(id).trigger
 	if t == nil {
 		return sc.triggerOf(slot)
 	}
-	delete(sc.deferredTriggers, id)
+	sc.m.work.of(id).trigger = nil
 	return t
 }
 
@@ -321,7 +341,7 @@ func (sc *scheduler) forgetDeferred() {
 
 // postpone keeps the trigger of a partition that cannot be decided now.
 func (sc *scheduler) postpone(id partition.ID, p *cluster.Partition) {
-	sc.deferredTriggers[id] = sc.triggerOf(p.Slot())
+	sc.m.work.add(id).trigger = sc.triggerOf(p.Slot())
 }
 
 // maxConflicts is how many conflicts in a row are followed by a new decision at once. After that the partition waits for RetryAfter, so that two

@@ -6,19 +6,12 @@ import (
 	"baton/partition"
 )
 
-// stateReads is the partition states that are being read from ZooKeeper again.
-type stateReads struct {
-	base
-	reads map[partition.ID]*stateRead
-}
+// stateReads reads partition states from ZooKeeper again.
+type stateReads struct{ base }
 
-func (sr *stateReads) reset(m *Machine) {
-	*sr = stateReads{base: base{m}, reads: map[partition.ID]*stateRead{}}
-}
+func (sr *stateReads) reset(m *Machine) { sr.m = m }
 
-func (sr *stateReads) forgetPartition(id partition.ID, _ *cluster.Partition) { delete(sr.reads, id) }
-
-func (sr *stateReads) reading(id partition.ID) bool { return sr.reads[id] != nil }
+func (sr *stateReads) reading(id partition.ID) bool { return sr.m.work.of(id).read.open > 0 }
 
 // stateRead is the reads of one partition's state.
 type stateRead struct {
@@ -32,10 +25,9 @@ func (sr *stateReads) readStates(ids []partition.ID) {
 		return
 	}
 	for _, id := range ids {
-		r := sr.reads[id]
-		if r == nil {
-			r = &stateRead{since: sr.m.image.Partition(id).State.PartitionEpoch}
-			sr.reads[id] = r
+		r := &sr.m.work.add(id).read
+		if r.open == 0 {
+			r.since = sr.m.image.Partition(id).State.PartitionEpoch
 		}
 		r.open++
 	}
@@ -48,13 +40,11 @@ func (sr *stateReads) readStates(ids []partition.ID) {
 
 // readDone ends one of the reads, and reports whether its result is older than a state that this controller has written since the read started.
 func (sr *stateReads) readDone(p *cluster.Partition, s StateRead) (overtaken bool) {
-	r := sr.reads[s.ID]
-	if r == nil {
+	r := &sr.m.work.of(s.ID).read
+	if r.open == 0 {
 		return false
 	}
-	if r.open--; r.open == 0 {
-		delete(sr.reads, s.ID)
-	}
+	r.open--
 	return p != nil && p.Known && s.Exists && s.Bad == "" && s.State.PartitionEpoch >= r.since && s.State.PartitionEpoch < p.State.PartitionEpoch
 }
 
@@ -63,7 +53,7 @@ func (sr *stateReads) rereadUnparsable() {
 	var ids []partition.ID
 	sr.m.image.Each(func(t *cluster.Topic, p *cluster.Partition) {
 		id := partition.ID{Topic: t.Name, Number: p.Number}
-		if p.StateError() != "" && sr.reads[id] == nil { // no second read while ZooKeeper does not answer
+		if p.StateError() != "" && !sr.reading(id) { // no second read while ZooKeeper does not answer
 			ids = append(ids, id)
 		}
 	})

@@ -210,7 +210,7 @@ func (si *stuckISRs) measured(got []MeasuredLog) {
 		}
 		l.raised, l.wait = max(si.m.now, 1), min(max(2*l.wait, joinLimit), maxRaisePause)
 		l.next = si.m.now + l.wait
-		si.m.neededEpochs.need(id, partition.Refence)
+		si.m.scheduler.needEpoch(id, partition.Refence)
 		si.m.scheduler.recheckFirst(id)
 		if raised++; example == "" {
 			example = what

@@ -303,7 +303,7 @@ func (su *suspicions) confirmed(broker int32, r *replacing) bool {
 	var done cluster.Slots
 	defer func() { r.waiting.RemoveAll(&done) }()
 	for slot := range r.waiting.All() {
-		if !su.m.scheduler.settled(su.m.image.ID(slot)) {
+		if su.m.scheduler.isPostponed(su.m.image.ID(slot)) {
 			return false
 		}
 		_, p := su.m.image.At(slot)

@@ -171,7 +171,7 @@ func (ti *topicIDConflicts) acceptID(t *cluster.Topic) {
 		}
 		id := partition.ID{Topic: t.Name, Number: p.Number}
 		if !appeared {
-			ti.m.neededEpochs.need(id, partition.Refence)
+			ti.m.scheduler.needEpoch(id, partition.Refence)
 			continue
 		}
 		last := *p

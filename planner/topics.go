@@ -39,7 +39,7 @@ func (m *Machine) deletionStarted(t *cluster.Topic) {
 		m.outbox.QueueDeletion(id)
 		m.logComparisons.forgetReplicas(slot)
 		m.scheduler.forgetFailures(id)
-		m.neededEpochs.done(id)
+		m.scheduler.epochRaised(id)
 		m.reassignments.orphanRemovals(id)
 		m.isrChanges.refuseWaiting(id, nil)
 	}
@@ -74,7 +74,9 @@ func (m *Machine) forgetTopic(name string) {
 	}
 	m.image.RemoveTopic(name)
 	for i := range t.Partitions {
-		m.leaderElections.refuseElections(partition.ID{Topic: name, Number: t.Partitions[i].Number})
+		id := partition.ID{Topic: name, Number: t.Partitions[i].Number}
+		m.leaderElections.refuseElections(id)
+		delete(m.work.byID, id)
 	}
 	m.note(Note{Kind: NoteTopic, Broker: -1, Deleted: true, Text: fmt.Sprintf("topic %s no longer exists", name), Partition: partition.ID{Topic: name, Number: -1}})
 	m.topicZnodes.addIgnored(t.ID)

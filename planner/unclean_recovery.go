@@ -16,21 +16,14 @@ import (
 // uncleanRecovery is the partitions without an online in-sync replica whose logs are measured before a replica is elected.
 type uncleanRecovery struct {
 	base
-	recoveries   map[partition.ID]*partitionRecovery
 	toMeasure    []partition.ID
 	nextRecovery Millis // when the next measurement is due
 	measuring    int    // measurements in progress
 }
 
 func (ur *uncleanRecovery) reset(m *Machine) {
-	*ur = uncleanRecovery{base: base{m}, recoveries: map[partition.ID]*partitionRecovery{}, nextRecovery: never}
+	*ur = uncleanRecovery{base: base{m}, nextRecovery: never}
 }
-
-func (ur *uncleanRecovery) forgetPartition(id partition.ID, _ *cluster.Partition) {
-	ur.forgetRecovery(id)
-}
-
-func (ur *uncleanRecovery) settled(id partition.ID) bool { return ur.recoveries[id] == nil }
 
 const (
 	// maxMeasured limits the partitions of one measurement. One request to a broker covers a few hundred of them.
@@ -73,7 +66,7 @@ func (ur *uncleanRecovery) allowElection(in *partition.Input, id partition.ID, p
 		in.AllowUnclean = in.AllowUnclean || s == recovery.TakeFirst
 		return ruleText(s == recovery.TakeFirst, source)
 	}
-	r := ur.recoveries[id]
+	r := ur.m.work.of(id).recovery
 	if c := ur.conclusive(r, p); c != nil {
 		in.AllowUnclean, in.Chosen = true, &c.ID
 		return fmt.Sprintf("allowed by %s: all live replicas were measured", source)
@@ -91,10 +84,10 @@ func (ur *uncleanRecovery) conclusive(r *partitionRecovery, p *cluster.Partition
 
 // awaitMeasurement queues a measurement for the earliest time at which it can help. The partition cannot be decided before.
 func (ur *uncleanRecovery) awaitMeasurement(id partition.ID, p *cluster.Partition, s recovery.Strategy, source string) {
-	r := ur.recoveries[id]
+	r := ur.m.work.of(id).recovery
 	if r == nil || r.strategy != s {
 		r = &partitionRecovery{strategy: s}
-		ur.recoveries[id] = r
+		ur.m.work.add(id).recovery = r
 	}
 	if until := ur.m.leaderless.waitUntil(id, s); r.source != source || r.until != until {
 		r.source, r.until = source, until
@@ -139,8 +132,9 @@ func (ur *uncleanRecovery) schedule(id partition.ID, r *partitionRecovery) {
 }
 
 func (ur *uncleanRecovery) countRecoveries(st *RecoveryStats) {
-	for _, r := range ur.recoveries {
-		switch {
+	for _, w := range ur.m.work.byID {
+		switch r := w.recovery; {
+		case r == nil:
 		case r.until > ur.m.now:
 			st.Waiting++
 		case r.queued || r.measured == nil || r.measured.ID != isr.NoLeader:
@@ -151,18 +145,22 @@ func (ur *uncleanRecovery) countRecoveries(st *RecoveryStats) {
 	}
 }
 
-func (ur *uncleanRecovery) forgetRecovery(id partition.ID) { delete(ur.recoveries, id) }
+func (ur *uncleanRecovery) forgetRecovery(id partition.ID) { ur.m.work.of(id).recovery = nil }
 
 // tick queues the measurements that are due.
 func (ur *uncleanRecovery) tick() {
-	if ur.m.now < ur.nextRecovery || len(ur.recoveries) == 0 {
+	if ur.m.now < ur.nextRecovery {
 		return
 	}
 	ur.nextRecovery = never
-	for _, id := range sorted(ur.recoveries) {
-		if r := ur.recoveries[id]; r.measured == nil || r.measured.ID == isr.NoLeader {
-			ur.schedule(id, r)
+	inconclusive := map[partition.ID]*partitionRecovery{}
+	for id, w := range ur.m.work.byID {
+		if r := w.recovery; r != nil && (r.measured == nil || r.measured.ID == isr.NoLeader) {
+			inconclusive[id] = r
 		}
+	}
+	for _, id := range sorted(inconclusive) {
+		ur.schedule(id, inconclusive[id])
 	}
 }
 
@@ -173,7 +171,7 @@ func (ur *uncleanRecovery) measureQueued() {
 		for len(ur.toMeasure) > 0 && len(batch.recoveries) < maxMeasured {
 			id := ur.toMeasure[0]
 			ur.toMeasure = ur.toMeasure[1:]
-			r, p := ur.recoveries[id], ur.m.image.Partition(id)
+			r, p := ur.m.work.of(id).recovery, ur.m.image.Partition(id)
 			if r == nil || !r.queued || batch.recoveries[id] != nil {
 				continue
 			}
@@ -222,7 +220,7 @@ func (ur *uncleanRecovery) processResults(b *batch, logs []MeasuredLog) {
 	}
 	for _, id := range b.ids {
 		r, p := b.recoveries[id], ur.m.image.Partition(id)
-		if ur.recoveries[id] != r {
+		if ur.m.work.of(id).recovery != r {
 			continue // the partition has a leader, or another strategy
 		}
 		r.queued, r.measured, r.at, r.live = false, b.measured[id], ur.m.now, nil
@@ -274,14 +272,14 @@ func (ur *uncleanRecovery) noteRecovery(id partition.ID, r *partitionRecovery, w
 
 // recordMeasurement adds the logs by which a leader was chosen to a change.
 func (ur *uncleanRecovery) recordMeasurement(c *change) {
-	if r := ur.recoveries[c.ID]; r != nil {
+	if r := ur.m.work.of(c.ID).recovery; r != nil {
 		c.Measured, c.strategySource = r.live, r.source
 	}
 }
 
 // memory returns why a partition has no leader yet, if its strategy handles it.
 func (ur *uncleanRecovery) memory(id partition.ID) (RescueMemory, bool) {
-	r := ur.recoveries[id]
+	r := ur.m.work.of(id).recovery
 	if r == nil {
 		return RescueMemory{}, false
 	}

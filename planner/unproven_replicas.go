@@ -147,18 +147,18 @@ func (ic *isrChanges) addsStopping(p *cluster.Partition, it *alterItem) bool {
 // fenceStale handles leaders up to Kafka 3.1. If such a leader gets an error code for its AlterPartition, it never withdraws the request. So the
 // partition gets a new leader epoch. The request then belongs to an older epoch, and is answered accordingly.
 func (ic *isrChanges) fenceStale(it *alterItem) (done bool) {
-	due := ic.m.neededEpochs.reason(it.id) // a new epoch that is needed for another reason has the same effect
+	due := ic.m.scheduler.neededEpoch(it.id) // a new epoch that is needed for another reason has the same effect
 	if due == "" {
-		ic.m.neededEpochs.need(it.id, partition.Refence)
+		ic.m.scheduler.needEpoch(it.id, partition.Refence)
 	}
 	ic.m.rules.decide(it.id)
 	if ic.m.scheduler.changeOf(ic.m.image.Partition(it.id)) == nil {
 		if due == "" {
-			ic.m.neededEpochs.done(it.id)
+			ic.m.scheduler.epochRaised(it.id)
 		}
 		return false
 	}
-	ic.waiting[it.id] = append(ic.waiting[it.id], it)
+	ic.wait(it)
 	return true
 }
 

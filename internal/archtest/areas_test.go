@@ -73,6 +73,7 @@ func TestAreasFindsViolations(t *testing.T) {
 		"func (m *Machine) planted() int { return m.leaderElections.activeCount }": "uses the field activeCount, which belongs to leaderElections",
 		"func planted(m *Machine) { s := &m.scheduler; s.pendingRemoved = nil }":   "uses the field pendingRemoved, which belongs to scheduler",
 		"func (dr *drains) planted(c *change) int { return c.election.active }":    "uses the field active, which belongs to leaderElections",
+		"func planted(w *work) { w.recovery = nil }": "uses the field recovery, which belongs to uncleanRecovery",
 		"func (sc *scheduler) planted() { sc.m.drains.tick() }":                    "scheduler calls drains",
 		"func (sc *scheduler) planted() { sc.m.tick() }":                           "scheduler calls drains",
 		"func (sc *scheduler) planted(c *change) { _ = c.election.open }":          "scheduler calls leaderElections",

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -75,6 +76,14 @@ func loadPlanner(t *testing.T, planted string) *plannerCode {
 		if isArea(f.Type()) {
 			p.own(t, f.Type(), f.Name())
 		}
+	}
+	work := p.pkg.Scope().Lookup("work").Type().Underlying().(*types.Struct)
+	for i := range work.NumFields() {
+		area := reflect.StructTag(work.Tag(i)).Get("area")
+		if p.owners[work.Field(i)] = area; area == "" {
+			t.Errorf("work.%s names no area", work.Field(i).Name())
+		}
+		p.own(t, work.Field(i).Type(), area)
 	}
 	return p
 }
@@ -203,6 +212,9 @@ func (p *plannerCode) violations() (found []string) {
 		}
 	}
 	for f := range p.bodies {
+		if recv := receiver(f); recv != nil && recv.Name() == "work" { // it says whether any area has something pending
+			continue
+		}
 		p.uses(f, func(o types.Object, at string) {
 			if field, ok := o.(*types.Var); ok && p.owners[field.Origin()] != "" && p.owners[field.Origin()] != p.areaOf(f) {
 				found = append(found, fmt.Sprintf("%s uses the field %s, which belongs to %s: call one of its methods, or add one", at, o.Name(), p.owners[field.Origin()]))

@@ -106,6 +106,9 @@ func (b *baton) step(ev planner.Event) {
 	}
 	before := b.incarnations()
 	plan := b.mach.Step(s.now, ev)
+	if err := b.mach.Verify(); err != nil {
+		s.failf("baton %d, after %s: %v", b.id, planner.EventName(ev), err)
+	}
 	b.noteBounces(ev, before)
 	b.idle = len(plan.Writes)+len(plan.Reads)+len(plan.Requests)+len(plan.Measures)+len(plan.Replies)+len(plan.Channels) == 0
 	slices.SortFunc(plan.Replies, func(a, b planner.Reply) int { return cmp.Compare(a.Token, b.Token) }) // their order has no meaning

@@ -1,0 +1,43 @@
+package outbox
+
+import (
+	"errors"
+
+	"baton/cluster"
+)
+
+// Verify checks what holds between any two steps, and returns what does not. It is for tests.
+func (o *Outbox) Verify() (err error) {
+	require := func(holds bool, otherwise string) {
+		if !holds {
+			err = errors.Join(err, errors.New("outbox: "+otherwise))
+		}
+	}
+	require(o.changedNow.Len() == 0 && len(o.facts) == 0, "changes were not queued, or facts not returned")
+	require(len(o.bodies) <= maxBodies, "too many bodies are kept")
+	sets := []*cluster.Slots{&o.epochs.young, &o.epochs.old, &o.changed.leaders, &o.changed.others, &o.leaderISRs.unsent}
+	for _, replaced := range []*cluster.Slots{&o.replaced.young, &o.replaced.old, &o.stayInSync} {
+		for slot := range replaced.All() {
+			require(len(o.predecessors[slot]) > 0, "a replaced leader is not known")
+		}
+		sets = append(sets, replaced)
+	}
+	for id, q := range o.byBroker {
+		b := o.image.Broker(id)
+		require(b != nil && b.Epoch == q.epoch, "a queue belongs to no registration")
+		require(q.up || q.inFlight == nil, "a request is in flight without a connection")
+		require(q.isNew.SubsetOf(&q.leaderAndISR), "a new replica is not queued")
+		require(q.liveGeneration <= o.liveGen, "a broker knows a list of live brokers that does not exist")
+		for id := range q.removals {
+			require(q.inFlight == nil || q.inFlight.removals[id] == nil, "a removal is both queued and in flight")
+		}
+		for _, h := range q.held {
+			require(h.until != 0 || !q.up, "a replica is held without a time limit")
+		}
+		sets = append(sets, q.sets()...)
+	}
+	for _, set := range sets {
+		require(o.image.HasSlots(set), "a partition is not in the image")
+	}
+	return err
+}
