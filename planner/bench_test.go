@@ -48,11 +48,12 @@ func benchClaimed() planner.Claimed {
 
 // instant is a machine with a ZooKeeper and brokers that answer at once: all writes are applied in batches, and all requests succeed.
 type instant struct {
-	m              *planner.Machine
-	now            planner.Millis
-	events         []planner.Event
-	steps, written int
-	replies        []planner.Reply
+	m               *planner.Machine
+	now             planner.Millis
+	events          []planner.Event
+	steps, written  int
+	replies         []planner.Reply
+	measuresNothing bool
 }
 
 func (w *instant) step(ev planner.Event) {
@@ -91,6 +92,14 @@ func (w *instant) take(p planner.Plan) {
 		reply := planner.BrokerReplied{Broker: r.Broker, Conn: r.Conn, Seq: r.Seq, Kind: r.Kind}
 		reply.Whole = r.Kind == planner.LeaderAndISR
 		w.events = append(w.events, reply)
+	}
+	for _, r := range p.Reads {
+		if r.TopicConfig != "" {
+			w.events = append(w.events, planner.TopicConfigRead{Topic: r.TopicConfig})
+		}
+	}
+	if w.measuresNothing {
+		p.Measures = nil
 	}
 	for _, q := range p.Measures {
 		answer := planner.Measured{Token: q.Token}
@@ -246,4 +255,27 @@ func heap() uint64 {
 	var st runtime.MemStats
 	runtime.ReadMemStats(&st)
 	return st.HeapAlloc
+}
+
+// The CPU time of a step while a broker's 60,000 replicas wait: it was passed over in their elections, and their logs are being measured.
+func BenchmarkStepWhileReplicasWait100000(b *testing.B) {
+	w, c := &instant{m: planner.New()}, benchClaimed()
+	c.Settings.LogComparisonWait, c.Settings.MeasureReturned = 600_000, 600_000
+	w.step(c)
+	w.step(planner.BrokersChanged{})
+	restarted := benchRegistered(0)
+	for i := range restarted {
+		restarted[i].Epoch += 100
+	}
+	w.step(planner.BrokersChanged{Brokers: restarted[:benchBrokers-1]})
+	w.now += 600_000
+	w.step(planner.Tick{})
+	w.measuresNothing = true
+	w.step(planner.BrokersChanged{Brokers: restarted})
+	if st := w.m.Stats(); st.Offline > 0 || st.Brokers[benchBrokers].Untold < 10_000 {
+		b.Fatal(st.Offline, "partitions are offline,", st.Brokers[benchBrokers].Untold, "replicas wait")
+	}
+	for b.Loop() {
+		w.step(planner.Continue{})
+	}
 }

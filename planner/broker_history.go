@@ -77,7 +77,7 @@ type brokerHistory struct {
 	initialised    cluster.Slots
 	everRegistered map[int32]bool
 
-	due    []Millis // when the history is written, in order
+	due    []Millis // when the history is written, in order, each time once
 	saving bool
 }
 
@@ -230,8 +230,8 @@ func (bh *brokerHistory) channelUp(e ChannelUp) {
 
 // saveAt has the history written at a time, or up to a second earlier.
 func (bh *brokerHistory) saveAt(at Millis) {
-	i, _ := slices.BinarySearch(bh.due, at)
-	if i == 0 || bh.due[i-1] < at-1_000 {
+	i, found := slices.BinarySearch(bh.due, at)
+	if !found && (i == 0 || bh.due[i-1] < at-1_000) {
 		bh.due = slices.Insert(bh.due, i, at)
 	}
 }

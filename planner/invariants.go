@@ -127,7 +127,7 @@ func (si *stuckISRs) verify(v *violations) {
 }
 
 func (bh *brokerHistory) verify(v *violations) {
-	v.require(slices.IsSorted(bh.due), "the writes of the brokers' history are out of order")
+	v.require(slices.IsSorted(bh.due) && len(slices.Compact(slices.Clone(bh.due))) == len(bh.due), "the writes of the brokers' history are out of order, or one is due twice")
 	v.require(bh.m.image.HasSlots(&bh.initialised), "an initialised partition is not in the image")
 	for b, all := range bh.absences {
 		v.require(len(all) > 0 && len(all) <= maxAbsences && !(bh.isAbsent(b) && bh.m.image.Broker(b) != nil), "a broker has no or too many absences, or is absent while it is registered")

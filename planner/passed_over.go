@@ -68,7 +68,7 @@ func (po *passedOver) brokerRegistered(broker int32) {
 
 func (po *passedOver) hold(broker int32, id partition.ID) {
 	if p := po.m.image.Partition(id); p != nil && p.IsVisibleOn(broker) {
-		po.m.outbox.Hold(broker, id)
+		po.m.outbox.Hold(broker, p.Slot())
 	} else {
 		po.remove(broker, id)
 	}

@@ -23,8 +23,14 @@ type brokerQueue struct {
 	stopReplica  cluster.Slots // StopReplica without delete
 	// deletions are partitions of topics that are deleted or being deleted. The broker is sent that before anything else.
 	deletions map[partition.ID]struct{}
-	removals  map[partition.ID]*removal     // the replicas to stop and delete, except those in flight; see removals.go
-	held      map[partition.ID]*heldReplica // see held_replicas.go
+	removals  map[partition.ID]*removal // the replicas to stop and delete, except those in flight; see removals.go
+	// held has the time limits of the held replicas by slot, 0 only while the broker is not connected. unopened are those of them whose logs it has not
+	// opened yet. See held_replicas.go.
+	held     map[int32]clock.Millis
+	unopened cluster.Slots
+	// parked are partitions whose LeaderAndIsr cannot be sent, and parkedLogs those whose logs cannot be opened, until their state, their hold or the live
+	// brokers change. After a power failure these can be most partitions, so only the first step after a tick looks at them again.
+	parked, parkedLogs cluster.Slots
 
 	knowledge
 	pacing
@@ -104,14 +110,15 @@ type outstanding struct {
 
 func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 	return &brokerQueue{
-		epoch: e, registration: registration, removals: map[partition.ID]*removal{}, deletions: map[partition.ID]struct{}{}, held: map[partition.ID]*heldReplica{},
+		epoch: e, registration: registration, removals: map[partition.ID]*removal{}, deletions: map[partition.ID]struct{}{}, held: map[int32]clock.Millis{},
 		pacing: pacing{delayed: map[partition.ID]wait{}}, lostRequests: lostRequests{lateLeaderAndISR: map[partition.ID]clock.Millis{}},
 	}
 }
 
 // sets returns all sets of partitions in the queue.
 func (q *brokerQueue) sets() []*cluster.Slots {
-	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata, &q.sent, &q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored}
+	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata, &q.sent, &q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored,
+		&q.unopened, &q.parked, &q.parkedLogs}
 	if q.inFlight != nil {
 		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)
 	}
@@ -120,6 +127,7 @@ func (q *brokerQueue) sets() []*cluster.Slots {
 
 func (q *brokerQueue) addLeaderAndISR(slot int32, isNew bool) {
 	q.leaderAndISR.Add(slot)
+	q.parked.Remove(slot)
 	if isNew {
 		q.isNew.Add(slot)
 	}
@@ -148,7 +156,7 @@ func (q *brokerQueue) forget(id partition.ID, slot int32) {
 	}
 	delete(q.delayed, id)
 	delete(q.alone, id)
-	delete(q.held, id)
+	delete(q.held, slot)
 }
 
 // requeue makes the request in flight pending again. It was not answered, so it counts as not sent.

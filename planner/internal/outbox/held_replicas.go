@@ -2,11 +2,11 @@ package outbox
 
 import (
 	"fmt"
+	"slices"
 
 	"baton/cluster"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/clock"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -20,31 +20,32 @@ import (
 //
 // Requests about other partitions do not wait for it.
 
-// heldReplica is such a replica.
-type heldReplica struct {
-	opened bool         // the broker has opened the log, which is being measured
-	until  clock.Millis // the leader is sent then at the latest; 0 only while the broker is not connected
-}
-
 // Hold holds a replica until the broker's registration ends, at the latest.
-func (o *Outbox) Hold(broker int32, id partition.ID) {
+func (o *Outbox) Hold(broker, slot int32) {
 	q := o.byBroker[broker]
-	if q == nil || q.held[id] != nil {
+	if q == nil || q.holds(slot) {
 		return
 	}
-	q.held[id] = &heldReplica{}
-	if q.up {
-		q.held[id].until = o.now + o.settings.HoldFor
+	q.unopened.Add(slot)
+	if q.held[slot] = 0; q.up {
+		q.held[slot] = o.now + o.settings.HoldFor
 	}
+}
+
+func (q *brokerQueue) holds(slot int32) bool {
+	_, held := q.held[slot]
+	return held
 }
 
 // Release ends that, and reports whether the replica was held.
 func (o *Outbox) Release(broker int32, id partition.ID) bool {
-	q := o.byBroker[broker]
-	if q == nil || q.held[id] == nil {
+	q, p := o.byBroker[broker], o.image.Partition(id)
+	if q == nil || p == nil || !q.holds(p.Slot()) {
 		return false
 	}
-	delete(q.held, id)
+	delete(q.held, p.Slot())
+	q.unopened.Remove(p.Slot())
+	q.parked.Remove(p.Slot())
 	return true
 }
 
@@ -54,43 +55,37 @@ func (o *Outbox) endHold(broker int32, id partition.ID, why string) {
 	}
 }
 
-// startTimeLimits starts the time limits of these partitions once the broker is connected.
+// startTimeLimits starts the time limits when the broker is connected for the first time.
 func (o *Outbox) startTimeLimits(q *brokerQueue) {
-	for _, h := range q.held {
-		if q.up && h.until == 0 {
-			h.until = o.now + o.settings.HoldFor
+	for slot, until := range q.held {
+		if until == 0 {
+			q.held[slot] = o.now + o.settings.HoldFor
 		}
 	}
 }
 
 // isHeld reports whether a broker is not sent a partition's leader yet. A broker that leads the partition again loses no records.
-func (o *Outbox) isHeld(broker int32, q *brokerQueue, id partition.ID, p *cluster.Partition) bool {
-	if q.held[id] == nil {
-		return false
+func (o *Outbox) isHeld(broker int32, q *brokerQueue, p *cluster.Partition) bool {
+	if q.holds(p.Slot()) && p.State.Leader == broker {
+		o.endHold(broker, o.image.ID(p.Slot()), "it is the leader again")
 	}
-	if p.State.Leader == broker {
-		o.endHold(broker, id, "it is the leader again")
-		return false
-	}
-	return true
+	return q.holds(p.Slot())
 }
 
-// logsToOpen returns the partitions whose logs a broker can open now: it has their metadata, and was not asked to open them.
-func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) []partition.ID {
-	var ids []partition.ID
-	for _, id := range sorted(q.held) {
-		p, h := o.image.Partition(id), q.held[id]
-		if p == nil || !p.IsVisibleOn(broker) {
+// logsToOpen returns the partitions whose logs a broker can open now: it has their metadata, and has not opened them.
+func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) (ids []partition.ID) {
+	slots := slices.Collect(q.unopened.AllExcept(&q.parkedLogs))
+	o.image.SortByName(slots)
+	for _, slot := range slots {
+		t, p := o.image.At(slot)
+		switch id := o.image.ID(slot); {
+		case !p.IsVisibleOn(broker):
 			o.endHold(broker, id, "")
-			continue
+		case o.image.Broker(p.State.Leader) == nil || t.Held != "" || p.StateError() != "": // it may lead by an unreadable state, and would stop leading
+			q.parkedLogs.Add(slot)
+		case !q.metadata.Has(slot) && !o.progress.Writing.Has(slot) && q.removals[id] == nil && o.isHeld(broker, q, p):
+			ids = append(ids, id)
 		}
-		if q.metadata.Has(p.Slot()) || h.opened || o.progress.Writing.Has(p.Slot()) || o.image.Broker(p.State.Leader) == nil || q.removals[id] != nil || o.image.Topic(id.Topic).Held != "" {
-			continue
-		}
-		if p.StateError() != "" || !o.isHeld(broker, q, id, p) {
-			continue // the broker may lead a partition whose state cannot be read, and would stop leading it
-		}
-		ids = append(ids, id)
 	}
 	return limited(o, ids)
 }
@@ -116,8 +111,8 @@ func (o *Outbox) logsOpened(e Response, q *brokerQueue, out *outstanding) {
 	}
 	f := LogsOpened{Broker: e.Broker, Within: 1}
 	for id := range partitionsOf(out.named) {
-		p, h := o.image.Partition(id), q.held[id]
-		if p == nil || h == nil {
+		p := o.image.Partition(id)
+		if p == nil || !q.holds(p.Slot()) {
 			continue
 		}
 		code, answered := codes[id]
@@ -128,15 +123,15 @@ func (o *Outbox) logsOpened(e Response, q *brokerQueue, out *outstanding) {
 			o.endHold(e.Broker, id, "it has not opened the log: "+kerr.TypedErrorForCode(code).Error())
 		case o.image.Broker(p.State.Leader) == nil: // the log is opened again when there is a leader
 		default:
-			h.opened = true
+			q.unopened.Remove(p.Slot())
 			f.IDs = append(f.IDs, id)
 		}
 	}
 	if len(f.IDs) == 0 {
 		return
 	}
-	for _, h := range q.held {
-		f.Within = max(f.Within, h.until-o.now)
+	for _, until := range q.held {
+		f.Within = max(f.Within, until-o.now)
 	}
 	o.report(f)
 }
@@ -148,10 +143,15 @@ func (o *Outbox) endOverdueHolds() {
 		if q == nil || len(q.held) == 0 {
 			continue
 		}
-		for _, id := range sorted(q.held) {
-			if h := q.held[id]; h.until != 0 && o.now >= h.until {
-				o.endHold(b.ID, id, fmt.Sprintf("no answer within %d ms", o.settings.HoldFor))
+		var overdue []int32
+		for slot, until := range q.held {
+			if until != 0 && o.now >= until {
+				overdue = append(overdue, slot)
 			}
+		}
+		o.image.SortByName(overdue)
+		for _, slot := range overdue {
+			o.endHold(b.ID, o.image.ID(slot), fmt.Sprintf("no answer within %d ms", o.settings.HoldFor))
 		}
 	}
 }

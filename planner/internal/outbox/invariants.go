@@ -31,10 +31,13 @@ func (o *Outbox) Verify() (err error) {
 		for id := range q.removals {
 			require(q.inFlight == nil || q.inFlight.removals[id] == nil, "a removal is both queued and in flight")
 		}
-		for _, h := range q.held {
-			require(h.until != 0 || !q.up, "a replica is held without a time limit")
+		var held cluster.Slots
+		for slot, until := range q.held {
+			held.Add(slot)
+			require(until != 0 || !q.up, "a replica is held without a time limit")
 		}
-		sets = append(sets, q.sets()...)
+		require(q.unopened.SubsetOf(&held), "a log has to be opened that is not held")
+		sets = append(append(sets, &held), q.sets()...)
 	}
 	for _, set := range sets {
 		require(o.image.HasSlots(set), "a partition is not in the image")

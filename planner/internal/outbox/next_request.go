@@ -255,9 +255,15 @@ func (o *Outbox) finalStates(pending *cluster.Slots, whole bool) []int32 {
 // awaitsLeaders: the broker would only be sent partitions to follow, and more partitions wait for other brokers.
 func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32, unknownLeader, awaitsLeaders bool) {
 	most, knowsAll := o.maxPartitionsFor(q), !slices.ContainsFunc(o.image.Brokers(), func(b *cluster.Broker) bool { return !q.liveBrokers[b.ID] })
-	due = make([]int32, 0, min(q.leaderAndISR.Len(), most))
+	due = make([]int32, 0, min(max(q.leaderAndISR.Len()-q.parked.Len(), 0), most))
 	leads, waits := false, false
-	for slot := range q.leaderAndISR.AllExcept(o.undecided) {
+	skipped := o.undecided
+	if q.parked.Len() > 0 {
+		o.skipped.Copy(skipped)
+		o.skipped.AddAll(&q.parked)
+		skipped = &o.skipped
+	}
+	for slot := range q.leaderAndISR.AllExcept(skipped) {
 		if q.isolated.Has(slot) {
 			continue
 		}
@@ -293,32 +299,26 @@ func (o *Outbox) isSendable(broker int32, q *brokerQueue, t *cluster.Topic, p *c
 		q.dropLeaderAndISR(p.Slot())
 		return false, false
 	}
-	if p.StateError() != "" || t.Held != "" || o.mustWait(broker, q, t, p) {
-		return false, false // the entry is kept, because it may have to tell the broker that the replica is new
+	leader := p.State.Leader
+	follows := leader != isr.NoLeader && leader != broker
+	if p.StateError() != "" || t.Held != "" || o.isHeld(broker, q, p) || leader == broker && o.image.Restarted(p, broker) || follows && o.image.Broker(leader) == nil {
+		q.parked.Add(p.Slot()) // the entry is kept, because it may have to tell the broker that the replica is new
+		return false, false
 	}
-	switch leader := p.State.Leader; leader {
-	case isr.NoLeader:
-	case broker:
-		if o.image.Restarted(p, broker) {
-			return false, false
-		}
-	default:
-		if o.image.Broker(leader) == nil {
-			return false, false
-		}
-		unknownLeader = !knowsAll && !q.liveBrokers[leader]
+	if o.mustWait(broker, q, t, p) {
+		return false, false
 	}
-	return true, unknownLeader
+	return true, follows && !knowsAll && !q.liveBrokers[leader]
 }
 
-// mustWait reports whether a partition is sent to a broker later: its log is measured first, the broker has just rejected it, or has to delete an
-// old replica first. A leader stops leading before it deletes its replica.
+// mustWait reports whether a partition is sent to a broker later: the broker has just rejected it, or has to delete an old replica first. A leader stops
+// leading before it deletes its replica.
 func (o *Outbox) mustWait(broker int32, q *brokerQueue, t *cluster.Topic, p *cluster.Partition) bool {
-	if len(q.held)+len(q.delayed)+len(q.removals) == 0 {
+	if len(q.delayed)+len(q.removals) == 0 {
 		return false
 	}
 	id := partition.ID{Topic: t.Name, Number: p.Number}
-	return o.isHeld(broker, q, id, p) || q.delayed[id].until > o.now || q.removals[id] != nil && !q.stopsLeading(broker, p)
+	return q.delayed[id].until > o.now || q.removals[id] != nil && !q.stopsLeading(broker, p)
 }
 
 // dropStopReplicas drops the StopReplica entries of replicas that are not assigned to the broker any more.

@@ -54,6 +54,7 @@ type Outbox struct {
 	progress  Progress
 	undecided *cluster.Slots // the partitions that no request contains, because their states may be about to change
 	both      cluster.Slots  // undecided's memory, where it is more than the writes in flight
+	skipped   cluster.Slots  // the same with a broker's parked partitions
 	seq       uint64
 	requests  []Request
 	facts     []Fact
@@ -80,6 +81,7 @@ func (o *Outbox) Begin(now clock.Millis, s Settings) { o.now, o.settings = now, 
 
 // Tick handles the passage of time.
 func (o *Outbox) Tick() []Fact {
+	o.unpark()
 	o.endOverdueHolds()
 	o.resendOverwritten()
 	o.reportStuckFollowers()
@@ -166,7 +168,17 @@ func (o *Outbox) Unregister(broker int32) {
 func (o *Outbox) Changed() { o.changes++ }
 
 // LiveChanged notes that the list of live brokers has changed.
-func (o *Outbox) LiveChanged() { o.liveGen++ }
+func (o *Outbox) LiveChanged() {
+	o.liveGen++
+	o.unpark()
+}
+
+func (o *Outbox) unpark() {
+	for _, q := range o.byBroker {
+		q.parked.Clear()
+		q.parkedLogs.Clear()
+	}
+}
 
 // LiveGeneration counts these changes.
 func (o *Outbox) LiveGeneration() uint64 { return o.liveGen }

@@ -155,5 +155,7 @@ func (o *Outbox) queueForAll(slots *cluster.Slots) {
 	o.bodies = slices.DeleteFunc(o.bodies, func(b *metadataBody) bool { return b.sent.Intersects(slots) })
 	for _, q := range o.byBroker {
 		q.metadata.AddAll(slots)
+		q.parked.RemoveAll(slots)
+		q.parkedLogs.RemoveAll(slots)
 	}
 }
