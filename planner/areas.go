@@ -9,7 +9,7 @@ import (
 // internal/archtest checks that, and has the list of the areas that each one may call, which has no circle. An area embeds base and has only
 // the methods that it needs.
 type area interface {
-	reset(m *Machine)        // forgets everything, before a claim and when the role is lost
+	reset(m *Machine)        // prepares an area that is zero: before a claim, and when the role is lost
 	tick()                   // handles the passage of time
 	forgetTopic(name string) // the topic was deleted, or another one of its name was created
 	forgetPartition(id partition.ID, p *cluster.Partition)
@@ -21,6 +21,7 @@ type area interface {
 type base struct{ m *Machine }
 
 func (base) answerCalls()                                     {}
+func (b *base) reset(m *Machine)                              { b.m = m }
 func (base) verify(*violations)                               {}
 func (base) tick()                                            {}
 func (base) forgetTopic(string)                               {}

@@ -13,8 +13,6 @@ import (
 // brokerResponses passes what brokers have said from the outbox to the areas that it concerns. It has no state.
 type brokerResponses struct{ base }
 
-func (br *brokerResponses) reset(m *Machine) { br.m = m }
-
 func (br *brokerResponses) tick() { br.apply(br.m.outbox.Tick()) }
 
 // apply handles facts in their order.

@@ -20,10 +20,6 @@ type decisionRecord struct {
 	newChanges     pieces[change]
 }
 
-func (rec *decisionRecord) reset(m *Machine) {
-	*rec = decisionRecord{base: base{m}}
-}
-
 // begin starts the record of a step.
 func (rec *decisionRecord) begin() { rec.triggerDetails, rec.stepTrigger = rec.triggerDetails[:0], nil }
 
@@ -113,8 +109,8 @@ func (rec *decisionRecord) consider(in partition.Input, out isr.LeaderAndISR) []
 	return rec.considered[from:len(rec.considered):len(rec.considered)]
 }
 
-// learned records the result of a change.
-func (rec *decisionRecord) learned(c *change, r Result) {
+// recordResult records the result of a change.
+func (rec *decisionRecord) recordResult(c *change, r Result) {
 	o := Learned{Seq: c.Seq, ID: c.ID, What: r.Outcome, Version: r.Version, Took: rec.m.now - c.decidedAt, Reason: r.Reason}
 	if r.Outcome == Conflict {
 		o.Version = int32(r.Found.State.PartitionEpoch) //nolint:gosec // a version

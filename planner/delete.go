@@ -244,7 +244,7 @@ func (td *topicDeletions) startDeletion(d *deletion, t *cluster.Topic) {
 // removeReplicas sends StopReplica to the live brokers that have not been sent it yet, and deletes the znodes when no replica remains. Offline
 // brokers keep their logs until they are online again.
 func (td *topicDeletions) removeReplicas(d *deletion, t *cluster.Topic) {
-	absent := map[int32]bool{}
+	offline := map[int32]bool{}
 	refused, first := 0, ""
 	for i := range t.Partitions {
 		id := partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}
@@ -257,7 +257,7 @@ func (td *topicDeletions) removeReplicas(d *deletion, t *cluster.Topic) {
 			case !online && td.m.brokerHistory.neverHosted(&t.Partitions[i], b):
 				delete(d.remaining, r)
 			case !online:
-				absent[b] = true
+				offline[b] = true
 			case asked.epoch != td.m.image.Broker(b).Epoch || asked.code != 0 && asked.retryAt <= td.m.now:
 				td.requestRemoval(d, r, td.m.image.Broker(b).Epoch)
 			case asked.code != 0:
@@ -268,8 +268,8 @@ func (td *topicDeletions) removeReplicas(d *deletion, t *cluster.Topic) {
 		}
 	}
 	var why []string
-	if len(absent) > 0 {
-		why = append(why, fmt.Sprintf("brokers %v are offline", sortedKeys(absent)))
+	if len(offline) > 0 {
+		why = append(why, fmt.Sprintf("brokers %v are offline", sortedKeys(offline)))
 	}
 	if refused > 0 {
 		why = append(why, fmt.Sprintf("brokers failed to delete %d replicas, first: %s", refused, first))
@@ -442,16 +442,16 @@ func (td *topicDeletions) countDeletions(st *Stats) {
 			st.TopicsIneligible++
 			text += ", waits: " + d.waitsFor
 		}
-		silent := map[int32]bool{}
+		unanswered := map[int32]bool{}
 		for r, asked := range d.remaining {
 			if !td.m.outbox.Registered(r.broker) || asked.code != 0 {
 				st.ReplicasIneligible++
 			} else {
-				silent[r.broker] = true
+				unanswered[r.broker] = true
 			}
 		}
-		if len(silent) > 0 {
-			text += fmt.Sprintf(", no response yet from brokers %v", sortedKeys(silent))
+		if len(unanswered) > 0 {
+			text += fmt.Sprintf(", no response yet from brokers %v", sortedKeys(unanswered))
 		}
 		st.Deleting, st.Deletions = append(st.Deleting, text), append(st.Deletions, d.progress(t))
 	}

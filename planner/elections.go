@@ -14,10 +14,6 @@ type leaderElections struct {
 	balance       rebalance
 }
 
-func (le *leaderElections) reset(m *Machine) {
-	*le = leaderElections{base: base{m}}
-}
-
 func (le *leaderElections) involves(id partition.ID) bool { return len(le.m.work.of(id).elections) > 0 }
 
 func (le *leaderElections) tick() {

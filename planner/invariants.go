@@ -123,7 +123,7 @@ func (ne *newerEpochs) verify(v *violations) {
 }
 
 func (si *stuckISRs) verify(v *violations) {
-	v.require(inImage(si.m.image, si.laggards), "a partition with a late replica is not in the image")
+	v.require(inImage(si.m.image, si.lagging), "a partition with a late replica is not in the image")
 }
 
 func (bh *brokerHistory) verify(v *violations) {

@@ -12,29 +12,29 @@ import (
 // isrChanges is the ISR changes that leaders request by AlterPartition.
 type isrChanges struct {
 	base
-	unread   []*alterItem // whose partitions cannot be read or fenced yet; answered at the next tick
-	held     []heldItem   // see unproven_replicas.go
-	refenced map[partition.ID]refence
-	unproven map[int32]*unprovenReplicas // of registered brokers; see unproven_replicas.go
+	unread      []*alterItem // whose partitions cannot be read or fenced yet; answered at the next tick
+	held        []heldItem   // see unproven_replicas.go
+	fencePauses map[partition.ID]fencePause
+	unproven    map[int32]*unprovenReplicas // of registered brokers; see unproven_replicas.go
 	// missedEpochs are the partitions whose leader epoch was written while a broker was disconnected, by broker. A connected broker has none.
 	missedEpochs map[int32]*cluster.Slots
 }
 
 func (ic *isrChanges) reset(m *Machine) {
-	*ic = isrChanges{base: base{m}, refenced: map[partition.ID]refence{},
+	*ic = isrChanges{base: base{m}, fencePauses: map[partition.ID]fencePause{},
 		unproven: map[int32]*unprovenReplicas{}, missedEpochs: map[int32]*cluster.Slots{}}
 }
 
 func (ic *isrChanges) tick() {
 	maps.DeleteFunc(ic.unproven, func(_ int32, u *unprovenReplicas) bool { return u.provenAt <= ic.m.now })
-	ic.forgetRefenced()
+	ic.forgetFencePauses()
 	ic.answerUnread()
 	ic.answerHeld(isr.NoLeader)
 }
 
 func (ic *isrChanges) forgetPartition(id partition.ID, p *cluster.Partition) {
 	ic.refuseWaiting(id, ic.m.scheduler.changeOf(p))
-	delete(ic.refenced, id)
+	delete(ic.fencePauses, id)
 	for _, u := range ic.unproven {
 		u.slots.Remove(p.Slot())
 	}
@@ -67,17 +67,4 @@ func (ic *isrChanges) isrChanged(e ISRChanged) {
 		return p == nil || !p.Known // deleted, or the write of its first state will find the existing one
 	}))
 	ic.m.notifications.deleteNotifications(e.Paths)
-}
-
-// deleteNotifications deletes handled notifications. After a failure the next tick tries again, because no event would.
-func (ns *notifications) deleteNotifications(paths []string) {
-	if len(paths) == 0 {
-		return
-	}
-	ns.m.write(DeleteNotifications{Paths: paths}, func(r Result) {
-		if r.Outcome == Failed {
-			ns.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Text: "cannot delete handled notifications: " + r.Reason})
-			ns.handled = append(ns.handled, paths...)
-		}
-	})
 }

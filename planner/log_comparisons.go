@@ -1,9 +1,7 @@
 package planner
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"baton/cluster"
 	"baton/epoch"
@@ -76,17 +74,6 @@ type comparison struct {
 	reason    string // the reason of the last decision
 	// newest is the leader epoch of a replica's last record, if it is above the one in ZooKeeper. The next leader's has to be higher.
 	newest epoch.Leader
-}
-
-// comparedLog is the result of measuring one replica's log.
-type comparedLog struct {
-	broker      int32
-	epoch       epoch.Broker // the registration that was asked; after the next one the log may differ
-	known       bool
-	log         recovery.Log
-	runs        bool // see stillInSync
-	silent      string
-	remeasureAt Millis // when a replica that did not answer is asked again
 }
 
 const (
@@ -271,11 +258,11 @@ func (lc *logComparisons) stillInSync(p *cluster.Partition, c *comparison) int32
 			return isr.NoLeader
 		}
 		found := c.of(b, l.epoch)
-		if found == nil || !found.known || !found.runs {
+		if found == nil || !found.runs {
 			return isr.NoLeader
 		}
-		if found.log.End > end {
-			best, end = b, found.log.End
+		if found.Log.End > end {
+			best, end = b, found.Log.End
 		}
 	}
 	return best
@@ -315,8 +302,8 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 		if !h.InSync && lc.leftBefore(p, b, c.sampledAt) {
 			h.Limit = c.sampled
 		}
-		if i := slices.IndexFunc(c.logs, func(l comparedLog) bool { return l.broker == b && l.known }); i >= 0 {
-			h.Had = &c.logs[i].log
+		if i := slices.IndexFunc(c.logs, func(l comparedLog) bool { return l.ID == b && l.Log != nil }); i >= 0 {
+			h.Had = c.logs[i].Log
 		}
 		return h
 	}
@@ -338,8 +325,8 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 	case found == nil:
 		h.Awaited = mayHaveMore
 		wanted()
-	case found.known:
-		h.Log, h.Blank = &found.log, !l.hasRecords
+	case found.Log != nil:
+		h.Log, h.Blank = found.Log, !l.hasRecords
 	default:
 		h.Awaited = mayHaveMore
 		if lc.m.now >= found.remeasureAt {
@@ -349,16 +336,6 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 		}
 	}
 	return h
-}
-
-// of returns the measured log of a broker under a registration, nil if it was not measured yet.
-func (c *comparison) of(b int32, e epoch.Broker) *comparedLog {
-	for i := range c.logs {
-		if c.logs[i].broker == b && c.logs[i].epoch == e {
-			return &c.logs[i]
-		}
-	}
-	return nil
 }
 
 // mayHaveMore reports whether a replica without a measured log may have acknowledged records that the online replicas have lost. An election waits for such a
@@ -383,8 +360,8 @@ func (lc *logComparisons) mayHaveMore(id partition.ID, p *cluster.Partition, b i
 // nothing with it after that time.
 func (lc *logComparisons) leftBefore(p *cluster.Partition, b int32, at Millis) bool {
 	offlineAt := lc.m.claimedAt
-	if away, seen := lc.m.offlineBrokers[b]; seen {
-		offlineAt = away.At
+	if offline, seen := lc.m.offlineBrokers[b]; seen {
+		offlineAt = offline.At
 	}
 	return lc.m.image.Broker(b) == nil && p.State.Recovery != isr.Recovering && at > offlineAt && at > Millis(p.ISRSince+1)*1000
 }
@@ -428,229 +405,6 @@ func (lc *logComparisons) forgetComparison(id partition.ID) {
 	}
 }
 
-// measureLogs asks brokers for the logs to compare, as soon as they have opened them. Each broker has one measurement at a time.
-func (lc *logComparisons) measureLogs() {
-	if lc.count == 0 {
-		return
-	}
-	for _, b := range lc.m.image.Brokers() {
-		l := lc.brokers[b.ID]
-		if l == nil || l.comparing.Len() > 0 || l.toCompare.Len() == 0 {
-			continue
-		}
-		due := lc.m.outbox.Measurable(b.ID, &l.toCompare)
-		ask := Ask{Broker: *b}
-		for slot := range due.All() {
-			if len(ask.Logs) == maxCompared {
-				break
-			}
-			l.toCompare.Remove(slot)
-			if _, p := lc.m.image.At(slot); p != nil && p.State.Leader == isr.NoLeader {
-				id, newest := lc.m.image.ID(slot), p.State.LeaderEpoch
-				if c := lc.m.work.of(id).comparison; c != nil {
-					newest = max(newest, c.newest)
-				}
-				ask.Logs = append(ask.Logs, AskedLog{ID: id, Epoch: newest})
-				l.comparing.Add(slot)
-			}
-		}
-		if len(ask.Logs) == 0 {
-			continue
-		}
-		asked := lc.m.now
-		lc.m.measurements.measure([]Ask{ask}, comparisonTimeout, func(logs []MeasuredLog) {
-			l.comparing.Clear()
-			if lc.brokers[b.ID] == l {
-				lc.comparedLogs(l, logs, asked)
-			}
-		})
-	}
-}
-
-// comparedLogs handles the logs of a broker that was asked for them at a time, and has their partitions decided again.
-func (lc *logComparisons) comparedLogs(l *brokerLogs, logs []MeasuredLog, asked Millis) {
-	for _, got := range logs {
-		l.hasRecords = l.hasRecords || got.Log != nil && got.Log.End > 0
-	}
-	for _, got := range logs {
-		c, p := lc.m.work.of(got.ID).comparison, lc.m.image.Partition(got.ID)
-		if c == nil || p == nil || p.State.Leader != isr.NoLeader {
-			continue
-		}
-		found := comparedLog{broker: got.Broker, epoch: l.epoch, silent: got.Silent, remeasureAt: lc.m.now + remeasurePause}
-		if got.Log != nil {
-			found.known, found.log = true, *got.Log
-			found.runs = got.WasSent
-		}
-		if got.Newer > 0 {
-			c.newest, found.remeasureAt = max(c.newest, got.Newer), lc.m.now
-		}
-		c.logs = append(slices.DeleteFunc(c.logs, func(o comparedLog) bool { return o.broker == got.Broker }), found)
-		c.learnCommitted(got, lc.accepted[got.ID], asked)
-		lc.noteLosses(p, c)
-		c.measuredAt = lc.m.now
-		if !lc.awaitsOther(p, l) {
-			lc.m.scheduler.recheck(got.ID)
-		}
-	}
-}
-
-// awaitsOther reports whether another broker is about to answer for its log of the partition. The partition is decided after that.
-func (lc *logComparisons) awaitsOther(p *cluster.Partition, answered *brokerLogs) bool {
-	return slices.ContainsFunc(p.VisibleAssignment().Replicas, func(b int32) bool {
-		l, slot := lc.brokers[b], p.Slot()
-		return l != nil && l != answered && lc.m.outbox.Connected(b) && (l.comparing.Has(slot) || l.toCompare.Has(slot) && lc.m.outbox.IsMeasurable(b, slot))
-	})
-}
-
-// learnCommitted keeps the highest known high watermark since a leader epoch: the last one that was seen on a leader, or that of a replica.
-func (c *comparison) learnCommitted(got MeasuredLog, since epoch.Leader, asked Millis) {
-	learn := func(end int64, in int32) {
-		if epoch.Leader(in) >= since && (c.committed == nil || end > c.committed.End) {
-			c.committed = &recovery.HighWatermark{End: end, Epoch: in}
-		}
-	}
-	if got.Committed != nil {
-		learn(got.Committed.End, got.Committed.Epoch)
-		if at := asked - got.CommittedAge; got.CommittedAge > 0 && epoch.Leader(got.Committed.Epoch) >= since && at > c.sampledAt {
-			c.sampled, c.sampledAt = got.Committed, at
-		}
-	}
-	if got.Log != nil && got.High > 0 {
-		learn(min(got.High, got.Log.End), got.Log.Last.Max)
-	}
-}
-
-// live returns the measured replicas for the record of a decision.
-func (c *comparison) live(replicas []int32) (out []recovery.Candidate) {
-	for _, b := range replicas {
-		for i := range c.logs {
-			l := &c.logs[i]
-			if l.broker != b {
-				continue
-			}
-			one := recovery.Candidate{ID: b, Epoch: l.epoch, Silent: l.silent}
-			if l.known {
-				log := l.log
-				one.Log = &log
-			}
-			out = append(out, one)
-		}
-	}
-	return out
-}
-
-// recordComparison records the logs by which a leader was chosen, unless they all end at the same offset. After a power loss that is so for a
-// great many partitions, and explains nothing.
-func (lc *logComparisons) recordComparison(d *change, replicas []int32) {
-	c := lc.m.work.of(d.ID).comparison
-	if c == nil {
-		return
-	}
-	for i := range c.logs {
-		if l := &c.logs[i]; !l.known || l.log.End != c.logs[0].log.End {
-			d.Measured, d.strategySource = c.live(replicas), c.reason
-			return
-		}
-	}
-}
-
-// awaiting sums up which brokers partitions wait for, so that a power loss causes one log line instead of one for each partition.
-type awaiting struct {
-	until   Millis // of this step, like the other fields
-	offline []int32
-	silent  []int32 // online brokers that have not answered for a log
-	noted   string
-}
-
-// noLeaderYet reports why a partition has no leader: in a note of its own if an operator has to act, otherwise in a summary (noteAwaited).
-func (lc *logComparisons) noLeaderYet(id partition.ID, p *cluster.Partition, c *comparison, d recovery.Decision, measuring, timeUp bool) {
-	c.waitUntil, c.waitsFor = 0, d.Waits
-	switch {
-	case len(d.Waits) > 0 && !timeUp:
-		c.reason, c.waitUntil = d.Why, c.since+lc.m.settings.LogComparisonWait
-		if c.trustedAt > lc.m.now {
-			c.waitUntil = min(c.waitUntil, c.trustedAt)
-		}
-		lc.compareAgain(c, c.waitUntil)
-		lc.awaiting.until = max(lc.awaiting.until, c.waitUntil)
-		for _, b := range d.Waits {
-			list := &lc.awaiting.silent
-			if lc.m.image.Broker(b) == nil {
-				list = &lc.awaiting.offline
-			}
-			if !measuring && !slices.Contains(*list, b) {
-				*list = append(*list, b)
-			}
-		}
-		return
-	case len(d.Waits) > 0:
-		c.reason = d.Why
-		return
-	}
-	if c.reason != d.Why {
-		c.reason = d.Why
-		lc.m.note(Note{Kind: NoteAlarm, Partition: id, Broker: -1, Offline: true, Text: fmt.Sprintf("%v has no leader: %s (%s). Bring back the old disk, or accept the loss: "+
-			"controller elect unclean %v --candidate longest", id, d.Why, recovery.DescribeLogs(c.live(p.VisibleAssignment().Replicas)), id)})
-	}
-}
-
-// noteAwaited reports which brokers partitions wait for, when these have changed.
-func (lc *logComparisons) noteAwaited() {
-	a := &lc.awaiting
-	if lc.count == 0 {
-		a.noted = ""
-	}
-	var who []string
-	for _, l := range []struct {
-		what string
-		ids  []int32
-	}{{"offline brokers %v", a.offline}, {"online brokers %v, whose logs are unknown", a.silent}} {
-		if slices.Sort(l.ids); len(l.ids) > 0 {
-			who = append(who, fmt.Sprintf(l.what, l.ids))
-		}
-	}
-	if text := strings.Join(who, ", and for "); text != "" && text != a.noted {
-		lc.m.note(Note{Kind: NoteRescue, Broker: -1, Text: fmt.Sprintf("elections wait for %s, which may have more records, for at most %d s: "+
-			"all in-sync replicas of these partitions have restarted", text, (a.until-lc.m.now+999)/1000)})
-		a.noted = text
-	}
-	a.until, a.offline, a.silent = 0, nil, nil
-}
-
-// comparisonStats counts the partitions whose logs are compared: how many wait for offline replicas, until when, and which need an operator.
-func (lc *logComparisons) comparisonStats(st *Stats) {
-	var until Millis
-	waiting := 0
-	var refused []partition.ID
-	for id, c := range lc.all {
-		switch p := lc.m.image.Partition(id); {
-		case c.paused && (p == nil || !p.State.LostRecords):
-		case c.waitUntil > lc.m.now:
-			waiting++
-			until = max(until, c.waitUntil)
-			st.Rescues.Waiting++
-			for _, b := range c.waitsFor {
-				if !slices.Contains(st.AwaitedBrokers, b) {
-					st.AwaitedBrokers = append(st.AwaitedBrokers, b)
-				}
-			}
-		case p != nil && p.State.LostRecords:
-			refused = append(refused, id)
-			st.Rescues.Doubtful++
-		default:
-			st.Rescues.Measuring++
-		}
-	}
-	st.AwaitedFor = until - lc.m.now
-	if st.Awaiting = waiting; waiting == 0 {
-		st.AwaitedFor = 0
-	}
-	slices.Sort(st.AwaitedBrokers)
-	slices.SortFunc(refused, partition.Compare)
-	st.LostRecords = refused
-}
-
 func (lc *logComparisons) forgetPartition(id partition.ID, p *cluster.Partition) {
 	delete(lc.accepted, id)
 	lc.forgetReplicas(p.Slot())
@@ -673,15 +427,6 @@ func (lc *logComparisons) all(yield func(partition.ID, *comparison) bool) {
 
 // compares reports whether a partition's logs are compared.
 func (lc *logComparisons) compares(id partition.ID) bool { return lc.m.work.of(id).comparison != nil }
-
-// memory returns why a partition has no leader yet, if its logs are compared.
-func (lc *logComparisons) memory(id partition.ID, p *cluster.Partition) (RescueMemory, bool) {
-	c := lc.m.work.of(id).comparison
-	if c == nil || c.paused {
-		return RescueMemory{}, false
-	}
-	return RescueMemory{Number: id.Number, Until: c.waitUntil, Live: c.live(p.VisibleAssignment().Replicas), At: c.measuredAt, Why: c.reason, Comparing: true}, true
-}
 
 // claimed notes which registrations this process knew when it was the active controller before.
 func (lc *logComparisons) claimed(unbroken bool, served map[int32]epoch.Broker) {

@@ -21,7 +21,7 @@ func (lc *logComparisons) noteLosses(p *cluster.Partition, c *comparison) {
 		return
 	}
 	for i := range c.logs {
-		if l := &c.logs[i]; l.known && p.State.ISR.Has(l.broker) && !l.log.Reaches(c.committed) {
+		if l := &c.logs[i]; l.Log != nil && p.State.ISR.Has(l.ID) && !l.Log.Reaches(c.committed) {
 			lc.lossesUntil = lc.m.now + lc.m.settings.LogComparisonWait
 		}
 	}

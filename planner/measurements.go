@@ -54,6 +54,25 @@ type MeasuredLog struct {
 	CommittedAge Millis
 }
 
+// candidate returns the log as package recovery compares it. e is the broker epoch of the registration that was asked.
+func (l *MeasuredLog) candidate(e epoch.Broker) recovery.Candidate {
+	c := recovery.Candidate{ID: l.Broker, Epoch: e, Silent: l.Silent}
+	if l.Log != nil {
+		log := *l.Log // a copy, so that it does not keep the whole measurement in memory
+		c.Log = &log
+	}
+	return c
+}
+
+// logsByPartition groups answers, and keeps their order.
+func logsByPartition(logs []MeasuredLog) map[partition.ID][]MeasuredLog {
+	out := map[partition.ID][]MeasuredLog{}
+	for _, l := range logs {
+		out[l.ID] = append(out[l.ID], l)
+	}
+	return out
+}
+
 // Measure asks online brokers what the logs of their replicas contain. Exactly one Measured with the same Token answers it. Logs that are not
 // measured Within that time count as not answered. Both the code that asks the brokers and the machine check the time.
 type Measure struct {

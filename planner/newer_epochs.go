@@ -165,12 +165,7 @@ func (ne *newerEpochs) measure(some []FencedLeader, newest map[partition.ID]epoc
 // raise continues the partitions above the newest epochs. It leaves out those with an in-sync replica that was not measured, which may have the most
 // records. They are reported again.
 func (ne *newerEpochs) raise(leader int32, some []FencedLeader, newest map[partition.ID]epoch.Leader, got []MeasuredLog) {
-	logs, raised, first := map[partition.ID][]MeasuredLog{}, 0, ""
-	for _, l := range got {
-		if l.Log != nil {
-			logs[l.ID] = append(logs[l.ID], l)
-		}
-	}
+	logs, raised, first := logsByPartition(slices.DeleteFunc(slices.Clone(got), func(l MeasuredLog) bool { return l.Log == nil })), 0, ""
 	for _, f := range some {
 		delete(ne.asked, f.ID)
 		p := ne.fenced(f.ID, leader, f.Epoch)
@@ -183,7 +178,7 @@ func (ne *newerEpochs) raise(leader int32, some []FencedLeader, newest map[parti
 		slices.SortStableFunc(logs[f.ID], func(a, b MeasuredLog) int { return cmp.Compare(b.High, a.High) })
 		var live []recovery.Candidate
 		for _, l := range logs[f.ID] {
-			live = append(live, recovery.Candidate{ID: l.Broker, Log: l.Log})
+			live = append(live, l.candidate(0))
 		}
 		next := *p
 		next.State.Leader = recovery.Choose(live, recovery.Selection{By: recovery.Longest}).Leader

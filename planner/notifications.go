@@ -6,8 +6,17 @@ type notifications struct {
 	handled []string
 }
 
-func (ns *notifications) reset(m *Machine) {
-	*ns = notifications{base: base{m}}
+// deleteNotifications deletes handled notifications. After a failure the next tick tries again, because no event would.
+func (ns *notifications) deleteNotifications(paths []string) {
+	if len(paths) == 0 {
+		return
+	}
+	ns.m.write(DeleteNotifications{Paths: paths}, func(r Result) {
+		if r.Outcome == Failed {
+			ns.m.note(Note{Kind: NoteWriteFailed, Broker: -1, Text: "cannot delete handled notifications: " + r.Reason})
+			ns.handled = append(ns.handled, paths...)
+		}
+	})
 }
 
 // tick deletes the znodes again whose deletion has failed.

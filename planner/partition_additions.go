@@ -18,10 +18,6 @@ type partitionAdditions struct {
 	calls []*createPartitionsCall
 }
 
-func (pa *partitionAdditions) reset(m *Machine) {
-	*pa = partitionAdditions{base: base{m}}
-}
-
 // CreatePartitions is the request of that name (API key 37, v0–3).
 type CreatePartitions struct {
 	Caller       Caller

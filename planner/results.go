@@ -21,7 +21,7 @@ func (m *Machine) stateCommitted(c *change, r Result) {
 		// registrations known now.
 		r.Outcome, r.Version = Applied, int32(f.State.PartitionEpoch)
 	}
-	m.decisionRecord.learned(c, r)
+	m.decisionRecord.recordResult(c, r)
 	if r.Outcome != Applied && c.alter == nil {
 		m.scheduler.keepTrigger(c.ID, c.Trigger)
 	}

@@ -37,8 +37,6 @@ type rules struct {
 	current question // only so that a decision allocates nothing
 }
 
-func (r *rules) reset(m *Machine) { *r = rules{base: base{m}} }
-
 // question is a partition that is being decided.
 type question struct {
 	id partition.ID

@@ -48,7 +48,7 @@ type Settings struct {
 	RebalancePercent int    // leader.imbalance.per.broker.percentage
 	// RebalancePerSecond is leader.rebalance.partitions.per.second: how many preferred leaders the auto leader rebalance elects per second, 0: no limit.
 	RebalancePerSecond int
-	// SettledAfter is leader.rebalance.settled.ms; see settled.go. 0: brokers get their leaders back as soon as they are in sync.
+	// SettledAfter is leader.rebalance.settled.ms; see rebalance_pace.go. 0: brokers get their leaders back as soon as they are in sync.
 	SettledAfter Millis
 }
 

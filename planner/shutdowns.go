@@ -16,10 +16,6 @@ type shutdowns struct {
 	calls []*shutdownCall
 }
 
-func (sd *shutdowns) reset(m *Machine) {
-	*sd = shutdowns{base: base{m}}
-}
-
 // anyWaits reports whether a broker waits for the answer.
 func (sd *shutdowns) anyWaits() bool { return len(sd.calls) > 0 }
 

@@ -9,8 +9,6 @@ import (
 // stateReads reads partition states from ZooKeeper again.
 type stateReads struct{ base }
 
-func (sr *stateReads) reset(m *Machine) { sr.m = m }
-
 func (sr *stateReads) reading(id partition.ID) bool { return sr.m.work.of(id).read.open > 0 }
 
 // stateRead is the reads of one partition's state.

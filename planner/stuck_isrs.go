@@ -28,8 +28,8 @@ const (
 	joinLimitWritten Millis = 90_000
 	// stuckAgain is the pause between the two measurements that find a replica caught up.
 	stuckAgain Millis = 2_000
-	// maxLaggardPause is the longest pause between the measurements of a partition. The first one is joinLimit, and each is twice as long as the one before.
-	maxLaggardPause Millis = 60_000
+	// maxLaggingPause is the longest pause between the measurements of a partition. The first one is joinLimit, and each is twice as long as the one before.
+	maxLaggingPause Millis = 60_000
 	// maxRaisePause is the longest time between two new leader epochs for this reason. It grows in the same way.
 	maxRaisePause Millis = 600_000
 	// stuckScan is the number of partitions that are looked at in one tick, and maxStuckAsked how many of them are measured at a time.
@@ -38,8 +38,8 @@ const (
 	stuckWait     = 5_000 // Millis for the answers
 )
 
-// laggard is a partition with a replica that is online and out of sync.
-type laggard struct {
+// laggingPartition is a partition with a replica that is online and out of sync.
+type laggingPartition struct {
 	next   Millis // the next measurement
 	pause  Millis
 	found  stuckReplica    // by the last measurement
@@ -56,38 +56,39 @@ type stuckReplica struct {
 	end      int64 // of its log, if it ignores
 }
 
-// unheardLeader is a partition whose leader reports nothing, not even with a new leader epoch.
-type unheardLeader struct {
+// unconnectedLeader is a partition whose leader reports nothing, not even with a new leader epoch.
+type unconnectedLeader struct {
 	id  partition.ID
 	why string
 }
 
+// stuckISRs is the partitions with replicas that are online, but do not join the ISR.
 type stuckISRs struct {
 	base
-	from     int32 // the first slot of the next scan
-	laggards map[partition.ID]*laggard
-	asking   bool
-	heard    map[int32]Millis // when each leader has reported an ISR change last
-	unheard  map[int32]unheardLeader
+	from        int32 // the first slot of the next scan
+	lagging     map[partition.ID]*laggingPartition
+	asking      bool
+	reportedAt  map[int32]Millis // when each leader has reported an ISR change last
+	unconnected map[int32]unconnectedLeader
 }
 
 func (si *stuckISRs) reset(m *Machine) {
-	*si = stuckISRs{base: base{m}, laggards: map[partition.ID]*laggard{}, heard: map[int32]Millis{}, unheard: map[int32]unheardLeader{}}
+	*si = stuckISRs{base: base{m}, lagging: map[partition.ID]*laggingPartition{}, reportedAt: map[int32]Millis{}, unconnected: map[int32]unconnectedLeader{}}
 }
 
-func (si *stuckISRs) forgetPartition(id partition.ID, _ *cluster.Partition) { delete(si.laggards, id) }
+func (si *stuckISRs) forgetPartition(id partition.ID, _ *cluster.Partition) { delete(si.lagging, id) }
 
 // reported notes that a leader has connected and reported ISR changes.
 func (si *stuckISRs) reported(leader int32) {
-	si.heard[leader] = si.m.now
-	delete(si.unheard, leader)
+	si.reportedAt[leader] = si.m.now
+	delete(si.unconnected, leader)
 }
 
 // addToStats adds the leaders that probably cannot connect to this Baton, as long as their partitions are stuck.
 func (si *stuckISRs) addToStats(st *Stats) {
-	for _, leader := range sortedKeys(si.unheard) {
-		u := si.unheard[leader]
-		if p := si.m.image.Partition(u.id); si.laggards[u.id] == nil || p == nil || p.State.Leader != leader {
+	for _, leader := range sortedKeys(si.unconnected) {
+		u := si.unconnected[leader]
+		if p := si.m.image.Partition(u.id); si.lagging[u.id] == nil || p == nil || p.State.Leader != leader {
 			continue
 		}
 		if st.Unreached == "" {
@@ -112,7 +113,7 @@ func (si *stuckISRs) tick() {
 			continue
 		}
 		id, complete := partition.ID{Topic: t.Name, Number: p.Number}, len(p.State.ISR) >= len(p.Assignment.Replicas)
-		if complete && len(si.laggards) == 0 { // nearly always
+		if complete && len(si.lagging) == 0 { // nearly always
 			continue
 		}
 		var late []int32
@@ -120,15 +121,15 @@ func (si *stuckISRs) tick() {
 			late = si.late(t, p)
 		}
 		if complete {
-			delete(si.laggards, id)
+			delete(si.lagging, id)
 		}
 		if len(late) == 0 { // possibly for a moment, after a new leader epoch: the pauses go on growing
 			continue
 		}
-		l := si.laggards[id]
+		l := si.lagging[id]
 		if l == nil {
-			l = &laggard{pause: joinLimit}
-			si.laggards[id] = l
+			l = &laggingPartition{pause: joinLimit}
+			si.lagging[id] = l
 		}
 		if si.m.now < l.next {
 			continue
@@ -177,13 +178,10 @@ func (si *stuckISRs) late(t *cluster.Topic, p *cluster.Partition) (out []int32) 
 // measured handles the ends of the logs.
 func (si *stuckISRs) measured(got []MeasuredLog) {
 	si.asking = false
-	byPartition := map[partition.ID][]MeasuredLog{}
-	for _, l := range got {
-		byPartition[l.ID] = append(byPartition[l.ID], l)
-	}
+	byPartition := logsByPartition(got)
 	raised, example := 0, ""
 	for _, id := range sorted(byPartition) {
-		l, p := si.laggards[id], si.m.image.Partition(id)
+		l, p := si.lagging[id], si.m.image.Partition(id)
 		if l == nil || p == nil {
 			continue
 		}
@@ -197,7 +195,7 @@ func (si *stuckISRs) measured(got []MeasuredLog) {
 			continue
 		}
 		if !again {
-			l.next, l.pause = si.m.now+l.pause, min(2*l.pause, maxLaggardPause)
+			l.next, l.pause = si.m.now+l.pause, min(2*l.pause, maxLaggingPause)
 			continue
 		}
 		l.found = stuckReplica{}
@@ -205,8 +203,8 @@ func (si *stuckISRs) measured(got []MeasuredLog) {
 		switch {
 		case found.ignores:
 			what = fmt.Sprintf("replica %d of %v has ignored leader epoch %d, and does not fetch", found.broker, id, p.State.LeaderEpoch)
-		case l.raised > 0 && si.heard[p.State.Leader] <= l.raised && !si.m.settings.LeadersWriteISR:
-			si.unheard[p.State.Leader] = unheardLeader{id, "brokers do not connect to it: " + what + ", not even with a new leader epoch"}
+		case l.raised > 0 && si.reportedAt[p.State.Leader] <= l.raised && !si.m.settings.LeadersWriteISR:
+			si.unconnected[p.State.Leader] = unconnectedLeader{id, "brokers do not connect to it: " + what + ", not even with a new leader epoch"}
 		}
 		l.raised, l.wait = max(si.m.now, 1), min(max(2*l.wait, joinLimit), maxRaisePause)
 		l.next = si.m.now + l.wait

@@ -20,10 +20,6 @@ type topicCreations struct {
 	creates []*createCall
 }
 
-func (tc *topicCreations) reset(m *Machine) {
-	*tc = topicCreations{base: base{m}}
-}
-
 // CreateTopics (API 19) creates topics, also automatically after a Metadata or FindCoordinator request.
 type CreateTopics struct {
 	Caller       Caller

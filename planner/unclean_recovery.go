@@ -214,10 +214,7 @@ func (b *batch) add(im *cluster.Image, id partition.ID, p *cluster.Partition, r 
 
 // processResults processes the result of a measurement. A conclusive result leads to an election, any other to another measurement later.
 func (ur *uncleanRecovery) processResults(b *batch, logs []MeasuredLog) {
-	measured := make(map[partition.ID][]MeasuredLog, len(b.ids))
-	for _, l := range logs {
-		measured[l.ID] = append(measured[l.ID], l)
-	}
+	measured := logsByPartition(logs)
 	for _, id := range b.ids {
 		r, p := b.recoveries[id], ur.m.image.Partition(id)
 		if ur.m.work.of(id).recovery != r {
@@ -227,7 +224,7 @@ func (ur *uncleanRecovery) processResults(b *batch, logs []MeasuredLog) {
 		for _, l := range p.VisibleAssignment().Replicas {
 			i := slices.IndexFunc(measured[id], func(g MeasuredLog) bool { return g.Broker == l })
 			if i >= 0 {
-				r.live = append(r.live, recovery.Candidate{ID: l, Epoch: r.measured.Live[l], Log: measured[id][i].Log, Silent: measured[id][i].Silent})
+				r.live = append(r.live, measured[id][i].candidate(r.measured.Live[l]))
 			}
 		}
 		ur.m.scheduler.recheck(id)
@@ -241,13 +238,13 @@ func (ur *uncleanRecovery) processResults(b *batch, logs []MeasuredLog) {
 		}
 		r.pause = min(max(2*r.pause, minRemeasure), maxRemeasure)
 		r.next = ur.m.now + r.pause
-		ur.noteRecovery(id, r, strings.Join(choice.Doubts, "; "), doubtKind(r.live))
+		ur.noteRecovery(id, r, strings.Join(choice.Doubts, "; "), inconclusiveKind(r.live))
 		ur.schedule(id, r)
 	}
 }
 
-// doubtKind describes an inconclusive result without the numbers that differ between measurements.
-func doubtKind(live []recovery.Candidate) string {
+// inconclusiveKind describes an inconclusive result without the numbers that differ between measurements.
+func inconclusiveKind(live []recovery.Candidate) string {
 	var b strings.Builder
 	for _, c := range live {
 		fmt.Fprintf(&b, "%d:%s;", c.ID, strings.Map(func(r rune) rune {

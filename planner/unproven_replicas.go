@@ -139,8 +139,8 @@ func (ic *isrChanges) proven(p *cluster.Partition, it *alterItem, b int32) bool 
 // Its leader then gets the current state instead of an error, too, but at once: until it has the answer, writes with acks=all wait for the broker.
 func (ic *isrChanges) addsStopping(p *cluster.Partition, it *alterItem) bool {
 	return it.call.version > 0 && slices.ContainsFunc(it.req.ISR, func(b int32) bool {
-		away, offline := ic.m.offlineBrokers[b]
-		return !p.State.ISR.Has(b) && (ic.m.image.ShuttingDown(b) || offline && away.Leaving && ic.m.now < away.At+lateRequest)
+		last, offline := ic.m.offlineBrokers[b]
+		return !p.State.ISR.Has(b) && (ic.m.image.ShuttingDown(b) || offline && last.Leaving && ic.m.now < last.At+lateRequest)
 	})
 }
 
@@ -162,12 +162,12 @@ func (ic *isrChanges) fenceStale(it *alterItem) (done bool) {
 	return true
 }
 
-// refence limits how often fenceIneligible may raise the leader epoch of a partition.
-type refence struct{ next, wait Millis }
+// fencePause limits how often fenceIneligible may raise the leader epoch of a partition.
+type fencePause struct{ next, wait Millis }
 
 const (
-	minRefence Millis = 2_000
-	maxRefence Millis = 16_000
+	minFencePause Millis = 2_000
+	maxFencePause Millis = 16_000
 )
 
 // fenceIneligible calls fenceStale if a request adds a broker that may not join the ISR. That broker may have lost its ZooKeeper session and still
@@ -178,21 +178,21 @@ const (
 // In the meantime the request is answered with UNKNOWN_SERVER_ERROR at the next tick. The leader handles this like OPERATION_NOT_ATTEMPTED: it
 // sends the request again at once, which is why the answer waits for the tick. Error codes that make it stop doing so would freeze its ISR forever.
 func (ic *isrChanges) fenceIneligible(it *alterItem) (done bool) {
-	r := ic.refenced[it.id]
+	r := ic.fencePauses[it.id]
 	if r.next > ic.m.now {
 		ic.unread = append(ic.unread, it)
 		return true
 	}
-	wait := min(max(2*r.wait, minRefence), maxRefence)
-	ic.refenced[it.id] = refence{ic.m.now + wait, wait}
+	wait := min(max(2*r.wait, minFencePause), maxFencePause)
+	ic.fencePauses[it.id] = fencePause{ic.m.now + wait, wait}
 	return ic.fenceStale(it)
 }
 
-// forgetRefenced forgets partitions that have not needed a new epoch for a while.
-func (ic *isrChanges) forgetRefenced() {
-	for id, r := range ic.refenced {
-		if ic.m.now >= r.next+maxRefence {
-			delete(ic.refenced, id)
+// forgetFencePauses forgets partitions that have not needed a new epoch for a while.
+func (ic *isrChanges) forgetFencePauses() {
+	for id, r := range ic.fencePauses {
+		if ic.m.now >= r.next+maxFencePause {
+			delete(ic.fencePauses, id)
 		}
 	}
 }

@@ -14,12 +14,12 @@ import (
 )
 
 // A leader that was replaced goes on accepting records until it is sent the new leader epoch. Nobody copies them, and it truncates them afterwards, so
-// with acks=1 records are lost that were acknowledged. So a leader that is online is told no later than its successor:
+// with acks=1 records are lost that were acknowledged. So a leader that is online is sent that no later than its successor:
 //
-//   - If it has left the ISR, as at the end of a reassignment, it is told first, and its successor once it has answered.
-//   - If it is shutting down, its successor is told as soon as its own request is on the way. It stops leading at the start of that request, and
+//   - If it has left the ISR, as at the end of a reassignment, it is sent its request first, and its successor once it has answered.
+//   - If it is shutting down, its successor follows as soon as its own request is on the way. It stops leading at the start of that request, and
 //     answers 100 ms later or more, which clients would have to wait.
-//   - If it stays in the ISR, both are sent their requests in the same step. If it were told much earlier, its successor would reject its first fetch,
+//   - If it stays in the ISR, both are sent their requests in the same step. If it knew much earlier, its successor would reject its first fetch,
 //     and writes with acks=all would wait for it; see leaders_first.go. It goes on leading until both connections are free.
 //
 // This delays the new leader for a limited time: like a new leader for its followers, a replaced one counts for leaderDelay to twice that, and until
@@ -101,7 +101,7 @@ func (q *brokerQueue) stopsLeading(broker int32, p *cluster.Partition) bool {
 	return q.leads.Has(p.Slot()) && p.State.Leader != broker && p.State.Leader != isr.NoLeader
 }
 
-// followsReplaced reports whether a new leader has to wait until its predecessor was told.
+// followsReplaced reports whether a new leader has to wait until its predecessor was sent the new state.
 func (o *Outbox) followsReplaced(p *cluster.Partition) bool {
 	if !o.replaced.has(p.Slot()) || o.together.Has(p.Slot()) {
 		return false

@@ -1,0 +1,118 @@
+package planner
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/isr"
+	"baton/recovery"
+)
+
+// This file measures the logs that log_comparisons.go decides by.
+
+// comparedLog is the result of measuring one replica's log.
+type comparedLog struct {
+	recovery.Candidate
+	runs        bool   // see stillInSync
+	remeasureAt Millis // when a replica that did not answer is asked again
+}
+
+// of returns the measured log of a broker under a registration, nil if it was not measured yet.
+func (c *comparison) of(b int32, e epoch.Broker) *comparedLog {
+	for i := range c.logs {
+		if c.logs[i].ID == b && c.logs[i].Epoch == e {
+			return &c.logs[i]
+		}
+	}
+	return nil
+}
+
+// measureLogs asks brokers for the logs to compare, as soon as they have opened them. Each broker has one measurement at a time.
+func (lc *logComparisons) measureLogs() {
+	if lc.count == 0 {
+		return
+	}
+	for _, b := range lc.m.image.Brokers() {
+		l := lc.brokers[b.ID]
+		if l == nil || l.comparing.Len() > 0 || l.toCompare.Len() == 0 {
+			continue
+		}
+		due := lc.m.outbox.Measurable(b.ID, &l.toCompare)
+		ask := Ask{Broker: *b}
+		for slot := range due.All() {
+			if len(ask.Logs) == maxCompared {
+				break
+			}
+			l.toCompare.Remove(slot)
+			if _, p := lc.m.image.At(slot); p != nil && p.State.Leader == isr.NoLeader {
+				id, newest := lc.m.image.ID(slot), p.State.LeaderEpoch
+				if c := lc.m.work.of(id).comparison; c != nil {
+					newest = max(newest, c.newest)
+				}
+				ask.Logs = append(ask.Logs, AskedLog{ID: id, Epoch: newest})
+				l.comparing.Add(slot)
+			}
+		}
+		if len(ask.Logs) == 0 {
+			continue
+		}
+		asked := lc.m.now
+		lc.m.measurements.measure([]Ask{ask}, comparisonTimeout, func(logs []MeasuredLog) {
+			l.comparing.Clear()
+			if lc.brokers[b.ID] == l {
+				lc.comparedLogs(l, logs, asked)
+			}
+		})
+	}
+}
+
+// comparedLogs handles the logs of a broker that was asked for them at a time, and has their partitions decided again.
+func (lc *logComparisons) comparedLogs(l *brokerLogs, logs []MeasuredLog, asked Millis) {
+	for _, got := range logs {
+		l.hasRecords = l.hasRecords || got.Log != nil && got.Log.End > 0
+	}
+	for _, got := range logs {
+		c, p := lc.m.work.of(got.ID).comparison, lc.m.image.Partition(got.ID)
+		if c == nil || p == nil || p.State.Leader != isr.NoLeader {
+			continue
+		}
+		found := comparedLog{got.candidate(l.epoch), got.Log != nil && got.WasSent, lc.m.now + remeasurePause}
+		if got.Newer > 0 {
+			c.newest, found.remeasureAt = max(c.newest, got.Newer), lc.m.now
+		}
+		c.logs = append(slices.DeleteFunc(c.logs, func(o comparedLog) bool { return o.ID == got.Broker }), found)
+		c.learnCommitted(got, lc.accepted[got.ID], asked)
+		lc.noteLosses(p, c)
+		c.measuredAt = lc.m.now
+		if !lc.awaitsOther(p, l) {
+			lc.m.scheduler.recheck(got.ID)
+		}
+	}
+}
+
+// awaitsOther reports whether another broker is about to answer for its log of the partition. The partition is decided after that.
+func (lc *logComparisons) awaitsOther(p *cluster.Partition, answered *brokerLogs) bool {
+	return slices.ContainsFunc(p.VisibleAssignment().Replicas, func(b int32) bool {
+		l, slot := lc.brokers[b], p.Slot()
+		return l != nil && l != answered && lc.m.outbox.Connected(b) && (l.comparing.Has(slot) || l.toCompare.Has(slot) && lc.m.outbox.IsMeasurable(b, slot))
+	})
+}
+
+// learnCommitted keeps the highest known high watermark since a leader epoch: the last one that was seen on a leader, or that of a replica.
+func (c *comparison) learnCommitted(got MeasuredLog, since epoch.Leader, asked Millis) {
+	learn := func(end int64, in int32) {
+		if epoch.Leader(in) >= since && (c.committed == nil || end > c.committed.End) {
+			c.committed = &recovery.HighWatermark{End: end, Epoch: in}
+		}
+	}
+	if got.Committed != nil {
+		learn(got.Committed.End, got.Committed.Epoch)
+		if at := asked - got.CommittedAge; got.CommittedAge > 0 && epoch.Leader(got.Committed.Epoch) >= since && at > c.sampledAt {
+			c.sampled, c.sampledAt = got.Committed, at
+		}
+	}
+	if got.Log != nil && got.High > 0 {
+		learn(min(got.High, got.Log.End), got.Log.Last.Max)
+	}
+}

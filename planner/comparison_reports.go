@@ -1,0 +1,143 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"baton/cluster"
+	"baton/partition"
+	"baton/recovery"
+)
+
+// This file tells operators what log_comparisons.go waits for, and by which logs it has decided.
+
+// live returns the measured replicas for the record of a decision.
+func (c *comparison) live(replicas []int32) (out []recovery.Candidate) {
+	for _, b := range replicas {
+		if i := slices.IndexFunc(c.logs, func(l comparedLog) bool { return l.ID == b }); i >= 0 {
+			out = append(out, c.logs[i].Candidate)
+		}
+	}
+	return out
+}
+
+// recordComparison records the logs by which a leader was chosen, unless they all end at the same offset. After a power loss that is so for a
+// great many partitions, and explains nothing.
+func (lc *logComparisons) recordComparison(d *change, replicas []int32) {
+	c := lc.m.work.of(d.ID).comparison
+	if c == nil {
+		return
+	}
+	for i := range c.logs {
+		if l := &c.logs[i]; l.Log == nil || l.Log.End != c.logs[0].Log.End {
+			d.Measured, d.strategySource = c.live(replicas), c.reason
+			return
+		}
+	}
+}
+
+// awaiting sums up which brokers partitions wait for, so that a power loss causes one log line instead of one for each partition.
+type awaiting struct {
+	until      Millis // of this step, like the other fields
+	offline    []int32
+	unanswered []int32 // online brokers that have not answered for a log
+	noted      string
+}
+
+// noLeaderYet reports why a partition has no leader: in a note of its own if an operator has to act, otherwise in a summary (noteAwaited).
+func (lc *logComparisons) noLeaderYet(id partition.ID, p *cluster.Partition, c *comparison, d recovery.Decision, measuring, timeUp bool) {
+	c.waitUntil, c.waitsFor = 0, d.Waits
+	switch {
+	case len(d.Waits) > 0 && !timeUp:
+		c.reason, c.waitUntil = d.Why, c.since+lc.m.settings.LogComparisonWait
+		if c.trustedAt > lc.m.now {
+			c.waitUntil = min(c.waitUntil, c.trustedAt)
+		}
+		lc.compareAgain(c, c.waitUntil)
+		lc.awaiting.until = max(lc.awaiting.until, c.waitUntil)
+		for _, b := range d.Waits {
+			list := &lc.awaiting.unanswered
+			if lc.m.image.Broker(b) == nil {
+				list = &lc.awaiting.offline
+			}
+			if !measuring && !slices.Contains(*list, b) {
+				*list = append(*list, b)
+			}
+		}
+		return
+	case len(d.Waits) > 0:
+		c.reason = d.Why
+		return
+	}
+	if c.reason != d.Why {
+		c.reason = d.Why
+		lc.m.note(Note{Kind: NoteAlarm, Partition: id, Broker: -1, Offline: true, Text: fmt.Sprintf("%v has no leader: %s (%s). Bring back the old disk, or accept the loss: "+
+			"controller elect unclean %v --candidate longest", id, d.Why, recovery.DescribeLogs(c.live(p.VisibleAssignment().Replicas)), id)})
+	}
+}
+
+// noteAwaited reports which brokers partitions wait for, when these have changed.
+func (lc *logComparisons) noteAwaited() {
+	a := &lc.awaiting
+	if lc.count == 0 {
+		a.noted = ""
+	}
+	var who []string
+	for _, l := range []struct {
+		what string
+		ids  []int32
+	}{{"offline brokers %v", a.offline}, {"online brokers %v, whose logs are unknown", a.unanswered}} {
+		if slices.Sort(l.ids); len(l.ids) > 0 {
+			who = append(who, fmt.Sprintf(l.what, l.ids))
+		}
+	}
+	if text := strings.Join(who, ", and for "); text != "" && text != a.noted {
+		lc.m.note(Note{Kind: NoteRescue, Broker: -1, Text: fmt.Sprintf("elections wait for %s, which may have more records, for at most %d s: "+
+			"all in-sync replicas of these partitions have restarted", text, (a.until-lc.m.now+999)/1000)})
+		a.noted = text
+	}
+	a.until, a.offline, a.unanswered = 0, nil, nil
+}
+
+// comparisonStats counts the partitions whose logs are compared: how many wait for offline replicas, until when, and which need an operator.
+func (lc *logComparisons) comparisonStats(st *Stats) {
+	var until Millis
+	waiting := 0
+	var refused []partition.ID
+	for id, c := range lc.all {
+		switch p := lc.m.image.Partition(id); {
+		case c.paused && (p == nil || !p.State.LostRecords):
+		case c.waitUntil > lc.m.now:
+			waiting++
+			until = max(until, c.waitUntil)
+			st.Rescues.Waiting++
+			for _, b := range c.waitsFor {
+				if !slices.Contains(st.AwaitedBrokers, b) {
+					st.AwaitedBrokers = append(st.AwaitedBrokers, b)
+				}
+			}
+		case p != nil && p.State.LostRecords:
+			refused = append(refused, id)
+			st.Rescues.Doubtful++
+		default:
+			st.Rescues.Measuring++
+		}
+	}
+	st.AwaitedFor = until - lc.m.now
+	if st.Awaiting = waiting; waiting == 0 {
+		st.AwaitedFor = 0
+	}
+	slices.Sort(st.AwaitedBrokers)
+	slices.SortFunc(refused, partition.Compare)
+	st.LostRecords = refused
+}
+
+// memory returns why a partition has no leader yet, if its logs are compared.
+func (lc *logComparisons) memory(id partition.ID, p *cluster.Partition) (RescueMemory, bool) {
+	c := lc.m.work.of(id).comparison
+	if c == nil || c.paused {
+		return RescueMemory{}, false
+	}
+	return RescueMemory{Number: id.Number, Until: c.waitUntil, Live: c.live(p.VisibleAssignment().Replicas), At: c.measuredAt, Why: c.reason, Comparing: true}, true
+}
