@@ -49,7 +49,7 @@ func (tz *topicZnodes) topicCommitted(w *SetTopic, r Result, then func(Result)) 
 }
 
 // topicRewritten puts a topic znode that this controller has written into the image. Reassignments compare each partition with the one before, so they
-// are told while the image still has that one. Held is computed afterwards, from the new topic.
+// are told while the image still has that one. Held stays: it depends on nothing in the znode.
 func (tz *topicZnodes) topicRewritten(t *cluster.Topic, w *SetTopic, version int32) {
 	next, getsID := *t, t.ID != w.ID
 	next.ID, next.Version, next.Wanted = w.ID, version, w.Wanted
@@ -65,7 +65,6 @@ func (tz *topicZnodes) topicRewritten(t *cluster.Topic, w *SetTopic, version int
 	tz.m.topicWrites.completed(t.Name)
 	tz.noteWanted(&next)
 	tz.m.image.PutTopic(next)
-	tz.updateHeld(tz.m.image.Topic(t.Name))
 	for i := range next.Partitions {
 		if p := &next.Partitions[i]; getsID && p.Known {
 			tz.m.queueLeadership(partition.ID{Topic: t.Name, Number: p.Number}, p) // brokers add the id to logs without one, even if the leader epoch is the same
