@@ -159,7 +159,7 @@ func TestSnapshotHasUncleanRecoveries(t *testing.T) {
 	log := &recovery.Log{End: 7, Last: recovery.KnownEpoch(0)}
 	m.Step(20, Measured{Token: plan.Measures[0].Token, Logs: []MeasuredLog{{Broker: 2, ID: id, Log: log}, {Broker: 3, ID: id, Silent: "no answer"}}})
 	r := snapshot(m).Topics[0].Rescues[0]
-	if r.Why != "3 could not be measured: no answer" || r.At != 20 || len(r.Live) != 2 || r.Live[0].Log != log || r.Live[1].Silent != "no answer" {
+	if r.Why != "3 could not be measured: no answer" || r.At != 20 || len(r.Live) != 2 || *r.Live[0].Log != *log || r.Live[1].Silent != "no answer" {
 		t.Errorf("%+v", r)
 	}
 	if st := m.Stats().Rescues; st != (RecoveryStats{Doubtful: 1}) {

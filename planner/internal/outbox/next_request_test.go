@@ -7,7 +7,6 @@ import (
 	"baton/planner/internal/clock"
 )
 
-
 // TestMetadataWaits: UpdateMetadata waits for half a second, or for a second while most partitions have no decision yet. It waits for longer if
 // there are only smaller ISRs.
 func TestMetadataWaits(t *testing.T) {
