@@ -33,7 +33,7 @@ type testLevel struct {
 func allLevels() []*testLevel {
 	return []*testLevel{
 		{name: "exhaustive", targets: []string{"isr", "partition", "recovery"}, limit: time.Minute},
-		{name: "scenarios", targets: []string{"planner"}, limit: time.Minute},
+		{name: "scenarios", targets: []string{"planner", "planner/internal/outbox"}, limit: time.Minute},
 		{name: "recordings", targets: []string{"whatif/compare"}, env: []string{"GOFLAGS=-run=^TestRecordings$"}, coveredPackages: []string{"partition", "planner"}, limit: time.Minute},
 		{name: "coresim", targets: []string{"planner/internal/coresim"}, seeds: "^TestSeeds$",
 			env: []string{"BATON_SIM_SEEDS=500"}, limit: 2 * time.Minute, replayArgs: []string{"-test.run=^TestSeed$"}},
