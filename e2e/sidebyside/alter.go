@@ -28,7 +28,7 @@ func (r *rig) alterPartition(ctx context.Context) error {
 	if err := r.clean(ctx); err != nil {
 		return err
 	}
-	gone := r.victims(1)
+	gone := r.toLose(1)
 	var all []*asker
 	for i := 0; len(all) < askers && i < r.partitions; i++ {
 		if r.layout.has(i, gone[0].id) {

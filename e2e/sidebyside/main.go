@@ -53,6 +53,7 @@ func parse(args []string) (f flags, err error) {
 	set.BoolVar(&f.options.alone, "alone", false, "Batons only, without the idle broker beside them: ZooKeeper is the only JVM. Implied by -against without -contenders")
 	other := set.String("against", "", "`path` of another Baton, which plays the same in turns; unless -contenders says otherwise, only the two Batons play")
 	own := set.String("baton", "", "`path` of this Baton; built from this checkout if not given. The same path as -against shows the noise of the machine")
+	set.StringVar(&f.options.watcher, "watcher", "", "watched: `path` of another Baton that takes over in turns, such as one that does not compare decisions")
 	set.IntVar(&f.options.damaged, "damaged", 0, "restart: in every how many-th partition the preferred replica has lost its newest records; 0: none")
 	from := set.String("from", "", "`files` with figures of earlier runs, which are reported with those of this one")
 	set.StringVar(&f.json, "json", "", "`file` for all figures")

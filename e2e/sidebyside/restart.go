@@ -133,7 +133,7 @@ func (r *rig) settled(ctx context.Context) error {
 	if err := r.done(ctx); err != nil {
 		return err
 	}
-	return r.calm(ctx)
+	return r.waitIdle(ctx)
 }
 
 // led makes sure that each partition's leader in ZooKeeper is one of its in-sync replicas. States are not compared between controllers:

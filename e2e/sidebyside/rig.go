@@ -31,6 +31,8 @@ type options struct {
 	fresh bool
 	// damaged says in every how many-th partition the preferred replica loses records when all brokers crash; 0: in none.
 	damaged int
+	// watcher is the path of a Baton that takes over in turns with this one in the scenario watched; may be empty.
+	watcher string
 	// compared says whether somebody else plays the same, so that the outcomes have to be kept.
 	compared bool
 }
@@ -59,6 +61,7 @@ type rig struct {
 	process   process
 	config    string // Baton's configuration file; that of the idle broker if empty
 	begun     int32  // how often all was set back
+	watches   int    // how often the scenario watched was played
 	dirty     bool   // whether partitions are not as they began
 	report    func(result)
 }

@@ -124,7 +124,7 @@ func (r *rig) setBackOnce(ctx context.Context, of func(i int) state) (direct boo
 		return false, err
 	}
 	r.dirty = false
-	return direct, r.calm(ctx)
+	return direct, r.waitIdle(ctx)
 }
 
 // done waits until the controller has dealt with all that has happened, as it answers this after that. Kafka's own one that loses the
@@ -166,9 +166,9 @@ func (r *rig) claiming(name string, before int32, play func() error) (direct boo
 	return direct, nil
 }
 
-// calm waits until ZooKeeper has been asked next to nothing for a while, and no stub was told anything: who has lost the role may still be reading, and who has it sets
+// waitIdle waits until ZooKeeper has been asked next to nothing for a while, and no stub was told anything: who has lost the role may still be reading, and who has it sets
 // its watches when it has told the brokers.
-func (r *rig) calm(ctx context.Context) error {
+func (r *rig) waitIdle(ctx context.Context) error {
 	const during = 3 * time.Second
 	much := int64(max(100, r.partitions/1000)) // a large cluster is looked over all the time
 	last, busy := int64(0), time.Now()
@@ -193,8 +193,8 @@ func (r *rig) calm(ctx context.Context) error {
 	})
 }
 
-// victims are the stubs to which something happens.
-func (r *rig) victims(n int) []*stub { return r.stubs[len(r.stubs)-n:] }
+// toLose are the stubs to which something happens.
+func (r *rig) toLose(n int) []*stub { return r.stubs[len(r.stubs)-n:] }
 
 // without are the goals that brokers lead nothing, and are in no ISR; affected is how many partitions that is about.
 func (r *rig) without(gone []*stub) (affected int, goals []*goal) {
@@ -291,7 +291,7 @@ func (r *rig) lost(ctx context.Context, name string, n int) error {
 	if err := r.clean(ctx); err != nil {
 		return err
 	}
-	gone := r.victims(n)
+	gone := r.toLose(n)
 	affected, goals := r.without(gone)
 	r.dirty = true
 	err := r.timed(ctx, name, affected, gone, func() error {
@@ -360,7 +360,7 @@ func (r *rig) controlledShutdown(ctx context.Context) error {
 	if err := r.clean(ctx); err != nil {
 		return err
 	}
-	gone := r.victims(1)
+	gone := r.toLose(1)
 	v := gone[0]
 	affected, goals := r.without(gone)
 	r.dirty = true

@@ -54,7 +54,7 @@ func (r *rig) warmFailover(ctx context.Context) error {
 	if err := active.Kill(); err != nil {
 		return err
 	}
-	return r.calm(ctx)
+	return r.waitIdle(ctx)
 }
 
 // current waits until a standby's metrics say that its image is as ZooKeeper has it.

@@ -5,42 +5,69 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 )
 
-// watched lets a Baton compare its decisions with those of Kafka's controller while a broker is lost, and take over in the middle of that. It is the
-// last scenario, because the Baton keeps the role.
+// watched lets a Baton compare its decisions with those of Kafka's controller while a broker is lost. The first time it measures what that costs. Each
+// time the Baton takes over while it still has to judge them, in turns with the Baton of -watcher.
 func (r *rig) watched(ctx context.Context) error {
 	if r.who.baton || r.who.tls {
 		return nil
 	}
-	if err := r.clean(ctx); err != nil {
-		return err
-	}
-	b, err := batonproc.New(ctx, r.env, batonproc.Options{Cluster: r.cluster, Config: r.config, Mode: "observe"})
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(b.WaitStandby(ctx), current(ctx, b), r.calm(ctx)); err != nil {
-		return err
-	}
 	report, compared := r.report, r.compared
 	r.report, r.compared = func(result) {}, false
 	defer func() { r.report, r.compared = report, compared }()
-	watcher := process{pid: b.PID(), baton: b}
+	if r.watches++; r.watches == 1 {
+		if err := r.withWatcher(ctx, "", func(b *batonproc.Baton) error { return r.costOfWatching(ctx, b, report) }); err != nil {
+			return err
+		}
+	}
+	binaries := slices.Compact([]string{"", r.watcher})
+	if r.watches%2 == 0 {
+		slices.Reverse(binaries)
+	}
+	for _, binary := range binaries {
+		name := "takeover after a broker was lost"
+		if binary != "" {
+			name += ", by the other Baton"
+		}
+		if err := r.withWatcher(ctx, binary, func(b *batonproc.Baton) error { return r.takeOverAfterLoss(ctx, b, name, report) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withWatcher calls f while a Baton watches, as soon as its cache is complete.
+func (r *rig) withWatcher(ctx context.Context, binary string, f func(*batonproc.Baton) error) error {
+	if err := r.clean(ctx); err != nil {
+		return err
+	}
+	b, err := batonproc.New(ctx, r.env, batonproc.Options{Cluster: r.cluster, ID: batonproc.FirstID + int(r.begun), Config: r.config, Mode: "observe", Binary: binary})
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(b.WaitStandby(ctx), current(ctx, b), r.waitIdle(ctx)); err != nil {
+		return err
+	}
+	return errors.Join(f(b), b.Terminate(ctx))
+}
+
+func (r *rig) costOfWatching(ctx context.Context, b *batonproc.Baton, report func(result)) error {
 	before, _, err := memory(b.PID())
 	if err != nil {
 		return err
 	}
 	report(result{Scenario: "a Baton watches, at rest", RSS: before})
-	u, err := used(ctx, watcher, r.zooKeeper.ZooKeeper)
+	u, err := used(ctx, process{pid: b.PID(), baton: b}, r.zooKeeper.ZooKeeper)
 	if err != nil {
 		return err
 	}
-	affected, _ := r.without(r.victims(1))
+	affected, _ := r.without(r.toLose(1))
 	if err := errors.Join(r.lost(ctx, "watched", 1), judgedSame(ctx, b, affected)); err != nil {
 		return err
 	}
@@ -50,26 +77,40 @@ func (r *rig) watched(ctx context.Context) error {
 	}
 	cost.Scenario, cost.Affected = "a Baton watches, broker lost", affected
 	report(cost)
+	return nil
+}
 
-	if err := r.lost(ctx, "watched", 1); err != nil {
+// takeOverAfterLoss has a Baton take over as soon as Kafka's controller has handled the loss of a broker, and hand back.
+func (r *rig) takeOverAfterLoss(ctx context.Context, b *batonproc.Baton, name string, report func(result)) error {
+	lost := r.toLose(1)
+	affected, goals := r.without(lost)
+	r.dirty = true
+	if err := r.timed(ctx, name, affected, lost, func() error { lost[0].leave(); return nil }, goals...); err != nil {
 		return err
 	}
-	for i, name := range []string{"takeover while it compares", "takeover at rest"} {
-		if i > 0 {
-			if _, err := command(ctx, b, "handback"); err != nil {
-				return err
-			}
-			if err := errors.Join(r.calm(ctx), current(ctx, b)); err != nil {
-				return err
-			}
-		}
-		took, err := command(ctx, b, "takeover")
-		if err != nil {
-			return err
-		}
-		report(result{Scenario: name, Seconds: took.Seconds()})
+	took, err := command(ctx, b, "takeover")
+	if err != nil {
+		return err
 	}
-	return nil
+	report(result{Scenario: name + ": the command", Seconds: took.Seconds()})
+	err = kafka.Eventually(ctx, "the time of the claim", func(ctx context.Context) (bool, error) {
+		_, text, err := b.Get(ctx, "/metrics")
+		seconds, ok := metric(text, `baton_phase_seconds{phase="last_told",trigger="claim"}`)
+		if ok {
+			report(result{Scenario: name + ": from the claim until all brokers know", Seconds: seconds})
+		}
+		return ok, err
+	})
+	if err != nil {
+		return err
+	}
+	if _, err := command(ctx, b, "handback"); err != nil {
+		return err
+	}
+	if err := r.waitIdle(ctx); err != nil {
+		return err
+	}
+	return r.rejoin(ctx, lost)
 }
 
 // judgedSame waits until a Baton has found that many decisions to be its own.

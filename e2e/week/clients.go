@@ -69,7 +69,7 @@ func (c *clients) consume(ctx context.Context, client *kgo.Client) {
 	for ctx.Err() == nil {
 		client.PollFetches(ctx).EachPartition(func(p kgo.FetchTopicPartition) {
 			if len(p.Records) > 0 {
-				c.watch.ok(spot{pauseGroup, load.Target{Topic: p.Topic, Partition: p.Partition}})
+				c.watch.ok(clientPartition{pauseGroup, load.Target{Topic: p.Topic, Partition: p.Partition}})
 			}
 		})
 	}
@@ -80,7 +80,7 @@ func (c *clients) transact(ctx context.Context, client *kgo.Client) {
 	defer func() { client.Close() }()
 	for ctx.Err() == nil {
 		if c.transaction(ctx, client) == nil {
-			c.watch.ok(spot{client: pauseTxn})
+			c.watch.ok(clientPartition{client: pauseTxn})
 		} else if next, err := c.payer(); err == nil {
 			client.Close()
 			client = next

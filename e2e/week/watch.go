@@ -29,8 +29,8 @@ const (
 // pause is the shortest time without success that counts. Each client succeeds several times a second otherwise.
 const pause = time.Second
 
-// spot is a partition, as one of the clients sees it.
-type spot struct {
+// clientPartition is a partition, as one of the clients sees it.
+type clientPartition struct {
 	client string
 	load.Target
 }
@@ -41,7 +41,7 @@ type mark struct {
 }
 
 type message struct {
-	spot
+	clientPartition
 	number uint64
 }
 
@@ -59,14 +59,14 @@ func (v values) add(step, what string, n float64) {
 type watch struct {
 	mu      sync.Mutex
 	steps   []mark
-	last    map[spot]time.Time // of the last success
+	last    map[clientPartition]time.Time // of the last success
 	acked   map[message]time.Time
 	seen    values
 	details map[string]int // faults by what they are
 }
 
 func newWatch() *watch {
-	return &watch{last: map[spot]time.Time{}, acked: map[message]time.Time{}, seen: values{}, details: map[string]int{}}
+	return &watch{last: map[clientPartition]time.Time{}, acked: map[message]time.Time{}, seen: values{}, details: map[string]int{}}
 }
 
 func (w *watch) begin(step string) {
@@ -86,7 +86,7 @@ func (w *watch) at(t time.Time) (string, bool) {
 }
 
 // ok notes a success. A pause counts for the step of its middle, as it begins with the last success before an incident.
-func (w *watch) ok(s spot) {
+func (w *watch) ok(s clientPartition) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := time.Now()
@@ -100,7 +100,7 @@ func (w *watch) ok(s spot) {
 
 func (w *watch) written(client string) func(load.Target, uint64) {
 	return func(t load.Target, number uint64) {
-		s := spot{client, t}
+		s := clientPartition{client, t}
 		w.ok(s)
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -128,7 +128,7 @@ func (w *watch) lost(client, what string, r load.Report) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, m := range r.Missing {
-		step, _ := w.at(w.acked[message{spot{client, m.Target}, m.Number}])
+		step, _ := w.at(w.acked[message{clientPartition{client, m.Target}, m.Number}])
 		w.seen.add(step, what, 1)
 	}
 }
