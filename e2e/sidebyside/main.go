@@ -8,6 +8,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"slices"
@@ -31,7 +32,8 @@ type flags struct {
 	who          []*controller
 	options      options
 	from         []string
-	json         string
+	json, svg    string
+	page         string
 }
 
 func parse(args []string) (f flags, err error) {
@@ -57,6 +59,8 @@ func parse(args []string) (f flags, err error) {
 	set.IntVar(&f.options.damaged, "damaged", 0, "restart: in every how many-th partition the preferred replica has lost its newest records; 0: none")
 	from := set.String("from", "", "`files` with figures of earlier runs, which are reported with those of this one")
 	set.StringVar(&f.json, "json", "", "`file` for all figures")
+	set.StringVar(&f.svg, "svg", "", "`file` for a plot")
+	set.StringVar(&f.page, "page", "", "Markdown `file` whose part between the lines "+pageBegin+" and "+pageEnd+" becomes the tables")
 	if err := set.Parse(args); err != nil {
 		return f, err
 	}
@@ -150,11 +154,11 @@ func run() error {
 		all = append(all, r)
 	})
 	// What was measured before something failed is reported all the same.
-	if f.json != "" {
-		data, err := json.Marshal(all)
-		played = errors.Join(played, err, os.WriteFile(f.json, append(data, '\n'), 0o644))
-	}
-	return errors.Join(played, text(os.Stdout, report(all)))
+	return errors.Join(played,
+		file(f.json, func(w io.Writer) error { return json.NewEncoder(w).Encode(all) }),
+		file(f.svg, func(w io.Writer) error { return plot(w, all) }),
+		page(f.page, all),
+		text(os.Stdout, report(all)))
 }
 
 func read(name string) (all []result, err error) {
@@ -166,6 +170,18 @@ func read(name string) (all []result, err error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return all, nil
+}
+
+// file writes one, if it has a name.
+func file(name string, write func(io.Writer) error) error {
+	if name == "" {
+		return nil
+	}
+	f, err := os.Create(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(f), f.Close())
 }
 
 // play has the controllers take turns.

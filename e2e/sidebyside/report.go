@@ -1,8 +1,11 @@
 package main
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -274,4 +277,42 @@ func text(w io.Writer, of []section) error {
 		}
 	}
 	return t.Flush()
+}
+
+const (
+	pageBegin = "<!-- figures -->"
+	pageEnd   = "<!-- end of figures -->"
+)
+
+// markdown writes the same for a page.
+func markdown(of []section) []byte {
+	var b bytes.Buffer
+	for _, s := range of {
+		fmt.Fprintf(&b, "\n**%s**\n\n", s.title)
+		if s.note != "" {
+			fmt.Fprintf(&b, "%s\n\n", s.note)
+		}
+		fmt.Fprintf(&b, "| %s |\n|%s\n", strings.Join(s.head, " | "), strings.Repeat("---|", len(s.head)))
+		for _, r := range s.rows {
+			fmt.Fprintf(&b, "| %s |\n", strings.Join(r, " | "))
+		}
+	}
+	return b.Bytes()
+}
+
+// page puts the tables into a Markdown file, if it has a name.
+func page(name string, all []result) error {
+	if name == "" {
+		return nil
+	}
+	old, err := os.ReadFile(name)
+	if err != nil {
+		return err
+	}
+	before, rest, begins := bytes.Cut(old, []byte(pageBegin+"\n"))
+	_, after, ends := bytes.Cut(rest, []byte(pageEnd))
+	if !begins || !ends {
+		return fmt.Errorf("%s: %w", name, errors.New("expected the lines "+pageBegin+" and "+pageEnd))
+	}
+	return os.WriteFile(name, slices.Concat(before, []byte(pageBegin+"\n"), markdown(report(all)), []byte("\n"+pageEnd), after), 0o644)
 }

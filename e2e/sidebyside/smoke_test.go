@@ -3,6 +3,8 @@ package main
 import (
 	"bytes"
 	"context"
+	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -27,8 +29,11 @@ func TestBothArriveAtTheSame(t *testing.T) {
 		}
 	}
 	all := played(t, "-partitions", "1000", "-storm", "200", "-runs", "1", "-contenders", "kafka,baton", "-scenarios", strings.Join(chosen, ","))
-	var tables bytes.Buffer
+	var tables, picture bytes.Buffer
 	if err := text(&tables, report(all)); err != nil {
+		t.Fatal(err)
+	}
+	if err := plot(&picture, all); err != nil {
 		t.Fatal(err)
 	}
 	t.Log(tables.String())
@@ -39,6 +44,9 @@ func TestBothArriveAtTheSame(t *testing.T) {
 			if _, _, ok := median(all, k, n, known); !ok && (n == "baton" || !ofBaton) {
 				t.Errorf("%s has no figure for %s", n, k.scenario)
 			}
+		}
+		if plotted(all, k) && !strings.Contains(picture.String(), ">"+k.scenario+",") {
+			t.Errorf("%s is not in the plot", k.scenario)
 		}
 	}
 	judged := goals(all)
@@ -215,6 +223,29 @@ func TestGoals(t *testing.T) {
 		if len(rows) != 2 || rows[0][5] != c.met || rows[1][5] != "**no**" { // half a request for each partition
 			t.Errorf("%+v: %q, expected %q", c.baton, rows, c.met)
 		}
+	}
+}
+
+// The tables replace those that the page had.
+func TestPage(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "page.md")
+	all := []result{{Contender: "baton", Size: "10 on 5", Scenario: "failover", Run: 1, Seconds: 2}}
+	write := func(text string) {
+		if err := file(name, func(w io.Writer) error { _, err := w.Write([]byte(text)); return err }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("a\n" + pageBegin + "\nold\n" + pageEnd + "\nb\n")
+	if err := page(name, all); err != nil {
+		t.Fatal(err)
+	}
+	got := string(markdown(report(all)))
+	if !strings.Contains(got, "| 10 on 5 | failover | 2.000 (2.000) |") {
+		t.Error(got)
+	}
+	write("nothing")
+	if err := page(name, all); err == nil {
+		t.Error("a page without a place for tables is taken")
 	}
 }
 
