@@ -13,6 +13,7 @@ type AssignmentChange struct {
 	Zxid       int64
 	TopicID    string
 	Partitions map[string][]int
+	Deleted    bool
 }
 
 // Names says whether a broker is among the replicas of any partition.
@@ -40,7 +41,7 @@ func (h *History) Assignments() map[string][]AssignmentChange {
 		if c.Op != Delete && json.Unmarshal(c.Data, &v) != nil {
 			continue
 		}
-		all[topic] = append(all[topic], AssignmentChange{c.Zxid, v.TopicID, v.Partitions})
+		all[topic] = append(all[topic], AssignmentChange{c.Zxid, v.TopicID, v.Partitions, c.Op == Delete})
 	}
 	return all
 }

@@ -48,7 +48,13 @@ type Checker struct{ *javaprog.Program }
 // New starts a checker with the classes of kafka.DefaultVersion, for the length of the test.
 func New(t testing.TB) *Checker {
 	t.Helper()
-	return &Checker{javaprog.Start(t, kafka.DefaultVersion, "Checker", map[string][]byte{
+	return NewVersion(t, kafka.DefaultVersion)
+}
+
+// NewVersion is New with the classes of another Kafka.
+func NewVersion(t testing.TB, version string) *Checker {
+	t.Helper()
+	return &Checker{javaprog.Start(t, version, "Checker", map[string][]byte{
 		"Checker.java": checkerSource, "Shapes.java": shapesSource,
 	})}
 }

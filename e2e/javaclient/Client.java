@@ -12,18 +12,25 @@ import java.util.TreeSet;
 import java.util.concurrent.ExecutionException;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.Config;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.DescribeClusterResult;
 import org.apache.kafka.clients.admin.FeatureUpdate;
 import org.apache.kafka.clients.admin.NewPartitionReassignment;
+import org.apache.kafka.clients.admin.NewPartitions;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.admin.ScramCredentialInfo;
 import org.apache.kafka.clients.admin.ScramMechanism;
 import org.apache.kafka.clients.admin.UpdateFeaturesOptions;
 import org.apache.kafka.clients.admin.UserScramCredentialAlteration;
 import org.apache.kafka.clients.admin.UserScramCredentialDeletion;
 import org.apache.kafka.clients.admin.UserScramCredentialUpsertion;
+import org.apache.kafka.common.ElectionType;
 import org.apache.kafka.common.Node;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.acl.AclBindingFilter;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.utils.Utils;
 
@@ -71,12 +78,52 @@ public final class Client {
                 return cluster(admin.describeCluster());
             case "configs":
                 return configs(admin, resource(a[0], a[1]));
+            case "alterConfig":
+                admin.incrementalAlterConfigs(Map.of(resource(a[0], a[1]), List.of(
+                    new AlterConfigOp(new ConfigEntry(a[2], a[3]), AlterConfigOp.OpType.SET)))).all().get();
+                return "";
+            case "groups":
+                return new TreeSet<>(admin.listConsumerGroups().all().get().stream().map(g -> g.groupId())
+                    .collect(Collectors.toSet()));
             case "logDirs":
                 return logDirs(admin, a[0]);
-            case "reassign":
-                admin.alterPartitionReassignments(Map.of(new TopicPartition(a[0], 0), Optional.of(new NewPartitionReassignment(
-                    Arrays.stream(a[1].split(",")).map(Integer::valueOf).toList())))).all().get();
+            case "offset":
+                TopicPartition first = new TopicPartition(a[0], 0);
+                return admin.listOffsets(Map.of(first, OffsetSpec.latest())).all().get().get(first).offset();
+            case "features":
+                return admin.describeFeatures().featureMetadata().get();
+            case "acls":
+                return admin.describeAcls(AclBindingFilter.ANY).values().get();
+            case "topic":
+                return admin.describeTopics(List.of(a[0])).allTopicNames().get().get(a[0]);
+            default:
+                return change(admin, verb, a);
+        }
+    }
+
+    /** What only a controller does. */
+    private static Object change(Admin admin, String verb, String[] a) throws Exception {
+        TopicPartition first = new TopicPartition(a.length > 0 ? a[0] : "none", 0);
+        switch (verb) {
+            case "create":
+                return create(admin, new NewTopic(a[0], Integer.parseInt(a[1]), Short.parseShort(a[2])), a, 3);
+            case "createOn":
+                return create(admin, new NewTopic(a[0], assignments(a[1])), a, 2);
+            case "delete":
+                admin.deleteTopics(List.of(a[0])).all().get();
                 return "";
+            case "partitions":
+                admin.createPartitions(Map.of(a[0], NewPartitions.increaseTo(99))).all().get();
+                return "";
+            case "elect":
+                admin.electLeaders(ElectionType.PREFERRED, Set.of(first)).all().get();
+                return "";
+            case "reassign":
+                admin.alterPartitionReassignments(Map.of(first, Optional.of(new NewPartitionReassignment(
+                    assignments("0:" + a[1]).get(0))))).all().get();
+                return "";
+            case "reassignments":
+                return admin.listPartitionReassignments().reassignments().get();
             case "setScram":
                 return alterScram(admin, new UserScramCredentialUpsertion(a[0], new ScramCredentialInfo(
                     ScramMechanism.fromMechanismName(a[1]), Integer.parseInt(a[2])), bytes(a[3]), bytes(a[4])));
@@ -100,6 +147,26 @@ public final class Client {
 
     private static byte[] bytes(String text) {
         return text.getBytes(StandardCharsets.UTF_8);
+    }
+
+    /** Creates a topic; the arguments from an index on are its configs, as key=value. */
+    private static Object create(Admin admin, NewTopic topic, String[] a, int configs) throws Exception {
+        Map<String, String> values = new TreeMap<>();
+        for (String c : Arrays.copyOfRange(a, configs, a.length)) {
+            values.put(c.substring(0, c.indexOf('=')), c.substring(c.indexOf('=') + 1));
+        }
+        return admin.createTopics(List.of(topic.configs(values))).topicId(topic.name()).get();
+    }
+
+    /** Reads 0:1,2;1:2,3 as partition 0 on brokers 1 and 2, and so on; a partition may be on none. */
+    private static Map<Integer, List<Integer>> assignments(String text) {
+        Map<Integer, List<Integer>> out = new TreeMap<>();
+        for (String part : text.split(";")) {
+            int colon = part.indexOf(':');
+            out.put(Integer.valueOf(part.substring(0, colon)), Arrays.stream(part.substring(colon + 1).split(","))
+                .filter(n -> !n.isEmpty()).map(Integer::valueOf).collect(Collectors.toList()));
+        }
+        return out;
     }
 
     private static ConfigResource resource(String kind, String name) {

@@ -20,6 +20,7 @@ type Broker struct {
 	dataDirs   []string
 	listeners  []endpoint
 	protocol   properties // key stores and logins for the listeners and for ZooKeeper
+	zooKeeper  *TCPProxy  // nil if there is none
 	watcher    *Watcher
 	cluster    *Cluster
 	log4j      string
@@ -63,6 +64,11 @@ func (c *Cluster) newBroker(env Env, id int, classpath string) (*Broker, error) 
 			}
 		}
 		b.listeners = append(b.listeners, e)
+	}
+	if c.opts.ZooKeeperProxies {
+		if b.zooKeeper, err = NewZooKeeperProxy(env, c.ZooKeeper.Servers[0].Addr()); err != nil {
+			return nil, err
+		}
 	}
 	for _, e := range b.listeners {
 		c.Reach(env, e.name, e.advertised())
@@ -156,6 +162,9 @@ func (c *Cluster) brokerProperties(b *Broker) properties {
 	if len(c.opts.Racks) > 0 {
 		p["broker.rack"] = c.opts.Racks[b.id-1]
 	}
+	if b.zooKeeper != nil {
+		p["zookeeper.connect"] = b.zooKeeper.Addr() + c.opts.Chroot
+	}
 	p.merge(b.protocol)
 	p.merge(c.opts.authorizerProperties())
 	p.merge(c.opts.Overrides)
@@ -177,8 +186,17 @@ func (b *Broker) DataDirs() []string { return b.dataDirs }
 // Addr is the advertised address of a listener; without a name, of the one that clients should use.
 func (b *Broker) Addr(listener ...string) string { return b.endpoint(listener).advertised() }
 
+// BindAddr is where a listener really listens, behind its proxy if it has one.
+func (b *Broker) BindAddr(listener ...string) string {
+	e := b.endpoint(listener)
+	return e.host.Addr(e.port)
+}
+
 // Proxy is the proxy before a listener, nil if none was asked for.
 func (b *Broker) Proxy(listener ...string) *TCPProxy { return b.endpoint(listener).proxy }
+
+// ZooKeeperProxy is the one between the broker and ZooKeeper, nil if there is none.
+func (b *Broker) ZooKeeperProxy() *TCPProxy { return b.zooKeeper }
 
 func (b *Broker) endpoint(listener []string) endpoint {
 	for _, e := range b.listeners {

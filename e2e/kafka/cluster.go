@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -207,6 +208,9 @@ func (c *Cluster) TopicIDs() bool { return AtLeast(c.opts.IBP+".0", 2, 8) }
 // BrokerSession is the brokers' ZooKeeper session time-out: how long one that was killed counts as there.
 func (c *Cluster) BrokerSession() time.Duration { return c.opts.BrokerSession }
 
+// Classpath of the brokers' jars.
+func (c *Cluster) Classpath() string { return c.classpath }
+
 // LogDir is where the processes' logs are written during the run.
 func (c *Cluster) LogDir() string { return c.logDir }
 
@@ -223,4 +227,17 @@ func (c *Cluster) Seeds() []string {
 		seeds = append(seeds, b.Addr())
 	}
 	return seeds
+}
+
+// Stop shuts the brokers down, all at once, then ZooKeeper. The end of the Env kills what is left anyway; a
+// program that wants a clean end calls this first. It takes some 15 s: the last brokers try several times to move
+// leaderships, although no broker is left to take them.
+func (c *Cluster) Stop(ctx context.Context) error {
+	errs := make([]error, len(c.Brokers))
+	var wg sync.WaitGroup
+	for i, b := range c.Brokers {
+		wg.Go(func() { errs[i] = b.Terminate(ctx) })
+	}
+	wg.Wait()
+	return errors.Join(append(errs, c.ZooKeeper.Stop(ctx))...)
 }

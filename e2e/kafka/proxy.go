@@ -12,13 +12,14 @@ import (
 )
 
 // TCPProxy stands before one listener of one broker and passes Kafka frames on, whole ones only. It can hold a single
-// request back, cut all connections and refuse new ones.
+// request back, stall everything, cut all connections and refuse new ones.
 type TCPProxy struct {
 	listener net.Listener
 	target   string
 	idAt     int // where a request frame has the number that its answer repeats
 
 	mu      sync.Mutex
+	gate    chan struct{} // closed while frames may pass
 	refuse  bool
 	conns   map[*proxyConn]bool
 	armed   []*Held // not yet caught
@@ -65,7 +66,8 @@ func newProxy(env Env, addr, target string, idAt int) (*TCPProxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &TCPProxy{listener: l, target: target, idAt: idAt, conns: map[*proxyConn]bool{}}
+	p := &TCPProxy{listener: l, target: target, idAt: idAt, conns: map[*proxyConn]bool{}, gate: make(chan struct{})}
+	close(p.gate)
 	p.running.Go(p.accept)
 	env.Cleanup(p.Close)
 	return p, nil
@@ -91,6 +93,7 @@ func (p *TCPProxy) Close() {
 	for _, h := range holds {
 		h.fail(net.ErrClosed)
 	}
+	p.Unblock()
 	p.Cut()
 	p.running.Wait()
 }
@@ -109,6 +112,34 @@ func (p *TCPProxy) Refuse(on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.refuse = on
+}
+
+// Block lets no frame pass in either direction, as a network that drops packets does: connections stay open.
+func (p *TCPProxy) Block() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	select {
+	case <-p.gate:
+		p.gate = make(chan struct{})
+	default:
+	}
+}
+
+// Unblock ends a Block; what piled up passes.
+func (p *TCPProxy) Unblock() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	select {
+	case <-p.gate:
+	default:
+		close(p.gate)
+	}
+}
+
+func (p *TCPProxy) passage() <-chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.gate
 }
 
 func (p *TCPProxy) accept() {
@@ -183,6 +214,7 @@ func (c *proxyConn) requests() {
 			c.awaited[int32(binary.BigEndian.Uint32(frame[c.p.idAt:]))] = h
 			c.mu.Unlock()
 		}
+		<-c.p.passage()
 		if _, err := c.upstream.Write(frame); err != nil {
 			c.close()
 			return
@@ -207,6 +239,7 @@ func (c *proxyConn) responses() {
 		if err != nil {
 			return
 		}
+		<-c.p.passage()
 		c.deliver(frame)
 		if _, err := c.client.Write(frame); err != nil {
 			c.clientUp.Store(false)

@@ -106,13 +106,20 @@ func TestProxyReleasesAfterSenderDied(t *testing.T) {
 	}
 }
 
-func TestProxyCutsAndRefuses(t *testing.T) {
-	addr, _ := echoBroker(t)
+func TestProxyBlocksCutsAndRefuses(t *testing.T) {
+	addr, seen := echoBroker(t)
 	p, err := kafka.NewTCPProxy(t, addr)
 	must(t, err)
 	conn := dialProxy(t, p)
+	p.Block()
 	_, err = conn.Write(request(3, 1))
 	must(t, err)
+	select {
+	case <-seen:
+		t.Error("a frame passed a blocked proxy")
+	case <-time.After(100 * time.Millisecond): // absence has no event to wait for
+	}
+	p.Unblock()
 	readAnswer(t, conn, 1)
 	p.Refuse(true)
 	p.Cut()

@@ -72,6 +72,30 @@ func (c *Cluster) Configs(ctx context.Context, args ...string) (ToolResult, erro
 	return c.Tool(ctx, "kafka.admin.ConfigCommand", c.connected("--command-config", args)...)
 }
 
+// ConsoleProducer sends the lines of stdin to a topic.
+func (c *Cluster) ConsoleProducer(ctx context.Context, stdin io.Reader, topic string, args ...string) (ToolResult, error) {
+	class, err := c.firstClass("org.apache.kafka.tools.ConsoleProducer", "kafka.tools.ConsoleProducer")
+	if err != nil {
+		return ToolResult{}, err
+	}
+	server := "--bootstrap-server"
+	if strings.HasPrefix(c.opts.Version, "2.4.") {
+		server = "--broker-list" // the only option of the producer of 2.4
+	}
+	args = append(c.connected("--producer.config", args), "--topic", topic)
+	args[0] = server
+	return c.ToolStdin(ctx, stdin, class, args...)
+}
+
+// ConsoleConsumer reads a topic; give it --max-messages or --timeout-ms, or it never ends.
+func (c *Cluster) ConsoleConsumer(ctx context.Context, topic string, args ...string) (ToolResult, error) {
+	class, err := c.firstClass("org.apache.kafka.tools.consumer.ConsoleConsumer", "kafka.tools.ConsoleConsumer")
+	if err != nil {
+		return ToolResult{}, err
+	}
+	return c.Tool(ctx, class, append(c.connected("--consumer.config", args), "--topic", topic)...)
+}
+
 // Via returns the same cluster with tools that know only these addresses.
 func (c *Cluster) Via(addrs ...string) *Cluster {
 	via := *c

@@ -23,6 +23,7 @@ type ZooKeeperOptions struct {
 	Tick         time.Duration // 500 ms: sessions then may be as short as 1 s
 	MaxSession   time.Duration // 60 s
 	HeapMB       int           // 128
+	SnapCount    int           // transactions a snapshot, ZooKeeper's own default if 0
 	ExtraConfig  map[string]string
 	Shipped      bool // the JVM's flags are those of Kafka's own start scripts
 	login        bool // clients have to log in, see loginFlags
@@ -141,6 +142,9 @@ func (o *ZooKeeperOptions) startServer(env Env, id int, ports []int) (*ZooKeeper
 	// Without forceSync a transaction survives a killed process, which is all that tests do to ZooKeeper, and the
 	// machine's disk does not become the bottleneck.
 	props := []string{"-Dzookeeper.forceSync=no", "-Dzookeeper.preAllocSize=1024"}
+	if o.SnapCount > 0 {
+		props = append(props, "-Dzookeeper.snapCount="+strconv.Itoa(o.SnapCount))
+	}
 	flags, err := o.protectionFlags(dir)
 	if err != nil {
 		return nil, err
@@ -219,6 +223,17 @@ func (z *ZooKeeper) WaitServing(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// Stop terminates all servers.
+func (z *ZooKeeper) Stop(ctx context.Context) error {
+	var errs []error
+	for _, s := range z.Servers {
+		if s.Process != nil { // an external one is not ours to stop
+			errs = append(errs, s.Terminate(ctx))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // ID is the server's myid.
