@@ -63,6 +63,7 @@ func TestAnswersLikeABroker(t *testing.T) {
 		}
 	}
 	s.Logf("%d answers compared", compared)
+	s.must(s.finish().CheckNeverServed(b.ID()))
 }
 
 // alike waits until two nodes give the same answer: a broker may not have received Baton's last decision yet.

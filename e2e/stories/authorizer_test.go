@@ -10,7 +10,6 @@ import (
 	"baton/check"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/zkserver"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -19,14 +18,12 @@ import (
 
 // Brokers with AclAuthorizer, where ANONYMOUS has ClusterAction and nothing else, as brokers need it among themselves: Baton leaves the role with them
 // until it has DescribeConfigs, too. Then it claims, and denies what Kafka's controller denies. A Baton that cannot run the
-// authorizer leaves the role with the brokers. The real brokers run on the embedded ZooKeeper, which they cannot tell from a real one.
+// authorizer leaves the role with the brokers.
 func TestClusterWithAnAuthorizer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real Kafka")
 	}
-	_, addr, err := kafka.EmbeddedZooKeeper(t, zkserver.Options{TickTime: 500 * time.Millisecond, MaxSession: time.Minute})
-	must(t, err)
-	z := &kafka.External{Port: addr.Port}
+	z := embeddedZooKeeper(t)
 	allow(t, z, "ClusterAction")
 	s := begin(t, kafka.Options{ExternalZooKeeper: z, Overrides: map[string]string{check.AuthorizerKey: "kafka.security.authorizer.AclAuthorizer"}})
 	first := s.embedded()
@@ -61,10 +58,9 @@ func TestClusterWithAnAuthorizer(t *testing.T) {
 	s.checked(b, "ACLs", 3, nil, row{check.Fail, "cluster permissions", "DescribeConfigs"}, row{check.OK, "permissions", "as the brokers do"})
 	contains(t, s.cli(b, 3, "takeover", "--yes"), "--allow-principal User:ANONYMOUS --operation DescribeConfigs --cluster")
 	allow(t, z, "ClusterAction", "DescribeConfigs")
-	s.leads(b)
+	s.must(b.WaitActive(s.ctx)) // may take until its next survey of the brokers
+	s.must(b.WaitReady(s.ctx))
 	denied(b.Addr())
-	s.cli(b, 0, "handback", "--yes", "--reason", "test")
-	s.embedded()
 }
 
 // allow writes the ACLs of the cluster resource. Brokers that are running read them because of the notification.

@@ -25,7 +25,7 @@ func TestTakeoverPages(t *testing.T) {
 		script.WriteString(docs.Commands(docs.Text(page), "/etc/kafka/server.properties", s.cluster.Broker(1).PropertiesPath(), "/etc/baton", dir, "/run/baton", dir,
 			"/var/lib/baton", dir, "PLAINTEXT://10.0.0.5:9290", kafka.Internal+"://127.0.0.1:"+id(ports[0]), "127.0.0.1:9190", "127.0.0.1:"+id(ports[1]), "10.0.0.1:2181", zk))
 	}
-	out := sh.run("set -x\n"+script.String(), "BATON_CONFIG="+filepath.Join(dir, "baton.properties"))
+	out := sh.run("set -mx\n"+script.String(), "BATON_CONFIG="+filepath.Join(dir, "baton.properties"))
 	for _, want := range []string{"delete /migration", "claimed /controller", "is the active controller with controller epoch"} {
 		contains(t, out, want)
 	}

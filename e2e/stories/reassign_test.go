@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -171,19 +172,21 @@ func (s *story) stuck(addr string, broker int, ts targets) {
 	s.must(s.cluster.Broker(broker).WaitGone(s.ctx))
 }
 
-// alterAssignments asks a controller for reassignments; nil cancels. It returns codes and messages.
+// reassignment returns the request that moves a topic's partitions, in the order of their numbers; nil cancels.
+func reassignment(topic string, ts targets) *kmsg.AlterPartitionAssignmentsRequest {
+	t := kmsg.AlterPartitionAssignmentsRequestTopic{Topic: topic}
+	for _, n := range slices.Sorted(maps.Keys(ts)) {
+		t.Partitions = append(t.Partitions, kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: n, Replicas: ts[n]})
+	}
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.Topics = append(req.Topics, t)
+	return req
+}
+
+// alterAssignments asks a controller for reassignments of the topic moved. It returns codes and messages.
 func (s *story) alterAssignments(addr string, ts targets) map[int32]string {
 	s.Helper()
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
-	t.Topic = "moved"
-	for n, replicas := range ts {
-		p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-		p.Partition, p.Replicas = n, replicas
-		t.Partitions = append(t.Partitions, p)
-	}
-	req.Topics = append(req.Topics, t)
-	resp, err := at[*kmsg.AlterPartitionAssignmentsResponse](s.ctx, addr, req)
+	resp, err := at[*kmsg.AlterPartitionAssignmentsResponse](s.ctx, addr, reassignment("moved", ts))
 	s.must(err)
 	if resp.ErrorCode != 0 || len(resp.Topics) != 1 {
 		s.Fatalf("%+v", resp)

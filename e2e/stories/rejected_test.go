@@ -15,7 +15,7 @@ import (
 func TestABrokerRejectsOnePartition(t *testing.T) {
 	for _, version := range []string{"2.8.2", newest} {
 		t.Run(version, func(t *testing.T) {
-			if version != newest {
+			if version != newest && !kafka.Soaking() {
 				matrixOnly(t)
 			}
 			s := begin(t, kafka.Options{Version: version}, "before")

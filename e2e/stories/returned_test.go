@@ -24,13 +24,7 @@ func TestReturnedLeader(t *testing.T) {
 	b := s.baton(batonproc.Options{Sets: map[string]string{"leader.log.sample.interval.ms": "500"}})
 	s.must(b.WaitReady(s.ctx))
 	topics := []string{"longest", "first", "busy"}
-	for _, topic := range topics {
-		s.must(s.cluster.CreateTopicOn(s.ctx, topic, []int32{2, 3, 1}))
-	}
-	kill := func(broker, leader int, isr ...int) {
-		s.must(s.cluster.Broker(broker).Kill())
-		s.until(fmt.Sprintf("broker %d to be offline", broker), isrIs(leader, isr...), topics...)
-	}
+	kill := s.dying(topics)
 	s.write(60, topics...)
 	kill(3, 2, 2, 1)
 	s.write(30, topics...)
@@ -84,6 +78,19 @@ func TestReturnedLeader(t *testing.T) {
 	s.must(err)
 	contains(t, metrics, `baton_returned_logs_total{result="measured"} 2`)
 	contains(t, metrics, "baton_lost_records_total 50")
+}
+
+// dying creates topics of one partition on brokers 2, 3 and 1. Its result kills a broker, and waits for this leader and this ISR.
+func (s *story) dying(topics []string) (kill func(broker, leader int, isr ...int)) {
+	s.Helper()
+	for _, topic := range topics {
+		s.must(s.cluster.CreateTopicOn(s.ctx, topic, []int32{2, 3, 1}))
+	}
+	return func(broker, leader int, isr ...int) {
+		s.Helper()
+		s.must(s.cluster.Broker(broker).Kill())
+		s.until(fmt.Sprintf("broker %d to be offline", broker), isrIs(leader, isr...), topics...)
+	}
 }
 
 // batches reads a broker's log of a topic's partition 0 from its disk. Every record here has a batch of its own.
