@@ -21,7 +21,7 @@ func parseSuccess(r *planner.Request, body []byte) (refused []planner.PartitionC
 	}
 	var places map[cluster.TopicID]int
 	answered, left := make([]bool, len(r.Topics)), len(r.Topics)
-	var seen numbers
+	var seen awaitedPartitions
 	for i := range in.length() {
 		id := in.take(16)
 		if in.failed {
@@ -71,14 +71,15 @@ func topicPlaces(r *planner.Request) map[cluster.TopicID]int {
 	return places
 }
 
-// numbers records which partitions of a topic were found in a response. Brokers return them in any order.
-type numbers struct {
+// awaitedPartitions records which partitions of a topic were found in a response. Brokers return them in any order.
+type awaitedPartitions struct {
 	lowest int32
 	waits  []bool // by number, from the lowest on: in the request, and not found yet
 }
 
-// begin returns false if the range of the numbers is too large, which does not happen with real topics.
-func (s *numbers) begin(asked []*planner.PartitionState) bool {
+// begin starts a topic, whose partitions must be sorted by number, as those of a request are. It returns false if the range of the numbers
+// is too large, which does not happen with real topics.
+func (s *awaitedPartitions) begin(asked []*planner.PartitionState) bool {
 	if len(asked) == 0 {
 		s.waits = s.waits[:0]
 		return true
@@ -97,7 +98,7 @@ func (s *numbers) begin(asked []*planner.PartitionState) bool {
 }
 
 // first reports whether a partition is in the request and was not found before.
-func (s *numbers) first(number int32) bool {
+func (s *awaitedPartitions) first(number int32) bool {
 	at := int(number) - int(s.lowest)
 	if at < 0 || at >= len(s.waits) || !s.waits[at] {
 		return false

@@ -157,7 +157,7 @@ func TestParseSuccess(t *testing.T) {
 }
 
 func TestNumbersFarApart(t *testing.T) {
-	var n numbers
+	var n awaitedPartitions
 	if n.begin([]*planner.PartitionState{{Number: 0}, {Number: 1 << 30}}) {
 		t.Error("a table of a billion numbers")
 	}

@@ -25,10 +25,12 @@ type channel struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed when run has returned
 
-	current atomic.Pointer[session] // nil while there is no connection for requests
-	refused int                     // connections in a row that the broker's host has refused
-	inquiry inquiry                 // see refused.go
-	served  bool                    // a connection has worked
+	// current is set from before the ChannelUp of a connection until before its ChannelDown, and nil otherwise. Only run changes it, and only run uses
+	// the fields below.
+	current atomic.Pointer[session]
+	refused int     // connections in a row that the broker's host has refused
+	inquiry inquiry // see refused.go
+	served  bool    // a connection has worked
 	outage  outage
 }
 

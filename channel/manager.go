@@ -118,8 +118,10 @@ type Manager struct {
 	encoders sync.Pool // of *encoder: the large buffers are shared, because few channels send at the same time
 	bodies   bodies
 
-	mu       sync.Mutex
-	closed   bool
+	mu sync.Mutex
+	// closed stays true, and no channel is opened then.
+	closed bool
+	// channels has the newest channel of each broker. One that is removed is cancelled, and its successor does not connect before it has ended.
 	channels map[int32]*channel
 	running  sync.WaitGroup
 }

@@ -86,7 +86,7 @@ func (c *channel) logFailure(addr string, healthy bool, err error) {
 	case needsOperator(err):
 		level = zap.ErrorLevel
 	case o.idle:
-		level = zap.DebugLevel // brokers close connections that nobody uses (connections.max.idle.ms)
+		level = zap.DebugLevel // brokers close idle connections (connections.max.idle.ms)
 	case !long && (portClosed(err) || !c.served || stopped):
 		level = zap.InfoLevel // the broker is starting or stopping
 	case long && !o.warned:

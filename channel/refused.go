@@ -63,9 +63,10 @@ func (c *channel) detectLoss(addr string, healthy bool, err error, pause time.Du
 // starting needs its metadata in the moment in which it opens its port.
 type inquiry struct {
 	cancel context.CancelFunc // nil if there was none since the last connection
-	done   chan struct{}
-	count  int
-	next   time.Time // the next one does not start earlier
+	// done is closed when the last inquiry has ended. At most one runs at a time, and none while the broker is connected.
+	done  chan struct{}
+	count int
+	next  time.Time // the next one does not start earlier
 }
 
 // start starts an inquiry, unless one is running or has just ended.

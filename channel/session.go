@@ -35,9 +35,10 @@ var (
 // session is one connection. The channel's goroutine writes to it. Another goroutine reads from it, so that a closed connection is noticed
 // without a request.
 type session struct {
-	c        *channel
-	net      net.Conn
-	conn     uint64 // number of this connection in events
+	c    *channel
+	net  net.Conn
+	conn uint64 // number of this connection in events
+	// requests has one slot, because at most one request is in flight.
 	requests chan planner.Request
 	versions [len(apiKeys)]int16 // to send, by kind
 
@@ -54,6 +55,7 @@ type session struct {
 	timer       *time.Timer
 }
 
+// newSession starts the reader of a connection. The caller must call close.
 func newSession(c *channel, nc net.Conn) *session {
 	s := &session{
 		c: c, net: nc, requests: make(chan planner.Request, 1),
@@ -91,6 +93,7 @@ func (s *session) abort(reason string) {
 	_ = s.net.SetDeadline(time.Unix(1, 0))
 }
 
+// read passes the broker's frames to s.frames until the connection or the session ends.
 func (s *session) read() {
 	defer close(s.frames)
 	r := bufio.NewReader(s.net)

@@ -12,7 +12,7 @@ import (
 
 // Address is where brokers look for this Baton when it is the controller.
 type Address struct {
-	Addr string // empty: this Baton is not running, so nobody can connect to it
+	Addr string // empty: this Baton is not running
 	Err  string // why a connection to it fails
 }
 

@@ -59,7 +59,7 @@ func (f *Facts) readLeave(ctx context.Context, r Reader, wait time.Duration) (er
 	return err
 }
 
-// isStill reports whether nobody writes /migration any more.
+// isStill reports whether /migration stays unchanged.
 func isStill(ctx context.Context, r Reader, before zkstore.RoleView, wait time.Duration) (bool, error) {
 	if !sleep.For(ctx, wait) {
 		return false, ctx.Err()

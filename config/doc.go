@@ -4,8 +4,7 @@
 // key exists there, keys that mean something only to a broker are listed once and otherwise ignored, and what belongs
 // to the broker itself (its id, its listeners) is recognised as such and never taken over by accident.
 //
-// The package imports no other package of ours. Apart from reading the file and asking for the host name in Load it
-// does no I/O; Parse is the same without the file.
+// Load reads the file, the files that it names, and the host name. Parse takes the text of the file, and has no config providers.
 //
 // Where a rule is Kafka's, the expected values in the tests were produced by Kafka 3.9.1's own classes.
 package config

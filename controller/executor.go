@@ -18,12 +18,15 @@ const writers = 4
 type executor struct {
 	term *Term
 
-	mu      sync.Mutex
-	waiting [planner.Classes]work // by class of the writes; reads have the class Loss
+	mu sync.Mutex
+	// waiting has what is not started yet, in the order of the plans, by the class of the writes. Reads have the class Offline.
+	waiting [planner.Classes]work
 	signals [planner.Classes]chan struct{}
-	busy    int           // commits in progress
-	idle    chan struct{} // closed when drained and no commit is in progress
-	drained bool          // no new commits start
+	// busy counts the work that takeWork has returned and that has not finished, at most writers for each class.
+	busy int
+	idle chan struct{} // closed when drained and no commit is in progress
+	// drained: no more work starts. It stays true.
+	drained bool
 }
 
 func newExecutor(t *Term) *executor {
@@ -63,6 +66,7 @@ func (x *executor) carryOut(p planner.Plan) error {
 	return nil
 }
 
+// add queues the writes and reads of a plan, and wakes the goroutines of all classes.
 func (x *executor) add(p planner.Plan) {
 	x.mu.Lock()
 	for rest := p.Writes; len(rest) > 0; {
@@ -108,6 +112,7 @@ func (x *executor) run(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
+// runClass starts the work of one class until ctx ends, and returns when all of it has ended. An error ends the term through cancel.
 func (x *executor) runClass(ctx context.Context, c planner.Class, cancel context.CancelCauseFunc) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -184,6 +189,7 @@ func (x *executor) drain(ctx context.Context) {
 	}
 }
 
+// do performs the writes, then the reads. If a reclaim is due, it only verifies the fence, and always returns an error.
 func (x *executor) do(ctx context.Context, w work, outcomes class) error {
 	t := x.term
 	if w.verify {
@@ -208,6 +214,7 @@ func (x *executor) do(ctx context.Context, w work, outcomes class) error {
 	return nil
 }
 
+// read starts the watch of a topic's configuration, and queues the states that it reads as one Refreshed.
 func (x *executor) read(ctx context.Context, r planner.Read) error {
 	t := x.term
 	if r.TopicConfig != "" {

@@ -22,7 +22,8 @@ const measuresAtOnce = 16
 type measuring struct {
 	term *Term
 
-	mu     sync.Mutex
+	mu sync.Mutex
+	// waits has the measurements that run has not taken yet. Each one gets exactly one Measured, unless the term ends first.
 	waits  []question
 	signal chan struct{} // one slot: there are measurements to start
 }

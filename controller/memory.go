@@ -21,23 +21,24 @@ const (
 func (t *Term) Began() time.Time { return t.started }
 
 // Remember copies the machine's state of the given topics, or of all topics if only is nil. The event loop processes other events between the
-// slices of the copy. torn means that the set of online brokers changed during each attempt.
-func (t *Term) Remember(ctx context.Context, only []string) (mem planner.Memory, torn bool, err error) {
+// slices of the copy. inconsistent means that the set of online brokers changed during each attempt.
+func (t *Term) Remember(ctx context.Context, only []string) (mem planner.Memory, inconsistent bool, err error) {
 	return t.RememberSome(ctx, only, func(*cluster.Image, *planner.TopicMemory) {})
 }
 
 // RememberSome is Remember with a function that may remove partitions from the copy of each topic, so that the whole cluster is never in memory twice. Each
 // attempt has another image.
-func (t *Term) RememberSome(ctx context.Context, only []string, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, torn bool, err error) {
+func (t *Term) RememberSome(ctx context.Context, only []string, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, inconsistent bool, err error) {
 	for range memoryTries {
-		if mem, torn, err = t.remember(ctx, only, trim); err != nil || !torn {
-			return mem, torn, err
+		if mem, inconsistent, err = t.remember(ctx, only, trim); err != nil || !inconsistent {
+			return mem, inconsistent, err
 		}
 	}
-	return mem, torn, nil
+	return mem, inconsistent, nil
 }
 
-func (t *Term) remember(ctx context.Context, only []string, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, torn bool, err error) {
+// remember is one attempt of RememberSome.
+func (t *Term) remember(ctx context.Context, only []string, trim func(*cluster.Image, *planner.TopicMemory)) (mem planner.Memory, inconsistent bool, err error) {
 	names := slices.Clone(only)
 	err = t.ViewMachine(ctx, func(m *planner.Machine) {
 		mem = m.Snapshot()
@@ -54,7 +55,7 @@ func (t *Term) remember(ctx context.Context, only []string, trim func(*cluster.I
 		var some []planner.TopicMemory
 		err := t.ViewMachine(ctx, func(m *planner.Machine) {
 			some, names = m.SnapshotTopics(names, memorySlice)
-			torn = torn || m.Live() != mem.Live
+			inconsistent = inconsistent || m.Live() != mem.Live
 		})
 		if err != nil {
 			return mem, false, err
@@ -65,5 +66,5 @@ func (t *Term) remember(ctx context.Context, only []string, trim func(*cluster.I
 		mem.Topics = append(mem.Topics, some...)
 	}
 	slices.SortFunc(mem.Topics, func(a, b planner.TopicMemory) int { return cmp.Compare(a.Name, b.Name) })
-	return mem, torn, nil
+	return mem, inconsistent, nil
 }

@@ -33,8 +33,9 @@ const giveUpPhases = 5 * time.Minute
 // phases times the operations of a term. The event loop passes every event with its plan. Later decisions, and those in steps, count for the
 // latest operation. The writes of other calls do not count.
 type phases struct {
-	claim   time.Time // when the term began
-	works   []*timed  // unfinished operations, the latest last
+	claim time.Time // when the term began
+	works []*timed  // unfinished operations, the latest last
+	// busy has the request in flight to each broker. After a claim, brokers that are not connected yet have an empty one.
 	busy    map[int32]sent
 	observe func(Phases)
 }
@@ -167,6 +168,7 @@ func (p *phases) answered(ev planner.Event, now time.Time) {
 	}
 }
 
+// decided adds the writes of a plan. The brokers to wait for are determined again after them.
 func (w *timed) decided(plan *planner.Plan, now time.Time) {
 	w.more = plan.Again
 	if w.Trigger == TriggerClaim && w.Decide == 0 {
@@ -185,6 +187,7 @@ func (w *timed) decided(plan *planner.Plan, now time.Time) {
 	w.open = append(w.open, s)
 }
 
+// wrote counts the results that belong to the operation's writes.
 func (w *timed) wrote(results []planner.Result, now time.Time) {
 	for _, r := range results {
 		for i := range w.open {

@@ -70,11 +70,13 @@ type queue struct {
 	mu      sync.Mutex
 	waiting [classes][]entry
 	passed  [classes]int // how many entries of higher classes were taken before the first of each class
-	calls   int
+	// calls is the number of waiting calls until close, at most maxCalls.
+	calls int
 	// There is at most one waiting Tick, and one Continue.
 	ticked, continued bool
-	closed            bool
-	signal            chan struct{} // one slot: the queue is not empty
+	// closed stays true, and waiting is empty then.
+	closed bool
+	signal chan struct{} // one slot: the queue is not empty
 }
 
 func newQueue() *queue { return &queue{signal: make(chan struct{}, 1)} }

@@ -85,6 +85,8 @@ type Term struct {
 
 	mu    sync.Mutex
 	token uint64
+	// calls has the calls without a reply, by token. Each channel has one slot, and gets one reply or is closed when its entry is removed, unless its
+	// caller has stopped waiting. So the event loop never blocks on it.
 	calls map[uint64]chan planner.ReplyBody
 }
 
@@ -233,6 +235,7 @@ func (t *Term) publish() {
 
 func (t *Term) now() planner.Millis { return planner.Millis(time.Since(t.started).Milliseconds()) }
 
+// handle runs a view, or steps the machine and starts the plan's effects. An error ends the term.
 func (t *Term) handle(e entry) error {
 	start := time.Now()
 	if e.view != nil {

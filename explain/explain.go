@@ -398,15 +398,15 @@ func (e *Explanation) leaderless() string {
 	case len(outside) == 0:
 		return why + ", nor any other replica"
 	case e.Recovery != nil:
-		return fmt.Sprintf("%s; %s could lead, with loss of records: %s", why, phrase.IDs(outside), e.rescue())
+		return fmt.Sprintf("%s; %s could lead, with loss of records: %s", why, phrase.IDs(outside), e.recoveryText())
 	case e.Unclean.Value:
 		return fmt.Sprintf("%s; %s could lead, with loss of records; unclean election is on (%s), and in progress", why, phrase.IDs(outside), e.Unclean.From)
 	}
 	return fmt.Sprintf("%s; %s could lead, but with loss of records, and unclean election is off (%s)", why, phrase.IDs(outside), e.Unclean.From)
 }
 
-// rescue describes what unclean.recovery.strategy does.
-func (e *Explanation) rescue() string {
+// recoveryText describes what unclean.recovery.strategy does.
+func (e *Explanation) recoveryText() string {
 	by := fmt.Sprintf("unclean.recovery.strategy=%s (%s)", e.Recovery.Value, e.Recovery.From)
 	if !recovery.Strategy(e.Recovery.Value).Measures() {
 		return by + " allows it, and an election is in progress"

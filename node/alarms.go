@@ -16,7 +16,8 @@ const maxAlarms = 100
 
 // alarms keeps the newest alarms.
 type alarms struct {
-	mu  sync.Mutex
+	mu sync.Mutex
+	// all has at most maxAlarms, oldest first.
 	all []alarm
 }
 

@@ -19,9 +19,11 @@ const (
 
 // backOff delays claims after failed terms.
 type backOff struct {
-	until      time.Time // no claim before
-	failures   int       // in a row
-	raises     int       // claims in a row whose controller epoch was too low
+	until    time.Time // no claim before
+	failures int       // in a row
+	// raises counts the claims in a row whose controller epoch was too low, up to maxRaises.
+	raises int
+	// floor is the controller epoch that the next claim has to exceed. Neither a stable term nor `takeover` resets it.
 	floor      epoch.Controller
 	unable     string    // why the last term failed, "" if it did not
 	nextSurvey time.Time // no check before whether this Baton could lead a cluster that a broker leads

@@ -23,10 +23,11 @@ const countsOffline = 30 * time.Minute
 // brokerFacts are the settings of the registered brokers. Each Baton reads them when a broker registers, so that a claim does not wait for
 // brokers. The role's mutex guards them.
 type brokerFacts struct {
-	live  map[int32]epoch.Broker // nil before the first list
-	asked map[int32]epoch.Broker // registrations that were sent a request
-	tried map[int32]attempt      // registrations with a result
-	known map[int32]settingsOf   // including those of offline brokers
+	live map[int32]epoch.Broker // nil before the first list
+	// asked are the registrations that were sent a request, and tried those with a result. Both have only registrations that are in live.
+	asked map[int32]epoch.Broker
+	tried map[int32]attempt    // registrations with a result
+	known map[int32]settingsOf // including those of offline brokers
 	// compared are the differences from our settings that were logged.
 	compared map[string]bool
 }

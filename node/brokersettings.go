@@ -114,13 +114,13 @@ func (n *Node) learn(b check.Broker) (current bool) {
 		n.alarm("releasing the controller role: " + why)
 	}
 	if current && b.Configs != nil {
-		n.compare(b)
+		n.compareSettings(b)
 	}
 	return current
 }
 
-// compare logs each difference between a broker's settings and ours once.
-func (n *Node) compare(b check.Broker) {
+// compareSettings logs each difference between a broker's settings and ours once.
+func (n *Node) compareSettings(b check.Broker) {
 	for _, d := range n.config().CompareWithBroker(b.Configs) {
 		n.role.mu.Lock()
 		known := n.role.facts.compared[d.Key+"="+d.Theirs]

@@ -54,6 +54,7 @@ func (n *Node) follow(s session) {
 	}
 }
 
+// publish sets the metrics of the role, the session and the standby cache.
 func (n *Node) publish(s session) {
 	img := s.Image()
 	n.metrics.Image(img.Warm, img.Age, img.Partitions, img.Dirty)
@@ -111,7 +112,7 @@ func (n *Node) act(ctx, inner context.Context, s session) {
 		return
 	}
 	v, st := n.role.now(s)
-	if st.news {
+	if st.retest {
 		sleep.Wake(n.retest)
 	}
 	todo, why := next(v, st)
@@ -161,6 +162,7 @@ func (n *Node) act(ctx, inner context.Context, s session) {
 	}
 }
 
+// consent allows the Baton that has requested a handover to claim. The write is fenced, and the term continues until that Baton has claimed.
 func (n *Node) consent(ctx context.Context, s session, v zkstore.RoleView, why string) {
 	h := *v.Handover
 	h.From, h.Consent = n.id(), v.Epoch
@@ -200,6 +202,7 @@ func (n *Node) release(ctx context.Context, s session, v zkstore.RoleView, why s
 	}
 }
 
+// claim writes /controller if the role is still as in v, and starts a term. If it fails, the campaign decides again.
 func (n *Node) claim(ctx, inner context.Context, s session, v zkstore.RoleView, why string) {
 	start := time.Now()
 	n.role.mu.Lock()

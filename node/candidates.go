@@ -16,8 +16,8 @@ import (
 	"baton/snapshot"
 )
 
-// ballot is an offline partition with the logs of its online replicas.
-type ballot struct {
+// offlineLogs is an offline partition with the logs of its online replicas.
+type offlineLogs struct {
 	id    partition.ID
 	which recovery.Selection
 	err   error // why it cannot have an unclean election; the following fields are empty then
@@ -31,7 +31,7 @@ type ballot struct {
 // Measure implements admin.Elector.
 func (n *Node) Measure(ctx context.Context, q admin.Question) (admin.Measurement, error) {
 	begun := time.Now()
-	all, err := n.ballots(ctx, []admin.Question{q})
+	all, err := n.measureOffline(ctx, []admin.Question{q})
 	if err != nil {
 		return admin.Measurement{}, err
 	}
@@ -42,7 +42,7 @@ func (n *Node) Measure(ctx context.Context, q admin.Question) (admin.Measurement
 // MeasureMany implements admin.BulkElector.
 func (n *Node) MeasureMany(ctx context.Context, questions []admin.Question) (out []admin.Measurement, _ error) {
 	begun := time.Now()
-	all, err := n.ballots(ctx, questions)
+	all, err := n.measureOffline(ctx, questions)
 	for _, b := range all {
 		out = append(out, n.measurement(b, begun))
 	}
@@ -57,16 +57,16 @@ func named(questions []admin.Question) (ids []partition.ID, topics []string) {
 	return ids, slices.Compact(topics)
 }
 
-// ballots measures the logs of the online replicas, with one connection to each broker.
-func (n *Node) ballots(ctx context.Context, questions []admin.Question) ([]*ballot, error) {
+// measureOffline measures the logs of the online replicas, with one connection to each broker.
+func (n *Node) measureOffline(ctx context.Context, questions []admin.Question) ([]*offlineLogs, error) {
 	ids, topics := named(questions)
-	all := make([]*ballot, len(ids))
+	all := make([]*offlineLogs, len(ids))
 	for i, q := range questions {
 		which, err := recovery.ParseSelection(q.Candidate)
 		if err != nil {
 			return nil, admin.Usage("candidate %w", err)
 		}
-		all[i] = &ballot{id: ids[i], which: which}
+		all[i] = &offlineLogs{id: ids[i], which: which}
 	}
 	if _, err := n.active(); err != nil {
 		return nil, err
@@ -97,7 +97,7 @@ func (n *Node) ballots(ctx context.Context, questions []admin.Question) ([]*ball
 	return all, nil
 }
 
-func (b *ballot) findReplicas(doc *snapshot.Document, listener string) {
+func (b *offlineLogs) findReplicas(doc *snapshot.Document, listener string) {
 	var t *snapshot.Topic
 	if t, b.p, b.err = offlinePartition(doc, b.id); b.err != nil {
 		return
@@ -113,7 +113,7 @@ func (b *ballot) findReplicas(doc *snapshot.Document, listener string) {
 }
 
 // measurement chooses a replica, and estimates the loss with each one.
-func (n *Node) measurement(b *ballot, begun time.Time) admin.Measurement {
+func (n *Node) measurement(b *offlineLogs, begun time.Time) admin.Measurement {
 	m := admin.Measurement{Topic: b.id.Topic, Partition: b.id.Number, Leader: isr.NoLeader, TookMS: time.Since(begun).Milliseconds()}
 	if b.err != nil {
 		m.Doubts = []string{b.err.Error()}
@@ -198,7 +198,7 @@ func measuredLog(live []recovery.Candidate, c recovery.Candidate, leader *recove
 
 // histories reads the leader epochs of the measured logs, if their last epochs differ. Then the end offsets cannot be compared, and the
 // operator has to see where the logs diverge.
-func (n *Node) histories(ctx context.Context, b *ballot) {
+func (n *Node) histories(ctx context.Context, b *offlineLogs) {
 	live := b.live
 	measured := func(c recovery.Candidate) bool { return c.Log != nil }
 	first := slices.IndexFunc(live, measured)

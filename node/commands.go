@@ -23,6 +23,7 @@ func (n *Node) currentSession() session {
 	return n.role.session
 }
 
+// ready returns the session and a role view that was just read, or why a command cannot run.
 func (n *Node) ready(ctx context.Context) (session, zkstore.RoleView, error) {
 	s := n.currentSession()
 	if s == nil {
@@ -77,7 +78,7 @@ func (n *Node) Takeover(ctx context.Context, req admin.Request, progress func(st
 		if err := n.awaitTests(ctx); err != nil {
 			return fmt.Errorf("waiting for the first connections to the brokers: %w", err)
 		}
-		if err := n.look(ctx, s); err != nil {
+		if err := n.whyUnable(ctx, s); err != nil {
 			return admin.Refused("not taking over from %s: this Baton could not be the controller: %v", holder(v), err)
 		}
 	}
@@ -114,6 +115,7 @@ func (n *Node) Takeover(ctx context.Context, req admin.Request, progress func(st
 	return n.awaitLoaded(ctx, t, progress)
 }
 
+// awaitLoaded waits until a term has loaded the cluster, and reports its size.
 func (n *Node) awaitLoaded(ctx context.Context, t *term, progress func(string)) error {
 	select {
 	case <-t.Ready():

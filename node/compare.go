@@ -37,8 +37,9 @@ type comparison struct {
 
 	mu       sync.Mutex
 	refusals []observed.Change // not taken yet
-	records  []compare.Record
-	current  *compare.Record // the watch in progress, nil if there is none
+	// records has the newest maxRecords, oldest first. The journal may have the same ones.
+	records []compare.Record
+	current *compare.Record // the watch in progress, nil if there is none
 }
 
 // refused notes since when the host of a broker refuses connections. The zero time: it accepts them.
@@ -142,6 +143,7 @@ func (n *Node) Compare(ctx context.Context, q compare.Query) (compare.Report, er
 	return n.comparisonReport(stored, q), nil
 }
 
+// comparisonReport sums up the stored records, those in memory and the watch in progress.
 func (n *Node) comparisonReport(stored []compare.Record, q compare.Query) compare.Report {
 	n.compared.mu.Lock()
 	all, current := slices.Concat(stored, n.compared.records), n.compared.current

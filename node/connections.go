@@ -19,8 +19,8 @@ import (
 // Baton reaches it at the same time, or that its registration has outlived its session time-out.
 
 const (
-	// patience is how long a broker's tests have to fail before the Baton counts as cut off from it.
-	patience = 5 * time.Second
+	// failingTime is how long a broker's tests have to fail before the Baton counts as cut off from it.
+	failingTime = 5 * time.Second
 	// startTime is how long a broker may take from its registration until it answers.
 	startTime = 30 * time.Second
 	// answerWait is how long an active Baton waits for the other Batons before it returns the role to the brokers.
@@ -50,9 +50,10 @@ type brokerLink struct {
 	loggedIn time.Time // when a new connection worked last
 	began    time.Time // the last test with a result; zero: none yet
 	reached  bool      // once, since the registration
-	failed   time.Time // since when all tests have failed; zero: the last one has succeeded
-	failures int       // in a row
-	sign     sign      // of the last failed test
+	// failed is since when all tests have failed. It is zero exactly if failures is 0, and then why is empty.
+	failed   time.Time
+	failures int  // in a row
+	sign     sign // of the last failed test
 	why      string
 	channel  bool // the active controller's connection for requests is open
 }
@@ -63,17 +64,19 @@ type connections struct {
 	steady  time.Time     // since when ZooKeeper has confirmed the session without a break; before that, it expires no other sessions either
 	session time.Duration // the longest session time-out of the brokers
 
-	expired    string               // why brokers certainly cannot connect to this Baton: its certificate is not valid now
-	unreached  string               // why they probably cannot, from what they do not report
-	unheard    time.Time            // when that was found
-	doubt      string               // why they possibly cannot: it cannot connect to its own address
-	doubted    time.Time            // since when it cannot, or no other Baton can; zero: they can
-	fromBroker time.Time            // when a broker last opened a connection to this Baton
-	batons     []int32              // other Batons that this one cannot connect to, ascending
-	addressed  time.Time            // when the last test of these addresses began
-	silent     map[string]time.Time // since when each address of a Baton has not answered
+	expired     string               // why brokers certainly cannot connect to this Baton: its certificate is not valid now
+	unreached   string               // why they probably cannot, from what they do not report
+	unreachedAt time.Time            // when that was found
+	doubt       string               // why they possibly cannot: it cannot connect to its own address
+	doubted     time.Time            // since when it cannot, or no other Baton can; zero: they can
+	fromBroker  time.Time            // when a broker last opened a connection to this Baton
+	batons      []int32              // other Batons that this one cannot connect to, ascending
+	addressed   time.Time            // when the last test of these addresses began
+	silent      map[string]time.Time // since when each address of a Baton has not answered
 
-	question int64 // to the other Batons, 0: none
+	// question is the number of the question to the other Batons, 0 if there is none. Only the active Baton has one. asked, about, access and answers belong
+	// to it: a new question starts without answers.
+	question int64
 	asked    time.Time
 	about    []int32                    // the failing brokers for which it was asked
 	access   int                        // then
@@ -122,7 +125,7 @@ func (c *connections) lives(l *brokerLink, now time.Time) bool {
 	if session == 0 {
 		session = defaultSession
 	}
-	return l.sign == rejected && now.Sub(l.failed) >= patience || !c.steady.IsZero() && now.Sub(since) >= session+sessionSlack
+	return l.sign == rejected && now.Sub(l.failed) >= failingTime || !c.steady.IsZero() && now.Sub(since) >= session+sessionSlack
 }
 
 // cutOff returns why this Baton could not lead the cluster, because it reaches too few of the brokers; "" if it could, or if that is not certain.
@@ -138,7 +141,7 @@ func (c *connections) cutOff(now time.Time) string {
 			continue
 		case c.lives(l, now):
 			lost++
-		case l.sign == silent && now.Sub(l.failed) >= patience && (l.reached || now.Sub(l.seen) >= startTime):
+		case l.sign == silent && now.Sub(l.failed) >= failingTime && (l.reached || now.Sub(l.seen) >= startTime):
 			quiet++
 		default:
 			continue
@@ -159,7 +162,7 @@ const unreachedTime = 10 * time.Minute
 
 // whyClosed returns why brokers cannot connect to this Baton, "" if they can as far as is known.
 func (c *connections) whyClosed(now time.Time) string {
-	if c.expired == "" && !c.unheard.IsZero() && now.Sub(c.unheard) < unreachedTime && !c.fromBroker.After(c.unheard) {
+	if c.expired == "" && !c.unreachedAt.IsZero() && now.Sub(c.unreachedAt) < unreachedTime && !c.fromBroker.After(c.unreachedAt) {
 		return c.unreached
 	}
 	return c.expired
@@ -197,7 +200,7 @@ func (c *connections) unfit(now time.Time) string {
 // stalled is how long a test may take before the broker does not count as reached any more.
 const stalled = time.Second
 
-// reach is what the other Batons are told.
+// reach is what this Baton writes into its member znode.
 func (c *connections) reach(now time.Time) zkstore.Reach {
 	out := zkstore.Reach{Unfit: c.unfit(now), Doubt: c.doubt, Batons: c.batons, Question: c.question, Answer: c.answer}
 	for id, l := range c.brokers {
@@ -209,7 +212,7 @@ func (c *connections) reach(now time.Time) zkstore.Reach {
 	return out
 }
 
-// firstTests is how long this Baton waits for the first result of each connection before it tells the others what it reaches.
+// firstTests is how long this Baton waits for the first result of each connection before it publishes what it reaches.
 const firstTests = 2 * time.Second
 
 // complete reports whether each connection has been tested since a time, or had enough time for it.
@@ -289,8 +292,8 @@ func (c *connections) everyone(now time.Time, id int32, members []zkstore.Member
 }
 
 // observe takes in what the other Batons have written. While there is a problem, the active Baton asks them to test their connections again. It
-// returns true if there is something new to tell or to test.
-func (c *connections) observe(now time.Time, id int32, members []zkstore.Member, active bool) (news bool) {
+// returns true if there is something new to publish or to test.
+func (c *connections) observe(now time.Time, id int32, members []zkstore.Member, active bool) (changed bool) {
 	all := c.everyone(now, id, members)
 	in := access(id, all)
 	switch {
@@ -326,9 +329,9 @@ func (c *connections) observe(now time.Time, id int32, members []zkstore.Member,
 		c.received = now
 	}
 	if c.pending != c.answer && c.complete(now, c.received) {
-		c.answer, news = c.pending, true
+		c.answer, changed = c.pending, true
 	}
-	return news || before != [2]int64{c.question, c.pending}
+	return changed || before != [2]int64{c.question, c.pending}
 }
 
 // ask sets or ends the question to the other Batons. A new problem needs new answers.
@@ -352,7 +355,7 @@ func (c *connections) ask(now time.Time, in int, active bool) {
 	}
 }
 
-// unusable returns why this Baton must not take the role from a broker that works: it reaches too few brokers, or nobody can connect to it.
+// unusable returns why this Baton must not take the role from a broker that works: it reaches too few brokers, or no Baton can connect to it.
 func (c *connections) unusable(now time.Time, id int32, members []zkstore.Member) string {
 	if why := c.unfit(now); why != "" {
 		return why
@@ -371,7 +374,7 @@ type transfer struct {
 	able    bool   // it can work with most brokers anyway
 }
 
-// doubtTime is how long nobody has to be able to connect to this Baton before it believes that.
+// doubtTime is how long connections to this Baton's address have to fail before that counts.
 const doubtTime = 3 * time.Second
 
 // transfer decides whether another Baton, or a broker, should be the controller instead of this one. Another one has to be better: of two equally
@@ -456,13 +459,13 @@ type moves struct {
 const (
 	firstPause = 15 * time.Second
 	lastPause  = time.Hour
-	// calmTime is how long after the pause the next move counts as the first one again.
-	calmTime = 10 * time.Minute
+	// movesForgotten is how long after the pause the next move counts as the first one again.
+	movesForgotten = 10 * time.Minute
 )
 
 // next returns the state after another move.
 func (m moves) next(now time.Time) moves {
-	if now.Sub(m.until) > calmTime {
+	if now.Sub(m.until) > movesForgotten {
 		m.count = 0
 	}
 	return movesAfter(m.count+1, now)

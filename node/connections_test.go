@@ -83,9 +83,9 @@ func TestTransfer(t *testing.T) {
 			}
 		}, transfer{}},
 		"an expired certificate": {both, both, long, func(own, _ *connections) { own.expired = "x" }, transfer{to: 2}},
-		"brokers report nothing": {both, both, long, func(own, _ *connections) { own.unreached, own.unheard = "x", now0.Add(-time.Minute) }, transfer{to: 2}},
+		"brokers report nothing": {both, both, long, func(own, _ *connections) { own.unreached, own.unreachedAt = "x", now0.Add(-time.Minute) }, transfer{to: 2}},
 		"they did so later": {both, both, long, func(own, _ *connections) {
-			own.unreached, own.unheard, own.fromBroker = "x", now0.Add(-time.Minute), now0
+			own.unreached, own.unreachedAt, own.fromBroker = "x", now0.Add(-time.Minute), now0
 		}, transfer{}},
 		"two of them":                      {both, both, long, func(own, other *connections) { own.expired, other.expired = "x", "x" }, transfer{release: true}},
 		"the other one cannot connect":     {both, both, long, func(_, other *connections) { other.batons = []int32{1} }, transfer{to: 2}},
@@ -222,7 +222,7 @@ func TestMovesPause(t *testing.T) {
 		}
 		at = m.until
 	}
-	if m = m.next(at.Add(calmTime + 1)); m.count != 1 {
+	if m = m.next(at.Add(movesForgotten + 1)); m.count != 1 {
 		t.Errorf("%+v", m)
 	}
 }

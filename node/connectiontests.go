@@ -81,10 +81,10 @@ func (n *Node) testConnections(ctx context.Context, s session) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	slots := make(chan struct{}, testsAtOnce)
-	var told *zkstore.Reach
+	var published *zkstore.Reach
 	inbound := make(chan struct{}, 1) // held by the test of the addresses
 	var next time.Time
-	toldMode := n.config().Mode // a reload can change it
+	publishedMode := n.config().Mode // a reload can change it
 	for ctx.Err() == nil {
 		now, steady := time.Now(), s.Connected() && s.LeaseValid()
 		n.role.mu.Lock()
@@ -118,8 +118,8 @@ func (n *Node) testConnections(ctx context.Context, s session) {
 		}
 		if r, complete := n.role.reachNow(); complete && steady {
 			r.Expires = n.certificatesExpire()
-			if mode := n.config().Mode; (told == nil || !reflect.DeepEqual(*told, r) || mode != toldMode) && n.tellReach(ctx, s, r) {
-				told, toldMode = &r, mode
+			if mode := n.config().Mode; (published == nil || !reflect.DeepEqual(*published, r) || mode != publishedMode) && n.publishReach(ctx, s, r) {
+				published, publishedMode = &r, mode
 			}
 		}
 		select {
@@ -138,7 +138,7 @@ func (r *role) reachNow() (_ zkstore.Reach, complete bool) {
 	return r.links.reach(now), r.links.complete(now, time.Time{})
 }
 
-func (n *Node) tellReach(ctx context.Context, s session, r zkstore.Reach) bool {
+func (n *Node) publishReach(ctx context.Context, s session, r zkstore.Reach) bool {
 	m := n.member()
 	m.Reach = &r
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -210,8 +210,8 @@ func (n *Node) channelOpen(broker int32, up bool) {
 	}
 }
 
-// heard records that a broker has opened a connection to this Baton, and sent a request that only brokers send.
-func (n *Node) heard(opened time.Time) {
+// brokerConnected records that a broker has opened a connection to this Baton, and sent a request that only brokers send.
+func (n *Node) brokerConnected(opened time.Time) {
 	n.role.mu.Lock()
 	defer n.role.mu.Unlock()
 	if links := &n.role.links; opened.After(links.fromBroker) {
@@ -219,9 +219,9 @@ func (n *Node) heard(opened time.Time) {
 	}
 }
 
-// leadersUnheard records that brokers probably cannot connect to this Baton, if one that reports no ISR changes has no connection either. The connections
+// leadersNotReporting records that brokers probably cannot connect to this Baton, if one that reports no ISR changes has no connection either. The connections
 // of other brokers prove nothing: a new firewall rule leaves open ones alone.
-func (n *Node) leadersUnheard(reasons map[int32]string) {
+func (n *Node) leadersNotReporting(reasons map[int32]string) {
 	why := ""
 	for _, leader := range slices.Sorted(maps.Keys(reasons)) {
 		if why == "" && !n.server.HasLeader(leader) {
@@ -230,13 +230,13 @@ func (n *Node) leadersUnheard(reasons map[int32]string) {
 	}
 	n.role.mu.Lock()
 	links := &n.role.links
-	news := why != "" && links.whyClosed(time.Now()) == ""
-	if news {
-		links.unreached, links.unheard = why, time.Now()
+	changed := why != "" && links.whyClosed(time.Now()) == ""
+	if changed {
+		links.unreached, links.unreachedAt = why, time.Now()
 		n.role.broadcast()
 	}
 	n.role.mu.Unlock()
-	if news {
+	if changed {
 		n.signalRetest()
 	}
 }

@@ -77,6 +77,7 @@ func (d *directory) readBrokers(ctx context.Context) ([]cluster.Broker, bool) {
 // their first requests within seconds of a broker's start.
 func (d *directory) outdate() { d.brokers.outdate() }
 
+// fetch reads the online brokers, and updates the endpoint's list of their API versions. There is one call at a time.
 func (d *directory) fetch(ctx context.Context) (out []cluster.Broker, err error) {
 	t := d.n.current()
 	if t != nil {

@@ -37,7 +37,7 @@ func (n *Node) serverConfig() server.Config {
 		ACLs: n.currentACLs, Principal: func(listener string) string { return n.config().Principal(listener) },
 		MapPrincipal: func(listener, principal string) string { return n.config().MapPrincipal(listener, principal) },
 		SASL:         n.logins(c),
-		FromBroker:   n.heard,
+		FromBroker:   n.brokerConnected,
 		BrokerConfig: func() map[string]string {
 			m := map[string]string{}
 			for _, e := range n.config().Effective() {

@@ -13,7 +13,8 @@ type fresh[T any] struct {
 	// read returns false if the value could not be read. There is one call at a time.
 	read func(context.Context) (T, bool)
 
-	mu       sync.Mutex
+	mu sync.Mutex
+	// value is the result of the last read that succeeded. A failed read never changes it.
 	value    T
 	next     time.Time     // when it is read again; zero: at the next call
 	outdated bool          // the value has changed since the current read started

@@ -25,12 +25,14 @@ type heartbeat struct {
 	nc   net.Conn
 	send chan struct{} // one slot: sends the next request at once
 
-	mu       sync.Mutex
-	waiting  bool          // a request has no response yet
+	mu sync.Mutex
+	// waiting: a request has no response yet. There is at most one.
+	waiting  bool
 	last     time.Time     // when the last response came; zero: none yet
 	answered chan struct{} // closed and replaced with each response
 	over     chan struct{} // closed when the connection has ended
-	ended    bool          // then: the other process has ended
+	// ended: the other process has ended. It is set before over is closed, and does not change afterwards.
+	ended bool
 }
 
 func newHeartbeat(nc net.Conn) *heartbeat {

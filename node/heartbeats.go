@@ -28,6 +28,7 @@ const (
 // heartbeats are the connections to brokers.
 type heartbeats struct {
 	mu sync.Mutex
+	// of has one entry for each registered broker. An entry that is removed has its context ended.
 	of map[int32]*brokerHeartbeat
 }
 

@@ -23,7 +23,8 @@ const batonMemory = 24 * time.Hour
 
 // hosts is what this process has seen of brokers and Batons, in any role. ZooKeeper forgets where they ran just when an operator needs to know.
 type hosts struct {
-	mu      sync.Mutex
+	mu sync.Mutex
+	// brokers has every broker that this process has seen. batons loses a Baton batonMemory after it went offline.
 	brokers map[int32]seenBroker
 	batons  map[int32]seenBaton
 }

@@ -307,6 +307,7 @@ func (n *Node) copyFrom(ctx context.Context, p *admin.Peer, m zkstore.Member, ro
 	return nil
 }
 
+// copyOne appends the entries of a journal that the copy lacks. For a Baton's current journal, it returns when the stream ends.
 func (n *Node) copyOne(ctx context.Context, p *admin.Peer, i entry.Info) error {
 	c, err := n.journal.Copy(i.Origin)
 	if err != nil {
@@ -342,6 +343,7 @@ func (t *copyErrors) list(ms []zkstore.Member) (out []string) {
 	return out
 }
 
+// setUncopied records why a Baton's journal cannot be copied; nil: it can. Only the first error in a row is logged.
 func (n *Node) setUncopied(m zkstore.Member, err error) {
 	t := &n.uncopied
 	t.mu.Lock()

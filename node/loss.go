@@ -27,8 +27,8 @@ const (
 	witnessTimeout = 300 * time.Millisecond
 	// vetoTime is how long it waits for a Baton that reaches the broker, after others have been refused.
 	vetoTime = 100 * time.Millisecond
-	// lookTimeout limits one attempt to connect for another Baton.
-	lookTimeout = 250 * time.Millisecond
+	// probeTimeout limits one attempt to connect for another Baton.
+	probeTimeout = 250 * time.Millisecond
 )
 
 // witnesses is the part of a session that asks and answers about brokers that refuse connections.
@@ -69,7 +69,7 @@ func (n *Node) confirmLoss(ctx context.Context, s session, b cluster.Broker) (ev
 			return "", planner.GuardUnconfirmed, "other Batons cannot be asked: " + err.Error()
 		}
 	}
-	refused, accepted := count(answers)
+	refused, accepted := splitAnswers(answers)
 	confirmed := len(refused)
 	// If a Baton gets no answer at all, something else than the end of the process may have closed the connection.
 	if own == stopped && len(answers) == len(refused) {
@@ -104,7 +104,7 @@ func (n *Node) askWitnesses(ctx context.Context, s session, b cluster.Broker, ot
 	veto := time.AfterFunc(witnessTimeout, cancel)
 	defer veto.Stop()
 	return w.AskWitnesses(ctx, zkstore.Refusal{Broker: b.ID, Epoch: b.Epoch, Asker: n.id()}, func(got map[int32]zkstore.Testimony) bool {
-		refused, accepted := count(got)
+		refused, accepted := splitAnswers(got)
 		if len(refused) >= max(needed, 1) {
 			veto.Reset(vetoTime)
 		}
@@ -135,8 +135,8 @@ func (n *Node) fillRefusal(row *admin.Broker, st planner.BrokerStats, began time
 	}
 }
 
-// count returns the ids of the Batons that were refused, and of those that reach the broker.
-func count(answers map[int32]zkstore.Testimony) (refused, accepted []string) {
+// splitAnswers returns the ids of the Batons that were refused, and of those that reach the broker.
+func splitAnswers(answers map[int32]zkstore.Testimony) (refused, accepted []string) {
 	for id, t := range answers {
 		switch t {
 		case zkstore.Refused:
@@ -170,9 +170,9 @@ func (o *observer) suspicion(n planner.Note) {
 	o.node.log.Log(level, string(n.Kind), zap.Int32("broker", n.Broker), zap.String("text", n.Text))
 }
 
-// testify connects to a broker for another Baton. It takes the address from the broker's registration. A loopback address means this host, so the
+// probeForBaton connects to a broker for another Baton. It takes the address from the broker's registration. A loopback address means this host, so the
 // answer counts only if the other Baton runs here, too.
-func (n *Node) testify(ctx context.Context, r zkstore.Refusal) zkstore.Testimony {
+func (n *Node) probeForBaton(ctx context.Context, r zkstore.Refusal) zkstore.Testimony {
 	others, _ := n.others()
 	i := slices.IndexFunc(others, func(m zkstore.Member) bool { return m.ID == r.Asker })
 	brokers := n.dir.list()
@@ -189,7 +189,7 @@ func (n *Node) testify(ctx context.Context, r zkstore.Refusal) zkstore.Testimony
 	}
 	addr := e.Address()
 	for range max(n.config().LossRefusals, 1) {
-		attempt, cancel := context.WithTimeout(ctx, lookTimeout)
+		attempt, cancel := context.WithTimeout(ctx, probeTimeout)
 		got := n.knock(attempt, addr)
 		cancel()
 		if got != zkstore.Refused {
@@ -220,7 +220,7 @@ func isLoopback(host string) bool {
 // answerWitnesses answers the questions of active Batons.
 func (n *Node) answerWitnesses(s session) {
 	if w, ok := s.(witnesses); ok {
-		w.Testify(n.id(), n.testify)
+		w.Testify(n.id(), n.probeForBaton)
 		n.log.Debug("no longer answering other Batons", zap.Int32("id", n.id()))
 	}
 }

@@ -139,7 +139,7 @@ func TestAReplacedBatonWaits(t *testing.T) {
 		time.Sleep(time.Millisecond)
 		want("after a minute", endpoint)
 
-		a.role.loaded(8)
+		a.role.leads(8)
 		a.role.handsOver(8)
 		a.role.replaced()
 		want("after a handover", endpoint)

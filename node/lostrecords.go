@@ -36,8 +36,10 @@ type losses struct {
 	wake   chan struct{} // one slot
 	saving chan struct{} // one slot: held during a write
 
-	mu      sync.Mutex
-	unsaved []lossNews
+	mu sync.Mutex
+	// unsaved are the updates that the znode may not have, oldest first. Only save removes some, from the start, after ZooKeeper has acknowledged them.
+	// So each loss is in the znode or here, up to maxUnsaved.
+	unsaved []lossUpdate
 	stored  zkstore.Losses // as last read or written
 	// latest is the loss by each partition's last unclean election. Replicas that return show its real size.
 	latest map[partition.ID]zkstore.Loss
@@ -47,8 +49,8 @@ func newLosses() *losses {
 	return &losses{wake: make(chan struct{}, 1), saving: make(chan struct{}, 1), latest: map[partition.ID]zkstore.Loss{}}
 }
 
-// lossNews is a new loss, or better knowledge about one.
-type lossNews struct {
+// lossUpdate is a new loss, or better knowledge about one.
+type lossUpdate struct {
 	zkstore.Loss
 	noWorse bool // than what was known: if an operator has confirmed that, it stays confirmed
 }
@@ -60,14 +62,14 @@ type lossKey struct {
 
 func keyOf(l zkstore.Loss) lossKey { return lossKey{problems.Loss(l).ID(), l.When.UnixMilli()} }
 
-// withNews returns the losses after the news. The same news again change nothing.
-func withNews(list []zkstore.Loss, news []lossNews) []zkstore.Loss {
+// withUpdates returns the losses after the updates. The same updates again change nothing.
+func withUpdates(list []zkstore.Loss, updates []lossUpdate) []zkstore.Loss {
 	list = slices.Clone(list)
 	at := make(map[lossKey]int, len(list))
 	for i, l := range list {
 		at[keyOf(l)] = i
 	}
-	for _, n := range news {
+	for _, n := range updates {
 		if i, ok := at[keyOf(n.Loss)]; ok {
 			list[i] = n.Loss
 		} else if !n.noWorse {
@@ -97,7 +99,7 @@ func (ls *losses) elected(d *planner.Decision, leader *recovery.Sample) {
 	if len(ls.latest) < maxUnsaved {
 		ls.latest[d.ID] = l
 	}
-	ls.add(lossNews{Loss: l})
+	ls.add(lossUpdate{Loss: l})
 }
 
 // measured records what logs have shown: so many records are lost, or if it is not exact, at least so many.
@@ -115,7 +117,7 @@ func (ls *losses) measured(id partition.ID, records int64, exact bool) {
 	if known {
 		ls.latest[id] = l
 	}
-	ls.add(lossNews{l, noWorse})
+	ls.add(lossUpdate{l, noWorse})
 }
 
 // wentOffline notes that what a partition loses from now on is another loss.
@@ -132,15 +134,15 @@ func (ls *losses) endTerm() {
 	clear(ls.latest)
 }
 
-// add queues news; ls.mu is held.
-func (ls *losses) add(n lossNews) {
+// add queues an update; ls.mu is held.
+func (ls *losses) add(n lossUpdate) {
 	if len(ls.unsaved) < maxUnsaved {
 		ls.unsaved = append(ls.unsaved, n)
 	}
 	sleep.Wake(ls.wake)
 }
 
-// save writes the news to ZooKeeper.
+// save writes the updates to ZooKeeper.
 func (ls *losses) save(ctx context.Context, s recordSession) error {
 	select {
 	case ls.saving <- struct{}{}:
@@ -149,25 +151,25 @@ func (ls *losses) save(ctx context.Context, s recordSession) error {
 		return ctx.Err()
 	}
 	ls.mu.Lock()
-	news := ls.unsaved
+	updates := ls.unsaved
 	ls.mu.Unlock()
-	if len(news) == 0 {
+	if len(updates) == 0 {
 		return nil
 	}
 	var written *zkstore.Losses
-	if err := s.ChangeLosses(ctx, func(l *zkstore.Losses) { l.List, written = withNews(l.List, news), l }); err != nil {
+	if err := s.ChangeLosses(ctx, func(l *zkstore.Losses) { l.List, written = withUpdates(l.List, updates), l }); err != nil {
 		return err
 	}
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	ls.unsaved, ls.stored = slices.Clone(ls.unsaved[len(news):]), *written
+	ls.unsaved, ls.stored = slices.Clone(ls.unsaved[len(updates):]), *written
 	return nil
 }
 
 // read returns the losses that are not confirmed. With an error, it returns what it knew before. s may be nil.
 func (ls *losses) read(ctx context.Context, s recordSession) (out admin.Losses, err error) {
 	ls.mu.Lock()
-	news, stored := ls.unsaved, ls.stored // before the read, which a write may overtake
+	updates, stored := ls.unsaved, ls.stored // before the read, which a write may overtake
 	ls.mu.Unlock()
 	if s == nil {
 		err = errNoSession
@@ -179,7 +181,7 @@ func (ls *losses) read(ctx context.Context, s recordSession) (out admin.Losses, 
 		ls.mu.Unlock()
 	}
 	out = admin.Losses{Losses: []problems.Loss{}, Incomplete: stored.Incomplete}
-	for _, l := range withNews(stored.List, news) {
+	for _, l := range withUpdates(stored.List, updates) {
 		out.Losses = append(out.Losses, problems.Loss(l))
 	}
 	return out, err

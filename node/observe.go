@@ -18,12 +18,13 @@ import (
 
 // observer writes what a term does to the log, the metrics, the state-change log and the journal.
 type observer struct {
-	node     *Node
-	term     *term
-	id       int32
-	brokers  map[int32]bool // brokers with metric series; only the event loop uses it
-	denying  map[int32]bool // brokers that deny Baton's requests; only the event loop uses it
-	lastBulk atomic.Int64   // when the last request with many partitions was sent or expected, as UnixNano
+	node    *Node
+	term    *term
+	id      int32
+	brokers map[int32]bool // brokers with metric series; only the event loop uses it
+	// denying has the brokers that deny Baton's requests. The alarm is raised with the first one, and ends with the last. Only the event loop uses it.
+	denying  map[int32]bool
+	lastBulk atomic.Int64 // when the last request with many partitions was sent or expected, as UnixNano
 	// pendingSince has since when brokers have pending partitions and have accepted no request; only the event loop uses it.
 	pendingSince map[int32]time.Time
 }
@@ -31,12 +32,12 @@ type observer struct {
 const (
 	// many partitions in one request mean that a failover or another bulk change is in progress.
 	many = 100
-	// calm is how long after the last such request the bulk change counts as complete. Its requests follow each other much faster.
-	calm = 500 * time.Millisecond
+	// bulkPause is how long after the last such request the bulk change counts as complete. Its requests follow each other much faster.
+	bulkPause = 500 * time.Millisecond
 )
 
 // busy reports whether brokers are being sent requests with many partitions.
-func (o *observer) busy() bool { return time.Now().UnixNano()-o.lastBulk.Load() < int64(calm) }
+func (o *observer) busy() bool { return time.Now().UnixNano()-o.lastBulk.Load() < int64(bulkPause) }
 
 // close removes the metrics of the active controller after its term. On a standby they would be outdated.
 func (o *observer) close() {
@@ -101,7 +102,7 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 		m.ReturnedLog(n.Returned.Measured, n.Returned.Lost)
 		o.node.losses.measured(n.Partition, n.Returned.Lost, n.Returned.Intact)
 		log.Warn("replica is online again", zap.String("text", n.Text))
-		o.term.remark(n.Partition, remarkNow(n.Returned.Text))
+		o.term.logNote(n.Partition, logNoteNow(n.Returned.Text))
 	case planner.NoteSuspected, planner.NoteSuspicionWithdrawn, planner.NoteSuspicionPrevented, planner.NoteSuspectReplaced:
 		o.suspicion(n)
 	case planner.NoteWriteFailed, planner.NoteTold, planner.NoteDirectory, planner.NoteRescue:
@@ -213,7 +214,7 @@ func (o *observer) Stats(st planner.Stats) {
 	}
 	m.BadZnodes(metrics.SourceCluster, paths)
 	m.Rejected(rejections(st.Rejected))
-	o.node.leadersUnheard(st.Unheard)
+	o.node.leadersNotReporting(st.Unheard)
 	o.forget(st.Brokers)
 	for id, b := range st.Brokers {
 		o.brokers[id] = true

@@ -28,7 +28,7 @@ func (n *Node) Problems(ctx context.Context, limit int, unasked string) problems
 	var servers sync.WaitGroup
 	servers.Go(func() { c.ZooKeeper = admin.Ensemble(n.zooKeeperServers(ctx, s)) })
 	c.NoSession = n.readRecords(ctx, s, &f)
-	if copied, err := n.copyCluster(ctx, selection{unhealthy: true, wait: statusWait, doubt: c.NoSession, anyRole: true}); err != nil {
+	if copied, err := n.copyCluster(ctx, selection{unhealthy: true, wait: statusWait, noSession: c.NoSession, anyRole: true}); err != nil {
 		f.NoCluster = err.Error()
 	} else {
 		f.Cluster, f.Healthy = copied.Document, copied.healthy

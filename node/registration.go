@@ -33,8 +33,9 @@ type registration struct {
 	stop  context.CancelFunc
 	done  chan struct{} // closed when run has returned
 
-	mu  sync.Mutex
-	old map[int32]bool // by broker: whether it is older than 3.0
+	mu sync.Mutex
+	// old says by broker whether it is older than 3.0. run removes offline brokers before it decides.
+	old map[int32]bool
 }
 
 // registrar is the part of a session that a registration uses.
@@ -60,8 +61,8 @@ func (n *Node) newRegistration(ctx context.Context, s session, t *controller.Ter
 	return r
 }
 
-// learned stores the API versions that a broker returned on a new connection.
-func (r *registration) learned(broker int32, keys map[int16][2]int16) {
+// sawVersions stores the API versions that a broker returned on a new connection.
+func (r *registration) sawVersions(broker int32, keys map[int16][2]int16) {
 	_, has := keys[allocateProducerIDsKey]
 	r.mu.Lock()
 	r.old[broker] = !has

@@ -36,20 +36,23 @@ const (
 type role struct {
 	config func() *config.Config
 
-	mu       sync.Mutex // guards what follows
-	session  session    // nil: none
-	view     zkstore.RoleView
-	viewSeen bool          // in this session
+	mu      sync.Mutex // guards what follows
+	session session    // nil: none
+	view    zkstore.RoleView
+	// viewSeen: view was read in this session, and is still watched. It is false without a session.
+	viewSeen bool
 	changed  chan struct{} // closed and replaced with every new view and term
-	term     *term         // nil: none
-	reason   string        // why this process is not the active controller
+	// term is nil on a standby, and without a session. Only the campaign sets it, and only while it is nil.
+	term   *term
+	reason string // why this process is not the active controller
 
-	force      bool // an operator has run `takeover`
-	busy       bool // a handback or a stop is in progress: no claims
-	backOff    backOff
-	facts      brokerFacts // of registered brokers
-	acls       knownACLs
-	registered []cluster.Broker // as last read
+	force   bool // an operator has run `takeover`
+	busy    bool // a handback or a stop is in progress: no claims
+	backOff backOff
+	facts   brokerFacts // of registered brokers
+	acls    knownACLs
+	// registered are the brokers as last read. facts.live and links.brokers have exactly these registrations.
+	registered []cluster.Broker
 	links      connections
 	moves      moves
 	vacant     time.Time // since when there is no active controller; zero: there is one
@@ -58,7 +61,8 @@ type role struct {
 	sessions []int64 // the newest sessions of this process
 	// predecessor is the session of the previous process with this id, which did not respond.
 	predecessor int64
-	enrolled    bool // at least once
+	// enrolled: this process has registered its id. It stays true.
+	enrolled bool
 
 	endedHolder endedHolder      // the Baton that is the controller, if its host refuses connections
 	replacedAt  time.Time        // when another controller last took the role from this one without a handover
@@ -133,8 +137,8 @@ func (r *role) begin(t *term) {
 	r.broadcast()
 }
 
-// loaded stores the epoch of the term, and returns the broker registrations to which this process has sent requests.
-func (r *role) loaded(e epoch.Controller) map[int32]epoch.Broker {
+// leads stores the epoch of the term, and returns the broker registrations to which this process has sent requests.
+func (r *role) leads(e epoch.Controller) map[int32]epoch.Broker {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ledIn = e
@@ -222,7 +226,7 @@ func (r *role) now(s session) (zkstore.RoleView, ownState) {
 // connected adds what follows from the connections; r.mu is held.
 func (r *role) connected(st *ownState, now time.Time) {
 	r.links.session = r.facts.longestSession()
-	st.news = r.links.observe(now, st.id, r.view.Members, r.term != nil)
+	st.retest = r.links.observe(now, st.id, r.view.Members, r.term != nil)
 	st.cutOff = cmp.Or(r.links.whyClosed(now), r.links.cutOff(now))
 	st.untested = r.links.untested()
 	st.yields = r.vacant.IsZero() || now.Sub(r.vacant) < yieldTime
@@ -279,7 +283,7 @@ type ownState struct {
 	yields   bool     // another controller could still take the role, if there is none
 	resting  bool     // the role has just moved because of connections
 	transfer transfer // what the active controller should do because of its connections
-	news     bool     // the other Batons have to be told something, or have asked
+	retest   bool     // the member znode has to be updated, or another Baton has asked for new tests
 
 	// cleared is the hold that this claim deleted. The znodes of a role view are read one after another, so it may still contain the hold.
 	cleared *zkstore.Hold

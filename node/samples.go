@@ -34,7 +34,7 @@ func (n *Node) newSampler(t *term) *sample.Sampler {
 // lostRecords reports that the log of an elected leader ended before the high watermark. No other replica had the missing records.
 func (n *Node) lostRecords(t *term, id partition.ID, leader int32, offset, records int64) {
 	text := fmt.Sprintf("records are lost: the log of replica %d ended at offset %d when it became the leader, and at least %d later records had been acknowledged", leader, offset, records)
-	t.remark(id, remarkNow(text))
+	t.logNote(id, logNoteNow(text))
 	text = fmt.Sprintf("%v: %s", id, text)
 	n.log.Error("records lost", zap.String("text", text))
 	n.alarms.raise(alarm{cause: causeReported}, text)
@@ -54,8 +54,8 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 		o.node.alarms.endOffline(func(id partition.ID) bool { return id == note.Partition })
 	}
 	offline := note.From.Leader != isr.NoLeader && note.To.Leader == isr.NoLeader
-	if offline || note.To.LeaderEpoch == 0 { // the remarks are about an earlier failure, or about a deleted topic of the same name
-		o.term.forgetRemarks(note.Partition)
+	if offline || note.To.LeaderEpoch == 0 { // the notes are about an earlier failure, or about a deleted topic of the same name
+		o.term.forgetLogNotes(note.Partition)
 		o.node.losses.wentOffline(note.Partition)
 	}
 	if !offline {
@@ -66,17 +66,17 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 		return
 	}
 	text := fmt.Sprintf("the log of the former leader %d ended at %d (%v)", note.From.Leader, s.End, s)
-	o.term.remark(note.Partition, remark{text, note.From.Leader, o.node.role.lastServed(note.From.Leader)})
+	o.term.logNote(note.Partition, logNote{text, note.From.Leader, o.node.role.lastServed(note.From.Leader)})
 	text = fmt.Sprintf("%v: %s", note.Partition, text)
 	o.node.log.Warn("partition is offline", zap.String("text", text))
 	o.node.journal.Note(int32(f.Epoch), planner.Note{Kind: entry.LeaderLog, Partition: note.Partition, Broker: note.From.Leader, Text: text})
 }
 
-// maxRemarks limits the partitions with remarks in memory. The journal has all of them.
-const maxRemarks = 10_000
+// maxLogNotes limits the partitions with notes in memory. The journal has all of them.
+const maxLogNotes = 10_000
 
-// remark is a text about the logs of a partition's replicas.
-type remark struct {
+// logNote is a text about the logs of a partition's replicas.
+type logNote struct {
 	text string
 	// formerLeader is the broker whose log the text describes as it was before the partition went offline, with its broker epoch of that time.
 	// It is isr.NoLeader if the text stays true.
@@ -84,32 +84,32 @@ type remark struct {
 	brokerEpoch  epoch.Broker
 }
 
-// remarkNow returns a remark about an event. It has the time, because the replicas may have changed since.
-func remarkNow(text string) remark {
-	return remark{text: time.Now().UTC().Format("2006-01-02 15:04:05Z") + ": " + text, formerLeader: isr.NoLeader}
+// logNoteNow returns a note about an event. It has the time, because the replicas may have changed since.
+func logNoteNow(text string) logNote {
+	return logNote{text: time.Now().UTC().Format("2006-01-02 15:04:05Z") + ": " + text, formerLeader: isr.NoLeader}
 }
 
 // outdated reports whether the partition has a leader and the former leader is online again: its log is the leader's then, or is truncated to it.
-func (r *remark) outdated(p *cluster.Partition, registered map[int32]epoch.Broker) bool {
+func (r *logNote) outdated(p *cluster.Partition, registered map[int32]epoch.Broker) bool {
 	return r.formerLeader != isr.NoLeader && p.State.Leader != isr.NoLeader && registered[r.formerLeader] > r.brokerEpoch
 }
 
-func (t *term) remark(id partition.ID, r remark) {
+func (t *term) logNote(id partition.ID, r logNote) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.remarks[id] != nil || len(t.remarks) < maxRemarks {
-		t.remarks[id] = append(t.remarks[id], r)
+	if t.logNotes[id] != nil || len(t.logNotes) < maxLogNotes {
+		t.logNotes[id] = append(t.logNotes[id], r)
 	}
 }
 
-func (t *term) forgetRemarks(id partition.ID) {
+func (t *term) forgetLogNotes(id partition.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.remarks, id)
+	delete(t.logNotes, id)
 }
 
-// logRemarks returns, for the topics in mem, the remarks of this term that are still true, and the last known end of each leader's log.
-func (t *term) logRemarks(mem *planner.Memory) map[partition.ID][]string {
+// currentLogNotes returns, for the topics in mem, the notes of this term that are still true, and the last known end of each leader's log.
+func (t *term) currentLogNotes(mem *planner.Memory) map[partition.ID][]string {
 	registered := map[int32]epoch.Broker{} // the last registration of each broker
 	for _, a := range mem.Away {
 		registered[a.Broker] = a.Epoch
@@ -128,7 +128,7 @@ func (t *term) logRemarks(mem *planner.Memory) map[partition.ID][]string {
 		for j := range topic.Partitions {
 			p := &topic.Partitions[j]
 			id := partition.ID{Topic: topic.Name, Number: p.Number}
-			for _, r := range t.remarks[id] {
+			for _, r := range t.logNotes[id] {
 				if !r.outdated(p, registered) {
 					out[id] = append(out[id], r.text)
 				}

@@ -18,12 +18,12 @@ import (
 )
 
 // `controller explain` shows remarks about logs only while they are true.
-func TestOutdatedRemarks(t *testing.T) {
+func TestOutdatedLogNotes(t *testing.T) {
 	set, err := metrics.New(prometheus.NewRegistry(), nil, metrics.Build{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &term{remarks: map[partition.ID][]remark{}, samples: sample.New(sample.Options{})}
+	x := &term{logNotes: map[partition.ID][]logNote{}, samples: sample.New(sample.Options{})}
 	o := &observer{node: &Node{losses: newLosses(), log: zap.NewNop(), metrics: set}, term: x}
 	id := partition.ID{Topic: "t"}
 	const former = "the log of the former leader 2 ended at 100"
@@ -36,9 +36,9 @@ func TestOutdatedRemarks(t *testing.T) {
 		} else {
 			mem.Away = []planner.Away{{Broker: 2, Epoch: registration}}
 		}
-		return x.logRemarks(&mem)[id]
+		return x.currentLogNotes(&mem)[id]
 	}
-	x.remark(id, remark{former, 2, 11})
+	x.logNote(id, logNote{former, 2, 11})
 	for _, c := range []struct {
 		name   string
 		leader int32
@@ -62,7 +62,7 @@ func TestOutdatedRemarks(t *testing.T) {
 	state := func(leader int32, e epoch.Leader) partition.State {
 		return partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: e, ISR: isr.Set{1}}}
 	}
-	x.remark(id, remarkNow("5 records are lost"))
+	x.logNote(id, logNoteNow("5 records are lost"))
 	o.moved(epoch.Fence{}, planner.Note{Partition: id, From: state(isr.NoLeader, 4), To: state(1, 5)})
 	if got := shown(1, true, 12); len(got) != 1 || !strings.HasSuffix(got[0], "Z: 5 records are lost") {
 		t.Errorf("after the election of 1: %q", got)
@@ -71,7 +71,7 @@ func TestOutdatedRemarks(t *testing.T) {
 	if got := shown(isr.NoLeader, true, 12); len(got) > 0 {
 		t.Errorf("of an earlier failure: %q", got)
 	}
-	x.remark(id, remarkNow("5 records are lost"))
+	x.logNote(id, logNoteNow("5 records are lost"))
 	o.moved(epoch.Fence{}, planner.Note{Partition: id, To: state(1, 0)})
 	if got := shown(1, true, 12); len(got) > 0 {
 		t.Errorf("of a deleted topic of the same name: %q", got)

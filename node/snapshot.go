@@ -42,7 +42,7 @@ type selection struct {
 	unhealthy bool          // only the partitions that may need attention
 	anyRole   bool          // also while another Baton is active, which knows more
 	wait      time.Duration // for the topics' configurations
-	doubt     string        // why ZooKeeper is not asked at all
+	noSession string        // why ZooKeeper is not asked at all
 }
 
 // clusterCopy is the state of the cluster.
@@ -57,7 +57,7 @@ func (n *Node) copyCluster(ctx context.Context, sel selection) (out clusterCopy,
 	n.role.mu.Lock()
 	t, s, v := n.role.term, n.role.session, n.role.view
 	n.role.mu.Unlock()
-	f := snapshot.Facts{Only: sel.only, Name: n.config().InstanceName, Doubt: sel.doubt, Watching: t == nil, Claimed: n.started}
+	f := snapshot.Facts{Only: sel.only, Name: n.config().InstanceName, Doubt: sel.noSession, Watching: t == nil, Claimed: n.started}
 	if f.Doubt == "" && (s == nil || !s.LeaseValid()) {
 		f.Doubt, sel.wait = unconfirmedSession, factsWaitOffline
 	}
@@ -88,9 +88,9 @@ func (n *Node) copyCluster(ctx context.Context, sel selection) (out clusterCopy,
 		return out, err
 	}
 	n.hosts.addOffline(&mem, f.Claimed)
-	f.Taken, f.Took, f.Unread = time.Now(), time.Since(start), sel.doubt
+	f.Taken, f.Took, f.Unread = time.Now(), time.Since(start), sel.noSession
 	f.StrictMinISR, f.Lenient = n.hosts.strictMinISR()
-	if sel.doubt == "" {
+	if sel.noSession == "" {
 		ctx, cancel := context.WithTimeout(ctx, sel.wait)
 		defer cancel()
 		if err := addFacts(ctx, s, mem, &f, sel); err != nil {
@@ -114,7 +114,7 @@ func (n *Node) remember(ctx context.Context, t *term, v zkstore.RoleView, f *sna
 		return mem, admin.Unreachable("the controller's event loop does not respond (last progress %s ago): %w", time.Since(t.Progress()).Round(time.Second), err)
 	}
 	if f.Claimed = t.Began(); f.Only != nil {
-		f.Logs = t.logRemarks(&mem)
+		f.Logs = t.currentLogNotes(&mem)
 	}
 	return mem, nil
 }

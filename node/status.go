@@ -161,10 +161,10 @@ func (n *Node) fill(out *admin.Status, t *term, m *planner.Machine, st planner.S
 	out.Counts = &admin.Counts{Topics: st.Topics, Partitions: st.Partitions, Offline: st.Offline, UnderReplicated: st.UnderReplicated, UnderMinISR: n.hosts.underMinISR(st)}
 	for _, b := range m.View().Image.Brokers() {
 		row := status.Broker(*b)
-		tell := st.Brokers[b.ID]
-		row.Connected, row.Untold, row.Told = tell.Connected, tell.Untold, st.Partitions-min(tell.Untold, st.Partitions)
+		stats := st.Brokers[b.ID]
+		row.Connected, row.Untold, row.Told = stats.Connected, stats.Untold, st.Partitions-min(stats.Untold, st.Partitions)
 		row.Leaving = m.View().Image.ShuttingDown(b.ID)
-		n.fillRefusal(&row, tell, t.Began())
+		n.fillRefusal(&row, stats, t.Began())
 		out.Brokers = append(out.Brokers, row)
 	}
 	for _, b := range st.Bad {

@@ -30,9 +30,10 @@ type term struct {
 	samples      *sample.Sampler
 	registration *registration
 
-	mu        sync.Mutex
-	remarks   map[partition.ID][]remark // about replicas' logs
-	decidesBy protocols                 // of the settings that the machine has
+	mu       sync.Mutex
+	logNotes map[partition.ID][]logNote // about replicas' logs
+	// decidesBy are the versions in the settings that were last made for the machine.
+	decidesBy protocols
 }
 
 // loaded reports whether the term has loaded the cluster.
@@ -49,7 +50,7 @@ func (t *term) loaded() bool {
 func (n *Node) newTerm(ctx context.Context, s session, fence epoch.Fence, before zkstore.RoleView) *term {
 	o := &observer{node: n, id: n.id(), brokers: map[int32]bool{}, pendingSince: map[int32]time.Time{}}
 	t := &term{Term: controller.NewTerm(fence, s.Store(fence), o), claimed: time.Now(), cleared: before.Hold, unbroken: n.role.follows(before),
-		observer: o, remarks: map[partition.ID][]remark{}}
+		observer: o, logNotes: map[partition.ID][]logNote{}}
 	o.term = t
 	t.samples = n.newSampler(t)
 	t.registration = n.newRegistration(ctx, s, t.Term)
@@ -70,7 +71,7 @@ func (n *Node) channelConfig(t *term, s session) channel.Config {
 		OnVersions: func(broker int32, keys map[int16][2]int16) {
 			n.server.SetBrokerVersions(broker, keys)
 			n.hosts.sawVersions(broker, keys)
-			t.registration.learned(broker, keys)
+			t.registration.sawVersions(broker, keys)
 		},
 		Dial: n.dial(c.ControllerListener()), Loss: func() channel.Loss { return n.loss(s) },
 		Log: n.log.Named("channel"), Metrics: channelMetrics{n.metrics, n},
@@ -125,7 +126,7 @@ func (n *Node) prepare(t *term, loaded *planner.Claimed) {
 	n.keepTopicIDs(loaded)
 	n.warnListeners(loaded.Brokers)
 	loaded.Unbroken = t.unbroken
-	loaded.Served = n.role.loaded(loaded.Fence.Epoch)
+	loaded.Served = n.role.leads(loaded.Fence.Epoch)
 	n.metrics.ClaimPhase(metrics.PhaseLoad, time.Since(t.claimed))
 }
 

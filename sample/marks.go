@@ -150,9 +150,9 @@ func (b *book) high(l leader, offset int64, asked time.Time) {
 	}
 }
 
-// learned stores where the epochs up to l.before end, and the newest of them, -1 if there is none. It returns how many committed records the leader's
+// setEpochEnd stores where the epochs up to l.before end, and the newest of them, -1 if there is none. It returns how many committed records the leader's
 // log lacked when its epoch began.
-func (b *book) learned(l leader, newest int32, end int64) (lost int64) {
+func (b *book) setEpochEnd(l leader, newest int32, end int64) (lost int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.find(l.id)

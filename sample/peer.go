@@ -267,7 +267,7 @@ func (s *Sampler) takeEpochs(logs []leader, resp *kmsg.OffsetForLeaderEpochRespo
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if l, ok := all.find(t.Topic, p.Partition); ok && p.ErrorCode == 0 {
-				if lost := s.book.learned(l, p.LeaderEpoch, p.EndOffset); lost > 0 && s.o.Lost != nil {
+				if lost := s.book.setEpochEnd(l, p.LeaderEpoch, p.EndOffset); lost > 0 && s.o.Lost != nil {
 					s.o.Lost(l.id, l.broker, max(p.EndOffset, 0), lost)
 				}
 			}

@@ -182,6 +182,7 @@ func (b *metadataBuilder) allTopics() {
 	}
 }
 
+// topics adds each requested topic once. Names that do not exist go to missing.
 func (b *metadataBuilder) topics(topics []kmsg.MetadataRequestTopic) {
 	seen := make(map[string]bool, len(topics))
 	for _, want := range topics {
@@ -202,6 +203,7 @@ func (b *metadataBuilder) topics(topics []kmsg.MetadataRequestTopic) {
 	}
 }
 
+// byID adds a topic that was requested by its id, or the error for that id. seen has names and ids.
 func (b *metadataBuilder) byID(id cluster.TopicID, seen map[string]bool) {
 	t := b.Image.TopicByID(id)
 	known := !id.IsZero() && isVisible(t)

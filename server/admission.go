@@ -94,6 +94,7 @@ func (s *Server) add(nc net.Conn, extra, files int) (*client, error) {
 	return s.addLocked(nc, extra, files)
 }
 
+// addLocked is add for a caller that holds s.mu.
 func (s *Server) addLocked(nc net.Conn, extra, files int) (*client, error) {
 	limit := s.cfg.ConnectionLimit()
 	switch {
@@ -163,10 +164,12 @@ type brokerAddrs struct {
 	mu      sync.Mutex // also held during a lookup, so concurrent callers get its result
 	readAt  time.Time
 	brokers int
-	byHost  map[string][]netip.Addr
-	ips     map[netip.Addr]bool
+	// byHost keeps the addresses of a host while DNS does not answer. ips has the addresses of all its hosts.
+	byHost map[string][]netip.Addr
+	ips    map[netip.Addr]bool
 }
 
+// get returns the addresses and the number of the brokers, and looks them up if they are outdated. The map must not be changed.
 func (h *brokerAddrs) get(ctx context.Context, s *Server) (ips map[netip.Addr]bool, brokers int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -236,6 +236,7 @@ func (c *conn) versionsAnswered(resp any) {
 type loginLimit struct {
 	slots *budget
 	mu    sync.Mutex
+	// since has when each connection got its slot. A slow one is removed when it is closed, but keeps the slot until its goroutine ends.
 	since map[*client]time.Time
 }
 
@@ -292,7 +293,7 @@ func (l *loginLimit) closeSlow() {
 	}
 }
 
-// failures delays the responses to failed logins. Those of one address wait for each other, so that nobody can try many passwords at
+// failures delays the responses to failed logins. Those of one address wait for each other, so that a client cannot try many passwords at
 // a time.
 type failures struct {
 	mu   sync.Mutex

@@ -96,9 +96,11 @@ type conn struct {
 	*client
 	nc net.Conn // client.nc, or TLS over it
 	sender
-	login   login
+	login login
+	// backend is zero or in Server.conns. Between two requests it has no unread response, because it is dropped after every error.
 	backend backend
-	out     []byte
+	// out is the buffer for responses. Between two requests it has at most maxIdleBuffer bytes.
+	out []byte
 }
 
 // run serves requests in their order until the connection ends.

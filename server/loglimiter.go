@@ -15,6 +15,7 @@ type logLimiter struct {
 	suppressed int
 }
 
+// warn writes a warning, or only counts it if the last one is less than a second old.
 func (l *logLimiter) warn(log *zap.Logger, msg string, fields ...zap.Field) {
 	l.mu.Lock()
 	now := time.Now()

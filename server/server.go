@@ -158,11 +158,13 @@ type Server struct {
 	failures                   failures
 
 	mu        sync.Mutex
-	listeners []net.Listener       // in the order of cfg.Listeners
-	conns     map[net.Conn]*client // nil for a connection to a broker on behalf of a client
-	clients   int                  // number of conns that are not nil
-	closed    bool
-	wg        sync.WaitGroup
+	listeners []net.Listener // in the order of cfg.Listeners
+	// conns has the admitted connections, and with nil those to brokers on behalf of clients. Nothing is added once closed is true, so closeAll ends all of them.
+	conns map[net.Conn]*client
+	// clients is always the number of conns that are not nil.
+	clients int
+	closed  bool
+	wg      sync.WaitGroup
 }
 
 // New returns a server that does not listen yet.

@@ -141,7 +141,7 @@ func differenceList(w io.Writer, r *compare.Report, all bool) {
 		return
 	}
 	_, _ = fmt.Fprintln(w, "\nDifferences:")
-	groups, shown := alike(r.Differences), 0
+	groups, shown := groupByText(r.Differences), 0
 	for i, group := range groups {
 		d := group[0]
 		if !all && d.Explained && i < len(groups)-shownDifferences {
@@ -169,8 +169,8 @@ func incidentCause(in *compare.Incident) string {
 	return fmt.Sprintf("%s (%d)", in.Cause, *in.Broker)
 }
 
-// alike groups the explained differences of the same minute that have the same text.
-func alike(all []compare.Difference) (groups [][]compare.Difference) {
+// groupByText groups the explained differences of the same minute that have the same text.
+func groupByText(all []compare.Difference) (groups [][]compare.Difference) {
 	for _, d := range all {
 		i := slices.IndexFunc(groups, func(g []compare.Difference) bool {
 			return d.Explained && g[0].Text == d.Text && d.At.Sub(g[0].At) < time.Minute

@@ -15,7 +15,7 @@ const surveyAgain = time.Minute
 
 // mayReplace runs Survey before a takeover from a broker. A Baton that would fail must not interrupt a working controller.
 func (n *Node) mayReplace(ctx context.Context, s session, v zkstore.RoleView) bool {
-	err := n.look(ctx, s)
+	err := n.whyUnable(ctx, s)
 	if err == nil {
 		return true
 	}
@@ -37,8 +37,8 @@ func (n *Node) abstain(v zkstore.RoleView, unable string) {
 	}
 }
 
-// look returns why this Baton could not be the controller now.
-func (n *Node) look(ctx context.Context, s session) error {
+// whyUnable returns why this Baton could not be the controller now.
+func (n *Node) whyUnable(ctx context.Context, s session) error {
 	n.role.mu.Lock()
 	why := n.role.links.unusable(time.Now(), n.id(), n.role.view.Members)
 	n.role.mu.Unlock()
