@@ -83,3 +83,23 @@ func TestMeasuringEndsWithTheTerm(t *testing.T) {
 		}
 	})
 }
+
+// TestTermWaitsForMeasuring: no measurement outlives its term, even if it is slow to end.
+func TestTermWaitsForMeasuring(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.measurer.answer = func(ctx context.Context, _ planner.Measure) []planner.MeasuredLog {
+			<-ctx.Done()
+			time.Sleep(time.Second)
+			return nil
+		}
+		r.start(t)
+		r.measuring.ask([]planner.Measure{question1(1)})
+		synctest.Wait()
+		stop(r)
+		_ = r.ended()
+		if now, _ := r.measurer.underWay(); now != 0 {
+			t.Errorf("%d still under way", now)
+		}
+	})
+}

@@ -43,3 +43,13 @@ func TestLoginsAreRare(t *testing.T) {
 		})
 	}
 }
+
+// If its host refuses connections, an address fails at once: its process is not just busy.
+func TestRefusedAddress(t *testing.T) {
+	a := newWorld().newActor(t, a1, Standby)
+	a.network = &onceOpen{}
+	const addr = "baton-2:9092"
+	if r := a.tryAddress(t.Context(), addr, "PLAINTEXT"); !a.role.links.fails(addr, r, time.Now()) {
+		t.Errorf("%+v does not count as a failure", r)
+	}
+}

@@ -105,3 +105,17 @@ func TestLocation(t *testing.T) {
 		}
 	}
 }
+
+// A journal is reported as missing only until it is copied again.
+func TestUncopiedJournals(t *testing.T) {
+	a := newWorld().newActor(t, a1, Standby)
+	others := []zkstore.Member{{ID: b2}}
+	a.setUncopied(others[0], errTest)
+	if got := a.uncopied.list(others); len(got) != 1 || !strings.Contains(got[0], errTest.Error()) {
+		t.Errorf("after an error: %q", got)
+	}
+	a.setUncopied(others[0], nil)
+	if got := a.uncopied.list(others); len(got) > 0 {
+		t.Errorf("after a copy: %q", got)
+	}
+}

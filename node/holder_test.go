@@ -122,3 +122,41 @@ func TestWhenTheActiveBatonRefuses(t *testing.T) {
 		})
 	}
 }
+
+// An active Baton that accepts a connection does not count as ended, whatever was found before.
+func TestActiveBatonAcceptsAgain(t *testing.T) {
+	a := newWorld().newActor(t, a1, Standby)
+	near, far := net.Pipe()
+	_ = far.Close()
+	a.network = &onceOpen{holder: near}
+	w := &holderWatch{holder: endedHolder{session: 12}}
+	a.role.holderEnded(w.holder)
+	a.watchOnce(t.Context(), w, "baton-2:9092")
+	if ended := a.role.endedHolder.of(a.role.view); ended != 0 {
+		t.Errorf("session %d counts as ended", ended)
+	}
+}
+
+// closing is a network in which each connection is closed at once.
+type closing struct {
+	Network
+	dials int
+}
+
+func (c *closing) Dial(context.Context, string) (net.Conn, error) {
+	c.dials++
+	near, far := net.Pipe()
+	return near, far.Close()
+}
+
+// After a rejected login, a standby connects without one, and does not try it again.
+func TestRejectedLoginIsNotRepeated(t *testing.T) {
+	create, _ := secureNode(t, "baton.example")
+	n, network, w := create(), &closing{}, &holderWatch{}
+	n.network = network
+	for _, dials := range []int{2, 3} {
+		if _, err := n.dialHolder(t.Context(), w, "baton-2:9093"); err != nil || network.dials != dials {
+			t.Fatalf("%d connections, want %d: %v", network.dials, dials, err)
+		}
+	}
+}

@@ -62,3 +62,22 @@ func TestLosses(t *testing.T) {
 		expect("a loss just before the Baton stops", "[50 true ann][7 false ]")
 	})
 }
+
+// That there were more losses than the znode has is confirmed only by an operator who was shown that.
+func TestIncompleteLosses(t *testing.T) {
+	inWorld(t, 0, func(t *testing.T, w *world) {
+		w.mu.Lock()
+		w.losses.Incomplete = true
+		w.mu.Unlock()
+		a := w.join(t, a1, Standby)
+		time.Sleep(time.Second)
+		for _, shown := range []bool{false, true} {
+			if err := a.ConfirmLosses(t.Context(), admin.Losses{Incomplete: shown}, admin.Request{}); err != nil {
+				t.Fatal(err)
+			}
+			if left, err := a.Losses(t.Context()); err != nil || left.Incomplete == shown {
+				t.Errorf("shown %v: %+v, %v", shown, left, err)
+			}
+		}
+	})
+}

@@ -468,13 +468,13 @@ func (s *fakeSession) PutReturns(ctx context.Context, r zkstore.Returns) error {
 }
 
 func (s *fakeSession) ReadLosses(ctx context.Context) (l zkstore.Losses, err error) {
-	err = s.record(ctx, func() { l.List = slices.Clone(s.w.losses.List) })
+	err = s.record(ctx, func() { l.List, l.Incomplete = slices.Clone(s.w.losses.List), s.w.losses.Incomplete })
 	return l, err
 }
 
 func (s *fakeSession) ChangeLosses(ctx context.Context, change func(*zkstore.Losses)) error {
 	return s.record(ctx, func() {
-		l := zkstore.Losses{List: slices.Clone(s.w.losses.List)}
+		l := zkstore.Losses{List: slices.Clone(s.w.losses.List), Incomplete: s.w.losses.Incomplete}
 		change(&l)
 		change(&l) // as after a lost reply
 		s.w.losses = l

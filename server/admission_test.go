@@ -3,11 +3,16 @@ package server_test
 import (
 	"context"
 	"net"
+	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"baton/planner"
 	"baton/server"
+	"baton/server/servertest"
+	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -153,4 +158,40 @@ func TestIdleClientsCloseBrokerConnection(t *testing.T) {
 	if got := p.readCorrelation(); got != 2 {
 		t.Errorf("an answer to request %d", got)
 	}
+}
+
+// Brokers can connect beyond the limit any number of times.
+func TestBrokerConnectsAgainAndAgain(t *testing.T) {
+	r := newTestEndpoint(t, 1, func(c *server.Config) { c.ConnectionLimit = func() int { return 0 } })
+	for range 100 {
+		p := r.dial(t)
+		p.checkServed()
+		_ = p.nc.Close()
+	}
+}
+
+// Requests of more than 4 MiB are handled one after the other, because each one needs many times its size.
+func TestHugeRequestsTakeTurns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctl, proceed := servertest.NewController(servertest.ViewFor(servertest.Full)), make(chan struct{})
+		ctl.Answer = func(context.Context, planner.CallBody) (planner.ReplyBody, error) {
+			<-proceed
+			return planner.AlterPartitionReply{}, nil
+		}
+		s := server.New(server.Config{}, ctl, servertest.Brokers{})
+		req := &kmsg.AlterPartitionRequest{Topics: slices.Repeat([]kmsg.AlterPartitionRequestTopic{{Topic: strings.Repeat("t", 30_000)}}, 150)}
+		frame, err := wire.AppendRequest(nil, nil, 1, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			go s.Handle(t.Context(), listener, frame[4:])
+		}
+		for want := 1; want <= 2; want++ {
+			if synctest.Wait(); len(ctl.Calls()) != want {
+				t.Errorf("%d requests have reached the controller, want %d", len(ctl.Calls()), want)
+			}
+			proceed <- struct{}{}
+		}
+	})
 }

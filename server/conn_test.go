@@ -3,6 +3,7 @@ package server_test
 import (
 	"context"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -103,4 +104,23 @@ func TestPanicInHandlerClosesConnection(t *testing.T) {
 	p.send(kmsg.NewPtrAlterPartitionRequest())
 	p.expectClosed()
 	ask[*kmsg.ListGroupsResponse](good, kmsg.NewPtrListGroupsRequest())
+}
+
+func TestServeWaitsForRequests(t *testing.T) {
+	var handled atomic.Bool
+	t.Cleanup(func() { // after Serve has returned
+		if !handled.Load() {
+			t.Error("Serve has returned during a request")
+		}
+	})
+	r, begun := newTestEndpoint(t, 0, nil), make(chan struct{})
+	r.ctl.Answer = func(ctx context.Context, _ planner.CallBody) (planner.ReplyBody, error) {
+		close(begun)
+		<-ctx.Done()
+		time.Sleep(100 * time.Millisecond) // slow to end
+		handled.Store(true)
+		return nil, ctx.Err()
+	}
+	r.dial(t).send(kmsg.NewPtrAllocateProducerIDsRequest())
+	<-begun
 }

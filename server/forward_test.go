@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -750,6 +751,13 @@ func TestForwardedChangesAreLogged(t *testing.T) {
 	if strings.Contains(got, "password") {
 		t.Errorf("a value is logged: %s", got)
 	}
+
+	req.Resources = slices.Repeat(req.Resources[:1], 21)
+	p.ask(req)
+	fields := logs.FilterMessage("forwarded a change to a broker").All()[1].ContextMap()
+	if names, _ := fields["resources"].([]any); len(names) != 20 || fields["total"] != int64(21) {
+		t.Errorf("want the first 20 of 21 resources: %v", fields)
+	}
 }
 
 // A client that may do something does not get the authorization error of Baton's own principal.
@@ -780,4 +788,33 @@ func TestBrokerDeniesBaton(t *testing.T) {
 	p = r.dial(t)
 	p.send(metadata)
 	p.expectClosed()
+}
+
+// The same holds for each API that needs a permission on the cluster.
+func TestBrokerDeniesBatonOnTheCluster(t *testing.T) {
+	const denied = 31
+	for _, resp := range []kmsg.Response{
+		&kmsg.DescribeACLsResponse{ErrorCode: denied},
+		&kmsg.CreateACLsResponse{Results: []kmsg.CreateACLsResponseResult{{ErrorCode: denied}}},
+		&kmsg.DeleteACLsResponse{Results: []kmsg.DeleteACLsResponseResult{{ErrorCode: denied}}},
+		&kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{{ErrorCode: denied}}},
+		&kmsg.AlterConfigsResponse{Resources: []kmsg.AlterConfigsResponseResource{{ErrorCode: denied}}},
+		&kmsg.IncrementalAlterConfigsResponse{Resources: []kmsg.IncrementalAlterConfigsResponseResource{{ErrorCode: denied}}},
+		&kmsg.DescribeClientQuotasResponse{ErrorCode: denied},
+		&kmsg.AlterClientQuotasResponse{Entries: []kmsg.AlterClientQuotasResponseEntry{{ErrorCode: denied}}},
+		&kmsg.DescribeUserSCRAMCredentialsResponse{ErrorCode: denied},
+	} {
+		t.Run(kmsg.NameForKey(resp.Key()), func(t *testing.T) {
+			r := newSecuredEndpoint(t, onCluster(acl.All))
+			r.brokers[0].Answer = func(_, _ int16, correlation int32, _ []byte) []byte {
+				return wire.AppendResponse(nil, correlation, resp)
+			}
+			p := r.dial(t)
+			p.send(resp.RequestKind())
+			p.expectClosed()
+			if len(r.brokers[0].Frames()) == 0 {
+				t.Error("the request was not forwarded")
+			}
+		})
+	}
 }
