@@ -95,7 +95,7 @@ func (s *stage) Compare(_ context.Context, q compare.Query) (compare.Report, err
 			Outages: []compare.Outage{{MS: 15_200, Count: 20, Partitions: []string{"orders-1"}}}},
 		{Cause: compare.MissedRestart, First: day(2), Last: day(2), Tally: compare.Tally{Decisions: 1, Different: 1}, Differences: []compare.Difference{{
 			At: day(2), Partition: "orders-2", Explained: true, Before: all, Kafka: all, Baton: compare.Leader{Leader: 1, ISR: []int32{1, 2}},
-			Text: "Broker 3 restarted and may have lost records, but stayed in the ISR under Kafka's controller; Baton keeps only replicas that have not restarted."}}},
+			Text: "Broker 3 registered again and may have lost records in a restart, but stayed in the ISR under Kafka's controller; Baton keeps only replicas that have not restarted."}}},
 	}}}, q), nil
 }
 

@@ -178,9 +178,11 @@ func TestVerdicts(t *testing.T) {
 		"no reason": {all().decides(2, 1, 2, 3),
 			"other: 1 unexplained | Kafka's controller changed leader 1, ISR [1 2 3] to leader 2, ISR [1 2 3]; Baton sees no reason."},
 		"missed restart": {all().ends(1).registers(1).wait(30 * time.Second).untouched(), "restart that Kafka's controller missed: 1 explained | " +
-			"Broker 1 restarted and may have lost records, but stayed in the ISR under Kafka's controller; Baton keeps only replicas that have not restarted."},
+			"Broker 1 registered again and may have lost records in a restart, but stayed in the ISR under Kafka's controller; Baton keeps only replicas that have not restarted."},
+		"restarted replica elected in a shutdown": {all().ends(2).registers(2).wait(time.Hour).decides(2, 2, 3).wait(2 * time.Second).ends(1), "broker shut down: 1 explained | " +
+			"Broker 2 registered again and may have lost records in a restart, but stayed in the ISR under Kafka's controller; Baton keeps only replicas that have not restarted."},
 		"restarted replica elected later": {all().ends(2).registers(2).wait(time.Hour).ends(1).decides(2, 2, 3), "broker lost: 1 explained | " +
-			"Broker 2 restarted and may have lost records, but stayed in the ISR under Kafka's controller; Baton keeps only replicas that have not restarted."},
+			"Broker 2 registered again and may have lost records in a restart, but stayed in the ISR under Kafka's controller; Baton keeps only replicas that have not restarted."},
 		"one failure known first":    {all().ends(1, 2).decides(2, 2, 3).decides(3, 3), "broker lost: 2 same 1 older"},
 		"preferred election":         {newScript(2, 1, 2, 3).decides(1, 1, 2, 3), "preferred election: 1 same"},
 		"ISR change":                 {all().alters(1, 2), ""},

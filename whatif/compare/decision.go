@@ -82,53 +82,74 @@ func (j *judge) decision(p *pending, writes []*observed.Write) *decision {
 
 // judged compares the decision with Baton's. If the watch has ended, only what is the same counts.
 func (d *decision) judged(now time.Time, ended bool) verdict {
-	var newest, possible verdict
+	var newest, missed verdict
+	ifStopping := false
+	for v := range d.candidates {
+		if v.baton = d.answers.ask(&v.situation); newest.baton == nil {
+			newest = v
+		}
+		equal := v.baton.is(d.after.Leader, d.after.ISR)
+		switch {
+		case equal && v.outcome == same:
+			if v.baton.byLogs || newest.baton.byLogs && d.after.Leader != isr.NoLeader {
+				v.outcome = byLogs
+			}
+			return v
+		case !equal && (missed.baton != nil || !d.equalIfTrusted(&v.situation)):
+		case v.outcome == mayStop:
+			ifStopping = true
+		default:
+			missed = v
+		}
+	}
+	v := newest
+	if v.outcome = d.difference(&newest, &missed, ifStopping, now); v.outcome == missedRestart || v.outcome == byLogs {
+		v.situation, v.baton, v.older = missed.situation, missed.baton, missed.older
+	}
+	if ended && !v.agrees() {
+		v.outcome = notJudged
+	}
+	return v
+}
+
+// candidates iterates over the situations, first without an assumption and then with each one. The outcome is what it would be if Baton decided the same.
+func (d *decision) candidates(yield func(verdict) bool) {
 	for _, assume := range []func(situation) (situation, outcome){nil, d.newFailedDirs, d.shutdowns, d.failedDirs} {
 		for s, older := range d.situations() {
 			v := verdict{decision: d, situation: s, older: older}
 			if assume != nil {
-				if v.situation, v.outcome = assume(s); v.outcome == notJudged {
-					continue
-				}
+				v.situation, v.outcome = assume(s)
 			}
-			if v.baton = d.answers.ask(&v.situation); newest.baton == nil {
-				newest = v
-			}
-			switch {
-			case !v.baton.is(d.after.Leader, d.after.ISR):
-			case v.outcome == mayStop && possible.baton == nil:
-				possible = v
-			case v.outcome == same && (v.baton.byLogs || newest.baton.byLogs && d.after.Leader != isr.NoLeader):
-				v.outcome = byLogs
-				return v
-			case v.outcome == same:
-				return v
+			if v.outcome != notJudged && !yield(v) {
+				return
 			}
 		}
 	}
-	newest.outcome = d.difference(&newest, possible.baton != nil, now)
-	if ended && !newest.agrees() {
-		newest.outcome = notJudged
-	}
-	return newest
 }
 
-// difference says why Baton decides differently in the newest situation.
-func (d *decision) difference(v *verdict, ifStopping bool, now time.Time) outcome {
-	trusting := v.situation.with(func(_ int32, was standing) standing { return was &^ restarted })
-	missed := d.answers.ask(&trusting).is(d.after.Leader, d.after.ISR)
+// equalIfTrusted reports whether Baton would decide the same if, like Kafka's controller, it trusted replicas that have registered again.
+func (d *decision) equalIfTrusted(s *situation) bool {
+	if !slices.ContainsFunc(s.standings, func(st standing) bool { return st&restarted != 0 }) {
+		return false
+	}
+	trusting := s.with(func(_ int32, was standing) standing { return was &^ restarted })
+	return d.answers.ask(&trusting).is(d.after.Leader, d.after.ISR)
+}
+
+// difference says why Baton decides differently in the newest situation. missed is the first one in which only a restart is the reason, zero if there is none.
+func (d *decision) difference(newest, missed *verdict, ifStopping bool, now time.Time) outcome {
 	switch {
-	case missed && v.baton.byLogs:
+	case missed.baton != nil && newest.baton.byLogs:
 		return byLogs
 	case ifStopping && now.Sub(d.local(d.first)) < stopsWithin:
 		return mayStop
-	case d.unseen, d.local(d.first).Before(d.began.Add(lag)) && slices.ContainsFunc(v.situation.brokers, d.neverSeen):
+	case d.unseen, d.local(d.first).Before(d.began.Add(lag)) && slices.ContainsFunc(newest.situation.brokers, d.neverSeen):
 		return notJudged
-	case missed:
+	case missed.baton != nil:
 		return missedRestart
 	case ifStopping:
 		return abortedStop
-	case d.after.Leader == isr.NoLeader && v.baton.leader == isr.NoLeader && d.after.ISR.SubsetOf(v.baton.isr):
+	case d.after.Leader == isr.NoLeader && newest.baton.leader == isr.NoLeader && d.after.ISR.SubsetOf(newest.baton.isr):
 		return smallerISR
 	}
 	return unexplained

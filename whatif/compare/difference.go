@@ -68,7 +68,7 @@ func (v *verdict) sentence(d *Difference) string {
 		if v.baton.byLogs {
 			baton = "compares the logs first"
 		}
-		return fmt.Sprintf("%s restarted and may have lost records, but stayed in the ISR under Kafka's controller; Baton %s.", brokers(d.Restarted), baton)
+		return fmt.Sprintf("%s registered again and may have lost records in a restart, but stayed in the ISR under Kafka's controller; Baton %s.", brokers(d.Restarted), baton)
 	case v.outcome == smallerISR:
 		return fmt.Sprintf("All in-sync replicas went offline, and Kafka's controller waits for %s; Baton keeps %s in the ISR, which all have every committed record.",
 			phrase.IDs(d.Kafka.ISR), phrase.IDs(d.Baton.ISR))

@@ -262,6 +262,8 @@ func (v *verdict) cause() cause {
 		return cause{text: Reassignment}
 	case v.after.Leader != v.before.Leader && v.after.Leader == s.assignment.Replicas[0]:
 		return cause{text: PreferredElection}
+	case v.before.ISR.Any(func(b int32) bool { return s.standingOf(b) != online }): // its registration has ended before the watch began
+		return cause{text: BrokerLost}
 	}
 	return cause{text: Other}
 }
