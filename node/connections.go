@@ -389,7 +389,7 @@ func (c *connections) transfer(now time.Time, id int32, members []zkstore.Member
 		in = open
 	}
 	out := transfer{why: c.problem(now, cut, in), able: cut == "" && in == open}
-	bestAccess, bestReach, waiting := 0, 0, false
+	bestAccess, bestReach, waiting, confirming := 0, 0, false, false
 	for _, other := range slices.Sorted(maps.Keys(all)) {
 		if other == id {
 			continue
@@ -397,6 +397,8 @@ func (c *connections) transfer(now time.Time, id int32, members []zkstore.Member
 		r, theirs := all[other], access(other, all)
 		since, replied := c.answers[other]
 		waiting = waiting || !replied
+		// A new answer counts only after the next test of this Baton; see compare. Until then, the role must not go to the brokers instead.
+		confirming = confirming || replied && r.Unfit == "" && now.Sub(since) < answerWait && slices.ContainsFunc(r.Brokers, c.isFailing)
 		gain, loss, example := c.compare(other, r.Brokers, since)
 		better := theirs < in && (in == closed || gain >= loss) || theirs == in && gain > loss
 		if !replied || r.Unfit != "" || !better {
@@ -409,8 +411,12 @@ func (c *connections) transfer(now time.Time, id int32, members []zkstore.Member
 			}
 		}
 	}
-	out.release = out.to == 0 && (cut != "" || in == closed) && (!waiting || c.question != 0 && now.Sub(c.asked) >= answerWait)
+	out.release = out.to == 0 && !confirming && (cut != "" || in == closed) && (!waiting || c.question != 0 && now.Sub(c.asked) >= answerWait)
 	return out
+}
+
+func (c *connections) isFailing(broker int32) bool {
+	return c.brokers[broker] != nil && c.brokers[broker].failures > 0
 }
 
 // problem describes what prevents this Baton from working with the brokers, "" if nothing certain does.

@@ -135,6 +135,30 @@ func TestTheRoleStaysWhileABrokerOpensItsPort(t *testing.T) {
 	}
 }
 
+// A Baton that is cut off asks the others again from time to time. The brokers must not get the role between an answer and its own next test.
+func TestTheRoleWaitsForABatonThatHasJustAnswered(t *testing.T) {
+	own, other := found([]int{noLogin}, time.Minute), found([]int{works}, time.Minute)
+	reach := other.reach(now0)
+	members := []zkstore.Member{{ID: 1}, {ID: 2, Reach: &reach}}
+	own.observe(now0, 1, members, true)
+	reach.Answer = own.question
+	at := now0.Add(100 * time.Millisecond)
+	own.observe(at, 1, members, true)
+	if got := own.transfer(at, 1, members); got.to != 0 || got.release {
+		t.Errorf("before the next test: %+v", got)
+	}
+	if got := own.transfer(at.Add(answerWait), 1, members); !got.release {
+		t.Errorf("if the next test does not end: %+v", got)
+	}
+	if due := own.due(at.Add(time.Millisecond), true); len(due) != 1 {
+		t.Errorf("tests after the answer: %v", due)
+	}
+	own.brokers[1].tested(at.Add(time.Second), rejected, "failed")
+	if got := own.transfer(at.Add(time.Second), 1, members); got.to != 2 {
+		t.Errorf("after the next test: %+v", got)
+	}
+}
+
 // For all results of the tests of two Batons with up to three brokers: they never exchange the role, and no Baton gets it that could not lead.
 func TestTransferIsStable(t *testing.T) {
 	moves, releases := 0, 0

@@ -64,6 +64,9 @@ func (c *connections) due(now time.Time, active bool) (out []int32) {
 	working = max(working, time.Duration(len(c.brokers))*testPace)
 	for id, l := range c.brokers {
 		asked := c.pending != c.answer && l.began.Before(c.received)
+		for _, answered := range c.answers { // an answer counts only after another failed test
+			asked = asked || l.failures > 0 && !l.began.After(answered) && now.After(answered)
+		}
 		if l.testing.IsZero() && (asked || l.soon || now.Sub(l.began) >= l.pause(working)) {
 			l.login = asked || l.soon || l.failures > 0 || now.Sub(l.loggedIn) >= loginPause
 			l.testing, l.soon = now, false
