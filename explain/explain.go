@@ -151,13 +151,9 @@ func Topic(doc *snapshot.Document, topic string) ([]*Explanation, error) {
 // Offline explains the offline partitions, without the possible actions. It skips topics that are being deleted.
 func Offline(doc *snapshot.Document) []*Explanation {
 	out := []*Explanation{}
-	for i := range doc.Topics {
-		t := &doc.Topics[i]
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			if doc.Health(t, p).Offline {
-				out = append(out, describe(doc, t, p))
-			}
+	for t, p := range doc.AllPartitions() {
+		if doc.Health(t, p).Offline {
+			out = append(out, describe(doc, t, p))
 		}
 	}
 	return out

@@ -7,6 +7,7 @@ package snapshot
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"time"
 
@@ -200,6 +201,20 @@ func (t *Topic) Partition(n int32) *Partition {
 		return nil
 	}
 	return &t.Partitions[i]
+}
+
+// AllPartitions yields each partition with its topic, in the order of the document.
+func (d *Document) AllPartitions() iter.Seq2[*Topic, *Partition] {
+	return func(yield func(*Topic, *Partition) bool) {
+		for i := range d.Topics {
+			t := &d.Topics[i]
+			for j := range t.Partitions {
+				if !yield(t, &t.Partitions[j]) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // Broker returns a registered broker, nil if it is not registered.

@@ -30,16 +30,13 @@ func (d *Document) Counts() (c Counts) {
 			*n++
 		}
 	}
-	for i := range d.Topics {
-		t := &d.Topics[i]
-		for j := range t.Partitions {
-			h := d.Health(t, &t.Partitions[j])
-			add(&c.Offline, h.Offline)
-			add(&c.UnderMinISR, h.UnderMinISR)
-			add(&c.UnderReplicated, h.UnderReplicated)
-			add(&c.NotPreferred, h.NotPreferred)
-			add(&c.RejectWrites, h.UnderMinISR && !h.Offline)
-		}
+	for t, p := range d.AllPartitions() {
+		h := d.Health(t, p)
+		add(&c.Offline, h.Offline)
+		add(&c.UnderMinISR, h.UnderMinISR)
+		add(&c.UnderReplicated, h.UnderReplicated)
+		add(&c.NotPreferred, h.NotPreferred)
+		add(&c.RejectWrites, h.UnderMinISR && !h.Offline)
 	}
 	return c
 }

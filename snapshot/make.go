@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"baton/cluster"
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -60,11 +60,10 @@ func Make(mem planner.Memory, f Facts) *Document {
 	for _, b := range mem.Image.Brokers() {
 		row := makeBroker(b, mem.Image.ShuttingDown(b.ID))
 		row.Suspected, row.LenientMinISR = mem.Image.Suspected(b.ID), f.StrictMinISR && slices.Contains(f.Lenient, b.ID)
-		if row.Since = f.Registered[b.ID].UTC(); f.Registered[b.ID].IsZero() {
-			row.Since = time.Time{}
-			if m, ok := mem.Registered[b.ID]; ok {
-				row.Since = at(m)
-			}
+		if since := f.Registered[b.ID]; !since.IsZero() {
+			row.Since = since.UTC()
+		} else if m, ok := mem.Registered[b.ID]; ok {
+			row.Since = at(m)
 		}
 		d.Brokers = append(d.Brokers, row)
 	}
@@ -82,24 +81,19 @@ func Make(mem planner.Memory, f Facts) *Document {
 }
 
 func makeBroker(b *cluster.Broker, shuttingDown bool) Broker {
-	out := Broker{ID: b.ID, Epoch: int64(b.Epoch), Leaving: shuttingDown, Endpoints: []string{}}
+	out := Broker{ID: b.ID, Epoch: int64(b.Epoch), Leaving: shuttingDown, Endpoints: phrase.Each(b.Endpoints, endpointText)}
 	if b.HasRack {
 		out.Rack = &b.Rack
-	}
-	for _, e := range b.Endpoints {
-		out.Endpoints = append(out.Endpoints, e.Listener+"://"+hostPort(e))
 	}
 	return out
 }
 
-func hostPort(e cluster.Endpoint) string {
+func endpointText(e cluster.Endpoint) string {
 	host := e.Host
-	if strings.Contains(host, ":") { // an IPv6 address
-		if a, err := netip.ParseAddr(host); err == nil {
-			host = "[" + a.String() + "]"
-		}
+	if a, err := netip.ParseAddr(host); err == nil && a.Is6() {
+		host = "[" + a.String() + "]"
 	}
-	return host + ":" + strconv.Itoa(int(e.Port))
+	return e.Listener + "://" + host + ":" + strconv.Itoa(int(e.Port))
 }
 
 func makeOfflineBrokers(mem planner.Memory, withReplicas map[int32]bool, at func(planner.Millis) time.Time) []Away {

@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math/bits"
 	"slices"
 	"strings"
 	"time"
 
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
 )
@@ -34,10 +36,7 @@ func ParsePartitionState(name string) (PartitionState, error) {
 	if s := PartitionState(name); slices.Contains(PartitionStates, s) {
 		return s, nil
 	}
-	names := make([]string, len(PartitionStates))
-	for i, s := range PartitionStates {
-		names[i] = string(s)
-	}
+	names := phrase.Each(PartitionStates, func(s PartitionState) string { return string(s) })
 	return "", fmt.Errorf("unknown partition state %q: expected one of %s", name, strings.Join(names, ", "))
 }
 
@@ -118,33 +117,26 @@ func (d *Document) ListPartitions(states []PartitionState, limit int) *Partition
 		}
 	}
 	var byUrgency [3][]ListPartition
-	for i := range d.Topics {
-		t := &d.Topics[i]
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			set := wanted & statesOf(d.Health(t, p))
-			if set == 0 {
-				continue
-			}
-			out.Total++
-			first := -1
-			for k := range PartitionStates {
-				if set&(1<<k) != 0 {
-					counts[k]++
-					if first < 0 {
-						first = k
-					}
-				}
-			}
-			if limit > 0 && len(byUrgency[first]) >= limit {
-				continue
-			}
-			row := ListPartition{Topic: t.Name, Number: p.Number, States: combinations[set], Leader: p.Leader, Preferred: isr.NoLeader, ISR: p.ISR, Replicas: p.Replicas, NeededISR: d.NeededISR(t, p)}
-			if len(p.Replicas) > 0 {
-				row.Preferred = p.Replicas[0]
-			}
-			byUrgency[first] = append(byUrgency[first], row)
+	for t, p := range d.AllPartitions() {
+		set := wanted & statesOf(d.Health(t, p))
+		if set == 0 {
+			continue
 		}
+		out.Total++
+		first := bits.TrailingZeros(uint(set)) // the most urgent state
+		for k := range PartitionStates {
+			if set&(1<<k) != 0 {
+				counts[k]++
+			}
+		}
+		if limit > 0 && len(byUrgency[first]) >= limit {
+			continue
+		}
+		row := ListPartition{Topic: t.Name, Number: p.Number, States: combinations[set], Leader: p.Leader, Preferred: isr.NoLeader, ISR: p.ISR, Replicas: p.Replicas, NeededISR: d.NeededISR(t, p)}
+		if len(p.Replicas) > 0 {
+			row.Preferred = p.Replicas[0]
+		}
+		byUrgency[first] = append(byUrgency[first], row)
 	}
 	for i, s := range PartitionStates {
 		if wanted&(1<<i) != 0 {

@@ -125,11 +125,7 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 		return nil, err
 	}
 	r := w.compare()
-	for _, g := range r.Leaders {
-		if !v.stops(g.Broker) {
-			v.Leaders = append(v.Leaders, g)
-		}
-	}
+	v.Leaders = slices.DeleteFunc(r.Leaders, func(g Gain) bool { return v.stops(g.Broker) })
 	v.addEffects(r)
 	v.addOtherReasons(doc)
 	if len(ids) > 1 {
@@ -181,19 +177,17 @@ func (v *Verdict) addEffects(r *Result) {
 		v.Notes = append(v.Notes, accepted)
 	}
 	for _, t := range texts {
-		reason := Reason{Text: t.text}
-		topics := map[string]bool{}
+		reason := topicReason{Reason: Reason{Text: t.text}}
 		for i := range r.Changes {
 			if c := &r.Changes[i]; c.Has(t.effect) && !handled[c.ID] {
 				reason.add(c.ID)
-				topics[c.Topic] = true
 			}
 		}
 		if t.effect != Loss {
-			reason.Accept = acceptTopics(AcceptOffline, topics)
+			reason.Accept = acceptTopics(AcceptOffline, reason.topics)
 		}
 		if reason.Count > 0 {
-			v.Reasons = append(v.Reasons, reason)
+			v.Reasons = append(v.Reasons, reason.Reason)
 		}
 	}
 }
@@ -212,11 +206,7 @@ func acceptTopics(flag string, topics map[string]bool) string {
 	if len(topics) > maxExamples {
 		return flag + " TOPIC for each of these topics"
 	}
-	var flags []string
-	for _, name := range slices.Sorted(maps.Keys(topics)) {
-		flags = append(flags, flag+" "+name)
-	}
-	return strings.Join(flags, " ")
+	return strings.Join(phrase.Each(slices.Sorted(maps.Keys(topics)), func(name string) string { return flag + " " + name }), " ")
 }
 
 // topicReason is a reason with the topics that it concerns.
@@ -263,40 +253,36 @@ func (v *Verdict) addOperations(doc *snapshot.Document) {
 	unreadable := topicReason{Reason: Reason{Text: "are unknown: their znodes are invalid"}, flag: AcceptOffline}
 	stuck := Reason{Text: "are being reassigned or deleted, which waits for something else (see `controller status`)"}
 	delayed := Reason{Text: "are being reassigned or deleted, which would wait for this broker (accepted)"}
-	for i := range doc.Topics {
-		t := &doc.Topics[i]
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			if !v.affects(p) {
+	for t, p := range doc.AllPartitions() {
+		if !v.affects(p) {
+			continue
+		}
+		v.Hosts++
+		if v.stops(p.Leader) {
+			v.Leads++
+		}
+		id, needed := partition.ID{Topic: t.Name, Number: p.Number}, &moving
+		switch {
+		case t.Marked || t.Deleting:
+			if !slices.ContainsFunc(p.Replicas, func(id int32) bool { return v.stops(id) && !slices.Contains(t.DeletedBy, id) }) {
 				continue
 			}
-			v.Hosts++
-			if v.stops(p.Leader) {
-				v.Leads++
+			needed = &deleted
+		case p.Unreadable != "" || t.Unreadable != "":
+			if !v.accepts(t.Name, p.Replicas) {
+				unreadable.add(id)
 			}
-			id, needed := partition.ID{Topic: t.Name, Number: p.Number}, &moving
-			switch {
-			case t.Marked || t.Deleting:
-				if !slices.ContainsFunc(p.Replicas, func(id int32) bool { return v.stops(id) && !slices.Contains(t.DeletedBy, id) }) {
-					continue
-				}
-				needed = &deleted
-			case p.Unreadable != "" || t.Unreadable != "":
-				if !v.accepts(t.Name, p.Replicas) {
-					unreadable.add(id)
-				}
-				continue
-			case len(p.Adding)+len(p.Removing) == 0:
-				continue
-			}
-			switch {
-			case t.DeletionWaitsFor != "" || needed == &moving && v.reassignmentWaits(doc, p):
-				stuck.add(id)
-			case slices.Contains(v.accept.Delay, t.Name):
-				delayed.add(id)
-			default:
-				needed.add(id)
-			}
+			continue
+		case len(p.Adding)+len(p.Removing) == 0:
+			continue
+		}
+		switch {
+		case t.DeletionWaitsFor != "" || needed == &moving && v.reassignmentWaits(doc, p):
+			stuck.add(id)
+		case slices.Contains(v.accept.Delay, t.Name):
+			delayed.add(id)
+		default:
+			needed.add(id)
 		}
 	}
 	for _, r := range []topicReason{moving, deleted, unreadable} {
@@ -333,26 +319,21 @@ func canBeLed(doc *snapshot.Document, p *snapshot.Partition) bool {
 // addOfflineBrokers adds other offline brokers with replicas of the same partitions, and returns them.
 func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 	reasons := map[int32]*topicReason{}
-	for i := range doc.Topics {
-		t := &doc.Topics[i]
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			if t.Marked || t.Deleting || !v.affects(p) || v.accepts(t.Name, p.Replicas) {
+	for t, p := range doc.AllPartitions() {
+		if t.Marked || t.Deleting || !v.affects(p) || v.accepts(t.Name, p.Replicas) {
+			continue
+		}
+		for _, id := range offlineReplicas(doc, p) {
+			if v.stops(id) {
 				continue
 			}
-			for _, id := range offlineReplicas(doc, p) {
-				if v.stops(id) {
-					continue
-				}
-				if reasons[id] == nil {
-					reasons[id] = &topicReason{Reason: Reason{Text: fmt.Sprintf("also have a replica on broker %d, which %s", id, whyOffline(doc, id))}}
-					ids = append(ids, id)
-				}
-				reasons[id].add(partition.ID{Topic: t.Name, Number: p.Number})
+			if reasons[id] == nil {
+				reasons[id] = &topicReason{Reason: Reason{Text: fmt.Sprintf("also have a replica on broker %d, which %s", id, whyOffline(doc, id))}}
 			}
+			reasons[id].add(partition.ID{Topic: t.Name, Number: p.Number})
 		}
 	}
-	slices.Sort(ids)
+	ids = slices.Sorted(maps.Keys(reasons))
 	for _, id := range ids {
 		r := reasons[id]
 		if slices.Contains(v.accept.OfflineBrokers, id) {

@@ -1,7 +1,6 @@
 package whatif
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -28,7 +27,7 @@ func Drain(doc *snapshot.Document, ids []int32) (*DrainPlan, error) {
 	for _, id := range ids {
 		mem.Image.SetDrained(id, true)
 	}
-	out := &DrainPlan{Brokers: ids, Leaders: []Gain{}}
+	out := &DrainPlan{Brokers: ids}
 	before, gains := map[int32]int{}, map[int32]int{}
 	stay := Reason{Text: "have no other in-sync replica that can lead"}
 	for i := range mem.Topics {
@@ -64,10 +63,7 @@ func Drain(doc *snapshot.Document, ids []int32) (*DrainPlan, error) {
 	if stay.Count > 0 {
 		out.Staying = &stay
 	}
-	for id, n := range gains {
-		out.Leaders = append(out.Leaders, Gain{Broker: id, Before: before[id], After: before[id] + n})
-	}
-	slices.SortFunc(out.Leaders, func(a, b Gain) int { return cmp.Compare(a.Broker, b.Broker) })
+	out.Leaders = leaderChanges(before, gains)
 	return out, nil
 }
 
@@ -97,27 +93,23 @@ func WhyNotInSync(doc *snapshot.Document, ids []int32, accept Accept) *Reason {
 		on = fmt.Sprintf("on broker %d", ids[0])
 	}
 	behind, failed := topicReason{Reason: Reason{Text: "are not in sync " + on}}, topicReason{Reason: Reason{Text: "are in a failed log directory " + on}}
-	for i := range doc.Topics {
-		t := &doc.Topics[i]
+	for t, p := range doc.AllPartitions() {
 		if t.Marked || t.Deleting || slices.Contains(accept.Offline, t.Name) {
 			continue
 		}
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			if !p.New && p.Leader == isr.NoLeader && !canBeLed(doc, p) {
+		if !p.New && p.Leader == isr.NoLeader && !canBeLed(doc, p) {
+			continue
+		}
+		for _, r := range p.Replicas {
+			if !slices.Contains(ids, r) || slices.Contains(p.ISR, r) || slices.Contains(p.Removing, r) || slices.Contains(p.Adding, r) {
 				continue
 			}
-			for _, r := range p.Replicas {
-				if !slices.Contains(ids, r) || slices.Contains(p.ISR, r) || slices.Contains(p.Removing, r) || slices.Contains(p.Adding, r) {
-					continue
-				}
-				reason := &behind
-				if slices.Contains(p.FailedDirs, r) {
-					reason = &failed
-				}
-				reason.add(partition.ID{Topic: t.Name, Number: p.Number})
-				break
+			reason := &behind
+			if slices.Contains(p.FailedDirs, r) {
+				reason = &failed
 			}
+			reason.add(partition.ID{Topic: t.Name, Number: p.Number})
+			break
 		}
 	}
 	for _, r := range []topicReason{failed, behind} {

@@ -37,17 +37,13 @@ func RestartOrder(doc *snapshot.Document, atOnce int) *Order {
 		leads   int
 	}
 	hosted, leads := map[int32][]hostedPartition{}, map[int32]int{}
-	for i := range doc.Topics {
-		t := &doc.Topics[i]
+	for t, p := range doc.AllPartitions() {
 		if t.Deleting || t.Marked {
 			continue
 		}
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			leads[p.Leader]++
-			for _, id := range p.Replicas {
-				hosted[id] = append(hosted[id], hostedPartition{t, p, doc.NeededISR(t, p)})
-			}
+		leads[p.Leader]++
+		for _, id := range p.Replicas {
+			hosted[id] = append(hosted[id], hostedPartition{t, p, doc.NeededISR(t, p)})
 		}
 	}
 	var racks []*rack

@@ -3,6 +3,7 @@ package whatif
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"baton/internal/phrase"
@@ -126,42 +127,36 @@ func checkBrokerIDs(doc *snapshot.Document, ids []int32) error {
 
 // compare returns the differences between the snapshot and the simulated cluster.
 func (w *World) compare() *Result {
-	r := &Result{Partitions: w.doc.PartitionCount(), Leaders: []Gain{}, Changes: []Change{}}
-	leads := map[int32]*Gain{}
-	gain := func(id int32) *Gain {
-		if leads[id] == nil {
-			leads[id] = &Gain{Broker: id}
-		}
-		return leads[id]
-	}
-	for i := range w.doc.Topics {
-		t := &w.doc.Topics[i]
+	r := &Result{Partitions: w.doc.PartitionCount(), Changes: []Change{}}
+	before, gains := map[int32]int{}, map[int32]int{}
+	for t, p := range w.doc.AllPartitions() {
 		if t.Deleting {
 			continue
 		}
-		for j := range t.Partitions {
-			c := w.change(t, &t.Partitions[j])
-			if c.Before.Leader >= 0 {
-				gain(c.Before.Leader).Before++
-			}
-			if c.After.Leader >= 0 {
-				gain(c.After.Leader).After++
-			}
-			r.count(w, t, &t.Partitions[j], &c)
-			if len(c.Effects) > 0 {
-				r.Changes = append(r.Changes, c)
-			}
+		c := w.change(t, p)
+		before[c.Before.Leader]++
+		gains[c.Before.Leader]--
+		gains[c.After.Leader]++
+		r.count(w, t, p, &c)
+		if len(c.Effects) > 0 {
+			r.Changes = append(r.Changes, c)
 		}
 	}
-	for _, g := range leads {
-		if g.Before != g.After {
-			r.Leaders = append(r.Leaders, *g)
-		}
-	}
-	slices.SortFunc(r.Leaders, func(a, b Gain) int { return cmp.Compare(a.Broker, b.Broker) })
+	r.Leaders = leaderChanges(before, gains)
 	rank := func(c Change) int { return slices.Index(severity, c.Effects[0]) }
 	slices.SortStableFunc(r.Changes, func(a, b Change) int { return cmp.Compare(rank(a), rank(b)) })
 	return r
+}
+
+// leaderChanges lists the brokers whose number of leaders changes, by id. A gain can be negative.
+func leaderChanges(before, gains map[int32]int) []Gain {
+	out := []Gain{}
+	for _, id := range slices.Sorted(maps.Keys(gains)) {
+		if id >= 0 && gains[id] != 0 {
+			out = append(out, Gain{Broker: id, Before: before[id], After: before[id] + gains[id]})
+		}
+	}
+	return out
 }
 
 // wasLed is World.Led for the snapshot.
@@ -234,7 +229,8 @@ func (w *World) reason(t *snapshot.Topic, p *snapshot.Partition, c *Change) stri
 	case partition.Drained:
 		return fmt.Sprintf("%d is drained, and %d is the next in-sync replica", c.Before.Leader, c.After.Leader)
 	case partition.Shrink:
-		return fmt.Sprintf("%d stays leader without %s", c.After.Leader, phrase.IDs(minus(c.Before.ISR, c.After.ISR)))
+		removed := slices.DeleteFunc(slices.Clone(c.Before.ISR), func(id int32) bool { return slices.Contains(c.After.ISR, id) })
+		return fmt.Sprintf("%d stays leader without %s", c.After.Leader, phrase.IDs(removed))
 	case partition.Initial:
 		return "new partition: the first online replica becomes leader"
 	case partition.Reassign:
@@ -284,13 +280,4 @@ func (w *World) onlineOutsideISR(id partition.ID, t *snapshot.Topic, p *snapshot
 		why = "unclean.leader.election.enable cannot be read: " + t.Unclean.Unreadable
 	}
 	return fmt.Sprintf("online, but not in sync: %s; %s", phrase.IDs(live), why)
-}
-
-func minus(list, without []int32) (out []int32) {
-	for _, id := range list {
-		if !slices.Contains(without, id) {
-			out = append(out, id)
-		}
-	}
-	return out
 }

@@ -45,7 +45,10 @@ const (
 const batch = 250
 
 // place is the place of a partition in a document.
-type place struct{ topic, partition int }
+type place struct {
+	topic     *snapshot.Topic
+	partition *snapshot.Partition
+}
 
 // countReplicas returns the registered brokers and some offline ones, without whether they can be stopped.
 func countReplicas(d *snapshot.Document, offline []snapshot.Away) map[int32]*Broker {
@@ -74,22 +77,18 @@ func countReplicas(d *snapshot.Document, offline []snapshot.Away) map[int32]*Bro
 			rows[id].Drained = true
 		}
 	}
-	for i := range d.Topics {
-		t := &d.Topics[i]
-		for j := range t.Partitions {
-			p := &t.Partitions[j]
-			for _, id := range p.Replicas {
-				row := rows[id]
-				if row == nil {
-					continue // a Baton, or a broker whose replicas are being removed
-				}
-				row.Replicas++
-				if p.Leader == id && !t.Deleting {
-					row.Leaders++
-				}
-				if !p.New && !slices.Contains(p.ISR, id) {
-					row.NotInSync++
-				}
+	for t, p := range d.AllPartitions() {
+		for _, id := range p.Replicas {
+			row := rows[id]
+			if row == nil {
+				continue // a Baton, or a broker whose replicas are being removed
+			}
+			row.Replicas++
+			if p.Leader == id && !t.Deleting {
+				row.Leaders++
+			}
+			if !p.New && !slices.Contains(p.ISR, id) {
+				row.NotInSync++
 			}
 		}
 	}
@@ -101,13 +100,10 @@ func Brokers(d *snapshot.Document) []Broker {
 	rows := countReplicas(d, d.OfflineBrokers())
 	suspected := func(id int32) bool { return rows[id] != nil && rows[id].State == Suspected }
 	risky := map[int32][]place{}
-	for i := range d.Topics {
-		t := &d.Topics[i]
-		for j := range t.Partitions {
-			if p := &t.Partitions[j]; !canLoseAny(d, t, p) || slices.ContainsFunc(p.Replicas, suspected) {
-				for _, id := range p.Replicas {
-					risky[id] = append(risky[id], place{i, j})
-				}
+	for t, p := range d.AllPartitions() {
+		if !canLoseAny(d, t, p) || slices.ContainsFunc(p.Replicas, suspected) {
+			for _, id := range p.Replicas {
+				risky[id] = append(risky[id], place{t, p})
 			}
 		}
 	}
@@ -176,17 +172,14 @@ func brief(r whatif.Reason) string {
 func part(d *snapshot.Document, places []place) *snapshot.Document {
 	out := *d
 	out.Topics = nil
-	last := -1
-	for _, at := range places {
-		t := &d.Topics[at.topic]
-		if at.topic != last {
-			last = at.topic
-			topic := *t
+	for i, at := range places {
+		if i == 0 || at.topic != places[i-1].topic {
+			topic := *at.topic
 			topic.Partitions = nil
 			out.Topics = append(out.Topics, topic)
 		}
 		some := &out.Topics[len(out.Topics)-1]
-		some.Partitions = append(some.Partitions, t.Partitions[at.partition])
+		some.Partitions = append(some.Partitions, *at.partition)
 	}
 	return &out
 }

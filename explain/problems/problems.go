@@ -117,7 +117,7 @@ func List(d *snapshot.Document, limit int) Report {
 func (r *Report) scan(f *Facts, limit int) *scan {
 	d, c := f.Cluster, f.Cluster.Counts()
 	r.Controller, r.Doubts = d.Controller, doubts(d)
-	r.Counts = Counts{Partitions: f.Healthy.Partitions, Offline: c.Offline, UnderMinISR: c.UnderMinISR, RejectWrites: c.RejectWrites, UnderReplicated: c.UnderReplicated, NotPreferred: c.NotPreferred}
+	r.Counts = Counts{Partitions: f.Healthy.Partitions + d.PartitionCount(), Offline: c.Offline, UnderMinISR: c.UnderMinISR, RejectWrites: c.RejectWrites, UnderReplicated: c.UnderReplicated, NotPreferred: c.NotPreferred}
 	s := &scan{f: f, d: d, online: map[int32]bool{}, groups: map[string]*Problem{}, load: map[int32]*Load{}, damage: map[origin]*damage{}, demands: map[string]*demand{}}
 	s.findBrokers()
 	for _, b := range d.Brokers {
@@ -125,14 +125,9 @@ func (r *Report) scan(f *Facts, limit int) *scan {
 	}
 	r.Counts.Brokers, r.Counts.Topics = len(d.Brokers), len(d.Topics)
 	r.Counts.KnownBrokers = len(d.Brokers) + len(d.Unreadable) + len(d.OfflineBrokers())
-	for i := range d.Topics {
-		t := &d.Topics[i]
-		r.Counts.Partitions += len(t.Partitions)
-		if t.Deleting {
-			continue
-		}
-		for j := range t.Partitions {
-			s.partition(t, &t.Partitions[j])
+	for t, p := range d.AllPartitions() {
+		if !t.Deleting {
+			s.partition(t, p)
 		}
 	}
 	all := slices.SortedFunc(maps.Values(s.groups), func(a, b *Problem) int {

@@ -33,9 +33,14 @@ func Thousands(n int) string {
 
 // IDs returns the ids of brokers: "1, 2".
 func IDs(ids []int32) string {
-	out := make([]string, len(ids))
-	for i, id := range ids {
-		out[i] = strconv.Itoa(int(id))
+	return strings.Join(Each(ids, func(id int32) string { return strconv.Itoa(int(id)) }), ", ")
+}
+
+// Each returns the text of each item. The result is never nil.
+func Each[T any](items []T, text func(T) string) []string {
+	out := make([]string, len(items))
+	for i, item := range items {
+		out[i] = text(item)
 	}
-	return strings.Join(out, ", ")
+	return out
 }
