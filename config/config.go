@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"baton/internal/phrase"
 )
 
 // Mode says when this Baton claims the controller role.
@@ -304,11 +306,7 @@ func (c *Config) Value(key string) string {
 
 // Keys lists the supported keys, sorted.
 func Keys() []string {
-	keys := make([]string, len(specs))
-	for i, s := range specs {
-		keys[i] = s.key
-	}
-	return slices.Clip(keys)
+	return phrase.Each(specs, func(s spec) string { return s.key })
 }
 
 // Given reports whether the file or --set has the key.

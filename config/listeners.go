@@ -10,6 +10,8 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+
+	"baton/internal/phrase"
 )
 
 // Kafka's security protocols.
@@ -35,18 +37,11 @@ func (l Listener) Address() string { return net.JoinHostPort(l.Host, strconv.Ito
 
 // String returns the listener in Kafka's syntax, NAME://host:port.
 func (l Listener) String() string {
-	if l.Host == "" {
-		return fmt.Sprintf("%s://:%d", l.Name, l.Port)
-	}
 	return l.Name + "://" + l.Address()
 }
 
 func formatListeners(ls []Listener) string {
-	parts := make([]string, len(ls))
-	for i, l := range ls {
-		parts[i] = l.String()
-	}
-	return strings.Join(parts, ",")
+	return strings.Join(phrase.Each(ls, Listener.String), ",")
 }
 
 func findListener(ls []Listener, name string) (Listener, bool) {
@@ -58,11 +53,7 @@ func findListener(ls []Listener, name string) (Listener, bool) {
 }
 
 func listenerNames(ls []Listener) string {
-	names := make([]string, len(ls))
-	for i, l := range ls {
-		names[i] = l.Name
-	}
-	return strings.Join(names, ", ")
+	return strings.Join(phrase.Each(ls, func(l Listener) string { return l.Name }), ", ")
 }
 
 // listenerName allows only names that can be a metric label and part of a properties key.
@@ -72,18 +63,11 @@ var listenerName = regexp.MustCompile(`^[A-Z0-9._\-]+$`)
 // they are 0 or on different hosts. assignProtocols adds the protocols later.
 func parseListeners(s string) ([]Listener, error) {
 	var out []Listener
-	for _, item := range strings.Split(s, ",") {
-		item = trim(item)
-		if item == "" {
-			continue
-		}
+	for _, item := range items(s, ",") {
 		name, rest, ok := strings.Cut(item, "://")
 		name = strings.ToUpper(name)
-		if !ok || !listenerName.MatchString(name) {
-			return nil, fmt.Errorf("NAME://host:port, comma-separated, found %q", item)
-		}
 		host, port, err := splitHostPort(rest, "")
-		if err != nil {
+		if !ok || !listenerName.MatchString(name) || err != nil {
 			return nil, fmt.Errorf("NAME://host:port, comma-separated, found %q", item)
 		}
 		l := Listener{Name: name, Host: host, Port: port}
@@ -106,11 +90,7 @@ func parseListeners(s string) ([]Listener, error) {
 // parseProtocolMap reads listener.security.protocol.map. As in a broker, it replaces the whole default map.
 func parseProtocolMap(s string) (map[string]string, error) {
 	out := make(map[string]string)
-	for _, item := range strings.Split(s, ",") {
-		item = trim(item)
-		if item == "" {
-			continue
-		}
+	for _, item := range items(s, ",") {
 		i := strings.LastIndexByte(item, ':')
 		if i < 0 {
 			return nil, fmt.Errorf("NAME:PROTOCOL, comma-separated, found %q", item)

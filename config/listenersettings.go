@@ -161,24 +161,15 @@ func (s scope) text(key string) string {
 
 func (s scope) secret(key string) Secret { return NewSecret(s.text(key)) }
 
-func (s scope) list(key string) []string {
-	var out []string
-	for _, item := range strings.Split(s.text(key), ",") {
-		if item = trim(item); item != "" {
-			out = append(out, item)
-		}
-	}
-	return out
-}
+func (s scope) list(key string) []string { return items(s.text(key), ",") }
 
 // wrong records an error for the value that a setting has for the listener. It can be the default.
 func (s scope) wrong(key, expected string) {
 	key = s.find(key)
 	if _, ok := s.raw[key]; ok {
 		s.bad(key, expected)
-	} else if !s.failed[key] {
-		s.failed[key] = true
-		s.errs = append(s.errs, &KeyError{Where: s.name, Key: key, Expected: expected, missing: true})
+	} else {
+		s.fail(key, &KeyError{Where: s.name, Key: key, Expected: expected, missing: true})
 	}
 }
 
@@ -609,7 +600,7 @@ func sameModule(class, kafkas string) bool {
 	return strings.HasSuffix(class, kafkas[strings.LastIndexByte(kafkas, '.')+1:])
 }
 
-// fail records an error that is not about the value of a setting.
+// fail records an error, unless there already is one about the same key or position.
 func (l *loader) fail(about string, err error) {
 	if !l.failed[about] {
 		l.failed[about] = true

@@ -347,10 +347,6 @@ func (l *loader) missing(s *spec) {
 
 // bad records an error for a key that was given, and what was expected. Each key is reported once.
 func (l *loader) bad(key, expected string) {
-	if l.failed[key] {
-		return
-	}
-	l.failed[key] = true
 	g := l.raw[key]
 	e := &KeyError{Where: g.where, Key: key, Value: g.value, Expected: expected}
 	if g.provided {
@@ -359,7 +355,7 @@ func (l *loader) bad(key, expected string) {
 	if IsSecret(key) {
 		e.Value, e.hidden = Hidden, true
 	}
-	l.errs = append(l.errs, e)
+	l.fail(key, e)
 }
 
 func (l *loader) warn(sev Severity, keys []string, format string, args ...any) {

@@ -1,8 +1,11 @@
 package config
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -59,12 +62,9 @@ func parseProperties(data []byte, name string, utf8Text bool) ([]Property, error
 			return out, nil
 		}
 		rawKey, rawValue := splitKey(text)
-		key, err := unescape(rawKey, utf8Text)
-		if err != nil {
-			return nil, &SyntaxError{File: name, Line: line, Reason: err.Error()}
-		}
-		value, err := unescape(rawValue, utf8Text)
-		if err != nil {
+		key, keyErr := unescape(rawKey, utf8Text)
+		value, valueErr := unescape(rawValue, utf8Text)
+		if err := cmp.Or(keyErr, valueErr); err != nil {
 			return nil, &SyntaxError{File: name, Line: line, Reason: err.Error()}
 		}
 		p := Property{Key: key, Value: value, Line: line}
@@ -89,19 +89,12 @@ func (s *lineScanner) physical() ([]byte, bool) {
 		return nil, false
 	}
 	s.line++
-	for i, c := range s.rest {
-		if c != '\n' && c != '\r' {
-			continue
-		}
-		text := s.rest[:i]
-		if c == '\r' && i+1 < len(s.rest) && s.rest[i+1] == '\n' {
-			i++
-		}
-		s.rest = s.rest[i+1:]
-		return text, true
+	end := bytes.IndexAny(s.rest, "\r\n")
+	if end < 0 {
+		end = len(s.rest)
 	}
-	text := s.rest
-	s.rest = nil
+	text := s.rest[:end]
+	s.rest = bytes.TrimPrefix(bytes.TrimPrefix(s.rest[end:], []byte("\r")), []byte("\n"))
 	return text, true
 }
 
@@ -122,11 +115,7 @@ func (s *lineScanner) logical() (text []byte, line int, ok bool) {
 		text = nil
 		for continued(part) {
 			text = append(text, part[:len(part)-1]...)
-			next, more := s.physical()
-			if !more {
-				part = nil
-				break
-			}
+			next, _ := s.physical() // empty at the end of the file
 			// # or ! at the start of a continuation line is text, not a comment.
 			part = trimLeft(next)
 		}
@@ -139,26 +128,18 @@ func (s *lineScanner) logical() (text []byte, line int, ok bool) {
 
 // continued reports whether a line ends in an odd number of backslashes. An even number is escaped backslashes.
 func continued(b []byte) bool {
-	n := 0
-	for n < len(b) && b[len(b)-1-n] == '\\' {
-		n++
-	}
-	return n%2 == 1
+	return (len(b)-len(bytes.TrimRight(b, `\`)))%2 == 1
 }
 
-func isBlank(c byte) bool { return c == ' ' || c == '\t' || c == '\f' }
+// blanks are the white space of a properties file.
+const blanks = " \t\f"
 
-func trimLeft(b []byte) []byte {
-	for len(b) > 0 && isBlank(b[0]) {
-		b = b[1:]
-	}
-	return b
-}
+func trimLeft(b []byte) []byte { return bytes.TrimLeft(b, blanks) }
 
 // splitKey splits at the first separator that is not escaped: white space, which may contain one '=' or ':'.
 func splitKey(b []byte) (key, value []byte) {
 	end := 0
-	for end < len(b) && !isBlank(b[end]) && b[end] != '=' && b[end] != ':' {
+	for end < len(b) && strings.IndexByte(blanks+"=:", b[end]) < 0 {
 		if b[end] == '\\' {
 			end++
 		}
@@ -201,11 +182,12 @@ func unescape(b []byte, utf8Text bool) (string, error) {
 		case 'f':
 			units = append(units, '\f')
 		case 'u':
-			u, ok := hex4(b[i+1:])
-			if !ok {
+			digits := b[i+1 : min(i+5, len(b))]
+			u, err := strconv.ParseUint(string(digits), 16, 16)
+			if err != nil || len(digits) < 4 {
 				return "", fmt.Errorf(`malformed \u escape: expected four hexadecimal digits after \u`)
 			}
-			units = append(units, u)
+			units = append(units, uint16(u))
 			i += 4
 		default:
 			if utf8Text && c >= utf8.RuneSelf {
@@ -216,21 +198,6 @@ func unescape(b []byte, utf8Text bool) (string, error) {
 		}
 	}
 	return string(utf16.Decode(units)), nil
-}
-
-func hex4(b []byte) (uint16, bool) {
-	if len(b) < 4 {
-		return 0, false
-	}
-	var u uint16
-	for _, c := range b[:4] {
-		d := strings.IndexByte("0123456789abcdef", c|0x20)
-		if d < 0 || c < '0' {
-			return 0, false
-		}
-		u = u<<4 | uint16(d)
-	}
-	return u, true
 }
 
 // misread returns the text that the file has in UTF-8 if that differs from value, which was read as ISO-8859-1; otherwise "".

@@ -53,7 +53,7 @@ func (l *loader) refers(value string) bool {
 }
 
 func (l *loader) listed(provider string) bool {
-	return slices.ContainsFunc(strings.Split(l.raw["config.providers"].value, ","), func(n string) bool { return provider != "" && trim(n) == provider })
+	return slices.Contains(items(l.raw["config.providers"].value, ","), provider)
 }
 
 // warnReferences warns about values that look like references, and are not.

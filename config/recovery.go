@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"baton/internal/phrase"
 )
 
 // strategies are the values of unclean.recovery.strategy.
@@ -23,10 +25,7 @@ var topicPattern = regexp.MustCompile(`^[a-zA-Z0-9._*-]{1,249}$`)
 // parseTopicStrategies reads TOPIC=STRATEGY pairs separated by commas. Their order matters: the first pattern that matches applies.
 func parseTopicStrategies(s string) ([]TopicStrategy, error) {
 	var out []TopicStrategy
-	for item := range strings.SplitSeq(s, ",") {
-		if item = trim(item); item == "" {
-			continue
-		}
+	for _, item := range items(s, ",") {
 		topic, strategy, ok := strings.Cut(item, "=")
 		if topic = trim(topic); !ok || !topicPattern.MatchString(topic) {
 			return nil, fmt.Errorf("TOPIC=STRATEGY, comma-separated, where TOPIC is a name or a pattern with *; found %q", item)
@@ -44,11 +43,7 @@ func parseTopicStrategies(s string) ([]TopicStrategy, error) {
 }
 
 func formatTopicStrategies(all []TopicStrategy) string {
-	parts := make([]string, len(all))
-	for i, t := range all {
-		parts[i] = t.Topic + "=" + t.Strategy
-	}
-	return strings.Join(parts, ",")
+	return strings.Join(phrase.Each(all, func(t TopicStrategy) string { return t.Topic + "=" + t.Strategy }), ",")
 }
 
 // maxWaitMinutes is four weeks. A broker that is offline for longer is not expected to return with its disk.

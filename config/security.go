@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"baton/internal/acl"
+	"baton/internal/phrase"
 )
 
 // AuthorizerKind says what authorizer.class.name means for Baton.
@@ -87,11 +88,8 @@ func (c *Config) MapPrincipal(listener, principal string) string {
 
 // customPrincipals reports whether brokers have a principal builder for the listener that is not Kafka's own.
 func (c *Config) customPrincipals(listener string) bool {
-	class, ok := c.scoped[listenerPrefix+strings.ToLower(listener)+"."+builderKey]
-	if !ok {
-		class = c.scoped[builderKey]
-	}
-	return class != (Secret{}) && !ordinaryPrincipals[class.Reveal()]
+	class := c.ListenerValue(listener, builderKey)
+	return class != "" && !ordinaryPrincipals[class]
 }
 
 // ordinaryPrincipals are the principal builders with the same results as Kafka's own. Strimzi's differs only for OAuth clients, and Baton does not open
@@ -118,10 +116,7 @@ var principalRule = regexp.MustCompile(`^([^/]+)/(\*|[A-Za-z]+:.+?)=(\*|[A-Za-z]
 
 func parsePrincipalMap(v string) ([]PrincipalRule, error) {
 	var out []PrincipalRule
-	for _, item := range strings.Split(v, ";") {
-		if item = trim(item); item == "" {
-			continue
-		}
+	for _, item := range items(v, ";") {
 		m := principalRule.FindStringSubmatch(item)
 		if m == nil || !listenerName.MatchString(strings.ToUpper(trim(m[1]))) {
 			return nil, fmt.Errorf("LISTENER/PRINCIPAL=PRINCIPAL, separated by semicolons, such as CLIENT/*=User:client, found %q", item)
@@ -132,11 +127,7 @@ func parsePrincipalMap(v string) ([]PrincipalRule, error) {
 }
 
 func formatPrincipalMap(rules []PrincipalRule) string {
-	parts := make([]string, len(rules))
-	for i, r := range rules {
-		parts[i] = r.String()
-	}
-	return strings.Join(parts, ";")
+	return strings.Join(phrase.Each(rules, PrincipalRule.String), ";")
 }
 
 // warnPrincipals warns about settings that are valid and probably do not mean what their author wants.

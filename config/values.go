@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"baton/internal/javastring"
+	"baton/internal/phrase"
 )
 
 // The errors of the parsers below name only what was expected; KeyError adds the file, the key and the value. Like
@@ -18,6 +19,16 @@ import (
 
 // trim removes what Java's String.trim removes: every character up to and including the space.
 func trim(s string) string { return javastring.Trim(s) }
+
+// items returns the trimmed items of a list, without the empty ones.
+func items(list, separator string) (out []string) {
+	for item := range strings.SplitSeq(list, separator) {
+		if item = trim(item); item != "" {
+			out = append(out, item)
+		}
+	}
+	return out
+}
 
 // parseBool accepts what Kafka accepts: true or false, in any case ("yes" and "1" are errors).
 func parseBool(s string) (bool, error) {
@@ -124,11 +135,7 @@ func parseConnect(s string) (servers []string, chroot string, err error) {
 	if err := checkChroot(chroot); err != nil {
 		return nil, "", err
 	}
-	for _, item := range strings.Split(s, ",") {
-		item = trim(item)
-		if item == "" {
-			continue
-		}
+	for _, item := range items(s, ",") {
 		host, port, err := splitHostPort(item, "2181")
 		if err != nil || host == "" || port == 0 {
 			return nil, "", fmt.Errorf("host:port,host:port with an optional /chroot at the end; found %q", item)
@@ -225,14 +232,11 @@ var labelName = regexp.MustCompile(`^[a-zA-Z_][a-zA-Z0-9_]*$`)
 
 func parseLabels(s string) ([]Label, error) {
 	var out []Label
-	for _, item := range strings.Split(s, ",") {
-		if trim(item) == "" {
-			continue
-		}
+	for _, item := range items(s, ",") {
 		name, value, ok := strings.Cut(item, "=")
 		l := Label{Name: trim(name), Value: trim(value)}
 		if !ok || !labelName.MatchString(l.Name) || strings.HasPrefix(l.Name, "__") {
-			return nil, fmt.Errorf("name=value pairs, comma-separated, with Prometheus label names, found %q", trim(item))
+			return nil, fmt.Errorf("name=value pairs, comma-separated, with Prometheus label names, found %q", item)
 		}
 		if slices.ContainsFunc(out, func(o Label) bool { return o.Name == l.Name }) {
 			return nil, fmt.Errorf("each label once; %q is given twice", l.Name)
@@ -244,9 +248,5 @@ func parseLabels(s string) ([]Label, error) {
 }
 
 func formatLabels(labels []Label) string {
-	parts := make([]string, len(labels))
-	for i, l := range labels {
-		parts[i] = l.Name + "=" + l.Value
-	}
-	return strings.Join(parts, ",")
+	return strings.Join(phrase.Each(labels, func(l Label) string { return l.Name + "=" + l.Value }), ",")
 }
