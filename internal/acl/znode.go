@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -81,10 +82,7 @@ func versioned(data []byte) (object, error) {
 		return nil, err
 	}
 	if v := string(o["version"]); v != "1" {
-		if v == "" {
-			v = "missing"
-		}
-		return nil, fmt.Errorf("version is %.40s", v)
+		return nil, fmt.Errorf("version is %.40s", cmp.Or(v, "missing"))
 	}
 	return o, nil
 }
@@ -101,12 +99,14 @@ func entryList(data []byte) ([]json.RawMessage, error) {
 	return items, nil
 }
 
-func (o object) text(key string) (string, error) {
+// text stores the string that a key has.
+func (o object) text(key string, to *string) error {
 	var s *string
 	if err := json.Unmarshal(o[key], &s); err != nil || s == nil {
-		return "", fmt.Errorf("%s is missing or not a string", key)
+		return fmt.Errorf("%s is missing or not a string", key)
 	}
-	return *s, nil
+	*to = *s
+	return nil
 }
 
 func parseEntry(data []byte) (e Entry, unknown string, err error) {
@@ -115,13 +115,8 @@ func parseEntry(data []byte) (e Entry, unknown string, err error) {
 		return e, "", err
 	}
 	var permission, operation string
-	for _, f := range []struct {
-		key string
-		to  *string
-	}{{"principal", &e.Principal}, {"permissionType", &permission}, {"operation", &operation}, {"host", &e.Host}} {
-		if *f.to, err = o.text(f.key); err != nil {
-			return e, "", err
-		}
+	if err := cmp.Or(o.text("principal", &e.Principal), o.text("permissionType", &permission), o.text("operation", &operation), o.text("host", &e.Host)); err != nil {
+		return e, "", err
 	}
 	unknown, err = e.set(operation, permission)
 	return e, unknown, err
@@ -166,13 +161,8 @@ func parseChange(data []byte) (Pattern, error) {
 		if err != nil {
 			return Pattern{}, err
 		}
-		for _, f := range []struct {
-			key string
-			to  *string
-		}{{"resourceType", &typ}, {"name", &name}, {"patternType", &pattern}} {
-			if *f.to, err = o.text(f.key); err != nil {
-				return Pattern{}, err
-			}
+		if err := cmp.Or(o.text("resourceType", &typ), o.text("name", &name), o.text("patternType", &pattern)); err != nil {
+			return Pattern{}, err
 		}
 	} else {
 		if !utf8.Valid(data) {

@@ -10,6 +10,7 @@ package clientprops
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -27,14 +28,6 @@ var (
 	protocols  = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 	mechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
 )
-
-// javaClasses are settings that replace a part of Kafka's client by a class, and what Baton does instead.
-var javaClasses = map[string]string{
-	"ssl.engine.factory.class":           "no value; Baton reads the key store and the trust store itself",
-	"sasl.client.callback.handler.class": "no value; Baton takes the user name and the password from sasl.jaas.config",
-	"sasl.login.callback.handler.class":  "no value; Baton takes the user name and the password from sasl.jaas.config",
-	"sasl.login.class":                   "no value; Baton takes the user name and the password from sasl.jaas.config",
-}
 
 // reader has the content of a file, and the errors so far.
 type reader struct {
@@ -56,10 +49,7 @@ func Read(path string, env []string) (config.ListenerSecurity, error) {
 		return config.ListenerSecurity{}, err
 	}
 	r := &reader{file: path, props: props, resolve: config.Resolver(props, env)}
-	s := config.ListenerSecurity{Listener: Listener, Protocol: "PLAINTEXT"}
-	if p := strings.ToUpper(r.value("security.protocol")); p != "" {
-		s.Protocol = p
-	}
+	s := config.ListenerSecurity{Listener: Listener, Protocol: cmp.Or(strings.ToUpper(r.value("security.protocol")), "PLAINTEXT")}
 	if !slices.Contains(protocols, s.Protocol) {
 		r.bad("security.protocol", "one of "+strings.Join(protocols, ", "))
 	}
@@ -122,15 +112,15 @@ func (r *reader) list(key string) (out []string) {
 	return out
 }
 
-// rejectClass reports a setting with a Java class.
-func (r *reader) rejectClass(key string) {
+// rejectClass reports a setting that replaces a part of Kafka's client by a Java class, with what Baton does instead.
+func (r *reader) rejectClass(key, instead string) {
 	if r.value(key) != "" {
-		r.bad(key, javaClasses[key]+", because it cannot run Java classes")
+		r.bad(key, "no value; Baton "+instead+", because it cannot run Java classes")
 	}
 }
 
 func (r *reader) tls() config.TLS {
-	r.rejectClass("ssl.engine.factory.class")
+	r.rejectClass("ssl.engine.factory.class", "reads the key store and the trust store itself")
 	t := config.TLS{
 		KeyStore: r.store("ssl.keystore.", "certificate.chain"), TrustStore: r.store("ssl.truststore.", "certificates"),
 		Protocols: r.list("ssl.enabled.protocols"), CipherSuites: r.list("ssl.cipher.suites"), VerifyHost: true,
@@ -169,7 +159,7 @@ func (r *reader) store(prefix, pem string) config.Store {
 
 func (r *reader) sasl() config.SASL {
 	for _, key := range []string{"sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class"} {
-		r.rejectClass(key)
+		r.rejectClass(key, "takes the user name and the password from sasl.jaas.config")
 	}
 	s := config.SASL{Mechanism: r.value("sasl.mechanism")}
 	if !slices.Contains(mechanisms, s.Mechanism) {

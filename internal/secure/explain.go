@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -29,12 +30,11 @@ func (e *HandshakeError) Unwrap() error { return e.Err }
 
 // Refused reports whether a connection failed because of the settings or the certificate of one side, so that a retry does not help.
 func Refused(err error) bool {
-	var h *HandshakeError
-	if errors.As(err, &h) {
+	if h, ok := errors.AsType[*HandshakeError](err); ok {
 		return h.Reason == reasonCertificate || h.Reason == reasonProtocol
 	}
-	var l *sasl.LoginError
-	return errors.As(err, &l) && l.Rejected
+	l, ok := errors.AsType[*sasl.LoginError](err)
+	return ok && l.Rejected
 }
 
 // Reasons of failed handshakes, for metrics.
@@ -56,10 +56,7 @@ func (x *listener) explainClient(host string, err error) error {
 	t := &x.settings.Load().TLS
 	key, trust := setting(t.KeyStore, "keystore.location"), setting(t.TrustStore, "truststore.location")
 	protocols, suites := setting(t.KeyStore, "enabled.protocols"), setting(t.KeyStore, "cipher.suites")
-	reason, text := verifyText(err, trust)
-	if text == "" {
-		reason, text = common(err, protocols)
-	}
+	reason, text := common(err, trust, protocols)
 	if text == "" {
 		switch a := alert(err); {
 		case strings.Contains(a, "protocol version"):
@@ -91,10 +88,7 @@ func (x *listener) rejectedText(alert, key string) string {
 func (x *listener) explainServer(peer string, err error) error {
 	t := &x.settings.Load().TLS
 	protocols, suites := setting(t.KeyStore, "enabled.protocols"), setting(t.KeyStore, "cipher.suites")
-	reason, text := verifyText(err, setting(t.TrustStore, "truststore.location"))
-	if text == "" {
-		reason, text = common(err, protocols)
-	}
+	reason, text := common(err, setting(t.TrustStore, "truststore.location"), protocols)
 	if text == "" {
 		switch a, own := alert(err), err.Error(); {
 		case strings.Contains(own, "no cipher suite supported"):
@@ -112,10 +106,7 @@ func (x *listener) explainServer(peer string, err error) error {
 }
 
 func (x *listener) protocols() string {
-	if len(x.settings.Load().TLS.Protocols) == 0 {
-		return "TLSv1.2,TLSv1.3"
-	}
-	return strings.Join(x.settings.Load().TLS.Protocols, ",")
+	return cmp.Or(strings.Join(x.settings.Load().TLS.Protocols, ","), "TLSv1.2,TLSv1.3")
 }
 
 func handshakeError(peer, reason, text string, err error) error {
@@ -128,7 +119,10 @@ func handshakeError(peer, reason, text string, err error) error {
 var offered = regexp.MustCompile(`unsupported (?:protocol )?versions?:? \[?([0-9a-f ]+)`)
 
 // common explains errors that both sides can have.
-func common(err error, protocols string) (reason, text string) {
+func common(err error, trust, protocols string) (reason, text string) {
+	if text := verifyText(err, trust); text != "" {
+		return reasonCertificate, text
+	}
 	var plain tls.RecordHeaderError
 	switch {
 	case errors.As(err, &plain):
@@ -153,8 +147,8 @@ func versionNames(text string) string {
 	return strings.Join(names, ", ")
 }
 
-// verifyText explains why a certificate of the other side was rejected.
-func verifyText(err error, trust string) (reason, text string) {
+// verifyText explains why a certificate of the other side was rejected. It is empty for other errors.
+func verifyText(err error, trust string) (text string) {
 	var (
 		unknown  x509.UnknownAuthorityError
 		invalid  x509.CertificateInvalidError
@@ -177,8 +171,6 @@ func verifyText(err error, trust string) (reason, text string) {
 		text = fmt.Sprintf("%v; issue the certificate again with SHA-256", err)
 	case errors.As(err, &invalid):
 		text = err.Error()
-	default:
-		return "", ""
 	}
-	return reasonCertificate, text
+	return text
 }

@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/cipher"
 	"crypto/des"  //nolint:gosec // the format's cipher
@@ -88,9 +89,5 @@ func deriveKey(purpose byte, size int, password string, salt []byte, iterations 
 // repeated repeats b until its length is a multiple of n.
 func repeated(b []byte, n int) []byte {
 	size := (len(b) + n - 1) / n * n
-	out := make([]byte, size)
-	for i := range out {
-		out[i] = b[i%len(b)]
-	}
-	return out
+	return bytes.Repeat(b, size/len(b)+1)[:size]
 }

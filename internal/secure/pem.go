@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/x509"
 	"encoding/base64"
@@ -64,20 +65,13 @@ func readPEM(text string, s config.Store, trust bool) (*keyStore, error) {
 	}
 	out := &keyStore{trusted: certificates}
 	for _, k := range keys {
-		e := keyEntry{key: k}
-		if len(certificates) > 0 {
-			e.chain = chain(certificates, k)
-		}
-		out.keys = append(out.keys, e)
+		out.keys = append(out.keys, keyEntry{key: k, chain: chain(certificates, k)})
 	}
 	return out, nil
 }
 
 func decryptKey(der []byte, s config.Store) (crypto.PrivateKey, error) {
-	password := s.KeyPassword.Reveal()
-	if password == "" {
-		password = s.Password.Reveal()
-	}
+	password := cmp.Or(s.KeyPassword.Reveal(), s.Password.Reveal())
 	if password == "" {
 		return nil, fmt.Errorf("the private key is encrypted, but %s is not set", setting(s, "key.password"))
 	}

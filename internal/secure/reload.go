@@ -24,9 +24,6 @@ type stamp struct {
 }
 
 func stampOf(name string) stamp {
-	if name == "" {
-		return stamp{}
-	}
 	info, err := os.Stat(name) // follows links, which Kubernetes changes when a secret is renewed
 	if err != nil {
 		return stamp{}

@@ -2,6 +2,7 @@ package secure
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/tls"
 	"crypto/x509"
@@ -181,8 +182,7 @@ func readFile(name string) ([]byte, error) {
 
 // cause is an error of package os without the name of the file, which messages have already.
 func cause(err error) error {
-	var pe *os.PathError
-	if errors.As(err, &pe) {
+	if pe, ok := errors.AsType[*os.PathError](err); ok {
 		return pe.Err
 	}
 	return err
@@ -246,10 +246,7 @@ func readJKS(data []byte, s config.Store, trust bool) (*keyStore, error) {
 		}
 		return out, nil
 	}
-	keyPassword := s.KeyPassword.Reveal()
-	if keyPassword == "" {
-		keyPassword = password
-	}
+	keyPassword := cmp.Or(s.KeyPassword.Reveal(), password)
 	for i := range out.keys {
 		e, err := in.GetPrivateKeyEntry(out.keys[i].alias, []byte(keyPassword))
 		if err != nil {

@@ -3,7 +3,6 @@ package secure
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -92,14 +91,11 @@ func suites(c *tls.Config, names []string) error {
 	return nil
 }
 
-// server makes the configuration for accepted connections.
+// server makes the configuration for accepted connections. m has a certificate.
 func (m *material) server(t config.TLS) (*tls.Config, error) {
 	c, err := base(t)
 	if err != nil {
 		return nil, err
-	}
-	if m.certificate == nil {
-		return nil, errors.New(setting(t.KeyStore, "keystore.location") + " is not set; a listener with TLS needs a certificate")
 	}
 	c.Certificates = []tls.Certificate{*m.certificate}
 	c.ClientCAs = m.roots // sent as a hint which certificates are accepted

@@ -105,18 +105,6 @@ func (l *login) ask(req kmsg.Request) (kmsg.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.parse(req, answer)
-}
-
-// sendAlone is send for a connection without other requests.
-func (l *login) sendAlone(frame []byte) ([]byte, error) {
-	if _, err := l.nc.Write(frame); err != nil {
-		return nil, err
-	}
-	return wire.ReadFrame(l.nc, nil, wire.MaxUnauthenticatedFrame)
-}
-
-func (l *login) parse(req kmsg.Request, answer []byte) (kmsg.Response, error) {
 	got, body, err := wire.ParseResponseHeader(answer, req.Key(), req.GetVersion())
 	if err != nil {
 		return nil, err
@@ -125,6 +113,14 @@ func (l *login) parse(req kmsg.Request, answer []byte) (kmsg.Response, error) {
 		return nil, fmt.Errorf("response with correlation id %d to request %d", got, l.correlation)
 	}
 	return wire.DecodeResponse(req.Key(), req.GetVersion(), body)
+}
+
+// sendAlone is send for a connection without other requests.
+func (l *login) sendAlone(frame []byte) ([]byte, error) {
+	if _, err := l.nc.Write(frame); err != nil {
+		return nil, err
+	}
+	return wire.ReadFrame(l.nc, nil, wire.MaxUnauthenticatedFrame)
 }
 
 // exchange sends SaslHandshake and SaslAuthenticate requests with ask. Version 1 has the session's lifetime, and all brokers from

@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -78,12 +79,7 @@ func (s *Server) newExchange(mechanism string) exchange {
 // rejection is an error whose text the client gets, as from a broker. detail is for the log only.
 type rejection struct{ text, detail string }
 
-func (r *rejection) Error() string {
-	if r.detail == "" {
-		return r.text
-	}
-	return r.detail
-}
+func (r *rejection) Error() string { return cmp.Or(r.detail, r.text) }
 
 func (*rejection) Is(target error) bool { return target == ErrRejected }
 

@@ -67,9 +67,6 @@ func (s *Session) Principal() string {
 // Logins returns the number of successful logins. Those after the first one are re-authentications.
 func (s *Session) Logins() int { return s.logins }
 
-// Mechanism returns the mechanism of the last login, or empty.
-func (s *Session) Mechanism() string { return s.mechanism }
-
 // Reply tells the caller what to do after a frame.
 type Reply struct {
 	Frame []byte        // the response with its length; nil: none
