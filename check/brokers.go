@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"baton/cluster"
 	"baton/config"
+	"baton/internal/phrase"
 )
 
 // API keys and versions of control requests.
@@ -37,7 +39,7 @@ func (e *evaluation) brokers() {
 		case b.Baton:
 		case b.Addr == "":
 			e.add(Fail, item, "set inter.broker.listener.name or control.plane.listener.name to the brokers' value",
-				"has no endpoint on listener %s, only on %s", listener, endpointNames(b))
+				"has no endpoint on listener %s, only on %s", listener, joinFirst(phrase.Each(b.Endpoints, func(x cluster.Endpoint) string { return x.Listener })))
 		case b.Err != "":
 			fix := "make sure that this host can connect to every broker"
 			if b.Explained {
@@ -75,14 +77,6 @@ func isKRaft(b Broker) bool {
 	return !controlled || b.Configs["process.roles"] != ""
 }
 
-func endpointNames(b Broker) string {
-	names := make([]string, len(b.Endpoints))
-	for i, x := range b.Endpoints {
-		names[i] = x.Listener
-	}
-	return joinFirst(names)
-}
-
 // protocols compares Baton's inter.broker.protocol.version with the lowest one of the brokers, which limits what a controller may write and send.
 func (e *evaluation) protocols() {
 	const key = "inter.broker.protocol.version"
@@ -106,10 +100,7 @@ func (e *evaluation) protocols() {
 	}
 	ours := e.Config.InterBrokerProtocol
 	if len(byVersion) > 1 {
-		var parts []string
-		for _, v := range sortedKeys(byVersion) {
-			parts = append(parts, v+" on "+joinFirst(byVersion[v]))
-		}
+		parts := phrase.Each(sortedKeys(byVersion), func(v string) string { return v + " on " + joinFirst(byVersion[v]) })
 		e.add(Warn, key, "finish the rolling upgrade before the takeover", "the brokers have different versions: %s", strings.Join(parts, "; "))
 	}
 	switch {

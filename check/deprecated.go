@@ -1,10 +1,6 @@
 package check
 
-import (
-	"fmt"
-	"maps"
-	"slices"
-)
+import "fmt"
 
 // What an authorizer meant for Baton before it evaluated ACLs.
 //
@@ -19,7 +15,7 @@ const (
 // Deprecated: use AuthorizerProblem for each class.
 func Authorizers(brokers map[int32]Barriers) string {
 	byClass := map[string][]string{}
-	for _, id := range slices.Sorted(maps.Keys(brokers)) {
+	for _, id := range sortedKeys(brokers) {
 		if class := brokers[id].Authorizer; class != "" {
 			byClass[class] = append(byClass[class], fmt.Sprint(id))
 		}

@@ -12,6 +12,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/parallel"
+	"baton/internal/phrase"
 )
 
 const noQuorum = "the server is running, but its ensemble has no quorum"
@@ -118,10 +119,7 @@ func ensemble(ctx context.Context, c *config.Config, r Reader) []admin.ZooKeeper
 // otherMembers adds the members of the ensemble that zookeeper.connect does not name.
 func (p Prober) otherMembers(ctx context.Context, known []Server, r Reader) []Server {
 	members, _ := r.(EnsembleReader)
-	connect := make([]string, len(known))
-	for i, s := range known {
-		connect[i] = s.Addr
-	}
+	connect := phrase.Each(known, func(s Server) string { return s.Addr })
 	more := Members(ctx, connect, members)[len(known):]
 	others := make([]Server, len(more))
 	parallel.For(len(more), maxParallel, func(i int) { others[i] = p.zooKeeper(ctx, more[i]) })

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"baton/epoch"
+	"baton/internal/phrase"
+	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -244,20 +246,14 @@ func (e *evaluation) workInProgress() {
 	if len(e.Topics.Reassigning) > 0 {
 		items = append(items, "reassignments that will be continued: "+joinFirst(e.Topics.Reassigning))
 	}
-	if len(items) == 0 {
-		items = []string{"no topic deletions or reassignments"}
-	}
-	e.add(OK, "work in progress", "", "%s", strings.Join(items, "; "))
+	e.add(OK, "work in progress", "", "%s", cmp.Or(strings.Join(items, "; "), "no topic deletions or reassignments"))
 }
 
 func (e *evaluation) unreadable() {
 	for _, path := range sortedKeys(e.Role.Bad) {
 		e.add(Fail, path, "correct or delete this znode: Baton does not claim the role before, and does not overwrite it", "invalid content: %s", e.Role.Bad[path])
 	}
-	bad := make([]string, len(e.Topics.Bad))
-	for i, b := range e.Topics.Bad {
-		bad[i] = b.Path + ": " + b.Reason
-	}
+	bad := phrase.Each(e.Topics.Bad, func(b planner.Bad) string { return b.Path + ": " + b.Reason })
 	if len(bad) > 0 {
 		e.add(Warn, "unreadable znodes", "correct them: neither Baton nor Kafka's own controller elects leaders for these partitions",
 			"%d: %s", len(bad), joinFirst(bad))

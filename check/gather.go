@@ -102,13 +102,14 @@ func (f *Facts) read(ctx context.Context, r Reader) {
 	}
 	topics, states, err := r.Topics(ctx)
 	failed("/brokers/topics", err)
-	f.Topics = summarize(topics, states, append([]int32{int32(f.Config.NodeID)}, f.Batons...))
+	batons := append([]int32{int32(f.Config.NodeID)}, f.Batons...)
+	f.Topics = summarize(topics, states, batons)
 	f.Topics.Deleting, err = r.Deletions(ctx)
 	failed("/admin/delete_topics", err)
-	f.Offline = f.findOffline(topics, states)
+	f.Offline = offline(topics, states, f.Topics.Deleting, registered(brokers, bad), batons)
 	failed("ACLs", f.readACLs(ctx, r))
 	if f.Leave != nil {
-		f.Leave.findObstacles(topics, states, f.Brokers)
+		f.Leave.findObstacles(topics, states, registered(brokers, nil))
 		failed("/migration", f.readLeave(ctx, r, StillFor))
 	}
 }

@@ -69,7 +69,7 @@ func isStill(ctx context.Context, r Reader, before zkstore.RoleView, wait time.D
 }
 
 // findObstacles looks for what keeps KRaft controllers from loading the topics.
-func (l *LeaveFacts) findObstacles(topics []planner.TopicRead, states []planner.StateRead, brokers []Broker) {
+func (l *LeaveFacts) findObstacles(topics []planner.TopicRead, states []planner.StateRead, registered []int32) {
 	l.Absent = map[int32]Replicas{}
 	for _, t := range topics {
 		if t.Bad != "" {
@@ -80,7 +80,7 @@ func (l *LeaveFacts) findObstacles(topics []planner.TopicRead, states []planner.
 		}
 		for _, p := range t.Partitions {
 			for _, id := range p.Assignment.Replicas {
-				if slices.ContainsFunc(brokers, func(b Broker) bool { return b.ID == id }) {
+				if slices.Contains(registered, id) {
 					continue
 				}
 				a := l.Absent[id]

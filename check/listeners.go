@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/phrase"
 )
 
 // listeners checks that brokers and clients can connect to Baton over the listeners that they use.
@@ -69,10 +70,7 @@ func (e *evaluation) compareListenerSetting(key, ours string) {
 }
 
 func protocolList(ps []int16) string {
-	names := make([]string, len(ps))
-	for i, p := range ps {
-		names[i] = cluster.ProtocolName(p)
-	}
+	names := phrase.Each(ps, cluster.ProtocolName)
 	slices.Sort(names)
 	return strings.Join(names, ", ")
 }

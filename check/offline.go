@@ -2,7 +2,6 @@ package check
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"baton/admin"
@@ -39,7 +38,7 @@ func offline(topics []planner.TopicRead, states []planner.StateRead, deleting []
 			}
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(replicas)) {
+	for _, id := range sortedKeys(replicas) {
 		out.Brokers = append(out.Brokers, admin.OfflineBroker{ID: id, Replicas: replicas[id]})
 	}
 	slices.SortFunc(out.Partitions, partition.Compare)
@@ -60,27 +59,15 @@ func registered(brokers []cluster.Broker, bad []planner.Bad) (ids []int32) {
 	return ids
 }
 
-// findOffline calls offline with the facts.
-func (f *Facts) findOffline(topics []planner.TopicRead, states []planner.StateRead) Offline {
-	brokers := make([]cluster.Broker, len(f.Brokers))
-	for i := range f.Brokers {
-		brokers[i] = f.Brokers[i].Broker
-	}
-	return offline(topics, states, f.Topics.Deleting, registered(brokers, f.BadBrokers), append([]int32{int32(f.Config.NodeID)}, f.Batons...)) //nolint:gosec // an id of 31 bits
-}
-
 // topics reports offline brokers and partitions.
 func (e *evaluation) topics() {
-	var ids, names []string
-	for _, b := range e.Offline.Brokers {
-		ids = append(ids, fmt.Sprintf("%d (%s)", b.ID, phrase.Count(b.Replicas, "replica")))
-	}
+	ids := phrase.Each(e.Offline.Brokers, func(b admin.OfflineBroker) string {
+		return fmt.Sprintf("%d (%s)", b.ID, phrase.Count(b.Replicas, "replica"))
+	})
 	if len(ids) > 0 {
 		e.add(Warn, "offline brokers", "start them, or reassign their replicas", "have replicas, but are not registered: %s", joinFirst(ids))
 	}
-	for _, id := range e.Offline.Partitions {
-		names = append(names, id.String())
-	}
+	names := phrase.Each(e.Offline.Partitions, partition.ID.String)
 	t := e.Topics
 	text := fmt.Sprintf("%s, %s", phrase.Count(t.Count, "topic"), phrase.Count(t.Partitions, "partition"))
 	if n := len(e.Offline.Partitions); n > 0 {

@@ -117,10 +117,7 @@ func operationNames(field int32) string {
 			names = append(names, o.String())
 		}
 	}
-	if len(names) == 0 {
-		return "nothing"
-	}
-	return strings.Join(names, ", ")
+	return cmp.Or(strings.Join(names, ", "), "nothing")
 }
 
 // missing are brokers that deny Baton the same operations on the cluster.
@@ -200,7 +197,7 @@ func (e *evaluation) brokerPermissions() {
 		return
 	}
 	type group struct{ names, hosts []string }
-	denied := map[string]*group{}
+	denied := map[string]group{}
 	for _, b := range e.Brokers {
 		principal, found := cmp.Or(b.Principal, e.principal()), e.BrokerHosts[b.ID]
 		if len(found) == 0 || slices.Contains(e.Config.BrokerPrincipals, principal) ||
@@ -208,12 +205,9 @@ func (e *evaluation) brokerPermissions() {
 			continue
 		}
 		g := denied[principal]
-		if g == nil {
-			g = &group{}
-			denied[principal] = g
-		}
 		g.names = append(g.names, fmt.Sprintf("%d (%s)", b.ID, strings.Join(found, ", ")))
 		g.hosts = append(g.hosts, found...)
+		denied[principal] = g
 	}
 	for _, principal := range sortedKeys(denied) {
 		g := denied[principal]

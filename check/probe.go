@@ -2,6 +2,7 @@ package check
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -18,21 +19,21 @@ import (
 	"baton/config"
 )
 
+func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
+	var d net.Dialer
+	return d.DialContext(ctx, "tcp", addr)
+}
+
 func (p Prober) dial(ctx context.Context, addr string) (net.Conn, error) {
 	return p.open(ctx, addr, p.Dial)
 }
 
 func (p Prober) open(ctx context.Context, addr string, dial func(context.Context, string) (net.Conn, error)) (net.Conn, error) {
-	timeout := p.Timeout
-	if timeout == 0 {
-		timeout = 5 * time.Second
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(p.Timeout, 5*time.Second))
 	defer cancel()
 	deadline, _ := ctx.Deadline()
 	if dial == nil {
-		var d net.Dialer
-		dial = func(ctx context.Context, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
+		dial = dialTCP
 	}
 	c, err := dial(ctx, addr)
 	if err != nil {
@@ -60,8 +61,7 @@ func (p Prober) zooKeeper(ctx context.Context, addr string) Server {
 	}
 	lines := bufio.NewScanner(io.LimitReader(c, 64<<10))
 	for lines.Scan() {
-		line := lines.Text()
-		out.parse(line)
+		out.parse(lines.Text())
 	}
 	if err := lines.Err(); err != nil && out.Mode == "" {
 		out.Err = err.Error()

@@ -39,10 +39,6 @@ func PlanRollback(ctx context.Context, r Reader, offline []int32, wait time.Dura
 	if err != nil {
 		return fail(err)
 	}
-	registered := make([]Broker, 0, len(brokers))
-	for _, b := range brokers {
-		registered = append(registered, Broker{Broker: b})
-	}
 	s := summarize(topics, states, nil)
 	p.Rollback = zkstore.Rollback{Controller: role.Controller, Epoch: role.Epoch, EpochVersion: role.EpochVersion, Migration: role.KRaft, Highest: s.HighestEpoch}
 	kraft := role.Controller != nil && role.Controller.KRaftEpoch > 0
@@ -57,7 +53,7 @@ func PlanRollback(ctx context.Context, r Reader, offline []int32, wait time.Dura
 		return p, admin.Refused("%s has invalid content: %s; restart this broker first", bad[0].Path, bad[0].Reason)
 	}
 	var l LeaveFacts
-	l.findObstacles(topics, states, registered)
+	l.findObstacles(topics, states, registered(brokers, nil))
 	var missing []string
 	for _, id := range sortedKeys(l.Absent) {
 		if !slices.Contains(offline, id) {

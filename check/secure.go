@@ -37,23 +37,19 @@ func (p Prober) secured(c *config.Config) Prober {
 	if p.Dial != nil {
 		return p
 	}
-	dial := func(ctx context.Context, addr string) (net.Conn, error) {
-		var d net.Dialer
-		return d.DialContext(ctx, "tcp", addr)
-	}
 	if s := c.ListenerSecurity(c.ControllerListener()); s.Protocol != "" && s.Protocol != config.Plaintext {
 		listeners, err := secure.New([]config.ListenerSecurity{s}, nil)
 		p.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			if err != nil {
 				return nil, err
 			}
-			return secure.Dial(ctx, addr, dial, func(nc net.Conn, host string) (net.Conn, error) { return listeners.Client(ctx, nc, s.Listener, host) })
+			return secure.Dial(ctx, addr, dialTCP, func(nc net.Conn, host string) (net.Conn, error) { return listeners.Client(ctx, nc, s.Listener, host) })
 		}
 	}
-	p.DialZooKeeper = dial
+	p.DialZooKeeper = dialTCP
 	if t := c.ZooKeeperTLS(); t != nil {
 		p.DialZooKeeper = func(ctx context.Context, addr string) (net.Conn, error) {
-			return secure.Dial(ctx, addr, dial, func(nc net.Conn, host string) (net.Conn, error) {
+			return secure.Dial(ctx, addr, dialTCP, func(nc net.Conn, host string) (net.Conn, error) {
 				settings, err := secure.ClientConfig(*t, host)
 				if err != nil {
 					return nil, err

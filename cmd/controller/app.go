@@ -191,11 +191,6 @@ func (a *app) outputFlag(c *cobra.Command) {
 	_ = c.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(outputs, cobra.ShellCompDirectiveNoFileComp))
 }
 
-func (a *app) socketFlag(c *cobra.Command) {
-	c.Flags().StringVar(&a.flags.socket, "socket", "", "`path` of the running Baton's admin.socket; default: from --config, or the only one on this host")
-	a.remoteFlags(c)
-}
-
 func (a *app) timeoutFlag(c *cobra.Command, d time.Duration) {
 	c.Flags().DurationVar(&a.flags.timeout, "timeout", d, "maximum time to wait for the result")
 }
@@ -270,8 +265,8 @@ func valueLines(value string) []string {
 
 // plainFlagError names what a flag expects. The library's own error names a Go function instead.
 func plainFlagError(err error) error {
-	var bad *pflag.InvalidValueError
-	if !errors.As(err, &bad) {
+	bad, ok := errors.AsType[*pflag.InvalidValueError](err)
+	if !ok {
 		return err
 	}
 	expected, ok := map[string]string{"int32": "a number", "int": "a number", "int32Slice": "numbers, comma-separated", "bool": "true or false",

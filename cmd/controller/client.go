@@ -18,7 +18,8 @@ import (
 
 // clientFlags adds the flags of all commands that connect to a running Baton.
 func (a *app) clientFlags(c *cobra.Command, timeout time.Duration) {
-	a.socketFlag(c)
+	c.Flags().StringVar(&a.flags.socket, "socket", "", "`path` of the running Baton's admin.socket; default: from --config, or the only one on this host")
+	a.remoteFlags(c)
 	a.configFlags(c)
 	a.outputFlag(c)
 	a.timeoutFlag(c, timeout)

@@ -28,8 +28,8 @@ type change struct {
 	args                      cobra.PositionalArgs
 	// plan describes the change for the confirmation prompt. It is empty if there is nothing to change.
 	plan func(st admin.Status, args []string) (string, error)
-	// do makes the change and returns the result.
-	do func(ctx context.Context, cl *admin.Client, req admin.Request, args []string) (outcome, error)
+	// do makes the change that plan has described, and returns the result.
+	do func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error)
 }
 
 func (a *app) changeCommand(ch change) *cobra.Command {
@@ -57,7 +57,7 @@ func (a *app) changeCommand(ch change) *cobra.Command {
 					}
 				}
 				start := time.Now()
-				out, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (outcome, error) { return ch.do(ctx, cl, req, args) })
+				out, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (outcome, error) { return ch.do(ctx, cl, req) })
 				if err != nil {
 					return err
 				}
@@ -106,7 +106,7 @@ func (a *app) takeoverCommand() *cobra.Command {
 			}
 			return plan, nil
 		},
-		do: func(ctx context.Context, cl *admin.Client, req admin.Request, _ []string) (outcome, error) {
+		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
 			return outcome{Done: "This Baton is the active controller."}, cl.Takeover(ctx, req, a.progress)
 		},
 	})
@@ -129,7 +129,7 @@ func (a *app) handbackCommand() *cobra.Command {
 			}
 			return fmt.Sprintf("Plan: a broker becomes the active controller. Active controller now: %s.", activeController(st)) + hold + unfinished(st) + drainedAtHandback(st), nil
 		},
-		do: func(ctx context.Context, cl *admin.Client, req admin.Request, _ []string) (outcome, error) {
+		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
 			h, err := cl.Handback(ctx, req, a.progress)
 			took := time.Duration(h.TookMS) * time.Millisecond
 			return outcome{Done: fmt.Sprintf("Broker %d is the active controller with controller epoch %d, after %v.", h.Broker, h.Epoch, took), Detail: &h}, err
@@ -160,32 +160,22 @@ func unfinished(st admin.Status) (text string) {
 }
 
 func (a *app) handoverCommand() *cobra.Command {
-	target := func(args []string) (int32, error) {
-		if len(args) == 0 {
-			return admin.AnyMember, nil
-		}
-		n, err := strconv.ParseInt(args[0], 10, 32)
-		if err != nil || n < 0 {
-			return 0, admin.Usage("%q: expected the id of a Baton", args[0])
-		}
-		return int32(n), nil
-	}
+	to := admin.AnyMember
 	return a.changeCommand(change{
 		use: "handover [ID]", short: "Move the controller role to another Baton", args: cobra.MaximumNArgs(1),
 		long:    "Moves the controller role to the Baton with the given id, or to any other Baton. No broker can claim it in between.",
 		example: "  controller handover\n  controller handover 2000002 --reason 'host maintenance' --yes",
 		plan: func(st admin.Status, args []string) (string, error) {
-			to, err := target(args)
-			if err != nil {
-				return "", err
+			if len(args) > 0 {
+				n, err := strconv.ParseInt(args[0], 10, 32)
+				if err != nil || n < 0 {
+					return "", admin.Usage("%q: expected the id of a Baton", args[0])
+				}
+				to = int32(n)
 			}
 			return planHandover(st, to)
 		},
-		do: func(ctx context.Context, cl *admin.Client, req admin.Request, args []string) (outcome, error) {
-			to, err := target(args)
-			if err != nil {
-				return outcome{}, err
-			}
+		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
 			return outcome{Done: "Another Baton is the active controller."}, cl.Handover(ctx, to, req, a.progress)
 		},
 	})

@@ -147,10 +147,7 @@ func differenceList(w io.Writer, r *compare.Report, all bool) {
 		if !all && d.Explained && i < len(groups)-shownDifferences {
 			continue
 		}
-		var names []string
-		for _, x := range group {
-			names = append(names, x.Partition)
-		}
+		names := phrase.Each(group, func(x compare.Difference) string { return x.Partition })
 		shown += len(names)
 		_, _ = fmt.Fprintf(w, "  %s %s: %s\n", explain.Stamp(d.At), someNames(names, len(names)), printable(d.Text))
 		if !d.Explained {

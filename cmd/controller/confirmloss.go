@@ -12,6 +12,7 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
+	"baton/internal/phrase"
 )
 
 func (a *app) confirmLossCommand() *cobra.Command {
@@ -70,10 +71,7 @@ func (a *app) confirmLoss(ctx context.Context, cl *admin.Client, req admin.Reque
 }
 
 func lossLines(all admin.Losses) string {
-	var lines []string
-	for _, l := range all.Losses[:min(len(all.Losses), tableRows)] {
-		lines = append(lines, printable(l.String()))
-	}
+	lines := phrase.Each(all.Losses[:min(len(all.Losses), tableRows)], func(l problems.Loss) string { return printable(l.String()) })
 	if more := len(all.Losses) - len(lines); more > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more; -o json has all", more))
 	}

@@ -92,8 +92,7 @@ func (a *app) devKafka(ctx context.Context, f devFlags) error {
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // so that it can stop its processes
 	c.WaitDelay = 30 * time.Second
 	if err := c.Run(); err != nil {
-		var failed *exec.ExitError
-		if errors.As(err, &failed) {
+		if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 			return exitError(failed.ExitCode())
 		}
 		return fmt.Errorf("the demo on real brokers failed: %w", err)

@@ -240,9 +240,6 @@ func drainedAtHandback(st admin.Status) string {
 	if len(st.Drained) == 0 {
 		return ""
 	}
-	ids := make([]int32, len(st.Drained))
-	for i, b := range st.Drained {
-		ids[i] = b.ID
-	}
-	return fmt.Sprintf("\n      Kafka's own controller may return leaders to the drained brokers: %s.", ints(ids))
+	ids := phrase.Each(st.Drained, func(b admin.DrainedBroker) string { return fmt.Sprint(b.ID) })
+	return fmt.Sprintf("\n      Kafka's own controller may return leaders to the drained brokers: %s.", list(ids))
 }

@@ -106,11 +106,8 @@ func (a *app) electCommand() *cobra.Command {
 			"  controller elect leader orders-3 --replica 2 --dry-run",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			a.ignoreOtherKinds(cmd, args)
-			switch named, err := n.isNamed(cmd, args); {
+			switch named, err := a.isNamed(cmd, n, args); {
 			case err != nil:
-				if len(args) > 1 {
-					err = a.orUnknownTopic(cmd.Context(), err, args[1])
-				}
 				return err
 			case n.offline:
 				return a.withClient(func(cl *admin.Client, req admin.Request) error {
@@ -135,9 +132,7 @@ func (a *app) electCommand() *cobra.Command {
 			return a.elect(cmd.Context(), cluster, unclean, n, f, named)
 		},
 	}
-	a.socketFlag(c)
-	a.configFlags(c)
-	a.outputFlag(c)
+	a.clientFlags(c, electTime)
 	fl := c.Flags()
 	fl.StringVar(&f.bootstrap, "bootstrap-server", "", "brokers to connect to, `host:port`, comma-separated")
 	fl.StringVar(&f.kind, "election-type", "", "`type` of the election, preferred or unclean, instead of the argument")
@@ -149,7 +144,6 @@ func (a *app) electCommand() *cobra.Command {
 	fl.StringVar(&f.commandConfig, "command-config", "", "client properties `file` of Kafka's tools, with the settings for TLS and SASL")
 	fl.BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation. Without --offline, it also accepts the loss of records that only offline replicas have (deprecated)")
 	a.namedFlags(c, n)
-	a.timeoutFlag(c, electTime)
 	return c
 }
 
@@ -441,10 +435,6 @@ func (o electOutput) table(w io.Writer) {
 		line("Valid replica already elected for partitions %s", strings.Join(o.NotNeeded, ", "))
 	}
 	for _, f := range o.Failed {
-		text := f.Error
-		if f.Message != "" {
-			text += ": " + f.Message
-		}
-		line("Error completing leader election (%s) for partition: %s: %s", o.Type, f.Partition, text)
+		line("Error completing leader election (%s) for partition: %s: %s", o.Type, f.Partition, f.Error+prefixed(": ", f.Message))
 	}
 }

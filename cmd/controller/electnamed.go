@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -77,7 +76,7 @@ func (a *app) ignoreOtherKinds(c *cobra.Command, args []string) {
 }
 
 // isNamed reports whether the flags name the new leader, and rejects flags that do not belong to this kind of election.
-func (f *namedFlags) isNamed(c *cobra.Command, args []string) (bool, error) {
+func (a *app) isNamed(c *cobra.Command, f *namedFlags, args []string) (bool, error) {
 	kind := strings.ToLower(strings.Join(args[:min(len(args), 1)], ""))
 	candidate, replica := c.Flags().Changed("candidate"), c.Flags().Changed("replica")
 	if f.offline && (kind != "unclean" || len(args) > 1 || !candidate || replica) {
@@ -91,7 +90,7 @@ func (f *namedFlags) isNamed(c *cobra.Command, args []string) (bool, error) {
 			return false, admin.Usage("--reason requires --candidate or --replica: Kafka's ElectLeaders request has no field for it")
 		}
 		if len(args) > 1 {
-			return false, errMissingReplica(kind, args[1])
+			return false, a.errMissingReplica(c.Context(), kind, args[1])
 		}
 		return false, nil
 	}
@@ -113,42 +112,29 @@ func (f *namedFlags) isNamed(c *cobra.Command, args []string) (bool, error) {
 }
 
 // errMissingReplica returns the error for a partition without a named leader. It suggests the complete command.
-func errMissingReplica(kind, name string) error {
-	if kind == "unclean" {
-		return &missingCandidateError{admin.Usage("elect unclean %s: missing --candidate: longest (loses the fewest records), first, or a broker id", name)}
-	}
+func (a *app) errMissingReplica(ctx context.Context, kind, name string) error {
 	topic, number, err := splitPartition(name)
-	if err != nil {
+	switch {
+	case err != nil:
 		return err
+	case kind != "unclean":
+		return admin.Usage("elect %s %s: expected elect %s --topic %s --partition %d", kind, name, kind, topic, number)
+	case a.isUnknownTopic(ctx, topic):
+		return fmt.Errorf("unknown topic %s", topic)
 	}
-	return admin.Usage("elect %s %s: expected elect %s --topic %s --partition %d", kind, name, kind, topic, number)
+	return admin.Usage("elect unclean %s: missing --candidate: longest (loses the fewest records), first, or a broker id", name)
 }
 
-// missingCandidateError is returned before it is known whether the partition exists.
-type missingCandidateError struct{ error }
-
-func (e *missingCandidateError) Unwrap() error { return e.error }
-
-// orUnknownTopic replaces a missingCandidateError if the topic does not exist.
-func (a *app) orUnknownTopic(ctx context.Context, err error, name string) error {
-	var missing *missingCandidateError
-	topic, _, bad := splitPartition(name)
-	if !errors.As(err, &missing) {
-		return err
-	}
-	if bad != nil {
-		return bad
-	}
-	cl, noBaton := a.client()
-	if noBaton != nil {
-		return err
+// isUnknownTopic reports whether a running Baton answers that the topic does not exist.
+func (a *app) isUnknownTopic(ctx context.Context, topic string) bool {
+	cl, err := a.client()
+	if err != nil {
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	if d, snapshotErr := cl.Snapshot(ctx, topic); snapshotErr == nil && d.Topic(topic) == nil {
-		return fmt.Errorf("unknown topic %s", topic)
-	}
-	return err
+	d, err := cl.Snapshot(ctx, topic)
+	return err == nil && d.Topic(topic) == nil
 }
 
 // maxElectionAttempts is how often an election is tried if the partition changes after its logs were measured.

@@ -14,6 +14,7 @@ import (
 
 	"baton/admin"
 	"baton/explain"
+	"baton/internal/phrase"
 	"baton/journal/entry"
 )
 
@@ -180,15 +181,11 @@ func historyTable(w io.Writer, answer entry.Answer, width int) {
 				if e.Epoch > 0 {
 					epoch = e.Epoch
 				}
-				first := true
+				at := timestampMS(e.At)
 				for _, text := range entryLines(e) {
 					for _, part := range wrap(text, room(width, detailsIndent)) {
-						if first {
-							line(timestampMS(e.At), baton, epoch, part)
-						} else {
-							line("", "", "", part)
-						}
-						first = false
+						line(at, baton, epoch, part)
+						at, baton, epoch = "", "", "" // only the first line has them
 					}
 				}
 			}
@@ -288,21 +285,11 @@ func stateChange(from, to entry.State, isNew bool) string {
 
 // causeText describes the cause of a decision.
 func causeText(trigger, detail, cause, who, why string) string {
-	text := cmp.Or(detail, triggerTexts[trigger], trigger)
-	if cause != "" {
-		text = cause
-	}
-	if who != "" {
-		text += " by " + who
-	}
-	return text + prefixed(": ", why)
+	return cmp.Or(cause, detail, triggerTexts[trigger], trigger) + prefixed(" by ", who) + prefixed(": ", why)
 }
 
 func partitionsOf(topics map[string]string) string {
-	var parts []string
-	for _, topic := range slices.Sorted(maps.Keys(topics)) {
-		parts = append(parts, topic+" "+topics[topic])
-	}
+	parts := phrase.Each(slices.Sorted(maps.Keys(topics)), func(topic string) string { return topic + " " + topics[topic] })
 	switch n := len(parts); {
 	case n == 0:
 		return "list of online brokers"

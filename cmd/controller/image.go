@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/internal/phrase"
 	"baton/snapshot"
 )
 
@@ -96,14 +97,11 @@ func snapshotTable(w io.Writer, d *snapshot.Document) {
 			held++
 		}
 	}
-	absent := make([]int32, len(d.Away))
-	for i, b := range d.Away {
-		absent[i] = b.ID
-	}
+	absent := phrase.Each(d.Away, func(b snapshot.Away) string { return fmt.Sprint(b.ID) })
 	columns(w, func(line func(...any)) {
 		line("Baton:", fmt.Sprintf("%d (%s), controller epoch %d", d.Controller.ID, d.Controller.Name, d.Controller.Epoch))
 		line("Brokers:", len(d.Brokers))
-		line("Offline brokers:", ints(absent))
+		line("Offline brokers:", list(absent))
 		line("Topics:", fmt.Sprintf("%d, %d partitions", len(d.Topics), d.PartitionCount()))
 		line("Offline partitions:", counts.Offline)
 		line("Under min ISR:", counts.UnderMinISR)

@@ -33,9 +33,6 @@ var packaged = packages{config: "/etc/baton/baton.properties", sockets: "/run/ba
 
 // configuration returns the path of the packages' configuration file, "" if there is none.
 func (p packages) configuration() string {
-	if p.config == "" {
-		return ""
-	}
 	if _, err := os.Stat(p.config); err != nil {
 		return ""
 	}

@@ -12,6 +12,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/term"
+
+	"baton/internal/phrase"
 )
 
 var outputs = []string{"table", "json", "yaml"}
@@ -76,13 +78,7 @@ func (a *app) width() int {
 func columns(w io.Writer, rows func(line func(cells ...any))) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	rows(func(cells ...any) {
-		for i, c := range cells {
-			if i > 0 {
-				_, _ = fmt.Fprint(t, "\t")
-			}
-			_, _ = fmt.Fprint(t, c)
-		}
-		_, _ = fmt.Fprintln(t)
+		_, _ = fmt.Fprintln(t, strings.Join(phrase.Each(cells, func(c any) string { return fmt.Sprint(c) }), "\t"))
 	})
 	_ = t.Flush()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/internal/phrase"
 	"baton/snapshot"
 )
 
@@ -99,10 +100,9 @@ var partitionStateText = map[snapshot.PartitionState]string{
 }
 
 func partitionsTable(w io.Writer, l *snapshot.PartitionList, states []snapshot.PartitionState) {
-	var counts []string
-	for _, s := range states {
-		counts = append(counts, fmt.Sprintf("%s: %d", partitionStateText[s], l.Counts[s]))
-	}
+	counts := phrase.Each(states, func(s snapshot.PartitionState) string {
+		return fmt.Sprintf("%s: %d", partitionStateText[s], l.Counts[s])
+	})
 	_, _ = fmt.Fprintf(w, "Partitions %s\n", strings.Join(counts, ", "))
 	if l.Total == 0 {
 		return
@@ -111,10 +111,7 @@ func partitionsTable(w io.Writer, l *snapshot.PartitionList, states []snapshot.P
 		line("PARTITION", "STATE", "LEADER", "PREFERRED", "ISR", "NEEDED", "REPLICAS")
 		for i := range l.Partitions {
 			p := &l.Partitions[i]
-			names := make([]string, len(p.States))
-			for j, s := range p.States {
-				names[j] = string(s)
-			}
+			names := phrase.Each(p.States, func(s snapshot.PartitionState) string { return string(s) })
 			line(fmt.Sprintf("%s-%d", p.Topic, p.Number), strings.Join(names, ","), leader(p.Leader), leader(p.Preferred), fmt.Sprint(p.ISR), p.NeededISR, fmt.Sprint(p.Replicas))
 		}
 	})

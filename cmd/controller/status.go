@@ -319,12 +319,5 @@ func zooKeeperLine(z admin.ZooKeeper) string {
 	if !z.Connected {
 		return "not connected"
 	}
-	text := "connected"
-	if z.Server != "" {
-		text += " to " + z.Server
-	}
-	if z.SessionID != "" {
-		text += ", session " + z.SessionID
-	}
-	return fmt.Sprintf("%s, timeout %v", text, time.Duration(z.TimeoutMS)*time.Millisecond)
+	return fmt.Sprintf("connected%s%s, timeout %v", prefixed(" to ", z.Server), prefixed(", session ", z.SessionID), time.Duration(z.TimeoutMS)*time.Millisecond)
 }

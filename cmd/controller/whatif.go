@@ -58,8 +58,7 @@ func (a *app) whatifCommand() *cobra.Command {
 
 // unknownBroker makes an unknown broker id a usage error.
 func unknownBroker(err error) error {
-	var unknown *whatif.UnknownBrokerError
-	if errors.As(err, &unknown) {
+	if _, ok := errors.AsType[*whatif.UnknownBrokerError](err); ok {
 		return admin.Usage("%w", err)
 	}
 	return err
