@@ -130,6 +130,22 @@ func TestDecisionsRecordTheMeasuredLogs(t *testing.T) {
 	}
 }
 
+func TestDecisionsHaveTheISRThatTheLeaderRequested(t *testing.T) {
+	m, _ := newCluster(t, 1)
+	for b := int32(1); b <= 3; b++ {
+		(&instant{m: m}).step(planner.ChannelUp{Broker: b, Epoch: epoch.Broker(10 + b), Conn: 1})
+	}
+	for i, want := range []isr.Set{{1}, {1, 3}} {
+		version := int32(i + 1)
+		d := only(t, m.Step(60_000, planner.Call{Token: 1, Body: planner.AlterPartition{Broker: 1, BrokerEpoch: 11, Items: []planner.AlterItem{
+			{Topic: "t", Request: isr.AlterRequest{LeaderEpoch: 1, PartitionEpoch: epoch.Partition(version), ISR: want}}}}}))
+		if !slices.Equal(d.To.ISR, want) {
+			t.Errorf("%s, want the ISR %v", describe(d), want)
+		}
+		m.Step(60_000, planner.Committed{Results: []planner.Result{{Seq: d.Seq, Version: version + 1}}})
+	}
+}
+
 func TestDecisionsNameTheClient(t *testing.T) {
 	m := offlinePartition(t)
 	d := only(t, m.Step(50, planner.Call{Token: 2, Body: planner.ElectLeaders{Type: planner.Unclean, Partitions: []partition.ID{{Topic: "t"}}, Timeout: 1000,

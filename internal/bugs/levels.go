@@ -38,6 +38,7 @@ func allLevels() []*testLevel {
 		{name: "coresim", targets: []string{"planner/internal/coresim"}, seeds: "^TestSeeds$",
 			env: []string{"BATON_SIM_SEEDS=500"}, limit: 2 * time.Minute, replayArgs: []string{"-test.run=^TestSeed$"}},
 		{name: "unit", targets: []string{"controller", "node", "channel", "internal/refusal"}, coveredPackages: []string{"controller", "node", "channel", "internal/refusal"}, limit: 40 * time.Second},
+		{name: "server", targets: []string{"server"}, coveredPackages: []string{"server"}, limit: 2 * time.Minute},
 		{name: "zkstore", targets: []string{"zkstore"}, coveredPackages: []string{"zkstore"}, limit: 2 * time.Minute},
 		{name: "sim", targets: []string{"sim"}, seeds: "^TestSeeds$",
 			env: []string{"BATON_SIM_SEEDS=300"}, limit: 3 * time.Minute, replayArgs: []string{"-test.run=^TestSeeds$", "-seeds=1"}},
@@ -103,7 +104,7 @@ type verdict string
 const (
 	found       verdict = "found"
 	notFound    verdict = "not found"
-	notCovered  verdict = "-" // the level does not cover the changed code
+	notCovered  verdict = "-" // the level does not cover the changed code, or was not needed
 	buildFailed verdict = "does not build"
 )
 
@@ -140,10 +141,10 @@ func command(ctx context.Context, dir string, limit time.Duration, env []string,
 // build has the flags of go test. With -trimpath, copies share the build cache.
 var build = []string{"test", "-trimpath", "-vet=off"}
 
-// run runs the tests of this level in the copy in dir.
-func (g *testLevel) run(ctx context.Context, dir string) outcome {
+// run runs the tests of this level in the copy in dir. replay: a failing seed is repeated.
+func (g *testLevel) run(ctx context.Context, dir string, replay bool) outcome {
 	if g.replayArgs != nil {
-		return g.simulate(ctx, dir)
+		return g.simulate(ctx, dir, replay)
 	}
 	args := append(slices.Clone(build), "-count=1", "-short", "-failfast", "-timeout", g.limit.String())
 	out, err := command(ctx, dir, g.limit, g.env, "go", append(args, g.packages()...)...)
@@ -165,7 +166,7 @@ func outcomeOf(out string, err error) outcome {
 const maxReplays = 20
 
 // simulate builds the simulation once, runs its seeds, and repeats a failing one.
-func (g *testLevel) simulate(ctx context.Context, dir string) outcome {
+func (g *testLevel) simulate(ctx context.Context, dir string, replay bool) outcome {
 	binary := filepath.Join(dir, "simulation.test")
 	if out, err := command(ctx, dir, g.limit, nil, "go", append(slices.Clone(build), "-c", "-o", binary, g.packages()[0])...); err != nil {
 		return outcome{verdict: buildFailed, detail: out}
@@ -176,7 +177,7 @@ func (g *testLevel) simulate(ctx context.Context, dir string) outcome {
 	out, err := command(ctx, in, g.limit, env, binary, slices.Concat(flags, []string{"-test.run", g.seeds})...)
 	o := outcomeOf(out, err)
 	m := seedOf.FindStringSubmatch(out)
-	if o.verdict != found || m == nil {
+	if o.verdict != found || m == nil || !replay {
 		return o
 	}
 	o.seed = m[1]

@@ -8,7 +8,7 @@
 //
 // and add the comment. The exit code is 0 if at least one test level finds each bug and the unchanged tree passes.
 //
-//	go run ./internal/bugs [-only NAME,…] [-rung NAME]
+//	go run ./internal/bugs [-only NAME,…] [-rung NAME] [-first]
 package main
 
 import (
@@ -33,10 +33,11 @@ const noBug = "(no bug)"
 func main() {
 	only := flag.String("only", "", "test only the bugs with these comma-separated `names`")
 	level := flag.String("rung", "", "run only the test level with this `name`")
+	first := flag.Bool("first", false, "stop at the first test level that finds a bug, and repeat no seed: many times faster")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	ok, err := run(ctx, *only, *level)
+	ok, err := run(ctx, *only, *level, *first)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bugs:", err)
 	}
@@ -46,7 +47,7 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, only, levelName string) (ok bool, err error) {
+func run(ctx context.Context, only, levelName string, first bool) (ok bool, err error) {
 	start := time.Now()
 	root, err := findRoot(ctx)
 	if err != nil {
@@ -75,7 +76,7 @@ func run(ctx context.Context, only, levelName string) (ok bool, err error) {
 		return false, err
 	}
 	defer func() { err = joinErr(err, os.RemoveAll(temp)) }()
-	rows, err := testAll(ctx, root, temp, append([]patch{{name: noBug}}, patches...), levels)
+	rows, err := testAll(ctx, root, temp, append([]patch{{name: noBug}}, patches...), levels, first)
 	if err != nil {
 		return false, err
 	}
@@ -92,7 +93,7 @@ func joinErr(err, other error) error {
 }
 
 // testAll tests each bug in a separate copy. The results have the order of the patches.
-func testAll(ctx context.Context, root, temp string, patches []patch, levels []*testLevel) ([]result, error) {
+func testAll(ctx context.Context, root, temp string, patches []patch, levels []*testLevel, first bool) ([]result, error) {
 	files, err := treeFiles(ctx, root)
 	if err != nil {
 		return nil, err
@@ -106,7 +107,7 @@ func testAll(ctx context.Context, root, temp string, patches []patch, levels []*
 		wg.Go(func() {
 			for i := range todo {
 				dir := filepath.Join(temp, fmt.Sprint(i))
-				rows[i], errs[i] = testBug(ctx, root, dir, files, patches[i], levels)
+				rows[i], errs[i] = testBug(ctx, root, dir, files, patches[i], levels, first)
 				printing.Lock()
 				fmt.Fprintf(os.Stderr, "%d/%d %s: %s\n", i+1, len(patches), patches[i].name, rows[i].summary())
 				printing.Unlock()
@@ -129,8 +130,8 @@ func testAll(ctx context.Context, root, temp string, patches []patch, levels []*
 	return rows, nil
 }
 
-// testBug tests one bug on every test level that covers the changed code.
-func testBug(ctx context.Context, root, dir string, files []string, p patch, levels []*testLevel) (result, error) {
+// testBug tests one bug on every test level that covers the changed code. first: only until one finds it.
+func testBug(ctx context.Context, root, dir string, files []string, p patch, levels []*testLevel, first bool) (result, error) {
 	r := result{patch: p, outcomes: make([]outcome, len(levels))}
 	if err := copyTree(root, dir, files); err != nil {
 		return r, err
@@ -144,11 +145,11 @@ func testBug(ctx context.Context, root, dir string, files []string, p patch, lev
 		}
 	}
 	for i, g := range levels {
-		if p.file != "" && !g.contains(p.packages) {
+		if p.file != "" && !g.contains(p.packages) || first && r.isFound() {
 			r.outcomes[i] = outcome{verdict: notCovered}
 			continue
 		}
-		o := g.run(ctx, dir)
+		o := g.run(ctx, dir, !first)
 		if o.verdict == buildFailed {
 			r.setupError, r.detail = "did not build", o.detail
 			return r, nil
