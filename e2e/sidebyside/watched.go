@@ -13,7 +13,7 @@ import (
 )
 
 // watched lets a Baton compare its decisions with those of Kafka's controller while a broker is lost. The first time it measures what that costs. Each
-// time the Baton takes over while it still has to judge them, in turns with the Baton of -watcher.
+// further time (-repeat) the Baton takes over while it still has to judge them. The Baton of -watcher does the same in turns, and need not compare.
 func (r *rig) watched(ctx context.Context) error {
 	if r.who.baton || r.who.tls {
 		return nil
@@ -21,21 +21,22 @@ func (r *rig) watched(ctx context.Context) error {
 	report, compared := r.report, r.compared
 	r.report, r.compared = func(result) {}, false
 	defer func() { r.report, r.compared = report, compared }()
-	if r.watches++; r.watches == 1 {
-		if err := r.withWatcher(ctx, "", func(b *batonproc.Baton) error { return r.costOfWatching(ctx, b, report) }); err != nil {
-			return err
-		}
-	}
 	binaries := slices.Compact([]string{"", r.watcher})
-	if r.watches%2 == 0 {
+	if r.watches++; r.watches%2 == 0 {
 		slices.Reverse(binaries)
 	}
 	for _, binary := range binaries {
-		name := "takeover after a broker was lost"
+		who := "this Baton"
 		if binary != "" {
-			name += ", by the other Baton"
+			who = "the other Baton"
 		}
-		if err := r.withWatcher(ctx, binary, func(b *batonproc.Baton) error { return r.takeOverAfterLoss(ctx, b, name, report) }); err != nil {
+		err := r.withWatcher(ctx, binary, func(b *batonproc.Baton) error {
+			if r.watches == 1 {
+				return r.costOfWatching(ctx, b, who+" watches", binary == "", report)
+			}
+			return r.takeOverAfterLoss(ctx, b, who+" takes over after a broker was lost", report)
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -57,25 +58,28 @@ func (r *rig) withWatcher(ctx context.Context, binary string, f func(*batonproc.
 	return errors.Join(f(b), b.Terminate(ctx))
 }
 
-func (r *rig) costOfWatching(ctx context.Context, b *batonproc.Baton, report func(result)) error {
+func (r *rig) costOfWatching(ctx context.Context, b *batonproc.Baton, name string, compares bool, report func(result)) error {
 	before, _, err := memory(b.PID())
 	if err != nil {
 		return err
 	}
-	report(result{Scenario: "a Baton watches, at rest", RSS: before})
+	report(result{Scenario: name + ", at rest", RSS: before})
 	u, err := used(ctx, process{pid: b.PID(), baton: b}, r.zooKeeper.ZooKeeper)
 	if err != nil {
 		return err
 	}
 	affected, _ := r.without(r.toLose(1))
-	if err := errors.Join(r.lost(ctx, "watched", 1), judgedSame(ctx, b, affected)); err != nil {
+	if err = errors.Join(r.lost(ctx, "watched", 1), r.waitIdle(ctx)); err == nil && compares {
+		err = judgedSame(ctx, b, affected)
+	}
+	if err != nil {
 		return err
 	}
 	cost, err := u.since(ctx)
 	if err != nil {
 		return err
 	}
-	cost.Scenario, cost.Affected = "a Baton watches, broker lost", affected
+	cost.Scenario, cost.Affected = name+", broker lost", affected
 	report(cost)
 	return nil
 }
