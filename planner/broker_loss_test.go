@@ -86,20 +86,19 @@ func (w *timedWorld) take(p planner.Plan) {
 }
 
 // TestClientsLearnNewLeadersFirst: a broker fails that led 4,000 of 20,000 partitions and followed 8,000 more. Clients find the new leaders in the
-// metadata of any live broker. It has them as soon as the new leaders know. The limits are the requests that brokers were sent when new leaders did not
-// come first.
+// metadata of any live broker. It has the first ones while others are being written, and the last ones as soon as the new leaders know.
 func TestClientsLearnNewLeadersFirst(t *testing.T) {
-	const topics, leaders, affected = benchTopics / 5, 4_000, 12_000
+	const topics, leaders, lostAt = benchTopics / 5, 4_000, 30_000.0
 	for _, c := range []struct {
 		name          string
 		perSecond     float64
 		maxPerRequest int
-		first         int // partitions in the first UpdateMetadata
-		most          int // requests with partitions, to all brokers together
+		most          int // requests with partitions to one broker
 	}{
-		{"ZooKeeper is slow", 6_000, 0, leaders, 12},
-		{"the limit of a request leads to several", 30_000, 4_000, leaders, 13},
-		{"ZooKeeper is fast, and all fits into one request", 30_000, 0, affected, 8},
+		{"ZooKeeper is slow", 6_000, 0, 12},
+		{"the limit of a request leads to several", 30_000, 4_000, 5},
+		{"ZooKeeper is fast", 30_000, 0, 4},
+		{"all new leaders are written within the interval", 100_000, 0, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			claimed := benchClaimed()
@@ -109,22 +108,18 @@ func TestClientsLearnNewLeadersFirst(t *testing.T) {
 			i.step(claimed)
 			w := &timedWorld{m: i.m, now: 20_000, perSecond: c.perSecond, roundTrip: 2}
 			w.add(0, planner.Tick{})
-			w.run(30_000)
+			w.run(lostAt)
 			w.sent = nil
 			w.add(0, planner.BrokersChanged{Brokers: benchRegistered(benchBrokers)})
 			w.run(60_000)
 			leadersKnow, clientsKnow, requests := w.newLeaders(benchBrokers)
-			most := 0
 			for broker, sizes := range requests {
-				if most += len(sizes); sizes[0] != c.first {
-					t.Errorf("broker %d was sent UpdateMetadata with %v partitions, want %d first", broker, sizes, c.first)
+				if early := leadersKnow-lostAt > 100; len(sizes) > c.most || sizes[0] > leaders || early != (sizes[0] < leaders) {
+					t.Errorf("the leaders know after %.0f ms, and broker %d was sent UpdateMetadata with %v partitions", leadersKnow-lostAt, broker, sizes)
 				}
 			}
-			if most > c.most {
-				t.Errorf("%d UpdateMetadata requests: %v", most, requests)
-			}
-			if since := 30_000.0; c.first == leaders && clientsKnow-since > 1.3*(leadersKnow-since) {
-				t.Errorf("the leaders know after %.0f ms, the metadata is complete after %.0f ms", leadersKnow-since, clientsKnow-since)
+			if clientsKnow > leadersKnow+30 {
+				t.Errorf("the leaders know after %.0f ms, the metadata is complete after %.0f ms", leadersKnow-lostAt, clientsKnow-lostAt)
 			}
 		})
 	}

@@ -97,7 +97,7 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 		m.brokerHistory.firstState(p)
 		m.outbox.QueueFirstState(p)
 	default:
-		m.outbox.QueueDecision(c.ID, p, c.From.LeaderAndISR, c.Strategy == partition.Shrink, m.reassignments.deletedBy(c.ID))
+		m.outbox.QueueDecision(c.ID, p, c.From.LeaderAndISR, m.reassignments.deletedBy(c.ID))
 	}
 	if c.alter == nil {
 		m.scheduler.epochRaised(c.ID)

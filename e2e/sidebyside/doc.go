@@ -19,6 +19,7 @@ package main
 //	  new leaders know          the same                                       each new leader has its LeaderAndIsr
 //	  metadata names live       the same                                       the others' metadata names no other leaders: clients look there
 //	    leaders only
+//	  clients find a new leader the same                                       one broker's metadata names it; the mean of partitions and brokers
 //	broker lost,                the same, on a cluster of its own: ZooKeeper   the same
 //	  fresh ZooKeeper           has just been restarted, syncs to disk, and has
 //	                            the 512 MB and the flags of Kafka's start script
@@ -39,7 +40,7 @@ package main
 //	                            after the one before
 //	memory at rest              a failover is over                             live heap after a forced collection: /debug/pprof/heap?gc=1, jcmd GC.run
 //	a Baton watches             a broker is lost under Kafka's controller      Baton has judged all decisions; figures: its memory and processor time
-//	takeover while it compares  controller takeover starts after such a loss   the command has ended; "at rest": the same without a loss
+//	takeover while it compares  controller takeover starts after such a loss   the command has ended; all brokers know the new controller
 //
 // "First told" is the arrival of the first byte of the first LeaderAndIsr with a new state. It includes ZooKeeper's share: ending the session and
 // sending the event. Baton's own phases (baton_phase_seconds) begin when Baton has the event. CPU seconds are those of the controller and of ZooKeeper,

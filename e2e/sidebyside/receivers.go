@@ -32,7 +32,11 @@ type goal struct {
 	missing []int       // by stub
 	done    [2][][]bool // by kind, stub, partition
 	at      []time.Time // by stub: when the last one came
-	first   time.Time   // when the first byte of the first LeaderAndIsr came that meets it for a partition
+	// sum adds up when each partition was met, since begun, and count says how many were.
+	begun time.Time
+	sum   time.Duration
+	count int
+	first time.Time // when the first byte of the first LeaderAndIsr came that meets it for a partition
 }
 
 // receivers are all stubs, as a scenario waits for them.
@@ -65,6 +69,7 @@ func (a *receivers) begin(absent []*stub, goals ...*goal) {
 	}
 	for _, g := range goals {
 		g.missing, g.at, g.first = make([]int, len(a.stubs)), make([]time.Time, len(a.stubs)), time.Time{}
+		g.begun, g.sum, g.count = time.Now(), 0, 0
 		for kind := range g.done {
 			g.done[kind] = make([][]bool, len(a.stubs))
 			for n := range a.stubs {
@@ -189,6 +194,7 @@ func (a *receivers) note(n, kind int, f *frame, i int, h *sentState, goals []*go
 			continue
 		}
 		g.done[kind][n][i] = true
+		g.sum, g.count = g.sum+f.at.Sub(g.begun), g.count+1
 		if g.missing[n]--; g.missing[n] == 0 {
 			g.at[n] = f.at
 		}
@@ -207,3 +213,6 @@ func (g *goal) last() (last time.Time) {
 	}
 	return last
 }
+
+// mean is when a stub was told of a partition, on average.
+func (g *goal) mean() time.Time { return g.begun.Add(g.sum / time.Duration(max(g.count, 1))) }

@@ -250,6 +250,9 @@ func (r *rig) timed(ctx context.Context, name string, affected int, absent []*st
 	}
 	for _, g := range goals[:len(goals)-1] {
 		r.report(result{Scenario: name + ", " + g.name, Seconds: g.last().Sub(begun).Seconds()})
+		if g.name == clientsKnow {
+			r.report(result{Scenario: name + ", " + clientsFind, Seconds: g.mean().Sub(begun).Seconds()})
+		}
 	}
 	g := goals[len(goals)-1]
 	r.report(result{Scenario: name + ", first told", Seconds: goals[0].first.Sub(begun).Seconds()})

@@ -241,6 +241,7 @@ func (r *rig) without(gone []*stub) (affected int, goals []*goal) {
 const (
 	leadersKnow = "new leaders know"
 	clientsKnow = "metadata names live leaders only"
+	clientsFind = "clients find a new leader, mean" // the same for one partition and one broker
 )
 
 // fresh is the scenario that has a cluster to itself, because it needs another ZooKeeper.

@@ -63,7 +63,6 @@ type pacing struct {
 	metadataSince        clock.Millis // since when metadata has been pending, 0: none is
 	leaderAndISRSentAt   clock.Millis // when it was last sent a LeaderAndIsr, 0: never
 	newLeadersSentAt     clock.Millis // when it was last sent an UpdateMetadata with new leaders only, 0: never
-	sendsNewLeaders      bool         // that request did not have room for all of them
 	retryStopAt          clock.Millis // when replicas that the broker did not stop are sent again
 	retryAt              clock.Millis // back-off after a rejected request
 	failures             int

@@ -15,7 +15,7 @@ func (o *Outbox) Verify() (err error) {
 	}
 	require(o.changedNow.Len() == 0 && len(o.facts) == 0, "changes were not queued, or facts not returned")
 	require(len(o.bodies) <= maxBodies, "too many bodies are kept")
-	sets := []*cluster.Slots{&o.epochs.young, &o.epochs.old, &o.changed.leaders, &o.changed.others, &o.leaderISRs.unsent}
+	sets := []*cluster.Slots{&o.epochs.young, &o.epochs.old, &o.elected, &o.leaderISRs.unsent}
 	for _, replaced := range []*cluster.Slots{&o.replaced.young, &o.replaced.old, &o.stayInSync} {
 		for slot := range replaced.All() {
 			require(len(o.predecessors[slot]) > 0, "a replaced leader is not known")

@@ -45,6 +45,9 @@ func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
 	o.Flush()
 	o.epochs.age(o.now)
 	o.replaced.age(o.now)
+	if !o.bulk() && o.elected.Len() > 0 {
+		o.elected.Clear()
+	}
 	if pr.Sliced || pr.Checking.Len() > 0 {
 		o.both.Copy(pr.Writing)
 		o.both.AddAll(pr.Checking)
@@ -66,23 +69,6 @@ func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
 		}
 	}
 	return o.requests, o.takeFacts()
-}
-
-// metadataDelay is how long, in milliseconds, UpdateMetadata waits while there is LeaderAndIsr to send or more to decide, as after a broker
-// failure. Clients find the new leaders through UpdateMetadata, but brokers copy all their metadata for each such request. If more partitions
-// wait for it than are left to be decided, it may wait twice as long, to be sent with the rest.
-const metadataDelay clock.Millis = 500
-
-// delaysMetadata reports whether a broker's UpdateMetadata still waits.
-func (o *Outbox) delaysMetadata(q *brokerQueue) bool {
-	wait := metadataDelay
-	if q.metadata.Len() > max(manyPartitions, o.progress.backlog()) {
-		wait *= 2
-	}
-	if o.shrinksOnly(q) {
-		wait = isrShrinkDelay
-	}
-	return q.knowsAll && q.metadata.Len() > 0 && o.now-q.metadataSince < wait
 }
 
 // leaderAndISRDelay is how long, in milliseconds, a broker that was just sent LeaderAndIsr waits for the next request while more is being decided
@@ -131,8 +117,8 @@ func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 
 // nextUnrejected is nextRequest without partitions that were rejected.
 func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, bool) {
-	if body := o.newLeaders(q); body != nil {
-		return o.updateMetadata(b, q, body), true
+	if r, ok := o.newLeaders(b, q); ok {
+		return r, true
 	}
 	if o.metadataBeforeFollowing(q) {
 		return o.updateMetadata(b, q, o.nextMetadata(&q.metadata, true)), true
@@ -157,7 +143,7 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		return o.updateMetadata(b, q, nil), true
 	case len(due) > 0:
 		if !early {
-			if body := o.earlyMetadata(q); body != nil {
+			if body := o.earlyMetadata(q, &q.metadata); body != nil {
 				return o.updateMetadata(b, q, body), true
 			}
 		}
@@ -181,36 +167,6 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		}
 	}
 	return Request{}, false
-}
-
-// earlyMetadata returns the metadata that may be sent before LeaderAndIsr: that of partitions for which the broker has no LeaderAndIsr pending. It
-// returns nil if there is none, and for a broker that was not sent every partition yet, because that one has no clients. If for more than half
-// of these partitions no broker has a LeaderAndIsr pending, only they are sent: all brokers can then get the same request body, although at
-// different times.
-func (o *Outbox) earlyMetadata(q *brokerQueue) *metadataBody {
-	if !q.knowsAll {
-		return nil
-	}
-	pending := q.metadata.Clone()
-	pending.RetainAll(&q.inMetadata) // new partitions follow together: clients count the partitions of a topic
-	pending.RemoveAll(o.undecided)
-	pending.RemoveAll(&q.leaderAndISR)
-	all := pending.Clone()
-	for _, other := range o.byBroker {
-		all.RemoveAll(&other.leaderAndISR)
-	}
-	if 2*all.Len() > pending.Len() {
-		pending = all
-	}
-	for _, b := range o.bodies {
-		if b.full && 2*b.sent.Len() > pending.Len() && b.sent.SubsetOf(&pending) {
-			return b
-		}
-	}
-	if body := o.nextMetadata(&pending, true); body.sent.Len() > 0 {
-		return body
-	}
-	return nil
 }
 
 // finalStates returns the pending metadata that no write in flight and no pending decision is about to replace. So after a broker failure the

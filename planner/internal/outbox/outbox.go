@@ -42,7 +42,7 @@ type Outbox struct {
 	changes uint64          // counts the changes that brokers may have to be sent
 	// changedNow are the partitions of the step that are not in the queues of all brokers yet; see Flush. It is empty between steps.
 	changedNow cluster.Slots
-	changed    metadataChanges // see new_leaders.go
+	elected    cluster.Slots // the partitions that got another leader during a large change; empty after it
 
 	missedDeletions map[int32]map[partition.ID]struct{} // deletions that offline brokers have missed, by broker
 	rejected        map[int32][]partition.ID            // partitions that brokers rejected under their last registration
@@ -86,7 +86,6 @@ func (o *Outbox) Tick() []Fact {
 	o.resendOverwritten()
 	o.reportStuckFollowers()
 	o.freeSharedStates()
-	o.dropDelivered()
 	return o.takeFacts()
 }
 
@@ -96,9 +95,9 @@ func (o *Outbox) Forget(id partition.ID, slot int32) {
 		q.forget(id, slot)
 	}
 	o.changedNow.Remove(slot)
+	o.elected.Remove(slot)
 	o.epochs.remove(slot)
 	o.noneReplaced(slot)
-	o.changed.forget(slot)
 	o.leaderISRs.sent(slot)
 }
 

@@ -35,18 +35,14 @@ func (o *Outbox) QueueFirstState(p *cluster.Partition) {
 	o.QueueMetadata(p)
 }
 
-// QueueDecision queues a new leader epoch that this controller has written. from is the state before. shrink: the ISR has merely shrunk. deleted are the
-// brokers that have deleted their logs of the partition.
-func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from isr.LeaderAndISR, shrink bool, deleted []int32) {
+// QueueDecision queues a new leader epoch that this controller has written. from is the state before. deleted are the brokers that have deleted their
+// logs of the partition.
+func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from isr.LeaderAndISR, deleted []int32) {
 	o.leaderISRs.decided(p, from, o.image.SlotsEnd())
 	o.leaderReplaced(p, from.Leader)
-	if shrink {
-		o.queueShrink(id, p, deleted)
-	} else {
-		o.QueueLeadership(id, p, deleted)
-	}
+	o.QueueLeadership(id, p, deleted)
 	if p.State.Leader != from.Leader && p.State.Leader != isr.NoLeader {
-		o.changed.leaders.Add(p.Slot())
+		o.elected.Add(p.Slot())
 	}
 	// Followers on a broker that is shutting down are stopped instead: they would fetch, and join the ISR again.
 	for _, b := range p.VisibleAssignment().Replicas {
@@ -59,12 +55,6 @@ func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from isr.L
 
 // QueueLeadership queues a partition's leader epoch for all replicas, and its state for all brokers. deleted: see QueueDecision.
 func (o *Outbox) QueueLeadership(id partition.ID, p *cluster.Partition, deleted []int32) {
-	o.queueShrink(id, p, deleted)
-	o.changed.others.Add(p.Slot())
-}
-
-// queueShrink is QueueLeadership for a partition whose ISR has merely shrunk.
-func (o *Outbox) queueShrink(id partition.ID, p *cluster.Partition, deleted []int32) {
 	if len(o.byBroker) == 0 {
 		return // the claim has just begun: brokers will be sent everything
 	}
@@ -126,7 +116,6 @@ func (o *Outbox) StopFollowers(broker int32) {
 func (o *Outbox) QueueMetadata(p *cluster.Partition) {
 	if t, _ := o.image.At(p.Slot()); p.Known && !t.Deleting {
 		o.changedNow.Add(p.Slot())
-		o.changed.others.Add(p.Slot())
 	}
 }
 

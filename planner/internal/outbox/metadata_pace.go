@@ -1,0 +1,86 @@
+package outbox
+
+import (
+	"baton/cluster"
+	"baton/planner/internal/clock"
+)
+
+// Clients find a new leader through UpdateMetadata, but brokers copy all their metadata for each such request. So while many partitions change, it is
+// collected. After a broker failure, most partitions keep their leader and only lose an in-sync replica, and ZooKeeper needs longer for them than for the
+// new leaders. With one interval for both, the last client finds its leader much later, so new leaders have requests of their own.
+
+const (
+	// metadataInterval is how long UpdateMetadata waits while there is LeaderAndIsr to send or more to decide.
+	metadataInterval clock.Millis = 500
+	// newLeadersInterval is how long new leaders wait for more. The last ones do not wait.
+	newLeadersInterval clock.Millis = 100
+)
+
+// delaysMetadata reports whether a broker's UpdateMetadata still waits.
+func (o *Outbox) delaysMetadata(q *brokerQueue) bool {
+	return q.knowsAll && q.metadata.Len() > 0 && o.now-q.metadataSince < metadataInterval
+}
+
+// newLeaders returns an UpdateMetadata with new leaders only, if it is time for one.
+func (o *Outbox) newLeaders(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+	since := q.metadataSince
+	if since == 0 || !o.elected.Intersects(&q.metadata) {
+		return Request{}, false
+	}
+	waits := o.now-max(since, q.newLeadersSentAt) < newLeadersInterval
+	if !o.progress.ElectsLeaders { // one more request is enough, after the last LeaderAndIsr
+		waits = o.elected.Intersects(&q.leaderAndISR)
+	}
+	if waits {
+		return Request{}, false
+	}
+	body := o.earlyMetadata(q, &o.elected)
+	if body == nil {
+		return Request{}, false
+	}
+	r := o.updateMetadata(b, q, body)
+	q.metadataSince, q.newLeadersSentAt = since, o.now // the rest goes on waiting
+	return r, true
+}
+
+// metadataBeforeFollowing reports whether a broker is sent its metadata now, before the partitions that it will follow. During a controlled shutdown the
+// old leader rejects its clients. They have to find the new one before its connections close, so they hear of it as soon as it leads.
+func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
+	if !o.progress.ShutdownWaits || !q.knowsAll || q.leaderAndISR.Len() == 0 || q.metadata.Len() > manyPartitions ||
+		!q.metadata.SubsetOf(&q.inMetadata) || q.metadata.Intersects(o.undecided) {
+		return false
+	}
+	pending := q.metadata.Clone()
+	return o.ConfirmedByLeaders(&pending) && len(o.finalStates(&q.metadata, true)) > 0
+}
+
+// earlyMetadata returns the metadata of those partitions that may be sent before LeaderAndIsr, because the broker has none pending for them. It
+// returns nil if there is none, and for a broker that was not sent every partition yet, because that one has no clients. If for more than half
+// of these partitions no broker has a LeaderAndIsr pending, only they are sent: all brokers can then get the same request body, although at
+// different times.
+func (o *Outbox) earlyMetadata(q *brokerQueue, of *cluster.Slots) *metadataBody {
+	if !q.knowsAll {
+		return nil
+	}
+	pending := q.metadata.Clone()
+	pending.RetainAll(of)
+	pending.RetainAll(&q.inMetadata) // new partitions follow together: clients count the partitions of a topic
+	pending.RemoveAll(o.undecided)
+	pending.RemoveAll(&q.leaderAndISR)
+	all := pending.Clone()
+	for _, other := range o.byBroker {
+		all.RemoveAll(&other.leaderAndISR)
+	}
+	if 2*all.Len() > pending.Len() {
+		pending = all
+	}
+	for _, b := range o.bodies {
+		if b.full && 2*b.sent.Len() > pending.Len() && b.sent.SubsetOf(&pending) {
+			return b
+		}
+	}
+	if body := o.nextMetadata(&pending, true); body.sent.Len() > 0 {
+		return body
+	}
+	return nil
+}
