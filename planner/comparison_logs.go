@@ -6,10 +6,12 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/isr"
+	"baton/partition"
 	"baton/recovery"
 )
 
-// This file measures the logs that log_comparisons.go decides by.
+// This file measures the logs of partitions without a leader. Elections after a restart (log_comparisons.go) and unclean ones (unclean_recovery.go) decide
+// by them.
 
 // comparedLog is the result of measuring one replica's log.
 type comparedLog struct {
@@ -18,21 +20,63 @@ type comparedLog struct {
 	remeasureAt Millis // when a replica that did not answer is asked again
 }
 
+// comparedLogs has at most one log for each broker.
+type comparedLogs []comparedLog
+
 // of returns the measured log of a broker under a registration, nil if it was not measured yet.
-func (c *comparison) of(b int32, e epoch.Broker) *comparedLog {
-	for i := range c.logs {
-		if c.logs[i].ID == b && c.logs[i].Epoch == e {
-			return &c.logs[i]
-		}
+func (logs comparedLogs) of(b int32, e epoch.Broker) *comparedLog {
+	if i := slices.IndexFunc(logs, func(l comparedLog) bool { return l.ID == b && l.Epoch == e }); i >= 0 {
+		return &logs[i]
 	}
 	return nil
 }
 
+func (logs *comparedLogs) put(l comparedLog) {
+	*logs = append(slices.DeleteFunc(*logs, func(o comparedLog) bool { return o.ID == l.ID }), l)
+}
+
+// liveLogs are the logs that were asked for since a time while no in-sync replica is online. They may still grow, so a comparison does not use them.
+type liveLogs struct {
+	since Millis
+	logs  comparedLogs
+}
+
+// measureLive has the logs of a partition's online replicas measured anew, and returns these replicas.
+func (lc *logComparisons) measureLive(id partition.ID, p *cluster.Partition) []recovery.Candidate {
+	lc.m.work.add(id).live = &liveLogs{since: lc.m.now}
+	live, _ := lc.liveLogs(id, p)
+	return live
+}
+
+// liveLogs returns the results of measureLive in preference order. The partition is decided again when they are complete.
+func (lc *logComparisons) liveLogs(id partition.ID, p *cluster.Partition) (live []recovery.Candidate, complete bool) {
+	complete = true
+	for _, b := range p.VisibleAssignment().Replicas {
+		l := lc.brokers[b]
+		if l == nil || !lc.m.image.EligibleForISR(p, b) {
+			continue
+		}
+		if found := lc.m.work.of(id).live.logs.of(b, l.epoch); found != nil {
+			live = append(live, found.Candidate)
+			continue
+		}
+		l.measure(p.Slot())
+		live, complete = append(live, recovery.Candidate{ID: b, Epoch: l.epoch, Silent: noAnswer}), false
+	}
+	return live, complete
+}
+
+func (lc *logComparisons) forgetLive(id partition.ID) { lc.m.work.of(id).live = nil }
+
+// measure queues a log, unless it is being measured.
+func (l *brokerLogs) measure(slot int32) {
+	if !l.comparing.Has(slot) {
+		l.toCompare.Add(slot)
+	}
+}
+
 // measureLogs asks brokers for the logs to compare, as soon as they have opened them. Each broker has one measurement at a time.
 func (lc *logComparisons) measureLogs() {
-	if lc.count == 0 {
-		return
-	}
 	for _, b := range lc.m.image.Brokers() {
 		l := lc.brokers[b.ID]
 		if l == nil || l.comparing.Len() > 0 || l.toCompare.Len() == 0 {
@@ -47,7 +91,7 @@ func (lc *logComparisons) measureLogs() {
 			l.toCompare.Remove(slot)
 			if _, p := lc.m.image.At(slot); p != nil && p.State.Leader == isr.NoLeader {
 				id, newest := lc.m.image.ID(slot), p.State.LeaderEpoch
-				if c := lc.m.work.of(id).comparison; c != nil {
+				if c := lc.m.work.of(id).comparison; c != nil && !c.paused {
 					newest = max(newest, c.newest)
 				}
 				ask.Logs = append(ask.Logs, AskedLog{ID: id, Epoch: newest})
@@ -61,30 +105,35 @@ func (lc *logComparisons) measureLogs() {
 		lc.m.measurements.measure([]Ask{ask}, comparisonTimeout, func(logs []MeasuredLog) {
 			l.comparing.Clear()
 			if lc.brokers[b.ID] == l {
-				lc.comparedLogs(l, logs, asked)
+				lc.logsMeasured(l, logs, asked)
 			}
 		})
 	}
 }
 
-// comparedLogs handles the logs of a broker that was asked for them at a time, and has their partitions decided again.
-func (lc *logComparisons) comparedLogs(l *brokerLogs, logs []MeasuredLog, asked Millis) {
+// logsMeasured handles the logs of a broker that was asked for them at a time, and has their partitions decided again.
+func (lc *logComparisons) logsMeasured(l *brokerLogs, logs []MeasuredLog, asked Millis) {
 	for _, got := range logs {
 		l.hasRecords = l.hasRecords || got.Log != nil && got.Log.End > 0
 	}
 	for _, got := range logs {
-		c, p := lc.m.work.of(got.ID).comparison, lc.m.image.Partition(got.ID)
-		if c == nil || p == nil || p.State.Leader != isr.NoLeader {
+		w, p := lc.m.work.of(got.ID), lc.m.image.Partition(got.ID)
+		if w.comparison == nil && w.live == nil || p == nil || p.State.Leader != isr.NoLeader {
 			continue
 		}
 		found := comparedLog{got.candidate(l.epoch), got.Log != nil && got.WasSent, lc.m.now + remeasurePause}
-		if got.Newer > 0 {
-			c.newest, found.remeasureAt = max(c.newest, got.Newer), lc.m.now
+		if w.live != nil && asked >= w.live.since {
+			w.live.logs.put(found)
 		}
-		c.logs = append(slices.DeleteFunc(c.logs, func(o comparedLog) bool { return o.ID == got.Broker }), found)
-		c.learnCommitted(got, lc.accepted[got.ID], asked)
-		lc.noteLosses(p, c)
-		c.measuredAt = lc.m.now
+		if c := w.comparison; c != nil && (w.live == nil || !c.paused && asked >= c.since) {
+			if got.Newer > 0 {
+				c.newest, found.remeasureAt = max(c.newest, got.Newer), lc.m.now
+			}
+			c.logs.put(found)
+			c.learnCommitted(got, lc.accepted[got.ID], asked)
+			lc.noteLosses(p, c)
+			c.measuredAt = lc.m.now
+		}
 		if !lc.awaitsOther(p, l) {
 			lc.m.scheduler.recheck(got.ID)
 		}

@@ -102,7 +102,10 @@ func (lc *logComparisons) verify(v *violations) {
 }
 
 func (ur *uncleanRecovery) verify(v *violations) {
-	v.require(ur.measuring >= 0 && ur.measuring <= maxMeasures, "the measurements for unclean recovery are miscounted")
+	for _, w := range ur.m.work.byID {
+		r := w.recovery
+		v.require(r == nil || r.next <= ur.m.now || ur.nextRecovery <= r.next, "a measurement for unclean recovery is due before nextRecovery")
+	}
 }
 
 func (po *passedOver) verify(v *violations) {

@@ -66,7 +66,7 @@ type comparison struct {
 	trustedAt  Millis // when a known log may lead without the offline replicas, because none shows a loss; 0: not before waitUntil
 	decideAt   Millis // when the partition is decided again
 	measuredAt Millis // when a log was measured last
-	logs       []comparedLog
+	logs       comparedLogs
 	committed  *recovery.HighWatermark
 	// sampled is the leader's last high watermark, and sampledAt a time before it was read.
 	sampled   *recovery.HighWatermark
@@ -257,7 +257,7 @@ func (lc *logComparisons) stillInSync(p *cluster.Partition, c *comparison) int32
 		if l == nil || !lc.m.image.EligibleForISR(p, b) {
 			return isr.NoLeader
 		}
-		found := c.of(b, l.epoch)
+		found := c.logs.of(b, l.epoch)
 		if found == nil || !found.runs {
 			return isr.NoLeader
 		}
@@ -307,12 +307,7 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 		}
 		return h
 	}
-	found := c.of(b, l.epoch)
-	wanted := func() {
-		if !l.comparing.Has(p.Slot()) {
-			l.toCompare.Add(p.Slot())
-		}
-	}
+	found := c.logs.of(b, l.epoch)
 	patience := max(c.since, lc.m.registeredAt[b]) + openTimeout
 	if !mayHaveMore {
 		patience = c.since + remeasurePause // its log is of interest only if it is known soon
@@ -320,17 +315,17 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 	switch {
 	case found == nil && lc.m.now < patience:
 		h.Pending = true
-		wanted()
+		l.measure(p.Slot())
 		lc.compareAgain(c, patience)
 	case found == nil:
 		h.Awaited = mayHaveMore
-		wanted()
+		l.measure(p.Slot())
 	case found.Log != nil:
 		h.Log, h.Blank = found.Log, !l.hasRecords
 	default:
 		h.Awaited = mayHaveMore
 		if lc.m.now >= found.remeasureAt {
-			wanted()
+			l.measure(p.Slot())
 		} else {
 			lc.compareAgain(c, found.remeasureAt)
 		}

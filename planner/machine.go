@@ -215,7 +215,6 @@ func (m *Machine) settle() {
 		m.rules.decide(d.id)
 	}
 	m.scheduler.forgetDeferred()
-	m.uncleanRecovery.measureQueued()
 	m.logComparisons.askProcesses()
 	m.logComparisons.measureLogs()
 	m.logComparisons.noteAwaited()

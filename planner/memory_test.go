@@ -149,15 +149,23 @@ func timed(f func()) float64 {
 func TestSnapshotHasUncleanRecoveries(t *testing.T) {
 	m := New()
 	id := partition.ID{Topic: "t"}
-	plan := m.Step(10, Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}},
+	m.Step(10, Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}},
 		Settings: Settings{Recovery: recovery.Policy{Topics: []recovery.Rule{{Topic: "t", Strategy: recovery.TakeLongest}}}},
 		Topics:   []TopicRead{{Name: "t", ID: cluster.TopicID{1}, Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}}}}},
 		States:   []StateRead{{ID: id, Exists: true, Zxid: 50, State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: isr.NoLeader, ISR: isr.Set{1}}}}}})
-	if mem := snapshot(m); len(plan.Measures) != 1 || len(mem.Topics[0].Rescues) != 1 || mem.Topics[0].Rescues[0].Why != "" || m.Stats().Rescues.Measuring != 1 {
-		t.Fatalf("%+v, %+v", plan.Measures, mem.Topics[0].Rescues)
+	var measures []Measure
+	for b := int32(2); b <= 3; b++ { // a broker is asked when it has opened the log
+		for plan := m.Step(10, ChannelUp{Broker: b, Epoch: epoch.Broker(10 + b), Conn: 1}); len(plan.Requests) > 0; measures = append(measures, plan.Measures...) {
+			r := plan.Requests[0]
+			plan = m.Step(10, BrokerReplied{Broker: b, Conn: 1, Seq: r.Seq, Kind: r.Kind, Whole: true})
+		}
+	}
+	if mem := snapshot(m); len(measures) != 2 || len(mem.Topics[0].Rescues) != 1 || mem.Topics[0].Rescues[0].Why != "" || m.Stats().Rescues.Measuring != 1 {
+		t.Fatalf("%+v, %+v", measures, mem.Topics[0].Rescues)
 	}
 	log := &recovery.Log{End: 7, Last: recovery.KnownEpoch(0)}
-	m.Step(20, Measured{Token: plan.Measures[0].Token, Logs: []MeasuredLog{{Broker: 2, ID: id, Log: log}, {Broker: 3, ID: id, Silent: "no answer"}}})
+	m.Step(20, Measured{Token: measures[0].Token, Logs: []MeasuredLog{{Broker: 2, ID: id, Log: log}}})
+	m.Step(20, Measured{Token: measures[1].Token, Logs: []MeasuredLog{{Broker: 3, ID: id, Silent: "no answer"}}})
 	r := snapshot(m).Topics[0].Rescues[0]
 	if r.Why != "3 could not be measured: no answer" || r.At != 20 || len(r.Live) != 2 || *r.Live[0].Log != *log || r.Live[1].Silent != "no answer" {
 		t.Errorf("%+v", r)

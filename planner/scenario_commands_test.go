@@ -294,12 +294,12 @@ func conflict(w *world) {
 	w.step(planner.Committed{Results: []planner.Result{r}})
 }
 
+// measured answers the oldest measurement, and for the logs of other brokers the oldest one that has asked them.
 func measured(w *world) {
 	if len(w.measures) == 0 {
 		w.t.Fatal("no measurement is in flight")
 	}
-	ev := planner.Measured{Token: w.measures[0].Token}
-	w.measures = w.measures[1:]
+	var logs []planner.MeasuredLog
 	for _, line := range w.input {
 		f := strings.Fields(line)
 		l := planner.MeasuredLog{Broker: int32(w.parseNum(f[0])), ID: w.parseID(f[1])} //nolint:gosec // small
@@ -344,10 +344,19 @@ func measured(w *world) {
 				l.Parted = w.parseNum(strings.TrimPrefix(f[4], "parted="))
 			}
 		}
-		ev.Logs = append(ev.Logs, l)
+		logs = append(logs, l)
 	}
 	w.input = nil
-	w.step(ev)
+	for i := 0; i >= 0; i = slices.IndexFunc(w.measures, func(q planner.Measure) bool { return len(logs) > 0 && asks(q, logs[0].Broker) }) {
+		q := w.measures[i]
+		w.measures = slices.Delete(w.measures, i, i+1)
+		w.step(planner.Measured{Token: q.Token, Logs: slices.Clone(logs)})
+		logs = slices.DeleteFunc(logs, func(l planner.MeasuredLog) bool { return asks(q, l.Broker) })
+	}
+}
+
+func asks(q planner.Measure, broker int32) bool {
+	return slices.ContainsFunc(q.Asks, func(a planner.Ask) bool { return a.Broker.ID == broker })
 }
 
 func answer(w *world) {

@@ -17,6 +17,7 @@ type work struct {
 	alters     []*alterItem       `area:"isrChanges"`      // requests of its leader; they wait only while a write or a read is in flight
 	elections  []*election        `area:"leaderElections"` // requested elections that are active, oldest first
 	comparison *comparison        `area:"logComparisons"`
+	live       *liveLogs          `area:"logComparisons"` // only while it has a recovery
 	recovery   *partitionRecovery `area:"uncleanRecovery"`
 	removals   *replicaRemovals   `area:"reassignments"`
 	drainUntil Millis             `area:"drains"` // until then, its next decision moves the leadership away from a drained broker
