@@ -92,30 +92,25 @@ func (n *Node) currentACLs() (*acl.ACLs, error) {
 		return a.acls, a.err
 	}
 	if read := n.newACLs.Load(); read != nil && a.err == nil {
-		timeout := time.NewTimer(newACLsWait)
 		select {
 		case <-*read:
-		case <-timeout.C:
+		case <-time.After(newACLsWait):
 		}
-		timeout.Stop()
 		a = n.authorization.Load()
 	}
 	if a.err == nil {
 		return a.acls, nil
 	}
-	timeout := time.NewTimer(authorizationWait)
-	defer timeout.Stop()
-	for a.err != nil {
+	for timeout := time.After(authorizationWait); a.err != nil; a = n.authorization.Load() {
 		select {
 		case <-a.replaced:
-			a = n.authorization.Load()
-			continue
-		case <-timeout.C:
+		case <-timeout:
+			return a.acls, a.err
 		case <-n.stopped:
+			return a.acls, a.err
 		}
-		break
 	}
-	return a.acls, a.err
+	return a.acls, nil
 }
 
 // authorize updates what the endpoint checks requests with, after a change of the brokers' settings, of the ACLs or of the configuration.

@@ -305,7 +305,7 @@ func TestDeniedControllerRequests(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Standby, "controller.principal.map=PLAINTEXT/*=User:kafka")
 		time.Sleep(time.Second)
-		o := &observer{node: a.Node, brokers: map[int32]bool{}}
+		o := &observer{node: a.Node, brokers: map[int32]bool{}, denying: map[int32]bool{}}
 		answer := func(broker int32, err *kerr.Error) {
 			reply := planner.BrokerReplied{Broker: broker}
 			if err != nil {

@@ -32,10 +32,9 @@ type brokerFacts struct {
 	compared map[string]bool
 }
 
-// attempt is the result of the last request to a registration. reason is "" if the broker is reachable.
+// attempt is the result of the last request to a registration.
 type attempt struct {
 	epoch  epoch.Broker
-	reason string
 	shown  bool // it has returned its settings
 	denied bool // it has denied them
 }
@@ -77,12 +76,12 @@ func (f *brokerFacts) update(brokers []cluster.Broker, now time.Time) (ask []clu
 	return ask
 }
 
-// learn stores the reply of a registration, or the reason why there is none. It returns false if the registration has ended.
-func (f *brokerFacts) learn(b check.Broker, reason string) (current bool) {
+// learn stores the reply of a registration, or that there is none. It returns false if the registration has ended.
+func (f *brokerFacts) learn(b check.Broker) (current bool) {
 	if e, ok := f.live[b.ID]; !ok || e != b.Epoch {
 		return false
 	}
-	f.tried[b.ID] = attempt{epoch: b.Epoch, reason: reason, shown: b.Configs != nil, denied: b.Configs == nil && b.Denied}
+	f.tried[b.ID] = attempt{epoch: b.Epoch, shown: b.Configs != nil, denied: b.Configs == nil && b.Denied}
 	found, answered := b.Barriers()
 	if !answered {
 		return true

@@ -25,7 +25,7 @@ func ibp(t *testing.T, s string) config.IBP {
 
 // answers stores the results of DescribeConfigs for registered brokers.
 func answers(f *brokerFacts, b cluster.Broker, configs map[string]string) bool {
-	return f.learn(check.Broker{Broker: b, Addr: "b:1", Configs: configs}, "")
+	return f.learn(check.Broker{Broker: b, Addr: "b:1", Configs: configs})
 }
 
 func TestTheOldestBrokerDecides(t *testing.T) {

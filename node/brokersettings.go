@@ -97,13 +97,9 @@ func (n *Node) awaitBroker(ctx context.Context, b cluster.Broker, after time.Tim
 
 // learn stores the settings of a broker. If they do not allow Baton to be the controller, the campaign releases /controller.
 func (n *Node) learn(b check.Broker) (current bool) {
-	c, reason := n.config(), b.Err
-	if b.Addr == "" && reason == "" {
-		reason = "the broker has no listener " + c.ControllerListener()
-	}
 	n.role.mu.Lock()
 	before := n.role.barred()
-	current = n.role.facts.learn(b, reason)
+	current = n.role.facts.learn(b)
 	why, leads := n.role.barred(), n.role.term != nil
 	n.role.broadcast()
 	n.role.mu.Unlock()

@@ -75,15 +75,13 @@ func (n *Node) publish(s session) {
 	n.metrics.SetRole(role)
 	n.metrics.Hold(v.Hold != nil)
 	n.metrics.ReplacedByBroker(replacedByBroker(v, taken))
-	standby, active := 0, 0
+	active := 0
 	for _, m := range v.Members {
 		if m.Mode == string(Active) {
 			active++
-		} else {
-			standby++
 		}
 	}
-	n.metrics.Members(standby, active)
+	n.metrics.Members(len(v.Members)-active, active)
 }
 
 // publishBad reports invalid controller znodes. A standby refuses to claim because of them and logs that. The active controller continues,

@@ -55,10 +55,7 @@ func (n *Node) Takeover(ctx context.Context, req admin.Request, progress func(st
 	}
 	if t := n.current(); t != nil && v.Hold == nil && v.Controller != nil && v.Controller.BrokerID == n.id() {
 		progress("this Baton holds the role already")
-		if err := n.recordTakeover(ctx, s, req); err != nil {
-			return err
-		}
-		return n.awaitLoaded(ctx, t, progress)
+		return n.finishTakeover(ctx, s, t, req, progress)
 	}
 	// A broker's settings may forbid the takeover. Then the working controller is not interrupted.
 	if err := n.awaitState(ctx, func() bool { return !n.role.facts.unasked() }); err != nil {
@@ -109,14 +106,14 @@ func (n *Node) Takeover(ctx context.Context, req admin.Request, progress func(st
 	if v.Hold != nil {
 		progress("hold of " + v.Hold.Who + " cleared")
 	}
+	return n.finishTakeover(ctx, s, t, req, progress)
+}
+
+// finishTakeover records a takeover, waits until its term has loaded the cluster, and reports the cluster's size.
+func (n *Node) finishTakeover(ctx context.Context, s session, t *term, req admin.Request, progress func(string)) error {
 	if err := n.recordTakeover(ctx, s, req); err != nil {
 		return err
 	}
-	return n.awaitLoaded(ctx, t, progress)
-}
-
-// awaitLoaded waits until a term has loaded the cluster, and reports its size.
-func (n *Node) awaitLoaded(ctx context.Context, t *term, progress func(string)) error {
 	select {
 	case <-t.Ready():
 	case <-t.Done():

@@ -121,10 +121,7 @@ func (c *connections) lives(l *brokerLink, now time.Time) bool {
 	if since.Before(c.steady) {
 		since = c.steady
 	}
-	session := c.session
-	if session == 0 {
-		session = defaultSession
-	}
+	session := cmp.Or(c.session, defaultSession)
 	return l.sign == rejected && now.Sub(l.failed) >= failingTime || !c.steady.IsZero() && now.Sub(since) >= session+sessionSlack
 }
 
@@ -251,9 +248,7 @@ func (c *connections) fails(addr string, r addressTest, began time.Time) bool {
 	if c.silent == nil {
 		c.silent = map[string]time.Time{}
 	}
-	if c.silent[addr].IsZero() {
-		c.silent[addr] = began
-	}
+	c.silent[addr] = cmp.Or(c.silent[addr], began)
 	return began.Sub(c.silent[addr]) >= busyTime
 }
 
@@ -312,11 +307,8 @@ func (c *connections) observe(now time.Time, id int32, members []zkstore.Member,
 			continue
 		}
 		for _, broker := range r.Brokers {
-			key, since := batonReaches{other, broker}, now
-			if at, known := earlier[key]; known {
-				since = at
-			}
-			c.listed[key] = since
+			key := batonReaches{other, broker}
+			c.listed[key] = cmp.Or(earlier[key], now)
 		}
 		if r.Question != 0 && !active {
 			c.pending = r.Question
@@ -478,9 +470,6 @@ func (m moves) next(now time.Time) moves {
 }
 
 func movesAfter(count int, now time.Time) moves {
-	pause := lastPause
-	if shift := count - 1; shift < 8 {
-		pause = min(firstPause<<max(shift, 0), lastPause)
-	}
+	pause := min(firstPause<<min(max(count-1, 0), 8), lastPause) // a larger shift could overflow
 	return moves{count, now.Add(pause)}
 }

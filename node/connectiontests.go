@@ -202,14 +202,12 @@ func (n *Node) testBroker(ctx context.Context, id int32) {
 // channelOpen records whether the active controller has a connection for requests to a broker. A lost one is tested at once.
 func (n *Node) channelOpen(broker int32, up bool) {
 	n.role.mu.Lock()
-	l := n.role.links.brokers[broker]
-	if l != nil {
-		l.channel = up
-		l.soon = l.soon || !up
-	}
-	n.role.mu.Unlock()
-	if l != nil && !up {
-		sleep.Wake(n.retest)
+	defer n.role.mu.Unlock()
+	if l := n.role.links.brokers[broker]; l != nil {
+		if l.channel = up; !up {
+			l.soon = true
+			sleep.Wake(n.retest)
+		}
 	}
 }
 
@@ -232,19 +230,15 @@ func (n *Node) leadersNotReporting(reasons map[int32]string) {
 		}
 	}
 	n.role.mu.Lock()
-	links := &n.role.links
-	changed := why != "" && links.whyClosed(time.Now()) == ""
-	if changed {
+	defer n.role.mu.Unlock()
+	if links := &n.role.links; why != "" && links.whyClosed(time.Now()) == "" {
 		links.unreached, links.unreachedAt = why, time.Now()
 		n.role.broadcast()
-	}
-	n.role.mu.Unlock()
-	if changed {
 		n.signalRetest()
 	}
 }
 
-// signalRetest wakes testConnections and the campaign.
+// signalRetest wakes testConnections and the campaign. It does not block.
 func (n *Node) signalRetest() {
 	sleep.Wake(n.retest)
 	n.nudge()
@@ -258,9 +252,7 @@ func (n *Node) tryBroker(ctx context.Context, b cluster.Broker) (sign, error) {
 		return rejected, fmt.Errorf("it has no listener %s", listener)
 	}
 	addr := e.Address()
-	connecting, cancel := context.WithTimeout(ctx, connectLimit)
-	nc, err := n.network.Dial(connecting, addr)
-	cancel()
+	nc, err := n.dialWithin(ctx, addr, connectLimit)
 	if err != nil {
 		return connectSign(err), err
 	}
@@ -314,6 +306,7 @@ func (n *Node) testAddresses(ctx context.Context) {
 		expired = n.invalidCertificate(listener)
 	}
 	n.role.mu.Lock()
+	defer n.role.mu.Unlock()
 	links := &n.role.links
 	maps.DeleteFunc(links.silent, func(addr string, _ time.Time) bool {
 		return addr != us.Endpoint && !slices.ContainsFunc(others, func(m zkstore.Member) bool { return m.Endpoint == addr })
@@ -336,9 +329,6 @@ func (n *Node) testAddresses(ctx context.Context) {
 	links.doubt, links.expired, links.batons, links.addressed = doubt, expired, batons, began
 	if changed {
 		n.role.broadcast()
-	}
-	n.role.mu.Unlock()
-	if changed {
 		n.signalRetest()
 	}
 }
@@ -351,9 +341,7 @@ type addressTest struct {
 
 // tryAddress does what a broker does before it logs in.
 func (n *Node) tryAddress(ctx context.Context, addr, listener string) addressTest {
-	connecting, cancel := context.WithTimeout(ctx, connectLimit)
-	nc, err := n.network.Dial(connecting, addr)
-	cancel()
+	nc, err := n.dialWithin(ctx, addr, connectLimit)
 	if err != nil {
 		var timeout net.Error
 		silent := errors.As(err, &timeout) && timeout.Timeout() || errors.Is(err, syscall.ECONNREFUSED) && !refusal.ByHost(ctx, addr, err)
@@ -367,7 +355,7 @@ func (n *Node) tryAddress(ctx context.Context, addr, listener string) addressTes
 	if err != nil {
 		return addressTest{err: err}
 	}
-	ctx, cancel = context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
 	if _, err = n.secure.ClientTLS(ctx, nc, listener, host); ctx.Err() != nil {
 		return addressTest{} // it is only slow

@@ -83,12 +83,11 @@ func (h *heartbeat) request(ctx context.Context, id int32) {
 				return // receive notices it, too
 			}
 		}
-		pause, cancel := context.WithTimeout(ctx, heartbeatPause)
 		select {
 		case <-h.send:
-		case <-pause.Done():
+		case <-ctx.Done():
+		case <-time.After(heartbeatPause):
 		}
-		cancel()
 	}
 }
 

@@ -99,12 +99,7 @@ func (n *Node) watchOnce(ctx context.Context, w *holderWatch, addr string) time.
 
 // dialHolder connects to the active Baton as brokers do. If it rejects the login, a connection without one shows the end of the process, too.
 func (n *Node) dialHolder(ctx context.Context, w *holderWatch, addr string) (net.Conn, error) {
-	connect := func() (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, holderTimeout)
-		defer cancel()
-		return n.network.Dial(ctx, addr)
-	}
-	nc, err := connect()
+	nc, err := n.dialWithin(ctx, addr, holderTimeout)
 	if err != nil || w.plain {
 		return nc, err
 	}
@@ -118,7 +113,7 @@ func (n *Node) dialHolder(ctx context.Context, w *holderWatch, addr string) (net
 	_ = nc.Close()
 	w.plain = true
 	n.log.Warn("the active Baton does not accept this one's login; its end is still detected", zap.String("address", addr), zap.Error(err))
-	return connect()
+	return n.dialWithin(ctx, addr, holderTimeout)
 }
 
 // whileHolder uses a connection until it ends or another Baton has the role. ended reports whether the host of the active Baton has closed it.

@@ -247,10 +247,7 @@ func (n *Node) copyJournals(ctx context.Context) {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			for _, stop := range copying {
-				stop()
-			}
-			return
+			return // the contexts of the copies end with it
 		}
 	}
 }
@@ -348,16 +345,12 @@ func (n *Node) setUncopied(m zkstore.Member, err error) {
 	t := &n.uncopied
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch was := t.why[m.ID]; {
-	case err == nil:
-		delete(t.why, m.ID)
-	case was == "":
+	if err != nil && t.why[m.ID] == "" {
 		n.log.Warn("cannot copy another Baton's journal, retrying", zap.String("baton", label(m)), zap.Error(err))
-		fallthrough
-	default:
-		if t.why == nil {
-			t.why = map[int32]string{}
-		}
+	}
+	if err == nil {
+		delete(t.why, m.ID)
+	} else {
 		t.why[m.ID] = err.Error()
 	}
 	n.metrics.Journal().Uncopied(len(t.why))

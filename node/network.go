@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"baton/check"
-	"baton/planner"
 )
 
 // Network opens the listeners and connections of a node. Simulations use an implementation without sockets, or one that can be
@@ -32,11 +31,16 @@ func (n *Node) prober(timeout time.Duration) check.Prober {
 	return check.Prober{Timeout: timeout, Dial: n.dial(n.config().ControllerListener())}
 }
 
-// dialZooKeeper is the dialer of the ZooKeeper library, which passes no context.
-func (n *Node) dialZooKeeper(_, addr string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+// dialWithin opens a connection without TLS or a login. The limit applies only to opening it.
+func (n *Node) dialWithin(ctx context.Context, addr string, limit time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	return n.network.Dial(ctx, addr)
+}
+
+// dialZooKeeper is the dialer of the ZooKeeper library, which passes no context.
+func (n *Node) dialZooKeeper(_, addr string, timeout time.Duration) (net.Conn, error) {
+	return n.dialWithin(context.Background(), addr, timeout)
 }
 
 // port returns the port of a bound address. ok is false if it has none.
@@ -50,11 +54,4 @@ func port(a net.Addr) (_ int, ok bool) {
 	}
 	p, err := strconv.Atoi(text)
 	return p, err == nil
-}
-
-// note passes a note to Options.Notes.
-func (n *Node) note(epoch int32, note planner.Note) {
-	if n.notes != nil {
-		n.notes(epoch, note)
-	}
 }

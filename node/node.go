@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -98,7 +99,7 @@ type Options struct {
 func New(cfg *config.Config, o Options) *Node {
 	n := &Node{log: o.Log, metrics: o.Metrics, states: o.States, journal: o.Journal, load: o.Load, level: o.Level, started: time.Now(),
 		wake: make(chan struct{}, 1), retest: make(chan struct{}, 1), acting: make(chan struct{}, 1), stopped: make(chan struct{}),
-		version: version.Get().Version, hosts: newHosts(), losses: newLosses()}
+		version: version.Get().Version, hosts: newHosts(), losses: newLosses(), uncopied: copyErrors{why: map[int32]string{}}}
 	n.highestMinISR = fresh[int32]{good: time.Minute, read: n.readHighestMinISR}
 	n.compared.stored = fresh[[]compare.Record]{good: storedRecordsAge, read: func(ctx context.Context) ([]compare.Record, bool) {
 		records, err := n.storedRecords(ctx)
@@ -106,10 +107,7 @@ func New(cfg *config.Config, o Options) *Node {
 	}}
 	n.cfg.Store(cfg)
 	n.role = newRole(n.config)
-	n.network, n.notes, n.serving = o.Network, o.Notes, o.Serving
-	if n.network == nil {
-		n.network = tcp{}
-	}
+	n.network, n.notes, n.serving = cmp.Or[Network](o.Network, tcp{}), o.Notes, o.Serving
 	n.connect, n.describe, n.reachBroker = n.connectZooKeeper, n.describeBroker, n.tryBroker
 	n.openStores()
 	n.authorize()

@@ -67,7 +67,9 @@ func (o *observer) identity(f epoch.Fence) statelog.Identity {
 func (o *observer) Note(f epoch.Fence, n planner.Note) {
 	log, m := o.node.log, o.node.metrics
 	o.node.states.Note(o.identity(f), n)
-	o.node.note(int32(f.Epoch), n)
+	if o.node.notes != nil {
+		o.node.notes(int32(f.Epoch), n)
+	}
 	o.node.journal.Note(int32(f.Epoch), n)
 	switch n.Kind {
 	case planner.NoteElection:
@@ -166,9 +168,6 @@ func (o *observer) denied(broker int32) {
 	if o.denying[broker] {
 		return
 	}
-	if o.denying == nil {
-		o.denying = map[int32]bool{}
-	}
 	if o.denying[broker] = true; len(o.denying) > 1 {
 		return // one ACL is missing for all of them
 	}
@@ -255,22 +254,19 @@ var kafkaStates = func() map[string]int {
 }()
 
 // channelMetrics implements channel.Metrics.
-type channelMetrics struct {
-	m *metrics.Set
-	n *Node
-}
+type channelMetrics struct{ n *Node }
 
 // RequestSent implements channel.Metrics.
 func (c channelMetrics) RequestSent(int32, planner.RequestKind, int) {}
 
 // RoundTrip implements channel.Metrics.
 func (c channelMetrics) RoundTrip(broker int32, kind planner.RequestKind, d time.Duration) {
-	c.m.RequestDone(kind.String(), broker, d)
+	c.n.metrics.RequestDone(kind.String(), broker, d)
 }
 
 // Connected implements channel.Metrics.
 func (c channelMetrics) Connected(broker int32, up bool) {
-	c.m.BrokerConnected(broker, up)
+	c.n.metrics.BrokerConnected(broker, up)
 	c.n.channelOpen(broker, up)
 }
 

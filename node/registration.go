@@ -34,7 +34,7 @@ type registration struct {
 	done  chan struct{} // closed when run has returned
 
 	mu sync.Mutex
-	// old says by broker whether it is older than 3.0. run removes offline brokers before it decides.
+	// old says by broker whether it is older than 3.0. run removes offline and newer brokers before it decides.
 	old map[int32]bool
 }
 
@@ -70,17 +70,12 @@ func (r *registration) sawVersions(broker int32, keys map[int16][2]int16) {
 	sleep.Wake(r.wake)
 }
 
-// wanted reports whether an old broker is online, and removes the offline ones.
+// wanted reports whether an old broker is online, and forgets all other brokers.
 func (r *registration) wanted(live map[int32]bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.old, func(id int32, _ bool) bool { return !live[id] })
-	for _, old := range r.old {
-		if old {
-			return true
-		}
-	}
-	return false
+	maps.DeleteFunc(r.old, func(id int32, old bool) bool { return !old || !live[id] })
+	return len(r.old) > 0
 }
 
 // run creates or removes the entry whenever the brokers require it, until ctx ends. Then it removes the entry.

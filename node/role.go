@@ -152,16 +152,6 @@ func (r *role) sent(broker int32, e epoch.Broker) {
 	r.served[broker] = e
 }
 
-// sawController records since when there is no active controller; r.mu is held.
-func (r *role) sawController(v zkstore.RoleView, now time.Time) {
-	switch {
-	case v.Controller != nil:
-		r.vacant = time.Time{}
-	case r.vacant.IsZero():
-		r.vacant = now
-	}
-}
-
 // lastServed returns the broker epoch to which this process has sent the last request, 0 if there was none.
 func (r *role) lastServed(broker int32) epoch.Broker {
 	r.mu.Lock()

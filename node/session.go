@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -184,7 +185,10 @@ func (n *Node) setView(v zkstore.RoleView) {
 	n.hosts.sawBatons(v.Members, time.Now())
 	n.role.mu.Lock()
 	n.role.view, n.role.viewSeen = v, true
-	n.role.sawController(v, time.Now())
+	n.role.vacant = cmp.Or(n.role.vacant, time.Now())
+	if v.Controller != nil {
+		n.role.vacant = time.Time{}
+	}
 	n.role.broadcast()
 	n.role.mu.Unlock()
 	n.nudge()

@@ -216,9 +216,8 @@ func addFacts(ctx context.Context, s session, mem planner.Memory, f *snapshot.Fa
 			f.Written[id] = facts.States[i]
 		}
 	}
-	f.ClusterID, err = s.ReadClusterID(ctx)
-	if err != nil {
-		f.ClusterID = "" // no decision depends on it
+	if id, err := s.ReadClusterID(ctx); err == nil { // no decision depends on it
+		f.ClusterID = id
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (t *term) loaded() bool {
 
 // newTerm returns the complete term of a claim. It does nothing before lead.
 func (n *Node) newTerm(ctx context.Context, s session, fence epoch.Fence, before zkstore.RoleView) *term {
-	o := &observer{node: n, id: n.id(), brokers: map[int32]bool{}, pendingSince: map[int32]time.Time{}}
+	o := &observer{node: n, id: n.id(), brokers: map[int32]bool{}, denying: map[int32]bool{}, pendingSince: map[int32]time.Time{}}
 	t := &term{Term: controller.NewTerm(fence, s.Store(fence), o), claimed: time.Now(), cleared: before.Hold, unbroken: n.role.follows(before),
 		observer: o, logNotes: map[partition.ID][]logNote{}}
 	o.term = t
@@ -74,7 +74,7 @@ func (n *Node) channelConfig(t *term, s session) channel.Config {
 			t.registration.sawVersions(broker, keys)
 		},
 		Dial: n.dial(c.ControllerListener()), Loss: func() channel.Loss { return n.loss(s) },
-		Log: n.log.Named("channel"), Metrics: channelMetrics{n.metrics, n},
+		Log: n.log.Named("channel"), Metrics: channelMetrics{n},
 	}
 }
 

@@ -47,7 +47,11 @@ func (n *Node) keepTopicIDs(loaded *planner.Claimed) {
 			n.log.Info("cannot read topic ids from a broker", zap.Int32("broker", b.ID), zap.Error(err))
 			continue
 		}
-		for name, id := range found {
+		for _, theirs := range found {
+			if theirs.Topic == nil {
+				continue
+			}
+			name, id := *theirs.Topic, cluster.TopicID(theirs.TopicID)
 			if t := missing[name]; t != nil && !id.IsZero() {
 				t.FreshID = id
 				delete(missing, name)
@@ -58,7 +62,7 @@ func (n *Node) keepTopicIDs(loaded *planner.Claimed) {
 }
 
 // topicIDs reads the ids of topics from one broker.
-func (n *Node) topicIDs(ctx context.Context, addr string, topics map[string]*planner.TopicRead) (map[string]cluster.TopicID, error) {
+func (n *Node) topicIDs(ctx context.Context, addr string, topics map[string]*planner.TopicRead) ([]kmsg.MetadataResponseTopic, error) {
 	nc, err := n.dial(n.config().InterBrokerListener)(ctx, addr)
 	if err != nil {
 		return nil, err
@@ -75,13 +79,5 @@ func (n *Node) topicIDs(ctx context.Context, addr string, topics map[string]*pla
 	if err != nil {
 		return nil, err
 	}
-	out := map[string]cluster.TopicID{}
-	if m, ok := resp.(*kmsg.MetadataResponse); ok {
-		for _, t := range m.Topics {
-			if t.Topic != nil {
-				out[*t.Topic] = t.TopicID
-			}
-		}
-	}
-	return out, nil
+	return resp.(*kmsg.MetadataResponse).Topics, nil
 }
