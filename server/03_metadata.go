@@ -31,7 +31,7 @@ func metadata(ctx context.Context, r *request, req *kmsg.MetadataRequest) (kmsg.
 	if rejectMetadata(req, resp) {
 		return resp, nil
 	}
-	b := metadataBuilder{ids: []int32{}, request: r, resp: resp, operations: req.IncludeTopicAuthorizedOperations}
+	b := metadataBuilder{ids: []int32{}, request: r, resp: resp}
 	topics := req.Topics
 	if r.acls != nil {
 		describe := r.decider(acl.Describe, acl.Topic)
@@ -71,12 +71,9 @@ func metadata(ctx context.Context, r *request, req *kmsg.MetadataRequest) (kmsg.
 	for i, name := range missing {
 		t := newMetadataTopic(&missing[i], codes[i])
 		t.IsInternal = isInternal(name)
-		if req.IncludeTopicAuthorizedOperations {
-			t.AuthorizedOperations = allTopicOperations // brokers do so for unknown topics too
-		}
 		resp.Topics = append(resp.Topics, t)
 	}
-	if r.acls != nil && req.IncludeTopicAuthorizedOperations {
+	if req.IncludeTopicAuthorizedOperations { // as brokers do, for unknown topics too
 		for i := range resp.Topics {
 			if t := &resp.Topics[i]; t.Topic != nil {
 				t.AuthorizedOperations = r.topicOperations(*t.Topic)
@@ -155,12 +152,11 @@ func newMetadataTopic(name *string, code int16) kmsg.MetadataResponseTopic {
 type metadataBuilder struct {
 	planner.View
 	*request
-	resp       *kmsg.MetadataResponse
-	operations bool
-	describe   *acl.Decider // nil without an authorizer
-	missing    []string     // requested topics that do not exist
-	denied     []kmsg.MetadataResponseTopic
-	ids        []int32 // one allocation for the copies of all id lists, because the event loop waits
+	resp     *kmsg.MetadataResponse
+	describe *acl.Decider // nil without an authorizer
+	missing  []string     // requested topics that do not exist
+	denied   []kmsg.MetadataResponseTopic
+	ids      []int32 // one allocation for the copies of all id lists, because the event loop waits
 }
 
 // copyIDs returns a copy that the image does not share. It is never nil.
@@ -237,9 +233,6 @@ func (b *metadataBuilder) add(t *cluster.Topic) {
 	out := newMetadataTopic(&name, 0)
 	out.TopicID, out.IsInternal = t.ID, isInternal(name)
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, len(t.Partitions))
-	if b.operations {
-		out.AuthorizedOperations = allTopicOperations
-	}
 	for i := range t.Partitions {
 		if p := &t.Partitions[i]; p.Known {
 			out.Partitions = append(out.Partitions, b.partition(p))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/internal/parallel"
 )
 
 const (
@@ -176,21 +179,18 @@ func (h *brokerAddrs) get(ctx context.Context, s *Server) (ips map[netip.Addr]bo
 	if time.Since(h.readAt) < brokerAddrsTTL {
 		return h.ips, h.brokers
 	}
-	hosts, ids := map[string]bool{}, map[int32]bool{}
+	byHost, ids := map[string][]netip.Addr{}, map[int32]bool{}
 	for _, l := range s.cfg.Listeners {
 		for _, e := range s.brokers.Endpoints(l.Name) {
 			if host, _, err := net.SplitHostPort(e.Addr); err == nil && e.ID != s.cfg.ID {
-				hosts[host], ids[e.ID] = true, true
+				byHost[host], ids[e.ID] = h.byHost[host], true
 			}
 		}
 	}
-	byHost := lookupAll(ctx, hosts)
+	lookUpAgain(ctx, byHost)
 	ips = map[netip.Addr]bool{}
-	for host := range hosts {
-		if len(byHost[host]) == 0 {
-			byHost[host] = h.byHost[host] // no answer from DNS: keep the previous addresses
-		}
-		for _, ip := range byHost[host] {
+	for _, addrs := range byHost {
+		for _, ip := range addrs {
 			ips[ip.Unmap().WithZone("")] = true
 		}
 	}
@@ -198,23 +198,17 @@ func (h *brokerAddrs) get(ctx context.Context, s *Server) (ips map[netip.Addr]bo
 	return ips, len(ids)
 }
 
-func lookupAll(ctx context.Context, hosts map[string]bool) map[string][]netip.Addr {
+// lookUpAgain replaces the addresses of each host for which DNS answers.
+func lookUpAgain(ctx context.Context, byHost map[string][]netip.Addr) {
 	ctx, cancel := context.WithTimeout(ctx, dnsTimeout)
 	defer cancel()
+	hosts := slices.Collect(maps.Keys(byHost))
 	var mu sync.Mutex
-	var wg sync.WaitGroup
-	out := map[string][]netip.Addr{}
-	for host := range hosts {
-		wg.Go(func() {
-			ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-			if err != nil {
-				return
-			}
+	parallel.For(len(hosts), len(hosts), func(i int) {
+		if ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", hosts[i]); err == nil && len(ips) > 0 {
 			mu.Lock()
 			defer mu.Unlock()
-			out[host] = ips
-		})
-	}
-	wg.Wait()
-	return out
+			byHost[hosts[i]] = ips
+		}
+	})
 }

@@ -81,7 +81,7 @@ func (c *conn) startLogin(ctx context.Context) bool {
 		}
 		if nc != peer {
 			c.nc, c.protocol = nc, ssl
-			c.principal = c.mapped(principal)
+			c.principal = c.cfg.MapPrincipal(c.listener, principal)
 		}
 	}
 	if server == nil {
@@ -122,13 +122,6 @@ func (b *begun) Read(p []byte) (int, error) {
 	n := copy(p, b.first)
 	b.first = b.first[n:]
 	return n, nil
-}
-
-func (c *conn) mapped(principal string) string {
-	if c.cfg.MapPrincipal == nil {
-		return principal
-	}
-	return c.cfg.MapPrincipal(c.listener, principal)
 }
 
 // tlsFailed logs and counts a failed handshake, unless the peer has just closed the connection, as port scanners and load balancers do.
@@ -184,7 +177,7 @@ func (c *conn) serveLogin(ctx context.Context, frame []byte) (done bool, err err
 		c.login.deadline = time.Now().Add(loginTimeout)
 	case s.Logins() > before:
 		c.login.deadline = time.Time{}
-		c.principal = c.mapped(s.Principal())
+		c.principal = c.cfg.MapPrincipal(c.listener, s.Principal())
 		c.countLogin(before > 0)
 		c.login.end()
 	}

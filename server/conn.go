@@ -29,12 +29,12 @@ const (
 )
 
 // accept accepts connections until the listener is closed.
-func (s *Server) accept(ctx context.Context, ln net.Listener, name string) error {
+func (s *Server) accept(ctx context.Context, ln net.Listener, name string) {
 	for {
 		nc, err := ln.Accept()
 		if err != nil {
 			if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
-				return nil
+				return
 			}
 			// The usual cause is a lack of file descriptors, which is temporary. Closing the listener would cut off
 			// all brokers from their controller.
@@ -167,9 +167,7 @@ func (c *conn) serveNext(ctx context.Context, r *timeoutReader, br *bufio.Reader
 	c.beginRequest(key, c.cfg.FromBroker)
 	defer c.endRequest()
 	if size > largeBody && size <= c.cfg.MaxFrame {
-		wait, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
-		release, err := c.memoryFor(key).frames.acquire(wait, size)
-		cancel()
+		release, err := c.memoryFor(key).frames.acquireWithin(ctx, size, c.cfg.CallTimeout)
 		if err != nil {
 			return frame, err
 		}

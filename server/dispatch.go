@@ -141,9 +141,7 @@ func (s *Server) checkForward(h header) error {
 // handle decodes a request and answers it. It occupies the memory for decoding until then.
 func (s *Server) handle(ctx context.Context, a *api, active bool, r *request) (kmsg.Response, error) {
 	body := r.frame[r.body:]
-	wait, cancel := context.WithTimeout(ctx, s.cfg.CallTimeout)
-	end, err := s.memoryFor(r.key).startDecoding(wait, len(body))
-	cancel()
+	end, err := s.memoryFor(r.key).startDecoding(ctx, len(body), s.cfg.CallTimeout)
 	if err != nil {
 		return nil, err
 	}

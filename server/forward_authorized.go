@@ -84,9 +84,7 @@ func (c *conn) forwardAuthorized(ctx context.Context, who access, h header, fram
 // change, it returns the frame for the broker instead. The memory of the decoded messages is free afterwards, so a
 // slow client does not occupy it.
 func (f *forwarding) answer(ctx context.Context, handle forwardHandler) (authorized []byte, err error) {
-	wait, cancel := context.WithTimeout(ctx, f.cfg.CallTimeout)
-	end, err := f.forwardMemory.startDecoding(wait, len(f.frame))
-	cancel()
+	end, err := f.forwardMemory.startDecoding(ctx, len(f.frame), f.cfg.CallTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -157,9 +155,7 @@ func (f *forwarding) readResponse(ctx context.Context, req kmsg.Request, correla
 		return nil, fmt.Errorf("response of %d bytes exceeds socket.request.max.bytes, %d", n, f.cfg.MaxFrame)
 	}
 	if n > largeBody && f.release == nil { // once for each request: a second response would wait for the first one
-		wait, cancel := context.WithTimeout(ctx, f.cfg.CallTimeout)
-		release, err := f.forwardMemory.frames.acquire(wait, int(n)*decodedSize)
-		cancel()
+		release, err := f.forwardMemory.frames.acquireWithin(ctx, int(n)*decodedSize, f.cfg.CallTimeout)
 		if err != nil {
 			return nil, err
 		}

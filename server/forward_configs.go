@@ -14,22 +14,17 @@ import (
 // DescribeConfigs, AlterConfigs and IncrementalAlterConfigs need a permission for each resource: on the topic, or on the
 // cluster for brokers, their loggers and client metrics. Requests about Baton itself are answered before.
 
-// hasConfigs reports whether brokers know a type of config resource.
-func hasConfigs(kind kmsg.ConfigResourceType) bool {
-	switch kind {
-	case kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics:
-		return true
-	}
-	return false
+// configTypes are the types of config resources that brokers know.
+var configTypes = []kmsg.ConfigResourceType{
+	kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker, kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics,
 }
 
 // forwardDescribeConfigs returns the denied resources after the described ones, like a broker.
 func forwardDescribeConfigs(ctx context.Context, f *forwarding, req *kmsg.DescribeConfigsRequest) (kmsg.Response, error) {
-	resp := respond[*kmsg.DescribeConfigsResponse](req)
 	var allowed []kmsg.DescribeConfigsRequestResource
 	var denied []kmsg.DescribeConfigsResponseResource
-	if slices.ContainsFunc(req.Resources, func(q kmsg.DescribeConfigsRequestResource) bool { return !hasConfigs(q.ResourceType) }) {
-		// A broker rejects the whole request.
+	if slices.ContainsFunc(req.Resources, func(q kmsg.DescribeConfigsRequestResource) bool { return !slices.Contains(configTypes, q.ResourceType) }) {
+		resp := respond[*kmsg.DescribeConfigsResponse](req) // a broker rejects the whole request
 		for _, q := range req.Resources {
 			resp.Resources = append(resp.Resources, undescribed(q, kerr.InvalidRequest, kerr.InvalidRequest.Description))
 		}
@@ -45,13 +40,10 @@ func forwardDescribeConfigs(ctx context.Context, f *forwarding, req *kmsg.Descri
 	if len(denied) == 0 {
 		return nil, errForward
 	}
-	if len(allowed) > 0 {
-		part := *req
-		part.Resources = allowed
-		var err error
-		if resp, err = askAs[*kmsg.DescribeConfigsResponse](ctx, f, &part); err != nil {
-			return nil, err
-		}
+	req.Resources = allowed
+	resp, err := askAboutResources[*kmsg.DescribeConfigsResponse](ctx, f, req, len(allowed))
+	if err != nil {
+		return nil, err
 	}
 	resp.Resources = append(resp.Resources, denied...)
 	return resp, nil
@@ -70,25 +62,12 @@ func forwardAlterConfigs(ctx context.Context, f *forwarding, req *kmsg.AlterConf
 	if len(allowed) == len(results) {
 		return nil, errForward
 	}
-	resp := respond[*kmsg.AlterConfigsResponse](req)
-	if len(allowed) > 0 {
-		part := *req
-		part.Resources = selected(req.Resources, allowed)
-		answer, err := askAs[*kmsg.AlterConfigsResponse](ctx, f, &part)
-		if err != nil {
-			return nil, err
-		}
-		answers := make(map[configResource]configResult, len(allowed))
-		for _, a := range answer.Resources {
-			answers[configResource{a.ResourceType, a.ResourceName}] = configResult(a)
-		}
-		setResults(results, allowed, answers)
-		resp = answer
+	req.Resources = selected(req.Resources, allowed)
+	resp, err := askAboutResources[*kmsg.AlterConfigsResponse](ctx, f, req, len(allowed))
+	if err != nil {
+		return nil, err
 	}
-	resp.Resources = resp.Resources[:0]
-	for _, r := range results {
-		resp.Resources = append(resp.Resources, kmsg.AlterConfigsResponseResource(r))
-	}
+	resp.Resources = withAnswers(results, allowed, resp.Resources)
 	return resp, nil
 }
 
@@ -101,23 +80,21 @@ func forwardIncrementalAlterConfigs(ctx context.Context, f *forwarding, req *kms
 	if len(allowed) == len(results) {
 		return nil, errForward
 	}
-	resp := respond[*kmsg.IncrementalAlterConfigsResponse](req)
-	if len(allowed) > 0 {
-		part := *req
-		part.Resources = selected(req.Resources, allowed)
-		answer, err := askAs[*kmsg.IncrementalAlterConfigsResponse](ctx, f, &part)
-		if err != nil {
-			return nil, err
-		}
-		answers := make(map[configResource]configResult, len(allowed))
-		for _, a := range answer.Resources {
-			answers[configResource{a.ResourceType, a.ResourceName}] = a
-		}
-		setResults(results, allowed, answers)
-		resp = answer
+	req.Resources = selected(req.Resources, allowed)
+	resp, err := askAboutResources[*kmsg.IncrementalAlterConfigsResponse](ctx, f, req, len(allowed))
+	if err != nil {
+		return nil, err
 	}
-	resp.Resources = results
+	resp.Resources = withAnswers(results, allowed, resp.Resources)
 	return resp, nil
+}
+
+// askAboutResources is askAs for a request with some allowed resources. If none is left, it returns an empty response without asking a broker.
+func askAboutResources[T kmsg.Response](ctx context.Context, f *forwarding, req kmsg.Request, allowed int) (T, error) {
+	if allowed == 0 {
+		return respond[T](req), nil
+	}
+	return askAs[T](ctx, f, req)
 }
 
 // configResult is the result for one resource. The type for AlterConfigs has the same fields.
@@ -130,7 +107,7 @@ func (f *forwarding) authorizeChanges(results []configResult, loggers bool) (all
 		r := &results[i]
 		e, _ := f.configsDenied(acl.AlterConfigs, r.ResourceType, r.ResourceName)
 		switch {
-		case !hasConfigs(r.ResourceType), r.ResourceType == kmsg.ConfigResourceTypeBrokerLogger && !loggers:
+		case !slices.Contains(configTypes, r.ResourceType), r.ResourceType == kmsg.ConfigResourceTypeBrokerLogger && !loggers:
 			r.ErrorCode, r.ErrorMessage = kerr.InvalidRequest.Code, kmsg.StringPtr(fmt.Sprintf("Unknown resource type %d", r.ResourceType))
 		case e != nil && r.ResourceType == kmsg.ConfigResourceTypeClientMetrics:
 			// Brokers return this error for the whole request.
@@ -162,11 +139,19 @@ type configResource struct {
 	name string
 }
 
-// setResults sets a broker's results for the allowed resources.
-func setResults(results []configResult, allowed []int, answers map[configResource]configResult) {
+// withAnswers returns the results, with those of a broker for the allowed resources.
+func withAnswers[T configResult | kmsg.AlterConfigsResponseResource](results []configResult, allowed []int, answers []T) (out []T) {
+	answered := make(map[configResource]T, len(answers))
+	for _, a := range answers {
+		answered[configResource{configResult(a).ResourceType, configResult(a).ResourceName}] = a
+	}
+	for _, r := range results {
+		out = append(out, T(r))
+	}
 	for _, i := range allowed {
-		if a, ok := answers[configResource{results[i].ResourceType, results[i].ResourceName}]; ok {
-			results[i] = a
+		if a, ok := answered[configResource{results[i].ResourceType, results[i].ResourceName}]; ok {
+			out[i] = a
 		}
 	}
+	return out
 }

@@ -2,8 +2,6 @@ package server
 
 import (
 	"fmt"
-	"sync"
-	"time"
 
 	"baton/internal/acl"
 
@@ -11,38 +9,13 @@ import (
 	"go.uber.org/zap"
 )
 
-// changeLog limits how often forwarded requests that change something are logged, at debug level. The brokers' logs
-// only have Baton's principal and address. Metadata requests are not logged: only a broker knows whether one creates a
-// topic.
-type changeLog struct {
-	mu         sync.Mutex
-	second     time.Time
-	written    int
-	suppressed int
-}
-
 const (
-	maxLoggedChanges   = 100
+	maxLoggedChanges   = 100 // in a second
 	maxLoggedResources = 20
 )
 
-// admit reports whether a message may be written now, and the number of suppressed ones before it.
-func (l *changeLog) admit() (suppressed int, ok bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if now := time.Now(); now.Sub(l.second) >= time.Second {
-		l.second, l.written = now, 0
-	}
-	if l.written >= maxLoggedChanges {
-		l.suppressed++
-		return 0, false
-	}
-	l.written++
-	suppressed, l.suppressed = l.suppressed, 0
-	return suppressed, true
-}
-
-// logChange logs a request to a broker if it changes something.
+// logChange logs a request to a broker at debug level if it changes something. The brokers' logs only have Baton's principal and
+// address. Metadata requests are not logged: only a broker knows whether one creates a topic.
 func (f *forwarding) logChange(req kmsg.Request) {
 	if !f.log.Core().Enabled(zap.DebugLevel) {
 		return
@@ -51,7 +24,7 @@ func (f *forwarding) logChange(req kmsg.Request) {
 	if total == 0 {
 		return
 	}
-	suppressed, ok := f.changeLog.admit()
+	suppressed, ok := f.changeLog.admit(maxLoggedChanges)
 	if !ok {
 		return
 	}

@@ -34,13 +34,8 @@ const neverRefused = 1<<15 - 1
 // throttleTime returns the throttle time in a response.
 func throttleTime(resp kmsg.Response) time.Duration {
 	var ms int32
-	switch t := resp.(type) {
-	case *kmsg.CreateTopicsResponse:
-		ms = t.ThrottleMillis
-	case *kmsg.DeleteTopicsResponse:
-		ms = t.ThrottleMillis
-	case *kmsg.CreatePartitionsResponse:
-		ms = t.ThrottleMillis
+	if t, ok := resp.(kmsg.ThrottleResponse); ok {
+		ms, _ = t.Throttle()
 	}
 	return time.Duration(ms) * time.Millisecond
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/semaphore"
@@ -34,14 +35,14 @@ func (s *Server) memoryFor(key kmsg.Key) requestMemory {
 
 // startDecoding waits until a request may be decoded: immediately up to largeBody, a few at a time up to hugeBody,
 // and one at a time above.
-func (m requestMemory) startDecoding(ctx context.Context, size int) (end func(), err error) {
+func (m requestMemory) startDecoding(ctx context.Context, size int, limit time.Duration) (end func(), err error) {
 	switch {
 	case size <= largeBody:
 		return func() {}, nil
 	case size <= hugeBody:
-		return m.decoding.acquire(ctx, 1)
+		return m.decoding.acquireWithin(ctx, 1, limit)
 	}
-	return m.decoding.acquire(ctx, decodingSlots)
+	return m.decoding.acquireWithin(ctx, decodingSlots, limit)
 }
 
 // budget limits the total weight of concurrent requests. It serves them in their order, so a large request does
@@ -52,6 +53,13 @@ type budget struct {
 }
 
 func newBudget(size int) *budget { return &budget{size, semaphore.NewWeighted(int64(size))} }
+
+// acquireWithin is acquire with a limit for the wait.
+func (b *budget) acquireWithin(ctx context.Context, n int, limit time.Duration) (release func(), err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return b.acquire(ctx, n)
+}
 
 // acquire waits for n units, or for all units if n is larger. release returns them, and may be called several times.
 func (b *budget) acquire(ctx context.Context, n int) (release func(), err error) {

@@ -152,7 +152,7 @@ type Server struct {
 	// Separate, so that large requests of brokers do not wait for those of clients.
 	brokerMemory, clientMemory requestMemory
 	forwardMemory              requestMemory // see forward_authorized.go
-	changeLog                  changeLog
+	changeLog                  logLimiter
 	loginLog                   logLimiter
 	logins                     map[string]*loginLimit // by listener
 	failures                   failures
@@ -220,12 +220,11 @@ func (c *Config) setDefaults() {
 	if c.Principal == nil {
 		c.Principal = func(string) string { return "User:" + anonymous }
 	}
-	if c.Log == nil {
-		c.Log = zap.NewNop()
+	if c.MapPrincipal == nil {
+		c.MapPrincipal = func(_, principal string) string { return principal }
 	}
-	if c.Metrics == nil {
-		c.Metrics = noMetrics{}
-	}
+	c.Log = cmp.Or(c.Log, zap.NewNop())
+	c.Metrics = cmp.Or[Metrics](c.Metrics, noMetrics{})
 	if c.Listen == nil {
 		c.Listen = func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 	}
@@ -291,7 +290,7 @@ func (s *Server) Addr(name string) net.Addr {
 	return nil
 }
 
-// Serve accepts and serves connections until ctx ends or a listener fails. Then it closes all listeners and
+// Serve accepts and serves connections until ctx ends or a listener is closed. Then it closes all listeners and
 // connections, and returns when they have ended. A Server can serve only once.
 func (s *Server) Serve(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
@@ -299,19 +298,16 @@ func (s *Server) Serve(ctx context.Context) error {
 	s.mu.Lock()
 	listeners := append([]net.Listener(nil), s.listeners...)
 	s.mu.Unlock()
-	failed := make(chan error, len(listeners))
 	for i, ln := range listeners {
-		s.wg.Go(func() { failed <- s.accept(ctx, ln, s.cfg.Listeners[i].Name) })
+		s.wg.Go(func() {
+			defer cancel()
+			s.accept(ctx, ln, s.cfg.Listeners[i].Name)
+		})
 	}
-	var err error
-	select {
-	case <-ctx.Done():
-	case err = <-failed:
-	}
-	cancel()
+	<-ctx.Done()
 	s.closeAll()
 	s.wg.Wait()
-	return err
+	return nil
 }
 
 func (s *Server) closeAll() {
