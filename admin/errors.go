@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,20 +20,10 @@ const (
 	KindBusy        Kind = "busy"        // another command is running
 )
 
+var exitCodes = map[Kind]int{KindUsage: 2, KindRefused: 3, KindPartly: 4, KindUnreachable: 5}
+
 // ExitCode is the exit code of a command that ends with this kind.
-func (k Kind) ExitCode() int {
-	switch k {
-	case KindUsage:
-		return 2
-	case KindRefused:
-		return 3
-	case KindPartly:
-		return 4
-	case KindUnreachable:
-		return 5
-	}
-	return 1
-}
+func (k Kind) ExitCode() int { return cmp.Or(exitCodes[k], 1) }
 
 // Error is an error of a known kind.
 type Error struct {

@@ -64,7 +64,7 @@ func (s *Server) askPeer(ctx context.Context, to *Peer, uri string, read func(*h
 	case <-ctx.Done():
 		return Unreachable("timed out waiting for other requests to the active controller")
 	}
-	resp, err := to.forward(ctx, uri)
+	resp, err := to.send(ctx, uri, true)
 	if err != nil {
 		return Unreachable("this Baton is not the active controller, and cannot connect to the active one: %w", err)
 	}
@@ -72,12 +72,14 @@ func (s *Server) askPeer(ctx context.Context, to *Peer, uri string, read func(*h
 	return read(resp)
 }
 
-// forward sends a GET request, and returns the response whatever its status is.
-func (p *Peer) forward(ctx context.Context, uri string) (*http.Response, error) {
+// send sends a GET request, and returns the response whatever its status is.
+func (p *Peer) send(ctx context.Context, uri string, forwarded bool) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.addr+uri, nil)
 	if err != nil {
 		return nil, err
 	}
-	r.Header.Set(forwardedBy, "1")
+	if forwarded {
+		r.Header.Set(forwardedBy, "1")
+	}
 	return p.http.Do(r)
 }

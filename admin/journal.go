@@ -266,11 +266,7 @@ func (p *Peer) Stream(ctx context.Context, origin string, from uint64) (io.ReadC
 }
 
 func (p *Peer) get(ctx context.Context, path string) (*http.Response, error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+p.addr+path, nil)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := p.http.Do(r)
+	resp, err := p.send(ctx, path, false)
 	if err != nil || resp.StatusCode == http.StatusOK {
 		return resp, err
 	}

@@ -26,27 +26,16 @@ func (s *Server) partitions(w http.ResponseWriter, r *http.Request) {
 		writeError(w, http.StatusBadRequest, err)
 		return
 	}
-	select {
-	case s.snapshotSlots <- struct{}{}:
-		defer func() { <-s.snapshotSlots }()
-	case <-r.Context().Done():
-		return
-	}
-	var list *snapshot.PartitionList
-	if n, ok := s.node.(partitionLister); ok {
-		list, err = n.Partitions(r.Context(), states, limit)
-	} else if d, failed := s.node.Snapshot(r.Context(), nil); failed != nil {
-		err = failed
-	} else {
-		list = d.ListPartitions(states, limit)
-	}
-	if err != nil {
-		writeError(w, http.StatusServiceUnavailable, err)
-		return
-	}
-	defer limitWriting(w)()
-	w.Header().Set("Content-Type", "application/json")
-	_ = list.Encode(w) // an error means that the client has disconnected
+	_ = s.writeLarge(w, r, func() (document, error) { // an error means that the client has disconnected
+		if n, ok := s.node.(partitionLister); ok {
+			return n.Partitions(r.Context(), states, limit)
+		}
+		d, err := s.node.Snapshot(r.Context(), nil)
+		if err != nil {
+			return nil, err
+		}
+		return d.ListPartitions(states, limit), nil
+	})
 }
 
 func partitionQuery(q url.Values) (states []snapshot.PartitionState, limit int, err error) {

@@ -88,7 +88,7 @@ func (s *Server) askActive(ctx context.Context, active *Peer, limit int, fresh b
 }
 
 func (s *Server) ownReport(ctx context.Context, unasked error) (problems.Report, error) {
-	return s.reports.get(ctx, s.stopping, func(ctx context.Context) (out problems.Report, _ error) {
+	return s.reports.get(ctx, s.stopping, func(ctx context.Context) (problems.Report, error) {
 		j, ok := s.node.(Judge)
 		switch {
 		case ok && unasked != nil:
@@ -96,11 +96,7 @@ func (s *Server) ownReport(ctx context.Context, unasked error) (problems.Report,
 		case ok:
 			return j.Problems(ctx, maxLimit, ""), nil
 		}
-		err := s.withSnapshot(ctx, nil, func(d *snapshot.Document) error {
-			out = problems.List(d, maxLimit)
-			return nil
-		})
-		return out, err
+		return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (problems.Report, error) { return problems.List(d, maxLimit), nil })
 	})
 }
 

@@ -56,17 +56,17 @@ type Brokers struct {
 	Brokers []problems.Broker `json:"brokers"` // the offline ones first
 }
 
-// withSnapshot calls do with the cluster state. Only a few requests have one at a time, because it is large.
-func (s *Server) withSnapshot(ctx context.Context, topics []string, do func(*snapshot.Document) error) error {
+// withSnapshot returns what do makes of the cluster state. Only a few requests have one at a time, because it is large.
+func withSnapshot[T any](ctx context.Context, s *Server, topics []string, do func(*snapshot.Document) (T, error)) (zero T, _ error) {
 	select {
 	case s.snapshotSlots <- struct{}{}:
 		defer func() { <-s.snapshotSlots }()
 	case <-ctx.Done():
-		return Unreachable("timed out waiting for other queries: %w", ctx.Err())
+		return zero, Unreachable("timed out waiting for other queries: %w", ctx.Err())
 	}
 	d, err := s.node.Snapshot(ctx, topics)
 	if err != nil {
-		return err
+		return zero, err
 	}
 	return do(d)
 }
@@ -90,51 +90,46 @@ func query[T any](run func(*Server, context.Context, *http.Request) (T, error)) 
 }
 
 func (s *Server) brokers(ctx context.Context, _ *http.Request) (Brokers, error) {
-	return s.brokerLists.get(ctx, s.stopping, func(ctx context.Context) (out Brokers, _ error) {
-		err := s.withSnapshot(ctx, nil, func(d *snapshot.Document) error {
-			out = Brokers{d.Taken, problems.Brokers(d)}
-			return nil
-		})
-		return out, err
+	return s.brokerLists.get(ctx, s.stopping, func(ctx context.Context) (Brokers, error) {
+		return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (Brokers, error) { return Brokers{d.Taken, problems.Brokers(d)}, nil })
 	})
 }
 
 // explainTopic explains all partitions of a topic, without the possible actions.
-func (s *Server) explainTopic(ctx context.Context, r *http.Request) (list []*explain.Explanation, _ error) {
+func (s *Server) explainTopic(ctx context.Context, r *http.Request) ([]*explain.Explanation, error) {
 	topic := r.PathValue("topic")
 	limit, err := limitOf(r.URL.Query())
 	if err != nil {
 		return nil, err
 	}
-	return list, s.withSnapshot(ctx, []string{topic}, func(d *snapshot.Document) (err error) {
+	return withSnapshot(ctx, s, []string{topic}, func(d *snapshot.Document) (list []*explain.Explanation, err error) {
 		if d.Topic(topic) == nil {
-			return &whatif.UnknownTopicError{Topic: topic}
+			return nil, &whatif.UnknownTopicError{Topic: topic}
 		}
 		if list, err = explain.Topic(d, topic); r.URL.Query().Has("limit") {
 			list = list[:min(len(list), limit)]
 		}
-		return err
+		return list, err
 	})
 }
 
-func (s *Server) explainPartition(ctx context.Context, r *http.Request) (e *explain.Explanation, _ error) {
+func (s *Server) explainPartition(ctx context.Context, r *http.Request) (*explain.Explanation, error) {
 	id, err := partitionOf(r)
 	if err != nil {
 		return nil, err
 	}
-	return e, s.withSnapshot(ctx, []string{id.Topic}, func(d *snapshot.Document) (err error) {
+	return withSnapshot(ctx, s, []string{id.Topic}, func(d *snapshot.Document) (*explain.Explanation, error) {
 		switch t := d.Topic(id.Topic); {
 		case t == nil:
-			return &whatif.UnknownTopicError{Topic: id.Topic}
+			return nil, &whatif.UnknownTopicError{Topic: id.Topic}
 		case t.Partition(id.Number) == nil:
-			return Usage("topic %s has no partition %d", id.Topic, id.Number)
+			return nil, Usage("topic %s has no partition %d", id.Topic, id.Number)
 		}
-		e, err = explain.Partition(d, id.Topic, id.Number)
-		return err
+		return explain.Partition(d, id.Topic, id.Number)
 	})
 }
 
-func (s *Server) canStop(ctx context.Context, r *http.Request) (v *whatif.Verdict, _ error) {
+func (s *Server) canStop(ctx context.Context, r *http.Request) (*whatif.Verdict, error) {
 	ids, err := brokerIDs(r.PathValue("broker"))
 	if err != nil {
 		return nil, Usage("%q: expected a broker id, or several, comma-separated", r.PathValue("broker"))
@@ -146,10 +141,7 @@ func (s *Server) canStop(ctx context.Context, r *http.Request) (v *whatif.Verdic
 			return nil, Usage("accept-offline-broker=%q: expected broker ids, comma-separated", list)
 		}
 	}
-	return v, s.withSnapshot(ctx, nil, func(d *snapshot.Document) (err error) {
-		v, err = problems.CanStop(d, ids, accept)
-		return err
-	})
+	return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (*whatif.Verdict, error) { return problems.CanStop(d, ids, accept) })
 }
 
 func (s *Server) whatIf(ctx context.Context, r *http.Request) (out WhatIf, _ error) {
@@ -162,13 +154,13 @@ func (s *Server) whatIf(ctx context.Context, r *http.Request) (out WhatIf, _ err
 	if err != nil {
 		return out, Usage("fail=%q: expected broker ids, comma-separated", q.Get("fail"))
 	}
-	return out, s.withSnapshot(ctx, nil, func(d *snapshot.Document) (err error) {
+	return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (out WhatIf, err error) {
 		if out.Result, err = problems.WhatIf(d, ids, whatif.Options{Unclean: q.Get("unclean") == "true"}); err != nil {
-			return err
+			return out, err
 		}
 		out.Omitted = max(0, len(out.Changes)-limit)
 		out.Changes = out.Changes[:len(out.Changes)-out.Omitted]
-		return nil
+		return out, nil
 	})
 }
 

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -133,9 +132,6 @@ func (s *Server) Run(ctx context.Context) error {
 		if e := srv.Shutdown(stopped); e != nil {
 			_ = srv.Close()
 		}
-	}
-	if errors.Is(err, http.ErrServerClosed) {
-		err = nil
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"net/url"
 	"time"
@@ -14,25 +15,33 @@ import (
 // snapshotWait is how long a client may take to read a snapshot.
 const snapshotWait = 2 * time.Minute
 
-// snapshot returns the cluster state, with ?topic=NAME (repeatable) for these topics only. It handles a few requests at a
-// time, and writes each snapshot line by line while its client reads it.
+// snapshot returns the cluster state, with ?topic=NAME (repeatable) for these topics only.
 func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) {
+	err := s.writeLarge(w, r, func() (document, error) { return s.node.Snapshot(r.Context(), r.URL.Query()["topic"]) })
+	if err != nil {
+		s.log.Info("the client disconnected before the end of a snapshot", zap.Error(err))
+	}
+}
+
+// document is a response that is written line by line while its client reads it.
+type document interface{ Encode(io.Writer) error }
+
+// writeLarge sends what read returns, for a few requests at a time. An error means that the client has disconnected during the response.
+func (s *Server) writeLarge(w http.ResponseWriter, r *http.Request, read func() (document, error)) error {
 	select {
 	case s.snapshotSlots <- struct{}{}:
 		defer func() { <-s.snapshotSlots }()
 	case <-r.Context().Done():
-		return
+		return nil
 	}
-	d, err := s.node.Snapshot(r.Context(), r.URL.Query()["topic"])
+	d, err := read()
 	if err != nil {
 		writeError(w, http.StatusServiceUnavailable, err)
-		return
+		return nil
 	}
 	defer limitWriting(w)()
 	w.Header().Set("Content-Type", "application/json")
-	if err := d.Encode(w); err != nil {
-		s.log.Info("the client disconnected before the end of a snapshot", zap.Error(err))
-	}
+	return d.Encode(w)
 }
 
 // limitWriting gives a client snapshotWait to read a response, because other clients wait for it. Call the result afterwards.

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -9,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -133,7 +133,7 @@ func reject(nc net.Conn, err error) {
 	defer nc.Close() //nolint:errcheck // it has failed already
 	_ = nc.SetDeadline(time.Now().Add(handshakeTime))
 	var plain tls.RecordHeaderError
-	if errors.As(err, &plain) && isHTTP(plain.RecordHeader[:]) {
+	if errors.As(err, &plain) && slices.Contains(httpStarts, string(plain.RecordHeader[:])) {
 		body := fmt.Sprintf("{\"error\": %q, \"kind\": %q}\n", plainRequest, KindUsage)
 		_, _ = fmt.Fprintf(nc, "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
 	}
@@ -143,15 +143,8 @@ func reject(nc net.Conn, err error) {
 	}
 }
 
-// isHTTP reports whether the first bytes of a connection begin an HTTP request.
-func isHTTP(start []byte) bool {
-	for _, method := range []string{"GET /", "HEAD ", "POST ", "PUT /", "OPTIO"} {
-		if bytes.HasPrefix(start, []byte(method)) {
-			return true
-		}
-	}
-	return false
-}
+// httpStarts are the first five bytes of HTTP requests, which TLS takes for the header of a record.
+var httpStarts = []string{"GET /", "HEAD ", "POST ", "PUT /", "OPTIO"}
 
 // HandshakeError is a TLS handshake with another Baton that has failed. Its text says what to do.
 type HandshakeError struct {
@@ -244,15 +237,12 @@ func NewRemoteClient(address string, handshake Secure) (*Client, error) {
 
 func parseAddress(address string) (scheme, addr string, err error) {
 	scheme, addr, ok := strings.Cut(strings.TrimSuffix(address, "/"), "://")
-	if !ok || scheme != "https" && scheme != "http" || addr == "" || strings.ContainsAny(addr, "/?#@") {
+	host, port, noPort := net.SplitHostPort(addr)
+	switch {
+	case !ok, scheme != "https" && scheme != "http", addr == "", strings.ContainsAny(addr, "/?#@"), noPort == nil && (host == "" || port == ""):
 		return "", "", Usage("address %q: expected https://host:port", address)
+	case noPort != nil:
+		addr = net.JoinHostPort(strings.Trim(addr, "[]"), "9190")
 	}
-	if host, port, err := net.SplitHostPort(addr); err == nil {
-		if host == "" || port == "" {
-			return "", "", Usage("address %q: expected https://host:port", address)
-		}
-		return scheme, addr, nil
-	}
-	addr = net.JoinHostPort(strings.Trim(addr, "[]"), "9190")
 	return scheme, addr, nil
 }

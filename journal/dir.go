@@ -86,10 +86,7 @@ func (d *directory) prepare() error {
 // origins returns the journals in the directory, oldest first.
 func (d *directory) origins() ([]Origin, error) {
 	entries, err := os.ReadDir(d.path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	var out []Origin
@@ -105,10 +102,7 @@ func (d *directory) origins() ([]Origin, error) {
 // segments returns the segments of a journal, oldest first, or none if the journal does not exist.
 func (d *directory) segments(o Origin) ([]segment, error) {
 	entries, err := os.ReadDir(d.dir(o))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	var out []segment
@@ -126,30 +120,36 @@ func (d *directory) segments(o Origin) ([]segment, error) {
 	return out, nil
 }
 
+// segmentsOf returns the segments of the journals that are wanted, oldest first.
+func (d *directory) segmentsOf(wanted func(Origin) bool) (all []segment, _ error) {
+	origins, err := d.origins()
+	for _, o := range origins {
+		if wanted(o) {
+			ss, err := d.segments(o)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, ss...)
+		}
+	}
+	return all, err
+}
+
+func anyOrigin(Origin) bool { return true }
+
 // prune removes the oldest segments until room more bytes fit, and returns the size of the others. With own, it works on
 // this Baton's journals, otherwise on the copies. It keeps the last segment of a journal that is being written.
 func (d *directory) prune(own bool, room int64) (size int64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	origins, err := d.origins()
+	all, err := d.segmentsOf(func(o Origin) bool { return (o.Baton == d.self) == own })
 	if err != nil {
 		return 0, err
 	}
-	var all []segment
 	remaining := map[Origin]int{}
-	for _, o := range origins {
-		if (o.Baton == d.self) != own {
-			continue
-		}
-		ss, err := d.segments(o)
-		if err != nil {
-			return 0, err
-		}
-		remaining[o] = len(ss)
-		for _, s := range ss {
-			all = append(all, s)
-			size += s.size
-		}
+	for _, s := range all {
+		remaining[s.origin]++
+		size += s.size
 	}
 	count := len(all)
 	for _, s := range all {
@@ -182,26 +182,32 @@ func (d *directory) read(o Origin, from uint64, f func(seq uint64, text, line []
 		if i+1 < len(ss) && ss[i+1].first <= from {
 			continue
 		}
-		file, err := os.Open(d.file(s))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return damaged, err
-		}
-		_, bad, err := scan(file, func(seq uint64, text, line []byte) bool {
+		bad, err := d.scan(s, func(seq uint64, text, line []byte) bool {
 			if seq >= from {
 				more = f(seq, text, line)
 			}
 			return more
 		})
-		_ = file.Close()
 		damaged += bad
 		if err != nil || !more {
 			return damaged, err
 		}
 	}
 	return damaged, nil
+}
+
+// scan calls f with each record of a segment until f returns false. A segment that was removed meanwhile has none.
+func (d *directory) scan(s segment, f func(seq uint64, text, line []byte) bool) (damaged int, err error) {
+	file, err := os.Open(d.file(s))
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer file.Close() //nolint:errcheck // read only
+	_, damaged, err = scan(file, f)
+	return damaged, err
 }
 
 // bounds returns the numbers of the first and the last readable record, 0 if there is none.
@@ -218,18 +224,12 @@ func (d *directory) bounds(o Origin) (first, last uint64, err error) {
 
 // sizes returns the size of this Baton's journals and that of the copies, in bytes.
 func (d *directory) sizes() (own, copies int64, err error) {
-	origins, err := d.origins()
-	for _, o := range origins {
-		ss, err := d.segments(o)
-		if err != nil {
-			return own, copies, err
-		}
-		for _, s := range ss {
-			if o.Baton == d.self {
-				own += s.size
-			} else {
-				copies += s.size
-			}
+	all, err := d.segmentsOf(anyOrigin)
+	for _, s := range all {
+		if s.origin.Baton == d.self {
+			own += s.size
+		} else {
+			copies += s.size
 		}
 	}
 	return own, copies, err

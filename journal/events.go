@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"slices"
 	"time"
@@ -66,16 +65,8 @@ func (j *Journal) readFile(ctx context.Context, s segment, f entry.Filter) (foun
 	if f.Topic != "" {
 		parse = entry.Parse
 	}
-	file, err := os.Open(j.d.file(s))
-	if errors.Is(err, fs.ErrNotExist) { // removed meanwhile
-		return nil, h, nil
-	}
-	if err != nil {
-		return nil, h, err
-	}
-	defer file.Close() //nolint:errcheck // read only
 	var last []byte
-	_, damaged, err := scan(file, func(seq uint64, text, _ []byte) bool {
+	damaged, err := j.d.scan(s, func(seq uint64, text, _ []byte) bool {
 		h.Saw(seq)
 		last = append(last[:0], text...)
 		if !selector.MayMatch(text) {
@@ -107,20 +98,14 @@ type changedFile struct {
 
 // newestFirst returns the segments of all journals in the order in which they were changed.
 func (d *directory) newestFirst() ([]changedFile, error) {
-	origins, err := d.origins()
+	all, err := d.segmentsOf(anyOrigin)
 	if err != nil {
 		return nil, err
 	}
 	var out []changedFile
-	for _, o := range origins {
-		ss, err := d.segments(o)
-		if err != nil {
-			return nil, err
-		}
-		for _, s := range ss {
-			if info, err := os.Stat(d.file(s)); err == nil {
-				out = append(out, changedFile{s, info.ModTime()})
-			}
+	for _, s := range all {
+		if info, err := os.Stat(d.file(s)); err == nil {
+			out = append(out, changedFile{s, info.ModTime()})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b changedFile) int {

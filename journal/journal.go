@@ -65,10 +65,9 @@ type Journal struct {
 
 // New returns a Journal that writes nothing before Run.
 func New(o Options) *Journal {
-	j := &Journal{o: o, d: &directory{path: o.Dir, self: o.Baton, max: o.MaxBytes / 2, active: map[Origin]bool{}},
+	return &Journal{o: o, d: &directory{path: o.Dir, self: o.Baton, max: o.MaxBytes / 2, active: map[Origin]bool{}},
 		origin: Origin{o.Baton, time.Now().UnixMilli()}, q: &queue{max: maxQueued, signal: make(chan struct{}, 1)}, now: time.Now,
 		changed: make(chan struct{}), sent: map[uint64]time.Time{}}
-	return j
 }
 
 // Planned records decisions, and the results of earlier ones.

@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,7 +21,9 @@ type exporterNames struct {
 	set     *Set
 	aliases []alias
 	recent  *prometheus.Desc
-	unclean recentElections
+	// unclean counts the unclean elections up to lastUnclean that had less than uncleanFor between them. Set.mu guards both.
+	unclean     int
+	lastUnclean time.Time
 }
 
 // alias is another name of a gauge or counter.
@@ -51,9 +52,9 @@ func (x *exporterNames) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (x *exporterNames) Collect(out chan<- prometheus.Metric) {
 	x.set.mu.Lock()
-	active := x.set.active
+	active, n := x.set.active, x.recentElections(x.set.now())
 	x.set.mu.Unlock()
-	if n := x.unclean.count(x.set.now()); active || n > 0 {
+	if active || n > 0 {
 		out <- prometheus.MustNewConstMetric(x.recent, prometheus.GaugeValue, float64(n))
 	}
 	for _, a := range x.aliases {
@@ -70,28 +71,17 @@ func (x *exporterNames) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// recentElections counts unclean elections until there was none for uncleanFor.
-type recentElections struct {
-	mu   sync.Mutex
-	n    int
-	last time.Time
+// countUnclean counts an unclean election.
+func (x *exporterNames) countUnclean(now time.Time) {
+	x.set.mu.Lock()
+	defer x.set.mu.Unlock()
+	x.unclean, x.lastUnclean = x.recentElections(now)+1, now
 }
 
-func (r *recentElections) add(now time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.n, r.last = r.since(now)+1, now
-}
-
-func (r *recentElections) count(now time.Time) int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.since(now)
-}
-
-func (r *recentElections) since(now time.Time) int {
-	if now.Sub(r.last) >= uncleanFor {
+// recentElections returns the number of unclean elections, until there was none for uncleanFor. Set.mu must be locked.
+func (x *exporterNames) recentElections(now time.Time) int {
+	if now.Sub(x.lastUnclean) >= uncleanFor {
 		return 0
 	}
-	return r.n
+	return x.unclean
 }

@@ -45,9 +45,7 @@ var timers = map[int]string{
 const migrationZK = 4
 
 type kafkaSet struct {
-	active, offline, imbalance, state, topics, partitions                                  prometheus.Gauge
-	topicsToDelete, replicasToDelete, topicsIneligible, replicasIneligible, brokers        prometheus.Gauge
-	queueSizeEvents, totalQueue                                                            prometheus.Gauge
+	active, state, queueSizeEvents, totalQueue                                             prometheus.Gauge
 	queueTime, processingTime, zkLatency                                                   prometheus.Summary
 	queueSize                                                                              *prometheus.GaugeVec
 	requestQueueTime                                                                       *prometheus.SummaryVec
@@ -66,16 +64,16 @@ func (s *Set) initKafka() {
 		return g
 	}
 	k.active = gauge("activecontrollercount", "1 if this Baton is the active controller.")
-	k.offline = gauge("offlinepartitionscount", "Partitions without a leader"+inactive+".")
-	k.imbalance = gauge("preferredreplicaimbalancecount", "Partitions whose leader is not the preferred leader"+inactive+".")
+	s.gaugeOf[&s.exported.Offline] = gauge("offlinepartitionscount", "Partitions without a leader"+inactive+".")
+	s.gaugeOf[&s.exported.PreferredImbalance] = gauge("preferredreplicaimbalancecount", "Partitions whose leader is not the preferred leader"+inactive+".")
 	k.state = gauge("controllerstate", "State of the controller, with Kafka's numbers; 0 is idle.")
-	k.topics = gauge("globaltopiccount", "Topics"+inactive+".")
-	k.partitions = gauge("globalpartitioncount", "Partitions"+inactive+".")
-	k.topicsToDelete = gauge("topicstodeletecount", "Topics marked for deletion"+inactive+".")
-	k.replicasToDelete = gauge("replicastodeletecount", "Replicas that are pending deletion"+inactive+".")
-	k.topicsIneligible = gauge("topicsineligibletodeletecount", "Topics marked for deletion that cannot be deleted at the moment"+inactive+".")
-	k.replicasIneligible = gauge("replicasineligibletodeletecount", "Replicas pending deletion that cannot be deleted at the moment"+inactive+".")
-	k.brokers = gauge("activebrokercount", "Registered brokers"+inactive+".")
+	s.gaugeOf[&s.exported.Topics] = gauge("globaltopiccount", "Topics"+inactive+".")
+	s.gaugeOf[&s.exported.Partitions] = gauge("globalpartitioncount", "Partitions"+inactive+".")
+	s.gaugeOf[&s.exported.TopicsToDelete] = gauge("topicstodeletecount", "Topics marked for deletion"+inactive+".")
+	s.gaugeOf[&s.exported.ReplicasToDelete] = gauge("replicastodeletecount", "Replicas that are pending deletion"+inactive+".")
+	s.gaugeOf[&s.exported.TopicsIneligibleToDelete] = gauge("topicsineligibletodeletecount", "Topics marked for deletion that cannot be deleted at the moment"+inactive+".")
+	s.gaugeOf[&s.exported.ReplicasIneligibleToDelete] = gauge("replicasineligibletodeletecount", "Replicas pending deletion that cannot be deleted at the moment"+inactive+".")
+	s.gaugeOf[&s.exported.Brokers] = gauge("activebrokercount", "Registered brokers"+inactive+".")
 	gauge("fencedbrokercount", "Always 0: only KRaft controllers fence brokers.")
 	gauge("zkmigrationstate", "Always 4: not migrating to KRaft.").Set(migrationZK)
 
@@ -138,27 +136,17 @@ func (s *Set) SetCounts(c Counts) {
 
 // export updates the gauges from s.counts. s.mu must be locked.
 func (s *Set) export() {
-	c, k := s.counts, &s.kafka
+	s.exported = s.counts
 	if v := s.own.verdict.now.Load(); v != nil && v.UnderMinISR != nil {
-		c.UnderMinISR = *v.UnderMinISR
+		s.exported.UnderMinISR = *v.UnderMinISR
 	}
 	if !s.active {
-		c = Counts{}
+		s.exported = Counts{}
 	}
-	k.offline.Set(float64(c.Offline))
-	k.imbalance.Set(float64(c.PreferredImbalance))
-	k.topics.Set(float64(c.Topics))
-	k.partitions.Set(float64(c.Partitions))
-	k.topicsToDelete.Set(float64(c.TopicsToDelete))
-	k.replicasToDelete.Set(float64(c.ReplicasToDelete))
-	k.topicsIneligible.Set(float64(c.TopicsIneligibleToDelete))
-	k.replicasIneligible.Set(float64(c.ReplicasIneligibleToDelete))
-	k.brokers.Set(float64(c.Brokers))
-	s.own.underMinISR.Set(float64(c.UnderMinISR))
-	s.own.underReplicated.Set(float64(c.UnderReplicated))
-	s.own.reassigning.Set(float64(c.Reassigning))
-	s.own.offlineWithLive.Set(float64(c.OfflineWithLive))
-	s.exportRegistered(c.Registered)
+	for count, gauge := range s.gaugeOf {
+		gauge.Set(float64(*count))
+	}
+	s.exportRegistered(s.exported.Registered)
 }
 
 // ControllerState records what the loop is doing, one of the State constants.
@@ -184,17 +172,8 @@ func (s *Set) ChannelQueueSize(broker int32, n int) {
 	s.kafka.queueSize.WithLabelValues(id(broker)).Set(float64(n))
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.kafka.totalQueue.Add(float64(n - s.queues[broker]))
 	s.queues[broker] = n
-	s.totalQueue()
-}
-
-// totalQueue updates the sum over all brokers. s.mu must be locked.
-func (s *Set) totalQueue() {
-	total := 0
-	for _, n := range s.queues {
-		total += n
-	}
-	s.kafka.totalQueue.Set(float64(total))
 }
 
 // RequestQueueTime records how long a control request waited before it was first sent.

@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,12 +15,12 @@ import (
 //   - The median has the label 0.5. The exporters append Kafka's percentile to "0.", which makes 0.50.
 type latency struct {
 	summary               prometheus.Collector // a Summary or a SummaryVec
-	labels                []string
 	quantiles, count, sum *prometheus.Desc
 }
 
 func newLatency(summary prometheus.Collector, name, help string, labels ...string) latency {
-	return latency{summary: summary, labels: labels,
+	labels = slices.Sorted(slices.Values(labels)) // as a metric has their values
+	return latency{summary: summary,
 		quantiles: prometheus.NewDesc(name, help, append(append([]string(nil), labels...), "quantile"), nil),
 		count:     prometheus.NewDesc(name+"_count", "Observations of "+name+".", labels, nil),
 		sum:       prometheus.NewDesc(name+"_sum", "Sum of the observations of "+name+".", labels, nil)}
@@ -48,7 +49,10 @@ func (l latency) Collect(out chan<- prometheus.Metric) {
 		series := func(desc *prometheus.Desc, value float64, labels ...string) {
 			out <- prometheus.MustNewConstMetric(desc, prometheus.UntypedValue, value, labels...)
 		}
-		labels := l.values(&m)
+		var labels []string
+		for _, pair := range m.GetLabel() {
+			labels = append(labels, pair.GetValue())
+		}
 		for _, q := range m.GetSummary().GetQuantile() {
 			value := q.GetValue()
 			if math.IsNaN(value) {
@@ -61,19 +65,6 @@ func (l latency) Collect(out chan<- prometheus.Metric) {
 		series(l.count, float64(m.GetSummary().GetSampleCount()), labels...)
 		series(l.sum, m.GetSummary().GetSampleSum(), labels...)
 	}
-}
-
-// values returns the values of l.labels.
-func (l latency) values(m *dto.Metric) []string {
-	out := make([]string, len(l.labels))
-	for i, name := range l.labels {
-		for _, pair := range m.GetLabel() {
-			if pair.GetName() == name {
-				out[i] = pair.GetValue()
-			}
-		}
-	}
-	return out
 }
 
 func quantileLabels(q float64) []string {

@@ -10,28 +10,26 @@ import (
 const maxBadPaths = 50
 
 type partitionMetrics struct {
-	elections, rejectedISRChanges, alarms     *prometheus.CounterVec
-	conflicts                                 prometheus.Counter
-	underReplicated, underMinISR, reassigning prometheus.Gauge
-	offlineWithLive                           prometheus.Gauge
-	badCount                                  prometheus.Gauge
-	badPaths                                  *prometheus.GaugeVec
+	elections, rejectedISRChanges, alarms *prometheus.CounterVec
+	conflicts                             prometheus.Counter
+	badCount                              prometheus.Gauge
+	badPaths                              *prometheus.GaugeVec
 }
 
 func newPartitionMetrics(s *Set) partitionMetrics {
+	s.gaugeOf[&s.exported.UnderReplicated] = s.gauge("baton_under_replicated_partitions", "Partitions with fewer in-sync replicas than replicas (0 unless active).")
+	s.gaugeOf[&s.exported.UnderMinISR] = s.gauge("baton_under_min_isr_partitions", "Partitions with fewer in-sync replicas than min.insync.replicas (0 unless active).")
+	s.gaugeOf[&s.exported.Reassigning] = s.gauge("baton_reassigning_partitions", "Partitions that are being reassigned (0 unless active).")
+	s.gaugeOf[&s.exported.OfflineWithLive] = s.gauge("baton_offline_with_live_replica_partitions",
+		"Offline partitions that have a live replica, which an operator can make the leader with an unclean election (0 unless active).")
 	m := partitionMetrics{
 		elections: s.counters("baton_elections_total", "Changes of a partition's leader or ISR that this controller wrote to ZooKeeper.", "strategy"),
 		rejectedISRChanges: s.counters("baton_refused_isr_changes_total",
 			"ISR changes that a partition leader requested (AlterPartition) and the controller rejected, by error.", "reason"),
-		conflicts:       s.counter("baton_conflicts_total", "Writes to ZooKeeper that failed because the znode had changed. The decision is made again from its new content."),
-		alarms:          s.counters("baton_alarms_total", "Alarms: events that an operator should look at.", "kind"),
-		underReplicated: s.gauge("baton_under_replicated_partitions", "Partitions with fewer in-sync replicas than replicas (0 unless active)."),
-		underMinISR:     s.gauge("baton_under_min_isr_partitions", "Partitions with fewer in-sync replicas than min.insync.replicas (0 unless active)."),
-		reassigning:     s.gauge("baton_reassigning_partitions", "Partitions that are being reassigned (0 unless active)."),
-		offlineWithLive: s.gauge("baton_offline_with_live_replica_partitions",
-			"Offline partitions that have a live replica, which an operator can make the leader with an unclean election (0 unless active)."),
-		badCount: s.gauge("baton_bad_znodes", "Znodes with invalid content."),
-		badPaths: s.gauges("baton_bad_znode_info", "Paths of znodes with invalid content, at most 50. Always 1.", "path"),
+		conflicts: s.counter("baton_conflicts_total", "Writes to ZooKeeper that failed because the znode had changed. The decision is made again from its new content."),
+		alarms:    s.counters("baton_alarms_total", "Alarms: events that an operator should look at.", "kind"),
+		badCount:  s.gauge("baton_bad_znodes", "Znodes with invalid content."),
+		badPaths:  s.gauges("baton_bad_znode_info", "Paths of znodes with invalid content, at most 50. Always 1.", "path"),
 	}
 	for _, kind := range []string{"alarm", "bad-znode"} {
 		m.alarms.WithLabelValues(kind) // increase() ignores the first value of a new series, so an alert would miss the first alarm
@@ -44,7 +42,7 @@ func (s *Set) Election(strategy string) {
 	s.election(strategy).Inc()
 	if strategy == "unclean" {
 		s.kafka.unclean.Inc()
-		s.names.unclean.add(s.now())
+		s.names.countUnclean(s.now())
 	}
 }
 
@@ -87,9 +85,6 @@ func (s *Set) BadZnodes(from Source, now []string) {
 	defer s.mu.Unlock()
 	if slices.Equal(s.bad[from], now) {
 		return
-	}
-	if s.bad == nil {
-		s.bad = map[Source][]string{}
 	}
 	s.bad[from] = slices.Clone(now)
 	paths := slices.Sorted(slices.Values(slices.Concat(s.bad[SourceRole], s.bad[SourceCluster], s.bad[SourceACLs])))

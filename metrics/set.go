@@ -26,9 +26,11 @@ type Set struct {
 
 	mu     sync.Mutex
 	active bool
-	counts Counts
-	queues map[int32]int // queued requests by broker
-	bad    map[Source][]string
+	// exported is counts as the gauges have them: zero unless active. gaugeOf has the gauge of each of its numbers.
+	counts, exported Counts
+	gaugeOf          map[*int]prometheus.Gauge
+	queues           map[int32]int // queued requests by broker; kafka.totalQueue is always their sum
+	bad              map[Source][]string
 
 	strategies struct {
 		sync.Mutex
@@ -39,7 +41,8 @@ type Set struct {
 // New creates a Set and registers it with reg. The constant labels (metrics.labels) are added to every metric. New fails if
 // a metric already has a label of such a name, or if reg already has a Set.
 func New(reg prometheus.Registerer, constant map[string]string, build Build) (*Set, error) {
-	s := &Set{reg: prometheus.WrapRegistererWith(constant, reg), constant: constant, queues: map[int32]int{}, now: time.Now}
+	s := &Set{reg: prometheus.WrapRegistererWith(constant, reg), constant: constant, queues: map[int32]int{}, bad: map[Source][]string{},
+		gaugeOf: map[*int]prometheus.Gauge{}, now: time.Now}
 	s.checkLabels("metrics of the Go runtime", "version", "quantile", "le")
 	s.strategies.of = map[string]prometheus.Counter{}
 	s.initKafka()
@@ -128,15 +131,12 @@ func (s *Set) ForgetBroker(broker int32) {
 	s.own.retries.DeletePartialMatch(prometheus.Labels{"broker": b})
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.kafka.totalQueue.Sub(float64(s.queues[broker]))
 	delete(s.queues, broker)
-	s.totalQueue()
 }
 
 // label makes a valid label value of any text: short enough, and valid UTF-8.
 func label(text string) string {
 	const limit = 200
-	if len(text) > limit {
-		text = text[:limit]
-	}
-	return strings.ToValidUTF8(text, "?")
+	return strings.ToValidUTF8(text[:min(len(text), limit)], "?")
 }

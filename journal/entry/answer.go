@@ -3,6 +3,7 @@ package entry
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -63,11 +64,9 @@ func Merge(f Filter, answers ...Answer) Answer {
 	slices.SortStableFunc(out.Entries, byTime)
 	out.Entries = slices.CompactFunc(out.Entries, func(a, b Entry) bool { return a.Origin == b.Origin && a.Seq == b.Seq })
 	out.Entries = f.newest(out.Entries)
-	for _, h := range byOrigin {
+	for _, origin := range slices.Sorted(maps.Keys(byOrigin)) {
+		h := byOrigin[origin]
 		out.Journals = append(out.Journals, *h)
-	}
-	slices.SortFunc(out.Journals, func(a, b Holding) int { return cmp.Compare(a.Origin, b.Origin) })
-	for _, h := range out.Journals {
 		out.Missing = append(out.Missing, h.missing()...)
 	}
 	slices.Sort(out.Unreached)
