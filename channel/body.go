@@ -3,6 +3,7 @@ package channel
 import (
 	"bytes"
 	"encoding/binary"
+	"maps"
 	"sync"
 	"weak"
 
@@ -37,11 +38,7 @@ func (b *bodies) find(k bodyKey) *body {
 	if shared := b.m[k].Value(); shared != nil {
 		return shared
 	}
-	for old, p := range b.m {
-		if p.Value() == nil {
-			delete(b.m, old)
-		}
-	}
+	maps.DeleteFunc(b.m, func(_ bodyKey, p weak.Pointer[body]) bool { return p.Value() == nil })
 	shared := new(body)
 	b.m[k] = weak.Make(shared)
 	return shared

@@ -18,6 +18,7 @@
 package channel
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"strconv"
@@ -93,12 +94,8 @@ func (c Config) withDefaults() Config {
 	if c.OnVersions == nil {
 		c.OnVersions = func(int32, map[int16][2]int16) {}
 	}
-	if c.Log == nil {
-		c.Log = zap.NewNop()
-	}
-	if c.Metrics == nil {
-		c.Metrics = noMetrics{}
-	}
+	c.Log = cmp.Or(c.Log, zap.NewNop())
+	c.Metrics = cmp.Or[Metrics](c.Metrics, noMetrics{})
 	return c
 }
 

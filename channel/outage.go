@@ -49,10 +49,7 @@ func (o *outage) add(healthy bool) {
 // is the time and the broker's id, so that tests with fake time are reproducible.
 func (c *channel) pause(err error) time.Duration {
 	cfg, o := &c.m.cfg, &c.outage
-	d := cfg.MaxBackoff
-	if shift := min(o.failures, 20); cfg.Backoff<<shift < d {
-		d = cfg.Backoff << shift
-	}
+	d := min(cfg.Backoff<<min(o.failures, 20), cfg.MaxBackoff)
 	switch {
 	case time.Since(o.since) >= startTime:
 	case portClosed(err):

@@ -166,11 +166,7 @@ func (x *executor) finished() {
 	defer x.mu.Unlock()
 	x.busy--
 	if x.drained && x.busy == 0 {
-		select {
-		case <-x.idle:
-		default:
-			close(x.idle)
-		}
+		close(x.idle) // only once, because no more work starts
 	}
 }
 
@@ -178,11 +174,11 @@ func (x *executor) finished() {
 func (x *executor) drain(ctx context.Context) {
 	x.mu.Lock()
 	x.drained = true
-	if x.busy == 0 {
-		x.mu.Unlock()
+	busy := x.busy
+	x.mu.Unlock()
+	if busy == 0 {
 		return
 	}
-	x.mu.Unlock()
 	select {
 	case <-x.idle:
 	case <-ctx.Done():

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -53,7 +54,7 @@ type timed struct {
 	begun   time.Time
 	open    []span         // the writes without a result
 	more    bool           // more steps follow
-	waits   map[int32]bool // when all writes have a result: brokers that may not have the new states yet
+	waits   map[int32]sent // when all writes have a result: brokers that may not have the new states yet
 	written time.Time      // when ZooKeeper acknowledged the first write, or the cluster was loaded
 }
 
@@ -73,10 +74,8 @@ func triggerOf(ev planner.Event, p *planner.Plan) Trigger {
 	case planner.Claimed:
 		return TriggerClaim
 	case planner.BrokersChanged:
-		for _, c := range p.Channels {
-			if c.Close {
-				return TriggerBrokerLost
-			}
+		if slices.ContainsFunc(p.Channels, func(c planner.ChannelChange) bool { return c.Close }) {
+			return TriggerBrokerLost
 		}
 	case planner.PreferredRequested:
 		return TriggerElections
@@ -211,10 +210,7 @@ func (w *timed) done(busy map[int32]sent) bool {
 		return false
 	}
 	if w.waits == nil {
-		w.waits = map[int32]bool{}
-		for b := range busy {
-			w.waits[b] = true
-		}
+		w.waits = maps.Clone(busy)
 	}
 	for b := range w.waits {
 		if _, is := busy[b]; !is {

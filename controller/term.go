@@ -255,18 +255,14 @@ func (t *Term) handle(e entry) error {
 	return err
 }
 
-// end closes the gate and the channels, and replies to all waiting calls.
+// end closes the gate and the channels, and replies to all waiting calls. reason is never nil.
 func (t *Term) end(reason error) {
 	t.open.Store(false)
 	if t.channels != nil {
 		t.channels.Close()
 	}
-	text := "stopped"
-	if reason != nil {
-		text = reason.Error()
-	}
 	rest := t.queue.close()
-	plan := t.machine.Step(t.now(), planner.RoleLost{Reason: text})
+	plan := t.machine.Step(t.now(), planner.RoleLost{Reason: reason.Error()})
 	t.exec.deliver(plan.Replies)
 	for _, e := range rest {
 		if c, ok := e.event.(planner.Call); ok {

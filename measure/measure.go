@@ -11,6 +11,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -58,12 +59,7 @@ type Measurer struct {
 	Timeout time.Duration
 }
 
-func (m Measurer) timeout() time.Duration {
-	if m.Timeout == 0 {
-		return defaultTimeout
-	}
-	return m.Timeout
-}
+func (m Measurer) timeout() time.Duration { return cmp.Or(m.Timeout, defaultTimeout) }
 
 const (
 	defaultTimeout = 5 * time.Second

@@ -2,6 +2,7 @@ package sample
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -93,16 +94,8 @@ func (b *book) see(topic string, partitions int, round uint64) {
 func (b *book) forget(round uint64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for name, t := range b.topics {
-		if t.round != round {
-			delete(b.topics, name)
-		}
-	}
-	for id := range b.passed {
-		if b.topics[id.Topic] == nil {
-			delete(b.passed, id)
-		}
-	}
+	maps.DeleteFunc(b.topics, func(_ string, t *marks) bool { return t.round != round })
+	maps.DeleteFunc(b.passed, func(id partition.ID, _ passed) bool { return b.topics[id.Topic] == nil })
 }
 
 // next returns the leader epoch whose end has to be read next. ok is false if all are known. The start of an epoch is the end of the previous one.

@@ -186,8 +186,7 @@ func offsetsOf(logs []leader, replica int32) kmsg.Request {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Version, req.ReplicaID = listOffsetsVersion, replica
 	byTopic(logs, func(topic string, logs []leader) {
-		t := kmsg.NewListOffsetsRequestTopic()
-		t.Topic = topic
+		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
 		for _, l := range logs {
 			p := kmsg.NewListOffsetsRequestTopicPartition()
 			p.Partition, p.CurrentLeaderEpoch, p.Timestamp = l.id.Number, l.epoch, latest
@@ -202,8 +201,7 @@ func epochsOf(logs []leader) kmsg.Request {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.Version, req.ReplicaID = epochEndVersion, debugging
 	byTopic(logs, func(topic string, logs []leader) {
-		t := kmsg.NewOffsetForLeaderEpochRequestTopic()
-		t.Topic = topic
+		t := kmsg.OffsetForLeaderEpochRequestTopic{Topic: topic}
 		for _, l := range logs {
 			p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 			p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = l.id.Number, l.epoch, l.before

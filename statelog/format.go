@@ -93,28 +93,26 @@ func appendState(b []byte, l *isr.LeaderAndISR) []byte {
 
 // Sending returns the line for a control request.
 func Sending(i Identity, r planner.Request) string {
-	leading, following, total := count(r)
+	leading, total := count(r)
 	switch r.Kind {
 	case planner.LeaderAndISR:
-		return i.line("Sending LeaderAndIsr request to broker %d with %d become-leader and %d become-follower partitions", r.Broker, leading, following)
+		return i.line("Sending LeaderAndIsr request to broker %d with %d become-leader and %d become-follower partitions", r.Broker, leading, total-leading)
 	case planner.UpdateMetadata:
 		return i.line("Sending UpdateMetadata request to brokers Set(%d) for %d partitions", r.Broker, total)
 	}
 	return i.line("Sending stop replica request for %d replicas to broker %d", total, r.Broker)
 }
 
-func count(r planner.Request) (leading, following, total int) {
+func count(r planner.Request) (leading, total int) {
 	for _, t := range r.Topics {
 		total += len(t.Partitions)
 		for _, p := range t.Partitions {
 			if p.State.Leader == r.Broker {
 				leading++
-			} else {
-				following++
 			}
 		}
 	}
-	return leading, following, total
+	return leading, total
 }
 
 // kafkaNames are the names of the requests in Kafka's ApiKeys.
