@@ -37,11 +37,10 @@ var auth = jute.ACL{Perms: jute.PermAll, Scheme: "auth"}
 
 func aclCases() []Case {
 	bad := func(name string, acl ...jute.ACL) Case {
-		return Case{Name: "acl refused: " + name, Run: func(e *Env) {
-			r := e.Dial()
+		return Case{Name: "acl refused: " + name, Run: dialed(func(e *Env, r *Raw) {
 			r.want(r.do(jute.OpCreate, &jute.CreateRequest{Path: e.path("x"), ACL: acl}, nil), jute.InvalidACL)
 			r.want(r.do(jute.OpSetACL, &jute.SetACLRequest{Path: e.Root, ACL: acl, Version: -1}, nil), jute.InvalidACL)
-		}}
+		})}
 	}
 	cases := []Case{
 		bad("unknown scheme", jute.ACL{Perms: 31, Scheme: "nobody", ID: "x"}),
@@ -54,15 +53,14 @@ func aclCases() []Case {
 		bad("good and bad", world(31), jute.ACL{Perms: 31, Scheme: "nobody", ID: "x"}),
 	}
 	denied := func(name string, perms int32, do func(r *Raw, path string) jute.Code) {
-		cases = append(cases, Case{Name: "acl denies " + name, Run: func(e *Env) {
-			r := e.Dial()
+		cases = append(cases, Case{Name: "acl denies " + name, Run: dialed(func(e *Env, r *Raw) {
 			r.ok(r.createWith(e.path("x"), world(jute.PermAll&^perms)))
 			r.want(do(r, e.path("x")), jute.NoAuth)
-		}})
+		})})
 	}
-	denied("read", jute.PermRead, func(r *Raw, p string) jute.Code { _, c := r.get(p, false); return c })
-	denied("read of children", jute.PermRead, func(r *Raw, p string) jute.Code { _, c := r.children(p, false); return c })
-	denied("write", jute.PermWrite, func(r *Raw, p string) jute.Code { _, c := r.set(p, "", -1); return c })
+	denied("read", jute.PermRead, func(r *Raw, p string) jute.Code { return code(r.get(p, false)) })
+	denied("read of children", jute.PermRead, func(r *Raw, p string) jute.Code { return code(r.children(p, false)) })
+	denied("write", jute.PermWrite, func(r *Raw, p string) jute.Code { return code(r.set(p, "", -1)) })
 	denied("create", jute.PermCreate, func(r *Raw, p string) jute.Code { return r.create(p+"/y", "", 0) })
 	denied("admin", jute.PermAdmin, func(r *Raw, p string) jute.Code {
 		return r.do(jute.OpSetACL, &jute.SetACLRequest{Path: p, ACL: jute.WorldACL(), Version: -1}, nil)
@@ -76,33 +74,28 @@ func aclCases() []Case {
 }
 
 var aclMoreCases = []Case{
-	{Name: "acl delete needs nothing of the node itself", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("acl delete needs nothing of the node itself", func(e *Env, r *Raw) {
 		r.ok(r.createWith(e.path("x"), world(jute.PermRead)))
 		r.ok(r.del(e.path("x"), -1))
-	}},
-	{Name: "acl is read back", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("acl is read back", func(e *Env, r *Raw) {
 		acl := []jute.ACL{world(jute.PermAll), {Perms: 3, Scheme: "ip", ID: "10.0.0.0/8"}}
 		r.ok(r.createWith(e.path("x"), acl...))
 		got, c := r.acl(e.path("x"))
 		r.ok(c)
 		equal(e, "acl", slices.Equal(got, acl), true)
-	}},
-	{Name: "acl entries that are twice there are stored once", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("acl entries that are twice there are stored once", func(e *Env, r *Raw) {
 		r.ok(r.createWith(e.path("x"), world(31), world(31), world(1)))
 		got, _ := r.acl(e.path("x"))
 		equal(e, "entries", len(got), 2)
-	}},
-	{Name: "acl of the root", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("acl of the root", func(e *Env, r *Raw) {
 		got, c := r.acl("/")
 		r.ok(c)
 		equal(e, "acl", slices.Equal(got, jute.WorldACL()), true)
-	}},
-	{Name: "acl version", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("acl version", func(e *Env, r *Raw) {
 		set := func(v int32) jute.Code {
 			return r.do(jute.OpSetACL, &jute.SetACLRequest{Path: e.Root, ACL: jute.WorldACL(), Version: v}, &jute.Stat{})
 		}
@@ -111,57 +104,46 @@ var aclMoreCases = []Case{
 		r.ok(set(-1))
 		equal(e, "aversion", r.stat(e.Root).Aversion, 2)
 		r.want(r.do(jute.OpSetACL, &jute.SetACLRequest{Path: e.path("no"), ACL: jute.WorldACL()}, nil), jute.NoNode)
-	}},
-	{Name: "acl auth digest", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	}),
+	inTwoSessions("acl auth digest", func(e *Env, r, o *Raw) {
 		r.ok(r.auth("digest", "alice:secret"))
 		r.ok(r.createWith(e.path("x"), auth))
 		got, _ := r.acl(e.path("x"))
 		equal(e, "entries", len(got), 1)
 		equal(e, "scheme", got[0].Scheme, "digest")
 		equal(e, "id", got[0].ID, "alice:"+secretHash)
-		_, c := o.get(e.path("x"), false)
-		o.want(c, jute.NoAuth)
+		o.want(code(o.get(e.path("x"), false)), jute.NoAuth)
 		o.ok(o.auth("digest", "alice:wrong"))
-		_, c = o.get(e.path("x"), false)
-		o.want(c, jute.NoAuth)
+		o.want(code(o.get(e.path("x"), false)), jute.NoAuth)
 		o.ok(o.auth("digest", "alice:secret"))
-		_, c = o.get(e.path("x"), false)
-		o.ok(c)
-	}},
-	{Name: "acl auth is a connection's, not a session's", Run: func(e *Env) {
-		r := e.Dial()
+		o.ok(code(o.get(e.path("x"), false)))
+	}),
+	inSession("acl auth is a connection's, not a session's", func(e *Env, r *Raw) {
 		r.ok(r.auth("digest", "alice:secret"))
 		r.ok(r.createWith(e.path("x"), auth))
 		n := r.resume()
-		_, c := n.get(e.path("x"), false)
-		n.want(c, jute.NoAuth)
-	}},
-	{Name: "acl auth of several identities", Run: func(e *Env) {
-		r := e.Dial()
+		n.want(code(n.get(e.path("x"), false)), jute.NoAuth)
+	}),
+	inSession("acl auth of several identities", func(e *Env, r *Raw) {
 		r.ok(r.auth("digest", "alice:secret"))
 		r.ok(r.auth("digest", "bob:secret"))
 		r.ok(r.createWith(e.path("x"), auth))
 		got, _ := r.acl(e.path("x"))
 		equal(e, "entries", len(got), 2)
-	}},
-	{Name: "acl auth with an unknown scheme", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("acl auth with an unknown scheme", func(e *Env, r *Raw) {
 		r.want(r.auth("nobody", "x"), jute.AuthFailed)
 		r.wantClosed()
-	}},
-	{Name: "acl ip", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("acl ip", func(e *Env, r *Raw) {
 		for expr, want := range map[string]jute.Code{"127.0.0.1": jute.OK, "127.0.0.0/8": jute.OK, "10.0.0.0/8": jute.NoAuth,
 			"127.0.0.2": jute.NoAuth, "0.0.0.0/0": jute.OK, "127.0.0.3/31": jute.NoAuth} {
 			r.ok(r.createWith(e.path("x"), jute.ACL{Perms: jute.PermRead, Scheme: "ip", ID: expr}))
-			_, c := r.get(e.path("x"), false)
-			r.want(c, want)
+			r.want(code(r.get(e.path("x"), false)), want)
 			r.ok(r.del(e.path("x"), -1))
 		}
-	}},
-	{Name: "acl getACL hides hashes from who may only read", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("acl getACL hides hashes from who may only read", func(e *Env, r *Raw) {
 		id := jute.ACL{Perms: 31, Scheme: "digest", ID: "alice:" + secretHash}
 		r.ok(r.createWith(e.path("x"), id, world(jute.PermRead)))
 		got, c := r.acl(e.path("x"))
@@ -170,47 +152,35 @@ var aclMoreCases = []Case{
 		r.ok(r.auth("digest", "alice:secret"))
 		got, _ = r.acl(e.path("x"))
 		equal(e, "id", got[0], id)
-	}},
-	{Name: "acl getACL needs read or admin", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("acl getACL needs read or admin", func(e *Env, r *Raw) {
 		r.ok(r.createWith(e.path("x"), world(jute.PermWrite)))
-		_, c := r.acl(e.path("x"))
-		r.want(c, jute.NoAuth)
+		r.want(code(r.acl(e.path("x"))), jute.NoAuth)
 		r.ok(r.createWith(e.path("y"), world(jute.PermAdmin)))
-		_, c = r.acl(e.path("y"))
-		r.ok(c)
-	}},
-	{Name: "acl exists needs read", Min: v384, Run: func(e *Env) {
-		r := e.Dial()
+		r.ok(code(r.acl(e.path("y"))))
+	}),
+	{Name: "acl exists needs read", Min: v384, Run: dialed(func(e *Env, r *Raw) {
 		r.ok(r.createWith(e.path("x"), world(jute.PermWrite)))
-		_, c := r.exists(e.path("x"), false)
-		r.want(c, jute.NoAuth)
-	}, Older: func(e *Env) {
-		r := e.Dial()
+		r.want(code(r.exists(e.path("x"), false)), jute.NoAuth)
+	}), Older: dialed(func(e *Env, r *Raw) {
 		r.ok(r.createWith(e.path("x"), world(jute.PermWrite)))
-		_, c := r.exists(e.path("x"), false)
-		r.ok(c)
-	}},
-	{Name: "acl events need read", Min: v384, Run: func(e *Env) {
-		r := e.Dial()
+		r.ok(code(r.exists(e.path("x"), false)))
+	})},
+	{Name: "acl events need read", Min: v384, Run: dialed(func(e *Env, r *Raw) {
 		r.watchExists(e.path("x"))
 		r.ok(r.createWith(e.path("x"), world(jute.PermWrite)))
 		r.wantEvents()
-	}, Older: func(e *Env) {
-		r := e.Dial()
+	}), Older: dialed(func(e *Env, r *Raw) {
 		r.watchExists(e.path("x"))
 		r.ok(r.createWith(e.path("x"), world(jute.PermWrite)))
 		r.wantEvents("created " + e.path("x"))
-	}},
-	{Name: "acl NoAuth before NodeExists", Run: func(e *Env) {
-		r := e.Dial()
+	})},
+	inSession("acl NoAuth before NodeExists", func(e *Env, r *Raw) {
 		r.ok(r.createWith(e.path("x"), world(jute.PermAll&^jute.PermCreate)))
 		r.want(r.create(e.path("x/."), "", 0), jute.NoAuth)
-	}},
-	{Name: "acl setData says NoAuth before BadVersion", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("acl setData says NoAuth before BadVersion", func(e *Env, r *Raw) {
 		r.ok(r.createWith(e.path("x"), world(jute.PermRead)))
-		_, c := r.set(e.path("x"), "", 9)
-		r.want(c, jute.NoAuth)
-	}},
+		r.want(code(r.set(e.path("x"), "", 9)), jute.NoAuth)
+	}),
 }

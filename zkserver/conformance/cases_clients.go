@@ -25,8 +25,7 @@ func is(e *Env, got, want error) {
 }
 
 var clientCases = []Case{
-	{Name: "go-zookeeper writes and reads", Run: func(e *Env) {
-		c := e.client(nil)
+	withClient("go-zookeeper writes and reads", func(e *Env, c *zk.Conn) {
 		p, err := c.Create(e.path("x"), []byte("a"), 0, openACL)
 		must(e, err)
 		equal(e, "path", p, e.path("x"))
@@ -39,9 +38,8 @@ var clientCases = []Case{
 		must(e, c.Delete(p, 1))
 		_, _, err = c.Get(p)
 		is(e, err, zk.ErrNoNode)
-	}},
-	{Name: "go-zookeeper errors", Run: func(e *Env) {
-		c := e.client(nil)
+	}),
+	withClient("go-zookeeper errors", func(e *Env, c *zk.Conn) {
 		_, err := c.Create(e.Root, nil, 0, openACL)
 		is(e, err, zk.ErrNodeExists)
 		_, err = c.Set(e.Root, nil, 9)
@@ -54,7 +52,7 @@ var clientCases = []Case{
 		is(e, c.Delete(e.Root, -1), zk.ErrNotEmpty)
 		_, err = c.Create(e.path("z"), nil, 0, nil)
 		is(e, err, zk.ErrInvalidACL)
-	}},
+	}),
 	{Name: "go-zookeeper watches", Run: func(e *Env) {
 		c, o := e.client(nil), e.client(nil)
 		_, _, data, err := c.GetW(e.Root)
@@ -71,17 +69,15 @@ var clientCases = []Case{
 		equal(e, "kids", (<-kids).Type, zk.EventNodeChildrenChanged)
 		equal(e, "born", (<-born).Type, zk.EventNodeCreated)
 	}},
-	{Name: "go-zookeeper multi", Run: func(e *Env) {
-		c := e.client(nil)
+	withClient("go-zookeeper multi", func(e *Env, c *zk.Conn) {
 		rs, err := c.Multi(&zk.CheckVersionRequest{Path: e.Root}, &zk.CreateRequest{Path: e.path("a"), Acl: openACL},
 			&zk.SetDataRequest{Path: e.path("a"), Data: []byte("x"), Version: 0}, &zk.DeleteRequest{Path: e.path("a"), Version: 1})
 		must(e, err)
 		equal(e, "results", len(rs), 4)
 		equal(e, "created", rs[1].String, e.path("a"))
 		equal(e, "version", rs[2].Stat.Version, 1)
-	}},
-	{Name: "go-zookeeper multi that fails", Run: func(e *Env) {
-		c := e.client(nil)
+	}),
+	withClient("go-zookeeper multi that fails", func(e *Env, c *zk.Conn) {
 		rs, err := c.Multi(&zk.CreateRequest{Path: e.path("a"), Acl: openACL}, &zk.CheckVersionRequest{Path: e.Root, Version: 9},
 			&zk.CreateRequest{Path: e.path("b"), Acl: openACL})
 		is(e, err, zk.ErrBadVersion)
@@ -91,17 +87,15 @@ var clientCases = []Case{
 		ok, _, err := c.Exists(e.path("a"))
 		must(e, err)
 		equal(e, "nothing stays", ok, false)
-	}},
-	{Name: "go-zookeeper protected ephemeral sequential", Run: func(e *Env) {
-		c := e.client(nil)
+	}),
+	withClient("go-zookeeper protected ephemeral sequential", func(e *Env, c *zk.Conn) {
 		p, err := c.CreateProtectedEphemeralSequential(e.path("lock-"), nil, openACL)
 		must(e, err)
 		_, st, err := c.Exists(p)
 		must(e, err)
 		equal(e, "owner", st.EphemeralOwner, c.SessionID())
-	}},
-	{Name: "go-zookeeper container, sync and ACLs", Run: func(e *Env) {
-		c := e.client(nil)
+	}),
+	withClient("go-zookeeper container, sync and ACLs", func(e *Env, c *zk.Conn) {
 		_, err := c.CreateContainer(e.path("c"), nil, zk.FlagContainer, openACL)
 		must(e, err)
 		p, err := c.Sync(e.Root)
@@ -115,7 +109,7 @@ var clientCases = []Case{
 		equal(e, "acl", got[0], zk.DigestACL(zk.PermAll, "bob", "pw")[0])
 		_, _, err = e.client(nil).Get(e.path("c"))
 		is(e, err, zk.ErrNoAuth)
-	}},
+	}),
 	{Name: "go-zookeeper close ends the session", Run: func(e *Env) {
 		c, o := e.client(nil), e.client(nil)
 		_, err := c.Create(e.path("x"), nil, zk.FlagEphemeral, openACL)
@@ -126,8 +120,7 @@ var clientCases = []Case{
 		c.Close()
 		equal(e, "gone", (<-gone).Type, zk.EventNodeDeleted)
 	}},
-	{Name: "go-zookeeper with many callers", Run: func(e *Env) {
-		c := e.client(nil)
+	withClient("go-zookeeper with many callers", func(e *Env, c *zk.Conn) {
 		var wg sync.WaitGroup
 		for i := range 16 {
 			wg.Go(func() {
@@ -145,7 +138,7 @@ var clientCases = []Case{
 		must(e, err)
 		equal(e, "children", len(kids), 320)
 		equal(e, "cversion", st.Cversion, 320)
-	}},
+	}),
 	{Name: "go-zookeeper events come in order", Run: func(e *Env) {
 		var mu sync.Mutex
 		var seen []string

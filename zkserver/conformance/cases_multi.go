@@ -52,8 +52,7 @@ func results(rs []jute.MultiResult) []string {
 
 // failingMulti is a case in which a multi fails with these codes and must not change anything.
 func failingMulti(name string, want []jute.Code, ops func(e *Env) []jute.MultiOp) Case {
-	return Case{Name: "multi " + name, Run: func(e *Env) {
-		r := e.Dial()
+	return inSession("multi "+name, func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("a"), "a", 0))
 		root, a := r.stat(e.Root), r.stat(e.path("a"))
 		zxid := r.Zxid
@@ -69,7 +68,7 @@ func failingMulti(name string, want []jute.Code, ops func(e *Env) []jute.MultiOp
 		equal(e, "a's data", string(d.Data), "a")
 		p, _ := r.created(e.path("s"), "", 2)
 		equal(e, "the next number", p, e.path("s0000000001"))
-	}}
+	})
 }
 
 func multiCases() []Case {
@@ -111,52 +110,45 @@ func multiCases() []Case {
 }
 
 var multiMoreCases = []Case{
-	{Name: "multi of nothing", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("multi of nothing", func(e *Env, r *Raw) {
 		r.setOK(e.Root, "")
 		zxid := r.Zxid
 		equal(e, "results", len(r.multi()), 0)
 		equal(e, "zxid", r.Zxid, zxid+1)
-	}},
-	{Name: "multi of all kinds", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi of all kinds", func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("gone"), "", 0))
 		rs := r.multi(mCheck(e.Root, 0), mCreate(e.path("a"), 0), mCreate(e.path("s"), 2),
 			mSet(e.path("a"), "xy", 0), mDelete(e.path("gone"), 0))
 		equalLists(e, "results", results(rs), "check", "create "+e.path("a"), "create "+e.path("s0000000002"), "setData", "delete")
 		equal(e, "the Stat of setData", *rs[3].Response.(*jute.Stat), r.stat(e.path("a")))
-	}},
-	{Name: "multi with create2", Min: v38, Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	{Name: "multi with create2", Min: v38, Run: dialed(func(e *Env, r *Raw) {
 		rs := r.multi(mCreate2(e.path("b")))
 		equalLists(e, "results", results(rs), "create2 "+e.path("b"))
 		if e.Failed() {
 			return
 		}
 		equal(e, "the Stat", rs[0].Response.(*jute.PathStatResponse).Stat, r.stat(e.path("b")))
-	}, Older: func(e *Env) {
-		r := e.Dial()
+	}), Older: dialed(func(e *Env, r *Raw) {
 		equalLists(e, "results", results(r.multi(mCreate2(e.path("b")))), "create "+e.path("b")) // without a Stat
-	}},
-	{Name: "multi has one zxid", Run: func(e *Env) {
-		r := e.Dial()
+	})},
+	inSession("multi has one zxid", func(e *Env, r *Raw) {
 		r.multi(mCreate(e.path("a"), 0), mCreate(e.path("b"), 0), mSet(e.path("a"), "x", -1), mSet(e.Root, "", -1))
 		a, b, root := r.stat(e.path("a")), r.stat(e.path("b")), r.stat(e.Root)
 		for _, z := range []int64{a.Czxid, a.Mzxid, b.Czxid, root.Mzxid, root.Pzxid} {
 			equal(e, "zxid", z, r.Zxid)
 		}
 		equal(e, "cversion", root.Cversion, 2)
-	}},
-	{Name: "multi sees its own changes", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi sees its own changes", func(e *Env, r *Raw) {
 		rs := r.multi(mCreate(e.path("a"), 0), mSet(e.path("a"), "1", 0), mSet(e.path("a"), "2", 1), mCheck(e.path("a"), 2),
 			mCreate(e.path("a/b"), 0), mDelete(e.path("a/b"), 0), mDelete(e.path("a"), 2), mCreate(e.path("a"), 0))
 		equal(e, "results", len(rs), 8)
 		equal(e, "version", r.stat(e.path("a")).Version, 0)
 		equal(e, "cversion", r.stat(e.Root).Cversion, 3)
-	}},
-	{Name: "multi sets twice: the first result is of then", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi sets twice: the first result is of then", func(e *Env, r *Raw) {
 		rs := r.multi(mSet(e.Root, "1", -1), mSet(e.Root, "22", -1))
 		if len(rs) != 2 {
 			e.Fatal(rs)
@@ -164,18 +156,15 @@ var multiMoreCases = []Case{
 		equal(e, "version", rs[0].Response.(*jute.Stat).Version, 1)
 		equal(e, "length", rs[0].Response.(*jute.Stat).DataLength, 1)
 		equal(e, "version", rs[1].Response.(*jute.Stat).Version, 2)
-	}},
-	{Name: "multi with sequentials", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi with sequentials", func(e *Env, r *Raw) {
 		equalLists(e, "results", results(r.multi(mCreate(e.path("s"), 2), mCreate(e.path("s"), 3), mCreate(e.path("t"), 2))),
 			"create "+e.path("s0000000000"), "create "+e.path("s0000000001"), "create "+e.path("t0000000002"))
-	}},
-	{Name: "multi with a container", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi with a container", func(e *Env, r *Raw) {
 		equalLists(e, "results", results(r.multi(mContainer(e.path("c")))), "create2 "+e.path("c"))
-	}},
-	{Name: "multi fires watches in its order, before its reply", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	}),
+	inTwoSessions("multi fires watches in its order, before its reply", func(e *Env, r, o *Raw) {
 		r.ok(r.create(e.path("b"), "", 0))
 		r.watchData(e.path("b"))
 		r.watchExists(e.path("a"))
@@ -184,18 +173,16 @@ var multiMoreCases = []Case{
 		want := []string{"data changed " + e.Root, "created " + e.path("a"), "children changed " + e.Root, "deleted " + e.path("b")}
 		o.multi(mSet(e.Root, "", -1), mCreate(e.path("a"), 0), mDelete(e.path("b"), -1))
 		r.wantEvents(want...)
-	}},
-	{Name: "multi that fails fires nothing", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi that fails fires nothing", func(e *Env, r *Raw) {
 		r.watchExists(e.path("a"))
 		r.watchChildren(e.Root)
 		r.multi(mCreate(e.path("a"), 0), mCheck(e.Root, 9))
 		r.wantEvents()
 		r.ok(r.create(e.path("a"), "", 0))
 		r.wantEvents("created "+e.path("a"), "children changed "+e.Root)
-	}},
-	{Name: "multi that fails leaves ephemerals to their session", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	}),
+	inTwoSessions("multi that fails leaves ephemerals to their session", func(e *Env, r, o *Raw) {
 		r.ok(r.create(e.path("x"), "", 1))
 		r.multi(mDelete(e.path("x"), 0), mCreate(e.path("y"), 1), mCreate(e.path("x"), 0), mCheck(e.Root, 9))
 		equal(e, "owner", r.stat(e.path("x")).EphemeralOwner, r.Session.SessionID)
@@ -203,38 +190,31 @@ var multiMoreCases = []Case{
 		r.ok(r.do(jute.OpCloseSession, nil, nil))
 		c, _ := o.children(e.Root, false)
 		equalLists(e, "children", c, "y")
-	}},
-	{Name: "multi with check of any version", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi with check of any version", func(e *Env, r *Raw) {
 		equalLists(e, "results", results(r.multi(mCheck(e.Root, -1))), "check")
 		equalLists(e, "results", results(r.multi(mCheck(e.path("x"), -1))), "-101")
 		equalLists(e, "results", results(r.multi(mCheck("x", -1))), "-8")
-	}},
-	{Name: "multi with reads is refused", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi with reads is refused", func(e *Env, r *Raw) {
 		read := jute.MultiOp{Op: jute.OpGetData, Request: &jute.PathWatchRequest{Path: e.Root}}
 		r.want(r.do(jute.OpMulti, &jute.MultiRequest{Ops: []jute.MultiOp{mSet(e.Root, "x", -1), read}}, nil), jute.MarshallingError)
 		r.want(r.do(jute.OpMulti, &jute.MultiRequest{Ops: []jute.MultiOp{read}}, nil), jute.MarshallingError)
 		equal(e, "version", r.stat(e.Root).Version, 0)
-	}},
-	{Name: "multi with flags that are none is refused", Min: v38, Older: func(e *Env) {
-		r := e.Dial()
+	}),
+	{Name: "multi with flags that are none is refused", Min: v38, Older: dialed(func(e *Env, r *Raw) {
 		equalLists(e, "results", results(r.multi(mCreate(e.path("a"), 9))), "-8")
-	}, Run: func(e *Env) {
-		r := e.Dial()
+	}), Run: dialed(func(e *Env, r *Raw) {
 		r.want(r.do(jute.OpMulti, &jute.MultiRequest{Ops: []jute.MultiOp{mCreate(e.path("a"), 9)}}, nil), jute.MarshallingError)
-	}},
-	{Name: "multi with a flag that needs a TTL is refused", Run: func(e *Env) {
-		r := e.Dial()
+	})},
+	inSession("multi with a flag that needs a TTL is refused", func(e *Env, r *Raw) {
 		r.want(r.do(jute.OpMulti, &jute.MultiRequest{Ops: []jute.MultiOp{mCreate(e.path("a"), 5)}}, nil), jute.MarshallingError)
-	}},
-	{Name: "multi with setACL is refused", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi with setACL is refused", func(e *Env, r *Raw) {
 		r.want(r.do(jute.OpMulti, &jute.MultiRequest{Ops: []jute.MultiOp{{Op: jute.OpSetACL, Request: &jute.SetACLRequest{Path: e.Root}}}}, nil),
 			jute.MarshallingError)
-	}},
-	{Name: "multi of a thousand", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("multi of a thousand", func(e *Env, r *Raw) {
 		var ops []jute.MultiOp
 		for i := range 1000 {
 			ops = append(ops, mCreate(e.path(fmt.Sprint("n", i)), 0))
@@ -247,7 +227,7 @@ var multiMoreCases = []Case{
 		}
 		r.multi(ops...)
 		equal(e, "cversion", r.stat(e.Root).Cversion, 2000)
-	}},
+	}),
 }
 
 func multiReadCases() []Case {
@@ -258,8 +238,7 @@ func multiReadCases() []Case {
 		return jute.MultiOp{Op: jute.OpGetChildren, Request: &jute.PathWatchRequest{Path: path}}
 	}
 	read := func(name string, run func(e *Env, r *Raw)) Case {
-		return Case{Name: "multiRead " + name, Min: v36, Op: jute.OpMultiRead, Body: &jute.MultiRequest{},
-			Run: func(e *Env) { run(e, e.Dial()) }}
+		return Case{Name: "multiRead " + name, Min: v36, Op: jute.OpMultiRead, Body: &jute.MultiRequest{}, Run: dialed(run)}
 	}
 	return []Case{
 		read("of data and children", func(e *Env, r *Raw) {
@@ -293,9 +272,7 @@ func multiReadCases() []Case {
 				err = jute.Unmarshal(body, &rsp)
 			}
 			r.want(h.Err, jute.MarshallingError)
-			if err != nil {
-				e.Error(err)
-			}
+			must(e, err)
 			equal(e, "results", len(rsp.Results), 0)
 			equal(e, "version", r.stat(e.Root).Version, 0)
 		}),

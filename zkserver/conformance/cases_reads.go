@@ -8,8 +8,7 @@ import (
 )
 
 var statCases = []Case{
-	{Name: "stat of a new node", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("stat of a new node", func(e *Env, r *Raw) {
 		from := time.Now().Add(-time.Minute).UnixMilli()
 		r.ok(r.create(e.path("x"), "abc", 0))
 		made := r.Zxid
@@ -18,9 +17,8 @@ var statCases = []Case{
 			e.Errorf("ctime %d", st.Ctime)
 		}
 		equal(e, "stat", st, jute.Stat{Czxid: made, Mzxid: made, Pzxid: made, Ctime: st.Ctime, Mtime: st.Ctime, DataLength: 3})
-	}},
-	{Name: "stat after setData", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("stat after setData", func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("x"), "", 0))
 		before := r.stat(e.path("x"))
 		st, _ := r.set(e.path("x"), "ab", 0)
@@ -28,9 +26,8 @@ var statCases = []Case{
 		want.Mzxid, want.Mtime, want.Version, want.DataLength = r.Zxid, st.Mtime, 1, 2
 		equal(e, "stat", st, want)
 		equal(e, "as read", r.stat(e.path("x")), want)
-	}},
-	{Name: "stat of the parent after create and delete", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("stat of the parent after create and delete", func(e *Env, r *Raw) {
 		before := r.stat(e.Root)
 		r.ok(r.create(e.path("x"), "", 0))
 		want := before
@@ -39,56 +36,49 @@ var statCases = []Case{
 		r.ok(r.del(e.path("x"), 0))
 		want.Pzxid, want.Cversion, want.NumChildren = r.Zxid, 2, 0
 		equal(e, "after delete", r.stat(e.Root), want)
-	}},
-	{Name: "stat of a grandparent does not change", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("stat of a grandparent does not change", func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("x"), "", 0))
 		before := r.stat(e.Root)
 		r.ok(r.create(e.path("x/y"), "", 0))
 		r.setOK(e.path("x"), "z")
 		equal(e, "stat", r.stat(e.Root), before)
-	}},
-	{Name: "stat after setACL", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("stat after setACL", func(e *Env, r *Raw) {
 		want := r.stat(e.Root)
 		var st jute.Stat
 		r.ok(r.do(jute.OpSetACL, &jute.SetACLRequest{Path: e.Root, ACL: jute.WorldACL(), Version: 0}, &st))
 		want.Aversion = 1
 		equal(e, "stat", st, want)
-	}},
-	{Name: "zxids of writes count by one", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("zxids of writes count by one", func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("x"), "", 0))
 		first := r.Zxid
 		r.setOK(e.path("x"), "")
 		equal(e, "set", r.Zxid, first+1)
 		r.ok(r.del(e.path("x"), -1))
 		equal(e, "delete", r.Zxid, first+2)
-	}},
-	{Name: "zxids of reads are that of the last write", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("zxids of reads are that of the last write", func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("x"), "", 0))
 		first := r.Zxid
 		r.readZxid(e.path("x"))
 		equal(e, "get", r.Zxid, first)
-		_, c := r.get(e.path("y"), false)
-		r.want(c, jute.NoNode)
+		r.want(code(r.get(e.path("y"), false)), jute.NoNode)
 		equal(e, "get of nothing", r.Zxid, first)
 		var p jute.PathResponse
 		r.ok(r.do(jute.OpSync, &jute.PathRequest{Path: e.Root}, &p))
 		equal(e, "sync", r.Zxid, first)
-	}},
-	{Name: "a failed write has a zxid", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("a failed write has a zxid", func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("x"), "", 0))
 		first := r.Zxid
 		r.want(r.create(e.path("x"), "", 0), jute.NodeExists)
 		equal(e, "failed", r.Zxid, first+1)
 		r.want(r.del("bad", 0), jute.BadArguments)
 		equal(e, "bad", r.Zxid, first+2)
-	}},
-	{Name: "a session has a zxid", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("a session has a zxid", func(e *Env, r *Raw) {
 		r.setOK(e.Root, "")
 		first := r.Zxid
 		o := e.Dial()
@@ -96,38 +86,30 @@ var statCases = []Case{
 		equal(e, "begun", o.Zxid, first+1)
 		o.ok(o.do(jute.OpCloseSession, nil, nil))
 		equal(e, "closed", o.Zxid, first+2)
-	}},
-	{Name: "ephemeralOwner", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("ephemeralOwner", func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("x"), "", 1))
 		equal(e, "owner", r.stat(e.path("x")).EphemeralOwner, r.Session.SessionID)
-	}},
+	}),
 }
 
 var readCases = []Case{
-	{Name: "reads of nothing", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("reads of nothing", func(e *Env, r *Raw) {
 		for _, op := range []jute.Op{jute.OpExists, jute.OpGetData, jute.OpGetChildren, jute.OpGetChildren2} {
 			r.want(r.do(op, &jute.PathWatchRequest{Path: e.path("x")}, nil), jute.NoNode)
 			r.want(r.do(op, &jute.PathWatchRequest{Path: "x"}, nil), jute.NoNode)
 			r.want(r.do(op, &jute.PathWatchRequest{Path: e.Root + "/"}, nil), jute.NoNode)
 		}
 		r.want(r.do(jute.OpGetACL, &jute.PathRequest{Path: e.path("x")}, nil), jute.NoNode)
-	}},
-	{Name: "read of the empty path is the root", Run: func(e *Env) {
-		r := e.Dial()
-		_, c := r.get("", false)
-		r.ok(c)
-	}},
-	{Name: "exists with a zero byte", Run: func(e *Env) {
-		r := e.Dial()
-		_, c := r.exists(e.path("a\x00"), false)
-		r.want(c, jute.BadArguments)
-		_, c = r.get(e.path("a\x00"), false)
-		r.want(c, jute.NoNode)
-	}},
-	{Name: "getChildren and getChildren2", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("read of the empty path is the root", func(e *Env, r *Raw) {
+		r.ok(code(r.get("", false)))
+	}),
+	inSession("exists with a zero byte", func(e *Env, r *Raw) {
+		r.want(code(r.exists(e.path("a\x00"), false)), jute.BadArguments)
+		r.want(code(r.get(e.path("a\x00"), false)), jute.NoNode)
+	}),
+	inSession("getChildren and getChildren2", func(e *Env, r *Raw) {
 		var one jute.StringsResponse
 		r.ok(r.do(jute.OpGetChildren, &jute.PathWatchRequest{Path: e.Root}, &one))
 		equal(e, "none", len(one.Strings), 0)
@@ -139,21 +121,18 @@ var readCases = []Case{
 		r.ok(r.do(jute.OpGetChildren2, &jute.PathWatchRequest{Path: e.Root}, &two))
 		equalLists(e, "children", two.Children, "x")
 		equal(e, "stat", two.Stat, r.stat(e.Root))
-	}},
-	{Name: "children of the root", Run: func(e *Env) {
-		r := e.Dial()
-		c, code := r.children("/zookeeper", false)
-		r.ok(code)
-		equalLists(e, "children", c, "config", "quota")
-	}},
-	{Name: "sync answers with its path", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("children of the root", func(e *Env, r *Raw) {
+		names, c := r.children("/zookeeper", false)
+		r.ok(c)
+		equalLists(e, "children", names, "config", "quota")
+	}),
+	inSession("sync answers with its path", func(e *Env, r *Raw) {
 		var p jute.PathResponse
 		r.ok(r.do(jute.OpSync, &jute.PathRequest{Path: e.path("nothing")}, &p))
 		equal(e, "path", p.Path, e.path("nothing"))
-	}},
-	{Name: "getAllChildrenNumber", Min: v36, Op: jute.OpGetAllChildrenNumber, Body: &jute.PathRequest{Path: "/"}, Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	{Name: "getAllChildrenNumber", Min: v36, Op: jute.OpGetAllChildrenNumber, Body: &jute.PathRequest{Path: "/"}, Run: dialed(func(e *Env, r *Raw) {
 		for _, p := range []string{"/a", "/a/b", "/a/b/c", "/d", "/ab"} {
 			r.ok(r.create(e.Root+p, "", 0))
 		}
@@ -168,9 +147,8 @@ var readCases = []Case{
 		r.ok(r.do(jute.OpGetAllChildrenNumber, &jute.PathRequest{Path: "/zookeeper"}, &z))
 		equal(e, "below /zookeeper", z.Value, 2)
 		equal(e, "below the root", n.Value >= 9, true)
-	}},
-	{Name: "getEphemerals", Min: v36, Op: jute.OpGetEphemerals, Body: &jute.GetEphemeralsRequest{}, Run: func(e *Env) {
-		r := e.Dial()
+	})},
+	{Name: "getEphemerals", Min: v36, Op: jute.OpGetEphemerals, Body: &jute.GetEphemeralsRequest{}, Run: dialed(func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("a"), "", 0))
 		for _, p := range []string{"/a/x", "/ab", "/c"} {
 			r.ok(r.create(e.Root+p, "", 1))
@@ -188,9 +166,8 @@ var readCases = []Case{
 		ask(nil, all...)
 		ask(&root, all...)
 		ask(&some, all[:2]...)
-	}},
-	{Name: "whoAmI", Min: v37, Op: jute.OpWhoAmI, Run: func(e *Env) {
-		r := e.Dial()
+	})},
+	{Name: "whoAmI", Min: v37, Op: jute.OpWhoAmI, Run: dialed(func(e *Env, r *Raw) {
 		var w jute.WhoAmIResponse
 		r.ok(r.do(jute.OpWhoAmI, nil, &w))
 		equal(e, "one", len(w.Clients), 1)
@@ -199,12 +176,11 @@ var readCases = []Case{
 		r.ok(r.do(jute.OpWhoAmI, nil, &w))
 		equal(e, "two", len(w.Clients), 2)
 		equal(e, "digest", slices.Contains(w.Clients, jute.ClientInfo{Scheme: "digest", User: "alice"}), true)
-	}},
-	{Name: "reconfig is disabled", Min: v353, Run: func(e *Env) {
-		r := e.Dial()
+	})},
+	{Name: "reconfig is disabled", Min: v353, Run: dialed(func(e *Env, r *Raw) {
 		r.want(r.do(jute.OpReconfig, &reconfig{}, nil), jute.ReconfigDisabled)
 		r.setOK(e.Root, "the connection lives")
-	}},
+	})},
 }
 
 // reconfig is a request for dynamic reconfiguration without changes.

@@ -45,46 +45,36 @@ func (r *Raw) login(user, password string) jute.Code {
 }
 
 var saslCases = []Case{
-	{Name: "sasl login", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	inTwoSessions("sasl login", func(e *Env, r, o *Raw) {
 		r.ok(r.login("kafka", "secret"))
 		r.ok(r.createWith(e.path("x"), auth, world(jute.PermRead)))
 		got, c := o.acl(e.path("x"))
 		o.ok(c)
 		equal(e, "acl", slices.Equal(got, []jute.ACL{{Perms: 31, Scheme: "sasl", ID: "kafka"}, world(jute.PermRead)}), true)
-		_, c = o.set(e.path("x"), "", -1)
-		o.want(c, jute.NoAuth)
+		o.want(code(o.set(e.path("x"), "", -1)), jute.NoAuth)
 		o.ok(o.login("other", "secret"))
-		_, c = o.set(e.path("x"), "", -1)
-		o.want(c, jute.NoAuth)
-		_, c = r.set(e.path("x"), "", -1)
-		r.ok(c)
-	}},
-	{Name: "sasl wrong password", Run: func(e *Env) {
-		r := e.Dial()
+		o.want(code(o.set(e.path("x"), "", -1)), jute.NoAuth)
+		r.ok(code(r.set(e.path("x"), "", -1)))
+	}),
+	inSession("sasl wrong password", func(e *Env, r *Raw) {
 		r.want(r.login("kafka", "wrong"), jute.AuthFailed)
 		r.wantClosed()
-	}},
-	{Name: "sasl unknown user", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("sasl unknown user", func(e *Env, r *Raw) {
 		r.want(r.login("nobody", ""), jute.AuthFailed)
 		r.wantClosed()
-	}},
-	{Name: "sasl first message with content", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("sasl first message with content", func(e *Env, r *Raw) {
 		challenge, c := r.sasl([]byte("x"))
 		r.ok(c)
 		equal(e, "challenge", bytes.HasPrefix(challenge, []byte("realm=")), true)
-	}},
-	{Name: "sasl second login on a connection", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("sasl second login on a connection", func(e *Env, r *Raw) {
 		r.ok(r.login("kafka", "secret"))
-		_, c := r.sasl([]byte{})
-		r.want(c, jute.AuthFailed)
+		r.want(code(r.sasl([]byte{})), jute.AuthFailed)
 		r.wantClosed()
-	}},
-	{Name: "sasl and digest identities together", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("sasl and digest identities together", func(e *Env, r *Raw) {
 		r.ok(r.login("kafka", "secret"))
 		r.ok(r.auth("digest", "alice:secret"))
 		r.ok(r.createWith(e.path("x"), auth))
@@ -95,9 +85,8 @@ var saslCases = []Case{
 		}
 		slices.Sort(schemes)
 		equalLists(e, "schemes", schemes, "digest", "sasl")
-	}},
-	{Name: "sasl ids in an acl", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("sasl ids in an acl", func(e *Env, r *Raw) {
 		for id, want := range map[string]jute.Code{"kafka": jute.OK, "a/b": jute.OK, "a/b@R": jute.OK, "a@R": jute.OK, "": jute.OK, "a@b@c": jute.InvalidACL,
 			"a/b/c@R": jute.InvalidACL} {
 			if c := r.createWith(e.path("x"), jute.ACL{Perms: 31, Scheme: "sasl", ID: id}); c != want {
@@ -106,5 +95,5 @@ var saslCases = []Case{
 				r.ok(r.del(e.path("x"), -1))
 			}
 		}
-	}},
+	}),
 }

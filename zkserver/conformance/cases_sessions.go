@@ -3,7 +3,6 @@ package conformance
 import (
 	"bytes"
 	"io"
-	"net"
 	"strings"
 	"time"
 
@@ -37,8 +36,7 @@ var sessionCases = []Case{
 		equal(e, "high", high.Session.Timeout, int32(e.MaxSession.Milliseconds()))
 		equal(e, "in between", mid.Session.Timeout, 5000)
 	}},
-	{Name: "session resumed", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("session resumed", func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("x"), "", 1))
 		r.Close()
 		n := r.resume()
@@ -46,13 +44,12 @@ var sessionCases = []Case{
 		equal(e, "timeout", n.Session.Timeout, r.Session.Timeout)
 		equal(e, "password", bytes.Equal(n.Session.Password, r.Session.Password), true)
 		equal(e, "owner", n.stat(e.path("x")).EphemeralOwner, r.Session.SessionID)
-	}},
-	{Name: "session resumed elsewhere closes the old connection", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("session resumed elsewhere closes the old connection", func(e *Env, r *Raw) {
 		n := r.resume()
 		r.wantClosed()
 		n.setOK(e.Root, "")
-	}},
+	}),
 	{Name: "session resumed with another timeout", Run: func(e *Env) {
 		r, n := e.Dial(), e.open()
 		n.connect(jute.ConnectRequest{Timeout: 7000, SessionID: r.Session.SessionID, Password: r.Session.Password})
@@ -78,8 +75,7 @@ var sessionCases = []Case{
 		n.write(jute.AppendFrame(nil, &jute.ConnectRequest{Timeout: 5000, LastZxidSeen: 1 << 60, Password: make([]byte, 16)}))
 		n.wantClosed()
 	}},
-	{Name: "session closed", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	inTwoSessions("session closed", func(e *Env, r, o *Raw) {
 		r.ok(r.create(e.path("x"), "", 1))
 		r.ok(r.create(e.path("y"), "", 3))
 		r.ok(r.create(e.path("z"), "", 0))
@@ -93,7 +89,7 @@ var sessionCases = []Case{
 		n := e.open()
 		n.connect(jute.ConnectRequest{Timeout: 5000, SessionID: r.Session.SessionID, Password: r.Session.Password})
 		equal(e, "over", n.Session.SessionID, 0)
-	}},
+	}),
 	{Name: "session expires", Run: func(e *Env) {
 		o, r := e.Dial(), e.DialFor(4*e.MinSession) // long enough to set the watches on a busy machine
 		r.ok(r.create(e.path("x"), "", 1))
@@ -137,8 +133,7 @@ var sessionCases = []Case{
 		}
 		equal(e, "alive", r.stat(e.path("x")).EphemeralOwner, r.Session.SessionID)
 	}},
-	{Name: "ping", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("ping", func(e *Env, r *Raw) {
 		r.setOK(e.Root, "")
 		r.SendAs(jute.XidPing, jute.OpPing, nil)
 		h, body, err := r.Reply(jute.XidPing)
@@ -146,16 +141,15 @@ var sessionCases = []Case{
 			e.Error(body, err)
 		}
 		equal(e, "header", h, jute.ReplyHeader{Xid: jute.XidPing, Zxid: r.Zxid})
-	}},
+	}),
 }
 
 // invalidInput is a case with invalid input, after which the server closes the connection.
 func invalidInput(name string, send func(r *Raw)) Case {
-	return Case{Name: "limit " + name, Run: func(e *Env) {
-		r := e.Dial()
+	return inSession("limit "+name, func(e *Env, r *Raw) {
 		send(r)
 		r.wantClosed()
-	}}
+	})
 }
 
 var limitCases = []Case{
@@ -163,12 +157,10 @@ var limitCases = []Case{
 	invalidInput("a frame of negative length", func(r *Raw) { r.write(jute.AppendInt(nil, -5)) }),
 	invalidInput("a frame too short for its header", func(r *Raw) { r.write([]byte{0, 0, 0, 4, 0, 0, 0, 1}) }),
 	invalidInput("an empty frame", func(r *Raw) { r.write([]byte{0, 0, 0, 0}) }),
-	{Name: "limit the longest frame is served", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("limit the longest frame is served", func(e *Env, r *Raw) {
 		frame := len(jute.AppendFrame(nil, &jute.RequestHeader{}, &jute.SetDataRequest{Path: e.Root, Data: []byte{}})) - 4
-		_, c := r.set(e.Root, strings.Repeat("x", 0xfffff-frame), -1)
-		r.ok(c)
-	}},
+		r.ok(code(r.set(e.Root, strings.Repeat("x", 0xfffff-frame), -1)))
+	}),
 	{Name: "limit first frame is too long", Run: func(e *Env) {
 		r := e.open()
 		r.write(jute.AppendInt(nil, 1<<24))
@@ -184,37 +176,32 @@ var limitCases = []Case{
 			e.wantUnknown(op, nil)
 		}
 	}},
-	{Name: "truncated requests are marshalling errors", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("truncated requests are marshalling errors", func(e *Env, r *Raw) {
 		for _, op := range []jute.Op{jute.OpCreate, jute.OpDelete, jute.OpExists, jute.OpGetData, jute.OpSetData, jute.OpGetACL,
 			jute.OpSetACL, jute.OpGetChildren, jute.OpSync, jute.OpGetChildren2, jute.OpMulti, jute.OpSetWatches, jute.OpCreate2} {
 			r.want(r.do(op, nil, nil), jute.MarshallingError)
 		}
 		r.setOK(e.Root, "the connection lives")
-	}},
-	{Name: "a path longer than its request is a marshalling error", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("a path longer than its request is a marshalling error", func(e *Env, r *Raw) {
 		r.want(r.do(jute.OpGetData, bytesRecord{0, 0, 1, 0, '/'}, nil), jute.MarshallingError)
 		r.want(r.do(jute.OpGetData, bytesRecord{0x7f, 0, 0, 0, '/'}, nil), jute.MarshallingError)
-	}},
-	{Name: "a null path is a marshalling error", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("a null path is a marshalling error", func(e *Env, r *Raw) {
 		r.want(r.do(jute.OpGetData, bytesRecord{0xff, 0xff, 0xff, 0xff, 0}, nil), jute.MarshallingError)
-	}},
-	{Name: "bytes after a request are ignored", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("bytes after a request are ignored", func(e *Env, r *Raw) {
 		b := (&jute.PathWatchRequest{Path: e.Root}).Append(nil)
 		var d jute.DataResponse
 		r.ok(r.do(jute.OpGetData, bytesRecord(append(b, 1, 2, 3)), &d))
-	}},
-	{Name: "a boolean of any value is true", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("a boolean of any value is true", func(e *Env, r *Raw) {
 		b := jute.AppendString(nil, e.Root)
 		var d jute.DataResponse
 		r.ok(r.do(jute.OpGetData, bytesRecord(append(b, 7)), &d))
 		r.setOK(e.Root, "")
 		equalLists(e, "seen", r.Seen, "data changed "+e.Root)
-	}},
+	}),
 	{Name: "four-letter word ruok", Run: func(e *Env) { equal(e, "answer", e.fourLetterWord("ruok"), "imok") }},
 	{Name: "four-letter word isro", Run: func(e *Env) { equal(e, "answer", e.fourLetterWord("isro"), "rw") }},
 	{Name: "four-letter word srvr", Run: func(e *Env) {
@@ -244,16 +231,10 @@ func (bytesRecord) Decode(*jute.Decoder)      {}
 // fourLetterWord returns the response to a four-letter word.
 func (e *Env) fourLetterWord(w string) string {
 	e.Helper()
-	nc, err := net.DialTimeout("tcp", e.Addr, maxWait)
-	if err != nil {
-		e.Fatal(err)
-	}
-	defer nc.Close()
-	_ = nc.SetDeadline(time.Now().Add(maxWait))
-	if _, err := io.WriteString(nc, w); err != nil {
-		e.Fatal(err)
-	}
-	b, err := io.ReadAll(nc)
+	r := e.open()
+	defer r.Close()
+	r.write([]byte(w))
+	b, err := io.ReadAll(r.conn)
 	if err != nil {
 		e.Fatal(err)
 	}
@@ -261,8 +242,7 @@ func (e *Env) fourLetterWord(w string) string {
 }
 
 var orderCases = []Case{
-	{Name: "order replies come in the order of requests", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("order replies come in the order of requests", func(e *Env, r *Raw) {
 		var frames []byte
 		for i := range int32(500) {
 			op, body := jute.OpGetData, jute.Record(&jute.PathWatchRequest{Path: e.Root})
@@ -283,9 +263,8 @@ var orderCases = []Case{
 			}
 			last = h.Zxid
 		}
-	}},
-	{Name: "order pipelined reads see the writes before them", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("order pipelined reads see the writes before them", func(e *Env, r *Raw) {
 		var frames []byte
 		for i := range int32(100) {
 			frames = jute.AppendFrame(frames, &jute.RequestHeader{Xid: 2*i + 1, Op: jute.OpSetData},
@@ -303,9 +282,8 @@ var orderCases = []Case{
 				e.Fatal(i, d, err)
 			}
 		}
-	}},
-	{Name: "order an event comes before the reply that shows its change", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	}),
+	inTwoSessions("order an event comes before the reply that shows its change", func(e *Env, r, o *Raw) {
 		for i := range int32(100) {
 			d, _ := r.get(e.Root, true)
 			o.SendAs(i+1, jute.OpSetData, &jute.SetDataRequest{Path: e.Root, Version: -1})
@@ -325,24 +303,21 @@ var orderCases = []Case{
 				e.Fatal(err)
 			}
 		}
-	}},
-	{Name: "order requests after closeSession are not served", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	}),
+	inTwoSessions("order requests after closeSession are not served", func(e *Env, r, o *Raw) {
 		b := jute.AppendFrame(nil, &jute.RequestHeader{Xid: 1, Op: jute.OpCloseSession})
 		b = jute.AppendFrame(b, &jute.RequestHeader{Xid: 2, Op: jute.OpCreate}, &jute.CreateRequest{Path: e.path("x"), ACL: jute.WorldACL(), Flags: 1})
 		r.write(b)
 		if h, _, err := r.Reply(1); err != nil || h.Err != 0 {
 			e.Error(h, err)
 		}
-		_, c := o.exists(e.path("x"), false)
-		o.want(c, jute.NoNode)
-	}},
-	{Name: "order a request that is sent before the connection is cut is served", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+		o.want(code(o.exists(e.path("x"), false)), jute.NoNode)
+	}),
+	inTwoSessions("order a request that is sent before the connection is cut is served", func(e *Env, r, o *Raw) {
 		o.watchExists(e.path("x"))
 		r.Send(jute.OpCreate, &jute.CreateRequest{Path: e.path("x"), ACL: jute.WorldACL()})
 		r.Close()
 		o.awaitEvents(1)
 		equalLists(e, "events", o.Seen, "created "+e.path("x"))
-	}},
+	}),
 }

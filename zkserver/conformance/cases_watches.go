@@ -6,20 +6,15 @@ import (
 	"baton/jute"
 )
 
-func sorted(s []string) []string {
-	s = slices.Clone(s)
-	slices.Sort(s)
-	return s
-}
+func sorted(s []string) []string { return slices.Sorted(slices.Values(s)) }
 
 // watchCase is a case in which one session sets a watch and gets the expected events when another session changes something.
 func watchCase(name string, set func(e *Env, r *Raw), do func(e *Env, o *Raw), want func(e *Env) []string) Case {
-	return Case{Name: "watch " + name, Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	return inTwoSessions("watch "+name, func(e *Env, r, o *Raw) {
 		set(e, r)
 		do(e, o)
 		r.wantEvents(want(e)...)
-	}}
+	})
 }
 
 func watchExists(name string) func(*Env, *Raw) {
@@ -91,8 +86,7 @@ func watchCases() []Case {
 			o.ok(o.do(jute.OpSetACL, &jute.SetACLRequest{Path: e.Root, ACL: jute.WorldACL(), Version: -1}, &st))
 		}, events()),
 		watchCase("is not fired by a failed write", both(watchData(""), watchExists("/x")), func(e *Env, o *Raw) {
-			_, c := o.set(e.Root, "", 77)
-			o.want(c, jute.BadVersion)
+			o.want(code(o.set(e.Root, "", 77)), jute.BadVersion)
 			o.want(o.create(e.path("x/y"), "", 0), jute.NoNode)
 		}, events()),
 		watchCase("for creation and again", watchExists("/x"), both(creating("/x"), deleting("/x")), events("created", "/x")),
@@ -101,29 +95,25 @@ func watchCases() []Case {
 }
 
 var watchMoreCases = []Case{
-	{Name: "watch fires for one's own write before its reply", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("watch fires for one's own write before its reply", func(e *Env, r *Raw) {
 		r.watchData(e.Root)
 		r.setOK(e.Root, "x")
 		equalLists(e, "seen with the reply", r.Seen, "data changed "+e.Root)
-	}},
-	{Name: "watch is a connection's, not a session's", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("watch is a connection's, not a session's", func(e *Env, r *Raw) {
 		r.watchData(e.Root)
 		n := r.resume()
 		n.setOK(e.Root, "x")
 		n.wantEvents()
-	}},
-	{Name: "watch of an ephemeral fires at its session's close", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	}),
+	inTwoSessions("watch of an ephemeral fires at its session's close", func(e *Env, r, o *Raw) {
 		o.ok(o.create(e.path("x"), "", 1))
 		r.watchExists(e.path("x"))
 		r.watchChildren(e.Root)
 		o.ok(o.do(jute.OpCloseSession, nil, nil))
 		r.wantEvents("deleted "+e.path("x"), "children changed "+e.Root)
-	}},
-	{Name: "checkWatches", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("checkWatches", func(e *Env, r *Raw) {
 		check := func(kind int32, want jute.Code) {
 			e.Helper()
 			r.want(r.do(jute.OpCheckWatches, &jute.PathKindRequest{Path: e.Root, Kind: kind}, nil), want)
@@ -135,22 +125,19 @@ var watchMoreCases = []Case{
 		check(jute.WatchAny, jute.OK)
 		r.setOK(e.Root, "")
 		check(jute.WatchData, jute.NoWatcher)
-	}},
-	{Name: "checkWatches of a kind that is none", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("checkWatches of a kind that is none", func(e *Env, r *Raw) {
 		r.want(r.do(jute.OpCheckWatches, &jute.PathKindRequest{Path: e.Root, Kind: 9}, nil), jute.MarshallingError)
-	}},
-	{Name: "removeWatches of one kind", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("removeWatches of one kind", func(e *Env, r *Raw) {
 		r.watchData(e.Root)
 		r.watchChildren(e.Root)
 		r.ok(r.do(jute.OpRemoveWatches, &jute.PathKindRequest{Path: e.Root, Kind: jute.WatchData}, nil))
 		r.setOK(e.Root, "")
 		r.ok(r.create(e.path("x"), "", 0))
 		r.wantEvents("children changed " + e.Root)
-	}},
-	{Name: "removeWatches of any kind", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("removeWatches of any kind", func(e *Env, r *Raw) {
 		r.watchData(e.Root)
 		r.watchChildren(e.Root)
 		r.ok(r.do(jute.OpRemoveWatches, &jute.PathKindRequest{Path: e.Root, Kind: jute.WatchAny}, nil))
@@ -158,16 +145,15 @@ var watchMoreCases = []Case{
 		r.ok(r.create(e.path("x"), "", 0))
 		r.wantEvents()
 		r.want(r.do(jute.OpRemoveWatches, &jute.PathKindRequest{Path: e.Root, Kind: jute.WatchAny}, nil), jute.NoWatcher)
-	}},
-	{Name: "removeWatches leaves others' alone", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	}),
+	inTwoSessions("removeWatches leaves others' alone", func(e *Env, r, o *Raw) {
 		r.watchData(e.Root)
 		o.watchData(e.Root)
 		o.ok(o.do(jute.OpRemoveWatches, &jute.PathKindRequest{Path: e.Root, Kind: jute.WatchAny}, nil))
 		o.setOK(e.Root, "")
 		o.wantEvents()
 		r.wantEvents("data changed " + e.Root)
-	}},
+	}),
 }
 
 // withoutNulls returns the request with empty lists instead of null ones.
@@ -184,12 +170,10 @@ func withoutNulls2(r jute.SetWatchesRequest) *jute.SetWatchesRequest {
 }
 
 var setWatchesCases = []Case{
-	{Name: "setWatches with a null list is a marshalling error", Run: func(e *Env) {
-		r := e.Dial()
+	inSession("setWatches with a null list is a marshalling error", func(e *Env, r *Raw) {
 		r.want(r.do(jute.OpSetWatches, &jute.SetWatchesRequest{}, nil), jute.MarshallingError)
-	}},
-	{Name: "setWatches arms what has not changed", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("setWatches arms what has not changed", func(e *Env, r *Raw) {
 		r.readZxid(e.Root)
 		r.ok(r.do(jute.OpSetWatches, withoutNulls(jute.SetWatchesRequest{RelativeZxid: r.Zxid, Data: []string{e.Root},
 			Exist: []string{e.path("x")}, Child: []string{e.Root}}), nil))
@@ -198,9 +182,8 @@ var setWatchesCases = []Case{
 		r.wantEvents("data changed " + e.Root)
 		r.ok(r.create(e.path("x"), "", 0))
 		r.wantEvents("created "+e.path("x"), "children changed "+e.Root)
-	}},
-	{Name: "setWatches tells what was missed, before its reply", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("setWatches tells what was missed, before its reply", func(e *Env, r *Raw) {
 		for _, n := range []string{"data", "child", "gone"} {
 			r.ok(r.create(e.path(n), "", 0))
 		}
@@ -214,25 +197,22 @@ var setWatchesCases = []Case{
 			Child: []string{e.path("child"), e.path("gone")}}), nil))
 		equalLists(e, "seen with the reply", r.Seen, "data changed "+e.path("data"), "deleted "+e.path("gone"),
 			"created "+e.path("new"), "children changed "+e.path("child"), "deleted "+e.path("gone"))
-	}},
-	{Name: "setWatches with what was missed arms nothing", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("setWatches with what was missed arms nothing", func(e *Env, r *Raw) {
 		from := r.Zxid
 		r.setOK(e.Root, "")
 		r.ok(r.do(jute.OpSetWatches, withoutNulls(jute.SetWatchesRequest{RelativeZxid: from, Data: []string{e.Root}}), nil))
 		r.setOK(e.Root, "")
 		r.wantEvents("data changed " + e.Root)
-	}},
-	{Name: "setWatches does not see a child's deletion and creation apart", Run: func(e *Env) {
-		r := e.Dial()
+	}),
+	inSession("setWatches does not see a child's deletion and creation apart", func(e *Env, r *Raw) {
 		r.ok(r.create(e.path("x"), "", 0))
 		from := r.Zxid
 		r.setOK(e.path("x"), "")
 		r.ok(r.do(jute.OpSetWatches, withoutNulls(jute.SetWatchesRequest{RelativeZxid: from, Child: []string{e.Root}}), nil))
 		r.wantEvents()
-	}},
-	{Name: "setWatches on a new connection of the session", Run: func(e *Env) {
-		r, o := e.Dial(), e.Dial()
+	}),
+	inTwoSessions("setWatches on a new connection of the session", func(e *Env, r, o *Raw) {
 		r.watchData(e.Root)
 		from := r.Zxid
 		r.Close()
@@ -240,10 +220,9 @@ var setWatchesCases = []Case{
 		n := r.resume()
 		n.ok(n.do(jute.OpSetWatches, withoutNulls(jute.SetWatchesRequest{RelativeZxid: from, Data: []string{e.Root}}), nil))
 		n.wantEvents("data changed " + e.Root)
-	}},
+	}),
 	{Name: "setWatches2 arms persistent watches and replays nothing", Min: v36, Op: jute.OpSetWatches2,
-		Body: withoutNulls2(jute.SetWatchesRequest{}), Run: func(e *Env) {
-			r := e.Dial()
+		Body: withoutNulls2(jute.SetWatchesRequest{}), Run: dialed(func(e *Env, r *Raw) {
 			r.ok(r.create(e.path("a"), "", 0))
 			from := r.Zxid
 			r.setOK(e.Root, "")
@@ -255,10 +234,9 @@ var setWatchesCases = []Case{
 			r.setOK(e.Root, "")
 			r.ok(r.create(e.path("a/b"), "", 0))
 			r.wantEvents("data changed "+e.Root, "data changed "+e.Root, "created "+e.path("a/b"))
-		}},
+		})},
 	{Name: "setWatches2 does what setWatches does", Min: v36, Op: jute.OpSetWatches2,
-		Body: withoutNulls2(jute.SetWatchesRequest{}), Run: func(e *Env) {
-			r := e.Dial()
+		Body: withoutNulls2(jute.SetWatchesRequest{}), Run: dialed(func(e *Env, r *Raw) {
 			from := r.Zxid
 			r.setOK(e.Root, "")
 			r.ok(r.do(jute.OpSetWatches2, withoutNulls2(jute.SetWatchesRequest{RelativeZxid: from, Data: []string{e.Root},
@@ -266,7 +244,7 @@ var setWatchesCases = []Case{
 			r.wantEvents("data changed "+e.Root, "deleted "+e.path("y"))
 			r.ok(r.create(e.path("x"), "", 0))
 			r.wantEvents("created " + e.path("x"))
-		}},
+		})},
 }
 
 // addWatchCase is a case for addWatch: the session gets the expected events when another session changes something.
@@ -276,7 +254,7 @@ func addWatchCase(name string, mode int32, at string, before, do func(*Env, *Raw
 		if before != nil {
 			before(e, o)
 		}
-		r.ok(r.do(jute.OpAddWatch, &jute.PathKindRequest{Path: e.Root + at, Kind: mode}, &jute.IntResponse{}))
+		r.addWatch(e.Root+at, mode)
 		do(e, o)
 		r.wantEvents(want(e)...)
 	}}
@@ -312,7 +290,7 @@ func persistentMoreCases() (cases []Case) {
 	const p, rec = jute.WatchPersistent, jute.WatchPersistentRecursive
 	more := func(name string, run func(e *Env, r *Raw)) {
 		c := addWatchCase(name, p, "", nil, nil, nil)
-		c.Run = func(e *Env) { run(e, e.Dial()) }
+		c.Run = dialed(run)
 		cases = append(cases, c)
 	}
 	more("of a mode that is none", func(e *Env, r *Raw) {

@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -64,43 +65,48 @@ func Run(t *testing.T, target *Target) int {
 
 func (c *Case) run(t testing.TB, target *Target) {
 	e := &Env{TB: t, Target: target, Root: fmt.Sprintf("/case%d", roots.Add(1))}
+	run := c.Run
 	if !e.AtLeast(c.Min) {
-		if c.Older == nil {
-			e.wantUnknown(c.Op, c.Body)
-			return
-		}
-		r := e.Dial()
-		r.ok(r.create(e.Root, "root", 0))
-		c.Older(e)
+		run = c.Older
+	}
+	if run == nil {
+		e.wantUnknown(c.Op, c.Body)
 		return
 	}
 	r := e.Dial()
 	r.ok(r.create(e.Root, "root", 0))
 	r.Close()
-	c.Run(e)
+	run(e)
+}
+
+// dialed returns a Run that begins with a new session.
+func dialed(run func(e *Env, r *Raw)) func(*Env) {
+	return func(e *Env) { run(e, e.Dial()) }
+}
+
+// inSession is a case for all versions that begins with a new session.
+func inSession(name string, run func(e *Env, r *Raw)) Case { return Case{Name: name, Run: dialed(run)} }
+
+// inTwoSessions is like inSession, with a second session o.
+func inTwoSessions(name string, run func(e *Env, r, o *Raw)) Case {
+	return inSession(name, func(e *Env, r *Raw) { run(e, r, e.Dial()) })
+}
+
+// withClient is like inSession, with the client of go-zookeeper.
+func withClient(name string, run func(e *Env, c *zk.Conn)) Case {
+	return Case{Name: name, Run: func(e *Env) { run(e, e.client(nil)) }}
 }
 
 // Cases returns all cases.
 func Cases() []Case {
-	var all []Case
-	for _, group := range [][]Case{
+	return slices.Concat(
 		createCases, createKindCases, nodeCases, statCases, readCases, watchCases(), setWatchesCases, persistentCases(),
 		multiCases(), multiReadCases(), sessionCases, aclCases(), saslCases, limitCases, orderCases, clientCases, javaCases(),
-	} {
-		all = append(all, group...)
-	}
-	return all
+	)
 }
 
 // AtLeast reports whether the server has this version or a later one.
-func (e *Env) AtLeast(v Version) bool {
-	for i := range v {
-		if e.Version[i] != v[i] {
-			return e.Version[i] > v[i]
-		}
-	}
-	return true
-}
+func (e *Env) AtLeast(v Version) bool { return slices.Compare(e.Version[:], v[:]) >= 0 }
 
 // path returns the path of a znode below the case's root.
 func (e *Env) path(name string) string { return e.Root + "/" + name }

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"sort"
 	"testing"
 	"time"
 
@@ -19,13 +18,12 @@ const maxWait = 3 * time.Minute
 // Raw is a connection without a client library.
 type Raw struct {
 	testing.TB
-	e        *Env
-	conn     net.Conn
-	Session  jute.ConnectResponse
-	xid      int32
-	Zxid     int64    // of the last reply
-	Seen     []string // events, in the order in which they were received
-	lastBody []byte
+	e       *Env
+	conn    net.Conn
+	Session jute.ConnectResponse
+	xid     int32
+	Zxid    int64    // of the last reply
+	Seen    []string // events, in the order in which they were received
 }
 
 // open connects without a session.
@@ -166,7 +164,7 @@ func (r *Raw) do(op jute.Op, body, rsp jute.Record) jute.Code {
 	if err != nil {
 		r.Fatalf("%v: %v", op, err)
 	}
-	r.Zxid, r.lastBody = h.Zxid, b
+	r.Zxid = h.Zxid
 	if h.Err == jute.OK && rsp != nil {
 		d := jute.NewDecoder(b)
 		rsp.Decode(d)
@@ -193,6 +191,9 @@ func (r *Raw) wantClosed() {
 	}
 }
 
+// code returns the code of a call whose result does not matter.
+func code[T any](_ T, c jute.Code) jute.Code { return c }
+
 func (r *Raw) ok(c jute.Code) {
 	r.Helper()
 	r.want(c, jute.OK)
@@ -207,8 +208,7 @@ func (r *Raw) want(got, want jute.Code) {
 
 func (r *Raw) create(path, data string, flags int32) jute.Code {
 	r.Helper()
-	_, c := r.created(path, data, flags)
-	return c
+	return code(r.created(path, data, flags))
 }
 
 func (r *Raw) created(path, data string, flags int32) (string, jute.Code) {
@@ -232,8 +232,7 @@ func (r *Raw) set(path, data string, version int32) (jute.Stat, jute.Code) {
 
 func (r *Raw) setOK(path, data string) {
 	r.Helper()
-	_, c := r.set(path, data, -1)
-	r.ok(c)
+	r.ok(code(r.set(path, data, -1)))
 }
 
 func (r *Raw) get(path string, watch bool) (jute.DataResponse, jute.Code) {
@@ -285,8 +284,7 @@ func (r *Raw) children(path string, watch bool) ([]string, jute.Code) {
 	r.Helper()
 	var rsp jute.ChildrenResponse
 	c := r.do(jute.OpGetChildren2, &jute.PathWatchRequest{Path: path, Watch: watch}, &rsp)
-	sort.Strings(rsp.Children)
-	return rsp.Children, c
+	return sorted(rsp.Children), c
 }
 
 func (r *Raw) multi(ops ...jute.MultiOp) []jute.MultiResult {
