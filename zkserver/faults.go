@@ -1,6 +1,7 @@
 package zkserver
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -98,9 +99,6 @@ func (f *Fault) stopTimers() {
 
 // matchFaults returns the faults that affect a request. All faults that match count it.
 func (s *Server) matchFaults(c *conn, h jute.RequestHeader) []*Fault {
-	if len(s.faults) == 0 {
-		return nil
-	}
 	var affecting []*Fault
 	r := Request{c.session.id, h.Op, h.Xid}
 	for _, f := range s.faults {
@@ -160,9 +158,7 @@ func (c *conn) beforeReply(faults []*Fault) {
 		case DelayReply:
 			c.pending = append(c.pending, segment{wait: f.Delay})
 			c.queueFlush()
-		case DropReply:
-			c.dropsReplies = true
-		case CutAfter:
+		case DropReply, CutAfter:
 			c.dropsReplies = true // watch events that the request causes are lost with its reply
 		}
 	}
@@ -178,12 +174,7 @@ func (c *conn) afterReply(faults []*Fault) {
 
 // Sessions returns the ids of the open sessions, in the order of their creation.
 func (s *Server) Sessions() (ids []int64) {
-	s.call(func() {
-		for id := range s.sessions {
-			ids = append(ids, id)
-		}
-	})
-	slices.Sort(ids)
+	s.call(func() { ids = slices.Sorted(maps.Keys(s.sessions)) })
 	return ids
 }
 
@@ -200,10 +191,18 @@ func (s *Server) Expire(session int64) (ok bool) {
 
 // Cut closes a session's connection. It returns false if there is none. The client may still receive earlier output.
 func (s *Server) Cut(session int64) (ok bool) {
+	return s.withConn(session, func(c *conn) {
+		c.close()
+		c.session.conn = nil
+	})
+}
+
+// withConn runs f in the loop, with a session's connection. It returns false if there is none.
+func (s *Server) withConn(session int64, f func(*conn)) (ok bool) {
 	s.call(func() {
 		if ss := s.sessions[session]; ss != nil && ss.conn != nil {
-			ss.conn.close()
-			ss.conn, ok = nil, true
+			f(ss.conn)
+			ok = true
 		}
 	})
 	return ok

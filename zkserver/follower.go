@@ -17,35 +17,20 @@ type follower struct {
 // Lag has a session's connection read the present state until it sends a sync or a write, or CatchUp is called. It reads its own writes and
 // everything before them, as on a real follower. Lag returns false if the session has no connection.
 func (s *Server) Lag(session int64) (ok bool) {
-	s.call(func() {
-		if ss := s.sessions[session]; ss != nil && ss.conn != nil {
-			s.lag(ss.conn, 0)
-			ok = true
-		}
-	})
-	return ok
+	return s.withConn(session, func(c *conn) { s.lag(c, 0) })
 }
 
 // Strand is like Lag, but a sync does not end it: the response is about the old state. A real follower behaves so while its leader has lost its
 // quorum and neither of them has noticed yet.
 func (s *Server) Strand(session int64) (ok bool) {
-	s.call(func() {
-		if ss := s.sessions[session]; ss != nil && ss.conn != nil {
-			s.lag(ss.conn, 0)
-			ss.conn.follower.ignoresSync, ok = true, true
-		}
+	return s.withConn(session, func(c *conn) {
+		s.lag(c, 0)
+		c.follower.ignoresSync = true
 	})
-	return ok
 }
 
 // CatchUp ends a session's lag.
-func (s *Server) CatchUp(session int64) {
-	s.call(func() {
-		if ss := s.sessions[session]; ss != nil && ss.conn != nil {
-			s.endLag(ss.conn)
-		}
-	})
-}
+func (s *Server) CatchUp(session int64) { s.withConn(session, s.endLag) }
 
 // lag has a connection read the present state. d limits the time, if it is set.
 func (s *Server) lag(c *conn, d time.Duration) {

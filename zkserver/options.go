@@ -1,6 +1,7 @@
 package zkserver
 
 import (
+	"cmp"
 	"crypto/x509"
 	"log/slog"
 	"time"
@@ -33,21 +34,11 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.TickTime <= 0 {
-		o.TickTime = 2 * time.Second
-	}
-	if o.MinSession <= 0 {
-		o.MinSession = 2 * o.TickTime
-	}
-	if o.MaxSession <= 0 {
-		o.MaxSession = 20 * o.TickTime
-	}
-	if o.MaxBuffer <= 0 {
-		o.MaxBuffer = 1<<20 - 1
-	}
-	if o.ContainerCheck <= 0 {
-		o.ContainerCheck = time.Minute
-	}
+	o.TickTime = cmp.Or(max(o.TickTime, 0), 2*time.Second)
+	o.MinSession = cmp.Or(max(o.MinSession, 0), 2*o.TickTime)
+	o.MaxSession = cmp.Or(max(o.MaxSession, 0), 20*o.TickTime)
+	o.MaxBuffer = cmp.Or(max(o.MaxBuffer, 0), 1<<20-1)
+	o.ContainerCheck = cmp.Or(max(o.ContainerCheck, 0), time.Minute)
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}

@@ -32,14 +32,8 @@ func hasParent(path string) bool {
 	return strings.Contains(path, "/") && strings.IndexByte(path, 0) < 0
 }
 
-// isProtected reports whether a path cannot be deleted.
-func isProtected(path string) bool {
-	switch path {
-	case "/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config":
-		return true
-	}
-	return false
-}
+// builtIn are the znodes that every tree has, parents first. They cannot be deleted.
+var builtIn = []string{"/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"}
 
 // pathBeforeLastSlash is empty for the children of the root. tree.get returns the root for it.
 func pathBeforeLastSlash(path string) string { return path[:strings.LastIndexByte(path, '/')] }

@@ -48,9 +48,9 @@ func (c *conn) readNode(op jute.Op, r *jute.PathWatchRequest) (jute.Record, jute
 		t.childWatches.add(r.Path, c, oneShot)
 	}
 	if op == jute.OpGetChildren {
-		return &jute.StringsResponse{Strings: nonNil(n.childNames())}, jute.OK
+		return &jute.StringsResponse{Strings: n.childNames()}, jute.OK
 	}
-	return &jute.ChildrenResponse{Children: nonNil(n.childNames()), Stat: n.stat()}, jute.OK
+	return &jute.ChildrenResponse{Children: n.childNames(), Stat: n.stat()}, jute.OK
 }
 
 // exists can also set a watch for a znode that does not exist.
@@ -99,7 +99,7 @@ func (t *tree) countDescendants(path string) int32 {
 	}
 	var n int32
 	for p := range t.nodes {
-		if isBelow(p, path) {
+		if strings.HasPrefix(p, path+"/") {
 			n++
 		}
 	}
@@ -237,12 +237,4 @@ func (c *conn) whoAmI() jute.Record {
 		out.Clients = append(out.Clients, jute.ClientInfo{Scheme: id.scheme, User: user})
 	}
 	return out
-}
-
-// nonNil returns an empty list instead of nil, which would be encoded as null.
-func nonNil(v []string) []string {
-	if v == nil {
-		return []string{}
-	}
-	return v
 }

@@ -258,12 +258,17 @@ func (s *Server) commit(x *Txn) {
 	for f := range s.followers {
 		f.pending = append(f.pending, x)
 	}
+	s.setContainerTimer()
+	if s.o.OnTxn != nil {
+		s.o.OnTxn(x)
+	}
+}
+
+// setContainerTimer sets the timer if there are containers and it is not set.
+func (s *Server) setContainerTimer() {
 	if len(s.tree.containers) > 0 && !s.containerTimerSet {
 		s.containerTimerSet = true
 		s.containerTimer.Reset(s.o.ContainerCheck)
-	}
-	if s.o.OnTxn != nil {
-		s.o.OnTxn(x)
 	}
 }
 
@@ -284,8 +289,5 @@ func (s *Server) deleteEmptyContainers() {
 		s.tree.change(x, &x.Changes[0])
 		s.commit(x)
 	}
-	if len(s.tree.containers) > 0 && !s.containerTimerSet {
-		s.containerTimerSet = true
-		s.containerTimer.Reset(s.o.ContainerCheck)
-	}
+	s.setContainerTimer()
 }

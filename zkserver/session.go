@@ -83,7 +83,7 @@ func (s *Server) expireSessions() {
 }
 
 // endSession deletes a session and its ephemeral znodes in one transaction, and closes its connection.
-func (s *Server) endSession(ss *session) *Txn {
+func (s *Server) endSession(ss *session) {
 	x := s.newTxn(ss.id, jute.OpCloseSession)
 	for _, path := range slices.Sorted(maps.Keys(s.tree.ephemerals[ss.id])) {
 		x.Changes = append(x.Changes, Change{Op: jute.OpDelete, Path: path})
@@ -98,7 +98,6 @@ func (s *Server) endSession(ss *session) *Txn {
 		ss.conn = nil
 		c.close()
 	}
-	return x
 }
 
 // connect handles the first frame of a connection, a ConnectRequest.

@@ -40,7 +40,10 @@ func (n *znode) stat() jute.Stat {
 // ephemeral reports whether the znode belongs to a session.
 func (n *znode) ephemeral() bool { return n.owner != 0 && n.owner != containerOwner }
 
-func (n *znode) childNames() []string { return slices.Sorted(maps.Keys(n.children)) }
+// childNames is never nil, which would be encoded as null.
+func (n *znode) childNames() []string {
+	return append([]string{}, slices.Sorted(maps.Keys(n.children))...)
+}
 
 // tree is the data of one server: of the leader, or of a follower that lags (follower.go).
 type tree struct {
@@ -58,7 +61,7 @@ func newTree() *tree {
 		nodes: map[string]*znode{}, ephemerals: map[int64]map[string]struct{}{}, containers: map[string]struct{}{},
 		dataWatches: newWatchTable(), childWatches: newWatchTable(),
 	}
-	for _, p := range []string{"/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"} {
+	for _, p := range builtIn {
 		t.nodes[p] = &znode{data: []byte{}, acl: jute.WorldACL()}
 		if p != "/" {
 			t.nodes[parent(p)].addChild(base(p))

@@ -100,16 +100,11 @@ func (w *watchTable) trigger(path string, ev jute.EventType, acl []jute.ACL, not
 		watching[c] = true
 	}
 	for c, m := range w.paths[path] {
-		switch m {
-		case oneShot:
+		if m == oneShot {
 			w.remove(path, c)
+		}
+		if m != recursive || ev != jute.EventChildrenChanged {
 			add(c)
-		case persistent:
-			add(c)
-		case recursive:
-			if ev != jute.EventChildrenChanged {
-				add(c)
-			}
 		}
 	}
 	if w.recursive > 0 && ev != jute.EventChildrenChanged {

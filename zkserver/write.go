@@ -3,7 +3,6 @@ package zkserver
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"baton/jute"
 )
@@ -22,7 +21,8 @@ func (w *writeRequest) prepare(op jute.Op, r jute.Record) (Change, jute.Code) {
 		return w.create(op, r)
 	case *jute.PathVersionRequest:
 		if op == jute.OpCheck {
-			return Change{}, w.check(r)
+			_, code := w.existing(r.Path, jute.PermRead, r.Version)
+			return Change{}, code
 		}
 		return w.delete(r)
 	case *jute.SetDataRequest:
@@ -79,7 +79,7 @@ func (w *writeRequest) create(op jute.Op, r *jute.CreateRequest) (Change, jute.C
 }
 
 func (w *writeRequest) delete(r *jute.PathVersionRequest) (Change, jute.Code) {
-	if !hasParent(r.Path) || isProtected(r.Path) {
+	if !hasParent(r.Path) || slices.Contains(builtIn, r.Path) {
 		return Change{}, jute.BadArguments
 	}
 	p, n := w.t.get(pathBeforeLastSlash(r.Path)), w.t.get(r.Path)
@@ -98,34 +98,32 @@ func (w *writeRequest) delete(r *jute.PathVersionRequest) (Change, jute.Code) {
 	return Change{Op: jute.OpDelete, Path: r.Path}, jute.OK
 }
 
-func (w *writeRequest) check(r *jute.PathVersionRequest) jute.Code {
-	if !validPath(r.Path) {
-		return jute.BadArguments
+// existing returns a znode if the connection has a permission for it and the version matches. With PermAdmin, that is the version of the ACL.
+func (w *writeRequest) existing(path string, perm, version int32) (*znode, jute.Code) {
+	if !validPath(path) {
+		return nil, jute.BadArguments
 	}
-	n := w.t.get(r.Path)
+	n := w.t.get(path)
+	if n == nil {
+		return nil, jute.NoNode
+	}
+	current := n.version
+	if perm == jute.PermAdmin {
+		current = n.aversion
+	}
 	switch {
-	case n == nil:
-		return jute.NoNode
-	case !w.c.allowed(n.acl, jute.PermRead):
-		return jute.NoAuth
-	case r.Version != -1 && r.Version != n.version:
-		return jute.BadVersion
+	case !w.c.allowed(n.acl, perm):
+		return nil, jute.NoAuth
+	case version != -1 && version != current:
+		return nil, jute.BadVersion
 	}
-	return jute.OK
+	return n, jute.OK
 }
 
 func (w *writeRequest) setData(r *jute.SetDataRequest) (Change, jute.Code) {
-	if !validPath(r.Path) {
-		return Change{}, jute.BadArguments
-	}
-	n := w.t.get(r.Path)
-	switch {
-	case n == nil:
-		return Change{}, jute.NoNode
-	case !w.c.allowed(n.acl, jute.PermWrite):
-		return Change{}, jute.NoAuth
-	case r.Version != -1 && r.Version != n.version:
-		return Change{}, jute.BadVersion
+	n, code := w.existing(r.Path, jute.PermWrite, r.Version)
+	if code != jute.OK {
+		return Change{}, code
 	}
 	return Change{Op: jute.OpSetData, Path: r.Path, Data: slices.Clone(r.Data), Version: n.version + 1}, jute.OK
 }
@@ -138,14 +136,9 @@ func (w *writeRequest) setACL(r *jute.SetACLRequest) (Change, jute.Code) {
 	if code != jute.OK {
 		return Change{}, code
 	}
-	n := w.t.get(r.Path)
-	switch {
-	case n == nil:
-		return Change{}, jute.NoNode
-	case !w.c.allowed(n.acl, jute.PermAdmin):
-		return Change{}, jute.NoAuth
-	case r.Version != -1 && r.Version != n.aversion:
-		return Change{}, jute.BadVersion
+	n, code := w.existing(r.Path, jute.PermAdmin, r.Version)
+	if code != jute.OK {
+		return Change{}, code
 	}
 	return Change{Op: jute.OpSetACL, Path: r.Path, ACL: acl, Version: n.aversion + 1}, jute.OK
 }
@@ -239,6 +232,3 @@ func validMulti(r *jute.MultiRequest) bool {
 		return ok && (c.Flags < 0 || c.Flags > jute.FlagTTLSequential || !c.HasTTL && c.Flags >= jute.FlagTTL)
 	})
 }
-
-// isBelow reports whether path is a descendant of prefix.
-func isBelow(path, prefix string) bool { return strings.HasPrefix(path, prefix+"/") }
