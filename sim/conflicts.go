@@ -84,8 +84,7 @@ func (w *conflicts) round(ctx context.Context) error {
 		}
 	}
 	m := w.brokers[w.rng.IntN(len(w.brokers))]
-	w.crash(m, noLoss)
-	w.expireBroker(m)
+	w.fail(m)
 	time.Sleep(time.Duration(w.rng.IntN(2000)) * time.Millisecond)
 	w.restart(ctx, m)
 	return w.until(ctx, func() bool { return w.unhealthy() == nil })

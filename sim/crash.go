@@ -77,9 +77,7 @@ var operations = map[string]*operation{
 			if err := createDeletedTopic(ctx, w); err != nil {
 				return err
 			}
-			w.crash(w.brokers[2], noLoss)
-			w.expireBroker(w.brokers[2])
-			return w.until(ctx, func() bool { return len(w.history.Brokers()) == 3 })
+			return failThirdBroker(ctx, w)
 		},
 		request: requestDeletion, started: deletionStarted,
 	},
@@ -96,15 +94,10 @@ var operations = map[string]*operation{
 	},
 	"override": reassignment(startBlockedReassignment, partition.ID{}, t0, 2, 3),
 	// The reassignment removes a replica whose broker is offline and restarts later.
-	"away": reassignment(func(ctx context.Context, w *world) error {
-		w.crash(w.brokers[2], noLoss)
-		w.expireBroker(w.brokers[2])
-		return w.until(ctx, func() bool { return len(w.history.Brokers()) == 3 })
-	}, partition.ID{}, t0, 1, 4),
+	"away": reassignment(failThirdBroker, partition.ID{}, t0, 1, 4),
 	"preferred": {
 		prepare: func(ctx context.Context, w *world) error {
-			w.crash(w.brokers[0], noLoss)
-			w.expireBroker(w.brokers[0])
+			w.fail(w.brokers[0])
 			w.restart(ctx, w.brokers[0])
 			return w.until(ctx, func() bool {
 				p, _ := w.history.Partition(t0)
@@ -139,6 +132,11 @@ func reassignment(before func(context.Context, *world) error, other, id partitio
 	}
 }
 
+func failThirdBroker(ctx context.Context, w *world) error {
+	w.fail(w.brokers[2])
+	return w.until(ctx, func() bool { return len(w.history.Brokers()) == 3 })
+}
+
 func createDeletedTopic(ctx context.Context, w *world) error {
 	w.create(ctx, deletedTopic, initialReplicas[:2])
 	return w.until(ctx, func() bool { return w.unhealthy() == nil && w.history.Topic(deletedTopic) != 0 })
@@ -152,8 +150,7 @@ func deletionStarted(w *world) bool {
 
 // startBlockedReassignment starts a reassignment that cannot finish while the network is cut.
 func startBlockedReassignment(ctx context.Context, w *world) error {
-	w.cuts[[2]string{brokerHost(4), brokerHost(1)}] = true
-	w.net.Cut(brokerHost(4), brokerHost(1))
+	w.separate(brokerHost(4), brokerHost(1), false)
 	w.reassignTo(ctx, []int32{1, 2, 4}, t0)
 	return w.until(ctx, func() bool { return w.reassigning(t0) })
 }

@@ -69,9 +69,7 @@ func (s *stepper) start() {
 	b := s.baton
 	s.mu.Unlock()
 	s.w.faults = append(s.w.faults, s.w.zk.Inject(zkserver.Fault{Session: role.Session, Do: zooKeeperActions[s.fault], Match: s.onWrite}))
-	b.net.mu.Lock()
-	b.net.steps = s
-	b.net.mu.Unlock()
+	b.net.steps.Store(s)
 }
 
 // onWrite is called by ZooKeeper for each request of the session. It returns true if ZooKeeper must carry out the fault.
@@ -90,7 +88,7 @@ func (s *stepper) onWrite(r zkserver.Request) bool {
 	case BeZombie:
 		s.freeze(zooKeeper)
 	case LoseSession:
-		s.w.noteEarlyExpiry(s.session)
+		s.w.expired.Store(s.session, true)
 	default:
 		s.transferRole()
 	}

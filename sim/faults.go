@@ -220,17 +220,12 @@ func (w *world) cut(k kind, a, b int) {
 		return
 	}
 	w.trace.add("step: %s between %s and %s", kindNames[k], x, y)
-	w.cuts[[2]string{x, y}] = true
-	if k == cutHosts {
-		for _, p := range w.batons {
-			if p.host() == x || p.host() == y {
-				w.refused.Store(p.id, true)
-			}
+	for _, p := range w.batons {
+		if k == cutHosts && (p.host() == x || p.host() == y) {
+			w.refused.Store(p.id, true)
 		}
-		w.net.Cut(x, y)
-	} else {
-		w.net.Freeze(x, y)
 	}
+	w.separate(x, y, k == freezeHosts)
 }
 
 func (w *world) healHosts() {
@@ -338,11 +333,11 @@ func (w *world) pauseBaton(b *baton, d time.Duration) {
 	}
 	w.trace.add("step: SIGSTOP of %s for %v", b.host(), d)
 	n, host := b.net, b.host()
-	n.stop()
+	n.gate.Close()
 	w.wg.Go(func() {
 		time.Sleep(d)
 		w.trace.add("%s resumes", host)
-		n.resume()
+		n.gate.Open()
 	})
 }
 
@@ -350,7 +345,7 @@ func (w *world) pauseBaton(b *baton, d time.Duration) {
 func (w *world) resumeBatons() {
 	for _, b := range w.batons {
 		if b.net != nil {
-			b.net.resume()
+			b.net.gate.Open()
 		}
 	}
 }
@@ -361,6 +356,12 @@ func (w *world) expireBroker(m *machine) {
 		w.trace.add("step: expiry of the session of %s", m.host)
 		w.expireSession(r.Session)
 	}
+}
+
+// fail is kill -9 of a broker whose session expires at once.
+func (w *world) fail(m *machine) {
+	w.crash(m, noLoss)
+	w.expireBroker(m)
 }
 
 // blind disconnects a Baton from ZooKeeper while a broker fails or registers again. After it has reconnected, the Baton must find this
@@ -381,12 +382,10 @@ func (w *world) blind(ctx context.Context, b *baton, m *machine, how int, d time
 	case 0:
 		w.expireBroker(m)
 	case 1: // the broker restarts, and the Baton misses both changes
-		w.crash(m, noLoss)
-		w.expireBroker(m)
+		w.fail(m)
 		w.restart(ctx, m)
 	case 2:
-		w.crash(m, noLoss)
-		w.expireBroker(m)
+		w.fail(m)
 	}
 }
 
@@ -413,8 +412,7 @@ func (w *world) zombie(b *baton, failed, slow *machine, d time.Duration) {
 	host := b.host()
 	w.trace.add("step: %s loses its ZooKeeper session, but can still send to %s", host, slow.host)
 	w.net.Freeze(host, slow.host)
-	w.crash(failed, noLoss)
-	w.expireBroker(failed)
+	w.fail(failed)
 	w.wg.Go(func() {
 		time.Sleep(50*time.Millisecond + d)
 		w.net.Freeze(host, zooKeeper)

@@ -134,8 +134,7 @@ func (w *images) round(ctx context.Context) error {
 	}
 	if !w.bulk { // some leaders are not the preferred ones, so an election writes states even if all brokers are online
 		m := w.brokers[w.rng.IntN(len(w.brokers))]
-		w.crash(m, noLoss)
-		w.expireBroker(m)
+		w.fail(m)
 		time.Sleep(time.Second)
 		w.restart(ctx, m)
 		if err := w.await(ctx, ready); err != nil {
@@ -191,25 +190,10 @@ func (w *images) warm(ctx context.Context) bool {
 
 // loads returns how many takeovers of all Batons have used a cache, and how many have not.
 func (w *images) loads() (warm, cold int) {
-	for _, set := range w.registries {
-		found, err := set.Gather()
-		if err != nil {
-			w.violate("metrics: %v", err)
-		}
-		for _, f := range found {
-			if f.GetName() != "baton_claim_loads_total" {
-				continue
-			}
-			for _, m := range f.GetMetric() {
-				if n := int(m.GetCounter().GetValue()); m.GetLabel()[0].GetValue() == "warm" {
-					warm += n
-				} else {
-					cold += n
-				}
-			}
-		}
-	}
-	return warm, cold
+	const name = "baton_claim_loads_total"
+	all, labelled := w.counters()
+	warm = labelled[[2]string{name, "warm"}]
+	return warm, all[name] - warm
 }
 
 // disturb adds faults to the connections of the standbys' caches, in some cases also to later connections.
@@ -263,8 +247,7 @@ func (w *images) write(ctx context.Context) {
 			w.operate(ctx, reassign, a, b, n)
 		case 3:
 			m := w.brokers[a%len(w.brokers)]
-			w.crash(m, noLoss)
-			w.expireBroker(m)
+			w.fail(m)
 			w.restart(ctx, m)
 		case 4:
 			if w.history.Topic(otherTopics[0]) != 0 {
@@ -291,8 +274,7 @@ func (w *images) electPreferredLeaders(ctx context.Context) {
 // writeBulk causes thousands of state writes, and returns while some are still in progress.
 func (w *images) writeBulk(ctx context.Context) {
 	m, start := w.brokers[3], w.history.Writes()
-	w.crash(m, noLoss)
-	w.expireBroker(m)
+	w.fail(m)
 	_ = w.await(ctx, func() bool { return w.history.Writes() >= start+bulkStates })
 	w.restart(ctx, m)
 	until := start + bulkStates + w.rng.IntN(bulkStates)

@@ -9,7 +9,7 @@ import (
 func traceLogger(t *trace, who string) *zap.Logger {
 	ec := zap.NewProductionEncoderConfig()
 	ec.TimeKey = ""
-	return zap.New(zapcore.NewCore(zapcore.NewConsoleEncoder(ec), traceWriter{t, who}, zapcore.DebugLevel))
+	return zap.New(zapcore.NewCore(zapcore.NewConsoleEncoder(ec), zapcore.AddSync(traceWriter{t, who}), zapcore.DebugLevel))
 }
 
 type traceWriter struct {
@@ -21,5 +21,3 @@ func (w traceWriter) Write(b []byte) (int, error) {
 	w.t.add("%s %s", w.who, b[:max(len(b)-1, 0)])
 	return len(b), nil
 }
-
-func (traceWriter) Sync() error { return nil }

@@ -56,8 +56,7 @@ func (w *world) mislead(ctx context.Context) {
 	}
 	w.trace.add("step: a firewall refuses connections of %v to %s for %v", from, m.host, d)
 	for _, h := range from {
-		w.cuts[[2]string{h, m.host}] = true
-		w.net.Cut(h, m.host)
+		w.separate(h, m.host, false)
 	}
 	w.wg.Go(func() {
 		time.Sleep(d)
@@ -94,20 +93,28 @@ func (s *suspicions) add(o suspicions) {
 }
 
 // countSuspicions adds up the metrics of all Batons.
-func (w *world) countSuspicions() (s suspicions) {
-	to := map[string]*int{"baton_broker_suspicions_total": &s.Suspected, "baton_broker_false_alarms_total": &s.FalseAlarms, "baton_broker_suspicions_prevented_total": &s.Prevented}
+func (w *world) countSuspicions() suspicions {
+	all, _ := w.counters()
+	return suspicions{all["baton_broker_suspicions_total"], all["baton_broker_false_alarms_total"], all["baton_broker_suspicions_prevented_total"]}
+}
+
+// counters adds up the counters of all Batons: by name, and by name and the value of the first label.
+func (w *world) counters() (all map[string]int, labelled map[[2]string]int) {
+	all, labelled = map[string]int{}, map[[2]string]int{}
 	for _, r := range w.registries {
 		families, err := r.Gather()
 		if err != nil {
 			w.violate("metrics: %v", err)
 		}
 		for _, f := range families {
-			if n := to[f.GetName()]; n != nil {
-				for _, m := range f.GetMetric() {
-					*n += int(m.GetCounter().GetValue())
+			for _, m := range f.GetMetric() {
+				n := int(m.GetCounter().GetValue())
+				all[f.GetName()] += n
+				if labels := m.GetLabel(); len(labels) > 0 {
+					labelled[[2]string{f.GetName(), labels[0].GetValue()}] += n
 				}
 			}
 		}
 	}
-	return s
+	return all, labelled
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,54 +22,13 @@ type processNetwork struct {
 	w    *world
 	host string
 
-	mu      sync.Mutex
-	stopped chan struct{} // closed by resume; nil while the process runs
-	steps   *stepper      // nil unless a crash point is running
-}
-
-func (n *processNetwork) stop() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.stopped == nil {
-		n.stopped = make(chan struct{})
-	}
-}
-
-func (n *processNetwork) resume() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.stopped != nil {
-		close(n.stopped)
-		n.stopped = nil
-	}
-}
-
-func (n *processNetwork) isStopped() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.stopped != nil
-}
-
-// wait blocks while the process is stopped, or until done is closed.
-func (n *processNetwork) wait(done <-chan struct{}) {
-	for {
-		n.mu.Lock()
-		ch := n.stopped
-		n.mu.Unlock()
-		if ch == nil {
-			return
-		}
-		select {
-		case <-ch:
-		case <-done:
-			return
-		}
-	}
+	gate  simbroker.Gate          // closed while the process is stopped
+	steps atomic.Pointer[stepper] // nil unless a crash point is running
 }
 
 // Dial implements node.Network.
 func (n *processNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	n.wait(ctx.Done())
+	n.gate.Wait(ctx.Done())
 	c, err := n.Network.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
@@ -110,22 +70,20 @@ type processConn struct {
 
 func (c *processConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	c.n.wait(c.done)
+	c.n.gate.Wait(c.done)
 	return n, err
 }
 
 func (c *processConn) Write(b []byte) (int, error) {
 	send := func() (int, error) {
-		c.n.wait(c.done)
+		c.n.gate.Wait(c.done)
 		return c.Conn.Write(b)
 	}
 	if !c.toBroker {
 		return send()
 	}
 	h, ok := c.starts(b)
-	c.n.mu.Lock()
-	steps := c.n.steps
-	c.n.mu.Unlock()
+	steps := c.n.steps.Load()
 	if !ok || steps == nil {
 		return send()
 	}

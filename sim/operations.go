@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/partition"
@@ -122,12 +121,6 @@ func (w *world) lists(rng *rand.Rand, n, least int) (out [][]int32) {
 	return out
 }
 
-// administer creates the operator's client.
-func (w *world) administer() (err error) {
-	w.admin, err = kgo.NewClient(w.clientOptions()...)
-	return err
-}
-
 // call sends a request to the active controller once. Without a response, the result is unknown.
 func (w *world) call(ctx context.Context, what string, req kmsg.Request, answered func(kmsg.Response) int16) {
 	w.trace.add("step: %s", what)
@@ -145,16 +138,11 @@ func (w *world) call(ctx context.Context, what string, req kmsg.Request, answere
 const answerWithin = 5000 // ms, time-out of a request
 
 func createRequest(topic string, lists [][]int32) *kmsg.CreateTopicsRequest {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = topic, -1, -1
+	t := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
 	for n, list := range lists {
-		r := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
-		r.Partition, r.Replicas = int32(n), list //nolint:gosec // few
-		t.ReplicaAssignment = append(t.ReplicaAssignment, r)
+		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(n), Replicas: list}) //nolint:gosec // few
 	}
-	req.Topics, req.TimeoutMillis = append(req.Topics, t), answerWithin
-	return req
+	return &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: answerWithin}
 }
 
 func (w *world) create(ctx context.Context, topic string, lists [][]int32) {
@@ -176,12 +164,9 @@ func (w *world) addPartition(ctx context.Context, topic string, ps []history.Par
 	if n > partitions+2 {
 		return
 	}
-	w.mayEnd(partition.ID{Topic: topic, Number: int32(n - 1)}, list) //nolint:gosec // few
-	req := kmsg.NewPtrCreatePartitionsRequest()
-	t := kmsg.NewCreatePartitionsRequestTopic()
-	t.Topic, t.Count = topic, int32(n) //nolint:gosec // few
-	t.Assignment = append(t.Assignment, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: list})
-	req.Topics, req.TimeoutMillis = append(req.Topics, t), answerWithin
+	w.mayEnd(partition.ID{Topic: topic, Number: int32(n - 1)}, list)                                                                                   //nolint:gosec // few
+	t := kmsg.CreatePartitionsRequestTopic{Topic: topic, Count: int32(n), Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: list}}} //nolint:gosec // few
+	req := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{t}, TimeoutMillis: answerWithin}
 	w.call(ctx, fmt.Sprintf("%d partitions of %s, the last on %v", n, topic, list), req, func(r kmsg.Response) int16 {
 		code := r.(*kmsg.CreatePartitionsResponse).Topics[0].ErrorCode
 		if code == 0 && w.history.Topic(topic) == created {
@@ -194,11 +179,7 @@ func (w *world) addPartition(ctx context.Context, topic string, ps []history.Par
 }
 
 func deleteRequest(topic string) *kmsg.DeleteTopicsRequest {
-	req := kmsg.NewPtrDeleteTopicsRequest()
-	t := kmsg.NewDeleteTopicsRequestTopic()
-	t.Topic = &topic
-	req.Topics, req.TopicNames, req.TimeoutMillis = append(req.Topics, t), []string{topic}, answerWithin
-	return req
+	return &kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: &topic}}, TopicNames: []string{topic}, TimeoutMillis: answerWithin}
 }
 
 func (w *world) delete(ctx context.Context, topic string) {
@@ -219,8 +200,7 @@ func reassignRequest(target []int32, ids ...partition.ID) *kmsg.AlterPartitionAs
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	t := kmsg.NewAlterPartitionAssignmentsRequestTopic()
 	for _, id := range ids {
-		p := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-		p.Partition, p.Replicas = id.Number, target
+		p := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: id.Number, Replicas: target}
 		t.Topic, t.Partitions = id.Topic, append(t.Partitions, p)
 	}
 	req.Topics, req.TimeoutMillis = append(req.Topics, t), answerWithin
@@ -247,16 +227,10 @@ func (w *world) reassignTo(ctx context.Context, target []int32, ids ...partition
 	w.call(ctx, fmt.Sprintf("reassign %v to %v", ids, target), reassignRequest(target, ids...), reassignCode)
 }
 
-func electRequest(id partition.ID, unclean int8) *kmsg.ElectLeadersRequest {
-	req := kmsg.NewPtrElectLeadersRequest()
-	t := kmsg.NewElectLeadersRequestTopic()
-	t.Topic, t.Partitions = id.Topic, []int32{id.Number}
-	req.ElectionType, req.Topics, req.TimeoutMillis = unclean, append(req.Topics, t), answerWithin
-	return req
-}
-
 func (w *world) elect(ctx context.Context, id partition.ID, unclean int8) {
-	w.call(ctx, fmt.Sprintf("elect %d of %v", unclean, id), electRequest(id, unclean), func(r kmsg.Response) int16 {
+	t := kmsg.ElectLeadersRequestTopic{Topic: id.Topic, Partitions: []int32{id.Number}}
+	req := &kmsg.ElectLeadersRequest{ElectionType: unclean, Topics: []kmsg.ElectLeadersRequestTopic{t}, TimeoutMillis: answerWithin}
+	w.call(ctx, fmt.Sprintf("elect %d of %v", unclean, id), req, func(r kmsg.Response) int16 {
 		resp := r.(*kmsg.ElectLeadersResponse)
 		code := resp.ErrorCode
 		for _, t := range resp.Topics {

@@ -162,10 +162,7 @@ func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Part
 }
 
 func sameSet(a, b []int32) bool {
-	a, b = slices.Clone(a), slices.Clone(b)
-	slices.Sort(a)
-	slices.Sort(b)
-	return slices.Equal(a, b)
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
 // readBack checks that all acknowledged records can be read, once and in order.

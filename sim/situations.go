@@ -124,6 +124,13 @@ func (w *world) separate(a, b string, silently bool) {
 	}
 }
 
+// refuse ends the connections between two hosts, and refuses new ones in one direction until heal.
+func (w *world) refuse(from, to string) {
+	w.separate(from, to, false)
+	w.net.Heal(from, to)
+	w.net.Refuse(from, to)
+}
+
 // outage ends all processes at once, and restarts all but one broker.
 func (w *world) outage(ctx context.Context, r *rand.Rand, dead *machine) {
 	w.trace.add("step: everything restarts")
@@ -247,10 +254,7 @@ func (w *world) activeBatonUnreachable(ctx context.Context, r *rand.Rand) {
 		return
 	}
 	for _, m := range w.brokers {
-		w.cuts[[2]string{m.host, b.host()}] = true
-		w.net.Cut(m.host, b.host()) // ends the connections
-		w.net.Heal(m.host, b.host())
-		w.net.Refuse(m.host, b.host())
+		w.refuse(m.host, b.host())
 	}
 	for _, i := range r.Perm(len(w.brokers)) {
 		w.crash(w.brokers[i], noLoss)
@@ -277,10 +281,7 @@ func (w *world) brokerRefuses(_ context.Context, r *rand.Rand) {
 	m := w.pick(r)
 	for _, b := range w.batons {
 		if b.node != nil {
-			w.cuts[[2]string{b.host(), m.host}] = true
-			w.net.Cut(b.host(), m.host)
-			w.net.Heal(b.host(), m.host)
-			w.net.Refuse(b.host(), m.host)
+			w.refuse(b.host(), m.host)
 		}
 	}
 	w.brokerFails(r)
@@ -303,8 +304,7 @@ func (w *world) oldStates(ctx context.Context, r *rand.Rand) {
 	}
 	for range 1 + r.IntN(2) { // new leaders
 		m := w.pick(r)
-		w.crash(m, noLoss)
-		w.expireBroker(m)
+		w.fail(m)
 		time.Sleep(decideTime)
 		w.restart(ctx, m)
 		time.Sleep(reaction)

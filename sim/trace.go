@@ -20,9 +20,6 @@ type trace struct {
 func newTrace() *trace { return &trace{start: time.Now()} }
 
 func (t *trace) add(format string, args ...any) {
-	if t == nil {
-		return
-	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.lines = append(t.lines, fmt.Sprintf("%9.3f ", time.Since(t.start).Seconds())+fmt.Sprintf(format, args...))
@@ -36,9 +33,6 @@ func (t *trace) text() string {
 
 // txn adds a ZooKeeper transaction.
 func (t *trace) txn(x *zkserver.Txn) {
-	if t == nil {
-		return
-	}
 	var parts []string
 	for _, c := range x.Changes {
 		data := string(c.Data)

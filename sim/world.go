@@ -83,30 +83,22 @@ type world struct {
 	onRecursiveWatch func(zkserver.Request) bool // if set, ZooKeeper calls it for each recursive watch
 
 	mu         sync.Mutex
-	refused    sync.Map       // ids of Batons that were killed, or cut off from another Baton
-	expired    map[int64]bool // sessions that a fault has expired early
-	violations []string       // violations found by the simulation, in addition to those of history
+	refused    sync.Map // ids of Batons that were killed, or cut off from another Baton
+	expired    sync.Map // sessions that a fault has expired early
+	violations []string // violations found by the simulation, in addition to those of history
 	requested  requested
 }
 
 // expiredEarly reports whether a fault expired a session before its time-out. The Baton cannot know that such a session has expired.
 func (w *world) expiredEarly(session int64) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.expired[session]
+	_, early := w.expired.Load(session)
+	return early
 }
 
 // expireSession expires a session before its time-out.
 func (w *world) expireSession(session int64) {
-	w.noteEarlyExpiry(session)
+	w.expired.Store(session, true)
 	w.zk.Expire(session)
-}
-
-// noteEarlyExpiry records that a session expires before its time-out.
-func (w *world) noteEarlyExpiry(session int64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.expired[session] = true
 }
 
 func (w *world) violate(format string, args ...any) {
@@ -187,7 +179,7 @@ func newWorld(cfg Config) *world {
 func (w *world) open() error {
 	w.trace, w.net, w.history = newTrace(), simbroker.NewMemory(), history.New()
 	w.yardstick = newYardstick(w)
-	w.cuts, w.expired, w.requested, w.records = map[[2]string]bool{}, map[int64]bool{}, newRequested(), newRecords()
+	w.cuts, w.requested, w.records = map[[2]string]bool{}, newRequested(), newRecords()
 	w.history.DemandFence()
 	if w.mix.recoveryTopics != "" {
 		for _, topic := range otherTopics {
@@ -224,7 +216,7 @@ func (w *world) open() error {
 	return nil
 }
 
-func (w *world) start(ctx context.Context) error {
+func (w *world) start(ctx context.Context) (err error) {
 	if err := w.secured.createUser(ctx, w.net.Host(client)); err != nil {
 		return err
 	}
@@ -262,7 +254,7 @@ func (w *world) start(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := w.administer(); err != nil {
+	if w.admin, err = kgo.NewClient(w.clientOptions()...); err != nil {
 		return err
 	}
 	return w.createTopic(ctx)

@@ -201,7 +201,7 @@ func (y *yardstick) claimHasEnded(b *baton, role history.Role) bool {
 // canLead reports whether a Baton runs and all working brokers and ZooKeeper reach it.
 func (y *yardstick) canLead(b *baton, brokers map[int32]replicas) bool {
 	n := b.running.Load()
-	if n == nil || n.isStopped() || y.net.Apart(n.host, zooKeeper) {
+	if n == nil || n.gate.Closed() || y.net.Apart(n.host, zooKeeper) {
 		return false
 	}
 	for id := range brokers {

@@ -18,8 +18,7 @@ func produce(p *process, _ *request, req *kmsg.ProduceRequest, reply func(kmsg.R
 	}
 	var waits []*produceWait
 	for _, t := range req.Topics {
-		out := kmsg.NewProduceResponseTopic()
-		out.Topic = t.Topic
+		out := kmsg.ProduceResponseTopic{Topic: t.Topic}
 		for _, rp := range t.Partitions {
 			pr := kmsg.NewProduceResponseTopicPartition()
 			pr.Partition, pr.BaseOffset, pr.LogAppendTime = rp.Partition, -1, -1

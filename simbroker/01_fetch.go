@@ -1,6 +1,7 @@
 package simbroker
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -70,8 +71,7 @@ func (p *process) fetchedTopic(req *kmsg.FetchRequest, t *kmsg.FetchRequestTopic
 	if req.Version < 13 {
 		return t.Topic
 	}
-	name, _ := p.cache.topicOf(t.TopicID)
-	return name
+	return p.cache.names[t.TopicID]
 }
 
 // try sends the response if there are enough bytes, an error, or something that cannot wait.
@@ -83,8 +83,7 @@ func (w *fetchWait) try(p *process, force bool) bool {
 	size, urgent, i := 0, false, 0
 	left := w.req.MaxBytes
 	for _, t := range w.req.Topics {
-		out := kmsg.NewFetchResponseTopic()
-		out.Topic, out.TopicID = t.Topic, t.TopicID
+		out := kmsg.FetchResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
 		for j := range t.Partitions {
 			fp := &t.Partitions[j]
 			pr, now := p.fetchOne(w, w.ids[i], t.TopicID, fp, min(fp.PartitionMaxBytes, left))
@@ -121,7 +120,6 @@ func (w *fetchWait) finish(p *process, resp kmsg.Response) {
 func (p *process) fetchOne(w *fetchWait, id partition.ID, topicID [16]byte, fp *kmsg.FetchRequestTopicPartition, maxBytes int32) (pr kmsg.FetchResponseTopicPartition, urgent bool) {
 	pr = kmsg.NewFetchResponseTopicPartition()
 	pr.Partition, pr.HighWatermark, pr.LastStableOffset, pr.LogStartOffset = fp.Partition, -1, -1, -1
-	pr.PreferredReadReplica = -1
 	if w.req.Version >= 13 && id.Topic == "" {
 		pr.ErrorCode = kerr.UnknownTopicID.Code
 		return pr, true
@@ -193,12 +191,7 @@ func (p *process) wake(id partition.ID) { p.wakePartitions([]partition.ID{id}) }
 
 // wakeAll retries all waiting fetches.
 func (p *process) wakeAll() {
-	ids := make([]partition.ID, 0, len(p.waiting))
-	for id := range p.waiting {
-		ids = append(ids, id)
-	}
-	slices.SortFunc(ids, partition.Compare)
-	p.wakePartitions(ids)
+	p.wakePartitions(slices.SortedFunc(maps.Keys(p.waiting), partition.Compare))
 }
 
 // wakePartitions retries each fetch that waits for one of the partitions. It tries each fetch once, because try reads all partitions of the

@@ -27,8 +27,7 @@ const (
 func listOffsets(p *process, _ *request, req *kmsg.ListOffsetsRequest) kmsg.Response {
 	resp := respond[*kmsg.ListOffsetsResponse](req)
 	for _, t := range req.Topics {
-		out := kmsg.NewListOffsetsResponseTopic()
-		out.Topic = t.Topic
+		out := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
 		for _, lp := range t.Partitions {
 			pr := kmsg.NewListOffsetsResponseTopicPartition()
 			pr.Partition, pr.Offset, pr.Timestamp, pr.LeaderEpoch = lp.Partition, -1, -1, -1

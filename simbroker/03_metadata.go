@@ -23,8 +23,7 @@ func metadata(p *process, r *request, req *kmsg.MetadataRequest) kmsg.Response {
 		resp.ClusterID = &p.clusterID
 	}
 	for _, b := range p.cache.nodes(r.listener) {
-		n := kmsg.NewMetadataResponseBroker()
-		n.NodeID, n.Rack = b.id, b.rack
+		n := kmsg.MetadataResponseBroker{NodeID: b.id, Rack: b.rack}
 		n.Host, n.Port = hostPort(b.endpoints[r.listener])
 		resp.Brokers = append(resp.Brokers, n)
 	}
@@ -39,7 +38,7 @@ func metadata(p *process, r *request, req *kmsg.MetadataRequest) kmsg.Response {
 		if t.Topic != nil {
 			name = *t.Topic
 		} else {
-			name, known = p.cache.topicOf(t.TopicID)
+			name, known = p.cache.names[t.TopicID]
 		}
 		if !known {
 			out := kmsg.NewMetadataResponseTopic()

@@ -15,11 +15,9 @@ func leaderAndISR(p *process, _ *request, req *kmsg.LeaderAndISRRequest) kmsg.Re
 	resp := respond[*kmsg.LeaderAndISRResponse](req)
 	resp.ErrorCode = p.checkEpochs(req.BrokerEpoch, req.ControllerEpoch, req.IsKRaftController)
 	for _, t := range topicStates(req) {
-		out := kmsg.NewLeaderAndISRResponseTopic()
-		out.TopicID = t.TopicID
+		out := kmsg.LeaderAndISRResponseTopic{TopicID: t.TopicID}
 		for _, ps := range p.uniqueStates(&t) {
-			pc := kmsg.NewLeaderAndISRResponseTopicPartition()
-			pc.Topic, pc.Partition, pc.ErrorCode = t.Topic, ps.Partition, resp.ErrorCode
+			pc := kmsg.LeaderAndISRResponseTopicPartition{Topic: t.Topic, Partition: ps.Partition, ErrorCode: resp.ErrorCode}
 			if resp.ErrorCode == 0 {
 				pc.ErrorCode = p.processState(partition.ID{Topic: t.Topic, Number: ps.Partition}, ps, t.TopicID, req.IsKRaftController)
 			}

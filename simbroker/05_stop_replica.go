@@ -16,8 +16,7 @@ func stopReplica(p *process, _ *request, req *kmsg.StopReplicaRequest) kmsg.Resp
 	}
 	for _, t := range req.Topics {
 		for _, s := range stopStates(req, &t) {
-			pc := kmsg.NewStopReplicaResponsePartition()
-			pc.Topic, pc.Partition = t.Topic, s.Partition
+			pc := kmsg.StopReplicaResponsePartition{Topic: t.Topic, Partition: s.Partition}
 			if pc.ErrorCode = resp.ErrorCode; pc.ErrorCode == 0 {
 				pc.ErrorCode = p.stopOne(partition.ID{Topic: t.Topic, Number: s.Partition}, s.LeaderEpoch, s.Delete)
 			}

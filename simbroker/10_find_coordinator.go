@@ -14,8 +14,7 @@ func findCoordinator(_ *process, _ *request, req *kmsg.FindCoordinatorRequest) k
 		return resp
 	}
 	for _, key := range req.CoordinatorKeys {
-		c := kmsg.NewFindCoordinatorResponseCoordinator()
-		c.Key, c.NodeID, c.ErrorCode = key, -1, kerr.CoordinatorNotAvailable.Code
+		c := kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: -1, ErrorCode: kerr.CoordinatorNotAvailable.Code}
 		resp.Coordinators = append(resp.Coordinators, c)
 	}
 	return resp

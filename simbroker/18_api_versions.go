@@ -15,9 +15,7 @@ func apiVersions(_ *process, _ *request, req *kmsg.ApiVersionsRequest) kmsg.Resp
 func apiKeys() []kmsg.ApiVersionsResponseApiKey {
 	var out []kmsg.ApiVersionsResponseApiKey
 	for _, a := range apis() {
-		k := kmsg.NewApiVersionsResponseApiKey()
-		k.ApiKey, k.MinVersion, k.MaxVersion = a.key, a.min, a.max
-		out = append(out, k)
+		out = append(out, kmsg.ApiVersionsResponseApiKey{ApiKey: a.key, MinVersion: a.min, MaxVersion: a.max})
 	}
 	return out
 }

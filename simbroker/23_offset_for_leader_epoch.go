@@ -10,8 +10,7 @@ import (
 func offsetForLeaderEpoch(p *process, _ *request, req *kmsg.OffsetForLeaderEpochRequest) kmsg.Response {
 	resp := respond[*kmsg.OffsetForLeaderEpochResponse](req)
 	for _, t := range req.Topics {
-		out := kmsg.NewOffsetForLeaderEpochResponseTopic()
-		out.Topic = t.Topic
+		out := kmsg.OffsetForLeaderEpochResponseTopic{Topic: t.Topic}
 		for _, op := range t.Partitions {
 			pr := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 			pr.Partition, pr.LeaderEpoch, pr.EndOffset = op.Partition, noEpoch, -1

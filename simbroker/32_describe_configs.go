@@ -39,8 +39,7 @@ func describeConfigs(p *process, _ *request, req *kmsg.DescribeConfigsRequest) k
 	own["replica.lag.time.max.ms"] = strconv.FormatInt(p.opts.LagTime.Milliseconds(), 10)
 	maps.Copy(own, p.opts.Configs)
 	for _, res := range req.Resources {
-		out := kmsg.NewDescribeConfigsResponseResource()
-		out.ResourceType, out.ResourceName = res.ResourceType, res.ResourceName
+		out := kmsg.DescribeConfigsResponseResource{ResourceType: res.ResourceType, ResourceName: res.ResourceName}
 		if res.ResourceType == kmsg.ConfigResourceTypeBroker {
 			if res.ResourceName != own["broker.id"] {
 				out.ErrorCode = kerr.InvalidRequest.Code // a broker describes only its own configuration
@@ -59,9 +58,7 @@ func describeOwn(own map[string]string, names []string) (out []kmsg.DescribeConf
 			continue
 		}
 		value := own[key]
-		c := kmsg.NewDescribeConfigsResponseResourceConfig()
-		c.Name, c.Value, c.ReadOnly, c.Source = key, &value, true, kmsg.ConfigSourceStaticBrokerConfig
-		out = append(out, c)
+		out = append(out, kmsg.DescribeConfigsResponseResourceConfig{Name: key, Value: &value, ReadOnly: true, Source: kmsg.ConfigSourceStaticBrokerConfig})
 	}
 	return out
 }

@@ -1,9 +1,11 @@
 package simbroker
 
 import (
+	"maps"
 	"slices"
 
 	"baton/partition"
+	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,17 +50,15 @@ func (p *process) sendAlters() {
 		return
 	}
 	p.isr.busy = true
-	sent := make([]*alterItem, 0, len(p.isr.items))
+	sent := slices.SortedFunc(maps.Values(p.isr.items), func(a, b *alterItem) int { return partition.Compare(a.id, b.id) })
 	ids := map[string][16]byte{}
-	for _, it := range p.isr.items {
-		sent = append(sent, it)
+	for _, it := range sent {
 		ids[it.id.Topic] = p.cache.ids[it.id.Topic]
 	}
-	slices.SortFunc(sent, func(a, b *alterItem) int { return partition.Compare(a.id, b.id) })
 	broker := p.epoch
 	p.alters.send(controllerCall{
 		build: func(version versionsOf) (kmsg.Request, bool) {
-			v, ok := version(keyAlterPartition, maxAlterVersion)
+			v, ok := version(wire.AlterPartition, maxAlterVersion)
 			return alterRequest(p.opts.ID, broker, v, sent, ids), ok
 		},
 		notController: func(resp kmsg.Response) bool { return alterNotController(resp.(*kmsg.AlterPartitionResponse)) },
@@ -79,17 +79,12 @@ func alterRequest(broker int32, epoch int64, version int16, items []*alterItem, 
 	for _, it := range items {
 		n := len(req.Topics)
 		if n == 0 || req.Topics[n-1].Topic != it.id.Topic {
-			t := kmsg.NewAlterPartitionRequestTopic()
-			t.Topic, t.TopicID = it.id.Topic, ids[it.id.Topic]
-			req.Topics = append(req.Topics, t)
+			req.Topics = append(req.Topics, kmsg.AlterPartitionRequestTopic{Topic: it.id.Topic, TopicID: ids[it.id.Topic]})
 			n++
 		}
-		ap := kmsg.NewAlterPartitionRequestTopicPartition()
-		ap.Partition, ap.LeaderEpoch, ap.PartitionEpoch, ap.NewISR = it.id.Number, it.leaderEpoch, it.partitionEpoch, it.isr
+		ap := kmsg.AlterPartitionRequestTopicPartition{Partition: it.id.Number, LeaderEpoch: it.leaderEpoch, PartitionEpoch: it.partitionEpoch, NewISR: it.isr}
 		for _, id := range it.isr {
-			m := kmsg.NewAlterPartitionRequestTopicPartitionNewEpochISR()
-			m.BrokerID = id
-			ap.NewEpochISR = append(ap.NewEpochISR, m)
+			ap.NewEpochISR = append(ap.NewEpochISR, kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: id, BrokerEpoch: noBrokerEpoch})
 		}
 		req.Topics[n-1].Partitions = append(req.Topics[n-1].Partitions, ap)
 	}

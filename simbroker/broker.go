@@ -65,36 +65,30 @@ type ZooKeeper struct {
 	Dialer func(network, addr string, timeout time.Duration) (net.Conn, error)
 }
 
-func orElse[T comparable](v *T, or T) {
-	if *v == *new(T) {
-		*v = or
-	}
-}
-
 func (o *Options) complete() {
 	if len(o.Listeners) == 0 {
 		o.Listeners = []Listener{{"PLAINTEXT", "127.0.0.1:0"}}
 	}
 	o.Listeners = slices.Clone(o.Listeners)
-	orElse(&o.InterBroker, o.Listeners[0].Name)
+	o.InterBroker = cmp.Or(o.InterBroker, o.Listeners[0].Name)
 	if o.Network == nil {
 		o.Network = TCP{}
 	}
 	if o.Disk == nil {
 		o.Disk = NewDisk(1)
 	}
-	orElse(&o.ZooKeeper.SessionTimeout, 18*time.Second)
+	o.ZooKeeper.SessionTimeout = cmp.Or(o.ZooKeeper.SessionTimeout, 18*time.Second)
 	if o.ZooKeeper.Dialer == nil {
 		o.ZooKeeper.Dialer = ZooKeeperDialer(o.Network)
 	}
-	orElse(&o.MinISR, 1)
-	orElse(&o.LagTime, 30*time.Second)
-	orElse(&o.FetchWait, 500*time.Millisecond)
-	orElse(&o.FetchBackoff, time.Second)
-	orElse(&o.RequestTimeout, 30*time.Second)
-	orElse(&o.FlushEvery, time.Second)
-	orElse(&o.ShutdownTries, 3)
-	orElse(&o.ShutdownPause, 5*time.Second)
+	o.MinISR = cmp.Or(o.MinISR, 1)
+	o.LagTime = cmp.Or(o.LagTime, 30*time.Second)
+	o.FetchWait = cmp.Or(o.FetchWait, 500*time.Millisecond)
+	o.FetchBackoff = cmp.Or(o.FetchBackoff, time.Second)
+	o.RequestTimeout = cmp.Or(o.RequestTimeout, 30*time.Second)
+	o.FlushEvery = cmp.Or(o.FlushEvery, time.Second)
+	o.ShutdownTries = cmp.Or(o.ShutdownTries, 3)
+	o.ShutdownPause = cmp.Or(o.ShutdownPause, 5*time.Second)
 	if o.Logf == nil {
 		o.Logf = func(string, ...any) {}
 	}
@@ -155,6 +149,15 @@ func (b *Broker) running() (*process, error) {
 	return b.proc, nil
 }
 
+// inspect runs f on the loop of a broker's process and returns its result, or false if the broker is not running.
+func inspect[T any](b *Broker, f func(p *process) T) (T, bool) {
+	p, err := b.running()
+	if err != nil {
+		return *new(T), false
+	}
+	return ask(p, func() T { return f(p) })
+}
+
 // kill ends a process without a controlled shutdown. The ZooKeeper session remains.
 func (b *Broker) kill(p *process) {
 	p.kill()
@@ -185,7 +188,7 @@ func (b *Broker) Close() {
 	if err != nil {
 		return
 	}
-	p.gate.open()
+	p.gate.Open()
 	p.closeZooKeeper()
 	b.kill(p)
 }
@@ -214,7 +217,7 @@ type CrashOptions struct {
 func (b *Broker) Pause() error {
 	p, err := b.running()
 	if err == nil {
-		p.gate.close()
+		p.gate.Close()
 	}
 	return err
 }
@@ -223,7 +226,7 @@ func (b *Broker) Pause() error {
 func (b *Broker) Resume() error {
 	p, err := b.running()
 	if err == nil {
-		p.gate.open()
+		p.gate.Open()
 	}
 	return err
 }
@@ -249,17 +252,9 @@ func (b *Broker) FailDir(i int) error {
 
 // DirOf returns the index of the log directory with a partition's log, -1 if there is none.
 func (b *Broker) DirOf(topic string, number int32) int {
-	p, err := b.running()
-	if err != nil {
-		return -1
-	}
-	at, ok := ask(p, func() int {
-		for i, dir := range p.opts.Disk.dirs {
-			if dir.logs[partition.ID{Topic: topic, Number: number}] != nil {
-				return i
-			}
-		}
-		return -1
+	at, ok := inspect(b, func(p *process) int {
+		_, dir := p.opts.Disk.find(partition.ID{Topic: topic, Number: number})
+		return slices.Index(p.opts.Disk.dirs, dir)
 	})
 	if !ok {
 		return -1
@@ -303,11 +298,7 @@ func (b *Broker) Addr(listener string) string {
 
 // Epoch returns the broker epoch (the czxid of the registration), 0 if the broker is not running.
 func (b *Broker) Epoch() int64 {
-	p, err := b.running()
-	if err != nil {
-		return 0
-	}
-	e, _ := ask(p, func() int64 { return p.epoch })
+	e, _ := inspect(b, func(p *process) int64 { return p.epoch })
 	return e
 }
 

@@ -45,11 +45,6 @@ func (c *cache) leaderOf(id partition.ID) (int32, int32) {
 	return -1, -1
 }
 
-func (c *cache) topicOf(id [16]byte) (string, bool) {
-	name, ok := c.names[id]
-	return name, ok
-}
-
 // endpointNames: in v1-2 endpoints have only a security protocol, which is used as the listener name. v0 has one PLAINTEXT address.
 var endpointNames = map[int16]string{0: "PLAINTEXT", 1: "SSL", 2: "SASL_PLAINTEXT", 3: "SASL_SSL"}
 

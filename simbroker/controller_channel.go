@@ -16,8 +16,6 @@ import (
 const (
 	ms = time.Millisecond
 
-	keyAlterPartition = wire.AlterPartition
-
 	controllerLookup = 100 * ms // between two lookups in the metadata cache
 	controllerPause  = 50 * ms  // after a failure
 )
@@ -40,17 +38,14 @@ type controllerCall struct {
 // The controller's address is looked up only in the metadata cache, on the inter-broker listener. The connection is kept until a
 // failure or NOT_CONTROLLER.
 type controllerChannel struct {
-	p     *process
-	calls chan controllerCall
-
-	conn     net.Conn
-	versions map[int16]kmsg.ApiVersionsResponseApiKey
-	seq      int32
+	link
+	calls    chan controllerCall
+	versions map[int16]kmsg.ApiVersionsResponseApiKey // that the controller of the link supports
 }
 
 func newControllerChannel(p *process) *controllerChannel {
 	// Each caller has one request at a time, so the loop never blocks here.
-	return &controllerChannel{p: p, calls: make(chan controllerCall, 1)}
+	return &controllerChannel{link: link{p: p}, calls: make(chan controllerCall, 1)}
 }
 
 // send must be called on the loop.
@@ -91,13 +86,6 @@ func (c *controllerChannel) deliver(call controllerCall) bool {
 	}
 }
 
-func (c *controllerChannel) disconnect() {
-	if c.conn != nil {
-		_ = c.conn.Close()
-		c.conn = nil
-	}
-}
-
 // find waits until the metadata cache has the controller's address and a connection succeeds.
 func (c *controllerChannel) find() bool {
 	for {
@@ -127,7 +115,6 @@ func (p *process) controllerAddr() string {
 // connect first sends ApiVersions v4, and v3 if the controller does not support v4 [observed 3.9.1].
 func (c *controllerChannel) connect(addr string) (err error) {
 	if c.conn, err = c.p.dial(addr); err != nil {
-		c.conn = nil
 		return err
 	}
 	for _, v := range []int16{4, 3} {
@@ -161,25 +148,35 @@ func (c *controllerChannel) try(call controllerCall) (kmsg.Response, error) {
 	return c.exchange(req)
 }
 
-func (c *controllerChannel) exchange(req kmsg.Request) (kmsg.Response, error) {
-	c.seq++
-	return c.p.exchange(c.conn, c.seq, req, c.p.opts.RequestTimeout)
+// link is a connection to another broker or to the controller. One goroutine uses it.
+type link struct {
+	p    *process
+	conn net.Conn // nil while it is not connected
+	seq  int32    // the last correlation id
+}
+
+func (l *link) disconnect() {
+	if l.conn != nil {
+		_ = l.conn.Close()
+		l.conn = nil
+	}
 }
 
 // exchange sends one request and reads its response.
-func (p *process) exchange(conn net.Conn, seq int32, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
-	client := strconv.Itoa(int(p.opts.ID))
-	frame, err := wire.AppendRequest(nil, &client, seq, req)
+func (l *link) exchange(req kmsg.Request) (kmsg.Response, error) {
+	l.seq++
+	client := strconv.Itoa(int(l.p.opts.ID))
+	frame, err := wire.AppendRequest(nil, &client, l.seq, req)
 	if err != nil {
 		return nil, err
 	}
-	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
+	if err := l.conn.SetDeadline(time.Now().Add(l.p.opts.RequestTimeout)); err != nil {
 		return nil, err
 	}
-	if _, err := conn.Write(frame); err != nil {
+	if _, err := l.conn.Write(frame); err != nil {
 		return nil, err
 	}
-	in, err := wire.ReadFrame(conn, nil, wire.MaxFrame)
+	in, err := wire.ReadFrame(l.conn, nil, wire.MaxFrame)
 	if err != nil {
 		return nil, err
 	}
@@ -188,8 +185,8 @@ func (p *process) exchange(conn net.Conn, seq int32, req kmsg.Request, timeout t
 	if err != nil {
 		return nil, err
 	}
-	if id != seq {
-		return nil, fmt.Errorf("response has correlation id %d, want %d", id, seq)
+	if id != l.seq {
+		return nil, fmt.Errorf("response has correlation id %d, want %d", id, l.seq)
 	}
 	// The response to an unsupported ApiVersions version is v0. The error code is the first field in all versions.
 	if key == wire.ApiVersions && len(body) >= 2 && int16(uint16(body[0])<<8|uint16(body[1])) == kerr.UnsupportedVersion.Code {

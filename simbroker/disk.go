@@ -85,12 +85,7 @@ func (d *Disk) find(id partition.ID) (*plog, *logDir) {
 }
 
 func (d *Disk) anyFailed() bool {
-	for _, dir := range d.dirs {
-		if dir.failed {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(d.dirs, func(dir *logDir) bool { return dir.failed })
 }
 
 // usable returns the working directory with the fewest logs, nil if none works.

@@ -1,7 +1,6 @@
 package simbroker
 
 import (
-	"net"
 	"slices"
 	"time"
 
@@ -13,10 +12,8 @@ import (
 
 // fetcher fetches from one leader while this broker follows any of its partitions.
 type fetcher struct {
-	p      *process
+	link
 	leader int32
-	conn   net.Conn
-	seq    int32
 }
 
 // fetchPlan is one Fetch request, created on the loop. Without a request, wait is the time until the next try. ended means that no
@@ -41,7 +38,7 @@ func (p *process) fetchFrom(leader int32) {
 	if p.fetchers[leader] != nil {
 		return
 	}
-	f := &fetcher{p: p, leader: leader}
+	f := &fetcher{link: link{p: p}, leader: leader}
 	p.fetchers[leader] = f
 	p.spawn(f.run)
 }
@@ -73,22 +70,13 @@ func (f *fetcher) run() {
 	}
 }
 
-func (f *fetcher) disconnect() {
-	if f.conn != nil {
-		_ = f.conn.Close()
-		f.conn = nil
-	}
-}
-
 func (f *fetcher) once(plan fetchPlan) (resp *kmsg.FetchResponse, err error) {
 	if f.conn == nil {
 		if f.conn, err = f.p.dial(plan.addr); err != nil {
-			f.conn = nil
 			return nil, err
 		}
 	}
-	f.seq++
-	r, err := f.p.exchange(f.conn, f.seq, plan.req, f.p.opts.RequestTimeout)
+	r, err := f.exchange(plan.req)
 	if err != nil {
 		return nil, err
 	}
@@ -137,8 +125,7 @@ func (p *process) fetchRequest(version int16, ready []*replica, plan *fetchPlan)
 	for _, r := range ready {
 		n := len(req.Topics)
 		if n == 0 || req.Topics[n-1].Topic != r.id.Topic {
-			t := kmsg.NewFetchRequestTopic()
-			t.Topic, t.TopicID = r.id.Topic, r.log.topicID
+			t := kmsg.FetchRequestTopic{Topic: r.id.Topic, TopicID: r.log.topicID}
 			req.Topics, plan.ids[t.TopicID] = append(req.Topics, t), t.Topic
 			n++
 		}

@@ -26,16 +26,9 @@ type Knowledge struct {
 
 // Knowledge returns a copy of what the broker knows. ok is false if it is not running.
 func (b *Broker) Knowledge() (k Knowledge, ok bool) {
-	p, err := b.running()
-	if err != nil {
-		return Knowledge{}, false
-	}
-	return ask(p, func() Knowledge {
+	return inspect(b, func(p *process) Knowledge {
 		m := Knowledge{Controller: p.cache.controller, Cache: map[partition.ID]Known{}, Replicas: map[partition.ID]Known{}}
-		for id := range p.cache.live {
-			m.Live = append(m.Live, id)
-		}
-		slices.Sort(m.Live)
+		m.Live = slices.Sorted(maps.Keys(p.cache.live))
 		for id, ps := range p.cache.partitions {
 			m.Cache[id] = Known{Leader: ps.Leader, LeaderEpoch: ps.LeaderEpoch, ISR: slices.Clone(ps.ISR)}
 		}
@@ -61,11 +54,7 @@ func (b *Broker) Knowledge() (k Knowledge, ok bool) {
 // Leads returns the partitions that the broker leads, with the leader epochs, and those whose log is in a failed directory. ok is false if it
 // is not running.
 func (b *Broker) Leads() (epochs map[partition.ID]int32, failed map[partition.ID]bool, ok bool) {
-	p, err := b.running()
-	if err != nil {
-		return nil, nil, false
-	}
-	_, ok = ask(p, func() bool {
+	_, ok = inspect(b, func(p *process) bool {
 		epochs, failed = map[partition.ID]int32{}, map[partition.ID]bool{}
 		for id, r := range p.parts {
 			if r.role == leading {

@@ -1,6 +1,7 @@
 package simbroker
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -118,12 +119,7 @@ func (l *plog) append(b batch) {
 
 // find returns the index of the first batch whose last offset is at least this offset.
 func (l *plog) find(offset int64) int {
-	i, _ := slices.BinarySearchFunc(l.batches, offset, func(b batch, o int64) int {
-		if b.last < o {
-			return -1
-		}
-		return 1
-	})
+	i, _ := slices.BinarySearchFunc(l.batches, offset, func(b batch, o int64) int { return cmp.Compare(b.last, o) })
 	return i
 }
 

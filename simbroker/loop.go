@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/sleep"
 	"baton/partition"
 )
 
@@ -14,7 +15,7 @@ import (
 // loop, which must not block.
 type process struct {
 	opts *Options
-	gate gate
+	gate Gate
 	ctx  context.Context // ends with the process
 	end  context.CancelFunc
 	wg   sync.WaitGroup
@@ -37,7 +38,6 @@ type process struct {
 	pids            producerIDs
 	minISR          map[string]int  // of topics that set it
 	reading         map[string]bool // topics whose configuration is being read
-	stopping        bool
 }
 
 func newProcess(o Options) *process {
@@ -90,7 +90,7 @@ func (p *process) loop() {
 	for {
 		select {
 		case f := <-p.tasks:
-			if !p.gate.wait(p.ctx.Done()) {
+			if !p.gate.Wait(p.ctx.Done()) {
 				return
 			}
 			f()
@@ -112,8 +112,13 @@ func (p *process) post(f func()) bool {
 
 // ask runs f on the loop and returns its result, or false if the process has ended.
 func ask[T any](p *process, f func() T) (T, bool) {
+	return await(p, func(reply func(T)) { reply(f()) })
+}
+
+// await is ask for an f that calls reply once, immediately or later.
+func await[T any](p *process, f func(reply func(T))) (T, bool) {
 	out := make(chan T, 1)
-	if p.post(func() { out <- f() }) {
+	if p.post(func() { f(func(v T) { out <- v }) }) {
 		select {
 		case v := <-out:
 			return v, true
@@ -142,16 +147,7 @@ func (p *process) tick(every time.Duration, f func()) {
 }
 
 // sleep returns false if the process ends first.
-func (p *process) sleep(d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-p.ctx.Done():
-		return false
-	}
-}
+func (p *process) sleep(d time.Duration) bool { return sleep.For(p.ctx, d) }
 
 // kill ends the process and waits for its goroutines.
 func (p *process) kill() {
@@ -168,7 +164,7 @@ func (p *process) logf(format string, args ...any) {
 func (p *process) dial(addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, p.opts.RequestTimeout)
 	defer cancel()
-	if !p.gate.wait(ctx.Done()) {
+	if !p.gate.Wait(ctx.Done()) {
 		return nil, ctx.Err()
 	}
 	c, err := p.opts.Network.Dial(ctx, addr)
@@ -194,7 +190,7 @@ type gated struct {
 
 func (g *gated) Read(b []byte) (int, error) {
 	n, err := g.Conn.Read(b)
-	if !g.p.gate.wait(g.p.ctx.Done()) {
+	if !g.p.gate.Wait(g.p.ctx.Done()) {
 		return 0, net.ErrClosed
 	}
 	return n, err
@@ -203,7 +199,7 @@ func (g *gated) Read(b []byte) (int, error) {
 // Write fails once the process has ended, although its connections are closed a moment later. Otherwise a killed process could still
 // close its ZooKeeper session.
 func (g *gated) Write(b []byte) (int, error) {
-	if g.p.ctx.Err() != nil || !g.p.gate.wait(g.p.ctx.Done()) {
+	if g.p.ctx.Err() != nil || !g.p.gate.Wait(g.p.ctx.Done()) {
 		return 0, net.ErrClosed
 	}
 	return g.Conn.Write(b)
@@ -214,13 +210,14 @@ func (g *gated) Close() error {
 	return g.Conn.Close()
 }
 
-// gate blocks a paused process.
-type gate struct {
+// Gate blocks the goroutines of a paused process. The zero value is open.
+type Gate struct {
 	mu     sync.Mutex
 	paused chan struct{} // nil while the process runs
 }
 
-func (g *gate) close() {
+// Close pauses the process.
+func (g *Gate) Close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.paused == nil {
@@ -228,7 +225,8 @@ func (g *gate) close() {
 	}
 }
 
-func (g *gate) open() {
+// Open resumes the process.
+func (g *Gate) Open() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.paused != nil {
@@ -237,8 +235,15 @@ func (g *gate) open() {
 	}
 }
 
-// wait blocks until the gate is open. It returns false if done is closed first.
-func (g *gate) wait(done <-chan struct{}) bool {
+// Closed reports whether the process is paused.
+func (g *Gate) Closed() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.paused != nil
+}
+
+// Wait blocks until the gate is open. It returns false if done is closed first.
+func (g *Gate) Wait(done <-chan struct{}) bool {
 	for {
 		g.mu.Lock()
 		ch := g.paused

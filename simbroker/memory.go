@@ -137,11 +137,21 @@ func (m *Memory) Reaches(from, to string) bool {
 	return !m.refusing[[2]string{from, to}] && !m.cut[pairOf(from, to)] && m.frozen[pairOf(from, to)] == nil
 }
 
-// freeze returns a channel that is closed when the hosts can communicate again, nil if they can now.
-func (m *Memory) freeze(p pair) <-chan struct{} {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.frozen[p]
+// thawed waits while two hosts are frozen. It returns false if done is closed first.
+func (m *Memory) thawed(p pair, done <-chan struct{}) bool {
+	for {
+		m.mu.Lock()
+		healed := m.frozen[p]
+		m.mu.Unlock()
+		if healed == nil {
+			return true
+		}
+		select {
+		case <-healed:
+		case <-done:
+			return false
+		}
+	}
 }
 
 type memHost struct {
@@ -177,12 +187,8 @@ func (h memHost) Listen(addr string) (net.Listener, error) {
 func (h memHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	to, _, _ := strings.Cut(addr, ":")
 	p := pairOf(h.name, to)
-	for ch := h.m.freeze(p); ch != nil; ch = h.m.freeze(p) {
-		select {
-		case <-ch:
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
+	if !h.m.thawed(p, ctx.Done()) {
+		return nil, ctx.Err()
 	}
 	out, back := h.m.delays(h.name, addr)
 	if !out.wait(ctx.Done()) {
@@ -323,15 +329,8 @@ func reset(op string, err error) error {
 func (c *memConn) RemoteAddr() net.Addr { return c.remote }
 
 func (c *memConn) Write(b []byte) (int, error) {
-	if !c.delay.wait(c.done) {
+	if !c.delay.wait(c.done) || !c.m.thawed(c.pair, c.done) {
 		return 0, net.ErrClosed
-	}
-	for ch := c.m.freeze(c.pair); ch != nil; ch = c.m.freeze(c.pair) {
-		select {
-		case <-ch:
-		case <-c.done:
-			return 0, net.ErrClosed
-		}
 	}
 	n, err := c.Conn.Write(b)
 	return n, reset("write", err)

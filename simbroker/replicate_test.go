@@ -275,7 +275,7 @@ func TestControlledShutdown(t *testing.T) {
 
 func TestPause(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.procs[1].gate.close()
+		w.procs[1].gate.Close()
 		c, err := w.net.Host("client").Dial(context.Background(), "b1:9092")
 		if err != nil {
 			t.Fatal(err)
@@ -293,7 +293,7 @@ func TestPause(t *testing.T) {
 		}()
 		time.Sleep(10 * time.Second)
 		resumed := time.Now()
-		w.procs[1].gate.open()
+		w.procs[1].gate.Open()
 		if at, ok := <-answered; !ok || at.Before(resumed) {
 			t.Error("the broker answered while it was paused, or never")
 		}

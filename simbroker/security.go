@@ -2,14 +2,12 @@ package simbroker
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"strings"
 	"time"
 
-	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"
 
 	"baton/config"
@@ -124,16 +122,5 @@ type credentials struct{ p *process }
 
 // Scram implements sasl.Credentials.
 func (c credentials) Scram(_ context.Context, mechanism, user string) (string, error) {
-	data, _, err := c.p.zk.conn.Get(c.p.zk.path(userPath(user)))
-	if errors.Is(err, zk.ErrNoNode) {
-		return "", nil
-	}
-	if err != nil {
-		return "", err
-	}
-	var entity struct{ Config map[string]string }
-	if err := json.Unmarshal(data, &entity); err != nil {
-		return "", err
-	}
-	return entity.Config[mechanism], nil
+	return c.p.zk.setting(userPath(user), mechanism)
 }

@@ -171,7 +171,7 @@ func (p *process) serve(nc net.Conn, listener string) {
 				p.logf("%v", err)
 				return
 			}
-			if resp, ok = p.handle(a, &request{h, listener}, req); !ok {
+			if resp, ok = await(p, func(reply func(kmsg.Response)) { a.handle(p, &request{h, listener}, req, reply) }); !ok {
 				return
 			}
 		}
@@ -184,20 +184,6 @@ func (p *process) serve(nc net.Conn, listener string) {
 		if _, err := c.Write(wire.AppendResponse(nil, h.CorrelationID, resp)); err != nil {
 			return
 		}
-	}
-}
-
-// handle runs a request on the loop and waits for the response.
-func (p *process) handle(a api, r *request, req kmsg.Request) (kmsg.Response, bool) {
-	out := make(chan kmsg.Response, 1)
-	if !p.post(func() { a.handle(p, r, req, func(resp kmsg.Response) { out <- resp }) }) {
-		return nil, false
-	}
-	select {
-	case resp := <-out:
-		return resp, true
-	case <-p.ctx.Done():
-		return nil, false
 	}
 }
 

@@ -32,10 +32,7 @@ func (p *process) sendControlledShutdown() error {
 		addr  string
 		epoch int64
 	}
-	to, ok := ask(p, func() target {
-		p.stopping = true
-		return target{p.controllerAddr(), p.epoch}
-	})
+	to, ok := ask(p, func() target { return target{p.controllerAddr(), p.epoch} })
 	if !ok || to.addr == "" {
 		return fmt.Errorf("the metadata cache knows no controller")
 	}
@@ -46,7 +43,7 @@ func (p *process) sendControlledShutdown() error {
 	defer conn.Close()
 	req := kmsg.NewPtrControlledShutdownRequest()
 	req.Version, req.BrokerID, req.BrokerEpoch = 3, p.opts.ID, to.epoch
-	resp, err := p.exchange(conn, 1, req, p.opts.RequestTimeout)
+	resp, err := (&link{p: p, conn: conn}).exchange(req)
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/config"
+	"baton/internal/sleep"
 )
 
 // persistentPaths are the znodes that a 3.9 broker creates at startup.
@@ -102,7 +103,7 @@ func (p *process) join(ctx context.Context) error {
 }
 
 func (s *session) dial(network, addr string, timeout time.Duration) (net.Conn, error) {
-	if s.p.ctx.Err() != nil || !s.p.gate.wait(s.p.ctx.Done()) {
+	if s.p.ctx.Err() != nil || !s.p.gate.Wait(s.p.ctx.Done()) {
 		return nil, net.ErrClosed
 	}
 	c, err := s.p.opts.ZooKeeper.Dialer(network, addr, timeout)
@@ -115,10 +116,7 @@ func (s *session) dial(network, addr string, timeout time.Duration) (net.Conn, e
 // onEvent runs on the library's goroutine.
 func (s *session) onEvent(e zk.Event) {
 	if e.State == zk.StateHasSession {
-		select {
-		case s.wake <- struct{}{}:
-		default:
-		}
+		sleep.Wake(s.wake)
 	}
 }
 
@@ -293,11 +291,23 @@ func (p *process) readTopicConfig(topic string) {
 
 // minISR returns 0 if the topic does not set min.insync.replicas.
 func (s *session) minISR(topic string) int {
-	data, _, err := s.conn.Get(s.path("/config/topics/" + topic))
-	var entity struct{ Config map[string]string }
-	if err != nil || json.Unmarshal(data, &entity) != nil {
-		return 0
-	}
-	n, _ := strconv.Atoi(entity.Config["min.insync.replicas"])
+	text, _ := s.setting("/config/topics/"+topic, "min.insync.replicas")
+	n, _ := strconv.Atoi(text)
 	return n
+}
+
+// setting reads a setting of a topic or a user. It is "" if the znode or the setting does not exist, and after an error.
+func (s *session) setting(path, key string) (string, error) {
+	data, _, err := s.conn.Get(s.path(path))
+	if errors.Is(err, zk.ErrNoNode) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	var entity struct{ Config map[string]string }
+	if err := json.Unmarshal(data, &entity); err != nil {
+		return "", err
+	}
+	return entity.Config[key], nil
 }

@@ -3,7 +3,6 @@
 package history
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -282,9 +281,7 @@ func (h *History) Partitions() []Partition {
 	for id, replicas := range h.replicas {
 		out = append(out, h.partition(id, replicas))
 	}
-	slices.SortFunc(out, func(a, b Partition) int {
-		return cmp.Or(cmp.Compare(a.ID.Topic, b.ID.Topic), cmp.Compare(a.ID.Number, b.ID.Number))
-	})
+	slices.SortFunc(out, func(a, b Partition) int { return partition.Compare(a.ID, b.ID) })
 	return out
 }
 
