@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,12 +29,7 @@ const (
 	stopped processState = "stopped"
 )
 
-func (b *broker) status() processState {
-	if b.state == "" {
-		return running
-	}
-	return b.state
-}
+func (b *broker) status() processState { return cmp.Or(b.state, running) }
 
 func (b *broker) setState(f processState) { b.state, b.since = f, time.Now() }
 
@@ -53,10 +49,8 @@ func (w *World) Kill(id int32) error {
 	if err != nil {
 		return err
 	}
-	if b.status() != paused { // a paused process can be killed, too
-		if err := b.expect(running); err != nil {
-			return err
-		}
+	if err := b.expect(running); err != nil && b.status() != paused { // a paused process can be killed, too
+		return err
 	}
 	if err := b.Broker.Kill(); err != nil {
 		return err

@@ -2,7 +2,6 @@ package dev
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -106,9 +105,7 @@ func electRequest(kind int8, ids []partition.ID) *kmsg.ElectLeadersRequest {
 	req.ElectionType, req.TimeoutMillis = kind, 30_000
 	for _, id := range ids {
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != id.Topic {
-			t := kmsg.NewElectLeadersRequestTopic()
-			t.Topic = id.Topic
-			req.Topics = append(req.Topics, t)
+			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: id.Topic})
 		}
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, id.Number)
@@ -139,12 +136,9 @@ func formatElection(resp *kmsg.ElectLeadersResponse, ids []partition.ID) string 
 }
 
 func outcome(code int16, message *string) string {
-	var e *kerr.Error
-	switch err := kerr.ErrorForCode(code); {
-	case err == nil:
+	switch e := kerr.TypedErrorForCode(code); {
+	case e == nil:
 		return "elected"
-	case !errors.As(err, &e):
-		return err.Error()
 	case message != nil:
 		return e.Message + ": " + *message
 	default:

@@ -42,7 +42,7 @@ func (w *World) Finish(ctx context.Context) error {
 
 // readBack reads all acknowledged records, except those of offline partitions.
 func (w *World) readBack(ctx context.Context, all bool) error {
-	if w.load == nil || w.load.p == nil {
+	if w.load == nil {
 		return nil
 	}
 	limit := w.o.Patience
@@ -51,8 +51,8 @@ func (w *World) readBack(ctx context.Context, all bool) error {
 	}
 	stop, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	written, err := w.load.p.Stop(stop)
-	w.load.p = nil
+	written, err := w.load.Stop(stop)
+	w.load = nil
 	if err != nil && all {
 		return fmt.Errorf("cannot stop the producer: %w", err)
 	}

@@ -52,15 +52,13 @@ func (w *World) CreateTopics(ctx context.Context) error {
 	factor := int16(min(3, w.o.Brokers))
 	want := 1
 	for _, name := range w.topicNames() {
-		t := kmsg.NewCreateTopicsRequestTopic()
-		t.Topic, t.NumPartitions, t.ReplicationFactor = name, int32(w.o.Partitions), factor
+		t := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: int32(w.o.Partitions), ReplicationFactor: factor}
 		if err := w.createTopic(ctx, client, t); err != nil {
 			return err
 		}
 		want += w.o.Partitions
 	}
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions, t.ReplicationFactor = ledger.Topic, -1, -1
+	t := kmsg.CreateTopicsRequestTopic{Topic: ledger.Topic, NumPartitions: -1, ReplicationFactor: -1}
 	t.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{2, 3}}}
 	if err := w.createTopic(ctx, client, t); err != nil {
 		return err
@@ -97,13 +95,7 @@ func createOnce(ctx context.Context, client *kgo.Client, topic kmsg.CreateTopics
 	return nil
 }
 
-// producer is the built-in producer. It writes Options.Rate records per second with acks=all.
-type producer struct {
-	w *World
-	p *load.Producer
-}
-
-// Produce starts the producer for all partitions.
+// Produce starts the producer for all partitions. It writes Options.Rate records per second with acks=all.
 func (w *World) Produce() error {
 	var targets []load.Target
 	for _, p := range w.history.Partitions() {
@@ -116,29 +108,21 @@ func (w *World) Produce() error {
 	if err != nil {
 		return err
 	}
-	w.load = &producer{w, p}
+	w.load = p
 	return nil
-}
-
-func (p *producer) abandon() {
-	if p.p != nil {
-		ctx, cancel := context.WithCancel(context.Background())
-		cancel()
-		_, _ = p.p.Stop(ctx)
-	}
 }
 
 // Acked returns the numbers of acknowledged records and of errors.
 func (w *World) Acked() (acked, failed int) {
-	if w.load == nil || w.load.p == nil {
+	if w.load == nil {
 		return 0, 0
 	}
-	return w.load.p.Acked(), w.load.p.Errors()
+	return w.load.Acked(), w.load.Errors()
 }
 
 // Progress waits until more records were acknowledged, by the given partitions or by any, and prints their number.
 func (w *World) Progress(ctx context.Context, only ...partition.ID) error {
-	if w.load == nil || w.load.p == nil {
+	if w.load == nil {
 		return nil
 	}
 	const more = 20
@@ -147,10 +131,10 @@ func (w *World) Progress(ctx context.Context, only ...partition.ID) error {
 	ctx, cancel := context.WithTimeout(ctx, w.o.Patience)
 	defer cancel()
 	if len(only) == 0 {
-		err = w.load.p.WaitMore(ctx, more)
+		err = w.load.WaitMore(ctx, more)
 	} else {
 		for _, id := range only {
-			err = errors.Join(err, w.load.p.WaitMoreOf(ctx, load.Target{Topic: id.Topic, Partition: id.Number}, more))
+			err = errors.Join(err, w.load.WaitMoreOf(ctx, load.Target{Topic: id.Topic, Partition: id.Number}, more))
 		}
 	}
 	acked, failed := w.Acked()

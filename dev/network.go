@@ -5,7 +5,8 @@ import (
 	"errors"
 	"net"
 	"sync"
-	"time"
+
+	"baton/simbroker"
 )
 
 // Net is a network of hosts on loopback addresses. Connections between two hosts can be cut, and a host can go down. A listening host
@@ -129,8 +130,7 @@ func (h *NetHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if refused {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: errUnreachable}
 	}
-	d := net.Dialer{Timeout: 10 * time.Second}
-	c, err := d.DialContext(ctx, "tcp", addr)
+	c, err := simbroker.TCP{}.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -87,8 +87,7 @@ func (w *World) permissions(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		t := kmsg.NewCreateTopicsRequestTopic()
-		t.Topic, t.NumPartitions, t.ReplicationFactor = "topic-of-"+user, 1, 3
+		t := kmsg.CreateTopicsRequestTopic{Topic: "topic-of-" + user, NumPartitions: 1, ReplicationFactor: 3}
 		if user == adminUser {
 			err = w.createTopic(ctx, client, t)
 		} else {

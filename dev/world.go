@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/e2e/load"
 	"baton/partition"
 	"baton/sim/history"
 )
@@ -44,20 +46,12 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	for _, d := range []struct {
-		v   *int
-		def int
-	}{{&o.Brokers, 3}, {&o.Topics, 2}, {&o.Partitions, 6}, {&o.Rate, 500}} {
-		if *d.v <= 0 {
-			*d.v = d.def
-		}
-	}
-	if o.Patience <= 0 {
-		o.Patience = 45 * time.Second
-	}
-	if o.Session <= 0 {
-		o.Session = 3 * time.Second
-	}
+	o.Brokers = cmp.Or(max(o.Brokers, 0), 3)
+	o.Topics = cmp.Or(max(o.Topics, 0), 2)
+	o.Partitions = cmp.Or(max(o.Partitions, 0), 6)
+	o.Rate = cmp.Or(max(o.Rate, 0), 500)
+	o.Patience = cmp.Or(max(o.Patience, 0), 45*time.Second)
+	o.Session = cmp.Or(max(o.Session, 0), 3*time.Second)
 	if o.Cluster == nil {
 		o.Cluster = simulated
 	}
@@ -75,7 +69,7 @@ type World struct {
 	history *history.History
 	brokers []*broker
 	batons  []*baton
-	load    *producer
+	load    *load.Producer        // nil unless it runs
 	unclean map[partition.ID]bool // partitions with an unclean election
 
 	journals  string // their directory; empty: none
@@ -163,7 +157,9 @@ func (w *World) printEvents() {
 // Close stops the cluster.
 func (w *World) Close() {
 	if w.load != nil {
-		w.load.abandon()
+		ended, cancel := context.WithCancel(context.Background())
+		cancel()
+		_, _ = w.load.Stop(ended) // without a wait for buffered records
 	}
 	for _, b := range w.batons {
 		b.abandon(w.net) // a clean stop would wait for a handover

@@ -117,8 +117,7 @@ func (b builder) stopReplica(r *kmsg.StopReplicaRequest) {
 func (b builder) createTopics(r *kmsg.CreateTopicsRequest) {
 	r.TimeoutMillis = 1000
 	for i := range b.items {
-		t := kmsg.NewCreateTopicsRequestTopic()
-		t.Topic, t.NumPartitions, t.ReplicationFactor = "new-"+b.name(i), int32(i+1), 1
+		t := kmsg.CreateTopicsRequestTopic{Topic: "new-" + b.name(i), NumPartitions: int32(i + 1), ReplicationFactor: 1}
 		t.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: kmsg.StringPtr("compact")}}
 		if b.shape == Null {
 			t.NumPartitions, t.ReplicationFactor = -1, -1
@@ -133,9 +132,7 @@ func (b builder) createTopics(r *kmsg.CreateTopicsRequest) {
 }
 
 func (b builder) describeConfigs(r *kmsg.DescribeConfigsRequest) {
-	own := kmsg.NewDescribeConfigsRequestResource()
-	own.ResourceType, own.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(BatonID))
-	own.ConfigNames = nil
+	own := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(BatonID))}
 	if b.shape == Errors {
 		own.ConfigNames = []string{"node.id"}
 		other := own

@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 
 	"baton/cluster"
@@ -57,11 +59,8 @@ func Keys() map[int16][2]int16 {
 func Samples() []Sample {
 	var out []Sample
 	keys := Keys()
-	for key := range int16(100) {
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		for v := keys[key][0]; v <= keys[key][1]; v++ {
-			if _, ok := keys[key]; !ok {
-				break
-			}
 			for _, shape := range Shapes() {
 				if shape == Standby && (key == 3 || key == 10 || key == 60) {
 					continue // answered by a broker
@@ -78,11 +77,7 @@ func Samples() []Sample {
 
 func sample(s *server.Server, req kmsg.Request, shape Shape) Sample {
 	key, version := req.Key(), req.GetVersion()
-	id := "samples"
-	frame, err := wire.AppendRequest(nil, &id, 42, encodable(req))
-	if key == 5 && version == 4 {
-		frame, err = stopReplicaV4(req, &id), nil
-	}
+	frame, err := encode(req)
 	if err != nil {
 		panic(fmt.Sprintf("key %d version %d: %v", key, version, err))
 	}
@@ -105,27 +100,21 @@ func sample(s *server.Server, req kmsg.Request, shape Shape) Sample {
 	return Sample{Key: key, Version: version, Shape: string(shape), Response: decoded, Body: body}
 }
 
-// encodable returns the request in a version that the wire package can encode. stopReplicaV4 encodes v4.
-func encodable(req kmsg.Request) kmsg.Request {
-	if req.Key() == 5 && req.GetVersion() == 4 {
-		r := kmsg.NewPtrStopReplicaRequest()
-		r.Version = 3
-		return r
+// encode returns the frame of a request. StopReplica v4 gets Kafka's order of fields: kmsg swaps isKRaftController and the controller
+// epoch, so the wire package does not encode it.
+func encode(req kmsg.Request) ([]byte, error) {
+	id := "samples"
+	if req.Key() != 5 || req.GetVersion() != 4 {
+		return wire.AppendRequest(nil, &id, 42, req)
 	}
-	return req
-}
-
-// stopReplicaV4 encodes the request with Kafka's order of fields. kmsg swaps isKRaftController and the controller
-// epoch.
-func stopReplicaV4(req kmsg.Request, clientID *string) []byte {
 	dst := wire.BeginFrame(nil)
-	dst = wire.AppendRequestHeader(dst, wire.RequestHeader{Key: 5, Version: 4, CorrelationID: 42, ClientID: clientID})
+	dst = wire.AppendRequestHeader(dst, wire.RequestHeader{Key: 5, Version: 4, CorrelationID: 42, ClientID: &id})
 	at := len(dst)
 	dst = req.AppendTo(dst)
 	flag := dst[at+8]
 	copy(dst[at+5:at+9], dst[at+4:at+8])
 	dst[at+4] = flag
-	return wire.EndFrame(dst, 0)
+	return wire.EndFrame(dst, 0), nil
 }
 
 // ServerFor returns a server in the state of a shape. It does not listen.
@@ -194,8 +183,7 @@ func DescribeAll(req *kmsg.DescribeConfigsRequest, n int) *kmsg.DescribeConfigsR
 	resp := kmsg.NewPtrDescribeConfigsResponse()
 	resp.Version = req.Version
 	for _, q := range req.Resources {
-		r := kmsg.NewDescribeConfigsResponseResource()
-		r.ResourceType, r.ResourceName = q.ResourceType, q.ResourceName
+		r := kmsg.DescribeConfigsResponseResource{ResourceType: q.ResourceType, ResourceName: q.ResourceName}
 		for i := range n {
 			c := kmsg.NewDescribeConfigsResponseResourceConfig()
 			c.Name, c.Source = fmt.Sprintf("config.%d", i), kmsg.ConfigSource(1+i%5)
