@@ -3,6 +3,7 @@ package batonproc
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,12 +146,8 @@ func (o *Options) complete(ctx context.Context) (err error) {
 	if o.Cluster == nil {
 		return errors.New("no cluster to run beside")
 	}
-	if o.ID == 0 {
-		o.ID = FirstID
-	}
-	if o.Mode == "" {
-		o.Mode = Active
-	}
+	o.ID = cmp.Or(o.ID, FirstID)
+	o.Mode = cmp.Or(o.Mode, Active)
 	if o.Config == "" {
 		o.Config = o.Cluster.Broker(1).PropertiesPath()
 	}
@@ -199,12 +196,7 @@ func (b *Baton) layOut(env kafka.Env) error {
 // ConfigArgs are the arguments that carry the Baton's configuration.
 func (b *Baton) ConfigArgs() []string {
 	args := []string{"--config", b.o.Config}
-	keys := make([]string, 0, len(b.sets))
-	for k := range b.sets {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	for _, k := range keys {
+	for _, k := range slices.Sorted(maps.Keys(b.sets)) {
 		args = append(args, "--set", k+"="+b.sets[k])
 	}
 	return args

@@ -1,8 +1,10 @@
 package disks
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -22,12 +24,10 @@ func TestOutageOfEverything(t *testing.T) {
 	play(t, kafka.Options{Brokers: 5}, nil, func(w *world) {
 		const dead = 5
 		topics := map[string][]int32{"all-1": {1, 2, 3}, "all-2": {2, 3, 4}, "all-3": {3, 4, 1}, "all-4": {4, 1, 2}, "dead-1": {dead, 1, 2}, "dead-2": {3, dead, 4}, "dead-3": {4, 2, dead}}
-		var names []string
 		for name, replicas := range topics {
-			names = append(names, name)
 			w.topic(name, 1, replicas...)
 		}
-		slices.Sort(names)
+		names := slices.Sorted(maps.Keys(topics))
 		w.write(20, names...)
 		w.kill(dead)
 		w.await("an ISR without the dead broker", names, func(s kafka.PartitionState) bool { return s.Leader != dead && !slices.Contains(s.ISR, dead) })
@@ -100,8 +100,5 @@ func (w *world) writeOne(ctx context.Context, topic string) (load.Written, error
 	}
 	failed := p.WaitMore(ctx, 1)
 	written, err := p.Stop(ctx)
-	if failed != nil {
-		err = failed
-	}
-	return written, err
+	return written, cmp.Or(failed, err)
 }

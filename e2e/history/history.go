@@ -63,17 +63,10 @@ func Read(src Source) (*History, error) {
 // ones do not, so they are worked out from who created what.
 func expand(t transaction, ephemerals map[string]int64) []Change {
 	if t.kind == typeCloseSession {
-		var gone []string
-		for path, owner := range ephemerals {
-			if owner == t.session {
-				gone = append(gone, path)
+		for _, path := range slices.Sorted(maps.Keys(ephemerals)) {
+			if ephemerals[path] == t.session {
+				t.changes = append(t.changes, Change{Zxid: t.zxid, Time: t.time, Session: t.session, Op: Delete, Path: path, Expired: true})
 			}
-		}
-		slices.Sort(gone)
-		for _, path := range gone {
-			t.changes = append(t.changes, Change{
-				Zxid: t.zxid, Time: t.time, Session: t.session, Op: Delete, Path: path, Expired: true,
-			})
 		}
 	}
 	for _, c := range t.changes {

@@ -3,6 +3,7 @@ package history
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -77,9 +78,7 @@ func readDir(dir string) (map[int64]transaction, error) {
 		n, _ := strconv.ParseInt(strings.TrimPrefix(filepath.Ext(name), "."), 16, 64)
 		return n
 	}
-	slices.SortFunc(names, func(a, b string) int {
-		return int(min(1, max(-1, first(a)-first(b))))
-	})
+	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(first(a), first(b)) })
 	all := map[int64]transaction{}
 	for _, name := range names {
 		if err := readLog(name, all); err != nil {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -30,7 +31,7 @@ type Run struct {
 
 	mu       sync.Mutex
 	cleanups []func()
-	failed   bool
+	failed   atomic.Bool
 }
 
 // NewRun makes an Env with a fresh temporary directory, removed by Close.
@@ -70,18 +71,10 @@ func (r *Run) TempDir() string {
 }
 
 // Failed reports whether Fail was called: logs of a failed run are kept.
-func (r *Run) Failed() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.failed
-}
+func (r *Run) Failed() bool { return r.failed.Load() }
 
 // Fail marks the run as failed.
-func (r *Run) Fail() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.failed = true
-}
+func (r *Run) Fail() { r.failed.Store(true) }
 
 // Close stops everything that was started in the run and removes its files.
 func (r *Run) Close() {

@@ -86,16 +86,10 @@ func (h *Held) Wait(ctx context.Context) ([]byte, error) {
 // Release sends the frame on.
 func (h *Held) Release() { h.release.Do(func() { close(h.released) }) }
 
-func (h *Held) answer(body []byte) {
+// answer ends the wait for the response, with its body or with an error. Only the first call counts.
+func (h *Held) answer(body []byte, err error) {
 	h.finish.Do(func() {
-		h.body = body
-		close(h.answered)
-	})
-}
-
-func (h *Held) fail(err error) {
-	h.finish.Do(func() {
-		h.err = err
+		h.body, h.err = body, err
 		close(h.answered)
 	})
 }

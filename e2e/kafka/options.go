@@ -104,22 +104,22 @@ type External struct {
 }
 
 func (o *Options) complete(ctx context.Context, env Env) (err error) {
-	setDefault(&o.Version, SelectedVersion())
+	o.Version = cmp.Or(o.Version, SelectedVersion())
 	major, minor, err := release(o.Version)
 	if err != nil {
 		return err
 	}
-	setDefault(&o.IBP, cmp.Or(os.Getenv("BATON_IBP"), fmt.Sprintf("%d.%d", major, minor)))
-	setDefault(&o.Brokers, 3)
-	setDefault(&o.ZooKeepers, 1)
+	o.IBP = cmp.Or(o.IBP, os.Getenv("BATON_IBP"), fmt.Sprintf("%d.%d", major, minor))
+	o.Brokers = cmp.Or(o.Brokers, 3)
+	o.ZooKeepers = cmp.Or(o.ZooKeepers, 1)
 	if o.Chroot != "" && (!strings.HasPrefix(o.Chroot, "/") || strings.HasSuffix(o.Chroot, "/")) {
 		return fmt.Errorf("chroot %q: want a path as /kafka", o.Chroot)
 	}
-	setDefault(&o.LogDirs, 1)
-	setDefault(&o.BrokerSession, 6*time.Second)
-	setDefault(&o.BrokerHeapMB, 384)
-	setDefault(&o.ControllerLog, "INFO")
-	setDefault(&o.StateChangeLog, o.ControllerLog)
+	o.LogDirs = cmp.Or(o.LogDirs, 1)
+	o.BrokerSession = cmp.Or(o.BrokerSession, 6*time.Second)
+	o.BrokerHeapMB = cmp.Or(o.BrokerHeapMB, 384)
+	o.ControllerLog = cmp.Or(o.ControllerLog, "INFO")
+	o.StateChangeLog = cmp.Or(o.StateChangeLog, o.ControllerLog)
 	if len(o.Racks) > 0 && len(o.Racks) != o.Brokers {
 		return fmt.Errorf("%d racks for %d brokers", len(o.Racks), o.Brokers)
 	}
@@ -144,11 +144,9 @@ func (o *Options) complete(ctx context.Context, env Env) (err error) {
 		return err
 	}
 	o.ZooKeeper.Servers = o.ZooKeepers
-	setDefault(&o.ZooKeeper.Version, o.Version)
-	if o.ZooKeeper.logDirectory, err = LogDir(env); err != nil {
-		return err
-	}
-	return nil
+	o.ZooKeeper.Version = cmp.Or(o.ZooKeeper.Version, o.Version)
+	o.ZooKeeper.logDirectory, err = LogDir(env)
+	return err
 }
 
 // completeProtection checks and completes what protects the znodes.
@@ -164,7 +162,7 @@ func (o *Options) completeProtection() error {
 	case o.ZooKeeperTLS && !AtLeast(o.Version, 2, 5):
 		return fmt.Errorf("no settings for TLS to ZooKeeper in Kafka %s", o.Version)
 	}
-	setDefault(&o.ZooKeeper.Version, DefaultVersion) // those of Kafka before 3.6 cannot require a login
+	o.ZooKeeper.Version = cmp.Or(o.ZooKeeper.Version, DefaultVersion) // those of Kafka before 3.6 cannot require a login
 	o.ZooKeeper.login, o.ZooKeeper.tls = o.ZooKeeperLogin, o.ZooKeeperTLS
 	return nil
 }

@@ -1,17 +1,13 @@
 package kafka
 
 import (
-	"crypto/hmac"
-	"crypto/pbkdf2"
-	"crypto/sha256"
-	"crypto/sha512"
-	"encoding/base64"
+	"cmp"
 	"errors"
 	"fmt"
-	"hash"
 	"slices"
 	"strings"
 
+	batonsasl "baton/internal/secure/sasl"
 	"baton/internal/secure/securetest"
 
 	"github.com/go-zookeeper/zk"
@@ -36,12 +32,12 @@ const (
 )
 
 func (o *Options) completeProtocol() error {
-	setDefault(&o.Protocol, Plaintext)
+	o.Protocol = cmp.Or(o.Protocol, Plaintext)
 	if !slices.Contains([]string{Plaintext, SSL, SASLPlaintext, SASLSSL}, o.Protocol) {
 		return fmt.Errorf("protocol %q is unknown", o.Protocol)
 	}
 	if o.sasl() {
-		setDefault(&o.Mechanism, ScramSHA512)
+		o.Mechanism = cmp.Or(o.Mechanism, ScramSHA512)
 	}
 	if o.Mechanism != "" && (!o.sasl() || !slices.Contains([]string{Plain, ScramSHA256, ScramSHA512}, o.Mechanism)) {
 		return fmt.Errorf("mechanism %q is unknown, or no mechanism of %s", o.Mechanism, o.Protocol)
@@ -172,7 +168,7 @@ func (c *Cluster) createUsers() error {
 		return err
 	}
 	for _, l := range c.opts.listeners() {
-		credentials, err := scramCredentials(c.opts.Mechanism, Password(userOf(l)))
+		credentials, err := batonsasl.NewScram(c.opts.Mechanism, Password(userOf(l)), []byte("salt of the tests"), 4096)
 		if err != nil {
 			return err
 		}
@@ -182,28 +178,4 @@ func (c *Cluster) createUsers() error {
 		}
 	}
 	return nil
-}
-
-// scramCredentials derives what brokers keep of a password.
-func scramCredentials(mechanism, password string) (string, error) {
-	newHash, size := sha512.New, sha512.Size
-	if mechanism == ScramSHA256 {
-		newHash, size = sha256.New, sha256.Size
-	}
-	const iterations = 4096
-	salt := []byte("salt of the tests")
-	salted, err := pbkdf2.Key(newHash, password, salt, iterations, size)
-	if err != nil {
-		return "", err
-	}
-	stored := newHash()
-	_, _ = stored.Write(keyed(newHash, salted, "Client Key"))
-	text := base64.StdEncoding.EncodeToString
-	return fmt.Sprintf("salt=%s,stored_key=%s,server_key=%s,iterations=%d", text(salt), text(stored.Sum(nil)), text(keyed(newHash, salted, "Server Key")), iterations), nil
-}
-
-func keyed(newHash func() hash.Hash, key []byte, text string) []byte {
-	h := hmac.New(newHash, key)
-	_, _ = h.Write([]byte(text))
-	return h.Sum(nil)
 }

@@ -91,7 +91,7 @@ func (p *TCPProxy) Close() {
 	p.mu.Unlock()
 	_ = p.listener.Close()
 	for _, h := range holds {
-		h.fail(net.ErrClosed)
+		h.answer(nil, net.ErrClosed)
 	}
 	p.Unblock()
 	p.Cut()
@@ -266,7 +266,7 @@ func (c *proxyConn) deliver(frame []byte) {
 	delete(c.awaited, id)
 	c.mu.Unlock()
 	if h != nil {
-		h.answer(frame[8:])
+		h.answer(frame[8:], nil)
 	}
 }
 
@@ -274,7 +274,7 @@ func (c *proxyConn) failAwaited(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, h := range c.awaited {
-		h.fail(err)
+		h.answer(nil, err)
 	}
 }
 

@@ -71,11 +71,11 @@ func StartZooKeeper(ctx context.Context, env Env, o ZooKeeperOptions) (*ZooKeepe
 }
 
 func (o *ZooKeeperOptions) complete(ctx context.Context, env Env) (err error) {
-	setDefault(&o.Version, DefaultVersion)
-	setDefault(&o.Servers, 1)
-	setDefault(&o.Tick, 500*time.Millisecond)
-	setDefault(&o.MaxSession, time.Minute)
-	setDefault(&o.HeapMB, 128)
+	o.Version = cmp.Or(o.Version, DefaultVersion)
+	o.Servers = cmp.Or(o.Servers, 1)
+	o.Tick = cmp.Or(o.Tick, 500*time.Millisecond)
+	o.MaxSession = cmp.Or(o.MaxSession, time.Minute)
+	o.HeapMB = cmp.Or(o.HeapMB, 128)
 	if o.Servers != 1 && o.Servers != 3 {
 		return fmt.Errorf("%d ZooKeeper servers: want 1 or 3", o.Servers)
 	}
@@ -88,13 +88,6 @@ func (o *ZooKeeperOptions) complete(ctx context.Context, env Env) (err error) {
 		o.logDirectory, err = LogDir(env)
 	}
 	return err
-}
-
-func setDefault[T comparable](v *T, to T) {
-	var zero T
-	if *v == zero {
-		*v = to
-	}
 }
 
 func (o *ZooKeeperOptions) startServer(env Env, id int, ports []int) (*ZooKeeperServer, error) {

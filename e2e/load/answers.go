@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/sleep"
 	"baton/wire"
 )
 
@@ -40,10 +41,7 @@ func WatchAnswers(report func(Fault)) kgo.Opt {
 			if !errors.Is(err, context.Canceled) {
 				report(Fault{true, "connection " + reason(err)})
 			}
-			select { // the client may try again at once
-			case <-time.After(reconnectBackoff):
-			case <-ctx.Done():
-			}
+			sleep.For(ctx, reconnectBackoff) // the client may try again at once
 			return nil, err
 		}
 		return &watched{Conn: conn, report: report, asked: map[int32]asked{}}, nil

@@ -2,10 +2,12 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -13,6 +15,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"baton/internal/sleep"
 )
 
 // Target is a partition that messages are written to.
@@ -64,9 +68,7 @@ type Producer struct {
 
 // Start begins to write.
 func Start(o Options) (*Producer, error) {
-	if o.Rate == 0 {
-		o.Rate = 500
-	}
+	o.Rate = cmp.Or(o.Rate, 500)
 	o.Size = max(o.Size, valueHead)
 	p := &Producer{
 		id: rand.Uint64(), o: o, stop: make(chan struct{}), done: make(chan struct{}),
@@ -143,11 +145,7 @@ func (p *Producer) identify() bool {
 		if _, _, err := p.client.ProducerID(ctx); err == nil {
 			return true
 		}
-		t := time.NewTimer(100 * time.Millisecond)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, 100*time.Millisecond)
 	}
 	return false
 }
@@ -196,11 +194,7 @@ func (p *Producer) fail(err error) {
 func (p *Producer) Acked() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := 0
-	for _, a := range p.acked {
-		n += len(a)
-	}
-	return n
+	return Written{Acked: p.acked}.Count()
 }
 
 // Errors is the number of messages for which the client returned an error.
@@ -273,10 +267,7 @@ func (p *Producer) written() Written {
 		LongestGap: p.longest}
 	for t, a := range p.acked {
 		w.Sent += int(p.sent[t])
-		w.Acked[t] = make(map[uint64]int64, len(a))
-		for seq, offset := range a {
-			w.Acked[t][seq] = offset
-		}
+		w.Acked[t] = maps.Clone(a)
 	}
 	return w
 }
