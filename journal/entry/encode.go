@@ -4,20 +4,32 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"baton/planner"
 )
 
 // Append appends an entry's JSON to b. It panics on years outside 0 to 9999, which times in JSON cannot have and the journal's clock never returns.
 func (e *Entry) Append(b []byte) []byte {
-	out := *e
-	if len(e.topics) > 0 {
-		out.Partitions = make(map[string]string, len(e.topics))
-		for _, t := range e.topics {
-			out.Partitions[t.Name] = string(appendRanges(nil, t.Partitions))
-		}
+	b = appendJSON(b, e)
+	if len(e.topics) == 0 {
+		return b
 	}
-	text, err := json.Marshal(&out)
+	// A broker failure causes requests with hundreds of thousands of topics in all. A map of them would double the journal's work.
+	b = append(b[:len(b)-1], `,"partitions":{`...)
+	for _, t := range e.topics {
+		if strings.ContainsFunc(t.Name, func(r rune) bool { return r < '-' || r > 'z' || r == '\\' }) {
+			b = appendJSON(b, t.Name)
+		} else {
+			b = append(append(append(b, '"'), t.Name...), '"')
+		}
+		b = append(appendRanges(append(b, `:"`...), t.Partitions), `",`...)
+	}
+	return append(b[:len(b)-1], "}}"...)
+}
+
+func appendJSON(b []byte, v any) []byte {
+	text, err := json.Marshal(v)
 	if err != nil {
 		panic(fmt.Sprintf("entry: %v", err))
 	}

@@ -98,6 +98,19 @@ func TestAppendEveryField(t *testing.T) {
 	}
 }
 
+// TestAppendRequest: the topics of a request are read back, whatever their names are.
+func TestAppendRequest(t *testing.T) {
+	for _, name := range texts {
+		states := []*planner.PartitionState{{Number: 0}, {Number: 1}, {Number: 7}}
+		e := OfRequest(7, planner.Request{Broker: 1, Topics: []planner.TopicStates{{Name: name, Partitions: states}, {Name: "u", Partitions: states[2:]}}})
+		var got Entry
+		err := json.Unmarshal(e.Append(nil), &got)
+		if want := map[string]string{string([]rune(name)): "0-1,7", "u": "7"}; err != nil || got.Broker != 1 || !reflect.DeepEqual(got.Partitions, want) {
+			t.Errorf("%s: %v, want %v", e.Append(nil), err, want)
+		}
+	}
+}
+
 // storm is what a step of a lost broker decides, and what comes of it.
 func storm(n int) (ds []*planner.Decision, ls []planner.Learned) {
 	lost := &planner.Trigger{Event: "BrokersChanged", Detail: "gone: 1"}
