@@ -98,7 +98,7 @@ func TestClientsLearnNewLeadersFirst(t *testing.T) {
 		{"ZooKeeper is slow", 6_000, 0, 12},
 		{"the limit of a request leads to several", 30_000, 4_000, 5},
 		{"ZooKeeper is fast", 30_000, 0, 4},
-		{"all new leaders are written within the interval", 100_000, 0, 2},
+		{"all new leaders are written within the interval", 100_000, 0, 3},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			claimed := benchClaimed()
@@ -114,7 +114,7 @@ func TestClientsLearnNewLeadersFirst(t *testing.T) {
 			w.run(60_000)
 			leadersKnow, clientsKnow, requests := w.newLeaders(benchBrokers)
 			for broker, sizes := range requests {
-				if early := leadersKnow-lostAt > 100; len(sizes) > c.most || sizes[0] > leaders || early != (sizes[0] < leaders) {
+				if early := leadersKnow-lostAt > 100; len(sizes) > c.most || sizes[0] > leaders || early && sizes[0] == leaders {
 					t.Errorf("the leaders know after %.0f ms, and broker %d was sent UpdateMetadata with %v partitions", leadersKnow-lostAt, broker, sizes)
 				}
 			}

@@ -60,11 +60,13 @@ type pacing struct {
 	maxPartitions int
 	// waitsForLeadersSince is since when it has waited for the leaders of partitions that it follows, 0: it does not wait; see leaders_first.go.
 	waitsForLeadersSince clock.Millis
-	metadataSince        clock.Millis // since when metadata has been pending, 0: none is
-	leaderAndISRSentAt   clock.Millis // when it was last sent a LeaderAndIsr, 0: never
-	newLeadersSentAt     clock.Millis // when it was last sent an UpdateMetadata with new leaders only, 0: never
-	retryStopAt          clock.Millis // when replicas that the broker did not stop are sent again
-	retryAt              clock.Millis // back-off after a rejected request
+	lastWaiting          int32         // the slot of one of them
+	follows              cluster.Slots // partitions that it does not lead, as seen during such waits
+	metadataSince        clock.Millis  // since when metadata has been pending, 0: none is
+	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
+	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never
+	retryStopAt          clock.Millis  // when replicas that the broker did not stop are sent again
+	retryAt              clock.Millis  // back-off after a rejected request
 	failures             int
 	// delayed holds partitions that the broker has rejected. Each waits by itself, so that it does not delay the others.
 	delayed map[partition.ID]wait
@@ -125,6 +127,7 @@ func (q *brokerQueue) sets() []*cluster.Slots {
 }
 
 func (q *brokerQueue) addLeaderAndISR(slot int32, isNew bool) {
+	q.follows.Remove(slot)
 	q.leaderAndISR.Add(slot)
 	q.parked.Remove(slot)
 	if isNew {

@@ -75,5 +75,21 @@ func (o *Outbox) awaitsLeaders(q *brokerQueue) bool {
 	if q.waitsForLeadersSince == 0 {
 		q.waitsForLeadersSince = max(o.now, 1)
 	}
-	return o.now-q.waitsForLeadersSince < gatherDelay
+	return o.now-q.waitsForLeadersSince < gatherDelay && !o.hasLastLeaders(q)
+}
+
+// stillAwaitsLeaders reports that a broker goes on to wait, if that follows without looking at all its partitions again: the last one that waited still
+// does, and it only follows those that were queued since.
+func (o *Outbox) stillAwaitsLeaders(broker int32, q *brokerQueue) bool {
+	if q.waitsForLeadersSince == 0 || !o.awaitsLeaders(q) || !q.leaderAndISR.Has(q.lastWaiting) || o.undecided.Has(q.lastWaiting) {
+		return false
+	}
+	for slot := range q.leaderAndISR.AllExcept(&q.follows) {
+		if _, p := o.image.At(slot); p.State.Leader == broker || q.stopsLeading(broker, p) {
+			return false
+		}
+		q.follows.Add(slot)
+	}
+	_, p := o.image.At(q.lastWaiting)
+	return o.waitsForOther(broker, q, p)
 }

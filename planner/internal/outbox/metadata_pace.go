@@ -27,12 +27,8 @@ func (o *Outbox) newLeaders(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	if since == 0 || !o.elected.Intersects(&q.metadata) {
 		return Request{}, false
 	}
-	waits := o.now-max(since, q.newLeadersSentAt) < newLeadersInterval
-	if !o.progress.ElectsLeaders { // one more request is enough, after the last LeaderAndIsr
-		waits = o.elected.Intersects(&q.leaderAndISR)
-	}
-	if waits {
-		return Request{}, false
+	if o.hasLastLeaders(q) || o.progress.ElectsLeaders && o.now-max(since, q.newLeadersSentAt) < newLeadersInterval {
+		return Request{}, false // the last ones follow their LeaderAndIsr in one request
 	}
 	body := o.earlyMetadata(q, &o.elected)
 	if body == nil {

@@ -77,7 +77,13 @@ const leaderAndISRDelay clock.Millis = 20
 
 // delaysRequest reports whether a broker's next request waits for more partitions.
 func (o *Outbox) delaysRequest(q *brokerQueue) bool {
-	return q.knowsAll && q.leaderAndISRSentAt > 0 && o.now-q.leaderAndISRSentAt < leaderAndISRDelay && o.bulk()
+	return q.knowsAll && q.leaderAndISRSentAt > 0 && o.now-q.leaderAndISRSentAt < leaderAndISRDelay && o.bulk() && !o.hasLastLeaders(q)
+}
+
+// hasLastLeaders reports whether all new leaders are written, and a broker has to be sent some of them. Only smaller ISRs follow, so it does not wait
+// for more.
+func (o *Outbox) hasLastLeaders(q *brokerQueue) bool {
+	return !o.progress.ElectsLeaders && o.elected.Intersects(&q.leaderAndISR)
 }
 
 // bulk reports whether there is more to decide than one step does, or many writes are in flight.
@@ -210,6 +216,9 @@ func (o *Outbox) finalStates(pending *cluster.Slots, whole bool) []int32 {
 //
 // awaitsLeaders: the broker would only be sent partitions to follow, and more partitions wait for other brokers.
 func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32, unknownLeader, awaitsLeaders bool) {
+	if o.stillAwaitsLeaders(broker, q) {
+		return nil, false, true
+	}
 	most, knowsAll := o.maxPartitionsFor(q), !slices.ContainsFunc(o.image.Brokers(), func(b *cluster.Broker) bool { return !q.liveBrokers[b.ID] })
 	due = make([]int32, 0, min(max(q.leaderAndISR.Len()-q.parked.Len(), 0), most))
 	leads, waits := false, false
@@ -229,7 +238,7 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 			continue
 		}
 		if o.waitsForOther(broker, q, p) {
-			waits = true
+			waits, q.lastWaiting = true, slot
 			continue
 		}
 		leads = leads || p.State.Leader == broker || q.stopsLeading(broker, p)

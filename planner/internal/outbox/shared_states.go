@@ -16,8 +16,8 @@ type sharedStates struct {
 // of returns a partition's state for a request. It reuses the last one if that is still correct. A request ignores the fields of other kinds
 // of requests, so these may differ.
 func (r *sharedStates) of(kind RequestKind, slot int32, p *cluster.Partition, isNew bool, offline []int32) *PartitionState {
-	if more := int(slot) + 1 - len(r.last); more > 0 {
-		r.last = append(r.last, make([]*PartitionState, more)...)
+	if int(slot) >= len(r.last) {
+		r.last = append(r.last, make([]*PartitionState, slot+1)...) // at least twice as many, so that it is copied seldom
 	}
 	assignment := p.VisibleAssignment()
 	if last := r.last[slot]; last != nil && last.Number == p.Number && last.Assignment == assignment &&
