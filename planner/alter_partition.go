@@ -166,7 +166,7 @@ func (ic *isrChanges) alter(it *alterItem) {
 		c := ic.m.newChange(it.id, p, ISRChange, next)
 		c.alter, c.Asked = it, &it.call.asked
 		c.Replicas = ic.m.decisionRecord.consider(partition.Input{Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR,
-			Standing: ic.m.standings(p)}, next)
+			Standing: func(b int32) partition.Standing { return ic.m.image.Standing(p, b) }}, next)
 		ic.m.rules.propose(c)
 	case isr.Current:
 		ic.answerAlter(it, nil, p.State.LeaderAndISR)

@@ -232,7 +232,7 @@ func (m *Machine) settle() {
 	m.plan.Again = m.plan.Again || m.scheduler.canDecideMore()
 	m.suspicions.reportReplaced()
 	m.leaderElections.requestNextStep()
-	m.plan.Writes = append(m.plan.Writes, m.scheduler.takeShrinks()...)
+	m.plan.Writes = m.scheduler.appendShrinks(m.plan.Writes)
 	m.sendRequests()
 }
 

@@ -34,7 +34,13 @@ var inOrder = [...]func(*rules, *question) (applies bool){
 // rules decides the states of partitions. It keeps nothing from one decision to the next.
 type rules struct {
 	base
-	current question // only so that a decision allocates nothing
+	// These exist only so that a decision allocates nothing. standing is about the partition of current.
+	current  question
+	standing func(int32) partition.Standing
+}
+
+func (r *rules) reset(m *Machine) {
+	*r = rules{base: base{m}, standing: func(b int32) partition.Standing { return m.image.Standing(r.current.p, b) }}
 }
 
 // question is a partition that is being decided.
@@ -136,7 +142,7 @@ func (r *rules) writeFirstState(q *question) bool {
 		return false
 	}
 	in := partition.Input{Replicas: p.Assignment.Replicas, Current: isr.LeaderAndISR{Leader: isr.NoLeader}, Drained: m.drains.of(),
-		Standing: m.suspicions.initialStanding(p.Assignment.Replicas, m.standings(p))}
+		Standing: m.suspicions.initialStanding(p.Assignment.Replicas, r.standing)}
 	if first, ok := partition.InitialState(m.drains.initialOrder(in.Replicas), in.Standing); ok {
 		c := m.newChange(q.id, p, partition.Initial, first)
 		c.From, c.Replicas = partition.State{LeaderAndISR: in.Current}, m.decisionRecord.consider(in, first)
@@ -150,7 +156,7 @@ func (r *rules) awaitMinISR(q *question) bool {
 	m, p := r.m, q.p
 	m.leaderElections.dropOutdated(q.id, p)
 	q.in = partition.Input{
-		Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR, Standing: m.standings(p), MarkRecovering: m.settings.LeaderRecovery,
+		Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR, Standing: r.standing, MarkRecovering: m.settings.LeaderRecovery,
 		AllowUnclean: m.leaderElections.wantsUnclean(q.id), Chosen: m.leaderElections.chosen(q.id), Drained: m.drains.of(),
 	}
 	if !m.suspicions.input(&q.in, q.id, p) {
@@ -229,9 +235,4 @@ func (r *rules) keepState(q *question) bool {
 	r.m.reassignments.removeReplicas(q.id, q.p)
 	r.m.scheduler.dropTrigger(q.id)
 	return true
-}
-
-// standings returns the function for partition.Input.
-func (m *Machine) standings(p *cluster.Partition) func(int32) partition.Standing {
-	return func(b int32) partition.Standing { return m.image.Standing(p, b) }
 }

@@ -91,10 +91,14 @@ func (sc *scheduler) beingWritten() *cluster.Slots { return &sc.inflight.slots }
 // writeLast queues a write that follows all other writes of the step.
 func (sc *scheduler) writeLast(w Write) { sc.shrinks = append(sc.shrinks, w) }
 
-func (sc *scheduler) takeShrinks() []Write {
-	w := sc.shrinks
-	sc.shrinks = nil
-	return w
+// appendShrinks appends these writes to the others.
+func (sc *scheduler) appendShrinks(writes []Write) []Write {
+	writes = append(writes, sc.shrinks...)
+	clear(sc.shrinks)
+	if sc.shrinks = sc.shrinks[:0]; !sc.sliced { // a large change needs the memory again
+		sc.shrinks = nil
+	}
+	return writes
 }
 
 // conflicted notes that a write was based on an outdated version. The partition is decided again at once, after maxConflicts with a pause.
