@@ -12,7 +12,7 @@ func (r *rig) same(ctx context.Context, scenario string, epochs bool) error {
 	if !r.compared {
 		return nil
 	}
-	states, err := r.layout.states(ctx, r.conn)
+	states, err := r.layout.states(ctx, r.zooKeeper.addrs[0])
 	if err != nil {
 		return err
 	}

@@ -142,7 +142,7 @@ func (r *rig) led(ctx context.Context, name string) error {
 	if !r.compared {
 		return nil
 	}
-	states, err := r.layout.states(ctx, r.conn)
+	states, err := r.layout.states(ctx, r.zooKeeper.addrs[0])
 	if err != nil {
 		return err
 	}

@@ -8,12 +8,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"baton/internal/phrase"
+	"baton/jute"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -147,19 +149,54 @@ func (l *layout) reset(ctx context.Context, conn *zk.Conn, of func(i int) state)
 	})
 }
 
-// states reads the state of every partition.
-func (l *layout) states(ctx context.Context, conn *zk.Conn) ([]state, error) {
-	const readers = 64
-	out := make([]state, l.total())
-	return out, inParallel(ctx, readers, len(out), func(i int) error {
-		path := statePath(l.partition(i))
-		data, _, err := conn.Get(path)
-		if err == nil {
-			err = json.Unmarshal(data, &out[i])
+// states reads the state of every partition. One by one that would take ten times as long as most scenarios, and the client library has no multiRead.
+func (l *layout) states(ctx context.Context, addr string) (out []state, _ error) {
+	const batch = 1000
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close() }()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	ask := func(records ...jute.Record) ([]byte, error) {
+		if _, err := conn.Write(jute.AppendFrame(nil, records...)); err != nil {
+			return nil, err
 		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", path, err)
+		return jute.ReadFrame(conn, 16<<20)
+	}
+	if _, err := ask(&jute.ConnectRequest{Timeout: 60_000, Password: make([]byte, 16)}); err != nil {
+		return nil, err
+	}
+	_, err = ask(&jute.RequestHeader{Xid: 1, Op: jute.OpSync}, &jute.PathRequest{Path: "/"})
+	for err == nil && len(out) < l.total() {
+		var req jute.MultiRequest
+		for i := len(out); i < min(len(out)+batch, l.total()); i++ {
+			req.Ops = append(req.Ops, jute.MultiOp{Op: jute.OpGetData, Request: &jute.PathWatchRequest{Path: statePath(l.partition(i))}})
 		}
-		return nil
-	})
+		var frame []byte
+		if frame, err = ask(&jute.RequestHeader{Xid: 2, Op: jute.OpMultiRead}, &req); err == nil {
+			out, err = l.appendStates(out, frame)
+		}
+	}
+	if err == nil {
+		_, err = ask(&jute.RequestHeader{Xid: 3, Op: jute.OpCloseSession})
+	}
+	return out, err
+}
+
+// appendStates appends the states in the answer to a multiRead.
+func (l *layout) appendStates(out []state, frame []byte) ([]state, error) {
+	d, header, answer := jute.NewDecoder(frame), &jute.ReplyHeader{}, &jute.MultiResponse{}
+	header.Decode(d)
+	if answer.Decode(d); d.Err() != nil || len(answer.Results) == 0 {
+		return nil, errors.Join(fmt.Errorf("reading partition states: ZooKeeper answers %v", header.Err), d.Err())
+	}
+	for _, r := range answer.Results {
+		var s state
+		if data, ok := r.Response.(*jute.DataResponse); !ok || json.Unmarshal(data.Data, &s) != nil {
+			return nil, fmt.Errorf("%s: expected a partition state, ZooKeeper answers %v", statePath(l.partition(len(out))), r.Err)
+		}
+		out = append(out, s)
+	}
+	return out, nil
 }
