@@ -1,9 +1,11 @@
 package zkstore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"time"
 
@@ -118,11 +120,23 @@ func (st *Store) loadTopics(ctx context.Context) (planner.TopicsChanged, error) 
 // topicsAtOnce is readTopics for many topics. It uses multiRead and sets no watches.
 func (st *Store) topicsAtOnce(ctx context.Context, names []string) (planner.TopicsChanged, error) {
 	sortNames(names)
-	topics := make([]foundTopic, len(names))
-	if err := st.s.getMany(ctx, mapped(names, topicPath), topicsOfBatch, func(i int, n node) { topics[i] = topicRead(names[i], n) }); err != nil {
+	r := st.s.newBulkReader(manyReads)
+	defer r.close()
+	nodes, topics := make([]node, len(names)), make([]foundTopic, len(names))
+	err := r.read(ctx, mapped(names, topicPath), topicsOfBatch, func(i int, n node) {
+		n.data = bytes.Clone(n.data)
+		nodes[i] = n
+	})
+	if err == nil { // parsing takes longer than reading, and ZooKeeper has nothing to do meanwhile
+		err = parallel(ctx, len(names), runtime.GOMAXPROCS(0), func(_ context.Context, i int) error {
+			topics[i] = topicRead(names[i], nodes[i])
+			return nil
+		})
+	}
+	if err != nil {
 		return planner.TopicsChanged{}, fmt.Errorf("reading topics: %w", err)
 	}
-	return st.compare(ctx, topics, st.ReadStates)
+	return st.compare(ctx, topics, r.states)
 }
 
 // readTopics reads and watches topics. It returns those that have changed since they were delivered, with the states of their new
