@@ -45,8 +45,8 @@ func (p *Partition) Slot() int32 { return p.slot }
 
 // VisibleAssignment returns the assignment that is sent to brokers; see partition.Assignment.VisibleAssignment.
 func (p *Partition) VisibleAssignment() *partition.Assignment {
-	if !p.Known {
-		return p.Assignment
+	if a := p.Assignment; !p.Known || !a.Reassigning() && p.State.ISR.SubsetOf(a.Replicas) { // nearly always
+		return a
 	}
 	return p.Assignment.VisibleAssignment(p.State.LeaderAndISR)
 }

@@ -27,7 +27,9 @@ func (s *Slots) Has(slot int32) bool {
 // Add adds a slot to the set.
 func (s *Slots) Add(slot int32) {
 	w := int(slot >> 6)
-	s.grow(w + 1)
+	if w >= len(s.words) {
+		s.grow(w + 1)
+	}
 	if bit := uint64(1) << (slot & 63); s.words[w]&bit == 0 {
 		s.words[w] |= bit
 		s.used[w>>6] |= 1 << (w & 63)
@@ -72,6 +74,9 @@ func (s *Slots) RetainAll(o *Slots) {
 
 // Intersects reports whether the sets have a slot in common.
 func (s *Slots) Intersects(o *Slots) bool {
+	if o.n < s.n {
+		s, o = o, s
+	}
 	for w := range s.usedWords() {
 		if w < len(o.words) && s.words[w]&o.words[w] != 0 {
 			return true

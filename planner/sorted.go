@@ -2,18 +2,14 @@ package planner
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"baton/partition"
 )
 
 func sorted[V any](set map[partition.ID]V) []partition.ID {
-	ids := make([]partition.ID, 0, len(set))
-	for id := range set {
-		ids = append(ids, id)
-	}
-	slices.SortFunc(ids, partition.Compare)
-	return ids
+	return slices.SortedFunc(maps.Keys(set), partition.Compare)
 }
 
 // sortedKeys returns the keys of a map, sorted, so that plans do not depend on the order of maps.

@@ -99,7 +99,7 @@ func (si *stuckISRs) addToStats(st *Stats) {
 }
 
 func (si *stuckISRs) tick() {
-	if si.asking {
+	if si.asking || si.m.scheduler.isSliced() { // a large change goes first
 		return
 	}
 	end := int32(si.m.image.SlotsEnd()) //nolint:gosec // far fewer

@@ -19,8 +19,8 @@ func (f *writesInFlight) of(p *cluster.Partition) *change {
 }
 
 func (f *writesInFlight) add(c *change) {
-	if n := int(c.slot) + 1 - len(f.changes); n > 0 {
-		f.changes = append(f.changes, make([]*change, n)...)
+	if int(c.slot) >= len(f.changes) {
+		f.changes = append(f.changes, make([]*change, c.slot+1)...) // at least twice as many, so that it is copied seldom
 	}
 	f.slots.Add(c.slot)
 	f.changes[c.slot] = c

@@ -57,7 +57,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		if !p.IsVisibleOn(b.ID) {
 			return stateForRemoved(b.ID, p)
 		}
-		return o.rows.of(LeaderAndISR, slot, p, q.isNew.Has(slot), offline(p))
+		return o.rows.of(LeaderAndISR, slot, p, q.isNew.Has(slot), offline)
 	})
 	q.inFlight.named, q.inFlight.isNew = r.Topics, q.isNew.Clone()
 	q.inFlight.isNew.RetainAll(&q.inFlight.items)
@@ -110,7 +110,7 @@ func (o *Outbox) fillBody(b *metadataBody, slots []int32) {
 	offline := o.offlineLists()
 	b.topics = o.topicStates(slots, func(slot int32, p *cluster.Partition) *PartitionState {
 		b.sent.Add(slot)
-		return o.rows.of(UpdateMetadata, slot, p, false, offline(p))
+		return o.rows.of(UpdateMetadata, slot, p, false, offline)
 	})
 	if len(o.bodies) == maxBodies {
 		o.bodies = slices.Delete(o.bodies, 0, 1)
@@ -248,8 +248,9 @@ func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue) Request {
 		}
 	}
 	o.image.SortByName(due)
+	offline := o.offlineLists()
 	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *PartitionState {
-		return o.rows.of(StopReplica, slot, p, false, nil)
+		return o.rows.of(StopReplica, slot, p, false, offline)
 	})
 	return r
 }

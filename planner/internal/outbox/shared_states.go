@@ -14,15 +14,15 @@ type sharedStates struct {
 }
 
 // of returns a partition's state for a request. It reuses the last one if that is still correct. A request ignores the fields of other kinds
-// of requests, so these may differ.
-func (r *sharedStates) of(kind RequestKind, slot int32, p *cluster.Partition, isNew bool, offline []int32) *PartitionState {
+// of requests, so these may differ. offline returns the offline replicas.
+func (r *sharedStates) of(kind RequestKind, slot int32, p *cluster.Partition, isNew bool, offline func(*cluster.Partition) []int32) *PartitionState {
 	if int(slot) >= len(r.last) {
 		r.last = append(r.last, make([]*PartitionState, slot+1)...) // at least twice as many, so that it is copied seldom
 	}
-	assignment := p.VisibleAssignment()
-	if last := r.last[slot]; last != nil && last.Number == p.Number && last.Assignment == assignment &&
+	// If the assignment was the visible one with this state, it still is. Another visible one is a new list each time.
+	if last := r.last[slot]; last != nil && last.Number == p.Number && last.Assignment == p.Assignment &&
 		last.State.PartitionEpoch == p.State.PartitionEpoch && last.State.SameZnode(p.State) &&
-		(kind != LeaderAndISR || last.IsNew == isNew) && (kind != UpdateMetadata || slices.Equal(last.Offline, offline)) {
+		(kind != LeaderAndISR || last.IsNew == isNew) && (kind != UpdateMetadata || slices.Equal(last.Offline, offline(p))) {
 		return last
 	}
 	if len(r.unused) == 0 {
@@ -30,7 +30,7 @@ func (r *sharedStates) of(kind RequestKind, slot int32, p *cluster.Partition, is
 	}
 	row := &r.unused[0]
 	r.unused = r.unused[1:]
-	*row = PartitionState{Number: p.Number, State: p.State, Assignment: assignment, IsNew: isNew, Offline: offline}
+	row.Number, row.State, row.Assignment, row.IsNew, row.Offline = p.Number, p.State, p.VisibleAssignment(), isNew, offline(p)
 	r.last[slot] = row
 	return row
 }
