@@ -30,6 +30,8 @@ FUZZTIME ?= 10000x
 BENCH    ?= -json bench.json -svg bench.svg
 # Which random weeks are played under both controllers: flags of e2e/week.
 WEEK     ?= -seeds 1-3
+# Flags of internal/bugs.
+BUGS     ?=
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.
 CLASSES  ?=
 
@@ -146,8 +148,8 @@ soak: tools ## hours: the end-to-end tests with more rounds and those that are t
 	BATON_SOAK=1 BATON_SIM_SEEDS=$(SEEDS) $(GO) test -count=1 -timeout 6h $$($(GO) list ./... | grep -v '^baton/e2e')
 	CI=true BATON_SOAK=1 $(GO) test -count=1 -timeout 12h -p 3 -parallel 4 -v ./e2e/...
 
-bugs: ## plant bugs in copies of the tree; which kind of test catches which (several minutes)
-	$(GO) run ./internal/bugs
+bugs: ## plant bugs in copies of the tree; which kind of test catches which: many hours; BUGS=-first stops at the first kind, in under an hour
+	$(GO) run ./internal/bugs $(BUGS)
 
 docs: ## write the pages that are made from the code: the reference, and the recorded session of make run
 	$(GO) test -count=1 ./docs ./admin ./cmd/controller -run '^TestReference$$' -rewrite
