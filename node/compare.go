@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -29,6 +30,9 @@ const (
 	storedRecordsAge = time.Minute
 	// finishTime limits how long a stop waits for the decisions that are not judged yet.
 	finishTime = 2 * time.Second
+	// collectAfter is after how many observed or judged changes the garbage is collected. Otherwise the heap would grow to five times what the changes of a
+	// lost broker take while they wait: package gcpace saves processor time for the active controller, and comparing is not urgent.
+	collectAfter = 15_000
 )
 
 // comparison is what this process has compared.
@@ -53,11 +57,18 @@ func (c *comparison) refused(r observed.Refusal) {
 func (n *Node) compareDecisions(ctx context.Context) {
 	w := &compare.Watcher{Baton: n.id()}
 	var last session
+	handled := 0
 	tick := time.NewTicker(compareEvery)
 	defer tick.Stop()
 	for ctx.Err() == nil {
-		last = n.takeChanges(w, last)
+		var taken int
+		last, taken = n.takeChanges(w, last)
+		if handled += taken; handled >= collectAfter {
+			handled = 0
+			runtime.GC()
+		}
 		if n.compareStep(w) {
+			handled += compare.Portion
 			continue
 		}
 		select {
@@ -70,8 +81,8 @@ func (n *Node) compareDecisions(ctx context.Context) {
 	}
 }
 
-// takeChanges gives the watcher what is new, and returns the current session. last is the result of the call before.
-func (n *Node) takeChanges(w *compare.Watcher, last session) session {
+// takeChanges gives the watcher what is new, and returns the current session and the number of changes. last is the session of the call before.
+func (n *Node) takeChanges(w *compare.Watcher, last session) (session, int) {
 	w.Unclean = n.config().UncleanLeaderElection
 	n.compared.mu.Lock()
 	changes := n.compared.refusals
@@ -87,7 +98,7 @@ func (n *Node) takeChanges(w *compare.Watcher, last session) session {
 	for _, c := range changes {
 		w.Add(c)
 	}
-	return s
+	return s, len(changes)
 }
 
 // compareStep judges some decisions, and reports whether more are due.

@@ -13,8 +13,8 @@ const (
 	delay = 10 * time.Second
 	// maxWrites is how many writes Kafka's controller may need for one decision. After a failover, it removes offline replicas broker by broker.
 	maxWrites = 5
-	// portion is how many partitions one step judges. It takes some milliseconds.
-	portion = 1000
+	// Portion is how many partitions one Step judges. It takes some milliseconds.
+	Portion = 1000
 	// offsetAge is how long the offset between the clocks counts, because they drift.
 	offsetAge = 10 * time.Minute
 )
@@ -138,14 +138,14 @@ func (j *judge) step(now time.Time, ended bool) (more bool) {
 		slices.SortFunc(j.due, partition.Compare)
 		j.brokers.forget(now.Add(-2 * stopsWithin))
 	}
-	n := min(len(j.due), portion)
+	n := min(len(j.due), Portion)
 	for _, id := range j.due[:n] {
 		if p := j.pending[id]; j.settle(p, now, ended) {
 			delete(j.pending, id)
 		}
 	}
 	j.due = j.due[n:]
-	n = min(len(j.untouched), portion-n)
+	n = min(len(j.untouched), Portion-n)
 	for _, w := range j.untouched[:n] {
 		j.review(w)
 	}
