@@ -43,8 +43,22 @@ type liveLogs struct {
 
 // measureLive has the logs of a partition's online replicas measured anew, and returns these replicas.
 func (lc *logComparisons) measureLive(id partition.ID, p *cluster.Partition) []recovery.Candidate {
-	lc.m.work.add(id).live = &liveLogs{since: lc.m.now}
+	found := &liveLogs{since: lc.m.now}
+	lc.m.work.add(id).live = found
 	live, _ := lc.liveLogs(id, p)
+	if lc.disabled { // no broker opens a log; the caller of Resume answers for all replicas at once
+		asked := map[int32][]AskedLog{}
+		for _, c := range live {
+			asked[c.ID] = []AskedLog{{ID: id, Epoch: p.State.LeaderEpoch}}
+		}
+		lc.m.measurements.measure(lc.m.measurements.asksOf(asked), comparisonTimeout, func(logs []MeasuredLog) {
+			for _, got := range logs {
+				i := slices.IndexFunc(live, func(c recovery.Candidate) bool { return c.ID == got.Broker })
+				found.logs.put(comparedLog{Candidate: got.candidate(live[i].Epoch)})
+			}
+			lc.m.scheduler.recheck(id)
+		})
+	}
 	return live
 }
 
@@ -52,16 +66,18 @@ func (lc *logComparisons) measureLive(id partition.ID, p *cluster.Partition) []r
 func (lc *logComparisons) liveLogs(id partition.ID, p *cluster.Partition) (live []recovery.Candidate, complete bool) {
 	complete = true
 	for _, b := range p.VisibleAssignment().Replicas {
-		l := lc.brokers[b]
-		if l == nil || !lc.m.image.EligibleForISR(p, b) {
+		if !lc.m.image.EligibleForISR(p, b) {
 			continue
 		}
-		if found := lc.m.work.of(id).live.logs.of(b, l.epoch); found != nil {
+		e := lc.m.image.Broker(b).Epoch
+		if found := lc.m.work.of(id).live.logs.of(b, e); found != nil {
 			live = append(live, found.Candidate)
 			continue
 		}
-		l.measure(p.Slot())
-		live, complete = append(live, recovery.Candidate{ID: b, Epoch: l.epoch, Silent: noAnswer}), false
+		if l := lc.brokers[b]; l != nil && !lc.disabled {
+			l.measure(p.Slot())
+		}
+		live, complete = append(live, recovery.Candidate{ID: b, Epoch: e, Silent: noAnswer}), false
 	}
 	return live, complete
 }
