@@ -123,7 +123,7 @@ func (c *commit) findParents(ctx context.Context, items []*stateItem, missing ma
 	for _, it := range items {
 		paths = append(paths, partitionPath(it.id))
 	}
-	nodes, err := c.reads.nodes(ctx, paths)
+	nodes, err := c.reads.nodes(ctx, paths, readsOfBatch)
 	if err != nil {
 		return err
 	}

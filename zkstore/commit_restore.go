@@ -17,7 +17,7 @@ func (c *commit) restoreState(ctx context.Context, w planner.RestoreState) (plan
 	path, data := statePath(w.ID), encodeState(w.State)
 	begun := false
 	for tries := 0; tries <= maxAttempts; tries++ {
-		nodes, err := c.reads.nodes(ctx, []string{topicPath(w.ID.Topic), partitionsPath(w.ID.Topic), partitionPath(w.ID), path})
+		nodes, err := c.reads.nodes(ctx, []string{topicPath(w.ID.Topic), partitionsPath(w.ID.Topic), partitionPath(w.ID), path}, readsOfBatch)
 		if err != nil {
 			return planner.Result{}, fmt.Errorf("reading %s: %w", path, err)
 		}

@@ -1,7 +1,6 @@
 package zkstore
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -122,11 +121,8 @@ func (st *Store) topicsAtOnce(ctx context.Context, names []string) (planner.Topi
 	sortNames(names)
 	r := st.s.newBulkReader(manyReads)
 	defer r.close()
-	nodes, topics := make([]node, len(names)), make([]foundTopic, len(names))
-	err := r.read(ctx, mapped(names, topicPath), topicsOfBatch, func(i int, n node) {
-		n.data = bytes.Clone(n.data)
-		nodes[i] = n
-	})
+	topics := make([]foundTopic, len(names))
+	nodes, err := r.nodes(ctx, mapped(names, topicPath), topicsOfBatch)
 	if err == nil { // parsing takes longer than reading, and ZooKeeper has nothing to do meanwhile
 		err = parallel(ctx, len(names), runtime.GOMAXPROCS(0), func(_ context.Context, i int) error {
 			topics[i] = topicRead(names[i], nodes[i])

@@ -162,10 +162,10 @@ func (r *bulkReader) states(ctx context.Context, ids []partition.ID) ([]planner.
 	return out, nil
 }
 
-// nodes reads a few znodes and keeps their data.
-func (r *bulkReader) nodes(ctx context.Context, paths []string) ([]node, error) {
+// nodes is read for znodes whose data is kept.
+func (r *bulkReader) nodes(ctx context.Context, paths []string, perRequest int) ([]node, error) {
 	nodes := make([]node, len(paths))
-	err := r.read(ctx, paths, readsOfBatch, func(i int, n node) {
+	err := r.read(ctx, paths, perRequest, func(i int, n node) {
 		n.data = bytes.Clone(n.data)
 		nodes[i] = n
 	})
