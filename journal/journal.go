@@ -6,8 +6,8 @@
 // dropped, and the journal records their number. If the disk is full or fails, the journal logs that once and tries again; the controller
 // keeps working.
 //
-// Entries are written within some hundredths of a second and synced to the disk within one second. kill -9 loses only what was not written
-// yet; a torn last record is removed when the journal is opened. A power failure can lose the last second.
+// Entries are written within some hundredths of a second, or half a second while hundreds of partitions change, and synced to the disk within one
+// second. kill -9 loses only what was not written yet; a torn last record is removed when the journal is opened. A power failure can lose the last second.
 package journal
 
 import (
@@ -60,13 +60,14 @@ type Journal struct {
 
 	mu      sync.Mutex
 	changed chan struct{}        // closed and replaced with every write
+	busyAt  time.Time            // of the last write of manyRows
 	sent    map[uint64]time.Time // when requests without a response were sent, by Request.Seq
 }
 
 // New returns a Journal that writes nothing before Run.
 func New(o Options) *Journal {
 	return &Journal{o: o, d: &directory{path: o.Dir, self: o.Baton, max: o.MaxBytes / 2, active: map[Origin]bool{}},
-		origin: Origin{o.Baton, time.Now().UnixMilli()}, q: &queue{max: maxQueued, signal: make(chan struct{}, 1)}, now: time.Now,
+		origin: Origin{o.Baton, time.Now().UnixMilli()}, q: &queue{max: maxQueued, signal: make(chan struct{}, 1), filling: make(chan struct{}, 1)}, now: time.Now,
 		changed: make(chan struct{}), sent: map[uint64]time.Time{}}
 }
 
@@ -167,13 +168,21 @@ func (j *Journal) Run(ctx context.Context) {
 			continue
 		}
 		buf, dropped = j.q.take(buf)
+		delay := batchDelay
+		if rowsOf(buf) >= manyRows {
+			delay = largeBatchDelay
+			j.mu.Lock()
+			j.busyAt = time.Now()
+			j.mu.Unlock()
+		}
 		if j.write(buf, dropped) && !armed {
 			armed = true
 			flush.Reset(syncAfter)
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(batchDelay):
+		case <-j.q.filling:
+		case <-time.After(delay):
 		}
 	}
 	if j.out != nil {
@@ -186,6 +195,13 @@ func (j *Journal) Run(ctx context.Context) {
 // batchDelay is the pause after each write, in which more items can arrive. A broker failure causes hundreds of steps, and a write for each
 // of them would slow down the rest of the machine.
 const batchDelay = 10 * time.Millisecond
+
+// After a write of manyRows or more, the pause is largeBatchDelay, unless the queue fills up. That is about the time in which a large change elects its
+// leaders, and writing the journal would take a tenth of Baton's processor time from that.
+const (
+	manyRows        = 250
+	largeBatchDelay = 400 * time.Millisecond
+)
 
 func (j *Journal) flush() {
 	if j.out == nil {

@@ -32,8 +32,9 @@ type queue struct {
 	items   []item
 	rows    int
 	max     int
-	dropped int // items since the last take
-	signal  chan struct{}
+	dropped int           // items since the last take
+	signal  chan struct{} // one slot: there are items
+	filling chan struct{} // one slot: a third of the room is used
 }
 
 func (q *queue) add(i item) {
@@ -42,6 +43,9 @@ func (q *queue) add(i item) {
 		q.dropped++
 	} else {
 		q.items, q.rows = append(q.items, i), q.rows+i.rows
+	}
+	if q.rows > q.max/3 {
+		sleep.Wake(q.filling)
 	}
 	q.mu.Unlock()
 	sleep.Wake(q.signal)
@@ -53,8 +57,19 @@ func (q *queue) take(buf []item) (items []item, dropped int) {
 	defer q.mu.Unlock()
 	items, dropped = q.items, q.dropped
 	clear(buf)
+	select {
+	case <-q.filling:
+	default:
+	}
 	q.items, q.rows, q.dropped = buf[:0], 0, 0
 	return items, dropped
+}
+
+func rowsOf(items []item) (rows int) {
+	for i := range items {
+		rows += items[i].rows
+	}
+	return rows
 }
 
 // entries converts an item to journal entries.

@@ -141,40 +141,6 @@ func (n *newest) each(f func([]byte)) {
 	}
 }
 
-// Stream writes a journal's records to w, starting with number from. It returns after the last record, except for this
-// process's journal: there it waits for new records until ctx is cancelled. It calls flush after the records available so far.
-func (j *Journal) Stream(ctx context.Context, w io.Writer, flush func() error, origin string, from uint64) error {
-	o, err := ParseOrigin(origin)
-	if err != nil {
-		return err
-	}
-	if j == nil || j.o.Sink != nil {
-		return ErrOff
-	}
-	for {
-		j.mu.Lock()
-		changed := j.changed
-		j.mu.Unlock()
-		var werr error
-		_, err := j.d.read(o, from, func(seq uint64, _, line []byte) bool {
-			from = seq + 1
-			_, werr = w.Write(line)
-			return werr == nil && ctx.Err() == nil
-		})
-		if err = errors.Join(err, werr); err == nil {
-			err = flush()
-		}
-		if err != nil || o != j.origin || ctx.Err() != nil {
-			return err
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return nil
-		}
-	}
-}
-
 // Copy is the copy of another Baton's journal on this disk. The latest entries may be missing.
 type Copy struct {
 	a      *appender

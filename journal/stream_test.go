@@ -1,0 +1,58 @@
+package journal
+
+import (
+	"bytes"
+	"context"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"baton/internal/bubble"
+	"baton/journal/entry"
+	"baton/planner"
+)
+
+// A copy gets a small entry at once, those of a large change after it, and all of them once and in order, over several segments.
+func TestCopiesWaitForLargeChanges(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		j, _ := begun(t, Options{Dir: t.TempDir(), Baton: 7})
+		ctx, cancel := context.WithCancel(t.Context())
+		var stream bytes.Buffer
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer cancel()
+		wg.Go(func() { _ = j.Stream(ctx, &stream, func() error { return nil }, j.Origin().String(), 1) })
+		copied := func() (n uint64) {
+			synctest.Wait()
+			damaged, err := Read(bytes.NewReader(stream.Bytes()), func(e entry.Entry) {
+				if n++; e.Seq != n {
+					t.Fatalf("entry %d is number %d", e.Seq, n)
+				}
+			})
+			if damaged > 0 || err != nil {
+				t.Fatal(damaged, err)
+			}
+			return n
+		}
+		change := func(steps int) {
+			for range steps {
+				j.Planned(1, nil, make([]planner.Learned, manyRows))
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+		synctest.Wait()
+		if say(j, "small"); copied() != 1 {
+			t.Fatal("a small entry waits")
+		}
+		if change(20); copied() != 1 {
+			t.Fatal("entries are copied during a large change")
+		}
+		if time.Sleep(largeBatchDelay + quietFor); copied() != 21 {
+			t.Fatalf("%d entries after the change", copied())
+		}
+		if change(int(maxCopyWait/(100*time.Millisecond)) + 5); copied() == 21 {
+			t.Fatal("a change that does not end is never copied")
+		}
+	})
+}
