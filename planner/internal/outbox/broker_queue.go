@@ -22,8 +22,9 @@ type brokerQueue struct {
 	metadata     cluster.Slots // UpdateMetadata to send
 	stopReplica  cluster.Slots // StopReplica without delete
 	// deletions are partitions of topics that are deleted or being deleted. The broker is sent that before anything else.
-	deletions map[partition.ID]struct{}
-	removals  map[partition.ID]*removal // the replicas to stop and delete, except those in flight; see removals.go
+	deletions         map[partition.ID]struct{}
+	removals          map[partition.ID]*removal // the replicas to stop and delete, except those in flight; see removals.go
+	removalsCheckedAt clock.Millis              // when dueRemovals last looked at them
 	// held has the time limits of the held replicas by slot, 0 only while the broker is not connected. unopened are those of them whose logs it has not
 	// opened yet. See held_replicas.go.
 	held     map[int32]clock.Millis

@@ -69,12 +69,20 @@ func (r *removal) replaceUnanswered(old *removal) {
 	}
 }
 
+// removalsInterval is how often many removals are looked at while more is being written.
+const removalsInterval clock.Millis = 100
+
 // dueRemovals returns the removals that may be sent now. As in Kafka's order, a broker is first sent that the partition does not exist any more. A
 // replaced leader is first sent its successor.
 func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 	if len(q.removals) == 0 {
 		return nil
 	}
+	// A large reassignment has thousands of steps. The last one has nothing left to write.
+	if len(q.removals) > manyPartitions && (o.bulk() || len(o.progress.WritingTopics) > 0) && o.now-q.removalsCheckedAt < removalsInterval {
+		return nil
+	}
+	q.removalsCheckedAt = o.now
 	o.cancelRemovals(broker, q)
 	var ids []partition.ID
 	for id, r := range q.removals {

@@ -68,7 +68,7 @@ func (o *Outbox) leaderReplaced(p *cluster.Partition, from int32) {
 	if t, _ := o.image.At(p.Slot()); from == p.State.Leader && len(before) == 0 || t.Deleting {
 		return
 	}
-	if !slices.Contains(before, from) {
+	if q := o.byBroker[from]; q != nil && !slices.Contains(before, from) { // a broker that is offline needs no list
 		before = append(before, from)
 	}
 	o.noneReplaced(p.Slot())
