@@ -43,13 +43,18 @@ func (n *Node) campaign(ctx, inner context.Context, s session) error {
 	}
 }
 
+// followAfter is how long a Baton that was the controller waits before it reads its standby cache. ZooKeeper has work from the next controller then.
+const followAfter = 2 * time.Second
+
 // follow starts the standby cache. A claim ends it when it loads the cluster.
 func (n *Node) follow(s session) {
 	c := n.config()
 	n.role.mu.Lock()
-	standby := n.role.term == nil && n.role.viewSeen
+	active, seen := n.role.term != nil, n.role.viewSeen
 	n.role.mu.Unlock()
-	if standby && c.StandbyImage == "warm" {
+	if active {
+		n.activeAt = time.Now()
+	} else if seen && time.Since(n.activeAt) >= followAfter && c.StandbyImage == "warm" {
 		s.Follow(c.StandbyImageReads)
 	}
 }

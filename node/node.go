@@ -49,6 +49,8 @@ type Node struct {
 	loggedBad      map[string]string // errors of controller znodes by path; only the campaign uses it
 	loggedLeftover string            // only the campaign uses it
 	loggedLinks    string            // why this Baton cannot work with the brokers; only the campaign uses it
+	activeAt       time.Time         // when it was last the active controller; only the campaign uses it
+	maxBatch       int
 	describe       func(context.Context, cluster.Broker) check.Broker
 	reachBroker    func(context.Context, cluster.Broker) (sign, error)
 	version        string
@@ -93,11 +95,13 @@ type Options struct {
 	Notes func(epoch int32, n planner.Note)
 	// Serving is called once, when brokers and clients can connect. It may be nil.
 	Serving func()
+	// MaxBatch is the number of states in one ZooKeeper transaction, 0: the default. With a low one, small clusters have large changes.
+	MaxBatch int
 }
 
 // New returns a node. Run starts it.
 func New(cfg *config.Config, o Options) *Node {
-	n := &Node{log: o.Log, metrics: o.Metrics, states: o.States, journal: o.Journal, load: o.Load, level: o.Level, started: time.Now(),
+	n := &Node{log: o.Log, metrics: o.Metrics, states: o.States, journal: o.Journal, load: o.Load, level: o.Level, started: time.Now(), maxBatch: o.MaxBatch,
 		wake: make(chan struct{}, 1), retest: make(chan struct{}, 1), acting: make(chan struct{}, 1), stopped: make(chan struct{}),
 		version: version.Get().Version, hosts: newHosts(), losses: newLosses(), uncopied: copyErrors{why: map[int32]string{}}}
 	n.highestMinISR = fresh[int32]{good: time.Minute, read: n.readHighestMinISR}

@@ -93,7 +93,7 @@ func (n *Node) connectZooKeeper(ctx context.Context) (session, error) {
 	cfg := zkstore.Config{
 		Servers: c.ZooKeeperServers, Chroot: c.ZooKeeperChroot, Log: n.log.Named("zookeeper"),
 		SessionTimeout: c.ZooKeeperSessionTimeout, ConnectTimeout: c.ZooKeeperConnectionTimeout, Metrics: n.metrics.ZooKeeper(),
-		ProtectACLs: c.ZooKeeperSetACL, TLS: n.zooKeeperTLS(), LeaderEpoch: n.sawEpoch, Observe: true,
+		ProtectACLs: c.ZooKeeperSetACL, TLS: n.zooKeeperTLS(), LeaderEpoch: n.sawEpoch, Observe: true, MaxBatch: n.maxBatch,
 	}
 	if l := c.ZooKeeperLogin; l != nil {
 		cfg.Login = &zkstore.Login{User: l.User, Password: l.Password.Reveal(), Context: c.ZooKeeperSASLContext}

@@ -36,6 +36,9 @@ func (n *Node) termSettings(t *term) planner.Settings {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.decidesBy = p
+	if t.writeLog != nil {
+		t.writeLog.LogWrites(p.cluster.AlterPartition())
+	}
 	return settings(n.config(), p)
 }
 

@@ -29,12 +29,16 @@ type term struct {
 	observer     *observer
 	samples      *sample.Sampler
 	registration *registration
+	writeLog     writeLog // nil: the store has none
 
 	mu       sync.Mutex
 	logNotes map[partition.ID][]logNote // about replicas' logs
 	// decidesBy are the versions in the settings that were last made for the machine.
 	decidesBy protocols
 }
+
+// writeLog is a store that spares standbys the watch on partition states; see zkstore.Store.LogWrites.
+type writeLog interface{ LogWrites(onlyController bool) }
 
 // loaded reports whether the term has loaded the cluster.
 func (t *term) loaded() bool {
@@ -49,9 +53,11 @@ func (t *term) loaded() bool {
 // newTerm returns the complete term of a claim. It does nothing before lead.
 func (n *Node) newTerm(ctx context.Context, s session, fence epoch.Fence, before zkstore.RoleView) *term {
 	o := &observer{node: n, id: n.id(), brokers: map[int32]bool{}, denying: map[int32]bool{}, pendingSince: map[int32]time.Time{}}
-	t := &term{Term: controller.NewTerm(fence, s.Store(fence), o), claimed: time.Now(), cleared: before.Hold, unbroken: n.role.follows(before),
+	store := s.Store(fence)
+	t := &term{Term: controller.NewTerm(fence, store, o), claimed: time.Now(), cleared: before.Hold, unbroken: n.role.follows(before),
 		observer: o, logNotes: map[partition.ID][]logNote{}}
 	o.term = t
+	t.writeLog, _ = store.(writeLog)
 	t.samples = n.newSampler(t)
 	t.registration = n.newRegistration(ctx, s, t.Term)
 	t.SetChannels(channel.NewManager(n.channelConfig(t, s), t.Push))

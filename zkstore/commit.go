@@ -74,7 +74,7 @@ type commit struct {
 
 // plan groups the writes into tasks, each of which is one multi if all goes well.
 func (c *commit) plan(writes []planner.Write) []func(context.Context) error {
-	var sets, creates []*stateItem
+	sets, creates := make([]*stateItem, 0, len(writes)), []*stateItem(nil)
 	items := make([]stateItem, 0, len(writes)) // allocated once; tasks keep pointers to its elements
 	item := func(seq uint64, id partition.ID, state partition.State) *stateItem {
 		items = append(items, stateItem{seq: seq, id: id, state: state, parent: true})
@@ -213,10 +213,10 @@ type attempt struct {
 	unknown bool       // the outcome is unknown; the session is connected again
 }
 
-// attempt sends one multi with the check of the controller epoch. An error ends the commit: another controller has claimed, the
+// transact sends one multi with the check of the controller epoch. An error ends the commit: another controller has claimed, the
 // session has ended, or ctx is done. After an unknown outcome it returns when a server is connected and has caught up, so that the
 // next read shows whether the multi was applied.
-func (c *commit) attempt(ctx context.Context, what string, ops ...jute.MultiOp) (attempt, error) {
+func (c *commit) transact(ctx context.Context, what string, ops []jute.MultiOp) (attempt, error) {
 	all := append([]jute.MultiOp{c.s.opCheck(pathControllerEpoch, c.st.fence.Version)}, ops...)
 	for {
 		res, err := c.s.multi(ctx, what, all)

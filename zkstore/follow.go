@@ -43,7 +43,7 @@ type ImageStatus struct {
 }
 
 // follower maintains an image of topics and states while this process is a standby. It uses a connection and session of its own with
-// a recursive watch (ZooKeeper 3.6). After a disconnect it starts again, because such a watch does not report the changes made
+// a recursive watch (ZooKeeper 3.6), which pauses during large changes (follow_log.go). After a disconnect it starts again, because such a watch does not report the changes made
 // meanwhile.
 //
 // ZooKeeper reports a change before it sends an answer that includes the change or a later one. So when a sync is answered with the
@@ -59,16 +59,18 @@ type follower struct {
 	img          *image
 	inFlight     []request     // in the order in which they were sent, which is that of the answers; without pings
 	verification *verification // nil unless a claim waits; it is set to nil when its done is sent to, so that happens once
+	verified     bool          // a verification has succeeded; nothing is requested any more
 	currentAt    time.Time     // when img last matched its server
 	reason       string        // why there is no complete image
 }
 
 // request is a request in progress.
 type request struct {
-	xid   int32
-	op    jute.Op
-	ids   []partition.ID // of a multiRead for the image
-	paths []string       // of a request for the reporter
+	xid     int32
+	op      jute.Op
+	ids     []partition.ID // of a multiRead for the image
+	paths   []string       // of a request for the reporter
+	resumes bool           // the list of topics that ends a pause
 }
 
 // verification is a claim that waits for the image.
@@ -148,7 +150,7 @@ func (f *follower) status() ImageStatus {
 	defer f.mu.Unlock()
 	status := ImageStatus{Why: f.reason, Unsupported: f.reason == errNoAddWatch.Error()}
 	if f.img != nil {
-		status.Topics, status.Partitions, status.Dirty = len(f.img.topics), f.img.partitions, len(f.img.waiting)
+		status.Topics, status.Partitions, status.Dirty = len(f.img.topics), f.img.partitions, len(f.img.waiting)+f.img.uncheckedStates()
 		if status.Warm = f.img.complete; status.Warm {
 			status.Age, status.Why = time.Since(f.currentAt), ""
 		}
@@ -228,7 +230,8 @@ func (f *follower) follow(ctx context.Context) error {
 	}
 	f.mu.Lock()
 	f.img, f.inFlight, f.reason = newImage(), nil, "reading topics and states"
-	watched := []string{pathTopics}
+	f.img.rate = f.rate
+	watched := []string{pathTopics, pathControllerEpoch, pathWrites} // a promise counts only if claims are seen
 	if f.s.cfg.Observe {
 		f.img.reporter, watched = newReporter(&f.s.changes), append(watched, observedPaths...)
 	}
@@ -243,25 +246,20 @@ func (f *follower) follow(ctx context.Context) error {
 		defer close(received)
 		received <- f.receive(c)
 	}()
-	for _, path := range watched {
-		if err := f.send(c, request{op: jute.OpAddWatch}, &jute.PathKindRequest{Path: f.s.abs(path), Kind: jute.WatchPersistentRecursive}); err != nil {
-			return err
-		}
-	}
-	if err := f.send(c, request{op: jute.OpGetChildren}, &jute.PathWatchRequest{Path: f.s.abs(pathTopics)}); err != nil {
+	if err := f.watchAndList(c, false, watched...); err != nil {
 		return err
 	}
 	ping := time.NewTicker(c.timeout / 3)
 	defer ping.Stop()
 	var due time.Time
 	for {
-		early, err := f.sendDue(c, &due)
+		again, err := f.sendDue(c, &due)
 		if err != nil {
 			return err
 		}
 		var timer <-chan time.Time
-		if early {
-			timer = time.After(time.Until(due))
+		if !again.IsZero() {
+			timer = time.After(time.Until(again))
 		}
 		select {
 		case <-ctx.Done():
@@ -279,53 +277,85 @@ func (f *follower) follow(ctx context.Context) error {
 	}
 }
 
-// sendDue sends the requests that are due. Reads wait until due, unless a claim waits for the image, and each read sets the next due.
-// early: reads are waiting for due.
-func (f *follower) sendDue(c *ownConn, due *time.Time) (early bool, err error) {
-	for {
-		f.mu.Lock()
-		if f.img == nil {
-			f.mu.Unlock()
-			return false, nil // takeImage has taken it
-		}
-		if v := f.verification; v != nil && v.sync {
-			v.sync = false
-			f.mu.Unlock()
-			if err := f.send(c, request{op: jute.OpSync}, &jute.PathRequest{Path: f.s.abs("/")}); err != nil {
-				return false, err
-			}
-			continue
-		}
-		if op, paths := f.img.reporter.take(); len(paths) > 0 {
-			f.mu.Unlock()
-			if err := f.send(c, request{op: op, paths: paths}, f.s.requestFor(op, paths)); err != nil {
-				return false, err
-			}
-			continue
-		}
-		window, now := 1, time.Now()
-		if f.verification != nil {
-			window = batchesAhead
-		}
-		if early = f.verification == nil && now.Before(*due); len(f.inFlight) >= window || len(f.img.waiting) == 0 || early {
-			early = early && len(f.inFlight) < window && len(f.img.waiting) > 0
-			f.mu.Unlock()
-			return early, nil
-		}
-		ids, full := f.img.take()
-		wait := coalesce
-		if f.img.reporter.reports() {
-			wait = observedCoalesce
-		}
-		f.mu.Unlock()
-		if paced := time.Duration(len(ids)) * time.Second / time.Duration(f.rate); full || wait < coalesce && paced > wait {
-			wait = paced
-		}
-		*due = now.Add(wait)
-		if err := f.send(c, request{op: jute.OpMultiRead, ids: ids}, f.s.requestFor(jute.OpMultiRead, mapped(ids, imagePath))); err != nil {
-			return false, err
+// watchAndList sets recursive watches, and then lists the topics.
+func (f *follower) watchAndList(c *ownConn, resumes bool, paths ...string) error {
+	for _, path := range paths {
+		if err := f.send(c, request{op: jute.OpAddWatch}, &jute.PathKindRequest{Path: f.s.abs(path), Kind: jute.WatchPersistentRecursive}); err != nil {
+			return err
 		}
 	}
+	return f.send(c, request{op: jute.OpGetChildren, resumes: resumes}, &jute.PathWatchRequest{Path: f.s.abs(pathTopics)})
+}
+
+// sendDue sends the requests that are due. Reads wait until due, unless a claim waits for the image, and each read sets the next due. again is when
+// more will be due, zero if that depends on the server.
+func (f *follower) sendDue(c *ownConn, due *time.Time) (again time.Time, err error) {
+	for err == nil {
+		var send func() error
+		f.mu.Lock()
+		send, again = f.nextRequest(c, due)
+		f.mu.Unlock()
+		if send == nil {
+			break
+		}
+		err = send()
+	}
+	return again, err
+}
+
+// nextRequest returns what sends the next request, nil if none is due; f.mu is held.
+func (f *follower) nextRequest(c *ownConn, due *time.Time) (send func() error, again time.Time) {
+	if f.img == nil || f.verified {
+		return nil, again // takeImage takes it
+	}
+	one := func(q request, r jute.Record) func() error { return func() error { return f.send(c, q, r) } }
+	v, now := f.verification, time.Now()
+	watch, changes, again := f.img.nextWatch(v != nil, now)
+	switch {
+	case changes && watch == paused:
+		*due = now.Add(readLogEvery)
+		return one(request{op: jute.OpRemoveWatches}, &jute.PathKindRequest{Path: f.s.abs(pathTopics), Kind: jute.WatchAny}), again
+	case changes:
+		*due = now
+		return func() error { return f.watchAndList(c, true, pathTopics) }, again
+	case v != nil && v.sync:
+		v.sync = false
+		return one(request{op: jute.OpSync}, &jute.PathRequest{Path: f.s.abs("/")}), again
+	}
+	if op, paths := f.img.reporter.take(); len(paths) > 0 {
+		return one(request{op: op, paths: paths}, f.s.requestFor(op, paths)), again
+	}
+	window := batchesAhead
+	if v == nil {
+		window = 1
+		if f.img.watch == watching {
+			f.img.markUnchecked()
+		}
+	}
+	if len(f.inFlight) >= window || !f.img.hasReads() {
+		return nil, again
+	}
+	if v == nil && now.Before(*due) {
+		if again.IsZero() || due.Before(again) {
+			again = *due
+		}
+		return nil, again
+	}
+	ids, full := f.img.take()
+	wait := coalesce
+	if f.img.reporter.reports() {
+		wait = observedCoalesce
+	}
+	if paced := time.Duration(len(ids)) * time.Second / time.Duration(f.rate); full || wait < coalesce && paced > wait {
+		wait = paced
+	}
+	if f.img.watch == paused && !full {
+		wait = readLogEvery
+	}
+	*due = now.Add(wait)
+	return func() error {
+		return f.send(c, request{op: jute.OpMultiRead, ids: ids}, f.s.requestFor(jute.OpMultiRead, mapped(ids, imagePath)))
+	}, again
 }
 
 // requestFor returns a request for the children of one znode, or for the contents of several.
@@ -334,13 +364,6 @@ func (s *Session) requestFor(op jute.Op, paths []string) jute.Record {
 		return &jute.PathWatchRequest{Path: s.abs(paths[0])}
 	}
 	return &reads{chroot: s.cfg.Chroot, paths: paths}
-}
-
-func imagePath(id partition.ID) string {
-	if id.Number == topicItself {
-		return topicPath(id.Topic)
-	}
-	return statePath(id)
 }
 
 // send sends a request. Only the goroutine of follow calls it.
@@ -383,10 +406,14 @@ func (f *follower) handle(h jute.ReplyHeader, d *jute.Decoder) error {
 			return d.Err()
 		}
 		path := f.s.relative(ev.Path)
-		if r := f.img.reporter; r != nil && !strings.HasPrefix(path, pathTopics) {
+		if strings.HasPrefix(path, pathTopics) {
+			f.img.event(path)
+			return nil
+		}
+		if r := f.img.reporter; r != nil {
 			r.event(ev.Type, path)
 		}
-		f.img.event(path)
+		f.img.logEvent(path, ev.Type == jute.EventDeleted, f.verification == nil && !f.verified, time.Now())
 		return nil
 	case jute.XidPing:
 	default:
@@ -419,12 +446,16 @@ func (f *follower) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 		return nil
 	case h.Err == jute.Unimplemented && q.op == jute.OpAddWatch:
 		return errNoAddWatch
+	case q.op == jute.OpRemoveWatches: // a watch that remains does no harm
 	case h.Err != jute.OK:
 		return fmt.Errorf("server error %v for %v", h.Err, q.op)
 	case q.op == jute.OpGetChildren:
 		var r jute.StringsResponse
 		if r.Decode(d); d.Err() != nil {
 			return d.Err()
+		}
+		if q.resumes {
+			f.img.resume(f.verification != nil)
 		}
 		f.img.list(r.Strings)
 	case q.op == jute.OpMultiRead:
@@ -436,7 +467,7 @@ func (f *follower) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 	}
 	if v := f.verification; v != nil && v.synced && f.img.goalReached() {
 		v.done <- nil
-		f.verification = nil
+		f.verification, f.verified = nil, true
 	}
 	return nil
 }

@@ -13,11 +13,11 @@ import (
 // image is a standby's copy of topics and partition states, with marks for what may be outdated. It does no I/O: events mark
 // entries, the follower reads the marked ones, and the answers are merged in the order of the requests. All data of an image comes
 // over one connection, whose watch was set before the first read. So an entry without a mark is as it was on the server when it sent
-// its last frame.
+// its last frame. follow_log.go has the exception.
 type image struct {
 	topics     map[string]*topicImage
 	partitions int                   // the sum over all topics
-	waiting    map[partition.ID]bool // marked, and not requested yet: exactly the entries of the two queues
+	waiting    map[partition.ID]bool // marked, and not requested yet: exactly the entries of the queues
 	names      marks                 // of topics: IDs of number topicItself
 	states     marks
 	refused    map[partition.ID]bool // may not be read, so their changes are not reported either
@@ -25,6 +25,8 @@ type image struct {
 	listed     bool
 	complete   bool      // everything was read at least once
 	reporter   *reporter // nil: changes are not reported
+	rate       int       // znodes read per second, at most
+	pause
 }
 
 // marks counts what has to be read and was read. marked is read plus the queue plus what is requested, and goal is never above it.
@@ -59,32 +61,53 @@ func (m *image) list(names []string) {
 	for _, name := range names {
 		m.mark(partition.ID{Topic: name, Number: topicItself})
 	}
-	m.complete = m.upToDate()
+	m.complete = m.complete || m.upToDate()
 }
 
 // event marks the entry of a changed znode. It ignores unknown partitions: their topic is marked, or will be, and its states are
 // read after it.
 func (m *image) event(path string) {
-	rest, ok := strings.CutPrefix(path, pathTopics+"/")
+	id, ok := parseImagePath(path)
 	if !ok {
 		return
 	}
+	if id.Number == topicItself {
+		m.mark(id)
+	} else if t, _ := m.find(id); t != nil {
+		m.mark(partition.ID{Topic: t.read.Name, Number: id.Number}) // id would keep the whole path in memory
+	}
+}
+
+// imagePath returns the path of a topic, a state or an entry of the write log.
+func imagePath(id partition.ID) string {
+	switch id.Number {
+	case topicItself:
+		return topicPath(id.Topic)
+	case logEntry:
+		return childPath(pathWrites, id.Topic)
+	}
+	return statePath(id)
+}
+
+// parseImagePath is the inverse of imagePath for topics and states.
+func parseImagePath(path string) (id partition.ID, ok bool) {
+	rest, ok := strings.CutPrefix(path, pathTopics+"/")
 	name, rest, below := strings.Cut(rest, "/")
-	if !below {
-		m.mark(partition.ID{Topic: name, Number: topicItself})
-		return
+	if !ok || !below {
+		return partition.ID{Topic: name, Number: topicItself}, ok
 	}
 	rest, ok = strings.CutPrefix(rest, "partitions/")
 	number, ok2 := strings.CutSuffix(rest, "/state")
 	n, ok3 := parseID(number)
-	if t := m.topics[name]; ok && ok2 && ok3 && t != nil && t.index(n) >= 0 {
-		m.mark(partition.ID{Topic: t.read.Name, Number: n}) // name would keep the whole path in memory
-	}
+	return partition.ID{Topic: name, Number: n}, ok && ok2 && ok3
 }
 
 func (m *image) marksOf(id partition.ID) *marks {
-	if id.Number == topicItself {
+	switch id.Number {
+	case topicItself:
 		return &m.names
+	case logEntry:
+		return &m.entries
 	}
 	return &m.states
 }
@@ -99,12 +122,20 @@ func (m *image) mark(id partition.ID) {
 	of.marked++
 }
 
-// take returns what to read next. Topics come before states, because they say which states exist. full: the request has its maximum
-// size.
+// hasReads reports whether take has something to read. During a large change, that is only the write log.
+func (m *image) hasReads() bool {
+	return len(m.entries.queue) > 0 || m.watch == watching && len(m.waiting) > 0
+}
+
+// take returns what to read next. Entries of the write log come first, as they may be older than what any other read finds. Topics come before
+// states, because they say which states exist. full: the request has its maximum size.
 func (m *image) take() (ids []partition.ID, full bool) {
 	from, limit := &m.states, readsOfBatch
-	if len(m.names.queue) > 0 {
-		from, limit = &m.names, topicsOfBatch
+	switch {
+	case len(m.entries.queue) > 0 || m.watch != watching:
+		from, limit = &m.entries, entriesOfBatch
+	case len(m.names.queue) > 0:
+		from, limit = &m.names, m.topicsOfBatch()
 	}
 	n := min(len(from.queue), limit)
 	ids, from.queue = from.queue[:n:n], from.queue[n:]
@@ -117,9 +148,25 @@ func (m *image) take() (ids []partition.ID, full bool) {
 	return ids, n == limit
 }
 
+// topicsOfBatch returns how many of the marked topics fit into one answer. One that was read before is expected to have at most 50 times its size.
+func (m *image) topicsOfBatch() int {
+	const unknown = readsOfBatch / topicsOfBatch
+	room := readsOfBatch
+	for n, id := range m.names.queue {
+		size := unknown
+		if t := m.topics[id.Topic]; t != nil && t.read.Bad == "" {
+			size = min(unknown, 1+len(t.states)/16)
+		}
+		if room -= size; room < 0 {
+			return n
+		}
+	}
+	return readsOfBatch
+}
+
 // upToDate reports that nothing is marked or requested.
 func (m *image) upToDate() bool {
-	return m.listed && m.names.read == m.names.marked && m.states.read == m.states.marked
+	return m.listed && m.watch == watching && m.entries.read == m.entries.marked && m.names.read == m.names.marked && m.states.read == m.states.marked
 }
 
 // merge stores the answer for an id that take has returned.
@@ -128,19 +175,21 @@ func (m *image) merge(id partition.ID, n node) {
 	forGoal := of.read < of.goal
 	of.read++
 	delete(m.refused, id)
-	if n.refused != nil {
+	if n.refused != nil && id.Number != logEntry {
 		m.refused[id] = true
 	}
-	if id.Number == topicItself {
+	if id.Number == logEntry {
+		m.mergeEntry(n)
+	} else if id.Number == topicItself {
 		m.mergeTopic(id.Topic, n)
-		if forGoal {
-			m.states.goal = m.states.marked // its states have to be verified, too
-		}
 	} else if t, i := m.find(id); t != nil && !older(n.stat.Mzxid, t.states[i].mzxid) {
 		r := stateRead(id, n, &m.cache)
 		next := stateImage{state: r.State, mzxid: n.stat.Mzxid, time: n.stat.Mtime, bad: r.Bad}
 		m.reporter.written(id, &t.read.Partitions[i].Assignment, &t.states[i], &next, n.stat.Czxid)
 		t.states[i] = next
+	}
+	if forGoal && of != &m.states {
+		m.states.goal = m.states.marked // the states that it has marked have to be verified, too
 	}
 	m.complete = m.complete || m.upToDate()
 }
@@ -148,7 +197,7 @@ func (m *image) merge(id partition.ID, n node) {
 // mergeTopic replaces a topic. It keeps the states of the partitions that the topic had, unless it was recreated, and marks the others.
 func (m *image) mergeTopic(name string, n node) {
 	old := m.topics[name]
-	if old != nil && older(n.stat.Mzxid, old.read.Zxid) {
+	if old != nil && (older(n.stat.Mzxid, old.read.Zxid) || n.stat.Mzxid != 0 && n.stat.Mzxid == old.read.Zxid) {
 		return
 	}
 	if old != nil {
@@ -203,12 +252,13 @@ func (m *image) setGoal() {
 	for id := range m.refused {
 		m.mark(id)
 	}
-	m.names.goal, m.states.goal = m.names.marked, m.states.marked
+	m.settleClaims(1)
+	m.entries.goal, m.names.goal, m.states.goal = m.entries.marked, m.names.marked, m.states.marked
 }
 
 // goalReached reports that everything marked before setGoal was read.
 func (m *image) goalReached() bool {
-	return m.names.read >= m.names.goal && m.states.read >= m.states.goal
+	return m.entries.read >= m.entries.goal && m.names.read >= m.names.goal && m.states.read >= m.states.goal
 }
 
 // reads returns the topics as if they were read now.

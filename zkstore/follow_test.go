@@ -388,6 +388,8 @@ type model struct {
 	nodes map[string]node
 	back  []func(*image) // frames on their way to the client
 	asked [][]partition.ID
+	deaf  bool     // there is no watch
+	told  []string // the znodes that were written, with or without one
 }
 
 func (m *model) write() {
@@ -421,7 +423,18 @@ func (m *model) write() {
 }
 
 func (m *model) tell(path string) {
-	m.back = append(m.back, func(img *image) { img.event(path) })
+	if m.told = append(m.told, path); !m.deaf {
+		m.back = append(m.back, func(img *image) { img.event(path) })
+	}
+}
+
+func (m *model) topics() (names []string) {
+	for p := range m.nodes {
+		if name, _ := strings.CutPrefix(p, pathTopics+"/"); !strings.Contains(name, "/") {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func (m *model) answer() {
@@ -459,12 +472,7 @@ func TestImageIsExact(t *testing.T) {
 			m.write()
 		}
 		m.back = nil // before the watch
-		var names []string
-		for p := range m.nodes {
-			if name, _ := strings.CutPrefix(p, pathTopics+"/"); !strings.Contains(name, "/") {
-				names = append(names, name)
-			}
-		}
+		names := m.topics()
 		m.back = append(m.back, func(img *image) { img.list(names) })
 		for range m.rng.IntN(120) {
 			switch m.rng.IntN(4) {

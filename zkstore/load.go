@@ -108,6 +108,7 @@ func (st *Store) loadTopics(ctx context.Context) (planner.TopicsChanged, error) 
 	}
 	st.s.log.Info("using the topics and states of the standby cache", zap.Int("topics", len(img.topics)), zap.Int("partitions", img.partitions),
 		zap.Duration("proof", time.Since(begun)))
+	st.check = img.remainingCheck()
 	st.request(func(*pendingReads) { st.markLists(pathTopics) }) // topics may have been created or deleted since the verification
 	// The cache does not know which topics have children: its watch does not report them.
 	topics := mapped(img.reads(), func(t planner.TopicRead) foundTopic { return foundTopic{TopicRead: t, exists: true} })

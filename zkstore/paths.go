@@ -35,6 +35,7 @@ const (
 	pathBatonIDs        = "/baton/ids"
 	pathQuestions       = "/baton/questions"
 	pathWitnesses       = "/baton/witnesses"
+	pathWrites          = "/baton/writes"
 	pathHold            = "/baton/hold"
 	pathRemoved         = "/baton/removed"
 	pathHandover        = "/baton/handover"
@@ -46,7 +47,7 @@ var persistentPaths = []string{
 	"/consumers", pathBrokerIDs, pathTopics, pathConfigChanges, pathDeleteTopics, "/brokers/seqid",
 	pathISRChanges, pathProducerIDs, pathLogDirEvents,
 	pathTopicConfigs, pathClientConfigs, pathUserConfigs, "/config/brokers", "/config/ips",
-	pathBatonMembers, pathBatonIDs, pathQuestions, pathWitnesses,
+	pathBatonMembers, pathBatonIDs, pathQuestions, pathWitnesses, pathWrites,
 }
 
 func topicPath(t string) string       { return pathTopics + "/" + t }

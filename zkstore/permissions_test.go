@@ -285,7 +285,7 @@ func TestOwnZnodesAreRepaired(t *testing.T) {
 			}
 		})
 		slices.Sort(paths)
-		if got := strings.Join(paths, " "); got != "/baton /baton/hold /baton/ids /baton/ids/2000007 /baton/members /baton/questions /baton/witnesses" {
+		if got := strings.Join(paths, " "); got != "/baton /baton/hold /baton/ids /baton/ids/2000007 /baton/members /baton/questions /baton/witnesses /baton/writes" {
 			t.Error(got)
 		}
 	}

@@ -23,6 +23,8 @@ const (
 	readBytes    = 256 << 10
 	// topicsOfBatch limits a request for topics. A topic of ten thousand partitions has half a megabyte, and no znode has more than one.
 	topicsOfBatch = 15
+	// entriesOfBatch limits a request for entries of the write log. One has some kilobytes, and never more than 300.
+	entriesOfBatch = 50
 	// batchesAhead is how many requests are in progress, so that the server never waits for the next one.
 	batchesAhead = 4
 )

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"baton/planner"
@@ -26,6 +27,13 @@ const (
 // done.
 func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
 	defer st.unsubscribe()
+	var checking sync.WaitGroup
+	defer checking.Wait()
+	untilEnd, stop := context.WithCancel(ctx)
+	defer stop()
+	check := st.check
+	st.check = stateCheck{}
+	checking.Go(func() { st.checkStates(untilEnd, check) })
 	r := newRunner(st, sink)
 	err := st.s.watchLoop(ctx, st.wake, reconcileEvery/reconcileSteps, func(polled bool) error {
 		if polled {
@@ -93,6 +101,9 @@ func (r *runner) step(ctx context.Context, d pendingReads) error {
 		if changed && polled {
 			r.unreported(l.withChildren, l.paths...)
 		}
+	}
+	if len(d.states) > 0 {
+		r.statesChanged(d.states)
 	}
 	for name := range d.topics {
 		if st.delivered.topics[name] != nil {

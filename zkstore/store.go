@@ -21,6 +21,7 @@ type Store struct {
 	slots chan struct{} // one for each multi in progress
 
 	parents parents
+	log     writeLog
 
 	unsubscribe func()
 
@@ -31,8 +32,9 @@ type Store struct {
 	pending pendingReads
 	wake    chan struct{}
 
-	delivered delivered // used by Load, then by Run
-	alarms    []string  // for the next Claimed
+	delivered delivered  // used by Load, then by Run
+	alarms    []string   // for the next Claimed
+	check     stateCheck // from Load, for Run
 }
 
 // pendingReads is the data that has to be read again, because of an event or of the regular check.
@@ -46,6 +48,7 @@ type pendingReads struct {
 	topics        map[string]bool
 	created       map[string]bool // topics that Commit has created
 	configs       map[string]need // by topic
+	states        []partition.ID  // that checkStates has found changed
 }
 
 func (st *Store) newPendingReads() pendingReads {
@@ -117,7 +120,7 @@ func (s *Session) Store(fence epoch.Fence) *Store {
 
 // unclaimed returns a Store for reads without a claim. It collects no events.
 func (s *Session) unclaimed() *Store {
-	st := &Store{s: s, slots: make(chan struct{}, s.cfg.InFlight), wake: make(chan struct{}, 1), lists: watchedLists()}
+	st := &Store{s: s, log: writeLog{s: s}, slots: make(chan struct{}, s.cfg.InFlight), wake: make(chan struct{}, 1), lists: watchedLists()}
 	st.pending = st.newPendingReads()
 	st.delivered = delivered{topics: map[string]*deliveredTopic{}, configs: map[string]settingsStamp{}, quotas: map[string]quotaRead{}}
 	return st

@@ -1,0 +1,256 @@
+package zkstore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"baton/epoch"
+	"baton/internal/sleep"
+	"baton/jute"
+
+	"github.com/go-zookeeper/zk"
+	"go.uber.org/zap"
+)
+
+// A watch on partition states costs ZooKeeper as much as the writes themselves. So during a large change, each transaction of the active Baton also
+// creates an ephemeral znode below /baton/writes that lists its states, and standbys read these entries instead of watching (follow_log.go). An entry
+// exists if and only if its transaction was applied, and has the same zxid.
+//
+// An entry whose name ends in promiseSuffix is a promise: each later transaction of this controller that changes a state has an entry, until
+// /baton/writes itself is written.
+const promiseSuffix = "-all"
+
+const (
+	// A change is large after largeBatches full transactions, or as many operations in smaller ones, with no pause of burstPause. Transactions of less
+	// than a smallPart of a full one do not count.
+	largeBatches = 4
+	smallPart    = 5
+	burstPause   = 250 * time.Millisecond
+	// logLinger is how long a promise lasts after a large change. Standbys watch again after watchAgainAfter.
+	logLinger = 2 * time.Second
+	// entryAge is how long standbys have to read an entry.
+	entryAge = 5 * time.Second
+	// maxEntries limits the entries in ZooKeeper. The end of a session lists all of them in one transaction, which must stay below a megabyte.
+	maxEntries = 4000
+	// logPause is how long no promise is given after an entry could not be written.
+	logPause = time.Minute
+)
+
+// writeLog writes the entries of one claim. Its methods may be called from any goroutine.
+type writeLog struct {
+	s *Session
+
+	mu      sync.Mutex
+	allowed bool // see Store.LogWrites
+	// on: each transaction that begins gets an entry. It is true from before the first promise until that is known to have ended.
+	on        bool
+	promised  bool // a promise may have reached ZooKeeper since on was set
+	ending    int  // calls of end in progress; no promise is given meanwhile
+	unlogged  int  // transactions without an entry that may still be applied; no promise is given meanwhile
+	logging   int  // transactions with an entry that have not returned
+	promising int  // those of them with a promise
+	// burst counts operations since the last burstPause. burstAt is the time of the last of them, largeAt that of the last one of a large change.
+	burst            int
+	burstAt, largeAt time.Time
+	pausedUntil      time.Time
+	last             int            // number of the last entry
+	written          []writtenEntry // those that may exist, oldest first
+	keeping          bool           // keep runs; it does while there are entries, or will be
+}
+
+type writtenEntry struct {
+	name string
+	at   time.Time
+}
+
+// logged is what the log knows of a transaction that changes states.
+type logged struct {
+	name    string // of its entry; empty: it has none
+	promise bool
+}
+
+// LogWrites says whether only the controller writes partition states, as it does from inter-broker protocol 2.7-IV2 on. Only then do standbys stop
+// watching them during a large change.
+func (st *Store) LogWrites(onlyController bool) {
+	st.log.mu.Lock()
+	defer st.log.mu.Unlock()
+	st.log.allowed = onlyController
+}
+
+// attempt is transact, with an entry in the write log if one is due. The log never keeps a write from succeeding.
+func (c *commit) attempt(ctx context.Context, what string, ops ...jute.MultiOp) (attempt, error) {
+	l := &c.st.log
+	if !slices.ContainsFunc(ops, c.s.changesState) {
+		return c.transact(ctx, what, ops)
+	}
+	if l.isFull() {
+		if err := l.giveUp(ctx, fmt.Errorf("there are %d entries", maxEntries)); err != nil {
+			return attempt{}, err
+		}
+	}
+	t, all := l.begin(c.st.fence.Epoch, len(ops), time.Now()), ops
+	if t.name != "" {
+		all = append(slices.Clip(ops), c.s.opCreate(childPath(pathWrites, t.name), c.s.encodeEntry(ops), zk.FlagEphemeral))
+	}
+	a, err := c.transact(ctx, what, all)
+	l.finish(t, a.ok || a.unknown || err != nil, err == nil, time.Now())
+	if err != nil || a.failed != len(ops) {
+		return a, err
+	}
+	if err := l.giveUp(ctx, a.err); err != nil {
+		return attempt{}, err
+	}
+	return c.attempt(ctx, what, ops...)
+}
+
+// begin decides about the entry of a transaction with a number of operations. finish must follow.
+func (l *writeLog) begin(e epoch.Controller, ops int, now time.Time) (t logged) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	large := false
+	if batch := l.s.cfg.MaxBatch; ops*smallPart >= batch {
+		if now.Sub(l.burstAt) > burstPause {
+			l.burst = 0
+		}
+		l.burst, l.burstAt = l.burst+ops, now
+		large = l.burst >= largeBatches*batch && l.allowed && l.ending == 0 && !now.Before(l.pausedUntil)
+	}
+	if large {
+		l.on, l.largeAt = true, now
+		if !l.keeping {
+			l.keeping = true
+			go l.keep()
+		}
+	}
+	if !l.on {
+		l.unlogged++
+		return t
+	}
+	l.last++
+	l.logging++
+	t.name = strconv.Itoa(int(e)) + "-" + strconv.Itoa(l.last)
+	if t.promise = large && l.unlogged == 0; t.promise {
+		t.name += promiseSuffix
+		l.promising++
+	}
+	return t
+}
+
+// finish records that a transaction has returned. settled: it cannot be applied later.
+func (l *writeLog) finish(t logged, mayBeApplied, settled bool, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if t.name == "" {
+		if settled {
+			l.unlogged--
+		}
+		return
+	}
+	l.logging--
+	if t.promise {
+		l.promising--
+		l.promised = l.promised || mayBeApplied
+	}
+	if mayBeApplied {
+		l.written = append(l.written, writtenEntry{t.name, now})
+	}
+}
+
+func (l *writeLog) isFull() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.on && len(l.written) >= maxEntries
+}
+
+// giveUp ends the log for a while. After an error no state may be written, because standbys would not learn of it.
+func (l *writeLog) giveUp(ctx context.Context, why error) error {
+	l.mu.Lock()
+	first := !time.Now().Before(l.pausedUntil)
+	l.pausedUntil = time.Now().Add(logPause)
+	l.mu.Unlock()
+	if first {
+		l.s.log.Warn("cannot write to "+pathWrites+"; large changes take longer, because standbys watch each partition state", zap.Error(why))
+	}
+	return l.end(ctx)
+}
+
+// end ends the promise, and then the entries.
+func (l *writeLog) end(ctx context.Context) (err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ending++
+	defer func() { l.ending-- }()
+	for l.promising > 0 && err == nil { // their promises would come after the end
+		l.mu.Unlock()
+		if !sleep.For(ctx, 5*time.Millisecond) {
+			err = context.Cause(ctx)
+		}
+		l.mu.Lock()
+	}
+	if l.promised && err == nil {
+		l.mu.Unlock()
+		// If the znode was deleted, standbys have seen that.
+		err = unless(classNoNode, l.s.write(ctx, "set", pathWrites, l.s.opSet(pathWrites, nil, -1)))
+		l.mu.Lock()
+	}
+	if err != nil {
+		return fmt.Errorf("telling standbys to watch partition states again: %w", err)
+	}
+	l.on, l.promised = false, false
+	return nil
+}
+
+// keep ends the log after a large change, and deletes its entries. It outlasts the claim, because the entries last as long as the session. What fails
+// is repeated.
+func (l *writeLog) keep() {
+	ctx := l.s.life
+	for sleep.For(ctx, time.Second) {
+		l.mu.Lock()
+		over := l.on && time.Since(l.largeAt) >= logLinger
+		old := 0
+		for old < len(l.written) && time.Since(l.written[old].at) >= entryAge {
+			old++
+		}
+		expired := slices.Clone(l.written[:old])
+		l.mu.Unlock()
+		if over {
+			_ = l.end(ctx)
+		}
+		if old > 0 && l.delete(ctx, expired) != nil {
+			old = 0
+		}
+		l.mu.Lock()
+		l.written = slices.Delete(l.written, 0, old)
+		l.keeping = l.on || len(l.written) > 0 || l.logging > 0
+		done := !l.keeping
+		l.mu.Unlock()
+		if done {
+			return
+		}
+	}
+}
+
+// delete deletes those of the entries that exist.
+func (l *writeLog) delete(ctx context.Context, entries []writtenEntry) error {
+	names, err := l.s.list(ctx, pathWrites)
+	if err != nil {
+		return err
+	}
+	slices.Sort(names)
+	var ops []jute.MultiOp
+	for _, e := range entries {
+		if _, exists := slices.BinarySearch(names, e.name); exists {
+			ops = append(ops, l.s.opDelete(childPath(pathWrites, e.name), -1))
+		}
+	}
+	for batch := range slices.Chunk(ops, l.s.cfg.MaxBatch) {
+		if _, err := l.s.multi(ctx, "deleting entries of "+pathWrites, batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
