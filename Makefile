@@ -91,8 +91,8 @@ race: ## the tests of every package outside of e2e, with the race detector; thos
 sizes: ## requests of the greatest sizes; the race detector has time for a tenth
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -run '^TestRequestsThatMakeNoSense$$' ./server
 
-crash: ## Baton killed, cut off, handing over or back at each step of what operators ask for, and seeded clusters; the race detector has time for a tenth
-	BATON_SIM_SEEDS=300 $(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -v -run '^(TestCrashPoints|TestSeeds|TestACLs)$$' ./sim
+crash: ## Baton killed, cut off, handing over or back at each step of what operators ask for, seeded clusters, and what a large change may cost; the race detector has time for a tenth
+	BATON_SIM_SEEDS=300 $(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -v -run '^(TestCrashPoints|TestSeeds|TestACLs|TestLargeChanges|TestBudget)$$' ./sim
 
 whatif: ## check whatif predictions against simulated failures on 200 clusters
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -v -run '^TestWhatIf$$' ./sim

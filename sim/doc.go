@@ -14,7 +14,9 @@
 // ZooKeeper or requests to a broker. TestCrashPoints runs all of them.
 //
 // images.go tests takeovers by a standby whose cache of topics and partition states lags, is slow or is cut off while states are
-// written, in some runs 10,000 of them.
+// written, in some runs 10,000 of them. large.go has the faults of crash points hit a large change, during which standbys do not watch states.
+//
+// TestBudget counts the requests, bytes and allocations of one fixed change.
 //
 // In some seeds there is a situation (situations.go), a combination of faults that lasts: everything restarts while a broker had been dead for
 // long, the active Baton reaches ZooKeeper but no broker, and others. The yardstick (yardstick.go) checks all the time that no partition waits

@@ -265,7 +265,7 @@ func (w *images) write(ctx context.Context) {
 }
 
 // electPreferredLeaders elects the preferred leaders of all partitions.
-func (w *images) electPreferredLeaders(ctx context.Context) {
+func (w *world) electPreferredLeaders(ctx context.Context) {
 	w.call(ctx, "elect all preferred leaders", &kmsg.ElectLeadersRequest{TimeoutMillis: answerWithin}, func(r kmsg.Response) int16 {
 		return r.(*kmsg.ElectLeadersResponse).ErrorCode
 	})

@@ -24,6 +24,14 @@ type processNetwork struct {
 
 	gate  simbroker.Gate          // closed while the process is stopped
 	steps atomic.Pointer[stepper] // nil unless a crash point is running
+
+	traffic traffic
+}
+
+// traffic counts what a Baton has sent and received.
+type traffic struct {
+	zooKeeperRequests, toZooKeeper, fromZooKeeper atomic.Int64 // writes to its connections, and bytes
+	controlRequests, toBrokers                    atomic.Int64 // LeaderAndIsr, UpdateMetadata and StopReplica, and their bytes
 }
 
 // Dial implements node.Network.
@@ -70,6 +78,9 @@ type processConn struct {
 
 func (c *processConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
+	if strings.HasPrefix(c.to, zooKeeper) {
+		c.n.traffic.fromZooKeeper.Add(int64(n))
+	}
 	c.n.gate.Wait(c.done)
 	return n, err
 }
@@ -78,6 +89,10 @@ func (c *processConn) Write(b []byte) (int, error) {
 	send := func() (int, error) {
 		c.n.gate.Wait(c.done)
 		return c.Conn.Write(b)
+	}
+	if strings.HasPrefix(c.to, zooKeeper) {
+		c.n.traffic.zooKeeperRequests.Add(1)
+		c.n.traffic.toZooKeeper.Add(int64(len(b)))
 	}
 	if !c.toBroker {
 		return send()
@@ -115,6 +130,8 @@ func (c *processConn) starts(b []byte) (h wire.RequestHeader, ok bool) {
 	if !ok {
 		return h, true
 	}
+	c.n.traffic.controlRequests.Add(1)
+	c.n.traffic.toBrokers.Add(int64(len(b)))
 	if session, over := w.history.Claimer(epoch); over != "" && !w.expiredEarly(session) {
 		w.violate("%s sends %s v%d to %s with controller epoch %d at %v, but %s", c.n.host, kmsg.NameForKey(h.Key), h.Version, c.to, epoch,
 			time.Since(w.trace.start), over)

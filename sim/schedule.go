@@ -14,6 +14,7 @@ import (
 type mix struct {
 	brokers, batons, minISR int
 	steps                   int
+	maxBatch                int // states in a transaction; 0: the default
 	twoActives              bool
 	lastFaultUnseen         bool          // at the end a broker registers again while the active Baton is disconnected
 	operations              bool          // with operations (operations.go)

@@ -298,7 +298,7 @@ func (w *world) startBaton(b *baton) error {
 	b.net = &processNetwork{Network: w.net.Host(b.host()), w: w, host: b.host()}
 	records := &bytes.Buffer{} // owned by the journal until the node has stopped
 	w.journals = append(w.journals, records)
-	n := node.New(cfg, node.Options{Log: log, Metrics: set, Level: zap.NewAtomicLevel(), Network: b.net,
+	n := node.New(cfg, node.Options{Log: log, Metrics: set, Level: zap.NewAtomicLevel(), Network: b.net, MaxBatch: w.mix.maxBatch,
 		Journal: journal.New(journal.Options{Sink: records, Baton: b.id, Log: log, Metrics: set.Journal()})})
 	ctx, cancel := context.WithCancel(context.Background())
 	w.wg.Go(func() {
