@@ -26,6 +26,7 @@ type controller struct {
 	broker func(*kafka.Options)
 	tls    bool     // all connections to brokers and controllers use TLS with client certificates
 	baton  bool     // Baton controls beside the broker; otherwise the broker itself does
+	single bool     // it has no standby
 	only   []string // scenarios that it plays; nil: all
 	binary string   // of Baton; built from this checkout if empty
 	sum    string   // of the binary's contents: two controllers may have the same one
@@ -67,6 +68,9 @@ func tuned(o *kafka.Options) {
 // against is the Baton that the flag -against names.
 const against = "against"
 
+// single is this Baton without a standby.
+const single = "single"
+
 // The same as kafka and baton, with TLS.
 const kafkaTLS, batonTLS = "kafka-tls", "baton-tls"
 
@@ -75,6 +79,7 @@ var controllers = []controller{
 	{name: "tuned", broker: tuned, only: []string{"failover", "lost", "shutdown"}},
 	{name: kafkaTLS, broker: shipped, tls: true},
 	{name: against, broker: shipped, baton: true},
+	{name: single, broker: shipped, baton: true, single: true},
 	{name: batonTLS, broker: shipped, baton: true, tls: true},
 	{name: "baton", broker: shipped, baton: true},
 }
@@ -105,7 +110,11 @@ func (r *rig) startBaton(ctx context.Context, id int) (process, error) {
 			return process{}, err
 		}
 	}
-	return process{id: b.ID(), pid: b.PID(), addr: b.Addr(), baton: b, liveHeap: func(ctx context.Context) (int64, error) { return goHeap(ctx, b) }}, nil
+	return batonProcess(b), nil
+}
+
+func batonProcess(b *batonproc.Baton) process {
+	return process{id: b.ID(), pid: b.PID(), addr: b.Addr(), baton: b, liveHeap: func(ctx context.Context) (int64, error) { return goHeap(ctx, b) }}
 }
 
 // javaHeap uses the JDK's jcmd: GC.run is System.gc(), which is a full collection.

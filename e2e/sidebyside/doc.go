@@ -6,15 +6,21 @@ package main
 // often. Partitions have three replicas, topics 50 partitions. Each stub broker has a session of its own, accepts LeaderAndIsr 7,
 // UpdateMetadata 8 and StopReplica, notes when the first and the last byte arrived, answers success at once, and evaluates what it was sent when no
 // stub has received anything for 0.2 s. One real broker 3.9.1 hosts nothing: it is the controller, or runs idle beside Baton, so that both pay for
-// its metadata cache. A scenario begins with all replicas in sync and the preferred ones leading, and ends when the last stub has everything.
+// its metadata cache. Each controller has a standby: a second such broker, or a second Baton whose cache is current. Only "single" has none.
+// A scenario begins with all replicas in sync and the preferred ones leading, and ends when the last stub has everything.
 //
 //	scenario                    the clock starts when                          and ends when
 //	failover                    /controller is deleted; the same process       all stubs have LeaderAndIsr for their replicas, and
-//	                            claims again, with nothing read before         UpdateMetadata for everything
+//	                            claims again, with nothing read before: the    UpdateMetadata for everything
+//	                            standby is stopped
 //	failover, after a broker    the same, but the idle broker claimed first,   the same; a row has a figure as often as that happened
 //	                            and Baton took the role from it
 //	failover, warm standby      the active Baton is stopped (SIGSTOP) and      the same, from another Baton
 //	                            /controller deleted
+//	failover while a broker     the same, when half of the states are written  the same, with all states of the loss
+//	  is lost
+//	ZooKeeper alone             the first transaction with the states of a     the last one is answered; or the last one with a new leader
+//	                            lost broker is sent: 250 in each, four at once
 //	broker lost                 a stub's session is closed                     the others know that it leads nothing (new leaders) and is in no ISR
 //	  new leaders know          the same                                       each new leader has its LeaderAndIsr
 //	  metadata names live       the same                                       the others' metadata names no other leaders: clients look there
@@ -26,6 +32,10 @@ package main
 //	two brokers lost            the first of two sessions is closed, 100 ms    the same of both
 //	                            apart
 //	controlled shutdown         ControlledShutdown 3 is sent                   it is answered with nothing left, and the others know
+//	rolling restart             for each stub: ControlledShutdown is sent; it  the others know; it has everything; all know that it is in the ISRs.
+//	                            registers again; leaders ask to add it         The figure is the sum of these parts
+//	reassignment                AlterPartitionReassignments is sent; leaders   leaders and new replicas know; all know the final ISRs. The sum
+//	                            ask to add the new replicas
 //	preferred election          ElectLeaders 2 is sent for everything; half    all stubs know the preferred leaders
 //	                            is led by the second replica
 //	AlterPartition              each request is due: 200 a second over 8       it is answered; of partitions that do not change otherwise, idle and
@@ -43,8 +53,8 @@ package main
 //	takeover while it compares  controller takeover starts after such a loss   the command has ended; all brokers know the new controller
 //
 // "First told" is the arrival of the first byte of the first LeaderAndIsr with a new state. It includes ZooKeeper's share: ending the session and
-// sending the event. Baton's own phases (baton_phase_seconds) begin when Baton has the event. CPU seconds are those of the controller and of ZooKeeper,
-// without stubs and rig. Requests are those that ZooKeeper counted. Live heap during a scenario is the maximum after Go's own collections
+// sending the event. Baton's own phases (baton_phase_seconds) begin when Baton has the event. CPU seconds are counted for each process until
+// the scenario's end, so without what a standby reads afterwards. Requests are those that ZooKeeper counted. Live heap during a scenario is the maximum after Go's own collections
 // (gctrace), so it is missing where there was none; Kafka's is a whole broker's, and cannot be read during a scenario without stopping it.
 //
 // Stubs answer ListOffsets and Fetch for the replicas that LeaderAndIsr has named since they started, as brokers do (package measure). All logs end at
@@ -59,7 +69,8 @@ package main
 //
 // "Kafka tuned" has 1,000 requests to ZooKeeper in flight instead of 10, and its controller logs at WARN. It plays the first three scenarios.
 // Seconds are medians, with the worst in brackets. If other processes used more than 0.2 cores in the two seconds before a run, the ratio of CPU
-// seconds decides, and the table says so. Each controller first loses a broker once, which does not count: ZooKeeper's JVM is slow at first.
+// seconds decides, and the table says so. ZooKeeper first gets four writes for each partition, and each controller loses a broker once, which does not
+// count: JVMs are slow at first.
 //
 // With -against, the order of the two Batons changes with each run. The noise is the difference of one Baton to itself, between the first and the second
 // half of its runs; it takes four runs.
@@ -67,21 +78,3 @@ package main
 // Limits: two cores are shared by ZooKeeper, the controller, the stubs and the rig. Loopback and a ZooKeeper that does not sync cost at most some tenths of
 // a millisecond a request. Real brokers need time for what they are sent. Peaks of resident memory depend on when collectors run. Failovers are measured
 // with a JVM that has done the same before; Kafka's first claim includes its start as a broker.
-//
-// What 100,000 partitions on five brokers need at least on such a machine, which varies by up to two from day to day: ZooKeeper applied 166,000 to
-// 217,000 conditional sets a second in multis of 500, served 320,000 to 400,000 reads a second in multiReads of 1,000, and created 33,000 to 55,000
-// znodes a second, each for one client. Brokers are sent 52 bytes for each partition and replica, and 49 for each partition and broker.
-//
-//	scenario                 cannot be avoided                                          floor
-//	failover, cold           100,000 states read, 40 MB encoded and sent                0.4 s
-//	failover, warm standby   one multi, the proof that the image is current, 40 MB      0.15 s
-//	broker lost              60,000 sets, leaders (20,000) first; 17 MB                 0.33 s, leaders 0.12 s
-//	controlled shutdown      the same, and StopReplica                                  0.33 s
-//	preferred election       50,000 sets, 20 MB                                         0.35 s
-//	one topic of 10,000      20,001 creates                                             0.2 s with a warm JVM, twice that before
-//	10,000 topics of one     30,000 creates, 10,000 reads                               0.6 to 0.9 s
-//	AlterPartition           one multi of two operations                                1 to 2 ms
-//
-// While a broker is lost, both cores are busy all the time: ZooKeeper uses more than half, Baton 28 %, the stubs and the idle broker 8 % each. Of Baton's part,
-// the loop that decides takes 58 %, the journal 10 %, channels 9 %, batches of writes 6 %, the garbage collector 4 %, log samples 3 %. With 50 and 100
-// brokers, one of them has so few partitions that the fixed costs dominate, above all requests to ZooKeeper.

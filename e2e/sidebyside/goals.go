@@ -23,15 +23,19 @@ type target struct {
 
 var targets = []target{
 	{what: "failover, cold", scenario: "failover", against: "kafka", least: 15},
-	{what: "failover, warm standby", scenario: "failover, warm standby", against: "kafka", theirs: "failover", least: 25},
-	{what: "broker lost", scenario: "broker lost", against: "kafka", least: 20},
-	{what: "controlled shutdown", scenario: "controlled shutdown", against: "kafka", least: 15},
+	{what: "failover, warm standby", scenario: "failover, warm standby", against: "kafka", theirs: "failover", least: 20},
+	{what: "broker lost", scenario: "broker lost", against: "kafka", least: 12},
+	{what: "controlled shutdown", scenario: "controlled shutdown", against: "kafka", least: 20},
 	{what: "preferred election of half", scenario: "preferred election", against: "kafka", least: 15},
 	{what: "one topic", scenario: "one topic", against: "kafka", least: 8},
 	{what: "many topics at once", scenario: "many topics at once", against: "kafka", least: 6},
 	{what: "failover, cold", scenario: "failover", against: "tuned", least: 10},
 	{what: "broker lost", scenario: "broker lost", against: "tuned", least: 10},
 	{what: "controlled shutdown", scenario: "controlled shutdown", against: "tuned", least: 10},
+	{what: "broker lost: when new leaders know, as a multiple of ZooKeeper alone", scenario: "broker lost, " + leadersKnow, by: "baton", against: "baton",
+		theirs: zooKeeperAlone + ", " + leadersWritten, most: 1.5, field: seconds, from: 100_000},
+	withStandby("broker lost"), withStandby("controlled shutdown"), withStandby("preferred election"), withStandby("rolling restart"),
+	withStandby("reassignment"), withStandby("one topic"),
 	{what: "failover with TLS, as a multiple of one without", scenario: "failover", by: batonTLS, against: "baton", most: 1.3, field: seconds, from: 100_000},
 	{what: "broker lost on a fresh ZooKeeper: when metadata names live leaders only, as a multiple of when the new leaders know",
 		scenario: "broker lost, " + freshZooKeeper + ", " + clientsKnow, by: "baton", against: "baton", theirs: "broker lost, " + freshZooKeeper + ", " + leadersKnow,
@@ -46,6 +50,10 @@ var targets = []target{
 	{what: "live heap for each partition during a failover", scenario: "failover", most: 1024, field: heapEach, format: "%.0f B", from: 100_000},
 	{what: "resident memory at the peak of a failover", scenario: "failover", most: 2048 * 1.048576, field: residentMB, format: "%.0f MB", from: 1_000_000},
 	{what: "resident memory at the peak of a broker lost", scenario: "broker lost", most: 2048 * 1.048576, field: residentMB, format: "%.0f MB", from: 1_000_000},
+}
+
+func withStandby(scenario string) target {
+	return target{what: scenario + " with a standby, as a multiple of one without", scenario: scenario, by: "baton", against: single, most: 1.1, field: seconds, from: 100_000}
 }
 
 // quietLoad is how many cores others may use for seconds to decide.

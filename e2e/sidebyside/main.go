@@ -40,7 +40,7 @@ func parse(args []string) (f flags, err error) {
 	set := flag.NewFlagSet("sidebyside", flag.ContinueOnError)
 	sizes := set.String("partitions", "10000,100000", "`sizes` of the cluster, multiples of "+strconv.Itoa(perTopic)+"; none: only what -from names is reported")
 	stubs := set.String("brokers", "5", "`numbers` of stub brokers")
-	who := set.String("contenders", "kafka,tuned,baton", "who plays; tuned plays "+strings.Join(controllers[1].only, ", ")+" only; "+kafkaTLS+" and "+batonTLS+" use TLS")
+	who := set.String("contenders", "kafka,tuned,single,baton", "who plays, each with a standby, but single: this Baton without one; tuned plays "+strings.Join(controllers[1].only, ", ")+" only; "+kafkaTLS+" and "+batonTLS+" use TLS")
 	names := make([]string, len(scenarios))
 	usage := "which scenarios are played:"
 	for i, s := range scenarios {
@@ -50,7 +50,7 @@ func parse(args []string) (f flags, err error) {
 	chosen := set.String("scenarios", strings.Join(names, ","), usage)
 	set.IntVar(&f.runs, "runs", 3, "how often each controller plays, in turns")
 	set.IntVar(&f.options.repeat, "repeat", 1, "how often each scenario is played in a run: without filling ZooKeeper again")
-	set.IntVar(&f.options.storm, "storm", 10_000, "partitions to create at once")
+	set.IntVar(&f.options.storm, "storm", 10_000, "partitions to create or to reassign at once")
 	set.IntVar(&f.options.zooKeepers, "zookeepers", 1, "servers of the ensemble, 1 or 3; 0: Baton's own zkserver, to try scenarios without Java. Only -alone")
 	set.BoolVar(&f.options.alone, "alone", false, "Batons only, without the idle broker beside them: ZooKeeper is the only JVM. Implied by -against without -contenders")
 	other := set.String("against", "", "`path` of another Baton, which plays the same in turns; unless -contenders says otherwise, only the two Batons play")
@@ -83,11 +83,11 @@ func parse(args []string) (f flags, err error) {
 	for _, name := range list(*who) {
 		i := slices.IndexFunc(controllers, func(c controller) bool { return c.name == name })
 		if i < 0 {
-			return f, fmt.Errorf("-contenders %q: expected some of kafka, tuned, baton, %s and %s", name, kafkaTLS, batonTLS)
+			return f, fmt.Errorf("-contenders %q: expected some of kafka, tuned, single, baton, %s and %s", name, kafkaTLS, batonTLS)
 		}
 		c := controllers[i]
 		switch c.name {
-		case "baton", batonTLS:
+		case "baton", single, batonTLS:
 			c.binary = *own
 		case against:
 			if c.binary = *other; c.binary == "" {

@@ -23,15 +23,24 @@ type result struct {
 	Seconds       float64 `json:"seconds,omitempty"`
 	ControllerCPU float64 `json:"controller_cpu_seconds,omitempty"`
 	ZooKeeperCPU  float64 `json:"zookeeper_cpu_seconds,omitempty"`
-	Requests      int64   `json:"zookeeper_requests,omitempty"`
-	Bytes         int64   `json:"bytes_to_brokers,omitempty"`
-	Metadata      int     `json:"metadata_requests,omitempty"` // UpdateMetadata requests with partitions, to all brokers together
-	RSS           int64   `json:"rss_bytes,omitempty"`
-	PeakRSS       int64   `json:"peak_rss_bytes,omitempty"`  // during the scenario
-	LiveHeap      int64   `json:"live_heap_bytes,omitempty"` // after a forced collection
-	PeakHeap      int64   `json:"peak_live_heap_bytes,omitempty"`
+	otherCPU
+	Requests int64 `json:"zookeeper_requests,omitempty"`
+	Bytes    int64 `json:"bytes_to_brokers,omitempty"`
+	Metadata int   `json:"metadata_requests,omitempty"` // UpdateMetadata requests with partitions, to all brokers together
+	RSS      int64 `json:"rss_bytes,omitempty"`
+	PeakRSS  int64 `json:"peak_rss_bytes,omitempty"`  // during the scenario
+	LiveHeap int64 `json:"live_heap_bytes,omitempty"` // after a forced collection
+	PeakHeap int64 `json:"peak_live_heap_bytes,omitempty"`
 	// Offline is nil where nobody looked.
 	Offline *offline `json:"without_leader,omitempty"`
+}
+
+// add adds what another part of a scenario has used.
+func (r *result) add(o result) {
+	r.Seconds, r.ControllerCPU, r.ZooKeeperCPU = r.Seconds+o.Seconds, r.ControllerCPU+o.ControllerCPU, r.ZooKeeperCPU+o.ZooKeeperCPU
+	r.otherCPU = otherCPU{r.StandbyCPU + o.StandbyCPU, r.BrokerCPU + o.BrokerCPU, r.StubsCPU + o.StubsCPU}
+	r.Requests, r.Bytes, r.Metadata = r.Requests+o.Requests, r.Bytes+o.Bytes, r.Metadata+o.Metadata
+	r.PeakRSS, r.PeakHeap = max(r.PeakRSS, o.PeakRSS), max(r.PeakHeap, o.PeakHeap)
 }
 
 // offline is how many partitions were without a leader at some time, and the longest time that one was.
@@ -45,8 +54,8 @@ func (r result) String() string {
 		return fmt.Sprintf("%-36s %d partitions were without a leader, the longest for %.3f s; all brokers informed after %.3f s", r.Scenario,
 			r.Offline.Partitions, r.Offline.Longest, r.Seconds)
 	}
-	return fmt.Sprintf("%-36s %8.3f s, CPU %6.2f + %5.2f s, %7d requests, %6.1f MB sent, %5.0f MB RSS, heap %.1f MB", r.Scenario, r.Seconds,
-		r.ControllerCPU, r.ZooKeeperCPU, r.Requests, float64(r.Bytes)/1e6, float64(max(r.RSS, r.PeakRSS))/1e6, float64(max(r.LiveHeap, r.PeakHeap))/1e6)
+	return fmt.Sprintf("%-36s %8.3f s, CPU %6.2f + %5.2f + %4.2f s, %7d requests, %6.1f MB sent, %5.0f MB RSS, heap %.1f MB", r.Scenario, r.Seconds,
+		r.ControllerCPU, r.ZooKeeperCPU, r.StandbyCPU, r.Requests, float64(r.Bytes)/1e6, float64(max(r.RSS, r.PeakRSS))/1e6, float64(max(r.LiveHeap, r.PeakHeap))/1e6)
 }
 
 // row is one scenario at one size.
@@ -170,6 +179,10 @@ var columns = []column{
 		field: longestWithout, worst: true, zero: true},
 	{title: "CPU seconds of the controller and ZooKeeper", short: "CPU seconds with ZooKeeper", format: "%.2f", field: cpuSeconds},
 	{title: "CPU seconds of the controller", short: "CPU seconds", format: "%.2f", field: func(r result) float64 { return r.ControllerCPU }},
+	{title: "CPU seconds of ZooKeeper", short: "CPU seconds of ZooKeeper", format: "%.2f", field: func(r result) float64 { return r.ZooKeeperCPU }},
+	{title: "CPU seconds of the standby", short: "CPU seconds of the standby", format: "%.2f", field: func(r result) float64 { return r.StandbyCPU }},
+	{title: "CPU seconds of the idle broker beside Baton", format: "%.2f", field: func(r result) float64 { return r.BrokerCPU }},
+	{title: "CPU seconds of the stubs, with the rig", format: "%.2f", field: func(r result) float64 { return r.StubsCPU }},
 	{title: "Requests to ZooKeeper", short: "requests to ZooKeeper", format: "%.0f", field: requests},
 	{title: "Requests to ZooKeeper for each partition that is affected", format: "%.4f", field: each(requests)},
 	{title: "MB sent to brokers", short: "MB sent to brokers", format: "%.1f", field: func(r result) float64 { return float64(r.Bytes) / 1e6 }},

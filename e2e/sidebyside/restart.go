@@ -60,6 +60,9 @@ func (r *rig) zooKeeperOutage(ctx context.Context) error {
 		return err
 	}
 	r.dirty = true
+	if err := r.stopStandby(ctx); err != nil { // either Baton could claim afterwards
+		return err
+	}
 	u, _, l, err := r.leaders(ctx, name, false, func() (time.Time, error) { return r.outage(ctx) })
 	if err != nil {
 		return err

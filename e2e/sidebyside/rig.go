@@ -59,10 +59,12 @@ type rig struct {
 	cluster   *kafka.Cluster
 	authority *kafka.Authority // of certificates; nil without TLS
 	process   process
-	config    string // Baton's configuration file; that of the idle broker if empty
-	begun     int32  // how often all was set back
-	watches   int    // how often the scenario watched was played
-	dirty     bool   // whether partitions are not as they began
+	standby   process // the other Baton, or the second broker beside Kafka's controller; pid 0: none is running
+	config    string  // Baton's configuration file; that of the idle broker if empty
+	begun     int32   // how often all was set back
+	watches   int     // how often the scenario watched was played
+	warming   bool    // the warm-up is played, which needs no standby
+	dirty     bool    // whether partitions are not as they began
 	report    func(result)
 }
 
@@ -182,7 +184,7 @@ auto.leader.rebalance.enable=false
 // session is the time-out of the ZooKeeper sessions of brokers and controllers: Kafka's default.
 const session = 18 * time.Second
 
-// startKafka starts the real broker, which is the controller when it has started, as there is no other candidate.
+// startKafka starts the real broker, or two if one of them is to be the controller.
 func (r *rig) startKafka(ctx context.Context) (err error) {
 	server := r.zooKeeper.Servers[0]
 	port, err := strconv.Atoi(server.Addr()[strings.LastIndexByte(server.Addr(), ':')+1:])
@@ -191,6 +193,9 @@ func (r *rig) startKafka(ctx context.Context) (err error) {
 	}
 	o := kafka.Options{Brokers: 1, BrokerHeapMB: brokerHeapMB, Shipped: true, BrokerSession: session, Overrides: map[string]string{},
 		ExternalZooKeeper: &kafka.External{Port: port, DataDir: filepath.Dir(server.TxnLogDir())}}
+	if !r.who.baton {
+		o.Brokers = 2
+	}
 	if r.authority != nil {
 		o.Protocol, o.Authority = kafka.SSL, r.authority
 	}
@@ -198,7 +203,14 @@ func (r *rig) startKafka(ctx context.Context) (err error) {
 	if r.cluster, err = kafka.New(ctx, r.env, o); err != nil {
 		return err
 	}
-	r.process = brokerProcess(r.cluster.Broker(1))
+	c, err := r.cluster.WaitController(ctx, func(int) bool { return true })
+	if err != nil {
+		return err
+	}
+	r.process = brokerProcess(r.cluster.Broker(c.BrokerID))
+	if !r.who.baton {
+		r.standby = brokerProcess(r.cluster.Broker(3 - c.BrokerID))
+	}
 	return nil
 }
 
@@ -268,6 +280,7 @@ func (r *rig) timedFrom(ctx context.Context, absent []*stub, trigger func() (tim
 	if err != nil {
 		return u, begun, err
 	}
+	others := r.cpuOfOthers()
 	if begun, err = trigger(); err != nil {
 		return u, begun, err
 	}
@@ -279,6 +292,6 @@ func (r *rig) timedFrom(ctx context.Context, absent []*stub, trigger func() (tim
 		return u, begun, err
 	}
 	u, err = before.since(ctx)
-	u.Bytes, u.Metadata = sent, r.metadata
+	u.Bytes, u.Metadata, u.otherCPU = sent, r.metadata, r.cpuOfOthers().since(others)
 	return u, begun, err
 }

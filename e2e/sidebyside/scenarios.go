@@ -24,10 +24,14 @@ type scenario struct {
 var scenarios = []scenario{
 	{"failover", "the role is claimed anew, by the process that had it", (*rig).failover},
 	{"warm", "the same by another Baton, which was standing by", (*rig).warmFailover},
+	{"midway", "the same when half of the states of a lost broker are written", (*rig).failoverMidway},
 	{"lost", "a broker's session ends", func(r *rig, ctx context.Context) error { return r.lost(ctx, "broker lost", 1) }},
-	{fresh, "the same on a ZooKeeper that has just started, syncs to disk and has the flags of Kafka's start script", (*rig).lostFresh},
+	{"zookeeper", "ZooKeeper alone gets the same writes, in transactions that are encoded before", (*rig).zooKeeperAlone},
+	{fresh, "a broker's session ends on a ZooKeeper that has just started, syncs to disk and has the flags of Kafka's start script", (*rig).lostFresh},
 	{"two", "two brokers' sessions end, 100 ms apart", func(r *rig, ctx context.Context) error { return r.lost(ctx, "two brokers lost", 2) }},
 	{"shutdown", "a broker asks to be shut down", (*rig).controlledShutdown},
+	{"rolling", "each broker is shut down, starts again and returns to the ISRs", (*rig).rollingRestart},
+	{"reassign", "one replica of -storm partitions moves to another broker", (*rig).reassignment},
 	{"preferred", "half of all partitions go home to their preferred leaders", (*rig).preferred},
 	{"alter", "AlterPartition of one partition, while nothing happens and while a broker is lost", (*rig).alterPartition},
 	{"memory", "live heap after a garbage collection, at rest", (*rig).memory},
@@ -62,17 +66,25 @@ func (r *rig) play(ctx context.Context) error {
 	return nil
 }
 
-// warmUp has the loss of a broker dealt with once before it counts: ZooKeeper is a JVM, as Kafka's controller is, and is many times slower
-// at what it does for the first time. With one controller it has done it a hundred thousand times by then, with the other one hardly ever.
+// warmUp has ZooKeeper write, and the loss of a broker dealt with once, before it counts: ZooKeeper is a JVM, as Kafka's controller is, and is many
+// times slower at what it does for the first time. With one controller it has done it a hundred thousand times by then, with the other one hardly ever.
 func (r *rig) warmUp(ctx context.Context) error {
 	report, compared := r.report, r.compared
 	r.report, r.compared = func(result) {}, false // reading all states takes longer than the scenario
-	defer func() { r.report, r.compared = report, compared }()
+	r.warming = true
+	defer func() { r.report, r.compared, r.warming = report, compared, false }()
 	ctx, cancel := r.limited(ctx)
 	defer cancel()
-	r.dirty = true
+	for range warmUpRounds {
+		if err := r.zooKeeperAlone(ctx); err != nil {
+			return err
+		}
+	}
 	return r.lost(ctx, "warm-up", 1)
 }
+
+// warmUpRounds makes the writes of a warm-up four for each partition, on five brokers.
+const warmUpRounds = 4
 
 // limited bounds a scenario.
 func (r *rig) limited(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -86,7 +98,7 @@ func (r *rig) inOrder(i int) state { return r.layout.initial(i, r.begun) }
 // clean sets all back if a scenario before has changed it.
 func (r *rig) clean(ctx context.Context) error {
 	if !r.dirty {
-		return nil
+		return r.readyStandby(ctx)
 	}
 	return r.setBack(ctx, r.inOrder)
 }
@@ -104,6 +116,9 @@ func (r *rig) setBack(ctx context.Context, of func(i int) state) error {
 
 func (r *rig) setBackOnce(ctx context.Context, of func(i int) state) (direct bool, err error) {
 	r.begun++
+	if err := r.stopStandby(ctx); err != nil {
+		return false, err
+	}
 	if err := r.layout.reset(ctx, r.conn, of); err != nil {
 		return false, err
 	}
@@ -115,7 +130,7 @@ func (r *rig) setBackOnce(ctx context.Context, of func(i int) state) (direct boo
 		return false, err
 	}
 	direct, err = r.claiming("failover", before, func() error {
-		return r.timed(ctx, "failover", r.partitions, nil, func() error { return r.conn.Delete("/controller", -1) }, r.everything(before))
+		return r.timed(ctx, "failover", r.partitions, nil, func() error { return r.vacate(ctx) }, r.everything(before))
 	})
 	if err == nil && direct {
 		err = r.phases(ctx, "failover", "claim")
@@ -124,7 +139,10 @@ func (r *rig) setBackOnce(ctx context.Context, of func(i int) state) (direct boo
 		return false, err
 	}
 	r.dirty = false
-	return direct, r.waitIdle(ctx)
+	if err := r.startStandby(ctx); err != nil {
+		return false, err
+	}
+	return direct, errors.Join(r.waitIdle(ctx), r.readyStandby(ctx))
 }
 
 // done waits until the controller has dealt with all that has happened, as it answers this after that. Kafka's own one that loses the
@@ -249,6 +267,9 @@ const fresh = "fresh"
 
 // lostFresh loses a broker just after ZooKeeper has started: its JVM has not compiled anything yet.
 func (r *rig) lostFresh(ctx context.Context) error {
+	if err := r.stopStandby(ctx); err != nil { // it could claim when sessions expire
+		return err
+	}
 	for _, s := range r.zooKeeper.Servers {
 		if err := s.Restart(ctx); err != nil {
 			return err
@@ -365,26 +386,33 @@ func (r *rig) controlledShutdown(ctx context.Context) error {
 	v := gone[0]
 	affected, goals := r.without(gone)
 	r.dirty = true
+	var answered time.Duration
 	err := r.timed(ctx, "controlled shutdown", affected, gone, func() error {
-		req := kmsg.NewPtrControlledShutdownRequest()
-		req.Version, req.BrokerID, req.BrokerEpoch = 3, v.id, v.epoch.Load()
-		resp, err := kafka.Ask(ctx, r.process.addr, req)
-		if err != nil {
-			return err
-		}
-		if a := resp.(*kmsg.ControlledShutdownResponse); a.ErrorCode != 0 || len(a.PartitionsRemaining) > 0 {
-			return fmt.Errorf("error %d, %d partitions remain", a.ErrorCode, len(a.PartitionsRemaining))
-		}
-		return nil
+		defer func(begun time.Time) { answered = time.Since(begun) }(time.Now())
+		return r.askToShutDown(ctx, v)
 	}, goals...)
 	if err != nil {
 		return err
 	}
+	r.report(result{Scenario: "controlled shutdown, answered", Seconds: answered.Seconds()})
 	if err := r.same(ctx, "controlled shutdown", true); err != nil {
 		return err
 	}
 	v.leave()
 	return r.rejoin(ctx, gone)
+}
+
+func (r *rig) askToShutDown(ctx context.Context, s *stub) error {
+	req := kmsg.NewPtrControlledShutdownRequest()
+	req.Version, req.BrokerID, req.BrokerEpoch = 3, s.id, s.epoch.Load()
+	resp, err := kafka.Ask(ctx, r.process.addr, req)
+	if err != nil {
+		return err
+	}
+	if a := resp.(*kmsg.ControlledShutdownResponse); a.ErrorCode != 0 || len(a.PartitionsRemaining) > 0 {
+		return fmt.Errorf("error %d, %d partitions remain", a.ErrorCode, len(a.PartitionsRemaining))
+	}
+	return nil
 }
 
 // preferred begins with half of the partitions led by their second replica.

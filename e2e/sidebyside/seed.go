@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,6 +26,7 @@ type state struct {
 	LeaderEpoch     int32   `json:"leader_epoch"`
 	ISR             []int32 `json:"isr"`
 	ControllerEpoch int32   `json:"controller_epoch"`
+	znodeVersion    int32
 }
 
 func (s state) json() []byte {
@@ -152,34 +152,21 @@ func (l *layout) reset(ctx context.Context, conn *zk.Conn, of func(i int) state)
 // states reads the state of every partition. One by one that would take ten times as long as most scenarios, and the client library has no multiRead.
 func (l *layout) states(ctx context.Context, addr string) (out []state, _ error) {
 	const batch = 1000
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	c, err := dialRaw(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = conn.Close() }()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	ask := func(records ...jute.Record) ([]byte, error) {
-		if _, err := conn.Write(jute.AppendFrame(nil, records...)); err != nil {
-			return nil, err
-		}
-		return jute.ReadFrame(conn, 16<<20)
-	}
-	if _, err := ask(&jute.ConnectRequest{Timeout: 60_000, Password: make([]byte, 16)}); err != nil {
-		return nil, err
-	}
-	_, err = ask(&jute.RequestHeader{Xid: 1, Op: jute.OpSync}, &jute.PathRequest{Path: "/"})
+	defer c.close()
+	_, err = c.ask(&jute.RequestHeader{Xid: 1, Op: jute.OpSync}, &jute.PathRequest{Path: "/"})
 	for err == nil && len(out) < l.total() {
 		var req jute.MultiRequest
 		for i := len(out); i < min(len(out)+batch, l.total()); i++ {
 			req.Ops = append(req.Ops, jute.MultiOp{Op: jute.OpGetData, Request: &jute.PathWatchRequest{Path: statePath(l.partition(i))}})
 		}
 		var frame []byte
-		if frame, err = ask(&jute.RequestHeader{Xid: 2, Op: jute.OpMultiRead}, &req); err == nil {
+		if frame, err = c.ask(&jute.RequestHeader{Xid: 2, Op: jute.OpMultiRead}, &req); err == nil {
 			out, err = l.appendStates(out, frame)
 		}
-	}
-	if err == nil {
-		_, err = ask(&jute.RequestHeader{Xid: 3, Op: jute.OpCloseSession})
 	}
 	return out, err
 }
@@ -193,9 +180,11 @@ func (l *layout) appendStates(out []state, frame []byte) ([]state, error) {
 	}
 	for _, r := range answer.Results {
 		var s state
-		if data, ok := r.Response.(*jute.DataResponse); !ok || json.Unmarshal(data.Data, &s) != nil {
+		data, ok := r.Response.(*jute.DataResponse)
+		if !ok || json.Unmarshal(data.Data, &s) != nil {
 			return nil, fmt.Errorf("%s: expected a partition state, ZooKeeper answers %v", statePath(l.partition(len(out))), r.Err)
 		}
+		s.znodeVersion = data.Stat.Version
 		out = append(out, s)
 	}
 	return out, nil

@@ -40,7 +40,8 @@ func TestBothArriveAtTheSame(t *testing.T) {
 	known := func(r result) float64 { return seconds(r) + liveHeap(r) }
 	for _, k := range rows(all) {
 		for _, n := range names(all) {
-			ofBaton := strings.HasPrefix(k.scenario, "failover, warm") || strings.Contains(k.scenario, "Baton's own") || strings.Contains(k.scenario, "after a broker")
+			ofBaton := strings.HasPrefix(k.scenario, "failover, warm") || strings.HasPrefix(k.scenario, "failover while") ||
+				strings.Contains(k.scenario, "Baton's own") || strings.Contains(k.scenario, "after a broker")
 			if _, _, ok := median(all, k, n, known); !ok && (n == "baton" || !ofBaton) {
 				t.Errorf("%s has no figure for %s", n, k.scenario)
 			}

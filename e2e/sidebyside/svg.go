@@ -13,7 +13,7 @@ const (
 	labels, plotWidth, margin   = 300, 560, 20
 )
 
-var colours = []string{"#8a8f98", "#c9a227", "#2f6f8f"} // in the order of the controllers
+var colours = []string{"#8a8f98", "#c9a227", "#7fb2c9", "#2f6f8f"} // in the order of the controllers
 
 // plot draws the medians of the scenarios' seconds as bars on a logarithmic scale: the shorter the better.
 func plot(w io.Writer, all []result) error {

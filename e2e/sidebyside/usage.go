@@ -93,6 +93,29 @@ func (u *usage) since(ctx context.Context) (r result, err error) {
 	return r, nil
 }
 
+// otherCPU is the processor time of the processes beside the controller and ZooKeeper.
+type otherCPU struct {
+	StandbyCPU float64 `json:"standby_cpu_seconds,omitempty"`
+	BrokerCPU  float64 `json:"idle_broker_cpu_seconds,omitempty"`
+	StubsCPU   float64 `json:"stubs_cpu_seconds,omitempty"` // with the rig, which is the same process
+}
+
+func (r *rig) cpuOfOthers() (o otherCPU) {
+	seconds := func(pid int) float64 {
+		d, _ := cpu(pid) // 0 if there is no such process
+		return d.Seconds()
+	}
+	o.StandbyCPU, o.StubsCPU = seconds(r.standby.pid), seconds(os.Getpid())
+	if r.who.baton && !r.alone {
+		o.BrokerCPU = seconds(r.cluster.Broker(1).PID())
+	}
+	return o
+}
+
+func (o otherCPU) since(before otherCPU) otherCPU {
+	return otherCPU{o.StandbyCPU - before.StandbyCPU, o.BrokerCPU - before.BrokerCPU, o.StubsCPU - before.StubsCPU}
+}
+
 // ticks of /proc are hundredths of a second on every Linux.
 const tick = 10 * time.Millisecond
 
