@@ -95,3 +95,29 @@ func TestRulesThatAreRejected(t *testing.T) {
 		}
 	}
 }
+
+// Package javacheck compares many more cases with Kafka's classes.
+func TestKerberosRules(t *testing.T) {
+	for _, c := range []struct{ rules, name, want string }{
+		{"DEFAULT", "kafka/h@EXAMPLE.TEST", "kafka"},
+		{"DEFAULT", "alice@OTHER.TEST", "fails"},
+		{"DEFAULT", "a/b/c@EXAMPLE.TEST", "fails"},
+		{"", "alice@EXAMPLE.TEST", "fails"},
+		{"RULE:[1:$1@$0](.*@OTHER.TEST)s/@.*///L, DEFAULT", "Alice@OTHER.TEST", "alice"},
+		{"RULE:[2:$1]s/.*/x/", "kafka/h@A", "x"},
+		{"RULE:[2:$1]s/.*/x/g", "kafka/h@A", "xx"},
+		{"RULE:[1:$1@$0]", "alice@A", "fails"},
+	} {
+		rules, err := ParseKerberosRules(c.rules, "EXAMPLE.TEST")
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, ok := rules.Apply(c.name)
+		if !ok {
+			got = "fails"
+		}
+		if got != c.want {
+			t.Errorf("%s, %s: got %s, want %s", c.rules, c.name, got, c.want)
+		}
+	}
+}

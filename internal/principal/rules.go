@@ -75,16 +75,24 @@ func (r *Rules) Apply(dn string) (name string, ok bool) {
 	return "", false
 }
 
-// apply replaces all matches, as Java's String.replaceAll: after a match that ends the name there can be an empty one.
 func (r rule) apply(dn string) (string, bool) {
-	template, ok := parseReplacement(literalReferences(r.replacement, r.pattern.find.NumSubexp()), r.pattern.find)
+	name, ok := r.pattern.replace(dn, literalReferences(r.replacement, r.pattern.find.NumSubexp()), true)
+	if !ok {
+		return "", false
+	}
+	return inCase(name, r.letterCase)
+}
+
+// replace replaces the first match or all of them, as Java's replaceFirst and replaceAll: after a match that ends the name there can be an empty one.
+func (p *pattern) replace(dn, replacement string, all bool) (string, bool) {
+	template, ok := parseReplacement(replacement, p.find)
 	if !ok {
 		return "", false
 	}
 	var b strings.Builder
 	copied := 0
 	for from := 0; from <= len(dn); {
-		m := r.pattern.findFrom(dn, from)
+		m := p.findFrom(dn, from)
 		if m == nil {
 			break
 		}
@@ -96,7 +104,9 @@ func (r rule) apply(dn string) (string, bool) {
 				b.WriteString(dn[start:m[2*part.group+1]])
 			}
 		}
-		copied, from = m[1], m[1]
+		if copied, from = m[1], m[1]; !all {
+			break
+		}
 		if m[0] == m[1] {
 			next, n := utf8.DecodeRuneInString(dn[from:])
 			if next > 0xffff {
@@ -106,13 +116,18 @@ func (r rule) apply(dn string) (string, bool) {
 		}
 	}
 	b.WriteString(dn[copied:])
-	switch r.letterCase {
-	case "L":
-		return toLower(b.String())
-	case "U":
-		return toUpper(b.String()), true
-	}
 	return b.String(), true
+}
+
+// inCase applies the L or U at the end of a rule.
+func inCase(name, letterCase string) (_ string, known bool) {
+	switch letterCase {
+	case "L":
+		return toLower(name)
+	case "U":
+		return toUpper(name), true
+	}
+	return name, true
 }
 
 var reference = regexp.MustCompile(`\$([0-9]+)`)

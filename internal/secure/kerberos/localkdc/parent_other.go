@@ -1,0 +1,7 @@
+//go:build !linux
+
+package localkdc
+
+import "os/exec"
+
+func endWithParent(*exec.Cmd) {}
