@@ -1,4 +1,4 @@
-# Every target works from a fresh clone. Go and Maven fetch what they need; e2e/install.sh installs Java, Maven and kcat.
+# Every target works from a fresh clone. Go and Maven fetch what they need; e2e/install.sh installs Java, Maven, kcat and a KDC.
 
 GO       ?= go
 LINT     := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
@@ -18,7 +18,7 @@ LONGEST  := ./sim ./zkserver/conformance ./zkstore
 CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\)\(/\|$$\)
 # The Kafkas of make test-matrix, and the stories that are told on each.
 KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1
-STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster
+STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster|TestKerberosCluster
 # The Baton that its rolling upgrade begins with: a tag or a commit. Empty is the last tag, or the oldest one that has to work.
 OLD      ?= $(BATON_OLD)
 # Seeds of the simulation in a soak.
@@ -35,7 +35,7 @@ BUGS     ?=
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.
 CLASSES  ?=
 
-.PHONY: run install dist test-packages run-kafka test test-go tools test-fast test-matrix test-kafka lint vet race sizes whatif crash fingerprint e2e fuzz bench bench-smoke bench-go failover week disks soak bugs build docs screenshots clean help
+.PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix test-kafka lint vet race sizes whatif crash fingerprint e2e fuzz bench bench-smoke bench-go failover week disks soak bugs build docs screenshots clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -57,10 +57,13 @@ test-packages: dist ## the packages on a fresh Debian, a boot with systemd, and 
 run: ## half a minute, with nothing but Go: a cluster in one process; breaks brokers and Batons, or asks what to break
 	$(GO) run ./cmd/controller dev
 
-run-kafka: ## the same on real Kafka 3.9.1, in some two minutes; needs Java 17 and Maven 3
+run-kerberos: ## the same with Kerberos, TLS and ACLs; needs MIT's KDC, which make tools installs
+	$(GO) run ./cmd/controller dev --kerberos
+
+run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 and Maven 3
 	$(GO) run ./cmd/controller dev --kafka 3.9.1
 
-test: tools vet lint ## everything that has to pass, in some 45 minutes on two cores; installs Java, Maven and kcat if they are missing
+test: tools vet lint ## everything that has to pass, in some 45 minutes on two cores; installs Java, Maven, kcat and a KDC if they are missing
 	@$(MAKE) --no-print-directory -j 2 e2e test-go
 
 # The end-to-end tests mostly wait for sessions to expire and brokers to start. These tests need processors: they run
@@ -72,7 +75,7 @@ test-go: ## the tests of make test that need no Java
 	done; \
 	if [ -n "$$failed" ]; then echo "test-go: failed:$$failed"; exit 1; fi
 
-tools: ## Java 17, Maven and kcat, with apt-get, if they are missing
+tools: ## Java 17, Maven, kcat and a KDC, with apt-get, if they are missing
 	@e2e/install.sh
 
 test-fast: ## no Java, no network, a minute and a half; with the seeded simulation; four packages at a time, as some of them mostly wait

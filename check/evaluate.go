@@ -18,6 +18,7 @@ func Evaluate(f *Facts) Report {
 	e := &evaluation{Facts: f}
 	e.servers()
 	e.certificates()
+	e.kerberosServices()
 	e.session()
 	// Without the facts, the other checks would wrongly succeed.
 	if f.Session.Err == "" && len(f.ReadErrs) == 0 {
@@ -33,6 +34,7 @@ func Evaluate(f *Facts) Report {
 		e.listeners()
 		e.addresses()
 		e.authentication()
+		e.kerberosUsers()
 		e.settings()
 		e.recovery()
 		e.workInProgress()

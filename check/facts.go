@@ -25,6 +25,7 @@ type Facts struct {
 	Topics       Topics
 	Offline      Offline
 	Certificates []Certificate
+	Kerberos     []KerberosService
 	Address      Address
 	// Principal is Baton's own one, if it comes from its certificate.
 	Principal string
@@ -68,12 +69,14 @@ type Broker struct {
 	Err   string // why the broker could not be reached
 	// Explained: Err is about TLS or a login, and says what helps.
 	Explained bool
-	// Principal is the one that the broker has when it connects to Baton with its certificate, "" without certificates.
+	// Principal is the one that the broker has when it connects to Baton with its certificate or with Kerberos, otherwise "".
 	Principal string
-	APIs      map[int16]Range
-	Configs   map[string]string // from DescribeConfigs; nil if that failed
-	ConfErr   string
-	Denied    bool // DescribeConfigs was denied by ACLs, so the broker has an authorizer
+	// NoUser is why Baton would reject the broker's login with Kerberos, and NoUserFix what helps.
+	NoUser, NoUserFix string
+	APIs              map[int16]Range
+	Configs           map[string]string // from DescribeConfigs; nil if that failed
+	ConfErr           string
+	Denied            bool // DescribeConfigs was denied by ACLs, so the broker has an authorizer
 	// Unshown are sensitive settings, whose values brokers never show. Settings that only a plug-in knows, such as super.users, are among
 	// them if they are set.
 	Unshown []string

@@ -11,6 +11,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/internal/parallel"
+	"baton/internal/secure/kerberos"
 	"baton/isr"
 	"baton/planner"
 	"baton/zkstore"
@@ -50,6 +51,8 @@ const maxParallel = 16
 func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *Facts {
 	f := &Facts{Config: c, Leave: p.leave}
 	f.readCertificates(ctx)
+	logins := kerberos.NewLogins()
+	f.readKerberos(ctx, p, logins)
 	p = p.secured(c)
 	f.Servers = make([]Server, len(c.ZooKeeperServers))
 	parallel.For(len(f.Servers), maxParallel, func(i int) { f.Servers[i] = p.zooKeeper(ctx, c.ZooKeeperServers[i]) })
@@ -69,6 +72,7 @@ func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *
 			p.access(ctx, b, f.Topics.Names)
 		}
 	})
+	f.readBrokerUsers(ctx, p, logins)
 	if f.ACLs != nil {
 		f.resolveBrokers(ctx, listener)
 	}

@@ -205,8 +205,6 @@ reserved.broker.max.id
 sasl.client.callback.handler.class
 sasl.kerberos.kinit.cmd
 sasl.kerberos.min.time.before.relogin
-sasl.kerberos.principal.to.local.rules
-sasl.kerberos.service.name
 sasl.kerberos.ticket.renew.jitter
 sasl.kerberos.ticket.renew.window.factor
 sasl.login.callback.handler.class

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/internal/phrase"
+	"baton/internal/secure/kerberos"
 )
 
 // Mode says when this Baton claims the controller role.
@@ -112,11 +113,12 @@ type Config struct {
 	MetricsLabels               []Label // sorted by name
 	securityInterBrokerProtocol string
 
-	scoped          map[string]Secret // settings that are parsed only if they are needed, by key, also those with the prefix of a listener
-	security        map[string]ListenerSecurity
-	unserved        []string // names of listeners whose settings Baton does not support
-	zooKeeperSecure bool     // zookeeper.ssl.client.enable
-	zooKeeperTLS    *TLS
+	scoped            map[string]Secret // settings that are parsed only if they are needed, by key, also those with the prefix of a listener
+	security          map[string]ListenerSecurity
+	unserved          []string // names of listeners whose settings Baton does not support
+	zooKeeperSecure   bool     // zookeeper.ssl.client.enable
+	zooKeeperTLS      *TLS
+	zooKeeperKerberos *kerberos.Settings
 
 	origins map[string]given // values from the file and --set, by key; absent = default
 }
@@ -230,7 +232,7 @@ func (c *Config) Reloadable(next *Config) (applied, needsRestart []Change) {
 			needsRestart = append(needsRestart, change)
 		}
 	}
-	if c.JAASFile == next.JAASFile && (!sameLogin(c.ZooKeeperLogin, next.ZooKeeperLogin) ||
+	if c.JAASFile == next.JAASFile && (!sameLogin(c.ZooKeeperLogin, next.ZooKeeperLogin) || !sameKerberos(c.zooKeeperKerberos, next.zooKeeperKerberos) ||
 		!sameLogins(c.security, next.security) && !slices.ContainsFunc(needsRestart, func(x Change) bool { return strings.Contains(x.Key, "sasl.") })) {
 		needsRestart = append(needsRestart, Change{Key: jaasKey, hidden: true})
 		slices.SortStableFunc(needsRestart, func(a, b Change) int { return strings.Compare(a.Key, b.Key) })

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/internal/principal"
+	"baton/internal/secure/kerberos"
 )
 
 // ListenerSecurity has the settings for TLS and SASL that apply to a listener: those with its prefix, listener.name.<name>., before those
@@ -37,6 +38,9 @@ func (c *Config) OwnPrincipal() string {
 	switch s := c.ListenerSecurity(listener); {
 	case s.Protocol == SSL, s.SASL.Token:
 		return ""
+	case s.SASL.Mechanism == gssapi && s.SASL.Kerberos != nil:
+		user, _ := s.SASL.Kerberos.Rules.Apply(s.SASL.User) // without a rule for it, the configuration is invalid
+		return c.MapPrincipal(listener, "User:"+user)
 	case s.SASL.User != "":
 		return c.MapPrincipal(listener, "User:"+s.SASL.User)
 	}
@@ -97,7 +101,7 @@ type Store struct {
 // SASL has the sasl.* settings of a listener.
 type SASL struct {
 	Mechanism      string   // of Baton's own login at brokers: sasl.mechanism.inter.broker.protocol
-	User           string   // of Baton's own login
+	User           string   // of Baton's own login; with Kerberos, its principal
 	Password       Secret   // of Baton's own login
 	Token          bool     // User and Password are a delegation token
 	Enabled        []string // sasl.enabled.mechanisms
@@ -105,4 +109,5 @@ type SASL struct {
 	MaxReauth      map[string]time.Duration // connections.max.reauth.ms by mechanism; 0: sessions do not end
 	MaxReceiveSize int                      // sasl.server.max.receive.size
 	FailureDelay   time.Duration            // connection.failed.authentication.delay.ms
+	Kerberos       *kerberos.Settings       // nil: GSSAPI is not enabled
 }

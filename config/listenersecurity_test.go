@@ -201,8 +201,8 @@ func TestChangedLoginsInJAASFile(t *testing.T) {
 func TestMistakesInListenerSettings(t *testing.T) {
 	const login, scram = "listener.name.internal.scram-sha-512.sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule"
 	for name, x := range map[string]struct{ text, want string }{
-		"Kerberos":               {"sasl.mechanism.inter.broker.protocol=GSSAPI\n", `sasl.mechanism.inter.broker.protocol="GSSAPI": expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, because Baton does not support GSSAPI yet`},
-		"Kerberos for clients":   {"listener.name.internal.sasl.enabled.mechanisms=GSSAPI,SCRAM-SHA-512\n", "clients that use GSSAPI on listener INTERNAL cannot connect to Baton"},
+		"OAuth":                  {"sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n", `protocol="OAUTHBEARER": expected GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, because Baton does not support OAUTHBEARER yet`},
+		"OAuth for clients":      {"listener.name.internal.sasl.enabled.mechanisms=OAUTHBEARER,SCRAM-SHA-512\n", "clients that use OAUTHBEARER on listener INTERNAL cannot connect to Baton"},
 		"not enabled":            {"sasl.enabled.mechanisms=PLAIN\nlistener.name.internal.plain.sasl.jaas.config=a.PlainLoginModule required user_a=b;\n", `sasl.enabled.mechanisms="PLAIN": expected a list with SCRAM-SHA-512, which brokers use`},
 		"callback handler":       {"listener.name.internal.scram-sha-512.sasl.server.callback.handler.class=org.example.Ldap\n", `class="org.example.Ldap": expected no class, because Baton cannot run Java`},
 		"login handler":          {"listener.name.internal.scram-sha-512.sasl.login.callback.handler.class=org.example.Vault\n", "set the user name and password in " + login},
@@ -241,7 +241,7 @@ func TestMistakesInListenerSettings(t *testing.T) {
 
 // TestUnsupportedClientListener: a listener that only clients use is not opened if Baton does not support its settings.
 func TestUnsupportedClientListener(t *testing.T) {
-	c, warnings, err := loadSecured(t, "", "listener.name.apps.sasl.enabled.mechanisms=GSSAPI\nconfig.providers=vault\nconfig.providers.vault.class=org.example.Vault\n"+
+	c, warnings, err := loadSecured(t, "", "listener.name.apps.sasl.enabled.mechanisms=OAUTHBEARER\nconfig.providers=vault\nconfig.providers.vault.class=org.example.Vault\n"+
 		"listener.name.web.ssl.keystore.password=${vault:a:b}\n")
 	if err != nil {
 		t.Fatal(err)
@@ -249,7 +249,7 @@ func TestUnsupportedClientListener(t *testing.T) {
 	if got := formatListeners(c.Unservable()) + " " + formatListeners(c.Publishable(nil)); got != "WEB://h:2,APPS://h:3 INTERNAL://h:1,OPEN://h:4" {
 		t.Error(got)
 	}
-	for _, want := range []string{`Baton does not open listener APPS (SASL_PLAINTEXT): `, `sasl.enabled.mechanisms="GSSAPI": expected only PLAIN`,
+	for _, want := range []string{`Baton does not open listener APPS (SASL_PLAINTEXT): `, `sasl.enabled.mechanisms="OAUTHBEARER": expected only GSSAPI, PLAIN`,
 		"Baton does not open listener WEB (SSL): ", `listener.name.web.ssl.keystore.password=[hidden]: expected a config provider`} {
 		if !strings.Contains(fmt.Sprint(warnings), want) {
 			t.Errorf("missing %q in %v", want, warnings)
@@ -268,7 +268,6 @@ listener.name.web.ssl.keystor.type=JKS
 listener.name.none.ssl.keystore.type=JKS
 listener.name.web.ssl.provider=x
 zookeeper.client.secure=true
-java.security.krb5.conf=x
 `)
 	if err != nil {
 		t.Fatal(err)
@@ -278,7 +277,7 @@ java.security.krb5.conf=x
 		"plain.sasl.jaas.config has no effect: brokers need",
 		"listener.name.INTERNAL.ssl.client.auth has no effect: listener and mechanism must be in lower case, listener.name.internal.ssl.client.auth",
 		"listener.name.web.ssl.keystor.type has no effect: did you mean listener.name.web.ssl.keystore.type?",
-		"zookeeper.client.secure has no effect: set zookeeper.ssl.client.enable", "java.security.krb5.conf has no effect: Baton does not support Kerberos yet",
+		"zookeeper.client.secure has no effect: set zookeeper.ssl.client.enable",
 		"ignored: listener.name.none.ssl.keystore.type, listener.name.web.ssl.provider",
 	} {
 		if !strings.Contains(fmt.Sprint(warnings), want) {

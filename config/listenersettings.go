@@ -70,15 +70,15 @@ func tlsSpecs() []spec {
 }
 
 func saslSpecs() []spec {
-	return []spec{
-		scoped(mechanismKey, "GSSAPI", "Mechanism with which brokers, and Baton, log in to other brokers: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. It has no prefix."),
-		scoped(enabledKey, "GSSAPI", "Mechanisms with which clients can log in, comma-separated: PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512."),
-		scoped(loginKey, "", "Login module with the user name and password of the brokers, and with the users for PLAIN. Like brokers, Baton uses only the key with the prefix of a listener and "+
+	return append(kerberosSpecs(), []spec{
+		scoped(mechanismKey, "GSSAPI", "Mechanism with which brokers, and Baton, log in to other brokers: GSSAPI (Kerberos), PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. It has no prefix."),
+		scoped(enabledKey, "GSSAPI", "Mechanisms with which clients can log in, comma-separated: GSSAPI, PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512."),
+		scoped(loginKey, "", "Login module with the keytab, or the user name and password, of the brokers, and with the users for PLAIN. Like brokers, Baton uses only the key with the prefix of a listener and "+
 			"a mechanism, such as listener.name.internal.scram-sha-512.sasl.jaas.config. Without it, the JAAS file counts, see java.security.auth.login.config.", hidden),
 		scoped("connections.max.reauth.ms", "0", "How long a login is valid, in ms. Then the client has to log in again. 0: without limit. The key can also have the prefix of a listener and a mechanism."),
 		scoped("sasl.server.max.receive.size", "524288", "Maximum size of a request before the client has logged in, in bytes."),
 		scoped("connection.failed.authentication.delay.ms", "100", "How long Baton waits before it reports a failed login and closes the connection, in ms. It has no prefix."),
-	}
+	}...)
 }
 
 const (
@@ -91,12 +91,13 @@ const (
 
 // mechanisms are the SASL mechanisms that Baton supports, with their login modules.
 var mechanisms = map[string]string{
+	gssapi:          "com.sun.security.auth.module." + krb5Module,
 	"PLAIN":         "org.apache.kafka.common.security.plain.PlainLoginModule",
 	"SCRAM-SHA-256": "org.apache.kafka.common.security.scram.ScramLoginModule",
 	"SCRAM-SHA-512": "org.apache.kafka.common.security.scram.ScramLoginModule",
 }
 
-const mechanismsExpected = "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"
+const mechanismsExpected = "GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"
 
 // specOf finds the spec of a key, also if the key has the prefix of a listener, or of a listener and a mechanism.
 func specOf(key string) *spec {
@@ -106,7 +107,7 @@ func specOf(key string) *spec {
 	rest, ok := strings.CutPrefix(key, listenerPrefix)
 	for ok {
 		if _, rest, ok = strings.Cut(rest, "."); ok {
-			if s := specByKey[rest]; s != nil && s.scoped && !strings.HasPrefix(rest, "zookeeper.") {
+			if s := specByKey[rest]; s != nil && s.scoped && !strings.HasPrefix(rest, "zookeeper.") && rest != krb5Key {
 				return s
 			}
 		}
@@ -197,32 +198,38 @@ func (l *loader) secureListeners() {
 	}
 }
 
-// warnKeyStores warns if every user can read the private keys that Baton uses.
+// warnKeyStores warns if every user can read the private keys and keytabs that Baton uses.
 func (l *loader) warnKeyStores() {
 	if !l.env.providers {
 		return
 	}
-	var stores []Store
-	for _, name := range slices.Sorted(maps.Keys(l.c.security)) {
-		stores = append(stores, l.c.security[name].TLS.KeyStore)
-	}
-	if l.c.zooKeeperTLS != nil {
-		stores = append(stores, l.c.zooKeeperTLS.KeyStore)
-	}
 	warned := map[string]bool{"": true}
-	for _, s := range stores {
-		if warned[s.Location] {
-			continue
+	check := func(path, key, what string) {
+		if warned[path] {
+			return
 		}
-		warned[s.Location] = true
-		f, err := os.Open(s.Location)
+		warned[path] = true
+		f, err := os.Open(path) //nolint:gosec // the operator names it
 		if err != nil {
-			continue // reported when the store is used
+			return // reported when the file is used
 		}
 		if readableByAll(f) {
-			l.warnReadable(s.Location, []string{s.Key}, "a private key")
+			l.warnReadable(path, []string{key}, what)
 		}
 		_ = f.Close() // opened for reading
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.c.security)) {
+		s := l.c.security[name]
+		check(s.TLS.KeyStore.Location, s.TLS.KeyStore.Key, "a private key")
+		if k := s.SASL.Kerberos; k != nil {
+			check(k.KeyTab, jaasKey, "Kerberos keys")
+		}
+	}
+	if t := l.c.zooKeeperTLS; t != nil {
+		check(t.KeyStore.Location, t.KeyStore.Key, "a private key")
+	}
+	if k := l.c.zooKeeperKerberos; k != nil {
+		check(k.KeyTab, jaasKey, "Kerberos keys")
 	}
 }
 
@@ -352,6 +359,9 @@ func (s scope) sasl() SASL {
 		if m == "PLAIN" {
 			s.users(out.Users)
 		}
+		if m == gssapi {
+			out.Kerberos = s.kerberos()
+		}
 	}
 	if s.listener == s.c.ControllerListener() {
 		s.login(&out)
@@ -373,6 +383,10 @@ func (s scope) forwardingLogin(out *SASL) {
 	for _, mechanism := range append([]string{out.Mechanism}, out.Enabled...) {
 		if !slices.Contains(out.Enabled, mechanism) {
 			continue
+		}
+		if k := out.Kerberos; mechanism == gssapi && k != nil && !k.AcceptOnly {
+			out.Mechanism, out.User = mechanism, k.Principal
+			return
 		}
 		if own, ok := s.module(mechanism); ok && own.options["username"] != "" && own.options["password"] != "" {
 			out.Mechanism, out.User, out.Password = mechanism, own.option("username"), NewSecret(own.option("password"))
@@ -454,12 +468,20 @@ func (s scope) maxReauth(mechanism string) time.Duration {
 // login finds the user name and password with which Baton logs in to brokers.
 func (s scope) login(out *SASL) {
 	if !slices.Contains(out.Enabled, out.Mechanism) {
+		if _, set := s.raw[mechanismKey]; !set {
+			scope{s.loader, ""}.wrong(mechanismKey, "one of "+strings.Join(out.Enabled, ", ")+", because its default GSSAPI is not in "+s.find(enabledKey))
+			return
+		}
 		s.wrong(enabledKey, "a list with "+out.Mechanism+", which brokers use ("+mechanismKey+")")
 	}
 	for _, key := range []string{"sasl.login.callback.handler.class", "sasl.login.class"} {
 		if key = s.handler(out.Mechanism, key); key != "" {
 			s.bad(key, "no class, because Baton cannot run Java classes; set the user name and password in "+s.loginKey(out.Mechanism))
 		}
+	}
+	if out.Mechanism == gssapi {
+		s.kerberosLogin(out)
+		return
 	}
 	m, ok := s.module(out.Mechanism)
 	if !ok {
@@ -568,7 +590,7 @@ func (s scope) module(mechanism string) (loginModule, bool) {
 		return loginModule{}, false
 	}
 	if s.c.JAASFile == "" {
-		s.wrong(key, "the login module of the brokers; if they have it in a JAAS file, set "+jaasKey+"=FILE")
+		s.wrong(key, "the login module of the brokers"+s.kerberosByDefault(mechanism)+"; if they have it in a JAAS file, set "+jaasKey+"=FILE")
 		return loginModule{}, false
 	}
 	contexts, ok := s.contexts()
@@ -591,7 +613,7 @@ func (s scope) module(mechanism string) (loginModule, bool) {
 		}
 	}
 	position := fmt.Sprintf("%s:%d", path, context.Line)
-	s.fail(position, &noModuleError{position, context.Name, class, mechanism})
+	s.fail(position, &noModuleError{position, context.Name, class, mechanism + s.kerberosByDefault(mechanism)})
 	return loginModule{}, false
 }
 
@@ -640,13 +662,7 @@ func (l *loader) ownListener(key string) string {
 }
 
 // jvmOptions are options of a broker's JVM that Baton does not have as settings, with what to set instead.
-var jvmOptions = func() map[string]string {
-	const kerberos = "Baton does not support Kerberos yet"
-	return map[string]string{
-		"zookeeper.client.secure": "set " + zooKeeperTLSKey, "java.security.krb5.conf": kerberos, "zookeeper.server.principal": kerberos,
-		"zookeeper.sasl.client.username": kerberos, "zookeeper.sasl.client.canonicalize.hostname": kerberos,
-	}
-}()
+var jvmOptions = map[string]string{"zookeeper.client.secure": "set " + zooKeeperTLSKey}
 
 // withoutEffect explains why brokers, and Baton, ignore a key that looks like a setting for TLS or SASL. It is empty for any other key.
 func (l *loader) withoutEffect(key string) string {

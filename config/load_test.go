@@ -85,7 +85,7 @@ func TestBrokersOwnFileRefused(t *testing.T) {
 			[]string{`--set: node.id="1": expected an id that differs from every broker's: broker.id is 1`}},
 		{"nothing set", "broker-3.9.properties", nil, []string{"node.id is not set", "the broker itself uses these listeners"}},
 		{"TLS between brokers", "broker-tls.properties", []string{"node.id=2000001", "listeners=INTERNAL://h:1,CLIENTS://h:2"},
-			[]string{`broker-tls.properties: sasl.mechanism.inter.broker.protocol is not set: expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, because Baton does not support GSSAPI yet`}},
+			[]string{"ssl.keystore.password", `gssapi.sasl.jaas.config is not set: expected the login module of the brokers (sasl.enabled.mechanisms is not set, and its default is GSSAPI)`}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, _, err := loadFile(t, tt.file, tt.sets...)
@@ -112,7 +112,7 @@ func checkErrors(t *testing.T, err error, parts ...string) {
 }
 
 func TestSecuredBrokersFileOverPlaintext(t *testing.T) {
-	c, warnings := mustLoad(t, "broker-tls.properties", "node.id=2000001", "listeners=CLIENTS://h:19092,INTERNAL://h:19093",
+	c, warnings := mustLoad(t, "broker-tls.properties", "sasl.enabled.mechanisms=OAUTHBEARER", "node.id=2000001", "listeners=CLIENTS://h:19092,INTERNAL://h:19093",
 		"inter.broker.listener.name=clients")
 	if c.ControllerListener() != "CLIENTS" || c.InterBrokerProtocol.String() != "2.4-IV1" {
 		t.Errorf("%s %s", c.ControllerListener(), c.InterBrokerProtocol)
@@ -123,7 +123,7 @@ func TestSecuredBrokersFileOverPlaintext(t *testing.T) {
 	if got := formatListeners(c.Servable()) + " " + formatListeners(c.Publishable(nil)); got != "CLIENTS://h:19092 CLIENTS://h:19092" {
 		t.Errorf("servable and publishable %s", got)
 	}
-	for _, want := range []string{`org.example.NamePolicy": Baton cannot run Java`, "Baton does not open listener INTERNAL (SASL_SSL): testdata/broker-tls.properties: sasl.enabled.mechanisms is not set: expected only PLAIN"} {
+	for _, want := range []string{`org.example.NamePolicy": Baton cannot run Java`, "Baton does not open listener INTERNAL (SASL_SSL): --set: sasl.enabled.mechanisms=\"OAUTHBEARER\": expected only GSSAPI"} {
 		if !slices.ContainsFunc(warnings, func(w Warning) bool { return w.Severity == SeverityError && strings.Contains(w.Text, want) }) {
 			t.Errorf("no warning %q: %v", want, warnings)
 		}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 
 	"baton/internal/jaas"
@@ -14,7 +15,8 @@ import (
 // jaasKey has the name of the JVM option by which a broker gets its JAAS file.
 const jaasKey = "java.security.auth.login.config"
 
-// ZooKeeperLogin is the user name and the password with which the brokers log in to ZooKeeper.
+// ZooKeeperLogin is the user name and the password with which the brokers log in to ZooKeeper. With Kerberos, it has only the principal, see
+// Config.ZooKeeperKerberos.
 type ZooKeeperLogin struct {
 	User     string
 	Password Secret
@@ -26,7 +28,7 @@ func sameLogin(a, b *ZooKeeperLogin) bool { return a == b || a != nil && b != ni
 func sameLogins(a, b map[string]ListenerSecurity) bool {
 	for name, s := range a {
 		x, y := s.SASL, b[name].SASL
-		if b[name].Protocol == s.Protocol && (x.User != y.User || x.Password != y.Password || x.Token != y.Token || !maps.Equal(x.Users, y.Users)) {
+		if b[name].Protocol == s.Protocol && (x.User != y.User || x.Password != y.Password || x.Token != y.Token || !maps.Equal(x.Users, y.Users) || !sameKerberos(x.Kerberos, y.Kerberos)) {
 			return false
 		}
 	}
@@ -69,6 +71,13 @@ type jaasFile struct {
 	exposed  bool // every user can read it
 }
 
+// hasPasswords is false for a file that only names keytabs.
+func (f *jaasFile) hasPasswords() bool {
+	return slices.ContainsFunc(f.contexts, func(c jaas.Context) bool {
+		return slices.ContainsFunc(c.Modules, func(m jaas.Module) bool { return !sameModule(m.Class, krb5Module) })
+	})
+}
+
 // contexts reads the JAAS file once. Without ok, an error is recorded.
 func (l *loader) contexts() (contexts []jaas.Context, ok bool) {
 	if l.jaas != nil {
@@ -95,7 +104,7 @@ func (l *loader) contexts() (contexts []jaas.Context, ok bool) {
 
 // warnJAAS warns if every user can read the passwords that Baton uses.
 func (l *loader) warnJAAS() {
-	if l.jaas != nil && l.jaas.exposed {
+	if l.jaas != nil && l.jaas.exposed && l.jaas.hasPasswords() {
 		l.warnReadable(jaasPath(l.c.JAASFile), []string{jaasKey}, "passwords")
 	}
 }
@@ -109,6 +118,10 @@ func (l *loader) readLogin() {
 	if !ok {
 		return // the file has only the logins for brokers and clients
 	}
+	if i := slices.IndexFunc(context.Modules, func(m jaas.Module) bool { return sameModule(m.Class, krb5Module) }); i >= 0 {
+		l.readZooKeeperKerberos(context.Modules[i])
+		return
+	}
 	var err error
 	if l.c.ZooKeeperLogin, err = login(context); err != nil {
 		l.fail(jaasKey, fmt.Errorf("%s:%d: %s: %w; to connect to ZooKeeper without a login, set zookeeper.sasl.client=false", jaasPath(l.c.JAASFile), context.Line, context.Name, err))
@@ -120,13 +133,11 @@ func login(c jaas.Context) (*ZooKeeperLogin, error) {
 	for _, m := range c.Modules {
 		switch name := m.Class[strings.LastIndexByte(m.Class, '.')+1:]; name {
 		case "DigestLoginModule", "PlainLoginModule", "ScramLoginModule":
-		case "Krb5LoginModule":
-			return nil, errors.New("Krb5LoginModule: Baton does not support Kerberos yet, only user names and passwords (DigestLoginModule)")
 		default:
 			if !strings.HasSuffix(name, "LoginModule") { // with wrong quotes, it could be a part of a password
 				name = "login module"
 			}
-			return nil, errors.New(name + ": not supported, only org.apache.zookeeper.server.auth.DigestLoginModule with username and password")
+			return nil, errors.New(name + ": not supported, only org.apache.zookeeper.server.auth.DigestLoginModule with username and password, and Krb5LoginModule")
 		}
 	}
 	for _, m := range c.Modules {

@@ -172,8 +172,8 @@ func securitySpecs() []spec {
 			func(c *Config) *string { return &c.AuthorizerFallback }, parseFallback, reload),
 		boolean("zookeeper.set.acl", "false", "Whether Baton creates znodes that only the brokers can change. It must have the same value as on the brokers, and needs a login for ZooKeeper.",
 			func(c *Config) *bool { return &c.ZooKeeperSetACL }),
-		text(jaasKey, "", "The JAAS file of the brokers' JVM, which gets it with -Djava.security.auth.login.config=FILE. Baton logs in to ZooKeeper with the user name and "+
-			"password of its context Client, and to brokers with its context KafkaServer if "+loginKey+" is not set.",
+		text(jaasKey, "", "The JAAS file of the brokers' JVM, which gets it with -Djava.security.auth.login.config=FILE. Baton logs in to ZooKeeper with "+
+			"its context Client, and to brokers with its context KafkaServer if "+loginKey+" is not set.",
 			func(c *Config) *string { return &c.JAASFile }),
 		boolean("zookeeper.sasl.client", "true", "Whether Baton logs in to ZooKeeper, if the JAAS file has a login for it.",
 			func(c *Config) *bool { return &c.ZooKeeperSASL }),

@@ -117,7 +117,7 @@ func TestZooKeeperLoginMistakes(t *testing.T) {
 		"disabled":   {zooKeeperJAAS, protectedZooKeeper + "zookeeper.sasl.client=false\n", "which zookeeper.sasl.client=false prevents"},
 		"syntax":     {strings.Replace(zooKeeperJAAS, `";`+"\n}", `"`+"\n}", 1), protectedZooKeeper, `jaas.conf:3: expected an option (name="value"), or ; after the last one, found }`},
 		"Kerberos": {"Client {\n com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true;\n};", protectedZooKeeper,
-			"jaas.conf:1: Client: Krb5LoginModule: Baton does not support Kerberos yet, only user names and passwords (DigestLoginModule); to connect to ZooKeeper without a login, set zookeeper.sasl.client=false"},
+			"jaas.conf:2: expected the option principal with a name, because useKeyTab is true"},
 		"own module": {"Client { org.example.OwnLoginModule required; };", "java.security.auth.login.config=NAME\n", "Client: OwnLoginModule: not supported, only org.apache.zookeeper"},
 		"no password": {"Client { org.apache.zookeeper.server.auth.DigestLoginModule required username=kafka; };", "java.security.auth.login.config=NAME\n",
 			"Client: expected a login module with the options username and password"},

@@ -40,9 +40,10 @@ type security struct {
 	files     securetest.Files
 	ca        *x509.Certificate
 	passwords map[string]string
+	realm     *realm // nil: all log in with SCRAM
 }
 
-func newSecurity() (_ *security, err error) {
+func newSecurity(kerberos bool) (_ *security, err error) {
 	s := &security{passwords: map[string]string{}}
 	for _, user := range []string{brokerUser, adminUser, restrictedUser, zooKeeperUser} {
 		s.passwords[user] = rand.Text()
@@ -50,14 +51,25 @@ func newSecurity() (_ *security, err error) {
 	if s.dir, err = os.MkdirTemp("", "baton-dev-"); err != nil {
 		return nil, err
 	}
-	if err := s.write(); err != nil {
+	if kerberos {
+		s.realm, err = newRealm(s.dir)
+	}
+	if err == nil {
+		err = s.write()
+	}
+	if err != nil {
 		s.remove()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *security) remove() { _ = os.RemoveAll(s.dir) }
+func (s *security) remove() {
+	if s.realm != nil {
+		s.realm.kdc.Stop()
+	}
+	_ = os.RemoveAll(s.dir)
+}
 
 func (s *security) write() error {
 	ca, err := securetest.NewCA("CA of controller dev")
@@ -78,21 +90,36 @@ func (s *security) write() error {
 			return err
 		}
 	}
-	return os.WriteFile(s.jaasFile(), fmt.Appendf(nil, "Client {\n  org.apache.zookeeper.server.auth.DigestLoginModule required username=%q password=%q;\n};\n",
-		zooKeeperUser, s.passwords[zooKeeperUser]), 0o600)
+	module := fmt.Sprintf("org.apache.zookeeper.server.auth.DigestLoginModule required username=%q password=%q;", zooKeeperUser, s.passwords[zooKeeperUser])
+	if s.realm != nil {
+		module = s.realm.login(zooKeeperUser)
+	}
+	return os.WriteFile(s.jaasFile(), fmt.Appendf(nil, "Client {\n  %s\n};\n", module), 0o600)
 }
 
 func (s *security) jaasFile() string              { return filepath.Join(s.dir, "jaas.conf") }
 func (s *security) clientFile(user string) string { return filepath.Join(s.dir, user+".properties") }
 
+// mechanism returns the name of the SASL mechanism, and the settings that it needs besides a login.
+func (s *security) mechanism() (name, settings string) {
+	if s.realm != nil {
+		return sasl.GSSAPI, s.realm.settings()
+	}
+	return sasl.ScramSHA512, ""
+}
+
 func (s *security) login(user string) string {
+	if s.realm != nil {
+		return s.realm.login(user)
+	}
 	return fmt.Sprintf("org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;", user, s.passwords[user])
 }
 
 // clientProperties are the settings of Kafka's tools for a user.
 func (s *security) clientProperties(user string) string {
+	mechanism, more := s.mechanism()
 	return fmt.Sprintf("security.protocol=%s\nsasl.mechanism=%s\nsasl.jaas.config=%s\nssl.truststore.location=%s\nssl.truststore.password=%s\n",
-		securedListener, sasl.ScramSHA512, s.login(user), s.files.TrustStore, s.files.Password)
+		securedListener, mechanism, s.login(user), s.files.TrustStore, s.files.Password) + more
 }
 
 // settings are the settings that brokers and Batons share.
@@ -101,9 +128,11 @@ func (s *security) settings() string {
 	for key, value := range s.files.Settings() {
 		fmt.Fprintf(&b, "%s=%s\n", key, value)
 	}
+	mechanism, more := s.mechanism()
+	b.WriteString(more)
 	fmt.Fprintf(&b, "listeners=%[1]s://127.0.0.1:0\nsecurity.inter.broker.protocol=%[1]s\nsasl.mechanism.inter.broker.protocol=%[2]s\nsasl.enabled.mechanisms=%[2]s\n"+
-		"listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=%[3]s\njava.security.auth.login.config=%[4]s\nzookeeper.set.acl=true\n",
-		securedListener, sasl.ScramSHA512, s.login(brokerUser), s.jaasFile())
+		"listener.name.sasl_ssl.%[5]s.sasl.jaas.config=%[3]s\njava.security.auth.login.config=%[4]s\nzookeeper.set.acl=true\n",
+		securedListener, mechanism, s.login(brokerUser), s.jaasFile(), strings.ToLower(mechanism))
 	for key, value := range accessSettings {
 		fmt.Fprintf(&b, "%s=%s\n", key, value)
 	}
@@ -141,8 +170,11 @@ func (s *security) client(user string) []kgo.Opt {
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(s.ca)
-	return []kgo.Opt{kgo.DialTLSConfig(&tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}),
-		kgo.SASL(scram.Auth{User: user, Pass: s.passwords[user]}.AsSha512Mechanism())}
+	mechanism := scram.Auth{User: user, Pass: s.passwords[user]}.AsSha512Mechanism()
+	if s.realm != nil {
+		mechanism = s.realm.clients[user]
+	}
+	return []kgo.Opt{kgo.DialTLSConfig(&tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}), kgo.SASL(mechanism)}
 }
 
 // Guide returns the client properties of the administrator and commands to try on a secured cluster, otherwise "".
@@ -154,6 +186,10 @@ func (w *World) Guide() string {
 	to := func(user string) string {
 		return "--bootstrap-server " + w.Seeds()[0] + " --command-config " + s.clientFile(user)
 	}
+	options := ""
+	if s.realm != nil {
+		options = "Kafka's tools also need:\n  export KAFKA_OPTS=-Djava.security.krb5.conf=" + s.realm.kdc.Conf + "\n"
+	}
 	return fmt.Sprintf(`Clients need TLS and a login. These are the client properties of an administrator, in %s:
 
 %s
@@ -163,7 +199,7 @@ As an administrator:
 As %[4]s, who can read and write only the topic %[5]s. Baton refuses both:
   kafka-topics.sh %[6]s --create --topic mine
   controller elect preferred --topic %[5]s %[6]s
-`, s.clientFile(adminUser), indent(s.clientProperties(adminUser)), to(adminUser), restrictedUser, firstTopic, to(restrictedUser))
+`, s.clientFile(adminUser), indent(s.clientProperties(adminUser))+options, to(adminUser), restrictedUser, firstTopic, to(restrictedUser))
 }
 
 func indent(text string) string {

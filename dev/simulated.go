@@ -25,7 +25,7 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 	o := zkserver.Options{TickTime: tick, MaxSession: max(s.Session, 20*tick), OnTxn: s.Apply}
 	var sec *security
 	if s.Secure {
-		if sec, err = newSecurity(); err != nil {
+		if sec, err = newSecurity(s.Kerberos); err != nil {
 			return nil, err
 		}
 		defer func() {
@@ -34,6 +34,11 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 			}
 		}()
 		o.Users = map[string]string{zooKeeperUser: sec.passwords[zooKeeperUser]}
+		if sec.realm != nil {
+			if err := sec.realm.protect(&o); err != nil {
+				return nil, err
+			}
+		}
 	}
 	zk, err := zkserver.New(o)
 	if err != nil {
@@ -64,6 +69,9 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 	}
 	if sec != nil {
 		c.Text += " with SASL_SSL and ACLs"
+		if sec.realm != nil {
+			c.Text += ", and a KDC for the realm " + sec.realm.kdc.Realm
+		}
 		c.Baton = sec.settings() + "inter.broker.protocol.version=3.9\n"
 		if err := prepare(ctx, c); err != nil {
 			c.Close()

@@ -38,6 +38,9 @@ type Options struct {
 	// Secure: the simulated brokers and their Batons use SASL_SSL, ACLs and a protected ZooKeeper.
 	Secure bool
 
+	// Kerberos is Secure with tickets instead of passwords. It needs MIT's KDC.
+	Kerberos bool
+
 	// Page: each Baton serves its web page on a loopback port, and keeps a journal in a temporary directory.
 	Page bool
 
@@ -52,6 +55,7 @@ func (o Options) withDefaults() Options {
 	o.Rate = cmp.Or(max(o.Rate, 0), 500)
 	o.Patience = cmp.Or(max(o.Patience, 0), 45*time.Second)
 	o.Session = cmp.Or(max(o.Session, 0), 3*time.Second)
+	o.Secure = o.Secure || o.Kerberos
 	if o.Cluster == nil {
 		o.Cluster = simulated
 	}

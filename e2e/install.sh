@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs with apt-get what `make test` needs besides Go: a JDK (17 or newer), Maven, kcat, Chromium for the test
+# Installs with apt-get what `make test` needs besides Go: a JDK (17 or newer), Maven, kcat, MIT's KDC, Chromium for the test
 # of the web page, and a C compiler for the race detector. What is there already stays as it is. Where this cannot install anything, it prints the command and fails.
 set -euo pipefail
 
@@ -11,11 +11,16 @@ have_jdk() {
   [[ $version =~ \"([0-9]+) ]] && ((BASH_REMATCH[1] >= 17))
 }
 
+kerberos=(krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit faketime)
+
 have() {
   case $1 in
     jdk) have_jdk ;;
     maven) command -v mvn >/dev/null ;;
     kcat) command -v kcat >/dev/null ;;
+    # The KDC's programs are in /usr/sbin. Tests also need kcat's plug-in for Kerberos, and a KDC with another time.
+    kerberos) [[ $(dpkg-query -W -f '${db:Status-Status} ' "${kerberos[@]}" 2>/dev/null) == "$(printf 'installed %.0s' "${kerberos[@]}")" ]] ||
+      { ! command -v dpkg-query >/dev/null && command -v krb5kdc >/dev/null && command -v faketime >/dev/null; } ;;
     chromium) command -v chromium >/dev/null && command -v chromedriver >/dev/null ;;
     gcc) [[ -n ${CC:-} ]] || command -v gcc >/dev/null ;;
   esac
@@ -23,7 +28,7 @@ have() {
 
 missing() {
   local tool
-  for tool in jdk maven kcat chromium gcc; do
+  for tool in jdk maven kcat kerberos chromium gcc; do
     have "$tool" || echo "$tool"
   done
 }
@@ -44,6 +49,7 @@ set_packages() {
   for tool in "${tools[@]}"; do
     case $tool in
       jdk) packages+=("$(jdk_package)") ;;
+      kerberos) packages+=("${kerberos[@]}") ;;
       gcc) packages+=(gcc libc6-dev) ;;
       chromium) packages+=(chromium chromium-driver) ;;
       *) packages+=("$tool") ;;

@@ -38,6 +38,8 @@ for word in "$@"; do
     *-jdk-headless) for tool in java javac; do tool $tool 'echo "openjdk version \"17.0.15\"" >&2'; done ;;
     maven) tool mvn ;;
     kcat) tool kcat ;;
+    krb5-kdc) tool krb5kdc ;;
+    faketime) tool faketime ;;
     chromium) tool chromium ;;
     chromium-driver) tool chromedriver ;;
   esac
@@ -62,7 +64,7 @@ func (m *machine) hasNo(name string) {
 func (m *machine) hasTools(java string) {
 	m.Helper()
 	m.has("java", `echo 'openjdk version "`+java+`"' >&2`)
-	for _, name := range []string{"javac", "mvn", "kcat", "chromium", "chromedriver"} {
+	for _, name := range []string{"javac", "mvn", "kcat", "krb5kdc", "faketime", "chromium", "chromedriver"} {
 		m.has(name, "")
 	}
 }
@@ -98,9 +100,9 @@ func (m *machine) install(answer string) (calls string, r batonproc.Result) {
 }
 
 const (
-	installAll = "apt-get install -y -q --no-install-recommends openjdk-17-jdk-headless maven kcat chromium chromium-driver\n"
+	installAll = "apt-get install -y -q --no-install-recommends openjdk-17-jdk-headless maven kcat krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit faketime chromium chromium-driver\n"
 	// byHand is the command that a user gets to run.
-	byHand = "  sudo apt-get update && sudo apt-get install -y --no-install-recommends openjdk-17-jdk-headless maven kcat chromium chromium-driver\n"
+	byHand = "  sudo apt-get update && sudo apt-get install -y --no-install-recommends openjdk-17-jdk-headless maven kcat krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit faketime chromium chromium-driver\n"
 )
 
 func TestInstall(t *testing.T) {

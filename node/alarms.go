@@ -36,6 +36,7 @@ const (
 	causeConnections              // Baton and the brokers cannot work with each other
 	causeAbstained                // Baton does not take over from a broker
 	causeRefused                  // Baton could not claim the role; the alarm is kept
+	causeKerberos                 // a problem with tickets or keytabs
 	causeReported                 // a loss or an invalid znode, which the verdict has for as long as it lasts; the alarm is kept
 )
 
@@ -88,7 +89,7 @@ func (a *alarms) problems(active bool) (out []problems.Alarm) {
 	defer a.mu.Unlock()
 	for _, one := range a.all {
 		switch {
-		case one.cause == causeDenied:
+		case one.cause == causeDenied, one.cause == causeKerberos:
 			out = append(out, problems.Alarm{Text: one.Text})
 		case one.cause == lasting && one.offline == nil, !active && (one.cause == causeRefused || one.cause == causeAbstained):
 			out = append(out, problems.Alarm(one.Alarm))

@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -44,6 +46,7 @@ func (n *Node) brokersNow(ctx context.Context, brokers []cluster.Broker, slots c
 	n.role.links.register(time.Now(), n.role.facts.live)
 	n.role.mu.Unlock()
 	n.hosts.sawBrokers(brokers, n.config().InterBrokerListener, time.Now())
+	n.prepareTickets(brokers)
 	n.signalRetest()
 	n.heartbeats.follow(ctx, brokers, n.keepHeartbeat)
 	for _, b := range ask {
@@ -117,13 +120,17 @@ func (n *Node) learn(b check.Broker) (current bool) {
 
 // compareSettings logs each difference between a broker's settings and ours once.
 func (n *Node) compareSettings(b check.Broker) {
-	for _, d := range n.config().CompareWithBroker(b.Configs) {
+	users := n.config().CompareKerberos(b.Configs)
+	for _, d := range append(n.config().CompareWithBroker(b.Configs), users...) {
 		n.role.mu.Lock()
 		known := n.role.facts.compared[d.Key+"="+d.Theirs]
 		n.role.facts.compared[d.Key+"="+d.Theirs] = true
 		n.role.mu.Unlock()
 		if !known {
 			n.log.Warn("setting differs from a broker's", zap.String("key", d.Key), zap.String("ours", d.Ours), zap.String("theirs", d.Theirs), zap.Int32("broker", b.ID))
+		}
+		if !known && slices.Contains(users, d) {
+			n.alarm(fmt.Sprintf("Baton and broker %d authenticate clients differently: %s; set it for Baton as on the brokers", b.ID, d))
 		}
 	}
 }

@@ -38,6 +38,7 @@ const (
 	unclear  sign = iota // it refuses or closes connections, or is slow: it has ended, is starting or is busy
 	silent               // its host does not answer: it has ended, or this Baton is cut off
 	rejected             // it lives, but does not accept this Baton, for example its password
+	noTicket             // the active Baton could not try, because no KDC answers: a broker as the controller would have the same problem
 )
 
 // brokerLink has the tests of the connection to one registration of a broker.
@@ -64,7 +65,7 @@ type connections struct {
 	steady  time.Time     // since when ZooKeeper has confirmed the session without a break; before that, it expires no other sessions either
 	session time.Duration // the longest session time-out of the brokers
 
-	expired     string               // why brokers certainly cannot connect to this Baton: its certificate is not valid now
+	expired     string               // why brokers certainly cannot connect to this Baton: its certificate is not valid now, or they get no ticket for it
 	unreached   string               // why they probably cannot, from what they do not report
 	unreachedAt time.Time            // when that was found
 	doubt       string               // why they possibly cannot: it cannot connect to its own address
@@ -117,6 +118,9 @@ func (l *brokerLink) tested(began time.Time, s sign, why string) {
 
 // lives reports whether a broker that this Baton does not reach is certainly alive.
 func (c *connections) lives(l *brokerLink, now time.Time) bool {
+	if l.sign == noTicket {
+		return false
+	}
 	since := l.failed
 	if since.Before(c.steady) {
 		since = c.steady

@@ -16,6 +16,7 @@ const (
 	noAnswer
 	noLogin
 	refuses
+	noKDC
 )
 
 var now0 = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -31,7 +32,7 @@ func found(results []int, lasting time.Duration) connections {
 	for i, r := range results {
 		l := c.brokers[int32(i+1)] //nolint:gosec // few
 		l.tested(now0.Add(-23*time.Hour), unclear, "")
-		signs := map[int]sign{noAnswer: silent, noLogin: rejected, refuses: unclear}
+		signs := map[int]sign{noAnswer: silent, noLogin: rejected, refuses: unclear, noKDC: noTicket}
 		for _, ago := range []time.Duration{lasting, 0} {
 			why := ""
 			if r != works {
@@ -51,6 +52,17 @@ func asks(c connections, id int32, other connections, theirs int32) transfer {
 	reach.Answer = c.question
 	c.observe(now0.Add(-doubtTime), id, members, true)
 	return c.transfer(now0, id, members)
+}
+
+// Without a KDC, the brokers' own controller could not connect either. Another Baton that still has tickets can.
+func TestNoKDCKeepsTheRole(t *testing.T) {
+	none := []int{noKDC, noKDC, noKDC}
+	if got := asks(found(none, time.Hour), 1, found([]int{refuses, refuses, refuses}, time.Hour), 2); got.release || got.to != 0 {
+		t.Errorf("no Baton has tickets: %+v", got)
+	}
+	if got := asks(found(none, time.Hour), 1, found([]int{works, works, works}, time.Hour), 2); got.to != 2 {
+		t.Errorf("the other one has tickets: %+v", got)
+	}
 }
 
 func TestTransfer(t *testing.T) {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	"baton/config"
 	"baton/internal/refusal"
 	"baton/internal/secure"
+	"baton/internal/secure/kerberos"
 	"baton/internal/sleep"
 	"baton/zkstore"
 )
@@ -176,10 +178,6 @@ func (n *Node) testBroker(ctx context.Context, id int32) {
 	if login {
 		s, err = n.reachBroker(ctx, b)
 	}
-	why := ""
-	if err != nil {
-		why = err.Error()
-	}
 	n.role.mu.Lock()
 	defer n.role.mu.Unlock()
 	if l = n.role.links.brokers[id]; l == nil || l.epoch != b.Epoch {
@@ -192,7 +190,15 @@ func (n *Node) testBroker(ctx context.Context, id int32) {
 	if login && err == nil {
 		l.loggedIn = began
 	}
-	changed := (l.failures == 0) != (err == nil) || l.began.IsZero()
+	why := ""
+	switch noKDC := n.role.term != nil && errors.Is(err, kerberos.ErrNoKDC); {
+	case err == nil, noKDC && l.channel: // open connections need no ticket
+	case noKDC:
+		s, why = noTicket, err.Error()
+	default:
+		why = err.Error()
+	}
+	changed := (l.failures == 0) != (why == "") || l.began.IsZero()
 	if l.tested(began, s, why); changed {
 		n.role.broadcast()
 		n.signalRetest()
@@ -228,6 +234,9 @@ func (n *Node) leadersNotReporting(reasons map[int32]string) {
 		if why == "" && !n.server.HasLeader(leader) {
 			why = reasons[leader]
 		}
+	}
+	if why != "" && n.noKDC() {
+		return // without tickets, brokers could not connect to another controller either
 	}
 	n.role.mu.Lock()
 	defer n.role.mu.Unlock()
@@ -297,13 +306,13 @@ func (n *Node) testAddresses(ctx context.Context) {
 	if _, port, err := net.SplitHostPort(us.Endpoint); err == nil && port != "0" {
 		own = n.tryAddress(ctx, us.Endpoint, listener)
 	}
+	expired := n.brokersCannotLogIn(ctx, listener)
 	wg.Wait()
 	if ctx.Err() != nil {
 		return
 	}
-	expired := ""
 	if own.err != nil {
-		expired = n.invalidCertificate(listener)
+		expired = cmp.Or(n.invalidCertificate(listener), expired)
 	}
 	n.role.mu.Lock()
 	defer n.role.mu.Unlock()

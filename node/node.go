@@ -16,6 +16,7 @@ import (
 	"baton/config"
 	"baton/internal/boot"
 	"baton/internal/secure"
+	"baton/internal/secure/kerberos"
 	"baton/internal/sleep"
 	"baton/internal/version"
 	"baton/journal"
@@ -65,6 +66,9 @@ type Node struct {
 
 	reloading sync.Mutex // one reload at a time
 	storeErr  error      // why secure is nil; Run returns it
+
+	kerberos          *kerberos.Logins
+	zooKeeperKerberos *kerberos.Client // nil: the login for ZooKeeper does not use Kerberos
 
 	role       role
 	heartbeats heartbeats
@@ -147,6 +151,7 @@ func (n *Node) Run(ctx context.Context) error {
 	journals.Go(func() { n.journal.Run(serving) })
 	journals.Go(func() { n.copyJournals(serving) })
 	go n.secure.Watch(serving)
+	go n.watchKerberos(serving)
 	var comparing sync.WaitGroup
 	compares, stopComparing := context.WithCancel(ctx)
 	comparing.Go(func() { n.compareDecisions(compares) })

@@ -11,6 +11,7 @@ import (
 
 	"baton/config"
 	"baton/internal/secure"
+	"baton/internal/secure/kerberos"
 	"baton/internal/secure/sasl"
 )
 
@@ -35,11 +36,14 @@ func securitySettings(c *config.Config) []config.ListenerSecurity {
 func (n *Node) openStores() {
 	l, err := secure.Start(securitySettings(n.config()), n.log.Named("security"))
 	if err != nil {
-		n.storeErr = &configError{err}
+		n.storeErr, n.kerberos = &configError{err}, kerberos.NewLogins()
 		return
 	}
 	l.Count(n.metrics)
-	n.secure = l
+	n.secure, n.kerberos = l, l.Kerberos()
+	if k := n.config().ZooKeeperKerberos(); k != nil {
+		n.zooKeeperKerberos = n.kerberos.Client(k)
+	}
 	n.metrics.CertificateExpiry(l.Expiry)
 }
 
@@ -91,7 +95,7 @@ func (n *Node) logins(c *config.Config) func(listener string) *sasl.Server {
 	servers := map[string]*sasl.Server{}
 	for _, l := range c.Servable() {
 		if s := c.ListenerSecurity(l.Name); s.Protocol == config.SASLPlaintext || s.Protocol == config.SASLSSL {
-			servers[l.Name] = sasl.NewServer(s.SASL, credentials{n})
+			servers[l.Name] = sasl.NewServerWith(s.SASL, credentials{n}, n.kerberos)
 		}
 	}
 	return func(listener string) *sasl.Server { return servers[listener] }

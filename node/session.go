@@ -96,7 +96,7 @@ func (n *Node) connectZooKeeper(ctx context.Context) (session, error) {
 		ProtectACLs: c.ZooKeeperSetACL, TLS: n.zooKeeperTLS(), LeaderEpoch: n.sawEpoch, Observe: true, MaxBatch: n.maxBatch,
 	}
 	if l := c.ZooKeeperLogin; l != nil {
-		cfg.Login = &zkstore.Login{User: l.User, Password: l.Password.Reveal(), Context: c.ZooKeeperSASLContext}
+		cfg.Login = &zkstore.Login{User: l.User, Password: l.Password.Reveal(), Context: c.ZooKeeperSASLContext, Kerberos: n.zooKeeperKerberos}
 	}
 	if _, plain := n.network.(tcp); !plain {
 		cfg.Dialer = n.dialZooKeeper

@@ -21,7 +21,7 @@
 //
 //   - TTL znodes: the response is Unimplemented, as without extendedTypesEnabled.
 //   - reconfig: the response is ReconfigDisabled, as from a standalone server. /zookeeper/config is empty.
-//   - SASL GSSAPI, the super user, local sessions, read-only mode and throttling.
+//   - Kerberos, unless Options.GSSAPI checks the tickets; the super user, local sessions, read-only mode and throttling.
 //   - Quotas: the znodes below /zookeeper/quota limit nothing.
 //   - check outside of a multi, to which a real server does not respond, and deleteContainer, which only servers send: the connection is closed.
 //   - Persistence, except for the snapshot in Options.SnapshotFile. Only Snapshot and Close write it, so a crash loses all later changes.

@@ -17,8 +17,10 @@ type Options struct {
 	MaxBuffer int
 	// ContainerCheck is the interval at which empty containers are deleted, one minute by default.
 	ContainerCheck time.Duration
-	// Users can log in with SASL DIGEST-MD5. The map has their passwords by their names. If it is empty, the server does not support SASL.
+	// Users can log in with SASL DIGEST-MD5. The map has their passwords by their names. Without it and GSSAPI, the server does not support SASL.
 	Users map[string]string
+	// GSSAPI begins a login with Kerberos. next answers each message of the client, and returns its id for ACLs after the last one. nil: no Kerberos.
+	GSSAPI func() (next func(message []byte) (answer []byte, id string, err error))
 	// RequireLogin rejects all other requests of clients that have not logged in.
 	RequireLogin bool
 	// CertificateID returns the id of a client certificate in ACLs, for the scheme x509. ZooKeeper has X500Principal.getName(), unless it is

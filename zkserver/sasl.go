@@ -11,8 +11,9 @@ import (
 
 // login is the state of a connection's SASL exchange.
 type login struct {
-	nonce string // of the challenge that was sent
-	done  bool
+	nonce  string // of the challenge that was sent
+	done   bool
+	gssapi func([]byte) ([]byte, string, error) // nil: the mechanism is not GSSAPI
 }
 
 // sasl handles one message of a SASL exchange.
@@ -24,7 +25,20 @@ func (c *conn) sasl(h jute.RequestHeader, d *jute.Decoder) {
 	}
 	users := c.srv.o.Users
 	var answer jute.SASLToken
+	// A real server has one mechanism. This one can have both: only DIGEST-MD5 begins with an empty message.
+	if begin := c.srv.o.GSSAPI; begin != nil && c.login.gssapi == nil && c.login.nonce == "" && (len(r.Token) > 0 || len(users) == 0) {
+		c.login.gssapi = begin()
+	}
 	switch {
+	case c.login.gssapi != nil:
+		token, id, err := c.login.gssapi(r.Token)
+		if err != nil {
+			c.rejectLogin(h, err)
+			return
+		}
+		if answer.Token = token; id != "" {
+			c.identify(identity{"sasl", id})
+		}
 	case len(users) == 0: // ZooKeeper responds like this if its JAAS file has no context Server
 	case c.login.nonce == "": // the content of the first message is ignored
 		c.login.nonce = digestmd5.NewNonce()
@@ -32,13 +46,7 @@ func (c *conn) sasl(h jute.RequestHeader, d *jute.Decoder) {
 	default:
 		user, proof, err := digestmd5.Verify(r.Token, c.login.nonce, users)
 		if err != nil || c.login.done {
-			code := jute.AuthFailed
-			if c.srv.o.RequireLogin {
-				code = jute.LoginRequired
-			}
-			c.srv.o.Log.Info("login failed", "client", c.netConn.RemoteAddr(), "err", err)
-			c.send(&jute.ReplyHeader{Xid: h.Xid, Err: code}, &answer)
-			c.close()
+			c.rejectLogin(h, err)
 			return
 		}
 		c.login.done = true
@@ -46,6 +54,16 @@ func (c *conn) sasl(h jute.RequestHeader, d *jute.Decoder) {
 		answer.Token = proof
 	}
 	c.send(&jute.ReplyHeader{Xid: h.Xid}, &answer)
+}
+
+func (c *conn) rejectLogin(h jute.RequestHeader, err error) {
+	code := jute.AuthFailed
+	if c.srv.o.RequireLogin {
+		code = jute.LoginRequired
+	}
+	c.srv.o.Log.Info("login failed", "client", c.netConn.RemoteAddr(), "err", err)
+	c.send(&jute.ReplyHeader{Xid: h.Xid, Err: code}, &jute.SASLToken{})
+	c.close()
 }
 
 func (c *conn) loggedIn() bool {

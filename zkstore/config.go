@@ -6,6 +6,8 @@ import (
 	"net"
 	"time"
 
+	"baton/internal/secure/kerberos"
+
 	"github.com/go-zookeeper/zk"
 	"go.uber.org/zap"
 )
@@ -33,6 +35,8 @@ type Login struct {
 	User     string
 	Password string `json:"-"` // JSON is what a log line has of a struct
 	Context  string // of the JAAS file, for messages; Client if empty
+	// Kerberos logs in with GSSAPI instead of the password. User is its principal then.
+	Kerberos *kerberos.Client `json:"-"`
 }
 
 // String omits the password.
@@ -53,7 +57,7 @@ type Config struct {
 	// Dialer is optional. The default opens a TCP connection and resolves the server's name for each attempt.
 	Dialer  Dialer
 	Metrics Metrics
-	// Login authenticates every connection with SASL DIGEST-MD5, as a broker does with the context Client of its JAAS file. nil: none.
+	// Login authenticates every connection with SASL, as a broker does with the context Client of its JAAS file. nil: none.
 	Login *Login
 	// TLS returns the settings for connections to a host of Servers. If ServerName is empty, the host is verified. nil: no TLS. A client
 	// certificate is an identity for ACLs, as a login is.

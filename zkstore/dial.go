@@ -30,8 +30,9 @@ var errSessionCrossed = errors.New("zkstore: refusing to open a second session o
 // openSession does all that comes between the TCP connection and the first request. Every connection to ZooKeeper passes through it, the
 // client library's and ownConn's. A *tlsConn makes its handshake before the connect request. The login follows the answer, unless the session
 // has expired. limit bounds all of it: a server that is starting may accept a connection and never answer.
-func openSession(c net.Conn, connect *jute.ConnectRequest, login *Login, limit time.Duration) (r jute.ConnectResponse, err error) {
-	if err := c.SetDeadline(time.Now().Add(limit)); err != nil {
+func openSession(c net.Conn, server string, connect *jute.ConnectRequest, login *Login, limit time.Duration) (r jute.ConnectResponse, err error) {
+	deadline := time.Now().Add(limit)
+	if err := c.SetDeadline(deadline); err != nil {
 		return r, err
 	}
 	var answer []byte
@@ -45,7 +46,7 @@ func openSession(c net.Conn, connect *jute.ConnectRequest, login *Login, limit t
 		err = jute.Unmarshal(answer, &r)
 	}
 	if err == nil && login != nil && r.SessionID != 0 {
-		err = login.login(c)
+		err = login.login(c, server, deadline)
 	}
 	if err != nil {
 		return r, err
@@ -68,6 +69,7 @@ type libraryConn struct {
 	answered    func(error) // whether the server answered the connect request
 	handshake   time.Duration
 	login       *Login
+	server      string // as in Config.Servers
 
 	// omitZxid: the connect request has no zxid. A server rejects clients that have seen a later zxid than its own, without telling them
 	// whether their session has expired. If all servers were restored from an older backup, that would never end.
@@ -139,7 +141,7 @@ func (c *libraryConn) connect(frame []byte) error {
 	if request.SessionID != 0 {
 		c.watches = make(chan struct{})
 	}
-	r, err := openSession(c.Conn, &request, c.login, c.handshake)
+	r, err := openSession(c.Conn, c.server, &request, c.login, c.handshake)
 	c.answered(err)
 	if err != nil {
 		return err

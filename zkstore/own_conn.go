@@ -58,7 +58,7 @@ func (s *Session) openOwn(ctx context.Context, server string) (*ownConn, error) 
 		return nil, err
 	}
 	c := &ownConn{s: s, conn: conn, in: bufio.NewReaderSize(conn, 256<<10), stop: context.AfterFunc(ctx, func() { _ = conn.Close() })}
-	if err = c.begin(); err == nil || ctx.Err() == nil {
+	if err = c.begin(server); err == nil || ctx.Err() == nil {
 		s.noteAttempt(server, err)
 	}
 	if err != nil {
@@ -68,9 +68,9 @@ func (s *Session) openOwn(ctx context.Context, server string) (*ownConn, error) 
 	return c, nil
 }
 
-func (c *ownConn) begin() error {
+func (c *ownConn) begin(server string) error {
 	cfg := &c.s.cfg
-	r, err := openSession(c.conn, &jute.ConnectRequest{Timeout: int32(cfg.SessionTimeout.Milliseconds()), Password: make([]byte, 16)}, cfg.Login, c.s.handshake())
+	r, err := openSession(c.conn, server, &jute.ConnectRequest{Timeout: int32(cfg.SessionTimeout.Milliseconds()), Password: make([]byte, 16)}, cfg.Login, c.s.handshake())
 	switch {
 	case err != nil:
 		return err

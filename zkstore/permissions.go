@@ -221,7 +221,9 @@ func (s *Session) ownIdentities() []clientIdentity {
 		usual = append(usual, clientIdentity{"x509", subject})
 	}
 	if s.cfg.Login != nil {
-		usual = append(usual, clientIdentity{"sasl", s.cfg.Login.User})
+		for _, id := range s.cfg.Login.ids() {
+			usual = append(usual, clientIdentity{"sasl", id})
+		}
 	}
 	return usual
 }

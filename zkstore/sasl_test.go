@@ -197,7 +197,7 @@ func TestLoginWithBadServers(t *testing.T) {
 				go func() { _, _ = io.Copy(io.Discard, server) }()
 				_, _ = server.Write(append(hello[:len(hello):len(hello)], c.send...))
 			}()
-			_, err := openSession(client, &jute.ConnectRequest{Password: make([]byte, 16)}, &Login{User: "kafka", Password: "hidden"}, 300*time.Millisecond)
+			_, err := openSession(client, "", &jute.ConnectRequest{Password: make([]byte, 16)}, &Login{User: "kafka", Password: "hidden"}, 300*time.Millisecond)
 			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hidden") {
 				t.Errorf("%s: got %v, want %s", name, err, c.want)
 			}

@@ -95,6 +95,7 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
+	cfg.Login.prepare(cfg.Servers)
 	s := newSession(cfg)
 	begun := monotonic()
 	c, _, err := zk.Connect(cfg.Servers, cfg.SessionTimeout,
@@ -195,7 +196,7 @@ func (s *Session) dial(network, address string, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	return &libraryConn{Conn: c, established: s.established, handshake: s.handshake(), login: s.cfg.Login, omitZxid: s.outlived(), multis: &s.multis, sawZxid: s.sawZxid,
+	return &libraryConn{Conn: c, established: s.established, handshake: s.handshake(), login: s.cfg.Login, server: address, omitZxid: s.outlived(), multis: &s.multis, sawZxid: s.sawZxid,
 		answered: func(err error) {
 			if t, ok := c.(*tlsConn); ok {
 				s.subject.Store(&t.subject)

@@ -149,6 +149,9 @@ func (s *Session) fixIdentity() string {
 	if s.cfg.Login == nil {
 		return "give Baton a certificate for ZooKeeper with the same subject as that of the brokers (zookeeper.ssl.keystore.location)"
 	}
+	if s.cfg.Login.Kerberos != nil {
+		return "give Baton the brokers' principal for ZooKeeper; principals of different hosts are the same identity only if the ZooKeeper servers have kerberos.removeHostFromPrincipal=true"
+	}
 	return fixLogin
 }
 

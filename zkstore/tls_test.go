@@ -193,7 +193,7 @@ func TestTLSErrors(t *testing.T) {
 			defer nc.Close()
 			settings := good.Clone()
 			c.change(settings)
-			_, err = openSession(newTLSConn(nc, c.host, settings), &jute.ConnectRequest{Timeout: 10000, Password: make([]byte, 16)}, nil, time.Minute)
+			_, err = openSession(newTLSConn(nc, c.host, settings), "", &jute.ConnectRequest{Timeout: 10000, Password: make([]byte, 16)}, nil, time.Minute)
 			if err == nil || !strings.Contains(causeOf(err), c.want) {
 				t.Errorf("got %v, want %s", err, c.want)
 			}

@@ -31,6 +31,7 @@ func (a *app) devCommand() *cobra.Command {
 		Long: "Starts an embedded ZooKeeper, simulated brokers, two Batons and a producer in one process, without Java. On a terminal,\n" +
 			"it prompts for failures to cause (type help). Otherwise, or with --script, it runs a demo of about half a minute. It\n" +
 			"keeps no data. With --secure, it shows a cluster with TLS, logins and ACLs, and the client properties for Kafka's tools.\n" +
+			"--kerberos is the same with Kerberos instead of passwords; this needs MIT's KDC.\n" +
 			"With --kafka, it uses real brokers; this needs a clone of the repository, Java 17 and Maven.\n\n" +
 			"Exit codes: 0 every partition that can have a leader has one, and no acknowledged record was lost; 1 otherwise; 2 usage\n" +
 			"error.",
@@ -44,6 +45,7 @@ func (a *app) devCommand() *cobra.Command {
 	c.Flags().BoolVar(&f.script, "script", false, "run the demo, also on a terminal")
 	c.Flags().StringVar(&f.kafka, "kafka", "", "use real Kafka brokers of this `version`")
 	c.Flags().BoolVar(&f.Secure, "secure", false, "use SASL_SSL, ACLs and a protected ZooKeeper, with certificates and passwords for this run")
+	c.Flags().BoolVar(&f.Kerberos, "kerberos", false, "like --secure, with Kerberos and a KDC for this run")
 	c.Flags().IntVar(&f.Brokers, "brokers", 3, "number of brokers, at least 3")
 	c.Flags().IntVar(&f.Topics, "topics", 2, "number of topics")
 	c.Flags().IntVar(&f.Partitions, "partitions", 6, "number of partitions per topic")
@@ -56,6 +58,9 @@ func (a *app) dev(ctx context.Context, f devFlags) error {
 	}
 	if f.kafka != "" && f.Secure {
 		return admin.Usage("--secure cannot be used with --kafka: it needs simulated brokers")
+	}
+	if f.kafka != "" && f.Kerberos {
+		return admin.Usage("--kerberos cannot be used with --kafka: it needs simulated brokers")
 	}
 	if f.kafka != "" {
 		return a.devKafka(ctx, f)

@@ -12,10 +12,18 @@ import (
 	"time"
 
 	"baton/docs"
+	"baton/internal/secure/kerberos/kdctest"
 )
 
 // TestDevSecure runs the commands that `dev --secure` prints. Baton refuses those of the restricted user.
-func TestDevSecure(t *testing.T) {
+func TestDevSecure(t *testing.T) { devSecure(t, "--secure") }
+
+func TestDevKerberos(t *testing.T) {
+	kdctest.Require(t)
+	devSecure(t, "--kerberos")
+}
+
+func devSecure(t *testing.T, flag string) {
 	t.Parallel() // it mostly waits for sessions to expire
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
@@ -24,7 +32,7 @@ func TestDevSecure(t *testing.T) {
 	done := make(chan int, 1)
 	go func() {
 		a := &app{in: in, out: screen, errs: screen, tty: true}
-		done <- a.main(ctx, []string{"dev", "--secure", "--topics", "1", "--partitions", "2"})
+		done <- a.main(ctx, []string{"dev", flag, "--topics", "1", "--partitions", "2"})
 		cancel() // ends a wait for the prompt
 	}()
 	guide := screen.await(ctx, t, "baton> ")
@@ -49,7 +57,7 @@ func TestDevSecure(t *testing.T) {
 	if _, err := os.Stat(file); file == "" || !os.IsNotExist(err) {
 		t.Errorf("client properties %q remain: %v", file, err)
 	}
-	command(t, nil, "dev", "--secure", "--kafka", "3.9.1").want(t, 2, "--secure cannot be used with --kafka")
+	command(t, nil, "dev", flag, "--kafka", "3.9.1").want(t, 2, flag+" cannot be used with --kafka")
 }
 
 // TestDemoPage runs the commands of docs/demo.md.

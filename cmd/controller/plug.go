@@ -11,6 +11,7 @@ import (
 	"baton/config"
 	"baton/internal/acl"
 	"baton/internal/secure"
+	"baton/internal/secure/kerberos"
 	batonnode "baton/node"
 	"baton/planner"
 	"baton/zkstore"
@@ -39,6 +40,9 @@ func realConnect(ctx context.Context, c *config.Config) (check.Reader, error) {
 	}
 	if login := c.ZooKeeperLogin; login != nil {
 		settings.Login = &zkstore.Login{User: login.User, Password: login.Password.Reveal(), Context: c.ZooKeeperSASLContext}
+		if k := c.ZooKeeperKerberos(); k != nil {
+			settings.Login.Kerberos = kerberos.NewLogins().Client(k)
+		}
 	}
 	if t := c.ZooKeeperTLS(); t != nil {
 		const name = "zookeeper"

@@ -113,6 +113,7 @@ func (b *Broker) command(classpath string) []string {
 	if b.cluster.jaas != "" {
 		flags = append(flags, "-D"+jaasProperty+"="+b.cluster.jaas)
 	}
+	flags = append(flags, kerberosFlags(o.KDC)...)
 	if b.cluster.added != "" {
 		classpath += string(filepath.ListSeparator) + b.cluster.added
 	}

@@ -24,8 +24,9 @@ type Cluster struct {
 	env       Env
 	logDir    string
 	classpath string
-	added     string // to the brokers' class path: the jar of their principal builder
-	jaas      string // the brokers' JAAS file, if ZooKeeper requires a login
+	added     string            // to the brokers' class path: the jar of their principal builder
+	jaas      string            // the brokers' JAAS file, if ZooKeeper requires a login
+	keytabs   map[string]string // by principal, with Options.KDC
 	authority *Authority
 	access    map[string]*access // by listener; nil for PLAINTEXT
 	via       []string           // bootstrap addresses of tools; all brokers if empty
@@ -109,6 +110,11 @@ func New(ctx context.Context, env Env, o Options) (*Cluster, error) {
 
 // secure prepares what brokers need for Options.Protocol, Options.Authorizer and Options.ZooKeeperLogin.
 func (c *Cluster) secure(ctx context.Context) (err error) {
+	if c.opts.KDC != nil {
+		if err := errors.Join(c.addPrincipals(), c.writeKerberosJAAS()); err != nil {
+			return err
+		}
+	}
 	if err := c.openAccess(); err != nil {
 		return err
 	}
@@ -117,7 +123,7 @@ func (c *Cluster) secure(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if c.opts.ZooKeeperLogin {
+	if c.opts.ZooKeeperLogin && c.opts.KDC == nil {
 		c.jaas, err = jaasFile(c.env.TempDir(), "broker.jaas", "Client", fmt.Sprintf("username=%q password=%q", ZooKeeperUser, ZooKeeperPassword))
 		if err != nil {
 			return err

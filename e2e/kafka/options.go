@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"baton/internal/secure/kerberos/localkdc"
 )
 
 // DefaultVersion is the Kafka that tests run on unless they, or BATON_KAFKA, say otherwise.
@@ -60,6 +62,8 @@ type Options struct {
 	Protocol string
 	// Mechanism of SASL, SCRAM-SHA-512 by default.
 	Mechanism string
+	// KDC makes the mechanism GSSAPI, also for ZooKeeperLogin. The cluster adds its principals.
+	KDC *localkdc.KDC
 	// Authority issues the certificates; nil: one of the cluster's own.
 	Authority *Authority
 	// Authorizer gives the brokers Kafka's AclAuthorizer and each listener a user, see Principal: TwoListeners is implied. That of INTERNAL has
@@ -163,7 +167,7 @@ func (o *Options) completeProtection() error {
 		return fmt.Errorf("no settings for TLS to ZooKeeper in Kafka %s", o.Version)
 	}
 	o.ZooKeeper.Version = cmp.Or(o.ZooKeeper.Version, DefaultVersion) // those of Kafka before 3.6 cannot require a login
-	o.ZooKeeper.login, o.ZooKeeper.tls = o.ZooKeeperLogin, o.ZooKeeperTLS
+	o.ZooKeeper.Password, o.ZooKeeper.tls, o.ZooKeeper.KDC = o.ZooKeeperLogin, o.ZooKeeperTLS, o.KDC
 	return nil
 }
 

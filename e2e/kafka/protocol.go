@@ -26,6 +26,7 @@ const (
 
 // Values of Options.Mechanism.
 const (
+	GSSAPI      = "GSSAPI" // see Options.KDC
 	Plain       = "PLAIN"
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
@@ -35,6 +36,10 @@ func (o *Options) completeProtocol() error {
 	o.Protocol = cmp.Or(o.Protocol, Plaintext)
 	if !slices.Contains([]string{Plaintext, SSL, SASLPlaintext, SASLSSL}, o.Protocol) {
 		return fmt.Errorf("protocol %q is unknown", o.Protocol)
+	}
+	if o.sasl() && o.KDC != nil {
+		o.Mechanism = GSSAPI
+		return nil
 	}
 	if o.sasl() {
 		o.Mechanism = cmp.Or(o.Mechanism, ScramSHA512)
@@ -80,6 +85,10 @@ func (c *Cluster) protocolProperties(b *Broker) (properties, error) {
 		return p, nil
 	}
 	p["sasl.enabled.mechanisms"], p["sasl.mechanism.inter.broker.protocol"] = o.Mechanism, o.Mechanism
+	if o.Mechanism == GSSAPI {
+		p.merge(kerberosProperties())
+		return p, nil
+	}
 	users := ""
 	if o.Mechanism == Plain {
 		for _, l := range o.listeners() {
@@ -126,7 +135,11 @@ func (c *Cluster) openAccess() (err error) {
 				return err
 			}
 		}
-		if o.sasl() {
+		if o.Mechanism == GSSAPI {
+			if a.mechanism, err = c.kerberosAccess(userOf(l), p); err != nil {
+				return err
+			}
+		} else if o.sasl() {
 			a.mechanism = mechanism(o.Mechanism, userOf(l))
 			p["sasl.mechanism"], p["sasl.jaas.config"] = o.Mechanism, o.login(userOf(l))
 		}
@@ -151,7 +164,7 @@ func mechanism(name, user string) sasl.Mechanism {
 
 // createUsers writes the users' SCRAM credentials, which brokers need when they start.
 func (c *Cluster) createUsers() error {
-	if !c.opts.sasl() || c.opts.Mechanism == Plain {
+	if !c.opts.sasl() || c.opts.Mechanism == Plain || c.opts.Mechanism == GSSAPI {
 		return nil
 	}
 	create := func(path, data string, acl []zk.ACL) error {

@@ -97,6 +97,9 @@ func (c *Cluster) ControllerSettings() map[string]string {
 	if c.jaas != "" {
 		settings[jaasProperty] = c.jaas
 	}
+	if c.opts.KDC != nil {
+		settings[krb5Property] = c.opts.KDC.Conf
+	}
 	return settings
 }
 

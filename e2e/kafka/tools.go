@@ -30,7 +30,7 @@ func (c *Cluster) ToolStdin(ctx context.Context, stdin io.Reader, class string, 
 	if err != nil {
 		return ToolResult{}, err
 	}
-	argv := javaCommand(javaFlags(256, c.classpath), log4j, c.classpath, append([]string{class}, args...)...)
+	argv := javaCommand(append(javaFlags(256, c.classpath), kerberosFlags(c.opts.KDC)...), log4j, c.classpath, append([]string{class}, args...)...)
 	cmd := exec.Command(argv[0], argv[1:]...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, &stdout, &stderr

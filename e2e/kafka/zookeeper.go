@@ -13,25 +13,30 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/secure/kerberos/localkdc"
 	"baton/zkserver"
 )
 
 // ZooKeeperOptions describe an ensemble. The zero value is one server.
 type ZooKeeperOptions struct {
-	Version      string        // the Kafka version whose ZooKeeper is run; DefaultVersion if empty
-	Servers      int           // 1, or 3 for a quorum
-	Tick         time.Duration // 500 ms: sessions then may be as short as 1 s
-	MaxSession   time.Duration // 60 s
-	HeapMB       int           // 128
-	SnapCount    int           // transactions a snapshot, ZooKeeper's own default if 0
-	ExtraConfig  map[string]string
-	Shipped      bool // the JVM's flags are those of Kafka's own start scripts
-	login        bool // clients have to log in, see loginFlags
-	tls          bool // clients need a certificate, see certificateFlags
-	authority    *Authority
-	classpath    string
-	logDirectory string
-	address      string // of the host, 127.0.0.1 if empty
+	Version     string        // the Kafka version whose ZooKeeper is run; DefaultVersion if empty
+	Servers     int           // 1, or 3 for a quorum
+	Tick        time.Duration // 500 ms: sessions then may be as short as 1 s
+	MaxSession  time.Duration // 60 s
+	HeapMB      int           // 128
+	SnapCount   int           // transactions a snapshot, ZooKeeper's own default if 0
+	ExtraConfig map[string]string
+	Shipped     bool // the JVM's flags are those of Kafka's own start scripts
+	// KDC lets clients log in with Kerberos. KeepHost and KeepRealm leave these parts in their identities.
+	KDC                 *localkdc.KDC
+	KeepHost, KeepRealm bool
+	keytab              string
+	Password            bool // clients have to log in, see loginFlags
+	tls                 bool // clients need a certificate, see certificateFlags
+	authority           *Authority
+	classpath           string
+	logDirectory        string
+	address             string // of the host, 127.0.0.1 if empty
 }
 
 // ZooKeeper is an ensemble of one or three servers.
@@ -154,7 +159,9 @@ func (o *ZooKeeperOptions) protectionFlags(dir string) ([]string, error) {
 	switch {
 	case o.tls:
 		return certificateFlags(dir, o.authority)
-	case o.login:
+	case o.KDC != nil:
+		return o.kerberosLoginFlags(dir)
+	case o.Password:
 		return loginFlags(dir)
 	}
 	return nil, nil

@@ -26,7 +26,7 @@ const Listener = "CLIENT"
 
 var (
 	protocols  = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
-	mechanisms = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
+	mechanisms = []string{"GSSAPI", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
 )
 
 // reader has the content of a file, and the errors so far.
@@ -34,6 +34,7 @@ type reader struct {
 	file    string
 	props   []config.Property
 	resolve func(string) (string, error)
+	env     []string
 	errs    []error
 }
 
@@ -48,7 +49,7 @@ func Read(path string, env []string) (config.ListenerSecurity, error) {
 	if err != nil {
 		return config.ListenerSecurity{}, err
 	}
-	r := &reader{file: path, props: props, resolve: config.Resolver(props, env)}
+	r := &reader{file: path, props: props, resolve: config.Resolver(props, env), env: env}
 	s := config.ListenerSecurity{Listener: Listener, Protocol: cmp.Or(strings.ToUpper(r.value("security.protocol")), "PLAINTEXT")}
 	if !slices.Contains(protocols, s.Protocol) {
 		r.bad("security.protocol", "one of "+strings.Join(protocols, ", "))
@@ -161,33 +162,28 @@ func (r *reader) sasl() config.SASL {
 	for _, key := range []string{"sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class"} {
 		r.rejectClass(key, "takes the user name and the password from sasl.jaas.config")
 	}
-	s := config.SASL{Mechanism: r.value("sasl.mechanism")}
-	if !slices.Contains(mechanisms, s.Mechanism) {
-		expected := strings.Join(mechanisms[:2], ", ") + " or " + mechanisms[2]
-		if s.Mechanism == "" {
-			expected += "; the default is GSSAPI (Kerberos), which Baton does not support"
-		}
-		r.bad("sasl.mechanism", expected)
-		return s
+	s := config.SASL{Mechanism: cmp.Or(r.value("sasl.mechanism"), "GSSAPI")}
+	switch {
+	case !slices.Contains(mechanisms, s.Mechanism):
+		r.bad("sasl.mechanism", strings.Join(mechanisms[:3], ", ")+" or "+mechanisms[3])
+	case s.Mechanism == "GSSAPI":
+		r.kerberos(&s)
+	default:
+		r.login(&s)
 	}
-	r.login(&s)
 	return s
 }
 
-// login reads the user name and the password from sasl.jaas.config, which has one login module.
-func (r *reader) login(s *config.SASL) {
-	const key = "sasl.jaas.config"
-	class := "org.apache.kafka.common.security.scram.ScramLoginModule"
-	if s.Mechanism == "PLAIN" {
-		class = "org.apache.kafka.common.security.plain.PlainLoginModule"
-	}
-	expected := class + ` required username="…" password="…";`
-	text := r.value(key)
+const loginKey = "sasl.jaas.config"
+
+// module reads sasl.jaas.config, which has one login module. expected is an example for errors.
+func (r *reader) module(expected string) (_ jaas.Module, ok bool) {
+	text := r.value(loginKey)
 	if text == "" {
 		if len(r.errs) == 0 { // otherwise a config provider has failed
-			r.bad(key, expected+" (Baton does not read a JAAS file of the Java option java.security.auth.login.config)")
+			r.bad(loginKey, expected+" (Baton does not read a JAAS file of the Java option java.security.auth.login.config)")
 		}
-		return
+		return jaas.Module{}, false
 	}
 	m, err := jaas.ParseModule(text)
 	if err != nil {
@@ -195,7 +191,20 @@ func (r *reader) login(s *config.SASL) {
 		if syntax := (*jaas.SyntaxError)(nil); errors.As(err, &syntax) {
 			cause = "found " + syntax.Found + " instead of " + syntax.Expected
 		}
-		r.bad(key, expected+" ("+cause+")")
+		r.bad(loginKey, expected+" ("+cause+")")
+	}
+	return m, err == nil
+}
+
+// login reads the user name and the password.
+func (r *reader) login(s *config.SASL) {
+	class := "org.apache.kafka.common.security.scram.ScramLoginModule"
+	if s.Mechanism == "PLAIN" {
+		class = "org.apache.kafka.common.security.plain.PlainLoginModule"
+	}
+	expected := class + ` required username="…" password="…";`
+	m, ok := r.module(expected)
+	if !ok {
 		return
 	}
 	// Kafka's client accepts both classes for all of these mechanisms.
@@ -204,12 +213,12 @@ func (r *reader) login(s *config.SASL) {
 		if strings.HasSuffix(m.Class, "LoginModule") { // with wrong quotes, it could be a part of a password
 			found = m.Class
 		}
-		r.bad(key, expected+" (Baton does not support "+found+")")
+		r.bad(loginKey, expected+" (found "+found+")")
 		return
 	}
 	user, password := m.Options["username"], m.Options["password"]
 	if user == "" || password == "" {
-		r.bad(key, expected+" (found no username or no password)")
+		r.bad(loginKey, expected+" (found no username or no password)")
 		return
 	}
 	s.User, s.Password, s.Token = user, config.NewSecret(password), strings.EqualFold(m.Options["tokenauth"], "true")

@@ -77,12 +77,12 @@ func TestReadErrors(t *testing.T) {
 	const sasl = "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n"
 	for text, want := range map[string][]string{
 		"security.protocol=TLS\n":                                  {`client.properties:1: security.protocol="TLS": expected one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL`},
-		"security.protocol=SASL_SSL\n":                             {"sasl.mechanism is not set: expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; the default is GSSAPI"},
-		"security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n": {`:2: sasl.mechanism="OAUTHBEARER": expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512`},
+		"security.protocol=SASL_SSL\n":                             {"sasl.jaas.config is not set: expected com.sun.security.auth.module.Krb5LoginModule", "sasl.mechanism is not set, and its default is GSSAPI"},
+		"security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n": {`:2: sasl.mechanism="OAUTHBEARER": expected GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512`},
 		sasl: {"sasl.jaas.config is not set: expected org.apache.kafka.common.security.scram.ScramLoginModule required", "java.security.auth.login.config"},
 		sasl + "sasl.jaas.config=" + strings.TrimSuffix(scram, ";"):                                   {":3: sasl.jaas.config=[hidden]: expected", "; after the last one"},
 		sasl + "sasl.jaas.config=" + scram + scram:                                                    {"found more text after its ; instead of one login module"},
-		sasl + "sasl.jaas.config=" + strings.Replace(scram, "ScramLoginModule", "Krb5LoginModule", 1): {"does not support org.apache.kafka.common.security.scram.Krb5LoginModule"},
+		sasl + "sasl.jaas.config=" + strings.Replace(scram, "ScramLoginModule", "Krb5LoginModule", 1): {"found org.apache.kafka.common.security.scram.Krb5LoginModule"},
 		sasl + "sasl.jaas.config=a.ScramLoginModule required username=alice;":                         {"found no username or no password"},
 		sasl + "sasl.login.class=x\nsasl.jaas.config=" + scram:                                        {`sasl.login.class="x": expected no value`, "cannot run Java classes"},
 		"security.protocol=SSL\nssl.engine.factory.class=x\n":                                         {`ssl.engine.factory.class="x": expected no value`},

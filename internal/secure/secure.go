@@ -20,6 +20,7 @@ import (
 
 	"baton/config"
 	"baton/internal/principal"
+	"baton/internal/secure/kerberos"
 	"baton/internal/secure/sasl"
 )
 
@@ -39,6 +40,7 @@ type Listeners struct {
 	log       *zap.Logger
 	metrics   Metrics // may be nil
 	named     map[string]*listener
+	kerberos  *kerberos.Logins
 	legacy    sync.Map   // hosts whose certificate has no SAN, which is logged once
 	reloading sync.Mutex // one reload at a time
 }
@@ -77,7 +79,7 @@ func open(settings []config.ListenerSecurity, log *zap.Logger, starting bool) (*
 	if log == nil {
 		log = zap.NewNop()
 	}
-	l := &Listeners{log: log, named: map[string]*listener{}}
+	l := &Listeners{log: log, named: map[string]*listener{}, kerberos: kerberos.NewLogins()}
 	var errs []error
 	for _, s := range settings {
 		x := &listener{name: s.Listener, protocol: s.Protocol}
@@ -152,7 +154,7 @@ func (l *Listeners) Client(ctx context.Context, nc net.Conn, listener, host stri
 		}
 	}
 	if x.sasl() {
-		if nc, err = sasl.Login(ctx, nc, x.settings.Load().SASL); err != nil {
+		if nc, err = sasl.LoginAt(ctx, nc, x.settings.Load().SASL, sasl.Broker{Host: host, Kerberos: l.KerberosClient(listener)}); err != nil {
 			if l.metrics != nil && ctx.Err() == nil {
 				l.metrics.LoginFailed(x.name)
 			}

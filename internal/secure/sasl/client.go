@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"baton/config"
+	"baton/internal/secure/kerberos"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,13 +39,26 @@ func (e *LoginError) Unwrap() error { return e.Cause }
 //
 // The returned connection has to be used for Kafka requests that all have a response.
 func Login(ctx context.Context, nc net.Conn, s config.SASL) (net.Conn, error) {
-	l := &login{nc: nc, settings: s}
+	return LoginAt(ctx, nc, s, Broker{})
+}
+
+// Broker is what a login with GSSAPI needs to get a ticket.
+type Broker struct {
+	Host     string // as the broker advertises it
+	Kerberos *kerberos.Client
+}
+
+// LoginAt is Login for all mechanisms, with GSSAPI.
+func LoginAt(ctx context.Context, nc net.Conn, s config.SASL, broker Broker) (net.Conn, error) {
+	l := &login{nc: nc, settings: s, broker: broker}
 	l.send = l.sendAlone
 	if err := l.run(ctx); err != nil {
 		return nil, err
 	}
 	if l.lifetime > 0 {
-		return newConn(nc, s, l.lifetime), nil
+		c := newConn(nc, s, l.lifetime)
+		c.broker = broker
+		return c, nil
 	}
 	return nc, nil
 }
@@ -53,6 +67,7 @@ func Login(ctx context.Context, nc net.Conn, s config.SASL) (net.Conn, error) {
 type login struct {
 	nc          net.Conn
 	settings    config.SASL
+	broker      Broker
 	correlation int32
 	lifetime    time.Duration // of the session; 0: it does not end
 	// send writes a frame and returns the response without its length.
@@ -68,11 +83,11 @@ func (l *login) run(ctx context.Context) error {
 		return l.failed(err, false)
 	}
 	stop := context.AfterFunc(ctx, func() { _ = l.nc.SetDeadline(time.Unix(1, 0)) })
-	rejected, err := l.exchange(l.ask)
+	rejected, err := l.exchange(ctx, l.ask)
 	if !stop() && err == nil { // the deadline is in the past, or will be
 		err = ctx.Err()
 	}
-	if err != nil && ctx.Err() != nil {
+	if err != nil && ctx.Err() != nil && !errors.Is(err, kerberos.ErrNoKDC) {
 		err = ctx.Err()
 	}
 	if err == nil {
@@ -125,12 +140,13 @@ func (l *login) sendAlone(frame []byte) ([]byte, error) {
 
 // exchange sends SaslHandshake and SaslAuthenticate requests with ask. Version 1 has the session's lifetime, and all brokers from
 // 2.4 on support it.
-func (l *login) exchange(ask func(kmsg.Request) (kmsg.Response, error)) (rejected bool, err error) {
+func (l *login) exchange(ctx context.Context, ask func(kmsg.Request) (kmsg.Response, error)) (rejected bool, err error) {
 	s := &l.settings
-	token, next, err := clientMechanism(s)
+	client, err := l.clientSide(ctx)
 	if err != nil {
-		return true, err
+		return s.Mechanism != GSSAPI, err // a missing ticket says nothing about the broker
 	}
+	token := client.first
 	hello := kmsg.NewPtrSASLHandshakeRequest()
 	hello.Version, hello.Mechanism = 1, s.Mechanism
 	resp, err := ask(hello)
@@ -149,9 +165,9 @@ func (l *login) exchange(ask func(kmsg.Request) (kmsg.Response, error)) (rejecte
 		}
 		r, ok := resp.(*kmsg.SASLAuthenticateResponse)
 		if !ok || r.ErrorCode != 0 {
-			return true, authenticateError(s, r)
+			return true, authenticateError(r, client.rejected)
 		}
-		answer, done, err := next(r.SASLAuthBytes)
+		answer, done, err := client.next(r.SASLAuthBytes)
 		if err != nil {
 			return true, err
 		}
@@ -163,7 +179,30 @@ func (l *login) exchange(ask func(kmsg.Request) (kmsg.Response, error)) (rejecte
 	}
 }
 
-// clientMechanism returns the first message of the login, and a function that returns the answer to each message of the broker.
+// clientSide is Baton's side of one login.
+type clientSide struct {
+	first []byte
+	// next returns the answer to a message of the broker.
+	next func([]byte) (answer []byte, done bool, err error)
+	// rejected is called if the broker does not accept the credentials. It returns what an operator can do.
+	rejected func() string
+}
+
+func (l *login) clientSide(ctx context.Context) (c clientSide, err error) {
+	if l.settings.Mechanism == GSSAPI {
+		return gssapiClient(ctx, l.broker)
+	}
+	c.first, c.next, err = clientMechanism(&l.settings)
+	c.rejected = func() string {
+		if l.settings.Token {
+			return "check that the delegation token has not expired"
+		}
+		return "compare username and password in the listener's JAAS entry with those of the brokers"
+	}
+	return c, err
+}
+
+// clientMechanism is for mechanisms with a password. It returns the first message of the login, and a function that returns the answer to each message of the broker.
 func clientMechanism(s *config.SASL) (first []byte, next func([]byte) (answer []byte, done bool, err error), err error) {
 	if s.User == "" {
 		return nil, nil, fmt.Errorf("no user name is configured: set username and password in the listener's JAAS entry for %s", s.Mechanism)
@@ -172,7 +211,7 @@ func clientMechanism(s *config.SASL) (first []byte, next func([]byte) (answer []
 		return scramClient(s)
 	}
 	if s.Mechanism != Plain {
-		return nil, nil, fmt.Errorf("Baton does not support this mechanism: set sasl.mechanism.inter.broker.protocol to one of %v", Mechanisms()) //nolint:staticcheck // a name
+		return nil, nil, fmt.Errorf("Baton does not support this mechanism: set sasl.mechanism.inter.broker.protocol to one of %v", append(Mechanisms(), GSSAPI)) //nolint:staticcheck // a name
 	}
 	return []byte("\x00" + s.User + "\x00" + s.Password.Reveal()), func([]byte) ([]byte, bool, error) { return nil, true, nil }, nil
 }
@@ -188,7 +227,7 @@ func handshakeError(r *kmsg.SASLHandshakeResponse) error {
 	return err
 }
 
-func authenticateError(s *config.SASL, r *kmsg.SASLAuthenticateResponse) error {
+func authenticateError(r *kmsg.SASLAuthenticateResponse, rejected func() string) error {
 	if r == nil {
 		return errors.New("unexpected response to SaslAuthenticate")
 	}
@@ -199,9 +238,5 @@ func authenticateError(s *config.SASL, r *kmsg.SASLAuthenticateResponse) error {
 	if !errors.Is(err, kerr.SaslAuthenticationFailed) {
 		return err
 	}
-	fix := "compare username and password in the listener's JAAS entry with those of the brokers"
-	if s.Token {
-		fix = "check that the delegation token has not expired"
-	}
-	return fmt.Errorf("%s: %w", fix, err)
+	return fmt.Errorf("%s: %w", rejected(), err)
 }

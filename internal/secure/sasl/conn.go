@@ -1,6 +1,7 @@
 package sasl
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"net"
@@ -18,6 +19,7 @@ import (
 type conn struct {
 	net.Conn
 	settings config.SASL
+	broker   Broker
 	lifetime time.Duration
 
 	writing  sync.Mutex
@@ -104,7 +106,7 @@ func (c *conn) renew() error {
 		deadline = c.writeDeadline
 	}
 	c.mu.Unlock()
-	l := &login{nc: c.Conn, settings: c.settings}
+	l := &login{nc: c.Conn, settings: c.settings, broker: c.broker}
 	l.send = func(frame []byte) ([]byte, error) {
 		c.mu.Lock()
 		c.expected = c.requests
@@ -115,7 +117,9 @@ func (c *conn) renew() error {
 		}
 		return c.receive(deadline)
 	}
-	rejected, err := l.exchange(func(req kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	defer cancel()
+	rejected, err := l.exchange(ctx, func(req kmsg.Request) (kmsg.Response, error) {
 		resp, err := l.ask(req)
 		if req.Key() == keyHandshake {
 			c.earliest = time.Now().Add(minReauthInterval + reauthMargin)

@@ -1,7 +1,7 @@
 // Package sasl authenticates connections with SASL, in both directions. Login is the client side, for connections to
 // brokers. Server is the server side, for the connections of brokers and clients to Baton.
 //
-// It supports PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, with Kafka's requests SaslHandshake and SaslAuthenticate. A session can
+// It supports GSSAPI (Kerberos), PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, with Kafka's requests SaslHandshake and SaslAuthenticate. A session can
 // have a lifetime (connections.max.reauth.ms). Then the client has to authenticate again on the same connection.
 package sasl
 
@@ -12,16 +12,19 @@ import (
 
 // The supported mechanisms.
 const (
+	GSSAPI      = "GSSAPI"
 	Plain       = "PLAIN"
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
 )
 
-// Mechanisms returns the supported mechanisms.
+// Mechanisms returns the supported mechanisms with a user name and a password.
 func Mechanisms() []string { return []string{Plain, ScramSHA256, ScramSHA512} }
 
 // Supported reports whether a mechanism is supported.
-func Supported(mechanism string) bool { return slices.Contains(Mechanisms(), mechanism) }
+func Supported(mechanism string) bool {
+	return mechanism == GSSAPI || slices.Contains(Mechanisms(), mechanism)
+}
 
 // Credentials has the credentials of SCRAM users.
 type Credentials interface {

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"baton/config"
+	"baton/internal/secure/kerberos"
 )
 
 const (
@@ -39,19 +40,29 @@ type Server struct {
 	settings    config.SASL
 	offered     []string
 	credentials Credentials
-	saltKey     []byte // for the salts of unknown users
+	acceptor    *kerberos.Acceptor // not nil if GSSAPI is offered
+	saltKey     []byte             // for the salts of unknown users
 }
 
 // NewServer returns the server for a listener's settings. It offers those of the enabled mechanisms that Baton supports. credentials can
 // be nil if SCRAM is not enabled.
 func NewServer(s config.SASL, credentials Credentials) *Server {
+	return NewServerWith(s, credentials, kerberos.NewLogins())
+}
+
+// NewServerWith is NewServer for a process with several listeners, which share what they know about Kerberos.
+func NewServerWith(s config.SASL, credentials Credentials, logins *kerberos.Logins) *Server {
 	if s.MaxReceiveSize <= 0 {
 		s.MaxReceiveSize = defaultMaxReceive
 	}
 	out := &Server{settings: s, credentials: credentials, saltKey: make([]byte, 32)}
 	_, _ = rand.Read(out.saltKey) // never fails
+	if s.Kerberos != nil {
+		out.acceptor = logins.Acceptor(s.Kerberos)
+	}
+	usable := map[string]bool{Plain: true, GSSAPI: out.acceptor != nil, ScramSHA256: credentials != nil, ScramSHA512: credentials != nil}
 	for _, m := range s.Enabled {
-		if Supported(m) && !slices.Contains(out.offered, m) && (m == Plain || credentials != nil) {
+		if usable[m] && !slices.Contains(out.offered, m) {
 			out.offered = append(out.offered, m)
 		}
 	}
@@ -70,8 +81,11 @@ type exchange interface {
 }
 
 func (s *Server) newExchange(mechanism string) exchange {
-	if mechanism == Plain {
+	switch mechanism {
+	case Plain:
 		return &plainServer{users: s.settings.Users}
+	case GSSAPI:
+		return &gssapiServer{settings: s.settings.Kerberos, exchange: s.acceptor.Begin()}
 	}
 	return &scramServer{server: s, mechanism: mechanism}
 }

@@ -29,7 +29,7 @@ func logIn(ctx context.Context, session *Session, s config.SASL) error {
 		}
 		return r.Frame[4:], nil
 	}
-	_, err := l.exchange(l.ask)
+	_, err := l.exchange(ctx, l.ask)
 	return err
 }
 

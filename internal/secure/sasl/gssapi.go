@@ -1,0 +1,58 @@
+package sasl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"baton/internal/secure/kerberos"
+)
+
+// gssapiServer is the server's side of GSSAPI.
+type gssapiServer struct {
+	settings *kerberos.Settings
+	exchange *kerberos.Exchange
+	name     string // the principal; after the login, the user name that the rules make of it
+}
+
+func (g *gssapiServer) user() string { return g.name }
+
+func (g *gssapiServer) next(_ context.Context, message []byte) (answer []byte, done bool, err error) {
+	answer, done, err = g.exchange.Next(message)
+	g.name = g.exchange.Client()
+	if done {
+		var user string
+		if user, err = g.settings.User(g.name); err == nil {
+			g.name = user
+		}
+	}
+	switch {
+	case errors.Is(err, kerberos.ErrUndecided):
+		return nil, false, fmt.Errorf("%w: %w", ErrUnverified, err)
+	case errors.Is(err, kerberos.ErrShortMessage):
+		return nil, false, fmt.Errorf("%w: %w", ErrProtocol, err)
+	case err != nil:
+		return nil, false, &rejection{detail: err.Error()}
+	}
+	return answer, done, nil
+}
+
+// gssapiClient is the client's side of GSSAPI.
+func gssapiClient(ctx context.Context, broker Broker) (clientSide, error) {
+	if broker.Kerberos == nil {
+		return clientSide{}, errors.New("no Krb5LoginModule is configured")
+	}
+	attempt, err := broker.Kerberos.Begin(ctx, broker.Host, "")
+	if err != nil {
+		return clientSide{}, err
+	}
+	answered := false
+	return clientSide{first: attempt.First, rejected: attempt.Rejected, next: func(offer []byte) ([]byte, bool, error) {
+		if answered {
+			return nil, true, nil
+		}
+		answered = true
+		answer, err := attempt.Answer(offer)
+		return answer, false, err
+	}}, nil
+}
