@@ -174,9 +174,11 @@ type Broker struct {
 	Suspected      bool      `json:"suspected,omitempty"`
 	SuspectedSince time.Time `json:"suspectedSince,omitzero"`
 	Evidence       string    `json:"evidence,omitempty"`
-	// RefusesSince is since when it refuses connections. NotSuspected is why it keeps its partitions nevertheless.
+	// RefusesSince is since when it accepts no connections. NotSuspected is why it keeps its partitions nevertheless.
 	RefusesSince time.Time `json:"refusesSince,omitzero"`
 	NotSuspected string    `json:"notSuspected,omitempty"`
+	// Silent: it does not refuse connections. It has closed one that was in use, and new ones get no answer.
+	Silent bool `json:"silent,omitempty"`
 	// SessionExpiresBy is when its old ZooKeeper session expires at the latest if its process has ended; absent: unknown. A restarted broker
 	// cannot register before.
 	SessionExpiresBy time.Time `json:"sessionExpiresBy,omitzero"`

@@ -32,6 +32,8 @@ type channel struct {
 	inquiry inquiry // see refused.go
 	served  bool    // a connection has worked
 	outage  outage
+	// stopWatch ends watchSilence, which runs while there is no connection.
+	stopWatch func()
 }
 
 func newChannel(m *Manager, b cluster.Broker) *channel {
@@ -76,6 +78,8 @@ func (c *channel) run(before <-chan struct{}) {
 	}
 	addr := ep.Address()
 	defer c.inquiry.end()
+	c.stopWatch = c.watchSilence()
+	defer func() { c.stopWatch() }()
 	for c.ctx.Err() == nil {
 		if !cfg.Gate() {
 			c.outage = outage{logged: c.outage.logged}
@@ -110,6 +114,7 @@ func (c *channel) connect(addr string) (healthy bool, err error) {
 	s.conn = lastConn.Add(1)
 	c.current.Store(s) // before ChannelUp, which may cause a Send immediately
 	c.served = true
+	c.stopWatch()
 	c.logConnected(addr, s)
 	c.m.cfg.Metrics.Connected(c.broker.ID, true)
 	c.m.sink(planner.ChannelUp{Broker: c.broker.ID, Epoch: c.broker.Epoch, Conn: s.conn})
@@ -122,5 +127,6 @@ func (c *channel) connect(addr string) (healthy bool, err error) {
 	if c.m.ctx.Err() == nil {
 		c.m.sink(planner.ChannelDown{Broker: c.broker.ID, Conn: s.conn, Reason: err.Error()})
 	}
+	c.stopWatch = c.watchSilence()
 	return s.answered || time.Since(start) > c.m.cfg.MaxBackoff, err
 }

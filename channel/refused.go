@@ -17,8 +17,8 @@ import (
 )
 
 // When a process ends, its host closes all its connections and refuses new ones. That is known at once, while the ZooKeeper session of a broker
-// expires some seconds later. A broker that does not answer is never reported here: it may be suspended, or packets may be lost. Neither is one whose
-// connections are refused by something else than its host, such as a firewall (package refusal).
+// expires some seconds later. A broker that does not answer is not reported here (see silent.go). Neither is one whose connections are refused by
+// something else than its host, such as a firewall (package refusal).
 
 const (
 	// refusedAgain is the pause between two attempts to connect to a broker that has closed its connection or refuses new ones.
@@ -37,6 +37,10 @@ type Loss struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Confirm returns what else speaks for the end of the broker's process, or the guard that prevents the suspicion, and why. It may take some time.
 	Confirm func(ctx context.Context, b cluster.Broker) (evidence string, guard planner.Guard, why string)
+	// Silent reports whether the broker has closed a connection that was in use, and has not answered for long enough since. It must not block. nil:
+	// no silence counts. ConfirmSilence is like Confirm for such a broker.
+	Silent         func(b cluster.Broker) bool
+	ConfirmSilence func(ctx context.Context, b cluster.Broker) (evidence string, guard planner.Guard, why string)
 }
 
 // detectLoss is called after a connection to an address has ended or could not be opened. It returns the pause before the next attempt.
@@ -94,15 +98,20 @@ func (q *inquiry) start(c *channel, loss Loss, addr string, err error) {
 		if !refusal.ByHost(ctx, addr, err) {
 			return
 		}
-		if accepting, cutOff := c.m.othersAccept(ctx, c.broker.ID, loss.Dial); cutOff != "" {
-			e.Guard, e.GuardName = cutOff, planner.GuardDisconnected
-		} else if e.Evidence, e.GuardName, e.Guard = loss.Confirm(ctx, c.broker); e.Guard == "" {
-			e.Evidence += ", while connections are accepted by broker " + accepting
-		}
-		if ctx.Err() == nil {
-			c.m.sink(e)
-		}
+		c.report(ctx, e, loss, loss.Confirm)
 	}()
+}
+
+// report completes an event with the evidence or a guard, and passes it to the sink unless ctx has ended.
+func (c *channel) report(ctx context.Context, e planner.BrokerRefused, loss Loss, confirm func(context.Context, cluster.Broker) (string, planner.Guard, string)) {
+	if accepting, cutOff := c.m.othersAccept(ctx, c.broker.ID, loss.Dial); cutOff != "" {
+		e.Guard, e.GuardName = cutOff, planner.GuardDisconnected
+	} else if e.Evidence, e.GuardName, e.Guard = confirm(ctx, c.broker); e.Guard == "" {
+		e.Evidence += ", while connections are accepted by broker " + accepting
+	}
+	if ctx.Err() == nil {
+		c.m.sink(e)
+	}
 }
 
 // end ends the inquiry and waits for it, so that a broker is never reported after it has accepted a connection.

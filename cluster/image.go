@@ -89,7 +89,7 @@ func (im *Image) SetShuttingDown(id int32) {
 	}
 }
 
-// Suspected reports whether a registered broker refuses connections: its process has probably ended; see partition.Input.Suspect.
+// Suspected reports whether a registered broker accepts no connections: its process has probably ended; see partition.Input.Suspect.
 func (im *Image) Suspected(id int32) bool { return im.suspects > 0 && im.brokers.get(id).suspected }
 
 // SuspectCount returns the number of such brokers.

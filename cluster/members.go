@@ -10,7 +10,7 @@ type brokerInfo struct {
 	broker       *Broker // nil: not registered
 	registeredAt int64   // registration count of the image when this broker epoch was added
 	shuttingDown bool    // in a controlled shutdown; reset when the broker registers again
-	suspected    bool    // refuses connections, although it is registered; reset when the registration ends
+	suspected    bool    // accepts no connections, although it is registered; reset when the registration ends
 	unreadable   bool    // registered, but the registration has never been readable; see partition.Unreadable
 	drained      bool    // other in-sync replicas lead its partitions; see drained.go
 	baton        bool    // the id belongs or has belonged to a Baton

@@ -11,6 +11,7 @@ type Loss struct {
 	LossRefusals    int           // broker.loss.refusals
 	LossMaxSuspects int           // broker.loss.max.suspects.percent
 	LossDistrust    time.Duration // broker.loss.distrust.ms
+	LossSilence     time.Duration // broker.loss.silence.ms, 0: off
 	LossWitness     string        // controller.loss.witness: connection or session
 }
 
@@ -29,7 +30,10 @@ func lossSpecs() []spec {
 			func(c *Config) *int { return &c.LossMaxSuspects }, reload),
 		millis("broker.loss.distrust.ms", "60000", "How long only the ZooKeeper session of a broker counts after it was suspected by mistake, in milliseconds. The time doubles with each mistake, up to an hour.",
 			func(c *Config) *time.Duration { return &c.LossDistrust }, reload),
-		word("controller.loss.witness", "connection", "When a standby replaces an active Baton that has ended. connection: as soon as its host refuses connections to the port for brokers, while most brokers accept them. session: when its "+
+		build("broker.loss.silence.ms", "2000", "How long a broker or the active Baton may leave new connections unanswered after it has closed one that was in use, in milliseconds. Then it counts as ended, "+
+			"like a pod or virtual machine that was removed. For a broker, another Baton must agree, even with broker.loss.witnesses=1. 0: only refused connections count.",
+			func(c *Config) *time.Duration { return &c.LossSilence }, parseMillisOrOff, formatMillis, reload),
+		word("controller.loss.witness", "connection", "When a standby replaces an active Baton that has ended. connection: as soon as its host refuses connections to the port for brokers, or after broker.loss.silence.ms, while most brokers accept connections. session: when its "+
 			"ZooKeeper session has expired.",
 			func(c *Config) *string { return &c.LossWitness }, func(v string) (string, error) { return parseWord(v, "connection", "session") }, reload),
 	}

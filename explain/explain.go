@@ -237,7 +237,7 @@ func present(doc *snapshot.Document, p *snapshot.Partition, b *snapshot.Broker, 
 	case b.Leaving:
 		return Leaving, since + "; in a controlled shutdown"
 	case b.Suspected:
-		return Suspected, since + "; it refuses connections, so its process has probably ended"
+		return Suspected, since + "; it accepts no connections, so its process has probably ended"
 	case inISR && p.LostRecords:
 		return Restarted, since + "; it was in sync, but has lost records"
 	case slices.Contains(p.Lapsed, b.ID):
@@ -351,7 +351,7 @@ func (e *Explanation) leaderSuspected() bool {
 
 // suspected describes why a broker stays the leader although its process has probably ended.
 func (e *Explanation) suspected() string {
-	text := fmt.Sprintf("leader %d refuses connections, so its process has probably ended", e.Leader)
+	text := fmt.Sprintf("leader %d accepts no connections, so its process has probably ended", e.Leader)
 	others := e.ids(func(r *Replica) bool { return r.InISR && r.Live() })
 	switch {
 	case len(others) == 0:

@@ -117,13 +117,13 @@ func TestPartition(t *testing.T) {
 		}, summary: "no replica of the ISR [1] is online, nor any other replica", has: []string{"2 away no controlled shutdown at"},
 			actions: []string{"wait for broker 1: leader 1", "wait for broker 2 (not in the ISR): no leader", "wait for broker 3 (not in the ISR): no leader", "elect unclean: no leader"}},
 		{name: "a suspect is the only one in sync", change: func(d *snapshot.Document, p *snapshot.Partition) { p.ISR, d.Brokers[0].Suspected = []int32{1}, true },
-			summary: "leader 1 refuses connections, so its process has probably ended; no other in-sync replica is online, so the next leader is decided when its ZooKeeper session expires",
+			summary: "leader 1 accepts no connections, so its process has probably ended; no other in-sync replica is online, so the next leader is decided when its ZooKeeper session expires",
 			has:     []string{"1 suspected yes"}, actions: []string{"wait until the ZooKeeper session of broker 1 has expired: no leader"}},
 		{name: "a suspect stays because of min ISR", change: func(d *snapshot.Document, p *snapshot.Partition) { p.ISR, d.Brokers[0].Suspected = []int32{1, 2}, true },
 			summary: "without it, the ISR would be smaller than min.insync.replicas (2), so it stays the leader until its ZooKeeper session expires",
 			actions: []string{"wait until the ZooKeeper session of broker 1 has expired: leader 2, ISR [2]"}},
 		{name: "a suspect is about to be replaced", change: func(d *snapshot.Document, _ *snapshot.Partition) { d.Brokers[0].Suspected = true },
-			summary: "leader 1 refuses connections, so its process has probably ended: an election is in progress"},
+			summary: "leader 1 accepts no connections, so its process has probably ended: an election is in progress"},
 		{name: "only a suspect is left in sync", change: func(d *snapshot.Document, p *snapshot.Partition) {
 			p.ISR, d.Brokers[1].Suspected = []int32{1, 2}, true
 			away(d, 1, at)

@@ -8,14 +8,15 @@ import (
 
 // lossMetrics are about brokers that are suspected to have ended before their ZooKeeper session expires.
 type lossMetrics struct {
-	suspected, falseAlarms, prevented *prometheus.CounterVec
-	replaced                          *prometheus.HistogramVec
+	suspected, silent, falseAlarms, prevented *prometheus.CounterVec
+	replaced                                  *prometheus.HistogramVec
 }
 
 func newLossMetrics(s *Set) lossMetrics {
 	return lossMetrics{
 		suspected: s.counters("baton_broker_suspicions_total",
-			"How often other in-sync replicas have taken over a broker's partitions because it refused connections, although its ZooKeeper session was open.", "broker"),
+			"How often other in-sync replicas have taken over a broker's partitions because it accepted no connections, although its ZooKeeper session was open.", "broker"),
+		silent:      s.counters("baton_broker_silence_suspicions_total", "Those suspicions in which the broker did not refuse connections, but closed them and was silent (broker.loss.silence.ms).", "broker"),
 		falseAlarms: s.counters("baton_broker_false_alarms_total", "Suspicions that were withdrawn, because the broker accepted connections again under the same registration.", "broker"),
 		prevented: s.counters("baton_broker_suspicions_prevented_total", "Suspicions that a guard has prevented. guard is disconnected (most other brokers refuse this Baton, too), "+
 			"reachable (the broker accepts connections of another Baton, or answers on an open one), unconfirmed, single-baton, false-alarm, too-many or off (broker.loss.witnesses=0).", "broker", "guard"),
@@ -27,6 +28,9 @@ func newLossMetrics(s *Set) lossMetrics {
 
 // Suspected counts a broker that is suspected to have ended.
 func (s *Set) Suspected(broker int32) { s.own.suspected.WithLabelValues(id(broker)).Inc() }
+
+// SuspectedForSilence counts, in addition to Suspected, a suspect that has closed its connections and is silent.
+func (s *Set) SuspectedForSilence(broker int32) { s.own.silent.WithLabelValues(id(broker)).Inc() }
 
 // FalseAlarm counts a suspicion that was withdrawn.
 func (s *Set) FalseAlarm(broker int32) { s.own.falseAlarms.WithLabelValues(id(broker)).Inc() }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -33,6 +34,8 @@ type heartbeat struct {
 	over     chan struct{} // closed when the connection has ended
 	// ended: the other process has ended. It is set before over is closed, and does not change afterwards.
 	ended bool
+	// hungUp is like ended, but the connection may have been reset, or closed instead of a response. That says less about the process.
+	hungUp bool
 }
 
 func newHeartbeat(nc net.Conn) *heartbeat {
@@ -48,8 +51,10 @@ func (h *heartbeat) run(ctx context.Context, id int32) bool {
 	stop := context.AfterFunc(ctx, func() { _ = h.nc.Close() })
 	err := h.receive()
 	h.mu.Lock()
+	inUse := !h.last.IsZero() && time.Since(h.last) < 2*heartbeatPause && ctx.Err() == nil
+	h.hungUp = (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) && inUse
 	// A broker also closes a connection when it receives a request after the login has expired.
-	h.ended = errors.Is(err, io.EOF) && !h.waiting && !h.last.IsZero() && time.Since(h.last) < 2*heartbeatPause && ctx.Err() == nil
+	h.ended = errors.Is(err, io.EOF) && !h.waiting && inUse
 	h.mu.Unlock()
 	close(h.over)
 	cancel()
@@ -64,6 +69,13 @@ func (h *heartbeat) hasEnded() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.ended
+}
+
+// hasHungUp reports whether the other side has closed or reset the connection while it was in use.
+func (h *heartbeat) hasHungUp() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.hungUp
 }
 
 // request sends a request after each pause. While one has no response, it sends no other.

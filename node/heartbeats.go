@@ -34,11 +34,12 @@ type heartbeats struct {
 
 // brokerHeartbeat is the connection to a registration of a broker. The mutex of heartbeats guards it.
 type brokerHeartbeat struct {
-	epoch  epoch.Broker
-	ctx    context.Context
-	end    context.CancelFunc
-	last   *heartbeat // nil: the broker has accepted no connection yet
-	served bool       // one before that has worked
+	epoch   epoch.Broker
+	ctx     context.Context
+	end     context.CancelFunc
+	last    *heartbeat // nil: the broker has accepted no connection yet
+	served  bool       // one before that has worked
+	silence silence    // since last has ended; zero while it is open
 }
 
 // follow opens connections to new registrations of brokers, and closes those of others. They last as long as ctx.
@@ -69,6 +70,8 @@ func (n *Node) keepHeartbeat(ctx context.Context, b cluster.Broker, h *brokerHea
 	addr := brokerAddr(b, listener)
 	refusing := observed.Refusal{Broker: b.ID, Epoch: int64(b.Epoch)}
 	var closed time.Time // when the last connection ended, if nothing was tried since
+	stopMeasuring := func() {}
+	defer func() { stopMeasuring() }()
 	for wait := firstHeartbeat; addr != "" && ctx.Err() == nil; wait = min(2*wait, lastHeartbeat) {
 		attempt, cancel := context.WithTimeout(ctx, loginLimit)
 		nc, err := n.dial(listener)(attempt, addr)
@@ -82,15 +85,18 @@ func (n *Node) keepHeartbeat(ctx context.Context, b cluster.Broker, h *brokerHea
 			n.compared.refused(refusing)
 		}
 		if closed = (time.Time{}); err == nil {
+			stopMeasuring()
 			next := newHeartbeat(nc)
 			n.heartbeats.mu.Lock()
-			h.served, h.last = h.worked(), next
+			h.served, h.last, h.silence = h.worked(), next, silence{}
 			n.heartbeats.mu.Unlock()
 			begun := time.Now()
 			if next.run(ctx, n.id()); time.Since(begun) > lastHeartbeat {
 				wait = firstHeartbeat / 2
 			}
-			closed = time.Now()
+			if closed = time.Now(); next.hasHungUp() {
+				stopMeasuring = n.startMeasuringSilence(ctx, addr, h)
+			}
 		}
 		sleep.For(ctx, wait)
 	}

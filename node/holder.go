@@ -38,11 +38,12 @@ const (
 // holderWatch is what a standby knows about the process of the active Baton.
 type holderWatch struct {
 	holder  endedHolder
-	ended   bool // its host has closed a connection in use
-	refused int  // connections in a row
-	short   int  // connections in a row that lasted less than a second
-	plain   bool // it does not accept this Baton's login, so connections stay silent
-	alive   bool // it has answered through ZooKeeper, although it refuses connections
+	ended   bool    // its host has closed a connection in use
+	refused int     // connections in a row
+	short   int     // connections in a row that lasted less than a second
+	plain   bool    // it does not accept this Baton's login, so connections stay silent
+	alive   bool    // it has answered through ZooKeeper, although it refuses connections
+	silence silence // since the connection that has ended
 }
 
 // watchHolder keeps a connection to the Baton that is the controller, at the port to which brokers connect. If that process ends, its host
@@ -67,12 +68,16 @@ func (n *Node) watchHolder(ctx context.Context) {
 // watchOnce connects to the active Baton, and waits until the connection ends. It returns the pause before the next attempt.
 func (n *Node) watchOnce(ctx context.Context, w *holderWatch, addr string) time.Duration {
 	c, err := n.dialHolder(ctx, w, addr)
+	w.silence = w.silence.after(time.Now(), err)
 	switch {
 	case err == nil:
 		w.refused, w.alive = 0, false
 		n.role.holderAnswers()
 		begun := time.Now()
 		w.ended = n.whileHolder(ctx, w, c)
+		if w.ended {
+			w.silence.closed = time.Now()
+		}
 		if time.Since(begun) >= time.Second {
 			w.short = 0
 		}
@@ -80,6 +85,7 @@ func (n *Node) watchOnce(ctx context.Context, w *holderWatch, addr string) time.
 		return refusedPause << min(w.short-1, 9)
 	case !refusal.ByHost(ctx, addr, err):
 		w.refused = 0
+		n.checkHolderSilence(ctx, w, addr)
 		return 500 * time.Millisecond
 	}
 	if w.refused++; w.refused < max(n.config().LossRefusals, 2) || !n.reachesBrokers(ctx) {
@@ -95,6 +101,20 @@ func (n *Node) watchOnce(ctx context.Context, w *holderWatch, addr string) time.
 	n.role.holderEnded(w.holder)
 	n.nudge()
 	return refusedPause << min(w.refused, 6)
+}
+
+// checkHolderSilence replaces an active Baton whose host has vanished, see silence.go. The second witness is ZooKeeper: a Baton that is alive answers
+// there.
+func (n *Node) checkHolderSilence(ctx context.Context, w *holderWatch, addr string) {
+	if !w.silence.lasts(time.Now(), n.config().LossSilence) || !n.reachesBrokers(ctx) {
+		return
+	}
+	if w.silence = (silence{}); n.holderLives(ctx) {
+		return
+	}
+	n.log.Warn("the active Baton has closed its connection, and answers neither new ones nor through ZooKeeper", zap.String("address", addr))
+	n.role.holderEnded(w.holder)
+	n.nudge()
 }
 
 // dialHolder connects to the active Baton as brokers do. If it rejects the login, a connection without one shows the end of the process, too.
@@ -204,7 +224,7 @@ func (r *role) handsOver(e epoch.Controller) {
 	r.handedOver = e
 }
 
-// endedHolder is a claim of a Baton whose host refuses connections: its session, and the version of /controller_epoch. A later claim of the same
+// endedHolder is a claim of a Baton whose process has ended: its session, and the version of /controller_epoch. A later claim of the same
 // session is another one.
 type endedHolder struct {
 	session int64
@@ -219,7 +239,7 @@ func (h endedHolder) of(v zkstore.RoleView) int64 {
 	return h.session
 }
 
-// holderEnded records that the host of the controller refuses connections.
+// holderEnded records that the controller accepts no connections, because it has ended.
 func (r *role) holderEnded(h endedHolder) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -40,9 +40,16 @@ type witnesses interface {
 // loss returns the settings of the detection. They can be reloaded. With broker.loss.witnesses=0 it continues, so that the history says what Baton
 // would have done.
 func (n *Node) loss(s session) channel.Loss {
-	return channel.Loss{Refusals: n.config().LossRefusals, Dial: n.network.Dial, Confirm: func(ctx context.Context, b cluster.Broker) (string, planner.Guard, string) {
-		return n.confirmLoss(ctx, s, b)
-	}}
+	return channel.Loss{
+		Refusals: n.config().LossRefusals, Dial: n.network.Dial,
+		Confirm: func(ctx context.Context, b cluster.Broker) (string, planner.Guard, string) {
+			return n.confirmLoss(ctx, s, b)
+		},
+		Silent: func(b cluster.Broker) bool { return n.heartbeats.silent(b, n.config().LossSilence) },
+		ConfirmSilence: func(ctx context.Context, b cluster.Broker) (string, planner.Guard, string) {
+			return n.confirmSilence(ctx, s, b)
+		},
+	}
 }
 
 // confirmLoss returns what else speaks for the end of a broker that refuses connections of this Baton. It asks the other Batons, and looks at the
@@ -93,7 +100,7 @@ func (n *Node) confirmLoss(ctx context.Context, s session, b cluster.Broker) (ev
 	return evidence, "", ""
 }
 
-// askWitnesses asks the other Batons whether the broker refuses their connections, too.
+// askWitnesses asks the other Batons what happens to their connections to the broker.
 func (n *Node) askWitnesses(ctx context.Context, s session, b cluster.Broker, others, needed int) (map[int32]zkstore.Testimony, error) {
 	w, ok := s.(witnesses)
 	if !ok {
@@ -116,7 +123,7 @@ func (n *Node) askWitnesses(ctx context.Context, s session, b cluster.Broker, ot
 // tick.
 const sessionSlack = 3 * time.Second
 
-// fillRefusal adds what is known of a broker that refuses connections. began is the start of the machine's time.
+// fillRefusal adds what is known of a broker that accepts no connections. began is the start of the machine's time.
 func (n *Node) fillRefusal(row *admin.Broker, st planner.BrokerStats, began time.Time) {
 	at := func(m planner.Millis) time.Time { return began.Add(time.Duration(m) * time.Millisecond).UTC() }
 	if s := st.Suspicion; s != nil {
@@ -125,7 +132,7 @@ func (n *Node) fillRefusal(row *admin.Broker, st planner.BrokerStats, began time
 	if st.Refusal == nil {
 		return
 	}
-	row.RefusesSince, row.NotSuspected = at(st.Refusal.Since), st.Refusal.Guard
+	row.RefusesSince, row.Silent, row.NotSuspected = at(st.Refusal.Since), st.Refusal.Silent, st.Refusal.Guard
 	n.role.mu.Lock()
 	timeout := n.role.facts.known[row.ID].session
 	n.role.mu.Unlock()
@@ -143,7 +150,7 @@ func splitAnswers(answers map[int32]zkstore.Testimony) (refused, accepted []stri
 			refused = append(refused, strconv.Itoa(int(id)))
 		case zkstore.Accepted:
 			accepted = append(accepted, strconv.Itoa(int(id)))
-		case zkstore.Silent:
+		case zkstore.Silent, zkstore.Vanished:
 		}
 	}
 	slices.Sort(refused)
@@ -157,6 +164,9 @@ func (o *observer) suspicion(n planner.Note) {
 	switch n.Kind {
 	case planner.NoteSuspected:
 		m.Suspected(n.Broker)
+		if n.Reason == planner.ReasonSilence {
+			m.SuspectedForSilence(n.Broker)
+		}
 	case planner.NoteSuspicionWithdrawn:
 		if n.Reason == "" { // otherwise the detection was switched off
 			m.FalseAlarm(n.Broker)
@@ -186,6 +196,10 @@ func (n *Node) probeForBaton(ctx context.Context, r zkstore.Refusal) zkstore.Tes
 	}
 	if n.heartbeats.pulse(ctx, brokers[j]) == beating {
 		return zkstore.Accepted // although it may refuse new connections
+	}
+	// Half of the time, because the Baton that asks may have noticed the closed connection earlier.
+	if n.heartbeats.vanished(brokers[j], n.config().LossSilence/2) {
+		return zkstore.Vanished
 	}
 	addr := e.Address()
 	for range max(n.config().LossRefusals, 1) {

@@ -64,7 +64,7 @@ type role struct {
 	// enrolled: this process has registered its id. It stays true.
 	enrolled bool
 
-	endedHolder endedHolder      // the Baton that is the controller, if its host refuses connections
+	endedHolder endedHolder      // the Baton that is the controller, if its process has ended
 	replacedAt  time.Time        // when another controller last took the role from this one without a handover
 	handedOver  epoch.Controller // the term in which this one last consented to a handover
 
@@ -379,7 +379,7 @@ func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 	case c.BrokerID == s.id && c.Baton != nil:
 		return wait, fmt.Sprintf("another process with the id of this Baton holds /controller: %s", holder(v))
 	case c.Baton != nil && c.Owner != 0 && c.Owner == s.ended && v.Handover == nil && s.cutOff == "":
-		return claim, holder(v) + " has ended: its host refuses connections"
+		return claim, holder(v) + " has ended: it accepts no connections"
 	case c.Baton != nil:
 		return wait, holder(v)
 	case s.force:

@@ -40,7 +40,7 @@ const (
 	// NotChosen: it could lead, but an operator chose another replica, or another one was measured to lose the fewest
 	// records.
 	NotChosen
-	// IsSuspect: its broker is registered, but refuses connections.
+	// IsSuspect: its broker is registered, but accepts no connections.
 	IsSuspect
 	// IsDrained: it could lead, but its broker is drained.
 	IsDrained
@@ -53,7 +53,7 @@ func (s Standing) String() string { return standingNames[s] }
 
 var verdictNames = [...]string{"leads", "is not in the assignment", "is offline", "has an unreadable registration", "is not in the ISR", "is shutting down",
 	"has restarted since the ISR was written", "could lead, but the leader stays", "could lead, but comes later",
-	"could lead, but another one was chosen", "refuses connections", "could lead, but is drained"}
+	"could lead, but another one was chosen", "accepts no connections", "could lead, but is drained"}
 
 // String returns the text that follows the replica's id in reports.
 func (v Verdict) String() string { return verdictNames[v] }

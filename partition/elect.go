@@ -65,7 +65,7 @@ type Input struct {
 	Replicas []int32 // in preference order
 	Current  isr.LeaderAndISR
 	Standing func(id int32) Standing
-	// Suspect reports whether a registered broker refuses connections. nil: none does.
+	// Suspect reports whether a registered broker accepts no connections. nil: none does.
 	Suspect func(id int32) bool
 	// Drained reports whether a broker is drained; see Drain. nil: none is.
 	Drained func(id int32) bool

@@ -182,7 +182,7 @@ func (le *leaderElections) elect(id partition.ID, in partition.Input) (isr.Leade
 			continue
 		}
 		if le.m.suspicions.involve(p) {
-			le.settleActive(id, e, refuse(kerr.EligibleLeadersNotAvailable, "No leader is elected for %v: an in-sync replica refuses connections, but may still run and have more records. "+
+			le.settleActive(id, e, refuse(kerr.EligibleLeadersNotAvailable, "No leader is elected for %v: an in-sync replica accepts no connections, but may still run and have more records. "+
 				"Try again when its broker's ZooKeeper session has expired.", id))
 			continue
 		}

@@ -61,7 +61,7 @@ type BrokerStats struct {
 	Requests  int // requests that are due or in flight
 	// Suspicion is set if the broker's process has probably ended, although it is registered.
 	Suspicion *Suspicion
-	// Refusal is set if it refuses connections, suspected or not.
+	// Refusal is set if it accepts no connections, suspected or not.
 	Refusal *Refusal
 }
 

@@ -10,12 +10,15 @@ import (
 	"baton/partition"
 )
 
-// BrokerRefused: a registered broker refuses connections. The process may have ended, which ZooKeeper reports only when its session expires.
+// BrokerRefused: a registered broker refuses connections, or is silent after it has closed them. The process may have ended, which ZooKeeper reports
+// only when its session expires.
 type BrokerRefused struct {
 	Broker int32
 	Epoch  epoch.Broker // of the registration
 	// Served: the broker has had a connection since it registered. A broker registers before it opens its port.
 	Served bool
+	// Silent: it does not refuse connections. It has closed one that was in use, and new ones get no answer.
+	Silent bool
 	// Evidence says what was observed, for example "has refused 2 connections in a row, and refuses those of Baton 2".
 	Evidence string
 	// Guard is why the broker is not suspected although it refuses connections, for example because it accepts those of another Baton. GuardName is
@@ -48,6 +51,9 @@ const (
 	NoteSuspectReplaced    NoteKind = "suspect replaced"    // all new leaders of its partitions have confirmed their leadership
 )
 
+// ReasonSilence is the Reason of a NoteSuspected after a BrokerRefused with Silent.
+const ReasonSilence = "silence"
+
 // Suspicion settings.
 const (
 	// distrustDoublings limits how often the time without suspicions doubles: after 60 s, it is at most an hour.
@@ -55,7 +61,7 @@ const (
 	maxDistrust       = Millis(3_600_000)
 )
 
-// suspicions is the brokers that are registered, but refuse connections: see partition.Input.Suspect for what that means for their partitions.
+// suspicions is the brokers that are registered, but accept no connections: see partition.Input.Suspect for what that means for their partitions.
 type suspicions struct {
 	base
 	current     map[int32]Suspicion
@@ -71,10 +77,12 @@ type Suspicion struct {
 	Evidence string
 }
 
-// Refusal is a registered broker that refuses connections, suspected or not.
+// Refusal is a registered broker that accepts no connections, suspected or not.
 type Refusal struct {
 	Since Millis // when it closed its connection, or refused the first one
 	Guard string // why it is not suspected; empty if it is
+	// Silent is that of the last BrokerRefused, or of the one that has made it a suspect.
+	Silent bool
 	// seen counts what each guard has prevented, because each is reported once.
 	seen map[Guard]int
 }
@@ -142,6 +150,7 @@ func (su *suspicions) brokerRefused(e BrokerRefused) {
 		}
 		su.refusals[e.Broker] = r
 	}
+	r.Silent = e.Silent
 	name, why := su.guard(e)
 	if r.Guard = why; why != "" {
 		su.prevented(e, r, name)
@@ -151,7 +160,11 @@ func (su *suspicions) brokerRefused(e BrokerRefused) {
 	su.current[e.Broker] = Suspicion{Since: su.m.now, Evidence: e.Evidence}
 	text := "is suspected to have ended: it " + su.evidence(e, r)
 	su.m.decisionRecord.addDetail(fmt.Sprintf("broker %d %s", e.Broker, text))
-	su.note(NoteSuspected, e.Broker, text+". Other in-sync replicas take over its partitions", "")
+	reason := ""
+	if e.Silent {
+		reason = ReasonSilence
+	}
+	su.note(NoteSuspected, e.Broker, text+". Other in-sync replicas take over its partitions", reason)
 	su.replacing[e.Broker] = &replacing{waiting: su.ledBy(e.Broker)}
 	su.m.scheduler.recheckAllOn(e.Broker)
 }
@@ -192,17 +205,21 @@ func (su *suspicions) prevented(e BrokerRefused, r *Refusal, name Guard) {
 	if r.seen[name] != first {
 		return
 	}
-	text := "refuses connections, but keeps its partitions until its ZooKeeper session expires: " + r.Guard
+	text := "refuses connections"
+	if e.Silent {
+		text = "has closed its connection and does not answer new ones"
+	}
+	text += ", but keeps its partitions until its ZooKeeper session expires: " + r.Guard
 	if name == GuardOff {
 		led := su.ledBy(e.Broker)
 		text = fmt.Sprintf("%s, so other in-sync replicas would take over its partitions now (it leads %d). It keeps them until its ZooKeeper session expires: %s",
 			su.evidence(e, r), led.Len(), r.Guard)
 	}
-	su.note(NoteSuspicionPrevented, e.Broker, text, name)
+	su.note(NoteSuspicionPrevented, e.Broker, text, string(name))
 }
 
-func (su *suspicions) note(kind NoteKind, broker int32, text string, guard Guard) {
-	su.m.note(Note{Kind: kind, Broker: broker, Text: fmt.Sprintf("broker %d %s", broker, text), Reason: string(guard)})
+func (su *suspicions) note(kind NoteKind, broker int32, text, reason string) {
+	su.m.note(Note{Kind: kind, Broker: broker, Text: fmt.Sprintf("broker %d %s", broker, text), Reason: reason})
 }
 
 func times(n int) string {
@@ -237,7 +254,7 @@ func (su *suspicions) withdraw(broker int32, why string, off Guard) {
 	delete(su.replacing, broker)
 	su.m.image.SetSuspected(broker, false)
 	su.m.decisionRecord.addDetail(fmt.Sprintf("broker %d %s", broker, why))
-	su.note(NoteSuspicionWithdrawn, broker, why, off)
+	su.note(NoteSuspicionWithdrawn, broker, why, string(off))
 	su.m.scheduler.recheckAllOn(broker)
 }
 

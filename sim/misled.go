@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Faults that look as if a broker had ended, although it is alive: a firewall refuses the connections of one or all Batons. Meanwhile sessions
-// expire, and processes pause. A Baton that is misled may need more time, but must not lose a record.
+// Faults that look as if a broker had ended, although it is alive: a firewall refuses the connections of one or all Batons, or they are closed
+// and packets are lost. Meanwhile sessions expire, and processes pause. A Baton that is misled may need more time, but must not lose a record.
 
 // misleading configures these faults. It has its own random numbers, so that the other faults of a seed do not depend on it.
 type misleading struct {
@@ -18,13 +18,16 @@ type misleading struct {
 	percent   int // how many brokers may be suspected
 	distrust  time.Duration
 	every     int // one of this many steps has such a fault, 0: none
+	// vanishing decides about closed connections that are followed by silence.
+	vanishing *rand.Rand
+	silence   time.Duration
 }
 
 func newMisleading(seed uint64) misleading {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	pick := func(of ...int) int { return of[rng.IntN(len(of))] }
 	return misleading{rng: rng, off: rng.IntN(5) == 0, witnesses: pick(1, 2, 2), percent: pick(50, 50, 100), distrust: time.Duration(pick(1, 1000, 60_000)) * time.Millisecond,
-		every: pick(0, 2, 4)}
+		every: pick(0, 2, 4), vanishing: rand.New(rand.NewPCG(seed, 7)), silence: time.Duration(500+seed%2*1500) * time.Millisecond}
 }
 
 func (m *misleading) settings() string {
@@ -34,7 +37,8 @@ func (m *misleading) settings() string {
 	if m.off {
 		return "broker.loss.witnesses=0\ncontroller.loss.witness=session\n"
 	}
-	return fmt.Sprintf("broker.loss.witnesses=%d\nbroker.loss.max.suspects.percent=%d\nbroker.loss.distrust.ms=%d\n", m.witnesses, m.percent, m.distrust.Milliseconds())
+	return fmt.Sprintf("broker.loss.witnesses=%d\nbroker.loss.max.suspects.percent=%d\nbroker.loss.distrust.ms=%d\nbroker.loss.silence.ms=%d\n",
+		m.witnesses, m.percent, m.distrust.Milliseconds(), m.silence.Milliseconds())
 }
 
 // mislead may make a live broker refuse the connections of Batons for some time.
@@ -85,17 +89,49 @@ func (w *world) mislead(ctx context.Context) {
 	})
 }
 
-// suspicions are how often Batons have suspected brokers, were wrong, and were prevented by a guard.
-type suspicions struct{ Suspected, FalseAlarms, Prevented int }
+// vanish may close the connections of a broker to Batons, and lose all packets between them for some time. In half of the cases the broker has ended.
+func (w *world) vanish() {
+	r := w.misleading.vanishing
+	if w.misleading.every == 0 || r.IntN(3*w.misleading.every) != 0 {
+		return
+	}
+	m, d, ends, one := w.pick(r), time.Duration(500+r.IntN(8000))*time.Millisecond, r.IntN(2) == 0, r.IntN(4) == 0
+	var from []string
+	for _, b := range w.batons {
+		if b.node != nil && (!one || len(from) == 0) {
+			from = append(from, b.host())
+		}
+	}
+	w.trace.add("step: %s closes its connections to %v, and is silent for %v", m.host, from, d)
+	for _, h := range from {
+		w.separate(h, m.host, true)
+		w.net.End(m.host, h)
+	}
+	if ends {
+		w.crash(m, noLoss)
+	}
+	w.wg.Go(func() {
+		time.Sleep(d)
+		for _, h := range from {
+			w.net.Heal(h, m.host)
+		}
+	})
+}
+
+// suspicions are how often Batons have suspected brokers, were wrong, and were prevented by a guard. Silent are those of the suspects that did not
+// refuse connections.
+type suspicions struct{ Suspected, FalseAlarms, Prevented, Silent int }
 
 func (s *suspicions) add(o suspicions) {
 	s.Suspected, s.FalseAlarms, s.Prevented = s.Suspected+o.Suspected, s.FalseAlarms+o.FalseAlarms, s.Prevented+o.Prevented
+	s.Silent += o.Silent
 }
 
 // countSuspicions adds up the metrics of all Batons.
 func (w *world) countSuspicions() suspicions {
 	all, _ := w.counters()
-	return suspicions{all["baton_broker_suspicions_total"], all["baton_broker_false_alarms_total"], all["baton_broker_suspicions_prevented_total"]}
+	return suspicions{all["baton_broker_suspicions_total"], all["baton_broker_false_alarms_total"], all["baton_broker_suspicions_prevented_total"],
+		all["baton_broker_silence_suspicions_total"]}
 }
 
 // counters adds up the counters of all Batons: by name, and by name and the value of the first label.

@@ -126,6 +126,7 @@ func (w *world) runSchedule(ctx context.Context) error {
 			w.situation(ctx)
 		}
 		w.mislead(ctx)
+		w.vanish()
 		w.step(ctx)
 		time.Sleep(time.Duration(w.rng.Int64N(int64(2 * w.mix.pace))))
 		if err := w.broken(); err != nil {

@@ -109,8 +109,8 @@ func TestSeeds(t *testing.T) {
 	t.Logf("%d seeds in %v: %d failed, %d states written, %d claims, %d records acknowledged, healthy after at most %v", all.Seeds,
 		time.Since(start).Round(time.Millisecond), len(all.Failed), all.Writes, all.Epochs, all.Acked, all.Well.Round(time.Millisecond))
 	s := all.Suspicions
-	t.Logf("brokers suspected: %d, false alarms: %d, prevented by guards: %d", s.Suspected, s.FalseAlarms, s.Prevented)
-	if all.Seeds >= 500 && (s.Suspected == 0 || s.FalseAlarms == 0 || s.Prevented == 0) {
+	t.Logf("brokers suspected: %d (silent: %d), false alarms: %d, prevented by guards: %d", s.Suspected, s.Silent, s.FalseAlarms, s.Prevented)
+	if all.Seeds >= 500 && (s.Suspected == 0 || s.Silent == 0 || s.FalseAlarms == 0 || s.Prevented == 0) {
 		t.Error("expected all of them")
 	}
 }

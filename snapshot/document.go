@@ -91,7 +91,7 @@ type Broker struct {
 	Rack      *string   `json:"rack,omitempty"`      // broker.rack
 	Endpoints []string  `json:"endpoints"`           // NAME://host:port
 	Leaving   bool      `json:"leaving,omitempty"`   // in a controlled shutdown
-	Suspected bool      `json:"suspected,omitempty"` // refuses connections: its process has probably ended
+	Suspected bool      `json:"suspected,omitempty"` // accepts no connections: its process has probably ended
 	// It has release 3.7 or later, so `strictMinIsr` does not apply to the partitions that it leads.
 	LenientMinISR bool `json:"lenientMinIsr,omitempty"`
 }

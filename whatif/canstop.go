@@ -367,7 +367,7 @@ func whyOffline(doc *snapshot.Document, id int32) string {
 	case b.Leaving:
 		return "is shutting down"
 	case b.Suspected:
-		return "refuses connections, so its process has probably ended"
+		return "accepts no connections, so its process has probably ended"
 	}
 	return "has a failed log directory for it"
 }

@@ -85,7 +85,7 @@ func WhyNotInSync(doc *snapshot.Document, ids []int32, accept Accept) *Reason {
 		} else if b.Leaving {
 			return &Reason{Text: fmt.Sprintf("broker %d is shutting down", id)}
 		} else if b.Suspected { // its ISRs are from before its process ended
-			return &Reason{Text: fmt.Sprintf("broker %d refuses connections", id)}
+			return &Reason{Text: fmt.Sprintf("broker %d accepts no connections", id)}
 		}
 	}
 	on := "on them"

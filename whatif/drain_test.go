@@ -52,7 +52,7 @@ func TestNotInSync(t *testing.T) {
 		{[]int32{4}, "1 partition is not in sync on broker 4 (t-1)"},
 		{[]int32{3, 4}, "1 partition is not in sync on them (t-1)"},
 		{[]int32{1, 7}, "broker 7 is offline"},
-		{[]int32{5}, "broker 5 refuses connections"},
+		{[]int32{5}, "broker 5 accepts no connections"},
 	} {
 		if got := NotInSync(d, c.ids); got != c.want {
 			t.Errorf("%v: %q, want %q", c.ids, got, c.want)

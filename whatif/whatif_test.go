@@ -247,7 +247,7 @@ func TestCanStop(t *testing.T) {
 			texts:  []string{"broker 3, which is shutting down"}},
 		{name: "another is suspected", p: func() snapshot.Partition { p := full(); p.ISR = []int32{1, 2}; return p }(),
 			change: func(d *snapshot.Document) { d.Brokers[2].Suspected, d.Topics[0].MinISR.Value = true, 1 },
-			texts:  []string{"broker 3, which refuses connections"}},
+			texts:  []string{"broker 3, which accepts no connections"}},
 		{name: "one that shares nothing is suspected", p: full(), ok: true, change: func(d *snapshot.Document) { d.Brokers[3].Suspected = true },
 			texts: []string{"have no replicas of the same partitions: 4"}},
 		{name: "one that shares nothing is away", p: full(), ok: true, change: func(d *snapshot.Document) { d.Brokers, d.Away = d.Brokers[:3], []snapshot.Away{{ID: 4}} },

@@ -17,7 +17,9 @@ import (
 // znodes below /baton/witnesses. All that they say is in their names, so that one read returns everything:
 //
 //	BROKER-BROKEREPOCH-ask-BATON       the question
-//	BROKER-BROKEREPOCH-refused-BATON   an answer: refused, accepted or silent
+//	BROKER-BROKEREPOCH-refused-BATON   an answer: refused, accepted, vanished or silent
+//
+// To a Baton, an answer that it does not know is the same as silent.
 
 // Refusal is a question to other Batons: a broker, with its registration, and the Baton that asks.
 type Refusal struct {
@@ -34,6 +36,7 @@ const (
 	Refused  Testimony = "refused"  // the broker's host refuses connections to its port
 	Accepted Testimony = "accepted" // the broker accepts connections
 	Silent   Testimony = "silent"   // inconclusive: the broker is not responding, or this Baton cannot test it
+	Vanished Testimony = "vanished" // the broker has closed a connection that was in use, and has not responded since
 )
 
 const questionWord = "ask"

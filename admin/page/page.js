@@ -222,7 +222,7 @@ function drawComparison() {
 }
 
 function describeBroker(b) {
-  const state = isDown(b) ? (b.state === 'suspected' ? 'refuses connections' : 'offline') + (b.since ? ' for ' + age(b.since) : '') : b.state;
+  const state = isDown(b) ? (b.state === 'suspected' ? 'accepts no connections' : 'offline') + (b.since ? ' for ' + age(b.since) : '') : b.state;
   return [b.host, b.rack && 'rack ' + b.rack, state].filter(Boolean).join(', ') + `. ${count(b.leaders, 'leader')}, ${count(b.replicas, 'replica')}.`;
 }
 

@@ -33,8 +33,10 @@ func TestStatus(t *testing.T) {
 	since := time.Date(2024, 5, 6, 7, 8, 9, 0, time.UTC)
 	n.st = admin.Status{Instance: admin.Instance{Role: admin.RoleActive}, Brokers: []admin.Broker{
 		{ID: 1, RefusesSince: since, Suspected: true, SuspectedSince: since, SessionExpiresBy: since.Add(21 * time.Second)},
+		{ID: 3, RefusesSince: since, Silent: true},
 		{ID: 2, RefusesSince: since, NotSuspected: "no other Baton is running that could confirm it"}}}
 	command(t, nil, "status", "--socket", socket).want(t, 0, "Broker 1 has refused connections since 2024-05-06 07:08:09Z",
+		"Broker 3 closed its connection at 2024-05-06 07:08:09Z and does not answer new ones",
 		"has expired, at 2024-05-06 07:08:30Z at the latest", "Broker 2", "It keeps its partitions until its ZooKeeper session expires: no other Baton is running")
 }
 

@@ -315,5 +315,5 @@ var triggerTexts = map[string]string{
 	"Tick": "a waiting time has ended", "Continue": "a large change was continued", "ISRChanged": "a leader has changed the ISR",
 	"WorkChanged": "a deletion or reassignment was requested", "SettingsChanged": "settings have changed", "LeadersFenced": "the leader has another leader epoch",
 	"BrokersChanged": "the registered brokers have changed", "ChannelUp": "a broker was connected", "ChannelDown": "a broker was disconnected",
-	"LogDirFailed": "a log directory has failed", "BrokerRefused": "a broker refuses connections",
+	"LogDirFailed": "a log directory has failed", "BrokerRefused": "a broker accepts no connections",
 }

@@ -8,13 +8,16 @@ import (
 	"baton/explain"
 )
 
-// refusingBrokers says of registered brokers that refuse connections what that means for their partitions and for a restart.
+// refusingBrokers says of registered brokers that accept no connections what that means for their partitions and for a restart.
 func refusingBrokers(w io.Writer, st admin.Status) {
 	for _, b := range st.Brokers {
 		if b.RefusesSince.IsZero() {
 			continue
 		}
 		text := fmt.Sprintf("Broker %d has refused connections since %s, so its process has probably ended.", b.ID, explain.Stamp(b.RefusesSince))
+		if b.Silent {
+			text = fmt.Sprintf("Broker %d closed its connection at %s and does not answer new ones, so its host has probably been removed.", b.ID, explain.Stamp(b.RefusesSince))
+		}
 		if b.NotSuspected != "" {
 			text += " It keeps its partitions until its ZooKeeper session expires: " + b.NotSuspected + "."
 		}

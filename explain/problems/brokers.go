@@ -37,7 +37,7 @@ const (
 	Online       State = "online"
 	Away         State = "offline"
 	ShuttingDown State = "shutting down"
-	Suspected    State = "suspected"  // it refuses connections, so its process has probably ended
+	Suspected    State = "suspected"  // it accepts no connections, so its process has probably ended
 	Unreadable   State = "unreadable" // its registration in ZooKeeper is invalid
 )
 

@@ -59,7 +59,7 @@ func (s *scan) describeOffline(g *Problem) {
 		return
 	}
 	g.Cause += " Other replicas are online, but lack records."
-	if s.registered(p.Leader) { // it refuses connections, and no election replaces it until its ZooKeeper session expires
+	if s.registered(p.Leader) { // it accepts no connections, and no election replaces it until its ZooKeeper session expires
 		return
 	}
 	elect := explain.Action{Do: "Elect a replica that is not in sync", Then: fmt.Sprintf("loses the records that only %s has; the command first shows how many", where), Loses: true,
@@ -89,7 +89,7 @@ func (s *scan) whyOffline(p *snapshot.Partition, ids []int32) string {
 	case len(ids) == 1 && s.registered(ids[0]) && s.d.Broker(ids[0]).Leaving:
 		return "which is shutting down"
 	case len(ids) == 1 && s.registered(ids[0]):
-		return "which refuses connections"
+		return "which accepts no connections"
 	case len(ids) == 1:
 		return "which is offline"
 	}

@@ -36,7 +36,7 @@ type Healthy struct {
 // BrokerFacts is what a snapshot does not say about a broker.
 type BrokerFacts struct {
 	Host, Rack string // of its last registration
-	// Refuses is since when it refuses connections although it is registered. SessionEnds is when it can register again at the latest.
+	// Refuses is since when it accepts no connections although it is registered. SessionEnds is when it can register again at the latest.
 	Refuses, SessionEnds time.Time
 	// Silent is since when it has not confirmed requests, or answered tests of the connection. Why is the last error.
 	Silent time.Time

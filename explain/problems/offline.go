@@ -186,7 +186,7 @@ func (s *scan) offlineBrokers(c *Cause) {
 	case stuck > 0:
 		c.Impact = ClientErrors
 		c.Effects.Unconfirmed = stuck
-		c.Details = append(c.Details, "A leader that refuses connections keeps "+phrase.Many(stuck, "partition")+" until its ZooKeeper session has expired.")
+		c.Details = append(c.Details, "A leader that accepts no connections keeps "+phrase.Many(stuck, "partition")+" until its ZooKeeper session has expired.")
 	case inSync:
 		c.Details = append(c.Details, "Where it is still in the ISR, writes with acks=all wait until its ZooKeeper session has expired.")
 	case c.Impact == Unnoticed && s.allConfirmed():

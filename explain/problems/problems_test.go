@@ -190,11 +190,11 @@ func TestSuspectedBroker(t *testing.T) {
 		}
 	}
 	want := []string{
-		"orders-0 [2]: Leader 2 refuses connections, so its process has probably ended; without it, the ISR would be smaller than min.insync.replicas (2), " +
+		"orders-0 [2]: Leader 2 accepts no connections, so its process has probably ended; without it, the ISR would be smaller than min.insync.replicas (2), " +
 			"so it stays the leader until its ZooKeeper session expires. Wait until the ZooKeeper session of broker 2 has expired",
-		"ledger-0 [2]: The only in-sync replica is on broker 2, which refuses connections. Other replicas are online, but lack records. Restart broker 2",
-		"audit-0 [2]: The only replica is on broker 2, which refuses connections. Restart broker 2",
-		"payments-0 [2]: Replicas are on broker 2, which refuses connections. Restart broker 2",
+		"ledger-0 [2]: The only in-sync replica is on broker 2, which accepts no connections. Other replicas are online, but lack records. Restart broker 2",
+		"audit-0 [2]: The only replica is on broker 2, which accepts no connections. Restart broker 2",
+		"payments-0 [2]: Replicas are on broker 2, which accepts no connections. Restart broker 2",
 	}
 	slices.Sort(got)
 	slices.Sort(want)

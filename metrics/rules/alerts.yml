@@ -106,7 +106,7 @@ groups:
           ) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Broker {{ $labels.broker }} refused connections for a time, although it was running."
+          summary: "Broker {{ $labels.broker }} accepted no connections for a time, although it was running."
           description: >-
             Other replicas have taken over its partitions. Check its listener, its limit of open files, and firewalls. `controller history --since 2h`
             shows when.
