@@ -3,6 +3,8 @@
 // with default time-outs and a producer with the default settings of Kafka's Java client, and prints a table. At the end of each row,
 // the producer reads all records back.
 //
+// In cluster 4, the broker's host vanishes with the process, as a pod does. It runs in network namespaces, and only on request.
+//
 // Between two kills, the broker is restarted and becomes the preferred leader of a third of the partitions again. So that this takes seconds,
 // the command ends the registration of the dead broker as soon as its time has been taken.
 package main
@@ -42,12 +44,14 @@ type setting struct {
 	// kills is how often a broker is killed under each controller, at most. Under Kafka's own, a kill takes half a minute.
 	kafka, baton int
 	together     bool // also kill the active controller together with a broker
+	vanish       bool // the broker's host vanishes with it, so that nothing refuses connections
 }
 
 var settings = []setting{
-	{"60 partitions", 60, inMemory, 100, 10, 10, true},
-	{"1,000 partitions", 1000, inMemory, 2000, 3, 5, false},
-	{"60 partitions, files on disk", 60, "", 100, 3, 5, false},
+	{"60 partitions", 60, inMemory, 100, 10, 10, true, false},
+	{"1,000 partitions", 1000, inMemory, 2000, 3, 5, false, false},
+	{"60 partitions, files on disk", 60, "", 100, 3, 5, false, false},
+	{"60 partitions, its host vanishes", 60, inMemory, 100, 5, 5, false, true},
 }
 
 // row is a line of the table.
@@ -77,12 +81,19 @@ func main() {
 
 func run() error {
 	kills := flag.Int("kills", 10, "how often a broker is killed in each row at most")
-	only := flag.String("settings", "1,2,3", "clusters: 1 has 60 partitions, 2 has 1,000 partitions, 3 has its files on disk")
+	only := flag.String("settings", "1,2,3", "clusters: 1 has 60 partitions, 2 has 1,000 partitions, 3 has its files on disk, in 4 the broker's host vanishes (needs root)")
 	who := flag.String("controllers", "kafka,baton", "which controllers are measured")
 	keep := flag.Bool("keep", false, "keep the logs in e2e/logs")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	for i, s := range settings {
+		if s.vanish && strings.Contains(*only, fmt.Sprint(i+1)) {
+			if err := enterNamespace(ctx); err != nil {
+				return err
+			}
+		}
+	}
 	var rows []row
 	var failed error
 	for i, s := range settings {
@@ -120,6 +131,11 @@ type site struct {
 	batons []*batonproc.Baton
 	topics []string
 	next   int // broker to kill
+
+	// Only where hosts vanish:
+	network     *kafka.Network
+	brokerHosts []kafka.Host
+	batonHosts  [3]kafka.Host
 }
 
 func say(format string, args ...any) {
@@ -165,7 +181,13 @@ func (s setting) measure(ctx context.Context, keep bool) (rows []row, err error)
 }
 
 func (s *site) start(ctx context.Context) (err error) {
+	if s.vanish {
+		if err := s.addHosts(); err != nil {
+			return err
+		}
+	}
 	s.Cluster, err = kafka.New(ctx, s.env, kafka.Options{
+		Hosts:   s.brokerHosts,
 		Version: kafka.DefaultVersion, BrokerSession: 18 * time.Second, Overrides: map[string]string{"replica.lag.time.max.ms": "30000"},
 	})
 	if err != nil {
@@ -187,7 +209,7 @@ func (s *site) start(ctx context.Context) (err error) {
 // startBatons starts three Batons. The first one takes the role from a broker.
 func (s *site) startBatons(ctx context.Context) error {
 	for i := range 3 {
-		b, err := batonproc.New(ctx, s.env, batonproc.Options{Cluster: s.Cluster, ID: batonproc.FirstID + i, Sets: map[string]string{"journal.dir": s.env.TempDir()}})
+		b, err := batonproc.New(ctx, s.env, batonproc.Options{Cluster: s.Cluster, ID: batonproc.FirstID + i, Host: s.batonHosts[i], Sets: map[string]string{"journal.dir": s.env.TempDir()}})
 		if err != nil {
 			return err
 		}
@@ -309,7 +331,12 @@ func (s *site) kill(ctx context.Context, w *javaprog.Program, together bool) (ti
 	if baton != nil {
 		err = baton.Signal(syscall.SIGKILL)
 	}
-	if err = errors.Join(err, broker.Signal(syscall.SIGKILL)); err != nil {
+	if s.vanish {
+		err = errors.Join(err, s.network.Vanish(s.brokerHosts[s.next-1], func() error { from = time.Now(); return broker.Kill() }))
+	} else {
+		err = errors.Join(err, broker.Signal(syscall.SIGKILL))
+	}
+	if err != nil {
 		return 0, err
 	}
 	half, all, err := accepted(w)
@@ -325,6 +352,11 @@ func (s *site) kill(ctx context.Context, w *javaprog.Program, together bool) (ti
 func (s *site) restore(ctx context.Context, broker *kafka.Broker, baton *batonproc.Baton) error {
 	if err := broker.Kill(); err != nil { // it has ended, or is about to
 		return err
+	}
+	if s.vanish {
+		if err := s.network.Restore(s.brokerHosts[broker.ID()-1]); err != nil {
+			return err
+		}
 	}
 	if epoch, err := broker.Epoch(); err != nil {
 		return err

@@ -50,10 +50,8 @@ const ownNetwork = "BATON_OWN_NETWORK"
 func InOwnNetwork(t *testing.T, prepare func(context.Context) error) *Network {
 	t.Helper()
 	if os.Getenv(ownNetwork) == t.Name() {
-		n := &Network{env: t}
-		if err := errors.Join(
-			run("ip", "link", "set", "lo", "up"), run("ip", "link", "add", "baton0", "type", "bridge"),
-			run("ip", "address", "add", TestAddress+"/24", "dev", "baton0"), run("ip", "link", "set", "baton0", "up")); err != nil {
+		n, err := NewNetwork(t)
+		if err != nil {
 			t.Fatal(err)
 		}
 		return n
@@ -91,6 +89,13 @@ func InOwnNetwork(t *testing.T, prepare func(context.Context) error) *Network {
 		t.Skip("see above")
 	}
 	return nil
+}
+
+// NewNetwork makes a network for a process that has a network namespace of its own.
+func NewNetwork(env Env) (*Network, error) {
+	return &Network{env: env}, errors.Join(
+		run("ip", "link", "set", "lo", "up"), run("ip", "link", "add", "baton0", "type", "bridge"),
+		run("ip", "address", "add", TestAddress+"/24", "dev", "baton0"), run("ip", "link", "set", "baton0", "up"))
 }
 
 func run(argv ...string) error {
@@ -157,7 +162,16 @@ func (n *Network) rule(at Host, verdict string, from []Host) error {
 	return nil
 }
 
-// Restore ends what Drop and Refuse have begun at a host.
+// Vanish makes a host behave like a pod or a virtual machine that is removed. end ends its process, which closes the connections. Then nothing
+// answers. New connections are dropped first, so that none is refused in between.
+func (n *Network) Vanish(at Host, end func() error) error {
+	if err := run(at.Command("nft", "add rule inet baton in tcp flags & (syn | ack) == syn drop")...); err != nil {
+		return err
+	}
+	return errors.Join(end(), run(at.Command("nft", "add rule inet baton in drop")...))
+}
+
+// Restore ends what Drop, Refuse and Vanish have begun at a host.
 func (n *Network) Restore(at Host) error {
 	return run(at.Command("nft", "flush chain inet baton in")...)
 }
