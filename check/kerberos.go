@@ -70,7 +70,9 @@ func (f *Facts) readBrokerUsers(ctx context.Context, p Prober, logins *kerberos.
 func (e *evaluation) kerberosServices() {
 	for _, s := range e.Kerberos {
 		item := "Kerberos " + s.Listener
-		switch {
+		switch brokers := e.Config.ListenerSecurity(e.Config.ControllerListener()).SASL; {
+		case s.Err != "" && brokers.Kerberos == nil: // as for any other listener of clients that Baton cannot serve
+			e.add(Warn, item, cmp.Or(s.Fix, "see the KDC's log"), "%s", s.Err)
 		case s.Err != "":
 			e.add(Fail, item, cmp.Or(s.Fix, "see the KDC's log"), "%s", s.Err)
 		case s.Untested:

@@ -306,7 +306,8 @@ func (n *Node) testAddresses(ctx context.Context) {
 	if _, port, err := net.SplitHostPort(us.Endpoint); err == nil && port != "0" {
 		own = n.tryAddress(ctx, us.Endpoint, listener)
 	}
-	expired := n.brokersCannotLogIn(ctx, listener)
+	n.testKerberos(ctx)
+	expired := n.brokersCannotLogIn(listener)
 	wg.Wait()
 	if ctx.Err() != nil {
 		return

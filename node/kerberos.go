@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -51,8 +52,9 @@ func (n *Node) watchKerberos(ctx context.Context) {
 }
 
 func (n *Node) kerberosProblems(ctx context.Context) (out []string) {
+	n.testKerberos(ctx)
 	for _, l := range n.config().AdvertisedListeners {
-		if why := n.kerberosRefuses(ctx, l.Name); why != "" {
+		if why := n.noLogins.of(l.Name); why != "" {
 			out = append(out, why)
 		}
 	}
@@ -65,28 +67,53 @@ func (n *Node) kerberosProblems(ctx context.Context) (out []string) {
 	return out
 }
 
-// kerberosRefuses returns why nobody can log in to a listener with Kerberos, "" if they can or if that is not known.
-func (n *Node) kerberosRefuses(ctx context.Context, listener string) string {
-	c := n.config()
-	k := c.ListenerSecurity(listener).SASL.Kerberos
-	i := slices.IndexFunc(c.AdvertisedListeners, func(l config.Listener) bool { return l.Name == listener })
-	if k == nil || i < 0 {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(ctx, connectLimit)
-	defer cancel()
-	if _, err := n.kerberos.Verify(ctx, k, c.AdvertisedListeners[i].Host); errors.Is(err, kerberos.ErrUnreachable) {
-		return fmt.Sprintf("brokers and clients cannot log in to Baton's listener %s with Kerberos: %v", listener, err)
-	}
-	return ""
+// noLogins says why nobody can log in to a listener with Kerberos. It keeps the last result while a test has none, as without a KDC.
+type noLogins struct{ byListener sync.Map }
+
+// of returns "" if they can, or if that is not known.
+func (r *noLogins) of(listener string) string {
+	stored, _ := r.byListener.Load(listener)
+	why, _ := stored.(string)
+	return why
 }
 
-// brokersCannotLogIn is kerberosRefuses for the logins of brokers.
-func (n *Node) brokersCannotLogIn(ctx context.Context, listener string) string {
+// note stores the result of kerberos.Logins.Verify.
+func (r *noLogins) note(s config.ListenerSecurity, err error) {
+	switch {
+	case err == nil:
+		r.byListener.Delete(s.Listener)
+	case !errors.Is(err, kerberos.ErrUnreachable):
+	case s.OnlyClients:
+		r.byListener.Store(s.Listener, fmt.Sprintf("clients cannot log in to Baton's listener %s with Kerberos, so a takeover does not publish it: %v", s.Listener, err))
+	default:
+		r.byListener.Store(s.Listener, fmt.Sprintf("brokers and clients cannot log in to Baton's listener %s with Kerberos: %v", s.Listener, err))
+	}
+}
+
+// testKerberos tests Baton's own service principals.
+func (n *Node) testKerberos(ctx context.Context) {
+	c := n.config()
+	for _, l := range c.AdvertisedListeners {
+		if s := c.ListenerSecurity(l.Name); s.SASL.Kerberos != nil {
+			limited, cancel := context.WithTimeout(ctx, connectLimit)
+			_, err := n.kerberos.Verify(limited, s.SASL.Kerberos, l.Host)
+			cancel()
+			n.noLogins.note(s, err)
+		}
+	}
+}
+
+// brokersCannotLogIn returns why brokers that use Kerberos on a listener cannot log in to Baton, "" if they can as far as is known.
+func (n *Node) brokersCannotLogIn(listener string) string {
 	if n.secure.KerberosClient(listener) == nil {
 		return ""
 	}
-	return n.kerberosRefuses(ctx, listener)
+	return n.noLogins.of(listener)
+}
+
+// misleadsClients reports whether clients would fail if they found Baton in the metadata of a listener. They do not try another node after a failed login.
+func (n *Node) misleadsClients(listener string) bool {
+	return n.config().ListenerSecurity(listener).OnlyClients && n.noLogins.of(listener) != ""
 }
 
 // brokerWithoutUser returns why Baton would reject the login of a registered broker, "" if it would not. A broker logs in with the principal of its own service.

@@ -68,6 +68,7 @@ type Node struct {
 	storeErr  error      // why secure is nil; Run returns it
 
 	kerberos          *kerberos.Logins
+	noLogins          noLogins
 	zooKeeperKerberos *kerberos.Client // nil: the login for ZooKeeper does not use Kerberos
 
 	role       role

@@ -90,6 +90,9 @@ func (n *Node) self() cluster.Broker {
 	}
 	b := cluster.Broker{ID: n.id()}
 	for _, l := range c.Publishable(bound) {
+		if n.misleadsClients(l.Name) {
+			continue
+		}
 		protocol, _ := cluster.ProtocolNumber(l.Protocol) // config accepts no other names
 		b.Endpoints = append(b.Endpoints, cluster.Endpoint{Listener: l.Name, Protocol: protocol, Host: l.Host, Port: int32(l.Port)})
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 )
 
 const (
@@ -165,7 +167,7 @@ func (c *cache) request(t target) func(old *ticket) (*ticket, error) {
 			return nil, err
 		}
 		got, err := c.requester.serviceTicket(grant, t.name(c.dns, c.requester.conf))
-		if codeOf(err) != 0 {
+		if code := codeOf(err); code != 0 && code != errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN {
 			c.replace(&c.grant, grant) // the KDC may have new keys
 		}
 		if err != nil {
@@ -213,13 +215,16 @@ func (c *cache) rejected(server target, t *ticket) {
 	}
 }
 
-// renewDue begins the requests that are due. A service that the KDC refuses is given up when its ticket has expired, until a caller needs it again: its host may
+// renewDue begins the requests that are due. A service that the KDC does not know is given up when its ticket has expired, until a caller needs it again: its host may
 // have been removed.
 func (c *cache) renewDue(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(c.services) > 0 && !now.Before(c.grant.due) {
+		c.start(&c.grant, now, c.requester.grant)
+	}
 	for t, e := range c.services {
-		if !now.Before(e.due) && (e.ticket.valid(now) || !e.refused() || c.grant.err != nil) {
+		if !now.Before(e.due) && (e.ticket.valid(now) || codeOf(e.err) != errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN) {
 			c.start(e, now, c.request(t))
 		}
 	}
