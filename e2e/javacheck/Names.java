@@ -1,7 +1,11 @@
 import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
+import java.util.List;
 import javax.security.auth.x500.X500Principal;
+import org.apache.kafka.common.config.ConfigDef;
+import org.apache.kafka.common.security.kerberos.KerberosName;
+import org.apache.kafka.common.security.kerberos.KerberosShortNamer;
 import org.apache.kafka.common.security.ssl.SslPrincipalMapper;
 
 /**
@@ -9,6 +13,7 @@ import org.apache.kafka.common.security.ssl.SslPrincipalMapper;
  *
  *   subjects HEX …       ok and X500Principal.getName() of each subject of a certificate
  *   map RULES/HEX/HEX …  ok and what SslPrincipalMapper makes of the names after the rules; a dash, if Kafka rejects the rules
+ *   users RULES/HEX/HEX … the same for KerberosShortNamer, in the realm EXAMPLE.TEST
  *   hosts HEX …          ok and the host of each address, as an authorizer compares it
  *
  * All texts are the hexadecimal digits of UTF-8, after an =, in this order. An exclamation mark is an exception: the login fails.
@@ -31,6 +36,7 @@ public final class Names {
                 switch (words[0]) {
                     case "subjects" -> write(answer, () -> new X500Principal(HEX.parseHex(word)).getName());
                     case "hosts" -> write(answer, () -> InetAddress.getByAddress(HEX.parseHex(word)).getHostAddress());
+                    case "users" -> users(answer, word.split("/", -1));
                     default -> map(answer, word.split("/", -1));
                 }
             }
@@ -49,6 +55,21 @@ public final class Names {
         for (int i = 1; i < words.length; i++) {
             String word = words[i];
             write(answer, () -> mapper.getName(text(word)));
+        }
+    }
+
+    @SuppressWarnings("unchecked")
+    private static void users(StringBuilder answer, String[] words) {
+        KerberosShortNamer namer;
+        try {
+            namer = KerberosShortNamer.fromUnparsedRules("EXAMPLE.TEST", (List<String>) ConfigDef.parseType("rules", text(words[0]), ConfigDef.Type.LIST));
+        } catch (RuntimeException e) {
+            answer.append('-');
+            return;
+        }
+        for (int i = 1; i < words.length; i++) {
+            String word = words[i];
+            write(answer, () -> namer.shortName(KerberosName.parse(text(word))));
         }
     }
 

@@ -50,6 +50,8 @@ var defaultClasses = []string{
 	"kafka.api.SaslScramSslEndToEndAuthorizationTest",
 	"kafka.api.SaslPlainSslEndToEndAuthorizationTest",
 	"kafka.api.SaslClientsWithInvalidCredentialsTest",
+	"kafka.api.DescribeAuthorizedOperationsTest",
+	"kafka.server.GssapiAuthenticationTest",
 }
 
 var errFailed = errors.New("some methods failed")

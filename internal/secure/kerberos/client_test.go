@@ -336,28 +336,31 @@ func TestVerify(t *testing.T) {
 	verify("localhost", true, "has no key of kafka/localhost@EXAMPLE.TEST", "kadmin")
 }
 
-// The names are those for which the clients of Kafka and ZooKeeper have asked a KDC on Java 17.
-func TestHostNames(t *testing.T) {
-	s := newSite(t, localkdc.Options{})
-	hosts := hostsFile{"127.0.0.5 full.example.test full", "127.0.0.6 canon.example.test other.example.test", "127.0.0.7 UPPER.example.test"}
-	for _, c := range []struct {
-		host  string
-		names string // of Kafka, with dns_canonicalize_hostname = false, of ZooKeeper, with zookeeper.sasl.client.canonicalize.hostname=false
-	}{
+// Hosts and HostCases are also those of TestHostNamesOfJava.
+var (
+	Hosts = []string{"127.0.0.5 full.example.test full", "127.0.0.6 canon.example.test other.example.test", "127.0.0.7 UPPER.example.test"}
+	// Names has the hosts in the principals for Kafka, for Kafka with dns_canonicalize_hostname = false, for ZooKeeper with that, and for ZooKeeper with
+	// zookeeper.sasl.client.canonicalize.hostname=false, too.
+	HostCases = []struct{ Host, Names string }{
 		{"full", "full.example.test full full.example.test full"},
 		{"full.example.test", "full.example.test full.example.test full.example.test full.example.test"},
 		{"other.example.test", "other.example.test other.example.test canon.example.test other.example.test"},
 		{"127.0.0.6", "canon.example.test canon.example.test canon.example.test canon.example.test"},
 		{"127.0.0.8", "127.0.0.8 127.0.0.8 127.0.0.8 127.0.0.8"},
 		{"UPPER.example.test", "upper.example.test upper.example.test upper.example.test upper.example.test"},
-	} {
-		for i, want := range strings.Fields(c.names) {
+	}
+)
+
+func TestHostNames(t *testing.T) {
+	s, hosts := newSite(t, localkdc.Options{}), hostsFile(Hosts)
+	for _, c := range HostCases {
+		for i, want := range strings.Fields(c.Names) {
 			l, settings, before := NewLogins(), s.settings("alice", s.client.KeyTab), len(s.Log())
 			l.dns, settings.Conf.canonicalize, settings.ByAddress = hosts, i == 0, i == 2
-			addresses, _ := hosts.LookupHost(t.Context(), c.host)
-			_, err := l.Client(settings).Begin(t.Context(), c.host, slices.Concat(addresses, []string{c.host})[0])
+			addresses, _ := hosts.LookupHost(t.Context(), c.Host)
+			_, err := l.Client(settings).Begin(t.Context(), c.Host, slices.Concat(addresses, []string{c.Host})[0])
 			if log := s.Log()[before:]; !strings.Contains(log, " for kafka/"+want+"@EXAMPLE.TEST") {
-				t.Errorf("%s, case %d: %v; want %s in %s", c.host, i, err, want, log)
+				t.Errorf("%s, case %d: %v; want %s in %s", c.Host, i, err, want, log)
 			}
 		}
 	}
