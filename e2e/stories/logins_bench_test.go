@@ -3,6 +3,8 @@ package stories
 import (
 	"bufio"
 	"context"
+	"errors"
+	"io"
 	"net"
 	"slices"
 	"sync"
@@ -41,6 +43,7 @@ func BenchmarkElectionDuringLogins(b *testing.B) {
 				b.ReportMetric(float64(times[len(times)/2].Milliseconds()), "median-ms-"+unit)
 				b.ReportMetric(float64(times[len(times)-1].Milliseconds()), "max-ms-"+unit)
 			}
+			b.ReportMetric(float64(e.repeated.Load()), "repeated-logins")
 			b.ReportMetric(0, "ns/op")
 		})
 	}
@@ -54,6 +57,7 @@ type elections struct {
 	nc       net.Conn
 	in       *bufio.Reader
 	replicas []int32
+	repeated atomic.Int32 // logins
 }
 
 const electedTopic = "orders"
@@ -108,7 +112,11 @@ func (e *elections) logIn(clients int32, meanwhile func()) time.Duration {
 	for range clients {
 		wg.Go(func() {
 			<-start
-			if nc, err := kafka.Dial(e.Context(), e.addr); err != nil {
+			nc, err := kafka.Dial(e.Context(), e.addr)
+			for ; errors.Is(err, io.EOF); e.repeated.Add(1) { // Baton closes the connection of a slow client while others wait
+				nc, err = kafka.Dial(e.Context(), e.addr)
+			}
+			if err != nil {
 				e.Error(err)
 			} else {
 				_ = nc.Close()

@@ -76,7 +76,7 @@ func clientReaders(t testing.TB, name string, kind int32, percent float64) []rea
 		{"content of an authenticator, " + name, percent / 2, plainAuth, func(b []byte) error { return accept(token(ticket.message, sealAuth(b))) }, nil},
 		{"content of a ticket, " + name, percent / 2, s.encode(part), func(b []byte) error { return accept(token(s.seal(b), sealedAuth)) }, nil},
 		{"last message, " + name, 2 * percent, last, func(b []byte) error {
-			_, _, err := (&Exchange{step: expectLayer, key: part.Key}).Next(b)
+			_, _, err := (&Exchange{acceptor: acceptor, step: expectLayer, key: part.Key}).Next(b)
 			return err
 		}, containsAll(last[:4], last[8:])},
 		{"offer of a server, " + name, 2 * percent, offer, func(b []byte) error {

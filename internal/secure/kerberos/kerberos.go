@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -25,6 +26,9 @@ const renewTick = 500 * time.Millisecond
 type Logins struct {
 	dns     resolver
 	replays *replays // of all listeners, because a message for one of them is valid for the others
+	// checking has an element for each message of a client that is being decrypted. That may use half of the processors, so that an election does not queue
+	// behind many logins.
+	checking chan struct{}
 
 	mu      sync.Mutex
 	caches  map[cacheKey]*cache // never removed: there is one for each login in the configuration
@@ -38,7 +42,8 @@ type cacheKey struct {
 
 // NewLogins returns Logins without tickets. It does no I/O.
 func NewLogins() *Logins {
-	return &Logins{dns: net.DefaultResolver, replays: newReplays(maxReplays, maxReplaysOfClient), caches: map[cacheKey]*cache{}, keytabs: map[string]*keytabFile{}}
+	return &Logins{dns: net.DefaultResolver, replays: newReplays(maxReplays, maxReplaysOfClient), checking: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+		caches: map[cacheKey]*cache{}, keytabs: map[string]*keytabFile{}}
 }
 
 // Client returns the client side of a login.
@@ -56,7 +61,7 @@ func (l *Logins) Client(s *Settings) *Client {
 func (l *Logins) Acceptor(s *Settings) *Acceptor {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return &Acceptor{s, l.keytab(s.KeyTab), l.replays}
+	return &Acceptor{s, l.keytab(s.KeyTab), l.replays, l.checking}
 }
 
 // keytab returns nil for an empty path; l.mu is held.
