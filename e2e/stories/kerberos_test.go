@@ -25,7 +25,7 @@ import (
 // keys, a crashed broker, a controlled shutdown, a KDC that is away for longer than Baton's tickets live, and hand-back.
 func TestKerberosCluster(t *testing.T) {
 	if !inMatrix() {
-		t.Skip("takes two minutes: a part of make test-matrix and make soak")
+		t.Skip("takes over two minutes: a part of make test-matrix and make soak")
 	}
 	kdc := kdctest.Start(t, localkdc.Options{})
 	s := begin(t, kafka.Options{KDC: kdc.KDC, Protocol: kafka.SASLSSL, Authorizer: true, Users: []string{alice}, ZooKeeperLogin: true,
