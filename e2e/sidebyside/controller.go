@@ -100,7 +100,11 @@ func brokerProcess(b *kafka.Broker) process {
 
 // startBaton starts one that says after each garbage collection how much was live.
 func (r *rig) startBaton(ctx context.Context, id int) (process, error) {
-	b, err := batonproc.New(ctx, r.env, batonproc.Options{Cluster: r.cluster, ID: id, Config: r.config, Binary: r.who.binary,
+	binary := r.who.binary
+	if id != batonproc.FirstID && r.who.name == "baton" && r.second != "" {
+		binary = r.second
+	}
+	b, err := batonproc.New(ctx, r.env, batonproc.Options{Cluster: r.cluster, ID: id, Config: r.config, Binary: binary,
 		Environ: []string{"GODEBUG=gctrace=1"}})
 	if err != nil {
 		return process{}, err

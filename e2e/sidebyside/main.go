@@ -56,6 +56,7 @@ func parse(args []string) (f flags, err error) {
 	other := set.String("against", "", "`path` of another Baton, which plays the same in turns; unless -contenders says otherwise, only the two Batons play")
 	own := set.String("baton", "", "`path` of this Baton; built from this checkout if not given. The same path as -against shows the noise of the machine")
 	set.StringVar(&f.options.watcher, "watcher", "", "watched: `path` of another Baton that takes over in turns, such as one that does not compare decisions")
+	set.StringVar(&f.options.second, "standby", "", "`path` of another Baton that begins as the standby of the contender baton; the two change places in warm and midway")
 	set.IntVar(&f.options.damaged, "damaged", 0, "restart: in every how many-th partition the preferred replica has lost its newest records; 0: none")
 	from := set.String("from", "", "`files` with figures of earlier runs, which are reported with those of this one")
 	set.StringVar(&f.json, "json", "", "`file` for all figures")

@@ -33,6 +33,8 @@ type options struct {
 	damaged int
 	// watcher is the path of a Baton that takes over in turns with this one in the scenario watched; may be empty.
 	watcher string
+	// second is the path of the Baton that begins as the standby of the contender baton; empty: the same one.
+	second string
 	// compared says whether somebody else plays the same, so that the outcomes have to be kept.
 	compared bool
 }
