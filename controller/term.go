@@ -36,6 +36,12 @@ type Raiser interface {
 	Raise(ctx context.Context, to epoch.Controller) (epoch.Fence, error)
 }
 
+// Announcer is a Store that tells standbys of a large change before its first write.
+type Announcer interface {
+	// Announce gets the number of writes that are about to be committed, and of the partitions that are still to be decided. It must not block.
+	Announce(writes, undecided int)
+}
+
 // Channels sends requests to the brokers; channel.Manager implements it.
 type Channels interface {
 	Apply([]planner.ChannelChange)

@@ -229,7 +229,7 @@ func (m *Machine) settle() {
 	for _, a := range m.areas {
 		a.answerCalls()
 	}
-	m.plan.Again = m.plan.Again || m.scheduler.canDecideMore()
+	m.plan.Again, m.plan.Undecided = m.plan.Again || m.scheduler.canDecideMore(), m.scheduler.undecided()
 	m.suspicions.reportReplaced()
 	m.leaderElections.requestNextStep()
 	m.plan.Writes = m.scheduler.appendShrinks(m.plan.Writes)

@@ -28,6 +28,8 @@ type Plan struct {
 	Above epoch.Controller
 	// Again: there is more to do than one step should take. A Continue event resumes it.
 	Again bool
+	// Undecided is the number of partitions that are left to later steps. Not all of them may change.
+	Undecided int
 	// RereadBrokers: a broker has a newer czxid than the image.
 	RereadBrokers bool
 }

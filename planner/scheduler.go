@@ -150,6 +150,8 @@ func (sc *scheduler) anyBusy(slots *cluster.Slots) bool {
 // isSliced reports whether pending partitions are deferred to later steps.
 func (sc *scheduler) isSliced() bool { return sc.sliced }
 
+func (sc *scheduler) undecided() int { return sc.pending.Len() }
+
 // progress returns how far the decisions have come.
 func (sc *scheduler) progress() outbox.Progress {
 	return outbox.Progress{Writing: &sc.inflight.slots, Pending: &sc.pending, Sliced: sc.sliced, ElectsLeaders: sc.pendingUrgent.Len()+sc.inflight.leaders > 0}

@@ -81,6 +81,36 @@ func (st *Store) LogWrites(onlyController bool) {
 	st.log.allowed = onlyController
 }
 
+// Announce gives a promise at once if a large change begins. Otherwise standbys would get the events of the first eight transactions, and new leaders
+// would wait for them.
+func (st *Store) Announce(writes, undecided int) {
+	if !st.log.expect(writes, undecided, time.Now()) {
+		return
+	}
+	t := st.log.begin(st.fence.Epoch, st.s.cfg.MaxBatch, time.Now())
+	go func() {
+		c := &commit{st: st, s: st.s}
+		_, _ = c.transactLogged(st.s.life, "announcing a large change", t, nil) // the writes that follow have the same errors
+	}()
+}
+
+// expect reports whether a large change begins, and counts it as one from now on.
+func (l *writeLog) expect(writes, undecided int, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	batch := l.s.cfg.MaxBatch
+	if writes*smallPart < batch || writes+undecided < largeBatches*batch || now.Sub(l.largeAt) <= burstPause || !l.mayPromise(now) {
+		return false
+	}
+	l.burst, l.burstAt = largeBatches*batch, now
+	return true
+}
+
+// mayPromise needs l.mu.
+func (l *writeLog) mayPromise(now time.Time) bool {
+	return l.allowed && l.ending == 0 && !now.Before(l.pausedUntil)
+}
+
 // attempt is transact, with an entry in the write log if one is due. The log never keeps a write from succeeding.
 func (c *commit) attempt(ctx context.Context, what string, ops ...jute.MultiOp) (attempt, error) {
 	l := &c.st.log
@@ -92,12 +122,7 @@ func (c *commit) attempt(ctx context.Context, what string, ops ...jute.MultiOp) 
 			return attempt{}, err
 		}
 	}
-	t, all := l.begin(c.st.fence.Epoch, len(ops), time.Now()), ops
-	if t.name != "" {
-		all = append(slices.Clip(ops), c.s.opCreate(childPath(pathWrites, t.name), c.s.encodeEntry(ops), zk.FlagEphemeral))
-	}
-	a, err := c.transact(ctx, what, all)
-	l.finish(t, a.ok || a.unknown || err != nil, err == nil, time.Now())
+	a, err := c.transactLogged(ctx, what, l.begin(c.st.fence.Epoch, len(ops), time.Now()), ops)
 	if err != nil || a.failed != len(ops) {
 		return a, err
 	}
@@ -107,7 +132,17 @@ func (c *commit) attempt(ctx context.Context, what string, ops ...jute.MultiOp) 
 	return c.attempt(ctx, what, ops...)
 }
 
-// begin decides about the entry of a transaction with a number of operations. finish must follow.
+// transactLogged sends a transaction that has begun in the log. Its entry is the last operation.
+func (c *commit) transactLogged(ctx context.Context, what string, t logged, ops []jute.MultiOp) (attempt, error) {
+	if t.name != "" {
+		ops = append(slices.Clip(ops), c.s.opCreate(childPath(pathWrites, t.name), c.s.encodeEntry(ops), zk.FlagEphemeral))
+	}
+	a, err := c.transact(ctx, what, ops)
+	c.st.log.finish(t, a.ok || a.unknown || err != nil, err == nil, time.Now())
+	return a, err
+}
+
+// begin decides about the entry of a transaction with a number of operations. transactLogged must follow.
 func (l *writeLog) begin(e epoch.Controller, ops int, now time.Time) (t logged) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,7 +152,7 @@ func (l *writeLog) begin(e epoch.Controller, ops int, now time.Time) (t logged) 
 			l.burst = 0
 		}
 		l.burst, l.burstAt = l.burst+ops, now
-		large = l.burst >= largeBatches*batch && l.allowed && l.ending == 0 && !now.Before(l.pausedUntil)
+		large = l.burst >= largeBatches*batch && l.mayPromise(now)
 	}
 	if large {
 		l.on, l.largeAt = true, now

@@ -178,6 +178,20 @@ func TestWhenEntriesExist(t *testing.T) {
 	eventually(t, "their deletion", func() bool { return len(c.entries(t)) == 0 })
 }
 
+// Only a change that is known to be large is announced, and only once.
+func TestAnnouncement(t *testing.T) {
+	l, now := &writeLog{s: &Session{cfg: Config{MaxBatch: 250}}, allowed: true, keeping: true}, time.Now()
+	if l.expect(1, 60_000, now) || l.expect(250, 500, now) {
+		t.Error("a small change is announced")
+	}
+	if !l.expect(250, 60_000, now) || !l.begin(1, 250, now).promise {
+		t.Error("the first transaction of a large change gives no promise")
+	}
+	if l.expect(1000, 59_000, now.Add(time.Millisecond)) {
+		t.Error("it is announced again")
+	}
+}
+
 // A promise covers all later transactions. So none is given while one without an entry may still be applied.
 func TestNoPromiseBeforeEarlierTransactionsHaveEnded(t *testing.T) {
 	life, end := context.WithCancel(t.Context())

@@ -65,7 +65,6 @@ type rig struct {
 	config    string  // Baton's configuration file; that of the idle broker if empty
 	begun     int32   // how often all was set back
 	watches   int     // how often the scenario watched was played
-	warming   bool    // the warm-up is played, which needs no standby
 	dirty     bool    // whether partitions are not as they began
 	report    func(result)
 }

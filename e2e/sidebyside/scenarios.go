@@ -71,8 +71,7 @@ func (r *rig) play(ctx context.Context) error {
 func (r *rig) warmUp(ctx context.Context) error {
 	report, compared := r.report, r.compared
 	r.report, r.compared = func(result) {}, false // reading all states takes longer than the scenario
-	r.warming = true
-	defer func() { r.report, r.compared, r.warming = report, compared, false }()
+	defer func() { r.report, r.compared = report, compared }()
 	ctx, cancel := r.limited(ctx)
 	defer cancel()
 	for range warmUpRounds {

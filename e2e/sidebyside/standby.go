@@ -13,7 +13,7 @@ import (
 // startStandby starts the other Baton, unless it runs or none is wanted. The second broker beside Kafka's controller runs all the time.
 func (r *rig) startStandby(ctx context.Context) (err error) {
 	switch b := r.standby.baton; {
-	case !r.who.baton, r.who.single, r.warming, r.standby.pid != 0:
+	case !r.who.baton, r.who.single, r.standby.pid != 0:
 	case b == nil:
 		r.standby, err = r.startBaton(ctx, batonproc.FirstID+1)
 	default:
