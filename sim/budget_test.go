@@ -22,12 +22,12 @@ var budget = []struct {
 	{"active: kB from ZooKeeper", 320},
 	{"active: control requests to brokers", 36},
 	{"active: kB of control requests", 370},
-	{"standby: watch events", 520},
-	{"standby: kB from ZooKeeper", 46},
+	{"standby: watch events", 300},
+	{"standby: kB from ZooKeeper", 28},
 	{"standby, afterwards: znodes read", 5400},
 	{"standby, afterwards: requests to ZooKeeper", 32},
-	{"both: allocations", 26000},
-	{"both: kB allocated", 7700},
+	{"both: allocations", 23000},
+	{"both: kB allocated", 7000},
 }
 
 func TestBudget(t *testing.T) {
