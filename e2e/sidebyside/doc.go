@@ -69,8 +69,8 @@ package main
 //
 // "Kafka tuned" has 1,000 requests to ZooKeeper in flight instead of 10, and its controller logs at WARN. It plays the first three scenarios.
 // Seconds are medians, with the worst in brackets. If other processes used more than 0.2 cores in the two seconds before a run, the ratio of CPU
-// seconds decides, and the table says so. ZooKeeper first gets four writes for each partition, and each controller loses a broker once, which does not
-// count: JVMs are slow at first.
+// seconds decides, and the table says so. Each controller first loses a broker, Baton twice, which does not count:
+// JVMs are slow at first. ZooKeeper has had four writes or more for each partition by then.
 //
 // With -against, the order of the two Batons changes with each run. The noise is the difference of one Baton to itself, between the first and the second
 // half of its runs; it takes four runs.

@@ -66,7 +66,7 @@ func (r *rig) play(ctx context.Context) error {
 	return nil
 }
 
-// warmUp has ZooKeeper write, and the loss of a broker dealt with once, before it counts: ZooKeeper is a JVM, as Kafka's controller is, and is many
+// warmUp has ZooKeeper write, and the loss of a broker dealt with, before it counts: ZooKeeper is a JVM, as Kafka's controller is, and is many
 // times slower at what it does for the first time. With one controller it has done it a hundred thousand times by then, with the other one hardly ever.
 func (r *rig) warmUp(ctx context.Context) error {
 	report, compared := r.report, r.compared
@@ -78,12 +78,18 @@ func (r *rig) warmUp(ctx context.Context) error {
 		if err := r.zooKeeperAlone(ctx); err != nil {
 			return err
 		}
+		if err := r.lost(ctx, "warm-up", 1); err != nil {
+			return err
+		}
+		if !r.who.baton { // it takes twenty times as long, and its JVM and ZooKeeper's are warm after one
+			break
+		}
 	}
-	return r.lost(ctx, "warm-up", 1)
+	return nil
 }
 
-// warmUpRounds makes the writes of a warm-up four for each partition, on five brokers.
-const warmUpRounds = 4
+// warmUpRounds: ZooKeeper still compiles during the second loss of a broker, which then takes it twice as long.
+const warmUpRounds = 2
 
 // limited bounds a scenario.
 func (r *rig) limited(ctx context.Context) (context.Context, context.CancelFunc) {
