@@ -64,11 +64,15 @@ func (st *Store) checkStates(ctx context.Context, c stateCheck) {
 		if err != nil {
 			return // the session has ended
 		}
+		var changed []partition.ID
 		for i, s := range found {
 			if s.Zxid != batch[i].mzxid && s.Zxid < claim {
-				st.s.log.Info("a partition state has changed while this Baton did not watch it", zap.String("path", statePath(s.ID)))
-				st.request(func(d *pendingReads) { d.states = append(d.states, s.ID) })
+				changed = append(changed, s.ID)
 			}
+		}
+		if len(changed) > 0 {
+			st.s.log.Info("partition states differ from the standby cache, reading them again", zap.String("first", statePath(changed[0])), zap.Int("states", len(changed)))
+			st.request(func(d *pendingReads) { d.states = append(d.states, changed...) })
 		}
 	}
 }
