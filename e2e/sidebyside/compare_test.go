@@ -43,7 +43,7 @@ func TestFlagsOfTwoBatons(t *testing.T) {
 		who   string
 		alone bool
 	}{
-		{"", "kafka tuned baton", false},
+		{"", "kafka tuned single baton", false},
 		{"-against old", "against baton", true},
 		{"-against old -contenders kafka,baton", "against kafka baton", false},
 	} {
