@@ -13,19 +13,33 @@ import (
 	"baton/planner"
 )
 
+type lockedBuffer struct {
+	mu   sync.Mutex
+	data []byte
+}
+
+func (b *lockedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.data = append(b.data, p...)
+	return len(p), nil
+}
+
 // A copy gets a small entry at once, those of a large change after it, and all of them once and in order, over several segments.
 func TestCopiesWaitForLargeChanges(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		j, _ := begun(t, Options{Dir: t.TempDir(), Baton: 7})
 		ctx, cancel := context.WithCancel(t.Context())
-		var stream bytes.Buffer
+		var stream lockedBuffer
 		var wg sync.WaitGroup
 		defer wg.Wait()
 		defer cancel()
 		wg.Go(func() { _ = j.Stream(ctx, &stream, func() error { return nil }, j.Origin().String(), 1) })
 		copied := func() (n uint64) {
 			synctest.Wait()
-			damaged, err := Read(bytes.NewReader(stream.Bytes()), func(e entry.Entry) {
+			stream.mu.Lock()
+			defer stream.mu.Unlock()
+			damaged, err := Read(bytes.NewReader(stream.data), func(e entry.Entry) {
 				if n++; e.Seq != n {
 					t.Fatalf("entry %d is number %d", e.Seq, n)
 				}
