@@ -27,7 +27,7 @@ type Acceptor struct {
 	settings *Settings
 	keytab   *keytabFile
 	replays  *replays
-	checking chan struct{} // see Logins
+	checking *checks
 }
 
 // step is the message that an Exchange expects.
@@ -59,12 +59,11 @@ func (e *Exchange) Client() string { return e.client }
 // Next answers a message of the client. An error rejects the client, unless it is ErrUndecided or ErrShortMessage.
 func (e *Exchange) Next(message []byte) (answer []byte, done bool, err error) {
 	defer guard(&err)
-	e.acceptor.checking <- struct{}{}
-	defer func() { <-e.acceptor.checking }()
 	expected := e.step
 	e.step = expectNothing
 	switch expected {
 	case expectTicket:
+		defer e.acceptor.checking.turn()()
 		reply, err := e.accept(message, time.Now())
 		if err != nil {
 			return nil, false, err

@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -24,11 +23,9 @@ const renewTick = 500 * time.Millisecond
 
 // Logins has the tickets and keys of a process. Listeners and ZooKeeper share them if they have the same login. Its methods can be called concurrently.
 type Logins struct {
-	dns     resolver
-	replays *replays // of all listeners, because a message for one of them is valid for the others
-	// checking has an element for each message of a client that is being decrypted. That may use half of the processors, so that an election does not queue
-	// behind many logins.
-	checking chan struct{}
+	dns      resolver
+	replays  *replays // of all listeners, because a message for one of them is valid for the others
+	checking *checks
 
 	mu      sync.Mutex
 	caches  map[cacheKey]*cache // never removed: there is one for each login in the configuration
@@ -42,7 +39,7 @@ type cacheKey struct {
 
 // NewLogins returns Logins without tickets. It does no I/O.
 func NewLogins() *Logins {
-	return &Logins{dns: net.DefaultResolver, replays: newReplays(maxReplays, maxReplaysOfClient), checking: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
+	return &Logins{dns: net.DefaultResolver, replays: newReplays(maxReplays, maxReplaysOfClient), checking: newChecks(),
 		caches: map[cacheKey]*cache{}, keytabs: map[string]*keytabFile{}}
 }
 
