@@ -12,9 +12,7 @@ package main
 //	scenario                    the clock starts when                          and ends when
 //	failover                    /controller is deleted; the same process       all stubs have LeaderAndIsr for their replicas, and
 //	                            claims again, with nothing read before: the    UpdateMetadata for everything
-//	                            standby is stopped
-//	failover, after a broker    the same, but the idle broker claimed first,   the same; a row has a figure as often as that happened
-//	                            and Baton took the role from it
+//	                            standby and the idle broker are stopped
 //	failover, warm standby      the active Baton is stopped (SIGSTOP) and      the same, from another Baton
 //	                            /controller deleted
 //	failover while a broker     the same, when half of the states are written  the same, with all states of the loss

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,45 +108,27 @@ func (r *rig) clean(ctx context.Context) error {
 }
 
 // setBack writes all states anew, and has the role claimed anew: the clock runs from the end of the last claim until the last
-// stub was told of everything. Where the idle broker was first it is done again: that one goes on telling the stubs for a while.
+// stub was told of everything.
 func (r *rig) setBack(ctx context.Context, of func(i int) state) error {
-	for range 5 {
-		if direct, err := r.setBackOnce(ctx, of); direct || err != nil {
-			return err
-		}
-	}
-	return errors.New("the idle broker was first, five times in a row")
-}
-
-func (r *rig) setBackOnce(ctx context.Context, of func(i int) state) (direct bool, err error) {
 	r.begun++
 	if err := r.stopStandby(ctx); err != nil {
-		return false, err
+		return err
 	}
 	if err := r.layout.reset(ctx, r.conn, of); err != nil {
-		return false, err
+		return err
 	}
 	if err := r.done(ctx); err != nil {
-		return false, err
+		return err
 	}
 	before, err := r.controllerEpoch()
 	if err != nil {
-		return false, err
+		return err
 	}
-	direct, err = r.claiming("failover", before, func() error {
-		return r.timed(ctx, "failover", r.partitions, nil, func() error { return r.vacate(ctx) }, r.everything(before))
-	})
-	if err == nil && direct {
-		err = r.phases(ctx, "failover", "claim")
-	}
-	if err != nil {
-		return false, err
+	if err := r.timed(ctx, "failover", r.partitions, nil, func() error { return r.vacate(ctx) }, r.everything(before)); err != nil {
+		return err
 	}
 	r.dirty = false
-	if err := r.startStandby(ctx); err != nil {
-		return false, err
-	}
-	return direct, errors.Join(r.waitIdle(ctx), r.readyStandby(ctx))
+	return errors.Join(r.phases(ctx, "failover", "claim"), r.startStandby(ctx), r.waitIdle(ctx), r.readyStandby(ctx))
 }
 
 // done waits until the controller has dealt with all that has happened, as it answers this after that. Kafka's own one that loses the
@@ -163,30 +144,6 @@ func (r *rig) done(ctx context.Context) error {
 		return fmt.Errorf("listing reassignments, to wait for the controller: error %d", code)
 	}
 	return nil
-}
-
-// claiming plays a scenario in which the role is claimed. The idle broker is a candidate, too: where it was first, and Baton took the
-// role from it, that is another scenario, and not a direct one.
-func (r *rig) claiming(name string, before int32, play func() error) (direct bool, err error) {
-	report := r.report
-	defer func() { r.report = report }()
-	var results []result
-	r.report = func(one result) { results = append(results, one) }
-	if err := play(); err != nil {
-		return false, err
-	}
-	now, err := r.controllerEpoch()
-	if err != nil {
-		return false, err
-	}
-	direct = r.alone || now <= before+1
-	for _, one := range results {
-		if !direct {
-			one.Scenario = strings.Replace(one.Scenario, name, name+", after a broker", 1)
-		}
-		report(one)
-	}
-	return direct, nil
 }
 
 // waitIdle waits until ZooKeeper has been asked next to nothing for a while, and no stub was told anything: who has lost the role may still be reading, and who has it sets

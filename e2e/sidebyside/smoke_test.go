@@ -41,7 +41,7 @@ func TestBothArriveAtTheSame(t *testing.T) {
 	for _, k := range rows(all) {
 		for _, n := range names(all) {
 			ofBaton := strings.HasPrefix(k.scenario, "failover, warm") || strings.HasPrefix(k.scenario, "failover while") ||
-				strings.Contains(k.scenario, "Baton's own") || strings.Contains(k.scenario, "after a broker")
+				strings.Contains(k.scenario, "Baton's own")
 			if _, _, ok := median(all, k, n, known); !ok && (n == "baton" || !ofBaton) {
 				t.Errorf("%s has no figure for %s", n, k.scenario)
 			}

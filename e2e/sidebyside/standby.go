@@ -40,20 +40,24 @@ func (r *rig) stopStandby(ctx context.Context) error {
 	return r.standby.baton.Terminate(ctx)
 }
 
-// vacate deletes /controller, so that the same process claims again. A second broker is kept from being first.
+// vacate deletes /controller, and keeps the idle broker from claiming it. That one would go on telling the stubs for half a minute after
+// it has lost the role again.
 func (r *rig) vacate(ctx context.Context) error {
-	if r.who.baton {
+	if r.alone {
 		return r.conn.Delete("/controller", -1)
 	}
-	second := r.cluster.Broker(r.standby.id)
-	err := errors.Join(second.Pause(), r.conn.Delete("/controller", -1))
+	idle := r.cluster.Broker(1)
+	if !r.who.baton {
+		idle = r.cluster.Broker(r.standby.id)
+	}
+	err := errors.Join(idle.Pause(), r.conn.Delete("/controller", -1))
 	if err == nil {
 		err = kafka.Eventually(ctx, "the claim", func(context.Context) (bool, error) {
 			exists, _, err := r.conn.Exists("/controller")
 			return exists, err
 		})
 	}
-	return errors.Join(err, second.Resume())
+	return errors.Join(err, idle.Resume())
 }
 
 // warmFailover has the standby take over from an idle controller.
@@ -68,7 +72,7 @@ func (r *rig) warmFailover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.toStandby(ctx, "failover, warm standby", before, nil, func() error { return nil }, r.everything(before))
+	return r.toStandby(ctx, "failover, warm standby", nil, func() error { return nil }, r.everything(before))
 }
 
 // failoverMidway has the standby take over while the loss of a broker is dealt with.
@@ -96,7 +100,7 @@ func (r *rig) failoverMidway(ctx context.Context) error {
 	all := r.everything(before)
 	all.met = func(_ int, h *sentState) bool { return h.controller > before && !h.inSync(gone[0].id) }
 	r.dirty = true
-	err = r.toStandby(ctx, "failover while a broker is lost", before, gone, func() error {
+	err = r.toStandby(ctx, "failover while a broker is lost", gone, func() error {
 		gone[0].leave()
 		select {
 		case <-written:
@@ -116,26 +120,21 @@ func (r *rig) failoverMidway(ctx context.Context) error {
 
 // toStandby calls first, stops the active Baton where it is, and takes the role from it. The clock runs from then on, so that it says nothing of how a
 // death is noticed. Afterwards the two have changed places.
-func (r *rig) toStandby(ctx context.Context, name string, before int32, absent []*stub, first func() error, g *goal) error {
+func (r *rig) toStandby(ctx context.Context, name string, absent []*stub, first func() error, g *goal) error {
 	r.process, r.standby = r.standby, r.process
-	direct, err := r.claiming(name, before, func() error {
-		u, begun, err := r.timedFrom(ctx, absent, func() (time.Time, error) {
-			if err := first(); err != nil {
-				return time.Time{}, err
-			}
-			return time.Now(), errors.Join(r.standby.baton.Pause(), r.conn.Delete("/controller", -1))
-		}, g)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+	u, begun, err := r.timedFrom(ctx, absent, func() (time.Time, error) {
+		if err := first(); err != nil {
+			return time.Time{}, err
 		}
-		u.Scenario, u.Seconds, u.Affected = name, g.last().Sub(begun).Seconds(), r.partitions
-		r.report(u)
-		return nil
-	})
-	if err == nil && direct {
-		err = r.phases(ctx, name, "claim")
-	}
+		begun := time.Now()
+		return begun, errors.Join(r.standby.baton.Pause(), r.vacate(ctx))
+	}, g)
 	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	u.Scenario, u.Seconds, u.Affected = name, g.last().Sub(begun).Seconds(), r.partitions
+	r.report(u)
+	if err := r.phases(ctx, name, "claim"); err != nil {
 		return err
 	}
 	return errors.Join(r.standby.baton.Resume(), r.waitIdle(ctx))
