@@ -22,8 +22,8 @@ type scenario struct {
 // scenarios in the order in which they are played; those that create topics, which stay, come last.
 var scenarios = []scenario{
 	{"failover", "the role is claimed anew, by the process that had it", (*rig).failover},
-	{"warm", "the same by another Baton, which was standing by", (*rig).warmFailover},
-	{"midway", "the same when half of the states of a lost broker are written", (*rig).failoverMidway},
+	{"warm", "the same by another Baton, which was standing by", standbyScenario((*rig).warmFailover)},
+	{"midway", "the same when half of the states of a lost broker are written", standbyScenario((*rig).failoverMidway)},
 	{"lost", "a broker's session ends", func(r *rig, ctx context.Context) error { return r.lost(ctx, "broker lost", 1) }},
 	{"zookeeper", "ZooKeeper alone gets the same writes, in transactions that are encoded before", (*rig).zooKeeperAlone},
 	{fresh, "a broker's session ends on a ZooKeeper that has just started, syncs to disk and has the flags of Kafka's start script", (*rig).lostFresh},

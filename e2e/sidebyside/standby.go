@@ -60,33 +60,30 @@ func (r *rig) vacate(ctx context.Context) error {
 	return errors.Join(err, idle.Resume())
 }
 
+// standbyScenario returns a scenario that only a Baton with a standby plays. play gets the controller epoch of the clean cluster.
+func standbyScenario(play func(r *rig, ctx context.Context, before int32) error) func(*rig, context.Context) error {
+	return func(r *rig, ctx context.Context) error {
+		if !r.who.baton || r.who.single {
+			return nil
+		}
+		if err := r.clean(ctx); err != nil {
+			return err
+		}
+		before, err := r.controllerEpoch()
+		if err != nil {
+			return err
+		}
+		return play(r, ctx, before)
+	}
+}
+
 // warmFailover has the standby take over from an idle controller.
-func (r *rig) warmFailover(ctx context.Context) error {
-	if !r.who.baton || r.who.single {
-		return nil
-	}
-	if err := r.clean(ctx); err != nil {
-		return err
-	}
-	before, err := r.controllerEpoch()
-	if err != nil {
-		return err
-	}
+func (r *rig) warmFailover(ctx context.Context, before int32) error {
 	return r.toStandby(ctx, "failover, warm standby", nil, func() error { return nil }, r.everything(before))
 }
 
 // failoverMidway has the standby take over while the loss of a broker is dealt with.
-func (r *rig) failoverMidway(ctx context.Context) error {
-	if !r.who.baton || r.who.single {
-		return nil
-	}
-	if err := r.clean(ctx); err != nil {
-		return err
-	}
-	before, err := r.controllerEpoch()
-	if err != nil {
-		return err
-	}
+func (r *rig) failoverMidway(ctx context.Context, before int32) error {
 	gone := r.toLose(1)
 	// A third of the states have new leaders and come first, the others follow in their order.
 	middle := r.partitions / 4
