@@ -257,6 +257,7 @@ func TestEntriesAreWhatIsRead(t *testing.T) {
 func FuzzEntry(f *testing.F) {
 	s := &Session{}
 	f.Add(s.encodeEntry(s.opsOfSets([]*stateItem{{id: pid(1), state: stateOf(1, 2, 1, 2)}, {id: pid(2)}})))
+	f.Add([]byte{entryFormat, 1, 't', 0, 2, 1, 1, 2, 0, 0, 0}) // broker 1 is in the ISR twice
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_ = decodeEntry(data, func(id partition.ID, state *partition.State) {
 			if id.Topic == "" || id.Number < 0 {
