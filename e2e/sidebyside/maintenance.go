@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/kafka"
+	"baton/internal/sleep"
 )
 
 // Scenarios of several parts. Their figures are the sums of the parts: what real brokers need in between is not the controller's time.
@@ -26,6 +27,10 @@ func (r *rig) part(ctx context.Context, sum *result, absent []*stub, trigger fun
 	sum.add(u)
 	return nil
 }
+
+// catchUp is the time from a broker's start until leaders ask to add it to their ISRs. Baton holds earlier requests, because they may be about the
+// replica before its restart. A real broker needs longer.
+const catchUp = time.Second
 
 // rollingRestart shuts down each stub, registers it again, and has the leaders take it into their ISRs.
 func (r *rig) rollingRestart(ctx context.Context) error {
@@ -49,6 +54,9 @@ func (r *rig) rollingRestart(ctx context.Context) error {
 			met: func(int, *sentState) bool { return true }}
 		if err := r.part(ctx, &sum, nil, s.register, started); err != nil {
 			return err
+		}
+		if !sleep.For(ctx, catchUp) {
+			return ctx.Err()
 		}
 		back := &goal{name: "return to the ISRs", needs: func(_ int32, i int) (bool, bool) { return false, has(i) },
 			met: func(_ int, h *sentState) bool { return h.inSync(s.id) }}
@@ -139,8 +147,12 @@ func (r *rig) expand(ctx context.Context, sum *result, added func(i int) (int32,
 	}, g)
 }
 
-// alterAll sends a leader's request, and again for the partitions whose new replica may not join yet.
+// alterAll sends a leader's request, and again for the partitions whose new replica may not join yet. Their answer has an error, or the old ISR.
 func (r *rig) alterAll(ctx context.Context, leader *stub, req *kmsg.AlterPartitionRequest) error {
+	if len(req.Topics) == 0 {
+		return nil
+	}
+	members := len(req.Topics[0].Partitions[0].NewEpochISR) // the same for all partitions
 	const ineligibleReplica = 107
 	req.Version, req.BrokerID, req.BrokerEpoch = 3, leader.id, leader.epoch.Load()
 	for len(req.Topics) > 0 {
@@ -155,7 +167,7 @@ func (r *rig) alterAll(ctx context.Context, leader *stub, req *kmsg.AlterPartiti
 		again := map[[16]byte][]int32{}
 		for _, t := range answer.Topics {
 			for _, p := range t.Partitions {
-				if p.ErrorCode == ineligibleReplica {
+				if p.ErrorCode == ineligibleReplica || p.ErrorCode == 0 && len(p.ISR) < members {
 					again[t.TopidID] = append(again[t.TopidID], p.Partition)
 				} else if p.ErrorCode != 0 {
 					return fmt.Errorf("AlterPartition by %d: error %d for a partition", leader.id, p.ErrorCode)
