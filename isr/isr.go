@@ -66,6 +66,14 @@ func (s Set) SubsetOf(o []int32) bool {
 
 // Distinct reports whether no id occurs twice.
 func (s Set) Distinct() bool {
+	if len(s) <= 8 { // the usual ISR needs no memory
+		for i, id := range s {
+			if s[:i].Has(id) {
+				return false
+			}
+		}
+		return true
+	}
 	// Sorting keeps this fast for a request with a million ids.
 	sorted := slices.Sorted(slices.Values(s))
 	return len(slices.Compact(sorted)) == len(s)
