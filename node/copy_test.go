@@ -3,9 +3,13 @@ package node
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +18,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
+	"baton/internal/sleep"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/metrics"
@@ -63,6 +68,70 @@ func TestNothingToCopyYet(t *testing.T) {
 		if err := <-ended; err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// countedStreams is a Baton that counts the copies of its journal that have begun.
+type countedStreams struct {
+	*Node
+	streams atomic.Int32
+}
+
+func (c *countedStreams) StreamJournal(ctx context.Context, w io.Writer, flush func() error, origin string, from uint64) error {
+	c.streams.Add(1)
+	return c.Node.StreamJournal(ctx, w, flush, origin, from)
+}
+
+// A Baton's registration changes whenever a broker is lost. The copy of its journal goes on, and begins again only for another process.
+func TestCopyOutlastsChangedRegistration(t *testing.T) {
+	c, _, err := config.Parse(strings.NewReader("node.id=2000001\nzookeeper.connect=127.0.0.1:1\nlisteners=PLAINTEXT://127.0.0.1:0\n"), "test", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set, err := metrics.New(prometheus.NewRegistry(), nil, metrics.Build{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	nodeOf := func(baton int32) *Node {
+		j := journal.New(journal.Options{Dir: filepath.Join(t.TempDir(), "journal"), MaxBytes: 1 << 20, Baton: baton, Log: zap.NewNop(), Metrics: set.Journal()})
+		return New(c, Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(), Journal: j})
+	}
+	active, copier := &countedStreams{Node: nodeOf(2000002)}, nodeOf(2000001)
+	srv := admin.NewServer(active, admin.Options{Listener: "127.0.0.1:0"})
+	if err := srv.Listen(); err != nil {
+		t.Fatal(err)
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	wg.Go(func() { _ = srv.Run(ctx) })
+	wg.Go(func() { active.journal.Run(ctx) })
+	wg.Go(func() { copier.copyJournals(ctx) })
+	await := func(n *Node, last uint64) {
+		t.Helper()
+		for infos, _ := n.Journals(); len(infos) == 0 || infos[0].Last < last; infos, _ = n.Journals() {
+			if !sleep.For(ctx, time.Millisecond) {
+				t.Fatalf("entry %d is missing", last)
+			}
+		}
+	}
+	host, _ := os.Hostname()
+	for seq := range uint64(10) {
+		active.journal.Add(1, entry.Entry{Kind: entry.Command})
+		await(active.Node, seq+1)
+		copier.role.mu.Lock()
+		copier.role.viewSeen = true
+		copier.role.view.Members = []zkstore.Member{{ID: 2000002, Host: host, Admin: srv.Addr(), Owner: int64(seq / 5), Reach: &zkstore.Reach{}}}
+		close(copier.role.changed)
+		copier.role.changed = make(chan struct{})
+		copier.role.mu.Unlock()
+		await(copier, seq+1)
+	}
+	for active.streams.Load() < 2 && sleep.For(ctx, time.Millisecond) {
+	}
+	if n := active.streams.Load(); n != 2 {
+		t.Errorf("the copy began %d times for two processes", n)
 	}
 }
 

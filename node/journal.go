@@ -226,7 +226,7 @@ func (n *Node) copyJournals(ctx context.Context) {
 		n.role.mu.Unlock()
 		others, known := n.others()
 		for id, stop := range copying {
-			if i := slices.IndexFunc(others, func(m zkstore.Member) bool { return m.ID == id }); known && (i < 0 || others[i] != at[id]) {
+			if i := slices.IndexFunc(others, func(m zkstore.Member) bool { return m.ID == id }); known && (i < 0 || !sameJournal(others[i], at[id])) {
 				stop()
 				delete(copying, id)
 				n.setUncopied(at[id], nil)
@@ -250,6 +250,12 @@ func (n *Node) copyJournals(ctx context.Context) {
 			return // the contexts of the copies end with it
 		}
 	}
+}
+
+// sameJournal reports whether two registrations of a Baton are of the same process, at the same address. Their other fields change, for example when
+// a broker is lost. To restart the copy then would read both journals in the middle of the failover.
+func sameJournal(a, b zkstore.Member) bool {
+	return a.Owner == b.Owner && a.Host == b.Host && a.PID == b.PID && a.Admin == b.Admin && a.AdminProtocol == b.AdminProtocol
 }
 
 // errNothingWritten means that a Baton has written no journal since it started, because it was not active. That is normal.
