@@ -50,8 +50,15 @@ type directory struct {
 	self int32
 	max  int64 // bytes of each half
 
-	mu     sync.Mutex      // protects active; held while segments are removed
+	mu     sync.Mutex      // protects active and ends; held while segments are removed
 	active map[Origin]bool // journals that are being written, so their last segment is not removed
+	ends   map[Origin]end  // other Batons ask for them every few seconds, and a segment has megabytes
+}
+
+// end is the number of a journal's last readable record, as long as its last segment stays the same.
+type end struct {
+	segment segment
+	last    uint64
 }
 
 type segment struct {
@@ -165,6 +172,7 @@ func (d *directory) prune(own bool, room int64) (size int64, err error) {
 		size, count, remaining[s.origin] = size-s.size, count-1, remaining[s.origin]-1
 		if remaining[s.origin] == 0 {
 			_ = os.Remove(d.dir(s.origin)) // fails if it has other files, which stay
+			delete(d.ends, s.origin)
 		}
 	}
 	return size, nil
@@ -213,13 +221,33 @@ func (d *directory) scan(s segment, f func(seq uint64, text, line []byte) bool) 
 // bounds returns the numbers of the first and the last readable record, 0 if there is none.
 func (d *directory) bounds(o Origin) (first, last uint64, err error) {
 	ss, err := d.segments(o)
-	for i := len(ss) - 1; i >= 0 && last == 0 && err == nil; i-- {
-		_, err = d.read(o, ss[i].first, func(seq uint64, _, _ []byte) bool { last = seq; return true })
+	if len(ss) == 0 || err != nil {
+		return 0, 0, err
 	}
-	if len(ss) > 0 && err == nil {
+	if last, err = d.lastRecord(ss); err == nil {
 		_, err = d.read(o, 0, func(seq uint64, _, _ []byte) bool { first = seq; return false })
 	}
 	return first, last, err
+}
+
+// lastRecord returns the number of the last readable record in the segments of a journal.
+func (d *directory) lastRecord(ss []segment) (last uint64, err error) {
+	newest := ss[len(ss)-1]
+	d.mu.Lock()
+	known := d.ends[newest.origin]
+	d.mu.Unlock()
+	if known.segment == newest {
+		return known.last, nil
+	}
+	for i := len(ss) - 1; i >= 0 && last == 0; i-- {
+		if _, err = d.read(newest.origin, ss[i].first, func(seq uint64, _, _ []byte) bool { last = seq; return true }); err != nil {
+			return 0, err
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.ends[newest.origin] = end{newest, last}
+	return last, nil
 }
 
 // sizes returns the size of this Baton's journals and that of the copies, in bytes.

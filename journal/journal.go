@@ -66,7 +66,7 @@ type Journal struct {
 
 // New returns a Journal that writes nothing before Run.
 func New(o Options) *Journal {
-	return &Journal{o: o, d: &directory{path: o.Dir, self: o.Baton, max: o.MaxBytes / 2, active: map[Origin]bool{}},
+	return &Journal{o: o, d: &directory{path: o.Dir, self: o.Baton, max: o.MaxBytes / 2, active: map[Origin]bool{}, ends: map[Origin]end{}},
 		origin: Origin{o.Baton, time.Now().UnixMilli()}, q: &queue{max: maxQueued, signal: make(chan struct{}, 1), filling: make(chan struct{}, 1)}, now: time.Now,
 		changed: make(chan struct{}), sent: map[uint64]time.Time{}}
 }

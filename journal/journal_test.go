@@ -399,6 +399,33 @@ func TestCopies(t *testing.T) {
 	}
 }
 
+// Batons list each other's journals every few seconds. A segment is read again for that only if it has changed.
+func TestListingReadsChangedSegmentsOnly(t *testing.T) {
+	j, _ := begun(t, Options{Dir: t.TempDir(), Baton: 7})
+	expectLast := func(want uint64) {
+		t.Helper()
+		if infos, err := j.Journals(); err != nil || len(infos) != 1 || infos[0].Last != want {
+			t.Fatalf("%+v, %v; expected the last entry to be %d", infos, err, want)
+		}
+	}
+	say(j, "one")
+	say(j, "two")
+	written(t, j, 2)
+	expectLast(2)
+	path := j.d.file(segment{origin: j.origin, first: 1})
+	data, err := os.ReadFile(path)
+	if err == nil { // damage shows whether the file is read
+		err = os.WriteFile(path, bytes.Replace(data, []byte(`"two"`), []byte(`"owt"`), 1), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectLast(2)
+	say(j, "three")
+	written(t, j, 3)
+	expectLast(3)
+}
+
 // written waits until an entry is on disk.
 func written(t *testing.T, j *Journal, seq uint64) {
 	t.Helper()
