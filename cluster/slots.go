@@ -48,37 +48,38 @@ func (s *Slots) Remove(slot int32) {
 func (s *Slots) AddAll(o *Slots) {
 	s.grow(len(o.words))
 	for w := range o.usedWords() {
-		s.set(w, s.words[w]|o.words[w])
+		if more := o.words[w] &^ s.words[w]; more != 0 {
+			s.words[w] |= more
+			s.n += bits.OnesCount64(more)
+		}
+	}
+	for u, used := range o.used {
+		s.used[u] |= used
 	}
 }
 
 // RemoveAll removes all slots of o (difference).
 func (s *Slots) RemoveAll(o *Slots) {
-	for w := range s.usedWords() {
-		if w < len(o.words) {
-			s.set(w, s.words[w]&^o.words[w])
-		}
+	for w := range s.wordsUsedByBoth(o) {
+		s.set(w, s.words[w]&^o.words[w])
 	}
 }
 
 // RetainAll removes all slots that are not in o (intersection).
 func (s *Slots) RetainAll(o *Slots) {
 	for w := range s.usedWords() {
-		if w < len(o.words) {
-			s.set(w, s.words[w]&o.words[w])
-		} else {
+		if w >= len(o.words) {
 			s.set(w, 0)
+		} else if s.words[w]&^o.words[w] != 0 {
+			s.set(w, s.words[w]&o.words[w])
 		}
 	}
 }
 
 // Intersects reports whether the sets have a slot in common.
 func (s *Slots) Intersects(o *Slots) bool {
-	if o.n < s.n {
-		s, o = o, s
-	}
-	for w := range s.usedWords() {
-		if w < len(o.words) && s.words[w]&o.words[w] != 0 {
+	for w := range s.wordsUsedByBoth(o) {
+		if s.words[w]&o.words[w] != 0 {
 			return true
 		}
 	}
@@ -171,6 +172,19 @@ func (s *Slots) usedWords() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for u, rest := range s.used {
 			for ; rest != 0; rest &= rest - 1 {
+				if !yield(u<<6 + bits.TrailingZeros64(rest)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// wordsUsedByBoth iterates over the indexes of the words that are not 0 in either set.
+func (s *Slots) wordsUsedByBoth(o *Slots) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for u := range min(len(s.used), len(o.used)) {
+			for rest := s.used[u] & o.used[u]; rest != 0; rest &= rest - 1 {
 				if !yield(u<<6 + bits.TrailingZeros64(rest)) {
 					return
 				}

@@ -89,6 +89,9 @@ func (a *Assignment) VisibleAssignment(s isr.LeaderAndISR) *Assignment {
 // It is called before Elect and follows the same rules: it never adds a member to the ISR and never empties it. It
 // changes nothing while no remaining replica could lead.
 func AdvanceReassignment(a *Assignment, in Input) (isr.LeaderAndISR, Strategy) {
+	if !a.Reassigning() && in.Current.ISR.SubsetOf(a.Replicas) { // nearly always
+		return in.Current, Keep
+	}
 	in, _ = in.resolveSuspects()
 	cur, stay := in.Current, a.Replicas
 	alive := func(id int32) bool { return cur.ISR.Has(id) && in.Standing(id) == Alive }

@@ -52,7 +52,8 @@ func (sc *scheduler) verify(v *violations) {
 	for slot := range sc.inflight.slots.All() {
 		c := sc.inflight.changes[slot]
 		counted.add(c)
-		v.require(sc.m.writes[c.Seq].change == c, "a change is in flight without a write")
+		w, _ := sc.m.writes.get(c.Seq)
+		v.require(w.change == c, "a change is in flight without a write")
 	}
 	v.require(counted.losses == sc.inflight.losses && counted.leaders == sc.inflight.leaders, "the writes in flight are miscounted")
 }
@@ -154,7 +155,7 @@ func (dr *drains) verify(v *violations) {
 
 func (tw *topicWrites) verify(v *violations) {
 	for name, seq := range tw.rewriting {
-		_, inFlight := tw.m.writes[seq]
+		_, inFlight := tw.m.writes.get(seq)
 		v.require(inFlight && tw.m.image.Topic(name) != nil, "a topic is being written without a write, or is not in the image")
 	}
 	for _, name := range tw.unfinishedTopics() {

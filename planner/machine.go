@@ -21,9 +21,9 @@ type Machine struct {
 	work     workTable
 	plan     Plan
 	seq      uint64
-	event    Event                   // the event of this step
-	writes   map[uint64]pendingWrite // those without a result, by Seq
-	calls    map[uint64]CallBody     // those without a reply, by token
+	event    Event // the event of this step
+	writes   pendingWrites
+	calls    map[uint64]CallBody // those without a reply, by token
 
 	unreadable     map[string][]Bad  // by scope
 	badTopics      map[string]string // why the znodes of topics cannot be used; the image has their last valid content
@@ -75,7 +75,7 @@ func New() *Machine {
 func (m *Machine) reset() {
 	plan, seq := m.plan, m.seq // kept, so that a Result from before the claim never matches a write after it
 	*m = Machine{
-		plan: plan, seq: seq, now: m.now, event: m.event, image: cluster.NewImage(nil), writes: map[uint64]pendingWrite{}, calls: map[uint64]CallBody{},
+		plan: plan, seq: seq, now: m.now, event: m.event, image: cluster.NewImage(nil), calls: map[uint64]CallBody{},
 		badTopics:  map[string]string{},
 		unreadable: map[string][]Bad{}, registeredAt: map[int32]Millis{}, offlineBrokers: map[int32]Away{},
 	}

@@ -2,13 +2,6 @@ package planner
 
 import "baton/partition"
 
-// pendingWrite is a write without a result. One that changes the image has change or topic.
-type pendingWrite struct {
-	change *change
-	topic  *SetTopic
-	then   func(Result) // nil with change
-}
-
 // write queues a write. then is called with its result.
 func (m *Machine) write(body WriteBody, then func(Result)) uint64 {
 	w := m.newWrite(body, pendingWrite{then: then})
@@ -18,17 +11,16 @@ func (m *Machine) write(body WriteBody, then func(Result)) uint64 {
 
 func (m *Machine) newWrite(body WriteBody, pending pendingWrite) Write {
 	m.seq++
-	m.writes[m.seq] = pending
+	m.writes.add(m.seq, pending)
 	return Write{Seq: m.seq, Body: body}
 }
 
 // committed handles the result of a write. Only from here do the changes of this controller reach the image.
 func (m *Machine) committed(r Result) {
-	w, ok := m.writes[r.Seq]
+	w, ok := m.writes.take(r.Seq)
 	if !ok {
 		return // from before the claim
 	}
-	delete(m.writes, r.Seq)
 	if w.change != nil {
 		m.stateCommitted(w.change, r)
 		return

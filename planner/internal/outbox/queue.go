@@ -129,10 +129,10 @@ func (o *Outbox) Flush() {
 
 // QueueMetadataOf queues the states of a broker's partitions for all brokers.
 func (o *Outbox) QueueMetadataOf(broker int32) {
-	var slots cluster.Slots
-	for slot := range o.image.HostedBy(broker).All() {
-		if t, p := o.image.At(slot); p.Known && !t.Deleting {
-			slots.Add(slot)
+	slots := o.image.HostedBy(broker).Clone()
+	for slot := range slots.All() {
+		if t, p := o.image.At(slot); !p.Known || t.Deleting {
+			slots.Remove(slot)
 		}
 	}
 	o.queueForAll(&slots)
