@@ -84,7 +84,10 @@ func (r *rig) reassignment(ctx context.Context) error {
 		return err
 	}
 	r.report(sum)
-	return r.move(ctx, &result{}, sum.Affected, next, own)
+	if err := r.move(ctx, &result{}, sum.Affected, next, own); err != nil {
+		return err
+	}
+	return r.waitIdle(ctx) // the controller still deletes replicas and writes the topics
 }
 
 // move replaces the last replica of the first n partitions.
