@@ -22,10 +22,10 @@ var budget = []struct {
 	{"active: kB from ZooKeeper", 320},
 	{"active: control requests to brokers", 36},
 	{"active: kB of control requests", 370},
-	{"standby: watch events", 300},
-	{"standby: kB from ZooKeeper", 28},
+	{"standby: watch events", 140},
+	{"standby: kB from ZooKeeper", 20},
 	{"standby, afterwards: znodes read", 5400},
-	{"standby, afterwards: requests to ZooKeeper", 32},
+	{"standby, afterwards: requests to ZooKeeper", 72},
 	{"both: allocations", 23000},
 	{"both: kB allocated", 7000},
 }
@@ -68,7 +68,7 @@ func (w *images) costOfLoss(ctx context.Context) ([]int, error) {
 	if err := w.await(ctx, func() bool { return w.history.Topic(cachedTopic) != 0 && w.unhealthy() == nil }); err != nil {
 		return nil, err
 	}
-	time.Sleep(7 * time.Second) // the creation is a large change, too
+	time.Sleep(9 * time.Second) // the creation is a large change, too
 	active := w.active()
 	standby := w.batons[1-slices.Index(w.batons, active)]
 	count := func() []int {
@@ -88,7 +88,7 @@ func (w *images) costOfLoss(ctx context.Context) ([]int, error) {
 		time.Sleep(300 * time.Millisecond) // brokers are sent the last states
 	})
 	ended := count()
-	time.Sleep(3 * time.Second)
+	time.Sleep(9 * time.Second)
 	for i, n := range count() {
 		if i < during {
 			used[i] = ended[i] - used[i]

@@ -231,9 +231,8 @@ func (f *follower) follow(ctx context.Context) error {
 	f.mu.Lock()
 	f.img, f.inFlight, f.reason = newImage(), nil, "reading topics and states"
 	f.img.rate = f.rate
-	watched := []string{pathTopics, pathControllerEpoch, pathWrites} // a promise counts only if claims are seen
 	if f.s.cfg.Observe {
-		f.img.reporter, watched = newReporter(&f.s.changes), append(watched, observedPaths...)
+		f.img.reporter = newReporter(&f.s.changes)
 	}
 	f.mu.Unlock()
 	received := make(chan error, 1)
@@ -246,7 +245,7 @@ func (f *follower) follow(ctx context.Context) error {
 		defer close(received)
 		received <- f.receive(c)
 	}()
-	if err := f.watchAndList(c, false, watched...); err != nil {
+	if err := f.startWatching(c); err != nil {
 		return err
 	}
 	ping := time.NewTicker(c.timeout / 3)
@@ -277,16 +276,6 @@ func (f *follower) follow(ctx context.Context) error {
 	}
 }
 
-// watchAndList sets recursive watches, and then lists the topics.
-func (f *follower) watchAndList(c *ownConn, resumes bool, paths ...string) error {
-	for _, path := range paths {
-		if err := f.send(c, request{op: jute.OpAddWatch}, &jute.PathKindRequest{Path: f.s.abs(path), Kind: jute.WatchPersistentRecursive}); err != nil {
-			return err
-		}
-	}
-	return f.send(c, request{op: jute.OpGetChildren, resumes: resumes}, &jute.PathWatchRequest{Path: f.s.abs(pathTopics)})
-}
-
 // sendDue sends the requests that are due. Reads wait until due, unless a claim waits for the image, and each read sets the next due. again is when
 // more will be due, zero if that depends on the server.
 func (f *follower) sendDue(c *ownConn, due *time.Time) (again time.Time, err error) {
@@ -314,13 +303,19 @@ func (f *follower) nextRequest(c *ownConn, due *time.Time) (send func() error, a
 	switch {
 	case changes && watch == paused:
 		*due = now.Add(readLogEvery)
-		return one(request{op: jute.OpRemoveWatches}, &jute.PathKindRequest{Path: f.s.abs(pathTopics), Kind: jute.WatchAny}), again
+		return func() error { return f.pauseWatches(c) }, again
 	case changes:
 		*due = now
-		return func() error { return f.watchAndList(c, true, pathTopics) }, again
+		return func() error { return f.restoreWatches(c) }, again
 	case v != nil && v.sync:
 		v.sync = false
 		return one(request{op: jute.OpSync}, &jute.PathRequest{Path: f.s.abs("/")}), again
+	}
+	if len(f.inFlight) == 0 {
+		list, next := f.img.nextList(now)
+		if again = earliest(again, next); list {
+			return func() error { return f.listEntries(c) }, again
+		}
 	}
 	if op, paths := f.img.reporter.take(); len(paths) > 0 {
 		return one(request{op: op, paths: paths}, f.s.requestFor(op, paths)), again
@@ -329,18 +324,28 @@ func (f *follower) nextRequest(c *ownConn, due *time.Time) (send func() error, a
 	if v == nil {
 		window = 1
 		if f.img.watch == watching {
-			f.img.markUnchecked()
+			again = earliest(again, f.img.markUnchecked(now))
 		}
 	}
 	if len(f.inFlight) >= window || !f.img.hasReads() {
 		return nil, again
 	}
 	if v == nil && now.Before(*due) {
-		if again.IsZero() || due.Before(again) {
-			again = *due
-		}
-		return nil, again
+		return nil, earliest(again, *due)
 	}
+	return f.nextRead(c, due, now), again
+}
+
+// earliest returns the earlier of two times. Zero is never.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// nextRead returns what reads some marked znodes, and sets when the next read is due; f.mu is held.
+func (f *follower) nextRead(c *ownConn, due *time.Time, now time.Time) (send func() error) {
 	ids, full := f.img.take()
 	wait := coalesce
 	if f.img.reporter.reports() {
@@ -355,7 +360,7 @@ func (f *follower) nextRequest(c *ownConn, due *time.Time) (send func() error, a
 	*due = now.Add(wait)
 	return func() error {
 		return f.send(c, request{op: jute.OpMultiRead, ids: ids}, f.s.requestFor(jute.OpMultiRead, mapped(ids, imagePath)))
-	}, again
+	}
 }
 
 // requestFor returns a request for the children of one znode, or for the contents of several.
@@ -447,6 +452,14 @@ func (f *follower) answer(q request, h jute.ReplyHeader, d *jute.Decoder) error 
 	case h.Err == jute.Unimplemented && q.op == jute.OpAddWatch:
 		return errNoAddWatch
 	case q.op == jute.OpRemoveWatches: // a watch that remains does no harm
+	case q.op == jute.OpGetChildren2:
+		var r jute.ChildrenResponse
+		if h.Err == jute.OK {
+			if r.Decode(d); d.Err() != nil {
+				return d.Err()
+			}
+		}
+		f.img.logListed(&logList{r.Children, r.Stat}, time.Now())
 	case h.Err != jute.OK:
 		return fmt.Errorf("server error %v for %v", h.Err, q.op)
 	case q.op == jute.OpGetChildren:

@@ -75,12 +75,20 @@ type reporter struct {
 	reviews   map[int32]time.Time // when brokers have registered
 }
 
-// observedPaths are watched in addition to the topics.
-var observedPaths = []string{pathController, pathBrokerIDs, pathDeleteTopics, pathLogDirEvents}
+// observedPaths are watched with their children, in addition to the topics.
+var observedPaths = []string{pathBrokerIDs, pathDeleteTopics, pathLogDirEvents}
 
 func newReporter(queue *changeQueue) *reporter {
-	return &reporter{queue: queue, toList: []string{pathBrokerIDs, pathDeleteTopics}, toRead: []string{pathController, pathControllerEpoch},
-		brokers: map[int32]int64{}, deleting: map[string]bool{}}
+	r := &reporter{queue: queue, toRead: []string{pathController, pathControllerEpoch}}
+	r.listAgain()
+	return r
+}
+
+// listAgain has registrations and markers read anew, after a time without watches on them.
+func (r *reporter) listAgain() {
+	if r != nil {
+		r.toList, r.brokers, r.deleting = []string{pathBrokerIDs, pathDeleteTopics}, map[int32]int64{}, map[string]bool{}
+	}
 }
 
 // reports reports whether a watch is in progress.

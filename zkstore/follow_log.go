@@ -7,15 +7,18 @@ import (
 	"time"
 
 	"baton/isr"
+	"baton/jute"
 	"baton/partition"
 	"baton/whatif/observed"
 )
 
-// While the active Baton promises to log its writes (write_log.go), a standby removes its watch on topics and states, and reads only the log. When the
-// large change is over, or for a claim, it sets the watch again. What has changed in the pause is found in three ways:
+// While the active Baton promises to log its writes (write_log.go), a standby removes its watch on topics and states, and reads only the log. It removes
+// its other recursive watches, too: as long as a server has any, it looks up all parents of each znode that is written, and takes a tenth longer. So the
+// standby lists the entries instead. When the large change is over, or for a claim, it sets the watches again. What has changed in the pause is found in
+// three ways:
 //
 //   - The log has the states that the controller has written. If the promise has ended in the pause, another controller has claimed, or an entry
-//     cannot be read, all states are read again before the image is used.
+//     was missed or cannot be read, all states are read again before the image is used.
 //   - Brokers and tools write topics. So all topics are read again before the image is used.
 //   - Nothing but a person writes states beside the controller. So all states are checked, but a claim does not wait for that (check_states.go).
 
@@ -24,6 +27,10 @@ const (
 	watchAgainAfter = 500 * time.Millisecond
 	// readLogEvery is how long entries wait in a pause. Most changes are over by then.
 	readLogEvery = 2 * time.Second
+	// listLogEvery is how often the entries are listed in a pause, to see whether promises are still given.
+	listLogEvery = watchAgainAfter / 2
+	// checkQuiet is the time without a promise before all states are checked. One large change often follows another, and the check would slow it down.
+	checkQuiet = 5 * time.Second
 )
 
 // logEntry is the partition number that stands for an entry of the write log. The topic is the entry's name.
@@ -35,8 +42,8 @@ type watchState int
 const (
 	watching  watchState = iota
 	removing             // the watch has to be removed
-	paused               // the request for that was sent
-	restoring            // the requests to set it and to list the topics were sent
+	paused               // the requests to list the entries and to remove it were sent
+	restoring            // the requests to set it, and to list the entries and the topics, were sent
 )
 
 // pause is what an image needs for the time without a watch.
@@ -44,12 +51,23 @@ type pause struct {
 	watch      watchState
 	promisedAt time.Time // of the last promise
 	entries    marks
+	listedAt   time.Time // when the entries were last asked for
+	lastList   *logList  // of this pause; nil before the first one
 	// claims counts the changes of /controller_epoch from the first one in a pause. It is 0 again when they are dealt with.
 	claims int
 	// unchecked are the topics whose states were not marked since the last pause began.
 	unchecked []string
 	lastISR   isr.Set // from an entry; states share it, as it is never changed in place
 }
+
+// logList is the answer to a request for the entries. It is empty if the server had an error.
+type logList struct {
+	names []string // sorted
+	stat  jute.Stat
+}
+
+// created returns how many entries were ever created: cversion counts creations and deletions.
+func (l *logList) created() int32 { return (l.stat.Cversion + l.stat.NumChildren) / 2 }
 
 // logEvent handles an event outside of the topics. mayPause is false while a claim waits.
 func (m *image) logEvent(path string, deleted, mayPause bool, now time.Time) {
@@ -60,17 +78,54 @@ func (m *image) logEvent(path string, deleted, mayPause bool, now time.Time) {
 		m.markAllStates()
 	case !isEntry || deleted:
 	case m.watch != watching:
-		m.mark(partition.ID{Topic: name, Number: logEntry})
-		if strings.HasSuffix(name, promiseSuffix) {
-			m.promisedAt = now
-		}
+		m.newEntry(name, now)
 	case mayPause && strings.HasSuffix(name, promiseSuffix): // the watch still reports all of this transaction
-		m.watch, m.promisedAt, m.unchecked = removing, now, slices.Collect(maps.Keys(m.topics))
+		m.watch, m.promisedAt, m.lastList, m.unchecked = removing, now, nil, slices.Collect(maps.Keys(m.topics))
 		if m.reporter != nil {
 			m.reporter.end(observed.Takeover)
 			m.reporter.completeAt = 0
 		}
 	}
+}
+
+func (m *image) newEntry(name string, now time.Time) {
+	m.mark(partition.ID{Topic: name, Number: logEntry})
+	if strings.HasSuffix(name, promiseSuffix) {
+		m.promisedAt = now
+	}
+}
+
+// logListed handles a list of the entries. The first one of a pause is made before the watches are removed, and the last one after they are set again.
+// So the differences between the lists have all that no event has reported.
+func (m *image) logListed(l *logList, now time.Time) {
+	slices.Sort(l.names)
+	before := m.lastList
+	if m.lastList = l; before == nil {
+		return
+	}
+	seen := int32(0)
+	for _, name := range l.names {
+		if _, old := slices.BinarySearch(before.names, name); !old {
+			m.newEntry(name, now)
+			seen++
+		}
+	}
+	// To write the parent ends a promise. An entry that was created and deleted between two lists is in neither.
+	if l.stat.Mzxid == 0 || l.stat.Mzxid != before.stat.Mzxid || l.created()-before.created() != seen {
+		m.markAllStates()
+	}
+}
+
+// nextList reports whether the entries have to be listed again. Otherwise it returns when to ask again, zero: not in this state of the watch.
+func (m *image) nextList(now time.Time) (due bool, again time.Time) {
+	if m.watch != paused {
+		return false, time.Time{}
+	}
+	if again = m.listedAt.Add(listLogEvery); now.Before(again) {
+		return false, again
+	}
+	m.listedAt = now
+	return true, time.Time{}
 }
 
 // nextWatch advances the state of the watch if a request is due, and returns the new state. Otherwise it returns when to ask again, zero: after the next
@@ -82,13 +137,14 @@ func (m *image) nextWatch(claimWaits bool, now time.Time) (next watchState, due 
 	case m.watch == paused && !claimWaits && now.Before(again):
 		return m.watch, false, again
 	}
-	m.watch++
+	m.watch, m.listedAt = m.watch+1, now
 	return m.watch, true, time.Time{}
 }
 
 // resume ends a pause: the watch is set, and the topics were listed after that.
 func (m *image) resume(claimWaits bool) {
 	m.watch = watching
+	m.reporter.listAgain()
 	for name := range m.topics {
 		m.mark(partition.ID{Topic: name, Number: topicItself})
 	}
@@ -118,14 +174,18 @@ func (m *image) markStates(t *topicImage) {
 	}
 }
 
-// markUnchecked marks the states of some unchecked topics, enough for one request.
-func (m *image) markUnchecked() {
+// markUnchecked marks the states of some unchecked topics, enough for one request. If it is too early for that, it returns when to call it again.
+func (m *image) markUnchecked(now time.Time) (again time.Time) {
+	if again = m.promisedAt.Add(checkQuiet); len(m.unchecked) > 0 && now.Before(again) {
+		return again
+	}
 	for len(m.unchecked) > 0 && len(m.states.queue) < readsOfBatch {
 		if t := m.topics[m.unchecked[0]]; t != nil {
 			m.markStates(t)
 		}
 		m.unchecked = m.unchecked[1:]
 	}
+	return time.Time{}
 }
 
 // uncheckedStates returns how many states are still to be checked.

@@ -2,6 +2,7 @@ package zkstore
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -39,6 +40,7 @@ func newChanging(t *testing.T) *changing {
 	t.Parallel()
 	c := &changing{}
 	c.standby, c.active = pair(t)
+	c.standby.cfg.Observe = true
 	cluster60(t, c.standby, c.active)
 	c.store = c.active.Store(claim(t, c.active, 2000001))
 	c.store.LogWrites(true)
@@ -71,7 +73,7 @@ func (c *changing) pause(t *testing.T) {
 		c.change(t)
 		c.standby.withFollower(func(f *follower) {
 			if found = f.img.watch == paused && len(f.inFlight) == 0; found {
-				f.img.promisedAt = time.Now().Add(time.Hour)
+				f.img.promisedAt, f.img.listedAt = time.Now().Add(time.Hour), time.Now().Add(time.Hour)
 			}
 		})
 		return found
@@ -94,6 +96,10 @@ func TestClaimDuringALargeChange(t *testing.T) {
 		"the session ends with its entries": func(t *testing.T, c *changing) {
 			c.change(t)
 			c.active.Close()
+		},
+		"an entry is deleted at once": func(t *testing.T, c *changing) {
+			s, entry := c.active, childPath(pathWrites, "short-lived")
+			s.multiInBatches(t, []jute.MultiOp{s.opSet(statePath(byHand), []byte(stateText(4711)), -1), s.opCreate(entry, nil, 0), s.opDelete(entry, -1)})
 		},
 		"brokers write topics": func(t *testing.T, c *changing) {
 			s := c.active
@@ -161,6 +167,21 @@ func TestClaimFindsAStateThatWasChangedByHandInAPause(t *testing.T) {
 	if !slices.Equal(ev.Partitions, []partition.ID{byHand}) {
 		t.Errorf("%+v", ev)
 	}
+}
+
+// Registrations are not watched in a pause either. Comparisons with a broker's controller begin with those that exist afterwards.
+func TestRegistrationsAfterAPause(t *testing.T) {
+	c := newChanging(t)
+	write(t, c.active, childPath(pathBrokerIDs, "1"), brokerJSON)
+	registered := func() (ids []int32) {
+		c.standby.withFollower(func(f *follower) { ids = slices.Sorted(maps.Keys(f.img.reporter.brokers)) })
+		return ids
+	}
+	eventually(t, "broker 1", func() bool { return slices.Equal(registered(), []int32{1}) })
+	c.pause(t)
+	c.active.multiInBatches(t, []jute.MultiOp{c.active.opDelete(childPath(pathBrokerIDs, "1"), -1), c.active.opCreate(childPath(pathBrokerIDs, "2"), []byte(brokerJSON), 0)})
+	c.standby.withFollower(func(f *follower) { f.img.promisedAt = time.Now(); signal(f.wake) })
+	eventually(t, "broker 2 alone", func() bool { return slices.Equal(registered(), []int32{2}) })
 }
 
 // Entries exist only around large changes, and only where leaders do not write states.
@@ -278,6 +299,8 @@ type loggingModel struct {
 	requests  []func() // on their way to the server
 	promised  bool
 	verifying bool
+	created   int32 // entries
+	endedAt   int64 // the mzxid of their parent
 }
 
 // write is a transaction. Each state that it changes is in its entry, if a promise was given.
@@ -299,24 +322,42 @@ func (m *loggingModel) write() {
 	}
 	if m.promised {
 		m.nodes[childPath(pathWrites, name)] = node{exists: true, data: s.encodeEntry(ops), stat: zk.Stat{Czxid: m.zxid, Mzxid: m.zxid}}
+		m.created++
 		m.logEvent(childPath(pathWrites, name))
 	}
 }
 
 func (m *loggingModel) logEvent(path string) {
-	m.back = append(m.back, func(img *image) { img.logEvent(path, false, !m.verifying, time.Time{}) })
+	if !m.deaf || path == pathControllerEpoch {
+		m.back = append(m.back, func(img *image) { img.logEvent(path, false, !m.verifying, time.Time{}) })
+	}
+}
+
+// listEntries answers in no particular order, as ZooKeeper does.
+func (m *loggingModel) listEntries() {
+	l := &logList{}
+	for _, path := range slices.Sorted(maps.Keys(m.nodes)) {
+		if name, ok := strings.CutPrefix(path, pathWrites+"/"); ok {
+			l.names = append(l.names, name)
+		}
+	}
+	m.rng.Shuffle(len(l.names), func(i, j int) { l.names[i], l.names[j] = l.names[j], l.names[i] })
+	l.stat = jute.Stat{Mzxid: m.endedAt + 1, NumChildren: int32(len(l.names)), Cversion: 2*m.created - int32(len(l.names))}
+	m.back = append(m.back, func(img *image) { img.logListed(l, time.Time{}) })
 }
 
 // ask sends the follower's next request.
 func (m *loggingModel) ask(img *image) {
 	switch next, due, _ := img.nextWatch(m.verifying, time.Time{}.Add(time.Duration(m.rng.IntN(4)/3)*watchAgainAfter)); {
 	case due && next == paused:
-		m.requests = append(m.requests, func() { m.deaf = true })
+		m.requests = append(m.requests, m.listEntries, func() { m.deaf = true })
 	case due:
-		m.requests = append(m.requests, func() { m.deaf = false }, func() {
+		m.requests = append(m.requests, func() { m.deaf = false }, m.listEntries, func() {
 			names := m.topics()
 			m.back = append(m.back, func(img *image) { img.resume(m.verifying); img.list(names) })
 		})
+	case img.watch == paused && m.rng.IntN(4) == 0:
+		m.requests = append(m.requests, m.listEntries)
 	default:
 		if ids, _ := img.take(); len(ids) > 0 {
 			m.asked = append(m.asked, ids)
@@ -351,8 +392,11 @@ func TestImageIsExactAfterPauses(t *testing.T) {
 			switch n := m.rng.IntN(200); {
 			case n == 0:
 				m.promised = false
-				m.logEvent([]string{pathWrites, pathControllerEpoch}[m.rng.IntN(2)])
+				m.logEvent(pathControllerEpoch)
 			case n == 1:
+				m.promised, m.endedAt = false, m.endedAt+1
+				m.logEvent(pathWrites)
+			case n == 2:
 				delete(m.nodes, childPath(pathWrites, strconv.FormatInt(m.zxid, 10)))
 			case n < 35:
 				m.write()
