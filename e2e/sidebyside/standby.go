@@ -79,6 +79,7 @@ func standbyScenario(play func(r *rig, ctx context.Context, before int32) error)
 
 // warmFailover has the standby take over from an idle controller.
 func (r *rig) warmFailover(ctx context.Context, before int32) error {
+	r.dirty = true // the next scenario begins after the same steps as without a standby
 	return r.toStandby(ctx, "failover, warm standby", nil, func() error { return nil }, r.everything(before))
 }
 
