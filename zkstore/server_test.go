@@ -38,8 +38,8 @@ func startServer() (err error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // the first time, Maven fetches the jars
 	defer cancel()
-	// A tick of 100 ms lets tests have sessions of 200 ms to 20 s.
-	z, err := kafka.StartZooKeeper(ctx, server.run, kafka.ZooKeeperOptions{Tick: 100 * time.Millisecond, MaxSession: 20 * time.Second,
+	// A tick of 100 ms lets tests have sessions of 200 ms to 20 s. The znodes of all tests stay in the heap.
+	z, err := kafka.StartZooKeeper(ctx, server.run, kafka.ZooKeeperOptions{HeapMB: 768, Tick: 100 * time.Millisecond, MaxSession: 20 * time.Second,
 		ExtraConfig: map[string]string{"maxClientCnxns": "0"}})
 	if err != nil {
 		return err
