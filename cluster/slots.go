@@ -168,19 +168,9 @@ func (s *Slots) first() int32 {
 }
 
 // usedWords iterates over the indexes of the words that are not 0.
-func (s *Slots) usedWords() iter.Seq[int] {
-	return func(yield func(int) bool) {
-		for u, rest := range s.used {
-			for ; rest != 0; rest &= rest - 1 {
-				if !yield(u<<6 + bits.TrailingZeros64(rest)) {
-					return
-				}
-			}
-		}
-	}
-}
+func (s *Slots) usedWords() iter.Seq[int] { return s.wordsUsedByBoth(s) }
 
-// wordsUsedByBoth iterates over the indexes of the words that are not 0 in either set.
+// wordsUsedByBoth iterates over the indexes of the words in which both sets have slots.
 func (s *Slots) wordsUsedByBoth(o *Slots) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for u := range min(len(s.used), len(o.used)) {
