@@ -1,0 +1,80 @@
+// Package job describes a job: the reassignments that an operator has approved, and how far they are. Only the decision is stored in
+// ZooKeeper. The progress follows from the topics' znodes, so any Baton continues a job.
+//
+// The package belongs to the core: it does no I/O and reads no clock.
+package job
+
+// Job is what an operator has approved.
+type Job struct {
+	Head
+	Steps []Step // in the order in which they start; they never change
+}
+
+// State says what the operator wants of a job, or that it has ended.
+type State string
+
+// The states of a job.
+const (
+	Running    State = "running"
+	Paused     State = "paused"     // no step starts, and running copies get the lowest rate
+	Cancelling State = "cancelling" // no step starts, and running steps are taken back
+	Ended      State = "ended"      // no step runs, and the job's throttles are removed
+)
+
+// Head is the part of a job that changes, in /baton/job.
+type Head struct {
+	ID      string `json:"id"`
+	Command string `json:"command"` // such as "empty-broker 3 --to 7"
+	Who     string `json:"who,omitempty"`
+	Why     string `json:"why,omitempty"`
+	Since   int64  `json:"sinceMs"` // Unix time of the start
+	Steps   int    `json:"steps"`
+	Rate    int64  `json:"rate"` // the most bytes a second at which each broker receives its copies
+
+	// Leaving are the brokers that the job empties. They get no new partitions, until they are stopped or the job is cancelled.
+	Leaving []int32 `json:"leaving,omitempty"`
+	// Offline are the brokers that were offline when the operator approved the job. It does not wait for them.
+	Offline []int32 `json:"offline,omitempty"`
+	// KeepThrottles: Baton sets no throttles, and those of the operator apply.
+	KeepThrottles bool `json:"keepThrottles,omitempty"`
+
+	State State `json:"state"`
+	// TakeBack: the job is paused, and its running steps are taken back, because the role returns to Kafka's controller.
+	TakeBack bool `json:"takeBack,omitempty"`
+	// Changed is the last pause, resume or cancel.
+	Changed *Change `json:"changed,omitempty"`
+	// Result is set when the job has ended.
+	Result *Result `json:"result,omitempty"`
+}
+
+// Change says who has changed the state of a job.
+type Change struct {
+	Who   string `json:"who,omitempty"`
+	Why   string `json:"why,omitempty"`
+	Since int64  `json:"sinceMs"`
+}
+
+// Result is how a job has ended.
+type Result struct {
+	Ended     int64 `json:"endedMs"` // Unix time
+	Cancelled bool  `json:"cancelled,omitempty"`
+	Done      int   `json:"done"`    // steps
+	Skipped   int   `json:"skipped"` // steps
+	// Remaining is the number of replicas that the leaving brokers still had.
+	Remaining int `json:"remaining,omitempty"`
+}
+
+// Step is the reassignment of one partition.
+type Step struct {
+	Topic     string  `json:"topic"`
+	Created   int64   `json:"created"` // the czxid of the topic's znode; another topic of this name has a higher one
+	Partition int32   `json:"partition"`
+	Before    []int32 `json:"before"`
+	After     []int32 `json:"after"`
+	Size      int64   `json:"size"` // of the leader's log when the job began; each new replica copies it
+	// LogDirs has a directory or "any" for each replica in After. It is absent if Baton chooses all directories.
+	LogDirs []string `json:"logDirs,omitempty"`
+}
+
+// MaxSteps limits the steps of a job.
+const MaxSteps = 100_000
