@@ -25,9 +25,13 @@ type request struct {
 	done   chan error // one slot
 }
 
-// serve runs the request until it is done, its caller gives up or the process stops.
+// requestTimeouts limits a request, in session time-outs, because the campaign takes no step meanwhile. A hand-back needs the most: it
+// writes the hold, waits until it sees the hold, and deletes /controller.
+const requestTimeouts = 3
+
+// serve runs the request until it is done, its time is over, its caller gives up or the process stops.
 func (r request) serve(ctx context.Context, s session.Session) {
-	limited, cancel := context.WithCancel(r.caller)
+	limited, cancel := context.WithTimeout(r.caller, requestTimeouts*s.Timeout())
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	r.done <- r.do(limited, s)

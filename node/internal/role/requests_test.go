@@ -21,6 +21,7 @@ type idleSession struct {
 }
 
 func (s idleSession) Done() <-chan struct{} { return s.done }
+func (idleSession) Timeout() time.Duration  { return 6 * time.Second }
 
 func TestARequestThatMustNotBegin(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -61,6 +62,18 @@ func TestARequestEndsWithTheProcess(t *testing.T) {
 		go func() { (<-c.requests).serve(running, s) }()
 		if err := c.ask(t.Context(), s, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }); err == nil {
 			t.Error("no error")
+		}
+	})
+}
+
+// A write that hangs does not stop the campaign for as long as its caller is willing to wait.
+func TestARequestHasATimeLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s, began := NewCampaign(Options{Published: NewPublished()}), idleSession{}, time.Now()
+		go func() { (<-c.requests).serve(t.Context(), s) }()
+		err := c.ask(t.Context(), s, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
+		if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != 18*time.Second {
+			t.Errorf("after %v: %v", time.Since(began), err)
 		}
 	})
 }
