@@ -1,39 +1,22 @@
 package node
 
 import (
-	"fmt"
 	"os"
 	"strings"
 	"testing"
 
 	"baton/cluster"
-	"baton/internal/secure/securetest"
 	"baton/node/internal/process/processtest"
 )
 
 // secureNode returns the parts of a node with an SSL listener for the host baton.example, and the file of its key store.
 func secureNode(t *testing.T, hosts ...string) (create func() *parts, keyStore string) {
 	t.Helper()
-	ca, err := securetest.NewCA("ca")
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := ca.Host(hosts...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, err := pair.Write(t.TempDir(), "baton", securetest.JKS, "secret")
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := "listeners=SSL://baton.example:9093\nsecurity.inter.broker.protocol=SSL\n"
-	for key, value := range files.Settings() {
-		text += fmt.Sprintf("%s=%s\n", key, value)
-	}
+	text, keyStore := processtest.TLSSettings(t, hosts...)
 	return func() *parts {
 		p := processtest.New(t, text)
 		return wireParts(p.Config(), Options{Log: p.Log, Metrics: p.Metrics}, standIns{})
-	}, files.KeyStore
+	}, keyStore
 }
 
 // Brokers and clients learn the protocol of Baton's listeners from UpdateMetadata and /brokers/ids.

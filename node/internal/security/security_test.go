@@ -1,7 +1,6 @@
 package security
 
 import (
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -10,7 +9,6 @@ import (
 
 	"baton/config"
 	"baton/internal/secure/kerberos"
-	"baton/internal/secure/securetest"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 )
@@ -18,26 +16,11 @@ import (
 // withKeyStore returns a function that opens the stores of a process with an SSL listener for the host baton.example, and the file of its key store.
 func withKeyStore(t *testing.T, hosts ...string) (create func() *Security, keyStore string) {
 	t.Helper()
-	ca, err := securetest.NewCA("ca")
-	if err != nil {
-		t.Fatal(err)
-	}
-	pair, err := ca.Host(hosts...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	files, err := pair.Write(t.TempDir(), "baton", securetest.JKS, "secret")
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := "listeners=SSL://baton.example:9093\nsecurity.inter.broker.protocol=SSL\n"
-	for key, value := range files.Settings() {
-		text += fmt.Sprintf("%s=%s\n", key, value)
-	}
+	text, keyStore := processtest.TLSSettings(t, hosts...)
 	return func() *Security {
 		env := processtest.New(t, text).Env
 		return Open(env, record.NewAlarms(env))
-	}, files.KeyStore
+	}, keyStore
 }
 
 func TestCertificateOfAnotherHost(t *testing.T) {
