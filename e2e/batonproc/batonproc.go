@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"maps"
 	"net"
@@ -83,7 +84,8 @@ func goBuild(ctx context.Context) (string, error) {
 		// The library of ZooKeeper has a race that does no harm; see RACE in the Makefile.
 		name, args = "controller-race", []string{"-race", "-gcflags=github.com/go-zookeeper/zk=-race=false"}
 	}
-	return compile(ctx, root, name, args...)
+	// Several checkouts may share the cache, and a Baton that restarts must find its own binary.
+	return compile(ctx, root, fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(root))), args...)
 }
 
 // compile builds the cmd/controller of a source tree and keeps it in the cache under a name.

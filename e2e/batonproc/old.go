@@ -25,6 +25,11 @@ func BuildOld(ctx context.Context) (path, version string, err error) {
 		tag, _ := git(ctx, "describe", "--tags", "--abbrev=0", "HEAD^") // an error is that there is none
 		ref = cmp.Or(tag, eldest)
 	}
+	return BuildCommit(ctx, ref)
+}
+
+// BuildCommit is BuildOld for a given tag or commit.
+func BuildCommit(ctx context.Context, ref string) (path, version string, err error) {
 	commit, err := git(ctx, "rev-parse", "--verify", ref+"^{commit}")
 	if err != nil {
 		return "", "", fmt.Errorf("the old Baton %q (BATON_OLD) is not in the history of this clone: %w", ref, err)
