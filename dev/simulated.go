@@ -123,6 +123,7 @@ type simulatedBroker struct {
 // newSimulated returns a broker with an empty disk.
 func newSimulated(id int32, s Site, c *Cluster) simulatedBroker {
 	o := simbroker.Options{ID: id, Network: s.Net.Host(brokerHost(id)), LagTime: replicaLag, LogSize: largeLogs(s.Options),
+		CopyRate:  copyRate,
 		FetchWait: 200 * time.Millisecond, FetchBackoff: 200 * time.Millisecond, RequestTimeout: 10 * time.Second, ZooKeeper: zooKeeperOf(c)}
 	if c.security == nil {
 		return simulatedBroker{simbroker.New(o), plainListener}

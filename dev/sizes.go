@@ -13,6 +13,9 @@ import (
 
 // The logs of simulated brokers are in memory, and small. They are reported as large and uneven, so that a proposal has steps.
 
+// copyRate lets a replica without a throttle copy the largest log in a second or two.
+const copyRate = 100 * units.GB
+
 // largeLogs returns the simbroker.Options.LogSize of a demo. All replicas together fill about half of a disk of 1 TB.
 func largeLogs(o Options) func(id partition.ID, bytes int64) int64 {
 	share := 250 * units.GB / int64(o.Topics*o.Partitions)

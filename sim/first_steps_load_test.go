@@ -15,7 +15,7 @@ var loadSteps = []firstStep{
 		began := time.Now()
 		for id, disk := range map[int32]int64{1: 10 * units.TB, 2: units.TB, 3: 10 * units.TB} {
 			c.rebuild(id, func(o *simbroker.Options) {
-				o.DirBytes = disk
+				o.DirBytes, o.CopyRate = disk, units.TB
 				o.LogSize = func(partition.ID, int64) int64 { return 900*units.GB + time.Since(began).Milliseconds()*units.KB }
 			})
 		}

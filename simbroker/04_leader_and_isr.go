@@ -113,7 +113,7 @@ func (p *process) apply(r *replica, ps *kmsg.LeaderAndISRRequestTopicPartition, 
 	if known && ps.ZKVersion < r.partitionEpoch && p.kafka >= v3_3 {
 		return 0
 	}
-	if err := p.openLog(r, ps.IsNew, topicID); err != nil {
+	if err := p.openLog(r, ps, topicID); err != nil {
 		p.markOffline(r)
 		return kerr.KafkaStorageError.Code
 	}

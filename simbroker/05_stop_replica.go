@@ -64,7 +64,7 @@ func (p *process) stopOne(id partition.ID, epoch int32, del bool) int16 {
 	if r == nil {
 		// A log from before a restart is deleted all the same.
 		if del {
-			p.opts.Disk.remove(id)
+			p.deleteLog(id)
 		}
 		return 0
 	}
@@ -78,7 +78,7 @@ func (p *process) stopOne(id partition.ID, epoch int32, del bool) int16 {
 	if del {
 		p.release(r, idle)
 		delete(p.parts, id)
-		p.opts.Disk.remove(id)
+		p.deleteLog(id)
 		p.wake(id)
 		return 0
 	}

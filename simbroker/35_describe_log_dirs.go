@@ -38,11 +38,17 @@ func (p *process) describeDir(dir *logDir, wanted func(partition.ID) bool) kmsg.
 		out.ErrorCode = kerr.KafkaStorageError.Code
 		return out
 	}
-	var used int64
-	for _, id := range slices.SortedFunc(maps.Keys(dir.logs), partition.Compare) {
-		log := kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: id.Number, Size: p.opts.LogSize(id, dir.logs[id].size())}
-		if used += log.Size; !wanted(id) {
-			continue
+	ids := slices.Collect(maps.Keys(dir.logs))
+	for id, future := range p.opts.Disk.futures {
+		if future == dir {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, partition.Compare)
+	for _, id := range slices.DeleteFunc(ids, func(id partition.ID) bool { return !wanted(id) }) {
+		log := kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: id.Number, IsFuture: dir.logs[id] == nil}
+		if !log.IsFuture {
+			log.Size = p.sizeOf(id, dir.logs[id])
 		}
 		if r := p.parts[id]; r == nil || r.log == nil {
 			log.OffsetLag = unknownLag
@@ -53,6 +59,7 @@ func (p *process) describeDir(dir *logDir, wanted func(partition.ID) bool) kmsg.
 		t := &out.Topics[len(out.Topics)-1]
 		t.Partitions = append(t.Partitions, log)
 	}
-	out.TotalBytes, out.UsableBytes = p.opts.DirBytes, max(p.opts.DirBytes-used, 0)
+	s := p.space(dir)
+	out.TotalBytes, out.UsableBytes = s.Total, max(s.Total-s.Used, 0)
 	return out
 }

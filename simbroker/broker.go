@@ -48,11 +48,14 @@ type Options struct {
 	// FirstLeaderAndISR returns how long the broker needs for the first LeaderAndIsr after a start; nil: no time. It must not block.
 	FirstLeaderAndISR func() time.Duration
 
-	// DirBytes is the size of the file system of each log directory: 1 TB. It is only reported, and limits no write.
+	// DirBytes is the size of the file system of each log directory, unless the Disk has its own sizes: 1 TB. A directory fails if a copy
+	// of old records fills it.
 	DirBytes int64
-	// LogSize returns the size that is reported for a log with some bytes; nil: these. With it, a log in memory stands for a large one. It
-	// must not block.
+	// LogSize returns the size on disk of a log with some bytes; nil: these. With it, a log in memory stands for a large one. The size of
+	// an empty log is that of its old records, which a new replica has to copy first. It must not block.
 	LogSize func(id partition.ID, bytes int64) int64
+	// CopyRate is how many bytes of old records a replica without a throttle copies in a second: 100 MB.
+	CopyRate int64
 
 	// ConsumerByteRates has the quota consumer_byte_rate of client ids.
 	ConsumerByteRates map[string]int
@@ -109,6 +112,7 @@ func (o *Options) complete() {
 	o.ShutdownTries = cmp.Or(o.ShutdownTries, 3)
 	o.ShutdownPause = cmp.Or(o.ShutdownPause, 5*time.Second)
 	o.DirBytes = cmp.Or(o.DirBytes, 1e12)
+	o.CopyRate = cmp.Or(o.CopyRate, 100e6)
 	if o.LogSize == nil {
 		o.LogSize = func(_ partition.ID, bytes int64) int64 { return bytes }
 	}
@@ -147,6 +151,7 @@ func (b *Broker) Start(ctx context.Context) error {
 		return ErrRunning
 	}
 	p := newProcess(b.opts)
+	p.halt = func() { go b.kill(p) }
 	b.starting = p
 	b.mu.Unlock()
 	err := p.start(ctx)

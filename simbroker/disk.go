@@ -10,20 +10,26 @@ import (
 
 // Disk has the log directories, which remain when the broker's process ends. While a broker runs, only its loop may use it.
 type Disk struct {
-	dirs []*logDir
+	dirs    []*logDir
+	futures map[partition.ID]*logDir // the directories of future replicas
 }
 
 type logDir struct {
-	name   string
-	failed bool
-	logs   map[partition.ID]*plog
+	name     string
+	failed   bool
+	logs     map[partition.ID]*plog
+	capacity int64 // 0: Options.DirBytes
+	deleted  []deletedLog
 }
 
 // NewDisk returns a disk with n empty log directories.
-func NewDisk(n int) *Disk {
-	d := &Disk{}
-	for i := range max(n, 1) {
-		d.dirs = append(d.dirs, &logDir{name: fmt.Sprintf("/data-%d", i), logs: map[partition.ID]*plog{}})
+func NewDisk(n int) *Disk { return NewDiskOfSizes(make([]int64, max(n, 1))...) }
+
+// NewDiskOfSizes returns a disk with an empty log directory for each size, on a file system of its own with that many bytes.
+func NewDiskOfSizes(sizes ...int64) *Disk {
+	d := &Disk{futures: map[partition.ID]*logDir{}}
+	for i, size := range sizes {
+		d.dirs = append(d.dirs, &logDir{name: fmt.Sprintf("/data-%d", i), logs: map[partition.ID]*plog{}, capacity: size})
 	}
 	return d
 }
@@ -54,7 +60,7 @@ func (d *Disk) LoseTail(of func(partition.ID) bool) {
 func (d *Disk) Replace(dirs ...int) {
 	for i, dir := range d.dirs {
 		if len(dirs) == 0 || slices.Contains(dirs, i) {
-			dir.failed, dir.logs = false, map[partition.ID]*plog{}
+			dir.failed, dir.logs, dir.deleted = false, map[partition.ID]*plog{}, nil
 		}
 	}
 }
@@ -96,12 +102,4 @@ func (d *Disk) usable() (best *logDir) {
 		}
 	}
 	return best
-}
-
-func (d *Disk) remove(id partition.ID) {
-	for _, dir := range d.dirs {
-		if !dir.failed {
-			delete(dir.logs, id)
-		}
-	}
 }

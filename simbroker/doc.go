@@ -13,10 +13,13 @@
 // Listeners can use TLS and SASL (security.go), and the broker can log in to a protected ZooKeeper. Permissions and quotas come from its
 // Options, not from ZooKeeper.
 //
-// Not supported, because no decision of a controller depends on them: groups, transactions, quotas for other requests than Fetch, fetch
-// sessions, message formats before v2, moves between log directories, KRaft. Tests on real brokers cover compaction, retention and remote
-// storage. A search for an offset by timestamp finds the batch, not the exact record. Disk is in memory, but outlives the broker's
-// process.
+// Followers obey the throttles in ZooKeeper (throttle.go, config_changes.go). A log can stand for a large one, whose copy takes time and
+// space (old_records.go). The files of a deleted replica stay for a minute (space.go).
+//
+// Not supported, because no decision of a controller depends on them: groups, transactions, quotas for other requests than Fetch, leaders'
+// throttles, fetch sessions, message formats before v2, moves between log directories, KRaft. Tests on real brokers cover compaction,
+// retention and remote storage. A search for an offset by timestamp finds the batch, not the exact record. Disk is in memory, but outlives
+// the broker's process.
 //
 // The conformance suite does not cover the requests that a broker sends to the controller. They follow the rules of 3.9 in all releases,
 // except that leaders write ISR changes to ZooKeeper before protocol 2.7. So even a broker with a protocol before 3.0 sends

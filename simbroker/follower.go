@@ -10,6 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// partitionFetchBytes is replica.fetch.max.bytes.
+const partitionFetchBytes = 1 << 20
+
 // fetcher fetches from one leader while this broker follows any of its partitions.
 type fetcher struct {
 	link
@@ -19,12 +22,13 @@ type fetcher struct {
 // fetchPlan is one request to the leader, created on the loop. Without a request, wait is the time until the next try. ended means that no
 // partition follows the leader any more.
 type fetchPlan struct {
-	req   kmsg.Request
-	ids   map[[16]byte]string
-	sent  map[partition.ID]position
-	addr  string
-	wait  time.Duration
-	ended bool
+	req    kmsg.Request
+	ids    map[[16]byte]string
+	sent   map[partition.ID]position
+	copies int // partitions that ask for old records
+	addr   string
+	wait   time.Duration
+	ended  bool
 }
 
 // position is the follower's position when it sent the Fetch. The response is ignored if the position has changed since.
@@ -83,8 +87,8 @@ func (f *fetcher) once(plan fetchPlan) (resp kmsg.Response, err error) {
 	return resp, err
 }
 
-// planFetch creates a Fetch for all partitions that follow a leader and are not in back-off. v13+ need all topic ids. If one is
-// missing, v12 with topic names is used. A replica that has to find its position first does that before.
+// planFetch creates a Fetch for all partitions that follow a leader and are neither in back-off nor throttled. v13+ need all topic
+// ids. If one is missing, v12 with topic names is used. A replica that has to find its position first does that before.
 func (p *process) planFetch(leader int32) fetchPlan {
 	plan := fetchPlan{ids: map[[16]byte]string{}, sent: map[partition.ID]position{}, wait: p.opts.FetchBackoff, ended: true}
 	var ready []*replica
@@ -94,7 +98,7 @@ func (p *process) planFetch(leader int32) fetchPlan {
 			continue
 		}
 		plan.ended = false
-		if left := r.notBefore.Sub(now); left > 0 {
+		if left := max(r.notBefore.Sub(now), p.throttles.holdsBack(r)); left > 0 {
 			plan.wait = min(plan.wait, left)
 			continue
 		}
@@ -132,7 +136,11 @@ func (p *process) fetchRequest(version int16, ready []*replica, plan *fetchPlan)
 		}
 		fp := kmsg.NewFetchRequestTopicPartition()
 		fp.Partition, fp.CurrentLeaderEpoch, fp.FetchOffset = r.id.Number, r.leaderEpoch, r.log.end()
-		fp.LastFetchedEpoch, fp.PartitionMaxBytes = r.log.lastEpoch(), 1<<20
+		fp.LastFetchedEpoch, fp.PartitionMaxBytes = r.log.lastEpoch(), partitionFetchBytes
+		if r.log.missing > 0 {
+			fp.FetchOffset = oldRecords
+			plan.copies++
+		}
 		plan.sent[r.id] = position{r.leaderEpoch, r.log.end()}
 		req.Topics[n-1].Partitions = append(req.Topics[n-1].Partitions, fp)
 	}
@@ -152,8 +160,15 @@ func (p *process) processResponse(plan fetchPlan, resp kmsg.Response) {
 			name = plan.ids[t.TopicID]
 		}
 		for i := range t.Partitions {
-			if r := p.unmoved(plan, name, t.Partitions[i].Partition); r != nil {
-				p.processFetchedPartition(r, &t.Partitions[i])
+			pr := &t.Partitions[i]
+			switch r := p.unmoved(plan, name, pr.Partition); {
+			case r == nil:
+			case r.log.missing == 0:
+				p.processFetchedPartition(r, pr)
+			case pr.ErrorCode == kerr.OffsetOutOfRange.Code:
+				p.copyPiece(r, max(plan.copies, 1))
+			default:
+				p.backOff(r, pr.ErrorCode)
 			}
 		}
 	}
@@ -201,6 +216,8 @@ func (p *process) processFetchedPartition(r *replica, pr *kmsg.FetchResponseTopi
 			r.log.append(b)
 		}
 	}
+	p.throttles.record(r.id, int64(len(pr.RecordBatches)))
+	r.inSync = r.log.end() >= pr.HighWatermark
 	r.high = max(min(pr.HighWatermark, r.log.end()), 0)
 	r.log.purge(min(pr.LogStartOffset, r.high))
 }

@@ -22,6 +22,7 @@ type Knowledge struct {
 	Cache      map[partition.ID]Known // from UpdateMetadata
 	Replicas   map[partition.ID]Known // from LeaderAndIsr: this broker's replicas
 	Logs       []partition.ID         // in working directories, in no particular order
+	Futures    []partition.ID         // logs that AlterReplicaLogDirs has begun to move, in no particular order
 }
 
 // Knowledge returns a copy of what the broker knows. ok is false if it is not running.
@@ -29,6 +30,7 @@ func (b *Broker) Knowledge() (k Knowledge, ok bool) {
 	return inspect(b, func(p *process) Knowledge {
 		m := Knowledge{Controller: p.cache.controller, Cache: map[partition.ID]Known{}, Replicas: map[partition.ID]Known{}}
 		m.Live = slices.Sorted(maps.Keys(p.cache.live))
+		m.Futures = slices.Collect(maps.Keys(p.opts.Disk.futures))
 		for id, ps := range p.cache.partitions {
 			m.Cache[id] = Known{Leader: ps.Leader, LeaderEpoch: ps.LeaderEpoch, ISR: slices.Clone(ps.ISR)}
 		}

@@ -19,6 +19,7 @@ type plog struct {
 	topicID    [16]byte // partition.metadata, 2.8+
 	flushed    int64    // a power loss removes the records from this offset on
 	checkpoint int64    // the high watermark on disk
+	missing    int64    // the bytes of old records that it still has to copy (old_records.go)
 }
 
 // batch is one record batch. raw begins with the base offset.

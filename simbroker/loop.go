@@ -23,6 +23,7 @@ type process struct {
 	ctx  context.Context // ends with the process
 	end  context.CancelFunc
 	wg   sync.WaitGroup
+	halt func() // ends the process from within its loop
 
 	tasks    chan func()
 	zk       *session
@@ -45,6 +46,8 @@ type process struct {
 	minISR          map[string]int            // of topics that set it
 	reading         map[string]bool           // topics whose configuration is being read
 	fetchedBy       map[string][]fetchedBytes // by client id
+	throttles       throttles
+	chosenDirs      map[partition.ID]*logDir // by AlterReplicaLogDirs, for logs that do not exist yet
 }
 
 func newProcess(o Options) *process {
@@ -55,6 +58,7 @@ func newProcess(o Options) *process {
 		isr: alterQueue{items: map[partition.ID]*alterItem{}}, minISR: map[string]int{}, reading: map[string]bool{},
 		fetchedBy: map[string][]fetchedBytes{}, kafka: parseRelease(o.Release), ibp: parseRelease(cmp.Or(o.Protocol, o.Release)).series(),
 	}
+	p.throttles.listed, p.chosenDirs = map[string][]int32{}, map[partition.ID]*logDir{}
 	p.written = isrWrites{changed: map[partition.ID]bool{}, notified: time.Now()}
 	p.ctx, p.end = context.WithCancel(context.Background())
 	p.alters, p.forward = newControllerChannel(p), newControllerChannel(p)

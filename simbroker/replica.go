@@ -47,6 +47,8 @@ type replica struct {
 	notBefore time.Time // back-off after an error
 	asks      question  // what it has to ask the leader before it fetches
 	failed    bool      // fenced by the leader: waits for the next LeaderAndIsr
+	inSync    bool      // the last response in this leader epoch has shown that it has all committed records
+	copiedAt  time.Time // when it got the last piece of old records
 }
 
 // follower is what a leader knows about a follower from its Fetch requests.
@@ -62,7 +64,7 @@ var errStorage = errors.New("log directory offline")
 
 // openLog opens or creates the replica's log. While a log directory is offline, Kafka creates logs only for new partitions, because an
 // existing log may be in the offline directory.
-func (p *process) openLog(r *replica, isNew bool, topicID [16]byte) error {
+func (p *process) openLog(r *replica, ps *kmsg.LeaderAndISRRequestTopicPartition, topicID [16]byte) error {
 	if r.log != nil {
 		r.log.topicID = cmp.Or(r.log.topicID, topicID)
 		return nil
@@ -76,11 +78,11 @@ func (p *process) openLog(r *replica, isNew bool, topicID [16]byte) error {
 		return nil
 	}
 	r.log, r.dir = nil, nil
-	dir := disk.usable()
-	if dir == nil || !isNew && disk.anyFailed() {
+	dir := p.dirForNewLog(r.id)
+	if dir == nil || !ps.IsNew && disk.anyFailed() {
 		return errStorage
 	}
-	r.log, r.dir = &plog{topicID: topicID}, dir
+	r.log, r.dir = &plog{topicID: topicID, missing: p.missingAtCreation(r, ps)}, dir
 	dir.logs[r.id] = r.log
 	return nil
 }
@@ -164,7 +166,7 @@ func (p *process) lead(r *replica, ps *kmsg.LeaderAndISRRequestTopicPartition) {
 			r.followers[id] = &follower{end: -1}
 		}
 	}
-	r.role = leading
+	r.role, r.log.missing = leading, 0 // the leader's log is the whole log
 	p.readTopicConfig(r.id.Topic)
 	p.advance(r)
 	p.wake(r.id)
@@ -174,7 +176,7 @@ func (p *process) lead(r *replica, ps *kmsg.LeaderAndISRRequestTopicPartition) {
 func (p *process) follow(r *replica, ps *kmsg.LeaderAndISRRequestTopicPartition) {
 	r.adopt(ps)
 	r.isr = nil
-	r.failed, r.notBefore = false, time.Time{}
+	r.failed, r.notBefore, r.inSync, r.copiedAt = false, time.Time{}, false, time.Now()
 	if r.asks = forNothing; p.ibp < v2_7 && r.log.lastEpoch() != noEpoch {
 		r.asks = forEpochEnd
 	}

@@ -67,6 +67,7 @@ func apis() []api {
 		now(kmsg.InitProducerID, 0, growth{v2_4: 2, v2_5: 3, v2_7: 4, v3_8: 5}, initProducerID),
 		now(kmsg.OffsetForLeaderEpoch, 0, growth{v2_4: 3, v2_8: 4}, offsetForLeaderEpoch),
 		now(kmsg.DescribeConfigs, 0, growth{v2_4: 2, v2_6: 3, v2_8: 4}, describeConfigs),
+		now(kmsg.AlterReplicaLogDirs, 0, growth{v2_4: 1, v2_8: 2}, alterReplicaLogDirs),
 		now(kmsg.DescribeLogDirs, 0, growth{v2_4: 1, v2_6: 2, v3_2: 3, v3_3: 4}, describeLogDirs),
 		now(kmsg.SASLAuthenticate, 0, growth{v2_4: 1, v2_5: 2}, saslAuthenticate),
 		now(kmsg.AlterPartition, 0, alterVersions, alterPartition),

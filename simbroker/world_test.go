@@ -111,7 +111,7 @@ func (w *world) sendUpdateMetadata() {
 		ps.Leader, ps.LeaderEpoch, ps.ISR, ps.Replicas = w.state.Leader, w.state.LeaderEpoch, w.state.ISR, w.state.Replicas
 		w.mu.Unlock()
 		req.TopicStates = []kmsg.UpdateMetadataRequestTopicState{{Topic: "t", TopicID: idA, PartitionStates: []kmsg.UpdateMetadataRequestTopicPartition{ps}}}
-		ask(p, func() kmsg.Response { return updateMetadata(p, nil, req) })
+		ask(p, func() kmsg.Response { return updateMetadata(p, &request{}, req) })
 	}
 }
 
@@ -123,7 +123,7 @@ func (w *world) sendLeaderAndISR() {
 		w.mu.Lock()
 		req.TopicStates = []kmsg.LeaderAndISRRequestTopicState{{Topic: "t", TopicID: idA, PartitionStates: []kmsg.LeaderAndISRRequestTopicPartition{w.state}}}
 		w.mu.Unlock()
-		ask(p, func() kmsg.Response { return leaderAndISR(p, nil, req) })
+		ask(p, func() kmsg.Response { return leaderAndISR(p, &request{}, req) })
 	}
 }
 

@@ -123,6 +123,7 @@ func (s *session) onEvent(e zk.Event) {
 // run registers the broker once in each session. registered gets the first result.
 func (s *session) run(registered chan<- error) {
 	var done, last int64
+	var newestChange string
 	for {
 		select {
 		case <-s.wake:
@@ -132,12 +133,18 @@ func (s *session) run(registered chan<- error) {
 		for s.p.ctx.Err() == nil && s.conn.SessionID() != done {
 			id := s.conn.SessionID()
 			err := s.prepare()
+			if err == nil && last == 0 {
+				newestChange, err = s.readConfigs()
+			}
 			if err == nil {
 				err = s.register(id, last)
 			}
 			if err == nil {
 				done, last = id, id
-				s.once.Do(func() { registered <- nil })
+				s.once.Do(func() {
+					s.p.spawn(func() { s.followChanges(newestChange) })
+					registered <- nil
+				})
 				break
 			}
 			s.p.logf("registration: %v", err)

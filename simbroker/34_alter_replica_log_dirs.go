@@ -1,0 +1,63 @@
+package simbroker
+
+import (
+	"slices"
+
+	"baton/partition"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// AlterReplicaLogDirs, v0-2. For a replica that does not exist yet, the broker responds with an error, and uses the directory once when
+// it creates the log. A restart forgets that.
+func alterReplicaLogDirs(p *process, from *request, req *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {
+	resp := respond[*kmsg.AlterReplicaLogDirsResponse](req)
+	allowed := p.allows(from, kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, "")
+	for _, dir := range req.Dirs {
+		for _, t := range dir.Topics {
+			out := kmsg.AlterReplicaLogDirsResponseTopic{Topic: t.Topic}
+			for _, n := range t.Partitions {
+				err := kerr.ClusterAuthorizationFailed
+				if allowed {
+					err = p.chooseDir(partition.ID{Topic: t.Topic, Number: n}, dir.Dir)
+				}
+				out.Partitions = append(out.Partitions, kmsg.AlterReplicaLogDirsResponseTopicPartition{Partition: n, ErrorCode: code(err)})
+			}
+			resp.Topics = append(resp.Topics, out)
+		}
+	}
+	return resp
+}
+
+// chooseDir handles one partition. An existing log in another directory gets a future replica that never grows, as on 2.4.1 after a new
+// leader epoch. It ends with the replica, or when the log's own directory is chosen again.
+func (p *process) chooseDir(id partition.ID, name string) *kerr.Error {
+	disk, r := p.opts.Disk, p.parts[id]
+	at := slices.IndexFunc(disk.dirs, func(dir *logDir) bool { return dir.name == name })
+	switch {
+	case at < 0:
+		return kerr.LogDirNotFound
+	case disk.dirs[at].failed, r != nil && r.offline:
+		return kerr.KafkaStorageError
+	case r != nil && r.log != nil:
+		if delete(disk.futures, id); r.dir != disk.dirs[at] {
+			disk.futures[id] = disk.dirs[at]
+		}
+		return nil
+	}
+	p.chosenDirs[id] = disk.dirs[at]
+	if e := p.cache.check(id); e != nil {
+		return e
+	}
+	return kerr.ReplicaNotAvailable
+}
+
+// dirForNewLog returns the directory that AlterReplicaLogDirs has chosen, or else the one with the fewest logs. It is nil if none works.
+func (p *process) dirForNewLog(id partition.ID) *logDir {
+	dir := p.chosenDirs[id]
+	if delete(p.chosenDirs, id); dir == nil || dir.failed {
+		return p.opts.Disk.usable()
+	}
+	return dir
+}
