@@ -12,6 +12,9 @@ import (
 // tokenKeys have the secret key for delegation tokens. Kafka 2.8 has renamed the setting.
 var tokenKeys = []string{"delegation.token.secret.key", "delegation.token.master.key"}
 
+// verifiedMechanisms are the SASL mechanisms whose logins Baton can verify itself.
+var verifiedMechanisms = []string{gssapi, "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
+
 // kafkasHandlers verify logins as Baton does. The package alone does not tell: Cloudera's handlers for LDAP and PAM are in Kafka's, too.
 var kafkasHandlers = []string{
 	"org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler",
@@ -31,8 +34,8 @@ func foreignHandler(class string) bool {
 // unsupported returns why only brokers can verify the logins with a mechanism and its callback handler, "" if Baton can.
 func unsupported(mechanism, handler string) string {
 	switch {
-	case mechanisms[mechanism] == "":
-		return "Baton does not support " + mechanism + " yet"
+	case !slices.Contains(verifiedMechanisms, mechanism):
+		return "only brokers can verify " + mechanism
 	case foreignHandler(handler):
 		return "Baton cannot run the callback handler " + trim(handler)
 	}
@@ -116,10 +119,13 @@ func (c *Config) CompareLogins(to *BrokerLogins, listener string, shown map[stri
 }
 
 // PermissionDoubt returns why the brokers may decide differently about a client than Baton does with the same ACLs, "" if they decide the
-// same. principal is that of the client's login or certificate.
+// same. principal is that of the client's login or certificate, or "" if a broker has named the principal of a relayed login.
 func (c *Config) PermissionDoubt(b BrokerLogins, listener, principal string) string {
 	if b.Authorizer != "" {
 		return "the brokers have " + b.Authorizer + ", and Baton does not"
+	}
+	if principal == "" {
+		return ""
 	}
 	if b.Builder == "" {
 		return b.Users

@@ -17,11 +17,12 @@ func TestMechanismsThatBatonLacks(t *testing.T) {
 	)
 	for name, x := range map[string]struct{ text, listener, want string }{
 		"the brokers' listener": {"sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER\n", "INTERNAL",
-			"SASL_SSL map[OAUTHBEARER:Baton does not support OAUTHBEARER yet]"},
+			"SASL_SSL map[OAUTHBEARER:only brokers can verify OAUTHBEARER]"},
 		"a listener for clients": {apps + "sasl.enabled.mechanisms=OAUTHBEARER,PLAIN\n", "APPS",
-			"SASL_PLAINTEXT map[OAUTHBEARER:Baton does not support OAUTHBEARER yet]"},
-		"a handler":       {handler, "APPS", "SASL_PLAINTEXT map[PLAIN:Baton cannot run the callback handler " + ldap + "]"},
-		"only a handler":  {handler + apps + "sasl.enabled.mechanisms=PLAIN\n", "APPS", " map[]"},
+			"SASL_PLAINTEXT map[OAUTHBEARER:only brokers can verify OAUTHBEARER]"},
+		"a handler": {handler, "APPS", "SASL_PLAINTEXT map[PLAIN:Baton cannot run the callback handler " + ldap + "]"},
+		"only a handler": {handler + apps + "sasl.enabled.mechanisms=PLAIN\n", "APPS",
+			"SASL_PLAINTEXT map[PLAIN:Baton cannot run the callback handler " + ldap + "]"},
 		"Kafka's handler": {apps + "plain.sasl.server.callback.handler.class=" + kafkasHandlers[0] + "\n", "APPS", "SASL_PLAINTEXT map[]"},
 	} {
 		c, warnings, err := loadSecured(t, "", x.text)

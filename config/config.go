@@ -81,7 +81,7 @@ type Config struct {
 	CreateTopicPolicy         string          // create.topic.policy.class.name: a Java class that Baton cannot run
 	AlterConfigPolicy         string          // alter.config.policy.class.name: a Java class that the brokers run
 	Authorizer                string          // authorizer.class.name: a Java class, "" if the file's broker has none
-	AuthorizerFallback        string          // controller.authorizer.fallback: "", super.users or allow
+	AuthorizerFallback        string          // controller.authorizer.fallback: "", ask.brokers, super.users or allow
 	SuperUsers                []string        // super.users
 	AllowEveryoneIfNoACLFound bool            // allow.everyone.if.no.acl.found
 	PrincipalMap              []PrincipalRule // controller.principal.map, see Principal

@@ -202,9 +202,8 @@ func TestMistakesInListenerSettings(t *testing.T) {
 	const login, scram = "listener.name.internal.scram-sha-512.sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule"
 	for name, x := range map[string]struct{ text, want string }{
 		"OAuth":                  {"sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n", `protocol="OAUTHBEARER": expected GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, because Baton does not support OAUTHBEARER yet`},
-		"only OAuth":             {"listener.name.internal.sasl.enabled.mechanisms=OAUTHBEARER\n", "does not support OAUTHBEARER yet"},
+		"only OAuth":             {"listener.name.internal.sasl.enabled.mechanisms=OAUTHBEARER\n", "expected a list with SCRAM-SHA-512, which brokers use"},
 		"not enabled":            {"sasl.enabled.mechanisms=PLAIN\nlistener.name.internal.plain.sasl.jaas.config=a.PlainLoginModule required user_a=b;\n", `sasl.enabled.mechanisms="PLAIN": expected a list with SCRAM-SHA-512, which brokers use`},
-		"callback handler":       {"listener.name.internal.scram-sha-512.sasl.server.callback.handler.class=org.example.Ldap\n", `class="org.example.Ldap": expected no class, because Baton cannot run Java`},
 		"login handler":          {"listener.name.internal.scram-sha-512.sasl.login.callback.handler.class=org.example.Vault\n", "set the user name and password in " + login},
 		"engine factory":         {"ssl.engine.factory.class=org.example.Factory\n", `ssl.engine.factory.class="org.example.Factory": expected no class`},
 		"no key store":           {"ssl.keystore.location=\n", "expected a key store with a certificate for Baton's host, because listener INTERNAL uses SASL_SSL"},
@@ -241,7 +240,7 @@ func TestMistakesInListenerSettings(t *testing.T) {
 
 // TestUnsupportedClientListener: a listener that only clients use is not opened if Baton does not support its settings.
 func TestUnsupportedClientListener(t *testing.T) {
-	c, warnings, err := loadSecured(t, "", "listener.name.apps.sasl.enabled.mechanisms=OAUTHBEARER\nconfig.providers=vault\nconfig.providers.vault.class=org.example.Vault\n"+
+	c, warnings, err := loadSecured(t, "", "listener.name.apps.sasl.server.max.receive.size=0\nconfig.providers=vault\nconfig.providers.vault.class=org.example.Vault\n"+
 		"listener.name.web.ssl.keystore.password=${vault:a:b}\n")
 	if err != nil {
 		t.Fatal(err)
@@ -250,7 +249,7 @@ func TestUnsupportedClientListener(t *testing.T) {
 		t.Error(got)
 	}
 	for _, want := range []string{`Baton does not open listener APPS (SASL_PLAINTEXT): `,
-		`sasl.enabled.mechanisms="OAUTHBEARER": expected a list with GSSAPI, PLAIN`,
+		`sasl.server.max.receive.size="0": expected an integer of at least 1`,
 		"Baton does not open listener WEB (SSL): ", `listener.name.web.ssl.keystore.password=[hidden]: expected a config provider`} {
 		if !strings.Contains(fmt.Sprint(warnings), want) {
 			t.Errorf("missing %q in %v", want, warnings)

@@ -61,7 +61,8 @@ func tlsSpecs() []spec {
 		scoped("ssl.cipher.suites", "", "Cipher suites for TLS 1.2, comma-separated. Empty: all that Go considers secure."),
 		scoped(clientAuthKey, "none", "Whether clients need a certificate: none, requested or required. For a SASL_SSL listener, only the key with its prefix applies."),
 		scoped("ssl.principal.mapping.rules", "DEFAULT", "Rules that make a principal of the subject of a client's certificate."),
-		scoped(builderKey, "", "The brokers' class that determines the principals of clients. Baton cannot run Java classes, so controller.principal.map has to say what its result is."),
+		scoped(builderKey, "", "The brokers' class that determines the principals of clients. Baton cannot run Java classes. "+
+			"It relays the SASL logins of clients to a broker; for brokers and certificates, controller.principal.map has to say what the result is."),
 	}
 	for i := range specs {
 		specs[i].reload = strings.HasPrefix(specs[i].key, "ssl.")
@@ -72,8 +73,8 @@ func tlsSpecs() []spec {
 func saslSpecs() []spec {
 	return append(kerberosSpecs(), []spec{
 		scoped(mechanismKey, "GSSAPI", "Mechanism with which brokers, and Baton, log in to other brokers: GSSAPI (Kerberos), PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. This key takes no listener's prefix."),
-		scoped(enabledKey, "GSSAPI", "Mechanisms with which clients can log in, comma-separated. Baton supports GSSAPI, PLAIN, "+
-			"SCRAM-SHA-256 and SCRAM-SHA-512. It closes the connection of a client with another one, which then uses a broker."),
+		scoped(enabledKey, "GSSAPI", "Mechanisms with which clients can log in, comma-separated. Baton verifies GSSAPI, PLAIN, "+
+			"SCRAM-SHA-256 and SCRAM-SHA-512. It relays logins with other mechanisms, or with a callback handler, to a broker."),
 		scoped(loginKey, "", "Login module with the keytab, or the user name and password, of the brokers, and with the users for PLAIN. Like brokers, Baton uses only the key with the prefix of a listener and "+
 			"a mechanism, such as listener.name.internal.scram-sha-512.sasl.jaas.config. Without it, Baton uses the JAAS file, see java.security.auth.login.config.", hidden),
 		scoped("connections.max.reauth.ms", "0", "How long a login is valid, in ms. Then the client has to log in again. 0: without limit. The key can also have the prefix of a listener and a mechanism."),
@@ -249,7 +250,6 @@ func (s scope) security(protocol string) ListenerSecurity {
 	if protocol == Plaintext || protocol != SSL && !s.knowsMechanisms() {
 		return out
 	}
-	s.checkPrincipals()
 	if protocol != SASLPlaintext {
 		out.TLS = s.tls()
 		if protocol == SASLSSL && s.find(clientAuthKey) == clientAuthKey {
@@ -259,10 +259,14 @@ func (s scope) security(protocol string) ListenerSecurity {
 			s.wrong("ssl.keystore.location", fmt.Sprintf("a key store with a certificate for Baton's host, because listener %s uses %s", s.listener, protocol))
 		}
 	}
+	if s.usedByBrokers() || !s.relays(out) {
+		s.checkPrincipals()
+	}
 	if protocol == SSL {
 		out.TLS.Principals = s.principals()
 	} else {
 		out.SASL = s.sasl()
+		s.checkRelaying(out)
 		if protocol == SASLPlaintext && slices.Contains(out.SASL.Enabled, "PLAIN") {
 			senders := "clients"
 			if s.usedByBrokers() && s.ownMechanism() == "PLAIN" {
@@ -336,38 +340,34 @@ func (k *Store) inline(s scope, key, certificates string) {
 	k.Key, k.Certificates = s.find(key), certificates
 }
 
-// knowsMechanisms checks that Baton can verify the logins of brokers, or on a listener for clients those with any one mechanism.
-// Otherwise, nothing else about the listener matters.
+// knowsMechanisms checks that Baton can log in to brokers. Otherwise, nothing else about the listener matters.
 func (s scope) knowsMechanisms() bool {
 	if m := s.ownMechanism(); s.listener == s.c.ControllerListener() && mechanisms[m] == "" {
 		scope{s.loader, ""}.wrong(mechanismKey, fmt.Sprintf("%s, because Baton does not support %s yet", mechanismsExpected, m))
 		return false
 	}
-	needed := s.list(enabledKey)
+	return true
+}
+
+// checkRelaying checks that Baton can serve the logins of brokers, or on a listener for clients those with any one mechanism.
+func (s scope) checkRelaying(l ListenerSecurity) {
+	needed := l.SASL.Enabled
 	if s.usedByBrokers() && slices.Contains(needed, s.ownMechanism()) {
 		needed = []string{s.ownMechanism()}
 	}
-	if len(needed) == 0 || slices.ContainsFunc(needed, func(m string) bool { return s.unsupported(m) == "" }) {
-		return true
+	if len(needed) > 0 && !slices.ContainsFunc(needed, func(m string) bool { return s.unsupported(m) == "" }) && !s.relays(l) {
+		s.wrong(builderKey, fmt.Sprintf("no class, or %s=none, because %s, and this class could take Baton's certificate for the client's",
+			s.find(clientAuthKey), s.unsupported(needed[0])))
 	}
-	if key := s.verifier(needed[0]); key != "" {
-		s.bad(key, "no class, because Baton cannot run Java classes, and so cannot verify the passwords that this class verifies")
-	} else {
-		s.wrong(enabledKey, fmt.Sprintf("a list with %s, because Baton does not support %s yet", mechanismsExpected, needed[0]))
-	}
-	return false
+}
+
+// relays reports whether the logins of a listener can be relayed to a broker.
+func (s scope) relays(l ListenerSecurity) bool {
+	return l.Protocol != SSL && (!s.c.customPrincipals(s.listener) || certificateMisleads(l, s.c.ListenerValue(s.listener, builderKey)) == "")
 }
 
 func (s scope) usedByBrokers() bool {
 	return s.listener == s.c.ControllerListener() || s.listener == s.c.InterBrokerListener
-}
-
-// verifier returns the key that sets a class which verifies the logins with a supported mechanism, "" if Kafka itself does that.
-func (s scope) verifier(mechanism string) string {
-	if key := handlerKey(s.listener, mechanism); mechanisms[mechanism] != "" && foreignHandler(s.raw[key].value) {
-		return key
-	}
-	return ""
 }
 
 // unsupported returns why only brokers can verify the logins with a mechanism, "" if Baton can.
@@ -387,8 +387,6 @@ func (s scope) sasl() SASL {
 				out.Unsupported = map[string]string{}
 			}
 			out.Unsupported[m] = why
-			s.warn(SeverityWarn, []string{s.find(enabledKey)},
-				"listener %s: clients that log in with %s can use only the brokers, so they cannot create topics: %s", s.listener, m, why)
 			continue
 		}
 		out.MaxReauth[m] = s.maxReauth(m)

@@ -124,13 +124,13 @@ func TestSecuredBrokersFileOverPlaintext(t *testing.T) {
 		t.Errorf("servable and publishable %s", got)
 	}
 	for _, want := range []string{`org.example.NamePolicy": Baton cannot run Java`,
-		"Baton does not open listener INTERNAL (SASL_SSL): --set: sasl.enabled.mechanisms=\"OAUTHBEARER\": expected a list with GSSAPI"} {
+		"Baton does not open listener INTERNAL (SASL_SSL): testdata/broker-tls.properties:10: ssl.keystore.password=[hidden]"} {
 		if !slices.ContainsFunc(warnings, func(w Warning) bool { return w.Severity == SeverityError && strings.Contains(w.Text, want) }) {
 			t.Errorf("no warning %q: %v", want, warnings)
 		}
 	}
 	for _, w := range warnings {
-		if strings.Contains(w.Text, "unknown") || strings.Contains(w.Text, "/etc/kafka/secrets") {
+		if strings.Contains(w.Text, "unknown") {
 			t.Errorf("%s", w)
 		}
 	}

@@ -20,7 +20,7 @@ const (
 	NoAuthorizer AuthorizerKind = "none"
 	// KafkaACLs: Kafka's own authorizer. Baton evaluates the same ACLs.
 	KafkaACLs AuthorizerKind = "acls"
-	// OtherAuthorizer: a Java class that Baton cannot run. Only super users and brokers are served.
+	// OtherAuthorizer: a Java class that Baton cannot run. controller.authorizer.fallback says whom Baton serves.
 	OtherAuthorizer AuthorizerKind = "other"
 )
 
@@ -99,8 +99,8 @@ func (c *Config) customPrincipals(listener string) bool {
 
 func foreignBuilder(class string) bool { return class != "" && !ordinaryPrincipals[class] }
 
-// ordinaryPrincipals are the principal builders with the same results as Kafka's own. Strimzi's differs only for OAuth clients, which
-// cannot log in to Baton.
+// ordinaryPrincipals are the principal builders with the same results as Kafka's own. Strimzi's differs only for OAuth clients, whose
+// logins Baton relays.
 var ordinaryPrincipals = map[string]bool{
 	"org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder": true,
 	"io.strimzi.kafka.oauth.server.OAuthKafkaPrincipalBuilder":                    true,
@@ -173,7 +173,9 @@ func securitySpecs() []spec {
 		build("controller.broker.principals", "", "Principals of brokers, Type:name, separated by semicolons. They may send the requests that brokers send to the controller, even if no ACL "+
 			"allows them ClusterAction.",
 			func(c *Config) *[]string { return &c.BrokerPrincipals }, parsePrincipals, formatPrincipals, reload),
-		word("controller.authorizer.fallback", "", "What Baton does if the brokers have an authorizer other than Kafka's own, which it cannot run. super.users: lead the cluster, and serve only "+
+		word("controller.authorizer.fallback", "", "What Baton does if the brokers have an authorizer other than Kafka's own, which it cannot run. "+
+			"ask.brokers: lead the cluster, relay the logins of clients to a broker, and ask that broker what they may do. "+
+			"super.users: lead the cluster, and serve only "+
 			"super users and brokers; other clients use the brokers, and cannot create, grow or delete topics. Empty: never claim the role. "+
 			"allow (deprecated): the same as super.users; but if authorizer.class.name is not set for Baton, it allows every request, "+
 			"whatever the ACLs say. "+
@@ -204,8 +206,8 @@ func parseFallback(v string) (string, error) {
 	if trim(v) == "" {
 		return "", nil
 	}
-	if v, err := parseWord(v, "super.users", "allow"); err == nil {
+	if v, err := parseWord(v, FallbackAskBrokers, FallbackSuperUsers, "allow"); err == nil {
 		return v, nil
 	}
-	return "", errors.New("super.users, allow, or an empty value")
+	return "", errors.New("ask.brokers, super.users, allow, or an empty value")
 }
