@@ -62,6 +62,7 @@ type Machine struct {
 	shutdowns          shutdowns
 	suspicions         suspicions
 	drains             drains
+	jobs               jobs
 	forgottenBrokers   forgottenBrokers
 	forgetCommands     forgetCommands
 	returnedBrokers    returnedBrokers

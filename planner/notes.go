@@ -26,6 +26,7 @@ const (
 	NoteElections   NoteKind = "elections"     // the results of requested elections, or why preferred leaders are elected
 	NoteRescue      NoteKind = "recovery"      // why unclean.recovery.strategy has not elected a leader yet
 	NoteReturned    NoteKind = "returned"      // what an unclean election has lost, found when a former in-sync replica returned
+	NoteJob         NoteKind = "job"           // a job starts, continues, waits or ends, or a step is skipped or taken back
 )
 
 // Note is something to log, count or write to the journal. Decisions never depend on it.

@@ -60,7 +60,7 @@ const Classes = 3
 
 // WriteBody is one of SetState, CreateState, RestoreState, SaveRemovedTopic, SetTopic, CreateTopic, NextProducerIDs,
 // DeleteNotifications, SetLegacyReassignments, ConfirmMarker, MarkTopic, DropMarker,
-// DeleteTopic, AlterUser, EnableFeatures, SaveDrained, SaveForgotten, SaveBrokerHistory.
+// DeleteTopic, AlterUser, EnableFeatures, SaveDrained, SaveForgotten, SaveBrokerHistory, SetThrottle, SaveJob.
 type WriteBody interface{ write() }
 
 // SetState replaces a state znode. State.PartitionEpoch is the version that the znode must have, not the one that it will have.
@@ -101,6 +101,7 @@ type Result struct {
 	Length  int32      // Applied NextProducerIDs: number of ids
 	Reason  string
 	More    bool  // Applied DeleteTopic: some znodes are left
+	Written bool  // Applied SetThrottle, AlterUser: the configuration had to be changed
 	Gone    bool  // Failed CreateState, RestoreState: the topic does not exist
 	Bad     []Bad // Failed NextProducerIDs, EnableFeatures: the znode cannot be parsed
 }

@@ -7,46 +7,22 @@ import (
 	"net/url"
 	"strings"
 
-	"baton/jute"
 	"baton/planner"
-	"baton/zkstore/internal/client"
 )
 
-// alterUser changes keys of a user's configuration if it has the expected version, and creates the notification that makes brokers
-// read it, in one multi. It deletes an empty configuration, as Kafka does, unless quotas of the user's clients are below it.
+// alterUser changes keys of a user's configuration. It deletes an empty configuration, as Kafka does.
 func (c *commit) alterUser(ctx context.Context, w planner.AlterUser) (planner.Result, error) {
-	entity := "users/" + sanitized(w.User)
-	path := childPath(pathConfig, entity)
-	lost, hasChildren := false, false
-	return c.update(ctx, path, func(n znode) (planner.Result, error) {
-		config, err := decodeConfig(n.Data)
-		next, missing := altered(config, w)
-		data := encodeConfig(next)
-		switch {
-		case err != nil:
-			return failed(path, err), nil
-		case lost && isAltered(config, w):
-			return applied(0), nil
-		case missing != "":
-			return conflict(path + ": no " + missing), nil
-		case len(data) > maxZnode:
-			return tooLarge(path, len(data)), nil
-		}
-		change := c.s.opPut(path, n, data)
-		if n.Exists && len(next) == 0 && !hasChildren {
-			change = c.s.opDelete(path, n.Stat.Version)
-		}
-		a, err := c.attempt(ctx, "changing "+path, change, c.s.opNotify(entity))
-		if err != nil {
-			return planner.Result{}, err
-		}
-		lost = lost || a.unknown
-		if a.failed == 0 && a.class == client.Refused && change.Op == jute.OpDelete {
-			hasChildren = true
-			return planner.Result{}, errAgain
-		}
-		return a.result(path, applied(0))
-	})
+	return c.changeConfig(ctx, configChange{entity: "users/" + sanitized(w.User), deleteEmpty: true,
+		edit: func(config object, lost bool) (object, error) {
+			if lost && isAltered(config, w) {
+				return nil, nil
+			}
+			next, missing := altered(config, w)
+			if missing != "" {
+				return nil, missingKeyError(missing)
+			}
+			return next, nil
+		}})
 }
 
 // altered returns the changed configuration, or a key that it should have and does not.
@@ -79,14 +55,6 @@ func isAltered(config object, w planner.AlterUser) bool {
 		}
 	}
 	return true
-}
-
-// opNotify creates the notification for brokers that the configuration of an entity, such as "users/alice", has changed.
-func (s *Session) opNotify(entity string) jute.MultiOp {
-	return s.opCreate(pathConfigChanges+"/config_change_", mustJSON(struct {
-		Version int    `json:"version"`
-		Path    string `json:"entity_path"`
-	}{2, entity}), jute.FlagSequence)
 }
 
 // sanitized returns the name of a user's znode (Kafka's Sanitizer): URL-encoded as Java does, which

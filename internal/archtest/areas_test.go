@@ -20,6 +20,7 @@ var areas = []struct{ name, calls string }{
 	{"newerEpochs", "stateRestores scheduler measurements outbox"},
 	{"rules", "forgottenBrokers drains shutdowns stateRestores leaderElections logComparisons reassignments uncleanRecovery suspicions topicConfigs " +
 		"scheduler decisionRecord topicWrites outbox"},
+	{"jobs", ""},
 	{"topicIDConflicts", "forgottenBrokers removedTopics stateRestores scheduler topicWrites outbox"},
 	{"drains", "leaderElections topicDeletions scheduler decisionRecord"},
 	{"uncleanRecovery", "logComparisons leaderless scheduler"},

@@ -23,6 +23,47 @@ type Progress struct {
 	Remarks []Remark `json:"remarks,omitempty"`
 }
 
+// Progress counts the steps and their bytes, for readers without a planner. state returns the state of a step; see Step.State. The result
+// has no waits, copies or throttles.
+func (j *Job) Progress(state func(*Step) StepState) Progress {
+	p := Progress{Head: j.Head}
+	for i := range j.Steps {
+		p.Count(&j.Steps[i], state(&j.Steps[i]), 1)
+	}
+	p.UseResult()
+	return p
+}
+
+// Count adds a step in a state to the counts if n is 1, and removes it if n is -1. The bytes of a skipped step do not count.
+func (p *Progress) Count(s *Step, state StepState, n int) {
+	switch state {
+	case StepSkipped:
+		p.Skipped += n
+		return
+	case StepWaiting:
+		p.Waiting += n
+	case StepRunning:
+		p.Running += n
+	case StepDone:
+		p.Done += n
+		p.CopiedBytes += int64(n) * s.Bytes()
+	}
+	p.Bytes += int64(n) * s.Bytes()
+}
+
+// UseResult gives a job that has ended the counts of its result, because its partitions may have changed since.
+func (p *Progress) UseResult() {
+	if r := p.Result; p.State == Ended && r != nil {
+		p.Done, p.Skipped, p.Running, p.Waiting = r.Done, r.Skipped, 0, max(p.Steps-r.Done-r.Skipped, 0)
+	}
+}
+
+// Idle reports whether it is known that no step runs, and that the job has no throttles.
+func (p *Progress) Idle() bool {
+	loads := len(p.Waits) > 0 && p.Waits[0].Kind == WaitLoading
+	return !loads && p.Running == 0 && p.Throttles == 0
+}
+
 // MaxListed limits the lists of a Progress.
 const MaxListed = 50
 
@@ -38,6 +79,33 @@ type Wait struct {
 
 // WaitKind is the kind of a Wait. It is also the label of a metric.
 type WaitKind string
+
+// These waits stop the whole job: no step starts, and running copies get the lowest rate.
+const (
+	WaitLoading    WaitKind = "loading"       // the steps are being read, so the counts of the Progress are not known yet
+	WaitUnreadable WaitKind = "unreadable"    // a znode of the job is unreadable
+	WaitPaused     WaitKind = "paused"        // by an operator, or by handback
+	WaitBroker     WaitKind = "broker"        // a broker is offline, or shuts down
+	WaitMinISR     WaitKind = "under-min-isr" // a partition has fallen below min.insync.replicas
+	WaitLoad       WaitKind = "load-unknown"  // a broker does not report the sizes of its logs
+	WaitCalm       WaitKind = "calm"          // one of the last three has ended less than two minutes ago
+)
+
+// These waits concern some steps, and the others continue.
+const (
+	WaitSlowed    WaitKind = "slowed"    // the rate is reduced, because a follower has left an ISR
+	WaitPartition WaitKind = "partition" // it has no leader, a replica that stays is not in sync, or a broker moves it between its disks
+	WaitReceiver  WaitKind = "receiver"  // the broker may not get new replicas
+	WaitSpace     WaitKind = "space"     // the receiver's disk would become too full
+	WaitTraffic   WaitKind = "traffic"   // the partition grows too fast for the rate
+	WaitWrite     WaitKind = "write"     // ZooKeeper refuses a throttle, a reassignment or the end of the job
+	WaitStuck     WaitKind = "stuck"     // a running step has not advanced for ten minutes
+	WaitFinishing WaitKind = "finishing" // a step cannot be taken back, because too few of its old replicas are in sync
+)
+
+// WaitKinds lists all kinds, in the order of Progress.Waits.
+var WaitKinds = []WaitKind{WaitLoading, WaitUnreadable, WaitPaused, WaitBroker, WaitMinISR, WaitLoad, WaitCalm, WaitSlowed, WaitPartition,
+	WaitReceiver, WaitSpace, WaitTraffic, WaitWrite, WaitStuck, WaitFinishing}
 
 // Copy is a new replica that is being copied.
 type Copy struct {

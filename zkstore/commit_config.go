@@ -1,0 +1,83 @@
+package zkstore
+
+import (
+	"context"
+	"errors"
+
+	"baton/jute"
+	"baton/planner"
+	"baton/zkstore/internal/client"
+)
+
+// configChange is a change of one entity's configuration below /config.
+type configChange struct {
+	entity string // such as "users/alice"
+	// edit returns the new configuration, or nil if there is nothing to change. lost: the reply to an earlier attempt was lost.
+	edit func(config object, lost bool) (object, error)
+	// deleteEmpty: an empty configuration is deleted, unless other configurations are below it.
+	deleteEmpty bool
+	// owner is a znode without which the configuration must not be created, or empty.
+	owner string
+	// unaffected reports whether invalid content can stay as it is. It may be nil.
+	unaffected func(data []byte) bool
+}
+
+// missingKeyError makes the result of a change a Conflict.
+type missingKeyError string
+
+func (key missingKeyError) Error() string { return "no " + string(key) }
+
+// changeConfig writes a configuration on condition of the version that it has read, so that all other keys stay. The same multi creates the
+// notification that makes brokers read it. The result has Written if the znode had to be changed.
+func (c *commit) changeConfig(ctx context.Context, w configChange) (planner.Result, error) {
+	path, lost := childPath(pathConfig, w.entity), false
+	return c.update(ctx, path, func(n znode) (planner.Result, error) {
+		config, err := decodeConfig(n.Data)
+		if err == nil {
+			config, err = w.edit(config, lost)
+		} else if w.unaffected != nil && w.unaffected(n.Data) {
+			return applied(0), nil
+		}
+		data := encodeConfig(config)
+		switch {
+		case errors.As(err, new(missingKeyError)):
+			return conflict(path + ": " + err.Error()), nil
+		case err != nil:
+			return failed(path, err), nil
+		case config == nil:
+			return planner.Result{Outcome: planner.Applied, Written: lost}, nil
+		case len(data) > maxZnode:
+			return tooLarge(path, len(data)), nil
+		}
+		ops := c.s.opsOfConfig(w.entity, n, data)
+		if n.Exists && len(config) == 0 && w.deleteEmpty {
+			ops[0] = c.s.opDelete(path, n.Stat.Version)
+		} else if !n.Exists && w.owner != "" {
+			ops = append(ops, c.s.opCheck(w.owner, -1))
+		}
+		a, err := c.attempt(ctx, "changing "+path, ops...)
+		switch lost = lost || a.unknown; {
+		case err != nil:
+			return planner.Result{}, err
+		case a.failed == 0 && a.class == client.Refused && ops[0].Op == jute.OpDelete:
+			w.deleteEmpty = false // it has children
+			return planner.Result{}, errAgain
+		case a.failed == 2 && a.class == client.NoNode:
+			return failed(path, errNoTopic), nil
+		}
+		return a.result(path, planner.Result{Outcome: planner.Applied, Written: true})
+	})
+}
+
+// opsOfConfig writes a configuration if it is still as it was read, and notifies the brokers.
+func (s *Session) opsOfConfig(entity string, read znode, data []byte) []jute.MultiOp {
+	return []jute.MultiOp{s.opPut(childPath(pathConfig, entity), read, data), s.opNotify(entity)}
+}
+
+// opNotify creates the notification for brokers that the configuration of an entity, such as "users/alice", has changed.
+func (s *Session) opNotify(entity string) jute.MultiOp {
+	return s.opCreate(pathConfigChanges+"/config_change_", mustJSON(struct {
+		Version int    `json:"version"`
+		Path    string `json:"entity_path"`
+	}{2, entity}), jute.FlagSequence)
+}
