@@ -183,6 +183,7 @@ func (p *process) fetchOne(w *fetchWait, id partition.ID, topicID [16]byte, fp *
 		pr.CurrentLeader.LeaderID, pr.CurrentLeader.LeaderEpoch = p.cache.leaderOf(id)
 		return pr, true
 	}
+	fp, copying := withoutCopyMark(*fp)
 	d := p.diverges(r, w.req.Version, fp)
 	if d != nil && (d.Epoch == noEpoch || fp.FetchOffset < r.log.start) || d == nil && !r.log.covers(fp.FetchOffset) {
 		pr.ErrorCode = kerr.OffsetOutOfRange.Code
@@ -195,6 +196,8 @@ func (p *process) fetchOne(w *fetchWait, id partition.ID, topicID [16]byte, fp *
 	}
 	upTo := r.log.end()
 	switch f := r.followers[w.follower]; {
+	case f != nil && copying:
+		upTo, maxBytes, first, urgent = r.high-1, 0, true, true
 	case f != nil:
 		// A follower that does not know the current high watermark gets it at once (KIP-392).
 		urgent = f.sentHigh < r.high

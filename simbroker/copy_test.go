@@ -79,8 +79,14 @@ func TestACopyNeedsItsLeaderAndSpace(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.removeThird(2000 * mb)
 		w.change(3, func(p *process) { p.opts.DirBytes = 1000 * mb })
+		cl := w.client()
+		defer cl.Close()
+		if err := w.produce(cl, 3); err != nil {
+			t.Fatal(err)
+		}
 		w.elect(1, 1, 2)
 		time.Sleep(2 * time.Second)
+		w.want(3, "end 2 high 2 isr []")
 		w.net.Cut("b1", "b3")
 		time.Sleep(time.Second)
 		before := w.usedByThird()

@@ -19,6 +19,7 @@ type logDir struct {
 	failed   bool
 	logs     map[partition.ID]*plog
 	capacity int64 // 0: Options.DirBytes
+	others   int64 // bytes of files that are no logs
 	deleted  []deletedLog
 }
 
@@ -33,6 +34,9 @@ func NewDiskOfSizes(sizes ...int64) *Disk {
 	}
 	return d
 }
+
+// Occupy sets how many bytes of a directory's file system other files use. It must only be called while no broker runs on the disk.
+func (d *Disk) Occupy(dir int, bytes int64) { d.dirs[dir].others = bytes }
 
 // Repair makes failed directories usable after the next start.
 func (d *Disk) Repair() {

@@ -138,7 +138,7 @@ func (p *process) fetchRequest(version int16, ready []*replica, plan *fetchPlan)
 		fp.Partition, fp.CurrentLeaderEpoch, fp.FetchOffset = r.id.Number, r.leaderEpoch, r.log.end()
 		fp.LastFetchedEpoch, fp.PartitionMaxBytes = r.log.lastEpoch(), partitionFetchBytes
 		if r.log.missing > 0 {
-			fp.FetchOffset = oldRecords
+			fp.FetchOffset += copyMark
 			plan.copies++
 		}
 		plan.sent[r.id] = position{r.leaderEpoch, r.log.end()}
@@ -160,15 +160,8 @@ func (p *process) processResponse(plan fetchPlan, resp kmsg.Response) {
 			name = plan.ids[t.TopicID]
 		}
 		for i := range t.Partitions {
-			pr := &t.Partitions[i]
-			switch r := p.unmoved(plan, name, pr.Partition); {
-			case r == nil:
-			case r.log.missing == 0:
-				p.processFetchedPartition(r, pr)
-			case pr.ErrorCode == kerr.OffsetOutOfRange.Code:
-				p.copyPiece(r, max(plan.copies, 1))
-			default:
-				p.backOff(r, pr.ErrorCode)
+			if r := p.unmoved(plan, name, t.Partitions[i].Partition); r != nil {
+				p.processFetchedPartition(r, &t.Partitions[i], plan.copies)
 			}
 		}
 	}
@@ -193,7 +186,7 @@ func (p *process) backOff(r *replica, code int16) bool {
 	return code != 0
 }
 
-func (p *process) processFetchedPartition(r *replica, pr *kmsg.FetchResponseTopicPartition) {
+func (p *process) processFetchedPartition(r *replica, pr *kmsg.FetchResponseTopicPartition, copies int) {
 	if pr.ErrorCode == kerr.OffsetOutOfRange.Code {
 		// The leader cannot tell where the logs diverge, so all uncommitted records are removed. It may also have purged the position.
 		r.log.truncate(r.high)
@@ -217,9 +210,12 @@ func (p *process) processFetchedPartition(r *replica, pr *kmsg.FetchResponseTopi
 		}
 	}
 	p.throttles.record(r.id, int64(len(pr.RecordBatches)))
-	r.inSync = r.log.end() >= pr.HighWatermark
+	r.inSync = r.log.missing == 0 && r.log.end() >= pr.HighWatermark
 	r.high = max(min(pr.HighWatermark, r.log.end()), 0)
 	r.log.purge(min(pr.LogStartOffset, r.high))
+	if r.log.missing > 0 {
+		p.copyPiece(r, max(copies, 1))
+	}
 }
 
 // truncate removes records that the leader does not have. epoch is the leader's largest epoch that is not above this log's last one,

@@ -8,18 +8,26 @@ import (
 )
 
 // A log can be large without memory: Options.LogSize of an empty log is the size of its old records, which are only a number. A replica
-// that is created later than its partition has to copy them before it fetches the first real record.
+// that is created later than its partition has to copy them before it can catch up.
 //
-// It asks the leader for the offset oldRecords. A leader that would serve this follower responds with OFFSET_OUT_OF_RANGE, and does not
-// count the follower as caught up. Each such response stands for a piece of the old records. So a copy needs the leader, the network and
-// the right leader epoch, and continues after a restart.
+// Meanwhile it adds copyMark to its fetch offset. The leader then responds at once with one batch, but never with the last committed one,
+// and does not count the follower as caught up. Each such response stands for a piece of the old records. So a copy needs the leader, the
+// network and the right leader epoch, its log end offset grows, and it continues after a restart.
 
 const (
-	oldRecords int64 = -1
+	copyMark int64 = -1 << 62
 	// copyPause is the time between two pieces of a copy. A piece has at most the bytes of longestPiece.
 	copyPause    = 250 * ms
 	longestPiece = time.Second
 )
+
+// withoutCopyMark returns a partition of a Fetch with its real offset, and whether the follower is copying old records.
+func withoutCopyMark(fp kmsg.FetchRequestTopicPartition) (_ *kmsg.FetchRequestTopicPartition, copying bool) {
+	if copying = fp.FetchOffset < copyMark/2; copying {
+		fp.FetchOffset -= copyMark
+	}
+	return &fp, copying
+}
 
 // missingAtCreation returns the old records that a new log lacks. The first in-sync replicas of a partition have them from the start.
 func (p *process) missingAtCreation(r *replica, ps *kmsg.LeaderAndISRRequestTopicPartition) int64 {

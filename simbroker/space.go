@@ -19,7 +19,7 @@ type deletedLog struct {
 
 // Space is the file system of a log directory.
 type Space struct {
-	Used  int64 // with the files of replicas that were deleted in the last minute
+	Used  int64 // with other files, and those of replicas that were deleted in the last minute
 	Total int64
 }
 
@@ -35,7 +35,7 @@ func (b *Broker) Space() []Space {
 }
 
 func (p *process) space(dir *logDir) Space {
-	s, now := Space{Total: cmp.Or(dir.capacity, p.opts.DirBytes)}, time.Now()
+	s, now := Space{Used: dir.others, Total: cmp.Or(dir.capacity, p.opts.DirBytes)}, time.Now()
 	for id, l := range dir.logs {
 		s.Used += p.sizeOf(id, l)
 	}
