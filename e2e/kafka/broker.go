@@ -42,11 +42,15 @@ func (e endpoint) advertised() string {
 
 func (c *Cluster) newBroker(env Env, id int, classpath string) (*Broker, error) {
 	b := &Broker{id: id, cluster: c, watcher: c.Watcher, dir: filepath.Join(env.TempDir(), "broker-"+strconv.Itoa(id))}
-	b.dataDirs = []string{filepath.Join(b.dir, "data")}
-	for i := 2; i <= c.opts.LogDirs; i++ {
-		b.dataDirs = append(b.dataDirs, filepath.Join(b.dir, "data-"+strconv.Itoa(i)))
+	data := b.dir
+	if c.dataDir != "" {
+		data = filepath.Join(c.dataDir, filepath.Base(b.dir))
 	}
-	for _, dir := range b.dataDirs {
+	b.dataDirs = []string{filepath.Join(data, "data")}
+	for i := 2; i <= c.opts.LogDirs; i++ {
+		b.dataDirs = append(b.dataDirs, filepath.Join(data, "data-"+strconv.Itoa(i)))
+	}
+	for _, dir := range append([]string{b.dir}, b.dataDirs...) {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return nil, err
 		}

@@ -23,6 +23,7 @@ type Cluster struct {
 	opts      Options
 	env       Env
 	logDir    string
+	dataDir   string // with Options.DataBytes, where the brokers have their log directories
 	classpath string
 	added     string            // to the brokers' class path: the jar of their principal builder
 	jaas      string            // the brokers' JAAS file, if ZooKeeper requires a login
@@ -68,6 +69,11 @@ func New(ctx context.Context, env Env, o Options) (*Cluster, error) {
 	}
 	defer started()
 	c := &Cluster{opts: o, env: env, classpath: classpath, logDir: o.ZooKeeper.logDirectory}
+	if o.DataBytes > 0 {
+		if c.dataDir, err = dirWithRoom(env, o.DataBytes); err != nil {
+			return nil, err
+		}
+	}
 	if o.tls() || o.ZooKeeperTLS {
 		if c.authority = o.Authority; c.authority == nil {
 			if c.authority, err = NewAuthority(o.storeFormat()); err != nil {
@@ -181,6 +187,16 @@ func (c *Cluster) waitKnown(ctx context.Context) error {
 		}
 		return known == len(c.Brokers), fmt.Errorf("%d of %d", known, len(c.Brokers))
 	})
+}
+
+// AddBroker starts a broker with the next id, and waits until it is registered. The cluster must have neither racks nor hosts.
+func (c *Cluster) AddBroker(ctx context.Context) (*Broker, error) {
+	b, err := c.newBroker(c.env, len(c.Brokers)+1, c.classpath)
+	if err != nil {
+		return nil, err
+	}
+	c.Brokers = append(c.Brokers, b)
+	return b, b.WaitRegistered(ctx)
 }
 
 // Broker returns the broker with this id.

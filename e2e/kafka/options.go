@@ -85,6 +85,9 @@ type Options struct {
 	Hosts []Host
 	// LogDirs is the number of log directories of each broker, 1.
 	LogDirs int
+	// DataBytes puts the log directories on a file system that is at most 80 % full with so many more bytes. From Kafka 3.3 on, brokers
+	// report the free space of this host, and Baton copies no replica to a disk that is nearly full.
+	DataBytes int64
 	// AutoCreateTopics is auto.create.topics.enable, off by default: a test that mistypes a topic should fail.
 	AutoCreateTopics bool
 	BrokerSession    time.Duration // zookeeper.session.timeout.ms, 6 s

@@ -44,6 +44,8 @@ type Options struct {
 	Client []kgo.Opt
 	// Acknowledged is called for each acknowledged message, with its number in the partition.
 	Acknowledged func(t Target, number uint64)
+	// Waits records how long each acknowledged message has waited, unless it is nil.
+	Waits *Waits
 }
 
 // Producer writes to its targets in turn until stopped, with acks=all and idempotence. The client retries without
@@ -161,7 +163,11 @@ func (p *Producer) produce(t Target) {
 	binary.BigEndian.PutUint64(value, p.id)
 	binary.BigEndian.PutUint64(value[8:], seq)
 	r := &kgo.Record{Topic: t.Topic, Partition: t.Partition, Key: []byte(strconv.FormatUint(seq, 10)), Value: value}
+	sent := time.Now()
 	p.client.Produce(context.Background(), r, func(r *kgo.Record, err error) {
+		if err == nil && p.o.Waits != nil {
+			p.o.Waits.add(Wait{sent, time.Since(sent)})
+		}
 		if err == nil && p.o.Acknowledged != nil {
 			p.o.Acknowledged(t, seq)
 		}
