@@ -10,6 +10,7 @@ import (
 
 	"baton/internal/backoff"
 	"baton/internal/secure"
+	"baton/internal/secure/oauth"
 
 	"go.uber.org/zap"
 )
@@ -85,7 +86,10 @@ func (c *channel) logFailure(addr string, healthy bool, err error) {
 		o.unanswered = err
 	}
 	reason, level := err.Error(), zap.WarnLevel
+	_, aboutToken := errors.AsType[*oauth.Error](err)
 	switch long := time.Since(o.since) >= ordinaryOutage; {
+	case aboutToken:
+		level = zap.DebugLevel // the node logs it once for all connections
 	case needsOperator(err):
 		level = zap.ErrorLevel
 	case o.idle:

@@ -36,7 +36,7 @@ func (e *evaluation) brokers() {
 	for _, b := range e.Brokers {
 		item := fmt.Sprintf("broker %d", b.ID)
 		switch {
-		case b.Baton:
+		case b.Baton, b.TokenErr != "": // see token
 		case b.Addr == "":
 			e.add(Fail, item, "set inter.broker.listener.name or control.plane.listener.name to the brokers' value",
 				"has no endpoint on listener %s, only on %s", listener, joinFirst(phrase.Each(b.Endpoints, func(x cluster.Endpoint) string { return x.Listener })))

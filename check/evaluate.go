@@ -19,6 +19,7 @@ func Evaluate(f *Facts) Report {
 	e.servers()
 	e.certificates()
 	e.kerberosServices()
+	e.token()
 	e.session()
 	// Without the facts, the other checks would wrongly succeed.
 	if f.Session.Err == "" && len(f.ReadErrs) == 0 {

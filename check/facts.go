@@ -29,9 +29,10 @@ type Facts struct {
 	Offline      Offline
 	Certificates []Certificate
 	Kerberos     []KerberosService
+	Token        *Token // nil: Baton does not log in with OAUTHBEARER
 	Address      Address
 	Peers        []Peer // empty if no other Baton is running
-	// Principal is Baton's own one, if it comes from its certificate.
+	// Principal is Baton's own one, if it comes from its certificate or its token.
 	Principal string
 	// ACLs are nil if Baton does not evaluate ACLs.
 	ACLs        *acl.ACLs
@@ -82,10 +83,12 @@ type Broker struct {
 	Principal string
 	// NoUser is why Baton would reject the broker's login with Kerberos, and NoUserFix what helps.
 	NoUser, NoUserFix string
-	APIs              map[int16]Range
-	Configs           map[string]string // from DescribeConfigs; nil if that failed
-	ConfErr           string
-	Denied            bool // DescribeConfigs was denied by ACLs, so the broker has an authorizer
+	// TokenErr is set with Err if Baton has no OAuth token or the broker rejects it, and TokenFix says what helps.
+	TokenErr, TokenFix string
+	APIs               map[int16]Range
+	Configs            map[string]string // from DescribeConfigs; nil if that failed
+	ConfErr            string
+	Denied             bool // DescribeConfigs was denied by ACLs, so the broker has an authorizer
 	// Unshown are the sensitive settings that are set, whose values brokers never show. Settings that only a plug-in knows, such as
 	// super.users, are among them.
 	Unshown []string

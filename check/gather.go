@@ -13,6 +13,7 @@ import (
 	"baton/internal/parallel"
 	"baton/internal/refusal"
 	"baton/internal/secure/kerberos"
+	"baton/internal/secure/oauth"
 	"baton/isr"
 	"baton/planner"
 	"baton/zkstore"
@@ -42,7 +43,8 @@ type Prober struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// DialZooKeeper is Dial for ZooKeeper servers; nil is Dial.
 	DialZooKeeper func(ctx context.Context, addr string) (net.Conn, error)
-	leave         *LeaveFacts // not nil: read these, too
+	leave         *LeaveFacts   // not nil: read these, too
+	tokens        *oauth.Client // with which Dial logs in; nil: it does not use OAUTHBEARER
 }
 
 // maxParallel limits the concurrent requests, because a cluster can have hundreds of slow brokers.
@@ -55,6 +57,7 @@ func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *
 	logins := kerberos.NewLogins()
 	f.readKerberos(ctx, p, logins)
 	p = p.secured(c)
+	f.readToken(ctx, p)
 	f.Servers = make([]Server, len(c.ZooKeeperServers))
 	parallel.For(len(f.Servers), maxParallel, func(i int) { f.Servers[i] = p.zooKeeper(ctx, c.ZooKeeperServers[i]) })
 	r, err := connect(ctx, c)

@@ -145,6 +145,7 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 	c, err := p.dial(ctx, b.Addr)
 	if err != nil {
 		b.Err, b.Explained = err.Error(), explained(b, listener, err)
+		b.noteTokenError(err)
 		return
 	}
 	defer c.Close()

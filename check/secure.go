@@ -39,6 +39,9 @@ func (p Prober) secured(c *config.Config) Prober {
 	}
 	if s := c.ListenerSecurity(c.ControllerListener()); s.Protocol != "" && s.Protocol != config.Plaintext {
 		listeners, err := secure.New([]config.ListenerSecurity{s}, nil)
+		if err == nil {
+			p.tokens = listeners.OAuthClient(s.Listener)
+		}
 		p.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			if err != nil {
 				return nil, err

@@ -209,14 +209,6 @@ sasl.kerberos.ticket.renew.jitter
 sasl.kerberos.ticket.renew.window.factor
 sasl.login.callback.handler.class
 sasl.login.class
-sasl.login.connect.timeout.ms
-sasl.login.read.timeout.ms
-sasl.login.refresh.buffer.seconds
-sasl.login.refresh.min.period.seconds
-sasl.login.refresh.window.factor
-sasl.login.refresh.window.jitter
-sasl.login.retry.backoff.max.ms
-sasl.login.retry.backoff.ms
 sasl.mechanism.controller.protocol
 sasl.oauthbearer.clock.skew.seconds
 sasl.oauthbearer.expected.audience
@@ -226,8 +218,6 @@ sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms
 sasl.oauthbearer.jwks.endpoint.retry.backoff.ms
 sasl.oauthbearer.jwks.endpoint.url
 sasl.oauthbearer.scope.claim.name
-sasl.oauthbearer.sub.claim.name
-sasl.oauthbearer.token.endpoint.url
 sasl.server.callback.handler.class
 security.providers
 server.max.startup.time.ms

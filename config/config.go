@@ -235,6 +235,10 @@ func (c *Config) Reloadable(next *Config) (applied, needsRestart []Change) {
 			needsRestart = append(needsRestart, change)
 		}
 	}
+	if !sameOAuth(c.security, next.security) && !slices.ContainsFunc(applied, func(x Change) bool { return strings.Contains(x.Key, "sasl.") }) {
+		applied = append(applied, Change{Key: jaasKey, hidden: true})
+		slices.SortStableFunc(applied, func(a, b Change) int { return strings.Compare(a.Key, b.Key) })
+	}
 	if c.JAASFile == next.JAASFile && (!sameLogin(c.ZooKeeperLogin, next.ZooKeeperLogin) || !sameKerberos(c.zooKeeperKerberos, next.zooKeeperKerberos) ||
 		!sameLogins(c.security, next.security) && !slices.ContainsFunc(needsRestart, func(x Change) bool { return strings.Contains(x.Key, "sasl.") })) {
 		needsRestart = append(needsRestart, Change{Key: jaasKey, hidden: true})
@@ -254,7 +258,7 @@ func merged[V any](a, b map[string]V) map[string]V {
 func (c *Config) Reload(next *Config) *Config {
 	out := *c
 	out.origins = merged(map[string]given{}, c.origins)
-	out.reloadTLS(next)
+	out.reloadScoped(next)
 	for _, s := range specs {
 		if !s.reload || s.scoped {
 			continue

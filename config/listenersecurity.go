@@ -7,6 +7,7 @@ import (
 
 	"baton/internal/principal"
 	"baton/internal/secure/kerberos"
+	"baton/internal/secure/oauth"
 )
 
 // ListenerSecurity has the settings for TLS and SASL that apply to a listener: those with its prefix, listener.name.<name>., before those
@@ -31,14 +32,14 @@ func (c *Config) ListenerSecurity(listener string) ListenerSecurity {
 // ZooKeeperTLS returns the settings for TLS to ZooKeeper, nil if zookeeper.ssl.client.enable is false.
 func (c *Config) ZooKeeperTLS() *TLS { return c.zooKeeperTLS }
 
-// OwnPrincipal is the principal that brokers see when Baton connects to them. It is empty for SSL, where it depends on Baton's certificate, and
-// for a login with a delegation token, which has the principal of its owner.
+// OwnPrincipal is the principal that brokers see when Baton connects to them. It is empty for SSL, where it depends on Baton's certificate,
+// for a login with a delegation token, which has the principal of its owner, and for OAUTHBEARER, where the token has it.
 func (c *Config) OwnPrincipal() string { return c.OwnPrincipalOn(c.ControllerListener()) }
 
 // OwnPrincipalOn is OwnPrincipal for the connections to any listener of the brokers.
 func (c *Config) OwnPrincipalOn(listener string) string {
 	switch s := c.ListenerSecurity(listener); {
-	case s.Protocol == SSL, s.SASL.Token:
+	case s.Protocol == SSL, s.SASL.Token, s.SASL.OAuth != nil:
 		return ""
 	case s.SASL.Mechanism == gssapi && s.SASL.Kerberos != nil:
 		user, _ := s.SASL.Kerberos.Rules.Apply(s.SASL.User) // without a rule for it, the configuration is invalid
@@ -113,4 +114,5 @@ type SASL struct {
 	MaxReceiveSize int                      // sasl.server.max.receive.size
 	FailureDelay   time.Duration            // connection.failed.authentication.delay.ms
 	Kerberos       *kerberos.Settings       // nil: GSSAPI is not enabled
+	OAuth          *oauth.Settings          // of Baton's own login; nil: that does not use OAUTHBEARER
 }

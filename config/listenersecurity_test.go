@@ -201,7 +201,7 @@ func TestChangedLoginsInJAASFile(t *testing.T) {
 func TestMistakesInListenerSettings(t *testing.T) {
 	const login, scram = "listener.name.internal.scram-sha-512.sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule"
 	for name, x := range map[string]struct{ text, want string }{
-		"OAuth":                  {"sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n", `protocol="OAUTHBEARER": expected GSSAPI, PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, because Baton does not support OAUTHBEARER yet`},
+		"another mechanism":      {"sasl.mechanism.inter.broker.protocol=AWS_MSK_IAM\n", "or SCRAM-SHA-512, because Baton cannot log in with AWS_MSK_IAM"},
 		"only OAuth":             {"listener.name.internal.sasl.enabled.mechanisms=OAUTHBEARER\n", "expected a list with SCRAM-SHA-512, which brokers use"},
 		"not enabled":            {"sasl.enabled.mechanisms=PLAIN\nlistener.name.internal.plain.sasl.jaas.config=a.PlainLoginModule required user_a=b;\n", `sasl.enabled.mechanisms="PLAIN": expected a list with SCRAM-SHA-512, which brokers use`},
 		"login handler":          {"listener.name.internal.scram-sha-512.sasl.login.callback.handler.class=org.example.Vault\n", "set the user name and password in " + login},

@@ -72,7 +72,8 @@ func tlsSpecs() []spec {
 
 func saslSpecs() []spec {
 	return append(kerberosSpecs(), []spec{
-		scoped(mechanismKey, "GSSAPI", "Mechanism with which brokers, and Baton, log in to other brokers: GSSAPI (Kerberos), PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. This key takes no listener's prefix."),
+		scoped(mechanismKey, "GSSAPI", "Mechanism with which brokers, and Baton, log in to other brokers: GSSAPI (Kerberos), PLAIN, "+
+			"SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER. This key takes no listener's prefix."),
 		scoped(enabledKey, "GSSAPI", "Mechanisms with which clients can log in, comma-separated. Baton verifies GSSAPI, PLAIN, "+
 			"SCRAM-SHA-256 and SCRAM-SHA-512. It relays logins with other mechanisms, or with a callback handler, to a broker."),
 		scoped(loginKey, "", "Login module with the keytab, or the user name and password, of the brokers, and with the users for PLAIN. Like brokers, Baton uses only the key with the prefix of a listener and "+
@@ -342,8 +343,8 @@ func (k *Store) inline(s scope, key, certificates string) {
 
 // knowsMechanisms checks that Baton can log in to brokers. Otherwise, nothing else about the listener matters.
 func (s scope) knowsMechanisms() bool {
-	if m := s.ownMechanism(); s.listener == s.c.ControllerListener() && mechanisms[m] == "" {
-		scope{s.loader, ""}.wrong(mechanismKey, fmt.Sprintf("%s, because Baton does not support %s yet", mechanismsExpected, m))
+	if m := s.ownMechanism(); s.listener == s.c.ControllerListener() && moduleOf(m) == "" {
+		scope{s.loader, ""}.wrong(mechanismKey, fmt.Sprintf("OAUTHBEARER, %s, because Baton cannot log in with %s", mechanismsExpected, m))
 		return false
 	}
 	return true
@@ -401,6 +402,7 @@ func (s scope) sasl() SASL {
 		s.login(&out)
 	} else {
 		s.attempt(func() { s.forwardingLogin(&out) })
+		s.attempt(func() { s.forwardingOAuthLogin(&out) })
 	}
 	return out
 }
@@ -508,6 +510,10 @@ func (s scope) login(out *SASL) {
 		}
 		s.wrong(enabledKey, "a list with "+out.Mechanism+", which brokers use ("+mechanismKey+")")
 	}
+	if out.Mechanism == oauthBearer {
+		s.ownOAuthLogin(out)
+		return
+	}
 	for _, key := range []string{"sasl.login.callback.handler.class", "sasl.login.class"} {
 		if key = s.handler(out.Mechanism, key); key != "" {
 			s.bad(key, "no class, because Baton cannot run Java classes; set the user name and password in "+s.loginKey(out.Mechanism))
@@ -605,7 +611,7 @@ func (m loginModule) wrong(expected string) {
 // module finds the login module for a mechanism: in the setting with the prefix of the listener and the mechanism, in the context
 // <listener>.KafkaServer of the JAAS file, or in its context KafkaServer.
 func (s scope) module(mechanism string) (loginModule, bool) {
-	key, class := s.loginKey(mechanism), mechanisms[mechanism]
+	key, class := s.loginKey(mechanism), moduleOf(mechanism)
 	if _, ok := s.c.scoped[key]; ok {
 		if s.unresolved[key] != nil {
 			s.bad(key, s.unresolved[key].Error())
@@ -676,7 +682,7 @@ func (l *loader) keepListenerSettings() {
 // withKey is the spec for the same setting with the prefix of a listener.
 func (s *spec) withKey(key string) spec {
 	out := *s
-	out.key = key
+	out.key, out.reload = key, s.reload || isOAuthModule(key)
 	out.format = func(c *Config) string { return c.scoped[key].Reveal() }
 	return out
 }
@@ -695,11 +701,11 @@ func (l *loader) ownListener(key string) string {
 	return ""
 }
 
-// reloadTLS takes over the reloadable settings for TLS.
-func (c *Config) reloadTLS(next *Config) {
+// reloadScoped takes over the reloadable settings for TLS, and those of Baton's login with OAUTHBEARER.
+func (c *Config) reloadScoped(next *Config) {
 	c.scoped, c.security = maps.Clone(c.scoped), maps.Clone(c.security)
 	for key := range merged(c.scoped, next.scoped) {
-		if !specOf(key).reload {
+		if !specOf(key).withKey(key).reload {
 			continue
 		}
 		delete(c.scoped, key)
@@ -717,6 +723,9 @@ func (c *Config) reloadTLS(next *Config) {
 	for name, s := range c.security {
 		if n := next.security[name]; n.Protocol == s.Protocol {
 			s.TLS = n.TLS
+			if s.SASL.OAuth != nil && n.SASL.OAuth != nil {
+				s.SASL.OAuth = n.SASL.OAuth
+			}
 			c.security[name] = s
 		}
 	}

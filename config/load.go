@@ -266,7 +266,7 @@ func (l *loader) warnMisread() {
 			continue
 		}
 		if hint := misreadHint(key, g.value); hint != "" {
-			l.warn(SeverityWarn, []string{key}, "%s: %s is read as %s, %s", g.where, key, quote(g.value), hint)
+			l.warn(SeverityWarn, []string{key}, "%s: %s is read as %s, %s", g.where, key, quote(specOf(key).masked(g.value)), hint)
 		}
 	}
 }
@@ -304,7 +304,7 @@ func (l *loader) missing(s *spec) {
 // bad records an error for a key that was given, and what was expected. Each key is reported once.
 func (l *loader) bad(key, expected string) {
 	g := l.raw[key]
-	e := &KeyError{Where: g.where, Key: key, Value: g.value, Expected: expected}
+	e := &KeyError{Where: g.where, Key: key, Value: specOf(key).masked(g.value), Expected: expected}
 	if g.provided {
 		e.Expected, _, _ = strings.Cut(expected, ", found ")
 	}

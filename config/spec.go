@@ -22,6 +22,8 @@ type spec struct {
 	shared   bool // cluster-wide: compared with the brokers' own value
 	secret   bool // never shown, and not allowed in --set
 	scoped   bool // see scoped
+	// mask removes the parts of a value that may be secret. It may be nil.
+	mask func(string) string
 }
 
 type option func(*spec)
@@ -36,9 +38,16 @@ func (s *spec) show(c *Config) string {
 		return Hidden
 	}
 	if g := c.origins[s.key]; g.provided {
-		return g.value
+		return s.masked(g.value)
 	}
-	return s.format(c)
+	return s.masked(s.format(c))
+}
+
+func (s *spec) masked(value string) string {
+	if s == nil || s.mask == nil {
+		return value
+	}
+	return s.mask(value)
 }
 
 // expected returns what parse expects, for errors about a value that must not be shown. It is the error of another value.
@@ -64,7 +73,8 @@ var specByKey = func() map[string]*spec {
 
 func buildSpecs() []spec {
 	all := slices.Concat(zooKeeperSpecs(), listenerSpecs(), topicSpecs(), logSpecs(), internalTopicSpecs(),
-		ownSpecs(), lossSpecs(), rebalanceSpecs(), securitySpecs(), tlsSpecs(), saslSpecs(), zooKeeperTLSSpecs(), adminSpecs(), usageSpecs())
+		ownSpecs(), lossSpecs(), rebalanceSpecs(), securitySpecs(), tlsSpecs(), saslSpecs(), oauthSpecs(),
+		zooKeeperTLSSpecs(), adminSpecs(), usageSpecs())
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.key, b.key) })
 	return all
 }

@@ -9,18 +9,22 @@ import (
 )
 
 type securityMetrics struct {
-	expiry     *certificateExpiry
-	handshakes *prometheus.CounterVec
-	logins     *prometheus.CounterVec
-	ownLogins  *prometheus.CounterVec
+	expiry, token *remainingTime
+	handshakes    *prometheus.CounterVec
+	logins        *prometheus.CounterVec
+	ownLogins     *prometheus.CounterVec
 }
 
 func newSecurityMetrics(s *Set) securityMetrics {
-	const expiry = "baton_certificate_remaining_days"
+	const expiry, token = "baton_certificate_remaining_days", "baton_oauth_token_remaining_seconds"
 	s.checkLabels(expiry, "listener")
+	s.checkLabels(token, "listener")
 	return securityMetrics{
-		expiry: register(s, &certificateExpiry{desc: prometheus.NewDesc(expiry,
+		expiry: register(s, &remainingTime{unit: 24 * time.Hour, desc: prometheus.NewDesc(expiry,
 			"Days until the TLS certificate that Baton uses for the listener expires. Negative if it has expired.", []string{"listener"}, nil)}),
+		token: register(s, &remainingTime{unit: time.Second, desc: prometheus.NewDesc(token,
+			"Seconds until the OAuth token with which Baton logs in to the listener expires. Negative if it has expired.",
+			[]string{"listener"}, nil)}),
 		handshakes: s.counters("baton_tls_handshake_failures_total", "Failed TLS handshakes with clients and brokers that connected to Baton (peer client), and with brokers "+
 			"to which Baton connected (peer server), by reason: certificate, protocol, closed or other.", "listener", "peer", "reason"),
 		logins: s.counters("baton_client_logins_total", "Clients and brokers that have authenticated at Baton with TLS or SASL, by result: ok, failed, again (the client has renewed its SASL login), "+
@@ -29,23 +33,24 @@ func newSecurityMetrics(s *Set) securityMetrics {
 	}
 }
 
-// certificateExpiry reads the certificates for each scrape.
-type certificateExpiry struct {
+// remainingTime reads for each scrape when the certificates or tokens of the listeners expire.
+type remainingTime struct {
+	unit time.Duration
 	desc *prometheus.Desc
 	read atomic.Pointer[func() map[string]time.Time]
 }
 
 // Describe implements prometheus.Collector.
-func (c *certificateExpiry) Describe(out chan<- *prometheus.Desc) { out <- c.desc }
+func (c *remainingTime) Describe(out chan<- *prometheus.Desc) { out <- c.desc }
 
 // Collect implements prometheus.Collector.
-func (c *certificateExpiry) Collect(out chan<- prometheus.Metric) {
+func (c *remainingTime) Collect(out chan<- prometheus.Metric) {
 	read := c.read.Load()
 	if read == nil {
 		return
 	}
 	for listener, at := range (*read)() {
-		out <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, time.Until(at).Hours()/24, listener)
+		out <- prometheus.MustNewConstMetric(c.desc, prometheus.GaugeValue, time.Until(at).Seconds()/c.unit.Seconds(), listener)
 	}
 }
 
@@ -61,6 +66,9 @@ func (s *Set) CertificateExpiry(read func() map[string]time.Time) {
 	}
 	s.own.expiry.read.Store(&read)
 }
+
+// TokenExpiry sets the function that returns when the OAuth tokens of the listeners expire.
+func (s *Set) TokenExpiry(read func() map[string]time.Time) { s.own.token.read.Store(&read) }
 
 // HandshakeFailed counts a failed TLS handshake. peer is client or server.
 func (s *Set) HandshakeFailed(listener, peer, reason string) {

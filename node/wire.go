@@ -130,6 +130,7 @@ func (p *parts) processDuties() []func(context.Context) {
 		p.security.WatchStores,
 		func(ctx context.Context) { p.security.WatchKerberos(ctx, p.brokers.Registered) },
 		func(ctx context.Context) { p.security.WatchKDC(ctx, p.journal) },
+		func(ctx context.Context) { p.security.WatchTokens(ctx, p.journal, p.access.Refresh) },
 		p.history.CopyJournals,
 		p.comparison.Run,
 		p.load.Run,

@@ -354,7 +354,8 @@ function drawBatons({ control: c, kinds, counts }) {
   const list = el('ul', c.batons.map(b => el('li', batonName(b), ` on ${b.host}: `, state(b))),
     c.zookeeper.map(s => el(s.offline || s.notServing ? 'li.bad' : 'li', `ZooKeeper ${s.address}: ${s.offline ? 'does not respond' : s.notServing ? 'runs, but serves no requests' : s.role ?? 'runs'}`)));
   const trouble = ['zookeeper-offline', 'zookeeper-server', 'no-controller', 'cannot-lead', 'no-standby', 'connection-test', 'certificate', 'replaced-by-broker', 'unknown-state',
-    'baton-unreachable', 'controller-idle', 'kdc-offline', 'kerberos-login', 'dns', 'new-connections'].some(kind => kinds[kind]);
+    'baton-unreachable', 'controller-idle', 'kdc-offline', 'kerberos-login', 'token-endpoint-offline', 'oauth-login',
+    'dns', 'new-connections'].some(kind => kinds[kind]);
   draw('batons', title('Batons and ZooKeeper'), trouble || isStale() ? list :
     el('details', el('summary', `${count(c.batons.filter(b => !b.offlineSince).length, 'Baton')} and ${count(c.zookeeper.length, 'ZooKeeper server')} are online`), list));
 }

@@ -19,6 +19,7 @@ import (
 	"baton/internal/clientprops"
 	"baton/internal/phrase"
 	"baton/internal/secure"
+	"baton/internal/secure/oauth"
 	"baton/internal/secure/sasl"
 	"baton/partition"
 )
@@ -209,7 +210,12 @@ func (f *electFlags) security(environ []string) (*secure.Listeners, error) {
 func (f *electFlags) connectError(addrs []string, secured bool, err error) error {
 	file := cmp.Or(f.commandConfig, f.properties)
 	var rejected *sasl.LoginError
+	token, aboutToken := errors.AsType[*oauth.Error](err)
 	switch {
+	case aboutToken && token.Kind == oauth.Unreachable:
+		return admin.Unreachable("%s: %w", file, token)
+	case aboutToken:
+		return fmt.Errorf("%s: %w", file, token)
 	case errors.As(err, &rejected) && rejected.Rejected:
 		return fmt.Errorf("%s: %w", file, loginRejected(rejected))
 	case !secured && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)):

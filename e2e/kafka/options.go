@@ -64,6 +64,8 @@ type Options struct {
 	Mechanism string
 	// KDC makes the mechanism GSSAPI, also for ZooKeeperLogin. The cluster adds its principals.
 	KDC *localkdc.KDC
+	// Tokens makes the mechanism OAUTHBEARER, with signed tokens from this endpoint.
+	Tokens *TokenEndpoint
 	// Authority issues the certificates; nil: one of the cluster's own.
 	Authority *Authority
 	// Authorizer gives the brokers Kafka's AclAuthorizer and each listener a user, see Principal: TwoListeners is implied. That of INTERNAL has

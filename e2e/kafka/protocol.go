@@ -26,7 +26,8 @@ const (
 
 // Values of Options.Mechanism.
 const (
-	GSSAPI      = "GSSAPI" // see Options.KDC
+	GSSAPI      = "GSSAPI"      // see Options.KDC
+	OAuthBearer = "OAUTHBEARER" // see Options.Tokens
 	Plain       = "PLAIN"
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
@@ -39,6 +40,10 @@ func (o *Options) completeProtocol() error {
 	}
 	if o.sasl() && o.KDC != nil {
 		o.Mechanism = GSSAPI
+		return nil
+	}
+	if o.sasl() && o.Tokens != nil {
+		o.Mechanism = OAuthBearer
 		return nil
 	}
 	if o.sasl() {
@@ -87,6 +92,10 @@ func (c *Cluster) protocolProperties(b *Broker) (properties, error) {
 	p["sasl.enabled.mechanisms"], p["sasl.mechanism.inter.broker.protocol"] = o.Mechanism, o.Mechanism
 	if o.Mechanism == GSSAPI {
 		p.merge(kerberosProperties())
+		return p, nil
+	}
+	if o.Tokens != nil {
+		p.merge(o.oauthProperties())
 		return p, nil
 	}
 	users := ""
@@ -139,6 +148,8 @@ func (c *Cluster) openAccess() (err error) {
 			if a.mechanism, err = c.kerberosAccess(userOf(l), p); err != nil {
 				return err
 			}
+		} else if o.Mechanism == OAuthBearer {
+			a.mechanism = o.oauthAccess(userOf(l), p)
 		} else if o.sasl() {
 			a.mechanism = mechanism(o.Mechanism, userOf(l))
 			p["sasl.mechanism"], p["sasl.jaas.config"] = o.Mechanism, o.login(userOf(l))
@@ -164,7 +175,7 @@ func mechanism(name, user string) sasl.Mechanism {
 
 // createUsers writes the users' SCRAM credentials, which brokers need when they start.
 func (c *Cluster) createUsers() error {
-	if !c.opts.sasl() || c.opts.Mechanism == Plain || c.opts.Mechanism == GSSAPI {
+	if c.opts.Mechanism != ScramSHA256 && c.opts.Mechanism != ScramSHA512 {
 		return nil
 	}
 	create := func(path, data string, acl []zk.ACL) error {

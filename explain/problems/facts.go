@@ -34,6 +34,9 @@ type Facts struct {
 	ConnectionDoubts []string
 	// Tickets is nil unless this Baton gets no Kerberos tickets.
 	Tickets *Tickets
+	// Tokens is nil unless this Baton gets no OAuth tokens, and RejectedToken unless a broker has just rejected one.
+	Tokens        *Tokens
+	RejectedToken *RejectedToken
 	// Risky has the recent elections in which Kafka's controller may have lost records that Baton would have kept, oldest first.
 	Risky []RiskyElection
 	// Before is the last verdict for which this Baton could see the cluster. It may be nil.
@@ -47,6 +50,18 @@ type Tickets struct {
 	NoKDC    bool      // no KDC answers; otherwise one refuses the login
 	Why, Fix string
 }
+
+// Tokens says why a Baton gets no OAuth tokens.
+type Tokens struct {
+	Since      time.Time
+	Expires    time.Time // when its last token expires or has expired; zero: it has never had one, or the token does not say it
+	Valid      bool      // that token can still be used
+	NoEndpoint bool      // the token endpoint does not answer; otherwise it refuses the login, or the token file cannot be used
+	Why, Fix   string
+}
+
+// RejectedToken describes the OAuth token that a broker rejects, and what helps.
+type RejectedToken struct{ Why, Fix string }
 
 // RiskyElection is an election of Kafka's controller whose leader may have lacked acknowledged records.
 type RiskyElection struct {

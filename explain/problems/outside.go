@@ -10,14 +10,17 @@ import (
 	"baton/explain"
 )
 
-// This file has the causes outside of Kafka: the KDC, DNS and the network. Open connections hide them, until a restart needs new ones.
+// This file has the causes outside of Kafka: the KDC, the token endpoint, DNS and the network. Open connections hide them,
+// until a restart needs new ones.
 
 // Kinds of causes that explain why new connections fail.
 const (
-	kdcOffline     = "kdc-offline"
-	kerberosLogin  = "kerberos-login"
-	noDNS          = "dns"
-	newConnections = "new-connections"
+	kdcOffline      = "kdc-offline"
+	kerberosLogin   = "kerberos-login"
+	endpointOffline = "token-endpoint-offline"
+	oauthLogin      = "oauth-login"
+	noDNS           = "dns"
+	newConnections  = "new-connections"
 )
 
 const restartNothing = "until then, do not restart brokers or Batons"
@@ -30,6 +33,12 @@ func (f *Facts) outside() []Cause {
 	if f.Tickets != nil {
 		return []Cause{f.noTickets()}
 	}
+	if f.Tokens != nil {
+		return []Cause{f.noTokens()}
+	}
+	if c, ok := f.rejectedToken(); ok {
+		return []Cause{c}
+	}
 	if c, ok := f.noNewConnections(); ok {
 		return []Cause{c}
 	}
@@ -37,7 +46,7 @@ func (f *Facts) outside() []Cause {
 }
 
 func isOutside(c Cause) bool {
-	return slices.Contains([]string{kdcOffline, kerberosLogin, noDNS, newConnections}, c.Kind)
+	return slices.Contains([]string{kdcOffline, kerberosLogin, endpointOffline, oauthLogin, noDNS, newConnections}, c.Kind)
 }
 
 func (f *Facts) noTickets() Cause {
@@ -55,10 +64,7 @@ func (f *Facts) noTickets() Cause {
 	tickets := self + " has no ticket, so it cannot log in anywhere."
 	switch {
 	case t.Expire.After(f.Now):
-		when := clock(t.Expire)
-		if t.Expire.Sub(f.Now) >= 24*time.Hour {
-			when = explain.Stamp(t.Expire)
-		}
+		when := f.future(t.Expire)
 		c.Until, c.summary = t.Expire, c.Title+". Tickets expire at "+when+"."
 		tickets = "The tickets of " + self + " expire at " + when + ". From then on, it has only the connections that are open."
 	case !t.Expire.IsZero():
@@ -68,6 +74,54 @@ func (f *Facts) noTickets() Cause {
 	}
 	c.Details = []string{sentence(shorten(t.Why, maxText)), tickets, others}
 	return c
+}
+
+// future formats a time, with its date if it is a day away or more.
+func (f *Facts) future(t time.Time) string {
+	if t.Sub(f.Now) >= 24*time.Hour {
+		return explain.Stamp(t)
+	}
+	return clock(t)
+}
+
+func (f *Facts) noTokens() Cause {
+	t, self := f.Tokens, f.Control.self()
+	c := Cause{Kind: endpointOffline, Impact: NoNewConnections, Title: "The OAuth token endpoint does not answer", Since: t.Since, blocks: true,
+		noStartBefore: "the token endpoint answers again",
+		Steps:         step("Start the token endpoint, or repair the network to it", restartNothing+": they need a token", checkCommand)}
+	others := "Brokers and clients need the endpoint, too. Their own tokens may expire sooner."
+	if !t.NoEndpoint {
+		c.Kind, c.Title, c.noStartBefore = oauthLogin, "Baton gets no OAuth token", "Baton gets tokens again"
+		c.Steps = step(upper(t.Fix), restartNothing+"; after a change of the settings, run `controller config reload`", checkCommand)
+		others = "Brokers with the same settings get no token either."
+	}
+	token := self + " has no token, so it cannot log in to any broker."
+	switch {
+	case t.Valid && t.Expires.IsZero():
+		token = self + " uses its last token, which does not say when it expires."
+	case t.Valid:
+		c.Until, c.summary = t.Expires, c.Title+". The token expires at "+f.future(t.Expires)+"."
+		token = "The token of " + self + " expires at " + f.future(t.Expires) + ". Until then, it works as usual."
+	case !t.Expires.IsZero():
+		c.Impact, c.summary = NoRepair, c.Title+". The token has expired."
+		token = "The token of " + self + " expired at " + clock(t.Expires) + ". It cannot log in, and brokers that end a session " +
+			"with its token accept no more requests on open connections."
+	}
+	c.Details = []string{sentence(t.Why), token, others}
+	return c
+}
+
+// rejectedToken finds that all brokers reject the token. If only some do, the cause is in these brokers.
+func (f *Facts) rejectedToken() (Cause, bool) {
+	failures, brokers := f.newFailures()
+	failures = slices.DeleteFunc(failures, func(n Failure) bool { return !n.Refused })
+	t := f.RejectedToken
+	if t == nil || len(failures) == 0 || len(failures) < brokers {
+		return Cause{}, false
+	}
+	return Cause{Kind: oauthLogin, Impact: NoNewConnections, Title: "All brokers reject Baton's OAuth token", Since: failures[0].Since,
+		blocks: true, noStartBefore: "the brokers accept Baton's token", Details: []string{sentence(t.Why)},
+		Steps: step(upper(t.Fix), restartNothing, checkCommand)}, true
 }
 
 // newFailures returns the failures of new connections to the registered brokers, by id, and how many brokers there are.

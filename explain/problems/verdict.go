@@ -48,7 +48,8 @@ func (i Impact) Severity() Severity {
 
 // Cause is one thing that is wrong, with all its effects.
 type Cause struct {
-	// Kind is kdc-offline, kerberos-login, dns, new-connections, zookeeper-offline, no-controller, cannot-lead, controller-idle,
+	// Kind is kdc-offline, kerberos-login, token-endpoint-offline, oauth-login, dns, new-connections,
+	// zookeeper-offline, no-controller, cannot-lead, controller-idle,
 	// unknown-state, brokers-offline, broker-forgotten, log-directory, login-refused, broker-silent, replicas-lost-records, no-leader,
 	// few-replicas, replica-stuck, catching-up, records-lost, risky-election, listener, replaced-by-broker, baton-unreachable, no-standby,
 	// disk-fills, connection-test, certificate, zookeeper-server, invalid-znodes or alarm.

@@ -19,6 +19,7 @@ import (
 
 	"baton/config"
 	"baton/internal/jaas"
+	"baton/internal/secure/oauth"
 )
 
 // Listener is the name of the settings that Read returns. A client does not know the names of the brokers' listeners.
@@ -26,7 +27,7 @@ const Listener = "CLIENT"
 
 var (
 	protocols  = []string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
-	mechanisms = []string{"GSSAPI", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
+	mechanisms = []string{"GSSAPI", "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"}
 )
 
 // reader has the content of a file, and the errors so far.
@@ -99,6 +100,8 @@ func (r *reader) bad(key, expected string) {
 	value := fmt.Sprintf("%.200q", p.Value)
 	if config.IsSecret(key) {
 		value = config.Hidden
+	} else if key == oauth.URLKey {
+		value = fmt.Sprintf("%.200q", oauth.ShowURL(p.Value))
 	}
 	r.errs = append(r.errs, fmt.Errorf("%s:%d: %s=%s: expected %s", r.file, p.Line, key, value, expected))
 }
@@ -159,13 +162,17 @@ func (r *reader) store(prefix, pem string) config.Store {
 }
 
 func (r *reader) sasl() config.SASL {
+	s := config.SASL{Mechanism: cmp.Or(r.value("sasl.mechanism"), "GSSAPI")}
+	if s.Mechanism == "OAUTHBEARER" {
+		r.oauth(&s)
+		return s
+	}
 	for _, key := range []string{"sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class"} {
 		r.rejectClass(key, "takes the user name and the password from sasl.jaas.config")
 	}
-	s := config.SASL{Mechanism: cmp.Or(r.value("sasl.mechanism"), "GSSAPI")}
 	switch {
 	case !slices.Contains(mechanisms, s.Mechanism):
-		r.bad("sasl.mechanism", strings.Join(mechanisms[:3], ", ")+" or "+mechanisms[3])
+		r.bad("sasl.mechanism", strings.Join(mechanisms[:4], ", ")+" or "+mechanisms[4])
 	case s.Mechanism == "GSSAPI":
 		r.kerberos(&s)
 	default:

@@ -74,6 +74,9 @@ func (l *Listeners) Update(settings []config.ListenerSecurity) {
 	for _, s := range settings {
 		if x := l.named[s.Listener]; x != nil && s.Protocol == x.protocol {
 			x.settings.Store(&s)
+			if tokens := l.OAuthClient(s.Listener); tokens != nil {
+				tokens.Update(s.SASL.OAuth)
+			}
 		}
 	}
 	l.Reload()

@@ -21,6 +21,7 @@ import (
 	"baton/config"
 	"baton/internal/principal"
 	"baton/internal/secure/kerberos"
+	"baton/internal/secure/oauth"
 	"baton/internal/secure/sasl"
 )
 
@@ -41,8 +42,10 @@ type Listeners struct {
 	metrics   Metrics // may be nil
 	named     map[string]*listener
 	kerberos  *kerberos.Logins
-	legacy    sync.Map   // hosts whose certificate has no SAN, which is logged once
-	reloading sync.Mutex // one reload at a time
+	oauth     map[string]*oauth.Client                        // by oauth.Settings.Listener
+	connect   func(context.Context, string) (net.Conn, error) // to token endpoints
+	legacy    sync.Map                                        // hosts whose certificate has no SAN, which is logged once
+	reloading sync.Mutex                                      // one reload at a time
 }
 
 type listener struct {
@@ -79,12 +82,16 @@ func open(settings []config.ListenerSecurity, log *zap.Logger, starting bool) (*
 	if log == nil {
 		log = zap.NewNop()
 	}
-	l := &Listeners{log: log, named: map[string]*listener{}, kerberos: kerberos.NewLogins()}
+	l := &Listeners{log: log, named: map[string]*listener{}, kerberos: kerberos.NewLogins(), oauth: map[string]*oauth.Client{},
+		connect: dialTCP}
 	var errs []error
 	for _, s := range settings {
 		x := &listener{name: s.Listener, protocol: s.Protocol}
 		x.settings.Store(&s)
 		l.named[s.Listener] = x
+		if o := s.SASL.OAuth; o != nil && l.oauth[o.Listener] == nil {
+			l.oauth[o.Listener] = oauth.NewClient(o, l.dialEndpoint)
+		}
 		if !x.tls() {
 			continue
 		}
@@ -154,7 +161,8 @@ func (l *Listeners) Client(ctx context.Context, nc net.Conn, listener, host stri
 		}
 	}
 	if x.sasl() {
-		if nc, err = sasl.LoginAt(ctx, nc, x.settings.Load().SASL, sasl.Broker{Host: host, Kerberos: l.KerberosClient(listener)}); err != nil {
+		broker := sasl.Broker{Host: host, Kerberos: l.KerberosClient(listener), OAuth: l.OAuthClient(listener)}
+		if nc, err = sasl.LoginAt(ctx, nc, x.settings.Load().SASL, broker); err != nil {
 			if l.metrics != nil && ctx.Err() == nil {
 				l.metrics.LoginFailed(x.name)
 			}

@@ -32,6 +32,7 @@ const (
 	LeaderLog = "leader-log" // log end offset of a leader that went offline, or records that were lost with it
 	ZooKeeper = "zookeeper"  // an election in the ZooKeeper ensemble. Each Baton records it
 	Kerberos  = "kerberos"   // a Baton gets no tickets, or gets them again. Each Baton records it
+	OAuth     = "oauth"      // a Baton gets no tokens, or gets them again, or a broker rejects them. Each Baton records it
 	Returned  = "returned"   // records of a former in-sync replica that the new leader does not have
 )
 

@@ -11,6 +11,7 @@ import (
 
 	"baton/config"
 	"baton/internal/secure/kerberos"
+	"baton/internal/secure/oauth"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,6 +30,9 @@ type LoginError struct {
 }
 
 func (e *LoginError) Error() string {
+	if e.Mechanism == OAuthBearer { // the token has the user
+		return fmt.Sprintf("cannot log in at broker %s with %s: %v", e.Broker, e.Mechanism, e.Cause)
+	}
 	return fmt.Sprintf("cannot log in at broker %s as user %q with %s: %v", e.Broker, e.User, e.Mechanism, e.Cause)
 }
 
@@ -42,13 +46,14 @@ func Login(ctx context.Context, nc net.Conn, s config.SASL) (net.Conn, error) {
 	return LoginAt(ctx, nc, s, Broker{})
 }
 
-// Broker is what a login with GSSAPI needs to get a ticket.
+// Broker is what a login needs to get a ticket for GSSAPI, or a token for OAUTHBEARER.
 type Broker struct {
 	Host     string // as the broker advertises it
 	Kerberos *kerberos.Client
+	OAuth    *oauth.Client
 }
 
-// LoginAt is Login for all mechanisms, with GSSAPI.
+// LoginAt is Login for all mechanisms, with GSSAPI and OAUTHBEARER.
 func LoginAt(ctx context.Context, nc net.Conn, s config.SASL, broker Broker) (net.Conn, error) {
 	l := &login{nc: nc, settings: s, broker: broker}
 	l.send = l.sendAlone
@@ -87,7 +92,7 @@ func (l *login) run(ctx context.Context) error {
 	if !stop() && err == nil { // the deadline is in the past, or will be
 		err = ctx.Err()
 	}
-	if err != nil && ctx.Err() != nil && !errors.Is(err, kerberos.ErrNoKDC) {
+	if err != nil && ctx.Err() != nil && !errors.Is(err, kerberos.ErrNoKDC) && !errors.Is(err, oauth.ErrNoToken) {
 		err = ctx.Err()
 	}
 	if err == nil {
@@ -103,6 +108,7 @@ func (l *login) failed(err error, rejected bool) error {
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
 		err = fmt.Errorf("the broker did not answer in time: %w", err)
 	}
+	rejected = rejected && !errors.Is(err, oauth.ErrNoToken) // that says nothing about the broker
 	return &LoginError{Broker: l.nc.RemoteAddr().String(), User: l.settings.User, Mechanism: l.settings.Mechanism, Rejected: rejected, Cause: err}
 }
 
@@ -184,21 +190,28 @@ type clientSide struct {
 	first []byte
 	// next returns the answer to a message of the broker.
 	next func([]byte) (answer []byte, done bool, err error)
-	// rejected is called if the broker does not accept the credentials. It returns what an operator can do.
-	rejected func() string
+	// rejected is called if the broker does not accept the credentials. It adds what an operator can do to the broker's error.
+	rejected func(error) error
+}
+
+func withHint(hint func() string) func(error) error {
+	return func(err error) error { return fmt.Errorf("%s: %w", hint(), err) }
 }
 
 func (l *login) clientSide(ctx context.Context) (c clientSide, err error) {
 	if l.settings.Mechanism == GSSAPI {
 		return gssapiClient(ctx, l.broker)
 	}
+	if l.settings.Mechanism == OAuthBearer {
+		return oauthClient(ctx, l.broker.OAuth)
+	}
 	c.first, c.next, err = clientMechanism(&l.settings)
-	c.rejected = func() string {
+	c.rejected = withHint(func() string {
 		if l.settings.Token {
 			return "check that the delegation token has not expired"
 		}
 		return "compare username and password in the listener's JAAS entry with those of the brokers"
-	}
+	})
 	return c, err
 }
 
@@ -211,7 +224,7 @@ func clientMechanism(s *config.SASL) (first []byte, next func([]byte) (answer []
 		return scramClient(s)
 	}
 	if s.Mechanism != Plain {
-		return nil, nil, fmt.Errorf("Baton does not support this mechanism: set sasl.mechanism.inter.broker.protocol to one of %v", append(Mechanisms(), GSSAPI)) //nolint:staticcheck // a name
+		return nil, nil, fmt.Errorf("Baton does not support this mechanism: set sasl.mechanism.inter.broker.protocol to one of %v", append(Mechanisms(), GSSAPI, OAuthBearer)) //nolint:staticcheck // a name
 	}
 	return []byte("\x00" + s.User + "\x00" + s.Password.Reveal()), func([]byte) ([]byte, bool, error) { return nil, true, nil }, nil
 }
@@ -227,7 +240,7 @@ func handshakeError(r *kmsg.SASLHandshakeResponse) error {
 	return err
 }
 
-func authenticateError(r *kmsg.SASLAuthenticateResponse, rejected func() string) error {
+func authenticateError(r *kmsg.SASLAuthenticateResponse, rejected func(error) error) error {
 	if r == nil {
 		return errors.New("unexpected response to SaslAuthenticate")
 	}
@@ -238,5 +251,5 @@ func authenticateError(r *kmsg.SASLAuthenticateResponse, rejected func() string)
 	if !errors.Is(err, kerr.SaslAuthenticationFailed) {
 		return err
 	}
-	return fmt.Errorf("%s: %w", rejected(), err)
+	return rejected(err)
 }

@@ -63,8 +63,8 @@ func (c *conn) Write(b []byte) (int, error) {
 		return 0, c.failed
 	}
 	if c.out.between() && c.due() {
-		if c.failed = c.renew(); c.failed != nil {
-			return 0, c.failed
+		if err := c.renewIfPossible(); err != nil {
+			return 0, err
 		}
 	}
 	begun := int64(0)
@@ -98,14 +98,30 @@ func (c *conn) due() bool {
 	return true
 }
 
-// renew authenticates again.
-func (c *conn) renew() error {
+// renewIfPossible returns nil if a request can be sent. If only a token is missing, nothing was sent, and a later Write may succeed.
+func (c *conn) renewIfPossible() error {
+	if c.broker.OAuth != nil {
+		if helps, err := c.tokenHelps(); !helps {
+			return err
+		}
+	}
+	c.failed = c.renew()
+	return c.failed
+}
+
+func (c *conn) loginDeadline() time.Time {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	deadline := time.Now().Add(exchangeTimeout)
 	if !c.writeDeadline.IsZero() && c.writeDeadline.Before(deadline) {
-		deadline = c.writeDeadline
+		return c.writeDeadline
 	}
-	c.mu.Unlock()
+	return deadline
+}
+
+// renew authenticates again.
+func (c *conn) renew() error {
+	deadline := c.loginDeadline()
 	l := &login{nc: c.Conn, settings: c.settings, broker: c.broker}
 	l.send = func(frame []byte) ([]byte, error) {
 		c.mu.Lock()

@@ -50,7 +50,7 @@ func gssapiClient(ctx context.Context, broker Broker) (clientSide, error) {
 		return clientSide{}, err
 	}
 	answered := false
-	return clientSide{first: attempt.First, rejected: attempt.Rejected, next: func(offer []byte) ([]byte, bool, error) {
+	return clientSide{first: attempt.First, rejected: withHint(attempt.Rejected), next: func(offer []byte) ([]byte, bool, error) {
 		if answered {
 			return nil, true, nil
 		}

@@ -68,6 +68,7 @@ type authorization struct {
 	problem string
 	read    *acl.ACLs
 	config  *config.Config
+	own     string // Baton's principal, which is known only when it has an OAuth token
 
 	replaced chan struct{} // closed when there is a newer one
 }
@@ -133,11 +134,12 @@ func (a *Access) Refresh() {
 	defer a.mu.Unlock()
 	c := a.Env.Config()
 	kind, problem := a.Brokers.Authorizer(c)
-	before := a.authorization.Load()
-	if before != nil && before.kind == kind && before.problem == problem && before.read == a.acls.now && before.config == c {
+	before, own := a.authorization.Load(), a.Security.OwnPrincipal(c)
+	if before != nil && before.own == own && before.kind == kind && before.problem == problem && before.read == a.acls.now &&
+		before.config == c {
 		return
 	}
-	next := &authorization{kind: kind, problem: problem, read: a.acls.now, config: c, replaced: make(chan struct{})}
+	next := &authorization{kind: kind, problem: problem, read: a.acls.now, config: c, own: own, replaced: make(chan struct{})}
 	switch {
 	case problem != "":
 		next.err = errors.New(problem)
@@ -147,7 +149,7 @@ func (a *Access) Refresh() {
 			next.err = errors.New("they are being read from ZooKeeper")
 		}
 	case kind == config.OtherAuthorizer:
-		next.acls = withoutAuthorizer(c, a.Security.OwnPrincipal(c))
+		next.acls = withoutAuthorizer(c, own)
 	default:
 		next.err = fmt.Errorf("no broker has reported its settings, and %s is not set", check.AuthorizerKey)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/internal/secure/oauth"
 	"baton/internal/waits"
 	"baton/zkstore"
 )
@@ -29,6 +30,8 @@ const (
 	answerWait = waits.OtherBatonsMS * time.Millisecond
 	// askedAgain is how long the answers of other Batons count while a problem lasts.
 	askedAgain = 30 * time.Second
+	// tokenSkew is how long after its end brokers accept a token by default (sasl.oauthbearer.clock.skew.seconds).
+	tokenSkew = 30 * time.Second
 	// defaultSession is the brokers' default of zookeeper.session.timeout.ms.
 	defaultSession = 18 * time.Second
 )
@@ -141,6 +144,24 @@ func (c *connections) lives(l *brokerLink, now time.Time) bool {
 	expiring := min(now.Sub(l.failed), now.Sub(c.steady)) // how long ZooKeeper has had to expire its session
 	return judge(&evidence{of: testedBroker, new: l.sign, failing: now.Sub(l.failed),
 		outlivedSession: !c.steady.IsZero() && expiring >= cmp.Or(c.session, defaultSession)+SessionSlack}).outcome == alive
+}
+
+// brokersGetTokens reports whether the token endpoint certainly answers the brokers, although it does not answer this Baton. Then a broker
+// is a better controller. The proof is a broker that has started or logged in when all tokens from before the outage had expired, and
+// that this Baton's requests have gone on failing since then.
+func (c *connections) brokersGetTokens(o *oauth.Outage) bool {
+	if o == nil || o.Lifetime == 0 {
+		return false
+	}
+	proves := func(login time.Time) bool {
+		return login.After(o.Since.Add(o.Lifetime+tokenSkew)) && o.Last.Sub(login) >= failingTime
+	}
+	for _, l := range c.brokers {
+		if proves(l.seen) {
+			return true
+		}
+	}
+	return proves(c.fromBroker)
 }
 
 // whyCutOff returns why this Baton could not lead the cluster, because it reaches too few of the brokers that certainly live; "" if it

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/secure/oauth"
+	"baton/internal/secure/sasl"
 	"baton/internal/sleep"
 	"baton/wire"
 )
@@ -86,7 +88,17 @@ func (h *heartbeat) request(ctx context.Context, id int32) {
 		h.waiting = true
 		h.mu.Unlock()
 		if free {
-			if _, err := h.nc.Write(frame); err != nil {
+			_, err := h.nc.Write(frame)
+			_, noLogin := errors.AsType[*sasl.LoginError](err)
+			switch {
+			case noLogin: // the connection is open, but takes no more requests
+				_ = h.nc.Close()
+				return
+			case errors.Is(err, oauth.ErrNoToken): // nothing was sent, and the connection works again with the next token
+				h.mu.Lock()
+				h.waiting = false
+				h.mu.Unlock()
+			case err != nil:
 				return // receive notices it, too
 			}
 		}

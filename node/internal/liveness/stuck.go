@@ -137,7 +137,7 @@ func (c *connections) cannotConnect(now time.Time, leader int32) bool {
 // LeadersNotReporting records whether a leader that reports no ISR changes has no connection to this Baton either. The connections of other
 // brokers prove nothing: a new firewall rule leaves open ones alone.
 func (m *Monitor) LeadersNotReporting(st planner.Stats, hasConnection func(leader int32) bool) {
-	now, noKDC := time.Now(), len(st.Unreported) > 0 && m.Security.NoKDC()
+	now, noLogins := time.Now(), len(st.Unreported) > 0 && (m.Security.NoKDC() || m.Security.NoTokenEndpoint())
 	var connected []int32
 	for _, s := range st.Unreported {
 		if hasConnection(s.Leader) {
@@ -154,7 +154,7 @@ func (m *Monitor) LeadersNotReporting(st planner.Stats, hasConnection func(leade
 	}
 	why, replica := "", zkstore.Replica{}
 	i := slices.IndexFunc(st.Unreported, func(s planner.StuckReplica) bool { return m.links.cannotConnect(now, s.Leader) })
-	if i >= 0 && !noKDC { // without tickets, brokers could not connect to another controller either
+	if i >= 0 && !noLogins { // without tickets or tokens, brokers could not connect to another controller either
 		s := st.Unreported[i]
 		why, replica = st.Unheard[s.Leader], zkstore.Replica{Topic: s.Partition.Topic, Partition: s.Partition.Number, Broker: s.Follower}
 	}

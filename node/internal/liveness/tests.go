@@ -17,6 +17,7 @@ import (
 	"baton/cluster"
 	"baton/internal/secure"
 	"baton/internal/secure/kerberos"
+	"baton/internal/secure/oauth"
 	"baton/internal/sleep"
 	"baton/node/internal/session"
 	"baton/zkstore"
@@ -186,10 +187,11 @@ func (m *Monitor) testBroker(ctx context.Context, id int32) {
 		asking.Wait()
 		cancel()
 	}
-	if errors.Is(t.err, kerberos.ErrNoKDC) && m.Role.Standing().Active {
+	active, outage := m.Role.Standing().Active, m.Security.TokenOutage()
+	m.mu.Lock()
+	if active && (errors.Is(t.err, kerberos.ErrNoKDC) || errors.Is(t.err, oauth.ErrNoEndpoint) && !m.links.brokersGetTokens(outage)) {
 		t.sign = NoTicket
 	}
-	m.mu.Lock()
 	changed := m.links.finish(b, t, ctx.Err() != nil)
 	reached := l.failures == 0
 	m.mu.Unlock()

@@ -211,6 +211,7 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	var st admin.Status
 	status.AddRole(&st, now.View)
 	f.Alarms, f.Tickets = r.Alarms.ForVerdict(now.Active), r.Security.Tickets()
+	r.Security.AddTokenFacts(f)
 	addFailures(f, found)
 	if !session.BatonIsActive(now.View) {
 		r.addWatchedFacts(f)
@@ -243,8 +244,8 @@ func addFailures(f *problems.Facts, found liveness.Findings) {
 	for id, x := range found.Blocked {
 		add(id, x, false)
 	}
-	// Without a ticket, Baton has not tried. That is no fault of the broker.
-	noTicket := f.Tickets != nil && !f.Tickets.Expire.After(time.Now())
+	// Without a ticket or a token, Baton has not tried. That is no fault of the broker.
+	noTicket := f.Tickets != nil && !f.Tickets.Expire.After(time.Now()) || f.Tokens != nil && !f.Tokens.Valid
 	for id, x := range found.Failing {
 		add(id, x, !noTicket && x.Sign != liveness.NoTicket)
 	}

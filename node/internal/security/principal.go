@@ -12,6 +12,11 @@ func (s *Security) OwnPrincipal(c *config.Config) string {
 
 // OwnPrincipalOn is OwnPrincipal for the connections to any listener of the brokers.
 func (s *Security) OwnPrincipalOn(c *config.Config, listener string) string {
+	if s.stores != nil && s.stores.OAuthClient(listener) != nil {
+		if user := s.stores.OAuthClient(listener).Subject(); user != "" {
+			return c.MapPrincipal(listener, "User:"+user)
+		}
+	}
 	if c.ListenerSecurity(listener).Protocol != config.SSL {
 		return c.OwnPrincipalOn(listener)
 	}

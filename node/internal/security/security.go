@@ -1,4 +1,4 @@
-// Package security has the key stores, trust stores and Kerberos tickets of a node, and opens connections with them.
+// Package security has the key stores, trust stores, Kerberos tickets and OAuth tokens of a node, and opens connections with them.
 package security
 
 import (
@@ -40,6 +40,7 @@ func Open(env process.Env, alarms *record.Alarms) *Security {
 		return s
 	}
 	s.stores.Count(env.Metrics)
+	s.stores.ConnectWith(env.Network.Dial)
 	s.kerberos = s.stores.Kerberos()
 	if k := env.Config().ZooKeeperKerberos(); k != nil {
 		s.zooKeeperKerberos = s.kerberos.Client(k)

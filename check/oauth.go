@@ -1,0 +1,74 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"baton/internal/secure/oauth"
+)
+
+// Token is the result of getting the token for Baton's login with OAUTHBEARER.
+type Token struct {
+	Source   string // the endpoint or the file; "" for Kafka's unsecured login
+	Err, Fix string
+	Subject  string        // "" if the token does not show it
+	ValidFor time.Duration // 0 if the token does not show it
+}
+
+// readToken gets the token with which the prober logs in to the brokers.
+func (f *Facts) readToken(ctx context.Context, p Prober) {
+	if p.tokens == nil {
+		return
+	}
+	listener := f.Config.ControllerListener()
+	f.Token = &Token{Source: f.Config.ListenerSecurity(listener).SASL.OAuth.Source}
+	t, err := p.tokens.Token(ctx) // the settings limit its time
+	if e, ok := errors.AsType[*oauth.Error](err); ok {
+		f.Token.Err, f.Token.Fix = e.Text, e.Fix
+		return
+	}
+	if f.Token.Subject = t.Subject; t.Subject != "" {
+		f.Principal = f.Config.MapPrincipal(listener, "User:"+t.Subject)
+	}
+	if !t.Expires.IsZero() {
+		f.Token.ValidFor = time.Until(t.Expires)
+	}
+}
+
+// noteTokenError keeps an error that is about the token. All brokers have the same one, so it is reported once.
+func (b *Broker) noteTokenError(err error) {
+	if e, ok := errors.AsType[*oauth.Error](err); ok {
+		b.TokenErr, b.TokenFix = e.Text, e.Fix
+	}
+}
+
+// token checks that Baton gets a token, and that the brokers accept it.
+func (e *evaluation) token() {
+	const item = "OAuth token"
+	t := e.Token
+	if t == nil {
+		return
+	}
+	failed := func(b Broker) bool { return b.TokenErr != "" }
+	switch i := slices.IndexFunc(e.Brokers, failed); {
+	case t.Err != "":
+		e.add(Fail, item, t.Fix, "Baton cannot log in to the brokers: %s", t.Err)
+	case i >= 0:
+		e.add(Fail, item, e.Brokers[i].TokenFix, "Baton cannot log in to brokers %s: %s", joinFirst(e.brokerIDs(failed)), e.Brokers[i].TokenErr)
+	case t.Source == "":
+		e.add(Warn, item, "use signed tokens in production: "+oauth.URLKey,
+			"Baton makes unsecured tokens for %s, like the brokers: every client can do that for any user", e.principal())
+	default:
+		detail := "from " + t.Source
+		if t.Subject != "" {
+			detail += ", for " + e.principal()
+		}
+		if t.ValidFor > 0 {
+			detail += fmt.Sprintf(", valid for %s", t.ValidFor.Round(time.Second))
+		}
+		e.add(OK, item, "", "%s", detail)
+	}
+}
