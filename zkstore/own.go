@@ -34,6 +34,8 @@ const (
 	pathWitnesses    = "/baton/witnesses"
 	pathWrites       = "/baton/writes"
 	pathRequests     = "/baton/requests"
+	pathJob          = "/baton/job"
+	pathJobs         = "/baton/jobs"
 
 	// PathLosses has the losses of records that no operator has confirmed.
 	PathLosses = "/baton/losses"
@@ -92,6 +94,12 @@ var ownZnodes = []OwnZnode{
 	{Path: pathHosts, check: checkBy(decodeRecord[map[int32]Host]),
 		Content: "the last host and rack of each broker",
 		Effect:  "the hosts of offline brokers are forgotten when Baton restarts"},
+	{Path: pathJob, check: checkBy(decodeJobHead),
+		Content: "the last job: who has started it, its rate and its state",
+		Effect:  "the job starts no step and cannot be changed, and no other job starts"},
+	{Path: pathJobs, Directory: true, check: checkBy(decodeJobSteps),
+		Content: "the steps of the last job, in znodes of at most 5,000",
+		Effect:  "the job with these steps is not continued after a failover; delete /baton/job to give it up"},
 	{Path: pathQuestions, Directory: true,
 		Content: "questions of a starting Baton to the process that had its id",
 		Effect:  "a second process with the id of a running Baton gets no answer from it"},

@@ -75,6 +75,15 @@ var ownUses = map[string]ownUse{
 	PathLosses: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.ChangeLosses(t.Context(), func(l *Losses) { l.Incomplete = true })}
 	}},
+	pathJob: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		_, err := s.ChangeJob(t.Context(), pauseJob)
+		return []error{err, s.StartJob(t.Context(), jobOf("a", 1))}
+	}},
+	pathJobs: {"/a", func(t *testing.T, s *Session, _ *Store) []error {
+		err := s.StartJob(t.Context(), jobOf("a", 1))
+		startJob(t, s, jobOf("b", 1)) // it deletes the steps of other jobs
+		return []error{err}
+	}},
 	pathHosts: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.AddHosts(t.Context(), map[int32]Host{1: {Name: "h"}})}
 	}},

@@ -1,0 +1,128 @@
+package zkstore
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"baton/internal/job"
+)
+
+// The stored form of a job:
+//
+//	/baton/job            {"version":1,"data":HEAD}
+//	/baton/jobs/ID        {"version":1,"parts":2}
+//	/baton/jobs/ID/0000   {"version":1,"steps":[STEP,…]}
+//	/baton/jobs/ID/0001
+
+const (
+	// maxStepsOfPart and maxPartSize limit a znode with steps. With long topic names or replica lists, the size is reached first.
+	maxStepsOfPart = 5000
+	maxPartSize    = maxRequest
+)
+
+// jobStepsJSON is the content of a znode below /baton/jobs. A job's directory has Parts, and each part has Steps.
+type jobStepsJSON[Step any] struct {
+	Version int    `json:"version"`
+	Parts   int    `json:"parts,omitempty"`
+	Steps   []Step `json:"steps,omitempty"`
+}
+
+// jobID matches the ids that are valid names of znodes.
+var jobID = regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z_.-]{0,63}$`)
+
+func jobDirectory(id string) string { return childPath(pathJobs, id) }
+
+func jobParts(id string, parts int) []string {
+	paths := make([]string, parts)
+	for i := range paths {
+		paths[i] = fmt.Sprintf("%s/%04d", jobDirectory(id), i)
+	}
+	return paths
+}
+
+func encodeJobHead(h job.Head) []byte { return mustJSON(record[job.Head]{1, h}) }
+
+func decodeJobHead(data []byte) (*job.Head, error) {
+	h, err := decodeRecord[job.Head](data)
+	if err == nil {
+		err = checkJobHead(h)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &h, nil
+}
+
+func checkJobHead(h job.Head) error {
+	switch {
+	case !jobID.MatchString(h.ID):
+		return fmt.Errorf("expected an id of letters, digits and dashes, found %s", excerpt([]byte(h.ID)))
+	case !slices.Contains([]job.State{job.Running, job.Paused, job.Cancelling, job.Ended}, h.State):
+		return fmt.Errorf("expected the state running, paused, cancelling or ended, found %s", excerpt([]byte(h.State)))
+	case h.Steps < 0 || h.Steps > job.MaxSteps:
+		return fmt.Errorf("expected at most %d steps, found %d", job.MaxSteps, h.Steps)
+	case h.Rate < 1:
+		return fmt.Errorf("expected a positive rate, found %d", h.Rate)
+	case len(encodeJobHead(h)) > maxPartSize:
+		return fmt.Errorf("expected a description of at most %d bytes, found %d", maxPartSize, len(encodeJobHead(h)))
+	}
+	return nil
+}
+
+// encodeJobSteps returns the content of each part.
+func encodeJobSteps(steps []job.Step) (parts [][]byte, _ error) {
+	const frame = len(`{"version":1,"steps":[]}`)
+	part, size := jobStepsJSON[json.RawMessage]{Version: 1}, frame
+	for _, step := range steps {
+		data := mustJSON(step)
+		if err := checkJobStep(step); err != nil {
+			return nil, err
+		}
+		if frame+len(data) > maxPartSize {
+			return nil, fmt.Errorf("the step of %s-%d has %d bytes, which do not fit into a znode", step.Topic, step.Partition, len(data))
+		}
+		if len(part.Steps) == maxStepsOfPart || size+len(data) > maxPartSize {
+			parts, part.Steps, size = append(parts, mustJSON(part)), nil, frame
+		}
+		part.Steps, size = append(part.Steps, data), size+len(data)+len(",")
+	}
+	if len(part.Steps) > 0 {
+		parts = append(parts, mustJSON(part))
+	}
+	return parts, nil
+}
+
+func decodeJobSteps(data []byte) (in jobStepsJSON[job.Step], _ error) {
+	if err := decodeOwn(data, &in, &in.Version); err != nil {
+		return in, err
+	}
+	if in.Parts < 0 || in.Parts > job.MaxSteps {
+		return in, fmt.Errorf("expected at most %d parts, found %d", job.MaxSteps, in.Parts)
+	}
+	for _, step := range in.Steps {
+		if err := checkJobStep(step); err != nil {
+			return in, err
+		}
+	}
+	return in, nil
+}
+
+func checkJobStep(s job.Step) error {
+	if s.Topic == "" || s.Partition < 0 || !isReplicaList(s.Before) || !isReplicaList(s.After) || s.Size < 0 ||
+		len(s.LogDirs) > 0 && len(s.LogDirs) != len(s.After) {
+		return fmt.Errorf("expected a step with a topic, a partition, two lists of distinct brokers, a size, and no log directories or "+
+			"one for each replica, found %s", excerpt(mustJSON(s)))
+	}
+	return nil
+}
+
+func isReplicaList(brokers []int32) bool {
+	for i, b := range brokers {
+		if b < 0 || slices.Contains(brokers[:i], b) {
+			return false
+		}
+	}
+	return len(brokers) > 0
+}
