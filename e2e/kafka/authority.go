@@ -56,6 +56,9 @@ func (a *Authority) client(user string) (*tls.Config, error) {
 	return config, nil
 }
 
+// ClientTLS is how a client connects to a listener with TLS: with the certificate of a user, or with none for "".
+func (c *Cluster) ClientTLS(user string) (*tls.Config, error) { return c.authority.client(user) }
+
 // Server is how a node of the cluster that is no process of its own accepts connections: from clients with a certificate.
 func (a *Authority) Server(user string) (*tls.Config, error) {
 	config, err := a.client(user)

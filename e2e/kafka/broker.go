@@ -55,7 +55,7 @@ func (c *Cluster) newBroker(env Env, id int, classpath string) (*Broker, error) 
 			return nil, err
 		}
 	}
-	names := c.opts.listeners()
+	names := c.opts.allListeners()
 	ports, err := ReservePorts(env, len(names))
 	if err != nil {
 		return nil, err
@@ -129,7 +129,7 @@ func (c *Cluster) brokerProperties(b *Broker) properties {
 	for _, e := range b.listeners {
 		listen = append(listen, e.name+"://"+e.host.Addr(e.port))
 		advertise = append(advertise, e.name+"://"+e.advertised())
-		protocols = append(protocols, e.name+":"+c.opts.Protocol)
+		protocols = append(protocols, e.name+":"+c.opts.protocolOf(e.name))
 	}
 	internalReplicas := strconv.Itoa(min(3, c.opts.Brokers))
 	p := properties{

@@ -25,7 +25,7 @@ type Cluster struct {
 	logDir    string
 	dataDir   string // with Options.DataBytes, where the brokers have their log directories
 	classpath string
-	added     string            // to the brokers' class path: the jar of their principal builder
+	added     string            // to the brokers' class path: the jar of their plug-ins
 	jaas      string            // the brokers' JAAS file, if ZooKeeper requires a login
 	keytabs   map[string]string // by principal, with Options.KDC
 	authority *Authority
@@ -135,8 +135,8 @@ func (c *Cluster) secure(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if c.opts.Authorizer && c.opts.Protocol == Plaintext {
-		c.added, err = packPrincipalBuilder(ctx, c.opts.Version, c.classpath)
+	if c.opts.Plugins || c.opts.Authorizer && c.opts.Protocol == Plaintext {
+		c.added, err = packPlugins(ctx, c.opts.Version, c.classpath)
 	}
 	return err
 }
@@ -240,7 +240,7 @@ func (c *Cluster) LogDir() string { return c.logDir }
 func (c *Cluster) TxnLogDirs() []string { return c.ZooKeeper.TxnLogDirs() }
 
 // Listeners are the names of the brokers' listeners, the one for clients first.
-func (c *Cluster) Listeners() []string { return c.opts.listeners() }
+func (c *Cluster) Listeners() []string { return c.opts.allListeners() }
 
 // Seeds are the advertised addresses of all brokers on the listener for clients.
 func (c *Cluster) Seeds() []string {

@@ -72,6 +72,9 @@ type Options struct {
 	// the permissions that brokers and Baton need, that of CLIENT is a super user. Users are the names of further listeners, whose users have no permission that the test does not give them.
 	Authorizer bool
 	Users      []string
+	// Plugins gives the brokers the classes DirectoryHandler, ShortNamesBuilder and TeamsAuthorizer, for use in Overrides.
+	Plugins       bool
+	MoreListeners []Listener
 	// ZooKeeperLogin has ZooKeeper require a login and the brokers create protected znodes (zookeeper.set.acl=true).
 	ZooKeeperLogin bool
 	// ZooKeeperTLS has ZooKeeper require a client certificate instead. Kafka can do that since 2.5.
@@ -139,7 +142,7 @@ func (o *Options) complete(ctx context.Context, env Env) (err error) {
 		o.ZooKeeper.address = TestAddress
 	}
 	for _, l := range o.Proxies {
-		if !slices.Contains(o.listeners(), l) {
+		if !slices.Contains(o.allListeners(), l) {
 			return fmt.Errorf("no listener %q to put a proxy before", l)
 		}
 	}

@@ -104,10 +104,11 @@ func (c *Cluster) ControllerSettings() map[string]string {
 	return settings
 }
 
-// packPrincipalBuilder compiles the brokers' principal builder and returns its jar. A directory at the end of the class path would keep the JVM
+// packPlugins compiles the brokers' plug-ins and returns their jar. A directory at the end of the class path would keep the JVM
 // from using the class-data archive.
-func packPrincipalBuilder(ctx context.Context, version, classpath string) (string, error) {
-	classes, err := Compile(ctx, version, classpath, map[string][]byte{"ListenerPrincipalBuilder.java": principalBuilder})
+func packPlugins(ctx context.Context, version, classpath string) (string, error) {
+	sources := map[string][]byte{"ListenerPrincipalBuilder.java": principalBuilder, "Plugins.java": plugins}
+	classes, err := Compile(ctx, version, classpath, sources)
 	if err != nil {
 		return "", err
 	}
