@@ -13,6 +13,8 @@ type securityMetrics struct {
 	handshakes    *prometheus.CounterVec
 	logins        *prometheus.CounterVec
 	ownLogins     *prometheus.CounterVec
+	relayed       *prometheus.CounterVec
+	questions     *prometheus.CounterVec
 }
 
 func newSecurityMetrics(s *Set) securityMetrics {
@@ -29,6 +31,11 @@ func newSecurityMetrics(s *Set) securityMetrics {
 			"to which Baton connected (peer server), by reason: certificate, protocol, closed or other.", "listener", "peer", "reason"),
 		logins: s.counters("baton_client_logins_total", "Clients and brokers that have authenticated at Baton with TLS or SASL, by result: ok, failed, again (the client has renewed its SASL login), "+
 			"again_failed, or expired (the client did not renew its login in time).", "listener", "result"),
+		relayed: s.counters("baton_relayed_logins_total", "First and renewed SASL logins that Baton relays to a broker, by result: ok, "+
+			"failed (the broker has rejected it), no_broker (none has accepted the connection), or broken (the broker has not answered).",
+			"listener", "result"),
+		questions: s.counters("baton_authorizer_questions_total", "Questions to brokers about the permissions of a client "+
+			"(controller.authorizer.fallback=ask.brokers), by result: answered or broken.", "listener", "result"),
 		ownLogins: s.counters("baton_login_failures_total", "Failed SASL logins of Baton at brokers.", "listener"),
 	}
 }
@@ -78,6 +85,16 @@ func (s *Set) HandshakeFailed(listener, peer, reason string) {
 // ClientLogin counts a SASL login of a client by its result.
 func (s *Set) ClientLogin(listener, result string) {
 	s.own.logins.WithLabelValues(listener, result).Inc()
+}
+
+// RelayedLogin counts a login that Baton relays to a broker, by its result.
+func (s *Set) RelayedLogin(listener, result string) {
+	s.own.relayed.WithLabelValues(listener, result).Inc()
+}
+
+// AuthorizerQuestion counts a question to a broker about the permissions of a client, by its result.
+func (s *Set) AuthorizerQuestion(listener, result string) {
+	s.own.questions.WithLabelValues(listener, result).Inc()
 }
 
 // LoginFailed counts a failed SASL login of Baton at a broker.

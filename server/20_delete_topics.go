@@ -114,6 +114,7 @@ func (r *request) denyDeletions(ctx context.Context, topics []planner.TopicToDel
 			return errorCode(err)
 		}
 	}
+	r.question.expect(names...)
 	for i, t := range topics {
 		out, name := &results[i], names[i]
 		switch {

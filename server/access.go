@@ -32,7 +32,8 @@ var errUndecided = errors.New("Baton does not know whether the brokers allow the
 type sender struct {
 	listener  string
 	principal string // Type:name
-	loggedIn  string // the principal of the login or certificate, before Config.MapPrincipal
+	loggedIn  string // the principal of the login or certificate, before Config.MapPrincipal; "" if it is relayed
+	relayed   bool   // a broker has verified the login, and the connection to it has the client's identity
 	host      string // the IP address, as Java writes it
 	protocol  string // the listener's security protocol
 	// connection has the addresses of the connection, for the message of clusterAuthorizationMessage. It can be nil.
@@ -79,6 +80,8 @@ type access struct {
 	err  error     // the ACLs are not known
 	// doubt is the result of Config.Doubt.
 	doubt string
+	// question is not nil if a broker decides about all permissions but ClusterAction.
+	question *question
 	// undecided wraps errUndecided after the first denial that the brokers might not make.
 	undecided error
 }
@@ -97,8 +100,14 @@ func (s *Server) accessOf(from sender) access {
 
 // granted reports whether the ACLs allow the sender something. Unlike allows, it is for questions whose negative answer denies nothing.
 func (a *access) granted(o acl.Operation, t acl.ResourceType, name string) bool {
+	if a.asked(o) {
+		return a.question.allows(o, acl.Resource{Type: t, Name: name})
+	}
 	return a.err == nil && (a.acls == nil || utf8.ValidString(name) && a.acls.Decide(a.principal, a.host, o, acl.Resource{Type: t, Name: name}))
 }
+
+// asked reports whether a broker decides about an operation. ISR changes must not depend on another broker.
+func (a *access) asked(o acl.Operation) bool { return a.question != nil && o != acl.ClusterAction }
 
 // allows reports whether the sender may do something with a resource.
 func (a *access) allows(o acl.Operation, t acl.ResourceType, name string) bool {
@@ -112,6 +121,9 @@ func (a *access) allows(o acl.Operation, t acl.ResourceType, name string) bool {
 // noteDenial makes the request undecided, unless the brokers would certainly deny the same.
 func (a *access) noteDenial(o acl.Operation, t acl.ResourceType, name string) {
 	switch {
+	case a.asked(o) && a.question.err != nil:
+		a.leaveUndecided(o, t, name, a.question.err.Error())
+	case a.asked(o):
 	case a.doubt != "":
 		a.leaveUndecided(o, t, name, a.doubt)
 	case a.acls.Unreadable(acl.Resource{Type: t, Name: name}):
@@ -143,6 +155,11 @@ func (a *access) allowsAny(o acl.Operation, t acl.ResourceType) bool {
 // permitsCreate reports whether the sender may create a topic, by a permission on the cluster or on the topic. One of them is enough,
 // whatever is unknown about the other.
 func (r *request) permitsCreate(name string) bool {
+	if r.question != nil {
+		allowed := r.allows(acl.Create, acl.Topic, name) || r.allowsCluster(acl.Create)
+		r.logDecision(allowed, acl.Create, acl.Resource{Type: acl.Topic, Name: name}, acl.ClusterResource)
+		return allowed
+	}
 	return r.granted(acl.Create, acl.Cluster, acl.ClusterName) || r.permits(acl.Create, acl.Topic, name) || r.allowsCluster(acl.Create)
 }
 
@@ -153,7 +170,12 @@ func (a *access) allowsCluster(o acl.Operation) bool {
 
 // permits is allows for a request that Baton answers. It logs a denial at debug level, as Kafka's authorizer logs it.
 func (r *request) permits(o acl.Operation, t acl.ResourceType, name string) bool {
-	if r.allows(o, t, name) {
+	allowed := r.allows(o, t, name)
+	if r.asked(o) {
+		r.logDecision(allowed, o, acl.Resource{Type: t, Name: name})
+		return allowed
+	}
+	if allowed {
 		return true
 	}
 	if entry := r.log.Check(zap.DebugLevel, "permission denied"); entry != nil {

@@ -80,7 +80,7 @@ func (c *conn) startLogin(ctx context.Context) bool {
 			return false
 		}
 		if nc != peer {
-			c.nc, c.protocol = nc, ssl
+			c.nc, c.protocol, c.certificate = nc, ssl, hasCertificate(nc)
 			c.identify(principal)
 		}
 	}
@@ -93,7 +93,7 @@ func (c *conn) startLogin(ctx context.Context) bool {
 	}
 	c.protocol = saslOver + c.protocol
 	c.login.deadline, _ = ctx.Deadline()
-	c.login.session, c.login.maxFrame = server.NewSession(), server.MaxFrame()
+	c.login.session, c.login.maxFrame = server.NewRelayingSession(upstream{c}), server.MaxFrame()
 	return true
 }
 
@@ -169,8 +169,11 @@ func (c *conn) countFailure(again bool) {
 // to send.
 func (c *conn) serveLogin(ctx context.Context, frame []byte) (done bool, err error) {
 	s := c.login.session
+	if err := c.confirmLogin(ctx, frame); err != nil {
+		return true, err
+	}
 	before, was := s.Logins(), s.Authenticated()
-	wait, cancel := context.WithTimeout(ctx, loginTimeout)
+	wait, cancel := c.loginContext(ctx)
 	r, ok := s.Handle(wait, frame)
 	cancel()
 	switch {
@@ -179,21 +182,18 @@ func (c *conn) serveLogin(ctx context.Context, frame []byte) (done bool, err err
 	case was && !s.Authenticated():
 		c.login.deadline = time.Now().Add(loginTimeout)
 	case s.Logins() > before:
-		c.login.deadline = time.Time{}
 		c.identify(s.Principal())
-		c.countLogin(before > 0)
-		c.login.end()
+		c.loginSucceeded()
 	}
 	if r.Err == nil {
-		if r.Frame == nil {
-			return true, nil
+		if r.Frame != nil {
+			if err := c.write(r.Frame); err != nil {
+				return true, err
+			}
 		}
-		return true, c.write(r.Frame)
+		return true, c.confirmLogin(ctx, nil)
 	}
-	c.login.end()
-	if errors.Is(r.Err, sasl.ErrRejected) || errors.Is(r.Err, sasl.ErrProtocol) {
-		c.countFailure(before > 0)
-	}
+	c.loginFailed(r.Err)
 	if r.Delay > 0 {
 		c.failures.wait(ctx, c.host, r.Delay)
 	}
@@ -201,6 +201,49 @@ func (c *conn) serveLogin(ctx context.Context, frame []byte) (done bool, err err
 		_ = c.write(r.Frame)
 	}
 	return true, r.Err
+}
+
+// loginContext ends with the time for the current login.
+func (c *conn) loginContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithDeadline(ctx, cmp.Or(c.login.deadline, time.Now().Add(loginTimeout)))
+}
+
+// confirmLogin gets the proof for a relayed login that seems to be complete. next is the client's next frame, or nil.
+func (c *conn) confirmLogin(ctx context.Context, next []byte) error {
+	s := c.login.session
+	if !s.Unconfirmed(next) {
+		return nil
+	}
+	ctx, cancel := c.loginContext(ctx)
+	defer cancel()
+	if err := s.Confirm(ctx); err != nil {
+		c.loginFailed(err)
+		return err
+	}
+	c.relayed, c.loggedIn, c.principal = true, "", s.Principal() // the broker's principal builder has made it
+	c.countRelayed("ok")
+	c.loginSucceeded()
+	return nil
+}
+
+func (c *conn) loginSucceeded() {
+	c.login.deadline = time.Time{}
+	c.countLogin(c.login.session.Logins() > 1)
+	c.login.end()
+}
+
+func (c *conn) loginFailed(err error) {
+	c.login.end()
+	s, rejected := c.login.session, errors.Is(err, sasl.ErrRejected) || errors.Is(err, sasl.ErrProtocol)
+	if rejected {
+		c.countFailure(s.Logins() > 0)
+	}
+	switch {
+	case s.Relayed() && rejected:
+		c.countRelayed("failed")
+	case s.Relayed() && errors.Is(err, sasl.ErrUnverified):
+		c.countRelayed("broken")
+	}
 }
 
 // logLoginEnd logs the end of a connection because of its authentication. It returns false for another cause.

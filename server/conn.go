@@ -102,6 +102,10 @@ type conn struct {
 	nc net.Conn // client.nc, or TLS over it
 	sender
 	login login
+	// certificate: the client has presented one.
+	certificate bool
+	// asks: the permissions for the current request come from a broker.
+	asks bool
 	// backend is zero or in Server.conns. Between two requests it has no unread response, because it is dropped after every error.
 	backend backend
 	// out is the buffer for responses. Between two requests it has at most maxIdleBuffer bytes.
@@ -145,19 +149,23 @@ func (c *conn) run(ctx context.Context) {
 }
 
 // awaitRequest waits for the next request. If the client is idle for a while, its buffers are released and its
-// connection to a broker is closed.
+// connection to a broker is closed, unless that has its login.
 func (c *conn) awaitRequest(r *timeoutReader, br *bufio.Reader, frame *[]byte) bool {
-	short := min(c.cfg.IdleTimeout/10, time.Minute)
-	r.timeout = short
+	stop := c.watchRelay()
+	r.timeout = c.idleAfter()
 	_, err := br.Peek(1)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		*frame, c.out = nil, nil
-		c.dropBackend()
-		r.timeout = c.cfg.IdleTimeout - short
+		if *frame, c.out = nil, nil; !c.relayed {
+			c.dropBackend()
+		}
+		r.timeout = c.cfg.IdleTimeout - c.idleAfter()
 		_, err = br.Peek(1)
 	}
-	return err == nil
+	return stop() && err == nil
 }
+
+// idleAfter is the time after which a connection counts as unused.
+func (s *Server) idleAfter() time.Duration { return min(s.cfg.IdleTimeout/10, time.Minute) }
 
 // serveNext reads and answers one request. A large request is not read before there is memory for it.
 func (c *conn) serveNext(ctx context.Context, r *timeoutReader, br *bufio.Reader, frame []byte) ([]byte, error) {
@@ -244,16 +252,23 @@ func (c *conn) serve(ctx context.Context, frame []byte) error {
 			return err
 		}
 	}
+	if err := c.keepRelay(ctx); err != nil {
+		return err
+	}
 	who := c.accessOf(c.sender)
+	if c.asks = who.acls != nil && c.asksBroker(); c.asks {
+		who.question = c.newQuestion(ctx)
+	}
 	h, resp, err := c.answer(ctx, who, frame)
-	if errors.Is(err, errForward) {
+	if errors.Is(err, errForward) && !c.relayed {
 		if token, terr := tokenResponse(who, h, frame); token != nil || terr != nil {
 			resp, err = token, terr
 		}
 	}
 	if errors.Is(err, errForward) {
 		proxied := true
-		if who.acls == nil {
+		// A broker authorizes a request itself on a connection with the client's identity.
+		if who.acls == nil || c.relayed && isAboutTokens(h.key) || c.asks && forwardHandlers[h.key] != nil {
 			err = c.forward(ctx, h, frame)
 		} else {
 			proxied, err = c.forwardAuthorized(ctx, who, h, frame)

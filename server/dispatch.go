@@ -117,7 +117,7 @@ func (s *Server) answer(ctx context.Context, who access, frame []byte) (header, 
 		return h, nil, who.err
 	}
 	active := s.ctl.Active()
-	if a == nil || !active && a.standby == forwards {
+	if a == nil || a.standby == forwards && (!active || who.question != nil) {
 		return h, nil, s.checkForward(h)
 	}
 	if h.version < a.min || h.version > a.max {
@@ -154,6 +154,7 @@ func (s *Server) handle(ctx context.Context, a *api, active bool, r *request) (k
 	if err != nil {
 		return nil, err
 	}
+	r.question.expectTopicsOf(req)
 	switch {
 	case a.requires != 0 && !r.permitsCluster(a.requires):
 		return a.withError(kerr.ClusterAuthorizationFailed)(ctx, r, req)

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 
 	"baton/internal/acl"
@@ -150,25 +149,32 @@ const decodedSize = 4
 // readResponse reads a response of n bytes after start, which has its size and correlation id. It returns it decoded and as a frame.
 // A denial in it is an error. The memory of all large responses together is limited: the others wait.
 func (f *forwarding) readResponse(ctx context.Context, version int16, start []byte, n int64) (kmsg.Response, []byte, error) {
-	if n > int64(f.cfg.MaxFrame) {
-		return nil, nil, fmt.Errorf("response of %d bytes exceeds socket.request.max.bytes, %d", n, f.cfg.MaxFrame)
-	}
-	if n > largeBody && f.release == nil { // once for each request: a second response would wait for the first one
-		release, err := f.forwardMemory.frames.acquireWithin(ctx, int(n)*decodedSize, f.cfg.CallTimeout)
+	// Memory is reserved once for each request: a second response would wait for the first one.
+	if n > int64(f.cfg.MaxFrame) || n > largeBody && f.release == nil {
+		release, err := f.reserveResponse(ctx, n)
 		if err != nil {
 			return nil, nil, err
 		}
 		f.release = release
 	}
-	frame := append(make([]byte, 0, 8+n), start...)[:8+n]
-	if _, err := io.ReadFull(f.conn.backend.br, frame[8:]); err != nil {
-		return nil, nil, err
-	}
-	resp, err := decodeResponse(frame[4:], f.key.Int16(), version)
+	resp, frame, err := f.conn.readDecoded(f.key.Int16(), version, start, n)
 	if err == nil && hasDenial(resp) {
-		err = errDeniedByBroker
+		if err = errDeniedByBroker; f.relayed {
+			err = errDeniedFromBatonsHost
+		}
 	}
 	return resp, frame, err
+}
+
+// reserveResponse waits for the memory to decode a broker's response of n bytes.
+func (s *Server) reserveResponse(ctx context.Context, n int64) (release func(), err error) {
+	switch {
+	case n > int64(s.cfg.MaxFrame):
+		return nil, fmt.Errorf("response of %d bytes exceeds socket.request.max.bytes, %d", n, s.cfg.MaxFrame)
+	case n <= largeBody:
+		return func() {}, nil
+	}
+	return s.forwardMemory.frames.acquireWithin(ctx, int(n)*decodedSize, s.cfg.CallTimeout)
 }
 
 // releaseResponse releases the memory of a large response.
@@ -191,6 +197,9 @@ func decodeResponse(frame []byte, key, version int16) (kmsg.Response, error) {
 // broker does not know a new ACL yet. The client would take that error for its own and give up. Without a response, it
 // asks another node.
 var errDeniedByBroker = errors.New("a broker denied a request of an authorized client: does Baton's principal have all permissions?")
+
+// errDeniedFromBatonsHost is errDeniedByBroker on a connection with the client's own login.
+var errDeniedFromBatonsHost = errors.New("a broker denied a request of an authorized client, which it sees with Baton's address")
 
 // copyUnlessDenied returns a receiver that sends the broker's response to the client, unless the broker denied something in it.
 func (f *forwarding) copyUnlessDenied(ctx context.Context) receiver {

@@ -83,10 +83,13 @@ func (f *forwarding) checkSeesAllTopics(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", errBackend, err)
 	}
 	own, host := f.cfg.OwnPrincipal(f.listener), hostOf(f.conn.backend.nc.LocalAddr())
+	if f.relayed {
+		own = f.principal
+	}
 	if d := f.acls.Decider(own, host, acl.Describe, acl.Topic); d.AllowsAll() || own == f.principal && host == f.host {
 		return nil
 	}
-	return fmt.Errorf("%w: a broker may leave out topics, because Baton's principal %q may not describe all of them", errUndecided, own)
+	return fmt.Errorf("%w: a broker may leave out topics, because %q may not describe all of them from Baton's host", errUndecided, own)
 }
 
 func requestsOperations(req *kmsg.MetadataRequest) bool {

@@ -8,19 +8,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Delegation tokens (API keys 38 to 41) belong to the principal that requests them, so Baton cannot forward these requests: a broker
-// would take Baton's own principal for it. Like brokers, Baton rejects them if the client has no principal of its own.
+// Delegation tokens (API keys 38 to 41) belong to the principal that requests them, so Baton forwards these requests only after a
+// relayed login: otherwise a broker would take Baton's own principal for it.
+// Like brokers, Baton rejects them if the client has no principal of its own.
+
+func isAboutTokens(key kmsg.Key) bool {
+	return key >= kmsg.CreateDelegationToken && key <= kmsg.DescribeDelegationToken
+}
 
 // tokenResponse returns the response to a request for delegation tokens that brokers reject on this connection. Otherwise, err closes
 // the connection, and Java's admin client sends the request to another node. Both are nil for other requests, and for those that are
 // forwarded unchanged, because brokers reject them on this listener, too.
 func tokenResponse(who access, h header, frame []byte) (resp kmsg.Response, err error) {
-	if h.key < kmsg.CreateDelegationToken || h.key > kmsg.DescribeDelegationToken || who.protocol == plaintext && who.acls == nil {
+	if !isAboutTokens(h.key) || who.protocol == plaintext && who.acls == nil {
 		return nil, nil //nolint:nilnil // see above
 	}
 	// A client with a certificate is anonymous only for Baton if it does not know the result of the brokers' principal builder.
 	if who.protocol != plaintext && (who.protocol != ssl || who.principal != "User:"+anonymous || who.loggedIn != who.principal) {
-		return nil, fmt.Errorf("%w: Baton does not forward requests for delegation tokens", errBackend)
+		return nil, fmt.Errorf("%w: Baton forwards requests for delegation tokens only after a relayed login", errBackend)
 	}
 	resp = h.key.Response()
 	resp.SetVersion(h.version)

@@ -35,6 +35,9 @@ type backend struct {
 	nc net.Conn
 	rd *timeoutReader
 	br *bufio.Reader
+	// asClient: it does not have Baton's identity.
+	asClient bool
+	used     time.Time // when the broker has last answered
 }
 
 func (c *conn) dropBackend() {
@@ -79,7 +82,7 @@ func (c *conn) exchange(ctx context.Context, correlation int32, frame []byte, re
 			return nil
 		}
 		c.dropBackend()
-		if started || ctx.Err() != nil || (sent && !retry) {
+		if started || ctx.Err() != nil || (sent && !retry) || c.relayed {
 			return fmt.Errorf("%w: broker %d: %w", errBackend, id, err)
 		}
 		avoid[id], last = true, err
@@ -89,8 +92,14 @@ func (c *conn) exchange(ctx context.Context, correlation int32, frame []byte, re
 
 // connectBackend makes sure that there is an open connection to a broker that is not in avoid.
 func (c *conn) connectBackend(ctx context.Context, avoid map[int32]bool) error {
+	if c.relayed {
+		if c.backend.nc == nil {
+			return errRelayEnded
+		}
+		return nil
+	}
 	if c.backend.nc != nil {
-		if stillOpen(c.backend.nc) {
+		if c.backend.asClient == c.asks && stillOpen(c.backend.nc) {
 			return nil
 		}
 		c.dropBackend()
@@ -101,21 +110,36 @@ func (c *conn) connectBackend(ctx context.Context, avoid map[int32]bool) error {
 			continue
 		}
 		dctx, cancel := context.WithTimeout(ctx, dialTimeout)
-		nc, derr := c.cfg.Dial(dctx, c.listener, e.Addr)
+		err = c.dialBackend(dctx, e, c.asks)
 		cancel()
-		if derr != nil {
-			avoid[e.ID], err = true, derr
-			continue
-		}
-		if err := c.trackBackend(nc); err != nil {
-			_ = nc.Close()
+		if err == nil || errors.Is(err, errTooManyConnections) {
 			return err
 		}
-		rd := &timeoutReader{nc: nc}
-		c.backend = backend{id: e.ID, nc: nc, rd: rd, br: bufio.NewReaderSize(rd, 16<<10)}
-		return nil
+		avoid[e.ID] = true
 	}
 	return err
+}
+
+// dialBackend connects to a broker, with Baton's identity or as the client before its login.
+func (c *conn) dialBackend(ctx context.Context, e Endpoint, asClient bool) (err error) {
+	var nc net.Conn
+	buffer := 16 << 10
+	if asClient {
+		nc, err = c.cfg.DialAsClient(ctx, c.listener, e.Addr, c.certificate)
+		buffer = 1 << 10 // each such client keeps its backend, and large responses are read past the buffer
+	} else {
+		nc, err = c.cfg.Dial(ctx, c.listener, e.Addr)
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.trackBackend(nc); err != nil {
+		_ = nc.Close()
+		return err
+	}
+	rd := &timeoutReader{nc: nc}
+	c.backend = backend{id: e.ID, nc: nc, rd: rd, br: bufio.NewReaderSize(rd, buffer), asClient: asClient}
+	return nil
 }
 
 // exchangeOnce sends a request to the connected broker and passes its response to receive. sent means that the broker
@@ -135,7 +159,7 @@ func (c *conn) exchangeOnce(correlation int32, frame []byte, wait time.Duration,
 	if _, err := io.ReadFull(c.backend.br, start[:]); err != nil {
 		return true, false, err
 	}
-	c.backend.rd.timeout = chunkTimeout
+	c.backend.rd.timeout, c.backend.used = chunkTimeout, time.Now()
 	n := int64(int32(binary.BigEndian.Uint32(start[:]))) - 4
 	if got := int32(binary.BigEndian.Uint32(start[4:])); n < 0 || got != correlation {
 		return true, false, fmt.Errorf("response with correlation id %d and %d bytes to request %d", got, n, correlation)

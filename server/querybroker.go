@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -24,15 +25,19 @@ func (s *Server) shuffledBrokers(listener string) []Endpoint {
 // queryAnyBroker sends a read-only request to live brokers, one after the other, until one answers or ctx ends.
 // question creates the request for a broker.
 func (r *request) queryAnyBroker(ctx context.Context, question func(broker int32) kmsg.Request) (resp kmsg.Response, err error) {
-	err = fmt.Errorf("no live broker with listener %s", r.listener)
-	for n, e := range r.shuffledBrokers(r.listener) {
+	listener := r.listener
+	if r.relayed || r.question != nil { // Baton may have no login or no permissions there
+		listener = cmp.Or(r.cfg.ControllerListener, listener)
+	}
+	err = fmt.Errorf("no live broker with listener %s", listener)
+	for n, e := range r.shuffledBrokers(listener) {
 		if e.ID == r.cfg.ID || n > maxAttempts {
 			continue
 		}
 		if ctx.Err() != nil {
 			return nil, err
 		}
-		if resp, err = r.queryBroker(ctx, e, question(e.ID)); err == nil {
+		if resp, err = r.queryBroker(ctx, listener, e, question(e.ID)); err == nil {
 			return resp, nil
 		}
 		err = fmt.Errorf("broker %d: %w", e.ID, err)
@@ -40,8 +45,8 @@ func (r *request) queryAnyBroker(ctx context.Context, question func(broker int32
 	return nil, err
 }
 
-func (r *request) queryBroker(ctx context.Context, e Endpoint, req kmsg.Request) (kmsg.Response, error) {
-	nc, err := r.cfg.Dial(ctx, r.listener, e.Addr)
+func (r *request) queryBroker(ctx context.Context, listener string, e Endpoint, req kmsg.Request) (kmsg.Response, error) {
+	nc, err := r.cfg.Dial(ctx, listener, e.Addr)
 	if err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@
 // (proxy.go), or rejects it with an error code that the sender understands. A client must not fail because it picked
 // Baton from the metadata. If the brokers have an authorizer, only the authorized parts of a request are forwarded
 // (forward_authorized.go). If Baton does not know whether the brokers would deny a request, it closes the connection (access.go).
+// A broker verifies the logins that Baton cannot (relayed.go), and runs the authorizers that Baton cannot (asked.go).
 //
 // One goroutine serves each connection: it reads a request, answers it and reads the next one, as brokers do. Clients
 // rely on that order. dispatch.go has the table of APIs, and each API has its own file, NN_name.go.
@@ -128,11 +129,20 @@ type Config struct {
 	// principal itself.
 	MapPrincipal func(listener, principal string) string
 	// Doubt returns why the brokers may allow a client what the ACLs deny it, "" if they would deny it, too. principal is the one before
-	// MapPrincipal. nil means that the ACLs are those of the brokers.
+	// MapPrincipal, or "" for a relayed login. nil means that the ACLs are those of the brokers.
 	Doubt func(listener, principal string) string
 	// OwnPrincipal returns the principal with which Baton forwards requests to a listener of the brokers, "" if it is unknown. nil means one
 	// that may do everything.
 	OwnPrincipal func(listener string) string
+	// DialAsClient opens a connection to a broker without a login. It presents Baton's certificate only if certificate is true: the client
+	// has presented one, and a login follows. nil means plain TCP.
+	DialAsClient func(ctx context.Context, listener, addr string, certificate bool) (net.Conn, error)
+	// OnOwnHost reports whether a broker's host on a listener is Baton's. Kerberos logins are relayed only to it. nil means every host.
+	OnOwnHost func(listener, host string) bool
+	// AsksBrokers reports whether brokers are asked what clients may do. ACLs then has only the brokers and super users. nil means no.
+	AsksBrokers func() bool
+	// ControllerListener is the listener on which Baton has a login of its own. Empty means that of each client.
+	ControllerListener string
 	// FromBroker is called with the first request of a connection that only brokers send, and the time when the connection was opened. It may be nil.
 	FromBroker func(opened time.Time)
 }
@@ -161,6 +171,8 @@ type Server struct {
 	changeLog                  logLimiter
 	loginLog                   logLimiter
 	doubtLog                   logLimiter
+	decisionLog                logLimiter
+	silent                     silentBrokers
 	logins                     map[string]*loginLimit // by listener
 	failures                   failures
 
@@ -238,12 +250,19 @@ func (c *Config) setDefaults() {
 	if c.Listen == nil {
 		c.Listen = func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
 	}
+	var d net.Dialer
 	if c.Dial == nil {
-		c.Dial = func(ctx context.Context, _, addr string) (net.Conn, error) {
-			var d net.Dialer
+		c.Dial = func(ctx context.Context, _, addr string) (net.Conn, error) { return d.DialContext(ctx, "tcp", addr) }
+	}
+	if c.DialAsClient == nil {
+		c.DialAsClient = func(ctx context.Context, _, addr string, _ bool) (net.Conn, error) {
 			return d.DialContext(ctx, "tcp", addr)
 		}
 	}
+	if c.OnOwnHost == nil {
+		c.OnOwnHost = func(_, _ string) bool { return true }
+	}
+	setDefault(&c.AsksBrokers, false)
 	c.Offsets = withTopicDefaults(c.Offsets, InternalTopic{Partitions: 50, Factor: 3, SegmentBytes: 100 << 20})
 	c.Transactions = withTopicDefaults(c.Transactions, InternalTopic{Partitions: 50, Factor: 3, SegmentBytes: 100 << 20, MinISR: 2})
 }

@@ -110,10 +110,10 @@ func commonVersions(byBroker map[int32]map[int16][2]int16) map[kmsg.Key][2]int16
 }
 
 // offered returns the API versions for ApiVersions responses. A standby forwards some APIs that an active controller
-// answers itself, so it offers no higher versions than the brokers.
+// answers itself, so it offers no higher versions than the brokers. The same goes for a Baton that asks the brokers for permissions.
 func (s *Server) offered() map[kmsg.Key][2]int16 {
 	out := maps.Clone(s.brokerVersions.forwarded())
-	active := s.ctl.Active()
+	active := s.ctl.Active() && !s.cfg.AsksBrokers()
 	for key, a := range s.apis {
 		switch {
 		case a.commonVersions:

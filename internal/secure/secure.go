@@ -186,6 +186,25 @@ func (l *Listeners) clientTLS(ctx context.Context, nc net.Conn, x *listener, hos
 	if err != nil {
 		return nil, err
 	}
+	return l.handshake(ctx, nc, x, host, c)
+}
+
+// AnonymousTLS is ClientTLS without Baton's certificate, for a connection on behalf of a client that has none.
+func (l *Listeners) AnonymousTLS(ctx context.Context, nc net.Conn, listener, host string) (net.Conn, error) {
+	x, err := l.listener(listener)
+	if err != nil || !x.tls() {
+		return nc, err
+	}
+	c, err := l.ClientConfig(listener, host)
+	if err != nil {
+		return nil, err
+	}
+	// A session of another connection would bring its certificate along.
+	c.GetClientCertificate, c.ClientSessionCache = nil, nil
+	return l.handshake(ctx, nc, x, host, c)
+}
+
+func (l *Listeners) handshake(ctx context.Context, nc net.Conn, x *listener, host string, c *tls.Config) (net.Conn, error) {
 	if c.ClientSessionCache != nil {
 		c.ClientSessionCache = peerSessions{c.ClientSessionCache, nc.RemoteAddr().String()}
 	}

@@ -13,11 +13,26 @@ type gssapiServer struct {
 	settings *kerberos.Settings
 	exchange *kerberos.Exchange
 	name     string // the principal; after the login, the user name that the rules make of it
+	opened   []byte // the answer to the first message, if openTicket has processed it
+}
+
+// openTicket processes the first message ahead of next, and returns the user of its ticket. ok is false if Baton cannot accept it.
+func (g *gssapiServer) openTicket(ctx context.Context, message []byte) (user string, ok bool) {
+	answer, _, err := g.next(ctx, message)
+	if err != nil {
+		return "", false
+	}
+	g.opened = answer
+	user, err = g.settings.User(g.name)
+	return user, err == nil
 }
 
 func (g *gssapiServer) user() string { return g.name }
 
 func (g *gssapiServer) next(_ context.Context, message []byte) (answer []byte, done bool, err error) {
+	if answer, g.opened = g.opened, nil; answer != nil {
+		return answer, false, nil
+	}
 	answer, done, err = g.exchange.Next(message)
 	g.name = g.exchange.Client()
 	switch {

@@ -3,6 +3,7 @@
 //
 // It supports GSSAPI (Kerberos), PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, with Kafka's requests SaslHandshake and SaslAuthenticate. A session can
 // have a lifetime (connections.max.reauth.ms). Then the client has to authenticate again on the same connection.
+// A Server can also relay the logins of any mechanism to a broker, see relay.go.
 package sasl
 
 import (

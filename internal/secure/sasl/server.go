@@ -43,6 +43,7 @@ type Server struct {
 	acceptor    *kerberos.Acceptor // not nil if GSSAPI is offered
 	saltKey     []byte             // for the salts of unknown users
 	doubt       Doubt              // nil: the server's settings are those of a broker
+	routes      Routes             // nil: no login is relayed
 }
 
 // Doubt returns why the brokers may accept a login with a mechanism although Baton rejects it, "" if they would reject it, too.
@@ -182,8 +183,8 @@ func (s *scramServer) first(ctx context.Context, message string) ([]byte, error)
 		return nil, s.reject("the client's first SCRAM message is invalid")
 	}
 	s.name = nameUnescaper.Replace(m[3])
-	if strings.Contains(strings.ToLower(m[5])+",", ",tokenauth=true,") {
-		return nil, fmt.Errorf("%w: Baton does not support logins with delegation tokens", ErrUnverified)
+	if hasToken(m[5]) {
+		return nil, fmt.Errorf("%w: only brokers can verify delegation tokens", ErrUnverified)
 	}
 	if m[1] != "" && nameUnescaper.Replace(m[1]) != s.name {
 		return nil, &rejection{text: "Authentication failed: Client requested an authorization id that is different from username"}
@@ -203,6 +204,11 @@ func (s *scramServer) first(ctx context.Context, message string) ([]byte, error)
 	answer := fmt.Sprintf("r=%s,s=%s,i=%d", s.nonce, base64.StdEncoding.EncodeToString(s.credential.salt), s.credential.iterations)
 	s.all = m[2] + "," + answer + ","
 	return []byte(answer), nil
+}
+
+// hasToken reports whether the extensions of a client's first SCRAM message say that its user is a delegation token.
+func hasToken(extensions string) bool {
+	return strings.Contains(strings.ToLower(extensions)+",", ",tokenauth=true,")
 }
 
 // unknownUser returns credentials that no password has. The salt is the same at each login, like a user's.

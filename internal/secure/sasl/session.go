@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"baton/wire"
@@ -43,14 +44,17 @@ const (
 type Session struct {
 	server    *Server
 	state     state
-	exchange  exchange
+	exchange  exchange // nil: Baton cannot verify the mechanism
 	mechanism string
 	raw       bool // the client has sent SaslHandshake v0, or none: its messages have no Kafka header
 	logins    int
-	user      string    // of the last successful login
+	principal string    // of the last successful login
 	first     string    // mechanism of the first login, which later ones have to use, too
 	expires   time.Time // zero: the session has no lifetime
 	reauth    time.Time // start of the last re-authentication
+	chosen    bool      // it is decided who verifies the current login
+	upstream  Upstream  // nil: no login is relayed
+	relay     *relay    // nil: Baton verifies the logins
 }
 
 // NewSession returns the state of a new connection.
@@ -60,12 +64,7 @@ func (s *Server) NewSession() *Session { return &Session{server: s} }
 func (s *Session) Authenticated() bool { return s.state == stateComplete }
 
 // Principal returns the principal of the last successful login, such as User:alice. It is empty before.
-func (s *Session) Principal() string {
-	if s.logins == 0 {
-		return ""
-	}
-	return "User:" + s.user
-}
+func (s *Session) Principal() string { return s.principal }
 
 // Logins returns the number of successful logins. Those after the first one are re-authentications.
 func (s *Session) Logins() int { return s.logins }
@@ -83,10 +82,7 @@ func (s *Session) Handle(ctx context.Context, frame []byte) (r Reply, ok bool) {
 	if s.state == stateExchange {
 		return s.token(ctx, frame), true
 	}
-	key := int16(-1)
-	if len(frame) >= 2 {
-		key = int16(binary.BigEndian.Uint16(frame))
-	}
+	key := keyOf(frame)
 	if s.state == stateComplete {
 		return s.afterLogin(key, frame)
 	}
@@ -95,12 +91,20 @@ func (s *Session) Handle(ctx context.Context, frame []byte) (r Reply, ok bool) {
 		return Reply{}, false
 	case key == keyHandshake:
 		return s.handshake(frame), true
-	case key>>8 == gssapiTag && slices.Contains(s.server.offered, GSSAPI):
+	case key>>8 == gssapiTag && (slices.Contains(s.server.offered, GSSAPI) || s.relays(GSSAPI)):
 		// Brokers accept a token without SaslHandshake, which is how sarama up to 1.46 logs in.
 		s.begin(GSSAPI, true)
 		return s.token(ctx, frame), true
 	}
 	return s.rejected(nil, fmt.Errorf("%w: API key %d before SaslHandshake", ErrProtocol, key)), true
+}
+
+// keyOf returns the API key of a frame, -1 if it is too short.
+func keyOf(frame []byte) int16 {
+	if len(frame) < 2 {
+		return -1
+	}
+	return int16(binary.BigEndian.Uint16(frame))
 }
 
 // VersionsSent records that the client knows the supported versions. It has to log in then.
@@ -156,9 +160,9 @@ func (s *Session) handshake(frame []byte) Reply {
 	}
 	mechanism := string(body[2 : 2+binary.BigEndian.Uint16(body)])
 	resp := kmsg.NewPtrSASLHandshakeResponse()
-	resp.Version, resp.SupportedMechanisms = h.Version, s.server.offered
+	resp.Version, resp.SupportedMechanisms = h.Version, s.mechanisms(mechanism)
 	switch {
-	case slices.Contains(s.server.offered, mechanism):
+	case slices.Contains(resp.SupportedMechanisms, mechanism):
 	case slices.Contains(s.server.settings.Enabled, mechanism):
 		// The brokers support it. The client connects to one of them if it gets no response.
 		return Reply{Err: fmt.Errorf("%w: only brokers can verify logins with %s", ErrUnverified, mechanism)}
@@ -177,15 +181,50 @@ func (s *Session) handshake(frame []byte) Reply {
 	return Reply{Frame: wire.AppendResponse(nil, h.CorrelationID, resp)}
 }
 
+// mechanisms returns the mechanisms that Baton verifies or relays. Only the brokers may have the one that the client wants.
+func (s *Session) mechanisms(wanted string) []string {
+	out := slices.Clone(s.server.offered)
+	for _, m := range append(slices.Clone(s.server.settings.Enabled), wanted) {
+		if !slices.Contains(out, m) && s.relays(m) {
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
 // begin starts the exchange of a mechanism.
 func (s *Session) begin(mechanism string, raw bool) {
 	s.state, s.mechanism, s.raw = stateExchange, mechanism, raw
-	s.exchange = s.server.newExchange(mechanism)
+	if s.exchange, s.chosen = nil, false; slices.Contains(s.server.offered, mechanism) {
+		s.exchange = s.server.newExchange(mechanism)
+	}
+	if s.Relayed() {
+		*s.relay = relay{}
+	}
+}
+
+// choose calls chooseVerifier for the first message of a login.
+func (s *Session) choose(ctx context.Context, message []byte) error {
+	if s.chosen {
+		return nil
+	}
+	s.chosen = true
+	return s.chooseVerifier(ctx, message)
+}
+
+func rawFrame(message []byte) []byte {
+	return wire.EndFrame(append(wire.BeginFrame(nil), message...), 0)
 }
 
 // token processes a frame of a mechanism's exchange.
 func (s *Session) token(ctx context.Context, frame []byte) Reply {
 	if s.raw {
+		if err := s.choose(ctx, frame); err != nil {
+			return Reply{Err: err}
+		}
+		if s.Relayed() {
+			return s.relayRaw(ctx, frame)
+		}
 		answer, err := s.step(ctx, frame)
 		switch {
 		case errors.Is(err, ErrRejected):
@@ -195,7 +234,7 @@ func (s *Session) token(ctx context.Context, frame []byte) Reply {
 		case answer == nil:
 			return Reply{}
 		}
-		return Reply{Frame: wire.EndFrame(append(wire.BeginFrame(nil), answer...), 0)}
+		return Reply{Frame: rawFrame(answer)}
 	}
 	h, body, err := wire.ParseRequestHeader(frame)
 	if err != nil {
@@ -207,6 +246,17 @@ func (s *Session) token(ctx context.Context, frame []byte) Reply {
 	message, err := authBytes(h.Version, body)
 	if err != nil {
 		return Reply{Err: fmt.Errorf("%w: %w", ErrProtocol, err)}
+	}
+	if err := s.choose(ctx, message); err != nil {
+		return Reply{Err: err}
+	}
+	if s.Relayed() {
+		resp, err := s.relayMessage(ctx, message)
+		if resp == nil {
+			return Reply{Err: err}
+		}
+		resp.Version = h.Version
+		return Reply{Frame: wire.AppendResponse(nil, h.CorrelationID, resp), Err: err} // the broker has delayed a failure already
 	}
 	resp, text := kmsg.NewPtrSASLAuthenticateResponse(), ""
 	resp.Version, resp.ErrorMessage = h.Version, &text
@@ -242,16 +292,21 @@ func (s *Session) step(ctx context.Context, message []byte) ([]byte, error) {
 		return answer, err
 	}
 	user := s.exchange.user()
-	if s.logins > 0 && user != s.user {
-		return nil, &rejection{text: fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", s.user, user)}
+	if before := strings.TrimPrefix(s.principal, "User:"); s.logins > 0 && user != before {
+		return nil, &rejection{text: fmt.Sprintf("Cannot change principals during re-authentication from User.%s: User.%s", before, user)}
 	}
-	s.state, s.user, s.first = stateComplete, user, s.mechanism
-	s.logins++
-	s.expires = time.Time{}
+	var expires time.Time
 	if d := s.server.settings.MaxReauth[s.mechanism]; d > 0 {
-		s.expires = time.Now().Add(d)
+		expires = time.Now().Add(d)
 	}
+	s.complete("User:"+user, expires)
 	return answer, nil
+}
+
+// complete records a successful login.
+func (s *Session) complete(principal string, expires time.Time) {
+	s.state, s.principal, s.first, s.expires = stateComplete, principal, s.mechanism, expires
+	s.logins++
 }
 
 // explained adds the user and the mechanism to an error for the log.

@@ -109,6 +109,12 @@ func (a *Access) ACLs() (*acl.ACLs, error) {
 	return now.acls, nil
 }
 
+// AsksBrokers implements server.Config.AsksBrokers.
+func (a *Access) AsksBrokers() bool {
+	now := a.authorization.Load()
+	return now.kind == config.OtherAuthorizer && now.config.AsksBrokers()
+}
+
 // refreshEvery is how often the authorization is checked without an event. The settings of an offline broker stop counting without one.
 const refreshEvery = 500 * time.Millisecond
 
@@ -172,6 +178,9 @@ func (a *Access) logAuthorizer(now *authorization) {
 		a.Env.Log.Info("the brokers have Kafka's own authorizer: Baton evaluates its ACLs and ignores the fallback", fallback)
 	case now.kind == config.KafkaACLs:
 		a.Env.Log.Info("the brokers have Kafka's own authorizer: Baton evaluates its ACLs")
+	case now.kind == config.OtherAuthorizer && now.config.AsksBrokers():
+		a.Env.Log.Info("Baton cannot run the brokers' authorizer: it asks a broker what each client may do",
+			zap.String("authorizer", now.config.Authorizer), fallback)
 	case now.kind == config.OtherAuthorizer:
 		a.Env.Log.Warn("Baton cannot run the brokers' authorizer: it serves only super users and brokers, and disconnects other clients",
 			zap.String("authorizer", now.config.Authorizer), fallback)

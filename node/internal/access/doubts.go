@@ -12,6 +12,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/cached"
 	"baton/internal/secure/sasl"
+	"baton/node/internal/brokers"
 	"baton/node/internal/session"
 )
 
@@ -43,10 +44,28 @@ func (a *Access) Logins() func(listener string) *sasl.Server {
 	for _, l := range c.Servable() {
 		if s := c.ListenerSecurity(l.Name); s.Protocol == config.SASLPlaintext || s.Protocol == config.SASLSSL {
 			doubt := func(mechanism string) string { return a.loginDoubt(l.Name, mechanism, files.Recent) }
-			servers[l.Name] = a.Security.LoginServer(s, credentials{a.Role}).InPlaceOfBrokers(doubt)
+			servers[l.Name] = a.Security.LoginServer(s, credentials{a.Role}).InPlaceOfBrokers(doubt).Relaying(routes{a.Brokers, l.Name})
 		}
 	}
 	return func(listener string) *sasl.Server { return servers[listener] }
+}
+
+// routes implements sasl.Routes for a listener, with what the brokers have reported.
+type routes struct {
+	brokers  *brokers.Registry
+	listener string
+}
+
+// Route implements sasl.Routes.
+func (r routes) Route(mechanism string) config.LoginRoute {
+	known := r.brokers.Logins()
+	return known.Config.LoginRoute(r.listener, mechanism, known.ByListener[r.listener])
+}
+
+// RelaysUser implements sasl.Routes.
+func (r routes) RelaysUser(mechanism, user string) (relay, verify bool) {
+	known := r.brokers.Logins()
+	return known.Config.RelaysUser(r.listener, mechanism, user, known.ByListener[r.listener])
 }
 
 // credentials implements sasl.Credentials with the users in ZooKeeper.

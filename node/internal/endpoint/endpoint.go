@@ -53,6 +53,11 @@ func serverConfig(o Options) server.Config {
 		Dial: func(ctx context.Context, listener, addr string) (net.Conn, error) {
 			return o.Security.Dial(listener)(ctx, addr)
 		},
+		DialAsClient:       o.Security.DialAsClient,
+		OnOwnHost:          func(listener, host string) bool { return o.Env.Config().OnOwnHost(listener, host) },
+		AsksBrokers:        o.Access.AsksBrokers,
+		ControllerListener: c.ControllerListener(),
+
 		MaxFrame: c.SocketRequestMaxBytes, IdleTimeout: c.ConnectionsMaxIdle,
 		ConnectionLimit: func() int { return o.Env.Config().MaxConnections },
 		BrokerListeners: []string{c.InterBrokerListener, c.ControllerListener()},

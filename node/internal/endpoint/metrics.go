@@ -45,6 +45,14 @@ func (e endpointMetrics) AuthenticationFailed(listener string, again bool) {
 // SessionExpired implements server.AuthenticationMetrics.
 func (e endpointMetrics) SessionExpired(listener string) { e.m.ClientLogin(listener, "expired") }
 
+// LoginRelayed implements server.RelayMetrics.
+func (e endpointMetrics) LoginRelayed(listener, result string) { e.m.RelayedLogin(listener, result) }
+
+// BrokerAsked implements server.RelayMetrics.
+func (e endpointMetrics) BrokerAsked(listener, result string) {
+	e.m.AuthorizerQuestion(listener, result)
+}
+
 func loginResult(again bool, first, later string) string {
 	if again {
 		return later

@@ -26,6 +26,16 @@ func (s *Security) Dial(listener string) func(ctx context.Context, addr string) 
 	}
 }
 
+// DialAsClient connects to a listener of the brokers without a login, and with Baton's certificate only if certificate is true.
+func (s *Security) DialAsClient(ctx context.Context, listener, addr string, certificate bool) (net.Conn, error) {
+	return secure.Dial(ctx, addr, s.env.Network.Dial, func(nc net.Conn, host string) (net.Conn, error) {
+		if certificate {
+			return s.stores.ClientTLS(ctx, nc, listener, host)
+		}
+		return s.stores.AnonymousTLS(ctx, nc, listener, host)
+	})
+}
+
 // SecureTo does TLS and SASL on a connection to a listener of the brokers.
 func (s *Security) SecureTo(ctx context.Context, nc net.Conn, listener, host string) (net.Conn, error) {
 	if p := s.env.Config().ListenerSecurity(listener).Protocol; p == "" || p == config.Plaintext {

@@ -1,0 +1,232 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"baton/internal/secure/sasl"
+	"baton/wire"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Relayed logins. A login that Baton cannot verify is passed on to the same listener of a broker (sasl/relay.go). That connection then has
+// the client's identity. It is the client's backend for as long as the client stays: it is never replaced or shared, and when it ends,
+// the client's connection is closed.
+
+const (
+	// quickAnswer is how long a login waits for a broker while there are others to try. A broker that starts or hangs accepts
+	// connections, but answers nothing.
+	quickAnswer = time.Second
+	// silentFor is how long a broker that has not answered in time is tried last.
+	silentFor = 30 * time.Second
+	// maxLoginResponse limits a broker's response during a login, as sasl.server.max.receive.size does by default for requests.
+	maxLoginResponse = 512 << 10
+	// ownClientID is in the requests that Baton itself sends on a client's connection to a broker.
+	ownClientID = "baton-relayed-login"
+)
+
+var errRelayEnded = errors.New("the connection that has the client's login has ended")
+
+// RelayMetrics can be implemented by Metrics.
+type RelayMetrics interface {
+	// LoginRelayed is called for each login that Baton passes on to a broker, or tries to. result is ok, failed, no_broker or broken.
+	LoginRelayed(listener, result string)
+	// BrokerAsked is called for each request about whose permissions a broker is asked. result is answered or broken.
+	BrokerAsked(listener, result string)
+}
+
+func (c *conn) countRelayed(result string) {
+	if m, ok := c.cfg.Metrics.(RelayMetrics); ok {
+		m.LoginRelayed(c.listener, result)
+	}
+}
+
+// upstream implements sasl.Upstream with the backend of a connection.
+type upstream struct{ *conn }
+
+// Open implements sasl.Upstream. No broker has seen credentials yet, so it can try all of them: first each for a moment, and then those
+// that were too slow for longer.
+func (u upstream) Open(ctx context.Context, handshake *kmsg.SASLHandshakeRequest, ownHostOnly bool) error {
+	brokers := slices.DeleteFunc(u.shuffledBrokers(u.listener), func(e Endpoint) bool {
+		host, _, _ := net.SplitHostPort(e.Addr)
+		return e.ID == u.cfg.ID || ownHostOnly && !u.cfg.OnOwnHost(u.listener, host)
+	})
+	err := errors.New("no live broker with listener " + u.listener)
+	if ownHostOnly {
+		err = fmt.Errorf("%w on Baton's host, which alone has the key for the ticket", err)
+	}
+	brokers = u.silent.last(brokers)
+	for i, untried := 0, len(brokers); i < len(brokers) && ctx.Err() == nil; i++ {
+		e, wait := brokers[i], dialTimeout
+		if i < untried && i+1 < len(brokers) {
+			wait = quickAnswer
+		}
+		end := time.Now().Add(wait)
+		if err = u.openAt(ctx, e, handshake, end); err == nil {
+			return nil
+		}
+		u.dropBackend()
+		err = fmt.Errorf("broker %d at %s: %w", e.ID, e.Addr, err)
+		if !time.Now().Before(end) {
+			if u.silent.note(e.ID); wait == quickAnswer {
+				brokers = append(brokers, e)
+			}
+		}
+	}
+	u.countRelayed("no_broker")
+	return fmt.Errorf("no broker accepts the login: %w", err)
+}
+
+func (u upstream) openAt(ctx context.Context, e Endpoint, handshake *kmsg.SASLHandshakeRequest, end time.Time) error {
+	ctx, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
+	if err := u.dialBackend(ctx, e, true); err != nil {
+		return err
+	}
+	resp, err := u.Ask(ctx, handshake)
+	if r, ok := resp.(*kmsg.SASLHandshakeResponse); ok && err == nil {
+		return kerr.ErrorForCode(r.ErrorCode)
+	}
+	return err
+}
+
+// Ask implements sasl.Upstream.
+func (u upstream) Ask(ctx context.Context, req kmsg.Request) (resp kmsg.Response, err error) {
+	if u.backend.nc == nil {
+		return nil, errRelayEnded
+	}
+	wait := loginTimeout // a callback handler may wait for a directory
+	if u.isBroker.Load() && req.Key() == kmsg.SASLHandshake.Int16() {
+		wait = quickAnswer // a broker that renews its login has a request waiting, and can log in through another broker
+	}
+	deadline := time.Now().Add(wait)
+	if end, ok := ctx.Deadline(); ok && end.Before(deadline) {
+		deadline = end
+	}
+	u.backend.rd.deadline = deadline
+	defer func(rd *timeoutReader) { rd.deadline = time.Time{} }(u.backend.rd)
+	frame, err := ownFrame(req)
+	if err != nil {
+		return nil, err
+	}
+	_, _, err = u.exchangeOnce(ownCorrelation, frame, wait, func(c *conn, start []byte, n int64) (bool, error) {
+		if n > maxLoginResponse {
+			return false, fmt.Errorf("response of %d bytes during a login", n)
+		}
+		resp, _, err = c.readDecoded(req.Key(), req.GetVersion(), start, n)
+		return false, err
+	})
+	if err != nil {
+		err = fmt.Errorf("broker %d: %w", u.backend.id, err)
+		u.dropBackend()
+	}
+	return resp, err
+}
+
+// ownCorrelation is the correlation id of Baton's own requests on a backend, which has one request in flight at most.
+const ownCorrelation = 0x6261746f
+
+// ownFrame returns the frame of a request of Baton itself, without its length.
+func ownFrame(req kmsg.Request) ([]byte, error) {
+	frame, err := wire.AppendRequest(nil, new(ownClientID), ownCorrelation, req)
+	if err != nil {
+		return nil, err
+	}
+	return frame[4:], nil
+}
+
+// readDecoded reads a response of n bytes after start, which has its size and correlation id. It returns it decoded and as a frame.
+func (c *conn) readDecoded(key, version int16, start []byte, n int64) (kmsg.Response, []byte, error) {
+	frame := append(make([]byte, 0, 8+n), start...)[:8+n]
+	if _, err := io.ReadFull(c.backend.br, frame[8:]); err != nil {
+		return nil, nil, err
+	}
+	resp, err := decodeResponse(frame[4:], key, version)
+	return resp, frame, err
+}
+
+// hasCertificate reports whether the client has presented a certificate, which the TLS handshake has verified.
+func hasCertificate(nc net.Conn) bool {
+	secured, ok := nc.(interface{ ConnectionState() tls.ConnectionState })
+	return ok && len(secured.ConnectionState().PeerCertificates) > 0
+}
+
+// watchRelay closes the client's connection if the broker ends the one with its login, until stop is called. Between two requests, a broker
+// sends nothing else. A broker's connection to its controller stays open: its session is proven, and its requests need no other broker.
+func (c *conn) watchRelay() (stop func() (open bool)) {
+	if !c.relayed || c.isBroker.Load() {
+		return func() bool { return true }
+	}
+	nc := c.backend.nc
+	if nc == nil || c.backend.br.Buffered() > 0 || nc.SetReadDeadline(time.Time{}) != nil {
+		_ = c.client.nc.Close()
+		return func() bool { return false }
+	}
+	open := make(chan bool, 1)
+	go func() {
+		_, err := nc.Read(make([]byte, 1))
+		stopped := errors.Is(err, os.ErrDeadlineExceeded)
+		if !stopped {
+			_ = c.client.nc.Close()
+		}
+		open <- stopped
+	}()
+	return func() bool {
+		if nc.SetReadDeadline(time.Unix(1, 0)) != nil {
+			_ = nc.Close()
+		}
+		return <-open
+	}
+}
+
+// keepRelay asks the broker for the principal again if its connection has been unused for a while. Otherwise the broker would close it as
+// idle while Baton answers the client's requests itself.
+func (c *conn) keepRelay(ctx context.Context) error {
+	if !c.relayed || c.isBroker.Load() || time.Since(c.backend.used) < c.idleAfter() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, retryableTimeout)
+	defer cancel()
+	_, err := sasl.AskPrincipal(ctx, upstream{c})
+	return err
+}
+
+// silentBrokers remembers the brokers that have not answered the beginning of a login in time, so that not each login waits for them.
+type silentBrokers struct {
+	mu    sync.Mutex
+	since map[int32]time.Time
+}
+
+func (s *silentBrokers) note(id int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.since == nil {
+		s.since = map[int32]time.Time{}
+	}
+	s.since[id] = time.Now()
+}
+
+// last returns the brokers with the silent ones at the end.
+func (s *silentBrokers) last(brokers []Endpoint) []Endpoint {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var first, silent []Endpoint
+	for _, e := range brokers {
+		if time.Since(s.since[e.ID]) < silentFor {
+			silent = append(silent, e)
+		} else {
+			first = append(first, e)
+		}
+	}
+	return append(first, silent...)
+}
