@@ -159,8 +159,8 @@ func (x *apiDocument) name(of reflect.Type) string {
 	if generic {
 		name += strings.ToUpper(parameter[:1]) + strings.TrimSuffix(parameter[1:], "]")
 	}
-	if x.schemas[name] != nil {
-		pkg := filepath.Base(of.PkgPath())
+	// Released schemas have some of the names of the job's types, and must keep them.
+	if pkg := filepath.Base(of.PkgPath()); x.schemas[name] != nil || pkg == "job" {
 		name = strings.ToUpper(pkg[:1]) + pkg[1:] + name
 	}
 	return name

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"baton/explain/problems"
+	"baton/internal/job"
 	"baton/snapshot"
 )
 
@@ -96,7 +97,9 @@ type Status struct {
 	BadZnodes  []BadZnode `json:"badZnodes"`
 	InProgress []string   `json:"workInProgress"` // topic deletions and reassignments
 	Alarms     []Alarm    `json:"alarms"`
-	// Operations are the topic deletions and reassignments in progress, at most 100 (MaxNamed).
+	// Job is the last job, also if it has ended.
+	Job *job.Progress `json:"job,omitempty"`
+	// Operations are the topic deletions in progress, and the reassignments that are no steps of the job, at most 100 (MaxNamed).
 	Operations []Operation `json:"operations,omitempty"`
 	// OfflineBrokers are the brokers that have replicas, but are not registered.
 	OfflineBrokers []OfflineBroker `json:"offlineBrokers,omitempty"`
@@ -249,6 +252,9 @@ type Operation struct {
 	Done     int    `json:"done"`               // replicas that are deleted, or added and in sync
 	Of       int    `json:"of"`                 // replicas to delete or to add
 	WaitsFor string `json:"waitsFor,omitempty"` // what delays it
+	// Bytes is what a reassignment has to copy, and CopiedBytes what has arrived. Both are absent while a leader's size is unknown.
+	Bytes       int64 `json:"bytes,omitempty"`
+	CopiedBytes int64 `json:"copiedBytes,omitempty"`
 }
 
 // Kinds of operations.

@@ -41,6 +41,7 @@ func EvaluateLeave(f *Facts) Report {
 	}
 	e.leaveTopics()
 	e.leaveOperations()
+	e.leaveJob()
 	e.leaveConfigs()
 	if !running {
 		e.leaveManually()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/internal/job"
 	"baton/isr"
 	"baton/planner"
 	"baton/zkstore"
@@ -53,6 +54,17 @@ func TestLeaveFindings(t *testing.T) {
 			f.Batons, f.Role.Hold, f.Topics.OnBatons = []int32{2000001}, hold, map[int32][]string{2000001: {"orders"}}
 			f.Leave.Absent = map[int32]Replicas{2000001: {1, []string{"orders"}}}
 		}, []string{"fail replicas on Batons: 1 topics have replicas on Baton 2000001: orders"}},
+
+		"an ended job": {func(f *Facts) { f.Leave.Job = &job.Head{State: job.Ended} }, nil},
+		"a paused job": {func(f *Facts) { f.Leave.Job = &job.Head{Command: "balance", State: job.Paused} },
+			[]string{`fail job: the job "balance" is paused`}},
+		"an invalid job": {func(f *Facts) { f.Leave.BadJob = "no JSON" }, []string{"warn job: cannot be read: no JSON"}},
+		"throttled replicas": {func(f *Facts) {
+			f.Leave.Throttled.Topics = map[string]map[string]string{"orders": {job.ReplicasKey: "0:4"}}
+		},
+			[]string{"warn throttles: after the migration: orders"}},
+		"a throttled rate": {func(f *Facts) { f.Leave.Throttled.Brokers = map[string]map[string]string{"4": {job.RateKey: "1"}} },
+			[]string{"warn throttles: after the migration: 4"}},
 
 		"an offline broker": {func(f *Facts) { f.Leave.Absent = map[int32]Replicas{4: {2, []string{"orders"}}} },
 			[]string{"fail broker 4: has replicas of 2 partitions (orders)"}},

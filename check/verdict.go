@@ -9,6 +9,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/explain/problems"
+	"baton/internal/status"
 	"baton/planner"
 	"baton/snapshot"
 	"baton/zkstore"
@@ -26,14 +27,42 @@ func verdict(ctx context.Context, c *config.Config, r Reader, st *admin.Status, 
 		f.Invalid = append(f.Invalid, b.Path+": "+b.Reason)
 	}
 	configs := snapshot.Facts{Taken: f.Now, Claimed: f.Now, Watching: true}
-	if more, ok := r.(RecordReader); ok {
+	more, hasRecords := r.(RecordReader)
+	if hasRecords {
 		if err := errors.Join(readConfigs(ctx, more.Records(), read.Topics, &configs), readRecords(ctx, more.Records(), st, &f)); err != nil {
 			return nil, err
 		}
 	}
 	mem, _ := planner.Watched(read)
 	f.Cluster = snapshot.Make(mem, configs)
+	if hasRecords {
+		if err := addJob(ctx, more.Records(), st, &f); err != nil {
+			return nil, err
+		}
+	}
 	return new(problems.Judge(&f, 0)), nil
+}
+
+// addJob adds the job and the throttles to the facts, and the job to the status.
+func addJob(ctx context.Context, s *zkstore.Session, st *admin.Status, f *problems.Facts) error {
+	throttled, err := s.ReadThrottled(ctx, false)
+	if err != nil {
+		return err
+	}
+	f.Throttles = problems.ThrottlesOf(throttled.Brokers, throttled.Topics)
+	j, err := s.ReadJob(ctx)
+	if errors.Is(err, zkstore.ErrInvalid) {
+		f.Invalid, err = append(f.Invalid, err.Error()), nil
+	}
+	if j == nil {
+		return err
+	}
+	d := f.Cluster
+	d.AddSteps(j)
+	d.Job = d.ProgressOf(j, st.Holder != nil && st.Holder.Kind == admin.HolderBaton)
+	d.Job.Throttles = throttled.CountOf(j)
+	status.AddJob(st, d.Job)
+	return nil
 }
 
 func control(st *admin.Status) *problems.Control {

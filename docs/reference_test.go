@@ -170,7 +170,7 @@ func metricsPage(t *testing.T) string {
 func snapshotPage(t *testing.T) string {
 	t.Helper()
 	var declarations []ast.Decl
-	for _, name := range []string{"document.go", "load.go", "recovery.go"} {
+	for _, name := range []string{"document.go", "job.go", "load.go", "recovery.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", "snapshot", name), nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
@@ -230,7 +230,9 @@ func jsonType(t *testing.T, e ast.Expr) string {
 		return "integer"
 	case "float64":
 		return "number"
-	case "string", "Origin":
+	case "job.Progress":
+		return "object, as `GET /api/v1/job` returns it"
+	case "string", "Origin", "job.StepState":
 		return "string"
 	case "time.Time":
 		return "string (RFC 3339)"

@@ -42,6 +42,8 @@ type Explanation struct {
 	LastLeader *LastLeader               `json:"lastLeader,omitempty"` // only if there is no leader
 	Logs       []string                  `json:"logs,omitempty"`       // what Baton knows of the replicas' logs since the last leader was lost, and of the leader's log
 	Replicas   []Replica                 `json:"replicas"`             // in preference order
+	// Job says what the job does with the partition; absent: nothing.
+	Job string `json:"job,omitempty"`
 	// Doubts are the reasons why the explanation may be wrong, or why no leader can be elected.
 	Doubts  []string `json:"doubts"`
 	Actions []Action `json:"actions"`
@@ -174,7 +176,7 @@ func describe(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) 
 	case t.Deleting && !p.New: // the state znode keeps the leader until it is deleted
 		e.Leader, e.LastLeader = isr.NoLeader, &LastLeader{Broker: p.Leader, How: "before the deletion"}
 	}
-	e.Doubts = doubts(doc, t, p)
+	e.Job, e.Doubts = jobStep(doc, t, p), doubts(doc, t, p)
 	e.Summary = e.summary(t, p)
 	return e
 }
@@ -247,7 +249,7 @@ func present(doc *snapshot.Document, p *snapshot.Partition, b *snapshot.Broker, 
 	case inISR:
 		return InSync, since
 	}
-	return Catching, since + "; online, but not in the ISR: it may lack records"
+	return Catching, since + "; " + copying(p, b.ID)
 }
 
 // lastLeader returns the last leader, as far as it is known.
@@ -289,7 +291,7 @@ func doubts(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) []
 	add(t.Unreadable != "", "/brokers/topics/%s is invalid, so its last valid content is used: %s", t.Name, t.Unreadable)
 	add(p.Unreadable != "", "/brokers/topics/%s/partitions/%d/state is invalid, so no leader is elected: %s", t.Name, p.Number, p.Unreadable)
 	add(t.Unclean.Unreadable != "", "cannot read unclean.leader.election.enable, so unclean elections are not allowed: %s", t.Unclean.Unreadable)
-	add(len(p.Adding)+len(p.Removing) > 0, "a reassignment is in progress: adding %v, removing %v", p.Adding, p.Removing)
+	add(p.Reassigning() && !p.Step.Runs(), "a reassignment is in progress: adding %v, removing %v", p.Adding, p.Removing)
 	add(p.Recovering && p.Leader != isr.NoLeader && !t.Deleting, "the leader was elected by an unclean election and is still recovering")
 	return out
 }

@@ -36,6 +36,7 @@ func (s *Set) initOwn() {
 		loopBusy:     s.counter("baton_loop_busy_seconds_total", "Time that the event loop spent processing events, in seconds. Its rate is the loop's utilisation, from 0 to 1."),
 		lastProgress: s.gauge("baton_loop_last_progress_timestamp_seconds", "Unix time at which the event loop finished its last event."),
 	}
+	registerJobMetrics(s, s.own.verdict)
 }
 
 // LoopProgress records when the event loop finished its last event.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"baton/internal/job"
 )
 
 // Verdict is what the web page and `controller status` say about the cluster.
@@ -15,7 +17,8 @@ type Verdict struct {
 	Kinds                             map[string]string       // the impact of each kind of problem
 	Drained                           map[int32]time.Duration // for how long each drained broker has been drained
 	LostRecords                       int64
-	UnderMinISR                       *int // by each topic's own min.insync.replicas; nil: unknown
+	UnderMinISR                       *int          // by each topic's own min.insync.replicas; nil: unknown
+	Job                               *job.Progress // nil: there is none, or it has ended
 }
 
 // verdictMetrics exports one verdict as a whole, so that no scrape has parts of two.

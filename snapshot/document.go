@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/partition"
 )
@@ -57,6 +58,8 @@ type Document struct {
 	Migration string `json:"migration,omitempty"`
 	// When sizes and traffic were measured; absent if they were not.
 	Load *Load `json:"load,omitempty"`
+	// The last job, also if it has ended; absent if there is none, or if it cannot be read.
+	Job *job.Progress `json:"job,omitempty"`
 	// The throttled rates in /config/brokers/<default>, by the name of the setting.
 	Throttles map[string]string `json:"defaultThrottles,omitempty"`
 	Topics    []Topic           `json:"topics"` // sorted by name
@@ -155,6 +158,7 @@ type Setting[T any] struct {
 type Topic struct {
 	Name         string         `json:"name"`                           // the topic's name
 	ID           string         `json:"id,omitempty"`                   // topic id
+	Created      int64          `json:"created,omitempty"`              // the czxid of its znode; absent for a moment after its creation
 	ZnodeVersion int32          `json:"znodeVersion"`                   // the version of /brokers/topics/NAME
 	Unclean      Setting[bool]  `json:"unclean.leader.election.enable"` // the value that applies, and its origin
 	MinISR       Setting[int32] `json:"min.insync.replicas"`            // the value that applies, and its origin
@@ -214,6 +218,8 @@ type Partition struct {
 	BytesIn int64 `json:"bytesIn,omitempty"`
 	// The same as the mean of five minutes.
 	RecentBytesIn int64 `json:"recentBytesIn,omitempty"`
+	// What the job does with it; absent if the job has no step for it, or has ended.
+	Step *PartitionStep `json:"step,omitempty"`
 }
 
 // LastLeader is the last leader of a partition.

@@ -57,7 +57,7 @@ func (t *Topic) memory(registrationCount int64) planner.TopicMemory {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		one := cluster.Partition{Number: p.Number, Known: !p.New, Decided: registrationCount, State: p.state(),
-			Assignment: &partition.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing}}
+			Assignment: p.assignment()}
 		one.SetRestartedMembers(p.Lapsed)
 		one.SetStateError(p.Unreadable)
 		one.SetFailedDirBrokers(p.FailedDirs)

@@ -241,6 +241,7 @@ func (v *Verdict) addOtherReasons(doc *snapshot.Document) {
 		v.Reasons = append(v.Reasons, Reason{Text: "brokers registered or went offline while the snapshot was taken: run the command again"})
 	}
 	v.addOfflineNote(doc, others)
+	v.addJobNotes(doc)
 }
 
 // addObstacles adds why the brokers might not be able to return. No flag accepts that.
@@ -270,6 +271,7 @@ func (v *Verdict) affects(p *snapshot.Partition) bool {
 // something else would not end while the broker runs, so they are only noted.
 func (v *Verdict) addOperations(doc *snapshot.Document) {
 	moving := topicReason{Reason: Reason{Text: "are being reassigned, which needs this broker"}, flag: AcceptDelay}
+	copied := copiesOfJob(doc)
 	deleted := topicReason{Reason: Reason{Text: "are marked for deletion, which would wait for this broker"}, flag: AcceptDelay}
 	unreadable := topicReason{Reason: Reason{Text: "are unknown: their znodes are invalid"}, flag: AcceptOffline}
 	stuck := Reason{Text: "are being reassigned or deleted, which waits for something else (see `controller status`)"}
@@ -294,11 +296,13 @@ func (v *Verdict) addOperations(doc *snapshot.Document) {
 				unreadable.add(id)
 			}
 			continue
-		case len(p.Adding)+len(p.Removing) == 0:
+		case !p.Reassigning():
 			continue
+		case p.Step.Runs():
+			needed = &copied
 		}
 		switch {
-		case t.DeletionWaitsFor != "" || needed == &moving && v.reassignmentWaits(doc, p):
+		case t.DeletionWaitsFor != "" || needed != &deleted && v.reassignmentWaits(doc, p):
 			stuck.add(id)
 		case slices.Contains(v.accept.Delay, t.Name):
 			delayed.add(id)
@@ -306,7 +310,7 @@ func (v *Verdict) addOperations(doc *snapshot.Document) {
 			needed.add(id)
 		}
 	}
-	for _, r := range []topicReason{moving, deleted, unreadable} {
+	for _, r := range []topicReason{copied, moving, deleted, unreadable} {
 		if r.Count > 0 {
 			r.Accept = acceptTopics(r.flag, r.topics)
 			v.Reasons = append(v.Reasons, r.Reason)
@@ -405,6 +409,8 @@ func whyOffline(doc *snapshot.Document, id int32) string {
 // firstStep says how the offline replicas of a broker get online again.
 func firstStep(doc *snapshot.Document, id int32) string {
 	switch b := doc.Broker(id); {
+	case b == nil && doc.Empties(id):
+		return fmt.Sprintf("wait until %s has moved the replicas of broker %d", doc.Job.Name(), id)
 	case slices.Contains(doc.Forgotten, id):
 		return fmt.Sprintf("move the replicas of broker %d with `controller empty-broker %[1]d`", id)
 	case b == nil || b.Leaving || b.Suspected:

@@ -16,6 +16,7 @@ type DrainPlan struct {
 	Moves   int     `json:"moves"`   // those of them that get another leader
 	Staying *Reason `json:"staying"` // the others, null if there are none
 	Leaders []Gain  `json:"newLeaders"`
+	Job     string  `json:"job,omitempty"` // what the drain means for the job
 }
 
 // Drain returns which partitions would get another leader if the brokers were drained.
@@ -27,7 +28,7 @@ func Drain(doc *snapshot.Document, ids []int32) (*DrainPlan, error) {
 	for _, id := range ids {
 		mem.Image.SetDrained(id, true)
 	}
-	out := &DrainPlan{Brokers: ids}
+	out := &DrainPlan{Brokers: ids, Job: jobWhileDrained(doc, ids)}
 	before, gains := map[int32]int{}, map[int32]int{}
 	stay := Reason{Text: "have no other in-sync replica that can lead"}
 	for i := range mem.Topics {

@@ -16,6 +16,8 @@ type Order struct {
 	Offline []int32 `json:"offline"`
 	// Obstacles say why no broker should be restarted now.
 	Obstacles []string `json:"obstacles,omitempty"`
+	// Notes name the brokers that a job empties, which may not need a restart.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // RestartStep has brokers of one rack that can restart at the same time.
@@ -50,6 +52,7 @@ func RestartOrder(doc *snapshot.Document, atOnce int) *Order {
 		}
 	}
 	out := &Order{Steps: []RestartStep{}, Offline: []int32{}, Obstacles: obstacles(doc, hosted)}
+	out.addJob(doc)
 	var racks []*rack
 	for i := range doc.Brokers {
 		b := &doc.Brokers[i]
@@ -74,7 +77,7 @@ func RestartOrder(doc *snapshot.Document, atOnce int) *Order {
 	}
 	slices.SortStableFunc(racks, func(a, b *rack) int { return cmp.Compare(a.leads, b.leads) })
 	for _, a := range doc.Away {
-		if len(hosted[a.ID]) > 0 && !slices.Contains(doc.Forgotten, a.ID) { // others may have been removed from the cluster
+		if len(hosted[a.ID]) > 0 && !slices.Contains(doc.Forgotten, a.ID) && !doc.Empties(a.ID) { // others will not return
 			out.Offline = append(out.Offline, a.ID)
 		}
 	}

@@ -88,8 +88,9 @@ type Result struct {
 	Unclean    bool     `json:"uncleanAllowed"` // unclean.leader.election.enable=true was assumed for all topics
 	Partitions int      `json:"partitions"`     // in the simulation
 	Totals     Totals   `json:"totals"`
-	Leaders    []Gain   `json:"leaders"` // brokers whose number of leaders changes, by id
-	Changes    []Change `json:"changes"` // worst first, then by topic and number
+	Leaders    []Gain   `json:"leaders"`       // brokers whose number of leaders changes, by id
+	Changes    []Change `json:"changes"`       // worst first, then by topic and number
+	Job        string   `json:"job,omitempty"` // what the failure means for the job
 }
 
 // Fail simulates the simultaneous failure of brokers.
@@ -105,7 +106,7 @@ func Fail(doc *snapshot.Document, failed []int32, opts Options) (*Result, error)
 		return nil, err
 	}
 	r := w.compare()
-	r.Failed, r.Unclean = failed, opts.Unclean
+	r.Failed, r.Unclean, r.Job = failed, opts.Unclean, jobWithout(doc, failed)
 	return r, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"baton/internal/job"
 	"baton/zkstore/internal/client"
 )
 
@@ -54,4 +55,53 @@ func (s *Session) readBrokerThrottles(ctx context.Context, f *Facts) error {
 		f.BrokerThrottles[id] = decodeCopySettings(n.Data).Throttles
 	}
 	return nil
+}
+
+// Throttled has the replication throttles in /config, each by the name of the setting.
+type Throttled struct {
+	Brokers map[string]map[string]string // by id, also of offline brokers, or by <default>
+	Topics  map[string]map[string]string
+}
+
+// ReadThrottled reads the throttles of all brokers and topics. A topic's list does nothing without a rate, so the topics are read only if
+// a broker has one, or with always.
+func (s *Session) ReadThrottled(ctx context.Context, always bool) (out Throttled, err error) {
+	if out.Brokers, err = s.throttlesBelow(ctx, pathBrokerConfigs); err == nil && (always || len(out.Brokers) > 0) {
+		out.Topics, err = s.throttlesBelow(ctx, pathTopicConfigs)
+	}
+	return out, err
+}
+
+func (s *Session) throttlesBelow(ctx context.Context, dir string) (map[string]map[string]string, error) {
+	names, err := s.children(ctx, dir)
+	found := make([]map[string]string, len(names))
+	if err == nil {
+		err = s.conn.ReadMany(ctx, childPaths(dir, names), topicsOfBatch, func(i int, n znode) {
+			found[i] = decodeCopySettings(n.Data).Throttles
+		})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading %s: %w", dir, err)
+	}
+	out := map[string]map[string]string{}
+	for i, throttles := range found {
+		if throttles != nil {
+			out[names[i]] = throttles
+		}
+	}
+	return out, nil
+}
+
+// CountOf returns the number of brokers and topics that have a throttle of a job.
+func (t Throttled) CountOf(j *job.Job) (n int) {
+	for _, own := range j.Throttles() {
+		settings := t.Topics[own.Topic]
+		if own.Topic == "" {
+			settings = t.Brokers[fmt.Sprint(own.Broker)]
+		}
+		if value := settings[own.Key()]; own.Apply(value) != value {
+			n++
+		}
+	}
+	return n
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"baton/epoch"
+	"baton/internal/job"
 	"baton/internal/sensitive"
 	"baton/jute"
 	"baton/planner"
@@ -24,6 +25,10 @@ type MigrationFacts struct {
 	Requests []string
 	// Passwords are znodes of brokers' dynamic settings with encrypted passwords.
 	Passwords []string
+	// Job is nil if there is none, or if BadJob says why it cannot be read.
+	Job       *job.Head
+	BadJob    string
+	Throttled Throttled
 }
 
 const (
@@ -41,6 +46,14 @@ func (s *Session) ReadMigrationFacts(ctx context.Context) (out MigrationFacts, e
 		if n.Exists {
 			out.Requests = append(out.Requests, path)
 		}
+	}
+	if out.Job, err = s.ReadJobHead(ctx); errors.Is(err, ErrInvalid) {
+		out.BadJob = err.Error()
+	} else if err != nil {
+		return out, err
+	}
+	if out.Throttled, err = s.ReadThrottled(ctx, true); err != nil {
+		return out, err
 	}
 	err = s.eachConfig(ctx, []string{pathBrokerConfigs}, func(path string, config object) {
 		for _, key := range sortedKeys(config) {

@@ -150,6 +150,14 @@ func (e *unreadableError) reason() string {
 	return fmt.Sprintf("%v; until the znode is corrected or deleted, %s", e.cause, ownZnode(e.path).Effect)
 }
 
+// BadZnode returns the znode that an error calls unreadable, if there is one.
+func BadZnode(err error) (planner.Bad, bool) {
+	if e, ok := errors.AsType[*unreadableError](err); ok {
+		return planner.Bad{Path: e.path, Reason: e.reason()}, true
+	}
+	return planner.Bad{}, false
+}
+
 // checkOwn returns an *unreadableError if a znode is unreadable. Every write of a znode with content is preceded by it.
 func checkOwn(path string, n znode) error {
 	_, err := decodeOwnZnode(path, n, func(data []byte) (struct{}, error) { return struct{}{}, ownZnode(path).check(data) })

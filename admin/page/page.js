@@ -3,7 +3,7 @@
 // Times in milliseconds.
 const POLL = 3000, POLL_SLOW = 60000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000, MEASURING = 20000;
 const MAX_EVENTS = 50, MAX_PARTITIONS = 20, MAX_DIFFERENCES = 10, FEW_BROKERS = 24, WIDE_BARS = 5, BUSIEST = 5;
-const FORECAST_DAYS = 2;
+const FORECAST_DAYS = 2, COPIES = 3;
 
 // Drawing. Texts only ever become text nodes, so no name is taken for HTML.
 
@@ -125,7 +125,7 @@ const failure = new Source(() => about(selected() && !isDown(selected()) && 'bro
 
 const comparison = new Source(() => !document.hidden && report.value?.controller.watching && 'all', () => get('compare'), () => POLL_SLOW);
 
-// Baton measures a broker some seconds after its start, so the load is asked for more often while the online brokers are new.
+// The load is asked for more often while it changes: Baton measures a broker some seconds after its start, and during a job.
 const serving = { ids: null, since: 0 };
 const load = new Source(() => !document.hidden && report.value && 'all', () => get('load?limit=' + BUSIEST),
   took => Date.now() - serving.since < MEASURING ? thrifty(took) : Math.max(POLL_SLOW, thrifty(took)));
@@ -221,7 +221,34 @@ function drawCauses(r) {
     c.examples && el('p.names', 'Explain: ', c.examples.map(name => [link(name), ' '])), c.steps.slice(i ? 0 : 1).map(step)); // the verdict has the first step
   const doubts = r.outdated ? [] : r.doubts;
   draw('causes', r.causes.length + doubts.length > 0 && [title('What to do'), r.causes.map(card), r.omittedCauses && el('p', `and ${r.omittedCauses} more`), doubts.map(d => el('p.bad', sentence(d)))]);
-  draw('work', r.workInProgress.length > 0 && [title('In progress'), el('ul', r.workInProgress.map(text => el('li', text)))]);
+}
+
+const meter = (name, done, waits) => el(waits ? 'i.meter.waits' : 'i.meter',
+  { role: 'progressbar', 'aria-label': name, 'aria-valuenow': Math.floor(done) }, el('i', { 'data-n': done }));
+
+const copyRow = (key, name, c) => el('li.copy', { 'data-key': key },
+  el('span', name, c.bytes > 0 && `: ${bytes(c.copiedBytes ?? 0)} of ${bytes(c.bytes)}`),
+  c.bytes > 0 && meter(key, 100 * (c.copiedBytes ?? 0) / c.bytes, c.stuck));
+
+function drawWork(r) {
+  const other = o => copyRow(o.topic, [link(o.topic), `, ${o.inSync} of ${count(o.adding, 'new replica')} in sync`], o);
+  const rows = [r.workInProgress.map(text => el('li', text)), r.reassignments?.map(other) ?? []].flat();
+  draw('work', rows.length > 0 && [title('In progress'), el('ul', rows)]);
+}
+
+function drawJob({ job: j }) {
+  if (!j) return draw('job');
+  const { waits = [], copies = [], remarks = [] } = j, name = c => `${c.topic}-${c.partition}`, runs = j.state === 'running';
+  const copy = c => copyRow(`${name(c)} to ${c.to}`, [link(name(c)), ` from broker ${c.from} to ${c.to}`, c.stuck && el('b.bad', ', stuck')], c);
+  const folded = (key, text, ...content) => el('details', { 'data-key': key }, el('summary', text), content);
+  draw('job', title('Job: ' + j.command, el('span.dim', j.who, ` ${age(new Date(j.sinceMs).toISOString())} ago`, j.why && ': ' + j.why)), el('div',
+    meter('Job', j.percent, !runs || waits.length && !j.running),
+    el('p', el('b', !runs && sentence(j.state), j.percent + ' %: '), sentence(j.summary), j.rateNow > 0 && `Each broker receives up to ${rate(j.rateNow)}.`),
+    waits.map(w => el('p.step', el(w.needsOperator ? 'b.bad' : 'b', `Waits${w.seconds ? ' for ' + duration(1000 * w.seconds) : ''}: `), w.text + '.')),
+    copies.length > 0 && el('ul', copies.slice(0, COPIES).map(copy)),
+    copies.length > COPIES && folded('copies', 'More copies', el('ul', copies.slice(COPIES).map(copy))),
+    remarks.length > 0 && folded('remarks', 'Remarks', el('ul', remarks.map(m => el('li', link(name(m)), ': ' + m.text)))),
+    j.state !== 'cancelling' && folded('change', 'Change the job', ['job ' + (runs ? 'pause' : 'resume'), 'job cancel'].map(c => command('controller ' + c)))));
 }
 
 function drawComparison() {
@@ -272,12 +299,14 @@ function aboutBroker(b, r) {
   const [stop, { totals }] = failure.value;
   const results = [[totals.uncleanElections, 'lose records'], [totals.offline, 'go offline'], [totals.underMinIsr, 'reject writes with acks=all'], [totals.leaderMoves, 'get another leader']];
   return [head, stop.ok ? el('p', el('b', 'It can be stopped.')) : [el('p.bad', el('b', 'Do not stop it now. '), 'This command says why:'), command('controller can-stop ' + b.id)],
+    r.job && stop.notes.map(n => !n.partitions && el('p', sentence(n.text))),
     el('p', `If broker ${b.id} failed now: `, results.filter(([n]) => n).map(([n, text]) => `${count(n, 'partition')} would ${text}`).join(', ') || 'no leader would change', '.')];
 }
 
 // measures returns what the bars can show. parts are a broker's bars, none if they are unknown. top is the value of a full bar.
 function measures(all) {
-  const counted = key => ({ parts: b => [{ value: b[key] }], text: n => `${number(n)} ${key}`, figure: number,
+  const after = b => loadOf(b)?.afterJob ?? {};
+  const counted = key => ({ parts: b => [{ value: b[key] }], goal: b => after(b)[key], text: n => `${number(n)} ${key}`, figure: number,
     short: n => n.toLocaleString('en-US', { notation: 'compact' }) });
   const found = { leaders: counted('leaders'), replicas: counted('replicas') }, disks = b => loadOf(b)?.disks ?? [];
   if (!all.some(b => disks(b).length)) return found;
@@ -288,13 +317,16 @@ function measures(all) {
   const disk = d => d.error ? { value: 0, look: 'i.stopped' } : hasSizes ? level(d) : { value: d.usedBytes };
   const traffic = b => disks(b).length && load.value.measured !== load.value.since ? [{ value: loadOf(b).bytesIn }] : [];
   const diskUnit = hasSizes ? { text: share, figure: share, short: Math.round, top: 100 } : sized(bytes);
-  return { disks: { parts: b => disks(b).map(disk), ...diskUnit }, traffic: { parts: traffic, ...sized(rate) }, ...found };
+  const sum = (b, key) => disks(b).reduce((n, d) => n + (d[key] ?? 0), 0);
+  const filled = b => (sum(b, 'usedBytes') + after(b).bytes - loadOf(b)?.bytes) / (hasSizes ? sum(b, 'totalBytes') / 100 : disks(b).length);
+  return { disks: { parts: b => disks(b).map(disk), goal: filled, ...diskUnit },
+    traffic: { parts: traffic, goal: b => after(b).bytesIn, ...sized(rate) }, ...found };
 }
 
 // The sentence beside the picture. Uneven load is never a problem of the verdict.
 function loadAdvice(r) {
   const l = !load.error && load.value;
-  if (!l || r.brokers.some(isDown)) return;
+  if (!l || r.job || r.brokers.some(isDown)) return;
   const unknown = l.brokers.find(b => b.unknown), filling = l.brokers.find(b => b.disks.some(fillsUp));
   if (unknown) return el('p.dim', `The load of broker ${unknown.id} is unknown: ${unknown.unknown}.`);
   const why = [filling && `A disk of broker ${filling.id} is full within 48 hours.`, l.uneven].filter(Boolean).join(' ');
@@ -313,7 +345,8 @@ function drawBrokers(r) {
   const choices = measures(all), shown = view.measure in choices ? view.measure : 'leaders', m = choices[shown];
   const parts = b => isDown(b) ? [] : m.parts(b); // an offline broker serves nothing, whatever is assigned to it
   const highest = b => parts(b).reduce((a, p) => p.value > a.value ? p : a, parts(b)[0]);
-  const most = m.top ?? Math.max(1, ...all.map(b => highest(b)?.value ?? 0));
+  const hasGoal = b => r.job && highest(b) && m.goal(b) >= 0, goals = all.filter(hasGoal).map(m.goal);
+  const most = m.top ?? Math.max(1, ...goals, ...all.map(b => highest(b)?.value ?? 0));
   const column = ({ value, more, look }) => el(more === undefined ? 'span.part' : 'span.part.disk',
     more >= 1 && value < most && el('i.more', { 'data-n': Math.min(more, most - value) }),
     el(look ?? 'i', { 'data-n': Math.min(100 * value / most, 100) }));
@@ -323,7 +356,8 @@ function drawBrokers(r) {
     return el(isDown(b) ? 'button.broker.down' : 'button.broker',
       { 'data-key': b.id, 'data-broker': b.id, tabindex: b === tabStop ? 0 : -1, 'aria-pressed': b.id === view.broker,
         'aria-label': `Broker ${b.id}, ${b.state}${top ? ', ' + m.text(top.value) : ''}` },
-      el('span.bar', el('b', figure), el('span.parts', (!top ? [{ value: 0 }] : few ? parts(b) : [top]).map(column))),
+      el('span.bar', el('b', figure), el('span.parts', (!top ? [{ value: 0 }] : few ? parts(b) : [top]).map(column),
+        hasGoal(b) && el('i.goal', { 'data-n': Math.min(100 * m.goal(b) / most, 100) }))),
       wide && 'broker ', few && b.id);
   };
   const rack = name => {
@@ -337,9 +371,9 @@ function drawBrokers(r) {
   draw('brokers', all.length > 0 && [title('Brokers', Object.keys(choices).map(choice)),
     el('div', el('p', r.outdated && 'Before ZooKeeper went offline: ', el(online < all.length ? 'b.bad' : 'b', `${online} of ${count(all.length, 'broker')} online. `),
       `${count(c.topics, 'topic')}, ${count(c.partitions, 'partition')}. `, c.notPreferred > 0 && `${number(c.notPreferred)} not led by the preferred leader.`),
-    loadAdvice(r), scale && el('p.dim', scale,
+    loadAdvice(r), (scale || goals.length > 0) && el('p.dim', scale, goals.length > 0 && ' Lines: each broker after the job.',
       all.some(b => parts(b).some(p => p.more >= 1)) && ' Hatched on top: what 48 hours add.'),
-    el(few ? 'div.racks.few' : 'div.racks', racks.map(rack)), el('div', { id: 'about' }, aboutBroker(selected(), r)), busiest())]);
+    el('div.racks' + (few ? '.few' : '') + (goals.length ? '.goals' : ''), racks.map(rack)), el('div', { id: 'about' }, aboutBroker(selected(), r)), busiest())]);
 }
 
 function drawBatons({ control: c, kinds, counts }) {
@@ -369,7 +403,7 @@ function drawExplanation() {
   if (Array.isArray(e)) {
     return draw('explanation', el('ul', e.slice(0, MAX_PARTITIONS).map(p => el('li', link(name(p)), ': ' + p.summary)), e.length > MAX_PARTITIONS && el('li.dim', 'and more: ask for one by its number')));
   }
-  draw('explanation', el('article', { 'data-key': name(e) }, el('p', el('b', name(e) + ': '), e.summary + '.'),
+  draw('explanation', el('article', { 'data-key': name(e) }, el('p', el('b', name(e) + ': '), e.summary + '. ', sentence(e.job)),
     el('ul', e.replicas.map(r => el('li', el('b', `Broker ${r.broker}, ${r.state === 'away' ? 'offline' : r.state}: `), r.text)), [...e.logs ?? [], ...e.doubts].map(text => el('li.dim', text))),
     e.actions.map(step)));
 }
@@ -388,7 +422,7 @@ function update() {
   const r = report.value;
   clusterState = r ? JSON.stringify([r.counts, r.brokers]) : '';
   const ids = String(r?.brokers.filter(b => !isDown(b)).map(b => b.id));
-  if (ids !== serving.ids) Object.assign(serving, { ids, since: Date.now() });
+  if (ids !== serving.ids || r?.job?.running) Object.assign(serving, { ids, since: Date.now() });
   [report, explanation, failure, comparison, load].forEach(source => source.poll());
   drawVerdict(r);
   if (document.hidden) return;
@@ -397,7 +431,7 @@ function update() {
     events.poll(summary !== lastSummary);
     lastSummary = summary;
   }
-  if (r) [drawCauses, drawBrokers, drawBatons].forEach(part => part(r));
+  if (r) [drawCauses, drawJob, drawWork, drawBrokers, drawBatons].forEach(part => part(r));
   drawComparison();
   drawExplanation();
   drawEvents();

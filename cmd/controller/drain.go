@@ -138,6 +138,9 @@ func drainText(p *whatif.DrainPlan, perSecond int) string {
 	if p.Staying != nil {
 		text += fmt.Sprintf("\n      Staying: %s.", p.Staying)
 	}
+	if p.Job != "" {
+		text += fmt.Sprintf("\n      Note: %s.", p.Job)
+	}
 	return text
 }
 

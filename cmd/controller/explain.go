@@ -102,7 +102,7 @@ func explainTopic(w io.Writer, list []*explain.Explanation) {
 	columns(w, func(line func(...any)) {
 		line("PARTITION", "LEADER", "ISR", "WHY")
 		for _, e := range list {
-			line(fmt.Sprintf("%s-%d", e.Topic, e.Number), leader(e.Leader), fmt.Sprint(e.ISR), e.Summary)
+			line(fmt.Sprintf("%s-%d", e.Topic, e.Number), leader(e.Leader), fmt.Sprint(e.ISR), e.Summary+prefixed("; ", printable(e.Job)))
 		}
 	})
 }
@@ -124,6 +124,9 @@ func (a *app) explainTable(w io.Writer, e *explain.Explanation) {
 			line("Logs:", text)
 		}
 		line("ISR:", ints(e.ISR))
+		if e.Job != "" {
+			line("Job:", printable(e.Job))
+		}
 		line("min.insync.replicas:", minISR(e))
 		line("Unclean election:", fmt.Sprintf("%s (%s)", onOff(e.Unclean.Value), e.Unclean.From))
 		if r := e.Recovery; r != nil {

@@ -13,6 +13,7 @@ import (
 
 	"baton/admin"
 	"baton/explain"
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/internal/sleep"
 	"baton/partition"
@@ -62,7 +63,7 @@ func (a *app) forgetBrokerCommand() *cobra.Command {
 }
 
 func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Request, broker int32, dry, acceptLoss bool) error {
-	plan, err := callWithTimeout(ctx, a, func(ctx context.Context) (*whatif.ForgetPlan, error) { return cl.ForgetPlan(ctx, broker) })
+	plan, err := callWithTimeout(ctx, a, func(ctx context.Context) (*whatif.ForgetPlan, error) { return planToForget(ctx, cl, broker) })
 	switch {
 	case err != nil:
 		return err
@@ -89,6 +90,20 @@ func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Requ
 	}
 	return admin.Partly("no leader was confirmed for %s (%s): `controller explain %s` says why", phrase.Many(len(out.Pending), "partition"),
 		firstNames(out.Pending), explain.Quote(out.Pending[0]))
+}
+
+// planToForget returns the plan with the job's part. That is only a hint, so a failure to read it does not prevent a recovery.
+func planToForget(ctx context.Context, cl *admin.Client, broker int32) (*whatif.ForgetPlan, error) {
+	plan, err := cl.ForgetPlan(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	if st, err := cl.ActiveStatus(ctx); err == nil && st.Job != nil && st.Job.State != job.Ended {
+		if d, err := cl.Snapshot(ctx); err == nil {
+			plan.AddJob(d)
+		}
+	}
+	return plan, nil
 }
 
 // awaitLeaders waits for the leaders that the plan has promised, except where logs now show a loss that it did not have.
@@ -126,7 +141,7 @@ func (r forgetResult) text() string {
 	if r.Elected > 0 {
 		text += " Partitions that have a leader again: " + phrase.Thousands(r.Elected) + "."
 	}
-	if r.Plan.Replicas > 0 {
+	if r.Plan.Replicas > 0 && !r.Plan.Emptied {
 		text += fmt.Sprintf("\nMove its replicas to other brokers next: controller empty-broker %d", r.Plan.Broker)
 	}
 	return text
@@ -178,6 +193,9 @@ func forgetText(p *whatif.ForgetPlan) string {
 	}
 	if p.Replicas > 0 {
 		lines = append(lines, fmt.Sprintf("It stays a replica of %s.", phrase.Many(p.Replicas, "partition")))
+	}
+	if p.Job != "" {
+		lines = append(lines, "Note: "+p.Job+".")
 	}
 	return strings.Join(lines, "\n")
 }

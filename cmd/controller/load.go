@@ -200,6 +200,9 @@ func throttleTable(w io.Writer, r *usage.Report) {
 			if t.Name != "" {
 				name = strings.TrimSuffix(t.Type, "s") + " " + t.Name
 			}
+			if t.Job {
+				name += ", by the job"
+			}
 			line(printable(name), printable(strings.Join(t.Settings, " ")))
 		}
 	})
@@ -235,8 +238,11 @@ func loadNotes(r *usage.Report) (notes []string) {
 	add(noCapacity, "Brokers before Kafka 3.3 do not report the size of their disks: set broker.disk.capacity.")
 	add(r.LeftoverCount > 0, "Leftover logs take %s. A replica that was removed after the measurement is listed until the next one.",
 		units.Size(r.LeftoverBytes))
-	add(r.ThrottleCount > 0 && r.Reassigning == 0, "No reassignment is running, so the throttles only slow replicas that catch up. "+
-		"`kafka-reassign-partitions --verify` or `kafka-configs --delete-config` removes them.")
+	add(r.Job != "", "The job %q has not ended: see `controller job`. It removes its own throttles.", r.Job)
+	add(r.Job != "" && r.ThrottleCount > r.JobThrottles, "It has not set the other throttles, and leaves them as they are.")
+	add(r.Job == "" && r.ThrottleCount > 0 && r.Reassigning == 0,
+		"No reassignment is running, so the throttles only slow replicas that catch up. "+
+			"`kafka-reassign-partitions --verify` or `kafka-configs --delete-config` removes them.")
 	add(r.Reassigning > 0, "Reassignments are running: %s.", phrase.Many(r.Reassigning, "partition"))
 	add(r.Uneven != "", "%s `controller balance` proposes moves.", r.Uneven)
 	return notes

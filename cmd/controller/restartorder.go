@@ -61,7 +61,7 @@ func restartTable(w io.Writer, o *whatif.Order) {
 		for _, text := range o.Obstacles {
 			_, _ = fmt.Fprintf(w, "  %s\n", printable(text))
 		}
-		_, _ = fmt.Fprint(w, "When that is repaired, use this order.\n\n")
+		_, _ = fmt.Fprint(w, "After that, use this order.\n\n")
 	}
 	if len(o.Offline) > 0 {
 		_, _ = fmt.Fprintf(w, "Start these brokers first, because they are offline: %s\n\n", ints(o.Offline))
@@ -76,4 +76,7 @@ func restartTable(w io.Writer, o *whatif.Order) {
 			line(i+1, commaSeparated(s.Brokers), cmp.Or(s.Rack, "-"), s.Leads, s.Hosts, why)
 		}
 	})
+	for _, text := range o.Notes {
+		_, _ = fmt.Fprintf(w, "\nNote: %s.\n", text)
+	}
 }

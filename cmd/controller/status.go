@@ -164,6 +164,8 @@ func statusTable(w io.Writer, st admin.Status) {
 		forgottenLines(line, st)
 		line("Invalid znodes:", orUnknown(st, len(st.BadZnodes)))
 		line("Work in progress:", orUnknown(st, list(st.InProgress)))
+		jobLines(line, st.Job)
+		reassignmentLines(line, st.Operations)
 	})
 	for _, b := range st.BadZnodes {
 		_, _ = fmt.Fprintf(w, "  %s: %s\n", b.Path, b.Reason)

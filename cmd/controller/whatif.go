@@ -77,6 +77,9 @@ func (a *app) whatifTable(w io.Writer, r *whatif.Result) {
 		if t.Led > 0 {
 			line("Back online:", t.Led)
 		}
+		if r.Job != "" {
+			line("Job:", r.Job)
+		}
 	})
 	leaderTable(w, r.Leaders)
 	if len(r.Changes) == 0 {

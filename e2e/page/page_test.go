@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"baton/explain/problems"
+	"baton/internal/job"
 	"baton/internal/units"
 	"baton/internal/usage"
 	"baton/snapshot"
@@ -155,4 +156,32 @@ func TestLoad(t *testing.T) {
 	b.open(s.url)
 	b.wait("All is well")
 	figure(1, "20")
+}
+
+// TestJob keeps one page open while a job runs, waits and ends.
+func TestJob(t *testing.T) {
+	t.Parallel()
+	b, s := openBrowser(t), newStage(t, moving(func(*job.Progress) {}))
+	b.open(s.url + "#orders-45")
+	b.wait("All is well", "Job: balance", "anna@host-a 3 hours ago: three new brokers", "35 %: 45 of 135 steps done", "about 8 hours left",
+		"orders-45 from broker 1 to 10: 24 GB of 30 GB", "ledger, 0 of 1 new replica in sync: 12 GB of 30 GB",
+		`The job "balance" is moving it from [1 4 7] to [10 4 7]`, "each broker after the job")
+	b.holds("a screen reader gets the progress", `document.querySelector('#job [role=progressbar][aria-label=Job]').ariaValueNow === '35'`)
+	b.holds("the bar is as long as the job is far",
+		`(m => Math.abs(m.firstChild.offsetWidth / m.clientWidth - 0.35) < 0.01)(document.querySelector('#job .meter'))`)
+	b.holds("a new broker will be fuller", `(([now, then]) => then.offsetHeight > 2 * now.offsetHeight)(
+		document.querySelectorAll('[data-broker="10"] i'))`)
+	b.holds("no other job is proposed", "!document.body.innerText.includes('controller balance')")
+
+	s.set(moving(func(j *job.Progress) {
+		needsRoom(j)
+		j.Command, j.Who, j.Why, j.Waits[0].Text, j.Remarks[0].Text, j.Copies[0].Topic = markup, markup, markup, markup, markup, markup
+	}), "")
+	b.wait("Make room on broker 11", "Waits for 25 min: "+markup, "Job: "+markup, ", stuck")
+	b.holds("what users write is not taken for HTML", "document.images.length === 0")
+
+	s.set(moving(func(j *job.Progress) { j.State = job.Paused }), "")
+	b.wait("The job is paused", "controller job resume", "Paused. 35 %")
+	s.set(moving(func(j *job.Progress) { j.State = job.Ended }), "")
+	b.holds("an ended job is hidden", "byId('job').hidden && !document.querySelector('.goal')")
 }

@@ -13,6 +13,7 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
+	"baton/internal/job"
 	"baton/internal/units"
 	"baton/journal/entry"
 	"baton/snapshot"
@@ -170,6 +171,42 @@ func fillingDisk() *problems.Facts {
 	return f
 }
 
+// moving is the cluster of fillingDisk while a job fills the new brokers, and another tool moves ledger-0.
+func moving(change func(*job.Progress)) func() *problems.Facts {
+	return func() *problems.Facts {
+		f := fillingDisk()
+		d := f.Cluster
+		d.Brokers[3].LogDirs[0].GrowthPerDay = 0
+		j := &job.Job{Head: job.Head{ID: "1", Command: "balance", Who: "anna@host-a", Why: "three new brokers", State: job.Running,
+			Since: night.Add(-3 * time.Hour).UnixMilli(), Steps: 135, Rate: 30 * units.MB}}
+		for i := range j.Head.Steps {
+			p, to := &d.Topics[1].Partitions[i], int32(10+i%3)
+			s := job.Step{Topic: "orders", Partition: p.Number, Before: p.Replicas, After: append([]int32{to}, p.Replicas[1:]...), Size: p.Sizes[0]}
+			if j.Steps = append(j.Steps, s); i < 45 {
+				p.Replicas, p.ISR, p.Leader = s.After, s.After, to
+				d.Broker(to).LogDirs[0].UsableBytes -= s.Size
+			} else if i < 52 {
+				p.Replicas, p.Adding, p.Removing = slices.Concat(s.After, s.Before[:1]), s.After[:1], s.Before[:1]
+				p.Sizes = append([]int64{int64(53-i) * 3 * units.GB}, p.Sizes...)
+			}
+		}
+		ledger := &d.Topics[0].Partitions[0]
+		ledger.Replicas, ledger.Adding, ledger.Sizes = []int32{2, 3, 1}, []int32{1}, append(ledger.Sizes, 12*units.GB)
+		d.AddSteps(j)
+		d.Job = d.ProgressOf(j, true)
+		d.Job.RateNow, d.Job.SecondsLeft = j.Rate, new(int64(8*3600))
+		change(d.Job)
+		return f
+	}
+}
+
+func needsRoom(j *job.Progress) {
+	j.SecondsLeft, j.Copies[0].Stuck = nil, true
+	j.Waits = []job.Wait{{Kind: job.WaitSpace, Brokers: []int32{11}, Seconds: 1500, NeedsOperator: true,
+		Text: "the disks of broker 11 have no room for orders-52"}}
+	j.Remarks = []job.Remark{{Topic: "orders", Partition: 7, Text: "its preferred leader 11 could not be elected"}}
+}
+
 func shop(change func(*problems.Facts), offline ...int32) func() *problems.Facts {
 	return func() *problems.Facts {
 		f := cluster(3, "orders", offline...)
@@ -204,6 +241,8 @@ var scenes = []struct {
 		f.Control.Batons[0].Expires, f.Control.Batons[1].CannotLead = night.AddDate(0, 0, 5), "it reaches no broker; broker 3: the password of user baton is wrong"
 	})},
 	{"disk", "A disk of broker 4 is full in about 43 hours", fillingDisk},
+	{"job", "A job is moving replicas", moving(func(*job.Progress) {})},
+	{"wait", "The job waits for an operator", moving(needsRoom)},
 	{"zookeeper", "ZooKeeper is offline", shop(func(f *problems.Facts) {
 		f.Control.NoSession, f.Cluster.Doubt = "this Baton has lost its connection to ZooKeeper", "no session"
 		for i := range f.Control.ZooKeeper {

@@ -87,7 +87,7 @@ func countReplicas(d *snapshot.Document, offline []snapshot.Away) map[int32]*Bro
 			if p.Leader == id && !t.Deleting {
 				row.Leaders++
 			}
-			if !p.New && !slices.Contains(p.ISR, id) {
+			if !p.New && !slices.Contains(p.ISR, id) && !p.Step.Adds(id) {
 				row.NotInSync++
 			}
 		}

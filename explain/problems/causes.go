@@ -367,8 +367,10 @@ func (s *scan) uncleanElection(c *Cause, electable int) explain.Action {
 }
 
 // place names a broker with its host.
-func (s *scan) place(id int32) string {
-	if host := s.f.Brokers[id].Host; host != "" {
+func (s *scan) place(id int32) string { return s.f.place(id) }
+
+func (f *Facts) place(id int32) string {
+	if host := f.Brokers[id].Host; host != "" {
 		return fmt.Sprintf("broker %d on %s", id, host)
 	}
 	return fmt.Sprint("broker ", id)

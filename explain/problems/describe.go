@@ -137,8 +137,8 @@ func (s *scan) describeLagging(g *Problem, then string) {
 		g.Cause = fmt.Sprintf("Replicas are on %s, %s.", brokerNames(g.Brokers), s.whyOffline(p, g.Brokers))
 		for _, id := range g.Brokers {
 			solution := explain.Action{Do: s.repair(p, id), Then: then + " when it has caught up"}
-			if s.isForgotten(id) {
-				solution = moveReplicas(id)
+			if s.isForgotten(id) || s.replaces(id) {
+				solution = s.moveReplicas(id)
 			}
 			g.Solutions = append(g.Solutions, solution)
 		}

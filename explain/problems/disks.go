@@ -50,7 +50,7 @@ func (f *Facts) fillingDisks() []Cause {
 	}
 	c.Steps = []explain.Action{{Do: "Lower the retention of the busiest topics, or add disks or brokers",
 		Then: "this command lists the busiest partitions", Command: "controller load --partitions"}}
-	if slices.ContainsFunc(others, func(d brokerDisk) bool {
+	if f.openJob() == nil && slices.ContainsFunc(others, func(d brokerDisk) bool {
 		return d.broker != first.broker && d.Percent()+roomElsewhere <= first.Percent()
 	}) {
 		c.Steps = append(step("Move replicas to brokers with more room", "this command proposes a reassignment", "controller balance"),

@@ -23,9 +23,10 @@ type Facts struct {
 	Losses  []Loss // that no operator has confirmed
 	// MoreLosses: only the journal has the others.
 	MoreLosses bool
-	Invalid    []string // znodes, each with the reason
-	Alarms     []Alarm  // oldest first, without those that the other facts show
-	Work       []string // deletions, reassignments and waits
+	Invalid    []string  // znodes, each with the reason
+	Alarms     []Alarm   // oldest first, without those that the other facts show
+	Work       []string  // deletions, reassignments and waits
+	Throttles  Throttles // they are read only while nothing Moves
 	// Listeners are those of the active Baton.
 	Listeners []LimitedListener
 	// Stuck has the partitions with a replica that is online and does not return to the ISR. Only the active Baton knows them.

@@ -83,11 +83,14 @@ func (s *scan) forgottenBroker(c *Cause, id int32, dm *damage) {
 		c.Steps[0].Loses = true
 	}
 	if dm.RejectWrites+dm.UnderReplicated > 0 {
-		c.Steps = append(c.Steps, moveReplicas(id))
+		c.Steps = append(c.Steps, s.moveReplicas(id))
 	}
 }
 
-func moveReplicas(id int32) explain.Action {
+func (s *scan) moveReplicas(id int32) explain.Action {
+	if s.replaces(id) {
+		return s.awaitJob(id)
+	}
 	return explain.Action{Do: fmt.Sprintf("Move the replicas of broker %d to other brokers", id),
 		Then: "this command proposes a reassignment", Command: fmt.Sprint("controller empty-broker ", id)}
 }

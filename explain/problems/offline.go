@@ -203,6 +203,9 @@ func (s *scan) offlineBrokers(c *Cause) {
 	if len(s.down) == 1 && first.Replicas == 0 {
 		s.emptyBroker(c, first)
 	}
+	if c.Effects.Offline == 0 && s.replaces(s.down...) {
+		c.Steps, c.restarts = []explain.Action{s.awaitJob(s.down...)}, false
+	}
 }
 
 // emptyBroker says when the warning about an offline broker without replicas ends.

@@ -65,10 +65,13 @@ type Report struct {
 	Counts        Counts            `json:"counts"`
 	Brokers       []Load            `json:"brokers"` // by id
 	Control       *Control          `json:"control,omitempty"`
-	Work          []string          `json:"workInProgress"`    // some deletions, reassignments and waits
-	Problems      []Problem         `json:"problems"`          // the partitions by state and by their offline replicas, worst first
-	Omitted       int               `json:"omitted,omitempty"` // problems beyond the limit
-	Doubts        []string          `json:"doubts"`            // why the report may be incomplete or outdated
+	Work          []string          `json:"workInProgress"` // some deletions, reassignments and waits
+	Job           *Job              `json:"job,omitempty"`  // absent: there is none, or it has ended
+	// Reassignments are those of other tools, for at most 10 topics.
+	Reassignments []snapshot.Reassignment `json:"reassignments,omitempty"`
+	Problems      []Problem               `json:"problems"`          // the partitions by state and by their offline replicas, worst first
+	Omitted       int                     `json:"omitted,omitempty"` // problems beyond the limit
+	Doubts        []string                `json:"doubts"`            // why the report may be incomplete or outdated
 }
 
 // Counts has the numbers of partitions and brokers, and of those with problems.

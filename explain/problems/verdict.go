@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"baton/explain"
+	"baton/internal/job"
 	"baton/internal/phrase"
 )
 
@@ -52,7 +53,8 @@ type Cause struct {
 	// zookeeper-offline, no-controller, cannot-lead, controller-idle,
 	// unknown-state, brokers-offline, broker-forgotten, log-directory, login-refused, broker-silent, replicas-lost-records, no-leader,
 	// few-replicas, replica-stuck, catching-up, records-lost, risky-election, listener, replaced-by-broker, baton-unreachable, no-standby,
-	// disk-fills, connection-test, certificate, zookeeper-server, invalid-znodes or alarm.
+	// disk-fills, job-unreadable, job-paused, job-waits, copy-stuck, throttles-left,
+	// connection-test, certificate, zookeeper-server, invalid-znodes or alarm.
 	Kind    string    `json:"kind"`
 	Impact  Impact    `json:"impact"`
 	Title   string    `json:"title"`
@@ -104,9 +106,11 @@ func Judge(f *Facts, limit int) Report {
 		s := r.scan(f, limit)
 		r.Counted, r.Outdated = true, d.Doubt != ""
 		r.Brokers = s.loads()
+		r.addMoves(f)
 		causes = append(causes, s.causes()...)
 	}
-	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.risks(causes))
+	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.risks(causes),
+		f.jobCauses(), f.leftThrottles())
 	r.Impact, r.Summary = NoImpact, r.wellSummary()
 	if len(causes) > 0 {
 		r.Impact = rankCauses(causes)
@@ -184,6 +188,8 @@ func (r *Report) wellSummary() string {
 		return "No problems. " + phrase.Many(n, "broker") + " are drained."
 	case n > 0:
 		return "No problems. " + upper(brokerNames(drained)) + verb(n, " is", " are") + " drained."
+	case r.Job != nil && r.Job.State == job.Running:
+		return "No problems. A job is moving replicas."
 	}
 	return "No problems: all partitions have a leader, and all replicas are in sync."
 }

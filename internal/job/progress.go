@@ -103,7 +103,10 @@ const (
 	WaitFinishing WaitKind = "finishing" // a step cannot be taken back, because too few of its old replicas are in sync
 )
 
-// WaitKinds lists all kinds, in the order of Progress.Waits.
+// WaitNoBaton is the wait of a job while no Baton is the active controller.
+const WaitNoBaton WaitKind = "no-baton"
+
+// WaitKinds lists the kinds that the active Baton reports, in the order of Progress.Waits.
 var WaitKinds = []WaitKind{WaitLoading, WaitUnreadable, WaitPaused, WaitBroker, WaitMinISR, WaitLoad, WaitCalm, WaitSlowed, WaitPartition,
 	WaitReceiver, WaitSpace, WaitTraffic, WaitWrite, WaitStuck, WaitFinishing}
 

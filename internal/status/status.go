@@ -7,6 +7,7 @@ import (
 
 	"baton/admin"
 	"baton/cluster"
+	"baton/internal/job"
 	"baton/zkstore"
 )
 
@@ -40,4 +41,11 @@ func Broker(b cluster.Broker) admin.Broker {
 		out.Endpoints = append(out.Endpoints, e.Listener+"://"+e.Address())
 	}
 	return out
+}
+
+// AddJob adds the last job, which may be nil. Scripts that wait until no work is in progress also wait for it.
+func AddJob(out *admin.Status, j *job.Progress) {
+	if out.Job = j; j != nil && j.State != job.Ended {
+		out.InProgress = append(out.InProgress, j.Name())
+	}
 }

@@ -32,24 +32,36 @@ func (h *History) FillBrokers(d *snapshot.Document, capacity func(broker int32) 
 // FillPartitions adds the sizes and the traffic of the partitions, after FillBrokers. If the snapshot has all topics, it also adds the logs
 // that belong to none of their replicas.
 func (h *History) FillPartitions(d *snapshot.Document) {
-	if h == nil {
-		return
+	if h.FillSizes(d); h != nil && d.Only == nil {
+		h.fillLeftovers(d, reportedBrokers(d))
 	}
+}
+
+func reportedBrokers(d *snapshot.Document) map[int32]bool {
 	reported := map[int32]bool{}
 	for i := range d.Brokers {
 		reported[d.Brokers[i].ID] = len(d.Brokers[i].LogDirs) > 0
 	}
+	return reported
+}
+
+// FillSizes is FillPartitions without the leftovers, for a snapshot that leaves out some partitions of its topics.
+func (h *History) FillSizes(d *snapshot.Document) {
+	if h == nil {
+		return
+	}
+	reported := reportedBrokers(d)
 	for i := range d.Topics {
 		t := &d.Topics[i]
+		if len(t.Partitions) == 0 {
+			continue
+		}
 		parts := h.partsOf(t.Name)
 		for j := range t.Partitions {
 			if at := h.find(parts, t.Partitions[j].Number); at >= 0 {
 				h.fillPartition(&t.Partitions[j], at, reported)
 			}
 		}
-	}
-	if d.Only == nil {
-		h.fillLeftovers(d, reported)
 	}
 }
 

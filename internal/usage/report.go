@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"baton/internal/balance"
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/snapshot"
 )
@@ -27,11 +28,13 @@ type Report struct {
 	PartitionCount int             `json:"partitionCount"` // of the cluster
 	// Logs that belong to no replica, and future replicas that do not grow: the largest 100.
 	Leftovers     []snapshot.Leftover `json:"leftovers"`
-	LeftoverCount int                 `json:"leftoverCount"` // of all of them
-	LeftoverBytes int64               `json:"leftoverBytes"` // of all of them
-	Throttles     []Throttle          `json:"throttles"`     // the first 100 brokers and topics with a replication throttle
-	ThrottleCount int                 `json:"throttleCount"` // of all of them
-	Reassigning   int                 `json:"reassigning"`   // partitions that are being reassigned, which may explain the throttles
+	LeftoverCount int                 `json:"leftoverCount"`          // of all of them
+	LeftoverBytes int64               `json:"leftoverBytes"`          // of all of them
+	Throttles     []Throttle          `json:"throttles"`              // the first 100 brokers and topics with a replication throttle
+	ThrottleCount int                 `json:"throttleCount"`          // of all of them
+	Reassigning   int                 `json:"reassigning"`            // partitions that other tools are reassigning, which may explain throttles
+	Job           string              `json:"job,omitempty"`          // the command of a job that has not ended
+	JobThrottles  int                 `json:"jobThrottles,omitempty"` // how many of `throttleCount` are the job's
 }
 
 // BrokerLoad is the load of a broker. Traffic is in bytes a second, as the mean of five minutes.
@@ -39,13 +42,14 @@ type BrokerLoad struct {
 	ID   int32  `json:"id"`
 	Rack string `json:"rack,omitempty"`
 	// Why its sizes are unknown. It then has no disks, `bytes` is 0, and the traffic is only what other replicas show.
-	Unknown       string `json:"unknown,omitempty"`
-	Bytes         int64  `json:"bytes"`         // of its replicas
-	BytesIn       int64  `json:"bytesIn"`       // written to its replicas
-	LeaderBytesIn int64  `json:"leaderBytesIn"` // written to the partitions that it leads
-	Replicas      int    `json:"replicas"`
-	Leaders       int    `json:"leaders"`
-	Disks         []Disk `json:"disks"`
+	Unknown       string  `json:"unknown,omitempty"`
+	Bytes         int64   `json:"bytes"`         // of its replicas
+	BytesIn       int64   `json:"bytesIn"`       // written to its replicas
+	LeaderBytesIn int64   `json:"leaderBytesIn"` // written to the partitions that it leads
+	Replicas      int     `json:"replicas"`
+	Leaders       int     `json:"leaders"`
+	Disks         []Disk  `json:"disks"`
+	AfterJob      *Target `json:"afterJob,omitempty"` // absent if no job moves replicas
 }
 
 // PartitionLoad is the load of a partition.
@@ -64,6 +68,7 @@ type Throttle struct {
 	Type     string   `json:"type"`           // brokers or topics
 	Name     string   `json:"name,omitempty"` // absent: the default of all brokers
 	Settings []string `json:"settings"`       // key=value; a long value is cut
+	Job      bool     `json:"job,omitempty"`  // the job has set all of them, and removes them
 }
 
 const (
@@ -85,14 +90,22 @@ func Summarize(d *snapshot.Document, limit int) (Report, error) {
 		LeftoverBytes: d.Load.LeftoverBytes}
 	r.addBrokers(d)
 	r.addPartitions(d, limit)
-	r.addThrottle("brokers", "", d.Throttles)
+	r.addTargets(d)
+	r.addThrottle("brokers", "", d.Throttles, false)
+	receivers := jobReceivers(d)
 	for i := range d.Brokers {
-		r.addThrottle("brokers", fmt.Sprint(d.Brokers[i].ID), d.Brokers[i].Throttles)
+		b := &d.Brokers[i]
+		r.addThrottle("brokers", fmt.Sprint(b.ID), b.Throttles, receivers[b.ID] && onlyKey(b.Throttles, job.RateKey))
 	}
 	for i := range d.Topics {
-		r.addThrottle("topics", d.Topics[i].Name, d.Topics[i].Throttles)
+		t := &d.Topics[i]
+		r.addThrottle("topics", t.Name, t.Throttles, onlyJobThrottles(d, t))
 	}
-	r.Uneven = r.whyUneven(d)
+	if j := d.OpenJob(); j != nil { // no other job can start
+		r.Job = j.Command
+	} else {
+		r.Uneven = r.whyUneven(d)
+	}
 	return r, nil
 }
 
@@ -143,7 +156,7 @@ func (r *Report) addPartitions(d *snapshot.Document, limit int) {
 		r.Partitions = r.Partitions[:min(len(r.Partitions), limit)]
 	}
 	for t, p := range d.AllPartitions() {
-		if len(p.Adding)+len(p.Removing) > 0 {
+		if p.Reassigning() && !p.Step.Runs() {
 			r.Reassigning++
 		}
 		r.Partitions = append(r.Partitions, PartitionLoad{Topic: t.Name, Partition: p.Number, Bytes: sizeOf(p), BytesIn: p.RecentBytesIn,
@@ -165,9 +178,12 @@ func sizeOf(p *snapshot.Partition) int64 {
 	return slices.Max(p.Sizes)
 }
 
-func (r *Report) addThrottle(kind, name string, settings map[string]string) {
+func (r *Report) addThrottle(kind, name string, settings map[string]string, ofJob bool) {
 	if len(settings) == 0 {
 		return
+	}
+	if ofJob {
+		r.JobThrottles++
 	}
 	if r.ThrottleCount++; r.ThrottleCount > maxThrottles {
 		return
@@ -177,14 +193,15 @@ func (r *Report) addThrottle(kind, name string, settings map[string]string) {
 			return key + "=" + string(value[:maxValue-1]) + "…"
 		}
 		return key + "=" + settings[key]
-	})})
+	}), ofJob})
 }
 
 // whyUneven names the brokers that are empty, or else those that are outside of a band.
 func (r *Report) whyUneven(d *snapshot.Document) string {
 	var empty []int32
 	for _, b := range r.Brokers {
-		if b.Replicas == 0 && b.Unknown == "" && r.PartitionCount > 0 && !slices.Contains(d.Drained, b.ID) {
+		emptied := d.Job != nil && slices.Contains(d.Job.Leaving, b.ID)
+		if b.Replicas == 0 && b.Unknown == "" && r.PartitionCount > 0 && !slices.Contains(d.Drained, b.ID) && !emptied {
 			empty = append(empty, b.ID)
 		}
 	}

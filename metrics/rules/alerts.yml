@@ -192,13 +192,41 @@ groups:
           description: Usually a broker with replicas of them is offline. `controller status` shows what each deletion waits for.
 
       - alert: BatonReassignmentStuck
-        expr: max without (instance, pod) (baton_reassigning_partitions > 0 and changes(baton_reassigning_partitions[5m]) == 0)
+        # A job starts a step whenever one ends, so the number stays the same. It has its own alerts.
+        expr: |
+          max without (instance, pod) (
+            baton_reassigning_partitions > 0 and changes(baton_reassigning_partitions[5m]) == 0
+            unless baton_reassigning_partitions <= ignoring (step_state) baton_job_steps{step_state="running"}
+          )
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions are being reassigned, and none was finished for an hour."
           description: >-
             Large partitions take that long. Otherwise, the new replicas cannot keep up: check their brokers and the replication throttle.
+
+      - alert: BatonJobWaits
+        expr: max without (instance, pod) (baton_job_wait_seconds{kind!~"paused|slowed|stuck"}) > 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The job has been waiting for {{ $value | humanizeDuration }} ({{ $labels.kind }})."
+          description: "`controller job` says for what, and how the wait ends."
+
+      - alert: BatonJobCopyStuck
+        expr: max without (instance, pod) (baton_job_stuck_copies) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} copies of the job do not grow."
+          description: "`controller job` names their brokers. Check the disk of the receiver, and its connection to the leader."
+
+      - alert: BatonJobWithoutBaton
+        expr: max without (instance, pod) (baton_job_throttles > 0 and ignoring (kind) baton_job_wait_seconds{kind="no-baton"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A job has throttles on {{ $value }} brokers and topics, and no Baton is active to remove them."
+          description: "`controller takeover` continues the job. `controller job cancel --config FILE` ends it, and removes its throttles."
 
       - alert: BatonBrokerRequestsDenied
         expr: sum without (instance, pod) (increase(baton_denied_broker_requests_total[5m])) > 0

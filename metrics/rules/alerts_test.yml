@@ -150,6 +150,37 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 190m, exp_samples: []}
 
+  - name: a job runs for hours with four copies at a time, and is paused in another cluster
+    interval: 1m
+    input_series:
+      - {series: 'baton_reassigning_partitions{env="a", instance="baton1"}', values: '4x200'}
+      - {series: 'baton_job_steps{env="a", instance="baton1", step_state="running"}', values: '4x200'}
+      - {series: 'baton_job_steps{env="a", instance="baton1", step_state="waiting"}', values: '900-1x200'}
+      - {series: 'baton_job_throttles{env="a", instance="baton1"}', values: '3x200'}
+      - {series: 'baton_job_stuck_copies{env="a", instance="baton1"}', values: '0x200'}
+      - {series: 'baton_job_wait_seconds{env="a", instance="baton1", kind="broker"}', values: '_x160 0+60x40'}
+      - {series: 'baton_job_wait_seconds{env="b", instance="baton1", kind="paused"}', values: '0+60x200'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 190m, exp_samples: []}
+
+  - name: a job waits, has a stuck copy beside another tool's reassignment, or has lost its Batons
+    interval: 1m
+    input_series:
+      - {series: 'baton_job_wait_seconds{env="a", instance="baton1", kind="space"}', values: '0+60x200'}
+      - {series: 'baton_job_stuck_copies{env="b", instance="baton1"}', values: '1x200'}
+      - {series: 'baton_reassigning_partitions{env="b", instance="baton1"}', values: '5x200'}
+      - {series: 'baton_job_steps{env="b", instance="baton1", step_state="running"}', values: '4x200'}
+      - {series: 'baton_job_throttles{env="c", instance="baton1"}', values: '3x200'}
+      - {series: 'baton_job_wait_seconds{env="c", instance="baton1", kind="no-baton"}', values: '0x200'}
+    promql_expr_test:
+      - expr: count by (alertname, env) (ALERTS{alertstate="firing"})
+        eval_time: 190m
+        exp_samples:
+          - {labels: '{alertname="BatonJobWaits", env="a"}', value: 1}
+          - {labels: '{alertname="BatonJobCopyStuck", env="b"}', value: 1}
+          - {labels: '{alertname="BatonReassignmentStuck", env="b"}', value: 1}
+          - {labels: '{alertname="BatonJobWithoutBaton", env="c"}', value: 1}
+
   - name: the alerts have the words of the verdict, and go on when these change
     interval: 1m
     input_series:

@@ -56,12 +56,14 @@ type Monitor struct {
 // New returns a monitor without a history. Run fills it.
 func New(o Options) *Monitor { return &Monitor{Options: o} }
 
-// Fill adds the load to a snapshot. Without partitions, it adds only the brokers' directories, which costs little.
-func (m *Monitor) Fill(d *snapshot.Document, partitions bool) {
+// Fill adds the load to a snapshot. Only a complete one shows which logs are leftovers.
+func (m *Monitor) Fill(d *snapshot.Document, complete bool) {
 	h := m.history.Load()
 	h.FillBrokers(d, m.Env.Config().DiskCapacity)
-	if partitions {
+	if complete {
 		h.FillPartitions(d)
+	} else {
+		h.FillSizes(d)
 	}
 }
 

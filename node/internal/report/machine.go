@@ -32,7 +32,7 @@ func (r *Reporter) fill(out *admin.Status, t *term.Term, m *planner.Machine, st 
 	for _, b := range st.Bad {
 		out.BadZnodes = append(out.BadZnodes, admin.BadZnode{Path: b.Path, Reason: b.Reason})
 	}
-	out.Operations = operations(m.View().Image, &st)
+	out.Operations, out.Job = deletions(&st), m.Job()
 	fillDrained(out, m)
 	for _, b := range st.Forgotten {
 		out.Forgotten = append(out.Forgotten,
@@ -54,8 +54,8 @@ func (r *Reporter) fill(out *admin.Status, t *term.Term, m *planner.Machine, st 
 		out.InProgress = append(out.InProgress, fmt.Sprintf("partitions without a leader until an operator decides, "+
 			"because their in-sync replicas have lost records: %d, see controller explain %v", n, st.LostRecords[0]))
 	}
-	if st.Reassigning > 0 {
-		out.InProgress = append(out.InProgress, phrase.Count(st.Reassigning, "partition")+" being reassigned")
+	if n := othersReassigning(st.Reassigning, out.Job); n > 0 {
+		out.InProgress = append(out.InProgress, phrase.Count(n, "partition")+" being reassigned")
 	}
 }
 

@@ -1,72 +1,59 @@
 package report
 
 import (
+	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"baton/admin"
-	"baton/cluster"
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/planner"
+	"baton/snapshot"
 )
 
-// operations lists the topic deletions and reassignments in progress, at most admin.MaxNamed. It runs on the goroutine of the event loop.
-func operations(im *cluster.Image, st *planner.Stats) (out []admin.Operation) {
+// deletions lists the topic deletions in progress, at most admin.MaxNamed.
+func deletions(st *planner.Stats) (out []admin.Operation) {
 	for _, d := range st.Deletions[:min(len(st.Deletions), admin.MaxNamed)] {
 		out = append(out, admin.Operation{Kind: admin.TopicDeletion, Topic: d.Topic, Done: d.Deleted, Of: d.Replicas, WaitsFor: d.WaitsFor})
-	}
-	if st.Reassigning == 0 {
-		return out
-	}
-	for _, name := range slices.Sorted(slices.Values(im.TopicNames())) {
-		if len(out) >= admin.MaxNamed {
-			break
-		}
-		if o, ok := reassignment(im, im.Topic(name)); ok {
-			out = append(out, o)
-		}
 	}
 	return out
 }
 
-// reassignment returns the progress of a topic's reassignment, false if there is none.
-func reassignment(im *cluster.Image, t *cluster.Topic) (o admin.Operation, ok bool) {
-	offline, behind := map[int32]bool{}, map[int32]bool{}
-	for i := range t.Partitions {
-		p := &t.Partitions[i]
-		if !p.Assignment.Reassigning() {
-			continue
+// othersReassigning returns how many of the partitions that are being reassigned are no steps of the job. j may be nil.
+func othersReassigning(all int, j *job.Progress) int {
+	if j == nil {
+		return all
+	}
+	return max(all-j.Running, 0)
+}
+
+// addReassignments adds the reassignments of other tools to the status of the active Baton. The machine does not have their sizes.
+func (r *Reporter) addReassignments(ctx context.Context, out *admin.Status) {
+	if all, err := r.View.Reassignments(ctx); err == nil {
+		out.Operations = withReassignments(out.Operations, all)
+	}
+}
+
+// withReassignments appends reassignments to a list, up to a length of admin.MaxNamed.
+func withReassignments(list []admin.Operation, all []snapshot.Reassignment) []admin.Operation {
+	for _, r := range all[:min(len(all), admin.MaxNamed-len(list))] {
+		var waits []string
+		if len(r.Offline) > 0 {
+			waits = append(waits, "brokers that are offline: "+idList(r.Offline))
 		}
-		ok = true
-		for _, id := range p.Assignment.Adding {
-			o.Of++
-			switch {
-			case slices.Contains(p.State.ISR, id):
-				o.Done++
-			case im.Broker(id) == nil:
-				offline[id] = true
-			default:
-				behind[id] = true
-			}
+		if len(r.CatchingUp) > 0 {
+			waits = append(waits, "replicas that are catching up on brokers: "+idList(r.CatchingUp))
 		}
+		list = append(list, admin.Operation{Kind: admin.Reassignment, Topic: r.Topic, Done: r.InSync, Of: r.Adding, Bytes: r.Bytes,
+			CopiedBytes: r.CopiedBytes, WaitsFor: strings.Join(waits, "; ")})
 	}
-	var waits []string
-	if len(offline) > 0 {
-		waits = append(waits, fmt.Sprintf("brokers that are offline: %s", idList(offline)))
-	}
-	if len(behind) > 0 {
-		waits = append(waits, fmt.Sprintf("replicas that are catching up on brokers: %s", idList(behind)))
-	}
-	o.Kind, o.Topic, o.WaitsFor = admin.Reassignment, t.Name, strings.Join(waits, "; ")
-	return o, ok
+	return list
 }
 
 // idList joins the first ids.
-func idList(set map[int32]bool) string {
+func idList(ids []int32) string {
 	const named = 10
-	ids := slices.Sorted(maps.Keys(set))
 	if more := len(ids) - named; more > 0 {
 		return fmt.Sprintf("%s, %d more", phrase.IDs(ids[:named]), more)
 	}

@@ -167,8 +167,11 @@ func (r *Reporter) fillActive(ctx context.Context, out *admin.Status, t *term.Te
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
+	reassigning := 0
 	err := t.ViewMachine(ctx, func(m *planner.Machine) {
-		r.fill(out, t, m, m.Stats())
+		stats := m.Stats()
+		r.fill(out, t, m, stats)
+		reassigning = othersReassigning(stats.Reassigning, out.Job)
 		fillOffline(out, m, t.Began())
 	})
 	switch {
@@ -183,6 +186,9 @@ func (r *Reporter) fillActive(ctx context.Context, out *admin.Status, t *term.Te
 	default:
 		out.Source, out.SourceWhy = admin.SourceActive, ""
 		r.countUnderMinISR(ctx, out.Counts)
+		if status.AddJob(out, out.Job); reassigning > 0 {
+			r.addReassignments(ctx, out)
+		}
 	}
 }
 

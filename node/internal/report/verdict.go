@@ -41,6 +41,9 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 		for _, b := range copied.Bad {
 			f.Invalid = append(f.Invalid, b.Path+": "+b.Reason)
 		}
+		if c.NoSession == "" {
+			f.Throttles = r.View.LeftThrottles(ctx, f.Cluster)
+		}
 	}
 	if f.ClusterID = r.View.KnownClusterID(); c.NoSession == "" {
 		f.ClusterID = r.View.ClusterID()
@@ -125,6 +128,9 @@ func (r *Reporter) Publish(found *problems.Report) {
 		if !b.DrainedSince.IsZero() {
 			v.Drained[b.ID] = found.Taken.Sub(b.DrainedSince)
 		}
+	}
+	if found.Job != nil {
+		v.Job = found.Job.Progress
 	}
 	if found.Counted {
 		v.UnderMinISR = &found.Counts.UnderMinISR

@@ -9,6 +9,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/phrase"
+	"baton/internal/status"
 	"baton/node/internal/view"
 	"baton/partition"
 	"baton/snapshot"
@@ -69,29 +70,25 @@ func addWatched(out *admin.Status, c view.Cluster) {
 	addWatchedWork(out, c.Document)
 }
 
-// addWatchedWork adds the topic deletions and reassignments. ZooKeeper does not show how far a deletion has come.
+// addWatchedWork adds topic deletions, reassignments and the job. ZooKeeper does not show how far a deletion has come.
 func addWatchedWork(out *admin.Status, d *snapshot.Document) {
-	mem, deleting, reassigning := d.Memory(), 0, 0
-	for i := range mem.Topics {
-		t := &mem.Topics[i]
-		if t.Marked {
+	deleting, reassigning := 0, 0
+	for i := range d.Topics {
+		if t := &d.Topics[i]; t.Marked {
 			if deleting++; deleting <= admin.MaxNamed {
 				out.InProgress = append(out.InProgress, t.Name+": marked for deletion")
-			}
-		}
-		if o, ok := reassignment(mem.Image, &t.Topic); ok && len(out.Operations) < admin.MaxNamed {
-			out.Operations = append(out.Operations, o)
-		}
-		for j := range t.Partitions {
-			if t.Partitions[j].Assignment.Reassigning() {
-				reassigning++
 			}
 		}
 	}
 	if more := deleting - admin.MaxNamed; more > 0 {
 		out.InProgress = append(out.InProgress, fmt.Sprintf("%d more topics are marked for deletion", more))
 	}
-	if reassigning > 0 {
+	others := d.Reassignments()
+	for _, r := range others {
+		reassigning += r.Partitions
+	}
+	if out.Operations = withReassignments(out.Operations, others); reassigning > 0 {
 		out.InProgress = append(out.InProgress, phrase.Count(reassigning, "partition")+" being reassigned")
 	}
+	status.AddJob(out, d.Job)
 }

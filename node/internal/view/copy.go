@@ -106,7 +106,7 @@ func (vw *View) Copy(ctx context.Context, sel Selection) (out Cluster, err error
 	}
 	out.Document, out.Healthy = snapshot.Make(mem, f), filter.left
 	vw.Load.Fill(out.Document, !sel.Unhealthy)
-	return out, nil
+	return out, vw.addJob(ctx, t, &out)
 }
 
 // remember copies the image of a term.

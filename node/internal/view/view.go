@@ -7,12 +7,15 @@ import (
 	"context"
 	"errors"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
 
 	"baton/cluster"
+	"baton/explain/problems"
 	"baton/internal/cached"
+	"baton/internal/job"
 	"baton/node/internal/brokers"
 	"baton/node/internal/load"
 	"baton/node/internal/process"
@@ -49,7 +52,9 @@ type View struct {
 	clusterErr    string // why the cluster's id could not be read, as logged last; only its read uses it
 	features      *cached.Value[int64]
 	highestMinISR *cached.Value[int32]
+	throttles     *cached.Value[problems.Throttles]
 	badZnodes     *cached.Value[struct{}] // its read sets metrics
+	lastJob       atomic.Pointer[job.Job] // as it was last read from ZooKeeper
 }
 
 // New returns a view that has read nothing yet.
@@ -63,6 +68,7 @@ func New(o Options) *View {
 		return s.HighestMinISR(ctx)
 	})
 	vw.badZnodes = fromSession(vw, badZnodesAge, vw.readBadZnodes)
+	vw.throttles = fromSession(vw, throttlesAge, readThrottles)
 	return vw
 }
 

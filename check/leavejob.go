@@ -1,0 +1,30 @@
+package check
+
+import (
+	"baton/explain/problems"
+	"baton/internal/job"
+)
+
+// leaveJob reports a job that has not ended, and replication throttles. KRaft controllers copy these from ZooKeeper, and know no job that
+// would remove them.
+func (e *evaluation) leaveJob() {
+	const item, cancel = "job", "`controller job cancel --config FILE`"
+	l := e.Leave
+	switch {
+	case l.BadJob != "":
+		e.add(Warn, item, "delete /baton/job, and remove the job's throttles", "cannot be read: %s", l.BadJob)
+	case l.Job != nil && l.Job.State != job.Ended:
+		e.add(Fail, item, "let it end under Baton, or end it now with "+cancel,
+			"%s is %s: no KRaft controller would continue it, or remove its throttles", l.Job.Name(), l.Job.State)
+		return
+	}
+	const when = "if no reassignment needs them, remove them: "
+	if topics := sortedKeys(l.Throttled.Topics); len(topics) > 0 {
+		e.add(Warn, "throttles", when+problems.RemoveThrottles(topics[0]),
+			"%d topics have throttled replicas, which would stay throttled after the migration: %s", len(topics), joinFirst(topics))
+	}
+	if brokers := sortedKeys(l.Throttled.Brokers); len(brokers) > 0 {
+		e.add(Warn, "throttles", when+"`kafka-configs --entity-type brokers --delete-config`",
+			"%d brokers have a throttled rate, which would stay after the migration: %s", len(brokers), joinFirst(brokers))
+	}
+}

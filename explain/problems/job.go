@@ -1,0 +1,194 @@
+package problems
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"baton/explain"
+	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
+)
+
+// A job that runs, or waits for something that ends by itself, is no problem. It is one when it goes no further without an operator.
+
+// Kinds of causes.
+const (
+	jobUnreadable = "job-unreadable"
+	jobPaused     = "job-paused"
+	jobWaits      = "job-waits"
+	copyStuck     = "copy-stuck"
+)
+
+// Job is a job that has not ended, with the words that describe it.
+type Job struct {
+	*job.Progress
+	Percent int    `json:"percent"` // by its bytes, or by its steps if it copies nothing
+	Summary string `json:"summary"` // steps, bytes and the time left
+}
+
+// openJob returns the job, or nil if there is none, it has ended or it is unknown.
+func (f *Facts) openJob() *job.Progress {
+	if f.Cluster == nil {
+		return nil
+	}
+	return f.Cluster.OpenJob()
+}
+
+// addMoves adds the job, and the reassignments of other tools.
+func (r *Report) addMoves(f *Facts) {
+	if j := f.openJob(); j != nil {
+		r.Job = &Job{j, j.Percent(), j.Summary()}
+	}
+	all := f.Cluster.Reassignments()
+	r.Reassignments = all[:min(len(all), maxCauses)]
+}
+
+// isOfJob reports whether an entry of Facts.Invalid is about /baton/job or /baton/jobs.
+func isOfJob(invalid string) bool { return strings.HasPrefix(invalid, "/baton/job") }
+
+func (f *Facts) jobCauses() (out []Cause) {
+	if invalid := slices.DeleteFunc(f.invalid(), func(text string) bool { return !isOfJob(text) }); len(invalid) > 0 {
+		out = append(out, Cause{Kind: jobUnreadable, Impact: Unnoticed, Title: "Baton cannot read the job",
+			Details: append(some(invalid), "Copies that have begun end as ordinary reassignments. The job's throttles may stay."),
+			Steps: step("If a newer Baton has started the job, upgrade this one. Otherwise delete /baton/job with zookeeper-shell",
+				"then `controller load` lists the throttles that are left, and a new job can move the rest", "")})
+	}
+	j := f.openJob()
+	if j == nil {
+		return out
+	}
+	if j.State == job.Paused {
+		out = append(out, pausedJob(j))
+	} else if c, ok := f.waitingJob(j); ok {
+		out = append(out, c)
+	}
+	if c, ok := f.stuckCopies(j); ok {
+		out = append(out, c)
+	}
+	return out
+}
+
+var cancelJob = explain.Action{Do: "To end the job instead, cancel it", Then: "finished steps stay as they are", Command: "controller job cancel"}
+
+func noBatonLeads(j *job.Progress) bool {
+	return slices.ContainsFunc(j.Waits, func(w job.Wait) bool { return w.Kind == job.WaitNoBaton })
+}
+
+// withoutBaton returns the steps for a job that no Baton carries on.
+func withoutBaton(then string) []explain.Action {
+	return []explain.Action{{Do: "Make a Baton the active controller", Then: then, Command: "controller takeover"},
+		{Do: "To end the job instead, cancel it", Then: "this removes its throttles, and needs no Baton",
+			Command: "controller job cancel --config FILE"}}
+}
+
+func pausedJob(j *job.Progress) Cause {
+	c := Cause{Kind: jobPaused, Impact: Unnoticed, Title: "The job is paused", Details: []string{describeJob(j)}}
+	if by := j.Changed; by != nil {
+		c.Since = time.UnixMilli(by.Since).UTC()
+		text := "It was paused by " + cmp.Or(by.Who, "an operator")
+		if by.Why != "" {
+			text += " (" + by.Why + ")"
+		}
+		c.Details = append(c.Details, shorten(text, maxText)+".")
+	}
+	c.Steps = append(step("Resume the job when it should continue", "", "controller job resume"), cancelJob)
+	if noBatonLeads(j) {
+		c.Steps = withoutBaton("then run `controller job resume`")
+	}
+	return c
+}
+
+func describeJob(j *job.Progress) string { return upper(j.Name()) + ": " + j.Summary() + "." }
+
+// waitingJob returns the cause for a job that waits for an operator.
+func (f *Facts) waitingJob(j *job.Progress) (c Cause, ok bool) {
+	c = Cause{Kind: jobWaits, Impact: Unnoticed, Title: "The job waits for an operator", Details: []string{describeJob(j)}}
+	if noBatonLeads(j) {
+		c.Title, c.Steps = "The job waits, because no Baton is the active controller", withoutBaton("then the job continues")
+		c.Details = append(c.Details, "Kafka's controller finishes the copies that run. It starts no others, and removes no throttles.")
+		return c, true
+	}
+	waits := slices.DeleteFunc(slices.Clone(j.Waits), func(w job.Wait) bool {
+		return !w.NeedsOperator || w.Kind == job.WaitUnreadable || w.Kind == job.WaitStuck // these have their own causes
+	})
+	if len(waits) == 0 {
+		return c, false
+	}
+	c.Since = f.Now.Add(-time.Duration(waits[0].Seconds) * time.Second).UTC()
+	c.Details = append(c.Details, some(phrase.Each(waits, func(w job.Wait) string { return sentence(w.Text) }))...)
+	c.Steps = []explain.Action{f.endWait(waits[0])}
+	if c.Steps[0].Command != cancelJob.Command {
+		c.Steps = append(c.Steps, cancelJob)
+	}
+	return c, true
+}
+
+// endWait is the step that ends a wait.
+func (f *Facts) endWait(w job.Wait) explain.Action {
+	who := "the broker"
+	if len(w.Brokers) > 0 {
+		who = f.place(w.Brokers[0])
+	}
+	a := explain.Action{Do: "Remove the cause of the wait", Then: "then the job continues by itself", Command: "controller job"}
+	switch w.Kind {
+	case job.WaitBroker, job.WaitReceiver:
+		a.Do, a.Command = "Start "+who, ""
+		if i := slices.IndexFunc(w.Brokers, func(id int32) bool { return slices.Contains(f.Cluster.Drained, id) }); i >= 0 {
+			a.Do, a.Command = fmt.Sprint("End the drain of broker ", w.Brokers[i]), fmt.Sprint("controller undrain ", w.Brokers[i])
+		} else if slices.ContainsFunc(w.Brokers, func(id int32) bool { return slices.Contains(f.Cluster.Forgotten, id) }) {
+			return explain.Action{Do: "End the job, because it needs a forgotten broker", Command: cancelJob.Command}
+		}
+	case job.WaitLoad:
+		a.Do, a.Command = "Let Baton measure the logs of "+who, "controller load"
+	case job.WaitSpace:
+		a.Do, a.Command = "Make room on "+who+", for example with a lower retention", "controller load"
+	case job.WaitTraffic:
+		a.Do, a.Command = "Raise the rate of the job", "controller job resume --rate RATE"
+	case job.WaitWrite:
+		a.Do = "Correct the znode that the job cannot write"
+	}
+	return a
+}
+
+func (f *Facts) stuckCopies(j *job.Progress) (c Cause, ok bool) {
+	// A copy with an offline broker belongs to the cause for that broker.
+	stuck := slices.DeleteFunc(slices.Clone(j.Copies), func(c job.Copy) bool {
+		return !c.Stuck || f.Cluster.Broker(c.To) == nil || f.Cluster.Broker(c.From) == nil
+	})
+	if len(stuck) == 0 {
+		return c, false
+	}
+	first := stuck[0]
+	c = Cause{Kind: copyStuck, Impact: Unnoticed, Title: fmt.Sprintf("The job's copy to broker %d is stuck", first.To)}
+	if len(stuck) > 1 {
+		c.Title = fmt.Sprintf("%d of the job's copies are stuck", len(stuck))
+	}
+	c.Details = some(phrase.Each(stuck, func(c job.Copy) string {
+		return fmt.Sprintf("%s-%d has not grown on broker %d for ten minutes. It has %s of the %s on broker %d.", c.Topic, c.Partition,
+			c.To, units.Size(c.CopiedBytes), units.Size(c.Bytes), c.From)
+	}))
+	for _, x := range stuck[:min(len(stuck), maxExamples)] {
+		c.Examples = append(c.Examples, fmt.Sprintf("%s-%d", x.Topic, x.Partition))
+	}
+	c.Steps = append(step("Check the disk of "+f.place(first.To)+", and its connection to "+f.place(first.From),
+		fmt.Sprintf("the log of broker %d has the errors of its replica fetcher", first.To), ""), cancelJob)
+	return c, true
+}
+
+// replaces reports whether a job moves all replicas of the offline brokers, so that they need not be started.
+func (s *scan) replaces(ids ...int32) bool {
+	return !slices.ContainsFunc(ids, func(id int32) bool { return !s.d.Empties(id) || !s.mayForget(id) || s.load[id].Replicas == 0 })
+}
+
+// awaitJob is the step for offline brokers that a job empties.
+func (s *scan) awaitJob(ids ...int32) explain.Action {
+	a := explain.Action{Do: "Wait until the job has moved the replicas of " + brokerNames(ids), Command: "controller job --watch"}
+	if s.d.Job.State == job.Paused {
+		a.Do, a.Command = "Resume the job that moves the replicas of "+brokerNames(ids), "controller job resume"
+	}
+	return a
+}

@@ -1,0 +1,42 @@
+package view
+
+import (
+	"context"
+	"time"
+
+	"baton/explain/problems"
+	"baton/node/internal/session"
+	"baton/snapshot"
+	"baton/zkstore"
+)
+
+// throttlesAge is how often the throttles are read at most. If a broker has a rate, that takes the configurations of all topics.
+const throttlesAge = 30 * time.Second
+
+// throttleReader is a session that reads throttles. Simplified sessions of tests do not.
+type throttleReader interface {
+	ReadThrottled(ctx context.Context, always bool) (zkstore.Throttled, error)
+}
+
+var _ throttleReader = session.ZooKeeper{}
+
+// LeftThrottles returns the throttles that nothing in a copy of the cluster explains.
+func (vw *View) LeftThrottles(ctx context.Context, d *snapshot.Document) problems.Throttles {
+	if problems.Moves(d) {
+		vw.throttles.Outdate() // the throttles of these moves must not be reported after their end
+		return problems.Throttles{}
+	}
+	ctx, cancel := context.WithTimeout(ctx, session.Patience)
+	defer cancel()
+	found, _ := vw.throttles.Get(ctx) // the verdict has other causes for a ZooKeeper that does not answer
+	return found
+}
+
+func readThrottles(ctx context.Context, s session.Session) (out problems.Throttles, _ error) {
+	r, ok := s.(throttleReader)
+	if !ok {
+		return out, nil
+	}
+	all, err := r.ReadThrottled(ctx, false)
+	return problems.ThrottlesOf(all.Brokers, all.Topics), err
+}
