@@ -117,6 +117,8 @@ type Status struct {
 	Forgotten []ForgottenBroker `json:"forgottenBrokers,omitempty"`
 	// LimitedListeners are the brokers' listeners with clients that cannot reach the controller while this Baton is active.
 	LimitedListeners []problems.LimitedListener `json:"limitedListeners,omitempty"`
+	// ListenerAccess says what the other clients may do through this Baton. It is empty without logins and without an authorizer.
+	ListenerAccess []ListenerAccess `json:"listenerAccess,omitempty"`
 }
 
 // Instance is the Baton that returned the status.

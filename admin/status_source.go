@@ -63,7 +63,7 @@ func seenFrom(standby, active Status) Status {
 	out := active
 	out.Source, out.SourceWhy = SourceActive, "" // older releases do not set it
 	out.Instance, out.ZooKeeper, out.Image = standby.Instance, standby.ZooKeeper, standby.Image
-	out.LimitedListeners, out.Alarms = standby.LimitedListeners, standby.Alarms
+	out.LimitedListeners, out.ListenerAccess, out.Alarms = standby.LimitedListeners, standby.ListenerAccess, standby.Alarms
 	for _, a := range active.Alarms {
 		a.Text = phrase.Baton(active.Instance.ID, active.Instance.Name) + ": " + a.Text
 		out.Alarms = append(out.Alarms, a)

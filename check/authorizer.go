@@ -15,7 +15,6 @@ const copySettings = "set " + AuthorizerKey + ", " + superUsersKey + " and " + a
 // broker's authorizer.class.name or UnknownAuthorizer; "" is a broker without an authorizer.
 func AuthorizerProblem(c *config.Config, class string) (why, fix string) {
 	theirs, ours := config.KindOfAuthorizer(class), config.KindOfAuthorizer(c.Authorizer)
-	const onlySuperUsers = "leave the controller role with the brokers; or set " + FallbackKey + "=super.users, if it is enough that super users can create, change and delete topics"
 	switch {
 	case acceptsEverything(c):
 		return "", ""
@@ -27,9 +26,9 @@ func AuthorizerProblem(c *config.Config, class string) (why, fix string) {
 	case c.AuthorizerKind() != config.OtherAuthorizer || c.AuthorizerFallback != "":
 		return "", ""
 	case c.ACLsElsewhere():
-		return "the ACLs are in another ZooKeeper ensemble (" + aclEnsembleKey + "), and Baton cannot read them yet", onlySuperUsers
+		return "the ACLs are in another ZooKeeper ensemble (" + aclEnsembleKey + "), and Baton cannot read them yet", askBrokers
 	}
-	return "Baton evaluates only the ACLs of Kafka's own authorizer", onlySuperUsers
+	return "Baton evaluates only the ACLs of Kafka's own authorizer", askBrokers
 }
 
 // acceptsEverything reports whether Baton does not authorize requests at all. Releases without ACLs had no other way to lead a cluster with an
@@ -76,13 +75,18 @@ func (e *evaluation) authorizers() {
 			e.add(Warn, AuthorizerKey, copySettings,
 				"%s: clients can create, change and delete topics through Baton although ACLs deny that, as %s=allow accepts", where, FallbackKey)
 		case class == "" || class == UnknownAuthorizer: // a missing permission is reported by clusterPermissions()
+		case e.Config.AsksBrokers():
+			e.add(OK, AuthorizerKey, "", "%s: Baton asks a broker what each client may do", where)
 		case e.Config.AuthorizerKind() == config.OtherAuthorizer:
-			e.add(Warn, AuthorizerKey, "", "%s: Baton serves only super users and brokers, as %s=%s accepts; "+
+			e.add(Warn, AuthorizerKey, askBrokers, "%s: Baton serves only super users and brokers, as %s=%s accepts; "+
 				"other clients use the brokers, and cannot create, grow or delete topics",
 				where, FallbackKey, e.Config.AuthorizerFallback)
 		default:
 			e.add(OK, AuthorizerKey, "", "%s: Baton evaluates the same ACLs", where)
 		}
+	}
+	if e.Config.AsksBrokers() {
+		e.limitsOfAsking()
 	}
 	if secured && !acceptsEverything(e.Config) {
 		e.access()

@@ -1,9 +1,11 @@
 package check
 
-// This file checks the brokers' limits for the connections from one address. All connections of a Baton come from the same one.
+// This file checks the brokers' limits for the connections from one address. All connections of a Baton come from its host, also
+// those for the logins that it relays.
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math"
 	"net"
@@ -13,7 +15,9 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/acl"
 	"baton/internal/parallel"
+	"baton/zkstore"
 )
 
 const (
@@ -22,8 +26,10 @@ const (
 
 	// ownConnections is how many connections a Baton has to a broker at most, without those for clients.
 	ownConnections = 3
-	// ampleConnections is a limit that the forwarded requests of clients are unlikely to reach.
+	// ampleConnections is a limit that the connections for clients are unlikely to reach.
 	ampleConnections = 1000
+	// ampleRate is the same for new connections in a second.
+	ampleRate = 100
 )
 
 // overrides parses max.connections.per.ip.overrides: HOST:COUNT, comma-separated. A host can be an IPv6 address.
@@ -60,15 +66,26 @@ func (f *Facts) resolveLimitedHosts(ctx context.Context) {
 	}
 }
 
-// connectionLimit returns how many connections a broker accepts from this host.
-func (f *Facts) connectionLimit(b Broker) int {
+// ownAddresses returns the addresses from which this host connects to a broker. Listeners can be in different networks.
+func (f *Facts) ownAddresses(b Broker) []netip.Addr {
+	out := []netip.Addr{b.From}
+	for _, r := range f.Relays {
+		if r.Broker == b.ID && r.From.IsValid() && !slices.Contains(out, r.From) {
+			out = append(out, r.From)
+		}
+	}
+	return out
+}
+
+// connectionLimit returns how many connections a broker accepts from an address of this host.
+func (f *Facts) connectionLimit(b Broker, from netip.Addr) int {
 	counts := overrides(b)
 	for _, host := range sortedKeys(counts) {
 		addrs := f.LimitedHosts[host]
 		if a, err := netip.ParseAddr(host); err == nil {
 			addrs = []netip.Addr{a}
 		}
-		if slices.ContainsFunc(addrs, func(a netip.Addr) bool { return a.Unmap() == b.From }) {
+		if slices.ContainsFunc(addrs, func(a netip.Addr) bool { return a.Unmap() == from }) {
 			return counts[host]
 		}
 	}
@@ -82,8 +99,9 @@ func (f *Facts) connectionLimit(b Broker) int {
 // requests.
 func (e *evaluation) connectionLimits() {
 	limited := func(b Broker) (string, bool) {
-		limit := e.connectionLimit(b)
-		return strconv.Itoa(limit) + " " + b.From.String(), limit < math.MaxInt32
+		from := slices.MinFunc(e.ownAddresses(b), func(x, y netip.Addr) int { return e.connectionLimit(b, x) - e.connectionLimit(b, y) })
+		limit := e.connectionLimit(b, from)
+		return strconv.Itoa(limit) + " " + from.String(), limit < math.MaxInt32
 	}
 	for found, ids := range e.brokersBy(limited) {
 		count, from, _ := strings.Cut(found, " ")
@@ -96,6 +114,49 @@ func (e *evaluation) connectionLimits() {
 			level = Fail
 		}
 		e.add(level, perIPKey, fix, "brokers %s accept %d connections from this host, %s; Baton needs up to %d, and one for each client "+
-			"whose requests it forwards", ids, limit, from, ownConnections)
+			"whose login it relays or whose requests it forwards", ids, limit, from, ownConnections)
+	}
+}
+
+// ConnectionRateReader is a Reader that can also read the brokers' quotas for new connections.
+type ConnectionRateReader interface {
+	ConnectionRate(ctx context.Context, addr string) (zkstore.ConnectionRate, error)
+}
+
+// ConnectionRate is the quota that brokers apply to new connections from an address.
+type ConnectionRate struct {
+	zkstore.ConnectionRate
+	Err string // why it is unknown
+}
+
+// readConnectionRates reads the quotas of the addresses from which Baton relays logins. Its other connections are few and stay open.
+func (f *Facts) readConnectionRates(ctx context.Context, r Reader) {
+	reader, ok := r.(ConnectionRateReader)
+	f.ConnectionRates = map[netip.Addr]ConnectionRate{}
+	for _, relay := range f.Relays {
+		if _, known := f.ConnectionRates[relay.From]; ok && !known && relay.From.IsValid() {
+			rate, err := reader.ConnectionRate(ctx, acl.HostText(relay.From))
+			found := ConnectionRate{ConnectionRate: rate}
+			if err != nil {
+				found.Err = err.Error()
+			}
+			f.ConnectionRates[relay.From] = found
+		}
+	}
+}
+
+// connectionRates warns of a quota that the relayed logins of many clients exceed together. Brokers then close Baton's own connections, too.
+func (e *evaluation) connectionRates() {
+	const item = "connection_creation_rate"
+	for _, from := range slices.SortedFunc(maps.Keys(e.ConnectionRates), netip.Addr.Compare) {
+		switch rate := e.ConnectionRates[from]; {
+		case rate.Err != "":
+			e.add(Warn, item, "correct the znode, or allow Baton to read it", "it is unknown whether brokers throttle Baton: %s", rate.Err)
+		case rate.Path != "" && rate.PerSecond < ampleRate:
+			fix := fmt.Sprintf("kafka-configs --bootstrap-server %s --alter --entity-type ips --entity-name %s --add-config %s=%d",
+				e.Relays[0].Addr, acl.HostText(from), item, ampleRate)
+			e.add(Warn, item, fix, "brokers accept %d new connections a second from this host, %s (%s); Baton opens one for each login "+
+				"that it relays, and its own new connections count against the same quota", rate.PerSecond, from, rate.Path)
+		}
 	}
 }

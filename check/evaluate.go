@@ -36,6 +36,7 @@ func Evaluate(f *Facts) Report {
 		e.addresses()
 		e.peers()
 		e.connectionLimits()
+		e.connectionRates()
 		e.authentication()
 		e.kerberosUsers()
 		e.settings()

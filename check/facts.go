@@ -44,6 +44,12 @@ type Facts struct {
 	ConsumerQuota ConsumerQuota
 	// LimitedHosts has the addresses of the host names in the brokers' max.connections.per.ip.overrides.
 	LimitedHosts map[string][]netip.Addr
+	// ConnectionRates has the brokers' quota for each address of this host; empty if the Reader is no ConnectionRateReader.
+	ConnectionRates map[netip.Addr]ConnectionRate
+	// Relays has a connection to each broker for each listener whose clients need one.
+	Relays []Relay
+	// ListedACLs are the rules for topics and the cluster that another authorizer lists, if Baton asks it.
+	ListedACLs []acl.Change
 	// Leave has what matters only for a migration to KRaft; nil if GatherLeave did not read it.
 	Leave *LeaveFacts
 	// ReadErrs are the errors of failed reads.

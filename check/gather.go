@@ -78,7 +78,10 @@ func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *
 		}
 	})
 	f.readBrokerUsers(ctx, p, logins)
+	f.readRelays(ctx, p)
+	f.readListedACLs(ctx, p)
 	f.resolveLimitedHosts(ctx)
+	f.readConnectionRates(ctx, r)
 	if f.ACLs != nil {
 		f.resolveBrokers(ctx, listener)
 	}

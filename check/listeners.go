@@ -1,8 +1,6 @@
 package check
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -55,11 +53,8 @@ func (e *evaluation) listener(name string, protocols []int16) {
 	case e.Config.AdvertisedListeners[i].Protocol != theirs:
 		e.add(level, item, "correct listener.security.protocol.map", "%s on the brokers, %s on Baton", theirs, e.Config.AdvertisedListeners[i].Protocol)
 	default:
-		e.add(OK, item, "", "Baton advertises %s", e.Config.AdvertisedListeners[i].Address())
-		for _, l := range limitedLogins(name, brokerLogins(e.Config, name, e.Brokers)) {
-			e.add(Warn, item, "let clients that need the controller use another login or listener",
-				"%s cannot reach the controller: %s. %s", l.Clients, l.Reason, problems.WithoutController)
-		}
+		e.logins(name, e.Config.AdvertisedListeners[i].Address())
+		e.relays(name)
 	}
 }
 
@@ -67,65 +62,9 @@ func unservable(c *config.Config, listener string) bool {
 	return slices.ContainsFunc(c.Unservable(), func(l config.Listener) bool { return l.Name == listener })
 }
 
-// brokerLogins returns what the brokers do differently from Baton with the clients of a listener.
-func brokerLogins(c *config.Config, listener string, brokers []Broker) config.BrokerLogins {
-	out := c.BrokerLogins(listener)
-	for _, b := range brokers {
-		c.CompareLogins(&out, listener, b.Configs, b.Unshown)
-	}
-	return out
-}
-
-// limitedLogins returns the clients of a listener that can log in only to the brokers.
-func limitedLogins(listener string, b config.BrokerLogins) (out []problems.LimitedListener) {
-	for _, m := range sortedKeys(b.Unsupported) {
-		out = append(out, problems.LimitedListener{Name: listener, Clients: "clients that log in with " + m, Reason: b.Unsupported[m]})
-	}
-	if b.Tokens { // some distributions have a key for tokens by default, so there may be no such client
-		out = append(out, problems.LimitedListener{Name: listener, Clients: "clients that log in with a delegation token",
-			Reason: "Baton does not support delegation tokens yet", Ignored: true})
-	}
-	return out
-}
-
-// LimitedListeners returns the brokers' listeners with clients that cannot reach the controller while a Baton with this configuration is
-// active. closed returns why that Baton does not publish a listener that it has opened, "" if it does.
-func LimitedListeners(c *config.Config, brokers []cluster.Broker, logins func(listener string) config.BrokerLogins,
-	closed func(listener string) string,
-) (out []problems.LimitedListener) {
-	protocols := map[string]int16{}
-	for _, b := range brokers {
-		for _, x := range b.Endpoints {
-			protocols[x.Listener] = x.Protocol
-		}
-	}
-	for _, name := range sortedKeys(protocols) {
-		var found []problems.LimitedListener
-		if why := cmp.Or(unreachable(c, name, cluster.ProtocolName(protocols[name])), closed(name)); why != "" {
-			found = append(found, problems.LimitedListener{Name: name, Clients: "clients", Reason: why})
-		} else if found = limitedLogins(name, logins(name)); c.AuthorizerKind() == config.OtherAuthorizer {
-			found = append(found, problems.LimitedListener{Name: name, Clients: "clients other than super users",
-				Reason: "Baton cannot run the brokers' authorizer", Ignored: true}) // an operator has accepted it by the fallback
-		}
-		for _, l := range found {
-			l.Ignored = l.Ignored || slices.Contains(c.IgnoredListeners, name)
-			out = append(out, l)
-		}
-	}
-	return out
-}
-
-// unreachable returns why no client of a listener of the brokers can connect to Baton, "" if they can.
-func unreachable(c *config.Config, listener, protocol string) string {
-	switch i := slices.IndexFunc(c.AdvertisedListeners, func(l config.Listener) bool { return l.Name == listener }); {
-	case i < 0:
-		return "Baton has no such listener"
-	case unservable(c, listener):
-		return "Baton does not support its settings, see `controller config check`"
-	case c.AdvertisedListeners[i].Protocol != protocol:
-		return fmt.Sprintf("it uses %s on the brokers, and %s on Baton", protocol, c.AdvertisedListeners[i].Protocol)
-	}
-	return ""
+// listenerPrefix begins the keys of settings that apply to one listener.
+func listenerPrefix(listener string) string {
+	return "listener.name." + strings.ToLower(listener) + "."
 }
 
 // compareListenerSetting compares a listener setting with the brokers'.

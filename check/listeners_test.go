@@ -1,69 +1,12 @@
 package check
 
 import (
-	"fmt"
+	"context"
 	"net/netip"
 	"testing"
 
-	"baton/cluster"
+	"baton/zkstore"
 )
-
-// withLogins gives the listener CLIENT SASL, with the mechanisms of Baton and of the brokers.
-func withLogins(t *testing.T, f *Facts, ours, theirs string, sets ...string) {
-	f.Config = parse(t, append(sets, "listener.security.protocol.map=INTERNAL:PLAINTEXT,CLIENT:SASL_PLAINTEXT", mechanismsKey+"="+ours)...)
-	for i := range f.Brokers {
-		b := &f.Brokers[i]
-		b.Endpoints[1].Protocol, _ = cluster.ProtocolNumber("SASL_PLAINTEXT")
-		b.Configs[mechanismsKey] = theirs
-	}
-}
-
-func TestClientsThatCannotReachTheController(t *testing.T) {
-	const scram, both = "SCRAM-SHA-256", "SCRAM-SHA-256,OAUTHBEARER"
-	oauth := []string{"warn listener CLIENT: clients that log in with OAUTHBEARER cannot reach the controller"}
-	evaluateEach(t, map[string]spoiled{
-		"the same mechanism":        {func(f *Facts) { withLogins(t, f, scram, scram) }, nil},
-		"one that Baton lacks":      {func(f *Facts) { withLogins(t, f, both, both) }, oauth},
-		"one that only brokers set": {func(f *Facts) { withLogins(t, f, scram, both) }, oauth},
-		"one that only Baton sets": {func(f *Facts) { withLogins(t, f, scram+",SCRAM-SHA-512", scram) },
-			[]string{"fail listener.name.client.sasl.enabled.mechanisms: differently"}},
-		"none that Baton has": {func(f *Facts) { withLogins(t, f, "OAUTHBEARER", "OAUTHBEARER") },
-			[]string{"warn listener CLIENT: Baton does not open it"}},
-		"a handler on a broker": {func(f *Facts) {
-			withLogins(t, f, scram, scram)
-			f.Brokers[1].Configs["listener.name.client.scram-sha-256.sasl.server.callback.handler.class"] = "org.example.Ldap"
-		}, []string{"warn listener CLIENT: cannot run the callback handler org.example.Ldap"}},
-		"delegation tokens": {func(f *Facts) {
-			withLogins(t, f, scram, scram)
-			f.Brokers[0].Unshown = []string{"delegation.token.master.key"}
-		}, []string{"warn listener CLIENT: with a delegation token cannot reach the controller"}},
-	})
-}
-
-func TestLimitedListeners(t *testing.T) {
-	const scram = "SCRAM-SHA-256"
-	for want, change := range map[string]func(*Facts){
-		"":                        func(*Facts) {},
-		"CLIENT clients false;":   func(f *Facts) { withLogins(t, f, "OAUTHBEARER", "OAUTHBEARER") },
-		"CLIENT clients true;":    func(f *Facts) { withLogins(t, f, "OAUTHBEARER", "OAUTHBEARER", "verdict.ignored.listeners=client") },
-		"NEW clients false;":      func(f *Facts) { f.Brokers[0].Endpoints[1].Listener = "NEW" },
-		"INTERNAL clients false;": func(f *Facts) { f.Brokers[0].Endpoints[0].Protocol, _ = cluster.ProtocolNumber("SSL") },
-		"CLIENT clients that log in with OAUTHBEARER false;": func(f *Facts) { withLogins(t, f, scram+",OAUTHBEARER", scram) },
-		"CLIENT clients other than super users true;INTERNAL clients other than super users true;": func(f *Facts) {
-			f.Config = parse(t, AuthorizerKey+"=x.Y", FallbackKey+"=super.users")
-		},
-	} {
-		f, got := healthy(t), ""
-		change(f)
-		brokers := []cluster.Broker{f.Brokers[0].Broker}
-		for _, l := range LimitedListeners(f.Config, brokers, f.Config.BrokerLogins, func(string) string { return "" }) {
-			got += fmt.Sprintf("%s %s %v;", l.Name, l.Clients, l.Ignored)
-		}
-		if got != want {
-			t.Errorf("%q, want %q", got, want)
-		}
-	}
-}
 
 func TestConnectionsPerAddress(t *testing.T) {
 	limit := func(from, perIP, overrides string, sets ...string) func(*Facts) {
@@ -83,6 +26,40 @@ func TestConnectionsPerAddress(t *testing.T) {
 		"too low":                {limit(own, "2", ""), []string{"fail max.connections.per.ip: accept 2 connections"}},
 		"raised for the address": {limit(own, "0", "10.0.0.6:1, 10.0.0.5 : 5000"), nil},
 		"lowered for the name":   {limit(own, none, "baton-1:50"), low},
-		"lowered for IPv6":       {limit("fd00::5", none, "[fd00:0::5]:50"), low},
+		"lowered for the address of a relayed listener": {func(f *Facts) {
+			limit(own, none, "10.1.0.5:50")(f)
+			f.Relays = []Relay{{Listener: "CLIENT", Broker: 2, From: netip.MustParseAddr("10.1.0.5")}}
+		}, []string{low[0] + ", 10.1.0.5"}},
+		"lowered for IPv6": {limit("fd00::5", none, "[fd00:0::5]:50"), low},
+	})
+}
+
+// rateReader has the quotas of addresses, as Java writes them.
+type rateReader struct {
+	fakeReader
+	rates map[string]int
+}
+
+func (r *rateReader) ConnectionRate(_ context.Context, addr string) (zkstore.ConnectionRate, error) {
+	if rate, ok := r.rates[addr]; ok {
+		return zkstore.ConnectionRate{Path: "/config/ips/" + addr, PerSecond: rate}, nil
+	}
+	return zkstore.ConnectionRate{}, r.err
+}
+
+func TestConnectionRates(t *testing.T) {
+	quota := func(r *rateReader) func(*Facts) {
+		return func(f *Facts) {
+			f.Relays = []Relay{{Listener: "CLIENT", Broker: 1, From: netip.MustParseAddr("fd00::5")}}
+			f.readConnectionRates(t.Context(), r)
+		}
+	}
+	const own = "fd00:0:0:0:0:0:0:5"
+	evaluateEach(t, map[string]spoiled{
+		"of another host": {quota(&rateReader{rates: map[string]int{"10.0.0.6": 1}}), nil},
+		"a high rate":     {quota(&rateReader{rates: map[string]int{own: 500}}), nil},
+		"a low rate": {quota(&rateReader{rates: map[string]int{own: 5}}),
+			[]string{"warn connection_creation_rate: brokers accept 5 new connections a second from this host, fd00::5"}},
+		"unreadable": {quota(&rateReader{fakeReader: fakeReader{err: zkstore.ErrInvalid}}), []string{"warn connection_creation_rate: unknown"}},
 	})
 }

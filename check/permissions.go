@@ -42,17 +42,27 @@ func (f *Facts) principal() string {
 	return cmp.Or(f.Principal, f.Config.OwnPrincipal(), f.Config.Principal(f.Config.ControllerListener()))
 }
 
-// principalBuilders checks for brokers that have a Java class of their own to name clients.
+// principalBuilders checks for brokers that have a Java class of their own to name clients. Baton needs to know its results for the brokers
+// and itself, and for the logins that it does not relay.
 func (e *evaluation) principalBuilders() {
-	if len(e.Config.PrincipalMap) > 0 {
+	c := e.Config
+	if len(c.PrincipalMap) > 0 {
 		return
 	}
 	for class, ids := range e.brokersBy(func(b Broker) (string, bool) {
-		class := b.Configs[builderKey]
-		return class, isSet(class) && class != "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"
+		for _, l := range c.Servable() {
+			found := config.BrokerLogins{Unsupported: map[string]string{}}
+			c.CompareLogins(&found, l.Name, b.Configs, b.Unshown)
+			verified := func(r config.LoginRoute) bool { return r.Way == config.LoginVerified }
+			if found.Builder != "" && (!c.ListenerSecurity(l.Name).OnlyClients || slices.ContainsFunc(e.routes(l.Name), verified)) {
+				return found.Builder, true
+			}
+		}
+		return "", false
 	}) {
 		e.add(Fail, builderKey, "set controller.principal.map to the principals that this class returns, for example INTERNAL/*=User:kafka;CLIENT/*=User:client",
-			"%s on brokers %s: Baton cannot run Java classes, so it does not know the principals of its clients", class, ids)
+			"%s on brokers %s: Baton cannot run Java classes, so it does not know the principals of brokers, and of clients whose logins "+
+				"it does not relay", class, ids)
 	}
 }
 
@@ -209,6 +219,9 @@ func (e *evaluation) topicPermissions() {
 
 // brokerPermissions checks that Baton will accept the brokers' own requests, such as changes of the ISR.
 func (e *evaluation) brokerPermissions() {
+	if e.Config.AuthorizerKind() == config.OtherAuthorizer {
+		e.brokersWithoutAuthorizer()
+	}
 	if e.ACLs == nil {
 		return
 	}

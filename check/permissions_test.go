@@ -87,6 +87,15 @@ func TestPermissions(t *testing.T) {
 		}), []string{"fail allow.everyone.if.no.acl.found: Baton has this setting, brokers 1, 2 do not"}},
 		"principals of a Java class": {secured(func(f *Facts) { f.Brokers[1].Configs[builderKey] = "org.example.Names" }),
 			[]string{"fail principal.builder.class: org.example.Names on brokers 2: Baton cannot run Java classes"}},
+		"Strimzi's principal builder": {secured(func(f *Facts) {
+			f.Brokers[1].Configs[builderKey] = "io.strimzi.kafka.oauth.server.OAuthKafkaPrincipalBuilder"
+		}), nil},
+		"a Java class for one listener": {secured(func(f *Facts) { f.Brokers[1].Configs["listener.name.client."+builderKey] = "x.Names" }),
+			[]string{"fail principal.builder.class: x.Names on brokers 2"}},
+		"a Java class for a listener whose logins are relayed": {secured(func(f *Facts) {
+			withLogins(t, f, "OAUTHBEARER", "OAUTHBEARER", "authorizer.class.name="+aclAuthorizer, "super.users=User:admin")
+			f.Brokers[1].Configs["listener.name.client."+builderKey] = "x.Names"
+		}), nil},
 		"principals of a Java class, mapped": {secured(func(f *Facts) {
 			f.Config = parse(t, "authorizer.class.name="+aclAuthorizer, "super.users=User:admin", "controller.principal.map=CLIENT/*=User:c")
 			f.Brokers[1].Configs[builderKey] = "org.example.Names"

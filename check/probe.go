@@ -149,9 +149,7 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 		return
 	}
 	defer c.Close()
-	if from, err := netip.ParseAddrPort(c.NetConn().LocalAddr().String()); err == nil {
-		b.From = from.Addr().Unmap()
-	}
+	b.From = localAddr(c)
 	if settings != nil {
 		b.Principal = peerPrincipal(settings, c.NetConn())
 	}
@@ -162,6 +160,12 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 	if b.Configs, b.Unshown, err = describe(c, b.ID, b.APIs); err != nil {
 		b.ConfErr, b.Denied = err.Error(), denied(err)
 	}
+}
+
+// localAddr returns the address of this host on a connection. It is invalid if that is no IP address.
+func localAddr(c *wire.Conn) netip.Addr {
+	from, _ := netip.ParseAddrPort(c.NetConn().LocalAddr().String())
+	return from.Addr().Unmap()
 }
 
 func apiVersions(c *wire.Conn) (map[int16]Range, error) {

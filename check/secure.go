@@ -269,7 +269,7 @@ func (e *evaluation) authentication() {
 			if strings.HasPrefix(key, "ssl.") && l.Protocol != config.SSL || strings.HasPrefix(key, "sasl.") && l.Protocol == config.SSL {
 				continue
 			}
-			own := "listener.name." + strings.ToLower(l.Name) + "." + key
+			own := listenerPrefix(l.Name) + key
 			ours := e.Config.ListenerValue(l.Name, key)
 			for theirs, ids := range e.brokersBy(func(b Broker) (string, bool) {
 				theirs, known := b.Configs[own]
@@ -285,7 +285,7 @@ func (e *evaluation) authentication() {
 }
 
 // compatible compares Baton's value of a setting with a broker's, without regard to white space and the order of a list. Baton may lack
-// mechanisms: their clients use the brokers, which listener reports.
+// mechanisms: it relays their logins.
 func compatible(key, ours, theirs string) bool {
 	items := func(s string) []string {
 		out := strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == ' ' })

@@ -38,7 +38,9 @@ func readCluster(ctx context.Context, c *config.Config, r Reader, st *admin.Stat
 	for _, b := range brokers {
 		st.Brokers = append(st.Brokers, status.Broker(b))
 	}
-	st.LimitedListeners = LimitedListeners(c, brokers, c.BrokerLogins, func(string) string { return "" })
+	published := func(string) string { return "" }
+	st.LimitedListeners = LimitedListeners(c, brokers, c.BrokerLogins, published)
+	st.ListenerAccess = ListenerAccess(c, brokers, c.BrokerLogins, published)
 	topics, states, err := r.Topics(ctx)
 	if err != nil {
 		return err

@@ -98,8 +98,9 @@ func TestLoginsThatBrokersMayAccept(t *testing.T) {
 			w.configs = map[int32]map[string]string{1: {"sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER"}}
 		})
 		expect("a broker has OAUTHBEARER", map[string]bool{sasl.Plain: true, "OAUTHBEARER": false, sasl.ScramSHA256: true})
-		if got := a.parts.access.LimitedListeners(); len(got) != 1 || !strings.Contains(got[0].String(), "APPS, clients that log in with OAUTHBEARER") {
-			t.Errorf("limited listeners: %v", got)
+		const relayed = "APPS, clients that log in with OAUTHBEARER (relayed to a broker)"
+		if got := a.parts.access.ListenerAccess(); len(got) != 2 || !strings.Contains(got[0].String(), relayed) {
+			t.Errorf("access: %v", got)
 		}
 		a.files.Store(configOf(t, a1, Standby, append(settings, login+" user_bob=b;")...))
 		expect("the file has a new user", map[string]bool{sasl.Plain: false, sasl.ScramSHA256: true})

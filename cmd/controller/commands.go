@@ -103,6 +103,9 @@ func (a *app) takeoverCommand() *cobra.Command {
 			if st.Compared != "" {
 				plan += "\n      Compared: " + st.Compared + "."
 			}
+			for _, l := range st.ListenerAccess {
+				plan += "\n      " + printable(l.String())
+			}
 			for _, l := range st.LimitedListeners {
 				plan += "\n      " + printable(l.String())
 			}

@@ -80,15 +80,18 @@ func TestTakeover(t *testing.T) {
 	}
 }
 
-// The operator learns before the takeover, and sees afterwards, which clients cannot reach the controller.
+// The operator learns before the takeover, and sees afterwards, what clients may do, and which ones cannot reach the controller.
 func TestLimitedListenersAreNamed(t *testing.T) {
 	n := &fakeNode{st: sample()}
 	n.st.Holder = &admin.Holder{ID: 2, Kind: admin.HolderBroker}
 	n.st.LimitedListeners = []problems.LimitedListener{{Name: "APPS", Clients: "clients", Reason: "Baton has no such listener"}}
+	n.st.ListenerAccess = []admin.ListenerAccess{{Name: "WEB", Text: "clients without a login may do what the ACLs allow"}}
 	socket := serve(t, n)
 	command(t, nil, "takeover", "--socket", socket).want(t, 3,
+		"On listener WEB, clients without a login may do what the ACLs allow.",
 		"On listener APPS, clients cannot reach the controller: Baton has no such listener.", problems.WithoutController)
-	command(t, nil, "status", "--socket", socket).want(t, 0, "Listener APPS:", "Baton has no such listener")
+	command(t, nil, "status", "--socket", socket).want(t, 0, "Listener APPS:", "Baton has no such listener",
+		"Listener WEB:", "may do what the ACLs allow")
 }
 
 // TestNothingIsDoneUnasked: without --yes a terminal has to say yes, and without a terminal nothing is done.

@@ -101,6 +101,11 @@ func (r reader) ConsumerQuota(ctx context.Context, user, clientID string) (zksto
 	return r.s.ReadConsumerQuota(ctx, user, clientID)
 }
 
+// ConnectionRate implements check.ConnectionRateReader.
+func (r reader) ConnectionRate(ctx context.Context, addr string) (zkstore.ConnectionRate, error) {
+	return r.s.ReadConnectionRate(ctx, addr)
+}
+
 // ACLs reads all ACLs once.
 func (r reader) ACLs(ctx context.Context) (znodes []acl.Znode, err error) {
 	ctx, stop := context.WithCancel(ctx)

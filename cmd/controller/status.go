@@ -142,6 +142,9 @@ func statusTable(w io.Writer, st admin.Status) {
 		if st.Compared != "" {
 			line("Compared:", st.Compared+" -> controller compare")
 		}
+		for _, l := range st.ListenerAccess {
+			line("Listener "+l.Name+":", l.Text)
+		}
 		for _, l := range st.LimitedListeners {
 			line("Listener "+l.Name+":", fmt.Sprintf("%s cannot reach this Baton as the controller: %s", l.Clients, l.Reason))
 		}

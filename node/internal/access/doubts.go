@@ -7,9 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/check"
 	"baton/config"
-	"baton/explain/problems"
 	"baton/internal/cached"
 	"baton/internal/secure/sasl"
 	"baton/node/internal/brokers"
@@ -120,16 +118,4 @@ func (a *Access) readFiles(context.Context) (*config.Config, error) {
 		c = nil
 	}
 	return c, nil
-}
-
-// LimitedListeners returns the listeners with clients that cannot reach the controller while this Baton is active.
-func (a *Access) LimitedListeners() []problems.LimitedListener {
-	known := a.Brokers.Logins()
-	logins := func(listener string) config.BrokerLogins { return known.ByListener[listener] }
-	return check.LimitedListeners(known.Config, a.Brokers.Registered(), logins, func(listener string) string {
-		if a.Security.MisleadsClients(listener) {
-			return "they cannot log in to Baton with Kerberos"
-		}
-		return ""
-	})
 }

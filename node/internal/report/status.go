@@ -120,7 +120,7 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 		Source: admin.SourceUnknown, SourceWhy: "this Baton is not the active controller",
 		Brokers: []admin.Broker{}, Members: []admin.Member{}, BadZnodes: []admin.BadZnode{}, InProgress: []string{},
 		Alarms: r.Alarms.List(), Secured: r.Access.NeedsACLs() || security.SecuresListeners(c),
-		LimitedListeners: r.Access.LimitedListeners(),
+		LimitedListeners: r.Access.LimitedListeners(), ListenerAccess: r.Access.ListenerAccess(),
 	}
 	if s != nil {
 		out.ZooKeeper = admin.ZooKeeper{Connected: s.Connected(), SessionID: fmt.Sprintf("0x%x", s.ID()),
