@@ -15,11 +15,11 @@ package main
 //	                    KafkaServer.kafkaController and by the stack of the failure, and only if it fails; or listed in exclusions.txt, with two for which a
 //	                    broker that they start first has to be the controller
 //	node-count          it expects exactly its brokers in the metadata (listed)
-//	security            it needs a Java class in the controller, as its own authorizer (listed)
+//	security            it needs a Java class in the controller, and no broker can give that class's answer (listed)
 //	kraft               its brokers migrate to KRaft (found)
 //
 // Baton gets the configuration file of the first broker, and what brokers have from elsewhere: the JVM's JAAS file, and what the test's own principal
-// builders do, which classes.txt says in Baton's settings.
+// builders do, which classes.txt says in Baton's settings. With an authorizer of the test's own, it has controller.authorizer.fallback=ask.brokers.
 //
 // What the agent changes for the tests: requests that a test sends to the controller's socket go to Baton if only the controller answers them, and topic ids,
 // which helpers look up in a KafkaController, come from ZooKeeper. for TestUtils.waitUntilBrokerMetadataIsPropagated, the set-up of many classes, Baton is not among the live brokers. The

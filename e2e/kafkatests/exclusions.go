@@ -17,7 +17,7 @@ var exclusionList []byte
 const (
 	kindObject   = "controller-object" // reaches into the KafkaController objects of the brokers, or for the broker that has the role
 	kindNodes    = "node-count"        // counts the nodes of the cluster
-	kindSecurity = "security"          // needs what Baton cannot have, as an authorizer that is a class of the test
+	kindSecurity = "security"          // needs the answer of a Java class that no broker can give to Baton
 	kindKRaft    = "kraft"             // needs KRaft
 )
 

@@ -7,12 +7,14 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
+import java.util.stream.Collectors;
 import kafka.server.KafkaConfig;
 import org.apache.kafka.common.config.types.Password;
 import org.apache.kafka.common.network.ListenerName;
@@ -53,6 +55,10 @@ final class Configuration {
             }
         }
         addClasses(given, listeners);
+        // An operator sets this for an authorizer that Baton cannot run. It has no effect on Kafka's own.
+        if (!given.getProperty("authorizer.class.name", "").isEmpty()) {
+            given.setProperty("controller.authorizer.fallback", "ask.brokers");
+        }
         Files.createFile(file, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------")));
         try (OutputStream out = Files.newOutputStream(file)) {
             given.store(out, "of broker " + config.brokerId());
@@ -62,6 +68,9 @@ final class Configuration {
     private static String text(Object value) {
         if (value instanceof Password) {
             return ((Password) value).value();
+        }
+        if (value instanceof Collection) {
+            return ((Collection<?>) value).stream().map(Configuration::text).collect(Collectors.joining(","));
         }
         return value instanceof Class ? ((Class<?>) value).getName() : String.valueOf(value);
     }

@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import kafka.integration.KafkaServerTestHarness;
+import kafka.security.authorizer.AclAuthorizer;
 import kafka.server.BaseRequestTest;
 import kafka.server.KafkaServer;
 import org.apache.kafka.admin.BrokerMetadata;
@@ -77,7 +78,8 @@ public final class Elsewhere {
         }
         try {
             socket.close();
-            if (broker.authorizer().isDefined()) {
+            // About any other authorizer, Baton asks a broker.
+            if (broker.authorizer().exists(a -> a.getClass() == AclAuthorizer.class)) {
                 Acls.await(broker.authorizer().get(), port);
             }
             return new Socket("localhost", port);
