@@ -15,6 +15,7 @@ const copySettings = "set " + AuthorizerKey + ", " + superUsersKey + " and " + a
 // broker's authorizer.class.name or UnknownAuthorizer; "" is a broker without an authorizer.
 func AuthorizerProblem(c *config.Config, class string) (why, fix string) {
 	theirs, ours := config.KindOfAuthorizer(class), config.KindOfAuthorizer(c.Authorizer)
+	const fallbacks = askBrokers + "; or set " + FallbackKey + "=super.users, if it is enough that super users can change topics"
 	switch {
 	case acceptsEverything(c):
 		return "", ""
@@ -26,9 +27,9 @@ func AuthorizerProblem(c *config.Config, class string) (why, fix string) {
 	case c.AuthorizerKind() != config.OtherAuthorizer || c.AuthorizerFallback != "":
 		return "", ""
 	case c.ACLsElsewhere():
-		return "the ACLs are in another ZooKeeper ensemble (" + aclEnsembleKey + "), and Baton cannot read them yet", askBrokers
+		return "the ACLs are in another ZooKeeper ensemble (" + aclEnsembleKey + "), and Baton cannot read them yet", fallbacks
 	}
-	return "Baton evaluates only the ACLs of Kafka's own authorizer", askBrokers
+	return "Baton evaluates only the ACLs of Kafka's own authorizer", fallbacks
 }
 
 // acceptsEverything reports whether Baton does not authorize requests at all. Releases without ACLs had no other way to lead a cluster with an

@@ -32,7 +32,7 @@ func serviceOf(c *config.Config, listener string, logins config.BrokerLogins, br
 		l := limit{LimitedListener: problems.LimitedListener{Name: listener, Clients: clientsWith(r.Login)}}
 		switch {
 		case r.Way == config.LoginUnserved:
-			l.Reason, l.fix = r.Why, "let clients that need the controller use another login or listener"
+			l.Reason, l.fix = r.Why, otherLogin
 		case r.OwnHostOnly && len(onOwnHost(c, listener, brokers)) == 0:
 			l.Reason = r.Why + ", only a broker on Baton's host can read their Kerberos tickets, and none is registered"
 			l.fix = "run Baton on a broker's host, with the same host name in advertised.listeners"
@@ -45,7 +45,10 @@ func serviceOf(c *config.Config, listener string, logins config.BrokerLogins, br
 		case r.Permissions == config.PermitSuperUsers && c.AsksBrokers():
 			l.Clients, l.Ignored = l.Clients+otherThanSuperUsers, true // an operator has accepted it by the fallback
 			l.Reason = "Baton cannot ask the brokers' authorizer about them, because it cannot present their certificates"
-			l.fix = "add clients that need the controller to " + superUsersKey + ", or let them use a listener with SASL"
+			l.fix = "add clients that need the controller to " + superUsersKey + ", or let them use SASL without a certificate"
+		case logins.Tokens && strings.HasPrefix(r.Login, "SCRAM-") && r.Way == config.LoginVerified:
+			l.Clients, l.Ignored = clientsWith(r.Login+" and a delegation token"), true // there may be no such client
+			l.Reason, l.fix = "Baton relays no login beside client certificates and the principal builder "+logins.Builder, otherLogin
 		}
 		if l.Reason != "" {
 			s.limits = append(s.limits, l)
@@ -61,7 +64,10 @@ func serviceOf(c *config.Config, listener string, logins config.BrokerLogins, br
 	return s
 }
 
-const otherThanSuperUsers = " and are not super users"
+const (
+	otherThanSuperUsers = " and are not super users"
+	otherLogin          = "let clients that need the controller use another login or listener"
+)
 
 // withoutBroker returns what is left of a relayed route if no broker can verify its logins.
 func withoutBroker(r config.LoginRoute) config.LoginRoute {

@@ -85,6 +85,10 @@ func TestWhoCanDoWhat(t *testing.T) {
 			withProtocol(t, f, config.SASLSSL, "listener.name.client.ssl.client.auth=required", mechanismsKey+"=OAUTHBEARER,"+scram,
 				"listener.name.client."+builderKey+"=x.Names")
 		}, "; clients that log in with SCRAM-SHA-256 may do everything", "with OAUTHBEARER cannot reach the controller"},
+		"the same with tokens": {func(f *Facts) {
+			withProtocol(t, f, config.SASLSSL, "listener.name.client.ssl.client.auth=required", mechanismsKey+"="+scram,
+				"listener.name.client."+builderKey+"=x.Names", "delegation.token.secret.key=x")
+		}, "SCRAM-SHA-256 may do everything", "and a delegation token cannot reach the controller"},
 		"Kerberos without a broker on the host": {func(f *Facts) { withLogins(t, f, "GSSAPI", "GSSAPI", append(asking, kerberized)...) },
 			"GSSAPI reach the controller only if they are super users", "only a broker on Baton's host can read their Kerberos tickets"},
 		"Kerberos with one": {func(f *Facts) {
@@ -202,7 +206,8 @@ func TestListenerThatCannotBeRelayed(t *testing.T) {
 		return s.settings(ca, name, securetest.Options{Hosts: []string{"127.0.0.1"}})
 	}
 	c := parseText(t, overTLS+stores(s.ca, "baton")+"listeners=INTERNAL://127.0.0.1:9290,APPS://127.0.0.1:9291\n"+
-		"listener.security.protocol.map=INTERNAL:SSL,APPS:SASL_SSL\nsasl.enabled.mechanisms=OAUTHBEARER\n")
+		"listener.security.protocol.map=INTERNAL:SSL,APPS:SASL_SSL\nsasl.enabled.mechanisms=OAUTHBEARER\n"+
+		"listener.name.apps.ssl.client.auth=required\n")
 	trusted := stores(s.ca, "one")
 	good, foreign := s.broker(1, trusted).Endpoints[0], s.broker(1, stores(other, "two")).Endpoints[0]
 	silent := good

@@ -48,7 +48,10 @@ func (f *Facts) readRelays(ctx context.Context, p Prober) {
 		}
 		p.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			return secure.Dial(ctx, addr, dialTCP, func(nc net.Conn, host string) (net.Conn, error) {
-				return stores.ClientTLS(ctx, nc, l.Name, host)
+				if s.TLS.ClientAuth == "required" {
+					return stores.ClientTLS(ctx, nc, l.Name, host)
+				}
+				return stores.AnonymousTLS(ctx, nc, l.Name, host)
 			})
 		}
 		brokers := slices.DeleteFunc(slices.Clone(f.Brokers), func(b Broker) bool {
