@@ -240,3 +240,15 @@ func TestListenerThatCannotBeRelayed(t *testing.T) {
 		}
 	}
 }
+
+// Releases without relaying did not open such a listener, and their configurations stay valid.
+func TestCertificateOfARelayedListenerPreventsNoTakeover(t *testing.T) {
+	for mechanism, want := range map[string]Level{"OAUTHBEARER": Warn, scram: Fail} {
+		f := healthy(t)
+		withProtocol(t, f, config.SASLSSL, mechanismsKey+"="+mechanism)
+		f.Certificates = []Certificate{{Listener: "CLIENT", HandshakeErr: "another host"}}
+		if found := findingsOf(f, "certificate CLIENT"); found[0].Level != want {
+			t.Errorf("%s: %+v", mechanism, found)
+		}
+	}
+}

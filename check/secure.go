@@ -222,12 +222,15 @@ func explained(b *Broker, listener string, err error) bool {
 func (e *evaluation) certificates() {
 	const soon = 30 * 24 * time.Hour
 	for _, c := range e.Certificates {
-		item := "certificate " + c.Listener
+		item, level := "certificate "+c.Listener, Fail
+		if e.Config.OptionalListener(c.Listener) {
+			level = Warn // Baton runs without this listener
+		}
 		switch {
 		case c.Err != "":
-			e.add(Fail, item, "correct the setting or the file", "%s", c.Err)
+			e.add(level, item, "correct the setting or the file", "%s", c.Err)
 		case c.HandshakeErr != "":
-			e.add(Fail, item, "have the certificate in ssl.keystore.location issued again, by a CA in ssl.truststore.location, for the host in advertised.listeners",
+			e.add(level, item, "have the certificate in ssl.keystore.location issued again, by a CA in ssl.truststore.location, for the host in advertised.listeners",
 				"brokers and clients cannot connect to Baton: %s", c.HandshakeErr)
 		case c.Subject == "":
 			e.add(OK, item, "", "no client certificate")

@@ -168,6 +168,19 @@ func (c *Config) mapsPrincipal(listener, principal string) bool {
 	return mapped
 }
 
+// OptionalListener reports whether only clients use a listener, and Baton could serve none of them without relaying. Releases without
+// relaying did not open such a listener, so their configurations may have a port or a certificate for it that cannot work. Baton then
+// starts without it.
+func (c *Config) OptionalListener(listener string) bool {
+	s := c.ListenerSecurity(listener)
+	if !s.OnlyClients || len(s.SASL.Enabled) == 0 {
+		return false
+	}
+	mapped := slices.ContainsFunc(c.PrincipalMap, func(r PrincipalRule) bool { return r.Listener == listener })
+	return !slices.ContainsFunc(s.SASL.Enabled, func(m string) bool { return s.SASL.Unsupported[m] == "" }) ||
+		c.customPrincipals(listener) && c.AuthorizerKind() != NoAuthorizer && !mapped
+}
+
 // OnOwnHost reports whether a broker advertises the same host for a listener as Baton. Clients then get the same Kerberos ticket for both.
 func (c *Config) OnOwnHost(listener, host string) bool {
 	own, ok := findListener(c.AdvertisedListeners, strings.ToUpper(listener))

@@ -106,6 +106,7 @@ func (n *Node) Run(ctx context.Context) error {
 	} else if err != nil {
 		return &configError{err}
 	}
+	n.security.Bound(n.server.Addr)
 	n.batons.Bound(n.server.Addr)
 	// The journal and the endpoint end last: the duties' last entries are written, and brokers are served during a handover.
 	last, stopLast := context.WithCancel(context.WithoutCancel(ctx))

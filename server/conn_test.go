@@ -87,6 +87,25 @@ func TestListenReleasesAllListenersOnError(t *testing.T) {
 	}
 }
 
+func TestOptionalListenerIsLeftOutOnError(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = taken.Close() }()
+	s := server.New(server.Config{ID: 1, OptionalListeners: []string{"A"}, Listeners: []server.Listener{
+		{Name: "A", Bind: taken.Addr().String()}, {Name: "B", Bind: "127.0.0.1:0"},
+	}}, servertest.NewController(servertest.ViewFor(servertest.Empty)), servertest.Brokers(nil))
+	if err := s.Listen(); err != nil || s.Addr("A") != nil || s.Addr("B") == nil {
+		t.Fatalf("%v: A is at %v, B at %v", err, s.Addr("A"), s.Addr("B"))
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := s.Serve(ctx); err != nil {
+		t.Error(err)
+	}
+}
+
 func metadataAll(version int16) *kmsg.MetadataRequest {
 	m := kmsg.NewPtrMetadataRequest()
 	m.Version = version

@@ -143,6 +143,8 @@ type Config struct {
 	AsksBrokers func() bool
 	// ControllerListener is the listener on which Baton has a login of its own. Empty means that of each client.
 	ControllerListener string
+	// OptionalListeners names the listeners that are left out if they cannot be bound. Addr returns nil for them then.
+	OptionalListeners []string
 	// FromBroker is called with the first request of a connection that only brokers send, and the time when the connection was opened. It may be nil.
 	FromBroker func(opened time.Time)
 }
@@ -177,7 +179,7 @@ type Server struct {
 	failures                   failures
 
 	mu        sync.Mutex
-	listeners []net.Listener // in the order of cfg.Listeners
+	listeners []net.Listener // in the order of cfg.Listeners; nil for one that is left out
 	// conns has the admitted connections, and with nil those to brokers on behalf of clients. Nothing is added once closed is true, so closeAll ends all of them.
 	conns map[net.Conn]*client
 	// clients is always the number of conns that are not nil.
@@ -289,16 +291,18 @@ func (noMetrics) Dropped(string)                     {}
 func (noMetrics) Connections(int)                    {}
 func (noMetrics) Throttled(int16)                    {}
 
-// Listen binds all listeners, or none if one fails. Connections wait in the kernel until Serve.
+// Listen binds all listeners, or none if one fails that is not optional. Connections wait in the kernel until Serve.
 func (s *Server) Listen() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.cfg.Listeners {
 		ln, err := s.cfg.Listen(l.Bind)
-		if err != nil {
-			for _, open := range s.listeners {
-				_ = open.Close()
-			}
+		if err != nil && slices.Contains(s.cfg.OptionalListeners, l.Name) {
+			s.log.Error("cannot open a listener, so its clients cannot reach the controller: correct listeners, and restart Baton",
+				zap.String("listener", l.Name), zap.Error(err))
+			ln = nil
+		} else if err != nil {
+			s.closeListeners()
 			s.listeners = nil
 			return fmt.Errorf("listen %s on %s: %w", l.Name, l.Bind, err)
 		}
@@ -312,7 +316,7 @@ func (s *Server) Addr(name string) net.Addr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, l := range s.cfg.Listeners {
-		if strings.EqualFold(l.Name, name) && i < len(s.listeners) {
+		if strings.EqualFold(l.Name, name) && i < len(s.listeners) && s.listeners[i] != nil {
 			return s.listeners[i].Addr()
 		}
 	}
@@ -328,6 +332,9 @@ func (s *Server) Serve(ctx context.Context) error {
 	listeners := append([]net.Listener(nil), s.listeners...)
 	s.mu.Unlock()
 	for i, ln := range listeners {
+		if ln == nil {
+			continue
+		}
 		s.wg.Go(func() {
 			defer cancel()
 			s.accept(ctx, ln, s.cfg.Listeners[i].Name)
@@ -339,13 +346,20 @@ func (s *Server) Serve(ctx context.Context) error {
 	return nil
 }
 
+// closeListeners needs s.mu.
+func (s *Server) closeListeners() {
+	for _, ln := range s.listeners {
+		if ln != nil {
+			_ = ln.Close()
+		}
+	}
+}
+
 func (s *Server) closeAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
-	for _, ln := range s.listeners {
-		_ = ln.Close()
-	}
+	s.closeListeners()
 	for nc := range s.conns {
 		_ = nc.Close()
 	}

@@ -10,23 +10,16 @@ import (
 // LimitedListeners returns the listeners with clients that cannot reach the controller while this Baton is active.
 func (a *Access) LimitedListeners() []problems.LimitedListener {
 	c, logins := a.brokerLogins()
-	return check.LimitedListeners(c, a.Brokers.Registered(), logins, a.whyUnpublished)
+	return check.LimitedListeners(c, a.Brokers.Registered(), logins, a.Security.WhyUnpublished)
 }
 
 // ListenerAccess returns what the other clients may do through this Baton.
 func (a *Access) ListenerAccess() []admin.ListenerAccess {
 	c, logins := a.brokerLogins()
-	return check.ListenerAccess(c, a.Brokers.Registered(), logins, a.whyUnpublished)
+	return check.ListenerAccess(c, a.Brokers.Registered(), logins, a.Security.WhyUnpublished)
 }
 
 func (a *Access) brokerLogins() (*config.Config, func(listener string) config.BrokerLogins) {
 	known := a.Brokers.Logins()
 	return known.Config, func(listener string) config.BrokerLogins { return known.ByListener[listener] }
-}
-
-func (a *Access) whyUnpublished(listener string) string {
-	if a.Security.MisleadsClients(listener) {
-		return "they cannot log in to Baton with Kerberos"
-	}
-	return ""
 }

@@ -43,7 +43,7 @@ func (bs *Batons) AsBroker() cluster.Broker {
 	bs.mu.Unlock()
 	b := cluster.Broker{ID: bs.env.ID()}
 	for _, l := range bs.env.Config().Publishable(ports) {
-		if bs.security.MisleadsClients(l.Name) {
+		if bs.security.WhyUnpublished(l.Name) != "" {
 			continue
 		}
 		protocol, _ := cluster.ProtocolNumber(l.Protocol) // config accepts no other names

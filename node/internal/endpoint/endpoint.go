@@ -80,6 +80,9 @@ func serverConfig(o Options) server.Config {
 		if l.Protocol == config.SSL || l.Protocol == config.SASLSSL {
 			out.Secure = o.Security.Accept
 		}
+		if c.OptionalListener(l.Name) {
+			out.OptionalListeners = append(out.OptionalListeners, l.Name)
+		}
 		out.Listeners = append(out.Listeners, server.Listener{Name: l.Name, Bind: l.Address()})
 	}
 	return out

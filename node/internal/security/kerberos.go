@@ -120,12 +120,6 @@ func (s *Security) WhyBrokersCannotLogIn(listener string) string {
 	return s.noLogins.of(listener)
 }
 
-// MisleadsClients reports whether clients would fail if they found Baton in the metadata of a listener. They do not try another node after
-// a failed login.
-func (s *Security) MisleadsClients(listener string) bool {
-	return s.env.Config().ListenerSecurity(listener).OnlyClients && s.noLogins.of(listener) != ""
-}
-
 // brokerWithoutUser returns why Baton would reject the login of a registered broker, "" if it would not. A broker logs in with the
 // principal of its own service.
 func (s *Security) brokerWithoutUser(ctx context.Context, brokers []cluster.Broker) string {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,6 +30,7 @@ type Security struct {
 	kerberos          *kerberos.Logins
 	zooKeeperKerberos *kerberos.Client // nil: the login for ZooKeeper does not use Kerberos
 	noLogins          noLogins
+	unbound           sync.Map // names of the optional listeners that the endpoint has left out
 	tickets           atomic.Pointer[problems.Tickets]
 }
 
