@@ -1,6 +1,10 @@
 package partition
 
-import "baton/isr"
+import (
+	"slices"
+
+	"baton/isr"
+)
 
 // Condition is what the health of a partition depends on.
 type Condition struct {
@@ -8,6 +12,8 @@ type Condition struct {
 	Adding   int // how many of them a reassignment adds
 	Leader   int32
 	InSync   int
+	// PreferredIsNew: a reassignment adds the preferred leader, and it is not in sync yet.
+	PreferredIsNew bool
 	// LeaderOnline: the leader is registered, is not suspected to have ended, and its log directory works.
 	LeaderOnline bool
 	New          bool // it has no state yet
@@ -34,8 +40,13 @@ func (c Condition) Health() Health {
 		Offline:         c.Leader == isr.NoLeader || !c.LeaderOnline,
 		UnderMinISR:     c.InSync < NeededISR(c.MinISR, len(c.Replicas), c.StrictMinISR),
 		UnderReplicated: c.InSync < len(c.Replicas)-c.Adding,
-		NotPreferred:    !c.Marked && len(c.Replicas) > 0 && c.Leader != c.Replicas[0],
+		NotPreferred:    !c.Marked && !c.PreferredIsNew && len(c.Replicas) > 0 && c.Leader != c.Replicas[0],
 	}
+}
+
+// PreferredIsNew reports whether a reassignment still copies the preferred leader. Kafka does not count such a partition as imbalanced.
+func (a *Assignment) PreferredIsNew(inSync []int32) bool {
+	return len(a.Replicas) > 0 && slices.Contains(a.Adding, a.Replicas[0]) && !slices.Contains(inSync, a.Replicas[0])
 }
 
 // NeededISR returns how many in-sync replicas writes with acks=all need. Leaders before Kafka 3.7 are strict: they demand min.insync.replicas even if the

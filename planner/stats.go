@@ -116,6 +116,7 @@ func (st *Stats) count(m *Machine, t *cluster.Topic, p *cluster.Partition, marke
 	h := partition.Condition{
 		Replicas: p.Assignment.Replicas, Adding: len(p.Assignment.Adding), Leader: leader, InSync: len(p.State.ISR), MinISR: int(m.settings.MinISR),
 		LeaderOnline: online && !slices.Contains(p.FailedDirBrokers(), leader), New: !p.Known, Marked: marked, Deleting: t.Deleting,
+		PreferredIsNew: p.Assignment.PreferredIsNew(p.State.ISR),
 	}.Health()
 	if h.Offline {
 		st.addOffline(m.image, p)

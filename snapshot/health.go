@@ -12,7 +12,7 @@ func (d *Document) Health(t *Topic, p *Partition) partition.Health {
 	online := leader != nil && !leader.Suspected || slices.Contains(d.Unreadable, p.Leader)
 	return partition.Condition{
 		Replicas: p.Replicas, Adding: len(p.Adding), Leader: p.Leader, InSync: len(p.ISR), LeaderOnline: online && !slices.Contains(p.FailedDirs, p.Leader),
-		New: p.New, Marked: t.Marked, Deleting: t.Deleting,
+		New: p.New, Marked: t.Marked, Deleting: t.Deleting, PreferredIsNew: p.assignment().PreferredIsNew(p.ISR),
 		MinISR: int(t.MinISR.Value), StrictMinISR: d.Static.StrictMinISR && (leader == nil || !leader.LenientMinISR),
 	}.Health()
 }

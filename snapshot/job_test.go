@@ -50,6 +50,17 @@ func TestProgressWithoutABaton(t *testing.T) {
 	}
 }
 
+func TestCopiesNeedNoAttention(t *testing.T) {
+	d, _ := moving()
+	if got := d.Counts(); got != (Counts{}) {
+		t.Errorf("got %+v", got)
+	}
+	p := &d.Topics[0].Partitions[1]
+	if p.ISR = []int32{1, 2}; d.Counts().NotPreferred != 1 {
+		t.Error("a preferred leader that is in sync and does not lead is not counted")
+	}
+}
+
 func TestReassignmentsOfOtherTools(t *testing.T) {
 	d, _ := moving()
 	want := []Reassignment{
