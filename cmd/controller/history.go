@@ -214,7 +214,7 @@ const maxLines = 10
 func entryLines(e entry.Entry) (out []string) {
 	add := func(format string, args ...any) {
 		if len(out) < maxLines {
-			out = append(out, fmt.Sprintf(format, args...))
+			out = append(out, printable(fmt.Sprintf(format, args...)))
 		}
 	}
 	rows := 0
@@ -288,7 +288,7 @@ func causeText(trigger, detail, cause, who, why string) string {
 	if trigger == "TopicConfigRead" || trigger == "DefaultsChanged" { // their details do not say why that mattered
 		detail = "the election had waited until Baton knew whether the topic allows unclean elections"
 	}
-	return cmp.Or(cause, detail, triggerTexts[trigger], trigger) + prefixed(" by ", who) + prefixed(": ", why)
+	return printable(cmp.Or(cause, detail, triggerTexts[trigger], trigger) + prefixed(" by ", who) + prefixed(": ", why))
 }
 
 func partitionsOf(topics map[string]string) string {

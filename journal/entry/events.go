@@ -217,8 +217,12 @@ func (g *grouper) decided(e *Entry) {
 		}
 		c := changeOf(d)
 		if d.Strategy == reassign { // the replicas that it removes leave the ISR
-			ev := g.event(e, reassign, EventElection, eventGap)
-			ev.head, refs[i] = "reassignments have ended", []writeRef{{event: ev, change: c}}
+			head := "reassignments have ended"
+			if strings.HasPrefix(e.Cause, "job ") {
+				head = "steps of the " + e.Cause + " have ended"
+			}
+			ev := g.event(e, head, EventElection, eventGap)
+			ev.head, refs[i] = head, []writeRef{{event: ev, change: c}}
 			continue
 		}
 		cause := &causes[c][boolByte(d.Strategy == unclean)]
