@@ -241,10 +241,10 @@ function drawJob({ job: j }) {
   const { waits = [], copies = [], remarks = [] } = j, name = c => `${c.topic}-${c.partition}`, runs = j.state === 'running';
   const copy = c => copyRow(`${name(c)} to ${c.to}`, [link(name(c)), ` from broker ${c.from} to ${c.to}`, c.stuck && el('b.bad', ', stuck')], c);
   const folded = (key, text, ...content) => el('details', { 'data-key': key }, el('summary', text), content);
-  draw('job', title('Job: ' + j.command, el('span.dim', j.who, ` ${age(new Date(j.sinceMs).toISOString())} ago`, j.why && ': ' + j.why)), el('div',
+  draw('job', title('Job: ' + j.command, el('span.dim', j.who, ` ${duration(batonTime() - j.sinceMs)} ago`, j.why && ': ' + j.why)), el('div',
     meter('Job', j.percent, !runs || waits.length && !j.running),
     el('p', el('b', !runs && sentence(j.state), j.percent + ' %: '), sentence(j.summary), j.rateNow > 0 && `Each broker receives up to ${rate(j.rateNow)}.`),
-    waits.map(w => el('p.step', el(w.needsOperator ? 'b.bad' : 'b', `Waits${w.seconds ? ' for ' + duration(1000 * w.seconds) : ''}: `), w.text + '.')),
+    waits.map(w => el('p.step', el(w.needsOperator ? 'b.bad' : 'b', w.seconds ? `Has waited for ${duration(1000 * w.seconds)}: ` : 'Waits: '), w.text + '.')),
     copies.length > 0 && el('ul', copies.slice(0, COPIES).map(copy)),
     copies.length > COPIES && folded('copies', 'More copies', el('ul', copies.slice(COPIES).map(copy))),
     remarks.length > 0 && folded('remarks', 'Remarks', el('ul', remarks.map(m => el('li', link(name(m)), ': ' + m.text)))),

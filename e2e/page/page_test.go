@@ -177,7 +177,7 @@ func TestJob(t *testing.T) {
 		needsRoom(j)
 		j.Command, j.Who, j.Why, j.Waits[0].Text, j.Remarks[0].Text, j.Copies[0].Topic = markup, markup, markup, markup, markup, markup
 	}), "")
-	b.wait("Make room on broker 11", "Waits for 25 min: "+markup, "Job: "+markup, ", stuck")
+	b.wait("Make room on broker 11", "Has waited for 25 min: "+markup, "Job: "+markup, ", stuck")
 	b.holds("what users write is not taken for HTML", "document.images.length === 0")
 
 	s.set(moving(func(j *job.Progress) { j.State = job.Paused }), "")
