@@ -35,7 +35,7 @@ func serviceOf(c *config.Config, listener string, logins config.BrokerLogins, br
 			l.Reason, l.fix = r.Why, otherLogin
 		case r.OwnHostOnly && len(onOwnHost(c, listener, brokers)) == 0:
 			l.Reason = r.Why + ", only a broker on Baton's host can read their Kerberos tickets, and none is registered"
-			l.fix = "run Baton on a broker's host, with the same host name in advertised.listeners"
+			l.fix = "start the broker on Baton's host, or run Baton on a broker's host with the same name in advertised.listeners"
 			switch r = withoutBroker(r); r.Permissions {
 			case config.PermitAll:
 				l.Reason = ""
