@@ -56,6 +56,9 @@ func (a *Authority) client(user string) (*tls.Config, error) {
 	return config, nil
 }
 
+// Authority returns the one that has issued the cluster's certificates.
+func (c *Cluster) Authority() *Authority { return c.authority }
+
 // ClientTLS is how a client connects to a listener with TLS: with the certificate of a user, or with none for "".
 func (c *Cluster) ClientTLS(user string) (*tls.Config, error) { return c.authority.client(user) }
 
