@@ -35,10 +35,11 @@ var errTooManyConnections = errors.New("too many connections")
 type client struct {
 	nc          net.Conn
 	opened      time.Time
-	busy        atomic.Bool  // a request is being handled
-	lastRequest atomic.Int64 // Unix time of the last request, in ns
-	isBroker    atomic.Bool  // it has sent a request that only brokers send
-	leader      *int32       // the broker that has sent AlterPartition on it, nil if none has; guarded by Server.mu
+	abort       context.CancelFunc // ends its waits for a broker
+	busy        atomic.Bool        // a request is being handled
+	lastRequest atomic.Int64       // Unix time of the last request, in ns
+	isBroker    atomic.Bool        // it has sent a request that only brokers send
+	leader      *int32             // the broker that has sent AlterPartition on it, nil if none has; guarded by Server.mu
 }
 
 // beginRequest marks the connection as busy until endRequest, and reports the first request that only brokers send.

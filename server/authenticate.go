@@ -329,6 +329,9 @@ func (l *loginLimit) closeSlow() {
 	if slowest != nil && time.Since(l.since[slowest]) >= slowLogin {
 		delete(l.since, slowest)
 		_ = slowest.nc.Close() // its goroutine then ends
+		if slowest.abort != nil {
+			slowest.abort()
+		}
 	}
 }
 

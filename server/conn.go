@@ -76,6 +76,8 @@ func (s *Server) run(ctx context.Context, cl *client, listener string) {
 	s.cfg.Metrics.Connections(1)
 	c := &conn{Server: s, client: cl, nc: cl.nc, sender: s.senderOf(listener, cl.nc.RemoteAddr())}
 	c.connection = cl.nc
+	ctx, cl.abort = context.WithCancel(ctx)
+	defer cl.abort()
 	c.run(ctx)
 	_ = c.nc.Close()
 	_ = cl.nc.Close()

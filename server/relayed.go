@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"slices"
@@ -27,6 +28,8 @@ const (
 	// quickAnswer is how long a login waits for a broker while there are others to try. A broker that starts or hangs accepts
 	// connections, but answers nothing.
 	quickAnswer = time.Second
+	// optionalWait is how long a login that Baton can verify itself waits for brokers. Baton may not reach their advertised addresses.
+	optionalWait = 2 * quickAnswer
 	// silentFor is how long a broker that has not answered in time is tried last.
 	silentFor = 30 * time.Second
 	// maxLoginResponse limits a broker's response during a login, as sasl.server.max.receive.size does by default for requests.
@@ -35,7 +38,10 @@ const (
 	ownClientID = "baton-relayed-login"
 )
 
-var errRelayEnded = errors.New("the connection that has the client's login has ended")
+var (
+	errRelayEnded   = errors.New("the connection that has the client's login has ended")
+	errBrokerSilent = errors.New("the broker has not answered in time")
+)
 
 // RelayMetrics can be implemented by Metrics.
 type RelayMetrics interface {
@@ -56,29 +62,35 @@ type upstream struct{ *conn }
 
 // Open implements sasl.Upstream. No broker has seen credentials yet, so it can try all of them: first each for a moment, and then those
 // that were too slow for longer.
-func (u upstream) Open(ctx context.Context, handshake *kmsg.SASLHandshakeRequest, ownHostOnly bool) error {
-	brokers := slices.DeleteFunc(u.shuffledBrokers(u.listener), func(e Endpoint) bool {
+func (u upstream) Open(ctx context.Context, handshake *kmsg.SASLHandshakeRequest, need sasl.Need) error {
+	brokers, silent := u.silent.split(slices.DeleteFunc(u.shuffledBrokers(u.listener), func(e Endpoint) bool {
 		host, _, _ := net.SplitHostPort(e.Addr)
-		return e.ID == u.cfg.ID || ownHostOnly && !u.cfg.OnOwnHost(u.listener, host)
-	})
+		return e.ID == u.cfg.ID || need.OwnHostOnly && !u.cfg.OnOwnHost(u.listener, host)
+	}))
+	if need.Optional {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, optionalWait)
+		defer cancel()
+	} else {
+		brokers = append(brokers, silent...)
+	}
 	err := errors.New("no live broker with listener " + u.listener)
-	if ownHostOnly {
+	if need.OwnHostOnly {
 		err = fmt.Errorf("%w on Baton's host, which alone has the key for the ticket", err)
 	}
-	brokers = u.silent.last(brokers)
 	for i, untried := 0, len(brokers); i < len(brokers) && ctx.Err() == nil; i++ {
 		e, wait := brokers[i], dialTimeout
 		if i < untried && i+1 < len(brokers) {
 			wait = quickAnswer
 		}
-		end := time.Now().Add(wait)
-		if err = u.openAt(ctx, e, handshake, end); err == nil {
+		begun := time.Now()
+		if err = u.openAt(ctx, e, handshake, wait); err == nil {
 			return nil
 		}
 		u.dropBackend()
 		err = fmt.Errorf("broker %d at %s: %w", e.ID, e.Addr, err)
-		if !time.Now().Before(end) {
-			if u.silent.note(e.ID); wait == quickAnswer {
+		if time.Since(begun) >= quickAnswer {
+			if u.silent.note(e.Addr); wait == quickAnswer {
 				brokers = append(brokers, e)
 			}
 		}
@@ -87,8 +99,8 @@ func (u upstream) Open(ctx context.Context, handshake *kmsg.SASLHandshakeRequest
 	return fmt.Errorf("no broker accepts the login: %w", err)
 }
 
-func (u upstream) openAt(ctx context.Context, e Endpoint, handshake *kmsg.SASLHandshakeRequest, end time.Time) error {
-	ctx, cancel := context.WithDeadline(ctx, end)
+func (u upstream) openAt(ctx context.Context, e Endpoint, handshake *kmsg.SASLHandshakeRequest, wait time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	if err := u.dialBackend(ctx, e, true); err != nil {
 		return err
@@ -100,25 +112,21 @@ func (u upstream) openAt(ctx context.Context, e Endpoint, handshake *kmsg.SASLHa
 	return err
 }
 
-// Ask implements sasl.Upstream.
+// Ask implements sasl.Upstream. It waits until ctx ends, because a callback handler may wait for a directory.
 func (u upstream) Ask(ctx context.Context, req kmsg.Request) (resp kmsg.Response, err error) {
-	if u.backend.nc == nil {
+	nc := u.backend.nc
+	if nc == nil {
 		return nil, errRelayEnded
 	}
-	wait := loginTimeout // a callback handler may wait for a directory
-	if u.isBroker.Load() && req.Key() == kmsg.SASLHandshake.Int16() {
-		wait = quickAnswer // a broker that renews its login has a request waiting, and can log in through another broker
-	}
-	deadline := time.Now().Add(wait)
-	if end, ok := ctx.Deadline(); ok && end.Before(deadline) {
-		deadline = end
-	}
-	u.backend.rd.deadline = deadline
-	defer func(rd *timeoutReader) { rd.deadline = time.Time{} }(u.backend.rd)
 	frame, err := ownFrame(req)
 	if err != nil {
 		return nil, err
 	}
+	wait := loginTimeout
+	if u.isBroker.Load() && req.Key() == kmsg.SASLHandshake.Int16() {
+		wait = quickAnswer // a broker that renews its login has a request waiting, and can log in through another broker
+	}
+	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
 	_, _, err = u.exchangeOnce(ownCorrelation, frame, wait, func(c *conn, start []byte, n int64) (bool, error) {
 		if n > maxLoginResponse {
 			return false, fmt.Errorf("response of %d bytes during a login", n)
@@ -126,8 +134,10 @@ func (u upstream) Ask(ctx context.Context, req kmsg.Request) (resp kmsg.Response
 		resp, _, err = c.readDecoded(req.Key(), req.GetVersion(), start, n)
 		return false, err
 	})
+	if !stop() {
+		err = errBrokerSilent
+	}
 	if err != nil {
-		err = fmt.Errorf("broker %d: %w", u.backend.id, err)
 		u.dropBackend()
 	}
 	return resp, err
@@ -204,29 +214,29 @@ func (c *conn) keepRelay(ctx context.Context) error {
 // silentBrokers remembers the brokers that have not answered the beginning of a login in time, so that not each login waits for them.
 type silentBrokers struct {
 	mu    sync.Mutex
-	since map[int32]time.Time
+	since map[string]time.Time // by address
 }
 
-func (s *silentBrokers) note(id int32) {
+func (s *silentBrokers) note(addr string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.since == nil {
-		s.since = map[int32]time.Time{}
+		s.since = map[string]time.Time{}
 	}
-	s.since[id] = time.Now()
+	maps.DeleteFunc(s.since, func(_ string, at time.Time) bool { return time.Since(at) >= silentFor })
+	s.since[addr] = time.Now()
 }
 
-// last returns the brokers with the silent ones at the end.
-func (s *silentBrokers) last(brokers []Endpoint) []Endpoint {
+// split returns the brokers that are not silent, and those that are.
+func (s *silentBrokers) split(brokers []Endpoint) (others, silent []Endpoint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var first, silent []Endpoint
 	for _, e := range brokers {
-		if time.Since(s.since[e.ID]) < silentFor {
+		if time.Since(s.since[e.Addr]) < silentFor {
 			silent = append(silent, e)
 		} else {
-			first = append(first, e)
+			others = append(others, e)
 		}
 	}
-	return append(first, silent...)
+	return others, silent
 }

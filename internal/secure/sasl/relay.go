@@ -34,8 +34,16 @@ func (s *Server) Relaying(routes Routes) *Server {
 // Upstream is one client's own connection to the same listener of a broker.
 type Upstream interface {
 	// Open connects to a broker that accepts the SaslHandshake request. After it has succeeded, the connection is never replaced.
-	Open(ctx context.Context, handshake *kmsg.SASLHandshakeRequest, ownHostOnly bool) error
+	Open(ctx context.Context, handshake *kmsg.SASLHandshakeRequest, need Need) error
 	Ask(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
+}
+
+// Need says which brokers can verify a login, and whether it is worth waiting for them.
+type Need struct {
+	// OwnHostOnly: only the broker on Baton's host can.
+	OwnHostOnly bool
+	// Optional: if Baton verifies the login itself, the client loses only the requests for delegation tokens.
+	Optional bool
 }
 
 // NewRelayingSession is NewSession for a connection whose logins can be relayed.
@@ -89,7 +97,8 @@ func (s *Session) chooseVerifier(ctx context.Context, message []byte) error {
 	}
 	err := fmt.Errorf("only brokers can verify logins with %s", s.mechanism)
 	if relays {
-		if err = s.upstream.Open(ctx, handshake, route.OwnHostOnly); err == nil {
+		need := Need{OwnHostOnly: route.OwnHostOnly, Optional: verifies && route.Permissions != config.PermitByAsking}
+		if err = s.upstream.Open(ctx, handshake, need); err == nil {
 			s.relay = &relay{}
 			return nil
 		}
