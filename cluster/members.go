@@ -13,6 +13,7 @@ type brokerInfo struct {
 	suspected    bool    // accepts no connections, although it is registered; reset when the registration ends
 	unreadable   bool    // registered, but the registration has never been readable; see partition.Unreadable
 	drained      bool    // other in-sync replicas lead its partitions; see drained.go
+	beingEmptied bool    // by a job; see emptied.go
 	forgotten    bool    // an operator has said that it will not return; see forgotten.go
 	baton        bool    // the id belongs or has belonged to a Baton
 }

@@ -57,6 +57,7 @@ func (x *executor) carryOut(p planner.Plan) error {
 		x.term.channels.Send(r)
 	}
 	x.term.measuring.ask(p.Measures)
+	x.term.logDirs.ask(p.LogDirs)
 	if p.RereadBrokers {
 		x.term.store.RereadBrokers()
 	}

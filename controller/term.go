@@ -80,6 +80,7 @@ type Term struct {
 	machine   *planner.Machine
 	exec      *executor
 	measuring *measuring
+	logDirs   *askingLogDirs
 	phases    *phases
 	nextStats time.Time
 	open      atomic.Bool // the gate: false from the first sign of the end, and never true again
@@ -106,6 +107,7 @@ func NewTerm(fence epoch.Fence, store Store, observer Observer) *Term {
 	t.progress.Store(new(time.Now()))
 	t.nextStats = t.started
 	t.exec, t.measuring = newExecutor(t), newMeasuring(t)
+	t.logDirs = &askingLogDirs{term: t, signal: make(chan struct{}, 1)}
 	t.phases = newPhases(t.started, func(p Phases) { observer.Timed(t.Fence(), p) })
 	return t
 }
@@ -179,6 +181,7 @@ func (t *Term) Run(ctx context.Context, prepare func(*planner.Claimed)) error {
 	wg.Go(func() { cancel(t.exec.run(ctx)) })
 	wg.Go(func() { t.tick(ctx) })
 	wg.Go(func() { t.measuring.run(ctx) })
+	wg.Go(func() { t.logDirs.run(ctx) })
 	cancel(t.loop(ctx))
 	err = context.Cause(ctx)
 	t.end(err)

@@ -99,7 +99,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	p.server = endpoint.New(endpoint.Options{Env: env, Role: p.role, Journal: p.journal, Security: p.security, Access: p.access,
 		View: p.view, FromBroker: p.liveness.BrokerConnected})
 	p.terms = &term.Options{Env: env, Alarms: p.alarms, Journal: p.journal, Losses: p.losses, Security: p.security, Batons: p.batons,
-		Brokers: p.brokers, Liveness: p.liveness, Samples: sample.NewBook(), States: o.States, Notes: o.Notes,
+		Brokers: p.brokers, Liveness: p.liveness, Samples: sample.NewBook(), Disks: p.load, States: o.States, Notes: o.Notes,
 		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,
 		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: with.connect, Duties: p.sessionDuties(),

@@ -60,6 +60,7 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 		m.leaderless.noteLeader(s.ID, from.Leader, s.State.Leader)
 		m.reassignments.needEpochIfChanged(s.ID, was, p)
 		m.reassignments.removeDeparted(s.ID, was, p)
+		m.jobs.isrChanged(p, from.ISR, leaderKnown)
 	} else {
 		m.reassignments.needEpochIfUnsent(s.ID, p)
 	}

@@ -87,6 +87,8 @@ func (r *rules) propose(c *change) {
 		c.Asked = c.election.request()
 	case c.Strategy == partition.Drained:
 		c.Asked = m.drains.asker(c.From.Leader)
+	case c.Strategy == partition.Reassign:
+		c.Asked = m.jobs.asker(c.ID)
 	case c.From.Leader == isr.NoLeader && c.movesLeader():
 		c.Asked = m.forgottenBrokers.asker(c.ID, p)
 	}

@@ -213,9 +213,12 @@ func (dr *drains) movable(t *cluster.Topic, p *cluster.Partition, broker int32) 
 	})
 }
 
+// isReleased reports whether it is a partition's turn to leave its drained broker.
+func (dr *drains) isReleased(id partition.ID) bool { return dr.m.work.of(id).drainUntil != 0 }
+
 // moveLeader moves the leadership of a released partition away from its drained broker.
 func (dr *drains) moveLeader(id partition.ID, in partition.Input) (isr.LeaderAndISR, partition.Strategy) {
-	if dr.m.work.of(id).drainUntil == 0 {
+	if !dr.isReleased(id) {
 		return in.Current, partition.Keep
 	}
 	dr.m.work.of(id).drainUntil = 0 // if the write fails, the next check releases it again

@@ -69,6 +69,11 @@ func (le *leaderElections) startElection(e *election) {
 	le.elections = append(le.elections, e)
 }
 
+// electPreferred elects the preferred leaders of partitions, and calls done when each has a result.
+func (le *leaderElections) electPreferred(ids []partition.ID, asked Asked, done func()) {
+	le.startElection(&election{kind: Preferred, cause: asked.Cause, asker: asked, queue: ids, done: done})
+}
+
 // activateElections activates partitions up to the limit, those of calls first.
 func (le *leaderElections) activateElections() {
 	room, looks := maxActive-le.activeCount, maxChecked

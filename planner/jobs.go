@@ -1,38 +1,297 @@
 package planner
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"baton/cluster"
 	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
+	"baton/partition"
 )
 
-// SetThrottle compares the configuration of a topic or broker with a job's throttle. If they differ, it writes the configuration and notifies
-// the brokers, and the result has Written.
-type SetThrottle struct {
-	job.Throttle
-	// Notify: the brokers are notified in any case. They keep the list of a deleted topic in memory, and apply it to the next of that name.
-	Notify bool
+// A job is a list of reassignments that an operator has approved. ZooKeeper has only that decision, so the area finds out from the topics
+// how far the job is, and any Baton continues it. In each tick it
+//
+//  1. compares the steps of the topics that have changed with the image (job_steps.go),
+//  2. looks for trouble in the cluster, which sets the pace (job_pace.go),
+//  3. advances the active steps, or takes them back (job_active.go),
+//  4. starts further steps (job_starts.go), if their receivers have space (job_disks.go),
+//  5. elects the preferred leaders of finished steps (job_leaders.go),
+//  6. compares the throttles with those that the active steps need (job_throttles.go), and
+//  7. ends the job when nothing of this is left.
+//
+// A tick looks at the active steps and at a few waiting ones, never at all. Other events do at most one lookup here.
+
+// JobChanged has the job in ZooKeeper. It follows the claim, and each change of /baton/job.
+type JobChanged struct {
+	// Job is nil if there is none, or if its head is unreadable. Its steps are nil while they are being read; another event follows then.
+	Job     *job.Job
+	Version int32 // of /baton/job
+	Bad     Bad   // the znode that is unreadable, if any
+	// BadSteps: Bad is a znode with steps. An unreadable head is reported with Baton's other znodes.
+	BadSteps bool
 }
 
-func (SetThrottle) write() {}
+// SaveJob writes /baton/job if it still has this version. Otherwise the result is a Conflict, and the watch delivers the new content. A
+// Result without a time gets that of the write.
+type SaveJob struct {
+	Head    job.Head
+	Version int32
+}
+
+func (JobChanged) event() {}
+func (SaveJob) write()    {}
+
+const (
+	// jobYieldsFor is how long a job leaves the event loop to a large change, such as the failure of a broker.
+	jobYieldsFor Millis = 2_000
+	// jobRetryAfter is the pause before a write or a request of a job is repeated.
+	jobRetryAfter Millis = 1_000
+)
 
 // jobs carries out the job in ZooKeeper.
 type jobs struct {
 	base
-	job *job.Job
+	job        *job.Job // it is replaced, and never changed
+	version    int32
+	unreadable Bad
+	// watched: the head has been read under this claim. inherited: the job is older than that, so it may have throttles already.
+	watched, inherited bool
+
+	run       *jobRun      // nil until the steps are read
+	throttles jobThrottles // they outlive a job whose znode is deleted by hand
+	disks     map[int32]*brokerDisks
+
+	advancedAt  Millis
+	saved       job.Head // the last head that was sent to ZooKeeper
+	saving      bool
+	saveAt      Millis // when the head may be written again
+	saveFailure string
 }
 
-func (js *jobs) stored() *job.Job { return js.job }
+func (js *jobs) reset(m *Machine) { *js = jobs{base: base{m}, disks: map[int32]*brokerDisks{}} }
 
-// StoredJob returns the job as it is in ZooKeeper, or nil. It never changes, so other goroutines may read it. It has no steps while they
-// are being read.
-func (m *Machine) StoredJob() *job.Job { return m.jobs.stored() }
+// carriesOut reports whether there is a job that has not ended, and whose steps are known.
+func (js *jobs) carriesOut() bool { return js.run != nil && js.job.State != job.Ended }
 
-// Job returns the progress of the job, also of one that has ended, or nil. Its cost does not grow with the number of steps.
-func (m *Machine) Job() *job.Progress {
-	if j := m.StoredJob(); j != nil {
-		return &job.Progress{Head: j.Head}
+func (js *jobs) jobChanged(e JobChanged) {
+	var bad []Bad
+	if js.unreadable = e.Bad; e.BadSteps {
+		bad = []Bad{e.Bad}
 	}
-	return nil
+	js.m.setUnreadable(scopeJob, bad)
+	if e.Job != nil || e.Bad.Reason == "" { // otherwise the last valid job stays, so that its copies keep their throttles
+		js.replace(e.Job)
+		js.version, js.watched, js.saveAt = e.Version, true, 0
+	}
+	js.advance()
 }
 
-// JobSteps returns the steps of the job with their states.
-func (m *Machine) JobSteps() []job.StepStatus { return nil }
+// replace follows the job in ZooKeeper, which may be the same one with another head.
+func (js *jobs) replace(next *job.Job) {
+	last := js.job
+	same := last != nil && next != nil && last.ID == next.ID
+	switch {
+	case same:
+		js.headChanged(&last.Head, &next.Head)
+	case last == nil || last.State == job.Ended:
+	case js.saved.ID == last.ID: // the next job has followed so soon that no read has seen the end
+		js.headChanged(&last.Head, &js.saved)
+	default:
+		js.note("job %s is no longer in /baton/job: its running steps finish without a throttle", last.Command)
+	}
+	if !same || last.State == job.Ended && next.State != job.Ended {
+		js.stop()
+		js.throttles.forgetIfRemoved()
+		js.run, js.inherited = nil, !js.watched || same
+	}
+	js.job = next
+	if next == nil || next.State == job.Cancelling {
+		js.m.image.SetBeingEmptied(nil)
+	} else {
+		js.m.image.SetBeingEmptied(next.Leaving)
+	}
+	if next != nil && js.run == nil && len(next.Steps) == next.Head.Steps {
+		js.begin()
+	}
+}
+
+// headChanged follows what an operator has done, or the end of the job.
+func (js *jobs) headChanged(last, next *job.Head) {
+	switch {
+	case next.State == job.Ended && last.State != job.Ended:
+		js.stop()
+		js.note("job %s has ended%s", next.Command, resultText(next.Result))
+	case next.State == job.Running && js.run != nil && next.Changed != nil && (last.Changed == nil || *last.Changed != *next.Changed):
+		js.run.pace.resume()
+	}
+}
+
+func resultText(r *job.Result) string {
+	if r == nil {
+		return ""
+	}
+	text := fmt.Sprintf(": %s done, %d skipped", phrase.Many(r.Done, "step"), r.Skipped)
+	if r.Cancelled {
+		text += ", the others cancelled"
+	}
+	if r.Remaining > 0 {
+		text += fmt.Sprintf("; the brokers that it empties still have %s", phrase.Many(r.Remaining, "replica"))
+	}
+	return text
+}
+
+// begin finds out how far the job is. It is the only place that looks at all steps, besides their ordering.
+func (js *jobs) begin() {
+	js.loadSteps()
+	if js.job.State == job.Ended {
+		return
+	}
+	c, verb := &js.run.counts, "starts"
+	if js.inherited {
+		js.throttles.inherit(js.job.Throttles())
+		verb = "continues under this Baton"
+	}
+	js.note("job %s%s %s: %s of %s left, %s to copy at up to %s", js.job.Command, orderedBy(js.job.Who, js.job.Why), verb,
+		phrase.Thousands(c.Waiting+c.Running), phrase.Many(len(js.job.Steps), "step"), units.Size(c.Bytes-c.CopiedBytes),
+		units.Rate(js.job.Rate))
+}
+
+func orderedBy(who, why string) string {
+	switch {
+	case who == "" && why == "":
+		return ""
+	case who == "" || why == "":
+		return " (" + who + why + ")"
+	}
+	return " (" + who + ": " + why + ")"
+}
+
+// stop gives up the active steps of a job that has ended or was replaced. Their throttles are then removed.
+func (js *jobs) stop() {
+	if js.run != nil {
+		for _, a := range slices.Clone(js.run.active) {
+			js.release(a)
+		}
+		js.run.waits, js.run.lanes = nil, nil
+	}
+	js.disks = map[int32]*brokerDisks{}
+}
+
+func (js *jobs) tick() {
+	if js.carriesOut() {
+		js.endHolds()
+	}
+	if !js.m.scheduler.isSliced() || js.m.now-js.advancedAt >= jobYieldsFor {
+		js.advance()
+	}
+}
+
+func (js *jobs) advance() {
+	js.advancedAt = js.m.now
+	if !js.carriesOut() {
+		js.writeThrottles()
+		js.throttles.forgetIfRemoved()
+		js.dropStoppedBrokers()
+		return
+	}
+	js.run.round++
+	js.refreshSteps()
+	js.setPace()
+	js.advanceActive()
+	js.startSteps()
+	js.electLeaders()
+	js.writeThrottles()
+	js.endIfFinished()
+	js.noteWaits()
+}
+
+// endIfFinished ends the job only when its throttles are known to be removed, because nothing else records them.
+func (js *jobs) endIfFinished() {
+	r, h := js.run, js.job.Head
+	cancelled := h.State == job.Cancelling
+	if len(r.active) > 0 || r.counts.Waiting > 0 && !cancelled || r.leaders.pending() > 0 || !js.throttles.removed() {
+		return
+	}
+	h.Result = &job.Result{Cancelled: cancelled, Done: r.counts.Done, Skipped: r.counts.Skipped}
+	if h.State, h.TakeBack = job.Ended, false; cancelled {
+		h.Leaving = nil
+	}
+	for _, b := range h.Leaving { // brokers create some topics themselves, and may have placed them there
+		for slot := range js.m.image.HostedBy(b).All() {
+			if t, p := js.m.image.At(slot); !t.Deleting && slices.Contains(p.Assignment.Replicas, b) {
+				h.Result.Remaining++
+			}
+		}
+	}
+	if js.save(h); js.saveFailure != "" {
+		js.waitFor(job.WaitWrite, true, nil, "the end of the job cannot be written: %s", js.saveFailure)
+	}
+}
+
+// dropStoppedBrokers lets a broker that a finished job has emptied get partitions again after its next start.
+func (js *jobs) dropStoppedBrokers() {
+	if js.job == nil || js.job.State != job.Ended {
+		return
+	}
+	if stopped := func(b int32) bool { return js.m.image.Broker(b) == nil }; slices.ContainsFunc(js.job.Leaving, stopped) {
+		h := js.job.Head
+		h.Leaving = slices.DeleteFunc(slices.Clone(h.Leaving), stopped)
+		js.save(h)
+	}
+}
+
+// save writes the head. The watch delivers it, like the changes of operators.
+func (js *jobs) save(h job.Head) {
+	if js.saving || js.m.now < js.saveAt || js.unreadable.Reason != "" {
+		return
+	}
+	js.saving, js.saved = true, h
+	js.m.write(SaveJob{Head: h, Version: js.version}, func(r Result) {
+		failure := ""
+		if r.Outcome == Failed {
+			if failure = r.Reason; failure != js.saveFailure {
+				js.m.writeFailed("", "cannot write the job", r)
+			}
+		}
+		js.saving, js.saveAt, js.saveFailure = false, js.m.now+jobRetryAfter, failure
+	})
+}
+
+func (js *jobs) note(format string, args ...any) {
+	js.m.note(Note{Kind: NoteJob, Broker: -1, Text: fmt.Sprintf(format, args...)})
+}
+
+// asked describes who has ordered the job, for the journal.
+func (js *jobs) asked() Asked {
+	return Asked{Cause: "job " + js.job.Command, Who: js.job.Who, Why: js.job.Why}
+}
+
+// asker returns why a partition is reassigned, or nil if no job does that.
+func (js *jobs) asker(id partition.ID) *Asked {
+	if js.run == nil || js.run.byID[id] == nil {
+		return nil
+	}
+	asked := js.asked()
+	if why := js.run.byID[id].takenBack; why != "" {
+		asked.Cause += ", taken back because " + why
+		if c := js.job.Changed; c != nil && js.takesAllBack() {
+			asked.Who, asked.Why = cmp.Or(c.Who, asked.Who), c.Why
+		}
+	}
+	return &asked
+}
+
+func (js *jobs) forgetTopic(name string) {
+	js.topicChanged(name)
+	js.throttles.topicDeleted(name)
+}
+
+func (js *jobs) forgetPartition(_ partition.ID, p *cluster.Partition) {
+	if js.run != nil {
+		js.run.pace.shrunk.Remove(p.Slot())
+	}
+}

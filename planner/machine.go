@@ -121,7 +121,8 @@ func (m *Machine) Step(now Millis, ev Event) Plan {
 	m.begin(m.settings)
 	m.decisionRecord.begin()
 	switch ev.(type) {
-	case ChannelUp, BrokerReplied, Continue, Committed: // do not change what brokers are sent, or drop the bodies themselves
+	case ChannelUp, BrokerReplied, Continue, Committed, ConfigsChanged, LogDirsRead:
+		// These do not change what brokers are sent, or drop the bodies themselves.
 	default:
 		m.outbox.DropBodies()
 	}
@@ -200,6 +201,14 @@ func (m *Machine) handle(ev Event) {
 		m.newerEpochs.leadersFenced(e)
 	case Measured:
 		m.measurements.measured(e)
+	case JobChanged:
+		m.jobs.jobChanged(e)
+	case ConfigsChanged:
+		m.jobs.configsChanged(e)
+	case LogDirsRead:
+		m.jobs.logDirsRead(e)
+	case DirChosen:
+		m.jobs.dirChosen(e)
 	case Tick:
 		m.tick()
 	case Call:

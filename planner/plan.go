@@ -15,6 +15,7 @@ type Plan struct {
 	Channels []ChannelChange
 	Requests []Request
 	Measures []Measure
+	LogDirs  []LogDirsRequest
 	Replies  []Reply
 	Notes    []Note // valid until the next step, which may reuse their memory
 	// Decisions explains the state writes in Writes, Learned has the results of earlier ones.

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 
 	"baton/cluster"
@@ -46,25 +47,52 @@ type AlterReassignmentsItem struct {
 type reassignmentCall struct {
 	token    uint64
 	reply    AlterReassignmentsReply
-	open     map[int]bool
+	open     map[int]*reassignmentItem // by the index in the request
 	deadline Millis
 }
 
-// reassignmentItem is one partition of a request.
+// reassignmentItem is a request to reassign one partition, of a client or of a job.
 type reassignmentItem struct {
-	call  *reassignmentCall
-	index int
 	Reassignment
+	// before is the assignment that the partition must have, and inSync how many of the target replicas must be in sync. Without before, the
+	// request replaces any reassignment in progress.
+	before *partition.Assignment
+	inSync int
+	done   func(*refusal) // gets the result, and is nil from then on
+}
+
+// reassign requests a reassignment that never replaces the work of another tool; see reassignmentItem.
+func (rs *reassignments) reassign(id partition.ID, before *partition.Assignment, after []int32, inSync int, done func(*refusal)) {
+	rs.requests[id.Topic] = append(rs.requests[id.Topic], &reassignmentItem{Reassignment{id, after}, before, inSync, done})
+	rs.m.scheduler.recheck(id)
+}
+
+// unexpected returns an error if a partition is not as a request demands.
+func (rs *reassignments) unexpected(it *reassignmentItem, p *cluster.Partition) *refusal {
+	if it.before == nil || p == nil {
+		return nil
+	}
+	if _, requested := rs.legacy.topics[it.ID.Topic][it.ID.Number]; requested || !p.Assignment.Equal(it.before) {
+		return refuse(kerr.ReassignmentInProgress, "its replicas have changed, or another tool has requested that")
+	}
+	if len(p.State.ISR.Filter(func(b int32) bool { return slices.Contains(it.Replicas, b) })) < it.inSync {
+		return refuse(kerr.NotEnoughReplicas, "fewer than %d of the replicas %v are in sync", it.inSync, it.Replicas)
+	}
+	return nil
 }
 
 func (rs *reassignments) alterReassignments(token uint64, c AlterReassignments) {
-	call := &reassignmentCall{token: token, open: map[int]bool{}, deadline: rs.m.now + max(c.Timeout, rs.m.settings.ToldWait)}
+	call := &reassignmentCall{token: token, open: map[int]*reassignmentItem{}, deadline: rs.m.now + max(c.Timeout, rs.m.settings.ToldWait)}
 	call.reply.Items = make([]AlterReassignmentsItem, len(c.Items))
 	rs.calls = append(rs.calls, call)
 	for i, r := range c.Items {
 		call.reply.Items[i].ID = r.ID
-		call.open[i] = true
-		it := &reassignmentItem{call, i, r}
+		it := &reassignmentItem{Reassignment: r, done: func(err *refusal) {
+			if delete(call.open, i); err != nil {
+				call.reply.Items[i].Err, call.reply.Items[i].Message = err.code, err.text
+			}
+		}}
+		call.open[i] = it
 		if err := wellFormed(r); err != nil {
 			it.answer(err)
 			continue
@@ -76,12 +104,9 @@ func (rs *reassignments) alterReassignments(token uint64, c AlterReassignments) 
 }
 
 func (it *reassignmentItem) answer(err *refusal) {
-	if !it.call.open[it.index] {
-		return // answered at the deadline
-	}
-	delete(it.call.open, it.index)
-	if r := &it.call.reply.Items[it.index]; err != nil {
-		r.Err, r.Message = err.code, err.text
+	if done := it.done; done != nil { // otherwise it was answered at the deadline
+		it.done = nil
+		done(err)
 	}
 }
 
@@ -151,14 +176,14 @@ func (rs *reassignments) startReassignments(t *cluster.Topic, parts []PartitionR
 	for _, it := range rs.requests[t.Name] {
 		i, p := indexOf(parts, it.ID.Number), t.Partition(it.ID.Number)
 		switch {
-		case !it.call.open[it.index]:
+		case it.done == nil:
 			continue
 		case p != nil && (!rs.canReassign(p) || !parts[i].Assignment.Equal(p.Assignment)):
 			wait = append(wait, it)
 			continue
 		}
 		next, err := rs.nextAssignment(p, rs.m.topicDeletions.queued(t), it.Reassignment)
-		if err != nil {
+		if err = cmp.Or(rs.unexpected(it, p), err); err != nil {
 			it.answer(err)
 			continue
 		}
@@ -219,10 +244,9 @@ func (rs *reassignments) answerCalls() {
 			open = append(open, c)
 			continue
 		}
-		for i := range c.open {
-			c.reply.Items[i].Err, c.reply.Items[i].Message = kerr.RequestTimedOut, "The reassignment was not written to ZooKeeper in time."
+		for _, it := range c.open {
+			it.answer(refuse(kerr.RequestTimedOut, "The reassignment was not written to ZooKeeper in time."))
 		}
-		clear(c.open)
 		rs.m.reply(c.token, c.reply)
 	}
 	rs.calls = open

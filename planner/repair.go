@@ -80,6 +80,7 @@ func (tz *topicZnodes) assignAgain(t *cluster.Topic) (parts []PartitionRead, ok 
 		ok, _ := tz.m.image.MayReceive(b.ID, cluster.Requested)
 		return !ok
 	})
+	places = tz.m.staying(places, factor)
 	start := fnv.New64a()
 	_, _ = start.Write([]byte(t.Name))                                                                                                  // never fails
 	lists, err := partition.AssignReplicas(partition.WithoutMixedRacks(places), int32(len(t.Partitions)), int16(factor), start.Sum64()) //nolint:gosec // few
@@ -157,6 +158,8 @@ func pickBroker(pool, taken []int32, load map[int32]int, im *cluster.Image) (int
 		key := [3]int{}
 		b := im.Broker(c)
 		if ok, _ := im.MayReceive(c, cluster.Requested); !ok {
+			key[0] = 2
+		} else if im.BeingEmptied(c) {
 			key[0] = 1
 		}
 		if b != nil && b.HasRack && slices.ContainsFunc(taken, func(t int32) bool {

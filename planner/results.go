@@ -104,6 +104,7 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 		m.isrChanges.newEpoch(p)
 		m.logComparisons.newEpoch(c, p)
 	}
+	m.jobs.isrChanged(p, c.From.ISR, c.alter != nil)
 	m.passedOver.elected(c)
 	m.forgottenBrokers.stateApplied(c)
 	reason := string(c.Strategy)

@@ -22,9 +22,10 @@ var inOrder = [...]func(*rules, *question) (applies bool){
 	(*rules).writeFirstState,  // it is new
 	(*rules).awaitMinISR,      // a suspect is in sync, and min.insync.replicas has to be read
 	// Does it need a leader, or a smaller ISR?
-	(*rules).electByLogs,  // all in-sync replicas have restarted: their logs are compared first
-	(*rules).electUnclean, // only replicas outside the ISR are online: a request or unclean.recovery.strategy may allow one
-	(*rules).electFromISR, // a reassignment is complete, or a member of the ISR is offline, restarted, suspected or shutting down
+	(*rules).electByLogs,      // all in-sync replicas have restarted: their logs are compared first
+	(*rules).electUnclean,     // only replicas outside the ISR are online: a request or unclean.recovery.strategy may allow one
+	(*rules).awaitUnthrottled, // nothing has failed, and a reassignment of a job is complete, but its new replicas may still be throttled
+	(*rules).electFromISR,     // a reassignment is complete, or a member of the ISR is offline, restarted, suspected or shutting down
 	// Is a change wanted?
 	(*rules).electRequested,     // by a client, an operator or the auto leader rebalance
 	(*rules).leaveDrainedBroker, // its leader is drained, and it is this partition's turn
@@ -223,6 +224,20 @@ func (r *rules) electUnclean(q *question) bool {
 		m.uncleanRecovery.awaitMeasurement(q.id, p, s, source)
 	}
 	return r.writeIfChanged(q, q.clean)
+}
+
+// awaitUnthrottled delays the new leader epoch with which a step of a job ends; see jobs.holdsEnd. A step that only adds replicas changes
+// nothing else. If the partition needs an election or a smaller ISR anyway, or an election is wanted, nothing waits.
+func (r *rules) awaitUnthrottled(q *question) bool {
+	m := r.m
+	if !q.p.Assignment.Reassigning() || q.clean.why != partition.Reassign && m.scheduler.neededEpoch(q.id) != partition.Reassign {
+		return false
+	}
+	if !m.jobs.holdsEnd(q.id, q.p) || m.leaderElections.involves(q.id) || m.drains.isReleased(q.id) {
+		return false
+	}
+	_, why := partition.Elect(q.in)
+	return why == partition.Keep && r.wait(q)
 }
 
 func (r *rules) electFromISR(q *question) bool { return r.writeIfChanged(q, q.clean) }

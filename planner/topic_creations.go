@@ -233,7 +233,7 @@ func (tc *topicCreations) assignment(t NewTopic, room int32) ([]PartitionRead, *
 	if n > room {
 		return nil, tooManyPartitions(n, room)
 	}
-	lists, err := partition.AssignReplicas(tc.m.usableBrokers(), n, factor, t.Seed)
+	lists, err := partition.AssignReplicas(tc.m.staying(tc.m.usableBrokers(), int(factor)), n, factor, t.Seed)
 	switch {
 	case errors.Is(err, partition.ErrInvalidPartitions):
 		return nil, refuse(kerr.InvalidPartitions, "%s", err)
@@ -247,6 +247,16 @@ func (tc *topicCreations) assignment(t NewTopic, room int32) ([]PartitionRead, *
 
 // refuseRacks returns the error of Kafka's controller. Kafka sends this message only before 2.8, but it is useful for the client.
 func refuseRacks() *refusal { return refuse(kerr.UnknownServerError, "%s", partition.ErrMixedRacks) }
+
+// staying returns the brokers without those that a job empties, as long as enough are left for a replication factor.
+func (m *Machine) staying(brokers []partition.UsableBroker, factor int) []partition.UsableBroker {
+	for i := len(brokers) - 1; i >= 0 && len(brokers) > factor; i-- {
+		if m.image.BeingEmptied(brokers[i].ID) {
+			brokers = slices.Delete(brokers, i, i+1)
+		}
+	}
+	return brokers
+}
 
 // usableBrokers returns the live brokers for the assignment of replicas.
 func (m *Machine) usableBrokers() []partition.UsableBroker {

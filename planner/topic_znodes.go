@@ -65,6 +65,7 @@ func (tz *topicZnodes) topicRewritten(t *cluster.Topic, w *SetTopic, version int
 	tz.m.topicWrites.completed(t.Name)
 	tz.noteWanted(&next)
 	tz.m.image.PutTopic(next)
+	tz.m.jobs.topicChanged(t.Name)
 	for i := range next.Partitions {
 		if p := &next.Partitions[i]; getsID && p.Known {
 			tz.m.queueLeadership(partition.ID{Topic: t.Name, Number: p.Number}, p) // brokers add the id to logs without one, even if the leader epoch is the same

@@ -32,6 +32,7 @@ func (m *Machine) topicsChanged(e TopicsChanged) {
 
 // deletionStarted ends all work on a topic's partitions, and queues the deletion for all brokers.
 func (m *Machine) deletionStarted(t *cluster.Topic) {
+	m.jobs.topicChanged(t.Name)
 	m.outbox.DropBodies()
 	for i := range t.Partitions {
 		id, slot := partition.ID{Topic: t.Name, Number: t.Partitions[i].Number}, t.Partitions[i].Slot()
@@ -103,6 +104,7 @@ func (tz *topicZnodes) addIgnored(id cluster.TopicID) {
 // intakeTopic updates the image with one topic znode. If the znode cannot be parsed, the image keeps its last content.
 func (tz *topicZnodes) intakeTopic(t TopicRead, states *stateIndex) {
 	delete(tz.duplicateIDs, t.Name)
+	tz.m.jobs.topicChanged(t.Name)
 	if t.Bad != "" {
 		tz.m.setBadTopic(t.Name, t.Bad)
 		return

@@ -14,6 +14,7 @@ const (
 	scopeConfig      = "/config/topics/" // followed by the topic
 	scopeDefaults    = "/config/brokers/<default>"
 	scopeQuotas      = "/config/users, /config/clients"
+	scopeJob         = "/baton/jobs"
 	scopePreferred   = "/admin/preferred_replica_election"
 )
 

@@ -185,6 +185,8 @@ func (c *commit) write(ctx context.Context, body planner.WriteBody) (planner.Res
 		return c.enableFeatures(ctx, w)
 	case planner.AlterUser:
 		return c.alterUser(ctx, w)
+	case planner.SaveJob:
+		return c.saveJob(ctx, w)
 	case planner.SetThrottle:
 		return c.setThrottle(ctx, w)
 	}

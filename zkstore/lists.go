@@ -31,5 +31,6 @@ func watchedLists() []watchedList {
 		{paths: []string{pathLogDirEvents}, withChildren: true, read: (*runner).logDirs},
 		{paths: []string{pathISRChanges}, withChildren: true, read: (*runner).isrChanges},
 		{paths: []string{pathTopics}, loaded: true, read: (*runner).topicList},
+		{paths: []string{pathJob}, read: (*runner).jobHead}, // after /config/changes, so that no change follows a comparison unnoticed
 	}, ownLists()...)
 }

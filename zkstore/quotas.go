@@ -58,18 +58,25 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 	return changed, nil
 }
 
-// readChanges reads notifications, queues the entities that they name, and records their errors in seen.
+// readChanges reads notifications, queues the quotas that they name, and records their errors in seen. It delivers the other entities,
+// whose throttles a job compares again.
 func (r *runner) readChanges(ctx context.Context, names []string, seen map[string]string) error {
 	nodes, err := r.st.s.getAll(ctx, childPaths(pathConfigChanges, names), r.st.s.conn.Read)
 	if err != nil {
 		return err
 	}
+	var others planner.ConfigsChanged
 	for i, n := range nodes {
 		entity, err := content(n, decodeConfigChange)
 		seen[names[i]] = errorText(err)
 		if path := childPath(pathConfig, entity); isQuotaPath(path) {
 			r.quotas[path] = true
+		} else if entity != "" && r.st.delivered.hasJob() {
+			others.Entities = append(others.Entities, entity)
 		}
+	}
+	if len(others.Entities) > 0 {
+		r.sink(others)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // Run delivers all changes after Load. It returns when the claim has ended (epoch.ErrFenced, ErrRoleLost, ErrSession) or ctx is
-// done.
+// done. It calls sink from two goroutines, because the job is read beside the rest.
 func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
 	defer st.unsubscribe()
 	var checking sync.WaitGroup
@@ -35,6 +35,7 @@ func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
 	st.check = stateCheck{}
 	checking.Go(func() { st.checkStates(untilEnd, check) })
 	r := newRunner(st, sink)
+	checking.Go(func() { st.followJob(untilEnd, r.jobHeads, sink) })
 	err := st.s.conn.WatchLoop(ctx, st.wake, reconcileEvery/reconcileSteps, func(polled bool) error {
 		if polled {
 			r.watchTopics()
@@ -68,10 +69,12 @@ type runner struct {
 	// unwatched topics were read by multiRead, which sets no watches. Each is read again after the brokers have been sent it, and
 	// watched then.
 	unwatched []string
+	jobHeads  chan znode // one slot: the newest head of the job that followJob has not taken
 }
 
 func newRunner(st *Store, sink func(planner.Event)) *runner {
-	return &runner{st: st, sink: sink, topics: map[string]bool{}, unwatched: sortedKeys(st.delivered.topics), configs: map[string]need{}, quotas: map[string]bool{}}
+	return &runner{st: st, sink: sink, topics: map[string]bool{}, unwatched: sortedKeys(st.delivered.topics), configs: map[string]need{},
+		quotas: map[string]bool{}, jobHeads: make(chan znode, 1)}
 }
 
 // step does the pending reads, the most urgent first.

@@ -66,6 +66,7 @@ type delivered struct {
 	badOwn  map[string][]planner.Bad // the unreadable znodes below /baton, by the path of their row in ownZnodes
 	configs map[string]settingsStamp // the configurations that WatchTopicConfig was called for
 
+	job                 *settingsStamp // nil before the first read
 	defaults, preferred settingsStamp
 	logDirs, isrChanges notifications
 	// changes has the notifications under /config/changes that were read, each with its error; nil before the first read. quotas has the

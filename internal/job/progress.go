@@ -1,5 +1,7 @@
 package job
 
+import "slices"
+
 // Progress is how far a job is. Its size does not grow with the number of steps.
 type Progress struct {
 	Head
@@ -105,6 +107,11 @@ const (
 
 // WaitNoBaton is the wait of a job while no Baton is the active controller.
 const WaitNoBaton WaitKind = "no-baton"
+
+// ConcernsSteps reports whether a kind is one of the second group, other than WaitSlowed.
+func (k WaitKind) ConcernsSteps() bool {
+	return slices.Index(WaitKinds, k) > slices.Index(WaitKinds, WaitSlowed)
+}
 
 // WaitKinds lists the kinds that the active Baton reports, in the order of Progress.Waits.
 var WaitKinds = []WaitKind{WaitLoading, WaitUnreadable, WaitPaused, WaitBroker, WaitMinISR, WaitLoad, WaitCalm, WaitSlowed, WaitPartition,

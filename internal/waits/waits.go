@@ -18,6 +18,8 @@ const (
 	ShutdownMS       = 500
 	AnswerMS         = 3_000
 	ReplicaRemovalMS = 30_000
+	UnthrottledMS    = 2_000
+	StepEndMS        = 10_000
 	AuthorizationMS  = 1_000
 	FreeRoleMS       = 5_000
 	DeadBatonMS      = 1_000
@@ -135,6 +137,12 @@ var All = []Group{
 		Limit: duration(ReplicaRemovalMS),
 		From:  "the request",
 		Then:  "The reassignment ends, and the broker is asked again.",
+	}, {
+		For: "A replica that a job has copied has been without its throttle for " + duration(UnthrottledMS) + ", so that producers do " +
+			"not wait for it after the new leader epoch. Elections and the removal of failed replicas do not wait.",
+		Limit: duration(StepEndMS) + " and a tick",
+		From:  "when the last new replica has joined the ISR",
+		Then:  "The reassignment ends.",
 	}, {
 		For:   "A broker that has restarted is in sync before it gets its leaders back.",
 		Limit: "`leader.rebalance.settled.ms`; ten times that while one of its replicas is not in sync",

@@ -44,6 +44,23 @@ func ask(ctx context.Context, dial func(context.Context, string) (net.Conn, erro
 
 func describeLogDirs(ctx context.Context, dial func(context.Context, string) (net.Conn, error),
 	addr string) (*kmsg.DescribeLogDirsResponse, error) {
+	req := kmsg.NewPtrDescribeLogDirsRequest() // no list of topics means all
+	c, err := connect(ctx, dial, addr, req, highestVersion)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	resp, err := c.Ask(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	dirs := resp.(*kmsg.DescribeLogDirsResponse)
+	return dirs, kerr.ErrorForCode(dirs.ErrorCode)
+}
+
+// connect opens a connection for a request, and gives the request the highest version that the broker supports.
+func connect(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string, req kmsg.Request,
+	highest int16) (*wire.Conn, error) {
 	if addr == "" {
 		return nil, errors.New("it does not have Baton's inter-broker listener")
 	}
@@ -52,22 +69,19 @@ func describeLogDirs(ctx context.Context, dial func(context.Context, string) (ne
 		return nil, err
 	}
 	c := wire.NewConn(nc)
-	defer c.Close()
 	resp, err := c.Ask(ctx, kmsg.NewPtrApiVersionsRequest())
 	if err != nil {
+		c.Close()
 		return nil, err
 	}
-	req, keys := kmsg.NewPtrDescribeLogDirsRequest(), resp.(*kmsg.ApiVersionsResponse).ApiKeys // no list of topics means all
+	keys := resp.(*kmsg.ApiVersionsResponse).ApiKeys
 	i := slices.IndexFunc(keys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == req.Key() })
-	if i < 0 || keys[i].MinVersion > highestVersion {
-		return nil, errors.New("it does not support DescribeLogDirs")
+	if i < 0 || keys[i].MinVersion > highest {
+		c.Close()
+		return nil, errors.New("it does not support " + kmsg.NameForKey(req.Key()))
 	}
-	req.Version = min(keys[i].MaxVersion, highestVersion)
-	if resp, err = c.Ask(ctx, req); err != nil {
-		return nil, err
-	}
-	dirs := resp.(*kmsg.DescribeLogDirsResponse)
-	return dirs, kerr.ErrorForCode(dirs.ErrorCode)
+	req.SetVersion(min(keys[i].MaxVersion, highest))
+	return c, nil
 }
 
 func dirsOf(resp *kmsg.DescribeLogDirsResponse) (dirs []usage.Dir) {

@@ -51,10 +51,11 @@ type Options struct {
 type Monitor struct {
 	Options
 	history atomic.Pointer[usage.History] // nil before the first round, and while load.interval.ms is 0
+	refresh chan struct{}                 // one slot: see Refresh
 }
 
 // New returns a monitor without a history. Run fills it.
-func New(o Options) *Monitor { return &Monitor{Options: o} }
+func New(o Options) *Monitor { return &Monitor{Options: o, refresh: make(chan struct{}, 1)} }
 
 // Fill adds the load to a snapshot. Only a complete one shows which logs are leftovers.
 func (m *Monitor) Fill(d *snapshot.Document, complete bool) {
@@ -86,6 +87,8 @@ func (m *Monitor) Run(ctx context.Context) {
 		select {
 		case <-timer.C:
 		case <-changed:
+		case <-m.refresh:
+			s.wanted = true
 		case <-ctx.Done():
 		}
 		timer.Stop()

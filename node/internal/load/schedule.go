@@ -12,6 +12,8 @@ const (
 	soon = 10 * time.Second
 	// settle is how long a registration is left alone: its broker gets its partitions from the controller first.
 	settle = 2 * time.Second
+	// refreshAfter is the least time between a round and one that a job wants.
+	refreshAfter = 2 * time.Second
 	// reloadEvery is how soon a new load.interval.ms applies.
 	reloadEvery = 10 * time.Second
 )
@@ -22,6 +24,7 @@ type schedule struct {
 	last    time.Time              // when the last round ended
 	asked   map[int32]epoch.Broker // the registrations in the last round
 	unasked time.Time              // since when there is another registration; zero: there is none
+	wanted  bool                   // a job has moved replicas
 }
 
 // see records the registered brokers.
@@ -49,6 +52,9 @@ func (s *schedule) wait(now time.Time, interval time.Duration) time.Duration {
 		wait = min(wait, early)
 	case s.rounds > 1:
 		wait = min(wait, s.last.Add(interval).Sub(now))
+	}
+	if s.wanted {
+		wait = min(wait, s.last.Add(refreshAfter).Sub(now))
 	}
 	if !s.unasked.IsZero() {
 		wait = min(wait, max(early, s.unasked.Add(settle).Sub(now)))

@@ -3,7 +3,9 @@ package term
 import (
 	"context"
 
+	"baton/cluster"
 	"baton/internal/job"
+	"baton/partition"
 	"baton/planner"
 )
 
@@ -17,4 +19,32 @@ func (t *Term) Job(ctx context.Context) (p *job.Progress, err error) {
 func (t *Term) JobSteps(ctx context.Context) (steps []job.StepStatus, err error) {
 	err = t.ViewMachine(ctx, func(m *planner.Machine) { steps = m.JobSteps() })
 	return steps, err
+}
+
+// Disks asks brokers about their log directories; load.Monitor implements it.
+type Disks interface {
+	Describe(ctx context.Context, b cluster.Broker) (*job.Load, error)
+	ChooseDir(ctx context.Context, b cluster.Broker, id partition.ID, dir string, mayAct func() bool) error
+	// Refresh has the sizes of all brokers measured soon. It does not block.
+	Refresh()
+}
+
+// logDirs sends the requests of a job.
+type logDirs struct{ term *Term }
+
+func (l logDirs) AskLogDirs(ctx context.Context, q planner.LogDirsRequest) planner.Event {
+	disks := l.term.with.Disks
+	if q.Dir != "" {
+		err := disks.ChooseDir(ctx, q.Broker, q.ID, q.Dir, l.term.MayAct)
+		return planner.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir, Err: errorText(err)}
+	}
+	load, err := disks.Describe(ctx, q.Broker)
+	return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: load, Err: errorText(err)}
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
 }

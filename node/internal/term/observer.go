@@ -122,6 +122,11 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 		o.term.logNote(n.Partition, logNoteNow(n.Returned.Text))
 	case planner.NoteSuspected, planner.NoteSuspicionWithdrawn, planner.NoteSuspicionPrevented, planner.NoteSuspectReplaced:
 		o.suspicion(n)
+	case planner.NoteJob:
+		log.Info("job", zap.String("text", n.Text))
+		if n.Partition.Topic == "" {
+			o.Disks.Refresh() // the next proposal needs the sizes of the new replicas
+		}
 	case planner.NoteWriteFailed, planner.NoteTold, planner.NoteDirectory, planner.NoteRescue:
 		log.Warn(string(n.Kind), zap.String("text", n.Text))
 	default:

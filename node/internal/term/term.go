@@ -40,6 +40,7 @@ type Options struct {
 	Brokers  *brokers.Registry
 	Liveness *liveness.Monitor
 	Samples  *sample.Book
+	Disks    Disks
 	States   *statelog.Writer                  // nil: there is no state-change log
 	Notes    func(epoch int32, n planner.Note) // may be nil
 	// HasConnection reports whether a leader has a connection to this Baton's endpoint.
@@ -92,6 +93,7 @@ func New(o *Options, c Claim) *Term {
 	t.registration = t.newRegistration()
 	t.SetChannels(channel.NewManager(t.channelConfig(), t.Push))
 	t.SetMeasurer(measurer{o, t.samples})
+	t.SetLogDirs(logDirs{t})
 	return t
 }
 

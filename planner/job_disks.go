@@ -1,0 +1,279 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/internal/job"
+	"baton/internal/units"
+	"baton/partition"
+)
+
+// LogDirsRequest is a request of a job to a broker. Without Dir it is DescribeLogDirs, and LogDirsRead follows. With Dir it is
+// AlterReplicaLogDirs for a replica that the broker is about to get, and DirChosen follows.
+type LogDirsRequest struct {
+	Broker cluster.Broker
+	Seq    uint64 // identifies the answer
+	ID     partition.ID
+	Dir    string
+}
+
+// LogDirsRead is a broker's answer to DescribeLogDirs.
+type LogDirsRead struct {
+	Broker int32
+	Seq    uint64
+	Load   *job.Load
+	Err    string // why there is no Load
+}
+
+// DirChosen is a broker's answer to AlterReplicaLogDirs.
+type DirChosen struct {
+	Broker int32
+	ID     partition.ID
+	Dir    string
+	Err    string // why the broker will not use the directory; empty if it will
+}
+
+func (LogDirsRead) event() {}
+func (DirChosen) event()   {}
+
+const (
+	// sizesEvery is how often the brokers of running steps and the next receivers are asked for their logs, and idleSizesEvery how often the
+	// other brokers of the next steps are. After sizesValid an answer is not used any more.
+	sizesEvery     Millis = 10_000
+	idleSizesEvery Millis = 30_000
+	sizesValid     Millis = 60_000
+	// sizesRetry is the pause after a request that has failed.
+	sizesRetry Millis = 2_000
+	// freedAfter is how long the files of a deleted log count as used. Brokers keep them for a minute, and do not report them.
+	freedAfter Millis = 120_000
+	// chooseAgainAfter is how long a broker that has refused AlterReplicaLogDirs chooses the directories itself.
+	chooseAgainAfter Millis = 60_000
+)
+
+// brokerDisks is what a job knows about the disks of one broker.
+type brokerDisks struct {
+	epoch   epoch.Broker // the registration that was asked
+	asking  uint64       // the Seq of the open request, 0 if there is none
+	askedAt Millis
+	load    *job.Load
+	loadAt  Millis // when it was requested
+
+	failure      string // why the last request has failed
+	failingSince Millis
+
+	arrived []arrivedCopy // the copies that have ended after load was requested
+	deleted []deletedLogs // only if the broker does not report its free space
+
+	refusal      string // why it has refused AlterReplicaLogDirs
+	refusedUntil Millis
+}
+
+type arrivedCopy struct {
+	id partition.ID
+	job.Reserved
+	at Millis
+}
+
+type deletedLogs struct {
+	job.Reserved
+	until Millis
+}
+
+// loadOf returns the last answer of a broker, or nil if there is no recent one. It asks again if that is older than every.
+func (js *jobs) loadOf(id int32, every Millis) *job.Load {
+	b := js.m.image.Broker(id)
+	if b == nil {
+		return nil
+	}
+	x, now := js.disks[id], js.m.now
+	if x == nil {
+		x = &brokerDisks{}
+		js.disks[id] = x
+	}
+	if x.failure != "" {
+		every = sizesRetry
+	}
+	if restarted := x.epoch != b.Epoch; restarted || x.asking == 0 && now-x.askedAt >= every {
+		if restarted {
+			*x = brokerDisks{epoch: b.Epoch}
+		}
+		js.m.seq++
+		x.asking, x.askedAt = js.m.seq, now
+		js.m.plan.LogDirs = append(js.m.plan.LogDirs, LogDirsRequest{Broker: *b, Seq: x.asking})
+	}
+	if now-x.loadAt >= sizesValid {
+		return nil
+	}
+	return x.load
+}
+
+// awaitsLoad reports whether steps wait for the answer of a broker. One that the job empties may be unable to give it.
+func (js *jobs) awaitsLoad(id int32) bool {
+	x := js.disks[id]
+	return js.m.image.Broker(id) != nil && x != nil && (x.failure == "" || !slices.Contains(js.job.Leaving, id))
+}
+
+func (js *jobs) logOn(broker int32, id partition.ID, every Millis) (l job.Log, ok bool) {
+	if load := js.loadOf(broker, every); load != nil {
+		l, ok = load.Logs[id]
+	}
+	return l, ok
+}
+
+func (js *jobs) logDirsRead(e LogDirsRead) {
+	x, now := js.disks[e.Broker], js.m.now
+	if x == nil || x.asking != e.Seq {
+		return
+	}
+	if x.asking = 0; e.Load == nil {
+		if x.failure == "" {
+			x.failingSince = x.askedAt
+		}
+		x.failure, x.askedAt = e.Err, now
+		return
+	}
+	x.deleted = slices.DeleteFunc(x.deleted, func(d deletedLogs) bool { return d.until <= now })
+	if x.load != nil && !e.Load.ReportsFree {
+		byDir := map[string]int64{}
+		for id, l := range x.load.Logs {
+			if _, exists := e.Load.Logs[id]; !exists {
+				byDir[l.Dir] += l.Size
+			}
+		}
+		for _, dir := range sortedKeys(byDir) {
+			x.deleted = append(x.deleted, deletedLogs{job.Reserved{Dir: dir, Bytes: byDir[dir]}, now + freedAfter})
+		}
+	}
+	x.load, x.loadAt, x.failure = e.Load, x.askedAt, ""
+	x.arrived = slices.DeleteFunc(x.arrived, func(c arrivedCopy) bool { return c.at < x.loadAt })
+}
+
+// keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them.
+func (js *jobs) keepSpace(a *activeStep) {
+	for _, c := range a.copies {
+		if x := js.disks[c.broker]; x != nil && a.size > 0 {
+			x.arrived = append(x.arrived, arrivedCopy{a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}, js.m.now})
+		}
+	}
+}
+
+// undeleted returns the files of deleted logs that may still exist.
+func (x *brokerDisks) undeleted(now Millis) (out []job.Reserved) {
+	for _, d := range x.deleted {
+		if now < d.until {
+			out = append(out, d.Reserved)
+		}
+	}
+	return out
+}
+
+// reserved returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size.
+func (js *jobs) reserved(broker int32) []job.Reserved {
+	x, r := js.disks[broker], js.run
+	out := x.undeleted(js.m.now)
+	rest := func(id partition.ID, whole job.Reserved) {
+		if l, ok := x.load.Logs[id]; ok {
+			whole = job.Reserved{Dir: l.Dir, Bytes: max(whole.Bytes-l.Size, 0)}
+		}
+		out = append(out, whole)
+	}
+	for _, c := range x.arrived {
+		rest(c.id, c.Reserved)
+	}
+	for _, a := range r.active {
+		for _, c := range a.copies {
+			if c.broker == broker {
+				rest(a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size})
+			}
+		}
+	}
+	if !x.load.ReportsFree && js.m.now-r.begun < freedAfter {
+		out = append(out, job.Reserved{Bytes: r.givenBefore[broker]})
+	}
+	return out
+}
+
+// tooFull reports whether the disk of a running copy has passed the limit.
+func (js *jobs) tooFull(c *activeCopy) bool {
+	l := js.loadOf(c.broker, sizesEvery)
+	return l != nil && c.dir != "" && l.TooFull(c.dir, js.disks[c.broker].undeleted(js.m.now))
+}
+
+// chooseDir finds the directory of a new replica, or returns why it fits nowhere. passed is what earlier steps need of the broker's space.
+// A broker would take the directory with the fewest logs, however full it is.
+func (js *jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) hindrance {
+	l := js.loadOf(c.broker, sizesEvery)
+	if l == nil {
+		return hinderedForNow
+	}
+	x, wanted := js.disks[c.broker], a.LogDir(c.broker)
+	if wanted != "" && !l.HasDir(wanted) {
+		return hindrance{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true}
+	}
+	// For a log that exists, AlterReplicaLogDirs would start a move between the broker's disks.
+	_, exists := l.Logs[a.ID()]
+	refuses := js.m.now < x.refusedUntil
+	if c.choosing = l.HasChoice() && !exists && !refuses; wanted != "" && refuses {
+		return hindrance{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true}
+	}
+	fits := func(reserved []job.Reserved) (ok bool) {
+		if c.choosing && wanted == "" {
+			c.dir, ok = l.Emptiest(a.size, reserved)
+			return ok
+		}
+		if c.choosing {
+			c.dir = wanted
+		}
+		return l.Fits(c.dir, a.size, reserved)
+	}
+	reserved := js.reserved(c.broker)
+	switch {
+	case !fits(reserved):
+		return js.noSpace(a, c.broker, refuses && l.HasChoice())
+	case passed > 0 && !fits(append(reserved, job.Reserved{Bytes: passed})):
+		return hinderedForNow
+	}
+	return hindrance{}
+}
+
+func (js *jobs) noSpace(a *activeStep, broker int32, refuses bool) hindrance {
+	r := js.run
+	h := hindrance{kind: job.WaitSpace, broker: broker, lasts: len(r.active) == 0 && js.m.now-r.lanes.activeAt > freedAfter}
+	if r.waitsFor(h.kind) {
+		return h // another step gives the text
+	}
+	h.why = fmt.Sprintf("has no disk that stays below %d %% with %s more", job.StartBelow, units.Size(a.size))
+	if refuses {
+		h.why = fmt.Sprintf("has a disk that would pass %d %% with %s more, and lets Baton choose none (%s)", job.StartBelow, units.Size(a.size),
+			js.disks[broker].refusal)
+	}
+	return h
+}
+
+func (js *jobs) sendDir(a *activeStep, c *activeCopy) {
+	js.m.plan.LogDirs = append(js.m.plan.LogDirs, LogDirsRequest{Broker: *js.m.image.Broker(c.broker), ID: a.ID(), Dir: c.dir})
+}
+
+// dirChosen lets a step go on. After an error it waits again, and then has to fit on each disk of the broker.
+func (js *jobs) dirChosen(e DirChosen) {
+	if !js.carriesOut() || js.run.byID[e.ID] == nil {
+		return
+	}
+	a := js.run.byID[e.ID]
+	i := slices.IndexFunc(a.copies, func(c *activeCopy) bool { return c.choosing && c.broker == e.Broker && c.dir == e.Dir })
+	switch {
+	case i < 0:
+	case e.Err == "" || a.started:
+		a.copies[i].choosing = false
+	default:
+		x := js.disks[e.Broker]
+		if x.refusal != e.Err {
+			js.note("job %s: broker %d chooses the log directories of its new replicas itself: %s", js.job.Command, e.Broker, e.Err)
+		}
+		x.refusal, x.refusedUntil = e.Err, js.m.now+chooseAgainAfter
+		js.release(a)
+	}
+}

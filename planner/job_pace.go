@@ -1,0 +1,190 @@
+package planner
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
+	"baton/isr"
+	"baton/partition"
+)
+
+const (
+	// calmFor is how long the cluster has to be without trouble before a job continues, or doubles its rate again.
+	calmFor Millis = 120_000
+	// halveEvery is the least time between two halvings of the rate. Followers that lag leave many ISRs at once.
+	halveEvery Millis = 10_000
+	// loadMissingFor is how long a broker may fail to report its logs before that counts as trouble.
+	loadMissingFor Millis = 30_000
+	// maxShrunkChecked limits the partitions whose ISR a round compares with min.insync.replicas.
+	maxShrunkChecked = 250
+)
+
+// jobPace is how fast a job may go.
+type jobPace struct {
+	job.Pace
+	calmAt   Millis        // when the job continues after trouble
+	halvedAt Millis        // when the rate was last halved
+	doubleAt Millis        // when it is doubled again
+	slowedBy int32         // the broker that has last left an ISR
+	shrunk   cluster.Slots // partitions that may have fallen below min.insync.replicas under this claim
+	// smallBytes is by how much the small copies to each receiver were ahead of its rate at paidAt.
+	smallBytes map[int32]int64
+	paidAt     Millis
+}
+
+// resume follows an operator who wants the job to go on now. Trouble that still exists is found again.
+func (pace *jobPace) resume() { pace.calmAt, pace.Halvings = 0, 0 }
+
+// excused reports whether the job goes on without a broker. Otherwise a dead one could never be replaced.
+func (js *jobs) excused(broker int32) bool {
+	return slices.Contains(js.job.Leaving, broker) || slices.Contains(js.job.Offline, broker) || js.m.image.Forgotten(broker)
+}
+
+// isrChanged is called with each new state of a partition. byLeader: the leader has changed the ISR, so a follower that left it lags.
+func (js *jobs) isrChanged(p *cluster.Partition, from isr.Set, byLeader bool) {
+	if js.run == nil || len(p.State.ISR) >= len(from) || js.job.State == job.Ended {
+		return
+	}
+	im := js.m.image
+	for _, b := range from {
+		// A broker that is offline or shuts down is trouble by itself.
+		if p.State.ISR.Has(b) || im.Broker(b) == nil || im.ShuttingDown(b) || im.Suspected(b) || !p.IsVisibleOn(b) {
+			continue
+		}
+		if !slices.Contains(p.Assignment.Adding, b) && !slices.Contains(js.job.Leaving, b) {
+			js.run.pace.shrunk.Add(p.Slot())
+		}
+		if byLeader && slices.ContainsFunc(js.run.active, func(a *activeStep) bool { return a.copiesWith(b) }) {
+			js.slowDown(b)
+		}
+	}
+}
+
+// copiesWith reports whether a broker sends or receives a running copy of the step.
+func (a *activeStep) copiesWith(broker int32) bool {
+	return a.started && slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return c.broker == broker || a.sender == broker })
+}
+
+func (js *jobs) slowDown(broker int32) {
+	pace, now := &js.run.pace, js.m.now
+	if (pace.Halvings == 0 || now-pace.halvedAt >= halveEvery) && js.job.Rate>>pace.Halvings > job.LowestRate(0) {
+		pace.Halvings, pace.halvedAt = pace.Halvings+1, now
+	}
+	pace.doubleAt, pace.slowedBy = now+calmFor, broker
+}
+
+// setPace decides whether the job waits, and at which rate it copies.
+func (js *jobs) setPace() {
+	pace, now := &js.run.pace, js.m.now
+	if pace.Halvings > 0 && now >= pace.doubleAt {
+		pace.Halvings, pace.doubleAt = pace.Halvings-1, now+calmFor
+	}
+	pace.Rate, pace.Waits = js.job.Rate, true
+	brokers, minISR, load := js.waitsForBrokers(), js.waitsForMinISR(), js.waitsForLoad()
+	trouble := brokers || minISR || load
+	if trouble {
+		pace.calmAt = now + calmFor
+	}
+	switch {
+	case js.unreadable.Reason != "":
+		js.waitFor(job.WaitUnreadable, true, nil, "%s", unreadableJob(js.unreadable))
+	case js.job.State == job.Paused:
+		js.waitFor(job.WaitPaused, false, nil, "the job is paused%s; `controller job resume` continues it", changedBy(js.job.Changed))
+	case trouble:
+	case now < pace.calmAt:
+		js.waitFor(job.WaitCalm, false, nil, "the cluster has just recovered; the job continues in %d s, or with `controller job resume`",
+			(pace.calmAt-now+999)/1000)
+	default:
+		pace.Waits = false
+	}
+	if pace.Halvings > 0 && !pace.Waits {
+		js.waitFor(job.WaitSlowed, false, []int32{pace.slowedBy}, "the rate is reduced to %s, because broker %d has left an ISR; it doubles "+
+			"after each two minutes without that", units.Rate(pace.RateFor(0)), pace.slowedBy)
+	}
+}
+
+func unreadableJob(b Bad) string { return b.Path + " is unreadable: " + b.Reason }
+
+func changedBy(c *job.Change) string {
+	if c == nil {
+		return ""
+	}
+	return orderedBy(c.Who, c.Why)
+}
+
+// waitsForBrokers reports brokers with replicas that are offline or about to be.
+func (js *jobs) waitsForBrokers() bool {
+	im := js.m.image
+	brokers := im.OfflineHosts()
+	for _, b := range im.Brokers() {
+		if (im.ShuttingDown(b.ID) || im.Suspected(b.ID)) && im.HostedBy(b.ID).Len() > 0 {
+			brokers = append(brokers, b.ID)
+		}
+	}
+	if brokers = slices.DeleteFunc(brokers, js.excused); len(brokers) == 0 {
+		return false
+	}
+	_, why := im.MayReceive(brokers[0], cluster.Automatic)
+	others := ""
+	if len(brokers) > 1 {
+		others = ", and " + phrase.Count(len(brokers)-1, "other broker") + " cannot serve either"
+	}
+	w := js.run.waits[job.WaitBroker]
+	js.waitFor(job.WaitBroker, w != nil && js.m.now-w.since >= receiverAbsence, brokers, "broker %d %s%s; the job continues two minutes "+
+		"after its return. If it will not return, run `controller job cancel` and `controller empty-broker %d`", brokers[0], why, others,
+		brokers[0])
+	return true
+}
+
+// waitsForMinISR reports a partition that has fallen below min.insync.replicas, and forgets those that have enough in-sync replicas.
+func (js *jobs) waitsForMinISR() bool {
+	shrunk, checked := &js.run.pace.shrunk, 0
+	var fine []int32
+	defer func() {
+		for _, slot := range fine {
+			shrunk.Remove(slot)
+		}
+	}()
+	for slot := range shrunk.All() {
+		t, p := js.m.image.At(slot)
+		if t.Deleting || len(p.State.ISR) >= len(p.Assignment.Replicas)-len(p.Assignment.Adding) {
+			fine = append(fine, slot)
+			continue
+		}
+		switch minISR, known := js.minISR(t.Name, p); {
+		case !known:
+		case len(p.State.ISR) >= minISR:
+			fine = append(fine, slot)
+		default:
+			js.waitFor(job.WaitMinISR, false, nil, "%v has fewer in-sync replicas than min.insync.replicas; the job continues two minutes after "+
+				"it has enough", partition.ID{Topic: t.Name, Number: p.Number})
+			return true
+		}
+		if checked++; checked >= maxShrunkChecked {
+			break
+		}
+	}
+	return false
+}
+
+// waitsForLoad reports the brokers that steps need, and that have not reported their logs for some time. It keeps asking them.
+func (js *jobs) waitsForLoad() (waits bool) {
+	if js.job.State != job.Running {
+		return false
+	}
+	for _, b := range sortedKeys(js.disks) {
+		x := js.disks[b]
+		if x.failure == "" || !js.awaitsLoad(b) {
+			continue
+		}
+		if js.loadOf(b, sizesRetry); x.failure != "" && js.m.now-x.failingSince >= loadMissingFor {
+			js.waitFor(job.WaitLoad, js.m.now-x.failingSince >= stuckAfter, []int32{b},
+				"the sizes of the logs on broker %d are unknown: %s; the job continues two minutes after it reports them", b, x.failure)
+			waits = true
+		}
+	}
+	return waits
+}

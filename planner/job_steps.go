@@ -1,0 +1,162 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/partition"
+)
+
+// jobRun is what the area knows about one job under this claim.
+type jobRun struct {
+	states  []job.StepState    // by the index of the step. Done and skipped are final
+	byTopic map[string][]int32 // the indexes of the steps
+	changed map[string]bool    // topics whose steps have to be compared with the image
+	counts  job.Progress       // of states, with the remarks
+	toCopy  map[int32]int64    // by receiver: the bytes of the steps that are not final
+	gives   map[int32]bool     // the brokers that lose a replica in some step
+	// givenBefore has the bytes that brokers have lost before the claim, perhaps a moment ago. begun is when the steps were read.
+	givenBefore map[int32]int64
+	begun       Millis
+
+	active  []*activeStep // in the order of their start
+	byID    map[partition.ID]*activeStep
+	byIndex map[int]*activeStep
+	lanes   *lanes // nil until the steps are ordered
+
+	pace    jobPace
+	leaders jobLeaders
+	waits   map[job.WaitKind]*jobWait
+	round   int // counts the calls of advance
+}
+
+// loadSteps compares all steps with the image.
+func (js *jobs) loadSteps() {
+	steps := js.job.Steps
+	r := &jobRun{states: make([]job.StepState, len(steps)), byTopic: map[string][]int32{}, changed: map[string]bool{}, begun: js.m.now,
+		toCopy: map[int32]int64{}, gives: map[int32]bool{}, givenBefore: map[int32]int64{}, byID: map[partition.ID]*activeStep{},
+		byIndex: map[int]*activeStep{}, waits: map[job.WaitKind]*jobWait{}}
+	js.run = r
+	for i := range steps {
+		s := &steps[i]
+		state, p := js.stateOf(s)
+		r.states[i] = state
+		if r.count(s, state, 1); js.job.State == job.Ended {
+			continue
+		}
+		r.byTopic[s.Topic] = append(r.byTopic[s.Topic], int32(i)) //nolint:gosec // at most job.MaxSteps
+		for _, b := range s.Before {
+			if !slices.Contains(s.After, b) {
+				if r.gives[b] = true; state == job.StepDone {
+					r.givenBefore[b] += s.Size
+				}
+			}
+		}
+		switch {
+		case state == job.StepRunning:
+			js.adopt(i)
+		case state == job.StepSkipped:
+			js.remark(s, "is skipped, because %s", js.whySkipped(s))
+		case state == job.StepDone && js.whyNotElected(s, p) == "":
+			r.leaders.add(s, p) // the last controller may have stopped before the election
+		}
+	}
+}
+
+// stateOf returns the state that follows from the image, and the partition if it exists.
+func (js *jobs) stateOf(s *job.Step) (job.StepState, *cluster.Partition) {
+	t := js.m.image.Topic(s.Topic)
+	if p := t.Partition(s.Partition); p != nil && !t.Deleting {
+		return s.State(t.Created, p.Assignment), p
+	}
+	if t == nil && js.m.badTopics[s.Topic] != "" { // its znode is unreadable, so the state is not known
+		return job.StepWaiting, nil
+	}
+	return job.StepSkipped, nil
+}
+
+func (js *jobs) whySkipped(s *job.Step) string {
+	switch t := js.m.image.Topic(s.Topic); {
+	case t == nil || t.Deleting:
+		return "its topic was deleted"
+	case !s.SameTopic(t.Created):
+		return "its topic was deleted and created again"
+	case t.Partition(s.Partition) == nil:
+		return "the partition does not exist"
+	}
+	return "another tool has changed its replicas"
+}
+
+// topicChanged is called when a topic's assignment in the image may have changed.
+func (js *jobs) topicChanged(name string) {
+	if js.carriesOut() && js.run.byTopic[name] != nil {
+		js.run.changed[name] = true
+	}
+}
+
+func (js *jobs) refreshSteps() {
+	r := js.run
+	for _, name := range sortedKeys(r.changed) {
+		for _, i := range r.byTopic[name] {
+			js.refreshStep(int(i))
+		}
+	}
+	clear(r.changed)
+}
+
+func (js *jobs) refreshStep(i int) {
+	r, s := js.run, &js.job.Steps[i]
+	if r.final(i) {
+		return
+	}
+	state, p := js.stateOf(s)
+	if state == r.states[i] {
+		return
+	}
+	js.setState(i, state)
+	switch state {
+	case job.StepRunning:
+		if r.byID[s.ID()] == nil {
+			js.adopt(i)
+		}
+	case job.StepDone:
+		r.leaders.add(s, p)
+	case job.StepSkipped:
+		js.remark(s, "is skipped, because %s", js.whySkipped(s))
+	}
+}
+
+func (js *jobs) setState(i int, state job.StepState) {
+	r, s := js.run, &js.job.Steps[i]
+	r.count(s, r.states[i], -1)
+	r.states[i] = state
+	r.count(s, state, 1)
+}
+
+func (r *jobRun) final(i int) bool {
+	return r.states[i] == job.StepDone || r.states[i] == job.StepSkipped
+}
+
+// count adds a step in a state to the counts if n is 1, and removes it if n is -1.
+func (r *jobRun) count(s *job.Step, state job.StepState, n int) {
+	if r.counts.Count(s, state, n); state == job.StepDone || state == job.StepSkipped || s.Size == 0 {
+		return
+	}
+	for _, b := range s.After {
+		if !slices.Contains(s.Before, b) {
+			r.toCopy[b] += int64(n) * s.Size
+		}
+	}
+}
+
+// remark reports something about a step, as the rest of a sentence that begins with "the step". Only the first remarks are kept, because a
+// deleted topic may have thousands of steps.
+func (js *jobs) remark(s *job.Step, format string, args ...any) {
+	if c := &js.run.counts; len(c.Remarks) < job.MaxListed {
+		text := "the step " + fmt.Sprintf(format, args...)
+		c.Remarks = append(c.Remarks, job.Remark{Topic: s.Topic, Partition: s.Partition, Text: text})
+		js.m.note(Note{Kind: NoteJob, Broker: -1, Partition: s.ID(), Text: fmt.Sprintf("%v: job %s: %s", s.ID(), js.job.Command, text)})
+	}
+}

@@ -1,0 +1,65 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/internal/job"
+)
+
+// stepWaitSettles is how long a wait of single steps has to last, or to be over, before the journal gets a note. These waits come and go as
+// other steps are looked at.
+const stepWaitSettles Millis = 5_000
+
+// jobWait is one kind of wait. Each round finds the waits again.
+type jobWait struct {
+	job.Wait
+	since, seenAt Millis
+	round         int // the last one that has found it
+	noted         bool
+}
+
+// waitsFor reports whether this round has found a kind of wait.
+func (r *jobRun) waitsFor(kind job.WaitKind) bool {
+	w := r.waits[kind]
+	return w != nil && w.round == r.round
+}
+
+// waitFor reports a wait. The first call of a round gives the text, and the others add their brokers.
+func (js *jobs) waitFor(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
+	r := js.run
+	if r.waits[kind] == nil {
+		r.waits[kind] = &jobWait{since: js.m.now}
+	}
+	w := r.waits[kind]
+	if w.round != r.round {
+		w.Wait, w.round, w.seenAt = job.Wait{Kind: kind, Text: fmt.Sprintf(format, args...)}, r.round, js.m.now
+	}
+	w.NeedsOperator = w.NeedsOperator || needsOperator
+	for _, b := range brokers {
+		if !slices.Contains(w.Brokers, b) {
+			w.Brokers = append(w.Brokers, b)
+		}
+	}
+}
+
+// noteWaits gives the journal the beginning and the end of each wait.
+func (js *jobs) noteWaits() {
+	r, now := js.run, js.m.now
+	for _, kind := range job.WaitKinds {
+		w, settles := r.waits[kind], Millis(0)
+		if kind.ConcernsSteps() {
+			settles = stepWaitSettles
+		}
+		switch {
+		case w == nil:
+		case w.round != r.round && now-w.seenAt >= settles:
+			if delete(r.waits, kind); w.noted {
+				js.note("job %s: the wait of the kind %q has ended after %d s", js.job.Command, kind, (w.seenAt-w.since)/1000)
+			}
+		case w.round == r.round && !w.noted && now-w.since >= settles:
+			w.noted = true
+			js.note("job %s waits: %s", js.job.Command, w.Text)
+		}
+	}
+}
