@@ -132,7 +132,7 @@ func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
 		return
 	}
 	for _, c := range a.copies {
-		if c.choosing || js.throttled(a) && !js.throttles.inForce(a.Topic, a.entry(c), js.m.now-throttleFirst) {
+		if c.onlineAt = js.m.now; c.choosing || js.throttled(a) && !js.throttles.inForce(a.Topic, a.entry(c), js.m.now-throttleFirst) {
 			return
 		}
 	}
@@ -234,7 +234,7 @@ func (js *jobs) whyTakeBack(a *activeStep, p *cluster.Partition) (why string, ca
 func (js *jobs) takeBack(a *activeStep, p *cluster.Partition, why string, canFinish bool) {
 	needed, ok := a.MayTakeBack(p.State.ISR, len(a.Before), canFinish)
 	if !ok { // not all old replicas are in sync, so min.insync.replicas decides
-		minISR, known := js.minISR(a.Topic, p)
+		minISR, known := js.m.topicConfigs.keptMinISR(a.Topic, p)
 		if !known {
 			return
 		}
@@ -247,16 +247,6 @@ func (js *jobs) takeBack(a *activeStep, p *cluster.Partition, why string, canFin
 	}
 	a.takenBack = why
 	js.request(a, p.Assignment, a.Before, needed)
-}
-
-// minISR returns a partition's min.insync.replicas. known is false while the topic's settings are being read.
-func (js *jobs) minISR(topic string, p *cluster.Partition) (n int, known bool) {
-	c, ok := js.m.topicConfigs.kept(topic)
-	if !ok {
-		js.m.topicConfigs.readConfig(topic)
-		return 0, false
-	}
-	return js.m.topicConfigs.minISR(c.TopicConfigRead, p), true
 }
 
 // holdsEnd reports whether the end of a step's reassignment has to wait. The end raises the leader epoch. A follower then does not know that

@@ -73,7 +73,7 @@ func (js *jobs) orderSteps() bool {
 	byKey := map[laneKey]*lane{}
 	for rank, i := range slices.Concat(urgent[:]...) {
 		s := &js.job.Steps[i]
-		l, key := &r.lanes.internal, laneKeyOf(s)
+		l, key := &r.lanes.internal, r.lanes.keyOf(s)
 		if s.Topic != "__consumer_offsets" && s.Topic != "__transaction_state" {
 			if l = byKey[key]; l == nil {
 				l = &lane{laneKey: key}
@@ -100,7 +100,7 @@ func (js *jobs) urgency(s *job.Step, full map[int32]*job.Load) int {
 	return urgency
 }
 
-func laneKeyOf(s *job.Step) laneKey {
+func (*lanes) keyOf(s *job.Step) laneKey {
 	for _, b := range s.After {
 		if !slices.Contains(s.Before, b) {
 			return laneKey{b, s.Size >= job.SmallReplica}

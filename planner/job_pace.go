@@ -154,7 +154,7 @@ func (js *jobs) waitsForMinISR() bool {
 			fine = append(fine, slot)
 			continue
 		}
-		switch minISR, known := js.minISR(t.Name, p); {
+		switch minISR, known := js.m.topicConfigs.keptMinISR(t.Name, p); {
 		case !known:
 		case len(p.State.ISR) >= minISR:
 			fine = append(fine, slot)

@@ -86,7 +86,7 @@ func (js *jobs) addActive(p *job.Progress) {
 		return // the operator's rate is not known
 	}
 	p.RateNow = r.pace.RateFor(0)
-	traffic, seconds := r.countCopies().traffic, int64(0)
+	traffic, seconds := r.copies.traffic, int64(0)
 	for b, bytes := range r.toCopy {
 		rate := r.pace.RateFor(traffic[b])
 		p.RateNow = max(p.RateNow, rate)

@@ -41,12 +41,11 @@ type copyCounts struct {
 	small, empty int             // steps
 }
 
-func (r *jobRun) countCopies() *copyCounts {
-	n := &copyCounts{to: map[int32]int{}, from: map[int32]int{}, traffic: map[int32]int64{}}
+func (r *jobRun) countCopies() {
+	r.copies = copyCounts{to: map[int32]int{}, from: map[int32]int{}, traffic: map[int32]int64{}}
 	for _, a := range r.active {
-		n.add(a)
+		r.copies.add(a)
 	}
-	return n
 }
 
 func (n *copyCounts) add(a *activeStep) {
@@ -81,7 +80,8 @@ func (js *jobs) mayStart() bool { return js.job.State == job.Running && !js.run.
 // startSteps activates the next steps that can start.
 func (js *jobs) startSteps() {
 	r := js.run
-	n := r.countCopies()
+	r.countCopies()
+	n := &r.copies
 	js.payForSmallCopies(n)
 	if !js.mayStart() || r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind || !js.orderSteps() {
 		return

@@ -24,7 +24,8 @@ type jobRun struct {
 	active  []*activeStep // in the order of their start
 	byID    map[partition.ID]*activeStep
 	byIndex map[int]*activeStep
-	lanes   *lanes // nil until the steps are ordered
+	copies  copyCounts // of the active steps, as of the last round
+	lanes   *lanes     // nil until the steps are ordered
 
 	pace    jobPace
 	leaders jobLeaders

@@ -159,14 +159,13 @@ func (js *jobs) wantThrottles() {
 	if js.run == nil || len(js.run.active) == 0 {
 		return
 	}
-	traffic := js.run.countCopies().traffic
 	for _, a := range js.run.active {
 		if !js.throttled(a) {
 			continue
 		}
 		for _, c := range a.copies {
 			broker := ts.of(job.Throttle{Broker: c.broker})
-			broker.Rate, ts.open[broker.Entity()] = js.run.pace.RateFor(traffic[c.broker]), broker
+			broker.Rate, ts.open[broker.Entity()] = js.run.pace.RateFor(js.run.copies.traffic[c.broker]), broker
 			if !c.inSync {
 				list := ts.of(job.Throttle{Topic: a.Topic})
 				list.Listed, ts.open[list.Entity()] = append(list.Listed, a.entry(c)), list

@@ -182,6 +182,16 @@ func (cf *topicConfigs) minISR(c TopicConfigRead, p *cluster.Partition) int {
 	return min(int(n), len(p.VisibleAssignment().Replicas))
 }
 
+// keptMinISR is minISR with the kept settings. known is false while they are being read.
+func (cf *topicConfigs) keptMinISR(topic string, p *cluster.Partition) (n int, known bool) {
+	c, ok := cf.kept(topic)
+	if !ok {
+		cf.readConfig(topic)
+		return 0, false
+	}
+	return cf.minISR(c.TopicConfigRead, p), true
+}
+
 // rereadConfigs reads topic settings again that could not be parsed or read. ZooKeeper allows no watch on a znode that may not be read. It
 // also drops the settings that are too old.
 func (cf *topicConfigs) rereadConfigs() {

@@ -17,12 +17,12 @@ import (
 	"baton/planner"
 )
 
-// job prepares a cluster of a size, and returns the operation whose work is counted.
-type job func(t *testing.T, size int) (operation func())
+// workload prepares a cluster of a size, and returns the operation whose work is counted.
+type workload func(t *testing.T, size int) (operation func())
 
 // jobs may cost growth times as much for a size that is four times as large.
 var jobs = map[string]struct {
-	prepare job
+	prepare workload
 	size    int
 	growth  float64
 }{
@@ -36,7 +36,7 @@ var jobs = map[string]struct {
 }
 
 // TestWorkGrowsWithTheJob counts the statements that the planner executes, because unlike a time they do not depend on the machine, and
-// unlike allocations they include scans. Coverage counters do the counting, so each job runs in a test binary that has them.
+// unlike allocations they include scans. Coverage counters do the counting, so each workload runs in a test binary that has them.
 func TestWorkGrowsWithTheJob(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the planner again")
@@ -65,7 +65,7 @@ func TestWorkGrowsWithTheJob(t *testing.T) {
 // partitions in each tick, which is more than these clusters have.
 var lateReplicas = regexp.MustCompile(`/stuck_isrs\.go:`)
 
-// statements returns how many statements the preparation of a job executes, with or without its operation.
+// statements returns how many statements the preparation of a workload executes, with or without its operation.
 func statements(t *testing.T, binary, name string, size int, operate bool) (n int) {
 	profile := filepath.Join(t.TempDir(), "profile")
 	cmd := exec.CommandContext(t.Context(), binary, "-test.run=^TestOneJob$", "-test.coverprofile="+profile)
@@ -190,7 +190,7 @@ func stepWithBrokers(t *testing.T, brokers int) func() {
 }
 
 // ticksAfter counts ticks while all partitions wait.
-func ticksAfter(wait func(*bulkCluster)) job {
+func ticksAfter(wait func(*bulkCluster)) workload {
 	return func(t *testing.T, partitions int) func() {
 		c := withTopics(t, 3, partitions/10, 10)
 		wait(c)
