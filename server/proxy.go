@@ -10,6 +10,8 @@ import (
 	"net"
 	"time"
 
+	"baton/internal/waits"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -20,7 +22,7 @@ var errBackend = errors.New("no response from a broker")
 const (
 	dialTimeout = 5 * time.Second
 	// A request that may be repeated is soon sent to another broker, before the client times out.
-	retryableTimeout = 10 * time.Second
+	retryableTimeout = waits.BrokerAnswerMS * time.Millisecond
 	// Longer than the default timeout of any client. Requests that can take longer are for coordinators and leaders,
 	// so a randomly chosen broker rejects them at once.
 	otherTimeout = time.Minute

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"baton/internal/secure/sasl"
+	"baton/internal/waits"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,7 +28,7 @@ import (
 const (
 	// quickAnswer is how long a login waits for a broker while there are others to try. A broker that starts or hangs accepts
 	// connections, but answers nothing.
-	quickAnswer = time.Second
+	quickAnswer = waits.RelayedLoginMS * time.Millisecond
 	// optionalWait is how long a login that Baton can verify itself waits for brokers. Baton may not reach their advertised addresses.
 	optionalWait = 2 * quickAnswer
 	// silentFor is how long a broker that has not answered in time is tried last.

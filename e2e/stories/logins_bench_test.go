@@ -31,29 +31,46 @@ func BenchmarkElectionDuringLogins(b *testing.B) {
 				o.KDC = kdctest.Start(b, localkdc.Options{}).KDC
 			}
 			e := newElections(b, o)
-			var alone, during, logins []time.Duration
-			for b.Loop() {
-				e.swapReplicas()
-				alone = append(alone, e.elect())
-				e.swapReplicas()
-				logins = append(logins, e.logIn(1000, func() { during = append(during, e.elect()) }))
-			}
-			for unit, times := range map[string][]time.Duration{"alone": alone, "during-logins": during, "for-1000-logins": logins} {
-				slices.Sort(times)
-				b.ReportMetric(float64(times[len(times)/2].Milliseconds()), "median-ms-"+unit)
-				b.ReportMetric(float64(times[len(times)-1].Milliseconds()), "max-ms-"+unit)
-			}
-			b.ReportMetric(float64(e.repeated.Load()), "repeated-logins")
-			b.ReportMetric(0, "ns/op")
+			e.measure(func(int, *sync.WaitGroup) error {
+				nc, err := kafka.Dial(e.Context(), e.baton.Addr())
+				for ; errors.Is(err, io.EOF); e.repeated.Add(1) { // Baton closes the connection of a slow client while others wait
+					nc, err = kafka.Dial(e.Context(), e.baton.Addr())
+				}
+				if err == nil {
+					_ = nc.Close()
+				}
+				return err
+			})
 		})
 	}
+}
+
+// oneLogin is the login of a client with a number. all is done when all clients have ended.
+type oneLogin func(client int, all *sync.WaitGroup) error
+
+// measure runs the benchmark's loop, and reports its results.
+func (e *elections) measure(login oneLogin) {
+	var alone, during, logins []time.Duration
+	for e.Loop() {
+		e.swapReplicas()
+		alone = append(alone, e.elect())
+		e.swapReplicas()
+		logins = append(logins, e.logIn(1000, login, func() { during = append(during, e.elect()) }))
+	}
+	for unit, times := range map[string][]time.Duration{"alone": alone, "during-logins": during, "for-1000-logins": logins} {
+		slices.Sort(times)
+		e.ReportMetric(float64(times[len(times)/2].Milliseconds()), "median-ms-"+unit)
+		e.ReportMetric(float64(times[len(times)-1].Milliseconds()), "max-ms-"+unit)
+	}
+	e.ReportMetric(float64(e.repeated.Load()), "repeated-logins")
+	e.ReportMetric(0, "ns/op")
 }
 
 // elections moves the leader of one partition between two brokers.
 type elections struct {
 	*testing.B
 	cluster  *kafka.Cluster
-	addr     string // of Baton
+	baton    *batonproc.Baton
 	nc       net.Conn
 	in       *bufio.Reader
 	replicas []int32
@@ -65,12 +82,11 @@ const electedTopic = "orders"
 func newElections(b *testing.B, o kafka.Options) *elections {
 	e := &elections{B: b, cluster: kafka.Start(b, o), replicas: []int32{1, 2}}
 	must(b, e.cluster.CreateTopicOn(b.Context(), electedTopic, e.replicas))
-	baton := batonproc.Start(b, batonproc.Options{Cluster: e.cluster})
-	must(b, baton.WaitActive(b.Context()))
-	must(b, baton.WaitReady(b.Context()))
+	e.baton = batonproc.Start(b, batonproc.Options{Cluster: e.cluster})
+	must(b, e.baton.WaitActive(b.Context()))
+	must(b, e.baton.WaitReady(b.Context()))
 	var err error
-	e.addr = baton.Addr()
-	e.nc, err = kafka.Dial(b.Context(), e.addr)
+	e.nc, err = kafka.Dial(b.Context(), e.baton.Addr())
 	must(b, err)
 	b.Cleanup(func() { _ = e.nc.Close() })
 	e.in = bufio.NewReader(e.nc)
@@ -105,21 +121,15 @@ func (e *elections) elect() time.Duration {
 }
 
 // logIn returns how long the logins of all clients take. It calls meanwhile when a tenth of them have ended.
-func (e *elections) logIn(clients int32, meanwhile func()) time.Duration {
+func (e *elections) logIn(clients int32, login oneLogin, meanwhile func()) time.Duration {
 	var wg sync.WaitGroup
 	var ended atomic.Int32
 	start, tenth := make(chan struct{}), make(chan struct{})
-	for range clients {
+	for client := range clients {
 		wg.Go(func() {
 			<-start
-			nc, err := kafka.Dial(e.Context(), e.addr)
-			for ; errors.Is(err, io.EOF); e.repeated.Add(1) { // Baton closes the connection of a slow client while others wait
-				nc, err = kafka.Dial(e.Context(), e.addr)
-			}
-			if err != nil {
+			if err := login(int(client), &wg); err != nil {
 				e.Error(err)
-			} else {
-				_ = nc.Close()
 			}
 			if ended.Add(1) == clients/10 {
 				close(tenth)

@@ -21,6 +21,8 @@ const (
 	UnthrottledMS    = 2_000
 	StepEndMS        = 10_000
 	AuthorizationMS  = 1_000
+	RelayedLoginMS   = 1_000
+	BrokerAnswerMS   = 10_000
 	FreeRoleMS       = 5_000
 	DeadBatonMS      = 1_000
 	FailingMS        = 5_000
@@ -177,6 +179,17 @@ var All = []Group{
 	}, {
 		For:   "The ACLs and the brokers' authorizer are known, for a client's request just after a start.",
 		Limit: duration(AuthorizationMS),
+		From:  "the request",
+		Then:  "Baton closes the connection, and the client asks again.",
+	}, {
+		For: "A broker accepts a login that Baton relays.",
+		Limit: duration(RelayedLoginMS) + " for each broker, then 5 s for each silent one, and 30 s for the whole login; " +
+			duration(2*RelayedLoginMS) + " in all if Baton can do without a broker",
+		From: "the client's first message",
+		Then: "Baton verifies the login itself if it can. Otherwise it closes the connection, and the client asks again.",
+	}, {
+		For:   "With `ask.brokers`, a broker says what a client may do.",
+		Limit: duration(BrokerAnswerMS) + " for each broker that is asked",
 		From:  "the request",
 		Then:  "Baton closes the connection, and the client asks again.",
 	}, {
