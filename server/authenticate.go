@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/gcpace"
 	"baton/internal/secure/sasl"
 	"baton/internal/sleep"
 
@@ -28,6 +29,9 @@ const (
 	// maxLogins limits how many connections of a listener authenticate at a time. Each of them can occupy
 	// sasl.server.max.receive.size bytes.
 	maxLogins = 256
+	// loginMemory is about what a connection occupies during its login, and for as long as it stays if that is relayed. With TLS, that
+	// is two TLS connections and the stack of their handshakes.
+	loginMemory = 48 << 10
 )
 
 // AuthenticationMetrics can be implemented by Metrics. again tells that the client had already authenticated on the connection.
@@ -43,6 +47,7 @@ type login struct {
 	session  *sasl.Session // nil: the listener has no SASL
 	deadline time.Time     // of the current exchange; zero after it
 	end      func()        // lets another connection authenticate
+	release  func()        // ends the gcpace.Hold for loginMemory
 	maxFrame int           // before the client has authenticated
 }
 
@@ -52,7 +57,7 @@ func (l *login) authenticating() bool { return l.session != nil && !l.session.Au
 // startLogin does the TLS handshake. The SASL exchange follows with the first requests. It returns false if the connection has to be
 // closed.
 func (c *conn) startLogin(ctx context.Context) bool {
-	c.login.end = func() {}
+	c.login.end, c.login.release = func() {}, func() {}
 	var server *sasl.Server
 	if c.cfg.SASL != nil {
 		server = c.cfg.SASL(c.listener)
@@ -64,7 +69,9 @@ func (c *conn) startLogin(ctx context.Context) bool {
 	if err != nil {
 		return false // the peer only wanted to see whether the port is open, as port scanners, load balancers and standbys do
 	}
-	c.nc = peer
+	if c.nc = peer; server != nil {
+		c.login.release = gcpace.Hold(loginMemory)
+	}
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
 	end, err := c.logins[c.listener].begin(ctx, c.client)
@@ -183,6 +190,7 @@ func (c *conn) serveLogin(ctx context.Context, frame []byte) (done bool, err err
 		c.login.deadline = time.Now().Add(loginTimeout)
 	case s.Logins() > before:
 		c.identify(s.Principal())
+		c.login.release()
 		c.loginSucceeded()
 	}
 	if r.Err == nil {
@@ -286,14 +294,9 @@ func newLoginLimit(n int) *loginLimit {
 // begin waits until a connection may authenticate. Peers that open connections and send nothing cannot keep others waiting: if there
 // are too many connections, slow ones are closed.
 func (l *loginLimit) begin(ctx context.Context, c *client) (end func(), err error) {
-	l.mu.Lock()
-	full := len(l.since) >= l.slots.size
-	l.mu.Unlock()
-	if full {
-		waiting, cancel := context.WithCancel(ctx)
-		defer cancel()
-		go l.closeSlowUntil(waiting)
-	}
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer time.AfterFunc(slowLogin/10, func() { l.closeSlowUntil(waiting) }).Stop()
 	release, err := l.slots.acquire(ctx, 1)
 	if err != nil {
 		return nil, err

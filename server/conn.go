@@ -124,7 +124,10 @@ func (c *conn) run(ctx context.Context) {
 		}
 	}()
 	defer c.dropBackend()
-	defer func() { c.login.end() }()
+	defer func() {
+		c.login.end()
+		c.login.release()
+	}()
 	if !c.startLogin(ctx) {
 		return
 	}

@@ -33,6 +33,9 @@ const (
 	optionalWait = 2 * quickAnswer
 	// silentFor is how long a broker that has not answered in time is tried last.
 	silentFor = 30 * time.Second
+	// maxOpenings limits how many connections to brokers are being opened for the logins of a listener. More TLS handshakes at a time
+	// would take more memory, and make brokers seem silent that are only busy with them.
+	maxOpenings = 32
 	// maxLoginResponse limits a broker's response during a login, as sasl.server.max.receive.size does by default for requests.
 	maxLoginResponse = 512 << 10
 	// ownClientID is in the requests that Baton itself sends on a client's connection to a broker.
@@ -61,18 +64,33 @@ func (c *conn) countRelayed(result string) {
 // upstream implements sasl.Upstream with the backend of a connection.
 type upstream struct{ *conn }
 
-// Open implements sasl.Upstream. No broker has seen credentials yet, so it can try all of them: first each for a moment, and then those
-// that were too slow for longer.
+// Open implements sasl.Upstream.
 func (u upstream) Open(ctx context.Context, handshake *kmsg.SASLHandshakeRequest, need sasl.Need) error {
-	brokers, silent := u.silent.split(slices.DeleteFunc(u.shuffledBrokers(u.listener), func(e Endpoint) bool {
-		host, _, _ := net.SplitHostPort(e.Addr)
-		return e.ID == u.cfg.ID || need.OwnHostOnly && !u.cfg.OnOwnHost(u.listener, host)
-	}))
 	if need.Optional {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, optionalWait)
 		defer cancel()
-	} else {
+	}
+	release, err := u.openings[u.listener].acquire(ctx, 1)
+	if err == nil {
+		defer release()
+		err = u.openAny(ctx, handshake, need)
+	}
+	if err != nil {
+		u.countRelayed("no_broker")
+		return fmt.Errorf("no broker accepts the login: %w", err)
+	}
+	return nil
+}
+
+// openAny tries all brokers, which is safe because none has seen credentials yet: first each for a moment, and then those that were too
+// slow for longer.
+func (u upstream) openAny(ctx context.Context, handshake *kmsg.SASLHandshakeRequest, need sasl.Need) error {
+	brokers, silent := u.silent.split(slices.DeleteFunc(u.shuffledBrokers(u.listener), func(e Endpoint) bool {
+		host, _, _ := net.SplitHostPort(e.Addr)
+		return e.ID == u.cfg.ID || need.OwnHostOnly && !u.cfg.OnOwnHost(u.listener, host)
+	}))
+	if !need.Optional {
 		brokers = append(brokers, silent...)
 	}
 	err := errors.New("no live broker with listener " + u.listener)
@@ -96,8 +114,7 @@ func (u upstream) Open(ctx context.Context, handshake *kmsg.SASLHandshakeRequest
 			}
 		}
 	}
-	u.countRelayed("no_broker")
-	return fmt.Errorf("no broker accepts the login: %w", err)
+	return err
 }
 
 func (u upstream) openAt(ctx context.Context, e Endpoint, handshake *kmsg.SASLHandshakeRequest, wait time.Duration) error {

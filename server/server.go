@@ -176,6 +176,7 @@ type Server struct {
 	decisionLog                logLimiter
 	silent                     silentBrokers
 	logins                     map[string]*loginLimit // by listener
+	openings                   map[string]*budget     // by listener, see maxOpenings
 	failures                   failures
 
 	mu        sync.Mutex
@@ -195,10 +196,10 @@ func New(cfg Config, c Controller, b Brokers) *Server {
 		cfg: cfg, ctl: c, brokers: b, log: cfg.Log,
 		apis: apiTable, conns: map[net.Conn]*client{}, fileLimits: readFileLimits(), brokerChecks: make(chan struct{}, maxBrokerChecks),
 		brokerMemory: newRequestMemory(cfg.MaxFrame), clientMemory: newRequestMemory(cfg.MaxFrame),
-		forwardMemory: newRequestMemory(cfg.MaxFrame), logins: map[string]*loginLimit{},
+		forwardMemory: newRequestMemory(cfg.MaxFrame), logins: map[string]*loginLimit{}, openings: map[string]*budget{},
 	}
 	for _, l := range cfg.Listeners {
-		s.logins[l.Name] = newLoginLimit(maxLogins)
+		s.logins[l.Name], s.openings[l.Name] = newLoginLimit(maxLogins), newBudget(maxOpenings)
 	}
 	s.brokerVersions.byBroker = map[int32]map[int16][2]int16{}
 	return s

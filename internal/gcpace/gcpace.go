@@ -1,6 +1,6 @@
 // Package gcpace adapts Go's garbage collection to the size of the live heap. With a small heap, memory is cheaper
 // than processor time, so garbage is collected less often and many events at once are handled faster. With a large
-// heap, garbage is collected more often to keep the process small.
+// heap, garbage is collected more often to keep the process small. The same goes for a heap that a crowd of clients fills, see Hold.
 package gcpace
 
 import (
@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+	"sync/atomic"
 )
 
 const (
@@ -17,7 +18,38 @@ const (
 	minPercent = 50
 	// heapBudget is the heap size, including garbage, from which on garbage is collected more often, in bytes.
 	heapBudget = 1200 << 20
+	// heldPercent is the GC percentage if the whole live heap is held.
+	heldPercent = 20
+	// heldStep is the unit in which held memory counts, because each change of the percentage stops all goroutines for a moment.
+	heldStep = 2 << 20
 )
+
+var (
+	running atomic.Pointer[pacer]
+	held    atomic.Int64
+)
+
+// Hold declares about how many bytes a client occupies, until release is called. They do not raise the amount of garbage that may
+// accumulate. Otherwise each client would cost five times its memory. release may be called several times.
+func Hold(bytes int64) (release func()) {
+	addHeld(bytes)
+	return sync.OnceFunc(func() { addHeld(-bytes) })
+}
+
+func addHeld(bytes int64) {
+	now := held.Add(bytes)
+	if p := running.Load(); p != nil && now/heldStep != (now-bytes)/heldStep {
+		p.adjust()
+	}
+}
+
+// withoutHeld lowers a percentage, so that it applies only to the part of the live heap that is not held.
+func withoutHeld(percent int, live uint64, held int64) int {
+	if held -= held % heldStep; held == 0 {
+		return percent
+	}
+	return max(heldPercent, int(float64(percent)*(1-float64(held)/float64(max(live, 1)))))
+}
 
 // goVariables are Go's environment variables for garbage collection. If either is set, it takes precedence.
 var goVariables = [...]string{"GOGC", "GOMEMLIMIT"}
@@ -33,6 +65,7 @@ func Start(lookup func(variable string) (string, bool)) (stop func()) {
 	p := &pacer{current: percent(live())}
 	p.original = debug.SetGCPercent(p.current)
 	p.adjustAfterNextGC()
+	running.Store(p)
 	return p.stop
 }
 
@@ -63,20 +96,26 @@ type pacer struct {
 // adjustAfterNextGC calls adjust after the next collection, which finds the sentinel unused.
 func (p *pacer) adjustAfterNextGC() {
 	sentinel := new([16]byte)
-	runtime.AddCleanup(sentinel, (*pacer).adjust, p)
+	runtime.AddCleanup(sentinel, func(p *pacer) {
+		if p.adjust() {
+			p.adjustAfterNextGC()
+		}
+	}, p)
 }
 
-func (p *pacer) adjust() {
+// adjust sets the percentage. It returns false after stop.
+func (p *pacer) adjust() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.stopped {
-		return
+		return false
 	}
-	if want := percent(live()); want != p.current {
+	size := live()
+	if want := withoutHeld(percent(size), size, held.Load()); want != p.current {
 		debug.SetGCPercent(want)
 		p.current = want
 	}
-	p.adjustAfterNextGC()
+	return true
 }
 
 func (p *pacer) stop() {

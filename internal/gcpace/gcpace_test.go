@@ -65,6 +65,24 @@ func TestPaceFollowsLiveHeap(t *testing.T) {
 	}
 }
 
+func TestHeldMemoryEarnsNoGarbage(t *testing.T) {
+	const mb = 1 << 20
+	for held, want := range map[int64]int{0: 400, mb: 400, 10 * mb: 300, 40 * mb: heldPercent, 900 * mb: heldPercent} {
+		if got := withoutHeld(maxPercent, 40*mb, held); got != want {
+			t.Errorf("%d of 40 MB held: %d, want %d", held/mb, got, want)
+		}
+	}
+	defer Start(unset)()
+	runtime.GC()
+	before, release := gogc(), Hold(1<<30)
+	during := gogc()
+	release()
+	release()
+	if after := gogc(); during != heldPercent || after < before || held.Load() != 0 {
+		t.Errorf("%d%% before, %d%% while memory is held, %d%% afterwards", before, during, after)
+	}
+}
+
 // TestGoSettingsTakePrecedence: if GOGC or GOMEMLIMIT is set, the percentage is not changed.
 func TestGoSettingsTakePrecedence(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(100))

@@ -50,6 +50,7 @@ type Listeners struct {
 
 type listener struct {
 	name, protocol string
+	turns          turns
 	settings       atomic.Pointer[config.ListenerSecurity]
 	current        atomic.Pointer[loaded] // nil: no TLS, or the stores could not be read yet
 	missing        atomic.Pointer[string] // why they could not be read yet
@@ -86,7 +87,7 @@ func open(settings []config.ListenerSecurity, log *zap.Logger, starting bool) (*
 		connect: dialTCP}
 	var errs []error
 	for _, s := range settings {
-		x := &listener{name: s.Listener, protocol: s.Protocol}
+		x := &listener{name: s.Listener, protocol: s.Protocol, turns: newTurns()}
 		x.settings.Store(&s)
 		l.named[s.Listener] = x
 		if o := s.SASL.OAuth; o != nil && l.oauth[o.Listener] == nil {
@@ -186,7 +187,7 @@ func (l *Listeners) clientTLS(ctx context.Context, nc net.Conn, x *listener, hos
 	if err != nil {
 		return nil, err
 	}
-	return l.handshake(ctx, nc, x, host, c)
+	return l.handshake(ctx, nc, x, host, c, nil)
 }
 
 // AnonymousTLS is ClientTLS without Baton's certificate, for a connection on behalf of a client that has none.
@@ -201,16 +202,17 @@ func (l *Listeners) AnonymousTLS(ctx context.Context, nc net.Conn, listener, hos
 	}
 	// A session of another connection would bring its certificate along.
 	c.GetClientCertificate, c.ClientSessionCache = nil, nil
-	return l.handshake(ctx, nc, x, host, c)
+	return l.handshake(ctx, nc, x, host, c, x.turns)
 }
 
-func (l *Listeners) handshake(ctx context.Context, nc net.Conn, x *listener, host string, c *tls.Config) (net.Conn, error) {
+func (l *Listeners) handshake(ctx context.Context, nc net.Conn, x *listener, host string, c *tls.Config, wait turns) (net.Conn, error) {
 	if c.ClientSessionCache != nil {
 		c.ClientSessionCache = peerSessions{c.ClientSessionCache, nc.RemoteAddr().String()}
 	}
-	below := &batchConn{Conn: nc}
+	socket := &turnConn{Conn: nc}
+	below := &batchConn{Conn: socket}
 	t := &clientConn{tlsConn: &tlsConn{Conn: tls.Client(below, c), below: below}, l: l, x: x, host: host}
-	if err := t.HandshakeContext(ctx); err != nil {
+	if err := socket.handshake(ctx, t.Conn, wait); err != nil {
 		return nil, t.explain(err)
 	}
 	return t, nil
@@ -279,9 +281,10 @@ func (l *Listeners) Server(ctx context.Context, nc net.Conn, listener string) (_
 	if err != nil {
 		return nil, "", err
 	}
-	below := &batchConn{Conn: nc}
+	socket := &turnConn{Conn: nc}
+	below := &batchConn{Conn: socket}
 	t := &tlsConn{Conn: tls.Server(below, c), below: below}
-	if err := t.HandshakeContext(ctx); err != nil {
+	if err := socket.handshake(ctx, t.Conn, x.turns); err != nil {
 		err = x.explainServer(nc.RemoteAddr().String(), err)
 		l.failed(x, "client", err)
 		return nil, "", err
