@@ -35,7 +35,7 @@ const (
 	silentFor = 30 * time.Second
 	// maxOpenings limits how many connections to brokers are being opened for the logins of a listener. More TLS handshakes at a time
 	// would take more memory, and make brokers seem silent that are only busy with them.
-	maxOpenings = 32
+	maxOpenings = 16
 	// maxLoginResponse limits a broker's response during a login, as sasl.server.max.receive.size does by default for requests.
 	maxLoginResponse = 512 << 10
 	// ownClientID is in the requests that Baton itself sends on a client's connection to a broker.

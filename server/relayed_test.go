@@ -237,7 +237,8 @@ func TestUnfinishedRelayedLoginsAreBounded(t *testing.T) {
 		expect(t, "connections of unfinished logins", b.connections(), 256)
 		begun = time.Now()
 		expect(t, "ISR change", r.as("broker").changesISR(), true)
-		if waited := time.Since(begun); waited > 6*time.Second {
+		// After five seconds, at least half of the waiting logins get a place every half second.
+		if waited := time.Since(begun); waited > 10*time.Second {
 			t.Errorf("a broker has waited %v for logins that hang", waited)
 		}
 		wg.Wait()
