@@ -135,12 +135,7 @@ func (ts *jobThrottles) count() (n int) {
 			n++
 		}
 	}
-	for _, t := range ts.queue {
-		if !t.known && ts.open[t.Entity()] == nil {
-			n++
-		}
-	}
-	return n
+	return n + len(ts.queue)
 }
 
 // differs reports whether the last write had other values than the throttle should have.
@@ -166,9 +161,10 @@ func (js *jobs) wantThrottles() {
 		for _, c := range a.copies {
 			broker := ts.of(job.Throttle{Broker: c.broker})
 			broker.Rate, ts.open[broker.Entity()] = js.run.pace.RateFor(js.run.copies.traffic[c.broker]), broker
-			if !c.inSync {
-				list := ts.of(job.Throttle{Topic: a.Topic})
+			if list := ts.of(job.Throttle{Topic: a.Topic}); !c.inSync {
 				list.Listed, ts.open[list.Entity()] = append(list.Listed, a.entry(c)), list
+			} else if !list.known { // the end of the step waits for the comparison
+				ts.open[list.Entity()] = list
 			}
 		}
 	}

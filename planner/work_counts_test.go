@@ -30,6 +30,8 @@ var jobs = map[string]struct {
 	"creating topics":                       {createMany, 300, 5},
 	"steps with many brokers":               {stepWithBrokers, 40, 4.2},
 	"ticks while logs are compared":         {ticksAfter(restartTwoOfThree), 500, 1.5},
+	"ticks while a job copies":              {ticksOfAJob(100_000 * mb), 500, 1.5},
+	"ticks while a job has no space":        {ticksOfAJob(mb), 1000, 1.5},
 	"ticks while deletions wait":            {ticksAfter(deleteWithOfflineBroker), 500, 1.5},
 	"ticks while removed replicas wait":     {ticksAfter(removeOfflineBroker), 500, 1.5},
 	"ticks while legacy reassignments wait": {ticksAfter(reassignToOfflineBroker), 500, 1.5},

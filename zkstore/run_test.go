@@ -51,6 +51,7 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 		{topicPath("u"), topicText("1"), "TopicsChanged", pathTopics},
 		{topicConfigPath("t"), configJSON(""), "TopicConfigRead", topicConfigPath("t")},
 		{pathDrained, "{", "BatonsChanged", pathDrained},
+		{pathJob, string(encodeJobHead(jobOf("a", 0).Head)), "JobChanged", pathJob},
 		{pathRemoved + "/a", "{", "BatonsChanged", ""},
 		{"/other", "", "", ""},
 	} {
@@ -60,7 +61,8 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 			f.WatchTopicConfig("t")
 			time.Sleep(5 * time.Second)
 			const first = "PreferredRequested LogDirFailed ISRChanged BatonsChanged"
-			if got := kindsOf(f.drainEvents()); !strings.HasPrefix(got, first) || strings.Count(got, " ") != 5 {
+			isJob := func(ev planner.Event) bool { return ev == planner.Event(planner.JobChanged{}) } // it comes from another goroutine
+			if got := kindsOf(slices.DeleteFunc(f.drainEvents(), isJob)); !strings.HasPrefix(got, first) || strings.Count(got, " ") != 5 {
 				t.Fatalf("after the load: %s", got)
 			}
 			tr.put(c.path, c.data)

@@ -61,7 +61,7 @@ func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(pl
 				last.Job = &job.Job{Head: *h}
 			}
 			switch {
-			case h == nil:
+			case h == nil || h.Steps == 0:
 			case known != nil && known.ID == h.ID && len(known.Steps) == h.Steps:
 				last.Job.Steps = known.Steps
 			case h.Steps > manySteps:

@@ -120,8 +120,17 @@ func (s *site) respond(host string, first bool, h wire.RequestHeader) kmsg.Respo
 		key := kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.DescribeLogDirs.Int16(), MaxVersion: 9}
 		if strings.HasPrefix(host, "old") {
 			key.MaxVersion = 1
+			return &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{key}}
 		}
-		return &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{key}}
+		return &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{key, {ApiKey: kmsg.AlterReplicaLogDirs.Int16(), MaxVersion: 9}}}
+	}
+	if h.Key == kmsg.AlterReplicaLogDirs.Int16() {
+		answer := kmsg.AlterReplicaLogDirsResponseTopicPartition{ErrorCode: kerr.ReplicaNotAvailable.Code}
+		if strings.HasSuffix(host, "denying") {
+			answer.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+		}
+		return &kmsg.AlterReplicaLogDirsResponse{Version: h.Version,
+			Topics: []kmsg.AlterReplicaLogDirsResponseTopic{{Partitions: []kmsg.AlterReplicaLogDirsResponseTopicPartition{answer}}}}
 	}
 	if first {
 		s.change(func() { s.asked = append(s.asked, time.Since(s.began)) })

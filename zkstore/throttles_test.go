@@ -1,0 +1,105 @@
+package zkstore
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"baton/internal/job"
+	"baton/planner"
+)
+
+func TestThrottleChangesOnlyTheJobsPart(t *testing.T) {
+	const (
+		topic, broker = pathConfig + "/topics/t", pathConfig + "/brokers/3"
+		list, rate    = `"` + job.ReplicasKey + `":`, `"` + job.RateKey + `":`
+		secret        = `"ssl.key.password":"encryptedPassword:x"`
+	)
+	config := func(keys ...string) string { return `{"version":1,"config":{` + strings.Join(keys, ",") + `}}` }
+	own := []job.Replica{{Partition: 0, Broker: 3}, {Partition: 1, Broker: 3}}
+	lists, unlists := job.Throttle{Topic: "t", Own: own, Listed: own[1:]}, job.Throttle{Topic: "t", Own: own}
+	for name, c := range map[string]struct {
+		path, before, after string // "": no znode
+		throttle            job.Throttle
+		outcome             planner.Outcome
+		deleted             bool // the topic
+	}{
+		"a first rate":        {broker, "", config(rate + `"5"`), job.Throttle{Broker: 3, Rate: 5}, planner.Applied, false},
+		"passwords stay":      {broker, config(rate+`"5"`, secret), config(secret), job.Throttle{Broker: 3}, planner.Applied, false},
+		"no rate to remove":   {broker, "", "", job.Throttle{Broker: 3}, planner.Applied, false},
+		"other entries stay":  {topic, config(list + `"0:3,7:1"`), config(list + `"7:1,1:3"`), lists, planner.Applied, false},
+		"the last entry":      {topic, config(list+`"1:3"`, `"x":"y"`), config(`"x":"y"`), unlists, planner.Applied, false},
+		"it is right":         {topic, config(list + `"1:3"`), config(list + `"1:3"`), lists, planner.Applied, false},
+		"no configuration":    {topic, "", config(list + `"1:3"`), lists, planner.Applied, false},
+		"a deleted topic":     {topic, "", "", lists, planner.Failed, true},
+		"invalid":             {topic, "{", "{", lists, planner.Failed, false},
+		"invalid, and clean":  {topic, "{", "{", unlists, planner.Applied, false},
+		"invalid, and listed": {topic, config(list + "3"), config(list + "3"), unlists, planner.Failed, false},
+	} {
+		for _, fate := range []string{"", "before", "after"} {
+			tr, st := newTree(t, Config{}, pathConfigChanges, pathConfig+"/brokers", pathTopicConfigs, pathTopics)
+			if !c.deleted {
+				tr.put(topicPath("t"), "")
+			}
+			if c.before != "" {
+				tr.put(c.path, c.before)
+			}
+			tr.lose = func(n int) string { return map[int]string{1: fate}[n] }
+			got, err := commitAll(t, st, planner.SetThrottle{Throttle: c.throttle})
+			after, changed := "", c.before != c.after
+			if n := tr.nodes[c.path]; n != nil {
+				after = string(n.data)
+			}
+			if err != nil || got[0].Outcome != c.outcome || got[0].Written != changed || after != c.after {
+				t.Errorf("%s, reply lost %q: %+v, %v, found %s", name, fate, got[0], err, after)
+			}
+			var want []string
+			if changed {
+				want = []string{`{"version":2,"entity_path":"` + c.throttle.Entity() + `"}`}
+			}
+			if !slices.Equal(tr.notified(), want) {
+				t.Errorf("%s, reply lost %q: notifications %q", name, fate, tr.notified())
+			}
+		}
+	}
+}
+
+func TestBrokersAreNotifiedOfADeletedTopicsThrottle(t *testing.T) {
+	tr, st := newTree(t, Config{}, pathConfigChanges, pathTopicConfigs)
+	got, err := commitAll(t, st, planner.SetThrottle{Throttle: job.Throttle{Topic: "t"}, Notify: true})
+	if err != nil || got[0].Outcome != planner.Applied || len(tr.notified()) != 1 || tr.nodes[topicConfigPath("t")] != nil {
+		t.Errorf("%+v, %v, notifications %q", got[0], err, tr.notified())
+	}
+}
+
+func TestThrottlesAreRemovedWithoutAClaim(t *testing.T) {
+	a, b := pair(t)
+	j := jobOf("a", 2)
+	j.Steps = append(j.Steps, job.Step{Topic: "invalid", Before: []int32{1}, After: []int32{3}},
+		job.Step{Topic: "deleted", Before: []int32{1}, After: []int32{4}})
+	const rate = `{"version":1,"config":{"` + job.RateKey + `":"5"}}`
+	list := func(entries string) string {
+		return `{"version":1,"config":{"` + job.ReplicasKey + `":"` + entries + `"}}`
+	}
+	configs := map[string][2]string{
+		"brokers/2":      {rate, rate},
+		"brokers/3":      {rate, `{"version":1,"config":{}}`},
+		"topics/orders":  {list("0:3,0:2,1:3"), list("0:2")},
+		"topics/invalid": {"{" + job.ReplicasKey, "{" + job.ReplicasKey},
+	}
+	for entity, c := range configs {
+		write(t, b, childPath(pathConfig, entity), c[0])
+	}
+	write(t, b, pathConfigChanges, "")
+	if changed, err := a.RemoveThrottles(t.Context(), &j); changed != 2 || err == nil || !strings.Contains(err.Error(), "/config/topics/invalid") {
+		t.Errorf("%d, %v", changed, err)
+	}
+	for entity, c := range configs {
+		if n, err := a.get(t.Context(), childPath(pathConfig, entity)); err != nil || string(n.data) != c[1] {
+			t.Errorf("%s: %s, %v", entity, n.data, err)
+		}
+	}
+	if names, err := a.children(t.Context(), pathConfigChanges); len(names) != 2 {
+		t.Errorf("notifications %v, %v", names, err)
+	}
+}
