@@ -16,8 +16,8 @@ type LogDirs interface {
 // logDirsAtOnce limits the concurrent requests, and with them the responses in memory.
 const logDirsAtOnce = 8
 
-// askingLogDirs sends these requests on separate goroutines, so that brokers that do not respond delay nothing else. The machine has at most
-// one open for each broker and each active step.
+// askingLogDirs sends these requests on separate goroutines, so that brokers that do not respond delay nothing else. The machine has at
+// most one open for each broker and each active step.
 type askingLogDirs struct {
 	term    *Term
 	brokers LogDirs

@@ -249,8 +249,9 @@ func (js *jobs) takeBack(a *activeStep, p *cluster.Partition, why string, canFin
 	js.request(a, p.Assignment, a.Before, needed)
 }
 
-// holdsEnd reports whether the end of a step's reassignment has to wait. The end raises the leader epoch. A follower then does not know that
-// it is in sync until it has fetched again. If it were still throttled, the other copies would delay that, and producers would wait for it.
+// holdsEnd reports whether the end of a step's reassignment has to wait. The end raises the leader epoch. A follower then does not know
+// that it is in sync until it has fetched again. If it were still throttled, the other copies would delay that, and producers would wait
+// for it.
 func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
 	if js.run == nil {
 		return false

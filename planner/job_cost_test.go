@@ -8,8 +8,8 @@ import (
 	"baton/planner"
 )
 
-// ticksOfAJob counts ticks, and questions for the progress, while a job with one step for each partition waits for a receiver with a disk of
-// a size.
+// ticksOfAJob counts ticks, and questions for the progress, while a job with one step for each partition waits for a receiver with a disk
+// of a size.
 func ticksOfAJob(disk int64) workload {
 	return func(t *testing.T, partitions int) func() {
 		w := newJobWorld(t, 3)

@@ -15,7 +15,8 @@ const (
 	laneSearch = 128
 )
 
-// lanes has the waiting steps in their order, by the limit that they count against. So a round skips all steps that wait for a busy receiver.
+// lanes has the waiting steps in their order, by the limit that they count against. So a round skips all steps that wait for a busy
+// receiver.
 type lanes struct {
 	all      []*lane
 	internal lane // the steps of __consumer_offsets and __transaction_state; they come last, one at a time
@@ -85,8 +86,8 @@ func (js *jobs) orderSteps() bool {
 	return true
 }
 
-// urgency is 0 for a step that replaces an offline replica, 1 for one that relieves a full disk, and 2 for the others. Within each of these,
-// the order of the job stays. full has the brokers with a full disk.
+// urgency is 0 for a step that replaces an offline replica, 1 for one that relieves a full disk, and 2 for the others. Within each of
+// these, the order of the job stays. full has the brokers with a full disk.
 func (js *jobs) urgency(s *job.Step, full map[int32]*job.Load) int {
 	p, urgency := js.m.image.Partition(s.ID()), 2
 	for _, b := range s.Before {

@@ -56,7 +56,8 @@ func TestJobThrottlesBeforeTheStartAndNotAtTheEnd(t *testing.T) {
 	for name, after := range map[string][]int32{"move": {1, 3}, "add": {1, 2, 3}} {
 		t.Run(name, func(t *testing.T) {
 			w := oneCopy(t, 50*mb, after...)
-			if !maps.Equal(w.configs, map[string]string{"topics/orders": "0:3", "brokers/3": "10000000"}) || w.now-w.changedAt["orders 0:3"] < second {
+			if !maps.Equal(w.configs, map[string]string{"topics/orders": "0:3", "brokers/3": "10000000"}) ||
+				w.now-w.changedAt["orders 0:3"] < second {
 				t.Errorf("the copy starts at %d with %v, written at %v", w.now, w.configs, w.changedAt)
 			}
 			w.finish(nil)
@@ -473,7 +474,8 @@ func TestJobChoosesTheEmptiestDisk(t *testing.T) {
 	steps[4].LogDirs = []string{"any", "/2"}
 	w.start(steps)
 	w.finish(nil, w.below(3, 85))
-	if used := []int64{w.used(3, 0, true), w.used(3, 1, true), w.used(3, 2, true)}; !slices.Equal(used, []int64{700 * mb, 400 * mb, 600 * mb}) {
+	used := []int64{w.used(3, 0, true), w.used(3, 1, true), w.used(3, 2, true)}
+	if !slices.Equal(used, []int64{700 * mb, 400 * mb, 600 * mb}) {
 		t.Error(used)
 	}
 }
@@ -732,7 +734,9 @@ func TestJobKeepsNewPartitionsOffLeavingBrokers(t *testing.T) {
 	w.topic("orders", 1, 50*mb, 1, 2)
 	uses := func(name string, factor int16) bool {
 		w.call(planner.CreateTopics{Topics: []planner.NewTopic{{Name: name, Partitions: 3, Factor: factor}}})
-		return slices.ContainsFunc(w.topics[name].Partitions, func(p planner.PartitionRead) bool { return slices.Contains(p.Assignment.Replicas, 2) })
+		return slices.ContainsFunc(w.topics[name].Partitions, func(p planner.PartitionRead) bool {
+			return slices.Contains(p.Assignment.Replicas, 2)
+		})
 	}
 	w.start(w.moves("orders", 1, 3), func(h *job.Head) { h.Leaving = []int32{2} })
 	if uses("a", 2) || !uses("needs-all", 3) {

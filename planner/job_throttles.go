@@ -7,8 +7,8 @@ import (
 	"baton/internal/job"
 )
 
-// SetThrottle compares the configuration of a topic or broker with a job's throttle. If they differ, it writes the configuration and notifies
-// the brokers, and the result has Written.
+// SetThrottle compares the configuration of a topic or broker with a job's throttle. If they differ, it writes the configuration and
+// notifies the brokers, and the result has Written.
 type SetThrottle struct {
 	job.Throttle
 	// Notify: the brokers are notified in any case. They keep the list of a deleted topic in memory, and apply it to the next of that name.
@@ -144,8 +144,8 @@ func (t *throttle) differs() bool {
 		slices.ContainsFunc(t.Listed, func(r job.Replica) bool { _, ok := t.listed[r]; return !ok })
 }
 
-// wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, and a broker keeps its rate until its last
-// step has ended.
+// wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, and a broker keeps its rate until
+// its last step has ended.
 func (js *jobs) wantThrottles() {
 	ts := &js.throttles
 	for _, t := range ts.open {

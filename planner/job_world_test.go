@@ -102,7 +102,8 @@ func (w *jobWorld) topic(name string, partitions int, size int64, replicas ...in
 	var states []planner.StateRead
 	for n := range partitions {
 		id := tp(name, n)
-		topic.Partitions = append(topic.Partitions, planner.PartitionRead{Number: id.Number, Assignment: partition.Assignment{Replicas: replicas}})
+		topic.Partitions = append(topic.Partitions, planner.PartitionRead{Number: id.Number,
+			Assignment: partition.Assignment{Replicas: replicas}})
 		w.states[id] = &planner.StateRead{ID: id, Exists: true, Zxid: w.next(),
 			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: replicas[0], ISR: replicas}}}
 		w.sizes[id], states = size, append(states, *w.states[id])

@@ -41,8 +41,8 @@ func (r *runner) jobHead(ctx context.Context) (changed bool, err error) {
 // hasJob reports whether /baton/job existed or was refused when it was last read.
 func (d *delivered) hasJob() bool { return d.job != nil && *d.job != settingsStamp{} }
 
-// followJob delivers the job with each head that Run has read, until ctx ends. It has its own goroutine, because reading the steps of a large
-// job takes longer than the loss of a broker may wait. The head is delivered at once, and again with the steps.
+// followJob delivers the job with each head that Run has read, until ctx ends. It has its own goroutine, because reading the steps of a
+// large job takes longer than the loss of a broker may wait. The head is delivered at once, and again with the steps.
 func (st *Store) followJob(ctx context.Context, heads <-chan znode, sink func(planner.Event)) {
 	var (
 		known     *job.Job // the last job whose steps were read

@@ -91,7 +91,8 @@ func TestThrottlesAreRemovedWithoutAClaim(t *testing.T) {
 		write(t, b, childPath(pathConfig, entity), c[0])
 	}
 	write(t, b, pathConfigChanges, "")
-	if changed, err := a.RemoveThrottles(t.Context(), &j); changed != 2 || err == nil || !strings.Contains(err.Error(), "/config/topics/invalid") {
+	changed, err := a.RemoveThrottles(t.Context(), &j)
+	if changed != 2 || err == nil || !strings.Contains(err.Error(), "/config/topics/invalid") {
 		t.Errorf("%d, %v", changed, err)
 	}
 	for entity, c := range configs {

@@ -70,7 +70,8 @@ func TestThrottleKeepsOtherEntries(t *testing.T) {
 }
 
 func TestThrottlesOfAJob(t *testing.T) {
-	j := Job{Steps: []Step{{Topic: "b", Partition: 4, Before: []int32{1}, After: []int32{3, 1}}, {Topic: "a", Before: []int32{1, 2}, After: []int32{2}}}}
+	j := Job{Steps: []Step{{Topic: "b", Partition: 4, Before: []int32{1}, After: []int32{3, 1}},
+		{Topic: "a", Before: []int32{1, 2}, After: []int32{2}}}}
 	if got, want := j.Throttles(), []Throttle{{Topic: "b", Own: []Replica{{4, 3}}}, {Broker: 3}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)
 	}

@@ -122,7 +122,8 @@ func (s *site) respond(host string, first bool, h wire.RequestHeader) kmsg.Respo
 			key.MaxVersion = 1
 			return &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{key}}
 		}
-		return &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{key, {ApiKey: kmsg.AlterReplicaLogDirs.Int16(), MaxVersion: 9}}}
+		return &kmsg.ApiVersionsResponse{ApiKeys: []kmsg.ApiVersionsResponseApiKey{key,
+			{ApiKey: kmsg.AlterReplicaLogDirs.Int16(), MaxVersion: 9}}}
 	}
 	if h.Key == kmsg.AlterReplicaLogDirs.Int16() {
 		answer := kmsg.AlterReplicaLogDirsResponseTopicPartition{ErrorCode: kerr.ReplicaNotAvailable.Code}
