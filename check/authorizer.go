@@ -40,11 +40,14 @@ func acceptsEverything(c *config.Config) bool {
 
 // SettingsDenied returns why Baton does not claim the controller role while every broker denies it DescribeConfigs, and how to allow that. why is ""
 // if an operator has accepted that Baton does not know the brokers' authorizer.
-func SettingsDenied(c *config.Config) (why, fix string) {
+func SettingsDenied(c *config.Config) (why, fix string) { return SettingsDeniedTo(c, "") }
+
+// SettingsDeniedTo is SettingsDenied for a Baton whose principal is not in its settings, but in its certificate or its token.
+func SettingsDeniedTo(c *config.Config, principal string) (why, fix string) {
 	if acceptsEverything(c) {
 		return "", ""
 	}
-	e := &evaluation{Facts: &Facts{Config: c}}
+	e := &evaluation{Facts: &Facts{Config: c, Principal: principal}}
 	operation := acl.DescribeConfigs.String()
 	return "the brokers do not allow " + e.principal() + " " + operation + " on the cluster, so Baton could not notice a migration to KRaft",
 		e.grant(nil, []string{operation}, "--cluster")

@@ -77,6 +77,7 @@ func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *
 			p.access(ctx, b, f.Topics.Names)
 		}
 	})
+	f.askPrincipal(ctx, p)
 	f.readBrokerUsers(ctx, p, logins)
 	f.readRelays(ctx, p)
 	f.readListedACLs(ctx, p)

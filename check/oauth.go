@@ -7,14 +7,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"baton/internal/secure/oauth"
+	"baton/internal/secure/sasl"
+	"baton/wire"
 )
 
 // Token is the result of getting the token for Baton's login with OAUTHBEARER.
 type Token struct {
 	Source   string // the endpoint or the file; "" for Kafka's unsecured login
 	Err, Fix string
-	Subject  string        // "" if the token does not show it
 	ValidFor time.Duration // 0 if the token does not show it
 }
 
@@ -30,12 +33,36 @@ func (f *Facts) readToken(ctx context.Context, p Prober) {
 		f.Token.Err, f.Token.Fix = e.Text, e.Fix
 		return
 	}
-	if f.Token.Subject = t.Subject; t.Subject != "" {
+	if t.Subject != "" {
 		f.Principal = f.Config.MapPrincipal(listener, "User:"+t.Subject)
 	}
 	if !t.Expires.IsZero() {
 		f.Token.ValidFor = time.Until(t.Expires)
 	}
+}
+
+// askPrincipal asks a broker for Baton's principal. Its callback handler may take it from another claim, and some tokens have no claims.
+func (f *Facts) askPrincipal(ctx context.Context, p Prober) {
+	i := slices.IndexFunc(f.Brokers, func(b Broker) bool { return b.APIs != nil })
+	if f.Token == nil || i < 0 {
+		return
+	}
+	c, err := p.dial(ctx, f.Brokers[i].Addr)
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	if principal, err := sasl.AskPrincipal(ctx, ownConnection{c}); err == nil { // otherwise that of the token stays
+		f.Principal = principal
+	}
+}
+
+// ownConnection has Baton's own login.
+type ownConnection struct{ *wire.Conn }
+
+// Ask implements sasl.Asker.
+func (c ownConnection) Ask(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return ask[kmsg.Response](c.Conn, req)
 }
 
 // noteTokenError keeps an error that is about the token. All brokers have the same one, so it is reported once.
@@ -63,7 +90,7 @@ func (e *evaluation) token() {
 			"Baton makes unsecured tokens for %s, like the brokers: every client can do that for any user", e.principal())
 	default:
 		detail := "from " + t.Source
-		if t.Subject != "" {
+		if e.Principal != "" {
 			detail += ", for " + e.principal()
 		}
 		if t.ValidFor > 0 {

@@ -39,6 +39,9 @@ func (e *evaluation) access() {
 
 // principal is the principal that brokers see when Baton connects to them.
 func (f *Facts) principal() string {
+	if f.Config.ListenerSecurity(f.Config.ControllerListener()).SASL.OAuth != nil {
+		return cmp.Or(f.Principal, "User:NAME") // not every token shows its user
+	}
 	return cmp.Or(f.Principal, f.Config.OwnPrincipal(), f.Config.Principal(f.Config.ControllerListener()))
 }
 

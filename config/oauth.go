@@ -68,7 +68,7 @@ func (s scope) oauthLogin() *oauth.Settings {
 	m := loginModule{scope: s, key: s.loginKey(oauthBearer)}
 	read := func() (ok bool) { m, ok = s.module(oauthBearer); return ok }
 	_, given := s.c.scoped[m.key]
-	if empty := m; !given && value(oauth.URLKey) != "" { // Baton's own settings may be all that it needs
+	if empty := m; !given && value(oauth.URLKey)+value(oauth.HandlerKey) != "" { // Baton may need no login module
 		if len(s.attempt(func() { read() })) > 0 {
 			m = empty
 		}

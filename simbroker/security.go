@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,7 +24,8 @@ const authenticationTimeout = 30 * time.Second
 type security struct {
 	listeners *secure.Listeners
 	protocols map[string]string
-	servers   map[string]*sasl.Server // of the listeners with SASL
+	servers   map[string]*sasl.Server  // of the listeners with SASL
+	oauth     map[string]time.Duration // the listeners with only OAUTHBEARER, with their connections.max.reauth.ms
 }
 
 // openSecurity reads the stores, as a broker does when it starts.
@@ -36,11 +38,14 @@ func (p *process) openSecurity() error {
 	if err != nil {
 		return err
 	}
-	p.security = &security{listeners, map[string]string{}, map[string]*sasl.Server{}}
+	p.security = &security{listeners, map[string]string{}, map[string]*sasl.Server{}, map[string]time.Duration{}}
 	for _, s := range settings {
 		p.security.protocols[s.Listener] = s.Protocol
 		if strings.HasPrefix(s.Protocol, "SASL_") {
 			p.security.servers[s.Listener] = sasl.NewServer(s.SASL, credentials{p})
+			if slices.Equal(s.SASL.Enabled, []string{sasl.OAuthBearer}) {
+				p.security.oauth[s.Listener] = s.SASL.MaxReauth[sasl.OAuthBearer]
+			}
 		}
 	}
 	return nil
@@ -72,7 +77,7 @@ func (p *process) secureClient(ctx context.Context, c net.Conn, addr string) (ne
 }
 
 // secureServer does the TLS handshake of an accepted connection. session is nil if the listener does not use SASL.
-func (p *process) secureServer(c net.Conn, listener string) (_ net.Conn, session *sasl.Session, err error) {
+func (p *process) secureServer(c net.Conn, listener string) (_ net.Conn, session loginSession, err error) {
 	if p.protocol(listener) == config.Plaintext {
 		return c, nil, nil
 	}
@@ -81,7 +86,9 @@ func (p *process) secureServer(c net.Conn, listener string) (_ net.Conn, session
 	if c, _, err = p.security.listeners.Server(ctx, c, listener); err != nil {
 		return nil, nil, err
 	}
-	if server := p.security.servers[listener]; server != nil {
+	if maxReauth, ok := p.security.oauth[listener]; ok {
+		session = &oauthSession{audience: p.opts.Configs["sasl.oauthbearer.expected.audience"], maxReauth: maxReauth}
+	} else if server := p.security.servers[listener]; server != nil {
 		session = server.NewSession()
 	}
 	return c, session, nil
@@ -89,7 +96,7 @@ func (p *process) secureServer(c net.Conn, listener string) (_ net.Conn, session
 
 // authenticate passes a frame to the SASL session. handled means that the frame was part of a login. An error means that the connection
 // must be closed.
-func (p *process) authenticate(c net.Conn, session *sasl.Session, frame []byte) (handled bool, err error) {
+func (p *process) authenticate(c net.Conn, session loginSession, frame []byte) (handled bool, err error) {
 	if session == nil {
 		return false, nil
 	}
@@ -110,7 +117,7 @@ func (p *process) authenticate(c net.Conn, session *sasl.Session, frame []byte) 
 }
 
 // maxFrame is the largest frame that a client may send.
-func (p *process) maxFrame(listener string, session *sasl.Session) int {
+func (p *process) maxFrame(listener string, session loginSession) int {
 	if session == nil || session.Authenticated() {
 		return wire.MaxFrame
 	}

@@ -60,6 +60,15 @@ func ClientOptions(addrs ...string) []kgo.Opt {
 	return opts
 }
 
+// ClientOptionsWith is ClientOptions with another login than that of the listener's user.
+func ClientOptionsWith(login sasl.Mechanism, addrs ...string) []kgo.Opt {
+	opts := []kgo.Opt{kgo.SeedBrokers(addrs...), kgo.SASL(login)}
+	if a := accessTo(addrs[0]); a != nil && a.tls != nil {
+		opts = append(opts, kgo.DialTLSConfig(a.tls))
+	}
+	return opts
+}
+
 // ClientFile is the properties file with which Kafka's clients and tools connect to a node, empty if they need none.
 func ClientFile(addr string) string {
 	addr, _, _ = strings.Cut(addr, ",")

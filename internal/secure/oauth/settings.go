@@ -119,16 +119,19 @@ func (r *reader) number(key string, def, lowest, highest float64) float64 {
 	}
 	n, err := strconv.ParseFloat(text, 64)
 	if err != nil || !(n >= lowest && n <= highest) {
-		r.bad(key, fmt.Sprintf("a number from %s to %s", strconv.FormatFloat(lowest, 'f', -1, 64), strconv.FormatFloat(highest, 'f', -1, 64)))
+		r.bad(key, fmt.Sprintf("a number from %g to %g", lowest, highest))
 	}
 	return n
 }
 
-// millis reads a time. Kafka allows values without a limit, or 0 for none, so a value outside of the limits counts as the nearest one.
-func (r *reader) millis(key string, def float64, shortest time.Duration) time.Duration {
-	const longest = 5 * time.Minute
-	n := min(r.number(key, def, 0, math.MaxInt64), float64(longest.Milliseconds()))
-	return max(time.Duration(cmp.Or(n, def))*time.Millisecond, shortest)
+// millis reads a time. Kafka allows any value, so one outside of the limits counts as the nearest one, and 0 as the default.
+func (r *reader) millis(key string, def uint64, shortest time.Duration) time.Duration {
+	const longestMS = 300_000
+	n, err := strconv.ParseUint(cmp.Or(r.Value(key), "0"), 10, 64)
+	if err != nil {
+		r.bad(key, "a number of milliseconds")
+	}
+	return max(time.Duration(min(cmp.Or(n, def), longestMS))*time.Millisecond, shortest)
 }
 
 // ReadSettings reads the settings of Kafka's login handlers, and the options of Strimzi's. The error is nil or a *SettingError.
@@ -206,14 +209,10 @@ func ShowURL(text string) string {
 	const hidden = "[hidden]"
 	if at := strings.LastIndexByte(text, '@'); at >= 0 && !strings.HasPrefix(text, "file:") {
 		scheme := schemePattern.FindString(text)
-		if u, err := url.Parse(text); err == nil && u.User == nil && u.Host != "" && u.Port() == "" {
-			at = -1 // it is in the path or the query
-		} else if strings.ContainsAny(text[:at], "?#") {
+		if strings.ContainsAny(text[:at], "?#") { // the @ is in the query, or follows a password that has such a character
 			return scheme + hidden
 		}
-		if at >= 0 {
-			text = scheme + hidden + text[at:]
-		}
+		text = scheme + hidden + text[at:]
 	}
 	if i := strings.IndexAny(text, "?#"); i >= 0 {
 		return text[:i+1] + hidden

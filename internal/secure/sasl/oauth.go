@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"baton/internal/secure/oauth"
@@ -24,11 +25,15 @@ func oauthClient(ctx context.Context, tokens *oauth.Client) (clientSide, error) 
 	}
 	var refusal []byte
 	rejected := func(cause error) error {
-		return fmt.Errorf("the broker answers %.300q: %w", token.Conceal(cause.Error()), tokens.Rejected(token))
+		if refusal == nil {
+			refusal = []byte(cause.Error())
+		}
+		answer := strings.Join(strings.Fields(token.Conceal(string(refusal))), " ")
+		return fmt.Errorf("the broker answers %#.300q: %w", answer, tokens.Rejected(token))
 	}
 	next := func(message []byte) ([]byte, bool, error) {
 		if refusal != nil {
-			return nil, false, rejected(errors.New(string(refusal)))
+			return nil, false, rejected(nil)
 		}
 		if len(message) == 0 {
 			return nil, true, nil

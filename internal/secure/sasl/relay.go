@@ -35,6 +35,11 @@ func (s *Server) Relaying(routes Routes) *Server {
 type Upstream interface {
 	// Open connects to a broker that accepts the SaslHandshake request. After it has succeeded, the connection is never replaced.
 	Open(ctx context.Context, handshake *kmsg.SASLHandshakeRequest, need Need) error
+	Asker
+}
+
+// Asker sends a request on a connection to a broker.
+type Asker interface {
 	Ask(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
 }
 
@@ -221,7 +226,7 @@ func (s *Session) Confirm(ctx context.Context) error {
 // AskPrincipal asks a broker for the principal of a connection. It requests a delegation token with a renewer that is not a user. A broker
 // refuses that before it creates anything, also without a key for tokens, and names the principal in its refusal. Only these two refusals
 // prove a login: SaslAuthenticate also has no error for an expired OAuth token.
-func AskPrincipal(ctx context.Context, up Upstream) (string, error) {
+func AskPrincipal(ctx context.Context, up Asker) (string, error) {
 	req := &kmsg.CreateDelegationTokenRequest{Version: 1, MaxLifetimeMillis: 1,
 		Renewers: []kmsg.CreateDelegationTokenRequestRenewer{{PrincipalType: "NoUser", PrincipalName: "baton"}}}
 	resp, err := askAs[*kmsg.CreateDelegationTokenResponse](ctx, up, req)
@@ -238,7 +243,7 @@ func AskPrincipal(ctx context.Context, up Upstream) (string, error) {
 	return resp.PrincipalType + ":" + resp.PrincipalName, nil
 }
 
-func askAs[T kmsg.Response](ctx context.Context, up Upstream, req kmsg.Request) (T, error) {
+func askAs[T kmsg.Response](ctx context.Context, up Asker, req kmsg.Request) (T, error) {
 	resp, err := up.Ask(ctx, req)
 	t, ok := resp.(T)
 	if err == nil && !ok {

@@ -168,6 +168,9 @@ func (a *Access) Refresh() {
 	a.changed.Notify()
 }
 
+// OwnPrincipal returns the principal that brokers see when Baton connects to them, "" if it is unknown.
+func (a *Access) OwnPrincipal() string { return a.Security.OwnPrincipal(a.Env.Config()) }
+
 func (a *Access) logAuthorizer(now *authorization) {
 	switch fallback := zap.String(check.FallbackKey, now.config.AuthorizerFallback); {
 	case now.problem != "": // logged when this Baton refuses to claim

@@ -171,7 +171,7 @@ func (c *connections) whyCutOff(now time.Time) string {
 	for _, id := range slices.Sorted(maps.Keys(c.brokers)) {
 		switch l := c.brokers[id]; {
 		case l.began.IsZero():
-		case l.failures == 0, c.channels[id] > 0 && l.sign != Silent: // a broker that hangs would do so for any controller
+		case l.failures == 0, c.channels[id] > 0 && l.sign != Silent && l.sign != NoToken: // a broker that hangs does so for any controller
 			reached++
 		case c.lives(l, now):
 			lost, why = lost+1, fmt.Sprintf("broker %d: %s", id, l.why)

@@ -23,6 +23,7 @@ const (
 	Refused        // the host itself has refused the connection, so no process has the port
 	Rejected       // the process runs, but rejects this Baton's login or certificate
 	NoTicket       // this Baton could not try, because no KDC or token endpoint answers; a broker as the controller needs that, too
+	NoToken        // this Baton has no OAuth token, and brokers probably have one: even its open connections are of no use
 	Closed         // the host has closed in order a connection that was in use, which a firewall cannot do
 	Reset          // a connection in use was reset, or closed instead of an answer, which a firewall can do, too
 	NeverOpen      // no connection has worked since the broker registered

@@ -189,8 +189,12 @@ func (m *Monitor) testBroker(ctx context.Context, id int32) {
 	}
 	active, outage := m.Role.Standing().Active, m.Security.TokenOutage()
 	m.mu.Lock()
-	if active && (errors.Is(t.err, kerberos.ErrNoKDC) || errors.Is(t.err, oauth.ErrNoEndpoint) && !m.links.brokersGetTokens(outage)) {
+	switch {
+	case !active:
+	case errors.Is(t.err, kerberos.ErrNoKDC), errors.Is(t.err, oauth.ErrNoEndpoint) && !m.links.brokersGetTokens(outage):
 		t.sign = NoTicket
+	case errors.Is(t.err, oauth.ErrNoToken):
+		t.sign = NoToken
 	}
 	changed := m.links.finish(b, t, ctx.Err() != nil)
 	reached := l.failures == 0

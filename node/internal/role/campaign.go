@@ -211,7 +211,7 @@ func (c *Campaign) whyBrokersForbid(st State, f brokers.Facts) string {
 	}
 	// The active controller stays active: a cluster is often set up with the ACLs of brokers only, and those of Baton follow.
 	if owns := session.BatonIsActive(st.View) && st.View.Controller.BrokerID == c.Env.ID(); f.DeniedByAll && !st.Active && !owns {
-		if why, fix := check.SettingsDenied(c.Env.Config()); why != "" {
+		if why, fix := check.SettingsDeniedTo(c.Env.Config(), c.Access.OwnPrincipal()); why != "" {
 			return why + "; to allow it: " + fix
 		}
 	}
