@@ -31,9 +31,10 @@ func TestSourceOfTokens(t *testing.T) {
 		"a listener's prefix":  {oauthModule + url("", "all") + url("listener.name.internal.", "own"), "https://own/token"},
 		"a mechanism's prefix": {oauthModule + url(oauthPrefix, "best") + url("listener.name.internal.", "own"), "https://best/token"},
 		"only a file":          {ownHandler + oauth.URLKey + "=file:/run/token\n", "/run/token"},
-		"only Baton's own":     {ownHandler + url("", "own") + oauth.IDKey + "=baton\n" + oauth.SecretKey + "=" + marker + "\n", "https://own/token"},
-		"secrets in the URL":   {oauthModule + oauth.URLKey + "=https://u:" + marker + "@idp/t?k=" + marker, "https://[hidden]@idp/t?[hidden]"},
-		"unsecured":            {oauthPrefix + "sasl.jaas.config=" + oauth.Module + " required unsecuredLoginStringClaim_sub=kafka;", ""},
+		"only Baton's own": {ownHandler + url("", "own") + oauth.IDKey + "=baton\n" + oauth.SecretKey + "=" + marker + "\n",
+			"https://own/token"},
+		"secrets in the URL": {oauthModule + oauth.URLKey + "=https://u:" + marker + "@idp/t?k=" + marker, "https://[hidden]@idp/t?[hidden]"},
+		"unsecured":          {oauthPrefix + "sasl.jaas.config=" + oauth.Module + " required unsecuredLoginStringClaim_sub=kafka;", ""},
 	} {
 		cfg, warnings, err := Parse(strings.NewReader(oauthBrokers+c.text), "f", nil)
 		if err != nil {

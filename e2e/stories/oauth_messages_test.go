@@ -46,9 +46,9 @@ func TestOAuthMessages(t *testing.T) {
 	const wrongSecret, noToken = "not-the-secret", "Baton has no valid OAuth token"
 	for _, c := range []struct{ name, settings, cause, remedy, logged string }{
 		{"an expired token", oauth.URLKey + "=file:" + expired, "has expired at", "rite a new token into the file", noToken},
-		{"an unreachable endpoint", fmt.Sprintf("%s=http://127.0.0.1:%d/token", oauth.URLKey, closed[0]), "does not answer: connect: connection refused",
-			"repair the network to it", noToken},
-		{"another audience", as("stranger"), `audience "payments"`, "sasl.oauthbearer.expected.audience", "does not accept Baton's login"},
+		{"an unreachable endpoint", fmt.Sprintf("%s=http://127.0.0.1:%d/token", oauth.URLKey, closed[0]),
+			"does not answer: connect: connection refused", "repair the network to it", noToken},
+		{"another audience", as("stranger"), `audience "payments"`, "expected.audience and", "does not accept Baton's login"},
 		{"no permissions", as("nobody"), "DescribeConfigs on the cluster", "--allow-principal User:nobody", ""},
 		{"a wrong secret", oauth.SecretKey + "=" + wrongSecret, `refuses the client "internal" or its secret`, "clientId and clientSecret",
 			noToken},

@@ -42,7 +42,8 @@ func TestOAuthCluster(t *testing.T) {
 	}
 	for _, step := range slices.Sorted(maps.Keys(results[1])) {
 		kafkas, batons := results[0][step], results[1][step]
-		if t.Logf("%s: Kafka's controller: %s; Baton: %s", step, kafkas, batons); batons != kafkas && (batons != "ok" || strings.Contains(step, "bob")) {
+		t.Logf("%s: Kafka's controller: %s; Baton: %s", step, kafkas, batons)
+		if batons != kafkas && (batons != "ok" || strings.Contains(step, "bob")) {
 			t.Errorf("%s: the result is %q under Baton, and %q under Kafka's controller", step, batons, kafkas)
 		}
 	}
@@ -173,7 +174,7 @@ func (s *oauthStory) record(step, user string, req kmsg.Request) {
 	s.results[fmt.Sprintf("%s, %s, %s", step, user, kmsg.NameForKey(req.Key()))] = result
 }
 
-// outage stops the endpoint until all tokens of the brokers and of Baton have expired. Brokers replicate nothing then, under any controller.
+// outage stops the endpoint until all tokens of the brokers and of Baton have expired. No broker replicates then.
 func (s *oauthStory) outage() {
 	s.tokens.Stop()
 	time.Sleep(storyTokenLife + 2*time.Second) // the end of a token is a time

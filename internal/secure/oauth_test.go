@@ -36,7 +36,7 @@ func TestTokenEndpointWithTLS(t *testing.T) {
 	}{
 		"a trust store":    {server.URL, map[string]string{"ssl.truststore.location": trust}, "<nil>"},
 		"the system's CAs": {server.URL, nil, "which is not in the trust store"},
-		"a missing store":  {server.URL, map[string]string{"ssl.truststore.location": trust + "x"}, "cannot be used with TLS: ssl.truststore.location"},
+		"a missing store":  {server.URL, map[string]string{"ssl.truststore.location": trust + "x"}, "with TLS: ssl.truststore.location"},
 		"another host":     {byName, map[string]string{"ssl.truststore.location": trust}, "cannot be used with TLS"},
 		"any host":         {byName, map[string]string{"ssl.truststore.location": trust, "ssl.endpoint.identification.algorithm": ""}, "<nil>"},
 		"no TLS":           {strings.Replace(plain.URL, "http", "https", 1), nil, "does not use TLS"},

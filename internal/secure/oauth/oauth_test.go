@@ -150,7 +150,8 @@ func TestFailuresOfTheEndpoint(t *testing.T) {
 
 func TestASilentEndpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := NewClient(mustRead(t, pairs{URLKey: "http://idp/token"}, credentials), func(context.Context, *Settings, string, bool) (net.Conn, error) {
+		s := mustRead(t, pairs{URLKey: "http://idp/token"}, credentials)
+		c := NewClient(s, func(context.Context, *Settings, string, bool) (net.Conn, error) {
 			ours, _ := net.Pipe()
 			return ours, nil
 		})
@@ -174,7 +175,8 @@ func TestASilentEndpoint(t *testing.T) {
 func TestPausesWithoutAnEndpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var requests atomic.Int32
-		c := NewClient(mustRead(t, pairs{URLKey: "http://idp/token"}, credentials), func(context.Context, *Settings, string, bool) (net.Conn, error) {
+		s := mustRead(t, pairs{URLKey: "http://idp/token"}, credentials)
+		c := NewClient(s, func(context.Context, *Settings, string, bool) (net.Conn, error) {
 			requests.Add(1)
 			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 		})
