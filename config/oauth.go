@@ -31,7 +31,8 @@ func oauthSpecs() []spec {
 		scoped(oauth.FactorKey, "0.8", "The part of a token's lifetime after which Baton gets a new one, from 0.5 to 1."),
 		scoped(oauth.JitterKey, "0.05", "The most that is added at random to "+oauth.FactorKey+", from 0 to 0.25."),
 		scoped(oauth.PeriodKey, "60", "How long Baton uses a token at least, in seconds, if it lives long enough."),
-		scoped(oauth.BufferKey, "300", "How long before a token expires Baton gets a new one at the latest, in seconds, if it lives long enough."),
+		scoped(oauth.BufferKey, "300", "How long before a token expires Baton gets a new one at the latest, in seconds, "+
+			"if it lives long enough."),
 	}
 	for i := range specs {
 		specs[i].reload = true

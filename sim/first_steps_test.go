@@ -31,7 +31,9 @@ type firstStep struct {
 	run       func(advised)
 }
 
-func firstSteps() []firstStep { return slices.Concat(brokerSteps, roleSteps, outsideSteps, tokenSteps, loadSteps) }
+func firstSteps() []firstStep {
+	return slices.Concat(brokerSteps, roleSteps, outsideSteps, tokenSteps, loadSteps)
+}
 
 // inRealTime has the kinds that need a real KDC. TestFirstStepsWithAKDC has them.
 var inRealTime = []string{"kdc-offline", "kerberos-login"}

@@ -86,9 +86,9 @@ func (f *Facts) future(t time.Time) string {
 
 func (f *Facts) noTokens() Cause {
 	t, self := f.Tokens, f.Control.self()
-	c := Cause{Kind: endpointOffline, Impact: NoNewConnections, Title: "The OAuth token endpoint does not answer", Since: t.Since, blocks: true,
-		noStartBefore: "the token endpoint answers again",
-		Steps:         step("Start the token endpoint, or repair the network to it", restartNothing+": they need a token", checkCommand)}
+	c := Cause{Kind: endpointOffline, Impact: NoNewConnections, Title: "The OAuth token endpoint does not answer", Since: t.Since,
+		blocks: true, noStartBefore: "the token endpoint answers again",
+		Steps: step("Start the token endpoint, or repair the network to it", restartNothing+": they need a token", checkCommand)}
 	others := "Brokers and clients need the endpoint, too. Their own tokens may expire sooner."
 	if !t.NoEndpoint {
 		c.Kind, c.Title, c.noStartBefore = oauthLogin, "Baton gets no OAuth token", "Baton gets tokens again"

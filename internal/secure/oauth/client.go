@@ -224,7 +224,8 @@ type Outage struct {
 	Valid    bool // the newest token can still be used
 }
 
-// Outage returns nil while the client gets tokens. A single failure does not count while the old token is valid: a file may be half written.
+// Outage returns nil while the client gets tokens. A single failure does not count while the old token is valid: a file may be
+// half written.
 func (c *Client) Outage() *Outage {
 	c.mu.Lock()
 	defer c.mu.Unlock()

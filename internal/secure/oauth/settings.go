@@ -263,8 +263,8 @@ func (r *reader) unsecured(s *Settings) {
 		r.bad(ModuleKey, "a number of seconds in the option unsecuredLoginLifetimeSeconds, at least 1")
 	}
 	if subject, _ := claims[s.subjectClaim].(string); subject == "" {
-		r.bad(ModuleKey, fmt.Sprintf("the option unsecuredLoginStringClaim_%s for Kafka's unsecured login; for tokens from an endpoint or a file, "+
-			"set %s", s.subjectClaim, URLKey))
+		r.bad(ModuleKey, fmt.Sprintf("the option unsecuredLoginStringClaim_%s for Kafka's unsecured login; "+
+			"for tokens from an endpoint or a file, set %s", s.subjectClaim, URLKey))
 	}
 	s.secrets.claims, s.lifetime = claims, time.Duration(min(seconds, math.MaxInt32))*time.Second
 }

@@ -224,7 +224,8 @@ func clientMechanism(s *config.SASL) (first []byte, next func([]byte) (answer []
 		return scramClient(s)
 	}
 	if s.Mechanism != Plain {
-		return nil, nil, fmt.Errorf("Baton does not support this mechanism: set sasl.mechanism.inter.broker.protocol to one of %v", append(Mechanisms(), GSSAPI, OAuthBearer)) //nolint:staticcheck // a name
+		return nil, nil, fmt.Errorf("Baton does not support this mechanism: set sasl.mechanism.inter.broker.protocol to one of %v", //nolint:staticcheck // a name
+			append(Mechanisms(), GSSAPI, OAuthBearer))
 	}
 	return []byte("\x00" + s.User + "\x00" + s.Password.Reveal()), func([]byte) ([]byte, bool, error) { return nil, true, nil }, nil
 }

@@ -1,4 +1,5 @@
-// Package oauthtest is an OAuth server for tests: a token endpoint for client credentials, and the JWKS with which brokers verify its tokens.
+// Package oauthtest is an OAuth server for tests: a token endpoint for client credentials, and the JWKS with which brokers
+// verify its tokens.
 package oauthtest
 
 import (
