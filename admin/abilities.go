@@ -12,6 +12,7 @@ type CompleteNode interface {
 	EventReader
 	Forgetter
 	Forwarder
+	JobKeeper
 	Judge
 	LossKeeper
 	Relay

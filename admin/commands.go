@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"baton/internal/balance"
 	"baton/internal/jsontext"
 	"baton/internal/plaintext"
 )
@@ -41,6 +42,9 @@ type body struct {
 	Choices   []Choice   `json:"choices,omitempty"`   // elect-many
 	Forget    *Forget    `json:"forget,omitempty"`    // forget-broker
 	Confirm   *Losses    `json:"confirm,omitempty"`   // confirm-loss
+
+	Plan   *balance.Plan `json:"plan,omitempty"` // job
+	Change *JobChange    `json:"job,omitempty"`  // job/pause, job/resume, job/cancel
 }
 
 // HandbackResult is the JSON form of Handback.
@@ -126,6 +130,13 @@ func ownCommand(name string, do commandFunc) handler {
 	}
 }
 
+// urgentCommand returns the handler of a command that the Baton that gets it runs at once, also in the middle of another one.
+func urgentCommand(name string, do commandFunc) handler {
+	return func(s *Server, w http.ResponseWriter, r *http.Request) {
+		s.serveCommand(w, r, name, func(b body, progress func(string)) (any, error) { return s.run(r.Context(), do, b, progress) })
+	}
+}
+
 // serveCommand reads a command, and streams its progress and result.
 func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request, name string, run func(body, func(string)) (any, error)) {
 	b, err := readBody(r.Body)
@@ -167,6 +178,10 @@ func (s *Server) runHere(ctx context.Context, name string, do commandFunc, b bod
 	}
 	// Before the last line is sent, because the client may then send the next command.
 	defer s.endCommand()
+	return s.run(ctx, do, b, progress)
+}
+
+func (s *Server) run(ctx context.Context, do commandFunc, b body, progress func(string)) (any, error) {
 	defer s.reports.Outdate()
 	b.Who = sender(ctx, b.Who)
 	return do(s, ctx, b, progress)

@@ -18,6 +18,7 @@ import (
 	"baton/docs"
 	"baton/explain"
 	"baton/explain/problems"
+	"baton/internal/job"
 	"baton/internal/usage"
 	"baton/internal/version"
 	"baton/journal/entry"
@@ -100,6 +101,21 @@ var examples = []example{
 			"If more is at stake, nothing is changed.",
 		send: `{"who": "anna", "forget": {"broker": 2, "acceptDataLoss": [{"topic": "ledger", "partition": 0, "leaderEpoch": 5, ` +
 			`"risk": "only-in-sync", "online": [3], "newestBrokerEpoch": 33}]}}`},
+	{route: "GET /api/v1/job", send: "/api/v1/job", body: job.Progress{},
+		text: "How far the last job is, and why it waits, like `controller job`. It is `null` if there has been none."},
+	{route: "GET /api/v1/job/steps", text: "The steps of the last job, with their states.", send: "/api/v1/job/steps", body: []job.StepStatus{}},
+	{route: "GET /api/v1/reassignments", text: "How far the reassignments of other tools are, by topic.", send: "/api/v1/reassignments",
+		body: []snapshot.Reassignment{}},
+	{route: "POST /api/v1/job", body: job.Head{},
+		text: "Checks up to 100,000 steps and starts a job, like `controller reassign`. " +
+			"It is refused if a partition's replicas are not `before`, or if a broker with replicas is offline and not in `offline`.",
+		send: `{"who": "anna", "plan": {"command": "move orders-1", "rate": 30000000, "offline": [2], ` +
+			`"steps": [{"topic": "orders", "partition": 1, "before": [3, 1], "after": [1, 3]}]}}`},
+	{route: "POST /api/v1/job/pause", text: "Pauses the job, like `controller job pause`.", send: `{"who": "anna"}`, body: JobChanged{}},
+	{route: "POST /api/v1/job/resume", text: "Continues the job, like `controller job resume`. `rate` is optional.",
+		send: `{"who": "anna", "job": {"rate": 50000000}}`, body: JobChanged{}},
+	{route: "POST /api/v1/job/cancel", text: "Cancels the job, like `controller job cancel`. With `id`, it cancels no other job.",
+		send: `{"who": "anna", "job": {"id": "20261123-020517-k3f7"}}`, body: JobChanged{}},
 	{route: "GET /version", text: "The version.", send: "/version", body: version.Info{}},
 	{route: "GET /livez", text: "Status 200 while the event loop makes progress, otherwise 503.", send: "/livez"},
 	{route: "GET /readyz", text: "Status 200 if this Baton is active and has loaded the cluster, or could become active, otherwise 503 and the reason.", send: "/readyz"},

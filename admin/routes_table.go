@@ -45,11 +45,15 @@ var routes = []Route{
 	getRoute(pathMetrics, ForReaders, (*Server).serveMetrics),
 	getRoute(PathStatus, ForReaders, passable((*Server).status), "status", "takeover", "handback", "handover", "elect", "drain"),
 	getRoute(PathSnapshot, ForReaders, byActive((*Server).snapshot),
-		"snapshot", "explain", "whatif", "can-stop", "restart-order", "elect", "drain", "balance", "empty-broker", "replication-factor"),
+		"snapshot", "explain", "whatif", "can-stop", "restart-order", "elect", "drain", "balance", "empty-broker", "replication-factor",
+		"reassign", "job undo"),
 	getRoute(PathProblems, ForReaders, passable(query((*Server).problems)), "status", "partitions", "explain"),
 	getRoute(PathLosses, ForReaders, query((*Server).losses), "confirm-loss"),
 	getRoute(PathBrokers, ForReaders, byActive(query((*Server).brokers))),
 	getRoute(PathLoad, ForReaders, byActive(query((*Server).load)), "load"),
+	getRoute(PathJob, ForReaders, passable(query((*Server).job)), "job", "job cancel", "job undo"),
+	getRoute(PathJobSteps, ForReaders, query((*Server).jobSteps), "job undo"),
+	getRoute(PathReassignments, ForReaders, query((*Server).reassignments), "job"),
 	getRoute(PathExplain+"/{topic}", ForReaders, byActive(query((*Server).explainTopic))),
 	getRoute(PathExplain+"/{topic}/{partition}", ForReaders, byActive(query((*Server).explainPartition))),
 	getRoute(PathCanStop+"/{broker}", ForReaders, byActive(query((*Server).canStop))),
@@ -78,6 +82,10 @@ var routes = []Route{
 	postRoute(PathConfirmLoss, maxList, command("confirm-loss", (*Server).confirmLoss), "confirm-loss"),
 	postRoute(PathDrain, maxCommand, command("drain", (*Server).drain), "drain", "undrain"),
 	postRoute(PathForget, maxList, command("forget-broker", (*Server).forgetBroker), "forget-broker"),
+	postRoute(PathJob, MaxBody, command("job", (*Server).startJob), "balance", "empty-broker", "replication-factor", "reassign", "job undo"),
+	postRoute(PathJob+"/"+string(PauseJob), maxCommand, changeJob(PauseJob), "job pause"),
+	postRoute(PathJob+"/"+string(ResumeJob), maxCommand, changeJob(ResumeJob), "job resume"),
+	postRoute(PathJob+"/"+string(CancelJob), maxCommand, changeJob(CancelJob), "job cancel"),
 	profile("/debug/pprof/", pprof.Index),
 	profile("/debug/pprof/cmdline", pprof.Cmdline),
 	profile("/debug/pprof/profile", pprof.Profile),
@@ -89,6 +97,8 @@ var routes = []Route{
 const (
 	maxCommand = 64 << 10
 	maxList    = 8 << 20 // for a command that names many partitions, and for its result
+	// MaxBody is the largest limit. It has room for the most steps of a job, with the longest names of topics.
+	MaxBody = 48 << 20
 )
 
 // getRoute returns the route of a query.

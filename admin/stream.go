@@ -35,9 +35,9 @@ func (s *stream) abandon() bool {
 	return !s.began
 }
 
-func orEmpty(s []string) []string {
+func orEmpty[T any](s []T) []T {
 	if s == nil {
-		return []string{}
+		return []T{}
 	}
 	return s
 }

@@ -36,7 +36,7 @@ func TestMakeRunWithoutJava(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"claims /controller", "new partition", "the next in-sync replica becomes leader", "OFFLINE", "an in-sync replica is online again",
-		"every acknowledged message is there exactly once", "0 offline", "Nothing was changed: Baton does not carry out proposals yet"} {
+		"every acknowledged message is there exactly once", "0 offline", "The proposal has"} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("expected %q", want)
 		}

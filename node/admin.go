@@ -7,6 +7,8 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
+	"baton/internal/balance"
+	"baton/internal/job"
 	"baton/journal/entry"
 	"baton/snapshot"
 	"baton/whatif"
@@ -162,4 +164,25 @@ func (n *Node) Losses(ctx context.Context) (admin.Losses, error) {
 // ConfirmLosses removes the losses that an operator was shown.
 func (n *Node) ConfirmLosses(ctx context.Context, shown admin.Losses, req admin.Request) error {
 	return n.commands.ConfirmLosses(ctx, shown, req)
+}
+
+// Job returns how far the last job is, or nil if there has been none.
+func (n *Node) Job(ctx context.Context) (*job.Progress, error) { return n.view.Job(ctx) }
+
+// JobSteps returns the steps of the last job with their states.
+func (n *Node) JobSteps(ctx context.Context) ([]job.StepStatus, error) { return n.view.JobSteps(ctx) }
+
+// Reassignments returns the reassignments that other tools have started.
+func (n *Node) Reassignments(ctx context.Context) ([]snapshot.Reassignment, error) {
+	return n.view.Reassignments(ctx)
+}
+
+// StartJob checks a plan against the cluster as it is now, and stores it as a job.
+func (n *Node) StartJob(ctx context.Context, plan balance.Plan, req admin.Request) (job.Head, error) {
+	return n.commands.StartJob(ctx, plan, req)
+}
+
+// ChangeJob pauses, resumes or cancels the job.
+func (n *Node) ChangeJob(ctx context.Context, action admin.JobAction, c admin.JobChange, req admin.Request) (admin.JobChanged, error) {
+	return n.commands.ChangeJob(ctx, action, c, req)
 }

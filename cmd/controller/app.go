@@ -115,8 +115,8 @@ func (a *app) root() *cobra.Command {
 		{"look", "Look, and change nothing:", []*cobra.Command{a.statusCommand(), a.partitionsCommand(), a.explainCommand(), a.whyCommand(), a.historyCommand(), a.whatifCommand(), a.snapshotCommand()}},
 		{"maintain", "Maintain brokers and partitions:", []*cobra.Command{a.canStopCommand(), a.restartOrderCommand(), a.drainCommand(), a.undrainCommand(),
 			a.forgetBrokerCommand(), a.electCommand(), a.confirmLossCommand()}},
-		{"place", "Show the load, and propose where replicas should be:",
-			[]*cobra.Command{a.loadCommand(), a.balanceCommand(), a.emptyBrokerCommand(), a.replicationFactorCommand()}},
+		{"place", "Show the load, and move replicas:", []*cobra.Command{a.loadCommand(), a.balanceCommand(), a.emptyBrokerCommand(),
+			a.replicationFactorCommand(), a.reassignCommand(), a.jobCommand()}},
 		{"role", "Move the controller role:", []*cobra.Command{a.checkCommand(), a.compareCommand(), a.takeoverCommand(), a.handbackCommand(), a.handoverCommand(), a.finishRollbackCommand()}},
 		{"run", "Run and configure Baton:", []*cobra.Command{a.runCommand(), a.configCommand(), a.devCommand(), a.versionCommand()}},
 	} {

@@ -16,12 +16,13 @@ func (a *app) balanceCommand() *cobra.Command {
 	var brokers, maxBytes string
 	var topics []string
 	c := &cobra.Command{
-		Use: "balance", Short: "Propose moves of replicas that repair racks and even out the load", Args: cobra.NoArgs,
+		Use: "balance", Short: "Move replicas to repair racks and to even out the load", Args: cobra.NoArgs,
 		Long: "Proposes where replicas should be, so that each partition is in as many racks as possible, and each broker is within\n" +
 			"10 % of its fair share of disk, traffic, replicas and leaders. A replica is copied only if that is worth its bytes,\n" +
 			"and no disk grows beyond 85 %. Drained brokers keep what they have. The output names what moving cannot solve.\n" +
-			onlyProposes + exitCodes,
-		Example: "  controller balance\n  controller balance --max-bytes 500GB --exclude-topics 'audit-*' -o kafka > moves.json\n" +
+			startsJob + exitCodes,
+		Example: "  controller balance\n  controller balance --yes --max-bytes 500GB --rate 50MB/s\n" +
+			"  controller balance --exclude-topics 'audit-*' -o kafka > moves.json\n" +
 			"  controller balance --snapshot cluster.json -o json",
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			o := balance.Options{Topics: topics}
@@ -36,7 +37,7 @@ func (a *app) balanceCommand() *cobra.Command {
 					return err
 				}
 			}
-			return a.propose(cmd.Context(), &f, o)
+			return a.propose(cmd, &f, o)
 		},
 	}
 	c.Flags().StringSliceVar(&topics, "topics", nil, "change only these `topics`, separated by commas; * stands for any text")
@@ -50,13 +51,13 @@ func (a *app) emptyBrokerCommand() *cobra.Command {
 	var f proposalFlags
 	var to string
 	c := &cobra.Command{
-		Use: "empty-broker BROKER[,BROKER...]", Short: "Propose moves of all replicas away from a broker", Args: one(brokerID, "3"),
+		Use: "empty-broker BROKER[,BROKER...]", Short: "Move all replicas away from a broker", Args: one(brokerID, "3"),
 		Long: "Proposes new places for all replicas of a broker, which may be offline, and moves nothing else. With one broker on\n" +
 			"each side, --to gets exactly the replicas and the preferred leaders of the other one. Partitions that cannot move,\n" +
 			"such as offline ones, are listed, and the exit code is 4. To move only leaders before a restart, use `controller\n" +
 			"drain`.\n" +
-			onlyProposes + exitCodes,
-		Example: "  controller empty-broker 3,4\n  controller empty-broker 3 --to 7 -o kafka > moves.json",
+			startsJob + exitCodes,
+		Example: "  controller empty-broker 3,4\n  controller empty-broker 3 --to 7 --yes --reason 'broker 3 has failed'",
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var o balance.Options
 			if o.Empty, err = brokerIDs(args[0]); err != nil {
@@ -65,7 +66,7 @@ func (a *app) emptyBrokerCommand() *cobra.Command {
 			if o.To, err = optionalBrokers(cmd, "to", to); err != nil {
 				return err
 			}
-			return a.propose(cmd.Context(), &f, o)
+			return a.propose(cmd, &f, o)
 		},
 	}
 	c.Flags().StringVar(&to, "to", "", "move the replicas only to these `brokers`, separated by commas")
@@ -76,7 +77,7 @@ func (a *app) emptyBrokerCommand() *cobra.Command {
 func (a *app) replicationFactorCommand() *cobra.Command {
 	var f proposalFlags
 	c := &cobra.Command{
-		Use: "replication-factor TOPIC[,TOPIC...] FACTOR", Short: "Propose replicas to add to a topic or to remove from it",
+		Use: "replication-factor TOPIC[,TOPIC...] FACTOR", Short: "Add replicas to a topic, or remove some",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 {
 				return admin.Usage("expected a topic and its new replication factor: %s orders 3", cmd.CommandPath())
@@ -86,14 +87,14 @@ func (a *app) replicationFactorCommand() *cobra.Command {
 		Long: "Proposes where to add replicas, or which to remove, so that each partition of the topic has the given number. New\n" +
 			"replicas go to other racks and to the brokers with the least load. Replicas that are out of sync are removed first. In\n" +
 			"a topic's name, * stands for any text. Partitions that cannot change are listed, and the exit code is 4.\n" +
-			onlyProposes + exitCodes,
+			startsJob + exitCodes,
 		Example: "  controller replication-factor orders 3\n  controller replication-factor 'logs-*' 2 -o kafka > moves.json",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			factor, err := strconv.ParseInt(args[1], 10, 16)
 			if err != nil || factor < 1 {
 				return admin.Usage("%q: expected a replication factor of 1 or more", args[1])
 			}
-			return a.propose(cmd.Context(), &f, balance.Options{Topics: strings.Split(args[0], ","), Factor: int(factor)})
+			return a.propose(cmd, &f, balance.Options{Topics: strings.Split(args[0], ","), Factor: int(factor)})
 		},
 	}
 	a.proposalFlags(c, &f)

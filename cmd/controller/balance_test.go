@@ -121,7 +121,7 @@ func TestProposalProgress(t *testing.T) {
 
 // TestBalancePage runs the commands of the page in a shell.
 func TestBalancePage(t *testing.T) {
-	socket := serve(t, &fakeNode{snapshot: func([]string) *snapshot.Document { return grownCluster().Snapshot() }})
+	socket := serve(t, newJobNode())
 	s := &pageSite{T: t, dir: t.TempDir()}
 	script := fmt.Sprintf("controller() { %s=1 BATON_SOCKET=%q %q \"$@\"; }\n", asController, socket, self(t))
 	if out, err := s.shell(t.Context(), script+docs.Commands(docs.Text("balance.md"))).CombinedOutput(); err != nil {

@@ -139,6 +139,8 @@ func (a *app) who() string {
 	return name + "@" + host
 }
 
+var errNoTerminal = admin.Refused("nothing was changed: no terminal to ask for confirmation; set --yes")
+
 // confirm shows the plan and asks for confirmation. Without a terminal, --yes is required.
 func (a *app) confirm(plan string) error {
 	a.stderrf("%s", plan)
@@ -146,9 +148,14 @@ func (a *app) confirm(plan string) error {
 		return nil
 	}
 	if !a.tty {
-		return admin.Refused("nothing was changed: no terminal to ask for confirmation; set --yes")
+		return errNoTerminal
 	}
-	_, _ = fmt.Fprint(a.errs, "Continue? [y/N] ")
+	return a.askYes("Continue?")
+}
+
+// askYes asks a question on the terminal, and returns an error unless the answer is yes.
+func (a *app) askYes(question string) error {
+	_, _ = fmt.Fprint(a.errs, question+" [y/N] ")
 	answer, err := bufio.NewReader(a.in).ReadString('\n')
 	if err != nil && err != io.EOF {
 		return fmt.Errorf("cannot read the answer: %w", err)

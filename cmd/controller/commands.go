@@ -128,7 +128,8 @@ func (a *app) handbackCommand() *cobra.Command {
 		use: "handback", short: "Return the controller role to the brokers", args: cobra.NoArgs,
 		long: "Sets /baton/hold, which forbids all Batons to claim the controller role until `controller takeover`. Then resigns the\n" +
 			"role and waits until a broker has claimed it. Run it before a migration to KRaft, and keep /baton/hold until the\n" +
-			"migration is finalized or rolled back.",
+			"migration is finalized or rolled back. A job is paused first: Baton takes back its running steps and removes its\n" +
+			"throttles, for ten seconds at most.",
 		example: "  controller handback --reason 'end of the trial'\n  controller handback --yes",
 		plan: func(st admin.Status, _ []string) (string, error) {
 			const hold = "\n      /baton/hold is set: no Baton claims the controller role until `controller takeover`."
@@ -136,7 +137,7 @@ func (a *app) handbackCommand() *cobra.Command {
 				return fmt.Sprintf("Plan: %s stays the active controller.", activeController(st)) + hold, nil
 			}
 			return fmt.Sprintf("Plan: a broker becomes the active controller. Active controller now: %s.", activeController(st)) + hold + unfinished(st) +
-				drainedAtHandback(st) + forgottenAtHandback(st), nil
+				drainedAtHandback(st) + forgottenAtHandback(st) + jobAtHandback(st), nil
 		},
 		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
 			h, err := cl.Handback(ctx, req, a.progress)
@@ -211,5 +212,5 @@ func planHandover(st admin.Status, to int32) (string, error) {
 	if len(names) > 1 {
 		what = fmt.Sprintf("one of %d other Batons", len(names))
 	}
-	return fmt.Sprintf("Plan: the controller role moves from %s to %s.", activeController(st), what), nil
+	return fmt.Sprintf("Plan: the controller role moves from %s to %s.", activeController(st), what) + jobAtHandover(st), nil
 }

@@ -10,6 +10,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/internal/acl"
+	"baton/internal/job"
 	"baton/internal/secure"
 	"baton/internal/secure/kerberos"
 	"baton/internal/zksettings"
@@ -75,6 +76,16 @@ func (r reader) Close()                                                 { r.s.Cl
 // ReadEnsemble implements check.EnsembleReader.
 func (r reader) ReadEnsemble(ctx context.Context) ([]string, int, error) {
 	return r.s.ReadEnsemble(ctx)
+}
+
+func (r reader) ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error) {
+	return r.s.ChangeJob(ctx, change)
+}
+
+func (r reader) ReadJobHead(ctx context.Context) (*job.Head, error) { return r.s.ReadJobHead(ctx) }
+
+func (r reader) EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJob, error) {
+	return r.s.EndCancelledJob(ctx, id)
 }
 
 // Records implements check.RecordReader.

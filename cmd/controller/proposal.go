@@ -10,15 +10,19 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"baton/admin"
 	"baton/internal/balance"
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/internal/units"
+	"baton/snapshot"
 )
 
-const onlyProposes = "The command computes the proposal itself, also beside a Baton that only watches, and changes nothing: Baton does\n" +
-	"not carry out proposals yet. -o kafka prints the file for kafka-reassign-partitions.\n\n"
+const startsJob = "\nThe command shows its proposal, and asks whether to start it as a job, which `controller job` shows. Without a\n" +
+	"terminal, that needs --yes. --dry-run, --snapshot and -o kafka change nothing, and work beside a Baton that only\n" +
+	"watches. -o kafka prints the file for kafka-reassign-partitions and for `controller reassign`.\n\n"
 
 const (
 	// kafkaOutput is the format that only commands with a proposal have.
@@ -42,8 +46,8 @@ func (a *app) proposalFlags(c *cobra.Command, f *proposalFlags) {
 	c.Flags().StringSliceVar(&f.exclude, "exclude-topics", nil, "do not change these `topics`, separated by commas; * stands for any text")
 	c.Flags().BoolVar(&f.acceptRacks, "accept-racks", false,
 		"accept that partitions lose a rack, and ignore racks if only some brokers have one")
-	c.Flags().BoolVar(&f.keepThrottles, "keep-throttles", false, "accept that throttles that are set already apply to the copies")
-	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "list all steps, and not how to carry them out")
+	c.Flags().BoolVar(&f.keepThrottles, "keep-throttles", false, "set no throttles: those that are set already apply to the copies")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "list all steps, and change nothing")
 	a.snapshotFlag(c, &f.file)
 	a.clientFlags(c, snapshotTimeout)
 	a.changeFlags(c)
@@ -56,52 +60,139 @@ func outputsOf(c *cobra.Command) []string {
 	return slices.Concat(outputs, strings.Fields(c.Annotations[moreOutputs]))
 }
 
-// propose computes a proposal, and prints it.
-func (a *app) propose(ctx context.Context, f *proposalFlags, o balance.Options) (err error) {
+// proposer computes a proposal from a snapshot.
+type proposer func(*snapshot.Document, balance.Options) (*balance.Proposal, error)
+
+// propose computes the proposal for some options, and offers it. Without a terminal and --yes, it only prints it.
+func (a *app) propose(cmd *cobra.Command, f *proposalFlags, o balance.Options) error {
+	return a.offer(cmd, f, o, balance.Propose, false)
+}
+
+// offer computes a proposal, prints it, and starts it as a job if the operator agrees. needsAnswer: it is an error if it cannot ask.
+func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, compute proposer, needsAnswer bool) (err error) {
 	if o.Rate, err = positive("rate", f.rate, units.ParseRate); err != nil {
 		return err
 	}
 	o.ExcludeTopics, o.AcceptRacks, o.KeepThrottles = f.exclude, f.acceptRacks, f.keepThrottles
 	o.Progress = a.proposalProgress(time.Now)
-	d, err := a.readSnapshot(ctx, f.file)
+	d, err := a.readSnapshot(cmd.Context(), f.file)
 	if err != nil {
 		return err
 	}
-	p, err := balance.Propose(d, o)
-	if e, ok := errors.AsType[*balance.Error](err); ok && e.Usage {
-		return admin.Usage("%s", printableLines(e.Text))
-	} else if err != nil {
-		return admin.Refused("%s", printableLines(err.Error()))
+	p, err := compute(d, o)
+	if err != nil {
+		return proposalError(err)
 	}
-	if err := a.printProposal(p, f); err != nil {
-		return err
+	why, onlyPrints := a.whyNoJob(d, f, needsAnswer)
+	if onlyPrints || len(p.Steps) == 0 {
+		err = a.printProposal(p, f, why)
+	} else {
+		err = a.startProposal(cmd.Context(), p, d, p.Plan(d, o, commandLine(cmd)))
 	}
-	if len(p.Skipped) > 0 {
+	if err == nil && len(p.Skipped) > 0 {
 		return admin.Partly("the proposal leaves out %s: remove the cause, and run the command again",
 			phrase.Many(len(p.Skipped), "partition"))
 	}
-	return nil
+	return err
+}
+
+// proposalError gives an error of package balance its exit code.
+func proposalError(err error) error {
+	if e, ok := errors.AsType[*balance.Error](err); ok && e.Usage {
+		return admin.Usage("%s", printableLines(e.Text))
+	}
+	return admin.Refused("%s", printableLines(err.Error()))
+}
+
+// whyNoJob reports whether the command only prints its proposal. why says that to the operator, unless the flags do.
+func (a *app) whyNoJob(d *snapshot.Document, f *proposalFlags, needsAnswer bool) (why string, onlyPrints bool) {
+	switch {
+	case f.dryRun || a.flags.output == kafkaOutput:
+		return "", true
+	case f.file != "":
+		return "Nothing was changed: a proposal from a saved snapshot starts no job.", true
+	case a.flags.yes || needsAnswer:
+		return "", false
+	case d.Controller.Watching:
+		return "Nothing was changed: " + admin.OnlyWatches + ".", true
+	case !a.tty:
+		return "Nothing was changed: there is no terminal to ask for confirmation. With --yes, this command starts the job.", true
+	}
+	return "", false
 }
 
 // printProposal prints the proposal in the format of --output. With a format for programs, the text for readers goes to standard error.
-func (a *app) printProposal(p *balance.Proposal, f *proposalFlags) error {
+func (a *app) printProposal(p *balance.Proposal, f *proposalFlags, why string) error {
 	if a.flags.output == kafkaOutput {
 		a.stderrf("%s", strings.Join(slices.Concat(proposalSummary(p), kafkaAdvice(p, f.keepThrottles)), "\n"))
 		return p.WriteKafkaFile(a.out)
 	}
 	var end []string
-	if len(p.Steps) > 0 && !f.dryRun {
-		end = []string{"Nothing was changed: Baton does not carry out proposals yet. With -o kafka, this command prints the file for " +
-			"kafka-reassign-partitions."}
-		if a.flags.output != "table" {
-			a.stderrf("%s", end[0])
+	if len(p.Steps) > 0 && why != "" {
+		if end = []string{why}; a.flags.output != "table" {
+			a.stderrf("%s", why)
 		}
 	}
-	return a.print(p, func(w io.Writer) {
-		loadTable(w, p.Brokers)
-		proposalSteps(w, p.Steps, f.dryRun)
-		_, _ = fmt.Fprintf(w, "\n%s\n", strings.Join(slices.Concat(proposalSummary(p), end), "\n"))
+	return a.print(p, func(w io.Writer) { proposalTable(w, p, f.dryRun, end...) })
+}
+
+// startedProposal is the output of a command that has tried to start a job.
+type startedProposal struct {
+	*balance.Proposal
+	Job *job.Head `json:"job,omitempty"` // absent if it has not started
+}
+
+// startProposal shows a proposal, and starts its plan.
+func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapshot.Document, plan balance.Plan) error {
+	if a.flags.output == "table" {
+		proposalTable(a.namedWriter(a.out), p, false)
+	} else {
+		a.stderrf("%s", strings.Join(proposalSummary(p), "\n"))
+	}
+	started, err := a.startJob(ctx, d, plan)
+	return errors.Join(err, a.print(startedProposal{p, started}, func(w io.Writer) {
+		if started != nil {
+			_, _ = fmt.Fprintf(w, "Job %s has started. `controller job --watch` shows how far it is.\n", started.ID)
+		}
+	}))
+}
+
+func (a *app) startJob(ctx context.Context, d *snapshot.Document, plan balance.Plan) (*job.Head, error) {
+	switch {
+	case d.Controller.Watching:
+		return nil, admin.Refused("nothing was changed: %s", admin.OnlyWatches)
+	case len(plan.Steps) > job.MaxSteps:
+		return nil, proposalError(balance.TooManySteps(len(plan.Steps)))
+	case a.flags.yes:
+	case !a.tty:
+		return nil, errNoTerminal
+	default:
+		if err := a.askYes("Start?"); err != nil {
+			return nil, err
+		}
+	}
+	started, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (job.Head, error) {
+		return cl.StartJob(ctx, plan, a.request(), a.progress)
 	})
+	if err != nil {
+		return nil, err
+	}
+	return &started, nil
+}
+
+// commandLine returns the name of a job: the command with its arguments, and with the flags that have chosen the steps.
+func commandLine(cmd *cobra.Command) string {
+	words := slices.Concat(strings.Fields(cmd.CommandPath())[1:], cmd.Flags().Args())
+	for _, name := range []string{"to", "topics", "exclude-topics", "brokers", "max-bytes"} {
+		if f := cmd.Flags().Lookup(name); f != nil && f.Changed {
+			value := f.Value.String()
+			if list, ok := f.Value.(pflag.SliceValue); ok {
+				value = strings.Join(list.GetSlice(), ",")
+			}
+			words = append(words, "--"+name, value)
+		}
+	}
+	return strings.Join(words, " ")
 }
 
 // proposalProgress returns a function that reports a computation's progress, if it takes long.

@@ -15,6 +15,13 @@ import (
 // listedSteps is how many steps and skipped partitions the text of a proposal lists.
 const listedSteps = 10
 
+// proposalTable prints a proposal for a reader, and some lines after it.
+func proposalTable(w io.Writer, p *balance.Proposal, allSteps bool, end ...string) {
+	loadTable(w, p.Brokers)
+	proposalSteps(w, p.Steps, allSteps)
+	_, _ = fmt.Fprintf(w, "\n%s\n", strings.Join(slices.Concat(proposalSummary(p), end), "\n"))
+}
+
 // loadTable prints each broker's loads before and after a proposal.
 func loadTable(w io.Writer, brokers []balance.Broker) {
 	var table strings.Builder
@@ -128,10 +135,10 @@ func kafkaAdvice(p *balance.Proposal, keepThrottles bool) (lines []string) {
 	if p.Copies > 0 && !keepThrottles {
 		execute += fmt.Sprintf(" --throttle %d", p.Rate)
 	}
-	lines = append(lines, "Nothing was changed: Baton does not carry out proposals yet. Give the file to kafka-reassign-partitions "+
+	lines = append(lines, "Nothing was changed. Give the file to `controller reassign`, or to kafka-reassign-partitions "+
 		execute+", and then to --verify until it has ended.")
 	if p.LeaderChanges > 0 {
-		lines = append(lines, "Afterwards, move the leaders with `controller elect preferred` or kafka-leader-election.")
+		lines = append(lines, "After Kafka's tool, move the leaders with `controller elect preferred` or kafka-leader-election.")
 	}
 	return lines
 }

@@ -14,6 +14,8 @@ import (
 	"baton/admin"
 )
 
+const clearScreen = "\x1b[H\x1b[2J"
+
 func (a *app) watchFlags(c *cobra.Command) {
 	c.Flags().BoolVarP(&a.flags.watch, "watch", "w", false, "repeat until interrupted, and print each change")
 	c.Flags().DurationVar(&a.flags.interval, "interval", 2*time.Second, "time between two updates with --watch")
@@ -53,7 +55,7 @@ func (a *app) watch(ctx context.Context, look func(ctx context.Context, w io.Wri
 		if text := out.String(); text != last {
 			last = text
 			if a.color {
-				text = "\x1b[H\x1b[2J" + text // clears the screen
+				text = clearScreen + text
 			}
 			if _, err := io.WriteString(a.out, text); err != nil {
 				return fmt.Errorf("output: %w", err)

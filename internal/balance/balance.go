@@ -9,7 +9,8 @@
 //  3. It orders the steps so that no disk grows beyond 85 % (order.go).
 //  4. It chooses preferred leaders, which copies nothing (leaders.go).
 //
-// search.go has the search that 2 and 4 share, and refusals.go has the reasons for which there is no proposal.
+// search.go has the search that 2 and 4 share, and refusals.go has the reasons for which there is no proposal. review.go applies the same
+// rules to the steps of a file, and plan.go to a proposal that an operator has approved, before it becomes a job.
 package balance
 
 import (
@@ -39,10 +40,13 @@ type Options struct {
 
 	// Progress, if it is set, is called often with the current activity and the number of loads that are outside of their band.
 	Progress func(activity string, outside int)
+
+	reviews  bool // the steps are given
+	approved bool // and an operator has seen them in this order
 }
 
 // evensOut reports whether replicas may be copied for the sake of the load.
-func (o *Options) evensOut() bool { return len(o.Empty) == 0 && o.Factor == 0 }
+func (o *Options) evensOut() bool { return len(o.Empty) == 0 && o.Factor == 0 && !o.reviews }
 
 // replaces reports whether one broker takes exactly the place of another.
 func (o *Options) replaces() bool { return len(o.Empty) == 1 && len(o.To) == 1 }

@@ -13,22 +13,34 @@ import (
 // maxTotal limits the sum of all sizes and rates, so that no calculation overflows.
 const maxTotal = 1000 * units.PB
 
+// emptied excludes a broker that an operator is about to stop, unless the command names it.
+const emptied = "was emptied by the last job"
+
 // newModel builds the model of a snapshot, unless the snapshot or the options rule out a proposal.
 func newModel(d *snapshot.Document, o *Options) (*model, error) {
 	m := &model{doc: d, options: o, searched: replicaLoads}
+	if err := m.addCluster(); err != nil {
+		return nil, err
+	}
+	return m, m.prepare()
+}
+
+func (m *model) addCluster() error {
 	m.addBrokers()
-	if err := cmp.Or(m.checkOptions(), m.checkCluster()); err != nil {
-		return nil, err
+	if err := cmp.Or(m.checkOptions(), checkIdle(m.doc), m.checkFactor()); err != nil {
+		return err
 	}
-	if err := m.addPartitions(); err != nil {
-		return nil, err
-	}
+	return m.addPartitions()
+}
+
+// prepare checks the receivers, and computes the shares.
+func (m *model) prepare() error {
 	if err := cmp.Or(m.checkBrokers(), m.checkLoad(), m.addRacks()); err != nil {
-		return nil, err
+		return err
 	}
 	m.countLeaders()
 	m.setBands()
-	return m, nil
+	return nil
 }
 
 // addBrokers adds the brokers that the snapshot names anywhere, and gives each its role.
@@ -56,6 +68,9 @@ func (m *model) addBrokers() {
 		*b = broker{id: id, index: int32(i), info: m.doc.Broker(id), rack: noRack}
 		b.addDisks()
 		_, b.excluded = image.MayReceive(id, cluster.Proposed)
+		if b.excluded == "" && wasEmptied(m.doc, id) && !o.reviews && !slices.Contains(o.To, id) && !slices.Contains(o.Brokers, id) {
+			b.excluded = emptied
+		}
 		switch {
 		case slices.Contains(o.Empty, id):
 			b.role = leaver

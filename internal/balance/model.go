@@ -70,6 +70,7 @@ type part struct {
 	size, in    int64 // what a copy costs, and the bytes that are written in a second
 	topic       *topic
 	info        *snapshot.Partition
+	named       *[]string // the log directories that a given step names; a pointer, because few have any
 	stays       reason
 	leader      int32 // the index of the preferred leader in now
 	moved       int32 // the number of its last move; 0: none

@@ -57,10 +57,14 @@ func (m *model) orderSteps() ([]*part, error) {
 		m.unordered = len(left) > 0
 	}
 	if m.unordered && !m.options.evensOut() {
-		return nil, refuse("in no order of the steps does %s find room below %d %% of a disk: add a broker or a disk, or delete data",
-			left[0].name(), fullPercent)
+		return nil, noOrder(left[0].part)
 	}
 	return order, nil
+}
+
+func noOrder(p *part) error {
+	return refuse("in no order of the steps does %s find room below %d %% of a disk: add a broker or a disk, or delete data",
+		p.name(), fullPercent)
 }
 
 // play carries out the steps in their order, but lets a step wait until others have made room for it.
@@ -70,6 +74,9 @@ func (m *model) play(steps []step) (order []*part, left []step) {
 		var waiting []step
 		for i := range left {
 			s := &left[i]
+			if m.options.reviews {
+				m.chooseDisks(s)
+			}
 			if !m.hasRoom(s) || m.limited && !m.isWorthBudget(s, m.options.MaxBytes-bytes) {
 				waiting = append(waiting, *s)
 				continue

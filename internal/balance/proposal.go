@@ -61,6 +61,8 @@ type Step struct {
 	Bytes     int64   `json:"bytes"` // that are copied
 	// LogDirs has a directory or "any" for each replica in After. It is absent if all brokers may choose the directory.
 	LogDirs []string `json:"logDirs,omitempty"`
+
+	named []string // the part of LogDirs that the operator has chosen
 }
 
 // Skipped is a partition that stays as it is.
@@ -140,13 +142,16 @@ func (b *broker) state(now Loads) string {
 // step returns the step of a partition. needsDir says which brokers have to be given the directory.
 func (m *model) step(p *part, needsDir []bool) Step {
 	s := Step{Topic: p.topic.Name, Partition: p.info.Number, Before: p.info.Replicas, Bytes: p.bytes()}
+	if p.named != nil {
+		s.named, s.LogDirs = *p.named, slices.Clone(*p.named)
+	}
 	replicas := slices.Concat(p.now[p.leader:p.leader+1], p.now[:p.leader], p.now[p.leader+1:])
 	for i, r := range replicas {
 		b := &m.brokers[r.broker]
 		s.After = append(s.After, b.id)
-		if r.copied && needsDir[r.broker] {
+		if r.copied && needsDir[r.broker] && !p.hasNamedDir(i) {
 			if s.LogDirs == nil {
-				s.LogDirs = slices.Repeat([]string{"any"}, len(replicas))
+				s.LogDirs = slices.Repeat([]string{anyDir}, len(replicas))
 			}
 			s.LogDirs[i] = b.disks[r.disk].path
 		}

@@ -16,10 +16,12 @@ var seeds = flag.Uint64("seeds", 0, "judge this many small clusters of each kind
 // judged returns the proposal for a cluster and the cluster afterwards. It fails the test if a step breaks a rule.
 func judged(t testing.TB, name string, c *balancetest.Cluster) (*Proposal, *balancetest.Cluster) {
 	t.Helper()
-	p, err := Propose(c.Snapshot(), Options{Empty: c.Empty, Rate: units.GB})
+	d, o := c.Snapshot(), Options{Empty: c.Empty, Rate: units.GB}
+	p, err := Propose(d, o)
 	if err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
+	wantSameJob(t, name, d, o, p)
 	return p, applied(t, name, c, p)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/internal/units"
 	"baton/snapshot"
@@ -30,7 +31,7 @@ func (m *model) checkOptions() error {
 		case isBaton && !slices.Contains(o.Empty, id):
 			return refuse("%d is a Baton, which has no replicas: name a broker", id)
 		case m.broker(id) == nil:
-			return misuse("unknown broker %d: name one of the %s", id, brokerList(m.ids(func(*broker) bool { return true })))
+			return m.unknownBroker(id)
 		case slices.Contains(o.Empty, id) && slices.Contains(o.To, id):
 			return misuse("broker %d cannot receive replicas while it is emptied: remove it from --to", id)
 		}
@@ -43,30 +44,90 @@ func (m *model) checkOptions() error {
 	return nil
 }
 
-// checkCluster checks that nothing else changes where replicas are, and that the new factor lets producers write.
-func (m *model) checkCluster() error {
-	if m.doc.Migration != "" {
-		return refuse("a migration to KRaft has begun (%s): finish it or roll it back first", m.doc.Migration)
+func (m *model) unknownBroker(id int32) error {
+	return misuse("unknown broker %d: name one of the %s", id, brokerList(m.ids(func(*broker) bool { return true })))
+}
+
+// checkIdle checks that nothing else changes where replicas are.
+func checkIdle(d *snapshot.Document) error {
+	if d.Migration != "" {
+		return refuse("a migration to KRaft has begun (%s): finish it or roll it back first", d.Migration)
 	}
-	for t, p := range m.doc.AllPartitions() {
-		if len(p.Adding)+len(p.Removing) > 0 {
-			return refuse("a reassignment of %s-%d is running: wait until `controller status` shows none, or cancel it with "+
+	if j := d.OpenJob(); j != nil {
+		return AnotherJob(j.Head)
+	}
+	for t, p := range d.AllPartitions() {
+		if p.Reassigning() {
+			return refuse("a reassignment of %s-%d is running: wait until `controller job` shows none, or cancel it with "+
 				"kafka-reassign-partitions", t.Name, p.Number)
 		}
 	}
+	return nil
+}
+
+// AnotherJob returns the *Error for a job that has not ended.
+func AnotherJob(h job.Head) error {
+	switch h.State {
+	case job.Paused:
+		return refuse("%s is paused: continue it with `controller job resume`, or end it with `controller job cancel`", h.Name())
+	case job.Cancelling:
+		return refuse("%s is being cancelled: wait for its end with `controller job --watch`", h.Name())
+	default:
+		return refuse("%s is running: wait for its end with `controller job --watch`, or end it with `controller job cancel`", h.Name())
+	}
+}
+
+// checkFactor checks that the new factor lets producers write.
+func (m *model) checkFactor() error {
 	for i := range m.doc.Topics {
 		t, factor := &m.doc.Topics[i], m.options.Factor
-		shrinks := func(p snapshot.Partition) bool { return len(p.Replicas) > factor }
-		switch {
-		case factor == 0 || m.whyTopicStays(&topic{Topic: t}) != free:
-		case factor < int(t.MinISR.Value):
-			return refuse("topic %s would have fewer replicas than its min.insync.replicas, %d: lower that setting first, or choose a "+
-				"higher factor", t.Name, t.MinISR.Value)
-		case t.MinISR.From == snapshot.Unknown && slices.ContainsFunc(t.Partitions, shrinks):
-			return refuse("min.insync.replicas of topic %s cannot be read (%s): try again when it can", t.Name, t.MinISR.Unreadable)
+		if factor == 0 || m.whyTopicStays(&topic{Topic: t}) != free {
+			continue
+		}
+		largest := 0
+		for _, p := range t.Partitions {
+			largest = max(largest, len(p.Replicas))
+		}
+		if factor < int(t.MinISR.Value) {
+			return belowMinISR(t)
+		}
+		if err := checkMinISR(t, factor, largest); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// checkMinISR checks that producers can still write to a partition that loses replicas.
+func checkMinISR(t *snapshot.Topic, factor, before int) error {
+	switch {
+	case factor >= before:
+	case factor < int(t.MinISR.Value):
+		return belowMinISR(t)
+	case t.MinISR.From == snapshot.Unknown:
+		return refuse("min.insync.replicas of topic %s cannot be read (%s): try again when it can", t.Name, t.MinISR.Unreadable)
+	}
+	return nil
+}
+
+func belowMinISR(t *snapshot.Topic) error {
+	return refuse("topic %s would have fewer replicas than its min.insync.replicas, %d: lower that setting first, or choose a "+
+		"higher factor", t.Name, t.MinISR.Value)
+}
+
+// checkRacks checks that none of the changed partitions loses a rack.
+func (m *model) checkRacks(changed []*part) error {
+	losers := slices.DeleteFunc(slices.Clone(changed), func(p *part) bool { return !m.losesRack(p) })
+	if len(losers) == 0 || m.options.AcceptRacks {
+		return nil
+	}
+	what := "add a broker with room in the missing rack"
+	if m.options.reviews {
+		what = "choose brokers in other racks"
+	} else if len(losers[0].now) < len(losers[0].before) {
+		what = "wait until all replicas are in sync"
+	}
+	return refuse("%s would lose a rack (%s): %s, or accept it with --accept-racks", phrase.Many(len(losers), "partition"), names(losers), what)
 }
 
 // checkBrokers checks that the brokers can do what the proposal needs of them.
@@ -83,14 +144,16 @@ func (m *model) checkBrokers() error {
 				phrase.Many(int(b.load[replicaLoad]/piece), "replica"), b.remedy(), b.id)
 		}
 	}
-	if len(m.receivers) == 0 {
+	if len(m.receivers) == 0 && !o.reviews {
 		return refuse("no broker can receive replicas%s: start another broker", m.exclusions())
 	}
 	return nil
 }
 
-// down reports whether the broker is offline, or will be soon.
-func (b *broker) down() bool { return b.info == nil || b.info.Leaving || b.info.Suspected }
+func (b *broker) down() bool { return isDown(b.info) }
+
+// isDown reports whether a broker is offline, or will be soon.
+func isDown(b *snapshot.Broker) bool { return b == nil || b.Leaving || b.Suspected }
 
 // remedy says what lets an excluded broker receive replicas.
 func (b *broker) remedy() string {
@@ -133,6 +196,9 @@ func (m *model) checkLoad() error {
 		case !slices.ContainsFunc(info.LogDirs, func(dir snapshot.LogDir) bool { return dir.Error == "" }):
 			return refuse("all log directories of broker %d have failed: repair them, and restart the broker", b.id)
 		}
+	}
+	if m.options.approved { // the sizes have chosen the steps; now only those of the steps count
+		return nil
 	}
 	all, missing := 0, 0
 	for i := range m.parts {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"baton/internal/phrase"
 	"baton/internal/units"
 )
 
@@ -18,7 +17,6 @@ func (m *model) doRequired() error {
 		}
 	}
 	slices.SortStableFunc(parts, func(a, b *part) int { return cmp.Compare(b.size, a.size) })
-	var losers []*part
 	for n, p := range parts {
 		if n%reportEvery == 0 {
 			m.report("placing replicas")
@@ -30,24 +28,18 @@ func (m *model) doRequired() error {
 		if err := cmp.Or(m.moveFromLeavers(p), m.changeFactor(p)); err != nil {
 			return err
 		}
-		if m.losesRack(p) {
-			losers = append(losers, p)
-		}
 	}
-	if len(losers) > 0 && !m.options.AcceptRacks {
-		what := "add a broker with room in the missing rack"
-		if len(losers[0].now) < len(losers[0].before) {
-			what = "wait until all replicas are in sync"
-		}
-		return refuse("%s would lose a rack (%s): %s, or accept it with --accept-racks",
-			phrase.Many(len(losers), "partition"), names(losers), what)
+	if m.options.evensOut() {
+		return nil
 	}
-	return nil
+	return m.checkRacks(parts)
 }
 
 // needsChange reports whether the partition is not yet as the options ask.
 func (m *model) needsChange(p *part) bool {
 	switch o := m.options; {
+	case o.reviews:
+		return false
 	case o.evensOut():
 		return m.lacksRack(p)
 	case o.Factor > 0:

@@ -19,6 +19,7 @@ func TestTroubledClusters(t *testing.T) {
 		if err != nil {
 			continue
 		}
+		wantSameJob(t, fmt.Sprint("seed ", seed), d, o, p)
 		withSteps += min(uint64(len(p.Steps)), 1)
 		if o.MaxBytes > 0 && p.Bytes > o.MaxBytes {
 			t.Errorf("seed %d: it copies %d bytes with a limit of %d", seed, p.Bytes, o.MaxBytes)

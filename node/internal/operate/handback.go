@@ -15,8 +15,9 @@ import (
 	"baton/zkstore"
 )
 
-// Handback returns the controller role to Kafka's own controller. No Baton claims it again before the next takeover. The order is: write
-// the hold, complete the writes in flight, delete /controller under the fence, wait until a broker has claimed it and sent UpdateMetadata.
+// Handback returns the controller role to Kafka's own controller. No Baton claims it again before the next takeover. The order is: pause
+// the job, write the hold, complete the writes in flight, delete /controller under the fence, wait until a broker has claimed it and sent
+// UpdateMetadata.
 func (c *Commands) Handback(ctx context.Context, req admin.Request, progress func(string)) (_ admin.Handback, err error) {
 	start := time.Now()
 	defer func() { c.Journal.Command("handback", req, start, err) }()
@@ -30,6 +31,9 @@ func (c *Commands) Handback(ctx context.Context, req admin.Request, progress fun
 		return admin.Handback{}, st.Postpone(c.Env.ID(), admin.Refused("%s holds the role: run the command on that Baton", session.Holder(v)))
 	}
 	c.Env.Log.Info("handback requested", zap.String("who", req.Who), zap.String("why", req.Why))
+	if rest := c.handBackJob(ctx, s, req, progress); rest != "" {
+		progress(rest)
+	}
 	done, err := c.Campaign.Handback(ctx, s, zkstore.Hold{Who: req.Who, When: time.Now(), Why: req.Why})
 	if done.Held {
 		progress("hold written: no Baton claims until `controller takeover`")

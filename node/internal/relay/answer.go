@@ -51,13 +51,13 @@ func (r *Relay) answer(ctx context.Context, s exchanger, x *zkstore.Exchange, fi
 	if from == nil {
 		return x.Send(ctx, message(wordRetry, []byte("the session that has sent it is not registered in /baton/members")))
 	}
-	request, err := unpack(first)
-	switch {
-	case err != nil:
-	case answerer == nil:
-		err = errors.New("it accepts no commands")
-	default:
+	var request []byte
+	err := errors.New("it accepts no commands")
+	if answerer != nil {
 		err = s.CheckExchangeACL(ctx)
+	}
+	if err == nil {
+		request, err = collect(ctx, x, first)
 	}
 	if err != nil {
 		return errors.Join(err, x.Send(ctx, message(wordRefused, []byte(err.Error()))))
@@ -67,11 +67,24 @@ func (r *Relay) answer(ctx context.Context, s exchanger, x *zkstore.Exchange, fi
 	})
 }
 
-// unpack returns the request in the first message of an exchange.
-func unpack(first []byte) ([]byte, error) {
-	packed, ok := bytes.CutPrefix(first, message(wordRequest, nil))
-	if !ok {
-		return nil, fmt.Errorf("expected a request, found %.40q", first)
+// collect returns the request that begins with the first message of an exchange.
+func collect(ctx context.Context, x turns, first []byte) (_ []byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, partWait)
+	defer cancel()
+	start, packed, _ := bytes.Cut(first, []byte("\n"))
+	word := string(start)
+	for word == wordUpload {
+		if len(packed) > maxUpload {
+			return nil, fmt.Errorf("expected a compressed request of at most %s", units.Size(maxUpload))
+		}
+		var part []byte
+		if word, part, err = say(ctx, x, wordNext, nil); err != nil {
+			return nil, err
+		}
+		packed = append(packed, part...)
+	}
+	if word != wordRequest {
+		return nil, fmt.Errorf("expected a request, found %.40q", word)
 	}
 	plain, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {

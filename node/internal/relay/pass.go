@@ -37,7 +37,7 @@ func (r *Relay) Pass(ctx context.Context, request []byte, repeatable bool) (_ io
 		return nil, admin.Unreachable("nothing was changed: ZooKeeper has not confirmed the session of this Baton recently")
 	}
 	packed := compress(request)
-	if len(packed) > maxContent {
+	if len(packed) > maxUpload {
 		return nil, admin.Refused("the request is too large to be passed on through ZooKeeper: run the command on %s", batons.Location(*active))
 	}
 
@@ -55,11 +55,12 @@ func (r *Relay) Pass(ctx context.Context, request []byte, repeatable bool) (_ io
 	})
 	defer stop()
 
-	x, err := s.OpenExchange(ctx, to, message(wordRequest, packed))
+	messages := split(packed)
+	x, err := s.OpenExchange(ctx, to, messages[0])
 	if err != nil {
 		return nil, admin.NotBegun(admin.Unreachable("cannot pass the request to %s on %s: %w", name, batons.Location(*active), err))
 	}
-	if err := awaitReady(whileActive, x, name); err != nil {
+	if err := awaitReady(whileActive, x, name, messages[1:]...); err != nil {
 		return nil, err
 	}
 	waiting := ctx
@@ -85,11 +86,29 @@ func (r *Relay) until(ctx context.Context, cause error, over func(role.State) bo
 	return ctx, func() { cancel(nil) }
 }
 
-// awaitReady waits until the active Baton has seen a request. After an error, that has not begun it and never will.
-func awaitReady(ctx context.Context, x turns, name string) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, readyWait, fmt.Errorf("%v have passed", readyWait))
+// split returns the messages of a compressed request.
+func split(packed []byte) (messages [][]byte) {
+	for ; len(packed) > maxContent; packed = packed[maxContent:] {
+		messages = append(messages, message(wordUpload, packed[:maxContent]))
+	}
+	return append(messages, message(wordRequest, packed))
+}
+
+// awaitReady sends the remaining messages of a request, and waits until the active Baton has seen it. After an error, that has not begun
+// it and never will.
+func awaitReady(ctx context.Context, x turns, name string, remaining ...[]byte) error {
+	limit := readyWait
+	if len(remaining) > 0 {
+		limit = partWait
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%v have passed", limit))
 	defer cancel()
 	word, why, err := receive(ctx, x)
+	for ; err == nil && word == wordNext && len(remaining) > 0; remaining = remaining[1:] {
+		if err = x.Send(ctx, remaining[0]); err == nil {
+			word, why, err = receive(ctx, x)
+		}
+	}
 	switch err = cmp.Or(err, context.Cause(ctx)); {
 	case err != nil:
 		return admin.NotBegun(admin.Unreachable("%s has not taken the request from ZooKeeper: %w", name, err))

@@ -2,6 +2,8 @@
 // is. The two take turns in a zkstore.Exchange:
 //
 //	standby            active Baton
+//	upload CONTENT     (the first parts of a large request)
+//	                   next
 //	request CONTENT
 //	                   ready, or retry WHY, or refused WHY
 //	begin
@@ -31,19 +33,21 @@ const (
 	readyWait = 5 * time.Second
 	// beginWait is how long the active Baton accepts begin.
 	beginWait = 5 * time.Second
-	// partWait is how long a standby may take to fetch a part of the response.
+	// partWait is how long a standby may take to fetch a part of the response, or to send a large request.
 	partWait = 30 * time.Second
 
-	// maxContent is the limit for a request and for a part of a response, compressed. The rest of a message is for its word.
+	// maxContent is the limit for a part of a request or a response, compressed. The rest of a message is for its word.
 	maxContent = zkstore.MaxMessage - 16
 	// maxRequest is the limit for a request that is not compressed.
-	maxRequest = 16 << 20
-	// maxResponse is the limit for a response, compressed. All of it is written to ZooKeeper's transaction log.
+	maxRequest = admin.MaxBody + 64<<10
+	// maxResponse and maxUpload are the limits for a response and a request, compressed. All of it is written to ZooKeeper's transaction log.
 	maxResponse = 16 << 20
+	maxUpload   = maxResponse
 )
 
 // The words of the messages.
 const (
+	wordUpload  = "upload"
 	wordRequest = "request"
 	wordReady   = "ready"
 	wordBegin   = "begin"

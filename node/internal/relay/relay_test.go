@@ -106,8 +106,24 @@ func TestInvalidRequests(t *testing.T) {
 		"expected a compressed request": message(wordRequest, []byte("drain 1")),
 		"expected a request of at most": message(wordRequest, compress(make([]byte, maxRequest+1))),
 	} {
-		if _, err := unpack(first); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := collect(t.Context(), nil, first); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
+	}
+}
+
+func TestLargeRequestsPassInParts(t *testing.T) {
+	request := make([]byte, 3*maxContent) // it cannot be compressed
+	_, _ = rand.Read(request)
+	ctx, there, back := t.Context(), make(chan []byte, 1), make(chan []byte, 1)
+	messages, got := split(compress(request)), make(chan []byte, 1)
+	go func() {
+		x := side{t, back, there}
+		collected, _ := collect(ctx, x, messages[0])
+		got <- collected
+		_ = x.Send(ctx, message(wordReady, nil))
+	}()
+	if err := awaitReady(ctx, side{t, there, back}, "Baton 1", messages[1:]...); err != nil || !bytes.Equal(<-got, request) {
+		t.Errorf("the request has not arrived in %d parts: %v", len(messages), err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/epoch"
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/node/internal/liveness"
 	"baton/node/internal/record"
@@ -134,6 +135,19 @@ func (c *Campaign) stop(ctx context.Context, s session.Session) {
 	}
 	if err := s.Release(ctx, c.endTerm(ctx, s, errors.New("stopping"), true).Fence()); err != nil {
 		log.Warn("cannot delete /controller", zap.Error(err))
+	}
+	c.warnOfJob(ctx, s)
+}
+
+// warnOfJob says what remains of a job when the last Baton stops. Its steps are not taken back, because most stops are restarts.
+func (c *Campaign) warnOfJob(ctx context.Context, s session.Session) {
+	jobs, ok := s.(session.Jobs)
+	if !ok {
+		return
+	}
+	if h, _ := jobs.ReadJobHead(ctx); h != nil && h.State != job.Ended {
+		c.Env.Log.Warn("stopping during a job: Kafka's controller finishes its running steps, and their throttles stay until a Baton is "+
+			"active again, or until `controller job cancel --config FILE`", zap.String("job", h.Command))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"baton/controller"
 	"baton/epoch"
 	"baton/internal/acl"
+	"baton/internal/job"
 	"baton/internal/secure/sasl"
 	"baton/partition"
 	"baton/planner"
@@ -82,6 +83,16 @@ type Records interface {
 	ReadHosts(ctx context.Context) (map[int32]zkstore.Host, error)
 	AddHosts(ctx context.Context, registered map[int32]zkstore.Host) error
 }
+
+// Jobs is a session that keeps the job. Simplified sessions of tests do not.
+type Jobs interface {
+	ReadJobHead(ctx context.Context) (*job.Head, error)
+	StartJob(ctx context.Context, j job.Job) error
+	ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error)
+	EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJob, error)
+}
+
+var _ Jobs = ZooKeeper{}
 
 // Questions is the part of a session through which Batons ask each other whether they reach a process.
 type Questions interface {

@@ -1,0 +1,207 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"baton/admin"
+	"baton/internal/balance"
+	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
+	"baton/snapshot"
+)
+
+const (
+	// barWidth is the length of a progress bar, in characters.
+	barWidth = 30
+	// listedCopies is how many copies, remarks and reassignments the text of a job lists.
+	listedCopies = 10
+)
+
+// jobTable prints a job, and the reassignments of other tools. bar: it is for a terminal.
+func jobTable(w io.Writer, r jobReport, bar bool) {
+	if r.Progress == nil {
+		_, _ = fmt.Fprintln(w, "There is no job. `controller balance`, `empty-broker`, `replication-factor` and `reassign` start one.")
+	} else {
+		columns(w, func(line func(...any)) { jobFacts(line, r.Progress, bar) })
+		copiesTable(w, r.Copies)
+	}
+	reassignmentsTable(w, r.Reassignments)
+}
+
+func jobFacts(line func(...any), p *job.Progress, bar bool) {
+	line("Job:", printable(p.Command)+" ("+p.ID+")")
+	line("Started:", operatorAndTime(job.Change{Who: p.Who, Why: p.Why, Since: p.Since}))
+	line("State:", jobState(p))
+	progress := fmt.Sprintf("%d %%: %s", p.Percent(), p.Summary())
+	if done := p.Percent() * barWidth / 100; bar {
+		progress = "[" + strings.Repeat("#", done) + strings.Repeat("-", barWidth-done) + "] " + progress
+	}
+	line("Progress:", progress)
+	if p.State != job.Ended {
+		line("Steps:", fmt.Sprintf("%s running, %s waiting", phrase.Thousands(p.Running), phrase.Thousands(p.Waiting)))
+		line("Rate:", jobRate(p))
+	}
+	for _, wait := range p.Waits {
+		text := printable(wait.Text)
+		if wait.Seconds > 0 {
+			text += " (for " + balance.Duration(wait.Seconds) + ")"
+		}
+		line("Waits:", text)
+	}
+	for _, r := range p.Remarks[:min(len(p.Remarks), listedCopies)] {
+		line("Note:", remarkText(r))
+	}
+	if len(p.Remarks) > listedCopies {
+		line("Note:", "-o json and `controller history` have more")
+	}
+	if len(p.Leaving) > 0 && p.State == job.Ended {
+		line("Emptied:", phrase.IDs(p.Leaving)+": no new partitions are placed there until the broker stops, or until `controller job cancel`")
+	}
+}
+
+func remarkText(r job.Remark) string {
+	return printable(fmt.Sprintf("%s-%d: %s", r.Topic, r.Partition, r.Text))
+}
+
+func operatorAndTime(c job.Change) string {
+	return printable(fmt.Sprintf("%s by %s%s", jobTime(c.Since), cmp.Or(c.Who, "an operator"), prefixed(": ", c.Why)))
+}
+
+func jobTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.DateTime) + " UTC" }
+
+func jobState(p *job.Progress) string {
+	switch {
+	case p.Result != nil:
+		return fmt.Sprintf("ended %s, after %s", jobTime(p.Result.Ended), balance.Duration(max(p.Result.Ended-p.Since, 0)/1000))
+	case p.State == job.Running || p.Changed == nil:
+		return string(p.State)
+	case p.TakeBack:
+		return "paused for a hand-back since " + operatorAndTime(*p.Changed)
+	}
+	return string(p.State) + " since " + operatorAndTime(*p.Changed)
+}
+
+func jobRate(p *job.Progress) string {
+	switch {
+	case p.KeepThrottles:
+		return "as the operator's own throttles allow"
+	case p.RateNow > 0 && p.RateNow < p.Rate:
+		return fmt.Sprintf("%s for each receiver, instead of %s", units.Rate(p.RateNow), units.Rate(p.Rate))
+	}
+	return units.Rate(p.Rate) + " for each receiver"
+}
+
+func copiesTable(w io.Writer, copies []job.Copy) {
+	if len(copies) == 0 {
+		return
+	}
+	nextTable(w, func(line func(...any)) {
+		line("PARTITION", "FROM", "TO", "COPIED")
+		for _, c := range copies[:min(len(copies), listedCopies)] {
+			copied := units.Size(c.CopiedBytes) + " of " + units.Size(c.Bytes)
+			if c.Stuck {
+				copied += ", stuck"
+			}
+			line(fmt.Sprintf("%s-%d", printable(c.Topic), c.Partition), leader(c.From), c.To, copied)
+		}
+	})
+	andMore(w, len(copies)-listedCopies, "-o json lists them")
+}
+
+func reassignmentsTable(w io.Writer, all []snapshot.Reassignment) {
+	if len(all) == 0 {
+		return
+	}
+	_, _ = fmt.Fprintln(w, "\nReassignments of other tools:")
+	columns(w, func(line func(...any)) {
+		line("TOPIC", "PARTITIONS", "PROGRESS")
+		for _, r := range all[:min(len(all), listedCopies)] {
+			line(printable(r.Topic), r.Partitions, reassignmentProgress(r))
+		}
+	})
+	andMore(w, len(all)-listedCopies, "-o json lists all")
+}
+
+func reassignmentProgress(r snapshot.Reassignment) string {
+	text := fmt.Sprintf("%d of %s in sync", r.InSync, phrase.Many(r.Adding, "new replica"))
+	if r.Bytes > 0 {
+		text += fmt.Sprintf(", %s of %s copied", units.Size(r.CopiedBytes), units.Size(r.Bytes))
+	}
+	if len(r.Offline) > 0 {
+		text += "; waits for offline brokers: " + phrase.IDs(r.Offline)
+	}
+	return text
+}
+
+// jobScreen prints the changes that `job --watch` sees. A terminal gets the whole table again. A log gets lines, and only news.
+type jobScreen struct {
+	*app
+	last string          // the last table or document
+	told map[string]bool // the keys of the last report's lines
+}
+
+func (s *jobScreen) show(r jobReport) error {
+	var out strings.Builder
+	if s.flags.output == "table" && !s.color {
+		s.news(s.namedWriter(&out), r)
+		_, err := io.WriteString(s.out, out.String())
+		return err
+	}
+	if err := s.printTo(&out, r, func(w io.Writer) { jobTable(w, r, true) }); err != nil || out.String() == s.last {
+		return err
+	}
+	text := out.String()
+	if s.last = text; s.flags.output == "table" {
+		text = clearScreen + text
+	}
+	_, err := io.WriteString(s.out, text)
+	return err
+}
+
+// news prints the lines that the last report did not have. The bytes and the time left change with each report, so they are no news.
+func (s *jobScreen) news(w io.Writer, r jobReport) {
+	told := map[string]bool{}
+	tell := func(key, text string) {
+		if told[key] = true; !s.told[key] {
+			_, _ = fmt.Fprintf(w, "%s  %s\n", time.Now().UTC().Format(time.TimeOnly), text)
+		}
+	}
+	if p := r.Progress; p != nil {
+		tell(p.ID, fmt.Sprintf("job %s: %s", p.ID, printable(p.Command)))
+		tell(fmt.Sprint(p.State, p.Percent(), 100*(p.Done+p.Skipped)/max(p.Steps, 1)),
+			fmt.Sprintf("%s, %d %%: %s", p.State, p.Percent(), p.Summary()))
+		for _, wait := range p.Waits {
+			tell(fmt.Sprint(wait.Kind, wait.Brokers, wait.NeedsOperator), "waits: "+printable(wait.Text))
+		}
+		for _, remark := range p.Remarks {
+			tell(remarkText(remark), remarkText(remark))
+		}
+	}
+	for _, other := range r.Reassignments {
+		tell(fmt.Sprint(other.Topic, " ", other.Partitions, other.InSync, other.Offline, 100*other.CopiedBytes/max(other.Bytes, 1)),
+			fmt.Sprintf("another tool reassigns %s: %s", printable(other.Topic), reassignmentProgress(other)))
+	}
+	if !r.open() && len(r.Reassignments) == 0 {
+		tell("idle", "no reassignment is running")
+	}
+	s.told = told
+}
+
+func jobAtHandback(st admin.Status) string {
+	if st.Job == nil || st.Job.State == job.Ended {
+		return ""
+	}
+	return "\n      Baton first pauses " + st.Job.Name() + ", takes back its running steps and removes its throttles, for ten seconds at most."
+}
+
+func jobAtHandover(st admin.Status) string {
+	if st.Job == nil || st.Job.State == job.Ended {
+		return ""
+	}
+	return "\n      The successor continues " + st.Job.Name() + ", unless its release has no jobs."
+}

@@ -1,0 +1,139 @@
+package balance
+
+import (
+	"slices"
+
+	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/snapshot"
+)
+
+// Plan is a proposal that an operator has approved. The active Baton checks it again, and makes a job of it.
+type Plan struct {
+	Command string     `json:"command"`           // such as "empty-broker 3 --to 7"
+	Rate    int64      `json:"rate,omitempty"`    // bytes a second for each receiver; absent: 30 MB/s
+	Leaving []int32    `json:"leaving,omitempty"` // the brokers that the job empties
+	Offline []int32    `json:"offline,omitempty"` // the brokers that the operator has seen offline
+	Steps   []job.Step `json:"steps"`
+
+	AcceptRacks   bool `json:"acceptRacks,omitempty"`
+	KeepThrottles bool `json:"keepThrottles,omitempty"`
+}
+
+// Plan returns the plan of a proposal that was made of d with the options o.
+func (p *Proposal) Plan(d *snapshot.Document, o Options, command string) Plan {
+	plan := Plan{Command: command, Rate: p.Rate, Leaving: o.Empty, Offline: offlineBrokers(d), AcceptRacks: o.AcceptRacks,
+		KeepThrottles: o.KeepThrottles}
+	hasDirs := false
+	for _, s := range p.Steps {
+		plan.Steps = append(plan.Steps, job.Step{Topic: s.Topic, Created: d.Topic(s.Topic).Created, Partition: s.Partition,
+			Before: s.Before, After: s.After, LogDirs: s.named})
+		hasDirs = hasDirs || !slices.Equal(s.LogDirs, s.named)
+	}
+	// A job chooses each disk when its step starts, and knows more then. So it gets the proposal's choices only if it needs them.
+	if hasDirs {
+		if _, err := plan.Check(d); err != nil {
+			for i, s := range p.Steps {
+				plan.Steps[i].LogDirs = s.LogDirs
+			}
+		}
+	}
+	return plan
+}
+
+// offlineBrokers returns the brokers with replicas that are offline, or will be soon.
+func offlineBrokers(d *snapshot.Document) (ids []int32) {
+	for _, p := range d.AllPartitions() {
+		for _, id := range p.Replicas {
+			if i, found := slices.BinarySearch(ids, id); !found && isDown(d.Broker(id)) {
+				ids = slices.Insert(ids, i, id)
+			}
+		}
+	}
+	return ids
+}
+
+// Check applies the rules of a proposal to the plan and a newer snapshot. It returns the job without its id, operator and time, or an
+// *Error.
+func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
+	switch n := len(p.Steps); {
+	case n == 0 || p.Rate < 0:
+		return job.Job{}, misuse("expected at least one step and a positive rate, found %d and %d", n, p.Rate)
+	case n > job.MaxSteps:
+		return job.Job{}, TooManySteps(n)
+	}
+	if err := checkIdle(d); err != nil {
+		return job.Job{}, err
+	}
+	targets, err := p.targets(d)
+	if err != nil {
+		return job.Job{}, err
+	}
+	o := Options{Empty: p.Leaving, Rate: p.Rate, AcceptRacks: p.AcceptRacks, KeepThrottles: p.KeepThrottles, approved: true}
+	checked, err := Review(d, targets, o, nil)
+	switch {
+	case err != nil:
+		return job.Job{}, err
+	case len(checked.Skipped) > 0:
+		s := checked.Skipped[0]
+		return job.Job{}, outdated("%s-%d cannot move any more, because %s", s.Topic, s.Partition, s.Why)
+	}
+	j := job.Job{Head: job.Head{Command: p.Command, Steps: len(checked.Steps), Rate: checked.Rate, Offline: offlineBrokers(d),
+		KeepThrottles: p.KeepThrottles, State: job.Running}}
+	for _, id := range j.Offline {
+		if !slices.Contains(p.Offline, id) && !slices.Contains(p.Leaving, id) {
+			return job.Job{}, outdated("broker %d has gone offline, or is shutting down", id)
+		}
+	}
+	for _, s := range checked.Steps {
+		t := d.Topic(s.Topic)
+		j.Steps = append(j.Steps, job.Step{Topic: s.Topic, Created: t.Created, Partition: s.Partition, Before: s.Before, After: s.After,
+			Size: max(copySize(t.Partition(s.Partition)), 0), LogDirs: s.named})
+	}
+	j.Leaving = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Leaving, stillEmpty(d, checked)))))
+	return j, nil
+}
+
+// TooManySteps returns the *Error for more steps than a job can have.
+func TooManySteps(n int) error {
+	return refuse("a job has at most %s steps, and these are %s: change fewer topics at a time, with --exclude-topics",
+		phrase.Thousands(job.MaxSteps), phrase.Thousands(n))
+}
+
+// targets returns the targets of the steps, if their partitions are still as the operator has seen them.
+func (p *Plan) targets(d *snapshot.Document) ([]Target, error) {
+	targets := make([]Target, len(p.Steps))
+	for i := range p.Steps {
+		s := &p.Steps[i]
+		targets[i] = Target{s.Topic, s.Partition, s.After, s.LogDirs}
+		switch state, now := d.StateOf(s); {
+		case slices.Equal(s.Before, s.After):
+			return nil, misuse("the step of %s changes nothing: expected other replicas after it than before", targets[i].name())
+		case now == nil:
+			return nil, outdated("%s does not exist any more, or its topic was recreated", targets[i].name())
+		case state != job.StepWaiting:
+			return nil, outdated("%s has the replicas %s, and not %s any more", targets[i].name(), phrase.IDs(now.Replicas), phrase.IDs(s.Before))
+		}
+	}
+	return targets, nil
+}
+
+func outdated(format string, args ...any) error {
+	return refuse(format+": run the command again for a new proposal", args...)
+}
+
+// stillEmpty returns the brokers that the last job has emptied, and that get nothing from a proposal. They have not been stopped yet, so
+// the next job has to keep new partitions away from them, too.
+func stillEmpty(d *snapshot.Document, p *Proposal) (ids []int32) {
+	for _, b := range p.Brokers {
+		if wasEmptied(d, b.ID) && b.Then.Replicas == 0 {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
+// wasEmptied reports whether a job that has ended has emptied a broker, which has not been stopped since.
+func wasEmptied(d *snapshot.Document, id int32) bool {
+	return d.Job != nil && d.Job.State == job.Ended && slices.Contains(d.Job.Leaving, id)
+}

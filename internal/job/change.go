@@ -1,0 +1,65 @@
+package job
+
+import "errors"
+
+// This file has what operators can do with a job. Each change accepts its own result, because a write is repeated after a lost reply.
+
+// These errors say why a job cannot be paused or resumed.
+var (
+	ErrEnded      = errors.New("the job has ended")
+	ErrCancelling = errors.New("the job is being cancelled")
+)
+
+func (h *Head) checkOpen() error {
+	switch h.State {
+	case Ended:
+		return ErrEnded
+	case Cancelling:
+		return ErrCancelling
+	case Running, Paused:
+	}
+	return nil
+}
+
+// Pause lets no further step start.
+func (h *Head) Pause(by Change) error {
+	if h.State == Running {
+		h.State, h.Changed = Paused, &by
+	}
+	return h.checkOpen()
+}
+
+// Resume continues a job, with another rate unless that is 0. For a job that is running, it ends the slow-down after trouble.
+func (h *Head) Resume(by Change, rate int64) error {
+	if err := h.checkOpen(); err != nil {
+		return err
+	}
+	h.State, h.TakeBack, h.Changed = Running, false, &by
+	if rate > 0 {
+		h.Rate = rate
+	}
+	return nil
+}
+
+// Cancel takes back the running steps, and ends the job. After the end, it lets the brokers that the job has emptied get partitions again.
+func (h *Head) Cancel(by Change) {
+	switch h.State {
+	case Running, Paused:
+		h.State, h.TakeBack, h.Changed = Cancelling, false, &by
+	case Ended:
+		h.Leaving = nil
+	case Cancelling:
+	}
+}
+
+// HandBack pauses the job and takes back its running steps, because the role returns to Kafka's controller.
+func (h *Head) HandBack(by Change) {
+	if h.checkOpen() == nil && !h.TakeBack {
+		h.State, h.TakeBack, h.Changed = Paused, true, &by
+	}
+}
+
+// Complete reports whether the job has ended with all its steps done and its brokers empty.
+func (h *Head) Complete() bool {
+	return h.State == Ended && h.Result != nil && h.Result.Done == h.Steps && h.Result.Remaining == 0
+}

@@ -1,0 +1,147 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"baton/admin"
+	"baton/internal/balance"
+	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
+	"baton/node/internal/session"
+	"baton/zkstore"
+)
+
+const (
+	// storeJobWait is how long ZooKeeper may take to store the steps of a job, and changeJobWait to change it.
+	storeJobWait  = time.Minute
+	changeJobWait = 30 * time.Second
+	// maxJobText limits the command and the reason of a job, in characters, because each report repeats them.
+	maxJobText = 1000
+)
+
+// readyForJobs is ready for the commands of a job.
+func (c *Commands) readyForJobs(ctx context.Context) (session.Jobs, zkstore.RoleView, error) {
+	s, v, err := c.ready(ctx)
+	store, ok := s.(session.Jobs)
+	if err == nil && !ok {
+		err = admin.Refused("this Baton cannot store jobs")
+	}
+	return store, v, err
+}
+
+// StartJob checks a plan against the cluster as it is now, and stores it as a job. The planner learns of it from ZooKeeper.
+func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Request) (_ job.Head, err error) {
+	begun := time.Now()
+	plan.Command = shortened(cmp.Or(plan.Command, "reassign"))
+	what := fmt.Sprintf("%s, a job of %s", plan.Command, phrase.Many(len(plan.Steps), "step"))
+	defer func() { c.Journal.Command(what, req, begun, err) }()
+	store, v, err := c.readyForJobs(ctx)
+	if err != nil {
+		return job.Head{}, err
+	}
+	if _, err := c.active(ctx); err != nil {
+		if brokerIsActive(v) && !admin.IsNotBegun(err) {
+			err = admin.Refused("nothing was changed: %s", admin.OnlyWatches)
+		}
+		return job.Head{}, err
+	}
+	d, err := c.View.Snapshot(ctx, nil)
+	if err != nil {
+		return job.Head{}, err
+	}
+	j, err := plan.Check(d)
+	if e, ok := errors.AsType[*balance.Error](err); ok && e.Usage {
+		return job.Head{}, admin.Usage("%w", err)
+	} else if err != nil {
+		return job.Head{}, admin.Refused("nothing was changed: %w", err)
+	}
+	j.ID = begun.UTC().Format("20060102-150405-") + strings.ToLower(rand.Text()[:4])
+	j.Who, j.Why, j.Since = shortened(req.Who), shortened(req.Why), begun.UnixMilli()
+	ctx, cancel := context.WithTimeout(ctx, storeJobWait)
+	defer cancel()
+	return j.Head, jobError(store.StartJob(ctx, j))
+}
+
+func brokerIsActive(v zkstore.RoleView) bool { return v.Controller != nil && v.Controller.Baton == nil }
+
+func shortened(text string) string {
+	if runes := []rune(text); len(runes) > maxJobText {
+		return string(runes[:maxJobText-1]) + "…"
+	}
+	return text
+}
+
+// jobError gives the error of a write of the job its kind.
+func jobError(err error) error {
+	running, isRunning := errors.AsType[*zkstore.JobRunningError](err)
+	switch {
+	case err == nil || admin.KindOf(err) == admin.KindRefused:
+		return err
+	case isRunning:
+		return admin.Refused("nothing was changed: %w", balance.AnotherJob(running.Other))
+	case errors.Is(err, zkstore.ErrNoJob), errors.Is(err, zkstore.ErrInvalid):
+		return admin.Refused("nothing was changed: %w", err)
+	}
+	return admin.Unreachable("the outcome is unknown, see `controller job`: %w", err)
+}
+
+func changeBy(req admin.Request, at time.Time) job.Change {
+	return job.Change{Who: shortened(req.Who), Why: shortened(req.Why), Since: at.UnixMilli()}
+}
+
+// ChangeJob pauses, resumes or cancels the job. It only writes to ZooKeeper, so it works in every role.
+func (c *Commands) ChangeJob(ctx context.Context, action admin.JobAction, change admin.JobChange,
+	req admin.Request) (_ admin.JobChanged, err error) {
+	begun, what := time.Now(), "job "+string(action)
+	if change.Rate > 0 {
+		what += " at " + units.Rate(change.Rate)
+	}
+	defer func() { c.Journal.Command(what, req, begun, err) }()
+	store, v, err := c.readyForJobs(ctx)
+	if err != nil {
+		return admin.JobChanged{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, changeJobWait)
+	defer cancel()
+	h, err := store.ChangeJob(ctx, func(h *job.Head) error { return action.Apply(h, change, changeBy(req, begun)) })
+	if err != nil {
+		return admin.JobChanged{}, jobError(err)
+	}
+	// Without any controller, a Baton is about to claim the role, and takes the running steps back.
+	if h.State == job.Cancelling && brokerIsActive(v) {
+		switch ended, err := store.EndCancelledJob(ctx, h.ID); {
+		case err == nil:
+			return admin.CancelledWithoutBaton(ended.Head, ended.Throttles, ended.Running), nil
+		case !errors.Is(err, zkstore.ErrBatonActive):
+			return admin.JobChanged{}, admin.JobNotEnded(err)
+		}
+	}
+	return admin.JobChanged{Job: h, Done: describeChange(h, brokerIsActive(v))}, nil
+}
+
+// describeChange says what follows from the new state of a job.
+func describeChange(h job.Head, brokerLeads bool) string {
+	switch {
+	case h.State == job.Ended:
+		return admin.JobHasEnded
+	case h.State == job.Cancelling:
+		return "The job is being cancelled: Baton takes back the running steps, and removes the throttles. " +
+			"`controller job --watch` waits for that."
+	case h.State == job.Paused && brokerLeads:
+		return "The job is paused, and stays so after `controller takeover`."
+	case h.State == job.Paused:
+		return "The job is paused: no step starts, and running copies get the lowest rate. `controller job resume` continues it."
+	case brokerLeads:
+		return "The job continues after `controller takeover`, because a broker is the controller now."
+	case h.KeepThrottles:
+		return "The job continues, under the throttles that it has not set itself."
+	}
+	return fmt.Sprintf("The job continues at up to %s.", units.Rate(h.Rate))
+}

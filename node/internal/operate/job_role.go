@@ -1,0 +1,98 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"baton/admin"
+	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/internal/sleep"
+	"baton/node/internal/session"
+	"baton/zkstore"
+)
+
+// This file has what becomes of the job when the role moves between Baton and the brokers.
+
+const (
+	// takeBackWait is how long a hand-back waits for the job. It is the emergency exit, so it never waits for a copy.
+	takeBackWait = 10 * time.Second
+	// takeBackPoll is how often it looks whether the job is idle.
+	takeBackPoll = 100 * time.Millisecond
+)
+
+// handBackJob pauses the job, and waits until its running steps are taken back and its throttles are removed. It returns what remains of
+// the job. No failure prevents the hand-back.
+func (c *Commands) handBackJob(ctx context.Context, s session.Session, req admin.Request, progress func(string)) string {
+	store, ok := s.(session.Jobs)
+	if !ok {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, takeBackWait)
+	defer cancel()
+	by := changeBy(req, time.Now())
+	h, err := store.ChangeJob(ctx, func(h *job.Head) error {
+		h.HandBack(by)
+		return nil
+	})
+	switch {
+	case errors.Is(err, zkstore.ErrNoJob) || err == nil && h.State == job.Ended:
+		return ""
+	case err != nil:
+		return fmt.Sprintf("if there is a job, it could not be paused: %v; `controller load` shows whether throttles remain", err)
+	}
+	t := c.Role.State().Current()
+	if t == nil {
+		p, _ := c.View.Job(ctx) // without it, the text says that the rest is unknown
+		return describeRest(p)
+	}
+	progress(h.Name() + " starts no more steps; its running steps are taken back, and its throttles removed")
+	var last *job.Progress
+	for {
+		p, err := t.Job(ctx)
+		if err == nil && p != nil && p.ID == h.ID {
+			last = p
+			if hasSeenChange := p.TakeBack || p.State == job.Ended; hasSeenChange && p.Idle() {
+				break
+			}
+		}
+		if err != nil || !sleep.For(ctx, takeBackPoll) {
+			break
+		}
+	}
+	return describeRest(last)
+}
+
+// describeRest says what remains of a job after a hand-back. p is nil if that is unknown.
+func describeRest(p *job.Progress) string {
+	switch {
+	case p == nil || !p.Idle() && p.Running+p.Throttles == 0:
+		return "it is unknown whether steps of the job still run: see `controller job`; `controller job cancel` removes its throttles"
+	case p.State == job.Ended:
+		return "the job has ended: " + p.Summary()
+	case p.Idle() && p.State == job.Paused:
+		return fmt.Sprintf("the job is paused (%s); no step runs, and no throttle remains; it continues after `controller takeover` and "+
+			"`controller job resume`", p.Summary())
+	}
+	return fmt.Sprintf("Kafka's controller finishes %s of the job, and its throttles remain in %s; the next active Baton removes them, "+
+		"and so does `controller job cancel`", phrase.Many(p.Running, "running step"), phrase.Many(p.Throttles, "configuration"))
+}
+
+// reportJob tells the operator of a takeover what becomes of a job that has not ended.
+func reportJob(ctx context.Context, s session.Session, progress func(string)) {
+	store, ok := s.(session.Jobs)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, session.Patience)
+	defer cancel()
+	switch h, _ := store.ReadJobHead(ctx); { // the verdict reports an unreadable job
+	case h == nil || h.State == job.Ended:
+	case h.State == job.Paused:
+		progress(h.Name() + " stays paused until `controller job resume`")
+	default:
+		progress(h.Name() + " is continued: see `controller job`")
+	}
+}

@@ -1,0 +1,81 @@
+package zkstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"baton/internal/job"
+	"baton/jute"
+	"baton/partition"
+)
+
+// ErrBatonActive says that a Baton is the active controller, which ends a cancelled job itself.
+var ErrBatonActive = errors.New("a Baton is the active controller")
+
+// EndedJob is a job that was ended without a Baton.
+type EndedJob struct {
+	Head      job.Head
+	Throttles int // the brokers and topics whose throttles were removed
+	Running   int // the steps that Kafka's controller still has to finish
+}
+
+// EndCancelledJob removes the throttles of a job that is being cancelled, and ends it. It takes no step back: only a controller can. The
+// last write checks the controller epoch, because a Baton that claims the role meanwhile may set throttles again.
+func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob, _ error) {
+	for {
+		role, err := s.ReadRole(ctx)
+		if err != nil {
+			return out, err
+		}
+		j, n, err := s.readJob(ctx, s.conn.Read, nil)
+		switch {
+		case err != nil:
+			return out, err
+		case j == nil || j.ID != id || j.State != job.Cancelling && j.State != job.Ended:
+			return out, fmt.Errorf("%w: job %s is not being cancelled", ErrChanged, id)
+		case j.State == job.Ended:
+			out.Head = j.Head
+			return out, nil
+		case role.Controller != nil && role.Controller.Baton != nil:
+			return out, ErrBatonActive
+		}
+		removed, err := s.RemoveThrottles(ctx, j)
+		if out.Throttles += removed; err != nil {
+			return out, fmt.Errorf("cannot remove all throttles of the job: %w", err)
+		}
+		p, err := s.countSteps(ctx, j)
+		if err != nil {
+			return out, err
+		}
+		out.Head, out.Running = j.Head, p.Running
+		out.Head.State, out.Head.Leaving = job.Ended, nil
+		out.Head.Result = &job.Result{Ended: s.conn.Now().UnixMilli(), Cancelled: true, Done: p.Done, Skipped: p.Skipped}
+		ops := []jute.MultiOp{s.opSet(pathJob, encodeJobHead(out.Head), n.Stat.Version)}
+		if role.EpochVersion >= 0 {
+			ops = append(ops, s.opCheck(pathControllerEpoch, role.EpochVersion))
+		}
+		if again, err := s.transact(ctx, "ending the job", ops); !again {
+			return out, err
+		}
+	}
+}
+
+// countSteps reads the topics of a job, and counts its steps by their states.
+func (s *Session) countSteps(ctx context.Context, j *job.Job) (job.Progress, error) {
+	created := map[string]int64{}
+	for i := range j.Steps {
+		created[j.Steps[i].Topic] = 0
+	}
+	read, err := s.unclaimed().topicsAtOnce(ctx, slices.Sorted(maps.Keys(created)))
+	assignments := map[partition.ID]*partition.Assignment{}
+	for _, t := range read.Topics {
+		created[t.Name] = t.Created
+		for i, p := range t.Partitions {
+			assignments[partition.ID{Topic: t.Name, Number: p.Number}] = &t.Partitions[i].Assignment
+		}
+	}
+	return j.Progress(func(step *job.Step) job.StepState { return step.State(created[step.Topic], assignments[step.ID()]) }), err
+}
