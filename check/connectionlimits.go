@@ -145,7 +145,8 @@ func (f *Facts) readConnectionRates(ctx context.Context, r Reader) {
 	}
 }
 
-// connectionRates warns of a quota that the relayed logins of many clients exceed together. Brokers then close Baton's own connections, too.
+// connectionRates warns of a quota that the relayed logins of many clients exceed together. Brokers then close Baton's own
+// connections, too.
 func (e *evaluation) connectionRates() {
 	const item = "connection_creation_rate"
 	for _, from := range slices.SortedFunc(maps.Keys(e.ConnectionRates), netip.Addr.Compare) {

@@ -129,7 +129,9 @@ func clientsWith(logins ...string) string {
 }
 
 // services returns the service on each listener of the brokers. The parameters are those of LimitedListeners.
-func services(c *config.Config, brokers []cluster.Broker, logins func(string) config.BrokerLogins, closed func(string) string) (out []service) {
+func services(c *config.Config, brokers []cluster.Broker, logins func(string) config.BrokerLogins,
+	closed func(string) string,
+) (out []service) {
 	protocols := map[string]int16{}
 	for _, b := range brokers {
 		for _, x := range b.Endpoints {

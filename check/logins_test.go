@@ -103,7 +103,8 @@ func TestWhoCanDoWhat(t *testing.T) {
 		x.change(f)
 		found := findingsOf(f, "listener CLIENT")
 		warned := len(found) == 2 && found[1].Level == Warn && found[1].Fix != "" && strings.Contains(found[1].Detail, x.warning)
-		if found[0].Level != OK || !strings.HasSuffix(found[0].Detail, x.access) || x.warning == "" && len(found) > 1 || x.warning != "" && !warned {
+		if found[0].Level != OK || !strings.HasSuffix(found[0].Detail, x.access) ||
+			x.warning == "" && len(found) > 1 || x.warning != "" && !warned {
 			t.Errorf("%s: %+v", name, found)
 		}
 	}
@@ -173,7 +174,8 @@ func TestCreateWithoutDescribeIsNamed(t *testing.T) {
 	f := healthy(t)
 	withProtocol(t, f, config.Plaintext, append(strings.Fields(askingSets), "super.users=User:root")...)
 	f.ListedACLs = []acl.Change{
-		{Pattern: topics(acl.Prefixed, "app-"), Entries: []acl.Entry{allow("alice", acl.Create), allow("carol", acl.Create), allow("bob", acl.Read)}},
+		{Pattern: topics(acl.Prefixed, "app-"), Entries: []acl.Entry{allow("alice", acl.Create), allow("carol", acl.Create),
+			allow("bob", acl.Read)}},
 		{Pattern: topics(acl.Literal, "*"), Entries: []acl.Entry{allow("alice", acl.Write), allow("dave", acl.Describe)}},
 		{Pattern: acl.Pattern{Type: acl.Cluster, PatternType: acl.Literal, Name: acl.ClusterName},
 			Entries: []acl.Entry{allow("dave", acl.Create), allow("root", acl.Create), allow("ops", acl.All)}},
@@ -185,7 +187,8 @@ func TestCreateWithoutDescribeIsNamed(t *testing.T) {
 }
 
 func TestBrokersNeedToBeKnownWithAnotherAuthorizer(t *testing.T) {
-	for setting, want := range map[string]int{"super.users=User:one": 1, "super.users=User:two": 0, "controller.broker.principals=User:two": 0} {
+	for setting, want := range map[string]int{"super.users=User:one": 1, "super.users=User:two": 0,
+		"controller.broker.principals=User:two": 0} {
 		f := healthy(t)
 		withProtocol(t, f, config.Plaintext, append(strings.Fields(askingSets), setting)...)
 		f.Brokers[0].Principal, f.Brokers[1].Principal = config.Anonymous, "User:two"
