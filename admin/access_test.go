@@ -125,6 +125,10 @@ var access = map[string]Access{
 	"GET /api/v1/forget-broker/{broker}": ForReaders, "POST /api/v1/forget-broker": ForCommanders,
 	"POST /api/v1/measure-many": ForCommanders, "POST /api/v1/elect-many": ForCommanders, "POST /api/v1/elect-preferred": ForCommanders,
 	"GET /api/v1/compare": ForReaders, "GET /api/v1/losses": ForReaders, "POST /api/v1/confirm-loss": ForCommanders,
+	"GET /api/v1/job": ForReaders, "GET /api/v1/job/steps": ForReaders, "GET /api/v1/reassignments": ForReaders,
+	"POST /api/v1/job": ForCommanders, "POST /api/v1/job/pause": ForCommanders, "POST /api/v1/job/resume": ForCommanders,
+	"POST /api/v1/job/cancel": ForCommanders,
+
 	"/debug/pprof/": ForCommanders, "/debug/pprof/cmdline": ForCommanders, "/debug/pprof/profile": ForCommanders, "/debug/pprof/symbol": ForCommanders,
 	"/debug/pprof/trace": ForCommanders,
 }

@@ -31,7 +31,8 @@ func Watched(c *Claimed) (mem Memory, bad []Bad) {
 			bad = append(bad, Bad{"/brokers/topics/" + read.Name, read.Bad})
 			continue
 		}
-		t := TopicMemory{Topic: cluster.Topic{Name: read.Name, ID: read.ID, Version: read.Version, Partitions: make([]cluster.Partition, len(read.Partitions))}, Marked: marked[read.Name]}
+		t := TopicMemory{Topic: cluster.Topic{Name: read.Name, ID: read.ID, Version: read.Version, Created: read.Created,
+			Partitions: make([]cluster.Partition, len(read.Partitions))}, Marked: marked[read.Name]}
 		reassigning := false
 		for i, pr := range read.Partitions {
 			p, id := &t.Partitions[i], partition.ID{Topic: read.Name, Number: pr.Number}

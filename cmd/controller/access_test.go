@@ -171,7 +171,8 @@ func TestAddressForOtherBatons(t *testing.T) {
 // arguments make a command send all of its requests.
 var arguments = map[string]string{
 	"confirm-loss": "confirm-loss --all --yes", "forget-broker": "forget-broker 1 --yes",
-	"empty-broker": "empty-broker 1", "replication-factor": "replication-factor orders 3",
+	"balance": "balance --yes", "empty-broker": "empty-broker 3 --yes", "replication-factor": "replication-factor orders 2 --yes",
+	"reassign": "reassign - --yes", "job cancel": "job cancel --yes", "job undo": "job undo --yes",
 	"takeover": "takeover --yes", "handback": "handback --yes", "handover": "handover --yes", "elect": "elect unclean t-0 --candidate first --accept-data-loss --yes",
 	"config log-level": "config log-level info", "explain": "explain t-0", "why": "why t-0", "can-stop": "can-stop 1", "drain": "drain 1 --yes", "undrain": "undrain 1 --yes", "whatif": "whatif --fail 1",
 }
@@ -188,7 +189,8 @@ func remoteCommands() map[string]string {
 // TestCommandAccess runs every command over TLS as a reader and as an operator.
 func TestCommandAccess(t *testing.T) {
 	b := serveTLS(t, &fakeNode{st: sample(), snapshot: func([]string) *snapshot.Document { return rackedCluster(4, 3) }})
-	commands := needed()
+	jobs := newJobNode()
+	withJob, commands := serveTLS(t, jobs), needed()
 	for path, c := range runnable() {
 		if remote := c.Flags().Lookup("address") != nil; remote != (commands[path] != "") {
 			t.Errorf("controller %s has --address: %v, but its requests are %q in admin.Routes", path, remote, commands[path])
@@ -197,7 +199,13 @@ func TestCommandAccess(t *testing.T) {
 	for name, line := range remoteCommands() {
 		access := commands[name]
 		for _, client := range []string{"reader", "operator"} {
-			r := command(t, nil, strings.Fields(strings.NewReplacer("URL", b.address, "FILE", b.file(client+".properties")).Replace(line))...)
+			b := b
+			if first := strings.Fields(name)[0]; slices.Contains([]string{"balance", "empty-broker", "replication-factor", "reassign", "job"}, first) {
+				b = withJob
+				jobs.setEndedJob()
+			}
+			r := command(t, func(a *app) { a.in = strings.NewReader(movesFile) },
+				strings.Fields(strings.NewReplacer("URL", b.address, "FILE", b.file(client+".properties")).Replace(line))...)
 			if r.code == 2 {
 				t.Errorf("%s: %s", line, r.errs)
 			}

@@ -82,6 +82,14 @@ func (n *jobNode) ChangeJob(_ context.Context, action admin.JobAction, c admin.J
 	return admin.JobChanged{Job: n.job.Head, Done: "The job is " + string(n.job.State)}, err
 }
 
+// setEndedJob replaces the job by one that can be undone.
+func (n *jobNode) setEndedJob() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.job = &job.Job{Head: job.Head{ID: "j0", Steps: 1, State: job.Ended},
+		Steps: []job.Step{{Topic: "orders", Before: []int32{1, 2, 4}, After: []int32{1, 2, 3}}}}
+}
+
 // run runs a command line. An input that begins with > is typed at a terminal.
 func (n *jobNode) run(t *testing.T, input, line string) result {
 	t.Helper()

@@ -375,3 +375,27 @@ func TestTopicIsSpreadOverReceivers(t *testing.T) {
 func TestClusterWithoutPartitions(t *testing.T) {
 	wantSteps(t, propose(t, balancetest.WithRacks(tb, "a").Snapshot(), Options{}))
 }
+
+// The search moves some replicas several times on its way.
+func TestEachPartitionHasOneStep(t *testing.T) {
+	for _, kind := range balancetest.Kinds {
+		p, _ := judged(t, string(kind), balancetest.Small(kind, 2))
+		seen := map[string]bool{}
+		for _, s := range p.Steps {
+			seen[fmt.Sprint(s.Topic, "-", s.Partition)] = true
+		}
+		if len(seen) != len(p.Steps) {
+			t.Errorf("%s: %d partitions have %d steps", kind, len(seen), len(p.Steps))
+		}
+	}
+}
+
+func TestSmallBrokerDoesNotStopTheOthers(t *testing.T) {
+	d := grown("", "", "", "", "").Snapshot()
+	d.Brokers[4].LogDirs[0] = snapshot.LogDir{TotalBytes: gb, UsableBytes: gb}
+	p := propose(t, d, Options{})
+	named := slices.ContainsFunc(p.Unsolved, func(u Unsolved) bool { return slices.Contains(u.Brokers, 5) })
+	if p.broker(5).Then.Replicas != 0 || p.broker(4).Then.Replicas < 8 || !named {
+		t.Errorf("got %+v, %+v", p.Brokers, p.Unsolved)
+	}
+}

@@ -1,9 +1,11 @@
 package balance
 
 import (
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"baton/internal/balance/balancetest"
@@ -218,4 +220,22 @@ func TestUndo(t *testing.T) {
 	wantText(t, p, "2 steps of the job will not be undone")
 	_, err = Undo(d, "earlier", steps, Options{})
 	wantError(t, err, false, "is not the last one")
+}
+
+// BenchmarkLargestPlan also reports the size of the request, which has to stay below admin.MaxBody.
+func BenchmarkLargestPlan(b *testing.B) {
+	d := balancetest.WithRacks(tb, "", "", "", "").Add(strings.Repeat("t", 249), mb, 0, times(job.MaxSteps, ids{1, 2, 3})...).Snapshot()
+	o := Options{Empty: ids{3}, To: ids{4}}
+	p, err := Propose(d, o)
+	if err != nil {
+		b.Fatal(err)
+	}
+	plan := p.Plan(d, o, "empty-broker")
+	for b.Loop() {
+		if _, err := plan.Check(d); err != nil {
+			b.Fatal(err)
+		}
+	}
+	text, _ := json.Marshal(plan)
+	b.ReportMetric(float64(len(text))/1e6, "MB")
 }
