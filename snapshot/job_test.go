@@ -15,10 +15,12 @@ func moving() (*Document, *job.Job) {
 		return Partition{Number: n, Replicas: replicas, Leader: replicas[0], ISR: replicas[:1]}
 	}
 	copying := func(n, to int32, sizes ...int64) Partition {
-		return Partition{Number: n, Replicas: []int32{to, 1}, Adding: []int32{to}, Removing: []int32{1}, Leader: 1, ISR: []int32{1}, Sizes: sizes}
+		return Partition{Number: n, Replicas: []int32{to, 1}, Adding: []int32{to}, Removing: []int32{1}, Leader: 1, ISR: []int32{1},
+			Sizes: sizes}
 	}
 	d := &Document{Format: Format, Version: Version, Brokers: []Broker{{ID: 1}, {ID: 2}, {ID: 3}}, Topics: []Topic{
-		{Name: "a", Created: 7, Partitions: []Partition{at(0, 2), copying(1, 2, 40, 110), at(2, 1), copying(3, 3, 30, 90), copying(4, 9, -1, 10)}},
+		{Name: "a", Created: 7, Partitions: []Partition{at(0, 2), copying(1, 2, 40, 110), at(2, 1),
+			copying(3, 3, 30, 90), copying(4, 9, -1, 10)}},
 		{Name: "recreated", Created: 9, Partitions: []Partition{copying(0, 2)}},
 	}}
 	j := &job.Job{Head: job.Head{ID: "1", State: job.Running, Steps: 6}}

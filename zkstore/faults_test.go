@@ -122,7 +122,7 @@ var readOperations = map[string]operation{
 		f, err := st.s.ReadFacts(ctx, FactsWanted{Topics: []string{"t"}, States: []partition.ID{pid(0)}})
 		return text(f.Defaults.Unclean != nil, f.Topics[0].MinISR != nil, len(f.Registered), len(f.States)), err
 	}},
-	"ReadMigrationFacts": {result: "{[] [/admin/reassign_partitions /admin/preferred_replica_election] []}",
+	"ReadMigrationFacts": {result: "{[] [/admin/reassign_partitions /admin/preferred_replica_election] [] <nil>  {map[] map[]}}",
 		run: func(ctx context.Context, st *Store) (string, error) { return described(st.s.ReadMigrationFacts(ctx)) }},
 	"ReadFeatures": {result: "0 true", run: func(ctx context.Context, st *Store) (string, error) {
 		version, enabled, err := st.s.ReadFeatures(ctx)

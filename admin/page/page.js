@@ -239,16 +239,21 @@ function drawWork(r) {
 function drawJob({ job: j }) {
   if (!j) return draw('job');
   const { waits = [], copies = [], remarks = [] } = j, name = c => `${c.topic}-${c.partition}`, runs = j.state === 'running';
-  const copy = c => copyRow(`${name(c)} to ${c.to}`, [link(name(c)), ` from broker ${c.from} to ${c.to}`, c.stuck && el('b.bad', ', stuck')], c);
+  const copy = c => copyRow(`${name(c)} to ${c.to}`, [link(name(c)), ` from broker ${c.from} to ${c.to}`,
+    c.stuck && el('b.bad', ', stuck')], c);
   const folded = (key, text, ...content) => el('details', { 'data-key': key }, el('summary', text), content);
-  draw('job', title('Job: ' + j.command, el('span.dim', j.who, ` ${duration(batonTime() - j.sinceMs)} ago`, j.why && ': ' + j.why)), el('div',
+  const by = el('span.dim', j.who, ` ${duration(batonTime() - j.sinceMs)} ago`, j.why && ': ' + j.why);
+  draw('job', title('Job: ' + j.command, by), el('div',
     meter('Job', j.percent, !runs || waits.length && !j.running),
-    el('p', el('b', !runs && sentence(j.state), j.percent + ' %: '), sentence(j.summary), j.rateNow > 0 && `Each broker receives up to ${rate(j.rateNow)}.`),
-    waits.map(w => el('p.step', el(w.needsOperator ? 'b.bad' : 'b', w.seconds ? `Has waited for ${duration(1000 * w.seconds)}: ` : 'Waits: '), w.text + '.')),
+    el('p', el('b', !runs && sentence(j.state), j.percent + ' %: '), sentence(j.summary),
+      j.rateNow > 0 && `Each broker receives up to ${rate(j.rateNow)}.`),
+    waits.map(w => el('p.step', el(w.needsOperator ? 'b.bad' : 'b', w.seconds ? `Has waited for ${duration(1000 * w.seconds)}: ` : 'Waits: '),
+      w.text + '.')),
     copies.length > 0 && el('ul', copies.slice(0, COPIES).map(copy)),
     copies.length > COPIES && folded('copies', 'More copies', el('ul', copies.slice(COPIES).map(copy))),
     remarks.length > 0 && folded('remarks', 'Remarks', el('ul', remarks.map(m => el('li', link(name(m)), ': ' + m.text)))),
-    j.state !== 'cancelling' && folded('change', 'Change the job', ['job ' + (runs ? 'pause' : 'resume'), 'job cancel'].map(c => command('controller ' + c)))));
+    j.state !== 'cancelling' && folded('change', 'Change the job',
+      [runs ? 'pause' : 'resume', 'cancel'].map(verb => command('controller job ' + verb)))));
 }
 
 function drawComparison() {
@@ -373,7 +378,8 @@ function drawBrokers(r) {
       `${count(c.topics, 'topic')}, ${count(c.partitions, 'partition')}. `, c.notPreferred > 0 && `${number(c.notPreferred)} not led by the preferred leader.`),
     loadAdvice(r), (scale || goals.length > 0) && el('p.dim', scale, goals.length > 0 && ' Lines: each broker after the job.',
       all.some(b => parts(b).some(p => p.more >= 1)) && ' Hatched on top: what 48 hours add.'),
-    el('div.racks' + (few ? '.few' : '') + (goals.length ? '.goals' : ''), racks.map(rack)), el('div', { id: 'about' }, aboutBroker(selected(), r)), busiest())]);
+    el('div.racks' + (few ? '.few' : '') + (goals.length ? '.goals' : ''), racks.map(rack)),
+    el('div', { id: 'about' }, aboutBroker(selected(), r)), busiest())]);
 }
 
 function drawBatons({ control: c, kinds, counts }) {

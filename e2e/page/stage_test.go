@@ -181,7 +181,8 @@ func moving(change func(*job.Progress)) func() *problems.Facts {
 			Since: night.Add(-3 * time.Hour).UnixMilli(), Steps: 135, Rate: 30 * units.MB}}
 		for i := range j.Head.Steps {
 			p, to := &d.Topics[1].Partitions[i], int32(10+i%3)
-			s := job.Step{Topic: "orders", Partition: p.Number, Before: p.Replicas, After: append([]int32{to}, p.Replicas[1:]...), Size: p.Sizes[0]}
+			s := job.Step{Topic: "orders", Partition: p.Number, Before: p.Replicas, After: append([]int32{to}, p.Replicas[1:]...),
+				Size: p.Sizes[0]}
 			if j.Steps = append(j.Steps, s); i < 45 {
 				p.Replicas, p.ISR, p.Leader = s.After, s.After, to
 				d.Broker(to).LogDirs[0].UsableBytes -= s.Size

@@ -72,7 +72,8 @@ func (f *Facts) jobCauses() (out []Cause) {
 	return out
 }
 
-var cancelJob = explain.Action{Do: "To end the job instead, cancel it", Then: "finished steps stay as they are", Command: "controller job cancel"}
+var cancelJob = explain.Action{Do: "To end the job instead, cancel it", Then: "finished steps stay as they are",
+	Command: "controller job cancel"}
 
 func noBatonLeads(j *job.Progress) bool {
 	return slices.ContainsFunc(j.Waits, func(w job.Wait) bool { return w.Kind == job.WaitNoBaton })
@@ -112,8 +113,9 @@ func (f *Facts) waitingJob(j *job.Progress) (c Cause, ok bool) {
 		c.Details = append(c.Details, "Kafka's controller finishes the copies that run. It starts no others, and removes no throttles.")
 		return c, true
 	}
+	hasStuckCopy := slices.ContainsFunc(j.Copies, func(c job.Copy) bool { return c.Stuck })
 	waits := slices.DeleteFunc(slices.Clone(j.Waits), func(w job.Wait) bool {
-		return !w.NeedsOperator || w.Kind == job.WaitUnreadable || w.Kind == job.WaitStuck // these have their own causes
+		return !w.NeedsOperator || w.Kind == job.WaitUnreadable || w.Kind == job.WaitStuck && hasStuckCopy // these have their own causes
 	})
 	if len(waits) == 0 {
 		return c, false
@@ -121,7 +123,7 @@ func (f *Facts) waitingJob(j *job.Progress) (c Cause, ok bool) {
 	c.Since = f.Now.Add(-time.Duration(waits[0].Seconds) * time.Second).UTC()
 	c.Details = append(c.Details, some(phrase.Each(waits, func(w job.Wait) string { return sentence(w.Text) }))...)
 	c.Steps = []explain.Action{f.endWait(waits[0])}
-	if c.Steps[0].Command != cancelJob.Command {
+	if j.State != job.Cancelling && c.Steps[0].Command != cancelJob.Command {
 		c.Steps = append(c.Steps, cancelJob)
 	}
 	return c, true
@@ -136,12 +138,7 @@ func (f *Facts) endWait(w job.Wait) explain.Action {
 	a := explain.Action{Do: "Remove the cause of the wait", Then: "then the job continues by itself", Command: "controller job"}
 	switch w.Kind {
 	case job.WaitBroker, job.WaitReceiver:
-		a.Do, a.Command = "Start "+who, ""
-		if i := slices.IndexFunc(w.Brokers, func(id int32) bool { return slices.Contains(f.Cluster.Drained, id) }); i >= 0 {
-			a.Do, a.Command = fmt.Sprint("End the drain of broker ", w.Brokers[i]), fmt.Sprint("controller undrain ", w.Brokers[i])
-		} else if slices.ContainsFunc(w.Brokers, func(id int32) bool { return slices.Contains(f.Cluster.Forgotten, id) }) {
-			return explain.Action{Do: "End the job, because it needs a forgotten broker", Command: cancelJob.Command}
-		}
+		return f.awaitedByJob(w.Brokers, a)
 	case job.WaitLoad:
 		a.Do, a.Command = "Let Baton measure the logs of "+who, "controller load"
 	case job.WaitSpace:
@@ -152,6 +149,22 @@ func (f *Facts) endWait(w job.Wait) explain.Action {
 		a.Do = "Correct the znode that the job cannot write"
 	}
 	return a
+}
+
+// awaitedByJob is the step that makes the first of some brokers usable for the job, or otherwise if their state does not show one.
+func (f *Facts) awaitedByJob(brokers []int32, otherwise explain.Action) explain.Action {
+	for _, id := range brokers {
+		switch d := f.Cluster; {
+		case slices.Contains(d.Forgotten, id):
+			return explain.Action{Do: fmt.Sprint("Cancel the job, because it needs the forgotten broker ", id), Command: cancelJob.Command}
+		case d.Broker(id) == nil:
+			return explain.Action{Do: "Start " + f.place(id), Then: otherwise.Then}
+		case slices.Contains(d.Drained, id):
+			return explain.Action{Do: fmt.Sprint("End the drain of broker ", id), Then: otherwise.Then,
+				Command: fmt.Sprint("controller undrain ", id)}
+		}
+	}
+	return otherwise
 }
 
 func (f *Facts) stuckCopies(j *job.Progress) (c Cause, ok bool) {

@@ -55,7 +55,8 @@ func TestCausesOfAJob(t *testing.T) {
 		{true, func(f *Facts) { waits(job.WaitReceiver)(f); f.Cluster.Drained = []int32{4} }, jobWaits, "controller undrain 4"},
 		{true, func(f *Facts) { waits(job.WaitReceiver)(f); f.Cluster.Forgotten = []int32{4} }, jobWaits, "controller job cancel"},
 		{true, func(f *Facts) { waits(job.WaitStuck)(f); f.Cluster.Job.Copies[0].Stuck = true }, copyStuck, "broker 4 on kafka4, and its"},
-		{true, func(f *Facts) { waits(job.WaitUnreadable)(f); f.Invalid = []string{"/baton/jobs/1/0000: no JSON"} }, jobUnreadable, "/baton/job"},
+		{true, func(f *Facts) { waits(job.WaitUnreadable)(f); f.Invalid = []string{"/baton/jobs/1: no JSON"} }, jobUnreadable, "/baton/job"},
+		{true, waits(job.WaitStuck), jobWaits, "controller job"},
 		{true, func(f *Facts) { stop(f.Cluster, 3) }, brokersOffline, "Wait until the job has moved the replicas of broker 3"},
 		{true, func(f *Facts) { stop(f.Cluster, 3); f.Cluster.Forgotten = []int32{3} }, brokerForgotten, "controller job --watch"},
 	} {

@@ -54,7 +54,7 @@ func (f *Facts) leftThrottles() []Cause {
 		Title: phrase.Many(len(t.Topics), "topic") + verb(len(t.Topics), " has", " have") + " throttles, and no replica is being moved",
 		Details: []string{"They slow replicas that have to catch up, for example after a restart.",
 			fmt.Sprintf("Topics: %s. Brokers with a rate: %s.", firstNames(t.Topics), firstNames(t.Brokers))}}
-	c.Steps = append(step("Remove the throttles of each topic", "`kafka-reassign-partitions --verify` with the file of the move does so, too",
+	c.Steps = append(step("Remove the throttles of each topic", "`kafka-reassign-partitions --verify` with their file does so, too",
 		RemoveThrottles(t.Topics[0])), explain.Action{Do: "List all throttles", Command: "controller load"})
 	return []Cause{c}
 }

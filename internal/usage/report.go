@@ -32,7 +32,7 @@ type Report struct {
 	LeftoverBytes int64               `json:"leftoverBytes"`          // of all of them
 	Throttles     []Throttle          `json:"throttles"`              // the first 100 brokers and topics with a replication throttle
 	ThrottleCount int                 `json:"throttleCount"`          // of all of them
-	Reassigning   int                 `json:"reassigning"`            // partitions that other tools are reassigning, which may explain throttles
+	Reassigning   int                 `json:"reassigning"`            // partitions that other tools move, which may explain throttles
 	Job           string              `json:"job,omitempty"`          // the command of a job that has not ended
 	JobThrottles  int                 `json:"jobThrottles,omitempty"` // how many of `throttleCount` are the job's
 }

@@ -163,14 +163,18 @@ func containsNumber(ranges string, number int32) bool {
 }
 
 // lasting are the beginnings of the commands whose work goes on after they have returned.
-var lasting = []string{"reassign ", "delete topics ", "drain "}
+var lasting = []string{"reassign ", "delete topics ", "drain ", "job cancel"}
+
+// startsJob is part of the text of a command that starts a job.
+const startsJob = ", a job of "
 
 // Result says how a command has ended: with its error, as done, or as started if its work goes on.
 func (e *Entry) Result() string {
 	switch {
 	case e.Error != "":
 		return e.Error
-	case slices.ContainsFunc(lasting, func(start string) bool { return strings.HasPrefix(e.Text, start) }):
+	case strings.Contains(e.Text, startsJob),
+		slices.ContainsFunc(lasting, func(start string) bool { return strings.HasPrefix(e.Text, start) }):
 		return "started"
 	}
 	return "done"

@@ -331,12 +331,14 @@ func TestOnlyWhatHasEndedIsDone(t *testing.T) {
 
 func TestEventsOfAJob(t *testing.T) {
 	r := record(t)
+	r.add(Entry{Kind: Command, Text: "balance, a job of 2 steps", Who: "ann"})
 	r.note(planner.NoteJob, "", "the job waits, because broker 7 is offline")
 	ended := moved(1, 5, isr.Set{1, 5}, isr.Set{5})
 	ended.Strategy, ended.Asked = partition.Reassign, &planner.Asked{Cause: "job balance", Who: "ann"}
 	r.decide(2, "orders", ended)
 	ended.Asked = nil
 	r.decide(1, "archive", ended)
-	r.want("the job waits, because broker 7 is offline", "steps of the job balance have ended: 2 partitions have a new leader",
+	r.want("balance, a job of 2 steps by ann: started", "the job waits, because broker 7 is offline",
+		"steps of the job balance have ended: 2 partitions have a new leader",
 		"reassignments have ended: 1 partition has a new leader")
 }
