@@ -38,25 +38,18 @@ func (s *Session) ReadJobHead(ctx context.Context) (*job.Head, error) {
 
 // ReadJob reads the job with its steps. It returns nil if there is none, and an error with ErrInvalid if a znode is unreadable or missing.
 func (s *Session) ReadJob(ctx context.Context) (*job.Job, error) {
-	j, _, err := s.readJob(ctx, s.conn.Read, nil)
+	j, _, err := s.readJob(ctx)
 	return j, err
 }
 
-// readJob is ReadJob, and also returns the znode of the head, which it reads with get. If the head still names the job known, which may
-// be nil, the result shares its steps.
-func (s *Session) readJob(ctx context.Context, get getter, known *job.Job) (*job.Job, znode, error) {
+// readJob is ReadJob, and also returns the znode of the head.
+func (s *Session) readJob(ctx context.Context) (*job.Job, znode, error) {
 	var missing error
 	for failed := int64(-1); ; {
-		n, err := client.OrRefused(get(ctx, pathJob))
-		if err != nil {
-			return nil, n, err
-		}
-		h, err := decodeOwnZnode(pathJob, n, decodeJobHead)
+		h, n, err := readOwn(ctx, s, pathJob, decodeJobHead)
 		switch {
 		case h == nil:
 			return nil, n, err
-		case known != nil && known.ID == h.ID:
-			return &job.Job{Head: *h, Steps: known.Steps}, n, nil
 		case n.Stat.Mzxid == failed:
 			return nil, n, missing
 		}

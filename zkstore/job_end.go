@@ -30,7 +30,7 @@ func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob,
 		if err != nil {
 			return out, err
 		}
-		j, n, err := s.readJob(ctx, s.conn.Read, nil)
+		j, n, err := s.readJob(ctx)
 		switch {
 		case err != nil:
 			return out, err

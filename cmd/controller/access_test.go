@@ -200,7 +200,7 @@ func TestCommandAccess(t *testing.T) {
 		access := commands[name]
 		for _, client := range []string{"reader", "operator"} {
 			b := b
-			if first := strings.Fields(name)[0]; slices.Contains([]string{"balance", "empty-broker", "replication-factor", "reassign", "job"}, first) {
+			if slices.Contains([]string{"balance", "empty-broker", "replication-factor", "reassign", "job"}, strings.Fields(name)[0]) {
 				b = withJob
 				jobs.setEndedJob()
 			}

@@ -176,9 +176,10 @@ func runningJob() *job.Progress {
 	return &job.Progress{
 		Head: job.Head{ID: "j1", Command: "empty-broker 3", Who: "ann@desk", Why: "old disk", Since: 1_790_000_000_000, Steps: 12,
 			Rate: 30 * units.MB, Leaving: []int32{3}, State: job.Running},
-		Done: 4, Running: 2, Waiting: 6, Bytes: 480 * units.GB, CopiedBytes: 190 * units.GB, RateNow: 15 * units.MB, SecondsLeft: new(int64(19000)),
-		Waits:  []job.Wait{{Kind: job.WaitSlowed, Text: "a follower has left an ISR", Seconds: 45}},
-		Copies: []job.Copy{{Topic: "orders", Partition: 4, From: 2, To: 4, Bytes: 40 * units.GB, CopiedBytes: 30 * units.GB, Stuck: true}},
+		Done: 4, Running: 2, Waiting: 6, Bytes: 480 * units.GB, CopiedBytes: 190 * units.GB, RateNow: 15 * units.MB,
+		SecondsLeft: new(int64(19000)),
+		Waits:       []job.Wait{{Kind: job.WaitSlowed, Text: "a follower has left an ISR", Seconds: 45}},
+		Copies:      []job.Copy{{Topic: "orders", Partition: 4, From: 2, To: 4, Bytes: 40 * units.GB, CopiedBytes: 30 * units.GB, Stuck: true}},
 	}
 }
 

@@ -37,7 +37,7 @@ var controllerRules = []struct {
 	{regexp.MustCompile(`"?\d{4}-\d\d-\d\dT[\d:.]+Z"?`), "TIME"},
 	{regexp.MustCompile(`\S+ +standalone +\d+ +[\d.]+ ms, at most [\d.]+ ms +[\d.]+`), "SERVER  standalone  N  LATENCY  VERSION"},
 	{regexp.MustCompile(`127\.0\.0\.1:\d+`), "HOST:PORT"},
-	{regexp.MustCompile(`"?(epoch|znodeVersion|partitionEpoch|tookMs|leaderEpoch|controllerEpoch|brokerEpoch|ms)"?: ?\d+`), "$1: N"},
+	{regexp.MustCompile(`"?(epoch|created|znodeVersion|partitionEpoch|tookMs|leaderEpoch|controllerEpoch|brokerEpoch|ms)"?: ?\d+`), "$1: N"},
 	{regexp.MustCompile(`(leader|controller|with|at) epoch \d+`), "$1 epoch N"},
 	{regexp.MustCompile(`(Controller epoch: +)\d+`), "${1}N"},
 	{regexp.MustCompile(`\bversion \d+ -> \d+, after \d+ ms`), "version N -> N, after N ms"},

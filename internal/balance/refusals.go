@@ -127,7 +127,8 @@ func (m *model) checkRacks(changed []*part) error {
 	} else if len(losers[0].now) < len(losers[0].before) {
 		what = "wait until all replicas are in sync"
 	}
-	return refuse("%s would lose a rack (%s): %s, or accept it with --accept-racks", phrase.Many(len(losers), "partition"), names(losers), what)
+	return refuse("%s would lose a rack (%s): %s, or accept it with --accept-racks",
+		phrase.Many(len(losers), "partition"), names(losers), what)
 }
 
 // checkBrokers checks that the brokers can do what the proposal needs of them.

@@ -34,7 +34,8 @@ func reviewed(t *testing.T, d *snapshot.Document, targets ...Target) *Proposal {
 // withTwoDisks gives each broker the directories /a and /b. All replicas are in /a, and only /b has room for another one.
 func withTwoDisks(d *snapshot.Document) *snapshot.Document {
 	for i := range d.Brokers {
-		d.Brokers[i].LogDirs = []snapshot.LogDir{{Path: "/a", TotalBytes: tb, UsableBytes: 155 * gb}, {Path: "/b", TotalBytes: tb, UsableBytes: tb}}
+		d.Brokers[i].LogDirs = []snapshot.LogDir{{Path: "/a", TotalBytes: tb, UsableBytes: 155 * gb},
+			{Path: "/b", TotalBytes: tb, UsableBytes: tb}}
 	}
 	return d
 }
@@ -61,7 +62,8 @@ func TestReviewRefusals(t *testing.T) {
 		{"in no order of the steps does orders-0 find room", false, []Target{move.in("any", "any", "/a")}, nil},
 		{"is a Baton", false, []Target{orders(0, 1, 2, balancetest.Baton)}, nil},
 		{"broker 4 is drained, so it cannot receive orders-0", false, []Target{move}, func(d *snapshot.Document) { d.Drained = ids{4} }},
-		{"broker 4 is offline", false, []Target{move}, func(d *snapshot.Document) { d.Brokers, d.Away = d.Brokers[:3], []snapshot.Away{{ID: 4}} }},
+		{"broker 4 is offline", false, []Target{move},
+			func(d *snapshot.Document) { d.Brokers, d.Away = d.Brokers[:3], []snapshot.Away{{ID: 4}} }},
 		{"broker 4 has not reported", false, []Target{move}, func(d *snapshot.Document) { d.Brokers[3].LogDirs = nil }},
 		{"1 partition would lose a rack (orders-0): choose brokers", false, []Target{orders(0, 1, 3, 4)}, nil},
 		{"min.insync.replicas, 2", false, []Target{orders(0, 1)}, func(d *snapshot.Document) { d.Topics[0].MinISR.Value = 2 }},

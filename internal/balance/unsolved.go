@@ -209,7 +209,8 @@ func (m *model) notes() []string {
 		out = append(out, "Traffic chooses leaders but causes no copies, because "+m.idleTraffic+".")
 	}
 	if ids := m.ids(func(b *broker) bool { return b.role == bystander && b.excluded == emptied }); len(ids) > 0 {
-		out = append(out, fmt.Sprintf("Nothing moves to %s, which the last job has emptied. `controller job cancel` lifts that.", brokerList(ids)))
+		out = append(out, fmt.Sprintf("Nothing moves to %s, which the last job has emptied. `controller job cancel` lifts that.",
+			brokerList(ids)))
 	}
 	var losers []*part
 	staying := make([][]*part, len(reasonTexts))
