@@ -20,7 +20,7 @@ SLOWEST  := ./zkstore ./sim ./cmd/controller ./planner/internal/coresim ./server
 CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\)\(/\|$$\)
 # The Kafkas of make test-matrix, and the stories that are told on each.
 KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1
-STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster|TestKerberosCluster|TestOAuthCluster|TestRelayedLogins|TestRelayedLoginsWithACLs|TestLoadAndProposals
+STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster|TestKerberosCluster|TestOAuthCluster|TestRelayedLogins|TestRelayedLoginsWithACLs|TestLoadAndProposals|TestJobs
 # The Baton that its rolling upgrade begins with: a tag or a commit. Empty is the last tag, or the oldest one that has to work.
 OLD      ?= $(BATON_OLD)
 # Seeds of the simulation in a soak.
@@ -36,6 +36,8 @@ FUZZTIME ?= 10000x
 BENCH    ?= -json bench.json -svg bench.svg
 # Which random weeks are played under both controllers: flags of e2e/week.
 WEEK     ?= -seeds 1-3
+# The stories of make jobs, as a pattern for go test -run.
+JOBS     ?= TestJobsAndKafkasTool|TestFailuresDuringAJob|TestJobSlowsDown|TestJobUnderOtherControllers
 # Flags of internal/bugs.
 BUGS     ?=
 # How many mutants are drawn, and more flags of internal/bugs/mutants.
@@ -44,7 +46,7 @@ MUTANTS  ?=
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.
 CLASSES  ?=
 
-.PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go failover week disks soak bugs mutants build docs screenshots clean help
+.PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go failover jobs week disks soak bugs mutants build docs screenshots clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -155,6 +157,9 @@ bench-smoke: ## the same on a small cluster, once: both have to arrive at the sa
 
 failover: tools ## how long writes wait after kill -9 of a broker, under both controllers: a quarter of an hour; FAILOVER='-kills 3 -settings 1' for less
 	@$(GO) run ./e2e/failover $(FAILOVER)
+
+jobs: tools ## jobs on real brokers: with 1 GB in turns with Kafka's tool, through failures, and under other controllers; twenty minutes
+	CI=true BATON_SOAK=1 $(GO) test -vet=off -count=1 -timeout 90m -parallel 2 -v -run '$(JOBS)' ./e2e/stories
 
 week: tools ## random weeks of work and failures on real brokers, under Kafka's own controller and under Baton at the same time, and a table of what clients notice: a few minutes each; WEEK='-seeds 1-20' for more, WEEK=-help for all flags
 	@$(GO) run ./e2e/week $(WEEK)

@@ -22,10 +22,10 @@ import (
 )
 
 // A Baton that only watches measures three brokers with uneven data and steady producers. Kafka's own tool and controller carry out its
-// proposals. TestObserveUntilTakeover has the short form. The brokers report the disk of this host, which must be less than 85 % full.
+// proposals. TestObserveUntilTakeover has the short form.
 func TestLoadAndProposals(t *testing.T) {
 	matrixOnly(t)
-	s := begin(t, kafka.Options{Overrides: map[string]string{"min.insync.replicas": "1", "auto.leader.rebalance.enable": "false"}})
+	s := begin(t, kafka.Options{DataBytes: 1e9, Overrides: map[string]string{"min.insync.replicas": "1"}})
 	s.must(s.cluster.CreateTopicOn(s.ctx, "clicks", slices.Repeat([][]int32{{1}}, 6)...))
 	s.must(s.cluster.CreateTopicOn(s.ctx, "orders", slices.Repeat([][]int32{{1, 2}}, 6)...))
 	for n, megabytes := range []int{30, 25, 20, 20, 15, 10} {
@@ -181,9 +181,10 @@ func (s *story) logDirs() map[string]int64 {
 
 // move is an entry in the file for kafka-reassign-partitions.
 type move struct {
-	Topic     string
-	Partition int32
-	Replicas  []int32
+	Topic     string   `json:"topic"`
+	Partition int32    `json:"partition"`
+	Replicas  []int32  `json:"replicas"`
+	LogDirs   []string `json:"log_dirs,omitempty"`
 }
 
 // proposed returns the file that a command prints, and its entries.
