@@ -43,7 +43,7 @@ func TestFlagsOfTwoBatons(t *testing.T) {
 		who   string
 		alone bool
 	}{
-		{"", "kafka tuned single baton", false},
+		{"", "kafka tuned single job baton", false},
 		{"-against old", "against baton", true},
 		{"-against old -contenders kafka,baton", "against kafka baton", false},
 	} {

@@ -27,6 +27,7 @@ type controller struct {
 	tls    bool     // all connections to brokers and controllers use TLS with client certificates
 	baton  bool     // Baton controls beside the broker; otherwise the broker itself does
 	single bool     // it has no standby
+	job    bool     // a job runs during all scenarios
 	only   []string // scenarios that it plays; nil: all
 	binary string   // of Baton; built from this checkout if empty
 	sum    string   // of the binary's contents: two controllers may have the same one
@@ -71,6 +72,9 @@ const against = "against"
 // single is this Baton without a standby.
 const single = "single"
 
+// withJob is this Baton while it carries out a job.
+const withJob = "job"
+
 // The same as kafka and baton, with TLS.
 const kafkaTLS, batonTLS = "kafka-tls", "baton-tls"
 
@@ -81,6 +85,7 @@ var controllers = []controller{
 	{name: against, broker: shipped, baton: true},
 	{name: single, broker: shipped, baton: true, single: true},
 	{name: batonTLS, broker: shipped, baton: true, tls: true},
+	{name: withJob, broker: shipped, baton: true, job: true, only: []string{"failover", "warm", "lost"}},
 	{name: "baton", broker: shipped, baton: true},
 }
 

@@ -36,6 +36,7 @@ var targets = []target{
 		theirs: zooKeeperAlone + ", " + leadersWritten, most: 1.5, field: seconds, from: 100_000},
 	withStandby("broker lost"), withStandby("controlled shutdown"), withStandby("preferred election"), withStandby("rolling restart"),
 	withStandby("reassignment"), withStandby("one topic"),
+	duringJob("failover"), duringJob("failover, warm standby"), duringJob("broker lost"),
 	{what: "failover with TLS, as a multiple of one without", scenario: "failover", by: batonTLS, against: "baton", most: 1.3, field: seconds, from: 100_000},
 	{what: "broker lost on a fresh ZooKeeper: when metadata names live leaders only, as a multiple of when the new leaders know",
 		scenario: "broker lost, " + freshZooKeeper + ", " + clientsKnow, by: "baton", against: "baton", theirs: "broker lost, " + freshZooKeeper + ", " + leadersKnow,
@@ -55,6 +56,11 @@ var targets = []target{
 
 func withStandby(scenario string) target {
 	return target{what: scenario + " with a standby, as a multiple of one without", scenario: scenario, by: "baton", against: single, most: 1.1, field: seconds, from: 100_000}
+}
+
+func duringJob(scenario string) target {
+	return target{what: scenario + " during a job, as a multiple of one without", scenario: scenario, by: withJob, against: "baton", most: 1.2,
+		field: seconds, from: 100_000}
 }
 
 // quietLoad is how many cores others may use for seconds to decide.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,6 +39,8 @@ type replicaLogs struct {
 	// lost its newest records.
 	damaged int
 	newest  int32
+	// copying is when a job began; zero: none runs.
+	copying time.Time
 }
 
 type replica struct {
@@ -114,6 +117,7 @@ func (l *replicaLogs) find(topic string, number int32, anyReplica bool) (r repli
 func (l *replicaLogs) describeLogDirs(h wire.RequestHeader) []byte {
 	l.mu.Lock()
 	replicas := slices.Clone(l.replicas) // a LeaderAndIsr does not wait for the response
+	copied := copiedSince(l.copying)
 	l.mu.Unlock()
 	dir := kmsg.DescribeLogDirsResponseDir{Dir: "/data", TotalBytes: -1, UsableBytes: -1}
 	for i, r := range replicas {
@@ -125,8 +129,11 @@ func (l *replicaLogs) describeLogDirs(h wire.RequestHeader) []byte {
 			dir.Topics = append(dir.Topics, kmsg.DescribeLogDirsResponseDirTopic{Topic: topic})
 		}
 		t := &dir.Topics[len(dir.Topics)-1]
-		t.Partitions = append(t.Partitions,
-			kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(number), Size: logEnd / batchRecords * batchBytes})
+		p := kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(number), Size: logBytes}
+		if !l.layout.has(i, l.id) {
+			p.Size = copied
+		}
+		t.Partitions = append(t.Partitions, p)
 	}
 	resp := &kmsg.DescribeLogDirsResponse{Version: h.Version, Dirs: []kmsg.DescribeLogDirsResponseDir{dir}}
 	return wire.AppendResponse(nil, h.CorrelationID, resp)

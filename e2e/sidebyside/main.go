@@ -40,7 +40,9 @@ func parse(args []string) (f flags, err error) {
 	set := flag.NewFlagSet("sidebyside", flag.ContinueOnError)
 	sizes := set.String("partitions", "10000,100000", "`sizes` of the cluster, multiples of "+strconv.Itoa(perTopic)+"; none: only what -from names is reported")
 	stubs := set.String("brokers", "5", "`numbers` of stub brokers")
-	who := set.String("contenders", "kafka,tuned,single,baton", "who plays, each with a standby, but single: this Baton without one; tuned plays "+strings.Join(controllers[1].only, ", ")+" only; "+kafkaTLS+" and "+batonTLS+" use TLS")
+	who := set.String("contenders", "kafka,tuned,single,job,baton", "who plays, each with a standby, but single: this Baton without one; "+
+		"job: this Baton during a job; it and tuned play only failovers and the loss or shutdown of a broker; "+
+		kafkaTLS+" and "+batonTLS+" use TLS")
 	names := make([]string, len(scenarios))
 	usage := "which scenarios are played:"
 	for i, s := range scenarios {
@@ -84,11 +86,11 @@ func parse(args []string) (f flags, err error) {
 	for _, name := range list(*who) {
 		i := slices.IndexFunc(controllers, func(c controller) bool { return c.name == name })
 		if i < 0 {
-			return f, fmt.Errorf("-contenders %q: expected some of kafka, tuned, single, baton, %s and %s", name, kafkaTLS, batonTLS)
+			return f, fmt.Errorf("-contenders %q: expected some of kafka, tuned, single, job, baton, %s and %s", name, kafkaTLS, batonTLS)
 		}
 		c := controllers[i]
 		switch c.name {
-		case "baton", single, batonTLS:
+		case "baton", single, withJob, batonTLS:
 			c.binary = *own
 		case against:
 			if c.binary = *other; c.binary == "" {

@@ -28,6 +28,8 @@ func (r *rig) same(ctx context.Context, scenario string, epochs bool) error {
 		outcomes[mine] = ended{r.who.name, states}
 		return nil
 	}
+	// A controller that continues a reassignment raises its leader epoch.
+	epochs = epochs && r.who.name != withJob && theirs.who != withJob
 	for i := range states {
 		s, t := states[i], theirs.states[i]
 		if s.Version != t.Version || s.Leader != t.Leader || epochs && s.LeaderEpoch != t.LeaderEpoch || !slices.Equal(s.ISR, t.ISR) {

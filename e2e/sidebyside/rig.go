@@ -66,6 +66,7 @@ type rig struct {
 	begun     int32   // how often all was set back
 	watches   int     // how often the scenario watched was played
 	dirty     bool    // whether partitions are not as they began
+	steps     int     // of the job that runs; 0: none
 	report    func(result)
 }
 

@@ -49,6 +49,11 @@ func (r *rig) play(ctx context.Context) error {
 			return fmt.Errorf("the round that does not count: %w", err)
 		}
 	}
+	if r.who.job {
+		if err := r.startJob(ctx); err != nil {
+			return fmt.Errorf("starting the job: %w", err)
+		}
+	}
 	for _, s := range scenarios {
 		if !slices.Contains(r.scenarios, s.name) || !r.who.plays(s.name) {
 			continue
@@ -128,7 +133,7 @@ func (r *rig) setBack(ctx context.Context, of func(i int) state) error {
 		return err
 	}
 	r.dirty = false
-	return errors.Join(r.phases(ctx, "failover", "claim"), r.startStandby(ctx), r.waitIdle(ctx), r.readyStandby(ctx))
+	return errors.Join(r.phases(ctx, "failover", "claim"), r.startStandby(ctx), r.jobRuns(ctx), r.waitIdle(ctx), r.readyStandby(ctx))
 }
 
 // done waits until the controller has dealt with all that has happened, as it answers this after that. Kafka's own one that loses the

@@ -89,6 +89,17 @@ func TestTwoBatons(t *testing.T) {
 	}
 }
 
+// A job runs on the stubs while Batons fail over and a broker is lost, and the partitions end as they do without one.
+func TestDuringAJob(t *testing.T) {
+	kafka.SoakOnly(t)
+	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "job,baton", "-alone", "-zookeepers", "0", "-scenarios", "warm,lost")
+	for _, scenario := range []string{"failover", "failover, warm standby", "broker lost"} {
+		if _, _, ok := median(all, row{all[0].Size, scenario}, withJob, seconds); !ok {
+			t.Errorf("no figure for %q during a job", scenario)
+		}
+	}
+}
+
 func TestTold(t *testing.T) {
 	l := newLayout(50, 5)
 	s, other := &stub{id: 101}, &stub{id: 102}

@@ -135,7 +135,7 @@ func (r *rig) toStandby(ctx context.Context, name string, absent []*stub, first 
 	if err := r.phases(ctx, name, "claim"); err != nil {
 		return err
 	}
-	return errors.Join(r.standby.baton.Resume(), r.waitIdle(ctx))
+	return errors.Join(r.standby.baton.Resume(), r.jobRuns(ctx), r.waitIdle(ctx))
 }
 
 // current waits until a standby's metrics say that its image is as ZooKeeper has it.
