@@ -84,8 +84,9 @@ func goBuild(ctx context.Context) (string, error) {
 		// The library of ZooKeeper has a race that does no harm; see RACE in the Makefile.
 		name, args = "controller-race", []string{"-race", "-gcflags=github.com/go-zookeeper/zk=-race=false"}
 	}
-	// Several checkouts may share the cache, and a Baton that restarts must find its own binary.
-	return compile(ctx, root, fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(root))), args...)
+	// Several checkouts may share the cache, and a Baton that restarts must find its own binary. Each has its own directory,
+	// because Baton prints the name of its file in its advice.
+	return compile(ctx, root, fmt.Sprintf("%08x/%s", crc32.ChecksumIEEE([]byte(root)), name), args...)
 }
 
 // compile builds the cmd/controller of a source tree and keeps it in the cache under a name.
@@ -95,7 +96,7 @@ func compile(ctx context.Context, tree, name string, flags ...string) (string, e
 		return "", err
 	}
 	dir := filepath.Join(cache, "bin")
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755); err != nil {
 		return "", err
 	}
 	// Another test binary may be running the old one: the rename leaves it its file.
