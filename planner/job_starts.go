@@ -18,7 +18,7 @@ const (
 	// Small copies have no throttle, so their starts keep to the rate. A receiver may be smallAhead ahead of it. Beside large copies, which
 	// use the whole rate, they get one part in smallShare.
 	smallAhead Millis = 3_000
-	smallShare        = 10
+	smallShare int64  = 10
 )
 
 // hindrance is why a step does not start now. Without a kind, nothing hinders it.

@@ -121,7 +121,9 @@ func TestFailuresOfTheEndpoint(t *testing.T) {
 		"no access_token (HTTP status 404)": {Unusable, answer(404, `{"access_token":"a"}`)},
 		"returns more than":                 {Unusable, answer(200, strings.Repeat(" ", 2*maxBytes))},
 		"returns a token that has expired":  {Expired, answer(200, `{"expires_in":600,"access_token":"`+expiring(-time.Minute)+`"}`)},
-		"to which Baton does not send its":  {Unusable, func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, other.URL, 307) }},
+		"to which Baton does not send its": {Unusable, func(w http.ResponseWriter, r *http.Request) {
+			http.Redirect(w, r, other.URL, http.StatusTemporaryRedirect)
+		}},
 		"ended without a valid HTTP response": {Unreachable, func(w http.ResponseWriter, _ *http.Request) {
 			nc, _, _ := http.NewResponseController(w).Hijack()
 			fmt.Fprint(nc, secret+"\r\n\r\n")

@@ -28,9 +28,10 @@ func TestARejectedToken(t *testing.T) {
 				frame, _ := wire.ReadFrame(theirs, nil, wire.MaxFrame)
 				h, body, _ := wire.ParseRequestHeader(frame)
 				resp := kmsg.Response(&kmsg.SASLAuthenticateResponse{Version: 1, ErrorCode: lastCode})
-				if i == 0 {
+				switch i {
+				case 0:
 					resp = &kmsg.SASLHandshakeResponse{Version: 1}
-				} else if i == 1 {
+				case 1:
 					resp = &kmsg.SASLAuthenticateResponse{Version: 1, SASLAuthBytes: append([]byte(`{"status":"invalid_token"} `), body[4:]...)}
 				}
 				theirs.Write(wire.AppendResponse(nil, h.CorrelationID, resp))
