@@ -72,9 +72,9 @@ package main
 // seconds decides, and the table says so. Each controller first loses a broker, Baton twice, which does not count:
 // JVMs are slow at first. ZooKeeper has had four writes or more for each partition by then.
 //
-// "job" is Baton while `controller reassign` moves one replica of 27 % of the partitions: 27,000 steps at 100,000. It plays failover, warm and
-// lost. Stubs report 100 GB for each log, and the new replicas grow at the job's rate, so the first copies run during all scenarios. After each
-// failover, the run fails unless the active Baton has the whole job, with copies and throttles. The job waits from the loss of a broker on.
+// "job" is Baton while `controller reassign` moves one replica of 27 % of the partitions: 27,000 steps at 100,000. It plays failover, warm
+// and lost. Stubs report 100 GB for each log, and the new replicas grow at the job's rate, so the first copies run during all scenarios.
+// After each failover, the run fails unless the active Baton has the whole job, with copies and throttles.
 //
 // With -against, the order of the two Batons changes with each run. The noise is the difference of one Baton to itself, between the first and the second
 // half of its runs; it takes four runs.

@@ -41,7 +41,7 @@ func parse(args []string) (f flags, err error) {
 	sizes := set.String("partitions", "10000,100000", "`sizes` of the cluster, multiples of "+strconv.Itoa(perTopic)+"; none: only what -from names is reported")
 	stubs := set.String("brokers", "5", "`numbers` of stub brokers")
 	who := set.String("contenders", "kafka,tuned,single,job,baton", "who plays, each with a standby, but single: this Baton without one; "+
-		"job: this Baton during a job; it and tuned play only failovers and the loss or shutdown of a broker; "+
+		"job: this Baton during a job; job plays failover, warm and lost only, and tuned "+strings.Join(controllers[1].only, ", ")+"; "+
 		kafkaTLS+" and "+batonTLS+" use TLS")
 	names := make([]string, len(scenarios))
 	usage := "which scenarios are played:"

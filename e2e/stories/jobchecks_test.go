@@ -127,7 +127,8 @@ func (s *story) throttledInOrder(m *movement, rate int64) {
 	const large = 11 * units.MB // smaller replicas need no throttle
 	configs := map[string]map[string]string{}
 	entries := func(topic string) []string {
-		return strings.FieldsFunc(configs["/config/topics/"+topic]["follower.replication.throttled.replicas"], func(r rune) bool { return r == ',' })
+		list := configs["/config/topics/"+topic]["follower.replication.throttled.replicas"]
+		return strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
 	}
 	copies := map[string]history.TopicPartition{} // by topic and entry
 	for tp, replicas := range m.after {

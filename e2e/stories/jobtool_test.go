@@ -17,8 +17,8 @@ import (
 	"baton/internal/units"
 )
 
-// The jobs of TestJobs with 1 GB, on the oldest and the newest Kafka. Each is undone, and kafka-reassign-partitions then makes the same moves with
-// the same throttle. The test prints how long the producer has waited; no time fails it.
+// The jobs of TestJobs with 1 GB, on the oldest and the newest Kafka. Each is undone, and kafka-reassign-partitions then makes the same
+// moves with the same throttle. The test prints how long the producer has waited; no time fails it.
 func TestJobsAndKafkasTool(t *testing.T) {
 	kafka.SoakOnly(t)
 	for _, version := range []string{oldest, newest} {
@@ -98,7 +98,8 @@ func (c *comparison) toolFails(name string, rate int64, command ...string) {
 	before, file := c.placement(), c.fileOf(moves...)
 	settings := filepath.Join(c.TempDir(), "admin.properties")
 	c.must(os.WriteFile(settings, []byte("default.api.timeout.ms=10000\nrequest.timeout.ms=10000\n"), 0o600))
-	out := c.tool(c.cluster.Reassign, 1, "--reassignment-json-file", file, "--execute", "--throttle", fmt.Sprint(rate), "--command-config", settings)
+	out := c.tool(c.cluster.Reassign, 1, "--reassignment-json-file", file, "--execute", "--throttle", fmt.Sprint(rate),
+		"--command-config", settings)
 	contains(c.T, out, "Timed out waiting for a node assignment")
 	if moved := c.placement().since(before); len(moved) > 0 || len(c.throttles()) == 0 {
 		c.Fatalf("Kafka's tool has moved %v, and left the throttles %v; want no moves, but throttles", moved, c.throttles())
