@@ -59,8 +59,8 @@ func withStandby(scenario string) target {
 }
 
 func duringJob(scenario string) target {
-	return target{what: scenario + " during a job, as a multiple of one without", scenario: scenario, by: withJob, against: "baton", most: 1.2,
-		field: seconds, from: 100_000}
+	return target{what: scenario + " during a job, as a multiple of one without", scenario: scenario, by: withJob, against: "baton",
+		most: 1.2, field: seconds, from: 100_000}
 }
 
 // quietLoad is how many cores others may use for seconds to decide.
