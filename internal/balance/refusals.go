@@ -145,6 +145,9 @@ func (m *model) checkBrokers() error {
 				phrase.Many(int(b.load[replicaLoad]/piece), "replica"), b.remedy(), b.id)
 		}
 	}
+	if len(m.members) == 0 && o.reviews { // there are no shares to compute
+		return refuse("no broker can keep replicas%s: wait until one is online, or undrain one", m.exclusions())
+	}
 	if len(m.receivers) == 0 && !o.reviews {
 		return refuse("no broker can receive replicas%s: start another broker", m.exclusions())
 	}

@@ -62,6 +62,7 @@ func TestReviewRefusals(t *testing.T) {
 		{"in no order of the steps does orders-0 find room", false, []Target{move.in("any", "any", "/a")}, nil},
 		{"is a Baton", false, []Target{orders(0, 1, 2, balancetest.Baton)}, nil},
 		{"broker 4 is drained, so it cannot receive orders-0", false, []Target{move}, func(d *snapshot.Document) { d.Drained = ids{4} }},
+		{"no broker can keep replicas", false, []Target{orders(0, 2, 1, 3)}, func(d *snapshot.Document) { d.Drained = ids{1, 2, 3, 4} }},
 		{"broker 4 is offline", false, []Target{move},
 			func(d *snapshot.Document) { d.Brokers, d.Away = d.Brokers[:3], []snapshot.Away{{ID: 4}} }},
 		{"broker 4 has not reported", false, []Target{move}, func(d *snapshot.Document) { d.Brokers[3].LogDirs = nil }},
