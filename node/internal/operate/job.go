@@ -62,11 +62,25 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	} else if err != nil {
 		return job.Head{}, admin.Refused("nothing was changed: %w", err)
 	}
+	if err := checkIdentities(j.Steps); err != nil {
+		return job.Head{}, err
+	}
 	j.ID = begun.UTC().Format("20060102-150405-") + strings.ToLower(rand.Text()[:4])
 	j.Who, j.Why, j.Since = shortened(req.Who), shortened(req.Why), begun.UnixMilli()
 	ctx, cancel := context.WithTimeout(ctx, storeJobWait)
 	defer cancel()
 	return j.Head, jobError(store.StartJob(ctx, j))
+}
+
+// checkIdentities refuses steps whose topic this Baton has created and not read back yet. Without its czxid, the job would also move a
+// later topic of that name.
+func checkIdentities(steps []job.Step) error {
+	for i := range steps {
+		if steps[i].Created == 0 {
+			return admin.Refused("nothing was changed: topic %s has just been created: run the command again", steps[i].Topic)
+		}
+	}
+	return nil
 }
 
 func brokerIsActive(v zkstore.RoleView) bool { return v.Controller != nil && v.Controller.Baton == nil }
