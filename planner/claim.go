@@ -37,6 +37,8 @@ type Claimed struct {
 	BadOwn []Bad
 	// Forgotten are the children of /baton/forgotten.
 	Forgotten []ForgottenBroker
+	// JobThrottles: a job that sets throttles has not ended. It is only read if a replica is being added. JobChanged has the job.
+	JobThrottles bool
 }
 
 func (Claimed) event() {}
@@ -63,6 +65,7 @@ func (m *Machine) claim(c Claimed) {
 	}
 	m.image.SetUnreadableBrokers(c.BadIDs)
 	m.drains.load(c.Drained)
+	m.jobs.expect(c.JobThrottles)
 	m.inSyncOnBatons(c.States)
 	m.removedTopics.loadRemoved(c.Removed)
 	states := indexStates(c.States)

@@ -1,6 +1,10 @@
 package planner
 
-import "baton/partition"
+import (
+	"slices"
+
+	"baton/partition"
+)
 
 // leaderElections is the elections that clients, operators or the automatic rebalancing request.
 type leaderElections struct {
@@ -15,6 +19,11 @@ type leaderElections struct {
 }
 
 func (le *leaderElections) involves(id partition.ID) bool { return len(le.m.work.of(id).elections) > 0 }
+
+// isRequested reports whether a client or an operator waits for an election of the partition, and not only the auto leader rebalance.
+func (le *leaderElections) isRequested(id partition.ID) bool {
+	return slices.ContainsFunc(le.m.work.of(id).elections, func(e *election) bool { return !e.automatic })
+}
 
 func (le *leaderElections) tick() {
 	le.rebalanceTick()

@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/internal/job"
 	"baton/internal/waits"
+	"baton/isr"
 	"baton/partition"
 )
 
@@ -167,6 +168,10 @@ func (js *jobs) supervise(a *activeStep, p *cluster.Partition) {
 	if why, canFinish := js.whyTakeBack(a, p); why != "" {
 		js.takeBack(a, p, why, canFinish)
 	}
+	if !js.m.image.HasLeader(p) && a.takenBack == "" {
+		js.waitFor(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader; "+
+			"`controller explain %v` says why", a.ID(), a.ID())
+	}
 	if js.stuck(a) {
 		js.waitFor(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes; `controller explain %v` shows its "+
 			"replicas, and `controller job cancel` takes it back", a.ID(), (js.m.now-a.advancedAt)/60_000, a.ID())
@@ -202,7 +207,8 @@ func (js *jobs) measureSender(a *activeStep, p *cluster.Partition, every Millis)
 	if l, ok := js.logOn(a.sender, a.ID(), every); ok {
 		a.size, a.traffic = l.Size, l.Traffic
 	}
-	a.large = a.large || len(a.copies) > 0 && a.size >= job.SmallReplica
+	// The last answer of the leader may be from a time when it was catching up itself.
+	a.large = a.large || len(a.copies) > 0 && max(a.size, a.Size) >= job.SmallReplica
 }
 
 // whyTakeBack returns why a running step should return to its old replicas, or "". canFinish: its copies could go on instead.
@@ -253,6 +259,10 @@ func (js *jobs) takeBack(a *activeStep, p *cluster.Partition, why string, canFin
 // that it is in sync until it has fetched again. If it were still throttled, the other copies would delay that, and producers would wait
 // for it.
 func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
+	if js.expected && len(p.Assignment.Adding) > 0 && isr.Set(p.Assignment.TargetReplicas()).SubsetOf(p.State.ISR) {
+		js.unknown = append(js.unknown, id)
+		return true
+	}
 	if js.run == nil {
 		return false
 	}
@@ -262,8 +272,21 @@ func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
 	}
 	if !a.held {
 		a.held, a.heldSince = true, js.m.now
+		if slices.Contains(js.unknown, id) {
+			a.heldSince = js.m.claimedAt
+		}
 	}
 	return js.stillHeld(a)
+}
+
+// expect begins or ends the time after a claim in which a job's steps are not known.
+func (js *jobs) expect(steps bool) {
+	if js.expected && !steps {
+		for _, id := range js.unknown {
+			js.m.scheduler.recheck(id)
+		}
+	}
+	js.expected = steps
 }
 
 func (js *jobs) stillHeld(a *activeStep) bool {

@@ -69,6 +69,36 @@ func TestJobThrottlesBeforeTheStartAndNotAtTheEnd(t *testing.T) {
 	}
 }
 
+// The auto leader rebalance wants the new replica as the leader, or the next Baton finds the copy complete before it knows the job.
+func TestJobEndWaitsForTheRebalanceAndAClaim(t *testing.T) {
+	for name, claims := range map[string]bool{"rebalance": false, "claim": true} {
+		t.Run(name, func(t *testing.T) {
+			w := newJobWorld(t, 4)
+			w.rebalances = !claims
+			w.topic("orders", 1, 100*mb, 1, 2)
+			w.start(w.moves("orders", 3, 1))
+			if w.until("in sync", func() bool { return w.states[orders0].State.ISR.Has(3) }); claims {
+				w.claimBeforeTheJobIsRead()
+				w.wait(second)
+				w.step(planner.JobChanged{Job: w.job, Version: w.version})
+			}
+			w.finish(nil)
+			if epochs, removed := w.epochsAt[orders0], w.changedAt["orders 0:3"]; epochs[1]-removed < 2*second {
+				t.Errorf("the entry was removed at %d, and the leader epochs began at %v", removed, epochs)
+			}
+		})
+	}
+}
+
+func TestJobThatIsNeverReadDelaysAnEndTenSeconds(t *testing.T) {
+	w := oneCopy(t, 50*mb, 1, 3)
+	w.until("in sync", func() bool { return w.states[orders0].State.ISR.Has(3) })
+	w.claimBeforeTheJobIsRead()
+	if took := w.until("the end", func() bool { return len(w.copying()) == 0 }); took < 9*second || took > 10*second+jobTick {
+		t.Errorf("the end took %d ms", took)
+	}
+}
+
 func TestJobEndWaitsTenSecondsAtMost(t *testing.T) {
 	w := oneCopy(t, 50*mb, 1, 3)
 	w.refuses = "topics/orders"
@@ -621,6 +651,23 @@ func TestJobReportsACopyThatHangs(t *testing.T) {
 	w.brokers[3].frozen = false
 	if w.wait(11 * second); len(w.m.Job().Waits) > 0 {
 		t.Errorf("%+v", w.m.Job().Waits)
+	}
+}
+
+func TestJobNamesARunningStepWithoutALeader(t *testing.T) {
+	w := oneCopy(t, 500*mb, 1, 3)
+	w.stopBroker(1)
+	w.stopBroker(2)
+	w.untilWait(job.WaitPartition, "orders-0 does not advance while the partition has no leader")
+}
+
+func TestJobThrottlesALogThatItsLeaderHasReportedAsSmall(t *testing.T) {
+	w := newJobWorld(t, 3)
+	w.topic("orders", 1, 500*mb, 1, 2)
+	w.brokers[1].logs[orders0].Size = mb
+	w.start(w.moves("orders", 1, 3))
+	if w.untilCopying(1); w.configs["topics/orders"] != "0:3" {
+		t.Errorf("the copy has started with %v", w.configs)
 	}
 }
 

@@ -45,12 +45,13 @@ type jobWorld struct {
 	sizes   map[partition.ID]int64
 	traffic map[partition.ID]int64
 
-	refuses   string                            // an entity whose configuration cannot be written
-	changedAt map[string]planner.Millis         // when each entry was last added or removed, by topic and entry
-	epochsAt  map[partition.ID][]planner.Millis // when each leader epoch began
-	notes     []string
-	decisions []*planner.Decision
-	writes    []planner.WriteBody
+	rebalances bool                              // auto.leader.rebalance.enable
+	refuses    string                            // an entity whose configuration cannot be written
+	changedAt  map[string]planner.Millis         // when each entry was last added or removed, by topic and entry
+	epochsAt   map[partition.ID][]planner.Millis // when each leader epoch began
+	notes      []string
+	decisions  []*planner.Decision
+	writes     []planner.WriteBody
 }
 
 type jobBroker struct {
@@ -147,6 +148,11 @@ func (w *jobWorld) registered() (out []cluster.Broker) {
 
 // claim starts another Baton.
 func (w *jobWorld) claim() {
+	w.claimBeforeTheJobIsRead()
+	w.step(planner.JobChanged{Job: w.job, Version: w.version})
+}
+
+func (w *jobWorld) claimBeforeTheJobIsRead() {
 	w.fence.Epoch++
 	c := planner.Claimed{ID: self, Fence: w.fence, Brokers: w.registered(),
 		Settings: planner.Settings{RetryAfter: 1000, MinISR: 1, ToldWait: 1000, DeleteTopics: true}}
@@ -157,8 +163,9 @@ func (w *jobWorld) claim() {
 		c.States = append(c.States, *w.states[id])
 	}
 	w.m = planner.New()
+	c.JobThrottles, c.Settings.AutoRebalance = w.job != nil && w.job.State != job.Ended, w.rebalances
+	c.Settings.RebalanceEvery = second
 	w.step(c)
-	w.step(planner.JobChanged{Job: w.job, Version: w.version})
 }
 
 // start stores a job with 10 MB/s. Each option changes its head.

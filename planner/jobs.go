@@ -9,6 +9,7 @@ import (
 	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/internal/units"
+	"baton/internal/waits"
 	"baton/partition"
 )
 
@@ -60,6 +61,9 @@ type jobs struct {
 	unreadable Bad
 	// watched: the head has been read under this claim. inherited: the job is older than that, so it may have throttles already.
 	watched, inherited bool
+	// expected: the claim has found a job whose steps are not read yet. Any reassignment may be one of them, so the ends of these wait.
+	expected bool
+	unknown  []partition.ID
 
 	run       *jobRun      // nil until the steps are read
 	throttles jobThrottles // they outlive a job whose znode is deleted by hand
@@ -86,6 +90,9 @@ func (js *jobs) jobChanged(e JobChanged) {
 	if e.Job != nil || e.Bad.Reason == "" { // otherwise the last valid job stays, so that its copies keep their throttles
 		js.replace(e.Job)
 		js.version, js.watched, js.saveAt = e.Version, true, 0
+	}
+	if js.run != nil || e.Job == nil || e.BadSteps {
+		js.expect(false)
 	}
 	js.advance()
 }
@@ -182,6 +189,9 @@ func (js *jobs) stop() {
 }
 
 func (js *jobs) tick() {
+	if js.expected && js.m.now-js.m.claimedAt >= waits.StepEndMS {
+		js.expect(false)
+	}
 	if js.carriesOut() {
 		js.endHolds()
 	}

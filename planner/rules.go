@@ -227,13 +227,13 @@ func (r *rules) electUnclean(q *question) bool {
 }
 
 // awaitUnthrottled delays the new leader epoch with which a step of a job ends; see jobs.holdsEnd. A step that only adds replicas changes
-// nothing else. If the partition needs an election or a smaller ISR anyway, or an election is wanted, nothing waits.
+// nothing else. If the partition needs an election or a smaller ISR anyway, or an election is requested, nothing waits.
 func (r *rules) awaitUnthrottled(q *question) bool {
 	m := r.m
 	if !q.p.Assignment.Reassigning() || q.clean.why != partition.Reassign && m.scheduler.neededEpoch(q.id) != partition.Reassign {
 		return false
 	}
-	if !m.jobs.holdsEnd(q.id, q.p) || m.leaderElections.involves(q.id) || m.drains.isReleased(q.id) {
+	if !m.jobs.holdsEnd(q.id, q.p) || m.leaderElections.isRequested(q.id) || m.drains.isReleased(q.id) {
 		return false
 	}
 	_, why := partition.Elect(q.in)

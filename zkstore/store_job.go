@@ -19,6 +19,24 @@ const (
 	stepsRetry = 10 * time.Second
 )
 
+// jobMayThrottle reports whether a job may have throttled a replica of these topics. It reads nothing unless a replica is being added.
+// followJob reports an unreadable head.
+func (st *Store) jobMayThrottle(ctx context.Context, topics []planner.TopicRead) (bool, error) {
+	for i := range topics {
+		for j := range topics[i].Partitions {
+			if len(topics[i].Partitions[j].Assignment.Adding) == 0 {
+				continue
+			}
+			h, err := st.s.ReadJobHead(ctx)
+			if errors.Is(err, ErrInvalid) {
+				return false, nil
+			}
+			return h != nil && h.State != job.Ended && !h.KeepThrottles, err
+		}
+	}
+	return false, nil
+}
+
 // jobHead watches the head of the job, and passes each version to followJob.
 func (r *runner) jobHead(ctx context.Context) (changed bool, err error) {
 	n, err := client.OrRefused(r.st.s.conn.Watch(ctx, pathJob))

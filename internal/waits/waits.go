@@ -143,7 +143,7 @@ var All = []Group{
 		For: "A replica that a job has copied has been without its throttle for " + duration(UnthrottledMS) + ", so that producers do " +
 			"not wait for it after the new leader epoch. Elections and the removal of failed replicas do not wait.",
 		Limit: duration(StepEndMS) + " and a tick",
-		From:  "when the last new replica has joined the ISR",
+		From:  "when the last new replica has joined the ISR, or the claim, after which the steps have to be read",
 		Then:  "The reassignment ends.",
 	}, {
 		For:   "A broker that has restarted is in sync before it gets its leaders back.",
