@@ -102,6 +102,11 @@ func reason(n planner.Note) string {
 		return fmt.Sprintf("no replica of the ISR %v is online, and the others may lack acknowledged records", n.From.ISR)
 	case partition.PreferredElection:
 		return "the preferred leader is in sync again"
+	case partition.Reassign:
+		if len(n.To.ISR) == len(n.From.ISR) {
+			return "a reassignment has changed the replicas"
+		}
+		return "the reassignment is complete, and the old replicas leave the ISR"
 	case partition.Unclean:
 		return "unclean election, because no in-sync replica is online: records may be lost"
 	}

@@ -36,7 +36,8 @@ func TestMakeRunWithoutJava(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"claims /controller", "new partition", "the next in-sync replica becomes leader", "OFFLINE", "an in-sync replica is online again",
-		"every acknowledged message is there exactly once", "0 offline", "The proposal has"} {
+		"every acknowledged message is there exactly once", "0 offline", "The proposal has",
+		"steps done", "the job has ended: broker 4 has"} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("expected %q", want)
 		}

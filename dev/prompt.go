@@ -15,7 +15,7 @@ import (
 
 const helpText = `  show [TOPIC[-N]]     show brokers, Batons and partitions, and why a partition is offline
   load                 show how many records the built-in producer has written, and the load of the brokers
-  add broker           start a new, empty broker    balance     propose which replicas it should get
+  add broker           start a new, empty broker    balance --rate 10GB/s   fill it with a job
   kill N               kill -9 broker N             stop N      controlled shutdown (SIGTERM) of broker N
   pause N              SIGSTOP broker N             restart N   restart or resume broker N
   cut N                separate broker N from the other brokers and the controller     heal N   undo cut
@@ -109,7 +109,7 @@ func (w *World) Obey(ctx context.Context, line string) error {
 		if err := w.addBroker(ctx); err != nil {
 			return err
 		}
-		w.out.Say("broker %d runs, and is empty; try balance", len(w.brokers))
+		w.out.Say("broker %d runs, and is empty; try balance --rate 10GB/s, and then job", len(w.brokers))
 	case "handover":
 		to, err := w.Handover(ctx)
 		if err == nil {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/admin"
+	"baton/internal/job"
 	"baton/internal/units"
 	"baton/partition"
 	"baton/snapshot"
@@ -60,14 +62,64 @@ func (w *World) addBroker(ctx context.Context) error {
 	})
 }
 
-// newBrokerChapter shows a proposal.
+// jobRate lets the job of the story end within some seconds.
+const jobRate = "100GB/s"
+
+// newBrokerChapter fills a new broker with a job.
 func (w *World) newBrokerChapter(ctx context.Context) error {
-	w.out.Title("A new broker is empty, and Baton proposes what it should get")
+	w.out.Title("A new broker is empty, and a job fills it")
 	if err := w.addBroker(ctx); err != nil {
 		return err
 	}
-	w.out.Say("controller balance")
-	return w.runController(ctx, "balance")
+	const command = "controller balance --yes --rate " + jobRate
+	w.out.Say(command)
+	if err := w.runController(ctx, command); err != nil {
+		return err
+	}
+	if err := w.followJob(ctx); err != nil {
+		return err
+	}
+	return w.Progress(ctx)
+}
+
+// followJob prints the progress of the job that has just been started, until it has ended.
+func (w *World) followJob(ctx context.Context) error {
+	active := w.active()
+	if active == nil {
+		return errNoActive
+	}
+	w.out.Say("the job is on the web page of each Baton, such as http://%s/", active.page)
+	var last *job.Progress
+	err := w.await(ctx, "the end of the job", func() bool {
+		p, _ := active.node.Job(ctx) // the wait has a time limit
+		if p == nil {
+			return false
+		}
+		// If a busy machine has delayed a broker, the job would wait for minutes.
+		if len(p.Waits) > 0 && (p.Waits[0].Kind == job.WaitCalm || p.Waits[0].Kind == job.WaitSlowed) {
+			_, _ = active.node.ChangeJob(ctx, admin.ResumeJob, admin.JobChange{}, operator)
+		}
+		if last != nil && p.Done != last.Done && p.Done < p.Steps {
+			w.out.Detail(plain, "job: %s", p.Summary())
+		}
+		last = p
+		return p.State == job.Ended
+	})
+	w.elections.chapter()
+	if err != nil {
+		return err
+	}
+	if !last.Complete() {
+		return fmt.Errorf("the job is not complete: %s", last.Summary())
+	}
+	newest, replicas := w.brokers[len(w.brokers)-1].ID(), 0
+	for _, p := range w.history.Partitions() {
+		if slices.Contains(p.Replicas, newest) {
+			replicas++
+		}
+	}
+	w.out.Say("the job has ended: broker %d has %d replicas", newest, replicas)
+	return nil
 }
 
 // showLoad prints what the producer has written, and the load of the brokers.

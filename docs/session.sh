@@ -3,8 +3,8 @@
 #
 #	NO_COLOR=1 make -s run < /dev/null | docs/session.sh
 #
-# It keeps one election for each reason, and drops lines that only say that all is well, and the proposal, which depends on the
-# random placement of the topics. Run it when the output of `make run` has changed.
+# It keeps one election for each reason, and drops lines that only say that all is well, and the proposal and the progress of its job, which
+# depend on the random placement of the topics. Run it when the output of `make run` has changed.
 set -eu
 page=${1:-$(dirname "$0")/demo.md}
 short=$(mktemp) && new=$(mktemp)
@@ -14,9 +14,10 @@ awk '
 		reason = $0; sub(/.*leader epoch [0-9]+: /, "", reason); gsub(/[0-9]+/, "N", reason)
 		if (seen[reason]++) next
 	}
-	/  controller balance$/ { print; print "  (the loads of the brokers before and after, the steps, and what they cost)"; proposal = 1; next }
+	/  controller balance / { print; print "  (the loads of the brokers before and after, the steps, and what they cost)"; proposal = 1; next }
 	proposal && !/^[0-9][0-9]:[0-9][0-9]\./ { next }
 	{ proposal = 0 }
+	/  job: / { next }
 	/^$| is registered$| is not registered any more| records acknowledged | restarting |all replicas are|a producer writes| has stopped;|web page of| claims .controller|ZooKeeper: |still believes|works again|by the controller:|partition states written| is the active controller after/ { next }
 	{ print; last = $0 }
 	END { if (last !~ /  finished in /) { print "session.sh: the session has failed" > "/dev/stderr"; exit 1 } }
