@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -27,7 +28,7 @@ func (p Point) String() string { return fmt.Sprintf("%s/%s/%d", p.Operation, p.B
 // ParsePoint parses the result of String.
 func ParsePoint(s string) (p Point, err error) {
 	parts := strings.Split(s, "/")
-	if len(parts) != 3 || operations[parts[0]] == nil || !slices.Contains(Faults(), Fault(parts[1])) {
+	if len(parts) != 3 || operationOf(parts[0]) == nil || !slices.Contains(Faults(), Fault(parts[1])) {
 		return p, fmt.Errorf("invalid crash point: %q", s)
 	}
 	p = Point{Operation: parts[0], Blow: Fault(parts[1])}
@@ -44,6 +45,9 @@ type operation struct {
 	started func(*world) bool
 	// replicas are the final assignments, if the operation changes them.
 	replicas map[partition.ID][]int32
+	// job: it is an operation of a job (crash_jobs.go). elections: brokers claim the role when it is free.
+	job, elections bool
+	takes          time.Duration // 0: operationTime
 }
 
 var (
@@ -56,8 +60,11 @@ var (
 
 // Operations returns the names of all operations.
 func Operations() []string {
-	return []string{"create", "partitions", "delete", "delete-away", "add", "remove", "replace", "two", "reorder", "cancel", "override", "away", "preferred"}
+	return []string{"create", "partitions", "delete", "delete-away", "add", "remove", "replace", "two", "reorder", "cancel",
+		"override", "away", "preferred", "job", "job-cancel", "job-handback"}
 }
+
+func operationOf(name string) *operation { return cmp.Or(operations[name], jobOperations[name]) }
 
 var operations = map[string]*operation{
 	"create": {
@@ -177,11 +184,14 @@ func (w *world) until(ctx context.Context, ok func() bool) error {
 // RunPoint runs one operation with one fault. steps are short descriptions of the operation's steps, and injected reports whether the
 // fault was injected. It must be called in a testing/synctest bubble.
 func RunPoint(cfg Config, at Point) (r Result, steps []string, injected bool) {
-	m := crashMix
-	m.elections = at.Blow == HandBack && at.Step > 0
+	m, o := crashMix, operationOf(at.Operation)
+	m.elections = o.elections || at.Blow == HandBack && at.Step > 0
 	w := &world{cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0)), mix: m}
-	s := &stepper{w: w, atStep: at.Step, fault: at.Blow}
-	r = w.run(func(ctx context.Context) error { return w.runOperation(ctx, operations[at.Operation], s) })
+	s := &stepper{w: w, atStep: at.Step, fault: at.Blow, onlyWrites: o.job}
+	if w.crashPoint = s; o.job {
+		w.jobs = crashJob(w)
+	}
+	r = w.run(func(ctx context.Context) error { return w.runOperation(ctx, o, s) })
 	return r, s.steps, s.injected
 }
 
@@ -210,9 +220,14 @@ func (w *world) runOperation(ctx context.Context, o *operation, s *stepper) erro
 			time.Sleep(time.Second)
 		}
 	})
-	time.Sleep(operationTime)
+	time.Sleep(cmp.Or(o.takes, operationTime))
 	s.markKilled()
 	w.heal(ctx)
+	if o.job {
+		if err := w.until(ctx, func() bool { return o.started(w) }); err != nil {
+			return err
+		}
+	}
 	if err := w.settle(ctx); err != nil {
 		return err
 	}

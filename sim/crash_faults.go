@@ -42,9 +42,10 @@ func Faults() []Fault {
 
 // stepper counts the steps of the active Baton from start on, and injects a fault at one of them.
 type stepper struct {
-	w      *world
-	atStep int
-	fault  Fault
+	w          *world
+	atStep     int
+	fault      Fault
+	onlyWrites bool // requests to brokers are no steps
 
 	mu       sync.Mutex
 	session  int64
@@ -108,9 +109,15 @@ func (s *stepper) count(what string) bool {
 	return true
 }
 
+func (s *stepper) hasInjected() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.injected
+}
+
 // onRequest is called for each request to a broker. send sends the request.
 func (s *stepper) onRequest(h wire.RequestHeader, to string, send func() error) error {
-	if _, control := controlRequests[h.Key]; !control || !s.count(fmt.Sprintf("%s to %s", kmsg.NameForKey(h.Key), to)) {
+	if _, control := controlRequests[h.Key]; !control || s.onlyWrites || !s.count(fmt.Sprintf("%s to %s", kmsg.NameForKey(h.Key), to)) {
 		return send()
 	}
 	switch s.fault {

@@ -8,13 +8,18 @@
 // In half of the seeds, an operator creates, expands and deletes topics, starts and cancels reassignments, and elects leaders
 // (operations.go).
 //
+// In seven of eight seeds, an operator starts a job, and pauses, resumes or cancels it, or hands the role back (jobs.go). Another tool sets
+// throttles meanwhile (job_throttles.go). No copy may take a disk beyond its limit (job_disks.go), and after the faults the job has to end,
+// or to name a true cause (job_end.go).
+//
 // The seed also chooses what real clusters differ in (variety.go): the brokers' releases, also mixed, the size of records, and idle and
 // empty partitions. In one situation, brokers need minutes for their first LeaderAndIsr.
 //
 // conflicts.go tests batches of writes in which some states were changed by others.
 //
 // At a crash point (crash.go, crash_faults.go), one operation runs, and one fault hits the active Baton at one of its writes to
-// ZooKeeper or requests to a broker. TestCrashPoints runs all of them.
+// ZooKeeper or requests to a broker. TestCrashPoints runs all of them, also those of a job, its cancellation and a hand-back
+// (crash_jobs.go).
 //
 // images.go tests takeovers by a standby whose cache of topics and partition states lags, is slow or is cut off while states are
 // written, in some runs 10,000 of them. large.go has the faults of crash points hit a large change, during which standbys do not watch states.

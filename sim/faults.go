@@ -135,6 +135,7 @@ func (w *world) crash(m *machine, l loss) {
 		return
 	}
 	w.trace.add("step: kill -9 of %s, which loses %v", m.host, l)
+	w.history.ElectionsAreDue()
 	_ = m.b.Resume()
 	_ = m.b.Crash(simbroker.CrashOptions{})
 	m.up, m.loss = false, max(m.loss, l)
@@ -147,13 +148,14 @@ func (w *world) restart(ctx context.Context, m *machine) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
-	case m.changing:
+	case m.changing, m.staysAway.Load():
 	case m.paused.Load():
 		w.trace.add("step: %s resumes", m.host)
 		_ = m.b.Resume()
 		m.paused.Store(false)
 	case !m.up:
 		w.trace.add("step: %s starts", m.host)
+		w.fillsDisks(m.b.ID())
 		l := m.loss
 		m.up, m.changing, m.loss = true, true, noLoss
 		m.ended.Store(false)
@@ -193,6 +195,7 @@ func (w *world) stop(ctx context.Context, m *machine) {
 		return
 	}
 	w.trace.add("step: SIGTERM of %s", m.host)
+	w.history.ElectionsAreDue()
 	m.changing = true
 	w.wg.Go(func() {
 		clean, err := m.b.Stop(ctx)
@@ -309,8 +312,8 @@ func (w *world) session(k kind, a int) {
 	id := ids[a%len(ids)]
 	w.trace.add("step: %s of session %x", kindNames[k], id)
 	if k == expire {
-		if id == w.history.Role().Session {
-			w.yardstick.disturb(0) // the active Baton may have just claimed
+		if role := w.history.Role(); id == role.Session || role.Session == 0 {
+			w.yardstick.disturb(0) // the active Baton may have just claimed, or a standby is about to
 		}
 		w.expireSession(id)
 	} else {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/node"
 	"baton/simbroker"
 	"baton/wire"
 )
@@ -21,6 +22,7 @@ type processNetwork struct {
 	simbroker.Network
 	w    *world
 	host string
+	node *node.Node
 
 	gate  simbroker.Gate          // closed while the process is stopped
 	steps atomic.Pointer[stepper] // nil unless a crash point is running

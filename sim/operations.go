@@ -148,6 +148,9 @@ func createRequest(topic string, lists [][]int32) *kmsg.CreateTopicsRequest {
 func (w *world) create(ctx context.Context, topic string, lists [][]int32) {
 	for n, list := range lists {
 		w.mayEnd(partition.ID{Topic: topic, Number: int32(n)}, list) //nolint:gosec // few
+		if topic == jobTopic {
+			w.fillsDisks(list...)
+		}
 	}
 	w.call(ctx, fmt.Sprintf("create %s on %v", topic, lists), createRequest(topic, lists), func(r kmsg.Response) int16 {
 		return r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode
@@ -164,6 +167,7 @@ func (w *world) addPartition(ctx context.Context, topic string, ps []history.Par
 	if n > partitions+2 {
 		return
 	}
+	w.fillsDisks(list...)
 	w.mayEnd(partition.ID{Topic: topic, Number: int32(n - 1)}, list)                                                                                   //nolint:gosec // few
 	t := kmsg.CreatePartitionsRequestTopic{Topic: topic, Count: int32(n), Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: list}}} //nolint:gosec // few
 	req := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{t}, TimeoutMillis: answerWithin}
@@ -183,6 +187,9 @@ func deleteRequest(topic string) *kmsg.DeleteTopicsRequest {
 }
 
 func (w *world) delete(ctx context.Context, topic string) {
+	if w.jobs != nil && w.history.LogsOnOfflineBrokers(topic) {
+		return // after a failover such a log stays, under any controller, and its broker rejects the next topic of this name
+	}
 	created := w.history.Topic(topic)
 	w.call(ctx, "delete "+topic, deleteRequest(topic), func(r kmsg.Response) int16 {
 		code := r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode
@@ -224,10 +231,15 @@ func (w *world) reassign(ctx context.Context, p history.Partition, target []int3
 }
 
 func (w *world) reassignTo(ctx context.Context, target []int32, ids ...partition.ID) {
+	w.fillsDisks(target...)
+	for _, id := range ids {
+		w.history.OtherToolReassigns(id, target)
+	}
 	w.call(ctx, fmt.Sprintf("reassign %v to %v", ids, target), reassignRequest(target, ids...), reassignCode)
 }
 
 func (w *world) elect(ctx context.Context, id partition.ID, unclean int8) {
+	w.history.ElectionsAreDue()
 	t := kmsg.ElectLeadersRequestTopic{Topic: id.Topic, Partitions: []int32{id.Number}}
 	req := &kmsg.ElectLeadersRequest{ElectionType: unclean, Topics: []kmsg.ElectLeadersRequestTopic{t}, TimeoutMillis: answerWithin}
 	w.call(ctx, fmt.Sprintf("elect %d of %v", unclean, id), req, func(r kmsg.Response) int16 {

@@ -76,12 +76,14 @@ type Result struct {
 
 	suspicions suspicions
 	forgotten  forgetCounts
+	jobs       jobCounts
 }
 
 // Run runs one seed. It must be called in a testing/synctest bubble.
 func Run(cfg Config) Result {
 	w := newWorld(cfg)
 	w.variety = newVariety(cfg.Seed)
+	w.jobs = chooseJob(w)
 	return w.run(w.runSchedule)
 }
 
@@ -90,7 +92,7 @@ func (w *world) run(scenario func(context.Context) error) (r Result) {
 	if err := w.open(); err != nil {
 		return Result{Err: err}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute+longWait)
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute+longWait+patientTime)
 	err := w.start(ctx)
 	if err == nil {
 		err = w.fillIdle(ctx)
@@ -120,6 +122,9 @@ func (w *world) run(scenario func(context.Context) error) (r Result) {
 		err = w.checkJournals()
 	}
 	r.Well, r.suspicions, r.forgotten = w.recoveryTime, w.countSuspicions(), w.forgetting.count
+	if w.jobs != nil {
+		r.jobs = w.jobs.count
+	}
 	r.Err, r.Trace, r.Writes, r.Epochs = err, w.trace.text(), w.history.Writes(), w.history.Role().Epoch
 	return r
 }
@@ -127,6 +132,11 @@ func (w *world) run(scenario func(context.Context) error) (r Result) {
 func (w *world) runSchedule(ctx context.Context) error {
 	w.wg.Go(func() { w.yardstick.run(ctx) })
 	w.wg.Go(func() { w.moves.run(ctx) })
+	if w.jobs != nil {
+		if err := w.jobs.begin(ctx); err != nil {
+			return err
+		}
+	}
 	for i := range w.mix.steps {
 		if i == w.mix.steps/2 && w.chosen.situation != nil {
 			w.situation(ctx)

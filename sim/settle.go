@@ -23,15 +23,17 @@ const (
 	steady = 2 * time.Second
 )
 
-// settle waits until the cluster is healthy, then reads back all records.
+// settle waits until the job has ended and the cluster is healthy, then reads back all records.
 func (w *world) settle(ctx context.Context) error {
+	if w.jobs != nil {
+		if err := w.jobs.finish(ctx); err != nil {
+			return err
+		}
+	}
 	var why error
 	start, since := time.Now(), time.Time{}
 	for {
-		for _, m := range w.brokers {
-			w.restart(ctx, m) // also those that were stopping when the faults ended
-		}
-		w.acceptAgain(ctx)
+		w.restartAll(ctx)
 		why = w.unhealthy()
 		switch {
 		case why != nil:
@@ -49,6 +51,17 @@ func (w *world) settle(ctx context.Context) error {
 			return fmt.Errorf("not healthy %v after the faults ended: %w", within, why)
 		}
 		time.Sleep(500 * time.Millisecond)
+	}
+}
+
+// restartAll does what an operator does after the faults. It also starts the brokers that were stopping when they ended.
+func (w *world) restartAll(ctx context.Context) {
+	for _, m := range w.brokers {
+		w.restart(ctx, m)
+	}
+	w.acceptAgain(ctx)
+	if w.jobs != nil {
+		w.jobs.takeOver(ctx)
 	}
 }
 
@@ -136,6 +149,9 @@ func (w *world) checkMetadata(m *machine, controller int32) error {
 
 // checkLogs checks that a broker has the logs of its replicas and no others.
 func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Partition) error {
+	if len(mem.Futures) > 0 {
+		return fmt.Errorf("moves the logs of %v between its directories", mem.Futures)
+	}
 	hosts := map[partition.ID]bool{}
 	for _, p := range ps {
 		if slices.Contains(p.Replicas, m.b.ID()) {
@@ -145,7 +161,7 @@ func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Part
 	logs := make(map[partition.ID]bool, len(mem.Logs))
 	for _, id := range mem.Logs {
 		logs[id] = true
-		if !hosts[id] && !w.history.MayHaveOrphanedLog(id, m.b.ID()) {
+		if !hosts[id] && !w.history.MayHaveOrphanedLog(id, m.b.ID()) && !(m.dirFailed.Load() && w.history.WasRemoved(id, m.b.ID())) {
 			return fmt.Errorf("has a log of %v", id)
 		}
 	}

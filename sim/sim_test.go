@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -47,6 +48,7 @@ type figures struct {
 	Well                         time.Duration // the longest
 	Suspicions                   suspicions
 	Forgotten                    forgetCounts
+	Jobs                         jobCounts
 	Failed                       []string `json:",omitempty"`
 }
 
@@ -55,6 +57,7 @@ func (f *figures) add(o figures) {
 	f.Well = max(f.Well, o.Well)
 	f.Suspicions.add(o.Suspicions)
 	f.Forgotten.add(o.Forgotten)
+	f.Jobs.add(o.Jobs)
 	f.Failed = append(f.Failed, o.Failed...)
 }
 
@@ -118,7 +121,11 @@ func TestSeeds(t *testing.T) {
 	f := all.Forgotten
 	t.Logf("brokers forgotten: %d, commands refused: %d, elections that a plan announced: %d, of which lost records: %d",
 		f.Forgotten, f.Outdated, f.Elected, f.Lost)
-	if all.Seeds >= 500 && (s.Suspected == 0 || s.Silent == 0 || s.FalseAlarms == 0 || s.Prevented == 0) {
+	j := all.Jobs
+	t.Logf("jobs: %d finished, %d cancelled, %d steps done, %d with a hand-back, %d with a wait that they had to name; %q: %d",
+		j.Finished, j.Cancelled, j.Steps, j.HandedBack, j.Named, jobNames, j.Started)
+	ofJobs := min(j.Finished, j.Cancelled, j.HandedBack, j.Named, slices.Min(j.Started[:]))
+	if all.Seeds >= 500 && min(s.Suspected, s.Silent, s.FalseAlarms, s.Prevented, ofJobs) == 0 {
 		t.Error("expected all of them")
 	}
 }
@@ -171,7 +178,7 @@ func runHere(t *testing.T, from uint64, n int) (f figures) {
 		seed := from + uint64(i)
 		r := runSeed(t, Config{Seed: seed, Full: n == 1, Situation: *given}, Run)
 		f.add(figures{Seeds: 1, Acked: r.Acked, Writes: r.Writes, Epochs: int(r.Epochs), Well: r.Well, Suspicions: r.suspicions,
-			Forgotten: r.forgotten})
+			Forgotten: r.forgotten, Jobs: r.jobs})
 		if r.Err == nil {
 			continue
 		}

@@ -123,6 +123,7 @@ func (w *world) active() *baton {
 // separate cuts off two hosts from each other until heal.
 func (w *world) separate(a, b string, silently bool) {
 	w.cuts[[2]string{a, b}] = true
+	w.history.ElectionsAreDue() // a Baton may suspect a broker
 	if silently {
 		w.net.Freeze(a, b)
 	} else {
@@ -194,6 +195,7 @@ func (w *world) failedDirectory(ctx context.Context, r *rand.Rand) {
 	if m.paused.Load() {
 		w.restart(ctx, m) // FailDir would wait for ever
 	}
+	m.dirFailed.Store(true)
 	w.trace.add("step: a log directory of %s fails: %s", m.host, errText(m.b.FailDir(r.IntN(directories))))
 	time.Sleep(longAgo)
 	w.outage(ctx, r, nil)

@@ -82,6 +82,8 @@ type world struct {
 	yardstick  *yardstick
 	moves      *roleMoves
 	chosen     chosen
+	jobs       *jobs    // nil: the run has no job
+	crashPoint *stepper // nil unless the run is one
 
 	onRecursiveWatch func(zkserver.Request) bool // if set, ZooKeeper calls it for each recursive watch
 
@@ -114,14 +116,16 @@ func (w *world) violate(format string, args ...any) {
 
 // machine is a broker with the state of its process.
 type machine struct {
-	b        *simbroker.Broker
-	host     string
-	up       bool
-	paused   atomic.Bool // atomic, because mu is held during a crash and some readers must not wait
-	ended    atomic.Bool // the process was killed, and has not been started again
-	changing bool        // the broker is starting or stopping
-	loss     loss        // data that is lost before the next start
-	mu       waitingLock
+	b         *simbroker.Broker
+	host      string
+	up        bool
+	paused    atomic.Bool // atomic, because mu is held during a crash and some readers must not wait
+	ended     atomic.Bool // the process was killed, and has not been started again
+	dirFailed atomic.Bool // it may keep the logs of replicas that were removed while their directory was offline
+	staysAway atomic.Bool // it is not started again
+	changing  bool        // the broker is starting or stopping
+	loss      loss        // data that is lost before the next start
+	mu        waitingLock
 
 	loadsUntil atomic.Int64 // when the broker can have processed its first LeaderAndIsr, in Unix nanoseconds
 }
@@ -196,6 +200,9 @@ func (w *world) open() error {
 	w.cuts, w.requested, w.records = map[[2]string]bool{}, newRequested(), newRecords()
 	w.forgetting = newForgetting()
 	w.history.DemandFence()
+	if w.jobs != nil {
+		w.history.CheckJobs()
+	}
 	if w.varies().leadersWriteISR() {
 		w.history.LeadersWriteISR()
 	}
@@ -220,7 +227,7 @@ func (w *world) open() error {
 	w.history.Apart = w.apart
 	w.history.Refused = func(id int32) bool { _, refused := w.refused.Load(id); return refused }
 	w.net.Delay(w.cfg.Seed, w.mix.latency)
-	w.trace.add("seed %d: %v; %v", w.cfg.Seed, w.mix, w.varies())
+	w.trace.add("seed %d: %v; %v; %v", w.cfg.Seed, w.mix, w.varies(), w.jobs)
 	zk, err := zkserver.New(zkserver.Options{TickTime: time.Second, OnTxn: func(x *zkserver.Txn) {
 		w.trace.txn(x)
 		before := w.history.Role()
@@ -267,6 +274,9 @@ func (w *world) start(ctx context.Context) (err error) {
 		if w.mix.elections {
 			o.Election = func(simbroker.Elected) {}
 		}
+		if w.jobs != nil {
+			w.jobs.equip(&o)
+		}
 		m.b = simbroker.New(o)
 		w.brokers = append(w.brokers, m)
 		if err := m.b.Start(ctx); err != nil {
@@ -303,6 +313,9 @@ func (w *world) startBaton(b *baton) error {
 		"instance.name=sim-%d\nadmin.listener=\nadmin.socket=\nmin.insync.replicas=%d\nrequest.timeout.ms=8000\n",
 		b.id, zooKeeper, w.secured.name(), b.host(), w.mode(b), b.id, w.mix.minISR) + w.secured.batonSettings()
 	text += w.misleading.settings() + "inter.broker.protocol.version=" + w.varies().protocol() + "\n"
+	if w.jobs != nil {
+		text += w.jobs.settings()
+	}
 	if !w.mix.losesRecords() {
 		text += "log.comparison.min.wait.ms=0\n"
 	}
@@ -334,7 +347,7 @@ func (w *world) startBaton(b *baton) error {
 			w.trace.add("%s: %v", b.host(), err)
 		}
 	})
-	b.node, b.cancel = n, cancel
+	b.node, b.net.node, b.cancel = n, n, cancel
 	b.running.Store(b.net)
 	return nil
 }

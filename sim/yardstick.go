@@ -313,11 +313,18 @@ func (y *yardstick) isTold(p history.Partition, broker int32) bool {
 // lacksReplica names an online replica that is not in the ISR.
 func (y *yardstick) lacksReplica(p history.Partition, brokers map[int32]replicas) string {
 	for _, id := range p.Replicas {
-		if r, ok := brokers[id]; ok && r.reaches && !r.failed[p.ID] && !slices.Contains(p.State.ISR, id) && !slices.Contains(p.Removing, id) {
+		if r, ok := brokers[id]; ok && r.reaches && !r.failed[p.ID] && !slices.Contains(p.State.ISR, id) &&
+			!slices.Contains(p.Removing, id) && !y.isThrottled(p, id) {
 			return fmt.Sprintf("in-sync replica %d", id)
 		}
 	}
 	return ""
+}
+
+// isThrottled reports whether a throttle slows a replica, as it would under Kafka's controller. Package history checks that a job
+// throttles only its new replicas.
+func (y *yardstick) isThrottled(p history.Partition, broker int32) bool {
+	return y.jobs != nil && slices.Contains(p.Adding, broker) && y.brokers[broker-1].b.Throttle(p.ID) > 0
 }
 
 // stayed reports whether a broker has stayed online since it was in sync. While a Baton does not know that it has restarted, it may write an ISR

@@ -1,5 +1,5 @@
 // Package history records the state of a cluster from the transactions of an embedded ZooKeeper. It shares no code with the controller,
-// parses the znodes itself, and checks invariants after each transaction (check.go).
+// parses the znodes itself, and checks invariants after each transaction (check.go, jobs.go, throttles.go).
 package history
 
 import (
@@ -127,6 +127,7 @@ type History struct {
 	writes          int
 	operations      operations
 	sentStates      sentStates
+	jobs            jobs
 }
 
 // New returns the history of an empty cluster.
@@ -134,7 +135,7 @@ func New() *History {
 	return &History{changed: make(chan struct{}), states: map[partition.ID]State{}, replicas: map[partition.ID][]int32{},
 		brokers: map[int32]Broker{}, role: Role{Holder: NoLeader}, claims: map[int32]int64{}, ended: map[int64]bool{},
 		seen: map[int32]bool{}, tails: map[tail]time.Time{}, unclean: map[partition.ID]bool{}, excused: map[partition.ID]bool{},
-		members: map[string]int64{}, operations: newOperations(), sentStates: newSentStates()}
+		members: map[string]int64{}, operations: newOperations(), sentStates: newSentStates(), jobs: newJobs()}
 }
 
 // Apply processes a transaction.
@@ -178,6 +179,9 @@ func (h *History) change(x *zkserver.Txn, c *zkserver.Change, events *[]Event) {
 	path, removed := c.Path, c.Op == jute.OpDelete
 	if c.Op == jute.OpSetACL {
 		return
+	}
+	if h.jobs.checked {
+		h.jobChange(x, c, removed)
 	}
 	switch {
 	case path == "/controller":
@@ -223,6 +227,9 @@ func (h *History) controller(x *zkserver.Txn, c *zkserver.Change, removed bool) 
 }
 
 func (h *History) broker(x *zkserver.Txn, c *zkserver.Change, id int32, removed bool, events *[]Event) {
+	if h.jobs.job != nil && !h.jobs.batons[c.Owner] && !h.jobs.batons[h.brokers[id].Session] {
+		h.jobs.throttles.elections = time.Now()
+	}
 	switch {
 	case removed:
 		delete(h.brokers, id)
@@ -278,6 +285,9 @@ func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, rem
 		}
 		if h.OnState != nil && h.role.Baton {
 			h.OnState(id, s)
+		}
+		if h.jobs.checked {
+			h.jobs.noteJoins(id, h.states[id], s)
 		}
 		h.states[id] = s
 		h.writes++

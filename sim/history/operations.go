@@ -16,12 +16,12 @@ import (
 // operations has the requested deletions, reassignments and elections, as far as they are in ZooKeeper.
 type operations struct {
 	reassignments  map[partition.ID]reassignment
-	created        map[string]int64 // czxids of topics
-	configs        map[string]bool  // topics with a znode in /config/topics
-	markers        map[string]int64 // in /admin/delete_topics, with the czxid of the topic, 0 if it did not exist
-	legacy         map[string]bool  // the znodes that old command-line tools write
-	deletedMarkers []string         // markers that the current transaction deletes
-	removed        map[removedReplica]removal
+	created        map[string]int64      // czxids of topics
+	configs        map[string]bool       // topics with a znode in /config/topics
+	markers        map[string]int64      // in /admin/delete_topics, with the czxid of the topic, 0 if it did not exist
+	legacy         map[string]bool       // the znodes that old command-line tools write
+	deletedMarkers []string              // markers that the current transaction deletes
+	removed        map[replicaOf]removal // replicas that are no longer in the assignment
 	deletions      map[partition.ID]deletion
 }
 
@@ -31,8 +31,8 @@ type deletion struct {
 	brokers map[int32]int64 // brokers that the controller could reach, with their broker epochs
 }
 
-// removedReplica is a replica that is no longer in the assignment.
-type removedReplica struct {
+// replicaOf is a replica of a partition.
+type replicaOf struct {
 	id     partition.ID
 	broker int32
 }
@@ -48,7 +48,7 @@ type reassignment struct{ adding, removing []int32 }
 
 func newOperations() operations {
 	return operations{reassignments: map[partition.ID]reassignment{}, created: map[string]int64{}, configs: map[string]bool{}, markers: map[string]int64{},
-		legacy: map[string]bool{}, removed: map[removedReplica]removal{}, deletions: map[partition.ID]deletion{}}
+		legacy: map[string]bool{}, removed: map[replicaOf]removal{}, deletions: map[partition.ID]deletion{}}
 }
 
 func (w *operations) change(c *zkserver.Change, removed bool) {
@@ -105,6 +105,9 @@ func (h *History) assign(x *zkserver.Txn, c *zkserver.Change, topic string, remo
 			id := partition.ID{Topic: topic, Number: int32(n)}
 			h.replicas[id], h.operations.reassignments[id] = replicas, reassignment{v.Adding[number], v.Removing[number]}
 			h.checkReassignment(x, id, was[id], moved[id])
+			if h.jobs.checked {
+				h.checkJobAssignment(x, id, was[id], moved[id])
+			}
 		}
 	}
 }
@@ -134,7 +137,7 @@ func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int3
 			h.violate(x, "%v: replica %d was removed from %v while it was in the ISR %v", id, b, was, h.states[id].ISR)
 		}
 		_, exists := h.brokers[b]
-		h.operations.removed[removedReplica{id, b}] = removal{epoch: h.role.Epoch, mayRemain: !exists || slices.Contains(m.adding, b)}
+		h.operations.removed[replicaOf{id, b}] = removal{epoch: h.role.Epoch, mayRemain: !exists || slices.Contains(m.adding, b)}
 	}
 }
 
@@ -153,8 +156,28 @@ func (h *History) checkDeletions(x *zkserver.Txn) {
 func (h *History) MayHaveOrphanedLog(id partition.ID, broker int32) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	p, ok := h.operations.removed[removedReplica{id, broker}]
+	p, ok := h.operations.removed[replicaOf{id, broker}]
 	return ok && p.mayRemain && p.epoch < h.role.Epoch
+}
+
+// WasRemoved reports whether a reassignment has removed a replica under an earlier controller.
+func (h *History) WasRemoved(id partition.ID, broker int32) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	p, ok := h.operations.removed[replicaOf{id, broker}]
+	return ok && p.epoch < h.role.Epoch
+}
+
+// LogsOnOfflineBrokers reports whether an offline broker may still have a log of a topic's partition without being a replica.
+func (h *History) LogsOnOfflineBrokers(topic string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for r, p := range h.operations.removed {
+		if _, online := h.brokers[r.broker]; r.id.Topic == topic && p.mayRemain && !online {
+			return true
+		}
+	}
+	return false
 }
 
 // MayHaveMetadata reports whether a broker may still have metadata of a deleted partition. This is allowed if the broker was offline or
@@ -205,7 +228,7 @@ func (h *History) Unfinished() (unfinished []string) {
 		}
 	}
 	for id, m := range h.operations.reassignments {
-		if len(m.adding)+len(m.removing) > 0 {
+		if m.runs() {
 			unfinished = append(unfinished, fmt.Sprintf("%v: %v adding %v removing %v", id, h.replicas[id], m.adding, m.removing))
 		}
 	}

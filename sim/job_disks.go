@@ -1,0 +1,130 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"baton/internal/units"
+	"baton/partition"
+	"baton/simbroker"
+)
+
+// In a run with a job, logs have a size, and in some runs the disks are nearly at their limit. No copy of the job may take a disk beyond
+// it. A broker is exempt once something else has decided what is on its disks: another tool has given it a replica, or it has restarted,
+// and so may have lost logs or forgotten the directory that Baton has chosen.
+
+const (
+	// dirBytes is so large that no other operation can fill the part above the limit, which would make the directory fail.
+	dirBytes     = 8 * units.GB
+	limitPercent = 85
+	// growth is more than all logs of a broker grow in a run.
+	growth = units.MB
+)
+
+// disks has the sizes of logs and disks.
+type disks struct {
+	*world
+	sizes [partitions]int64 // of the old records of a partition with that number, in any topic
+	room  []int64           // for each log directory of each broker, the bytes below its limit; nil: the disks are empty
+
+	begun  atomic.Bool // the topics of the job exist
+	exempt sync.Map    // ids of brokers
+}
+
+func newDisks(w *world, rng *rand.Rand) *disks {
+	d := &disks{world: w}
+	for n := range d.sizes {
+		if d.sizes[n] = (11 + rng.Int64N(8)) * units.MB; rng.IntN(6) == 0 {
+			d.sizes[n] = units.MB // it needs no throttle
+		}
+	}
+	if rng.IntN(3) == 0 {
+		for range w.mix.brokers * directories {
+			d.room = append(d.room, (35+rng.Int64N(55))*units.MB)
+		}
+	}
+	return d
+}
+
+// reportsSpace reports whether a broker knows the size of its file systems. For the others, Baton has only broker.disk.capacity.
+func (d *disks) reportsSpace(broker int32) bool { return d.varies().release(int(broker)) >= "3.3" }
+
+func (d *disks) roomOf(broker int32) []int64 { return d.room[(broker-1)*directories:][:directories] }
+
+// equip gives a broker its disk and the sizes of its logs.
+func (d *disks) equip(o *simbroker.Options) {
+	o.DirBytes = dirBytes
+	o.LogSize = func(id partition.ID, bytes int64) int64 {
+		if id.Topic == topicName && int(id.Number) >= d.varies().busy()+d.varies().idle || id.Topic != topicName && id.Topic != jobTopic {
+			return 0
+		}
+		return d.sizes[id.Number%partitions] + bytes/int64(d.varies().size)
+	}
+	for dir := range directories {
+		switch {
+		case !d.reportsSpace(o.ID):
+		case d.room != nil:
+			o.Disk.Occupy(dir, dirBytes/100*limitPercent-d.roomOf(o.ID)[dir])
+		default:
+			o.Disk.Occupy(dir, int64(dir)*units.GB) // directories with equal figures count as one file system
+		}
+	}
+}
+
+// settings returns the Batons' broker.disk.capacity.
+func (d *disks) settings() string {
+	if d.room == nil {
+		return ""
+	}
+	text := "broker.disk.capacity="
+	for id := range int32(d.mix.brokers) {
+		text += fmt.Sprintf("%d=%dMB,", id+1, d.capacity(id+1)/units.MB)
+	}
+	return text[:len(text)-1] + "\n"
+}
+
+func (d *disks) capacity(broker int32) int64 { return 2 * d.roomOf(broker)[0] }
+
+// fillsDisks exempts brokers from the limit.
+func (w *world) fillsDisks(brokers ...int32) {
+	for _, id := range brokers {
+		if w.jobs != nil && w.jobs.begun.Load() {
+			w.jobs.exempt.Store(id, true)
+		}
+	}
+}
+
+// run checks the disks of the running copies until the context ends.
+func (d *disks) run(ctx context.Context) {
+	for ; ctx.Err() == nil && d.room != nil; time.Sleep(2 * sampleEvery) {
+		for _, p := range d.history.Partitions() {
+			for _, broker := range p.Adding {
+				if _, exempt := d.exempt.Load(broker); !exempt && int(broker) <= len(d.brokers) {
+					d.check(p.ID, d.brokers[broker-1])
+				}
+			}
+		}
+	}
+}
+
+func (d *disks) check(id partition.ID, m *machine) {
+	if m.paused.Load() {
+		return
+	}
+	dir, space := m.b.DirOf(id.Topic, id.Number), m.b.Space()
+	if _, exempt := d.exempt.Load(m.b.ID()); exempt || dir < 0 || space == nil {
+		return
+	}
+	used, limit := space[dir].Used, space[dir].Total/100*limitPercent
+	if !d.reportsSpace(m.b.ID()) {
+		used, limit = space[0].Used+space[1].Used, d.capacity(m.b.ID())/100*limitPercent
+	}
+	if used > limit+growth {
+		d.fillsDisks(m.b.ID()) // report it once
+		d.violate("the copy of %v has taken directory %d of %s to %d bytes, and its limit is %d", id, dir, m.host, used, limit)
+	}
+}
