@@ -30,6 +30,7 @@ var loadSteps = []firstStep{
 		var file strings.Builder
 		c.must(proposal.WriteKafkaFile(&file))
 		c.put("/admin/reassign_partitions", file.String())
+		time.Sleep(time.Minute) // the files of a deleted replica stay so long
 		c.ends(standby)
 	}},
 }

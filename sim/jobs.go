@@ -100,8 +100,8 @@ func (j *jobs) begin(ctx context.Context) error {
 	j.wg.Go(func() { j.disks.run(ctx) })
 	j.wg.Go(func() {
 		defer close(j.done)
-		for sleep.For(commands, delay) && !j.start(ctx) {
-			delay = time.Second
+		for wait := delay; sleep.For(commands, wait) && !j.start(ctx); {
+			wait = time.Second
 		}
 		for n := j.rng.IntN(7); n > 0 && sleep.For(commands, j.pause(5*time.Second)); n-- {
 			j.interfere(ctx)
