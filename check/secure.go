@@ -230,7 +230,8 @@ func (e *evaluation) certificates() {
 		case c.Err != "":
 			e.add(level, item, "correct the setting or the file", "%s", c.Err)
 		case c.HandshakeErr != "":
-			e.add(level, item, "have the certificate in ssl.keystore.location issued again, by a CA in ssl.truststore.location, for the host in advertised.listeners",
+			e.add(level, item, "have the certificate in ssl.keystore.location issued again, by a CA in ssl.truststore.location, "+
+				"for the host in advertised.listeners",
 				"brokers and clients cannot connect to Baton: %s", c.HandshakeErr)
 		case c.Subject == "":
 			e.add(OK, item, "", "no client certificate")

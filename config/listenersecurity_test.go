@@ -201,8 +201,10 @@ func TestChangedLoginsInJAASFile(t *testing.T) {
 func TestMistakesInListenerSettings(t *testing.T) {
 	const login, scram = "listener.name.internal.scram-sha-512.sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule"
 	for name, x := range map[string]struct{ text, want string }{
-		"another mechanism":      {"sasl.mechanism.inter.broker.protocol=AWS_MSK_IAM\n", "or SCRAM-SHA-512, because Baton cannot log in with AWS_MSK_IAM"},
-		"only OAuth":             {"listener.name.internal.sasl.enabled.mechanisms=OAUTHBEARER\n", "expected a list with SCRAM-SHA-512, which brokers use"},
+		"another mechanism": {"sasl.mechanism.inter.broker.protocol=AWS_MSK_IAM\n",
+			"or SCRAM-SHA-512, because Baton cannot log in with AWS_MSK_IAM"},
+		"only OAuth": {"listener.name.internal.sasl.enabled.mechanisms=OAUTHBEARER\n",
+			"expected a list with SCRAM-SHA-512, which brokers use"},
 		"not enabled":            {"sasl.enabled.mechanisms=PLAIN\nlistener.name.internal.plain.sasl.jaas.config=a.PlainLoginModule required user_a=b;\n", `sasl.enabled.mechanisms="PLAIN": expected a list with SCRAM-SHA-512, which brokers use`},
 		"login handler":          {"listener.name.internal.scram-sha-512.sasl.login.callback.handler.class=org.example.Vault\n", "set the user name and password in " + login},
 		"engine factory":         {"ssl.engine.factory.class=org.example.Factory\n", `ssl.engine.factory.class="org.example.Factory": expected no class`},
@@ -240,7 +242,8 @@ func TestMistakesInListenerSettings(t *testing.T) {
 
 // TestUnsupportedClientListener: a listener that only clients use is not opened if Baton does not support its settings.
 func TestUnsupportedClientListener(t *testing.T) {
-	c, warnings, err := loadSecured(t, "", "listener.name.apps.sasl.server.max.receive.size=0\nconfig.providers=vault\nconfig.providers.vault.class=org.example.Vault\n"+
+	c, warnings, err := loadSecured(t, "", "listener.name.apps.sasl.server.max.receive.size=0\n"+
+		"config.providers=vault\nconfig.providers.vault.class=org.example.Vault\n"+
 		"listener.name.web.ssl.keystore.password=${vault:a:b}\n")
 	if err != nil {
 		t.Fatal(err)

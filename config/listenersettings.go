@@ -62,7 +62,8 @@ func tlsSpecs() []spec {
 		scoped(clientAuthKey, "none", "Whether clients need a certificate: none, requested or required. For a SASL_SSL listener, only the key with its prefix applies."),
 		scoped("ssl.principal.mapping.rules", "DEFAULT", "Rules that make a principal of the subject of a client's certificate."),
 		scoped(builderKey, "", "The brokers' class that determines the principals of clients. Baton cannot run Java classes. "+
-			"It relays the SASL logins of clients to a broker; for brokers and certificates, controller.principal.map has to say what the result is."),
+			"It relays the SASL logins of clients to a broker; "+
+			"for brokers and certificates, controller.principal.map has to say what the result is."),
 	}
 	for i := range specs {
 		specs[i].reload = strings.HasPrefix(specs[i].key, "ssl.")

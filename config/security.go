@@ -173,7 +173,8 @@ func securitySpecs() []spec {
 		build("controller.broker.principals", "", "Principals of brokers, Type:name, separated by semicolons. They may send the requests that brokers send to the controller, even if no ACL "+
 			"allows them ClusterAction.",
 			func(c *Config) *[]string { return &c.BrokerPrincipals }, parsePrincipals, formatPrincipals, reload),
-		word("controller.authorizer.fallback", "", "What Baton does if the brokers have an authorizer other than Kafka's own, which it cannot run. "+
+		word("controller.authorizer.fallback", "", "What Baton does if the brokers have an authorizer other than Kafka's own, "+
+			"which it cannot run. "+
 			"ask.brokers: lead the cluster, relay the logins of clients to a broker, and ask that broker what they may do. "+
 			"super.users: lead the cluster, and serve only "+
 			"super users and brokers; other clients use the brokers, and cannot create, grow or delete topics. Empty: never claim the role. "+

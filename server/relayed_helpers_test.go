@@ -248,7 +248,8 @@ listener.name.%[2]s.plain.sasl.jaas.config=a.PlainLoginModule required username=
 		r := &relayingEndpoint{t: t, config: c, ln: make(pipes), logs: logs, ctl: servertest.NewController(servertest.ViewFor(servertest.Full))}
 		var live servertest.Brokers
 		for i := range n {
-			r.brokers, live = append(r.brokers, &loginBroker{acls: testACLs()}), append(live, server.Endpoint{ID: int32(i), Addr: fmt.Sprint("h", i, ":1")})
+			r.brokers = append(r.brokers, &loginBroker{acls: testACLs()})
+			live = append(live, server.Endpoint{ID: int32(i), Addr: fmt.Sprint("h", i, ":1")})
 		}
 		broker := func(addr string) *loginBroker {
 			return r.brokers[slices.IndexFunc(live, func(e server.Endpoint) bool { return e.Addr == addr })]

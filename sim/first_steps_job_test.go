@@ -64,8 +64,8 @@ var jobSteps = []firstStep{
 	}},
 }
 
-// copying starts two Batons, and a job that needs a minute to move t-0 from broker 2 to broker 3. It returns while the copy runs, which is no
-// problem for the verdict.
+// copying starts two Batons, and a job that needs a minute to move t-0 from broker 2 to broker 3. It returns while the copy runs,
+// which is no problem for the verdict.
 func (c advised) copying() (active, standby *process) {
 	for id := int32(1); id <= 3; id++ {
 		c.rebuild(id, func(o *simbroker.Options) {

@@ -19,7 +19,8 @@ package main
 //	kraft               its brokers migrate to KRaft (found)
 //
 // Baton gets the configuration file of the first broker, and what brokers have from elsewhere: the JVM's JAAS file, and what the test's own principal
-// builders do, which classes.txt says in Baton's settings. With an authorizer of the test's own, it has controller.authorizer.fallback=ask.brokers.
+// builders do, which classes.txt says in Baton's settings. With an authorizer of the test's own, it has
+// controller.authorizer.fallback=ask.brokers.
 //
 // What the agent changes for the tests: requests that a test sends to the controller's socket go to Baton if only the controller answers them, and topic ids,
 // which helpers look up in a KafkaController, come from ZooKeeper. for TestUtils.waitUntilBrokerMetadataIsPropagated, the set-up of many classes, Baton is not among the live brokers. The

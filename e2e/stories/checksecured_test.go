@@ -34,7 +34,8 @@ func TestCheckSecuredCluster(t *testing.T) {
 		code              int
 		want              []string
 	}{
-		{"as it is", "127.0.0.1", "", 0, []string{"OK    certificate INTERNAL", "OK    certificate ZooKeeper", "OK    broker 1", "OK    permissions", ", 0 warnings, 0 failures",
+		{"as it is", "127.0.0.1", "", 0, []string{"OK    certificate INTERNAL", "OK    certificate ZooKeeper", "OK    broker 1",
+			"OK    permissions", ", 0 warnings, 0 failures",
 			"clients that log in with OAUTHBEARER (relayed to a broker) may do what the ACLs allow"}},
 		{"the broker's certificate on a relayed listener", "127.0.0.1", "listener.name.apps.ssl.truststore.location=", 0,
 			[]string{"WARN  listener APPS", "not in the trust store", "cannot reach the controller", ", 1 warning, 0 failures"}},

@@ -171,7 +171,8 @@ func (c *visit) create(topic string) string {
 }
 
 func (c *visit) grow(topic string) string {
-	req := &kmsg.CreatePartitionsRequest{Version: 1, TimeoutMillis: 30_000, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: 2}}}
+	req := &kmsg.CreatePartitionsRequest{Version: 1, TimeoutMillis: 30_000,
+		Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: 2}}}
 	return codeOf(c, req, func(r *kmsg.CreatePartitionsResponse) int16 { return r.Topics[0].ErrorCode })
 }
 
@@ -181,7 +182,8 @@ func (c *visit) remove(topic string) string {
 }
 
 func (c *visit) elect(topic string) string {
-	req := &kmsg.ElectLeadersRequest{Version: 1, TimeoutMillis: 30_000, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{0}}}}
+	req := &kmsg.ElectLeadersRequest{Version: 1, TimeoutMillis: 30_000,
+		Topics: []kmsg.ElectLeadersRequestTopic{{Topic: topic, Partitions: []int32{0}}}}
 	return codeOf(c, req, func(r *kmsg.ElectLeadersResponse) int16 { return r.Topics[0].Partitions[0].ErrorCode })
 }
 

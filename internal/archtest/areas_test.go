@@ -11,15 +11,16 @@ import (
 var areas = []struct{ name, calls string }{
 	{"partitionAdditions", "topicCreations topicZnodes topicDeletions mutationQuotas topicWrites"},
 	{"topicCreations", "topicZnodes topicIDConflicts removedTopics topicDeletions mutationQuotas topicWrites outbox"},
-	{"topicZnodes", "jobs returnedBrokers forgottenBrokers isrChanges newerEpochs topicIDConflicts passedOver removedTopics leaderElections logComparisons reassignments leaderless suspicions " +
+	{"topicZnodes", "jobs returnedBrokers forgottenBrokers isrChanges newerEpochs topicIDConflicts passedOver removedTopics " +
+		"leaderElections logComparisons reassignments leaderless suspicions " +
 		"stateRestores topicDeletions brokerHistory shutdowns stuckISRs topicConfigs scheduler topicWrites outbox"},
 	{"forgetCommands", "passedOver logComparisons reassignments topicDeletions brokerHistory forgottenBrokers scheduler decisionRecord outbox"},
 	{"returnedBrokers", "passedOver removedTopics logComparisons reassignments forgottenBrokers decisionRecord outbox"},
 	{"brokerResponses", "newerEpochs topicIDConflicts passedOver reassignments topicDeletions scheduler decisionRecord stateReads outbox"},
 	{"isrChanges", "rules reassignments stuckISRs scheduler decisionRecord notifications stateReads topicWrites outbox"},
 	{"newerEpochs", "stateRestores scheduler measurements outbox"},
-	{"rules", "jobs forgottenBrokers drains shutdowns stateRestores leaderElections logComparisons reassignments uncleanRecovery suspicions topicConfigs " +
-		"scheduler decisionRecord topicWrites outbox"},
+	{"rules", "jobs forgottenBrokers drains shutdowns stateRestores leaderElections logComparisons reassignments uncleanRecovery " +
+		"suspicions topicConfigs scheduler decisionRecord topicWrites outbox"},
 	{"jobs", "leaderElections reassignments topicConfigs scheduler"},
 	{"topicIDConflicts", "forgottenBrokers removedTopics stateRestores scheduler topicWrites outbox"},
 	{"drains", "leaderElections topicDeletions scheduler decisionRecord"},

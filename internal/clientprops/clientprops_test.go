@@ -76,9 +76,10 @@ func TestRead(t *testing.T) {
 func TestReadErrors(t *testing.T) {
 	const sasl = "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\n"
 	for text, want := range map[string][]string{
-		"security.protocol=TLS\n":                                  {`client.properties:1: security.protocol="TLS": expected one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL`},
-		"security.protocol=SASL_SSL\n":                             {"sasl.jaas.config is not set: expected com.sun.security.auth.module.Krb5LoginModule", "sasl.mechanism is not set, and its default is GSSAPI"},
-		"security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\n": {`:2: sasl.mechanism="AWS_MSK_IAM": expected GSSAPI, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER`},
+		"security.protocol=TLS\n":      {`client.properties:1: security.protocol="TLS": expected one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL`},
+		"security.protocol=SASL_SSL\n": {"sasl.jaas.config is not set: expected com.sun.security.auth.module.Krb5LoginModule", "sasl.mechanism is not set, and its default is GSSAPI"},
+		"security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM\n": {
+			`:2: sasl.mechanism="AWS_MSK_IAM": expected GSSAPI, PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER`},
 		sasl: {"sasl.jaas.config is not set: expected org.apache.kafka.common.security.scram.ScramLoginModule required", "java.security.auth.login.config"},
 		sasl + "sasl.jaas.config=" + strings.TrimSuffix(scram, ";"):                                   {":3: sasl.jaas.config=[hidden]: expected", "; after the last one"},
 		sasl + "sasl.jaas.config=" + scram + scram:                                                    {"found more text after its ; instead of one login module"},
