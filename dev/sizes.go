@@ -89,26 +89,30 @@ func (w *World) followJob(ctx context.Context) error {
 		return errNoActive
 	}
 	w.out.Say("the job is on the web page of each Baton, such as http://%s/", active.page)
-	var last *job.Progress
-	err := w.await(ctx, "the end of the job", func() bool {
-		p, _ := active.node.Job(ctx) // the wait has a time limit
-		if p == nil {
-			return false
+	last := &job.Progress{}
+	for last.State != job.Ended { // each step has its own time limit
+		err := w.await(ctx, "the next step of the job", func() bool {
+			p, _ := active.node.Job(ctx) // the wait has a time limit
+			if p == nil {
+				return false
+			}
+			// If a busy machine has delayed a broker, the job would wait for minutes.
+			if len(p.Waits) > 0 && (p.Waits[0].Kind == job.WaitCalm || p.Waits[0].Kind == job.WaitSlowed) {
+				_, _ = active.node.ChangeJob(ctx, admin.ResumeJob, admin.JobChange{}, operator)
+			}
+			advanced := p.Done > last.Done
+			if advanced && p.Done < p.Steps {
+				w.out.Detail(plain, "job: %s", p.Summary())
+			}
+			last = p
+			return advanced || p.State == job.Ended
+		})
+		if err != nil {
+			w.elections.chapter()
+			return err
 		}
-		// If a busy machine has delayed a broker, the job would wait for minutes.
-		if len(p.Waits) > 0 && (p.Waits[0].Kind == job.WaitCalm || p.Waits[0].Kind == job.WaitSlowed) {
-			_, _ = active.node.ChangeJob(ctx, admin.ResumeJob, admin.JobChange{}, operator)
-		}
-		if last != nil && p.Done != last.Done && p.Done < p.Steps {
-			w.out.Detail(plain, "job: %s", p.Summary())
-		}
-		last = p
-		return p.State == job.Ended
-	})
-	w.elections.chapter()
-	if err != nil {
-		return err
 	}
+	w.elections.chapter()
 	if !last.Complete() {
 		return fmt.Errorf("the job is not complete: %s", last.Summary())
 	}
