@@ -53,7 +53,6 @@ func TestTicketDecidesWhoVerifiesIt(t *testing.T) {
 		session := NewServer(s, nil).Relaying(brokers).NewRelayingSession(brokers)
 		client, server := net.Pipe()
 		go func() {
-			defer server.Close() //nolint:errcheck // a pipe
 			for !session.Authenticated() {
 				frame, _ := wire.ReadFrame(server, nil, wire.MaxFrame)
 				r, handled := session.Handle(t.Context(), frame)
@@ -61,6 +60,7 @@ func TestTicketDecidesWhoVerifiesIt(t *testing.T) {
 					r.Frame = wire.AppendResponse(nil, 1, kmsg.NewPtrApiVersionsResponse())
 				}
 				if r.Err != nil {
+					_ = server.Close() // not after a login: the client could no longer reset the deadline of a closed pipe
 					return
 				}
 				_, _ = server.Write(r.Frame)
