@@ -58,6 +58,9 @@ const (
 	// Refence: leader and ISR stay, and the leader epoch grows. That cancels a pending ISR change that the leader
 	// would not cancel itself.
 	Refence Strategy = "refence"
+	// SecondEpoch: leader and ISR stay, and the leader epoch grows again right after an election. The replaced leader stops leading with
+	// the first epoch, and fetches with the second one when its successor is ready.
+	SecondEpoch Strategy = "second-epoch"
 )
 
 // Input is everything that Elect depends on.

@@ -89,6 +89,8 @@ func (r *rules) propose(c *change) {
 		c.Asked = m.drains.asker(c.From.Leader)
 	case c.Strategy == partition.Reassign:
 		c.Asked = m.jobs.asker(c.ID)
+	case c.Strategy == partition.SecondEpoch:
+		c.Asked = m.jobs.lastAsker()
 	case c.From.Leader == isr.NoLeader && c.movesLeader():
 		c.Asked = m.forgottenBrokers.asker(c.ID, p)
 	}

@@ -44,6 +44,7 @@ type election struct {
 	elected, unneeded, failed int
 
 	automatic bool // it belongs to the auto leader rebalance, which has a pace
+	twoEpochs bool // each new leader gets a second leader epoch at once, so that producers do not wait for the replaced leader
 
 	strategy partition.Strategy // the strategy of the last change that the election made
 	reason   string             // the result of changeReason for this strategy
@@ -69,9 +70,9 @@ func (le *leaderElections) startElection(e *election) {
 	le.elections = append(le.elections, e)
 }
 
-// electPreferred elects the preferred leaders of partitions, and calls done when each has a result.
+// electPreferred elects the preferred leaders of a job's partitions, and calls done when each has a result.
 func (le *leaderElections) electPreferred(ids []partition.ID, asked Asked, done func()) {
-	le.startElection(&election{kind: Preferred, cause: asked.Cause, asker: asked, queue: ids, done: done})
+	le.startElection(&election{kind: Preferred, cause: asked.Cause, asker: asked, queue: ids, twoEpochs: true, done: done})
 }
 
 // activateElections activates partitions up to the limit, those of calls first.
@@ -144,6 +145,14 @@ func (le *leaderElections) settleAtOnce(e *election, id partition.ID) bool {
 		return true
 	}
 	return false
+}
+
+// elected follows the write of a leader that an election has asked for.
+func (le *leaderElections) elected(c *change) {
+	if c.election.twoEpochs && c.To.ISR.Has(c.From.Leader) {
+		le.m.scheduler.needEpoch(c.ID, partition.SecondEpoch)
+	}
+	le.settleActive(c.ID, c.election, nil)
 }
 
 // settleActive sets the result of an active partition; nil: it has a new leader.

@@ -760,11 +760,23 @@ func TestJobReportsAnElectionThatFails(t *testing.T) {
 	}
 }
 
+// If the replaced leader fetched before its successor is ready, producers with acks=all would wait for a second.
+func TestJobElectsSoThatNoFollowerStaysRejected(t *testing.T) {
+	w := newJobWorld(t, 3)
+	w.topic("orders", 1, 0, 1, 2, 3)
+	w.start(w.moves("orders", 2, 1, 3))
+	w.finish(nil)
+	want := []string{"to 1: leader 2, epoch 2", "to 2: leader 2, epoch 3", "to 1: leader 2, epoch 3", "to 3: leader 2, epoch 3"}
+	if got := w.leadership[len(w.leadership)-len(want):]; !slices.Equal(got, want) {
+		t.Errorf("the last requests are %q, expected %q", got, want)
+	}
+}
+
 func TestJobElectsAtThePaceOfDrain(t *testing.T) {
 	w := newJobWorld(t, 2)
 	w.topic("orders", 400, 0, 1, 2)
 	w.start(w.moves("orders", 2, 1))
-	if w.wait(2 * second); len(w.decisions) > 400+300 || w.job.State == job.Ended {
+	if w.wait(2 * second); len(w.decisions) > 400+2*200 || w.job.State == job.Ended {
 		t.Errorf("%d decisions in two seconds", len(w.decisions))
 	}
 	w.claim() // the next Baton makes up for the elections

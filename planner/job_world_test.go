@@ -52,6 +52,7 @@ type jobWorld struct {
 	notes      []string
 	decisions  []*planner.Decision
 	writes     []planner.WriteBody
+	leadership []string // the entries of LeaderAndIsr requests
 }
 
 type jobBroker struct {
@@ -354,6 +355,9 @@ func (w *jobWorld) serve(r planner.Request) planner.Event {
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
 			id := partition.ID{Topic: t.Name, Number: p.Number}
+			if r.Kind == planner.LeaderAndISR {
+				w.leadership = append(w.leadership, fmt.Sprintf("to %d: leader %d, epoch %d", r.Broker, p.State.Leader, p.State.LeaderEpoch))
+			}
 			switch l := b.logs[id]; {
 			case r.Kind == planner.LeaderAndISR && l == nil:
 				b.logs[id] = &job.Log{Dir: cmp.Or(b.chosen[id], "/0")}

@@ -97,7 +97,7 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 		m.brokerHistory.firstState(p)
 		m.outbox.QueueFirstState(p)
 	default:
-		m.outbox.QueueDecision(c.ID, p, c.From.LeaderAndISR, m.reassignments.deletedBy(c.ID))
+		m.outbox.QueueDecision(c.ID, p, c.From, m.reassignments.deletedBy(c.ID))
 	}
 	if c.alter == nil {
 		m.scheduler.epochRaised(c.ID)
@@ -111,7 +111,7 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 	switch {
 	case c.election != nil:
 		reason = c.election.changeReason(c.Strategy)
-		m.leaderElections.settleActive(c.ID, c.election, nil)
+		m.leaderElections.elected(c)
 	case c.strategySource != "":
 		reason += fmt.Sprintf(" (%s: %s)", c.strategySource, recovery.DescribeLogs(c.Measured))
 	}

@@ -116,7 +116,7 @@ var All = []Group{
 	{"A request to a broker, or an answer", []Wait{{
 		For:   "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",
 		Limit: duration(2*LeaderFirstMS) + " and a tick",
-		From:  "the write of the state",
+		From:  "the write of the state; for followers, the request to a new leader that has waited itself",
 		Then:  "The request is sent.",
 	}, {
 		For:   "More partitions change, so that one UpdateMetadata is enough.",

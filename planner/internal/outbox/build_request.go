@@ -30,10 +30,12 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		q.metadataSince = max(o.now, 1)
 	}
 	var leaders []int32
+	var notCurrent cluster.Slots // they remain queued
 	offline := o.offlineLists()
 	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *PartitionState {
 		q.inFlight.items.Add(slot)
-		if q.unsent.Has(slot) {
+		row := o.stateToStopLeading(b.ID, q, p)
+		if row == nil && q.unsent.Has(slot) {
 			q.unsent.Remove(slot)
 			q.inFlight.first.Add(slot)
 		}
@@ -59,6 +61,10 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		if !slices.Contains(leaders, p.State.Leader) {
 			leaders = append(leaders, p.State.Leader)
 		}
+		if row != nil {
+			notCurrent.Add(slot)
+			return row
+		}
 		if !p.IsVisibleOn(b.ID) {
 			return stateForRemoved(b.ID, p)
 		}
@@ -68,6 +74,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 	q.inFlight.isNew.RetainAll(&q.inFlight.items)
 	q.leaderAndISR.RemoveAll(&q.inFlight.items)
 	q.isNew.RemoveAll(&q.inFlight.items)
+	q.leaderAndISR.AddAll(&notCurrent)
 	if q.inFlight.withoutLeader.Len() > 0 {
 		q.leaderAndISR.AddAll(&q.inFlight.withoutLeader)
 		again := q.inFlight.isNew.Clone()

@@ -22,6 +22,9 @@ func (o *Outbox) Verify() (err error) {
 		}
 		sets = append(sets, replaced)
 	}
+	for slot := range o.earlier {
+		require(len(o.predecessors[slot]) > 0 && !o.stayInSync.Has(slot), "an earlier leader epoch is kept for no replaced leader")
+	}
 	for id, q := range o.byBroker {
 		b := o.image.Broker(id)
 		require(b != nil && b.Epoch == q.epoch, "a queue belongs to no registration")

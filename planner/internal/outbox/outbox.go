@@ -29,10 +29,11 @@ type Outbox struct {
 	epochs newEpochs // the partitions with a recent leader epoch; see leaders_first.go
 	// predecessors are the replaced leaders that may not know that yet, by slot. Their successors wait for them while the partition is in replaced.
 	// Some of the leaders of stayInSync stay in the ISR. Those of together are sent their requests in this step. See replaced_leaders.go.
-	// Invariant: each partition in replaced or stayInSync has predecessors.
+	// Invariant: each partition in replaced, stayInSync or earlier has predecessors.
 	predecessors         map[int32][]int32
 	replaced             newEpochs
 	stayInSync, together cluster.Slots
+	earlier              map[int32]partition.State // by slot, the states that the predecessors are sent first; see two_epochs.go
 	leaderISRs           leaderISRs
 
 	live    liveList
@@ -74,6 +75,7 @@ func New(image *cluster.Image, self cluster.Broker, e epoch.Controller, now cloc
 	return &Outbox{
 		image: image, self: self, controllerEpoch: e, now: now, claimedAt: now, byBroker: map[int32]*brokerQueue{}, predecessors: map[int32][]int32{},
 		missedDeletions: map[int32]map[partition.ID]struct{}{anyOfflineBroker: {}}, rejected: map[int32][]partition.ID{}, orphanedLogs: map[int32]map[partition.ID]struct{}{},
+		earlier: map[int32]partition.State{},
 	}
 }
 

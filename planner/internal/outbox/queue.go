@@ -37,9 +37,10 @@ func (o *Outbox) QueueFirstState(p *cluster.Partition) {
 
 // QueueDecision queues a new leader epoch that this controller has written. from is the state before. deleted are the brokers that have deleted their
 // logs of the partition.
-func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from isr.LeaderAndISR, deleted []int32) {
-	o.leaderISRs.decided(p, from, o.image.SlotsEnd())
+func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from partition.State, deleted []int32) {
+	o.leaderISRs.decided(p, from.LeaderAndISR, o.image.SlotsEnd())
 	o.leaderReplaced(p, from.Leader)
+	o.keepEarlierEpoch(p, from)
 	o.QueueLeadership(id, p, deleted)
 	if p.State.Leader != from.Leader && p.State.Leader != isr.NoLeader {
 		o.elected.Add(p.Slot())

@@ -20,7 +20,8 @@ import (
 //   - If it is shutting down, its successor follows as soon as its own request is on the way. It stops leading at the start of that request, and
 //     answers 100 ms later or more, which clients would have to wait.
 //   - If it stays in the ISR, both are sent their requests in the same step. If it knew much earlier, its successor would reject its first fetch,
-//     and writes with acks=all would wait for it; see leaders_first.go. It goes on leading until both connections are free.
+//     and writes with acks=all would wait for it; see leaders_first.go. It goes on leading until both connections are free. The race
+//     that remains can be avoided with a second leader epoch; see two_epochs.go.
 //
 // This delays the new leader for a limited time: like a new leader for its followers, a replaced one counts for leaderDelay to twice that, and until
 // the next tick. A broker that is not connected, or backs off after an error, does not count.
@@ -94,6 +95,7 @@ func (o *Outbox) noneReplaced(slot int32) {
 	o.replaced.remove(slot)
 	o.stayInSync.Remove(slot)
 	delete(o.predecessors, slot)
+	delete(o.earlier, slot)
 }
 
 // stopsLeading reports whether a broker still has to be sent that it does not lead a partition any more.
@@ -103,6 +105,9 @@ func (q *brokerQueue) stopsLeading(broker int32, p *cluster.Partition) bool {
 
 // followsReplaced reports whether a new leader has to wait until its predecessor was sent the new state.
 func (o *Outbox) followsReplaced(p *cluster.Partition) bool {
+	if o.hasEarlierEpoch(p.Slot()) {
+		return o.replaced.has(p.Slot()) && o.mayHaveReplaced(p)
+	}
 	if !o.replaced.has(p.Slot()) || o.together.Has(p.Slot()) {
 		return false
 	}
@@ -116,6 +121,9 @@ func (o *Outbox) followsReplaced(p *cluster.Partition) bool {
 
 // staysUntilReplaced reports whether a replaced leader goes on leading until its successor can be sent a request in the same step.
 func (o *Outbox) staysUntilReplaced(broker int32, p *cluster.Partition) bool {
+	if o.hasEarlierEpoch(p.Slot()) {
+		return false
+	}
 	q := o.byBroker[p.State.Leader]
 	return o.replaced.has(p.Slot()) && !o.together.Has(p.Slot()) && p.State.ISR.Has(broker) && q != nil && q.up && o.now >= q.retryAt && q.leaderAndISR.Has(p.Slot())
 }
@@ -197,6 +205,7 @@ func containsAll(all, some []int32) bool {
 // directory.
 func (o *Outbox) stoppedLeading(broker int32, q *brokerQueue, out *outstanding, accepted *cluster.Slots, codes map[int32]int16) {
 	for slot := range out.stops.All() {
+		o.earlierEpochAnswered(slot)
 		_, p := o.image.At(slot)
 		code, answered := codes[slot]
 		if !accepted.Has(slot) && !(answered && (code == 0 || code == kerr.StaleControllerEpoch.Code || code == kerr.KafkaStorageError.Code)) && p.IsVisibleOn(broker) {
