@@ -2,9 +2,8 @@ package controller
 
 import (
 	"context"
-	"sync"
 
-	"baton/internal/sleep"
+	"baton/internal/parallel"
 	"baton/planner"
 )
 
@@ -21,10 +20,11 @@ const logDirsAtOnce = 8
 type askingLogDirs struct {
 	term    *Term
 	brokers LogDirs
+	waits   *parallel.Queue[planner.LogDirsRequest]
+}
 
-	mu     sync.Mutex
-	waits  []planner.LogDirsRequest
-	signal chan struct{} // one slot: there are requests to send
+func newAskingLogDirs(t *Term) *askingLogDirs {
+	return &askingLogDirs{term: t, waits: parallel.NewQueue[planner.LogDirsRequest]()}
 }
 
 // SetLogDirs sets what asks brokers about their log directories. Without it, no step of a job starts.
@@ -32,40 +32,12 @@ func (t *Term) SetLogDirs(l LogDirs) { t.logDirs.brokers = l }
 
 // ask does not block.
 func (x *askingLogDirs) ask(qs []planner.LogDirsRequest) {
-	if len(qs) == 0 || x.brokers == nil {
-		return
+	if x.brokers != nil {
+		x.waits.Add(qs...)
 	}
-	x.mu.Lock()
-	x.waits = append(x.waits, qs...)
-	x.mu.Unlock()
-	sleep.Wake(x.signal)
 }
 
 // run returns when ctx and all requests have ended.
 func (x *askingLogDirs) run(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	slots := make(chan struct{}, logDirsAtOnce)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-x.signal:
-		}
-		x.mu.Lock()
-		qs := x.waits
-		x.waits = nil
-		x.mu.Unlock()
-		for _, q := range qs {
-			select {
-			case <-ctx.Done():
-				return
-			case slots <- struct{}{}:
-			}
-			wg.Go(func() {
-				defer func() { <-slots }()
-				x.term.queue.push(x.brokers.AskLogDirs(ctx, q))
-			})
-		}
-	}
+	x.waits.Run(ctx, logDirsAtOnce, func(q planner.LogDirsRequest) { x.term.queue.push(x.brokers.AskLogDirs(ctx, q)) })
 }

@@ -2,10 +2,9 @@ package controller
 
 import (
 	"context"
-	"sync"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/parallel"
 	"baton/planner"
 )
 
@@ -21,11 +20,8 @@ const measuresAtOnce = 16
 // limits the number of open measurements.
 type measuring struct {
 	term *Term
-
-	mu sync.Mutex
-	// waits has the measurements that run has not taken yet. Each one gets exactly one Measured, unless the term ends first.
-	waits  []question
-	signal chan struct{} // one slot: there are measurements to start
+	// waits has the measurements that have not started yet. Each one gets exactly one Measured, unless the term ends first.
+	waits *parallel.Queue[question]
 }
 
 type question struct {
@@ -33,52 +29,20 @@ type question struct {
 	until time.Time
 }
 
-func newMeasuring(t *Term) *measuring { return &measuring{term: t, signal: make(chan struct{}, 1)} }
+func newMeasuring(t *Term) *measuring {
+	return &measuring{term: t, waits: parallel.NewQueue[question]()}
+}
 
 // ask starts measurements. It does not block.
 func (x *measuring) ask(qs []planner.Measure) {
-	if len(qs) == 0 {
-		return
-	}
-	x.mu.Lock()
 	for _, q := range qs {
-		x.waits = append(x.waits, question{q, time.Now().Add(time.Duration(q.Within) * time.Millisecond)})
+		x.waits.Add(question{q, time.Now().Add(time.Duration(q.Within) * time.Millisecond)})
 	}
-	x.mu.Unlock()
-	sleep.Wake(x.signal)
-}
-
-func (x *measuring) take() []question {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	out := x.waits
-	x.waits = nil
-	return out
 }
 
 // run measures until ctx ends. It returns when all measurements have ended.
 func (x *measuring) run(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	slots := make(chan struct{}, measuresAtOnce)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-x.signal:
-		}
-		for _, q := range x.take() {
-			select {
-			case <-ctx.Done():
-				return
-			case slots <- struct{}{}:
-			}
-			wg.Go(func() {
-				defer func() { <-slots }()
-				x.measure(ctx, q)
-			})
-		}
-	}
+	x.waits.Run(ctx, measuresAtOnce, func(q question) { x.measure(ctx, q) })
 }
 
 // measure performs one measurement, unless its time-out has passed.

@@ -106,8 +106,7 @@ func NewTerm(fence epoch.Fence, store Store, observer Observer) *Term {
 	t.open.Store(true)
 	t.progress.Store(new(time.Now()))
 	t.nextStats = t.started
-	t.exec, t.measuring = newExecutor(t), newMeasuring(t)
-	t.logDirs = &askingLogDirs{term: t, signal: make(chan struct{}, 1)}
+	t.exec, t.measuring, t.logDirs = newExecutor(t), newMeasuring(t), newAskingLogDirs(t)
 	t.phases = newPhases(t.started, func(p Phases) { observer.Timed(t.Fence(), p) })
 	return t
 }

@@ -1,4 +1,4 @@
-// Package parallel runs the iterations of a loop concurrently.
+// Package parallel runs the iterations of a loop, or the items of a queue, concurrently.
 package parallel
 
 import "sync"
