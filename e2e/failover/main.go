@@ -32,9 +32,6 @@ import (
 //go:embed Writer.java
 var writerSource []byte
 
-// inMemory is a file system in memory, on Linux.
-const inMemory = "/dev/shm"
-
 // setting is a cluster with two topics, whose partitions have three replicas.
 type setting struct {
 	name       string
@@ -48,10 +45,10 @@ type setting struct {
 }
 
 var settings = []setting{
-	{"60 partitions", 60, inMemory, 100, 10, 10, true, false},
-	{"1,000 partitions", 1000, inMemory, 2000, 3, 5, false, false},
+	{"60 partitions", 60, kafka.InMemory(), 100, 10, 10, true, false},
+	{"1,000 partitions", 1000, kafka.InMemory(), 2000, 3, 5, false, false},
 	{"60 partitions, files on disk", 60, "", 100, 3, 5, false, false},
-	{"60 partitions, its host vanishes", 60, inMemory, 100, 5, 5, false, true},
+	{"60 partitions, its host vanishes", 60, kafka.InMemory(), 100, 5, 5, false, true},
 }
 
 // row is a line of the table.

@@ -138,7 +138,7 @@ func (w *weeks) open(ctx context.Context, seed uint64) (err error) {
 	}
 	for _, name := range []string{"kafka", "baton"} {
 		s := &side{underBaton: name == "baton"}
-		if s.env, err = kafka.NewRunIn(inMemory(), fmt.Sprintf("week-%d-%s", seed, name), say); err != nil {
+		if s.env, err = kafka.NewRunIn(kafka.InMemory(), fmt.Sprintf("week-%d-%s", seed, name), say); err != nil {
 			return err
 		}
 		w.sides = append(w.sides, s)
@@ -165,15 +165,6 @@ func (w *weeks) play(ctx context.Context, seed uint64, steps []step) (pair, erro
 		return pair{}, err
 	}
 	return newPair(seed, w.sides[0].world.cluster.Version(), steps, w.sides[0].last, w.sides[1].last), nil
-}
-
-// inMemory is a file system in memory, so that a slow disk does not decide; empty if there is none.
-func inMemory() string {
-	const shm = "/dev/shm"
-	if _, err := os.Stat(shm); err != nil {
-		return ""
-	}
-	return shm
 }
 
 func repeated(only string, count int) (steps []step, err error) {

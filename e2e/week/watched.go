@@ -27,7 +27,7 @@ const (
 
 // watched plays weeks under Kafka's controller while a Baton watches, and prints its comparison. It fails if that has a difference without an explanation.
 func watched(ctx context.Context, seed uint64, d time.Duration, recording string) (err error) {
-	env, err := kafka.NewRunIn(inMemory(), fmt.Sprint("watched-", seed), say)
+	env, err := kafka.NewRunIn(kafka.InMemory(), fmt.Sprint("watched-", seed), say)
 	if err != nil {
 		return err
 	}
