@@ -60,24 +60,18 @@ func (js *jobs) progress() *job.Progress {
 // addActive adds the running copies, the rate and the time that is left.
 func (js *jobs) addActive(p *job.Progress) {
 	r := js.run
-	arrived := map[int32]int64{}
 	for _, a := range r.active {
-		if r.final(a.index) || !a.started && !a.requested {
+		if !r.runs(a) {
 			continue
 		}
 		if r.states[a.index] == job.StepWaiting { // ZooKeeper may have the reassignment already
 			p.Waiting, p.Running = p.Waiting-1, p.Running+1
 		}
 		for _, c := range a.copies {
-			bytes := c.bytes
-			if c.inSync {
-				bytes = max(a.size, a.Size)
-			} else {
+			if p.CopiedBytes += a.arrivedAt(c); !c.inSync {
 				p.Copies = append(p.Copies, job.Copy{Topic: a.Topic, Partition: a.Partition, From: a.sender, To: c.broker,
-					Bytes: max(a.size, bytes), CopiedBytes: bytes, Stuck: js.stuck(a)})
+					Bytes: max(a.size, c.bytes), CopiedBytes: c.bytes, Stuck: js.stuck(a)})
 			}
-			arrived[c.broker] += min(bytes, a.Size)
-			p.CopiedBytes += min(bytes, a.Size)
 		}
 	}
 	slices.SortStableFunc(p.Copies, func(a, b job.Copy) int { return cmp.Compare(stuckFirst(a), stuckFirst(b)) })
@@ -86,15 +80,50 @@ func (js *jobs) addActive(p *job.Progress) {
 		return // the operator's rate is not known
 	}
 	p.RateNow = r.pace.RateFor(0)
-	traffic, seconds := r.copies.traffic, int64(0)
-	for b, bytes := range r.toCopy {
-		rate := r.pace.RateFor(traffic[b])
-		p.RateNow = max(p.RateNow, rate)
-		seconds = max(seconds, (bytes-arrived[b])/max(rate-traffic[b], rate/2, 1))
+	for b := range r.toCopy {
+		p.RateNow = max(p.RateNow, r.pace.RateFor(r.copies.traffic[b]))
 	}
 	if js.mayStart() && p.Bytes > 0 && (len(r.active) > 0 || len(r.waits) == 0) {
+		seconds := r.speed.SecondsLeft(r.leftAtFullRate())
 		p.SecondsLeft = &seconds
 	}
+}
+
+// runs reports whether the reassignment of an active step may be in ZooKeeper, and has not ended.
+func (r *jobRun) runs(a *activeStep) bool { return !r.final(a.index) && (a.started || a.requested) }
+
+// arrivedAt returns how much of the step's approved size a copy has.
+func (a *activeStep) arrivedAt(c *activeCopy) int64 {
+	if c.inSync {
+		return a.Size
+	}
+	return min(c.bytes, a.Size)
+}
+
+// leftAtFullRate returns the milliseconds that the busiest receiver still needs if it uses its whole rate.
+func (r *jobRun) leftAtFullRate() (left int64) {
+	arrived := map[int32]int64{}
+	for _, a := range r.active {
+		for _, c := range a.copies {
+			if r.runs(a) {
+				arrived[c.broker] += a.arrivedAt(c)
+			}
+		}
+	}
+	for b, bytes := range r.toCopy {
+		rate := r.pace.RateFor(r.copies.traffic[b])
+		left = max(left, (bytes-arrived[b])/max(max(rate-r.copies.traffic[b], rate/2)/1000, 1))
+	}
+	return left
+}
+
+// observeSpeed lets the time left follow the speed that the brokers really reach.
+func (js *jobs) observeSpeed() {
+	r, rate := js.run, int64(0)
+	if js.mayStart() && len(r.active) > 0 {
+		rate = r.pace.RateFor(0)
+	}
+	r.speed.Observe(int64(js.m.now), rate, r.leftAtFullRate())
 }
 
 func stuckFirst(c job.Copy) int {

@@ -28,6 +28,7 @@ type jobRun struct {
 	lanes   *lanes     // nil until the steps are ordered
 
 	pace    jobPace
+	speed   job.Speed
 	leaders jobLeaders
 	waits   map[job.WaitKind]*jobWait
 	round   int // counts the calls of advance

@@ -638,6 +638,25 @@ func TestJobSlowsDown(t *testing.T) {
 	}
 }
 
+func TestJobTimeLeftFollowsTheRealSpeed(t *testing.T) {
+	w := newJobWorld(t, 3)
+	w.brokers[3].unused = 30
+	w.topic("orders", 40, 100*mb, 1, 2)
+	w.start(w.moves("orders", 1, 3))
+	if left := *w.m.Job().SecondsLeft; left != 400 {
+		t.Errorf("%d seconds are left at the start, expected 400", left)
+	}
+	w.wait(2 * minute)
+	w.setState(job.Paused) // a pause says nothing about the speed
+	w.wait(5 * minute)
+	w.setState(job.Running)
+	w.wait(10 * second)
+	said, from := planner.Millis(*w.m.Job().SecondsLeft)*second, w.now
+	if w.finish(nil); w.now-from < said*9/10 || w.now-from > said*11/10 {
+		t.Errorf("the job has said that %d ms are left, and has taken %d", said, w.now-from)
+	}
+}
+
 func TestJobReportsACopyThatHangs(t *testing.T) {
 	w := oneCopy(t, 500*mb, 1, 3)
 	w.wait(20 * second)

@@ -61,10 +61,11 @@ type jobBroker struct {
 	logs    map[partition.ID]*job.Log
 	deleted []deletedLog
 	chosen  map[partition.ID]string
-	old     bool // it does not report its free space
-	denies  bool // AlterReplicaLogDirs
-	silent  bool // DescribeLogDirs fails
-	frozen  bool // its copies do not grow
+	old     bool  // it does not report its free space
+	denies  bool  // AlterReplicaLogDirs
+	silent  bool  // DescribeLogDirs fails
+	frozen  bool  // its copies do not grow
+	unused  int64 // the percentage of its throttle's rate that it does not use
 }
 
 type deletedLog struct {
@@ -442,7 +443,7 @@ func (w *jobWorld) tick() {
 		for _, id := range ids {
 			l, rate := w.brokers[broker].logs[id], int64(100*mb)
 			if w.listed(id, broker) && w.rate(broker) > 0 {
-				rate = w.rate(broker) / throttled
+				rate = w.rate(broker) / throttled * (100 - w.brokers[broker].unused) / 100
 			}
 			if l == nil || w.brokers[broker].frozen {
 				continue

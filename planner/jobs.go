@@ -213,6 +213,7 @@ func (js *jobs) advance() {
 	js.setPace()
 	js.advanceActive()
 	js.startSteps()
+	js.observeSpeed()
 	js.electLeaders()
 	js.writeThrottles()
 	js.endIfFinished()
