@@ -53,10 +53,13 @@ func (e *elections) election(n planner.Note) {
 	if n.To.Leader != isr.NoLeader && len(n.From.ISR) > 0 && !slices.Contains(n.From.ISR, n.To.Leader) {
 		e.unclean = append(e.unclean, n.Partition)
 	}
-	show := e.printed < maxPrinted
-	if show {
+	show := false
+	switch {
+	case n.Strategy == partition.SecondEpoch: // it would repeat the line of its election
+	case e.printed < maxPrinted:
 		e.printed++
-	} else {
+		show = true
+	default:
 		e.rest++
 	}
 	e.mu.Unlock()
