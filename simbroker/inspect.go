@@ -56,8 +56,12 @@ func (b *Broker) Knowledge() (k Knowledge, ok bool) {
 // Leads returns the partitions that the broker leads, with the leader epochs, and those whose log is in a failed directory. ok is false if it
 // is not running.
 func (b *Broker) Leads() (epochs map[partition.ID]int32, failed map[partition.ID]bool, ok bool) {
-	_, ok = inspect(b, func(p *process) bool {
-		epochs, failed = map[partition.ID]int32{}, map[partition.ID]bool{}
+	type result struct {
+		epochs map[partition.ID]int32
+		failed map[partition.ID]bool
+	}
+	got, ok := inspect(b, func(p *process) result {
+		epochs, failed := map[partition.ID]int32{}, map[partition.ID]bool{}
 		for id, r := range p.parts {
 			if r.role == leading {
 				epochs[id] = r.leaderEpoch
@@ -73,7 +77,7 @@ func (b *Broker) Leads() (epochs map[partition.ID]int32, failed map[partition.ID
 				}
 			}
 		}
-		return true
+		return result{epochs, failed}
 	})
-	return epochs, failed, ok
+	return got.epochs, got.failed, ok
 }

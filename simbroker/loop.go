@@ -129,7 +129,8 @@ func (p *process) post(f func()) bool {
 	}
 }
 
-// ask runs f on the loop and returns its result, or false if the process has ended.
+// ask runs f on the loop and returns its result, or false if the process has ended. f may then still be running, so it must not write
+// to variables of the caller.
 func ask[T any](p *process, f func() T) (T, bool) {
 	return await(p, func(reply func(T)) { reply(f()) })
 }
