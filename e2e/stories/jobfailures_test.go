@@ -173,19 +173,28 @@ func (s *story) reassigning(topics ...string) (moving []history.TopicPartition) 
 // then cancelled.
 func TestJobSlowsDown(t *testing.T) {
 	kafka.SoakOnly(t)
-	const receiver, rate = 3, 3 * units.MB
-	orders, busy := filledTopic{"orders", slices.Repeat([][]int32{{1, 2}}, 4), 90}, filledTopic{"busy", [][]int32{{1, receiver}}, 1}
-	o := kafka.Options{BrokerSession: 18 * time.Second, Overrides: map[string]string{"replica.lag.time.max.ms": "4000"}}
-	s := beginFilled(t, o, orders, busy)
+	const rate = 3 * units.MB
+	s := beginFilled(t, kafka.Options{BrokerSession: 18 * time.Second, DataBytes: 1500 * units.MB,
+		Overrides: map[string]string{"replica.lag.time.max.ms": "4000"}})
+	// A leader sends its first ISR change after a takeover to the previous controller. If that stood still, the change would wait for it.
+	previous, err := s.cluster.WaitController(s.ctx, nil)
+	s.must(err)
+	follower, receiver := int32(2), int32(3)
+	if previous.BrokerID == int(receiver) {
+		follower, receiver = receiver, follower
+	}
+	orders, busy := filledTopic{"orders", slices.Repeat([][]int32{{1, follower}}, 4), 90}, filledTopic{"busy", [][]int32{{1, receiver}}, 1}
+	s.createFilled(orders)
+	s.createFilled(busy)
 	s.startClients(orders, busy)
 	b := s.baton(batonproc.Options{Sets: measuresOften()})
 	s.leads(b)
 	before := s.placement()
-	s.startJob(b, rate, "reassign", s.fileOf(replacing(orders, 2, receiver)...))
+	s.startJob(b, rate, "reassign", s.fileOf(replacing(orders, follower, receiver)...))
 	s.copying(b, "orders")
-	s.must(s.cluster.Broker(receiver).Pause())
+	s.must(s.cluster.Broker(int(receiver)).Pause())
 	s.until("the receiver to leave an ISR", isrIs(1, 1), "busy")
-	s.must(s.cluster.Broker(receiver).Resume())
+	s.must(s.cluster.Broker(int(receiver)).Resume())
 	s.jobOf(b, "the lower rate", waitsFor(job.WaitSlowed))
 
 	slowed := s.observe(before, func() { s.jobOf(b, "the full rate", func(p *job.Progress) bool { return p.RateNow == rate }) })
