@@ -161,7 +161,9 @@ func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Part
 	logs := make(map[partition.ID]bool, len(mem.Logs))
 	for _, id := range mem.Logs {
 		logs[id] = true
-		if !hosts[id] && !w.history.MayHaveOrphanedLog(id, m.b.ID()) && !(m.dirFailed.Load() && w.history.WasRemoved(id, m.b.ID())) {
+		// A broker that has started with a failed directory does not know the logs in it, and confirms their deletion.
+		inFailedDir := m.dirFailed.Load() && (w.history.WasRemoved(id, m.b.ID()) || w.history.WasDeleted(id))
+		if !hosts[id] && !w.history.MayHaveOrphanedLog(id, m.b.ID()) && !inFailedDir {
 			return fmt.Errorf("has a log of %v", id)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"baton/jute"
 	"baton/partition"
@@ -136,8 +137,10 @@ func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int3
 		if slices.Contains(m.removing, b) && slices.Contains(h.states[id].ISR, b) {
 			h.violate(x, "%v: replica %d was removed from %v while it was in the ISR %v", id, b, was, h.states[id].ISR)
 		}
-		_, exists := h.brokers[b]
-		h.operations.removed[replicaOf{id, b}] = removal{epoch: h.role.Epoch, mayRemain: !exists || slices.Contains(m.adding, b)}
+		// A broker that has just registered may have been offline when the controller decided on this write.
+		registration, exists := h.brokers[b]
+		offline := !exists || time.Since(registration.Since) < decisionAge
+		h.operations.removed[replicaOf{id, b}] = removal{epoch: h.role.Epoch, mayRemain: offline || slices.Contains(m.adding, b)}
 	}
 }
 
@@ -166,6 +169,14 @@ func (h *History) WasRemoved(id partition.ID, broker int32) bool {
 	defer h.mu.Unlock()
 	p, ok := h.operations.removed[replicaOf{id, broker}]
 	return ok && p.epoch < h.role.Epoch
+}
+
+// WasDeleted reports whether a partition of that name has been deleted.
+func (h *History) WasDeleted(id partition.ID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, ok := h.operations.deletions[id]
+	return ok
 }
 
 // LogsOnOfflineBrokers reports whether an offline broker may still have a log of a topic's partition without being a replica.
