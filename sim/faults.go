@@ -155,8 +155,10 @@ func (w *world) restart(ctx context.Context, m *machine) {
 		m.paused.Store(false)
 	case !m.up:
 		w.trace.add("step: %s starts", m.host)
-		w.fillsDisks(m.b.ID())
 		l := m.loss
+		if l != noLoss || w.isReceiver(m.b.ID()) {
+			w.fillsDisks(m.b.ID())
+		}
 		m.up, m.changing, m.loss = true, true, noLoss
 		m.ended.Store(false)
 		w.wg.Go(func() {

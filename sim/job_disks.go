@@ -4,18 +4,22 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"baton/internal/units"
 	"baton/partition"
+	"baton/sim/history"
 	"baton/simbroker"
 )
 
 // In a run with a job, logs have a size, and in some runs the disks are nearly at their limit. No copy of the job may take a disk beyond
-// it. A broker is exempt once something else has decided what is on its disks: another tool has given it a replica, or it has restarted,
-// and so may have lost logs or forgotten the directory that Baton has chosen.
+// it. A broker is exempt once something else has decided what is on its disks:
+//
+//   - Another tool has given it a replica, or has removed one whose files the broker still has and does not report.
+//   - It has lost logs, or has restarted during a copy. It then chooses the directories itself.
 
 const (
 	// dirBytes is so large that no other operation can fill the part above the limit, which would make the directory fail.
@@ -96,6 +100,20 @@ func (w *world) fillsDisks(brokers ...int32) {
 			w.jobs.exempt.Store(id, true)
 		}
 	}
+}
+
+// removesReplicas exempts the replicas of a partition that are not in a target, unless their brokers report their free space.
+func (w *world) removesReplicas(id partition.ID, target []int32) {
+	p, _ := w.history.Partition(id)
+	for _, broker := range p.Replicas {
+		if w.jobs != nil && target != nil && !w.jobs.reportsSpace(broker) && !slices.Contains(target, broker) {
+			w.fillsDisks(broker)
+		}
+	}
+}
+
+func (w *world) isReceiver(broker int32) bool {
+	return slices.ContainsFunc(w.history.Partitions(), func(p history.Partition) bool { return slices.Contains(p.Adding, broker) })
 }
 
 // run checks the disks of the running copies until the context ends.

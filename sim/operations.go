@@ -233,6 +233,7 @@ func (w *world) reassign(ctx context.Context, p history.Partition, target []int3
 func (w *world) reassignTo(ctx context.Context, target []int32, ids ...partition.ID) {
 	w.fillsDisks(target...)
 	for _, id := range ids {
+		w.removesReplicas(id, target)
 		w.history.OtherToolReassigns(id, target)
 	}
 	w.call(ctx, fmt.Sprintf("reassign %v to %v", ids, target), reassignRequest(target, ids...), reassignCode)
