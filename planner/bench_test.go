@@ -150,7 +150,7 @@ func BenchmarkClusterRestarted100000(b *testing.B) {
 	for b.Loop() {
 		b.StopTimer()
 		w, c := &instant{m: planner.New()}, benchClaimed()
-		c.Settings.LogComparisonWait = 600_000
+		c.Settings.MinComparisonWait, c.Settings.LogComparisonWait = 60_000, 600_000 // the elections wait for the last broker
 		w.step(c)
 		w.step(planner.BrokersChanged{})
 		restarted := benchRegistered(0)
