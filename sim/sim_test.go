@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"baton/internal/bubble"
+	"baton/internal/exemption"
 )
 
 var (
@@ -49,6 +50,7 @@ type figures struct {
 	Suspicions                   suspicions
 	Forgotten                    forgetCounts
 	Jobs                         jobCounts
+	Exemptions                   exemption.Counts
 	Failed                       []string `json:",omitempty"`
 }
 
@@ -58,6 +60,7 @@ func (f *figures) add(o figures) {
 	f.Suspicions.add(o.Suspicions)
 	f.Forgotten.add(o.Forgotten)
 	f.Jobs.add(o.Jobs)
+	f.Exemptions.Add(o.Exemptions)
 	f.Failed = append(f.Failed, o.Failed...)
 }
 
@@ -116,6 +119,7 @@ func TestSeeds(t *testing.T) {
 	wg.Wait()
 	t.Logf("%d seeds in %v: %d failed, %d states written, %d claims, %d records acknowledged, healthy after at most %v", all.Seeds,
 		time.Since(start).Round(time.Millisecond), len(all.Failed), all.Writes, all.Epochs, all.Acked, all.Well.Round(time.Millisecond))
+	t.Logf("exemptions:\n%v", all.Exemptions)
 	s := all.Suspicions
 	t.Logf("brokers suspected: %d (silent: %d), false alarms: %d, prevented by guards: %d", s.Suspected, s.Silent, s.FalseAlarms, s.Prevented)
 	f := all.Forgotten
@@ -178,7 +182,7 @@ func runHere(t *testing.T, from uint64, n int) (f figures) {
 		seed := from + uint64(i)
 		r := runSeed(t, Config{Seed: seed, Full: n == 1, Situation: *given}, Run)
 		f.add(figures{Seeds: 1, Acked: r.Acked, Writes: r.Writes, Epochs: int(r.Epochs), Well: r.Well, Suspicions: r.suspicions,
-			Forgotten: r.forgotten, Jobs: r.jobs})
+			Forgotten: r.forgotten, Jobs: r.jobs, Exemptions: exemption.Take()})
 		if r.Err == nil {
 			continue
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+
+	"baton/internal/exemption"
 )
 
 var seedFlag = flag.Uint64("seed", 0, "replay this seed with its trace")
@@ -43,6 +45,8 @@ func seeds(t *testing.T, normal int) int {
 func TestSeeds(t *testing.T) {
 	const shards = 8
 	total := seeds(t, 2000)
+	exemption.Take()
+	t.Cleanup(func() { t.Logf("exemptions in %d seeds:\n%v", total, exemption.Take()) })
 	for shard := range shards {
 		t.Run(strconv.Itoa(shard), func(t *testing.T) {
 			t.Parallel()
