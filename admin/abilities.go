@@ -16,6 +16,7 @@ type CompleteNode interface {
 	Judge
 	LossKeeper
 	Relay
+	loadMeasurer
 	partitionLister
 	roleKnower
 }

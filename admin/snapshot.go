@@ -15,8 +15,16 @@ import (
 // snapshotWait is how long a client may take to read a snapshot.
 const snapshotWait = 2 * time.Minute
 
-// snapshot returns the cluster state, with ?topic=NAME (repeatable) for these topics only.
+// loadMeasurer is a Node that can ask the brokers for their sizes at once.
+type loadMeasurer interface {
+	MeasureLoad(ctx context.Context)
+}
+
+// snapshot returns the cluster state, with ?topic=NAME (repeatable) for these topics only, and with ?measure=true after a new measurement.
 func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) {
+	if n, ok := s.node.(loadMeasurer); ok && r.URL.Query().Get("measure") == "true" {
+		n.MeasureLoad(r.Context())
+	}
 	err := s.writeLarge(w, r, func() (document, error) { return s.node.Snapshot(r.Context(), r.URL.Query()["topic"]) })
 	if err != nil {
 		s.log.Info("the client disconnected before the end of a snapshot", zap.Error(err))
@@ -57,6 +65,15 @@ func (c *Client) Snapshot(ctx context.Context, topics ...string) (*snapshot.Docu
 	if len(topics) > 0 {
 		path += "?" + url.Values{"topic": topics}.Encode()
 	}
+	return c.snapshotAt(ctx, path)
+}
+
+// MeasuredSnapshot returns the cluster state with all topics, after the Baton has asked the brokers for their sizes again.
+func (c *Client) MeasuredSnapshot(ctx context.Context) (*snapshot.Document, error) {
+	return c.snapshotAt(ctx, PathSnapshot+"?measure=true")
+}
+
+func (c *Client) snapshotAt(ctx context.Context, path string) (*snapshot.Document, error) {
 	resp, err := c.do(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return nil, err

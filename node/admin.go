@@ -52,6 +52,9 @@ func (n *Node) Snapshot(ctx context.Context, only []string) (*snapshot.Document,
 	return n.report.Snapshot(ctx, only)
 }
 
+// MeasureLoad asks the brokers for their sizes now, and waits a limited time for their answers.
+func (n *Node) MeasureLoad(ctx context.Context) { n.view.Load.Measure(ctx) }
+
 // Partitions lists the partitions that are in one of the states.
 func (n *Node) Partitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
 	return n.view.Partitions(ctx, states, limit)

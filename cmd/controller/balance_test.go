@@ -2,12 +2,14 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,6 +64,26 @@ func TestProposalFromRunningBaton(t *testing.T) {
 		t.Fatal(err)
 	}
 	proposing(t, after.Snapshot(), "balance", "-o", "kafka").want(t, 0, `{"version":1,"partitions":[]}`, "There is nothing to change.")
+}
+
+// measuringNode records that it was asked to measure the load.
+type measuringNode struct {
+	*fakeNode
+	measured atomic.Bool
+}
+
+func (n *measuringNode) MeasureLoad(context.Context) { n.measured.Store(true) }
+
+func TestProposalMeasuresMissingSizes(t *testing.T) {
+	n := &measuringNode{}
+	n.fakeNode = &fakeNode{snapshot: func([]string) *snapshot.Document {
+		d := grownCluster().Snapshot()
+		if !n.measured.Load() {
+			d.Topic("audit-1").Partitions[0].Sizes = nil
+		}
+		return d
+	}}
+	command(t, nil, "replication-factor", "audit-1", "3", "--socket", serve(t, n)).want(t, 0, "It copies 1 replica: 1 GB")
 }
 
 func TestProposalExitCodes(t *testing.T) {

@@ -75,7 +75,7 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 	}
 	o.ExcludeTopics, o.AcceptRacks, o.KeepThrottles = f.exclude, f.acceptRacks, f.keepThrottles
 	o.Progress = a.proposalProgress(time.Now)
-	d, err := a.readSnapshot(cmd.Context(), f.file)
+	d, err := a.readSizes(cmd.Context(), f.file, o.Empty)
 	if err != nil {
 		return err
 	}
@@ -94,6 +94,22 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 			phrase.Many(len(p.Skipped), "partition"))
 	}
 	return err
+}
+
+// readSizes returns the snapshot for a proposal. A running Baton measures the sizes that it lacks.
+func (a *app) readSizes(ctx context.Context, file string, leaving []int32) (*snapshot.Document, error) {
+	d, err := a.readSnapshot(ctx, file)
+	if err != nil || file != "" {
+		return d, err
+	}
+	return balance.WithSizes(d, leaving, func() (*snapshot.Document, error) {
+		if a.tty {
+			a.progress("asking the brokers for missing sizes")
+		}
+		return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+			return cl.MeasuredSnapshot(ctx)
+		})
+	})
 }
 
 // proposalError gives an error of package balance its exit code.

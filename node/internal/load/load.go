@@ -29,6 +29,8 @@ const (
 	// never gets too old for a proposal.
 	lookEvery    = time.Second
 	longestPause = 2 * time.Minute
+	// measureWait is how long Measure waits. It is enough for a round in which a broker does not respond.
+	measureWait = refreshAfter + askTimeout + 3*time.Second
 )
 
 // Registry has the registered brokers.
@@ -52,10 +54,31 @@ type Monitor struct {
 	Options
 	history atomic.Pointer[usage.History] // nil before the first round, and while load.interval.ms is 0
 	refresh chan struct{}                 // one slot: see Refresh
+	// nextRound is closed at the end of the first round that has not begun yet.
+	nextRound atomic.Pointer[chan struct{}]
 }
 
 // New returns a monitor without a history. Run fills it.
-func New(o Options) *Monitor { return &Monitor{Options: o, refresh: make(chan struct{}, 1)} }
+func New(o Options) *Monitor {
+	m := &Monitor{Options: o, refresh: make(chan struct{}, 1)}
+	m.nextRound.Store(new(make(chan struct{})))
+	return m
+}
+
+// Measure returns when the brokers have been asked again, or after measureWait. Concurrent callers share a round.
+func (m *Monitor) Measure(ctx context.Context) {
+	if m.Env.Config().LoadInterval == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, measureWait)
+	defer cancel()
+	ended := *m.nextRound.Load()
+	m.Refresh()
+	select {
+	case <-ended:
+	case <-ctx.Done():
+	}
+}
 
 // Fill adds the load to a snapshot. Only a complete one shows which logs are leftovers.
 func (m *Monitor) Fill(d *snapshot.Document, complete bool) {
@@ -103,6 +126,7 @@ func (m *Monitor) round(ctx context.Context) (time.Time, []cluster.Broker) {
 		}
 	}
 	pause()
+	defer close(*m.nextRound.Swap(new(make(chan struct{}))))
 	registered, listener := m.Brokers.Registered(), m.Env.Config().InterBrokerListener
 	answers := make([]usage.Answer, len(registered))
 	parallel.For(len(registered), asksAtOnce, func(i int) {

@@ -256,3 +256,27 @@ func TestConcurrentRequestsAreLimited(t *testing.T) {
 		}
 	})
 }
+
+func TestMeasureAwaitsANewRound(t *testing.T) {
+	run(t, []string{"new"}, func(s *site) {
+		s.until(30)
+		s.monitor.Measure(s.t.Context())
+		var callers sync.WaitGroup
+		for range 10 {
+			callers.Go(func() { s.monitor.Measure(s.t.Context()) })
+		}
+		callers.Wait()
+		s.wantRounds("[2s 12s 30s 32s]")
+		if size := s.snapshot().Topics[0].Partitions[0].Size(0); size != 32_000 {
+			s.t.Errorf("the size is %d", size)
+		}
+		s.change(func() { s.busy = true })
+		began := time.Now()
+		s.monitor.Measure(s.t.Context())
+		s.set("load.interval.ms=0")
+		s.monitor.Measure(s.t.Context())
+		if took := time.Since(began); took != measureWait {
+			s.t.Errorf("without a round, the callers have waited for %v", took)
+		}
+	})
+}

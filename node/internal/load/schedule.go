@@ -12,7 +12,7 @@ const (
 	soon = 10 * time.Second
 	// settle is how long a registration is left alone: its broker gets its partitions from the controller first.
 	settle = 2 * time.Second
-	// refreshAfter is the least time between a round and one that a job wants.
+	// refreshAfter is the least time between a round and one that a job or a proposal wants.
 	refreshAfter = 2 * time.Second
 	// reloadEvery is how soon a new load.interval.ms applies.
 	reloadEvery = 10 * time.Second
@@ -24,7 +24,7 @@ type schedule struct {
 	last    time.Time              // when the last round ended
 	asked   map[int32]epoch.Broker // the registrations in the last round
 	unasked time.Time              // since when there is another registration; zero: there is none
-	wanted  bool                   // a job has moved replicas
+	wanted  bool                   // a job has moved replicas, or a proposal lacks sizes
 }
 
 // see records the registered brokers.
