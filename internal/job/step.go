@@ -1,8 +1,10 @@
 package job
 
 import (
+	"cmp"
 	"slices"
 
+	"baton/isr"
 	"baton/partition"
 )
 
@@ -11,8 +13,8 @@ type StepState string
 
 // The states of a step.
 const (
-	StepWaiting StepState = "waiting" // the replicas equal Before
-	StepRunning StepState = "running" // the partition is being reassigned from Before to After
+	StepWaiting StepState = "waiting" // the replicas equal Before, or are what the step has left when it ended early
+	StepRunning StepState = "running" // the partition is being reassigned from Before to After, or a part of that way
 	StepDone    StepState = "done"    // the replicas equal After
 	StepSkipped StepState = "skipped" // the topic was deleted or recreated, or another tool has changed the replicas
 )
@@ -61,17 +63,51 @@ func (s *Step) State(created int64, a *partition.Assignment) StepState {
 		return StepSkipped
 	case a.Reassigning():
 		// The order of the original replicas is lost while a reassignment runs.
-		origin := a.OriginReplicas()
-		if slices.Equal(a.TargetReplicas(), s.After) && len(origin) == len(s.Before) && len(without(origin, s.Before)) == 0 {
+		origin, target := a.OriginReplicas(), a.TargetReplicas()
+		if (sameSet(origin, s.Before) || s.isPartial(origin)) && (slices.Equal(target, s.After) || s.isPartial(target) && !s.Copied(target)) {
 			return StepRunning
 		}
 	case slices.Equal(a.Replicas, s.After):
 		return StepDone
-	case slices.Equal(a.Replicas, s.Before):
+	case slices.Equal(a.Replicas, s.Before) || s.isPartial(a.Replicas):
 		return StepWaiting
 	}
 	return StepSkipped
 }
+
+// isPartial reports whether End can leave these replicas, other than Before and After: all that stay and at least one new one, in the order
+// of After, and then some that were to be removed.
+func (s *Step) isPartial(replicas isr.Set) bool {
+	wanted, removed := isr.Set(s.After).Filter(replicas.Has), s.Removed()
+	return len(replicas) >= min(len(s.Before), len(s.After)) && !replicas.SubsetOf(s.Before) && !sameSet(replicas, s.After) &&
+		slices.Equal(replicas[:len(wanted)], wanted) && replicas[len(wanted):].SubsetOf(removed) &&
+		isr.Set(without(s.Before, removed)).SubsetOf(replicas)
+}
+
+// Rest returns what a waiting step still has to do, or what a running one is doing. That is s itself, unless it is done in parts.
+func (s *Step) Rest(a *partition.Assignment) *Step {
+	if !a.Reassigning() {
+		return s.part(a.Replicas, s.After)
+	}
+	if origin := a.OriginReplicas(); !sameSet(origin, s.Before) {
+		return s.part(origin, a.TargetReplicas())
+	}
+	return s.part(s.Before, a.TargetReplicas())
+}
+
+func (s *Step) part(before, after []int32) *Step {
+	if slices.Equal(before, s.Before) && slices.Equal(after, s.After) {
+		return s
+	}
+	part := *s
+	part.Before, part.After, part.LogDirs = before, after, nil
+	for _, b := range after {
+		part.LogDirs = append(part.LogDirs, cmp.Or(s.LogDir(b), "any"))
+	}
+	return &part
+}
+
+func sameSet(a, b isr.Set) bool { return len(a) == len(b) && a.SubsetOf(b) }
 
 func without(list, excluded []int32) (out []int32) {
 	for _, id := range list {

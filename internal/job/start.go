@@ -1,0 +1,95 @@
+package job
+
+import (
+	"slices"
+
+	"baton/isr"
+)
+
+// This file says whether a step can start, and how urgent it is. Proposals and the planner ask the same functions.
+
+// Condition is what the rules for a step know about its partition.
+type Condition struct {
+	Leader  int32   // isr.NoLeader if no online broker leads
+	InSync  isr.Set // the ISR without the members of Offline
+	Offline isr.Set // the replicas whose broker is offline, or whose log directory has failed
+	MinISR  int     // min.insync.replicas; 0 if it is unknown
+}
+
+func (c Condition) countInSync(replicas []int32) (n int) {
+	for _, b := range replicas {
+		if c.InSync.Has(b) {
+			n++
+		}
+	}
+	return n
+}
+
+// Obstacle is what keeps a step from starting in its partition. The receivers have to be able to take their copies, too.
+type Obstacle int
+
+// The obstacles of a step.
+const (
+	NoObstacle  Obstacle = iota
+	NoLeader             // there is no log to copy
+	BelowMinISR          // the step lowers the replication factor below min.insync.replicas
+	Lagging              // a replica that stays is not in sync, so the partition needs the one that the step removes
+)
+
+// Obstacle returns why the step cannot start. For Lagging it also returns the broker of that replica, and otherwise -1.
+func (s *Step) Obstacle(c Condition) (_ Obstacle, broker int32) {
+	switch {
+	case c.Leader == isr.NoLeader:
+		return NoLeader, -1
+	case len(s.After) < min(len(s.Before), c.MinISR):
+		return BelowMinISR, -1
+	}
+	for _, b := range s.After {
+		if !c.InSync.Has(b) && slices.Contains(s.Before, b) && !isr.Set(s.Removed()).SubsetOf(c.Offline) && !s.gains(c) && !s.Repairs(c) {
+			return Lagging, b
+		}
+	}
+	return NoObstacle, -1
+}
+
+// gains reports whether the step adds more in-sync replicas than it removes.
+func (s *Step) gains(c Condition) bool { return len(s.Receivers()) > c.countInSync(s.Removed()) }
+
+// rejectsWrites does not count the new replicas, so that a step keeps its urgency until its end.
+func (s *Step) rejectsWrites(c Condition) bool { return c.countInSync(s.Before) < c.MinISR }
+
+// Repairs reports whether the step restores redundancy: the partition has an offline replica, and the step leaves it with more in-sync
+// replicas, or gives it a copy while it rejects writes. A follower that only lags does not count, because the job may be the cause.
+func (s *Step) Repairs(c Condition) bool {
+	return slices.ContainsFunc(s.Before, c.Offline.Has) && (s.gains(c) || s.rejectsWrites(c) && len(s.Receivers()) > 0)
+}
+
+// Urgency orders steps. The lowest starts first, and equal ones keep the order of the job.
+type Urgency int
+
+// All repairs are more urgent than these.
+const (
+	RelievesDisk Urgency = 1<<20 + iota // the step removes a replica from a full disk, which only the caller of Step.Urgency knows
+	Ordinary
+)
+
+// Urgency returns Ordinary unless the step is a repair. Of these, partitions that reject writes come first, and then those with the fewest
+// in-sync replicas. Among equals, internal topics come first, because the clients of all topics need them.
+func (s *Step) Urgency(c Condition) Urgency {
+	if !s.Repairs(c) {
+		return Ordinary
+	}
+	u := Urgency(2 * c.countInSync(s.Before))
+	if !s.rejectsWrites(c) {
+		u += RelievesDisk / 2
+	}
+	if !s.Internal() {
+		u++
+	}
+	return u
+}
+
+// Internal reports whether the partition belongs to a group coordinator or a transaction coordinator.
+func (s *Step) Internal() bool {
+	return s.Topic == "__consumer_offsets" || s.Topic == "__transaction_state"
+}
