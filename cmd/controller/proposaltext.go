@@ -12,7 +12,7 @@ import (
 	"baton/internal/units"
 )
 
-// listedSteps is how many steps and skipped partitions the text of a proposal lists.
+// listedSteps is how many steps the text of a proposal lists.
 const listedSteps = 10
 
 // proposalTable prints a proposal for a reader, and some lines after it.
@@ -76,12 +76,7 @@ func proposalSummary(p *balance.Proposal) []string {
 	for _, u := range p.Unsolved {
 		lines = append(lines, "Not solved: "+u.Text)
 	}
-	for _, s := range p.Skipped[:min(len(p.Skipped), listedSteps)] {
-		lines = append(lines, fmt.Sprintf("Left out: %s-%d, because %s.", s.Topic, s.Partition, s.Why))
-	}
-	if more := len(p.Skipped) - listedSteps; more > 0 {
-		lines = append(lines, fmt.Sprintf("Left out: %s more; -o json lists all.", phrase.Thousands(more)))
-	}
+	lines = append(lines, balance.DescribeSkipped(p.Skipped, "Left out: %s, because %s.")...)
 	for _, note := range p.Notes {
 		lines = append(lines, "Note: "+note)
 	}

@@ -9,8 +9,8 @@
 //  3. It orders the steps so that no disk grows beyond 85 % (order.go).
 //  4. It chooses preferred leaders, which copies nothing (leaders.go).
 //
-// search.go has the search that 2 and 4 share, and refusals.go has the reasons for which there is no proposal. review.go applies the same
-// rules to the steps of a file, and plan.go to a proposal that an operator has approved, before it becomes a job.
+// search.go has the search that 2 and 4 share. refusals.go says why there is no proposal, and leftout.go why a partition has no step.
+// review.go applies the same rules to the steps of a file, and plan.go to an approved proposal, before it becomes a job.
 package balance
 
 import (

@@ -171,9 +171,7 @@ func TestEmptyBrokerMovesNothingElse(t *testing.T) {
 			t.Errorf("got %+v", s)
 		}
 	}
-	if want := []Skipped{{"single", 0, reasonTexts[offline]}, {"skip", 0, reasonTexts[notSelected]}}; !slices.Equal(p.Skipped, want) {
-		t.Errorf("skipped %v, want %v", p.Skipped, want)
-	}
+	wantSkipped(t, p, "single-0: there is no leader", "skip-0: the topic is excluded")
 }
 
 func TestReplicationFactor(t *testing.T) {
@@ -234,7 +232,8 @@ func TestPartitionWithoutSizeStays(t *testing.T) {
 	d := grown().Add("more", gb, 0, times(20, ids{1, 2, 3})...).Snapshot()
 	d.Topic("orders").Partitions[5].Sizes = nil
 	p := propose(t, d, Options{Empty: ids{3}})
-	if len(p.Steps) != 31 || !slices.Equal(p.Skipped, []Skipped{{"orders", 5, reasonTexts[noSize]}}) {
+	wantSkipped(t, p, "orders-5: the size is unknown")
+	if len(p.Steps) != 31 {
 		t.Errorf("got %d steps, and skipped %v", len(p.Steps), p.Skipped)
 	}
 }

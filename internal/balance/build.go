@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/job"
 	"baton/internal/units"
 	"baton/snapshot"
 )
@@ -150,7 +151,7 @@ func (m *model) addPartitions() error {
 	for i := range m.topics {
 		t := &m.topics[i]
 		t.Topic = &m.doc.Topics[i]
-		t.internal = t.Name == "__consumer_offsets" || t.Name == "__transaction_state"
+		t.internal = (&job.Step{Topic: t.Name}).Internal()
 		stays := m.whyTopicStays(t)
 		for j := range t.Partitions {
 			info := &t.Partitions[j]
@@ -161,7 +162,7 @@ func (m *model) addPartitions() error {
 			m.parts = append(m.parts, part{topic: t, info: info, in: info.BytesIn, before: all[:n:n], now: all[n : 2*n : 2*n]})
 			all = all[2*n:]
 			p := &m.parts[len(m.parts)-1]
-			p.size, p.stays = max(copySize(info), 0), cmp.Or(stays, whyPartitionStays(info))
+			p.size, p.stays = max(copySize(info), 0), cmp.Or(stays, m.whyPartitionStays(p))
 			if total += mulDiv(int64(max(n, m.options.Factor)), max(largestSize(info), 0)+p.in, 1); total > maxTotal {
 				return misuse("the sizes in the snapshot add up to more than %s: take a new one", units.Size(maxTotal))
 			}
@@ -200,32 +201,6 @@ func largestSize(p *snapshot.Partition) int64 {
 		return snapshot.UnknownSize
 	}
 	return slices.Max(p.Sizes)
-}
-
-func (m *model) whyTopicStays(t *topic) reason {
-	switch o := m.options; {
-	case len(o.Topics) > 0 && !matches(o.Topics, t.Name), matches(o.ExcludeTopics, t.Name):
-		return notSelected
-	case t.Marked || t.Deleting:
-		return beingDeleted
-	case t.Unreadable != "" || t.Held != "":
-		return invalid
-	case t.RemoteStorage && o.evensOut():
-		return remote
-	}
-	return free
-}
-
-func whyPartitionStays(p *snapshot.Partition) reason {
-	switch {
-	case p.Unreadable != "":
-		return invalid
-	case p.New || p.Leader < 0 || slices.Contains(p.Offline, p.Leader):
-		return offline
-	case copySize(p) == snapshot.UnknownSize:
-		return noSize
-	}
-	return free
 }
 
 func matches(patterns []string, name string) bool {

@@ -72,6 +72,7 @@ type part struct {
 	info        *snapshot.Partition
 	named       *[]string // the log directories that a given step names; a pointer, because few have any
 	stays       reason
+	lagger      int32 // the id of the broker for whose replica a job would wait
 	leader      int32 // the index of the preferred leader in now
 	moved       int32 // the number of its last move; 0: none
 	repaired    bool  // it was moved into another rack that it needs
@@ -83,28 +84,6 @@ type replica struct {
 	disk   int16
 	copied bool // it does not exist yet
 	inSync bool // it is in the ISR, or will be after its copy
-}
-
-// reason is why a partition does not change.
-type reason uint8
-
-const (
-	free reason = iota
-	notSelected
-	beingDeleted
-	invalid
-	offline
-	noSize
-	remote
-)
-
-var reasonTexts = [...]string{
-	notSelected:  "the topic is excluded",
-	beingDeleted: "the topic is marked for deletion",
-	invalid:      "a znode is invalid",
-	offline:      "there is no leader to copy from",
-	noSize:       "the size is unknown",
-	remote:       "the topic has remote storage",
 }
 
 // on returns the index of the replica on a broker, or -1.

@@ -3,22 +3,21 @@ package balance
 import (
 	"cmp"
 	"slices"
+
+	"baton/internal/job"
 )
 
 // step is a partition with its final replicas.
 type step struct {
 	*part
 	after   []replica
-	urgency urgency
+	urgency job.Urgency
 	score   int64
 }
 
-type urgency int
-
+// A job keeps the order of its ordinary steps, so a proposal divides these further.
 const (
-	hasOfflineReplica urgency = iota
-	onFullDisk
-	repairsRack
+	repairsRack = job.Ordinary + iota
 	ordinary
 	// A new leader of an internal topic's partition has to load the state of groups or transactions, so these steps wait for all others.
 	internalTopic
@@ -98,7 +97,7 @@ func (m *model) hasRoom(s *step) bool {
 // isWorthBudget reports whether a step belongs into a proposal that is cut. It has to help by itself, because the steps that it was
 // planned with may be cut.
 func (m *model) isWorthBudget(s *step, budget int64) bool {
-	return s.copiedBytes() <= budget && (s.repaired || s.urgency <= onFullDisk || m.gainOf(s) > 0)
+	return s.copiedBytes() <= budget && (s.repaired || s.urgency <= job.RelievesDisk || m.gainOf(s) > 0)
 }
 
 func (s *step) copiedBytes() int64 { return (&part{now: s.after, size: s.size}).bytes() }
@@ -121,14 +120,18 @@ func (m *model) gainOf(s *step) (gain int64) {
 	return gain
 }
 
-func (m *model) urgencyOf(s *step) urgency {
-	switch {
-	case len(s.info.Offline) > 0:
-		return hasOfflineReplica
+func (m *model) urgencyOf(s *step) job.Urgency {
+	after := make([]int32, len(s.after))
+	for i, r := range s.after {
+		after[i] = m.brokers[r.broker].id
+	}
+	switch u := s.jobStep(after).Urgency(m.conditionOf(s.part)); {
+	case u != job.Ordinary:
+		return u
 	case s.topic.internal:
 		return internalTopic
 	case slices.ContainsFunc(s.removed(), func(r replica) bool { return m.brokers[r.broker].disks[r.disk].overfull() }):
-		return onFullDisk
+		return job.RelievesDisk
 	case s.repaired:
 		return repairsRack
 	}

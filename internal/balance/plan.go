@@ -111,7 +111,7 @@ func (p *Plan) targets(d *snapshot.Document) ([]Target, error) {
 			return nil, misuse("the step of %s changes nothing: expected other replicas after it than before", targets[i].name())
 		case now == nil:
 			return nil, outdated("%s does not exist any more, or its topic was recreated", targets[i].name())
-		case state != job.StepWaiting:
+		case state != job.StepWaiting || !slices.Equal(now.Replicas, s.Before):
 			return nil, outdated("%s has the replicas %s, and not %s any more", targets[i].name(), phrase.IDs(now.Replicas), phrase.IDs(s.Before))
 		}
 	}

@@ -70,6 +70,7 @@ type Skipped struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Why       string `json:"why"`
+	Remedy    string `json:"remedy,omitempty"` // the command that covers it, in sentences
 }
 
 // loads returns the current loads of all brokers.
@@ -105,7 +106,7 @@ func (m *model) proposal(now []Loads, order []*part) *Proposal {
 		case p.leader != 0 && !p.reassigned():
 			order = append(order, p)
 		case !m.options.evensOut() && m.needsChange(p):
-			out.Skipped = append(out.Skipped, Skipped{p.topic.Name, p.info.Number, reasonTexts[p.stays]})
+			out.Skipped = append(out.Skipped, m.skipped(p))
 		}
 	}
 	var needsDir []bool

@@ -54,12 +54,18 @@ func checkIdle(d *snapshot.Document) error {
 		return AnotherJob(j.Head)
 	}
 	for t, p := range d.AllPartitions() {
-		if p.Reassigning() {
+		if p.Reassigning() && canEnd(d.ConditionOf(t, p), p) {
 			return refuse("a reassignment of %s-%d is running: wait until `controller job` shows none, or cancel it with "+
 				"kafka-reassign-partitions", t.Name, p.Number)
 		}
 	}
 	return nil
+}
+
+// canEnd reports whether a reassignment can end without the return of a replica. One that cannot must not keep other partitions from
+// their repair.
+func canEnd(c job.Condition, p *snapshot.Partition) bool {
+	return c.Leader >= 0 && c.Offline.SubsetOf(p.Removing)
 }
 
 // AnotherJob returns the *Error for a job that has not ended.

@@ -146,13 +146,13 @@ func (b *broker) evenGain(size, in, count int64) int64 {
 	return gain
 }
 
-// mostDispensable returns the index of the replica to remove: one that is out of sync, else one that leaves the most racks, else a
-// follower, and of these the one whose broker gains most.
+// mostDispensable returns the index of the replica to remove: one that is offline or out of sync, else one that leaves the most racks,
+// else a follower, and of these the one whose broker gains most.
 func (m *model) mostDispensable(p *part) (best int) {
 	var bestRank []int64
 	for i, r := range p.now {
 		b := &m.brokers[r.broker]
-		rank := []int64{oneIf(!r.inSync), int64(m.racksOf(p.now, i)), oneIf(b.id != p.info.Leader), oneIf(r.broker != p.before[0].broker),
+		rank := []int64{p.harm(b.id), int64(m.racksOf(p.now, i)), oneIf(b.id != p.info.Leader), oneIf(r.broker != p.before[0].broker),
 			b.evenGain(-r.size, -p.in, -piece)}
 		if slices.Compare(rank, bestRank) >= 0 {
 			best, bestRank = i, rank

@@ -80,7 +80,7 @@ func (m *model) stepsTo(targets []Target, where func(i int) string) (steps []ste
 			steps = append(steps, *s)
 			m.addReceivers(s)
 		default:
-			skipped = append(skipped, Skipped{t.Topic, t.Partition, reasonTexts[s.stays]})
+			skipped = append(skipped, m.skipped(s.part))
 		}
 	}
 	return steps, skipped, nil
@@ -144,6 +144,9 @@ func (m *model) stepTo(p *part, t *Target) (*step, error) {
 	}
 	if slices.Equal(t.Replicas, p.info.Replicas) {
 		return nil, nil //nolint:nilnil // as documented
+	}
+	if (p.stays == free || p.stays == noSize) && m.findLagger(p, t.Replicas) {
+		p.stays = lagging
 	}
 	return s, checkMinISR(p.topic.Topic, len(t.Replicas), len(p.before))
 }
@@ -228,7 +231,7 @@ func (m *model) chooseDisks(s *step) {
 	}
 }
 
-// Undo proposes the way back for the finished steps of the job with an id, the last step first. It returns an *Error like Review.
+// Undo proposes the way back for what the job with an id has changed, the last step first. It returns an *Error like Review.
 func Undo(d *snapshot.Document, id string, steps []job.Step, o Options) (*Proposal, error) {
 	if d.Job != nil && d.Job.ID != id {
 		return nil, outdated("job %s is not the last one in the snapshot", id)
@@ -237,7 +240,8 @@ func Undo(d *snapshot.Document, id string, steps []job.Step, o Options) (*Propos
 	changed := 0
 	for i := range slices.Backward(steps) {
 		s := &steps[i]
-		if state, _ := d.StateOf(s); state == job.StepDone {
+		// A step that has ended early waits with some of its new replicas.
+		if state, p := d.StateOf(s); state == job.StepDone || state == job.StepWaiting && !slices.Equal(p.Replicas, s.Before) {
 			targets = append(targets, Target{Topic: s.Topic, Partition: s.Partition, Replicas: s.Before})
 		} else if state == job.StepSkipped {
 			changed++

@@ -102,9 +102,7 @@ func TestReviewLeavesOutWhatCannotMove(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantSteps(t, p, ids{1, 4}, ids{1, 2, 4}) // the partition with an offline replica comes first
-	if want := []Skipped{{"single", 0, reasonTexts[offline]}}; !slices.Equal(p.Skipped, want) {
-		t.Errorf("skipped %v", p.Skipped)
-	}
+	wantSkipped(t, p, "single-0: there is no leader")
 }
 
 func TestGivenStepsWaitForRoom(t *testing.T) {
@@ -138,6 +136,12 @@ func wantSameJob(t testing.TB, name string, d *snapshot.Document, o Options, p *
 		return a.Topic == b.Topic && a.Partition == b.Partition && slices.Equal(a.After, b.After) && a.Bytes() == b.Bytes
 	}) {
 		t.Fatalf("%s: the job differs from the proposal: %v", name, err)
+	}
+	for _, s := range j.Steps {
+		topic := d.Topic(s.Topic)
+		if obstacle, _ := s.Obstacle(d.ConditionOf(topic, topic.Partition(s.Partition))); obstacle != job.NoObstacle {
+			t.Fatalf("%s: the job would not start %+v: obstacle %d", name, s, obstacle)
+		}
 	}
 }
 
@@ -214,12 +218,13 @@ func TestUndo(t *testing.T) {
 		{Topic: "orders", Created: 7, Partition: 2, Before: ids{3, 1, 2}, After: ids{3, 1, 4}}, // never started
 		{Topic: "orders", Created: 7, Partition: 3, Before: ids{4, 2, 3}, After: ids{2, 1, 3}}, // changed since
 		{Topic: "orders", Created: 6, Partition: 4, Before: ids{4, 3, 1}, After: ids{2, 3, 1}}, // of an earlier topic
+		{Topic: "orders", Created: 7, Partition: 5, Before: ids{2, 1}, After: ids{3, 1}},       // ended early
 	}
 	p, err := Undo(d, "a", steps, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantSteps(t, p, ids{3, 2}, ids{4, 2, 3})
+	wantSteps(t, p, ids{2, 1}, ids{3, 2}, ids{4, 2, 3})
 	wantText(t, p, "2 steps of the job will not be undone")
 	_, err = Undo(d, "earlier", steps, Options{})
 	wantError(t, err, false, "is not the last one")

@@ -53,7 +53,7 @@ func troubled(seed uint64) (*snapshot.Document, Options) {
 	case 0:
 		o.Topics, o.Factor = []string{"t*"}, 1+r.IntN(4)
 	case 1:
-		o.Empty, c.Brokers = ids{c.Brokers[0].ID}, c.Brokers[r.IntN(2):]
+		o.Empty, c.Brokers = ids{c.Brokers[0].ID}, c.Brokers[r.IntN(3):]
 	case 2:
 		o.Empty, o.To = ids{anyBroker()}, ids{anyBroker(), anyBroker(), anyBroker()}
 	case 3:
@@ -65,7 +65,8 @@ func troubled(seed uint64) (*snapshot.Document, Options) {
 	if r.IntN(3) == 0 {
 		d.Drained = ids{anyBroker()}
 	}
-	for _, p := range d.AllPartitions() {
+	for t, p := range d.AllPartitions() {
+		t.MinISR.Value = 1 + int32(seed%3/2)
 		switch last := len(p.Replicas) - 1; r.IntN(60) {
 		case 0:
 			p.Sizes = nil
@@ -73,6 +74,10 @@ func troubled(seed uint64) (*snapshot.Document, Options) {
 			p.Leader = -1
 		case 2, 3, 4:
 			p.ISR = p.ISR[:1]
+		case 8, 9:
+			if last > 0 && len(p.Offline) == 0 {
+				fail(p, p.Replicas[last])
+			}
 		case 5, 6, 7:
 			p.Sizes[last] = max(p.Sizes[last]/2, snapshot.UnknownSize)
 		}

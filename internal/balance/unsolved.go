@@ -213,22 +213,13 @@ func (m *model) notes() []string {
 			brokerList(ids)))
 	}
 	var losers []*part
-	staying := make([][]*part, len(reasonTexts))
 	for i := range m.parts {
-		if p := &m.parts[i]; p.stays > notSelected && m.options.evensOut() {
-			staying[p.stays] = append(staying[p.stays], p)
-		} else if p.reassigned() && m.losesRack(p) {
+		if p := &m.parts[i]; p.reassigned() && m.losesRack(p) {
 			losers = append(losers, p)
 		}
 	}
 	if len(losers) > 0 {
 		out = append(out, fmt.Sprintf("%s will be in fewer racks (%s).", phrase.Many(len(losers), "partition"), names(losers)))
 	}
-	for why, parts := range staying {
-		if len(parts) > 0 {
-			out = append(out, fmt.Sprintf("%s will not change (%s): %s.", phrase.Many(len(parts), "partition"), names(parts),
-				reasonTexts[why]))
-		}
-	}
-	return out
+	return append(out, m.leftOutNotes()...)
 }

@@ -1,0 +1,190 @@
+package balance
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/snapshot"
+)
+
+// This file says which partitions a proposal leaves out, and which command covers them. It asks the rules by which a job starts a step.
+
+// reason is why a partition does not change.
+type reason uint8
+
+const (
+	free reason = iota
+	notSelected
+	beingDeleted
+	invalid
+	offline
+	noSize
+	remote
+	reassigning
+	changesDir
+	lagging // part.lagger is out of sync
+)
+
+func (m *model) whyTopicStays(t *topic) reason {
+	switch o := m.options; {
+	case len(o.Topics) > 0 && !matches(o.Topics, t.Name), matches(o.ExcludeTopics, t.Name):
+		return notSelected
+	case t.Marked || t.Deleting:
+		return beingDeleted
+	case t.Unreadable != "" || t.Held != "":
+		return invalid
+	case t.RemoteStorage && o.evensOut():
+		return remote
+	}
+	return free
+}
+
+func (m *model) whyPartitionStays(p *part) reason {
+	stopped := func(l snapshot.Leftover) bool {
+		return l.Future && l.Partition == p.info.Number && l.Topic == p.topic.Name
+	}
+	switch c := m.conditionOf(p); {
+	case p.info.Unreadable != "":
+		return invalid
+	case c.Leader < 0:
+		return offline
+	case p.info.Reassigning():
+		return reassigning
+	case m.doc.Load != nil && slices.ContainsFunc(m.doc.Load.Leftovers, stopped):
+		return changesDir
+	case !m.options.reviews && len(c.InSync) < len(p.before) && m.findLagger(p, m.outline(p)):
+		return lagging
+	case copySize(p.info) == snapshot.UnknownSize:
+		return noSize
+	}
+	return free
+}
+
+func (m *model) conditionOf(p *part) job.Condition { return m.doc.ConditionOf(p.topic.Topic, p.info) }
+
+func (p *part) jobStep(after []int32) *job.Step {
+	return &job.Step{Topic: p.topic.Name, Partition: p.info.Number, Before: p.info.Replicas, After: after}
+}
+
+// findLagger reports whether a job would not start a step because a replica is out of sync, and records that replica. The other obstacles
+// of a step are the reason offline, and the refusal of checkMinISR.
+func (m *model) findLagger(p *part, after []int32) bool {
+	c := m.conditionOf(p)
+	obstacle, lagger := p.jobStep(after).Obstacle(c)
+	if i := slices.IndexFunc(after, c.Offline.Has); i >= 0 { // this one does not catch up by itself
+		lagger = after[i]
+	}
+	p.lagger = lagger
+	// A follower that has fallen behind since the operator saw the proposal only delays its step.
+	return obstacle == job.Lagging && (!m.options.approved || c.Offline.Has(lagger))
+}
+
+// outline returns the replicas after the step that the options ask for. Negative ids stand for receivers, which are not chosen yet. A move
+// for the sake of the load may take any replica, so the leader stands for all.
+func (m *model) outline(p *part) []int32 {
+	o, after := m.options, slices.Clone(p.info.Replicas)
+	if o.Factor > 0 {
+		slices.SortStableFunc(after, func(a, b int32) int { return cmp.Compare(p.harm(a), p.harm(b)) })
+		after = after[:min(len(after), o.Factor)]
+	}
+	after = slices.DeleteFunc(after, func(id int32) bool { return slices.Contains(o.Empty, id) || o.evensOut() && id == p.info.Leader })
+	for len(after) < cmp.Or(o.Factor, len(p.before)) {
+		after = append(after, int32(-2-len(after)))
+	}
+	return after
+}
+
+// harm is 0 for a replica that is in sync, 1 for one that lags, and 2 for an offline one.
+func (p *part) harm(id int32) int64 {
+	if slices.Contains(p.info.Offline, id) {
+		return 2
+	}
+	return oneIf(!slices.Contains(p.info.ISR, id))
+}
+
+// skipped describes a partition that stays.
+func (m *model) skipped(p *part) Skipped {
+	const again = " Then run this command again."
+	s := Skipped{Topic: p.topic.Name, Partition: p.info.Number}
+	switch p.stays {
+	case free:
+	case notSelected:
+		s.Why, s.Remedy = "the topic is excluded", "This command covers it without --exclude-topics."
+	case beingDeleted:
+		s.Why = "the topic is marked for deletion"
+	case invalid:
+		s.Why, s.Remedy = "a znode is invalid", "Correct the znode that `controller status` names."+again
+	case offline:
+		s.Why, s.Remedy = "there is no leader to copy from", "`controller explain --offline` says how to get one."+again
+	case noSize:
+		s.Why, s.Remedy = "the size is unknown", "`controller load` names the brokers that do not report their sizes."
+	case remote:
+		s.Why, s.Remedy = "the topic has remote storage", "`controller reassign` moves such partitions."
+	case reassigning:
+		s.Why, s.Remedy = "a reassignment waits for an offline replica", "End it with `kafka-reassign-partitions --cancel`."+again
+	case changesDir:
+		s.Why, s.Remedy = "a move to another log directory has stopped", "Restart the broker that `controller load` names."+again
+	case lagging:
+		s.Why = fmt.Sprintf("the replica on broker %d is not in sync", p.lagger)
+		s.Remedy = "Run this command again when it has caught up."
+		if m.conditionOf(p).Offline.Has(p.lagger) {
+			s.Why, s.Remedy = m.lostReplica(p, p.lagger)
+		}
+	}
+	return s
+}
+
+// lostReplica says why a replica is offline, and which command replaces all offline replicas of the partition.
+func (m *model) lostReplica(p *part, id int32) (why, remedy string) {
+	leavers := slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.options.Empty, []int32(m.conditionOf(p).Offline)))))
+	command := "run `controller empty-broker " + strings.Join(phrase.Each(leavers, func(id int32) string { return fmt.Sprint(id) }), ",") + "`."
+	if len(m.ids(func(b *broker) bool { return b.excluded == "" && !slices.Contains(leavers, b.id) })) < len(p.before) {
+		command = "add a broker and " + command
+	}
+	if slices.Contains(p.info.FailedDirs, id) {
+		return fmt.Sprintf("a log directory of broker %d has failed", id), "Repair it and restart the broker, or " + command
+	}
+	return fmt.Sprintf("broker %d is offline", id), "If it will not return, " + command
+}
+
+// leftOutNotes names the partitions that `balance` cannot change, and those that keep an offline replica after their step.
+func (m *model) leftOutNotes() []string {
+	var staying, degraded []Skipped
+	for i := range m.parts {
+		switch p := &m.parts[i]; {
+		case p.stays > notSelected && m.options.evensOut():
+			staying = append(staying, m.skipped(p))
+		case len(p.info.Offline) > 0 && p.reassigned():
+			if kept := m.conditionOf(p).Offline.Filter(func(id int32) bool { return on(p.now, m.broker(id).index) >= 0 }); len(kept) > 0 {
+				why, remedy := m.lostReplica(p, kept[0])
+				degraded = append(degraded, Skipped{p.topic.Name, p.info.Number, why, remedy})
+			}
+		}
+	}
+	return slices.Concat(DescribeSkipped(staying, "%s will not change, because %s."),
+		DescribeSkipped(degraded, "%s will keep an offline replica, because %s."))
+}
+
+// DescribeSkipped returns a line for each of the first reasons, with its remedy. format gets the names of the partitions, and the reason.
+func DescribeSkipped(skipped []Skipped, format string) (lines []string) {
+	for rest := slices.Clone(skipped); len(rest) > 0; {
+		if len(lines) == maxNames {
+			return append(lines, fmt.Sprintf(format, phrase.Many(len(rest), "more partition"), "of other reasons"))
+		}
+		var names []string
+		first := rest[0]
+		rest = slices.DeleteFunc(rest, func(s Skipped) bool {
+			same := s.Why == first.Why && s.Remedy == first.Remedy
+			if same {
+				names = append(names, fmt.Sprintf("%s-%d", s.Topic, s.Partition))
+			}
+			return same
+		})
+		lines = append(lines, strings.TrimSpace(fmt.Sprintf(format, some(names, len(names)), first.Why)+" "+first.Remedy))
+	}
+	return lines
+}
