@@ -16,6 +16,7 @@ import (
 	"baton/docs"
 	"baton/internal/balance"
 	"baton/internal/balance/balancetest"
+	"baton/internal/job"
 	"baton/internal/units"
 	"baton/snapshot"
 )
@@ -84,6 +85,16 @@ func TestProposalMeasuresMissingSizes(t *testing.T) {
 		return d
 	}}
 	command(t, nil, "replication-factor", "audit-1", "3", "--socket", serve(t, n)).want(t, 0, "It copies 1 replica: 1 GB")
+}
+
+func TestProposalDuringAJob(t *testing.T) {
+	d := grownCluster().Snapshot()
+	d.Job = &job.Progress{Head: job.Head{Command: "balance", State: job.Running}}
+	socket := serve(t, &fakeNode{snapshot: func([]string) *snapshot.Document { return d }})
+	for _, flag := range []string{"--dry-run", "--output=kafka"} {
+		command(t, nil, "empty-broker", "3", flag, "--socket", socket).want(t, 0, "13 steps", "as `controller job cancel` would leave it")
+	}
+	command(t, nil, "empty-broker", "3", "--yes", "--socket", socket).want(t, 3, `the job "balance" is running`)
 }
 
 func TestProposalExitCodes(t *testing.T) {

@@ -21,8 +21,8 @@ import (
 )
 
 const startsJob = "\nThe command shows its proposal, and asks whether to start it as a job, which `controller job` shows. Without a\n" +
-	"terminal, that needs --yes. --dry-run, --snapshot and -o kafka change nothing, and work beside a Baton that only\n" +
-	"watches. -o kafka prints the file for kafka-reassign-partitions and for `controller reassign`.\n\n"
+	"terminal, that needs --yes. --dry-run, --snapshot and -o kafka change nothing, and work during a job and beside a\n" +
+	"Baton that only watches. -o kafka prints the file for kafka-reassign-partitions and for `controller reassign`.\n\n"
 
 const (
 	// kafkaOutput is the format that only commands with a proposal have.
@@ -74,6 +74,7 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 		return err
 	}
 	o.ExcludeTopics, o.AcceptRacks, o.KeepThrottles = f.exclude, f.acceptRacks, f.keepThrottles
+	o.Preview = f.dryRun || f.file != "" || a.flags.output == kafkaOutput
 	o.Progress = a.proposalProgress(time.Now)
 	d, err := a.readSizes(cmd.Context(), f.file, o.Empty)
 	if err != nil {

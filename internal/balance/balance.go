@@ -37,6 +37,7 @@ type Options struct {
 
 	AcceptRacks   bool // partitions may lose racks, and racks are ignored if only some brokers have one
 	KeepThrottles bool // existing throttles may apply to the copies
+	Preview       bool // no job follows, so an open job is no reason to refuse: it counts as cancelled
 
 	// Progress, if it is set, is called often with the current activity and the number of loads that are outside of their band.
 	Progress func(activity string, outside int)

@@ -27,7 +27,13 @@ func newModel(d *snapshot.Document, o *Options) (*model, error) {
 }
 
 func (m *model) addCluster() error {
+	var deleted []deletedLog
+	if j := m.doc.OpenJob(); j != nil && m.options.Preview {
+		m.cancels = j
+		m.doc, deleted = afterCancel(m.doc)
+	}
 	m.addBrokers()
+	m.release(deleted)
 	if err := cmp.Or(m.checkOptions(), checkIdle(m.doc), m.checkFactor()); err != nil {
 		return err
 	}

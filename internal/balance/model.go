@@ -3,6 +3,7 @@ package balance
 import (
 	"slices"
 
+	"baton/internal/job"
 	"baton/snapshot"
 )
 
@@ -10,6 +11,7 @@ import (
 type model struct {
 	doc     *snapshot.Document
 	options *Options
+	cancels *job.Progress // the open job that doc shows as cancelled, or nil
 
 	brokers   []broker  // sorted by id
 	members   []*broker // the brokers that share the load

@@ -237,11 +237,14 @@ func Undo(d *snapshot.Document, id string, steps []job.Step, o Options) (*Propos
 		return nil, outdated("job %s is not the last one in the snapshot", id)
 	}
 	var targets []Target
-	changed := 0
+	changed, ended := 0, d
+	if d.OpenJob() != nil && o.Preview {
+		ended, _ = afterCancel(d)
+	}
 	for i := range slices.Backward(steps) {
 		s := &steps[i]
 		// A step that has ended early waits with some of its new replicas.
-		if state, p := d.StateOf(s); state == job.StepDone || state == job.StepWaiting && !slices.Equal(p.Replicas, s.Before) {
+		if state, p := ended.StateOf(s); state == job.StepDone || state == job.StepWaiting && !slices.Equal(p.Replicas, s.Before) {
 			targets = append(targets, Target{Topic: s.Topic, Partition: s.Partition, Replicas: s.Before})
 		} else if state == job.StepSkipped {
 			changed++

@@ -198,6 +198,10 @@ func (m *model) hasRoomForMore(b *broker) bool {
 // notes returns what the proposal could not take into account.
 func (m *model) notes() []string {
 	out := []string{}
+	if m.cancels != nil {
+		out = append(out, fmt.Sprintf("This proposal is for the cluster as `controller job cancel` would leave it, because %s has not ended. "+
+			"Cancel that job before these steps start.", m.cancels.Name()))
+	}
 	if ids := m.ids(func(b *broker) bool { return b.role == member && b.capacity == 0 }); len(ids) > 0 {
 		out = append(out, fmt.Sprintf("The capacity of %s is unknown, so free space is not checked there, and all disks count as equal. "+
 			"Set broker.disk.capacity.", brokerList(ids)))
