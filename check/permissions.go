@@ -28,6 +28,9 @@ func (e *evaluation) access() {
 		e.add(Warn, "ACLs", "correct these entries; the brokers ignore them, too", "%s", joinFirst(e.UnknownACLs))
 	}
 	e.principalBuilders()
+	for _, rule := range e.Config.WideRules(e.principal()) {
+		e.add(Warn, "controller.principal.map", config.WideRuleAdvice, "%s", rule)
+	}
 	e.unshownSettings()
 	e.decisions()
 	e.clusterPermissions()
@@ -63,7 +66,7 @@ func (e *evaluation) principalBuilders() {
 		}
 		return "", false
 	}) {
-		e.add(Fail, builderKey, "set controller.principal.map to the principals that this class returns, for example INTERNAL/*=User:kafka;CLIENT/*=User:client",
+		e.add(Fail, builderKey, config.PrincipalMapAdvice(c.ControllerListener()),
 			"%s on brokers %s: Baton cannot run Java classes, so it does not know the principals of brokers, and of clients whose logins "+
 				"it does not relay", class, ids)
 	}

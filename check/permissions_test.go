@@ -100,6 +100,9 @@ func TestPermissions(t *testing.T) {
 			f.Config = parse(t, "authorizer.class.name="+aclAuthorizer, "super.users=User:admin", "controller.principal.map=CLIENT/*=User:c")
 			f.Brokers[1].Configs[builderKey] = "org.example.Names"
 		}), nil},
+		"every client is a super user": {secured(func(f *Facts) {
+			f.Config = parse(t, "authorizer.class.name="+aclAuthorizer, "super.users=User:admin", "controller.principal.map=CLIENT/*=User:admin")
+		}), []string{"warn controller.principal.map: the rule CLIENT/*=User:admin gives every client of listener CLIENT"}},
 		"unreadable ACLs": {secured(func(f *Facts) {
 			f.BadACLs, f.UnknownACLs = []string{"znode /kafka-acl/Topic/x: no JSON"}, []string{"entry 1"}
 		}),

@@ -218,7 +218,7 @@ func TestMistakesInListenerSettings(t *testing.T) {
 		"rules":                  {"admin.security.protocol=SSL\nssl.principal.mapping.rules=RULE:a\n", `ssl.principal.mapping.rules="RULE:a": expected rules that Baton can apply: invalid rule "RULE:a"`},
 		"size":                   {"sasl.server.max.receive.size=0\n", "expected an integer of at least 1"},
 		"time":                   {"listener.name.internal.connections.max.reauth.ms=soon\n", "expected a number of milliseconds, or 0 for no limit"},
-		"principals":             {"authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nprincipal.builder.class=org.example.B\n", "set controller.principal.map to the principals that this class returns, for example INTERNAL/*=User:kafka"},
+		"principals":             {"authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nprincipal.builder.class=org.example.B\n", "INTERNAL/User:kafka=User:kafka"},
 		"admin listener":         {"admin.security.protocol=SSL\nssl.keystore.location=\nlistener.name.internal.ssl.keystore.location=a\nlistener.name.web.ssl.keystore.location=b\n", "because admin.security.protocol is SSL"},
 		"protocol of admin":      {"admin.security.protocol=SASL_SSL\n", `expected PLAINTEXT or SSL`},
 		"name of admin listener": {"admin.security.protocol=SSL\nlisteners=ADMIN://h:1,INTERNAL://h:2\nlistener.security.protocol.map=ADMIN:SSL,INTERNAL:SASL_SSL\n", "because listeners has a listener with the name ADMIN"},

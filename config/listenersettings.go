@@ -472,7 +472,7 @@ func (s scope) principals() *principal.Rules {
 // checkPrincipals checks that the principals of clients are known: without controller.principal.map, all would be User:ANONYMOUS.
 func (s scope) checkPrincipals() {
 	if s.c.customPrincipals(s.listener) && s.c.AuthorizerKind() != NoAuthorizer && !slices.ContainsFunc(s.c.PrincipalMap, func(r PrincipalRule) bool { return r.Listener == s.listener }) {
-		s.wrong(builderKey, fmt.Sprintf("no class, because Baton cannot run Java classes; set controller.principal.map to the principals that this class returns, for example %s/*=User:kafka", s.listener))
+		s.wrong(builderKey, "no class, because Baton cannot run Java classes; "+PrincipalMapAdvice(s.listener))
 	}
 }
 

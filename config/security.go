@@ -126,7 +126,7 @@ func parsePrincipalMap(v string) ([]PrincipalRule, error) {
 	for _, item := range items(v, ";") {
 		m := principalRule.FindStringSubmatch(item)
 		if m == nil || !listenerName.MatchString(strings.ToUpper(trim(m[1]))) {
-			return nil, fmt.Errorf("LISTENER/PRINCIPAL=PRINCIPAL, separated by semicolons, such as CLIENT/*=User:client, found %q", item)
+			return nil, fmt.Errorf("LISTENER/PRINCIPAL=PRINCIPAL, separated by semicolons, such as %s, found %q", ruleExample, item)
 		}
 		out = append(out, PrincipalRule{strings.ToUpper(trim(m[1])), trim(m[2]), trim(m[3])})
 	}
@@ -168,10 +168,10 @@ func securitySpecs() []spec {
 		boolean("allow.everyone.if.no.acl.found", "false", "Whether everyone may use a resource that has no ACLs. It must have the same value as on the brokers.",
 			func(c *Config) *bool { return &c.AllowEveryoneIfNoACLFound }, reload),
 		build("controller.principal.map", "", "Replaces the principals of clients, LISTENER/PRINCIPAL=PRINCIPAL, separated by semicolons. * stands for every principal, or as the result for the same one, and the first match "+
-			"counts. For brokers whose principal.builder.class is not Kafka's own. Example: CLIENT/*=User:client.",
+			"counts. For brokers whose principal.builder.class is not Kafka's own. Example: "+ruleExample+".",
 			func(c *Config) *[]PrincipalRule { return &c.PrincipalMap }, parsePrincipalMap, formatPrincipalMap, reload),
 		build("controller.broker.principals", "", "Principals of brokers, Type:name, separated by semicolons. They may send the requests that brokers send to the controller, even if no ACL "+
-			"allows them ClusterAction.",
+			"allows them ClusterAction, but only on the listeners that brokers use.",
 			func(c *Config) *[]string { return &c.BrokerPrincipals }, parsePrincipals, formatPrincipals, reload),
 		word("controller.authorizer.fallback", "", "What Baton does if the brokers have an authorizer other than Kafka's own, "+
 			"which it cannot run. "+

@@ -32,7 +32,7 @@ type firstStep struct {
 }
 
 func firstSteps() []firstStep {
-	return slices.Concat(brokerSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, jobSteps)
+	return slices.Concat(brokerSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, jobSteps)
 }
 
 // inRealTime has the kinds that need a real KDC. TestFirstStepsWithAKDC has them.

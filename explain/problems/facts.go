@@ -29,6 +29,8 @@ type Facts struct {
 	Throttles  Throttles // they are read only while nothing Moves
 	// Listeners are those of the active Baton.
 	Listeners []LimitedListener
+	// AccessRisks are those of this Baton in any role, because standbys forward the requests of clients.
+	AccessRisks []AccessRisk
 	// Stuck has the partitions with a replica that is online and does not return to the ISR. Only the active Baton knows them.
 	Stuck map[partition.ID]StuckReplica
 	// ConnectionDoubts are the failed tests of the active Baton's connections that do not prove that it cannot work with the brokers.

@@ -52,8 +52,8 @@ type Cause struct {
 	// Kind is kdc-offline, kerberos-login, token-endpoint-offline, oauth-login, dns, new-connections,
 	// zookeeper-offline, no-controller, cannot-lead, controller-idle,
 	// unknown-state, brokers-offline, broker-forgotten, log-directory, login-refused, broker-silent, replicas-lost-records, no-leader,
-	// few-replicas, replica-stuck, catching-up, records-lost, risky-election, listener, replaced-by-broker, baton-unreachable, no-standby,
-	// disk-fills, job-unreadable, job-paused, job-waits, copy-stuck, throttles-left,
+	// few-replicas, replica-stuck, catching-up, records-lost, risky-election, listener, access, replaced-by-broker, baton-unreachable,
+	// no-standby, disk-fills, job-unreadable, job-paused, job-waits, copy-stuck, throttles-left,
 	// connection-test, certificate, zookeeper-server, invalid-znodes or alarm.
 	Kind    string    `json:"kind"`
 	Impact  Impact    `json:"impact"`
@@ -109,8 +109,8 @@ func Judge(f *Facts, limit int) Report {
 		r.addMoves(f)
 		causes = append(causes, s.causes()...)
 	}
-	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.risks(causes),
-		f.jobCauses(), f.leftThrottles())
+	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
+		f.risks(causes), f.jobCauses(), f.leftThrottles())
 	r.Impact, r.Summary = NoImpact, r.wellSummary()
 	if len(causes) > 0 {
 		r.Impact = rankCauses(causes)
