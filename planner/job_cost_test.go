@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"fmt"
 	"testing"
 
 	"baton/cluster"
@@ -48,5 +49,50 @@ func BenchmarkJobOf100000Steps(b *testing.B) {
 		}
 		b.StartTimer()
 		w.m.Step(0, planner.JobChanged{Job: j})
+	}
+}
+
+// blockedJob has a job on 150 brokers whose disks are all full, and returns a tick. If a broker is dead, the steps are ranked all the time.
+func blockedJob(t testing.TB, steps int, dead ...int32) (tick func()) {
+	const brokers, partitions = 150, 50
+	w := newJobWorld(t, brokers)
+	var all []job.Step
+	for i := range int32(steps / partitions) {
+		name := fmt.Sprint("t", i)
+		w.topic(name, partitions, 20*mb, 1+i%brokers, 1+(i+1)%brokers)
+		all = append(all, w.moves(name, 1+i%brokers, 1+(i+2)%brokers)...)
+	}
+	for _, b := range w.brokers {
+		b.disks[0].Used = b.disks[0].Total
+	}
+	for _, b := range dead {
+		w.brokers[b].epoch = 0
+	}
+	w.start(all, func(h *job.Head) { h.Offline = dead })
+	for range 4 {
+		w.step(planner.Tick{})
+	}
+	if p := w.m.Job(); p.Waiting != steps || w.waitOf(job.WaitSpace) == nil {
+		t.Fatalf("the steps are not blocked: %+v", p)
+	}
+	return func() { w.m.Step(w.now, planner.Tick{}) }
+}
+
+// Each step that a tick tries costs several allocations.
+func TestJobTickTriesFewStepsOnManyBrokers(t *testing.T) {
+	const steps = 7_500
+	if n := testing.AllocsPerRun(3, blockedJob(t, steps)); n > 2*steps {
+		t.Errorf("a tick makes %.0f allocations", n)
+	}
+}
+
+func BenchmarkTickOf100000BlockedSteps(b *testing.B) {
+	for _, dead := range [][]int32{nil, {1}} {
+		b.Run(fmt.Sprint("dead=", len(dead)), func(b *testing.B) {
+			tick := blockedJob(b, job.MaxSteps, dead...)
+			for b.Loop() {
+				tick()
+			}
+		})
 	}
 }

@@ -64,8 +64,9 @@ type brokerDisks struct {
 	failure      string // why the last request has failed
 	failingSince Millis
 
-	arrived []arrivedCopy // the copies that have ended after load was requested
-	deleted []deletedLogs // only if the broker does not report its free space
+	arrived []arrivedCopy         // the copies that have ended after load was requested
+	deleted []deletedLogs         // only if the broker does not report its free space
+	cleared map[partition.ID]bool // the leftover logs in load whose deletion was requested
 
 	refusal      string // why it has refused AlterReplicaLogDirs
 	refusedUntil Millis
@@ -116,6 +117,9 @@ func (js *jobs) awaitsLoad(id int32) bool {
 	return js.m.image.Broker(id) != nil && x != nil && (x.failure == "" || !slices.Contains(js.job.Leaving, id))
 }
 
+// isAsked reports whether the answer of a broker can be expected soon.
+func (js *jobs) isAsked(id int32) bool { return js.awaitsLoad(id) && js.disks[id].failure == "" }
+
 func (js *jobs) logOn(broker int32, id partition.ID, every Millis) (l job.Log, ok bool) {
 	if load := js.loadOf(broker, every); load != nil {
 		l, ok = load.Logs[id]
@@ -147,7 +151,7 @@ func (js *jobs) logDirsRead(e LogDirsRead) {
 			x.deleted = append(x.deleted, deletedLogs{job.Reserved{Dir: dir, Bytes: byDir[dir]}, now + freedAfter})
 		}
 	}
-	x.load, x.loadAt, x.failure = e.Load, x.askedAt, ""
+	x.load, x.loadAt, x.failure, x.cleared = e.Load, x.askedAt, "", nil
 	x.arrived = slices.DeleteFunc(x.arrived, func(c arrivedCopy) bool { return c.at < x.loadAt })
 }
 
@@ -213,10 +217,8 @@ func (js *jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) hindrance 
 	if wanted != "" && !l.HasDir(wanted) {
 		return hindrance{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true}
 	}
-	// For a log that exists, AlterReplicaLogDirs would start a move between the broker's disks.
-	_, exists := l.Logs[a.ID()]
 	refuses := js.m.now < x.refusedUntil
-	if c.choosing = l.HasChoice() && !exists && !refuses; wanted != "" && refuses {
+	if c.choosing = l.HasChoice() && !refuses; wanted != "" && refuses {
 		return hindrance{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true}
 	}
 	fits := func(reserved []job.Reserved) (ok bool) {

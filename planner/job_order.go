@@ -4,145 +4,208 @@ import (
 	"cmp"
 	"slices"
 
+	"baton/cluster"
 	"baton/internal/job"
-	"baton/partition"
 )
 
 const (
 	// A round looks at the first laneFront waiting steps of each lane that has room. If none of these starts, it also looks at laneSearch of
-	// the others, in turns, so that steps that cannot start do not hold up the rest.
+	// the others, in turns, so that steps that cannot start do not hold up the rest. Many lanes share maxTried steps for each of the two, but
+	// each lane gets at least one.
 	laneFront  = 32
 	laneSearch = 128
+	maxTried   = 320
+	// maxRanked limits the steps whose urgency a round finds again while replicas are offline.
+	maxRanked = 1_000
+	// settingsWait is how long no step starts while the order depends on a min.insync.replicas that is being read.
+	settingsWait Millis = 2_000
 )
 
-// lanes has the waiting steps in their order, by the limit that they count against. So a round skips all steps that wait for a busy
-// receiver.
+// lanes has the steps that are not final, by their urgency and by the limit that they count against. So a round skips all steps that wait
+// for a busy receiver.
 type lanes struct {
-	all      []*lane
-	internal lane // the steps of __consumer_offsets and __transaction_state; they come last, one at a time
+	all             []*lane
+	byKey           map[laneKey]*lane
+	of              []*lane // by the index of the step; nil if it is final
+	repairs, others int     // steps
+
+	full    map[int32]*job.Load // the brokers that lose replicas and had a full disk at the beginning
+	cursor  int                 // the step that is ranked next
+	knownAt Millis              // when a round last had all settings for its ranking
+
 	// overtake: steps may take the space that an earlier one waits for, because nothing has run for as long as freed space takes.
 	overtake bool
 	activeAt Millis // when a step was last active
 }
 
 type laneKey struct {
+	urgency  job.Urgency
 	receiver int32 // the first one; -1 if the step copies nothing
 	large    bool
 }
 
+// internalLane has the steps of internal topics that are no repairs. They come last, one at a time.
+var internalLane = laneKey{urgency: job.Ordinary + 1}
+
+func (k laneKey) isRepair() bool { return k.urgency < job.RelievesDisk }
+
 type lane struct {
 	laneKey
-	steps   []rankedStep // final steps are removed when they are found
-	stalled bool         // none of the first steps has started in the last round
-	cursor  int          // where the search continues
+	steps    []int // their indexes; those that have left the lane are removed when they are found
+	unsorted bool
+	stalled  bool // none of the first steps has started in the last round
+	cursor   int  // where the search continues
 }
-
-type rankedStep struct{ rank, index int }
 
 // laneStep is a waiting step that a round looks at.
 type laneStep struct {
-	rankedStep
+	index int
 	lane  *lane
 	first bool // it is at the front of its lane
 }
 
-// orderSteps orders the steps once, and reports whether that is done. It waits for the sizes of the brokers that lose replicas.
+// orderSteps puts the steps into their lanes, and reports whether steps may start in that order. Each failure changes which partitions are
+// in danger, so the steps are ranked again and again while replicas are offline.
 func (js *jobs) orderSteps() bool {
-	r := js.run
-	if r.lanes != nil {
-		return true
+	r, n := js.run, len(js.job.Steps)
+	switch {
+	case r.lanes == nil:
+		if js.job.State != job.Running || !js.makeLanes() {
+			return false
+		}
+	case r.lanes.repairs > 0 || js.hasOfflineReplicas():
+		n = min(n, maxRanked)
+	default:
+		n = 0
 	}
-	full, known := map[int32]*job.Load{}, true
+	ls, known := r.lanes, true
+	for range n {
+		if !r.final(ls.cursor) {
+			known = js.rank(ls.cursor) && known
+		}
+		ls.cursor = (ls.cursor + 1) % len(js.job.Steps)
+	}
+	if known {
+		ls.knownAt = js.m.now
+	}
+	return known || js.m.now-ls.knownAt >= settingsWait
+}
+
+func (js *jobs) hasOfflineReplicas() bool {
+	im := js.m.image
+	return im.FailedDirs().Len() > 0 || len(im.OfflineHosts()) > 0 ||
+		slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return im.Suspected(b.ID) })
+}
+
+// makeLanes reports false while it waits for the sizes of the brokers that lose replicas.
+func (js *jobs) makeLanes() bool {
+	r, full, known := js.run, map[int32]*job.Load{}, true
 	for _, b := range sortedKeys(r.gives) {
 		if l := js.loadOf(b, idleSizesEvery); l == nil {
-			known = known && !js.awaitsLoad(b)
+			known = known && !js.isAsked(b)
 		} else if !l.Fits("", 0, nil) {
 			full[b] = l
 		}
 	}
-	if !known {
-		return false
+	if known {
+		r.lanes = &lanes{byKey: map[laneKey]*lane{}, of: make([]*lane, len(r.states)), full: full, knownAt: js.m.now, activeAt: js.m.now}
 	}
-	var urgent [3][]int
-	for i := range js.job.Steps {
-		if !r.final(i) {
-			u := js.urgency(&js.job.Steps[i], full)
-			urgent[u] = append(urgent[u], i)
-		}
-	}
-	r.lanes = &lanes{activeAt: js.m.now}
-	byKey := map[laneKey]*lane{}
-	for rank, i := range slices.Concat(urgent[:]...) {
-		s := &js.job.Steps[i]
-		l, key := &r.lanes.internal, r.lanes.keyOf(s)
-		if s.Topic != "__consumer_offsets" && s.Topic != "__transaction_state" {
-			if l = byKey[key]; l == nil {
-				l = &lane{laneKey: key}
-				byKey[key], r.lanes.all = l, append(r.lanes.all, l)
-			}
-		}
-		l.steps = append(l.steps, rankedStep{rank, i})
-	}
-	return true
+	return known
 }
 
-// urgency is 0 for a step that replaces an offline replica, 1 for one that relieves a full disk, and 2 for the others. Within each of
-// these, the order of the job stays. full has the brokers with a full disk.
-func (js *jobs) urgency(s *job.Step, full map[int32]*job.Load) int {
-	p, urgency := js.m.image.Partition(s.ID()), 2
+// rank puts a step into its lane, and reports whether the settings of its topic were known.
+func (js *jobs) rank(i int) (known bool) {
+	ls, key, known := js.run.lanes, laneKey{urgency: job.Ordinary, receiver: -1}, true
+	s, p := js.restOf(i)
+	if p != nil && slices.ContainsFunc(s.Before, func(b int32) bool { return js.isOffline(p, b) }) {
+		var c job.Condition
+		c, known = js.conditionOf(s, p)
+		key.urgency = s.Urgency(c)
+	}
 	for _, b := range s.Before {
-		if p != nil && js.m.image.Standing(p, b) == partition.Offline {
-			return 0
-		}
-		if l := full[b]; l != nil && !slices.Contains(s.After, b) && !l.Fits(l.Logs[s.ID()].Dir, 0, nil) {
-			urgency = 1
+		if l := ls.full[b]; l != nil && !slices.Contains(s.After, b) && !l.Fits(l.Logs[s.ID()].Dir, 0, nil) {
+			key.urgency = min(key.urgency, job.RelievesDisk)
 		}
 	}
-	return urgency
-}
-
-func (*lanes) keyOf(s *job.Step) laneKey {
-	for _, b := range s.After {
-		if !slices.Contains(s.Before, b) {
-			return laneKey{b, s.Size >= job.SmallReplica}
-		}
+	if n := slices.IndexFunc(s.After, func(b int32) bool { return !slices.Contains(s.Before, b) }); n >= 0 {
+		key.receiver, key.large = s.After[n], s.Size >= job.SmallReplica
 	}
-	return laneKey{receiver: -1}
+	if s.Internal() && !key.isRepair() {
+		key = internalLane
+	}
+	if ls.of[i] == nil || ls.of[i].laneKey != key {
+		ls.remove(i)
+		ls.add(i, key)
+	}
+	return known
 }
 
-// next returns the steps that this round looks at, in their order.
-func (ls *lanes) next(r *jobRun, n *copyCounts) (steps []laneStep) {
+func (ls *lanes) add(i int, key laneKey) {
+	l := ls.byKey[key]
+	if l == nil {
+		l = &lane{laneKey: key}
+		ls.byKey[key], ls.all = l, append(ls.all, l)
+	}
+	l.unsorted = l.unsorted || len(l.steps) > 0 && i <= l.steps[len(l.steps)-1]
+	l.steps, ls.of[i] = append(l.steps, i), l
+	ls.count(l, 1)
+}
+
+func (ls *lanes) remove(i int) {
+	if l := ls.of[i]; l != nil {
+		ls.of[i] = nil
+		ls.count(l, -1)
+	}
+}
+
+func (ls *lanes) count(l *lane, n int) {
+	if l.isRepair() {
+		ls.repairs += n
+	} else {
+		ls.others += n
+	}
+}
+
+// next returns the steps that this round looks at in some lanes, in their order.
+func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
+	var open []*lane
 	for _, l := range ls.all {
-		if l.receiver < 0 && n.empty < maxEmptySteps || l.large && n.to[l.receiver] < maxCopies ||
-			l.receiver >= 0 && !l.large && n.small < maxSmallSteps {
-			steps = l.next(r, steps)
+		if l.unsorted {
+			slices.Sort(l.steps)
+			l.steps, l.unsorted = slices.Compact(l.steps), false
+		}
+		if len(l.steps) > 0 && isOpen(l.laneKey) {
+			open = append(open, l)
 		}
 	}
-	slices.SortFunc(steps, func(a, b laneStep) int { return cmp.Compare(a.rank, b.rank) })
+	for _, l := range open {
+		steps = l.next(r, steps, max(maxTried/len(open), 1))
+	}
+	slices.SortFunc(steps, func(a, b laneStep) int { return cmp.Or(cmp.Compare(a.lane.urgency, b.lane.urgency), a.index-b.index) })
 	return steps
 }
 
-// next appends the steps of the lane that this round looks at.
-func (l *lane) next(r *jobRun, steps []laneStep) []laneStep {
-	final := func(s rankedStep) bool { return r.final(s.index) }
+// next appends the steps of the lane that this round looks at. share is its part of maxTried.
+func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
+	left := func(i int) bool { return r.lanes.of[i] != l }
 	end := 0
-	for found := 0; end < len(l.steps) && found < laneFront; end++ {
-		if s := l.steps[end]; r.waiting(s.index) {
-			steps, found = append(steps, laneStep{s, l, true}), found+1
+	for found := 0; end < len(l.steps) && found < min(laneFront, share); end++ {
+		if i := l.steps[end]; !left(i) && r.waiting(i) {
+			steps, found = append(steps, laneStep{i, l, true}), found+1
 		}
 	}
-	front := slices.DeleteFunc(slices.Clone(l.steps[:end]), final)
+	front := slices.DeleteFunc(slices.Clone(l.steps[:end]), left)
 	l.steps = l.steps[end-len(front):]
 	copy(l.steps, front)
 	if l.stalled {
 		if l.cursor >= len(l.steps) {
-			l.steps, l.cursor = slices.DeleteFunc(l.steps, final), 0
+			l.steps, l.cursor = slices.DeleteFunc(l.steps, left), 0
 		}
 		from := max(l.cursor, len(front))
-		l.cursor = min(from+laneSearch, len(l.steps))
-		for _, s := range l.steps[from:l.cursor] {
-			if r.waiting(s.index) {
-				steps = append(steps, laneStep{s, l, false})
+		l.cursor = min(from+min(laneSearch, share), len(l.steps))
+		for _, i := range l.steps[from:l.cursor] {
+			if !left(i) && r.waiting(i) {
+				steps = append(steps, laneStep{i, l, false})
 			}
 		}
 	}

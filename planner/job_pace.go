@@ -22,7 +22,7 @@ const (
 	maxShrunkChecked = 250
 )
 
-// jobPace is how fast a job may go.
+// jobPace is how fast the steps may go that are no repairs.
 type jobPace struct {
 	job.Pace
 	calmAt   Millis        // when the job continues after trouble
@@ -33,6 +33,41 @@ type jobPace struct {
 	// smallBytes is by how much the small copies to each receiver were ahead of its rate at paidAt.
 	smallBytes map[int32]int64
 	paidAt     Millis
+	// repairsUntil has the receivers of repairs. A broker has one rate, so all of its copies get the full one.
+	repairsUntil map[int32]Millis
+}
+
+// paceFor returns the pace of a repair, or of another step. Only the operator slows down a repair.
+func (js *jobs) paceFor(repair bool) job.Pace {
+	if repair && js.mayStart(true) {
+		return job.Pace{Rate: js.job.Rate}
+	}
+	return js.run.pace.Pace
+}
+
+func (js *jobs) paceOf(receiver int32) job.Pace {
+	return js.paceFor(js.m.now < js.run.pace.repairsUntil[receiver])
+}
+
+// rateOf returns the rate that a receiver should have.
+func (js *jobs) rateOf(receiver int32) int64 {
+	return js.paceOf(receiver).RateFor(js.run.copies.traffic[receiver])
+}
+
+// needsFullRate gives a receiver the job's rate, until the next round at least.
+func (js *jobs) needsFullRate(receiver int32) {
+	js.run.pace.repairsUntil[receiver] = js.m.now + jobYieldsFor
+}
+
+// waitForTrouble reports a wait that does not concern repairs, unless only these are left.
+func (js *jobs) waitForTrouble(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
+	if ls := js.run.lanes; ls != nil && ls.repairs > 0 && js.mayStart(true) {
+		if ls.others == 0 {
+			return
+		}
+		format += ". Copies that restore redundancy go on"
+	}
+	js.waitFor(kind, needsOperator, brokers, format, args...)
 }
 
 // resume follows an operator who wants the job to go on now. Trouble that still exists is found again.
@@ -95,14 +130,14 @@ func (js *jobs) setPace() {
 		js.waitFor(job.WaitPaused, false, nil, "the job is paused%s; `controller job resume` continues it", changedBy(js.job.Changed))
 	case trouble:
 	case now < pace.calmAt:
-		js.waitFor(job.WaitCalm, false, nil, "the cluster has just recovered; the job continues in %d s, or with `controller job resume`",
-			(pace.calmAt-now+999)/1000)
+		js.waitForTrouble(job.WaitCalm, false, nil,
+			"the cluster has just recovered; the job continues in %d s, or with `controller job resume`", (pace.calmAt-now+999)/1000)
 	default:
 		pace.Waits = false
 	}
 	if pace.Halvings > 0 && !pace.Waits {
-		js.waitFor(job.WaitSlowed, false, []int32{pace.slowedBy}, "the rate is reduced to %s, because broker %d has left an ISR; it doubles "+
-			"after each two minutes without that", units.Rate(pace.RateFor(0)), pace.slowedBy)
+		js.waitForTrouble(job.WaitSlowed, false, []int32{pace.slowedBy}, "the rate is reduced to %s, because broker %d has left an ISR; "+
+			"it doubles after each two minutes without that", units.Rate(pace.RateFor(0)), pace.slowedBy)
 	}
 }
 
@@ -133,9 +168,9 @@ func (js *jobs) waitsForBrokers() bool {
 		others = ", and " + phrase.Count(len(brokers)-1, "other broker") + " cannot serve either"
 	}
 	w := js.run.waits[job.WaitBroker]
-	js.waitFor(job.WaitBroker, w != nil && js.m.now-w.since >= receiverAbsence, brokers, "broker %d %s%s; the job continues two minutes "+
-		"after its return. If it will not return, run `controller job cancel` and `controller empty-broker %d`", brokers[0], why, others,
-		brokers[0])
+	js.waitForTrouble(job.WaitBroker, w != nil && js.m.now-w.since >= receiverAbsence, brokers, "broker %d %s%s; the job continues "+
+		"two minutes after its return. If it will not return, run `controller job cancel` and `controller empty-broker %d`",
+		brokers[0], why, others, brokers[0])
 	return true
 }
 
@@ -159,8 +194,8 @@ func (js *jobs) waitsForMinISR() bool {
 		case len(p.State.ISR) >= minISR:
 			fine = append(fine, slot)
 		default:
-			js.waitFor(job.WaitMinISR, false, nil, "%v has fewer in-sync replicas than min.insync.replicas; the job continues two minutes after "+
-				"it has enough", partition.ID{Topic: t.Name, Number: p.Number})
+			js.waitForTrouble(job.WaitMinISR, false, nil, "%v has fewer in-sync replicas than min.insync.replicas; the job continues "+
+				"two minutes after it has enough", partition.ID{Topic: t.Name, Number: p.Number})
 			return true
 		}
 		if checked++; checked >= maxShrunkChecked {

@@ -74,6 +74,11 @@ func (js *jobs) addActive(p *job.Progress) {
 			}
 		}
 	}
+	for i := range r.leftovers.deleting { // a hand-back waits for these, because Kafka's controller would not delete the logs
+		if js.job.TakeBack && r.waiting(i) {
+			p.Waiting, p.Running = p.Waiting-1, p.Running+1
+		}
+	}
 	slices.SortStableFunc(p.Copies, func(a, b job.Copy) int { return cmp.Compare(stuckFirst(a), stuckFirst(b)) })
 	p.Copies = p.Copies[:min(len(p.Copies), job.MaxListed)]
 	if js.job.KeepThrottles {
@@ -81,10 +86,10 @@ func (js *jobs) addActive(p *job.Progress) {
 	}
 	p.RateNow = r.pace.RateFor(0)
 	for b := range r.toCopy {
-		p.RateNow = max(p.RateNow, r.pace.RateFor(r.copies.traffic[b]))
+		p.RateNow = max(p.RateNow, js.rateOf(b))
 	}
-	if js.mayStart() && p.Bytes > 0 && (len(r.active) > 0 || len(r.waits) == 0) {
-		seconds := r.speed.SecondsLeft(r.leftAtFullRate())
+	if js.advances() && p.Bytes > 0 {
+		seconds := r.speed.SecondsLeft(js.leftAtFullRate())
 		p.SecondsLeft = &seconds
 	}
 }
@@ -92,26 +97,40 @@ func (js *jobs) addActive(p *job.Progress) {
 // runs reports whether the reassignment of an active step may be in ZooKeeper, and has not ended.
 func (r *jobRun) runs(a *activeStep) bool { return !r.final(a.index) && (a.started || a.requested) }
 
-// arrivedAt returns how much of the step's approved size a copy has.
+// arrivedAt returns how much of the step's approved size a copy has. The log may have grown since.
 func (a *activeStep) arrivedAt(c *activeCopy) int64 {
-	if c.inSync {
+	switch {
+	case c.inSync:
 		return a.Size
+	case a.size > a.Size:
+		return int64(float64(a.Size) * min(float64(c.bytes)/float64(a.size), 1))
 	}
 	return min(c.bytes, a.Size)
 }
 
+// advances reports whether nothing is known that keeps the job from its end. Running steps may free the space that others wait for.
+func (js *jobs) advances() bool {
+	r := js.run
+	for kind := range r.waits {
+		if r.waitsFor(kind) && kind != job.WaitSlowed && (kind != job.WaitSpace || len(r.active) == 0) {
+			return false
+		}
+	}
+	return js.job.State == job.Running
+}
+
 // leftAtFullRate returns the milliseconds that the busiest receiver still needs if it uses its whole rate.
-func (r *jobRun) leftAtFullRate() (left int64) {
-	arrived := map[int32]int64{}
+func (js *jobs) leftAtFullRate() (left int64) {
+	r, arrived := js.run, map[int32]int64{}
 	for _, a := range r.active {
 		for _, c := range a.copies {
 			if r.runs(a) {
-				arrived[c.broker] += a.arrivedAt(c)
+				arrived[c.broker] += a.Size - a.lacks(c)
 			}
 		}
 	}
 	for b, bytes := range r.toCopy {
-		rate := r.pace.RateFor(r.copies.traffic[b])
+		rate := js.rateOf(b)
 		left = max(left, (bytes-arrived[b])/max(max(rate-r.copies.traffic[b], rate/2)/1000, 1))
 	}
 	return left
@@ -120,10 +139,10 @@ func (r *jobRun) leftAtFullRate() (left int64) {
 // observeSpeed lets the time left follow the speed that the brokers really reach.
 func (js *jobs) observeSpeed() {
 	r, rate := js.run, int64(0)
-	if js.mayStart() && len(r.active) > 0 {
-		rate = r.pace.RateFor(0)
+	if js.advances() && len(r.active) > 0 {
+		rate = js.paceFor(r.lanes != nil && r.lanes.others == 0).RateFor(0)
 	}
-	r.speed.Observe(int64(js.m.now), rate, r.leftAtFullRate())
+	r.speed.Observe(int64(js.m.now), rate, js.leftAtFullRate())
 }
 
 func stuckFirst(c job.Copy) int {

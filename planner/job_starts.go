@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// maxCopies limits the large copies to each receiver, and those from each leader.
+	// maxCopies limits the large copies to each receiver, and those from each leader. Repairs count only each other, for this limit
+	// and the next, because the other copies may crawl at the lowest rate.
 	maxCopies = 4
 	// maxSmallSteps limits the steps that copy small replicas, and maxEmptySteps those that only remove or reorder replicas.
 	maxSmallSteps = 20
@@ -41,11 +42,38 @@ type copyCounts struct {
 	small, empty int             // steps
 }
 
-func (r *jobRun) countCopies() {
-	r.copies = copyCounts{to: map[int32]int{}, from: map[int32]int{}, traffic: map[int32]int64{}}
+func (n *copyCounts) reset() {
+	*n = copyCounts{to: map[int32]int{}, from: map[int32]int{}, traffic: map[int32]int64{}}
+}
+
+func (js *jobs) countCopies() {
+	r := js.run
+	r.copies.reset()
+	r.repairs.reset()
 	for _, a := range r.active {
-		r.copies.add(a)
+		js.countStep(a)
 	}
+	js.payForSmallCopies(&r.copies)
+}
+
+func (js *jobs) countStep(a *activeStep) {
+	if a.halted {
+		return
+	}
+	if js.run.copies.add(a); a.repair {
+		js.run.repairs.add(a)
+		for _, c := range a.copies {
+			js.needsFullRate(c.broker)
+		}
+	}
+}
+
+// countsFor returns the counts that limit a repair, or another step.
+func (r *jobRun) countsFor(repair bool) *copyCounts {
+	if repair {
+		return &r.repairs
+	}
+	return &r.copies
 }
 
 func (n *copyCounts) add(a *activeStep) {
@@ -75,34 +103,49 @@ func (n *copyCounts) allow(a *activeStep) bool {
 	return (n.from[a.sender] == 0 || n.from[a.sender]+len(a.copies) <= maxCopies) && !slices.ContainsFunc(a.copies, full)
 }
 
-func (js *jobs) mayStart() bool { return js.job.State == job.Running && !js.run.pace.Waits }
+// mayStart reports whether a repair, or another step, may start. Trouble does not stop repairs.
+func (js *jobs) mayStart(repair bool) bool {
+	return js.job.State == job.Running && js.unreadable.Reason == "" && (repair || !js.run.pace.Waits)
+}
+
+// hasRoom reports whether a step of a lane may start beside the active ones.
+func (js *jobs) hasRoom(l laneKey) bool {
+	switch n := js.run.countsFor(l.isRepair()); {
+	case l == internalLane || !js.mayStart(l.isRepair()):
+		return false
+	case l.receiver < 0:
+		return n.empty < maxEmptySteps
+	case l.large:
+		return n.to[l.receiver] < maxCopies
+	default:
+		return n.small < maxSmallSteps
+	}
+}
 
 // startSteps activates the next steps that can start.
 func (js *jobs) startSteps() {
 	r := js.run
-	r.countCopies()
-	n := &r.copies
-	js.payForSmallCopies(n)
-	if !js.mayStart() || r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind || !js.orderSteps() {
+	if r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind {
 		return
 	}
 	passed, soon := map[int32]int64{}, false
 	try := func(c laneStep) {
-		h := js.tryStart(c.index, n, passed)
+		s, p := js.restOf(c.index)
+		h := js.tryStart(c.index, s, p, passed)
 		switch h.kind {
 		case "":
 			c.lane.stalled = c.lane.stalled && !c.first
 		case notYet:
 			soon = true
 		default:
-			js.stepWaits(&js.job.Steps[c.index], h)
+			js.stepWaits(c.index, h)
 		}
 	}
-	for _, c := range r.lanes.next(r, n) {
+	for _, c := range r.lanes.next(r, js.hasRoom) {
 		try(c)
 	}
-	if !soon && len(r.active) == 0 {
-		for _, c := range r.lanes.internal.next(r, nil) {
+	if !soon && len(r.active) == 0 && js.mayStart(false) {
+		for _, c := range r.lanes.next(r, func(l laneKey) bool { return l == internalLane }) {
 			if len(r.active) == 0 {
 				try(c)
 			}
@@ -111,22 +154,35 @@ func (js *jobs) startSteps() {
 	r.lanes.endRound(js.m.now, len(r.active) > 0, r.waitsFor(job.WaitSpace))
 }
 
-// tryStart activates a step unless something hinders it. passed has the bytes of the earlier steps that wait for each receiver.
-func (js *jobs) tryStart(i int, n *copyCounts, passed map[int32]int64) hindrance {
-	s := &js.job.Steps[i]
-	p := js.m.image.Partition(s.ID())
-	if h := js.hinderedBy(s, p); h.kind != "" {
-		return h
+// tryStart activates what is left of a step, unless something hinders it. A repair starts without a receiver that cannot take its copy.
+// passed has the bytes of the earlier steps that wait for each receiver.
+func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed map[int32]int64) hindrance {
+	c, h := js.hinderedBy(s, p)
+	if h.kind == "" {
+		a := js.newActive(i, s)
+		a.repair = s.Repairs(c)
+		h = js.tryCopies(a, p, passed)
 	}
-	a := js.newActive(i)
+	if h.kind == job.WaitReceiver || h.kind == job.WaitSpace {
+		if part := s.Without(h.broker, c); part != nil {
+			return js.tryStart(i, part, p, passed)
+		}
+	}
+	return h
+}
+
+// tryCopies activates a step if the limits, the rates and the disks have room for its copies.
+func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed map[int32]int64) hindrance {
 	js.measureSender(a, p, idleSizesEvery)
 	h := hinderedForNow
-	if n.allow(a) {
+	if js.mayStart(a.repair) && js.run.countsFor(a.repair).allow(a) {
 		h = js.hinderedByLogs(a)
 	}
 	for _, c := range a.copies {
 		if h.kind == "" {
-			h = js.hinderedByRate(a, c.broker, n)
+			if h = js.hinderedByRate(a, c.broker); h.kind == notYet && a.repair {
+				js.needsFullRate(c.broker) // it waits for the copies before it
+			}
 		}
 		if h.kind == "" {
 			h = js.chooseDir(a, c, passed[c.broker])
@@ -143,51 +199,76 @@ func (js *jobs) tryStart(i int, n *copyCounts, passed map[int32]int64) hindrance
 	}
 	if h.kind == "" {
 		js.run.activate(a)
-		n.add(a)
+		js.countStep(a)
 		js.prepare(a, p)
 	}
 	return h
 }
 
-// hinderedBy returns what keeps a step from starting in the image. p is nil if the topic's znode is unreadable.
-func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) hindrance {
-	im := js.m.image
-	switch {
-	case p == nil || p.StateError() != "" || js.m.badTopics[s.Topic] != "":
+// hinderedByZnodes returns why the assignment of a step's partition must not change. p is nil if the topic's znode is unreadable.
+func (js *jobs) hinderedByZnodes(s *job.Step, p *cluster.Partition) hindrance {
+	if p == nil || p.StateError() != "" || js.m.badTopics[s.Topic] != "" {
 		return hindrance{job.WaitPartition, -1, "has an unreadable znode", true}
-	case im.Topic(s.Topic).Held != "":
-		return hindrance{job.WaitPartition, -1, "belongs to a topic that gets no elections: " + im.Topic(s.Topic).Held, false}
-	case !im.HasLeader(p):
-		return hindrance{job.WaitPartition, -1, "has no leader", false}
 	}
-	if b, lags := s.Lagging(p.State.ISR); lags {
-		return hindrance{job.WaitPartition, b, "keeps its replica, which is not in sync", js.excused(b) && im.Broker(b) == nil}
+	if held := js.m.image.Topic(s.Topic).Held; held != "" {
+		return hindrance{job.WaitPartition, -1, "belongs to a topic that gets no elections: " + held, false}
+	}
+	return hindrance{}
+}
+
+// hinderedBy returns the condition of a step's partition, and what keeps the step from starting in the image.
+func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hindrance) {
+	if h := js.hinderedByZnodes(s, p); h.kind != "" {
+		return job.Condition{}, h
+	}
+	im := js.m.image
+	c, known := js.conditionOf(s, p)
+	switch obstacle, b := s.Obstacle(c); {
+	case obstacle == job.NoLeader:
+		return c, hindrance{job.WaitPartition, -1, "has no leader", false}
+	case obstacle == job.BelowMinISR:
+		return c, hindrance{job.WaitPartition, -1, "would be left with fewer replicas than min.insync.replicas; lower that setting, or run " +
+			"`controller job cancel`", true}
+	case !known:
+		return c, hinderedForNow
+	case obstacle == job.Lagging && c.Offline.Has(b):
+		return c, hindrance{job.WaitPartition, b, fmt.Sprintf("keeps its replica, which is offline; if it will not return, run "+
+			"`controller job cancel` and `controller empty-broker %d`", b), true}
+	case obstacle == job.Lagging:
+		return c, hindrance{job.WaitPartition, b, "keeps its replica, which is not in sync", false}
 	}
 	for _, b := range s.After {
 		if slices.Contains(s.Before, b) {
 			continue
 		}
 		if ok, why := im.MayReceive(b, cluster.Proposed); !ok {
-			return hindrance{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b)}
+			return c, hindrance{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b)}
 		}
-		if slices.Contains(js.m.reassignments.removing(s.ID()), b) { // it has yet to delete the log of an earlier attempt
-			return hindrance{job.WaitPartition, b, "has not deleted its former replica yet", false}
+		if slices.Contains(p.FailedDirBrokers(), b) { // until its restart, it creates no other log for this partition
+			return c, hindrance{job.WaitReceiver, b, "has a log of it in a failed log directory; repair the disk, and restart the broker", true}
+		}
+		if slices.Contains(js.m.reassignments.removing(s.ID()), b) {
+			return c, hinderedByLeftover(b)
 		}
 	}
-	return hindrance{}
+	return c, hindrance{}
+}
+
+func hinderedByLeftover(broker int32) hindrance {
+	return hindrance{job.WaitPartition, broker, "has an old log of this partition, which Baton deletes first", false}
 }
 
 // hinderedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers.
 func (js *jobs) hinderedByLogs(a *activeStep) (h hindrance) {
 	for _, b := range slices.Concat(a.Before, a.Receivers()) {
-		every := idleSizesEvery
-		if !slices.Contains(a.Before, b) {
-			every = sizesEvery
+		receives := !slices.Contains(a.Before, b)
+		if receives && js.deleteLeftover(a.index, b) {
+			return hinderedByLeftover(b)
 		}
-		switch l := js.loadOf(b, every); {
+		switch l := js.loadOf(b, idleSizesEvery); {
 		case l != nil && l.Logs[a.ID()].Future: // in Kafka 2.4, a new leader epoch stops that move, and retention with it
 			return hindrance{job.WaitPartition, b, "is moving its replica to another log directory", false}
-		case l == nil && js.awaitsLoad(b):
+		case l == nil && (receives || js.isAsked(b) || js.awaitsLoad(b) && !a.repair):
 			h = hinderedForNow
 		}
 	}
@@ -195,8 +276,8 @@ func (js *jobs) hinderedByLogs(a *activeStep) (h hindrance) {
 }
 
 // hinderedByRate returns why a receiver's rate has no room for a copy.
-func (js *jobs) hinderedByRate(a *activeStep, broker int32, n *copyCounts) hindrance {
-	rate := js.run.pace.RateFor(0)
+func (js *jobs) hinderedByRate(a *activeStep, broker int32) hindrance {
+	n, rate := &js.run.copies, js.paceFor(a.repair).RateFor(0)
 	switch {
 	case js.job.KeepThrottles:
 	case !a.large:
@@ -223,7 +304,8 @@ func smallRate(rate int64, largeCopies int) int64 {
 func (js *jobs) payForSmallCopies(n *copyCounts) {
 	pace := &js.run.pace
 	for b := range pace.smallBytes {
-		if pace.smallBytes[b] -= max(smallRate(pace.RateFor(0), n.to[b])/1000, 1) * int64(js.m.now-pace.paidAt); pace.smallBytes[b] <= 0 {
+		rate := smallRate(js.paceOf(b).RateFor(0), n.to[b])
+		if pace.smallBytes[b] -= max(rate/1000, 1) * int64(js.m.now-pace.paidAt); pace.smallBytes[b] <= 0 {
 			delete(pace.smallBytes, b)
 		}
 	}
@@ -243,13 +325,16 @@ func (js *jobs) startCopy(a *activeStep, c *activeCopy) {
 	}
 }
 
-// stepWaits reports a hindrance. Of each kind, the first step gives the text.
-func (js *jobs) stepWaits(s *job.Step, h hindrance) {
+// stepWaits reports a hindrance. Of each kind, the first step gives the text. No step waits for a forgotten broker.
+func (js *jobs) stepWaits(i int, h hindrance) {
+	s := &js.job.Steps[i]
 	var brokers []int32
 	if h.broker >= 0 {
 		brokers = []int32{h.broker}
 	}
 	switch {
+	case h.broker >= 0 && js.neverReturns(h.broker):
+		js.skip(i, fmt.Sprintf("it needs broker %d, which is forgotten", h.broker))
 	case js.run.waitsFor(h.kind):
 		js.waitFor(h.kind, h.lasts, brokers, "")
 	case h.broker >= 0:

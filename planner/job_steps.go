@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/job"
+	"baton/isr"
 	"baton/partition"
 )
 
@@ -25,7 +26,11 @@ type jobRun struct {
 	byID    map[partition.ID]*activeStep
 	byIndex map[int]*activeStep
 	copies  copyCounts // of the active steps, as of the last round
+	repairs copyCounts // of those that restore redundancy
 	lanes   *lanes     // nil until the steps are ordered
+
+	settings  map[string]TopicConfigRead // of the topics whose min.insync.replicas a step has needed
+	leftovers jobLeftovers
 
 	pace    jobPace
 	speed   job.Speed
@@ -39,7 +44,8 @@ func (js *jobs) loadSteps() {
 	steps := js.job.Steps
 	r := &jobRun{states: make([]job.StepState, len(steps)), byTopic: map[string][]int32{}, changed: map[string]bool{}, begun: js.m.now,
 		toCopy: map[int32]int64{}, gives: map[int32]bool{}, givenBefore: map[int32]int64{}, byID: map[partition.ID]*activeStep{},
-		byIndex: map[int]*activeStep{}, waits: map[job.WaitKind]*jobWait{}}
+		byIndex: map[int]*activeStep{}, waits: map[job.WaitKind]*jobWait{}, settings: map[string]TopicConfigRead{},
+		leftovers: jobLeftovers{map[int32][]int{}, map[int]Millis{}}, pace: jobPace{repairsUntil: map[int32]Millis{}}}
 	js.run = r
 	for i := range steps {
 		s := &steps[i]
@@ -55,6 +61,9 @@ func (js *jobs) loadSteps() {
 					r.givenBefore[b] += s.Size
 				}
 			}
+		}
+		if js.inherited && p != nil {
+			r.leftovers.suspect(i, s, p)
 		}
 		switch {
 		case state == job.StepRunning:
@@ -77,6 +86,45 @@ func (js *jobs) stateOf(s *job.Step) (job.StepState, *cluster.Partition) {
 		return job.StepWaiting, nil
 	}
 	return job.StepSkipped, nil
+}
+
+// restOf returns what is left of a step that is not final, and its partition. That is nil if the topic's znode is unreadable.
+func (js *jobs) restOf(i int) (*job.Step, *cluster.Partition) {
+	s := &js.job.Steps[i]
+	if p := js.m.image.Partition(s.ID()); p != nil {
+		return s.Rest(p.Assignment), p
+	}
+	return s, nil
+}
+
+func (js *jobs) isOffline(p *cluster.Partition, broker int32) bool {
+	return js.m.image.Standing(p, broker) == partition.Offline || js.m.image.Suspected(broker)
+}
+
+// conditionOf describes the partition of a step. known is false while a min.insync.replicas that matters is being read.
+func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition, known bool) {
+	c = job.Condition{Leader: p.State.Leader, InSync: p.State.ISR}
+	for _, b := range p.Assignment.Replicas {
+		if js.isOffline(p, b) {
+			c.Offline, c.InSync = append(c.Offline, b), c.InSync.Filter(func(other int32) bool { return other != b })
+		}
+	}
+	if !js.m.image.HasLeader(p) || !c.InSync.Has(c.Leader) || p.State.LostRecords {
+		c.Leader = isr.NoLeader
+	}
+	lowers := len(s.After) < len(s.Before)
+	if !lowers && len(c.Offline) == 0 {
+		return c, true
+	}
+	// For the order, the last value is good enough, because a watch delivers changes. Each read has the whole topic decided again.
+	settings, known := js.run.settings[s.Topic]
+	if kept, ok := js.m.topicConfigs.keptSettings(s.Topic); ok {
+		settings, js.run.settings[s.Topic], known = kept, kept, true
+	} else if known = known && !lowers; !known {
+		js.m.topicConfigs.readConfig(s.Topic)
+	}
+	c.MinISR = js.m.topicConfigs.minISR(settings, p)
+	return c, known
 }
 
 func (js *jobs) whySkipped(s *job.Step) string {
@@ -134,7 +182,15 @@ func (js *jobs) setState(i int, state job.StepState) {
 	r, s := js.run, &js.job.Steps[i]
 	r.count(s, r.states[i], -1)
 	r.states[i] = state
-	r.count(s, state, 1)
+	if r.count(s, state, 1); r.final(i) && r.lanes != nil {
+		r.lanes.remove(i)
+	}
+}
+
+// skip gives up a step that the topic's znode would still allow.
+func (js *jobs) skip(i int, why string) {
+	js.setState(i, job.StepSkipped)
+	js.remark(&js.job.Steps[i], "is skipped, because %s", why)
 }
 
 func (r *jobRun) final(i int) bool {

@@ -524,15 +524,6 @@ func TestJobWithoutThePermissionToChooseADisk(t *testing.T) {
 	w.expectDone(w.finish(nil, w.below(3, 85)), 2, 0)
 }
 
-func TestJobNeverMovesALeftoverLog(t *testing.T) {
-	w := newJobWorld(t, 3)
-	w.setDisks(3, 1000*mb, 1000*mb)
-	w.topic("orders", 1, 200*mb, 1, 2)
-	w.brokers[3].logs[orders0] = &job.Log{Dir: "/0", Size: 100 * mb}
-	w.start(w.moves("orders", 1, 3))
-	w.expectDone(w.finish(nil), 1, 0)
-}
-
 func TestJobTakesBackWhenADiskFillsUp(t *testing.T) {
 	w := newJobWorld(t, 3)
 	w.setDisks(3, 2000*mb, 2000*mb)
@@ -593,7 +584,7 @@ func TestJobWaitsForAnOfflineBroker(t *testing.T) {
 	if w.setState(job.Running); len(w.m.Job().Waits) > 0 {
 		t.Errorf("after resume: %+v", w.m.Job().Waits)
 	}
-	w.expectNote(`job balance: the wait of the kind "broker" has ended after 481 s`)
+	w.expectNote(`job balance: after 481 s, this is over: broker 4 is offline`)
 }
 
 func TestJobWaitsForMinISR(t *testing.T) {
@@ -712,28 +703,6 @@ func TestJobPauseAndCancel(t *testing.T) {
 	}
 }
 
-func TestJobCancelKeepsEnoughReplicasInSync(t *testing.T) {
-	for minISR, want := range map[int32][]int32{1: {1, 2}, 2: {1, 3}} {
-		w := oneCopy(t, 100*mb, 1, 3)
-		w.minISR = minISR
-		w.stopBroker(2)
-		if w.setState(job.Cancelling); minISR == 2 {
-			w.untilWait(job.WaitFinishing, "fewer than 2 of its old replicas [1 2] are in sync")
-		}
-		w.finish(nil)
-		w.expectReplicas(orders0, want...)
-	}
-	// Without its receiver, the step cannot finish, and the way back loses nothing.
-	w := oneCopy(t, 100*mb, 1, 3)
-	w.minISR = 2
-	w.stopBroker(2)
-	w.stopBroker(3)
-	w.wait(second)
-	w.setState(job.Cancelling)
-	w.finish(nil)
-	w.expectReplicas(orders0, 1, 2)
-}
-
 func TestJobHandBack(t *testing.T) {
 	w := newJobWorld(t, 4)
 	w.minISR = 2
@@ -743,11 +712,11 @@ func TestJobHandBack(t *testing.T) {
 	w.untilCopying(3)
 	w.stopBroker(4)
 	w.change(func(h *job.Head) { h.State, h.TakeBack = job.Paused, true })
-	if w.wait(3 * second); !slices.Equal(w.copying(), []partition.ID{tp("needed", 0)}) || len(w.configs) > 0 || w.m.Job().Throttles > 0 {
+	if w.wait(3 * second); len(w.copying()) > 0 || len(w.configs) > 0 || w.m.Job().Throttles > 0 {
 		t.Errorf("%v run, with %v", w.copying(), w.configs)
 	}
 	w.claim()
-	if w.wait(2 * minute); w.job.State != job.Paused || w.m.Job().Done != 1 || !w.m.Job().Idle() {
+	if w.wait(2 * minute); w.job.State != job.Paused || w.m.Job().Done != 0 || !w.m.Job().Idle() {
 		t.Errorf("after the next takeover: %+v", w.m.Job())
 	}
 	w.setState(job.Running)

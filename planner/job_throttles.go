@@ -160,7 +160,7 @@ func (js *jobs) wantThrottles() {
 		}
 		for _, c := range a.copies {
 			broker := ts.of(job.Throttle{Broker: c.broker})
-			broker.Rate, ts.open[broker.Entity()] = js.run.pace.RateFor(js.run.copies.traffic[c.broker]), broker
+			broker.Rate, ts.open[broker.Entity()] = js.rateOf(c.broker), broker
 			if list := ts.of(job.Throttle{Topic: a.Topic}); !c.inSync {
 				list.Listed, ts.open[list.Entity()] = append(list.Listed, a.entry(c)), list
 			} else if !list.known { // the end of the step waits for the comparison

@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"baton/internal/job"
 )
@@ -17,6 +18,12 @@ type jobWait struct {
 	since, seenAt Millis
 	round         int // the last one that has found it
 	noted         bool
+}
+
+// cause returns the text of a wait without the advice.
+func (w *jobWait) cause() string {
+	cause, _, _ := strings.Cut(w.Text, "; ")
+	return cause
 }
 
 // waitsFor reports whether this round has found a kind of wait.
@@ -35,7 +42,7 @@ func (js *jobs) waitFor(kind job.WaitKind, needsOperator bool, brokers []int32, 
 	if w.round != r.round {
 		w.Wait, w.round, w.seenAt = job.Wait{Kind: kind, Text: fmt.Sprintf(format, args...)}, r.round, js.m.now
 	}
-	w.NeedsOperator = w.NeedsOperator || needsOperator
+	w.NeedsOperator = w.NeedsOperator || needsOperator || kind == job.WaitReceiver && js.m.now-w.since >= receiverAbsence
 	for _, b := range brokers {
 		if !slices.Contains(w.Brokers, b) {
 			w.Brokers = append(w.Brokers, b)
@@ -55,7 +62,7 @@ func (js *jobs) noteWaits() {
 		case w == nil:
 		case w.round != r.round && now-w.seenAt >= settles:
 			if delete(r.waits, kind); w.noted {
-				js.note("job %s: the wait of the kind %q has ended after %d s", js.job.Command, kind, (w.seenAt-w.since)/1000)
+				js.note("job %s: after %d s, this is over: %s", js.job.Command, (w.seenAt-w.since)/1000, w.cause())
 			}
 		case w.round == r.round && !w.noted && now-w.since >= settles:
 			w.noted = true

@@ -15,6 +15,8 @@ import (
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 const (
@@ -27,7 +29,7 @@ const (
 // jobWorld is a ZooKeeper and brokers that answer at once, and copy logs at the rates of their throttles. It checks the rules that hold for
 // every job after each step.
 type jobWorld struct {
-	t      *testing.T
+	t      testing.TB
 	m      *planner.Machine
 	now    planner.Millis
 	events []planner.Event
@@ -65,6 +67,7 @@ type jobBroker struct {
 	denies  bool  // AlterReplicaLogDirs
 	silent  bool  // DescribeLogDirs fails
 	frozen  bool  // its copies do not grow
+	failed  bool  // the directory of its logs has failed
 	unused  int64 // the percentage of its throttle's rate that it does not use
 }
 
@@ -74,7 +77,7 @@ type deletedLog struct {
 }
 
 // newJobWorld has the brokers 1 to n, each with one disk of 100 GB.
-func newJobWorld(t *testing.T, n int32) *jobWorld {
+func newJobWorld(t testing.TB, n int32) *jobWorld {
 	w := &jobWorld{t: t, topics: map[string]*planner.TopicRead{}, states: map[partition.ID]*planner.StateRead{}, minISR: 1,
 		configs: map[string]string{}, brokers: map[int32]*jobBroker{}, sizes: map[partition.ID]int64{}, traffic: map[partition.ID]int64{},
 		changedAt: map[string]planner.Millis{}, epochsAt: map[partition.ID][]planner.Millis{}}
@@ -360,6 +363,9 @@ func (w *jobWorld) serve(r planner.Request) planner.Event {
 				w.leadership = append(w.leadership, fmt.Sprintf("to %d: leader %d, epoch %d", r.Broker, p.State.Leader, p.State.LeaderEpoch))
 			}
 			switch l := b.logs[id]; {
+			case b.failed && r.Kind != planner.UpdateMetadata:
+				reply.Whole = false
+				reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id, Code: kerr.KafkaStorageError.Code})
 			case r.Kind == planner.LeaderAndISR && l == nil:
 				b.logs[id] = &job.Log{Dir: cmp.Or(b.chosen[id], "/0")}
 				delete(b.chosen, id)

@@ -17,8 +17,8 @@ import (
 // how far the job is, and any Baton continues it. In each tick it
 //
 //  1. compares the steps of the topics that have changed with the image (job_steps.go),
-//  2. looks for trouble in the cluster, which sets the pace (job_pace.go),
-//  3. advances the active steps, or takes them back (job_active.go),
+//  2. puts repairs first (job_order.go), and looks for trouble in the cluster, which sets the pace of the other steps (job_pace.go),
+//  3. advances the active steps (job_active.go, job_copies.go), or ends them with what they have (job_ends.go, job_leftovers.go),
 //  4. starts further steps (job_starts.go), if their receivers have space (job_disks.go),
 //  5. elects the preferred leaders of finished steps (job_leaders.go),
 //  6. compares the throttles with those that the active steps need (job_throttles.go), and
@@ -210,13 +210,18 @@ func (js *jobs) advance() {
 	}
 	js.run.round++
 	js.refreshSteps()
+	ordered := js.orderSteps()
 	js.setPace()
 	js.advanceActive()
-	js.startSteps()
+	if js.countCopies(); ordered {
+		js.startSteps()
+	}
 	js.observeSpeed()
 	js.electLeaders()
 	js.writeThrottles()
-	js.endIfFinished()
+	if pending := js.deleteLeftovers(); !pending {
+		js.endIfFinished()
+	}
 	js.noteWaits()
 }
 
@@ -296,9 +301,9 @@ func (js *jobs) asker(id partition.ID) *Asked {
 		return nil
 	}
 	asked := js.asked()
-	if why := js.run.byID[id].takenBack; why != "" {
-		asked.Cause += ", taken back because " + why
-		if c := js.job.Changed; c != nil && js.takesAllBack() {
+	if why := js.run.byID[id].ending; why != "" {
+		asked.Cause += ", ended early because " + why
+		if c := js.job.Changed; c != nil && js.endsAllSteps() {
 			asked.Who, asked.Why = cmp.Or(c.Who, asked.Who), c.Why
 		}
 	}

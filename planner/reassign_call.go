@@ -54,16 +54,17 @@ type reassignmentCall struct {
 // reassignmentItem is a request to reassign one partition, of a client or of a job.
 type reassignmentItem struct {
 	Reassignment
-	// before is the assignment that the partition must have, and inSync how many of the target replicas must be in sync. Without before, the
-	// request replaces any reassignment in progress.
+	// before is the assignment that the partition must have. Without it, the request replaces any reassignment in progress.
 	before *partition.Assignment
-	inSync int
-	done   func(*refusal) // gets the result, and is nil from then on
+	// With ends, Replicas are written as a plain assignment, which waits for no replica. It reports whether they are still the right ones.
+	ends func(*cluster.Partition) bool
+	done func(*refusal) // gets the result, and is nil from then on
 }
 
 // reassign requests a reassignment that never replaces the work of another tool; see reassignmentItem.
-func (rs *reassignments) reassign(id partition.ID, before *partition.Assignment, after []int32, inSync int, done func(*refusal)) {
-	rs.requests[id.Topic] = append(rs.requests[id.Topic], &reassignmentItem{Reassignment{id, after}, before, inSync, done})
+func (rs *reassignments) reassign(id partition.ID, before *partition.Assignment, after []int32, ends func(*cluster.Partition) bool,
+	done func(*refusal)) {
+	rs.requests[id.Topic] = append(rs.requests[id.Topic], &reassignmentItem{Reassignment{id, after}, before, ends, done})
 	rs.m.scheduler.recheck(id)
 }
 
@@ -75,8 +76,8 @@ func (rs *reassignments) unexpected(it *reassignmentItem, p *cluster.Partition) 
 	if _, requested := rs.legacy.topics[it.ID.Topic][it.ID.Number]; requested || !p.Assignment.Equal(it.before) {
 		return refuse(kerr.ReassignmentInProgress, "its replicas have changed, or another tool has requested that")
 	}
-	if len(p.State.ISR.Filter(func(b int32) bool { return slices.Contains(it.Replicas, b) })) < it.inSync {
-		return refuse(kerr.NotEnoughReplicas, "fewer than %d of the replicas %v are in sync", it.inSync, it.Replicas)
+	if it.ends != nil && !it.ends(p) {
+		return refuse(kerr.NotEnoughReplicas, "its in-sync replicas have changed")
 	}
 	return nil
 }
@@ -183,6 +184,9 @@ func (rs *reassignments) startReassignments(t *cluster.Topic, parts []PartitionR
 			continue
 		}
 		next, err := rs.nextAssignment(p, rs.m.topicDeletions.queued(t), it.Reassignment)
+		if it.ends != nil && p != nil {
+			next, err = partition.Assignment{Replicas: it.Replicas}, nil
+		}
 		if err = cmp.Or(rs.unexpected(it, p), err); err != nil {
 			it.answer(err)
 			continue

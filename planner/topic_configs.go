@@ -57,6 +57,12 @@ func (cf *topicConfigs) kept(name string) (c topicConfig, ok bool) {
 	return c, ok && (cf.fresh[name] || cf.m.now-c.at < keepConfigs)
 }
 
+// keptSettings is kept without the time.
+func (cf *topicConfigs) keptSettings(name string) (TopicConfigRead, bool) {
+	c, ok := cf.kept(name)
+	return c.TopicConfigRead, ok
+}
+
 // endStep is called when all pending partitions are decided. From then on, the settings that were read for them only count as kept.
 func (cf *topicConfigs) endStep() {
 	if len(cf.fresh) > 0 {

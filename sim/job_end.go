@@ -110,7 +110,7 @@ func (j *jobs) namesKnownCause(p *job.Progress) bool {
 	if j.room != nil && waitsFor(p, job.WaitSpace) && p.State == job.Running {
 		return true
 	}
-	return j.dead != nil && j.dead.staysAway.Load() && waitsFor(p, job.WaitPartition, job.WaitFinishing, job.WaitMinISR) &&
+	return j.dead != nil && j.dead.staysAway.Load() && waitsFor(p, job.WaitPartition, job.WaitMinISR) &&
 		slices.ContainsFunc(j.history.Partitions(), func(p history.Partition) bool {
 			return slices.Contains(p.Replicas, j.dead.b.ID()) && (!p.Led() || !slices.Contains(p.Removing, j.dead.b.ID()))
 		})

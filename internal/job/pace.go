@@ -1,10 +1,6 @@
 package job
 
-import (
-	"slices"
-
-	"baton/isr"
-)
+import "baton/isr"
 
 const (
 	// SmallReplica is the size below which a copy gets no throttle. With one, it would wait for seconds behind the large ones.
@@ -37,24 +33,3 @@ func (p Pace) RateFor(traffic int64) int64 {
 
 // Arrived reports whether all replicas of After are in sync, so that the reassignment can end.
 func (s *Step) Arrived(inSync isr.Set) bool { return isr.Set(s.After).SubsetOf(inSync) }
-
-// Lagging returns a replica that stays and is not in sync. The reassignment could not end without it.
-func (s *Step) Lagging(inSync isr.Set) (broker int32, found bool) {
-	for _, b := range s.After {
-		if slices.Contains(s.Before, b) && !inSync.Has(b) {
-			return b, true
-		}
-	}
-	return 0, false
-}
-
-// MayTakeBack reports whether a running step may return to Before, and how many of these replicas have to be in sync then. If fewer than
-// minISR are, the step finishes instead, because its new replicas are needed. A step that cannot finish returns as long as no in-sync
-// replica is lost by that.
-func (s *Step) MayTakeBack(inSync isr.Set, minISR int, canFinish bool) (needed int, ok bool) {
-	needed = max(min(minISR, len(s.Before)), 1)
-	if !canFinish {
-		needed = min(needed, len(inSync))
-	}
-	return needed, len(inSync)-len(without(inSync, s.Before)) >= needed
-}

@@ -82,7 +82,7 @@ type Wait struct {
 // WaitKind is the kind of a Wait. It is also the label of a metric.
 type WaitKind string
 
-// These waits stop the whole job: no step starts, and running copies get the lowest rate.
+// These waits stop the job: no step starts, and running copies get the lowest rate. Only the first three stop repairs, too.
 const (
 	WaitLoading    WaitKind = "loading"       // the steps are being read, so the counts of the Progress are not known yet
 	WaitUnreadable WaitKind = "unreadable"    // a znode of the job is unreadable
@@ -96,13 +96,12 @@ const (
 // These waits concern some steps, and the others continue.
 const (
 	WaitSlowed    WaitKind = "slowed"    // the rate is reduced, because a follower has left an ISR
-	WaitPartition WaitKind = "partition" // it has no leader, a replica that stays is not in sync, or a broker moves it between its disks
-	WaitReceiver  WaitKind = "receiver"  // the broker may not get new replicas
+	WaitPartition WaitKind = "partition" // the step has an Obstacle, or a broker moves or deletes a log of the partition
+	WaitReceiver  WaitKind = "receiver"  // the broker may not get new replicas, or it has failed during a copy
 	WaitSpace     WaitKind = "space"     // the receiver's disk would become too full
 	WaitTraffic   WaitKind = "traffic"   // the partition grows too fast for the rate
 	WaitWrite     WaitKind = "write"     // ZooKeeper refuses a throttle, a reassignment or the end of the job
 	WaitStuck     WaitKind = "stuck"     // a running step has not advanced for ten minutes
-	WaitFinishing WaitKind = "finishing" // a step cannot be taken back, because too few of its old replicas are in sync
 )
 
 // WaitNoBaton is the wait of a job while no Baton is the active controller.
@@ -115,7 +114,7 @@ func (k WaitKind) ConcernsSteps() bool {
 
 // WaitKinds lists the kinds that the active Baton reports, in the order of Progress.Waits.
 var WaitKinds = []WaitKind{WaitLoading, WaitUnreadable, WaitPaused, WaitBroker, WaitMinISR, WaitLoad, WaitCalm, WaitSlowed, WaitPartition,
-	WaitReceiver, WaitSpace, WaitTraffic, WaitWrite, WaitStuck, WaitFinishing}
+	WaitReceiver, WaitSpace, WaitTraffic, WaitWrite, WaitStuck}
 
 // Copy is a new replica that is being copied.
 type Copy struct {

@@ -1,0 +1,107 @@
+package planner
+
+import (
+	"math"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/internal/units"
+	"baton/isr"
+)
+
+// This file measures the copies of running steps, and reports those that do not advance.
+
+const (
+	// stuckAfter is how long a running step may go without progress before it is reported.
+	stuckAfter Millis = 10 * 60_000
+	// compareEvery is how often a copy that is reported gets a new distance to beat, so that the report ends when it catches up again.
+	compareEvery Millis = 60_000
+)
+
+// measure updates a running step from the image and from the last answers of its brokers.
+func (js *jobs) measure(a *activeStep, p *cluster.Partition, cond job.Condition) {
+	js.measureSender(a, p, sizesEvery)
+	now, copying := js.m.now, false
+	for _, c := range a.copies {
+		if inSync := cond.InSync.Has(c.broker); inSync != c.inSync {
+			c.inSync, c.unlisted, c.lacked, a.advancedAt = inSync, false, math.MaxInt64, now
+		}
+		if l, ok := js.logOn(c.broker, a.ID(), sizesEvery); ok {
+			js.measureCopy(a, c, l)
+		}
+		if cond.Offline.Has(c.broker) {
+			c.lacked = math.MaxInt64 // it may return without its log
+		} else {
+			c.onlineAt, copying = now, copying || !c.inSync
+		}
+		if c.inSync && !c.unlisted && js.throttles.lacks(a.Topic, a.entry(c)) {
+			c.unlisted, c.unlistedAt = true, now
+		}
+	}
+	a.repair, a.halted = a.Repairs(cond), cond.Leader == isr.NoLeader || !copying && !a.Copied(cond.InSync)
+	if a.halted { // it has a wait of its own
+		a.advancedAt = now
+	}
+}
+
+// measureCopy counts it as progress if a copy has come nearer to its leader. That it grows is not enough.
+func (js *jobs) measureCopy(a *activeStep, c *activeCopy, l job.Log) {
+	if now, lacks := js.m.now, a.size-l.Size; l.Size != c.bytes && !c.inSync {
+		if a.grownAt = now; lacks < c.lacked {
+			a.advancedAt = now
+		}
+		if lacks < c.lacked || now-a.advancedAt >= stuckAfter && now-c.lackedAt >= compareEvery {
+			c.lacked, c.lackedAt = lacks, now
+		}
+	}
+	c.dir, c.bytes = l.Dir, l.Size
+}
+
+func (js *jobs) measureSender(a *activeStep, p *cluster.Partition, every Millis) {
+	a.sender = p.State.Leader
+	if l, ok := js.logOn(a.sender, a.ID(), every); ok {
+		a.size, a.traffic = l.Size, l.Traffic
+	}
+	// The last answer of the leader may be from a time when it was catching up itself.
+	a.large = a.large || len(a.copies) > 0 && max(a.size, a.Size) >= job.SmallReplica
+}
+
+// stuck reports whether the copies of a step do not even grow.
+func (js *jobs) stuck(a *activeStep) bool {
+	return a.started && js.m.now-max(a.advancedAt, a.grownAt) >= stuckAfter
+}
+
+// reportCopies reports why a running step does not advance.
+func (js *jobs) reportCopies(a *activeStep, cond job.Condition) {
+	if cond.Leader == isr.NoLeader {
+		js.waitFor(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader; "+
+			"`controller explain %v` says why", a.ID(), a.ID())
+		return
+	}
+	if js.stuck(a) {
+		js.waitFor(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes; `controller explain %v` shows its "+
+			"replicas, and `controller job cancel` ends it", a.ID(), (js.m.now-a.advancedAt)/60_000, a.ID())
+		return
+	}
+	lasts := js.m.now-a.advancedAt >= stuckAfter
+	for _, c := range a.copies {
+		switch traffic := js.run.copies.traffic[c.broker]; {
+		case c.inSync:
+		case cond.Offline.Has(c.broker):
+			js.waitFor(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log directory is "+
+				"offline; the step waits %d minutes for a broker, unless it is forgotten", a.ID(), c.broker, receiverAbsence/60_000)
+		case lasts && js.m.now-a.grownAt < compareEvery || js.throttled(a) && traffic >= js.job.Rate:
+			js.waitFor(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the partitions that "+
+				"broker %d copies get %s; `controller job resume --rate` raises the rate", a.ID(), units.Size(a.lacks(c)), c.broker,
+				units.Rate(traffic))
+		}
+	}
+}
+
+// lacks returns the bytes that a copy still needs.
+func (a *activeStep) lacks(c *activeCopy) int64 {
+	if c.inSync {
+		return 0
+	}
+	return max(a.size-c.bytes, 0)
+}

@@ -1,0 +1,176 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/internal/waits"
+	"baton/isr"
+	"baton/partition"
+)
+
+// A reassignment ends by itself only when its whole target is in sync. This file says when a step does not wait for that. job.Step.End
+// says with which replicas it ends then.
+
+const (
+	// receiverAbsence is how long a receiver may be offline before its running steps end without it.
+	receiverAbsence Millis = 15 * 60_000
+	// endSettles is how long the end of a step waits for an election, or for a replica that may be about to join the ISR.
+	endSettles Millis = 5_000
+)
+
+// supervise follows a running step, and ends it if it must not wait for its target.
+func (js *jobs) supervise(a *activeStep, p *cluster.Partition) {
+	c, _ := js.conditionOf(a.Step, p)
+	js.measure(a, p, c)
+	a.held = a.held && a.Arrived(c.InSync)
+	why := js.whyEnd(a, p, c)
+	if a.ending == "" {
+		a.endingSince = js.m.now
+	}
+	if a.ending = why; why == "" {
+		js.reportCopies(a, c)
+	} else if !js.delaysEnd(a, c) {
+		js.endStep(a, p, c)
+	}
+}
+
+func (js *jobs) endsAllSteps() bool { return js.job.State == job.Cancelling || js.job.TakeBack }
+
+// whyEnd returns why a running step has to end with the replicas that it has, or "".
+func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) string {
+	switch obstacle, _ := a.Obstacle(c); {
+	case obstacle == job.NoObstacle && a.Arrived(c.InSync):
+		return "" // it ends by itself within seconds
+	case js.job.State == job.Cancelling:
+		return "the job is cancelled"
+	case obstacle == job.NoLeader:
+		return ""
+	case js.job.TakeBack:
+		return "the controller role is handed back"
+	case obstacle == job.BelowMinISR:
+		return fmt.Sprintf("min.insync.replicas is %d now", c.MinISR)
+	case a.Copied(c.InSync):
+		return "a replica that stays is not in sync"
+	}
+	for _, x := range a.copies {
+		switch {
+		case x.inSync:
+		case js.tooFull(x):
+			return fmt.Sprintf("a disk of broker %d is more than %d %% full", x.broker, job.TakeBackAbove)
+		case a.repair && !a.halted: // the partition needs the other copies
+		case slices.Contains(p.FailedDirBrokers(), x.broker):
+			return fmt.Sprintf("the log directory of its copy on broker %d has failed", x.broker)
+		case js.neverReturns(x.broker):
+			return fmt.Sprintf("broker %d is forgotten", x.broker)
+		case js.m.now-x.onlineAt >= receiverAbsence:
+			return fmt.Sprintf("broker %d has been offline for %d minutes", x.broker, receiverAbsence/60_000)
+		}
+	}
+	return ""
+}
+
+func (js *jobs) neverReturns(broker int32) bool {
+	return js.m.image.Forgotten(broker) && js.m.image.Broker(broker) == nil
+}
+
+// delaysEnd reports whether a step that has to end waits a few seconds first: for a better result, or for the reason of holdsEnd.
+func (js *jobs) delaysEnd(a *activeStep, c job.Condition) bool {
+	waited := js.m.now - a.endingSince
+	if c.Leader == isr.NoLeader || a.Copied(c.InSync) && !isr.Set(a.Removed()).SubsetOf(c.Offline) && !a.Arrived(c.InSync) {
+		if waited < endSettles {
+			return true
+		}
+	}
+	return js.throttled(a) && !a.Arrived(c.InSync) && waited < waits.StepEndMS &&
+		slices.ContainsFunc(a.copies, func(x *activeCopy) bool { return x.inSync && js.mayBeListed(x) })
+}
+
+// endStep writes the replicas that the step leaves as a plain assignment. Kafka's own cancellation would drop the complete copies, and lose
+// the order of the old replicas.
+func (js *jobs) endStep(a *activeStep, p *cluster.Partition, c job.Condition) {
+	replicas := a.End(c)
+	if replicas != nil && js.hinderedByZnodes(a.Step, p).kind == "" {
+		js.request(a, p.Assignment, replicas, func(p *cluster.Partition) bool {
+			if js.run == nil {
+				return false
+			}
+			c, _ := js.conditionOf(a.Step, p)
+			return slices.Equal(a.End(c), replicas)
+		})
+	} else if js.job.State == job.Cancelling {
+		js.skip(a.index, "the partition has no usable leader; its reassignment stays, and has no throttle when it continues")
+		js.release(a)
+	}
+}
+
+// stepEnded follows a step whose reassignment has ended before the step is done.
+func (js *jobs) stepEnded(a *activeStep, p *cluster.Partition) {
+	replicas, whole := p.Assignment.Replicas, &js.job.Steps[a.index]
+	switch {
+	case slices.Equal(replicas, a.After): // a part of a repair; the wait of the rest names the cause
+	case a.ending == "": // starting it again would overrule an operator
+		js.skip(a.index, "another tool has cancelled it")
+	case len(replicas) > max(len(whole.Before), len(whole.After)):
+		js.remark(whole, "has kept the replicas %v, because %s; if the job ends so, `controller replication-factor %s %d` restores the factor",
+			replicas, a.ending, a.Topic, len(whole.After))
+	case !slices.Equal(replicas, a.Before):
+		js.remark(whole, "has ended with the replicas %v, because %s", replicas, a.ending)
+	case !js.endsAllSteps():
+		js.remark(whole, "was taken back, because %s; it starts again when it can", a.ending)
+	}
+}
+
+// holdsEnd reports whether the end of a step's reassignment has to wait. The end raises the leader epoch. A follower then does not know
+// that it is in sync until it has fetched again. If it were still throttled, the other copies would delay that, and producers would wait
+// for it.
+func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
+	if js.expected && len(p.Assignment.Adding) > 0 && isr.Set(p.Assignment.TargetReplicas()).SubsetOf(p.State.ISR) {
+		js.unknown = append(js.unknown, id)
+		return true
+	}
+	if js.run == nil {
+		return false
+	}
+	a := js.run.byID[id]
+	if a == nil || !a.large || js.job.KeepThrottles || !a.Arrived(p.State.ISR) {
+		return false
+	}
+	if !a.held {
+		a.held, a.heldSince = true, js.m.now
+		if slices.Contains(js.unknown, id) {
+			a.heldSince = js.m.claimedAt
+		}
+	}
+	return js.stillHeld(a)
+}
+
+// expect begins or ends the time after a claim in which a job's steps are not known.
+func (js *jobs) expect(steps bool) {
+	if js.expected && !steps {
+		for _, id := range js.unknown {
+			js.m.scheduler.recheck(id)
+		}
+	}
+	js.expected = steps
+}
+
+func (js *jobs) stillHeld(a *activeStep) bool {
+	return js.m.now-a.heldSince < waits.StepEndMS && slices.ContainsFunc(a.copies, js.mayBeListed)
+}
+
+// mayBeListed reports whether the broker of a copy may still throttle it.
+func (js *jobs) mayBeListed(c *activeCopy) bool {
+	return !c.unlisted || js.m.now-c.unlistedAt < waits.UnthrottledMS
+}
+
+// endHolds has the partitions decided again whose ends have waited long enough.
+func (js *jobs) endHolds() {
+	for _, a := range js.run.active {
+		if a.held && !js.stillHeld(a) {
+			js.m.scheduler.recheck(a.ID())
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package planner
+
+import (
+	"maps"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/internal/waits"
+	"baton/partition"
+)
+
+// jobLeftovers is the logs of a job's partitions that belong to no replica. A step that ends early drops replicas from the topic's znode
+// before their logs are deleted. After that only the steps record where these may be, so the job does not end before they are deleted.
+type jobLeftovers struct {
+	unchecked map[int32][]int // by broker: the steps of which the last controller may have left a log there
+	deleting  map[int]Millis  // by step: since when its logs are being deleted
+}
+
+// suspect notes the brokers of an inherited step that have no replica of its partition.
+func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
+	for _, brokers := range [][]int32{s.Before, s.After} {
+		for _, b := range brokers {
+			if !slices.Contains(p.Assignment.Replicas, b) {
+				l.unchecked[b] = append(l.unchecked[b], i)
+			}
+		}
+	}
+}
+
+// deleteLeftovers looks for the suspected logs, and reports whether the job's end has to wait. It never waits for an offline broker.
+func (js *jobs) deleteLeftovers() (pending bool) {
+	l := &js.run.leftovers
+	for _, b := range sortedKeys(l.unchecked) {
+		if js.loadOf(b, idleSizesEvery) == nil {
+			pending = pending || js.isAsked(b) && js.m.now-js.run.begun < waits.BrokerAnswerMS
+			continue
+		}
+		for _, i := range l.unchecked[b] {
+			js.deleteLeftover(i, b)
+		}
+		delete(l.unchecked, b)
+	}
+	maps.DeleteFunc(l.deleting, func(i int, since Millis) bool {
+		id := js.job.Steps[i].ID()
+		p := js.m.image.Partition(id)
+		online := func(b int32) bool { return js.m.image.Broker(b) != nil && !js.m.image.Suspected(b) }
+		return p == nil || !js.m.image.HasLeader(p) || js.m.now-since >= removalWait ||
+			p.State.ISR.SubsetOf(p.Assignment.Replicas) && !slices.ContainsFunc(js.m.reassignments.removing(id), online)
+	})
+	return pending || len(l.deleting) > 0
+}
+
+// deleteLeftover reports whether the last answer of a broker has a log of a step's partition, and has it deleted unless it is a replica's.
+// A new replica must not continue it: it may belong to an earlier topic of this name, and brokers without topic ids would not notice.
+func (js *jobs) deleteLeftover(i int, broker int32) (found bool) {
+	id := js.job.Steps[i].ID()
+	if _, found = js.logOn(broker, id, sizesEvery); !found {
+		return false
+	}
+	x := js.disks[broker]
+	if state, p := js.stateOf(&js.job.Steps[i]); state != job.StepSkipped && p != nil && p.Known && !x.cleared[id] {
+		if x.cleared == nil {
+			x.cleared = map[partition.ID]bool{}
+		}
+		x.cleared[id], js.run.leftovers.deleting[i] = true, js.m.now
+		js.m.reassignments.deleteUnassignedReplica(id, p, broker)
+	}
+	return true
+}
