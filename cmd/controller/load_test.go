@@ -1,8 +1,10 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
+	"baton/internal/balance/balancetest"
 	"baton/internal/units"
 	"baton/snapshot"
 )
@@ -43,4 +45,13 @@ func TestLoadFromRunningBaton(t *testing.T) {
 	}
 	command(t, nil, "load", "--socket", of(uneven)).want(t, 0, "Brokers 1, 2, 3 and 4 are far from the fair share", "`controller balance`")
 	command(t, nil, "load", "--socket", of(unmeasured)).want(t, 3, "the load is unknown", "load.interval.ms")
+}
+
+func TestLoadAdvisesBalanceOnlyIfItHelps(t *testing.T) {
+	proposing(t, grownCluster().Snapshot(), "load").want(t, 0, "Broker 4 is empty. `controller balance`")
+	d := balancetest.WithRacks(units.TB, "", "", "").Add("only", 100*units.GB, units.MB, []int32{1, 2}).Snapshot()
+	proposing(t, d, "balance").want(t, 0, "There is nothing to change.")
+	if r := proposing(t, d, "load"); r.code != 0 || strings.Contains(r.out, "controller balance") {
+		t.Errorf("got %+v", r)
+	}
 }

@@ -42,6 +42,7 @@ type Options struct {
 	// Progress, if it is set, is called often with the current activity and the number of loads that are outside of their band.
 	Progress func(activity string, outside int)
 
+	brief    bool // the search gets a small part of its effort
 	reviews  bool // the steps are given
 	approved bool // and an operator has seen them in this order
 }
@@ -76,6 +77,18 @@ func Propose(d *snapshot.Document, o Options) (*Proposal, error) {
 		return nil, err
 	}
 	before := m.loads()
+	order, err := m.place()
+	if err != nil {
+		return nil, err
+	}
+	if err := m.checkCopies(order); err != nil {
+		return nil, err
+	}
+	return m.proposal(before, order), nil
+}
+
+// place chooses the replicas and the preferred leaders. It returns the partitions with other replicas, in the order of their steps.
+func (m *model) place() ([]*part, error) {
 	if err := m.doRequired(); err != nil {
 		return nil, err
 	}
@@ -84,9 +97,6 @@ func Propose(d *snapshot.Document, o Options) (*Proposal, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := m.checkCopies(order); err != nil {
-		return nil, err
-	}
 	m.chooseLeaders(len(order) > 0)
-	return m.proposal(before, order), nil
+	return order, nil
 }

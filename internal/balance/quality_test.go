@@ -22,6 +22,9 @@ func judged(t testing.TB, name string, c *balancetest.Cluster) (*Proposal, *bala
 		t.Fatalf("%s: %v", name, err)
 	}
 	wantSameJob(t, name, d, o, p)
+	if b := BenefitOf(d); c.Empty == nil && len(p.Steps) == 0 && len(b.Filled)+len(b.Evened)+b.RackRepairs > 0 {
+		t.Errorf("%s: there is nothing to change, but the benefit is %+v", name, b)
+	}
 	return p, applied(t, name, c, p)
 }
 
@@ -73,6 +76,9 @@ func TestLargeCluster(t *testing.T) {
 	partitions := map[bool]int{false: 20_000, true: 5000}[testing.Short()]
 	c := balancetest.Large(51, 6, partitions, 1)
 	p, after := judged(t, "first", c)
+	if b := BenefitOf(c.Snapshot()); len(b.Filled) != 6 {
+		t.Errorf("the benefit is %+v", b)
+	}
 	if outside, least := after.Outside(), c.LeastBytes(); outside > 0 || p.Bytes > least+least/10 {
 		t.Errorf("%d loads stay outside, and %d bytes are copied where %d are needed", outside, p.Bytes, least)
 	}

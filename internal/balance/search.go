@@ -9,6 +9,8 @@ const (
 	// A search evaluates at most so many changes. That bounds its time without a clock, which would make proposals differ.
 	baseEffort       = 30_000_000
 	effortPerReplica = 130
+	// A brief search gets one part in briefShare of that. The largest gains come first, so it finds out whether there are any.
+	briefShare = 20
 	// exactItems is up to how many items descend makes only the best change. Beyond it, three quarters of the best score are enough.
 	exactItems = 5000
 	// Of more items, descend follows up one in window, until their scores are half of the best that it has left out. Scoring all items
@@ -68,6 +70,9 @@ func (m *model) improve(loads []load, stages ...func() bool) (gain int64) {
 	m.searched, m.effort = loads, baseEffort
 	for i := range m.brokers {
 		m.effort += m.brokers[i].load[replicaLoad] / piece * effortPerReplica
+	}
+	if m.options.brief {
+		m.effort /= briefShare
 	}
 	start := m.unevenness(loads)
 	for i := 0; i < len(stages); i++ {

@@ -104,7 +104,7 @@ func Summarize(d *snapshot.Document, limit int) (Report, error) {
 	if j := d.OpenJob(); j != nil { // no other job can start
 		r.Job = j.Command
 	} else {
-		r.Uneven = r.whyUneven(d)
+		r.Uneven = whyUneven(d)
 	}
 	return r, nil
 }
@@ -196,20 +196,15 @@ func (r *Report) addThrottle(kind, name string, settings map[string]string, ofJo
 	}), ofJob})
 }
 
-// whyUneven names the brokers that are empty, or else those that are outside of a band.
-func (r *Report) whyUneven(d *snapshot.Document) string {
-	var empty []int32
-	for _, b := range r.Brokers {
-		emptied := d.Job != nil && slices.Contains(d.Job.Leaving, b.ID)
-		if b.Replicas == 0 && b.Unknown == "" && r.PartitionCount > 0 && !slices.Contains(d.Drained, b.ID) && !emptied {
-			empty = append(empty, b.ID)
-		}
-	}
-	if len(empty) > 0 {
-		return brokersAre(empty) + " empty."
-	}
-	if outside := balance.Uneven(d); len(outside) > 0 {
-		return brokersAre(outside) + " far from the fair share of size, traffic, replicas or leaders."
+// whyUneven says what `balance` would improve, or returns "".
+func whyUneven(d *snapshot.Document) string {
+	switch b := balance.BenefitOf(d); {
+	case len(b.Filled) > 0:
+		return brokersAre(b.Filled) + " empty."
+	case len(b.Evened) > 0:
+		return brokersAre(b.Evened) + " far from the fair share of size, traffic, replicas or leaders."
+	case b.RackRepairs > 0:
+		return phrase.Many(b.RackRepairs, "partition") + " could be spread more evenly over the racks."
 	}
 	return ""
 }

@@ -159,7 +159,7 @@ func TestAnAnswerWithoutDirectoriesIsNoEmptyBroker(t *testing.T) {
 	}
 	r, err := Summarize(d, 1)
 	if err != nil || r.Brokers[0].Unknown != Denied || r.Brokers[1].Unknown == "" || r.Brokers[2].Unknown != "" ||
-		r.Uneven != "Broker 3 is empty." || r.Partitions[0].Bytes != snapshot.UnknownSize {
+		r.Uneven != "" || r.Partitions[0].Bytes != snapshot.UnknownSize {
 		t.Errorf("%+v, %v", r, err)
 	}
 	if _, err := Summarize(&snapshot.Document{}, 1); !errors.Is(err, ErrUnknown) {

@@ -1,0 +1,41 @@
+package balance
+
+import (
+	"slices"
+
+	"baton/snapshot"
+)
+
+// Benefit is what `balance` would improve.
+type Benefit struct {
+	Filled      []int32 // the empty brokers that get replicas
+	Evened      []int32 // the brokers with a load that is far outside of its band, and gets nearer
+	RackRepairs int     // partitions
+}
+
+// BenefitOf returns what `balance` would improve at least. It makes only the beginning of the search, so a running Baton can afford it.
+// There is no benefit in a state that Propose refuses whatever the options are.
+func BenefitOf(d *snapshot.Document) (out Benefit) {
+	m, err := newModel(d, &Options{Rate: DefaultRate, brief: true})
+	if err != nil {
+		return out
+	}
+	before := slices.Clone(m.brokers)
+	order, err := m.place()
+	if err != nil {
+		return out
+	}
+	for _, b := range m.members {
+		old := &before[b.index]
+		if old.load[replicaLoad] == 0 && b.load[replicaLoad] > 0 {
+			out.Filled = append(out.Filled, b.id)
+		}
+		if slices.ContainsFunc(allLoads, func(l load) bool { return old.distance(l) > max(startDistance, b.distance(l)) }) {
+			out.Evened = append(out.Evened, b.id)
+		}
+	}
+	for _, p := range order {
+		out.RackRepairs += int(oneIf(p.repaired))
+	}
+	return out
+}
