@@ -25,12 +25,14 @@ func (a *app) loadCommand() *cobra.Command {
 	var file string
 	var partitions bool
 	var limit int
+	var broker int32
 	c := &cobra.Command{
 		Use: "load", Short: "Show the sizes and the traffic of brokers, disks and partitions", Args: cobra.NoArgs,
 		Long: "Shows how much each broker stores and is sent, how full its disks are and when they will be full, and the five busiest\n" +
 			"partitions. It also names logs that belong to no replica, and replication throttles. Traffic is the mean of five\n" +
 			"minutes. It works with a Baton that only watches. `controller snapshot` has all partitions. Changes nothing.\n\n" + exitCodes,
-		Example: "  controller load\n  controller load --partitions --limit 200\n  controller load --snapshot cluster.json -o json",
+		Example: "  controller load\n  controller load --partitions --limit 200\n  controller load --broker 3\n" +
+			"  controller load --snapshot cluster.json -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch given := cmd.Flags().Changed("limit"); {
 			case limit < 0 || limit > mostPartitions:
@@ -39,6 +41,9 @@ func (a *app) loadCommand() *cobra.Command {
 				limit = tableRows
 			}
 			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
+				if cmd.Flags().Changed("broker") {
+					return a.printDirectories(ctx, w, file, broker, limit)
+				}
 				r, err := a.readLoad(ctx, file, limit)
 				if err != nil {
 					return err
@@ -49,6 +54,7 @@ func (a *app) loadCommand() *cobra.Command {
 	}
 	c.Flags().BoolVar(&partitions, "partitions", false, "list the 50 busiest partitions, with their replicas")
 	c.Flags().IntVar(&limit, "limit", fewPartitions, "list this `number` of partitions, at most 1000")
+	c.Flags().Int32Var(&broker, "broker", 0, "list the largest partitions in each log directory of the broker with this `id`")
 	a.snapshotFlag(c, &file)
 	a.clientFlags(c, snapshotTimeout)
 	a.watchFlags(c)

@@ -55,3 +55,17 @@ func TestLoadAdvisesBalanceOnlyIfItHelps(t *testing.T) {
 		t.Errorf("got %+v", r)
 	}
 }
+
+func TestOneFullDiskIsShown(t *testing.T) {
+	d := grownCluster().Snapshot()
+	d.Brokers[0].LogDirs = []snapshot.LogDir{{Path: "/a", TotalBytes: 500 * units.GB, UsableBytes: 20 * units.GB},
+		{Path: "/b", TotalBytes: 500 * units.GB, UsableBytes: 499 * units.GB}, {Path: "/c", Error: "KAFKA_STORAGE_ERROR"}}
+	d.Topic("audit-1").Partitions[0].Dirs = []int32{1, 0}
+	d.Topic("orders").Partitions[9].Sizes[0]++
+	proposing(t, d, "empty-broker", "3").want(t, 0, "481 GB (96%)")
+	proposing(t, d, "load", "--broker", "1", "--limit", "1").want(t, 0, "/a has 12 replicas with 480 GB", "orders-9", "11 more",
+		"/b has 1 replica with 1 GB", "audit-1-0", "/c has failed")
+	proposing(t, d, "load", "--broker", "0").want(t, 2, "broker 0 is not online")
+	d.Brokers[0].LogDirs = nil
+	proposing(t, d, "load", "--broker", "1").want(t, 3, "the sizes on broker 1 are unknown")
+}

@@ -26,15 +26,15 @@ func proposalTable(w io.Writer, p *balance.Proposal, allSteps bool, end ...strin
 func loadTable(w io.Writer, brokers []balance.Broker) {
 	var table strings.Builder
 	columns(&table, func(line func(...any)) {
-		line("BROKER", "RACK", "DISK", "IN", "REPLICAS", "LEADERS", "LEADERS' IN", "")
+		line("BROKER", "RACK", "SIZE (FULLEST DISK)", "IN", "REPLICAS", "LEADERS", "LEADERS' IN", "")
 		for _, b := range brokers {
 			both := func(text func(balance.Loads) string) string { return arrow(text(b.Now), text(b.Then)) }
 			line(b.ID, cmp.Or(printable(b.Rack), "-"),
 				both(func(l balance.Loads) string {
-					if b.CapacityBytes < units.KB {
+					if b.CapacityBytes == 0 {
 						return units.Size(l.Bytes)
 					}
-					return fmt.Sprintf("%s (%d%%)", units.Size(l.Bytes), (l.UsedBytes+b.CapacityBytes/200)/(b.CapacityBytes/100))
+					return fmt.Sprintf("%s (%d%%)", units.Size(l.Bytes), l.FullestPercent)
 				}),
 				both(func(l balance.Loads) string { return units.Rate(l.BytesIn) }),
 				both(func(l balance.Loads) string { return fmt.Sprint(l.Replicas) }),

@@ -49,7 +49,9 @@ type Loads struct {
 	Replicas      int64 `json:"replicas"`
 	LeaderBytesIn int64 `json:"leaderBytesIn"`
 	Leaders       int64 `json:"leaders"`
-	outside       int
+	// FullestPercent is how full its fullest disk is. It is absent if the capacity is unknown.
+	FullestPercent int64 `json:"fullestPercent,omitempty"`
+	outside        int
 }
 
 // Step is the reassignment of one partition.
@@ -81,7 +83,10 @@ func (m *model) loads() []Loads {
 		out[i] = Loads{Bytes: b.load[diskLoad], BytesIn: b.load[inLoad], Replicas: b.load[replicaLoad] / piece,
 			LeaderBytesIn: b.load[leaderInLoad], Leaders: b.load[leaderLoad] / piece}
 		for _, d := range b.disks {
-			out[i].UsedBytes += oneIf(d.total > 0) * max(d.used, 0)
+			if used := max(d.used, 0); d.total > 0 {
+				out[i].UsedBytes += used
+				out[i].FullestPercent = max(out[i].FullestPercent, (mulDiv(used, 200, d.total)+1)/2)
+			}
 		}
 		for _, l := range allLoads {
 			out[i].outside += int(oneIf(b.distance(l) > 0))

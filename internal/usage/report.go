@@ -76,6 +76,9 @@ const (
 	maxValue     = 60 // characters of a throttle's value: a list of replicas grows with its topic
 )
 
+// notAsked is why the sizes of a broker are unknown that has registered after the last round.
+const notAsked = "it has not been asked yet"
+
 // ErrUnknown means that a snapshot has no load.
 var ErrUnknown = errors.New("the load is unknown: a Baton has it some seconds after its start, unless load.interval.ms is 0, " +
 	"no broker is online, or the active Baton has an older release")
@@ -124,7 +127,7 @@ func (r *Report) addBrokers(d *snapshot.Document) {
 			row.Rack = *b.Rack
 		}
 		if rows[b.ID] = row; len(row.Disks) == 0 {
-			row.Unknown = cmp.Or(b.LoadError, "it has not been asked yet")
+			row.Unknown = cmp.Or(b.LoadError, notAsked)
 		}
 	}
 	for _, p := range d.AllPartitions() {

@@ -1,0 +1,53 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"baton/admin"
+	"baton/internal/phrase"
+	"baton/internal/units"
+	"baton/internal/usage"
+)
+
+// printDirectories prints the largest replicas in each log directory of a broker.
+func (a *app) printDirectories(ctx context.Context, w io.Writer, file string, broker int32, limit int) error {
+	d, err := a.readSizes(ctx, file, nil)
+	if err != nil {
+		return err
+	}
+	if d.Broker(broker) == nil {
+		return admin.Usage("broker %d is not online: name one that `controller load` shows with its disks", broker)
+	}
+	dirs, err := usage.Directories(d, d.Broker(broker), limit)
+	if err != nil {
+		return admin.Refused("%s", printable(err.Error()))
+	}
+	return a.printTo(w, dirs, func(w io.Writer) {
+		for i, dir := range dirs {
+			if i > 0 {
+				_, _ = fmt.Fprintln(w)
+			}
+			directoryTable(w, dir)
+		}
+	})
+}
+
+func directoryTable(w io.Writer, dir usage.Directory) {
+	if dir.Error != "" {
+		_, _ = fmt.Fprintf(w, "%s has failed (%s).\n", printable(dir.Path), printable(dir.Error))
+		return
+	}
+	_, _ = fmt.Fprintf(w, "%s has %s with %s.\n", printable(dir.Path), phrase.Many(dir.ReplicaCount, "replica"), units.Size(dir.Bytes))
+	if len(dir.Replicas) == 0 {
+		return
+	}
+	columns(w, func(line func(...any)) {
+		line("PARTITION", "SIZE", "IN")
+		for _, r := range dir.Replicas {
+			line(printable(fmt.Sprintf("%s-%d", r.Topic, r.Partition)), units.Size(r.Bytes), units.Rate(r.BytesIn))
+		}
+	})
+	andMore(w, dir.ReplicaCount-len(dir.Replicas), "--limit lists more")
+}
