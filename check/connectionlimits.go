@@ -17,6 +17,7 @@ import (
 
 	"baton/internal/acl"
 	"baton/internal/parallel"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 
@@ -155,7 +156,7 @@ func (e *evaluation) connectionRates() {
 			e.add(Warn, item, "correct the znode, or allow Baton to read it", "it is unknown whether brokers throttle Baton: %s", rate.Err)
 		case rate.Path != "" && rate.PerSecond < ampleRate:
 			fix := fmt.Sprintf("kafka-configs --bootstrap-server %s --alter --entity-type ips --entity-name %s --add-config %s=%d",
-				e.Relays[0].Addr, acl.HostText(from), item, ampleRate)
+				phrase.Quote(e.Relays[0].Addr), acl.HostText(from), item, ampleRate)
 			e.add(Warn, item, fix, "brokers accept %d new connections a second from this host, %s (%s); Baton opens one for each login "+
 				"that it relays, and its own new connections count against the same quota", rate.PerSecond, from, rate.Path)
 		}

@@ -74,7 +74,8 @@ func (e *evaluation) topics() {
 	t := e.Topics
 	text := fmt.Sprintf("%s, %s", phrase.Count(t.Count, "topic"), phrase.Count(t.Partitions, "partition"))
 	if n := len(e.Offline.Partitions); n > 0 {
-		e.add(Warn, "topics", "start the brokers with their in-sync replicas, or repair their log directories; once Baton is active, `controller explain "+names[0]+"` says what else can be done",
+		e.add(Warn, "topics", "start the brokers with their in-sync replicas, or repair their log directories; "+
+			"once Baton is active, `"+phrase.Explain(names[0])+"` says what else can be done",
 			"%s; %d offline: %s", text, n, joinFirst(names))
 		return
 	}

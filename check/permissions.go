@@ -265,15 +265,16 @@ func (e *evaluation) grantTo(principal string, hosts, operations []string, resou
 	}
 	var b strings.Builder
 	if c.ZooKeeperLogin != nil {
-		b.WriteString("KAFKA_OPTS=-Djava.security.auth.login.config=" + shellWord(c.JAASFile) + " ")
+		b.WriteString("KAFKA_OPTS=-Djava.security.auth.login.config=" + phrase.Quote(c.JAASFile) + " ")
 	}
-	fmt.Fprintf(&b, "kafka-acls --authorizer-properties zookeeper.connect=%s --add --allow-principal %s", shellWord(strings.Join(c.ZooKeeperServers, ",")+c.ZooKeeperChroot), shellWord(principal))
+	fmt.Fprintf(&b, "kafka-acls --authorizer-properties zookeeper.connect=%s --add --allow-principal %s",
+		phrase.Quote(strings.Join(c.ZooKeeperServers, ",")+c.ZooKeeperChroot), phrase.Quote(principal))
 	if c.ZooKeeperTLS() != nil {
 		b.WriteString(" --zk-tls-config-file server.properties")
 	}
 	for _, h := range hosts {
 		if h != "" {
-			b.WriteString(" --allow-host " + h)
+			b.WriteString(" --allow-host " + phrase.Quote(h))
 		}
 	}
 	for _, o := range operations {
@@ -287,14 +288,6 @@ func (e *evaluation) otherAuthorizer() bool {
 	return e.Config.AuthorizerKind() == config.OtherAuthorizer || slices.ContainsFunc(e.Brokers, func(b Broker) bool {
 		return config.KindOfAuthorizer(b.Configs[AuthorizerKey]) == config.OtherAuthorizer
 	})
-}
-
-// shellWord quotes a word for a shell if it needs that.
-func shellWord(s string) string {
-	if strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789:/.,_-=@%+") == "" {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 // protection checks that Baton protects znodes exactly if the brokers do.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/phrase"
 	"baton/measure"
 	"baton/zkstore"
 )
@@ -70,13 +71,13 @@ func (e *evaluation) consumerQuota() {
 
 // quotaOverride returns the command that gives Baton a quota of its own, with the highest precedence.
 func (e *evaluation) quotaOverride() string {
-	target := "--zookeeper " + shellWord(strings.Join(e.Config.ZooKeeperServers, ",")+e.Config.ZooKeeperChroot)
+	target := "--zookeeper " + phrase.Quote(strings.Join(e.Config.ZooKeeperServers, ",")+e.Config.ZooKeeperChroot)
 	for _, b := range e.Brokers {
 		if _, served := b.APIs[kmsg.AlterClientQuotas.Int16()]; served { // from 2.6 on; the tool of 3.0 has no other way
-			target = "--bootstrap-server " + b.Addr
+			target = "--bootstrap-server " + phrase.Quote(b.Addr)
 			break
 		}
 	}
 	return fmt.Sprintf("kafka-configs %s --alter --entity-type users --entity-name %s --entity-type clients --entity-name %s "+
-		"--add-config consumer_byte_rate=%d", target, shellWord(e.quotaUser()), measure.ClientID, ampleQuota)
+		"--add-config consumer_byte_rate=%d", target, phrase.Quote(e.quotaUser()), measure.ClientID, ampleQuota)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unique"
 
+	"baton/internal/phrase"
 	"baton/internal/sensitive"
 )
 
@@ -106,7 +107,8 @@ func (l *loader) warnSecrets(file string, brokers bool) {
 }
 
 func (l *loader) warnReadable(file string, keys []string, what string) {
-	l.warn(SeverityWarn, keys, "%s contains %s, and every user of this host can read it; to prevent that, run `chmod o-r %s`", file, what, file)
+	l.warn(SeverityWarn, keys, "%s contains %s, and every user of this host can read it; to prevent that, run `chmod o-r %s`",
+		file, what, phrase.Quote(file))
 }
 
 // readableByAll reports whether every user can read a file: the file's mode and those of all directories above allow it.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"baton/cluster"
+	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
@@ -72,7 +73,8 @@ func (lc *logComparisons) noLeaderYet(id partition.ID, p *cluster.Partition, c *
 	if c.reason != d.Why {
 		c.reason = d.Why
 		lc.m.note(Note{Kind: NoteAlarm, Partition: id, Broker: -1, Offline: true, Text: fmt.Sprintf("%v has no leader: %s (%s). Bring back the old disk, or accept the loss: "+
-			"controller elect unclean %v --candidate longest", id, d.Why, recovery.DescribeLogs(c.live(p.VisibleAssignment().Replicas)), id)})
+			"controller elect unclean %v --candidate longest", id, d.Why, recovery.DescribeLogs(c.live(p.VisibleAssignment().Replicas)),
+			phrase.Quote(id.String()))})
 	}
 }
 

@@ -208,7 +208,8 @@ func acceptTopics(flag string, topics map[string]bool) string {
 	if len(topics) > maxExamples {
 		return flag + " TOPIC for each of these topics"
 	}
-	return strings.Join(phrase.Each(slices.Sorted(maps.Keys(topics)), func(name string) string { return flag + " " + name }), " ")
+	accept := func(name string) string { return flag + " " + phrase.Quote(name) }
+	return strings.Join(phrase.Each(slices.Sorted(maps.Keys(topics)), accept), " ")
 }
 
 // topicReason is a reason with the topics that it concerns.

@@ -80,7 +80,7 @@ func (a *app) main(ctx context.Context, args []string) int {
 
 // stderrf writes a message to standard error. Results go to a.out.
 func (a *app) stderrf(format string, args ...any) {
-	_, _ = fmt.Fprintln(a.errs, a.named(fmt.Sprintf(format, args...)))
+	_, _ = fmt.Fprintln(a.errs, a.text(fmt.Sprintf(format, args...)))
 }
 
 const exitCodes = `Exit codes: 0 success, 1 failure, 2 usage error, 3 refused as unsafe, 4 partly done, 5 ZooKeeper or Baton unreachable.`

@@ -68,7 +68,7 @@ func (a *app) checkTable(w io.Writer, r check.Report) {
 	colors := map[check.Level]string{check.OK: green, check.Warn: yellow, check.Fail: red}
 	for _, f := range r.Findings {
 		level := a.paint(colors[f.Level], fmt.Sprintf("%-4s", strings.ToUpper(string(f.Level))))
-		_, _ = fmt.Fprintf(w, "%s  %-*s  %s\n", level, width, f.Item, f.Detail)
+		_, _ = fmt.Fprintf(w, "%s  %-*s  %s\n", level, width, printable(f.Item), printable(f.Detail))
 		if f.Fix != "" {
 			_, _ = fmt.Fprintf(w, "%*s  -> %s\n", width+6, "", f.Fix)
 		}

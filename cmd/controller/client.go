@@ -155,7 +155,7 @@ func (a *app) confirm(plan string) error {
 
 // askYes asks a question on the terminal, and returns an error unless the answer is yes.
 func (a *app) askYes(question string) error {
-	_, _ = fmt.Fprint(a.errs, question+" [y/N] ")
+	_, _ = fmt.Fprint(a.errs, a.text(question)+" [y/N] ")
 	answer, err := bufio.NewReader(a.in).ReadString('\n')
 	if err != nil && err != io.EOF {
 		return fmt.Errorf("cannot read the answer: %w", err)

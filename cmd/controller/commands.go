@@ -160,7 +160,7 @@ func unfinished(st admin.Status) (text string) {
 			names += fmt.Sprintf(" and %d more", n-maxNames)
 		}
 		text += "\n      Offline, because the in-sync replicas have lost records: " + names + ".\n" +
-			"      Kafka's own controller only elects a leader by an unclean election. Recover them first: controller explain " + st.LostRecords[0]
+			"      Kafka's own controller only elects a leader by an unclean election. Recover them first: " + phrase.Explain(st.LostRecords[0])
 	}
 	if st.Awaiting > 0 {
 		wait := "wait"

@@ -13,6 +13,7 @@ import (
 
 	"baton/admin"
 	"baton/explain"
+	"baton/internal/phrase"
 )
 
 // namedFlags are the flags of elections that name the new leader.
@@ -118,7 +119,7 @@ func (a *app) errMissingReplica(ctx context.Context, kind, name string) error {
 	case err != nil:
 		return err
 	case kind != "unclean":
-		return admin.Usage("elect %s %s: expected elect %s --topic %s --partition %d", kind, name, kind, topic, number)
+		return admin.Usage("elect %s %s: expected elect %s --topic %s --partition %d", kind, name, kind, phrase.Quote(topic), number)
 	case a.isUnknownTopic(ctx, topic):
 		return fmt.Errorf("unknown topic %s", topic)
 	}

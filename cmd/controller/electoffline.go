@@ -35,7 +35,7 @@ func (a *app) electOffline(ctx context.Context, cl *admin.Client, req admin.Requ
 	if f.dryRun {
 		return a.print(all, func(w io.Writer) { lossTable(w, all) })
 	}
-	lossTable(a.namedWriter(a.errs), all)
+	lossTable(a.textWriter(a.errs), all)
 	out := electOutput{Type: "UNCLEAN", Elected: []string{}, NotNeeded: []string{}, Failed: []failedElection{}}
 	var choices []admin.Choice
 	for i := range all {

@@ -94,7 +94,7 @@ func (a *app) explainOffline(ctx context.Context, w io.Writer, file string) erro
 		}
 		explainTopic(w, list[:min(len(list), tableRows)])
 		andMore(w, len(list)-tableRows, "use -o json to show all")
-		_, _ = fmt.Fprintf(w, "\nShow possible actions: controller explain %s-%d\n", list[0].Topic, list[0].Number)
+		_, _ = fmt.Fprintf(w, "\nShow possible actions: %s\n", phrase.Explain(fmt.Sprintf("%s-%d", list[0].Topic, list[0].Number)))
 	})
 }
 
@@ -102,7 +102,7 @@ func explainTopic(w io.Writer, list []*explain.Explanation) {
 	columns(w, func(line func(...any)) {
 		line("PARTITION", "LEADER", "ISR", "WHY")
 		for _, e := range list {
-			line(fmt.Sprintf("%s-%d", e.Topic, e.Number), leader(e.Leader), fmt.Sprint(e.ISR), e.Summary+prefixed("; ", printable(e.Job)))
+			line(fmt.Sprintf("%s-%d", e.Topic, e.Number), leader(e.Leader), fmt.Sprint(e.ISR), e.Summary+prefixed("; ", e.Job))
 		}
 	})
 }
@@ -125,7 +125,7 @@ func (a *app) explainTable(w io.Writer, e *explain.Explanation) {
 		}
 		line("ISR:", ints(e.ISR))
 		if e.Job != "" {
-			line("Job:", printable(e.Job))
+			line("Job:", e.Job)
 		}
 		line("min.insync.replicas:", minISR(e))
 		line("Unclean election:", fmt.Sprintf("%s (%s)", onOff(e.Unclean.Value), e.Unclean.From))

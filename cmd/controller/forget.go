@@ -88,8 +88,8 @@ func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Requ
 	if err := a.print(out, func(w io.Writer) { _, _ = fmt.Fprintln(w, out.text()) }); err != nil || len(out.Pending) == 0 {
 		return err
 	}
-	return admin.Partly("no leader was confirmed for %s (%s): `controller explain %s` says why", phrase.Many(len(out.Pending), "partition"),
-		firstNames(out.Pending), explain.Quote(out.Pending[0]))
+	return admin.Partly("no leader was confirmed for %s (%s): `%s` says why", phrase.Many(len(out.Pending), "partition"),
+		firstNames(out.Pending), phrase.Explain(out.Pending[0]))
 }
 
 // planToForget returns the plan with the job's part. That is only a hint, so a failure to read it does not prevent a recovery.
@@ -227,8 +227,8 @@ func firstNames(all []string) string { return printable(names(all[:min(len(all),
 // forgottenLines adds the forgotten brokers to the table of `status`.
 func forgottenLines(line func(...any), st admin.Status) {
 	for _, b := range st.Forgotten {
-		line("Forgotten:", printable(fmt.Sprintf("broker %d since %s by %s: %s; replicas: %d", b.ID, explain.Stamp(b.Since), b.Who,
-			cmp.Or(b.Why, "no reason given"), b.Replicas)))
+		line("Forgotten:", fmt.Sprintf("broker %d since %s by %s: %s; replicas: %d", b.ID, explain.Stamp(b.Since), b.Who,
+			cmp.Or(b.Why, "no reason given"), b.Replicas))
 	}
 }
 

@@ -34,7 +34,7 @@ func jobTable(w io.Writer, r jobReport, bar bool) {
 }
 
 func jobFacts(line func(...any), p *job.Progress, bar bool) {
-	line("Job:", printable(p.Command)+" ("+p.ID+")")
+	line("Job:", p.Command+" ("+p.ID+")")
 	line("Started:", operatorAndTime(job.Change{Who: p.Who, Why: p.Why, Since: p.Since}))
 	line("State:", jobState(p))
 	progress := fmt.Sprintf("%d %%: %s", p.Percent(), p.Summary())
@@ -107,7 +107,7 @@ func copiesTable(w io.Writer, copies []job.Copy) {
 			if c.Stuck {
 				copied += ", stuck"
 			}
-			line(fmt.Sprintf("%s-%d", printable(c.Topic), c.Partition), leader(c.From), c.To, copied)
+			line(fmt.Sprintf("%s-%d", c.Topic, c.Partition), leader(c.From), c.To, copied)
 		}
 	})
 	andMore(w, len(copies)-listedCopies, "-o json lists them")
@@ -121,7 +121,7 @@ func reassignmentsTable(w io.Writer, all []snapshot.Reassignment) {
 	columns(w, func(line func(...any)) {
 		line("TOPIC", "PARTITIONS", "PROGRESS")
 		for _, r := range all[:min(len(all), listedCopies)] {
-			line(printable(r.Topic), r.Partitions, reassignmentProgress(r))
+			line(r.Topic, r.Partitions, reassignmentProgress(r))
 		}
 	})
 	andMore(w, len(all)-listedCopies, "-o json lists all")
@@ -148,7 +148,7 @@ type jobScreen struct {
 func (s *jobScreen) show(r jobReport) error {
 	var out strings.Builder
 	if s.flags.output == "table" && !s.color {
-		s.news(s.namedWriter(&out), r)
+		s.news(s.textWriter(&out), r)
 		_, err := io.WriteString(s.out, out.String())
 		return err
 	}

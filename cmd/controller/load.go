@@ -92,7 +92,7 @@ func loadReport(w io.Writer, r *usage.Report, details bool) {
 			if b.Unknown != "" { // other replicas show the traffic of only some of its partitions
 				size, in, leadersIn = "?", "?", "?"
 			}
-			line(b.ID, printable(cmp.Or(b.Rack, "-")), size, in, leadersIn, b.Leaders, b.Replicas)
+			line(b.ID, cmp.Or(b.Rack, "-"), size, in, leadersIn, b.Leaders, b.Replicas)
 		}
 	})
 	diskTable(w, r.Brokers)
@@ -110,10 +110,10 @@ func diskTable(w io.Writer, brokers []usage.BrokerLoad) {
 		line("BROKER", "USED", "OF", "FULL", "FULL IN", "LOG DIRECTORIES")
 		for _, b := range brokers {
 			for _, d := range b.Disks {
-				paths := printable(strings.Join(d.Paths, ", "))
+				paths := strings.Join(d.Paths, ", ")
 				switch {
 				case d.Error != "":
-					line(b.ID, "?", "?", "?", "-", paths+": failed ("+printable(d.Error)+")")
+					line(b.ID, "?", "?", "?", "-", paths+": failed ("+d.Error+")")
 				case d.TotalBytes == 0:
 					line(b.ID, units.Size(d.UsedBytes), "?", "?", "-", paths)
 				default:
@@ -165,7 +165,7 @@ func busiestTable(w io.Writer, r *usage.Report, rate func(int64) string, details
 			if p.Bytes != snapshot.UnknownSize {
 				size = units.Size(p.Bytes)
 			}
-			name := printable(fmt.Sprintf("%s-%d", p.Topic, p.Partition))
+			name := fmt.Sprintf("%s-%d", p.Topic, p.Partition)
 			some(name, size, rate(p.BytesIn), rate(p.DayBytesIn), leader(p.Leader), p.Replicas)
 		}
 	})
@@ -188,7 +188,7 @@ func leftoverTable(w io.Writer, r *usage.Report) {
 			if l.Future {
 				why = "a move to this directory has stopped"
 			}
-			line(printable(fmt.Sprintf("%s-%d", l.Topic, l.Partition)), l.Broker, units.Size(l.Bytes), printable(l.Path), why)
+			line(fmt.Sprintf("%s-%d", l.Topic, l.Partition), l.Broker, units.Size(l.Bytes), l.Path, why)
 		}
 	})
 	andMore(w, r.LeftoverCount-len(shown), "these are the largest")
@@ -209,7 +209,7 @@ func throttleTable(w io.Writer, r *usage.Report) {
 			if t.Job {
 				name += ", by the job"
 			}
-			line(printable(name), printable(strings.Join(t.Settings, " ")))
+			line(name, strings.Join(t.Settings, " "))
 		}
 	})
 	andMore(w, r.ThrottleCount-len(shown), "`controller snapshot` has all")

@@ -91,16 +91,16 @@ func (a *app) namedWriter(w io.Writer) io.Writer {
 	if a.naming == nil {
 		return w
 	}
-	return &renamingWriter{a, w}
+	return &filterWriter{a.named, w}
 }
 
-type renamingWriter struct {
-	a *app
-	w io.Writer
+type filterWriter struct {
+	filter func(string) string
+	w      io.Writer
 }
 
-func (r *renamingWriter) Write(p []byte) (int, error) {
-	if _, err := io.WriteString(r.w, r.a.named(string(p))); err != nil {
+func (r *filterWriter) Write(p []byte) (int, error) {
+	if _, err := io.WriteString(r.w, r.filter(string(p))); err != nil {
 		return 0, err
 	}
 	return len(p), nil

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"text/tabwriter"
-	"unicode"
 
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/term"
@@ -23,7 +23,7 @@ func (a *app) print(v any, table func(io.Writer)) error { return a.printTo(a.out
 
 func (a *app) printTo(w io.Writer, v any, table func(io.Writer)) error {
 	if a.flags.output == "table" {
-		table(a.namedWriter(w))
+		table(a.textWriter(w))
 		return nil
 	}
 	text, err := json.MarshalIndent(v, "", "  ")
@@ -74,11 +74,11 @@ func (a *app) width() int {
 	return width
 }
 
-// columns aligns rows whose cells are separated by tabs.
+// columns aligns rows. A cell may contain anything: it stays in its row and column.
 func columns(w io.Writer, rows func(line func(cells ...any))) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	rows(func(cells ...any) {
-		_, _ = fmt.Fprintln(t, strings.Join(phrase.Each(cells, func(c any) string { return fmt.Sprint(c) }), "\t"))
+		_, _ = fmt.Fprintln(t, strings.Join(phrase.Each(cells, func(c any) string { return printable(fmt.Sprint(c)) }), "\t"))
 	})
 	_ = t.Flush()
 }
@@ -110,10 +110,14 @@ const (
 	yellow = "33"
 )
 
-func (a *app) paint(color, text string) string {
+func (a *app) paints() bool {
 	off, _ := a.lookup("NO_COLOR")
 	term, _ := a.lookup("TERM")
-	if !a.color || off != "" || term == "dumb" {
+	return a.color && off == "" && term != "dumb"
+}
+
+func (a *app) paint(color, text string) string {
+	if !a.paints() {
 		return text
 	}
 	return "\x1b[" + color + "m" + text + "\x1b[0m"
@@ -140,12 +144,24 @@ func yesNo(is bool) string {
 	return "no"
 }
 
-// printable replaces control characters, because operators and clients write parts of the texts.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
-			return unicode.ReplacementChar
+// printable is for a text that has to stay on one line outside of a table.
+func printable(text string) string { return phrase.Printable(text) }
+
+// layout matches the control characters that commands print themselves.
+var layout = regexp.MustCompile("[\n\t]|\x1b\\[(0|" + red + "|" + green + "|" + yellow + ")m")
+
+// text prepares results, messages and questions for a terminal. All of them pass through it, so no command can forget to clean a name.
+func (a *app) text(raw string) string {
+	var out strings.Builder
+	done := 0
+	for _, at := range layout.FindAllStringIndex(raw, -1) {
+		if raw[at[0]] != '\x1b' || a.paints() {
+			out.WriteString(printable(raw[done:at[0]]) + raw[at[0]:at[1]])
+			done = at[1]
 		}
-		return r
-	}, text)
+	}
+	return a.named(out.String() + printable(raw[done:]))
 }
+
+// textWriter does the same for what is written to w. Each write has whole words.
+func (a *app) textWriter(w io.Writer) io.Writer { return &filterWriter{a.text, w} }

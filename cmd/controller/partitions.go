@@ -20,7 +20,7 @@ func (a *app) partitionsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "partitions", Short: "List the partitions that need attention", Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return fmt.Errorf("unexpected %q: `controller explain %s` shows a topic", args[0], args[0])
+				return fmt.Errorf("unexpected %q: `%s` shows a topic", args[0], phrase.Explain(args[0]))
 			}
 			return nil
 		},
@@ -117,6 +117,7 @@ func partitionsTable(w io.Writer, l *snapshot.PartitionList, states []snapshot.P
 	})
 	andMore(w, l.Total-len(l.Partitions), "use --limit 0 to show all")
 	if l.Partitions[0].States[0] == snapshot.Offline {
-		_, _ = fmt.Fprintf(w, "\nShow the cause and possible actions: controller explain %s-%d\n", l.Partitions[0].Topic, l.Partitions[0].Number)
+		_, _ = fmt.Fprintf(w, "\nShow the cause and possible actions: %s\n",
+			phrase.Explain(fmt.Sprintf("%s-%d", l.Partitions[0].Topic, l.Partitions[0].Number)))
 	}
 }

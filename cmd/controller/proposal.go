@@ -116,9 +116,9 @@ func (a *app) readSizes(ctx context.Context, file string, leaving []int32) (*sna
 // proposalError gives an error of package balance its exit code.
 func proposalError(err error) error {
 	if e, ok := errors.AsType[*balance.Error](err); ok && e.Usage {
-		return admin.Usage("%s", printableLines(e.Text))
+		return admin.Usage("%s", e.Text)
 	}
-	return admin.Refused("%s", printableLines(err.Error()))
+	return admin.Refused("%s", err.Error())
 }
 
 // whyNoJob reports whether the command only prints its proposal. why says that to the operator, unless the flags do.
@@ -162,7 +162,7 @@ type startedProposal struct {
 // startProposal shows a proposal, and starts its plan.
 func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapshot.Document, plan balance.Plan) error {
 	if a.flags.output == "table" {
-		proposalTable(a.namedWriter(a.out), p, false)
+		proposalTable(a.textWriter(a.out), p, false)
 	} else {
 		a.stderrf("%s", strings.Join(proposalSummary(p), "\n"))
 	}
@@ -221,9 +221,4 @@ func (a *app) proposalProgress(now func() time.Time) func(activity string, outsi
 			last = t
 		}
 	}
-}
-
-// printableLines is printable for a text of several lines.
-func printableLines(text string) string {
-	return strings.Join(phrase.Each(strings.Split(text, "\n"), printable), "\n")
 }

@@ -29,7 +29,7 @@ func loadTable(w io.Writer, brokers []balance.Broker) {
 		line("BROKER", "RACK", "SIZE (FULLEST DISK)", "IN", "REPLICAS", "LEADERS", "LEADERS' IN", "")
 		for _, b := range brokers {
 			both := func(text func(balance.Loads) string) string { return arrow(text(b.Now), text(b.Then)) }
-			line(b.ID, cmp.Or(printable(b.Rack), "-"),
+			line(b.ID, cmp.Or(b.Rack, "-"),
 				both(func(l balance.Loads) string {
 					if b.CapacityBytes == 0 {
 						return units.Size(l.Bytes)
@@ -64,7 +64,7 @@ func proposalSteps(w io.Writer, steps []balance.Step, all bool) {
 			if s.Bytes > 0 {
 				copies = units.Size(s.Bytes)
 			}
-			line(i+1, fmt.Sprintf("%s-%d", printable(s.Topic), s.Partition), arrow(ints(s.Before), ints(s.After)), copies)
+			line(i+1, fmt.Sprintf("%s-%d", s.Topic, s.Partition), arrow(ints(s.Before), ints(s.After)), copies)
 		}
 	})
 	andMore(w, len(steps)-len(shown), "--dry-run lists all steps")

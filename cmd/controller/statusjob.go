@@ -24,9 +24,9 @@ func jobLines(line func(...any), j *job.Progress) {
 	if j.Result != nil {
 		state = "ended at " + explain.Stamp(time.UnixMilli(j.Result.Ended))
 	}
-	line("Job:", printable(fmt.Sprintf("%s, by %s: %s: %s -> controller job", j.Command, cmp.Or(j.Who, "an operator"), state, j.Summary())))
+	line("Job:", fmt.Sprintf("%s, by %s: %s: %s -> controller job", j.Command, cmp.Or(j.Who, "an operator"), state, j.Summary()))
 	for _, w := range j.Waits {
-		line("Job waits:", printable(w.Text))
+		line("Job waits:", w.Text)
 	}
 }
 

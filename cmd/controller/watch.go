@@ -50,7 +50,7 @@ func (a *app) watch(ctx context.Context, look func(ctx context.Context, w io.Wri
 				return nil // an interrupt ends --watch successfully
 			}
 			out.Reset()
-			_, _ = fmt.Fprintf(&out, "%s: %v\n", a.paint(red, "error"), err)
+			_, _ = fmt.Fprintf(a.textWriter(&out), "%s: %v\n", a.paint(red, "error"), err)
 		}
 		if text := out.String(); text != last {
 			last = text

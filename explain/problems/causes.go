@@ -215,7 +215,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		s.silentBroker(&c, o.broker)
 	case replicasLost:
 		c.Details = append(c.Details, "The in-sync replicas have lost records, for example with a new disk. Other replicas may lack some, too.")
-		c.Steps = step("Bring back the old disks, if you can", "this command names their brokers", "controller explain "+explain.Quote(c.Examples[0]))
+		c.Steps = step("Bring back the old disks, if you can", "this command names their brokers", phrase.Explain(c.Examples[0]))
 		if awaited := slices.DeleteFunc(slices.Sorted(maps.Keys(dm.awaited)), s.isForgotten); len(awaited) > 0 {
 			c.Steps[0].Do = "Start " + brokerNames(awaited) + ", and bring back the old disks of the others if you can"
 		}
@@ -224,7 +224,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		if e, err := explain.Partition(s.d, ids[0].Topic, ids[0].Number); err == nil {
 			c.Details = append(c.Details, shorten(c.Examples[0]+": "+e.Summary+".", maxText))
 		}
-		c.Steps = step("See what the election waits for", "", "controller explain "+explain.Quote(c.Examples[0]))
+		c.Steps = step("See what the election waits for", "", phrase.Explain(c.Examples[0]))
 	case fewReplicas:
 		c.Details = append(c.Details, "There are fewer replicas than min.insync.replicas, which brokers before Kafka 3.7 do not allow.")
 		c.Steps = step("Add replicas, or reduce min.insync.replicas", "", "")
@@ -356,7 +356,7 @@ func (s *scan) stuckReplica(c *Cause, o origin, some []partition.ID) {
 func (s *scan) uncleanElection(c *Cause, electable int) explain.Action {
 	which := "--offline"
 	if c.Effects.Offline == 1 {
-		which = explain.Quote(c.Examples[0])
+		which = phrase.Quote(c.Examples[0])
 	}
 	then := phrase.Many(electable, "partition") + verb(electable, " has", " have") + " an online replica that may lack records. This command shows how many would be lost, and asks before it elects"
 	if s.d.Controller.Watching {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"baton/explain"
+	"baton/internal/phrase"
 	"baton/snapshot"
 )
 
@@ -66,7 +67,7 @@ func (s *scan) describeOffline(g *Problem) {
 		g.Solutions = append(g.Solutions, s.forgetStep(g.Brokers[i], true))
 	}
 	elect := explain.Action{Do: "Elect a replica that is not in sync", Then: fmt.Sprintf("loses the records that only %s has; the command first shows how many", where), Loses: true,
-		Command: "controller elect unclean " + explain.Quote(g.Examples[0]) + " --candidate longest"}
+		Command: "controller elect unclean " + phrase.Quote(g.Examples[0]) + " --candidate longest"}
 	if len(g.Brokers) > 1 {
 		elect.Then = fmt.Sprintf("loses the records that only %s have; the command first shows how many", where)
 	}

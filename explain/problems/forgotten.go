@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"baton/explain"
+	"baton/internal/phrase"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -79,7 +80,7 @@ func (s *scan) forgottenBroker(c *Cause, id int32, dm *damage) {
 		c.Steps = []explain.Action{s.forgetStep(id, true)}
 	case dm.Offline > 0:
 		c.Steps = step("Delete the topics that have no other replica, and create them again", "their records are only on "+s.place(id),
-			"controller explain "+explain.Quote(c.Examples[0]))
+			phrase.Explain(c.Examples[0]))
 		c.Steps[0].Loses = true
 	}
 	if dm.RejectWrites+dm.UnderReplicated > 0 {

@@ -61,7 +61,7 @@ func (f *Facts) lostRecords() []Cause {
 	if f.MoreLosses {
 		c.Details = append(c.Details, "There were more losses than this list has room for: `controller history` has them.")
 	} else if len(ids) == 1 {
-		c.Steps[0].Command = "controller confirm-loss " + explain.Quote(c.Examples[0])
+		c.Steps[0].Command = "controller confirm-loss " + phrase.Quote(c.Examples[0])
 	}
 	return []Cause{c}
 }

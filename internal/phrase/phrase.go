@@ -1,4 +1,4 @@
-// Package phrase writes numbers and lists for readers.
+// Package phrase writes numbers, lists and names for readers.
 package phrase
 
 import (

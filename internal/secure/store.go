@@ -18,6 +18,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"baton/config"
+	"baton/internal/phrase"
 )
 
 // maxStoreSize limits what is read of a store. The trust store of a JVM has about 200 kB.
@@ -154,7 +155,8 @@ func read(s config.Store, trust bool) (*keyStore, error) {
 		return readJKS(data, s, trust)
 	case bytes.HasPrefix(data, []byte{0xCE, 0xCE, 0xCE, 0xCE}):
 		return nil, fmt.Errorf("the store has the type JCEKS, which only Java reads; convert it: "+
-			"keytool -importkeystore -srckeystore %s -srcstoretype JCEKS -destkeystore converted.p12 -deststoretype PKCS12", s.Location)
+			"keytool -importkeystore -srckeystore %s -srcstoretype JCEKS -destkeystore converted.p12 -deststoretype PKCS12",
+			phrase.Quote(s.Location))
 	case data[0] == 0x30:
 		return readPKCS12(data, s, trust)
 	}
@@ -319,7 +321,7 @@ func severalKeys(data []byte, s config.Store) (*keyStore, error) {
 	blocks, err := pkcs12.ToPEM(data, s.Password.Reveal()) //nolint:staticcheck // the only function that reads such stores
 	if err != nil {                                        // for example because it also has trusted certificates
 		return nil, fmt.Errorf("the store has several private keys, and Baton cannot read it (%w); create a store with one key: "+
-			"keytool -importkeystore -srckeystore %s -srcalias ALIAS -destkeystore one.p12 -deststoretype PKCS12", err, s.Location)
+			"keytool -importkeystore -srckeystore %s -srcalias ALIAS -destkeystore one.p12 -deststoretype PKCS12", err, phrase.Quote(s.Location))
 	}
 	var all []*x509.Certificate
 	out := &keyStore{}

@@ -16,6 +16,8 @@ import (
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
+
+	"baton/internal/phrase"
 )
 
 // Client logs in to brokers or ZooKeeper servers. Its methods can be called concurrently.
@@ -115,8 +117,9 @@ func (a *Attempt) Answer(offer []byte) (_ []byte, err error) {
 // Rejected records that the server has rejected the login, so that a later one has a new ticket. It returns what an operator can check.
 func (a *Attempt) Rejected() string {
 	a.cache.rejected(a.server, a.ticket)
-	return fmt.Sprintf("check that the server's keytab has the current key of %s (`kvno %[1]s`, `klist -kt`), that its rules for user names accept %s, and that the clocks agree",
-		a.ticket.service, a.ticket.client)
+	return fmt.Sprintf("check that the server's keytab has the current key of %s (`kvno %s`, `klist -kt`), "+
+		"that its rules for user names accept %s, and that the clocks agree",
+		a.ticket.service, phrase.Quote(a.ticket.service.String()), a.ticket.client)
 }
 
 func contextChecksum(flags byte) types.Checksum {

@@ -8,6 +8,8 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/messages"
+
+	"baton/internal/phrase"
 )
 
 var (
@@ -45,12 +47,18 @@ func compareErrors(a, b error) int { return strings.Compare(a.Error(), b.Error()
 
 // createCommands create a principal and its keytab.
 func createCommands(name Name, keytab string) string {
-	return fmt.Sprintf("run `kadmin -q \"addprinc -randkey %s\"` and `kadmin -q \"ktadd -k %s %[1]s\"`", name, keytab)
+	return "run " + kadmin("addprinc -randkey %s", name) + " and " + kadmin("ktadd -k %s %s", keytab, name)
 }
 
 // exportCommand puts the keys of a principal into a keytab.
 func exportCommand(name Name, keytab string) string {
-	return fmt.Sprintf("copy the current keytab of %s to %s, or run `kadmin -q \"ktadd -k %[2]s %[1]s\"`, which creates new keys and makes its other keytabs invalid", name, keytab)
+	return fmt.Sprintf("copy the current keytab of %s to %s, or run %s, which creates new keys and makes its other keytabs invalid",
+		name, keytab, kadmin("ktadd -k %s %s", keytab, name))
+}
+
+// kadmin returns a command for a message. In Active Directory, names of principals can have a $.
+func kadmin(query string, args ...any) string {
+	return "`kadmin -q " + phrase.QuoteWords(fmt.Sprintf(query, args...)) + "`"
 }
 
 // refusal explains the error with which a KDC has answered a request for a ticket.

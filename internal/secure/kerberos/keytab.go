@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/types"
+
+	"baton/internal/phrase"
 )
 
 // serviceKey is an entry of a keytab.
@@ -101,7 +103,8 @@ func (f *keytabFile) keysOf(name Name) (keytab, error) {
 	keys := f.keys.of(name)
 	if len(keys) == 0 {
 		return nil, &Error{Text: fmt.Sprintf("the keytab %s has no key of %s", f.path, name),
-			Fix: fmt.Sprintf("compare the option principal of Krb5LoginModule with `klist -kt %s`, or %s", f.path, exportCommand(name, f.path))}
+			Fix: fmt.Sprintf("compare the option principal of Krb5LoginModule with `klist -kt %s`, or %s",
+				phrase.Quote(f.path), exportCommand(name, f.path))}
 	}
 	return keys, nil
 }

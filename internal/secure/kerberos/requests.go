@@ -91,7 +91,8 @@ func (r *requester) logIn() (_ *ticket, err error) {
 	}
 	if len(own) == 0 {
 		return nil, &Error{Text: fmt.Sprintf("the keytab %s has no AES key of %s with a type that %s allows", r.login.KeyTab, client, r.conf.Path),
-			Fix: fmt.Sprintf("run `kadmin -q \"ktadd -k %s -e aes256-cts:normal,aes128-cts:normal %s\"`, which makes its other keytabs invalid", r.login.KeyTab, client)}
+			Fix: "run " + kadmin("ktadd -k %s -e aes256-cts:normal,aes128-cts:normal %s", r.login.KeyTab, client) +
+				", which makes its other keytabs invalid"}
 	}
 	service := granting(client.Realm, client.Realm)
 	request := messages.ASReq{KDCReqFields: newRequest(msgtype.KRB_AS_REQ, service, slices.Concat(own, others))}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/phrase"
 	"baton/zkstore"
 )
 
@@ -47,5 +48,5 @@ func Location(m zkstore.Member) string {
 	if ip, _ := netip.ParseAddr(host); err != nil || m.AdminProtocol != https || ip.IsLoopback() {
 		return m.Host
 	}
-	return m.Host + " (--address https://" + m.Admin + ")"
+	return m.Host + " (--address " + phrase.Quote("https://"+m.Admin) + ")"
 }

@@ -52,7 +52,7 @@ func (r *Reporter) fill(out *admin.Status, t *term.Term, m *planner.Machine, st 
 	}
 	if n := len(st.LostRecords); n > 0 {
 		out.InProgress = append(out.InProgress, fmt.Sprintf("partitions without a leader until an operator decides, "+
-			"because their in-sync replicas have lost records: %d, see controller explain %v", n, st.LostRecords[0]))
+			"because their in-sync replicas have lost records: %d, see %s", n, phrase.Explain(st.LostRecords[0].String())))
 	}
 	if n := othersReassigning(st.Reassigning, out.Job); n > 0 {
 		out.InProgress = append(out.InProgress, phrase.Count(n, "partition")+" being reassigned")

@@ -12,6 +12,7 @@ import (
 
 	"baton/controller"
 	"baton/epoch"
+	"baton/internal/phrase"
 	"baton/node/internal/record"
 	"baton/partition"
 	"baton/planner"
@@ -213,12 +214,12 @@ func (o *observer) denied(broker int32) {
 	if o.denying[broker] = true; len(o.denying) > 1 {
 		return // one ACL is missing for all of them
 	}
-	c := o.Env.Config()
+	principal := cmp.Or(o.Security.OwnPrincipal(o.Env.Config()), "User:NAME")
 	text := fmt.Sprintf("broker %d denies the controller's requests, so it does not learn which partitions it leads: "+
 		"Baton's principal, %[2]s, has no ClusterAction permission. Requests are repeated until it has. "+
 		"Run `controller check` on this host, which prints the command, or "+
-		"kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %[2]s --operation ClusterAction --cluster",
-		broker, cmp.Or(o.Security.OwnPrincipal(c), "User:NAME"))
+		"kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %[3]s --operation ClusterAction --cluster",
+		broker, principal, phrase.Quote(principal))
 	o.Alarms.Raise(record.Alarm{Text: text, Cause: record.Denied})
 }
 
