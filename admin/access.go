@@ -62,6 +62,10 @@ func (s *Server) authorized(over transport, rt Route) http.Handler {
 			return
 		}
 		w.Header().Set("X-Content-Type-Options", "nosniff")
+		if err := checkURI(r.URL.RequestURI()); err != nil {
+			writeError(w, http.StatusBadRequest, err)
+			return
+		}
 		if r.Method == http.MethodPost {
 			r.Body = http.MaxBytesReader(w, r.Body, rt.maxBody)
 		}

@@ -1,12 +1,10 @@
 package admin
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 
@@ -14,8 +12,6 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"baton/internal/balance"
-	"baton/internal/jsontext"
-	"baton/internal/plaintext"
 )
 
 // Line is one line of the response to a command. All lines but the last have only Progress. The last one has the Result, or Error and
@@ -141,7 +137,7 @@ func urgentCommand(name string, do commandFunc) handler {
 func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request, name string, run func(body, func(string)) (any, error)) {
 	b, err := readBody(r.Body)
 	if err != nil {
-		writeError(w, http.StatusBadRequest, err)
+		refuseBody(w, r, err)
 		return
 	}
 	log := s.log.With(zap.String("command", name), zap.String("who", sender(r.Context(), b.Who)), zap.String("why", b.Why))
@@ -185,18 +181,6 @@ func (s *Server) run(ctx context.Context, do commandFunc, b body, progress func(
 	defer s.reports.Outdate()
 	b.Who = sender(ctx, b.Who)
 	return do(s, ctx, b, progress)
-}
-
-func readBody(r io.Reader) (body, error) {
-	var b body
-	text, err := io.ReadAll(plaintext.NewReader(r))
-	if err == nil && len(bytes.TrimSpace(text)) > 0 {
-		err = jsontext.Strict(text, &b)
-	}
-	if err != nil {
-		return b, Usage("invalid request body: %w", err)
-	}
-	return b, nil
 }
 
 // startCommand starts a command. If another one is running, it returns its name.

@@ -135,6 +135,9 @@ func TestReference(t *testing.T) {
 		"New keys may be added at any time. Times are UTC.\n\n" +
 		"A standby forwards questions about the cluster to the active Baton. If that accepts connections from its own host only, the response names the host. A query may take 30 s, and a forwarded one 2 min.\n\n" +
 		"Errors have another status than 200 and a body like `{\"error\": \"unknown topic x\", \"kind\": \"usage\"}`. The kinds are `usage`, `refused`, `unreachable`, `busy`, `partly` and `failed`.\n\n" +
+		"A request that exceeds a limit is refused with status 400 while it is read. A body may have 64 KiB, one that lists partitions 8 MiB, " +
+		"and that of a job 48 MiB. A job may have 100,000 steps with 1,000,000 replicas, a list of losses 200,000 partitions, any other list " +
+		"1,000 elements, and a query 10,000 parameters.\n\n" +
 		"A command (`POST`) needs the header `Content-Type: application/json`. `who` and `why` are recorded. The response has one JSON object per line: first the progress, and in the last line `done`, " +
 		"with `result`, or with `error` and `kind`.\n\n| request | response or effect | parameters, or an example of the body |\n|---|---|---|\n")
 	api := newOpenAPI()

@@ -62,7 +62,7 @@ func limitWriting(w http.ResponseWriter) (end func()) {
 // Snapshot returns the cluster state with the given topics, or with all topics if none are given.
 func (c *Client) Snapshot(ctx context.Context, topics ...string) (*snapshot.Document, error) {
 	path := PathSnapshot
-	if len(topics) > 0 {
+	if len(topics) > 0 && len(topics) <= maxParameters { // for more, the snapshot has all topics
 		path += "?" + url.Values{"topic": topics}.Encode()
 	}
 	return c.snapshotAt(ctx, path)

@@ -44,8 +44,8 @@ func Unmarshal(data []byte, v any) error { return explain(data, v, json.Unmarsha
 // Strict is Unmarshal for a text in which an unknown key is an error.
 func Strict(data []byte, v any) error {
 	return explain(data, v, func(data []byte, v any) error {
-		if err := json.Unmarshal(data, new(json.RawMessage)); err != nil { // a Decoder would ignore the text after the document
-			return err
+		if !json.Valid(data) { // a Decoder would ignore the text after the document
+			return json.Unmarshal(data, new(json.RawMessage))
 		}
 		d := json.NewDecoder(bytes.NewReader(data))
 		d.DisallowUnknownFields()
