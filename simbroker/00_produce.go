@@ -87,13 +87,12 @@ func (w *produceWait) set(err *kerr.Error) {
 	w.call.closeOne()
 }
 
-// finish returns an error because the broker no longer leads the partition.
-func (w *produceWait) finish(_ *process, r *replica) {
-	if r.offline {
-		w.set(kerr.KafkaStorageError)
-		return
+// failProduces answers the waiting Produce requests, because the broker no longer leads the partition.
+func (r *replica) failProduces(err *kerr.Error) {
+	for _, w := range r.produces {
+		w.set(err)
 	}
-	w.set(kerr.NotLeaderForPartition)
+	r.produces = nil
 }
 
 // append appends to a partition that this broker leads.

@@ -71,6 +71,8 @@ func (p *process) stopOne(id partition.ID, epoch int32, del bool) int16 {
 	switch {
 	case r.offline && (del || p.kafka >= v2_6):
 		return kerr.KafkaStorageError.Code
+	case r.offline: // on newer brokers, these requests wait for their time-out [observed 2.4.1, 2.8.2]
+		r.failProduces(kerr.KafkaStorageError)
 	case epoch == epochDuringDelete || epoch == epochUnknown:
 	case epoch < r.leaderEpoch, epoch == r.leaderEpoch && p.kafka < v3_4_1: // KAFKA-13972
 		return kerr.FencedLeaderEpoch.Code

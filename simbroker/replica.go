@@ -8,6 +8,7 @@ import (
 
 	"baton/partition"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -99,10 +100,10 @@ func (p *process) topicIDOf(r *replica) [16]byte {
 	return [16]byte{}
 }
 
-// markOffline takes a replica offline until the process restarts.
+// markOffline takes a replica offline until the process restarts. Produce requests that wait for replication go on waiting; see stopOne.
 func (p *process) markOffline(r *replica) {
-	r.offline = true
-	p.release(r, idle)
+	r.offline, r.role, r.pending, r.followers = true, idle, nil, nil
+	p.wake(r.id)
 	r.log, r.dir = nil, nil
 }
 
@@ -131,10 +132,7 @@ func (p *process) release(r *replica, to role) {
 	r.role = to
 	if was == leading && to != leading {
 		r.pending, r.followers = nil, nil
-		for _, w := range r.produces {
-			w.finish(p, r)
-		}
-		r.produces = nil
+		r.failProduces(kerr.NotLeaderForPartition)
 	}
 	p.wake(r.id)
 }

@@ -296,10 +296,13 @@ func (o *Outbox) mustWait(broker int32, q *brokerQueue, t *cluster.Topic, p *clu
 	return q.delayed[id].until > o.now || q.removals[id] != nil && !q.stopsLeading(broker, p)
 }
 
-// dropStopReplicas drops the StopReplica entries of replicas that are not assigned to the broker any more, or that it leads again.
+// dropStopReplicas drops the StopReplica entries of replicas that are not assigned to the broker any more, that it leads again,
+// or that are online again after a storage error.
 func (o *Outbox) dropStopReplicas(broker int32, q *brokerQueue) {
 	for slot := range q.stopReplica.All() {
-		if _, p := o.image.At(slot); !p.IsVisibleOn(broker) || p.State.Leader == broker {
+		_, p := o.image.At(slot)
+		stops := o.image.ShuttingDown(broker) || slices.Contains(p.FailedDirBrokers(), broker)
+		if !stops || !p.IsVisibleOn(broker) || p.State.Leader == broker {
 			q.stopReplica.Remove(slot)
 		}
 	}

@@ -240,7 +240,9 @@ func (o *Outbox) partitionErrors(broker int32, q *brokerQueue, out *outstanding,
 				o.report(EpochKnown{broker, id})
 			}
 			continue
-		case !answered || code != 0 && code != kerr.KafkaStorageError.Code && code != kerr.InconsistentTopicID.Code:
+		case code == kerr.KafkaStorageError.Code:
+			o.stopFailedReplica(broker, q, slot)
+		case !answered || code != 0 && code != kerr.InconsistentTopicID.Code:
 			o.Retry(broker, e)
 		}
 		f.Errors = append(f.Errors, e)

@@ -1,0 +1,13 @@
+package outbox
+
+// stopFailedReplica queues a StopReplica for a replica in a failed log directory, as Kafka's controller does. On brokers 2.4 and 2.5, only
+// that ends the writes which were waiting for followers when the directory failed. Newer brokers ignore the request.
+//
+// A leader is stopped after its replacement, when it has rejected that LeaderAndIsr, too. Other replicas may have led until just before, or
+// under the previous controller.
+func (o *Outbox) stopFailedReplica(broker int32, q *brokerQueue, slot int32) {
+	mayBeOld := o.settings.LeadersWriteISR
+	if _, p := o.image.At(slot); mayBeOld && p.State.Leader != broker {
+		q.stopReplica.Add(slot)
+	}
+}
