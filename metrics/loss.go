@@ -42,3 +42,11 @@ func (s *Set) SuspicionPrevented(broker int32, guard string) {
 
 // SuspectReplaced records the time until the new leaders of a suspect's partitions have confirmed their leadership.
 func (s *Set) SuspectReplaced(d time.Duration) { s.own.replaced.WithLabelValues().Observe(d.Seconds()) }
+
+// DropBroker removes all series of a broker that has left long ago.
+func (s *Set) DropBroker(broker int32) {
+	s.ForgetBroker(broker)
+	for _, c := range []*prometheus.CounterVec{s.own.suspected, s.own.silent, s.own.falseAlarms, s.own.prevented} {
+		c.DeletePartialMatch(prometheus.Labels{"broker": id(broker)})
+	}
+}

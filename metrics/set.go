@@ -154,7 +154,7 @@ func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisec
 
 func id(broker int32) string { return strconv.FormatInt(int64(broker), 10) }
 
-// ForgetBroker removes all series of a broker that is no longer registered.
+// ForgetBroker removes the series of a broker that is no longer registered, except the counters that say how it has ended.
 func (s *Set) ForgetBroker(broker int32) {
 	b := id(broker)
 	s.kafka.queueSize.DeleteLabelValues(b)

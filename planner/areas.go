@@ -13,8 +13,9 @@ type area interface {
 	tick()                   // handles the passage of time
 	forgetTopic(name string) // the topic was deleted, or another one of its name was created
 	forgetPartition(id partition.ID, p *cluster.Partition)
-	verify(*violations) // see invariants.go
-	answerCalls()       // at the end of each step: answers the calls whose outcome is known now
+	dropBroker(id int32) // see departed_brokers.go
+	verify(*violations)  // see invariants.go
+	answerCalls()        // at the end of each step: answers the calls whose outcome is known now
 }
 
 // base has the machine that the areas belong to, and default methods that do nothing.
@@ -24,6 +25,7 @@ func (base) answerCalls()                                     {}
 func (b *base) reset(m *Machine)                              { b.m = m }
 func (base) verify(*violations)                               {}
 func (base) tick()                                            {}
+func (base) dropBroker(int32)                                 {}
 func (base) forgetTopic(string)                               {}
 func (base) forgetPartition(partition.ID, *cluster.Partition) {}
 

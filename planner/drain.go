@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/departed"
 	"baton/internal/rate"
 	"baton/isr"
 	"baton/partition"
@@ -124,6 +125,13 @@ func (dr *drains) change(token uint64, c ChangeDrained) {
 		next[b.ID] = b
 	}
 	for _, id := range c.Undrain {
+		delete(next, id)
+	}
+	// Operators rarely end the drain of a broker that they have removed.
+	removed := slices.DeleteFunc(sortedKeys(next), func(id int32) bool {
+		return dr.m.image.Broker(id) != nil || dr.m.image.HostedBy(id).Len() > 0
+	})
+	for _, id := range departed.Excess(removed, func(id int32) int64 { return next[id].Since }) {
 		delete(next, id)
 	}
 	list := make([]DrainedBroker, 0, len(next))

@@ -281,6 +281,7 @@ func (m *Machine) tick() {
 		a.tick()
 	}
 	m.work.dropEmpty()
+	m.dropDepartedBrokers()
 	if m.now >= m.rereadAt {
 		m.rereadAt = m.now + 30_000
 		m.stateReads.rereadUnparsable()

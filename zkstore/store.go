@@ -287,6 +287,11 @@ func (st *Store) readBrokers(ctx context.Context) (planner.BrokersChanged, map[s
 		st.s.lastValid.Store(names[i], b)
 		out.Brokers = append(out.Brokers, b)
 	}
+	for name := range st.s.lastValid.Range {
+		if _, registered := stamps[name.(string)]; !registered {
+			st.s.lastValid.Delete(name)
+		}
+	}
 	return out, stamps, nil
 }
 

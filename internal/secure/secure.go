@@ -38,14 +38,15 @@ type Metrics interface {
 
 // Listeners  has the stores of all listeners. Its methods can be called concurrently.
 type Listeners struct {
-	log       *zap.Logger
-	metrics   Metrics // may be nil
-	named     map[string]*listener
-	kerberos  *kerberos.Logins
-	oauth     map[string]*oauth.Client                        // by oauth.Settings.Listener
-	connect   func(context.Context, string) (net.Conn, error) // to token endpoints
-	legacy    sync.Map                                        // hosts whose certificate has no SAN, which is logged once
-	reloading sync.Mutex                                      // one reload at a time
+	log         *zap.Logger
+	metrics     Metrics // may be nil
+	named       map[string]*listener
+	kerberos    *kerberos.Logins
+	oauth       map[string]*oauth.Client                        // by oauth.Settings.Listener
+	connect     func(context.Context, string) (net.Conn, error) // to token endpoints
+	legacy      sync.Map                                        // hosts whose certificate has no SAN, which is logged once
+	legacyHosts atomic.Int64                                    // counts them
+	reloading   sync.Mutex                                      // one reload at a time
 }
 
 type listener struct {
@@ -359,8 +360,14 @@ func (l *Listeners) ClientConfig(listener, host string) (*tls.Config, error) {
 	return c, nil
 }
 
+// maxLegacyHosts limits Listeners.legacy in clusters whose brokers start on ever new hosts.
+const maxLegacyHosts = 2000
+
 func (l *Listeners) hasNoSAN(host string, c *x509.Certificate) {
 	if _, logged := l.legacy.LoadOrStore(host, true); !logged {
+		if l.legacyHosts.Add(1)%maxLegacyHosts == 0 {
+			l.legacy.Clear()
+		}
 		l.log.Warn("a certificate has no SAN, so its common name was compared with the host; issue it again with a SAN",
 			zap.String("host", host), zap.Stringer("subject", c.Subject))
 	}

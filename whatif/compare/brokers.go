@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/departed"
 	"baton/whatif/observed"
 )
 
@@ -132,13 +133,20 @@ func (bs *brokers) failedDirAt(r *registration, before time.Time) time.Time {
 // maxFailedDirs is how many reports of failed log directories are kept.
 const maxFailedDirs = 1000
 
-// forget drops registrations that have ended before a time, except for the last one of each broker.
+// forget drops registrations that have ended before a time, except for the last one of each broker that is still remembered.
 func (bs *brokers) forget(before time.Time) {
+	var left []int32
 	for id, all := range bs.registrations {
 		for len(all) > 1 && all[0].until.Before(before) {
 			all = all[1:]
 		}
 		bs.registrations[id] = all
+		if all[0].end != open && all[0].until.Before(before) {
+			left = append(left, id)
+		}
+	}
+	for _, id := range departed.Excess(left, func(id int32) int64 { return bs.registrations[id][0].end }) {
+		delete(bs.registrations, id)
 	}
 	bs.failedDirs = bs.failedDirs[max(0, len(bs.failedDirs)-maxFailedDirs):]
 }

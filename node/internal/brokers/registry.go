@@ -33,12 +33,12 @@ type Registry struct {
 
 	mu    sync.Mutex
 	table table
-	// compared has the differences between the brokers' settings and Baton's that were logged.
-	compared map[string]bool
+	// compared has the differences between the brokers' settings and Baton's that were logged, each with the last broker that had it.
+	compared map[string]int32
 }
 
 // New returns a registry without brokers. Watch fills it.
-func New(o Options) *Registry { return &Registry{Options: o, compared: map[string]bool{}} }
+func New(o Options) *Registry { return &Registry{Options: o, compared: map[string]int32{}} }
 
 // Changed returns a channel that is closed when brokers have registered, gone offline or replied.
 func (r *Registry) Changed() <-chan struct{} { return r.changed.Changed() }

@@ -26,7 +26,7 @@ type table struct {
 	logins Logins
 }
 
-// broker is what is known of one broker id. It is kept while the broker is offline.
+// broker is what is known of one broker id. It is kept while the broker is offline; see dropDeparted.
 type broker struct {
 	registration *registration // nil while the broker is not registered
 	offline      time.Time     // since when it is missing in /brokers/ids; zero: it is not

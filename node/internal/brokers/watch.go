@@ -41,6 +41,7 @@ func (r *Registry) Watch(ctx context.Context, s session.Session, listed func([]c
 			for _, id := range offline {
 				r.Versions(id, nil)
 			}
+			r.dropDeparted(time.Now())
 			listed(registered)
 			r.changed.Notify()
 			for _, b := range ask {
@@ -135,8 +136,8 @@ func (r *Registry) compareSettings(b check.Broker) {
 	users := r.Env.Config().CompareKerberos(b.Configs)
 	for _, d := range append(r.Env.Config().CompareWithBroker(b.Configs), users...) {
 		r.mu.Lock()
-		known := r.compared[d.Key+"="+d.Theirs]
-		r.compared[d.Key+"="+d.Theirs] = true
+		_, known := r.compared[d.Key+"="+d.Theirs]
+		r.compared[d.Key+"="+d.Theirs] = b.ID
 		r.mu.Unlock()
 		if known {
 			continue

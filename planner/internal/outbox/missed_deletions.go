@@ -1,25 +1,44 @@
 package outbox
 
-import "baton/partition"
+import (
+	"maps"
+	"slices"
+
+	"baton/partition"
+)
 
 // A topic may be deleted while a broker is offline. If the broker's process was only suspended or cut off from ZooKeeper, it still has the topic
 // in its metadata when it registers again, and would name it to clients until it restarts. So the broker is sent the deletions that it has
 // missed.
 
-const (
-	// maxMissedDeletions limits how many partitions are kept for one offline broker.
-	maxMissedDeletions = 100_000
-	// anyOfflineBroker is the key for brokers that have been offline since the claim.
-	anyOfflineBroker int32 = -1
-)
+// maxMissedDeletions is how many of the newest deleted partitions are kept, at least. At most a quarter more are.
+const maxMissedDeletions = 100_000
+
+// missedDeletions is one list of deletions for all offline brokers.
+type missedDeletions struct {
+	numbers map[partition.ID]uint64 // of the last deletion of each partition
+	last    uint64
+	// confirmed has the number up to which an offline broker has all deletions. One that was never registered under this claim has none.
+	confirmed map[int32]uint64
+}
+
+func (d *missedDeletions) add(id partition.ID) {
+	d.last++
+	if d.numbers[id] = d.last; len(d.numbers) > maxMissedDeletions+maxMissedDeletions/4 {
+		oldest := slices.Sorted(maps.Values(d.numbers))[len(d.numbers)-maxMissedDeletions]
+		maps.DeleteFunc(d.numbers, func(_ partition.ID, n uint64) bool { return n < oldest })
+	}
+}
 
 // keepMissedDeletions keeps the deletions that a broker has not confirmed, when its registration ends.
 func (o *Outbox) keepMissedDeletions(broker int32, q *brokerQueue) {
 	q.requeue()
 	o.keepRejected(broker, q)
-	o.missedDeletions[broker] = q.deletions
-	for _, id := range q.toResend {
-		o.missedDeletions[broker][id] = struct{}{}
+	o.missedDeletions.confirmed[broker] = o.missedDeletions.last
+	for _, id := range append(sorted(q.deletions), q.toResend...) {
+		if t := o.image.Topic(id.Topic); t == nil || t.Deleting || t.Partition(id.Number) == nil {
+			o.missedDeletions.add(id)
+		}
 	}
 }
 
@@ -28,11 +47,7 @@ func (o *Outbox) QueueDeletion(id partition.ID) {
 	for _, q := range o.byBroker {
 		q.deletions[id] = struct{}{}
 	}
-	for _, missed := range o.missedDeletions {
-		if len(missed) < maxMissedDeletions {
-			missed[id] = struct{}{}
-		}
-	}
+	o.missedDeletions.add(id)
 }
 
 // QueueDeletionOn has one registered broker remove a partition from its metadata.
@@ -43,14 +58,11 @@ func (o *Outbox) QueueDeletionOn(broker int32, id partition.ID) {
 // queueMissedDeletions queues the missed deletions of a broker that has registered again. If a partition exists again, the broker is sent it
 // anyway.
 func (o *Outbox) queueMissedDeletions(broker int32, q *brokerQueue) {
-	missed, seen := o.missedDeletions[broker]
-	if !seen {
-		missed = o.missedDeletions[anyOfflineBroker]
-	}
-	for id := range missed {
-		if o.image.Partition(id) == nil {
+	confirmed := o.missedDeletions.confirmed[broker]
+	for id, n := range o.missedDeletions.numbers {
+		if n > confirmed && o.image.Partition(id) == nil {
 			q.deletions[id] = struct{}{}
 		}
 	}
-	delete(o.missedDeletions, broker)
+	delete(o.missedDeletions.confirmed, broker)
 }

@@ -45,7 +45,7 @@ type Outbox struct {
 	changedNow cluster.Slots
 	elected    cluster.Slots // the partitions that got another leader during a large change; empty after it
 
-	missedDeletions map[int32]map[partition.ID]struct{} // deletions that offline brokers have missed, by broker
+	missedDeletions missedDeletions
 	rejected        map[int32][]partition.ID            // partitions that brokers rejected under their last registration
 	orphanedLogs    map[int32]map[partition.ID]struct{} // replicas that reassignments have removed while their broker was offline, by broker
 	claimedAt       clock.Millis
@@ -74,7 +74,8 @@ type Settings struct {
 func New(image *cluster.Image, self cluster.Broker, e epoch.Controller, now clock.Millis) *Outbox {
 	return &Outbox{
 		image: image, self: self, controllerEpoch: e, now: now, claimedAt: now, byBroker: map[int32]*brokerQueue{}, predecessors: map[int32][]int32{},
-		missedDeletions: map[int32]map[partition.ID]struct{}{anyOfflineBroker: {}}, rejected: map[int32][]partition.ID{}, orphanedLogs: map[int32]map[partition.ID]struct{}{},
+		missedDeletions: missedDeletions{numbers: map[partition.ID]uint64{}, confirmed: map[int32]uint64{}},
+		rejected:        map[int32][]partition.ID{}, orphanedLogs: map[int32]map[partition.ID]struct{}{},
 		earlier: map[int32]partition.State{},
 	}
 }
@@ -164,6 +165,13 @@ func (o *Outbox) Unregister(broker int32) {
 		o.keepMissedDeletions(broker, q)
 		delete(o.byBroker, broker)
 	}
+}
+
+// DropBroker drops what was kept for the next registration of an offline broker.
+func (o *Outbox) DropBroker(broker int32) {
+	delete(o.missedDeletions.confirmed, broker)
+	delete(o.rejected, broker)
+	delete(o.orphanedLogs, broker)
 }
 
 // Changed notes that there may be something new to send, because a decision has begun or ended.

@@ -1,0 +1,73 @@
+package planner_test
+
+import (
+	"fmt"
+	"reflect"
+	"testing"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/internal/departed"
+	"baton/planner"
+)
+
+// Each broker registers with a new id, leads a topic and leaves. Then the topic is removed. Broker 2 stays offline, and keeps its replica.
+func TestNothingGrowsWithDepartedBrokers(t *testing.T) {
+	w := largeTopic(t, 1, 1)
+	stays := *w.m.View().Image.Broker(1)
+	answerAll(w, planner.ChannelUp{Broker: 1, Epoch: 11, Conn: 1})
+	var sizes [2]map[string]int
+	id := int32(100)
+	for i := range sizes {
+		for range 2*departed.Max + 10 {
+			id++
+			b := cluster.Broker{ID: id, Epoch: epoch.Broker(id)}
+			topic := read(t, fmt.Sprintf("topic brief id=2 : %d,1 %[1]d 1,%d", id, id+10_000)).Topics
+			for _, ev := range []planner.Event{
+				planner.BrokersChanged{Brokers: []cluster.Broker{stays, b}},
+				planner.ChannelUp{Broker: id, Epoch: b.Epoch, Conn: 1},
+				planner.TopicsChanged{Topics: topic},
+				planner.Call{Token: uint64(id) << 32, Body: planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: id, PerSecond: 1}}}},
+				planner.Call{Token: uint64(id), Body: planner.ControlledShutdown{Broker: id, BrokerEpoch: b.Epoch}},
+				planner.BrokersChanged{Brokers: []cluster.Broker{stays}},
+				planner.ChannelDown{Broker: id, Conn: 1},
+				planner.TopicsChanged{Gone: []string{"brief"}},
+				planner.Tick{},
+			} {
+				w.now += 10_000
+				answerAll(w, ev)
+			}
+		}
+		sizes[i] = map[string]int{}
+		countEntries("Machine", reflect.ValueOf(w.m), sizes[i], map[any]bool{})
+	}
+	for path, n := range sizes[1] {
+		if n > sizes[0][path] {
+			t.Errorf("%s has grown from %d to %d entries", path, sizes[0][path], n)
+		}
+	}
+	if away := w.m.Snapshot().Away; away[0].Broker != 2 || away[len(away)-1].Broker != id {
+		t.Errorf("the broker with a replica or the last one is not remembered: %v", away)
+	}
+}
+
+// countEntries adds up the lengths of all maps that a value reaches, by their paths.
+func countEntries(path string, v reflect.Value, sizes map[string]int, seen map[any]bool) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		if key := [2]any{v.Type(), v.Pointer()}; !seen[key] {
+			seen[key] = true
+			countEntries(path, v.Elem(), sizes, seen)
+		}
+	case reflect.Map:
+		sizes[path] += v.Len()
+		for _, value := range v.Seq2() {
+			countEntries(path, value, sizes, seen)
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			countEntries(path+"."+v.Type().Field(i).Name, v.Field(i), sizes, seen)
+		}
+	default:
+	}
+}
