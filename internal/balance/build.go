@@ -69,6 +69,9 @@ func (m *model) addBrokers() {
 		}
 	}
 	image, o := m.doc.BrokerImage(), m.options
+	// One broker that hangs must not prevent a repair. If none answers, checkLoad says why.
+	avoidsSilent := len(o.Empty) > 0 && len(o.To) == 0 && !o.reviews &&
+		slices.ContainsFunc(m.doc.Brokers, func(b snapshot.Broker) bool { return len(b.LogDirs) > 0 })
 	m.brokers = make([]broker, len(ids))
 	for i, id := range ids {
 		b := &m.brokers[i]
@@ -77,6 +80,12 @@ func (m *model) addBrokers() {
 		_, b.excluded = image.MayReceive(id, cluster.Proposed)
 		if b.excluded == "" && wasEmptied(m.doc, id) && !o.reviews && !slices.Contains(o.To, id) && !slices.Contains(o.Brokers, id) {
 			b.excluded = emptied
+		}
+		if b.info != nil && b.info.LoadError != "" && !slices.Contains(o.Empty, id) {
+			m.silent = append(m.silent, id)
+			if avoidsSilent {
+				b.excluded = cmp.Or(b.excluded, "does not report its sizes")
+			}
 		}
 		switch {
 		case slices.Contains(o.Empty, id):

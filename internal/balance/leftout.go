@@ -26,7 +26,8 @@ const (
 	remote
 	reassigning
 	changesDir
-	lagging // part.lagger is out of sync
+	lagging // the replica on part.awaited is out of sync
+	silent  // part.awaited does not report its sizes
 )
 
 func (m *model) whyTopicStays(t *topic) reason {
@@ -56,10 +57,10 @@ func (m *model) whyPartitionStays(p *part) reason {
 		return reassigning
 	case m.doc.Load != nil && slices.ContainsFunc(m.doc.Load.Leftovers, stopped):
 		return changesDir
-	case !m.options.reviews && len(c.InSync) < len(p.before) && m.findLagger(p, m.outline(p)):
-		return lagging
 	case copySize(p.info) == snapshot.UnknownSize:
 		return noSize
+	case !m.options.reviews && (len(c.InSync) < len(p.before) || len(m.silent) > 0):
+		return m.whyStepWaits(p, m.outline(p))
 	}
 	return free
 }
@@ -70,17 +71,30 @@ func (p *part) jobStep(after []int32) *job.Step {
 	return &job.Step{Topic: p.topic.Name, Partition: p.info.Number, Before: p.info.Replicas, After: after}
 }
 
-// findLagger reports whether a job would not start a step because a replica is out of sync, and records that replica. The other obstacles
-// of a step are the reason offline, and the refusal of checkMinISR.
-func (m *model) findLagger(p *part, after []int32) bool {
-	c := m.conditionOf(p)
-	obstacle, lagger := p.jobStep(after).Obstacle(c)
-	if i := slices.IndexFunc(after, c.Offline.Has); i >= 0 { // this one does not catch up by itself
-		lagger = after[i]
+// whyStepWaits returns why a job would wait for a broker before it starts a step, and records that broker. The other obstacles of a step
+// are the reason offline, and the refusal of checkMinISR.
+func (m *model) whyStepWaits(p *part, after []int32) reason {
+	c, s := m.conditionOf(p), p.jobStep(after)
+	obstacle, lagger := s.Obstacle(c)
+	lost, unmeasured := slices.IndexFunc(after, c.Offline.Has), slices.IndexFunc(s.Before, m.silent.Has)
+	switch {
+	case obstacle == job.Lagging && lost >= 0:
+		p.awaited = after[lost]
+		return lagging
+	case m.options.approved: // what has begun since the operator saw the proposal, and can end by itself, only delays the step
+	case obstacle == job.Lagging:
+		p.awaited = lagger
+		return lagging
+	case unmeasured >= 0 && !s.Repairs(c):
+		p.awaited = s.Before[unmeasured]
+		return silent
 	}
-	p.lagger = lagger
-	// A follower that has fallen behind since the operator saw the proposal only delays its step.
-	return obstacle == job.Lagging && (!m.options.approved || c.Offline.Has(lagger))
+	return free
+}
+
+// mayGet reports whether a broker can get a replica of the partition. It creates no second log beside one in a failed directory.
+func (p *part) mayGet(b *broker) bool {
+	return on(p.now, b.index) < 0 && !slices.Contains(p.info.FailedDirs, b.id)
 }
 
 // outline returns the replicas after the step that the options ask for. Negative ids stand for receivers, which are not chosen yet. A move
@@ -122,6 +136,8 @@ func (m *model) skipped(p *part) Skipped {
 		s.Why, s.Remedy = "there is no leader to copy from", "`controller explain --offline` says how to get one."+again
 	case noSize:
 		s.Why, s.Remedy = "the size is unknown", "`controller load` names the brokers that do not report their sizes."
+	case silent:
+		s.Why, s.Remedy = fmt.Sprintf("broker %d does not report its sizes", p.awaited), "`controller load` says why."
 	case remote:
 		s.Why, s.Remedy = "the topic has remote storage", "`controller reassign` moves such partitions."
 	case reassigning:
@@ -129,10 +145,10 @@ func (m *model) skipped(p *part) Skipped {
 	case changesDir:
 		s.Why, s.Remedy = "a move to another log directory has stopped", "Restart the broker that `controller load` names."+again
 	case lagging:
-		s.Why = fmt.Sprintf("the replica on broker %d is not in sync", p.lagger)
+		s.Why = fmt.Sprintf("the replica on broker %d is not in sync", p.awaited)
 		s.Remedy = "Run this command again when it has caught up."
-		if m.conditionOf(p).Offline.Has(p.lagger) {
-			s.Why, s.Remedy = m.lostReplica(p, p.lagger)
+		if m.conditionOf(p).Offline.Has(p.awaited) {
+			s.Why, s.Remedy = m.lostReplica(p, p.awaited)
 		}
 	}
 	return s

@@ -78,3 +78,21 @@ func TestStepsThatCannotStartAreLeftOut(t *testing.T) {
 	_, err := plan.Check(d)
 	wantError(t, err, false, "orders-0 cannot move any more, because a log directory of broker 2 has failed")
 }
+
+func TestOnlyRepairsGoOnBesideASilentBroker(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "", "").Add("orders", gb, 0, ids{1, 2, 9}, ids{4, 2}).Snapshot()
+	d.Brokers[1].LogDirs, d.Brokers[1].LoadError = nil, "timed out"
+	o := Options{Empty: ids{4, 9}}
+	p := propose(t, d, o)
+	wantSteps(t, p, ids{1, 2, 3})
+	wantSkipped(t, p, "orders-1: broker 2 does not report its sizes")
+	wantSameJob(t, "repair", d, o, p)
+}
+
+func TestCopyDoesNotReturnToAFailedDirectory(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1}).Snapshot()
+	d.Topics[0].Partitions[0].FailedDirs = ids{2}
+	wantSteps(t, propose(t, d, Options{Empty: ids{1}}), ids{3})
+	_, err := Review(d, []Target{orders(0, 2)}, Options{}, nil)
+	wantError(t, err, false, "broker 2 has a log of orders-0 in a failed directory")
+}

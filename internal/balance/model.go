@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/internal/job"
+	"baton/isr"
 	"baton/snapshot"
 )
 
@@ -17,6 +18,7 @@ type model struct {
 	members   []*broker // the brokers that share the load
 	receivers []*broker // the members that may get replicas
 	racks     int       // how many racks the brokers that stay are in; 0 if racks do not count
+	silent    isr.Set   // the ids of the brokers that stay, and have failed to report their sizes
 	topics    []topic
 	parts     []part
 
@@ -74,7 +76,7 @@ type part struct {
 	info        *snapshot.Partition
 	named       *[]string // the log directories that a given step names; a pointer, because few have any
 	stays       reason
-	lagger      int32 // the id of the broker for whose replica a job would wait
+	awaited     int32 // the id of the broker for which a job would wait
 	leader      int32 // the index of the preferred leader in now
 	moved       int32 // the number of its last move; 0: none
 	repaired    bool  // it was moved into another rack that it needs

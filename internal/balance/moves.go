@@ -164,7 +164,7 @@ func (mv *mover) bestMove(at place, tries int) (best move, bestScore int64) {
 func (m *model) mayMove(p *part, i int, to *broker) bool {
 	from := &m.brokers[p.now[i].broker]
 	keepsRacks := to.rack == from.rack || !m.inRack(p.now, i, to.rack) || m.inRack(p.now, i, from.rack)
-	return keepsRacks && to.receives && on(p.now, to.index) < 0
+	return keepsRacks && to.receives && p.mayGet(to)
 }
 
 // extraBytes returns what it adds to the bytes that are copied if a replica takes the place of another one.

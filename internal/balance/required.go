@@ -126,7 +126,7 @@ func (m *model) bestPlace(p *part, skip int) (best replica, bestGain int64, foun
 	bestIsNew := false
 	for _, b := range m.receivers {
 		isNew := !m.inRack(p.now, skip, b.rack)
-		if bestIsNew && !isNew || on(p.now, b.index) >= 0 {
+		if bestIsNew && !isNew || !p.mayGet(b) {
 			continue
 		}
 		r := p.replicaOn(b)
@@ -172,7 +172,7 @@ func oneIf(is bool) int64 {
 func (m *model) noPlace(p *part) error {
 	var full []int32
 	for _, b := range m.receivers {
-		if on(p.now, b.index) < 0 {
+		if p.mayGet(b) {
 			full = append(full, b.id)
 		}
 	}

@@ -145,8 +145,8 @@ func (m *model) stepTo(p *part, t *Target) (*step, error) {
 	if slices.Equal(t.Replicas, p.info.Replicas) {
 		return nil, nil //nolint:nilnil // as documented
 	}
-	if (p.stays == free || p.stays == noSize) && m.findLagger(p, t.Replicas) {
-		p.stays = lagging
+	if p.stays == free || p.stays == noSize {
+		p.stays = cmp.Or(m.whyStepWaits(p, t.Replicas), p.stays)
 	}
 	return s, checkMinISR(p.topic.Topic, len(t.Replicas), len(p.before))
 }
@@ -162,6 +162,8 @@ func (m *model) replicaAt(p *part, id int32) (replica, error) {
 		return replica{}, m.unknownBroker(id)
 	case b.role == leaver:
 		return replica{}, misuse("broker %d cannot receive %s while it is emptied", id, p.name())
+	case !p.mayGet(b):
+		return replica{}, refuse("broker %d has a log of %s in a failed directory: repair it, or name another broker", id, p.name())
 	case b.excluded != "":
 		return replica{}, refuse("broker %d %s, so it cannot receive %s: %s, or name another broker", id, b.excluded, p.name(), b.remedy())
 	}
