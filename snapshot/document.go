@@ -133,6 +133,8 @@ type Away struct {
 	InOrder bool `json:"inOrder,omitempty"`
 	// Another controller was active then, so it is unknown whether it was a controlled shutdown.
 	Watched bool `json:"watched,omitempty"`
+	// Its last broker.rack, if a Baton has seen it; only if all topics were requested.
+	Rack string `json:"rack,omitempty"`
 }
 
 // Origin is the source of a setting's value.

@@ -75,7 +75,7 @@ func (m *model) addBrokers() {
 	m.brokers = make([]broker, len(ids))
 	for i, id := range ids {
 		b := &m.brokers[i]
-		*b = broker{id: id, index: int32(i), info: m.doc.Broker(id), rack: noRack}
+		*b = broker{id: id, index: int32(i), info: m.doc.Broker(id), rack: noRack, rackName: rackOf(m.doc, id)}
 		b.addDisks()
 		_, b.excluded = image.MayReceive(id, cluster.Proposed)
 		if b.excluded == "" && wasEmptied(m.doc, id) && !o.reviews && !slices.Contains(o.To, id) && !slices.Contains(o.Brokers, id) {
@@ -124,10 +124,10 @@ func (m *model) addRacks() error {
 	for i := range m.brokers {
 		switch b := &m.brokers[i]; {
 		case b.info == nil || b.role == leaver:
-		case b.rackName() == "":
+		case b.rackName == "":
 			without = append(without, b.id)
-		case !slices.Contains(names, b.rackName()):
-			names = append(names, b.rackName())
+		case !slices.Contains(names, b.rackName):
+			names = append(names, b.rackName)
 		}
 	}
 	if len(without) > 0 {
@@ -138,7 +138,7 @@ func (m *model) addRacks() error {
 	}
 	m.racks = len(names)
 	for i := range m.brokers {
-		if name := m.brokers[i].rackName(); name != "" {
+		if name := m.brokers[i].rackName; name != "" {
 			if !slices.Contains(names, name) {
 				names = append(names, name)
 			}
@@ -148,11 +148,15 @@ func (m *model) addRacks() error {
 	return nil
 }
 
-func (b *broker) rackName() string {
-	if b.info == nil || b.info.Rack == nil {
-		return ""
+// rackOf returns the rack of a broker, which may be offline, or "".
+func rackOf(d *snapshot.Document, id int32) string {
+	if b := d.Broker(id); b != nil && b.Rack != nil {
+		return *b.Rack
 	}
-	return *b.info.Rack
+	if i := slices.IndexFunc(d.Away, func(a snapshot.Away) bool { return a.ID == id }); i >= 0 {
+		return d.Away[i].Rack
+	}
+	return ""
 }
 
 func (m *model) addPartitions() error {

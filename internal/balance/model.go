@@ -52,6 +52,7 @@ type broker struct {
 	excluded string // why it may not receive replicas: "is drained"
 	receives bool
 	rack     int32
+	rackName string // of an offline broker: its last one
 	disks    []disk
 	diskOf   []int16 // by the index of a log directory
 	capacity int64   // of all disks; 0: unknown

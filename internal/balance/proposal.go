@@ -101,7 +101,7 @@ func (m *model) proposal(now []Loads, order []*part) *Proposal {
 		Unsolved: m.unsolved(), Notes: m.notes()}
 	for i, then := range m.loads() {
 		if b := &m.brokers[i]; b.info != nil || now[i].Replicas > 0 {
-			out.Brokers = append(out.Brokers, Broker{ID: b.id, Rack: b.rackName(), State: b.state(now[i]), CapacityBytes: b.capacity,
+			out.Brokers = append(out.Brokers, Broker{ID: b.id, Rack: b.rackName, State: b.state(now[i]), CapacityBytes: b.capacity,
 				Now: now[i], Then: then})
 			out.OutsideNow, out.OutsideThen = out.OutsideNow+now[i].outside, out.OutsideThen+then.outside
 		}

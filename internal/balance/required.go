@@ -51,8 +51,8 @@ func (m *model) needsChange(p *part) bool {
 // lacksRack reports whether the partition could be in more racks.
 func (m *model) lacksRack(p *part) bool { return m.racksOf(p.now, -1) < min(len(p.now), m.racks) }
 
-// losesRack reports whether the partition is in fewer racks than before, as far as its new factor allows as many. The rack of an offline
-// broker is unknown, so it counts as a rack of its own while the cluster has enough of them.
+// losesRack reports whether the partition is in fewer racks than before, as far as its new factor allows as many. An unknown
+// rack counts as a rack of its own while the cluster has enough of them.
 func (m *model) losesRack(p *part) bool {
 	unknown := func(replicas []replica) (n int) {
 		for _, r := range replicas {

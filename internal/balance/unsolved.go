@@ -206,8 +206,12 @@ func (m *model) notes() []string {
 		out = append(out, fmt.Sprintf("The capacity of %s is unknown, so free space is not checked there, and all disks count as equal. "+
 			"Set broker.disk.capacity.", brokerList(ids)))
 	}
-	if m.racks == 0 && len(m.ids(func(b *broker) bool { return b.role != leaver && b.rackName() != "" })) > 0 {
+	if m.racks == 0 && len(m.ids(func(b *broker) bool { return b.info != nil && b.role != leaver && b.rackName != "" })) > 0 {
 		out = append(out, "Racks are ignored, because only some brokers have one.")
+	}
+	withoutRack := func(b *broker) bool { return b.rack == noRack && b.role != leaver && b.load[replicaLoad] > 0 }
+	if ids := m.ids(withoutRack); m.racks > 0 && len(ids) > 0 {
+		out = append(out, fmt.Sprintf("The rack of %s is unknown, so new replicas may be in the same one.", brokerList(ids)))
 	}
 	if m.idleTraffic != "" && m.options.evensOut() {
 		out = append(out, "Traffic chooses leaders but causes no copies, because "+m.idleTraffic+".")

@@ -105,6 +105,9 @@ func (vw *View) Copy(ctx context.Context, sel Selection) (out Cluster, err error
 		}
 	}
 	out.Document, out.Healthy = snapshot.Make(mem, f), filter.left
+	if sel.Only == nil && !sel.Unhealthy {
+		vw.addLastRacks(ctx, s, out.Document)
+	}
 	vw.Load.Fill(out.Document, !sel.Unhealthy)
 	return out, vw.addJob(ctx, t, &out)
 }
