@@ -15,7 +15,11 @@ import (
 	"baton/internal/phrase"
 )
 
-const noQuorum = "the server is running, but it is not part of a quorum"
+const (
+	noQuorum = "the server is running, but it is not part of a quorum"
+	// A live server responds even to a command that it forbids.
+	noResponse = "the connection was closed without a response, as by a proxy without a server, or because of maxClientCnxns"
+)
 
 // parse adds a line of the response to srvr.
 func (s *Server) parse(line string) {
@@ -24,7 +28,11 @@ func (s *Server) parse(line string) {
 	case "Zookeeper version":
 		s.Version, _, _ = strings.Cut(value, "-")
 	case "Mode":
-		s.Mode = value
+		if value == "read-only" {
+			s.Err = noQuorum
+		} else {
+			s.Mode = value
+		}
 	case "Zxid":
 		if zxid, err := strconv.ParseUint(strings.TrimPrefix(value, "0x"), 16, 64); err == nil {
 			s.Epoch = int64(zxid >> 32) //nolint:gosec // 32 bits
@@ -35,7 +43,7 @@ func (s *Server) parse(line string) {
 			s.MaxLatency, _ = strconv.ParseInt(parts[2], 10, 64)
 		}
 	default:
-		if strings.HasPrefix(line, "This ZooKeeper instance is not currently serving requests") {
+		if strings.HasPrefix(line, "This ZooKeeper instance is not currently serving requests") || strings.HasPrefix(line, "READ-ONLY mode") {
 			s.Err = noQuorum
 		}
 	}

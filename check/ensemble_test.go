@@ -58,6 +58,11 @@ func TestEnsemble(t *testing.T) {
 	if want := (admin.ZooKeeperServer{Address: leader, Role: "leader", Version: "3.5.6", Epoch: 7, LatencyMS: 3, MaxLatencyMS: 41}); got[0] != want {
 		t.Errorf("%+v, want %+v", got[0], want)
 	}
+	readOnly := answer("READ-ONLY mode; serving only read-only clients\nZookeeper version: 3.8.4-x\nMode: read-only\n")
+	got = append(got, Prober{}.Ensemble(t.Context(), []string{answer(""), readOnly})...)
+	if got[1].Offline || !got[3].Offline || got[4].Offline || !got[4].NotServing {
+		t.Errorf("only the server that forbids the command is healthy: %+v", got[1:])
+	}
 	for _, s := range got[1:] {
 		if s.Role != "" || s.Error == "" {
 			t.Errorf("%+v", s)

@@ -107,6 +107,8 @@ func (e *evaluation) servers() {
 			e.add(OK, item, "", "reachable")
 		case s.Err == "":
 			e.add(OK, item, "", "%s", s.text())
+		case e.Session.Err == "" && s.Err == noQuorum:
+			e.add(Warn, item, "read its log: usually it cannot reach the other servers", "%s", s.Err)
 		case e.Session.Err == "":
 			e.add(Warn, item, "start the server, or remove it from zookeeper.connect", "not reachable: %s", s.Err)
 		default:

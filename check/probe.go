@@ -60,11 +60,17 @@ func (p Prober) zooKeeper(ctx context.Context, addr string) Server {
 		return out
 	}
 	lines := bufio.NewScanner(io.LimitReader(c, 64<<10))
+	responded := false
 	for lines.Scan() {
 		out.parse(lines.Text())
+		responded = true
 	}
-	if err := lines.Err(); err != nil && out.Mode == "" {
+	switch err := lines.Err(); {
+	case out.Mode != "" || out.Err != "":
+	case err != nil:
 		out.Err = err.Error()
+	case !responded:
+		out.Err = noResponse
 	}
 	return out
 }
