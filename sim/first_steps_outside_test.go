@@ -49,6 +49,20 @@ var roleSteps = []firstStep{
 			c.t.Error("the partition has no leader")
 		}
 	}},
+	{kind: "controller-idle", elections: true, run: func(c advised) {
+		p := c.watcher()
+		c.put("/brokers/topics/unplaced", `{"version":1,"partitions":{"0":[9]}}`) // no controller could elect a leader
+		time.Sleep(30 * time.Second)
+		c.put("/brokers/topics/u", `{"version":1,"partitions":{"0":[9,2]}}`)
+		time.Sleep(20 * time.Second)
+		c.awaitCause(p, false, 0)
+		c.says(p, "controller takeover")
+		c.takeover(p)
+		c.ends(p)
+		if !c.within(5*time.Second, c.hasLeader("u")) {
+			c.t.Error("the new partition has no leader")
+		}
+	}},
 	{kind: "replaced-by-broker", elections: true, run: func(c advised) {
 		p := c.watcher()
 		c.takeover(p)

@@ -175,6 +175,8 @@ type Topic struct {
 	Deleting      bool   `json:"deleting,omitempty"` // its deletion has started
 	// Brokers that have deleted their replicas, while the topic is being deleted.
 	DeletedBy []int32 `json:"deletedBy,omitempty"`
+	// When its assignment was last written; only while Baton watches, for the first 1,000 topics with a partition that has no state.
+	Assigned time.Time `json:"assignmentWritten,omitzero"`
 	// What delays the deletion, such as an offline broker; absent: nothing.
 	DeletionWaitsFor string      `json:"deletionWaitsFor,omitempty"`
 	Unreadable       string      `json:"unreadable,omitempty"` // why its znode is invalid; its last valid content applies

@@ -42,6 +42,7 @@ type Facts struct {
 	BrokerThrottles  map[int32]map[string]string
 	TopicThrottles   map[string]map[string]string
 	RemoteStorage    map[string]bool
+	Assigned         map[string]time.Time // see Topic
 }
 
 // Config has the relevant settings of a configuration znode. nil: not set.
@@ -123,7 +124,7 @@ func makeOfflineBrokers(mem planner.Memory, withReplicas map[int32]bool, at func
 func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts, at func(planner.Millis) time.Time) Topic {
 	out := Topic{Name: t.Name, Created: t.Created, ZnodeVersion: t.Version, Held: t.Held, Marked: t.Marked, Deleting: t.Deleting,
 		DeletedBy: t.DeletedBy, DeletionWaitsFor: t.DeletionWaitsFor, Unreadable: t.Bad, Throttles: f.TopicThrottles[t.Name],
-		RemoteStorage: f.RemoteStorage[t.Name], Partitions: make([]Partition, 0, len(t.Partitions))}
+		RemoteStorage: f.RemoteStorage[t.Name], Assigned: f.Assigned[t.Name].UTC(), Partitions: make([]Partition, 0, len(t.Partitions))}
 	if !t.ID.IsZero() {
 		out.ID = t.ID.String()
 	}

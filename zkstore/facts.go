@@ -17,6 +17,7 @@ type FactsWanted struct {
 	Topics          []string       // topics whose configurations are read
 	States          []partition.ID // partitions whose state times are read
 	BrokerThrottles bool           // the configurations of the registered brokers are read
+	Assigned        []string       // topics for which the time of the assignment is read
 }
 
 // Facts are for operators. The controller does not need them.
@@ -29,6 +30,7 @@ type Facts struct {
 	TopicCopies      []CopySettings              // in the order of FactsWanted
 	DefaultThrottles map[string]string           // of all brokers, by the name of the setting
 	BrokerThrottles  map[int32]map[string]string // only if they were wanted
+	Assigned         map[string]time.Time        // when the znodes of the wanted topics were last written
 }
 
 // DecidingConfig is the part of a configuration that decides about partitions without online in-sync replicas.
@@ -75,6 +77,14 @@ func (s *Session) ReadFacts(ctx context.Context, want FactsWanted) (Facts, error
 	}
 	if out.States, err = parallel.Collect(ctx, width, statePaths(want.States), s.readMtime); err != nil {
 		return out, fmt.Errorf("reading partitions' states: %w", err)
+	}
+	assigned, err := parallel.Collect(ctx, width, childPaths(pathTopics, want.Assigned), s.readMtime)
+	if err != nil {
+		return out, fmt.Errorf("reading topics: %w", err)
+	}
+	out.Assigned = make(map[string]time.Time, len(assigned))
+	for i, at := range assigned {
+		out.Assigned[want.Assigned[i]] = at
 	}
 	return out, nil
 }

@@ -14,7 +14,8 @@ import (
 // decision as missing after 30 s.
 const idleAfter = 35 * time.Second
 
-// idleController finds that a broker has the controller role and does not react to brokers that have failed or returned.
+// idleController finds that a broker has the controller role and does not react to new partitions, or to brokers that have
+// failed or returned.
 func (f *Facts) idleController() []Cause {
 	ctl, d := f.Control, f.Cluster
 	if d == nil || d.Doubt != "" || ctl.Active == "" || ctl.active() != nil || !d.Controller.Watching {
@@ -39,11 +40,15 @@ func (f *Facts) idleController() []Cause {
 	missing, example := 0, ""
 	for t, p := range d.AllPartitions() {
 		id, what := missingDecision(d, t, p, changed)
+		since := changed[id]
+		if p.New {
+			id, since, what = f.missingFirstLeader(t, p)
+		}
 		if what == "" {
 			continue
 		}
 		if missing++; example == "" {
-			c.Since = changed[id]
+			c.Since = since
 			example = fmt.Sprintf("For example, broker %d %s %s-%d.", id, what, shorten(t.Name, maxText), p.Number)
 		}
 	}
@@ -73,6 +78,22 @@ func missingDecision(d *snapshot.Document, t *snapshot.Topic, p *snapshot.Partit
 		}
 	}
 	return 0, ""
+}
+
+// missingFirstLeader returns a broker that the controller could have elected for a new partition for long enough, and since when. what is
+// empty if there is none.
+func (f *Facts) missingFirstLeader(t *snapshot.Topic, p *snapshot.Partition) (id int32, since time.Time, what string) {
+	if t.Assigned.IsZero() || t.Marked || t.Held != "" || p.Unreadable != "" {
+		return 0, since, ""
+	}
+	for _, id := range p.Replicas {
+		if b := f.Cluster.Broker(id); b != nil {
+			if since = later(t.Assigned, later(b.Since, f.Control.Since)); f.Now.Sub(since) >= idleAfter {
+				return id, since, "is online, but was not elected for the new partition"
+			}
+		}
+	}
+	return 0, since, ""
 }
 
 func later(a, b time.Time) time.Time {

@@ -26,7 +26,7 @@ const (
 	FactsWait = 20 * time.Second
 	// factsWaitOffline is the same while the session is not confirmed.
 	factsWaitOffline = 2 * time.Second
-	// timedStates is for how many partitions the modification time of the state is read.
+	// timedStates is for how many states, and for how many topics, the modification time is read.
 	timedStates = 1000
 )
 
@@ -172,6 +172,10 @@ func addFacts(ctx context.Context, s session.Session, mem planner.Memory, f *sna
 		if len(t.Partitions) > 0 || !sel.Unhealthy {
 			want.Topics = append(want.Topics, t.Name)
 		}
+		isNew := func(p cluster.Partition) bool { return !p.Known }
+		if f.Watching && len(want.Assigned) < timedStates && slices.ContainsFunc(t.Partitions, isNew) {
+			want.Assigned = append(want.Assigned, t.Name)
+		}
 		for j := range t.Partitions {
 			if sel.Only != nil && len(want.States) < timedStates {
 				want.States = append(want.States, partition.ID{Topic: t.Name, Number: t.Partitions[j].Number})
@@ -182,7 +186,7 @@ func addFacts(ctx context.Context, s session.Session, mem planner.Memory, f *sna
 	if err != nil {
 		return fmt.Errorf("ZooKeeper: %w", err)
 	}
-	f.Registered, f.Defaults = facts.Registered, snapshot.Config(facts.Defaults)
+	f.Registered, f.Assigned, f.Defaults = facts.Registered, facts.Assigned, snapshot.Config(facts.Defaults)
 	f.Config, f.Written = map[string]snapshot.Config{}, map[partition.ID]time.Time{}
 	for i, name := range want.Topics {
 		f.Config[name] = snapshot.Config(facts.Topics[i])
