@@ -5,6 +5,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/job"
+	"baton/internal/phrase"
 	"baton/internal/units"
 	"baton/isr"
 )
@@ -75,12 +76,12 @@ func (js *jobs) stuck(a *activeStep) bool {
 func (js *jobs) reportCopies(a *activeStep, cond job.Condition) {
 	if cond.Leader == isr.NoLeader {
 		js.waitFor(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader; "+
-			"`controller explain %v` says why", a.ID(), a.ID())
+			"`%s` says why", a.ID(), phrase.Explain(a.ID().String()))
 		return
 	}
 	if js.stuck(a) {
-		js.waitFor(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes; `controller explain %v` shows its "+
-			"replicas, and `controller job cancel` ends it", a.ID(), (js.m.now-a.advancedAt)/60_000, a.ID())
+		js.waitFor(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes; `%s` shows its "+
+			"replicas, and `controller job cancel` ends it", a.ID(), (js.m.now-a.advancedAt)/60_000, phrase.Explain(a.ID().String()))
 		return
 	}
 	lasts := js.m.now-a.advancedAt >= stuckAfter
