@@ -17,7 +17,7 @@ func (a *app) balanceCommand() *cobra.Command {
 	var topics []string
 	c := &cobra.Command{
 		Use: "balance", Short: "Move replicas to repair racks and to even out the load", Args: cobra.NoArgs,
-		Long: "Proposes where replicas should be, so that each partition is in as many racks as possible, and each broker is within\n" +
+		Long: "Proposes where replicas should be, so that each partition is spread evenly over the racks, and each broker is within\n" +
 			"10 % of its fair share of disk, traffic, replicas and leaders. A replica is copied only if that is worth its bytes,\n" +
 			"and no disk grows beyond 85 %. Drained brokers keep what they have. The output names what moving cannot solve.\n" +
 			startsJob + exitCodes,

@@ -45,7 +45,7 @@ func (a *app) proposalFlags(c *cobra.Command, f *proposalFlags) {
 		"`rate` at which each broker receives copies")
 	c.Flags().StringSliceVar(&f.exclude, "exclude-topics", nil, "do not change these `topics`, separated by commas; * stands for any text")
 	c.Flags().BoolVar(&f.acceptRacks, "accept-racks", false,
-		"accept that partitions lose a rack, and ignore racks if only some brokers have one")
+		"accept that partitions get less even over their racks, and ignore racks if only some brokers have one")
 	c.Flags().BoolVar(&f.keepThrottles, "keep-throttles", false, "set no throttles: those that are set already apply to the copies")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "list all steps, and change nothing")
 	a.snapshotFlag(c, &f.file)

@@ -107,7 +107,7 @@ func proposalGain(p *balance.Proposal) string {
 	text := fmt.Sprintf("Loads more than 10 %% from their fair share: %s.",
 		arrow(phrase.Thousands(p.OutsideNow), phrase.Thousands(p.OutsideThen)))
 	if p.RackRepairs > 0 {
-		text += fmt.Sprintf(" %s will be in more racks.", phrase.Many(p.RackRepairs, "partition"))
+		text += fmt.Sprintf(" %s will be spread more evenly over the racks.", phrase.Many(p.RackRepairs, "partition"))
 	}
 	return text + fmt.Sprintf(" Traffic was observed for %s.", balance.Duration(p.ObservedSeconds))
 }

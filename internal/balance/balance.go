@@ -4,7 +4,7 @@
 // Five loads count for each broker. Each has a fair share (shares.go), a band around the share, and a cost outside of the band (cost.go).
 // A proposal is made in this order:
 //
-//  1. It does what was asked: it empties brokers, changes a replication factor, or repairs racks (required.go).
+//  1. It does what was asked: it empties brokers, changes a replication factor, or repairs racks (required.go, racks.go).
 //  2. It moves and exchanges replicas as long as that pays for the bytes (moves.go, exchanges.go).
 //  3. It orders the steps so that no disk grows beyond 85 % (order.go).
 //  4. It chooses preferred leaders, which copies nothing (leaders.go).
@@ -35,7 +35,7 @@ type Options struct {
 	MaxBytes      int64    // the most that is copied; 0: no limit
 	Rate          int64    // 0: DefaultRate
 
-	AcceptRacks   bool // partitions may lose racks, and racks are ignored if only some brokers have one
+	AcceptRacks   bool // partitions may get less even over their racks, and racks are ignored if only some brokers have one
 	KeepThrottles bool // existing throttles may apply to the copies
 	Preview       bool // no job follows, so an open job is no reason to refuse: it counts as cancelled
 

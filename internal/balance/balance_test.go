@@ -196,7 +196,7 @@ func TestRacksAreRepairedIfThereIsRoom(t *testing.T) {
 	d.Brokers[2].LogDirs[0].UsableBytes = 100 * gb
 	p = propose(t, d, Options{})
 	wantSteps(t, p)
-	wantText(t, p, "1 partition could be in more racks")
+	wantText(t, p, "1 partition could be spread more evenly over the racks")
 	wantText(t, p, "A disk of broker 3 stays above 85 %")
 }
 

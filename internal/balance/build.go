@@ -136,15 +136,21 @@ func (m *model) addRacks() error {
 		}
 		return nil
 	}
-	m.racks = len(names)
+	m.racks = make([]int, len(names))
 	for i := range m.brokers {
-		if name := m.brokers[i].rackName; name != "" {
-			if !slices.Contains(names, name) {
-				names = append(names, name)
-			}
-			m.brokers[i].rack = int32(slices.Index(names, name))
+		b := &m.brokers[i]
+		if b.rackName == "" {
+			continue
+		}
+		if !slices.Contains(names, b.rackName) {
+			names = append(names, b.rackName)
+		}
+		b.rack = int32(slices.Index(names, b.rackName))
+		if b.info != nil && b.role != leaver {
+			m.racks[b.rack]++
 		}
 	}
+	m.allRacks = len(names)
 	return nil
 }
 

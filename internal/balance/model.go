@@ -17,7 +17,8 @@ type model struct {
 	brokers   []broker  // sorted by id
 	members   []*broker // the brokers that share the load
 	receivers []*broker // the members that may get replicas
-	racks     int       // how many racks the brokers that stay are in; 0 if racks do not count
+	racks     []int     // how many registered brokers stay in each rack that has any; empty if racks do not count
+	allRacks  int       // with those that have only offline or leaving brokers
 	silent    isr.Set   // the ids of the brokers that stay, and have failed to report their sizes
 	topics    []topic
 	parts     []part
@@ -80,7 +81,7 @@ type part struct {
 	awaited     int32 // the id of the broker for which a job would wait
 	leader      int32 // the index of the preferred leader in now
 	moved       int32 // the number of its last move; 0: none
-	repaired    bool  // it was moved into another rack that it needs
+	repaired    bool  // it was moved for the sake of its racks
 }
 
 type replica struct {
@@ -176,24 +177,4 @@ func (m *model) accountLeader(p *part, sign int64) {
 	b := &m.brokers[p.now[p.leader].broker]
 	b.load[leaderInLoad] += sign * p.in
 	b.load[leaderLoad] += sign * piece
-}
-
-// racksOf returns in how many racks the replicas are, without the one with index skip.
-func (m *model) racksOf(replicas []replica, skip int) (n int) {
-	for i, r := range replicas {
-		if rack := m.brokers[r.broker].rack; i != skip && rack != noRack && !m.inRack(replicas[:i], skip, rack) {
-			n++
-		}
-	}
-	return n
-}
-
-// inRack reports whether one of the replicas is in a rack, without the one with index skip.
-func (m *model) inRack(replicas []replica, skip int, rack int32) bool {
-	for i := range replicas {
-		if i != skip && m.brokers[replicas[i].broker].rack == rack {
-			return rack != noRack
-		}
-	}
-	return false
 }

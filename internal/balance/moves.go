@@ -109,7 +109,7 @@ func (mv *mover) sortReceivers() {
 		x, y := keys[a.index], keys[b.index]
 		return cmp.Or(cmp.Compare(y.lack, x.lack), cmp.Compare(x.deviation, y.deviation), cmp.Compare(a.id, b.id))
 	})
-	mv.unsorted, mv.byRack = 0, make([][]*broker, mv.racks)
+	mv.unsorted, mv.byRack = 0, make([][]*broker, len(mv.racks))
 	for _, b := range mv.receivers {
 		if b.rack != noRack {
 			mv.byRack[b.rack] = append(mv.byRack[b.rack], b)
@@ -119,7 +119,7 @@ func (mv *mover) sortReceivers() {
 
 // candidates returns the receivers for a replica on a broker. If each rack has one replica of the partition, only those in its rack count.
 func (mv *mover) candidates(p *part, from *broker) []*broker {
-	if len(p.now) == mv.racks && mv.racksOf(p.now, -1) == mv.racks {
+	if len(p.now) == mv.allRacks && mv.racksOf(p.now) == mv.allRacks {
 		return mv.byRack[from.rack]
 	}
 	return mv.receivers
@@ -160,11 +160,9 @@ func (mv *mover) bestMove(at place, tries int) (best move, bestScore int64) {
 	return best, bestScore
 }
 
-// mayMove reports whether the replica with index i may move to a broker, if that has room. The partition must not lose a rack.
+// mayMove reports whether the replica with index i may move to a broker, if that has room. The partition must not get less even.
 func (m *model) mayMove(p *part, i int, to *broker) bool {
-	from := &m.brokers[p.now[i].broker]
-	keepsRacks := to.rack == from.rack || !m.inRack(p.now, i, to.rack) || m.inRack(p.now, i, from.rack)
-	return keepsRacks && to.receives && p.mayGet(to)
+	return m.rackGain(p, m.brokers[p.now[i].broker].rack, to.rack) >= 0 && to.receives && p.mayGet(to)
 }
 
 // extraBytes returns what it adds to the bytes that are copied if a replica takes the place of another one.

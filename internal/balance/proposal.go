@@ -13,7 +13,7 @@ type Proposal struct {
 	Removals      int   `json:"removals"`      // replicas that are deleted
 	Bytes         int64 `json:"bytes"`         // of all copies
 	LeaderChanges int   `json:"leaderChanges"` // partitions with another preferred leader
-	RackRepairs   int   `json:"rackRepairs"`   // partitions that are in more racks afterwards
+	RackRepairs   int   `json:"rackRepairs"`   // partitions that are more even over their racks afterwards
 	Rate          int64 `json:"rate"`          // bytes a second for each receiver
 	Seconds       int64 `json:"seconds"`       // how long the busiest receiver copies at that rate
 

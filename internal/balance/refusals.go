@@ -118,20 +118,24 @@ func belowMinISR(t *snapshot.Topic) error {
 		"higher factor", t.Name, t.MinISR.Value)
 }
 
-// checkRacks checks that none of the changed partitions loses a rack.
+// checkRacks checks that none of the changed partitions gets less even over its racks.
 func (m *model) checkRacks(changed []*part) error {
-	losers := slices.DeleteFunc(slices.Clone(changed), func(p *part) bool { return !m.losesRack(p) })
+	losers := slices.DeleteFunc(slices.Clone(changed), func(p *part) bool { return !m.lessEven(p.before, p.now) })
 	if len(losers) == 0 || m.options.AcceptRacks {
 		return nil
 	}
-	what := "add a broker with room in the missing rack"
+	what := "add a broker with room in the rack that lacks a replica"
 	if m.options.reviews {
 		what = "choose brokers in other racks"
 	} else if len(losers[0].now) < len(losers[0].before) {
 		what = "wait until all replicas are in sync"
 	}
-	return refuse("%s would lose a rack (%s): %s, or accept it with --accept-racks",
-		phrase.Many(len(losers), "partition"), names(losers), what)
+	effect := "be spread less evenly over the racks"
+	if m.allLoseARack(losers) {
+		effect = "lose a rack"
+	}
+	return refuse("%s would %s (%s): %s, or accept it with --accept-racks",
+		phrase.Many(len(losers), "partition"), effect, names(losers), what)
 }
 
 // checkBrokers checks that the brokers can do what the proposal needs of them.

@@ -41,30 +41,11 @@ func (m *model) needsChange(p *part) bool {
 	case o.reviews:
 		return false
 	case o.evensOut():
-		return m.lacksRack(p)
+		return m.isCrowded(p)
 	case o.Factor > 0:
 		return len(p.now) != o.Factor && p.stays != notSelected
 	}
 	return slices.ContainsFunc(p.now, func(r replica) bool { return m.brokers[r.broker].role == leaver })
-}
-
-// lacksRack reports whether the partition could be in more racks.
-func (m *model) lacksRack(p *part) bool { return m.racksOf(p.now, -1) < min(len(p.now), m.racks) }
-
-// losesRack reports whether the partition is in fewer racks than before, as far as its new factor allows as many. An unknown
-// rack counts as a rack of its own while the cluster has enough of them.
-func (m *model) losesRack(p *part) bool {
-	unknown := func(replicas []replica) (n int) {
-		for _, r := range replicas {
-			if m.brokers[r.broker].rack == noRack {
-				n++
-			}
-		}
-		return n
-	}
-	known := m.racksOf(p.before, -1)
-	had := max(known, min(known+unknown(p.before), m.racks))
-	return m.racksOf(p.now, -1)+unknown(p.now) < min(had, len(p.now))
 }
 
 func (m *model) moveFromLeavers(p *part) error {
@@ -98,40 +79,17 @@ func (m *model) changeFactor(p *part) error {
 	return nil
 }
 
-// repairRacks moves replicas that share a rack into racks without one, as far as these have room.
-func (m *model) repairRacks(p *part) {
-	for m.lacksRack(p) {
-		best, bestIndex, bestGain := replica{}, -1, int64(0)
-		for i, old := range slices.Backward(p.now) { // the preferred leader stays if the gains are equal
-			from := &m.brokers[old.broker]
-			if from.role != member || !m.inRack(p.now, i, from.rack) {
-				continue
-			}
-			r, gain, found := m.bestPlace(p, i)
-			if gain += from.evenGain(-old.size, -p.in, -piece); found && !m.inRack(p.now, -1, m.brokers[r.broker].rack) &&
-				(bestIndex < 0 || gain > bestGain) {
-				best, bestIndex, bestGain = r, i, gain
-			}
-		}
-		if bestIndex < 0 {
-			return
-		}
-		m.replace(p, bestIndex, best)
-		p.repaired = true
-	}
-}
-
-// bestPlace returns the best new replica for a partition that gives up the one with index skip. A new rack counts more than any load.
+// bestPlace returns the best new replica for a partition that gives up the one with index skip. The rack counts more than any load.
 func (m *model) bestPlace(p *part, skip int) (best replica, bestGain int64, found bool) {
-	bestIsNew := false
+	fewest := 0
 	for _, b := range m.receivers {
-		isNew := !m.inRack(p.now, skip, b.rack)
-		if bestIsNew && !isNew || !p.mayGet(b) {
+		n := m.neighbours(p, skip, b.rack)
+		if found && n > fewest || !p.mayGet(b) {
 			continue
 		}
 		r := p.replicaOn(b)
-		if gain := b.evenGain(r.size, p.in, piece); m.fits(r) && (!found || isNew && !bestIsNew || gain > bestGain) {
-			best, bestGain, bestIsNew, found = r, gain, isNew, true
+		if gain := b.evenGain(r.size, p.in, piece); m.fits(r) && (!found || n < fewest || gain > bestGain) {
+			best, bestGain, fewest, found = r, gain, n, true
 		}
 	}
 	return best, bestGain, found
@@ -146,14 +104,14 @@ func (b *broker) evenGain(size, in, count int64) int64 {
 	return gain
 }
 
-// mostDispensable returns the index of the replica to remove: one that is offline or out of sync, else one that leaves the most racks,
+// mostDispensable returns the index of the replica to remove: one that is offline or out of sync, else one in the fullest rack,
 // else a follower, and of these the one whose broker gains most.
 func (m *model) mostDispensable(p *part) (best int) {
 	var bestRank []int64
 	for i, r := range p.now {
 		b := &m.brokers[r.broker]
-		rank := []int64{p.harm(b.id), int64(m.racksOf(p.now, i)), oneIf(b.id != p.info.Leader), oneIf(r.broker != p.before[0].broker),
-			b.evenGain(-r.size, -p.in, -piece)}
+		rank := []int64{p.harm(b.id), int64(max(m.inRack(p.now, b.rack), 1)), oneIf(b.id != p.info.Leader),
+			oneIf(r.broker != p.before[0].broker), b.evenGain(-r.size, -p.in, -piece)}
 		if slices.Compare(rank, bestRank) >= 0 {
 			best, bestRank = i, rank
 		}

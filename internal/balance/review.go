@@ -202,7 +202,7 @@ func (m *model) useDir(s *step, r *replica, t *Target, i int) error {
 func (m *model) orderGiven(steps []step) ([]*part, error) {
 	for i := range steps {
 		s := &steps[i]
-		s.repaired = m.racksOf(s.after, -1) > m.racksOf(s.before, -1)
+		s.repaired = m.moreEven(s.before, s.after)
 		s.urgency = m.urgencyOf(s)
 	}
 	if !m.options.approved {

@@ -100,14 +100,11 @@ func (m *model) totals() (total, one amounts, racks []*rackLimit) {
 		shared := max(factor-len(fixed), 0)
 		total.add(&weights, shared)
 		one.add(&weights, min(shared, 1))
+		least, most := m.evenLevel(factor)
 		for _, r := range racks {
-			limit := factor - min(factor, max(m.racks, 1)) + 1 // while each of the other racks has one
-			if m.inRack(fixed, -1, r.members[0].rack) {
-				limit--
-			} else if factor >= m.racks {
-				r.least.add(&weights, min(shared, 1))
-			}
-			r.most.add(&weights, min(limit, shared, len(r.members)))
+			taken := m.inRack(fixed, r.members[0].rack)
+			r.least.add(&weights, min(max(least-taken, 0), shared, len(r.members)))
+			r.most.add(&weights, min(max(most-taken, 0), shared, len(r.members)))
 		}
 		if m.brokers[p.before[0].broker].role != bystander {
 			total[leaderInLoad] += p.in

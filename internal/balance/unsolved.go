@@ -48,16 +48,16 @@ func (m *model) unsolved() []Unsolved {
 	}
 	var lacking []*part
 	for i := range m.parts {
-		if p := &m.parts[i]; p.stays == free && m.lacksRack(p) {
+		if p := &m.parts[i]; p.stays == free && m.isCrowded(p) {
 			lacking = append(lacking, p)
 		}
 	}
 	if len(lacking) > 0 && m.limited {
-		add(Limit, nil, "%s could be in more racks (%s), but not within --max-bytes.", phrase.Many(len(lacking), "partition"),
-			names(lacking))
+		add(Limit, nil, "%s could be spread more evenly over the racks (%s), but not within --max-bytes.",
+			phrase.Many(len(lacking), "partition"), names(lacking))
 	} else if len(lacking) > 0 {
-		add(NoRoom, nil, "%s could be in more racks (%s), but no broker there can receive them.", phrase.Many(len(lacking), "partition"),
-			names(lacking))
+		add(NoRoom, nil, "%s could be spread more evenly over the racks (%s), but no broker there can receive them.",
+			phrase.Many(len(lacking), "partition"), names(lacking))
 	}
 	if ids := m.ids(m.burdenedByRack()); len(ids) > 0 {
 		add(Racks, ids, "The racks give %s more replicas than others, because each rack keeps its replica of a partition. "+
@@ -206,11 +206,11 @@ func (m *model) notes() []string {
 		out = append(out, fmt.Sprintf("The capacity of %s is unknown, so free space is not checked there, and all disks count as equal. "+
 			"Set broker.disk.capacity.", brokerList(ids)))
 	}
-	if m.racks == 0 && len(m.ids(func(b *broker) bool { return b.info != nil && b.role != leaver && b.rackName != "" })) > 0 {
+	if len(m.racks) == 0 && len(m.ids(func(b *broker) bool { return b.info != nil && b.role != leaver && b.rackName != "" })) > 0 {
 		out = append(out, "Racks are ignored, because only some brokers have one.")
 	}
 	withoutRack := func(b *broker) bool { return b.rack == noRack && b.role != leaver && b.load[replicaLoad] > 0 }
-	if ids := m.ids(withoutRack); m.racks > 0 && len(ids) > 0 {
+	if ids := m.ids(withoutRack); len(m.racks) > 0 && len(ids) > 0 {
 		out = append(out, fmt.Sprintf("The rack of %s is unknown, so new replicas may be in the same one.", brokerList(ids)))
 	}
 	if m.idleTraffic != "" && m.options.evensOut() {
@@ -222,12 +222,16 @@ func (m *model) notes() []string {
 	}
 	var losers []*part
 	for i := range m.parts {
-		if p := &m.parts[i]; p.reassigned() && m.losesRack(p) {
+		if p := &m.parts[i]; p.reassigned() && m.lessEven(p.before, p.now) {
 			losers = append(losers, p)
 		}
 	}
 	if len(losers) > 0 {
-		out = append(out, fmt.Sprintf("%s will be in fewer racks (%s).", phrase.Many(len(losers), "partition"), names(losers)))
+		effect := "spread less evenly over the racks"
+		if m.allLoseARack(losers) {
+			effect = "in fewer racks"
+		}
+		out = append(out, fmt.Sprintf("%s will be %s (%s).", phrase.Many(len(losers), "partition"), effect, names(losers)))
 	}
 	return append(out, m.leftOutNotes()...)
 }
