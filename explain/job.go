@@ -23,7 +23,7 @@ func jobStep(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) s
 	case s.State == job.StepSkipped:
 		text += " does not move it " + move + ", because its replicas were changed otherwise"
 	case s.Runs() && (j.State == job.Cancelling || j.TakeBack):
-		text += " takes back its move " + move + ", unless too few replicas would stay in sync"
+		text += " takes back its move " + move + ", but keeps the complete copies that it needs"
 	case s.Runs():
 		text += " is moving it " + move
 	case j.State == job.Cancelling:

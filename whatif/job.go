@@ -51,7 +51,7 @@ func jobWithout(doc *snapshot.Document, ids []int32) string {
 	if !slices.ContainsFunc(ids, func(id int32) bool { return !expected(id) }) {
 		return ""
 	}
-	return j.Name() + " starts no step while a broker is offline, and continues two minutes after its return"
+	return j.Name() + " starts only repairs while a broker is offline, and continues two minutes after its return"
 }
 
 // leavingBroker says how far a job has emptied a broker, empty if none does.
@@ -105,7 +105,7 @@ func jobWhileDrained(doc *snapshot.Document, ids []int32) string {
 // AddJob adds what the job still has to do with the broker. The document needs all topics.
 func (p *ForgetPlan) AddJob(doc *snapshot.Document) {
 	if j, n := stepsTo(doc, []int32{p.Broker}, (*snapshot.PartitionStep).Open); n > 0 {
-		p.Job = fmt.Sprintf("%s cannot do %s without this broker: end it with `controller job cancel`", j.Name(), phrase.Many(n, "step"))
+		p.Job = fmt.Sprintf("%s cannot do %s without this broker, and skips what is left of them", j.Name(), phrase.Many(n, "step"))
 	} else if p.Emptied = doc.Empties(p.Broker); p.Emptied {
 		p.Job = j.Name() + " moves its replicas to other brokers"
 	}

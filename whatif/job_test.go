@@ -47,7 +47,7 @@ func TestCanStopDuringAJob(t *testing.T) {
 	wantText(t, v.Reasons[0].First+v.Reasons[0].Accept, "controller job pause", "--accept-delay t")
 	wantText(t, ask(job.Paused, 4, Accept{}, false).Reasons[0].First, "no running step")
 	wantText(t, ask(job.Running, 3, Accept{Delay: []string{"t"}}, true).Notes, "has not emptied broker 3: it still has 2 replicas")
-	wantText(t, ask(job.Running, 5, Accept{}, true).Notes, "starts no step while a broker is offline")
+	wantText(t, ask(job.Running, 5, Accept{}, true).Notes, "starts only repairs while a broker is offline")
 	wantText(t, ask(job.Ended, 6, Accept{}, true).Notes, "has emptied broker 6", "forget-broker 6")
 	if notes := ask(job.Paused, 5, Accept{}, true).Notes; len(notes) > 0 {
 		t.Errorf("a paused job does not wait for a broker: %v", notes)
@@ -70,8 +70,8 @@ func TestPlansNameTheJob(t *testing.T) {
 	d := emptying(job.Running)
 	for id, want := range map[int32]struct{ drain, forget, fail string }{
 		3: {"", "moves its replicas", ""},
-		4: {"cannot start 1 step", "cannot do 2 steps without this broker", "starts no step"},
-		5: {"", "", "starts no step"},
+		4: {"cannot start 1 step", "cannot do 2 steps without this broker", "starts only repairs"},
+		5: {"", "", "starts only repairs"},
 	} {
 		drain, err := Drain(d, []int32{id})
 		if err != nil {

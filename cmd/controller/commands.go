@@ -128,7 +128,7 @@ func (a *app) handbackCommand() *cobra.Command {
 		use: "handback", short: "Return the controller role to the brokers", args: cobra.NoArgs,
 		long: "Sets /baton/hold, which forbids all Batons to claim the controller role until `controller takeover`. Then resigns the\n" +
 			"role and waits until a broker has claimed it. Run it before a migration to KRaft, and keep /baton/hold until the\n" +
-			"migration is finalized or rolled back. A job is paused first: Baton takes back its running steps and removes its\n" +
+			"migration is finalized or rolled back. A job is paused first: Baton ends its running steps and removes its\n" +
 			"throttles, for ten seconds at most.",
 		example: "  controller handback --reason 'end of the trial'\n  controller handback --yes",
 		plan: func(st admin.Status, _ []string) (string, error) {

@@ -46,6 +46,9 @@ func (n *jobNode) Job(context.Context) (p *job.Progress, err error) {
 		}
 	case n.job != nil:
 		p = &job.Progress{Head: n.job.Head}
+		if p.State == job.Cancelling { // the next question finds its end
+			n.job.State = job.Ended
+		}
 	}
 	return p, err
 }
@@ -161,15 +164,37 @@ func TestJobFromStartToUndo(t *testing.T) {
 	n.run(t, "", "job undo -y").want(t, 3, "`controller job resume`")
 	n.run(t, "", "job resume --rate 0").want(t, 2, "more than 0")
 	n.run(t, "", "job resume --rate 8MB/s -o json").want(t, 0, `"rate": 8000000`)
-	n.run(t, "", "job cancel").want(t, 3, "Its running steps are taken back", "set --yes")
-	n.run(t, ">y\n", "job cancel").want(t, 0, "cancelling")
-	n.run(t, "", "job resume").want(t, 3, "the job is being cancelled")
+	n.run(t, "", "job cancel").want(t, 3, "Unfinished copies are deleted", "set --yes")
+	n.run(t, ">y\n", "job cancel").want(t, 0, "The next job can start")
+	n.run(t, "", "job resume").want(t, 3, "the job has ended")
 
 	n.job.State, n.cluster.Topic("orders").Partitions[0].Replicas = job.Ended, []int32{1, 2, 4}
 	n.run(t, "", "job undo -y").want(t, 0, "1, 2, 4 -> 1, 2, 3")
 	if n.job.Command != "job undo" || !slices.Equal(n.job.Steps[0].After, []int32{1, 2, 3}) {
 		t.Errorf("the job is %+v", n.job)
 	}
+}
+
+func TestCancelShowsWhatRemains(t *testing.T) {
+	n := newJobNode()
+	n.job = &job.Job{Head: runningJob().Head}
+	p := &n.cluster.Topic("orders").Partitions[0]
+	p.Step = &snapshot.PartitionStep{State: job.StepRunning, Before: []int32{1, 8, 9}, After: []int32{1, 3, 4}}
+	p.Replicas, p.Adding, p.Removing = []int32{1, 3, 4, 8, 9}, []int32{3, 4}, []int32{8, 9}
+	p.Leader, p.ISR, p.Offline = 1, []int32{1, 3}, p.Removing
+	const row = "orders-0   1, 3, 9  1, 3     4, 8"
+	n.run(t, "", "job cancel").want(t, 3, row)
+
+	n.snapshot = func([]string) *snapshot.Document {
+		if n.job.State == job.Ended {
+			p.Replicas, p.Adding, p.Removing, p.Step = []int32{1, 3, 9}, nil, nil, nil
+		}
+		return n.cluster
+	}
+	n.run(t, "", "job cancel -y").want(t, 0, row, "`controller empty-broker 9`")
+
+	n.job.State, n.reports = job.Running, []*job.Progress{runningJob()}
+	n.run(t, "", "job cancel -y --timeout 2s").want(t, 4, "has not ended")
 }
 
 func runningJob() *job.Progress {
@@ -268,7 +293,7 @@ func TestCancelWithoutARunningBaton(t *testing.T) {
 		t.Errorf("without a confirmation, the job is %s", zk.head.State)
 	}
 	zk.role.Controller = &zkstore.Registration{Baton: &zkstore.BatonInfo{}}
-	cancel("--config", file, "--yes").want(t, 0, "a Baton is the active controller")
+	cancel("--config", file, "--yes", "--timeout=100ms").want(t, 4, "a Baton is the active controller")
 	zk.role.Controller = nil
 	cancel("--config", file, "--yes").want(t, 0, "removed from 2 configurations", "finishes 1 running step without a throttle")
 	cancel("--config", file, "--yes").want(t, 0, admin.JobHasEnded)

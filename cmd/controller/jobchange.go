@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"baton/admin"
 	"baton/internal/balance"
 	"baton/internal/job"
-	"baton/internal/phrase"
 	"baton/internal/units"
 	"baton/snapshot"
 	"baton/zkstore"
@@ -77,116 +75,6 @@ func (a *app) jobResumeCommand() *cobra.Command {
 	})
 	c.Flags().StringVar(&rate, "rate", "", "new `rate` at which each broker receives copies, such as 50MB/s")
 	return c
-}
-
-func (a *app) jobCancelCommand() *cobra.Command {
-	return a.jobActionFlags(&cobra.Command{
-		Use: "cancel", Short: "Take back the running steps, remove the throttles, and end the job", Args: cobra.NoArgs,
-		Long: "Finished steps stay; `controller job undo` proposes the way back. A running step gets its old replicas again, unless too\n" +
-			"few of them are in sync: then it is finished. Brokers that the job empties, or has emptied, get new partitions again.\n" +
-			"If no Baton is running, the command uses the ZooKeeper of --config. Without an active Baton, it only removes the\n" +
-			"throttles and ends the job, and Kafka's controller finishes the running steps at full speed.\n" +
-			onEveryBaton + exitCodes,
-		Example: "  controller job cancel --reason 'wrong broker'\n  controller job cancel --config baton.properties --yes",
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.cancelJob(cmd.Context()) },
-	})
-}
-
-func (a *app) cancelJob(ctx context.Context) error {
-	p, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*job.Progress, error) { return cl.Job(ctx) })
-	if remote, _ := a.isRemote(); err != nil && !remote && a.flags.config != "" {
-		a.progress(fmt.Sprintf("using ZooKeeper directly: %v", err))
-		return a.cancelInZooKeeper(ctx)
-	}
-	switch {
-	case err != nil && admin.KindOf(err) == admin.KindUnreachable:
-		return admin.Unreachable("%w; with --config FILE, the command needs no running Baton", err)
-	case err != nil:
-		return err
-	case p == nil:
-		return errNoJob
-	}
-	noBaton := len(p.Waits) > 0 && p.Waits[0].Kind == job.WaitNoBaton && p.Waits[0].NeedsOperator
-	if err := a.confirmCancel(p.Head, !noBaton); err != nil {
-		return err
-	}
-	return a.changeJob(ctx, admin.CancelJob, admin.JobChange{ID: p.ID})
-}
-
-// confirmCancel shows the plan of `job cancel`, unless that changes nothing.
-func (a *app) confirmCancel(h job.Head, batonLeads bool) error {
-	switch {
-	case h.State == job.Ended && len(h.Leaving) == 0:
-		return nil
-	case h.State == job.Ended:
-		return a.confirm(fmt.Sprintf("Plan: %s has ended. The brokers that it has emptied (%s) get new partitions again.",
-			h.Name(), phrase.IDs(h.Leaving)))
-	case batonLeads:
-		return a.confirm(fmt.Sprintf("Plan: %s ends. Its running steps are taken back, and their copies are deleted. Finished steps stay.",
-			h.Name()))
-	}
-	return a.confirm(fmt.Sprintf("Plan: %s ends, and its throttles are removed. Finished steps stay.\n"+
-		"      No Baton is active to take running steps back, so Kafka's controller finishes them at full speed.", h.Name()))
-}
-
-// jobCanceller is implemented by ZooKeeper sessions that can write.
-type jobCanceller interface {
-	ReadJobHead(ctx context.Context) (*job.Head, error)
-	ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error)
-	EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJob, error)
-}
-
-// cancelInZooKeeper cancels the job without a running Baton on this host.
-func (a *app) cancelInZooKeeper(ctx context.Context) error {
-	cfg, warnings, err := a.load()
-	if err != nil {
-		return err
-	}
-	a.warn(warnings)
-	reading, cancel := a.withTimeout(ctx)
-	defer cancel()
-	r, err := a.connect(reading, cfg)
-	if err != nil {
-		return admin.Unreachable("%w", err)
-	}
-	defer r.Close()
-	w, ok := r.(jobCanceller)
-	if !ok {
-		return admin.Refused("this build cannot write to ZooKeeper")
-	}
-	role, err := r.ReadRole(reading)
-	if err != nil {
-		return err
-	}
-	h, err := w.ReadJobHead(reading)
-	if h == nil {
-		return cmp.Or(err, errNoJob)
-	}
-	if err := a.confirmCancel(*h, role.Controller != nil && role.Controller.Baton != nil); err != nil {
-		return err
-	}
-	changed, err := callWithTimeout(ctx, a, func(ctx context.Context) (admin.JobChanged, error) { return a.endJob(ctx, w, h.ID) })
-	if err != nil {
-		return err
-	}
-	return a.printJobChange(changed)
-}
-
-func (a *app) endJob(ctx context.Context, w jobCanceller, id string) (admin.JobChanged, error) {
-	by := job.Change{Who: a.who(), Why: a.flags.reason, Since: time.Now().UnixMilli()}
-	h, err := w.ChangeJob(ctx, func(h *job.Head) error { return admin.CancelJob.Apply(h, admin.JobChange{ID: id}, by) })
-	if err != nil || h.State == job.Ended {
-		return admin.JobChanged{Job: h, Done: admin.JobHasEnded}, err
-	}
-	switch ended, err := w.EndCancelledJob(ctx, id); {
-	case errors.Is(err, zkstore.ErrBatonActive):
-		return admin.JobChanged{Job: h, Done: "The job is being cancelled: a Baton is the active controller, and takes back the running " +
-			"steps. If that Baton has just failed, run the command again when its ZooKeeper session has expired."}, nil
-	case err != nil:
-		return admin.JobChanged{}, admin.JobNotEnded(err)
-	default:
-		return admin.CancelledWithoutBaton(ended.Head, ended.Throttles, ended.Running), nil
-	}
 }
 
 func (a *app) jobUndoCommand() *cobra.Command {

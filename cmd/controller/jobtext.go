@@ -196,7 +196,7 @@ func jobAtHandback(st admin.Status) string {
 	if st.Job == nil || st.Job.State == job.Ended {
 		return ""
 	}
-	return "\n      Baton first pauses " + st.Job.Name() + ", takes back its running steps and removes its throttles, for ten seconds at most."
+	return "\n      Baton first pauses " + st.Job.Name() + ", ends its running steps and removes its throttles, for ten seconds at most."
 }
 
 func jobAtHandover(st admin.Status) string {

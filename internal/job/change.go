@@ -41,7 +41,7 @@ func (h *Head) Resume(by Change, rate int64) error {
 	return nil
 }
 
-// Cancel takes back the running steps, and ends the job. After the end, it lets the brokers that the job has emptied get partitions again.
+// Cancel ends the running steps, and the job. After the end, it lets the brokers that the job has emptied get partitions again.
 func (h *Head) Cancel(by Change) {
 	switch h.State {
 	case Running, Paused:
@@ -52,7 +52,7 @@ func (h *Head) Cancel(by Change) {
 	}
 }
 
-// HandBack pauses the job and takes back its running steps, because the role returns to Kafka's controller.
+// HandBack pauses the job and ends its running steps, because the role returns to Kafka's controller.
 func (h *Head) HandBack(by Change) {
 	if h.checkOpen() == nil && !h.TakeBack {
 		h.State, h.TakeBack, h.Changed = Paused, true, &by

@@ -17,7 +17,7 @@ type State string
 const (
 	Running    State = "running"
 	Paused     State = "paused"     // no step starts, and running copies get the lowest rate
-	Cancelling State = "cancelling" // no step starts, and running steps are taken back
+	Cancelling State = "cancelling" // no step starts, and running steps end with what they have
 	Ended      State = "ended"      // no step runs, and the job's throttles are removed
 )
 

@@ -128,7 +128,7 @@ func (c *Commands) ChangeJob(ctx context.Context, action admin.JobAction, change
 	if err != nil {
 		return admin.JobChanged{}, jobError(err)
 	}
-	// Without any controller, a Baton is about to claim the role, and takes the running steps back.
+	// Without any controller, a Baton is about to claim the role, and ends the running steps.
 	if h.State == job.Cancelling && brokerIsActive(v) {
 		switch ended, err := store.EndCancelledJob(ctx, h.ID); {
 		case err == nil:
@@ -146,7 +146,7 @@ func describeChange(h job.Head, brokerLeads bool) string {
 	case h.State == job.Ended:
 		return admin.JobHasEnded
 	case h.State == job.Cancelling:
-		return "The job is being cancelled: Baton takes back the running steps, and removes the throttles. " +
+		return "The job is being cancelled: Baton ends the running steps, and removes the throttles. " +
 			"`controller job --watch` waits for that."
 	case h.State == job.Paused && brokerLeads:
 		return "The job is paused, and stays so after `controller takeover`."

@@ -23,7 +23,7 @@ const (
 	takeBackPoll = 100 * time.Millisecond
 )
 
-// handBackJob pauses the job, and waits until its running steps are taken back and its throttles are removed. It returns what remains of
+// handBackJob pauses the job, and waits until its running steps have ended and its throttles are removed. It returns what remains of
 // the job. No failure prevents the hand-back.
 func (c *Commands) handBackJob(ctx context.Context, s session.Session, req admin.Request, progress func(string)) string {
 	store, ok := s.(session.Jobs)
@@ -48,7 +48,7 @@ func (c *Commands) handBackJob(ctx context.Context, s session.Session, req admin
 		p, _ := c.View.Job(ctx) // without it, the text says that the rest is unknown
 		return describeRest(p)
 	}
-	progress(h.Name() + " starts no more steps; its running steps are taken back, and its throttles removed")
+	progress(h.Name() + " starts no more steps; its running steps end with what they have, and its throttles are removed")
 	var last *job.Progress
 	for {
 		p, err := t.Job(ctx)
