@@ -60,7 +60,7 @@ var caseTests = map[string]string{
 	"A broker is in maintenance": "" +
 		"internal/balance.TestWhatStays internal/balance.TestReviewRefusals planner.TestJobStartConditions",
 	"A move is cancelled while an old replica is offline": "" +
-		"planner.TestJobCancelKeepsEnoughReplicasInSync",
+		"planner.TestJobCancelKeepsCompleteCopies",
 	"One plan moves a partition several times": "" +
 		"internal/balance.TestPlansAreCheckedAgain internal/balance.TestEachPartitionHasOneStep",
 	"One broker is too small for any partition": "" +
