@@ -134,6 +134,9 @@ func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
 			return
 		}
 	}
+	if _, recent := js.m.topicConfigs.keptSettings(a.Topic); !recent && len(a.After) < len(a.Before) {
+		return // min.insync.replicas is being read again
+	}
 	js.request(a, &partition.Assignment{Replicas: a.Before}, a.After, nil)
 }
 

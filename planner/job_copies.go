@@ -91,7 +91,7 @@ func (js *jobs) reportCopies(a *activeStep, cond job.Condition) {
 		case cond.Offline.Has(c.broker):
 			js.waitFor(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log directory is "+
 				"offline; the step waits %d minutes for a broker, unless it is forgotten", a.ID(), c.broker, receiverAbsence/60_000)
-		case lasts && js.m.now-a.grownAt < compareEvery || js.throttled(a) && traffic >= js.job.Rate:
+		case lasts && a.grownAt-a.advancedAt > sizesEvery || js.throttled(a) && traffic >= js.job.Rate:
 			js.waitFor(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the partitions that "+
 				"broker %d copies get %s; `controller job resume --rate` raises the rate", a.ID(), units.Size(a.lacks(c)), c.broker,
 				units.Rate(traffic))

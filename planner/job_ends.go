@@ -42,7 +42,7 @@ func (js *jobs) endsAllSteps() bool { return js.job.State == job.Cancelling || j
 // whyEnd returns why a running step has to end with the replicas that it has, or "".
 func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) string {
 	switch obstacle, _ := a.Obstacle(c); {
-	case obstacle == job.NoObstacle && a.Arrived(c.InSync):
+	case obstacle == job.NoObstacle && a.Arrived(c.InSync) && js.hinderedByZnodes(a.Step, p).kind == "":
 		return "" // it ends by itself within seconds
 	case js.job.State == job.Cancelling:
 		return "the job is cancelled"
@@ -52,7 +52,7 @@ func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) str
 		return "the controller role is handed back"
 	case obstacle == job.BelowMinISR:
 		return fmt.Sprintf("min.insync.replicas is %d now", c.MinISR)
-	case a.Copied(c.InSync):
+	case a.Copied(c.InSync) && !a.Arrived(c.InSync):
 		return "a replica that stays is not in sync"
 	}
 	for _, x := range a.copies {
@@ -91,8 +91,11 @@ func (js *jobs) delaysEnd(a *activeStep, c job.Condition) bool {
 // endStep writes the replicas that the step leaves as a plain assignment. Kafka's own cancellation would drop the complete copies, and lose
 // the order of the old replicas.
 func (js *jobs) endStep(a *activeStep, p *cluster.Partition, c job.Condition) {
-	replicas := a.End(c)
-	if replicas != nil && js.hinderedByZnodes(a.Step, p).kind == "" {
+	switch replicas := a.End(c); {
+	case js.m.reassignments.requestedByZnode(a.ID()):
+		js.skip(a.index, "another tool has requested its reassignment, too")
+		js.release(a)
+	case replicas != nil && js.hinderedByZnodes(a.Step, p).kind == "":
 		js.request(a, p.Assignment, replicas, func(p *cluster.Partition) bool {
 			if js.run == nil {
 				return false
@@ -100,7 +103,7 @@ func (js *jobs) endStep(a *activeStep, p *cluster.Partition, c job.Condition) {
 			c, _ := js.conditionOf(a.Step, p)
 			return slices.Equal(a.End(c), replicas)
 		})
-	} else if js.job.State == job.Cancelling {
+	case js.job.State == job.Cancelling:
 		js.skip(a.index, "the partition has no usable leader; its reassignment stays, and has no throttle when it continues")
 		js.release(a)
 	}

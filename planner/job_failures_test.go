@@ -127,6 +127,15 @@ func TestJobCancelKeepsTheLastPartialCopy(t *testing.T) {
 	}
 }
 
+func TestJobCancelLeavesAStepThatAnotherToolWantsToo(t *testing.T) {
+	w := oneCopy(t, 500*mb, 1, 3)
+	w.step(planner.WorkChanged{Reassigning: planner.LegacyReassignments{Exists: true, Zxid: w.next(),
+		Items: []planner.Reassignment{{ID: orders0, Replicas: []int32{1, 3}}}}})
+	w.stopBroker(3)
+	w.cancel()
+	w.expectDone(w.job.Result, 0, 1)
+}
+
 func TestJobKeepsAGoodReplicaWhileAnotherIsDead(t *testing.T) {
 	for _, returns := range []bool{true, false} {
 		w := newJobWorld(t, 4)
@@ -220,7 +229,7 @@ func TestJobNoticesARaisedMinISR(t *testing.T) {
 	for id := range w.states {
 		w.expectReplicas(id, 1, 2)
 	}
-	w.expectHalt(job.WaitPartition, "fewer replicas than min.insync.replicas")
+	w.wait(2*minute, func() { w.expectHalt(job.WaitPartition, "fewer replicas than min.insync.replicas") })
 	set(1)
 	w.expectDone(w.finish(nil), 6, 0)
 }

@@ -116,7 +116,8 @@ func (js *jobs) advances() bool {
 			return false
 		}
 	}
-	return js.job.State == job.Running
+	moves := func(a *activeStep) bool { return js.m.now-a.advancedAt < sizesValid }
+	return js.job.State == job.Running && (len(r.active) == 0 || slices.ContainsFunc(r.active, moves))
 }
 
 // leftAtFullRate returns the milliseconds that the busiest receiver still needs if it uses its whole rate.

@@ -101,7 +101,7 @@ func (js *jobs) isOffline(p *cluster.Partition, broker int32) bool {
 	return js.m.image.Standing(p, broker) == partition.Offline || js.m.image.Suspected(broker)
 }
 
-// conditionOf describes the partition of a step. known is false while a min.insync.replicas that matters is being read.
+// conditionOf describes the partition of a step. known is false until a min.insync.replicas that matters has been read once.
 func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition, known bool) {
 	c = job.Condition{Leader: p.State.Leader, InSync: p.State.ISR}
 	for _, b := range p.Assignment.Replicas {
@@ -109,7 +109,7 @@ func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 			c.Offline, c.InSync = append(c.Offline, b), c.InSync.Filter(func(other int32) bool { return other != b })
 		}
 	}
-	if !js.m.image.HasLeader(p) || !c.InSync.Has(c.Leader) || p.State.LostRecords {
+	if !js.m.image.HasLeader(p) || !c.InSync.Has(c.Leader) {
 		c.Leader = isr.NoLeader
 	}
 	lowers := len(s.After) < len(s.Before)
@@ -120,7 +120,7 @@ func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 	settings, known := js.run.settings[s.Topic]
 	if kept, ok := js.m.topicConfigs.keptSettings(s.Topic); ok {
 		settings, js.run.settings[s.Topic], known = kept, kept, true
-	} else if known = known && !lowers; !known {
+	} else if !known || lowers {
 		js.m.topicConfigs.readConfig(s.Topic)
 	}
 	c.MinISR = js.m.topicConfigs.minISR(settings, p)

@@ -652,7 +652,7 @@ func TestJobReportsACopyThatHangs(t *testing.T) {
 	w := oneCopy(t, 500*mb, 1, 3)
 	w.wait(20 * second)
 	w.brokers[3].frozen = true
-	if w.wait(9 * minute); len(w.m.Job().Waits) > 0 {
+	if w.wait(9 * minute); len(w.m.Job().Waits) > 0 || w.m.Job().SecondsLeft != nil {
 		t.Errorf("%+v", w.m.Job().Waits)
 	}
 	if x := w.untilWait(job.WaitStuck, "orders-0 has not advanced for 10 minutes"); !x.NeedsOperator || !w.m.Job().Copies[0].Stuck {

@@ -68,12 +68,18 @@ func (rs *reassignments) reassign(id partition.ID, before *partition.Assignment,
 	rs.m.scheduler.recheck(id)
 }
 
+// requestedByZnode reports whether /admin/reassign_partitions names a partition.
+func (rs *reassignments) requestedByZnode(id partition.ID) bool {
+	_, requested := rs.legacy.topics[id.Topic][id.Number]
+	return requested
+}
+
 // unexpected returns an error if a partition is not as a request demands.
 func (rs *reassignments) unexpected(it *reassignmentItem, p *cluster.Partition) *refusal {
 	if it.before == nil || p == nil {
 		return nil
 	}
-	if _, requested := rs.legacy.topics[it.ID.Topic][it.ID.Number]; requested || !p.Assignment.Equal(it.before) {
+	if rs.requestedByZnode(it.ID) || !p.Assignment.Equal(it.before) {
 		return refuse(kerr.ReassignmentInProgress, "its replicas have changed, or another tool has requested that")
 	}
 	if it.ends != nil && !it.ends(p) {

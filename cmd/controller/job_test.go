@@ -181,7 +181,7 @@ func TestCancelShowsWhatRemains(t *testing.T) {
 	p := &n.cluster.Topic("orders").Partitions[0]
 	p.Step = &snapshot.PartitionStep{State: job.StepRunning, Before: []int32{1, 8, 9}, After: []int32{1, 3, 4}}
 	p.Replicas, p.Adding, p.Removing = []int32{1, 3, 4, 8, 9}, []int32{3, 4}, []int32{8, 9}
-	p.Leader, p.ISR, p.Offline = 1, []int32{1, 3}, p.Removing
+	p.Leader, p.ISR, p.Offline, p.Sizes = 1, []int32{1, 3}, p.Removing, nil
 	const row = "orders-0   1, 3, 9  1, 3     4, 8"
 	n.run(t, "", "job cancel").want(t, 3, row)
 

@@ -28,15 +28,15 @@ func replacing(t filledTopic, from, to int32) (moves []move) {
 	return moves
 }
 
-// copying waits until a copy of the topic has begun and has much left to do, and returns it.
-func (s *story) copying(b *batonproc.Baton, topic string) (found job.Copy) {
+// copying waits until a copy of the topic has begun and has much left to do, and returns it. It ignores the senders notFrom.
+func (s *story) copying(b *batonproc.Baton, topic string, notFrom ...int32) (found job.Copy) {
 	s.Helper()
 	s.jobOf(b, "a copy of "+topic, func(p *job.Progress) bool {
 		return slices.ContainsFunc(p.Copies, func(c job.Copy) bool {
 			logs, _ := logsOn(s.cluster.Broker(int(c.To))) // Baton's sizes are some seconds old
 			bytes := logs[fmt.Sprint(c.Topic, "-", c.Partition)].bytes
 			found = c
-			return c.Topic == topic && bytes > 0 && bytes < c.Bytes*3/4
+			return c.Topic == topic && bytes > 0 && bytes < c.Bytes*3/4 && !slices.Contains(notFrom, c.From)
 		})
 	})
 	return found
@@ -78,7 +78,7 @@ func TestFailuresDuringAJob(t *testing.T) {
 	s.failsDuringJob(b, receiver, func() {})
 
 	s.Log("a sender is killed")
-	s.failsDuringJob(b, int(s.copying(b, "orders").From), func() {})
+	s.failsDuringJob(b, int(s.copying(b, "orders", from).From), func() {}) // without the replaced broker, the steps would be repairs
 
 	s.Log("the receiver returns with an empty disk")
 	s.copying(b, "orders")
