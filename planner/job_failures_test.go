@@ -136,6 +136,19 @@ func TestJobCancelLeavesAStepThatAnotherToolWantsToo(t *testing.T) {
 	w.expectDone(w.job.Result, 0, 1)
 }
 
+func TestJobEndReadsTheISROfOldLeaders(t *testing.T) {
+	w := oneCopy(t, 5*mb, 1, 3, 4)
+	w.oldLeaders = true
+	w.stopBroker(4)
+	w.claim()
+	w.wait(5 * second)
+	s := w.states[orders0] // the leader drops the complete copy, and has not notified the controller yet
+	s.State.ISR, s.Zxid, w.brokers[3].frozen = []int32{1, 2}, w.next(), true
+	s.State.PartitionEpoch++
+	w.cancel()
+	w.expectReplicas(orders0, 1, 2)
+}
+
 func TestJobKeepsAGoodReplicaWhileAnotherIsDead(t *testing.T) {
 	for _, returns := range []bool{true, false} {
 		w := newJobWorld(t, 4)

@@ -61,10 +61,11 @@ func (js *jobs) needsFullRate(receiver int32) {
 
 // waitForTrouble reports a wait that does not concern repairs, unless only these are left.
 func (js *jobs) waitForTrouble(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
-	if ls := js.run.lanes; ls != nil && ls.repairs > 0 && js.mayStart(true) {
-		if ls.others == 0 {
-			return
-		}
+	switch ls := js.run.lanes; {
+	case ls == nil || !js.mayStart(true):
+	case ls.others == 0:
+		return
+	case ls.repairs > 0:
 		format += ". Copies that restore redundancy go on"
 	}
 	js.waitFor(kind, needsOperator, brokers, format, args...)

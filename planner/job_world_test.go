@@ -47,6 +47,7 @@ type jobWorld struct {
 	sizes   map[partition.ID]int64
 	traffic map[partition.ID]int64
 
+	oldLeaders bool                              // they write ISRs themselves
 	rebalances bool                              // auto.leader.rebalance.enable
 	refuses    string                            // an entity whose configuration cannot be written
 	changedAt  map[string]planner.Millis         // when each entry was last added or removed, by topic and entry
@@ -169,7 +170,7 @@ func (w *jobWorld) claimBeforeTheJobIsRead() {
 	}
 	w.m = planner.New()
 	c.JobThrottles, c.Settings.AutoRebalance = w.job != nil && w.job.State != job.Ended, w.rebalances
-	c.Settings.RebalanceEvery = second
+	c.Settings.RebalanceEvery, c.Settings.LeadersWriteISR = second, w.oldLeaders
 	w.step(c)
 }
 

@@ -64,6 +64,9 @@ type reassignmentItem struct {
 // reassign requests a reassignment that never replaces the work of another tool; see reassignmentItem.
 func (rs *reassignments) reassign(id partition.ID, before *partition.Assignment, after []int32, ends func(*cluster.Partition) bool,
 	done func(*refusal)) {
+	if ends != nil && rs.m.settings.LeadersWriteISR { // the image's ISR may be a minute old, and the write does not check its version
+		rs.m.stateReads.readStates([]partition.ID{id})
+	}
 	rs.requests[id.Topic] = append(rs.requests[id.Topic], &reassignmentItem{Reassignment{id, after}, before, ends, done})
 	rs.m.scheduler.recheck(id)
 }
@@ -185,7 +188,7 @@ func (rs *reassignments) startReassignments(t *cluster.Topic, parts []PartitionR
 		switch {
 		case it.done == nil:
 			continue
-		case p != nil && (!rs.canReassign(p) || !parts[i].Assignment.Equal(p.Assignment)):
+		case p != nil && (!rs.canReassign(p) || !parts[i].Assignment.Equal(p.Assignment) || it.ends != nil && rs.m.stateReads.reading(it.ID)):
 			wait = append(wait, it)
 			continue
 		}

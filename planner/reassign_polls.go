@@ -39,9 +39,10 @@ func (rs *reassignments) pollIfCopying(id partition.ID, p *cluster.Partition) {
 func (rs *reassignments) pollISRs() {
 	var due []partition.ID
 	n := min(len(rs.polls.queue), maxPolled)
+	ending := rs.endingPartitions()
 	for _, id := range rs.polls.queue[:n] {
 		delete(rs.polls.queued, id)
-		if p := rs.m.image.Partition(id); p != nil && p.Known && p.Assignment.Reassigning() && !rs.m.stateReads.reading(id) {
+		if p := rs.m.image.Partition(id); p != nil && p.Known && p.Assignment.Reassigning() && !rs.m.stateReads.reading(id) && !ending[id] {
 			due = append(due, id)
 		}
 	}
@@ -49,4 +50,17 @@ func (rs *reassignments) pollISRs() {
 		rs.polls = isrPolls{}
 	}
 	rs.m.stateReads.readStates(due)
+}
+
+// endingPartitions returns the partitions whose reassignments a job is about to end. That waits for open reads, so they are not polled.
+func (rs *reassignments) endingPartitions() map[partition.ID]bool {
+	ending := map[partition.ID]bool{}
+	for _, items := range rs.requests {
+		for _, it := range items {
+			if it.ends != nil {
+				ending[it.ID] = true
+			}
+		}
+	}
+	return ending
 }
