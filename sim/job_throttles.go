@@ -57,6 +57,7 @@ func (w *world) configure(ctx context.Context, entity string, change func(config
 // throttleAll sets the throttles of an operator who then starts a job with --keep-throttles.
 func (w *world) throttleAll(ctx context.Context) error {
 	err := w.configure(ctx, "topics/"+topicName, func(c map[string]string) { c[job.ReplicasKey] = "*" })
+	err = errors.Join(err, w.configure(ctx, "topics/"+jobTopic, func(c map[string]string) { c[job.ReplicasKey] = "*" }))
 	for _, m := range w.brokers {
 		err = errors.Join(err, w.configure(ctx, fmt.Sprint("brokers/", m.b.ID()), func(c map[string]string) { c[job.RateKey] = otherRate }))
 	}

@@ -62,7 +62,9 @@ type Document struct {
 	Job *job.Progress `json:"job,omitempty"`
 	// The throttled rates in /config/brokers/<default>, by the name of the setting.
 	Throttles map[string]string `json:"defaultThrottles,omitempty"`
-	Topics    []Topic           `json:"topics"` // sorted by name
+	// The brokers use `defaultThrottles`, because their inter-broker protocol is 3.9. Older releases ignore them.
+	ThrottlesApply bool    `json:"defaultThrottlesApply,omitempty"`
+	Topics         []Topic `json:"topics"` // sorted by name
 }
 
 // Controller is the active Baton.

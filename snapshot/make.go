@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
@@ -63,6 +64,7 @@ func Make(mem planner.Memory, f Facts) *Document {
 		Unread:   f.Unread, Batons: mem.Image.Batons(), Unreadable: mem.Image.UnreadableBrokers(), Drained: mem.Image.DrainedBrokers(), Brokers: []Broker{}, Away: []Away{}, Topics: []Topic{},
 	}
 	d.Forgotten, d.Migration, d.Throttles = mem.Image.ForgottenBrokers(), f.Migration, f.DefaultThrottles
+	d.ThrottlesApply = len(d.Throttles) > 0 && job.DefaultsApplyIn(mem.Settings.Inherited.Release)
 	d.Static.setPolicy(mem.Settings.Recovery)
 	at := func(m planner.Millis) time.Time { return f.Claimed.Add(time.Duration(m) * time.Millisecond).UTC() }
 	for _, b := range mem.Image.Brokers() {

@@ -126,7 +126,7 @@ func TestProposalExitCodes(t *testing.T) {
 	d := grownCluster().Snapshot()
 	d.Topics[1].Throttles = map[string]string{"follower.replication.throttled.replicas": "*"}
 	proposing(t, d, "balance").want(t, 3, "\n  kafka-configs ")
-	proposing(t, d, "balance", "--keep-throttles", "-o", "kafka").want(t, 0, "--execute, and then")
+	proposing(t, d, "balance", "--keep-throttles", "-o", "kafka").want(t, 0, "--execute, and then", "no throttle would apply")
 	d.Load = nil
 	if r := proposing(t, d, "balance", "-o", "kafka"); r.code != 3 || r.out != "" {
 		t.Errorf("without load: %+v", r)

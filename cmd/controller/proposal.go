@@ -46,7 +46,7 @@ func (a *app) proposalFlags(c *cobra.Command, f *proposalFlags) {
 	c.Flags().StringSliceVar(&f.exclude, "exclude-topics", nil, "do not change these `topics`, separated by commas; * stands for any text")
 	c.Flags().BoolVar(&f.acceptRacks, "accept-racks", false,
 		"accept that partitions get less even over their racks, and ignore racks if only some brokers have one")
-	c.Flags().BoolVar(&f.keepThrottles, "keep-throttles", false, "set no throttles: those that are set already apply to the copies")
+	c.Flags().BoolVar(&f.keepThrottles, "keep-throttles", false, "set no throttles: yours have to apply to each copy of 10 MB or more")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "list all steps, and change nothing")
 	a.snapshotFlag(c, &f.file)
 	a.clientFlags(c, snapshotTimeout)
@@ -75,6 +75,7 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 	}
 	o.ExcludeTopics, o.AcceptRacks, o.KeepThrottles = f.exclude, f.acceptRacks, f.keepThrottles
 	o.Preview = f.dryRun || f.file != "" || a.flags.output == kafkaOutput
+	o.ForKafkasTool = a.flags.output == kafkaOutput
 	o.Progress = a.proposalProgress(time.Now)
 	d, err := a.readSizes(cmd.Context(), f.file, o.Empty)
 	if err != nil {

@@ -36,8 +36,9 @@ type Options struct {
 	Rate          int64    // 0: DefaultRate
 
 	AcceptRacks   bool // partitions may get less even over their racks, and racks are ignored if only some brokers have one
-	KeepThrottles bool // existing throttles may apply to the copies
 	Preview       bool // no job follows, so an open job is no reason to refuse: it counts as cancelled
+	KeepThrottles bool // the job sets no throttles, and existing ones apply to the copies
+	ForKafkasTool bool // the proposal becomes a file, so the operator can still set throttles
 
 	// Progress, if it is set, is called often with the current activity and the number of loads that are outside of their band.
 	Progress func(activity string, outside int)

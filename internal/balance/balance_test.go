@@ -125,10 +125,6 @@ func TestRefusals(t *testing.T) {
 			accept: func(o *Options) { o.Empty = ids{1} }},
 		{want: "use --rate 32MB/s", options: empty3, change: func(d *snapshot.Document) { first(d).BytesIn = 16 * mb },
 			accept: func(o *Options) { o.Rate = 32 * mb }},
-		{want: "--entity-type topics --entity-name orders --delete-config a,b", accept: func(o *Options) { o.KeepThrottles = true },
-			change: func(d *snapshot.Document) { d.Topics[0].Throttles = map[string]string{"b": "*", "a": "*"} }},
-		{want: "brokers --entity-name 4", change: func(d *snapshot.Document) { d.Brokers[3].Throttles = map[string]string{"a": "1"} }},
-		{want: "brokers --entity-default", change: func(d *snapshot.Document) { d.Throttles = map[string]string{"a": "1"} }},
 	} {
 		d := grown(c.racks...).Snapshot()
 		if c.change != nil {

@@ -66,7 +66,6 @@ type broker struct {
 type topic struct {
 	*snapshot.Topic
 	internal bool     // group or transaction coordinators keep their state in it
-	copied   bool     // a step copies one of its partitions
 	received []uint16 // how many of its replicas each broker gets; nil until one gets any
 }
 

@@ -1,6 +1,7 @@
 package balance
 
 import (
+	"cmp"
 	"slices"
 
 	"baton/internal/job"
@@ -22,7 +23,7 @@ type Plan struct {
 
 // Plan returns the plan of a proposal that was made of d with the options o.
 func (p *Proposal) Plan(d *snapshot.Document, o Options, command string) Plan {
-	plan := Plan{Command: command, Rate: p.Rate, Leaving: o.Empty, Offline: offlineBrokers(d), AcceptRacks: o.AcceptRacks,
+	plan := Plan{Command: command, Rate: cmp.Or(o.Rate, DefaultRate), Leaving: o.Empty, Offline: offlineBrokers(d), AcceptRacks: o.AcceptRacks,
 		KeepThrottles: o.KeepThrottles}
 	hasDirs := false
 	for _, s := range p.Steps {
@@ -78,8 +79,8 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 		s := checked.Skipped[0]
 		return job.Job{}, outdated("%s-%d cannot move any more, because %s", s.Topic, s.Partition, s.Why)
 	}
-	j := job.Job{Head: job.Head{Command: p.Command, Steps: len(checked.Steps), Rate: checked.Rate, Offline: offlineBrokers(d),
-		KeepThrottles: p.KeepThrottles, State: job.Running}}
+	j := job.Job{Head: job.Head{Command: p.Command, Steps: len(checked.Steps), Rate: cmp.Or(p.Rate, DefaultRate),
+		Offline: offlineBrokers(d), KeepThrottles: p.KeepThrottles, State: job.Running}}
 	for _, id := range j.Offline {
 		if !slices.Contains(p.Offline, id) && !slices.Contains(p.Leaving, id) {
 			return job.Job{}, outdated("broker %d has gone offline, or is shutting down", id)

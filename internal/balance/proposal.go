@@ -14,7 +14,7 @@ type Proposal struct {
 	Bytes         int64 `json:"bytes"`         // of all copies
 	LeaderChanges int   `json:"leaderChanges"` // partitions with another preferred leader
 	RackRepairs   int   `json:"rackRepairs"`   // partitions that are more even over their racks afterwards
-	Rate          int64 `json:"rate"`          // bytes a second for each receiver
+	Rate          int64 `json:"rate"`          // bytes a second for each receiver, or of the kept throttle that takes longest
 	Seconds       int64 `json:"seconds"`       // how long the busiest receiver copies at that rate
 
 	OutsideNow      int   `json:"outsideNow"`  // loads that are outside of their band
@@ -97,7 +97,7 @@ func (m *model) loads() []Loads {
 
 // proposal describes the model. The steps that only change a leader follow those in order.
 func (m *model) proposal(now []Loads, order []*part) *Proposal {
-	out := &Proposal{Rate: m.options.Rate, ObservedSeconds: int64(m.observed() / time.Second), Steps: []Step{}, Skipped: []Skipped{},
+	out := &Proposal{ObservedSeconds: int64(m.observed() / time.Second), Steps: []Step{}, Skipped: []Skipped{},
 		Unsolved: m.unsolved(), Notes: m.notes()}
 	for i, then := range m.loads() {
 		if b := &m.brokers[i]; b.info != nil || now[i].Replicas > 0 {
@@ -116,20 +116,15 @@ func (m *model) proposal(now []Loads, order []*part) *Proposal {
 	}
 	var needsDir []bool
 	out.StepsAtOnce, needsDir = m.roomAtOnce(order)
-	milliseconds := make([]int64, len(m.brokers))
 	for _, p := range order {
 		s := m.step(p, needsDir)
 		out.Steps, out.Bytes, out.Copies = append(out.Steps, s), out.Bytes+s.Bytes, out.Copies+p.copies()
 		out.Removals += len(p.before) + p.copies() - len(p.now)
 		out.LeaderChanges += int(oneIf(s.After[0] != s.Before[0]))
 		out.RackRepairs += int(oneIf(p.repaired && p.reassigned()))
-		for _, r := range p.now {
-			if r.copied { // the log grows while it is copied
-				milliseconds[r.broker] = min(milliseconds[r.broker]+mulDiv(p.size, 1000, m.options.Rate-p.in), most)
-			}
-		}
 	}
-	out.Seconds = (slices.Max(milliseconds) + 999) / 1000
+	out.Seconds, out.Rate = m.copyTime(order)
+	out.Notes = append(out.Notes, m.throttleNotes(order)...)
 	return out
 }
 
