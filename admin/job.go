@@ -45,6 +45,8 @@ func JobNotEnded(cause error) error {
 type JobChange struct {
 	ID   string `json:"id,omitempty"`   // the job that the operator means; absent: the current one
 	Rate int64  `json:"rate,omitempty"` // for resume, in bytes a second; absent: it stays
+	// For pause: running copies keep their rate.
+	FinishCopies bool `json:"finishCopies,omitempty"`
 }
 
 // JobChanged is the result of a JobAction.
@@ -70,6 +72,8 @@ func (a JobAction) Apply(h *job.Head, c JobChange, by job.Change) (err error) {
 	switch {
 	case c.ID != "" && c.ID != h.ID:
 		err = fmt.Errorf("the job is %s, and not %s", h.ID, c.ID)
+	case a == PauseJob && c.FinishCopies:
+		err = h.PauseAfterCopies(by)
 	case a == PauseJob:
 		err = h.Pause(by)
 	case a == ResumeJob:
@@ -152,6 +156,9 @@ func changeJob(action JobAction) handler {
 		c := *cmp.Or(b.Change, &JobChange{})
 		if c.Rate < 0 || c.Rate > 0 && action != ResumeJob {
 			return nil, Usage("job.rate %d: expected a positive rate, and only for resume", c.Rate)
+		}
+		if c.FinishCopies && action != PauseJob {
+			return nil, Usage("job.finishCopies: expected it only for pause")
 		}
 		return n.ChangeJob(ctx, action, c, b.Request)
 	})

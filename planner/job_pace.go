@@ -39,7 +39,7 @@ type jobPace struct {
 
 // paceFor returns the pace of a repair, or of another step. Only the operator slows down a repair.
 func (js *jobs) paceFor(repair bool) job.Pace {
-	if repair && js.mayStart(true) {
+	if repair && (js.mayStart(true) || js.job.FinishCopies) {
 		return job.Pace{Rate: js.job.Rate}
 	}
 	return js.run.pace.Pace
@@ -129,6 +129,7 @@ func (js *jobs) setPace() {
 		js.waitFor(job.WaitUnreadable, true, nil, "%s", unreadableJob(js.unreadable))
 	case js.job.State == job.Paused:
 		js.waitFor(job.WaitPaused, false, nil, "the job is paused%s; `controller job resume` continues it", changedBy(js.job.Changed))
+		pace.Waits = !js.job.FinishCopies || trouble
 	case trouble:
 	case now < pace.calmAt:
 		js.waitForTrouble(job.WaitCalm, false, nil,

@@ -13,8 +13,11 @@ import (
 
 // letCopiesEnd is what makes a job leave all brokers alone. Otherwise it starts the next copy whenever one ends.
 func letCopiesEnd(j *job.Progress) string {
-	if j.State == job.Running {
-		return "run `controller job pause`, so that no further copy starts, and wait for those that run"
+	switch {
+	case j.State == job.Running:
+		return "run `controller job pause --finish-copies`, so that no further copy starts, and wait for those that run"
+	case j.State == job.Paused && !j.FinishCopies && !j.TakeBack && !j.KeepThrottles:
+		return "run `controller job pause --finish-copies`, so that the copies get the job's rate again, and wait until there is no running step"
 	}
 	return "wait until `controller job` shows no running step"
 }

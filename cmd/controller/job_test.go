@@ -160,6 +160,7 @@ func TestJobFromStartToUndo(t *testing.T) {
 	if err := json.Unmarshal([]byte(r.out), &out); err != nil || len(out.Steps) != 1 || out.Job.Rate != 5*units.MB || out.Job.Why != "test" {
 		t.Fatalf("%v: %+v", err, r)
 	}
+	n.run(t, "", "job pause --finish-copies -o json").want(t, 0, `"finishCopies": true`)
 	n.run(t, "", "job pause").want(t, 0, "paused")
 	n.run(t, "", "job undo -y").want(t, 3, "`controller job resume`")
 	n.run(t, "", "job resume --rate 0").want(t, 2, "more than 0")

@@ -43,16 +43,20 @@ func (a *app) printJobChange(c admin.JobChanged) error {
 }
 
 func (a *app) jobPauseCommand() *cobra.Command {
-	return a.jobActionFlags(&cobra.Command{
+	var change admin.JobChange
+	c := a.jobActionFlags(&cobra.Command{
 		Use: "pause", Short: "Start no more steps, and slow the running copies down", Args: cobra.NoArgs,
 		Long: "No step starts until `controller job resume`. Kafka cannot stop a copy and keep it, so running copies continue at the\n" +
-			"lowest rate: 1 MB/s more than one and a half times their traffic. The command asks for no confirmation.\n" +
+			"lowest rate: 1 MB/s more than one and a half times their traffic. With --finish-copies they keep the job's rate, which is\n" +
+			"the quickest way to a restart of brokers. A job with --keep-throttles changes no rate. The command asks for no confirmation.\n" +
 			onEveryBaton + exitCodes,
-		Example: "  controller job pause --reason 'peak hours'",
+		Example: "  controller job pause --reason 'peak hours'\n  controller job pause --finish-copies",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.changeJob(cmd.Context(), admin.PauseJob, admin.JobChange{})
+			return a.changeJob(cmd.Context(), admin.PauseJob, change)
 		},
 	})
+	c.Flags().BoolVar(&change.FinishCopies, "finish-copies", false, "let the running copies end at the job's rate")
+	return c
 }
 
 func (a *app) jobResumeCommand() *cobra.Command {

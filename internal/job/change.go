@@ -21,10 +21,15 @@ func (h *Head) checkOpen() error {
 	return nil
 }
 
-// Pause lets no further step start.
-func (h *Head) Pause(by Change) error {
-	if h.State == Running {
-		h.State, h.Changed = Paused, &by
+// Pause lets no further step start, and gives running copies the lowest rate.
+func (h *Head) Pause(by Change) error { return h.pause(by, false) }
+
+// PauseAfterCopies lets no further step start, and running copies end at the job's rate.
+func (h *Head) PauseAfterCopies(by Change) error { return h.pause(by, true) }
+
+func (h *Head) pause(by Change, finishCopies bool) error {
+	if h.State == Running || h.State == Paused && !h.TakeBack && h.FinishCopies != finishCopies {
+		h.State, h.FinishCopies, h.Changed = Paused, finishCopies, &by
 	}
 	return h.checkOpen()
 }
@@ -34,7 +39,7 @@ func (h *Head) Resume(by Change, rate int64) error {
 	if err := h.checkOpen(); err != nil {
 		return err
 	}
-	h.State, h.TakeBack, h.Changed = Running, false, &by
+	h.State, h.TakeBack, h.FinishCopies, h.Changed = Running, false, false, &by
 	if rate > 0 {
 		h.Rate = rate
 	}
@@ -45,7 +50,7 @@ func (h *Head) Resume(by Change, rate int64) error {
 func (h *Head) Cancel(by Change) {
 	switch h.State {
 	case Running, Paused:
-		h.State, h.TakeBack, h.Changed = Cancelling, false, &by
+		h.State, h.TakeBack, h.FinishCopies, h.Changed = Cancelling, false, false, &by
 	case Ended:
 		h.Leaving = nil
 	case Cancelling:
@@ -55,7 +60,7 @@ func (h *Head) Cancel(by Change) {
 // HandBack pauses the job and ends its running steps, because the role returns to Kafka's controller.
 func (h *Head) HandBack(by Change) {
 	if h.checkOpen() == nil && !h.TakeBack {
-		h.State, h.TakeBack, h.Changed = Paused, true, &by
+		h.State, h.TakeBack, h.FinishCopies, h.Changed = Paused, true, false, &by
 	}
 }
 

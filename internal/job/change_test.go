@@ -3,6 +3,7 @@ package job
 import (
 	"errors"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -42,4 +43,21 @@ func TestChanges(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestPauseSaysWhatBecomesOfTheCopies(t *testing.T) {
+	h := Head{State: Running, Rate: 7_000_000}
+	want := func(err error, text string) {
+		t.Helper()
+		if got := h.PausedCopies(); err != nil || h.State != Paused || !strings.Contains(got, text) {
+			t.Errorf("%+v, %v: got %q, want %q", h, err, got, text)
+		}
+	}
+	want(h.PauseAfterCopies(Change{}), "end at up to 7 MB/s")
+	want(h.Pause(Change{}), "lowest rate")
+	want(h.PauseAfterCopies(Change{}), "end at up to 7 MB/s")
+	h.HandBack(Change{})
+	want(h.PauseAfterCopies(Change{}), "lowest rate")
+	h = Head{State: Running, KeepThrottles: true}
+	want(h.Pause(Change{}), "keep the rate of the operator's throttles")
 }

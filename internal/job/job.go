@@ -16,7 +16,7 @@ type State string
 // The states of a job.
 const (
 	Running    State = "running"
-	Paused     State = "paused"     // no step starts, and running copies get the lowest rate
+	Paused     State = "paused"     // no step starts, and running copies get the lowest rate, unless FinishCopies is set
 	Cancelling State = "cancelling" // no step starts, and running steps end with what they have
 	Ended      State = "ended"      // no step runs, and the job's throttles are removed
 )
@@ -41,6 +41,8 @@ type Head struct {
 	State State `json:"state"`
 	// TakeBack: the job is paused, and its running steps are taken back, because the role returns to Kafka's controller.
 	TakeBack bool `json:"takeBack,omitempty"`
+	// FinishCopies: the job is paused, and its running copies keep their rate.
+	FinishCopies bool `json:"finishCopies,omitempty"`
 	// Changed is the last pause, resume or cancel.
 	Changed *Change `json:"changed,omitempty"`
 	// Result is set when the job has ended.

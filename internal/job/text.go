@@ -83,3 +83,14 @@ func timeLeft(seconds int64) string {
 	}
 	return about(day, "day")
 }
+
+// PausedCopies says what a pause means for the copies that run, as a clause.
+func (h *Head) PausedCopies() string {
+	switch {
+	case h.KeepThrottles:
+		return "running copies keep the rate of the operator's throttles, which Baton does not change"
+	case h.FinishCopies:
+		return "running copies end at up to " + units.Rate(h.Rate)
+	}
+	return "running copies get the lowest rate"
+}

@@ -114,6 +114,9 @@ func changeBy(req admin.Request, at time.Time) job.Change {
 func (c *Commands) ChangeJob(ctx context.Context, action admin.JobAction, change admin.JobChange,
 	req admin.Request) (_ admin.JobChanged, err error) {
 	begun, what := time.Now(), "job "+string(action)
+	if change.FinishCopies {
+		what += " --finish-copies"
+	}
 	if change.Rate > 0 {
 		what += " at " + units.Rate(change.Rate)
 	}
@@ -151,7 +154,7 @@ func describeChange(h job.Head, brokerLeads bool) string {
 	case h.State == job.Paused && brokerLeads:
 		return "The job is paused, and stays so after `controller takeover`."
 	case h.State == job.Paused:
-		return "The job is paused: no step starts, and running copies get the lowest rate. `controller job resume` continues it."
+		return "The job is paused: no step starts, and " + h.PausedCopies() + ". `controller job resume` continues it."
 	case brokerLeads:
 		return "The job continues after `controller takeover`, because a broker is the controller now."
 	case h.KeepThrottles:
