@@ -9,9 +9,6 @@ import (
 	"baton/partition"
 )
 
-// throttleFirst is how long a throttle is in ZooKeeper before its copy starts. Brokers read it within 0.6 s, and confirm nothing.
-const throttleFirst Millis = 1_000
-
 // activeStep is a step that has been chosen to start, or that runs.
 type activeStep struct {
 	*job.Step // the part of the job's step that this reassignment does; usually all of it
@@ -23,6 +20,8 @@ type activeStep struct {
 	large     bool // it is no small replica; it never becomes one
 	repair    bool // it restores redundancy
 	halted    bool // none of its copies can advance, so it does not count against the limits
+	// briefBelow is set if it counts as small to save notifications: the size from which it is large after all.
+	briefBelow int64
 
 	started    bool   // the reassignment is in ZooKeeper
 	requested  bool   // a request to start it or to end it has no result yet
@@ -125,12 +124,13 @@ func (js *jobs) advanceActive() {
 func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
 	cond, h := js.hinderedBy(a.Step, p)
 	a.repair = a.Repairs(cond)
-	if h.kind != "" || !js.mayStart(a.repair) || !slices.Equal(p.Assignment.Replicas, a.Before) || js.hinderedByLogs(a).kind != "" {
+	if h.kind != "" || !js.mayStart(a.repair) || !slices.Equal(p.Assignment.Replicas, a.Before) || js.hinderedByLogs(a).kind != "" ||
+		js.hinderedByThrottles(a).kind != "" {
 		js.release(a)
 		return
 	}
 	for _, c := range a.copies {
-		if c.onlineAt = js.m.now; c.choosing || js.throttled(a) && !js.throttles.inForce(a.Topic, a.entry(c), js.m.now-throttleFirst) {
+		if c.onlineAt = js.m.now; c.choosing || js.awaitsThrottle(a, c) {
 			return
 		}
 	}

@@ -64,7 +64,7 @@ func (js *jobs) measureSender(a *activeStep, p *cluster.Partition, every Millis)
 		a.size, a.traffic = l.Size, l.Traffic
 	}
 	// The last answer of the leader may be from a time when it was catching up itself.
-	a.large = a.large || len(a.copies) > 0 && max(a.size, a.Size) >= job.SmallReplica
+	a.large = a.large || len(a.copies) > 0 && max(a.size, a.Size) >= max(job.SmallReplica, a.briefBelow)
 }
 
 // stuck reports whether the copies of a step do not even grow.

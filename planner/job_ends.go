@@ -61,6 +61,8 @@ func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) str
 		case js.tooFull(x):
 			return fmt.Sprintf("a disk of broker %d is more than %d %% full", x.broker, job.TakeBackAbove)
 		case a.repair && !a.halted: // the partition needs the other copies
+		case !a.repair && js.throttled(a) && js.withdrawsRate(x.broker):
+			return fmt.Sprintf("its rate on broker %d slows topic %s, which another tool has listed", x.broker, js.slowedOn(x.broker))
 		case slices.Contains(p.FailedDirBrokers(), x.broker):
 			return fmt.Sprintf("the log directory of its copy on broker %d has failed", x.broker)
 		case js.neverReturns(x.broker):
@@ -84,7 +86,7 @@ func (js *jobs) delaysEnd(a *activeStep, c job.Condition) bool {
 			return true
 		}
 	}
-	return js.throttled(a) && !a.Arrived(c.InSync) && waited < waits.StepEndMS &&
+	return js.throttled(a) && !a.Arrived(c.InSync) && waited < waits.StepEndMS+js.endDelay() &&
 		slices.ContainsFunc(a.copies, func(x *activeCopy) bool { return x.inSync && js.mayBeListed(x) })
 }
 
@@ -161,12 +163,12 @@ func (js *jobs) expect(steps bool) {
 }
 
 func (js *jobs) stillHeld(a *activeStep) bool {
-	return js.m.now-a.heldSince < waits.StepEndMS && slices.ContainsFunc(a.copies, js.mayBeListed)
+	return js.m.now-a.heldSince < waits.StepEndMS+js.endDelay() && slices.ContainsFunc(a.copies, js.mayBeListed)
 }
 
 // mayBeListed reports whether the broker of a copy may still throttle it.
 func (js *jobs) mayBeListed(c *activeCopy) bool {
-	return !c.unlisted || js.m.now-c.unlistedAt < waits.UnthrottledMS
+	return !c.unlisted || js.m.now-c.unlistedAt < waits.UnthrottledMS+js.endDelay()
 }
 
 // endHolds has the partitions decided again whose ends have waited long enough.

@@ -42,7 +42,7 @@ func (js *jobs) progress() *job.Progress {
 		*p = js.run.counts
 		p.Remarks = slices.Clone(p.Remarks)
 	}
-	p.Head, p.Throttles = js.job.Head, js.throttles.count()
+	p.Head, p.Throttles = js.job.Head, js.countThrottles()
 	switch {
 	case p.State == job.Ended:
 		p.UseResult()
@@ -70,7 +70,7 @@ func (js *jobs) addActive(p *job.Progress) {
 		for _, c := range a.copies {
 			if p.CopiedBytes += a.arrivedAt(c); !c.inSync {
 				p.Copies = append(p.Copies, job.Copy{Topic: a.Topic, Partition: a.Partition, From: a.sender, To: c.broker,
-					Bytes: max(a.size, c.bytes), CopiedBytes: c.bytes, Stuck: js.stuck(a)})
+					Bytes: max(a.size, c.bytes), CopiedBytes: c.bytes, Rate: js.copyRate(a, c), Stuck: js.stuck(a)})
 			}
 		}
 	}
@@ -81,15 +81,17 @@ func (js *jobs) addActive(p *job.Progress) {
 	}
 	slices.SortStableFunc(p.Copies, func(a, b job.Copy) int { return cmp.Compare(stuckFirst(a), stuckFirst(b)) })
 	p.Copies = p.Copies[:min(len(p.Copies), job.MaxListed)]
-	if js.job.KeepThrottles {
-		return // the operator's rate is not known
+	for _, rate := range js.ratesInForce() {
+		p.RateNow = max(p.RateNow, rate)
 	}
-	p.RateNow = r.pace.RateFor(0)
-	for b := range r.toCopy {
-		p.RateNow = max(p.RateNow, js.rateOf(b))
+	if p.RateNow == 0 && !js.job.KeepThrottles {
+		p.RateNow = r.pace.RateFor(0)
 	}
-	if js.advances() && p.Bytes > 0 {
+	if js.advances() && p.Bytes > 0 && p.RateNow > 0 {
 		seconds := r.speed.SecondsLeft(js.leftAtFullRate())
+		if !js.job.KeepThrottles {
+			seconds = max(seconds, js.ration.TimeFor(int64(js.m.now), r.long)/1000)
+		}
 		p.SecondsLeft = &seconds
 	}
 }
@@ -130,9 +132,10 @@ func (js *jobs) leftAtFullRate() (left int64) {
 			}
 		}
 	}
-	for b, bytes := range r.toCopy {
-		rate := js.rateOf(b)
-		left = max(left, (bytes-arrived[b])/max(max(rate-r.copies.traffic[b], rate/2)/1000, 1))
+	for b, rate := range js.ratesInForce() {
+		if rate > 0 {
+			left = max(left, (r.toCopy[b]-arrived[b])/max(max(rate-r.copies.traffic[b], rate/2)/1000, 1))
+		}
 	}
 	return left
 }

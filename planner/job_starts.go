@@ -81,7 +81,9 @@ func (n *copyCounts) add(a *activeStep) {
 	case len(a.copies) == 0:
 		n.empty++
 	case !a.large:
-		n.small++
+		if n.small++; a.briefBelow > 0 {
+			n.from[a.sender] += len(a.copies)
+		}
 	default:
 		for _, c := range a.copies {
 			n.to[c.broker]++
@@ -176,7 +178,15 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed map[int32]
 	js.measureSender(a, p, idleSizesEvery)
 	h := hinderedForNow
 	if js.mayStart(a.repair) && js.run.countsFor(a.repair).allow(a) {
+		h = js.hinderedByThrottles(a)
+	}
+	if h.kind == "" {
 		h = js.hinderedByLogs(a)
+	}
+	if h.kind == "" {
+		if h = js.hinderedByRation(a); h.kind != "" && a.repair {
+			js.needsFullRate(a.copies[0].broker)
+		}
 	}
 	for _, c := range a.copies {
 		if h.kind == "" {
@@ -279,7 +289,7 @@ func (js *jobs) hinderedByLogs(a *activeStep) (h hindrance) {
 func (js *jobs) hinderedByRate(a *activeStep, broker int32) hindrance {
 	n, rate := &js.run.copies, js.paceFor(a.repair).RateFor(0)
 	switch {
-	case js.job.KeepThrottles:
+	case js.job.KeepThrottles && (a.large || js.configs().CopyRate(a.ID(), a.sender, broker) > 0):
 	case !a.large:
 		if js.run.pace.smallBytes[broker] > smallRate(rate, n.to[broker])*int64(smallAhead/1000) {
 			return hinderedForNow
@@ -319,6 +329,9 @@ func (js *jobs) startCopy(a *activeStep, c *activeCopy) {
 			pace.smallBytes = map[int32]int64{}
 		}
 		pace.smallBytes[c.broker] += a.size
+	}
+	if js.throttled(a) {
+		js.ration.planned++
 	}
 	if c.choosing {
 		js.sendDir(a, c)

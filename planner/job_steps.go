@@ -21,6 +21,9 @@ type jobRun struct {
 	// givenBefore has the bytes that brokers have lost before the claim, perhaps a moment ago. begun is when the steps were read.
 	givenBefore map[int32]int64
 	begun       Millis
+	// long is the number of steps that are not final, and need a throttle in any case because they have longFrom bytes.
+	long     int
+	longFrom int64
 
 	active  []*activeStep // in the order of their start
 	byID    map[partition.ID]*activeStep
@@ -46,7 +49,7 @@ func (js *jobs) loadSteps() {
 		toCopy: map[int32]int64{}, gives: map[int32]bool{}, givenBefore: map[int32]int64{}, byID: map[partition.ID]*activeStep{},
 		byIndex: map[int]*activeStep{}, waits: map[job.WaitKind]*jobWait{}, settings: map[string]TopicConfigRead{},
 		leftovers: jobLeftovers{map[int32][]int{}, map[int]Millis{}}, pace: jobPace{repairsUntil: map[int32]Millis{}}}
-	js.run = r
+	js.run, r.longFrom = r, job.BriefBelow(js.job.Rate)
 	for i := range steps {
 		s := &steps[i]
 		state, p := js.stateOf(s)
@@ -141,6 +144,7 @@ func (js *jobs) whySkipped(s *job.Step) string {
 
 // topicChanged is called when a topic's assignment in the image may have changed.
 func (js *jobs) topicChanged(name string) {
+	js.found.listChanged(name)
 	if js.carriesOut() && js.run.byTopic[name] != nil {
 		js.run.changed[name] = true
 	}
@@ -201,6 +205,9 @@ func (r *jobRun) final(i int) bool {
 func (r *jobRun) count(s *job.Step, state job.StepState, n int) {
 	if r.counts.Count(s, state, n); state == job.StepDone || state == job.StepSkipped || s.Size == 0 {
 		return
+	}
+	if s.Size >= r.longFrom && s.Bytes() > 0 {
+		r.long += n
 	}
 	for _, b := range s.After {
 		if !slices.Contains(s.Before, b) {

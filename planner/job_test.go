@@ -158,7 +158,7 @@ func TestJobKeepsOtherThrottles(t *testing.T) {
 
 func TestJobComparesThrottlesWithZooKeeper(t *testing.T) {
 	w := oneCopy(t, 500*mb, 1, 3)
-	w.setConfig("brokers/3", "1")
+	w.setConfig("brokers/3", "")
 	w.setConfig("topics/orders", "5:5")
 	if w.wait(second + jobTick); w.rate(3) != 10*mb || w.configs["topics/orders"] != "5:5,0:3" {
 		t.Errorf("%v", w.configs)

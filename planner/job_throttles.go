@@ -7,6 +7,8 @@ import (
 	"baton/internal/job"
 )
 
+// This file writes the throttles that the active steps need, and removes them. job_throttle_rules.go says which steps get one.
+
 // SetThrottle compares the configuration of a topic or broker with a job's throttle. If they differ, it writes the configuration and
 // notifies the brokers, and the result has Written.
 type SetThrottle struct {
@@ -26,14 +28,26 @@ const (
 	collectThrottles Millis = 1_000
 	// maxThrottlesCompared limits the configurations that a tick begins to compare although no active step needs them.
 	maxThrottlesCompared = 100
+	// rateLingers is how long a receiver keeps its rate between two copies while notifications are scarce.
+	rateLingers Millis = 60_000
+	// A throttle is contested when another tool has removed it contestedAfter times, each within contestedFor of the last. It is then
+	// written only once in contestedRetry.
+	contestedAfter        = 3
+	contestedFor   Millis = 5 * 60_000
+	contestedRetry Millis = 10_000
 )
 
-// jobThrottles is the configurations that a job has changed, or may have changed under another controller. Brokers and tools overwrite
-// them without checking versions, so memory is never trusted: each notification leads to another comparison.
+// jobThrottles is the configurations that have a throttle of the job, or may have one. Brokers and tools overwrite them without checking
+// versions, so memory is never trusted: each notification leads to another comparison. A throttle that is removed is forgotten, because
+// the same setting may be another tool's from then on.
 type jobThrottles struct {
 	all   map[string]*throttle // by entity
 	open  map[string]*throttle // those that have or need a throttle, or are being compared
 	queue []*throttle          // those that wait for a comparison, and are not open
+
+	// sent is the job's OwnRates in the last write of its head, which may replace the version sentOver.
+	sent     job.Rates
+	sentOver int32
 }
 
 // throttle is the part of one configuration that belongs to a job.
@@ -41,15 +55,21 @@ type throttle struct {
 	job.Throttle // what it should have
 
 	known     bool                   // listed and rate are what ZooKeeper had at some time under this claim
-	listed    map[job.Replica]Millis // since when the list has each entry
+	listed    map[job.Replica]Millis // since when the list has each entry, plus the brokers' delay
 	rate      int64
-	rateSince Millis // since when the broker has any rate
+	rateSince Millis // the same for any rate of the broker
+	needed    bool   // by an active step
+	neededAt  Millis
 
 	outdated, queued, notify bool
 	writing                  bool
 	listing                  []job.Replica // the entries of the write in flight
 	writeAt                  Millis        // when the next write may follow
 	failure                  string
+
+	missing    bool // a read has not found all of it
+	restored   int  // how often it had to be written again
+	restoredAt Millis
 }
 
 // of returns the throttle of an entity. One that is new to an inherited job was not set by it, because inherit has added all of those.
@@ -59,19 +79,37 @@ func (ts *jobThrottles) of(entity job.Throttle) *throttle {
 		if ts.all == nil {
 			ts.all, ts.open = map[string]*throttle{}, map[string]*throttle{}
 		}
-		t = &throttle{Throttle: entity, known: true}
+		t = &throttle{Throttle: job.Throttle{Topic: entity.Topic, Broker: entity.Broker, OwnRates: []int64{}}, known: true}
 		ts.all[t.Entity()] = t
 	}
 	return t
 }
 
-// inherit has everything compared that a job may have set before the claim.
-func (ts *jobThrottles) inherit(all []job.Throttle) {
-	for _, own := range all {
-		t := ts.of(job.Throttle{Topic: own.Topic, Broker: own.Broker})
-		t.Own, t.known = slices.Concat(t.Own, own.Own), false
-		ts.compare(t)
+// inheritThrottles has everything compared that the job may have set before the claim. That is done again when all settings are read,
+// because only these show what an older release has set.
+func (js *jobs) inheritThrottles(again bool) {
+	for _, own := range js.job.WithOlderRates(js.configs()).Throttles() {
+		if value := js.configs().Of(own.Entity())[own.Key()]; !again || own.Apply(value) != value {
+			t := js.throttles.of(own)
+			t.Own, t.OwnRates, t.known = slices.Concat(t.Own, own.Own), withRates(t.OwnRates, own.OwnRates...), false
+			if t.Topic == "" { // it stays open, and so in the record, until all topics are compared
+				js.throttles.open[t.Entity()] = t
+			}
+			js.throttles.compare(t)
+			js.found.listChanged(own.Topic)
+		}
 	}
+}
+
+// withRates returns a new list, because writes in flight share the old one. It is never nil.
+func withRates(rates []int64, more ...int64) []int64 {
+	out := append([]int64{}, rates...)
+	for _, rate := range more {
+		if rate > 0 && !slices.Contains(out, rate) {
+			out = append(out, rate)
+		}
+	}
+	return out
 }
 
 func (ts *jobThrottles) compare(t *throttle) {
@@ -89,28 +127,23 @@ func (js *jobs) configsChanged(e ConfigsChanged) {
 }
 
 func (ts *jobThrottles) topicDeleted(name string) {
-	if ts.all == nil {
-		return
-	}
-	if t := ts.all["topics/"+name]; t != nil {
+	if t := ts.all[job.TopicEntity(name)]; t != nil {
 		t.notify = t.notify || len(t.listed) > 0 || t.writing || !t.known
 		ts.compare(t)
 	}
 }
 
-// inForce reports whether a replica has been listed, and its broker has had a rate, since a time.
-func (ts *jobThrottles) inForce(topic string, r job.Replica, since Millis) bool {
-	list, broker := ts.all["topics/"+topic], ts.all[(&job.Throttle{Broker: r.Broker}).Entity()]
-	if list == nil || broker == nil {
-		return false
+// checkAgainst notices that another tool has removed a throttle. A read that is older than the last write only costs a comparison.
+func (t *throttle) checkAgainst(c *job.Configs) {
+	t.missing = t.missing || t.rate > 0 && c.Of(t.Entity())[job.RateKey] == ""
+	for r := range t.listed {
+		t.missing = t.missing || !c.List(job.Follower, t.Topic).Has(r)
 	}
-	at, listed := list.listed[r]
-	return listed && at <= since && broker.rate > 0 && broker.rateSince <= since
 }
 
 // lacks reports whether a replica is certainly not listed.
 func (ts *jobThrottles) lacks(topic string, r job.Replica) bool {
-	t := ts.all["topics/"+topic]
+	t := ts.all[job.TopicEntity(topic)]
 	if t == nil {
 		return true
 	}
@@ -119,23 +152,20 @@ func (ts *jobThrottles) lacks(topic string, r job.Replica) bool {
 }
 
 // removed reports whether ZooKeeper is known to have none of the throttles.
-func (ts *jobThrottles) removed() bool { return len(ts.open)+len(ts.queue) == 0 }
+func (ts *jobThrottles) removed() bool { return len(ts.all) == 0 }
 
-// forgetIfRemoved follows the end of a job. From then on, the same entries may be another tool's.
-func (ts *jobThrottles) forgetIfRemoved() {
-	if ts.removed() {
-		*ts = jobThrottles{}
-	}
-}
-
-// count returns the number of configurations that have a throttle, or may have one.
-func (ts *jobThrottles) count() (n int) {
-	for _, t := range ts.open {
+// countThrottles returns the number of configurations that have a throttle, or may have one.
+func (js *jobs) countThrottles() int {
+	n := len(js.throttles.queue)
+	for _, t := range js.throttles.open {
 		if !t.known || !t.Removes() || len(t.listed)+len(t.listing) > 0 || t.rate > 0 || t.failure != "" {
 			n++
 		}
 	}
-	return n + len(ts.queue)
+	if js.job.TakeBack { // the next Baton would take the same settings for the job's
+		return max(n, len(js.job.OwnRates))
+	}
+	return n
 }
 
 // differs reports whether the last write had other values than the throttle should have.
@@ -144,36 +174,106 @@ func (t *throttle) differs() bool {
 		slices.ContainsFunc(t.Listed, func(r job.Replica) bool { _, ok := t.listed[r]; return !ok })
 }
 
+func (t *throttle) isContested(now Millis) bool {
+	return t.restored >= contestedAfter && now-t.restoredAt < contestedFor
+}
+
 // wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, and a broker keeps its rate until
 // its last step has ended.
 func (js *jobs) wantThrottles() {
-	ts := &js.throttles
+	ts, now := &js.throttles, js.m.now
+	js.ration.planned = 0
+	lingers := js.carriesOut() && js.mayStart(true) && !js.mayNotify(job.Optional)
 	for _, t := range ts.open {
-		t.Listed, t.Rate = nil, 0
+		t.Listed, t.Rate, t.needed = nil, 0, false
+		if lingers && t.rate > 0 && now-t.neededAt < rateLingers && js.run.toCopy[t.Broker] > 0 && js.slowedOn(t.Broker) == "" {
+			t.Rate = min(t.rate, js.job.Rate)
+		}
 	}
-	if js.run == nil || len(js.run.active) == 0 {
+	if js.run == nil {
 		return
+	}
+	need := func(entity job.Throttle) *throttle {
+		t := ts.of(entity)
+		t.needed, t.neededAt, ts.open[t.Entity()] = true, now, t
+		return t
 	}
 	for _, a := range js.run.active {
 		if !js.throttled(a) {
 			continue
 		}
 		for _, c := range a.copies {
-			broker := ts.of(job.Throttle{Broker: c.broker})
-			broker.Rate, ts.open[broker.Entity()] = js.rateOf(c.broker), broker
-			if list := ts.of(job.Throttle{Topic: a.Topic}); !c.inSync {
-				list.Listed, ts.open[list.Entity()] = append(list.Listed, a.entry(c)), list
-			} else if !list.known { // the end of the step waits for the comparison
-				ts.open[list.Entity()] = list
+			broker, list, r := need(job.Throttle{Broker: c.broker}), need(job.Throttle{Topic: a.Topic}), a.entry(c)
+			if broker.Rate = js.nextRate(broker); !slices.Contains(list.Own, r) {
+				if !js.isRecorded(c.broker) {
+					js.ration.planned++
+					continue
+				}
+				list.Own = append(list.Own, r)
+				js.found.listChanged(a.Topic)
+			}
+			if !c.inSync {
+				list.Listed = append(list.Listed, r)
 			}
 		}
+	}
+}
+
+// nextRate returns the rate that a receiver with running copies gets. The lowest rate follows each measurement of the traffic, so small
+// changes of it are left out while notifications are scarce.
+func (js *jobs) nextRate(t *throttle) int64 {
+	rate := js.rateOf(t.Broker)
+	switch low, high := min(rate, t.rate), max(rate, t.rate); {
+	case js.withdrawsRate(t.Broker):
+		return 0
+	case high < js.job.Rate && high-low < low/3 && !js.mayNotify(job.Optional):
+		return t.rate
+	}
+	return rate
+}
+
+// isRecorded reports whether the next Baton would know that the job has throttles for a broker, and these rates.
+func (js *jobs) isRecorded(broker int32, rates ...int64) bool {
+	ts := &js.throttles
+	return js.job.OwnRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.version || ts.sent.Cover(broker, rates...))
+}
+
+// recordRates keeps the job's OwnRates up to date: it adds what is about to be written, and drops the brokers without throttles.
+func (js *jobs) recordRates() {
+	ts, rates := &js.throttles, job.Rates{}
+	for _, t := range ts.open {
+		for _, r := range t.Own {
+			if rates[r.Broker] == nil {
+				rates[r.Broker] = []int64{}
+			}
+		}
+		if t.Topic == "" {
+			if rates[t.Broker] = t.OwnRates; !js.hasForeignRate(t.Broker) {
+				rates[t.Broker] = withRates(t.OwnRates, t.Rate)
+			}
+		}
+	}
+	current := js.job.OwnRates != nil && len(rates) == len(js.job.OwnRates)
+	for b := range rates {
+		current = current && js.isRecorded(b, rates[b]...)
+	}
+	if current {
+		return
+	}
+	h, wasSaving := js.job.Head, js.saving
+	h.OwnRates = rates
+	if js.save(h); js.saving && !wasSaving {
+		ts.sent, ts.sentOver = rates, js.version
+	}
+	if js.saveFailure != "" {
+		js.waitFor(job.WaitWrite, true, nil, "no throttle is set while the job cannot be written: %s", js.saveFailure)
 	}
 }
 
 // writeThrottles writes the configurations that differ from what the active steps need, or that may have been overwritten.
 func (js *jobs) writeThrottles() {
 	ts := &js.throttles
-	if ts.all == nil && !js.carriesOut() {
+	if ts.removed() && !js.carriesOut() {
 		return
 	}
 	js.wantThrottles()
@@ -189,28 +289,51 @@ func (js *jobs) writeThrottles() {
 	}
 	for _, entity := range sortedKeys(ts.open) {
 		t := ts.open[entity]
-		switch due := t.outdated || t.differs(); {
-		case t.writing:
-		case due && js.m.now >= t.writeAt:
+		switch due := t.outdated || t.missing || t.differs(); {
+		case t.writing || js.m.now < t.writeAt:
+		case due && js.mayWrite(t):
 			js.writeThrottle(t)
-		case !due && t.Removes():
+		case !due && t.Removes() && !t.needed && !t.queued && (t.Topic != "" || len(ts.queue) == 0):
 			delete(ts.open, entity)
+			delete(ts.all, entity)
+			js.found.listChanged(t.Topic)
 		}
-		if t.failure != "" && js.carriesOut() {
-			js.waitFor(job.WaitWrite, true, nil, "a throttle cannot be written, and is tried again each second: %s", t.failure)
+		if js.carriesOut() {
+			js.reportWrites(t)
 		}
+	}
+	if js.carriesOut() && !js.job.KeepThrottles && !js.found.reading {
+		js.recordRates()
+	}
+}
+
+// mayWrite reports whether a throttle may be written now. A removal never waits.
+func (js *jobs) mayWrite(t *throttle) bool {
+	if t.isContested(js.m.now) && js.m.now-t.restoredAt < contestedRetry && !t.differs() {
+		return t.Removes()
+	}
+	return t.Rate == 0 || !js.found.reading && !js.hasForeignRate(t.Broker) && js.isRecorded(t.Broker, t.Rate)
+}
+
+func (js *jobs) reportWrites(t *throttle) {
+	if t.failure != "" {
+		js.waitFor(job.WaitWrite, true, nil, "a throttle cannot be written, and is tried again each second: %s", t.failure)
+	}
+	if t.needed && t.isContested(js.m.now) {
+		js.waitFor(job.WaitThrottle, true, nil, "another tool has removed %s from /config/%s %d times; without it, no copy starts, and "+
+			"running ones are not throttled; let that tool ignore the setting", t.Key(), t.Entity(), t.restored)
 	}
 }
 
 func (js *jobs) writeThrottle(t *throttle) {
 	slices.SortFunc(t.Listed, job.CompareReplicas)
-	for _, r := range t.Listed {
-		if _, listed := t.listed[r]; !listed && !slices.Contains(t.Own, r) {
-			t.Own = append(t.Own, r) // writes in flight share the list, so it only grows
-		}
-	}
+	ownRates, restores := t.OwnRates, !t.Removes() && (t.missing || t.known && !t.differs())
+	t.OwnRates = withRates(t.OwnRates, t.Rate)
 	w := SetThrottle{Throttle: t.Throttle, Notify: t.notify}
-	t.writing, t.listing, t.outdated, t.notify = true, w.Listed, false, false
+	if t.missing { // no copy starts before the result
+		t.known = false
+	}
+	t.writing, t.listing, t.outdated, t.missing, t.notify = true, w.Listed, false, false, false
 	js.m.write(w, func(r Result) {
 		now := js.m.now
 		if t.writing = false; r.Written || r.Outcome != Applied {
@@ -221,16 +344,39 @@ func (js *jobs) writeThrottle(t *throttle) {
 				js.m.writeFailed(t.Topic, "cannot write a throttle of the job", r)
 			}
 			t.known, t.outdated, t.notify, t.failure = false, true, t.notify || w.Notify, r.Reason
+			t.OwnRates = slices.DeleteFunc(withRates(t.OwnRates), func(x int64) bool { return x == w.Rate && !slices.Contains(ownRates, x) })
 			return
 		}
-		listed := make(map[job.Replica]Millis, len(w.Listed))
-		for _, r := range w.Listed {
-			listed[r] = now
+		if r.Written || w.Notify {
+			js.ration.Spend(int64(now), 1)
 		}
-		maps.DeleteFunc(t.listed, func(r job.Replica, _ Millis) bool { _, stays := listed[r]; return !stays })
-		if maps.Copy(listed, t.listed); t.rate == 0 {
-			t.rateSince = now
+		if r.Written && restores {
+			if now-t.restoredAt >= contestedFor {
+				t.restored = 0
+			}
+			t.restored, t.restoredAt, t.listed, t.rate = t.restored+1, now, nil, 0
 		}
-		t.known, t.listed, t.rate, t.listing, t.failure = true, listed, w.Rate, nil, ""
+		js.throttleWritten(t, &w.Throttle)
 	})
+}
+
+// throttleWritten follows a write or a comparison. What it has replaced stays the job's until the next one, because a broker may write back
+// what it has read before.
+func (js *jobs) throttleWritten(t *throttle, w *job.Throttle) {
+	since := js.m.now + js.brokersDelay()
+	listed := make(map[job.Replica]Millis, len(w.Listed))
+	for _, r := range w.Listed {
+		listed[r] = since
+		if at, stays := t.listed[r]; stays {
+			listed[r] = at
+		}
+	}
+	if t.rate == 0 {
+		t.rateSince = since
+	}
+	t.Own = slices.Concat(w.Listed, slices.SortedFunc(maps.Keys(t.listed), job.CompareReplicas), t.Own[len(w.Own):])
+	t.OwnRates = withRates(t.OwnRates[len(w.OwnRates):], t.rate, w.Rate)
+	t.known, t.listed, t.rate, t.listing, t.failure = true, listed, w.Rate, nil, ""
+	js.found.Apply(w)
+	js.found.listChanged(t.Topic)
 }

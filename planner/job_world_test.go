@@ -52,6 +52,7 @@ type jobWorld struct {
 	refuses    string                            // an entity whose configuration cannot be written
 	changedAt  map[string]planner.Millis         // when each entry was last added or removed, by topic and entry
 	epochsAt   map[partition.ID][]planner.Millis // when each leader epoch began
+	notified   int                               // the job's notifications
 	notes      []string
 	decisions  []*planner.Decision
 	writes     []planner.WriteBody
@@ -155,7 +156,7 @@ func (w *jobWorld) registered() (out []cluster.Broker) {
 // claim starts another Baton.
 func (w *jobWorld) claim() {
 	w.claimBeforeTheJobIsRead()
-	w.step(planner.JobChanged{Job: w.job, Version: w.version})
+	w.readingThrottles(func() { w.step(planner.JobChanged{Job: w.job, Version: w.version}) })
 }
 
 func (w *jobWorld) claimBeforeTheJobIsRead() {
@@ -180,12 +181,11 @@ func (w *jobWorld) start(steps []job.Step, options ...func(*job.Head)) {
 		w.claim()
 	}
 	w.job = &job.Job{Steps: steps, Head: job.Head{ID: fmt.Sprint(w.next()), Command: "balance", Who: "ann", Why: "new broker",
-		Steps: len(steps), Rate: 10 * mb, State: job.Running}}
-	w.change(func(h *job.Head) {
-		for _, option := range options {
-			option(h)
-		}
-	})
+		Steps: len(steps), Rate: 10 * mb, OwnRates: job.Rates{}, State: job.Running}}
+	for _, option := range options {
+		option(&w.job.Head)
+	}
+	w.readingThrottles(func() { w.change(func(*job.Head) {}) })
 }
 
 func (w *jobWorld) change(f func(*job.Head)) {
@@ -227,8 +227,30 @@ func (w *jobWorld) setConfig(entity, value string) {
 		delete(w.configs, entity)
 	}
 	if w.m != nil {
+		w.events = append(w.events, w.throttlesOf(entity))
 		w.step(planner.ConfigsChanged{Entities: []string{entity}})
 	}
+}
+
+func (w *jobWorld) throttlesOf(entities ...string) planner.ThrottlesRead {
+	read := planner.ThrottlesRead{Settings: map[string]map[string]string{}}
+	for _, entity := range entities {
+		key := job.RateKey
+		if strings.HasPrefix(entity, "topics/") {
+			key = job.ReplicasKey
+		}
+		if read.Settings[entity] = nil; w.configs[entity] != "" {
+			read.Settings[entity] = map[string]string{key: w.configs[entity]}
+		}
+	}
+	return read
+}
+
+// readingThrottles delivers a job while the throttles are being read.
+func (w *jobWorld) readingThrottles(deliver func()) {
+	w.step(planner.ThrottlesRead{Reset: true, More: true})
+	deliver()
+	w.step(w.throttlesOf(slices.Collect(maps.Keys(w.configs))...))
 }
 
 func (w *jobWorld) step(ev planner.Event) {
@@ -330,6 +352,9 @@ func (w *jobWorld) applyThrottle(b planner.SetThrottle) planner.Result {
 	case b.Topic != "" && w.topics[b.Topic] == nil:
 		return planner.Result{Outcome: planner.Failed, Gone: true}
 	}
+	if b.Rate > 0 && !w.job.OwnRates.Cover(b.Broker, b.Rate) {
+		w.t.Errorf("%s gets the rate %d, and the job has recorded %v", entity, b.Rate, w.job.OwnRates)
+	}
 	for _, r := range b.Own {
 		if hasEntry(last, r) != hasEntry(next, r) {
 			w.changedAt[b.Topic+" "+r.String()] = w.now
@@ -338,7 +363,8 @@ func (w *jobWorld) applyThrottle(b planner.SetThrottle) planner.Result {
 	if w.configs[entity] = next; next == "" {
 		delete(w.configs, entity)
 	}
-	w.events = append(w.events, planner.ConfigsChanged{Entities: []string{entity}})
+	w.events = append(w.events, planner.ConfigsChanged{Entities: []string{entity}}, w.throttlesOf(entity))
+	w.notified++
 	return planner.Result{Written: true}
 }
 

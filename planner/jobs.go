@@ -21,7 +21,7 @@ import (
 //  3. advances the active steps (job_active.go, job_copies.go), or ends them with what they have (job_ends.go, job_leftovers.go),
 //  4. starts further steps (job_starts.go), if their receivers have space (job_disks.go),
 //  5. elects the preferred leaders of finished steps (job_leaders.go),
-//  6. compares the throttles with those that the active steps need (job_throttles.go), and
+//  6. compares the throttles with those that the active steps need (job_throttle_rules.go, job_throttles.go, job_configs.go), and
 //  7. ends the job when nothing of this is left.
 //
 // A tick looks at the active steps and at a few waiting ones, never at all. Other events do at most one lookup here.
@@ -67,6 +67,8 @@ type jobs struct {
 
 	run       *jobRun      // nil until the steps are read
 	throttles jobThrottles // they outlive a job whose znode is deleted by hand
+	found     foundThrottles
+	ration    notificationRation
 	disks     map[int32]*brokerDisks
 
 	advancedAt  Millis
@@ -105,14 +107,14 @@ func (js *jobs) replace(next *job.Job) {
 	case same:
 		js.headChanged(&last.Head, &next.Head)
 	case last == nil || last.State == job.Ended:
-	case js.saved.ID == last.ID: // the next job has followed so soon that no read has seen the end
+	case js.saved.ID == last.ID && js.saved.State == job.Ended: // the next job has followed so soon that no read has seen the end
 		js.headChanged(&last.Head, &js.saved)
 	default:
 		js.note("job %s is no longer in /baton/job: its running steps finish without a throttle", last.Command)
 	}
 	if !same || last.State == job.Ended && next.State != job.Ended {
 		js.stop()
-		js.throttles.forgetIfRemoved()
+		js.throttles.sent, js.ration.showUntil = nil, 0
 		js.run, js.inherited = nil, !js.watched || same
 	}
 	js.job = next
@@ -159,7 +161,7 @@ func (js *jobs) begin() {
 	}
 	c, verb := &js.run.counts, "starts"
 	if js.inherited {
-		js.throttles.inherit(js.job.Throttles())
+		js.inheritThrottles(false)
 		verb = "continues under this Baton"
 	}
 	js.note("job %s%s %s: %s of %s left, %s to copy at up to %s", js.job.Command, orderedBy(js.job.Who, js.job.Why), verb,
@@ -204,7 +206,6 @@ func (js *jobs) advance() {
 	js.advancedAt = js.m.now
 	if !js.carriesOut() {
 		js.writeThrottles()
-		js.throttles.forgetIfRemoved()
 		js.dropStoppedBrokers()
 		return
 	}
@@ -212,20 +213,22 @@ func (js *jobs) advance() {
 	js.refreshSteps()
 	ordered := js.orderSteps()
 	js.setPace()
+	js.findListed()
 	js.advanceActive()
 	if js.countCopies(); ordered {
 		js.startSteps()
 	}
+	js.reportThrottles()
 	js.observeSpeed()
 	js.electLeaders()
 	js.writeThrottles()
-	if pending := js.deleteLeftovers(); !pending {
+	if pending := js.deleteLeftovers(); !pending && !js.found.reading {
 		js.endIfFinished()
 	}
 	js.noteWaits()
 }
 
-// endIfFinished ends the job only when its throttles are known to be removed, because nothing else records them.
+// endIfFinished ends the job only when its throttles are known to be removed, because no Baton looks for them afterwards.
 func (js *jobs) endIfFinished() {
 	r, h := js.run, js.job.Head
 	cancelled := h.State == job.Cancelling
@@ -313,6 +316,7 @@ func (js *jobs) asker(id partition.ID) *Asked {
 func (js *jobs) forgetTopic(name string) {
 	js.topicChanged(name)
 	js.throttles.topicDeleted(name)
+	js.found.set(job.TopicEntity(name), nil, 0)
 }
 
 func (js *jobs) forgetPartition(_ partition.ID, p *cluster.Partition) {

@@ -121,7 +121,7 @@ func (m *Machine) Step(now Millis, ev Event) Plan {
 	m.begin(m.settings)
 	m.decisionRecord.begin()
 	switch ev.(type) {
-	case ChannelUp, BrokerReplied, Continue, Committed, ConfigsChanged, LogDirsRead:
+	case ChannelUp, BrokerReplied, Continue, Committed, ConfigsChanged, ThrottlesRead, NotificationsCounted, LogDirsRead:
 		// These do not change what brokers are sent, or drop the bodies themselves.
 	default:
 		m.outbox.DropBodies()
@@ -203,6 +203,10 @@ func (m *Machine) handle(ev Event) {
 		m.measurements.measured(e)
 	case JobChanged:
 		m.jobs.jobChanged(e)
+	case ThrottlesRead:
+		m.jobs.throttlesRead(e)
+	case NotificationsCounted:
+		m.jobs.notificationsCounted(e)
 	case ConfigsChanged:
 		m.jobs.configsChanged(e)
 	case LogDirsRead:

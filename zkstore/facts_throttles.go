@@ -92,14 +92,22 @@ func (s *Session) throttlesBelow(ctx context.Context, dir string) (map[string]ma
 	return out, nil
 }
 
+func (t Throttled) configs() *job.Configs {
+	c := &job.Configs{}
+	for id, settings := range t.Brokers {
+		c.Set("brokers/"+id, settings)
+	}
+	for name, settings := range t.Topics {
+		c.Set(job.TopicEntity(name), settings)
+	}
+	return c
+}
+
 // CountOf returns the number of brokers and topics that have a throttle of a job.
 func (t Throttled) CountOf(j *job.Job) (n int) {
-	for _, own := range j.Throttles() {
-		settings := t.Topics[own.Topic]
-		if own.Topic == "" {
-			settings = t.Brokers[fmt.Sprint(own.Broker)]
-		}
-		if value := settings[own.Key()]; own.Apply(value) != value {
+	c := t.configs()
+	for _, own := range j.WithOlderRates(c).Throttles() {
+		if value := c.Of(own.Entity())[own.Key()]; own.Apply(value) != value {
 			n++
 		}
 	}

@@ -54,6 +54,9 @@ func (r *runner) quotaChanges(ctx context.Context) (changed bool, err error) {
 	if badNow := badChanges(seen); !slices.Equal(badNow, badChanges(last.changes)) {
 		r.quotas[""] = true // delivers the unreadable notifications even if no quota has changed
 	}
+	if r.throttles.followed && len(seen) != len(last.changes) {
+		r.sink(planner.NotificationsCounted{Count: len(seen)})
+	}
 	last.changes = seen
 	return changed, nil
 }
@@ -73,6 +76,7 @@ func (r *runner) readChanges(ctx context.Context, names []string, seen map[strin
 			r.quotas[path] = true
 		} else if entity != "" && r.st.delivered.hasJob() {
 			others.Entities = append(others.Entities, entity)
+			r.throttles.add(entity)
 		}
 	}
 	if len(others.Entities) > 0 {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/job"
 	"baton/jute"
 	"baton/planner"
 	"baton/zkstore/internal/client"
@@ -41,7 +42,7 @@ func (st *Store) Run(ctx context.Context, sink func(planner.Event)) error {
 			r.watchTopics()
 			r.reconcile()
 		}
-		for due := !polled; due || len(r.topics)+len(r.configs)+len(r.quotas) > 0; due = false {
+		for due := !polled; due || len(r.topics)+len(r.configs)+len(r.quotas) > 0 || r.throttlesAreDue(); due = false {
 			if err := r.step(ctx, st.takePending()); err != nil {
 				return err
 			}
@@ -69,6 +70,7 @@ type runner struct {
 	// unwatched topics were read by multiRead, which sets no watches. Each is read again after the brokers have been sent it, and
 	// watched then.
 	unwatched []string
+	throttles throttleReads
 	jobHeads  chan znode // one slot: the newest head of the job that followJob has not taken
 }
 
@@ -118,6 +120,9 @@ func (r *runner) step(ctx context.Context, d pendingReads) error {
 	}
 	r.queueConfigs(d.configs, polled)
 	if err := r.readConfigs(ctx); err != nil {
+		return err
+	}
+	if err := r.readThrottles(ctx); err != nil {
 		return err
 	}
 	return r.readQuotas(ctx)
@@ -232,6 +237,7 @@ func (r *runner) readTopics(ctx context.Context) error {
 		return err
 	}
 	for _, t := range ev.Topics {
+		r.throttles.add(job.TopicEntity(t.Name)) // a topic is created without a notification
 		if r.topics[t.Name] {
 			r.unreported(false, topicPath(t.Name))
 		}

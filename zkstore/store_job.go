@@ -48,6 +48,7 @@ func (r *runner) jobHead(ctx context.Context) (changed bool, err error) {
 		return false, nil
 	}
 	changed, r.st.delivered.job = r.st.delivered.job != nil, &found
+	r.followThrottles(n, !changed)
 	select {
 	case <-r.jobHeads: // followJob has not taken the last one
 	default:

@@ -49,6 +49,13 @@ func (c *commit) setThrottle(ctx context.Context, w planner.SetThrottle) (planne
 // RemoveThrottles removes all throttles of a job without a claim, for when no Baton is active. It returns the number of configurations that
 // it has changed. After an error it continues with the others.
 func (s *Session) RemoveThrottles(ctx context.Context, j *job.Job) (changed int, err error) {
+	if j.OwnRates != nil {
+		found, err := s.ReadThrottled(ctx, false)
+		if err != nil {
+			return 0, err
+		}
+		j = j.WithOlderRates(found.configs())
+	}
 	throttles := j.Throttles()
 	written, errs := make([]bool, len(throttles)), make([]error, len(throttles))
 	err = parallel.Do(ctx, len(throttles), s.cfg.InFlight, func(ctx context.Context, i int) error {

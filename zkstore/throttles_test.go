@@ -104,3 +104,40 @@ func TestThrottlesAreRemovedWithoutAClaim(t *testing.T) {
 		t.Errorf("notifications %v, %v", names, err)
 	}
 }
+
+func TestThrottlesAreFollowedDuringAJob(t *testing.T) {
+	inFakeTimeIfShort(t, func(t *testing.T) {
+		a, b := pair(t)
+		list := func(entries string) {
+			write(t, b, topicConfigPath("other"), `{"version":1,"config":{"`+job.ReplicasKey+`":"`+entries+`"}}`)
+		}
+		list("*")
+		f := follow(t, a, claim(t, a, 2000001))
+		read := func(entries string) {
+			t.Helper()
+			until(t, f, entries, func(e planner.ThrottlesRead) bool {
+				return !e.More && e.Settings["topics/other"][job.ReplicasKey] == entries
+			})
+		}
+		startJob(t, b, jobOf("a", 3))
+		until(t, f, "the beginning", func(e planner.ThrottlesRead) bool { return e.Reset && e.More })
+		read("*")
+		write(t, b, pathConfigChanges+"/config_change_1", `{"version":2,"entity_path":"topics/../no/path/"}`)
+		until(t, f, "the count", func(e planner.NotificationsCounted) bool { return e.Count == 1 })
+		list("0:3")
+		write(t, b, pathConfigChanges+"/config_change_2", `{"version":2,"entity_path":"topics/other"}`)
+		read("0:3")
+	})
+}
+
+func TestRateOfAnotherToolStaysWithoutAClaim(t *testing.T) {
+	a, b := pair(t)
+	j := jobOf("a", 2)
+	write(t, b, pathConfigChanges, "")
+	write(t, b, pathConfig+"/brokers/3", `{"version":1,"config":{"`+job.RateKey+`":"5"}}`)
+	for _, j.OwnRates = range []job.Rates{{}, {3: nil}, {3: {6}}, {3: {6, 5}}} {
+		if changed, err := a.RemoveThrottles(t.Context(), &j); err != nil || (changed == 1) != j.OwnRates.Cover(3, 5) {
+			t.Errorf("with %v: %d configurations have changed, %v", j.OwnRates, changed, err)
+		}
+	}
+}

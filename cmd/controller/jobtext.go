@@ -88,9 +88,11 @@ func jobState(p *job.Progress) string {
 
 func jobRate(p *job.Progress) string {
 	switch {
+	case p.KeepThrottles && p.RateNow > 0:
+		return "up to " + units.Rate(p.RateNow) + " for each receiver, by the operator's own throttles"
 	case p.KeepThrottles:
 		return "as the operator's own throttles allow"
-	case p.RateNow > 0 && p.RateNow < p.Rate:
+	case p.RateNow > 0 && p.RateNow != p.Rate:
 		return fmt.Sprintf("%s for each receiver, instead of %s", units.Rate(p.RateNow), units.Rate(p.Rate))
 	}
 	return units.Rate(p.Rate) + " for each receiver"

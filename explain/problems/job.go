@@ -145,6 +145,8 @@ func (f *Facts) endWait(w job.Wait) explain.Action {
 		a.Do, a.Command = "Make room on "+who+", for example with a lower retention", "controller load"
 	case job.WaitTraffic:
 		a.Do, a.Command = "Raise the rate of the job", "controller job resume --rate RATE"
+	case job.WaitThrottle:
+		a.Do, a.Command = "Correct the throttle that the job names, or stop the tool that changes it", "controller load"
 	case job.WaitWrite:
 		a.Do = "Correct the znode that the job cannot write"
 	}

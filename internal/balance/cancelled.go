@@ -42,7 +42,7 @@ func afterCancel(d *snapshot.Document) (_ *snapshot.Document, deleted []deletedL
 			}
 		}
 	}
-	for _, own := range j.Throttles() {
+	for _, own := range j.WithOlderRates(d.ThrottleConfigs()).Throttles() {
 		if own.Topic != "" {
 			t := out.Topic(own.Topic)
 			t.Throttles = withoutThrottle(t.Throttles, own)

@@ -34,5 +34,5 @@ func TestPreviewDuringAJob(t *testing.T) {
 	}
 	d.Topics[0].Throttles[job.ReplicasKey] = "*"
 	_, err := Propose(d, o)
-	wantError(t, err, false, "--keep-throttles")
+	wantError(t, err, false, "--entity-name orders")
 }

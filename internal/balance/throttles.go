@@ -199,5 +199,6 @@ func (m *model) copyTime(order []*part) (seconds, rate int64) {
 			}
 		}
 	}
-	return (max(slowest.milliseconds, job.NotificationTime(throttled)) + 999) / 1000, cmp.Or(slowest.rate, m.options.Rate)
+	var ration job.Notifications
+	return (max(slowest.milliseconds, ration.TimeFor(0, throttled)) + 999) / 1000, cmp.Or(slowest.rate, m.options.Rate)
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"baton/internal/phrase"
 	"baton/partition"
 	"baton/topicconfig"
 )
@@ -160,5 +161,6 @@ func (c *Configs) WhyUnthrottled(id partition.ID, broker int32) string {
 // RemoveCommand returns the command that removes a setting of one broker or topic.
 func RemoveCommand(entity, key string) string {
 	kind, name, _ := strings.Cut(entity, "/")
-	return "kafka-configs --bootstrap-server BROKER --alter --entity-type " + kind + " --entity-name " + name + " --delete-config " + key
+	return "kafka-configs --bootstrap-server BROKER --alter --entity-type " + kind + " --entity-name " + phrase.Quote(name) +
+		" --delete-config " + key
 }

@@ -37,6 +37,9 @@ type Head struct {
 	Offline []int32 `json:"offline,omitempty"`
 	// KeepThrottles: Baton sets no throttles, and those of the operator apply.
 	KeepThrottles bool `json:"keepThrottles,omitempty"`
+	// OwnRates has the brokers for which the job may have throttles now, with the rates that it may have set. It is written before these.
+	// It is absent if an older release has written the head.
+	OwnRates Rates `json:"ownRates,omitzero"`
 
 	State State `json:"state"`
 	// TakeBack: the job is paused, and its running steps are taken back, because the role returns to Kafka's controller.

@@ -21,11 +21,6 @@ const (
 // BriefBelow returns the size below which a copy needs no throttle while notifications are scarce. Its start keeps to the rate instead.
 func BriefBelow(rate int64) int64 { return max(min(rate, unlimited)*briefCopy, SmallReplica) }
 
-// NotificationTime returns how long a job needs at least for some throttled steps. Each adds its entries to a list, and removes them.
-func NotificationTime(steps int) int64 {
-	return max(2*int64(steps)-notificationBurst, 0) * notificationEvery
-}
-
 // Need says how much a notification is worth, as the part of the burst that it has to leave for more important ones.
 type Need int64
 
@@ -64,4 +59,9 @@ func (n *Notifications) Allow(now int64, planned int, need Need) bool {
 // Delay returns how much longer than usual a broker may need to apply a change.
 func (n *Notifications) Delay() int64 {
 	return int64(max(n.count-fewNotifications, 0)) * readNotification
+}
+
+// TimeFor returns how long the ration takes for some throttled steps. Each adds its entries to a list, and removes them.
+func (n *Notifications) TimeFor(now int64, steps int) int64 {
+	return max(min(max(n.paidAt-now, 0)-notificationBurst*notificationEvery, 0)+2*int64(steps)*notificationEvery, 0)
 }

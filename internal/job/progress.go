@@ -12,7 +12,8 @@ type Progress struct {
 
 	Bytes       int64 `json:"bytes"`       // of all copies
 	CopiedBytes int64 `json:"copiedBytes"` // with the part of running copies that has arrived
-	// RateNow is the rate that the job allows itself now, in bytes a second. It is below Rate while the job slows down or waits.
+	// RateNow is the highest rate of a receiver, in bytes a second. It differs from Rate while the job slows down or waits, and under
+	// the throttles of other tools.
 	RateNow int64 `json:"rateNow,omitempty"`
 	// SecondsLeft is absent while it is unknown.
 	SecondsLeft *int64 `json:"secondsLeft,omitempty"`
@@ -95,11 +96,12 @@ const (
 
 // These waits concern some steps, and the others continue.
 const (
-	WaitSlowed    WaitKind = "slowed"    // the rate is reduced, because a follower has left an ISR
+	WaitSlowed    WaitKind = "slowed"    // the rate is reduced, because a follower has left an ISR, or notifications are rationed
 	WaitPartition WaitKind = "partition" // the step has an Obstacle, or a broker moves or deletes a log of the partition
 	WaitReceiver  WaitKind = "receiver"  // the broker may not get new replicas, or it has failed during a copy
 	WaitSpace     WaitKind = "space"     // the receiver's disk would become too full
 	WaitTraffic   WaitKind = "traffic"   // the partition grows too fast for the rate
+	WaitThrottle  WaitKind = "throttle"  // another tool's throttle is in the way, or the copy's own is missing
 	WaitWrite     WaitKind = "write"     // ZooKeeper refuses a throttle, a reassignment or the end of the job
 	WaitStuck     WaitKind = "stuck"     // a running step has not advanced for ten minutes
 )
@@ -114,7 +116,7 @@ func (k WaitKind) ConcernsSteps() bool {
 
 // WaitKinds lists the kinds that the active Baton reports, in the order of Progress.Waits.
 var WaitKinds = []WaitKind{WaitLoading, WaitUnreadable, WaitPaused, WaitBroker, WaitMinISR, WaitLoad, WaitCalm, WaitSlowed, WaitPartition,
-	WaitReceiver, WaitSpace, WaitTraffic, WaitWrite, WaitStuck}
+	WaitReceiver, WaitSpace, WaitTraffic, WaitThrottle, WaitWrite, WaitStuck}
 
 // Copy is a new replica that is being copied.
 type Copy struct {
@@ -124,6 +126,7 @@ type Copy struct {
 	To          int32  `json:"to"`
 	Bytes       int64  `json:"bytes"`
 	CopiedBytes int64  `json:"copiedBytes"`
+	Rate        int64  `json:"rate,omitempty"`  // of its throttle, which it shares with other copies; absent: none, or unknown
 	Stuck       bool   `json:"stuck,omitempty"` // it has not grown for ten minutes
 }
 

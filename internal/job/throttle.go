@@ -35,14 +35,16 @@ type Throttle struct {
 
 	Broker int32
 	Rate   int64 // in bytes a second
+	// OwnRates are the values that the job may have set. Any other one stays. nil: they were not recorded, so each counts.
+	OwnRates []int64
 }
 
 // Entity returns the path of the configuration below /config.
 func (t *Throttle) Entity() string {
 	if t.Topic != "" {
-		return "topics/" + t.Topic
+		return TopicEntity(t.Topic)
 	}
-	return "brokers/" + strconv.Itoa(int(t.Broker))
+	return BrokerEntity(t.Broker)
 }
 
 // Key returns the setting that the throttle changes.
@@ -56,10 +58,18 @@ func (t *Throttle) Key() string {
 // Removes reports whether the throttle only removes something.
 func (t *Throttle) Removes() bool { return t.Rate == 0 && len(t.Listed) == 0 }
 
+// IsForeign reports whether another tool has set a broker's rate.
+func (t *Throttle) IsForeign(value string) bool {
+	rate, _ := strconv.ParseInt(value, 10, 64)
+	return value != "" && t.OwnRates != nil && !slices.Contains(t.OwnRates, rate)
+}
+
 // Apply returns the value that the setting should have, from the one that it has. An empty value means that it is not set. A list keeps the
 // entries of other tools, and is returned unchanged if it is right. `*` stays, because it includes the job's entries.
 func (t *Throttle) Apply(value string) string {
 	switch {
+	case t.Topic == "" && t.IsForeign(value):
+		return value
 	case t.Topic == "" && t.Rate == 0:
 		return ""
 	case t.Topic == "":
@@ -96,8 +106,7 @@ func (t *Throttle) Apply(value string) string {
 }
 
 // Throttles returns all that the job may have set, in the form that removes it: the entries of its new replicas, by topic, and then the
-// rates of their brokers. No job starts while another tool throttles one of these, so they need not be stored. A job that has ended has
-// none.
+// rates of their brokers. Only the brokers in OwnRates count. A job that has ended has none.
 func (j *Job) Throttles() (out []Throttle) {
 	if j.KeepThrottles || j.State == Ended {
 		return nil
@@ -106,7 +115,7 @@ func (j *Job) Throttles() (out []Throttle) {
 	for i := range j.Steps {
 		s := &j.Steps[i]
 		for _, b := range s.After {
-			if !slices.Contains(s.Before, b) {
+			if _, recorded := j.OwnRates[b]; (recorded || j.OwnRates == nil) && !slices.Contains(s.Before, b) {
 				topics[s.Topic], brokers[b] = append(topics[s.Topic], Replica{s.Partition, b}), true
 			}
 		}
@@ -115,7 +124,59 @@ func (j *Job) Throttles() (out []Throttle) {
 		out = append(out, Throttle{Topic: name, Own: topics[name]})
 	}
 	for _, b := range slices.Sorted(maps.Keys(brokers)) {
-		out = append(out, Throttle{Broker: b})
+		out = append(out, j.RateOn(b))
 	}
 	return out
+}
+
+// Rates has rates by broker.
+type Rates map[int32][]int64
+
+// Cover reports whether they include a broker, and some of its rates.
+func (rs Rates) Cover(broker int32, rates ...int64) bool {
+	have, ok := rs[broker]
+	return ok && !slices.ContainsFunc(rates, func(rate int64) bool { return !slices.Contains(have, rate) })
+}
+
+// RateOn returns the throttle that removes the job's rate from one of its receivers.
+func (h *Head) RateOn(broker int32) Throttle {
+	if h.OwnRates == nil {
+		return Throttle{Broker: broker}
+	}
+	return Throttle{Broker: broker, OwnRates: append([]int64{}, h.OwnRates[broker]...)}
+}
+
+// WithOlderRates returns the job with the rates that an older release has set for it in OwnRates. Such a release records none, and may
+// have been the active controller before or during an upgrade.
+func (j *Job) WithOlderRates(c *Configs) *Job {
+	listed := map[int32]bool{} // by each receiver
+	for i := range j.Steps {
+		s := &j.Steps[i]
+		for _, b := range s.Receivers() {
+			listed[b] = listed[b] || c.List(Follower, s.Topic).Entries[Replica{s.Partition, b}]
+		}
+	}
+	out := *j
+	out.OwnRates = Rates{}
+	maps.Copy(out.OwnRates, j.OwnRates)
+	for b := range listed {
+		settings := c.Of(BrokerEntity(b))
+		rate, _ := strconv.ParseInt(settings[RateKey], 10, 64)
+		// Kafka's tool would have set a leader's rate, too.
+		own := listed[b] && rate <= j.Rate && settings[Leader.RateKey()] == ""
+		switch {
+		case j.OwnRates == nil: // it takes all rates of its receivers for its own, and removes them at a hand-back
+			own = own || !j.TakeBack
+		case j.OwnRates.Cover(b):
+			own = own && (rate == j.Rate || rate == LowestRate(0))
+		default:
+			own = own && rate > 0 && !j.TakeBack
+		}
+		if own {
+			if out.OwnRates[b] = append([]int64{}, j.OwnRates[b]...); rate > 0 && !j.OwnRates.Cover(b, rate) {
+				out.OwnRates[b] = append(out.OwnRates[b], rate)
+			}
+		}
+	}
+	return &out
 }

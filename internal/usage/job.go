@@ -58,6 +58,12 @@ func jobReceivers(d *snapshot.Document) map[int32]bool {
 	return receivers
 }
 
+// onlyJobRate reports whether the job has set the only throttle of one of its receivers.
+func onlyJobRate(d *snapshot.Document, b *snapshot.Broker) bool {
+	own := d.Job.RateOn(b.ID)
+	return onlyKey(b.Throttles, job.RateKey) && !own.IsForeign(b.Throttles[job.RateKey])
+}
+
 func receiversOf(p *snapshot.Partition) []int32 {
 	if p.Step == nil {
 		return nil

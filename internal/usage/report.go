@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"baton/internal/balance"
-	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/snapshot"
 )
@@ -98,7 +97,7 @@ func Summarize(d *snapshot.Document, limit int) (Report, error) {
 	receivers := jobReceivers(d)
 	for i := range d.Brokers {
 		b := &d.Brokers[i]
-		r.addThrottle("brokers", fmt.Sprint(b.ID), b.Throttles, receivers[b.ID] && onlyKey(b.Throttles, job.RateKey))
+		r.addThrottle("brokers", fmt.Sprint(b.ID), b.Throttles, receivers[b.ID] && onlyJobRate(d, b))
 	}
 	for i := range d.Topics {
 		t := &d.Topics[i]

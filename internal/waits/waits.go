@@ -20,6 +20,7 @@ const (
 	ReplicaRemovalMS = 30_000
 	UnthrottledMS    = 2_000
 	StepEndMS        = 10_000
+	NotificationsMS  = 60_000
 	AuthorizationMS  = 1_000
 	RelayedLoginMS   = 1_000
 	BrokerAnswerMS   = 10_000
@@ -142,7 +143,7 @@ var All = []Group{
 	}, {
 		For: "A replica that a job has copied has been without its throttle for " + duration(UnthrottledMS) + ", so that producers do " +
 			"not wait for it after the new leader epoch. Elections and the removal of failed replicas do not wait.",
-		Limit: duration(StepEndMS) + " and a tick",
+		Limit: duration(StepEndMS) + " and a tick. Both times grow by up to " + duration(NotificationsMS) + " if `/config/changes` is long",
 		From:  "when the last new replica has joined the ISR, or the claim, after which the steps have to be read",
 		Then:  "The reassignment ends.",
 	}, {

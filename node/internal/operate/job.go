@@ -67,6 +67,7 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	}
 	j.ID = begun.UTC().Format("20060102-150405-") + strings.ToLower(rand.Text()[:4])
 	j.Who, j.Why, j.Since = shortened(req.Who), shortened(req.Why), begun.UnixMilli()
+	j.OwnRates = job.Rates{} // without it, the job would count as that of an older release
 	ctx, cancel := context.WithTimeout(ctx, storeJobWait)
 	defer cancel()
 	return j.Head, jobError(store.StartJob(ctx, j))

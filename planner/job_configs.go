@@ -1,0 +1,161 @@
+package planner
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"baton/internal/job"
+)
+
+// This file follows the throttle settings of the whole cluster, and finds those of other tools that are in the job's way.
+
+// ThrottlesRead has the throttle settings of some topics and brokers, by their paths below /config. They are followed only during a job.
+type ThrottlesRead struct {
+	Settings map[string]map[string]string
+	Reset    bool // a job begins or has ended, and all earlier settings are dropped
+	More     bool // not all configurations have been read since then
+}
+
+func (ThrottlesRead) event() {}
+
+// foundThrottles is what ZooKeeper has, whichever tool has set it.
+type foundThrottles struct {
+	job.Configs
+	reading bool
+	setAt   map[string]Millis // by entity: when a list has changed or a rate has appeared, plus the brokers' delay
+
+	changed map[string]bool         // topics whose lists have to be compared with their replicas
+	listed  map[int32]*listedTopics // by broker
+}
+
+// listedTopics are the topics in which another tool has listed a broker's replica as a follower.
+type listedTopics struct {
+	names map[string]bool
+	first string // of the names; empty if it has to be found again
+	since Millis // when the job's rate began to concern them
+}
+
+// configs returns the settings with the rules of the brokers' release.
+func (js *jobs) configs() *job.Configs {
+	js.found.DefaultsApply = job.DefaultsApplyIn(js.m.settings.Inherited.Release)
+	return &js.found.Configs
+}
+
+func (js *jobs) throttlesRead(e ThrottlesRead) {
+	f := &js.found
+	if e.Reset {
+		*f = foundThrottles{}
+	}
+	for entity, settings := range e.Settings {
+		f.set(entity, settings, js.m.now+js.brokersDelay())
+		if t := js.throttles.all[entity]; t != nil {
+			t.checkAgainst(js.configs())
+		}
+	}
+	complete := f.reading && !e.More
+	if f.reading = e.More; complete && js.inherited && js.carriesOut() {
+		js.inheritThrottles(true)
+	}
+}
+
+func (f *foundThrottles) set(entity string, settings map[string]string, at Millis) {
+	topic, isTopic := strings.CutPrefix(entity, "topics/")
+	if f.setAt == nil {
+		f.setAt = map[string]Millis{}
+	}
+	switch last := f.Of(entity); {
+	case len(settings) == 0:
+		delete(f.setAt, entity)
+	case isTopic && !maps.Equal(last, settings) || len(settings) > len(last):
+		f.setAt[entity] = at
+	}
+	if f.Set(entity, settings); isTopic {
+		f.listChanged(topic)
+	}
+}
+
+// listChanged is called when the list of a topic may have changed, or its replicas, or which of its entries are the job's.
+func (f *foundThrottles) listChanged(topic string) {
+	if topic == "" || len(f.listed) == 0 && f.Of(job.TopicEntity(topic)) == nil {
+		return
+	}
+	if f.changed == nil {
+		f.changed, f.listed = map[string]bool{}, map[int32]*listedTopics{}
+	}
+	f.changed[topic] = true
+}
+
+// findListed compares the lists that have changed with their topics.
+func (js *jobs) findListed() {
+	f := &js.found
+	if f.reading || js.job.KeepThrottles {
+		return
+	}
+	for topic := range f.changed {
+		for _, l := range f.listed {
+			if delete(l.names, topic); l.first >= topic {
+				l.first = ""
+			}
+		}
+		for _, b := range js.listedByOthers(topic) {
+			if f.listed[b] == nil {
+				f.listed[b] = &listedTopics{names: map[string]bool{}, since: js.m.now}
+			}
+			f.listed[b].names[topic] = true
+		}
+	}
+	clear(f.changed)
+	for b, l := range f.listed {
+		switch {
+		case len(l.names) == 0:
+			delete(f.listed, b)
+		case l.first == "":
+			l.first = slices.Min(slices.Collect(maps.Keys(l.names)))
+		}
+		if js.hasForeignRate(b) {
+			l.since = js.m.now
+		}
+	}
+}
+
+// listedByOthers returns the broker of each replica that a topic's list covers without the job. Leaders count, because they may become
+// followers.
+func (js *jobs) listedByOthers(topic string) (brokers []int32) {
+	t, list := js.m.image.Topic(topic), js.found.List(job.Follower, topic)
+	if t == nil {
+		return nil
+	}
+	if list.All {
+		for _, p := range t.Partitions {
+			brokers = append(brokers, p.Assignment.Replicas...)
+		}
+	}
+	for r := range list.Entries {
+		if p := t.Partition(r.Partition); p != nil && slices.Contains(p.Assignment.Replicas, r.Broker) && js.isForeignEntry(topic, r) {
+			brokers = append(brokers, r.Broker)
+		}
+	}
+	return brokers
+}
+
+// isForeignEntry reports whether a replica would stay listed if the job removed its entries.
+func (js *jobs) isForeignEntry(topic string, r job.Replica) bool {
+	list, own := js.found.List(job.Follower, topic), js.throttles.all[job.TopicEntity(topic)]
+	return list.All || list.Entries[r] && (own == nil || !slices.Contains(own.Own, r))
+}
+
+// hasForeignRate reports whether another tool has set a broker's rate for followers.
+func (js *jobs) hasForeignRate(broker int32) bool {
+	entity := job.BrokerEntity(broker)
+	value, own := js.found.Of(entity)[job.RateKey], js.throttles.all[entity]
+	return value != "" && (own == nil || own.IsForeign(value))
+}
+
+// slowedOn returns a topic with a replica that the job's rate on a broker would slow although the job has not listed it, or "".
+func (js *jobs) slowedOn(broker int32) string {
+	if l := js.found.listed[broker]; l != nil {
+		return l.first
+	}
+	return ""
+}

@@ -1,0 +1,212 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"baton/internal/job"
+	"baton/internal/waits"
+)
+
+// This file says which steps get a throttle, when it is in force, and what a job does beside the throttles of other tools.
+
+// NotificationsCounted has the length of /config/changes. It is followed only during a job.
+type NotificationsCounted struct{ Count int }
+
+func (NotificationsCounted) event() {}
+
+const (
+	// throttleFirst is how long a throttle is in ZooKeeper before its copy starts, besides brokersDelay. Brokers read it within 0.6 s, and
+	// confirm nothing.
+	throttleFirst Millis = 1_000
+	// listSettles is how long the job keeps a rate beside another tool's list. Kafka's tool sets its lists first, and then its own rates.
+	listSettles Millis = 5_000
+	// rationShown is how long the job reports that a step has waited for a notification.
+	rationShown Millis = 60_000
+)
+
+// notificationRation keeps /config/changes short. It outlives a job.
+type notificationRation struct {
+	job.Notifications
+	planned   int // for the steps that are active and not listed yet
+	showUntil Millis
+}
+
+func (js *jobs) notificationsCounted(e NotificationsCounted) {
+	js.ration.Count(int64(js.m.now), e.Count)
+}
+
+func (js *jobs) mayNotify(need job.Need) bool {
+	return js.ration.Allow(int64(js.m.now), js.ration.planned, need)
+}
+
+// brokersDelay returns how much longer than usual the brokers may need to apply a change.
+func (js *jobs) brokersDelay() Millis { return Millis(js.ration.Delay()) }
+
+// endDelay returns how much of that the end of a step waits. A hand-back has no time for it.
+func (js *jobs) endDelay() Millis {
+	if js.job.TakeBack {
+		return 0
+	}
+	return min(js.brokersDelay(), waits.NotificationsMS)
+}
+
+// hinderedByRation decides whether a large step is worth its notifications now. It may turn a brief one into a step without a throttle.
+func (js *jobs) hinderedByRation(a *activeStep) hindrance {
+	if !js.throttled(a) || js.mayNotify(job.Optional) {
+		return hindrance{}
+	}
+	r, rate := js.run, js.paceFor(a.repair).RateFor(0)
+	busy := func(n *copyCounts) bool {
+		return slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return n.to[c.broker] > 0 })
+	}
+	ahead := func(c *activeCopy) bool { return r.pace.smallBytes[c.broker]/int64(smallAhead/1000) > rate }
+	switch brief := max(a.size, a.Size) < job.BriefBelow(rate); {
+	case brief && !busy(&r.copies):
+		a.large, a.briefBelow = false, job.BriefBelow(rate)
+	case slices.ContainsFunc(a.copies, ahead):
+		return hinderedForNow
+	case busy(r.countsFor(a.repair)):
+		if brief || !js.mayNotify(job.Useful) {
+			return hinderedForNow
+		}
+	case !js.mayNotify(job.Essential):
+		js.ration.showUntil = js.m.now + rationShown
+		return hinderedForNow
+	}
+	return hindrance{}
+}
+
+// hinderedByThrottles returns why the copies of a step cannot have the throttle that the operator has approved. A repair accepts another
+// tool's rate.
+func (js *jobs) hinderedByThrottles(a *activeStep) hindrance {
+	if !a.large && (a.repair || js.job.KeepThrottles) {
+		return hindrance{}
+	}
+	if js.found.reading {
+		return hinderedForNow
+	}
+	for _, c := range a.copies {
+		why := ""
+		switch b := c.broker; {
+		case js.job.KeepThrottles:
+			if js.copyRate(a, c) == 0 && js.job.OwnRates != nil { // an older release accepted a job without any throttle
+				why = "would not throttle it: " + js.configs().WhyUnthrottled(a.ID(), b)
+			}
+		case a.large && js.hasForeignRate(b):
+			if !a.repair {
+				why = foreignRateText(b)
+			}
+		case a.large && js.slowedOn(b) != "":
+			why = foreignListText(js.slowedOn(b))
+		case js.isForeignEntry(a.Topic, a.entry(c)): // also a small replica would be in the way of later copies
+			why = foreignListText(a.Topic)
+		}
+		if why != "" {
+			return hindrance{job.WaitThrottle, c.broker, why, true}
+		}
+	}
+	return hindrance{}
+}
+
+func foreignRateText(broker int32) string {
+	return "has a rate that the job has not set; `" + job.RemoveCommand(job.BrokerEntity(broker), job.RateKey) + "` removes it"
+}
+
+func foreignListText(topic string) string {
+	return fmt.Sprintf("is in another tool's list for topic %s, which the job's rate would slow; `%s` removes it", topic,
+		job.RemoveCommand(job.TopicEntity(topic), job.ReplicasKey))
+}
+
+// awaitsThrottle reports whether a copy needs a throttle that its broker may not have applied yet.
+func (js *jobs) awaitsThrottle(a *activeStep, c *activeCopy) bool {
+	since, topic, receiver := js.m.now-throttleFirst, job.TopicEntity(a.Topic), job.BrokerEntity(c.broker)
+	setAt := js.found.setAt
+	if !js.throttled(a) {
+		return a.large && max(setAt[topic], setAt[receiver], setAt[job.BrokerEntity(a.sender)], setAt[job.AllBrokers]) > since
+	}
+	list, broker := js.throttles.all[topic], js.throttles.all[receiver]
+	if list == nil || broker == nil {
+		return true
+	}
+	if at, listed := list.listed[a.entry(c)]; !listed || at > since || list.missing || !list.known {
+		return true
+	}
+	if js.hasForeignRate(c.broker) {
+		return setAt[receiver] > since
+	}
+	return broker.rate == 0 || broker.rate > js.job.Rate || broker.rateSince > since || broker.missing || !broker.known
+}
+
+// withdrawsRate reports whether a receiver must lose the job's rate although copies run, because it slows another topic.
+func (js *jobs) withdrawsRate(broker int32) bool {
+	l := js.found.listed[broker]
+	return l != nil && js.m.now-l.since >= listSettles
+}
+
+// copyRate returns the rate at which the brokers throttle a copy, or 0.
+func (js *jobs) copyRate(a *activeStep, c *activeCopy) int64 {
+	return js.configs().CopyRate(a.ID(), a.sender, c.broker)
+}
+
+// ratesInForce returns the rate of each receiver that has copies left. That of the operator's throttles may be unknown, and is 0 then.
+func (js *jobs) ratesInForce() map[int32]int64 {
+	rates, highest := map[int32]int64{}, int64(0)
+	for _, a := range js.run.active {
+		for _, c := range a.copies {
+			if rate := js.copyRate(a, c); !c.inSync && (js.job.KeepThrottles || !js.hasOwnRate(a, c)) {
+				rates[c.broker], highest = max(rates[c.broker], rate), max(highest, rate)
+			}
+		}
+	}
+	for b, bytes := range js.run.toCopy {
+		switch {
+		case rates[b] > 0 || bytes <= 0:
+		case js.job.KeepThrottles:
+			rates[b] = cmp.Or(js.configs().Quota(job.Follower, b), highest)
+		default:
+			rates[b] = js.rateOf(b)
+		}
+	}
+	return rates
+}
+
+// hasOwnRate reports whether no rate of another tool limits a copy.
+func (js *jobs) hasOwnRate(a *activeStep, c *activeCopy) bool {
+	sent := js.configs().Rate(job.Leader, a.ID(), a.sender)
+	return !js.hasForeignRate(c.broker) && (sent == 0 || sent >= js.rateOf(c.broker))
+}
+
+// reportThrottles reports the running copies that do not have the throttle that the operator has approved, and the ration.
+func (js *jobs) reportThrottles() {
+	if js.m.now < js.ration.showUntil && js.mayStart(true) {
+		js.waitFor(job.WaitSlowed, false, nil, "a throttled step starts only about every three seconds, because brokers apply all settings "+
+			"late if /config/changes is long")
+	}
+	for _, a := range js.run.active {
+		for _, c := range a.copies {
+			if why := js.whyOtherRate(a, c); why != "" {
+				js.waitFor(job.WaitThrottle, true, []int32{c.broker}, "the copy of %v to broker %d %s", a.ID(), c.broker, why)
+			}
+		}
+	}
+}
+
+func (js *jobs) whyOtherRate(a *activeStep, c *activeCopy) string {
+	switch b := c.broker; {
+	case !a.started || !a.large || a.halted || c.inSync || js.found.reading:
+	case js.job.KeepThrottles:
+		if js.copyRate(a, c) == 0 {
+			return "has no throttle: " + js.configs().WhyUnthrottled(a.ID(), b)
+		}
+	case js.hasForeignRate(b):
+		return "ignores the job's rate, because the broker " + foreignRateText(b)
+	case js.withdrawsRate(b):
+		return "has no throttle, because the broker " + foreignListText(js.slowedOn(b))
+	case !js.hasOwnRate(a, c):
+		return "is slowed by another tool's throttle on its leader; `" + job.RemoveCommand(job.TopicEntity(a.Topic), job.Leader.ListKey()) +
+			"` removes it"
+	}
+	return ""
+}

@@ -1,0 +1,76 @@
+package zkstore
+
+import (
+	"context"
+	"strings"
+
+	"baton/internal/job"
+	"baton/planner"
+	"baton/zkstore/internal/client"
+)
+
+// throttleReads follows the throttle settings of all brokers and topics while a job has not ended. Like a broker, it reads all of them once,
+// and then those that notifications name.
+type throttleReads struct {
+	followed bool
+	unlisted bool // the entities have not been listed yet
+	inherits bool // the claim has found the job, so the first elections go first
+	unread   int  // how many entities at the front of the queue belong to the first read
+	queue    []string
+	queued   map[string]bool
+}
+
+func (t *throttleReads) add(entity string) {
+	if t.followed && !t.queued[entity] && (strings.HasPrefix(entity, "topics/") || strings.HasPrefix(entity, "brokers/")) {
+		t.queue, t.queued[entity] = append(t.queue, entity), true
+	}
+}
+
+// followThrottles begins or ends with a new head of the job. The planner learns that before it gets the head.
+func (r *runner) followThrottles(head znode, inherits bool) {
+	h, err := decodeOwnZnode(pathJob, head, decodeJobHead)
+	if open := h != nil && h.State != job.Ended; err == nil && open != r.throttles.followed {
+		r.throttles = throttleReads{followed: open, unlisted: open, inherits: inherits, queued: map[string]bool{}}
+		r.sink(planner.ThrottlesRead{Reset: true, More: open})
+		r.sink(planner.NotificationsCounted{Count: len(r.st.delivered.changes)})
+	}
+}
+
+func (r *runner) throttlesAreDue() bool {
+	t := &r.throttles
+	yields := t.inherits && r.ticks == 0 && len(r.st.delivered.topics) > topicSlice
+	return !yields && (t.unlisted || len(t.queue) > 0)
+}
+
+// readThrottles reads some of the waiting entities. One that is unreadable counts as without throttles.
+func (r *runner) readThrottles(ctx context.Context) error {
+	t, s := &r.throttles, r.st.s
+	if !r.throttlesAreDue() {
+		return nil
+	}
+	if t.unlisted {
+		for _, kind := range []string{"brokers", "topics"} {
+			names, err := s.children(ctx, childPath(pathConfig, kind))
+			if client.Unless(client.Refused, err) != nil {
+				return err
+			}
+			for _, name := range names {
+				t.add(kind + "/" + name)
+			}
+		}
+		t.unlisted, t.unread = false, len(t.queue)
+	}
+	entities := t.queue[:min(len(t.queue), topicSlice)]
+	nodes, err := s.getAll(ctx, childPaths(pathConfig, entities), s.conn.Read)
+	if err != nil {
+		return err
+	}
+	t.queue, t.unread = t.queue[len(entities):], max(t.unread-len(entities), 0)
+	ev := planner.ThrottlesRead{Settings: make(map[string]map[string]string, len(entities)), More: t.unread > 0}
+	for i, entity := range entities {
+		delete(t.queued, entity)
+		ev.Settings[entity] = decodeCopySettings(nodes[i].Data).Throttles
+	}
+	r.sink(ev)
+	return nil
+}
