@@ -51,6 +51,7 @@ type Broker struct {
 	Host     string // as the broker advertises it
 	Kerberos *kerberos.Client
 	OAuth    *oauth.Client
+	scram    *Proof // of a repeated login
 }
 
 // LoginAt is Login for all mechanisms, with GSSAPI and OAUTHBEARER.
@@ -204,6 +205,9 @@ func (l *login) clientSide(ctx context.Context) (c clientSide, err error) {
 	}
 	if l.settings.Mechanism == OAuthBearer {
 		return oauthClient(ctx, l.broker.OAuth)
+	}
+	if l.broker.scram != nil {
+		return l.broker.scram.scramClient(), nil
 	}
 	c.first, c.next, err = clientMechanism(&l.settings)
 	c.rejected = withHint(func() string {

@@ -59,6 +59,9 @@ func (s *Server) InPlaceOfBrokers(doubt Doubt) *Server {
 
 // doubtAbout is Doubt for the error of an exchange, or with nil for a mechanism that is not enabled.
 func (s *Server) doubtAbout(mechanism string, err error) string {
+	if r, ok := errors.AsType[*rejection](err); ok && r.doubt != "" {
+		return r.doubt
+	}
 	if s.doubt == nil {
 		return ""
 	}
@@ -117,7 +120,8 @@ func (s *Server) newExchange(mechanism string) exchange {
 // rejection is an error whose text the client gets, as from a broker. detail is for the log only.
 type rejection struct {
 	text, detail string
-	ofHost       bool // the cause is a kerberos.HostError
+	doubt        string // why a broker may accept the login
+	ofHost       bool   // the cause is a kerberos.HostError
 }
 
 func (r *rejection) Error() string { return cmp.Or(r.detail, r.text) }
@@ -127,32 +131,50 @@ func (*rejection) Is(target error) bool { return target == ErrRejected }
 // plainServer is PLAIN, RFC 4616. The texts are Kafka's.
 type plainServer struct {
 	users map[string]config.Secret
+	judge Judge // nil: users decides
+	proof *Proof
 	name  string
 }
 
 func (p *plainServer) user() string { return p.name }
 
-func (p *plainServer) next(_ context.Context, message []byte) ([]byte, bool, error) {
+func (p *plainServer) next(ctx context.Context, message []byte) ([]byte, bool, error) {
 	parts := strings.Split(string(message), "\x00")
 	if len(parts) != 3 {
 		return nil, false, &rejection{text: fmt.Sprintf("Invalid SASL/PLAIN response: expected 3 tokens, got %d", min(len(parts), 4))}
 	}
 	p.name = parts[1]
-	password, known := p.users[p.name]
-	same := subtle.ConstantTimeCompare([]byte(password.Reveal()), []byte(parts[2])) == 1
+	p.proof = &Proof{Mechanism: Plain, User: p.name, secret: config.NewSecret(parts[2])}
 	switch {
 	case p.name == "":
 		return nil, false, &rejection{text: "Authentication failed: username not specified"}
 	case parts[2] == "":
 		return nil, false, &rejection{text: "Authentication failed: password not specified"}
-	case !known:
-		return nil, false, &rejection{text: "Authentication failed: Invalid username or password", detail: "the listener's JAAS entry has no such user"}
-	case !same || !utf8.ValidString(p.name):
-		return nil, false, &rejection{text: "Authentication failed: Invalid username or password", detail: "wrong password"}
-	case parts[0] != "" && parts[0] != p.name:
+	}
+	if err := p.verify(ctx); err != nil {
+		return nil, false, err
+	}
+	if parts[0] != "" && parts[0] != p.name {
 		return nil, false, &rejection{text: "Authentication failed: Client requested an authorization id that is different from username"}
 	}
 	return []byte{}, true, nil
+}
+
+func (p *plainServer) verify(ctx context.Context) error {
+	const text = "Authentication failed: Invalid username or password"
+	switch _, known := p.users[p.name]; {
+	case p.judge != nil && utf8.ValidString(p.name):
+		if err := p.judge.JudgePassword(ctx, p.proof); errors.Is(err, ErrRejected) {
+			return &rejection{text: text, detail: "the brokers reject the user or the password"}
+		} else if err != nil {
+			return &rejection{detail: "the password is not confirmed", doubt: err.Error()}
+		}
+	case !known:
+		return &rejection{text: text, detail: "the listener's JAAS entry has no such user"}
+	case !p.proof.ListedIn(p.users) || !utf8.ValidString(p.name):
+		return &rejection{text: text, detail: "wrong password"}
+	}
+	return nil
 }
 
 // scramServer is the server's side of SCRAM. A login of an unknown user takes as many messages as one with a wrong password.
@@ -160,7 +182,8 @@ type scramServer struct {
 	server          *Server
 	mechanism, name string
 	credential      scramCredential
-	unknown         bool   // there is no such user, so the login fails whatever the proof is
+	unknown         bool // there is no such user, so the login fails whatever the proof is
+	proof           *Proof
 	nonce, all      string // the texts that client and server sign
 }
 
@@ -238,5 +261,6 @@ func (s *scramServer) final(message string) ([]byte, error) {
 	case !same:
 		return nil, s.reject("wrong password")
 	}
+	s.proof = &Proof{s.mechanism, s.name, config.NewSecret(string(proof)), config.NewSecret(string(s.credential.serverKey))}
 	return []byte("v=" + base64.StdEncoding.EncodeToString(mac(h, s.credential.serverKey, s.all+m[1]))), nil
 }

@@ -54,6 +54,7 @@ type Session struct {
 	reauth    time.Time // start of the last re-authentication
 	chosen    bool      // it is decided who verifies the current login
 	upstream  Upstream  // nil: no login is relayed
+	proof     *Proof    // of the last successful login
 	relay     *relay    // nil: Baton verifies the logins
 }
 
@@ -198,6 +199,9 @@ func (s *Session) begin(mechanism string, raw bool) {
 	if s.exchange, s.chosen = nil, false; slices.Contains(s.server.offered, mechanism) {
 		s.exchange = s.server.newExchange(mechanism)
 	}
+	if plain, ok := s.exchange.(*plainServer); ok {
+		plain.judge, _ = s.upstream.(Judge)
+	}
 	if s.Relayed() {
 		*s.relay = relay{}
 	}
@@ -298,6 +302,12 @@ func (s *Session) step(ctx context.Context, message []byte) ([]byte, error) {
 	var expires time.Time
 	if d := s.server.settings.MaxReauth[s.mechanism]; d > 0 {
 		expires = time.Now().Add(d)
+	}
+	switch x := s.exchange.(type) {
+	case *plainServer:
+		s.proof = x.proof
+	case *scramServer:
+		s.proof = x.proof
 	}
 	s.complete("User:"+user, expires)
 	return answer, nil
