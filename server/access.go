@@ -57,6 +57,8 @@ func hostOf(addr net.Addr) string {
 	if addr != nil {
 		if a, err := netip.ParseAddrPort(addr.String()); err == nil {
 			return acl.HostText(withInterfaceNumber(a.Addr()))
+		} else if ip, err := netip.ParseAddr(addr.String()); err == nil { // simulated networks have no ports for clients
+			return acl.HostText(ip)
 		}
 	}
 	return ""
@@ -80,18 +82,24 @@ type access struct {
 	err  error     // the ACLs are not known
 	// doubt is the result of Config.Doubt.
 	doubt string
-	// question is not nil if a broker decides about all permissions but ClusterAction.
+	// amongBrokers: brokers use the listener, too.
+	amongBrokers bool
+	// question is not nil if a broker decides about the permissions, see asked.
 	question *question
 	// undecided wraps errUndecided after the first denial that the brokers might not make.
 	undecided error
 }
 
 func (s *Server) accessOf(from sender) access {
-	acls, err := s.cfg.ACLs()
+	read := s.cfg.ACLs
+	if s.cfg.ClientACLs != nil && !s.usedByBrokers(from.listener) {
+		read = s.cfg.ClientACLs
+	}
+	acls, err := read()
 	if err != nil {
 		return access{sender: from, err: fmt.Errorf("%w: %w", errNoACLs, err)}
 	}
-	out := access{sender: from, acls: acls}
+	out := access{sender: from, acls: acls, amongBrokers: s.usedByBrokers(from.listener)}
 	if acls != nil {
 		out.doubt = s.cfg.Doubt(from.listener, from.loggedIn)
 	}
@@ -101,13 +109,16 @@ func (s *Server) accessOf(from sender) access {
 // granted reports whether the ACLs allow the sender something. Unlike allows, it is for questions whose negative answer denies nothing.
 func (a *access) granted(o acl.Operation, t acl.ResourceType, name string) bool {
 	if a.asked(o) {
-		return a.question.allows(o, acl.Resource{Type: t, Name: name})
+		// The authorizer may know brokers without a login by their addresses, and it sees Baton's.
+		return a.question.allows(o, acl.Resource{Type: t, Name: name}) && (o != acl.ClusterAction || a.principal != "User:"+anonymous)
 	}
 	return a.err == nil && (a.acls == nil || utf8.ValidString(name) && a.acls.Decide(a.principal, a.host, o, acl.Resource{Type: t, Name: name}))
 }
 
-// asked reports whether a broker decides about an operation. ISR changes must not depend on another broker.
-func (a *access) asked(o acl.Operation) bool { return a.question != nil && o != acl.ClusterAction }
+// asked reports whether a broker decides about an operation. The ISR changes of known brokers must not depend on another broker.
+func (a *access) asked(o acl.Operation) bool {
+	return a.question != nil && !(o == acl.ClusterAction && a.amongBrokers && a.acls.Decide(a.principal, a.host, o, acl.ClusterResource))
+}
 
 // allows reports whether the sender may do something with a resource.
 func (a *access) allows(o acl.Operation, t acl.ResourceType, name string) bool {
@@ -123,6 +134,8 @@ func (a *access) noteDenial(o acl.Operation, t acl.ResourceType, name string) {
 	switch {
 	case a.asked(o) && a.question.err != nil:
 		a.leaveUndecided(o, t, name, a.question.err.Error())
+	case a.asked(o) && o == acl.ClusterAction && (a.amongBrokers || a.question.allows(o, acl.ClusterResource)):
+		a.leaveUndecided(o, t, name, "Baton does not know it as a broker")
 	case a.asked(o):
 	case a.doubt != "":
 		a.leaveUndecided(o, t, name, a.doubt)

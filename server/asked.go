@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -38,10 +39,11 @@ type question struct {
 	err        error
 }
 
-// asksBroker reports whether the client's permissions come from a broker. Baton cannot present the certificate of a client, or repeat a
-// login that it has verified itself.
-func (c *conn) asksBroker() bool {
-	return (c.relayed || c.login.session == nil && !c.certificate) && c.cfg.AsksBrokers()
+// asksBroker reports whether the client's permissions come from a broker. Without Config.AsksBrokers, they do so only for the brokers' own
+// user, and for a super user of Baton that another authorizer does not allow everything.
+func (c *conn) asksBroker(acls *acl.ACLs, demoted bool) bool {
+	wanted := c.cfg.AsksBrokers() || c.facts.OtherAuthorizer && (demoted || c.hasOwnPrincipal() && !acls.IsSuperUser(c.principal))
+	return wanted && (c.relayed || c.asSender() != nil)
 }
 
 // newQuestion returns the question for one request of the client.
@@ -132,19 +134,26 @@ func (q *question) askExpected() error {
 	if err != nil {
 		return err
 	}
+	maps.Copy(q.operations, reportedOperations(resp))
+	return nil
+}
+
+// reportedOperations returns the authorized operations of the resources for which a response has them.
+func reportedOperations(resp *kmsg.MetadataResponse) map[acl.Resource]int32 {
+	out := map[acl.Resource]int32{}
 	if resp.AuthorizedOperations != acl.OperationsNotRequested {
-		q.operations[acl.ClusterResource] = resp.AuthorizedOperations
+		out[acl.ClusterResource] = resp.AuthorizedOperations
 	}
 	for _, t := range resp.Topics {
 		switch {
 		case t.Topic == nil:
 		case t.AuthorizedOperations != acl.OperationsNotRequested:
-			q.operations[acl.Resource{Type: acl.Topic, Name: *t.Topic}] = t.AuthorizedOperations
+			out[acl.Resource{Type: acl.Topic, Name: *t.Topic}] = t.AuthorizedOperations
 		case t.ErrorCode == kerr.TopicAuthorizationFailed.Code:
-			q.operations[acl.Resource{Type: acl.Topic, Name: *t.Topic}] = 0
+			out[acl.Resource{Type: acl.Topic, Name: *t.Topic}] = 0
 		}
 	}
-	return nil
+	return out
 }
 
 // logDecision logs the broker's decision about an operation. resources are those on which a permission would do, the request's own first.

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"baton/epoch"
 	"baton/internal/acl"
-	"baton/internal/secure/sasl"
 	"baton/server"
 	"baton/server/servertest"
 
@@ -81,8 +81,22 @@ func TestBrokerAnswersWhatItCan(t *testing.T) {
 func TestBrokersRequestsAreNotAskedAbout(t *testing.T) {
 	relaying(t, 1, withAuthorizer, nil, func(t *testing.T, r *relayingEndpoint) {
 		expect(t, "a broker", r.as("broker").changesISR(), true)
-		expect(t, "a user whom only the authorizer allows it", r.as("carol").changesISR(), false)
 		expect(t, "requests", r.brokers[0].received(), "")
+		expect(t, "a broker whom only the authorizer knows", r.as("carol").changesISR(), true)
+		expect(t, "a client", r.as("bob").outcome(servertest.Request(kmsg.AlterPartition.Int16(), 0, servertest.Full)), closed)
+	})
+}
+
+func TestNoBrokersOnTheListenerOfClients(t *testing.T) {
+	elsewhere := func(c *server.Config) { c.BrokerListeners = []string{"INTERNAL"} }
+	relaying(t, 1, withAuthorizer, elsewhere, func(t *testing.T, r *relayingEndpoint) {
+		resp := ask[*kmsg.ControlledShutdownResponse](r.as("root"), &kmsg.ControlledShutdownRequest{Version: 2})
+		expect(t, "a principal that counts as a broker on the other listener", resp.ErrorCode, 31)
+	})
+	relaying(t, 1, withAuthorizer, func(c *server.Config) { elsewhere(c); c.SASL = nil }, func(t *testing.T, r *relayingEndpoint) {
+		r.brokers[0].acls = acl.New(acl.Settings{AllowEveryoneIfNoACLFound: true})
+		expect(t, "a topic of a client without a login", r.dial().creates("a"), "0")
+		expect(t, "its ISR change, which the authorizer allows from Baton's address", r.dial().changesISR(), false)
 	})
 }
 
@@ -117,16 +131,38 @@ func TestNoDecisionWithoutTheBrokersAnswer(t *testing.T) {
 	})
 }
 
-// A login that Baton has verified itself has no connection to a broker with its identity.
-func TestVerifiedLoginIsNotAskedAbout(t *testing.T) {
-	relaying(t, 1, withAuthorizer, nil, func(t *testing.T, r *relayingEndpoint) {
-		r.brokers[0].down.Store(true)
-		p := r.dial()
-		expect(t, "login", p.authenticate(sasl.Plain, "\x00alice\x00alice").ErrorCode, 0)
-		r.brokers[0].down.Store(false)
-		expect(t, "request", p.creates("a"), closed)
-		expect(t, "requests", r.brokers[0].received(), "")
-	})
+// Baton verifies the login of the brokers' user itself, and repeats it when it needs the authorizer.
+func TestBrokersUserIsAskedAbout(t *testing.T) {
+	for _, fallback := range []string{"ask.brokers", "super.users"} {
+		noSuperUsers := func(c *server.Config) {
+			c.ACLs = func() (*acl.ACLs, error) { return acl.New(acl.Settings{}), nil }
+			c.OwnPrincipal = func(string) string { return "User:broker" }
+			(&registry{epochs: []epoch.Broker{1}, otherAuthorizer: true}).configure(c)
+		}
+		relaying(t, 1, withAuthorizer+"\ncontroller.authorizer.fallback="+fallback, noSuperUsers, func(t *testing.T, r *relayingEndpoint) {
+			b, p := r.brokers[0], r.withPassword("broker")
+			b.locked(func() { b.acls = acl.New(acl.Settings{SuperUsers: []string{"User:broker"}}) })
+			expect(t, fallback+", allowed", p.creates("a"), "0")
+			b.locked(func() { b.acls = acl.New(acl.Settings{}) })
+			expect(t, fallback+", denied", p.creates("a"), "29")
+			expect(t, "requests", b.received(), "broker Metadata, broker Metadata")
+		})
+	}
+}
+
+func TestBrokersCertificateIsAskedAbout(t *testing.T) {
+	for user, want := range map[string]string{"User:baton": "0", "User:alice": closed} {
+		certified := func(c *server.Config) {
+			c.SASL, c.OwnPrincipal = nil, func(string) string { return "User:baton" }
+			c.Secure = func(_ context.Context, nc net.Conn, _ string) (net.Conn, string, error) {
+				return withCertificates{nc, []*x509.Certificate{{}}}, user, nil
+			}
+		}
+		relaying(t, 1, withAuthorizer, certified, func(t *testing.T, r *relayingEndpoint) {
+			r.brokers[0].acls = acl.New(acl.Settings{SuperUsers: []string{"User:baton"}})
+			expect(t, user, r.dial().creates("a"), want)
+		})
+	}
 }
 
 // withCertificates is a connection after a TLS handshake.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/epoch"
 	"baton/internal/gcpace"
 	"baton/internal/secure/sasl"
 	"baton/internal/sleep"
@@ -44,11 +45,13 @@ type AuthenticationMetrics interface {
 
 // login is the authentication of a connection.
 type login struct {
-	session  *sasl.Session // nil: the listener has no SASL
-	deadline time.Time     // of the current exchange; zero after it
-	end      func()        // lets another connection authenticate
-	release  func()        // ends the gcpace.Hold for loginMemory
-	maxFrame int           // before the client has authenticated
+	session   *sasl.Session // nil: the listener has no SASL
+	deadline  time.Time     // of the current exchange; zero after it
+	end       func()        // lets another connection authenticate
+	release   func()        // ends the gcpace.Hold for loginMemory
+	maxFrame  int           // before the client has authenticated
+	newest    epoch.Broker  // BrokerFacts.Newest at the last login
+	superUser outcome       // what the broker of a relayed login has said about that
 }
 
 // authenticating reports whether the client has to authenticate before other requests.
@@ -89,6 +92,8 @@ func (c *conn) startLogin(ctx context.Context) bool {
 		if nc != peer {
 			c.nc, c.protocol, c.certificate = nc, ssl, hasCertificate(nc)
 			c.identify(principal)
+			c.readFacts()
+			c.login.newest = c.facts.Newest
 		}
 	}
 	if server == nil {
@@ -100,7 +105,11 @@ func (c *conn) startLogin(ctx context.Context) bool {
 	}
 	c.protocol = saslOver + c.protocol
 	c.login.deadline, _ = ctx.Deadline()
-	c.login.session, c.login.maxFrame = server.NewRelayingSession(upstream{c}), server.MaxFrame()
+	var up sasl.Upstream = upstream{c}
+	if c.cfg.BrokerFacts != nil {
+		up = judge{upstream{c}}
+	}
+	c.login.session, c.login.maxFrame = server.NewRelayingSession(up), server.MaxFrame()
 	return true
 }
 
@@ -183,9 +192,11 @@ func (c *conn) serveLogin(ctx context.Context, frame []byte) (done bool, err err
 	wait, cancel := c.loginContext(ctx)
 	r, ok := s.Handle(wait, frame)
 	cancel()
-	switch {
+	switch retired := c.checkRetired(); {
 	case !ok:
 		return false, nil
+	case retired != nil:
+		return true, retired
 	case was && !s.Authenticated():
 		c.login.deadline = time.Now().Add(loginTimeout)
 	case s.Logins() > before:
@@ -235,7 +246,7 @@ func (c *conn) confirmLogin(ctx context.Context, next []byte) error {
 }
 
 func (c *conn) loginSucceeded() {
-	c.login.deadline = time.Time{}
+	c.login.deadline, c.login.newest = time.Time{}, c.facts.Newest
 	c.countLogin(c.login.session.Logins() > 1)
 	c.login.end()
 }

@@ -104,6 +104,8 @@ type conn struct {
 	nc net.Conn // client.nc, or TLS over it
 	sender
 	login login
+	// facts are those at the beginning of the current request.
+	facts BrokerFacts
 	// certificate: the client has presented one.
 	certificate bool
 	// asks: the permissions for the current request come from a broker.
@@ -252,17 +254,15 @@ func (c *conn) logEnd(ctx context.Context, err error) {
 // serve answers one request, or forwards it to a broker.
 func (c *conn) serve(ctx context.Context, frame []byte) error {
 	start := time.Now()
+	c.readFacts()
 	if c.login.session != nil {
 		if done, err := c.serveLogin(ctx, frame); done {
 			return err
 		}
 	}
-	if err := c.keepRelay(ctx); err != nil {
+	who, err := c.admit(ctx, frame)
+	if err != nil {
 		return err
-	}
-	who := c.accessOf(c.sender)
-	if c.asks = who.acls != nil && c.asksBroker(); c.asks {
-		who.question = c.newQuestion(ctx)
 	}
 	h, resp, err := c.answer(ctx, who, frame)
 	if errors.Is(err, errForward) && !c.relayed {
@@ -294,6 +294,31 @@ func (c *conn) serve(ctx context.Context, frame []byte) error {
 	c.cfg.Metrics.Request(h.key.Int16(), false, time.Since(start))
 	c.throttle(ctx, h.key, throttleTime(resp))
 	return nil
+}
+
+// admit returns what the client may do in a request, or an error if its login has ended.
+func (c *conn) admit(ctx context.Context, frame []byte) (access, error) {
+	key := kmsg.Key(-1)
+	if len(frame) >= 2 {
+		key = kmsg.Key(binary.BigEndian.Uint16(frame))
+	}
+	if err := c.keepRelay(ctx, key); err != nil {
+		return access{}, err
+	}
+	if key == kmsg.ApiVersions { // it needs no login, and is the heartbeat of standbys
+		return c.accessOf(c.sender), nil
+	}
+	if err := c.checkLogin(ctx, key); err != nil {
+		return access{}, err
+	}
+	who := c.accessOf(c.sender)
+	if c.asks = false; who.acls != nil {
+		demoted := c.checkSuperUser(ctx, &who, key)
+		if c.asks = c.asksBroker(who.acls, demoted); c.asks {
+			who.question = c.newQuestion(ctx)
+		}
+	}
+	return who, nil
 }
 
 // write sends b in parts, so a large response may take longer than the timeout as long as the peer keeps reading.

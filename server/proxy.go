@@ -106,13 +106,19 @@ func (c *conn) connectBackend(ctx context.Context, avoid map[int32]bool) error {
 		}
 		c.dropBackend()
 	}
+	dial := c.asBaton
+	if c.asks {
+		if dial = c.asSender(); dial == nil {
+			return errors.New("the client's principal is no longer Baton's own")
+		}
+	}
 	err := errors.New("no live broker with listener " + c.listener)
 	for _, e := range c.shuffledBrokers(c.listener) {
 		if avoid[e.ID] || e.ID == c.cfg.ID {
 			continue
 		}
 		dctx, cancel := context.WithTimeout(ctx, dialTimeout)
-		err = c.dialBackend(dctx, e, c.asks)
+		err = c.dialBackend(dctx, e, dial, c.asks)
 		cancel()
 		if err == nil || errors.Is(err, errTooManyConnections) {
 			return err
@@ -122,16 +128,13 @@ func (c *conn) connectBackend(ctx context.Context, avoid map[int32]bool) error {
 	return err
 }
 
-// dialBackend connects to a broker, with Baton's identity or as the client before its login.
-func (c *conn) dialBackend(ctx context.Context, e Endpoint, asClient bool) (err error) {
-	var nc net.Conn
+// dialBackend connects to a broker. asClient says that dial does so for the client, and not with Baton's identity.
+func (c *conn) dialBackend(ctx context.Context, e Endpoint, dial dialer, asClient bool) error {
 	buffer := 16 << 10
 	if asClient {
-		nc, err = c.cfg.DialAsClient(ctx, c.listener, e.Addr, c.certificate)
 		buffer = 1 << 10 // each such client keeps its backend, and large responses are read past the buffer
-	} else {
-		nc, err = c.cfg.Dial(ctx, c.listener, e.Addr)
 	}
+	nc, err := dial(ctx, e.Addr)
 	if err != nil {
 		return err
 	}

@@ -120,7 +120,7 @@ func (u upstream) openAny(ctx context.Context, handshake *kmsg.SASLHandshakeRequ
 func (u upstream) openAt(ctx context.Context, e Endpoint, handshake *kmsg.SASLHandshakeRequest, wait time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if err := u.dialBackend(ctx, e, true); err != nil {
+	if err := u.dialBackend(ctx, e, u.beforeLogin, true); err != nil {
 		return err
 	}
 	resp, err := u.Ask(ctx, handshake)
@@ -218,9 +218,14 @@ func (c *conn) watchRelay() (stop func() (open bool)) {
 }
 
 // keepRelay asks the broker for the principal again if its connection has been unused for a while. Otherwise the broker would close it as
-// idle while Baton answers the client's requests itself.
-func (c *conn) keepRelay(ctx context.Context) error {
-	if !c.relayed || c.isBroker.Load() || time.Since(c.backend.used) < c.idleAfter() {
+// idle while Baton answers the client's requests itself. On a connection that watchRelay leaves open, it asks before each request that is
+// not a broker's, because any client can send one that is.
+func (c *conn) keepRelay(ctx context.Context, key kmsg.Key) error {
+	needed := time.Since(c.backend.used) >= c.idleAfter()
+	if c.isBroker.Load() {
+		needed = !c.ofBroker(key) && key != kmsg.ApiVersions
+	}
+	if !c.relayed || !needed {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, retryableTimeout)

@@ -6,6 +6,7 @@
 // Baton from the metadata. If the brokers have an authorizer, only the authorized parts of a request are forwarded
 // (forward_authorized.go). If Baton does not know whether the brokers would deny a request, it closes the connection (access.go).
 // A broker verifies the logins that Baton cannot (relayed.go), and runs the authorizers that Baton cannot (asked.go).
+// What the brokers have withdrawn by a restart ends here, too (withdrawn.go).
 //
 // One goroutine serves each connection: it reads a request, answers it and reads the next one, as brokers do. Clients
 // rely on that order. dispatch.go has the table of APIs, and each API has its own file, NN_name.go.
@@ -147,6 +148,10 @@ type Config struct {
 	OptionalListeners []string
 	// FromBroker is called with the first request of a connection that only brokers send, and the time when the connection was opened. It may be nil.
 	FromBroker func(opened time.Time)
+	// ClientACLs replaces ACLs on the listeners that are not among BrokerListeners, where no principal counts as a broker. It may be nil.
+	ClientACLs func() (*acl.ACLs, error)
+	// BrokerFacts lets brokers confirm passwords for PLAIN and super users. nil means that SASL and ACLs decide alone.
+	BrokerFacts func(listener string) BrokerFacts
 }
 
 // noTimeout is long enough never to be reached.
@@ -178,6 +183,8 @@ type Server struct {
 	logins                     map[string]*loginLimit // by listener
 	openings                   map[string]*budget     // by listener, see maxOpenings
 	failures                   failures
+	confirmations              confirmations
+	serving                    context.Context // of Serve, for the work that connections share
 
 	mu        sync.Mutex
 	listeners []net.Listener // in the order of cfg.Listeners; nil for one that is left out
@@ -201,6 +208,7 @@ func New(cfg Config, c Controller, b Brokers) *Server {
 	for _, l := range cfg.Listeners {
 		s.logins[l.Name], s.openings[l.Name] = newLoginLimit(maxLogins), newBudget(maxOpenings)
 	}
+	s.confirmations.all = map[claim]*confirmation{}
 	s.brokerVersions.byBroker = map[int32]map[int16][2]int16{}
 	return s
 }
@@ -329,6 +337,7 @@ func (s *Server) Addr(name string) net.Addr {
 func (s *Server) Serve(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	s.serving = ctx
 	s.mu.Lock()
 	listeners := append([]net.Listener(nil), s.listeners...)
 	s.mu.Unlock()

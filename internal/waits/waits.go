@@ -23,6 +23,7 @@ const (
 	NotificationsMS  = 60_000
 	AuthorizationMS  = 1_000
 	RelayedLoginMS   = 1_000
+	ConfirmationMS   = 6_000
 	BrokerAnswerMS   = 10_000
 	FreeRoleMS       = 5_000
 	DeadBatonMS      = 1_000
@@ -188,6 +189,12 @@ var All = []Group{
 			duration(2*RelayedLoginMS) + " in all if Baton can do without a broker",
 		From: "the client's first message",
 		Then: "Baton verifies the login itself if it can. Otherwise it closes the connection, and the client asks again.",
+	}, {
+		For: "A broker confirms a password for PLAIN, or a super user.",
+		Limit: duration(ConfirmationMS) + "; " + duration(2*RelayedLoginMS) + " if no broker has restarted since the last answer, and " +
+			duration(RelayedLoginMS) + " for the requests of brokers",
+		From: "the first login or request that needs the answer",
+		Then: "The last answer counts, or else Baton's files. After a broker's restart, Baton closes a client's connection instead.",
 	}, {
 		For:   "With `ask.brokers`, a broker says what a client may do.",
 		Limit: duration(BrokerAnswerMS) + " for each broker that is asked",

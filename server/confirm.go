@@ -1,0 +1,173 @@
+package server
+
+// This file asks brokers to confirm a claim, see confirmation.go. All connections with the same claim share one inquiry and its outcome.
+
+import (
+	"context"
+	"crypto/sha256"
+	"slices"
+	"sync"
+	"time"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/internal/waits"
+	"baton/wire"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// inquiryTimeout is enough for a broker, its substitute, and the test whether only the listener is unreachable.
+	inquiryTimeout = waits.ConfirmationMS * time.Millisecond
+	witnessTimeout = inquiryTimeout / 3
+	// maxConfirmations limits how many outcomes are kept.
+	maxConfirmations = 10_000
+)
+
+// claim says that a password is valid on a listener, or that a login is that of a super user.
+type claim struct {
+	listener  string
+	password  [sha256.Size]byte
+	superUser string
+}
+
+// inquiry has what is needed to test a claim.
+type inquiry struct {
+	claim
+	listed bool // Baton's files have the claim
+	// test asks the broker at an address. It may outlive the client's connection.
+	test func(ctx context.Context, addr string) (holds bool, _ error)
+}
+
+// confirmations is safe for concurrent use.
+type confirmations struct {
+	mu      sync.Mutex
+	all     map[claim]*confirmation
+	reached sync.Map // the listeners on which a broker has answered
+}
+
+// of returns what is known about a claim. The caller holds mu.
+func (ks *confirmations) of(c claim) *confirmation {
+	if k := ks.all[c]; k != nil {
+		return k
+	}
+	for other := range ks.all {
+		if len(ks.all) < maxConfirmations {
+			break
+		}
+		delete(ks.all, other)
+	}
+	ks.all[c] = &confirmation{}
+	return ks.all[c]
+}
+
+// confirm returns the outcome of a claim for one request or login. ofBroker says that this may be a broker's.
+func (s *Server) confirm(ctx context.Context, f BrokerFacts, q inquiry, ofBroker bool) outcome {
+	ks := &s.confirmations
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	k := ks.of(q.claim)
+	if k.due(time.Now(), &f) {
+		k.began, k.news = time.Now(), make(chan struct{})
+		s.wg.Go(func() { s.inquire(f, q, k) })
+	}
+	for ctx.Err() == nil {
+		found, wait := k.decide(time.Now(), &f, q.listed, ofBroker)
+		if wait <= 0 {
+			return found
+		}
+		news := k.news
+		ks.mu.Unlock()
+		select {
+		case <-news:
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+		ks.mu.Lock()
+	}
+	return unanswered
+}
+
+// testimony is the answer of one list of witnesses.
+type testimony struct {
+	outcome
+	by epoch.Broker // 0 unless the claim is confirmed
+}
+
+// inquire asks the brokers, and stores their answers in k.
+func (s *Server) inquire(f BrokerFacts, q inquiry, k *confirmation) {
+	ctx, cancel := context.WithTimeout(s.serving, inquiryTimeout)
+	defer cancel()
+	ks, answers, asked := &s.confirmations, make(chan testimony, 2), 0
+	newest, oldest := f.witnesses(q.listener)
+	for _, brokers := range [][]cluster.Broker{newest, oldest} {
+		if len(brokers) > 0 {
+			asked++
+			s.wg.Go(func() { answers <- q.askFirst(ctx, brokers) })
+		}
+	}
+	found, complete := unanswered, true
+	for ; asked > 0 && found != confirmed; asked-- {
+		t := <-answers
+		if complete = complete && t.outcome == denied; t.outcome == unanswered {
+			continue
+		}
+		found = t.outcome
+		ks.reached.Store(q.listener, true)
+		ks.mu.Lock()
+		close(k.news)
+		k.said, k.by, k.newest, k.news = found, t.by, f.Newest, make(chan struct{})
+		ks.mu.Unlock()
+	}
+	if found == denied && !complete {
+		found = disputed
+	} else if found == unanswered && q.listed && s.onlyListenerUnreachable(ctx, &f, q.listener) {
+		found = unreachable
+	}
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	close(k.news)
+	k.last, k.ended, k.news = found, time.Now(), nil
+	if k.said != confirmed && !q.listed {
+		delete(ks.all, q.claim) // wrong passwords must not displace other outcomes
+	}
+}
+
+// askFirst returns the answer of the first broker that has one.
+func (q *inquiry) askFirst(ctx context.Context, brokers []cluster.Broker) testimony {
+	denial := denied
+	for _, b := range brokers {
+		e, _ := b.Endpoint(q.listener)
+		attempt, cancel := context.WithTimeout(ctx, witnessTimeout)
+		holds, err := q.test(attempt, e.Address())
+		cancel()
+		switch {
+		case err != nil:
+			denial = disputed
+		case holds:
+			return testimony{confirmed, b.Epoch}
+		default:
+			return testimony{outcome: denial}
+		}
+	}
+	return testimony{}
+}
+
+// onlyListenerUnreachable reports whether a broker answers on the controller's listener, while none has ever answered on one for clients.
+// Baton's host may not reach the addresses that brokers advertise to clients outside. Only Baton's files can decide about these.
+func (s *Server) onlyListenerUnreachable(ctx context.Context, f *BrokerFacts, listener string) bool {
+	if _, reached := s.confirmations.reached.Load(listener); reached || s.usedByBrokers(listener) {
+		return false
+	}
+	own := s.cfg.ControllerListener
+	ping := inquiry{claim: claim{listener: own}, test: func(ctx context.Context, addr string) (bool, error) {
+		nc, err := s.cfg.Dial(ctx, own, addr)
+		if err == nil {
+			_, err = wire.AskOnce(ctx, nc, kmsg.NewPtrApiVersionsRequest())
+		}
+		return true, err
+	}}
+	newest, oldest := f.witnesses(own)
+	return ping.askFirst(ctx, slices.Concat(oldest, newest)).outcome == confirmed
+}

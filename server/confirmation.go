@@ -1,0 +1,122 @@
+package server
+
+// Brokers read their passwords for PLAIN and their super users when they start, and show neither. Baton's files may be older or newer. So
+// Baton lets a broker confirm each of these claims. This file decides what follows from the answers, and confirm.go gets them.
+
+import (
+	"slices"
+	"time"
+
+	"baton/cluster"
+	"baton/config"
+	"baton/epoch"
+)
+
+// BrokerFacts is what is known about the brokers and the clients of one listener.
+type BrokerFacts struct {
+	// Registered has the registered brokers, ordered by their broker epochs.
+	Registered []cluster.Broker
+	// First and Newest are the highest broker epochs when this process first saw brokers, and until now.
+	First, Newest epoch.Broker
+	// Users are those for PLAIN in Baton's files.
+	Users map[string]config.Secret
+	// Retired has the logins that Baton's settings allow and no broker accepts any more, as in config.LoginRoute.
+	Retired []string
+	// OtherBuilder and OtherAuthorizer are set if the brokers have such a class that Baton cannot run.
+	OtherBuilder, OtherAuthorizer bool
+}
+
+func (f *BrokerFacts) registered(e epoch.Broker) bool {
+	return slices.ContainsFunc(f.Registered, func(b cluster.Broker) bool { return b.Epoch == e })
+}
+
+// confirmationAge is how long an answer is used at most. Without ZooKeeper, Baton does not see that brokers restart.
+const confirmationAge = time.Minute
+
+// outcome is what brokers say about a claim.
+type outcome int
+
+const (
+	unanswered  outcome = iota
+	unreachable         // brokers run, but Baton has never reached them on this listener
+	disputed            // a broker denies it, and another one has not answered
+	denied
+	confirmed
+)
+
+// confirmation is what is known about one claim.
+type confirmation struct {
+	// said is the last outcome that came from a broker, and newest is BrokerFacts.Newest at that time. by has confirmed the claim.
+	said       outcome
+	newest, by epoch.Broker
+
+	// last is the outcome of the last inquiry that has ended.
+	last         outcome
+	began, ended time.Time
+	// news is closed when a broker has answered or the inquiry has ended. It is nil while no inquiry runs.
+	news chan struct{}
+}
+
+// due reports whether brokers have to be asked.
+func (k *confirmation) due(now time.Time, f *BrokerFacts) bool {
+	switch age := now.Sub(k.ended); {
+	case k.news != nil:
+		return false
+	case age >= confirmationAge:
+		return true
+	case k.last == confirmed:
+		return !f.registered(k.by)
+	case k.last == denied:
+		return f.Newest != k.newest
+	case k.last == unreachable:
+		return age >= silentFor
+	default:
+		return age >= quickAnswer
+	}
+}
+
+// presumed reports whether a claim holds without a new answer. listed says whether Baton's files have it. What was true stays true until a
+// broker restarts. The requests of brokers do not even depend on that, because ISR changes must not need another broker.
+func (k *confirmation) presumed(f *BrokerFacts, listed, ofBroker bool) bool {
+	if k.said == unanswered {
+		return listed && (ofBroker || f.Newest == f.First || k.last == unreachable)
+	}
+	return k.said == confirmed && (ofBroker || f.Newest == k.newest || f.registered(k.by))
+}
+
+// patience returns how much longer a request whose claim is presumed waits for the running inquiry.
+func (k *confirmation) patience(now time.Time, f *BrokerFacts, ofBroker bool) time.Duration {
+	switch {
+	case k.last == unreachable, k.last == unanswered && now.Sub(k.ended) < silentFor, ofBroker && f.registered(k.by):
+		return 0
+	case ofBroker:
+		return quickAnswer - now.Sub(k.began)
+	}
+	return optionalWait - now.Sub(k.began)
+}
+
+// decide returns the outcome for a request, or how long that has to wait for news first.
+func (k *confirmation) decide(now time.Time, f *BrokerFacts, listed, ofBroker bool) (_ outcome, wait time.Duration) {
+	switch presumed := k.presumed(f, listed, ofBroker); {
+	case k.news != nil && presumed:
+		return confirmed, k.patience(now, f, ofBroker)
+	case k.news != nil:
+		return unanswered, inquiryTimeout
+	case presumed:
+		return confirmed, 0
+	}
+	return k.last, 0
+}
+
+// witnesses returns the brokers to ask, as two lists of which one broker each has to answer. During a rolling restart, the broker that
+// has started last has the new settings, and the one that has started first has the old ones. A claim holds if either confirms it.
+func (f *BrokerFacts) witnesses(listener string) (newest, oldest []cluster.Broker) {
+	const substitutes = 1
+	all := slices.DeleteFunc(slices.Clone(f.Registered), func(b cluster.Broker) bool {
+		_, ok := b.Endpoint(listener)
+		return !ok
+	})
+	oldest, newest = all[:len(all)/2], all[len(all)/2:]
+	slices.Reverse(newest)
+	return newest[:min(len(newest), 1+substitutes)], oldest[:min(len(oldest), 1+substitutes)]
+}
