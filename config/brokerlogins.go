@@ -69,15 +69,18 @@ func (c *Config) BrokerLogins(listener string) BrokerLogins {
 
 func isScram(mechanism string) bool { return strings.HasPrefix(mechanism, "SCRAM-") }
 
+// shownFor returns the value that a broker's setting has for a listener.
+func shownFor(shown map[string]string, listener, key string) (string, bool) {
+	if v, ok := shown[listenerPrefix+strings.ToLower(listener)+"."+key]; ok {
+		return v, true
+	}
+	v, ok := shown[key]
+	return v, ok
+}
+
 // CompareLogins adds the differences of one broker, from its DescribeConfigs response. unshown names its secret settings that have a value.
 func (c *Config) CompareLogins(to *BrokerLogins, listener string, shown map[string]string, unshown []string) {
-	theirs := func(key string) (string, bool) {
-		if v, ok := shown[listenerPrefix+strings.ToLower(listener)+"."+key]; ok {
-			return v, true
-		}
-		v, ok := shown[key]
-		return v, ok
-	}
+	theirs := func(key string) (string, bool) { return shownFor(shown, listener, key) }
 	own := c.ListenerSecurity(listener)
 	var userKeys []string
 	switch own.Protocol {
@@ -111,7 +114,7 @@ func (c *Config) CompareLogins(to *BrokerLogins, listener string, shown map[stri
 	if class, _ := theirs(builderKey); foreignBuilder(class) {
 		to.Builder = class
 	}
-	for _, key := range []string{"super.users", "allow.everyone.if.no.acl.found", "authorizer.zookeeper.url"} {
+	for _, key := range []string{superUsersKey, allowEveryoneKey, "authorizer.zookeeper.url"} {
 		if slices.Contains(unshown, key) && !c.Given(key) {
 			to.Authorizer = key
 		}

@@ -235,7 +235,7 @@ func (c *Config) Reloadable(next *Config) (applied, needsRestart []Change) {
 			needsRestart = append(needsRestart, change)
 		}
 	}
-	if !sameOAuth(c.security, next.security) &&
+	if (!sameOAuth(c.security, next.security) || len(c.changedPasswords(next)) > 0) &&
 		!slices.ContainsFunc(applied, func(x Change) bool { return strings.Contains(x.Key, "sasl.") }) {
 		applied = append(applied, Change{Key: jaasKey, hidden: true})
 		slices.SortStableFunc(applied, func(a, b Change) int { return strings.Compare(a.Key, b.Key) })

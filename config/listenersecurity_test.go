@@ -193,7 +193,7 @@ func TestChangedLoginsInJAASFile(t *testing.T) {
 		t.Error(applied, restart)
 	}
 	applied, restart := old.Reloadable(load(strings.Replace(brokersJAAS, marker+"5", "new", 1)))
-	if got := fmt.Sprint(applied, restart); got != "[] [java.security.auth.login.config: changed]" {
+	if got := fmt.Sprint(applied, restart); got != "[java.security.auth.login.config: changed] []" {
 		t.Error(got)
 	}
 }

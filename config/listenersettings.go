@@ -78,7 +78,8 @@ func saslSpecs() []spec {
 		scoped(enabledKey, "GSSAPI", "Mechanisms with which clients can log in, comma-separated. Baton verifies GSSAPI, PLAIN, "+
 			"SCRAM-SHA-256 and SCRAM-SHA-512. It relays logins with other mechanisms, or with a callback handler, to a broker."),
 		scoped(loginKey, "", "Login module with the keytab, or the user name and password, of the brokers, and with the users for PLAIN. Like brokers, Baton uses only the key with the prefix of a listener and "+
-			"a mechanism, such as listener.name.internal.scram-sha-512.sasl.jaas.config. Without it, Baton uses the JAAS file, see java.security.auth.login.config.", hidden),
+			"a mechanism, such as listener.name.internal.scram-sha-512.sasl.jaas.config. Without it, Baton uses the JAAS file, see java.security.auth.login.config. "+
+			"Users and passwords also apply on reload, and when a broker restarts.", hidden),
 		scoped("connections.max.reauth.ms", "0", "How long a login is valid, in ms. Then the client has to log in again. 0: without limit. The key can also have the prefix of a listener and a mechanism."),
 		scoped("sasl.server.max.receive.size", "524288", "Maximum size of a request before the client has logged in, in bytes."),
 		scoped("connection.failed.authentication.delay.ms", "100", "How long Baton waits before it reports a failed login and closes the connection, in ms. It has no prefix."),
@@ -683,7 +684,7 @@ func (l *loader) keepListenerSettings() {
 // withKey is the spec for the same setting with the prefix of a listener.
 func (s *spec) withKey(key string) spec {
 	out := *s
-	out.key, out.reload = key, s.reload || isOAuthModule(key)
+	out.key, out.reload = key, s.reload || isOAuthModule(key) || isPasswordModule(key)
 	out.format = func(c *Config) string { return c.scoped[key].Reveal() }
 	return out
 }
@@ -702,7 +703,7 @@ func (l *loader) ownListener(key string) string {
 	return ""
 }
 
-// reloadScoped takes over the reloadable settings for TLS, and those of Baton's login with OAUTHBEARER.
+// reloadScoped takes over the reloadable settings for TLS, the passwords, and the settings of Baton's login with OAUTHBEARER.
 func (c *Config) reloadScoped(next *Config) {
 	c.scoped, c.security = maps.Clone(c.scoped), maps.Clone(c.security)
 	for key := range merged(c.scoped, next.scoped) {
@@ -723,7 +724,7 @@ func (c *Config) reloadScoped(next *Config) {
 	}
 	for name, s := range c.security {
 		if n := next.security[name]; n.Protocol == s.Protocol {
-			s.TLS = n.TLS
+			s.TLS, s.SASL = n.TLS, s.SASL.withPasswords(n.SASL)
 			if s.SASL.OAuth != nil && n.SASL.OAuth != nil {
 				s.SASL.OAuth = n.SASL.OAuth
 			}

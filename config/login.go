@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"os"
 	"slices"
@@ -24,11 +23,12 @@ type ZooKeeperLogin struct {
 
 func sameLogin(a, b *ZooKeeperLogin) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// sameLogins compares the users and passwords that listeners have from the configuration or the JAAS file.
+// sameLogins compares what listeners have from their login modules, as far as a reload does not apply it.
 func sameLogins(a, b map[string]ListenerSecurity) bool {
 	for name, s := range a {
-		x, y := s.SASL, b[name].SASL
-		if b[name].Protocol == s.Protocol && (x.User != y.User || x.Password != y.Password || x.Token != y.Token || !maps.Equal(x.Users, y.Users) || !sameKerberos(x.Kerberos, y.Kerberos)) {
+		x, y := s.SASL.withPasswords(b[name].SASL), b[name].SASL
+		if b[name].Protocol == s.Protocol && (x.User != y.User || x.Password != y.Password || x.Token != y.Token ||
+			!sameKerberos(x.Kerberos, y.Kerberos)) {
 			return false
 		}
 	}

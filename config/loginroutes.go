@@ -66,7 +66,7 @@ type LoginRoute struct {
 	Why         string
 	Permissions Permissions
 	// Verifiable: Baton can verify a relayed login itself, unless it has a delegation token. It does so if no broker accepts the
-	// connection, and for the users of RelaysUser. With another authorizer, such a client has PermitSuperUsers.
+	// connection, and for the users of RelaysUser. With another authorizer, such a client has PermitSuperUsers if it uses Kerberos.
 	Verifiable bool
 	// OwnHostOnly: only the broker on Baton's host has the key for the client's Kerberos ticket. See OnOwnHost.
 	OwnHostOnly bool

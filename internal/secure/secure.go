@@ -157,21 +157,25 @@ func (l *Listeners) Client(ctx context.Context, nc net.Conn, listener, host stri
 	if err != nil {
 		return nil, err
 	}
-	if x.tls() {
-		if nc, err = l.clientTLS(ctx, nc, x, host); err != nil {
-			return nil, err
-		}
+	nc, err = l.ClientAs(ctx, nc, listener, host, x.settings.Load().SASL)
+	l.CountLogin(ctx, listener, err)
+	return nc, err
+}
+
+// ClientAs is Client with a given login. It does not count a failed one, because the caller may have another.
+func (l *Listeners) ClientAs(ctx context.Context, nc net.Conn, listener, host string, login config.SASL) (net.Conn, error) {
+	nc, err := l.ClientTLS(ctx, nc, listener, host)
+	if err != nil || !l.named[listener].sasl() {
+		return nc, err
 	}
-	if x.sasl() {
-		broker := sasl.Broker{Host: host, Kerberos: l.KerberosClient(listener), OAuth: l.OAuthClient(listener)}
-		if nc, err = sasl.LoginAt(ctx, nc, x.settings.Load().SASL, broker); err != nil {
-			if l.metrics != nil && ctx.Err() == nil {
-				l.metrics.LoginFailed(x.name)
-			}
-			return nil, err
-		}
+	return sasl.LoginAt(ctx, nc, login, sasl.Broker{Host: host, Kerberos: l.KerberosClient(listener), OAuth: l.OAuthClient(listener)})
+}
+
+// CountLogin counts the error of ClientAs if it is that of the login.
+func (l *Listeners) CountLogin(ctx context.Context, listener string, err error) {
+	if _, failed := errors.AsType[*sasl.LoginError](err); failed && l.metrics != nil && ctx.Err() == nil {
+		l.metrics.LoginFailed(listener)
 	}
-	return nc, nil
 }
 
 // ClientTLS is Client without SASL.

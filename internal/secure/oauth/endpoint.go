@@ -58,7 +58,8 @@ func (s *Settings) request(dial Dial) (*Token, *Error) {
 	return s.readResponse(resp.StatusCode, body, began)
 }
 
-// httpClient uses no proxy, like Kafka's client. It follows a redirect only if the secret stays with the same server.
+// httpClient uses no proxy: Kafka's client takes one from options of the JVM, which Baton does not have.
+// It follows a redirect only if the secret stays with the same server.
 func (s *Settings) httpClient(dial Dial) *http.Client {
 	open := func(secured bool) func(context.Context, string, string) (net.Conn, error) {
 		return func(ctx context.Context, _, addr string) (net.Conn, error) {
