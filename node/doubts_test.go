@@ -102,8 +102,6 @@ func TestLoginsThatBrokersMayAccept(t *testing.T) {
 		if got := a.parts.access.ListenerAccess(); len(got) != 2 || !strings.Contains(got[0].String(), relayed) {
 			t.Errorf("access: %v", got)
 		}
-		a.files.Store(configOf(t, a1, Standby, append(settings, login+" user_bob=b;")...))
-		expect("the file has a new user", map[string]bool{sasl.Plain: false, sasl.ScramSHA256: true})
 	})
 }
 

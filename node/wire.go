@@ -84,11 +84,13 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 	}
 	p.env, p.alarms, p.losses = env, record.NewAlarms(env), record.NewLosses(env.Log)
 	p.security = security.Open(env, p.alarms)
+	p.security.ReadFilesWith(o.Load)
 	p.ensemble, p.batons = ensemble.New(env, p.journal, p.security), batons.New(env, p.security)
 	p.brokers = brokers.New(brokers.Options{Env: env, Alarms: p.alarms, Describe: with.describe,
 		// The endpoint offers the API versions that all brokers support, because it forwards requests to them.
 		Versions: func(broker int32, keys map[int16][2]int16) { p.server.SetBrokerVersions(broker, keys) }})
-	p.access = access.New(access.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Brokers: p.brokers, Load: o.Load})
+	p.access = access.New(access.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Brokers: p.brokers,
+		Replace: p.config.CompareAndSwap})
 	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() }})
 	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,
@@ -131,6 +133,8 @@ func (p *parts) processDuties() []func(context.Context) {
 		func(ctx context.Context) { p.security.WatchKerberos(ctx, p.brokers.Registered) },
 		func(ctx context.Context) { p.security.WatchKDC(ctx, p.journal) },
 		func(ctx context.Context) { p.security.WatchTokens(ctx, p.journal, p.access.Refresh) },
+		p.access.FollowFiles,
+		p.access.FollowPrincipal,
 		p.history.CopyJournals,
 		p.comparison.Run,
 		p.load.Run,

@@ -27,6 +27,7 @@ type loginSession interface {
 // session ends with its token, and can be renewed afterwards if no other request comes first.
 type oauthSession struct {
 	audience  string        // sasl.oauthbearer.expected.audience; "": any
+	prefix    string        // of user names, as Strimzi's oauth.username.prefix
 	maxReauth time.Duration // 0: no limit
 
 	user              string
@@ -101,6 +102,6 @@ func (s *oauthSession) verify(message []byte) *kmsg.SASLAuthenticateResponse {
 	if s.maxReauth > 0 {
 		lifetime = min(lifetime, s.maxReauth)
 	}
-	s.user, s.expires, s.exchange = claims.Sub, time.Now().Add(lifetime), false
+	s.user, s.expires, s.exchange = s.prefix+claims.Sub, time.Now().Add(lifetime), false
 	return &kmsg.SASLAuthenticateResponse{SessionLifetimeMillis: lifetime.Milliseconds()}
 }

@@ -87,7 +87,8 @@ func (p *process) secureServer(c net.Conn, listener string) (_ net.Conn, session
 		return nil, nil, err
 	}
 	if maxReauth, ok := p.security.oauth[listener]; ok {
-		session = &oauthSession{audience: p.opts.Configs["sasl.oauthbearer.expected.audience"], maxReauth: maxReauth}
+		session = &oauthSession{audience: p.opts.Configs["sasl.oauthbearer.expected.audience"], maxReauth: maxReauth,
+			prefix: p.opts.Configs["oauth.username.prefix"]}
 	} else if server := p.security.servers[listener]; server != nil {
 		session = server.NewSession()
 	}

@@ -31,8 +31,8 @@ type Options struct {
 	Alarms   *record.Alarms
 	Security *security.Security
 	Brokers  *brokers.Registry
-	// Load reads the configuration files without applying them. It may be nil.
-	Load func() (*config.Config, error)
+	// Replace puts a configuration in force, unless the old one is no longer in force.
+	Replace func(old, next *config.Config) bool
 }
 
 // Access is safe for concurrent use.
@@ -44,8 +44,9 @@ type Access struct {
 	newACLs       atomic.Pointer[unreadACLs]    // nil: all reported changes of ACLs are read
 	badACLs       badACLs
 
-	mu   sync.Mutex
-	acls knownACLs
+	mu     sync.Mutex
+	acls   knownACLs
+	former formerUser
 }
 
 // New returns an Access that knows only Baton's own configuration yet.
@@ -60,15 +61,16 @@ func (a *Access) Changed() <-chan struct{} { return a.changed.Changed() }
 
 // authorization is what the endpoint checks requests with.
 type authorization struct {
-	acls *acl.ACLs // nil: there is no authorizer
-	err  error     // it cannot be decided yet what clients may do
+	acls    *acl.ACLs // nil: there is no authorizer
+	clients *acl.ACLs // acls for the listeners that brokers do not use
+	err     error     // it cannot be decided yet what clients may do
 
 	// The authorization was made from the following fields.
 	kind    config.AuthorizerKind
 	problem string
 	read    *acl.ACLs
 	config  *config.Config
-	own     string // Baton's principal, which is known only when it has an OAuth token
+	own     []string // see ownPrincipals
 
 	replaced chan struct{} // closed when there is a newer one
 }
@@ -83,9 +85,21 @@ const newACLsWait = 100 * time.Millisecond
 
 // ACLs implements server.Config.ACLs.
 func (a *Access) ACLs() (*acl.ACLs, error) {
+	now := a.await()
+	return now.acls, now.err
+}
+
+// ClientACLs implements server.Config.ClientACLs.
+func (a *Access) ClientACLs() (*acl.ACLs, error) {
+	now := a.await()
+	return now.clients, now.err
+}
+
+// await returns the authorization for a request that has just arrived.
+func (a *Access) await() *authorization {
 	now := a.authorization.Load()
 	if now.kind == config.NoAuthorizer || now.kind == config.OtherAuthorizer {
-		return now.acls, now.err
+		return now
 	}
 	if read := a.newACLs.Load(); read != nil && now.err == nil {
 		select {
@@ -95,18 +109,18 @@ func (a *Access) ACLs() (*acl.ACLs, error) {
 		now = a.authorization.Load()
 	}
 	if now.err == nil {
-		return now.acls, nil
+		return now
 	}
 	for timeout := time.After(authorizationWait); now.err != nil; now = a.authorization.Load() {
 		select {
 		case <-now.replaced:
 		case <-timeout:
-			return now.acls, now.err
+			return now
 		case <-a.Env.Stopped:
-			return now.acls, now.err
+			return now
 		}
 	}
-	return now.acls, nil
+	return now
 }
 
 // AsksBrokers implements server.Config.AsksBrokers.
@@ -140,8 +154,8 @@ func (a *Access) Refresh() {
 	defer a.mu.Unlock()
 	c := a.Env.Config()
 	kind, problem := a.Brokers.Authorizer(c)
-	before, own := a.authorization.Load(), a.Security.OwnPrincipal(c)
-	if before != nil && before.own == own && before.kind == kind && before.problem == problem && before.read == a.acls.now &&
+	before, own := a.authorization.Load(), a.ownPrincipals(c)
+	if before != nil && slices.Equal(before.own, own) && before.kind == kind && before.problem == problem && before.read == a.acls.now &&
 		before.config == c {
 		return
 	}
@@ -150,12 +164,14 @@ func (a *Access) Refresh() {
 	case problem != "":
 		next.err = errors.New(problem)
 	case kind == config.NoAuthorizer:
+	case kind == config.KafkaACLs && next.read == nil:
+		next.err = errors.New("they are being read from ZooKeeper")
 	case kind == config.KafkaACLs:
-		if next.acls = evaluated(next.read, c); next.acls == nil {
-			next.err = errors.New("they are being read from ZooKeeper")
-		}
-	case kind == config.OtherAuthorizer:
-		next.acls = withoutAuthorizer(c, own)
+		next.clients = next.read.With(acl.Settings{SuperUsers: c.SuperUsers, AllowEveryoneIfNoACLFound: c.AllowEveryoneIfNoACLFound})
+		next.acls = withBrokers(next.clients, c.BrokerPrincipals)
+	case kind == config.OtherAuthorizer: // what these ACLs do not allow is not denied but unknown, see PermissionDoubt
+		next.clients = acl.New(acl.Settings{SuperUsers: c.SuperUsers})
+		next.acls = withBrokers(next.clients, slices.Concat(own, c.BrokerPrincipals))
 	default:
 		next.err = fmt.Errorf("no broker has reported its settings, and %s is not set", check.AuthorizerKey)
 	}
@@ -190,24 +206,13 @@ func (a *Access) logAuthorizer(now *authorization) {
 	}
 }
 
-// evaluated adds the configuration to the ACLs: Kafka's settings, and the brokers' principals, which may do ClusterAction without an ACL.
-func evaluated(read *acl.ACLs, c *config.Config) *acl.ACLs {
-	if read == nil {
-		return nil
-	}
-	acls := read.With(acl.Settings{SuperUsers: c.SuperUsers, AllowEveryoneIfNoACLFound: c.AllowEveryoneIfNoACLFound})
+// withBrokers allows the brokers' principals ClusterAction without an ACL.
+func withBrokers(acls *acl.ACLs, principals []string) *acl.ACLs {
 	// An entry for brokers would take the cluster from everyone else if it has no ACLs and everyone may use it.
-	if len(c.BrokerPrincipals) == 0 || acls.Decide("User:", acl.EveryHost, acl.ClusterAction, acl.ClusterResource) {
+	if len(principals) == 0 || acls.Decide("User:", acl.EveryHost, acl.ClusterAction, acl.ClusterResource) {
 		return acls
 	}
-	return acls.Replace(clusterPattern, slices.Concat(acls.Entries(clusterPattern), clusterActions(c.BrokerPrincipals)))
-}
-
-// withoutAuthorizer returns what Baton allows instead of an authorizer that it cannot run: super users may do everything, brokers and Baton
-// itself ClusterAction. Nothing else is denied: it is unknown, see PermissionDoubt.
-func withoutAuthorizer(c *config.Config, own string) *acl.ACLs {
-	brokers := append([]string{own}, c.BrokerPrincipals...)
-	return acl.New(acl.Settings{SuperUsers: c.SuperUsers}).Replace(clusterPattern, clusterActions(brokers))
+	return acls.Replace(clusterPattern, slices.Concat(acls.Entries(clusterPattern), clusterActions(principals)))
 }
 
 var clusterPattern = acl.Pattern{Type: acl.Cluster, PatternType: acl.Literal, Name: acl.ClusterName}

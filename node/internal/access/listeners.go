@@ -5,6 +5,7 @@ import (
 	"baton/check"
 	"baton/config"
 	"baton/explain/problems"
+	"baton/server"
 )
 
 // LimitedListeners returns the listeners with clients that cannot reach the controller while this Baton is active.
@@ -22,4 +23,12 @@ func (a *Access) ListenerAccess() []admin.ListenerAccess {
 func (a *Access) brokerLogins() (*config.Config, func(listener string) config.BrokerLogins) {
 	known := a.Brokers.Logins()
 	return known.Config, func(listener string) config.BrokerLogins { return known.ByListener[listener] }
+}
+
+// BrokerFacts implements server.Config.BrokerFacts.
+func (a *Access) BrokerFacts(listener string) server.BrokerFacts {
+	known := a.Brokers.Logins()
+	return server.BrokerFacts{Registered: known.Registered, First: known.First, Newest: known.Newest,
+		Users: known.Config.ListenerSecurity(listener).SASL.Users, Retired: known.Retired[listener],
+		OtherBuilder: known.ByListener[listener].Builder != "", OtherAuthorizer: a.authorization.Load().kind == config.OtherAuthorizer}
 }

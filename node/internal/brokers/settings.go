@@ -88,12 +88,14 @@ func (t *table) lowest(now time.Time) (ibp config.IBP, ok bool) {
 // stop counting without an event.
 const loginsAge = time.Minute
 
-// Logins is what the brokers do differently from Baton with the clients of each listener. Its map is never changed.
+// Logins is what the brokers do differently from Baton with the clients of each listener. Its maps are never changed.
 type Logins struct {
 	Config     *config.Config // Baton's side of the comparison
 	Reported   bool           // at least one broker has shown its settings
 	ByListener map[string]config.BrokerLogins
-	made       time.Time
+	Retired    map[string][]string // by listener, the logins that no broker accepts any more
+	Restarts
+	made time.Time
 }
 
 // compareLogins keeps its result, because each request of a client needs it.
@@ -101,14 +103,15 @@ func (t *table) compareLogins(now time.Time, c *config.Config) Logins {
 	if t.logins.Config == c && now.Sub(t.logins.made) < loginsAge {
 		return t.logins
 	}
-	t.logins = Logins{Config: c, made: now, ByListener: map[string]config.BrokerLogins{}}
+	t.logins = Logins{Config: c, made: now, ByListener: map[string]config.BrokerLogins{}, Retired: map[string][]string{},
+		Restarts: t.restarts.Restarts}
 	for _, l := range c.Servable() {
 		found := c.BrokerLogins(l.Name)
 		for _, s := range t.counting(now) {
 			t.logins.Reported = t.logins.Reported || s.shown != nil
 			c.CompareLogins(&found, l.Name, s.shown, s.unshown)
 		}
-		t.logins.ByListener[l.Name] = found
+		t.logins.ByListener[l.Name], t.logins.Retired[l.Name] = found, t.retired(c, l)
 	}
 	return t.logins
 }

@@ -24,6 +24,8 @@ type table struct {
 	all    map[int32]*broker
 	listed bool // /brokers/ids has been read
 	logins Logins
+
+	restarts restarts
 }
 
 // broker is what is known of one broker id. It is kept while the broker is offline; see dropDeparted.
@@ -86,7 +88,7 @@ func (t *table) registrations(yield func(*registration) bool) {
 
 // update stores the registered brokers. It returns those whose settings have to be read, and the ids of those that have gone offline.
 func (t *table) update(registered []cluster.Broker, listener string, now time.Time) (ask []cluster.Broker, offline []int32) {
-	t.listed = true
+	t.listed, t.logins = true, Logins{}
 	online := map[int32]bool{}
 	for _, b := range registered {
 		r := cmp.Or(t.current(b), &registration{})

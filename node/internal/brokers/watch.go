@@ -37,6 +37,7 @@ func (r *Registry) Watch(ctx context.Context, s session.Session, listed func([]c
 		err := s.WatchBrokers(ctx, func(registered []cluster.Broker) {
 			r.mu.Lock()
 			ask, offline := r.table.update(registered, r.Env.Config().InterBrokerListener, time.Now())
+			r.table.restarts.note(registered, r.Env.Config())
 			r.mu.Unlock()
 			for _, id := range offline {
 				r.Versions(id, nil)

@@ -64,6 +64,8 @@ func serverConfig(o Options) server.Config {
 		Log:             o.Env.Log.Named("endpoint"), Metrics: endpointMetrics{o.Env.Metrics},
 		ACLs: o.Access.ACLs, Principal: func(listener string) string { return o.Env.Config().Principal(listener) },
 		MapPrincipal: func(listener, principal string) string { return o.Env.Config().MapPrincipal(listener, principal) },
+		ClientACLs:   o.Access.ClientACLs,
+		BrokerFacts:  o.Access.BrokerFacts,
 		Doubt:        o.Access.PermissionDoubt,
 		OwnPrincipal: func(listener string) string { return o.Security.OwnPrincipalOn(o.Env.Config(), listener) },
 		SASL:         o.Access.Logins(),

@@ -218,7 +218,7 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	status.AddRole(&st, now.View)
 	f.Alarms, f.Tickets = r.Alarms.ForVerdict(now.Active), r.Security.Tickets()
 	r.Security.AddTokenFacts(f)
-	f.AccessRisks = r.Access.Risks()
+	f.AccessRisks = r.Access.Risks(ctx)
 	addFailures(f, found)
 	if !session.BatonIsActive(now.View) {
 		r.addWatchedFacts(f)

@@ -21,7 +21,7 @@ func (s *Security) Dial(listener string) func(ctx context.Context, addr string) 
 	}
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		return secure.Dial(ctx, addr, s.env.Network.Dial, func(nc net.Conn, host string) (net.Conn, error) {
-			return s.stores.Client(ctx, nc, listener, host)
+			return s.SecureTo(ctx, nc, listener, host)
 		})
 	}
 }
@@ -36,10 +36,15 @@ func (s *Security) DialAsClient(ctx context.Context, listener, addr string, cert
 	})
 }
 
-// SecureTo does TLS and SASL on a connection to a listener of the brokers.
+// SecureTo does TLS and SASL on a connection to a listener of the brokers. It may replace the connection to try another password.
 func (s *Security) SecureTo(ctx context.Context, nc net.Conn, listener, host string) (net.Conn, error) {
 	if p := s.env.Config().ListenerSecurity(listener).Protocol; p == "" || p == config.Plaintext {
 		return nc, nil
+	}
+	if login := s.env.Config().ListenerSecurity(listener).SASL; login.HasPassword() {
+		secured, err := s.logInWithPassword(ctx, nc, listener, host, login)
+		s.stores.CountLogin(ctx, listener, err)
+		return secured, err
 	}
 	return s.stores.Client(ctx, nc, listener, host)
 }

@@ -12,6 +12,9 @@ func (s *Security) OwnPrincipal(c *config.Config) string {
 
 // OwnPrincipalOn is OwnPrincipal for the connections to any listener of the brokers.
 func (s *Security) OwnPrincipalOn(c *config.Config, listener string) string {
+	if named := s.NamedPrincipals(); len(named) > 0 && listener == c.ControllerListener() {
+		return named[len(named)-1]
+	}
 	if s.stores != nil && s.stores.OAuthClient(listener) != nil {
 		if user := s.stores.OAuthClient(listener).Subject(); user != "" {
 			return c.MapPrincipal(listener, "User:"+user)

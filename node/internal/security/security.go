@@ -13,6 +13,7 @@ import (
 
 	"baton/config"
 	"baton/explain/problems"
+	"baton/internal/cached"
 	"baton/internal/secure"
 	"baton/internal/secure/kerberos"
 	"baton/internal/zksettings"
@@ -32,6 +33,10 @@ type Security struct {
 	noLogins          noLogins
 	unbound           sync.Map // names of the optional listeners that the endpoint has left out
 	tickets           atomic.Pointer[problems.Tickets]
+
+	files  *cached.Value[*config.Config] // nil: there are none
+	former formerLogins
+	named  atomic.Pointer[[]namedPrincipal] // ordered by broker epoch; nil before the first answer
 }
 
 // Open reads the stores of the listeners. If that fails, Err says why, and the process must not start.
@@ -58,7 +63,10 @@ func (s *Security) Err() error { return s.err }
 func (s *Security) WatchStores(ctx context.Context) { s.stores.Watch(ctx) }
 
 // Reload applies the settings of a configuration that was read again.
-func (s *Security) Reload(c *config.Config) { s.stores.Update(Settings(c)) }
+func (s *Security) Reload(c *config.Config) {
+	s.OutdateFiles()
+	s.stores.Update(Settings(c))
+}
 
 // Settings lists the settings of the listeners that Baton serves, and those for ZooKeeper.
 func Settings(c *config.Config) []config.ListenerSecurity {
