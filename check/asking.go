@@ -15,8 +15,8 @@ import (
 
 // askBrokers is the remedy for another authorizer.
 const askBrokers = "set " + FallbackKey + "=" + config.FallbackAskBrokers + ", so that Baton asks a broker what each client may do. " +
-	"That has three limits: Create works only with Describe on the same resource, the authorizer's audit log misses requests to the " +
-	"controller, and rules about a client's address see Baton's"
+	"That has three limits: Create, Alter and Delete work only with Describe on the same resource, the authorizer's audit log " +
+	"misses requests to the controller, and rules about a client's address see Baton's"
 
 // readListedACLs asks one broker for the rules of its authorizer. Many authorizers do not list them, and then nothing is known.
 func (f *Facts) readListedACLs(ctx context.Context, p Prober) {
@@ -54,12 +54,13 @@ func (e *evaluation) limitsOfAsking() {
 	if found := withoutDescribe(e.ListedACLs, e.Config.SuperUsers); len(found) > 0 {
 		creators = ". The authorizer lists no Describe for " + joinFirst(found)
 	}
-	e.add(Warn, FallbackKey, "allow Describe on the same topics, or on the cluster, to each user who has Create on them",
+	e.add(Warn, FallbackKey, "allow Describe on the same topics, or on the cluster, to each user who has Create, Alter or Delete on them",
 		"Create is invisible without Describe: a broker reports no permissions for a resource that the client may not describe, "+
-			"so Baton denies such a client new topics%s", creators)
+			"so Baton denies such a client new topics. The same goes for Alter and Delete%s", creators)
 	e.add(Warn, FallbackKey, "collect Baton's log with the audit log: it has the principal and the decision of each such request",
 		"the authorizer's audit log misses requests to the controller, such as CreateTopics: it sees only Baton's question, which is a "+
-			"Metadata request. So rules about the type of a request or its client id do not apply either")
+			"Metadata request. So rules about the type of a request or its client id do not apply either. Ranger audits the question "+
+			"itself, with denials of operations that no client has tried")
 	e.add(Warn, FallbackKey, "if the authorizer has such rules, let only the same clients reach Baton's ports, and allow Baton's address",
 		"the authorizer sees Baton's address instead of the client's, so rules about addresses can deny more, or allow more")
 }
@@ -84,9 +85,14 @@ func withoutDescribe(listed []acl.Change, superUsers []string) (out []string) {
 	return slices.Compact(out)
 }
 
-// brokersWithoutAuthorizer checks that Baton will accept the brokers' own requests. It never asks another authorizer about them.
+// brokersWithoutAuthorizer checks that Baton will accept the brokers' own requests. Another authorizer may not show that they are allowed.
 func (e *evaluation) brokersWithoutAuthorizer() {
 	c := e.Config
+	if c.AuthorizerFallback != "" && (e.principal() == config.Anonymous || slices.Contains(c.BrokerPrincipals, config.Anonymous)) {
+		e.add(Warn, "broker identity", "give the brokers a login or a certificate, or let a firewall admit only brokers to this port of Baton",
+			"the brokers are %s, so every client without a login on listener %s counts as a broker, whatever the authorizer says: "+
+				"it can move leaders and change ISRs", config.Anonymous, c.ControllerListener())
+	}
 	for principal, ids := range e.brokersBy(func(b Broker) (string, bool) {
 		known := b.Principal == e.principal() || slices.Contains(c.SuperUsers, b.Principal) || slices.Contains(c.BrokerPrincipals, b.Principal)
 		return b.Principal, b.Principal != "" && !known

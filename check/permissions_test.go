@@ -122,7 +122,8 @@ func TestPermissions(t *testing.T) {
 		"another authorizer, accepted": {func(f *Facts) {
 			f.Config = parse(t, "authorizer.class.name=x.Y", FallbackKey+"=super.users")
 			each(f, func(b *Broker) { b.Configs[AuthorizerKey] = "x.Y" })
-		}, []string{"warn authorizer.class.name: x.Y on brokers 1, 2: Baton serves only super users and brokers, as controller.authorizer.fallback=super.users accepts"}},
+		}, []string{"warn authorizer.class.name: x.Y on brokers 1, 2: Baton serves only super users and brokers, as controller.authorizer.fallback=super.users accepts",
+			"warn broker identity: the brokers are User:ANONYMOUS, so every client without a login on listener INTERNAL counts as a broker"}},
 	})
 }
 

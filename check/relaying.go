@@ -1,6 +1,6 @@
 package check
 
-// This file checks that Baton can connect to the brokers on each listener whose logins it relays, or whose clients it asks about.
+// This file checks that Baton can connect to the brokers on each listener on which it needs them for logins or permissions.
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/parallel"
 	"baton/internal/secure"
+	"baton/internal/secure/sasl"
 )
 
 // Relay is the result of a connection to the address that a broker advertises for a listener. Nothing logs in on it.
@@ -37,7 +38,7 @@ func needsBroker(r config.LoginRoute) bool {
 // readRelays connects to the brokers as Baton does for a client, with the listener's own trust store.
 func (f *Facts) readRelays(ctx context.Context, p Prober) {
 	for _, l := range f.Config.Servable() {
-		routes := slices.DeleteFunc(f.routes(l.Name), func(r config.LoginRoute) bool { return !needsBroker(r) })
+		routes := slices.DeleteFunc(f.routes(l.Name), func(r config.LoginRoute) bool { return !needsBroker(r) && r.Login != sasl.Plain })
 		if len(routes) == 0 {
 			continue
 		}
@@ -106,7 +107,9 @@ func (e *evaluation) relays(listener string) {
 		fix = "correct the setting that the message names; with the prefix " + listenerPrefix(listener) + " it applies to this listener only"
 	}
 	effect := "Baton tries the other brokers, so logins can take longer"
-	if len(failed) == tested {
+	if len(failed) == tested && !slices.ContainsFunc(e.routes(listener), needsBroker) {
+		effect = "No broker can confirm passwords for PLAIN, so a user whom the brokers refuse is admitted while Baton's files have it"
+	} else if len(failed) == tested {
 		effect = "Clients whose logins or permissions only a broker knows cannot reach the controller. " + problems.WithoutController
 	}
 	e.add(Warn, "listener "+listener, fix, "Baton cannot connect to this listener of brokers %s (broker %d at %s: %s). %s",
