@@ -38,7 +38,9 @@
 // acknowledged can be read once and in order.
 //
 // Brokers lose unflushed records or whole disks (losses.go), but never on as many replicas of a partition at once as have a copy of
-// each acknowledged record. So one live replica has all of them, and no leader may lack any.
+// each acknowledged record. So one live replica has all of them, and no leader may lack any. Some runs end with a disaster (disaster.go),
+// which spares no copy: brokers lose any disks, register long before they answer, or never return. lost_records.go judges each record
+// that a leader lacks. Package exemption has the table of what the checks allow.
 //
 // # Repeating a run
 //

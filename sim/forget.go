@@ -8,35 +8,40 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/exemption"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/whatif"
 )
 
-// An operator forgets a broker, which returns all the same. A partition may then lose acknowledged records only in the election that
-// follows a plan which has named it. The broker has to delete its obsolete logs like any other (checkLogs).
+// An operator forgets a broker, which returns all the same. A partition may then lose the records that only this broker has, in
+// the election that follows a plan which has named it. The broker has to delete its obsolete logs like any other (checkLogs).
 
 // forgetting is what the operator has accepted.
 type forgetting struct {
 	mu      sync.Mutex
 	brokers map[int32]bool // until they register again
-	// announced has the leader epochs in the plan, until the partition gets a leader. elected has the epoch of that leader.
-	announced, elected map[partition.ID]int32
-	count              forgetCounts
+	// announced has the leader epochs in the plan, until the partition gets a leader.
+	announced map[partition.ID]int32
+	// named has the brokers whose plans have announced a partition, until they are in its ISR again.
+	named   map[partition.ID][]int32
+	unclean map[partition.ID]bool // only a plan allows its unclean election
+	count   forgetCounts
 }
 
 // forgetCounts shows that the runs have reached what they are for.
 type forgetCounts struct {
 	Forgotten, Outdated int // commands that were carried out, and those that were refused because more was at stake
-	Elected, Lost       int // partitions that a command has given a leader, and those that have lost records as announced
+	Elected             int // partitions that a command has given a leader
 }
 
 func (c *forgetCounts) add(o forgetCounts) {
-	c.Forgotten, c.Outdated, c.Elected, c.Lost = c.Forgotten+o.Forgotten, c.Outdated+o.Outdated, c.Elected+o.Elected, c.Lost+o.Lost
+	c.Forgotten, c.Outdated, c.Elected = c.Forgotten+o.Forgotten, c.Outdated+o.Outdated, c.Elected+o.Elected
 }
 
 func newForgetting() *forgetting {
-	return &forgetting{brokers: map[int32]bool{}, announced: map[partition.ID]int32{}, elected: map[partition.ID]int32{}}
+	return &forgetting{brokers: map[int32]bool{}, announced: map[partition.ID]int32{}, named: map[partition.ID][]int32{},
+		unclean: map[partition.ID]bool{}}
 }
 
 func (f *forgetting) onState(id partition.ID, s history.State) {
@@ -44,8 +49,10 @@ func (f *forgetting) onState(id partition.ID, s history.State) {
 	defer f.mu.Unlock()
 	if epoch, ok := f.announced[id]; ok && s.Leader != history.NoLeader && s.LeaderEpoch > epoch {
 		delete(f.announced, id)
-		f.elected[id] = s.LeaderEpoch
 		f.count.Elected++
+	}
+	if s.Leader != history.NoLeader {
+		f.named[id] = slices.DeleteFunc(f.named[id], func(b int32) bool { return slices.Contains(s.ISR, b) })
 	}
 }
 
@@ -57,15 +64,16 @@ func (f *forgetting) onEvent(e history.Event) {
 	}
 }
 
-// excuses reports whether a leader may lack a record of an epoch, because the record is older than an election that a plan has announced.
-func (f *forgetting) excuses(id partition.ID, recordEpoch int32) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	epoch, ok := f.elected[id]
-	if ok = ok && recordEpoch < epoch; ok {
-		f.count.Lost++
-	}
-	return ok
+// hasWrittenOff reports whether the operator has accepted the loss of the records that only a broker has of a partition.
+func (f *forgetting) hasWrittenOff(broker int32, id partition.ID) (yes bool) {
+	f.locked(func() { yes = slices.Contains(f.named[id], broker) })
+	return yes
+}
+
+// hasAllowedUnclean reports whether only a plan lets a replica outside of the ISR lead. That accepts no loss on other brokers.
+func (f *forgetting) hasAllowedUnclean(id partition.ID) (yes bool) {
+	f.locked(func() { yes = f.unclean[id] })
+	return yes
 }
 
 // isNoCopy reports whether a broker does not count as a copy of a partition when others lose records: it is forgotten, and the operator was
@@ -163,12 +171,13 @@ func (w *world) forget(ctx context.Context, r *rand.Rand, broker int32) *whatif.
 	f.locked(func() {
 		f.brokers[broker] = true
 		for _, s := range plan.AtStake {
-			f.announced[s.ID()] = s.LeaderEpoch
+			f.announced[s.ID()], f.named[s.ID()] = s.LeaderEpoch, append(f.named[s.ID()], broker)
 		}
 	})
 	for _, s := range plan.AtStake {
 		if s.Risk != "last-records" && len(s.Online) > 0 && !w.history.Unclean(s.ID()) {
 			unclean = append(unclean, s.ID())
+			f.locked(func() { f.unclean[s.ID()] = true })
 			w.history.AllowUnclean(s.ID(), true)
 		}
 	}
@@ -180,9 +189,6 @@ func (w *world) forget(ctx context.Context, r *rand.Rand, broker int32) *whatif.
 		}
 		f.locked(func() { clear(f.announced); f.count.Outdated++ })
 		return nil
-	}
-	if len(unclean) > 0 {
-		w.records.givenUp.Store(true)
 	}
 	if err != nil {
 		return nil
@@ -228,11 +234,18 @@ func (w *world) checkForgotten(ctx context.Context, plan *whatif.ForgetPlan) {
 // acceptAgain does what the alarm says if a returned broker proves a loss that was announced, and that no log had shown then.
 func (w *world) acceptAgain(ctx context.Context) {
 	for _, p := range w.history.Partitions() {
-		var announced bool
-		w.forgetting.locked(func() { _, announced = w.forgetting.elected[p.ID] })
-		if announced && p.State.LostRecords && w.history.Unclean(p.ID) {
-			w.elect(ctx, p.ID, 1)
+		if w.records.hasLost(p.ID) {
+			w.acceptLoss(ctx, p)
 		}
+	}
+}
+
+// acceptLoss requests an unclean election if a partition waits for the operator. The best online log still has to lead.
+func (w *world) acceptLoss(ctx context.Context, p history.Partition) {
+	if exemption.OperatorDecides.If(p.State.LostRecords) {
+		w.forgetting.locked(func() { delete(w.forgetting.unclean, p.ID) })
+		w.history.AllowUnclean(p.ID, true)
+		w.elect(ctx, p.ID, 1)
 	}
 }
 

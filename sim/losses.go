@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"baton/internal/exemption"
 	"baton/partition"
 	"baton/simbroker"
 )
@@ -37,26 +38,33 @@ const startsAfter = 10 * time.Second
 // directories is the number of log directories of a broker.
 const directories = 2
 
-// records has the last acknowledged record of each partition, and the replicas that have lost acknowledged records.
+// records has the acknowledged records of each partition, and the replicas that have lost acknowledged records.
 type records struct {
 	mu   sync.Mutex
 	last map[partition.ID]simbroker.Record
 	at   map[partition.ID]time.Time // when it was acknowledged
 	lost map[partition.ID]map[int32]bool
 
+	all        map[partition.ID][]simbroker.Record // the last one of each acknowledged batch, until it is given up
+	givenUp    map[partition.ID]bool               // it has lost records within a limit of the manual
+	sampled    map[partition.ID]simbroker.Record   // the newest one that the active Baton has certainly seen committed
+	offline    map[partition.ID]offlineTime
+	registered map[int32][]time.Time
+
 	damaging chan struct{} // held by the broker whose damage is being chosen
 	damaged  atomic.Bool   // a broker may have lost records
-	givenUp  atomic.Bool   // a partition has lost records at the end of a wait
 }
 
 func newRecords() *records {
 	return &records{last: map[partition.ID]simbroker.Record{}, at: map[partition.ID]time.Time{},
-		lost: map[partition.ID]map[int32]bool{}, damaging: make(chan struct{}, 1)}
+		lost: map[partition.ID]map[int32]bool{}, damaging: make(chan struct{}, 1), all: map[partition.ID][]simbroker.Record{},
+		givenUp: map[partition.ID]bool{}, offline: map[partition.ID]offlineTime{}, registered: map[int32][]time.Time{}}
 }
 
 func (r *records) acknowledged(id partition.ID, last simbroker.Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.all[id] = append(r.all[id], last)
 	if was, ok := r.last[id]; !ok || last.After(was) {
 		r.last[id], r.at[id] = last, time.Now()
 	}
@@ -76,33 +84,11 @@ func (r *records) idle(id partition.ID) bool {
 	return time.Since(r.at[id]) > joinTime
 }
 
-// leads is called when a broker starts to lead a partition. All other replicas then truncate to its log, so it must have all
-// acknowledged records. The check does not apply to a leader epoch below that of the newest record, because such a leader has no
-// followers any more.
-func (w *world) leads(broker int32, id partition.ID, epoch int32, has func(simbroker.Record) bool) {
-	last, ok := w.records.newest(id)
-	switch {
-	case !ok || last.Epoch > epoch || has(last) || w.history.Unclean(id):
-	case w.forgetting.excuses(id, last.Epoch), w.hasWaitedInVain(broker, id):
-		w.history.AllowUnclean(id, true)
-		w.records.givenUp.Store(true)
-	default:
-		w.violate("%v: broker %d leads in epoch %d without the acknowledged record %d of epoch %d", id, broker, epoch, last.Offset, last.Epoch)
-	}
-}
-
-// hasWaitedInVain reports whether a partition has waited for an offline replica that has not lost records, until the wait has ended. What
-// only that replica has is lost then.
-func (w *world) hasWaitedInVain(leader int32, id partition.ID) bool {
-	registered := w.history.Brokers()
-	p, _ := w.history.Partition(id)
-	w.records.mu.Lock()
-	defer w.records.mu.Unlock()
-	return time.Since(registered[leader].Since) >= minWait &&
-		slices.ContainsFunc(p.Replicas, func(other int32) bool {
-			b, online := registered[other]
-			return !w.records.lost[id][other] && (!online || time.Since(b.Since) < decideTime)
-		})
+// forgetSamples is called when the Baton ends that has sampled the leaders.
+func (r *records) forgetSamples() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	clear(r.sampled)
 }
 
 // damage removes data of a stopped broker, as far as no acknowledged record is lost on all replicas.
@@ -116,6 +102,7 @@ func (w *world) damage(ctx context.Context, m *machine, l loss, dir int) {
 	}
 	// A host restarts later after a power loss than a write of a Baton can be in flight. Such a write could still have the broker in
 	// the ISR, and the ISR would then be newer than the damage.
+	exemption.WriteInFlight.Use()
 	select {
 	case <-time.After(startsAfter):
 	case <-ctx.Done():
@@ -132,7 +119,7 @@ func (w *world) damage(ctx context.Context, m *machine, l loss, dir int) {
 	logs := disk.Logs()
 	may := map[partition.ID]bool{}
 	for _, id := range slices.Concat(logs...) {
-		may[id] = w.mayLose(m.b.ID(), id)
+		may[id] = !exemption.LastCopySpared.If(!w.mayLose(m.b.ID(), id))
 	}
 	had := map[partition.ID]bool{}
 	for id := range may {

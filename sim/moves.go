@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/exemption"
 	"baton/internal/waits"
 	"baton/jute"
 	"baton/sim/history"
@@ -40,6 +41,8 @@ type handicaps struct {
 	of   map[int32][]handicap
 	// blocked: a partition rejects writes, although it has enough online replicas.
 	blocked bool
+	// silent: most registered brokers do not answer yet, and no partition is offline whose logs could be compared.
+	silent bool
 }
 
 // roleMoves checks the moves of the controller role.
@@ -114,6 +117,9 @@ func (m *roleMoves) look() handicaps {
 			}
 		}
 	}
+	answering := slices.DeleteFunc(slices.Clone(running), func(id int32) bool { return m.brokers[id-1].firstConnection() > 0 })
+	out.silent = 2*len(answering) < len(running) &&
+		!slices.ContainsFunc(m.history.Partitions(), func(p history.Partition) bool { return !p.Led() && len(p.Replicas) > 1 })
 	out.blocked = slices.ContainsFunc(m.history.Partitions(), func(p history.Partition) bool {
 		return p.Led() && len(p.State.ISR) < m.mix.minISR &&
 			slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(running, id) && !slices.Contains(p.State.ISR, id) })
@@ -156,7 +162,10 @@ func (m *roleMoves) check(x *zkserver.Txn, before, after history.Role) {
 			}
 		}
 	}
-	if blocked && !m.guessed {
+	if exemption.SilentBrokers.If(slices.ContainsFunc(m.recent, func(h handicaps) bool { return h.silent })) {
+		return
+	}
+	if exemption.GuessedMove.If(blocked && !m.guessed) {
 		m.guessed = true
 		return
 	}

@@ -92,7 +92,7 @@ func (w *world) run(scenario func(context.Context) error) (r Result) {
 	if err := w.open(); err != nil {
 		return Result{Err: err}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute+longWait+patientTime)
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute+longWait+disasterTime+patientTime)
 	err := w.start(ctx)
 	if err == nil {
 		err = w.fillIdle(ctx)
@@ -153,7 +153,10 @@ func (w *world) runSchedule(ctx context.Context) error {
 		w.lastFaultUnseen(ctx)
 	}
 	w.heal(ctx)
-	return w.settle(ctx)
+	if err := w.settle(ctx); err != nil {
+		return err
+	}
+	return w.disaster(ctx)
 }
 
 // broken returns the broken rules so far.

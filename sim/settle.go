@@ -190,8 +190,16 @@ func (w *world) readBack(ctx context.Context) error {
 	w.acked = before
 	written, err := w.load.Stop(ctx)
 	w.load = nil
-	if w.records.givenUp.Load() {
-		return nil // the leaders of the other partitions were checked when they began to lead
+	w.checkLeadersLogs()
+	for target := range written.Acked {
+		// After a loss, offsets are used twice and the producer gets errors. Only the check above applies to such a partition.
+		if w.records.hasLost(partition.ID{Topic: target.Topic, Number: target.Partition}) {
+			delete(written.Acked, target)
+			written.Errors, written.FirstErrors, err = 0, nil, nil
+		}
+	}
+	if len(written.Acked) == 0 {
+		return err
 	}
 	if err != nil {
 		return fmt.Errorf("stopping the producer, %d records acknowledged: %w", before, err)

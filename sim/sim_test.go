@@ -123,8 +123,8 @@ func TestSeeds(t *testing.T) {
 	s := all.Suspicions
 	t.Logf("brokers suspected: %d (silent: %d), false alarms: %d, prevented by guards: %d", s.Suspected, s.Silent, s.FalseAlarms, s.Prevented)
 	f := all.Forgotten
-	t.Logf("brokers forgotten: %d, commands refused: %d, elections that a plan announced: %d, of which lost records: %d",
-		f.Forgotten, f.Outdated, f.Elected, f.Lost)
+	t.Logf("brokers forgotten: %d, commands refused: %d, elections that a plan announced: %d",
+		f.Forgotten, f.Outdated, f.Elected)
 	j := all.Jobs
 	t.Logf("jobs: %d finished, %d cancelled, %d steps done, %d with a hand-back, %d with a wait that they had to name; %q: %d",
 		j.Finished, j.Cancelled, j.Steps, j.HandedBack, j.Named, jobNames, j.Started)

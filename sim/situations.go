@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/exemption"
 	"baton/internal/waits"
 	"baton/partition"
 	"baton/sim/history"
@@ -379,7 +380,7 @@ func (w *world) oldStates(ctx context.Context, r *rand.Rand) {
 	for end := time.Now().Add(within); w.history.Role().Holder != history.NoLeader && time.Now().Before(end); {
 		time.Sleep(sampleEvery)
 	}
-	if w.records.damaged.Load() {
+	if exemption.NoRestore.If(w.records.damaged.Load()) {
 		clear(old) // an old ISR can name a replica that has lost records since, and nobody can know that
 	}
 	w.trace.add("step: older partition states are restored: %d", len(old))

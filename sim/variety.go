@@ -107,3 +107,8 @@ func (w *world) slowStart(ctx context.Context, r *rand.Rand) {
 func (m *machine) firstLeaderAndISR() time.Duration {
 	return time.Until(time.Unix(0, m.loadsUntil.Load()))
 }
+
+// firstConnection returns how long the broker needs now until it accepts connections.
+func (m *machine) firstConnection() time.Duration {
+	return time.Until(time.Unix(0, m.silentUntil.Load()))
+}

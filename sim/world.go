@@ -127,7 +127,9 @@ type machine struct {
 	loss      loss        // data that is lost before the next start
 	mu        waitingLock
 
-	loadsUntil atomic.Int64 // when the broker can have processed its first LeaderAndIsr, in Unix nanoseconds
+	loadsUntil  atomic.Int64 // when the broker can have processed its first LeaderAndIsr, in Unix nanoseconds
+	silentUntil atomic.Int64 // when it begins to accept connections, likewise
+	blank       atomic.Bool  // a disaster has emptied all its disks
 }
 
 // waitingLock is a mutex that can be held while simulated time passes. The clock of a synctest bubble stands still while a goroutine waits for a
@@ -219,10 +221,12 @@ func (w *world) open() error {
 		}
 		w.yardstick.onState(id, s)
 		w.forgetting.onState(id, s)
+		w.records.onState(id, s)
 	}
 	w.history.OnEvent = func(e history.Event) {
 		w.yardstick.onEvent(e)
 		w.forgetting.onEvent(e)
+		w.records.onEvent(e)
 	}
 	w.history.Apart = w.apart
 	w.history.Refused = func(id int32) bool { _, refused := w.refused.Load(id); return refused }
@@ -260,6 +264,7 @@ func (w *world) start(ctx context.Context) (err error) {
 			Listeners: []simbroker.Listener{{Name: w.secured.name(), Addr: host + ":9092"}}, Security: w.secured.brokerSettings(),
 			Disk: simbroker.NewDisk(directories), Acknowledged: w.records.acknowledged,
 			Release: w.varies().release(id), Protocol: w.varies().protocol(), FirstLeaderAndISR: m.firstLeaderAndISR,
+			FirstConnection: m.firstConnection,
 			Leading: func(p partition.ID, epoch int32, has func(simbroker.Record) bool) {
 				w.leads(int32(id), p, epoch, has) //nolint:gosec // few
 			},

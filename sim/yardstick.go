@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/exemption"
 	"baton/internal/waits"
 	"baton/partition"
 	"baton/sim/history"
@@ -181,7 +182,7 @@ func (y *yardstick) working() (brokers map[int32]replicas, ok bool) {
 		if !works {
 			return nil, false
 		}
-		r := replicas{reaches: !y.net.Apart(m.host, zooKeeper) && !m.b.Loading()}
+		r := replicas{reaches: !y.net.Apart(m.host, zooKeeper) && !m.b.Loading() && m.firstConnection() <= 0}
 		for other := range registered {
 			r.reaches = r.reaches && (other == id || !y.net.Apart(m.host, brokerHost(int(other))))
 		}
@@ -210,7 +211,7 @@ func (y *yardstick) controllerWorks(role history.Role, brokers map[int32]replica
 	if y.unable.IsZero() {
 		y.unable = time.Now()
 	}
-	if y.moves.isPaused() && y.batons[active].running.Load() != nil {
+	if exemption.MovePaused.If(y.moves.isPaused() && y.batons[active].running.Load() != nil) {
 		return false
 	}
 	return time.Since(y.unable) > sessionTime && y.chosen.situation != nil // other faults may move the role too often
@@ -264,28 +265,36 @@ func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, regis
 					return fmt.Sprintf("end of the leadership of broker %d", other), decideTime
 				}
 			}
-			if y.unprovable(p) {
+			if exemption.NoProof.If(y.unprovable(p)) {
 				return "", 0
 			}
 			_, join := y.chosen.slack()
-			return y.lacksReplica(p, brokers), joinTime + join
+			what = y.lacksReplica(p, brokers)
+			exemption.LostRequest.If(what != "" && join > 0)
+			return what, joinTime + join
 		}
 		online, blank = online+1, blank && !acknowledged && y.isBlank(id)
 		complete = complete || y.has(id, p.ID, last)
 		stayed = stayed || y.stayed(p.ID, id, registered[id].Since)
 	}
-	isOffline := func(id int32) bool { r, ok := brokers[id]; return !ok || r.failed[p.ID] }
+	isOffline := func(id int32) bool {
+		r, ok := brokers[id]
+		return !ok || r.failed[p.ID] || y.brokers[id-1].firstConnection() > 0
+	}
 	switch {
 	case online == 0, !complete:
 	case !stayed && blank && slices.ContainsFunc(p.Replicas, isOffline): // any offline replica may have more than a new disk
+		exemption.BlankBrokers.Use()
 		return awaitsOffline, longWait
 	case stayed, !y.mayHaveMore(p, brokers):
 		return "working leader", decideTime
 	case y.records.damaged.Load(): // an offline replica may have what these have lost
+		exemption.LongWait.Use()
 		return awaitsOffline, longWait
 	case online >= max(2, y.mix.minISR) && !y.mix.losesRecords():
 		return "working leader", decideTime
 	default:
+		exemption.ShortWait.Use()
 		return awaitsOffline, minWait
 	}
 	return "", 0
@@ -348,7 +357,7 @@ func (y *yardstick) mayHaveMore(p history.Partition, brokers map[int32]replicas)
 		}
 	}
 	return slices.ContainsFunc(slices.Concat(p.Replicas, p.State.ISR), func(id int32) bool {
-		if _, online := brokers[id]; online {
+		if _, online := brokers[id]; online && y.brokers[id-1].firstConnection() <= 0 {
 			return false
 		}
 		if slices.Contains(p.Adding, id) && !slices.Contains(p.State.ISR, id) {

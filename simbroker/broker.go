@@ -47,6 +47,9 @@ type Options struct {
 
 	// FirstLeaderAndISR returns how long the broker needs for the first LeaderAndIsr after a start; nil: no time. It must not block.
 	FirstLeaderAndISR func() time.Duration
+	// FirstConnection returns how long after a start it accepts no connections; nil: no time. A real broker registers first, and then
+	// reads its ACLs and dynamic configurations one by one.
+	FirstConnection func() time.Duration
 
 	// DirBytes is the size of the file system of each log directory, unless the Disk has its own sizes: 1 TB. A directory fails if a copy
 	// of old records fills it.

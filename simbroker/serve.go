@@ -120,6 +120,9 @@ func (p *process) bind(addr string) (net.Listener, error) {
 }
 
 func (p *process) accept(ln net.Listener, listener string) {
+	if first := p.opts.FirstConnection; first != nil && !p.sleep(first()) {
+		return
+	}
 	for {
 		c, err := ln.Accept()
 		if err != nil {

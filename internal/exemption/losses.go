@@ -1,6 +1,53 @@
 package exemption
 
-// These allow a leader to lack an acknowledged record.
+// These allow a leader to lack an acknowledged record. Each use is one record.
 var (
-	WaitEnded = row("wait-ended", "recovery.md", "that only a replica has which returns after the wait")
+	AllCopiesLost  = row("all-copies-lost", "recovery.md", "Records that every replica has lost")
+	WaitEnded      = row("wait-ended", "recovery.md", "that only a replica has which returns after the wait")
+	OnlyForgotten  = row("only-on-forgotten-broker", "recovery.md", "of which only this broker may have acknowledged records")
+	OnlyNotAwaited = row("only-on-failed-or-new-replica", "recovery.md", "that a reassignment is adding, whose log directory has failed")
+	UncleanAllowed = row("unclean-election-allowed", "recovery.md", "A topic that allows unclean elections waits for no offline replica")
+	ForeignWrite   = row("state-written-by-another", "recovery.md", "A restart is also hidden if something else writes the state first")
 )
+
+// These keep a fault from destroying records. Each use is one log, or one restore.
+var (
+	LastCopySpared = row("last-copies-spared", "recovery.md", "Records that every replica has lost")
+	WriteInFlight  = row("no-loss-during-a-write", "recovery.md", "One rare order of events hides a restart")
+	NoRestore      = row("no-restore-after-a-loss", "recovery.md", "A restart is also hidden if something else writes the state first")
+)
+
+// OldLogUsed lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.
+var OldLogUsed = row("old-log-without-topic-ids", "recovery.md", "use the old log for a new topic of the same name")
+
+// Copy is a replica that has an acknowledged record which the new leader lacks.
+type Copy struct {
+	Measurable bool // its broker was online and answered when the leader was elected
+	Forgotten  bool // an operator has forgotten its broker, after a plan that named the partition
+	NotAwaited bool // its log directory has failed, or a reassignment is still adding it
+}
+
+// ForLoss returns the row that allows the loss of a record with these copies, nil if there is none. passOver is the row that lets the
+// election go on without offline replicas, nil while it has to wait. A record without a copy is not excused here: the fault that
+// destroys the last copy says so itself, so this one was deleted or truncated.
+func ForLoss(copies []Copy, passOver *Row) (allowed *Row) {
+	for _, c := range copies {
+		var r *Row
+		switch {
+		case c.Measurable:
+		case c.Forgotten:
+			r = OnlyForgotten
+		case c.NotAwaited:
+			r = OnlyNotAwaited
+		default:
+			r = passOver
+		}
+		if r == nil {
+			return nil
+		}
+		if allowed == nil || r == passOver {
+			allowed = r
+		}
+	}
+	return allowed
+}

@@ -150,10 +150,6 @@ func (b *broker) failDir() {
 			h := p.parts[id]
 			h.offline, h.leading, h.following, b.failed[id] = true, false, false, true
 			s.trace("broker %d: %v is on a failed directory", b.id, id)
-			if !slices.ContainsFunc(s.zk.replicas(id), func(other int32) bool { return s.offersAll(other, id) }) &&
-				s.was(id).ISR.Any(func(member int32) bool { return s.lost[bounce{id, member}] }) {
-				s.damaged[id] = true // it had the last complete log
-			}
 		}
 	}
 	s.zk.notify(b.id)
@@ -224,6 +220,7 @@ func (p *process) leaderAndISR(r planner.Request) []planner.PartitionCode {
 
 func (p *process) take(id partition.ID, ps *planner.PartitionState) int16 {
 	s, me, h := p.b.s, p.b.id, p.parts[id]
+	s.received[bounce{id, me}] = max(s.received[bounce{id, me}], ps.State.LeaderEpoch)
 	if h == nil {
 		h = &hosted{epoch: -1, version: -1, leader: -1}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/exemption"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -24,10 +25,8 @@ func (s *sim) checkWrite(f epoch.Fence, id partition.ID, prev, next partition.St
 	if s.isDrained(prev.Leader) && prev.ISR.Equal(next.ISR) && next.Leader != prev.Leader {
 		s.mark("leader-drained")
 	}
+	s.judgeElection(id, prev, next)
 	n, announced := s.zk.states[id], s.acceptAnnounced(id, prev, next)
-	if next.Leader != isr.NoLeader && next.LeaderEpoch > prev.LeaderEpoch && s.mayBeUnclean(id) && !s.hasAll(next.Leader, id) {
-		s.damaged[id] = true // the replica that is there leads, whatever it has
-	}
 	switch {
 	case n.bad != "":
 		s.failf("%v: garbage overwritten", id)
@@ -36,11 +35,10 @@ func (s *sim) checkWrite(f epoch.Fence, id partition.ID, prev, next partition.St
 	case next.Leader != prev.Leader && next.LeaderEpoch == prev.LeaderEpoch:
 		s.failf("%v: two leaders in one epoch: %v over %v", id, next, prev)
 	case next.Leader != isr.NoLeader && !prev.ISR.Has(next.Leader) && prev.Leader == isr.NoLeader && !s.mayBeUnclean(id) &&
-		(!announced || next.Recovery != isr.Recovering && s.p.settings.LeaderRecovery) && (s.damaged[id] || s.hasAll(next.Leader, id)):
+		(!announced || next.Recovery != isr.Recovering && s.p.settings.LeaderRecovery) && s.hasAllNeeded(next.Leader, id):
 		s.mark("elected-by-its-log") // by a comparison, or by chance
 	case next.Leader != isr.NoLeader && !prev.ISR.Has(next.Leader):
 		s.mark("unclean")
-		s.damaged[id] = true
 		if !s.mayBeUnclean(id) && !announced {
 			s.failf("%v: leader from outside the ISR: %v over %v", id, next, prev)
 		}
@@ -142,6 +140,7 @@ func (s *sim) checkRemoval(b *baton, r planner.Request) {
 			if a := s.zk.topics[t.Name].parts[p.Number]; slices.Contains(a.TargetReplicas(), r.Broker) || s.was(id).ISR.Has(r.Broker) {
 				s.failf("baton %d has %d delete %v, which it is to keep: %v, %v", b.id, r.Broker, id, a, s.was(id))
 			}
+			s.checkAnswered(r.Broker, id, p.State.LeaderEpoch)
 		}
 	}
 }
@@ -155,30 +154,6 @@ func (z *zookeeper) had(id partition.ID, st partition.State) bool {
 		was, ok := n.history[int32(st.PartitionEpoch)]
 		return ok && was.SameContent(st.LeaderAndISR) && was.ControllerEpoch == st.ControllerEpoch
 	})
-}
-
-// checkNewLeader: a leader of the current epoch has every acknowledged record.
-func (s *sim) checkNewLeader(b *broker, id partition.ID, e epoch.Leader) {
-	n := s.zk.states[id]
-	if n == nil || n.bad != "" || n.state.LeaderEpoch != e || n.state.Leader != b.id || s.damaged[id] {
-		return
-	}
-	s.checkLog(b, id)
-}
-
-func (s *sim) checkLog(b *broker, id partition.ID) {
-	have := map[int]bool{}
-	if l := b.logs[id]; l != nil {
-		for _, r := range l.recs {
-			have[r.id] = true
-		}
-	}
-	for _, r := range s.acked[id] {
-		if !have[r] {
-			s.failf("%v: acknowledged record %d is not in the log of leader %d", id, r, b.id)
-			return
-		}
-	}
 }
 
 // checkLeft: a broker that was told it may go leads nothing that others could lead.
@@ -259,7 +234,7 @@ func (s *sim) checkPartition(id partition.ID, replicas []int32) string {
 	}
 	st := n.state
 	if st.Leader == isr.NoLeader {
-		if s.mayRefuse(id) {
+		if exemption.OperatorDecides.If(s.mayRefuse(id)) {
 			s.mark("refused")
 			return ""
 		}
@@ -293,8 +268,6 @@ func (s *sim) checkPartition(id partition.ID, replicas []int32) string {
 			return fmt.Sprintf("broker %d knows controller %d and live %v", b.id, b.proc.controller, b.proc.live)
 		}
 	}
-	if !s.damaged[id] {
-		s.checkLog(s.broker(st.Leader), id)
-	}
+	s.checkLog(s.broker(st.Leader), id)
 	return ""
 }

@@ -24,9 +24,6 @@ func (z *zookeeper) commitDeletion(r planner.Result, w planner.WriteBody) planne
 			return conflict("no marker")
 		}
 		z.doomed[b.Topic] = true
-		for i := range z.topics[b.Topic].parts {
-			z.s.damaged[partition.ID{Topic: b.Topic, Number: int32(i)}] = true //nolint:gosec // few
-		}
 	case planner.MarkTopic:
 		if z.topics[b.Topic] == nil {
 			return conflict("no topic")
@@ -71,7 +68,7 @@ func (z *zookeeper) deleteSlice(r planner.Result, b planner.DeleteTopic) planner
 	for i := range t.parts {
 		id := partition.ID{Topic: b.Name, Number: int32(i)} //nolint:gosec // few
 		delete(z.s.acked, id)
-		delete(z.s.damaged, id)
+		delete(z.s.excuses.unclean, id)
 		delete(z.s.ends, id)
 		delete(z.s.forgetting.announced, id)
 		for _, baton := range z.s.batons {

@@ -24,7 +24,6 @@ func (b *baton) write(w planner.Write) {
 		if st, ok := w.Body.(planner.SetState); ok {
 			b.checkBounced(st)
 			s.checkRescue(b, st)
-			s.excuseReassignment(b, st)
 			members = st.State.ISR
 		}
 		s.onItsWay(id, members, 1)

@@ -185,9 +185,7 @@ func (s *sim) externalWriter() {
 // vouch writes a state with the content it has. No Baton can see any more that an in-sync replica has restarted before.
 func (s *sim) vouch(id partition.ID) {
 	n := s.zk.states[id]
-	if n.state.ISR.Any(func(b int32) bool { return !s.hasAll(b, id) }) {
-		s.damaged[id] = true
-	}
+	s.hidesRestart(id, n.state.ISR...)
 	s.zk.put(id, n.state)
 }
 

@@ -3,6 +3,7 @@ package coresim
 import (
 	"slices"
 
+	"baton/internal/exemption"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -10,27 +11,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// An operator forgets brokers that return all the same. A partition may lose acknowledged records only in the election that follows a plan
-// which has named it. Later on, a forgotten broker does not count as a copy of the records when other brokers lose some.
+// An operator forgets brokers that return all the same. A partition may lose the records that only they have, in the election that follows
+// a plan which has named it. Later on, a forgotten broker does not count as a copy of the records when other brokers lose some.
 
 // forgetting is what the operator has accepted.
 type forgetting struct {
 	sent      map[int32]int                  // commands without an answer, by broker
 	announced map[partition.ID]planner.Stake // until the partition gets a leader
 	under     map[int32]int32                // the controller epoch in which a broker was forgotten
+	named     map[partition.ID]isr.Set       // the brokers whose plans have announced a partition
 }
 
 // burn ends a broker for a long time, and often all others for a short one. The operator loses patience, and may try again.
 func (s *sim) burn() {
 	lost := pick(&s.r, s.brokers)
-	lost.die(s.r.between(4_000, 15_000))
-	if s.r.chance(50) {
-		for _, b := range s.brokers {
-			b.die(s.r.between(100, 2_000))
+	all, apart := s.r.chance(60), 1+s.r.n(2)*4_000
+	for _, b := range s.brokers {
+		if b == lost {
+			s.after(s.r.between(0, apart), func() { b.die(s.r.between(4_000, 15_000)) })
+		} else if all {
+			s.after(s.r.between(0, apart), func() { b.die(s.r.between(100, 2_000+2*apart)) })
 		}
 	}
 	for range 1 + s.r.n(3) {
-		s.after(s.r.between(0, 8_000), func() { s.forget(lost.id) })
+		s.after(s.r.between(0, 8_000+apart), func() { s.forget(lost.id) })
 	}
 }
 
@@ -51,6 +55,7 @@ func (s *sim) forget(broker int32) {
 		}
 		s.trace("forget broker %d: %+v", broker, plan.Stakes)
 		for _, stake := range plan.Stakes {
+			s.forgetting.named[stake.Partition] = append(s.forgetting.named[stake.Partition], broker)
 			if was, ok := s.forgetting.announced[stake.Partition]; !ok || was.Risk < stake.Risk {
 				s.forgetting.announced[stake.Partition] = stake
 			}
@@ -89,18 +94,23 @@ func (s *sim) isForgotten(broker int32, id partition.ID) bool {
 	return (ok && !record.Returned || s.forgetting.sent[broker] > 0) && !announced
 }
 
-// acceptAnnounced reports whether an election may be unclean because a plan has announced it. It excuses the loss that the plan has named.
+// isWrittenOff reports whether the operator has accepted the loss of the records that only a broker has of a partition.
+func (s *sim) isWrittenOff(broker int32, id partition.ID) bool {
+	return s.forgetting.named[id].Has(broker)
+}
+
+// acceptAnnounced reports whether an election may be unclean because a plan has announced it.
 func (s *sim) acceptAnnounced(id partition.ID, prev, next partition.State) (unclean bool) {
 	stake, ok := s.forgetting.announced[id]
 	if !ok || next.Leader == isr.NoLeader || next.LeaderEpoch == prev.LeaderEpoch || prev.LeaderEpoch < stake.LeaderEpoch {
 		return false
 	}
 	delete(s.forgetting.announced, id)
+	delete(s.forgetting.named, id)
 	if !s.hasAll(next.Leader, id) {
-		s.damaged[id] = true
 		s.mark("lost-" + stake.Risk.String())
 	}
-	return stake.Risk > planner.LastRecords && slices.Contains(stake.Online, next.Leader)
+	return stake.Risk > planner.LastRecords && len(stake.Online) > 0
 }
 
 // leavesLog reports whether the deletion of a topic may leave a log on a broker: ZooKeeper says that it has to be deleted later.
@@ -125,7 +135,8 @@ func (p *process) rejectsTopic(id partition.ID) bool {
 	case s.forgetting.under[p.b.id] == s.zk.epoch:
 		s.failf("broker %d uses its log of an earlier topic for %v", p.b.id, id)
 	default:
-		l.obsolete, l.czxid, s.damaged[id] = false, t.czxid, true
+		exemption.OldLogUsed.Use()
+		l.obsolete, l.czxid = false, t.czxid
 	}
 	return false
 }

@@ -67,13 +67,14 @@ func (p *process) advance(id partition.ID, h *hosted) {
 		}
 	}
 	for h.high < high {
-		p.b.s.acknowledge(id, l.recs[h.high].id)
+		p.b.s.acknowledge(id, l.recs[h.high].id, h.epoch)
 		h.high++
 	}
 }
 
 // acknowledge remembers a record that a producer was told is safe.
-func (s *sim) acknowledge(id partition.ID, record int) {
+func (s *sim) acknowledge(id partition.ID, record int, in epoch.Leader) {
+	s.excuses.ackedIn[record] = max(s.excuses.ackedIn[record], in)
 	if !slices.Contains(s.acked[id], record) {
 		s.acked[id] = append(s.acked[id], record)
 	}

@@ -3,9 +3,9 @@ package coresim
 import (
 	"slices"
 
+	"baton/internal/exemption"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 	"baton/recovery"
 )
 
@@ -21,12 +21,15 @@ const (
 	wholeDisk
 )
 
-// chooseLosses gives some worlds brokers that lose records. Its chance is its own.
+// chooseLosses gives some worlds brokers that lose records, or are forgotten. Its chance is its own.
 func (s *sim) chooseLosses() {
 	r := rng{s.seed * 0xd1342543de82ef95}
 	s.p.settings.LogComparisonWait, s.p.settings.MinComparisonWait = 600_000, 60_000
 	s.p.settings.MinISR = 1 + int32(r.n(2)) //nolint:gosec // small
 	s.p.dirtyLogs = r.chance(40)
+	if r.chance(20) {
+		s.p.kinds = append(slices.Clone(s.p.kinds), (*sim).burn)
+	}
 }
 
 // copies is how many replicas have each acknowledged record at least.
@@ -58,7 +61,7 @@ func (b *broker) damage() {
 		s.trace("broker %d has lost %d records of %v", b.id, n, id)
 		s.mark([]string{logEnds: "lost-log-end", wholeDisk: "lost-disk"}[l])
 		if s.p.old > 0 { // a leader may write it into the ISR without asking anybody
-			s.damaged[id] = true
+			s.hidesRestart(id, b.id)
 		}
 	}
 }
@@ -70,7 +73,7 @@ func (s *sim) mayLose(broker int32, id partition.ID) bool {
 	if n == nil || !slices.Contains(replicas, broker) && !n.state.ISR.Has(broker) {
 		return true
 	}
-	if s.writing[bounce{id, broker}] > 0 {
+	if exemption.WriteInFlight.If(s.writing[bounce{id, broker}] > 0) {
 		return false // a host needs longer to start after a power failure than a write is on its way to ZooKeeper
 	}
 	if t := s.zk.topics[id.Topic]; t != nil && int(id.Number) < len(t.parts) {
@@ -88,8 +91,9 @@ func (s *sim) mayLose(broker int32, id partition.ID) bool {
 			damaged++
 		}
 	}
-	return whole && damaged < s.copies(replicas) ||
+	safe := whole && damaged < s.copies(replicas) ||
 		n.state.ISR.Any(func(other int32) bool { return other != broker && s.offersAll(other, id) })
+	return !exemption.LastCopySpared.If(!safe)
 }
 
 // offersAll reports whether a replica has all acknowledged records outside of a failed log directory, for which no election waits.
@@ -98,19 +102,6 @@ func (s *sim) offersAll(broker int32, id partition.ID) bool {
 		return false
 	}
 	return !s.broker(broker).failed[id] && !s.isForgotten(broker, id)
-}
-
-// excuseReassignment handles a reassignment that ends with replicas that have all lost records, in restarts that the Baton has not seen
-// yet. Any controller deletes the other replicas then.
-func (s *sim) excuseReassignment(b *baton, st planner.SetState) {
-	im := b.mach.View().Image
-	unseen := func(id int32) bool {
-		n := s.zk.brokers[id]
-		return n != nil && im.Broker(id) != nil && int64(im.Broker(id).Epoch) < n.czxid && !s.hasAll(id, st.ID)
-	}
-	if p := im.Partition(st.ID); p != nil && len(p.Assignment.Removing) > 0 && len(st.State.ISR.Filter(unseen)) == len(st.State.ISR) {
-		s.damaged[st.ID] = true
-	}
 }
 
 // isJoining reports whether a reassignment is adding a replica that is not in sync yet.
@@ -129,13 +120,7 @@ func (s *sim) mayRefuse(id partition.ID) bool {
 
 // hasAll reports whether a replica has every acknowledged record.
 func (s *sim) hasAll(broker int32, id partition.ID) bool {
-	if broker >= firstBaton {
-		return false
-	}
-	l := s.broker(broker).logs[id]
-	return !slices.ContainsFunc(s.acked[id], func(record int) bool {
-		return l == nil || !slices.ContainsFunc(l.recs, func(r rec) bool { return r.id == record })
-	})
+	return broker < firstBaton && len(s.lacks(broker, id)) == 0
 }
 
 // sample notes the high watermarks of leaders, as a Baton does that leads.

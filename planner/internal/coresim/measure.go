@@ -192,7 +192,7 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 	if i := slices.IndexFunc(p.VisibleAssignment().Replicas, func(r int32) bool { return im.EligibleForISR(p, r) }); p.VisibleAssignment().Replicas[i] != st.State.Leader {
 		s.mark("rescued-by-another-than-the-first")
 	}
-	if s.damaged[id] {
+	if s.zk.doomed[id.Topic] {
 		return
 	}
 	have := map[int]bool{}
@@ -201,7 +201,7 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 	}
 	for _, other := range sortedKeys(logs) {
 		for _, r := range logs[other] {
-			if slices.Contains(s.acked[id], r.id) && !have[r.id] {
+			if slices.Contains(s.acked[id], r.id) && !have[r.id] && s.excuseOf(id, r.id) == nil {
 				s.failf("%v: acknowledged record %d is in the log of %d, and not in that of %d, which is to lead", id, r.id, other, st.State.Leader)
 				return
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"baton/internal/exemption"
 	"baton/internal/waits"
 	"baton/isr"
 	"baton/partition"
@@ -145,10 +146,28 @@ func (s *sim) shorten(b *broker) {
 			continue
 		}
 		l.recs, o.cut = l.recs[:len(l.recs)-1], true
-		if s.mark("outage-with-loss"); o.lateBy > o.long-outageSlack || s.waitsForNobody(id) {
-			s.damaged[id] = true
-		}
+		s.mark("outage-with-loss")
 	}
+}
+
+// passOver returns the row that lets an election go on without offline replicas now, nil if it has to wait.
+func (s *sim) passOver(id partition.ID) *exemption.Row {
+	switch o := s.outage; {
+	case s.waitsForNobody(id):
+		return exemption.UncleanAllowed
+	case o != nil && o.startedAt > 0 && s.now >= o.startedAt+o.long:
+		return exemption.WaitEnded
+	}
+	return nil
+}
+
+// wasMeasurable reports whether Baton has had the time to measure a log during an outage. Before that, no wait ends.
+func (s *sim) wasMeasurable(broker int32, id partition.ID) bool {
+	if s.outage == nil {
+		return false
+	}
+	at, ok := s.outage.acknowledged[bounce{id, broker}]
+	return ok && at < s.now-outageSlack && !slices.Contains(s.outage.unmeasurable, broker)
 }
 
 // waitsForNobody reports whether a partition's settings accept a loss.
@@ -261,5 +280,5 @@ func (s *sim) waitForAbsent(id partition.ID, starting bool) planner.Millis {
 
 // lossSeen reports whether a Baton has recorded a loss of records, and there has been one.
 func (s *sim) lossSeen() bool {
-	return s.outage.cut || s.zk.history != nil && s.zk.history.LossFor > 0 && len(s.lost)+len(s.damaged) > 0
+	return s.outage.cut || s.zk.history != nil && s.zk.history.LossFor > 0 && len(s.lost)+s.marks["record-lost"]+len(s.excuses.unclean) > 0
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"baton/cluster"
+	"baton/epoch"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 )
@@ -56,13 +58,13 @@ type sim struct {
 	outage    *outage        // at the end of the run, nil if it has none
 	claimedAt planner.Millis // when the last claim was complete
 
-	calls map[uint64]*openCall
-	token uint64
-	conns uint64
-	held  []heldFrame
-	acked map[partition.ID][]int
-	// damaged: partitions whose acknowledged records may be gone for a permitted reason.
-	damaged map[partition.ID]bool
+	calls    map[uint64]*openCall
+	token    uint64
+	conns    uint64
+	held     []heldFrame
+	acked    map[partition.ID][]int
+	excuses  excuses
+	received map[bounce]epoch.Leader // the newest leader epoch that each replica has got in a LeaderAndIsr
 	// accepted: partitions for which somebody has asked for an unclean election, until when.
 	accepted map[partition.ID]planner.Millis
 	lost     map[bounce]bool // replicas that have lost records
@@ -104,9 +106,9 @@ func runPrinted(seed uint64) Result {
 func newSim(seed uint64, bugs Bugs, trace bool) *sim {
 	return &sim{
 		seed: seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
-		calls: map[uint64]*openCall{}, acked: map[partition.ID][]int{}, damaged: map[partition.ID]bool{},
+		calls: map[uint64]*openCall{}, acked: map[partition.ID][]int{}, excuses: newExcuses(), received: map[bounce]epoch.Leader{},
 		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce]bool{}, writing: map[bounce]int{},
-		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.Stake{}, map[int32]int32{}},
+		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.Stake{}, map[int32]int32{}, map[partition.ID]isr.Set{}},
 	}
 }
 

@@ -1,0 +1,130 @@
+package coresim
+
+import (
+	"slices"
+
+	"baton/epoch"
+	"baton/internal/exemption"
+	"baton/isr"
+	"baton/partition"
+)
+
+// A loss is judged record by record, from the brokers' logs and the limits in the manual. What Baton has believed plays no part.
+
+// excuses says which acknowledged records a leader may lack.
+type excuses struct {
+	ackedIn map[int]epoch.Leader          // the newest leader epoch in which each record was committed
+	unclean map[partition.ID]epoch.Leader // the epoch of the last election that was allowed to be unclean
+	records map[int]*exemption.Row
+}
+
+func newExcuses() excuses {
+	return excuses{map[int]epoch.Leader{}, map[partition.ID]epoch.Leader{}, map[int]*exemption.Row{}}
+}
+
+// excuseOf returns the row that allows the loss of a record, nil if there is none.
+func (s *sim) excuseOf(id partition.ID, record int) *exemption.Row {
+	if s.excuses.ackedIn[record] < s.excuses.unclean[id] {
+		return exemption.UncleanAllowed
+	}
+	return s.excuses.records[record]
+}
+
+func (l *plog) has(record int) bool {
+	return l != nil && slices.ContainsFunc(l.recs, func(r rec) bool { return r.id == record })
+}
+
+// lacks returns the acknowledged records that a replica does not have.
+func (s *sim) lacks(broker int32, id partition.ID) (records []int) {
+	for _, record := range s.acked[id] {
+		if broker >= firstBaton || !s.broker(broker).logs[id].has(record) {
+			records = append(records, record)
+		}
+	}
+	return records
+}
+
+// hidesRestart allows the loss of the records that some replicas lack, because no Baton can see that they have restarted.
+func (s *sim) hidesRestart(id partition.ID, replicas ...int32) {
+	for _, b := range replicas {
+		for _, record := range s.lacks(b, id) {
+			s.excuses.records[record] = exemption.ForeignWrite
+		}
+	}
+}
+
+// judgeElection gives up the records that a new leader may lack. If it lacks others, checkLog fails when it begins to lead.
+func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
+	if next.Leader == isr.NoLeader || next.LeaderEpoch == prev.LeaderEpoch {
+		return
+	}
+	missing := s.lacks(next.Leader, id)
+	if s.mayBeUnclean(id) && (len(missing) > 0 || !prev.ISR.Has(next.Leader)) {
+		s.excuses.unclean[id] = next.LeaderEpoch
+	}
+	for _, record := range missing {
+		if row := exemption.ForLoss(s.copiesOf(id, record), s.passOver(id)); row != nil {
+			s.excuses.records[record] = row
+		}
+	}
+}
+
+// copiesOf returns the replicas that have a record.
+func (s *sim) copiesOf(id partition.ID, record int) (copies []exemption.Copy) {
+	for _, b := range s.brokers {
+		if b.logs[id].has(record) && (slices.Contains(s.zk.replicas(id), b.id) || s.was(id).ISR.Has(b.id)) {
+			copies = append(copies, exemption.Copy{Measurable: s.wasMeasurable(b.id, id), Forgotten: s.isWrittenOff(b.id, id),
+				NotAwaited: b.failed[id] || s.isJoining(b.id, id)})
+		}
+	}
+	return copies
+}
+
+// hasAllNeeded reports whether a replica has each acknowledged record whose loss is not allowed.
+func (s *sim) hasAllNeeded(broker int32, id partition.ID) bool {
+	return s.zk.doomed[id.Topic] || !slices.ContainsFunc(s.lacks(broker, id), func(record int) bool { return s.excuseOf(id, record) == nil })
+}
+
+// checkNewLeader checks the log of a leader of the current epoch.
+func (s *sim) checkNewLeader(b *broker, id partition.ID, e epoch.Leader) {
+	if n := s.zk.states[id]; n != nil && n.bad == "" && n.state.LeaderEpoch == e && n.state.Leader == b.id {
+		s.checkLog(b, id)
+	}
+}
+
+// checkLog checks that a leader has each acknowledged record. Those that it may lack are not acknowledged any more.
+func (s *sim) checkLog(b *broker, id partition.ID) {
+	if s.zk.doomed[id.Topic] {
+		return
+	}
+	for _, record := range s.lacks(b.id, id) {
+		row := s.excuseOf(id, record)
+		if row == nil {
+			s.failf("%v: acknowledged record %d is not in the log of leader %d; its copies: %+v", id, record, b.id, s.copiesOf(id, record))
+			return
+		}
+		row.Use()
+		s.mark("record-lost")
+		s.acked[id] = slices.DeleteFunc(s.acked[id], func(r int) bool { return r == record })
+	}
+}
+
+// checkAnswered checks that a replica is deleted under a leader epoch only after the in-sync replicas of that epoch have received it.
+func (s *sim) checkAnswered(broker int32, id partition.ID, e epoch.Leader) {
+	n := s.zk.states[id]
+	if n == nil {
+		return
+	}
+	var silent isr.Set
+	for _, version := range sortedKeys(n.history) {
+		if st := n.history[version]; st.LeaderEpoch == e {
+			silent = st.ISR.Filter(func(b int32) bool { at, ok := s.received[bounce{id, b}]; return !ok || at < e })
+			if len(silent) == 0 {
+				return
+			}
+		}
+	}
+	if len(silent) > 0 {
+		s.failf("broker %d has to delete %v before the replicas %v have answered for leader epoch %d", broker, id, silent, e)
+	}
+}
