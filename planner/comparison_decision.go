@@ -223,7 +223,7 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 	}
 	found := c.logs.of(b, l.epoch)
 	if found != nil && found.Log != nil {
-		h.Log, h.Blank = found.Log, !lc.m.brokerHistory.progressOf(b).hasRecords && !lc.emptyCluster
+		h.Log, h.Blank = found.Log, !lc.m.brokerHistory.progressOf(b).hasRecords
 		return h
 	}
 	if lc.m.brokerHistory.logsAwaited(b); found == nil || lc.m.now >= found.remeasureAt {

@@ -144,20 +144,6 @@ func (bh *brokerHistory) logsMeasured(broker int32, logs []MeasuredLog) {
 	bh.setProgress(broker, p)
 }
 
-// noBrokerHasRecords reports whether the logs of several brokers are known, and all are empty.
-func (bh *brokerHistory) noBrokerHasRecords() bool {
-	empty := 0
-	for _, p := range bh.comparisons.brokers {
-		if p.hasRecords {
-			return false
-		}
-		if p.known != never {
-			empty++
-		}
-	}
-	return empty > 1
-}
-
 // noteLoss notes that a log lacks committed records, and until when elections take the long wait because of it.
 func (bh *brokerHistory) noteLoss(until Millis) {
 	ch, first := &bh.comparisons, !bh.lossSeen()

@@ -169,10 +169,9 @@ func (lc *logComparisons) logsMeasured(l *brokerLogs, logs []MeasuredLog, asked 
 // noteMeasured keeps what a measurement shows about a broker as a whole. Partitions that wait because it may have new disks are decided
 // again when that has turned out to be wrong.
 func (lc *logComparisons) noteMeasured(broker int32, logs []MeasuredLog) {
-	before, wasEmpty := lc.m.brokerHistory.progressOf(broker), lc.emptyCluster
+	before := lc.m.brokerHistory.progressOf(broker)
 	lc.m.brokerHistory.logsMeasured(broker, logs)
-	lc.emptyCluster = lc.m.brokerHistory.noBrokerHasRecords()
-	if lc.emptyCluster != wasEmpty || before.known != never && !before.hasRecords && lc.m.brokerHistory.progressOf(broker).hasRecords {
+	if before.known != never && !before.hasRecords && lc.m.brokerHistory.progressOf(broker).hasRecords {
 		for id := range lc.all {
 			lc.m.scheduler.recheck(id)
 		}

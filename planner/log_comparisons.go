@@ -44,8 +44,6 @@ type logComparisons struct {
 	knownRegistrations map[int32]epoch.Broker
 	awaiting           awaiting
 	gaveUp             gaveUp
-	// emptyCluster: the logs of several brokers were measured, and none has a record. That is no sign of new disks.
-	emptyCluster bool
 	// accepted has the leader epoch of a partition's last unclean election. Records that were committed before it may be lost, so a replica may
 	// lead without them.
 	accepted map[partition.ID]epoch.Leader

@@ -213,7 +213,7 @@ func (r RestartedPartition) hasLostRecords(h Replica) bool {
 // mayHaveNewDisk reports whether an in-sync replica may have a new disk and neither a high watermark nor the other
 // logs can prove otherwise.
 func (r RestartedPartition) mayHaveNewDisk(h Replica) bool {
-	emptyOnOldDisk := func(o Replica) bool { return o.Log != nil && o.Log.End == 0 && !o.Blank && !o.Joining }
+	emptyOnOldDisk := func(o Replica) bool { return o.Log != nil && o.Log.End == 0 && !o.Blank && o.InSync }
 	return h.Blank && h.Log.End == 0 && r.Committed == nil && !slices.ContainsFunc(r.Holders, emptyOnOldDisk) &&
 		slices.ContainsFunc(r.Holders, func(o Replica) bool { return o.Log == nil && (o.InSync || !o.Joining) })
 }
