@@ -212,7 +212,8 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 	l := lc.brokers[b]
 	if !lc.m.image.EligibleForISR(p, b) || l == nil {
 		h.Awaited = lc.mayHaveMore(id, p, b)
-		h.Forgotten, h.WrittenOff = lc.m.forgottenBrokers.covers(id, p, b), lc.m.forgottenBrokers.acceptsLoss(id, p, b)
+		h.Forgotten = lc.m.forgottenBrokers.covers(id, p, b)
+		h.WrittenOff = lc.m.forgottenBrokers.acceptsLoss(id, p, b) || h.Forgotten && lc.replacesForgotten(id, p)
 		if !h.InSync && lc.leftBefore(p, b, c.sampledAt) {
 			h.Limit = c.sampled
 		}
@@ -239,7 +240,7 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 	case c.acknowledgedAt(l) == never: // a broker that is still starting is awaited like one that is offline
 		h.Awaited = true
 	default: // after a loss, a known log is no better than one that cannot be measured
-		h.Awaited = c.start.known != never && lc.m.brokerHistory.lossSeen()
+		h.Awaited = c.start.known != never && lc.m.brokerHistory.lossSeen() || lc.replacesForgotten(id, p)
 	}
 	return h
 }
@@ -255,6 +256,8 @@ func (lc *logComparisons) mayHaveMore(id partition.ID, p *cluster.Partition, b i
 		return false
 	case p.State.ISR.Has(b):
 		return true
+	case lc.replacesForgotten(id, p):
+		return lc.mayBeNextBest(id, p, b)
 	case slices.Contains(p.Assignment.Adding, b):
 		return false
 	}

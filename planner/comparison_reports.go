@@ -25,14 +25,14 @@ func (c *comparison) live(replicas []int32) (out []recovery.Candidate) {
 }
 
 // recordComparison records the logs by which a leader was chosen, unless they all end at the same offset. After a power loss that is so for a
-// great many partitions, and explains nothing.
+// great many partitions, and explains nothing. The loss of an unclean election is always computed from them.
 func (lc *logComparisons) recordComparison(d *change, replicas []int32) {
 	c := lc.m.work.of(d.ID).comparison
 	if c == nil {
 		return
 	}
 	for i := range c.logs {
-		if l := &c.logs[i]; l.Log == nil || l.Log.End != c.logs[0].Log.End {
+		if l := &c.logs[i]; l.Log == nil || l.Log.End != c.logs[0].Log.End || d.Strategy == partition.Unclean && d.election == nil {
 			d.Measured, d.strategySource = c.live(replicas), c.reason
 			return
 		}

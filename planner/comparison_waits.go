@@ -72,11 +72,11 @@ func (lc *logComparisons) noteAcknowledged(broker int32, slots []int32) {
 }
 
 // startWait starts the wait for offline replicas as soon as an in-sync replica has started. If the state says that all of them have lost
-// records, the others count too.
+// records, or if they are forgotten, the others count too.
 func (lc *logComparisons) startWait(id partition.ID, p *cluster.Partition, c *comparison) {
 	for _, b := range p.VisibleAssignment().Replicas {
 		l := lc.brokers[b]
-		if l == nil || !p.State.ISR.Has(b) && !p.State.LostRecords {
+		if l == nil || !p.State.ISR.Has(b) && !p.State.LostRecords && !lc.replacesForgotten(id, p) {
 			continue
 		}
 		earlier := lc.beforeClaim(id, b)
@@ -144,6 +144,9 @@ func (lc *logComparisons) longWaitEnd(c *comparison) Millis {
 // least two.
 func (lc *logComparisons) shortWaitEnd(id partition.ID, p *cluster.Partition, in partition.Input, c *comparison,
 	r recovery.RestartedPartition) Millis {
+	if lc.replacesForgotten(id, p) {
+		return never // no in-sync replica is left that could have all records
+	}
 	known, starting := 0, false
 	for _, h := range r.Holders {
 		if h.InSync && h.Log != nil {

@@ -196,20 +196,23 @@ func (fc *forgetCommands) assess(s *Stake, p *cluster.Partition, broker int32) {
 	offline := func(b int32) bool { return other(b) && !m.image.EligibleForISR(p, b) }
 	found, compared := m.logComparisons.findings(id)
 	inSync := p.State.ISR.Filter(other)
+	onlyInSync := p.State.ISR.Has(broker) && len(inSync) == 0
 	switch {
 	case len(p.VisibleAssignment().Replicas) == 1:
 		s.Risk = OnlyReplica
-	case compared && slices.Contains(found.mayHaveMissing, broker):
+	case compared && slices.Contains(found.mayHaveMissing, broker) && (!onlyInSync || p.State.LostRecords):
 		s.Risk, s.Lacks = MissingRecords, found.lacks
-	case p.State.ISR.Has(broker) && len(inSync) == 0:
+	case onlyInSync:
 		s.Risk = OnlyInSync
 	case p.State.Leader != isr.NoLeader && fc.mayHaveFailedWith(p, broker),
 		p.State.Leader == isr.NoLeader && m.logComparisons.mayHaveMore(id, p, broker):
 		s.Risk = LastRecords
 	}
-	switch {
+	switch replicas := isr.Set(p.VisibleAssignment().Replicas); {
 	case compared:
 		s.WaitsFor = isr.Set(found.waitsFor).Filter(offline)
+	case s.Risk == OnlyInSync && slices.ContainsFunc(replicas, func(b int32) bool { return m.image.EligibleForISR(p, b) }):
+		s.WaitsFor = replicas.Filter(func(b int32) bool { return offline(b) && m.logComparisons.mayBeNextBest(id, p, b) })
 	case len(inSync) == 0 && s.Risk == LastRecords: // the in-sync replicas are on other forgotten brokers
 		s.WaitsFor = p.State.ISR
 	case len(inSync.Filter(offline)) == len(inSync):

@@ -7,7 +7,6 @@ import (
 	"baton/epoch"
 	"baton/isr"
 	"baton/partition"
-	"baton/recovery"
 )
 
 // inOrder are the rules that decide a partition's next state, in order of precedence. The first one that applies ends the decision: it writes a state,
@@ -22,7 +21,7 @@ var inOrder = [...]func(*rules, *question) (applies bool){
 	(*rules).writeFirstState,  // it is new
 	(*rules).awaitMinISR,      // a suspect is in sync, and min.insync.replicas has to be read
 	// Does it need a leader, or a smaller ISR?
-	(*rules).electByLogs,      // all in-sync replicas have restarted: their logs are compared first
+	(*rules).electByLogs,      // all in-sync replicas have restarted or are forgotten: the logs are compared first
 	(*rules).electUnclean,     // only replicas outside the ISR are online: a request or unclean.recovery.strategy may allow one
 	(*rules).awaitUnthrottled, // nothing has failed, and a reassignment of a job is complete, but its new replicas may still be throttled
 	(*rules).electFromISR,     // a reassignment is complete, or a member of the ISR is offline, restarted, suspected or shutting down
@@ -189,7 +188,9 @@ func (q *question) returnsOnline() bool {
 
 func (r *rules) electByLogs(q *question) bool {
 	lc, suspect := &r.m.logComparisons, r.keepsSuspect(q)
-	if suspect || !lc.comparesLogs(q.p, q.in, q.clean.next, q.clean.why) {
+	if q.clean.next.Leader == isr.NoLeader && lc.replacesForgotten(q.id, q.p) {
+		r.m.uncleanRecovery.forgetRecovery(q.id)
+	} else if suspect || !lc.comparesLogs(q.p, q.in, q.clean.next, q.clean.why) {
 		if suspect || !q.returnsOnline() {
 			lc.pauseComparison(q.id, q.p)
 		}
@@ -215,9 +216,6 @@ func (r *rules) electUnclean(q *question) bool {
 	s, source, known := m.topicConfigs.strategyOf(q.id.Topic)
 	if !known {
 		return r.wait(q) // for the topic's configuration
-	}
-	if s != recovery.TakeFirst && m.forgottenBrokers.allowsUnclean(q.id, p) {
-		s, source = recovery.TakeLongest, "controller forget-broker"
 	}
 	q.uncleanRule = m.uncleanRecovery.allowElection(&q.in, q.id, p, s, source)
 	if q.clean.next, q.clean.why = partition.Elect(q.in); q.clean.why == partition.Keep && s.Measures() {

@@ -83,9 +83,10 @@ var All = []Group{
 		Then: "The best log leads. Alarm.",
 	}, {
 		For: "An offline replica returns, or a log that could not be measured is known. This applies if a log in the cluster has lost " +
-			"records, the offline replica was measured with more records, or the only known logs are on a broker without any record.",
+			"records, the offline replica was measured with more records, the only known logs are on brokers without any record, " +
+			"or all in-sync replicas are forgotten.",
 		Limit: "`log.comparison.wait.ms`",
-		From:  "the first known log of an in-sync replica",
+		From:  "the first known log of an in-sync replica, or of any replica if these are forgotten",
 		Then:  "The best log leads. Alarm.",
 	}, {
 		For:   "An operator accepts a loss, or an old disk returns. The logs prove that all online in-sync replicas have lost records.",
