@@ -37,8 +37,8 @@ func RemovedReplicas(before, after *Assignment) []int32 {
 	return without(before.Replicas, after.Replicas)
 }
 
-// TargetReached reports whether the ISR equals the target and no other replica leads. The logs of the removed
-// replicas then have to be deleted, and the topic znode has to be updated.
+// TargetReached reports whether the ISR equals the target and one of its replicas leads. The logs of the removed
+// replicas then have to be deleted, and the topic znode has to be updated. Without a leader, they may be the only ones that are left.
 func (a *Assignment) TargetReached(s isr.LeaderAndISR) bool {
 	if !a.Reassigning() {
 		return false
@@ -48,7 +48,7 @@ func (a *Assignment) TargetReached(s isr.LeaderAndISR) bool {
 			return false
 		}
 	}
-	return !s.ISR.Any(func(id int32) bool { return !a.remains(id) }) && (s.Leader == isr.NoLeader || a.remains(s.Leader))
+	return !s.ISR.Any(func(id int32) bool { return !a.remains(id) }) && a.remains(s.Leader)
 }
 
 // remains reports whether a broker is in the target.

@@ -102,13 +102,14 @@ func (lc *logComparisons) comparesLogs(p *cluster.Partition, in partition.Input,
 	if p.State.LostRecords {
 		return true
 	}
-	if lc.disabled || len(in.Replicas) < 2 || lc.m.settings.LogComparisonWait == 0 || why == partition.Keep || next.Leader == isr.NoLeader {
+	replicas := max(len(in.Replicas), len(p.Assignment.Replicas)) // those that a reassignment removes may still have their logs
+	if lc.disabled || replicas < 2 || lc.m.settings.LogComparisonWait == 0 || why == partition.Keep || next.Leader == isr.NoLeader {
 		return false
 	}
 	if why != partition.OfflineElection { // the leader stays, or the new one has not restarted; a leader that shuts down may stay although it has restarted
 		return next.Leader == p.State.Leader && lc.m.image.ShuttingDown(next.Leader) && lc.m.image.Restarted(p, next.Leader)
 	}
-	return ElectsByLogs(len(in.Replicas), p.State.Leader, next.Leader, why, lc.m.image.Restarted(p, next.Leader))
+	return ElectsByLogs(replicas, p.State.Leader, next.Leader, why, lc.m.image.Restarted(p, next.Leader))
 }
 
 // ElectsByLogs reports whether the replicas' logs decide an election that would otherwise replace one leader by the next: the partition was offline, or

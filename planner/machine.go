@@ -197,6 +197,9 @@ func (m *Machine) handle(ev Event) {
 		m.isrChanges.answerHeld(e.Broker)
 	case BrokerReplied:
 		m.brokerResponses.apply(m.outbox.Answered(outbox.Response(e)))
+		if e.Kind == LeaderAndISR {
+			m.reassignments.brokerAnswered()
+		}
 	case LeadersFenced:
 		m.newerEpochs.leadersFenced(e)
 	case Measured:

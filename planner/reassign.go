@@ -21,7 +21,7 @@ import (
 //  2. The leader is sent the assignment under a new leader epoch, and the added replicas catch up.
 //  3. When all target replicas are online and in the ISR, one write moves the leader to one of them, if necessary, and shrinks the ISR to the
 //     target (partition.AdvanceReassignment). The reassignment is settled now.
-//  4. The brokers delete the removed replicas.
+//  4. When the target replicas have answered (reassign_answers.go), the brokers delete the removed ones.
 //  5. The topic znode names the target only. It is written once for all partitions that have come this far.
 //
 // The removed replicas stay in the topic znode until they are deleted, because nothing else records which logs still have to be deleted.
@@ -36,9 +36,12 @@ const maxFenced = 3
 
 // replicaRemovals is the replicas of one partition that have to be deleted.
 type replicaRemovals struct {
-	settled bool   // the reassignment is settled
-	since   Millis // when the reassignment became settled
-	brokers map[int32]*replicaRemoval
+	settled    bool   // the reassignment is settled
+	reached    bool   // it has been settled at some time
+	unanswered bool   // the deletions wait for an answer of the replicas that stay
+	deleteBy   Millis // when a settled reassignment stops waiting for the deletions
+	endsAt     Millis // when it stops waiting for a target replica that has gone offline; 0: it does not wait for one
+	brokers    map[int32]*replicaRemoval
 }
 
 // replicaRemoval is one of these replicas.
@@ -80,6 +83,9 @@ func (rs *reassignments) assignmentChanged(id partition.ID, before, after *clust
 	if !after.Known {
 		rs.m.scheduler.needEpoch(id, partition.Reassign) // in case another controller has written a state already
 		return
+	}
+	if d := rs.m.work.of(id).removals; d != nil && !before.Assignment.Equal(after.Assignment) {
+		d.reached, d.endsAt = false, 0
 	}
 	for _, b := range partition.RemovedReplicas(before.Assignment, after.Assignment) {
 		d := rs.removalsOf(id)
@@ -157,7 +163,7 @@ func (d *replicaRemovals) waitsForTime() bool {
 			return true
 		}
 	}
-	return d.settled
+	return d.settled || d.endsAt != 0
 }
 
 // orphanRemovals is called when the topic is being deleted. Nothing waits for replicas that its partitions did not need any more, but their logs
@@ -174,18 +180,27 @@ func (rs *reassignments) orphanRemovals(id partition.ID) {
 }
 
 // removeReplicas requests the deletion of replicas that a partition does not need any more: the removed ones once a reassignment is settled, and
-// those that are not in the assignment. It is called when leader and ISR need no change.
-func (rs *reassignments) removeReplicas(id partition.ID, p *cluster.Partition) {
+// those that are not in the assignment. It is called when leader and ISR need no change, and when the partition has lost its leader. A job
+// decides itself how its steps end if a broker stays offline.
+func (rs *reassignments) removeReplicas(id partition.ID, p *cluster.Partition, ofJob bool) {
 	settled := p.Assignment.TargetReached(p.State.LeaderAndISR) && rs.m.image.HasLeader(p)
 	rs.pollIfCopying(id, p)
 	if rs.m.work.of(id).removals == nil && !settled {
 		return
 	}
 	d := rs.removalsOf(id)
-	if settled && !d.settled {
-		d.since = rs.m.now
+	answered := rs.stayingHaveAnswered(p)
+	switch {
+	case settled && answered && (!d.settled || d.unanswered):
+		d.deleteBy = rs.m.now + removalWait
+	case settled && !d.settled:
+		d.deleteBy = rs.m.now + stayingWait
 	}
-	d.settled = settled
+	d.settled, d.reached, d.unanswered = settled, (settled || d.reached) && !ofJob, !answered && rs.m.image.HasLeader(p)
+	if d.unanswered {
+		rs.unanswered.add(id)
+	}
+	rs.awaitTarget(id, p, d)
 	if settled {
 		rs.timed.add(id)
 		for _, b := range p.Assignment.Removing {
@@ -200,11 +215,12 @@ func (rs *reassignments) removeReplicas(id partition.ID, p *cluster.Partition) {
 				rs.m.outbox.MarkNew(b, p.Slot()) // its log may have been deleted already
 			}
 			delete(d.brokers, b)
+		case !answered:
 		case settled, x.unassigned && rs.m.image.HasLeader(p) && !p.State.LostRecords: // otherwise its log may be needed
 			rs.requestRemoval(id, p, b, x)
 		}
 	}
-	if len(d.brokers) == 0 && !settled {
+	if len(d.brokers) == 0 && !settled && !d.reached {
 		rs.m.work.of(id).removals = nil
 	}
 }
@@ -256,7 +272,7 @@ func (rs *reassignments) removalsDone(id partition.ID, p *cluster.Partition) boo
 		return false
 	}
 	for _, b := range p.Assignment.Removing {
-		if x := d.brokers[b]; (x == nil || !x.done) && rs.m.image.Broker(b) != nil && rs.m.now-d.since < removalWait {
+		if x := d.brokers[b]; (x == nil || !x.done) && (rs.m.image.Broker(b) != nil || d.unanswered) && rs.m.now < d.deleteBy {
 			return false
 		}
 	}
@@ -317,6 +333,8 @@ func (rs *reassignments) reassignTopic(name string) {
 		id := partition.ID{Topic: name, Number: p.Number}
 		if rs.canEnd(id, p) {
 			parts[i].Assignment, changed = partition.Assignment{Replicas: p.Assignment.TargetReplicas()}, true
+		} else if replicas := rs.endWithoutOffline(id, p); replicas != nil {
+			parts[i].Assignment, changed = partition.Assignment{Replicas: replicas}, true
 		}
 	}
 	written := rs.startReassignments(t, parts)
@@ -345,10 +363,11 @@ func keepsRecords(p *cluster.Partition, next partition.Assignment) bool {
 	return !p.Known || p.State.ISR.Any(func(b int32) bool { return slices.Contains(next.Replicas, b) })
 }
 
-// dropsUncompared reports whether an assignment takes replicas from an offline partition at once, because its target is the ISR. The
-// in-sync replicas may return without their last records, and the logs of the others could not be compared with theirs any more.
+// dropsUncompared reports whether an assignment leaves an offline partition only its in-sync replicas. These may return without their last
+// records, and Kafka's controller and older Batons would then delete the others without a comparison.
 func dropsUncompared(p *cluster.Partition, next partition.Assignment) bool {
-	return p.Known && p.State.Leader == isr.NoLeader && len(next.Removing) > 0 && next.TargetReached(p.State.LeaderAndISR)
+	target := isr.Set(next.TargetReplicas())
+	return p.Known && p.State.Leader == isr.NoLeader && len(next.Removing) > 0 && target.SubsetOf(p.State.ISR) && p.State.ISR.SubsetOf(target)
 }
 
 // deleteUnassignedReplica requests the deletion of a replica if the partition does not have it any more. Its broker may still lead by an older

@@ -105,6 +105,9 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 		m.logComparisons.newEpoch(c, p)
 	}
 	m.jobs.isrChanged(p, c.From.ISR, c.alter != nil)
+	if c.To.Leader == isr.NoLeader && p.Assignment.Reassigning() { // the election may wait, and needs the removed replicas again
+		m.reassignments.removeReplicas(c.ID, p, false)
+	}
 	m.passedOver.elected(c)
 	m.forgottenBrokers.stateApplied(c)
 	reason := string(c.Strategy)

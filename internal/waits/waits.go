@@ -7,36 +7,37 @@ import "fmt"
 
 // The limits that are not settings, in milliseconds.
 const (
-	ProcessCheckMS   = 10_000
-	UnmeasuredLogMS  = 60_000
-	LaggingLogMS     = 2_000
-	FewLogsMS        = 60_000
-	LateISRChangeMS  = 2_000
-	HeldISRChangeMS  = 1_000
-	LeaderFirstMS    = 200
-	MetadataMS       = 500
-	ShutdownMS       = 500
-	AnswerMS         = 3_000
-	ReplicaRemovalMS = 30_000
-	UnthrottledMS    = 2_000
-	StepEndMS        = 10_000
-	NotificationsMS  = 60_000
-	AuthorizationMS  = 1_000
-	RelayedLoginMS   = 1_000
-	ConfirmationMS   = 6_000
-	BrokerAnswerMS   = 10_000
-	FreeRoleMS       = 5_000
-	DeadBatonMS      = 1_000
-	FailingMS        = 5_000
-	SessionSlackMS   = 3_000
-	OtherBatonsMS    = 2_500
-	LostRequestMS    = 35_000
-	BrokersTryMS     = 60_000
-	BrokersKeepMS    = 600_000
-	FirstMoveMS      = 15_000
-	LastMoveMS       = 3_600_000
-	FirstWrongKeyMS  = 1_800_000
-	LastWrongKeyMS   = 28_800_000
+	ProcessCheckMS    = 10_000
+	UnmeasuredLogMS   = 60_000
+	LaggingLogMS      = 2_000
+	FewLogsMS         = 60_000
+	LateISRChangeMS   = 2_000
+	HeldISRChangeMS   = 1_000
+	LeaderFirstMS     = 200
+	MetadataMS        = 500
+	ShutdownMS        = 500
+	AnswerMS          = 3_000
+	ReplicaRemovalMS  = 30_000
+	StayingReplicasMS = 60_000
+	UnthrottledMS     = 2_000
+	StepEndMS         = 10_000
+	NotificationsMS   = 60_000
+	AuthorizationMS   = 1_000
+	RelayedLoginMS    = 1_000
+	ConfirmationMS    = 6_000
+	BrokerAnswerMS    = 10_000
+	FreeRoleMS        = 5_000
+	DeadBatonMS       = 1_000
+	FailingMS         = 5_000
+	SessionSlackMS    = 3_000
+	OtherBatonsMS     = 2_500
+	LostRequestMS     = 35_000
+	BrokersTryMS      = 60_000
+	BrokersKeepMS     = 600_000
+	FirstMoveMS       = 15_000
+	LastMoveMS        = 3_600_000
+	FirstWrongKeyMS   = 1_800_000
+	LastWrongKeyMS    = 28_800_000
 )
 
 // Wait is one row of the table.
@@ -138,6 +139,16 @@ var All = []Group{
 		Then:  "The client gets its answer.",
 	}}},
 	{"The end of a reassignment, or the auto leader rebalance", []Wait{{
+		For:   "The in-sync replicas that stay have answered for the current leader epoch, before a removed replica is deleted.",
+		Limit: duration(StayingReplicasMS),
+		From:  "when the ISR equals the target",
+		Then:  "The reassignment ends. The removed logs are deleted when all in-sync replicas have answered.",
+	}, {
+		For:   "A replica of the target returns that has gone offline instead of answering. The removed replicas follow the leader again.",
+		Limit: duration(StayingReplicasMS),
+		From:  "when it has left the ISR",
+		Then:  "The reassignment ends. If it would leave fewer in-sync replicas than before, it keeps removed ones, with an alarm.",
+	}, {
 		For:   "An online broker deletes a removed replica.",
 		Limit: duration(ReplicaRemovalMS),
 		From:  "the request",

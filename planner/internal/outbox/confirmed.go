@@ -26,6 +26,12 @@ func (o *Outbox) LacksLeaderAndISR(broker, slot int32) bool {
 	return o.Registered(broker) && o.byBroker[broker].lacksLeaderAndISR(slot)
 }
 
+// HasAccepted reports whether a broker has its log of a partition open, and has answered the newest LeaderAndIsr for it.
+func (o *Outbox) HasAccepted(broker, slot int32) bool {
+	q := o.byBroker[broker]
+	return q != nil && q.opened.Has(slot) && !q.unsent.Has(slot) && !q.lacksLeaderAndISR(slot)
+}
+
 // WasSentLeader reports whether a broker was sent a partition's leader under its current registration.
 func (o *Outbox) WasSentLeader(broker, slot int32) bool {
 	return o.Registered(broker) && o.byBroker[broker].sent.Has(slot)

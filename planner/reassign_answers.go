@@ -1,0 +1,71 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/waits"
+	"baton/isr"
+	"baton/partition"
+)
+
+// A broker whose host has died stays registered and in sync until its session expires. So the ISR does not prove that the replicas which
+// stay are there, and no log is deleted before they have answered for the current leader epoch.
+//
+// If one of them goes offline instead, the removed replicas are needed again, and return to the ISR. Kafka's controller would have ended the
+// reassignment by then. So it ends without that broker's return, but keeps a good copy whose replacement is offline.
+
+// stayingWait is how long the end of a reassignment waits for an answer of the replicas that stay, and then for the return of one that has
+// gone offline.
+const stayingWait Millis = waits.StayingReplicasMS
+
+// stayingHaveAnswered reports whether all in-sync replicas have accepted the current leader epoch.
+func (rs *reassignments) stayingHaveAnswered(p *cluster.Partition) bool {
+	return !p.State.ISR.Any(func(b int32) bool {
+		return !rs.m.image.EligibleForISR(p, b) || !rs.m.outbox.HasAccepted(b, p.Slot())
+	})
+}
+
+// brokerAnswered has the partitions decided again whose replicas can be deleted now.
+func (rs *reassignments) brokerAnswered() {
+	for id := range rs.m.work.each(&rs.unanswered, func(w *work) bool { return w.removals != nil && w.removals.unanswered }) {
+		if p := rs.m.image.Partition(id); p != nil && rs.stayingHaveAnswered(p) {
+			rs.m.scheduler.recheck(id)
+		}
+	}
+}
+
+// offlineTarget returns the replicas of a reassignment's target that are offline.
+func (rs *reassignments) offlineTarget(p *cluster.Partition) isr.Set {
+	return isr.Set(p.Assignment.TargetReplicas()).Filter(func(b int32) bool { return !rs.m.image.EligibleForISR(p, b) })
+}
+
+// awaitTarget starts or ends the wait for a broker that has gone offline after the reassignment had reached its target.
+func (rs *reassignments) awaitTarget(id partition.ID, p *cluster.Partition, d *replicaRemovals) {
+	switch {
+	case !d.reached || d.settled || !rs.m.image.HasLeader(p) || len(rs.offlineTarget(p)) == 0:
+		d.endsAt = 0
+	case d.endsAt == 0:
+		d.endsAt = rs.m.now + stayingWait
+		rs.timed.add(id)
+	}
+}
+
+// endWithoutOffline returns the replicas with which such a reassignment ends, nil until that wait is over.
+func (rs *reassignments) endWithoutOffline(id partition.ID, p *cluster.Partition) []int32 {
+	d := rs.m.work.of(id).removals
+	if d == nil || d.endsAt == 0 || rs.m.now < d.endsAt || !rs.canReassign(p) || !rs.m.image.HasLeader(p) || !rs.stayingHaveAnswered(p) {
+		return nil
+	}
+	target := p.Assignment.TargetReplicas()
+	inSync := func(replicas isr.Set) isr.Set { return replicas.Filter(p.State.ISR.Has) }
+	missing := min(len(target), len(inSync(p.Assignment.OriginReplicas()))) - len(inSync(target))
+	if missing <= 0 {
+		return target
+	}
+	kept := inSync(p.Assignment.Removing)[:missing]
+	rs.m.note(Note{Kind: NoteAlarm, Partition: id, Broker: -1, Text: fmt.Sprintf("the reassignment of %v to %v ends with the replicas %v "+
+		"in addition, because the replicas %v have gone offline at its end. Reassign the partition again", id, target, kept, rs.offlineTarget(p))})
+	return slices.Concat(target, []int32(kept))
+}
