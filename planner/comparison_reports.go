@@ -216,7 +216,7 @@ func (lc *logComparisons) comparisonStats(st *Stats) {
 	}
 	slices.Sort(st.AwaitedBrokers)
 	slices.SortFunc(refused, partition.Compare)
-	st.LostRecords = refused
+	st.LostRecords, st.NeedsLogs = refused, st.NeedsLogs || lc.checking.Len() > 0
 }
 
 // memory returns why a partition has no leader yet, if its logs are compared.

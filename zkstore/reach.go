@@ -27,6 +27,8 @@ type Reach struct {
 	Answer   int64 `json:"answer,omitempty"`
 	// MovedFor is a replica for which the controller role has moved, and which is still out of sync. The role does not move for it again.
 	MovedFor *Replica `json:"movedFor,omitempty"`
+	// Starting are the brokers that have not answered since they registered, while elections need a comparison of logs.
+	Starting []int32 `json:"starting,omitempty"`
 }
 
 // Replica is the replica of a partition on a broker.

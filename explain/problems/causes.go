@@ -138,7 +138,7 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 
 // helpers returns the replicas whose return can help a partition.
 func (s *scan) helpers(p *snapshot.Partition, h partition.Health) []int32 {
-	if !h.Offline || p.New || comparing(p) && !slices.ContainsFunc(p.ISR, s.isDown) {
+	if !h.Offline || p.New || comparing(p) && !slices.ContainsFunc(p.ISR, s.mayStart) {
 		return p.Replicas
 	}
 	return p.ISR
@@ -290,6 +290,14 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 	}
 	c.Steps = step("Check "+s.place(id)+", and Baton's connection to it", "if Kafka hangs there, restart it", checkCommand)
 	c.restarts = true
+	if !b.StartsUntil.IsZero() {
+		c.Details = append(c.Details, "It has not answered since it registered, so it may still be starting. Baton keeps the role until "+
+			clock(b.StartsUntil)+" at least, because Kafka's controller would elect leaders without comparing the logs.")
+		c.Steps = slices.Concat(
+			step("Wait until "+s.place(id)+" has started", "if its log says that it has, check Baton's connection to it", checkCommand),
+			step("Give the role to the brokers, if Baton cannot reach them", "a replica that has lost records may then lead",
+				"controller handback"))
+	}
 }
 
 func (s *scan) refusingBroker(c *Cause, id int32) {

@@ -102,6 +102,8 @@ type BrokerFacts struct {
 	// Silent is since when it has not confirmed requests, or answered tests of the connection. Why is the last error.
 	Silent time.Time
 	Why    string
+	// StartsUntil is until when Baton takes its silence for a slow start, and keeps the role to compare logs; zero: it does not.
+	StartsUntil time.Time
 	// Pending counts the partitions whose state it has not confirmed. It should lead those in Unconfirmed.
 	Pending     int
 	Unconfirmed []partition.ID

@@ -176,6 +176,11 @@ var All = []Group{
 		From:  "the first failed test",
 		Then:  "If no Baton says within " + duration(OtherBatonsMS) + " that it reaches them, a broker gets the role.",
 	}, {
+		For:   "Brokers answer that have not done so since they registered, while an offline partition needs a comparison of logs.",
+		Limit: "`log.comparison.wait.ms`",
+		From:  "when this Baton has first seen the registration",
+		Then:  "They count as silent brokers, so a broker may get the role. `handback` ends the wait.",
+	}, {
 		For:   "A leader that reports no ISR changes has given up its last request to the previous controller.",
 		Limit: duration(LostRequestMS),
 		From:  "the claim",

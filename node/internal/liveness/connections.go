@@ -45,6 +45,8 @@ type brokerLink struct {
 	broker cluster.Broker
 	seen   time.Time        // when this process first saw the registration
 	beat   *brokerHeartbeat // the connection that stays open
+	// answered: a test has reached its process. awaited: an election needs a comparison of logs; see starting.go.
+	answered, awaited bool
 
 	testing  time.Time // when the test began that is running; zero: none is
 	soon     bool      // the next test is due at once
@@ -73,6 +75,8 @@ type connections struct {
 	// steady is since when ZooKeeper has confirmed this Baton's session without a break. Before that, it expired no other sessions either.
 	steady  time.Time
 	session time.Duration // the longest session time-out of the brokers
+	// startTime is how long a broker may need from its registration to its first answer.
+	startTime time.Duration
 
 	// expired is why brokers certainly cannot connect to this Baton: its certificate is not valid now, or they get no ticket for it.
 	expired    string
@@ -126,7 +130,7 @@ func (c *connections) link(b cluster.Broker) *brokerLink {
 
 // tested stores the result of a test that has begun at a time. why is empty if it has succeeded.
 func (l *brokerLink) tested(began time.Time, s Sign, why string) {
-	l.began = began
+	l.began, l.answered = began, l.answered || why == "" || s == Rejected
 	if why == "" {
 		l.failed, l.failures, l.why = time.Time{}, 0, ""
 		return
@@ -142,7 +146,7 @@ func (l *brokerLink) tested(began time.Time, s Sign, why string) {
 // lives reports whether a broker that this Baton does not reach is certainly alive.
 func (c *connections) lives(l *brokerLink, now time.Time) bool {
 	expiring := min(now.Sub(l.failed), now.Sub(c.steady)) // how long ZooKeeper has had to expire its session
-	return judge(&evidence{of: testedBroker, new: l.sign, failing: now.Sub(l.failed),
+	return judge(&evidence{of: testedBroker, new: l.sign, failing: now.Sub(l.failed), starting: !c.startsUntil(l, now).IsZero(),
 		outlivedSession: !c.steady.IsZero() && expiring >= cmp.Or(c.session, defaultSession)+SessionSlack}).outcome == alive
 }
 
@@ -258,7 +262,7 @@ const stalled = time.Second
 // reach is what this Baton writes into its member znode.
 func (c *connections) reach(now time.Time) zkstore.Reach {
 	out := zkstore.Reach{Unfit: c.whyNoHandover(now), Doubt: c.doubt, Batons: c.batons, Question: c.question, Answer: c.answer,
-		MovedFor: c.stuck.movedFor}
+		MovedFor: c.stuck.movedFor, Starting: c.starting(now)}
 	for id, l := range c.brokers {
 		if l.failures == 0 && !l.began.IsZero() && (l.testing.IsZero() || now.Sub(l.testing) < stalled) {
 			out.Brokers = append(out.Brokers, id)

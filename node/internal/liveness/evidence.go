@@ -59,6 +59,8 @@ type evidence struct {
 	failing time.Duration
 	// outlivedSession is true if the broker is still registered, although its session would have expired if it had ended then.
 	outlivedSession bool
+	// starting is true if the broker has not answered since it registered, and an election needs a comparison of logs.
+	starting bool
 	// gone is true if this process has the other one's port, and no process on this host has its pid.
 	gone bool
 

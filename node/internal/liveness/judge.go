@@ -96,6 +96,8 @@ var rules = []rule{
 		applies: func(e *evidence) bool { return e.new == NoTicket }},
 	{of: testedBroker, name: "it keeps rejecting this Baton", outcome: alive,
 		applies: func(e *evidence) bool { return e.new == Rejected && e.failing >= failingTime }},
+	{of: testedBroker, name: "it may be starting",
+		applies: func(e *evidence) bool { return e.starting }},
 	{of: testedBroker, name: "its registration has outlived its session time-out", outcome: alive,
 		applies: func(e *evidence) bool { return e.outlivedSession }},
 	{of: testedBroker, name: "it may have ended", applies: always},

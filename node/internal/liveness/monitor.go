@@ -107,7 +107,10 @@ func (m *Monitor) Observe(v zkstore.RoleView, active bool) Facts {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	c := &m.links
-	c.session = timeout
+	c.session, c.startTime = timeout, m.Env.Config().LogComparisonWait
+	if !active {
+		c.followAwaited(v)
+	}
 	c.stuck.observe(now, v, active)
 	if c.observe(now, id, v.Members, active) {
 		sleep.Wake(m.retest)
@@ -159,6 +162,8 @@ type Failure struct {
 	Sign   Sign
 	Why    string
 	NoName bool // the broker's name cannot be resolved
+	// StartsUntil is until when the broker counts as starting; zero: it does not.
+	StartsUntil time.Time
 }
 
 // Findings returns the current results of the connection tests.
@@ -174,9 +179,9 @@ func (m *Monitor) Findings() Findings {
 			f.Waiting[broker] = l.testing
 		}
 		if l.failures > 0 {
-			f.Failing[broker] = Failure{l.failed, l.sign, l.why, l.noName}
+			f.Failing[broker] = Failure{l.failed, l.sign, l.why, l.noName, c.startsUntil(l, now)}
 		} else if l.blocked != "" {
-			f.Blocked[broker] = Failure{l.blockedSince, l.blockedSign, l.blocked, l.noName}
+			f.Blocked[broker] = Failure{l.blockedSince, l.blockedSign, l.blocked, l.noName, time.Time{}}
 		}
 	}
 	return f

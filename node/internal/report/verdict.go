@@ -244,7 +244,7 @@ func addFailures(f *problems.Facts, found liveness.Findings) {
 	add := func(id int32, x liveness.Failure, silent bool) {
 		b := f.Brokers[id]
 		if b.New = (problems.Failure{Since: x.Since, Why: x.Why, Refused: x.Sign == liveness.Rejected, NoName: x.NoName}); silent {
-			b.Silent, b.Why = x.Since, x.Why
+			b.Silent, b.Why, b.StartsUntil = x.Since, x.Why, x.StartsUntil
 		}
 		f.Brokers[id] = b
 	}

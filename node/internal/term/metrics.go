@@ -34,6 +34,7 @@ func (o *observer) Stats(st planner.Stats) {
 	}
 	m.BadZnodes(metrics.SourceCluster, paths)
 	m.Rejected(rejections(st.Rejected))
+	o.Liveness.AwaitLogs(st.NeedsLogs)
 	o.Liveness.LeadersNotReporting(st, o.HasConnection)
 	o.forget(st.Brokers)
 	for id, b := range st.Brokers {
