@@ -8,13 +8,15 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/isr"
+	"baton/partition"
 	"baton/planner"
 )
 
 // A log that ends before a sampled high watermark has lost records, and the partition may then wait for an operator. That is wrong if an
 // election since the sample has accepted the loss. The active controller knows its own elections. Those of other controllers show only in
 // the partition's state, and some states in between may have been missed. So a standby at each round, and a new term at its claim, keep a
-// high watermark only if the last known state and the current one rule out such an election.
+// high watermark only if the last known state and the current one rule out such an election. Any other one is compared with the
+// next leader's log once more, so that the loss is reported.
 
 // emptyFor is how long a high watermark of 0 is kept while the partition may have a leader. Any other one stays true as a lower limit, but
 // 0 says that an empty log lacks nothing, which the next record ends. The time is enough for the sessions of brokers and Batons to expire.
@@ -75,13 +77,38 @@ func (b *Book) inherit(m *mark, read *planner.StateRead, now time.Duration) {
 	}
 	to := lastState{read.State.LeaderAndISR, read.Zxid}
 	outdated := m.committed == 1 && m.last.Leader != isr.NoLeader && now-m.committedAt > emptyFor
-	if outdated || m.reelected || b.brokers.mayAcceptLoss(m.last, to) {
-		m.committed, m.committedIn, m.reelected = 0, 0, false
+	m.doubted = m.doubted || m.reelected || b.brokers.mayAcceptLoss(m.last, to)
+	if outdated || m.doubted && (m.committed <= 1 || int32(to.LeaderEpoch) <= m.committedIn) {
+		m.dropCommitted()
 	}
 	if to.LeaderEpoch != m.last.LeaderEpoch || to.Leader != m.last.Leader {
 		*m = m.fresh()
 	}
 	m.last = to
+}
+
+// Loss is the committed records that a leader lacks.
+type Loss struct {
+	Partition       partition.ID
+	Leader          int32
+	Offset, Records int64     // from which offset they are missing, and how many at least
+	After           time.Time // when an earlier leader still had them
+}
+
+// checkDoubted compares a doubted high watermark with the end of its leader epoch in a later leader's log, and drops it. end is
+// negative if the log has no leader epochs.
+func (b *Book) checkDoubted(l leader, end int64) (loss Loss) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	m := b.asked(l)
+	if m == nil || !m.doubted || l.before != m.committedIn {
+		return loss
+	}
+	if end >= 0 && end < m.committed-1 {
+		loss = Loss{l.id, l.broker, end, m.committed - 1 - end, b.begun.Add(m.committedAt)}
+	}
+	m.dropCommitted()
+	return loss
 }
 
 // Claimed keeps the samples that are still true in the cluster that a new term has loaded. Call it before the term decides anything.

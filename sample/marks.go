@@ -34,13 +34,19 @@ type mark struct {
 	committedAt time.Duration // when the leader was asked for the high watermark in committed
 	// reelected: the partition was offline after committed was read, and has got a leader since. That election may have accepted a loss.
 	reelected bool
-	last      lastState
+	// doubted: another controller may have accepted a loss since committed was read. It only serves to report that loss now.
+	doubted bool
+	last    lastState
 }
 
 // fresh returns the mark without the data of its leader.
 func (m *mark) fresh() mark {
 	return mark{pace: m.pace, leader: isr.NoLeader, committed: m.committed, committedIn: m.committedIn, committedAt: m.committedAt,
-		reelected: m.reelected, last: m.last}
+		reelected: m.reelected, doubted: m.doubted, last: m.last}
+}
+
+func (m *mark) dropCommitted() {
+	m.committed, m.committedIn, m.reelected, m.doubted = 0, 0, false, false
 }
 
 // marks of a topic, by partition number.
@@ -118,6 +124,9 @@ func (b *Book) forget(round uint64) {
 
 // next returns the leader epoch whose end has to be read next. ok is false if all are known. The start of an epoch is the end of the previous one.
 func (m *mark) next(leader, epoch int32) (before int32, ok bool) {
+	if m.doubted {
+		return m.committedIn, true
+	}
 	if m.leader != leader || m.n == 0 || m.epochs[0] != epoch {
 		return epoch - 1, epoch > 0
 	}
@@ -156,7 +165,7 @@ func (b *Book) high(l leader, offset int64, asked time.Time) {
 	if l.epoch < int32(m.last.LeaderEpoch) {
 		return // a late response must not bring back a high watermark that an election has ended
 	}
-	if m.committed > 0 && m.committedIn < l.epoch && (m.n == 0 || m.epochs[0] != l.epoch) {
+	if m.doubted || m.committed > 0 && m.committedIn < l.epoch && (m.n == 0 || m.epochs[0] != l.epoch) {
 		return // first check whether the leader's log reaches the previous high watermark
 	}
 	if offset+1 >= m.committed || m.committedIn == l.epoch { // also the same offset, which the leader then had later
@@ -218,7 +227,7 @@ func (b *Book) lastCommitted(id partition.ID) (*recovery.HighWatermark, time.Dur
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.find(id)
-	if m == nil || m.committed == 0 {
+	if m == nil || m.committed == 0 || m.doubted {
 		return nil, 0
 	}
 	return &recovery.HighWatermark{End: m.committed - 1, Epoch: m.committedIn}, b.since(time.Now()) - m.committedAt
@@ -252,10 +261,10 @@ func (b *Book) moved(id partition.ID, from, to partition.State) {
 		return
 	case to.Leader != isr.NoLeader && len(from.ISR) > 0 && !from.ISR.Has(to.Leader):
 		// An unclean election accepts the loss of records. Their number is known when the in-sync replicas are online again.
-		if m.committed > 0 && len(b.passed) < maxPassed {
+		if m.committed > 0 && !m.doubted && len(b.passed) < maxPassed {
 			b.passed[id] = passed{recovery.HighWatermark{End: m.committed - 1, Epoch: m.committedIn}, recovery.Unbounded}
 		}
-		m.committed, m.committedIn = 0, 0
+		m.dropCommitted()
 	}
 	switch {
 	case from.Leader == isr.NoLeader && to.Leader == isr.NoLeader:

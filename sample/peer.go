@@ -251,6 +251,9 @@ func (s *Sampler) takeEpochs(logs []leader, resp *kmsg.OffsetForLeaderEpochRespo
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			if l, ok := all.find(t.Topic, p.Partition); ok && p.ErrorCode == 0 {
+				if loss := s.book.checkDoubted(l, p.EndOffset); loss.Records > 0 && s.o.LostEarlier != nil {
+					s.o.LostEarlier(loss)
+				}
 				if lost := s.book.setEpochEnd(l, p.LeaderEpoch, p.EndOffset); lost > 0 && s.o.Lost != nil {
 					s.o.Lost(l.id, l.broker, max(p.EndOffset, 0), lost)
 				}

@@ -42,6 +42,8 @@ type Options struct {
 	// Lost receives the loss when the log of an elected leader ends before the high watermark: the offset from which records are missing, and
 	// their minimum number.
 	Lost func(id partition.ID, leader int32, offset, records int64)
+	// LostEarlier receives a loss by the election of another controller. Other Batons may find the same one. nil: not needed.
+	LostEarlier func(Loss)
 	// Fenced receives partitions for which their leader has another leader epoch than the controller. nil: not needed.
 	Fenced func(planner.LeadersFenced)
 	// Book is where the samples are stored. nil: the Sampler has one of its own.

@@ -52,6 +52,8 @@ func NewLosses(log *zap.Logger) *Losses {
 type lossUpdate struct {
 	zkstore.Loss
 	noWorse bool // the loss is no larger than was known, so it stays confirmed if an operator has confirmed it
+	// after is set for a loss that several Batons may find. An entry of the partition from after that time is the same loss.
+	after time.Time
 }
 
 type lossKey struct {
@@ -65,14 +67,20 @@ func keyOf(l zkstore.Loss) lossKey { return lossKey{problems.Loss(l).ID(), l.Whe
 func withUpdates(list []zkstore.Loss, updates []lossUpdate) []zkstore.Loss {
 	list = slices.Clone(list)
 	at := make(map[lossKey]int, len(list))
+	newest := make(map[partition.ID]int, len(list))
 	for i, l := range list {
-		at[keyOf(l)] = i
+		at[keyOf(l)], newest[keyOf(l).id] = i, i
 	}
 	for _, n := range updates {
-		if i, ok := at[keyOf(n.Loss)]; ok {
+		key := keyOf(n.Loss)
+		if i, ok := newest[key.id]; ok && !n.after.IsZero() && list[i].When.After(n.after) {
+			if n.Records > list[i].Records {
+				list[i].Records, list[i].Exact = n.Records, false
+			}
+		} else if i, ok := at[key]; ok {
 			list[i] = n.Loss
 		} else if !n.noWorse {
-			at[keyOf(n.Loss)], list = len(list), append(list, n.Loss)
+			at[key], newest[key.id], list = len(list), len(list), append(list, n.Loss)
 		}
 	}
 	return slices.DeleteFunc(list, func(l zkstore.Loss) bool { return l.Exact && l.Records == 0 })
@@ -116,7 +124,16 @@ func (ls *Losses) Measured(id partition.ID, records int64, exact bool) {
 	if known {
 		ls.latest[id] = l
 	}
-	ls.add(lossUpdate{l, noWorse})
+	ls.add(lossUpdate{Loss: l, noWorse: noWorse})
+}
+
+// Found records that a partition has lost at least some records under another controller, after a time.
+func (ls *Losses) Found(id partition.ID, records int64, after time.Time) {
+	l := newLoss(id)
+	l.Records = records
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.add(lossUpdate{Loss: l, after: after})
 }
 
 // WentOffline notes that what a partition loses from now on is another loss.

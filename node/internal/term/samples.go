@@ -19,6 +19,7 @@ import (
 func (t *Term) newSampler() *sample.Sampler {
 	options := samplerOptions(t.with, 1)
 	options.View, options.Busy, options.Lost = t.View, t.observer.busy, t.lostRecords
+	options.LostEarlier = func(l sample.Loss) { t.noteLoss(l, t.with.lostEarlier(l)) }
 	options.Fenced = func(e planner.LeadersFenced) { t.Push(e) }
 	return sample.New(options)
 }
@@ -43,13 +44,32 @@ func (t *Term) LostLeader(id partition.ID) *recovery.Sample { return t.samples.L
 func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64) {
 	text := fmt.Sprintf("records are lost: the log of replica %d ended at offset %d when it became the leader, "+
 		"and at least %d later records had been acknowledged", leader, offset, records)
-	t.logNote(id, logNoteNow(text))
-	text = fmt.Sprintf("%v: %s", id, text)
-	t.with.Alarms.Raise(record.Alarm{Text: text, Cause: record.Reported,
-		Message: "records lost", Fields: []zap.Field{zap.String("text", text)}})
+	l := sample.Loss{Partition: id, Leader: leader, Offset: offset, Records: records}
 	t.with.Losses.Measured(id, records, false)
-	t.with.Env.Metrics.LostRecords(records)
-	t.with.Journal.Note(int32(t.Fence().Epoch), planner.Note{Kind: entry.LeaderLog, Partition: id, Broker: leader, Text: text})
+	t.with.announceLoss(l, text)
+	t.noteLoss(l, text)
+}
+
+// lostEarlier reports a loss by the election of another controller, and returns its description.
+func (o *Options) lostEarlier(l sample.Loss) string {
+	text := fmt.Sprintf("records were lost under another controller: leader %d lacks at least %d acknowledged records from offset %d on",
+		l.Leader, l.Records, l.Offset)
+	o.Losses.Found(l.Partition, l.Records, l.After)
+	o.announceLoss(l, text)
+	return text
+}
+
+func (o *Options) announceLoss(l sample.Loss, text string) {
+	text = fmt.Sprintf("%v: %s", l.Partition, text)
+	o.Alarms.Raise(record.Alarm{Text: text, Cause: record.Reported, Message: "records lost", Fields: []zap.Field{zap.String("text", text)}})
+	o.Env.Metrics.LostRecords(l.Records)
+}
+
+// noteLoss keeps a loss for `explain` and `why`.
+func (t *Term) noteLoss(l sample.Loss, text string) {
+	t.logNote(l.Partition, logNoteNow(text))
+	t.with.Journal.Note(int32(t.Fence().Epoch),
+		planner.Note{Kind: entry.LeaderLog, Partition: l.Partition, Broker: l.Leader, Text: fmt.Sprintf("%v: %s", l.Partition, text)})
 }
 
 // moved passes a state change to the sampler. If the partition is offline now, the last sample of its leader's log is written to the log

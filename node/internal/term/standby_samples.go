@@ -2,6 +2,8 @@ package term
 
 import (
 	"context"
+	"sync/atomic"
+	"time"
 
 	"baton/cluster"
 	"baton/node/internal/session"
@@ -13,11 +15,17 @@ import (
 // of a large cluster.
 const standbyShare = 4
 
-// SampleAsStandby samples the leaders' logs for the next term while this Baton is a standby, until ctx ends. It reports nothing: the active
-// controller does that.
+// SampleAsStandby samples the leaders' logs for the next term while this Baton is a standby, until ctx ends. It reports a loss only if a
+// broker has had the role since its sample, because a Baton reports its own elections.
 func SampleAsStandby(ctx context.Context, s session.Session, o *Options, role session.Source) {
 	options := samplerOptions(o, standbyShare)
-	options.Standby = standby{o, s, role}
+	x := &standby{with: o, session: s, role: role}
+	options.Standby = x
+	options.LostEarlier = func(l sample.Loss) {
+		if x.withoutBaton.Load() > l.After.UnixNano() {
+			o.lostEarlier(l)
+		}
+	}
 	options.Busy = func() (busy bool) {
 		s.ViewCache(func(c zkstore.Cache) { busy = c.Behind() })
 		return busy
@@ -30,11 +38,16 @@ type standby struct {
 	with    *Options
 	session session.Session
 	role    session.Source
+	// withoutBaton is when a round has last found a broker as the controller, in Unix nanoseconds.
+	withoutBaton atomic.Int64
 }
 
 // View implements sample.Standby. A Baton that may not claim the role needs no samples, and leaves the brokers alone.
-func (x standby) View(use func(sample.Cache, []cluster.Broker)) bool {
+func (x *standby) View(use func(sample.Cache, []cluster.Broker)) bool {
 	st := x.role.Standing()
+	if st.View.Controller != nil && !session.BatonIsActive(st.View) {
+		x.withoutBaton.Store(time.Now().UnixNano())
+	}
 	if st.Active || !st.Seen || st.View.Hold != nil || st.OnlyWatches(x.with.Env.Mode()) {
 		return false
 	}

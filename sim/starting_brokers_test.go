@@ -1,0 +1,77 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"baton/admin"
+	"baton/simbroker"
+)
+
+// startSlowly starts the brokers, broker 2 with an empty disk. They register at once, answer after a time, and take a free role.
+func (c powerFailure) startSlowly(silent time.Duration) {
+	c.brokers[2].Disk().Replace()
+	for id := int32(1); id <= 3; id++ {
+		host := brokerHost(int(id))
+		c.brokers[id] = simbroker.New(simbroker.Options{ID: id, Network: c.net.Host(host), Disk: c.brokers[id].Disk(),
+			Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: host + ":9092"}}, Election: func(simbroker.Elected) {},
+			FirstConnection: func() time.Duration { return silent },
+			ZooKeeper:       simbroker.ZooKeeper{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: 6 * time.Second}})
+		c.t.Cleanup(c.brokers[id].Close)
+		c.powerOn(id)
+	}
+}
+
+func TestStartingBrokersDoNotGetTheRole(t *testing.T) {
+	for name, meanwhile := range map[string]func(powerFailure){
+		"one term":                   func(powerFailure) {},
+		"the active Baton is killed": powerFailure.killActive,
+		"the active Baton stops":     func(c powerFailure) { c.newTerm(secondBaton, c.first.cancel) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inPowerFailure(t, nil, func(c powerFailure) {
+				c.powerOff(1, 2, 3)
+				c.awaitOutage()
+				c.startSlowly(3 * time.Minute)
+				time.Sleep(time.Minute)
+				verdict := fmt.Sprintf("%+v", c.first.node.Problems(context.Background()))
+				if !strings.Contains(verdict, "may still be starting") || !strings.Contains(verdict, "controller handback") {
+					c.t.Errorf("the verdict does not explain the wait: %s", verdict)
+				}
+				meanwhile(c)
+				if c.within(3*time.Minute, func() bool { return c.controller() < firstBaton }) {
+					c.t.Fatalf("the controller is %d, and the state is %s", c.controller(), c.state())
+				}
+				if end := c.awaitISR(3); end != 10 {
+					c.t.Errorf("the leader has %d of 10 records", end)
+				}
+			})
+		})
+	}
+}
+
+// Kafka's controller elects a replica that has lost records. Both Batons have a sample from before, and the loss is listed once.
+func TestLossUnderAnotherControllerIsReported(t *testing.T) {
+	inPowerFailure(t, nil, func(c powerFailure) {
+		ctx, request := context.Background(), admin.Request{Who: "ann"}
+		c.powerOff(1, 2, 3)
+		c.awaitOutage()
+		c.put("/baton/hold", `{"version":1,"who":"ann","when":"2000-01-01T00:00:00Z","why":"test"}`)
+		c.await("the hand-back", func() bool { return c.controller() < firstBaton })
+		c.startSlowly(0)
+		time.Sleep(10 * time.Second)
+		c.put("/brokers/topics/t/partitions/0/state",
+			`{"controller_epoch":`+c.get("/controller_epoch")+`,"leader":2,"version":1,"leader_epoch":50,"isr":[2]}`)
+		c.must(c.first.node.Takeover(ctx, request, func(string) {}))
+		time.Sleep(time.Minute)
+		c.killActive()
+		time.Sleep(time.Minute)
+		got, err := c.second.node.Losses(ctx)
+		if err != nil || len(got.Losses) != 1 || got.Losses[0].Records != 10 {
+			c.t.Errorf("want one loss of 10 records, got %+v, %v", got, err)
+		}
+	})
+}
