@@ -178,7 +178,9 @@ func (lc *logComparisons) isStarting(p *cluster.Partition, c *comparison, b int3
 func (lc *logComparisons) scheduleWaitEnd(id partition.ID, p *cluster.Partition, c *comparison, r recovery.RestartedPartition,
 	trustedAt Millis) Millis {
 	offlineUntil := lc.longWaitEnd(c)
-	if trustedAt > lc.m.now {
+	r.NothingLost = true // as at the end of the short wait, which does not end that of an empty broker
+	measuring := slices.ContainsFunc(r.Holders, func(h recovery.Replica) bool { return h.Pending || h.Retried })
+	if trustedAt > lc.m.now && trustedAt != never && (measuring || len(r.Decide().Waits) == 0) {
 		offlineUntil = min(offlineUntil, trustedAt)
 	}
 	if offlineUntil > lc.m.now {
