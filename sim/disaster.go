@@ -41,6 +41,9 @@ func (w *world) drawFates(r *rand.Rand) (fates []fate) {
 		if r.IntN(3) > 0 && w.mix.losesRecords() {
 			f.loses = usualLoss
 		}
+		if f.loses == wholeDisk && r.IntN(4) > 0 {
+			f.returns = upTo(5) // it has no logs to recover
+		}
 		if r.IntN(4) > 0 && slow {
 			f.silent = upTo(50)
 		}

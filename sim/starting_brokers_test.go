@@ -29,7 +29,7 @@ func TestStartingBrokersDoNotGetTheRole(t *testing.T) {
 	for name, meanwhile := range map[string]func(powerFailure){
 		"one term":                   func(powerFailure) {},
 		"the active Baton is killed": powerFailure.killActive,
-		"the active Baton stops":     func(c powerFailure) { c.newTerm(secondBaton, c.first.cancel) },
+		"the active Baton stops":     func(c powerFailure) { c.newTerm(secondBaton, func() { c.must(c.first.stop()) }) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inPowerFailure(t, nil, func(c powerFailure) {
@@ -37,7 +37,7 @@ func TestStartingBrokersDoNotGetTheRole(t *testing.T) {
 				c.awaitOutage()
 				c.startSlowly(3 * time.Minute)
 				time.Sleep(time.Minute)
-				verdict := fmt.Sprintf("%+v", c.first.node.Problems(context.Background()))
+				verdict := fmt.Sprintf("%+v", c.first.Problems(context.Background(), 10, ""))
 				if !strings.Contains(verdict, "may still be starting") || !strings.Contains(verdict, "controller handback") {
 					c.t.Errorf("the verdict does not explain the wait: %s", verdict)
 				}
@@ -65,11 +65,11 @@ func TestLossUnderAnotherControllerIsReported(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c.put("/brokers/topics/t/partitions/0/state",
 			`{"controller_epoch":`+c.get("/controller_epoch")+`,"leader":2,"version":1,"leader_epoch":50,"isr":[2]}`)
-		c.must(c.first.node.Takeover(ctx, request, func(string) {}))
+		c.must(c.first.Takeover(ctx, request, func(string) {}))
 		time.Sleep(time.Minute)
 		c.killActive()
 		time.Sleep(time.Minute)
-		got, err := c.second.node.Losses(ctx)
+		got, err := c.second.Losses(ctx)
 		if err != nil || len(got.Losses) != 1 || got.Losses[0].Records != 10 {
 			c.t.Errorf("want one loss of 10 records, got %+v, %v", got, err)
 		}

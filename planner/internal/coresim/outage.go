@@ -21,6 +21,7 @@ type outage struct {
 	late         int32          // this broker starts after lateBy
 	lateBy       planner.Millis // after the others
 	shortened    bool           // the others have lost a record that the late broker has, and the active Baton has sampled
+	emptied      bool           // they have lost their disks instead, and there are no samples
 	slow         []int32        // these brokers need slowBy for their first LeaderAndIsr
 	slowBy       planner.Millis
 	unmeasurable []int32          // these brokers refuse to have their logs read
@@ -69,6 +70,9 @@ func (s *sim) chooseOutage() *outage {
 	for range r.n(3) {
 		o.failovers = append(o.failovers, r.between(10_000, 120_000))
 	}
+	if o.shortened && r.chance(40) {
+		o.emptied, o.newBatons = true, true
+	}
 	return o
 }
 
@@ -99,6 +103,9 @@ func (s *sim) runOutage(o *outage) {
 		if b.id == o.late {
 			s.after(o.lateBy, start)
 			continue
+		}
+		if o.emptied {
+			s.empty(b)
 		}
 		s.shorten(b)
 		start()
@@ -132,6 +139,20 @@ func (s *sim) crashBatons() {
 	for _, b := range s.batons {
 		if b.up {
 			b.crash()
+		}
+	}
+}
+
+// empty replaces the disks of a broker, and gives up the records of which it had the last copy.
+func (s *sim) empty(b *broker) {
+	s.mark("outage-with-empty-disks")
+	s.outage.cut = true
+	for _, id := range sortedIDs(b.logs) {
+		delete(b.logs, id)
+		for _, record := range s.acked[id] {
+			if len(s.copiesOf(id, record)) == 0 {
+				s.excuses.records[record] = exemption.AllCopiesLost
+			}
 		}
 	}
 }

@@ -85,7 +85,7 @@ func TestCoverage(t *testing.T) {
 		"old-leader-wrote", "old-leader-refused", "stop-with-equal-epoch",
 		"reassigned", "reassign-accepted", "reassign-refused", "reassign-cancelled", "legacy-done", "rival-reassigns", "rival-finishes",
 		"request-rejected", "deleted", "deletion-answered", "marker-refuted", "added-while-deleted", "grown",
-		"outage", "outage-with-loss",
+		"outage", "outage-with-loss", "outage-with-empty-disks", "forgotten",
 	}
 	for n := uint64(1); n <= 300 || len(missing) > 0 && n <= 2000; n++ { // some things happen once in hundreds of seeds
 		r := Run(n, Bugs{}, false)
