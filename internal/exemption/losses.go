@@ -20,6 +20,9 @@ var (
 // OldLogUsed lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.
 var OldLogUsed = row("old-log-without-topic-ids", "recovery.md", "use the old log for a new topic of the same name")
 
+// RemovedByHand lets a forgotten broker keep an obsolete log if the znode of a later topic with that name was removed by hand.
+var RemovedByHand = row("topic-removed-by-hand", "troubleshooting.md", "Baton deletes no log for this reason")
+
 // Copy is a replica that has an acknowledged record which the new leader lacks.
 type Copy struct {
 	Measurable bool // its broker was online and answered when the leader was elected

@@ -19,7 +19,7 @@ type forgetting struct {
 	sent      map[int32]int                  // commands without an answer, by broker
 	announced map[partition.ID]planner.Stake // until the partition gets a leader
 	under     map[int32]int32                // the controller epoch in which a broker was forgotten
-	named     map[partition.ID]isr.Set       // the brokers whose plans have announced a partition
+	named     map[partition.ID]isr.Set       // the brokers whose plans have announced a partition, until they are in sync again
 }
 
 // burn ends a broker for a long time, and often all others for a short one. The operator loses patience, and may try again.
@@ -101,12 +101,14 @@ func (s *sim) isWrittenOff(broker int32, id partition.ID) bool {
 
 // acceptAnnounced reports whether an election may be unclean because a plan has announced it.
 func (s *sim) acceptAnnounced(id partition.ID, prev, next partition.State) (unclean bool) {
+	if next.Leader != isr.NoLeader {
+		s.forgetting.named[id] = s.forgetting.named[id].Filter(func(b int32) bool { return !next.ISR.Has(b) || s.broker(b).proc == nil })
+	}
 	stake, ok := s.forgetting.announced[id]
 	if !ok || next.Leader == isr.NoLeader || next.LeaderEpoch == prev.LeaderEpoch || prev.LeaderEpoch < stake.LeaderEpoch {
 		return false
 	}
 	delete(s.forgetting.announced, id)
-	delete(s.forgetting.named, id)
 	if !s.hasAll(next.Leader, id) {
 		s.mark("lost-" + stake.Risk.String())
 	}
@@ -148,7 +150,7 @@ func (s *sim) checkForgotten() {
 	}
 	for _, b := range s.brokers {
 		for _, id := range sortedIDs(b.logs) {
-			if b.logs[id].obsolete {
+			if b.logs[id].obsolete && !exemption.RemovedByHand.If(s.zk.removed[id.Topic]) {
 				s.failf("broker %d was forgotten, and still has a log of the deleted partition %v", b.id, id)
 			}
 		}

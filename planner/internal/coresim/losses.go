@@ -115,7 +115,7 @@ func (s *sim) isJoining(broker int32, id partition.ID) bool {
 func (s *sim) mayRefuse(id partition.ID) bool {
 	n := s.zk.states[id]
 	return s.p.settings.MinISR == 1 && n != nil && n.state.Leader == isr.NoLeader && n.state.LostRecords &&
-		!n.state.ISR.Any(func(member int32) bool { return s.hasAll(member, id) })
+		(s.excuses.used[id] || !n.state.ISR.Any(func(member int32) bool { return s.hasAll(member, id) }))
 }
 
 // hasAll reports whether a replica has every acknowledged record.

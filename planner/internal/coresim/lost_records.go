@@ -16,10 +16,11 @@ type excuses struct {
 	ackedIn map[int]epoch.Leader          // the newest leader epoch in which each record was committed
 	unclean map[partition.ID]epoch.Leader // the epoch of the last election that was allowed to be unclean
 	records map[int]*exemption.Row
+	used    map[partition.ID]bool // a leader has lacked such a record
 }
 
 func newExcuses() excuses {
-	return excuses{map[int]epoch.Leader{}, map[partition.ID]epoch.Leader{}, map[int]*exemption.Row{}}
+	return excuses{map[int]epoch.Leader{}, map[partition.ID]epoch.Leader{}, map[int]*exemption.Row{}, map[partition.ID]bool{}}
 }
 
 // excuseOf returns the row that allows the loss of a record, nil if there is none.
@@ -104,7 +105,7 @@ func (s *sim) checkLog(b *broker, id partition.ID) {
 			return
 		}
 		row.Use()
-		s.mark("record-lost")
+		s.excuses.used[id] = true
 		s.acked[id] = slices.DeleteFunc(s.acked[id], func(r int) bool { return r == record })
 	}
 }

@@ -286,8 +286,8 @@ func (s *sim) waitOf(id partition.ID, st partition.State) (earliest, latest plan
 func (s *sim) waitForAbsent(id partition.ID, starting bool) planner.Millis {
 	o := s.outage
 	blank := slices.ContainsFunc(s.zk.replicas(id), func(b int32) bool {
-		for _, l := range s.broker(b).logs {
-			if len(l.recs) > 0 {
+		for other, l := range s.broker(b).logs { // only the logs that are compared count
+			if replicas := s.zk.replicas(other); len(l.recs) > 0 && len(replicas) > 1 && slices.Contains(replicas, b) {
 				return false
 			}
 		}
@@ -301,5 +301,5 @@ func (s *sim) waitForAbsent(id partition.ID, starting bool) planner.Millis {
 
 // lossSeen reports whether a Baton has recorded a loss of records, and there has been one.
 func (s *sim) lossSeen() bool {
-	return s.outage.cut || s.zk.history != nil && s.zk.history.LossFor > 0 && len(s.lost)+s.marks["record-lost"]+len(s.excuses.unclean) > 0
+	return s.outage.cut || s.zk.history != nil && s.zk.history.LossFor > 0 && len(s.lost)+len(s.excuses.used)+len(s.excuses.unclean) > 0
 }

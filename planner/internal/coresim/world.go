@@ -27,7 +27,7 @@ func (s *sim) start() {
 		b.boot()
 	}
 	for i, name := range []string{"t0", "t1"} {
-		t := &topicNode{}
+		t := &topicNode{czxid: s.zk.tick()}
 		if s.p.settings.TopicIDs {
 			t.id = s.freshID()
 		}
