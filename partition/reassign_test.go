@@ -128,7 +128,7 @@ func brokenAdvanceRule(a Assignment, in Input, got isr.LeaderAndISR, why Strateg
 		switch {
 		case !got.SameContent(cur):
 			return "Keep with a changed state"
-		case complete && !a.TargetReached(cur):
+		case complete && !a.TargetReached(cur) && got.Leader != isr.NoLeader:
 			return "the target is in sync, but not reached"
 		case !cur.ISR.SubsetOf(a.Replicas) && canLead:
 			return "an unassigned replica stays in the ISR although another one could lead"
@@ -147,7 +147,7 @@ func brokenAdvanceRule(a Assignment, in Input, got isr.LeaderAndISR, why Strateg
 		return "the leader is not alive"
 	case !slices.Contains(a.Replicas, got.Leader) || !got.ISR.SubsetOf(a.Replicas):
 		return "an unassigned replica stays in the ISR"
-	case complete && !a.TargetReached(got):
+	case complete && !a.TargetReached(got) && got.Leader != isr.NoLeader:
 		return "the target is in sync, but not reached"
 	case !complete && !isr.Set(a.Replicas).Any(func(id int32) bool { return cur.ISR.Has(id) }):
 		return "no assigned replica was in sync"
@@ -173,7 +173,7 @@ func TestVisibleAssignment(t *testing.T) {
 		{2, isr.Set{1, 2, 4}, a},
 		{1, isr.Set{4, 2}, a}, // a leader outside the ISR still leads
 		{2, isr.Set{4, 2}, Assignment{Replicas: []int32{2, 4}}},
-		{isr.NoLeader, isr.Set{2, 4}, Assignment{Replicas: []int32{2, 4}}},
+		{isr.NoLeader, isr.Set{2, 4}, a}, // an election may need the removed replicas
 		{2, isr.Set{2}, a},
 		{7, isr.Set{2, 7}, Assignment{[]int32{2, 4, 1, 3, 7}, a.Adding, a.Removing}},
 	} {

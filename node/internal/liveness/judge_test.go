@@ -85,6 +85,7 @@ func TestEachRuleHasAnExample(t *testing.T) {
 		"the password is wrong":     {evidence{of: testedBroker, new: Rejected, failing: failingTime}, "keeps rejecting", alive, ""},
 		"a login has just failed":   {evidence{of: testedBroker, new: Rejected, failing: failingTime - 1}, "may have ended", unknown, ""},
 		"a broker stays registered": {evidence{of: testedBroker, new: Silent, outlivedSession: true}, "has outlived", alive, ""},
+		"a broker starts slowly":    {evidence{of: testedBroker, outlivedSession: true, starting: true}, "may be starting", unknown, ""},
 		"all brokers were killed":   {evidence{of: testedBroker, new: Unclear, failing: 2 * failingTime}, "may have ended", unknown, ""},
 
 		"the other process is suspended": {evidence{of: sameID, new: Answers, gone: true}, "one of its listeners", alive, ""},

@@ -172,7 +172,7 @@ func TestWhichStandbySamples(t *testing.T) {
 		"it has no role view": {TakenOver: true},
 		"there is a hold":     {Seen: true, TakenOver: true, View: zkstore.RoleView{Hold: &zkstore.Hold{}}},
 	} {
-		if p.Publish(st); (standby{o.Options, cached{}, p}).View(nil) != (name == "") {
+		if p.Publish(st); (&standby{with: o.Options, session: cached{}, role: p}).View(nil) != (name == "") {
 			t.Errorf("%q: it samples: %v", name, name != "")
 		}
 	}
