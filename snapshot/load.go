@@ -3,6 +3,8 @@ package snapshot
 import (
 	"fmt"
 	"time"
+
+	"baton/internal/disk"
 )
 
 // UnknownSize stands in Partition.Sizes for a replica whose broker has not reported it.
@@ -41,6 +43,15 @@ type LogDir struct {
 	GrowthPerDay int64 `json:"growthPerDay,omitempty"`
 }
 
+// Disks returns the disks of a broker, none if it has not reported its directories.
+func (b *Broker) Disks() []disk.Disk {
+	dirs := make([]disk.Dir, len(b.LogDirs))
+	for i, d := range b.LogDirs {
+		dirs[i] = disk.Dir{Total: d.TotalBytes, Usable: d.UsableBytes, Logs: d.LogBytes, Failed: d.Error != ""}
+	}
+	return disk.Group(dirs, b.CapacityBytes)
+}
+
 // Size returns the bytes of the partition's replica with index i in Replicas, or UnknownSize.
 func (p *Partition) Size(i int) int64 {
 	if i >= len(p.Sizes) {
@@ -67,7 +78,12 @@ func (b *Broker) validLoad() error {
 	if b.CapacityBytes < 0 || b.CapacityBytes > maxCapacity {
 		return fmt.Errorf("capacityBytes %d: expected 0 to 1 EB", b.CapacityBytes)
 	}
+	logs := int64(0)
 	for _, dir := range b.LogDirs {
+		if dir.LogBytes < 0 || dir.LogBytes > maxCapacity-logs {
+			return fmt.Errorf("logDirs %q: logBytes %d: expected 0 to 1 EB for all directories", dir.Path, dir.LogBytes)
+		}
+		logs += dir.LogBytes
 		if min(dir.TotalBytes, dir.UsableBytes) < 0 || max(dir.TotalBytes, dir.UsableBytes) > maxCapacity {
 			return fmt.Errorf("logDirs %q: totalBytes %d and usableBytes %d: expected 0 to 1 EB", dir.Path, dir.TotalBytes, dir.UsableBytes)
 		}

@@ -303,6 +303,7 @@ func TestEachDiskNeedsRoom(t *testing.T) {
 		"fits one disk":                {[]snapshot.LogDir{dir("/a", 200), dir("/b", 900)}, 0, 3, []string{"/b"}},
 		"fits each disk":               {[]snapshot.LogDir{dir("/a", 800), dir("/b", 900)}, 0, 3, nil},
 		"fits only a failed disk":      {[]snapshot.LogDir{dir("/a", 200), {Path: "/b", Error: "failed"}}, 0, 2, nil},
+		"exceeds the working half":     {[]snapshot.LogDir{{Path: "/a"}, {Path: "/b", Error: "failed"}}, 220 * gb, 2, nil},
 		"exceeds the setting":          {[]snapshot.LogDir{{Path: "/a"}}, 110 * gb, 2, nil},
 	} {
 		d := balancetest.WithRacks(tb, "", "", "").Add("t", 100*gb, 0, ids{1}).Add("u", 200*gb, 0, ids{2}).Snapshot()

@@ -207,9 +207,7 @@ func (m *model) addReplicas(p *part) {
 		}
 		p.before[i], p.now[i] = r, r
 		m.account(p, r, 1)
-		if d := &b.disks[r.disk]; d.reported {
-			d.used -= r.size // the broker's figure includes it
-		}
+		b.disks[r.disk].discount(r.size)
 	}
 }
 

@@ -85,8 +85,8 @@ func withoutThrottle(settings map[string]string, own job.Throttle) map[string]st
 // release takes deleted logs off the disks.
 func (m *model) release(deleted []deletedLog) {
 	for _, l := range deleted {
-		if b := m.broker(l.broker); b != nil && b.disks[b.diskWith(l.dir)].reported {
-			b.disks[b.diskWith(l.dir)].used -= l.size
+		if b := m.broker(l.broker); b != nil {
+			b.disks[b.diskWith(l.dir)].discount(l.size)
 		}
 	}
 }

@@ -90,7 +90,8 @@ func TestOnlyIntegers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files = slices.DeleteFunc(append(files, "../units/units.go"), func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+	files = append(files, "../units/units.go", "../disk/space.go", "../disk/group.go")
+	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
 	if len(files) < 10 {
 		t.Fatalf("found only %v", files)
 	}

@@ -1,45 +1,43 @@
 package balance
 
-import "slices"
+import (
+	"cmp"
 
-// fullPercent is how full a copy may make a disk.
-const fullPercent = 85
+	"baton/internal/disk"
+)
 
-// disk is a file system with log directories.
-type disk struct {
-	path     string // of its first log directory
-	total    int64  // 0: unknown
-	limit    int64  // what used may grow to
-	used     int64
-	reported bool // the broker has reported total and used, so used includes files that are no replicas
+// volume is a disk of a broker. Its Used follows the moves.
+type volume struct {
+	disk.Disk
+	path string // of its first log directory
+	// unexplained is the part of the measured use that no replica has claimed yet, while the model is built.
+	unexplained int64
 }
 
-// addDisks gives the broker at least one disk. If the broker does not report the size of its disks, they count as one.
+// addDisks gives the broker at least one disk.
 func (b *broker) addDisks() {
-	if b.info == nil {
-		b.disks = []disk{{limit: most}}
+	if b.info == nil || len(b.info.LogDirs) == 0 {
+		b.disks = []volume{{}}
+		if b.info != nil {
+			b.capacity, b.disks[0].Total = b.info.CapacityBytes, b.info.CapacityBytes
+		}
 		return
 	}
-	for _, dir := range b.info.LogDirs {
-		d := disk{path: dir.Path, limit: -most} // nothing fits
-		if dir.Error == "" && dir.TotalBytes > 0 {
-			d = disk{path: dir.Path, total: dir.TotalBytes, limit: mulDiv(dir.TotalBytes, fullPercent, 100),
-				used: max(dir.TotalBytes-dir.UsableBytes, 0), reported: true}
+	b.diskOf = make([]int16, len(b.info.LogDirs))
+	for i, d := range b.info.Disks() {
+		b.disks, b.capacity = append(b.disks, volume{d, b.info.LogDirs[d.Dirs[0]].Path, d.Used}), min(b.capacity+d.Total, most)
+		for _, dir := range d.Dirs {
+			b.diskOf[dir] = int16(i)
 		}
-		// Two directories on one file system both report all of it.
-		i := slices.IndexFunc(b.disks, func(other disk) bool { return other.total == d.total && other.used == d.used })
-		if i < 0 {
-			i, b.disks, b.capacity = len(b.disks), append(b.disks, d), min(b.capacity+d.total, most)
-		}
-		b.diskOf = append(b.diskOf, int16(i))
 	}
-	if b.capacity > 0 {
-		return
+}
+
+// discount takes a log out of the measured use of a disk, because the model counts its replica itself, or because it is deleted.
+func (v *volume) discount(size int64) {
+	if !v.Reported { // a snapshot may lack the sum of the logs
+		size = min(size, v.unexplained)
 	}
-	b.capacity, b.diskOf, b.disks = b.info.CapacityBytes, nil, []disk{{limit: most}}
-	if b.capacity > 0 {
-		b.disks[0] = disk{total: b.capacity, limit: mulDiv(b.capacity, fullPercent, 100)}
-	}
+	v.Used, v.unexplained = v.Used-size, v.unexplained-size
 }
 
 // diskWith returns the index of the disk with a log directory.
@@ -50,16 +48,11 @@ func (b *broker) diskWith(dir int) int16 {
 	return b.diskOf[dir]
 }
 
-// room returns how many more bytes the disk may get. It is negative if the disk is too full already.
-func (d *disk) room() int64 { return d.limit - d.used }
-
-// overfull reports whether the disk is beyond the limit.
-func (d *disk) overfull() bool { return d.total > 0 && d.room() < 0 }
-
-// roomiest returns the index of the disk with the most room.
-func (b *broker) roomiest() (best int16) {
+// diskFor returns the index of the disk that a job would choose for a new replica.
+func (b *broker) diskFor(size int64) (best int16) {
 	for i := 1; i < len(b.disks); i++ {
-		if b.disks[i].room() > b.disks[best].room() {
+		d, other := &b.disks[i], &b.disks[best]
+		if cmp.Or(cmp.Compare(d.Rank(size), other.Rank(size)), cmp.Compare(other.Room(), d.Room())) < 0 {
 			best = int16(i)
 		}
 	}
@@ -67,4 +60,4 @@ func (b *broker) roomiest() (best int16) {
 }
 
 // fits reports whether a replica's disk has room for it.
-func (m *model) fits(r replica) bool { return r.size <= m.brokers[r.broker].disks[r.disk].room() }
+func (m *model) fits(r replica) bool { return r.size <= m.brokers[r.broker].disks[r.disk].Room() }

@@ -54,7 +54,7 @@ type broker struct {
 	receives bool
 	rack     int32
 	rackName string // of an offline broker: its last one
-	disks    []disk
+	disks    []volume
 	diskOf   []int16 // by the index of a log directory
 	capacity int64   // of all disks; 0: unknown
 	load     amounts
@@ -122,7 +122,7 @@ func (p *part) replicaOn(b *broker) replica {
 	if i := on(p.before, b.index); i >= 0 {
 		return p.before[i]
 	}
-	return replica{size: p.size, broker: b.index, disk: b.roomiest(), copied: true, inSync: true}
+	return replica{size: p.size, broker: b.index, disk: b.diskFor(p.size), copied: true, inSync: true}
 }
 
 // account adds a replica to the loads of its broker if sign is 1, and removes it if sign is -1.
@@ -131,7 +131,7 @@ func (m *model) account(p *part, r replica, sign int64) {
 	b.load[diskLoad] += sign * r.size
 	b.load[inLoad] += sign * p.in
 	b.load[replicaLoad] += sign * piece
-	b.disks[r.disk].used += sign * r.size
+	b.disks[r.disk].Used += sign * r.size
 	b.cost = b.replicaCost(0, 0, 0)
 	if r.copied {
 		if p.topic.received == nil {

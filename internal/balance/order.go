@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"baton/internal/disk"
 	"baton/internal/job"
 )
 
@@ -63,7 +64,7 @@ func (m *model) orderSteps() ([]*part, error) {
 
 func noOrder(p *part) error {
 	return refuse("in no order of the steps does %s find room below %d %% of a disk: add a broker or a disk, or delete data",
-		p.name(), fullPercent)
+		p.name(), disk.CopyLimit)
 }
 
 // play carries out the steps in their order, but lets a step wait until others have made room for it.
@@ -130,7 +131,7 @@ func (m *model) urgencyOf(s *step) job.Urgency {
 		return u
 	case s.topic.internal:
 		return internalTopic
-	case slices.ContainsFunc(s.removed(), func(r replica) bool { return m.brokers[r.broker].disks[r.disk].overfull() }):
+	case slices.ContainsFunc(s.removed(), func(r replica) bool { return m.brokers[r.broker].disks[r.disk].OverLimit() }):
 		return job.RelievesDisk
 	case s.repaired:
 		return repairsRack

@@ -83,9 +83,9 @@ func (m *model) loads() []Loads {
 		out[i] = Loads{Bytes: b.load[diskLoad], BytesIn: b.load[inLoad], Replicas: b.load[replicaLoad] / piece,
 			LeaderBytesIn: b.load[leaderInLoad], Leaders: b.load[leaderLoad] / piece}
 		for _, d := range b.disks {
-			if used := max(d.used, 0); d.total > 0 {
-				out[i].UsedBytes += used
-				out[i].FullestPercent = max(out[i].FullestPercent, (mulDiv(used, 200, d.total)+1)/2)
+			if d.Total > 0 {
+				out[i].UsedBytes += max(d.Used, 0)
+				out[i].FullestPercent = max(out[i].FullestPercent, d.Percent())
 			}
 		}
 		for _, l := range allLoads {
@@ -166,7 +166,7 @@ func (m *model) roomAtOnce(order []*part) (steps int, needsDir []bool) {
 	room, received := make([][]int64, len(m.brokers)), make([]int64, len(m.brokers))
 	for i := range m.brokers {
 		for _, d := range m.brokers[i].disks {
-			room[i] = append(room[i], d.room())
+			room[i] = append(room[i], d.Room())
 		}
 	}
 	for _, p := range order { // back to the room before the first step
@@ -181,7 +181,7 @@ func (m *model) roomAtOnce(order []*part) (steps int, needsDir []bool) {
 	needsDir = make([]bool, len(m.brokers))
 	for i := range m.brokers {
 		for j, d := range m.brokers[i].disks {
-			needsDir[i] = needsDir[i] || len(room[i]) > 1 && d.reported && room[i][j] < received[i]
+			needsDir[i] = needsDir[i] || len(room[i]) > 1 && d.Reported && room[i][j] < received[i]
 		}
 	}
 	for i, p := range order {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"baton/internal/disk"
 	"baton/internal/units"
 )
 
@@ -137,7 +138,7 @@ func (m *model) noPlace(p *part) error {
 	switch {
 	case len(full) > 0:
 		return refuse("%s (%s) would fill a disk of %s beyond %d %%: add a broker or a disk, or delete data", p.name(), units.Size(p.size),
-			brokerList(full), fullPercent)
+			brokerList(full), disk.CopyLimit)
 	case len(m.options.To) > 0:
 		return refuse("%s would have two replicas on one broker: add a broker without a replica of it to --to", p.name())
 	}

@@ -224,11 +224,11 @@ func (m *model) orderGiven(steps []step) ([]*part, error) {
 // hasNamedDir reports whether the operator has chosen the directory of the replica with an index.
 func (p *part) hasNamedDir(i int) bool { return p.named != nil && (*p.named)[i] != anyDir }
 
-// chooseDisks gives the copies of a step the disks that have the most room now, as a job does, unless their directories are named.
+// chooseDisks gives the copies of a step the disks that a job would choose now, unless their directories are named.
 func (m *model) chooseDisks(s *step) {
 	for i, r := range s.after {
 		if r.copied && !s.hasNamedDir(i) {
-			s.after[i].disk = m.brokers[r.broker].roomiest()
+			s.after[i].disk = m.brokers[r.broker].diskFor(r.size)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/disk"
 	"baton/internal/phrase"
 	"baton/internal/units"
 )
@@ -36,9 +37,9 @@ func (m *model) unsolved() []Unsolved {
 	add := func(cause Cause, ids []int32, format string, args ...any) {
 		out = append(out, Unsolved{cause, ids, fmt.Sprintf(format, args...)})
 	}
-	overfull := func(b *broker) bool { return slices.ContainsFunc(b.disks, func(d disk) bool { return d.overfull() }) }
+	overfull := func(b *broker) bool { return slices.ContainsFunc(b.disks, volume.OverLimit) }
 	if ids := m.ids(overfull); len(ids) > 0 {
-		add(NoRoom, ids, "A disk of %s stays above %d %%.", brokerList(ids), fullPercent)
+		add(NoRoom, ids, "A disk of %s stays above %d %%.", brokerList(ids), disk.CopyLimit)
 	}
 	if !m.options.evensOut() {
 		if m.outside(allLoads, startDistance) > 0 {
@@ -162,9 +163,9 @@ func (m *model) whyOutside(b *broker, l load, held []holdings) (Cause, string) {
 	case above && h.fixed > b.bands[l].high, !above && m.mostlyFixed(l, held):
 		return Excluded, "too much of it belongs to partitions that may not change"
 	case l < leaderInLoad && !above && !m.hasRoomForMore(b):
-		return NoRoom, fmt.Sprintf("no further replica that matters fits below %d %% of a disk", fullPercent)
+		return NoRoom, fmt.Sprintf("no further replica that matters fits below %d %% of a disk", disk.CopyLimit)
 	case l < leaderInLoad && (m.unordered || above && !slices.ContainsFunc(m.receivers, otherHasRoom)):
-		return NoRoom, fmt.Sprintf("further copies would fill a disk beyond %d %%", fullPercent)
+		return NoRoom, fmt.Sprintf("further copies would fill a disk beyond %d %%", disk.CopyLimit)
 	case !above && slices.ContainsFunc(m.members, tooLarge):
 		return LargePartition, "single partitions on other brokers have more than a share"
 	case m.exhausted:
@@ -192,7 +193,8 @@ func (m *model) hasRoomForMore(b *broker) bool {
 	for _, o := range m.members {
 		size, count = size+o.load[diskLoad], count+o.load[replicaLoad]/piece
 	}
-	return b.disks[b.roomiest()].room() >= size/max(count, 1)
+	mean := size / max(count, 1)
+	return b.disks[b.diskFor(mean)].Room() >= mean
 }
 
 // notes returns what the proposal could not take into account.

@@ -3,13 +3,14 @@ package job
 import (
 	"slices"
 
+	"baton/internal/disk"
 	"baton/partition"
 )
 
 // How full a receiver's disk may be, in percent.
 const (
-	StartBelow    = 85 // with a new copy, and with the rest of those that run
-	TakeBackAbove = 90 // running copies are taken back
+	StartBelow    = disk.CopyLimit  // with a new copy, and with the rest of those that run
+	TakeBackAbove = disk.NearlyFull // running copies are taken back
 )
 
 // Load is what one broker has answered to DescribeLogDirs. It never changes.
@@ -51,20 +52,15 @@ func (d *Disk) has(path string) bool {
 	return slices.ContainsFunc(d.Dirs, func(dir Dir) bool { return dir.Path == path })
 }
 
-// used returns the bytes on the disk, with those that are reserved.
-func (d *Disk) used(reserved []Reserved) int64 {
+// space returns how full the disk is, with the bytes that are reserved.
+func (d *Disk) space(reserved []Reserved) disk.Space {
 	n := d.Used
 	for _, r := range reserved {
 		if r.Dir == "" || d.has(r.Dir) {
 			n += r.Bytes
 		}
 	}
-	return n
-}
-
-// above reports whether the disk would be fuller than a percentage with more bytes.
-func (d *Disk) above(percent, more int64, reserved []Reserved) bool {
-	return d.Total > 0 && d.used(reserved)+more > d.Total/100*percent
+	return disk.Space{Total: d.Total, Used: n}
 }
 
 // HasDir reports whether the broker has a working directory.
@@ -79,16 +75,16 @@ func (l *Load) HasChoice() bool {
 
 // Fits reports whether a new replica fits into a directory. If that is empty, it has to fit on each disk.
 func (l *Load) Fits(dir string, size int64, reserved []Reserved) bool {
-	return len(l.Disks) > 0 && (dir == "" || l.HasDir(dir)) && !l.anyAbove(StartBelow, dir, size, reserved)
+	return len(l.Disks) > 0 && (dir == "" || l.HasDir(dir)) && !l.anyDisk(dir, size, reserved, disk.Space.OverLimit)
 }
 
 // TooFull reports whether the disk of a directory is so full that copies to it are taken back. An empty directory stands for any.
 func (l *Load) TooFull(dir string, reserved []Reserved) bool {
-	return l.anyAbove(TakeBackAbove, dir, 0, reserved)
+	return l.anyDisk(dir, 0, reserved, disk.Space.IsNearlyFull)
 }
 
-func (l *Load) anyAbove(percent int64, dir string, more int64, reserved []Reserved) bool {
-	return slices.ContainsFunc(l.Disks, func(d Disk) bool { return (dir == "" || d.has(dir)) && d.above(percent, more, reserved) })
+func (l *Load) anyDisk(dir string, more int64, reserved []Reserved, is func(disk.Space) bool) bool {
+	return slices.ContainsFunc(l.Disks, func(d Disk) bool { return (dir == "" || d.has(dir)) && is(d.space(reserved).With(more)) })
 }
 
 // Emptiest returns the directory for a new replica: the one with the fewest bytes, on the disk that is least full with it. It returns false
@@ -96,16 +92,14 @@ func (l *Load) anyAbove(percent int64, dir string, more int64, reserved []Reserv
 func (l *Load) Emptiest(size int64, reserved []Reserved) (path string, ok bool) {
 	var best [2]int64
 	for i := range l.Disks {
-		d, perMille := &l.Disks[i], int64(0)
-		if d.above(StartBelow, size, reserved) {
+		d := &l.Disks[i]
+		space := d.space(reserved)
+		if size > space.Room() {
 			continue
-		}
-		if d.Total > 0 {
-			perMille = (d.used(reserved) + size) / max(d.Total/1000, 1)
 		}
 		for _, dir := range d.Dirs {
 			alone := Disk{Dirs: []Dir{dir}, Used: dir.Bytes}
-			if key := [2]int64{perMille, alone.used(reserved)}; !ok || slices.Compare(key[:], best[:]) < 0 {
+			if key := [2]int64{space.Rank(size), alone.space(reserved).Used}; !ok || slices.Compare(key[:], best[:]) < 0 {
 				path, best, ok = dir.Path, key, true
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/disk"
 	"baton/snapshot"
 )
 
@@ -64,33 +65,19 @@ type Disk struct {
 	Error         string `json:"error,omitempty"` // why the broker cannot use it
 }
 
-// Disks returns the disks of a broker, none if it has not reported its directories.
+// Disks returns the disks of a broker with their forecasts, none if it has not reported its directories.
 func Disks(b *snapshot.Broker) (disks []Disk) {
-	for _, dir := range b.LogDirs {
-		d, reported := Disk{Error: dir.Error}, dir.TotalBytes > 0
-		if reported {
-			d.TotalBytes, d.UsedBytes = dir.TotalBytes, dir.TotalBytes-dir.UsableBytes
-		}
-		i := slices.IndexFunc(disks, func(other Disk) bool {
-			return d.Error == "" && other.Error == "" && other.TotalBytes == d.TotalBytes && (!reported || other.UsedBytes == d.UsedBytes)
-		})
-		if i < 0 {
-			i, disks = len(disks), append(disks, d)
-		}
-		disks[i].Paths, disks[i].GrowthPerDay = append(disks[i].Paths, dir.Path), disks[i].GrowthPerDay+dir.GrowthPerDay
-		if !reported {
-			disks[i].UsedBytes += dir.LogBytes
-		}
-	}
-	for i := range disks {
-		d := &disks[i]
-		if d.TotalBytes == 0 && d.Error == "" { // the setting is for all directories, so those that have failed take their part with them
-			d.TotalBytes = b.CapacityBytes / int64(len(b.LogDirs)) * int64(len(d.Paths))
+	for _, from := range b.Disks() {
+		d := Disk{TotalBytes: from.Total, UsedBytes: from.Used}
+		for _, i := range from.Dirs {
+			dir := &b.LogDirs[i]
+			d.Paths, d.GrowthPerDay, d.Error = append(d.Paths, dir.Path), d.GrowthPerDay+dir.GrowthPerDay, dir.Error
 		}
 		if d.TotalBytes > 0 && d.GrowthPerDay > 0 {
 			days := float64(max(d.TotalBytes-d.UsedBytes, 0)) / float64(d.GrowthPerDay)
 			d.FullInSeconds = new(int64(min(days*day.Seconds(), farthest.Seconds())))
 		}
+		disks = append(disks, d)
 	}
 	return disks
 }
@@ -111,8 +98,5 @@ func (d *Disk) FillsUp() bool {
 
 // Percent returns how full the disk is, 0 if its size is unknown.
 func (d *Disk) Percent() int {
-	if d.TotalBytes == 0 {
-		return 0
-	}
-	return int(100*float64(d.UsedBytes)/float64(d.TotalBytes) + 0.5)
+	return int(disk.Space{Total: d.TotalBytes, Used: d.UsedBytes}.Percent())
 }

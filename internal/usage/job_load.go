@@ -2,7 +2,6 @@ package usage
 
 import (
 	"errors"
-	"slices"
 
 	"baton/internal/job"
 	"baton/partition"
@@ -21,14 +20,12 @@ func (h *History) JobLoad(a Answer, capacity int64) (*job.Load, error) {
 		dirs[i], logs = b.dirs[i].LogDir, logs+len(a.Dirs[i].Logs)
 		l.ReportsFree = l.ReportsFree || dirs[i].TotalBytes > 0
 	}
-	for _, d := range Disks(&snapshot.Broker{LogDirs: dirs, CapacityBytes: capacity}) {
-		disk := job.Disk{Total: d.TotalBytes, Used: d.UsedBytes}
-		for i := range dirs {
-			if slices.Contains(d.Paths, dirs[i].Path) {
-				disk.Dirs = append(disk.Dirs, job.Dir{Path: dirs[i].Path, Bytes: dirs[i].LogBytes})
-			}
+	for _, d := range (&snapshot.Broker{LogDirs: dirs, CapacityBytes: capacity}).Disks() {
+		disk := job.Disk{Total: d.Total, Used: d.Used}
+		for _, i := range d.Dirs {
+			disk.Dirs = append(disk.Dirs, job.Dir{Path: dirs[i].Path, Bytes: dirs[i].LogBytes})
 		}
-		if d.Error == "" {
+		if !d.Failed {
 			l.Disks = append(l.Disks, disk)
 		}
 	}
