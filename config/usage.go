@@ -35,7 +35,8 @@ func usageSpecs() []spec {
 			func(c *Config) *time.Duration { return &c.LoadInterval }, parseLoadInterval, formatMillis, reload),
 		{key: "broker.disk.capacity", reload: true,
 			doc: "Size of all disks of a broker before Kafka 3.3, which does not report it: 4TB for all brokers, or by id, such as " +
-				"1-10=4TB,11=8TB. Without it, such disks count as equal, have no forecast, and proposals do not check their space.",
+				"1-10=4TB,11=8TB. Without it, such disks count as equal, have no forecast, and proposals do not check their space. " +
+				"For later brokers, it says whether log directories with equal figures are one disk or several.",
 			parse: func(c *Config, v string) (err error) {
 				c.capacityText = v
 				c.capacities, err = parseCapacities(v)

@@ -120,7 +120,7 @@ type Broker struct {
 	LogDirs []LogDir `json:"logDirs,omitempty"`
 	// Why it has not reported its sizes in the last round, and what to do about it.
 	LoadError string `json:"loadError,omitempty"`
-	// The size of all its disks by Baton's configuration. It applies if `logDirs` have no `totalBytes`.
+	// The size of all its disks by Baton's configuration. If `logDirs` have `totalBytes`, it only says how many equal ones are disks.
 	CapacityBytes int64 `json:"capacityBytes,omitempty"`
 	// Its leader.replication.throttled.rate and follower.replication.throttled.rate, by the name of the setting.
 	Throttles map[string]string `json:"throttles,omitempty"`

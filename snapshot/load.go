@@ -34,20 +34,22 @@ type Leftover struct {
 // LogDir is a log directory of a broker.
 type LogDir struct {
 	Path string `json:"path"` // as in log.dirs
-	// The size of its file system; absent before Kafka 3.3. Directories of a broker with equal figures are on one file system.
+	// The size of its file system; absent before Kafka 3.3. Directories on one file system have equal figures, but so may equal disks.
 	TotalBytes  int64  `json:"totalBytes,omitempty"`
 	UsableBytes int64  `json:"usableBytes,omitempty"` // the free space of its file system, if `totalBytes` is known
 	Error       string `json:"error,omitempty"`       // why the broker cannot use it
 	LogBytes    int64  `json:"logBytes,omitempty"`    // of all its logs
 	// The bytes that its logs gain in a day, by a straight line through the last day, without copies of replicas; absent in the first hour.
 	GrowthPerDay int64 `json:"growthPerDay,omitempty"`
+	// Directories of a broker with different numbers have had different figures, so they are on different file systems.
+	FileSystem int `json:"fileSystem,omitempty"`
 }
 
 // Disks returns the disks of a broker, none if it has not reported its directories.
 func (b *Broker) Disks() []disk.Disk {
 	dirs := make([]disk.Dir, len(b.LogDirs))
 	for i, d := range b.LogDirs {
-		dirs[i] = disk.Dir{Total: d.TotalBytes, Usable: d.UsableBytes, Logs: d.LogBytes, Failed: d.Error != ""}
+		dirs[i] = disk.Dir{Total: d.TotalBytes, Usable: d.UsableBytes, Logs: d.LogBytes, Failed: d.Error != "", FileSystem: d.FileSystem}
 	}
 	return disk.Group(dirs, b.CapacityBytes)
 }

@@ -208,6 +208,13 @@ func (m *model) notes() []string {
 		out = append(out, fmt.Sprintf("The capacity of %s is unknown, so free space is not checked there, and all disks count as equal. "+
 			"Set broker.disk.capacity.", brokerList(ids)))
 	}
+	assumed := func(b *broker) bool {
+		return b.receives && slices.ContainsFunc(b.disks, func(v volume) bool { return v.Assumed })
+	}
+	if ids := m.ids(assumed); len(ids) > 0 {
+		out = append(out, fmt.Sprintf("The equal, nearly empty log directories of %s count as separate disks. If they share one, "+
+			"set broker.disk.capacity.", brokerList(ids)))
+	}
 	if len(m.racks) == 0 && len(m.ids(func(b *broker) bool { return b.info != nil && b.role != leaver && b.rackName != "" })) > 0 {
 		out = append(out, "Racks are ignored, because only some brokers have one.")
 	}

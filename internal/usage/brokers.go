@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/units"
+	"baton/internal/disk"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -13,12 +13,8 @@ import (
 // Denied is the error of a broker that does not allow DescribeLogDirs. Before Kafka 3.2, it answers with no directories and no error.
 const Denied = "it does not allow Baton Describe on the cluster; `controller check` prints the command that grants it"
 
-const (
-	// maxDirs is the most log directories of a broker. An answer with more counts as invalid, so that the metrics stay bounded.
-	maxDirs = 256
-	// sameSpace is how much may be written to a file system while a broker reads its free space for one directory after the other.
-	sameSpace = 16 * units.MB
-)
+// maxDirs is the most log directories of a broker. An answer with more counts as invalid, so that the metrics stay bounded.
+const maxDirs = 256
 
 // broker is the last valid answer of a broker, without its replicas.
 type broker struct {
@@ -69,11 +65,14 @@ func (b *broker) next(a Answer) *broker {
 	}
 	for i, dir := range a.Dirs {
 		var d directory
-		if j := slices.IndexFunc(b.dirs, func(old directory) bool { return old.Path == dir.Path }); j >= 0 && dir.Err == "" {
-			d = b.dirs[j]
+		if old := b.dir(dir.Path); old != nil && dir.Err == "" {
+			d = *old
 		}
 		d.LogDir = snapshot.LogDir{Path: dir.Path, Error: dir.Err}
-		d.TotalBytes, d.UsableBytes = out.space(dir)
+		if dir.TotalBytes > 0 && dir.UsableBytes >= 0 {
+			d.TotalBytes, d.UsableBytes = dir.TotalBytes, min(dir.UsableBytes, dir.TotalBytes)
+		}
+		d.FileSystem = out.fileSystemOf(&d, b)
 		for _, l := range dir.Logs {
 			if d.LogBytes += l.Size; !l.Future {
 				continue
@@ -89,18 +88,34 @@ func (b *broker) next(a Answer) *broker {
 	return out
 }
 
-// space returns the figures of a directory's file system. Directories on one file system get equal ones, by which readers recognize it.
-func (b *broker) space(dir Dir) (total, usable int64) {
-	if dir.TotalBytes <= 0 || dir.UsableBytes < 0 {
-		return 0, 0
+func (b *broker) dir(path string) *directory {
+	if i := slices.IndexFunc(b.dirs, func(d directory) bool { return d.Path == path }); i >= 0 {
+		return &b.dirs[i]
 	}
+	return nil
+}
+
+// fileSystemOf numbers the file system of the next directory of an answer. Directories that have differed stay apart, until their free
+// space changes together: a large deletion between two readings makes one file system differ from itself.
+func (b *broker) fileSystemOf(d *directory, before *broker) int {
+	alike := func(x, y *directory) bool {
+		return disk.Alike(disk.Dir{Total: x.TotalBytes, Usable: x.UsableBytes}, disk.Dir{Total: y.TotalBytes, Usable: y.UsableBytes})
+	}
+	if d.TotalBytes == 0 {
+		return 0
+	}
+	was := before.dir(d.Path)
 	for i := range b.dirs {
-		d := &b.dirs[i]
-		if d.TotalBytes == dir.TotalBytes && max(d.UsableBytes-dir.UsableBytes, dir.UsableBytes-d.UsableBytes) <= sameSpace {
-			return d.TotalBytes, d.UsableBytes
+		other := &b.dirs[i]
+		if !alike(d, other) {
+			continue
+		}
+		otherWas := before.dir(other.Path)
+		if was == nil || otherWas == nil || was.FileSystem == otherWas.FileSystem || alike(was, otherWas) && !alike(was, d) {
+			return other.FileSystem
 		}
 	}
-	return dir.TotalBytes, min(dir.UsableBytes, dir.TotalBytes)
+	return len(b.dirs)
 }
 
 // endRound computes the forecasts, after the growth of all logs was added.

@@ -26,6 +26,11 @@ func (h *History) FillBrokers(d *snapshot.Document, capacity func(broker int32) 
 		b := &d.Brokers[i]
 		b.LogDirs, b.LoadError, _ = h.Broker(b.ID)
 		b.CapacityBytes = capacity(b.ID)
+		for _, disk := range b.Disks() { // the broker has read the figures of one file system at different moments
+			for _, dir := range disk.Dirs {
+				b.LogDirs[dir].UsableBytes = b.LogDirs[disk.Dirs[0]].UsableBytes
+			}
+		}
 	}
 }
 

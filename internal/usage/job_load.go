@@ -1,6 +1,7 @@
 package usage
 
 import (
+	"cmp"
 	"errors"
 
 	"baton/internal/job"
@@ -11,7 +12,8 @@ import (
 // JobLoad returns what a job needs of one answer, with the traffic that the history knows. capacity is the configured size of the broker's
 // disks, or 0.
 func (h *History) JobLoad(a Answer, capacity int64) (*job.Load, error) {
-	b := (*broker)(nil).next(a)
+	h = cmp.Or(h, &History{})
+	b := h.brokers[a.Broker].next(a)
 	if !b.current {
 		return nil, errors.New(b.err)
 	}
@@ -42,9 +44,6 @@ func (h *History) JobLoad(a Answer, capacity int64) (*job.Load, error) {
 
 // recentTraffic returns the bytes that a partition gets in a second, as the mean of five minutes. It is 0 if that is unknown.
 func (h *History) recentTraffic(id partition.ID) int64 {
-	if h == nil {
-		return 0
-	}
 	if at := h.find(h.partsOf(id.Topic), id.Number); at >= 0 {
 		return int64(h.parts[at].recent + 0.5)
 	}

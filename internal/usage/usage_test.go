@@ -288,3 +288,19 @@ func BenchmarkRound100000(b *testing.B) {
 		h.Next(start.Add(time.Minute), answers)
 	}
 }
+
+func TestDirectoriesThatHaveDifferedStayApart(t *testing.T) {
+	var h *History
+	for i, c := range []struct {
+		a, b  int64 // free GB
+		disks int
+	}{{500, 500, 1}, {500, 499, 2}, {499, 499, 2}, {499, 499, 2}, {498, 498, 1}} {
+		a := Answer{Broker: 1, At: start.Add(time.Duration(i) * time.Minute), Dirs: []Dir{
+			{Path: "/a", TotalBytes: units.TB, UsableBytes: c.a * units.GB}, {Path: "/b", TotalBytes: units.TB, UsableBytes: c.b * units.GB}}}
+		ofJob, err := h.JobLoad(a, 0)
+		h = h.Next(a.At, []Answer{a})
+		if disks := Disks(document(h, 1).Broker(1)); err != nil || len(disks) != c.disks || len(ofJob.Disks) != c.disks {
+			t.Errorf("round %d: %+v, and for a job %+v, %v", i, disks, ofJob, err)
+		}
+	}
+}
