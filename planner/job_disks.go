@@ -66,6 +66,7 @@ type brokerDisks struct {
 
 	arrived []arrivedCopy         // the copies that have ended after load was requested
 	deleted []deletedLogs         // only if the broker does not report its free space
+	behind  []job.Reserved        // what the replicas in load still lack that are catching up, without the copies of the job
 	cleared map[partition.ID]bool // the leftover logs in load whose deletion was requested
 
 	refusal      string // why it has refused AlterReplicaLogDirs
@@ -153,6 +154,24 @@ func (js *jobs) logDirsRead(e LogDirsRead) {
 	}
 	x.load, x.loadAt, x.failure, x.cleared = e.Load, x.askedAt, "", nil
 	x.arrived = slices.DeleteFunc(x.arrived, func(c arrivedCopy) bool { return c.at < x.loadAt })
+	x.behind = js.catchingUp(e.Broker, e.Load)
+}
+
+// catchingUp returns by how much each directory of a broker grows until its replicas are in sync, without the copies of the job.
+func (js *jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
+	byDir := map[string]int64{}
+	for id, l := range load.Logs {
+		if l.Size >= l.Largest || js.run != nil && js.run.byID[id] != nil && !slices.Contains(js.run.byID[id].Before, broker) {
+			continue
+		}
+		if p := js.m.image.Partition(id); p != nil && slices.Contains(p.Assignment.Replicas, broker) && !p.State.ISR.Has(broker) {
+			byDir[l.Dir] += l.Largest - l.Size
+		}
+	}
+	for _, dir := range sortedKeys(byDir) {
+		out = append(out, job.Reserved{Dir: dir, Bytes: byDir[dir]})
+	}
+	return out
 }
 
 // keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them.
@@ -177,7 +196,7 @@ func (x *brokerDisks) undeleted(now Millis) (out []job.Reserved) {
 // reserved returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size.
 func (js *jobs) reserved(broker int32) []job.Reserved {
 	x, r := js.disks[broker], js.run
-	out := x.undeleted(js.m.now)
+	out := append(x.undeleted(js.m.now), x.behind...)
 	rest := func(id partition.ID, whole job.Reserved) {
 		if l, ok := x.load.Logs[id]; ok {
 			whole = job.Reserved{Dir: l.Dir, Bytes: max(whole.Bytes-l.Size, 0)}

@@ -444,7 +444,7 @@ func (w *jobWorld) logDirs(q planner.LogDirsRequest) planner.Event {
 		load.Disks = append(load.Disks, d)
 	}
 	for id, l := range b.logs {
-		load.Logs[id] = job.Log{Dir: l.Dir, Size: l.Size, Future: l.Future, Traffic: w.traffic[id]}
+		load.Logs[id] = job.Log{Dir: l.Dir, Size: l.Size, Future: l.Future, Traffic: w.traffic[id], Largest: w.sizes[id]}
 	}
 	return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: load}
 }

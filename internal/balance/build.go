@@ -197,17 +197,26 @@ func (m *model) addPartitions() error {
 	return nil
 }
 
+// addReplicas counts each replica of a partition with the size that it has or will have.
 func (m *model) addReplicas(p *part) {
 	for i, id := range p.info.Replicas {
 		b := m.broker(id)
 		r := replica{broker: b.index, size: p.info.Size(i), disk: b.diskWith(p.info.Dir(i)),
 			inSync: slices.Contains(p.info.ISR, id) && !slices.Contains(p.info.Offline, id)}
-		if r.size == snapshot.UnknownSize {
-			r.size = p.size
+		measured := max(r.size, 0)
+		switch unknown := r.size == snapshot.UnknownSize; {
+		case slices.Contains(p.info.FailedDirs, id): // it takes no room on the disks that work
+			r.size = measured
+		case unknown && r.inSync:
+			r.size, measured = p.size, p.size
+		case unknown:
+			r.size, r.disk = p.size, b.diskFor(p.size)
+		case !r.inSync: // it is catching up
+			r.size = max(r.size, p.size)
 		}
 		p.before[i], p.now[i] = r, r
 		m.account(p, r, 1)
-		b.disks[r.disk].discount(r.size)
+		b.disks[r.disk].discount(measured)
 	}
 }
 

@@ -39,6 +39,7 @@ type Log struct {
 	Dir     string
 	Size    int64
 	Traffic int64 // the bytes that are written to the partition in a second
+	Largest int64 // the size of the partition's largest log in the last round of all brokers
 	Future  bool  // the broker is moving it to another of its directories
 }
 

@@ -35,17 +35,25 @@ func (h *History) JobLoad(a Answer, capacity int64) (*job.Load, error) {
 	for _, dir := range a.Dirs {
 		for _, log := range dir.Logs {
 			if _, moves := b.futures[log.ID]; !log.Future {
-				l.Logs[log.ID] = job.Log{Dir: dir.Path, Size: log.Size, Traffic: h.recentTraffic(log.ID), Future: moves}
+				traffic, largest := h.partitionLoad(log.ID)
+				l.Logs[log.ID] = job.Log{Dir: dir.Path, Size: log.Size, Traffic: traffic, Largest: largest, Future: moves}
 			}
 		}
 	}
 	return l, nil
 }
 
-// recentTraffic returns the bytes that a partition gets in a second, as the mean of five minutes. It is 0 if that is unknown.
-func (h *History) recentTraffic(id partition.ID) int64 {
-	if at := h.find(h.partsOf(id.Topic), id.Number); at >= 0 {
-		return int64(h.parts[at].recent + 0.5)
+// partitionLoad returns the bytes that a partition gets in a second, as the mean of five minutes, and the size of its largest log on a
+// broker that answers. They are 0 if they are unknown.
+func (h *History) partitionLoad(id partition.ID) (traffic, largest int64) {
+	at := h.find(h.partsOf(id.Topic), id.Number)
+	if at < 0 {
+		return 0, 0
 	}
-	return 0
+	for _, r := range h.replicasOf(at) {
+		if h.brokers[r.broker].current {
+			largest = max(largest, r.size())
+		}
+	}
+	return int64(h.parts[at].recent + 0.5), largest
 }

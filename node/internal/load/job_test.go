@@ -19,7 +19,7 @@ func TestDescribeForAJob(t *testing.T) {
 				t.Fatalf("broker %d: %+v, %v", i+1, l, err)
 			}
 			for id, log := range l.Logs {
-				if log.Traffic == 0 || !l.HasDir(log.Dir) {
+				if log.Traffic == 0 || log.Largest == 0 || !l.HasDir(log.Dir) {
 					t.Errorf("%v: %+v", id, log)
 				}
 			}
