@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -17,6 +18,9 @@ const (
 	changesPath = "/config/changes"
 	// configDelay is the longest time that real brokers have needed to apply a change.
 	configDelay = 600 * ms
+	// Notifications stay for changesKept. After each change, a real broker reads all of them for their age, and needs perChange for each.
+	changesKept = 15 * time.Minute
+	perChange   = 1500 * time.Microsecond
 )
 
 // readConfigs reads all entities. It returns the newest notification that they reflect.
@@ -77,14 +81,27 @@ func (s *session) followChanges(done string) {
 			}
 		}
 		if err == nil {
+			s.purge(changes)
 			select {
 			case <-changed:
 			case <-s.p.ctx.Done():
 			}
 		}
-		if !s.p.sleep(configDelay) {
+		if !s.p.sleep(max(configDelay, time.Duration(len(changes))*perChange)) {
 			return
 		}
+	}
+}
+
+// purge deletes the expired notifications, which come first. After an error, the next change leads to another attempt.
+func (s *session) purge(changes []string) {
+	for _, name := range changes {
+		path := s.path(changesPath + "/" + name)
+		exists, stat, err := s.conn.Exists(path)
+		if err != nil || exists && time.Since(time.UnixMilli(stat.Ctime)) <= changesKept {
+			return
+		}
+		_ = s.conn.Delete(path, -1) // another broker may have been first
 	}
 }
 

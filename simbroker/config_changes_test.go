@@ -55,6 +55,21 @@ func TestThrottlesComeFromZooKeeper(t *testing.T) {
 			e.configure("topics/t", replicas, "")
 			e.notify("topics/t")
 			want("without the entry", 0)
+
+			for range 2_000 {
+				e.notify("clients/other")
+			}
+			time.Sleep(time.Minute)
+			e.configure("topics/t", replicas, "0:1")
+			e.notify("topics/t")
+			want("behind many notifications", 0)
+			want("after reading them", 7)
+			time.Sleep(15 * time.Minute)
+			e.notify("topics/t")
+			time.Sleep(time.Minute)
+			if left, _, err := e.conn.Children("/config/changes"); len(left) != 1 {
+				e.Errorf("%s: %d notifications are left, %v", release, len(left), err)
+			}
 		})
 	}
 }
