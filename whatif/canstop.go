@@ -158,7 +158,8 @@ func (v *Verdict) addEffects(r *Result) {
 		{UnderMinISR, "would be under min.insync.replicas: writes with acks=all would fail"},
 		{Thinner, "are under min.insync.replicas already, and would lose another in-sync replica"},
 	}
-	single := Reason{Text: "would go offline: their only replica is on this broker", Accept: AcceptSingleReplica}
+	single := Reason{Text: "would go offline: their only replica is on this broker", Accept: AcceptSingleReplica,
+		First: "add a replica with `controller replication-factor TOPIC 2`"}
 	accepted := Reason{Text: "would be offline or reject acks=all until the broker is online again (accepted)"}
 	handled := map[partition.ID]bool{} // counted in accepted or single
 	for i := range r.Changes {

@@ -89,3 +89,13 @@ func TestPlansNameTheJob(t *testing.T) {
 		wantText(t, failure.Job, want.fail)
 	}
 }
+
+func TestCanStopAdvisesASecondReplica(t *testing.T) {
+	d := emptying(job.Ended)
+	d.Topics[0].Partitions = []snapshot.Partition{led([]int32{1}, []int32{1})}
+	v, err := CanStopAccepting(d, 1, Accept{})
+	if err != nil || len(v.Reasons) == 0 {
+		t.Fatalf("%+v, %v", v, err)
+	}
+	wantText(t, v.Reasons[0].First, "controller replication-factor")
+}
