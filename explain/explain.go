@@ -368,6 +368,9 @@ func (e *Explanation) suspected() string {
 // comparing describes why no leader is elected although in-sync replicas are online.
 func (e *Explanation) comparing(lost bool) string {
 	text := fmt.Sprintf("offline: all in-sync replicas %v have restarted, so the replicas' logs are compared first", e.ISR)
+	if len(e.ids(func(r *Replica) bool { return r.InISR && r.Live() })) == 0 {
+		text = fmt.Sprintf("offline: the in-sync replicas %v are forgotten, so the other replicas' logs are compared first", e.ISR)
+	}
 	if lost {
 		text = fmt.Sprintf("offline: the in-sync replicas %v have lost records, and other replicas may lack some, too", e.ISR)
 	}
@@ -391,6 +394,8 @@ func WhyWait(r *snapshot.Rescue) string {
 	case r.AfterLoss:
 		return "the wait is the long one (log.comparison.wait.ms), because a log in this cluster has lost records, as after a power " +
 			"failure: any online replica may lack records, too, and brokers need minutes to recover their logs"
+	case r.MayLackRecords:
+		return "the wait is the long one (log.comparison.wait.ms), because nothing shows that an online replica has all records"
 	case slices.ContainsFunc(r.Measured, func(m snapshot.MeasuredReplica) bool { return m.Silent != "" }):
 		return "an online broker has not reported its log yet, and gets a minute for that"
 	}

@@ -67,7 +67,7 @@ func (lc *logComparisons) decideByLogs(id partition.ID, p *cluster.Partition, in
 		out := lc.leadByLogs(in, d.Leader, partition.Unclean)
 		out.uncleanRule = says
 		return out
-	case d.LossAccepted:
+	case d.LossAccepted, lc.replacesForgotten(id, p):
 		out := lc.leadByLogs(in, d.Leader, partition.Unclean)
 		out.uncleanRule = ruleText(true, "controller forget-broker")
 		return out
@@ -105,9 +105,13 @@ func (lc *logComparisons) lastAnswer(p *cluster.Partition, c *comparison, b int3
 }
 
 // unmeasuredLeader returns the replica that Kafka's controller would elect among the online in-sync replicas whose logs are unknown.
+// If those are forgotten and no log is known, it is the first online replica, as in an unclean election of Kafka.
 func (lc *logComparisons) unmeasuredLeader(id partition.ID, p *cluster.Partition, in partition.Input, all []recovery.Replica) *int32 {
 	if p.State.LostRecords || pending(all) || !lc.hasUnanswered(p, all) {
 		return nil
+	}
+	if lc.replacesForgotten(id, p) && !slices.ContainsFunc(all, func(h recovery.Replica) bool { return h.Log != nil }) {
+		in.Current.ISR = in.Replicas
 	}
 	b := lc.kafkasLeader(id, p, in, func(b int32) bool {
 		return slices.ContainsFunc(all, func(h recovery.Replica) bool { return h.ID == b && h.Log == nil })
@@ -250,14 +254,13 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 // had committed with them. A controlled shutdown makes no difference, because a UPS requests one when the power is about to fail.
 //
 // The target of a reassignment has not had all records yet. A failed log directory stays offline until an operator restarts the broker.
+// If all in-sync replicas are forgotten, any other one may have the most records.
 func (lc *logComparisons) mayHaveMore(id partition.ID, p *cluster.Partition, b int32) bool {
 	switch {
 	case slices.Contains(p.FailedDirBrokers(), b):
 		return false
-	case p.State.ISR.Has(b):
+	case p.State.ISR.Has(b), lc.replacesForgotten(id, p):
 		return true
-	case lc.replacesForgotten(id, p):
-		return lc.mayBeNextBest(id, p, b)
 	case slices.Contains(p.Assignment.Adding, b):
 		return false
 	}

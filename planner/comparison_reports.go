@@ -78,6 +78,15 @@ func (lc *logComparisons) noLeaderYet(id partition.ID, p *cluster.Partition, c *
 	}
 }
 
+// noteLapsedAcceptance tells the operator if an election after forget-broker stops. The replica that has stopped may return with fewer
+// records than the operator has counted on.
+func (lc *logComparisons) noteLapsedAcceptance(id partition.ID, p *cluster.Partition, c *comparison) {
+	if !c.paused && len(p.State.ISR) > 0 && len(p.State.ISR.Filter(lc.m.image.Forgotten)) == len(p.State.ISR) {
+		lc.m.note(Note{Kind: NoteAlarm, Partition: id, Broker: -1, Offline: true, Text: fmt.Sprintf("%v gets no leader, because a replica has "+
+			"stopped since the loss was accepted. Accept it again: controller forget-broker %d", id, p.State.ISR[0])})
+	}
+}
+
 // noteAwaited reports which brokers partitions wait for, when these have changed.
 func (lc *logComparisons) noteAwaited() {
 	a := &lc.awaiting
@@ -95,7 +104,7 @@ func (lc *logComparisons) noteAwaited() {
 	}
 	if text := strings.Join(who, ", and for "); text != "" && text != a.noted {
 		lc.m.note(Note{Kind: NoteRescue, Broker: -1, Text: fmt.Sprintf("elections wait for %s, which may have more records, for at most %d s: "+
-			"all in-sync replicas of these partitions have restarted", text, (a.until-lc.m.now+999)/1000)})
+			"no in-sync replica of these partitions has kept running", text, (a.until-lc.m.now+999)/1000)})
 		a.noted = text
 	}
 	a.until, a.offline, a.unanswered = 0, nil, nil
@@ -226,7 +235,7 @@ func (lc *logComparisons) memory(id partition.ID, p *cluster.Partition) (RescueM
 		return RescueMemory{}, false
 	}
 	return RescueMemory{Number: id.Number, Until: c.waitUntil, Live: c.live(p.VisibleAssignment().Replicas), At: c.measuredAt,
-		Why: c.reason, Comparing: true, AfterLoss: lc.m.brokerHistory.lossSeen()}, true
+		Why: c.reason, Comparing: true, AfterLoss: lc.m.brokerHistory.lossSeen(), MayLackRecords: len(c.mayHaveMissing) > 0}, true
 }
 
 // comparisonFindings is what the last decision on a partition has found; see comparison.

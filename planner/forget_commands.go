@@ -212,7 +212,7 @@ func (fc *forgetCommands) assess(s *Stake, p *cluster.Partition, broker int32) {
 	case compared:
 		s.WaitsFor = isr.Set(found.waitsFor).Filter(offline)
 	case s.Risk == OnlyInSync && slices.ContainsFunc(replicas, func(b int32) bool { return m.image.EligibleForISR(p, b) }):
-		s.WaitsFor = replicas.Filter(func(b int32) bool { return offline(b) && m.logComparisons.mayBeNextBest(id, p, b) })
+		s.WaitsFor = replicas.Filter(func(b int32) bool { return offline(b) && !slices.Contains(p.FailedDirBrokers(), b) })
 	case len(inSync) == 0 && s.Risk == LastRecords: // the in-sync replicas are on other forgotten brokers
 		s.WaitsFor = p.State.ISR
 	case len(inSync.Filter(offline)) == len(inSync):

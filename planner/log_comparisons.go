@@ -112,6 +112,12 @@ func (lc *logComparisons) comparesLogs(p *cluster.Partition, in partition.Input,
 	return ElectsByLogs(replicas, p.State.Leader, next.Leader, why, lc.m.image.Restarted(p, next.Leader))
 }
 
+// replacesForgotten reports whether an operator has forgotten all in-sync replicas of a partition, so that another one has to lead. The
+// operator has given up only the records that no other replica has, so this election waits for offline replicas, too.
+func (lc *logComparisons) replacesForgotten(id partition.ID, p *cluster.Partition) bool {
+	return p.State.Leader == isr.NoLeader && lc.m.forgottenBrokers.allowsUnclean(id, p)
+}
+
 // ElectsByLogs reports whether the replicas' logs decide an election that would otherwise replace one leader by the next: the partition was offline, or
 // the next leader has restarted since the ISR was written.
 func ElectsByLogs(replicas int, leader, next int32, why partition.Strategy, restarted bool) bool {
@@ -169,6 +175,7 @@ func (lc *logComparisons) pauseComparison(id partition.ID, p *cluster.Partition)
 	if p.State.Leader != isr.NoLeader {
 		lc.forgetComparison(id)
 	} else if c := lc.m.work.of(id).comparison; c != nil {
+		lc.noteLapsedAcceptance(id, p, c)
 		c.paused, c.waitUntil, c.decideAt = true, 0, never
 		lc.checking.Remove(p.Slot())
 	}

@@ -72,6 +72,8 @@ type RescueMemory struct {
 	Comparing bool
 	// AfterLoss: some log in the cluster has lost records, so the wait is the long one.
 	AfterLoss bool
+	// MayLackRecords: nothing shows that an online replica has all records, which also makes the wait the long one.
+	MayLackRecords bool
 }
 
 // LostLeader is the last leader of a partition that went offline under this claim.

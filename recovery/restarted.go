@@ -123,8 +123,6 @@ func (r RestartedPartition) Decide() Decision {
 		out.Waits, out.Why = awaited, fmt.Sprintf("%s may come back with more records", phrase.IDs(awaited))
 	case intact:
 		out.Leader, out.Why = best.ID, "no other replica has more records"
-	case r.isrIsWrittenOff() && len(mayReturn) > 0 && !r.TimeUp && r.hasEmptyLog() && !r.hasAllCommitted(best):
-		out.Waits, out.Why = mayReturn, fmt.Sprintf("an online replica may be on a new disk, and %s may have its records", phrase.IDs(mayReturn))
 	case r.isrIsWrittenOff():
 		out.Leader, out.Why = best.ID, "controller forget-broker"
 	case len(missing) > 0 && !r.TimeUp && len(out.Damaged) == 0:
@@ -150,10 +148,6 @@ func (r RestartedPartition) Decide() Decision {
 func (r RestartedPartition) isrIsWrittenOff() bool {
 	inSync := r.replicaIDs(func(h Replica) bool { return h.InSync })
 	return len(inSync) > 0 && len(inSync) == len(r.replicaIDs(func(h Replica) bool { return h.InSync && h.WrittenOff }))
-}
-
-func (r RestartedPartition) hasEmptyLog() bool {
-	return slices.ContainsFunc(r.Holders, func(h Replica) bool { return h.Log != nil && h.Log.End == 0 })
 }
 
 // findMissing finds out whether the known logs lack records, and which replicas may have them.

@@ -28,6 +28,8 @@ type Rescue struct {
 	Comparing bool `json:"comparing,omitempty"`
 	// Some log in the cluster has lost records, so the election waits for log.comparison.wait.ms.
 	AfterLoss bool `json:"afterLoss,omitempty"`
+	// Nothing shows that an online replica has all records, which also makes the wait the long one.
+	MayLackRecords bool `json:"mayLackRecords,omitempty"`
 }
 
 // MeasuredReplica is the log of an online replica, or why it could not be measured.
@@ -75,7 +77,7 @@ func (s *Static) strategy(topic string, topicUnset bool) *Setting[string] {
 }
 
 func makeRecovery(r planner.RescueMemory, at func(planner.Millis) time.Time) *Rescue {
-	out := &Rescue{Why: r.Why, Comparing: r.Comparing, AfterLoss: r.AfterLoss}
+	out := &Rescue{Why: r.Why, Comparing: r.Comparing, AfterLoss: r.AfterLoss, MayLackRecords: r.MayLackRecords}
 	if r.Until > 0 {
 		out.Until = at(r.Until)
 	}
