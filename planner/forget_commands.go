@@ -159,7 +159,8 @@ func (fc *forgetCommands) plan(broker int32) ForgetPlan {
 			continue
 		}
 		out.Replicas++
-		if a := im.Partition(id).Assignment; a.Reassigning() && slices.Contains(a.TargetReplicas(), broker) {
+		a := im.Partition(id).Assignment
+		if a.Reassigning() && slices.Contains(a.TargetReplicas(), broker) && !fc.m.reassignments.endsByItself(id) {
 			out.Targets = append(out.Targets, id)
 		}
 	}

@@ -180,7 +180,7 @@ func (rs *reassignments) orphanRemovals(id partition.ID) {
 }
 
 // removeReplicas requests the deletion of replicas that a partition does not need any more: the removed ones once a reassignment is settled, and
-// those that are not in the assignment. It is called when leader and ISR need no change, and when the partition has lost its leader. A job
+// those that are not in the assignment. It is called when leader and ISR need no change, and after a new leader epoch of a reassignment. A job
 // decides itself how its steps end if a broker stays offline.
 func (rs *reassignments) removeReplicas(id partition.ID, p *cluster.Partition, ofJob bool) {
 	settled := p.Assignment.TargetReached(p.State.LeaderAndISR) && rs.m.image.HasLeader(p)
@@ -265,10 +265,10 @@ func (rs *reassignments) replicaDeleted(x *replicaRemoval, r replica, code int16
 }
 
 // removalsDone reports whether a settled reassignment can end: online brokers have deleted their replicas, or took too long. Offline brokers are
-// asked when they register again.
+// asked when they register again. While no replica of the target has answered, the removed ones may be all that is left of the partition.
 func (rs *reassignments) removalsDone(id partition.ID, p *cluster.Partition) bool {
 	d := rs.m.work.of(id).removals
-	if d == nil || !d.settled {
+	if d == nil || !d.settled || len(p.Assignment.Removing) > 0 && !p.State.ISR.Any(func(b int32) bool { return rs.hasAnswered(p, b) }) {
 		return false
 	}
 	for _, b := range p.Assignment.Removing {

@@ -20,11 +20,13 @@ import (
 // gone offline.
 const stayingWait Millis = waits.StayingReplicasMS
 
-// stayingHaveAnswered reports whether all in-sync replicas have accepted the current leader epoch.
+// hasAnswered reports whether a replica has accepted the current leader epoch.
+func (rs *reassignments) hasAnswered(p *cluster.Partition, b int32) bool {
+	return rs.m.image.EligibleForISR(p, b) && rs.m.outbox.HasAccepted(b, p.Slot())
+}
+
 func (rs *reassignments) stayingHaveAnswered(p *cluster.Partition) bool {
-	return !p.State.ISR.Any(func(b int32) bool {
-		return !rs.m.image.EligibleForISR(p, b) || !rs.m.outbox.HasAccepted(b, p.Slot())
-	})
+	return !p.State.ISR.Any(func(b int32) bool { return !rs.hasAnswered(p, b) })
 }
 
 // brokerAnswered has the partitions decided again whose replicas can be deleted now.
@@ -52,6 +54,12 @@ func (rs *reassignments) awaitTarget(id partition.ID, p *cluster.Partition, d *r
 	}
 }
 
+// endsByItself reports whether a reassignment waits for such a broker.
+func (rs *reassignments) endsByItself(id partition.ID) bool {
+	d := rs.m.work.of(id).removals
+	return d != nil && d.endsAt != 0
+}
+
 // endWithoutOffline returns the replicas with which such a reassignment ends, nil until that wait is over.
 func (rs *reassignments) endWithoutOffline(id partition.ID, p *cluster.Partition) []int32 {
 	d := rs.m.work.of(id).removals
@@ -59,12 +67,18 @@ func (rs *reassignments) endWithoutOffline(id partition.ID, p *cluster.Partition
 		return nil
 	}
 	target := p.Assignment.TargetReplicas()
-	inSync := func(replicas isr.Set) isr.Set { return replicas.Filter(p.State.ISR.Has) }
-	missing := min(len(target), len(inSync(p.Assignment.OriginReplicas()))) - len(inSync(target))
+	if len(p.State.ISR.Filter(isr.Set(target).Has))+len(rs.offlineTarget(p)) < len(target) {
+		return nil // an online replica of the target still catches up
+	}
+	online := func(replicas isr.Set) isr.Set {
+		return replicas.Filter(func(b int32) bool { return rs.m.image.EligibleForISR(p, b) })
+	}
+	missing := min(len(target), len(online(p.Assignment.OriginReplicas()))) - len(online(target))
 	if missing <= 0 {
 		return target
 	}
-	kept := inSync(p.Assignment.Removing)[:missing]
+	removed := online(p.Assignment.Removing)
+	kept := slices.Concat(removed.Filter(p.State.ISR.Has), removed.Filter(func(b int32) bool { return !p.State.ISR.Has(b) }))[:missing]
 	rs.m.note(Note{Kind: NoteAlarm, Partition: id, Broker: -1, Text: fmt.Sprintf("the reassignment of %v to %v ends with the replicas %v "+
 		"in addition, because the replicas %v have gone offline at its end. Reassign the partition again", id, target, kept, rs.offlineTarget(p))})
 	return slices.Concat(target, []int32(kept))

@@ -105,8 +105,8 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 		m.logComparisons.newEpoch(c, p)
 	}
 	m.jobs.isrChanged(p, c.From.ISR, c.alter != nil)
-	if c.To.Leader == isr.NoLeader && p.Assignment.Reassigning() { // the election may wait, and needs the removed replicas again
-		m.reassignments.removeReplicas(c.ID, p, false)
+	if c.alter == nil && len(p.Assignment.Removing) > 0 { // the next decision may be an election, which does not look at removed replicas
+		m.reassignments.removeReplicas(c.ID, p, m.jobs.asker(c.ID) != nil)
 	}
 	m.passedOver.elected(c)
 	m.forgottenBrokers.stateApplied(c)

@@ -140,14 +140,14 @@ var All = []Group{
 	}}},
 	{"The end of a reassignment, or the auto leader rebalance", []Wait{{
 		For:   "The in-sync replicas that stay have answered for the current leader epoch, before a removed replica is deleted.",
-		Limit: duration(StayingReplicasMS),
+		Limit: duration(StayingReplicasMS) + " if one of them has answered; otherwise the partition has no working leader either",
 		From:  "when the ISR equals the target",
 		Then:  "The reassignment ends. The removed logs are deleted when all in-sync replicas have answered.",
 	}, {
 		For:   "A replica of the target returns that has gone offline instead of answering. The removed replicas follow the leader again.",
 		Limit: duration(StayingReplicasMS),
-		From:  "when it has left the ISR",
-		Then:  "The reassignment ends. If it would leave fewer in-sync replicas than before, it keeps removed ones, with an alarm.",
+		From:  "when it has left the ISR; after a failover, the reassignment waits like any other whose target is offline",
+		Then:  "The reassignment ends. If it would leave fewer online replicas than before, it keeps removed ones, with an alarm.",
 	}, {
 		For:   "An online broker deletes a removed replica.",
 		Limit: duration(ReplicaRemovalMS),
