@@ -214,7 +214,7 @@ func (y *yardstick) controllerWorks(role history.Role, brokers map[int32]replica
 	if exemption.MovePaused.If(y.moves.isPaused() && y.batons[active].running.Load() != nil) {
 		return false
 	}
-	return time.Since(y.unable) > sessionTime && y.chosen.situation != nil // other faults may move the role too often
+	return time.Since(y.unable) > sessionTime && !exemption.MovePaused.If(y.chosen.situation == nil) // other faults may move the role too often
 }
 
 // claimHasEnded reports whether the role belongs to a process of a Baton that has ended, although the Baton runs again.
@@ -282,7 +282,7 @@ func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, regis
 		return !ok || r.failed[p.ID] || y.brokers[id-1].firstConnection() > 0
 	}
 	switch {
-	case online == 0, !complete:
+	case online == 0, exemption.NoCompleteLog.If(!complete):
 	case !stayed && blank && slices.ContainsFunc(p.Replicas, isOffline): // any offline replica may have more than a new disk
 		exemption.BlankBrokers.Use()
 		return awaitsOffline, longWait

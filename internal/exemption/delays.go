@@ -6,6 +6,7 @@ var (
 	LongWait        = row("long-wait", "recovery.md", "one short log makes the wait ten minutes for the whole cluster")
 	BlankBrokers    = row("brokers-without-records", "recovery.md", "on brokers without any record, which may have new disks")
 	OperatorDecides = row("operator-decides", "recovery.md", "A partition waits without a limit if all of this is true")
+	NoCompleteLog   = row("no-complete-in-sync-log", "recovery.md", "You decide, or a broker returns with the records")
 	NoProof         = row("no-proof-for-a-move", "takeover.md", "A doubt causes a warning, and the role stays")
 	MovePaused      = row("pause-between-moves", "reference/waits.md", "The role may move again, or be taken back from a broker")
 	LostRequest     = row("lost-isr-request", "reference/waits.md", "has given up its last request to the previous controller")

@@ -23,6 +23,9 @@ var OldLogUsed = row("old-log-without-topic-ids", "recovery.md", "use the old lo
 // RemovedByHand lets a forgotten broker keep an obsolete log if the znode of a later topic with that name was removed by hand.
 var RemovedByHand = row("topic-removed-by-hand", "troubleshooting.md", "Baton deletes no log for this reason")
 
+// RestoredState lets a replica lead that is not in the ISR of a state from an older backup.
+var RestoredState = row("restored-state", "troubleshooting.md", "Baton continues above those, with the replica that has the most records")
+
 // Copy is a replica that has an acknowledged record which the new leader lacks.
 type Copy struct {
 	Measurable bool // its broker was online and answered when the leader was elected

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/exemption"
 	"baton/jute"
 	"baton/partition"
 	"baton/zkserver"
@@ -109,7 +110,8 @@ func (h *History) checkState(x *zkserver.Txn, id partition.ID, s State) {
 		h.violate(x, "%v: leader changed to %d from %d in leader epoch %d", id, s.Leader, was.Leader, s.LeaderEpoch)
 	}
 	h.followTails(id, was, s)
-	if s.Leader != NoLeader && s.Leader != was.Leader && !slices.Contains(was.ISR, s.Leader) && !h.unclean[id] && !h.restarted(was) && !was.restored {
+	if s.Leader != NoLeader && s.Leader != was.Leader && !slices.Contains(was.ISR, s.Leader) && !h.unclean[id] && !h.restarted(was) &&
+		!exemption.RestoredState.If(was.restored) {
 		h.violate(x, "%v: leader %d was not in the ISR %v", id, s.Leader, was.ISR)
 	}
 }

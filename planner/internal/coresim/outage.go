@@ -224,7 +224,7 @@ func (s *sim) watchWaits() (over bool) {
 			if o.done[id] = true; begun && s.now < earliest-2*watchEvery {
 				s.failf("%v has a leader %d ms before the end of its wait: %v", id, earliest-s.now, st)
 			}
-		case st.LostRecords && s.mayRefuse(id):
+		case exemption.OperatorDecides.If(st.LostRecords && s.mayRefuse(id)):
 			o.done[id] = true
 		case begun && s.zk.holder != nil && s.now > max(latest, s.claimedAt)+outageSlack && !slices.ContainsFunc(s.batons, s.hasFailed):
 			s.failf("%v has no leader %d ms after the end of its wait: %v", id, s.now-latest, st)
