@@ -253,6 +253,29 @@ func TestWhenTrafficCausesCopies(t *testing.T) {
 	wantText(t, p, "less than an hour")
 }
 
+// Busy partitions with a short retention are the cheapest to move.
+func TestYoungTrafficChoosesAmongCopies(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "").Add("busy", mb, mb, times(6, ids{1}, ids{2})...).
+		Add("idle", 2*mb, 0, times(12, ids{1}, ids{2})...).Add("large", 100*gb, 0, ids{1}, ids{2}, ids{3}).Snapshot()
+	d.Load.Since = d.Taken.Add(-50 * time.Minute)
+	if b := propose(t, d, Options{}).broker(3).Then; b.BytesIn != 4*mb || b.Replicas < 12 {
+		t.Errorf("the new broker gets %+v", b)
+	}
+	for _, kind := range balancetest.Kinds[:2] {
+		for seed := range uint64(20) {
+			d := balancetest.Small(kind, seed).Snapshot()
+			d.Load.Since = d.Taken.Add(-time.Minute)
+			var now, then, mean int64
+			for _, b := range propose(t, d, Options{Rate: gb}).Brokers {
+				now, then, mean = max(now, b.Now.BytesIn), max(then, b.Then.BytesIn), mean+b.Now.BytesIn/int64(len(d.Brokers))
+			}
+			if then > max(now, mean*111/100) {
+				t.Errorf("%s %d: the busiest broker goes from %d to %d", kind, seed, now, then)
+			}
+		}
+	}
+}
+
 func TestIdleClusterStays(t *testing.T) {
 	c := balancetest.WithRacks(tb, "", "", "", "").Add("a", mb, 100, times(4, ids{1, 2})...).Add("b", 0, 0, times(4, ids{2, 1})...).
 		Add("c", 0, 0, times(4, ids{3, 4}, ids{4, 3})...)

@@ -42,10 +42,11 @@ func (mv *mover) bestExchange(a *broker, sample func(*broker) []place) (best exc
 		takes := mv.halves(sample(b), b, a)
 		mv.effort -= int64(len(gives) * len(takes))
 		for i := range gives {
+			old := mv.parts[gives[i].part].now[gives[i].index]
 			for j := range takes {
 				g, t := &gives[i], &takes[j]
 				gain := a.cost - a.replicaCost(t.to.size-g.size, t.in-g.in, 0) + b.cost - b.replicaCost(g.to.size-t.size, g.in-t.in, 0)
-				if score := mv.score(gain, g.bytes+t.bytes); score > bestScore {
+				if score := mv.scoreWithTraffic(gain, g.bytes+t.bytes, g.in-t.in, old, b); score > bestScore {
 					if e, ok := mv.orderExchange(g.move, t.move); ok {
 						best, bestScore = e, score
 					}

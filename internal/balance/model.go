@@ -26,6 +26,7 @@ type model struct {
 	diskShare   scale  // by the mean share of the disks, in which the price of a copy is counted
 	spaceKnown  bool   // all members have a capacity
 	idleTraffic string // why traffic causes no copies; empty if it does
+	busiest     int64  // the most traffic that a member has before the proposal
 	searched    []load // what the current search improves
 	effort      int64  // how many more changes the search may evaluate
 	exhausted   bool   // a search has ended because its effort was used up
@@ -59,6 +60,7 @@ type broker struct {
 	capacity int64   // of all disks; 0: unknown
 	load     amounts
 	bands    [loadCount]band
+	idle     band  // of the traffic while that causes no copies, and only chooses among them
 	cost     int64 // of the loads that depend on replicas
 	hungry   bool  // one of these loads was below its band when the receivers were sorted
 }

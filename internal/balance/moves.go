@@ -136,7 +136,7 @@ func (mv *mover) bestMove(at place, tries int) (best move, bestScore int64) {
 			return false
 		}
 		r := p.replicaOn(to)
-		score := mv.score(relief+to.cost-to.replicaCost(r.size, p.in, piece), p.extraBytes(old, r))
+		score := mv.scoreWithTraffic(relief+to.cost-to.replicaCost(r.size, p.in, piece), p.extraBytes(old, r), p.in, old, to)
 		if score > bestScore && mv.fits(r) {
 			if score = p.spread(score, r); score > bestScore {
 				best, bestScore = move{at, r}, score

@@ -98,7 +98,7 @@ func (m *model) bestPlace(p *part, skip int) (best replica, bestGain int64, foun
 
 // evenGain returns by how much the broker's cost falls if it has so much more. Inside of the bands, it prefers loads near the share.
 func (b *broker) evenGain(size, in, count int64) int64 {
-	gain := b.cost - b.replicaCost(size, in, count)
+	gain := b.cost - b.replicaCost(size, in, count) + b.idleGain(in)
 	for l, more := range [...]int64{diskLoad: size, inLoad: in, replicaLoad: count} {
 		gain += (square(b.bands[l].deviation(b.load[l])) - square(b.bands[l].deviation(b.load[l]+more))) / 50
 	}

@@ -13,6 +13,9 @@ const (
 	leastTraffic  = 100 * units.KB
 )
 
+// A change that traffic speaks against keeps one part in harmfulShare of its score, so it is made after the others.
+const harmfulShare = 1024
+
 // rackLimit has the least and the most of each load that the members in a rack can have.
 type rackLimit struct {
 	members     []*broker
@@ -51,7 +54,9 @@ func (m *model) setBands() {
 			b.bands[l] = newBand(l, total[l]/n)
 		}
 		b.setEntries()
+		m.busiest = max(m.busiest, b.load[inLoad])
 		if m.idleTraffic != "" {
+			b.idle = b.bands[inLoad]
 			b.bands[inLoad].scale = 0
 		}
 		b.cost = b.replicaCost(0, 0, 0)
@@ -62,12 +67,33 @@ func (m *model) setBands() {
 // whyTrafficIsIgnored returns why traffic causes no copies if a broker has so much on average, or "" if it does.
 func (m *model) whyTrafficIsIgnored(mean int64) string {
 	switch {
+	case !m.options.evensOut(): // the copies are made anyway
 	case m.observed() < leastObserved:
 		return "it was observed for less than an hour"
 	case mean < leastTraffic:
 		return "it is below " + units.Rate(leastTraffic) + " for each broker"
 	}
 	return ""
+}
+
+// idleGain returns by how much more traffic would lower the broker's cost, if traffic counted. It is 0 if traffic does count.
+func (b *broker) idleGain(in int64) int64 {
+	return b.idle.cost(b.load[inLoad]) - b.idle.cost(b.load[inLoad]+in)
+}
+
+// scoreWithTraffic is score for a change that takes some traffic from one broker to another. Traffic that causes no copies still orders
+// those that pay without it, and rules out one that makes a broker the busiest so far, unless it relieves a full disk.
+func (m *model) scoreWithTraffic(gain, bytes, in int64, old replica, to *broker) int64 {
+	score := m.score(gain, bytes)
+	if score == 0 || m.idleTraffic == "" {
+		return score
+	}
+	from := &m.brokers[old.broker]
+	overloads := func(b *broker, in int64) bool { return in > 0 && b.load[inLoad]+in > max(m.busiest, b.idle.high) }
+	if (overloads(to, in) || overloads(from, -in)) && !from.disks[old.disk].OverLimit() {
+		return 0
+	}
+	return max(m.score(gain+from.idleGain(-in)+to.idleGain(in), bytes), score/harmfulShare+1)
 }
 
 func (m *model) observed() time.Duration {

@@ -222,8 +222,8 @@ func (m *model) notes() []string {
 	if ids := m.ids(withoutRack); len(m.racks) > 0 && len(ids) > 0 {
 		out = append(out, fmt.Sprintf("The rack of %s is unknown, so new replicas may be in the same one.", brokerList(ids)))
 	}
-	if m.idleTraffic != "" && m.options.evensOut() {
-		out = append(out, "Traffic chooses leaders but causes no copies, because "+m.idleTraffic+".")
+	if m.idleTraffic != "" {
+		out = append(out, "Traffic chooses among moves and leaders but causes no copies, because "+m.idleTraffic+".")
 	}
 	if ids := m.ids(func(b *broker) bool { return b.role == bystander && b.excluded == emptied }); len(ids) > 0 {
 		out = append(out, fmt.Sprintf("Nothing moves to %s, which the last job has emptied. `controller job cancel` lifts that.",
