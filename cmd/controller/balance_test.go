@@ -97,6 +97,15 @@ func TestProposalDuringAJob(t *testing.T) {
 	command(t, nil, "empty-broker", "3", "--yes", "--socket", socket).want(t, 3, `the job "balance" is running`)
 }
 
+func TestProposalHasLeadersTrafficOnlyForPrograms(t *testing.T) {
+	const text = "traffic stays"
+	d := balancetest.WithRacks(units.TB, "", "").Add("hot", units.GB, units.MB, []int32{1, 2}).Snapshot()
+	proposing(t, d, "balance", "-o", "json").want(t, 0, text)
+	if r := proposing(t, d, "balance"); r.code != 0 || strings.Contains(r.out, text) {
+		t.Errorf("got %+v", r)
+	}
+}
+
 func TestProposalExitCodes(t *testing.T) {
 	for line, want := range map[string]struct {
 		code int

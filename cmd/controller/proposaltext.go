@@ -72,9 +72,15 @@ func proposalSteps(w io.Writer, steps []balance.Step, all bool) {
 
 // proposalSummary says what a proposal costs, what it improves, and what it does not.
 func proposalSummary(p *balance.Proposal) []string {
-	lines := []string{proposalCost(p), proposalGain(p)}
+	lines := []string{proposalCost(p)}
+	if p.RackRepairs > 0 {
+		lines = append(lines, phrase.Many(p.RackRepairs, "partition")+" will be spread more evenly over the racks.")
+	}
+	lines = append(lines, "Traffic was observed for "+balance.Duration(p.ObservedSeconds)+".")
 	for _, u := range p.Unsolved {
-		lines = append(lines, "Not solved: "+u.Text)
+		if !u.Minor {
+			lines = append(lines, "Not solved: "+u.Text)
+		}
 	}
 	lines = append(lines, balance.DescribeSkipped(p.Skipped, "Left out: %s, because %s.")...)
 	for _, note := range p.Notes {
@@ -101,15 +107,6 @@ func proposalCost(p *balance.Proposal) string {
 		text += fmt.Sprintf(" It changes %s.", phrase.Many(p.LeaderChanges, "preferred leader"))
 	}
 	return text
-}
-
-func proposalGain(p *balance.Proposal) string {
-	text := fmt.Sprintf("Loads more than 10 %% from their fair share: %s.",
-		arrow(phrase.Thousands(p.OutsideNow), phrase.Thousands(p.OutsideThen)))
-	if p.RackRepairs > 0 {
-		text += fmt.Sprintf(" %s will be spread more evenly over the racks.", phrase.Many(p.RackRepairs, "partition"))
-	}
-	return text + fmt.Sprintf(" Traffic was observed for %s.", balance.Duration(p.ObservedSeconds))
 }
 
 // kafkaAdvice says how to carry out a proposal with Kafka's tools.

@@ -14,6 +14,8 @@ type Unsolved struct {
 	Cause   Cause   `json:"cause"`
 	Brokers []int32 `json:"brokers,omitempty"`
 	Text    string  `json:"text"` // one or two sentences
+	// Minor: it follows nearly every proposal, and would hide the others from a reader.
+	Minor bool `json:"minor,omitempty"`
 }
 
 // Cause is why something stays unsolved.
@@ -35,7 +37,7 @@ var loadNames = [loadCount]string{"size of the replicas", "traffic", "number of 
 func (m *model) unsolved() []Unsolved {
 	out := []Unsolved{}
 	add := func(cause Cause, ids []int32, format string, args ...any) {
-		out = append(out, Unsolved{cause, ids, fmt.Sprintf(format, args...)})
+		out = append(out, Unsolved{cause, ids, fmt.Sprintf(format, args...), cause == NotAsked})
 	}
 	overfull := func(b *broker) bool { return slices.ContainsFunc(b.disks, volume.OverLimit) }
 	if ids := m.ids(overfull); len(ids) > 0 {
@@ -145,7 +147,7 @@ func (m *model) unsolvedLoad(l load) (out []Unsolved) {
 			side = "above"
 		}
 		text := fmt.Sprintf("On %s, the %s stays %s %s the fair share: %s.", brokerList(g.ids), loadNames[l], amount, side, g.why)
-		out = append(out, Unsolved{g.cause, g.ids, text})
+		out = append(out, Unsolved{g.cause, g.ids, text, l == leaderInLoad})
 	}
 	return out
 }
