@@ -5,7 +5,8 @@ import "slices"
 // WithoutTopics returns a copy of the image with the brokers and without topics. Together with topics copied by
 // CopyTopic it preserves the image's present state.
 func (im *Image) WithoutTopics() *Image {
-	return &Image{brokers: im.brokers.clone(), sortedBrokers: im.sortedBrokers, registrationCount: im.registrationCount, suspects: im.suspects, drained: im.drained,
+	return &Image{brokers: im.brokers.clone(), sortedBrokers: im.sortedBrokers, registrationCount: im.registrationCount,
+		suspects: im.suspects, electedLast: im.electedLast,
 		topics: map[string]*Topic{}, topicNames: map[TopicID]string{}, hosted: map[int32]*Slots{}}
 }
 

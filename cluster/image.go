@@ -25,7 +25,7 @@ type Image struct {
 	failedDirs        Slots            // partitions with a replica on a failed log directory
 	assignments       assignmentTable
 	suspects          int // registered brokers that refuse connections
-	drained           int // drained brokers
+	electedLast       int // brokers whose marks keep leaders away
 }
 
 // location is the partition that has a slot.

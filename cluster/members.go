@@ -3,6 +3,8 @@ package cluster
 import (
 	"maps"
 	"slices"
+
+	"baton/internal/brokerstate"
 )
 
 // brokerInfo is everything that the image knows about one broker id.
@@ -12,10 +14,10 @@ type brokerInfo struct {
 	shuttingDown bool    // in a controlled shutdown; reset when the broker registers again
 	suspected    bool    // accepts no connections, although it is registered; reset when the registration ends
 	unreadable   bool    // registered, but the registration has never been readable; see partition.Unreadable
-	drained      bool    // other in-sync replicas lead its partitions; see drained.go
-	beingEmptied bool    // by a job; see emptied.go
 	forgotten    bool    // an operator has said that it will not return; see forgotten.go
 	baton        bool    // the id belongs or has belonged to a Baton
+
+	marks brokerstate.State // see Image.Mark
 }
 
 // brokerTable maps ids to brokers. It is used for every replica of every partition, so small ids, which are the usual

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/brokerstate"
 	"baton/internal/phrase"
 	"baton/partition"
 	"baton/planner"
@@ -130,7 +131,7 @@ func (a asker) forget() (out []Action) {
 // Forget is the action that ends the waits of offline partitions for an offline broker.
 func Forget(doc *snapshot.Document, broker int32) Action {
 	do := fmt.Sprintf("if broker %d will not return, forget it", broker)
-	if slices.Contains(doc.Forgotten, broker) {
+	if doc.BrokerState(broker).Is(brokerstate.Forgotten) {
 		do = fmt.Sprintf("forget broker %d again, because more is at stake than when it was forgotten", broker)
 	}
 	return Action{Do: do, Command: fmt.Sprint("controller forget-broker ", broker), Loses: true,
@@ -211,7 +212,7 @@ func (a asker) whenLed() ([]Action, error) {
 		}
 		if w.Partition(a.e.id()).State.Leader == leader {
 			why := word(a.e.Replicas[0])
-			if a.e.Replicas[0].State == InSync && slices.Contains(a.e.drained, a.e.Replicas[0].Broker) {
+			if a.e.Replicas[0].State == InSync && a.e.preferred.Is(brokerstate.Drained) {
 				why = "on a drained broker"
 			}
 			act.Command, act.Then = "", fmt.Sprintf("no change: replica %d is %s", a.e.Replicas[0].Broker, why)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/brokerstate"
 	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
@@ -48,7 +49,7 @@ type Explanation struct {
 	Doubts  []string `json:"doubts"`
 	Actions []Action `json:"actions"`
 
-	drained []int32
+	preferred brokerstate.State // of the broker of the first replica
 }
 
 // LastLeader is the last leader of an offline partition.
@@ -163,7 +164,10 @@ func Offline(doc *snapshot.Document) []*Explanation {
 
 func describe(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) *Explanation {
 	e := &Explanation{Topic: t.Name, Number: p.Number, Taken: doc.Taken, Controller: doc.Controller, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, ISR: p.ISR, Logs: p.Logs,
-		MinISR: t.MinISR, Unclean: t.Unclean, Recovery: t.Recovery, Rescue: p.Rescue, NeededISR: doc.NeededISR(t, p), Actions: []Action{}, drained: doc.Drained}
+		MinISR: t.MinISR, Unclean: t.Unclean, Recovery: t.Recovery, Rescue: p.Rescue, NeededISR: doc.NeededISR(t, p), Actions: []Action{}}
+	if len(p.Replicas) > 0 {
+		e.preferred = doc.BrokerState(p.Replicas[0])
+	}
 	e.UnderMinISR = doc.Health(t, p).UnderMinISR
 	for _, id := range replicas(p) {
 		e.Replicas = append(e.Replicas, replica(doc, p, id, t.Deleting))
@@ -196,7 +200,7 @@ func replica(doc *snapshot.Document, p *snapshot.Partition, id int32, deleting b
 	r := Replica{Broker: id, InISR: slices.Contains(p.ISR, id)}
 	b := doc.Broker(id)
 	switch {
-	case b == nil && slices.Contains(doc.Unreadable, id):
+	case doc.BrokerState(id).Is(brokerstate.Unreadable):
 		r.State, r.Text = Unread, "its registration in ZooKeeper is invalid: it keeps its leaders, but gets no new ones"
 	case b == nil:
 		r.State = Gone
@@ -236,9 +240,9 @@ func present(doc *snapshot.Document, p *snapshot.Partition, b *snapshot.Broker, 
 	switch {
 	case slices.Contains(p.FailedDirs, b.ID):
 		return FailedDir, "online, but the log directory of this replica has failed"
-	case b.Leaving:
+	case b.State().Is(brokerstate.ShuttingDown):
 		return Leaving, since + "; in a controlled shutdown"
-	case b.Suspected:
+	case b.State().Is(brokerstate.Suspected):
 		return Suspected, since + "; it accepts no connections, so its process has probably ended"
 	case inISR && p.LostRecords:
 		return Restarted, since + "; it was in sync, but has lost records"
@@ -450,8 +454,8 @@ func (e *Explanation) led(p *snapshot.Partition) string {
 	switch {
 	case p.Leader == preferred.Broker:
 		text = fmt.Sprintf("leader %d is the preferred leader", p.Leader)
-	case slices.Contains(e.drained, preferred.Broker):
-		text = fmt.Sprintf("leader %d, because the preferred leader %d is drained", p.Leader, preferred.Broker)
+	case !e.preferred.May(brokerstate.Lead):
+		text = fmt.Sprintf("leader %d, because the preferred leader %d %s", p.Leader, preferred.Broker, e.preferred.WhyNot(brokerstate.Lead))
 	case preferred.State == InSync:
 		text = fmt.Sprintf("leader %d; the preferred leader %d is in sync and can be elected", p.Leader, preferred.Broker)
 	default:

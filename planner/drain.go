@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/brokerstate"
 	"baton/internal/departed"
 	"baton/internal/rate"
 	"baton/isr"
@@ -91,17 +92,9 @@ func (dr *drains) withdraw(by Millis) {
 	}
 }
 
-// of returns the function for partition.Input: nil in the usual case that no broker is drained.
-func (dr *drains) of() func(int32) bool {
-	if dr.m.image.DrainedCount() == 0 {
-		return nil
-	}
-	return dr.m.image.Drained
-}
-
 // initialOrder returns the replicas of a new partition, those on drained brokers last. The first one that is online becomes the leader.
 func (dr *drains) initialOrder(replicas []int32) []int32 {
-	if drained := dr.of(); drained != nil {
+	if drained := dr.m.image.ElectedLast(); drained != nil {
 		return partition.DrainedLast(replicas, drained)
 	}
 	return replicas
@@ -217,7 +210,8 @@ func (dr *drains) movable(t *cluster.Topic, p *cluster.Partition, broker int32) 
 		return false
 	}
 	return slices.ContainsFunc(p.VisibleAssignment().Replicas, func(id int32) bool {
-		return id != broker && p.State.ISR.Has(id) && dr.m.image.Standing(p, id) == partition.Alive && !dr.m.image.Drained(id) && !dr.m.image.Suspected(id)
+		return id != broker && p.State.ISR.Has(id) && dr.m.image.Standing(p, id) == partition.Alive &&
+			dr.m.image.BrokerState(id).May(brokerstate.GetLeaders)
 	})
 }
 

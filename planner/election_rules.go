@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/brokerstate"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
@@ -57,8 +58,12 @@ func (le *leaderElections) notElectable(e *election, id partition.ID) *refusal {
 		return refuse(kerr.InvalidUpdateVersion, "No leader is elected for %v: %s.", id, why)
 	}
 	if e.kind == Preferred && len(p.Assignment.Replicas) > 0 {
-		if target := e.target(p.Assignment.Replicas); le.m.image.Drained(target) && p.State.Leader != target {
-			return refuse(kerr.PreferredLeaderNotAvailable, "No leader is elected for %v: broker %d is drained until `controller undrain %d`.", id, target, target)
+		target := e.target(p.Assignment.Replicas)
+		if why := le.m.image.BrokerState(target).WhyNot(brokerstate.Lead); why != "" && p.State.Leader != target {
+			if le.m.image.Drained(target) {
+				why += fmt.Sprintf(" until `controller undrain %d`", target)
+			}
+			return refuse(kerr.PreferredLeaderNotAvailable, "No leader is elected for %v: broker %d %s.", id, target, why)
 		}
 	}
 	return nil

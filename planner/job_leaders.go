@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"baton/cluster"
+	"baton/internal/brokerstate"
 	"baton/internal/job"
 	"baton/internal/rate"
 	"baton/partition"
@@ -72,7 +73,7 @@ func (js *jobs) ledByOther(s *job.Step) *cluster.Partition {
 
 func (js *jobs) whyNotElected(s *job.Step, p *cluster.Partition) string {
 	b := s.After[0]
-	if ok, why := js.m.image.MayReceive(b, cluster.Proposed); !ok {
+	if why := js.m.image.BrokerState(b).WhyNot(brokerstate.GetLeaders); why != "" {
 		return fmt.Sprintf("broker %d %s", b, why)
 	}
 	if !p.State.ISR.Has(b) {

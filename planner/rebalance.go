@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 
+	"baton/internal/brokerstate"
 	"baton/internal/rate"
 	"baton/partition"
 )
@@ -107,7 +108,7 @@ func (le *leaderElections) unbalanced() []partition.ID {
 		if len(h.notLed)*100 <= h.preferred*le.m.settings.RebalancePercent {
 			continue
 		}
-		if le.m.image.Broker(b) == nil || le.m.image.Drained(b) {
+		if le.m.image.Broker(b) == nil || !le.m.image.BrokerState(b).May(brokerstate.Lead) {
 			continue
 		}
 		if why, again := le.unsettled(b); why != "" {
@@ -118,7 +119,8 @@ func (le *leaderElections) unbalanced() []partition.ID {
 		}
 		before := len(ids)
 		for _, id := range h.notLed {
-			if p := le.m.image.Partition(id); p != nil && p.StateError() == "" && le.m.image.Standing(p, b) == partition.Alive && p.State.ISR.Has(b) && !le.m.image.Suspected(b) && !le.m.image.Drained(b) {
+			if p := le.m.image.Partition(id); p != nil && p.StateError() == "" && le.m.image.Standing(p, b) == partition.Alive &&
+				p.State.ISR.Has(b) && le.m.image.BrokerState(b).May(brokerstate.GetLeaders) {
 				ids = append(ids, id)
 			}
 		}

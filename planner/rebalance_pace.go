@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/brokerstate"
 	"baton/isr"
 	"baton/partition"
 )
@@ -62,7 +63,7 @@ func (le *leaderElections) returns(id partition.ID) bool {
 		le.balance.recheckBy(le.m.registeredAt[preferred] + le.m.settings.SettledAfter)
 		return false
 	}
-	return le.m.image.Broker(preferred) != nil && !le.m.image.Suspected(preferred) && !le.m.image.Drained(preferred)
+	return le.m.image.Broker(preferred) != nil && le.m.image.BrokerState(preferred).May(brokerstate.Serve|brokerstate.Lead)
 }
 
 // paceAllows reports whether another partition of an election may be activated now.

@@ -150,7 +150,7 @@ func (r *rules) writeFirstState(q *question) bool {
 	if p.Known {
 		return false
 	}
-	in := partition.Input{Replicas: p.Assignment.Replicas, Current: isr.LeaderAndISR{Leader: isr.NoLeader}, Drained: m.drains.of(),
+	in := partition.Input{Replicas: p.Assignment.Replicas, Current: isr.LeaderAndISR{Leader: isr.NoLeader}, Drained: m.image.ElectedLast(),
 		Standing: m.suspicions.initialStanding(p.Assignment.Replicas, r.standing)}
 	if first, ok := partition.InitialState(m.drains.initialOrder(in.Replicas), in.Standing); ok {
 		c := m.newChange(q.id, p, partition.Initial, first)
@@ -166,7 +166,7 @@ func (r *rules) awaitMinISR(q *question) bool {
 	m.leaderElections.dropOutdated(q.id, p)
 	q.in = partition.Input{
 		Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR, Standing: r.standing, MarkRecovering: m.settings.LeaderRecovery,
-		AllowUnclean: m.leaderElections.wantsUnclean(q.id), Chosen: m.leaderElections.chosen(q.id), Drained: m.drains.of(),
+		AllowUnclean: m.leaderElections.wantsUnclean(q.id), Chosen: m.leaderElections.chosen(q.id), Drained: m.image.ElectedLast(),
 	}
 	if !m.suspicions.input(&q.in, q.id, p) {
 		return r.wait(q)

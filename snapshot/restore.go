@@ -22,6 +22,7 @@ func (d *Document) BrokerImage() *cluster.Image {
 			im.SetShuttingDown(b.ID)
 		}
 		im.SetSuspected(b.ID, b.Suspected)
+		im.Mark(b.ID, d.BrokerState(b.ID), true)
 	}
 	im.SetUnreadableBrokers(d.Unreadable)
 	for _, id := range d.Drained {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"baton/internal/brokerstate"
 	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
@@ -109,7 +110,7 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 	if len(ids) > 1 {
 		v.Brokers = ids
 	}
-	online := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return doc.Broker(id) == nil && !slices.Contains(doc.Unreadable, id) })
+	online := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return !isRegistered(doc, id) })
 	if len(online) == 0 {
 		v.OK, v.Gone = true, true
 		return v, nil
@@ -364,7 +365,7 @@ func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 	ids = slices.Sorted(maps.Keys(reasons))
 	for _, id := range ids {
 		r := reasons[id]
-		if b := doc.Broker(id); b != nil && b.Unresponsive != "" && !b.Suspected {
+		if s := doc.BrokerState(id); s.May(brokerstate.Serve) && !s.May(brokerstate.BeTrusted) {
 			// It is still in the ISRs, so the simulation has counted on it. Only whole topics can be given up.
 			r.Accept = acceptTopics(AcceptOffline, r.topics)
 			v.Reasons = append(v.Reasons, r.Reason)
@@ -387,7 +388,7 @@ func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 func offlineReplicas(doc *snapshot.Document, p *snapshot.Partition) []int32 {
 	out := slices.Clone(p.Offline)
 	for _, id := range p.Replicas {
-		if b := doc.Broker(id); b != nil && (b.Suspected || b.Unresponsive != "") && !slices.Contains(out, id) {
+		if !doc.BrokerState(id).May(brokerstate.BeTrusted) && !slices.Contains(out, id) {
 			out = append(out, id)
 		}
 	}
@@ -398,11 +399,11 @@ func whyOffline(doc *snapshot.Document, id int32) string {
 	switch b := doc.Broker(id); {
 	case b == nil:
 		return "is offline"
-	case b.Leaving:
+	case b.State().Is(brokerstate.ShuttingDown):
 		return "is shutting down"
-	case b.Suspected:
+	case b.State().Is(brokerstate.Suspected):
 		return "accepts no connections, so its process has probably ended"
-	case b.Unresponsive != "":
+	case b.State().Is(brokerstate.Unresponsive):
 		return b.Unresponsive
 	}
 	return "has a failed log directory for it"
@@ -413,11 +414,11 @@ func firstStep(doc *snapshot.Document, id int32) string {
 	switch b := doc.Broker(id); {
 	case b == nil && doc.Empties(id):
 		return fmt.Sprintf("wait until %s has moved the replicas of broker %d", doc.Job.Name(), id)
-	case slices.Contains(doc.Forgotten, id):
+	case !doc.BrokerState(id).May(brokerstate.Return):
 		return fmt.Sprintf("move the replicas of broker %d with `controller empty-broker %[1]d`", id)
-	case b == nil || b.Leaving || b.Suspected:
+	case !b.State().May(brokerstate.Work):
 		return fmt.Sprintf("start broker %d", id)
-	case b.Unresponsive != "":
+	case b.State().Is(brokerstate.Unresponsive):
 		return fmt.Sprintf("repair broker %d: `controller status` says how", id)
 	}
 	return fmt.Sprintf("repair the disk of broker %d, and restart that broker", id)
@@ -432,7 +433,7 @@ func (v *Verdict) addOfflineNote(doc *snapshot.Document, shared []int32) {
 		}
 	}
 	for _, b := range doc.Brokers {
-		if (b.Leaving || b.Suspected) && !v.stops(b.ID) && !slices.Contains(shared, b.ID) {
+		if !b.State().May(brokerstate.Work) && !v.stops(b.ID) && !slices.Contains(shared, b.ID) {
 			list = append(list, b.ID)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/brokerstate"
 	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
@@ -46,9 +47,10 @@ func Drain(doc *snapshot.Document, ids []int32) (*DrainPlan, error) {
 				continue
 			}
 			out.Leads++
-			next, ok := partition.Drain(partition.Input{Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR, Drained: mem.Image.Drained,
+			next, ok := partition.Drain(partition.Input{Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR,
+				Drained: mem.Image.ElectedLast(),
 				Standing: func(id int32) partition.Standing {
-					if mem.Image.Suspected(id) {
+					if mem.Image.BrokerState(id).Is(brokerstate.Suspected) {
 						return partition.Unreadable
 					}
 					return mem.Image.Standing(p, id)
@@ -81,12 +83,8 @@ func NotInSync(doc *snapshot.Document, ids []int32) string {
 // adds or removes. Nor does it count the topics in accept.Offline.
 func WhyNotInSync(doc *snapshot.Document, ids []int32, accept Accept) *Reason {
 	for _, id := range ids {
-		if b := doc.Broker(id); b == nil {
-			return &Reason{Text: fmt.Sprintf("broker %d is offline", id)}
-		} else if b.Leaving {
-			return &Reason{Text: fmt.Sprintf("broker %d is shutting down", id)}
-		} else if b.Suspected { // its ISRs are from before its process ended
-			return &Reason{Text: fmt.Sprintf("broker %d accepts no connections", id)}
+		if why := doc.Broker(id).State().WhyNot(brokerstate.Work); why != "" { // its ISRs may be from before its process ended
+			return &Reason{Text: fmt.Sprintf("broker %d %s", id, why)}
 		}
 	}
 	on := "on them"

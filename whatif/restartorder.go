@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/brokerstate"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -77,7 +78,7 @@ func RestartOrder(doc *snapshot.Document, atOnce int) *Order {
 	}
 	slices.SortStableFunc(racks, func(a, b *rack) int { return cmp.Compare(a.leads, b.leads) })
 	for _, a := range doc.Away {
-		if len(hosted[a.ID]) > 0 && !slices.Contains(doc.Forgotten, a.ID) && !doc.Empties(a.ID) { // others will not return
+		if len(hosted[a.ID]) > 0 && doc.BrokerState(a.ID).May(brokerstate.Return) && !doc.Empties(a.ID) { // others will not return
 			out.Offline = append(out.Offline, a.ID)
 		}
 	}
@@ -107,7 +108,7 @@ func obstacles(doc *snapshot.Document, hosted map[int32][]hostedPartition) []str
 	for _, b := range doc.Brokers {
 		switch {
 		case len(doc.Obstacles) > 0: // they explain the rest
-		case b.Unresponsive != "" || b.Suspected:
+		case !b.State().May(brokerstate.BeTrusted):
 			out = append(out, fmt.Sprintf("Broker %d %s.", b.ID, whyOffline(doc, b.ID)))
 		case b.NoNewConnection != "":
 			out = append(out, fmt.Sprintf("Baton cannot open a new connection to broker %d: %s.", b.ID, b.NoNewConnection))

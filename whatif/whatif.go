@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"baton/internal/brokerstate"
 	"baton/internal/phrase"
 	"baton/partition"
 	"baton/recovery"
@@ -119,11 +120,15 @@ func (e *UnknownBrokerError) Error() string {
 
 func checkBrokerIDs(doc *snapshot.Document, ids []int32) error {
 	for _, id := range ids {
-		if doc.Broker(id) == nil && !slices.ContainsFunc(doc.Away, func(a snapshot.Away) bool { return a.ID == id }) && !slices.Contains(doc.Unreadable, id) {
+		if !isRegistered(doc, id) && !slices.ContainsFunc(doc.Away, func(a snapshot.Away) bool { return a.ID == id }) {
 			return &UnknownBrokerError{id}
 		}
 	}
 	return nil
+}
+
+func isRegistered(doc *snapshot.Document, id int32) bool {
+	return doc.Broker(id) != nil || doc.BrokerState(id).Is(brokerstate.Unreadable)
 }
 
 // compare returns the differences between the snapshot and the simulated cluster.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/brokerstate"
 	"baton/snapshot"
 	"baton/whatif"
 )
@@ -56,9 +57,9 @@ func countReplicas(d *snapshot.Document, offline []snapshot.Away) map[int32]*Bro
 	for _, b := range d.Brokers {
 		row := &Broker{ID: b.ID, State: Online, Since: b.Since}
 		switch {
-		case b.Leaving:
+		case b.State().Is(brokerstate.ShuttingDown):
 			row.State = ShuttingDown
-		case b.Suspected:
+		case b.State().Is(brokerstate.Suspected):
 			row.State = Suspected
 		}
 		if b.Rack != nil {
@@ -100,7 +101,7 @@ func Brokers(d *snapshot.Document) []Broker {
 	rows := countReplicas(d, d.OfflineBrokers())
 	doubted := map[int32]bool{}
 	for _, b := range d.Brokers {
-		doubted[b.ID] = b.Suspected || b.Unresponsive != ""
+		doubted[b.ID] = !b.State().May(brokerstate.BeTrusted)
 	}
 	suspected := func(id int32) bool { return doubted[id] }
 	risky := map[int32][]place{}

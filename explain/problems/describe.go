@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"baton/explain"
+	"baton/internal/brokerstate"
 	"baton/internal/phrase"
 	"baton/snapshot"
 )
@@ -90,7 +91,7 @@ func (s *scan) whyOffline(p *snapshot.Partition, ids []int32) string {
 		return "whose log directory has failed"
 	case failed > 0:
 		return "which are offline or have failed log directories"
-	case len(ids) == 1 && s.registered(ids[0]) && s.d.Broker(ids[0]).Leaving:
+	case len(ids) == 1 && s.d.BrokerState(ids[0]).Is(brokerstate.ShuttingDown):
 		return "which is shutting down"
 	case len(ids) == 1 && s.registered(ids[0]):
 		return "which accepts no connections"

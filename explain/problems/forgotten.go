@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"baton/explain"
+	"baton/internal/brokerstate"
 	"baton/internal/phrase"
 	"baton/partition"
 	"baton/snapshot"
@@ -15,7 +16,7 @@ import (
 // A broker of which an operator has said that it will not return is a problem only while partitions are assigned to it, and the step is
 // never to start it.
 
-func (s *scan) isForgotten(id int32) bool { return slices.Contains(s.d.Forgotten, id) }
+func (s *scan) isForgotten(id int32) bool { return s.d.BrokerState(id).Is(brokerstate.Forgotten) }
 
 // mayStart reports whether a broker is down, and is expected to run again.
 func (s *scan) mayStart(id int32) bool { return s.isDown(id) && !s.isForgotten(id) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/explain"
+	"baton/internal/brokerstate"
 	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/internal/units"
@@ -157,11 +158,11 @@ func (f *Facts) endWait(w job.Wait) explain.Action {
 func (f *Facts) awaitedByJob(brokers []int32, otherwise explain.Action) explain.Action {
 	for _, id := range brokers {
 		switch d := f.Cluster; {
-		case slices.Contains(d.Forgotten, id):
+		case d.BrokerState(id).Is(brokerstate.Forgotten):
 			return explain.Action{Do: fmt.Sprint("Cancel the job, because it needs the forgotten broker ", id), Command: cancelJob.Command}
 		case d.Broker(id) == nil:
 			return explain.Action{Do: "Start " + f.place(id), Then: otherwise.Then}
-		case slices.Contains(d.Drained, id):
+		case d.BrokerState(id).Is(brokerstate.Drained):
 			return explain.Action{Do: fmt.Sprint("End the drain of broker ", id), Then: otherwise.Then,
 				Command: fmt.Sprint("controller undrain ", id)}
 		}

@@ -53,7 +53,9 @@ func TestCausesOfAJob(t *testing.T) {
 		{true, waits(job.WaitSpace), jobWaits, "Make room on broker 4 on kafka4"},
 		{true, waits(job.WaitTraffic), jobWaits, "resume --rate"},
 		{true, func(f *Facts) { waits(job.WaitReceiver)(f); f.Cluster.Drained = []int32{4} }, jobWaits, "controller undrain 4"},
-		{true, func(f *Facts) { waits(job.WaitReceiver)(f); f.Cluster.Forgotten = []int32{4} }, jobWaits, "controller job cancel"},
+		{true, func(f *Facts) {
+			f.Cluster.Job.Waits, f.Cluster.Forgotten = []job.Wait{{Kind: job.WaitReceiver, NeedsOperator: true, Brokers: []int32{9}}}, []int32{9}
+		}, jobWaits, "controller job cancel"},
 		{true, func(f *Facts) { waits(job.WaitStuck)(f); f.Cluster.Job.Copies[0].Stuck = true }, copyStuck, "broker 4 on kafka4, and its"},
 		{true, func(f *Facts) { waits(job.WaitUnreadable)(f); f.Invalid = []string{"/baton/jobs/1: no JSON"} }, jobUnreadable, "/baton/job"},
 		{true, waits(job.WaitStuck), jobWaits, "controller job"},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/explain"
+	"baton/internal/brokerstate"
 	"baton/internal/phrase"
 	"baton/partition"
 	"baton/recovery"
@@ -170,7 +171,7 @@ func (s *scan) offlineBrokers(c *Cause) {
 		if !l.Since.IsZero() && (c.Since.IsZero() || l.Since.Before(c.Since)) {
 			c.Since = l.Since
 		}
-		if b := s.d.Broker(id); l.State == Suspected && !b.Suspected && !b.Leaving {
+		if l.State == Suspected && s.d.BrokerState(id).May(brokerstate.Work) {
 			stuck, inSync = stuck+l.Leaders, inSync || l.Replicas > 0
 		}
 	}

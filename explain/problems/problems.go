@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"baton/explain"
+	"baton/internal/brokerstate"
 	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
@@ -125,7 +126,7 @@ func (r *Report) scan(f *Facts, limit int) *scan {
 	s := &scan{f: f, d: d, online: map[int32]bool{}, groups: map[string]*Problem{}, load: map[int32]*Load{}, damage: map[origin]*damage{}, demands: map[string]*demand{}}
 	s.findBrokers()
 	for _, b := range d.Brokers {
-		s.online[b.ID] = !b.Suspected
+		s.online[b.ID] = b.State().May(brokerstate.Serve)
 	}
 	r.Counts.Brokers, r.Counts.Topics = len(d.Brokers), len(d.Topics)
 	r.Counts.KnownBrokers = len(d.Brokers) + len(d.Unreadable) + len(d.OfflineBrokers())
@@ -184,7 +185,8 @@ func (s *scan) partition(t *snapshot.Topic, p *snapshot.Partition) {
 		s.lagging(UnderMinISR, t, p)
 	case h.UnderReplicated:
 		s.lagging(UnderReplicated, t, p)
-	case h.NotPreferred && slices.Contains(p.ISR, p.Replicas[0]) && s.accepts(p, p.Replicas[0]) && !slices.Contains(s.d.Drained, p.Replicas[0]):
+	case h.NotPreferred && slices.Contains(p.ISR, p.Replicas[0]) && s.accepts(p, p.Replicas[0]) &&
+		s.d.BrokerState(p.Replicas[0]).May(brokerstate.GetLeaders):
 		s.key = append(s.key[:0], NotPreferred...)
 		s.add(NotPreferred, t, p)
 	}

@@ -3,6 +3,7 @@ package problems
 import (
 	"slices"
 
+	"baton/internal/brokerstate"
 	"baton/isr"
 	"baton/snapshot"
 	"baton/whatif"
@@ -50,7 +51,7 @@ func (u *unaffected) addLeaders(list []whatif.Gain) {
 func affected(d *snapshot.Document, ids []int32, opts whatif.Options) (*snapshot.Document, *unaffected) {
 	online := map[int32]bool{}
 	for _, b := range d.Brokers {
-		online[b.ID] = !b.Leaving && !b.Suspected
+		online[b.ID] = b.State().May(brokerstate.Work)
 	}
 	out, rest := *d, &unaffected{leaders: map[int32]int{}}
 	out.Topics = make([]snapshot.Topic, len(d.Topics))

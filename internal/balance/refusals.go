@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/brokerstate"
 	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/snapshot"
@@ -164,7 +165,7 @@ func (m *model) checkBrokers() error {
 func (b *broker) down() bool { return isDown(b.info) }
 
 // isDown reports whether a broker is offline, or will be soon.
-func isDown(b *snapshot.Broker) bool { return b == nil || b.Leaving || b.Suspected }
+func isDown(b *snapshot.Broker) bool { return !b.State().May(brokerstate.Work) }
 
 // remedy says what lets an excluded broker receive replicas.
 func (b *broker) remedy() string {

@@ -1,0 +1,94 @@
+// Package brokerstate has the states of a broker, and the one table of what each allows. The image and a snapshot both yield a State.
+//
+// The table says what Baton prefers and reports. What is safe is decided by partition.Standing, partition.Elect and the ISR rules.
+package brokerstate
+
+// State is a set of the states below. A broker without any is registered and works.
+type State uint16
+
+// The states. The first three exclude each other.
+const (
+	Baton        State = 1 << iota // the id belongs or has belonged to a Baton
+	Unreadable                     // registered, but the registration has never been valid
+	Offline                        // not registered
+	ShuttingDown                   // in a controlled shutdown
+	Suspected                      // accepts no connections, so its process has probably ended
+	Forgotten                      // offline, and an operator has said that it will not return
+	Unresponsive                   // does not answer Baton; the planner does not know that
+	Drained                        // by an operator
+	BeingEmptied                   // by a job, and until it stops after the job's end
+)
+
+// Marks are the states that do not begin or end with a registration. The image keeps them without knowing them.
+const Marks = ^(Baton | Unreadable | Offline | ShuttingDown | Suspected | Forgotten)
+
+// Purpose is something that a broker may be good for, or several such things at once.
+type Purpose uint16
+
+// The purposes.
+const (
+	Serve     Purpose = 1 << iota // the partitions that it leads count as online
+	Work                          // it runs and goes on running, so it can copy replicas and stay in sync
+	BeTrusted                     // nothing contradicts what ZooKeeper says of it
+	Lead                          // it is elected although another replica could be
+	Receive                       // it gets the replicas that a client requests, as under Kafka's controller
+	Keep                          // its replicas are meant to stay
+	Return                        // it is expected back when it is offline
+
+	GetLeaders  = Work | Lead       // leaders are moved to it
+	GetRepairs  = Work | Receive    // it gets replicas that Baton adds by itself, and that can wait for a better broker
+	GetCopies   = GetRepairs | Lead // it gets replicas from a proposal or a job
+	GetBalanced = GetCopies | Keep  // and an operator need not name it for that
+)
+
+// table has what each state forbids. The first row that applies gives the reason.
+var table = [...]struct {
+	state   State
+	why     string
+	forbids Purpose
+}{
+	{Baton, "is a Baton", Serve | Work | Receive},
+	{Unreadable, "has an invalid registration", Work | Receive},
+	{Offline, "is offline", Serve | Work | Receive},
+	{ShuttingDown, "is shutting down", Work | Receive},
+	{Suspected, "accepts no connections", Serve | Work | BeTrusted},
+	{Forgotten, "is forgotten", Return},
+	{Unresponsive, "does not answer Baton", BeTrusted},
+	{Drained, "is drained", Lead},
+	{BeingEmptied, "is being emptied", Keep},
+}
+
+// May reports whether a broker is good for a purpose.
+func (s State) May(p Purpose) bool { return s == 0 || s.WhyNot(p) == "" }
+
+// WhyNot continues a sentence about a broker that is not good for a purpose: "is offline". It is empty if the broker is.
+func (s State) WhyNot(p Purpose) string {
+	for i := range table {
+		if row := &table[i]; s.Is(row.state) && row.forbids&p != 0 {
+			return row.why
+		}
+	}
+	return ""
+}
+
+// Is reports whether a broker is in a state. It is for describing that state; decisions ask May.
+func (s State) Is(one State) bool { return s&one != 0 }
+
+// If returns s if a condition holds, and no state otherwise.
+func (s State) If(holds bool) State {
+	if holds {
+		return s
+	}
+	return 0
+}
+
+// OfID returns the state of an id without a valid registration.
+func OfID(isBaton, unreadable, forgotten bool) State {
+	switch {
+	case isBaton:
+		return Baton
+	case unreadable:
+		return Unreadable
+	}
+	return Offline | Forgotten.If(forgotten)
+}
