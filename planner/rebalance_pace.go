@@ -63,7 +63,7 @@ func (le *leaderElections) returns(id partition.ID) bool {
 		le.balance.recheckBy(le.m.registeredAt[preferred] + le.m.settings.SettledAfter)
 		return false
 	}
-	return le.m.image.Broker(preferred) != nil && le.m.image.BrokerState(preferred).May(brokerstate.Serve|brokerstate.Lead)
+	return le.m.image.BrokerState(preferred).May(brokerstate.GetLeaders)
 }
 
 // paceAllows reports whether another partition of an election may be activated now.
