@@ -38,3 +38,8 @@ func (im *Image) ElectedLast() func(id int32) bool {
 	}
 	return func(id int32) bool { return !im.BrokerState(id).May(brokerstate.Lead) }
 }
+
+// LeaderOnline reports whether a partition is online.
+func (im *Image) LeaderOnline(p *Partition) bool {
+	return p.Known && brokerstate.LeaderOnline(p.State.Leader, p.FailedDirBrokers(), im.BrokerState)
+}

@@ -112,10 +112,9 @@ func (st *Stats) count(m *Machine, t *cluster.Topic, p *cluster.Partition, marke
 		st.Led++
 	}
 	leader := p.State.Leader
-	online := m.image.HasLeader(p) && !m.image.Suspected(leader) || m.image.Standing(p, leader) == partition.Unreadable
 	h := partition.Condition{
 		Replicas: p.Assignment.Replicas, Adding: len(p.Assignment.Adding), Leader: leader, InSync: len(p.State.ISR), MinISR: int(m.settings.MinISR),
-		LeaderOnline: online && !slices.Contains(p.FailedDirBrokers(), leader), New: !p.Known, Marked: marked, Deleting: t.Deleting,
+		LeaderOnline: m.image.LeaderOnline(p), New: !p.Known, Marked: marked, Deleting: t.Deleting,
 		PreferredIsNew: p.Assignment.PreferredIsNew(p.State.ISR),
 	}.Health()
 	if h.Offline {

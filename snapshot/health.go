@@ -1,17 +1,12 @@
 package snapshot
 
-import (
-	"slices"
-
-	"baton/partition"
-)
+import "baton/partition"
 
 // Health returns what needs attention about a partition.
 func (d *Document) Health(t *Topic, p *Partition) partition.Health {
 	leader := d.Broker(p.Leader)
-	online := leader != nil && !leader.Suspected || slices.Contains(d.Unreadable, p.Leader)
 	return partition.Condition{
-		Replicas: p.Replicas, Adding: len(p.Adding), Leader: p.Leader, InSync: len(p.ISR), LeaderOnline: online && !slices.Contains(p.FailedDirs, p.Leader),
+		Replicas: p.Replicas, Adding: len(p.Adding), Leader: p.Leader, InSync: len(p.ISR), LeaderOnline: d.LeaderOnline(p),
 		New: p.New, Marked: t.Marked, Deleting: t.Deleting, PreferredIsNew: p.assignment().PreferredIsNew(p.ISR),
 		MinISR: int(t.MinISR.Value), StrictMinISR: d.Static.StrictMinISR && (leader == nil || !leader.LenientMinISR),
 	}.Health()

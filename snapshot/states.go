@@ -25,3 +25,8 @@ func (b *Broker) State() brokerstate.State {
 	}
 	return brokerstate.ShuttingDown.If(b.Leaving) | brokerstate.Suspected.If(b.Suspected) | brokerstate.Unresponsive.If(b.Unresponsive != "")
 }
+
+// LeaderOnline reports whether a partition is online.
+func (d *Document) LeaderOnline(p *Partition) bool {
+	return brokerstate.LeaderOnline(p.Leader, p.FailedDirs, d.BrokerState)
+}

@@ -165,12 +165,6 @@ func leaderChanges(before, gains map[int32]int) []Gain {
 	return out
 }
 
-// wasLed is World.Led for the snapshot.
-func (w *World) wasLed(p *snapshot.Partition) bool {
-	b := w.doc.Broker(p.Leader)
-	return b != nil && !b.Suspected && !slices.Contains(p.FailedDirs, p.Leader)
-}
-
 func (w *World) change(t *snapshot.Topic, p *snapshot.Partition) Change {
 	id := partition.ID{Topic: t.Name, Number: p.Number}
 	c := Change{ID: id, Topic: t.Name, Number: p.Number, Replicas: p.Replicas, MinISR: t.MinISR, Strategy: w.lastStrategy[id],
@@ -180,7 +174,7 @@ func (w *World) change(t *snapshot.Topic, p *snapshot.Partition) Change {
 			c.Effects = append(c.Effects, e)
 		}
 	}
-	wasLed, led := w.wasLed(p), w.Led(id)
+	wasLed, led := w.doc.LeaderOnline(p), w.Led(id)
 	needed := w.doc.NeededISR(t, p)
 	wasUnder, under := len(p.ISR) < needed, len(c.After.ISR) < needed
 	add(Loss, c.Strategy == partition.Unclean)
@@ -204,7 +198,7 @@ func (r *Result) count(w *World, t *snapshot.Topic, p *snapshot.Partition, c *Ch
 			*n++
 		}
 	}
-	if !w.wasLed(p) && !w.Led(c.ID) {
+	if !w.doc.LeaderOnline(p) && !w.Led(c.ID) {
 		r.Totals.StillOffline++
 	}
 	if needed := w.doc.NeededISR(t, p); !p.New && len(p.ISR) < needed && len(c.After.ISR) < needed {

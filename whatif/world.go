@@ -115,7 +115,7 @@ func (w *World) Standing(id partition.ID, broker int32) partition.Standing {
 func (w *World) Led(id partition.ID) bool {
 	im := w.m.View().Image
 	p := im.Partition(id)
-	return p != nil && im.HasLeader(p) && !im.Suspected(p.State.Leader) && !slices.Contains(p.FailedDirBrokers(), p.State.Leader)
+	return p != nil && im.LeaderOnline(p)
 }
 
 // Why returns the strategy of the last decision about a partition, empty if there was none.

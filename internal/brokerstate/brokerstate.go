@@ -3,6 +3,8 @@
 // The table says what Baton prefers and reports. What is safe is decided by partition.Standing, partition.Elect and the ISR rules.
 package brokerstate
 
+import "slices"
+
 // State is a set of the states below. A broker without any is registered and works.
 type State uint16
 
@@ -91,4 +93,10 @@ func OfID(isBaton, unreadable, forgotten bool) State {
 		return Unreadable
 	}
 	return Offline | Forgotten.If(forgotten)
+}
+
+// LeaderOnline is the one rule for whether a partition with a state is online. leader is negative if there is none, and failedDirs are the
+// replicas in failed log directories.
+func LeaderOnline(leader int32, failedDirs []int32, stateOf func(int32) State) bool {
+	return leader >= 0 && stateOf(leader).May(Serve) && !slices.Contains(failedDirs, leader)
 }

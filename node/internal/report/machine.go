@@ -117,8 +117,7 @@ func fillOffline(out *admin.Status, m *planner.Machine, began time.Time) {
 			for _, id := range p.FailedDirBrokers() {
 				failed[id]++
 			}
-			offline := !im.HasLeader(p) || im.Suspected(p.State.Leader) || slices.Contains(p.FailedDirBrokers(), p.State.Leader)
-			if offline && len(out.OfflinePartitions) < admin.MaxNamed {
+			if !im.LeaderOnline(p) && len(out.OfflinePartitions) < admin.MaxNamed {
 				out.OfflinePartitions = append(out.OfflinePartitions, partition.ID{Topic: t.Name, Number: p.Number}.String())
 			}
 		}
