@@ -78,9 +78,13 @@ func (s *story) failDirInTransactions(topic string) {
 		s.must(coordinator.Terminate(s.ctx))
 		s.must(coordinator.Restart(s.ctx))
 	}
-	s.must(committer.BeginTransaction())
-	s.must(write(committer))
-	s.must(committer.EndTransaction(s.ctx, kgo.TryCommit))
+	committed := kgo.FetchIsolationLevel(kgo.ReadCommitted())
+	reader, err := kgo.NewClient(kgo.SeedBrokers(follower.Addr()), kgo.ConsumeTopics(topic), committed)
+	s.must(err)
+	defer reader.Close()
+	for read := 0; read < 3; read += reader.PollFetches(s.ctx).NumRecords() {
+		s.must(s.ctx.Err())
+	}
 }
 
 // segmentSize returns the size of the first segment of a topic's first partition, 0 if it is not in a log directory.

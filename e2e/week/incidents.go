@@ -144,6 +144,7 @@ func (r *run) loseDirectory(ctx context.Context, b *kafka.Broker) error {
 	if err != nil {
 		return err
 	}
+	dropped := r.watchMarkers()
 	lost := dir + ".lost"
 	if err := os.Rename(dir, lost); err != nil { // the next checkpoint finds no directory
 		return err
@@ -153,10 +154,17 @@ func (r *run) loseDirectory(ctx context.Context, b *kafka.Broker) error {
 			return err
 		}
 	}
-	if err := errors.Join(r.watch.progress(ctx), os.RemoveAll(lost), os.Mkdir(dir, 0o755)); err != nil {
+	hangs := func(client string) bool { return client == pauseTxn && dropped() != nil }
+	if err := errors.Join(r.watch.progressExcept(ctx, hangs), os.RemoveAll(lost), os.Mkdir(dir, 0o755)); err != nil {
 		return err
 	}
-	return r.restartBroker(ctx, b)
+	if err := r.restartBroker(ctx, b); err != nil {
+		return err
+	}
+	if coordinator := dropped(); coordinator != nil {
+		return r.restartCoordinator(ctx, coordinator)
+	}
+	return nil
 }
 
 // waitReplaced waits until a broker has left the ISR of a partition.

@@ -41,7 +41,8 @@ var rows = []measure{
 	{roleMoved, "moves", 0.5}, {roleUnexplained, "unexplained", -1}, {leftLogs, "left logs", -1},
 }
 
-// withCodes returns the rows, and after them one for each error code that clients got, by name.
+// withCodes returns the rows, and after them one for hanging transactions if there were any, and one for each
+// error code that clients got, by name.
 func withCodes(pairs []pair) []measure {
 	codes := map[string]bool{}
 	for _, p := range pairs {
@@ -56,6 +57,9 @@ func withCodes(pairs []pair) []measure {
 		}
 	}
 	all := slices.Clone(rows)
+	if slices.ContainsFunc(pairs, func(p pair) bool { return p.Kafka.sum("", droppedMarkers)+p.Baton.sum("", droppedMarkers) > 0 }) {
+		all = append(all, measure{what: droppedMarkers, slack: 0.2})
+	}
 	for _, what := range slices.Sorted(maps.Keys(codes)) {
 		all = append(all, measure{what: what, slack: 10})
 	}

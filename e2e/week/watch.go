@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"baton/e2e/kafka"
@@ -28,6 +29,7 @@ const (
 	roleMoved       = "moves of the controller role"
 	roleUnexplained = "moves of the role that no incident explains"
 	leftLogs        = "logs left on disks"
+	droppedMarkers  = "transactions that hang until their coordinator restarts"
 )
 
 // codePrefix and the name of an error code are what is measured for this code alone.
@@ -84,6 +86,7 @@ type watch struct {
 	details map[string]int // failed connections and lines of the brokers' logs, by kind
 
 	noLeaders []noLeader
+	hanging   atomic.Bool // a transaction hangs; see markers.go
 }
 
 func newWatch() *watch {
@@ -124,6 +127,9 @@ func (w *watch) ok(s clientPartition) {
 	now := time.Now()
 	last := w.last[s]
 	w.last[s] = now
+	if s.client == pauseTxn && w.hanging.Load() {
+		return
+	}
 	took := now.Sub(last)
 	if step, ok := w.at(last.Add(took / 2)); ok && !last.IsZero() && took >= pause {
 		w.seen.add(step, s.client, took.Seconds()/float64(watchedPartitions[s.client]))
@@ -184,6 +190,11 @@ func (w *watch) lost(client, what string, r load.Report) {
 
 // progress waits until each client has succeeded again in each of its partitions.
 func (w *watch) progress(ctx context.Context) error {
+	return w.progressExcept(ctx, func(string) bool { return false })
+}
+
+// progressExcept does not wait for clients that hang.
+func (w *watch) progressExcept(ctx context.Context, hangs func(client string) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	since, all := time.Now(), 0
@@ -194,7 +205,7 @@ func (w *watch) progress(ctx context.Context) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for s, last := range w.last {
-			if !last.After(since) {
+			if !last.After(since) && !hangs(s.client) {
 				return false, fmt.Errorf("%s of %s-%d: the last success was %v before", s.client, s.Topic, s.Partition, since.Sub(last).Round(time.Millisecond))
 			}
 		}
