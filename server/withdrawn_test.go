@@ -134,3 +134,21 @@ func TestBrokersRequestDoesNotProlongARelayedLogin(t *testing.T) {
 		expect(t, "request after the end of the broker", p.creates("a1"), closed)
 	})
 }
+
+func TestRemovedUserCannotRenewItsLogin(t *testing.T) {
+	g := &registry{epochs: []epoch.Broker{1}}
+	relaying(t, 1, "connections.max.reauth.ms=4000", g.configure, func(t *testing.T, r *relayingEndpoint) {
+		p := r.withPassword("alice")
+		expect(t, "error before the restart", p.authenticate(sasl.Plain, "\x00alice\x00alice").ErrorCode, 0)
+		time.Sleep(3 * time.Second)
+		r.brokers[0].change = func(resp kmsg.Response) kmsg.Response {
+			if login, ok := resp.(*kmsg.SASLAuthenticateResponse); ok {
+				login.ErrorCode = 58
+			}
+			return resp
+		}
+		g.restart(0)
+		expect(t, "error after the restart", p.authenticate(sasl.Plain, "\x00alice\x00alice").ErrorCode, 58)
+		p.expectClosed()
+	})
+}
