@@ -34,13 +34,13 @@ func (r *Registry) Hosts() map[int32]Host {
 	return out
 }
 
-// KeepHosts adds the hosts of the registered brokers to /baton/hosts while this Baton is active, until ctx ends.
+// KeepHosts adds the hosts of the brokers that it has seen to /baton/hosts while this Baton is active, until ctx ends.
 func (r *Registry) KeepHosts(ctx context.Context, s session.Session, role session.Source) {
 	var saved map[int32]zkstore.Host
 	for failed := false; sleep.For(ctx, saveHostsEvery); {
 		now := map[int32]zkstore.Host{}
 		for id, h := range r.Hosts() {
-			if h.Offline.IsZero() && h.Name != "" {
+			if h.Name != "" { // also of a broker that went offline before this Baton became active
 				now[id] = h.Host
 			}
 		}

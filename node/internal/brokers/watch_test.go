@@ -156,7 +156,8 @@ func TestHostsAreStored(t *testing.T) {
 		w.session.fails.Store(false)
 		expect("on the active Baton", 1)
 		w.register(1)
-		if got := <-w.session.hosts; len(got) != 1 || got[1].Name != "h1" || w.process.Logged("cannot write") != 1 || w.Hosts()[2].Offline != offline {
+		got := <-w.session.hosts
+		if got[1].Name != "h1" || got[2].Name != "h2" || w.process.Logged("cannot write") != 1 || w.Hosts()[2].Offline != offline {
 			t.Errorf("it has stored %+v, and knows %+v", got, w.Hosts())
 		}
 	})
