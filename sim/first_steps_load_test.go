@@ -23,14 +23,30 @@ var loadSteps = []firstStep{
 		time.Sleep(time.Hour)
 		c.must(active.Handover(c.t.Context(), secondBaton, operator, func(string) {}))
 		c.says(standby, "controller balance") // it has measured for an hour as a standby
-		d, err := standby.Snapshot(c.t.Context(), nil)
-		c.must(err)
-		proposal, err := balance.Propose(d, balance.Options{})
-		c.must(err)
-		var file strings.Builder
-		c.must(proposal.WriteKafkaFile(&file))
-		c.put("/admin/reassign_partitions", file.String())
-		time.Sleep(time.Minute) // the files of a deleted replica stay so long
-		c.ends(standby)
+		c.runBalance(standby)
 	}},
+	{kind: "disk-full", run: func(c advised) {
+		for id, disk := range map[int32]int64{1: 10 * units.TB, 2: units.TB, 3: 10 * units.TB} {
+			c.rebuild(id, func(o *simbroker.Options) {
+				o.DirBytes, o.CopyRate = disk, units.TB
+				o.LogSize = func(partition.ID, int64) int64 { return 960 * units.GB }
+			})
+		}
+		active, _ := c.settled("load.interval.ms=20000")
+		c.says(active, "controller balance")
+		c.runBalance(active)
+	}},
+}
+
+// runBalance carries out the proposal of a Baton, which has to end the cause.
+func (c advised) runBalance(p *process) {
+	d, err := p.Snapshot(c.t.Context(), nil)
+	c.must(err)
+	proposal, err := balance.Propose(d, balance.Options{})
+	c.must(err)
+	var file strings.Builder
+	c.must(proposal.WriteKafkaFile(&file))
+	c.put("/admin/reassign_partitions", file.String())
+	time.Sleep(time.Minute) // the files of a deleted replica stay so long
+	c.ends(p)
 }

@@ -283,12 +283,12 @@ function describeBroker(b) {
 }
 
 const percent = d => 100 * d.usedBytes / d.totalBytes;
-const fillsUp = d => d.fullInSeconds < FORECAST_DAYS * 86400;
+const lacksRoom = d => d.nearlyFull || d.fullInSeconds < FORECAST_DAYS * 86400;
 
 function describeLoad(l) {
   if (!l) return;
   if (l.unknown) return el('p', `Its load is unknown: ${l.unknown}.`);
-  const disk = d => el(d.error || fillsUp(d) ? 'li.bad' : 'li', d.paths.join(', ') + ': ', d.error ? 'failed' : bytes(d.usedBytes),
+  const disk = d => el(d.error || lacksRoom(d) ? 'li.bad' : 'li', d.paths.join(', ') + ': ', d.error ? 'failed' : bytes(d.usedBytes),
     d.totalBytes && ` of ${bytes(d.totalBytes)}, ${Math.round(percent(d))} %`,
     d.fullInSeconds < 365 * 86400 && ', full in ' + duration(1000 * d.fullInSeconds));
   return [el('p', `${rate(l.bytesIn)} in, ${rate(l.leaderBytesIn)} of that as the leader.`), el('ul', l.disks.map(disk))];
@@ -317,7 +317,7 @@ function measures(all) {
   if (!all.some(b => disks(b).length)) return found;
   const sized = text => ({ text, figure: text, short: n => bytes(n).replace(/ |B$/g, '') });
   const share = n => Math.round(n) + ' %', hasSizes = all.flatMap(disks).every(d => d.totalBytes || d.error);
-  const level = d => ({ value: percent(d), look: fillsUp(d) ? 'i.filling' : 'i',
+  const level = d => ({ value: percent(d), look: lacksRoom(d) ? 'i.filling' : 'i',
     more: 100 * FORECAST_DAYS * Math.max(d.growthPerDay ?? 0, 0) / d.totalBytes });
   const disk = d => d.error ? { value: 0, look: 'i.stopped' } : hasSizes ? level(d) : { value: d.usedBytes };
   const traffic = b => disks(b).length && load.value.measured !== load.value.since ? [{ value: loadOf(b).bytesIn }] : [];
@@ -332,10 +332,9 @@ function measures(all) {
 function loadAdvice(r) {
   const l = !load.error && load.value;
   if (!l || r.job || r.brokers.some(isDown)) return;
-  const unknown = l.brokers.find(b => b.unknown), filling = l.brokers.find(b => b.disks.some(fillsUp));
+  const unknown = l.brokers.find(b => b.unknown);
   if (unknown) return el('p.dim', `The load of broker ${unknown.id} is unknown: ${unknown.unknown}.`);
-  const why = [filling && `A disk of broker ${filling.id} is full within 48 hours.`, l.uneven].filter(Boolean).join(' ');
-  return why && el('div.advice', el('p', why, ' This command proposes moves:'), command('controller balance'));
+  return l.uneven && el('div.advice', el('p', l.uneven, ' This command proposes moves:'), command('controller balance'));
 }
 
 function busiest() {

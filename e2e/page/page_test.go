@@ -133,7 +133,7 @@ func TestLoad(t *testing.T) {
 		b.holds("the bar shows "+want, fmt.Sprintf(`document.querySelector('[data-broker="%d"] b').textContent === %q`, broker, want))
 	}
 	b.open(s.url)
-	b.wait("Brokers 10, 11 and 12 are empty", "A disk of broker 4 is full within 48 hours", "controller balance")
+	b.wait("Brokers 10, 11 and 12 are empty", "A disk of broker 4 is full in about 43 hours", "controller balance")
 	figure(4, "82")
 	b.holds("each disk has a bar", `document.querySelectorAll('[data-broker="4"] .part').length === 2`)
 	b.holds("only the disk that grows has a forecast",

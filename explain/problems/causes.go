@@ -176,7 +176,7 @@ func (s *scan) causes() (out []Cause) {
 		if facts := s.f.Brokers[b.ID]; facts.New.Refused && s.f.Now.Sub(facts.New.Since) >= leaderPatience && !s.isDown(b.ID) {
 			s.damageOf(s.silence(b.ID))
 		}
-		if s.f.Brokers[b.ID].FailedDir && !s.isDown(b.ID) {
+		if (s.f.Brokers[b.ID].FailedDir || len(s.failedPaths(b.ID)) > 0) && !s.isDown(b.ID) {
 			s.damageOf(origin{kind: logDirectory, broker: b.ID})
 		}
 	}
@@ -316,7 +316,7 @@ func (s *scan) refusingBroker(c *Cause, id int32) {
 
 func (s *scan) failedDirectory(c *Cause, id int32, dm *damage) {
 	c.Title, c.restarts = fmt.Sprintf("A log directory of broker %d has failed", id), true
-	c.Steps = step("Repair the disk of "+s.place(id)+", and restart Kafka there", "its log names the directory", "")
+	c.Steps = step("Repair the disk of "+s.place(id)+", and restart Kafka there", s.whichDirectory(id), "")
 	if !dm.internal {
 		return
 	}

@@ -7,15 +7,13 @@ import (
 	"strings"
 
 	"baton/explain"
+	"baton/internal/balance"
 	"baton/internal/phrase"
 	"baton/internal/units"
 	"baton/internal/usage"
 )
 
-// This file has the cause for disks that will soon be full.
-
-// roomElsewhere is by how many points another broker has to be less full, so that moving replicas is the first step.
-const roomElsewhere = 15
+// This file has the causes for disks that are nearly full or will soon be, and names those that have failed.
 
 // brokerDisk is a disk of a broker.
 type brokerDisk struct {
@@ -23,40 +21,67 @@ type brokerDisk struct {
 	broker int32
 }
 
-func (f *Facts) fillingDisks() []Cause {
-	if f.Cluster == nil {
+// fillingDisks returns one cause for the disks that fill up, and one for the others that are nearly full.
+func (f *Facts) fillingDisks() (out []Cause) {
+	if f.Cluster == nil || !usage.NeedsRoom(f.Cluster) {
 		return nil
 	}
-	var filling, others []brokerDisk
+	var filling, full []brokerDisk
 	for i := range f.Cluster.Brokers {
 		b := &f.Cluster.Brokers[i]
 		for _, d := range usage.Disks(b) {
 			if d.FillsUp() {
 				filling = append(filling, brokerDisk{d, b.ID})
-			} else if d.TotalBytes > 0 && !slices.Contains(f.Cluster.Drained, b.ID) {
-				others = append(others, brokerDisk{d, b.ID})
+			} else if d.NearlyFull {
+				full = append(full, brokerDisk{d, b.ID})
 			}
 		}
 	}
-	if len(filling) == 0 {
+	relieved := f.Relieved
+	if f.Healthy.Partitions == 0 {
+		relieved = balance.BenefitOf(f.Cluster).Relieved
+	}
+	if len(filling) > 0 {
+		out = append(out, fillingCause(filling, relieved))
+	}
+	if len(full) > 0 {
+		out = append(out, fullCause(full, relieved))
+	}
+	return out
+}
+
+func fillingCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
+	slices.SortStableFunc(disks, func(a, b brokerDisk) int { return cmp.Compare(*a.FullInSeconds, *b.FullInSeconds) })
+	first := disks[0]
+	c := Cause{Kind: "disk-fills", Impact: Unnoticed, Details: some(phrase.Each(disks, brokerDisk.describe)),
+		Title: fmt.Sprintf("A disk of broker %d is full %s", first.broker, first.when())}
+	if len(disks) > 1 {
+		c.Title = fmt.Sprintf("%d disks fill up, the first one of broker %d %s", len(disks), first.broker, first.when())
+	}
+	c.Steps = append(first.moveAway(relieved), step("Lower the retention of the busiest topics, or add disks or brokers",
+		"this command lists the busiest partitions", "controller load --partitions")...)
+	return c
+}
+
+func fullCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
+	slices.SortStableFunc(disks, func(a, b brokerDisk) int { return cmp.Compare(b.Percent(), a.Percent()) })
+	first := disks[0]
+	c := Cause{Kind: "disk-full", Impact: Unnoticed, Details: some(phrase.Each(disks, brokerDisk.describe)),
+		Title: fmt.Sprintf("A disk of broker %d is %d %% full", first.broker, first.Percent())}
+	if len(disks) > 1 {
+		c.Title = fmt.Sprintf("%d disks are nearly full, one of broker %d at %d %%", len(disks), first.broker, first.Percent())
+	}
+	c.Steps = append(first.moveAway(relieved), step("Make room in "+first.Paths[0]+": lower a retention, or enlarge the disk",
+		"this command lists its largest partitions", fmt.Sprint("controller load --broker ", first.broker))...)
+	return c
+}
+
+// moveAway returns the advice to run `balance`, if that makes the disk emptier.
+func (d brokerDisk) moveAway(relieved []balance.DiskID) []explain.Action {
+	if !slices.Contains(relieved, balance.DiskID{Broker: d.broker, Path: d.Paths[0]}) {
 		return nil
 	}
-	slices.SortStableFunc(filling, func(a, b brokerDisk) int { return cmp.Compare(*a.FullInSeconds, *b.FullInSeconds) })
-	first := filling[0]
-	c := Cause{Kind: "disk-fills", Impact: Unnoticed, Details: some(phrase.Each(filling, brokerDisk.describe)),
-		Title: fmt.Sprintf("A disk of broker %d is full %s", first.broker, first.when())}
-	if len(filling) > 1 {
-		c.Title = fmt.Sprintf("%d disks fill up, the first one of broker %d %s", len(filling), first.broker, first.when())
-	}
-	c.Steps = []explain.Action{{Do: "Lower the retention of the busiest topics, or add disks or brokers",
-		Then: "this command lists the busiest partitions", Command: "controller load --partitions"}}
-	if f.openJob() == nil && slices.ContainsFunc(others, func(d brokerDisk) bool {
-		return d.broker != first.broker && d.Percent()+roomElsewhere <= first.Percent()
-	}) {
-		c.Steps = append(step("Move replicas to brokers with more room", "this command proposes a reassignment", "controller balance"),
-			c.Steps...)
-	}
-	return []Cause{c}
+	return step("Move replicas to brokers with more room", "this command proposes a reassignment", "controller balance")
 }
 
 func (d brokerDisk) when() string {
@@ -67,6 +92,35 @@ func (d brokerDisk) when() string {
 }
 
 func (d brokerDisk) describe() string {
-	return fmt.Sprintf("Broker %d, %s: %d %% of %s are used, and the logs grow by %s a day, so it is full %s.", d.broker,
-		strings.Join(d.Paths, " and "), d.Percent(), units.Size(d.TotalBytes), units.Size(d.GrowthPerDay), d.when())
+	text := fmt.Sprintf("Broker %d, %s: %d %% of %s are used", d.broker, strings.Join(d.Paths, " and "), d.Percent(), units.Size(d.TotalBytes))
+	if d.FillsUp() {
+		text += fmt.Sprintf(", and the logs grow by %s a day, so it is full %s", units.Size(d.GrowthPerDay), d.when())
+	}
+	return text + "."
+}
+
+// failedPaths returns the log directories that a broker has reported as failed since its start.
+func (s *scan) failedPaths(id int32) (paths []string) {
+	b := s.d.Broker(id)
+	if b == nil || s.d.Load != nil && b.Since.After(s.d.Load.Taken) {
+		return nil
+	}
+	for _, dir := range b.LogDirs {
+		if dir.Error != "" {
+			paths = append(paths, dir.Path)
+		}
+	}
+	return paths
+}
+
+// whichDirectory names the failed log directories of a broker, or says where to find them.
+func (s *scan) whichDirectory(id int32) string {
+	switch paths := s.failedPaths(id); len(paths) {
+	case 0:
+		return "its log names the directory"
+	case 1:
+		return "the directory is " + paths[0]
+	default:
+		return "the directories are " + strings.Join(some(paths), ", ")
+	}
 }

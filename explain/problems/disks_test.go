@@ -1,18 +1,26 @@
 package problems
 
 import (
+	"slices"
+	"strings"
 	"testing"
+	"time"
 
+	"baton/internal/balance/balancetest"
+	"baton/internal/job"
 	"baton/internal/units"
 	"baton/snapshot"
 )
 
-// withDisks returns a cluster whose brokers have a disk of 1 TB each, with so many GB in use and so many more each day.
+// withDisks returns a cluster whose brokers have a disk of 1 TB each, with so many GB in ten partitions and so many more each day.
 func withDisks(used, growth []int64) *snapshot.Document {
-	d := document(int32(len(used)))
+	c := balancetest.WithRacks(units.TB, make([]string, len(used))...)
+	for i, b := range c.Brokers {
+		c.Add("t", used[i]*units.GB/10, 0, slices.Repeat([][]int32{{b.ID}}, 10)...)
+	}
+	d := c.Snapshot()
 	for i := range d.Brokers {
-		d.Brokers[i].LogDirs = []snapshot.LogDir{{Path: "/data", TotalBytes: units.TB, UsableBytes: units.TB - used[i]*units.GB,
-			GrowthPerDay: growth[i] * units.GB}}
+		d.Brokers[i].LogDirs[0].GrowthPerDay = growth[i] * units.GB
 	}
 	return d
 }
@@ -24,10 +32,13 @@ func TestDisksThatFillUp(t *testing.T) {
 		summary, command string
 	}{
 		"in 49 hours":          {[]int64{795, 100}, []int64{100, 0}, "", ""},
-		"full, and not rising": {[]int64{990, 100}, []int64{-1, 0}, "", ""},
-		"room elsewhere":       {[]int64{100, 820}, []int64{10, 100}, "A disk of broker 2 is full in about 43 hours.", balance},
-		"no room elsewhere":    {[]int64{800, 820}, []int64{10, 100}, "A disk of broker 2 is full in about 43 hours.", list},
-		"all of them":          {[]int64{900, 999}, []int64{100, 100}, "2 disks fill up, the first one of broker 2 within an hour.", list},
+		"full, and not rising": {[]int64{990, 100}, []int64{-1, 0}, "A disk of broker 1 is 99 % full.", balance},
+		"below 90 %":           {[]int64{899, 100}, []int64{0, 0}, "", ""},
+		"all are full": {[]int64{900, 960}, []int64{0, 0}, "2 disks are nearly full, one of broker 2 at 96 %.",
+			"controller load --broker 2"},
+		"room elsewhere":    {[]int64{100, 820}, []int64{10, 100}, "A disk of broker 2 is full in about 43 hours.", balance},
+		"no room elsewhere": {[]int64{800, 820}, []int64{10, 100}, "A disk of broker 2 is full in about 43 hours.", list},
+		"all of them":       {[]int64{900, 999}, []int64{100, 100}, "2 disks fill up, the first one of broker 2 within an hour.", list},
 	} {
 		var summary, command string
 		if r := List(withDisks(c.used, c.growth), 0); r.Step != nil {
@@ -36,5 +47,27 @@ func TestDisksThatFillUp(t *testing.T) {
 		if summary != c.summary || command != c.command {
 			t.Errorf("%s: %q with %q, want %q with %q", name, summary, command, c.summary, c.command)
 		}
+	}
+}
+
+func TestNoBalanceIsAdvisedBesideAnEmptiedBroker(t *testing.T) {
+	d := withDisks([]int64{800, 0}, []int64{200, 0})
+	d.Topics[0].Partitions = d.Topics[0].Partitions[:10]
+	d.Job = &job.Progress{Head: job.Head{State: job.Ended, Leaving: []int32{2}, Result: &job.Result{}}}
+	if r := List(d, 0); r.Step == nil || r.Step.Command != "controller load --partitions" {
+		t.Errorf("the first step is %+v", r.Step)
+	}
+}
+
+func TestFailedDirectoryWithoutReplicasIsNamed(t *testing.T) {
+	d := withDisks([]int64{100}, []int64{0})
+	b := &d.Brokers[0]
+	b.LogDirs = append(b.LogDirs, snapshot.LogDir{Path: "/more", Error: "KAFKA_STORAGE_ERROR"})
+	if r := List(d, 0); r.Kinds["log-directory"] == "" || !strings.Contains(r.Advice, "The directory is /more.") {
+		t.Errorf("%s %s", r.Summary, r.Advice)
+	}
+	b.Since = d.Load.Taken.Add(time.Second)
+	if r := List(d, 0); len(r.Causes) > 0 {
+		t.Errorf("after a restart: %s", r.Summary)
 	}
 }

@@ -3,6 +3,7 @@ package problems
 import (
 	"time"
 
+	"baton/internal/balance"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -18,6 +19,8 @@ type Facts struct {
 	// Healthy counts the partitions that Cluster leaves out, because nothing is wrong with them.
 	Healthy Healthy
 	Brokers map[int32]BrokerFacts
+	// Relieved has the disks that `balance` would make emptier. It is needed only if Cluster leaves out partitions, and a disk lacks room.
+	Relieved []balance.DiskID
 	// Control is nil if only the cluster is known, as from a saved snapshot.
 	Control *Control
 	Losses  []Loss // that no operator has confirmed

@@ -53,7 +53,7 @@ type Cause struct {
 	// zookeeper-offline, no-controller, cannot-lead, controller-idle,
 	// unknown-state, brokers-offline, broker-forgotten, log-directory, login-refused, broker-silent, replicas-lost-records, no-leader,
 	// few-replicas, replica-stuck, catching-up, records-lost, risky-election, listener, access, replaced-by-broker, baton-unreachable,
-	// no-standby, disk-fills, job-unreadable, job-paused, job-waits, copy-stuck, throttles-left,
+	// no-standby, disk-fills, disk-full, job-unreadable, job-paused, job-waits, copy-stuck, throttles-left,
 	// connection-test, certificate, zookeeper-server, invalid-znodes or alarm.
 	Kind    string    `json:"kind"`
 	Impact  Impact    `json:"impact"`

@@ -8,9 +8,16 @@ import (
 
 // Benefit is what `balance` would improve.
 type Benefit struct {
-	Filled      []int32 // the empty brokers that get replicas
-	Evened      []int32 // the brokers with a load that is far outside of its band, and gets nearer
-	RackRepairs int     // partitions
+	Filled      []int32  // the empty brokers that get replicas
+	Evened      []int32  // the brokers with a load that is far outside of its band, and gets nearer
+	RackRepairs int      // partitions
+	Relieved    []DiskID // the disks that get emptier by at least a hundredth of their size
+}
+
+// DiskID names a disk by its first log directory.
+type DiskID struct {
+	Broker int32
+	Path   string
 }
 
 // BenefitOf returns what `balance` would improve at least. It makes only the beginning of the search, so a running Baton can afford it.
@@ -21,12 +28,20 @@ func BenefitOf(d *snapshot.Document) (out Benefit) {
 		return out
 	}
 	before := slices.Clone(m.brokers)
+	for i := range before {
+		before[i].disks = slices.Clone(before[i].disks)
+	}
 	order, err := m.place()
 	if err != nil {
 		return out
 	}
 	for _, b := range m.members {
 		old := &before[b.index]
+		for i, v := range b.disks {
+			if v.Total > 0 && old.disks[i].Used-v.Used >= v.Total/100 {
+				out.Relieved = append(out.Relieved, DiskID{b.id, v.path})
+			}
+		}
 		if old.load[replicaLoad] == 0 && b.load[replicaLoad] > 0 {
 			out.Filled = append(out.Filled, b.id)
 		}

@@ -62,13 +62,14 @@ type Disk struct {
 	GrowthPerDay int64 `json:"growthPerDay,omitempty"`
 	// In how many seconds it is full; absent if it does not grow, or if its size is unknown.
 	FullInSeconds *int64 `json:"fullInSeconds,omitempty"`
-	Error         string `json:"error,omitempty"` // why the broker cannot use it
+	Error         string `json:"error,omitempty"`      // why the broker cannot use it
+	NearlyFull    bool   `json:"nearlyFull,omitempty"` // at least 90 % are used
 }
 
 // Disks returns the disks of a broker with their forecasts, none if it has not reported its directories.
 func Disks(b *snapshot.Broker) (disks []Disk) {
 	for _, from := range b.Disks() {
-		d := Disk{TotalBytes: from.Total, UsedBytes: from.Used}
+		d := Disk{TotalBytes: from.Total, UsedBytes: from.Used, NearlyFull: from.IsNearlyFull()}
 		for _, i := range from.Dirs {
 			dir := &b.LogDirs[i]
 			d.Paths, d.GrowthPerDay, d.Error = append(d.Paths, dir.Path), d.GrowthPerDay+dir.GrowthPerDay, dir.Error
@@ -99,4 +100,11 @@ func (d *Disk) FillsUp() bool {
 // Percent returns how full the disk is, 0 if its size is unknown.
 func (d *Disk) Percent() int {
 	return int(disk.Space{Total: d.TotalBytes, Used: d.UsedBytes}.Percent())
+}
+
+// NeedsRoom reports whether a disk in a snapshot is nearly full, or fills up.
+func NeedsRoom(d *snapshot.Document) bool {
+	return slices.ContainsFunc(d.Brokers, func(b snapshot.Broker) bool {
+		return slices.ContainsFunc(Disks(&b), func(d Disk) bool { return d.NearlyFull || d.FillsUp() })
+	})
 }

@@ -253,6 +253,14 @@ groups:
           summary: "The certificate of {{ $labels.instance }} for the listener {{ $labels.listener }} expires in {{ $value }} days."
           description: Replace the key store. Baton reads it again without a restart.
 
+      - alert: BatonDiskNearlyFull
+        expr: max without (instance, pod) (baton_disk_used_bytes / baton_disk_size_bytes) >= 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.log_dir }} of broker {{ $labels.broker }} is {{ $value | humanizePercentage }} full."
+          description: "`controller status` has the first step, and `controller load --broker {{ $labels.broker }}` lists the partitions."
+
       - alert: BatonDiskFillsUp
         expr: min without (instance, pod) (baton_disk_full_seconds) < 48 * 3600
         for: 15m

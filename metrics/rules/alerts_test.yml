@@ -41,6 +41,8 @@ tests:
       - {series: 'baton_acls_age_seconds{job="kafka", env="prod", instance="baton1"}', values: '-1x240'}
       - {series: 'baton_certificate_remaining_days{job="kafka", env="prod", instance="baton1", listener="SSL"}', values: '90x240'}
       - {series: 'baton_disk_full_seconds{job="kafka", env="prod", instance="baton1", broker="1", log_dir="/data"}', values: '176400x240'}
+      - {series: 'baton_disk_used_bytes{job="kafka", env="prod", instance="baton1", broker="1", log_dir="/data"}', values: '89x240'}
+      - {series: 'baton_disk_size_bytes{job="kafka", env="prod", instance="baton1", broker="1", log_dir="/data"}', values: '100x240'}
     promql_expr_test: &silent
       - {expr: 'count(ALERTS)', eval_time: 4h, exp_samples: []}
 
@@ -123,6 +125,8 @@ tests:
       - {series: 'baton_certificate_remaining_days{instance="baton1", listener="SSL"}', values: '13x240'}
       - {series: 'baton_disk_full_seconds{instance="baton1", broker="1", log_dir="/data"}', values: '169200x240'}
       - {series: 'baton_disk_full_seconds{instance="baton2", broker="1", log_dir="/data"}', values: '169000x240'}
+      - {series: 'baton_disk_used_bytes{instance="baton1", broker="1", log_dir="/data"}', values: '90x240'}
+      - {series: 'baton_disk_size_bytes{instance="baton1", broker="1", log_dir="/data"}', values: '100x240'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 220m
@@ -141,6 +145,7 @@ tests:
           - {labels: '{alertname="BatonACLsOutdated"}', value: 1}
           - {labels: '{alertname="BatonCertificateExpires"}', value: 1}
           - {labels: '{alertname="BatonDiskFillsUp"}', value: 1}
+          - {labels: '{alertname="BatonDiskNearlyFull"}', value: 1}
 
   - name: deletions and reassignments that make progress
     interval: 1m

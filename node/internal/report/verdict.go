@@ -43,6 +43,7 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 		}
 		if c.NoSession == "" {
 			f.Throttles = r.View.LeftThrottles(ctx, f.Cluster)
+			f.Relieved = r.View.Relieved(ctx, f.Cluster)
 		}
 	}
 	if f.ClusterID = r.View.KnownClusterID(); c.NoSession == "" {
