@@ -9,8 +9,8 @@ import (
 	"baton/zkstore/internal/client"
 )
 
-// throttleReads follows the throttle settings of all brokers and topics while a job has not ended. Like a broker, it reads all of them once,
-// and then those that notifications name.
+// throttleReads follows the throttle settings of all brokers and topics while a job has not ended. Like a broker, it reads all of them
+// once, and then those that notifications name.
 type throttleReads struct {
 	followed bool
 	unlisted bool // the entities have not been listed yet
