@@ -51,7 +51,7 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 		{topicPath("u"), topicText("1"), "TopicsChanged", pathTopics},
 		{topicConfigPath("t"), configJSON(""), "TopicConfigRead", topicConfigPath("t")},
 		{pathDrained, "{", "BatonsChanged", pathDrained},
-		{pathJob, string(encodeJobHead(jobOf("a", 0).Head)), "JobChanged", pathJob},
+		{pathJob, string(encodeJobHead(jobOf("a", 0).Head)), "NotificationsCounted JobChanged", pathJob},
 		{pathRemoved + "/a", "{", "BatonsChanged", ""},
 		{"/other", "", "", ""},
 	} {
@@ -68,7 +68,8 @@ func TestChangesWithoutAnEvent(t *testing.T) {
 			tr.put(c.path, c.data)
 			tr.change(func() { clear(tr.watches) })
 			time.Sleep(reconcileEvery)
-			if got := kindsOf(f.drainEvents()); got != c.want {
+			isThrottles := func(ev planner.Event) bool { _, ok := ev.(planner.ThrottlesRead); return ok } // they are read beside the job
+			if got := kindsOf(slices.DeleteFunc(f.drainEvents(), isThrottles)); got != c.want {
 				t.Errorf("%s: delivered %q, want %q", c.path, got, c.want)
 			}
 			time.Sleep(reconcileEvery)
