@@ -70,7 +70,7 @@ func (js *jobs) addActive(p *job.Progress) {
 		for _, c := range a.copies {
 			if p.CopiedBytes += a.arrivedAt(c); !c.inSync {
 				p.Copies = append(p.Copies, job.Copy{Topic: a.Topic, Partition: a.Partition, From: a.sender, To: c.broker,
-					Bytes: max(a.size, c.bytes), CopiedBytes: c.bytes, Rate: js.copyRate(a, c), Stuck: js.stuck(a)})
+					Bytes: max(a.size, c.bytes), CopiedBytes: c.bytes, Stuck: js.stuck(a)})
 			}
 		}
 	}

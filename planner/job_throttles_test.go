@@ -50,7 +50,7 @@ func TestJobDeletesNoRateOfAnotherTool(t *testing.T) {
 			}
 			w.claim()
 			w.setState(job.Running)
-			if w.wait(5 * second); len(w.copying()) > 0 && (w.m.Job().RateNow != c.rate || w.m.Job().Copies[0].Rate != c.rate) {
+			if w.wait(5 * second); len(w.copying()) > 0 && w.m.Job().RateNow != c.rate {
 				t.Errorf("%+v", w.m.Job())
 			}
 			w.wait(2 * minute)

@@ -126,7 +126,6 @@ type Copy struct {
 	To          int32  `json:"to"`
 	Bytes       int64  `json:"bytes"`
 	CopiedBytes int64  `json:"copiedBytes"`
-	Rate        int64  `json:"rate,omitempty"`  // of its throttle, which it shares with other copies; absent: none, or unknown
 	Stuck       bool   `json:"stuck,omitempty"` // it has not grown for ten minutes
 }
 
