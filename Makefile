@@ -112,7 +112,7 @@ crash: ## Baton killed, cut off, handing over or back at each step of what opera
 whatif: ## check whatif predictions against simulated failures on 200 clusters
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -v -run '^TestWhatIf$$' ./sim
 
-fingerprint: ## hashes of what the planner does and reports in 200 simulated clusters: the same before and after a change that only renames or moves code
+fingerprint: ## hashes of what the planner does and reports in 200 simulated clusters, 50 of them with jobs: the same before and after a change that only renames or moves code
 	@$(GO) run ./planner/internal/coresim/fingerprint
 
 # Three packages at a time, which together run three clusters at most (kafka.Room). CI=true: a missing tool is a failure.

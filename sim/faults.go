@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/exemption"
 	"baton/jute"
 	"baton/simbroker"
 	"baton/zkserver"
@@ -157,7 +158,7 @@ func (w *world) restart(ctx context.Context, m *machine) {
 		w.trace.add("step: %s starts", m.host)
 		l := m.loss
 		if l != noLoss || w.isReceiver(m.b.ID()) {
-			w.fillsDisks(m.b.ID())
+			w.fillsDisks(exemption.BrokerChoosesDisk, m.b.ID())
 		}
 		m.up, m.changing, m.loss = true, true, noLoss
 		m.ended.Store(false)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"baton/internal/exemption"
 	"baton/internal/units"
 	"baton/partition"
 	"baton/sim/history"
@@ -36,7 +37,7 @@ type disks struct {
 	room  []int64           // for each log directory of each broker, the bytes below its limit; nil: the disks are empty
 
 	begun  atomic.Bool // the topics of the job exist
-	exempt sync.Map    // ids of brokers
+	exempt sync.Map    // the exemption of a broker, by its id
 }
 
 func newDisks(w *world, rng *rand.Rand) *disks {
@@ -94,10 +95,10 @@ func (d *disks) settings() string {
 func (d *disks) capacity(broker int32) int64 { return 2 * d.roomOf(broker)[0] }
 
 // fillsDisks exempts brokers from the limit.
-func (w *world) fillsDisks(brokers ...int32) {
+func (w *world) fillsDisks(why *exemption.Row, brokers ...int32) {
 	for _, id := range brokers {
 		if w.jobs != nil && w.jobs.begun.Load() {
-			w.jobs.exempt.Store(id, true)
+			w.jobs.exempt.Store(id, why)
 		}
 	}
 }
@@ -107,7 +108,17 @@ func (w *world) removesReplicas(id partition.ID, target []int32) {
 	p, _ := w.history.Partition(id)
 	for _, broker := range p.Replicas {
 		if w.jobs != nil && target != nil && !w.jobs.reportsSpace(broker) && !slices.Contains(target, broker) {
-			w.fillsDisks(broker)
+			w.fillsDisks(exemption.UnreportedFiles, broker)
+		}
+	}
+}
+
+// forgetDeletedFiles exempts the brokers that do not report their free space, because the next job does not know what the last one has
+// deleted.
+func (d *disks) forgetDeletedFiles() {
+	for _, m := range d.brokers {
+		if !d.reportsSpace(m.b.ID()) {
+			d.fillsDisks(exemption.UnreportedFiles, m.b.ID())
 		}
 	}
 }
@@ -118,31 +129,38 @@ func (w *world) isReceiver(broker int32) bool {
 
 // run checks the disks of the running copies until the context ends.
 func (d *disks) run(ctx context.Context) {
+	judged := map[int32]bool{}
 	for ; ctx.Err() == nil && d.room != nil; time.Sleep(2 * sampleEvery) {
 		for _, p := range d.history.Partitions() {
 			for _, broker := range p.Adding {
-				if _, exempt := d.exempt.Load(broker); !exempt && int(broker) <= len(d.brokers) {
-					d.check(p.ID, d.brokers[broker-1])
+				if !judged[broker] && int(broker) <= len(d.brokers) {
+					judged[broker] = d.check(p.ID, d.brokers[broker-1])
 				}
 			}
 		}
 	}
 }
 
-func (d *disks) check(id partition.ID, m *machine) {
+// check reports whether the disk of a copy has passed its limit.
+func (d *disks) check(id partition.ID, m *machine) bool {
 	if m.paused.Load() {
-		return
+		return false
 	}
 	dir, space := m.b.DirOf(id.Topic, id.Number), m.b.Space()
-	if _, exempt := d.exempt.Load(m.b.ID()); exempt || dir < 0 || space == nil {
-		return
+	if dir < 0 || space == nil {
+		return false
 	}
 	used, limit := space[dir].Used, space[dir].Total/100*limitPercent
 	if !d.reportsSpace(m.b.ID()) {
 		used, limit = space[0].Used+space[1].Used, d.capacity(m.b.ID())/100*limitPercent
 	}
-	if used > limit+growth {
-		d.fillsDisks(m.b.ID()) // report it once
+	if used <= limit+growth {
+		return false
+	}
+	if why, exempt := d.exempt.Load(m.b.ID()); exempt {
+		why.(*exemption.Row).Use()
+	} else {
 		d.violate("the copy of %v has taken directory %d of %s to %d bytes, and its limit is %d", id, dir, m.host, used, limit)
 	}
+	return true
 }

@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/exemption"
 	"baton/internal/job"
+	"baton/internal/jobrules"
 	"baton/sim/history"
 )
 
-// After the faults, a job has to end, or to name a wait whose cause the simulation knows: disks that are nearly full, or a broker that
-// stays away. The operator then cancels it, and that has to end it. A job that was not cancelled has done each step, unless another tool
-// has changed the partition.
+// After the faults, a job has to end, or to say that it waits (package jobrules). The simulation has to know a cause for that: disks that
+// are nearly full, another tool's throttle, or a broker or disk that stays dead. The operator then cancels the job, and that has to end it.
+// A job that was not cancelled has done each step, unless another tool has changed the partition.
 
 const (
 	// jobTime is how long a job may take in a healthy cluster, and patientTime if the operator does not end its waits. Such a job waits
@@ -29,6 +31,7 @@ const (
 type jobCounts struct {
 	Started                                       [jobCommands]int
 	Finished, Cancelled, Named, HandedBack, Steps int // Named: with a named wait. Steps: those that were done
+	WithDead                                      int // runs in which a broker or disk failed during a job, and stayed dead
 }
 
 func (c *jobCounts) add(o jobCounts) {
@@ -36,10 +39,10 @@ func (c *jobCounts) add(o jobCounts) {
 		c.Started[command] += n
 	}
 	c.Finished, c.Cancelled, c.Named = c.Finished+o.Finished, c.Cancelled+o.Cancelled, c.Named+o.Named
-	c.HandedBack, c.Steps = c.HandedBack+o.HandedBack, c.Steps+o.Steps
+	c.HandedBack, c.Steps, c.WithDead = c.HandedBack+o.HandedBack, c.Steps+o.Steps, c.WithDead+o.WithDead
 }
 
-// finish waits for the end of the job, and checks its result.
+// finish waits for the end of the jobs, and checks their results.
 func (j *jobs) finish(ctx context.Context) error {
 	if j.stop != nil {
 		for end := time.Now().Add(2 * commandTime); j.history.Job() == nil && time.Now().Before(end); time.Sleep(time.Second) {
@@ -48,30 +51,42 @@ func (j *jobs) finish(ctx context.Context) error {
 		j.stop()
 		<-j.done
 	}
-	defer j.reviveDead()
+	defer j.repairAll()
+	if !j.failsForGood || !j.isOpen() {
+		if err := j.watch(ctx); err != nil || !j.failsForGood {
+			return err
+		}
+	}
+	return j.failDuringJob(ctx)
+}
+
+// watch follows the current job to its end.
+func (j *jobs) watch(ctx context.Context) error {
 	limit := jobTime
 	if j.patient {
 		limit = patientTime
 	}
-	var named time.Duration
-	for end := time.Now().Add(limit); ; time.Sleep(time.Second) {
+	var w jobrules.Watch
+	for begun := time.Now(); ; time.Sleep(time.Second) {
 		j.restartAll(ctx)
 		stored := j.history.Job()
-		if err := j.broken(); err != nil || stored == nil {
+		if err := j.broken(); err != nil || stored == nil || stored.ID == j.previous {
 			return err
 		}
 		if stored.Ended() {
 			return j.checkResult(stored)
 		}
 		p := j.progress(ctx)
-		if named += time.Second; !j.namesKnownCause(p) {
-			named = 0
-		}
-		switch late := time.Now().After(end); {
-		case named > 0 && (late || named >= namedTime && !j.patient):
-			j.giveUp(ctx, stored)
-			end, named = time.Now().Add(jobTime), 0
-		case late:
+		s := jobrules.Sample{At: time.Since(begun), Work: j.work(stored), Cancelling: stored.State == string(job.Cancelling),
+			NamesWait: p == nil || len(p.Waits) > 0, ShowsTimeLeft: p != nil && p.SecondsLeft != nil}
+		switch still, err := w.Check(s); {
+		case err != nil:
+			return fmt.Errorf("%w: %+v", err, p)
+		case s.Cancelling:
+		case (still >= namedTime || s.At > limit) && s.NamesWait && !s.ShowsTimeLeft && j.hasCause(stored, p):
+			j.count.Named++
+			j.change(ctx, admin.CancelJob, 0)
+		case s.At > limit:
 			return fmt.Errorf("the job has not ended %v after the faults: %+v", limit, p)
 		case stored.State == string(job.Paused), !j.patient && waitsFor(p, job.WaitCalm, job.WaitSlowed):
 			j.change(ctx, admin.ResumeJob, 0)
@@ -79,15 +94,20 @@ func (j *jobs) finish(ctx context.Context) error {
 	}
 }
 
-// giveUp ends a named wait: the dead broker returns, or the job is cancelled.
-func (j *jobs) giveUp(ctx context.Context, stored *history.Job) {
-	if j.count.Named = 1; j.reviveDead() || stored.State == string(job.Cancelling) {
-		return
+// work describes how far the steps are. A command and a failover count as progress, because a job needs time to follow them.
+func (j *jobs) work(stored *history.Job) string {
+	text := fmt.Append(nil, stored.State, j.history.Role().Epoch)
+	for _, s := range stored.Steps {
+		p, _ := j.history.Partition(s.ID())
+		text = fmt.Append(text, p.Replicas, p.Removing, p.State.ISR)
+		for _, broker := range p.Adding {
+			for _, space := range j.brokers[broker-1].b.Space() {
+				text = fmt.Append(text, space.Used/growth, " ")
+			}
+		}
 	}
-	j.change(ctx, admin.CancelJob, 0)
+	return string(text)
 }
-
-func (j *jobs) reviveDead() bool { return j.dead != nil && j.dead.staysAway.Swap(false) }
 
 // progress returns nil if no active Baton reports it.
 func (j *jobs) progress(ctx context.Context) *job.Progress {
@@ -105,30 +125,41 @@ func waitsFor(p *job.Progress, kinds ...job.WaitKind) bool {
 	return p != nil && slices.ContainsFunc(p.Waits, func(w job.Wait) bool { return slices.Contains(kinds, w.Kind) })
 }
 
-// namesKnownCause reports whether the job says that it waits for something that is really the case.
-func (j *jobs) namesKnownCause(p *job.Progress) bool {
-	if j.room != nil && waitsFor(p, job.WaitSpace) && p.State == job.Running {
+// hasCause reports whether a running job has a reason to stand still. A dead broker or disk is none for a step that repairs.
+func (j *jobs) hasCause(stored *history.Job, progress *job.Progress) bool {
+	switch {
+	case progress == nil || progress.State != job.Running || waitsFor(progress, job.WaitCalm):
+		return false
+	case j.room != nil && waitsFor(progress, job.WaitSpace), (j.keepThrottles || j.configured) && waitsFor(progress, job.WaitThrottle):
 		return true
 	}
-	return j.dead != nil && j.dead.staysAway.Load() && waitsFor(p, job.WaitPartition, job.WaitMinISR) &&
-		slices.ContainsFunc(j.history.Partitions(), func(p history.Partition) bool {
-			return slices.Contains(p.Replicas, j.dead.b.ID()) && (!p.Led() || !slices.Contains(p.Removing, j.dead.b.ID()))
-		})
+	return slices.ContainsFunc(j.brokers, j.isBroken) && !slices.ContainsFunc(stored.Steps, func(s history.JobStep) bool {
+		p, _ := j.history.Partition(s.ID())
+		lost := func(broker int32) bool { return j.hasLost(j.brokers[broker-1], p.ID) }
+		unable := func(broker int32) bool { return j.isBroken(j.brokers[broker-1]) }
+		return p.Led() && (len(p.Adding) > 0 || slices.Equal(p.Replicas, s.Before)) &&
+			jobrules.Step{Before: s.Before, After: s.After}.Repairs(lost, unable) && !j.maySkip(s)
+	})
+}
+
+// maySkip reports whether the topic of a step was deleted, or another tool has changed its partition.
+func (j *jobs) maySkip(s history.JobStep) bool {
+	return j.history.Topic(s.Topic) != s.Created || j.history.MarkedForDeletion(s.Topic) ||
+		exemption.OtherToolReassigns.If(j.history.ChangedByOtherTool(s.ID()))
 }
 
 func (j *jobs) checkResult(stored *history.Job) (err error) {
 	if j.count.Started[j.command]++; j.handedBack.Load() {
-		j.count.HandedBack++
+		j.count.HandedBack = 1
 	}
-	if j.count.Steps = stored.Result.Done; stored.Result.Cancelled {
+	if j.count.Steps += stored.Result.Done; stored.Result.Cancelled {
 		j.count.Cancelled++
 		return nil
 	}
 	j.count.Finished++
 	for _, s := range stored.Steps {
 		p, _ := j.history.Partition(s.ID())
-		if j.history.Topic(s.Topic) == s.Created && !j.history.MarkedForDeletion(s.Topic) && !j.history.ChangedByOtherTool(s.ID()) &&
-			!slices.Equal(p.Replicas, s.After) {
+		if !slices.Equal(p.Replicas, s.After) && !j.maySkip(s) {
 			err = errors.Join(err, fmt.Errorf("the job has ended, but %v has the replicas %v, and not %v", p.ID, p.Replicas, s.After))
 		}
 	}

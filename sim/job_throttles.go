@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 
 	"github.com/go-zookeeper/zk"
@@ -69,13 +68,12 @@ func (w *world) throttleAll(ctx context.Context) error {
 func (w *world) otherThrottle(r *rand.Rand, j *history.Job) (entity string, change func(map[string]string)) {
 	step, broker := j.Steps[r.IntN(len(j.Steps))], w.pick(r).b.ID()
 	topicEntity, brokerEntity := "topics/"+step.Topic, fmt.Sprint("brokers/", broker)
-	receives := slices.ContainsFunc(j.Steps, func(s history.JobStep) bool { return s.Copies(broker) })
 	switch how := r.IntN(6); {
 	case how == 0:
 		return topicEntity, func(c map[string]string) { delete(c, job.ReplicasKey) }
 	case how == 1:
 		return fmt.Sprint("brokers/", step.After[r.IntN(len(step.After))]), func(c map[string]string) { delete(c, job.RateKey) }
-	case how == 2 && !receives:
+	case how == 2:
 		return brokerEntity, func(c map[string]string) { c[job.RateKey] = otherRate }
 	case how == 3 && !j.KeepThrottles: // no broker has this partition, so the job's rate cannot slow it
 		entry := fmt.Sprintf("%d:%d", 100+step.Partition, broker)

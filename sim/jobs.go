@@ -21,7 +21,7 @@ import (
 
 // In most seeds an operator starts a job while the faults go on, and then pauses, resumes or cancels it, hands the role back, recreates
 // a topic of the job, or sets throttles. The operator has its own random numbers, like misleading. Package history checks each write
-// of the job, job_disks.go its copies, and job_end.go its end.
+// of the job, job_disks.go its copies, and job_end.go its end. More jobs may follow (job_failures.go).
 
 // jobTopic is the topic that a job moves besides that of the producer. It may be deleted.
 const jobTopic = "u0"
@@ -41,7 +41,7 @@ const (
 
 var jobNames = [jobCommands]string{"balance", "empty-broker", "empty-broker of a dead broker", "replication-factor", "reassign"}
 
-// jobs is the operator of a run's job.
+// jobs is the operator of a run's jobs.
 type jobs struct {
 	*disks
 	rng *rand.Rand
@@ -51,8 +51,12 @@ type jobs struct {
 	keepThrottles bool
 	first         bool // the faults begin after the job
 	handsBack     bool
-	patient       bool     // after the faults, the operator lets the job continue by itself
-	dead          *machine // the broker that replaceDeadJob empties
+	patient       bool                  // after the faults, the operator lets the job continue by itself
+	failsForGood  bool                  // a broker or a disk, during a job
+	deadDisk      *machine              // the broker of that disk
+	deadLogs      map[partition.ID]bool // the logs on it when it was repaired
+	configured    bool                  // another tool has changed a throttle
+	previous      string                // the id of the job before the current one
 
 	stop       context.CancelFunc // ends the random commands
 	done       chan struct{}      // closed after them
@@ -72,6 +76,7 @@ func chooseJob(w *world) *jobs {
 	if j.command == replaceDeadJob && w.chosen.situation != nil { // situations decide themselves which brokers stay away
 		j.command = emptyJob
 	}
+	j.failsForGood = rng.IntN(5) < 2
 	w.mix.elections = j.handsBack
 	return j
 }
@@ -81,15 +86,16 @@ func (j *jobs) begin(ctx context.Context) error {
 	j.create(ctx, jobTopic, j.lists(j.rng, 2, 2))
 	j.begun.Store(true)
 	if j.keepThrottles {
+		if err := j.until(ctx, func() bool { return j.history.Topic(jobTopic) != 0 }); err != nil {
+			return err
+		}
 		if err := j.throttleAll(ctx); err != nil {
 			return err
 		}
 	}
 	if j.command == replaceDeadJob {
 		time.Sleep(decideTime)
-		j.dead = j.pick(j.rng)
-		j.dead.staysAway.Store(true)
-		j.fail(j.dead)
+		j.failForGood(j.pick(j.rng), false)
 	}
 	delay, head := j.pause(2*j.mix.pace*time.Duration(j.mix.steps)/3), j.pause(5*time.Second)
 	if j.first {
@@ -141,7 +147,7 @@ var jobOperator = admin.Request{Who: "sim"}
 
 // start tries once to start the job, and reports whether it exists. After a refusal, the operator may try the next command.
 func (j *jobs) start(ctx context.Context) bool {
-	if j.history.Job() != nil {
+	if j.jobID() != j.previous {
 		return true
 	}
 	err := j.startWith(ctx, j.propose)
@@ -149,7 +155,20 @@ func (j *jobs) start(ctx context.Context) bool {
 	if _, refused := errors.AsType[*balance.Error](err); (refused || admin.KindOf(err) == admin.KindUsage) && j.rng.IntN(2) == 0 {
 		j.command = min(j.command+1, reassignJob)
 	}
-	return j.history.Job() != nil
+	return j.jobID() != j.previous
+}
+
+// jobID returns "" if there has been no job.
+func (j *jobs) jobID() string {
+	if stored := j.history.Job(); stored != nil {
+		return stored.ID
+	}
+	return ""
+}
+
+func (j *jobs) isOpen() bool {
+	stored := j.history.Job()
+	return stored != nil && !stored.Ended()
 }
 
 // startWith has the active Baton start a plan that is made of its snapshot.
@@ -168,9 +187,6 @@ func (j *jobs) startWith(ctx context.Context, propose func(*snapshot.Document) (
 	if err != nil {
 		return err
 	}
-	for _, s := range plan.Steps {
-		j.mayEnd(s.ID(), s.After)
-	}
 	_, err = n.StartJob(ctx, plan, jobOperator)
 	return err
 }
@@ -179,8 +195,8 @@ func (j *jobs) propose(d *snapshot.Document) (balance.Plan, error) {
 	o := balance.Options{Rate: j.rate, KeepThrottles: j.keepThrottles}
 	switch j.command {
 	case emptyJob, replaceDeadJob:
-		if o.Empty = []int32{j.pick(j.rng).b.ID()}; j.dead != nil {
-			o.Empty[0] = j.dead.b.ID()
+		if o.Empty = []int32{j.pick(j.rng).b.ID()}; j.dead() != nil {
+			o.Empty = j.dead()
 		}
 	case factorJob:
 		o.Topics, o.Factor = []string{[]string{topicName, "*"}[j.rng.IntN(2)]}, j.mix.minISR+j.rng.IntN(j.mix.brokers+1-j.mix.minISR)
@@ -196,10 +212,7 @@ func (j *jobs) propose(d *snapshot.Document) (balance.Plan, error) {
 
 // planOf returns a plan like that of a file, with a step for each partition whose target differs from its replicas.
 func (j *jobs) planOf(d *snapshot.Document, target func(partition.ID) []int32) balance.Plan {
-	plan := balance.Plan{Command: jobNames[reassignJob], Rate: j.rate, KeepThrottles: j.keepThrottles}
-	if j.dead != nil {
-		plan.Offline = []int32{j.dead.b.ID()}
-	}
+	plan := balance.Plan{Command: jobNames[reassignJob], Rate: j.rate, KeepThrottles: j.keepThrottles, Offline: j.dead()}
 	for t, p := range d.AllPartitions() {
 		s := job.Step{Topic: t.Name, Created: t.Created, Partition: p.Number, Before: p.Replicas}
 		if s.After = target(s.ID()); s.After != nil && !slices.Equal(s.Before, s.After) &&
@@ -230,6 +243,7 @@ func (j *jobs) interfere(ctx context.Context) {
 	case what < 8:
 		j.recreate(ctx)
 	default:
+		j.configured = true
 		entity, change := j.otherThrottle(j.rng, stored)
 		j.trace.add("step: another tool configures %s", entity)
 		j.wg.Go(func() { j.trace.add("configured %s: %s", entity, errText(j.configure(ctx, entity, change))) })

@@ -18,7 +18,7 @@ func TestChecksOfJobs(t *testing.T) {
 	}{
 		// The limit is lower than Baton has been told.
 		"has taken directory": {100 * units.MB, func(w *world) { w.jobs.room[3*directories] = 5 * units.MB }},
-		"has not ended": {0, func(w *world) {
+		"names no wait": {0, func(w *world) {
 			w.separate(brokerHost(4), brokerHost(1), false) // a copy hangs, and Baton says so only after ten minutes
 		}},
 		// The step has another target than Baton has reached.

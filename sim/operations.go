@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/exemption"
 	"baton/partition"
 	"baton/sim/history"
 )
@@ -57,7 +58,8 @@ func (w *world) checkRequested(ps []history.Partition) error {
 	n := map[string]int{}
 	for _, p := range ps {
 		n[p.ID.Topic]++
-		if ends := w.requested.replicas[p.ID]; !slices.ContainsFunc(ends, func(e []int32) bool { return sameSet(e, p.Replicas) }) {
+		ends := slices.Concat(w.requested.replicas[p.ID], w.history.JobTargets(p.ID))
+		if !slices.ContainsFunc(ends, func(e []int32) bool { return sameSet(e, p.Replicas) }) {
 			return fmt.Errorf("%v has replicas %v, requested were %v", p.ID, p.Replicas, ends)
 		}
 	}
@@ -149,7 +151,7 @@ func (w *world) create(ctx context.Context, topic string, lists [][]int32) {
 	for n, list := range lists {
 		w.mayEnd(partition.ID{Topic: topic, Number: int32(n)}, list) //nolint:gosec // few
 		if topic == jobTopic {
-			w.fillsDisks(list...)
+			w.fillsDisks(exemption.OtherReplicas, list...)
 		}
 	}
 	w.call(ctx, fmt.Sprintf("create %s on %v", topic, lists), createRequest(topic, lists), func(r kmsg.Response) int16 {
@@ -167,7 +169,7 @@ func (w *world) addPartition(ctx context.Context, topic string, ps []history.Par
 	if n > partitions+2 {
 		return
 	}
-	w.fillsDisks(list...)
+	w.fillsDisks(exemption.OtherReplicas, list...)
 	w.mayEnd(partition.ID{Topic: topic, Number: int32(n - 1)}, list)                                                                                   //nolint:gosec // few
 	t := kmsg.CreatePartitionsRequestTopic{Topic: topic, Count: int32(n), Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: list}}} //nolint:gosec // few
 	req := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{t}, TimeoutMillis: answerWithin}
@@ -187,9 +189,6 @@ func deleteRequest(topic string) *kmsg.DeleteTopicsRequest {
 }
 
 func (w *world) delete(ctx context.Context, topic string) {
-	if w.jobs != nil && w.history.LogsOnOfflineBrokers(topic) {
-		return // after a failover such a log stays, under any controller, and its broker rejects the next topic of this name
-	}
 	created := w.history.Topic(topic)
 	w.call(ctx, "delete "+topic, deleteRequest(topic), func(r kmsg.Response) int16 {
 		code := r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode
@@ -231,7 +230,7 @@ func (w *world) reassign(ctx context.Context, p history.Partition, target []int3
 }
 
 func (w *world) reassignTo(ctx context.Context, target []int32, ids ...partition.ID) {
-	w.fillsDisks(target...)
+	w.fillsDisks(exemption.OtherReplicas, target...)
 	for _, id := range ids {
 		w.removesReplicas(id, target)
 		w.history.OtherToolReassigns(id, target)

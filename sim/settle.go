@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/e2e/load"
+	"baton/internal/exemption"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"
@@ -60,6 +61,7 @@ func (w *world) restartAll(ctx context.Context) {
 		w.restart(ctx, m)
 	}
 	w.acceptAgain(ctx)
+	w.deleteRejectedTopics(ctx)
 	if w.jobs != nil {
 		w.jobs.takeOver(ctx)
 	}
@@ -121,7 +123,7 @@ func (w *world) checkMetadata(m *machine, controller int32) error {
 		exists[p.ID] = true
 	}
 	for id := range mem.Cache {
-		if !exists[id] && !w.history.MayHaveMetadata(id, m.b.ID()) {
+		if !exists[id] && !exemption.StaleMetadata.If(w.history.MayHaveMetadata(id, m.b.ID())) {
 			return fmt.Errorf("has metadata of the deleted partition %v", id)
 		}
 	}
@@ -162,13 +164,13 @@ func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Part
 	for _, id := range mem.Logs {
 		logs[id] = true
 		// A broker that has started with a failed directory does not know the logs in it, and confirms their deletion.
-		inFailedDir := m.dirFailed.Load() && (w.history.WasRemoved(id, m.b.ID()) || w.history.WasDeleted(id))
-		if !hosts[id] && !w.history.MayHaveOrphanedLog(id, m.b.ID()) && !inFailedDir {
+		inFailedDir := m.dirFailed.Load() && (w.history.WasRemoved(id, m.b.ID()) || w.history.WasDeleted(id) || w.jobs.wasOnDeadDisk(m, id))
+		if !hosts[id] && !exemption.OrphanedLog.If(w.history.MayHaveOrphanedLog(id, m.b.ID())) && !exemption.LogInFailedDir.If(inFailedDir) {
 			return fmt.Errorf("has a log of %v", id)
 		}
 	}
 	for id, k := range mem.Replicas {
-		if k.Role != "" && !hosts[id] && !w.history.MayHaveOrphanedLog(id, m.b.ID()) {
+		if k.Role != "" && !hosts[id] && !exemption.OrphanedLog.If(w.history.MayHaveOrphanedLog(id, m.b.ID())) {
 			return fmt.Errorf("%s %v", k.Role, id)
 		}
 	}

@@ -128,6 +128,10 @@ func TestSeeds(t *testing.T) {
 	j := all.Jobs
 	t.Logf("jobs: %d finished, %d cancelled, %d steps done, %d with a hand-back, %d with a wait that they had to name; %q: %d",
 		j.Finished, j.Cancelled, j.Steps, j.HandedBack, j.Named, jobNames, j.Started)
+	t.Logf("in %d seeds, a broker or disk failed during a job and stayed dead", j.WithDead)
+	if all.Seeds >= 500 && j.WithDead < all.Seeds/4 {
+		t.Error("expected that in a quarter of the seeds")
+	}
 	ofJobs := min(j.Finished, j.Cancelled, j.HandedBack, j.Named, slices.Min(j.Started[:]))
 	if all.Seeds >= 500 && min(s.Suspected, s.Silent, s.FalseAlarms, s.Prevented, ofJobs) == 0 {
 		t.Error("expected all of them")

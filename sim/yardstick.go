@@ -144,7 +144,7 @@ func (y *yardstick) sample() {
 	more, _ := y.chosen.slack()
 	for _, p := range y.history.Partitions() {
 		lacks, within := y.lacks(p, brokers, registered)
-		if lacks == "" {
+		if lacks == "" || y.rejectsForOldLog(p) {
 			delete(y.waiting, p.ID)
 			continue
 		}

@@ -107,8 +107,8 @@ func worlds() []rule {
 	for _, p := range []string{"dev", "sim", "simbroker", "zkserver", "e2e"} {
 		inside.banned["baton/"+p] = "the controller knows nothing of the worlds it is tried in"
 	}
-	judge := rule{[]string{"sim/history"}, map[string]string{}}
-	for _, p := range append([]string{"planner", "cluster", "isr", "controller", "node"}, shell...) {
+	judge := rule{[]string{"sim/history", "internal/jobrules"}, map[string]string{}}
+	for _, p := range append([]string{"planner", "cluster", "isr", "internal/job", "controller", "node"}, shell...) {
 		judge.banned["baton/"+p] = "what judges the controller reads the znodes by itself"
 	}
 	return []rule{inside, judge}

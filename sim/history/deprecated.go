@@ -38,3 +38,17 @@ func (h *History) MayRemember(topic string, broker int32) bool {
 
 // Deprecated: use MarkedForDeletion.
 func (h *History) Doomed(name string) bool { return h.MarkedForDeletion(name) }
+
+// LogsOnOfflineBrokers reports whether an offline broker may still have a log of a topic's partition without being a replica.
+//
+// Deprecated: use MayHaveOrphanedLog.
+func (h *History) LogsOnOfflineBrokers(topic string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for r, p := range h.operations.removed {
+		if _, online := h.brokers[r.broker]; r.id.Topic == topic && p.mayRemain && !online {
+			return true
+		}
+	}
+	return false
+}

@@ -287,7 +287,7 @@ func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, rem
 			h.OnState(id, s)
 		}
 		if h.jobs.checked {
-			h.jobs.noteJoins(id, h.states[id], s)
+			h.jobs.noteState(id, h.states[id], s)
 		}
 		h.states[id] = s
 		h.writes++

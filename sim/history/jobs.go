@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/exemption"
+	"baton/internal/jobrules"
 	"baton/partition"
 	"baton/zkserver"
 )
@@ -14,10 +16,10 @@ import (
 // After CheckJobs, these rules hold for jobs, and those in throttles.go:
 //
 //  1. The head of a job is written after all its steps, and a job is replaced only after it has ended. An ended job stays so.
-//  2. The replicas of a partition are those before its step, those after it, or their union. A job changes no other partition, also none
-//     of a topic that was created again. Only another tool may do more (OtherToolReassigns).
-//  3. A step starts only while the job is running, and is taken back only if that leaves an in-sync replica.
-//  4. No step runs when the job ends under a Baton, and none starts later.
+//  2. A job never leaves fewer in-sync replicas than it could have kept (package jobrules). It changes no partition without a step, also
+//     none of a topic that was created again. Only another tool may do more (OtherToolReassigns).
+//  3. A step starts only while the job is running, and not again when it is done.
+//  4. When the job ends under a Baton, only steps of offline partitions still run, and none starts later.
 
 // Job is the job in ZooKeeper.
 type Job struct {
@@ -67,12 +69,22 @@ type jobs struct {
 	requested map[partition.ID][][]int32 // the targets of other tools; nil stands for a cancellation
 	foreign   map[partition.ID]bool      // partitions that another tool has changed
 	inSync    map[replicaOf]time.Time    // when replicas last joined the ISR
+	replaced  map[partition.ID][]replacedState
+	targets   map[partition.ID][][]int32 // those that jobs may have written
+	offlineAt map[partition.ID]time.Time // when partitions were last without a leader
 	throttles throttles
+}
+
+// replacedState is a state on which a write in flight may have been decided.
+type replacedState struct {
+	jobrules.State
+	at time.Time
 }
 
 func newJobs() jobs {
 	return jobs{parts: map[string][]JobStep{}, batons: map[int64]bool{}, requested: map[partition.ID][][]int32{},
-		foreign: map[partition.ID]bool{}, inSync: map[replicaOf]time.Time{}, throttles: newThrottles()}
+		foreign: map[partition.ID]bool{}, inSync: map[replicaOf]time.Time{}, throttles: newThrottles(),
+		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{}}
 }
 
 // CheckJobs enables the rules for jobs. Call it before the first transaction.
@@ -94,6 +106,13 @@ func (h *History) ChangedByOtherTool(id partition.ID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.jobs.foreign[id]
+}
+
+// JobTargets returns the replicas that jobs have given to a partition, or have begun to give to it.
+func (h *History) JobTargets(id partition.ID) [][]int32 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return slices.Clone(h.jobs.targets[id])
 }
 
 // Job returns the newest job, nil if there is none. It needs CheckJobs.
@@ -173,7 +192,9 @@ func (h *History) checkJobEnd(x *zkserver.Txn) {
 	for i := range h.jobs.job.Steps {
 		id := h.jobs.job.Steps[i].ID()
 		_, deleted := h.operations.markers[id.Topic]
-		if !underBroker && h.stepOf(id) != nil && h.operations.reassignments[id].runs() && !h.jobs.foreign[id] && !deleted {
+		if h.stepOf(id) != nil && h.operations.reassignments[id].runs() && !deleted && !exemption.EndedWithoutBaton.If(underBroker) &&
+			!exemption.OtherToolReassigns.If(h.jobs.foreign[id]) &&
+			!exemption.OfflineStepStays.If(h.states[id].Leader == NoLeader || h.jobs.offlineAt[id].After(h.jobs.job.running)) {
 			h.violate(x, "the job has ended while its step of %v runs", id)
 		}
 	}
@@ -207,36 +228,55 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	if slices.ContainsFunc(h.jobs.requested[id], asked) {
 		h.jobs.foreign[id] = true
 	}
-	if j == nil || h.jobs.foreign[id] {
-		return
-	}
 	s := h.stepOf(id)
+	c := jobrules.Change{From: jobrules.Assignment{Replicas: was, Adding: moved.adding, Removing: moved.removing},
+		To: jobrules.Assignment{Replicas: now, Adding: m.adding, Removing: m.removing}}
+	if s != nil {
+		if c.Step = (jobrules.Step{Before: s.Before, After: s.After}); c.Covers(target) {
+			h.jobs.targets[id] = append(h.jobs.targets[id], target)
+		}
+	}
+	completes := moved.runs() && !m.runs() && slices.Equal(target, c.From.Target())
 	switch {
+	case j == nil, completes && (s == nil || j.Ended()), exemption.OtherToolReassigns.If(h.jobs.foreign[id]):
 	case s == nil || j.Ended() && !moved.runs():
 		h.violate(x, "%v: the replicas have changed from %v to %v, and no job that runs has a step for it", id, was, now)
-	case !m.runs() && !slices.Equal(now, s.Before) && !slices.Equal(now, s.After),
-		m.runs() && (!sameSet(now, append(without(s.After, s.Before), s.Before...)) ||
-			!slices.Equal(target, s.After) && !slices.Equal(target, s.Before)):
-		h.violate(x, "%v: the replicas are %v, adding %v and removing %v, in a step from %v to %v", id, now, m.adding, m.removing,
-			s.Before, s.After)
-	case !moved.runs() && !slices.Equal(was, s.Before):
+	case !h.fitsRecentState(id, c):
+		h.violate(x, "%v: %v", id, c.Check(ruleState(h.states[id])))
+	case !moved.runs() && (!c.Covers(was) || slices.Equal(was, s.After)):
 		h.violate(x, "%v: the job has changed the replicas %v, which are not those before its step, %v", id, was, s.Before)
 	case !moved.runs():
 		if !j.running.IsZero() && time.Since(j.running) > decisionAge {
 			h.violate(x, "%v: a step has started while the job is %s", id, j.State)
 		}
-		h.checkThrottledStart(x, s)
-	case slices.Equal(target, s.Before):
-		if len(without(h.states[id].ISR, s.Before)) == len(h.states[id].ISR) {
-			h.violate(x, "%v: the step was taken back to %v, but the ISR is %v", id, s.Before, h.states[id].ISR)
-		}
-	case !m.runs() && !j.Ended():
-		h.checkUnthrottledEnd(x, s)
+		h.checkThrottledStart(x, s, m.adding)
+	case completes:
+		h.checkUnthrottledEnd(x, s, moved.adding)
 	}
 }
 
-// noteJoins records the replicas that a state adds to the ISR.
-func (j *jobs) noteJoins(id partition.ID, was, now State) {
+func ruleState(s State) jobrules.State {
+	return jobrules.State{HasLeader: s.Leader != NoLeader, ISR: s.ISR}
+}
+
+// fitsRecentState reports whether a change is right in a partition's state, or in an earlier one on which it may have been decided.
+func (h *History) fitsRecentState(id partition.ID, c jobrules.Change) bool {
+	return c.Check(ruleState(h.states[id])) == nil ||
+		slices.ContainsFunc(h.jobs.replaced[id], func(s replacedState) bool { return time.Since(s.at) < decisionAge && c.Check(s.State) == nil })
+}
+
+// noteState records the state that a write replaces, and the replicas that it adds to the ISR. Baton knows its own writes, and has one in
+// flight for a partition, so only the last of the states that it has replaced counts.
+func (j *jobs) noteState(id partition.ID, was, now State) {
+	if !now.ByLeader && !was.ByLeader {
+		j.replaced[id] = nil
+	}
+	if was.Leader == NoLeader {
+		j.offlineAt[id] = time.Now()
+	}
+	if was.ISR != nil {
+		j.replaced[id] = append(j.replaced[id], replacedState{ruleState(was), time.Now()})
+	}
 	for _, broker := range without(now.ISR, was.ISR) {
 		j.inSync[replicaOf{id, broker}] = time.Now()
 	}
@@ -245,5 +285,3 @@ func (j *jobs) noteJoins(id partition.ID, was, now State) {
 func without(list, excluded []int32) []int32 {
 	return slices.DeleteFunc(slices.Clone(list), func(id int32) bool { return slices.Contains(excluded, id) })
 }
-
-func sameSet(a, b []int32) bool { return len(a) == len(b) && len(without(a, b)) == 0 }

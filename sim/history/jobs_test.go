@@ -102,16 +102,22 @@ func TestRulesOfJobs(t *testing.T) {
 			s.write(batonSession, set("/baton/job", `{"data":{"id":"k","state":"running"}}`))
 		}, "has replaced job j"},
 		"resumed after the end": {func(s *jobStory) { s.ended(); s.head("running") }, "running after its end"},
-		"other replicas":        {func(s *jobStory) { s.throttled(); s.assign(jute.OpSetData, "4,2,1", "4", "1") }, "in a step from"},
+		"other replicas":        {func(s *jobStory) { s.throttled(); s.assign(jute.OpSetData, "4,2,1", "4", "1") }, "names another broker"},
 		"the order is lost": {
-			func(s *jobStory) { s.throttled(); s.start(); s.assign(jute.OpSetData, "2,1", "", "") }, "in a step from"},
+			func(s *jobStory) { s.throttled(); s.start(); s.assign(jute.OpSetData, "2,1", "", "") }, "loses the order"},
 		"a finished step again": {func(s *jobStory) { s.done(); s.assign(jute.OpSetData, "1,2,3", "1", "3") }, "not those before its step"},
 		"a recreated topic": {
 			func(s *jobStory) { s.throttled(); s.assign(jute.OpCreate, "1,2", "", ""); s.start() }, "has a step for it"},
 		"a start in a pause": {func(s *jobStory) { s.throttled(); s.head("paused"); time.Sleep(time.Minute); s.start() }, "is paused"},
-		"a way back without an in-sync replica": {
-			func(s *jobStory) { s.copied(); s.isr("3"); s.assign(jute.OpSetData, "1,2", "", "") }, "but the ISR is [3]"},
-		"an end before the step": {func(s *jobStory) { s.copied(); s.list("0:2"); s.rate(""); s.head("ended") }, "while its step"},
+		"a way back that deletes a needed copy": {
+			func(s *jobStory) {
+				s.copied()
+				s.isr("1,3")
+				time.Sleep(decisionAge)
+				s.assign(jute.OpSetData, "1,2", "", "")
+			}, "could keep 2"},
+		"a step that ends with what it has": {func(s *jobStory) { s.copied(); s.isr("1,3"); s.assign(jute.OpSetData, "3,2,1", "", "") }, ""},
+		"an end before the step":            {func(s *jobStory) { s.copied(); s.list("0:2"); s.rate(""); s.head("ended") }, "while its step"},
 		"no notification": {func(s *jobStory) {
 			s.approved()
 			s.write(batonSession, set("/config/brokers/3", `{"config":{%q:"100"}}`, rateKey))

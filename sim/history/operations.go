@@ -41,6 +41,7 @@ type replicaOf struct {
 // removal describes when a replica was removed from the assignment.
 type removal struct {
 	epoch     int32 // controller epoch
+	created   int64 // the czxid of the topic
 	mayRemain bool  // ZooKeeper does not show that the broker still has to delete the log
 }
 
@@ -128,19 +129,22 @@ func (h *History) deletePartitions(topic string) {
 	}
 }
 
-// checkReassignment checks that a replica has left the ISR before it is removed from the assignment.
+// checkReassignment checks that a replica has left the ISR before it is removed from the assignment. A step of a job that ends
+// without its target is judged by the in-sync replicas that it keeps.
 func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int32, m reassignment) {
+	endsEarly := h.stepOf(id) != nil && len(without(without(was, m.removing), h.states[id].ISR)) > 0
 	for _, b := range was {
 		if slices.Contains(h.replicas[id], b) {
 			continue
 		}
-		if slices.Contains(m.removing, b) && slices.Contains(h.states[id].ISR, b) {
+		if slices.Contains(m.removing, b) && slices.Contains(h.states[id].ISR, b) && !endsEarly {
 			h.violate(x, "%v: replica %d was removed from %v while it was in the ISR %v", id, b, was, h.states[id].ISR)
 		}
 		// A broker that has just registered may have been offline when the controller decided on this write.
 		registration, exists := h.brokers[b]
 		offline := !exists || time.Since(registration.Since) < decisionAge
-		h.operations.removed[replicaOf{id, b}] = removal{epoch: h.role.Epoch, mayRemain: offline || slices.Contains(m.adding, b)}
+		h.operations.removed[replicaOf{id, b}] = removal{epoch: h.role.Epoch, created: h.operations.created[id.Topic],
+			mayRemain: offline || slices.Contains(m.adding, b)}
 	}
 }
 
@@ -179,16 +183,14 @@ func (h *History) WasDeleted(id partition.ID) bool {
 	return ok
 }
 
-// LogsOnOfflineBrokers reports whether an offline broker may still have a log of a topic's partition without being a replica.
-func (h *History) LogsOnOfflineBrokers(topic string) bool {
+// MayHaveOlderLog reports whether a broker may have an orphaned log of an earlier topic with the partition's name. That is not allowed
+// while a job copies the partition to it.
+func (h *History) MayHaveOlderLog(id partition.ID, broker int32) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for r, p := range h.operations.removed {
-		if _, online := h.brokers[r.broker]; r.id.Topic == topic && p.mayRemain && !online {
-			return true
-		}
-	}
-	return false
+	p, step := h.operations.removed[replicaOf{id, broker}], h.stepOf(id)
+	return p.mayRemain && p.epoch < h.role.Epoch && p.created != h.operations.created[id.Topic] &&
+		(step == nil || !step.Copies(broker) || h.jobs.foreign[id])
 }
 
 // MayHaveMetadata reports whether a broker may still have metadata of a deleted partition. This is allowed if the broker was offline or

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/exemption"
 	"baton/jute"
 	"baton/zkserver"
 )
@@ -136,14 +137,15 @@ func (s *JobStep) entryOf(broker int32) setting {
 
 func rateOf(broker int32) setting { return setting{fmt.Sprint("brokers/", broker), rateKey, ""} }
 
-func (h *History) checkThrottledStart(x *zkserver.Txn, step *JobStep) {
+func (h *History) checkThrottledStart(x *zkserver.Txn, step *JobStep, receivers []int32) {
 	t := &h.jobs.throttles
-	if step.Size < largeCopy || h.jobs.job.KeepThrottles || time.Since(t.wiped) < decisionAge {
+	if step.Size < largeCopy || h.jobs.job.KeepThrottles {
 		return
 	}
-	for _, broker := range without(step.After, step.Before) {
+	for _, broker := range receivers {
 		for _, s := range []setting{step.entryOf(broker), rateOf(broker)} {
-			if v, ok := t.values[s]; !ok || time.Since(v.since) < brokersNeed {
+			v, ok := t.values[s]
+			if (!ok || time.Since(v.since) < brokersNeed) && !exemption.ThrottleRemoved.If(time.Since(t.wiped) < decisionAge) {
 				h.violate(x, "%v: the copy has started before broker %d can have its throttle: %v", step.ID(), broker, s)
 			}
 		}
@@ -157,17 +159,15 @@ func (h *History) ElectionsAreDue() {
 	h.jobs.throttles.elections = time.Now()
 }
 
-func (h *History) checkUnthrottledEnd(x *zkserver.Txn, step *JobStep) {
+func (h *History) checkUnthrottledEnd(x *zkserver.Txn, step *JobStep, receivers []int32) {
 	t := &h.jobs.throttles
-	if time.Since(t.elections) < decisionAge {
-		return
-	}
-	for _, broker := range without(step.After, step.Before) {
-		if h.jobs.job.KeepThrottles || time.Since(h.jobs.inSync[replicaOf{step.ID(), broker}]) >= endLimit {
-			continue
-		}
+	for _, broker := range receivers {
 		s := step.entryOf(broker)
-		if _, listed := t.values[s]; listed || time.Since(t.removed[s]) < brokersNeed {
+		switch _, listed := t.values[s]; {
+		case h.jobs.job.KeepThrottles, !listed && time.Since(t.removed[s]) >= brokersNeed:
+		case exemption.ThrottledElection.If(time.Since(t.elections) < decisionAge):
+		case exemption.ThrottledTooLong.If(time.Since(h.jobs.inSync[replicaOf{step.ID(), broker}]) >= endLimit):
+		default:
 			h.violate(x, "%v: the reassignment has ended while broker %d can still be throttled", step.ID(), broker)
 		}
 	}

@@ -40,6 +40,8 @@ type baton struct {
 	sampledAt map[partition.ID]planner.Millis // when it was read
 	sampledIn map[partition.ID]*topicNode     // a topic of the same name has no sample
 	handovers handovers
+	// followsJob is the id of the job for which it reads the throttles.
+	followsJob string
 }
 
 // watcher keeps at most one reader under way; news during a read starts another one.
@@ -161,6 +163,9 @@ func (b *baton) step(ev planner.Event) {
 	}
 	for _, q := range plan.Measures {
 		b.measure(q)
+	}
+	for _, q := range plan.LogDirs {
+		b.askLogDirs(q)
 	}
 	if plan.Again {
 		b.later(func() { b.step(planner.Continue{}) })
@@ -329,7 +334,9 @@ func (b *baton) load() {
 					h.Age = s.now - z.historyAt
 					c.History = &h
 				}
+				c.JobThrottles, b.followsJob = z.hasOpenJob(), ""
 				b.step(c)
+				b.reportJob()
 				b.reportPreferred()
 				b.brokers.busy, b.topics.busy = false, false
 				if b.leading && b.brokers.again {

@@ -21,7 +21,8 @@ type broker struct {
 	old          bool                  // writes the ISR itself
 	loss         loss                  // until it registers again
 	failed       map[partition.ID]bool // the replicas in a failed directory, until it registers again
-	staysOffline bool                  // during an outage
+	staysOffline bool                  // during an outage, or until the jobs have ended
+	disks        disks
 }
 
 // process is one life of a broker. All of its memory ends with it, its disk does not.
@@ -233,6 +234,8 @@ func (p *process) take(id partition.ID, ps *planner.PartitionState) int16 {
 		return 3
 	case ps.State.LeaderEpoch <= h.epoch:
 		return 11
+	case p.lacksDisk(id, h, ps.IsNew):
+		return 56
 	}
 	p.parts[id] = h
 	if ps.State.Leader == isr.NoLeader {
@@ -251,6 +254,7 @@ func (p *process) take(id partition.ID, ps *planner.PartitionState) int16 {
 	case ps.State.Leader == me:
 		h.leader, h.isr, h.leading, h.following, h.since = me, ps.State.ISR, true, false, s.now
 		h.ends, h.fetched, h.high, h.began = map[int32]int{}, map[int32]planner.Millis{}, 0, len(p.b.logs[id].recs)
+		p.b.logs[id].missing = 0 // after an unclean election, the partition is what this replica has
 		s.checkNewLeader(p.b, id, h.epoch)
 	case !slices.Contains(p.live, ps.State.Leader):
 		// The state is not changed; the epoch is remembered all the same (10.2).
@@ -265,9 +269,12 @@ func (p *process) take(id partition.ID, ps *planner.PartitionState) int16 {
 // open makes sure of a replica's log.
 func (p *process) open(id partition.ID) {
 	if p.b.logs[id] != nil {
+		if j := p.b.s.jobs; j != nil {
+			j.checkContinued(p.b, id)
+		}
 		return
 	}
-	p.b.logs[id] = &plog{}
+	p.b.logs[id] = &plog{segments: p.b.newSegments(id)}
 	if t := p.b.s.zk.topics[id.Topic]; t != nil {
 		p.b.logs[id].czxid = t.czxid
 	}

@@ -80,6 +80,7 @@ func (z *zookeeper) deleteSlice(r planner.Result, b planner.DeleteTopic) planner
 	delete(z.topics, b.Name)
 	delete(z.deleting, b.Name)
 	delete(z.doomed, b.Name)
+	delete(z.throttles, "topics/"+b.Name)
 	z.s.mark("deleted")
 	z.s.trace("zk: topic %s is deleted", b.Name)
 	z.s.watchTopics()

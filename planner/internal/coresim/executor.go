@@ -33,6 +33,9 @@ func (b *baton) write(w planner.Write) {
 		b.tellEarly(w)
 	}
 	if st, ok := w.Body.(planner.SetTopic); ok {
+		if s.jobs != nil {
+			s.jobs.checkAssignments(b, st)
+		}
 		s.checkEnd(b, st)
 	}
 	session, fence := b.session, b.fence

@@ -73,6 +73,7 @@ const (
 	partMeasure
 	partReply
 	partFlags
+	partLogDirs
 )
 
 func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
@@ -101,6 +102,10 @@ func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
 		f.value(reflect.ValueOf(m.Asks), true)
 		f.number(uint64(m.Within)) //nolint:gosec // only hashed
 	}
+	for _, q := range p.LogDirs {
+		f.number(partLogDirs)
+		f.value(reflect.ValueOf(q), true)
+	}
 	for _, r := range p.Replies {
 		f.number(partReply)
 		f.number(r.Token)
@@ -118,7 +123,7 @@ func (f *fingerprint) report(m *planner.Machine, ev planner.Event, p planner.Pla
 		mem, names := m.Snapshot(), m.TopicNames()
 		slices.Sort(names)
 		mem.Topics, _ = m.SnapshotTopics(names, math.MaxInt)
-		all = append(all, m.Stats(), m.Drained(), mem, mem.Image.Brokers())
+		all = append(all, m.Stats(), m.Drained(), m.Job(), m.JobSteps(), mem, mem.Image.Brokers())
 		for _, b := range mem.Image.Brokers() {
 			all = append(all, m.UnconfirmedLeaders(b.ID))
 		}
@@ -187,6 +192,10 @@ func writeKind(body planner.WriteBody) uint64 {
 		return 17
 	case planner.SaveForgotten:
 		return 18
+	case planner.SaveJob:
+		return 19
+	case planner.SetThrottle:
+		return 20
 	}
 	panic(fmt.Sprintf("no number for writes of type %T", body))
 }

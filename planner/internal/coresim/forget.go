@@ -121,6 +121,7 @@ func (s *sim) leavesLog(broker int32, id partition.ID) bool {
 		return false
 	}
 	s.mark("deleted-without-forgotten")
+	exemption.ForgottenLog.Use()
 	s.broker(broker).logs[id].obsolete = true
 	return true
 }

@@ -15,6 +15,7 @@ type plog struct {
 	czxid int64 // of the topic that it was made for
 	// obsolete: its topic was deleted while its broker was forgotten.
 	obsolete bool
+	segments
 }
 
 type rec struct {
@@ -35,6 +36,10 @@ func (p *process) fetch(id partition.ID, h *hosted) {
 		return
 	}
 	mine, theirs := p.b.logs[id], leader.logs[id]
+	if mine.missing > 0 {
+		p.copySegments(id)
+		return
+	}
 	n := 0
 	for n < len(mine.recs) && n < len(theirs.recs) && mine.recs[n] == theirs.recs[n] {
 		n++

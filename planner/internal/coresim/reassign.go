@@ -40,11 +40,15 @@ func (z *zookeeper) shrinkLegacy(w planner.SetLegacyReassignments) (version int3
 	return w.Version + 1, true
 }
 
-// somePartition picks one of a topic that exists.
+// somePartition picks one of a topic that exists, for a reassignment that is no job's.
 func (s *sim) somePartition() (partition.ID, partition.Assignment) {
 	name := pick(&s.r, sortedKeys(s.zk.topics))
 	n := s.r.n(len(s.zk.topics[name].parts))
-	return partition.ID{Topic: name, Number: int32(n)}, s.zk.topics[name].parts[n] //nolint:gosec // few
+	id := partition.ID{Topic: name, Number: int32(n)} //nolint:gosec // few
+	if s.jobs != nil {
+		s.jobs.foreign[id] = true
+	}
+	return id, s.zk.topics[name].parts[n]
 }
 
 // someTarget is a list of brokers, now and then with a Baton among them.
@@ -214,6 +218,9 @@ func (s *sim) checkEnd(b *baton, w planner.SetTopic) {
 		id, before := partition.ID{Topic: w.Name, Number: p.Number}, t.parts[i]
 		if !before.Reassigning() || !slices.Equal(p.Assignment.Replicas, before.TargetReplicas()) || p.Assignment.Reassigning() || len(before.Removing) == 0 {
 			continue
+		}
+		if s.jobs.endsEarly(id) {
+			continue // the end of the job is checked instead
 		}
 		s.mark("reassigned")
 		if n := s.zk.states[id]; n != nil && n.bad == "" && !n.state.ISR.SubsetOf(p.Assignment.Replicas) {

@@ -56,6 +56,7 @@ type sim struct {
 	steps     int
 	healed    bool
 	outage    *outage        // at the end of the run, nil if it has none
+	jobs      *jobs          // nil if the run has none
 	claimedAt planner.Millis // when the last claim was complete
 
 	calls    map[uint64]*openCall
@@ -94,9 +95,12 @@ func run(seed uint64, bugs Bugs, trace bool, kinds []func(*sim)) Result {
 	return newSim(seed, bugs, trace).run(kinds)
 }
 
-// runPrinted is Run with fingerprints.
+// runPrinted is Run with fingerprints. Every fourth seed has jobs.
 func runPrinted(seed uint64) Result {
 	s := newSim(seed, Bugs{}, false)
+	if seed%4 == 0 {
+		s.withJobs()
+	}
 	s.actions, s.reports = newFingerprint(), newFingerprint()
 	r := s.run(nil)
 	r.Fingerprints = Fingerprints{s.actions.hash.Sum64(), s.reports.hash.Sum64()}
@@ -123,16 +127,21 @@ func (s *sim) run(kinds []func(*sim)) Result {
 	if kinds != nil {
 		s.p.kinds = kinds
 	}
+	if s.jobs != nil {
+		s.jobs.prepare()
+	}
 	s.start()
 	s.runUntil(s.p.chaos)
 	if s.fail == "" {
-		s.heal()
+		if s.heal(); s.jobs != nil {
+			s.jobs.finish()
+		}
 		s.runUntil(s.now + healTime)
 	}
 	if s.fail == "" {
 		s.checkWell()
 	}
-	if s.outage == nil && kinds == nil {
+	if s.outage == nil && kinds == nil && s.jobs == nil {
 		s.outage = s.chooseOutage()
 	}
 	if s.fail == "" && s.outage != nil && s.marks["refused"] == 0 {

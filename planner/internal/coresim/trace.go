@@ -27,6 +27,8 @@ func describeEvent(ev planner.Event) string {
 		return fmt.Sprintf("refreshed %s", show(e.States))
 	case planner.BrokerReplied:
 		return fmt.Sprintf("broker %d answers %d: code %d %v", e.Broker, e.Seq, e.Code, e.Partitions)
+	case planner.LogDirsRead:
+		return fmt.Sprintf("log directories of %d: %v %s", e.Broker, e.Load, e.Err)
 	case planner.Call:
 		return fmt.Sprintf("call %d: %s", e.Token, show(e.Body))
 	}
@@ -69,6 +71,11 @@ func (s *sim) tracePlan(b *baton, p planner.Plan) {
 	}
 	for _, r := range p.Replies {
 		s.trace("baton %d   reply %d: %s", b.id, r.Token, show(r.Body))
+	}
+	for _, n := range p.Notes {
+		if n.Kind == planner.NoteJob {
+			s.trace("baton %d   note: %s", b.id, n.Text)
+		}
 	}
 	if p.Resign != "" {
 		s.trace("baton %d   resigns: %s", b.id, p.Resign)

@@ -42,6 +42,7 @@ type zookeeper struct {
 	pausedTo       planner.Millis // the quorum is gone until then
 	legacy         *legacyNode
 	isrs           []isrNotification
+	jobZnodes
 }
 
 type holderNode struct {
@@ -261,6 +262,10 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 	case planner.SaveBrokerHistory:
 		z.history, z.historyAt = &b.BrokerHistory, z.s.now
 		z.tick()
+	case planner.SaveJob:
+		return z.saveJob(r, b), false
+	case planner.SetThrottle:
+		return z.setThrottle(r, b), false
 	case planner.NextProducerIDs:
 		r.Start, r.Length = z.block, 1000
 		z.block += 1000

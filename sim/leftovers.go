@@ -1,0 +1,32 @@
+package sim
+
+import (
+	"context"
+	"slices"
+
+	"baton/internal/exemption"
+	"baton/sim/history"
+)
+
+// A broker that was offline when it lost a replica keeps the log if the controller changes before its return. A job deletes such a log
+// before it copies the partition there. Any other new replica finds the log, and is rejected if the topic has been recreated.
+
+// rejectsForOldLog reports whether a running broker does not serve its replica of a partition, and may have such a log.
+func (w *world) rejectsForOldLog(p history.Partition) bool {
+	return slices.ContainsFunc(p.Replicas, func(broker int32) bool {
+		if int(broker) > len(w.brokers) || !w.history.MayHaveOlderLog(p.ID, broker) || w.brokers[broker-1].paused.Load() {
+			return false
+		}
+		k, runs := w.brokers[broker-1].b.Knowledge()
+		return exemption.OldLogRejects.If(runs && slices.Contains(k.Logs, p.ID) && k.Replicas[p.ID].Role == "")
+	})
+}
+
+// deleteRejectedTopics follows the manual's advice for these topics.
+func (w *world) deleteRejectedTopics(ctx context.Context) {
+	for _, p := range w.history.Partitions() {
+		if !w.history.MarkedForDeletion(p.ID.Topic) && w.rejectsForOldLog(p) {
+			w.delete(ctx, p.ID.Topic)
+		}
+	}
+}
