@@ -32,7 +32,7 @@ func (js *jobs) supervise(a *activeStep, p *cluster.Partition) {
 	}
 	if a.ending = why; why == "" {
 		js.reportCopies(a, c)
-	} else if !js.delaysEnd(a, c) {
+	} else if !js.delaysEnd(a, p, c) {
 		js.endStep(a, p, c)
 	}
 }
@@ -79,9 +79,11 @@ func (js *jobs) neverReturns(broker int32) bool {
 }
 
 // delaysEnd reports whether a step that has to end waits a few seconds first: for a better result, or for the reason of holdsEnd.
-func (js *jobs) delaysEnd(a *activeStep, c job.Condition) bool {
+func (js *jobs) delaysEnd(a *activeStep, p *cluster.Partition, c job.Condition) bool {
 	waited := js.m.now - a.endingSince
-	if c.Leader == isr.NoLeader || a.Copied(c.InSync) && !isr.Set(a.Removed()).SubsetOf(c.Offline) && !a.Arrived(c.InSync) {
+	// An election that is due comes first, because a leader that has restarted may lack records which only an offline member has.
+	undecided := p.State.ISR.Any(func(b int32) bool { return js.m.image.Standing(p, b) != partition.Alive })
+	if undecided || c.Leader == isr.NoLeader || a.Copied(c.InSync) && !isr.Set(a.Removed()).SubsetOf(c.Offline) && !a.Arrived(c.InSync) {
 		if waited < endSettles {
 			return true
 		}

@@ -64,7 +64,7 @@ func (js *jobs) deleteLeftover(i int, broker int32) (found bool) {
 			x.cleared = map[partition.ID]bool{}
 		}
 		x.cleared[id], js.run.leftovers.deleting[i] = true, js.m.now
-		js.m.reassignments.deleteUnassignedReplica(id, p, broker)
+		js.m.reassignments.deleteLeftover(id, p, broker)
 	}
 	return true
 }

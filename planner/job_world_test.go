@@ -68,6 +68,7 @@ type jobBroker struct {
 	old     bool  // it does not report its free space
 	denies  bool  // AlterReplicaLogDirs
 	silent  bool  // DescribeLogDirs fails
+	fences  bool  // StopReplica with any leader epoch
 	frozen  bool  // its copies do not grow
 	failed  bool  // the directory of its logs has failed
 	unused  int64 // the percentage of its throttle's rate that it does not use
@@ -396,6 +397,8 @@ func (w *jobWorld) serve(r planner.Request) planner.Event {
 			case r.Kind == planner.LeaderAndISR && l == nil:
 				b.logs[id] = &job.Log{Dir: cmp.Or(b.chosen[id], "/0")}
 				delete(b.chosen, id)
+			case r.Kind == planner.StopReplica && b.fences && p.State.LeaderEpoch >= 0:
+				reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id, Code: 74}) // FENCED_LEADER_EPOCH
 			case r.Kind == planner.StopReplica:
 				if reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id}); l != nil && r.Delete {
 					b.deleted = append(b.deleted, deletedLog{*l, w.now + minute})

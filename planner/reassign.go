@@ -53,6 +53,8 @@ type replicaRemoval struct {
 	fenced  int          // how often the broker has answered FENCED_LEADER_EPOCH
 	// unassigned: the replica is not in the assignment any more, so nothing waits for its deletion.
 	unassigned bool
+	// leftover: the log may belong to an earlier topic of this name, whose leader epochs the broker still has.
+	leftover bool
 }
 
 // deletedBy returns the brokers that have deleted their logs of a partition. If it needs them again, they are sent it as new.
@@ -232,6 +234,9 @@ func (rs *reassignments) requestRemoval(id partition.ID, p *cluster.Partition, b
 		return // an offline broker is asked when it registers again
 	}
 	x.askedOf, x.epoch = registration, p.State.LeaderEpoch
+	if x.leftover && x.fenced >= maxFenced {
+		x.epoch = epoch.LeaderDuringDelete
+	}
 	rs.m.outbox.DeleteReplica(b, id, x.epoch, x)
 }
 
@@ -376,6 +381,14 @@ func (rs *reassignments) deleteUnassignedReplica(id partition.ID, p *cluster.Par
 	if !p.IsVisibleOn(broker) && !slices.Contains(p.Assignment.Replicas, broker) && !rs.m.image.IsBaton(broker) {
 		rs.removalsOf(id).broker(broker).unassigned = true
 		rs.m.scheduler.recheck(id)
+	}
+}
+
+// deleteLeftover is deleteUnassignedReplica for a log of unknown origin.
+func (rs *reassignments) deleteLeftover(id partition.ID, p *cluster.Partition, broker int32) {
+	rs.deleteUnassignedReplica(id, p, broker)
+	if d := rs.m.work.of(id).removals; d != nil && d.brokers[broker] != nil {
+		d.brokers[broker].leftover = true
 	}
 }
 
