@@ -10,7 +10,7 @@
 //
 // In seven of eight seeds, an operator starts a job, and pauses, resumes or cancels it, or hands the role back (jobs.go). Another tool sets
 // throttles meanwhile (job_throttles.go). No copy may take a disk beyond its limit (job_disks.go), and after the faults the job has to end,
-// or to name a true cause (job_end.go). In a third of the seeds, a broker or disk then fails for good during a job, and another job
+// or to name a true cause (job_end.go). In two of five seeds, a broker or disk then fails for good during a job, and another job
 // follows (job_failures.go).
 //
 // The seed also chooses what real clusters differ in (variety.go): the brokers' releases, also mixed, the size of records, and idle and

@@ -10,7 +10,7 @@ import (
 	"baton/sim/history"
 )
 
-// In two of five runs with a job, a broker or a disk fails for good during a job, when the other faults have ended. That job has to end
+// In half of the runs with a job, a broker or a disk fails for good during a job, when the other faults have ended. That job has to end
 // without it, and so has the next one, which repairs what it can. Only then does the broker return.
 
 // failForGood ends a broker, or one of its disks.

@@ -76,14 +76,14 @@ func chooseJob(w *world) *jobs {
 	if j.command == replaceDeadJob && w.chosen.situation != nil { // situations decide themselves which brokers stay away
 		j.command = emptyJob
 	}
-	j.failsForGood = rng.IntN(5) < 2
+	j.failsForGood = rng.IntN(2) == 0
 	w.mix.elections = j.handsBack
 	return j
 }
 
 // begin starts the operator. It returns when the faults may begin.
 func (j *jobs) begin(ctx context.Context) error {
-	j.create(ctx, jobTopic, j.lists(j.rng, 2, 2))
+	j.createJobTopic(ctx, j.lists(j.rng, 2, 2))
 	j.begun.Store(true)
 	if j.keepThrottles {
 		if err := j.until(ctx, func() bool { return j.history.Topic(jobTopic) != 0 }); err != nil {
@@ -311,7 +311,13 @@ func (j *jobs) recreate(ctx context.Context) {
 	for end := time.Now().Add(commandTime); j.history.Topic(jobTopic) != 0 && time.Now().Before(end); {
 		time.Sleep(sampleEvery)
 	}
-	j.create(ctx, jobTopic, lists)
+	j.createJobTopic(ctx, lists)
+}
+
+// createJobTopic gives both partitions the same replication factor, as CreateTopics demands.
+func (j *jobs) createJobTopic(ctx context.Context, lists [][]int32) {
+	factor := min(len(lists[0]), len(lists[1]))
+	j.create(ctx, jobTopic, [][]int32{lists[0][:factor], lists[1][:factor]})
 }
 
 func (j *jobs) String() string {
