@@ -6,6 +6,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/job"
+	"baton/partition"
 	"baton/planner"
 )
 
@@ -32,4 +33,17 @@ func TestJobDeletesALeftoverLogWithAHigherEpoch(t *testing.T) {
 	w.brokers[3].logs[orders0], w.brokers[3].fences = &job.Log{Dir: "/0", Size: mb}, true
 	w.start(w.moves("orders", 1, 3))
 	w.expectDone(w.finish(nil), 1, 0)
+}
+
+// The last Baton has written the end of a step, but no new leader epoch. So an old leader could still add the copy to the ISR.
+func TestJobFencesAnOldLeaderBeforeItDeletesADroppedCopy(t *testing.T) {
+	w := oneCopy(t, 500*mb, 1, 3)
+	*w.assignment(orders0) = partition.Assignment{Replicas: []int32{1, 2}}
+	w.job.State, w.oldLeaders = job.Cancelling, true
+	before := w.states[orders0].State.LeaderEpoch
+	w.claim()
+	w.until("the copy is deleted", func() bool { return len(w.brokers[3].logs) == 0 })
+	if w.states[orders0].State.LeaderEpoch == before {
+		t.Error("the leader still has the epoch in which broker 3 was a replica")
+	}
 }

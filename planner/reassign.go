@@ -389,6 +389,9 @@ func (rs *reassignments) deleteLeftover(id partition.ID, p *cluster.Partition, b
 	rs.deleteUnassignedReplica(id, p, broker)
 	if d := rs.m.work.of(id).removals; d != nil && d.brokers[broker] != nil {
 		d.brokers[broker].leftover = true
+		if rs.m.settings.LeadersWriteISR { // the leader may still have the last assignment, and write the deleted replica into the ISR
+			rs.m.scheduler.needEpoch(id, partition.Reassign)
+		}
 	}
 }
 
