@@ -72,7 +72,11 @@ func (p *process) advance(id partition.ID, h *hosted) {
 		}
 	}
 	for h.high < high {
-		p.b.s.acknowledge(id, l.recs[h.high].id, h.epoch)
+		r, in := l.recs[h.high], h.epoch
+		if r.epoch < p.b.s.excuses.unclean[id] { // its producer had its answer before that unclean election, and gets no second one
+			in = r.epoch
+		}
+		p.b.s.acknowledge(id, r.id, in)
 		h.high++
 	}
 }
