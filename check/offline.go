@@ -1,14 +1,13 @@
 package check
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"baton/admin"
 	"baton/cluster"
+	"baton/internal/facts"
 	"baton/internal/phrase"
-	"baton/isr"
+	"baton/internal/status"
 	"baton/partition"
 	"baton/planner"
 )
@@ -19,33 +18,10 @@ type Offline struct {
 	Partitions []partition.ID        // have no leader, or one on such a broker; sorted
 }
 
-// offline compares assignments and states with the registered ids, including invalid registrations. It ignores Batons, whose replicas are
-// reassigned, and topics that are being deleted.
-func offline(topics []planner.TopicRead, states []planner.StateRead, deleting []string, registered, batons []int32) Offline {
-	var out Offline
-	replicas, led := map[int32]int{}, map[partition.ID]bool{}
-	for _, s := range states {
-		led[s.ID] = s.Bad != "" || s.Exists && s.State.Leader != isr.NoLeader && slices.Contains(registered, s.State.Leader)
-	}
-	for _, t := range topics {
-		for _, p := range t.Partitions {
-			for _, id := range p.Assignment.Replicas {
-				if !slices.Contains(registered, id) && !slices.Contains(batons, id) {
-					replicas[id]++
-				}
-			}
-			if id := (partition.ID{Topic: t.Name, Number: p.Number}); !led[id] && !slices.Contains(deleting, t.Name) {
-				out.Partitions = append(out.Partitions, id)
-			}
-		}
-	}
-	for _, id := range sortedKeys(replicas) {
-		out.Brokers = append(out.Brokers, admin.OfflineBroker{ID: id, Replicas: replicas[id]})
-	}
-	slices.SortFunc(out.Partitions, func(a, b partition.ID) int {
-		return cmp.Or(phrase.UsersFirst(a.Topic, b.Topic), partition.Compare(a, b))
-	})
-	return out
+// offline returns the same brokers and partitions as a status.
+func offline(read *planner.Claimed) Offline {
+	c := facts.Of(read)
+	return Offline{Brokers: status.OfflineBrokers(c.Away, c.Hosted()), Partitions: c.OfflinePartitions()}
 }
 
 // registered are the ids in /brokers/ids, whether their content can be read or not.
@@ -80,12 +56,4 @@ func (e *evaluation) topics() {
 		return
 	}
 	e.add(OK, "topics", "", "%s, none of them offline", text)
-}
-
-// addTo adds the offline brokers and partitions to a status.
-func (o Offline) addTo(st *admin.Status) {
-	st.OfflineBrokers = o.Brokers
-	for _, id := range o.Partitions[:min(len(o.Partitions), admin.MaxNamed)] {
-		st.OfflinePartitions = append(st.OfflinePartitions, id.String())
-	}
 }

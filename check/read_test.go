@@ -145,7 +145,7 @@ func TestStatusFromZooKeeper(t *testing.T) {
 	if !st.ZooKeeper.Connected || st.ZooKeeper.Server != "zk1:2181" || len(st.OfflineBrokers) != 1 || len(st.OfflinePartitions) != 2 {
 		t.Errorf("%+v", st)
 	}
-	if work := strings.Join(st.InProgress, "\n"); len(st.InProgress) != 2 || !strings.HasPrefix(work, "old:") || !strings.Contains(work, "\nb:") {
+	if strings.Join(st.InProgress, "; ") != "old: marked for deletion; 1 partition being reassigned" {
 		t.Errorf("work in progress: %q", st.InProgress)
 	}
 	if v := st.Verdict; v.Control.Active != "broker 1" || v.Control.Held || v.Kinds["invalid-znodes"] == "" || !v.Controller.Watching {

@@ -1,13 +1,17 @@
 package check
 
 import (
+	"cmp"
 	"context"
-	"slices"
+	"time"
 
 	"baton/admin"
+	"baton/cluster"
 	"baton/config"
+	"baton/internal/facts"
 	"baton/internal/status"
 	"baton/planner"
+	"baton/zkstore"
 )
 
 // ReadStatus reads a status from ZooKeeper, for `status` without a running Baton. It lacks what only the active controller
@@ -24,57 +28,58 @@ func ReadStatus(ctx context.Context, c *config.Config, r Reader) (admin.Status, 
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
 	status.AddRole(&st, role)
-	if err := readCluster(ctx, c, r, &st); err != nil {
+	if err := addCluster(ctx, c, r, role, &st); err != nil {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
 	}
 	return st, nil
 }
 
-func readCluster(ctx context.Context, c *config.Config, r Reader, st *admin.Status) error {
-	brokers, bad, err := r.Brokers(ctx)
+// readWait is so long that the time limit of the command decides.
+const readWait = time.Hour
+
+func addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.RoleView, st *admin.Status) error {
+	source := facts.Source{ZooKeeper: withoutRecords{r}, Role: role, ID: int32(c.NodeID), Started: time.Now(), ReadWait: readWait,
+		Settings: planner.Settings{MinISR: int32(c.MinInsyncReplicas), UncleanElection: c.UncleanLeaderElection, DeleteTopics: c.DeleteTopic}}
+	if more, ok := r.(RecordReader); ok {
+		source.ZooKeeper = more.Records()
+	}
+	found, err := source.Collect(ctx, facts.Selection{Unhealthy: true, Wait: readWait})
 	if err != nil {
 		return err
 	}
-	for _, b := range brokers {
-		st.Brokers = append(st.Brokers, status.Broker(b))
+	status.AddCluster(st, &found)
+	var brokers []cluster.Broker
+	for _, b := range found.Registered {
+		brokers = append(brokers, *b)
 	}
 	published := func(string) string { return "" }
 	st.LimitedListeners = LimitedListeners(c, brokers, c.BrokerLogins, published)
 	st.ListenerAccess = ListenerAccess(c, brokers, c.BrokerLogins, published)
-	topics, states, err := r.Topics(ctx)
-	if err != nil {
-		return err
-	}
-	deletions, err := r.Deletions(ctx)
-	if err != nil {
-		return err
-	}
-	batons, err := r.Batons(ctx)
-	if err != nil {
-		return err
-	}
-	s := summarize(topics, states, nil)
-	for _, name := range deletions {
-		st.InProgress = append(st.InProgress, name+": marked for deletion")
-	}
-	for _, name := range s.Reassigning {
-		st.InProgress = append(st.InProgress, name+": being reassigned")
-	}
-	var badOwn []planner.Bad
-	if more, ok := r.(RecordReader); ok {
-		if badOwn, err = more.Records().ReadBadOwnZnodes(ctx); err != nil {
-			return err
-		}
-	}
-	for _, b := range slices.Concat(bad, s.Bad, badOwn) {
-		st.BadZnodes = append(st.BadZnodes, admin.BadZnode{Path: b.Path, Reason: b.Reason})
-	}
-	read := planner.Claimed{ID: int32(c.NodeID), Brokers: brokers, BadIDs: registered(nil, bad), Topics: topics, States: states, Batons: batons, Deleting: deletions,
-		Settings: planner.Settings{MinISR: int32(c.MinInsyncReplicas), UncleanElection: c.UncleanLeaderElection, DeleteTopics: c.DeleteTopic}}
-	if st.Verdict, err = verdict(ctx, c, r, st, &read); err != nil {
-		return err
-	}
-	st.Counts, st.Source, st.SourceWhy = admin.CountsOf(st.Verdict), admin.SourceZooKeeper, "no Baton was asked"
-	offline(topics, states, deletions, registered(brokers, bad), batons).addTo(st)
-	return nil
+	st.SourceWhy = "no Baton was asked"
+	st.Verdict, err = verdict(ctx, c, r, role, &found, st.ZooKeeper.Servers)
+	return err
+}
+
+// withoutRecords is the source of facts for a Reader that is no RecordReader.
+type withoutRecords struct{ Reader }
+
+func (r withoutRecords) ReadCluster(ctx context.Context, _ []string) (*planner.Claimed, error) {
+	var c planner.Claimed
+	var errs [4]error
+	c.Brokers, c.BadBrokers, errs[0] = r.Brokers(ctx)
+	c.Topics, c.States, errs[1] = r.Topics(ctx)
+	c.Deleting, errs[2] = r.Deletions(ctx)
+	c.Batons, errs[3] = r.Batons(ctx)
+	c.BadIDs = registered(nil, c.BadBrokers)
+	return &c, cmp.Or(errs[:]...)
+}
+
+func (withoutRecords) ReadFacts(_ context.Context, want zkstore.FactsWanted) (zkstore.Facts, error) {
+	return zkstore.Facts{Topics: make([]zkstore.DecidingConfig, len(want.Topics)), States: make([]time.Time, len(want.States))}, nil
+}
+
+func (r withoutRecords) ReadClusterID(ctx context.Context) (string, error) { return r.ClusterID(ctx) }
+
+func (withoutRecords) ReadHosts(context.Context) (map[int32]zkstore.Host, error) {
+	return map[int32]zkstore.Host{}, nil
 }

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	image "baton/cluster"
 	"baton/docs"
 	"baton/internal/balance"
 	"baton/internal/usage"
@@ -22,7 +21,6 @@ import (
 	"baton/explain/problems"
 	"baton/internal/job"
 	"baton/internal/phrase"
-	"baton/planner"
 	"baton/whatif"
 	"baton/zkstore"
 )
@@ -70,7 +68,8 @@ var brokerStates = []struct {
 	}},
 }
 
-// TestAnswers records what operators are told in each state of a broker: by the active Baton, by a standby, and without a Baton.
+// TestAnswers records what operators are told in each state of a broker. The active Baton, a standby and a command without a Baton
+// agree on everything that ZooKeeper stores.
 func TestAnswers(t *testing.T) {
 	for _, state := range brokerStates {
 		t.Run(state.name, func(t *testing.T) {
@@ -88,7 +87,7 @@ func TestAnswers(t *testing.T) {
 				first, second, third := answerOf(c.statusOf(batons[0])), answerOf(c.statusOf(batons[1])), answerOf(c.statusWithoutBaton())
 				text := "# the active Baton\n" + first + c.advice(batons[0])
 				if state.stored && (second != first || third != first) {
-					text += "# a standby\n" + second + "# without a Baton\n" + third
+					c.t.Errorf("the active Baton:\n%s\na standby:\n%s\nwithout a Baton:\n%s", first, second, third)
 				}
 				c.must(docs.Generated("testdata/answers-"+state.name+".golden", text, *rewrite))
 			})
@@ -131,17 +130,7 @@ func (r sessionReader) Session() (string, time.Duration) { return zooKeeper, r.s
 func (r sessionReader) ReadRole(ctx context.Context) (zkstore.RoleView, error) {
 	return r.s.ReadRole(ctx)
 }
-func (r sessionReader) Records() *zkstore.Session                   { return r.s }
-func (r sessionReader) Batons(ctx context.Context) ([]int32, error) { return r.s.ReadBatons(ctx) }
-func (r sessionReader) Deletions(ctx context.Context) ([]string, error) {
-	return r.s.ReadDeletions(ctx)
-}
-func (r sessionReader) Brokers(ctx context.Context) ([]image.Broker, []planner.Bad, error) {
-	return r.s.ReadBrokers(ctx)
-}
-func (r sessionReader) Topics(ctx context.Context) ([]planner.TopicRead, []planner.StateRead, error) {
-	return r.s.ReadTopics(ctx)
-}
+func (r sessionReader) Records() *zkstore.Session { return r.s }
 
 // answerOf returns the parts of a status and its verdict that are about the cluster, without times.
 func answerOf(st admin.Status) string {

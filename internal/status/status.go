@@ -1,4 +1,4 @@
-// Package status converts what ZooKeeper has into the parts of a status, with and without a running Baton.
+// Package status is the only builder of what a status says about the role and the cluster, with and without a running Baton. It is pure.
 package status
 
 import (
@@ -7,7 +7,6 @@ import (
 
 	"baton/admin"
 	"baton/cluster"
-	"baton/internal/job"
 	"baton/zkstore"
 )
 
@@ -30,7 +29,11 @@ func AddRole(out *admin.Status, v zkstore.RoleView) {
 		out.Hold = &admin.Hold{Who: v.Hold.Who, Why: v.Hold.Why, When: v.Hold.When}
 	}
 	for _, m := range v.Members {
-		out.Members = append(out.Members, admin.Member{ID: m.ID, Name: m.Name, Mode: m.Mode, Version: m.Version, Host: m.Host})
+		row := admin.Member{ID: m.ID, Name: m.Name, Mode: m.Mode, Version: m.Version, Host: m.Host}
+		if m.Reach != nil {
+			row.CannotLead = m.Reach.Unfit
+		}
+		out.Members = append(out.Members, row)
 	}
 }
 
@@ -41,11 +44,4 @@ func Broker(b cluster.Broker) admin.Broker {
 		out.Endpoints = append(out.Endpoints, e.Listener+"://"+e.Address())
 	}
 	return out
-}
-
-// AddJob adds the last job, which may be nil. Scripts that wait until no work is in progress also wait for it.
-func AddJob(out *admin.Status, j *job.Progress) {
-	if out.Job = j; j != nil && j.State != job.Ended {
-		out.InProgress = append(out.InProgress, j.Name())
-	}
 }

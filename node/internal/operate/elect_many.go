@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/internal/facts"
 	"baton/internal/parallel"
 	"baton/internal/phrase"
 	"baton/node/internal/session"
-	"baton/node/internal/view"
 	"baton/partition"
 	"baton/planner"
 )
@@ -99,7 +99,7 @@ func (c *Commands) requestPreferred(ctx context.Context, ids []partition.ID, top
 		}
 		return nil, err
 	}
-	before, err := c.View.Copy(ctx, view.Selection{Only: topics, Wait: view.FactsWait, AnyRole: true})
+	before, err := c.View.Copy(ctx, facts.Selection{Only: topics, Wait: facts.Wait, AnyRole: true})
 	if err != nil {
 		return nil, err
 	}

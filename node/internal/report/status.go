@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/controller"
+	"baton/internal/facts"
 	"baton/internal/status"
 	"baton/internal/version"
 	"baton/node/internal/access"
@@ -25,7 +25,6 @@ import (
 	"baton/node/internal/session"
 	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/planner"
 	"baton/zkstore"
 )
 
@@ -62,6 +61,8 @@ const stuck = 60 * time.Second
 
 // statusWait is how long Status waits for ZooKeeper, and then for the event loop.
 const statusWait = 3 * time.Second
+
+var forStatus = facts.Selection{Unhealthy: true, Live: true, Quick: true, AnyRole: true, Wait: statusWait}
 
 // Alive reports whether the event loop makes progress.
 func (r *Reporter) Alive() bool {
@@ -129,9 +130,6 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 	out.ZooKeeper.Servers = r.Ensemble.Servers(ctx, s)
 	st.View = roleNow(ctx, s, st.View)
 	status.AddRole(&out, st.View)
-	for i := range out.Members {
-		out.Members[i].CannotLead = session.WhyUnfit(st.View, out.Members[i].ID)
-	}
 	out.ReplacedByBroker = st.ReplacedByBroker()
 	if st.Active {
 		r.fillActive(ctx, &out, st.Term)
@@ -167,15 +165,8 @@ func (r *Reporter) fillActive(ctx context.Context, out *admin.Status, t *term.Te
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	reassigning := 0
-	err := t.ViewMachine(ctx, func(m *planner.Machine) {
-		stats := m.Stats()
-		r.fill(out, t, m, stats)
-		reassigning = othersReassigning(stats.Reassigning, out.Job)
-		fillOffline(out, m, t.Began())
-	})
-	switch {
-	case errors.Is(err, controller.ErrNotActive):
+	switch c, err := r.View.Copy(ctx, forStatus); {
+	case admin.IsNotBegun(err), r.Role.State().Term != t:
 		out.Instance.Role = admin.RoleStandby // it has just lost the role
 	case err != nil:
 		// An operator who looks for the cause of a problem must get a status anyway.
@@ -184,23 +175,25 @@ func (r *Reporter) fillActive(ctx context.Context, out *admin.Status, t *term.Te
 			time.Since(t.Progress()).Round(time.Second))
 		out.SourceWhy = out.Instance.Why
 	default:
-		out.Source, out.SourceWhy = admin.SourceActive, ""
-		r.countUnderMinISR(ctx, out.Counts)
-		if status.AddJob(out, out.Job); reassigning > 0 {
-			r.addReassignments(ctx, out)
-		}
+		status.AddCluster(out, &c)
 	}
 }
 
-// countUnderMinISR counts by each topic's own min.insync.replicas, which the machine does not know. Without ZooKeeper, the count by the
-// default stays.
-func (r *Reporter) countUnderMinISR(ctx context.Context, counts *admin.Counts) {
-	if strict, _ := r.Brokers.StrictMinISR(); r.Role.State().Current() == nil || counts.UnderReplicated == 0 && !strict {
-		return
+// AddCluster adds what ZooKeeper shows to the status of a Baton that is not active.
+func (r *Reporter) AddCluster(ctx context.Context, out *admin.Status) error {
+	if st := r.Role.State(); st.Active {
+		return errors.New("this Baton has just become the active controller")
+	} else if st.Session == nil || !st.Session.Connected() {
+		return errors.New("this Baton is not connected to ZooKeeper")
 	}
-	if c, err := r.View.Copy(ctx, view.Selection{Unhealthy: true, Wait: statusWait}); err == nil && c.Unread == "" {
-		counts.UnderMinISR = c.Counts().UnderMinISR
+	ctx, cancel := context.WithTimeout(ctx, statusWait)
+	defer cancel()
+	c, err := r.View.Copy(ctx, forStatus)
+	if err != nil {
+		return err
 	}
+	status.AddCluster(out, &c)
+	return nil
 }
 
 // roleNow reads the role view from ZooKeeper. If ZooKeeper does not respond, it returns the watched view. That one lags slightly, and an

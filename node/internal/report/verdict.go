@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -11,18 +10,13 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
+	"baton/internal/facts"
 	"baton/internal/phrase"
-	"baton/internal/status"
 	"baton/metrics"
 	"baton/node/internal/liveness"
-	"baton/node/internal/process"
 	"baton/node/internal/session"
-	"baton/node/internal/term"
 	"baton/node/internal/view"
-	"baton/partition"
-	"baton/planner"
 	"baton/snapshot"
-	"baton/zkstore"
 )
 
 // Problems collects the facts, and returns the verdict on them.
@@ -33,14 +27,13 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 	var servers sync.WaitGroup
 	servers.Go(func() { c.ZooKeeper = admin.Ensemble(r.Ensemble.Servers(ctx, s)) })
 	c.NoSession = r.readRecords(ctx, s, &f)
-	unhealthy := view.Selection{Unhealthy: true, Wait: statusWait, NoSession: c.NoSession, AnyRole: true}
-	if copied, err := r.View.Copy(ctx, unhealthy); err != nil {
+	unhealthy := facts.Selection{Unhealthy: true, Live: true, Wait: statusWait, NoSession: c.NoSession, AnyRole: true}
+	copied, err := r.View.Copy(ctx, unhealthy)
+	r.addOwnFacts(ctx, &f)
+	if err != nil {
 		f.NoCluster = err.Error()
 	} else {
-		f.Cluster, f.Healthy = copied.Document, copied.Healthy
-		for _, b := range copied.Bad {
-			f.Invalid = append(f.Invalid, b.Path+": "+b.Reason)
-		}
+		copied.AddTo(&f)
 		if c.NoSession == "" {
 			f.Throttles = r.View.LeftThrottles(ctx, f.Cluster)
 			f.Relieved = r.View.Relieved(ctx, f.Cluster)
@@ -49,18 +42,12 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 	if f.ClusterID = r.View.KnownClusterID(); c.NoSession == "" {
 		f.ClusterID = r.View.ClusterID()
 	}
-	r.addOwnFacts(ctx, &f)
 	servers.Wait()
 	f.Now = time.Now()
 	f.Before = r.seen.get(f.Now)
 	found := problems.Judge(&f, limit)
 	r.seen.put(&found)
 	return found
-}
-
-func (r *Reporter) newFacts() problems.Facts {
-	return problems.Facts{ClusterName: r.Env.Config().ClusterName, Brokers: map[int32]problems.BrokerFacts{}, Control: r.control(),
-		Started: r.started}
 }
 
 // Snapshot returns the state of some topics, or of all if only is nil, with what the verdict knows of brokers and their surroundings.
@@ -70,17 +57,15 @@ func (r *Reporter) Snapshot(ctx context.Context, only []string) (*snapshot.Docum
 	if only == nil { // an election asks for single topics, and must not wait for a ZooKeeper server that is silent
 		servers.Go(func() { f.Control.ZooKeeper = admin.Ensemble(r.Ensemble.Servers(ctx, r.Role.State().Session)) })
 	}
-	d, err := r.View.Snapshot(ctx, only)
+	c, err := r.View.Copy(ctx, facts.Selection{Only: only, Live: true, Wait: facts.Wait})
 	if servers.Wait(); err != nil {
 		return nil, err
 	}
-	f.Cluster = d
 	r.addOwnFacts(ctx, &f)
-	if f.Now = time.Now(); f.Cluster == nil {
-		return nil, admin.Unreachable("%s", f.NoCluster)
-	}
+	c.AddTo(&f)
+	f.Now = time.Now()
 	problems.Annotate(&f)
-	return d, nil
+	return c.Document, nil
 }
 
 // lastSeen keeps the last verdict for which this Baton could see the cluster.
@@ -151,50 +136,24 @@ func (r *Reporter) readRecords(ctx context.Context, s session.Session, f *proble
 	case !s.LeaseValid():
 		s, noSession = nil, view.UnconfirmedSession
 	}
-	failed := func(err error) {
-		if errors.Is(err, zkstore.ErrInvalid) {
-			f.Invalid = append(f.Invalid, err.Error())
-		} else if err != nil {
-			noSession = cmp.Or(noSession, fmt.Sprintf("ZooKeeper has not answered within %v", session.Patience))
-		}
+	if err := facts.AddRecords(ctx, f, s, func() (admin.Losses, error) { return r.Losses.Read(ctx, s) }); err != nil {
+		return cmp.Or(noSession, fmt.Sprintf("ZooKeeper has not answered within %v", session.Patience))
 	}
-	lost, err := r.Losses.Read(ctx, s)
-	f.Losses, f.MoreLosses = lost.Losses, lost.Incomplete
-	if failed(err); noSession != "" {
-		return noSession
-	}
-	stored, err := s.ReadHosts(ctx)
-	for id, h := range stored {
-		f.Brokers[id] = problems.BrokerFacts{Host: h.Name, Rack: h.Rack}
-	}
-	failed(err)
 	return noSession
 }
 
-// control describes the controller role and the Batons.
-func (r *Reporter) control() *problems.Control {
+// newFacts describes the controller role and the Batons.
+func (r *Reporter) newFacts() problems.Facts {
 	st, found := r.Role.State(), r.Liveness.Findings()
-	v := st.View
-	c := &problems.Control{Self: r.Env.Config().InstanceName, Since: st.Vacant, ReplacedByBroker: st.ReplacedByBroker(),
-		Held: v.Hold != nil, Waits: st.Reason, Batons: []problems.Baton{}, SelfID: r.Env.ID(),
-		Starting: !st.Seen && !st.Active && v.Controller == nil}
-	if h := v.Controller; h != nil {
-		if c.Active, c.Since = session.Holder(v), h.Claimed; h.Baton != nil {
-			c.Active = h.Baton.Name
-		}
+	f := facts.ForVerdict(r.Env.Config(), st.View)
+	c := f.Control
+	f.Started, c.ReplacedByBroker, c.Waits = r.started, st.ReplacedByBroker(), st.Reason
+	if st.View.Controller == nil {
+		c.Since, c.Starting = st.Vacant, !st.Seen && !st.Active
 	}
 	for _, m := range r.Batons.All(time.Now()) {
-		b := problems.Baton{ID: m.ID, Name: m.Name, Host: m.Host, Offline: m.Offline,
-			Active: v.Controller != nil && v.Controller.BrokerID == m.ID, Watches: st.OnlyWatches(process.Mode(m.Mode))}
-		if m.Admin != "" {
-			b.Page = cmp.Or(m.AdminProtocol, "http") + "://" + m.Admin + "/"
-		}
-		if reach := m.Reach; reach != nil {
-			b.Brokers, b.CannotLead = new(len(reach.Brokers)), reach.Unfit
-			if reach.Expires != 0 {
-				b.Expires = time.Unix(reach.Expires, 0).UTC()
-			}
-		}
+		b := facts.Baton(st.View, m.Member, st.TakenOver)
+		b.Offline = m.Offline
 		switch {
 		case m.ID == r.Env.ID() && found.Transfer.Able:
 			b.CannotLead = "" // brokers that have ended are no problem of this Baton
@@ -206,17 +165,15 @@ func (r *Reporter) control() *problems.Control {
 		}
 		c.Batons = append(c.Batons, b)
 	}
-	return c
+	return f
 }
 
-// addOwnFacts adds what only this process knows: its connections to the brokers, its alarms and its work.
+// addOwnFacts adds what only this process knows: its connections to the brokers, and its alarms.
 func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	for id, b := range r.Brokers.Hosts() {
 		f.Brokers[id] = problems.BrokerFacts{Host: b.Name, Rack: b.Rack}
 	}
 	now, found := r.Role.State(), r.Liveness.Findings()
-	var st admin.Status
-	status.AddRole(&st, now.View)
 	f.Alarms, f.Tickets = r.Alarms.ForVerdict(now.Active), r.Security.Tickets()
 	r.Security.AddTokenFacts(f)
 	f.AccessRisks = r.Access.Risks(ctx)
@@ -226,14 +183,6 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	}
 	if now.Active {
 		f.ConnectionDoubts, f.Listeners = found.Doubts, r.Access.LimitedListeners()
-	}
-	if t := now.Term; t != nil && f.Cluster != nil {
-		if err := t.ViewMachine(ctx, func(m *planner.Machine) { r.addTermFacts(f, &st, t, m) }); err != nil {
-			f.Cluster, f.NoCluster = nil, "the controller does not respond: "+err.Error()
-		}
-	}
-	for _, b := range st.BadZnodes {
-		f.Invalid = append(f.Invalid, b.Path+": "+b.Reason)
 	}
 }
 
@@ -274,32 +223,5 @@ func (r *Reporter) addWatchedFacts(f *problems.Facts) {
 	}
 	for _, e := range r.Comparison.Risky(time.Now().Add(-problems.RiskyTime)) {
 		f.Risky = append(f.Risky, problems.RiskyElection(e))
-	}
-}
-
-// addTermFacts runs on the goroutine of the event loop.
-func (r *Reporter) addTermFacts(f *problems.Facts, st *admin.Status, t *term.Term, m *planner.Machine) {
-	stats := m.Stats()
-	r.fill(st, t, m, stats)
-	f.Work = st.InProgress
-	f.Stuck = make(map[partition.ID]problems.StuckReplica, len(stats.Stuck))
-	for _, s := range stats.Stuck {
-		f.Stuck[s.Partition] = problems.StuckReplica{Follower: s.Follower, Behind: s.Behind, Fetches: s.Fetches}
-	}
-	for _, text := range rejectedTexts(stats.Rejected) {
-		f.Alarms = append(f.Alarms, problems.Alarm{Text: text})
-	}
-	for _, d := range st.Drained {
-		b := f.Brokers[d.ID]
-		b.Drained = d.Since
-		f.Brokers[d.ID] = b
-	}
-	for _, row := range st.Brokers {
-		b := f.Brokers[row.ID]
-		b.Refuses, b.SessionEnds, b.Pending = row.RefusesSince, row.SessionExpiresBy, row.Untold
-		if since, pending := t.PendingSince(row.ID); pending && row.Untold > 0 {
-			b.Silent, b.Unconfirmed = cmp.Or(b.Silent, since), m.UnconfirmedLeaders(row.ID)
-		}
-		f.Brokers[row.ID] = b
 	}
 }

@@ -3,7 +3,6 @@ package session
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"baton/check"
@@ -11,6 +10,7 @@ import (
 	"baton/controller"
 	"baton/epoch"
 	"baton/internal/acl"
+	"baton/internal/facts"
 	"baton/internal/job"
 	"baton/internal/secure/sasl"
 	"baton/partition"
@@ -110,7 +110,7 @@ type ZooKeeper struct{ *zkstore.Session }
 func (s ZooKeeper) Store(fence epoch.Fence) controller.Store { return s.Session.Store(fence) }
 
 // ErrNone means that the process has no session at the moment.
-var ErrNone = errors.New("not connected to ZooKeeper")
+var ErrNone = facts.ErrNoSession
 
 // Patience is how long ZooKeeper may take for a read that nobody can wait for, such as one for a report.
-const Patience = 2 * time.Second
+const Patience = facts.Patience

@@ -31,7 +31,7 @@ var _ ownZnodeReader = session.ZooKeeper{}
 func (vw *View) readBadZnodes(ctx context.Context, s session.Session) (none struct{}, _ error) {
 	own, ok := s.(ownZnodeReader)
 	if s.Image().Warm || !ok {
-		_, _, err := vw.watched(ctx, s, vw.Role.State().View, nil)
+		_, _, err := vw.source(vw.Role.State()).Read(ctx, nil)
 		return none, err
 	}
 	bad, err := own.ReadBadOwnZnodes(ctx)

@@ -6,6 +6,7 @@ import (
 
 	"baton/internal/balance"
 	"baton/internal/cached"
+	"baton/internal/facts"
 	"baton/internal/usage"
 	"baton/snapshot"
 )
@@ -20,10 +21,10 @@ const (
 )
 
 func (vw *View) newRelieved() *cached.Value[[]balance.DiskID] {
-	return &cached.Value[[]balance.DiskID]{Timeout: FactsWait, RetryAfter: relievedMin,
+	return &cached.Value[[]balance.DiskID]{Timeout: facts.Wait, RetryAfter: relievedMin,
 		ValidFor: func(took time.Duration) time.Duration { return min(max(relievedMin, relievedFactor*took), relievedMax) },
 		Read: func(ctx context.Context) ([]balance.DiskID, error) {
-			c, err := vw.Copy(ctx, Selection{Wait: FactsWait, AnyRole: true})
+			c, err := vw.Copy(ctx, facts.Selection{Wait: facts.Wait, AnyRole: true})
 			if err != nil {
 				return nil, err
 			}

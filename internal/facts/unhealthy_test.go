@@ -1,4 +1,4 @@
-package view
+package facts
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 
 	"baton/cluster"
 	"baton/isr"
-	"baton/node/internal/session"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"
@@ -16,7 +15,7 @@ import (
 )
 
 // configSession has an empty configuration of each topic.
-type configSession struct{ session.Session }
+type configSession struct{ ZooKeeper }
 
 func (configSession) ReadFacts(_ context.Context, want zkstore.FactsWanted) (zkstore.Facts, error) {
 	return zkstore.Facts{Topics: make([]zkstore.DecidingConfig, len(want.Topics))}, nil

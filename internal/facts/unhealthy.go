@@ -1,4 +1,4 @@
-package view
+package facts
 
 import (
 	"context"
@@ -7,17 +7,7 @@ import (
 	"baton/cluster"
 	"baton/explain/problems"
 	"baton/planner"
-	"baton/snapshot"
 )
-
-// Partitions lists the partitions that are in one of the states.
-func (vw *View) Partitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
-	c, err := vw.Copy(ctx, Selection{Unhealthy: true, Wait: FactsWait})
-	if err != nil {
-		return nil, err
-	}
-	return c.ListPartitions(states, limit), nil
-}
 
 // healthFilter leaves healthy partitions out of a copy of the cluster, and counts them. Monitoring asks every few seconds what is wrong,
 // and a complete copy with all topics' configurations would cost too much memory, and too many requests to ZooKeeper.
@@ -30,11 +20,11 @@ type healthFilter struct {
 // usualMinISR is assumed for topics that were created after the highest value was read.
 const usualMinISR = 3
 
-func (vw *View) newHealthFilter(readZooKeeper bool) *healthFilter {
+func (s *Source) newHealthFilter(ctx context.Context, readZooKeeper bool) *healthFilter {
 	f := &healthFilter{replicas: 1}
-	if strict, _ := vw.Brokers.StrictMinISR(); strict {
-		if f.replicas = max(usualMinISR, vw.Env.Config().MinInsyncReplicas); readZooKeeper {
-			f.replicas = max(f.replicas, int(vw.highestMinISR.Recent()))
+	if s.StrictMinISR {
+		if f.replicas = max(usualMinISR, int(s.Settings.MinISR)); readZooKeeper {
+			f.replicas = max(f.replicas, int(s.HighestMinISR(ctx)))
 		}
 	}
 	return f
@@ -49,7 +39,7 @@ func (f *healthFilter) trim(im *cluster.Image, t *planner.TopicMemory) {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		r := p.Assignment.Replicas
-		if t.Deleting || !p.Known || len(r) < f.replicas || p.State.Leader != r[0] || len(p.State.ISR) < len(r) ||
+		if t.Marked || t.Deleting || !p.Known || len(r) < f.replicas || p.State.Leader != r[0] || len(p.State.ISR) < len(r) ||
 			len(p.FailedDirBrokers()) > 0 || p.Assignment.Reassigning() ||
 			slices.ContainsFunc(r, func(id int32) bool { return im.Broker(id) == nil || im.Suspected(id) }) {
 			kept = append(kept, *p)

@@ -1,4 +1,4 @@
-package report
+package status
 
 import (
 	"strings"
@@ -26,12 +26,6 @@ func TestReassignmentSaysWhatItWaitsFor(t *testing.T) {
 func TestLongListsAreCut(t *testing.T) {
 	if short, long := idList(make([]int32, 10)), idList(make([]int32, 12)); strings.Contains(short, "more") || long != short+", 2 more" {
 		t.Errorf("%q, %q", short, long)
-	}
-	if got := rejectedTexts(make([]planner.Rejected, maxRejectedShown)); len(got) != maxRejectedShown {
-		t.Errorf("%d texts", len(got))
-	}
-	if got := rejectedTexts(make([]planner.Rejected, maxRejectedShown+3)); !strings.Contains(got[maxRejectedShown], " 3 more") {
-		t.Errorf("%q", got[maxRejectedShown:])
 	}
 	got := deletions(&planner.Stats{Deletions: make([]planner.DeletionProgress, admin.MaxNamed+1)})
 	if got = withReassignments(got, make([]snapshot.Reassignment, 1)); len(got) != admin.MaxNamed {

@@ -1,12 +1,10 @@
-package report
+package status
 
 import (
-	"context"
 	"fmt"
 	"strings"
 
 	"baton/admin"
-	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/planner"
 	"baton/snapshot"
@@ -18,21 +16,6 @@ func deletions(st *planner.Stats) (out []admin.Operation) {
 		out = append(out, admin.Operation{Kind: admin.TopicDeletion, Topic: d.Topic, Done: d.Deleted, Of: d.Replicas, WaitsFor: d.WaitsFor})
 	}
 	return out
-}
-
-// othersReassigning returns how many of the partitions that are being reassigned are no steps of the job. j may be nil.
-func othersReassigning(all int, j *job.Progress) int {
-	if j == nil {
-		return all
-	}
-	return max(all-j.Running, 0)
-}
-
-// addReassignments adds the reassignments of other tools to the status of the active Baton. The machine does not have their sizes.
-func (r *Reporter) addReassignments(ctx context.Context, out *admin.Status) {
-	if all, err := r.View.Reassignments(ctx); err == nil {
-		out.Operations = withReassignments(out.Operations, all)
-	}
 }
 
 // withReassignments appends reassignments to a list, up to a length of admin.MaxNamed.

@@ -1,0 +1,17 @@
+package facts
+
+import (
+	"strings"
+	"testing"
+
+	"baton/planner"
+)
+
+func TestFewRejectedPartitionsAreNamed(t *testing.T) {
+	if got := rejectedTexts(make([]planner.Rejected, maxRejectedShown)); len(got) != maxRejectedShown {
+		t.Errorf("%d texts", len(got))
+	}
+	if got := rejectedTexts(make([]planner.Rejected, maxRejectedShown+3)); !strings.Contains(got[maxRejectedShown], " 3 more") {
+		t.Errorf("%q", got[maxRejectedShown:])
+	}
+}
