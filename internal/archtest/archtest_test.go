@@ -18,7 +18,8 @@ type rule struct {
 	banned   map[string]string // import path to reason
 }
 
-var core = []string{"internal/acl", "internal/disk", "epoch", "isr", "partition", "cluster", "quota", "recovery", "planner"}
+var core = []string{"internal/acl", "internal/brokerstate", "internal/disk",
+	"epoch", "isr", "partition", "cluster", "quota", "recovery", "planner"}
 
 // shell packages meet in node only.
 var shell = []string{"zkstore", "channel", "server", "admin", "measure", "sample"}

@@ -29,9 +29,10 @@ type plannerCode struct {
 	owners map[types.Object]string
 }
 
-// compiledImports reads the packages that the planner imports from the build cache.
+// compiledImports reads the packages that the planner and its readers import from the build cache.
 var compiledImports = sync.OnceValues(func() (types.Importer, error) {
-	out, err := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}", "baton/planner").Output() //nolint:noctx // shared by all tests
+	out, err := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}",
+		"baton/explain/...", "baton/internal/balance").Output()
 	files := map[string]string{}
 	for line := range strings.Lines(string(out)) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
