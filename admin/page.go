@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+
+	"baton/internal/causes"
+	"baton/internal/phrase"
 )
 
 var (
@@ -15,8 +18,12 @@ var (
 	//go:embed page/page.css
 	pageStyle string
 	//go:embed page/page.js
-	pageScript string
+	pageCode string
 )
+
+var pageScript = strings.Replace(pageCode, "/* causes */", strings.Join(phrase.Each(causes.All, func(c causes.Row) string {
+	return fmt.Sprintf("%q: %q", c.Kind, c.Group)
+}), ", "), 1)
 
 // pageHTML is one file, so that it arrives as a whole or not at all.
 var pageHTML = []byte(strings.NewReplacer("/* page.css */", pageStyle, "/* page.js */", pageScript).Replace(pageFrame))

@@ -19,6 +19,7 @@ import (
 
 	"baton/config"
 	"baton/docs"
+	"baton/internal/causes"
 	"baton/internal/waits"
 	"baton/metrics"
 	"baton/zkstore"
@@ -29,7 +30,7 @@ var rewrite = flag.Bool("rewrite", false, "write the generated pages")
 // TestReference: the pages in reference/ say what the code has. cmd/controller has the test of commands.md.
 func TestReference(t *testing.T) {
 	for name, text := range map[string]string{"settings.md": settingsPage(), "metrics.md": metricsPage(t), "snapshot.md": snapshotPage(t),
-		"waits.md": waitsPage(), "znodes.md": znodesPage()} {
+		"waits.md": waitsPage(), "znodes.md": znodesPage(), "causes.md": causesPage()} {
 		path := filepath.Join("reference", name)
 		if err := docs.Generated(path, text, *rewrite); err != nil {
 			t.Error(err)
@@ -55,6 +56,16 @@ quarter of a second. The waits of an election continue when another Baton takes 
 		for _, w := range g.Waits {
 			fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", w.For, w.Limit, w.From, w.Then)
 		}
+	}
+	return b.String()
+}
+
+func causesPage() string {
+	var b strings.Builder
+	b.WriteString("# Causes\n\n" + generated + "Each cause in the [verdict](../monitoring.md) has a `kind`, in JSON output and in the " +
+		"metric `baton_problem`.\n\n| kind | group | when |\n|---|---|---|\n")
+	for _, c := range causes.All {
+		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", c.Kind, c.Group, c.When)
 	}
 	return b.String()
 }

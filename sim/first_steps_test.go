@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -16,6 +17,8 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
+	"baton/internal/causes"
+	"baton/internal/phrase"
 	"baton/simbroker"
 	"baton/whatif"
 )
@@ -67,6 +70,10 @@ func TestEachKindOfCauseHasAFirstStep(t *testing.T) {
 				t.Errorf("%s has the kind %s, and no test does its first step", name, m[1])
 			}
 		}
+	}
+	listed := slices.Sorted(slices.Values(phrase.Each(causes.All, func(c causes.Row) string { return c.Kind })))
+	if inCode := slices.Sorted(maps.Keys(found)); !slices.Equal(listed, inCode) {
+		t.Errorf("internal/causes has the kinds\n%v, and the code of the verdict has\n%v", listed, inCode)
 	}
 	for _, k := range tested {
 		if !found[k] {

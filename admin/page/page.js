@@ -4,6 +4,8 @@
 const POLL = 3000, POLL_SLOW = 60000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000, MEASURING = 20000;
 const MAX_EVENTS = 50, MAX_PARTITIONS = 20, MAX_DIFFERENCES = 10, FEW_BROKERS = 24, WIDE_BARS = 5, BUSIEST = 5;
 const FORECAST_DAYS = 2, COPIES = 3;
+// The group of each kind of cause. Baton fills it in.
+const GROUP = { /* causes */ };
 
 // Drawing. Texts only ever become text nodes, so no name is taken for HTML.
 
@@ -216,7 +218,7 @@ function startOrder(gains) {
 
 function drawCauses(r) {
   const card = (c, i) => el('article', { 'data-key': c.kind },
-    el('h3', c.title, c.since && el('span.dim', c.kind === 'records-lost' || c.kind === 'alarm' ? ` ${age(c.since)} ago` : ' for ' + age(c.since))),
+    el('h3', c.title, c.since && el('span.dim', GROUP[c.kind] === 'events' ? ` ${age(c.since)} ago` : ' for ' + age(c.since))),
     c.effects && effects(c.effects, r.counts.partitions), c.details.map(text => el('p', text)), c.start?.length > 1 && startOrder(c.start),
     c.examples && el('p.names', 'Explain: ', c.examples.map(name => [link(name), ' '])), c.steps.slice(i ? 0 : 1).map(step)); // the verdict has the first step
   const doubts = r.outdated ? [] : r.doubts;
@@ -392,9 +394,7 @@ function drawBatons({ control: c, kinds, counts }) {
   };
   const list = el('ul', c.batons.map(b => el('li', batonName(b), ` on ${b.host}: `, state(b))),
     c.zookeeper.map(s => el(s.offline || s.notServing ? 'li.bad' : 'li', `ZooKeeper ${s.address}: ${s.offline ? 'does not respond' : s.notServing ? 'runs, but serves no requests' : s.role ?? 'runs'}`)));
-  const trouble = ['zookeeper-offline', 'zookeeper-server', 'no-controller', 'cannot-lead', 'no-standby', 'connection-test', 'certificate', 'replaced-by-broker', 'unknown-state',
-    'baton-unreachable', 'controller-idle', 'kdc-offline', 'kerberos-login', 'token-endpoint-offline', 'oauth-login',
-    'dns', 'new-connections'].some(kind => kinds[kind]);
+  const trouble = Object.keys(kinds).some(kind => GROUP[kind] === 'control');
   draw('batons', title('Batons and ZooKeeper'), trouble || isStale() ? list :
     el('details', el('summary', `${count(c.batons.filter(b => !b.offlineSince).length, 'Baton')} and ${count(c.zookeeper.length, 'ZooKeeper server')} are online`), list));
 }

@@ -49,12 +49,7 @@ func (i Impact) Severity() Severity {
 
 // Cause is one thing that is wrong, with all its effects.
 type Cause struct {
-	// Kind is kdc-offline, kerberos-login, token-endpoint-offline, oauth-login, dns, new-connections,
-	// zookeeper-offline, no-controller, cannot-lead, controller-idle,
-	// unknown-state, brokers-offline, broker-forgotten, log-directory, login-refused, broker-silent, replicas-lost-records, no-leader,
-	// few-replicas, replica-stuck, catching-up, records-lost, risky-election, listener, access, replaced-by-broker, baton-unreachable,
-	// no-standby, disk-fills, disk-full, job-unreadable, job-paused, job-waits, copy-stuck, throttles-left,
-	// connection-test, certificate, zookeeper-server, invalid-znodes or alarm.
+	// Kind is one of those in docs/reference/causes.md, such as brokers-offline.
 	Kind    string    `json:"kind"`
 	Impact  Impact    `json:"impact"`
 	Title   string    `json:"title"`

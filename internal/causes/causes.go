@@ -1,0 +1,70 @@
+// Package causes has one row for each kind of cause in the verdict. The web page and docs/reference/causes.md are made from it, and
+// TestEachKindOfCauseHasAFirstStep in package sim fails if explain/problems has other kinds.
+package causes
+
+// Group says how the web page shows a cause.
+type Group string
+
+// The groups.
+const (
+	Control  Group = "control" // the page opens its list of Batons and ZooKeeper servers
+	Brokers  Group = "brokers"
+	Jobs     Group = "jobs"
+	Settings Group = "settings"
+	Events   Group = "events" // it has happened at a time, while the others last
+)
+
+// Row describes a kind. JSON output and metrics have the kinds, so they do not change.
+type Row struct {
+	Kind  string
+	Group Group
+	When  string
+}
+
+// All has all kinds.
+var All = []Row{
+	{"kdc-offline", Control, "No KDC answers, so Baton gets no Kerberos tickets."},
+	{"kerberos-login", Control, "The KDC refuses Baton's login."},
+	{"token-endpoint-offline", Control, "The OAuth token endpoint does not answer."},
+	{"oauth-login", Control, "Baton gets no OAuth token, or all brokers reject it."},
+	{"dns", Control, "The names of all brokers or of all ZooKeeper servers cannot be resolved."},
+	{"new-connections", Control, "New connections to all brokers or to ZooKeeper fail, while the open ones work."},
+	{"zookeeper-offline", Control, "This Baton has no ZooKeeper session."},
+	{"zookeeper-server", Control, "A ZooKeeper server does not respond, closes each connection, is read-only or is outside of the quorum."},
+	{"no-controller", Control, "There is no active controller."},
+	{"cannot-lead", Control, "A Baton cannot work with the brokers."},
+	{"controller-idle", Control, "A broker has the role, and has not reacted for 35 s to a new partition or to another broker."},
+	{"unknown-state", Control, "The active Baton cannot be asked, or what this Baton knows may be incomplete or outdated."},
+	{"replaced-by-broker", Control, "A broker is the controller, although an operator has given the role to Baton."},
+	{"baton-unreachable", Control, "A standby is registered, but accepts no connections."},
+	{"no-standby", Control, "No other Baton can take over."},
+	{"connection-test", Control, "A test of the active Baton's connections fails, without proof that it cannot work."},
+	{"certificate", Control, "The certificate of a Baton has less than 14 days left."},
+
+	{"brokers-offline", Brokers, "Brokers are offline, are shutting down, or have probably ended."},
+	{"broker-forgotten", Brokers, "A forgotten broker still has replicas."},
+	{"log-directory", Brokers, "A log directory has failed."},
+	{"login-refused", Brokers, "A broker refuses Baton's login or certificate."},
+	{"broker-silent", Brokers, "A registered broker does not answer Baton."},
+	{"replicas-lost-records", Brokers, "All in-sync replicas of a partition have lost records, so an operator has to decide."},
+	{"no-leader", Brokers, "Partitions have no leader, and no offline broker explains that."},
+	{"few-replicas", Brokers, "Partitions have fewer replicas than `min.insync.replicas`."},
+	{"replica-stuck", Brokers, "A replica is online, and does not return to the ISR."},
+	{"catching-up", Brokers, "Replicas are online, and not in sync yet."},
+	{"disk-fills", Brokers, "A disk is full within 48 hours."},
+	{"disk-full", Brokers, "A disk is at least 90 % full."},
+	{"risky-election", Brokers, "Kafka's controller has elected a leader that may lack records, in the last hour."},
+
+	{"job-paused", Jobs, "An operator or `handback` has paused the job."},
+	{"job-waits", Jobs, "The job goes no further without an operator, for example because a disk has no room or no Baton is active."},
+	{"copy-stuck", Jobs, "A copy has not grown for ten minutes."},
+	{"job-unreadable", Jobs, "A znode of the job is invalid, or has the format of a later release."},
+	{"throttles-left", Jobs, "A broker has a throttled rate and a topic lists throttled replicas, without a job or a reassignment."},
+
+	{"listener", Settings, "The clients of a listener cannot reach the controller."},
+	{"access", Settings, "Clients may have other rights at Baton than at the brokers."},
+	{"invalid-znodes", Settings, "Znodes cannot be read or parsed."},
+
+	{"records-lost", Events, "There is a loss of records that no operator has confirmed."},
+	{"alarm", Events, "Baton has raised an alarm in the last hour, or its cause lasts."},
+}
