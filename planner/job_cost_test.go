@@ -52,7 +52,7 @@ func BenchmarkJobOf100000Steps(b *testing.B) {
 	}
 }
 
-// blockedJob has a job on 150 brokers whose disks are all full, and returns a tick. If a broker is dead, the steps are ranked all the time.
+// blockedJob has a job on 150 brokers with full disks, and returns a tick. If a broker is dead, the steps are ranked all the time.
 func blockedJob(t testing.TB, steps int, dead ...int32) (tick func()) {
 	const brokers, partitions = 150, 50
 	w := newJobWorld(t, brokers)
