@@ -276,6 +276,14 @@ func TestYoungTrafficChoosesAmongCopies(t *testing.T) {
 	}
 }
 
+func TestLittleTrafficDoesNotKeepDisksUneven(t *testing.T) {
+	c := balancetest.WithRacks(tb, "", "").Add("t", 20*gb, 500, times(20, ids{1}, ids{2})...).Add("u", 0, 0, times(20, ids{1}, ids{2})...)
+	c.Brokers[1].Capacity *= 3
+	if p := propose(t, c.Snapshot(), Options{}); p.broker(1).Then.Bytes > 220*gb {
+		t.Errorf("got %+v", p.Brokers)
+	}
+}
+
 func TestIdleClusterStays(t *testing.T) {
 	c := balancetest.WithRacks(tb, "", "", "", "").Add("a", mb, 100, times(4, ids{1, 2})...).Add("b", 0, 0, times(4, ids{2, 1})...).
 		Add("c", 0, 0, times(4, ids{3, 4}, ids{4, 3})...)

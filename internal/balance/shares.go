@@ -13,9 +13,6 @@ const (
 	leastTraffic  = 100 * units.KB
 )
 
-// A change that traffic speaks against keeps one part in harmfulShare of its score, so it is made after the others.
-const harmfulShare = 1024
-
 // rackLimit has the least and the most of each load that the members in a rack can have.
 type rackLimit struct {
 	members     []*broker
@@ -57,6 +54,7 @@ func (m *model) setBands() {
 		m.busiest = max(m.busiest, b.load[inLoad])
 		if m.idleTraffic != "" {
 			b.idle = b.bands[inLoad]
+			b.idle.scale = newScale(max(b.idle.share, leastTraffic)) // little traffic weighs little
 			b.bands[inLoad].scale = 0
 		}
 		b.cost = b.replicaCost(0, 0, 0)
@@ -81,19 +79,22 @@ func (b *broker) idleGain(in int64) int64 {
 	return b.idle.cost(b.load[inLoad]) - b.idle.cost(b.load[inLoad]+in)
 }
 
-// scoreWithTraffic is score for a change that takes some traffic from one broker to another. Traffic that causes no copies still orders
-// those that pay without it, and rules out one that makes a broker the busiest so far, unless it relieves a full disk.
+// scoreWithTraffic is score for a change that takes some traffic from one broker to another. While traffic causes no copies, a change has
+// to pay both with and without it, and must not make a broker the busiest so far. Such traffic never keeps a disk full.
 func (m *model) scoreWithTraffic(gain, bytes, in int64, old replica, to *broker) int64 {
 	score := m.score(gain, bytes)
 	if score == 0 || m.idleTraffic == "" {
 		return score
 	}
 	from := &m.brokers[old.broker]
-	overloads := func(b *broker, in int64) bool { return in > 0 && b.load[inLoad]+in > max(m.busiest, b.idle.high) }
-	if (overloads(to, in) || overloads(from, -in)) && !from.disks[old.disk].OverLimit() {
-		return 0
+	overloads := func(b *broker, in int64) bool {
+		return in > 0 && b.load[inLoad]+in > max(m.busiest, b.idle.high, leastTraffic/2)
 	}
-	return max(m.score(gain+from.idleGain(-in)+to.idleGain(in), bytes), score/harmfulShare+1)
+	score = m.score(gain+from.idleGain(-in)+to.idleGain(in), bytes)
+	if overloads(to, in) || overloads(from, -in) {
+		score = 0
+	}
+	return max(score, oneIf(from.disks[old.disk].OverLimit()))
 }
 
 func (m *model) observed() time.Duration {
