@@ -36,7 +36,8 @@ func TestNewBrokerWithEqualDisks(t *testing.T) {
 }
 
 func TestBalanceWhileABrokerRefills(t *testing.T) {
-	d := balancetest.WithRacks(tb, "", "", "", "", "", "").Add("t", 60*gb, 0, ring(24, 3, 6)...).Add("u", 5*gb, 0, ring(48, 3, 6)...).Snapshot()
+	d := balancetest.WithRacks(tb, "", "", "", "", "", "").Add("t", 60*gb, 0, ring(24, 3, 6)...).
+		Add("u", 5*gb, 0, ring(48, 3, 6)...).Snapshot()
 	d.Brokers[2].LogDirs[0].UsableBytes = tb
 	for _, p := range d.AllPartitions() {
 		if i := slices.Index(p.Replicas, 3); i >= 0 {

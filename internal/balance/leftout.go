@@ -157,7 +157,8 @@ func (m *model) skipped(p *part) Skipped {
 // lostReplica says why a replica is offline, and which command replaces all offline replicas of the partition.
 func (m *model) lostReplica(p *part, id int32) (why, remedy string) {
 	leavers := slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.options.Empty, []int32(m.conditionOf(p).Offline)))))
-	command := "run `controller empty-broker " + strings.Join(phrase.Each(leavers, func(id int32) string { return fmt.Sprint(id) }), ",") + "`."
+	list := phrase.Each(leavers, func(id int32) string { return fmt.Sprint(id) })
+	command := "run `controller empty-broker " + strings.Join(list, ",") + "`."
 	if len(m.ids(func(b *broker) bool { return b.excluded == "" && !slices.Contains(leavers, b.id) })) < len(p.before) {
 		command = "add a broker and " + command
 	}

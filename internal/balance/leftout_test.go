@@ -29,7 +29,8 @@ func TestLastCopiesAreRepairedFirst(t *testing.T) {
 		Add("strict", 50*gb, 0, ids{9, 1, 2}).Add("__consumer_offsets", 2*gb, 0, ids{9, 1, 2}).Add("worst", 60*gb, 0, ids{9, 8, 1}).Snapshot()
 	d.Topic("strict").MinISR.Value, d.Topic("worst").MinISR.Value = 3, 2
 	p := propose(t, d, Options{Empty: ids{9}})
-	wantText(t, p, "worst-0 will keep an offline replica, because broker 8 is offline. If it will not return, run `controller empty-broker 8,9`")
+	wantText(t, p, "worst-0 will keep an offline replica, because broker 8 is offline. "+
+		"If it will not return, run `controller empty-broker 8,9`")
 	var file []Target
 	for _, s := range slices.Backward(p.Steps) {
 		file = append(file, Target{Topic: s.Topic, Replicas: s.After})

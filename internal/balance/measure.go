@@ -9,7 +9,7 @@ import (
 // maxMeasurements limits how often the brokers are asked for one proposal. They may still be creating the logs of a new topic.
 const maxMeasurements = 3
 
-// WithSizes returns d if it has the sizes that a proposal needs. Otherwise it returns a snapshot from measure, which asks the brokers again.
+// WithSizes returns d if it has the sizes that a proposal needs. Otherwise it returns a snapshot from measure, which asks the brokers.
 // The brokers in leaving may be unable to answer, so their silence causes no measurement.
 func WithSizes(d *snapshot.Document, leaving []int32, measure func() (*snapshot.Document, error)) (_ *snapshot.Document, err error) {
 	for n := 0; n < maxMeasurements && lacksSizes(d, leaving); n++ {
