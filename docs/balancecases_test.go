@@ -7,7 +7,7 @@ import (
 	"baton/docs"
 )
 
-// caseTests has the tests of each case from other tools in balance.md.
+// caseTests has the tests of each case from other tools in testing.md.
 var caseTests = map[string]string{
 	"Followers are larger than their leader": "" +
 		"internal/balance.TestEachReplicaHasItsOwnSize",
@@ -70,9 +70,9 @@ var caseTests = map[string]string{
 }
 
 func TestCasesFromOtherToolsHaveTheirTests(t *testing.T) {
-	_, table, _ := strings.Cut(docs.Text("balance.md"), "| case | what Baton does | source |\n|---|---|---|\n")
+	_, table, _ := strings.Cut(docs.Text("testing.md"), "| case | what Baton does | source |\n|---|---|---|\n")
 	table, _, _ = strings.Cut(table, "\n\n")
-	packages, rows := map[string]map[string]bool{}, strings.Split(table, "\n")
+	packages, rows := map[string]map[string]bool{}, strings.Split(strings.TrimSpace(table), "\n")
 	for _, row := range rows {
 		name, _, _ := strings.Cut(strings.TrimPrefix(row, "| "), " | ")
 		if caseTests[name] == "" {
@@ -85,6 +85,6 @@ func TestCasesFromOtherToolsHaveTheirTests(t *testing.T) {
 		}
 	}
 	if len(rows) != len(caseTests) {
-		t.Errorf("balance.md has %d cases, and %d have tests", len(rows), len(caseTests))
+		t.Errorf("testing.md has %d cases, and %d have tests", len(rows), len(caseTests))
 	}
 }
