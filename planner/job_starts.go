@@ -165,9 +165,12 @@ func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed map[in
 		a.repair = s.Repairs(c)
 		h = js.tryCopies(a, p, passed)
 	}
-	if h.kind == job.WaitReceiver || h.kind == job.WaitSpace {
+	if h.kind == job.WaitReceiver || h.kind == job.WaitSpace || h.kind == job.WaitThrottle {
 		if part := s.Without(h.broker, c); part != nil {
-			return js.tryStart(i, part, p, passed)
+			// A forgotten receiver has the step skipped, so the step waits for the other one first.
+			if next := js.tryStart(i, part, p, passed); next.kind != job.WaitReceiver || !js.neverReturns(next.broker) {
+				return next
+			}
 		}
 	}
 	return h
@@ -278,6 +281,8 @@ func (js *jobs) hinderedByLogs(a *activeStep) (h hindrance) {
 		switch l := js.loadOf(b, idleSizesEvery); {
 		case l != nil && l.Logs[a.ID()].Future: // in Kafka 2.4, a new leader epoch stops that move, and retention with it
 			return hindrance{job.WaitPartition, b, "is moving its replica to another log directory", false}
+		case l == nil && receives && a.repair && js.disks[b].failure != "" && js.m.now-js.disks[b].failingSince >= loadMissingFor:
+			return hindrance{job.WaitReceiver, b, "does not report the sizes of its logs", false}
 		case l == nil && (receives || js.isAsked(b) || js.awaitsLoad(b) && !a.repair):
 			h = hinderedForNow
 		}

@@ -47,6 +47,8 @@ type jobWorld struct {
 	sizes   map[partition.ID]int64
 	traffic map[partition.ID]int64
 
+	defaultMinISR int32 // of the brokers; each topic overrides it with minISR
+
 	oldLeaders bool                              // they write ISRs themselves
 	rebalances bool                              // auto.leader.rebalance.enable
 	refuses    string                            // an entity whose configuration cannot be written
@@ -68,6 +70,7 @@ type jobBroker struct {
 	old     bool  // it does not report its free space
 	denies  bool  // AlterReplicaLogDirs
 	silent  bool  // DescribeLogDirs fails
+	hangs   bool  // it answers no request of the controller
 	fences  bool  // StopReplica with any leader epoch
 	frozen  bool  // its copies do not grow
 	failed  bool  // the directory of its logs has failed
@@ -163,7 +166,7 @@ func (w *jobWorld) claim() {
 func (w *jobWorld) claimBeforeTheJobIsRead() {
 	w.fence.Epoch++
 	c := planner.Claimed{ID: self, Fence: w.fence, Brokers: w.registered(),
-		Settings: planner.Settings{RetryAfter: 1000, MinISR: 1, ToldWait: 1000, DeleteTopics: true}}
+		Settings: planner.Settings{RetryAfter: 1000, MinISR: max(w.defaultMinISR, 1), ToldWait: 1000, DeleteTopics: true}}
 	for _, name := range slices.Sorted(maps.Keys(w.topics)) {
 		c.Topics = append(c.Topics, *w.topics[name])
 	}
@@ -294,7 +297,9 @@ func (w *jobWorld) take(p planner.Plan) {
 		}
 	}
 	for _, r := range p.Requests {
-		w.events = append(w.events, w.serve(r))
+		if !w.brokers[r.Broker].hangs {
+			w.events = append(w.events, w.serve(r))
+		}
 	}
 	for _, q := range p.Measures {
 		w.events = append(w.events, planner.Measured{Token: q.Token})

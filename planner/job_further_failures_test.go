@@ -1,0 +1,46 @@
+package planner_test
+
+import (
+	"testing"
+
+	"baton/internal/job"
+	"baton/planner"
+)
+
+// These tests have a further failure during a step that is in trouble already, or is about to end.
+
+func TestJobRepairOutlastsARestartBesideAForgottenReceiver(t *testing.T) {
+	w := repairWorld(t, 6, []int32{2, 3}, 1, 4, 5)
+	w.stopBroker(5)
+	w.call(planner.ForgetBroker{ID: 5})
+	w.stopBroker(4)
+	w.wait(20 * second)
+	w.startBroker(4)
+	w.finish(nil)
+	for id := range w.states {
+		w.expectReplicas(id, 1, 4, 3)
+	}
+}
+
+func TestJobRepairsWithoutAReceiverThatIsOnline(t *testing.T) {
+	for name, hinder := range map[string]func(*jobWorld){
+		"it reports no logs":         func(w *jobWorld) { w.brokers[5].silent = true },
+		"another tool has listed it": func(w *jobWorld) { w.setConfig("topics/other", "0:5") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newJobWorld(t, 5)
+			w.topic("orders", 1, 100*mb, 1, 2, 3)
+			w.topic("other", 1, mb, 1, 5)
+			w.claim()
+			w.stopBroker(2)
+			w.stopBroker(3)
+			hinder(w)
+			w.start(w.moves("orders", 1, 4, 5))
+			w.wait(minute)
+			w.expectReplicas(orders0, 1, 4, 3)
+			w.brokers[5].silent = false
+			w.setConfig("topics/other", "")
+			w.expectDone(w.finish(nil), 1, 0)
+		})
+	}
+}
