@@ -44,3 +44,13 @@ func TestJobRepairsWithoutAReceiverThatIsOnline(t *testing.T) {
 		})
 	}
 }
+
+func TestJobKeepsItsCopyUntilItKnowsTheTopicsMinISR(t *testing.T) {
+	w := oneCopy(t, 500*mb, 3)
+	w.defaultMinISR = 2
+	begun := w.brokers[3].logs[orders0]
+	w.claim()
+	if w.expectDone(w.finish(nil), 1, 0); w.brokers[3].logs[orders0] != begun {
+		t.Errorf("the copy was deleted: %v", w.notes)
+	}
+}

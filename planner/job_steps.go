@@ -126,7 +126,9 @@ func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 	} else if !known || lowers {
 		js.m.topicConfigs.readConfig(s.Topic)
 	}
-	c.MinISR = js.m.topicConfigs.minISR(settings, p)
+	if known { // the topic may override the brokers' default
+		c.MinISR = js.m.topicConfigs.minISR(settings, p)
+	}
 	return c, known
 }
 
