@@ -23,6 +23,11 @@ const (
 
 // supervise follows a running step, and ends it if it must not wait for its target.
 func (js *jobs) supervise(a *activeStep, p *cluster.Partition) {
+	if js.job.State == job.Cancelling && js.m.reassignments.lacksAnswer(a.ID(), p) {
+		js.skip(a.index, "its new leader does not answer; its reassignment stays, and keeps the old replicas until it does")
+		js.release(a)
+		return
+	}
 	c, _ := js.conditionOf(a.Step, p)
 	js.measure(a, p, c)
 	a.held = a.held && a.Arrived(c.InSync)
@@ -99,6 +104,7 @@ func (js *jobs) endStep(a *activeStep, p *cluster.Partition, c job.Condition) {
 	case js.m.reassignments.requestedByZnode(a.ID()):
 		js.skip(a.index, "another tool has requested its reassignment, too")
 		js.release(a)
+	case p.Assignment.TargetReached(p.State.LeaderAndISR): // a request would wait for the end of the reassignment, without a limit
 	case replicas != nil && js.hinderedByZnodes(a.Step, p).kind == "":
 		js.request(a, p.Assignment, replicas, func(p *cluster.Partition) bool {
 			if js.run == nil {

@@ -54,3 +54,22 @@ func TestJobKeepsItsCopyUntilItKnowsTheTopicsMinISR(t *testing.T) {
 		t.Errorf("the copy was deleted: %v", w.notes)
 	}
 }
+
+func TestJobCancelEndsAlthoughTheNewLeaderNeverAnswers(t *testing.T) {
+	for name, fail := range map[string]func(*jobWorld){
+		"it hangs":           func(*jobWorld) {},
+		"it dies":            func(w *jobWorld) { w.stopBroker(3) },
+		"Baton dies as well": func(w *jobWorld) { w.stopBroker(3); w.claim() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := oneCopy(t, 50*mb, 3)
+			w.brokers[3].hangs = true
+			w.until("broker 3 leads", func() bool { return w.states[orders0].State.Leader == 3 })
+			w.wait(minute)
+			fail(w)
+			if w.cancel(); w.brokers[1].logs[orders0] == nil || len(w.assignment(orders0).Replicas) != 3 {
+				t.Errorf("%+v, with the logs %v", *w.assignment(orders0), w.brokers[1].logs)
+			}
+		})
+	}
+}

@@ -29,6 +29,12 @@ func (rs *reassignments) stayingHaveAnswered(p *cluster.Partition) bool {
 	return !p.State.ISR.Any(func(b int32) bool { return !rs.hasAnswered(p, b) })
 }
 
+// lacksAnswer reports whether a reassignment has reached its target, and cannot end because none of these replicas has answered in time.
+func (rs *reassignments) lacksAnswer(id partition.ID, p *cluster.Partition) bool {
+	d := rs.m.work.of(id).removals
+	return d != nil && d.settled && rs.m.now >= d.deleteBy && !rs.removalsDone(id, p)
+}
+
 // brokerAnswered has the partitions decided again whose replicas can be deleted now.
 func (rs *reassignments) brokerAnswered() {
 	for id := range rs.m.work.each(&rs.unanswered, func(w *work) bool { return w.removals != nil && w.removals.unanswered }) {
