@@ -73,3 +73,14 @@ func TestJobCancelEndsAlthoughTheNewLeaderNeverAnswers(t *testing.T) {
 		})
 	}
 }
+
+func TestJobMovesInternalTopicsBesideAStepWithoutALeader(t *testing.T) {
+	w := newJobWorld(t, 4)
+	w.topic("orders", 1, 500*mb, 1)
+	w.topic("__consumer_offsets", 1, mb, 2, 3)
+	w.start(append(w.moves("orders", 4), w.moves("__consumer_offsets", 4, 3)...), func(h *job.Head) { h.Leaving = []int32{1, 2} })
+	w.untilCopying(1)
+	w.stopBroker(1)
+	w.wait(minute)
+	w.expectReplicas(tp("__consumer_offsets", 0), 4, 3)
+}

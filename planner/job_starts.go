@@ -146,9 +146,12 @@ func (js *jobs) startSteps() {
 	for _, c := range r.lanes.next(r, js.hasRoom) {
 		try(c)
 	}
-	if !soon && len(r.active) == 0 && js.mayStart(false) {
+	idle := func() bool {
+		return !slices.ContainsFunc(r.active, func(a *activeStep) bool { return !a.halted || a.Internal() })
+	}
+	if !soon && idle() && js.mayStart(false) {
 		for _, c := range r.lanes.next(r, func(l laneKey) bool { return l == internalLane }) {
-			if len(r.active) == 0 {
+			if idle() {
 				try(c)
 			}
 		}
