@@ -57,6 +57,13 @@ func TestBalanceBesideAFailedDisk(t *testing.T) {
 	}
 }
 
+func TestAReassignmentWithASilentLeaderRefusesNoRepair(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "", "").Add("orders", gb, 0, ids{4, 1}, ids{1, 9}).Snapshot()
+	p := &d.Topics[0].Partitions[0]
+	p.ISR, p.Adding, p.Removing, d.Brokers[3].Unresponsive = ids{4}, ids{4}, ids{1}, "it has not responded"
+	wantSteps(t, propose(t, d, Options{Empty: ids{9}, To: ids{2}}), ids{1, 2})
+}
+
 func TestStepsThatCannotStartAreLeftOut(t *testing.T) {
 	d := balancetest.WithRacks(tb, "", "", "", "").Add("orders", gb, 0, ids{1, 2}, ids{1, 9}, ids{1, 2}, ids{1, 8}, ids{1, 2}).Snapshot()
 	parts := d.Topics[0].Partitions

@@ -55,7 +55,7 @@ func checkIdle(d *snapshot.Document) error {
 		return AnotherJob(j.Head)
 	}
 	for t, p := range d.AllPartitions() {
-		if p.Reassigning() && canEnd(d.ConditionOf(t, p), p) {
+		if p.Reassigning() && canEnd(d, t, p) {
 			return refuse("a reassignment of %s-%d is running: wait until `controller job` shows none, or cancel it with "+
 				"kafka-reassign-partitions", t.Name, p.Number)
 		}
@@ -65,8 +65,9 @@ func checkIdle(d *snapshot.Document) error {
 
 // canEnd reports whether a reassignment can end without the return of a replica. One that cannot must not keep other partitions from
 // their repair.
-func canEnd(c job.Condition, p *snapshot.Partition) bool {
-	return c.Leader >= 0 && c.Offline.SubsetOf(p.Removing)
+func canEnd(d *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) bool {
+	c := d.ConditionOf(t, p)
+	return c.Leader >= 0 && d.BrokerState(c.Leader).May(brokerstate.BeTrusted) && c.Offline.SubsetOf(p.Removing)
 }
 
 // AnotherJob returns the *Error for a job that has not ended.
