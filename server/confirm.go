@@ -11,6 +11,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/parallel"
 	"baton/internal/waits"
 	"baton/wire"
 
@@ -21,6 +22,8 @@ const (
 	// inquiryTimeout is enough for a broker, its substitute, and the test whether only the listener is unreachable.
 	inquiryTimeout = waits.ConfirmationMS * time.Millisecond
 	witnessTimeout = inquiryTimeout / 3
+	// witnessesAtOnce limits the connections of askAll.
+	witnessesAtOnce = 16
 	// maxConfirmations limits how many outcomes are kept.
 	maxConfirmations = 10_000
 )
@@ -70,7 +73,8 @@ func (s *Server) confirm(ctx context.Context, f BrokerFacts, q inquiry, ofBroker
 	k := ks.of(q.claim)
 	if k.due(time.Now(), &f) {
 		k.began, k.news = time.Now(), make(chan struct{})
-		s.wg.Go(func() { s.inquire(f, q, k) })
+		known := q.listed || k.said == confirmed
+		s.wg.Go(func() { s.inquire(f, q, k, known) })
 	}
 	for ctx.Err() == nil {
 		found, wait := k.decide(time.Now(), &f, q.listed, ofBroker)
@@ -95,12 +99,13 @@ type testimony struct {
 	by epoch.Broker // 0 unless the claim is confirmed
 }
 
-// inquire asks the brokers, and stores their answers in k.
-func (s *Server) inquire(f BrokerFacts, q inquiry, k *confirmation) {
+// inquire asks the brokers, and stores their answers in k. A known claim is denied only if the brokers in between do not confirm it either:
+// after a crash or a session expiry, the order of the registrations is not that of the settings. Wrong passwords must not cost that much.
+func (s *Server) inquire(f BrokerFacts, q inquiry, k *confirmation, known bool) {
 	ctx, cancel := context.WithTimeout(s.serving, inquiryTimeout)
 	defer cancel()
-	ks, answers, asked := &s.confirmations, make(chan testimony, 2), 0
-	newest, oldest := f.witnesses(q.listener)
+	ks, answers, asked := &s.confirmations, make(chan testimony, 3), 0
+	newest, oldest, between := f.witnesses(q.listener)
 	for _, brokers := range [][]cluster.Broker{newest, oldest} {
 		if len(brokers) > 0 {
 			asked++
@@ -114,6 +119,10 @@ func (s *Server) inquire(f BrokerFacts, q inquiry, k *confirmation) {
 			continue
 		}
 		found = t.outcome
+		if others := between; known && found != confirmed && len(others) > 0 {
+			asked, between = asked+1, nil
+			s.wg.Go(func() { answers <- q.askAll(ctx, others) })
+		}
 		ks.reached.Store(q.listener, true)
 		ks.mu.Lock()
 		close(k.news)
@@ -154,6 +163,21 @@ func (q *inquiry) askFirst(ctx context.Context, brokers []cluster.Broker) testim
 	return testimony{}
 }
 
+// askAll returns the first confirmation of any broker, or else a denial.
+func (q *inquiry) askAll(ctx context.Context, brokers []cluster.Broker) testimony {
+	ctx, cancel := context.WithTimeout(ctx, witnessTimeout)
+	defer cancel()
+	out := testimony{outcome: denied}
+	var first sync.Once
+	parallel.For(len(brokers), witnessesAtOnce, func(i int) {
+		if t := q.askFirst(ctx, brokers[i:i+1]); t.outcome == confirmed {
+			first.Do(func() { out = t })
+			cancel()
+		}
+	})
+	return out
+}
+
 // onlyListenerUnreachable reports whether a broker answers on the controller's listener, while none has ever answered on one for clients.
 // Baton's host may not reach the addresses that brokers advertise to clients outside. Only Baton's files can decide about these.
 func (s *Server) onlyListenerUnreachable(ctx context.Context, f *BrokerFacts, listener string) bool {
@@ -168,6 +192,6 @@ func (s *Server) onlyListenerUnreachable(ctx context.Context, f *BrokerFacts, li
 		}
 		return true, err
 	}}
-	newest, oldest := f.witnesses(own)
+	newest, oldest, _ := f.witnesses(own)
 	return ping.askFirst(ctx, slices.Concat(oldest, newest)).outcome == confirmed
 }

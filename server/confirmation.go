@@ -110,13 +110,15 @@ func (k *confirmation) decide(now time.Time, f *BrokerFacts, listed, ofBroker bo
 
 // witnesses returns the brokers to ask, as two lists of which one broker each has to answer. During a rolling restart, the broker that
 // has started last has the new settings, and the one that has started first has the old ones. A claim holds if either confirms it.
-func (f *BrokerFacts) witnesses(listener string) (newest, oldest []cluster.Broker) {
-	const substitutes = 1
+// The brokers in between are their substitutes.
+func (f *BrokerFacts) witnesses(listener string) (newest, oldest, between []cluster.Broker) {
 	all := slices.DeleteFunc(slices.Clone(f.Registered), func(b cluster.Broker) bool {
 		_, ok := b.Endpoint(listener)
 		return !ok
 	})
-	oldest, newest = all[:len(all)/2], all[len(all)/2:]
-	slices.Reverse(newest)
-	return newest[:min(len(newest), 1+substitutes)], oldest[:min(len(oldest), 1+substitutes)]
+	n := len(all)
+	if n <= 2 {
+		return all[n/2:], all[:n/2], nil
+	}
+	return []cluster.Broker{all[n-1], all[n-2]}, all[:2], all[1 : n-1]
 }
