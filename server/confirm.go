@@ -71,6 +71,9 @@ func (s *Server) confirm(ctx context.Context, f BrokerFacts, q inquiry, ofBroker
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
 	k := ks.of(q.claim)
+	if _, reached := ks.reached.Load(q.listener); reached && k.last == unreachable {
+		k.last, k.ended = unanswered, time.Time{}
+	}
 	if k.due(time.Now(), &f) {
 		k.began, k.news = time.Now(), make(chan struct{})
 		known := q.listed || k.said == confirmed
@@ -99,6 +102,15 @@ type testimony struct {
 	by epoch.Broker // 0 unless the claim is confirmed
 }
 
+// note stores the answer of a broker while the inquiry runs.
+func (ks *confirmations) note(k *confirmation, listener string, t testimony, newest epoch.Broker) {
+	ks.reached.Store(listener, true)
+	ks.mu.Lock()
+	defer ks.mu.Unlock()
+	close(k.news)
+	k.said, k.by, k.newest, k.news = t.outcome, t.by, newest, make(chan struct{})
+}
+
 // inquire asks the brokers, and stores their answers in k. A known claim is denied only if the brokers in between do not confirm it either:
 // after a crash or a session expiry, the order of the registrations is not that of the settings. Wrong passwords must not cost that much.
 func (s *Server) inquire(f BrokerFacts, q inquiry, k *confirmation, known bool) {
@@ -123,16 +135,15 @@ func (s *Server) inquire(f BrokerFacts, q inquiry, k *confirmation, known bool) 
 			asked, between = asked+1, nil
 			s.wg.Go(func() { answers <- q.askAll(ctx, others) })
 		}
-		ks.reached.Store(q.listener, true)
-		ks.mu.Lock()
-		close(k.news)
-		k.said, k.by, k.newest, k.news = found, t.by, f.Newest, make(chan struct{})
-		ks.mu.Unlock()
+		ks.note(k, q.listener, t, f.Newest)
 	}
 	if found == denied && !complete {
 		found = disputed
-	} else if found == unanswered && q.listed && s.onlyListenerUnreachable(ctx, &f, q.listener) {
-		found = unreachable
+	} else if found == unanswered && q.listed {
+		t := s.testListener(ctx, &f, &q)
+		if found = t.outcome; found != unanswered && found != unreachable {
+			ks.note(k, q.listener, t, f.Newest)
+		}
 	}
 	ks.mu.Lock()
 	defer ks.mu.Unlock()
@@ -178,11 +189,11 @@ func (q *inquiry) askAll(ctx context.Context, brokers []cluster.Broker) testimon
 	return out
 }
 
-// onlyListenerUnreachable reports whether a broker answers on the controller's listener, while none has ever answered on one for clients.
+// testListener returns unreachable if a broker answers on the controller's listener, while none has ever answered on one for clients.
 // Baton's host may not reach the addresses that brokers advertise to clients outside. Only Baton's files can decide about these.
-func (s *Server) onlyListenerUnreachable(ctx context.Context, f *BrokerFacts, listener string) bool {
-	if _, reached := s.confirmations.reached.Load(listener); reached || s.usedByBrokers(listener) {
-		return false
+func (s *Server) testListener(ctx context.Context, f *BrokerFacts, q *inquiry) testimony {
+	if _, reached := s.confirmations.reached.Load(q.listener); reached || s.usedByBrokers(q.listener) {
+		return testimony{}
 	}
 	own := s.cfg.ControllerListener
 	ping := inquiry{claim: claim{listener: own}, test: func(ctx context.Context, addr string) (bool, error) {
@@ -193,5 +204,21 @@ func (s *Server) onlyListenerUnreachable(ctx context.Context, f *BrokerFacts, li
 		return true, err
 	}}
 	newest, oldest, _ := f.witnesses(own)
-	return ping.askFirst(ctx, slices.Concat(oldest, newest)).outcome == confirmed
+	running := ping.askFirst(ctx, slices.Concat(oldest, newest))
+	if running.outcome != confirmed {
+		return testimony{}
+	}
+	// Brokers register before they answer, so this one may have been starting until now.
+	t := q.askFirst(ctx, slices.DeleteFunc(slices.Clone(f.Registered), func(b cluster.Broker) bool {
+		_, listens := b.Endpoint(q.listener)
+		return !listens || b.Epoch != running.by
+	}))
+	switch t.outcome {
+	case unanswered:
+		return testimony{outcome: unreachable}
+	case denied:
+		return testimony{outcome: disputed} // no other broker has answered
+	default:
+		return t
+	}
 }

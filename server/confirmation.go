@@ -86,8 +86,8 @@ func (k *confirmation) presumed(f *BrokerFacts, listed, ofBroker bool) bool {
 
 // patience returns how much longer a request whose claim is presumed waits for the running inquiry.
 func (k *confirmation) patience(now time.Time, f *BrokerFacts, ofBroker bool) time.Duration {
-	switch {
-	case k.last == unreachable, k.last == unanswered && now.Sub(k.ended) < silentFor, ofBroker && f.registered(k.by):
+	switch age := now.Sub(k.ended); {
+	case k.last == unreachable && age < confirmationAge, k.last == unanswered && age < silentFor, ofBroker && f.registered(k.by):
 		return 0
 	case ofBroker:
 		return quickAnswer - now.Sub(k.began)
