@@ -14,6 +14,7 @@ var (
 var (
 	OtherToolReassigns = row("other-tool-reassigns", "balance.md", "if another tool has changed its replicas")
 	OfflineStepStays   = row("offline-step-stays", "balance.md", "A partition without a leader keeps all replicas")
+	ReceiverForgotten  = row("receiver-forgotten", "balance.md", "if it needs a forgotten broker")
 	EndedWithoutBaton  = row("job-ended-without-baton", "balance.md", "copies that still run then finish without a throttle")
 	ThrottleRemoved    = row("other-tool-removes-throttle", "balance.md", "keeps removing the job's setting | writes it again")
 	ThrottledElection  = row("election-ends-throttled-step", "reference/waits.md", "Elections and the removal of failed replicas do not wait")

@@ -79,6 +79,20 @@ func (j *jobs) checkAssignments(b *baton, w planner.SetTopic) {
 			j.mark("job-step-partly-done")
 		}
 	}
+	j.noteEndsWithoutDead(w)
+}
+
+// noteEndsWithoutDead accepts that another tool's reassignment ends without a dead broker of its target, and keeps old replicas for it.
+func (j *jobs) noteEndsWithoutDead(w planner.SetTopic) {
+	for _, p := range w.Partitions[:min(len(w.Partitions), len(j.zk.topics[w.Name].parts))] {
+		id := partition.ID{Topic: w.Name, Number: p.Number}
+		from, to := j.assignmentOf(id), jobrules.Assignment(p.Assignment)
+		lost := func(b int32) bool { return b < firstBaton && j.broker(b).hasLost(id) }
+		if target := isr.Set(from.Target()); from.Runs() && !to.Runs() && target.SubsetOf(to.Replicas) && target.Any(lost) && j.isForeign(id) {
+			j.asked(id, to.Replicas)
+			j.dropped[id] = []*process{}
+		}
+	}
 }
 
 // decidedOn returns the version of a state that a Baton has read, or the current one if it has had the time to read that.
@@ -238,8 +252,10 @@ func (j *jobs) checkStalled(p *job.Progress) {
 		hasReason = hasReason || j.isForeign(id)
 		a := j.assignmentOf(id)
 		lost := func(b int32) bool { return j.broker(b).hasLost(id) }
+		wasForgotten := func(b int32) bool { return j.forgetting.under[b] != 0 }
 		unable := func(b int32) bool { return j.broker(b).isBroken() }
-		if j.isLed(id) && (a.Runs() || slices.Equal(a.Replicas, step.Before)) && step.Repairs(lost, unable) && !j.isForeign(id) {
+		if j.isLed(id) && (a.Runs() || slices.Equal(a.Replicas, step.Before)) && step.Repairs(lost, unable) && !j.isForeign(id) &&
+			!exemption.ReceiverForgotten.If(slices.ContainsFunc(step.Receivers(), wasForgotten)) {
 			j.failf("%v: the repair from %v to %v does not advance: %s", id, step.Before, step.After, show(p))
 		}
 	}

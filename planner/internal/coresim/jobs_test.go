@@ -1,10 +1,14 @@
 package coresim
 
-import "testing"
+import (
+	"testing"
+
+	"baton/internal/exemption"
+)
 
 // TestJobs runs seeds with several jobs, in which brokers and disks stay dead; BATON_SIM_SEEDS says how many.
 func TestJobs(t *testing.T) {
-	t.Parallel()
+	exemption.Take()
 	total, jobs, withDead, seen := seeds(t, 100), 0, 0, map[string]int{}
 	for i := range total {
 		n := *firstFlag + uint64(i) //nolint:gosec // not negative
@@ -19,6 +23,7 @@ func TestJobs(t *testing.T) {
 			withDead++
 		}
 	}
+	t.Logf("exemptions:\n%v", exemption.Take())
 	t.Logf("%d seeds with %d jobs; in %d seeds, a broker or disk failed during a job and stayed dead", total, jobs, withDead)
 	if total >= 100 && (withDead < total/4 || jobs < 2*total) {
 		t.Error("expected two jobs for each seed, and such a failure in a quarter of the seeds")
