@@ -35,9 +35,10 @@ func (js *jobs) supervise(a *activeStep, p *cluster.Partition) {
 	if a.ending == "" {
 		a.endingSince = js.m.now
 	}
-	if a.ending = why; why == "" {
+	if a.ending = why; why == "" || a.halted && !js.endsAllSteps() {
 		js.reportCopies(a, c)
-	} else if !js.delaysEnd(a, p, c) {
+	}
+	if why != "" && !js.delaysEnd(a, p, c) {
 		js.endStep(a, p, c)
 	}
 }

@@ -551,6 +551,7 @@ func TestJobTakesBackWhenAReceiverDies(t *testing.T) {
 		t.Errorf("it took %d ms", took)
 	}
 	w.expectReplicas(orders0, 1, 2)
+	w.tick() // the last round has still named the wait of the copy
 	if w.untilWait(job.WaitReceiver, "broker 3 is offline"); len(w.configs) > 0 {
 		t.Errorf("the offline broker keeps a throttle: %v", w.configs)
 	}

@@ -25,5 +25,5 @@ var (
 var (
 	BrokerChoosesDisk = row("broker-chooses-disk", "balance.md", "A receiver that returns without its copy chooses the disk itself")
 	UnreportedFiles   = row("unreported-files", "balance.md", "keep deleted logs for a minute without reporting them")
-	OtherReplicas     = row("other-replicas-fill-disk", "balance.md", "The job reserves no space for new partitions or for other tools' copies")
+	OtherReplicas     = row("other-replicas-fill-disk", "balance.md", "reserves no space for new partitions or for other tools' copies")
 )
