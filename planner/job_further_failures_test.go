@@ -84,3 +84,11 @@ func TestJobMovesInternalTopicsBesideAStepWithoutALeader(t *testing.T) {
 	w.wait(minute)
 	w.expectReplicas(tp("__consumer_offsets", 0), 4, 3)
 }
+
+func TestJobKeepsTheOperatorsLowRateAfterAFailover(t *testing.T) {
+	w := oneCopy(t, 50*mb, 1, 3)
+	w.setConfig("brokers/3", "1000000")
+	w.wait(5 * second)
+	w.claim()
+	w.finish(map[string]string{"brokers/3": "1000000"})
+}

@@ -240,7 +240,7 @@ func (js *jobs) isRecorded(broker int32, rates ...int64) bool {
 
 // recordRates keeps the job's OwnRates up to date: it adds what is about to be written, and drops the brokers without throttles.
 func (js *jobs) recordRates() {
-	ts, rates := &js.throttles, job.Rates{}
+	ts, rates, disowns := &js.throttles, job.Rates{}, false
 	for _, t := range ts.open {
 		for _, r := range t.Own {
 			if rates[r.Broker] == nil {
@@ -250,10 +250,12 @@ func (js *jobs) recordRates() {
 		if t.Topic == "" {
 			if rates[t.Broker] = t.OwnRates; !js.hasForeignRate(t.Broker) {
 				rates[t.Broker] = withRates(t.OwnRates, t.Rate)
+			} else if js.job.IsUsualRate(js.configs().Quota(job.Follower, t.Broker)) && !t.writing {
+				rates[t.Broker], disowns = []int64{}, disowns || len(js.job.OwnRates[t.Broker]) > 0
 			}
 		}
 	}
-	current := js.job.OwnRates != nil && len(rates) == len(js.job.OwnRates)
+	current := !disowns && js.job.OwnRates != nil && len(rates) == len(js.job.OwnRates)
 	for b := range rates {
 		current = current && js.isRecorded(b, rates[b]...)
 	}

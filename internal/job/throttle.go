@@ -146,6 +146,10 @@ func (h *Head) RateOn(broker int32) Throttle {
 	return Throttle{Broker: broker, OwnRates: append([]int64{}, h.OwnRates[broker]...)}
 }
 
+// IsUsualRate reports whether an older release is likely to set a rate for the job. If another tool has set such a rate, OwnRates has to
+// be empty for its broker, or the next Baton takes it for the job's.
+func (h *Head) IsUsualRate(rate int64) bool { return rate == h.Rate || rate == LowestRate(0) }
+
 // WithOlderRates returns the job with the rates that an older release has set for it in OwnRates. Such a release records none, and may
 // have been the active controller before or during an upgrade.
 func (j *Job) WithOlderRates(c *Configs) *Job {
@@ -168,7 +172,7 @@ func (j *Job) WithOlderRates(c *Configs) *Job {
 		case j.OwnRates == nil: // it takes all rates of its receivers for its own, and removes them at a hand-back
 			own = own || !j.TakeBack
 		case j.OwnRates.Cover(b):
-			own = own && (rate == j.Rate || rate == LowestRate(0))
+			own = own && len(j.OwnRates[b]) > 0 && j.IsUsualRate(rate)
 		default:
 			own = own && rate > 0 && !j.TakeBack
 		}
