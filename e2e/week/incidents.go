@@ -144,7 +144,7 @@ func (r *run) loseDirectory(ctx context.Context, b *kafka.Broker) error {
 	if err != nil {
 		return err
 	}
-	dropped := r.watchMarkers()
+	dropped, abandoned := r.watchCoordinators(r.cluster.Brokers, droppedMarker), r.watchCoordinators([]*kafka.Broker{b}, abandonedCommit...)
 	lost := dir + ".lost"
 	if err := os.Rename(dir, lost); err != nil { // the next checkpoint finds no directory
 		return err
@@ -154,15 +154,15 @@ func (r *run) loseDirectory(ctx context.Context, b *kafka.Broker) error {
 			return err
 		}
 	}
-	hangs := func(client string) bool { return client == pauseTxn && dropped() != nil }
+	hangs := func(client string) bool { return client == pauseTxn && (dropped() != nil || abandoned() != nil) }
 	if err := errors.Join(r.watch.progressExcept(ctx, hangs), os.RemoveAll(lost), os.Mkdir(dir, 0o755)); err != nil {
 		return err
 	}
 	if err := r.restartBroker(ctx, b); err != nil {
 		return err
 	}
-	if coordinator := dropped(); coordinator != nil {
-		return r.restartCoordinator(ctx, coordinator)
+	if coordinator := dropped(); r.watch.hanging.Load() {
+		return r.endHang(ctx, coordinator)
 	}
 	return nil
 }

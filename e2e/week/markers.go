@@ -8,17 +8,26 @@ import (
 	"baton/e2e/kafka"
 )
 
-// A coordinator of Kafka 2.4 drops a marker that meets a failed log directory (KAFKA-9749). That can happen before any controller knows of
-// the failure. The transaction hangs until an operator restarts the coordinator, so these cases are counted instead of their seconds.
+// A commit that meets a failed log directory can hang until an operator restarts its coordinator, whatever the controller does. So these
+// cases are counted instead of their seconds.
 
-// watchMarkers returns a function that finds a broker which has dropped a marker since, or nil.
-func (r *run) watchMarkers() func() *kafka.Broker {
-	count := func(b *kafka.Broker) int {
-		n, _ := b.LogCount("KafkaStorageException while sending txn marker") // without the log, the week fails because a client hangs
-		return n
+// droppedMarker is in the log of a coordinator of Kafka 2.4 that does not repeat a marker (KAFKA-9749).
+const droppedMarker = "KafkaStorageException while sending txn marker"
+
+// abandonedCommit is in the log of a coordinator whose own directory has failed. It never resigns, so its client goes on waiting for it.
+var abandonedCommit = []string{"No longer the coordinator for transactionalId", "cancel sending any more transaction markers"}
+
+// watchCoordinators returns a function that finds a broker which has logged one of the texts since, or nil.
+func (r *run) watchCoordinators(brokers []*kafka.Broker, texts ...string) func() *kafka.Broker {
+	count := func(b *kafka.Broker) (sum int) {
+		for _, text := range texts {
+			n, _ := b.LogCount(text) // without the log, the week fails because a client hangs
+			sum += n
+		}
+		return sum
 	}
 	before := map[*kafka.Broker]int{}
-	for _, b := range r.cluster.Brokers {
+	for _, b := range brokers {
 		before[b] = count(b)
 	}
 	var found *kafka.Broker
@@ -33,11 +42,15 @@ func (r *run) watchMarkers() func() *kafka.Broker {
 	}
 }
 
-// restartCoordinator is not a part of the week, because the other cluster may not need it.
-func (r *run) restartCoordinator(ctx context.Context, b *kafka.Broker) error {
+// endHang waits until transactions work again. b is the coordinator to restart, or nil if it has restarted already. That restart is not
+// a part of the week, because the other cluster may not need it.
+func (r *run) endHang(ctx context.Context, b *kafka.Broker) error {
 	step, _ := r.watch.at(time.Now()) // only this goroutine adds steps
-	r.watch.count(step, droppedMarkers, 1)
+	r.watch.count(step, hangingCommits, 1)
 	defer r.watch.hanging.Store(false)
+	if b == nil {
+		return r.watch.progress(ctx)
+	}
 	if err := r.cluster.WaitISRFull(ctx, topics()...); err != nil {
 		return err
 	}

@@ -57,8 +57,8 @@ func withCodes(pairs []pair) []measure {
 		}
 	}
 	all := slices.Clone(rows)
-	if slices.ContainsFunc(pairs, func(p pair) bool { return p.Kafka.sum("", droppedMarkers)+p.Baton.sum("", droppedMarkers) > 0 }) {
-		all = append(all, measure{what: droppedMarkers, slack: 0.2})
+	if slices.ContainsFunc(pairs, func(p pair) bool { return p.Kafka.sum("", hangingCommits)+p.Baton.sum("", hangingCommits) > 0 }) {
+		all = append(all, measure{what: hangingCommits, slack: 0.2})
 	}
 	for _, what := range slices.Sorted(maps.Keys(codes)) {
 		all = append(all, measure{what: what, slack: 10})

@@ -29,7 +29,7 @@ const (
 	roleMoved       = "moves of the controller role"
 	roleUnexplained = "moves of the role that no incident explains"
 	leftLogs        = "logs left on disks"
-	droppedMarkers  = "transactions that hang until their coordinator restarts"
+	hangingCommits  = "transactions that hang until their coordinator restarts"
 )
 
 // codePrefix and the name of an error code are what is measured for this code alone.
