@@ -52,7 +52,7 @@ func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64)
 
 // lostEarlier reports a loss by the election of another controller, and returns its description.
 func (o *Options) lostEarlier(l sample.Loss) string {
-	text := fmt.Sprintf("records were lost in an election: leader %d lacks at least %d acknowledged records from offset %d on",
+	text := fmt.Sprintf("records are lost by an election: leader %d lacks at least %d acknowledged records from offset %d on",
 		l.Leader, l.Records, l.Offset)
 	o.Losses.Found(l.Partition, l.Records, l.After)
 	o.announceLoss(l, text)
