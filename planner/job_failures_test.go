@@ -269,3 +269,13 @@ func TestJobDeletesTheCopyThatItsPredecessorDropped(t *testing.T) {
 		t.Errorf("broker 3 keeps %v", w.brokers[3].logs)
 	}
 }
+
+func TestJobRepairsABusyPartition(t *testing.T) {
+	w := newJobWorld(t, 3)
+	w.topic("orders", 1, 50*mb, 1, 2)
+	w.claim()
+	w.stopBroker(2)
+	w.traffic[orders0] = 6 * mb // more than half of the rate
+	w.start(w.moves("orders", 1, 3), func(h *job.Head) { h.Offline = []int32{2} })
+	w.expectDone(w.finish(nil), 1, 0)
+}

@@ -302,7 +302,7 @@ func (js *jobs) hinderedByRate(a *activeStep, broker int32) hindrance {
 		if js.run.pace.smallBytes[broker] > smallRate(rate, n.to[broker])*int64(smallAhead/1000) {
 			return hinderedForNow
 		}
-	case a.traffic > js.job.Rate/2:
+	case a.traffic > js.job.Rate/2 && (!a.repair || a.traffic >= js.job.Rate): // a repair starts if it can catch up at all
 		return hindrance{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate; "+
 			"`controller job resume --rate` raises it", units.Rate(a.traffic))}
 	case n.to[broker] > 0 && n.traffic[broker]+a.traffic > rate/2:
