@@ -138,6 +138,11 @@ func Forget(doc *snapshot.Document, broker int32) Action {
 		Then: "then no election waits for it. This command first shows which records only this broker may have, and asks"}
 }
 
+// ForgetAfterStart says what follows the start of a replica that is not in sync, if the in-sync one is forgotten.
+func ForgetAfterStart(forgotten int32) string {
+	return fmt.Sprintf("where only the forgotten broker %d was in sync, `controller forget-broker %[1]d` then elects a leader", forgotten)
+}
+
 // lostDisks returns the in-sync replicas that have lost all their records, as with a new disk: the old disk may still have them. If a log has not
 // been measured, it may be such a replica.
 func (a asker) lostDisks() (out []int32) {

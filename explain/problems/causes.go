@@ -59,6 +59,8 @@ type damage struct {
 	since     time.Time         // when the first one lost its leader
 	wait      *snapshot.Rescue  // of the election that waits longest
 	internal  bool              // a coordinator of transactions or groups may use one of the partitions
+	// withoutReplica names the first offline partition whose replicas are all forgotten.
+	withoutReplica string
 }
 
 func (s *scan) damageOf(o origin) *damage {
@@ -80,6 +82,9 @@ func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Healt
 	case h.Offline:
 		dm.Offline++
 		s.awaits(dm, p, h)
+		if dm.withoutReplica == "" && s.allForgotten(p.Replicas) {
+			dm.withoutReplica = partition.ID{Topic: t.Name, Number: p.Number}.String()
+		}
 		if p.Leader == isr.NoLeader && !p.New && t.Held == "" && (s.candidates(p) || s.anyInSync(p)) {
 			dm.electable++
 		}
@@ -138,7 +143,7 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 
 // helpers returns the replicas whose return can help a partition.
 func (s *scan) helpers(p *snapshot.Partition, h partition.Health) []int32 {
-	if !h.Offline || p.New || comparing(p) && !slices.ContainsFunc(p.ISR, s.mayStart) {
+	if !h.Offline || p.New || s.needsOtherReplica(p) || comparing(p) && !slices.ContainsFunc(p.ISR, s.mayStart) {
 		return p.Replicas
 	}
 	return p.ISR

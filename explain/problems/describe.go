@@ -51,9 +51,7 @@ func (s *scan) describeOffline(g *Problem) {
 	default:
 		g.Cause = fmt.Sprintf("The in-sync replicas are on %s, %s.", where, s.whyOffline(p, g.Brokers))
 	}
-	for _, id := range g.Brokers {
-		g.Solutions = append(g.Solutions, explain.Action{Do: s.repair(p, id), Then: "loses nothing"})
-	}
+	g.Solutions = s.withoutElection(g)
 	if !s.candidates(p) {
 		if len(p.Replicas) > 1 {
 			g.Cause += " No other replica is online."
@@ -76,6 +74,24 @@ func (s *scan) describeOffline(g *Problem) {
 		elect.Command = "controller elect unclean --offline --candidate longest"
 	}
 	g.Solutions = append(g.Solutions, elect)
+}
+
+// withoutElection returns the solutions for offline partitions that need no online replica. None is to start a forgotten broker.
+func (s *scan) withoutElection(g *Problem) []explain.Action {
+	p, brokers, then := g.first, g.Brokers, "loses nothing"
+	if s.allForgotten(p.Replicas) {
+		return []explain.Action{deleteTopics(brokerNames(g.Brokers), g.Examples[0])}
+	}
+	if s.needsOtherReplica(p) {
+		brokers, then = p.Replicas, explain.ForgetAfterStart(g.Brokers[0])
+	}
+	out := []explain.Action{}
+	for _, id := range brokers {
+		if !s.isForgotten(id) {
+			out = append(out, explain.Action{Do: s.repair(p, id), Then: then})
+		}
+	}
+	return out
 }
 
 // whyOffline says why replicas on some brokers are offline.

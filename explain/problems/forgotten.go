@@ -24,6 +24,16 @@ func (s *scan) mayStart(id int32) bool { return s.isDown(id) && !s.isForgotten(i
 // mayForget reports whether `forget-broker` accepts a broker.
 func (s *scan) mayForget(id int32) bool { return s.load[id] != nil && s.load[id].State == Away }
 
+func (s *scan) allForgotten(ids []int32) bool {
+	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id int32) bool { return !s.isForgotten(id) })
+}
+
+// needsOtherReplica reports whether the in-sync replicas of a partition are forgotten, and others are offline but may return. The
+// operator has accepted no election for such a partition, so `forget-broker` has to be repeated when they are online.
+func (s *scan) needsOtherReplica(p *snapshot.Partition) bool {
+	return s.allForgotten(p.ISR) && !s.allForgotten(p.Replicas) && !s.candidates(p)
+}
+
 // awaits counts the offline brokers for which a partition without a leader waits.
 func (s *scan) awaits(dm *damage, p *snapshot.Partition, h partition.Health) {
 	brokers := s.helpers(p, h)
@@ -31,7 +41,7 @@ func (s *scan) awaits(dm *damage, p *snapshot.Partition, h partition.Health) {
 		brokers = p.Replicas
 	}
 	for _, id := range brokers {
-		if s.mayForget(id) {
+		if s.mayForget(id) && (!s.isForgotten(id) || !s.needsOtherReplica(p)) {
 			dm.awaited[id]++
 		}
 	}
@@ -79,14 +89,20 @@ func (s *scan) forgottenBroker(c *Cause, id int32, dm *damage) {
 	switch {
 	case dm.electable > 0:
 		c.Steps = []explain.Action{s.forgetStep(id, true)}
+	case dm.withoutReplica != "":
+		c.Steps = []explain.Action{deleteTopics(s.place(id), dm.withoutReplica)}
 	case dm.Offline > 0:
-		c.Steps = step("Delete the topics that have no other replica, and create them again", "their records are only on "+s.place(id),
-			phrase.Explain(c.Examples[0]))
-		c.Steps[0].Loses = true
+		c.Steps = step("See what the election waits for", "", phrase.Explain(c.Examples[0]))
 	}
 	if dm.RejectWrites+dm.UnderReplicated > 0 {
 		c.Steps = append(c.Steps, s.moveReplicas(id))
 	}
+}
+
+// deleteTopics is the step for partitions whose replicas are all forgotten.
+func deleteTopics(where, example string) explain.Action {
+	return explain.Action{Do: "Delete the topics that have no other replica, and create them again",
+		Then: "their records are only on " + where, Command: phrase.Explain(example), Loses: true}
 }
 
 func (s *scan) moveReplicas(id int32) explain.Action {

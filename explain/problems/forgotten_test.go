@@ -2,6 +2,7 @@ package problems
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"baton/explain"
@@ -39,6 +40,21 @@ func TestStepsForABrokerThatDoesNotReturn(t *testing.T) {
 				t.Errorf("%s, forgotten %v: the steps have the commands %q, want %q", name, d.Forgotten, got, want)
 			}
 			d.Forgotten = []int32{3}
+		}
+	}
+}
+
+func TestDeletionIsAdvisedOnlyIfAllReplicasAreForgotten(t *testing.T) {
+	for want, forgotten := range map[string][]int32{"Start broker 1": {3}, "Start broker 2": {1, 3}, "Delete the topics": {1, 2, 3}} {
+		d := document(4)
+		d.Topics, d.Forgotten = []snapshot.Topic{topic("t", 1, led(3, []int32{3}, 3, 1, 2))}, forgotten
+		stop(d, 1, 2, 3)
+		r := List(d, 10)
+		for _, a := range []explain.Action{*r.Step, r.Problems[0].Solutions[0]} {
+			repeats := strings.Contains(a.Then, "controller forget-broker 3")
+			if !strings.HasPrefix(a.Do, want) || repeats != (len(forgotten) < 3) || strings.Contains(a.Then, "no records are lost") {
+				t.Errorf("forgotten %v: got %+v, want %q", forgotten, a, want)
+			}
 		}
 	}
 }

@@ -92,6 +92,7 @@ type demand struct {
 	missing    int // how many of them
 	offline    bool
 	awaited    []int32 // the election may wait for those that are still offline then
+	forgotten  []int32 // the in-sync replicas, if `forget-broker` has to be repeated after the start
 	partitions int
 }
 
@@ -102,6 +103,8 @@ func (s *scan) need(t *snapshot.Topic, p *snapshot.Partition, h partition.Health
 	}
 	d := demand{brokers: slices.DeleteFunc(slices.Clone(s.helpers(p, h)), func(id int32) bool { return !s.isDown(id) }), missing: 1, offline: h.Offline}
 	switch {
+	case s.needsOtherReplica(p):
+		d.forgotten = p.ISR
 	case comparing(p):
 		d.brokers = slices.DeleteFunc(d.brokers, s.isForgotten)
 		d.missing = len(d.brokers)
@@ -110,7 +113,7 @@ func (s *scan) need(t *snapshot.Topic, p *snapshot.Partition, h partition.Health
 	case !p.New:
 		d.awaited = slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !s.mayHaveMore(p, id) })
 	}
-	s.key = fmt.Append(s.key[:0], d.missing, d.offline, d.awaited)
+	s.key = fmt.Append(s.key[:0], d.missing, d.offline, d.awaited, d.forgotten)
 	s.brokers(d.brokers, nil)
 	if s.demands[string(s.key)] == nil {
 		s.demands[string(s.key)] = &d
@@ -134,7 +137,7 @@ func (s *scan) startOrder() (out []Gain) {
 		for _, d := range s.demands {
 			for _, id := range d.brokers {
 				switch {
-				case d.missing > 1:
+				case d.missing > 1 || d.forgotten != nil:
 					wanted[id] += d.partitions
 				case d.missing == 1 && d.offline:
 					leaders[id] += d.partitions
@@ -257,6 +260,19 @@ func (s *scan) start(g Gain) explain.Action {
 		}
 	case g.Writes > 0:
 		a.Then = "when it has caught up, " + phrase.Many(g.Writes, "partition") + verb(g.Writes, " accepts", " accept") + " all writes again"
+	}
+	var forgotten []int32
+	for _, d := range s.demands {
+		if slices.Contains(d.brokers, g.Broker) {
+			forgotten = append(forgotten, d.forgotten...)
+		}
+	}
+	if len(forgotten) > 0 {
+		if again := explain.ForgetAfterStart(slices.Min(forgotten)); a.Then == "" {
+			a.Then = again
+		} else {
+			a.Then += ". " + upper(again)
+		}
 	}
 	return a
 }

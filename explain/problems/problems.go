@@ -219,6 +219,9 @@ func (s *scan) offline(t *snapshot.Topic, p *snapshot.Partition) {
 	s.brokers(p.ISR, p.FailedDirs)
 	if s.candidates(p) {
 		s.key = append(s.key, " +"...)
+	} else if s.needsOtherReplica(p) {
+		s.key = append(s.key, " of"...)
+		s.brokers(p.Replicas, p.FailedDirs)
 	} else if len(p.Replicas) == 1 {
 		s.key = append(s.key, " 1"...)
 	}
