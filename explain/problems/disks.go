@@ -42,15 +42,15 @@ func (f *Facts) fillingDisks() (out []Cause) {
 		relieved = balance.BenefitOf(f.Cluster).Relieved
 	}
 	if len(filling) > 0 {
-		out = append(out, fillingCause(filling, relieved))
+		out = append(out, f.fillingCause(filling, relieved))
 	}
 	if len(full) > 0 {
-		out = append(out, fullCause(full, relieved))
+		out = append(out, f.fullCause(full, relieved))
 	}
 	return out
 }
 
-func fillingCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
+func (f *Facts) fillingCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
 	slices.SortStableFunc(disks, func(a, b brokerDisk) int { return cmp.Compare(*a.FullInSeconds, *b.FullInSeconds) })
 	first := disks[0]
 	c := Cause{Kind: "disk-fills", Impact: Unnoticed, Details: some(phrase.Each(disks, brokerDisk.describe)),
@@ -58,12 +58,12 @@ func fillingCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
 	if len(disks) > 1 {
 		c.Title = fmt.Sprintf("%d disks fill up, the first one of broker %d %s", len(disks), first.broker, first.when())
 	}
-	c.Steps = append(first.moveAway(relieved), step("Lower the retention of the busiest topics, or add disks or brokers",
+	c.Steps = append(f.moveAway(first, relieved), step("Lower the retention of the busiest topics, or add disks or brokers",
 		"this command lists the busiest partitions", "controller load --partitions")...)
 	return c
 }
 
-func fullCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
+func (f *Facts) fullCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
 	slices.SortStableFunc(disks, func(a, b brokerDisk) int { return cmp.Compare(b.Percent(), a.Percent()) })
 	first := disks[0]
 	c := Cause{Kind: "disk-full", Impact: Unnoticed, Details: some(phrase.Each(disks, brokerDisk.describe)),
@@ -71,17 +71,18 @@ func fullCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
 	if len(disks) > 1 {
 		c.Title = fmt.Sprintf("%d disks are nearly full, one of broker %d at %d %%", len(disks), first.broker, first.Percent())
 	}
-	c.Steps = append(first.moveAway(relieved), step("Make room in "+first.Paths[0]+": lower a retention, or enlarge the disk",
+	c.Steps = append(f.moveAway(first, relieved), step("Make room in "+first.Paths[0]+": lower a retention, or enlarge the disk",
 		"this command lists its largest partitions", fmt.Sprint("controller load --broker ", first.broker))...)
 	return c
 }
 
 // moveAway returns the advice to run `balance`, if that makes the disk emptier.
-func (d brokerDisk) moveAway(relieved []balance.DiskID) []explain.Action {
+func (f *Facts) moveAway(d brokerDisk, relieved []balance.DiskID) []explain.Action {
 	if !slices.Contains(relieved, balance.DiskID{Broker: d.broker, Path: d.Paths[0]}) {
 		return nil
 	}
-	return step("Move replicas to brokers with more room", "this command proposes a reassignment", "controller balance")
+	return []explain.Action{f.afterJob(explain.Action{Do: "Move replicas to brokers with more room",
+		Then: "this command proposes a reassignment", Command: "controller balance"})}
 }
 
 func (d brokerDisk) when() string {

@@ -109,6 +109,6 @@ func (s *scan) moveReplicas(id int32) explain.Action {
 	if s.replaces(id) {
 		return s.awaitJob(id)
 	}
-	return explain.Action{Do: fmt.Sprintf("Move the replicas of broker %d to other brokers", id),
-		Then: "this command proposes a reassignment", Command: fmt.Sprint("controller empty-broker ", id)}
+	return s.f.afterJob(explain.Action{Do: fmt.Sprintf("Move the replicas of broker %d to other brokers", id),
+		Then: "this command proposes a reassignment", Command: fmt.Sprint("controller empty-broker ", id)})
 }

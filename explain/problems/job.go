@@ -208,3 +208,26 @@ func (s *scan) awaitJob(ids ...int32) explain.Action {
 	}
 	return a
 }
+
+// afterJob returns a step that starts a job, or the step before it while another job has not ended: Baton refuses a second one.
+func (f *Facts) afterJob(next explain.Action) explain.Action {
+	j := f.openJob()
+	if j == nil {
+		return next
+	}
+	then := "only one job runs at a time. " + next.Do + " afterwards, with `" + next.Command + "`"
+	switch {
+	case noBatonLeads(j):
+		return withoutBaton(then)[0]
+	case j.State == job.Cancelling || advances(j):
+		return explain.Action{Do: "Wait until the job has ended", Then: then, Command: "controller job --watch"}
+	}
+	return explain.Action{Do: "Cancel the job, because it does not advance", Then: then, Command: cancelJob.Command}
+}
+
+// advances reports whether a job goes on without an operator, and without a repair of the cluster.
+func advances(j *job.Progress) bool {
+	return j.State == job.Running && !slices.ContainsFunc(j.Waits, func(w job.Wait) bool {
+		return w.NeedsOperator || w.Kind == job.WaitBroker || w.Kind == job.WaitMinISR
+	})
+}

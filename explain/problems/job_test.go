@@ -94,3 +94,31 @@ func TestLeftThrottles(t *testing.T) {
 		}
 	}
 }
+
+func TestNoSecondJobIsAdvised(t *testing.T) {
+	for _, c := range []struct {
+		state job.State
+		wait  job.Wait
+		want  string
+	}{
+		{job.Running, job.Wait{Kind: job.WaitCalm}, "job --watch"},
+		{job.Cancelling, job.Wait{Kind: job.WaitBroker}, "job --watch"},
+		{job.Running, job.Wait{Kind: job.WaitMinISR}, "job cancel"},
+		{job.Running, job.Wait{Kind: job.WaitSpace, NeedsOperator: true}, "job cancel"},
+		{job.Paused, job.Wait{Kind: job.WaitPaused}, "job cancel"},
+		{job.Running, job.Wait{Kind: job.WaitNoBaton, NeedsOperator: true}, "takeover"},
+		{job.Ended, job.Wait{}, "empty-broker 2"},
+	} {
+		f := withJob(true)
+		stop(f.Cluster, 2)
+		f.Cluster.Forgotten, f.Cluster.Job.State, f.Cluster.Job.Waits = []int32{2}, c.state, []job.Wait{c.wait}
+		if a := Judge(f, 0).Step; a.Command != "controller "+c.want || !strings.Contains(a.Then+a.Command, "empty-broker 2") {
+			t.Errorf("%+v: got %+v", c, a)
+		}
+	}
+	d := withDisks([]int64{990, 100}, []int64{0, 0})
+	d.Job = &job.Progress{Head: job.Head{State: job.Running}}
+	if a := List(d, 0).Step; a.Command == "controller balance" {
+		t.Errorf("for a full disk: got %+v", a)
+	}
+}
