@@ -160,7 +160,8 @@ func (fc *forgetCommands) plan(broker int32) ForgetPlan {
 		}
 		out.Replicas++
 		a := im.Partition(id).Assignment
-		if a.Reassigning() && slices.Contains(a.TargetReplicas(), broker) && !fc.m.reassignments.endsByItself(id) {
+		if a.Reassigning() && slices.Contains(a.TargetReplicas(), broker) && !fc.m.reassignments.endsByItself(id) &&
+			fc.m.jobs.asker(id) == nil { // a job ends its own steps
 			out.Targets = append(out.Targets, id)
 		}
 	}

@@ -92,3 +92,18 @@ func TestJobKeepsTheOperatorsLowRateAfterAFailover(t *testing.T) {
 	w.claim()
 	w.finish(map[string]string{"brokers/3": "1000000"})
 }
+
+func TestPlanToForgetLeavesRunningStepsToTheJob(t *testing.T) {
+	for _, broker := range []int32{2, 4} { // a replica that stays, and the receiver
+		w := newJobWorld(t, 4)
+		w.topic("orders", 1, 200*mb, 1, 2, 3)
+		w.start(w.moves("orders", 1, 2, 4))
+		w.untilCopying(1)
+		w.stopBroker(broker)
+		if plan, refused := w.m.PlanToForget(broker); refused != "" || plan.Replicas != 1 || len(plan.Targets) > 0 {
+			t.Errorf("broker %d: got %+v, %q", broker, plan, refused)
+		}
+		w.call(planner.ForgetBroker{ID: broker})
+		w.finish(nil)
+	}
+}

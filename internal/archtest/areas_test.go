@@ -14,7 +14,8 @@ var areas = []struct{ name, calls string }{
 	{"topicZnodes", "jobs returnedBrokers forgottenBrokers isrChanges newerEpochs topicIDConflicts passedOver removedTopics " +
 		"leaderElections logComparisons reassignments leaderless suspicions " +
 		"stateRestores topicDeletions brokerHistory shutdowns stuckISRs topicConfigs scheduler topicWrites outbox"},
-	{"forgetCommands", "passedOver logComparisons reassignments topicDeletions brokerHistory forgottenBrokers scheduler decisionRecord outbox"},
+	{"forgetCommands", "jobs passedOver logComparisons reassignments topicDeletions brokerHistory forgottenBrokers scheduler " +
+		"decisionRecord outbox"},
 	{"returnedBrokers", "passedOver removedTopics logComparisons reassignments forgottenBrokers decisionRecord outbox"},
 	{"brokerResponses", "newerEpochs topicIDConflicts passedOver reassignments topicDeletions scheduler decisionRecord stateReads outbox"},
 	{"isrChanges", "rules reassignments stuckISRs scheduler decisionRecord notifications stateReads topicWrites outbox"},
