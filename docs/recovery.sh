@@ -57,7 +57,7 @@ crash 2
 mv disk-2 kept
 until controller explain orders-0 | grep -q '^Leader: *none'; do sleep 0.2; done
 start 1; start 3
-until [ "$(controller explain orders-0 | grep -c 'catching up')" = 2 ]; do sleep 0.2; done
+until [ "$(controller explain orders-0 | grep -c 'online, but not in the ISR')" = 2 ]; do sleep 0.2; done
 
 # No replica leads, and the brokers that have restarted do not know which of their records are committed.
 controller explain orders-0 | tee explain.txt

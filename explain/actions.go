@@ -77,7 +77,7 @@ func (a asker) whenNot() ([]Action, error) {
 	disks := a.lostDisks()
 	out := a.bringBack(disks)
 	for _, r := range a.e.Replicas {
-		if r.State != Gone && r.State != FailedDir || slices.Contains(disks, r.Broker) {
+		if r.State != Gone && r.State != FailedDir || slices.Contains(disks, r.Broker) || a.forgotten(r.Broker) {
 			continue
 		}
 		act, err := a.wait(r)
@@ -114,13 +114,20 @@ func (a asker) whenNot() ([]Action, error) {
 	return append(out, act), nil
 }
 
+func (a asker) forgotten(id int32) bool { return a.doc.BrokerState(id).Is(brokerstate.Forgotten) }
+
 // forget lists the offline brokers that an election waits for, if there is a replica to elect.
 func (a asker) forget() (out []Action) {
 	if !slices.ContainsFunc(a.p.Replicas, func(id int32) bool { return a.doc.Broker(id) != nil }) {
 		return nil
 	}
 	compared := a.p.LostRecords || a.p.Rescue != nil && a.p.Rescue.Comparing
+	// A comparison that waits for other brokers does not end if a broker is forgotten again.
+	awaitsOthers := compared && slices.ContainsFunc(a.e.Replicas, func(r Replica) bool { return r.State == Gone && !a.forgotten(r.Broker) })
 	for _, r := range a.e.Replicas {
+		if awaitsOthers && a.forgotten(r.Broker) {
+			continue
+		}
 		if r.State == Gone && a.doc.Broker(r.Broker) == nil && (r.InISR || compared) {
 			out = append(out, Forget(a.doc, r.Broker))
 		}
@@ -202,6 +209,8 @@ func (a asker) wait(r Replica) (Action, error) {
 		act.Then += "; records that only the ISR has are lost"
 	case w.Led(a.e.id()) && r.InISR:
 		act.Then += "; all records in its log are kept"
+	case !w.Led(a.e.id()) && len(a.p.ISR) > 0 && !slices.ContainsFunc(a.p.ISR, func(id int32) bool { return !a.forgotten(id) }):
+		act.Then += "; " + ForgetAfterStart(a.p.ISR[0])
 	}
 	return act, nil
 }

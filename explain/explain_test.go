@@ -79,6 +79,16 @@ func TestPartition(t *testing.T) {
 			actions: []string{"wait for broker 1: leader 1, ISR [1]; all records in its log are kept", "!if broker 1 will not return, forget it: ",
 				"!elect unclean, by their logs: shows the logs of the online replicas",
 				"!elect unclean: leader 2, ISR [2]; records that are only on 1 are lost"}},
+		{name: "it is forgotten, and the election waits for another", change: func(d *snapshot.Document, _ *snapshot.Partition) {
+			leaderless(d).Rescue, d.Forgotten = &snapshot.Rescue{Comparing: true}, []int32{1}
+			away(d, 3, at)
+		}, summary: "the in-sync replicas [1] are forgotten",
+			actions: []string{"wait for broker 3", "!if broker 3 will not return", "!elect unclean, by their logs", "!elect unclean: leader 2"}},
+		{name: "it is forgotten, and the other is offline", change: func(d *snapshot.Document, _ *snapshot.Partition) {
+			leaderless(d).Replicas, d.Forgotten = []int32{1, 2}, []int32{1}
+			away(d, 2, at)
+		}, summary: "nor any other replica",
+			actions: []string{"wait for broker 2 (not in the ISR): no leader; where only the forgotten broker 1", "elect unclean: no leader"}},
 		{name: "the in-sync replica has lost its disk", change: func(d *snapshot.Document, _ *snapshot.Partition) { lostDisk(d, 1) },
 			summary: "offline: the in-sync replicas [1] have lost records", has: []string{"1 in sync before its restart yes"},
 			actions: []string{"bring back the old disk of broker 1 and restart the broker: leader 1, ISR [1]; all records on that disk are kept",

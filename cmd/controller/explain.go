@@ -137,7 +137,7 @@ func (a *app) explainTable(w io.Writer, e *explain.Explanation) {
 	nextTable(w, func(line func(...any)) {
 		line("REPLICA", "STATE", "IN ISR", "")
 		for _, r := range e.Replicas {
-			line(r.Broker, replicaState(r.State), yesNo(r.InISR), r.Text)
+			line(r.Broker, replicaState(r.State, e.Served), yesNo(r.InISR), r.Text)
 		}
 	})
 	for _, d := range e.Doubts {
@@ -163,9 +163,12 @@ func source(c snapshot.Controller) string {
 }
 
 // replicaState is the state as the table shows it. The values in JSON are fixed.
-func replicaState(state string) string {
-	if state == explain.Gone {
+func replicaState(state string, hasLeader bool) string {
+	switch {
+	case state == explain.Gone:
 		return "offline"
+	case state == explain.Catching && !hasLeader:
+		return "not in sync"
 	}
 	return state
 }
