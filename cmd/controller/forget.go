@@ -29,6 +29,8 @@ type forgetResult struct {
 	Elected int                `json:"elected"` // partitions of the plan that have a leader now
 	// Pending are those that should have one by the plan, and have none.
 	Pending []string `json:"pending"`
+
+	duringJob bool // a job has not ended, so `empty-broker` would be refused
 }
 
 func (a *app) forgetBrokerCommand() *cobra.Command {
@@ -80,7 +82,9 @@ func (a *app) forgetBroker(ctx context.Context, cl *admin.Client, req admin.Requ
 		if err := cl.ForgetBroker(ctx, plan, req); err != nil {
 			return forgetResult{}, err
 		}
-		return awaitLeaders(ctx, cl, plan), nil
+		out := awaitLeaders(ctx, cl, plan)
+		out.duringJob = hasOpenJob(ctx, cl)
+		return out, nil
 	})
 	if err != nil {
 		return err
@@ -98,12 +102,17 @@ func planToForget(ctx context.Context, cl *admin.Client, broker int32) (*whatif.
 	if err != nil {
 		return nil, err
 	}
-	if st, err := cl.ActiveStatus(ctx); err == nil && st.Job != nil && st.Job.State != job.Ended {
+	if hasOpenJob(ctx, cl) {
 		if d, err := cl.Snapshot(ctx); err == nil {
 			plan.AddJob(d)
 		}
 	}
 	return plan, nil
+}
+
+func hasOpenJob(ctx context.Context, cl *admin.Client) bool {
+	st, err := cl.ActiveStatus(ctx)
+	return err == nil && st.Job != nil && st.Job.State != job.Ended
 }
 
 // awaitLeaders waits for the leaders that the plan has promised, except where logs now show a loss that it did not have.
@@ -141,10 +150,44 @@ func (r forgetResult) text() string {
 	if r.Elected > 0 {
 		text += " Partitions that have a leader again: " + phrase.Thousands(r.Elected) + "."
 	}
-	if r.Plan.Replicas > 0 && !r.Plan.Emptied {
-		text += fmt.Sprintf("\nMove its replicas to other brokers next: controller empty-broker %d", r.Plan.Broker)
+	steps, when := stepsForOffline(r.Plan), "next"
+	if r.duringJob {
+		when = "when the job has ended or is cancelled"
+	} else if len(steps)+len(r.Pending) > 0 {
+		when = "when its partitions have leaders"
 	}
-	return text
+	if r.Plan.Replicas > 0 && !r.Plan.Emptied {
+		steps = append(steps, fmt.Sprintf("Move its replicas to other brokers %s: controller empty-broker %d", when, r.Plan.Broker))
+	}
+	return strings.Join(append([]string{text}, steps...), "\n")
+}
+
+// stepsForOffline says what to do for the partitions that a plan leaves without a leader.
+func stepsForOffline(p *whatif.ForgetPlan) (lines []string) {
+	var awaited []int32
+	var waiting, offline, single []string
+	for _, s := range p.AtStake {
+		switch name := s.ID().String(); {
+		case s.Then == whatif.Waits:
+			waiting, awaited = append(waiting, name), append(awaited, s.WaitsFor...)
+		case s.Risk == "only-replica":
+			single = append(single, name)
+		case s.Then == whatif.StaysOffline:
+			offline = append(offline, name)
+		}
+	}
+	add := func(ids []string, step string) {
+		if len(ids) > 0 {
+			lines = append(lines, fmt.Sprintf("Still offline: %s (%s).", phrase.Many(len(ids), "partition"), firstNames(ids)), "  "+step)
+		}
+	}
+	if slices.Sort(awaited); len(awaited) > 0 {
+		add(waiting, "Start "+brokerList(slices.Compact(awaited))+", for which the election waits.")
+	}
+	add(offline, fmt.Sprint("Start the brokers with the other replicas (see `controller status`), then repeat: controller forget-broker ",
+		p.Broker))
+	add(single, "There is no other replica. Delete these topics, and create them again.")
+	return lines
 }
 
 // riskTexts say which records only the broker may have, worst first.

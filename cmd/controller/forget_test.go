@@ -97,3 +97,20 @@ func TestForgetIsPartlyDone(t *testing.T) {
 	command(t, nil, "forget-broker", "3", "--socket", socket, "--accept-data-loss", "--yes", "-o", "json").
 		want(t, 4, `"elected": 1`, "no leader was confirmed for 1 partition (cut-0): `controller explain cut-0` says why")
 }
+
+func TestForgetNamesTheNextStepsInOrder(t *testing.T) {
+	r := forgetResult{Plan: whatif.Forget(planner.ForgetPlan{Broker: 5, Replicas: 2, Stakes: []planner.Stake{
+		{Partition: partition.ID{Topic: "a"}, Risk: planner.OnlyInSync, Online: []int32{1}, WaitsFor: []int32{6}},
+		{Partition: partition.ID{Topic: "b"}, Risk: planner.OnlyInSync},
+	}})}
+	want := "Broker 5 is forgotten.\nStill offline: 1 partition (a-0).\n  Start broker 6, for which the election waits.\n" +
+		"Still offline: 1 partition (b-0).\n" +
+		"  Start the brokers with the other replicas (see `controller status`), then repeat: controller forget-broker 5\n" +
+		"Move its replicas to other brokers when its partitions have leaders: controller empty-broker 5"
+	if got := r.text(); got != want {
+		t.Errorf("got:\n%s", got)
+	}
+	if r.duringJob = true; !strings.Contains(r.text(), "when the job has ended") {
+		t.Errorf("during a job:\n%s", r.text())
+	}
+}
