@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -46,17 +47,26 @@ func (f *Facts) lostRecords() []Cause {
 	}
 	c := Cause{Kind: "records-lost", Impact: RecordsLost, Title: "Partitions have lost records",
 		Steps: step("Tell the owners of the data, then confirm the loss", "", "controller confirm-loss --all")}
+	losses := slices.Clone(f.Losses) // the largest first, then the newest
+	slices.Reverse(losses)
+	slices.SortStableFunc(losses, func(a, b Loss) int { return cmp.Compare(b.Records, a.Records) })
 	var texts []string
-	records, exact, ids := int64(0), !f.MoreLosses, map[partition.ID]bool{}
-	for _, l := range slices.Backward(f.Losses) {
+	records, certain, exact, ids := int64(0), 0, !f.MoreLosses, map[partition.ID]bool{}
+	for _, l := range losses {
 		if !ids[l.ID()] {
-			c.Examples = append(c.Examples, l.ID().String())
+			if c.Examples = append(c.Examples, l.ID().String()); l.Records > 0 {
+				certain++
+			}
 		}
-		texts, records, exact, ids[l.ID()], c.Since = append(texts, l.String()+"."), records+l.Records, exact && l.Exact, true, l.When
+		texts, records, exact, ids[l.ID()] = append(texts, l.String()+"."), records+l.Records, exact && l.Exact, true
 	}
 	c.Examples = phrase.Few(c.Examples, maxExamples)
 	if c.Details = some(texts); len(ids) > 0 {
-		c.Title = subject(len(ids), c.Examples) + " " + lost(len(ids), records, exact)
+		n := cmp.Or(certain, len(ids))
+		c.Title, c.Since = subject(n, c.Examples)+" "+lost(n, records, exact), f.Losses[0].When
+		if n < len(ids) {
+			c.Title += ", and " + phrase.Many(len(ids)-n, "other") + " may have lost some"
+		}
 	}
 	if f.MoreLosses {
 		c.Details = append(c.Details, "There were more losses than this list has room for: `controller history` has them.")

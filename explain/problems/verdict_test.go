@@ -81,7 +81,8 @@ func TestVerdicts(t *testing.T) {
 			f.Alarms = []Alarm{{When: f.Now.Add(-2 * time.Hour), Text: "old"}, {When: f.Now, Text: "new"}}
 		}, "Clients notice nothing: Alarm: new.", "new"},
 		{"a loss", func(f *Facts) { f.Losses = []Loss{{Topic: "ledger", Records: 50, Exact: true}} }, "Records were lost: ledger-0 has lost 50 records.", "controller confirm-loss ledger-0"},
-		{"two losses", func(f *Facts) { f.Losses = []Loss{{Topic: "ledger", Records: 50, Exact: true}, {Topic: "orders"}} }, "Records were lost: 2 partitions have lost at least 50 records.", "--all"},
+		{"two losses", func(f *Facts) { f.Losses = []Loss{{Topic: "ledger", Records: 50, Exact: true}, {Topic: "orders"}} },
+			"Records were lost: ledger-0 has lost at least 50 records, and 1 other may have lost some.", "--all"},
 		{"a request is on its way", silent(time.Second, partition.ID{Topic: "ledger"}), well, ""},
 		{"a leader does not confirm", silent(4*time.Second, partition.ID{Topic: "ledger"}), "Clients get errors: Broker 2 does not answer Baton, and 1 partition has no confirmed leader. Check broker 2 on kafka2", ""},
 		{"a follower does not", silent(11 * time.Second), "Clients notice nothing: Broker 2 does not answer Baton. Check", "3 partitions"},
