@@ -49,6 +49,14 @@ func sumLosses(all []admin.Measurement) (sum lossSum) {
 	return sum
 }
 
+// orUnknown is the sum as a table shows it: without a candidate, no log says what will be lost.
+func (s lossSum) orUnknown() lossSum {
+	if s.partitions == 0 {
+		s.all, s.acksAll = unknownLoss, unknownLoss
+	}
+	return s
+}
+
 // acksAllText is only an upper limit: logs do not show with which acks a record was written.
 func (s lossSum) acksAllText() string {
 	switch s.acksAll.Max {
@@ -111,13 +119,14 @@ func lossTable(w io.Writer, all []admin.Measurement) {
 				leaders[m.Leader], warning = true, cmp.Or(warning, strings.Join(m.Doubts, "; "))
 			}
 			delete(leaders, -1)
-			s := sums[name]
+			s := sums[name].orUnknown()
 			line(name, fmt.Sprintf("%d of %d", s.partitions, len(rows[name])), ints(slices.Sorted(maps.Keys(leaders))), s.all, s.acksAllText(), warning)
 		}
 	})
 	andMore(w, len(names)-tableRows, "--dry-run -o json has all")
 	sum := sumLosses(all)
-	_, _ = fmt.Fprintf(w, "\n%d of %s can get a leader. %v\n", sum.partitions, phrase.Count(len(all), "offline partition"), sum)
+	_, _ = fmt.Fprintf(w, "\n%d of %s can get a leader. %v\n", sum.partitions, phrase.Count(len(all), "offline partition"),
+		sum.orUnknown())
 }
 
 // lossByKafkasRule returns what unclean elections of the first online replicas lose. Only the active Baton can measure that, and --bootstrap-server may name
