@@ -60,7 +60,6 @@ func (f *Facts) lostRecords() []Cause {
 		}
 		texts, records, exact, ids[l.ID()] = append(texts, l.String()+"."), records+l.Records, exact && l.Exact, true
 	}
-	c.Examples = phrase.Few(c.Examples, maxExamples)
 	if c.Details = some(texts); len(ids) > 0 {
 		n := cmp.Or(certain, len(ids))
 		c.Title, c.Since = subject(n, c.Examples)+" "+lost(n, records, exact), f.Losses[0].When
@@ -68,6 +67,7 @@ func (f *Facts) lostRecords() []Cause {
 			c.Title += ", and " + phrase.Many(len(ids)-n, "other") + " may have lost some"
 		}
 	}
+	c.Examples = phrase.Few(c.Examples, maxExamples)
 	if f.MoreLosses {
 		c.Details = append(c.Details, "There were more losses than this list has room for: `controller history` has them.")
 	} else if len(ids) == 1 {

@@ -16,4 +16,8 @@ func TestLargestLossesComeFirst(t *testing.T) {
 		!strings.HasPrefix(c.Details[0], "z-0 has lost at least 200") {
 		t.Errorf("got %+v", c)
 	}
+	f.Losses = []Loss{{Topic: "__consumer_offsets", Records: 2}, {Topic: "a"}}
+	if title := Judge(f, 0).Causes[0].Title; !strings.HasPrefix(title, "__consumer_offsets-0 has lost") {
+		t.Error(title)
+	}
 }
