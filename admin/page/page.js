@@ -408,8 +408,10 @@ function drawExplanation() {
   if (Array.isArray(e)) {
     return draw('explanation', el('ul', e.slice(0, MAX_PARTITIONS).map(p => el('li', link(name(p)), ': ' + p.summary)), e.length > MAX_PARTITIONS && el('li.dim', 'and more: ask for one by its number')));
   }
+  const state = r => r.state === 'away' ? 'offline' : r.state === 'catching up' && !e.served ? 'not in sync' : r.state;
   draw('explanation', el('article', { 'data-key': name(e) }, el('p', el('b', name(e) + ': '), e.summary + '. ', sentence(e.job)),
-    el('ul', e.replicas.map(r => el('li', el('b', `Broker ${r.broker}, ${r.state === 'away' ? 'offline' : r.state}: `), r.text)), [...e.logs ?? [], ...e.doubts].map(text => el('li.dim', text))),
+    el('ul', e.replicas.map(r => el('li', el('b', `Broker ${r.broker}, ${state(r)}: `), r.text)),
+      [...e.logs ?? [], ...e.doubts].map(text => el('li.dim', text))),
     e.actions.map(step)));
 }
 
