@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"baton/internal/causes"
@@ -21,9 +22,12 @@ var (
 	pageCode string
 )
 
-var pageScript = strings.Replace(pageCode, "/* causes */", strings.Join(phrase.Each(causes.All, func(c causes.Row) string {
+var pageScript = strings.Replace(pageCode, "/* causes */", strings.Join(phrase.Each(pageCauses, func(c causes.Row) string {
 	return fmt.Sprintf("%q: %q", c.Kind, c.Group)
 }), ", "), 1)
+
+// pageCauses are the causes of the two groups that the script asks for. The others would only make the page larger.
+var pageCauses = slices.DeleteFunc(slices.Clone(causes.All), func(c causes.Row) bool { return c.Group != "control" && c.Group != "events" })
 
 // pageHTML is one file, so that it arrives as a whole or not at all.
 var pageHTML = []byte(strings.NewReplacer("/* page.css */", pageStyle, "/* page.js */", pageScript).Replace(pageFrame))

@@ -4,7 +4,7 @@
 const POLL = 3000, POLL_SLOW = 60000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000, MEASURING = 20000;
 const MAX_EVENTS = 50, MAX_PARTITIONS = 20, MAX_DIFFERENCES = 10, FEW_BROKERS = 24, WIDE_BARS = 5, BUSIEST = 5;
 const FORECAST_DAYS = 2, COPIES = 3;
-// The group of each kind of cause. Baton fills it in.
+// The causes of the groups control and events. Baton fills them in.
 const GROUP = { /* causes */ };
 
 // Drawing. Texts only ever become text nodes, so no name is taken for HTML.
