@@ -3,6 +3,7 @@ package simbroker
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -30,6 +31,8 @@ func (w *world) removeThird(old int64) {
 		p.stopOne(t0, epochUnknown, true)
 		p.opts.LogSize = func(_ partition.ID, bytes int64) int64 { return old + bytes }
 	})
+	// The replica may have fetched before it was deleted. The ISR change for that must not arrive after the next election.
+	synctest.Wait()
 }
 
 func (w *world) throttleThird(rate, list string) {
