@@ -35,7 +35,7 @@ func TestAdminAnswers(t *testing.T) {
 	}})
 	s.must(s.cluster.CreateTopicOn(s.ctx, "there", []int32{1, 2}))
 	requests := adminRequests()
-	theirs := s.adminAnswers(s.cluster.Broker(s.embedded()).Addr(), "of-kafka-", requests)
+	theirs := s.adminAnswers(s.servingBroker().Addr(), "of-kafka-", requests)
 	b := s.takesOver(nil)
 	ours := s.adminAnswers(b.Addr(), "of-baton-", requests)
 	for i, r := range requests {

@@ -124,10 +124,10 @@ func (s *story) batonStops(b *batonproc.Baton, proxy *kafka.TCPProxy, c crash) {
 	default:
 		s.must(b.Kill())
 	}
-	s.ends(w, s.cluster.Broker(s.embedded()).Addr())
+	s.ends(w, s.servingBroker().Addr())
 	if c.request != 0 {
 		held.Release() // too late
-		s.ends(w, s.cluster.Broker(s.embedded()).Addr())
+		s.ends(w, s.servingBroker().Addr())
 	}
 	if !c.handback {
 		s.forgetTakeover()
@@ -141,7 +141,7 @@ func (s *story) kafkaStops(b *batonproc.Baton, c crash) {
 	if s.tenure().holder == b.ID() {
 		s.cli(b, 0, "handback", "--yes", "--reason", "a crash point")
 	}
-	broker := s.cluster.Broker(s.embedded())
+	broker := s.servingBroker()
 	w := s.operation(c)
 	held := broker.ZooKeeperProxy().HoldNext(naming(w.topic, c.write))
 	s.catches(held, w, broker.Addr())

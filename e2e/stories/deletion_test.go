@@ -66,7 +66,7 @@ func TestTopicDeletion(t *testing.T) {
 	s.must(s.cluster.WaitISRFull(s.ctx, "busy"))
 	s.must(s.cluster.Broker(2).Kill())
 	s.must(s.cluster.Broker(2).WaitGone(s.ctx))
-	s.delete(s.cluster.Broker(s.embedded()).Addr(), "second")
+	s.delete(s.servingBroker().Addr(), "second")
 	s.exists("/brokers/topics/second")
 	s.cli(b, 0, "takeover", "--yes")
 	s.leads(b)

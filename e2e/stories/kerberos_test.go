@@ -81,7 +81,7 @@ func TestKerberosCluster(t *testing.T) {
 	}
 
 	s.cli(first, 0, "handback", "--yes", "--reason", "test")
-	s.delete(s.cluster.Broker(s.embedded()).Addr(), "of-baton")
+	s.delete(s.servingBroker().Addr(), "of-baton")
 	s.deleted(awhile, "of-baton")
 	s.must(s.cluster.WaitISRFull(s.ctx, s.topics...))
 	h := s.finish()

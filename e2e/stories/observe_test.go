@@ -26,7 +26,7 @@ func TestObserveUntilTakeover(t *testing.T) {
 
 	// A restart of the controller is a moment without one, and Baton leaves it to the brokers.
 	for range 2 {
-		s.must(s.cluster.Broker(s.embedded()).Restart(s.ctx))
+		s.must(s.servingBroker().Restart(s.ctx))
 		s.embedded()
 	}
 	contains(t, s.cli(b, 0, "status"), "only watches until an operator runs `controller takeover`")

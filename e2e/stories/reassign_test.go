@@ -65,7 +65,7 @@ func TestReassignment(t *testing.T) {
 
 	// Kafka's own controller ends what Baton has begun.
 	s.cli(b, 0, "handback", "--yes", "--reason", "in the middle of a reassignment")
-	holder := s.cluster.Broker(s.embedded()).Addr()
+	holder := s.servingBroker().Addr()
 	if own := s.reassignRefusals(holder); !slices.Equal(own, refusals) {
 		t.Errorf("Baton refuses with\n%q\nKafka with\n%q", refusals, own)
 	}
@@ -73,7 +73,7 @@ func TestReassignment(t *testing.T) {
 	s.moved("moved", targets{2: {3, 4, 1}})
 
 	// Baton ends what Kafka's own controller has begun.
-	s.stuck(s.cluster.Broker(s.embedded()).Addr(), 4, targets{3: {3, 4}, 5: {2, 1}})
+	s.stuck(s.servingBroker().Addr(), 4, targets{3: {3, 4}, 5: {2, 1}})
 	s.cli(b, 0, "takeover", "--yes")
 	s.leads(b)
 	if got := s.listed(b.Addr()); len(got[3]) == 0 {

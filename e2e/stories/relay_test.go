@@ -134,7 +134,7 @@ type relayed struct {
 
 // underBoth runs cases under Kafka's controller, and then after a takeover.
 func (s *story) underBoth(sets map[string]string, cases func(*relayed)) *relayed {
-	cases(&relayed{story: s, addr: s.cluster.Broker(s.embedded()).Addr})
+	cases(&relayed{story: s, addr: s.servingBroker().Addr})
 	b := s.takesOver(sets)
 	s.must(s.knownAsController(b))
 	r := &relayed{story: s, addr: b.Addr, baton: b}

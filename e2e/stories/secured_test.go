@@ -73,7 +73,7 @@ func securedCluster(t *testing.T, protocol string) {
 	}
 	s.cli(b, 0, "handback", "--yes", "--reason", "test")
 
-	controller := s.cluster.Broker(s.embedded())
+	controller := s.servingBroker()
 	s.must(s.cluster.CreateTopic(s.ctx, "of-kafka", 3, 3))
 	for _, topic := range []string{"of-baton", "new-topic"} {
 		s.delete(controller.Addr(), topic)
@@ -118,7 +118,7 @@ func (s *story) appWorks(topics ...string) {
 	for _, b := range s.cluster.Brokers {
 		seeds = append(seeds, b.Addr(alice))
 	}
-	controller := s.cluster.Broker(s.embedded()).Addr()
+	controller := s.servingBroker().Addr()
 	s.grant(controller, kmsg.ACLResourceTypeCluster, "kafka-cluster", kmsg.ACLResourcePatternTypeLiteral, kmsg.ACLOperationIdempotentWrite)
 	s.grant(controller, kmsg.ACLResourceTypeGroup, "readers", kmsg.ACLResourcePatternTypeLiteral, kmsg.ACLOperationRead)
 	for _, topic := range topics {

@@ -3,6 +3,7 @@ package stories
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -107,6 +108,18 @@ func (s *story) embedded() int {
 	c, err := s.cluster.WaitController(ctx, func(id int) bool { return id > 0 && id < batonproc.FirstID })
 	s.must(err)
 	return c.BrokerID
+}
+
+// servingBroker returns the broker that is the controller, once it has loaded its state. It holds /controller earlier than that, and
+// answers NOT_CONTROLLER at first.
+func (s *story) servingBroker() (broker *kafka.Broker) {
+	s.Helper()
+	s.eventually("a broker to serve as the controller", func(context.Context) (bool, error) {
+		broker = s.cluster.Broker(s.embedded())
+		ready, err := broker.LogCount(fmt.Sprintf("Ready to serve as the new controller with epoch %s ", s.tenure().epoch))
+		return ready > 0, err
+	})
+	return broker
 }
 
 // finish stops the load and checks that no acknowledged message is lost, doubled or out
