@@ -38,7 +38,7 @@ func (s *Server) activePeer(r *http.Request) (*Peer, error) {
 	if f, ok := s.node.(Forwarder); ok {
 		return f.Active(isRemotePlaintext(r))
 	}
-	return nil, nil //nolint:nilnil // as documented there
+	return nil, nil // as documented there
 }
 
 // report returns the report of the active Baton, or else that of this one: an operator needs it most when something is broken.

@@ -33,7 +33,7 @@ func (n *relaying) Pass(ctx context.Context, request []byte, _ bool) (io.ReadClo
 
 func (n *relaying) Active(bool) (*Peer, error) {
 	if n.to == nil {
-		return nil, nil //nolint:nilnil // as documented
+		return nil, nil // as documented
 	}
 	return nil, NotBegun(Unreachable("connect to Baton 1"))
 }

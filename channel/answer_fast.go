@@ -48,11 +48,11 @@ func parseSuccess(r *planner.Request, body []byte) (refused []planner.PartitionC
 			if p == nil || p[6] != 0 {
 				return nil, false
 			}
-			number := int32(binary.BigEndian.Uint32(p)) //nolint:gosec // as Kafka has it
+			number := int32(binary.BigEndian.Uint32(p))
 			if !seen.first(number) {
 				return nil, false
 			}
-			if c := int16(binary.BigEndian.Uint16(p[4:])); c != 0 { //nolint:gosec // as Kafka has it
+			if c := int16(binary.BigEndian.Uint16(p[4:])); c != 0 {
 				refused = append(refused, code(t.Name, number, c))
 			}
 		}

@@ -97,7 +97,7 @@ func appendLeaderAndISR(dst []byte, p *planner.PartitionState, version int16) []
 }
 
 func appendInt32(dst []byte, v int32) []byte {
-	return binary.BigEndian.AppendUint32(dst, uint32(v)) //nolint:gosec // its bits
+	return binary.BigEndian.AppendUint32(dst, uint32(v))
 }
 
 func appendIDs(dst []byte, ids []int32) []byte {
@@ -110,7 +110,7 @@ func appendIDs(dst []byte, ids []int32) []byte {
 
 // appendLength appends the length of a compact array or string.
 func appendLength(dst []byte, n int) []byte {
-	return binary.AppendUvarint(dst, uint64(n)+1) //nolint:gosec // a length
+	return binary.AppendUvarint(dst, uint64(n)+1)
 }
 
 // encodeFast is encode for the requests that appendFast supports.

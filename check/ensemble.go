@@ -35,7 +35,7 @@ func (s *Server) parse(line string) {
 		}
 	case "Zxid":
 		if zxid, err := strconv.ParseUint(strings.TrimPrefix(value, "0x"), 16, 64); err == nil {
-			s.Epoch = int64(zxid >> 32) //nolint:gosec // 32 bits
+			s.Epoch = int64(zxid >> 32)
 		}
 	case "Latency min/avg/max":
 		if parts := strings.Split(value, "/"); len(parts) == 3 {

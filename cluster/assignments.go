@@ -25,7 +25,7 @@ func (im *Image) InternAssignment(a partition.Assignment) *partition.Assignment 
 	for _, list := range [][]int32{a.Replicas, a.Adding, a.Removing} {
 		s.key = binary.AppendUvarint(s.key, uint64(len(list)))
 		for _, id := range list {
-			s.key = binary.AppendUvarint(s.key, uint64(uint32(id))) //nolint:gosec // used as a key only
+			s.key = binary.AppendUvarint(s.key, uint64(uint32(id)))
 		}
 	}
 	if one := s.byKey[string(s.key)]; one != nil {

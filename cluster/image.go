@@ -202,7 +202,7 @@ func (im *Image) PutTopic(t Topic) {
 		} else {
 			p.slot = im.takeSlot()
 		}
-		im.locations[p.slot] = location{&t, int32(i)} //nolint:gosec // far below the maximum
+		im.locations[p.slot] = location{&t, int32(i)}
 		hosts := p.VisibleAssignment().Replicas
 		if p.Assignment.TargetReached(p.State.LeaderAndISR) {
 			hosts = p.Assignment.Replicas // until the topic znode does not name the removed replicas
@@ -255,7 +255,7 @@ const noSlot int32 = -1
 func (im *Image) takeSlot() int32 {
 	if im.free.Len() == 0 {
 		im.locations = append(im.locations, location{})
-		return int32(len(im.locations) - 1) //nolint:gosec // far below the maximum
+		return int32(len(im.locations) - 1)
 	}
 	slot := im.free.first()
 	im.free.Remove(slot)
@@ -283,7 +283,7 @@ func (im *Image) Renumber() {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
 			p.slot = im.takeSlot()
-			im.locations[p.slot] = location{t, int32(i)} //nolint:gosec // far below the maximum
+			im.locations[p.slot] = location{t, int32(i)}
 			im.index(p.slot, p.hostedBy())
 			im.indexDirs(p)
 		}

@@ -34,7 +34,7 @@ var unknownBroker brokerInfo
 // get returns the entry of an id. The caller must not change it.
 func (s *brokerTable) get(id int32) *brokerInfo {
 	m := (*brokerInfo)(nil)
-	if uint32(id) < uint32(len(s.lowIDs)) { //nolint:gosec // a negative id becomes larger than any index
+	if uint32(id) < uint32(len(s.lowIDs)) {
 		m = s.lowIDs[id]
 	} else if id >= maxLowIDs {
 		m = s.byID[id]

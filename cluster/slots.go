@@ -152,7 +152,7 @@ func (s *Slots) AllExcept(o *Slots) iter.Seq[int32] {
 				rest &^= o.words[w]
 			}
 			for ; rest != 0; rest &= rest - 1 {
-				if !yield(int32(w<<6 + bits.TrailingZeros64(rest))) { //nolint:gosec // a slot
+				if !yield(int32(w<<6 + bits.TrailingZeros64(rest))) {
 					return
 				}
 			}
@@ -164,7 +164,7 @@ func (s *Slots) AllExcept(o *Slots) iter.Seq[int32] {
 func (s *Slots) first() int32 {
 	u := slices.IndexFunc(s.used, func(word uint64) bool { return word != 0 })
 	w := u<<6 + bits.TrailingZeros64(s.used[u])
-	return int32(w<<6 + bits.TrailingZeros64(s.words[w])) //nolint:gosec // a slot
+	return int32(w<<6 + bits.TrailingZeros64(s.words[w]))
 }
 
 // usedWords iterates over the indexes of the words that are not 0.

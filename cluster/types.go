@@ -34,7 +34,7 @@ func ProtocolName(number int16) string {
 // ProtocolNumber returns the number of a security protocol. ok is false if the name is unknown.
 func ProtocolNumber(name string) (number int16, ok bool) {
 	i := slices.Index(protocolNames[:], name)
-	return int16(i), i >= 0 //nolint:gosec // at most 3
+	return int16(i), i >= 0
 }
 
 // Endpoint is one advertised listener of a broker.

@@ -34,7 +34,7 @@ func (l *loader) readBrokerConfig(own []Property, sets []string) error {
 	if !l.env.providers {
 		return expected("other files are read only if the configuration is read from a file", nil)
 	}
-	f, err := os.Open(path) //nolint:gosec // the operator names it
+	f, err := os.Open(path)
 	if err != nil {
 		if failed := (*os.PathError)(nil); errors.As(err, &failed) {
 			err = failed.Err

@@ -215,7 +215,7 @@ func (l *loader) warnKeyStores() {
 			return
 		}
 		warned[path] = true
-		f, err := os.Open(path) //nolint:gosec // the operator names it
+		f, err := os.Open(path)
 		if err != nil {
 			return // reported when the file is used
 		}

@@ -164,7 +164,7 @@ func publicDirectory(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	for _, d := range []string{dir, filepath.Dir(dir)} { // both belong to the test
-		if err := os.Chmod(d, 0o755); err != nil { //nolint:gosec // other users have to be able to enter them
+		if err := os.Chmod(d, 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -60,7 +60,7 @@ func create(ctx context.Context, t *testing.T, client *kgo.Client, topic string,
 	r := kmsg.NewCreateTopicsRequestTopic()
 	r.Topic, r.NumPartitions, r.ReplicationFactor = topic, -1, -1
 	for i, id := range nodes {
-		r.ReplicaAssignment = append(r.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: []int32{id}}) //nolint:gosec // few
+		r.ReplicaAssignment = append(r.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: []int32{id}})
 	}
 	for key, value := range map[string]string{"cleanup.policy": "delete", "segment.ms": "43200000", "retention.ms": "86400000", "min.insync.replicas": "1"} {
 		r.Configs = append(r.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
@@ -130,7 +130,7 @@ func xinfraMonitor(ctx context.Context, t *testing.T, client *kgo.Client) {
 	all := nodes(ctx, t, client)
 	req := kmsg.NewPtrCreateTopicsRequest()
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "xinfra-monitor-topic", int32(2*len(all)), 1 //nolint:gosec // few
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "xinfra-monitor-topic", int32(2*len(all)), 1
 	req.Topics, req.TimeoutMillis = []kmsg.CreateTopicsRequestTopic{topic}, 60_000
 	if resp, err := req.RequestWith(ctx, client); err != nil || resp.Topics[0].ErrorCode != 0 {
 		t.Fatalf("%+v, %v", resp, err)

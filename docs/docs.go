@@ -74,9 +74,9 @@ func Section(page, heading string) string {
 // Generated compares a file that is made from the code with its text now, or writes it.
 func Generated(path, text string, rewrite bool) error {
 	if rewrite {
-		return os.WriteFile(path, []byte(text), 0o644) //nolint:gosec // a document
+		return os.WriteFile(path, []byte(text), 0o644)
 	}
-	if have, err := os.ReadFile(path); err != nil || string(have) != text { //nolint:gosec // a document
+	if have, err := os.ReadFile(path); err != nil || string(have) != text {
 		return fmt.Errorf("%s is not as the code is now (%v): make docs", path, err)
 	}
 	return nil
@@ -94,7 +94,7 @@ func Pages(root string) (map[string]string, error) {
 		case d.IsDir() || filepath.Ext(path) != ".md":
 			return nil
 		}
-		text, err := os.ReadFile(path) //nolint:gosec // a page of the repository
+		text, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}

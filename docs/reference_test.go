@@ -199,7 +199,7 @@ func snapshotPage(t *testing.T) string {
 		if !ok || decl.Tok != token.TYPE {
 			continue
 		}
-		spec := decl.Specs[0].(*ast.TypeSpec) //nolint:forcetypeassert // that is what it is for types
+		spec := decl.Specs[0].(*ast.TypeSpec)
 		object, ok := spec.Type.(*ast.StructType)
 		if !ok {
 			continue

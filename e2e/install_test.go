@@ -53,7 +53,7 @@ func (m *machine) has(name, script string) {
 	text := "#!" + m.bash + `
 tool() { printf '#!%s\n%s\n' "$BASH" "${2:-}" > "$HOME/$1.new"; "$CHMOD" +x "$HOME/$1.new"; "$MV" "$HOME/$1.new" "$HOME/$1"; }
 ` + script + "\n"
-	must(m.T, os.WriteFile(filepath.Join(m.dir, name), []byte(text), 0o755)) //nolint:gosec // it is run
+	must(m.T, os.WriteFile(filepath.Join(m.dir, name), []byte(text), 0o755))
 }
 
 func (m *machine) hasNo(name string) {

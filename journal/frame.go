@@ -24,7 +24,7 @@ func appendFrame(buf []byte, text func([]byte) []byte) []byte {
 	start := len(buf)
 	buf = text(append(buf, "00000000 00000000 "...))
 	body := buf[start+headLen:]
-	putHex(buf[start:], uint32(len(body))) //nolint:gosec // below maxText
+	putHex(buf[start:], uint32(len(body)))
 	putHex(buf[start+9:], crc32.Checksum(body, table))
 	return append(buf, '\n')
 }

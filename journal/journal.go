@@ -291,7 +291,7 @@ func (w *batch) put() {
 		return
 	}
 	if w.err = w.j.put(w.frames, w.first); w.err == nil {
-		w.j.o.Metrics.Written(int(w.j.seq - w.first + 1)) //nolint:gosec // a few
+		w.j.o.Metrics.Written(int(w.j.seq - w.first + 1))
 		w.frames, w.first = w.frames[:0], w.j.seq+1
 	}
 }

@@ -145,8 +145,8 @@ func (r *Stat) Decode(d *Decoder) {
 	if b == nil {
 		return
 	}
-	long := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) } //nolint:gosec // as Java has it
-	num := func(at int) int32 { return int32(binary.BigEndian.Uint32(b[at:])) }  //nolint:gosec // as Java has it
+	long := func(at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
+	num := func(at int) int32 { return int32(binary.BigEndian.Uint32(b[at:])) }
 	r.Czxid, r.Mzxid, r.Ctime, r.Mtime = long(0), long(8), long(16), long(24)
 	r.Version, r.Cversion, r.Aversion, r.EphemeralOwner = num(32), num(36), num(40), long(44)
 	r.DataLength, r.NumChildren, r.Pzxid = num(52), num(56), long(60)

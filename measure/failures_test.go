@@ -87,7 +87,7 @@ func TestAnUnreachableBrokerIsDialledOnce(t *testing.T) {
 	m := Measurer{Dial: func(context.Context, string) (net.Conn, error) { dials++; return nil, errors.New("refused") }}
 	w := Wanted{Logs: make([]Partition, perRequest+1)}
 	for i := range w.Logs {
-		w.Logs[i].ID = partition.ID{Topic: "t", Number: int32(i)} //nolint:gosec // few
+		w.Logs[i].ID = partition.ID{Topic: "t", Number: int32(i)}
 	}
 	got := m.Measure(t.Context(), []Wanted{w})[0]
 	if last := got[len(got)-1]; dials != 1 || !strings.Contains(last.Silent, "refused") {

@@ -48,7 +48,7 @@ func referenceAssign(brokers []UsableBroker, racks bool, n, factor, start, shift
 func testBrokers(m, racks int) (given, ordered []UsableBroker) {
 	byRack := map[string][]UsableBroker{}
 	for i := range m {
-		p := UsableBroker{ID: int32(i + 1)} //nolint:gosec // few
+		p := UsableBroker{ID: int32(i + 1)}
 		if racks > 0 {
 			p.Rack, p.HasRack = fmt.Sprintf("r%d", i*i%racks), true
 		}
@@ -74,7 +74,7 @@ func TestAssignReplicasAgainstReference(t *testing.T) {
 			given, ordered := testBrokers(m, racks)
 			for factor := 1; factor <= m; factor++ {
 				for seed := range m * m {
-					got, err := AssignReplicas(given, 15, int16(factor), uint64(seed)) //nolint:gosec // few
+					got, err := AssignReplicas(given, 15, int16(factor), uint64(seed))
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -101,7 +101,7 @@ func TestAssignReplicasBalance(t *testing.T) {
 				rackOf[p.ID] = p.Rack
 			}
 			for factor := 1; factor <= m; factor++ {
-				got, err := AssignReplicas(given, int32(3*m), int16(factor), uint64(5*m+factor)) //nolint:gosec // few
+				got, err := AssignReplicas(given, int32(3*m), int16(factor), uint64(5*m+factor))
 				if err != nil {
 					t.Fatal(err)
 				}

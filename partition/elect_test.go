@@ -24,7 +24,7 @@ func each(f func(*testCase)) {
 	for n := 1; n <= 4; n++ {
 		asc := make([]int32, n)
 		for i := range asc {
-			asc[i] = int32(i + 1) //nolint:gosec // at most 4
+			asc[i] = int32(i + 1)
 		}
 		desc := slices.Clone(asc)
 		slices.Reverse(desc)
@@ -220,7 +220,7 @@ func TestInitialStateExhaustively(t *testing.T) {
 // TestTransferLeadershipExhaustively names each replica, and one broker without a replica, in every case.
 func TestTransferLeadershipExhaustively(t *testing.T) {
 	each(func(w *testCase) {
-		for id := int32(1); id <= int32(len(w.in.Replicas))+1; id++ { //nolint:gosec // at most 4
+		for id := int32(1); id <= int32(len(w.in.Replicas))+1; id++ {
 			in := w.in
 			in.Chosen = &id
 			checkNamedUnclean(t, w, in, id)

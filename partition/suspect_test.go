@@ -22,7 +22,7 @@ func eachSuspicion(f func(w *testCase, suspects isr.Set, plain Input)) {
 					suspects = append(suspects, id)
 				}
 			}
-			if len(suspects) != bits.OnesCount(uint(mask)) { //nolint:gosec // small
+			if len(suspects) != bits.OnesCount(uint(mask)) {
 				continue // the same as another mask
 			}
 			for w.in.MinISR = 1; w.in.MinISR <= 3; w.in.MinISR++ {

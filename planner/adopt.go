@@ -77,4 +77,4 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 }
 
 // secondsOf converts a time of the machine to the seconds of Partition.ISRSince.
-func secondsOf(at Millis) int32 { return int32(at / 1000) } //nolint:gosec // decades
+func secondsOf(at Millis) int32 { return int32(at / 1000) }

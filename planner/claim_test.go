@@ -16,7 +16,7 @@ func TestStateIndex(t *testing.T) {
 			states = append(states, StateRead{ID: partition.ID{Topic: topic, Number: n}, Zxid: int64(len(states))})
 		}
 	}
-	rng := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // a test's
+	rng := rand.New(rand.NewPCG(1, 2))
 	for _, sorted := range []bool{true, false} {
 		list := slices.Clone(states)
 		if !sorted {

@@ -113,7 +113,7 @@ func (rec *decisionRecord) consider(in partition.Input, out isr.LeaderAndISR) []
 func (rec *decisionRecord) recordResult(c *change, r Result) {
 	o := Learned{Seq: c.Seq, ID: c.ID, What: r.Outcome, Version: r.Version, Took: rec.m.now - c.decidedAt, Reason: r.Reason}
 	if r.Outcome == Conflict {
-		o.Version = int32(r.Found.State.PartitionEpoch) //nolint:gosec // a version
+		o.Version = int32(r.Found.State.PartitionEpoch)
 	}
 	rec.m.plan.Learned = append(rec.m.plan.Learned, o)
 }

@@ -35,7 +35,7 @@ func newLarge(t testing.TB, topics, parts int) *large {
 	add := func(name string, n int, replicas []int32, leader int32) {
 		topic := planner.TopicRead{Name: name, ID: cluster.TopicID{byte(len(c.Topics)), byte(len(c.Topics) >> 8), 1}}
 		for i := range n {
-			id := partition.ID{Topic: name, Number: int32(i)} //nolint:gosec // small
+			id := partition.ID{Topic: name, Number: int32(i)}
 			topic.Partitions = append(topic.Partitions, planner.PartitionRead{Number: id.Number, Assignment: partition.Assignment{Replicas: replicas}})
 			c.States = append(c.States, planner.StateRead{ID: id, Exists: true, Zxid: 50, State: partition.State{ControllerEpoch: 4,
 				LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: 1, ISR: replicas, PartitionEpoch: 1}}})

@@ -41,7 +41,7 @@ func (r Risk) String() string { return riskNames[r] }
 // ParseRisk is the inverse of String. ok is false for an unknown name.
 func ParseRisk(name string) (r Risk, ok bool) {
 	i := slices.Index(riskNames[:], name)
-	return Risk(max(i, 0)), i > 0 //nolint:gosec // an index of a short list
+	return Risk(max(i, 0)), i > 0
 }
 
 // Stake is a partition of which a broker may have acknowledged records that no other replica has.

@@ -57,7 +57,7 @@ func (js *jobs) loadSteps() {
 		if r.count(s, state, 1); js.job.State == job.Ended {
 			continue
 		}
-		r.byTopic[s.Topic] = append(r.byTopic[s.Topic], int32(i)) //nolint:gosec // at most job.MaxSteps
+		r.byTopic[s.Topic] = append(r.byTopic[s.Topic], int32(i))
 		for _, b := range s.Before {
 			if !slices.Contains(s.After, b) {
 				if r.gives[b] = true; state == job.StepDone {

@@ -49,16 +49,16 @@ func operate(t *testing.T, n int) (out costs) {
 	// placed returns the partitions on brokers 1 to 3, the first one's preferred leader being the given one.
 	placed := func(first int) (items []planner.Reassignment) {
 		for i := range n {
-			at := int32((i + first) % 3)                                                                                                         //nolint:gosec // small
-			items = append(items, planner.Reassignment{ID: partition.ID{Topic: "t", Number: int32(i)}, Replicas: []int32{at + 1, (at+1)%3 + 1}}) //nolint:gosec // few
+			at := int32((i + first) % 3)
+			items = append(items, planner.Reassignment{ID: partition.ID{Topic: "t", Number: int32(i)}, Replicas: []int32{at + 1, (at+1)%3 + 1}})
 		}
 		return items
 	}
 	do("create", func() {
-		c.call(planner.CreateTopics{Timeout: 30_000, Topics: []planner.NewTopic{{Name: "t", Partitions: int32(n * 3 / 4), Factor: 2, ID: cluster.TopicID{9}}}}) //nolint:gosec // few
+		c.call(planner.CreateTopics{Timeout: 30_000, Topics: []planner.NewTopic{{Name: "t", Partitions: int32(n * 3 / 4), Factor: 2, ID: cluster.TopicID{9}}}})
 	})
 	do("add partitions", func() {
-		c.call(planner.CreatePartitions{Timeout: 30_000, Topics: []planner.CreatePartitionsTopic{{Name: "t", Count: int32(n)}}}) //nolint:gosec // few
+		c.call(planner.CreatePartitions{Timeout: 30_000, Topics: []planner.CreatePartitionsTopic{{Name: "t", Count: int32(n)}}})
 	})
 	do("reassign", func() { c.call(planner.AlterReassignments{Timeout: 30_000, Items: placed(0)}) })
 	do("reassign by znode", func() {
@@ -151,7 +151,7 @@ func (c *bulkCluster) register(ids ...int32) {
 	}
 	c.step(all)
 	for _, id := range ids {
-		c.step(planner.ChannelUp{Broker: id, Epoch: c.epochs[id], Conn: uint64(c.epochs[id])}) //nolint:gosec // small
+		c.step(planner.ChannelUp{Broker: id, Epoch: c.epochs[id], Conn: uint64(c.epochs[id])})
 	}
 }
 

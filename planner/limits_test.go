@@ -198,7 +198,7 @@ func TestInvalidZnodesAreInTheStatus(t *testing.T) {
 			return afterWrite(w, planner.Call{Token: 1, Body: planner.AllocateProducerIDs{Broker: 1, BrokerEpoch: 11}}, bad)
 		},
 		"features": func(w *world, bad []planner.Bad) planner.Event {
-			return afterWrite(w, planner.SettingsChanged{Settings: planner.Settings{FeatureVersion: 2 - int32(len(bad))}}, bad) //nolint:gosec // small
+			return afterWrite(w, planner.SettingsChanged{Settings: planner.Settings{FeatureVersion: 2 - int32(len(bad))}}, bad)
 		},
 	} {
 		w := largeTopic(t, 1, 1)

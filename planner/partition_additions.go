@@ -90,7 +90,7 @@ func (pa *partitionAdditions) addPartitions(call *createPartitionsCall, i int, r
 	want, r := call.body.Topics[i], &call.reply.Topics[i]
 	delete(call.waiting, i)
 	parts, err := pa.validateAddition(want, room)
-	added := int32(len(parts)) //nolint:gosec // no more than room
+	added := int32(len(parts))
 	if err != nil {
 		r.Err, r.Message = err.code, err.text
 		delete(call.pending, i)
@@ -161,7 +161,7 @@ func (pa *partitionAdditions) validateAddition(want CreatePartitionsTopic, room 
 	case t == nil || len(t.Partitions) == 0:
 		return nil, refuse(kerr.UnknownTopicOrPartition, "The topic '%s' does not exist.", want.Name)
 	}
-	have := int32(len(t.Partitions)) //nolint:gosec // far below
+	have := int32(len(t.Partitions))
 	add := want.Count - have
 	switch {
 	case add < 0:
@@ -186,7 +186,7 @@ func (pa *partitionAdditions) validateAddition(want CreatePartitionsTopic, room 
 	}
 	parts := make([]PartitionRead, len(lists))
 	for i, l := range lists {
-		parts[i] = PartitionRead{Number: have + int32(i), Assignment: partition.Assignment{Replicas: l}} //nolint:gosec // far below
+		parts[i] = PartitionRead{Number: have + int32(i), Assignment: partition.Assignment{Replicas: l}}
 	}
 	return parts, nil
 }
@@ -195,7 +195,7 @@ func (pa *partitionAdditions) validateAddition(want CreatePartitionsTopic, room 
 func (pa *partitionAdditions) placePartitions(t *cluster.Topic, have, add int32) ([][]int32, *refusal) {
 	first := t.Partitions[0].Assignment.Replicas
 	brokers := pa.m.staying(pa.m.usableBrokers(), len(first))
-	lists, err := partition.AssignAddedPartitions(brokers, have, add, int16(len(first)), first[0]) //nolint:gosec // few
+	lists, err := partition.AssignAddedPartitions(brokers, have, add, int16(len(first)), first[0])
 	switch {
 	case errors.Is(err, partition.ErrInvalidPartitions):
 		return nil, refuse(kerr.InvalidPartitions, "%s", err)
@@ -225,14 +225,14 @@ func (pa *partitionAdditions) checkAssignments(lists [][]int32, have, add int32,
 	}
 	var odd, factors []int32
 	for i, l := range lists {
-		n := have + int32(i) //nolint:gosec // far below
+		n := have + int32(i)
 		switch {
 		case len(l) == 0:
 			return refuse(kerr.InvalidReplicaAssignment, "Cannot have replication factor of 0 for partition id %d.", n)
 		case !isr.Set(l).Distinct():
 			return refuse(kerr.InvalidReplicaAssignment, "Duplicate brokers not allowed in replica assignment: %s for partition id %d.", phrase.IDs(l), n)
 		case len(l) != factor:
-			odd, factors = append(odd, n), append(factors, int32(len(l))) //nolint:gosec // few
+			odd, factors = append(odd, n), append(factors, int32(len(l)))
 		}
 	}
 	if len(odd) > 0 {

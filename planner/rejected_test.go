@@ -117,7 +117,7 @@ func (w *logWorld) step(ev planner.Event) {
 		w.notes = append(w.notes, p.Notes...)
 		for _, c := range p.Channels {
 			if !c.Close {
-				w.events = append(w.events, planner.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(c.Broker.Epoch)}) //nolint:gosec // small
+				w.events = append(w.events, planner.ChannelUp{Broker: c.Broker.ID, Epoch: c.Broker.Epoch, Conn: uint64(c.Broker.Epoch)})
 			}
 		}
 		for _, x := range p.Writes {

@@ -72,7 +72,7 @@ func (tz *topicZnodes) assignAgain(t *cluster.Topic) (parts []PartitionRead, ok 
 	factor := len(t.Partitions[0].Assignment.Replicas)
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		if tz.m.stateRestores.hasLastState(partition.ID{Topic: t.Name, Number: p.Number}) || p.Known || tz.m.scheduler.changeOf(p) != nil || p.StateError() != "" || p.Number != int32(i) || p.Assignment.Reassigning() || len(p.Assignment.Replicas) != factor { //nolint:gosec // few
+		if tz.m.stateRestores.hasLastState(partition.ID{Topic: t.Name, Number: p.Number}) || p.Known || tz.m.scheduler.changeOf(p) != nil || p.StateError() != "" || p.Number != int32(i) || p.Assignment.Reassigning() || len(p.Assignment.Replicas) != factor {
 			return nil, false
 		}
 	}
@@ -82,8 +82,8 @@ func (tz *topicZnodes) assignAgain(t *cluster.Topic) (parts []PartitionRead, ok 
 	})
 	places = tz.m.staying(places, factor)
 	start := fnv.New64a()
-	_, _ = start.Write([]byte(t.Name))                                                                                                  // never fails
-	lists, err := partition.AssignReplicas(partition.WithoutMixedRacks(places), int32(len(t.Partitions)), int16(factor), start.Sum64()) //nolint:gosec // few
+	_, _ = start.Write([]byte(t.Name)) // never fails
+	lists, err := partition.AssignReplicas(partition.WithoutMixedRacks(places), int32(len(t.Partitions)), int16(factor), start.Sum64())
 	if err != nil {
 		return nil, false
 	}

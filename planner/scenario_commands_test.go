@@ -80,7 +80,7 @@ func init() {
 		"disconnect": func(w *world) {
 			for _, b := range w.ids() {
 				delete(w.inFlight, b)
-				w.step(planner.ChannelDown{Broker: b, Conn: uint64(b)*1000 + w.conns(b)}) //nolint:gosec // small
+				w.step(planner.ChannelDown{Broker: b, Conn: uint64(b)*1000 + w.conns(b)})
 			}
 		},
 		// refused BROKER [unserved] [guard=TEXT]: the broker refuses connections
@@ -97,9 +97,9 @@ func init() {
 			follows, unknown := w.args.has("follows"), w.args.has("unknown")
 			for _, a := range w.args.rest() {
 				if name, v, ok := strings.Cut(a, "="); ok {
-					ev.Partitions = append(ev.Partitions, planner.FencedLeader{ID: w.parseID(name), Epoch: epoch.Leader(w.parseNum(v)), Follows: follows, Unknown: unknown}) //nolint:gosec // small
+					ev.Partitions = append(ev.Partitions, planner.FencedLeader{ID: w.parseID(name), Epoch: epoch.Leader(w.parseNum(v)), Follows: follows, Unknown: unknown})
 				} else {
-					ev.Broker = int32(w.parseNum(a)) //nolint:gosec // small
+					ev.Broker = int32(w.parseNum(a))
 				}
 			}
 			w.step(ev)
@@ -192,7 +192,7 @@ func (w *world) settings() planner.Settings {
 		UncleanElection: w.args.has("unclean"), TopicIDs: !w.args.has("no-ids"), LeaderRecovery: !w.args.has("no-recovery"), LeadersWriteISR: w.args.has("leaders-write-isr"),
 		Partitions: 1, Factor: 2, RetryAfter: 1000, ToldWait: 5000, MaxSuspectsPercent: 50, DistrustFor: 60_000, SuspectNone: w.args.has("suspect-none"), DeleteTopics: !w.args.has("no-delete"), QuotaWindow: 11_000,
 		AutoRebalance: w.args.has("rebalance"), RebalancePercent: int(w.num("rebalance", 0)), RebalanceEvery: planner.Millis(w.num("every", 60000)),
-		MeasureReturned: planner.Millis(w.num("measure-returned", 0)), LogComparisonWait: planner.Millis(w.num("log-wait", 600_000)), MinISR: int32(w.num("min-isr", 1)), //nolint:gosec // small
+		MeasureReturned: planner.Millis(w.num("measure-returned", 0)), LogComparisonWait: planner.Millis(w.num("log-wait", 600_000)), MinISR: int32(w.num("min-isr", 1)),
 		MinComparisonWait:  planner.Millis(w.num("min-log-wait", 0)),
 		RebalancePerSecond: int(w.num("per-second", 0)), SettledAfter: planner.Millis(w.num("settled", 0)), MaxUnderWay: int(w.num("in-flight", 0)),
 		Recovery: recovery.Policy{Default: recovery.Strategy(w.args.text("recovery", "")), WaitMS: w.num("recovery-wait", 0)},
@@ -207,7 +207,7 @@ func (w *world) settings() planner.Settings {
 
 func (w *world) claimed() planner.Claimed {
 	set := w.settings()
-	e := int32(w.num("epoch", 5)) //nolint:gosec // small
+	e := int32(w.num("epoch", 5))
 	in := w.parse()
 	c := planner.Claimed{
 		ID: self, Fence: epoch.Fence{Epoch: epoch.Controller(e), Version: e}, Settings: set, Brokers: in.brokers, BadBrokers: in.badBrokers, BadIDs: in.badIDs,
@@ -229,7 +229,7 @@ func config(w *world) {
 		ev.Bad = "garbage"
 	}
 	if n := w.num("min-isr", 0); n > 0 {
-		v := int32(n) //nolint:gosec // small
+		v := int32(n)
 		ev.MinISR = &v
 	}
 	ev.Age = planner.Millis(w.num("age", 3_600_000))
@@ -245,7 +245,7 @@ func (w *world) defaults(key string, bad bool) planner.DefaultsChanged {
 		ev.Unclean = &on
 	}
 	if n := w.num("dynamic-min-isr", 0); n > 0 {
-		ev.MinISR = new(int32(n)) //nolint:gosec // small
+		ev.MinISR = new(int32(n))
 	}
 	if bad {
 		ev.Bad = "garbage"
@@ -261,7 +261,7 @@ func elect(w *world) {
 		w.t.Fatal("elect needs preferred or unclean")
 	}
 	if id := w.num("candidate", -1); id >= 0 {
-		body.Candidate = &planner.Candidate{ID: int32(id), PartitionEpoch: epoch.Partition(w.num("version", 0)), Live: map[int32]epoch.Broker{}} //nolint:gosec // small
+		body.Candidate = &planner.Candidate{ID: int32(id), PartitionEpoch: epoch.Partition(w.num("version", 0)), Live: map[int32]epoch.Broker{}}
 		for s := range strings.SplitSeq(w.args.text("live", ""), ",") {
 			if s != "" {
 				b := w.parseBroker(s)
@@ -282,7 +282,7 @@ func (w *world) partitions() []partition.ID {
 }
 
 // conns returns the number of the connection to a broker. Conn is broker*1000 plus this number.
-func (w *world) conns(b int32) uint64 { return uint64(w.chans[b])%1000 + w.conn } //nolint:gosec // small
+func (w *world) conns(b int32) uint64 { return uint64(w.chans[b])%1000 + w.conn }
 
 func connect(w *world) {
 	ids := w.ids()
@@ -293,7 +293,7 @@ func connect(w *world) {
 	}
 	for _, b := range ids {
 		delete(w.inFlight, b)
-		w.step(planner.ChannelUp{Broker: b, Epoch: w.chans[b], Conn: uint64(b)*1000 + w.conns(b)}) //nolint:gosec // small
+		w.step(planner.ChannelUp{Broker: b, Epoch: w.chans[b], Conn: uint64(b)*1000 + w.conns(b)})
 	}
 }
 
@@ -314,14 +314,14 @@ func measured(w *world) {
 	var logs []planner.MeasuredLog
 	for _, line := range w.input {
 		f := strings.Fields(line)
-		l := planner.MeasuredLog{Broker: int32(w.parseNum(f[0])), ID: w.parseID(f[1])} //nolint:gosec // small
+		l := planner.MeasuredLog{Broker: int32(w.parseNum(f[0])), ID: w.parseID(f[1])}
 		f = slices.DeleteFunc(f, func(x string) bool {
 			if v, ok := strings.CutPrefix(x, "sent="); ok { // the last leader epoch that the broker was sent
-				l.WasSent, l.Sent = true, epoch.Leader(w.parseNum(v)) //nolint:gosec // small
+				l.WasSent, l.Sent = true, epoch.Leader(w.parseNum(v))
 				return true
 			}
 			if v, ok := strings.CutPrefix(x, "newer="); ok { // the leader epoch of the last record is above the one in ZooKeeper
-				l.Newer = epoch.Leader(w.parseNum(v)) //nolint:gosec // small
+				l.Newer = epoch.Leader(w.parseNum(v))
 				return true
 			}
 			if x == "leads" { // the log has grown, and the broker is its leader
@@ -345,7 +345,7 @@ func measured(w *world) {
 				if of, age, known := strings.Cut(e, "/"); known {
 					e, l.CommittedAge = of, planner.Millis(w.parseNum(age))
 				}
-				l.Committed = &recovery.HighWatermark{End: w.parseNum(end), Epoch: int32(w.parseNum(e))} //nolint:gosec // small
+				l.Committed = &recovery.HighWatermark{End: w.parseNum(end), Epoch: int32(w.parseNum(e))}
 				return true
 			}
 			return false
@@ -359,7 +359,7 @@ func measured(w *world) {
 				low, high = f[3], f[3]
 			}
 			l.Log = &recovery.Log{Start: w.parseNum(start), End: w.parseNum(end),
-				Last: recovery.Epochs{Min: int32(w.parseNum(low)), Max: int32(w.parseNum(high))}} //nolint:gosec // small
+				Last: recovery.Epochs{Min: int32(w.parseNum(low)), Max: int32(w.parseNum(high))}}
 			if len(f) > 4 {
 				l.Parted = w.parseNum(strings.TrimPrefix(f[4], "parted="))
 			}
@@ -380,15 +380,15 @@ func asks(q planner.Measure, broker int32) bool {
 }
 
 func answer(w *world) {
-	code := int16(w.num("code", 0)) //nolint:gosec // small
+	code := int16(w.num("code", 0))
 	codes := map[string]int16{}
 	var ids []int32
 	for _, a := range w.args.rest() {
 		if name, v, ok := strings.Cut(a, "="); ok {
-			codes[name] = int16(w.parseNum(v)) //nolint:gosec // small
+			codes[name] = int16(w.parseNum(v))
 			continue
 		}
-		ids = append(ids, int32(w.parseNum(a))) //nolint:gosec // small
+		ids = append(ids, int32(w.parseNum(a)))
 	}
 	for _, b := range ids {
 		w.reply(b, code, codes)
@@ -449,12 +449,12 @@ func settle(w *world) {
 // alter BROKER@EPOCH t-0 epoch=0 version=0 isr=1,2 [api=3] [recovering]
 func alter(w *world) {
 	req := isr.AlterRequest{
-		LeaderEpoch: epoch.Leader(w.num("epoch", 0)), PartitionEpoch: epoch.Partition(w.num("version", 0)), ISR: w.list(w.args.text("isr", "")), //nolint:gosec // small
+		LeaderEpoch: epoch.Leader(w.num("epoch", 0)), PartitionEpoch: epoch.Partition(w.num("version", 0)), ISR: w.list(w.args.text("isr", "")),
 	}
 	if w.args.has("recovering") {
 		req.Recovery = isr.Recovering
 	}
-	api := int16(w.num("api", 3)) //nolint:gosec // small
+	api := int16(w.num("api", 3))
 	rest := w.args.rest()
 	b, id := w.parseBroker(rest[0]), w.parseID(rest[1])
 	it := planner.AlterItem{Topic: id.Topic, Number: id.Number, Request: req}
@@ -467,12 +467,12 @@ func alter(w *world) {
 // create NAME … [partitions=N] [factor=N] [timeout=MS] [id=N] [validate] [automatic] [on=1,2;2,3] [config=KEY:VALUE|KEY]
 func create(w *world) {
 	t := planner.NewTopic{
-		Partitions: int32(w.num("partitions", -1)), Factor: int16(w.num("factor", -1)), ID: cluster.TopicID{byte(w.num("id", 9))}, //nolint:gosec // small
+		Partitions: int32(w.num("partitions", -1)), Factor: int16(w.num("factor", -1)), ID: cluster.TopicID{byte(w.num("id", 9))},
 	}
 	if on := w.args.text("on", ""); on != "" {
 		t.Assignment = map[int32][]int32{}
 		for n, l := range strings.Split(on, ";") {
-			t.Assignment[int32(n)] = w.list(l) //nolint:gosec // small
+			t.Assignment[int32(n)] = w.list(l)
 		}
 	}
 	if key, value, ok := strings.Cut(w.args.text("config", ""), ":"); ok {
@@ -509,7 +509,7 @@ func deleteTopics(w *world) {
 	for _, name := range w.args.rest() {
 		t := planner.TopicToDelete{Name: name}
 		if id, ok := strings.CutPrefix(name, "id="); ok {
-			t = planner.TopicToDelete{ID: cluster.TopicID{byte(w.parseNum(id))}} //nolint:gosec // small
+			t = planner.TopicToDelete{ID: cluster.TopicID{byte(w.parseNum(id))}}
 		}
 		body.Topics = append(body.Topics, t)
 	}
@@ -519,7 +519,7 @@ func deleteTopics(w *world) {
 func createPartitions(w *world) {
 	body := planner.CreatePartitions{Caller: w.caller(), Timeout: planner.Millis(w.num("timeout", 30000)), ValidateOnly: w.args.has("validate")}
 	rest := w.args.rest()
-	t := planner.CreatePartitionsTopic{Name: rest[0], Count: int32(w.parseNum(rest[1]))} //nolint:gosec // small
+	t := planner.CreatePartitionsTopic{Name: rest[0], Count: int32(w.parseNum(rest[1]))}
 	if len(rest) > 2 {
 		t.Assignments = [][]int32{}
 		for l := range strings.SplitSeq(rest[2], ";") {
@@ -582,7 +582,7 @@ func (w *world) list(s string) []int32 {
 	var out []int32
 	for f := range strings.SplitSeq(s, ",") {
 		if f != "" {
-			out = append(out, int32(w.parseNum(f))) //nolint:gosec // small
+			out = append(out, int32(w.parseNum(f)))
 		}
 	}
 	return out

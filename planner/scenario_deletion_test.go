@@ -95,7 +95,7 @@ func (w *world) registerAll() {
 	w.step(planner.BrokersChanged{Brokers: all})
 	for _, b := range all {
 		delete(w.inFlight, b.ID)
-		w.step(planner.ChannelUp{Broker: b.ID, Epoch: b.Epoch, Conn: 1_000_000 + uint64(b.ID)}) //nolint:gosec // small
+		w.step(planner.ChannelUp{Broker: b.ID, Epoch: b.Epoch, Conn: 1_000_000 + uint64(b.ID)})
 	}
 }
 

@@ -31,7 +31,7 @@ func (w *world) parse() given {
 			}
 		case "bad-broker":
 			in.badBrokers = append(in.badBrokers, planner.Bad{Path: "/brokers/ids/" + f[1], Reason: strings.Join(f[2:], " ")})
-			in.badIDs = append(in.badIDs, int32(w.parseNum(f[1]))) //nolint:gosec // small
+			in.badIDs = append(in.badIDs, int32(w.parseNum(f[1])))
 		case "topic":
 			in.topics = append(in.topics, w.parseTopic(f[1:]))
 		case "bad-topic":
@@ -58,16 +58,16 @@ func (w *world) parseBroker(s string) cluster.Broker {
 	}
 	rest, rack, racked := strings.Cut(rest, ":")
 	czxid, port, _ := strings.Cut(rest, "/")
-	b := cluster.Broker{ID: int32(w.parseNum(id)), Epoch: epoch.Broker(w.parseNum(czxid)), Rack: rack, HasRack: racked} //nolint:gosec // small
+	b := cluster.Broker{ID: int32(w.parseNum(id)), Epoch: epoch.Broker(w.parseNum(czxid)), Rack: rack, HasRack: racked}
 	if port != "" {
-		b.Endpoints = []cluster.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: int32(w.parseNum(port))}} //nolint:gosec // small
+		b.Endpoints = []cluster.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: int32(w.parseNum(port))}}
 	}
 	return b
 }
 
 func (w *world) parseID(s string) partition.ID {
 	i := strings.LastIndex(s, "-")
-	return partition.ID{Topic: s[:i], Number: int32(w.parseNum(s[i+1:]))} //nolint:gosec // small
+	return partition.ID{Topic: s[:i], Number: int32(w.parseNum(s[i+1:]))}
 }
 
 // parseTopic parses NAME [id=N] [version=N] [zxid=N] [created=N] [wanted=N] [without-reassignments] : 1,2,3 2,3,1
@@ -80,12 +80,12 @@ func (w *world) parseTopic(f []string) planner.TopicRead {
 		case x == ":":
 			lists = true
 		case lists:
-			n := int32(len(t.Partitions)) //nolint:gosec // small
+			n := int32(len(t.Partitions))
 			t.Partitions = append(t.Partitions, planner.PartitionRead{Number: n, Assignment: w.parseAssignment(x)})
 		case key == "id":
-			t.ID = cluster.TopicID{byte(w.parseNum(v))} //nolint:gosec // small
+			t.ID = cluster.TopicID{byte(w.parseNum(v))}
 		case key == "version":
-			t.Version = int32(w.parseNum(v)) //nolint:gosec // small
+			t.Version = int32(w.parseNum(v))
 		case key == "zxid":
 			t.Zxid = w.parseNum(v)
 		case key == "wanted":
@@ -122,7 +122,7 @@ func (w *world) parseLegacy(f []string) planner.LegacyReassignments {
 		case entries:
 			r.Items = append(r.Items, planner.Reassignment{ID: w.parseID(key), Replicas: w.list(v)})
 		case key == "version":
-			r.Version = int32(w.parseNum(v)) //nolint:gosec // small
+			r.Version = int32(w.parseNum(v))
 		case key == "zxid":
 			r.Zxid = w.parseNum(v)
 		default:
@@ -145,15 +145,15 @@ func (w *world) parseState(f []string) planner.StateRead {
 			s.Bad = strings.Join(f[i+2:], " ")
 			return s
 		case "leader":
-			s.State.Leader = int32(w.parseNum(v)) //nolint:gosec // small
+			s.State.Leader = int32(w.parseNum(v))
 		case "epoch":
-			s.State.LeaderEpoch = epoch.Leader(w.parseNum(v)) //nolint:gosec // small
+			s.State.LeaderEpoch = epoch.Leader(w.parseNum(v))
 		case "isr":
 			s.State.ISR = w.list(v)
 		case "version":
-			s.State.PartitionEpoch = epoch.Partition(w.parseNum(v)) //nolint:gosec // small
+			s.State.PartitionEpoch = epoch.Partition(w.parseNum(v))
 		case "by":
-			s.State.ControllerEpoch = epoch.Controller(w.parseNum(v)) //nolint:gosec // small
+			s.State.ControllerEpoch = epoch.Controller(w.parseNum(v))
 		case "zxid":
 			s.Zxid = w.parseNum(v)
 		case "age":
@@ -173,15 +173,15 @@ func (w *world) parseHistory(f []string) *planner.BrokerHistory {
 		id, ms, _ := strings.Cut(v, "/")
 		switch key {
 		case "by":
-			h.ControllerEpoch = epoch.Controller(w.parseNum(v)) //nolint:gosec // small
+			h.ControllerEpoch = epoch.Controller(w.parseNum(v))
 		case "age":
 			h.Age = planner.Millis(w.parseNum(v))
 		case "seen":
 			h.Seen = planner.Millis(w.parseNum(v))
 		case "offline":
-			h.Offline = append(h.Offline, planner.BrokerSince{ID: int32(w.parseNum(id)), For: planner.Millis(w.parseNum(ms))}) //nolint:gosec // small
+			h.Offline = append(h.Offline, planner.BrokerSince{ID: int32(w.parseNum(id)), For: planner.Millis(w.parseNum(ms))})
 		case "registered":
-			h.Registered = append(h.Registered, planner.BrokerSince{ID: int32(w.parseNum(id)), For: planner.Millis(w.parseNum(ms))}) //nolint:gosec // small
+			h.Registered = append(h.Registered, planner.BrokerSince{ID: int32(w.parseNum(id)), For: planner.Millis(w.parseNum(ms))})
 		default:
 			w.t.Fatalf("history: %q", x)
 		}

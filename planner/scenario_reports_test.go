@@ -31,7 +31,7 @@ func init() {
 		},
 		// lags BROKER t-0 epoch=N: the broker has an older leader epoch than N of a partition that it should lead
 		"lags": func(w *world) {
-			e, rest := epoch.Leader(w.num("epoch", 0)), w.args.rest() //nolint:gosec // small
+			e, rest := epoch.Leader(w.num("epoch", 0)), w.args.rest()
 			lagging := []planner.FencedLeader{{ID: w.parseID(rest[1]), Epoch: e, Unknown: true}}
 			w.step(planner.LeadersFenced{Broker: w.list(rest[0])[0], Partitions: lagging})
 		},

@@ -172,7 +172,7 @@ func (si *stuckISRs) tick() {
 	if len(si.lagging) == 0 {
 		clear(si.configs)
 	}
-	end := int32(si.m.image.SlotsEnd()) //nolint:gosec // far fewer
+	end := int32(si.m.image.SlotsEnd())
 	if si.from >= end {
 		si.from = 0
 	}

@@ -127,7 +127,7 @@ func (tc *topicCreations) create(call *createCall, i int, room int32, names *top
 		return 0
 	}
 	r.Err, r.Message = nil, ""
-	r.Partitions, r.Factor = int32(len(parts)), int16(len(parts[0].Assignment.Replicas)) //nolint:gosec // no more than room
+	r.Partitions, r.Factor = int32(len(parts)), int16(len(parts[0].Assignment.Replicas))
 	if call.body.ValidateOnly {
 		return r.Partitions
 	}
@@ -136,7 +136,7 @@ func (tc *topicCreations) create(call *createCall, i int, room int32, names *top
 	}
 	if old := tc.m.removedTopics.of(t.Name); old != nil && call.body.Automatic {
 		parts, r.ID = old.assignments(), old.topicID()
-		r.Partitions, r.Factor = int32(len(parts)), int16(len(parts[0].Assignment.Replicas)) //nolint:gosec // as they were
+		r.Partitions, r.Factor = int32(len(parts)), int16(len(parts[0].Assignment.Replicas))
 	}
 	call.pending[i] = true
 	tc.m.topicWrites.startCreating(t.Name)
@@ -271,7 +271,7 @@ func (m *Machine) usableBrokers() []partition.UsableBroker {
 func numberPartitions(lists [][]int32) []PartitionRead {
 	parts := make([]PartitionRead, len(lists))
 	for i, l := range lists {
-		parts[i] = PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: l}} //nolint:gosec // far below
+		parts[i] = PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: l}}
 	}
 	return parts
 }

@@ -90,7 +90,7 @@ func TestBestReplicaDoesNotDependOnTheOrder(t *testing.T) {
 				for n, order := range orders {
 					var r RestartedPartition
 					for id, at := range order {
-						r.Holders = append(r.Holders, Replica{ID: int32(id), Log: set[at].log, InSync: set[at].inSync}) //nolint:gosec // three of them
+						r.Holders = append(r.Holders, Replica{ID: int32(id), Log: set[at].log, InSync: set[at].inSync})
 					}
 					chosen := set[order[r.bestReplica().ID]]
 					for _, o := range set {

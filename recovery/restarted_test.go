@@ -86,7 +86,7 @@ func TestRestartedPartition(t *testing.T) {
 func TestRestartedPartitionKeepsRecords(t *testing.T) {
 	seen := map[string]int{}
 	for seed := range uint64(20_000) {
-		rng := rand.New(rand.NewPCG(seed, 1)) //nolint:gosec // a test's
+		rng := rand.New(rand.NewPCG(seed, 1))
 		n, minISR := 2+rng.IntN(3), 1+rng.IntN(2)
 		logs := make([][]int32, n) // the leader epoch of each record
 		inSync := make([]bool, n)
@@ -156,7 +156,7 @@ func TestRestartedPartitionKeepsRecords(t *testing.T) {
 			if len(l) > 0 {
 				last = l[len(l)-1]
 			}
-			r.Holders = append(r.Holders, Replica{ID: int32(i), InSync: inSync[i], Log: logTo(int64(len(l)), last)}) //nolint:gosec // small
+			r.Holders = append(r.Holders, Replica{ID: int32(i), InSync: inSync[i], Log: logTo(int64(len(l)), last)})
 		}
 		d := r.Decide()
 		describe := func() string {

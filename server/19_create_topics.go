@@ -57,7 +57,7 @@ func createTopics(ctx context.Context, r *request, req *kmsg.CreateTopicsRequest
 	if err != nil {
 		return nil, err
 	}
-	resp.ThrottleMillis = int32(reply.Throttle) //nolint:gosec // the planner limits it
+	resp.ThrottleMillis = int32(reply.Throttle)
 	for n, i := range at {
 		out := &resp.Topics[i]
 		switch {

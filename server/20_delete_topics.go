@@ -67,7 +67,7 @@ func deleteTopics(ctx context.Context, r *request, req *kmsg.DeleteTopicsRequest
 	case len(reply.Topics) != len(call.Topics):
 		return nil, errReply
 	}
-	resp.ThrottleMillis = int32(reply.Throttle) //nolint:gosec // the planner limits it
+	resp.ThrottleMillis = int32(reply.Throttle)
 	for i, t := range reply.Topics {
 		if at != nil {
 			i = at[i]

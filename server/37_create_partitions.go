@@ -53,7 +53,7 @@ func createPartitions(ctx context.Context, r *request, req *kmsg.CreatePartition
 	case failed == nil && len(reply.Topics) != len(at):
 		return nil, errReply
 	}
-	resp.ThrottleMillis = int32(reply.Throttle) //nolint:gosec // the planner limits it
+	resp.ThrottleMillis = int32(reply.Throttle)
 	for n, i := range at {
 		out := &resp.Topics[i]
 		if failed != nil {

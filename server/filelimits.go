@@ -20,7 +20,7 @@ var readFileLimits = func() fileLimits {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil || limit.Cur > math.MaxInt32 {
 		limit.Cur = math.MaxInt32
 	}
-	all := int(limit.Cur) //nolint:gosec // at most MaxInt32
+	all := int(limit.Cur)
 	kept := min(all/4, 1024)
 	return fileLimits{all: all, clients: all - kept, brokers: all - kept/2}
 }

@@ -21,7 +21,7 @@ func isAboutTokens(key kmsg.Key) bool {
 // forwarded unchanged, because brokers reject them on this listener, too.
 func tokenResponse(who access, h header, frame []byte) (resp kmsg.Response, err error) {
 	if !isAboutTokens(h.key) || who.protocol == plaintext && who.acls == nil {
-		return nil, nil //nolint:nilnil // see above
+		return nil, nil // see above
 	}
 	// A client with a certificate is anonymous only for Baton if it does not know the result of the brokers' principal builder.
 	if who.protocol != plaintext && (who.protocol != ssl || who.principal != "User:"+anonymous || who.loggedIn != who.principal) {

@@ -245,7 +245,7 @@ func (c *Config) setDefaults() {
 	setDefault(&c.Features, true)
 	setDefault(&c.BrokerConfig, nil)
 	if c.ACLs == nil {
-		c.ACLs = func() (*acl.ACLs, error) { return nil, nil } //nolint:nilnil // there is no authorizer
+		c.ACLs = func() (*acl.ACLs, error) { return nil, nil } // there is no authorizer
 	}
 	if c.Principal == nil {
 		c.Principal = func(string) string { return "User:" + anonymous }

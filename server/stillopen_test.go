@@ -27,7 +27,7 @@ func TestStillOpenWithTLS(t *testing.T) {
 			}
 			accepted <- nc
 		}()
-		client, err := tls.Dial("tcp", ln.Addr().String(), &tls.Config{InsecureSkipVerify: true}) //nolint:gosec // a test
+		client, err := tls.Dial("tcp", ln.Addr().String(), &tls.Config{InsecureSkipVerify: true})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -30,7 +30,7 @@ func TestACLs(t *testing.T) {
 		n = 40
 	}
 	var total aclFigures
-	for seed := range uint64(n) { //nolint:gosec // few
+	for seed := range uint64(n) {
 		var err error
 		inBubble(t, func() {
 			w := &aclWorld{rng: rand.New(rand.NewPCG(seed, 1)), net: simbroker.NewMemory(), want: map[acl.Pattern]string{}}

@@ -16,7 +16,7 @@ func TestConflicts(t *testing.T) {
 		n = *count
 	}
 	for i := range n {
-		seed := *first + uint64(i) //nolint:gosec // few
+		seed := *first + uint64(i)
 		r := runSeed(t, Config{Seed: seed, Full: n == 1}, RunConflicts)
 		if r.Err != nil {
 			t.Error(fmt.Errorf("seed %d: %w\n  trace: %s\n  again: go test ./sim -run TestConflicts -seed %d -seeds 1", seed, r.Err, traceFile(seed), seed))

@@ -55,7 +55,7 @@ func TestCrashPoints(t *testing.T) {
 	}
 	var f pointFigures
 	for i := range times {
-		f = f.plus(runPoints(t, all, *first+uint64(i))) //nolint:gosec // few
+		f = f.plus(runPoints(t, all, *first+uint64(i)))
 	}
 	t.Logf("%d operations, %d faults, %d points: %d run in %v, %d injected, %d failed", len(Operations()), len(Faults()), n, f.Run,
 		time.Since(start).Round(time.Millisecond), f.Injected, len(f.Failed))

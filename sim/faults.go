@@ -82,7 +82,7 @@ func (w *world) do(ctx context.Context, k kind) {
 			w.restart(ctx, m)
 		}
 	case blackout:
-		w.blackout(ctx, rand.New(rand.NewPCG(uint64(b), uint64(n)))) //nolint:gosec // not negative
+		w.blackout(ctx, rand.New(rand.NewPCG(uint64(b), uint64(n))))
 	case expireAll:
 		w.expireAll()
 	case restartBroker:

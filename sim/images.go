@@ -256,7 +256,7 @@ func (w *images) write(ctx context.Context) {
 					for w.history.Topic(otherTopics[0]) != 0 && ctx.Err() == nil {
 						time.Sleep(10 * time.Millisecond)
 					}
-					w.create(ctx, otherTopics[0], w.lists(rand.New(rand.NewPCG(uint64(b), 0)), 2, 3)) //nolint:gosec // not negative
+					w.create(ctx, otherTopics[0], w.lists(rand.New(rand.NewPCG(uint64(b), 0)), 2, 3))
 				})
 			}
 		}

@@ -78,7 +78,7 @@ func (x imageTest) runAll(t *testing.T) (all imageFigures, summed bool) {
 	for range runtime.GOMAXPROCS(0) { // each chunk runs in a process with one thread, as in TestSeeds
 		wg.Go(func() {
 			for at := range chunks {
-				f, err := x.runChild(t, *first+uint64(at), min(x.chunk, n-at)) //nolint:gosec // few
+				f, err := x.runChild(t, *first+uint64(at), min(x.chunk, n-at))
 				mu.Lock()
 				all.add(f)
 				for _, what := range f.Failed {

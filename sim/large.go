@@ -39,7 +39,7 @@ var (
 			}},
 		{name: "reassignment", steps: 100, change: func(ctx context.Context, w *world) {
 			var ids []partition.ID
-			for n := range int32(len(largeLists) / 2) { //nolint:gosec // few
+			for n := range int32(len(largeLists) / 2) {
 				ids = append(ids, partition.ID{Topic: cachedTopic, Number: n})
 				w.mayEnd(ids[n], []int32{1, 3})
 			}
@@ -58,7 +58,7 @@ func largePoint(seed uint64) (c largeChange, fault Fault, step int) {
 	const spread = 37 // no number of steps is a multiple of it
 	changes, faults := uint64(len(largeChanges)), uint64(len(Faults()))
 	c, fault = largeChanges[seed%changes], Faults()[seed/changes%faults]
-	return c, fault, 1 + int((seed/changes/faults+seed%(changes*faults))*spread%uint64(c.steps)) //nolint:gosec // few
+	return c, fault, 1 + int((seed/changes/faults+seed%(changes*faults))*spread%uint64(c.steps))
 }
 
 // largeResult says what a run has tested.

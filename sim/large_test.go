@@ -31,7 +31,7 @@ func TestStepsOfLargeChanges(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for seed, c := range largeChanges {
 		var l largeResult
-		r := runSeed(t, Config{Seed: uint64(seed)}, func(cfg Config) (r Result) { //nolint:gosec // few
+		r := runSeed(t, Config{Seed: uint64(seed)}, func(cfg Config) (r Result) {
 			r, l = runLarge(cfg, true)
 			return r
 		})

@@ -78,7 +78,7 @@ func (w *world) checkRequested(ps []history.Partition) error {
 
 // operate runs an operation, with parameters derived from three random numbers.
 func (w *world) operate(ctx context.Context, k kind, a, b, n int) {
-	rng := rand.New(rand.NewPCG(uint64(b), uint64(n))) //nolint:gosec // not negative
+	rng := rand.New(rand.NewPCG(uint64(b), uint64(n)))
 	ps := w.history.Partitions()
 	if k == deleteTopic || k == electUnclean {
 		ps = slices.DeleteFunc(ps, func(p history.Partition) bool { return p.ID.Topic == topicName })
@@ -142,14 +142,14 @@ const answerWithin = 5000 // ms, time-out of a request
 func createRequest(topic string, lists [][]int32) *kmsg.CreateTopicsRequest {
 	t := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
 	for n, list := range lists {
-		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(n), Replicas: list}) //nolint:gosec // few
+		t.ReplicaAssignment = append(t.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(n), Replicas: list})
 	}
 	return &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{t}, TimeoutMillis: answerWithin}
 }
 
 func (w *world) create(ctx context.Context, topic string, lists [][]int32) {
 	for n, list := range lists {
-		w.mayEnd(partition.ID{Topic: topic, Number: int32(n)}, list) //nolint:gosec // few
+		w.mayEnd(partition.ID{Topic: topic, Number: int32(n)}, list)
 		if topic == jobTopic {
 			w.fillsDisks(exemption.OtherReplicas, list...)
 		}
@@ -170,8 +170,8 @@ func (w *world) addPartition(ctx context.Context, topic string, ps []history.Par
 		return
 	}
 	w.fillsDisks(exemption.OtherReplicas, list...)
-	w.mayEnd(partition.ID{Topic: topic, Number: int32(n - 1)}, list)                                                                                   //nolint:gosec // few
-	t := kmsg.CreatePartitionsRequestTopic{Topic: topic, Count: int32(n), Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: list}}} //nolint:gosec // few
+	w.mayEnd(partition.ID{Topic: topic, Number: int32(n - 1)}, list)
+	t := kmsg.CreatePartitionsRequestTopic{Topic: topic, Count: int32(n), Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: list}}}
 	req := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{t}, TimeoutMillis: answerWithin}
 	w.call(ctx, fmt.Sprintf("%d partitions of %s, the last on %v", n, topic, list), req, func(r kmsg.Response) int16 {
 		code := r.(*kmsg.CreatePartitionsResponse).Topics[0].ErrorCode

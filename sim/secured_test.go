@@ -16,7 +16,7 @@ func TestSecured(t *testing.T) {
 	if testing.Short() {
 		n = 2
 	}
-	for seed := range uint64(n) { //nolint:gosec // few
+	for seed := range uint64(n) {
 		protocol := config.SASLSSL
 		if seed%2 == 1 {
 			protocol = config.SASLPlaintext

@@ -22,7 +22,7 @@ func TestSessions(t *testing.T) {
 		n = 4
 	}
 	var longest time.Duration
-	for seed := range uint64(n) { //nolint:gosec // few
+	for seed := range uint64(n) {
 		w := &world{cfg: Config{Seed: seed}, rng: rand.New(rand.NewPCG(seed, 0)), mix: crashMix}
 		var without time.Duration
 		var r Result

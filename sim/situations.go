@@ -208,7 +208,7 @@ func (w *world) failedDirectory(ctx context.Context, r *rand.Rand) {
 // deletion would wait for this one, as under Kafka's controller.
 func (w *world) unknownBroker(ctx context.Context, r *rand.Rand) {
 	const topic = "n"
-	unknown := int32(len(w.brokers) + 1) //nolint:gosec // few
+	unknown := int32(len(w.brokers) + 1)
 	lists := [][]int32{{w.pick(r).b.ID(), unknown}, {unknown, w.pick(r).b.ID()}}
 	w.create(ctx, topic, lists)
 	time.Sleep(time.Duration(r.IntN(2)) * longAgo)
@@ -216,7 +216,7 @@ func (w *world) unknownBroker(ctx context.Context, r *rand.Rand) {
 	for end := time.Now().Add(within); time.Now().Before(end) && ctx.Err() == nil; time.Sleep(2 * time.Second) {
 		done := true
 		for n, list := range lists {
-			if p, ok := w.history.Partition(partition.ID{Topic: topic, Number: int32(n)}); ok && slices.Contains(p.Replicas, unknown) { //nolint:gosec // few
+			if p, ok := w.history.Partition(partition.ID{Topic: topic, Number: int32(n)}); ok && slices.Contains(p.Replicas, unknown) {
 				done = false
 				w.reassign(ctx, p, slices.DeleteFunc(slices.Clone(list), func(id int32) bool { return id == unknown }))
 			}
@@ -229,7 +229,7 @@ func (w *world) unknownBroker(ctx context.Context, r *rand.Rand) {
 
 // offlineTarget: the target of a reassignment has failed, and everything else restarts.
 func (w *world) offlineTarget(ctx context.Context, r *rand.Rand) {
-	p, _ := w.history.Partition(partition.ID{Topic: topicName, Number: int32(r.IntN(partitions))}) //nolint:gosec // few
+	p, _ := w.history.Partition(partition.ID{Topic: topicName, Number: int32(r.IntN(partitions))})
 	var m *machine
 	for _, i := range r.Perm(len(w.brokers)) {
 		if !slices.Contains(p.Replicas, w.brokers[i].b.ID()) {

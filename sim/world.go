@@ -266,7 +266,7 @@ func (w *world) start(ctx context.Context) (err error) {
 			Release: w.varies().release(id), Protocol: w.varies().protocol(), FirstLeaderAndISR: m.firstLeaderAndISR,
 			FirstConnection: m.firstConnection,
 			Leading: func(p partition.ID, epoch int32, has func(simbroker.Record) bool) {
-				w.leads(int32(id), p, epoch, has) //nolint:gosec // few
+				w.leads(int32(id), p, epoch, has)
 			},
 			RequestTimeout: 8 * time.Second, ShutdownTries: 2, ShutdownPause: time.Second,
 			ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: 4 * time.Second}}

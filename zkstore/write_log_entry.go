@@ -48,7 +48,7 @@ func (s *Session) changesState(op jute.MultiOp) bool {
 // encodeEntry returns the entry for the operations of a transaction.
 func (s *Session) encodeEntry(ops []jute.MultiOp) []byte {
 	b, topic := append(make([]byte, 0, 16*len(ops)), entryFormat), ""
-	number := func(n int32) { b = binary.AppendUvarint(b, uint64(uint32(n))) } //nolint:gosec // decodeEntry rejects a negative one
+	number := func(n int32) { b = binary.AppendUvarint(b, uint64(uint32(n))) }
 	for _, op := range ops {
 		id, ok := s.stateOf(op)
 		switch {

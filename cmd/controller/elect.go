@@ -193,7 +193,7 @@ func (f *electFlags) named(withPartition bool, warn func(prefix, text string)) (
 func (f *electFlags) security(environ []string) (*secure.Listeners, error) {
 	file := cmp.Or(f.commandConfig, f.properties)
 	if file == "" {
-		return nil, nil //nolint:nilnil // see above
+		return nil, nil // see above
 	}
 	s, err := clientprops.Read(file, environ)
 	if err != nil || s.Protocol == config.Plaintext {

@@ -100,7 +100,7 @@ func securedBroker(t *testing.T) (*simbroker.Broker, securetest.Files) {
 	for _, name := range []string{"PLAINTEXT", "SASL_SSL"} {
 		_, port, _ := net.SplitHostPort(b.Addr(name))
 		n, _ := strconv.Atoi(port)
-		live.Endpoints = append(live.Endpoints, kmsg.UpdateMetadataRequestLiveBrokerEndpoint{ListenerName: name, Host: "127.0.0.1", Port: int32(n)}) //nolint:gosec // a port
+		live.Endpoints = append(live.Endpoints, kmsg.UpdateMetadataRequestLiveBrokerEndpoint{ListenerName: name, Host: "127.0.0.1", Port: int32(n)})
 	}
 	update.LiveBrokers = append(update.LiveBrokers, live)
 	ps := kmsg.NewUpdateMetadataRequestTopicPartition()

@@ -78,8 +78,8 @@ type pageSite struct {
 
 func newPageSite(t *testing.T) *pageSite {
 	s := &pageSite{T: t, dir: t.TempDir()}
-	s.must(os.WriteFile(filepath.Join(s.dir, "controller"), fmt.Appendf(nil, "#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t)), 0o700)) //nolint:gosec // to be run
-	s.must(os.Chmod(filepath.Join(s.dir, "controller"), 0o700))                                                                                  //nolint:gosec // the umask is another one while a Baton of this process opens its socket
+	s.must(os.WriteFile(filepath.Join(s.dir, "controller"), fmt.Appendf(nil, "#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t)), 0o700))
+	s.must(os.Chmod(filepath.Join(s.dir, "controller"), 0o700))
 	zk := s.zooKeeper()
 	for id := int32(1); id <= 3; id++ {
 		b := simbroker.New(simbroker.Options{ID: id, LagTime: 4 * time.Second, FetchWait: 200 * time.Millisecond, FetchBackoff: 200 * time.Millisecond,
@@ -126,7 +126,7 @@ func (s *pageSite) baton(n int, adminListener string) {
 }
 
 func (s *pageSite) shell(ctx context.Context, script string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", script) //nolint:gosec // the page's commands
+	cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", script)
 	cmd.Dir = s.dir
 	cmd.Env = append(os.Environ(), "PATH="+s.dir+":"+os.Getenv("PATH"), "NO_COLOR=1")
 	return cmd
@@ -206,7 +206,7 @@ func (s *pageSite) create(name string, partitions ...[]int32) {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
 	for i, replicas := range partitions {
-		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas}) //nolint:gosec // a few
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics, req.TimeoutMillis = append(req.Topics, topic), 30_000

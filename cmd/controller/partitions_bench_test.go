@@ -52,7 +52,7 @@ func BenchmarkPartitions100000(b *testing.B) {
 	write(0, "/brokers", "", "/brokers/ids", "", "/brokers/topics", "", "/config", "", "/config/topics", "", "/cluster", "", "/cluster/id", `{"version":"1","id":"abc"}`)
 	for id := 1; id <= 3; id++ {
 		write(zk.FlagEphemeral, fmt.Sprint("/brokers/ids/", id), fmt.Sprintf(`{"version":4,"host":"127.0.0.1","port":%[1]d,"jmx_port":-1,"timestamp":"1","endpoints":["PLAINTEXT://127.0.0.1:%[1]d"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`,
-			silent.Addr().(*net.TCPAddr).Port)) //nolint:forcetypeassert // a TCP listener
+			silent.Addr().(*net.TCPAddr).Port))
 	}
 	for t := range topics {
 		path, assignment, states := fmt.Sprintf("/brokers/topics/topic-%04d", t), "", []string(nil)

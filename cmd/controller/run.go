@@ -157,7 +157,7 @@ func newJournal(cfg *config.Config, log *zap.Logger, set *metrics.Set) *journal.
 	if cfg.JournalDir == "" {
 		return nil
 	}
-	return journal.New(journal.Options{Dir: cfg.JournalDir, MaxBytes: int64(cfg.JournalMaxBytes), Baton: int32(cfg.NodeID), //nolint:gosec // an id of 31 bits
+	return journal.New(journal.Options{Dir: cfg.JournalDir, MaxBytes: int64(cfg.JournalMaxBytes), Baton: int32(cfg.NodeID),
 		Log: log.Named("journal"), Metrics: set.Journal()})
 }
 

@@ -221,7 +221,7 @@ type securedListener struct{ addr, settings string }
 
 func newSecuredListener(t *testing.T, dir string) securedListener {
 	t.Helper()
-	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), 1+rand.IntN(250), 1+rand.IntN(250)) //nolint:gosec // an address on which no other test listens
+	host := fmt.Sprintf("127.%d.%d.%d", 1+rand.IntN(250), 1+rand.IntN(250), 1+rand.IntN(250))
 	l, err := net.Listen("tcp", host+":0")
 	if err != nil {
 		t.Fatal(err)
@@ -252,7 +252,7 @@ func newSecuredListener(t *testing.T, dir string) securedListener {
 func (l securedListener) logIn(t *testing.T, password string, want bool) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(l.addr), kgo.SASL(plain.Auth{User: "alice", Pass: password}.AsMechanism()), kgo.RequestRetries(0),
-		kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true})) //nolint:gosec // this is about logins
+		kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ func TestShare(t *testing.T) {
 	create := func(path ...string) string {
 		t.Helper()
 		file := filepath.Join(append([]string{dir}, path...)...)
-		must(os.MkdirAll(filepath.Dir(file), 0o755)) //nolint:gosec // everybody may read them
+		must(os.MkdirAll(filepath.Dir(file), 0o755))
 		return file
 	}
 	// Only `baton` has man pages. Completion also works for the other name.

@@ -66,7 +66,7 @@ func terminal() (keyboard, stdin *os.File, err error) {
 	if keyboard, err = os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
 		return nil, nil, err
 	}
-	fd := int(keyboard.Fd()) //nolint:gosec // a small number
+	fd := int(keyboard.Fd())
 	err = unix.IoctlSetPointerInt(fd, unix.TIOCSPTLCK, 0)
 	number, numbered := unix.IoctlGetInt(fd, unix.TIOCGPTN)
 	if err = errors.Join(err, numbered); err == nil {

@@ -29,7 +29,7 @@ func main() {
 	flag.Parse()
 	if err := run(ctx, *version, o, *script, dev.NewScreen(os.Stdout, *color), os.Stdin); err != nil {
 		fmt.Fprintln(os.Stderr, "demo:", err)
-		os.Exit(1) //nolint:gocritic // everything has been closed by run
+		os.Exit(1) // everything has been closed by run
 	}
 }
 

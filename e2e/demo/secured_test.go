@@ -33,7 +33,7 @@ func TestToolsOnSecuredDemo(t *testing.T) {
 		t.Fatal(err)
 	}
 	run := func(line string) (string, error) {
-		cmd := exec.CommandContext(ctx, "sh", "-c", line) //nolint:gosec // a command for readers
+		cmd := exec.CommandContext(ctx, "sh", "-c", line)
 		cmd.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"))
 		out, err := cmd.CombinedOutput()
 		t.Logf("%s\n%s%v", line, out, err)

@@ -182,7 +182,7 @@ func (w *world) replaceLog(broker int, topic, by string) {
 	w.Helper()
 	own, _ := w.log(broker, topic)
 	other, _ := w.log(broker, by)
-	raw, err := os.ReadFile(other) //nolint:gosec // a broker's log in the test's folder
+	raw, err := os.ReadFile(other)
 	w.must(err)
 	dir := filepath.Dir(own)
 	w.must(os.RemoveAll(dir))
@@ -236,7 +236,7 @@ func TestFollowerReturnsEmptyUnnoticed(t *testing.T) {
 			w.must(standby.WaitReady(w.ctx))
 		}
 		follower, third := leader%3+1, (leader+1)%3+1
-		topics := w.bothMinISRs("follower", int32(leader), int32(follower), int32(third)) //nolint:gosec // small
+		topics := w.bothMinISRs("follower", int32(leader), int32(follower), int32(third))
 		w.write(100, topics...)
 		w.must(w.cluster.Broker(leader).Kill())
 		if w.baton != nil {

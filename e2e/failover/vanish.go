@@ -31,7 +31,7 @@ func enterNamespace(ctx context.Context) error {
 	if _, err := batonproc.Build(ctx); err != nil {
 		return err
 	}
-	err = syscall.Exec(unshare, append([]string{"unshare", "--net"}, os.Args...), append(os.Environ(), inNamespace+"=1")) //nolint:gosec // this command
+	err = syscall.Exec(unshare, append([]string{"unshare", "--net"}, os.Args...), append(os.Environ(), inNamespace+"=1"))
 	return fmt.Errorf("run %s: %w", unshare, err)
 }
 

@@ -25,7 +25,7 @@ var javaVersion = sync.OnceValues(func() ([]byte, error) { return exec.Command("
 // that the name depends on each jar's size and time.
 func archivePath(classpath string) (string, error) {
 	if path, ok := archives.Load(classpath); ok {
-		return path.(string), nil //nolint:forcetypeassert // ours
+		return path.(string), nil
 	}
 	cache, err := CacheDir()
 	if err != nil {

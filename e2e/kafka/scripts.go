@@ -50,7 +50,7 @@ func Scripts(ctx context.Context, dir, version string) error {
 			}
 		}
 		text := "#!/bin/sh\nexec " + strings.Join(javaCommand(javaFlags(s.heapMB, s.of.classpath), log4j[s.level], s.of.classpath, class), " ") + " \"$@\"\n"
-		if err := os.WriteFile(filepath.Join(dir, s.name+".sh"), []byte(text), 0o755); err != nil { //nolint:gosec // it is to be run
+		if err := os.WriteFile(filepath.Join(dir, s.name+".sh"), []byte(text), 0o755); err != nil {
 			return fmt.Errorf("script: %w", err)
 		}
 	}

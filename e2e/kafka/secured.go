@@ -137,7 +137,7 @@ func jaasFile(dir, name, context, options string) (string, error) {
 func loginFlags(dir string) ([]string, error) {
 	file, err := jaasFile(dir, "server.jaas", "Server", fmt.Sprintf("user_%s=%q", ZooKeeperUser, ZooKeeperPassword))
 	user, _, _ := strings.Cut(superUser, ":")
-	digest := sha1.Sum([]byte(superUser)) //nolint:gosec // ZooKeeper's scheme
+	digest := sha1.Sum([]byte(superUser))
 	return []string{
 		"-D" + jaasProperty + "=" + file,
 		"-Dzookeeper.authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider",

@@ -74,7 +74,7 @@ func main() {
 	flag.Parse()
 	if err := o.run(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "kafkatests:", err)
-		os.Exit(1) //nolint:gocritic // everything has been closed by run
+		os.Exit(1) // everything has been closed by run
 	}
 }
 

@@ -163,7 +163,7 @@ func (b *browser) screenshot(file string) {
 	draw.Draw(small, area, picture, area.Min, draw.Src)
 	var out bytes.Buffer
 	must(b.TB, (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&out, small))
-	must(b.TB, os.WriteFile(file, out.Bytes(), 0o644)) //nolint:gosec // a picture for the documentation
+	must(b.TB, os.WriteFile(file, out.Bytes(), 0o644))
 }
 
 func must(t testing.TB, err error) {

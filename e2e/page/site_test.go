@@ -42,7 +42,7 @@ func newSite(t testing.TB, brokers int, session time.Duration, prepare ...func(*
 	server, addr, err := kafka.EmbeddedZooKeeper(t, zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: session})
 	must(t, err)
 	s := &site{TB: t, server: server, zk: simbroker.ZooKeeper{Servers: []string{addr.String()}, SessionTimeout: session}}
-	for id := range int32(brokers) { //nolint:gosec // a few
+	for id := range int32(brokers) {
 		rack := string(rune('a' + id%3))
 		b := simbroker.New(simbroker.Options{ID: id + 1, Rack: rack, LagTime: 4 * session, FetchWait: session / 40, FetchBackoff: 200 * time.Millisecond, ZooKeeper: s.zk})
 		must(t, b.Start(t.Context()))
@@ -68,7 +68,7 @@ func (s *site) baton(id int, name, role, mode string) {
 	set, err := metrics.New(reg, nil, metrics.Build{})
 	must(s.TB, err)
 	n := node.New(cfg, node.Options{Log: zap.NewNop(), Metrics: set, Level: zap.NewAtomicLevel(),
-		Journal: journal.New(journal.Options{Dir: s.TempDir(), MaxBytes: 10 << 20, Baton: int32(id), Log: zap.NewNop(), Metrics: set.Journal()})}) //nolint:gosec // a constant
+		Journal: journal.New(journal.Options{Dir: s.TempDir(), MaxBytes: 10 << 20, Baton: int32(id), Log: zap.NewNop(), Metrics: set.Journal()})})
 	srv := admin.NewServer(n, admin.Options{Listener: "127.0.0.1:0", Gatherer: reg})
 	must(s.TB, srv.Listen())
 	n.ServedAt(srv.Addr())
@@ -123,7 +123,7 @@ func (s *site) create(name, minISR string, partitions ...[]int32) {
 		if err != nil {
 			return err
 		}
-		if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != nil && err != kerr.TopicAlreadyExists { //nolint:errorlint // returned as it is
+		if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != nil && err != kerr.TopicAlreadyExists { // returned as it is
 			return err
 		}
 		return nil

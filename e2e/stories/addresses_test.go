@@ -81,6 +81,6 @@ func (h hosts) wrap(t *testing.T, binary string) string {
 exec unshare --map-root-user --mount sh -c '
 mount --bind %[1]s/hosts /etc/hosts && mount --bind %[1]s/nsswitch.conf /etc/nsswitch.conf && exec %[2]s "$@"' sh "$@"
 `, h.dir, binary)
-	must(t, os.WriteFile(path, []byte(script), 0o755)) //nolint:gosec // it is run
+	must(t, os.WriteFile(path, []byte(script), 0o755))
 	return path
 }

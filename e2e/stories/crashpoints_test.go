@@ -199,7 +199,7 @@ var (
 func (s *story) operation(c crash) operation {
 	s.Helper()
 	// Of one length, so that no name is a part of another.
-	name := fmt.Sprintf("work-%08x", uint32(time.Now().UnixNano())) //nolint:gosec // any number
+	name := fmt.Sprintf("work-%08x", uint32(time.Now().UnixNano()))
 	s.must(s.cluster.CreateTopicOn(s.ctx, name, placed...))
 	s.agree(name)
 	return operation{c, name}

@@ -112,7 +112,7 @@ func (e *electionScript) asks(kind int8, named ...any) {
 		req := kmsg.NewPtrElectLeadersRequest()
 		req.Version, req.ElectionType, req.TimeoutMillis = v, kind, 20_000
 		for i := 0; i < len(named); i += 2 {
-			name, n := e.topic(named[i].(string)), int32(named[i+1].(int)) //nolint:forcetypeassert // ours
+			name, n := e.topic(named[i].(string)), int32(named[i+1].(int))
 			req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: name, Partitions: []int32{n}})
 		}
 		answer := ask[*kmsg.ElectLeadersResponse](e.story, e.controller(), req)

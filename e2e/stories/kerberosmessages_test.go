@@ -186,7 +186,7 @@ func (s *story) firstMessage(user *krbclient.Client, l gssapiLogin) (token []byt
 	if token = gssapiToken([]byte("\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01\x00"), request); l.first != nil {
 		token = l.first(token, request)
 	}
-	return token, wrapKey, uint64(auth.SeqNumber) //nolint:gosec // not negative
+	return token, wrapKey, uint64(auth.SeqNumber)
 }
 
 // beginGSSAPI opens a connection, and returns the function that sends a message of the mechanism.

@@ -85,7 +85,7 @@ func (s *story) restarts() string {
 	s.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	s.must(err)
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { //nolint:gosec // for one local client
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var id int
 		if _, err := fmt.Sscanf(r.URL.Path, "/kafka%d", &id); err != nil || id < 1 || id > len(s.cluster.Brokers) {
 			http.Error(w, "unknown host "+r.URL.Path, http.StatusNotFound)

@@ -34,7 +34,7 @@ func (s *story) binary() string {
 // command puts a script into the PATH.
 func (sh shell) command(name, script string) {
 	sh.Helper()
-	sh.must(os.WriteFile(filepath.Join(sh.bin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700)) //nolint:gosec // to be run
+	sh.must(os.WriteFile(filepath.Join(sh.bin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700))
 }
 
 // java puts one of the newest Kafka's tools into the PATH, by its main class and first arguments.
@@ -48,7 +48,7 @@ func (sh shell) java(name, main string) {
 // run runs commands, none of which may fail, and returns their output.
 func (sh shell) run(commands string, environ ...string) string {
 	sh.Helper()
-	cmd := exec.CommandContext(sh.ctx, "bash", "-euo", "pipefail", "-c", commands) //nolint:gosec // a page's commands
+	cmd := exec.CommandContext(sh.ctx, "bash", "-euo", "pipefail", "-c", commands)
 	cmd.Dir, cmd.Env = sh.dir, append(append(os.Environ(), "PATH="+sh.bin+":"+os.Getenv("PATH")), environ...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 10 * time.Second

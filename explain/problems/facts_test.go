@@ -82,7 +82,7 @@ func TestFewerPartitionsWithRareStates(t *testing.T) {
 	for seed := range uint64(150) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		d := disturb(r, random(r))
-		ids := []int32{int32(1 + r.IntN(5))} //nolint:gosec // small
+		ids := []int32{int32(1 + r.IntN(5))}
 		all, err := whatif.Fail(d, ids, whatif.Options{})
 		some, err2 := WhatIf(d, ids, whatif.Options{})
 		same(t, seed, all, some, err, err2)

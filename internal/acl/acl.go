@@ -106,7 +106,7 @@ func nameOf(names []string, code int8) string {
 // codeOf compares names in any case, as Kafka does. It returns 0, Unknown, for other names.
 func codeOf(names []string, name string) int8 {
 	if code := slices.Index(names, name); code >= 0 {
-		return int8(code) //nolint:gosec // few
+		return int8(code)
 	}
 	name = strings.ToUpper(name)
 	for code, n := range names {

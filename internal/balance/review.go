@@ -143,7 +143,7 @@ func (m *model) stepTo(p *part, t *Target) (*step, error) {
 		s.after = append(s.after, r)
 	}
 	if slices.Equal(t.Replicas, p.info.Replicas) {
-		return nil, nil //nolint:nilnil // as documented
+		return nil, nil // as documented
 	}
 	if p.stays == free || p.stays == noSize {
 		p.stays = cmp.Or(m.whyStepWaits(p, t.Replicas), p.stays)

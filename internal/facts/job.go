@@ -99,7 +99,7 @@ func (s *Source) readJob(ctx context.Context) (*job.Job, error) {
 	}
 	r, ok := s.ZooKeeper.(jobReader)
 	if !ok {
-		return nil, nil //nolint:nilnil // there is no job
+		return nil, nil // there is no job
 	}
 	head, err := r.ReadJobHead(ctx)
 	if head == nil {

@@ -77,7 +77,7 @@ func percent(live uint64) int {
 	if live >= heapBudget*100/(100+minPercent) {
 		return minPercent
 	}
-	return int((heapBudget - live) * 100 / live) //nolint:gosec // between minPercent and maxPercent
+	return int((heapBudget - live) * 100 / live)
 }
 
 // live returns the size of the heap that was in use at the last collection, in bytes.

@@ -18,7 +18,7 @@ func TestPercent(t *testing.T) {
 	last := maxPercent
 	for live := uint64(0); live < 2*heapBudget; live += mb {
 		got := percent(live)
-		if heap := live + live*uint64(got)/100; got > last || got < minPercent || heap > max(heapBudget, live+live*minPercent/100) { //nolint:gosec // at least 50
+		if heap := live + live*uint64(got)/100; got > last || got < minPercent || heap > max(heapBudget, live+live*minPercent/100) {
 			t.Fatalf("%d MB live: %d%%, after %d%%; a heap of %d MB", live/mb, got, last, heap/mb)
 		}
 		last = got
@@ -28,7 +28,7 @@ func TestPercent(t *testing.T) {
 func gogc() int {
 	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 	metrics.Read(s)
-	return int(s[0].Value.Uint64()) //nolint:gosec // a percentage
+	return int(s[0].Value.Uint64())
 }
 
 func unset(string) (string, bool) { return "", false }

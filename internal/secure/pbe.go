@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"crypto"
 	"crypto/cipher"
-	"crypto/des"  //nolint:gosec // the format's cipher
-	"crypto/sha1" //nolint:gosec // the format's hash
+	"crypto/des"
+	"crypto/sha1"
 	"crypto/x509/pkix"
 	"encoding/asn1"
 	"errors"
@@ -70,9 +70,9 @@ func deriveKey(purpose byte, size int, password string, salt []byte, iterations 
 	diversifier := repeated([]byte{purpose}, block)
 	var out []byte
 	for one := big.NewInt(1); len(out) < size; {
-		sum := sha1.Sum(append(append([]byte(nil), diversifier...), input...)) //nolint:gosec // the format's hash
+		sum := sha1.Sum(append(append([]byte(nil), diversifier...), input...))
 		for range iterations - 1 {
-			sum = sha1.Sum(sum[:]) //nolint:gosec // the format's hash
+			sum = sha1.Sum(sum[:])
 		}
 		out = append(out, sum[:]...)
 		added := new(big.Int).SetBytes(repeated(sum[:], block)[:block])

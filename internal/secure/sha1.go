@@ -5,7 +5,7 @@ import (
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/rsa"
-	"crypto/sha1" //nolint:gosec // see signedWithSHA1
+	"crypto/sha1"
 	"crypto/x509"
 	"time"
 )
@@ -53,7 +53,7 @@ func hasSigned(issuer, c *x509.Certificate) bool {
 	if !hasSHA1(c) {
 		return issuer.CheckSignature(c.SignatureAlgorithm, c.RawTBSCertificate, c.Signature) == nil
 	}
-	digest := sha1.Sum(c.RawTBSCertificate) //nolint:gosec // see signedWithSHA1
+	digest := sha1.Sum(c.RawTBSCertificate)
 	switch key := issuer.PublicKey.(type) {
 	case *rsa.PublicKey:
 		return c.SignatureAlgorithm == x509.SHA1WithRSA && rsa.VerifyPKCS1v15(key, crypto.SHA1, digest[:], c.Signature) == nil

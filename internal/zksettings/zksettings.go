@@ -33,7 +33,7 @@ func TLS(c *config.Config, stores *secure.Listeners) func(host string) *tls.Conf
 	return func(host string) *tls.Config {
 		settings, err := stores.ClientConfig(Name, host)
 		if err != nil { // the stores cannot be read yet, so every server is refused with that reason
-			return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, //nolint:gosec // see above
+			return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true,
 				VerifyConnection: func(tls.ConnectionState) error { return err }}
 		}
 		return secure.ZooKeeperHosts(settings, host)

@@ -55,7 +55,7 @@ func briefDecisions(text []byte) (e Entry, ok bool) {
 	for c.skipTo(`{"partition":"`) {
 		d := Decision{Partition: c.quoted()}
 		c.expect(`,"write":`)
-		d.Write = uint64(c.number()) //nolint:gosec // a count
+		d.Write = uint64(c.number())
 		c.expect(`,"strategy":"`)
 		d.Strategy = c.quoted()
 		if bytes.HasPrefix(c.text, []byte(`,"new":true`)) {
@@ -107,7 +107,7 @@ func (c *cursor) number() int64 {
 
 // state reads the leader and the ISR.
 func (c *cursor) state() (s State) {
-	s.Leader = int32(c.number()) //nolint:gosec // written from an int32
+	s.Leader = int32(c.number())
 	c.expect(`,"leaderEpoch":`)
 	c.number()
 	c.expect(`,"isr":[`)
@@ -116,7 +116,7 @@ func (c *cursor) state() (s State) {
 		if len(c.ids) > first {
 			c.expect(",")
 		}
-		c.ids = append(c.ids, int32(c.number())) //nolint:gosec // written from an int32
+		c.ids = append(c.ids, int32(c.number()))
 	}
 	s.ISR = c.ids[first:len(c.ids):len(c.ids)]
 	return s

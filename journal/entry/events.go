@@ -243,7 +243,7 @@ func (g *grouper) decided(e *Entry) {
 		for _, r := range refs[index] {
 			r.write, r.index = write, len(r.event.decided)
 			r.event.decided = append(r.event.decided, partitionChange{partition: maphash.String(nameSeed, name), change: r.change,
-				unclean: r.unclean, ms: int32(e.At.Sub(r.event.Time).Milliseconds())}) //nolint:gosec // at most eventLength
+				unclean: r.unclean, ms: int32(e.At.Sub(r.event.Time).Milliseconds())})
 			r.event.rows++
 			if r.change == created {
 				r.event.created(name)

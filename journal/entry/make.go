@@ -66,7 +66,7 @@ func OfDecisions(epoch int32, ds []*planner.Decision) []Entry {
 func replicasKey(key []byte, all []partition.Considered) []byte {
 	key = append(key, byte(len(all)), byte(len(all)>>8))
 	for _, c := range all {
-		key = append(binary.LittleEndian.AppendUint32(key, uint32(c.ID)), boolByte(c.InISR), byte(c.Standing), byte(c.Verdict)) //nolint:gosec // bytes of it
+		key = append(binary.LittleEndian.AppendUint32(key, uint32(c.ID)), boolByte(c.InISR), byte(c.Standing), byte(c.Verdict))
 	}
 	return key
 }
@@ -75,12 +75,12 @@ func replicasKey(key []byte, all []partition.Considered) []byte {
 func decisionKey(key []byte, d *planner.Decision) []byte {
 	key = append(key, boolByte(d.New))
 	for _, s := range [...]*partition.State{&d.From, &d.To} {
-		key = binary.LittleEndian.AppendUint32(key, uint32(s.Leader))         //nolint:gosec // bytes of it
-		key = binary.LittleEndian.AppendUint32(key, uint32(s.LeaderEpoch))    //nolint:gosec // bytes of it
-		key = binary.LittleEndian.AppendUint32(key, uint32(s.PartitionEpoch)) //nolint:gosec // bytes of it
+		key = binary.LittleEndian.AppendUint32(key, uint32(s.Leader))
+		key = binary.LittleEndian.AppendUint32(key, uint32(s.LeaderEpoch))
+		key = binary.LittleEndian.AppendUint32(key, uint32(s.PartitionEpoch))
 		key = append(key, boolByte(s.Recovery == isr.Recovering), byte(len(s.ISR)), byte(len(s.ISR)>>8))
 		for _, id := range s.ISR {
-			key = binary.LittleEndian.AppendUint32(key, uint32(id)) //nolint:gosec // bytes of it
+			key = binary.LittleEndian.AppendUint32(key, uint32(id))
 		}
 	}
 	return append(append(append(key, d.Strategy...), 0), d.Unclean...)

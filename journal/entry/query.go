@@ -64,7 +64,7 @@ func (s *Selector) Select(e Entry) (_ Entry, ok bool) {
 	if s.f.Topic == "" {
 		return e, true
 	}
-	key := [2]uint64{uint64(uint32(e.Epoch)), e.ID} //nolint:gosec // a key
+	key := [2]uint64{uint64(uint32(e.Epoch)), e.ID}
 	switch e.Kind {
 	case Decided:
 		e.Decisions = filtered(e.Decisions, func(d Decision) bool { return s.matches(d.Partition) })

@@ -133,7 +133,7 @@ func ServerFor(shape Shape) *server.Server {
 			if shape == Denied {
 				return acl.New(acl.Settings{}), nil
 			}
-			return nil, nil //nolint:nilnil // there is no authorizer
+			return nil, nil // there is no authorizer
 		},
 		ID: BatonID, ClusterID: func() string { return id },
 		Features:     func() bool { return shape != Errors },

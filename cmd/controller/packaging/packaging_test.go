@@ -67,7 +67,7 @@ func TestRestart(t *testing.T) {
 	if os.Getenv("BATON_PANIC") != "" {
 		panic("as the parent process wants")
 	}
-	c := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRestart$") //nolint:gosec // this test
+	c := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRestart$")
 	c.Env = append(os.Environ(), "BATON_PANIC=1")
 	var exit *exec.ExitError
 	if out, err := c.CombinedOutput(); !errors.As(err, &exit) || !exit.Exited() {
@@ -105,14 +105,14 @@ func TestDebian(t *testing.T) {
 	}
 	run := func(args ...string) string {
 		t.Helper()
-		out, err := exec.CommandContext(t.Context(), "chroot", append([]string{root}, args...)...).CombinedOutput() //nolint:gosec // constants
+		out, err := exec.CommandContext(t.Context(), "chroot", append([]string{root}, args...)...).CombinedOutput()
 		if err != nil {
 			t.Fatalf("%q: %v\n%s", args, err, out)
 		}
 		t.Logf("%q\n%s", args, out)
 		return string(out)
 	}
-	text, err := os.ReadFile(deb) //nolint:gosec // the package
+	text, err := os.ReadFile(deb)
 	must(t, err)
 	write(t, filepath.Join(root, "tmp", "baton.deb"), string(text))
 	run("dpkg", "--install", "/tmp/baton.deb")
@@ -121,7 +121,7 @@ func TestDebian(t *testing.T) {
 	contains(t, run("id", "baton"), "(baton)")
 
 	zk := cluster(t)
-	must(t, os.MkdirAll(filepath.Join(root, "etc", "kafka"), 0o755)) //nolint:gosec // as on a broker's host
+	must(t, os.MkdirAll(filepath.Join(root, "etc", "kafka"), 0o755))
 	write(t, filepath.Join(root, "etc", "kafka", "server.properties"), "broker.id=1\nzookeeper.connect="+zk+"\nlisteners=PLAINTEXT://127.0.0.1:9092\n")
 	own := filepath.Join(root, "etc", "baton", "baton.properties")
 	write(t, own, strings.Replace(read(t, own), "#listeners=PLAINTEXT://10.0.0.5:9290", "listeners=PLAINTEXT://127.0.0.1:0", 1))
@@ -150,12 +150,12 @@ func TestDebian(t *testing.T) {
 func upgradeRunning(t *testing.T, root string, run func(...string) string) {
 	t.Helper()
 	booted, bin := filepath.Join(root, "run", "systemd", "system"), filepath.Join(root, "fake")
-	must(t, os.MkdirAll(booted, 0o755)) //nolint:gosec // as systemd does
-	must(t, os.MkdirAll(bin, 0o755))    //nolint:gosec // a directory of commands
-	defer os.RemoveAll(booted)          //nolint:errcheck // the root is temporary
+	must(t, os.MkdirAll(booted, 0o755))
+	must(t, os.MkdirAll(bin, 0o755))
+	defer os.RemoveAll(booted) //nolint:errcheck // the root is temporary
 	command := func(name, script string) {
 		path := write(t, filepath.Join(bin, name), "#!/bin/sh\necho \"$(basename $0) $*\" >> /tmp/calls\n"+script+"\n")
-		must(t, os.Chmod(path, 0o755)) //nolint:gosec // a command
+		must(t, os.Chmod(path, 0o755))
 	}
 	command("systemctl", "")
 	for _, c := range []struct{ name, baton, want string }{
@@ -196,9 +196,9 @@ func TestServeCluster(t *testing.T) {
 	for key, value := range files.Settings() {
 		text += "listener.name.admin." + key + "=" + strings.Replace(value, dir, "/etc/kafka", 1) + "\n"
 	}
-	must(t, os.WriteFile(filepath.Join(dir, "server.properties"), []byte(text), 0o644)) //nolint:gosec // Baton's user reads it
+	must(t, os.WriteFile(filepath.Join(dir, "server.properties"), []byte(text), 0o644))
 	for _, name := range []string{files.KeyStore, files.TrustStore} {
-		must(t, os.Chmod(name, 0o644)) //nolint:gosec // the same
+		must(t, os.Chmod(name, 0o644))
 	}
 	<-t.Context().Done()
 }
@@ -229,7 +229,7 @@ func clusterAt(t *testing.T, address string) string {
 
 func read(t *testing.T, path string) string {
 	t.Helper()
-	text, err := os.ReadFile(path) //nolint:gosec // of this test
+	text, err := os.ReadFile(path)
 	must(t, err)
 	return string(text)
 }

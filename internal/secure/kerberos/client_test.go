@@ -168,7 +168,7 @@ func silentKDC(t *testing.T) (addr string, connections *atomic.Int32) {
 				return
 			}
 			connections.Add(1)
-			defer nc.Close() //nolint:errcheck,gocritic // open until the test ends
+			defer nc.Close() //nolint:errcheck // open until the test ends
 		}
 	}()
 	return l.Addr().String(), connections

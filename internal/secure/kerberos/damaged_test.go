@@ -146,7 +146,7 @@ func damage(rng *rand.Rand, valid []byte) []byte {
 		case 0:
 			b[at] ^= 1 << rng.IntN(8)
 		case 1:
-			b[at] = byte(rng.UintN(256)) //nolint:gosec // a byte
+			b[at] = byte(rng.UintN(256))
 		case 2:
 			b[at] = "\x00\x01\x7f\x80\x84\xff{}[]=\n"[rng.IntN(12)]
 		case 3:
@@ -178,7 +178,7 @@ func TestDamaged(t *testing.T) {
 	total := 0
 	for i, r := range readers(t) {
 		must(t, r.read(r.valid))
-		rng, count, rejected, most := rand.New(rand.NewPCG(1, uint64(i))), 0, 0, uint64(0) //nolint:gosec // seeded
+		rng, count, rejected, most := rand.New(rand.NewPCG(1, uint64(i))), 0, 0, uint64(0)
 		for ; float64(count) < float64(*damagedInputs)/100*r.percent; count += batch {
 			metrics.Read(allocated)
 			before := allocated[0].Value.Uint64()
@@ -214,7 +214,7 @@ func TestShortCiphers(t *testing.T) {
 func FuzzReaders(f *testing.F) {
 	all := readers(f)
 	for i, r := range all {
-		f.Add(uint(i), r.valid) //nolint:gosec // an index
+		f.Add(uint(i), r.valid)
 	}
 	f.Fuzz(func(t *testing.T, i uint, input []byte) {
 		r := all[i%uint(len(all))]

@@ -127,7 +127,7 @@ func keyOf(kind int32, fill byte) types.EncryptionKey {
 type record []byte
 
 func (r record) number(size int, n int64) record {
-	return append(r, binary.BigEndian.AppendUint32(nil, uint32(n))[4-size:]...) //nolint:gosec // as in the file
+	return append(r, binary.BigEndian.AppendUint32(nil, uint32(n))[4-size:]...)
 }
 
 func (r record) counted(size int, b []byte) record {

@@ -181,7 +181,7 @@ func (r route) ask(ctx context.Context, request []byte) kdcAnswer {
 }
 
 func askStream(nc net.Conn, request []byte) ([]byte, error) {
-	if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(request))), request...)); err != nil { //nolint:gosec // far below 4 GiB
+	if _, err := nc.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(request))), request...)); err != nil {
 		return nil, err
 	}
 	var prefix [4]byte
@@ -213,7 +213,7 @@ func parseRefusal(answer []byte) (_ *messages.KRBError, err error) {
 	var e messages.KRBError
 	switch {
 	case len(answer) > 0 && (answer[0] == asReply || answer[0] == tgsReply):
-		return nil, nil //nolint:nilnil // see above
+		return nil, nil // see above
 	case e.Unmarshal(answer) != nil:
 		return nil, errors.New("the answer is not that of a KDC")
 	case e.ErrorCode == errorcode.KRB_ERR_RESPONSE_TOO_BIG, e.ErrorCode == errorcode.KDC_ERR_SVC_UNAVAILABLE:

@@ -29,7 +29,7 @@ func parseKeytab(data []byte) (keys keytab, _ error) {
 		return nil, errors.New("not a keytab: it does not begin with the bytes 05 02")
 	}
 	for len(file.rest) > 0 {
-		at, size := len(data)-len(file.rest), int64(int32(file.number(4))) //nolint:gosec // signed in the file
+		at, size := len(data)-len(file.rest), int64(int32(file.number(4)))
 		if size == 0 && !file.short {
 			break // the rest is reserved space
 		}
@@ -48,7 +48,7 @@ func parseKey(entry *fields) serviceKey {
 	k := serviceKey{name: entry.name(2)}
 	entry.bytes(8) // the type of the name, and when the entry was written
 	k.version = entry.number(1)
-	k.key = types.EncryptionKey{KeyType: int32(entry.number(2)), KeyValue: entry.counted(2)} //nolint:gosec // two bytes
+	k.key = types.EncryptionKey{KeyType: int32(entry.number(2)), KeyValue: entry.counted(2)}
 	if len(entry.rest) >= 4 {
 		if long := entry.number(4); long != 0 {
 			k.version = long

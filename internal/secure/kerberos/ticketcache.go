@@ -75,8 +75,8 @@ func cachedTicket(f *fields, version int64) (_ *ticket, encoded []byte) {
 	if version == 0x0503 {
 		f.number(2) // the type of the key is there twice
 	}
-	t.key = types.EncryptionKey{KeyType: int32(f.number(2)), KeyValue: f.counted(4)} //nolint:gosec // two bytes
-	issued := max(f.number(4), f.number(4))                                          // the time of the login, and the start if there is one
+	t.key = types.EncryptionKey{KeyType: int32(f.number(2)), KeyValue: f.counted(4)}
+	issued := max(f.number(4), f.number(4)) // the time of the login, and the start if there is one
 	t.end, t.renewable = time.Unix(f.number(4), 0), time.Unix(f.number(4), 0)
 	t.due = halfway(time.Unix(issued, 0), t.end)
 	f.bytes(5)    // flags

@@ -92,9 +92,9 @@ var (
 
 // wrap signs a payload (section 4.2.6.2).
 func (s sender) wrap(key types.EncryptionKey, sequence int64, payload []byte) ([]byte, error) {
-	header := binary.BigEndian.AppendUint64([]byte{5, 4, s.flags, 0xff, 0, 0, 0, 0}, uint64(uint32(sequence))) //nolint:gosec // 32 bits, which some clients send with a sign
+	header := binary.BigEndian.AppendUint64([]byte{5, 4, s.flags, 0xff, 0, 0, 0, 0}, uint64(uint32(sequence)))
 	sum, err := checksum(key, s.usage, slices.Concat(payload, header))
-	header[5] = byte(len(sum.Checksum)) //nolint:gosec // at most 24
+	header[5] = byte(len(sum.Checksum))
 	return slices.Concat(header, payload, sum.Checksum), err
 }
 

@@ -51,7 +51,7 @@ func sentKeyOf(client Name, key types.EncryptionKey) *sentKey {
 	sum := sha256.Sum256(append([]byte(client.String()), key.KeyValue...))
 	name := fmt.Sprintf("rejected-key-%x.json", sum[:4])
 	k, _ := sentKeys.LoadOrStore(name, &sentKey{name: name})
-	return k.(*sentKey) //nolint:forcetypeassert // see the line above
+	return k.(*sentKey)
 }
 
 // send calls login, which sends the key, unless the key has a pause. refusal explains a code of the KDC. dir is

@@ -29,7 +29,7 @@ func found(results []int, lasting time.Duration) connections {
 	}
 	c.register(now0.Add(-24*time.Hour), registered)
 	for i, r := range results {
-		l := c.brokers[int32(i+1)] //nolint:gosec // few
+		l := c.brokers[int32(i+1)]
 		l.tested(now0.Add(-23*time.Hour), Unclear, "")
 		signs := map[int]Sign{noAnswer: Silent, noLogin: Rejected, refuses: Unclear, noKDC: NoTicket}
 		for _, ago := range []time.Duration{lasting, 0} {
@@ -217,7 +217,7 @@ func TestTransferIsStable(t *testing.T) {
 					a, b := found(results[0], lasting), found(results[1], lasting)
 					for i, c := range []*connections{&a, &b} {
 						if doubts>>i&1 == 1 {
-							c.batons = []int32{int32(2 - i)} //nolint:gosec // 1 or 2
+							c.batons = []int32{int32(2 - i)}
 							[]*connections{&b, &a}[i].doubt = "its own address"
 						}
 						if doubts>>(i+2)&1 == 1 {

@@ -116,7 +116,7 @@ func (c *Commands) RecordUnanswered(name string, req admin.Request, begun time.T
 func (c *Commands) ActivePeer(remote bool) (*admin.Peer, error) {
 	st := c.Role.State()
 	if st.Active || !session.BatonIsActive(st.View) {
-		return nil, nil //nolint:nilnil // as documented
+		return nil, nil // as documented
 	}
 	why := st.NotActive(c.Env.ID())
 	m := session.Member(st.View, st.View.Controller.BrokerID)

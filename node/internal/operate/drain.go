@@ -42,9 +42,9 @@ func (c *Commands) Drain(ctx context.Context, d admin.Drain, req admin.Request) 
 	switch r, ok := answer.(planner.ChangeDrainedReply); {
 	case !ok:
 		return fmt.Errorf("unexpected reply type %T", answer)
-	case r.Err == kerr.BrokerNotAvailable: //nolint:errorlint // the planner returns these values
+	case r.Err == kerr.BrokerNotAvailable: // the planner returns these values
 		return admin.Usage("%s", r.Message)
-	case r.Err == kerr.NotController: //nolint:errorlint // likewise
+	case r.Err == kerr.NotController: // likewise
 		return admin.Unreachable("%s; the outcome is unknown, see `controller status`", r.Message)
 	case r.Err != nil:
 		return fmt.Errorf("%s", r.Message)

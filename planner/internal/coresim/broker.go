@@ -281,7 +281,7 @@ func (p *process) open(id partition.ID) {
 }
 
 // needsNewerEpoch reports whether the broker is one of 2.6 to 3.4.0, which reject a StopReplica with the leader epoch that they have.
-func (b *broker) needsNewerEpoch() bool { return (b.s.seed+uint64(b.id))%2 == 0 } //nolint:gosec // small
+func (b *broker) needsNewerEpoch() bool { return (b.s.seed+uint64(b.id))%2 == 0 }
 
 func (p *process) stopReplica(r planner.Request) []planner.PartitionCode {
 	var out []planner.PartitionCode

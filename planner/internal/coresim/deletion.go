@@ -59,14 +59,14 @@ func (z *zookeeper) deleteSlice(r planner.Result, b planner.DeleteTopic) planner
 	z.tick()
 	z.s.checkRemoved(b.Name, t)
 	for i := range t.parts {
-		if id := (partition.ID{Topic: b.Name, Number: int32(i)}); z.states[id] != nil { //nolint:gosec // few
+		if id := (partition.ID{Topic: b.Name, Number: int32(i)}); z.states[id] != nil {
 			z.bury(id)
 			r.More = true
 			return r
 		}
 	}
 	for i := range t.parts {
-		id := partition.ID{Topic: b.Name, Number: int32(i)} //nolint:gosec // few
+		id := partition.ID{Topic: b.Name, Number: int32(i)}
 		delete(z.s.acked, id)
 		delete(z.s.excuses.unclean, id)
 		delete(z.s.ends, id)
@@ -120,7 +120,7 @@ func (s *sim) marker() {
 // it alive or not.
 func (s *sim) checkRemoved(name string, t *topicNode) {
 	for i, l := range t.parts {
-		id := partition.ID{Topic: name, Number: int32(i)} //nolint:gosec // few
+		id := partition.ID{Topic: name, Number: int32(i)}
 		for _, r := range l.Replicas {
 			if r < firstBaton && s.broker(r).logs[id] != nil && !s.leavesLog(r, id) {
 				s.failf("the znodes of %v go and broker %d still has its log", id, r)
@@ -145,7 +145,7 @@ func (s *sim) grow() {
 	if !b.up || n > 4 {
 		return
 	}
-	body := planner.CreatePartitions{Topics: []planner.CreatePartitionsTopic{{Name: name, Count: int32(n + 1)}}, Timeout: s.r.between(0, 3000)} //nolint:gosec // few
+	body := planner.CreatePartitions{Topics: []planner.CreatePartitionsTopic{{Name: name, Count: int32(n + 1)}}, Timeout: s.r.between(0, 3000)}
 	s.callBaton(b, body, func(r planner.ReplyBody) {
 		if a, ok := r.(planner.CreatePartitionsReply); ok && a.Topics[0].Err == nil {
 			s.mark("grown")
@@ -160,7 +160,7 @@ func (s *sim) addPartition() {
 	if len(t.parts) > 4 {
 		return
 	}
-	s.asked(partition.ID{Topic: name, Number: int32(len(t.parts))}, t.parts[0].TargetReplicas()) //nolint:gosec // few
+	s.asked(partition.ID{Topic: name, Number: int32(len(t.parts))}, t.parts[0].TargetReplicas())
 	t.parts = append(t.parts, partition.Assignment{Replicas: slices.Clone(t.parts[0].TargetReplicas())})
 	t.version++
 	t.mzxid = s.zk.tick()

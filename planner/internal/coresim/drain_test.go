@@ -13,7 +13,7 @@ func TestDrains(t *testing.T) {
 	marks := map[string]int{}
 	total := min(seeds(t, 200), 2000)
 	for n := 1; n <= total; n++ {
-		r := run(uint64(n), Bugs{}, false, kinds) //nolint:gosec // positive
+		r := run(uint64(n), Bugs{}, false, kinds)
 		if r.Fail != "" {
 			t.Errorf("seed %d: %s", n, r.Fail)
 		}

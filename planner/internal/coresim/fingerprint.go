@@ -77,8 +77,8 @@ const (
 )
 
 func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
-	f.number(uint64(now))   //nolint:gosec // only hashed
-	f.number(uint64(baton)) //nolint:gosec // only hashed
+	f.number(uint64(now))
+	f.number(uint64(baton))
 	for _, w := range p.Writes {
 		f.number(partWrite)
 		f.number(writeKind(w.Body))
@@ -100,7 +100,7 @@ func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
 	for _, m := range p.Measures {
 		f.number(partMeasure)
 		f.value(reflect.ValueOf(m.Asks), true)
-		f.number(uint64(m.Within)) //nolint:gosec // only hashed
+		f.number(uint64(m.Within))
 	}
 	for _, q := range p.LogDirs {
 		f.number(partLogDirs)
@@ -113,7 +113,7 @@ func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
 	}
 	f.number(partFlags)
 	f.value(reflect.ValueOf([]bool{p.Resign != "", p.Reclaim, p.Again, p.RereadBrokers}), false)
-	f.number(uint64(p.Above)) //nolint:gosec // only hashed
+	f.number(uint64(p.Above))
 }
 
 // report hashes what a step has reported. After a tick it also hashes what the machine answers to questions, which takes too long for each step.
@@ -133,8 +133,8 @@ func (f *fingerprint) report(m *planner.Machine, ev planner.Event, p planner.Pla
 
 // request hashes a control request without the fields that its kind does not have.
 func (f *fingerprint) request(r planner.Request) {
-	f.number(uint64(r.Kind))                                                                                                         //nolint:gosec // only hashed
-	for _, n := range []uint64{uint64(r.Broker), uint64(r.BrokerEpoch), r.Conn, uint64(r.ControllerID), uint64(r.ControllerEpoch)} { //nolint:gosec // only hashed
+	f.number(uint64(r.Kind))
+	for _, n := range []uint64{uint64(r.Broker), uint64(r.BrokerEpoch), r.Conn, uint64(r.ControllerID), uint64(r.ControllerEpoch)} {
 		f.number(n)
 	}
 	for _, t := range r.Topics {
@@ -210,12 +210,12 @@ func (f *fingerprint) value(v reflect.Value, texts bool) {
 	switch x := v.Interface().(type) {
 	case *kerr.Error:
 		if x != nil {
-			f.number(uint64(x.Code)) //nolint:gosec // only hashed
+			f.number(uint64(x.Code))
 		}
 		return
 	case partition.ID:
 		f.text(x.Topic)
-		f.number(uint64(x.Number)) //nolint:gosec // only hashed
+		f.number(uint64(x.Number))
 		return
 	}
 	switch v.Kind() {
@@ -226,7 +226,7 @@ func (f *fingerprint) value(v reflect.Value, texts bool) {
 			f.number(0)
 		}
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		f.number(uint64(v.Int())) //nolint:gosec // only hashed
+		f.number(uint64(v.Int()))
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 		f.number(v.Uint())
 	case reflect.String:
@@ -234,7 +234,7 @@ func (f *fingerprint) value(v reflect.Value, texts bool) {
 			f.text(v.String())
 		}
 	case reflect.Slice, reflect.Array:
-		f.number(uint64(v.Len())) //nolint:gosec // only hashed
+		f.number(uint64(v.Len()))
 		for i := range v.Len() {
 			f.value(v.Index(i), texts)
 		}
@@ -245,7 +245,7 @@ func (f *fingerprint) value(v reflect.Value, texts bool) {
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if field := v.Field(i); field.CanInterface() && !field.IsZero() {
-				f.number(uint64(i) + 1) //nolint:gosec // only hashed
+				f.number(uint64(i) + 1)
 				f.value(field, texts)
 			}
 		}

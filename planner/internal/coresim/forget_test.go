@@ -9,7 +9,7 @@ import (
 // brokers delete their obsolete logs.
 func TestForget(t *testing.T) {
 	t.Parallel()
-	marks, total := map[string]int{}, uint64(seeds(t, 200)) //nolint:gosec // positive
+	marks, total := map[string]int{}, uint64(seeds(t, 200))
 	for n := *firstFlag; n < *firstFlag+total; n++ {
 		r := runForgetting(n, total == 1)
 		if r.Fail != "" {

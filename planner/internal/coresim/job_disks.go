@@ -36,7 +36,7 @@ type segments struct {
 }
 
 func (s *sim) sizeOf(id partition.ID) int64 {
-	r := rng{s.seed<<16 ^ uint64(id.Topic[len(id.Topic)-1])<<8 ^ uint64(id.Number)} //nolint:gosec // small
+	r := rng{s.seed<<16 ^ uint64(id.Topic[len(id.Topic)-1])<<8 ^ uint64(id.Number)}
 	return pick(&r, []int64{1, 15, 40, 110, 160}) * units.MB
 }
 

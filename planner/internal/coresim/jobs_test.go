@@ -11,7 +11,7 @@ func TestJobs(t *testing.T) {
 	exemption.Take()
 	total, jobs, withDead, seen := seeds(t, 100), 0, 0, map[string]int{}
 	for i := range total {
-		n := *firstFlag + uint64(i) //nolint:gosec // not negative
+		n := *firstFlag + uint64(i)
 		r := newSim(n, Bugs{}, total == 1).withJobs().run(nil)
 		if r.Fail != "" {
 			t.Errorf("seed %d: %s\nreplay: BATON_SIM_SEEDS=1 go test ./planner/internal/coresim -run TestJobs -first=%d\n%s", n, r.Fail, n, r.Trace)

@@ -25,7 +25,7 @@ const (
 func (s *sim) chooseLosses() {
 	r := rng{s.seed * 0xd1342543de82ef95}
 	s.p.settings.LogComparisonWait, s.p.settings.MinComparisonWait = 600_000, 60_000
-	s.p.settings.MinISR = 1 + int32(r.n(2)) //nolint:gosec // small
+	s.p.settings.MinISR = 1 + int32(r.n(2))
 	s.p.dirtyLogs = r.chance(40)
 	if r.chance(20) {
 		s.p.kinds = append(slices.Clone(s.p.kinds), (*sim).burn)

@@ -59,7 +59,7 @@ func (s *sim) lags(broker int32, id partition.ID) bool {
 	if !s.p.lags || s.healed {
 		return false
 	}
-	at := rng{s.seed ^ uint64(s.now/4000)<<20 ^ uint64(broker)<<10 ^ uint64(id.Topic[len(id.Topic)-1])<<5 ^ uint64(id.Number)} //nolint:gosec // small
+	at := rng{s.seed ^ uint64(s.now/4000)<<20 ^ uint64(broker)<<10 ^ uint64(id.Topic[len(id.Topic)-1])<<5 ^ uint64(id.Number)}
 	return at.chance(50)
 }
 

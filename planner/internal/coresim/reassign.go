@@ -44,7 +44,7 @@ func (z *zookeeper) shrinkLegacy(w planner.SetLegacyReassignments) (version int3
 func (s *sim) somePartition() (partition.ID, partition.Assignment) {
 	name := pick(&s.r, sortedKeys(s.zk.topics))
 	n := s.r.n(len(s.zk.topics[name].parts))
-	id := partition.ID{Topic: name, Number: int32(n)} //nolint:gosec // few
+	id := partition.ID{Topic: name, Number: int32(n)}
 	if s.jobs != nil {
 		s.jobs.foreign[id] = true
 	}
@@ -249,7 +249,7 @@ func (s *sim) checkEnds() {
 	}
 	for _, name := range sortedKeys(s.zk.topics) {
 		for i, a := range s.zk.topics[name].parts {
-			id := partition.ID{Topic: name, Number: int32(i)} //nolint:gosec // few
+			id := partition.ID{Topic: name, Number: int32(i)}
 			if a.Reassigning() && !s.mayRefuse(id) {
 				s.failf("%v is still being reassigned: %v", id, a)
 			}

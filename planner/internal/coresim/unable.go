@@ -14,7 +14,7 @@ type unable struct {
 
 // unableNow decides it for a process that starts. It takes nothing from the simulation's random numbers, so that what else happens stays the same.
 func (s *sim) unableNow(broker int32) unable {
-	r := rng{s.seed<<20 ^ uint64(s.now)<<4 ^ uint64(broker)} //nolint:gosec // any number
+	r := rng{s.seed<<20 ^ uint64(s.now)<<4 ^ uint64(broker)}
 	if s.healed || s.now == 0 || !r.chance(30) {
 		return unable{}
 	}
@@ -26,7 +26,7 @@ func (p *process) cannotCreate(id partition.ID) bool {
 	if s.healed || s.now >= p.unable.until || p.parts[id] != nil {
 		return false
 	}
-	r := rng{p.unable.which ^ uint64(id.Number) ^ uint64(id.Topic[0])<<8} //nolint:gosec // any number
+	r := rng{p.unable.which ^ uint64(id.Number) ^ uint64(id.Topic[0])<<8}
 	return r.chance(25)
 }
 

@@ -18,7 +18,7 @@ const (
 // start sets the stage: everything runs, some topics exist, none has a state yet.
 func (s *sim) start() {
 	for i := range s.p.brokers {
-		b := &broker{s: s, id: int32(i + 1), port: int32(9001 + i), logs: map[partition.ID]*plog{}, version: int16(s.r.n(4))} //nolint:gosec // few
+		b := &broker{s: s, id: int32(i + 1), port: int32(9001 + i), logs: map[partition.ID]*plog{}, version: int16(s.r.n(4))}
 		if !s.p.settings.TopicIDs {
 			b.version %= 2
 		}
@@ -36,14 +36,14 @@ func (s *sim) start() {
 			for _, j := range s.r.shuffled(len(s.brokers))[:min(len(s.brokers), 2+i)] {
 				list = append(list, s.brokers[j].id)
 			}
-			s.asked(partition.ID{Topic: name, Number: int32(len(t.parts))}, list) //nolint:gosec // few
+			s.asked(partition.ID{Topic: name, Number: int32(len(t.parts))}, list)
 			t.parts = append(t.parts, partition.Assignment{Replicas: list})
 		}
 		s.zk.topics[name] = t
 		states := func() { // a broker's controller has run the cluster until now
 			for n, l := range t.parts {
 				st := partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: l.Replicas[0], ISR: slices.Clone(l.Replicas)}}
-				s.zk.put(partition.ID{Topic: name, Number: int32(n)}, st) //nolint:gosec // few
+				s.zk.put(partition.ID{Topic: name, Number: int32(n)}, st)
 			}
 		}
 		if s.r.chance(20) {
@@ -56,7 +56,7 @@ func (s *sim) start() {
 		}
 	}
 	for i := range s.p.batons {
-		b := &baton{s: s, id: firstBaton + int32(i), active: i == 0 || s.r.chance(40)} //nolint:gosec // few
+		b := &baton{s: s, id: firstBaton + int32(i), active: i == 0 || s.r.chance(40)}
 		s.batons = append(s.batons, b)
 		b.up, b.mach = false, planner.New()
 		s.after(s.r.between(stageSet, 1500), b.boot)
@@ -70,7 +70,7 @@ func (s *sim) start() {
 func (s *sim) batonIDs() []int32 {
 	var out []int32
 	for i := range s.p.batons {
-		out = append(out, firstBaton+int32(i)) //nolint:gosec // few
+		out = append(out, firstBaton+int32(i))
 	}
 	return out
 }

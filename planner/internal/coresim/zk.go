@@ -345,7 +345,7 @@ func (z *zookeeper) resolveState(r planner.Result, id partition.ID, want partiti
 func (z *zookeeper) remove(name string) {
 	z.tick()
 	for i := range z.topics[name].parts {
-		id := partition.ID{Topic: name, Number: int32(i)} //nolint:gosec // few
+		id := partition.ID{Topic: name, Number: int32(i)}
 		z.bury(id)
 	}
 	delete(z.topics, name)

@@ -166,8 +166,8 @@ type reads struct {
 func (r *reads) Append(b []byte) []byte {
 	for _, path := range r.paths {
 		b = (&jute.MultiHeader{Op: jute.OpGetData, Err: -1}).Append(b)
-		b = append(append(jute.AppendInt(b, int32(len(r.chroot)+len(path))), r.chroot...), path...) //nolint:gosec // a path
-		b = jute.AppendBool(b, false)                                                               // no watch
+		b = append(append(jute.AppendInt(b, int32(len(r.chroot)+len(path))), r.chroot...), path...)
+		b = jute.AppendBool(b, false) // no watch
 	}
 	return (&jute.MultiHeader{Op: jute.OpError, Done: true, Err: -1}).Append(b)
 }

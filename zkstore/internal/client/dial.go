@@ -101,9 +101,9 @@ func (c *libraryConn) Write(b []byte) (int, error) {
 		return len(b), c.connect(b)
 	}
 	if len(b) >= requestAt+8 {
-		switch jute.Op(binary.BigEndian.Uint32(b[8:])) { //nolint:gosec // ZooKeeper has signed integers
+		switch jute.Op(binary.BigEndian.Uint32(b[8:])) {
 		case jute.OpSetWatches:
-			binary.BigEndian.PutUint64(b[requestAt:], uint64(c.zxid)) //nolint:gosec // ZooKeeper has signed integers
+			binary.BigEndian.PutUint64(b[requestAt:], uint64(c.zxid))
 			if c.watches != nil {
 				c.once.Do(func() { close(c.watches) })
 			}
@@ -123,7 +123,7 @@ func (c *libraryConn) writeMulti(m *multi, xid []byte) error {
 	if c.unanswered == nil {
 		c.unanswered = map[int32]*multi{}
 	}
-	c.unanswered[int32(binary.BigEndian.Uint32(xid))] = m //nolint:gosec // ZooKeeper has signed integers
+	c.unanswered[int32(binary.BigEndian.Uint32(xid))] = m
 	c.mu.Unlock()
 	_, err := c.Conn.Write(m.frame)
 	m.sent.Store(err == nil)
@@ -185,9 +185,9 @@ func (c *libraryConn) next() error {
 	}
 	c.rest = size - (replyHeaderEnd - 4)
 	if c.sawZxid != nil {
-		c.sawZxid(int64(binary.BigEndian.Uint64(h[8:]))) //nolint:gosec // ZooKeeper has signed integers
+		c.sawZxid(int64(binary.BigEndian.Uint64(h[8:])))
 	}
-	xid := int32(binary.BigEndian.Uint32(h[xidAt:])) //nolint:gosec // ZooKeeper has signed integers
+	xid := int32(binary.BigEndian.Uint32(h[xidAt:]))
 	code := binary.BigEndian.Uint32(h[replyHeaderEnd-4:])
 	c.mu.Lock()
 	m := c.unanswered[xid]

@@ -56,7 +56,7 @@ type multi struct {
 var spareMultis = sync.Pool{New: func() any { return new(multi) }}
 
 func newMulti(ops []jute.MultiOp) *multi {
-	m := spareMultis.Get().(*multi) //nolint:forcetypeassert // see New
+	m := spareMultis.Get().(*multi)
 	b := slices.Grow(m.frame[:0], requestAt+200*len(ops))
 	b = jute.AppendInt(jute.AppendInt(jute.AppendInt(b, 0), 0), int32(jute.OpMulti))
 	m.frame = WithLength((&jute.MultiRequest{Ops: ops}).Append(b), 0)
@@ -146,6 +146,6 @@ func multiResults(answer []byte, ops int) (results []Result, err error) {
 
 // WithLength sets the length field at b[at:] to the number of bytes after it.
 func WithLength(b []byte, at int) []byte {
-	binary.BigEndian.PutUint32(b[at:], uint32(len(b)-at-4)) //nolint:gosec // a request is far smaller than 4 GB
+	binary.BigEndian.PutUint32(b[at:], uint32(len(b)-at-4))
 	return b
 }

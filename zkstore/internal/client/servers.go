@@ -174,7 +174,7 @@ func (r *resolver) refresh(name string, h *host, done chan struct{}) {
 		// In a fixed order, so that next visits all of them: name servers rotate their answers.
 		slices.Sort(addrs)
 		if len(h.addrs) == 0 && len(addrs) > 1 {
-			h.next = rand.IntN(len(addrs)) //nolint:gosec // spreads the load
+			h.next = rand.IntN(len(addrs))
 		}
 		h.addrs = slices.Compact(addrs)
 	case errors.As(err, &dns) && dns.IsNotFound:

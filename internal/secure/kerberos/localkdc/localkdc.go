@@ -113,7 +113,7 @@ func (k *KDC) Environ() []string {
 func (k *KDC) Run(name string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), startLimit)
 	defer cancel()
-	c := exec.CommandContext(ctx, program(name), args...) //nolint:gosec // the callers name MIT's programs
+	c := exec.CommandContext(ctx, program(name), args...)
 	c.Env = append(os.Environ(), k.Environ()...)
 	out, err := c.CombinedOutput()
 	if err != nil {
@@ -147,7 +147,7 @@ func (k *KDC) Log() string {
 func (k *KDC) Start(env ...string) error {
 	const ready = "commencing operation"
 	before := strings.Count(k.Log(), ready)
-	c := exec.CommandContext(context.Background(), program("krb5kdc"), "-n", "-r", k.Realm) //nolint:gosec // see Run
+	c := exec.CommandContext(context.Background(), program("krb5kdc"), "-n", "-r", k.Realm)
 	c.Env = append(append(os.Environ(), k.Environ()...), env...)
 	endWithParent(c)
 	if err := c.Start(); err != nil {
