@@ -92,16 +92,30 @@ func (rb *returnedBrokers) cleanUp(record ForgottenBroker, unused func(*cluster.
 	for _, l := range record.Logs {
 		r := replica{l.Partition, record.ID}
 		if _, asked := rb.asked[r]; asked {
-			if !rb.m.outbox.HasOrphan(r.broker, r.id) && !slices.Contains(rb.m.reassignments.removing(r.id), r.broker) {
-				delete(rb.asked, r)
-				rb.m.forgottenBrokers.dropLog(r.broker, r.id)
-			}
+			rb.dropIfDeleted(r)
 		} else if rb.review(r, l.Of, unused) {
 			rb.asked[r] = struct{}{}
 			started++
 		}
 	}
 	return started
+}
+
+// dropIfDeleted drops a log from its broker's record if the deletion that was asked for is done.
+func (rb *returnedBrokers) dropIfDeleted(r replica) {
+	if !rb.m.outbox.HasOrphan(r.broker, r.id) && !slices.Contains(rb.m.reassignments.removing(r.id), r.broker) {
+		delete(rb.asked, r)
+		rb.m.forgottenBrokers.dropLog(r.broker, r.id)
+	}
+}
+
+// dropDeletedLogs is called before a broker is forgotten again. It may have a new log of the same name by now, which needs its own entry.
+func (rb *returnedBrokers) dropDeletedLogs(broker int32) {
+	for r := range rb.asked {
+		if r.broker == broker {
+			rb.dropIfDeleted(r)
+		}
+	}
 }
 
 // review decides about one log, unless it is too early for that. It reports whether it has asked for its deletion.
