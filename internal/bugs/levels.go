@@ -42,6 +42,8 @@ func allLevels() []*testLevel {
 			limit: time.Minute},
 		{name: "coresim", targets: []string{"planner/internal/coresim"}, tests: "^TestSeeds$", limit: 2 * time.Minute,
 			seeds: "BATON_SIM_SEEDS", all: 500, replayArgs: []string{"-test.run=^TestSeed$"}},
+		{name: "forget", targets: []string{"planner/internal/coresim"}, tests: "^TestForget$", covers: []string{"planner", "recovery"},
+			limit: 2 * time.Minute, seeds: "BATON_SIM_SEEDS", all: 2000},
 		{name: "jobs", targets: []string{"planner/internal/coresim"}, tests: "^TestJobs$", covers: []string{"planner", "internal/job"},
 			limit: 2 * time.Minute, seeds: "BATON_SIM_SEEDS", all: 500},
 		{name: "unit", targets: []string{"controller/...", "node/...", "channel/...", "internal/refusal"}, covers: shell,

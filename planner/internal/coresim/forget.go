@@ -24,6 +24,10 @@ type forgetting struct {
 
 // burn ends a broker for a long time, and often all others for a short one. The operator loses patience, and may try again.
 func (s *sim) burn() {
+	if s.r.chance(40) {
+		s.cascade()
+		return
+	}
 	lost := pick(&s.r, s.brokers)
 	all, apart := s.r.chance(60), 1+s.r.n(2)*4_000
 	for _, b := range s.brokers {
@@ -35,6 +39,19 @@ func (s *sim) burn() {
 	}
 	for range 1 + s.r.n(3) {
 		s.after(s.r.between(0, 8_000+apart), func() { s.forget(lost.id) })
+	}
+}
+
+// cascade ends all brokers one after the other, so that their logs differ. They return in any order, while the operator forgets some.
+func (s *sim) cascade() {
+	apart := s.r.between(500, 2_500)
+	end := apart*planner.Millis(len(s.brokers)-1) + s.p.session
+	for i, n := range s.r.shuffled(len(s.brokers)) {
+		b, at, back := s.brokers[n], apart*planner.Millis(i), end+s.r.between(0, 5_000)
+		s.after(at, func() { b.die(back - at) })
+		if s.r.chance(50) {
+			s.after(back-s.r.between(0, 2_000), func() { s.forget(b.id) })
+		}
 	}
 }
 
