@@ -5,6 +5,7 @@ import (
 	"go/token"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -12,7 +13,7 @@ import (
 	"testing"
 )
 
-// rule forbids packages to import others. An entry of banned stands for everything below it, too.
+// rule forbids packages to import others. An entry of banned stands for everything below it, too. One without a reason is allowed.
 type rule struct {
 	packages []string
 	banned   map[string]string // import path to reason
@@ -94,11 +95,10 @@ func embedded() []rule {
 	const why = "the embedded ZooKeeper stands alone: it may only share the codec"
 	codec := rule{[]string{"jute"}, map[string]string{"baton": "jute is bytes: it knows nothing of ours", "net": "jute is bytes"}}
 	server := rule{[]string{"zkserver"}, map[string]string{
-		"github.com/go-zookeeper/zk": "a server that shares the client's code shares its mistakes",
+		"baton": why, "golang.org": why, "go.uber.org": why,
+		"github.com": "a server that shares the client's code shares its mistakes",
+		"baton/jute": "",
 	}}
-	for _, p := range append(append([]string{"wire", "config", "metrics", "node", "internal", "e2e"}, core...), append(shell, "controller")...) {
-		server.banned["baton/"+p] = why
-	}
 	return []rule{codec, server}
 }
 
@@ -211,8 +211,8 @@ func records() []rule {
 }
 
 func (r rule) forbids(imp string) string {
-	for banned, why := range r.banned {
-		if imp == banned || strings.HasPrefix(imp, banned+"/") && imp != "net/netip" { // netip is a type of addresses, without I/O
+	for ; imp != "." && imp != "net/netip"; imp = path.Dir(imp) { // netip is a type of addresses, without I/O
+		if why, ok := r.banned[imp]; ok {
 			return why
 		}
 	}
