@@ -96,7 +96,8 @@ test-fast: ## no Java, no network, about a minute; with the seeded simulation
 vet: ## go vet, once for all: the tests below leave it out
 	$(GO) vet ./...
 
-lint: ## golangci-lint, with the import rules of the core
+lint: ## golangci-lint, and the length of new lines
+	sh .ci/long-lines
 	$(LINT) run --allow-parallel-runners --timeout 10m ./...
 
 race: ## the tests of every package outside of e2e, with the race detector; those of the core, which has one goroutine, without it

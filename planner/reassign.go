@@ -182,8 +182,8 @@ func (rs *reassignments) orphanRemovals(id partition.ID) {
 }
 
 // removeReplicas requests the deletion of replicas that a partition does not need any more: the removed ones once a reassignment is settled, and
-// those that are not in the assignment. It is called when leader and ISR need no change, and after a new leader epoch of a reassignment. A job
-// decides itself how its steps end if a broker stays offline.
+// those that are not in the assignment. It is called when leader and ISR need no change, and after a new leader epoch of a reassignment.
+// A job decides itself how its steps end if a broker stays offline.
 func (rs *reassignments) removeReplicas(id partition.ID, p *cluster.Partition, ofJob bool) {
 	settled := p.Assignment.TargetReached(p.State.LeaderAndISR) && rs.m.image.HasLeader(p)
 	rs.pollIfCopying(id, p)

@@ -13,8 +13,8 @@ import (
 // A broker whose host has died stays registered and in sync until its session expires. So the ISR does not prove that the replicas which
 // stay are there, and no log is deleted before they have answered for the current leader epoch.
 //
-// If one of them goes offline instead, the removed replicas are needed again, and return to the ISR. Kafka's controller would have ended the
-// reassignment by then. So it ends without that broker's return, but keeps a good copy whose replacement is offline.
+// If one of them goes offline instead, the removed replicas are needed again, and return to the ISR. Kafka's controller would have ended
+// the reassignment by then. So it ends without that broker's return, but keeps a good copy whose replacement is offline.
 
 // stayingWait is how long the end of a reassignment waits for an answer of the replicas that stay, and then for the return of one that has
 // gone offline.
@@ -86,6 +86,7 @@ func (rs *reassignments) endWithoutOffline(id partition.ID, p *cluster.Partition
 	removed := online(p.Assignment.Removing)
 	kept := slices.Concat(removed.Filter(p.State.ISR.Has), removed.Filter(func(b int32) bool { return !p.State.ISR.Has(b) }))[:missing]
 	rs.m.note(Note{Kind: NoteAlarm, Partition: id, Broker: -1, Text: fmt.Sprintf("the reassignment of %v to %v ends with the replicas %v "+
-		"in addition, because the replicas %v have gone offline at its end. Reassign the partition again", id, target, kept, rs.offlineTarget(p))})
+		"in addition, because the replicas %v have gone offline at its end. Reassign the partition again",
+		id, target, kept, rs.offlineTarget(p))})
 	return slices.Concat(target, []int32(kept))
 }

@@ -214,7 +214,8 @@ func (y *yardstick) controllerWorks(role history.Role, brokers map[int32]replica
 	if exemption.MovePaused.If(y.moves.isPaused() && y.batons[active].running.Load() != nil) {
 		return false
 	}
-	return time.Since(y.unable) > sessionTime && !exemption.MovePaused.If(y.chosen.situation == nil) // other faults may move the role too often
+	// Other faults may move the role too often.
+	return time.Since(y.unable) > sessionTime && !exemption.MovePaused.If(y.chosen.situation == nil)
 }
 
 // claimHasEnded reports whether the role belongs to a process of a Baton that has ended, although the Baton runs again.
