@@ -3,9 +3,9 @@ package planner
 import (
 	"fmt"
 	"maps"
-	"strings"
 
 	"baton/epoch"
+	"baton/internal/phrase"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -103,9 +103,4 @@ func refuse(code *kerr.Error, format string, args ...any) *refusal {
 	return &refusal{code, truncate(fmt.Sprintf(format, args...))}
 }
 
-func truncate(text string) string {
-	if len(text) > maxRefusal {
-		text = strings.ToValidUTF8(text[:maxRefusal], "") + "…"
-	}
-	return text
-}
+func truncate(text string) string { return phrase.ShortenBytes(text, maxRefusal) }

@@ -217,14 +217,7 @@ func outageText(o compare.Outage) string {
 }
 
 // someNames has the first three of that many partitions.
-func someNames(names []string, all int) string {
-	names = names[:min(len(names), 3)]
-	text := printable(strings.Join(names, ", "))
-	if all > len(names) {
-		text += fmt.Sprintf(" and %s more", phrase.Thousands(all-len(names)))
-	}
-	return text
-}
+func someNames(names []string, all int) string { return printable(phrase.Some(names, 3, all)) }
 
 func timeRange(shortest, longest *int64) string {
 	switch {

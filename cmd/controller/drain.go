@@ -145,12 +145,7 @@ func drainText(p *whatif.DrainPlan, perSecond int) string {
 }
 
 // brokerList returns "broker 3" or "brokers 3, 4".
-func brokerList(ids []int32) string {
-	if len(ids) == 1 {
-		return fmt.Sprintf("broker %d", ids[0])
-	}
-	return "brokers " + ints(ids)
-}
+func brokerList(ids []int32) string { return phrase.BrokerList(ids, len(ids)) }
 
 // drainedText describes a drained broker in one sentence.
 func drainedText(b admin.DrainedBroker) string {

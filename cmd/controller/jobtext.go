@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/balance"
 	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/internal/units"
@@ -49,7 +48,7 @@ func jobFacts(line func(...any), p *job.Progress, bar bool) {
 	for _, wait := range p.Waits {
 		text := printable(wait.Text)
 		if wait.Seconds > 0 {
-			text += " (for " + balance.Duration(wait.Seconds) + ")"
+			text += " (for " + phrase.Duration(wait.Seconds) + ")"
 		}
 		line("Waits:", text)
 	}
@@ -77,7 +76,7 @@ func jobTime(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.Date
 func jobState(p *job.Progress) string {
 	switch {
 	case p.Result != nil:
-		return fmt.Sprintf("ended %s, after %s", jobTime(p.Result.Ended), balance.Duration(max(p.Result.Ended-p.Since, 0)/1000))
+		return fmt.Sprintf("ended %s, after %s", jobTime(p.Result.Ended), phrase.Duration(max(p.Result.Ended-p.Since, 0)/1000))
 	case p.State == job.Running || p.Changed == nil:
 		return string(p.State)
 	case p.TakeBack:

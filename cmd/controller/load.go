@@ -136,17 +136,7 @@ func fullIn(d *usage.Disk) string {
 }
 
 // roughly returns a duration in its largest unit that leaves at least two.
-func roughly(d time.Duration) string {
-	switch {
-	case d < 2*time.Minute:
-		return phrase.Many(int(max(d, 0).Seconds()), "second")
-	case d < 2*time.Hour:
-		return phrase.Many(int(d.Minutes()), "minute")
-	case d < 72*time.Hour:
-		return phrase.Many(int(d.Hours()), "hour")
-	}
-	return phrase.Many(int(d.Hours()/24), "day")
-}
+func roughly(d time.Duration) string { return phrase.AtLeast(int64(d / time.Second)) }
 
 func busiestTable(w io.Writer, r *usage.Report, rate func(int64) string, details bool) {
 	if len(r.Partitions) == 0 {

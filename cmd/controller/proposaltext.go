@@ -76,7 +76,7 @@ func proposalSummary(p *balance.Proposal) []string {
 	if p.RackRepairs > 0 {
 		lines = append(lines, phrase.Many(p.RackRepairs, "partition")+" will be spread more evenly over the racks.")
 	}
-	lines = append(lines, "Traffic was observed for "+balance.Duration(p.ObservedSeconds)+".")
+	lines = append(lines, "Traffic was observed for "+phrase.Duration(p.ObservedSeconds)+".")
 	for _, u := range p.Unsolved {
 		if !u.Minor {
 			lines = append(lines, "Not solved: "+u.Text)
@@ -96,7 +96,7 @@ func proposalCost(p *balance.Proposal) string {
 	text := "The proposal has " + phrase.Many(len(p.Steps), "step") + "."
 	if p.Copies > 0 {
 		text += fmt.Sprintf(" It copies %s: %s, about %s at %s.", phrase.Many(p.Copies, "replica"), units.Size(p.Bytes),
-			balance.Duration(max(p.Seconds, 1)), units.Rate(p.Rate))
+			phrase.Duration(max(p.Seconds, 1)), units.Rate(p.Rate))
 	} else {
 		text += " It copies nothing."
 	}

@@ -323,12 +323,7 @@ func verb(n int, one, many string) string {
 }
 
 // brokerNames returns "broker 1" or "brokers 1, 2 and 3".
-func brokerNames(ids []int32) string {
-	if n := len(ids); n > 1 {
-		return "brokers " + phrase.IDs(ids[:n-1]) + " and " + phrase.IDs(ids[n-1:])
-	}
-	return verb(len(ids), "broker ", "brokers ") + phrase.IDs(ids)
-}
+func brokerNames(ids []int32) string { return phrase.Brokers(ids) }
 
 // First returns the report with at most limit problems.
 func (r Report) First(limit int) Report {

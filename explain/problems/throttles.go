@@ -60,9 +60,5 @@ func (f *Facts) leftThrottles() []Cause {
 }
 
 func firstNames(all []string) string {
-	text := shorten(strings.Join(all[:min(len(all), maxExamples)], ", "), maxText)
-	if more := len(all) - maxExamples; more > 0 {
-		text += " and " + phrase.Thousands(more) + " more"
-	}
-	return text
+	return shorten(strings.Join(all[:min(len(all), maxExamples)], ", "), maxText) + phrase.AndMore(len(all)-maxExamples)
 }

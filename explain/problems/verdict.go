@@ -228,11 +228,6 @@ func lastError(text string) string {
 	return shorten("The last attempt to connect has failed with: "+text, maxText) + "."
 }
 
-func shorten(text string, most int) string {
-	if runes := []rune(text); len(runes) > most {
-		return string(runes[:most-1]) + "…"
-	}
-	return text
-}
+func shorten(text string, most int) string { return phrase.Shorten(text, most) }
 
 func clock(t time.Time) string { return t.UTC().Format("15:04:05 UTC") }

@@ -13,6 +13,8 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+
+	"baton/internal/phrase"
 )
 
 // value is a part of a well-formed document.
@@ -161,10 +163,4 @@ func found(text []byte) string {
 	return shorten(string(text))
 }
 
-func shorten(text string) string {
-	const limit = 60
-	if len(text) > limit {
-		return strings.ToValidUTF8(text[:limit], "") + "…"
-	}
-	return text
-}
+func shorten(text string) string { return phrase.ShortenBytes(text, 60) }

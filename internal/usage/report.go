@@ -219,6 +219,5 @@ func brokersAre(ids []int32) string {
 	if len(ids) > named {
 		return fmt.Sprintf("%d brokers are", len(ids))
 	}
-	names := phrase.Each(ids, func(id int32) string { return fmt.Sprint(id) })
-	return "Brokers " + strings.Join(names[:len(ids)-1], ", ") + " and " + names[len(ids)-1] + " are"
+	return "Brokers" + strings.TrimPrefix(phrase.Brokers(ids), "brokers") + " are"
 }

@@ -86,12 +86,7 @@ func checkIdentities(steps []job.Step) error {
 
 func brokerIsActive(v zkstore.RoleView) bool { return v.Controller != nil && v.Controller.Baton == nil }
 
-func shortened(text string) string {
-	if runes := []rune(text); len(runes) > maxJobText {
-		return string(runes[:maxJobText-1]) + "…"
-	}
-	return text
-}
+func shortened(text string) string { return phrase.Shorten(text, maxJobText) }
 
 // jobError gives the error of a write of the job its kind.
 func jobError(err error) error {
