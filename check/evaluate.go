@@ -271,13 +271,7 @@ func (e *evaluation) unreadable() {
 }
 
 // joinFirst joins the first items of a list.
-func joinFirst(items []string) string {
-	const limit = 10
-	if n := len(items) - limit; n > 0 {
-		return strings.Join(items[:limit], ", ") + fmt.Sprintf(", and %d more", n)
-	}
-	return strings.Join(items, ", ")
-}
+func joinFirst(items []string) string { return phrase.Some(items, 10, len(items)) }
 
 // memberByID finds a running Baton by its id.
 func memberByID(members []zkstore.Member, id int32) (zkstore.Member, bool) {

@@ -245,7 +245,7 @@ func TestUnreachableZooKeeper(t *testing.T) {
 }
 
 func TestLongListsAreCut(t *testing.T) {
-	if got := joinFirst(slices.Repeat([]string{"x"}, 12)); !strings.HasSuffix(got, "x, and 2 more") {
+	if got := joinFirst(slices.Repeat([]string{"x"}, 12)); !strings.HasSuffix(got, "x and 2 more") {
 		t.Errorf("%q", got)
 	}
 }

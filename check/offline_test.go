@@ -37,6 +37,6 @@ func TestOfflineIsAWarning(t *testing.T) {
 			for n := range int32(12) {
 				f.Offline.Partitions = append(f.Offline.Partitions, partition.ID{Topic: "t", Number: n})
 			}
-		}, []string{"warn topics: 2 topics, 6 partitions; 12 offline: t-0, t-1, t-2, t-3, t-4, t-5, t-6, t-7, t-8, t-9, and 2 more"}},
+		}, []string{"warn topics: 2 topics, 6 partitions; 12 offline: t-0, t-1, t-2, t-3, t-4, t-5, t-6, t-7, t-8, t-9 and 2 more"}},
 	})
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
+	"baton/internal/phrase"
 	"baton/partition"
 	"baton/planner"
 	"baton/zkstore/internal/client"
@@ -216,13 +216,10 @@ func (s *Session) whyBroker(ctx context.Context, e batonID, topics []*planner.To
 // describeTopics names the first topics of a list.
 func describeTopics(names []string) string {
 	const limit = 5
-	switch n := len(names); {
-	case n == 1:
+	if len(names) == 1 {
 		return "topic " + names[0]
-	case n > limit:
-		return fmt.Sprintf("topics %s and %d more", strings.Join(names[:limit], ", "), n-limit)
 	}
-	return "topics " + strings.Join(names, ", ")
+	return "topics " + phrase.Some(names, limit, len(names))
 }
 
 // keepBatons returns the ids that do not belong to brokers. It checks new ones.

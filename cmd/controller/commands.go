@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -155,10 +154,7 @@ func unfinished(st admin.Status) (text string) {
 		text += "\n      It is unknown whether partitions wait for recovery, which Kafka's own controller would end: " + st.SourceWhy + "."
 	}
 	if n := len(st.LostRecords); n > 0 {
-		names := strings.Join(phrase.Few(slices.Clone(st.LostRecords), maxNames), ", ")
-		if n > maxNames {
-			names += fmt.Sprintf(" and %d more", n-maxNames)
-		}
+		names := phrase.Some(phrase.Few(slices.Clone(st.LostRecords), maxNames), maxNames, n)
 		text += "\n      Offline, because the in-sync replicas have lost records: " + names + ".\n" +
 			"      Kafka's own controller only elects a leader by an unclean election. Recover them first: " + phrase.Explain(st.LostRecords[0])
 	}
