@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"time"
+
+	"baton/internal/loopback"
 )
 
 // PeerAddress is what a Baton publishes about its admin.listener.
@@ -21,8 +22,7 @@ type PeerAddress struct {
 // Loopback reports whether only the Baton's own host can connect to the address.
 func (a PeerAddress) Loopback() bool {
 	host, _, _ := net.SplitHostPort(a.Addr)
-	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
+	return loopback.Is(host)
 }
 
 // Peer returns a client for the address, or why this host cannot use it. handshake is nil if the own admin.listener has no TLS.

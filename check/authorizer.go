@@ -6,6 +6,7 @@ import (
 
 	"baton/config"
 	"baton/internal/acl"
+	"baton/internal/ordered"
 )
 
 // copySettings is the remedy if Baton lacks the settings of the brokers' authorizer.
@@ -65,7 +66,7 @@ func (e *evaluation) authorizers() {
 		byClass[e.Config.Authorizer] = nil
 	}
 	secured := e.Config.Authorizer != ""
-	for _, class := range sortedKeys(byClass) {
+	for _, class := range ordered.Keys(byClass) {
 		secured = secured || class != ""
 		where := cmp.Or(class, "none") + " on brokers " + joinFirst(byClass[class])
 		if byClass[class] == nil {

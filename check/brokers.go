@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/ordered"
 	"baton/internal/phrase"
 )
 
@@ -100,7 +101,7 @@ func (e *evaluation) protocols() {
 	}
 	ours := e.Config.InterBrokerProtocol
 	if len(byVersion) > 1 {
-		parts := phrase.Each(sortedKeys(byVersion), func(v string) string { return v + " on " + joinFirst(byVersion[v]) })
+		parts := phrase.Each(ordered.Keys(byVersion), func(v string) string { return v + " on " + joinFirst(byVersion[v]) })
 		e.add(Warn, key, "finish the rolling upgrade before the takeover", "the brokers have different versions: %s", strings.Join(parts, "; "))
 	}
 	switch {
@@ -162,7 +163,7 @@ func (e *evaluation) differences() {
 			where[d.Key][v] = append(where[d.Key][v], fmt.Sprint(b.ID))
 		}
 	}
-	for _, key := range sortedKeys(where) {
+	for _, key := range ordered.Keys(where) {
 		for _, v := range slices.SortedFunc(maps.Keys(where[key]), func(a, b value) int { return strings.Compare(a.theirs, b.theirs) }) {
 			e.add(Warn, key, "set "+key+"="+v.theirs+" for Baton", "Baton has %q, brokers %s have %q", v.ours, joinFirst(where[key][v]), v.theirs)
 		}

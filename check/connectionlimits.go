@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"baton/internal/acl"
+	"baton/internal/ordered"
 	"baton/internal/parallel"
 	"baton/internal/phrase"
 	"baton/zkstore"
@@ -81,7 +82,7 @@ func (f *Facts) ownAddresses(b Broker) []netip.Addr {
 // connectionLimit returns how many connections a broker accepts from an address of this host.
 func (f *Facts) connectionLimit(b Broker, from netip.Addr) int {
 	counts := overrides(b)
-	for _, host := range sortedKeys(counts) {
+	for _, host := range ordered.Keys(counts) {
 		addrs := f.LimitedHosts[host]
 		if a, err := netip.ParseAddr(host); err == nil {
 			addrs = []netip.Addr{a}

@@ -1,6 +1,10 @@
 package check
 
-import "fmt"
+import (
+	"fmt"
+
+	"baton/internal/ordered"
+)
 
 // What an authorizer meant for Baton before it evaluated ACLs.
 //
@@ -15,13 +19,13 @@ const (
 // Deprecated: use AuthorizerProblem for each class.
 func Authorizers(brokers map[int32]Barriers) string {
 	byClass := map[string][]string{}
-	for _, id := range sortedKeys(brokers) {
+	for _, id := range ordered.Keys(brokers) {
 		if class := brokers[id].Authorizer; class != "" {
 			byClass[class] = append(byClass[class], fmt.Sprint(id))
 		}
 	}
 	var out []string
-	for _, class := range sortedKeys(byClass) {
+	for _, class := range ordered.Keys(byClass) {
 		out = append(out, class+" on brokers "+joinFirst(byClass[class]))
 	}
 	return joinFirst(out)

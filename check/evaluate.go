@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/internal/phrase"
 	"baton/planner"
 	"baton/zkstore"
@@ -81,7 +82,7 @@ func (e *evaluation) brokersBy(value func(Broker) (string, bool)) iter.Seq2[stri
 		}
 	}
 	return func(yield func(string, string) bool) {
-		for _, v := range sortedKeys(ids) {
+		for _, v := range ordered.Keys(ids) {
 			if !yield(v, joinFirst(ids[v])) {
 				return
 			}
@@ -259,7 +260,7 @@ func (e *evaluation) workInProgress() {
 }
 
 func (e *evaluation) unreadable() {
-	for _, path := range sortedKeys(e.Role.Bad) {
+	for _, path := range ordered.Keys(e.Role.Bad) {
 		e.add(Fail, path, "correct or delete this znode: Baton does not claim the role before, and does not overwrite it", "invalid content: %s", e.Role.Bad[path])
 	}
 	bad := phrase.Each(e.Topics.Bad, func(b planner.Bad) string { return b.Path + ": " + b.Reason })

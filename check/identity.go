@@ -3,15 +3,13 @@ package check
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
 
 	"baton/config"
+	"baton/internal/ordered"
 )
-
-func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
 // identity checks that node.id is not, was not and will not be the id of a broker.
 func (e *evaluation) identity() {
@@ -38,7 +36,7 @@ func (e *evaluation) identity() {
 		}
 	}
 	known := slices.Contains(e.Batons, id) && e.whyBrokerID(id) == ""
-	for _, other := range sortedKeys(e.Topics.OnBatons) {
+	for _, other := range ordered.Keys(e.Topics.OnBatons) {
 		topics := e.Topics.OnBatons[other]
 		switch {
 		case other != id && e.whyBrokerID(other) != "": // its own replicas

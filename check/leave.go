@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"baton/config"
+	"baton/internal/ordered"
 	"baton/zkstore"
 )
 
@@ -141,7 +142,7 @@ func (e *evaluation) leaveBatons() {
 	default:
 		e.add(OK, item, "", "none has ever run in this cluster")
 	}
-	for _, id := range sortedKeys(e.Topics.OnBatons) {
+	for _, id := range ordered.Keys(e.Topics.OnBatons) {
 		if slices.Contains(e.Batons, id) && e.whyBrokerID(id) == "" {
 			e.add(Fail, "replicas on Batons", "run `controller takeover`, which corrects these assignments, then `controller handback`",
 				"%d topics have replicas on Baton %d: %s. KRaft controllers wait for every broker in an assignment", len(e.Topics.OnBatons[id]), id, joinFirst(e.Topics.OnBatons[id]))
@@ -215,7 +216,7 @@ func (e *evaluation) leaveWarnings(item string, b Broker) {
 
 // leaveAbsent reports ids in assignments that no broker is registered with.
 func (e *evaluation) leaveAbsent() {
-	for _, id := range sortedKeys(e.Leave.Absent) {
+	for _, id := range ordered.Keys(e.Leave.Absent) {
 		if _, baton := e.Topics.OnBatons[id]; baton && slices.Contains(e.Batons, id) {
 			continue // leaveBatons has it
 		}
@@ -228,7 +229,7 @@ func (e *evaluation) leaveAbsent() {
 func (e *evaluation) leaveTopics() {
 	const item = "topics"
 	before := len(e.found)
-	for _, path := range sortedKeys(e.Role.Bad) {
+	for _, path := range ordered.Keys(e.Role.Bad) {
 		e.add(Fail, path, "correct or delete this znode", "invalid content: %s", e.Role.Bad[path])
 	}
 	for _, b := range e.Topics.Bad {

@@ -3,6 +3,7 @@ package check
 import (
 	"baton/explain/problems"
 	"baton/internal/job"
+	"baton/internal/ordered"
 )
 
 // leaveJob reports a job that has not ended, and replication throttles. KRaft controllers copy these from ZooKeeper, and know no job that
@@ -19,11 +20,11 @@ func (e *evaluation) leaveJob() {
 		return
 	}
 	const when = "if no reassignment needs them, remove them: "
-	if topics := sortedKeys(l.Throttled.Topics); len(topics) > 0 {
+	if topics := ordered.Keys(l.Throttled.Topics); len(topics) > 0 {
 		e.add(Warn, "throttles", when+problems.RemoveThrottles(topics[0]),
 			"%d topics have throttled replicas, which would stay throttled after the migration: %s", len(topics), joinFirst(topics))
 	}
-	if brokers := sortedKeys(l.Throttled.Brokers); len(brokers) > 0 {
+	if brokers := ordered.Keys(l.Throttled.Brokers); len(brokers) > 0 {
 		e.add(Warn, "throttles", when+"`kafka-configs --entity-type brokers --delete-config`",
 			"%d brokers have a throttled rate, which would stay after the migration: %s", len(brokers), joinFirst(brokers))
 	}

@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/explain/problems"
+	"baton/internal/ordered"
 	"baton/internal/phrase"
 )
 
@@ -25,7 +26,7 @@ func (e *evaluation) listeners() {
 			}
 		}
 	}
-	for _, name := range sortedKeys(published) {
+	for _, name := range ordered.Keys(published) {
 		e.listener(name, published[name])
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/explain/problems"
+	"baton/internal/ordered"
 )
 
 // service is how Baton serves the clients of one listener.
@@ -138,7 +139,7 @@ func services(c *config.Config, brokers []cluster.Broker, logins func(string) co
 			protocols[x.Listener] = x.Protocol
 		}
 	}
-	for _, name := range sortedKeys(protocols) {
+	for _, name := range ordered.Keys(protocols) {
 		if why := cmp.Or(unreachable(c, name, cluster.ProtocolName(protocols[name])), closed(name)); why != "" {
 			out = append(out, service{limits: []limit{{LimitedListener: problems.LimitedListener{Name: name, Clients: "clients", Reason: why}}}})
 		} else {

@@ -9,6 +9,7 @@ import (
 
 	"baton/config"
 	"baton/internal/acl"
+	"baton/internal/ordered"
 	"baton/internal/phrase"
 )
 
@@ -111,7 +112,7 @@ func (e *evaluation) decisions() {
 			differ("a consumer group without ACLs", group, ours)
 			return
 		}
-		for _, topic := range sortedKeys(a.Topics) {
+		for _, topic := range ordered.Keys(a.Topics) {
 			ours := e.ACLs.AuthorizedOperations(principal, a.Host, acl.Resource{Type: acl.Topic, Name: topic})
 			if ours&describe == 0 {
 				ours = 0 // a broker does not say more about such a topic
@@ -244,7 +245,7 @@ func (e *evaluation) brokerPermissions() {
 		g.hosts = append(g.hosts, found...)
 		denied[principal] = g
 	}
-	for _, principal := range sortedKeys(denied) {
+	for _, principal := range ordered.Keys(denied) {
 		g := denied[principal]
 		slices.Sort(g.hosts)
 		e.add(Warn, "broker permissions", e.grantTo(principal, slices.Compact(g.hosts), []string{acl.ClusterAction.String()}, "--cluster"),

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/ordered"
 	"baton/zkstore"
 )
 
@@ -55,7 +56,7 @@ func PlanRollback(ctx context.Context, r Reader, offline []int32, wait time.Dura
 	var l LeaveFacts
 	l.findObstacles(topics, states, registered(brokers, nil))
 	var missing []string
-	for _, id := range sortedKeys(l.Absent) {
+	for _, id := range ordered.Keys(l.Absent) {
 		if !slices.Contains(offline, id) {
 			missing = append(missing, fmt.Sprint(id))
 		}

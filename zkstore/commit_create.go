@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"baton/internal/ordered"
 	"baton/jute"
 	"baton/planner"
 	"baton/zkstore/internal/client"
@@ -119,7 +120,7 @@ func (c *commit) dropFailed(items []*stateItem, cause creation, err error) []*st
 
 // findParents reads which parents exist.
 func (c *commit) findParents(ctx context.Context, items []*stateItem, missing map[string]bool) error {
-	topics := sortedKeys(missing)
+	topics := ordered.Keys(missing)
 	paths := mapped(topics, partitionsPath)
 	for _, it := range items {
 		paths = append(paths, partitionPath(it.id))

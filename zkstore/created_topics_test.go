@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner"
 	"baton/zkstore/internal/client"
@@ -83,7 +84,7 @@ func TestCreatedTopicsAreReadOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		d := st.takePending()
-		if names := sortedKeys(d.created); len(names) != half || len(r.fresh(names)) != half {
+		if names := ordered.Keys(d.created); len(names) != half || len(r.fresh(names)) != half {
 			t.Errorf("%d topics to read, %d by multiRead, want %d", len(names), len(r.fresh(names)), half)
 		}
 		d.lists[slices.IndexFunc(st.lists, func(l watchedList) bool { return l.has(pathTopics) })] = true

@@ -15,6 +15,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"
@@ -254,7 +255,7 @@ func (t *tree) changesSince(before map[string]zk.Stat) string {
 	var changes []string
 	all := maps.Clone(before)
 	maps.Copy(all, t.stats())
-	for _, path := range sortedKeys(all) {
+	for _, path := range ordered.Keys(all) {
 		switch was, n := before[path], t.nodes[path]; {
 		case n == nil:
 			changes = append(changes, "-"+path)

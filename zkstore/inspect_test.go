@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/jute"
 	"baton/partition"
 	"baton/zkstore/internal/client"
@@ -175,7 +176,7 @@ func TestMembersAreSortedAndChecked(t *testing.T) {
 	tr.put(pathMigration, "")
 	v, err := st.s.ReadRole(t.Context())
 	got := mapped(v.Members, func(m Member) string { return text(m.ID, m.Name, m.Owner) })
-	if err != nil || text(got, sortedKeys(v.Bad)) != "[4 4 9 30 30 9 2000001 one 7] [/baton/hold /baton/members/x]" || v.Hold == nil ||
+	if err != nil || text(got, ordered.Keys(v.Bad)) != "[4 4 9 30 30 9 2000001 one 7] [/baton/hold /baton/members/x]" || v.Hold == nil ||
 		v.KRaft.Version != 1 || !v.Controller.Claimed.Equal(time.Time{}) || v.Controller.Baton == nil {
 		t.Errorf("%+v, %v", v, err)
 	}

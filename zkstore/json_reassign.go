@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner"
 )
@@ -51,7 +52,7 @@ func decodeReassignment(raw json.RawMessage) (planner.Reassignment, error) {
 }
 
 func (d *decoder) onlyKeys(known ...string) {
-	for _, k := range sortedKeys(d.object) {
+	for _, k := range ordered.Keys(d.object) {
 		if !slices.Contains(known, k) {
 			d.expected("no keys but %q, found %s", known, excerpt([]byte(k)))
 		}

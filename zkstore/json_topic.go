@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"baton/cluster"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner"
 )
@@ -79,7 +80,7 @@ func byNumber(a, b planner.PartitionRead) int { return cmp.Compare(a.Number, b.N
 func replicaLists(d *decoder, key string) map[int32][]int32 {
 	lists := optional[object](d, key, kindObject, nil)
 	out := make(map[int32][]int32, len(lists))
-	for _, name := range sortedKeys(lists) {
+	for _, name := range ordered.Keys(lists) {
 		n := d.partitionNumber(key, name)
 		if list := d.ids(lists[name], key+" of partition "+name); len(list) > 0 {
 			out[n] = list

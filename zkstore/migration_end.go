@@ -10,6 +10,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/job"
+	"baton/internal/ordered"
 	"baton/internal/sensitive"
 	"baton/jute"
 	"baton/planner"
@@ -56,7 +57,7 @@ func (s *Session) ReadMigrationFacts(ctx context.Context) (out MigrationFacts, e
 		return out, err
 	}
 	err = s.eachConfig(ctx, []string{pathBrokerConfigs}, func(path string, config object) {
-		for _, key := range sortedKeys(config) {
+		for _, key := range ordered.Keys(config) {
 			if sensitive.Name(key) {
 				out.Passwords = append(out.Passwords, path)
 				return
@@ -70,7 +71,7 @@ func (s *Session) ReadMigrationFacts(ctx context.Context) (out MigrationFacts, e
 		out.BadQuotas = append(out.BadQuotas, planner.Bad{Path: path, Reason: reason})
 	}
 	err = s.eachConfig(ctx, []string{pathUserConfigs, pathClientConfigs, pathIPConfigs}, func(path string, config object) {
-		for _, key := range sortedKeys(config) {
+		for _, key := range ordered.Keys(config) {
 			if strings.HasPrefix(key, "SCRAM-") {
 				continue
 			}

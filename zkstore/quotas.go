@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"baton/internal/ordered"
 	"baton/planner"
 	"baton/quota"
 	"baton/zkstore/internal/client"
@@ -86,7 +87,7 @@ func (r *runner) readChanges(ctx context.Context, names []string, seen map[strin
 }
 
 func badChanges(changes map[string]string) (out []planner.Bad) {
-	for _, name := range sortedKeys(changes) {
+	for _, name := range ordered.Keys(changes) {
 		if changes[name] != "" {
 			out = append(out, planner.Bad{Path: childPath(pathConfigChanges, name), Reason: changes[name]})
 		}
@@ -103,7 +104,7 @@ func (r *runner) readQuotas(ctx context.Context) error {
 	if len(r.quotas) == 0 {
 		return nil
 	}
-	paths := sortedKeys(r.quotas)
+	paths := ordered.Keys(r.quotas)
 	paths = paths[:min(len(paths), quotaSlice)]
 	reads, below := make([]quotaRead, len(paths)), make([][]string, len(paths))
 	err := parallel.Do(ctx, len(paths), r.st.s.cfg.reads(), func(ctx context.Context, i int) (err error) {
@@ -146,7 +147,7 @@ func (r *runner) readQuotas(ctx context.Context) error {
 		return nil
 	}
 	ev.Bad = badChanges(last.changes)
-	for _, path := range sortedKeys(last.quotas) {
+	for _, path := range ordered.Keys(last.quotas) {
 		if bad := last.quotas[path].bad; bad != "" {
 			ev.Bad = append(ev.Bad, planner.Bad{Path: path, Reason: bad})
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"baton/internal/job"
+	"baton/internal/ordered"
 	"baton/jute"
 	"baton/planner"
 	"baton/zkstore/internal/client"
@@ -75,7 +76,7 @@ type runner struct {
 }
 
 func newRunner(st *Store, sink func(planner.Event)) *runner {
-	return &runner{st: st, sink: sink, topics: map[string]bool{}, unwatched: sortedKeys(st.delivered.topics), configs: map[string]need{},
+	return &runner{st: st, sink: sink, topics: map[string]bool{}, unwatched: ordered.Keys(st.delivered.topics), configs: map[string]need{},
 		quotas: map[string]bool{}, jobHeads: make(chan znode, 1)}
 }
 
@@ -226,7 +227,7 @@ func (r *runner) readTopics(ctx context.Context) error {
 	if len(r.topics) == 0 {
 		return nil
 	}
-	names, read := sortedKeys(r.topics), r.st.readTopics
+	names, read := ordered.Keys(r.topics), r.st.readTopics
 	if fresh := r.fresh(names); len(fresh) > 0 {
 		names, read = fresh, r.newTopics
 	} else {
@@ -289,7 +290,7 @@ func (r *runner) watchTopics() {
 // reconcile marks a part of the data for reading, in case a watch did not report a change.
 func (r *runner) reconcile() {
 	if r.ticks%reconcileSteps == 0 {
-		r.round = sortedKeys(r.st.delivered.topics)
+		r.round = ordered.Keys(r.st.delivered.topics)
 		r.slice = (len(r.round) + reconcileSteps - 1) / reconcileSteps
 		r.st.request(func(d *pendingReads) {
 			d.role, d.polled = true, true

@@ -3,6 +3,7 @@ package zkstore
 import (
 	"context"
 
+	"baton/internal/ordered"
 	"baton/planner"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
@@ -88,7 +89,7 @@ func (r *runner) queueConfigs(needs map[string]need, all bool) {
 
 // readConfigs reads some of the waiting configurations.
 func (r *runner) readConfigs(ctx context.Context) error {
-	topics := sortedKeys(r.configs)
+	topics := ordered.Keys(r.configs)
 	topics = topics[:min(len(topics), settingsSlice)]
 	reads, err := parallel.Collect(ctx, r.st.s.cfg.reads(), mapped(topics, topicConfigPath), r.st.s.readElectionConfig)
 	if err != nil {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"baton/internal/ordered"
 )
 
 // javaFlags keep a JVM small and quick to start: on two cores a handful of them run side by side, so the optimising
@@ -24,7 +26,7 @@ func writeLog4j(dir, level string, loggers map[string]string) (string, error) {
 		"log4j.appender.out.target=System.err\n" +
 		"log4j.appender.out.layout=org.apache.log4j.PatternLayout\n" +
 		"log4j.appender.out.layout.ConversionPattern=%d{ISO8601} %-5p %m [%c{1}] [%t]%n\n"
-	for _, name := range sortedKeys(loggers) {
+	for _, name := range ordered.Keys(loggers) {
 		text += "log4j.logger." + name + "=" + loggers[name] + "\n"
 	}
 	path := filepath.Join(dir, "log4j.properties")

@@ -3,8 +3,9 @@ package kafka
 import (
 	"maps"
 	"os"
-	"slices"
 	"strings"
+
+	"baton/internal/ordered"
 )
 
 // properties is a Java properties file of plain keys and values.
@@ -14,10 +15,8 @@ func (p properties) merge(over map[string]string) { maps.Copy(p, over) }
 
 func (p properties) write(path string) error {
 	var b strings.Builder
-	for _, k := range sortedKeys(p) {
+	for _, k := range ordered.Keys(p) {
 		b.WriteString(k + "=" + p[k] + "\n")
 	}
 	return os.WriteFile(path, []byte(b.String()), 0o600) // it may have passwords
 }
-
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"baton/internal/ordered"
 )
 
 // Watcher awaits what the cluster has in ZooKeeper, through watches on a session of its own. Paths are relative to the
@@ -291,7 +293,7 @@ func (r *Reads) partitions(topic string, ok func([]int, PartitionState) bool) (s
 	if err := json.Unmarshal(data, &assignment); err != nil {
 		return "", fmt.Errorf("topic %s: %w", topic, err)
 	}
-	for _, p := range sortedKeys(assignment.Partitions) {
+	for _, p := range ordered.Keys(assignment.Partitions) {
 		data, err := r.Get("/brokers/topics/" + topic + "/partitions/" + p + "/state")
 		if err != nil || data == nil {
 			return topic + "-" + p + " has no state yet", err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
+	"baton/internal/ordered"
 )
 
 // suite is what the classes of a run have in common.
@@ -75,7 +76,7 @@ func (s *suite) command(sel selection, dir string) []string {
 	if !s.brokers {
 		argv = append(argv, "-javaagent:"+s.agent)
 	}
-	for _, key := range sortedKeys(properties) {
+	for _, key := range ordered.Keys(properties) {
 		argv = append(argv, "-D"+key+"="+properties[key])
 	}
 	// Kafka's own build opens these packages to its tests.

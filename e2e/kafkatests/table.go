@@ -3,13 +3,10 @@ package main
 import (
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"text/tabwriter"
 )
-
-func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
 // tally counts verdicts by outcome.
 func tally(verdicts []verdict) map[outcome]int {

@@ -8,7 +8,6 @@ package sasl
 
 import (
 	"context"
-	"slices"
 )
 
 // The supported mechanisms.
@@ -21,11 +20,6 @@ const (
 
 // Mechanisms returns the supported mechanisms with a user name and a password.
 func Mechanisms() []string { return []string{Plain, ScramSHA256, ScramSHA512} }
-
-// Supported reports whether a mechanism is supported.
-func Supported(mechanism string) bool {
-	return mechanism == GSSAPI || slices.Contains(Mechanisms(), mechanism)
-}
 
 // Credentials has the credentials of SCRAM users.
 type Credentials interface {

@@ -11,10 +11,10 @@ import (
 
 	"baton/epoch"
 	"baton/internal/backoff"
+	"baton/internal/loopback"
 	"baton/internal/refusal"
 	"baton/internal/sleep"
 	"baton/internal/waits"
-	"baton/node/internal/process"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )
@@ -103,7 +103,7 @@ func (m *Monitor) watched() (_ claim, addr string) {
 		return claim{}, ""
 	}
 	host, port, err := net.SplitHostPort(active.Endpoint)
-	if err != nil || port == "0" || process.IsLoopback(host) && active.Host != m.Batons.Member().Host {
+	if err != nil || port == "0" || loopback.Is(host) && active.Host != m.Batons.Member().Host {
 		return claim{}, ""
 	}
 	return claim{c.Owner, st.View.EpochVersion}, active.Endpoint

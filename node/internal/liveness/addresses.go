@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"baton/config"
+	"baton/internal/loopback"
 	"baton/internal/refusal"
-	"baton/node/internal/process"
 	"baton/zkstore"
 )
 
@@ -29,7 +29,7 @@ func (m *Monitor) testAddresses(ctx context.Context) {
 			host, port, err := net.SplitHostPort(other.Endpoint)
 			switch {
 			case err != nil || port == "0":
-			case process.IsLoopback(host) && other.Host != us.Host:
+			case loopback.Is(host) && other.Host != us.Host:
 				unreached[i].err = errors.New("a loopback address of another host")
 			default:
 				unreached[i] = m.tryAddress(ctx, other.Endpoint, listener)

@@ -7,8 +7,8 @@ import (
 
 	"baton/channel"
 	"baton/cluster"
+	"baton/internal/loopback"
 	"baton/internal/refusal"
-	"baton/node/internal/process"
 	"baton/node/internal/session"
 	"baton/planner"
 	"baton/zkstore"
@@ -107,7 +107,7 @@ func (m *Monitor) probeForBaton(ctx context.Context, r zkstore.Refusal) zkstore.
 	}
 	b := registered[i]
 	e, ok := b.Endpoint(c.ControllerListener())
-	if !ok || process.IsLoopback(e.Host) && asker.Host != m.Batons.Member().Host {
+	if !ok || loopback.Is(e.Host) && asker.Host != m.Batons.Member().Host {
 		return zkstore.Silent
 	}
 	open := m.askOpen(ctx, b)

@@ -14,6 +14,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/controller"
+	"baton/internal/loopback"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/liveness"
@@ -123,7 +124,7 @@ func (c *Commands) ActivePeer(remote bool) (*admin.Peer, error) {
 	if m == nil || m.ID == c.Env.ID() {
 		return nil, why
 	}
-	if host, _, _ := net.SplitHostPort(m.Admin); remote && process.IsLoopback(host) {
+	if host, _, _ := net.SplitHostPort(m.Admin); remote && loopback.Is(host) {
 		return nil, admin.Unreachable("%w: its admin.listener %s accepts connections from that host only", why, m.Admin)
 	}
 	p, err := c.Batons.Peer(*m)

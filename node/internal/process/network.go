@@ -3,7 +3,6 @@ package process
 import (
 	"context"
 	"net"
-	"net/netip"
 	"time"
 )
 
@@ -32,10 +31,4 @@ func (e Env) DialWithin(ctx context.Context, addr string, limit time.Duration) (
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	return e.Network.Dial(ctx, addr)
-}
-
-// IsLoopback reports whether a host name or address means the host that uses it.
-func IsLoopback(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && ip.IsLoopback()
 }
