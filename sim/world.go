@@ -77,6 +77,7 @@ type world struct {
 
 	secured    *secured // nil: PLAINTEXT
 	variety    *variety // nil: usualVariety
+	settings   string   // of the Batons; they override the others
 	misleading misleading
 	forgetting *forgetting
 	yardstick  *yardstick
@@ -327,7 +328,7 @@ func (w *world) startBaton(b *baton) error {
 	if w.mix.recoveryTopics != "" {
 		text += "unclean.recovery.wait.minutes=1\nunclean.recovery.strategy.topics=" + w.mix.recoveryTopics + "\n"
 	}
-	cfg, _, err := config.Parse(strings.NewReader(text), "sim", nil)
+	cfg, _, err := config.Parse(strings.NewReader(text+w.settings), "sim", nil)
 	if err != nil {
 		return err
 	}

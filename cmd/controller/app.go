@@ -36,6 +36,7 @@ type app struct {
 	newNode   newNode
 	connect   check.Connect
 	elector   func(addrs []string, secured *secure.Listeners) (elector, error)
+	simulated *admin.Client // not nil: the command is for this Baton of a simulation
 
 	demo      *dev.Files // not nil: the command is for this demo
 	flags     flags

@@ -84,6 +84,9 @@ func (a *app) sockets() (found []string) {
 
 // client returns a client for the Baton at --address, or for the one on this host.
 func (a *app) client() (*admin.Client, error) {
+	if a.simulated != nil {
+		return a.simulated, nil
+	}
 	if remote, err := a.isRemote(); err != nil {
 		return nil, err
 	} else if remote {
