@@ -19,12 +19,12 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/internal/bubble"
+	"baton/internal/testcluster"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/metrics"
 	"baton/node"
 	"baton/simbroker"
-	"baton/zkserver"
 )
 
 // These tests run real Batons in fake time, on hosts that cannot reach each other's admin.listener.
@@ -63,40 +63,20 @@ func (b *baton) Drain(ctx context.Context, d admin.Drain, req admin.Request) err
 	return err
 }
 
-type silent struct{}
-
-func (silent) Printf(string, ...any) {}
-
 // inCluster starts three brokers with the topic orders, and three Batons. The first is active, unless the brokers take part in elections.
 func inCluster(t *testing.T, brokersElect bool, f func(c *cluster, first, second, third *baton)) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		c := &cluster{T: t, net: simbroker.NewMemory()}
-		server, err := zkserver.New(zkserver.Options{TickTime: time.Second})
-		c.must(err)
-		l, err := c.net.Host(zooKeeperHost).Listen(":2181")
-		c.must(err)
-		go func() { _ = server.Serve(l) }()
-		t.Cleanup(func() {
-			time.Sleep(30 * time.Second) // the client library waits until the server closes its connections
-			_ = server.Close()
-		})
-		c.zk, _, err = zk.Connect([]string{zooKeeperHost + ":2181"}, 20*time.Second,
-			zk.WithDialer(simbroker.ZooKeeperDialer(c.net.Host("10.0.0.2"))), zk.WithLogger(silent{}))
-		c.must(err)
-		t.Cleanup(c.zk.Close)
+		c.zk = testcluster.ZooKeeperInFakeTime(t, c.net, zooKeeperHost, "10.0.0.2")
 		c.put("/brokers/topics/orders", `{"version":2,"partitions":{"0":[1,2,3]}}`)
 		c.put("/brokers/topics/orders/partitions/0/state", `{"controller_epoch":0,"leader":1,"version":1,"leader_epoch":1,"isr":[1,2,3]}`)
 		for id := int32(1); id <= 3; id++ {
-			host := fmt.Sprint("10.0.2.", id)
-			o := simbroker.Options{ID: id, Network: c.net.Host(host), Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: host + ":9092"}},
-				ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeperHost + ":2181"}, SessionTimeout: 6 * time.Second}}
+			o := testcluster.OnHost(c.net, fmt.Sprint("10.0.2.", id), testcluster.Options(id, zooKeeperHost+":2181", 6*time.Second))
 			if brokersElect {
 				o.Election = func(simbroker.Elected) {}
 			}
-			b := simbroker.New(o)
-			c.must(b.Start(t.Context()))
-			t.Cleanup(b.Close)
+			testcluster.StartBroker(t, o)
 		}
 		f(c, c.start(), c.start(), c.start())
 	})
@@ -110,16 +90,7 @@ func (c *cluster) must(err error) {
 }
 
 // put writes a znode and creates its parents.
-func (c *cluster) put(path, data string) {
-	c.Helper()
-	for i := 1; i <= len(path); i++ {
-		if i == len(path) || path[i] == '/' {
-			_, _ = c.zk.Create(path[:i], nil, 0, zk.WorldACL(zk.PermAll))
-		}
-	}
-	_, err := c.zk.Set(path, []byte(data), -1)
-	c.must(err)
-}
+func (c *cluster) put(path, data string) { testcluster.Put(c.T, c.zk, path, data) }
 
 func (c *cluster) start() *baton {
 	n := len(c.batons) + 1

@@ -24,6 +24,7 @@ import (
 	"baton/config"
 	"baton/internal/secure"
 	"baton/internal/secure/securetest"
+	"baton/internal/testcluster"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/metrics"
@@ -182,18 +183,7 @@ func led(x entry.Explanation, by int32) error {
 // startZooKeeper starts an embedded ZooKeeper and returns its address. It ends after all processes that the test starts later: without ZooKeeper,
 // a Baton takes ten seconds to stop.
 func startZooKeeper(t *testing.T) string {
-	t.Helper()
-	zk, err := zkserver.New(zkserver.Options{TickTime: 500 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() { _ = zk.Serve(l) }()
-	t.Cleanup(func() { _ = zk.Close() })
-	return l.Addr().String()
+	return testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{TickTime: 500 * time.Millisecond})
 }
 
 // The active controller elects a leader, and then its host and disk fail. The standby, which has copied its journal, shows the reason.
@@ -205,10 +195,7 @@ func TestWhyOutlivesTheHoldersDisk(t *testing.T) {
 	var brokers []*simbroker.Broker
 	var seeds []string
 	for id := int32(1); id <= 3; id++ {
-		b := simbroker.New(simbroker.Options{ID: id, ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeper}, SessionTimeout: 10 * time.Second}})
-		if err := b.Start(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		b := testcluster.StartBroker(t, testcluster.Options(id, zooKeeper, 10*time.Second))
 		defer b.Close()
 		brokers = append(brokers, b)
 		seeds = append(seeds, b.Addr("PLAINTEXT"))

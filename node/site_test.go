@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
+	"baton/internal/testcluster"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/node/internal/process/processtest"
@@ -62,9 +63,8 @@ func onSite(t *testing.T, change func(*simbroker.Options), test func(*testing.T,
 		s.running.Go(func() { _ = s.zk.Serve(l) })
 		defer s.close()
 		for id := int32(1); id <= 3; id++ {
-			o := simbroker.Options{ID: id, Network: s.net.Host(brokerHost(id)), LagTime: 5 * time.Second, FetchWait: 2 * time.Second,
-				Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: brokerHost(id) + ":9092"}},
-				ZooKeeper: simbroker.ZooKeeper{Servers: []string{"10.0.9.1:2181"}, SessionTimeout: siteSession}}
+			o := testcluster.OnHost(s.net, brokerHost(id), testcluster.Options(id, "10.0.9.1:2181", siteSession))
+			o.LagTime, o.FetchWait = 5*time.Second, 2*time.Second
 			if change != nil {
 				change(&o)
 			}

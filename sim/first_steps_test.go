@@ -19,6 +19,7 @@ import (
 	"baton/explain/problems"
 	"baton/internal/causes"
 	"baton/internal/phrase"
+	"baton/internal/testcluster"
 	"baton/simbroker"
 	"baton/whatif"
 )
@@ -201,12 +202,9 @@ func (c advised) run(ids ...int32) {
 // rebuild replaces a broker by one with other options and an empty disk.
 func (c advised) rebuild(id int32, change func(*simbroker.Options)) {
 	c.crash(id)
-	host := brokerHost(int(id))
-	o := simbroker.Options{ID: id, Network: c.net.Host(host), Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: host + ":9092"}},
-		ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: 4 * time.Second}}
+	o := c.brokerOptions(id, 4*time.Second)
 	change(&o)
-	c.brokers[id] = simbroker.New(o)
-	c.t.Cleanup(c.brokers[id].Close)
+	c.brokers[id] = testcluster.NewBroker(c.t, o)
 	c.run(id)
 }
 

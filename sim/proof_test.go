@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/admin"
+	"baton/internal/testcluster"
 	"baton/simbroker"
 )
 
@@ -206,12 +207,7 @@ func TestTheRoleStaysWhileTheBrokersHaveNoPower(t *testing.T) {
 		c.stopBrokers()
 		time.Sleep(10 * time.Second)
 		for id := range c.brokers {
-			host := brokerHost(int(id))
-			c.brokers[id] = simbroker.New(simbroker.Options{ID: id, Network: c.net.Host(host),
-				Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: host + ":9092"}},
-				ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: 18 * time.Second}})
-			c.must(c.brokers[id].Start(context.Background()))
-			c.t.Cleanup(c.brokers[id].Close)
+			c.brokers[id] = testcluster.StartBroker(c.t, c.brokerOptions(id, 18*time.Second))
 		}
 		only := c.start()
 		time.Sleep(time.Minute)

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,13 +16,13 @@ import (
 
 	"baton/config"
 	"baton/internal/bubble"
+	"baton/internal/testcluster"
 	"baton/journal"
 	"baton/metrics"
 	"baton/node"
 	"baton/partition"
 	"baton/planner"
 	"baton/simbroker"
-	"baton/zkserver"
 )
 
 // cluster has ZooKeeper, three brokers and Batons. It injects no faults by itself.
@@ -44,18 +43,7 @@ func inCluster(t *testing.T, before func(*cluster), elections bool, f func(*clus
 	t.Helper()
 	bubble.Test(t, func(t *testing.T) {
 		c := &cluster{t: t, net: simbroker.NewMemory(), brokers: map[int32]*simbroker.Broker{}}
-		srv, err := zkserver.New(zkserver.Options{TickTime: time.Second})
-		c.must(err)
-		l, err := c.net.Host(zooKeeper).Listen(":2181")
-		c.must(err)
-		go func() { _ = srv.Serve(l) }()
-		t.Cleanup(func() {
-			time.Sleep(30 * time.Second) // of fake time: the client library waits until the server closes its connections
-			_ = srv.Close()
-		})
-		c.zk, _, err = zk.Connect([]string{zooKeeper + ":2181"}, 20*time.Second, zk.WithDialer(simbroker.ZooKeeperDialer(c.net.Host(client))), zk.WithLogger(silent{}))
-		c.must(err)
-		t.Cleanup(c.zk.Close)
+		c.zk = testcluster.ZooKeeperInFakeTime(t, c.net, zooKeeper, client)
 		before(c)
 		for id := int32(1); id <= 3; id++ {
 			c.startBroker(id, elections, nil)
@@ -64,10 +52,6 @@ func inCluster(t *testing.T, before func(*cluster), elections bool, f func(*clus
 	})
 }
 
-type silent struct{}
-
-func (silent) Printf(string, ...any) {}
-
 func (c *cluster) must(err error) {
 	c.t.Helper()
 	if err != nil {
@@ -75,36 +59,24 @@ func (c *cluster) must(err error) {
 	}
 }
 
+func (c *cluster) brokerOptions(id int32, session time.Duration) simbroker.Options {
+	return testcluster.OnHost(c.net, brokerHost(int(id)), testcluster.Options(id, zooKeeper+":2181", session))
+}
+
 func (c *cluster) startBroker(id int32, elections bool, configs map[string]string) {
-	host := brokerHost(int(id))
-	o := simbroker.Options{ID: id, Network: c.net.Host(host), Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: host + ":9092"}}, Configs: configs,
-		ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: 4 * time.Second}}
+	o := c.brokerOptions(id, 4*time.Second)
+	o.Configs = configs
 	if elections {
 		o.Election = func(simbroker.Elected) {}
 	}
 	if old := c.brokers[id]; old != nil {
 		o.Disk = old.Disk()
 	}
-	b := simbroker.New(o)
-	c.must(b.Start(context.Background()))
-	c.brokers[id] = b
-	c.t.Cleanup(b.Close)
+	c.brokers[id] = testcluster.StartBroker(c.t, o)
 }
 
 // put writes a znode and creates its parents.
-func (c *cluster) put(path, data string) {
-	c.t.Helper()
-	for i := 1; i < len(path); i++ {
-		if path[i] == '/' {
-			_, _ = c.zk.Create(path[:i], nil, 0, zk.WorldACL(zk.PermAll))
-		}
-	}
-	_, err := c.zk.Create(path, []byte(data), 0, zk.WorldACL(zk.PermAll))
-	if errors.Is(err, zk.ErrNodeExists) {
-		_, err = c.zk.Set(path, []byte(data), -1)
-	}
-	c.must(err)
-}
+func (c *cluster) put(path, data string) { testcluster.Put(c.t, c.zk, path, data) }
 
 // get reads a znode. It returns "" if the znode does not exist.
 func (c *cluster) get(path string) string {

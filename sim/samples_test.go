@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
+	"baton/internal/testcluster"
 	"baton/measure"
 	"baton/partition"
 	"baton/simbroker"
@@ -28,11 +29,9 @@ func inPowerFailure(t *testing.T, settings []string, f func(powerFailure)) {
 		c := powerFailure{cluster: base}
 		for id := int32(1); id <= 3; id++ {
 			c.brokers[id].Close()
-			host := brokerHost(int(id))
-			c.brokers[id] = simbroker.New(simbroker.Options{ID: id, Network: c.net.Host(host), FlushEvery: 24 * time.Hour,
-				Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: host + ":9092"}},
-				ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: time.Duration(2+2*id) * time.Second}})
-			c.t.Cleanup(c.brokers[id].Close)
+			o := c.brokerOptions(id, time.Duration(2+2*id)*time.Second)
+			o.FlushEvery = 24 * time.Hour
+			c.brokers[id] = testcluster.NewBroker(c.t, o)
 		}
 		time.Sleep(10 * time.Second) // the sessions of the replaced brokers expire
 		c.powerOn(1, 2, 3)

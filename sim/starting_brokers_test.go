@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/testcluster"
 	"baton/simbroker"
 )
 
@@ -15,12 +16,9 @@ import (
 func (c powerFailure) startSlowly(silent time.Duration) {
 	c.brokers[2].Disk().Replace()
 	for id := int32(1); id <= 3; id++ {
-		host := brokerHost(int(id))
-		c.brokers[id] = simbroker.New(simbroker.Options{ID: id, Network: c.net.Host(host), Disk: c.brokers[id].Disk(),
-			Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: host + ":9092"}}, Election: func(simbroker.Elected) {},
-			FirstConnection: func() time.Duration { return silent },
-			ZooKeeper:       simbroker.ZooKeeper{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: 6 * time.Second}})
-		c.t.Cleanup(c.brokers[id].Close)
+		o := c.brokerOptions(id, 6*time.Second)
+		o.Disk, o.Election, o.FirstConnection = c.brokers[id].Disk(), func(simbroker.Elected) {}, func() time.Duration { return silent }
+		c.brokers[id] = testcluster.NewBroker(c.t, o)
 		c.powerOn(id)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"baton/config"
 	"baton/internal/secure/sasl"
 	"baton/internal/secure/securetest"
+	"baton/internal/testcluster"
 	"baton/simbroker"
 	"baton/zkserver"
 )
@@ -67,13 +68,8 @@ func securedBroker(t *testing.T) (*simbroker.Broker, securetest.Files) {
 	files, err := pair.Write(t.TempDir(), "broker", securetest.JKS, "of the stores")
 	must(err)
 
-	srv, err := zkserver.New(zkserver.Options{})
-	must(err)
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	must(err)
-	go func() { _ = srv.Serve(ln) }()
-	t.Cleanup(func() { _ = srv.Close() })
-	conn, _, err := zk.Connect([]string{ln.Addr().String()}, 10*time.Second, zk.WithLogInfo(false))
+	zooKeeper := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})
+	conn, _, err := zk.Connect([]string{zooKeeper}, 10*time.Second, zk.WithLogInfo(false))
 	must(err)
 	defer conn.Close()
 	credentials, err := sasl.NewScram(sasl.ScramSHA512, "sesame", []byte("salt"), 4096)
@@ -86,12 +82,11 @@ func securedBroker(t *testing.T) (*simbroker.Broker, securetest.Files) {
 	store := func(key, location string) config.Store {
 		return config.Store{Key: key, Location: location, Password: config.NewSecret(files.Password)}
 	}
-	b := simbroker.New(simbroker.Options{ID: 1, Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: "127.0.0.1:0"}, {Name: "SASL_SSL", Addr: "127.0.0.1:0"}},
-		ZooKeeper: simbroker.ZooKeeper{Servers: []string{ln.Addr().String()}},
+	b := testcluster.StartBroker(t, simbroker.Options{ID: 1,
+		Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: "127.0.0.1:0"}, {Name: "SASL_SSL", Addr: "127.0.0.1:0"}},
+		ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeper}},
 		Security: []config.ListenerSecurity{{Listener: "SASL_SSL", Protocol: config.SASLSSL, SASL: config.SASL{Enabled: []string{sasl.ScramSHA512}},
 			TLS: config.TLS{KeyStore: store("ssl.keystore.location", files.KeyStore), TrustStore: store("ssl.truststore.location", files.TrustStore)}}}})
-	must(b.Start(t.Context()))
-	t.Cleanup(b.Close)
 
 	update := kmsg.NewPtrUpdateMetadataRequest()
 	update.ControllerID, update.BrokerEpoch = 1, -1

@@ -10,7 +10,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/check"
-	"baton/simbroker"
+	"baton/internal/testcluster"
 )
 
 // leaving is a cluster in an embedded ZooKeeper, with one simulated broker, that is ready for a migration to KRaft.
@@ -37,26 +37,14 @@ func newLeaving(t *testing.T, settings map[string]string, id int32) *leaving {
 	s.put("/controller", fmt.Sprintf(`{"version":2,"brokerid":%d,"timestamp":"1","kraftControllerEpoch":-1}`, id))
 	s.put("/brokers/topics/orders", fmt.Sprintf(`{"version":3,"topic_id":"AAAAAAAAAAAAAAAAAAAAAg","partitions":{"0":[%d]},"adding_replicas":{},"removing_replicas":{}}`, id))
 	s.put("/brokers/topics/orders/partitions/0/state", fmt.Sprintf(`{"controller_epoch":5,"leader":%d,"version":1,"leader_epoch":0,"isr":[%d]}`, id, id))
-	b := simbroker.New(simbroker.Options{ID: id, Configs: settings, ZooKeeper: simbroker.ZooKeeper{Servers: []string{s.address}},
-		Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: "127.0.0.1:0"}}})
-	s.must(b.Start(t.Context()))
-	t.Cleanup(b.Close)
+	o := testcluster.Options(id, s.address, 0)
+	o.Configs = settings
+	testcluster.StartBroker(t, o)
 	return s
 }
 
 // put creates a znode with its parents, or sets its content.
-func (s *leaving) put(path, data string) {
-	s.Helper()
-	for at := 1; at < len(path); at++ {
-		if path[at] == '/' {
-			_, _ = s.conn.Create(path[:at], nil, 0, zk.WorldACL(zk.PermAll)) // it may exist
-		}
-	}
-	if _, err := s.conn.Create(path, []byte(data), 0, zk.WorldACL(zk.PermAll)); err != nil {
-		_, err := s.conn.Set(path, []byte(data), -1)
-		s.must(err)
-	}
-}
+func (s *leaving) put(path, data string) { testcluster.Put(s.T, s.conn, path, data) }
 
 // failures runs `check --leave` and returns what it reports as blocking.
 func (s *leaving) failures() (out []string) {

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"baton/admin"
 	"baton/docs"
 	"baton/explain"
+	"baton/internal/testcluster"
 	"baton/simbroker"
 	"baton/zkserver"
 )
@@ -82,11 +82,9 @@ func newPageSite(t *testing.T) *pageSite {
 	s.must(os.Chmod(filepath.Join(s.dir, "controller"), 0o700))
 	zk := s.zooKeeper()
 	for id := int32(1); id <= 3; id++ {
-		b := simbroker.New(simbroker.Options{ID: id, LagTime: 4 * time.Second, FetchWait: 200 * time.Millisecond, FetchBackoff: 200 * time.Millisecond,
-			ZooKeeper: simbroker.ZooKeeper{Servers: []string{zk}, SessionTimeout: 8 * time.Second}})
-		s.brokers = append(s.brokers, b)
-		s.must(b.Start(t.Context()))
-		t.Cleanup(b.Close)
+		o := testcluster.Options(id, zk, 8*time.Second)
+		o.LagTime, o.FetchWait, o.FetchBackoff = 4*time.Second, 200*time.Millisecond, 200*time.Millisecond
+		s.brokers = append(s.brokers, testcluster.StartBroker(t, o))
 	}
 	s.must(os.WriteFile(filepath.Join(s.dir, "server.properties"), []byte("broker.id=1\nzookeeper.connect="+zk+"\nzookeeper.session.timeout.ms=10000\n"), 0o600))
 	address := freeAddress(t)
@@ -244,18 +242,7 @@ func (s *pageSite) client() *kgo.Client {
 
 // zooKeeper runs the embedded one.
 func (s *pageSite) zooKeeper() (address string) {
-	s.Helper()
-	zk, err := zkserver.New(zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: 10 * time.Second})
-	s.must(err)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	s.must(err)
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = zk.Serve(l) })
-	s.Cleanup(func() {
-		_ = zk.Close()
-		serving.Wait()
-	})
-	return l.Addr().String()
+	return testcluster.ZooKeeper(s.T, testcluster.AnyPort, zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: 10 * time.Second})
 }
 
 func (s *pageSite) eventually(what string, f func() error) {

@@ -26,6 +26,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/secure/securetest"
+	"baton/internal/testcluster"
 	"baton/simbroker"
 	"baton/zkserver"
 )
@@ -77,22 +78,9 @@ func (o shownText) check() {
 // smallCluster starts an embedded ZooKeeper, where the user kafka has the marker as password, and a simulated broker.
 func smallCluster(t *testing.T) (zooKeeper string, broker *simbroker.Broker) {
 	t.Helper()
-	zk, err := zkserver.New(zkserver.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second, Users: map[string]string{"kafka": marker}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = zk.Close() })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() { _ = zk.Serve(l) }()
-	broker = simbroker.New(simbroker.Options{ID: 1, ZooKeeper: simbroker.ZooKeeper{Servers: []string{l.Addr().String()}, SessionTimeout: 10 * time.Second}})
-	if err := broker.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(broker.Close)
-	return l.Addr().String(), broker
+	zooKeeper = testcluster.ZooKeeper(t, testcluster.AnyPort,
+		zkserver.Options{TickTime: 100 * time.Millisecond, MaxSession: 20 * time.Second, Users: map[string]string{"kafka": marker}})
+	return zooKeeper, testcluster.StartBroker(t, testcluster.Options(1, zooKeeper, 10*time.Second))
 }
 
 // TestSecretsAreNotShown runs a Baton whose configuration file has a marker in each secret setting, and searches for the marker in

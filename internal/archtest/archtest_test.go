@@ -105,7 +105,7 @@ func embedded() []rule {
 // worlds are built around the controller, never into it; and who judges it does not use its code.
 func worlds() []rule {
 	inside := rule{append(append([]string{"wire", "config", "metrics", "node", "controller", "check", "statelog"}, core...), shell...), map[string]string{}}
-	for _, p := range []string{"dev", "sim", "simbroker", "zkserver", "e2e"} {
+	for _, p := range []string{"dev", "sim", "simbroker", "zkserver", "e2e", "internal/testcluster"} {
 		inside.banned["baton/"+p] = "the controller knows nothing of the worlds it is tried in"
 	}
 	judge := rule{[]string{"sim/history", "internal/jobrules"}, map[string]string{}}
@@ -137,7 +137,7 @@ func TestImports(t *testing.T) {
 // Baton.
 func TestOnlyTheClientImportsTheLibrary(t *testing.T) {
 	root := filepath.Join("..", "..")
-	allowed := []string{"zkstore/internal/client", "simbroker", "sim", "e2e", "zkserver/conformance", ".git"}
+	allowed := []string{"zkstore/internal/client", "simbroker", "sim", "e2e", "zkserver/conformance", "internal/testcluster", ".git"}
 	err := filepath.WalkDir(root, func(dir string, e fs.DirEntry, err error) error {
 		if err != nil || !e.IsDir() {
 			return err

@@ -5,14 +5,12 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,7 +18,7 @@ import (
 
 	"baton/config"
 	"baton/internal/secure/securetest"
-	"baton/simbroker"
+	"baton/internal/testcluster"
 	"baton/zkserver"
 )
 
@@ -211,20 +209,9 @@ func cluster(t *testing.T) string {
 
 func clusterAt(t *testing.T, address string) string {
 	t.Helper()
-	zk, err := zkserver.New(zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: 40 * time.Second})
-	must(t, err)
-	l, err := net.Listen("tcp", address)
-	must(t, err)
-	var serving sync.WaitGroup
-	serving.Go(func() { _ = zk.Serve(l) })
-	t.Cleanup(func() {
-		_ = zk.Close()
-		serving.Wait()
-	})
-	b := simbroker.New(simbroker.Options{ID: 1, ZooKeeper: simbroker.ZooKeeper{Servers: []string{l.Addr().String()}, SessionTimeout: 30 * time.Second}})
-	must(t, b.Start(t.Context()))
-	t.Cleanup(b.Close)
-	return l.Addr().String()
+	address = testcluster.ZooKeeper(t, address, zkserver.Options{TickTime: 200 * time.Millisecond, MaxSession: 40 * time.Second})
+	testcluster.StartBroker(t, testcluster.Options(1, address, 30*time.Second))
+	return address
 }
 
 func read(t *testing.T, path string) string {
