@@ -67,6 +67,9 @@ func (r *removal) replaceUnanswered(old *removal) {
 	if !old.cancellable() {
 		r.epoch = epoch.LeaderDuringDelete
 	}
+	if r.tag == (orphan{}) { // the first caller still waits for its answer
+		r.tag = old.tag
+	}
 }
 
 // removalsInterval is how often many removals are looked at while more is being written.
@@ -161,7 +164,9 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 		}
 		if tag := out.removals[id].tag; tag != (orphan{}) {
 			o.report(ReplicaDeleted{e.Broker, id, code, tag})
-		} else if code != kerr.KafkaStorageError.Code { // a log in a failed directory may be readable again after the next restart
+		}
+		// A log in a failed directory may be readable again after the next restart.
+		if !out.removals[id].cancellable() && code != kerr.KafkaStorageError.Code {
 			o.forgetOrphan(e.Broker, id)
 		}
 	}
