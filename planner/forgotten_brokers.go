@@ -168,10 +168,11 @@ func (fb *forgottenBrokers) wasInSyncSince(r *forgottenRecord) (partition.ID, bo
 }
 
 // addHostedLogs adds the broker's replicas to its logs. An older log of the same name stays, because the broker still has that one.
+// But a broker that has returned in between and is in sync has the present log, which must not be deleted in its place.
 func (fb *forgottenBrokers) addHostedLogs(r *forgottenRecord) {
 	for slot := range fb.m.image.HostedBy(r.ID).All() {
-		if _, known := r.logs[fb.m.image.ID(slot)]; !known {
-			t, _ := fb.m.image.At(slot)
+		t, p := fb.m.image.At(slot)
+		if _, known := r.logs[fb.m.image.ID(slot)]; !known || p.Known && p.State.ISR.Has(r.ID) {
 			r.logs[fb.m.image.ID(slot)] = identityOf(t)
 		}
 	}
