@@ -98,7 +98,7 @@ func (s *sim) checkRequest(b *baton, r planner.Request) {
 			if unfenced && !b.mach.View().Image.ShuttingDown(r.Broker) {
 				s.failf("baton %d stops %v on %d without a leader epoch, although it is not shutting down", b.id, id, r.Broker)
 			}
-			if !unfenced && !s.zk.had(id, p.State) && !s.opens(r, id, p.State) {
+			if !unfenced && !s.zk.had(id, p.State) && !s.opens(r, id, p.State) && !s.repeatsRemovedState(r, id, p.State) {
 				s.failf("baton %d tells %d of %v: %v, which ZooKeeper never had", b.id, r.Broker, id, p.State)
 			}
 			if r.Kind != planner.UpdateMetadata && !slices.Contains(p.Assignment.Replicas, r.Broker) {
@@ -121,6 +121,13 @@ func (s *sim) opens(r planner.Request, id partition.ID, told partition.State) bo
 		told.Leader = leader
 		return s.zk.had(id, told)
 	})
+}
+
+// repeatsRemovedState reports whether an UpdateMetadata has the last state of a znode that was removed by hand. Its version is -1 until
+// it is written again. Brokers use the version only in LeaderAndIsr.
+func (s *sim) repeatsRemovedState(r planner.Request, id partition.ID, told partition.State) bool {
+	return r.Kind == planner.UpdateMetadata && told.PartitionEpoch == -1 &&
+		slices.ContainsFunc(s.zk.graves[id], func(n *stateNode) bool { return n != nil && n.state.SameContent(told.LeaderAndISR) })
 }
 
 // checkRemoval: a log is only deleted where its partition has no replica any more, or where

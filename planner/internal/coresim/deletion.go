@@ -69,6 +69,7 @@ func (z *zookeeper) deleteSlice(r planner.Result, b planner.DeleteTopic) planner
 		id := partition.ID{Topic: b.Name, Number: int32(i)}
 		delete(z.s.acked, id)
 		delete(z.s.excuses.unclean, id)
+		delete(z.s.excuses.replaced, id)
 		delete(z.s.ends, id)
 		delete(z.s.forgetting.announced, id)
 		for _, baton := range z.s.batons {

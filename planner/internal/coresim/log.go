@@ -72,11 +72,11 @@ func (p *process) advance(id partition.ID, h *hosted) {
 		}
 	}
 	for h.high < high {
-		r, in := l.recs[h.high], h.epoch
-		if r.epoch < p.b.s.excuses.unclean[id] { // its producer had its answer before that unclean election, and gets no second one
-			in = r.epoch
+		r := l.recs[h.high]
+		// The producer of a record from before an unclean election has had its answer, and gets no second one.
+		if unclean := p.b.s.excuses.replaced[id]; r.epoch >= unclean || h.epoch < unclean {
+			p.b.s.acknowledge(id, r.id, h.epoch)
 		}
-		p.b.s.acknowledge(id, r.id, in)
 		h.high++
 	}
 }

@@ -13,14 +13,16 @@ import (
 
 // excuses says which acknowledged records a leader may lack.
 type excuses struct {
-	ackedIn map[int]epoch.Leader          // the newest leader epoch in which each record was committed
-	unclean map[partition.ID]epoch.Leader // the epoch of the last election that was allowed to be unclean
-	records map[int]*exemption.Row
-	used    map[partition.ID]bool // a leader has lacked such a record
+	ackedIn  map[int]epoch.Leader          // the newest leader epoch in which each record was committed
+	unclean  map[partition.ID]epoch.Leader // the epoch of the last election that was allowed to be unclean
+	replaced map[partition.ID]epoch.Leader // the same, or of the last one after forget-broker that was unclean
+	records  map[int]*exemption.Row
+	used     map[partition.ID]bool // a leader has lacked such a record
 }
 
 func newExcuses() excuses {
-	return excuses{map[int]epoch.Leader{}, map[partition.ID]epoch.Leader{}, map[int]*exemption.Row{}, map[partition.ID]bool{}}
+	return excuses{ackedIn: map[int]epoch.Leader{}, unclean: map[partition.ID]epoch.Leader{}, replaced: map[partition.ID]epoch.Leader{},
+		records: map[int]*exemption.Row{}, used: map[partition.ID]bool{}}
 }
 
 // excuseOf returns the row that allows the loss of a record, nil if there is none.
@@ -61,11 +63,13 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 	}
 	missing := s.lacks(next.Leader, id)
 	if s.mayBeUnclean(id) && (len(missing) > 0 || !prev.ISR.Has(next.Leader)) {
-		s.excuses.unclean[id] = next.LeaderEpoch
+		s.excuses.unclean[id], s.excuses.replaced[id] = next.LeaderEpoch, next.LeaderEpoch
 	}
 	for _, record := range missing {
 		if row := exemption.ForLoss(s.copiesOf(id, record), s.passOver(id)); row != nil {
-			s.excuses.records[record] = row
+			if s.excuses.records[record] = row; row == exemption.OnlyForgotten {
+				s.excuses.replaced[id] = next.LeaderEpoch
+			}
 		}
 	}
 }

@@ -154,6 +154,7 @@ func (s *sim) rivalReassigns(f epoch.Fence) {
 		st.LeaderEpoch++
 		st.ControllerEpoch = f.Epoch
 		change(&st)
+		s.hidesRestart(id, st.ISR...)
 		s.zk.put(id, st)
 	}
 	if !a.Reassigning() || s.r.chance(30) {
