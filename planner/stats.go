@@ -62,6 +62,8 @@ type BrokerStats struct {
 	Connected bool
 	Untold    int // partitions whose newest state the broker has not confirmed
 	Requests  int // requests that are due or in flight
+	// Withheld: the partitions in Untold do not wait for the broker, but for something else, such as a valid registration of their leader.
+	Withheld bool
 	// Suspicion is set if the broker's process has probably ended, although it is registered.
 	Suspicion *Suspicion
 	// Refusal is set if it accepts no connections, suspected or not.
@@ -80,7 +82,8 @@ func (m *Machine) Stats() Stats {
 	for _, b := range m.image.Brokers() {
 		if m.outbox.Registered(b.ID) {
 			partitions, requests := m.outbox.Backlog(b.ID)
-			st.Brokers[b.ID] = BrokerStats{Connected: m.outbox.Connected(b.ID), Untold: partitions, Requests: requests}
+			st.Brokers[b.ID] = BrokerStats{Connected: m.outbox.Connected(b.ID), Untold: partitions, Requests: requests,
+				Withheld: m.outbox.Withholds(b.ID)}
 		}
 	}
 	m.suspicions.addToStats(&st)

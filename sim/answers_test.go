@@ -159,7 +159,7 @@ func answerOf(st admin.Status) string {
 	}
 	for _, x := range v.Causes {
 		// These depend on the connections of the process that answers.
-		if !slices.Contains([]string{"unknown-state", "alarm", "connection-test", "broker-silent"}, x.Kind) {
+		if !slices.Contains([]string{"unknown-state", "alarm", "connection-test"}, x.Kind) {
 			fmt.Fprintf(&b, "%s: %s\n", x.Kind, x.Steps[0].Do)
 		}
 	}

@@ -105,7 +105,7 @@ func (s *Source) link(m *planner.Machine, id int32, b planner.BrokerStats) Link 
 			l.SessionEnds = by
 		}
 	}
-	if since, pending := s.Term.PendingSince(id); pending && b.Untold > 0 {
+	if since, pending := s.Term.PendingSince(id); pending && b.Untold > 0 && !b.Withheld {
 		l.PendingSince, l.Unconfirmed = since, m.UnconfirmedLeaders(id)
 	}
 	return l

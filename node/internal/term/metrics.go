@@ -39,7 +39,7 @@ func (o *observer) Stats(st planner.Stats) {
 	o.forget(st.Brokers)
 	for id, b := range st.Brokers {
 		o.brokers[id] = true
-		if b.Untold > 0 {
+		if b.Untold > 0 && !b.Withheld {
 			o.pendingSince[id] = cmp.Or(o.pendingSince[id], time.Now())
 		} else {
 			delete(o.pendingSince, id)

@@ -1,6 +1,8 @@
 package outbox
 
-import "baton/cluster"
+import (
+	"baton/cluster"
+)
 
 // Registration returns a number that is another one for each registration of a broker, 0 if the broker is not registered.
 func (o *Outbox) Registration(broker int32) int {
@@ -74,6 +76,16 @@ func (o *Outbox) Backlog(broker int32) (partitions, requests int) {
 		}
 	}
 	return partitions, requests
+}
+
+// Withholds reports whether a registered broker has answered everything, and lacks only states that it cannot be sent yet.
+func (o *Outbox) Withholds(broker int32) bool {
+	q := o.byBroker[broker]
+	for range q.leaderAndISR.AllExcept(&q.parked) {
+		return false
+	}
+	_, requests := o.Backlog(broker)
+	return q.up && q.leaderAndISR.Len() > 0 && requests == 1
 }
 
 // ConfirmedByLeaders removes the partitions whose connected leaders have confirmed the newest state, up to the first one for which that is not so, or
