@@ -13,6 +13,7 @@ import (
 )
 
 // ZooKeeper forgets where a broker ran just when an operator needs to know. So each Baton remembers it, and the active one stores it.
+// While a broker is the controller, each Baton does, because proposals need the racks of offline brokers then, too.
 
 // saveHostsEvery is the pause between two looks for new hosts.
 const saveHostsEvery = 5 * time.Second
@@ -34,7 +35,7 @@ func (r *Registry) Hosts() map[int32]Host {
 	return out
 }
 
-// KeepHosts adds the hosts of the brokers that it has seen to /baton/hosts while this Baton is active, until ctx ends.
+// KeepHosts adds the hosts of the brokers that it has seen to /baton/hosts, until ctx ends.
 func (r *Registry) KeepHosts(ctx context.Context, s session.Session, role session.Source) {
 	var saved map[int32]zkstore.Host
 	for failed := false; sleep.For(ctx, saveHostsEvery); {
@@ -44,7 +45,7 @@ func (r *Registry) KeepHosts(ctx context.Context, s session.Session, role sessio
 				now[id] = h.Host
 			}
 		}
-		if !role.Standing().Active || !s.LeaseValid() || maps.Equal(now, saved) {
+		if !storesHosts(role.Standing()) || !s.LeaseValid() || maps.Equal(now, saved) {
 			continue
 		}
 		err := s.AddHosts(ctx, now)
@@ -55,4 +56,8 @@ func (r *Registry) KeepHosts(ctx context.Context, s session.Session, role sessio
 		}
 		failed = err != nil
 	}
+}
+
+func storesHosts(s session.Standing) bool {
+	return s.Active || s.Seen && s.View.Controller != nil && s.View.Controller.Baton == nil
 }
