@@ -32,6 +32,7 @@ func Evaluate(f *Facts) Report {
 		e.registrations()
 		e.brokers()
 		e.racks()
+		e.disks()
 		e.protocols()
 		e.listeners()
 		e.addresses()

@@ -101,6 +101,8 @@ type Broker struct {
 	Access  *Access // nil if the broker has no authorizer
 	// From is the address of this host on the connection to the broker.
 	From netip.Addr
+
+	logDirs []logDir
 }
 
 // Range is the range of versions of an API that a broker supports.

@@ -137,7 +137,7 @@ func (p Prober) supports(e cluster.Endpoint) bool {
 	return p.Dial != nil || e.Protocol == cluster.Plaintext
 }
 
-// broker is Broker for an existing value. With a configuration, it also finds the broker's principal.
+// broker is Broker for an existing value. With a configuration, it also finds the broker's principal and its disks.
 func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings *config.Config) {
 	e, ok := b.Endpoint(listener)
 	if b.Baton || !ok {
@@ -165,6 +165,9 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 	}
 	if b.Configs, b.Unshown, err = describe(c, b.ID, b.APIs); err != nil {
 		b.ConfErr, b.Denied = err.Error(), denied(err)
+	}
+	if settings != nil && settings.LoadInterval > 0 {
+		b.logDirs = askDisks(c, b.APIs)
 	}
 }
 
