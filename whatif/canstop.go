@@ -397,6 +397,8 @@ func offlineReplicas(doc *snapshot.Document, p *snapshot.Partition) []int32 {
 
 func whyOffline(doc *snapshot.Document, id int32) string {
 	switch b := doc.Broker(id); {
+	case doc.BrokerState(id).Is(brokerstate.Unreadable):
+		return brokerstate.Unreadable.WhyNot(brokerstate.Work)
 	case b == nil:
 		return "is offline"
 	case b.State().Is(brokerstate.ShuttingDown):
@@ -416,6 +418,8 @@ func firstStep(doc *snapshot.Document, id int32) string {
 		return fmt.Sprintf("wait until %s has moved the replicas of broker %d", doc.Job.Name(), id)
 	case !doc.BrokerState(id).May(brokerstate.Return):
 		return fmt.Sprintf("move the replicas of broker %d with `controller empty-broker %[1]d`", id)
+	case doc.BrokerState(id).Is(brokerstate.Unreadable):
+		return fmt.Sprintf("correct the registration of broker %d", id)
 	case !b.State().May(brokerstate.Work):
 		return fmt.Sprintf("start broker %d", id)
 	case b.State().Is(brokerstate.Unresponsive):
