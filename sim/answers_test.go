@@ -10,18 +10,20 @@ import (
 	"testing"
 	"time"
 
-	"baton/docs"
-	"baton/internal/balance"
-	"baton/internal/usage"
-	"baton/simbroker"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
 	"baton/check"
 	"baton/config"
+	"baton/docs"
 	"baton/explain/problems"
+	"baton/internal/balance"
 	"baton/internal/job"
 	"baton/internal/phrase"
+	"baton/internal/usage"
+	"baton/simbroker"
 	"baton/whatif"
+	"baton/wire"
 	"baton/zkstore"
 )
 
@@ -58,6 +60,12 @@ var brokerStates = []struct {
 			{Topic: "v", Before: []int32{2}, After: []int32{1}}}}, operator)
 		c.must(err)
 		time.Sleep(time.Minute)
+	}},
+	{"shutting-down", false, func(c advised, batons []*process) {
+		nc, err := c.net.Host(brokerHost(2)).Dial(c.t.Context(), batons[0].host+":9092")
+		c.must(err)
+		_, err = wire.AskOnce(c.t.Context(), nc, &kmsg.ControlledShutdownRequest{Version: 2, BrokerID: 2, BrokerEpoch: c.brokers[2].Epoch()})
+		c.must(err)
 	}},
 	{"suspected", false, func(c advised, _ []*process) { c.must(c.brokers[2].Crash(simbroker.CrashOptions{})) }},
 	{"unresponsive", false, func(c advised, batons []*process) {
