@@ -131,6 +131,8 @@ type Instance struct {
 	Ready     bool      `json:"ready"`
 	Why       string    `json:"notReadyBecause,omitempty"`
 	StartedAt time.Time `json:"startedAt,omitzero"`
+	// OnlyWatches: it claims the role only after an operator has run `baton takeover`.
+	OnlyWatches bool `json:"onlyWatches,omitempty"`
 }
 
 // Image describes the standby cache: the topics and partition states that a standby keeps for a takeover.

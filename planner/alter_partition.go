@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/news"
 	"baton/isr"
 	"baton/partition"
 
@@ -62,10 +63,11 @@ type alterCall struct {
 
 // refusals collects the rejected items of a request for a single note, because a request can contain any number of partitions.
 type refusals struct {
-	first partition.ID
-	texts []string // the descriptions of the first few rejected items
-	codes map[string]int
-	count int
+	reason string // of the first one
+	first  partition.ID
+	texts  []string // the descriptions of the first few rejected items
+	codes  map[string]int
+	count  int
 }
 
 // refusalsNoted is the number of rejected items that a note describes.
@@ -295,7 +297,7 @@ func (ic *isrChanges) answerAlter(it *alterItem, err *kerr.Error, now isr.Leader
 
 func (r *refusals) add(it *alterItem, err *kerr.Error) {
 	if r.count == 0 {
-		r.first, r.codes = it.id, map[string]int{}
+		r.first, r.reason, r.codes = it.id, err.Message, map[string]int{}
 	}
 	if r.count < refusalsNoted {
 		r.texts = append(r.texts, truncate(fmt.Sprintf("%v: rejected ISR %v from broker %d (leader epoch %d, version %d): %v",
@@ -311,7 +313,8 @@ func (ic *isrChanges) finishAlter(c *alterCall) {
 		if more := r.count - len(r.texts); more > 0 {
 			text += fmt.Sprintf("; and %d more", more)
 		}
-		ic.m.note(Note{Kind: NoteRefused, Partition: r.first, Broker: c.broker, Text: text, Refused: r.codes})
+		ic.m.note(Note{Kind: NoteRefused, Partition: r.first, Broker: c.broker, Text: text, Refused: r.codes,
+			About: &news.About{Error: r.reason, Count: r.count}})
 	}
 	ic.m.reply(c.token, c.reply)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/news"
 	"baton/planner/internal/outbox"
 )
 
@@ -50,12 +51,12 @@ func (m *Machine) brokersChanged(e BrokersChanged) {
 		case old == nil:
 			m.outbox.LiveChanged()
 			m.brokerRegistered(b, m.outbox.Everything())
-			m.noteBroker(b.ID, "registered")
+			m.noteNews(b.ID, news.Registered, "registered")
 		case old.Epoch < b.Epoch:
 			m.outbox.LiveChanged()
 			m.brokerRegistered(b, m.outbox.Everything())
 			m.stateReads.replicasStop(b.ID)
-			m.noteBroker(b.ID, fmt.Sprintf("registered again: broker epoch %d -> %d", old.Epoch, b.Epoch))
+			m.noteNews(b.ID, news.RegisteredAgain, fmt.Sprintf("registered again: broker epoch %d -> %d", old.Epoch, b.Epoch))
 		case old.Epoch > b.Epoch:
 			// The list was read before the one that the image is from. A newer one follows.
 		case !sameAddress(*old, b):
@@ -118,13 +119,15 @@ func (m *Machine) brokerOffline(id int32) {
 	m.scheduler.recheckAllOn(id)
 	m.stateReads.replicasStop(id)
 	m.isrChanges.brokerOffline(id)
-	m.noteBroker(id, "is offline")
+	m.noteNews(id, news.Offline, "is offline")
 }
 
-func (m *Machine) noteBroker(id int32, text string) {
+func (m *Machine) noteBroker(id int32, text string) { m.noteNews(id, "", text) }
+
+func (m *Machine) noteNews(id int32, what news.Kind, text string) {
 	text = fmt.Sprintf("broker %d %s", id, text)
-	m.decisionRecord.addDetail(text)
-	m.note(Note{Kind: NoteBroker, Broker: id, Text: text})
+	m.decisionRecord.addDetail(id, what, text)
+	m.note(Note{Kind: NoteBroker, Broker: id, Text: text, About: &news.About{What: what}})
 }
 
 // logDirFailed sends the brokers a LeaderAndIsr request with all their replicas. Their responses have KAFKA_STORAGE_ERROR for the replicas in the

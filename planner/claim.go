@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/news"
 	"baton/partition"
 )
 
@@ -100,8 +101,9 @@ func (m *Machine) claim(c Claimed) {
 	m.topicZnodes.repairAll()
 	m.reassignments.legacyRead(c.Reassigning)
 	m.scheduler.recheckAll()
-	m.note(Note{Kind: NoteBroker, Broker: -1, Text: fmt.Sprintf("claimed the controller role, %v: %d brokers, %d topics, %d partitions",
-		c.Fence, len(c.Brokers), m.image.TopicCount(), m.image.PartitionCount())})
+	m.note(Note{Kind: NoteBroker, Broker: -1, About: &news.About{What: news.Claim},
+		Text: fmt.Sprintf("claimed the controller role, %v: %d brokers, %d topics, %d partitions",
+			c.Fence, len(c.Brokers), m.image.TopicCount(), m.image.PartitionCount())})
 }
 
 // stateIndex finds the states that were read by partition. The states and the searches are usually in the same order, topic by topic. In a large

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"baton/internal/news"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
@@ -15,23 +16,30 @@ type decisionRecord struct {
 	base
 	notes          []Note // the memory for the notes of a plan
 	triggerDetails []string
-	stepTrigger    *Trigger // built from the event and triggerDetails
+	about          news.About // the meaning of triggerDetails
+	stepTrigger    *Trigger   // built from the event and triggerDetails
 	considered     []partition.Considered
 	newChanges     pieces[change]
 }
 
 // begin starts the record of a step.
-func (rec *decisionRecord) begin() { rec.triggerDetails, rec.stepTrigger = rec.triggerDetails[:0], nil }
+func (rec *decisionRecord) begin() {
+	rec.triggerDetails, rec.about, rec.stepTrigger = rec.triggerDetails[:0], news.About{}, nil
+}
 
-// addDetail adds to the details of the step's trigger.
-func (rec *decisionRecord) addDetail(text string) {
+// addDetail adds news of a broker to the details of the step's trigger.
+func (rec *decisionRecord) addDetail(broker int32, what news.Kind, text string) {
+	if len(rec.triggerDetails) > 0 && rec.about.What != what {
+		what = ""
+	}
+	rec.about.What, rec.about.Brokers = what, append(rec.about.Brokers, broker)
 	rec.triggerDetails = append(rec.triggerDetails, text)
 }
 
 // addReplica adds a detail about a replica, up to a limit, as there can be thousands.
 func (rec *decisionRecord) addReplica(text string) {
 	if len(rec.triggerDetails) < maxTriggerReplicas {
-		rec.addDetail(text)
+		rec.triggerDetails = append(rec.triggerDetails, text)
 	}
 }
 
@@ -66,12 +74,16 @@ const ISRChange partition.Strategy = "isr-change"
 
 // Trigger is the event that led to a decision.
 type Trigger struct {
-	Event  string // the type of the event: BrokersChanged, ElectLeaders, …
-	Detail string // more about the event, such as the brokers that registered or went offline; may be empty
+	Event  string      // the type of the event: BrokersChanged, ElectLeaders, …
+	Detail string      // more about the event, such as the brokers that registered or went offline; may be empty
+	About  *news.About // what Detail means
 }
 
 // Asked describes a request: what it was, who sent it, and why. Who and Why are empty if unknown.
-type Asked struct{ Cause, Who, Why string }
+type Asked struct {
+	Cause, Who, Why string
+	ByJob           bool
+}
 
 // Learned is the result of the Decision with the same Seq. Version is the znode's new version if What is Applied. Took is the time from the decision
 // to its result.
@@ -90,7 +102,10 @@ const maxTriggerReplicas = 20
 // trigger returns the trigger of the step, and builds it on the first call.
 func (rec *decisionRecord) trigger() *Trigger {
 	if rec.stepTrigger == nil {
-		rec.stepTrigger = &Trigger{Event: EventName(rec.m.event), Detail: detail(rec.m.event)}
+		rec.stepTrigger = &Trigger{Event: EventName(rec.m.event), Detail: detail(rec.m.event), About: new(rec.about)}
+		if rec.about.What == "" && len(rec.about.Brokers) > 1 {
+			rec.stepTrigger.About.Notes = slices.Clone(rec.triggerDetails)
+		}
 		if len(rec.triggerDetails) > 0 {
 			rec.stepTrigger.Detail = strings.Join(rec.triggerDetails, ", ")
 		}

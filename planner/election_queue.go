@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/internal/news"
 	"baton/partition"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -201,8 +202,13 @@ func (le *leaderElections) noteResult(e *election) {
 	case e.named != nil:
 		kind = "chosen"
 	}
-	le.m.note(Note{Kind: NoteElections, Broker: -1, Text: fmt.Sprintf("%s election (%s): %d partitions elected, %d not needed, %d failed",
-		kind, e.cause, e.elected, e.unneeded, e.failed)})
+	about := &news.About{}
+	if e.failed == 0 { // the decisions say the same
+		about.Cause = e.cause
+	}
+	le.m.note(Note{Kind: NoteElections, Broker: -1, About: about,
+		Text: fmt.Sprintf("%s election (%s): %d partitions elected, %d not needed, %d failed",
+			kind, e.cause, e.elected, e.unneeded, e.failed)})
 }
 
 // The causes of requested elections, for messages and the journal. If the client or operator is known, " by " and its name follow.

@@ -44,7 +44,8 @@ func TestJobMovesReplicasAndLeaders(t *testing.T) {
 		t.Errorf("after %d ms: %+v", w.now, p)
 	}
 	for _, d := range w.decisions {
-		if d.Strategy != planner.ISRChange && (d.Asked == nil || *d.Asked != planner.Asked{Cause: "job balance", Who: "ann", Why: "new broker"}) {
+		if d.Strategy != planner.ISRChange &&
+			(d.Asked == nil || *d.Asked != planner.Asked{Cause: "job balance", Who: "ann", Why: "new broker", ByJob: true}) {
 			t.Errorf("%v, %s: asked by %+v", d.ID, d.Strategy, d.Asked)
 		}
 	}

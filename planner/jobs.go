@@ -286,7 +286,7 @@ func (js *jobs) note(format string, args ...any) {
 
 // asked describes who has ordered the job, for the journal.
 func (js *jobs) asked() Asked {
-	return Asked{Cause: "job " + js.job.Command, Who: js.job.Who, Why: js.job.Why}
+	return Asked{Cause: "job " + js.job.Command, Who: js.job.Who, Why: js.job.Why, ByJob: true}
 }
 
 // lastAsker returns the same also after the job's end, and nil if the job has been deleted.

@@ -1,8 +1,10 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 
+	"baton/internal/news"
 	"baton/partition"
 )
 
@@ -45,6 +47,7 @@ type Note struct {
 	Stuck     bool            // NoteAlarm: the alarm lasts as long as Stats.Stuck lists the replica
 	Deleted   bool            // NoteTopic: the topic no longer exists
 	Took      Millis          // NoteSuspectReplaced: the time since the broker closed its connection
+	About     *news.About     // what Text means, for the journal
 }
 
 // Line returns the text for the operator. That of an election is formatted only when it is needed, because a broker failure causes one election
@@ -56,7 +59,15 @@ func (n *Note) Line() string {
 	return fmt.Sprintf("%v: %s: %v", n.Partition, n.Reason, n.To.LeaderAndISR)
 }
 
-func (m *Machine) note(n Note) { m.plan.Notes = append(m.plan.Notes, n) }
+func (m *Machine) note(n Note) {
+	if n.Text != "" {
+		n.About = cmp.Or(n.About, &news.About{})
+		if n.Broker >= 0 {
+			n.About.Brokers = []int32{n.Broker}
+		}
+	}
+	m.plan.Notes = append(m.plan.Notes, n)
+}
 
 func (m *Machine) noteBadZnode(path, reason string) {
 	m.note(Note{Kind: NoteBad, Text: path + ": " + reason, Broker: -1})

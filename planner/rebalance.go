@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"baton/internal/brokerstate"
+	"baton/internal/news"
 	"baton/internal/rate"
 	"baton/partition"
 )
@@ -113,8 +114,10 @@ func (le *leaderElections) unbalanced() []partition.ID {
 		}
 		if why, again := le.unsettled(b); why != "" {
 			le.balance.recheckBy(again)
-			le.m.note(Note{Kind: NoteElections, Broker: b, Text: fmt.Sprintf("auto leader rebalance: broker %d is the preferred leader of %d partitions and does not lead %d of them; it has to wait: %s",
-				b, h.preferred, len(h.notLed), why)})
+			le.m.note(Note{Kind: NoteElections, Broker: b, About: &news.About{Cause: causeBalance},
+				Text: fmt.Sprintf("auto leader rebalance: broker %d is the preferred leader of %d partitions "+
+					"and does not lead %d of them; it has to wait: %s",
+					b, h.preferred, len(h.notLed), why)})
 			continue
 		}
 		before := len(ids)
@@ -125,8 +128,10 @@ func (le *leaderElections) unbalanced() []partition.ID {
 			}
 		}
 		if n := len(ids) - before; n > 0 {
-			le.m.note(Note{Kind: NoteElections, Broker: b, Text: fmt.Sprintf("auto leader rebalance: broker %d is the preferred leader of %d partitions and does not lead %d of them; electing it for %d",
-				b, h.preferred, len(h.notLed), n)})
+			le.m.note(Note{Kind: NoteElections, Broker: b, About: &news.About{Cause: causeBalance},
+				Text: fmt.Sprintf("auto leader rebalance: broker %d is the preferred leader of %d partitions "+
+					"and does not lead %d of them; electing it for %d",
+					b, h.preferred, len(h.notLed), n)})
 		}
 	}
 	return ids

@@ -5,6 +5,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/news"
 	"baton/internal/waits"
 	"baton/partition"
 
@@ -106,7 +107,7 @@ func (sd *shutdowns) controlledShutdown(token uint64, c ControlledShutdown) {
 	}
 	if !sd.m.image.ShuttingDown(c.Broker) {
 		sd.m.image.SetShuttingDown(c.Broker)
-		sd.m.noteBroker(c.Broker, "is shutting down")
+		sd.m.noteNews(c.Broker, news.ShuttingDown, "is shutting down")
 	}
 	delete(sd.refused, c.Broker)
 	sd.m.outbox.QueueMetadataOf(c.Broker)

@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/backoff"
+	"baton/internal/news"
 	"baton/isr"
 	"baton/partition"
 )
@@ -159,13 +160,15 @@ func (su *suspicions) brokerRefused(e BrokerRefused) {
 	}
 	su.m.image.SetSuspected(e.Broker, true)
 	su.current[e.Broker] = Suspicion{Since: su.m.now, Evidence: e.Evidence}
-	text := "is suspected to have ended: it " + su.evidence(e, r)
-	su.m.decisionRecord.addDetail(fmt.Sprintf("broker %d %s", e.Broker, text))
+	evidence := "it " + su.evidence(e, r)
+	text := fmt.Sprintf("broker %d is suspected to have ended: %s", e.Broker, evidence)
+	su.m.decisionRecord.addDetail(e.Broker, "", text)
 	reason := ""
 	if e.Silent {
 		reason = ReasonSilence
 	}
-	su.note(NoteSuspected, e.Broker, text+". Other in-sync replicas take over its partitions", reason)
+	su.m.note(Note{Kind: NoteSuspected, Broker: e.Broker, Text: text + ". Other in-sync replicas take over its partitions", Reason: reason,
+		About: &news.About{Cause: text, Evidence: evidence}})
 	su.replacing[e.Broker] = &replacing{waiting: su.ledBy(e.Broker)}
 	su.m.scheduler.recheckAllOn(e.Broker)
 }
@@ -255,7 +258,7 @@ func (su *suspicions) withdraw(broker int32, why string, off Guard) {
 	delete(su.current, broker)
 	delete(su.replacing, broker)
 	su.m.image.SetSuspected(broker, false)
-	su.m.decisionRecord.addDetail(fmt.Sprintf("broker %d %s", broker, why))
+	su.m.decisionRecord.addDetail(broker, "", fmt.Sprintf("broker %d %s", broker, why))
 	su.note(NoteSuspicionWithdrawn, broker, why, string(off))
 	su.m.scheduler.recheckAllOn(broker)
 }
@@ -307,7 +310,7 @@ func (su *suspicions) reportReplaced() {
 		}
 		if delete(su.replacing, broker); r.moved > 0 {
 			took := su.m.now - su.refusals[broker].Since
-			su.m.note(Note{Kind: NoteSuspectReplaced, Broker: broker, Took: took,
+			su.m.note(Note{Kind: NoteSuspectReplaced, Broker: broker, Took: took, About: &news.About{MS: int64(took)},
 				Text: fmt.Sprintf("%d ms after broker %d closed its connection, the new leaders of its partitions have confirmed their leadership (partitions: %d)", took, broker, r.moved)})
 		}
 	}

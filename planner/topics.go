@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/news"
 	"baton/partition"
 )
 
@@ -180,7 +181,7 @@ func (tz *topicZnodes) intakeTopic(t TopicRead, states *stateIndex) {
 	}
 	if _, claims := tz.m.event.(Claimed); !claims && (old == nil || len(old.Partitions) != len(topic.Partitions)) { // a claim reports the total only
 		tz.m.note(Note{Kind: NoteTopic, Broker: -1, Partition: partition.ID{Topic: t.Name, Number: -1},
-			Text: fmt.Sprintf("topic %s has %d partitions", t.Name, len(topic.Partitions))})
+			Text: fmt.Sprintf("topic %s has %d partitions", t.Name, len(topic.Partitions)), About: &news.About{What: news.Partitions}})
 	}
 	tz.afterIntake(tz.m.image.Topic(t.Name), old, t.FreshID)
 }

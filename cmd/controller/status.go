@@ -131,7 +131,7 @@ func statusTable(w io.Writer, st admin.Status) {
 			}
 			line("This instance:", fmt.Sprintf("%d (%s), %s, mode %s, version %s, %s", st.Instance.ID, st.Instance.Name, st.Instance.Role, st.Instance.Mode, st.Instance.Version, ready))
 		}
-		if why := st.Instance.Why; st.Instance.Ready && strings.HasPrefix(why, "controller.mode=observe") {
+		if why := st.Instance.Why; st.Instance.Ready && st.Instance.OnlyWatches && why != "" {
 			line("Observes only:", why)
 		}
 		if i := st.Image; i != nil && i.Warm {

@@ -19,7 +19,7 @@ type rule struct {
 	banned   map[string]string // import path to reason
 }
 
-var core = []string{"internal/acl", "internal/brokerstate", "internal/disk",
+var core = []string{"internal/acl", "internal/news", "internal/brokerstate", "internal/disk",
 	"epoch", "isr", "partition", "cluster", "quota", "recovery", "planner"}
 
 // shell packages meet in node only.

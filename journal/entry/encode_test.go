@@ -46,6 +46,9 @@ func scramble(r *rand.Rand, v reflect.Value) {
 				v.SetMapIndex(key, value)
 			}
 		}
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		scramble(r, v.Elem())
 	case reflect.Struct:
 		if v.Type() == reflect.TypeFor[time.Time]() {
 			at := time.Unix(r.Int64N(1<<32), []int64{0, 5_000_000, r.Int64N(1e9)}[r.IntN(3)])

@@ -6,11 +6,11 @@ package entry
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"baton/internal/news"
 	"baton/partition"
 	"baton/planner"
 )
@@ -38,6 +38,8 @@ type Entry struct {
 	At     time.Time `json:"at"`
 	Kind   Kind      `json:"kind"`
 	Epoch  int32     `json:"epoch,omitempty"` // controller epoch
+	// About is what Text or Detail means. Entries of earlier releases do not have it.
+	About *news.About `json:"about,omitempty"`
 
 	// Decided: the event that led to all the Decisions, and the request for them, if there was one.
 	Trigger string `json:"trigger,omitempty"`
@@ -133,6 +135,8 @@ type Note struct {
 	Kind      string `json:"kind"`
 	Partition string `json:"partition,omitempty"`
 	Text      string `json:"text"`
+	// About is what Text means. Notes of earlier releases do not have it.
+	About *news.About `json:"about,omitempty"`
 }
 
 // ParseID parses a partition in the form TOPIC-NUMBER.
@@ -162,19 +166,12 @@ func containsNumber(ranges string, number int32) bool {
 	return false
 }
 
-// lasting are the beginnings of the commands whose work goes on after they have returned.
-var lasting = []string{"reassign ", "delete topics ", "drain ", "job cancel"}
-
-// startsJob is part of the text of a command that starts a job.
-const startsJob = ", a job of "
-
 // Result says how a command has ended: with its error, as done, or as started if its work goes on.
 func (e *Entry) Result() string {
 	switch {
 	case e.Error != "":
 		return e.Error
-	case strings.Contains(e.Text, startsJob),
-		slices.ContainsFunc(lasting, func(start string) bool { return strings.HasPrefix(e.Text, start) }):
+	case e.about().What == news.Started:
 		return "started"
 	}
 	return "done"

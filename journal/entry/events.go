@@ -6,9 +6,9 @@ import (
 	"hash/maphash"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"baton/internal/news"
 	"baton/planner"
 )
 
@@ -64,7 +64,7 @@ func Events(entries []Entry) []Event { return newestEvents(entries, 0) }
 func newestEvents(entries []Entry, limit int) []Event {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, byTime)
-	g := grouper{open: map[string]*event{}, suspected: map[string]*event{}, writes: map[string][]writeRef{}}
+	g := grouper{open: map[string]*event{}, suspected: map[int32]*event{}, writes: map[string][]writeRef{}}
 	for i := range entries {
 		g.add(&entries[i])
 	}
@@ -82,7 +82,7 @@ type grouper struct {
 	all  []*event
 	open map[string]*event // the latest event of each cause
 	// suspected has the latest suspicion of each broker.
-	suspected map[string]*event
+	suspected map[int32]*event
 	writes    map[string][]writeRef // decisions by journal and controller epoch, in the order of their writes
 }
 
@@ -103,10 +103,10 @@ const (
 // event is an Event that can still grow.
 type event struct {
 	Event
-	head     string   // the cause
-	verb     string   // a key of verbs: what has happened to all brokers
-	brokers  []int32  // which verb applies to
-	causes   []string // texts of notes that say no more than the event
+	head     string    // the cause
+	verb     news.Kind // a key of verbs: what has happened to all brokers
+	brokers  []int32   // which verb applies to
+	causes   []string  // texts of notes that say no more than the event
 	rows     int
 	decided  []partitionChange // in the order of time
 	topics   map[string]*newPartitions
@@ -166,7 +166,7 @@ func (g *grouper) add(e *Entry) {
 		}
 	case Role:
 		key := e.id()
-		if strings.Contains(e.Text, "claimed /controller") {
+		if e.about().What == news.Claim {
 			key = claimKey(e)
 		}
 		ev := g.event(e, key, EventController, eventGap)
@@ -177,7 +177,7 @@ func (g *grouper) add(e *Entry) {
 		if e.Why != "" {
 			text = fmt.Sprintf("%s by %s (%s): %s", e.Text, e.Who, e.Why, e.Result())
 		}
-		g.repeated(e, "command "+text, EventCommand, text).ByClient = strings.HasPrefix(e.Who, ClientWithID)
+		g.repeated(e, "command "+text, EventCommand, text).ByClient = e.about().ByClient
 	case Dropped:
 		ev := g.event(e, "dropped", string(Dropped), eventGap)
 		ev.rows += e.Count
@@ -218,7 +218,7 @@ func (g *grouper) decided(e *Entry) {
 		c := changeOf(d)
 		if d.Strategy == reassign { // the replicas that it removes leave the ISR
 			head := "reassignments have ended"
-			if strings.HasPrefix(e.Cause, "job ") {
+			if e.about().What == news.Job {
 				head = "steps of the " + e.Cause + " have ended"
 			}
 			ev := g.event(e, head, EventElection, eventGap)
@@ -292,7 +292,7 @@ func changeOf(d *Decision) change {
 
 // isrChanged returns the events for a change that a leader has requested: one for each replica.
 func (g *grouper) isrChanged(e *Entry, d *Decision) (out []writeRef) {
-	add := func(ids, without []int32, verb string, c change) {
+	add := func(ids, without []int32, verb news.Kind, c change) {
 		for _, id := range ids {
 			if !slices.Contains(without, id) {
 				ev := g.event(e, isrKey(e, verb, id), EventISR, eventGap)
@@ -328,15 +328,15 @@ func (g *grouper) cause(e *Entry, c change) *event {
 	}
 	switch e.Trigger {
 	case "TopicConfigRead", "DefaultsChanged", "BrokerReplied": // the election had only waited for that, and has another cause
-		return g.news(e, "")
+		return g.news(e, "", news.About{})
 	}
-	return g.news(e, e.Detail)
+	return g.news(e, e.Detail, e.about())
 }
 
 // news returns the event for news of brokers, such as "broker 2 is offline, broker 3 is offline", or for another cause.
-func (g *grouper) news(e *Entry, text string) *event {
-	verb, ids := brokerNews(text)
-	if verb == "" {
+func (g *grouper) news(e *Entry, text string, a news.About) *event {
+	verb, ids := a.What, a.Brokers
+	if _, known := verbs[verb]; !known || len(ids) == 0 {
 		for _, ev := range slices.Backward(g.all) { // a detail can have several notes, which follow it
 			if e.At.Sub(ev.Until) > burstGap {
 				break
@@ -349,8 +349,12 @@ func (g *grouper) news(e *Entry, text string) *event {
 		if ev.evidence != "" {
 			return ev
 		}
-		ev.head, ev.causes = text, strings.Split(strings.ReplaceAll(text, ", broker ", "\nbroker "), "\n")
-		if !strings.HasPrefix(text, "broker ") {
+		ev.head, ev.causes = text, a.Notes
+		if len(a.Notes) == 0 {
+			ev.causes = []string{text}
+		}
+		ev.concerns(a)
+		if len(ids) == 0 {
 			ev.Kind = EventElection
 		}
 		return ev
@@ -363,7 +367,7 @@ func (g *grouper) news(e *Entry, text string) *event {
 			return g.event(e, newsKey(verb, id), verbs[verb].kind, eventGap).with(verb, ids)
 		}
 	}
-	ev := g.event(e, verb, verbs[verb].kind, burstGap).with(verb, ids)
+	ev := g.event(e, string(verb), verbs[verb].kind, burstGap).with(verb, ids)
 	for _, id := range ids {
 		g.begin(e, ev, verb, id)
 	}
@@ -371,26 +375,26 @@ func (g *grouper) news(e *Entry, text string) *event {
 }
 
 // begin makes an event the latest news of a broker. What happens to this broker from now on does not belong to earlier events.
-func (g *grouper) begin(e *Entry, ev *event, verb string, id int32) {
+func (g *grouper) begin(e *Entry, ev *event, verb news.Kind, id int32) {
 	for other := range verbs {
 		if old := g.open[newsKey(other, id)]; old != nil {
 			delete(g.open, newsKey(other, id))
-			if g.open[other] == old {
-				delete(g.open, other)
+			if g.open[string(other)] == old {
+				delete(g.open, string(other))
 			}
 		}
 	}
 	delete(g.open, isrKey(e, joined, id))
 	delete(g.open, isrKey(e, removed, id))
-	delete(g.suspected, suspectKey(id))
+	delete(g.suspected, id)
 	g.open[newsKey(verb, id)] = ev
 }
 
 // confirmed returns the event of a suspicion that the end of the broker's registration confirms, nil if there is none. So a crash is one
 // event, with the time at which it happened.
-func (g *grouper) confirmed(e *Entry, verb string, ids []int32) *event {
-	ev := g.suspected[suspectKey(ids[0])]
-	if verb != isOffline || len(ids) > 1 || ev == nil || e.At.Sub(ev.Until) > eventGap {
+func (g *grouper) confirmed(e *Entry, verb news.Kind, ids []int32) *event {
+	ev := g.suspected[ids[0]]
+	if verb != news.Offline || len(ids) > 1 || ev == nil || e.At.Sub(ev.Until) > eventGap {
 		return nil
 	}
 	ev.Kind, ev.Until, ev.Last, ev.evidence = EventBrokerOffline, e.At, e.id(), ""
@@ -400,18 +404,15 @@ func (g *grouper) confirmed(e *Entry, verb string, ids []int32) *event {
 	return ev
 }
 
-// suspectKey is what aboutBroker finds in a text about a broker.
-func suspectKey(id int32) string { return fmt.Sprintf("broker %d ", id) }
-
-func newsKey(verb string, broker int32) string { return fmt.Sprintf("%s %d", verb, broker) }
+func newsKey(verb news.Kind, broker int32) string { return fmt.Sprintf("%s %d", verb, broker) }
 
 // isrKey has the controller epoch, because no controller sees the brokers fail when everything fails at once.
-func isrKey(e *Entry, verb string, broker int32) string {
+func isrKey(e *Entry, verb news.Kind, broker int32) string {
 	return fmt.Sprintf("%s %d %d", verb, broker, e.Epoch)
 }
 
 // with adds brokers to an event.
-func (e *event) with(verb string, ids []int32) *event {
+func (e *event) with(verb news.Kind, ids []int32) *event {
 	e.verb, e.always = verb, true
 	for _, id := range ids {
 		if !slices.Contains(e.brokers, id) {
@@ -452,57 +453,61 @@ func (g *grouper) learned(e *Entry) {
 
 // noted adds a line of the controller's log, unless an event has the same information.
 func (g *grouper) noted(e *Entry, n *Note) {
-	switch n.Kind {
+	a, broker := n.about(), int32(-1)
+	if len(a.Brokers) > 0 {
+		broker = a.Brokers[0]
+	}
+	switch planner.NoteKind(n.Kind) {
 	case "timed":
-	case "broker":
-		if strings.HasPrefix(n.Text, "claimed the controller role") {
-			if ev := g.open[claimKey(e)]; ev == nil || ev.rows == 0 {
-				g.event(e, claimKey(e), EventController, eventGap).head = n.Text
-			}
-			return
+	case planner.NoteBroker:
+		if a.What != news.Claim {
+			g.news(e, n.Text, a).always = true
+		} else if ev := g.open[claimKey(e)]; ev == nil || ev.rows == 0 {
+			g.event(e, claimKey(e), EventController, eventGap).head = n.Text
 		}
-		g.news(e, n.Text).always = true
-	case string(planner.NoteSuspected):
-		text, _, _ := strings.Cut(n.Text, ". Other in-sync replicas")
-		ev := g.news(e, text)
+	case planner.NoteSuspected:
+		ev := g.news(e, a.Cause, a)
 		ev.Kind, ev.always = EventBrokerSuspected, true
-		ev.head, ev.evidence, _ = strings.Cut(text, ": ")
-		g.suspected[aboutBroker.FindString(text)] = ev
-	case string(planner.NoteSuspicionWithdrawn):
-		delete(g.suspected, aboutBroker.FindString(n.Text))
-		g.news(e, n.Text).always = true
-	case string(planner.NoteSuspectReplaced):
-		took, what, _ := strings.Cut(n.Text, " after ")
-		if ev := g.suspected[aboutBroker.FindString(what)]; ev != nil {
-			ev.took = took
+		ev.head, ev.evidence = fmt.Sprintf("broker %d is suspected to have ended", broker), a.Evidence
+		g.suspected[broker] = ev
+	case planner.NoteSuspicionWithdrawn:
+		delete(g.suspected, broker)
+		g.news(e, n.Text, a).always = true
+	case planner.NoteSuspectReplaced:
+		if ev := g.suspected[broker]; ev != nil {
+			ev.took = fmt.Sprintf("%d ms", a.MS)
 		}
 	case ZooKeeper:
 		// Each Baton has recorded it, and not all of them may know the name of the new leader.
-		ev := g.event(e, n.Kind+n.Text[strings.LastIndexByte(n.Text, ':')+1:], n.Kind, eventGap)
+		ev := g.event(e, fmt.Sprint(n.Kind, a.Epoch), n.Kind, eventGap)
 		if ev.rows++; len(n.Text) > len(ev.head) {
 			ev.head = n.Text
 		}
-	case "refused":
-		g.rejected(e, n.Text)
+	case planner.NoteRefused:
+		g.rejected(e, a)
 	case LeaderLog:
-		if strings.Contains(n.Text, "records are lost") { // the others are the lengths of logs, which `why` shows
+		if a.What == news.Loss { // the others are the lengths of logs, which `why` shows
 			g.repeated(e, "lost", n.Kind, n.Text)
 		}
-	case "elections":
-		for cause, ev := range g.open {
-			if cause, ok := strings.CutPrefix(cause, "cause "); ok && cause != "" && e.At.Sub(ev.Until) <= eventGap &&
-				(strings.HasPrefix(n.Text, cause+":") || strings.Contains(n.Text, "("+cause+")") && strings.HasSuffix(n.Text, ", 0 failed")) {
-				return
-			}
+	case planner.NoteElections:
+		if ev := g.open["cause "+a.Cause]; a.Cause == "" || ev == nil || e.At.Sub(ev.Until) > eventGap {
+			g.repeated(e, n.Kind+shape(n.Text), EventElection, n.Text)
 		}
-		g.repeated(e, n.Kind+shape(n.Text), EventElection, n.Text)
-	case "topic":
-		if ev := g.open["created"]; ev != nil && e.At.Sub(ev.Until) <= burstGap && ev.topics[topicOf(n)] != nil && strings.Contains(n.Text, " has ") {
-			return
+	case planner.NoteTopic:
+		if ev := g.open["created"]; a.What != news.Partitions || ev == nil || e.At.Sub(ev.Until) > burstGap || ev.topics[topicOf(n)] == nil {
+			g.repeated(e, n.Kind+noteShape(n), EventTopic, n.Text).concerns(a)
 		}
-		g.repeated(e, n.Kind+noteShape(n), EventTopic, n.Text)
-	default:
+	case planner.NoteISRChange, planner.NoteReturned, planner.NoteDirectory, planner.NoteWriteFailed: // the broker is not their subject
 		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text)
+	default:
+		g.repeated(e, n.Kind+noteShape(n), n.Kind, n.Text).concerns(a)
+	}
+}
+
+// concerns notes the broker of an event's first text.
+func (e *event) concerns(a news.About) {
+	if e.repeats == 0 && len(a.Brokers) > 0 {
+		e.Broker = new(a.Brokers[0])
 	}
 }
 

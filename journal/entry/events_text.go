@@ -3,40 +3,26 @@ package entry
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"baton/internal/news"
 	"baton/internal/phrase"
 )
 
-// What can happen to a broker, as in planner.Note. Events of these combine all brokers to which the same has happened.
+// What happens to a broker at the request of leaders.
 const (
-	isOffline = "is offline"
-	joined    = "joined the ISR"
-	removed   = "left the ISR"
+	joined  news.Kind = "joined"
+	removed news.Kind = "removed"
 )
 
-var verbs = map[string]struct{ kind, many string }{
-	isOffline:          {EventBrokerOffline, "are offline"},
-	"registered":       {EventBrokerRegistered, "registered"},
-	"registered again": {EventBrokerRegistered, "registered again"},
-	"is shutting down": {EventBrokerShutdown, "are shutting down"},
-}
-
-// brokerNews parses texts such as "broker 2 is offline, broker 3 is offline". verb is empty if it is not the same for all brokers, or not in verbs.
-func brokerNews(text string) (verb string, ids []int32) {
-	for part := range strings.SplitSeq(text, ", broker ") {
-		id, what, _ := strings.Cut(strings.TrimPrefix(part, "broker "), " ")
-		what, _, _ = strings.Cut(what, ":") // registered again: broker epoch 5 -> 9
-		n, err := strconv.ParseInt(id, 10, 32)
-		if _, ok := verbs[what]; err != nil || !ok || verb != "" && verb != what {
-			return "", nil
-		}
-		verb, ids = what, append(ids, int32(n))
-	}
-	return verb, ids
+// verbs has the news whose events combine all brokers to which the same has happened.
+var verbs = map[news.Kind]struct{ kind, one, many string }{
+	news.Offline:         {EventBrokerOffline, "is offline", "are offline"},
+	news.Registered:      {EventBrokerRegistered, "registered", "registered"},
+	news.RegisteredAgain: {EventBrokerRegistered, "registered again", "registered again"},
+	news.ShuttingDown:    {EventBrokerShutdown, "is shutting down", "are shutting down"},
 }
 
 // finish returns the event with its text.
@@ -59,7 +45,7 @@ func (e *event) finish() Event {
 	case e.Kind == EventRejected:
 		out.Text = fmt.Sprintf("%s of %s rejected: %s", number(e.rows, "ISR change", "ISR changes"), brokerList(e.brokers), e.reason) + lastAt
 	case e.verb != "" && len(e.brokers) == 1:
-		out.Text = fmt.Sprintf("broker %d %s", e.brokers[0], e.verb)
+		out.Text = fmt.Sprintf("broker %d %s", e.brokers[0], verbs[e.verb].one)
 	case e.verb != "":
 		out.Text = fmt.Sprintf("%s %s", brokerList(e.brokers), verbs[e.verb].many)
 	default:
@@ -82,16 +68,9 @@ func (e *event) finish() Event {
 	}
 	if len(e.brokers) == 1 {
 		out.Broker = &e.brokers[0]
-	} else if m := aboutBroker.FindStringSubmatch(e.head); m != nil {
-		if n, err := strconv.ParseInt(m[1], 10, 32); err == nil {
-			id := int32(n)
-			out.Broker = &id
-		}
 	}
 	return out
 }
-
-var aboutBroker = regexp.MustCompile(`^broker (\d+) `)
 
 // effectsOf describes the changes of partitions with their times.
 func (e *event) effectsOf(waves []wave) string {
@@ -183,38 +162,11 @@ func (e *event) topicText() string {
 	return strings.Join(texts, "; ")
 }
 
-// rejected adds ISR changes that leaders have requested in vain. The text has up to a few of them, and the number of the others. A starting broker
-// causes thousands, so there are no regular expressions here.
-func (g *grouper) rejected(e *Entry, text string) {
-	reason := errorName(text)
-	ev := g.event(e, "rejected "+reason, EventRejected, eventGap)
-	ev.reason = reason
-	items := 0
-	for _, item := range strings.Split(text, ": rejected ISR ")[1:] {
-		items++
-		_, from, _ := strings.Cut(item, " from broker ")
-		id, _, _ := strings.Cut(from, " ")
-		if n, err := strconv.ParseInt(id, 10, 32); err == nil && !slices.Contains(ev.brokers, int32(n)) {
-			ev.brokers = append(ev.brokers, int32(n))
-		}
-	}
-	if i := strings.LastIndex(text, "; and "); i >= 0 {
-		more, ok := strings.CutSuffix(text[i+len("; and "):], " more")
-		if n, err := strconv.Atoi(more); ok && err == nil {
-			items += n
-		}
-	}
-	ev.rows += max(items, 1)
-}
-
-// errorName returns the first name of a Kafka error, such as INELIGIBLE_REPLICA.
-func errorName(text string) string {
-	for word := range strings.SplitSeq(text, ": ") {
-		if strings.Contains(word, "_") && strings.Trim(word, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_") == "" {
-			return word
-		}
-	}
-	return "unknown reason"
+// rejected adds ISR changes that leaders have requested in vain.
+func (g *grouper) rejected(e *Entry, a news.About) {
+	ev := g.event(e, "rejected "+a.Error, EventRejected, eventGap).with("", a.Brokers)
+	ev.reason = a.Error
+	ev.rows += max(a.Count, 1)
 }
 
 func brokerList(ids []int32) string {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"baton/internal/news"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -29,9 +30,12 @@ func OfDecisions(epoch int32, ds []*planner.Decision) []Entry {
 		for rows < min(len(ds), maxRows) && ds[rows].Trigger == first.Trigger && ds[rows].Asked == first.Asked {
 			rows++
 		}
-		e := Entry{Kind: Decided, Epoch: epoch, Trigger: first.Trigger.Event, Detail: first.Trigger.Detail}
+		e := Entry{Kind: Decided, Epoch: epoch, Trigger: first.Trigger.Event, Detail: first.Trigger.Detail, About: first.Trigger.About}
 		if first.Asked != nil {
 			e.Cause, e.Who, e.Why = first.Asked.Cause, first.Asked.Who, first.Asked.Why
+			if first.Asked.ByJob {
+				e.About = &news.About{What: news.Job}
+			}
 		}
 		clear(lists)
 		clear(seen)
@@ -169,7 +173,7 @@ func OfNote(n planner.Note) (note Note, ok bool) {
 	if n.Kind == planner.NoteElection || n.Kind == planner.NoteISRChange && n.Strategy != "" {
 		return note, false
 	}
-	note = Note{Kind: string(n.Kind), Text: n.Line()}
+	note = Note{Kind: string(n.Kind), Text: n.Line(), About: n.About}
 	if n.Partition.Topic != "" {
 		note.Partition = name(n.Partition)
 	}

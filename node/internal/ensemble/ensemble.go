@@ -10,6 +10,7 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/internal/news"
 	"baton/internal/sleep"
 	"baton/journal/entry"
 	"baton/node/internal/process"
@@ -81,7 +82,8 @@ func (e *Ensemble) recordLeader(at time.Time, before, epoch int64) {
 	}
 	text := fmt.Sprintf("ZooKeeper has elected a new leader%s: epoch %d -> %d", leader, before, epoch)
 	e.env.Log.Info(text)
-	e.journal.AddAt(at, 0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{{Kind: entry.ZooKeeper, Text: text}}})
+	note := entry.Note{Kind: entry.ZooKeeper, Text: text, About: &news.About{Epoch: epoch}}
+	e.journal.AddAt(at, 0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{note}})
 }
 
 // Servers asks the members of the ensemble for their role, unless that was done a moment ago. s may be nil.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/internal/news"
 	"baton/internal/phrase"
 	"baton/planner"
 )
@@ -21,14 +22,16 @@ func (c *Commands) Drain(ctx context.Context, d admin.Drain, req admin.Request) 
 	begun := time.Now()
 	ids := strings.ReplaceAll(phrase.IDs(d.Brokers), " ", "")
 	what, call := "undrain "+ids, planner.ChangeDrained{Undrain: d.Brokers}
+	var about news.About
 	if d.PerSecond != 0 {
+		about.What = news.Started
 		what, call.Undrain = fmt.Sprintf("drain %s, %d leaders a second", ids, d.PerSecond), nil
 		for _, id := range d.Brokers {
 			call.Drain = append(call.Drain,
 				planner.DrainedBroker{ID: id, Who: req.Who, Why: req.Why, Since: begun.UnixMilli(), PerSecond: d.PerSecond})
 		}
 	}
-	defer func() { c.Journal.Command(what, req, begun, err) }()
+	defer func() { c.Journal.CommandAbout(what, about, req, begun, err) }()
 	t, err := c.active(ctx)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"baton/admin"
 	"baton/internal/balance"
 	"baton/internal/job"
+	"baton/internal/news"
 	"baton/internal/phrase"
 	"baton/internal/units"
 	"baton/node/internal/session"
@@ -41,7 +42,7 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	begun := time.Now()
 	plan.Command = shortened(cmp.Or(plan.Command, "reassign"))
 	what := fmt.Sprintf("%s, a job of %s", plan.Command, phrase.Many(len(plan.Steps), "step"))
-	defer func() { c.Journal.Command(what, req, begun, err) }()
+	defer func() { c.Journal.CommandAbout(what, news.About{What: news.Started}, req, begun, err) }()
 	store, v, err := c.readyForJobs(ctx)
 	if err != nil {
 		return job.Head{}, err
@@ -116,7 +117,11 @@ func (c *Commands) ChangeJob(ctx context.Context, action admin.JobAction, change
 	if change.Rate > 0 {
 		what += " at " + units.Rate(change.Rate)
 	}
-	defer func() { c.Journal.Command(what, req, begun, err) }()
+	var about news.About
+	if action == admin.CancelJob {
+		about.What = news.Started
+	}
+	defer func() { c.Journal.CommandAbout(what, about, req, begun, err) }()
 	store, v, err := c.readyForJobs(ctx)
 	if err != nil {
 		return admin.JobChanged{}, err

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
+	"baton/internal/news"
 	"baton/journal/entry"
 	"baton/planner"
 )
@@ -19,6 +20,7 @@ const maxRecorded = 20
 // changes of partitions have their own entries.
 func (j Journal) ClientRequest(body planner.CallBody, reply planner.ReplyBody, begun time.Time, err error) {
 	var what, client string
+	var about news.About
 	var names, refused []string
 	add := func(name string, why *kerr.Error) {
 		if why != nil {
@@ -36,7 +38,7 @@ func (j Journal) ClientRequest(body planner.CallBody, reply planner.ReplyBody, b
 			}
 		}
 	case planner.DeleteTopics:
-		what, client = "delete topics", b.Caller.ID
+		what, client, about.What = "delete topics", b.Caller.ID, news.Started
 		if r, ok := reply.(planner.DeleteTopicsReply); ok {
 			for _, t := range r.Topics {
 				add(t.Name, t.Err)
@@ -50,7 +52,7 @@ func (j Journal) ClientRequest(body planner.CallBody, reply planner.ReplyBody, b
 			}
 		}
 	case planner.AlterReassignments:
-		what, client = "reassign", b.ClientID
+		what, client, about.What = "reassign", b.ClientID, news.Started
 		if r, ok := reply.(planner.AlterReassignmentsReply); ok {
 			for i, p := range r.Items { // they have the order of the request
 				add(target(b.Items[i]), p.Err)
@@ -64,9 +66,9 @@ func (j Journal) ClientRequest(body planner.CallBody, reply planner.ReplyBody, b
 		err = fmt.Errorf("refused: %s", Some(refused))
 	}
 	if client != "" {
-		client = fmt.Sprintf("%s%q", entry.ClientWithID, client)
+		client, about.ByClient = fmt.Sprintf("%s%q", entry.ClientWithID, client), true
 	}
-	j.Command(what+" "+Some(names), admin.Request{Who: client}, begun, err)
+	j.CommandAbout(what+" "+Some(names), about, admin.Request{Who: client}, begun, err)
 }
 
 // target describes the target of a partition's reassignment.

@@ -141,6 +141,7 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 
 // fillStandby adds what a standby knows.
 func (r *Reporter) fillStandby(out *admin.Status, st role.State) {
+	out.Instance.OnlyWatches = st.View.Hold == nil && st.OnlyWatches(process.Mode(out.Instance.Mode))
 	if st.View.Hold != nil {
 		out.Instance.Role = admin.RoleHeld
 	}

@@ -41,7 +41,7 @@ func (c *Campaign) claim(ctx, inner context.Context, s session.Session, v zkstor
 		return
 	}
 	c.Env.Metrics.ClaimPhase(metrics.PhaseClaim, time.Since(start))
-	c.Journal.RoleChange(int32(fence.Epoch), "Baton %d (%s) claimed /controller: %s", id, c.Env.Config().InstanceName, why)
+	c.Journal.Claim(int32(fence.Epoch), "Baton %d (%s) claimed /controller: %s", id, c.Env.Config().InstanceName, why)
 	log.Info("claimed /controller", zap.Stringer("fence", fence), zap.String("reason", why), zap.Duration("took", time.Since(start)))
 	c.Alarms.End(record.Abstained)
 	if toUs && v.Handover.Moves > 0 {

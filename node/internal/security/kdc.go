@@ -29,7 +29,7 @@ func (s *Security) WatchKDC(ctx context.Context, j record.Journal) {
 		case o := <-result:
 			if news := s.noteOutage(o); news != "" {
 				s.env.Log.Warn(news)
-				j.Add(0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{{Kind: entry.Kerberos, Text: news}}})
+				j.Remark(entry.Kerberos, news)
 			}
 			if o.Err == nil {
 				sleep.For(ctx, kdcPause-kerberosPause)

@@ -46,7 +46,7 @@ func (s *Security) WatchTokens(ctx context.Context, j record.Journal, newUser fu
 		now := tokenState{own.Outage(), own.Rejection()}
 		if level, news := now.news(before); news != "" {
 			s.env.Log.Log(level, news)
-			j.Add(0, entry.Entry{Kind: entry.Noted, Notes: []entry.Note{{Kind: entry.OAuth, Text: news}}})
+			j.Remark(entry.OAuth, news)
 		}
 		before = now
 	}

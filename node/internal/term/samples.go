@@ -6,6 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/epoch"
+	"baton/internal/news"
 	"baton/isr"
 	"baton/journal/entry"
 	"baton/node/internal/record"
@@ -69,7 +70,8 @@ func (o *Options) announceLoss(l sample.Loss, text string) {
 func (t *Term) noteLoss(l sample.Loss, text string) {
 	t.logNote(l.Partition, logNoteNow(text))
 	t.with.Journal.Note(int32(t.Fence().Epoch),
-		planner.Note{Kind: entry.LeaderLog, Partition: l.Partition, Broker: l.Leader, Text: fmt.Sprintf("%v: %s", l.Partition, text)})
+		planner.Note{Kind: entry.LeaderLog, Partition: l.Partition, Broker: l.Leader, Text: fmt.Sprintf("%v: %s", l.Partition, text),
+			About: &news.About{What: news.Loss}})
 }
 
 // moved passes a state change to the sampler. If the partition is offline now, the last sample of its leader's log is written to the log
@@ -98,5 +100,6 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 	o.term.logNote(note.Partition, logNote{text, note.From.Leader, o.Brokers.LastServed(note.From.Leader)})
 	text = fmt.Sprintf("%v: %s", note.Partition, text)
 	o.Env.Log.Warn("partition is offline", zap.String("text", text))
-	o.Journal.Note(int32(f.Epoch), planner.Note{Kind: entry.LeaderLog, Partition: note.Partition, Broker: note.From.Leader, Text: text})
+	o.Journal.Note(int32(f.Epoch), planner.Note{Kind: entry.LeaderLog, Partition: note.Partition, Broker: note.From.Leader, Text: text,
+		About: &news.About{}})
 }

@@ -1,0 +1,35 @@
+// Package news has what the texts of notes and journal entries mean, so that no reader has to parse them.
+package news
+
+// Kind is what has happened. The journal has these values, so they do not change.
+type Kind string
+
+// The kinds for which `baton history` does more than show the text.
+const (
+	Offline         Kind = "offline"
+	Registered      Kind = "registered"
+	RegisteredAgain Kind = "registered-again"
+	ShuttingDown    Kind = "shutting-down"
+	Claim           Kind = "claim"      // a Baton has claimed the role
+	Partitions      Kind = "partitions" // a topic has another number of partitions
+	Loss            Kind = "loss"       // records are lost
+	Job             Kind = "job"        // the job has requested the decisions
+	Started         Kind = "started"    // the work of a command goes on after it has returned
+)
+
+// About is the meaning of a text.
+type About struct {
+	// What is offline, registered, registered-again, shutting-down, claim, partitions, loss, job or started; absent: something else.
+	What    Kind    `json:"what,omitempty"`
+	Brokers []int32 `json:"brokers,omitempty"` // that it is about
+	// Cause equals the cause or the detail of the decisions that a note belongs to.
+	Cause string `json:"cause,omitempty"`
+	// Notes equal the texts of the notes that belong to a decision, if there are several.
+	Notes    []string `json:"notes,omitempty"`
+	Evidence string   `json:"evidence,omitempty"` // why a broker is suspected
+	MS       int64    `json:"ms,omitempty"`       // until the partitions of a suspected broker had new leaders
+	Error    string   `json:"error,omitempty"`    // of the first rejected ISR change
+	Count    int      `json:"count,omitempty"`    // of the rejected ISR changes
+	Epoch    int64    `json:"epoch,omitempty"`    // of ZooKeeper's new leader
+	ByClient bool     `json:"byClient,omitempty"` // a command is the request of a Kafka client
+}
