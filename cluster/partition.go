@@ -35,6 +35,7 @@ type Partition struct {
 type exceptions struct {
 	restarted  []int32
 	stateError string
+	stateLost  bool // see StateLost
 	failedDirs []int32
 	hosts      []int32 // see hostedBy
 }
@@ -96,9 +97,17 @@ func (p *Partition) SetRestartedMembers(ids []int32) {
 // SetStateError sets why the state znode could not be parsed. "" means that it could.
 func (p *Partition) SetStateError(why string) {
 	if why != p.StateError() {
-		p.updateExceptions(func(r *exceptions) { r.stateError = why })
+		p.updateExceptions(func(r *exceptions) { r.stateError, r.stateLost = why, false })
 	}
 }
+
+// SetStateLost is SetStateError for a state znode that was removed, or replaced by one with a lower version.
+func (p *Partition) SetStateLost(why string) {
+	p.updateExceptions(func(r *exceptions) { r.stateError, r.stateLost = why, true })
+}
+
+// StateLost reports whether the StateError is from SetStateLost.
+func (p *Partition) StateLost() bool { return p.exceptions != nil && p.exceptions.stateLost }
 
 // SetFailedDirBrokers replaces the list that FailedDirBrokers returns. It is for partitions that are not in an Image
 // yet; see Image.SetFailedDir.

@@ -22,7 +22,7 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 		}
 		if p.Known && p.StateError() == "" {
 			// A new znode would start at leader epoch 0, which brokers reject because they know a higher one.
-			p.SetStateError(stateRemoved)
+			p.SetStateLost(stateRemoved)
 			m.noteBadZnode(path, p.StateError())
 		}
 		return
@@ -34,7 +34,7 @@ func (m *Machine) adopt(p *cluster.Partition, s StateRead) {
 			return
 		}
 		// The version of a znode only grows, so this one was deleted and created again. Brokers may know higher epochs than it has.
-		p.SetStateError(fmt.Sprintf(stateReplaced+" from %d to %d", p.State.PartitionEpoch, s.State.PartitionEpoch))
+		p.SetStateLost(fmt.Sprintf(stateReplaced+" from %d to %d", p.State.PartitionEpoch, s.State.PartitionEpoch))
 		m.noteBadZnode(path, p.StateError())
 		return
 	}

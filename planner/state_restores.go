@@ -2,7 +2,6 @@ package planner
 
 import (
 	"fmt"
-	"strings"
 
 	"baton/cluster"
 	"baton/epoch"
@@ -93,7 +92,7 @@ const (
 // read finds the same: an operator who removes a topic by hand removes its states first, and the topic soon after.
 func (re *stateRestores) rewritesRemovedState(s StateRead, p *cluster.Partition) bool {
 	if re.lastStates[s.ID] == nil {
-		if !p.Known || p.StateError() != stateRemoved && !strings.HasPrefix(p.StateError(), stateReplaced) {
+		if !p.Known || !p.StateLost() {
 			return false
 		}
 		last := *p
