@@ -97,7 +97,7 @@ func (f *Facts) readCertificate(ctx context.Context, s config.ListenerSecurity, 
 	s.Protocol = config.SSL // this is about certificates only
 	l, err := secure.New([]config.ListenerSecurity{s}, nil)
 	if err != nil {
-		out.Err = strings.TrimPrefix(err.Error(), "listener "+s.Listener+": ")
+		out.Err = secure.Why(err)
 		return out
 	}
 	leaf := l.Certificate(s.Listener)
@@ -134,7 +134,7 @@ func (f *Facts) readCertificate(ctx context.Context, s config.ListenerSecurity, 
 			}
 		}
 		if err := handshake(ctx, l, s.Listener, host); err != nil {
-			out.HandshakeErr = strings.TrimPrefix(err.Error(), "TLS handshake with "+host+": ")
+			out.HandshakeErr = secure.Why(err)
 		}
 	}
 	return out

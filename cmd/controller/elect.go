@@ -201,7 +201,7 @@ func (f *electFlags) security(environ []string) (*secure.Listeners, error) {
 	}
 	listeners, err := secure.New([]config.ListenerSecurity{s}, zap.NewNop())
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s", file, strings.TrimPrefix(err.Error(), "listener "+clientprops.Listener+": "))
+		return nil, fmt.Errorf("%s: %s", file, secure.Why(err))
 	}
 	return listeners, nil
 }

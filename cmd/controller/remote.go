@@ -58,7 +58,7 @@ func (a *app) remoteClient() (*admin.Client, error) {
 	}
 	l, err := secure.New([]config.ListenerSecurity{{Listener: config.AdminListenerName, Protocol: "SSL", TLS: settings}}, nil)
 	if err != nil {
-		return nil, admin.Usage("%s", strings.TrimPrefix(err.Error(), "listener "+config.AdminListenerName+": "))
+		return nil, admin.Usage("%s", secure.Why(err))
 	}
 	connect := connectAdmin(l)
 	return admin.NewRemoteClient(a.flags.address, func(ctx context.Context, nc net.Conn, host string) (net.Conn, error) {

@@ -26,6 +26,26 @@ type HandshakeError struct {
 
 func (e *HandshakeError) Error() string { return "TLS handshake with " + e.Peer + ": " + e.Text }
 
+// storesError says why the TLS stores of a listener cannot be used.
+type storesError struct {
+	listener string
+	err      error
+}
+
+func (e *storesError) Error() string { return "listener " + e.listener + ": " + e.err.Error() }
+func (e *storesError) Unwrap() error { return e.err }
+
+// Why returns the text of an error about one listener or one peer without its name, for callers that name it themselves.
+func Why(err error) string {
+	if e, ok := errors.AsType[*storesError](err); ok {
+		return e.err.Error()
+	}
+	if e, ok := errors.AsType[*HandshakeError](err); ok {
+		return e.Text
+	}
+	return err.Error()
+}
+
 func (e *HandshakeError) Unwrap() error { return e.Err }
 
 // Refused reports whether a connection failed because of the settings or the certificate of one side, so that a retry does not help.

@@ -112,7 +112,7 @@ func open(settings []config.ListenerSecurity, log *zap.Logger, starting bool) (*
 			x.missing.Store(&text)
 			l.log.Error("cannot read the TLS stores of a listener yet, trying again every second", zap.String("listener", s.Listener), zap.Error(err))
 		default:
-			errs = append(errs, fmt.Errorf("listener %s: %w", s.Listener, err))
+			errs = append(errs, &storesError{s.Listener, err})
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
