@@ -48,6 +48,8 @@ type Reason struct {
 	Accept string `json:"acceptWith,omitempty"`
 	// First is what to do first, so that the reason ends.
 	First string `json:"first,omitempty"`
+
+	words words
 }
 
 const maxExamples = 5
@@ -131,19 +133,9 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 	v.Leaders = slices.DeleteFunc(r.Leaders, func(g Gain) bool { return v.stops(g.Broker) })
 	v.addEffects(r)
 	v.addOtherReasons(doc)
-	if len(ids) > 1 {
-		for _, list := range [][]Reason{v.Reasons, v.Notes} {
-			for i := range list {
-				list[i].Text = several.Replace(list[i].Text)
-			}
-		}
-	}
 	v.OK = len(v.Reasons) == 0
 	return v, nil
 }
-
-// several changes the reasons below from one broker to several.
-var several = strings.NewReplacer("on this broker", "on one of these brokers", "this broker", "these brokers", "the broker is online", "the brokers are online")
 
 // stops reports whether the broker is one of those to stop.
 func (v *Verdict) stops(id int32) bool { return slices.Contains(v.ids, id) }
@@ -152,16 +144,17 @@ func (v *Verdict) stops(id int32) bool { return slices.Contains(v.ids, id) }
 func (v *Verdict) addEffects(r *Result) {
 	texts := []struct {
 		effect Effect
-		text   string
+		reason Reason
 	}{
-		{Loss, "would get a leader that is not in sync and lose records, because unclean leader election is enabled"},
-		{Offline, "would go offline: no other replica is online and in sync"},
-		{UnderMinISR, "would be under min.insync.replicas: writes with acks=all would fail"},
-		{Thinner, "are under min.insync.replicas already, and would lose another in-sync replica"},
+		{Loss, would("get a leader that is not in sync and lose records, because unclean leader election is enabled")},
+		{Offline, would("go offline").explained(": no other replica is online and in sync")},
+		{UnderMinISR, would("be under min.insync.replicas").explained(": writes with acks=all would fail")},
+		{Thinner, are("under min.insync.replicas already, and would lose another in-sync replica")},
 	}
-	single := Reason{Text: "would go offline: their only replica is on this broker", Accept: AcceptSingleReplica,
-		First: "add a replica with `controller replication-factor TOPIC 2`"}
-	accepted := Reason{Text: "would be offline or reject acks=all until the broker is online again (accepted)"}
+	only := " only replica is on " + v.oneOrMany("this broker", "one of these brokers")
+	single := would("go offline").explainedFor(": its"+only, ": their"+only)
+	single.Accept, single.First = AcceptSingleReplica, "add a replica with `controller replication-factor TOPIC 2`"
+	accepted := would("be offline or reject acks=all until " + v.oneOrMany("the broker is", "the brokers are") + " online again (accepted)")
 	handled := map[partition.ID]bool{} // counted in accepted or single
 	for i := range r.Changes {
 		switch c := &r.Changes[i]; {
@@ -181,7 +174,7 @@ func (v *Verdict) addEffects(r *Result) {
 		v.Notes = append(v.Notes, accepted)
 	}
 	for _, t := range texts {
-		reason := topicReason{Reason: Reason{Text: t.text}}
+		reason := topicReason{Reason: t.reason}
 		for i := range r.Changes {
 			if c := &r.Changes[i]; c.Has(t.effect) && !handled[c.ID] {
 				reason.add(c.ID)
@@ -273,12 +266,13 @@ func (v *Verdict) affects(p *snapshot.Partition) bool {
 // addOperations counts the partitions on the brokers, and adds the reassignments and topic deletions that need one of them. Those that wait for
 // something else would not end while the broker runs, so they are only noted.
 func (v *Verdict) addOperations(doc *snapshot.Document) {
-	moving := topicReason{Reason: Reason{Text: "are being reassigned, which needs this broker"}, flag: AcceptDelay}
-	copied := copiesOfJob(doc)
-	deleted := topicReason{Reason: Reason{Text: "are marked for deletion, which would wait for this broker"}, flag: AcceptDelay}
-	unreadable := topicReason{Reason: Reason{Text: "are unknown: their znodes are invalid"}, flag: AcceptOffline}
-	stuck := Reason{Text: "are being reassigned or deleted, which waits for something else (see `controller status`)"}
-	delayed := Reason{Text: "are being reassigned or deleted, which would wait for this broker (accepted)"}
+	moving := topicReason{Reason: are("being reassigned, which needs " + v.thisBroker()), flag: AcceptDelay}
+	copied := v.copiesOfJob(doc)
+	deleted := topicReason{Reason: are("marked for deletion, which would wait for " + v.thisBroker()), flag: AcceptDelay}
+	unreadable := topicReason{Reason: are("unknown").explainedFor(": its znodes are invalid", ": their znodes are invalid"),
+		flag: AcceptOffline}
+	stuck := are("being reassigned or deleted, which waits for something else (see `controller status`)")
+	delayed := are("being reassigned or deleted, which would wait for " + v.thisBroker() + " (accepted)")
 	for t, p := range doc.AllPartitions() {
 		if !v.affects(p) {
 			continue
@@ -356,8 +350,9 @@ func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 				continue
 			}
 			if reasons[id] == nil {
-				reasons[id] = &topicReason{Reason: Reason{Text: fmt.Sprintf("also have a replica on broker %d, which %s", id, whyOffline(doc, id)),
-					First: firstStep(doc, id)}}
+				replica := fmt.Sprintf("a replica on broker %d, which %s", id, whyOffline(doc, id))
+				reasons[id] = &topicReason{Reason: counted("also has", "also have", replica)}
+				reasons[id].First = firstStep(doc, id)
 			}
 			reasons[id].add(partition.ID{Topic: t.Name, Number: p.Number})
 		}
@@ -372,7 +367,8 @@ func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 			continue
 		}
 		if slices.Contains(v.accept.OfflineBrokers, id) {
-			r.Text, r.First = r.Text+" (accepted)", ""
+			r.Reason = r.explained(" (accepted)")
+			r.First = ""
 			v.Notes = append(v.Notes, r.Reason)
 			continue
 		}
@@ -444,22 +440,4 @@ func (v *Verdict) addOfflineNote(doc *snapshot.Document, shared []int32) {
 	if len(list) > 0 {
 		v.Notes = append(v.Notes, Reason{Text: "other brokers are offline or shutting down, which does not prevent this: " + phrase.IDs(list)})
 	}
-}
-
-// singular changes the reasons above from plural to singular.
-var singular = strings.NewReplacer(" are ", " is ", " have no ", " has no ", " also have a replica", " also has a replica", "their znodes are", "its znodes are", "their only", "its only")
-
-// String returns the reason with the number of partitions and some names.
-func (r Reason) String() string {
-	if r.Count == 0 {
-		return r.Text
-	}
-	names := strings.Join(r.Examples, ", ")
-	if r.Count > len(r.Examples) {
-		names += ", …"
-	}
-	if r.Count == 1 {
-		return fmt.Sprintf("1 partition %s (%s)", singular.Replace(" " + r.Text)[1:], names)
-	}
-	return fmt.Sprintf("%d partitions %s (%s)", r.Count, r.Text, names)
 }

@@ -31,7 +31,7 @@ func Drain(doc *snapshot.Document, ids []int32) (*DrainPlan, error) {
 	}
 	out := &DrainPlan{Brokers: ids, Job: jobWhileDrained(doc, ids)}
 	before, gains := map[int32]int{}, map[int32]int{}
-	stay := Reason{Text: "have no other in-sync replica that can lead"}
+	stay := counted("has", "have", "no other in-sync replica that can lead")
 	for i := range mem.Topics {
 		t := &mem.Topics[i]
 		if t.Deleting || t.Marked && mem.Settings.DeleteTopics {
@@ -91,7 +91,7 @@ func WhyNotInSync(doc *snapshot.Document, ids []int32, accept Accept) *Reason {
 	if len(ids) == 1 {
 		on = fmt.Sprintf("on broker %d", ids[0])
 	}
-	behind, failed := topicReason{Reason: Reason{Text: "are not in sync " + on}}, topicReason{Reason: Reason{Text: "are in a failed log directory " + on}}
+	behind, failed := topicReason{Reason: are("not in sync " + on)}, topicReason{Reason: are("in a failed log directory " + on)}
 	for t, p := range doc.AllPartitions() {
 		if t.Marked || t.Deleting || slices.Contains(accept.Offline, t.Name) {
 			continue

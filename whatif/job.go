@@ -23,10 +23,11 @@ func letCopiesEnd(j *job.Progress) string {
 }
 
 // copiesOfJob is the reason for the partitions that the job is reassigning.
-func copiesOfJob(doc *snapshot.Document) topicReason {
+func (v *Verdict) copiesOfJob(doc *snapshot.Document) topicReason {
 	r := topicReason{flag: AcceptDelay}
 	if j := doc.OpenJob(); j != nil {
-		r.Text, r.First = "are being reassigned by "+j.Name()+", which needs this broker", letCopiesEnd(j)
+		r.Reason = are("being reassigned by " + j.Name() + ", which needs " + v.thisBroker())
+		r.First = letCopiesEnd(j)
 	}
 	return r
 }

@@ -3,7 +3,6 @@ package problems
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"baton/internal/brokerstate"
@@ -147,30 +146,11 @@ func whyNotStop(d *snapshot.Document, id int32, risky []place) string {
 			return err.Error()
 		}
 		if !v.OK && len(v.Reasons) > 0 {
-			return brief(v.Reasons[0])
+			return v.Reasons[0].Brief() // there can be more partitions than were simulated
 		}
 		risky = risky[n:]
 	}
 	return ""
-}
-
-// brief is a reason without the number of partitions, because there can be more of them than were simulated.
-func brief(r whatif.Reason) string {
-	if len(r.Examples) == 0 {
-		return r.Text
-	}
-	more := ""
-	if r.Count > 1 {
-		more = " and others"
-	}
-	text, _, _ := strings.Cut(r.Text, ":")
-	if r.Count == 1 {
-		r.Text, r.Examples = text, r.Examples[:1]
-		_, rest, _ := strings.Cut(r.String(), "partition ")
-		verb, _, _ := strings.Cut(rest, " (")
-		return r.Examples[0] + " " + verb
-	}
-	return r.Examples[0] + more + " " + text
 }
 
 // part is the document with some partitions only. They have to be in order.
