@@ -215,7 +215,7 @@ func (f *Facts) alarms() []Cause {
 	var texts []string
 	lasting := false
 	for _, a := range slices.Backward(f.Alarms) {
-		shown := f.Tickets != nil && strings.Contains(a.Text, f.Tickets.Why)
+		shown := f.Tickets != nil && a.Failure != "" && a.Failure == f.Tickets.Failure
 		if shown || !a.When.IsZero() && f.Now.Sub(a.When) >= alarmTime {
 			continue
 		}

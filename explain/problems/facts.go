@@ -55,6 +55,8 @@ type Tickets struct {
 	Expire   time.Time // when its first ticket expires or has expired; zero: it has never had one
 	NoKDC    bool      // no KDC answers; otherwise one refuses the login
 	Why, Fix string
+	// Failure identifies what has failed, whatever the context in Why is.
+	Failure string
 }
 
 // Tokens says why a Baton gets no OAuth tokens.
@@ -179,4 +181,6 @@ type Alarm struct {
 	When  time.Time // when it was last raised; zero: its cause lasts
 	Text  string
 	Count int // how often it was raised; 0 and 1 mean once
+	// Failure equals Tickets.Failure if the alarm reports the same. It can be empty.
+	Failure string
 }

@@ -13,8 +13,8 @@ import (
 
 func noKDC(expire time.Duration) func(*Facts) {
 	return func(f *Facts) {
-		f.Tickets = &Tickets{Since: f.Now, Expire: f.Now.Add(expire), NoKDC: true, Why: "no KDC answers"}
-		f.Alarms = []Alarm{{Text: "cannot renew the tickets: no KDC answers"}}
+		f.Tickets = &Tickets{Since: f.Now, Expire: f.Now.Add(expire), NoKDC: true, Why: "no KDC answers", Failure: "kdc"}
+		f.Alarms = []Alarm{{Text: "cannot renew the tickets: the KDCs are silent", Failure: "kdc"}}
 	}
 }
 

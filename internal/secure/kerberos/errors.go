@@ -43,6 +43,17 @@ func Explain(err error) (text, fix string) {
 	return err.Error(), ""
 }
 
+// Failure identifies what has failed. It is equal for errors that report the same failure in different contexts.
+func Failure(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Text
+	}
+	if inner := errors.Unwrap(err); inner != nil {
+		return Failure(inner)
+	}
+	return err.Error()
+}
+
 func compareErrors(a, b error) int { return strings.Compare(a.Error(), b.Error()) }
 
 // createCommands create a principal and its keytab.

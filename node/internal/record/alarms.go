@@ -23,6 +23,8 @@ const maxAlarms = 100
 type Alarm struct {
 	Text  string
 	Cause Cause
+	// Failure is problems.Alarm.Failure.
+	Failure string
 	// Offline is the partition whose lack of a leader the alarm is about. The alarm ends with that. It is nil for other alarms.
 	Offline *partition.ID
 	// Kind is the label in baton_alarms_total. The default is planner.NoteAlarm.
@@ -133,7 +135,7 @@ func (as *Alarms) ForVerdict(active bool) (out []problems.Alarm) {
 	for _, r := range as.all {
 		switch {
 		case r.Cause == Denied, r.Cause == Kerberos:
-			out = append(out, problems.Alarm{Text: r.Text})
+			out = append(out, problems.Alarm{Text: r.Text, Failure: r.Failure})
 		case r.Cause == Lasting && r.Offline == nil, r.Cause == Received, !active && (r.Cause == Refused || r.Cause == Abstained):
 			out = append(out, problems.Alarm{When: r.last, Text: r.Text, Count: r.count})
 		}

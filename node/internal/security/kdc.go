@@ -47,7 +47,8 @@ func (s *Security) noteOutage(o kerberos.Outage) (news string) {
 		}
 		return ""
 	}
-	now := &problems.Tickets{Since: time.Now(), Expire: o.Expires, NoKDC: errors.Is(o.Err, kerberos.ErrNoKDC)}
+	now := &problems.Tickets{Since: time.Now(), Expire: o.Expires, NoKDC: errors.Is(o.Err, kerberos.ErrNoKDC),
+		Failure: kerberos.Failure(o.Err)}
 	if now.Why, now.Fix = kerberos.Explain(o.Err); before != nil {
 		now.Since = before.Since
 	}

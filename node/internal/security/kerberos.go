@@ -38,14 +38,14 @@ func (s *Security) WatchKerberos(ctx context.Context, registered func() []cluste
 	go s.kerberos.Renew(ctx)
 	var before []string
 	for {
-		now := s.kerberosProblems(ctx, registered())
+		now, failures := s.kerberosProblems(ctx, registered())
 		if ctx.Err() != nil {
 			return
 		}
 		s.alarms.End(record.Kerberos, now...)
 		for _, text := range now {
 			if !slices.Contains(before, text) {
-				s.alarms.Raise(record.Alarm{Text: text, Cause: record.Kerberos,
+				s.alarms.Raise(record.Alarm{Text: text, Cause: record.Kerberos, Failure: failures[text],
 					Message: "problem with Kerberos", Fields: []zap.Field{zap.String("problem", text)}})
 			}
 		}
@@ -57,20 +57,23 @@ func (s *Security) WatchKerberos(ctx context.Context, registered func() []cluste
 	}
 }
 
-func (s *Security) kerberosProblems(ctx context.Context, brokers []cluster.Broker) (out []string) {
+// kerberosProblems returns the texts of the alarms, and the kerberos.Failure of each text that has one.
+func (s *Security) kerberosProblems(ctx context.Context, brokers []cluster.Broker) (out []string, failures map[string]string) {
+	failures = map[string]string{}
+	add := func(err error) { out, failures[err.Error()] = append(out, err.Error()), kerberos.Failure(err) }
 	s.TestKerberos(ctx)
 	for _, l := range s.env.Config().AdvertisedListeners {
-		if why := s.noLogins.of(l.Name); why != "" {
-			out = append(out, why)
+		if err := s.noLogins.errorOf(l.Name); err != nil {
+			add(err)
 		}
 	}
 	if why := s.brokerWithoutUser(ctx, brokers); why != "" {
 		out = append(out, why)
 	}
 	for _, err := range s.kerberos.Troubles() {
-		out = append(out, err.Error())
+		add(err)
 	}
-	return out
+	return out, failures
 }
 
 // noLogins says why nobody can log in to a listener with Kerberos. It keeps the last result while a test has none, as without a KDC.
@@ -78,9 +81,16 @@ type noLogins struct{ byListener sync.Map }
 
 // of returns why nobody can log in to a listener. It returns "" if they can, or if that is not known.
 func (r *noLogins) of(listener string) string {
+	if err := r.errorOf(listener); err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
+func (r *noLogins) errorOf(listener string) error {
 	stored, _ := r.byListener.Load(listener)
-	why, _ := stored.(string)
-	return why
+	err, _ := stored.(error)
+	return err
 }
 
 // note stores the result of kerberos.Logins.Verify.
@@ -91,11 +101,11 @@ func (r *noLogins) note(s config.ListenerSecurity, err error) {
 	case !errors.Is(err, kerberos.ErrUnreachable):
 	case s.OnlyClients:
 		r.byListener.Store(s.Listener,
-			fmt.Sprintf("clients cannot log in to Baton's listener %s with Kerberos, so a takeover does not publish it: %v",
+			fmt.Errorf("clients cannot log in to Baton's listener %s with Kerberos, so a takeover does not publish it: %w",
 				s.Listener, err))
 	default:
 		r.byListener.Store(s.Listener,
-			fmt.Sprintf("brokers and clients cannot log in to Baton's listener %s with Kerberos: %v", s.Listener, err))
+			fmt.Errorf("brokers and clients cannot log in to Baton's listener %s with Kerberos: %w", s.Listener, err))
 	}
 }
 
