@@ -75,13 +75,14 @@ func (js *jobs) stuck(a *activeStep) bool {
 // reportCopies reports why a running step does not advance.
 func (js *jobs) reportCopies(a *activeStep, cond job.Condition) {
 	if cond.Leader == isr.NoLeader {
-		js.waitFor(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader; "+
-			"`%s` says why", a.ID(), phrase.Explain(a.ID().String()))
+		js.waitFor(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader%s",
+			a.ID(), advise("`%s` says why", phrase.Explain(a.ID().String())))
 		return
 	}
 	if js.stuck(a) {
-		js.waitFor(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes; `%s` shows its "+
-			"replicas, and `controller job cancel` ends it", a.ID(), (js.m.now-a.advancedAt)/60_000, phrase.Explain(a.ID().String()))
+		js.waitFor(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes%s", a.ID(),
+			(js.m.now-a.advancedAt)/60_000,
+			advise("`%s` shows its replicas, and `controller job cancel` ends it", phrase.Explain(a.ID().String())))
 		return
 	}
 	lasts := js.m.now-a.advancedAt >= stuckAfter
@@ -90,11 +91,12 @@ func (js *jobs) reportCopies(a *activeStep, cond job.Condition) {
 		case c.inSync:
 		case cond.Offline.Has(c.broker):
 			js.waitFor(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log directory is "+
-				"offline; the step waits %d minutes for a broker, unless it is forgotten", a.ID(), c.broker, receiverAbsence/60_000)
+				"offline%s", a.ID(), c.broker,
+				advise("the step waits %d minutes for a broker, unless it is forgotten", receiverAbsence/60_000))
 		case lasts && a.grownAt-a.advancedAt > sizesEvery || js.throttled(a) && traffic >= js.job.Rate:
 			js.waitFor(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the partitions that "+
-				"broker %d copies get %s; `controller job resume --rate` raises the rate", a.ID(), units.Size(a.lacks(c)), c.broker,
-				units.Rate(traffic))
+				"broker %d copies get %s%s", a.ID(), units.Size(a.lacks(c)), c.broker, units.Rate(traffic),
+				advise("`controller job resume --rate` raises the rate"))
 		}
 	}
 }

@@ -234,11 +234,11 @@ func (js *jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) hindrance 
 	}
 	x, wanted := js.disks[c.broker], a.LogDir(c.broker)
 	if wanted != "" && !l.HasDir(wanted) {
-		return hindrance{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true}
+		return hindrance{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true, ""}
 	}
 	refuses := js.m.now < x.refusedUntil
 	if c.choosing = l.HasChoice() && !refuses; wanted != "" && refuses {
-		return hindrance{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true}
+		return hindrance{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true, ""}
 	}
 	fits := func(reserved []job.Reserved) (ok bool) {
 		if c.choosing && wanted == "" {

@@ -66,7 +66,7 @@ func (js *jobs) waitForTrouble(kind job.WaitKind, needsOperator bool, brokers []
 	case ls.others == 0:
 		return
 	case ls.repairs > 0:
-		format += ". Copies that restore redundancy go on"
+		format, args = format+"%s", append(args, advice(". Copies that restore redundancy go on"))
 	}
 	js.waitFor(kind, needsOperator, brokers, format, args...)
 }
@@ -128,18 +128,20 @@ func (js *jobs) setPace() {
 	case js.unreadable.Reason != "":
 		js.waitFor(job.WaitUnreadable, true, nil, "%s", unreadableJob(js.unreadable))
 	case js.job.State == job.Paused:
-		js.waitFor(job.WaitPaused, false, nil, "the job is paused%s; `controller job resume` continues it", changedBy(js.job.Changed))
+		js.waitFor(job.WaitPaused, false, nil, "the job is paused%s%s", changedBy(js.job.Changed),
+			advise("`controller job resume` continues it"))
 		pace.Waits = !js.job.FinishCopies || trouble
 	case trouble:
 	case now < pace.calmAt:
 		js.waitForTrouble(job.WaitCalm, false, nil,
-			"the cluster has just recovered; the job continues in %d s, or with `controller job resume`", (pace.calmAt-now+999)/1000)
+			"the cluster has just recovered%s",
+			advise("the job continues in %d s, or with `controller job resume`", (pace.calmAt-now+999)/1000))
 	default:
 		pace.Waits = false
 	}
 	if pace.Halvings > 0 && !pace.Waits {
-		js.waitForTrouble(job.WaitSlowed, false, []int32{pace.slowedBy}, "the rate is reduced to %s, because broker %d has left an ISR; "+
-			"it doubles after each two minutes without that", units.Rate(pace.RateFor(0)), pace.slowedBy)
+		js.waitForTrouble(job.WaitSlowed, false, []int32{pace.slowedBy}, "the rate is reduced to %s, because broker %d has left an ISR%s",
+			units.Rate(pace.RateFor(0)), pace.slowedBy, advise("it doubles after each two minutes without that"))
 	}
 }
 
@@ -170,9 +172,9 @@ func (js *jobs) waitsForBrokers() bool {
 		others = ", and " + phrase.Count(len(brokers)-1, "other broker") + " cannot serve either"
 	}
 	w := js.run.waits[job.WaitBroker]
-	js.waitForTrouble(job.WaitBroker, w != nil && js.m.now-w.since >= receiverAbsence, brokers, "broker %d %s%s; the job continues "+
-		"two minutes after its return. If it will not return, run `controller job cancel` and `controller empty-broker %d`",
-		brokers[0], why, others, brokers[0])
+	js.waitForTrouble(job.WaitBroker, w != nil && js.m.now-w.since >= receiverAbsence, brokers, "broker %d %s%s%s",
+		brokers[0], why, others, advise("the job continues two minutes after its return. "+
+			"If it will not return, run `controller job cancel` and `controller empty-broker %d`", brokers[0]))
 	return true
 }
 
@@ -196,8 +198,8 @@ func (js *jobs) waitsForMinISR() bool {
 		case len(p.State.ISR) >= minISR:
 			fine = append(fine, slot)
 		default:
-			js.waitForTrouble(job.WaitMinISR, false, nil, "%v has fewer in-sync replicas than min.insync.replicas; the job continues "+
-				"two minutes after it has enough", partition.ID{Topic: t.Name, Number: p.Number})
+			js.waitForTrouble(job.WaitMinISR, false, nil, "%v has fewer in-sync replicas than min.insync.replicas%s",
+				partition.ID{Topic: t.Name, Number: p.Number}, advise("the job continues two minutes after it has enough"))
 			return true
 		}
 		if checked++; checked >= maxShrunkChecked {
@@ -219,7 +221,8 @@ func (js *jobs) waitsForLoad() (waits bool) {
 		}
 		if js.loadOf(b, sizesRetry); x.failure != "" && js.m.now-x.failingSince >= loadMissingFor {
 			js.waitFor(job.WaitLoad, js.m.now-x.failingSince >= stuckAfter, []int32{b},
-				"the sizes of the logs on broker %d are unknown: %s; the job continues two minutes after it reports them", b, x.failure)
+				"the sizes of the logs on broker %d are unknown: %s%s", b, x.failure,
+				advise("the job continues two minutes after it reports them"))
 			waits = true
 		}
 	}

@@ -28,6 +28,7 @@ type hindrance struct {
 	broker int32  // -1 if it is about none
 	why    string // the rest of a sentence about the broker, or else about the partition
 	lasts  bool   // only an operator can end it
+	advice advice
 }
 
 // notYet is the kind of a hindrance that ends by itself as the job goes on, such as a limit. It is not reported.
@@ -224,10 +225,10 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed map[int32]
 // hinderedByZnodes returns why the assignment of a step's partition must not change. p is nil if the topic's znode is unreadable.
 func (js *jobs) hinderedByZnodes(s *job.Step, p *cluster.Partition) hindrance {
 	if p == nil || p.StateError() != "" || js.m.badTopics[s.Topic] != "" {
-		return hindrance{job.WaitPartition, -1, "has an unreadable znode", true}
+		return hindrance{job.WaitPartition, -1, "has an unreadable znode", true, ""}
 	}
 	if held := js.m.image.Topic(s.Topic).Held; held != "" {
-		return hindrance{job.WaitPartition, -1, "belongs to a topic that gets no elections: " + held, false}
+		return hindrance{job.WaitPartition, -1, "belongs to a topic that gets no elections: " + held, false, ""}
 	}
 	return hindrance{}
 }
@@ -241,27 +242,28 @@ func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hi
 	c, known := js.conditionOf(s, p)
 	switch obstacle, b := s.Obstacle(c); {
 	case obstacle == job.NoLeader:
-		return c, hindrance{job.WaitPartition, -1, "has no leader", false}
+		return c, hindrance{job.WaitPartition, -1, "has no leader", false, ""}
 	case obstacle == job.BelowMinISR:
-		return c, hindrance{job.WaitPartition, -1, "would be left with fewer replicas than min.insync.replicas; lower that setting, or run " +
-			"`controller job cancel`", true}
+		return c, hindrance{job.WaitPartition, -1, "would be left with fewer replicas than min.insync.replicas", true,
+			advise("lower that setting, or run `controller job cancel`")}
 	case !known:
 		return c, hinderedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):
-		return c, hindrance{job.WaitPartition, b, fmt.Sprintf("keeps its replica, which is offline; if it will not return, run "+
-			"`controller job cancel` and `controller empty-broker %d`", b), true}
+		return c, hindrance{job.WaitPartition, b, "keeps its replica, which is offline", true,
+			advise("if it will not return, run `controller job cancel` and `controller empty-broker %d`", b)}
 	case obstacle == job.Lagging:
-		return c, hindrance{job.WaitPartition, b, "keeps its replica, which is not in sync", false}
+		return c, hindrance{job.WaitPartition, b, "keeps its replica, which is not in sync", false, ""}
 	}
 	for _, b := range s.After {
 		if slices.Contains(s.Before, b) {
 			continue
 		}
 		if ok, why := im.MayReceive(b, cluster.Proposed); !ok {
-			return c, hindrance{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b)}
+			return c, hindrance{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b), ""}
 		}
 		if slices.Contains(p.FailedDirBrokers(), b) { // until its restart, it creates no other log for this partition
-			return c, hindrance{job.WaitReceiver, b, "has a log of it in a failed log directory; repair the disk, and restart the broker", true}
+			return c, hindrance{job.WaitReceiver, b, "has a log of it in a failed log directory", true,
+				advise("repair the disk, and restart the broker")}
 		}
 		if slices.Contains(js.m.reassignments.removing(s.ID()), b) {
 			return c, hinderedByLeftover(b)
@@ -271,7 +273,7 @@ func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hi
 }
 
 func hinderedByLeftover(broker int32) hindrance {
-	return hindrance{job.WaitPartition, broker, "has an old log of this partition, which Baton deletes first", false}
+	return hindrance{job.WaitPartition, broker, "has an old log of this partition, which Baton deletes first", false, ""}
 }
 
 // hinderedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers.
@@ -283,9 +285,9 @@ func (js *jobs) hinderedByLogs(a *activeStep) (h hindrance) {
 		}
 		switch l := js.loadOf(b, idleSizesEvery); {
 		case l != nil && l.Logs[a.ID()].Future: // in Kafka 2.4, a new leader epoch stops that move, and retention with it
-			return hindrance{job.WaitPartition, b, "is moving its replica to another log directory", false}
+			return hindrance{job.WaitPartition, b, "is moving its replica to another log directory", false, ""}
 		case l == nil && receives && a.repair && js.disks[b].failure != "" && js.m.now-js.disks[b].failingSince >= loadMissingFor:
-			return hindrance{job.WaitReceiver, b, "does not report the sizes of its logs", false}
+			return hindrance{job.WaitReceiver, b, "does not report the sizes of its logs", false, ""}
 		case l == nil && (receives || js.isAsked(b) || js.awaitsLoad(b) && !a.repair):
 			h = hinderedForNow
 		}
@@ -303,8 +305,8 @@ func (js *jobs) hinderedByRate(a *activeStep, broker int32) hindrance {
 			return hinderedForNow
 		}
 	case a.traffic > js.job.Rate/2 && (!a.repair || a.traffic >= js.job.Rate): // a repair starts if it can catch up at all
-		return hindrance{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate; "+
-			"`controller job resume --rate` raises it", units.Rate(a.traffic))}
+		return hindrance{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate",
+			units.Rate(a.traffic)), advice: advise("`controller job resume --rate` raises it")}
 	case n.to[broker] > 0 && n.traffic[broker]+a.traffic > rate/2:
 		return hinderedForNow
 	}
@@ -359,8 +361,8 @@ func (js *jobs) stepWaits(i int, h hindrance) {
 	case js.run.waitsFor(h.kind):
 		js.waitFor(h.kind, h.lasts, brokers, "")
 	case h.broker >= 0:
-		js.waitFor(h.kind, h.lasts, brokers, "the step of %v does not start while broker %d %s", s.ID(), h.broker, h.why)
+		js.waitFor(h.kind, h.lasts, brokers, "the step of %v does not start while broker %d %s%s", s.ID(), h.broker, h.why, h.advice)
 	default:
-		js.waitFor(h.kind, h.lasts, nil, "the step of %v does not start while the partition %s", s.ID(), h.why)
+		js.waitFor(h.kind, h.lasts, nil, "the step of %v does not start while the partition %s%s", s.ID(), h.why, h.advice)
 	}
 }

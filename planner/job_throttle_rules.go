@@ -89,6 +89,7 @@ func (js *jobs) hinderedByThrottles(a *activeStep) hindrance {
 	}
 	for _, c := range a.copies {
 		why := ""
+		var remedy advice
 		switch b := c.broker; {
 		case js.job.KeepThrottles:
 			if js.copyRate(a, c) == 0 && js.job.OwnRates != nil { // an older release accepted a job without any throttle
@@ -96,27 +97,29 @@ func (js *jobs) hinderedByThrottles(a *activeStep) hindrance {
 			}
 		case a.large && js.hasForeignRate(b):
 			if !a.repair {
-				why = foreignRateText(b)
+				why, remedy = foreignRateText(b)
 			}
 		case a.large && js.slowedOn(b) != "":
-			why = foreignListText(js.slowedOn(b))
+			why, remedy = foreignListText(js.slowedOn(b))
 		case js.isForeignEntry(a.Topic, a.entry(c)): // also a small replica would be in the way of later copies
-			why = foreignListText(a.Topic)
+			why, remedy = foreignListText(a.Topic)
 		}
 		if why != "" {
-			return hindrance{job.WaitThrottle, c.broker, why, true}
+			return hindrance{job.WaitThrottle, c.broker, why, true, remedy}
 		}
 	}
 	return hindrance{}
 }
 
-func foreignRateText(broker int32) string {
-	return "has a rate that the job has not set; `" + job.RemoveCommand(job.BrokerEntity(broker), job.RateKey) + "` removes it"
+func removal(command string) advice { return advise("`%s` removes it", command) }
+
+func foreignRateText(broker int32) (string, advice) {
+	return "has a rate that the job has not set", removal(job.RemoveCommand(job.BrokerEntity(broker), job.RateKey))
 }
 
-func foreignListText(topic string) string {
-	return fmt.Sprintf("is in another tool's list for topic %s, which the job's rate would slow; `%s` removes it", topic,
-		job.RemoveCommand(job.TopicEntity(topic), job.ReplicasKey))
+func foreignListText(topic string) (string, advice) {
+	return fmt.Sprintf("is in another tool's list for topic %s, which the job's rate would slow", topic),
+		removal(job.RemoveCommand(job.TopicEntity(topic), job.ReplicasKey))
 }
 
 // awaitsThrottle reports whether a copy needs a throttle that its broker may not have applied yet.
@@ -186,27 +189,29 @@ func (js *jobs) reportThrottles() {
 	}
 	for _, a := range js.run.active {
 		for _, c := range a.copies {
-			if why := js.whyOtherRate(a, c); why != "" {
-				js.waitFor(job.WaitThrottle, true, []int32{c.broker}, "the copy of %v to broker %d %s", a.ID(), c.broker, why)
+			if why, remedy := js.whyOtherRate(a, c); why != "" {
+				js.waitFor(job.WaitThrottle, true, []int32{c.broker}, "the copy of %v to broker %d %s%s", a.ID(), c.broker, why, remedy)
 			}
 		}
 	}
 }
 
-func (js *jobs) whyOtherRate(a *activeStep, c *activeCopy) string {
+func (js *jobs) whyOtherRate(a *activeStep, c *activeCopy) (string, advice) {
 	switch b := c.broker; {
 	case !a.started || !a.large || a.halted || c.inSync || js.found.reading:
 	case js.job.KeepThrottles:
 		if js.copyRate(a, c) == 0 {
-			return "has no throttle: " + js.configs().WhyUnthrottled(a.ID(), b)
+			return "has no throttle: " + js.configs().WhyUnthrottled(a.ID(), b), ""
 		}
 	case js.hasForeignRate(b):
-		return "ignores the job's rate, because the broker " + foreignRateText(b)
+		why, remedy := foreignRateText(b)
+		return "ignores the job's rate, because the broker " + why, remedy
 	case js.withdrawsRate(b):
-		return "has no throttle, because the broker " + foreignListText(js.slowedOn(b))
+		why, remedy := foreignListText(js.slowedOn(b))
+		return "has no throttle, because the broker " + why, remedy
 	case !js.hasOwnRate(a, c):
-		return "is slowed by another tool's throttle on its leader; `" + job.RemoveCommand(job.TopicEntity(a.Topic), job.Leader.ListKey()) +
-			"` removes it"
+		return "is slowed by another tool's throttle on its leader",
+			removal(job.RemoveCommand(job.TopicEntity(a.Topic), job.Leader.ListKey()))
 	}
-	return ""
+	return "", ""
 }

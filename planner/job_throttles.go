@@ -322,8 +322,8 @@ func (js *jobs) reportWrites(t *throttle) {
 		js.waitFor(job.WaitWrite, true, nil, "a throttle cannot be written, and is tried again each second: %s", t.failure)
 	}
 	if t.needed && t.isContested(js.m.now) {
-		js.waitFor(job.WaitThrottle, true, nil, "another tool has removed %s from /config/%s %d times; without it, no copy starts, and "+
-			"running ones are not throttled; let that tool ignore the setting", t.Key(), t.Entity(), t.restored)
+		js.waitFor(job.WaitThrottle, true, nil, "another tool has removed %s from /config/%s %d times%s", t.Key(), t.Entity(),
+			t.restored, advise("without it, no copy starts, and running ones are not throttled; let that tool ignore the setting"))
 	}
 }
 

@@ -3,7 +3,6 @@ package planner
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"baton/internal/job"
 )
@@ -15,15 +14,25 @@ const stepWaitSettles Millis = 5_000
 // jobWait is one kind of wait. Each round finds the waits again.
 type jobWait struct {
 	job.Wait
+	cause         string // Text without the advice
 	since, seenAt Millis
 	round         int // the last one that has found it
 	noted         bool
 }
 
-// cause returns the text of a wait without the advice.
-func (w *jobWait) cause() string {
-	cause, _, _ := strings.Cut(w.Text, "; ")
-	return cause
+// advice is the part of a wait's text that says how it ends. As an argument of waitFor, it is left out of the note about that end.
+type advice string
+
+func advise(format string, args ...any) advice { return advice("; " + fmt.Sprintf(format, args...)) }
+
+func withoutAdvice(args []any) []any {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if _, ok := arg.(advice); ok {
+			args[i] = ""
+		}
+	}
+	return args
 }
 
 // waitsFor reports whether this round has found a kind of wait.
@@ -41,6 +50,7 @@ func (js *jobs) waitFor(kind job.WaitKind, needsOperator bool, brokers []int32, 
 	w := r.waits[kind]
 	if w.round != r.round {
 		w.Wait, w.round, w.seenAt = job.Wait{Kind: kind, Text: fmt.Sprintf(format, args...)}, r.round, js.m.now
+		w.cause = fmt.Sprintf(format, withoutAdvice(args)...)
 	}
 	w.NeedsOperator = w.NeedsOperator || needsOperator || kind == job.WaitReceiver && js.m.now-w.since >= receiverAbsence
 	for _, b := range brokers {
@@ -62,7 +72,7 @@ func (js *jobs) noteWaits() {
 		case w == nil:
 		case w.round != r.round && now-w.seenAt >= settles:
 			if delete(r.waits, kind); w.noted {
-				js.note("job %s: after %d s, this is over: %s", js.job.Command, (w.seenAt-w.since)/1000, w.cause())
+				js.note("job %s: after %d s, this is over: %s", js.job.Command, (w.seenAt-w.since)/1000, w.cause)
 			}
 		case w.round == r.round && !w.noted && now-w.since >= settles:
 			w.noted = true
