@@ -199,9 +199,10 @@ func (r RestartedPartition) hasLostDisks(damaged []int32) bool {
 // although these two are in the opposite order. Then the result depends on the order of the replicas.
 func (r RestartedPartition) bestReplica() *Replica {
 	var best *Replica
+	counts := func(h Replica) bool { return h.Log != nil && !r.hasAbandonedTail(h) }
 	for i := range r.Holders {
 		h := &r.Holders[i]
-		if h.Log == nil || slices.ContainsFunc(r.Holders, func(o Replica) bool { return o.Log != nil && Compare(*h.Log, *o.Log) == Behind }) {
+		if !counts(*h) || slices.ContainsFunc(r.Holders, func(o Replica) bool { return counts(o) && Compare(*h.Log, *o.Log) == Behind }) {
 			continue
 		}
 		if best == nil || h.Log.End > best.Log.End || h.Log.End == best.Log.End && h.InSync && !best.InSync {
@@ -209,6 +210,15 @@ func (r RestartedPartition) bestReplica() *Replica {
 		}
 	}
 	return best
+}
+
+// hasAbandonedTail reports whether a replica outside of the ISR ends with records that a later leader has not taken over. That leader has
+// committed records of an older epoch at their offsets, so the newer last epoch does not make this log the better one.
+func (r RestartedPartition) hasAbandonedTail(h Replica) bool {
+	c := r.Committed
+	return c != nil && !h.InSync && h.Log.Last.Max < c.Epoch && slices.ContainsFunc(r.Holders, func(o Replica) bool {
+		return o.InSync && o.Log != nil && o.Log.End >= max(c.End, h.Log.End) && Compare(*o.Log, *h.Log) == Behind
+	})
 }
 
 // hasLostRecords reports whether an in-sync replica has certainly lost committed records. A longer log on another
