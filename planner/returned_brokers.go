@@ -123,7 +123,7 @@ func (rb *returnedBrokers) review(r replica, of TopicIdentity, unused func(*clus
 	m := rb.m
 	t, p := m.image.Topic(r.id.Topic), m.image.Partition(r.id)
 	switch {
-	case m.badTopics[r.id.Topic] != "" || t != nil && t.Deleting:
+	case m.badTopics[r.id.Topic] != "" || t != nil && m.topicDeletions.queued(t):
 		return false
 	case t == nil && m.removedTopics.of(r.id.Topic) != nil: // its znode may be restored
 	case p == nil:
