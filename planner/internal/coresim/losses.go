@@ -110,11 +110,14 @@ func (s *sim) isJoining(broker int32, id partition.ID) bool {
 	return t != nil && int(id.Number) < len(t.parts) && slices.Contains(t.parts[id.Number].Adding, broker) && !s.was(id).ISR.Has(broker)
 }
 
-// mayRefuse reports whether an operator has to choose a partition's leader: a record needs no second copy, and all in-sync replicas
-// lack some.
+// mayRefuse reports whether an operator has to choose a partition's leader: all in-sync replicas lack records, and so many logs are empty
+// or damaged that a record may be on none of the others.
 func (s *sim) mayRefuse(id partition.ID) bool {
 	n := s.zk.states[id]
-	return s.p.settings.MinISR == 1 && n != nil && n.state.Leader == isr.NoLeader && n.state.LostRecords &&
+	doubtful := isr.Set(s.zk.replicas(id)).Filter(func(b int32) bool {
+		return b < firstBaton && (s.lost[bounce{id, b}] || s.broker(b).logs[id] == nil || len(s.broker(b).logs[id].recs) == 0)
+	})
+	return max(len(doubtful), 1) >= int(s.p.settings.MinISR) && n != nil && n.state.Leader == isr.NoLeader && n.state.LostRecords &&
 		(s.excuses.used[id] || !n.state.ISR.Any(func(member int32) bool { return s.hasAll(member, id) }))
 }
 

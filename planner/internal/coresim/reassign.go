@@ -195,6 +195,7 @@ func (s *sim) rivalReassigns(f epoch.Fence) {
 	}
 	for _, b := range a.Removing {
 		if p := s.broker(b).proc; p != nil && s.r.chance(70) {
+			p.maxEpoch = max(p.maxEpoch, f.Epoch) // its StopReplica fences late requests of earlier controllers
 			delete(p.parts, id)
 			delete(s.broker(b).logs, id)
 		}
