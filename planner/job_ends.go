@@ -141,7 +141,9 @@ func (js *jobs) stepEnded(a *activeStep, p *cluster.Partition) {
 // that it is in sync until it has fetched again. If it were still throttled, the other copies would delay that, and producers would wait
 // for it.
 func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
-	if js.expected && len(p.Assignment.Adding) > 0 && isr.Set(p.Assignment.TargetReplicas()).SubsetOf(p.State.ISR) {
+	if !isr.Set(p.Assignment.TargetReplicas()).SubsetOf(p.State.ISR) { // the end that has waited since the claim was another one
+		js.unknown = slices.DeleteFunc(js.unknown, func(other partition.ID) bool { return other == id })
+	} else if js.expected && len(p.Assignment.Adding) > 0 {
 		js.unknown = append(js.unknown, id)
 		return true
 	}
