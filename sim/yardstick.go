@@ -364,6 +364,8 @@ func (y *yardstick) mayHaveMore(p history.Partition, brokers map[int32]replicas)
 		if slices.Contains(p.Adding, id) && !slices.Contains(p.State.ISR, id) {
 			return false
 		}
-		return slices.Contains(p.State.ISR, id) || slices.ContainsFunc(y.offline[id], func(at time.Time) bool { return failed.Sub(at) < lateFailure })
+		// The leader has failed up to a session time-out before it was unregistered.
+		isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+sessionTime }
+		return slices.Contains(p.State.ISR, id) || slices.ContainsFunc(y.offline[id], isLate)
 	})
 }
