@@ -265,6 +265,7 @@ func (fc *forgetCommands) start(token uint64, c ForgetBroker) {
 		record.Stakes = append(record.Stakes, passedOverStake(m.image.Topic(id.Topic), id))
 	}
 	record.Stakes = append(record.Stakes, stakes...) // the later one of a partition counts
+	m.returnedBrokers.dropDeletedLogs(record.ID)
 	m.forgottenBrokers.forget(record, func(r Result, registered bool) {
 		switch {
 		case r.Outcome != Applied:

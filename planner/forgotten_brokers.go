@@ -186,7 +186,6 @@ func (fb *forgottenBrokers) busy() bool { return fb.saving }
 func (fb *forgottenBrokers) forget(b ForgottenBroker, then func(r Result, registered bool)) {
 	next, registrations := fb.newRecord(b), fb.m.image.RegistrationCount()
 	if old := fb.records[b.ID]; old != nil {
-		fb.m.returnedBrokers.dropDeletedLogs(b.ID)
 		maps.Copy(next.logs, old.logs)
 		for id, s := range old.stakes {
 			if _, again := next.stakes[id]; !again {

@@ -112,7 +112,7 @@ func (rb *returnedBrokers) dropIfDeleted(r replica) {
 // dropDeletedLogs is called before a broker is forgotten again. It may have a new log of the same name by now, which needs its own entry.
 func (rb *returnedBrokers) dropDeletedLogs(broker int32) {
 	for r := range rb.asked {
-		if r.broker == broker {
+		if r.broker == broker && rb.m.forgottenBrokers.has(broker) {
 			rb.dropIfDeleted(r)
 		}
 	}

@@ -15,8 +15,8 @@ var areas = []struct{ name, calls string }{
 		"leaderElections logComparisons reassignments leaderless suspicions " +
 		"stateRestores topicDeletions brokerHistory shutdowns stuckISRs topicConfigs scheduler topicWrites outbox"},
 	{"forgetCommands", "jobs passedOver logComparisons reassignments topicDeletions brokerHistory forgottenBrokers scheduler " +
-		"decisionRecord outbox"},
-	{"returnedBrokers", "passedOver removedTopics logComparisons reassignments forgottenBrokers decisionRecord outbox"},
+		"returnedBrokers decisionRecord outbox"},
+	{"returnedBrokers", "passedOver removedTopics logComparisons reassignments topicDeletions forgottenBrokers decisionRecord outbox"},
 	{"brokerResponses", "newerEpochs topicIDConflicts passedOver reassignments topicDeletions scheduler decisionRecord stateReads outbox"},
 	{"isrChanges", "rules reassignments stuckISRs scheduler decisionRecord notifications stateReads topicWrites outbox"},
 	{"newerEpochs", "stateRestores scheduler measurements outbox"},
