@@ -103,7 +103,10 @@ func (c advised) find(p *process) (cause *problems.Cause, all problems.Report) {
 func (c advised) awaitCause(p *process, present bool, limit time.Duration) (cause *problems.Cause, all problems.Report) {
 	c.t.Helper()
 	for end := time.Now().Add(limit); ; time.Sleep(500 * time.Millisecond) {
-		if cause, all = c.find(p); cause != nil == present {
+		cause, all = c.find(p)
+		// A Baton that is starting can know a cause before it has read the cluster.
+		starting := present && cause != nil && all.Causes[0].Kind != c.kind && strings.Contains(all.Causes[0].Title, "not read the cluster yet")
+		if cause != nil == present && !starting {
 			return cause, all
 		}
 		if time.Now().After(end) {
