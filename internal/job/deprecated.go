@@ -1,0 +1,34 @@
+package job
+
+import (
+	"slices"
+
+	"baton/isr"
+)
+
+// Other programs get a Step from admin.Client.JobSteps, so its released methods stay.
+
+// Lagging returns a replica that stays and is not in sync. The reassignment could not end without it.
+//
+// Deprecated: A step can end without such a replica; see End.
+func (s *Step) Lagging(inSync isr.Set) (broker int32, found bool) {
+	for _, b := range s.After {
+		if slices.Contains(s.Before, b) && !inSync.Has(b) {
+			return b, true
+		}
+	}
+	return 0, false
+}
+
+// MayTakeBack reports whether a running step may return to Before, and how many of these replicas have to be in sync then. If fewer than
+// minISR are, the step finishes instead, because its new replicas are needed. A step that cannot finish returns as long as no in-sync
+// replica is lost by that.
+//
+// Deprecated: Use End.
+func (s *Step) MayTakeBack(inSync isr.Set, minISR int, canFinish bool) (needed int, ok bool) {
+	needed = max(min(minISR, len(s.Before)), 1)
+	if !canFinish {
+		needed = min(needed, len(inSync))
+	}
+	return needed, len(inSync)-len(without(inSync, s.Before)) >= needed
+}
