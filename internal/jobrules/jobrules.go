@@ -96,9 +96,13 @@ type Sample struct {
 
 // Watch follows one job while the only faults are brokers and disks that stay dead. Its zero value is ready.
 type Watch struct {
+	resumesBy           time.Duration // after a wait has ended
 	last                *Sample
 	advanced, cancelled time.Duration
 }
+
+// resumeTime is how long a job needs after a wait to set its throttles, start a copy and measure it.
+const resumeTime = 15 * time.Second
 
 // Check judges the next sample, and returns for how long the job has not advanced.
 func (w *Watch) Check(s Sample) (still time.Duration, err error) {
@@ -108,11 +112,14 @@ func (w *Watch) Check(s Sample) (still time.Duration, err error) {
 	if w.last == nil || !w.last.Cancelling {
 		w.cancelled = s.At
 	}
+	if w.last != nil && w.last.NamesWait && !s.NamesWait {
+		w.resumesBy = s.At + resumeTime
+	}
 	w.last = &s
 	switch still = s.At - w.advanced; {
 	case s.Cancelling && s.At-w.cancelled > CancelTime:
 		err = fmt.Errorf("the job has not ended %v after `job cancel`", CancelTime)
-	case s.Cancelling || still < NoticeTime:
+	case s.Cancelling || still < NoticeTime || s.At < w.resumesBy:
 	case !s.NamesWait:
 		err = fmt.Errorf("the job has not advanced for %v, and names no wait", still)
 	case s.ShowsTimeLeft:

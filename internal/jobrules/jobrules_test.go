@@ -52,3 +52,14 @@ func TestWatch(t *testing.T) {
 		}
 	}
 }
+
+func TestWatchAfterAWait(t *testing.T) {
+	var w Watch
+	w.Check(Sample{NamesWait: true})
+	if _, err := w.Check(Sample{At: time.Hour}); err != nil {
+		t.Errorf("at the end of the wait: %v", err)
+	}
+	if _, err := w.Check(Sample{At: time.Hour + resumeTime}); err == nil {
+		t.Error("the job may stand still after its wait")
+	}
+}
