@@ -72,9 +72,12 @@ function duration(ms) {
 
 // Data. Each source asks for itself, so that a slow one delays no other.
 
+// JSON has the program's older name.
+const named = json => json.replace(/(`|"command": ?"|(?:: |\(|with )(?=\w+ (?:drain|elect|forget)\b))controller /g, '$1baton ');
+
 async function get(path) {
   const response = await fetch('api/v1/' + path, { cache: 'no-store', signal: AbortSignal.timeout(path.startsWith('problems') ? LOST : TIMEOUT) });
-  const body = await response.json().catch(() => ({ error: 'invalid response, HTTP status ' + response.status }));
+  const body = await response.text().then(text => JSON.parse(named(text))).catch(() => ({ error: 'invalid response, HTTP status ' + response.status }));
   if (!response.ok || body.error) throw Object.assign(new Error(body.error), { status: response.status });
   return body;
 }
@@ -255,7 +258,7 @@ function drawJob({ job: j }) {
     copies.length > COPIES && folded('copies', 'More copies', el('ul', copies.slice(COPIES).map(copy))),
     remarks.length > 0 && folded('remarks', 'Remarks', el('ul', remarks.map(m => el('li', link(name(m)), ': ' + m.text)))),
     j.state !== 'cancelling' && folded('change', 'Change the job',
-      [runs ? 'pause' : 'resume', 'cancel'].map(verb => command('controller job ' + verb)))));
+      [runs ? 'pause' : 'resume', 'cancel'].map(verb => command('baton job ' + verb)))));
 }
 
 function drawComparison() {
@@ -276,7 +279,7 @@ function drawComparison() {
     c.unexplained > 0 && el('p.bad', `Baton cannot explain ${count(c.unexplained, 'difference')}. Please report this.`),
     differences.length > 0 && el('ul', { 'data-key': 'differences' }, differences.map(difference)),
     c.longestOutages.length > 0 && [el('h3', 'Longest without a leader'), el('ul', { 'data-key': 'outages' }, c.longestOutages.slice(0, 3).map(outage))],
-    c.decisions > 0 && command('controller compare')));
+    c.decisions > 0 && command('baton compare')));
 }
 
 function describeBroker(b) {
@@ -305,7 +308,7 @@ function aboutBroker(b, r) {
   if (failure.error || !failure.value) return [head, el('p.dim', sentence(failure.error?.message) || 'Asking whether it can be stopped…')];
   const [stop, { totals }] = failure.value;
   const results = [[totals.uncleanElections, 'lose records'], [totals.offline, 'go offline'], [totals.underMinIsr, 'reject writes with acks=all'], [totals.leaderMoves, 'get another leader']];
-  return [head, stop.ok ? el('p', el('b', 'It can be stopped.')) : [el('p.bad', el('b', 'Do not stop it now. '), 'This command says why:'), command('controller can-stop ' + b.id)],
+  return [head, stop.ok ? el('p', el('b', 'It can be stopped.')) : [el('p.bad', el('b', 'Do not stop it now. '), 'This command says why:'), command('baton can-stop ' + b.id)],
     r.job && stop.notes.map(n => !n.partitions && el('p', sentence(n.text))),
     el('p', `If broker ${b.id} failed now: `, results.filter(([n]) => n).map(([n, text]) => `${count(n, 'partition')} would ${text}`).join(', ') || 'no leader would change', '.')];
 }
@@ -336,7 +339,7 @@ function loadAdvice(r) {
   if (!l || r.job || r.brokers.some(isDown)) return;
   const unknown = l.brokers.find(b => b.unknown);
   if (unknown) return el('p.dim', `The load of broker ${unknown.id} is unknown: ${unknown.unknown}.`);
-  return l.uneven && el('div.advice', el('p', l.uneven, ' This command proposes moves:'), command('controller balance'));
+  return l.uneven && el('div.advice', el('p', l.uneven, ' This command proposes moves:'), command('baton balance'));
 }
 
 function busiest() {

@@ -100,7 +100,7 @@ func TestChanges(t *testing.T) {
 		f.Control.Batons[0].CannotLead = "it reaches no broker" // another card comes first
 	}, 2), "events")
 	b.wait("100 partitions", "Broker 2 is offline for 10 min", "12 offline partitions wait", "This can lose records")
-	b.holds("selection and focus stay", `String(getSelection()) === 'controller forget-broker 2' && document.activeElement.dataset.copy`)
+	b.holds("selection and focus stay", `String(getSelection()) === 'baton forget-broker 2' && document.activeElement.dataset.copy`)
 
 	b.run(`document.querySelector('[data-broker="3"]').dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))`, nil)
 	b.wait("Broker 2: kafka-2.example, rack b, offline for 10 min")
@@ -133,7 +133,7 @@ func TestLoad(t *testing.T) {
 		b.holds("the bar shows "+want, fmt.Sprintf(`document.querySelector('[data-broker="%d"] b').textContent === %q`, broker, want))
 	}
 	b.open(s.url)
-	b.wait("Brokers 10, 11 and 12 are empty", "A disk of broker 4 is full in about 43 hours", "controller balance")
+	b.wait("Brokers 10, 11 and 12 are empty", "A disk of broker 4 is full in about 43 hours", "baton balance")
 	figure(4, "82")
 	b.holds("each disk has a bar", `document.querySelectorAll('[data-broker="4"] .part').length === 2`)
 	b.holds("only the disk that grows has a forecast",
@@ -171,7 +171,7 @@ func TestJob(t *testing.T) {
 		`(m => Math.abs(m.firstChild.offsetWidth / m.clientWidth - 0.35) < 0.01)(document.querySelector('#job .meter'))`)
 	b.holds("a new broker will be fuller", `(([now, then]) => then.offsetHeight > 2 * now.offsetHeight)(
 		document.querySelectorAll('[data-broker="10"] i'))`)
-	b.holds("no other job is proposed", "!document.body.innerText.includes('controller balance')")
+	b.holds("no other job is proposed", "!document.body.innerText.includes('baton balance')")
 
 	s.set(moving(func(j *job.Progress) {
 		needsRoom(j)
@@ -181,7 +181,7 @@ func TestJob(t *testing.T) {
 	b.holds("what users write is not taken for HTML", "document.images.length === 0")
 
 	s.set(moving(func(j *job.Progress) { j.State = job.Paused }), "")
-	b.wait("The job is paused", "controller job resume", "Paused. 35 %")
+	b.wait("The job is paused", "baton job resume", "Paused. 35 %")
 	s.set(moving(func(j *job.Progress) { j.State = job.Ended }), "")
 	b.holds("an ended job is hidden", "byId('job').hidden && !document.querySelector('.goal')")
 }
