@@ -51,12 +51,13 @@ CLASSES  ?=
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
 
-build: ## bin/controller, a static binary
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/controller ./cmd/controller
+build: ## bin/baton, a static binary, and the link bin/controller
+	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/baton ./cmd/controller
+	@ln -sf baton bin/controller
 
 install: build ## install Baton below PREFIX, /usr/local by default
 	@rm -rf bin/share && $(GO) test -vet=off -count=1 ./cmd/controller -run '^TestShare$$' -share '$(CURDIR)/bin/share' > bin/share.log || { cat bin/share.log; exit 1; }
-	@cmd/controller/packaging/install.sh bin/controller bin/share '$(DESTDIR)' '$(abspath $(PREFIX))'
+	@cmd/controller/packaging/install.sh bin/baton bin/share '$(DESTDIR)' '$(abspath $(PREFIX))'
 	@echo 'installed $(DESTDIR)$(abspath $(PREFIX))/bin/baton'
 
 dist: ## dist/: static binaries in archives, deb and rpm packages, an SBOM and checksums, for linux on amd64 and arm64
@@ -66,13 +67,13 @@ test-packages: dist ## the packages on a fresh Debian, a boot with systemd, and 
 	@GO='$(GO)' cmd/controller/packaging/test.sh
 
 run: ## half a minute, with nothing but Go: a cluster in one process; breaks brokers and Batons, or asks what to break
-	$(GO) run ./cmd/controller dev
+	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev
 
 run-kerberos: ## the same with Kerberos, TLS and ACLs; needs MIT's KDC, which make tools installs
-	$(GO) run ./cmd/controller dev --kerberos
+	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kerberos
 
 run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 and Maven 3
-	$(GO) run ./cmd/controller dev --kafka 3.9.1
+	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kafka 3.9.1
 
 test: tools vet lint ## everything that has to pass, in under half an hour on two cores; installs Java, Maven, kcat and a KDC if they are missing
 	@$(MAKE) --no-print-directory -j 2 e2e test-go

@@ -237,10 +237,10 @@ func ownSpecs() []spec {
 			func(c *Config) *[]TopicStrategy { return &c.UncleanRecoveryTopics }, parseTopicStrategies, formatTopicStrategies, reload),
 		build("unclean.recovery.wait.minutes", "10", "With strategy wait: how long Baton waits for an in-sync replica to come online, in minutes.",
 			func(c *Config) *time.Duration { return &c.UncleanRecoveryWait }, parseMinutes, formatMinutes, reload),
-		build("controller.mode", string(Standby), "When Baton claims the controller role before the first `controller takeover`. "+
+		build("controller.mode", string(Standby), "When Baton claims the controller role before the first `baton takeover`. "+
 			"observe: never. standby: only if no controller is active. active: also if a broker is the controller. "+
-			"After `controller takeover`, Batons of every mode claim the role and take it from a broker. "+
-			"After `controller handback`, none does.",
+			"After `baton takeover`, Batons of every mode claim the role and take it from a broker. "+
+			"After `baton handback`, none does.",
 			func(c *Config) *Mode { return &c.Mode },
 			func(v string) (Mode, error) {
 				w, err := parseWord(v, string(Standby), string(Active), string(Observe))
@@ -258,7 +258,7 @@ func ownSpecs() []spec {
 			func(c *Config) *string { return &c.LogFormat }, words("console", "json")),
 		text("state.change.log", "", "File for partition state changes in the format of Kafka's state-change.log. Empty: off.",
 			func(c *Config) *string { return &c.StateChangeLog }),
-		text("journal.dir", "", "Directory of the journal, which records each decision for `controller history` and `controller why`. Default: "+
+		text("journal.dir", "", "Directory of the journal, which records each decision for `baton history` and `baton why`. Default: "+
 			"$TMPDIR/baton-<node.id>.journal. Empty: off.",
 			func(c *Config) *string { return &c.JournalDir }),
 		integer("journal.max.bytes", "134217728", 1<<20, math.MaxInt32, "Maximum size of the journal directory, in bytes: half for this Baton's journal, half for copies of the other Batons' journals.",

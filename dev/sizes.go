@@ -71,7 +71,7 @@ func (w *World) newBrokerChapter(ctx context.Context) error {
 	if err := w.addBroker(ctx); err != nil {
 		return err
 	}
-	const command = "controller balance --yes --rate " + jobRate
+	const command = "baton balance --yes --rate " + jobRate
 	w.out.Say(command)
 	if err := w.runController(ctx, command); err != nil {
 		return err

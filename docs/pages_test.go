@@ -65,7 +65,7 @@ var runners = map[string]string{
 var reasons = []string{"systemd", "packages", "make"}
 
 // command is a line that an operator would type.
-var command = regexp.MustCompile(`(?m)^\s*(sudo|systemctl|controller|make|go|curl|kcat|kafka-[a-z-]+|zookeeper-[a-z-]+)(\.sh)? `)
+var command = regexp.MustCompile(`(?m)^\s*(sudo|systemctl|baton|make|go|curl|kcat|kafka-[a-z-]+|zookeeper-[a-z-]+)(\.sh)? `)
 
 // TestEveryCommandIsRun: commands are in blocks of the language sh, and a test runs each of them.
 func TestEveryCommandIsRun(t *testing.T) {

@@ -3,7 +3,7 @@
 # restarted since, and a leader that dies and whose disk is kept. Baton recovers partition 0. Kafka's own controller recovers partition 1, which
 # is in the same state. What both have lost is then read from the kept disk. TestRecoveryPage in e2e/stories runs this file.
 #
-# It needs bash, Java, `controller`, and the `bin` directory of Kafka 2.5 to 3.9 in the PATH. Everything else is in one directory.
+# It needs bash, Java, `baton`, and the `bin` directory of Kafka 2.5 to 3.9 in the PATH. Everything else is in one directory.
 set -euo pipefail
 trap 'for p in $(jobs -p); do kill -9 "$p" || true; done' EXIT
 
@@ -30,8 +30,8 @@ admin.socket=$PWD/admin.sock
 journal.dir=$PWD/journal
 leader.log.sample.interval.ms=1000"
 until (: < "/dev/tcp/127.0.0.1/$ZK") 2> baton.out; do sleep 0.2; done
-controller run > baton.out 2>&1 &
-until [ "$(controller status 2> baton.err | grep -c ' connected  .*PLAINTEXT')" = 3 ]; do sleep 0.2; done
+baton run > baton.out 2>&1 &
+until [ "$(baton status 2> baton.err | grep -c ' connected  .*PLAINTEXT')" = 3 ]; do sleep 0.2; done
 
 # The replicas are on 2, 3 and 1, in this order. All three have 60 records. Broker 3 stops, and 2 and 1 get 30 more. Broker 1 dies, and 2 gets the
 # last 10 alone. Nothing is written for a while, and 2 dies. The in-sync replicas have acknowledged all records. The keys a and d go to partitions 0 and 1.
@@ -41,7 +41,7 @@ write() {
     --property parse.key=true --property key.separator=: --producer-property acks=all \
     --producer-property enable.idempotence=true --producer-property request.timeout.ms=30000 # on a slow machine, a shorter time causes duplicates
 }
-isr() { until controller explain orders-0 | grep -Eq "^ISR: +$1\$"; do sleep 0.2; done; }
+isr() { until baton explain orders-0 | grep -Eq "^ISR: +$1\$"; do sleep 0.2; done; }
 
 kafka-topics.sh --bootstrap-server "$seeds" --create --topic orders --replica-assignment 2:3:1,2:3:1
 isr '2, 3, 1'
@@ -55,23 +55,23 @@ write 91 100
 sleep 45 # Baton gives an exact loss when the leader was idle for three times its session and sample interval (7 s), and 15 s more
 crash 2
 mv disk-2 kept
-until controller explain orders-0 | grep -q '^Leader: *none'; do sleep 0.2; done
+until baton explain orders-0 | grep -q '^Leader: *none'; do sleep 0.2; done
 start 1; start 3
-until [ "$(controller explain orders-0 | grep -c 'online, but not in the ISR')" = 2 ]; do sleep 0.2; done
+until [ "$(baton explain orders-0 | grep -c 'online, but not in the ISR')" = 2 ]; do sleep 0.2; done
 
 # No replica leads, and the brokers that have restarted do not know which of their records are committed.
-controller explain orders-0 | tee explain.txt
+baton explain orders-0 | tee explain.txt
 cat disk-1/replication-offset-checkpoint
 
 # Kafka would elect 3, the first online replica. Baton refuses that, because 1 has more records.
-until controller elect unclean orders-0 --candidate longest --dry-run -o json > plan.json; do sleep 0.2; done
-controller elect unclean orders-0 --candidate first --yes || [ $? = 3 ]
-controller elect unclean orders-0 --candidate longest --dry-run
-controller elect unclean orders-0 --candidate longest --yes --accept-data-loss --reason 'broker 2 is dead'
-controller why orders-0
+until baton elect unclean orders-0 --candidate longest --dry-run -o json > plan.json; do sleep 0.2; done
+baton elect unclean orders-0 --candidate first --yes || [ $? = 3 ]
+baton elect unclean orders-0 --candidate longest --dry-run
+baton elect unclean orders-0 --candidate longest --yes --accept-data-loss --reason 'broker 2 is dead'
+baton why orders-0
 
 # Kafka's own controller recovers partition 1.
-controller handback --yes
+baton handback --yes
 kafka-configs.sh --bootstrap-server "$seeds" --alter --entity-type topics --entity-name orders --add-config unclean.leader.election.enable=true
 until kafka-topics.sh --bootstrap-server "$seeds" --describe --topic orders > topic.txt && ! grep -q 'Leader: none' topic.txt; do sleep 0.2; done
 cat topic.txt

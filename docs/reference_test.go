@@ -75,7 +75,7 @@ func znodesPage() string {
 	b.WriteString("# Baton's znodes\n\n" + generated + strings.ReplaceAll(`Baton keeps its own data below '/baton'. Kafka ignores it.
 
 A znode is unreadable if its ACL forbids reading it, if its content is invalid, or if a later release has written it. Baton never
-overwrites or deletes such a znode, and a command that would have to do so fails. 'controller status' names the znode with its effect,
+overwrites or deletes such a znode, and a command that would have to do so fails. 'baton status' names the znode with its effect,
 and so does the log of the active Baton. Correct or delete it with 'zookeeper-shell'; the report ends within a minute.
 
 | znode | content | while it is unreadable |
@@ -89,7 +89,7 @@ and so does the log of the active Baton. Correct or delete it with 'zookeeper-sh
 	}
 	b.WriteString(strings.ReplaceAll(`
 The active Baton loads '/baton/drained', '/baton/brokers', '/baton/removed/*' and '/baton/forgotten/*' when it claims the role. So after a
-correction of their content, run 'controller handover'. A Baton cannot register, and logs why, if it may not list '/baton/ids' or if the
+correction of their content, run 'baton handover'. A Baton cannot register, and logs why, if it may not list '/baton/ids' or if the
 znode with its own id below '/baton/members' is unreadable.
 `, "'", "`"))
 	return b.String()
@@ -100,12 +100,12 @@ func settingsPage() string {
 	b.WriteString(`# Settings
 
 ` + generated + `Baton reads a properties file as a broker does, usually a broker's own ` + "`server.properties`" + `, and then ` + "`--set key=value`" + `. Keys are Kafka's where Kafka has one. Settings that
-only brokers need are ignored and named once. An unknown key causes a warning. ` + "`controller config check`" + ` prints the values in use and their origin.
+only brokers need are ignored and named once. An unknown key causes a warning. ` + "`baton config check`" + ` prints the values in use and their origin.
 
 Most settings for TLS and SASL can have the prefix of a listener: ` + "`listener.name.internal.ssl.keystore.location`" + ` applies to the listener INTERNAL, and takes precedence over
 ` + "`ssl.keystore.location`" + `. Listener and mechanism are in lower case there. Baton reads the files of key stores and trust stores again when they change, without a reload.
 
-Settings that apply on reload take effect with ` + "`controller config reload`" + ` or SIGHUP. The file may have a byte-order mark, be in UTF-16, and have Windows or old Mac line ends.
+Settings that apply on reload take effect with ` + "`baton config reload`" + ` or SIGHUP. The file may have a byte-order mark, be in UTF-16, and have Windows or old Mac line ends.
 
 Secret values, such as passwords and ` + "`sasl.jaas.config`" + `, are never shown: output and logs have ` + "`[hidden]`" + ` instead. Set them only in the file, because other users can see the
 arguments of a process. Baton refuses them in ` + "`--set`" + ` and warns if every user can read the file.
@@ -177,7 +177,7 @@ func metricsPage(t *testing.T) string {
 		"have the series `_count` and `_sum`. There are also the usual `go_` and `process_` metrics. `metrics.labels` adds labels to all of them.\n\n| metric | labels | |\n|---|---|---|\n" + strings.Join(rows, "")
 }
 
-// snapshotPage describes the JSON of `controller snapshot` by the comments of its Go types.
+// snapshotPage describes the JSON of `baton snapshot` by the comments of its Go types.
 func snapshotPage(t *testing.T) string {
 	t.Helper()
 	var declarations []ast.Decl
@@ -191,7 +191,7 @@ func snapshotPage(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString(`# Snapshot format
 
-` + generated + "`controller snapshot` prints what the active Baton knows of the cluster, as one JSON object with a line for each topic. Commands such as `whatif` and `balance` read it with `--snapshot FILE`. Over HTTP\n" +
+` + generated + "`baton snapshot` prints what the active Baton knows of the cluster, as one JSON object with a line for each topic. Commands such as `whatif` and `balance` read it with `--snapshot FILE`. Over HTTP\n" +
 		"it is `GET /api/v1/snapshot`, with `?topic=NAME` (repeatable) for some topics.\n\n" +
 		"New keys may come in the same `version`; a new version means that old readers would misread it. Absent keys are false, empty or unknown. Times are UTC.\n")
 	for _, d := range declarations {

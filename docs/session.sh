@@ -14,7 +14,7 @@ awk '
 		reason = $0; sub(/.*leader epoch [0-9]+: /, "", reason); gsub(/[0-9]+/, "N", reason)
 		if (seen[reason]++) next
 	}
-	/  controller balance / { print; print "  (the loads of the brokers before and after, the steps, and what they cost)"; proposal = 1; next }
+	/  baton balance / { print; print "  (the loads of the brokers before and after, the steps, and what they cost)"; proposal = 1; next }
 	proposal && !/^[0-9][0-9]:[0-9][0-9]\./ { next }
 	{ proposal = 0 }
 	/  job: / { next }

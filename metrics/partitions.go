@@ -25,7 +25,7 @@ func newPartitionMetrics(s *Set) partitionMetrics {
 	s.gaugeOf[&s.exported.OfflineWithLive] = s.activeGauge("baton_offline_with_live_replica_partitions",
 		"Offline partitions that have a live replica, which an operator can make the leader with an unclean election.")
 	s.gaugeOf[&s.exported.Forgotten] = s.activeGauge("baton_forgotten_brokers",
-		"Offline brokers for which nothing waits since `controller forget-broker`. baton_broker_registered leaves them out.")
+		"Offline brokers for which nothing waits since `baton forget-broker`. baton_broker_registered leaves them out.")
 	m := partitionMetrics{
 		elections: s.counters("baton_elections_total", "Changes of a partition's leader or ISR that this controller wrote to ZooKeeper.", "strategy"),
 		rejectedISRChanges: s.counters("baton_refused_isr_changes_total",

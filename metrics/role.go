@@ -41,7 +41,7 @@ func newRoleMetrics(s *Set) roleMetrics {
 		epoch:      s.gauge("baton_controller_epoch", "Controller epoch of this Baton's last claim, 0 if it has not been the active controller."),
 		hold:       s.gauge("baton_hold", "1 if the znode /baton/hold exists, which forbids Batons to claim the controller role."),
 		canLead:    s.gauge("baton_can_lead", "1 if this Baton reaches the brokers, and they can connect to it, as far as it is known. Otherwise it leaves the controller role to others."),
-		byBroker:   s.gauge("baton_replaced_by_broker", "1 if a broker is the active controller, although an operator has run `controller takeover` and has not handed back since."),
+		byBroker:   s.gauge("baton_replaced_by_broker", "1 if a broker is the active controller, although an operator has run `baton takeover` and has not handed back since."),
 		claims:     s.counter("baton_claims_total", "Times that this Baton claimed the controller role successfully."),
 		reclaims:   s.counter("baton_reclaims_total", "Claims that were repeated because a broker had a higher controller epoch."),
 		lost:       s.counter("baton_role_losses_total", "Times that this Baton lost or resigned the controller role."),

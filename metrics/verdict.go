@@ -11,7 +11,7 @@ import (
 	"baton/internal/job"
 )
 
-// Verdict is what the web page and `controller status` say about the cluster.
+// Verdict is what the web page and `baton status` say about the cluster.
 type Verdict struct {
 	Severity, Impact, Summary, Advice string
 	Kinds                             map[string]string       // the impact of each kind of problem
@@ -33,11 +33,11 @@ func newVerdictMetrics(s *Set) *verdictMetrics {
 		return prometheus.NewDesc(name, help, labels, nil)
 	}
 	return register(s, &verdictMetrics{
-		level: desc("baton_verdict", "The verdict of the web page and of `controller status`: 0 ok, 1 warning, 2 critical. "+
+		level: desc("baton_verdict", "The verdict of the web page and of `baton status`: 0 ok, 1 warning, 2 critical. "+
 			"Absent while this Baton knows that another one is active."),
 		info:    desc("baton_verdict_info", "The verdict and its first step in words. Always 1.", "verdict_impact", "verdict_summary", "verdict_advice"),
 		kinds:   desc("baton_problem", "1 for each kind of problem that the verdict has found, with what clients notice of it.", "kind", "verdict_impact"),
-		lost:    desc("baton_lost_records_unconfirmed", "Lost records that no operator has confirmed with `controller confirm-loss`, as far as their number is known."),
+		lost:    desc("baton_lost_records_unconfirmed", "Lost records that no operator has confirmed with `baton confirm-loss`, as far as their number is known."),
 		drained: desc("baton_broker_drained_seconds", "For how long a broker has been drained. Only the active Baton has it.", "broker"),
 	})
 }

@@ -1,4 +1,4 @@
-// Package snapshot has the cluster state that the active Baton uses, as a JSON document. `controller snapshot` prints it; `whatif`,
+// Package snapshot has the cluster state that the active Baton uses, as a JSON document. `baton snapshot` prints it; `whatif`,
 // `can-stop` and `explain` work from it. The keys are those of Document; their comments are the reference, docs/reference/snapshot.md.
 // Version increases when older readers would misunderstand a document, but not for new keys.
 //

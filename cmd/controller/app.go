@@ -29,7 +29,7 @@ type app struct {
 	environ   []string
 	name      string   // by which the command was called; "" is controller
 	packaged  packages // where packages keep their files; tests have none
-	naming    *naming  // nil: it was called controller
+	naming    *naming  // nil until the commands exist
 	tty       bool     // standard input is a terminal, so the command can ask for confirmation
 	color     bool
 	signals   func() (signals <-chan os.Signal, stop func())
@@ -133,9 +133,8 @@ func (a *app) root() *cobra.Command {
 	for _, c := range root.Commands() {
 		nameVariables(c)
 	}
-	if a.naming = newNaming(a.name, root); a.naming != nil {
-		a.naming.rename(root)
-	}
+	a.naming = newNaming(a.name, root)
+	a.naming.rename(root)
 	return root
 }
 

@@ -165,7 +165,7 @@ func TestProposalProgress(t *testing.T) {
 func TestBalancePage(t *testing.T) {
 	socket := serve(t, newJobNode())
 	s := &pageSite{T: t, dir: t.TempDir()}
-	script := fmt.Sprintf("controller() { %s=1 BATON_SOCKET=%q %q \"$@\"; }\n", asController, socket, self(t))
+	script := fmt.Sprintf("baton() { %s=1 BATON_SOCKET=%q %q \"$@\"; }\n", asController, socket, self(t))
 	if out, err := s.shell(t.Context(), script+docs.Commands(docs.Text("balance.md"))).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

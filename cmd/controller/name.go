@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// ownName is the name of this command in its source texts. Packages install it as baton, and keep this name as a link.
+// ownName is the name of this command in JSON values and in the journal, where scripts rely on it. Packages install the command as baton,
+// and keep this name as a link.
 const ownName = "controller"
 
 // calledAs is the name by which the command was called.
@@ -47,23 +48,18 @@ type naming struct {
 	help, output *regexp.Regexp
 }
 
-// newNaming returns nil if nothing has to be replaced. root has all commands.
+// newNaming returns the naming for the commands below root.
 func newNaming(name string, root *cobra.Command) *naming {
-	if name == ownName {
-		return nil
-	}
 	verbs := []string{"--help", "completion", "help"}
 	for _, c := range root.Commands() {
 		verbs = append(verbs, regexp.QuoteMeta(c.Name()))
 	}
-	command := ownName + `( (?:` + strings.Join(verbs, "|") + `))($|[^a-z-])`
-	return &naming{name, regexp.MustCompile(`(\b)` + command), regexp.MustCompile("(^|\n|[`'>;|] ?|  |actions: |\\b[Rr]un |\\b[Uu]se )" + command)}
+	command := `(\s(?:` + strings.Join(verbs, "|") + `))($|[^a-z-])`
+	help := regexp.MustCompile("(^|[\\s`'(])(?:baton|" + ownName + ")" + command)
+	return &naming{name, help, regexp.MustCompile("(^|\n|[`'>;|] ?|  |actions: |\\b[Rr]un |\\b[Uu]se )" + ownName + command)}
 }
 
 func (n *naming) replace(text string, where *regexp.Regexp) string {
-	if !strings.Contains(text, ownName) {
-		return text
-	}
 	return where.ReplaceAllString(text, "${1}"+n.name+"$2$3")
 }
 
@@ -78,17 +74,20 @@ func (n *naming) rename(c *cobra.Command) {
 	}
 }
 
+// unquoted finds the commands that alarms and the causes of decisions name without quotes.
+var unquoted = regexp.MustCompile(`(: |\(|with )` + ownName + `( (?:drain|elect|empty-broker|forget-broker))($|[^a-z-])`)
+
 // named returns a message with the name by which the command was called.
 func (a *app) named(text string) string {
-	if a.naming == nil {
+	if a.naming == nil || !strings.Contains(text, ownName) {
 		return text
 	}
-	return a.naming.replace(text, a.naming.output)
+	return a.naming.replace(a.naming.replace(text, a.naming.output), unquoted)
 }
 
 // namedWriter does the same for what is written to w. Each write has whole words.
 func (a *app) namedWriter(w io.Writer) io.Writer {
-	if a.naming == nil {
+	if a.naming == nil || a.name == ownName {
 		return w
 	}
 	return &filterWriter{a.named, w}

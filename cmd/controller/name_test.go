@@ -30,7 +30,7 @@ func TestNameOfTheCommand(t *testing.T) {
 	help = func(c *cobra.Command, path []string) {
 		r := command(t, asBaton, append(path, "--help")...)
 		r.want(t, 0)
-		all.WriteString(r.out)
+		all.WriteString(strings.Join(strings.Fields(r.out), " ")) // a line can end inside of a command
 		for _, sub := range c.Commands() {
 			help(sub, append(path[:len(path):len(path)], sub.Name()))
 		}
@@ -44,11 +44,11 @@ func TestNameOfTheCommand(t *testing.T) {
 	}
 	n := &fakeNode{st: sample()}
 	n.st.Hold = &admin.Hold{Who: "ann", Why: "controller takeover", When: time.Unix(0, 0)}
-	n.err = admin.Refused("run `controller check` first")
+	n.err = admin.Refused("run `controller check` first, then repeat: controller forget-broker 2")
 	socket := serve(t, n)
 	command(t, asBaton, "status", "--socket", socket).want(t, 0, "ann", ": controller takeover", "-> baton explain --offline")
 	command(t, asBaton, "status", "--socket", socket, "-o", "json").want(t, 0, `"controller takeover"`)
-	command(t, asBaton, "handback", "--yes", "--socket", socket).want(t, 3, "baton: run `baton check` first")
+	command(t, asBaton, "handback", "--yes", "--socket", socket).want(t, 3, "baton: run `baton check` first", "repeat: baton forget-broker 2")
 }
 
 // TestPackagesFiles: without flags and variables, the command line finds the files of the packages.

@@ -25,7 +25,7 @@ import (
 	"baton/zkserver"
 )
 
-// asController is the variable by which this test binary is `controller`.
+// asController is the variable by which this test binary is `baton`.
 const asController = "TEST_AS_CONTROLLER"
 
 func TestMain(m *testing.M) {
@@ -78,8 +78,8 @@ type pageSite struct {
 
 func newPageSite(t *testing.T) *pageSite {
 	s := &pageSite{T: t, dir: t.TempDir()}
-	s.must(os.WriteFile(filepath.Join(s.dir, "controller"), fmt.Appendf(nil, "#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t)), 0o700))
-	s.must(os.Chmod(filepath.Join(s.dir, "controller"), 0o700))
+	s.must(os.WriteFile(filepath.Join(s.dir, "baton"), fmt.Appendf(nil, "#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t)), 0o700))
+	s.must(os.Chmod(filepath.Join(s.dir, "baton"), 0o700))
 	zk := s.zooKeeper()
 	for id := int32(1); id <= 3; id++ {
 		o := testcluster.Options(id, zk, 8*time.Second)
@@ -94,7 +94,7 @@ func newPageSite(t *testing.T) *pageSite {
 	return s
 }
 
-// baton starts `controller run`, and writes the file that its operator loads.
+// baton starts `baton run`, and writes the file that its operator loads.
 func (s *pageSite) baton(n int, adminListener string) {
 	s.Helper()
 	env := fmt.Sprintf("export BATON_CONFIG=%[1]s/server.properties\nexport BATON_SET='node.id=%[2]d\ninstance.name=page-%[3]d\nlisteners=PLAINTEXT://127.0.0.1:0\n"+
@@ -102,7 +102,7 @@ func (s *pageSite) baton(n int, adminListener string) {
 	s.must(os.WriteFile(filepath.Join(s.dir, fmt.Sprint("env-", n)), []byte(env), 0o600))
 	log, err := os.Create(filepath.Join(s.dir, fmt.Sprintf("baton-%d.log", n)))
 	s.must(err)
-	cmd := s.shell(context.WithoutCancel(s.Context()), fmt.Sprintf(". ./env-%d; exec controller run", n))
+	cmd := s.shell(context.WithoutCancel(s.Context()), fmt.Sprintf(". ./env-%d; exec baton run", n))
 	cmd.Stdout, cmd.Stderr = log, log
 	s.must(cmd.Start())
 	s.Cleanup(func() {
@@ -114,7 +114,7 @@ func (s *pageSite) baton(n int, adminListener string) {
 		}
 	})
 	s.eventually("Baton", func() error {
-		out, err := s.shell(s.Context(), fmt.Sprintf(". ./env-%d; controller status -o json", n)).Output()
+		out, err := s.shell(s.Context(), fmt.Sprintf(". ./env-%d; baton status -o json", n)).Output()
 		var st admin.Status
 		if err = firstError(err, json.Unmarshal(out, &st)); err == nil && !st.Instance.Ready {
 			err = fmt.Errorf("not ready: %s", out)
@@ -146,7 +146,7 @@ func (s *pageSite) run(name, text string) string {
 	ctx, cancel := context.WithTimeout(s.Context(), 3*time.Minute)
 	defer cancel()
 	script := docs.Commands(text, s.replace...)
-	if !strings.Contains(script, "controller ") {
+	if !strings.Contains(script, "baton ") {
 		s.Fatalf("%s has no commands", name)
 	}
 	var out bytes.Buffer
@@ -176,7 +176,7 @@ func (s *pageSite) loseISR() {
 	s.must(s.brokers[0].Start(s.Context()))
 	s.must(s.brokers[2].Start(s.Context()))
 	s.eventually("logs of 3 and 1", func() error {
-		out, err := s.shell(s.Context(), ". ./env-1; controller elect unclean orders-0 --candidate longest --dry-run -o json").Output()
+		out, err := s.shell(s.Context(), ". ./env-1; baton elect unclean orders-0 --candidate longest --dry-run -o json").Output()
 		var m admin.Measurement
 		if err = firstError(json.Unmarshal(out, &m), err); err == nil && m.Leader != 1 {
 			err = fmt.Errorf("chosen: %d", m.Leader)
@@ -189,7 +189,7 @@ func (s *pageSite) loseISR() {
 func (s *pageSite) await(want string) {
 	s.Helper()
 	s.eventually(want, func() error {
-		out, err := s.shell(s.Context(), ". ./env-1; controller explain orders-0 -o json").Output()
+		out, err := s.shell(s.Context(), ". ./env-1; baton explain orders-0 -o json").Output()
 		var e explain.Explanation
 		if err = firstError(err, json.Unmarshal(out, &e)); err == nil && fmt.Sprint(e.Leader, e.ISR) != want {
 			err = fmt.Errorf("orders-0: %d %d", e.Leader, e.ISR)

@@ -23,7 +23,7 @@ func TestReference(t *testing.T) {
 	}
 }
 
-// runnable returns the commands that do something, by their path without `controller`.
+// runnable returns the commands that do something, by their path without `baton`.
 func runnable() map[string]*cobra.Command {
 	out := map[string]*cobra.Command{}
 	var walk func(*cobra.Command)
@@ -32,10 +32,10 @@ func runnable() map[string]*cobra.Command {
 			walk(sub)
 		}
 		if c.Runnable() && c.Name() != "help" {
-			out[strings.TrimPrefix(c.CommandPath(), "controller ")] = c
+			out[strings.TrimPrefix(c.CommandPath(), "baton ")] = c
 		}
 	}
-	root := (&app{}).root()
+	root := (&app{name: "baton"}).root()
 	walk(root)
 	return out
 }
@@ -48,9 +48,9 @@ func commandsPage() string {
 	b.WriteString("# Commands\n\n<!-- Generated from the code: make docs -->\n\n" +
 		"The help of each command (`--help`) also has the flags that are described here only once.\n\n" + exitCodes + "\n\n" +
 		"Each flag has an environment variable, such as `BATON_PER_SECOND` for `--per-second`. Flags take precedence. Repeatable flags have one value a line there. `NO_COLOR` switches colours off.\n\n" +
-		"Flags of most commands:\n\n")
+		"Flags that several commands share. Each command lists those that it accepts:\n\n")
 	flagTable(&b, slices.Collect(maps.Values(shared)))
-	for _, g := range (&app{}).root().Groups() {
+	for _, g := range (&app{name: "baton"}).root().Groups() {
 		fmt.Fprintf(&b, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
 		for _, path := range slices.Sorted(maps.Keys(commands)) {
 			c, top := commands[path], commands[path]
@@ -61,7 +61,7 @@ func commandsPage() string {
 				continue
 			}
 			if top.Name() == "completion" {
-				b.WriteString("\n### completion\n\n`source <(controller completion bash)` completes commands in this shell. There are others for `zsh`, `fish` and `powershell`.\n")
+				b.WriteString("\n### completion\n\n`source <(baton completion bash)` completes commands in this shell. There are others for `zsh`, `fish` and `powershell`.\n")
 				continue
 			}
 			long := c.Long
@@ -75,11 +75,17 @@ func commandsPage() string {
 			}
 			b.WriteString("```\n")
 			var own []*pflag.Flag
+			var common []string
 			c.Flags().VisitAll(func(f *pflag.Flag) {
 				if s := shared[f.Name]; f.Name != "help" && (s == nil || s.Usage != f.Usage) {
 					own = append(own, f)
+				} else if s != nil {
+					common = append(common, "`--"+f.Name+"`")
 				}
 			})
+			if len(common) > 0 {
+				fmt.Fprintf(&b, "\nShared flags: %s.\n", strings.Join(common, ", "))
+			}
 			if len(own) > 0 {
 				b.WriteString("\n")
 				flagTable(&b, own)
@@ -115,7 +121,7 @@ func flagTable(b *strings.Builder, flags []*pflag.Flag) {
 	}
 }
 
-var inline = regexp.MustCompile("`controller ([a-z][^`]*)`")
+var inline = regexp.MustCompile("`baton ([a-z][^`]*)`")
 
 // TestCommandsInTexts: a command that a document names in a sentence exists with its flags, and a test runs that command with each of them.
 // So do the examples of the help, but for the run.
@@ -128,7 +134,7 @@ func TestCommandsInTexts(t *testing.T) {
 	}
 	for _, text := range pages {
 		for line := range strings.Lines(docs.Commands(text)) {
-			if _, command, ok := strings.Cut(line, "controller "); ok {
+			if _, command, ok := strings.Cut(line, "baton "); ok {
 				tested = append(tested, command)
 			}
 		}
@@ -143,7 +149,7 @@ func TestCommandsInTexts(t *testing.T) {
 		}
 		if path == "" {
 			if where != "" && len(words) > 0 && !strings.HasPrefix(words[0], "-") {
-				t.Errorf("%s: there is no command %q", where, "controller "+text)
+				t.Errorf("%s: there is no command %q", where, "baton "+text)
 			}
 			return
 		}
@@ -153,10 +159,10 @@ func TestCommandsInTexts(t *testing.T) {
 				continue
 			}
 			if commands[path].Flags().Lookup(flag[2:]) == nil {
-				t.Errorf("%s: `controller %s` has no %s", where, path, flag)
+				t.Errorf("%s: `baton %s` has no %s", where, path, flag)
 			}
 			if run && !slices.ContainsFunc(tested, func(c string) bool { return strings.HasPrefix(c, path) && strings.Contains(c, flag) }) {
-				t.Errorf("%s: no test runs `controller %s` with %s", where, path, flag)
+				t.Errorf("%s: no test runs `baton %s` with %s", where, path, flag)
 			}
 		}
 	}
@@ -171,7 +177,7 @@ func TestCommandsInTexts(t *testing.T) {
 	for path, c := range commands {
 		for line := range strings.Lines(strings.ReplaceAll(c.Example, "\\\n", " ")) {
 			for part := range strings.SplitSeq(line, ";") {
-				if _, command, ok := strings.Cut(part, "controller "); ok {
+				if _, command, ok := strings.Cut(part, "baton "); ok {
 					check("the example of "+path, strings.TrimSpace(command), false)
 				}
 			}

@@ -23,7 +23,7 @@ func TestTakeoverPages(t *testing.T) {
 	script.WriteString("zookeeper-shell " + zk + " create /migration\n")
 	// In place of the service, Baton runs in the background of the shell while the commands of takeover.md do.
 	before := map[string]string{
-		"takeover.md":  "controller run 2> baton.log &\nuntil controller status | grep ', ready$' || ! kill -0 $!; do sleep 1; done\n",
+		"takeover.md":  "baton run 2> baton.log &\nuntil baton status | grep ', ready$' || ! kill -0 $!; do sleep 1; done\n",
 		"migration.md": "kill %1\nwait\n",
 	}
 	for _, page := range []string{"install.md", "takeover.md", "migration.md"} {

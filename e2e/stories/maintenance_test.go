@@ -40,7 +40,7 @@ func TestMaintenancePage(t *testing.T) {
 	sh := s.shell()
 	sh.command("ssh", fmt.Sprintf(`set -e
 echo "$1" >> restarted
-if [ "$(wc -l < restarted)" -eq 3 ]; then controller handover %d --yes; fi
+if [ "$(wc -l < restarted)" -eq 3 ]; then baton handover %d --yes; fi
 exec curl -fsS "http://%s/$1"`, successor.ID(), s.restarts()))
 	page := docs.Text("operations.md")
 	restart, drain := docs.Section(page, "## Restart all brokers"), docs.Section(page, "## Drain a broker")

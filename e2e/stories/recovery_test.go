@@ -50,14 +50,14 @@ func TestRecoveryPage(t *testing.T) {
 	}
 }
 
-// runScript runs a script of docs that begins with nothing, with Kafka's scripts and `controller` in the PATH, in an empty directory. What it starts
+// runScript runs a script of docs that begins with nothing, with Kafka's scripts and `baton` in the PATH, in an empty directory. What it starts
 // ends with it, and with us.
 func runScript(ctx context.Context, t *testing.T, name string) (dir, out string) {
 	t.Helper()
 	binary, err := batonproc.Build(ctx)
 	must(t, err)
 	bin, dir := t.TempDir(), t.TempDir()
-	must(t, os.Symlink(binary, filepath.Join(bin, "controller")))
+	must(t, os.Symlink(binary, filepath.Join(bin, "baton")))
 	version := kafka.SelectedVersion()
 	must(t, kafka.Scripts(ctx, bin, version))
 	ports, err := kafka.ReservePorts(t, 6)

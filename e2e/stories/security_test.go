@@ -27,12 +27,12 @@ func TestSecurityPage(t *testing.T) {
 	jaas := c.ControllerSettings()["java.security.auth.login.config"]
 	page := strings.NewReplacer("/etc/kafka/jaas.conf", jaas, "/etc/baton", dir,
 		"10.0.0.1:2181", c.ConnectString(), "10.0.0.5", "127.0.0.1").Replace(docs.Commands(docs.Text("security.md")))
-	page = strings.Replace(page, "controller check\n", "controller check || true\n", 1) // permissions are missing at first
+	page = strings.Replace(page, "baton check\n", "baton check || true\n", 1) // permissions are missing at first
 	// As soon as there are ACLs, ANONYMOUS has ClusterAction and nothing else. At the end, it loses ClusterAction.
 	const acls = "kafka-acls --authorizer-properties zookeeper.connect="
 	first := acls + c.ConnectString() + " --add --allow-principal User:ANONYMOUS --operation ClusterAction --cluster\n" +
 		acls + c.ConnectString() + " --add --allow-principal User:alice --operation Read --topic '*'\n"
-	last := acls + c.ConnectString() + " --remove --force --allow-principal User:ANONYMOUS --operation ClusterAction --cluster\ncontroller check || true\n"
+	last := acls + c.ConnectString() + " --remove --force --allow-principal User:ANONYMOUS --operation ClusterAction --cluster\nbaton check || true\n"
 	out := sh.run(first+page+last, "NO_COLOR=1", "BATON_CONFIG="+filepath.Join(dir, "baton.properties"), "KAFKA_OPTS=-Djava.security.auth.login.config="+jaas)
 	shown := 0
 	for line := range strings.Lines(page) {

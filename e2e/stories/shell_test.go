@@ -10,7 +10,7 @@ import (
 	"baton/e2e/kafka"
 )
 
-// shell is that of an operator who follows a page of the docs, in an empty directory and with `controller` in the PATH.
+// shell is that of an operator who follows a page of the docs, in an empty directory and with `baton` in the PATH.
 type shell struct {
 	*story
 	bin, dir string
@@ -19,7 +19,7 @@ type shell struct {
 func (s *story) shell() shell {
 	s.Helper()
 	sh := shell{s, s.TempDir(), s.TempDir()}
-	s.must(os.Symlink(s.binary(), filepath.Join(sh.bin, "controller")))
+	s.must(os.Symlink(s.binary(), filepath.Join(sh.bin, "baton")))
 	return sh
 }
 

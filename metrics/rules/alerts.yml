@@ -5,7 +5,7 @@
 groups:
   - name: baton
     rules:
-      # These two say what the web page and `controller status` say. The others are for single numbers.
+      # These two say what the web page and `baton status` say. The others are for single numbers.
       - alert: BatonVerdictCritical
         expr: baton_verdict == 2
         for: 1m
@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: The cluster has no active controller.
           description: >-
-            No partition gets a new leader if a broker fails. Check that a Baton runs and reaches ZooKeeper: `controller status`.
+            No partition gets a new leader if a broker fails. Check that a Baton runs and reaches ZooKeeper: `baton status`.
 
       - alert: BatonReplacedByBroker
         expr: max without (instance, pod) (baton_replaced_by_broker) == 1
@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: A broker is the controller, and no longer a Baton.
           description: >-
-            Baton has failed several times, or cannot work with the brokers. `controller status` says why. Run `controller takeover`.
+            Baton has failed several times, or cannot work with the brokers. `baton status` says why. Run `baton takeover`.
 
       - alert: BatonSeveralActiveControllers
         expr: |
@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: "{{ $value }} instances report that they are the active controller."
           description: >-
-            Brokers only accept requests of the one with the highest controller epoch. `controller status` shows which one ZooKeeper has. If this
+            Brokers only accept requests of the one with the highest controller epoch. `baton status` shows which one ZooKeeper has. If this
             alert continues, two clusters may have the same labels.
 
       - alert: BatonOfflinePartitions
@@ -61,7 +61,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have no leader."
           description: >-
-            Clients can neither read nor write them. `controller explain --offline` shows why, and what brings them online.
+            Clients can neither read nor write them. `baton explain --offline` shows why, and what brings them online.
 
       - alert: BatonOfflinePartitionsWithLiveReplica
         expr: max without (instance, pod) (baton_offline_with_live_replica_partitions) > 0
@@ -70,7 +70,7 @@ groups:
         annotations:
           summary: "An operator can bring {{ $value }} offline partitions online now."
           description: >-
-            They have a live replica that is not in sync. `controller elect unclean TOPIC-PARTITION --candidate longest --dry-run` shows how many
+            They have a live replica that is not in sync. `baton elect unclean TOPIC-PARTITION --candidate longest --dry-run` shows how many
             records would be lost. Nothing is lost if an in-sync replica comes online instead.
 
       - alert: BatonRecordsLost
@@ -79,7 +79,7 @@ groups:
         annotations:
           summary: Acknowledged records were lost.
           description: >-
-            The log of the active Baton names the partition and the offsets. `controller history --since 2h` shows the elections before that.
+            The log of the active Baton names the partition and the offsets. `baton history --since 2h` shows the elections before that.
 
       - alert: BatonUncleanElection
         expr: max without (instance, pod) (kafka_controller_controllerstats_uncleanleaderelectionspersec) > 0
@@ -87,7 +87,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have a leader that was not in sync."
           description: >-
-            Records may be lost. `controller history --since 1h` names the partitions. This alert ends five minutes after the last such election.
+            Records may be lost. `baton history --since 1h` names the partitions. This alert ends five minutes after the last such election.
 
       - alert: BatonBrokerOffline
         expr: min without (instance, pod) (baton_broker_registered) == 0
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: "Broker {{ $labels.broker }} is offline and has replicas."
           description: >-
-            Its partitions have fewer replicas. Start it, or move its replicas to other brokers. `controller status` shows since when it is offline.
+            Its partitions have fewer replicas. Start it, or move its replicas to other brokers. `baton status` shows since when it is offline.
 
       # The series begins with the first false alarm, which increase() would miss.
       - alert: BatonBrokerFalseAlarm
@@ -108,7 +108,7 @@ groups:
         annotations:
           summary: "Broker {{ $labels.broker }} accepted no connections for a time, although it was running."
           description: >-
-            Other replicas have taken over its partitions. Check its listener, its limit of open files, and firewalls. `controller history --since 2h`
+            Other replicas have taken over its partitions. Check its listener, its limit of open files, and firewalls. `baton history --since 2h`
             shows when.
 
       - alert: BatonUnderMinISR
@@ -117,7 +117,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions have fewer in-sync replicas than min.insync.replicas."
-          description: Brokers reject writes with acks=all to them. `controller status` shows offline and lagging brokers.
+          description: Brokers reject writes with acks=all to them. `baton status` shows offline and lagging brokers.
 
       - alert: BatonBrokerRejectsState
         expr: max without (instance, pod) (baton_untold_partitions) > 0
@@ -125,14 +125,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Broker {{ $labels.broker }} has not confirmed the state of {{ $value }} partitions."
-          description: It may not know which partitions it leads. `controller status` shows the reason.
+          description: It may not know which partitions it leads. `baton status` shows the reason.
 
       - alert: BatonBrokerStillDrained
         expr: max without (instance, pod) (baton_broker_drained_seconds) > 6 * 3600
         labels: {severity: warning}
         annotations:
           summary: "Broker {{ $labels.broker }} has been drained for more than six hours."
-          description: "It leads no partitions, so the others have more work. If its maintenance has ended, run `controller undrain`."
+          description: "It leads no partitions, so the others have more work. If its maintenance has ended, run `baton undrain`."
 
       - alert: BatonCannotLead
         expr: baton_can_lead == 0
@@ -141,7 +141,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} and the brokers cannot work with each other."
           description: >-
-            It leaves the controller role to another Baton, or to a broker. `controller status` on its host says why: the network, a password or a
+            It leaves the controller role to another Baton, or to a broker. `baton status` on its host says why: the network, a password or a
             certificate.
 
       - alert: BatonAlarm
@@ -149,7 +149,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Baton has raised an alarm.
-          description: "`controller status` shows the alarms, and the log of the active Baton has them with the level error."
+          description: "`baton status` shows the alarms, and the log of the active Baton has them with the level error."
 
       - alert: BatonNoWarmStandby
         expr: max without (instance, pod) (baton_image_warm) == 0
@@ -158,7 +158,7 @@ groups:
         annotations:
           summary: No standby can take over quickly.
           description: >-
-            No second Baton runs, or none has a complete copy of the topics. `controller status` on the standby says why. This needs ZooKeeper 3.6 or
+            No second Baton runs, or none has a complete copy of the topics. `baton status` on the standby says why. This needs ZooKeeper 3.6 or
             later; remove this rule for older versions.
 
       - alert: BatonInvalidZnodes
@@ -168,7 +168,7 @@ groups:
         annotations:
           summary: "Baton cannot read {{ $value }} znodes."
           description: >-
-            Their topics or brokers are not managed until the content is valid. `controller status` lists them.
+            Their topics or brokers are not managed until the content is valid. `baton status` lists them.
 
       - alert: BatonJournalFailing
         expr: baton_journal_failing == 1
@@ -177,7 +177,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its journal."
           description: >-
-            The cluster is not affected, but `controller why` and `controller history` will miss decisions. Check the disk of journal.dir.
+            The cluster is not affected, but `baton why` and `baton history` will miss decisions. Check the disk of journal.dir.
 
       # These two end for five minutes with each topic or partition that is finished.
       - alert: BatonTopicDeletionStuck
@@ -189,7 +189,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} topics are marked for deletion, and none was deleted for an hour."
-          description: Usually a broker with replicas of them is offline. `controller status` shows what each deletion waits for.
+          description: Usually a broker with replicas of them is offline. `baton status` shows what each deletion waits for.
 
       - alert: BatonReassignmentStuck
         # A job starts a step whenever one ends, so the number stays the same. It has its own alerts.
@@ -210,7 +210,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The job has been waiting for {{ $value | humanizeDuration }} ({{ $labels.kind }})."
-          description: "`controller job` says for what, and how the wait ends."
+          description: "`baton job` says for what, and how the wait ends."
 
       - alert: BatonJobCopyStuck
         expr: max without (instance, pod) (baton_job_stuck_copies) > 0
@@ -218,7 +218,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} copies of the job do not grow."
-          description: "`controller job` names their brokers. Check the disk of the receiver, and its connection to the leader."
+          description: "`baton job` names their brokers. Check the disk of the receiver, and its connection to the leader."
 
       - alert: BatonJobWithoutBaton
         expr: max without (instance, pod) (baton_job_throttles > 0 and ignoring (kind) baton_job_wait_seconds{kind="no-baton"})
@@ -226,7 +226,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A job has throttles on {{ $value }} brokers and topics, and no Baton is active to remove them."
-          description: "`controller takeover` continues the job. `controller job cancel --config FILE` ends it, and removes its throttles."
+          description: "`baton takeover` continues the job. `baton job cancel --config FILE` ends it, and removes its throttles."
 
       - alert: BatonBrokerRequestsDenied
         expr: sum without (instance, pod) (increase(baton_denied_broker_requests_total[5m])) > 0
@@ -243,7 +243,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot read the ACLs and uses old ones."
-          description: "`controller check` shows whether it may read them in ZooKeeper."
+          description: "`baton check` shows whether it may read them in ZooKeeper."
 
       - alert: BatonCertificateExpires
         expr: baton_certificate_remaining_days < 14
@@ -259,7 +259,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.log_dir }} of broker {{ $labels.broker }} is {{ $value | humanizePercentage }} full."
-          description: "`controller status` has the first step, and `controller load --broker {{ $labels.broker }}` lists the partitions."
+          description: "`baton status` has the first step, and `baton load --broker {{ $labels.broker }}` lists the partitions."
 
       - alert: BatonDiskFillsUp
         expr: min without (instance, pod) (baton_disk_full_seconds) < 48 * 3600
@@ -267,4 +267,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.log_dir }} of broker {{ $labels.broker }} is full in {{ $value | humanizeDuration }}."
-          description: "`controller load` shows the disks and the busiest partitions, and `controller balance` proposes moves."
+          description: "`baton load` shows the disks and the busiest partitions, and `baton balance` proposes moves."

@@ -86,7 +86,7 @@ tests:
             exp_annotations:
               summary: Broker 2 is offline and has replicas.
               description: >-
-                Its partitions have fewer replicas. Start it, or move its replicas to other brokers. `controller status` shows since when it is offline.
+                Its partitions have fewer replicas. Start it, or move its replicas to other brokers. `baton status` shows since when it is offline.
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 7m
