@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// TestMakeRunWithoutJava runs `make run` without Java on the PATH, and compares its output with docs/demo.md.
+// TestMakeRunWithoutJava runs `make run` without Java on the PATH, and compares its output with the recorded session.
 func TestMakeRunWithoutJava(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes half a minute")
@@ -51,11 +51,11 @@ func TestMakeRunWithoutJava(t *testing.T) {
 	checkSession(t, out)
 }
 
-// checkSession checks that docs/session.sh replaces only the recorded session in docs/demo.md, and that the committed session has the
+// checkSession checks that docs/session.sh replaces only the recorded session in its page, and that the committed session has the
 // same kinds of lines as the new one.
 func checkSession(t *testing.T, recording []byte) {
 	t.Helper()
-	committed, err := os.ReadFile(filepath.Join("..", "docs", "demo.md"))
+	committed, err := os.ReadFile(filepath.Join("..", "docs", "development", "session.md"))
 	must(t, err)
 	page := filepath.Join(t.TempDir(), "demo.md")
 	must(t, os.WriteFile(page, committed, 0o600))
@@ -71,7 +71,7 @@ func checkSession(t *testing.T, recording []byte) {
 		t.Fatalf("docs/session.sh changed more than the session:\n%s", renewed)
 	}
 	if a, b := kinds(was[1]), kinds(now[1]); !slices.Equal(a, b) {
-		t.Errorf("docs/demo.md shows an old session: run docs/session.sh\n%s\nnow:\n%s", strings.Join(a, "\n"), strings.Join(b, "\n"))
+		t.Errorf("the recorded session is old: run docs/session.sh\n%s\nnow:\n%s", strings.Join(a, "\n"), strings.Join(b, "\n"))
 	}
 }
 

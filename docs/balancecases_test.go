@@ -70,7 +70,7 @@ var caseTests = map[string]string{
 }
 
 func TestCasesFromOtherToolsHaveTheirTests(t *testing.T) {
-	_, table, _ := strings.Cut(docs.Text("testing.md"), "| case | what Baton does | source |\n|---|---|---|\n")
+	_, table, _ := strings.Cut(docs.Text("development/testing.md"), "| case | what Baton does | source |\n|---|---|---|\n")
 	table, _, _ = strings.Cut(table, "\n\n")
 	packages, rows := map[string]map[string]bool{}, strings.Split(strings.TrimSpace(table), "\n")
 	for _, row := range rows {

@@ -25,7 +25,7 @@ var (
 // TestDefectsHaveTheirTests: every bug in defects.md has a source, and tests that exist.
 func TestDefectsHaveTheirTests(t *testing.T) {
 	packages, listed := map[string]map[string]bool{}, map[string]bool{}
-	for line := range strings.Lines(strings.ReplaceAll(docs.Text("defects.md"), "\n  ", " ")) {
+	for line := range strings.Lines(strings.ReplaceAll(docs.Text("development/defects.md"), "\n  ", " ")) {
 		item, ok := strings.CutPrefix(strings.TrimSpace(line), "- ")
 		if !ok {
 			continue

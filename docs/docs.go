@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-//go:embed *.md *.sh
+//go:embed *.md *.sh how development
 var files embed.FS
 
 // Text returns a page, or a script beside it.

@@ -24,7 +24,7 @@ listener.name.apps.gssapi.sasl.jaas.config=com.sun.security.auth.module.Krb5Logi
 	keyTab="/none" principal="kafka/baton" serviceName=kafka;
 `
 
-// TestTableOfLogins: each cell of the table in security.md is what the endpoint does.
+// TestTableOfLogins: each cell of the table in how/logins.md is what the endpoint does.
 func TestTableOfLogins(t *testing.T) {
 	const (
 		passwords = "PLAIN,SCRAM-SHA-512"
@@ -65,8 +65,8 @@ func TestTableOfLogins(t *testing.T) {
 		}
 		want += " |\n"
 	}
-	if !strings.Contains(docs.Text("security.md"), "\n\n"+want+"\n") {
-		t.Errorf("security.md does not have this table:\n%s", want)
+	if !strings.Contains(docs.Text("how/logins.md"), "\n\n"+want+"\n") {
+		t.Errorf("how/logins.md does not have this table:\n%s", want)
 	}
 }
 

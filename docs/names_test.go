@@ -12,7 +12,8 @@ import (
 )
 
 // developerPages name files, packages and Go identifiers; paths begin at the directory behind them.
-var developerPages = map[string]string{"ARCHITECTURE.md": ".", "docs/testing.md": ".", "docs/performance.md": ".", "docs/reference/glossary.md": ".", "e2e/README.md": "e2e"}
+var developerPages = map[string]string{"ARCHITECTURE.md": ".", "docs/development/testing.md": ".",
+	"docs/performance.md": ".", "docs/reference/glossary.md": ".", "e2e/README.md": "e2e"}
 
 var (
 	filePath   = regexp.MustCompile(`^[a-z0-9_]+(/[\w.*-]+)+$|^[\w*]+\.go$`)

@@ -49,7 +49,7 @@ func waitsPage() string {
 	var b strings.Builder
 	b.WriteString("# Where Baton waits\n\n" + generated + `These are the places where Baton waits and Kafka's controller does not. A tick is a
 quarter of a second. The waits of an election continue when another Baton takes over, which only needs the time to measure the logs again.
-[Recovery](../recovery.md) explains them.
+[Log comparison](../how/log-comparison.md) explains them.
 `)
 	for _, g := range waits.All {
 		fmt.Fprintf(&b, "\n## %s\n\n| Baton waits until | limit | counted from | at the end |\n|---|---|---|---|\n", g.Delays)

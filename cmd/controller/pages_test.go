@@ -88,7 +88,7 @@ func newPageSite(t *testing.T) *pageSite {
 	}
 	s.must(os.WriteFile(filepath.Join(s.dir, "server.properties"), []byte("broker.id=1\nzookeeper.connect="+zk+"\nzookeeper.session.timeout.ms=10000\n"), 0o600))
 	address := freeAddress(t)
-	s.replace = []string{"/etc/baton/env", filepath.Join(s.dir, "env-1"), "127.0.0.1:9190", address, "/run/baton/admin.sock", filepath.Join(s.dir, "1.sock")}
+	s.replace = []string{"/etc/baton/env", filepath.Join(s.dir, "env-1"), "10.0.0.5:9190", address, "/run/baton/admin.sock", filepath.Join(s.dir, "1.sock")}
 	s.baton(1, address)
 	s.baton(2, "127.0.0.1:0")
 	return s

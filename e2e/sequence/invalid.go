@@ -9,7 +9,7 @@ import (
 const nobody = 77
 
 // invalid draws an operation that has to be refused. A topic whose partition has no replicas is not among them: Kafka's controller
-// takes it, and its auto rebalance then fails for ever (docs/defects.md).
+// takes it, and its auto rebalance then fails for ever (docs/development/defects.md).
 func (g *generator) invalid() (Op, bool) {
 	names := g.quiet()
 	if len(names) == 0 {

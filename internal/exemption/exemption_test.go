@@ -31,7 +31,7 @@ func TestCounts(t *testing.T) {
 	all.Add(Take())
 	all.Add(Take())
 	all.Add(Counts{"wait-ended": 2})
-	if want := "| wait-ended | 3 | recovery.md"; !strings.Contains(all.String(), want) {
+	if want := "| wait-ended | 3 | limits.md"; !strings.Contains(all.String(), want) {
 		t.Errorf("want %q in\n%v", want, all)
 	}
 }

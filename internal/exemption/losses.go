@@ -2,23 +2,25 @@ package exemption
 
 // These allow a leader to lack an acknowledged record. Each use is one record.
 var (
-	AllCopiesLost  = row("all-copies-lost", "recovery.md", "Records that every replica has lost")
-	WaitEnded      = row("wait-ended", "recovery.md", "that only a replica has which returns after the wait")
+	AllCopiesLost  = row("all-copies-lost", "limits.md", "Records that every replica has lost")
+	WaitEnded      = row("wait-ended", "limits.md", "that only a replica has which returns after the wait")
 	OnlyForgotten  = row("only-on-forgotten-broker", "recovery.md", "of which only this broker may have acknowledged records")
-	OnlyNotAwaited = row("only-on-failed-or-new-replica", "recovery.md", "that a reassignment is adding, whose log directory has failed")
-	UncleanAllowed = row("unclean-election-allowed", "recovery.md", "A topic that allows unclean elections waits for no offline replica")
-	ForeignWrite   = row("state-written-by-another", "recovery.md", "A restart is also hidden if something else writes the state first")
+	OnlyNotAwaited = row("only-on-failed-or-new-replica", "how/log-comparison.md",
+		"that a reassignment is adding, whose log directory has failed")
+	UncleanAllowed = row("unclean-election-allowed", "how/log-comparison.md",
+		"A topic that allows unclean elections waits for no offline replica")
+	ForeignWrite = row("state-written-by-another", "limits.md", "A restart is also hidden if something else writes the state first")
 )
 
 // These keep a fault from destroying records. Each use is one log, or one restore.
 var (
-	LastCopySpared = row("last-copies-spared", "recovery.md", "Records that every replica has lost")
-	WriteInFlight  = row("no-loss-during-a-write", "recovery.md", "One rare order of events hides a restart")
-	NoRestore      = row("no-restore-after-a-loss", "recovery.md", "A restart is also hidden if something else writes the state first")
+	LastCopySpared = row("last-copies-spared", "limits.md", "Records that every replica has lost")
+	WriteInFlight  = row("no-loss-during-a-write", "limits.md", "One rare order of events hides a restart")
+	NoRestore      = row("no-restore-after-a-loss", "limits.md", "A restart is also hidden if something else writes the state first")
 )
 
 // OldLogUsed lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.
-var OldLogUsed = row("old-log-without-topic-ids", "recovery.md", "use the old log for a new topic of the same name")
+var OldLogUsed = row("old-log-without-topic-ids", "how/log-comparison.md", "use the old log for a new topic of the same name")
 
 // RemovedByHand lets a forgotten broker keep an obsolete log if the znode of a later topic with that name was removed by hand.
 var RemovedByHand = row("topic-removed-by-hand", "troubleshooting.md", "Baton deletes no log for this reason")
