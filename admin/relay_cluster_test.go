@@ -177,6 +177,7 @@ func TestCommandsOnAStandby(t *testing.T) {
 		c.wantError(standby.client.Drain(ctx, admin.Drain{Brokers: []int32{1}}, ann), admin.KindUnreachable, "needs `controller takeover` first")
 		c.must(active.client.Takeover(ctx, ann, nil))
 		c.drains.Store(0)
+		time.Sleep(5 * time.Second) // of fake time, which passes only after the states of the takeover are written
 
 		d, err := standby.client.Snapshot(ctx)
 		if c.must(err); d.Controller.ID != active.id || d.Controller.Watching {
