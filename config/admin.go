@@ -20,7 +20,7 @@ func adminSpecs() []spec {
 			}),
 		build("admin.readers", "", "Principals that can read status, metrics, snapshots and journals over HTTPS, Type:name, separated by semicolons. Empty: every client with a certificate from a CA in ssl.truststore.location.",
 			func(c *Config) *[]string { return &c.AdminReaders }, parsePrincipals, formatPrincipals, reload),
-		build("admin.commanders", "", "Principals that can send commands over HTTPS, such as `controller handback`, Type:name, separated by semicolons. Empty: commands work only on the host of "+
+		build("admin.commanders", "", "Principals that can send commands over HTTPS, such as `baton handback`, Type:name, separated by semicolons. Empty: commands work only on the host of "+
 			"Baton.",
 			func(c *Config) *[]string { return &c.AdminCommanders }, parsePrincipals, formatPrincipals, reload),
 	}
