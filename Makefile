@@ -2,7 +2,7 @@
 
 GO       ?= go
 LINT     := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION  ?= $(shell cmd/controller/packaging/version.sh)
 LDFLAGS  := -X baton/internal/version.number=$(VERSION)
 # Where make install puts the command, its man pages, completion and systemd unit. DESTDIR is for those who make packages.
 PREFIX   ?= /usr/local
@@ -75,7 +75,7 @@ run-kerberos: ## the same with Kerberos, TLS and ACLs; needs MIT's KDC, which ma
 run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 and Maven 3
 	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kafka 3.9.1
 
-test: tools vet lint ## everything that has to pass, in under half an hour on two cores; installs Java, Maven, kcat and a KDC if they are missing
+test: tools vet lint ## everything that has to pass, about 40 minutes the first time on two cores; installs Java, Maven, kcat and a KDC if they are missing
 	@$(MAKE) --no-print-directory -j 2 e2e test-go
 
 # The end-to-end tests mostly wait for sessions to expire and brokers to start. These tests need processors: they run

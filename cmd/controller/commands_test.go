@@ -239,8 +239,8 @@ func TestUsage(t *testing.T) {
 	command(t, nil, "status", "--nonsense").want(t, 2, "unknown flag")
 	command(t, nil, "status", "extra").want(t, 2)
 	command(t, nil, "status", "-o", "xml").want(t, 2, "expected one of table, json, yaml")
-	command(t, nil, "version").want(t, 0, "controller dev (commit ")
-	command(t, nil, "version", "-o", "yaml").want(t, 0, "version: dev")
+	command(t, nil, "version").want(t, 0, "controller "+admin.VersionInfo().Version+" (commit ")
+	command(t, nil, "version", "-o", "yaml").want(t, 0, "version: "+admin.VersionInfo().Version)
 	command(t, nil, "completion", "bash").want(t, 0, "bash completion")
 }
 

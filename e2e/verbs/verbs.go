@@ -27,6 +27,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -203,9 +204,12 @@ func (p *player) play(st *step) string {
 	return now
 }
 
+// release finds the number of this release, so that a new number does not change the script.
+var release = regexp.MustCompile(" " + regexp.QuoteMeta(admin.VersionInfo().Version) + "([ ,])")
+
 // text is an output as it stands in the script.
 func (p *player) text(r Result) string {
-	out := normal.Columns(normal.Controller(p.site.Names(), r.Out))
+	out := normal.Columns(normal.Controller(p.site.Names(), release.ReplaceAllString(r.Out, " RELEASE$1")))
 	if errs := normal.Columns(normal.Controller(p.site.Names(), r.Errs)); errs != "" {
 		out += "-- stderr --\n" + errs
 	}

@@ -1,14 +1,19 @@
-// Package version returns the version of this build, from the information that the Go toolchain adds to the binary.
+// Package version returns the version of this build, from the file VERSION and the information that the Go toolchain adds.
 package version
 
 import (
 	"cmp"
+	_ "embed"
 	"runtime"
 	"runtime/debug"
+	"strings"
 )
 
-// number is set by the linker (-ldflags "-X baton/internal/version.number=1.2.3").
-var number = "dev"
+//go:embed VERSION
+var release string
+
+// number replaces release if the linker sets it (-ldflags "-X baton/internal/version.number=1.2.3").
+var number string
 
 // Info describes a build.
 type Info struct {
@@ -21,7 +26,8 @@ type Info struct {
 
 // Get returns the information about this binary.
 func Get() Info {
-	out := Info{Version: number, Commit: "unknown", Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	out := Info{Version: cmp.Or(number, strings.TrimSpace(release)), Commit: "unknown",
+		Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	b, ok := debug.ReadBuildInfo()
 	if !ok {
 		return out

@@ -5,10 +5,10 @@ cd "$(dirname "$0")/../../.."
 GO=${GO:-go}
 packaging=cmd/controller/packaging
 
-# Versions of packages: 1.2.3 for the tag v1.2.3, 1.2.3~rc1 for v1.2.3-rc1, and 1.2.3+5.gc0ffee five commits later.
-case $1 in
-v[0-9]*.*) VERSION=$(echo "${1#v}" | sed 's/-dirty$/.dirty/; s/-\([0-9]*\)-g\([0-9a-f]*\)/+\1.g\2/; s/-/~/g') ;;
-*) VERSION=0.0.0+$(git rev-list --count HEAD 2> /dev/null || echo 0).g$(echo "$1" | tr - .) ;;
+# A hyphen is not allowed in the version of a package: v1.2.3-rc1 becomes 1.2.3~rc1, which sorts before 1.2.3.
+case ${1#v} in
+[0-9]*.*) VERSION=$(echo "${1#v}" | sed 's/-dirty$/.dirty/; s/-\([0-9]*\)-g\([0-9a-f]*\)/+\1.g\2/; s/-/~/g') ;;
+*) VERSION=$($packaging/version.sh).$(echo "$1" | tr - .) ;;
 esac
 SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2> /dev/null || date +%s)}
 export VERSION SOURCE_DATE_EPOCH ARCH TREE
