@@ -8,11 +8,14 @@ func (im *Image) BeingEmptied(id int32) bool {
 }
 
 // SetBeingEmptied replaces the brokers that a job empties. They need not be registered.
-func (im *Image) SetBeingEmptied(ids []int32) {
-	for _, id := range im.Marked(brokerstate.BeingEmptied) {
-		im.Mark(id, brokerstate.BeingEmptied, false)
+func (im *Image) SetBeingEmptied(ids []int32) { im.MarkOnly(ids, brokerstate.BeingEmptied) }
+
+// MarkOnly gives a mark to some brokers, and takes it from all others.
+func (im *Image) MarkOnly(ids []int32, mark brokerstate.State) {
+	for _, id := range im.Marked(mark) {
+		im.Mark(id, mark, false)
 	}
 	for _, id := range ids {
-		im.Mark(id, brokerstate.BeingEmptied, true)
+		im.Mark(id, mark, true)
 	}
 }

@@ -121,7 +121,7 @@ func (m *Machine) Step(now Millis, ev Event) Plan {
 	m.begin(m.settings)
 	m.decisionRecord.begin()
 	switch ev.(type) {
-	case ChannelUp, BrokerReplied, Continue, Committed, ConfigsChanged, ThrottlesRead, NotificationsCounted, LogDirsRead:
+	case ChannelUp, BrokerReplied, Continue, Committed, ConfigsChanged, ThrottlesRead, NotificationsCounted, LogDirsRead, DisksMeasured:
 		// These do not change what brokers are sent, or drop the bodies themselves.
 	default:
 		m.outbox.DropBodies()
@@ -214,6 +214,8 @@ func (m *Machine) handle(ev Event) {
 		m.jobs.configsChanged(e)
 	case LogDirsRead:
 		m.jobs.logDirsRead(e)
+	case DisksMeasured:
+		e.mark(m.image)
 	case DirChosen:
 		m.jobs.dirChosen(e)
 	case Tick:

@@ -204,6 +204,7 @@ func (pa *partitionAdditions) placePartitions(t *cluster.Topic, have, add int32)
 	case err != nil:
 		return nil, refuse(kerr.InvalidReplicationFactor, "%s", err)
 	}
+	avoidFullDisks(pa.m.image, lists)
 	return lists, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/brokerstate"
 	"baton/partition"
 )
 
@@ -87,6 +88,7 @@ func (tz *topicZnodes) assignAgain(t *cluster.Topic) (parts []PartitionRead, ok 
 	if err != nil {
 		return nil, false
 	}
+	avoidFullDisks(tz.m.image, lists)
 	return numberPartitions(lists), true
 }
 
@@ -150,12 +152,12 @@ func weight(position int) int {
 
 func pickBroker(pool, taken []int32, load map[int32]int, im *cluster.Image) (int32, bool) {
 	best, found := int32(0), false
-	var bestKey [3]int
+	var bestKey [4]int
 	for _, c := range pool {
 		if slices.Contains(taken, c) {
 			continue
 		}
-		key := [3]int{}
+		key := [4]int{}
 		b := im.Broker(c)
 		if ok, _ := im.MayReceive(c, cluster.Requested); !ok {
 			key[0] = 2
@@ -168,7 +170,10 @@ func pickBroker(pool, taken []int32, load map[int32]int, im *cluster.Image) (int
 		}) {
 			key[1] = 1
 		}
-		key[2] = load[c]
+		if !im.BrokerState(c).May(brokerstate.Grow) {
+			key[2] = 1
+		}
+		key[3] = load[c]
 		if !found || slices.Compare(key[:], bestKey[:]) < 0 {
 			best, bestKey, found = c, key, true
 		}

@@ -242,6 +242,7 @@ func (tc *topicCreations) assignment(t NewTopic, room int32) ([]PartitionRead, *
 	case err != nil:
 		return nil, refuse(kerr.InvalidReplicationFactor, "%s", err)
 	}
+	avoidFullDisks(tc.m.image, lists)
 	return numberPartitions(lists), nil
 }
 

@@ -19,6 +19,7 @@ const (
 	Unresponsive                   // does not answer Baton; the planner does not know that
 	Drained                        // by an operator
 	BeingEmptied                   // by a job, and until it stops after the job's end
+	DiskFull                       // one of its disks is nearly full; only the planner knows that
 )
 
 // Marks are the states that do not begin or end with a registration. The image keeps them without knowing them.
@@ -36,6 +37,7 @@ const (
 	Receive                       // it gets the replicas that a client requests, as under Kafka's controller
 	Keep                          // its replicas are meant to stay
 	Return                        // it is expected back when it is offline
+	Grow                          // it gets new partitions although another broker could
 
 	GetLeaders  = Work | Lead       // leaders are moved to it
 	GetRepairs  = Work | Receive    // it gets replicas that Baton adds by itself, and that can wait for a better broker
@@ -58,6 +60,7 @@ var table = [...]struct {
 	{Unresponsive, "does not answer Baton", BeTrusted},
 	{Drained, "is drained", Lead},
 	{BeingEmptied, "is being emptied", Keep},
+	{DiskFull, "has a nearly full disk", Grow},
 }
 
 // May reports whether a broker is good for a purpose.

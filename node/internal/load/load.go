@@ -5,6 +5,7 @@ package load
 import (
 	"context"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -56,12 +57,26 @@ type Monitor struct {
 	refresh chan struct{}                 // one slot: see Refresh
 	// nextRound is closed at the end of the first round that has not begun yet.
 	nextRound atomic.Pointer[chan struct{}]
+	full      atomic.Pointer[fullDisks]
+}
+
+// fullDisks has the brokers with a nearly full disk.
+type fullDisks struct {
+	brokers []int32
+	changed chan struct{}
+}
+
+// FullDisks returns the brokers that have reported a nearly full disk in the last round, and a channel that is closed when they change.
+func (m *Monitor) FullDisks() ([]int32, <-chan struct{}) {
+	f := m.full.Load()
+	return f.brokers, f.changed
 }
 
 // New returns a monitor without a history. Run fills it.
 func New(o Options) *Monitor {
 	m := &Monitor{Options: o, refresh: make(chan struct{}, 1)}
 	m.nextRound.Store(new(make(chan struct{})))
+	m.full.Store(&fullDisks{changed: make(chan struct{})})
 	return m
 }
 
@@ -161,6 +176,7 @@ func (m *Monitor) logChanges(before, now *usage.History, registered []cluster.Br
 func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 	m.history.Store(h)
 	var all []metrics.BrokerLoad
+	var full []int32
 	for _, b := range asked {
 		dirs, _, bytesIn := h.Broker(b.ID)
 		row := metrics.BrokerLoad{ID: b.ID, Measured: len(dirs) > 0, BytesIn: bytesIn}
@@ -168,6 +184,9 @@ func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 			row.LogBytes += dir.LogBytes
 		}
 		for _, d := range usage.Disks(&snapshot.Broker{LogDirs: dirs, CapacityBytes: m.Env.Config().DiskCapacity(b.ID)}) {
+			if d.NearlyFull {
+				full = append(full, b.ID)
+			}
 			if d.Error == "" {
 				row.Disks = append(row.Disks,
 					metrics.Disk{Path: d.Paths[0], Used: d.UsedBytes, Total: d.TotalBytes, FullIn: d.FullInSeconds})
@@ -176,4 +195,7 @@ func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 		all = append(all, row)
 	}
 	m.Env.Metrics.SetLoad(all)
+	if !slices.Equal(full, m.full.Load().brokers) {
+		close(m.full.Swap(&fullDisks{full, make(chan struct{})}).changed)
+	}
 }

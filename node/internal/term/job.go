@@ -27,6 +27,21 @@ type Disks interface {
 	ChooseDir(ctx context.Context, b cluster.Broker, id partition.ID, dir string, mayAct func() bool) error
 	// Refresh has the sizes of all brokers measured soon. It does not block.
 	Refresh()
+	FullDisks() (brokers []int32, changed <-chan struct{})
+}
+
+// followFullDisks keeps the planner informed of the brokers that new partitions avoid.
+func (t *Term) followFullDisks(ctx context.Context) {
+	for next := t.Ready(); ; {
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return
+		}
+		var e planner.DisksMeasured
+		e.Full, next = t.with.Disks.FullDisks()
+		t.Push(e)
+	}
 }
 
 // logDirs sends the requests of a job.
