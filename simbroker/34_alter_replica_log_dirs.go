@@ -30,8 +30,7 @@ func alterReplicaLogDirs(p *process, from *request, req *kmsg.AlterReplicaLogDir
 	return resp
 }
 
-// chooseDir handles one partition. An existing log in another directory gets a future replica that never grows, as on 2.4.1 after a new
-// leader epoch. It ends with the replica, or when the log's own directory is chosen again.
+// chooseDir handles one partition.
 func (p *process) chooseDir(id partition.ID, name string) *kerr.Error {
 	disk, r := p.opts.Disk, p.parts[id]
 	at := slices.IndexFunc(disk.dirs, func(dir *logDir) bool { return dir.name == name })
@@ -41,9 +40,7 @@ func (p *process) chooseDir(id partition.ID, name string) *kerr.Error {
 	case disk.dirs[at].failed, r != nil && r.offline:
 		return kerr.KafkaStorageError
 	case r != nil && r.log != nil:
-		if delete(disk.futures, id); r.dir != disk.dirs[at] {
-			disk.futures[id] = disk.dirs[at]
-		}
+		p.moveLog(r, disk.dirs[at])
 		return nil
 	}
 	p.chosenDirs[id] = disk.dirs[at]

@@ -40,14 +40,16 @@ func (p *process) describeDir(dir *logDir, wanted func(partition.ID) bool) kmsg.
 	}
 	ids := slices.Collect(maps.Keys(dir.logs))
 	for id, future := range p.opts.Disk.futures {
-		if future == dir {
+		if future.dir == dir {
 			ids = append(ids, id)
 		}
 	}
 	slices.SortFunc(ids, partition.Compare)
 	for _, id := range slices.DeleteFunc(ids, func(id partition.ID) bool { return !wanted(id) }) {
 		log := kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: id.Number, IsFuture: dir.logs[id] == nil}
-		if !log.IsFuture {
+		if log.IsFuture {
+			log.Size = p.opts.Disk.futures[id].bytes
+		} else {
 			log.Size = p.sizeOf(id, dir.logs[id])
 		}
 		if r := p.parts[id]; r == nil || r.log == nil {

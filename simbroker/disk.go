@@ -11,7 +11,7 @@ import (
 // Disk has the log directories, which remain when the broker's process ends. While a broker runs, only its loop may use it.
 type Disk struct {
 	dirs    []*logDir
-	futures map[partition.ID]*logDir // the directories of future replicas
+	futures map[partition.ID]*futureLog
 }
 
 type logDir struct {
@@ -28,7 +28,7 @@ func NewDisk(n int) *Disk { return NewDiskOfSizes(make([]int64, max(n, 1))...) }
 
 // NewDiskOfSizes returns a disk with an empty log directory for each size, on a file system of its own with that many bytes.
 func NewDiskOfSizes(sizes ...int64) *Disk {
-	d := &Disk{futures: map[partition.ID]*logDir{}}
+	d := &Disk{futures: map[partition.ID]*futureLog{}}
 	for i, size := range sizes {
 		d.dirs = append(d.dirs, &logDir{name: fmt.Sprintf("/data-%d", i), logs: map[partition.ID]*plog{}, capacity: size})
 	}
@@ -65,6 +65,7 @@ func (d *Disk) Replace(dirs ...int) {
 	for i, dir := range d.dirs {
 		if len(dirs) == 0 || slices.Contains(dirs, i) {
 			dir.failed, dir.logs, dir.deleted = false, map[partition.ID]*plog{}, nil
+			maps.DeleteFunc(d.futures, func(_ partition.ID, f *futureLog) bool { return f.dir == dir })
 		}
 	}
 }

@@ -47,6 +47,7 @@ type process struct {
 	reading         map[string]bool           // topics whose configuration is being read
 	fetchedBy       map[string][]fetchedBytes // by client id
 	throttles       throttles
+	mover           logMover
 	chosenDirs      map[partition.ID]*logDir // by AlterReplicaLogDirs, for logs that do not exist yet
 }
 
@@ -99,6 +100,7 @@ func (p *process) run() {
 	p.spawn(p.forward.run)
 	p.spawn(func() { p.tick(p.opts.LagTime/2, p.shrinkISRs) })
 	p.spawn(func() { p.tick(p.opts.FlushEvery, p.flush) })
+	p.spawn(func() { p.post(p.startMover) })
 	if p.ibp < v2_7 {
 		p.spawn(func() { p.tick(notifyEvery, p.notifyISRChanges) })
 	}

@@ -39,6 +39,11 @@ func (p *process) space(dir *logDir) Space {
 	for id, l := range dir.logs {
 		s.Used += p.sizeOf(id, l)
 	}
+	for _, f := range p.opts.Disk.futures {
+		if f.dir == dir {
+			s.Used += f.bytes
+		}
+	}
 	dir.deleted = slices.DeleteFunc(dir.deleted, func(d deletedLog) bool { return !now.Before(d.until) })
 	for _, d := range dir.deleted {
 		s.Used += d.bytes
@@ -54,6 +59,7 @@ func (p *process) sizeOf(id partition.ID, l *plog) int64 {
 // deleteLog deletes a partition's log, unless it is in a failed directory.
 func (p *process) deleteLog(id partition.ID) {
 	delete(p.opts.Disk.futures, id)
+	delete(p.mover.epochs, id)
 	for _, dir := range p.opts.Disk.dirs {
 		if l := dir.logs[id]; l != nil && !dir.failed {
 			dir.deleted = append(dir.deleted, deletedLog{p.sizeOf(id, l), time.Now().Add(deletionDelay)})

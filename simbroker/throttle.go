@@ -69,13 +69,14 @@ func (t *throttles) holdsBack(r *replica) time.Duration {
 func (p *process) configure(entity string, config map[string]string) {
 	t, own := &p.throttles, strconv.Itoa(int(p.opts.ID))
 	rate, _ := strconv.ParseInt(config[followerRateKey], 10, 64)
+	moveRate, _ := strconv.ParseInt(config[moveRateKey], 10, 64)
 	switch kind, name, _ := strings.Cut(entity, "/"); {
 	case kind == "topics":
 		t.listed[name] = listedPartitions(config[followerReplicasKey], own)
 	case name == own:
-		t.own = rate
+		t.own, p.mover.rate = rate, moveRate
 	case p.kafka >= v3_9: // 2.4.1 ignores the rate of the default entity
-		t.fallback = rate
+		t.fallback, p.mover.fallback = rate, moveRate
 	}
 }
 
