@@ -34,6 +34,8 @@ type activeStep struct {
 	endingSince Millis
 	held        bool // its end waits; see holdsEnd
 	heldSince   Millis
+
+	move activeMove
 }
 
 // activeCopy is a new replica of an active step.
@@ -56,7 +58,7 @@ func (a *activeStep) entry(c *activeCopy) job.Replica {
 
 // newActive returns a step as it would be active.
 func (js *jobs) newActive(i int, s *job.Step) *activeStep {
-	a := &activeStep{Step: s, index: i, size: s.Size, advancedAt: js.m.now}
+	a := &activeStep{Step: s, index: i, size: s.Size, advancedAt: js.m.now, move: activeMove{onlineAt: js.m.now}}
 	for _, b := range s.Receivers() {
 		a.copies = append(a.copies, &activeCopy{broker: b, lacked: math.MaxInt64, onlineAt: js.m.now})
 	}
@@ -64,7 +66,9 @@ func (js *jobs) newActive(i int, s *job.Step) *activeStep {
 }
 
 func (r *jobRun) activate(a *activeStep) {
-	r.active, r.byID[a.ID()], r.byIndex[a.index] = append(r.active, a), a, a
+	if r.active, r.byIndex[a.index] = append(r.active, a), a; a.Move == nil {
+		r.byID[a.ID()] = a
+	}
 }
 
 // adopt follows a step that another controller has started.
@@ -79,7 +83,9 @@ func (js *jobs) adopt(i int) {
 func (js *jobs) release(a *activeStep) {
 	r := js.run
 	r.active = slices.DeleteFunc(r.active, func(other *activeStep) bool { return other == a })
-	delete(r.byIndex, a.index)
+	if delete(r.byIndex, a.index); a.Move != nil {
+		return
+	}
 	if delete(r.byID, a.ID()); a.held {
 		js.m.scheduler.recheck(a.ID())
 	}
@@ -99,6 +105,10 @@ func (js *jobs) throttled(a *activeStep) bool {
 func (js *jobs) advanceActive() {
 	r := js.run
 	for _, a := range slices.Clone(r.active) {
+		if a.Move != nil {
+			js.advanceMove(a)
+			continue
+		}
 		if a.requested {
 			continue
 		}

@@ -49,7 +49,7 @@ func (js *jobs) throttlesRead(e ThrottlesRead) {
 	}
 	for entity, settings := range e.Settings {
 		f.set(entity, settings, js.m.now+js.brokersDelay())
-		if t := js.throttles.all[entity]; t != nil {
+		for _, t := range js.throttles.in(entity) {
 			t.checkAgainst(js.configs())
 		}
 	}
@@ -146,9 +146,11 @@ func (js *jobs) isForeignEntry(topic string, r job.Replica) bool {
 }
 
 // hasForeignRate reports whether another tool has set a broker's rate for followers.
-func (js *jobs) hasForeignRate(broker int32) bool {
-	entity := job.BrokerEntity(broker)
-	value, own := js.found.Of(entity)[job.RateKey], js.throttles.all[entity]
+func (js *jobs) hasForeignRate(broker int32) bool { return js.isForeign(&job.Throttle{Broker: broker}) }
+
+// isForeign reports whether another tool has set the rate that a throttle would change.
+func (js *jobs) isForeign(t *job.Throttle) bool {
+	value, own := js.found.Of(t.Entity())[t.Key()], js.throttles.all[t.ID()]
 	return value != "" && (own == nil || own.IsForeign(value))
 }
 

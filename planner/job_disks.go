@@ -12,7 +12,7 @@ import (
 )
 
 // LogDirsRequest is a request of a job to a broker. Without Dir it is DescribeLogDirs, and LogDirsRead follows. With Dir it is
-// AlterReplicaLogDirs for a replica that the broker is about to get, and DirChosen follows.
+// AlterReplicaLogDirs for a replica that the broker is about to get or has to move, and DirChosen follows.
 type LogDirsRequest struct {
 	Broker cluster.Broker
 	Seq    uint64 // identifies the answer
@@ -55,11 +55,12 @@ const (
 
 // brokerDisks is what a job knows about the disks of one broker.
 type brokerDisks struct {
-	epoch   epoch.Broker // the registration that was asked
-	asking  uint64       // the Seq of the open request, 0 if there is none
-	askedAt Millis
-	load    *job.Load
-	loadAt  Millis // when it was requested
+	epoch      epoch.Broker // the registration that was asked
+	asking     uint64       // the Seq of the open request, 0 if there is none
+	askedAt    Millis
+	load       *job.Load
+	loadAt     Millis // when it was requested
+	answeredAt Millis
 
 	failure      string // why the last request has failed
 	failingSince Millis
@@ -154,13 +155,18 @@ func (js *jobs) logDirsRead(e LogDirsRead) {
 	}
 	x.load, x.loadAt, x.failure, x.cleared = e.Load, x.askedAt, "", nil
 	x.arrived = slices.DeleteFunc(x.arrived, func(c arrivedCopy) bool { return c.at < x.loadAt })
-	x.behind = js.catchingUp(e.Broker, e.Load)
+	x.behind, x.answeredAt = js.catchingUp(e.Broker, e.Load), now
+	js.observeMoves(e.Broker, e.Load)
 }
 
-// catchingUp returns by how much each directory of a broker grows until its replicas are in sync, without the copies of the job.
+// catchingUp returns by how much each directory of a broker grows until its replicas are in sync and its future logs complete,
+// without the copies of the job.
 func (js *jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 	byDir := map[string]int64{}
 	for id, l := range load.Logs {
+		if l.Future {
+			byDir[l.FutureDir] += max(l.Size-l.FutureSize, 0)
+		}
 		if l.Size >= l.Largest || js.run != nil && js.run.byID[id] != nil && !slices.Contains(js.run.byID[id].Before, broker) {
 			continue
 		}
@@ -207,6 +213,9 @@ func (js *jobs) reserved(broker int32) []job.Reserved {
 		rest(c.id, c.Reserved)
 	}
 	for _, a := range r.active {
+		if m := a.Move; m != nil && m.Broker == broker && r.states[a.index] == job.StepWaiting {
+			out = append(out, job.Reserved{Dir: m.To, Bytes: a.size})
+		}
 		for _, c := range a.copies {
 			if c.broker == broker {
 				rest(a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size})
@@ -280,7 +289,10 @@ func (js *jobs) sendDir(a *activeStep, c *activeCopy) {
 
 // dirChosen lets a step go on. After an error it waits again, and then has to fit on each disk of the broker.
 func (js *jobs) dirChosen(e DirChosen) {
-	if !js.carriesOut() || js.run.byID[e.ID] == nil {
+	if !js.carriesOut() {
+		return
+	}
+	if js.moveAnswered(e); js.run.byID[e.ID] == nil {
 		return
 	}
 	a := js.run.byID[e.ID]

@@ -42,6 +42,7 @@ type laneKey struct {
 	urgency  job.Urgency
 	receiver int32 // the first one; -1 if the step copies nothing
 	large    bool
+	moves    bool // between the disks of the receiver
 }
 
 // internalLane has the steps of internal topics that are no repairs. They come last, one at a time.
@@ -132,6 +133,9 @@ func (js *jobs) rank(i int) (known bool) {
 	}
 	if s.Internal() && !key.isRepair() {
 		key = internalLane
+	}
+	if s.Move != nil {
+		key = laneKey{urgency: job.Ordinary, receiver: s.Move.Broker, large: s.Size >= job.SmallReplica, moves: true}
 	}
 	if ls.of[i] == nil || ls.of[i].laneKey != key {
 		ls.remove(i)

@@ -25,8 +25,8 @@ func (js *jobs) steps() []job.StepStatus {
 	}
 	out := make([]job.StepStatus, len(js.job.Steps))
 	for i := range out {
-		out[i] = job.StepStatus{Step: js.job.Steps[i], State: job.StepSkipped}
-		if js.run.states[i] != job.StepSkipped {
+		out[i] = job.StepStatus{Step: js.job.Steps[i], State: js.run.states[i]}
+		if out[i].State != job.StepSkipped && out[i].Move == nil {
 			out[i].State, _ = js.stateOf(&js.job.Steps[i])
 		}
 	}
@@ -66,6 +66,11 @@ func (js *jobs) addActive(p *job.Progress) {
 		}
 		if r.states[a.index] == job.StepWaiting { // ZooKeeper may have the reassignment already
 			p.Waiting, p.Running = p.Waiting-1, p.Running+1
+		}
+		if m := a.Move; m != nil {
+			p.CopiedBytes += a.movedBytes()
+			p.Copies = append(p.Copies, job.Copy{Topic: a.Topic, Partition: a.Partition, From: m.Broker, To: m.Broker, LogDir: m.To,
+				Bytes: max(a.size, a.move.bytes), CopiedBytes: a.move.bytes, Stuck: js.stuck(a)})
 		}
 		for _, c := range a.copies {
 			if p.CopiedBytes += a.arrivedAt(c); !c.inSync {
@@ -126,6 +131,9 @@ func (js *jobs) advances() bool {
 func (js *jobs) leftAtFullRate() (left int64) {
 	r, arrived := js.run, map[int32]int64{}
 	for _, a := range r.active {
+		if a.Move != nil && r.runs(a) {
+			arrived[a.Move.Broker] += a.movedBytes()
+		}
 		for _, c := range a.copies {
 			if r.runs(a) {
 				arrived[c.broker] += a.Size - a.lacks(c)
@@ -171,14 +179,16 @@ func (js *jobs) verify(v *violations) {
 	if r == nil {
 		return
 	}
-	v.require(len(r.active) == len(r.byID) && len(r.active) == len(r.byIndex), "the active steps are miscounted")
+	reassigning := slices.DeleteFunc(slices.Clone(r.active), func(a *activeStep) bool { return a.Move != nil })
+	v.require(len(reassigning) == len(r.byID) && len(r.active) == len(r.byIndex), "the active steps are miscounted")
 	v.require(js.m.image.HasSlots(&r.pace.shrunk), "a job waits for a partition that is not in the image")
 	var counts job.Progress
 	for i, state := range r.states {
 		counts.Count(&js.job.Steps[i], state, 1)
 		v.require(state != job.StepRunning || r.byIndex[i] != nil || !js.carriesOut(), "a running step is not active")
 		if now, _ := js.stateOf(&js.job.Steps[i]); js.carriesOut() && !r.final(i) {
-			v.require(now == state || r.changed[js.job.Steps[i].Topic], "a step has changed unnoticed")
+			moves := js.job.Steps[i].Move != nil && now == job.StepWaiting
+			v.require(now == state || moves || r.changed[js.job.Steps[i].Topic], "a step has changed unnoticed")
 		}
 	}
 	c := &r.counts

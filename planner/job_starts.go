@@ -41,10 +41,16 @@ type copyCounts struct {
 	to, from     map[int32]int   // large copies
 	traffic      map[int32]int64 // of these, by receiver
 	small, empty int             // steps
+
+	// The moves between the disks of each broker: their number, their traffic, and whether one is large.
+	moves       map[int32]int
+	moveTraffic map[int32]int64
+	movesLarge  map[int32]bool
 }
 
 func (n *copyCounts) reset() {
-	*n = copyCounts{to: map[int32]int{}, from: map[int32]int{}, traffic: map[int32]int64{}}
+	*n = copyCounts{to: map[int32]int{}, from: map[int32]int{}, traffic: map[int32]int64{},
+		moves: map[int32]int{}, moveTraffic: map[int32]int64{}, movesLarge: map[int32]bool{}}
 }
 
 func (js *jobs) countCopies() {
@@ -58,7 +64,7 @@ func (js *jobs) countCopies() {
 }
 
 func (js *jobs) countStep(a *activeStep) {
-	if a.halted {
+	if a.halted && a.Move == nil { // a broker continues its moves when it returns
 		return
 	}
 	if js.run.copies.add(a); a.repair {
@@ -79,6 +85,10 @@ func (r *jobRun) countsFor(repair bool) *copyCounts {
 
 func (n *copyCounts) add(a *activeStep) {
 	switch {
+	case a.Move != nil:
+		b := a.Move.Broker
+		n.moves[b]++
+		n.moveTraffic[b], n.movesLarge[b] = n.moveTraffic[b]+a.traffic, n.movesLarge[b] || a.size >= job.SmallReplica
 	case len(a.copies) == 0:
 		n.empty++
 	case !a.large:
@@ -116,6 +126,8 @@ func (js *jobs) hasRoom(l laneKey) bool {
 	switch n := js.run.countsFor(l.isRepair()); {
 	case l == internalLane || !js.mayStart(l.isRepair()):
 		return false
+	case l.moves:
+		return n.allowMove(l.receiver, l.large)
 	case l.receiver < 0:
 		return n.empty < maxEmptySteps
 	case l.large:
@@ -163,6 +175,9 @@ func (js *jobs) startSteps() {
 // tryStart activates what is left of a step, unless something hinders it. A repair starts without a receiver that cannot take its copy.
 // passed has the bytes of the earlier steps that wait for each receiver.
 func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed map[int32]int64) hindrance {
+	if s.Move != nil {
+		return js.tryMove(i, s, p)
+	}
 	c, h := js.hinderedBy(s, p)
 	if h.kind == "" {
 		a := js.newActive(i, s)
@@ -284,7 +299,7 @@ func (js *jobs) hinderedByLogs(a *activeStep) (h hindrance) {
 			return hinderedByLeftover(b)
 		}
 		switch l := js.loadOf(b, idleSizesEvery); {
-		case l != nil && l.Logs[a.ID()].Future: // in Kafka 2.4, a new leader epoch stops that move, and retention with it
+		case l != nil && l.Logs[a.ID()].Future && (!l.MovesLogs || !slices.Contains(a.After, b)): // see job.DiskMove
 			return hindrance{job.WaitPartition, b, "is moving its replica to another log directory", false, ""}
 		case l == nil && receives && a.repair && js.disks[b].failure != "" && js.m.now-js.disks[b].failingSince >= loadMissingFor:
 			return hindrance{job.WaitReceiver, b, "does not report the sizes of its logs", false, ""}
@@ -305,12 +320,16 @@ func (js *jobs) hinderedByRate(a *activeStep, broker int32) hindrance {
 			return hinderedForNow
 		}
 	case a.traffic > js.job.Rate/2 && (!a.repair || a.traffic >= js.job.Rate): // a repair starts if it can catch up at all
-		return hindrance{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate",
-			units.Rate(a.traffic)), advice: advise("`controller job resume --rate` raises it")}
+		return a.hinderedByTraffic()
 	case n.to[broker] > 0 && n.traffic[broker]+a.traffic > rate/2:
 		return hinderedForNow
 	}
 	return hindrance{}
+}
+
+func (a *activeStep) hinderedByTraffic() hindrance {
+	return hindrance{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate",
+		units.Rate(a.traffic)), advice: advise("`controller job resume --rate` raises it")}
 }
 
 func smallRate(rate int64, largeCopies int) int64 {

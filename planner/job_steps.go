@@ -25,8 +25,8 @@ type jobRun struct {
 	long     int
 	longFrom int64
 
-	active  []*activeStep // in the order of their start
-	byID    map[partition.ID]*activeStep
+	active  []*activeStep                // in the order of their start
+	byID    map[partition.ID]*activeStep // without the moves between disks
 	byIndex map[int]*activeStep
 	copies  copyCounts // of the active steps, as of the last round
 	repairs copyCounts // of those that restore redundancy
@@ -34,6 +34,7 @@ type jobRun struct {
 
 	settings  map[string]TopicConfigRead // of the topics whose min.insync.replicas a step has needed
 	leftovers jobLeftovers
+	moves     jobMoves
 
 	pace    jobPace
 	speed   job.Speed
@@ -49,6 +50,7 @@ func (js *jobs) loadSteps() {
 		toCopy: map[int32]int64{}, gives: map[int32]bool{}, givenBefore: map[int32]int64{}, byID: map[partition.ID]*activeStep{},
 		byIndex: map[int]*activeStep{}, waits: map[job.WaitKind]*jobWait{}, settings: map[string]TopicConfigRead{},
 		leftovers: jobLeftovers{map[int32][]int{}, map[int]Millis{}}, pace: jobPace{repairsUntil: map[int32]Millis{}}}
+	r.moves = jobMoves{map[int32][]int{}, map[int]bool{}}
 	js.run, r.longFrom = r, job.BriefBelow(js.job.Rate)
 	for i := range steps {
 		s := &steps[i]
@@ -65,7 +67,9 @@ func (js *jobs) loadSteps() {
 				}
 			}
 		}
-		if js.inherited && p != nil {
+		if s.Move != nil {
+			js.addMove(i, s.Move.Broker)
+		} else if js.inherited && p != nil {
 			r.leftovers.suspect(i, s, p)
 		}
 		switch {
@@ -168,7 +172,7 @@ func (js *jobs) refreshStep(i int) {
 		return
 	}
 	state, p := js.stateOf(s)
-	if state == r.states[i] {
+	if state == r.states[i] || s.Move != nil && state != job.StepSkipped {
 		return
 	}
 	js.setState(i, state)
@@ -208,7 +212,9 @@ func (r *jobRun) count(s *job.Step, state job.StepState, n int) {
 	if r.counts.Count(s, state, n); state == job.StepDone || state == job.StepSkipped || s.Size == 0 {
 		return
 	}
-	if s.Size >= r.longFrom && s.Bytes() > 0 {
+	if s.Move != nil {
+		r.toCopy[s.Move.Broker] += int64(n) * s.Size
+	} else if s.Size >= r.longFrom && s.Bytes() > 0 {
 		r.long += n
 	}
 	for _, b := range s.After {

@@ -139,7 +139,12 @@ func (js *jobs) awaitsThrottle(a *activeStep, c *activeCopy) bool {
 	if js.hasForeignRate(c.broker) {
 		return setAt[receiver] > since
 	}
-	return broker.rate == 0 || broker.rate > js.job.Rate || broker.rateSince > since || broker.missing || !broker.known
+	return !js.isInForce(broker)
+}
+
+// isInForce reports whether a broker has had the time to apply a rate of the job.
+func (js *jobs) isInForce(t *throttle) bool {
+	return t.rate > 0 && t.rate <= js.job.Rate && t.rateSince <= js.m.now-throttleFirst && !t.missing && t.known
 }
 
 // withdrawsRate reports whether a receiver must lose the job's rate although copies run, because it slows another topic.
@@ -166,6 +171,8 @@ func (js *jobs) ratesInForce() map[int32]int64 {
 	for b, bytes := range js.run.toCopy {
 		switch {
 		case rates[b] > 0 || bytes <= 0:
+		case js.run.copies.moves[b] > 0 && js.run.copies.to[b] == 0:
+			rates[b] = js.moveRate(b)
 		case js.job.KeepThrottles:
 			rates[b] = cmp.Or(js.configs().Quota(job.Follower, b), highest)
 		default:

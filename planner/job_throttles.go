@@ -41,13 +41,14 @@ const (
 // versions, so memory is never trusted: each notification leads to another comparison. A throttle that is removed is forgotten, because
 // the same setting may be another tool's from then on.
 type jobThrottles struct {
-	all   map[string]*throttle // by entity
+	all   map[string]*throttle // by ID
 	open  map[string]*throttle // those that have or need a throttle, or are being compared
 	queue []*throttle          // those that wait for a comparison, and are not open
 
 	// sent is the job's OwnRates in the last write of its head, which may replace the version sentOver.
-	sent     job.Rates
-	sentOver int32
+	sent      job.Rates
+	sentMoves job.Rates // its OwnMoveRates
+	sentOver  int32
 }
 
 // throttle is the part of one configuration that belongs to a job.
@@ -74,13 +75,14 @@ type throttle struct {
 
 // of returns the throttle of an entity. One that is new to an inherited job was not set by it, because inherit has added all of those.
 func (ts *jobThrottles) of(entity job.Throttle) *throttle {
-	t := ts.all[entity.Entity()]
+	t := ts.all[entity.ID()]
 	if t == nil {
 		if ts.all == nil {
 			ts.all, ts.open = map[string]*throttle{}, map[string]*throttle{}
 		}
-		t = &throttle{Throttle: job.Throttle{Topic: entity.Topic, Broker: entity.Broker, OwnRates: []int64{}}, known: true}
-		ts.all[t.Entity()] = t
+		t = &throttle{Throttle: job.Throttle{Topic: entity.Topic, Broker: entity.Broker, Moves: entity.Moves, OwnRates: []int64{}},
+			known: true}
+		ts.all[t.ID()] = t
 	}
 	return t
 }
@@ -93,7 +95,7 @@ func (js *jobs) inheritThrottles(again bool) {
 			t := js.throttles.of(own)
 			t.Own, t.OwnRates, t.known = slices.Concat(t.Own, own.Own), withRates(t.OwnRates, own.OwnRates...), false
 			if t.Topic == "" { // it stays open, and so in the record, until all topics are compared
-				js.throttles.open[t.Entity()] = t
+				js.throttles.open[t.ID()] = t
 			}
 			js.throttles.compare(t)
 			js.found.listChanged(own.Topic)
@@ -113,14 +115,19 @@ func withRates(rates []int64, more ...int64) []int64 {
 }
 
 func (ts *jobThrottles) compare(t *throttle) {
-	if t.outdated = true; !t.queued && ts.open[t.Entity()] == nil {
+	if t.outdated = true; !t.queued && ts.open[t.ID()] == nil {
 		t.queued, ts.queue = true, append(ts.queue, t)
 	}
 }
 
+// in returns the throttles in the configuration of an entity.
+func (ts *jobThrottles) in(entity string) []*throttle {
+	return slices.DeleteFunc([]*throttle{ts.all[entity], ts.all[job.MovesID(entity)]}, func(t *throttle) bool { return t == nil })
+}
+
 func (js *jobs) configsChanged(e ConfigsChanged) {
 	for _, entity := range e.Entities {
-		if t := js.throttles.all[entity]; t != nil {
+		for _, t := range js.throttles.in(entity) {
 			js.throttles.compare(t)
 		}
 	}
@@ -135,7 +142,7 @@ func (ts *jobThrottles) topicDeleted(name string) {
 
 // checkAgainst notices that another tool has removed a throttle. A read that is older than the last write only costs a comparison.
 func (t *throttle) checkAgainst(c *job.Configs) {
-	t.missing = t.missing || t.rate > 0 && c.Of(t.Entity())[job.RateKey] == ""
+	t.missing = t.missing || t.rate > 0 && c.Of(t.Entity())[t.Key()] == ""
 	for r := range t.listed {
 		t.missing = t.missing || !c.List(job.Follower, t.Topic).Has(r)
 	}
@@ -163,7 +170,7 @@ func (js *jobs) countThrottles() int {
 		}
 	}
 	if js.job.TakeBack { // the next Baton would take the same settings for the job's
-		return max(n, len(js.job.OwnRates))
+		return max(n, len(js.job.OwnRates), len(js.job.OwnMoveRates))
 	}
 	return n
 }
@@ -186,7 +193,7 @@ func (js *jobs) wantThrottles() {
 	lingers := js.carriesOut() && js.mayStart(true) && !js.mayNotify(job.Optional)
 	for _, t := range ts.open {
 		t.Listed, t.Rate, t.needed = nil, 0, false
-		if lingers && t.rate > 0 && now-t.neededAt < rateLingers && js.run.toCopy[t.Broker] > 0 && js.slowedOn(t.Broker) == "" {
+		if lingers && !t.Moves && t.rate > 0 && now-t.neededAt < rateLingers && js.run.toCopy[t.Broker] > 0 && js.slowedOn(t.Broker) == "" {
 			t.Rate = min(t.rate, js.job.Rate)
 		}
 	}
@@ -195,9 +202,10 @@ func (js *jobs) wantThrottles() {
 	}
 	need := func(entity job.Throttle) *throttle {
 		t := ts.of(entity)
-		t.needed, t.neededAt, ts.open[t.Entity()] = true, now, t
+		t.needed, t.neededAt, ts.open[t.ID()] = true, now, t
 		return t
 	}
+	js.wantMoveRates(need)
 	for _, a := range js.run.active {
 		if !js.throttled(a) {
 			continue
@@ -219,14 +227,17 @@ func (js *jobs) wantThrottles() {
 	}
 }
 
-// nextRate returns the rate that a receiver with running copies gets. The lowest rate follows each measurement of the traffic, so small
-// changes of it are left out while notifications are scarce.
+// nextRate returns the rate that a receiver with running copies gets.
 func (js *jobs) nextRate(t *throttle) int64 {
-	rate := js.rateOf(t.Broker)
-	switch low, high := min(rate, t.rate), max(rate, t.rate); {
-	case js.withdrawsRate(t.Broker):
+	if js.withdrawsRate(t.Broker) {
 		return 0
-	case high < js.job.Rate && high-low < low/3 && !js.mayNotify(job.Optional):
+	}
+	return js.steadyRate(t, js.rateOf(t.Broker))
+}
+
+// steadyRate leaves out small changes while notifications are scarce, because the lowest rate follows each measurement of the traffic.
+func (js *jobs) steadyRate(t *throttle, rate int64) int64 {
+	if low, high := min(rate, t.rate), max(rate, t.rate); high < js.job.Rate && high-low < low/3 && !js.mayNotify(job.Optional) {
 		return t.rate
 	}
 	return rate
@@ -240,14 +251,16 @@ func (js *jobs) isRecorded(broker int32, rates ...int64) bool {
 
 // recordRates keeps the job's OwnRates up to date: it adds what is about to be written, and drops the brokers without throttles.
 func (js *jobs) recordRates() {
-	ts, rates, disowns := &js.throttles, job.Rates{}, false
+	ts, rates, moves, disowns := &js.throttles, job.Rates{}, job.Rates{}, false
 	for _, t := range ts.open {
 		for _, r := range t.Own {
 			if rates[r.Broker] == nil {
 				rates[r.Broker] = []int64{}
 			}
 		}
-		if t.Topic == "" {
+		if t.Moves {
+			moves[t.Broker] = withRates(t.OwnRates, t.Rate)
+		} else if t.Topic == "" {
 			if rates[t.Broker] = t.OwnRates; !js.hasForeignRate(t.Broker) {
 				rates[t.Broker] = withRates(t.OwnRates, t.Rate)
 			} else if js.job.IsUsualRate(js.configs().Quota(job.Follower, t.Broker)) && !t.writing {
@@ -255,7 +268,10 @@ func (js *jobs) recordRates() {
 			}
 		}
 	}
-	current := !disowns && js.job.OwnRates != nil && len(rates) == len(js.job.OwnRates)
+	current := !disowns && js.job.OwnRates != nil && len(rates) == len(js.job.OwnRates) && len(moves) == len(js.job.OwnMoveRates)
+	for b := range moves {
+		current = current && js.isMoveRecorded(b, moves[b]...)
+	}
 	for b := range rates {
 		current = current && js.isRecorded(b, rates[b]...)
 	}
@@ -263,9 +279,9 @@ func (js *jobs) recordRates() {
 		return
 	}
 	h, wasSaving := js.job.Head, js.saving
-	h.OwnRates = rates
+	h.OwnRates, h.OwnMoveRates = rates, moves
 	if js.save(h); js.saving && !wasSaving {
-		ts.sent, ts.sentOver = rates, js.version
+		ts.sent, ts.sentMoves, ts.sentOver = rates, moves, js.version
 	}
 	if js.saveFailure != "" {
 		js.waitFor(job.WaitWrite, true, nil, "no throttle is set while the job cannot be written: %s", js.saveFailure)
@@ -287,7 +303,7 @@ func (js *jobs) writeThrottles() {
 	}
 	for ; comparing < maxThrottlesCompared && len(ts.queue) > 0; comparing++ {
 		t := ts.queue[0]
-		t.queued, ts.open[t.Entity()], ts.queue = false, t, ts.queue[1:]
+		t.queued, ts.open[t.ID()], ts.queue = false, t, ts.queue[1:]
 	}
 	for _, entity := range sortedKeys(ts.open) {
 		t := ts.open[entity]
@@ -314,7 +330,11 @@ func (js *jobs) mayWrite(t *throttle) bool {
 	if t.isContested(js.m.now) && js.m.now-t.restoredAt < contestedRetry && !t.differs() {
 		return t.Removes()
 	}
-	return t.Rate == 0 || !js.found.reading && !js.hasForeignRate(t.Broker) && js.isRecorded(t.Broker, t.Rate)
+	recorded := js.isRecorded
+	if t.Moves {
+		recorded = js.isMoveRecorded
+	}
+	return t.Rate == 0 || !js.found.reading && !js.isForeign(&t.Throttle) && recorded(t.Broker, t.Rate)
 }
 
 func (js *jobs) reportWrites(t *throttle) {

@@ -24,6 +24,8 @@ import (
 //  6. compares the throttles with those that the active steps need (job_throttle_rules.go, job_throttles.go, job_configs.go), and
 //  7. ends the job when nothing of this is left.
 //
+// job_moves.go has the steps that move a replica between the disks of its broker.
+//
 // A tick looks at the active steps and at a few waiting ones, never at all. Other events do at most one lookup here.
 
 // JobChanged has the job in ZooKeeper. It follows the claim, and each change of /baton/job.

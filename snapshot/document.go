@@ -118,11 +118,15 @@ type Broker struct {
 	LenientMinISR bool `json:"lenientMinIsr,omitempty"`
 	// Its log directories; absent if it has not reported them.
 	LogDirs []LogDir `json:"logDirs,omitempty"`
+	// It has several log directories and Kafka 3.9, so a job may move replicas between them.
+	MovesLogs bool `json:"movesLogs,omitempty"`
+	// The replicas that it is moving between its log directories, by topic and partition.
+	FutureLogs []FutureLog `json:"futureLogs,omitempty"`
 	// Why it has not reported its sizes in the last round, and what to do about it.
 	LoadError string `json:"loadError,omitempty"`
 	// The size of all its disks by Baton's configuration. If `logDirs` have `totalBytes`, it only says how many equal ones are disks.
 	CapacityBytes int64 `json:"capacityBytes,omitempty"`
-	// Its leader.replication.throttled.rate and follower.replication.throttled.rate, by the name of the setting.
+	// Its throttled rates for leaders, followers and moves between disks, by the name of the setting.
 	Throttles map[string]string `json:"throttles,omitempty"`
 }
 

@@ -16,17 +16,26 @@ func (d *Document) StateOf(s *job.Step) (job.StepState, *Partition) {
 	if p == nil {
 		return job.StepSkipped, nil
 	}
-	return s.State(t.Created, p.assignment()), p
+	state := s.State(t.Created, p.assignment())
+	if s.Move != nil && state == job.StepWaiting {
+		state = d.stateOfMove(s, p)
+	}
+	return state, p
 }
 
-// AddSteps gives each partition of the document its step of a job that has not ended. j may be nil.
+// AddSteps gives each partition of the document its reassignment in a job that has not ended, and marks its future logs.
+// j may be nil.
 func (d *Document) AddSteps(j *job.Job) {
 	if j == nil || j.State == job.Ended {
 		return
 	}
 	for i := range j.Steps {
 		s := &j.Steps[i]
-		if state, p := d.StateOf(s); p != nil {
+		if s.Move != nil {
+			if f := d.futureOf(s); f != nil && f.Path == s.Move.To {
+				f.Job = true
+			}
+		} else if state, p := d.StateOf(s); p != nil {
 			p.Step = &PartitionStep{State: state, Before: s.Before, After: s.After}
 		}
 	}
@@ -38,7 +47,10 @@ func (d *Document) ProgressOf(j *job.Job, batonLeads bool) *job.Progress {
 	var copies []job.Copy
 	out := j.Progress(func(s *job.Step) job.StepState {
 		state, p := d.StateOf(s)
-		if state == job.StepRunning {
+		if m := s.Move; state == job.StepRunning && m != nil {
+			copies = append(copies, job.Copy{Topic: s.Topic, Partition: s.Partition, From: m.Broker, To: m.Broker, LogDir: m.To,
+				Bytes: s.Size, CopiedBytes: min(d.futureOf(s).Bytes, s.Size)})
+		} else if state == job.StepRunning {
 			copies = append(copies, p.copies(s)...)
 		}
 		return state

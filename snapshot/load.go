@@ -41,6 +41,8 @@ type LogDir struct {
 	LogBytes    int64  `json:"logBytes,omitempty"`    // of all its logs
 	// The bytes that its logs gain in a day, by a straight line through the last day, without copies of replicas; absent in the first hour.
 	GrowthPerDay int64 `json:"growthPerDay,omitempty"`
+	// The bytes of the logs that have left it in the last two minutes, and whose files the broker has not deleted yet.
+	DeletedBytes int64 `json:"deletedBytes,omitempty"`
 	// Directories of a broker with different numbers have had different figures, so they are on different file systems.
 	FileSystem int `json:"fileSystem,omitempty"`
 }

@@ -17,7 +17,7 @@ type CopySettings struct {
 }
 
 var throttleKeys = []string{"leader.replication.throttled.rate", "follower.replication.throttled.rate",
-	"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"}
+	"leader.replication.throttled.replicas", "follower.replication.throttled.replicas", job.MoveRateKey}
 
 // decodeCopySettings ignores an invalid configuration, which DecidingConfig reports. It never returns other keys, because the
 // configuration of a broker has passwords.

@@ -91,7 +91,7 @@ func (s *Session) readJobSteps(ctx context.Context, h job.Head) ([]job.Step, err
 // a *JobRunningError if another job has not ended. The id must be new; a job that is stored already counts as started.
 func (s *Session) StartJob(ctx context.Context, j job.Job) error {
 	head := j.Head
-	head.Steps = len(j.Steps)
+	head.Steps, head.DiskMoves = len(j.Steps), job.CountDiskMoves(j.Steps)
 	parts, err := encodeJobSteps(j.Steps)
 	if err = cmp.Or(checkJobHead(head), err); err != nil {
 		return fmt.Errorf("invalid job: %w", err)

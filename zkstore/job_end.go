@@ -51,7 +51,7 @@ func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob,
 			return out, err
 		}
 		out.Head, out.Running = j.Head, p.Running
-		out.Head.State, out.Head.Leaving, out.Head.OwnRates = job.Ended, nil, nil
+		out.Head.State, out.Head.Leaving, out.Head.OwnRates, out.Head.OwnMoveRates = job.Ended, nil, nil, nil
 		out.Head.Result = &job.Result{Ended: s.conn.Now().UnixMilli(), Cancelled: true, Done: p.Done, Skipped: p.Skipped}
 		ops := []jute.MultiOp{s.opSet(pathJob, encodeJobHead(out.Head), n.Stat.Version)}
 		if role.EpochVersion >= 0 {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"baton/internal/job"
+	"baton/internal/jsontext"
 )
 
 // The stored form of a job:
@@ -15,6 +16,9 @@ import (
 //	/baton/jobs/ID        {"version":1,"parts":2}
 //	/baton/jobs/ID/0000   {"version":1,"steps":[STEP,…]}
 //	/baton/jobs/ID/0001
+//
+// The head of a job with moves between disks has version 2 until the job ends. An older release would take these steps for done, and would
+// leave their throttles. It does nothing with a head that it cannot read.
 
 const (
 	// maxStepsOfPart and maxPartSize limit a znode with steps. With long topic names or replica lists, the size is reached first.
@@ -42,10 +46,20 @@ func jobParts(id string, parts int) []string {
 	return paths
 }
 
-func encodeJobHead(h job.Head) []byte { return mustJSON(record[job.Head]{1, h}) }
+func jobVersion(h *job.Head) int {
+	if h.DiskMoves > 0 && h.State != job.Ended {
+		return 2
+	}
+	return 1
+}
+
+func encodeJobHead(h job.Head) []byte { return mustJSON(record[job.Head]{jobVersion(&h), h}) }
 
 func decodeJobHead(data []byte) (*job.Head, error) {
 	h, err := decodeRecord[job.Head](data)
+	if r := new(record[job.Head]); err != nil && jsontext.Unmarshal(data, r) == nil && r.Version == jobVersion(&r.Data) {
+		h, err = r.Data, nil
+	}
 	if err == nil {
 		err = checkJobHead(h)
 	}
@@ -114,6 +128,9 @@ func checkJobStep(s job.Step) error {
 		len(s.LogDirs) > 0 && len(s.LogDirs) != len(s.After) {
 		return fmt.Errorf("expected a step with a topic, a partition, two lists of distinct brokers, a size, and no log directories or "+
 			"one for each replica, found %s", excerpt(mustJSON(s)))
+	}
+	if m := s.Move; m != nil && (!slices.Equal(s.Before, s.After) || !slices.Contains(s.After, m.Broker) || m.From == "" || m.To == "") {
+		return fmt.Errorf("expected a move between two directories of a replica that stays, found %s", excerpt(mustJSON(s)))
 	}
 	return nil
 }

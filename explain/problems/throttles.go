@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"baton/explain"
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/snapshot"
 )
@@ -26,6 +27,8 @@ func ThrottlesOf(brokers, topics map[string]map[string]string) Throttles {
 	maps.DeleteFunc(listed, func(_ string, lists map[string]string) bool {
 		return !slices.ContainsFunc(slices.Collect(maps.Values(lists)), func(list string) bool { return strings.TrimSpace(list) != "*" })
 	})
+	brokers = maps.Clone(brokers)
+	maps.DeleteFunc(brokers, func(_ string, rates map[string]string) bool { return len(rates) == 1 && rates[job.MoveRateKey] != "" })
 	return Throttles{Brokers: slices.Sorted(maps.Keys(brokers)), Topics: phrase.Topics(maps.Keys(listed))}
 }
 

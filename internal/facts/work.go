@@ -10,7 +10,7 @@ import (
 	"baton/planner"
 )
 
-// Work describes the deletions, waits and reassignments in progress, without the job.
+// Work describes the deletions, waits, reassignments and moves between disks in progress, without the job.
 func (c *Cluster) Work() (out []string) {
 	if c.Live != nil {
 		out = slices.Concat(c.Live.Deleting, rejectedTexts(c.Live.Rejected), c.elections())
@@ -23,6 +23,11 @@ func (c *Cluster) Work() (out []string) {
 	}
 	if reassigning > 0 {
 		out = append(out, phrase.Count(reassigning, "partition")+" being reassigned")
+	}
+	for i := range c.Brokers {
+		if n := c.Brokers[i].OtherDiskMoves(); n > 0 {
+			out = append(out, fmt.Sprintf("%s being moved between the disks of broker %d", phrase.Count(n, "replica"), c.Brokers[i].ID))
+		}
 	}
 	return out
 }

@@ -114,10 +114,12 @@ func (c *Configs) List(s Side, topic string) List { return c.of[TopicEntity(topi
 
 // Quota returns the bytes a second that the listed replicas of a broker share, or 0 if they have no limit. A rate in the broker's file has
 // no effect.
-func (c *Configs) Quota(s Side, broker int32) int64 {
-	text := c.Of(BrokerEntity(broker))[s.RateKey()]
+func (c *Configs) Quota(s Side, broker int32) int64 { return c.quota(s.RateKey(), broker) }
+
+func (c *Configs) quota(key string, broker int32) int64 {
+	text := c.Of(BrokerEntity(broker))[key]
 	if text == "" && c.DefaultsApply {
-		text = c.Of(AllBrokers)[s.RateKey()]
+		text = c.Of(AllBrokers)[key]
 	}
 	if rate, err := strconv.ParseInt(text, 10, 64); err == nil && rate < unlimited {
 		return max(rate, 1) // the value 0 is the tightest limit

@@ -40,6 +40,10 @@ type Head struct {
 	// OwnRates has the brokers for which the job may have throttles now, with the rates that it may have set. It is written before these.
 	// It is absent if an older release has written the head.
 	OwnRates Rates `json:"ownRates,omitzero"`
+	// DiskMoves is how many of the steps move a replica between the disks of its broker.
+	DiskMoves int `json:"diskMoves,omitempty"`
+	// OwnMoveRates is OwnRates for the throttles of these moves.
+	OwnMoveRates Rates `json:"ownMoveRates,omitempty"`
 
 	State State `json:"state"`
 	// TakeBack: the job is paused, and its running steps are taken back, because the role returns to Kafka's controller.
@@ -69,7 +73,7 @@ type Result struct {
 	Remaining int `json:"remaining,omitempty"`
 }
 
-// Step is the reassignment of one partition.
+// Step is the reassignment of one partition, or the move of one replica between disks.
 type Step struct {
 	Topic     string  `json:"topic"`
 	Created   int64   `json:"created"` // the czxid of the topic's znode; another topic of this name has a higher one
@@ -79,6 +83,8 @@ type Step struct {
 	Size      int64   `json:"size"` // of the leader's log when the job began; each new replica copies it
 	// LogDirs has a directory or "any" for each replica in After. It is absent if Baton chooses all directories.
 	LogDirs []string `json:"logDirs,omitempty"`
+	// Move is set for a move between disks. Before and After are equal then, and the partition may have other steps.
+	Move *DiskMove `json:"move,omitempty"`
 }
 
 // MaxSteps limits the steps of a job.

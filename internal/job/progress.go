@@ -127,6 +127,8 @@ type Copy struct {
 	Bytes       int64  `json:"bytes"`
 	CopiedBytes int64  `json:"copiedBytes"`
 	Stuck       bool   `json:"stuck,omitempty"` // it has not grown for ten minutes
+	// LogDir is the target of a move between disks. From and To are both its broker then.
+	LogDir string `json:"logDir,omitempty"`
 }
 
 // Remark is something that the operator should know about a step.

@@ -19,6 +19,8 @@ type Load struct {
 	Logs  map[partition.ID]Log
 	// ReportsFree: Disk.Used comes from the file system. Otherwise it is the sum of the logs, without the files that wait for their deletion.
 	ReportsFree bool
+	// MovesLogs: the broker has Kafka 3.9, so replicas may move between its disks.
+	MovesLogs bool
 }
 
 // Disk is a file system with log directories.
@@ -41,6 +43,9 @@ type Log struct {
 	Traffic int64 // the bytes that are written to the partition in a second
 	Largest int64 // the size of the partition's largest log in the last round of all brokers
 	Future  bool  // the broker is moving it to another of its directories
+	// FutureDir is that directory, and FutureSize what has arrived there.
+	FutureDir  string
+	FutureSize int64
 }
 
 // Reserved is space that a Load does not show as used. Without Dir it counts on each disk, because the broker chooses the directory.

@@ -36,6 +36,9 @@ func (s *Step) Removed() []int32 { return without(s.Before, s.After) }
 
 // Bytes returns the size of all copies of the step.
 func (s *Step) Bytes() (n int64) {
+	if s.Move != nil {
+		return max(s.Size, 0)
+	}
 	for _, b := range s.After {
 		if !slices.Contains(s.Before, b) {
 			n += max(s.Size, 0)
@@ -56,11 +59,15 @@ func (s *Step) LogDir(broker int32) string {
 func (s *Step) SameTopic(created int64) bool { return s.Created == 0 || s.Created == created }
 
 // State returns the state of the step. created is the czxid of the topic's znode. a is the partition's assignment in that znode, and nil if
-// the partition does not exist or is being deleted.
+// the partition does not exist or is being deleted. For a move between disks that can still happen, DiskMove.State says more.
 func (s *Step) State(created int64, a *partition.Assignment) StepState {
 	switch {
 	case a == nil || !s.SameTopic(created):
 		return StepSkipped
+	case s.Move != nil:
+		if slices.Contains(a.Replicas, s.Move.Broker) {
+			return StepWaiting
+		}
 	case a.Reassigning():
 		// The order of the original replicas is lost while a reassignment runs.
 		origin, target := a.OriginReplicas(), a.TargetReplicas()
@@ -86,6 +93,9 @@ func (s *Step) isPartial(replicas isr.Set) bool {
 
 // Rest returns what a waiting step still has to do, or what a running one is doing. That is s itself, unless it is done in parts.
 func (s *Step) Rest(a *partition.Assignment) *Step {
+	if s.Move != nil {
+		return s
+	}
 	if !a.Reassigning() {
 		return s.part(a.Replicas, s.After)
 	}

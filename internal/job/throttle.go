@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The only settings that a job changes. It sets no leader throttle, which would also slow a follower that has to catch up.
+// The settings that throttle a copy. A job sets no leader throttle, which would also slow a follower that has to catch up.
 const (
 	RateKey     = "follower.replication.throttled.rate"     // of a broker
 	ReplicasKey = "follower.replication.throttled.replicas" // of a topic
@@ -34,6 +34,7 @@ type Throttle struct {
 	Listed []Replica // those of Own that the list should have
 
 	Broker int32
+	Moves  bool  // the rate is that of moves between its disks, and not that of followers
 	Rate   int64 // in bytes a second
 	// OwnRates are the values that the job may have set. Any other one stays. nil: they were not recorded, so each counts.
 	OwnRates []int64
@@ -52,8 +53,22 @@ func (t *Throttle) Key() string {
 	if t.Topic != "" {
 		return ReplicasKey
 	}
+	if t.Moves {
+		return MoveRateKey
+	}
 	return RateKey
 }
+
+// ID tells the throttles of a job apart. It is the entity, unless that is a broker with its second rate.
+func (t *Throttle) ID() string {
+	if t.Moves {
+		return MovesID(t.Entity())
+	}
+	return t.Entity()
+}
+
+// MovesID returns the ID of an entity's throttle for moves between disks.
+func MovesID(entity string) string { return entity + " moves" }
 
 // Removes reports whether the throttle only removes something.
 func (t *Throttle) Removes() bool { return t.Rate == 0 && len(t.Listed) == 0 }
@@ -126,7 +141,7 @@ func (j *Job) Throttles() (out []Throttle) {
 	for _, b := range slices.Sorted(maps.Keys(brokers)) {
 		out = append(out, j.RateOn(b))
 	}
-	return out
+	return append(out, j.moveThrottles()...)
 }
 
 // Rates has rates by broker.
