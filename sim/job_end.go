@@ -100,7 +100,11 @@ func (j *jobs) work(stored *history.Job) string {
 	for _, s := range stored.Steps {
 		p, _ := j.history.Partition(s.ID())
 		text = fmt.Append(text, p.Replicas, p.Removing, p.State.ISR)
-		for _, broker := range p.Adding {
+		copying := p.Adding
+		if s.Move != nil {
+			copying = []int32{s.Move.Broker}
+		}
+		for _, broker := range copying {
 			for _, space := range j.brokers[broker-1].b.Space() {
 				text = fmt.Append(text, space.Used/growth, " ")
 			}

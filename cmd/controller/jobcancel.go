@@ -110,7 +110,7 @@ func (a *app) confirmCancel(h job.Head, batonLeads bool, planned []remains) erro
 			remainsTable(&table, planned)
 		}
 		return a.confirm(strings.TrimSpace(fmt.Sprintf("Plan: %s ends. Unfinished copies are deleted, and complete ones stay if their "+
-			"partition needs them. Finished steps stay.\n%s", h.Name(), &table)))
+			"partition needs them. Finished steps stay.%s\n%s", h.Name(), movesGoOn(h), &table)))
 	}
 	return a.confirm(fmt.Sprintf("Plan: %s ends, and its throttles are removed. Finished steps stay.\n"+
 		"      No Baton is active to take running steps back, so Kafka's controller finishes them at full speed.", h.Name()))

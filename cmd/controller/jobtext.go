@@ -108,7 +108,7 @@ func copiesTable(w io.Writer, copies []job.Copy) {
 			if c.Stuck {
 				copied += ", stuck"
 			}
-			line(fmt.Sprintf("%s-%d", c.Topic, c.Partition), leader(c.From), c.To, copied)
+			line(fmt.Sprintf("%s-%d", c.Topic, c.Partition), leader(c.From), fmt.Sprint(c.To, prefixed(":", printable(c.LogDir))), copied)
 		}
 	})
 	andMore(w, len(copies)-listedCopies, "-o json lists them")
@@ -197,7 +197,17 @@ func jobAtHandback(st admin.Status) string {
 	if st.Job == nil || st.Job.State == job.Ended {
 		return ""
 	}
-	return "\n      Baton first pauses " + st.Job.Name() + ", ends its running steps and removes its throttles, for ten seconds at most."
+	return "\n      Baton first pauses " + st.Job.Name() + ", ends its running steps and removes its throttles, for ten seconds at most." +
+		movesGoOn(st.Job.Head)
+}
+
+// movesGoOn is the line of a plan that ends the running steps of a job with moves between disks.
+func movesGoOn(h job.Head) string {
+	if h.DiskMoves == 0 {
+		return ""
+	}
+	return "\n      Brokers finish running moves between disks without the job's throttle, because cancelling one would stop retention." +
+		"\n      To keep the throttle, first let them end with `controller job pause --finish-copies`."
 }
 
 func jobAtHandover(st admin.Status) string {

@@ -46,7 +46,8 @@ func directoryTable(w io.Writer, dir usage.Directory) {
 	columns(w, func(line func(...any)) {
 		line("PARTITION", "SIZE", "IN")
 		for _, r := range dir.Replicas {
-			line(printable(fmt.Sprintf("%s-%d", r.Topic, r.Partition)), units.Size(r.Bytes), units.Rate(r.BytesIn))
+			name := fmt.Sprintf("%s-%d%s", r.Topic, r.Partition, prefixed(", moving to ", r.MovesTo))
+			line(printable(name), units.Size(r.Bytes), units.Rate(r.BytesIn))
 		}
 	})
 	andMore(w, dir.ReplicaCount-len(dir.Replicas), "--limit lists more")

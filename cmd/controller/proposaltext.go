@@ -64,7 +64,11 @@ func proposalSteps(w io.Writer, steps []balance.Step, all bool) {
 			if s.Bytes > 0 {
 				copies = units.Size(s.Bytes)
 			}
-			line(i+1, fmt.Sprintf("%s-%d", s.Topic, s.Partition), arrow(ints(s.Before), ints(s.After)), copies)
+			change := arrow(ints(s.Before), ints(s.After))
+			if m := s.Move; m != nil {
+				change = printable(fmt.Sprintf("on %d: %s", m.Broker, arrow(m.From, m.To)))
+			}
+			line(i+1, fmt.Sprintf("%s-%d", s.Topic, s.Partition), change, copies)
 		}
 	})
 	andMore(w, len(steps)-len(shown), "--dry-run lists all steps")
@@ -94,8 +98,15 @@ func proposalCost(p *balance.Proposal) string {
 		return "There is nothing to change."
 	}
 	text := "The proposal has " + phrase.Many(len(p.Steps), "step") + "."
+	var does []string
 	if p.Copies > 0 {
-		text += fmt.Sprintf(" It copies %s: %s, about %s at %s.", phrase.Many(p.Copies, "replica"), units.Size(p.Bytes),
+		does = append(does, "copies "+phrase.Many(p.Copies, "replica"))
+	}
+	if p.DiskMoves > 0 {
+		does = append(does, "moves "+phrase.Many(p.DiskMoves, "replica")+" between the disks of a broker")
+	}
+	if len(does) > 0 {
+		text += fmt.Sprintf(" It %s: %s, about %s at %s.", strings.Join(does, ", and "), units.Size(p.Bytes),
 			phrase.Duration(max(p.Seconds, 1)), units.Rate(p.Rate))
 	} else {
 		text += " It copies nothing."
@@ -119,13 +130,19 @@ func kafkaAdvice(p *balance.Proposal, keepThrottles bool) (lines []string) {
 			"can pass 85 %%. Keep only the first %s in the file, and run this command again when they have ended.",
 			phrase.Many(p.StepsAtOnce, "step")))
 	}
-	if slices.ContainsFunc(p.Steps, func(s balance.Step) bool { return s.LogDirs != nil }) {
+	if slices.ContainsFunc(p.Steps, func(s balance.Step) bool { return s.LogDirs != nil && s.Move == nil }) {
 		lines = append(lines, "Note: The file names log directories, because the copies do not fit on every disk of their broker. "+
 			"That needs the permission Alter on the cluster.")
 	}
 	execute := "--execute"
 	if p.Copies > 0 && !keepThrottles {
 		execute += fmt.Sprintf(" --throttle %d", p.Rate)
+	}
+	if p.DiskMoves > 0 {
+		lines = append(lines, "Warning: Do not cancel a move between disks. The broker would stop retention of that log until it restarts.")
+		if !keepThrottles {
+			execute += fmt.Sprintf(" --replica-alter-log-dirs-throttle %d", p.Rate)
+		}
 	}
 	lines = append(lines, "Nothing was changed. Give the file to `controller reassign`, or to kafka-reassign-partitions "+
 		execute+", and then to --verify until it has ended.")

@@ -246,7 +246,7 @@ func (s *story) throttles() map[string]string {
 		names, _, err := s.cluster.Conn.Children(dir)
 		s.must(err)
 		for _, name := range names {
-			if data := s.data(dir + "/" + name); strings.Contains(data, "replication.throttled") {
+			if data := s.data(dir + "/" + name); strings.Contains(data, "replication.throttled") || strings.Contains(data, moveRateKey) {
 				found[dir+"/"+name] = data
 			}
 		}

@@ -5,17 +5,20 @@
 // A proposal is made in this order:
 //
 //  1. It does what was asked: it empties brokers, changes a replication factor, or repairs racks (required.go, racks.go).
+//     It relieves nearly full disks (full_disks.go).
 //  2. It moves and exchanges replicas as long as that pays for the bytes (moves.go, exchanges.go).
 //  3. It orders the steps so that no disk grows beyond 85 % (order.go).
 //  4. It chooses preferred leaders, which copies nothing (leaders.go).
+//  5. It evens out the disks of each broker (disk_moves.go).
 //
-// search.go has the search that 2 and 4 share. refusals.go says why there is no proposal, and leftout.go why a partition has no step.
-// review.go applies the same rules to the steps of a file, and plan.go to an approved proposal, before it becomes a job.
+// search.go has the search that 2, 4 and 5 share. refusals.go says why there is no proposal, and leftout.go why a partition has no
+// step. review.go applies the same rules to the steps of a file, and plan.go to an approved proposal, before it becomes a job.
 package balance
 
 import (
 	"fmt"
 
+	"baton/internal/job"
 	"baton/internal/units"
 	"baton/snapshot"
 )
@@ -46,10 +49,15 @@ type Options struct {
 	brief    bool // the search gets a small part of its effort
 	reviews  bool // the steps are given
 	approved bool // and an operator has seen them in this order
+
+	diskMoves []job.Step // given besides the targets
 }
 
 // evensOut reports whether replicas may be copied for the sake of the load.
 func (o *Options) evensOut() bool { return len(o.Empty) == 0 && o.Factor == 0 && !o.reviews }
+
+// relieves reports whether replicas may be copied for the sake of a nearly full disk.
+func (o *Options) relieves() bool { return o.evensOut() }
 
 // replaces reports whether one broker takes exactly the place of another.
 func (o *Options) replaces() bool { return len(o.Empty) == 1 && len(o.To) == 1 }
@@ -93,11 +101,13 @@ func (m *model) place() ([]*part, error) {
 	if err := m.doRequired(); err != nil {
 		return nil, err
 	}
+	m.relieveDisks()
 	m.improveReplicas()
 	order, err := m.orderSteps()
 	if err != nil {
 		return nil, err
 	}
 	m.chooseLeaders(len(order) > 0)
+	m.diskMoves = m.evenOutDisks(m.budgetAfter(order))
 	return order, nil
 }

@@ -10,6 +10,7 @@ import (
 type Benefit struct {
 	Filled      []int32  // the empty brokers that get replicas
 	Evened      []int32  // the brokers with a load that is far outside of its band, and gets nearer
+	UnevenDisks []int32  // the brokers on which replicas move between disks
 	RackRepairs int      // partitions
 	Relieved    []DiskID // the disks that get emptier by at least a hundredth of their size
 }
@@ -41,6 +42,9 @@ func BenefitOf(d *snapshot.Document) (out Benefit) {
 			if v.Total > 0 && old.disks[i].Used-v.Used >= v.Total/100 {
 				out.Relieved = append(out.Relieved, DiskID{b.id, v.path})
 			}
+		}
+		if slices.ContainsFunc(m.diskMoves, func(c diskMove) bool { return c.broker == b }) {
+			out.UnevenDisks = append(out.UnevenDisks, b.id)
 		}
 		if old.load[replicaLoad] == 0 && b.load[replicaLoad] > 0 {
 			out.Filled = append(out.Filled, b.id)

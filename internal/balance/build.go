@@ -45,6 +45,7 @@ func (m *model) prepare() error {
 	if err := cmp.Or(m.checkBrokers(), m.checkLoad(), m.addRacks()); err != nil {
 		return err
 	}
+	m.findFullDisks()
 	m.countLeaders()
 	m.setBands()
 	return nil

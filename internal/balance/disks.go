@@ -2,8 +2,11 @@ package balance
 
 import (
 	"cmp"
+	"path"
+	"slices"
 
 	"baton/internal/disk"
+	"baton/snapshot"
 )
 
 // volume is a disk of a broker. Its Used follows the moves.
@@ -12,6 +15,8 @@ type volume struct {
 	path string // of its first log directory
 	// unexplained is the part of the measured use that no replica has claimed yet, while the model is built.
 	unexplained int64
+	leaving     int64 // the part of Used that the broker is about to delete
+	wasFull     bool  // it needs relief
 }
 
 // addDisks gives the broker at least one disk.
@@ -25,9 +30,11 @@ func (b *broker) addDisks() {
 	}
 	b.diskOf = make([]int16, len(b.info.LogDirs))
 	for i, d := range b.info.Disks() {
-		b.disks, b.capacity = append(b.disks, volume{d, b.info.LogDirs[d.Dirs[0]].Path, d.Used}), min(b.capacity+d.Total, most)
+		b.disks = append(b.disks, volume{Disk: d, path: b.info.LogDirs[d.Dirs[0]].Path, unexplained: d.Used})
+		b.capacity = min(b.capacity+d.Total, most)
 		for _, dir := range d.Dirs {
 			b.diskOf[dir] = int16(i)
+			b.disks[i].leaving += min(max(b.info.LogDirs[dir].DeletedBytes, 0), d.Used-b.disks[i].leaving)
 		}
 	}
 }
@@ -38,6 +45,11 @@ func (v *volume) discount(size int64) {
 		size = min(size, v.unexplained)
 	}
 	v.Used, v.unexplained = v.Used-size, v.unexplained-size
+}
+
+// dirIndex returns the index of a log directory, or -1.
+func (b *broker) dirIndex(dir string) int {
+	return slices.IndexFunc(b.info.LogDirs, func(d snapshot.LogDir) bool { return path.Clean(d.Path) == path.Clean(dir) })
 }
 
 // diskWith returns the index of the disk with a log directory.

@@ -46,7 +46,7 @@ func (m *model) whyTopicStays(t *topic) reason {
 
 func (m *model) whyPartitionStays(p *part) reason {
 	stopped := func(l snapshot.Leftover) bool {
-		return l.Future && l.Partition == p.info.Number && l.Topic == p.topic.Name
+		return l.Future && l.Partition == p.info.Number && l.Topic == p.topic.Name && p.info.SizeOn(l.Broker) != snapshot.UnknownSize
 	}
 	switch c := m.conditionOf(p); {
 	case p.info.Unreadable != "":

@@ -22,6 +22,7 @@ type model struct {
 	silent    isr.Set   // the ids of the brokers that stay, and have failed to report their sizes
 	topics    []topic
 	parts     []part
+	diskMoves []diskMove
 
 	diskShare   scale  // by the mean share of the disks, in which the price of a copy is counted
 	spaceKnown  bool   // all members have a capacity

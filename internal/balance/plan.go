@@ -28,8 +28,8 @@ func (p *Proposal) Plan(d *snapshot.Document, o Options, command string) Plan {
 	hasDirs := false
 	for _, s := range p.Steps {
 		plan.Steps = append(plan.Steps, job.Step{Topic: s.Topic, Created: d.Topic(s.Topic).Created, Partition: s.Partition,
-			Before: s.Before, After: s.After, LogDirs: s.named})
-		hasDirs = hasDirs || !slices.Equal(s.LogDirs, s.named)
+			Before: s.Before, After: s.After, LogDirs: s.named, Move: s.Move})
+		hasDirs = hasDirs || s.Move == nil && !slices.Equal(s.LogDirs, s.named)
 	}
 	// A job chooses each disk when its step starts, and knows more then. So it gets the proposal's choices only if it needs them.
 	if hasDirs {
@@ -71,6 +71,7 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 		return job.Job{}, err
 	}
 	o := Options{Empty: p.Leaving, Rate: p.Rate, AcceptRacks: p.AcceptRacks, KeepThrottles: p.KeepThrottles, approved: true}
+	o.diskMoves = slices.DeleteFunc(slices.Clone(p.Steps), func(s job.Step) bool { return s.Move == nil })
 	checked, err := Review(d, targets, o, nil)
 	switch {
 	case err != nil:
@@ -88,8 +89,15 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 	}
 	for _, s := range checked.Steps {
 		t := d.Topic(s.Topic)
+		size := max(copySize(t.Partition(s.Partition)), 0)
+		if s.Move != nil {
+			size = s.Bytes
+		}
 		j.Steps = append(j.Steps, job.Step{Topic: s.Topic, Created: t.Created, Partition: s.Partition, Before: s.Before, After: s.After,
-			Size: max(copySize(t.Partition(s.Partition)), 0), LogDirs: s.named})
+			Size: size, LogDirs: s.named, Move: s.Move})
+	}
+	if j.DiskMoves = checked.DiskMoves; j.DiskMoves != len(o.diskMoves) {
+		return job.Job{}, outdated("a replica is in its new log directory already")
 	}
 	j.Leaving = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Leaving, stillEmpty(d, checked)))))
 	return j, nil
@@ -103,18 +111,23 @@ func TooManySteps(n int) error {
 
 // targets returns the targets of the steps, if their partitions are still as the operator has seen them.
 func (p *Plan) targets(d *snapshot.Document) ([]Target, error) {
-	targets := make([]Target, len(p.Steps))
+	targets := make([]Target, 0, len(p.Steps))
 	for i := range p.Steps {
 		s := &p.Steps[i]
-		targets[i] = Target{s.Topic, s.Partition, s.After, s.LogDirs}
+		t := Target{s.Topic, s.Partition, s.After, s.LogDirs}
 		switch state, now := d.StateOf(s); {
+		case s.Move != nil && state == job.StepWaiting:
+			continue
+		case s.Move != nil:
+			return nil, outdated("%s has left %q on broker %d, or is leaving it", t.name(), s.Move.From, s.Move.Broker)
 		case slices.Equal(s.Before, s.After):
-			return nil, misuse("the step of %s changes nothing: expected other replicas after it than before", targets[i].name())
+			return nil, misuse("the step of %s changes nothing: expected other replicas after it than before", t.name())
 		case now == nil:
-			return nil, outdated("%s does not exist any more, or its topic was recreated", targets[i].name())
+			return nil, outdated("%s does not exist any more, or its topic was recreated", t.name())
 		case state != job.StepWaiting || !slices.Equal(now.Replicas, s.Before):
-			return nil, outdated("%s has the replicas %s, and not %s any more", targets[i].name(), phrase.IDs(now.Replicas), phrase.IDs(s.Before))
+			return nil, outdated("%s has the replicas %s, and not %s any more", t.name(), phrase.IDs(now.Replicas), phrase.IDs(s.Before))
 		}
+		targets = append(targets, t)
 	}
 	return targets, nil
 }

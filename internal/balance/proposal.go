@@ -3,6 +3,8 @@ package balance
 import (
 	"slices"
 	"time"
+
+	"baton/internal/job"
 )
 
 // Proposal is a list of steps, with what they improve and what they cost.
@@ -16,6 +18,8 @@ type Proposal struct {
 	RackRepairs   int   `json:"rackRepairs"`   // partitions that are more even over their racks afterwards
 	Rate          int64 `json:"rate"`          // bytes a second for each receiver, or of the kept throttle that takes longest
 	Seconds       int64 `json:"seconds"`       // how long the busiest receiver copies at that rate
+
+	DiskMoves int `json:"diskMoves,omitempty"` // replicas that move between the disks of their broker; they count in `bytes`
 
 	OutsideNow      int   `json:"outsideNow"`  // loads that are outside of their band
 	OutsideThen     int   `json:"outsideThen"` // and after the steps
@@ -54,7 +58,7 @@ type Loads struct {
 	outside        int
 }
 
-// Step is the reassignment of one partition.
+// Step is the reassignment of one partition, or the move of one replica between disks.
 type Step struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
@@ -63,6 +67,8 @@ type Step struct {
 	Bytes     int64   `json:"bytes"` // that are copied
 	// LogDirs has a directory or "any" for each replica in After. It is absent if all brokers may choose the directory.
 	LogDirs []string `json:"logDirs,omitempty"`
+	// Move is set for a move between disks. It follows the reassignment of its partition, if there is one.
+	Move *job.DiskMove `json:"move,omitempty"`
 
 	named []string // the part of LogDirs that the operator has chosen
 }
@@ -114,8 +120,8 @@ func (m *model) proposal(now []Loads, order []*part) *Proposal {
 			out.Skipped = append(out.Skipped, m.skipped(p))
 		}
 	}
-	var needsDir []bool
-	out.StepsAtOnce, needsDir = m.roomAtOnce(order)
+	atOnce, needsDir, room := m.roomAtOnce(order)
+	out.StepsAtOnce = atOnce
 	for _, p := range order {
 		s := m.step(p, needsDir)
 		out.Steps, out.Bytes, out.Copies = append(out.Steps, s), out.Bytes+s.Bytes, out.Copies+p.copies()
@@ -125,6 +131,7 @@ func (m *model) proposal(now []Loads, order []*part) *Proposal {
 	}
 	out.Seconds, out.Rate = m.copyTime(order)
 	out.Notes = append(out.Notes, m.throttleNotes(order)...)
+	m.addDiskMoves(out, room)
 	return out
 }
 
@@ -161,8 +168,9 @@ func (m *model) step(p *part, needsDir []bool) Step {
 }
 
 // roomAtOnce returns how many of the first steps have room before any replica is deleted. It also returns for each broker whether it must
-// be given the directories: a broker chooses the one with the fewest logs, and one of its disks has no room for all its copies.
-func (m *model) roomAtOnce(order []*part) (steps int, needsDir []bool) {
+// be given the directories: a broker chooses the one with the fewest logs, and one of its disks has no room for all its copies, or
+// moves between its disks count on them. room is what each disk has left after these steps.
+func (m *model) roomAtOnce(order []*part) (steps int, needsDir []bool, room [][]int64) {
 	room, received := make([][]int64, len(m.brokers)), make([]int64, len(m.brokers))
 	for i := range m.brokers {
 		for _, d := range m.brokers[i].disks {
@@ -179,6 +187,12 @@ func (m *model) roomAtOnce(order []*part) (steps int, needsDir []bool) {
 		}
 	}
 	needsDir = make([]bool, len(m.brokers))
+	for _, c := range m.diskMoves {
+		b := c.broker
+		room[b.index][b.diskWith(c.from)] -= c.size
+		room[b.index][b.diskWith(c.to)] += c.size
+		needsDir[b.index] = true
+	}
 	for i := range m.brokers {
 		for j, d := range m.brokers[i].disks {
 			needsDir[i] = needsDir[i] || len(room[i]) > 1 && d.Reported && room[i][j] < received[i]
@@ -187,9 +201,9 @@ func (m *model) roomAtOnce(order []*part) (steps int, needsDir []bool) {
 	for i, p := range order {
 		for _, r := range p.now {
 			if room[r.broker][r.disk] -= oneIf(r.copied) * r.size; r.copied && room[r.broker][r.disk] < 0 {
-				return i, needsDir
+				return i, needsDir, room
 			}
 		}
 	}
-	return len(order), needsDir
+	return len(order), needsDir, room
 }

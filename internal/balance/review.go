@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 
 	"baton/internal/job"
@@ -39,7 +38,7 @@ func Review(d *snapshot.Document, targets []Target, o Options, where func(i int)
 	if err != nil {
 		return nil, err
 	}
-	if err := m.prepare(); err != nil {
+	if err := cmp.Or(m.prepare(), m.giveMoves(o.diskMoves)); err != nil {
 		return nil, err
 	}
 	before := m.loads()
@@ -47,7 +46,7 @@ func Review(d *snapshot.Document, targets []Target, o Options, where func(i int)
 	if err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(m.checkRacks(order), m.checkCopies(order)); err != nil {
+	if err := cmp.Or(m.checkRacks(order), m.checkCopies(order), m.orderMoves()); err != nil {
 		return nil, err
 	}
 	m.countLeaders()
@@ -170,21 +169,20 @@ func (m *model) replicaAt(p *part, id int32) (replica, error) {
 	return p.replicaOn(b), nil
 }
 
-// useDir puts a new replica into the directory that its target names. A replica that stays has to be there already.
+// useDir puts a new replica into the directory that its target names. A replica that stays moves there in a step of its own.
 func (m *model) useDir(s *step, r *replica, t *Target, i int) error {
 	b := &m.brokers[r.broker]
 	if b.info == nil || len(b.info.LogDirs) == 0 {
 		return nil // checkLoad refuses such a receiver, and a replica that stays does not move
 	}
 	dirs := b.info.LogDirs
-	dir := slices.IndexFunc(dirs, func(d snapshot.LogDir) bool { return path.Clean(d.Path) == path.Clean(t.LogDirs[i]) })
+	dir := b.dirIndex(t.LogDirs[i])
 	switch old := on(s.before, r.broker); {
 	case dir < 0:
 		return misuse(`broker %d has no log directory %q for %s: expected "any" or one of %s`, b.id, t.LogDirs[i], t.name(),
 			some(phrase.Each(dirs, func(d snapshot.LogDir) string { return d.Path }), len(dirs)))
-	case old >= 0 && s.info.Size(old) != snapshot.UnknownSize && s.info.Dir(old) != dir:
-		return refuse(`%s would move to %s within broker %d, and Baton does not move replicas between the disks of one broker: `+
-			`write "any" for replicas that stay`, t.name(), dirs[dir].Path, b.id)
+	case old >= 0 && s.info.Size(old) != snapshot.UnknownSize:
+		return m.giveMove(s.part, b, dir)
 	case old >= 0:
 		return nil
 	case dirs[dir].Error != "":
@@ -245,10 +243,14 @@ func Undo(d *snapshot.Document, id string, steps []job.Step, o Options) (*Propos
 	}
 	for i := range slices.Backward(steps) {
 		s := &steps[i]
+		switch state, p := ended.StateOf(s); {
+		case s.Move != nil && (state == job.StepDone || state == job.StepRunning):
+			back := &job.DiskMove{Broker: s.Move.Broker, From: s.Move.To, To: s.Move.From}
+			o.diskMoves = append(o.diskMoves, job.Step{Topic: s.Topic, Partition: s.Partition, Move: back})
 		// A step that has ended early waits with some of its new replicas.
-		if state, p := ended.StateOf(s); state == job.StepDone || state == job.StepWaiting && !slices.Equal(p.Replicas, s.Before) {
+		case state == job.StepDone || state == job.StepWaiting && s.Move == nil && !slices.Equal(p.Replicas, s.Before):
 			targets = append(targets, Target{Topic: s.Topic, Partition: s.Partition, Replicas: s.Before})
-		} else if state == job.StepSkipped {
+		case state == job.StepSkipped:
 			changed++
 		}
 	}

@@ -56,7 +56,7 @@ func TestReviewRefusals(t *testing.T) {
 		{"unknown broker 9: name one of the brokers 1, 2, 3, 4", true, []Target{orders(0, 1, 2, 9)}, nil},
 		{"has 3 replicas and 1 log_dirs", true, []Target{move.in("/b")}, nil},
 		{`no log directory "/c" for orders-0: expected "any" or one of /a, /b`, true, []Target{move.in("any", "any", "/c")}, nil},
-		{"between the disks of one broker", false, []Target{orders(0, 1, 2, 3).in("/b", "any", "any")}, nil},
+		{"older than Kafka 3.9", false, []Target{orders(0, 1, 2, 3).in("/b", "any", "any")}, nil},
 		{"/b of broker 4 has failed", false, []Target{move.in("any", "any", "/b")},
 			func(d *snapshot.Document) { d.Brokers[3].LogDirs[1].Error = "failed" }},
 		{"in no order of the steps does orders-0 find room", false, []Target{move.in("any", "any", "/a")}, nil},

@@ -39,7 +39,9 @@ func (m *model) unsolved() []Unsolved {
 	add := func(cause Cause, ids []int32, format string, args ...any) {
 		out = append(out, Unsolved{cause, ids, fmt.Sprintf(format, args...), cause == NotAsked})
 	}
-	overfull := func(b *broker) bool { return slices.ContainsFunc(b.disks, volume.OverLimit) }
+	overfull := func(b *broker) bool {
+		return slices.ContainsFunc(b.disks, func(v volume) bool { return v.settled().OverLimit() })
+	}
 	if ids := m.ids(overfull); len(ids) > 0 {
 		add(NoRoom, ids, "A disk of %s stays above %d %%.", brokerList(ids), disk.CopyLimit)
 	}
@@ -244,5 +246,5 @@ func (m *model) notes() []string {
 		}
 		out = append(out, fmt.Sprintf("%s will be %s (%s).", phrase.Many(len(losers), "partition"), effect, names(losers)))
 	}
-	return append(out, m.leftOutNotes()...)
+	return append(append(out, m.diskNotes()...), m.leftOutNotes()...)
 }

@@ -25,6 +25,8 @@ type broker struct {
 	dirs    []directory
 	futures map[partition.ID]future
 	bytesIn float64 // of all replicas, as the mean of five minutes
+
+	movesLogs bool
 }
 
 type directory struct {
@@ -32,6 +34,27 @@ type directory struct {
 	// grown is the bytes that its logs have gained since it was first seen, without replicas that were copied or removed.
 	grown float64
 	curve curve
+
+	deletedAt time.Time // when DeletedBytes last rose
+}
+
+// deletedWithin is twice the time for which brokers keep the files of a deleted log by default.
+const deletedWithin = 2 * time.Minute
+
+// followDeletions finds the bytes that have left the logs and not the file system. Without them, a disk that was just relieved would be
+// relieved again.
+func (d *directory) followDeletions(old *directory, at time.Time) {
+	if old == nil || d.TotalBytes == 0 || old.TotalBytes != d.TotalBytes {
+		return
+	}
+	lost := old.LogBytes - d.LogBytes
+	change := min(old.UsableBytes-d.UsableBytes+lost, max(lost, 0)) // of the files that are no logs
+	if at.Sub(d.deletedAt) < deletedWithin {
+		d.DeletedBytes = old.DeletedBytes
+	}
+	if d.DeletedBytes = max(d.DeletedBytes+change, 0); change > 0 {
+		d.deletedAt = at
+	}
 }
 
 // future is the log of a move between two directories of a broker.
@@ -59,7 +82,7 @@ func (b *broker) next(a Answer) *broker {
 	case len(a.Dirs) > maxDirs:
 		return b.silent("it reports more than 256 log directories")
 	}
-	out := &broker{current: true, at: a.At, futures: map[partition.ID]future{}}
+	out := &broker{current: true, at: a.At, futures: map[partition.ID]future{}, movesLogs: a.MovesLogs && len(a.Dirs) > 1}
 	if b = cmp.Or(b, &broker{}); !b.at.IsZero() {
 		out.elapsed = a.At.Sub(b.at)
 	}
@@ -83,6 +106,7 @@ func (b *broker) next(a Answer) *broker {
 			}
 			out.futures[l.ID] = f
 		}
+		d.followDeletions(b.dir(dir.Path), a.At)
 		out.dirs = append(out.dirs, d)
 	}
 	return out

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/partition"
 	"baton/snapshot"
 )
 
@@ -23,6 +24,8 @@ type ReplicaLoad struct {
 	Partition int32  `json:"partition"`
 	Bytes     int64  `json:"bytes"`
 	BytesIn   int64  `json:"bytesIn"` // a second, as the mean of five minutes
+	// The log directory to which the broker is moving it.
+	MovesTo string `json:"movesTo,omitempty"`
 }
 
 // Directories returns the log directories of a broker, each with at most limit replicas.
@@ -41,7 +44,11 @@ func Directories(d *snapshot.Document, b *snapshot.Broker, limit int) ([]Directo
 		if i := slices.Index(p.Replicas, b.ID); i >= 0 && p.Size(i) != snapshot.UnknownSize && p.Dir(i) < len(dirs) {
 			dir := &dirs[p.Dir(i)]
 			dir.Bytes, dir.ReplicaCount = dir.Bytes+p.Size(i), dir.ReplicaCount+1
-			dir.Replicas = append(dir.Replicas, ReplicaLoad{t.Name, p.Number, p.Size(i), p.RecentBytesIn})
+			r := ReplicaLoad{Topic: t.Name, Partition: p.Number, Bytes: p.Size(i), BytesIn: p.RecentBytesIn}
+			if f := b.FutureOf(partition.ID{Topic: t.Name, Number: p.Number}); f != nil {
+				r.MovesTo = f.Path
+			}
+			dir.Replicas = append(dir.Replicas, r)
 		}
 	}
 	for i := range dirs {

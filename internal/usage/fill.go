@@ -2,6 +2,7 @@ package usage
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,12 +27,25 @@ func (h *History) FillBrokers(d *snapshot.Document, capacity func(broker int32) 
 		b := &d.Brokers[i]
 		b.LogDirs, b.LoadError, _ = h.Broker(b.ID)
 		b.CapacityBytes = capacity(b.ID)
+		if len(b.LogDirs) > 0 {
+			b.MovesLogs, b.FutureLogs = h.brokers[b.ID].movesLogs, h.futureLogs(b.ID)
+		}
 		for _, disk := range b.Disks() { // the broker has read the figures of one file system at different moments
 			for _, dir := range disk.Dirs {
 				b.LogDirs[dir].UsableBytes = b.LogDirs[disk.Dirs[0]].UsableBytes
 			}
 		}
 	}
+}
+
+func (h *History) futureLogs(broker int32) (out []snapshot.FutureLog) {
+	b := h.brokers[broker]
+	for _, id := range slices.SortedFunc(maps.Keys(b.futures), partition.Compare) {
+		f, at := b.futures[id], h.find(h.partsOf(id.Topic), id.Number)
+		out = append(out, snapshot.FutureLog{Topic: id.Topic, Partition: id.Number, Path: b.dirs[f.dir].Path, Bytes: f.size,
+			Stopped: b.at.Sub(f.since) >= stalledAfter || at < 0 || on(h.replicasOf(at), broker) == nil})
+	}
+	return out
 }
 
 // FillPartitions adds the sizes and the traffic of the partitions, after FillBrokers. If the snapshot has all topics, it also adds the logs

@@ -22,6 +22,8 @@ type Answer struct {
 	At     time.Time
 	Err    string // why it has not reported its directories; then Dirs is ignored
 	Dirs   []Dir
+	// MovesLogs: it has Kafka 3.9.
+	MovesLogs bool
 }
 
 // Dir is a log directory in an Answer.

@@ -58,10 +58,18 @@ func jobReceivers(d *snapshot.Document) map[int32]bool {
 	return receivers
 }
 
-// onlyJobRate reports whether the job has set the only throttle of one of its receivers.
-func onlyJobRate(d *snapshot.Document, b *snapshot.Broker) bool {
-	own := d.Job.RateOn(b.ID)
-	return onlyKey(b.Throttles, job.RateKey) && !own.IsForeign(b.Throttles[job.RateKey])
+// onlyJobRates reports whether the job has set all throttles of a broker.
+func onlyJobRates(d *snapshot.Document, b *snapshot.Broker, receives bool) bool {
+	if d.OpenJob() == nil {
+		return false
+	}
+	n := 0
+	for _, own := range []job.Throttle{d.Job.RateOn(b.ID), d.Job.MoveRateOn(b.ID)} {
+		if value := b.Throttles[own.Key()]; value != "" && !own.IsForeign(value) && (receives || own.Moves) {
+			n++
+		}
+	}
+	return n == len(b.Throttles)
 }
 
 func receiversOf(p *snapshot.Partition) []int32 {

@@ -17,7 +17,7 @@ func (h *History) JobLoad(a Answer, capacity int64) (*job.Load, error) {
 	if !b.current {
 		return nil, errors.New(b.err)
 	}
-	l, dirs, logs := &job.Load{}, make([]snapshot.LogDir, len(b.dirs)), 0
+	l, dirs, logs := &job.Load{MovesLogs: b.movesLogs}, make([]snapshot.LogDir, len(b.dirs)), 0
 	for i := range dirs {
 		dirs[i], logs = b.dirs[i].LogDir, logs+len(a.Dirs[i].Logs)
 		l.ReportsFree = l.ReportsFree || dirs[i].TotalBytes > 0
@@ -34,9 +34,13 @@ func (h *History) JobLoad(a Answer, capacity int64) (*job.Load, error) {
 	l.Logs = make(map[partition.ID]job.Log, logs)
 	for _, dir := range a.Dirs {
 		for _, log := range dir.Logs {
-			if _, moves := b.futures[log.ID]; !log.Future {
+			if f, moves := b.futures[log.ID]; !log.Future {
 				traffic, largest := h.partitionLoad(log.ID)
-				l.Logs[log.ID] = job.Log{Dir: dir.Path, Size: log.Size, Traffic: traffic, Largest: largest, Future: moves}
+				own := job.Log{Dir: dir.Path, Size: log.Size, Traffic: traffic, Largest: largest, Future: moves}
+				if moves {
+					own.FutureDir, own.FutureSize = dirs[f.dir].Path, f.size
+				}
+				l.Logs[log.ID] = own
 			}
 		}
 	}

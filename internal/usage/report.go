@@ -97,7 +97,8 @@ func Summarize(d *snapshot.Document, limit int) (Report, error) {
 	receivers := jobReceivers(d)
 	for i := range d.Brokers {
 		b := &d.Brokers[i]
-		r.addThrottle("brokers", fmt.Sprint(b.ID), b.Throttles, receivers[b.ID] && onlyJobRate(d, b))
+		r.addThrottle("brokers", fmt.Sprint(b.ID), b.Throttles, onlyJobRates(d, b, receivers[b.ID]))
+		r.Reassigning += b.OtherDiskMoves()
 	}
 	for i := range d.Topics {
 		t := &d.Topics[i]
@@ -205,6 +206,8 @@ func whyUneven(d *snapshot.Document) string {
 		return brokersAre(b.Filled) + " empty."
 	case len(b.Evened) > 0:
 		return brokersAre(b.Evened) + " far from the fair share of size, traffic, replicas or leaders."
+	case len(b.UnevenDisks) > 0:
+		return brokersAre(b.UnevenDisks) + " much fuller on one disk than on another."
 	case b.RackRepairs > 0:
 		return phrase.Many(b.RackRepairs, "partition") + " could be spread more evenly over the racks."
 	}

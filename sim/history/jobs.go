@@ -48,6 +48,7 @@ type JobStep struct {
 	Partition     int32
 	Before, After []int32
 	Size          int64
+	Move          *struct{ Broker int32 } // set for a move between disks, which is no reassignment
 }
 
 // ID returns the step's partition.
@@ -209,7 +210,7 @@ func (m reassignment) runs() bool { return len(m.adding)+len(m.removing) > 0 }
 func (h *History) stepOf(id partition.ID) *JobStep {
 	if j := h.jobs.job; j != nil {
 		for i := range j.Steps {
-			if s := &j.Steps[i]; s.ID() == id && s.Created == h.operations.created[id.Topic] {
+			if s := &j.Steps[i]; s.ID() == id && s.Move == nil && s.Created == h.operations.created[id.Topic] {
 				return s
 			}
 		}

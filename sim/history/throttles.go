@@ -16,6 +16,7 @@ import (
 //
 //  5. A Baton changes an existing configuration only during a job that sets throttles, with a notification in the same transaction. It
 //     changes only the followers' rates of the job's receivers, up to the job's rate, and the entries of its new replicas.
+//     A broker on which the job moves replicas between disks may get the rate for that.
 //  6. A Baton neither changes nor removes what another tool has set.
 //  7. A large copy starts only when brokers have had the time to apply its throttle.
 //  8. A reassignment ends only when brokers have had the time to see that its new replicas are not listed, or at the time limit.
@@ -24,6 +25,7 @@ import (
 
 const (
 	rateKey     = "follower.replication.throttled.rate"
+	moveRateKey = "replica.alter.log.dirs.io.max.bytes.per.second"
 	replicasKey = "follower.replication.throttled.replicas"
 
 	// largeCopy is the size from which a copy needs a throttle.
@@ -125,6 +127,9 @@ func (h *History) mayThrottle(s setting, text string) bool {
 	var rate int64
 	_, _ = fmt.Sscan(text, &rate)
 	return slices.ContainsFunc(j.Steps, func(step JobStep) bool {
+		if step.Move != nil {
+			return s == setting{rateOf(step.Move.Broker).entity, moveRateKey, ""} && 0 < rate && rate <= j.fastest
+		}
 		return slices.ContainsFunc(without(step.After, step.Before), func(broker int32) bool {
 			return s == step.entryOf(broker) && h.stepOf(step.ID()) != nil || s == rateOf(broker) && 0 < rate && rate <= j.fastest
 		})

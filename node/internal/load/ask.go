@@ -19,6 +19,8 @@ import (
 const (
 	// highestVersion of DescribeLogDirs has the size of each file system. Brokers support it from 3.3 on.
 	highestVersion = 4
+	// fetchSince39 is the version of Fetch that Kafka 3.9 has added.
+	fetchSince39 = 17
 	// largestDisk is what a snapshot accepts. File systems without a fixed size, such as EFS, report 8 EiB.
 	largestDisk = 1e18
 )
@@ -27,8 +29,8 @@ const (
 func ask(ctx context.Context, dial func(context.Context, string) (net.Conn, error), broker int32, addr string) usage.Answer {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	resp, err := describeLogDirs(ctx, dial, addr)
-	a := usage.Answer{Broker: broker, At: time.Now()}
+	resp, movesLogs, err := describeLogDirs(ctx, dial, addr)
+	a := usage.Answer{Broker: broker, At: time.Now(), MovesLogs: movesLogs}
 	switch {
 	case err == nil:
 		a.Dirs = dirsOf(resp)
@@ -43,24 +45,29 @@ func ask(ctx context.Context, dial func(context.Context, string) (net.Conn, erro
 }
 
 func describeLogDirs(ctx context.Context, dial func(context.Context, string) (net.Conn, error),
-	addr string) (*kmsg.DescribeLogDirsResponse, error) {
+	addr string) (_ *kmsg.DescribeLogDirsResponse, movesLogs bool, _ error) {
 	req := kmsg.NewPtrDescribeLogDirsRequest() // no list of topics means all
 	c, err := connect(ctx, dial, addr, req, highestVersion)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer c.Close()
 	resp, err := c.Ask(ctx, req)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	dirs := resp.(*kmsg.DescribeLogDirsResponse)
-	return dirs, kerr.ErrorForCode(dirs.ErrorCode)
+	return dirs, c.since39, kerr.ErrorForCode(dirs.ErrorCode)
+}
+
+type connection struct {
+	*wire.Conn
+	since39 bool // the broker has Kafka 3.9, whatever its inter-broker protocol is
 }
 
 // connect opens a connection for a request, and gives the request the highest version that the broker supports.
 func connect(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string, req kmsg.Request,
-	highest int16) (*wire.Conn, error) {
+	highest int16) (*connection, error) {
 	if addr == "" {
 		return nil, errors.New("it does not have Baton's inter-broker listener")
 	}
@@ -81,7 +88,9 @@ func connect(ctx context.Context, dial func(context.Context, string) (net.Conn, 
 		return nil, errors.New("it does not support " + kmsg.NameForKey(req.Key()))
 	}
 	req.SetVersion(min(keys[i].MaxVersion, highest))
-	return c, nil
+	return &connection{c, slices.ContainsFunc(keys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return k.ApiKey == kmsg.Fetch.Int16() && k.MaxVersion >= fetchSince39
+	})}, nil
 }
 
 func dirsOf(resp *kmsg.DescribeLogDirsResponse) (dirs []usage.Dir) {

@@ -25,7 +25,7 @@ func (m *Monitor) Describe(ctx context.Context, b cluster.Broker) (*job.Load, er
 	return m.history.Load().JobLoad(a, c.DiskCapacity(b.ID))
 }
 
-// ChooseDir makes a broker use a directory for a replica that it does not have yet. The request is sent only if mayAct agrees just before.
+// ChooseDir makes a broker use a directory for a replica, and move its log there. The request is sent only if mayAct agrees just before.
 func (m *Monitor) ChooseDir(ctx context.Context, b cluster.Broker, id partition.ID, dir string, mayAct func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
