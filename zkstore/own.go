@@ -95,7 +95,7 @@ var ownZnodes = []OwnZnode{
 		Content: "the last host and rack of each broker",
 		Effect:  "the hosts of offline brokers are forgotten when Baton restarts"},
 	{Path: pathJob, check: checkBy(decodeJobHead),
-		Content: "the last job: who has started it, its rate and its state",
+		Content: "the last job: who has started it, its rate and its state; with moves between disks, version 2 until it ends",
 		Effect:  "the job starts no step and cannot be changed, and no other job starts"},
 	{Path: pathJobs, Directory: true, check: checkBy(decodeJobSteps),
 		Content: "the steps of the last job, in znodes of at most 5,000",

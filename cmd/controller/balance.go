@@ -20,6 +20,7 @@ func (a *app) balanceCommand() *cobra.Command {
 		Long: "Proposes where replicas should be, so that each partition is spread evenly over the racks, and each broker is within\n" +
 			"10 % of its fair share of disk, traffic, replicas and leaders. A replica is copied only if that is worth its bytes,\n" +
 			"and no disk grows beyond 85 %. Drained brokers keep what they have. The output names what moving cannot solve.\n" +
+			"It also relieves one full disk of a broker. On Kafka 3.9, it evens out the disks of each broker.\n" +
 			startsJob + exitCodes,
 		Example: "  controller balance\n  controller balance --yes --max-bytes 500GB --rate 50MB/s\n" +
 			"  controller balance --exclude-topics 'audit-*' -o kafka > moves.json\n" +
