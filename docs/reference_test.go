@@ -122,11 +122,24 @@ connections, and one for each client whose requests it passes on. ` + "`max.conn
 faster, and may name 4,000,000 topics, partitions and replicas.
 
 **Memory.** Garbage takes up to four times the memory in use while the total is below 1.2 GB, and less above. ` + "`GOGC` or `GOMEMLIMIT`" + ` in the environment replaces this rule.
-
-| key | default | applies | |
-|---|---|---|---|
 `)
+	settingsTable(&b, "Baton's own settings", true)
+	settingsTable(&b, "Settings that brokers have, too", false)
+	return b.String()
+}
+
+// brokerKey matches the keys that Kafka or its JVM defines. All others are Baton's own.
+var brokerKey = regexp.MustCompile(`^(advertised|allow|alter|authorizer|auto\.(create|leader)|broker\.rack|connections?|control|` +
+	`controller\.(quota|socket)|create|default|delegation|delete|inter|java|leader\.imbalance|listeners?|` +
+	`log\.(cleaner|cleanup|local|retention)|max|min|node|num|offsets|principal|remote|replica|request|sasl|security|socket|ssl|` +
+	`super|transaction|unclean\.leader|zookeeper)\b`)
+
+func settingsTable(b *strings.Builder, title string, own bool) {
+	fmt.Fprintf(b, "\n## %s\n\n| key | default | applies | |\n|---|---|---|---|\n", title)
 	for _, s := range config.Settings() {
+		if brokerKey.MatchString(s.Key) == own {
+			continue
+		}
 		value, applies := "", "at the start"
 		if s.Default != "" {
 			value = "`" + s.Default + "`"
@@ -134,9 +147,8 @@ faster, and may name 4,000,000 topics, partitions and replicas.
 		if s.Reload {
 			applies = "on reload"
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", s.Key, value, applies, cell(s.Doc))
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", s.Key, value, applies, cell(s.Doc))
 	}
-	return b.String()
 }
 
 // described takes a metric's description apart, which has no other way to its parts.
