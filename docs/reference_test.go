@@ -193,7 +193,7 @@ func metricsPage(t *testing.T) string {
 func snapshotPage(t *testing.T) string {
 	t.Helper()
 	var declarations []ast.Decl
-	for _, name := range []string{"document.go", "job.go", "load.go", "recovery.go"} {
+	for _, name := range []string{"document.go", "job.go", "load.go", "disk_moves.go", "recovery.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", "snapshot", name), nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
