@@ -39,7 +39,7 @@ type jobWorld struct {
 
 	topics  map[string]*planner.TopicRead
 	states  map[partition.ID]*planner.StateRead
-	configs map[string]string // the value of the throttle's key, by entity
+	configs map[string]string // the value of the throttle's key, by the throttle's ID
 	minISR  int32
 	job     *job.Job
 	version int32
@@ -68,6 +68,7 @@ type jobBroker struct {
 	deleted []deletedLog
 	chosen  map[partition.ID]string
 	old     bool  // it does not report its free space
+	moves   bool  // it has Kafka 3.9
 	denies  bool  // AlterReplicaLogDirs
 	silent  bool  // DescribeLogDirs fails
 	hangs   bool  // it answers no request of the controller
@@ -239,13 +240,13 @@ func (w *jobWorld) setConfig(entity, value string) {
 func (w *jobWorld) throttlesOf(entities ...string) planner.ThrottlesRead {
 	read := planner.ThrottlesRead{Settings: map[string]map[string]string{}}
 	for _, entity := range entities {
+		entity = strings.TrimSuffix(entity, job.MovesID(""))
 		key := job.RateKey
 		if strings.HasPrefix(entity, "topics/") {
 			key = job.ReplicasKey
 		}
-		if read.Settings[entity] = nil; w.configs[entity] != "" {
-			read.Settings[entity] = map[string]string{key: w.configs[entity]}
-		}
+		read.Settings[entity] = map[string]string{key: w.configs[entity], job.MoveRateKey: w.configs[job.MovesID(entity)]}
+		maps.DeleteFunc(read.Settings[entity], func(_, value string) bool { return value == "" })
 	}
 	return read
 }
@@ -347,7 +348,7 @@ func (w *jobWorld) apply(body planner.WriteBody) planner.Result {
 }
 
 func (w *jobWorld) applyThrottle(b planner.SetThrottle) planner.Result {
-	entity := b.Entity()
+	entity := b.ID()
 	last := w.configs[entity]
 	next := b.Apply(last)
 	switch {
@@ -358,8 +359,9 @@ func (w *jobWorld) applyThrottle(b planner.SetThrottle) planner.Result {
 	case b.Topic != "" && w.topics[b.Topic] == nil:
 		return planner.Result{Outcome: planner.Failed, Gone: true}
 	}
-	if b.Rate > 0 && !w.job.OwnRates.Cover(b.Broker, b.Rate) {
-		w.t.Errorf("%s gets the rate %d, and the job has recorded %v", entity, b.Rate, w.job.OwnRates)
+	recorded := map[bool]job.Rates{false: w.job.OwnRates, true: w.job.OwnMoveRates}[b.Moves]
+	if b.Rate > 0 && !recorded.Cover(b.Broker, b.Rate) {
+		w.t.Errorf("%s gets the rate %d, and the job has recorded %v", entity, b.Rate, recorded)
 	}
 	for _, r := range b.Own {
 		if hasEntry(last, r) != hasEntry(next, r) {
@@ -435,24 +437,29 @@ func (w *jobWorld) used(broker int32, disk int, withDeleted bool) int64 {
 func (w *jobWorld) logDirs(q planner.LogDirsRequest) planner.Event {
 	b := w.brokers[q.Broker.ID]
 	switch {
-	case q.Dir != "" && b.logs[q.ID] != nil:
+	case q.Dir != "" && b.logs[q.ID] != nil && (!b.moves || b.logs[q.ID].Future):
 		w.t.Fatalf("AlterReplicaLogDirs starts a move of %v on broker %d", q.ID, q.Broker.ID)
 	case q.Dir != "" && b.denies:
 		return planner.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir, Err: "it does not allow Baton Alter on the cluster"}
 	case q.Dir != "":
-		b.chosen[q.ID] = q.Dir
+		if l := b.logs[q.ID]; l != nil {
+			l.Future, l.FutureDir = true, q.Dir
+		} else {
+			b.chosen[q.ID] = q.Dir
+		}
 		return planner.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir}
 	case b.silent:
 		return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Err: "it has not responded"}
 	}
-	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: !b.old}
+	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: !b.old, MovesLogs: b.moves}
 	for i, d := range b.disks {
 		d.Used = w.used(q.Broker.ID, i, !b.old)
 		d.Dirs = []job.Dir{{Path: d.Dirs[0].Path, Bytes: d.Used}}
 		load.Disks = append(load.Disks, d)
 	}
 	for id, l := range b.logs {
-		load.Logs[id] = job.Log{Dir: l.Dir, Size: l.Size, Future: l.Future, Traffic: w.traffic[id], Largest: w.sizes[id]}
+		load.Logs[id] = job.Log{Dir: l.Dir, Size: l.Size, Future: l.Future, FutureDir: l.FutureDir,
+			Traffic: w.traffic[id], Largest: w.sizes[id]}
 	}
 	return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: load}
 }

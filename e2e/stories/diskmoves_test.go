@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/internal/job"
@@ -174,5 +176,10 @@ func TestDiskMovesUnderOtherControllers(t *testing.T) {
 			t.Errorf("orders-%d is in %s", m.Partition, dir)
 		}
 	}
+	s.setConfig(kmsg.ConfigResourceTypeBroker, "1", moveRateKey, "1000")
 	s.finishJobs()
+	s.must(s.alterDir(broker, "orders", before["orders-0"].dir))
+	s.awaitJSON(b, "/api/v1/status", "the move of another tool", func(body []byte) (bool, error) {
+		return strings.Contains(string(body), "1 replica being moved between the disks of broker 1"), nil
+	})
 }
