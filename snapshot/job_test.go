@@ -40,7 +40,7 @@ func moving() (*Document, *job.Job) {
 func TestProgressWithoutABaton(t *testing.T) {
 	d, j := moving()
 	p := d.Job
-	const want = "1 1 1 3 140 300 [{a 1 1 2 100 40 false}] no-baton"
+	const want = "1 1 1 3 140 300 [{a 1 1 2 100 40 false }] no-baton"
 	if got := fmt.Sprint(p.Done, p.Running, p.Waiting, p.Skipped, p.CopiedBytes, p.Bytes, p.Copies, " ", p.Waits[0].Kind); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
