@@ -77,8 +77,13 @@ func (r *moveRun) play(ctx context.Context, seed uint64) error {
 	if err := r.settle(ctx); err != nil { // it repairs the hardware, and accepts no future log
 		return err
 	}
-	d, err := r.activeNode().Snapshot(ctx, nil)
-	if err != nil {
+	var d *snapshot.Document
+	if err := r.until(ctx, func() bool { // the last failover may follow the end of the job
+		if n := r.activeNode(); n != nil {
+			d, _ = n.Snapshot(ctx, nil)
+		}
+		return d != nil
+	}); err != nil {
 		return err
 	}
 	for _, m := range r.brokers {
