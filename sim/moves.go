@@ -150,7 +150,7 @@ func (m *roleMoves) check(x *zkserver.Txn, before, after history.Role) {
 		m.pause = max(2*m.pause, waits.FirstMoveMS*time.Millisecond)
 		m.paused = time.Now().Add(m.pause)
 	}
-	if len(m.recent) == 0 || time.Now().Before(m.excused) {
+	if len(m.recent) == 0 {
 		return
 	}
 	blocked := false
@@ -161,6 +161,9 @@ func (m *roleMoves) check(x *zkserver.Txn, before, after history.Role) {
 				return
 			}
 		}
+	}
+	if exemption.OrderedMove.If(time.Now().Before(m.excused)) {
+		return
 	}
 	if exemption.SilentBrokers.If(slices.ContainsFunc(m.recent, func(h handicaps) bool { return h.silent })) {
 		return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/exemption"
 	"baton/node"
 	"baton/simbroker"
 	"baton/wire"
@@ -137,7 +138,7 @@ func (c *processConn) starts(b []byte) (h wire.RequestHeader, ok bool) {
 	c.n.channels.Store(c.to, c)
 	c.n.traffic.controlRequests.Add(1)
 	c.n.traffic.toBrokers.Add(int64(len(b)))
-	if session, over := w.history.Claimer(epoch); over != "" && !w.expiredEarly(session) {
+	if session, over := w.history.Claimer(epoch); over != "" && !exemption.SessionEndedEarly.If(w.expiredEarly(session)) {
 		w.violate("%s sends %s v%d to %s with controller epoch %d at %v, but %s", c.n.host, kmsg.NameForKey(h.Key), h.Version, c.to, epoch,
 			time.Since(w.trace.start), over)
 	}

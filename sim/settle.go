@@ -195,7 +195,7 @@ func (w *world) readBack(ctx context.Context) error {
 	w.checkLeadersLogs()
 	for target := range written.Acked {
 		// After a loss, offsets are used twice and the producer gets errors. Only the check above applies to such a partition.
-		if w.records.hasLost(partition.ID{Topic: target.Topic, Number: target.Partition}) {
+		if exemption.OffsetsReused.If(w.records.hasLost(partition.ID{Topic: target.Topic, Number: target.Partition})) {
 			delete(written.Acked, target)
 			written.Errors, written.FirstErrors, err = 0, nil, nil
 		}
@@ -208,7 +208,7 @@ func (w *world) readBack(ctx context.Context) error {
 	}
 	// A leader that is disconnected from the controller may not know its successor, and has fewer records. A client with outdated
 	// metadata then gets OUT_OF_ORDER_SEQUENCE_NUMBER. No record is lost, but franz-go drops its buffered records.
-	if len(written.FirstErrors) > 0 && errors.Is(written.FirstErrors[0], kerr.OutOfOrderSequenceNumber) {
+	if len(written.FirstErrors) > 0 && exemption.FormerLeader.If(errors.Is(written.FirstErrors[0], kerr.OutOfOrderSequenceNumber)) {
 		written.Errors, written.FirstErrors = 0, nil
 	}
 	report, err := load.VerifyWith(ctx, w.clientOptions(), written)

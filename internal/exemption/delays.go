@@ -14,6 +14,7 @@ var (
 
 // These allow the role to move although the active Baton could do all that its successor can. Each use is one move.
 var (
+	OrderedMove   = row("command-or-zookeeper-fault", "how/role.md", "moves at an operator's command, and when ZooKeeper does not answer")
 	GuessedMove   = row("one-guessed-move", "how/role.md", "The role moves only once for this")
 	SilentBrokers = row("silent-brokers", "how/role.md", "More than half of the brokers do not answer the active Baton but stay registered")
 )

@@ -59,3 +59,6 @@ func ForLoss(copies []Copy, passOver *Row) (allowed *Row) {
 	}
 	return allowed
 }
+
+// OffsetsReused keeps a consumer from reading back a partition with an allowed loss. Its leader's log is checked record by record instead.
+var OffsetsReused = row("offsets-used-again", "limits.md", "After a reported loss, offsets are used again and producers get errors")

@@ -93,7 +93,7 @@ func (h *History) checkState(x *zkserver.Txn, id partition.ID, s State) {
 	was, ok := h.states[id]
 	for i, member := range s.ISR {
 		// A leader that writes the ISR itself may not know yet that a reassignment was cancelled.
-		allowed := slices.Contains(h.replicas[id], member) || slices.Contains(was.ISR, member) || s.ByLeader
+		allowed := slices.Contains(h.replicas[id], member) || slices.Contains(was.ISR, member) || exemption.LeaderWritesISR.If(s.ByLeader)
 		if !allowed || slices.Contains(s.ISR[:i], member) {
 			h.violate(x, "%v: invalid ISR %v, replicas %v", id, s.ISR, h.replicas[id])
 		}

@@ -144,6 +144,9 @@ func (s *sim) checkRemoval(b *baton, r planner.Request) {
 				s.mark("leftover-removed")
 				continue
 			}
+			if p.State.LeaderEpoch == epoch.LeaderDuringDelete && s.mayCopyAgain(r.Broker, id) {
+				continue
+			}
 			if a := s.zk.topics[t.Name].parts[p.Number]; slices.Contains(a.TargetReplicas(), r.Broker) || s.was(id).ISR.Has(r.Broker) {
 				s.failf("baton %d has %d delete %v, which it is to keep: %v, %v", b.id, r.Broker, id, a, s.was(id))
 			}
