@@ -274,9 +274,6 @@ func (p *process) open(id partition.ID) {
 		}
 		return
 	}
-	if _, ok := p.b.s.zk.forgotten[p.b.id]; ok && p.b.s.forgetting.returnedUnder[p.b.id] == 0 {
-		p.b.s.forgetting.returnedUnder[p.b.id] = int32(p.maxEpoch)
-	}
 	p.b.logs[id] = &plog{segments: p.b.newSegments(id)}
 	if t := p.b.s.zk.topics[id.Topic]; t != nil {
 		p.b.logs[id].czxid = t.czxid

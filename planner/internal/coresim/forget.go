@@ -20,8 +20,6 @@ type forgetting struct {
 	announced map[partition.ID]planner.Stake // until the partition gets a leader
 	under     map[int32]int32                // the controller epoch in which a broker was forgotten
 	named     map[partition.ID]isr.Set       // the brokers whose plans have announced a partition, until they are in sync again
-	// returnedUnder is the controller epoch in which a broker with a record has first opened a new log.
-	returnedUnder map[int32]int32
 }
 
 // burn ends a broker for a long time, and often all others for a short one. The operator loses patience, and may try again.
@@ -138,20 +136,22 @@ func (s *sim) isOnRecord(broker int32, id partition.ID) bool {
 	return slices.ContainsFunc(s.zk.forgotten[broker].Logs, func(l planner.HostedLog) bool { return l.Partition == id })
 }
 
-// mayCopyAgain reports whether a Baton may take a replica's log for that of an earlier topic, whose deletion its predecessor has not
-// recorded. The leader has all records.
+// mayCopyAgain reports whether a Baton may take a replica's log for that of an earlier topic, because it cannot know what its
+// predecessor has deleted. The leader has all records.
 func (s *sim) mayCopyAgain(broker int32, id partition.ID) bool {
-	st, under := s.was(id), s.forgetting.returnedUnder[broker]
-	return exemption.UnrecordedReturn.If(s.isOnRecord(broker, id) && under > 0 && under < s.zk.epoch && !st.ISR.Has(broker) &&
+	st, under := s.was(id), s.forgetting.under[broker]
+	return exemption.UnrecordedReturn.If(s.isOnRecord(broker, id) && under < s.zk.epoch && !st.ISR.Has(broker) &&
 		st.Leader != isr.NoLeader && s.hasAllNeeded(st.Leader, id))
 }
 
 // leavesLog reports whether the deletion of a topic may leave a log on a broker: ZooKeeper says that it has to be deleted later.
 func (s *sim) leavesLog(broker int32, id partition.ID) bool {
 	if !s.isOnRecord(broker, id) {
-		record, forgotten := s.zk.forgotten[broker]
-		return exemption.UnrecordedReturn.If(forgotten && !record.Returned && s.forgetting.returnedUnder[broker] > 0 &&
-			s.forgetting.returnedUnder[broker] < s.zk.epoch)
+		n := s.zk.states[id]
+		neverInSync := n != nil && n.version == 0 && !n.state.ISR.Has(broker) && s.zk.brokers[broker] == nil &&
+			int32(n.state.ControllerEpoch) != s.zk.epoch
+		s.zk.removed[id.Topic] = s.zk.removed[id.Topic] || neverInSync // nothing says any more that it has a log there
+		return exemption.NeverInSync.If(neverInSync)
 	}
 	s.mark("deleted-without-forgotten")
 	exemption.ForgottenLog.Use()
