@@ -90,7 +90,7 @@ func (r *rules) propose(c *change) {
 	case c.Strategy == partition.Reassign:
 		c.Asked = m.jobs.asker(c.ID)
 	case c.Strategy == partition.SecondEpoch:
-		c.Asked = m.jobs.lastAsker()
+		c.Asked = m.scheduler.epochAsker(c.ID)
 	case c.From.Leader == isr.NoLeader && c.movesLeader():
 		c.Asked = m.forgottenBrokers.asker(c.ID, p)
 	}

@@ -150,8 +150,8 @@ func (le *leaderElections) settleAtOnce(e *election, id partition.ID) bool {
 
 // elected follows the write of a leader that an election has asked for.
 func (le *leaderElections) elected(c *change) {
-	if c.election.twoEpochs && c.To.ISR.Has(c.From.Leader) {
-		le.m.scheduler.needEpoch(c.ID, partition.SecondEpoch)
+	if c.election.twoEpochs {
+		le.m.scheduler.needSecondEpoch(c)
 	}
 	le.settleActive(c.ID, c.election, nil)
 }

@@ -291,15 +291,6 @@ func (js *jobs) asked() Asked {
 	return Asked{Cause: "job " + js.job.Command, Who: js.job.Who, Why: js.job.Why, ByJob: true}
 }
 
-// lastAsker returns the same also after the job's end, and nil if the job has been deleted.
-func (js *jobs) lastAsker() *Asked {
-	if js.job == nil {
-		return nil
-	}
-	asked := js.asked()
-	return &asked
-}
-
 // asker returns why a partition is reassigned, or nil if no job does that.
 func (js *jobs) asker(id partition.ID) *Asked {
 	if js.run == nil || js.run.byID[id] == nil {

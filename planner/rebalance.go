@@ -63,7 +63,7 @@ func (le *leaderElections) rebalanceStep() {
 		looked += le.countPreferred(r.topics[0])
 		r.topics = r.topics[1:]
 	}
-	e := &election{kind: Preferred, cause: causeBalance, automatic: true, queue: le.unbalanced()}
+	e := &election{kind: Preferred, cause: causeBalance, automatic: true, twoEpochs: true, queue: le.unbalanced()}
 	e.done = func() {
 		next := le.m.now + le.m.settings.RebalanceEvery
 		if r.recheckAt > 0 {

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/epoch"
 	"baton/partition"
 	"baton/planner"
 )
@@ -12,8 +11,8 @@ import (
 // leadershipCheck reports new leaders that are sent their leader epoch before the old leader, which is online, knows that it was replaced.
 type leadershipCheck struct {
 	t     *testing.T
-	led   map[partition.ID]int32     // the leader that was sent last
-	told  map[replicaOf]epoch.Leader // the newest leader epoch that a broker was sent
+	led   map[partition.ID]int32 // the leader that was sent last
+	told  map[replicaOf]int32    // the leader in the newest state that a broker was sent
 	moved int
 }
 
@@ -37,7 +36,7 @@ func (c *leadershipCheck) step(requests []planner.Request) {
 	}
 	each(func(r planner.Request, id partition.ID, p *planner.PartitionState) {
 		if p.State.Leader >= 0 {
-			c.told[replicaOf{id, r.Broker}] = p.State.LeaderEpoch
+			c.told[replicaOf{id, r.Broker}] = p.State.Leader
 		}
 	})
 	each(func(r planner.Request, id partition.ID, p *planner.PartitionState) {
@@ -45,7 +44,7 @@ func (c *leadershipCheck) step(requests []planner.Request) {
 			return
 		}
 		if old, known := c.led[id]; known && old != r.Broker {
-			if c.moved++; c.told[replicaOf{id, old}] < p.State.LeaderEpoch {
+			if c.moved++; c.told[replicaOf{id, old}] != r.Broker {
 				c.t.Errorf("broker %d is sent that it leads %v in epoch %d, and broker %d still leads it", r.Broker, id, p.State.LeaderEpoch, old)
 			}
 		}
@@ -97,7 +96,7 @@ func TestReplacedLeadersAreToldNoLaterThanTheirSuccessors(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := leadershipCheck{t: t, led: map[partition.ID]int32{}, told: map[replicaOf]epoch.Leader{}}
+			c := leadershipCheck{t: t, led: map[partition.ID]int32{}, told: map[replicaOf]int32{}}
 			w := newLogWorld(t, nil)
 			w.pass(1_000)
 			w.m.View().Image.Each(func(topic *cluster.Topic, p *cluster.Partition) {

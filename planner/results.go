@@ -115,6 +115,8 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 	case c.election != nil:
 		reason = c.election.changeReason(c.Strategy)
 		m.leaderElections.elected(c)
+	case c.Strategy == partition.Drained:
+		m.scheduler.needSecondEpoch(c)
 	case c.strategySource != "":
 		reason += fmt.Sprintf(" (%s: %s)", c.strategySource, recovery.DescribeLogs(c.Measured))
 	}

@@ -57,7 +57,19 @@ func (sc *scheduler) needEpoch(id partition.ID, why partition.Strategy) {
 	sc.m.work.add(id).newEpoch = why
 }
 
-// requestEpoch does the same unless the partition needs one already, and has it decided.
+// needSecondEpoch follows the write with which a job, a drain or the auto leader rebalance has moved a leader. The second epoch spares
+// producers the back-off of the replaced leader; see internal/outbox/two_epochs.go. They do not wait for one that has left the ISR.
+func (sc *scheduler) needSecondEpoch(c *change) {
+	if c.To.ISR.Has(c.From.Leader) {
+		w := sc.m.work.add(c.ID)
+		w.newEpoch, w.epochFor = partition.SecondEpoch, c.Asked
+	}
+}
+
+// epochAsker returns the request that a partition's second epoch belongs to.
+func (sc *scheduler) epochAsker(id partition.ID) *Asked { return sc.m.work.of(id).epochFor }
+
+// requestEpoch calls needEpoch unless the partition needs one already, and has it decided.
 func (sc *scheduler) requestEpoch(id partition.ID, why partition.Strategy) {
 	if sc.neededEpoch(id) == "" {
 		sc.needEpoch(id, why)

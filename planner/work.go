@@ -13,6 +13,7 @@ type work struct {
 	retryAt    Millis             `area:"scheduler"`       // when it is decided again, after a failed write
 	conflicts  int                `area:"scheduler"`       // version conflicts in a row, fewer than maxConflicts
 	newEpoch   partition.Strategy `area:"scheduler"`       // why it needs a new leader epoch, although its leader stays
+	epochFor   *Asked             `area:"scheduler"`       // the request that has moved its leader, if newEpoch is SecondEpoch
 	read       stateRead          `area:"stateReads"`      // its state is being read again
 	alters     []*alterItem       `area:"isrChanges"`      // requests of its leader; they wait only while a write or a read is in flight
 	elections  []*election        `area:"leaderElections"` // requested elections that are active, oldest first

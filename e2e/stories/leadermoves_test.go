@@ -1,0 +1,78 @@
+package stories
+
+import (
+	"context"
+	"os"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/e2e/batonproc"
+	"baton/e2e/kafka"
+	"baton/e2e/load"
+)
+
+// Broker 1 loses its leaders and gets them back, ten times under each controller. The test prints how long a producer with acks=all has
+// waited, and fails if a record is lost. BATON_OTHER names the binary of another Baton to compare with.
+func TestWaitsWhileLeadersMove(t *testing.T) {
+	kafka.SoakOnly(t)
+	topic := filledTopic{name: "moved", replicas: inTurns(6, 3, 3)}
+	s := beginFilled(t, kafka.Options{Brokers: 3,
+		Overrides: map[string]string{"auto.leader.rebalance.enable": "false", "replica.fetch.backoff.ms": "1000"}}, topic)
+	waits := s.startClients(topic)
+
+	// Kafka's controller has no drain. It makes the same elections if the order of the replicas is changed first.
+	addr := s.servingBroker().Addr()
+	s.measureMoves("Kafka's controller", waits, func(away bool) time.Time {
+		order := map[bool][]int32{true: {2, 3, 1}, false: {1, 2, 3}}[away]
+		reorder := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+		reorder.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic.name,
+			Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: 0, Replicas: order}, {Partition: 3, Replicas: order}}}}
+		ask[*kmsg.AlterPartitionAssignmentsResponse](s, addr, reorder)
+		s.eventually("the new order", func(context.Context) (bool, error) {
+			now := s.assignment(topic.name).Partitions
+			return now["0"][0] == int(order[0]) && now["3"][0] == int(order[0]), nil
+		})
+		s.more(30) // the new order has raised the leader epoch, whose wait does not count
+		began, elect := time.Now(), kmsg.NewPtrElectLeadersRequest()
+		elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: topic.name, Partitions: []int32{0, 3}}}
+		ask[*kmsg.ElectLeadersResponse](s, addr, elect)
+		return began
+	})
+	for _, binary := range slices.Compact([]string{os.Getenv("BATON_OTHER"), ""}) {
+		b := s.baton(batonproc.Options{Mode: batonproc.Active, Binary: binary, Sets: map[string]string{"auto.leader.rebalance.enable": "true"}})
+		s.leads(b)
+		s.more(30)
+		s.measureMoves("Baton "+binary, waits, func(away bool) time.Time {
+			began := time.Now()
+			if away {
+				s.cli(b, 0, "drain", "1", "--yes")
+			} else {
+				s.cli(b, 0, "undrain", "1", "--yes")
+			}
+			return began
+		})
+		s.must(b.Terminate(s.ctx))
+		s.embedded()
+	}
+	s.finish()
+}
+
+// measureMoves logs the longest wait of each move. move returns when it has requested the elections.
+func (s *story) measureMoves(controller string, waits *load.Waits, move func(away bool) time.Time) {
+	s.Helper()
+	longest := map[bool][]time.Duration{}
+	for i := range 20 {
+		away := i%2 == 0
+		began := move(away)
+		s.until("the leaders to move", func(replicas []int, st kafka.PartitionState) bool {
+			return away && st.Leader != 1 || !away && st.Leader == replicas[0]
+		}, s.topics...)
+		s.more(25)
+		longest[away] = append(longest[away], slices.Max(waits.During(began, time.Now())).Round(time.Millisecond))
+	}
+	s.Logf("%s: longest wait %v; drains %v; returns %v", controller, slices.Max(slices.Concat(longest[true], longest[false])),
+		longest[true], longest[false])
+}
