@@ -37,6 +37,7 @@ type exceptions struct {
 	stateError string
 	stateLost  bool // see StateLost
 	failedDirs []int32
+	gaps       partition.Gaps
 	hosts      []int32 // see hostedBy
 }
 
@@ -117,6 +118,21 @@ func (p *Partition) SetFailedDirBrokers(ids []int32) {
 	}
 }
 
+// Gaps returns those of the replicas that lack their oldest records. The list must not be changed.
+func (p *Partition) Gaps() partition.Gaps {
+	if p.exceptions == nil {
+		return nil
+	}
+	return p.exceptions.gaps
+}
+
+// SetGaps replaces the list that Gaps returns.
+func (p *Partition) SetGaps(gaps partition.Gaps) {
+	if len(gaps)+len(p.Gaps()) > 0 {
+		p.updateExceptions(func(r *exceptions) { r.gaps = gaps })
+	}
+}
+
 // hostedBy returns the brokers whose index has the partition.
 func (p *Partition) hostedBy() []int32 {
 	if p.exceptions == nil || p.exceptions.hosts == nil {
@@ -140,7 +156,7 @@ func (p *Partition) updateExceptions(f func(*exceptions)) {
 		r = *p.exceptions
 	}
 	f(&r)
-	if p.exceptions = &r; len(r.restarted)+len(r.stateError)+len(r.failedDirs) == 0 && r.hosts == nil {
+	if p.exceptions = &r; len(r.restarted)+len(r.stateError)+len(r.failedDirs)+len(r.gaps) == 0 && r.hosts == nil {
 		p.exceptions = nil
 	}
 }

@@ -193,7 +193,7 @@ func metricsPage(t *testing.T) string {
 func snapshotPage(t *testing.T) string {
 	t.Helper()
 	var declarations []ast.Decl
-	for _, name := range []string{"document.go", "job.go", "load.go", "disk_moves.go", "recovery.go"} {
+	for _, name := range []string{"document.go", "job.go", "load.go", "disk_moves.go", "recovery.go", "../partition/gaps.go"} {
 		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("..", "snapshot", name), nil, parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
@@ -249,8 +249,10 @@ func jsonType(t *testing.T, e ast.Expr) string {
 	switch name := types.ExprString(e); name {
 	case "bool":
 		return "boolean"
-	case "int", "int32", "int64":
+	case "int", "int32", "int64", "epoch.Broker":
 		return "integer"
+	case "partition.Gap":
+		return "[Gap](#gap)"
 	case "float64":
 		return "number"
 	case "job.Progress":

@@ -12,6 +12,7 @@
 //	liveness    which brokers and Batons are alive, and how well this one is connected
 //	history     the journals of all Batons
 //	comparison  Kafka's decisions beside Baton's
+//	logstart    replicas that lack their oldest records
 //	term        one claim of the controller role
 //	role        the campaign, which alone changes the role
 //	load        sizes and traffic of the brokers' logs

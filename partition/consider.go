@@ -44,6 +44,8 @@ const (
 	IsSuspect
 	// IsDrained: it could lead, but its broker is drained.
 	IsDrained
+	// HasGap: it could lead, but lacks its oldest records.
+	HasGap
 )
 
 var standingNames = [...]string{"alive", "leaving", "restarted", "offline", "unreadable"}
@@ -53,7 +55,8 @@ func (s Standing) String() string { return standingNames[s] }
 
 var verdictNames = [...]string{"leads", "is not in the assignment", "is offline", "has an unreadable registration", "is not in the ISR", "is shutting down",
 	"has restarted since the ISR was written", "could lead, but the leader stays", "could lead, but comes later",
-	"could lead, but another one was chosen", "accepts no connections", "could lead, but is drained"}
+	"could lead, but another one was chosen", "accepts no connections", "could lead, but is drained",
+	"could lead, but lacks its oldest records"}
 
 // String returns the text that follows the replica's id in reports.
 func (v Verdict) String() string { return verdictNames[v] }
@@ -94,6 +97,8 @@ func consider(in Input, out isr.LeaderAndISR, id int32, replica bool) Considered
 		c.Verdict = IsShuttingDown
 	case c.Standing == Restarted && out.Leader != isr.NoLeader && c.InISR:
 		c.Verdict = HasRestarted
+	case in.Gaps.Has(id):
+		c.Verdict = HasGap
 	case in.isDrained(id):
 		c.Verdict = IsDrained
 	case out.Leader == in.Current.Leader:

@@ -10,12 +10,12 @@ const Drained Strategy = "drained"
 
 func (in *Input) isDrained(id int32) bool { return in.Drained != nil && in.Drained(id) }
 
-// inElectionOrder returns replicas in the order in which they are elected: those on drained brokers come last.
+// inElectionOrder returns replicas in the order in which they are elected: those on drained brokers come late, and those with a gap last.
 func (in *Input) inElectionOrder(replicas []int32) []int32 {
-	if in.Drained == nil {
-		return replicas
+	if in.Drained != nil {
+		replicas = DrainedLast(replicas, in.Drained)
 	}
-	return DrainedLast(replicas, in.Drained)
+	return in.Gaps.CompleteFirst(replicas)
 }
 
 // DrainedLast returns the replicas in the same order, but those on drained brokers last.

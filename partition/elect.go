@@ -72,6 +72,8 @@ type Input struct {
 	Suspect func(id int32) bool
 	// Drained reports whether a broker is drained; see Drain. nil: none is.
 	Drained func(id int32) bool
+	// Gaps are those of the replicas that lack their oldest records.
+	Gaps Gaps
 	// MinISR is the topic's min.insync.replicas. An ISR does not become smaller than that because of a suspect.
 	MinISR int
 	// AllowUnclean allows a leader from outside the ISR if no in-sync replica is available.
@@ -155,11 +157,11 @@ func ElectPreferred(in Input) (out isr.LeaderAndISR, ok bool) {
 	return TransferLeadership(in, in.Replicas[0])
 }
 
-// TransferLeadership does the same for any replica. A drained broker gets no leadership from it.
+// TransferLeadership does the same for any replica. A drained broker and a replica with a gap get no leadership from it.
 func TransferLeadership(in Input, id int32) (out isr.LeaderAndISR, ok bool) {
 	in, _ = in.resolveSuspects()
 	cur := in.Current
-	if cur.Leader == id || in.isDrained(id) || !slices.Contains(in.Replicas, id) {
+	if cur.Leader == id || in.isDrained(id) || in.Gaps.Has(id) || !slices.Contains(in.Replicas, id) {
 		return cur, false
 	}
 	if !cur.ISR.Has(id) || in.Standing(id) != Alive || cur.Leader != isr.NoLeader && in.Standing(cur.Leader) == Unreadable {

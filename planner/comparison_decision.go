@@ -24,7 +24,7 @@ func (lc *logComparisons) decideByLogs(id partition.ID, p *cluster.Partition, in
 		r.Committed = nil // the last election was unclean: the loss of records committed before it was accepted
 	}
 	r.Holders = make([]recovery.Replica, 0, len(in.Replicas))
-	for _, b := range in.Replicas {
+	for _, b := range in.Gaps.CompleteFirst(in.Replicas) {
 		if lc.m.image.Broker(b) != nil || !lc.m.brokerHistory.neverHosted(p, b) {
 			r.Holders = append(r.Holders, lc.replica(id, p, c, b))
 		}
@@ -156,7 +156,7 @@ func (lc *logComparisons) stillInSync(p *cluster.Partition, c *comparison) int32
 	if p.State.LostRecords {
 		return best
 	}
-	for _, b := range p.State.ISR {
+	for _, b := range p.Gaps().CompleteFirst(p.State.ISR) {
 		found := lc.lastAnswer(p, c, b)
 		if found == nil || !found.runs || found.Log == nil && found.grownTo == 0 {
 			return isr.NoLeader

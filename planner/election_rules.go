@@ -65,6 +65,9 @@ func (le *leaderElections) notElectable(e *election, id partition.ID) *refusal {
 			}
 			return refuse(kerr.PreferredLeaderNotAvailable, "No leader is elected for %v: broker %d %s.", id, target, why)
 		}
+		if p.Gaps().Has(target) && p.State.Leader != target {
+			return refuse(kerr.PreferredLeaderNotAvailable, "No leader is elected for %v: replica %d lacks its oldest records.", id, target)
+		}
 	}
 	return nil
 }

@@ -58,6 +58,8 @@ func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) str
 		return "the controller role is handed back"
 	case obstacle == job.BelowMinISR:
 		return fmt.Sprintf("min.insync.replicas is %d now", c.MinISR)
+	case obstacle == job.LastComplete:
+		return "the replicas that stay lack the oldest records"
 	case a.Copied(c.InSync) && !a.Arrived(c.InSync):
 		return "a replica that stays is not in sync"
 	}
@@ -78,6 +80,15 @@ func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) str
 		}
 	}
 	return ""
+}
+
+// removesLastComplete reports whether the reassignment of a running step must not reach its target.
+func (js *jobs) removesLastComplete(id partition.ID, p *cluster.Partition) bool {
+	if len(p.Gaps()) == 0 || js.run == nil || !p.Assignment.Reassigning() {
+		return false
+	}
+	a := js.run.byID[id]
+	return a != nil && a.RemovesLastComplete(p.Gaps())
 }
 
 func (js *jobs) neverReturns(broker int32) bool {

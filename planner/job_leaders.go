@@ -79,5 +79,8 @@ func (js *jobs) whyNotElected(s *job.Step, p *cluster.Partition) string {
 	if !p.State.ISR.Has(b) {
 		return fmt.Sprintf("broker %d is not in sync", b)
 	}
+	if p.Gaps().Has(b) {
+		return fmt.Sprintf("broker %d lacks the oldest records", b)
+	}
 	return ""
 }

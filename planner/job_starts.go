@@ -261,6 +261,9 @@ func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hi
 	case obstacle == job.BelowMinISR:
 		return c, hindrance{job.WaitPartition, -1, "would be left with fewer replicas than min.insync.replicas", true,
 			advise("lower that setting, or run `controller job cancel`")}
+	case obstacle == job.LastComplete:
+		return c, hindrance{job.WaitPartition, b, "keeps its replica, which lacks the oldest records", true,
+			advise("refill it as `controller status` says, or run `controller job cancel`")}
 	case !known:
 		return c, hinderedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):

@@ -274,7 +274,7 @@ func (w *jobWorld) take(p planner.Plan) {
 	}
 	w.decisions = append(w.decisions, p.Decisions...)
 	for _, n := range p.Notes {
-		if n.Kind == planner.NoteJob {
+		if n.Kind == planner.NoteJob || n.Kind == planner.NoteGapLost {
 			w.notes = append(w.notes, n.Text)
 		}
 	}

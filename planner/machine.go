@@ -202,6 +202,8 @@ func (m *Machine) handle(ev Event) {
 		}
 	case LeadersFenced:
 		m.newerEpochs.leadersFenced(e)
+	case GapsRead:
+		m.gapsRead(e)
 	case Measured:
 		m.measurements.measured(e)
 	case JobChanged:

@@ -43,6 +43,7 @@ type Note struct {
 	Refused   map[string]int  // number of items, by the error's name
 	Decision  *Decision       // NoteElection: what was decided, and why
 	Returned  *Returned       // NoteReturned: the replica that returned, and what was lost
+	Gap       *partition.Gap  // NoteGapLost: the records that are lost
 	Offline   bool            // NoteAlarm: the alarm ends when the partition has a leader
 	Stuck     bool            // NoteAlarm: the alarm lasts as long as Stats.Stuck lists the replica
 	Deleted   bool            // NoteTopic: the topic no longer exists

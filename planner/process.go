@@ -36,7 +36,7 @@ const (
 // runningReplica returns an in-sync replica whose broker has not stopped since it was in sync, the leader first, or -1 if there is none. known is
 // false while a broker has not answered.
 func (lc *logComparisons) runningReplica(p *cluster.Partition, in partition.Input) (broker int32, known bool) {
-	known = true
+	known, in.Replicas = true, in.Gaps.CompleteFirst(in.Replicas)
 	for i := -1; i < len(in.Replicas); i++ {
 		b := p.State.Leader // the leader first
 		if i >= 0 {

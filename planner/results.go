@@ -121,6 +121,7 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 		reason += fmt.Sprintf(" (%s: %s)", c.strategySource, recovery.DescribeLogs(c.Measured))
 	}
 	m.note(Note{Kind: kind, Partition: c.ID, Broker: p.State.Leader, Strategy: c.Strategy, From: c.From, To: p.State, Reason: reason, Decision: &c.Decision})
+	m.reportLeadersGap(c.ID, p)
 	if c.alter != nil {
 		m.isrChanges.alterApplied(c.alter, p.State.LeaderAndISR)
 	}

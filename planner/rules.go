@@ -167,11 +167,15 @@ func (r *rules) awaitMinISR(q *question) bool {
 	q.in = partition.Input{
 		Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR, Standing: r.standing, MarkRecovering: m.settings.LeaderRecovery,
 		AllowUnclean: m.leaderElections.wantsUnclean(q.id), Chosen: m.leaderElections.chosen(q.id), Drained: m.image.ElectedLast(),
+		Gaps: p.Gaps(),
 	}
 	if !m.suspicions.input(&q.in, q.id, p) {
 		return r.wait(q)
 	}
 	q.clean.next, q.clean.why = partition.AdvanceReassignment(p.Assignment, q.in)
+	if m.jobs.removesLastComplete(q.id, p) { // the job takes the step back
+		q.clean.why = partition.Keep
+	}
 	if q.clean.why == partition.Keep || p.State.Leader == isr.NoLeader { // an offline partition needs a leader before its reassignment continues
 		q.clean.next, q.clean.why = partition.Elect(q.in)
 	}

@@ -209,6 +209,8 @@ type Partition struct {
 	Offline []int32 `json:"offline,omitempty"`
 	// Replicas with a failed log directory.
 	FailedDirs []int32 `json:"failedLogDirs,omitempty"`
+	// Replicas that lack their oldest records. Only the active Baton knows them.
+	Gaps []partition.Gap `json:"gaps,omitempty"`
 	// Members of the ISR whose brokers have restarted since it was written.
 	Lapsed []int32 `json:"restarted,omitempty"`
 	// The leader before the partition went offline, if that happened since this Baton became active.

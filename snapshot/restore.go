@@ -61,6 +61,7 @@ func (t *Topic) memory(registrationCount int64) planner.TopicMemory {
 			Assignment: p.assignment()}
 		one.SetRestartedMembers(p.Lapsed)
 		one.SetStateError(p.Unreadable)
+		one.SetGaps(p.Gaps)
 		one.SetFailedDirBrokers(p.FailedDirs)
 		out.Partitions = append(out.Partitions, one)
 	}

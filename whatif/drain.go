@@ -48,7 +48,7 @@ func Drain(doc *snapshot.Document, ids []int32) (*DrainPlan, error) {
 			}
 			out.Leads++
 			next, ok := partition.Drain(partition.Input{Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR,
-				Drained: mem.Image.ElectedLast(),
+				Drained: mem.Image.ElectedLast(), Gaps: p.Gaps(),
 				Standing: func(id int32) partition.Standing {
 					if mem.Image.BrokerState(id).Is(brokerstate.Suspected) {
 						return partition.Unreadable

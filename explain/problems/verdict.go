@@ -105,7 +105,7 @@ func Judge(f *Facts, limit int) Report {
 		causes = append(causes, s.causes()...)
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
-		f.risks(causes), f.jobCauses(), f.leftThrottles())
+		f.incompleteReplicas(), f.risks(causes), f.jobCauses(), f.leftThrottles())
 	r.Impact, r.Summary = NoImpact, r.wellSummary()
 	if len(causes) > 0 {
 		r.Impact = rankCauses(causes)

@@ -8,6 +8,7 @@ import (
 
 	"baton/internal/job"
 	"baton/internal/phrase"
+	"baton/partition"
 	"baton/snapshot"
 )
 
@@ -26,8 +27,9 @@ const (
 	remote
 	reassigning
 	changesDir
-	lagging // the replica on part.awaited is out of sync
-	silent  // part.awaited does not report its sizes
+	lagging    // the replica on part.awaited is out of sync
+	silent     // part.awaited does not report its sizes
+	incomplete // the replica on part.awaited lacks its oldest records, like all that would stay
 )
 
 func (m *model) whyTopicStays(t *topic) reason {
@@ -78,6 +80,9 @@ func (m *model) whyStepWaits(p *part, after []int32) reason {
 	obstacle, lagger := s.Obstacle(c)
 	lost, unmeasured := slices.IndexFunc(after, c.Offline.Has), slices.IndexFunc(s.Before, m.silent.Has)
 	switch {
+	case obstacle == job.LastComplete:
+		p.awaited = lagger
+		return incomplete
 	case obstacle == job.Lagging && lost >= 0:
 		p.awaited = after[lost]
 		return lagging
@@ -112,12 +117,15 @@ func (m *model) outline(p *part) []int32 {
 	return after
 }
 
-// harm is 0 for a replica that is in sync, 1 for one that lags, and 2 for an offline one.
+// harm is 0 for a replica that is in sync, 1 if it lacks its oldest records, 2 for one that lags, and 3 for an offline one.
 func (p *part) harm(id int32) int64 {
 	if slices.Contains(p.info.Offline, id) {
+		return 3
+	}
+	if !slices.Contains(p.info.ISR, id) {
 		return 2
 	}
-	return oneIf(!slices.Contains(p.info.ISR, id))
+	return oneIf(partition.Gaps(p.info.Gaps).Has(id))
 }
 
 // skipped describes a partition that stays.
@@ -144,6 +152,9 @@ func (m *model) skipped(p *part) Skipped {
 		s.Why, s.Remedy = "a reassignment waits for an offline replica", "End it with `kafka-reassign-partitions --cancel`."+again
 	case changesDir:
 		s.Why, s.Remedy = "a move to another log directory has stopped", "Restart the broker that `controller load` names."+again
+	case incomplete:
+		s.Why = fmt.Sprintf("the replica on broker %d lacks the oldest records", p.awaited)
+		s.Remedy = "Refill it as `controller status` says." + again
 	case lagging:
 		s.Why = fmt.Sprintf("the replica on broker %d is not in sync", p.awaited)
 		s.Remedy = "Run this command again when it has caught up."

@@ -50,6 +50,7 @@ var All = []Row{
 	{"no-leader", Brokers, "Partitions have no leader, and no offline broker explains that."},
 	{"few-replicas", Brokers, "Partitions have fewer replicas than `min.insync.replicas`."},
 	{"replica-stuck", Brokers, "A replica is online, and does not return to the ISR."},
+	{"replica-incomplete", Brokers, "An in-sync replica lacks its oldest records, and retention does not explain that."},
 	{"catching-up", Brokers, "Replicas are online, and not in sync yet."},
 	{"disk-fills", Brokers, "A disk is full within 48 hours."},
 	{"disk-full", Brokers, "A disk is at least 90 % full."},

@@ -40,7 +40,7 @@ func (f *healthFilter) trim(im *cluster.Image, t *planner.TopicMemory) {
 		p := &t.Partitions[i]
 		r := p.Assignment.Replicas
 		if t.Marked || t.Deleting || !p.Known || len(r) < f.replicas || p.State.Leader != r[0] || len(p.State.ISR) < len(r) ||
-			len(p.FailedDirBrokers()) > 0 || p.Assignment.Reassigning() ||
+			len(p.FailedDirBrokers()) > 0 || len(p.Gaps()) > 0 || p.Assignment.Reassigning() ||
 			slices.ContainsFunc(r, func(id int32) bool { return im.Broker(id) == nil || im.Suspected(id) }) {
 			kept = append(kept, *p)
 			continue

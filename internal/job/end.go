@@ -37,7 +37,11 @@ func (s *Step) End(c Condition) []int32 {
 	if i := slices.Index(spare, c.Leader); i > 0 {
 		spare[0], spare[i] = spare[i], spare[0]
 	}
-	spare = spare[:min(len(spare), max(len(base), len(s.After))-c.countInSync(base))]
+	needed := max(len(base), len(s.After)) - c.countInSync(base)
+	if !slices.ContainsFunc(base, func(b int32) bool { return c.InSync.Has(b) && !c.Gaps.Has(b) }) {
+		needed = max(needed, 1) // the leader has the oldest records
+	}
+	spare = spare[:min(len(spare), needed)]
 	if len(spare) == 0 {
 		return base
 	}

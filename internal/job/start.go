@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/isr"
+	"baton/partition"
 )
 
 // This file says whether a step can start, and how urgent it is. Proposals and the planner ask the same functions.
@@ -14,6 +15,7 @@ type Condition struct {
 	InSync  isr.Set // the ISR without the members of Offline
 	Offline isr.Set // the replicas whose broker is offline, or whose log directory has failed
 	MinISR  int     // min.insync.replicas; 0 if it is unknown
+	Gaps    partition.Gaps
 }
 
 func (c Condition) countInSync(replicas []int32) (n int) {
@@ -30,19 +32,22 @@ type Obstacle int
 
 // The obstacles of a step.
 const (
-	NoObstacle  Obstacle = iota
-	NoLeader             // there is no log to copy
-	BelowMinISR          // the step lowers the replication factor below min.insync.replicas
-	Lagging              // a replica that stays is not in sync, so the partition needs the one that the step removes
+	NoObstacle   Obstacle = iota
+	NoLeader              // there is no log to copy
+	BelowMinISR           // the step lowers the replication factor below min.insync.replicas
+	Lagging               // a replica that stays is not in sync, so the partition needs the one that the step removes
+	LastComplete          // all replicas that stay lack their oldest records
 )
 
-// Obstacle returns why the step cannot start. For Lagging it also returns the broker of that replica, and otherwise -1.
+// Obstacle returns why the step cannot start. For Lagging and LastComplete it also returns such a replica, and otherwise -1.
 func (s *Step) Obstacle(c Condition) (_ Obstacle, broker int32) {
 	switch {
 	case c.Leader == isr.NoLeader:
 		return NoLeader, -1
 	case len(s.After) < min(len(s.Before), c.MinISR):
 		return BelowMinISR, -1
+	case s.RemovesLastComplete(c.Gaps):
+		return LastComplete, s.After[0]
 	}
 	for _, b := range s.After {
 		if !c.InSync.Has(b) && slices.Contains(s.Before, b) && !isr.Set(s.Removed()).SubsetOf(c.Offline) && !s.gains(c) && !s.Repairs(c) {
@@ -50,6 +55,12 @@ func (s *Step) Obstacle(c Condition) (_ Obstacle, broker int32) {
 		}
 	}
 	return NoObstacle, -1
+}
+
+// RemovesLastComplete reports whether the step leaves only replicas with a gap. A new replica copies the leader, which has none.
+func (s *Step) RemovesLastComplete(gaps partition.Gaps) bool {
+	complete := func(b int32) bool { return !gaps.Has(b) }
+	return len(s.After) > 0 && !slices.ContainsFunc(s.After, complete) && slices.ContainsFunc(s.Before, complete)
 }
 
 // gains reports whether the step adds more in-sync replicas than it removes.

@@ -123,6 +123,8 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 		o.term.logNote(n.Partition, logNoteNow(n.Returned.Text))
 	case planner.NoteSuspected, planner.NoteSuspicionWithdrawn, planner.NoteSuspicionPrevented, planner.NoteSuspectReplaced:
 		o.suspicion(n)
+	case planner.NoteGapLost:
+		o.term.lostOldest(&n)
 	case planner.NoteJob:
 		log.Info("job", zap.String("text", n.Text))
 		if n.Partition.Topic == "" {

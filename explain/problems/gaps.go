@@ -1,0 +1,45 @@
+package problems
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"baton/internal/phrase"
+	"baton/partition"
+)
+
+// incompleteReplicas returns a cause for each broker with in-sync replicas that lack their oldest records.
+func (f *Facts) incompleteReplicas() (out []Cause) {
+	if f.Cluster == nil {
+		return nil
+	}
+	names, details := map[int32][]string{}, map[int32][]string{}
+	for t, p := range f.Cluster.AllPartitions() {
+		for _, g := range p.Gaps {
+			// Without another leader there is nothing to copy, and this log must not be removed.
+			if t.Deleting || !slices.Contains(p.ISR, g.Broker) || p.Leader == g.Broker || !f.Cluster.LeaderOnline(p) {
+				continue
+			}
+			id := partition.ID{Topic: t.Name, Number: p.Number}
+			names[g.Broker] = append(names[g.Broker], id.String())
+			details[g.Broker] = append(details[g.Broker],
+				fmt.Sprintf("%v begins at offset %d on broker %d. Leader %d has records from offset %d on, which retention keeps.",
+					id, g.To, g.Broker, p.Leader, g.From))
+		}
+	}
+	for _, b := range slices.Sorted(maps.Keys(names)) {
+		n := len(names[b])
+		c := Cause{Kind: "replica-incomplete", Impact: Unnoticed, Examples: phrase.Few(names[b], maxExamples), restarts: true,
+			Title:   fmt.Sprintf("Broker %d lacks the oldest records of %s", b, subject(n, names[b])),
+			Details: append(some(details[b]), "Such a replica is elected last. If it has to lead, the other replicas delete these records, too.")}
+		if n > maxDetails {
+			c.Details = append(c.Details, "`controller snapshot` lists all of them under \"gaps\".")
+		}
+		c.Steps = step(fmt.Sprintf("Stop broker %d, move the %s of %s out of its log.dirs, and start it", b,
+			verb(n, "directory", "directories"), subject(n, names[b])), "it copies all records from the leader",
+			fmt.Sprint("controller can-stop ", b))
+		out = append(out, c)
+	}
+	return out
+}

@@ -1,0 +1,151 @@
+package logstart
+
+import (
+	"context"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/epoch"
+	"baton/partition"
+	"baton/wire"
+)
+
+const (
+	earliest   int64 = -2 // the timestamp for the start of a log
+	debugging  int32 = -2 // the replica id that followers also answer
+	askTimeout       = 5 * time.Second
+	// perRequest limits the partitions in a request, and perSearch those for which the broker reads its disk.
+	perRequest, perSearch = 2000, 100
+)
+
+// peer is a broker during one round. After a failure it is asked nothing more. All versions are those of Kafka 2.4.
+type peer struct {
+	dial   func(context.Context) (net.Conn, error)
+	epoch  epoch.Broker
+	conn   *wire.Conn
+	failed bool
+}
+
+func (p *peer) close() {
+	if p.conn != nil {
+		p.conn.Close()
+	}
+}
+
+// ask returns nil if the request fails.
+func (p *peer) ask(ctx context.Context, req kmsg.Request) kmsg.Response {
+	if p.failed {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	if p.conn == nil {
+		nc, err := p.dial(ctx)
+		if p.failed = err != nil; p.failed {
+			return nil
+		}
+		p.conn = wire.NewConn(nc)
+	}
+	resp, err := p.conn.Ask(ctx, req)
+	if p.failed = err != nil; p.failed {
+		return nil
+	}
+	return resp
+}
+
+// offsets returns the first offset at or after a timestamp for each partition that the broker answers for, -1 if there is none. The
+// replicas of a partition and the partitions of a topic are adjacent.
+func (p *peer) offsets(ctx context.Context, all []*replica, limit int, timestamp func(*replica) int64) map[partition.ID]int64 {
+	out := make(map[partition.ID]int64, len(all))
+	for some := range slices.Chunk(all, limit) {
+		req := &kmsg.ListOffsetsRequest{Version: 5, ReplicaID: debugging}
+		for i, r := range some {
+			if i == 0 || r.ID.Topic != some[i-1].ID.Topic {
+				req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: r.ID.Topic})
+			}
+			t := &req.Topics[len(req.Topics)-1]
+			if i > 0 && r.ID == some[i-1].ID { // brokers reject a partition that is named twice
+				last := &t.Partitions[len(t.Partitions)-1]
+				last.Timestamp = max(last.Timestamp, timestamp(r))
+				continue
+			}
+			t.Partitions = append(t.Partitions,
+				kmsg.ListOffsetsRequestTopicPartition{Partition: r.ID.Number, CurrentLeaderEpoch: -1, Timestamp: timestamp(r)})
+		}
+		resp, ok := p.ask(ctx, req).(*kmsg.ListOffsetsResponse)
+		if !ok {
+			break
+		}
+		for _, t := range resp.Topics {
+			for i := range t.Partitions {
+				if x := &t.Partitions[i]; x.ErrorCode == 0 {
+					out[partition.ID{Topic: t.Topic, Number: x.Partition}] = x.Offset
+				}
+			}
+		}
+	}
+	return out
+}
+
+func (p *peer) starts(ctx context.Context, all []*replica) map[partition.ID]int64 {
+	return p.offsets(ctx, all, perRequest, func(*replica) int64 { return earliest })
+}
+
+// retentions asks the broker, because ZooKeeper does not have the defaults in its file.
+func (p *peer) retentions(ctx context.Context, all []*replica) map[string]retention {
+	var topics []kmsg.DescribeConfigsRequestResource
+	for i, r := range all {
+		if i == 0 || r.ID.Topic != all[i-1].ID.Topic {
+			topics = append(topics, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic,
+				ResourceName: r.ID.Topic, ConfigNames: []string{policyKey, ageKey, bytesKey, tieredKey}})
+		}
+	}
+	out := map[string]retention{}
+	for some := range slices.Chunk(topics, perSearch) { // the broker reads a znode for each topic
+		resp, ok := p.ask(ctx, &kmsg.DescribeConfigsRequest{Version: 2, Resources: some}).(*kmsg.DescribeConfigsResponse)
+		if !ok {
+			break
+		}
+		for _, t := range resp.Resources {
+			settings := map[string]string{}
+			for _, c := range t.Configs {
+				if c.Value != nil {
+					settings[c.Name] = *c.Value
+				}
+			}
+			if t.ErrorCode == 0 {
+				out[t.ResourceName] = retentionOf(settings)
+			}
+		}
+	}
+	return out
+}
+
+func (p *peer) sizes(ctx context.Context, all []*replica) map[partition.ID]int64 {
+	req := &kmsg.DescribeLogDirsRequest{Version: 1}
+	for i, r := range all {
+		if i == 0 || r.ID.Topic != all[i-1].ID.Topic {
+			req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: r.ID.Topic})
+		}
+		t := &req.Topics[len(req.Topics)-1]
+		t.Partitions = append(t.Partitions, r.ID.Number)
+	}
+	resp, ok := p.ask(ctx, req).(*kmsg.DescribeLogDirsResponse)
+	if !ok {
+		return nil
+	}
+	out := map[partition.ID]int64{}
+	for _, d := range resp.Dirs {
+		for _, t := range d.Topics {
+			for _, x := range t.Partitions {
+				if !x.IsFuture {
+					out[partition.ID{Topic: t.Topic, Number: x.Partition}] = x.Size
+				}
+			}
+		}
+	}
+	return out
+}

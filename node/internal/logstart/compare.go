@@ -1,0 +1,123 @@
+package logstart
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"baton/epoch"
+	"baton/internal/parallel"
+	"baton/partition"
+	"baton/planner"
+)
+
+const (
+	// atOnce limits the brokers that are asked concurrently.
+	atOnce = 16
+	// searchPause follows a search that a leader has not answered. On a stalled disk, each one would block another request handler.
+	searchPause = 30 * time.Minute
+)
+
+// replica is one comparison with a leader. Is stays equal to Was unless the answers prove something else.
+type replica struct {
+	planner.GapRead
+	epoch     epoch.Broker
+	leader    int32
+	start     int64
+	explained int64 // a start that retention has explained, which needs no second search
+	retention retention
+	done      bool
+}
+
+// narrow ends the comparison if an answer is missing, or shows that the log is complete.
+func (r *replica) narrow(answered, complete bool) {
+	if r.done = !answered || complete; answered && complete {
+		r.Is = partition.Gap{}
+	}
+}
+
+// explain is narrow for an answer about retention.
+func (r *replica) explain(answered, explained bool) {
+	if r.narrow(answered, explained); answered && explained {
+		r.explained = r.start
+	}
+}
+
+// compare asks one question after the other, each about the replicas that are left. Nearly all end with the first two.
+func (w *watch) compare(ctx context.Context, all []*replica) {
+	own := func(r *replica) (int32, bool) { return r.Broker, true }
+	// Followers come first. DeleteRecords and a new copy take their start from the leader, so its later answer is never below theirs.
+	w.each(all, own, func(p *peer, some []*replica) {
+		starts := p.starts(ctx, some)
+		for _, r := range some {
+			start, ok := starts[r.ID]
+			r.start = start
+			if r.narrow(ok && start >= 0, start <= r.Was.From || start == r.explained); !r.done && r.Broker == r.leader {
+				r.Is.Epoch, r.Is.To, r.done = r.epoch, min(start, r.Was.To), true // it was elected after a restart, and was not refilled
+			}
+		}
+	})
+	w.each(all, func(r *replica) (int32, bool) { return r.leader, true }, func(p *peer, some []*replica) {
+		starts := p.starts(ctx, some)
+		for _, r := range some {
+			start, ok := starts[r.ID]
+			r.narrow(ok && start >= 0, start >= r.start)
+		}
+	})
+	w.each(all, own, func(p *peer, some []*replica) {
+		topics := p.retentions(ctx, some)
+		for _, r := range some {
+			found, ok := topics[r.ID.Topic]
+			r.retention = found
+			r.explain(ok, found.explainsAnyStart())
+		}
+	})
+	w.each(all, func(r *replica) (int32, bool) { return r.Broker, r.retention.bytes >= 0 }, func(p *peer, some []*replica) {
+		sizes := p.sizes(ctx, some)
+		for _, r := range some {
+			size, ok := sizes[r.ID]
+			r.explain(ok, r.retention.explainsSize(size))
+		}
+	})
+	w.search(ctx, all)
+}
+
+// search asks the leaders for the first record that retention by time keeps. A log that begins after it has a gap.
+func (w *watch) search(ctx context.Context, all []*replica) {
+	now := time.Now()
+	maps.DeleteFunc(w.noSearch, func(_ epoch.Broker, until time.Time) bool { return now.After(until) })
+	leader := func(r *replica) (int32, bool) {
+		p := w.peers[r.leader]
+		return r.leader, !p.failed && w.noSearch[p.epoch].IsZero()
+	}
+	for _, id := range w.each(all, leader, func(p *peer, some []*replica) {
+		kept := p.offsets(ctx, some, perSearch, func(r *replica) int64 { return r.retention.keepsSince(now) })
+		for _, r := range some {
+			first, ok := kept[r.ID]
+			if r.explain(ok, first < 0 || first >= r.start); !r.done {
+				r.Is = partition.Gap{Broker: r.Broker, Epoch: r.epoch, From: first, To: r.start, Compacted: r.retention.compacted}
+			}
+		}
+	}) {
+		if p := w.peers[id]; p.failed {
+			w.noSearch[p.epoch] = now.Add(searchPause)
+		}
+	}
+}
+
+// each groups the open comparisons by the broker to ask, calls ask concurrently for these brokers, and returns them.
+func (w *watch) each(all []*replica, whom func(*replica) (broker int32, asks bool), ask func(*peer, []*replica)) []int32 {
+	groups := map[int32][]*replica{}
+	for _, r := range all {
+		if r.done {
+			continue
+		}
+		if b, asks := whom(r); asks {
+			groups[b] = append(groups[b], r)
+		}
+	}
+	ids := slices.Sorted(maps.Keys(groups))
+	parallel.For(len(ids), atOnce, func(i int) { ask(w.peers[ids[i]], groups[ids[i]]) })
+	return ids
+}

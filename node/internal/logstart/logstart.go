@@ -1,0 +1,203 @@
+// Package logstart finds followers whose logs begin later than their leaders', although the topic's settings keep those records. It runs
+// beside the term loop, so no election waits for it.
+//
+// A broker notices missing segments when it starts, and first applies retention half a minute later. So brokers that have just registered
+// are asked often, like replicas with a known gap, and all others rarely.
+package logstart
+
+import (
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"time"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/internal/sleep"
+	"baton/node/internal/brokers"
+	"baton/partition"
+	"baton/planner"
+	"baton/sample"
+)
+
+const (
+	// newFor is how long a registration counts as new.
+	newFor = 2 * time.Minute
+	// fullEvery is the least number of sample intervals between two rounds over all replicas.
+	fullEvery = 12
+	// fullShare and watchedShare divide the sampler's partitions per second, for the rounds over all replicas and for the others.
+	fullShare, watchedShare = 16, 4
+	// slice is how many partitions are selected in one view, which blocks the term loop.
+	slice = 5000
+	// shortestPause is also how often the settings are read while sampling is disabled.
+	shortestPause = time.Second
+)
+
+// Options are what Run needs of a term.
+type Options struct {
+	View     func(context.Context, func(planner.View)) error
+	Settings func() sample.Settings
+	Dial     func(ctx context.Context, addr string) (net.Conn, error)
+	Found    func(planner.GapsRead)
+}
+
+type watch struct {
+	Options
+	newUntil  map[epoch.Broker]time.Time // by current registration; nil before the first view
+	noSearch  map[epoch.Broker]time.Time // see searchPause
+	explained map[logID]int64            // see replica.explained; a full round keeps only those that still apply
+	anyGap    bool                       // the last round has seen a gap
+	peers     map[int32]*peer            // of this round
+}
+
+type logID struct {
+	created int64
+	id      partition.ID
+	broker  int32
+}
+
+// Run compares logs until ctx or the term ends.
+func Run(ctx context.Context, o Options) {
+	w := &watch{Options: o, noSearch: map[epoch.Broker]time.Time{}}
+	var nextFull, nextWatched time.Time
+	for w.seeBrokers(ctx); sleep.For(ctx, max(o.Settings().Interval, shortestPause)); {
+		set := o.Settings()
+		if set.Interval <= 0 {
+			continue
+		}
+		cost := func(replicas int) time.Duration {
+			return time.Duration(replicas) * time.Second / time.Duration(set.PerSecond)
+		}
+		switch anyNew, now := w.seeBrokers(ctx), time.Now(); {
+		case !now.Before(nextFull):
+			nextFull = now.Add(max(fullEvery*set.Interval, fullShare*cost(w.round(ctx, true))))
+		case (anyNew || w.anyGap) && !now.Before(nextWatched):
+			nextWatched = now.Add(watchedShare * cost(w.round(ctx, false)))
+		}
+	}
+}
+
+// seeBrokers reports whether a registration is new. Those from before the term are not.
+func (w *watch) seeBrokers(ctx context.Context) (anyNew bool) {
+	var epochs []epoch.Broker
+	if w.View(ctx, func(v planner.View) {
+		for _, b := range v.Image.Brokers() {
+			epochs = append(epochs, b.Epoch)
+		}
+	}) != nil {
+		return false
+	}
+	now, next := time.Now(), map[epoch.Broker]time.Time{}
+	for _, e := range epochs {
+		until, known := w.newUntil[e]
+		if !known && w.newUntil != nil {
+			until = now.Add(newFor)
+		}
+		next[e], anyNew = until, anyNew || now.Before(until)
+	}
+	w.newUntil = next
+	return anyNew
+}
+
+// cursor is the progress of a round.
+type cursor struct {
+	full     bool
+	newUntil map[epoch.Broker]time.Time
+	topics   []string
+	next     int // the index of the next partition in the first topic
+	replicas []*replica
+	brokers  []cluster.Broker
+	anyGap   bool
+}
+
+// round compares all followers, or only the watched ones, and returns their number.
+func (w *watch) round(ctx context.Context, full bool) (compared int) {
+	c := &cursor{full: full, newUntil: w.newUntil}
+	if w.View(ctx, func(v planner.View) { c.topics = v.Image.TopicNames() }) != nil {
+		return 0
+	}
+	slices.Sort(c.topics)
+	w.peers = map[int32]*peer{}
+	defer func() {
+		for _, p := range w.peers {
+			p.close()
+		}
+	}()
+	explained := map[logID]int64{}
+	if !full {
+		maps.Copy(explained, w.explained)
+	}
+	for len(c.topics) > 0 {
+		if w.View(ctx, func(v planner.View) { c.advance(v.Image) }) != nil {
+			return compared
+		}
+		w.addPeers(c.brokers)
+		for _, r := range c.replicas {
+			r.explained = w.explained[logID{r.Created, r.ID, r.Broker}]
+		}
+		w.compare(ctx, c.replicas)
+		var changed []planner.GapRead
+		for _, r := range c.replicas {
+			if r.explained > 0 && r.explained >= r.start {
+				explained[logID{r.Created, r.ID, r.Broker}] = r.explained
+			}
+			if r.Is != r.Was {
+				changed, c.anyGap = append(changed, r.GapRead), true
+			}
+		}
+		if compared += len(c.replicas); len(changed) > 0 {
+			w.Found(planner.GapsRead{Replicas: changed})
+		}
+	}
+	w.explained, w.anyGap = explained, c.anyGap
+	return compared
+}
+
+func (w *watch) addPeers(registered []cluster.Broker) {
+	for _, b := range registered {
+		if w.peers[b.ID] == nil {
+			addr := brokers.Address(b, w.Settings().Listener)
+			w.peers[b.ID] = &peer{epoch: b.Epoch, failed: addr == "", dial: func(ctx context.Context) (net.Conn, error) { return w.Dial(ctx, addr) }}
+		}
+	}
+}
+
+// advance selects the replicas of the next partitions.
+func (c *cursor) advance(im *cluster.Image) {
+	c.replicas, c.brokers = nil, nil
+	for _, b := range im.Brokers() {
+		c.brokers = append(c.brokers, *b)
+	}
+	now := time.Now()
+	for n := 0; n < slice && len(c.topics) > 0; n++ {
+		if t := im.Topic(c.topics[0]); t != nil && !t.Deleting && c.next < len(t.Partitions) {
+			c.choose(im, t, &t.Partitions[c.next], now)
+			c.next++
+		} else {
+			c.topics, c.next = c.topics[1:], 0
+		}
+	}
+}
+
+// choose also selects followers outside of the ISR, so that a gap is known before they can be elected.
+func (c *cursor) choose(im *cluster.Image, t *cluster.Topic, p *cluster.Partition, now time.Time) {
+	read := func(b int32) planner.GapRead {
+		return planner.GapRead{ID: partition.ID{Topic: t.Name, Number: p.Number}, Created: t.Created, Broker: b, Was: p.Gaps().Of(b)}
+	}
+	for _, g := range p.Gaps() {
+		if c.anyGap = true; !slices.Contains(p.Assignment.Replicas, g.Broker) {
+			c.replicas = append(c.replicas, &replica{GapRead: read(g.Broker), done: true})
+		}
+	}
+	leader := p.State.Leader
+	if !p.Known || im.Broker(leader) == nil {
+		return
+	}
+	for _, id := range p.Assignment.Replicas {
+		if b := im.Broker(id); b != nil && (p.Gaps().Has(id) || id != leader && (c.full || now.Before(c.newUntil[b.Epoch]))) {
+			r := &replica{GapRead: read(id), epoch: b.Epoch, leader: leader}
+			r.Is, c.replicas = r.Was, append(c.replicas, r)
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package planner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/news"
+	"baton/partition"
+)
+
+// The image has the replicas that lack their oldest records; see partition.Gap. They are not stored: each term reads the logs again.
+
+// GapsRead has the replicas whose gaps are new, have changed or have ended.
+type GapsRead struct{ Replicas []GapRead }
+
+// GapRead is what the start of one replica's log has shown.
+type GapRead struct {
+	ID      partition.ID
+	Created int64 // the czxid of the topic's znode
+	Broker  int32
+	// Was is the gap in the image before the logs were read, and Is replaces it. The zero value is a complete log.
+	Was, Is partition.Gap
+}
+
+func (GapsRead) event() {}
+
+// Kinds of notes about gaps.
+const (
+	NoteGap     NoteKind = "log-start"      // a replica lacks its oldest records, or no longer does
+	NoteGapLost NoteKind = "log-start-lost" // such a replica has become the leader
+)
+
+func (m *Machine) gapsRead(e GapsRead) {
+	for _, r := range e.Replicas {
+		t, p := m.image.Topic(r.ID.Topic), m.image.Partition(r.ID)
+		if p == nil || t.Created != r.Created || p.Gaps().Of(r.Broker) != r.Was {
+			continue // the topic was recreated, or an election has turned the gap into a loss
+		}
+		gaps := slices.DeleteFunc(slices.Clone(p.Gaps()), func(g partition.Gap) bool { return g.Broker == r.Broker })
+		text := "no longer lacks records that the leader keeps"
+		if r.Is.To > 0 {
+			gaps = append(gaps, r.Is)
+			slices.SortFunc(gaps, func(a, b partition.Gap) int { return cmp.Compare(a.Broker, b.Broker) })
+			text = fmt.Sprintf("lacks its oldest records, from offset %d to %d, and is elected last", r.Is.From, r.Is.To-1)
+		}
+		if gaps.Has(r.Broker) != p.Gaps().Has(r.Broker) {
+			m.note(Note{Kind: NoteGap, Partition: r.ID, Broker: r.Broker, Text: fmt.Sprintf("%v: replica %d %s", r.ID, r.Broker, text)})
+			m.scheduler.recheck(r.ID) // the end of a job's step depends on it
+		}
+		p.SetGaps(gaps)
+		m.reportLeadersGap(r.ID, p)
+	}
+}
+
+// reportLeadersGap turns the gap of a leader into a loss. A broker that has restarted may have been refilled, so its log is read first.
+func (m *Machine) reportLeadersGap(id partition.ID, p *cluster.Partition) {
+	g := p.Gaps().Of(p.State.Leader)
+	if g.To == 0 {
+		return
+	}
+	if b := m.image.Broker(g.Broker); b == nil || b.Epoch != g.Epoch {
+		return
+	}
+	p.SetGaps(p.Gaps().Above(g.To))
+	m.note(Note{Kind: NoteGapLost, Partition: id, Broker: g.Broker, Gap: new(g), About: &news.About{What: news.Loss},
+		Text: fmt.Sprintf("%v: records are lost: replica %d has become the leader without its oldest records, from offset %d to %d",
+			id, g.Broker, g.From, g.To-1)})
+}
