@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"baton/internal/jsontext"
 	"baton/internal/plaintext"
@@ -37,9 +36,9 @@ const (
 func newDecoder(data []byte) *decoder {
 	d := &decoder{}
 	if len(data) == 0 {
-		d.expected("a JSON object, found nothing")
+		d.mismatch("a JSON object", "nothing")
 	} else if err := jsontext.Unmarshal(plaintext.Bytes(data), &d.object); err != nil || d.object == nil {
-		d.expected("a JSON object, found %s%s", excerpt(data), syntaxMistake(data, err))
+		d.mismatch("a JSON object", excerpt(data)+syntaxMistake(data, err))
 	}
 	return d
 }
@@ -56,8 +55,13 @@ func syntaxMistake(data []byte, err error) string {
 func versioned(data []byte, lo, hi int32) *decoder {
 	d := newDecoder(data)
 	v := optional(d, "version", kindInt, lo)
-	d.expect(lo != hi || v == lo, "version %d, found %d", lo, v)
-	d.expect(v >= lo && v <= hi, "version %d to %d, found %d", lo, hi, v)
+	if v < lo || v > hi {
+		want := fmt.Sprint("version ", lo)
+		if lo != hi {
+			want += fmt.Sprint(" to ", hi)
+		}
+		d.fail(&mismatchError{want: want, found: fmt.Sprint(v), public: true})
+	}
 	return d
 }
 
@@ -70,6 +74,22 @@ func (d *decoder) fail(err error) {
 		d.err = err
 	}
 }
+
+// mismatchError keeps the content of a znode apart from what was expected, so that withoutContent can omit it.
+type mismatchError struct {
+	want, found string
+	public      bool // found cannot be a credential
+}
+
+func (e *mismatchError) Error() string {
+	if e.found == "" {
+		return "expected " + e.want
+	}
+	return "expected " + e.want + ", found " + e.found
+}
+
+// mismatch records an error. want must have nothing of the content.
+func (d *decoder) mismatch(want, found string) { d.fail(&mismatchError{want: want, found: found}) }
 
 // expected records an error that begins with this word.
 func (d *decoder) expected(format string, args ...any) {
@@ -99,7 +119,7 @@ func field[T any](d *decoder, key, kind string) (v T, ok bool) {
 		return v, false
 	}
 	if err := json.Unmarshal(raw, &v); err != nil {
-		d.expected("%q to be %s, found %s", key, kind, excerpt(raw))
+		d.mismatch(fmt.Sprintf("%q to be %s", key, kind), excerpt(raw))
 		return v, false
 	}
 	return v, true
@@ -115,7 +135,9 @@ func optional[T any](d *decoder, key, kind string, absent T) T {
 
 func required[T any](d *decoder, key, kind string) T {
 	v, ok := field[T](d, key, kind)
-	d.expect(ok, "a key %q with %s, found none", key, kind)
+	if !ok {
+		d.mismatch(fmt.Sprintf("a key %q with %s", key, kind), "none")
+	}
 	return v
 }
 
@@ -172,13 +194,19 @@ func excerpt(b []byte) string {
 	return strconv.Quote(string(b))
 }
 
-// withoutContent removes the content from an error about a znode that can have credentials.
+// withoutContent removes the content from an error about a znode that can have credentials. An error of an unknown type may have
+// content anywhere, so none of its text stays.
 func withoutContent(err error) error {
-	if err == nil {
+	switch e, ok := errors.AsType[*mismatchError](err); {
+	case err == nil:
 		return nil
+	case !ok:
+		return errors.New("invalid content")
+	case e.public:
+		return e
+	default:
+		return &mismatchError{want: e.want}
 	}
-	expected, _, _ := strings.Cut(err.Error(), ", found ")
-	return errors.New(expected)
 }
 
 // mustJSON encodes values whose encoding cannot fail: strings, integers and lists of them.

@@ -33,9 +33,6 @@ func decodeConfig(data []byte) (object, error) {
 		return nil, nil
 	}
 	d := versioned(data, 1, 1)
-	if d.object != nil && d.err != nil {
-		return nil, d.err // about the version
-	}
 	config, err := decoded(d, required[object](d, "config", kindObject))
 	return config, withoutContent(err)
 }
@@ -49,7 +46,9 @@ func decodeSetting[T any](data []byte, key, kind string, parse func(text string)
 		return nil, d.err
 	}
 	v, ok := parse(strings.TrimSpace(text))
-	d.expect(ok, "%s to be %s, found %s", key, kind, excerpt([]byte(text)))
+	if !ok {
+		d.mismatch(key+" to be "+kind, excerpt([]byte(text)))
+	}
 	return decoded(d, &v)
 }
 

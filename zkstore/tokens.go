@@ -54,8 +54,6 @@ func (s *Session) ExpireTokens(ctx context.Context, fence epoch.Fence, now time.
 // decodeToken returns when a token expires, in milliseconds since 1970.
 func decodeToken(data []byte) (until int64, err error) {
 	d := versioned(data, 1, 3)
-	if d.object == nil {
-		return 0, withoutContent(d.err)
-	}
-	return decoded(d, min(required[int64](d, "maxTimestamp", kindLong), required[int64](d, "expiryTimestamp", kindLong)))
+	until, err = decoded(d, min(required[int64](d, "maxTimestamp", kindLong), required[int64](d, "expiryTimestamp", kindLong)))
+	return until, withoutContent(err)
 }
