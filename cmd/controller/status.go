@@ -131,7 +131,7 @@ func statusTable(w io.Writer, st admin.Status) {
 			}
 			line("This instance:", fmt.Sprintf("%d (%s), %s, mode %s, version %s, %s", st.Instance.ID, st.Instance.Name, st.Instance.Role, st.Instance.Mode, st.Instance.Version, ready))
 		}
-		if why := st.Instance.Why; st.Instance.Ready && st.Instance.OnlyWatches && why != "" {
+		if why := st.Instance.Why; st.Instance.Ready && onlyWatches(st) && why != "" {
 			line("Observes only:", why)
 		}
 		if i := st.Image; i != nil && i.Warm {
@@ -359,4 +359,9 @@ func zooKeeperLine(z admin.ZooKeeper) string {
 		return "not connected"
 	}
 	return fmt.Sprintf("connected%s%s, timeout %v", prefixed(" to ", z.Server), prefixed(", session ", z.SessionID), time.Duration(z.TimeoutMS)*time.Millisecond)
+}
+
+// onlyWatches reports whether the instance waits for a takeover. Batons up to release 0.3.0 say that only in words.
+func onlyWatches(st admin.Status) bool {
+	return st.Instance.OnlyWatches || strings.HasPrefix(st.Instance.Why, "controller.mode=observe")
 }
