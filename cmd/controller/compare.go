@@ -226,7 +226,7 @@ func timeRange(shortest, longest *int64) string {
 	case *shortest == *longest:
 		return secondsText(*longest)
 	}
-	return strings.TrimSuffix(secondsText(*shortest), " s") + " to " + secondsText(*longest)
+	return fmt.Sprintf("%g to %s", float64(*shortest)/1000, secondsText(*longest))
 }
 
 func secondsText(ms int64) string { return fmt.Sprintf("%g s", float64(ms)/1000) }

@@ -60,14 +60,7 @@ func (a *app) remoteClient() (*admin.Client, error) {
 	if err != nil {
 		return nil, admin.Usage("%s", secure.Why(err))
 	}
-	connect := connectAdmin(l)
-	return admin.NewRemoteClient(a.flags.address, func(ctx context.Context, nc net.Conn, host string) (net.Conn, error) {
-		c, err := connect(ctx, nc, host)
-		if failed := (*secure.HandshakeError)(nil); errors.As(err, &failed) && a.flags.cert+a.flags.ca != "" {
-			failed.Text = strings.NewReplacer("ssl.truststore.location", "--ca", "ssl.keystore.location", "--cert").Replace(failed.Text)
-		}
-		return c, err
-	})
+	return admin.NewRemoteClient(a.flags.address, connectAdmin(l))
 }
 
 // connectAdmin returns how to connect to the admin.listener of a Baton.
@@ -89,10 +82,7 @@ func (a *app) clientTLS() (config.TLS, error) {
 	if f.config != "" && !a.variables["config"] {
 		return config.TLS{}, admin.Usage("set either --config or --cert, --key and --ca")
 	}
-	out := config.TLS{VerifyHost: true}
-	if f.ca != "" {
-		out.TrustStore = config.Store{Key: "--ca", Location: f.ca}
-	}
+	out := config.TLS{VerifyHost: true, TrustStore: config.Store{Key: "--ca", Location: f.ca}, KeyStore: config.Store{Key: "--cert"}}
 	if f.cert == "" {
 		if f.key != "" {
 			return out, admin.Usage("--key needs --cert")
@@ -100,7 +90,7 @@ func (a *app) clientTLS() (config.TLS, error) {
 		return out, nil
 	}
 	if f.key == "" || f.key == f.cert {
-		out.KeyStore = config.Store{Key: "--cert", Location: f.cert}
+		out.KeyStore.Location = f.cert
 		return out, nil
 	}
 	certificate, err1 := os.ReadFile(f.cert)

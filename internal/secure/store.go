@@ -53,6 +53,9 @@ func (e *storeError) Error() string {
 
 // setting is another key of the same group as the store's own: with the same prefix, such as listener.name.internal.
 func setting(s config.Store, name string) string {
+	if strings.HasPrefix(s.Key, "--") && strings.HasSuffix(name, ".location") { // a command names its files with flags
+		return strings.Fields(s.Key)[0]
+	}
 	prefix := ""
 	if i := strings.LastIndex(s.Key, "ssl."); i >= 0 {
 		prefix = s.Key[:i]

@@ -222,5 +222,6 @@ func brokersAre(ids []int32) string {
 	if len(ids) > named {
 		return fmt.Sprintf("%d brokers are", len(ids))
 	}
-	return "Brokers" + strings.TrimPrefix(phrase.Brokers(ids), "brokers") + " are"
+	subject := phrase.Brokers(ids)
+	return strings.ToUpper(subject[:1]) + subject[1:] + " are"
 }
