@@ -2,7 +2,6 @@ package problems
 
 import (
 	"slices"
-	"strings"
 
 	"baton/isr"
 )
@@ -37,8 +36,7 @@ func Annotate(f *Facts) {
 			d.Cautions = append(d.Cautions, text)
 		}
 	}
-	registration := func(text string) bool { return strings.HasPrefix(text, "/brokers/ids/") }
-	if len(d.Unreadable) > 0 || slices.ContainsFunc(f.Invalid, registration) {
+	if len(d.Unreadable) > 0 || len(f.invalid(BadZnode.isRegistration)) > 0 {
 		d.Obstacles = append(d.Obstacles, "The registration of a broker is invalid, and a broker that starts ends when it reads that. "+
 			"Correct the znode that `controller status` names.")
 	}

@@ -198,16 +198,13 @@ func (f *Facts) risks(found []Cause) (out []Cause) {
 				Steps:   step("Check DNS, the firewall and the login of "+c.self(), "", checkCommand)})
 		}
 	}
-	invalid := slices.DeleteFunc(f.invalid(), isOfJob)
+	invalid := f.invalid(func(z BadZnode) bool { return !z.isOfJob() })
 	if n := len(invalid); n > 0 {
 		out = append(out, Cause{Kind: "invalid-znodes", Impact: Unnoticed, Title: phrase.Many(n, "znode") + verb(n, " is", " are") + " invalid", Details: some(invalid),
 			Steps: step("Correct or delete "+verb(n, "it", "them")+" with zookeeper-shell", "Baton does not change what it cannot read", "")})
 	}
 	return append(out, f.alarms()...)
 }
-
-// invalid returns each invalid znode once. Several reads can find the same one.
-func (f *Facts) invalid() []string { return slices.Compact(slices.Sorted(slices.Values(f.Invalid))) }
 
 // alarms returns the cause for the alarms that no other cause shows. Its summary is the newest one, because an alert carries nothing else.
 func (f *Facts) alarms() []Cause {

@@ -26,10 +26,11 @@ type Facts struct {
 	Losses  []Loss // that no operator has confirmed
 	// MoreLosses: only the journal has the others.
 	MoreLosses bool
-	Invalid    []string  // znodes, each with the reason
-	Alarms     []Alarm   // oldest first, without those that the other facts show
-	Work       []string  // deletions, reassignments and waits
-	Throttles  Throttles // they are read only while nothing Moves
+	Invalid    []string   // as BadZnodes, in the form "path: reason", for older callers
+	BadZnodes  []BadZnode // the invalid znodes
+	Alarms     []Alarm    // oldest first, without those that the other facts show
+	Work       []string   // deletions, reassignments and waits
+	Throttles  Throttles  // they are read only while nothing Moves
 	// Listeners are those of the active Baton.
 	Listeners []LimitedListener
 	// AccessRisks are those of this Baton in any role, because standbys forward the requests of clients.

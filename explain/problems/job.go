@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"baton/explain"
@@ -48,11 +47,8 @@ func (r *Report) addMoves(f *Facts) {
 	r.Reassignments = all[:min(len(all), maxCauses)]
 }
 
-// isOfJob reports whether an entry of Facts.Invalid is about /baton/job or /baton/jobs.
-func isOfJob(invalid string) bool { return strings.HasPrefix(invalid, "/baton/job") }
-
 func (f *Facts) jobCauses() (out []Cause) {
-	if invalid := slices.DeleteFunc(f.invalid(), func(text string) bool { return !isOfJob(text) }); len(invalid) > 0 {
+	if invalid := f.invalid(BadZnode.isOfJob); len(invalid) > 0 {
 		out = append(out, Cause{Kind: jobUnreadable, Impact: Unnoticed, Title: "Baton cannot read the job",
 			Details: append(some(invalid), "Copies that have begun end as ordinary reassignments. The job's throttles may stay."),
 			Steps: step("If a newer Baton has started the job, upgrade this one. Otherwise delete /baton/job with zookeeper-shell",

@@ -3,7 +3,6 @@ package facts
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -32,7 +31,7 @@ func ForVerdict(c *config.Config, v zkstore.RoleView) problems.Facts {
 	}
 	f := problems.Facts{ClusterName: c.ClusterName, Brokers: map[int32]problems.BrokerFacts{}, Control: ctl}
 	for _, path := range slices.Sorted(maps.Keys(v.Bad)) {
-		f.Invalid = append(f.Invalid, path+": "+v.Bad[path])
+		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: path, Reason: v.Bad[path]})
 	}
 	return f
 }
@@ -69,8 +68,8 @@ func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses fun
 
 // UnlessInvalid returns the error of a read, unless it is about an invalid znode. That is a fact, and is added.
 func UnlessInvalid(f *problems.Facts, err error) error {
-	if errors.Is(err, zkstore.ErrInvalid) {
-		f.Invalid = append(f.Invalid, err.Error())
+	if b, ok := zkstore.BadZnode(err); ok {
+		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: b.Path, Reason: b.Reason})
 		return nil
 	}
 	return err
@@ -80,7 +79,7 @@ func UnlessInvalid(f *problems.Facts, err error) error {
 func (c *Cluster) AddTo(f *problems.Facts) {
 	f.Cluster, f.Healthy, f.Work, f.ClusterID = c.Document, c.Healthy, c.Work(), cmp.Or(f.ClusterID, c.ClusterID)
 	for _, b := range c.Bad {
-		f.Invalid = append(f.Invalid, b.Path+": "+b.Reason)
+		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: b.Path, Reason: b.Reason})
 	}
 	for _, d := range c.Drains {
 		if b := f.Brokers[d.ID]; c.BrokerState(d.ID).Is(brokerstate.Drained) {
