@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"baton/cluster"
 	"baton/epoch"
@@ -135,10 +134,7 @@ func (b *baton) step(ev planner.Event) {
 		s.deliver(b, r)
 	}
 	if plan.Resign != "" {
-		if strings.HasPrefix(plan.Resign, "about to") {
-			s.failf("baton %d resigns: %s", b.id, plan.Resign)
-		}
-		s.mark("resigned")
+		s.failf("baton %d resigns: %s", b.id, plan.Resign)
 		b.lose(plan.Resign)
 		return
 	}
