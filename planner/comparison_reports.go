@@ -184,13 +184,15 @@ func (lc *logComparisons) reportGaveUp() {
 	g := &lc.gaveUp
 	reasons := strings.Join(g.reasons, "; ")
 	if g.unmeasured.n > 0 {
-		lc.m.note(Note{Kind: NoteAlarm, Broker: -1, Text: fmt.Sprintf("the logs of %v cannot be measured (%s), so the leader is "+
-			"the one that Kafka's controller would elect. If it has lost records, the other replicas delete them too",
-			g.unmeasured, reasons)})
+		lc.m.note(Note{Kind: NoteAlarm, Broker: -1, GaveUp: GaveUpMeasuring,
+			Text: fmt.Sprintf("the logs of %v cannot be measured (%s), so the leader is "+
+				"the one that Kafka's controller would elect. If it has lost records, the other replicas delete them too",
+				g.unmeasured, reasons)})
 	}
 	if g.without.n > 0 {
-		lc.m.note(Note{Kind: NoteAlarm, Broker: -1, Text: fmt.Sprintf("the election of %v has stopped waiting for replicas that may have "+
-			"more records (%s). Their logs are compared with the leader's before they follow it", g.without, reasons)})
+		lc.m.note(Note{Kind: NoteAlarm, Broker: -1, GaveUp: GaveUpWaiting,
+			Text: fmt.Sprintf("the election of %v has stopped waiting for replicas that may have "+
+				"more records (%s). Their logs are compared with the leader's before they follow it", g.without, reasons)})
 	}
 	*g = gaveUp{}
 }

@@ -31,6 +31,15 @@ const (
 	NoteJob         NoteKind = "job"           // a job starts, continues, waits or ends, or a step is skipped or taken back
 )
 
+// GaveUp says why an election has not compared all logs.
+type GaveUp uint8
+
+// The reasons.
+const (
+	GaveUpMeasuring GaveUp = iota + 1 // the logs cannot be measured
+	GaveUpWaiting                     // the wait for replicas has ended
+)
+
 // Note is something to log, count or write to the journal. Decisions never depend on it.
 type Note struct {
 	Kind      NoteKind
@@ -46,6 +55,7 @@ type Note struct {
 	Gap       *partition.Gap  // NoteGapLost: the records that are lost
 	Offline   bool            // NoteAlarm: the alarm ends when the partition has a leader
 	Stuck     bool            // NoteAlarm: the alarm lasts as long as Stats.Stuck lists the replica
+	GaveUp    GaveUp          // NoteAlarm: how a comparison of logs has ended early, if it has
 	Deleted   bool            // NoteTopic: the topic no longer exists
 	Took      Millis          // NoteSuspectReplaced: the time since the broker closed its connection
 	About     *news.About     // what Text means, for the journal

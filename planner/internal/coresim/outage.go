@@ -127,9 +127,9 @@ func (s *sim) markAlarms(notes []planner.Note) {
 	for _, n := range notes {
 		switch {
 		case n.Kind != planner.NoteAlarm:
-		case strings.Contains(n.Text, "cannot be measured") && strings.Contains(n.Text, refusal):
+		case n.GaveUp == planner.GaveUpMeasuring && strings.Contains(n.Text, refusal):
 			s.mark("alarm-unmeasured")
-		case strings.Contains(n.Text, "has stopped waiting"):
+		case n.GaveUp == planner.GaveUpWaiting:
 			s.mark("alarm-stopped-waiting")
 		}
 	}
