@@ -148,6 +148,9 @@ func (s *sim) mayCopyAgain(broker int32, id partition.ID) bool {
 func (s *sim) leavesLog(broker int32, id partition.ID) bool {
 	if !s.isOnRecord(broker, id) {
 		n := s.zk.states[id]
+		if graves := s.zk.graves[id]; n == nil && len(graves) > 0 { // a deletion takes several writes
+			n = graves[len(graves)-1]
+		}
 		neverInSync := n != nil && n.version == 0 && !n.state.ISR.Has(broker) && s.zk.brokers[broker] == nil &&
 			int32(n.state.ControllerEpoch) != s.zk.epoch
 		s.zk.removed[id.Topic] = s.zk.removed[id.Topic] || neverInSync // nothing says any more that it has a log there
