@@ -178,6 +178,8 @@ func (js *jobs) prepareMove(a *activeStep) {
 	case now < a.retryAt:
 	case js.hinderedMove(a, js.m.image.Partition(a.ID()), movesEvery).kind != "":
 		js.release(a)
+	case !js.disks[b].load.Fits(a.Move.To, 0, js.reserved(b)): // the disk has filled since this move has reserved its space
+		js.release(a)
 	case now-js.disks[b].answeredAt <= movesEvery && !js.awaitsMoveRate(b):
 		a.requested = true
 		js.m.plan.LogDirs = append(js.m.plan.LogDirs, LogDirsRequest{Broker: *js.m.image.Broker(b), ID: a.ID(), Dir: a.Move.To})

@@ -49,6 +49,21 @@ func TestJobMoveWaits(t *testing.T) {
 	}
 }
 
+func TestJobMoveThatWasRefusedNeedsSpaceAgain(t *testing.T) {
+	w, steps := newMoveWorld(t)
+	b := w.brokers[1]
+	b.denies = true
+	w.start(steps[:1])
+	w.untilWait(job.WaitReceiver, "Alter on the cluster")
+	b.denies, b.disks[1].Used = false, 800*mb
+	if w.wait(minute); b.logs[orders0].Future {
+		t.Fatal("300 MB move to a disk with 200 MB of free space")
+	}
+	w.untilWait(job.WaitSpace, "would pass 85 % in /1")
+	b.disks[1].Used = 0
+	w.expectDone(w.finish(nil, w.endMoves), 1, 0)
+}
+
 func TestJobMoveKeepsTheRateOfAnotherTool(t *testing.T) {
 	w, steps := newMoveWorld(t)
 	w.setConfig(moveRate, "7")
