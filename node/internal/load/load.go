@@ -5,7 +5,6 @@ package load
 import (
 	"context"
 	"net"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -58,18 +57,6 @@ type Monitor struct {
 	// nextRound is closed at the end of the first round that has not begun yet.
 	nextRound atomic.Pointer[chan struct{}]
 	full      atomic.Pointer[fullDisks]
-}
-
-// fullDisks has the brokers with a nearly full disk.
-type fullDisks struct {
-	brokers []int32
-	changed chan struct{}
-}
-
-// FullDisks returns the brokers that have reported a nearly full disk in the last round, and a channel that is closed when they change.
-func (m *Monitor) FullDisks() ([]int32, <-chan struct{}) {
-	f := m.full.Load()
-	return f.brokers, f.changed
 }
 
 // New returns a monitor without a history. Run fills it.
@@ -176,7 +163,7 @@ func (m *Monitor) logChanges(before, now *usage.History, registered []cluster.Br
 func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 	m.history.Store(h)
 	var all []metrics.BrokerLoad
-	var full []int32
+	full := map[int32]bool{}
 	for _, b := range asked {
 		dirs, _, bytesIn := h.Broker(b.ID)
 		row := metrics.BrokerLoad{ID: b.ID, Measured: len(dirs) > 0, BytesIn: bytesIn}
@@ -184,8 +171,8 @@ func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 			row.LogBytes += dir.LogBytes
 		}
 		for _, d := range usage.Disks(&snapshot.Broker{LogDirs: dirs, CapacityBytes: m.Env.Config().DiskCapacity(b.ID)}) {
-			if d.NearlyFull {
-				full = append(full, b.ID)
+			if row.Measured {
+				full[b.ID] = full[b.ID] || d.NearlyFull
 			}
 			if d.Error == "" {
 				row.Disks = append(row.Disks,
@@ -195,7 +182,5 @@ func (m *Monitor) publish(h *usage.History, asked []cluster.Broker) {
 		all = append(all, row)
 	}
 	m.Env.Metrics.SetLoad(all)
-	if !slices.Equal(full, m.full.Load().brokers) {
-		close(m.full.Swap(&fullDisks{full, make(chan struct{})}).changed)
-	}
+	m.publishFullDisks(full)
 }
