@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 
 	"baton/internal/job"
@@ -43,6 +44,9 @@ func TestProgressWithoutABaton(t *testing.T) {
 	const want = "1 1 1 3 140 300 [{a 1 1 2 100 40 false }] no-baton"
 	if got := fmt.Sprint(p.Done, p.Running, p.Waiting, p.Skipped, p.CopiedBytes, p.Bytes, p.Copies, " ", p.Waits[0].Kind); got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+	if text := d.ProgressOf(j, false).Waits[0].Text; !strings.Contains(text, "`controller takeover`") {
+		t.Errorf("JSON values keep the released name of the program, found %q", text)
 	}
 	if waits := d.ProgressOf(j, true).Waits; waits != nil {
 		t.Errorf("waits under a Baton: %v", waits)
