@@ -20,6 +20,7 @@ func TestCheckSecuredCluster(t *testing.T) {
 			"org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=unused;"
 	}
 	s := begin(t, kafka.Options{Brokers: 1, Protocol: "SASL_SSL", Authorizer: true, ZooKeeperTLS: true,
+		DataBytes:     1, // a nearly full disk would be one more warning
 		MoreListeners: []kafka.Listener{{Name: "APPS", Protocol: kafka.SASLSSL}, {Name: "WEB", Protocol: "SASL_PLAINTEXT"}},
 		Proxies:       []string{"WEB"}, Overrides: overrides})
 	ports, err := kafka.ReservePorts(t, 4)
