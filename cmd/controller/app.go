@@ -117,7 +117,7 @@ func (a *app) root() *cobra.Command {
 		{"maintain", "Maintain brokers and partitions:", []*cobra.Command{a.canStopCommand(), a.restartOrderCommand(), a.drainCommand(), a.undrainCommand(),
 			a.forgetBrokerCommand(), a.electCommand(), a.confirmLossCommand()}},
 		{"place", "Show the load, and move replicas:", []*cobra.Command{a.loadCommand(), a.balanceCommand(), a.emptyBrokerCommand(),
-			a.replicationFactorCommand(), a.reassignCommand(), a.jobCommand()}},
+			a.repairCommand(), a.replicationFactorCommand(), a.reassignCommand(), a.jobCommand()}},
 		{"role", "Move the controller role:", []*cobra.Command{a.checkCommand(), a.compareCommand(), a.takeoverCommand(), a.handbackCommand(), a.handoverCommand(), a.finishRollbackCommand()}},
 		{"run", "Run and configure Baton:", []*cobra.Command{a.runCommand(), a.configCommand(), a.devCommand(), a.versionCommand()}},
 	} {

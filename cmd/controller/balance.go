@@ -12,9 +12,6 @@ import (
 )
 
 func (a *app) balanceCommand() *cobra.Command {
-	var f proposalFlags
-	var brokers, maxBytes string
-	var topics []string
 	c := &cobra.Command{
 		Use: "balance", Short: "Move replicas to repair racks and to even out the load", Args: cobra.NoArgs,
 		Long: "Proposes where replicas should be, so that each partition is spread evenly over the racks, and each broker is within\n" +
@@ -25,21 +22,29 @@ func (a *app) balanceCommand() *cobra.Command {
 		Example: "  controller balance\n  controller balance --yes --max-bytes 500GB --rate 50MB/s\n" +
 			"  controller balance --exclude-topics 'audit-*' -o kafka > moves.json\n" +
 			"  controller balance --snapshot cluster.json -o json",
-		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			o := balance.Options{Topics: topics}
-			if cmd.Flags().Changed("topics") && len(topics) == 0 {
-				return admin.Usage("--topics is empty: expected topics, separated by commas")
-			}
-			if o.Brokers, err = optionalBrokers(cmd, "brokers", brokers); err != nil {
+	}
+	return a.proposesForCluster(c, balance.Options{})
+}
+
+// proposesForCluster completes a command whose proposal covers the whole cluster, unless flags limit it.
+func (a *app) proposesForCluster(c *cobra.Command, o balance.Options) *cobra.Command {
+	var f proposalFlags
+	var topics []string
+	var brokers, maxBytes string
+	c.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		o.Topics = topics
+		if cmd.Flags().Changed("topics") && len(topics) == 0 {
+			return admin.Usage("--topics is empty: expected topics, separated by commas")
+		}
+		if o.Brokers, err = optionalBrokers(cmd, "brokers", brokers); err != nil {
+			return err
+		}
+		if cmd.Flags().Changed("max-bytes") {
+			if o.MaxBytes, err = positive("max-bytes", maxBytes, units.ParseSize); err != nil {
 				return err
 			}
-			if cmd.Flags().Changed("max-bytes") {
-				if o.MaxBytes, err = positive("max-bytes", maxBytes, units.ParseSize); err != nil {
-					return err
-				}
-			}
-			return a.propose(cmd, &f, o)
-		},
+		}
+		return a.propose(cmd, &f, o)
 	}
 	c.Flags().StringSliceVar(&topics, "topics", nil, "change only these `topics`, separated by commas; * stands for any text")
 	c.Flags().StringVar(&brokers, "brokers", "", "move replicas and leaders only among these `brokers`, separated by commas")

@@ -28,7 +28,7 @@ func (r jobReport) open() bool { return r.Progress != nil && r.State != job.Ende
 func (a *app) jobCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "job", Short: "Show how far the job is and why it waits; pause, resume, cancel or undo it", Args: cobra.NoArgs,
-		Long: "Shows the job that balance, empty-broker, replication-factor or reassign has started: what is done, which copies run,\n" +
+		Long: "Shows the job that balance, repair, empty-broker, replication-factor or reassign has started: what is done, which copies run,\n" +
 			"the time left, and why it waits. It also shows the reassignments of other tools. --watch returns when the job has ended,\n" +
 			"or without one, when these have. Its exit code is 4 if the job has ended with steps that are not done, or with brokers\n" +
 			"that are not empty. It continues through a failover of Baton. An interrupt ends only the command, and not the job.\n\n" + exitCodes,

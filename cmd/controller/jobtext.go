@@ -58,6 +58,9 @@ func jobFacts(line func(...any), p *job.Progress, bar bool) {
 	if len(p.Remarks) > listedCopies {
 		line("Note:", "-o json and `controller history` have more")
 	}
+	if p.Replaces != "" {
+		line("Replaces:", printable(p.Replaces)+"; "+restOf(p.Replaces))
+	}
 	if len(p.Leaving) > 0 && p.State == job.Ended {
 		line("Emptied:", phrase.IDs(p.Leaving)+": no new partitions are placed there until the broker stops, or until `controller job cancel`")
 	}
@@ -176,6 +179,9 @@ func (s *jobScreen) news(w io.Writer, r jobReport) {
 		tell(p.ID, fmt.Sprintf("job %s: %s", p.ID, printable(p.Command)))
 		tell(fmt.Sprint(p.State, p.Percent(), 100*(p.Done+p.Skipped)/max(p.Steps, 1)),
 			fmt.Sprintf("%s, %d %%: %s", p.State, p.Percent(), p.Summary()))
+		if p.Replaces != "" && p.State == job.Ended {
+			tell("rest", "it has replaced another job; "+restOf(p.Replaces))
+		}
 		for _, wait := range p.Waits {
 			tell(fmt.Sprint(wait.Kind, wait.Brokers, wait.NeedsOperator), "waits: "+printable(wait.Text))
 		}

@@ -89,7 +89,7 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 	if onlyPrints || len(p.Steps) == 0 {
 		err = a.printProposal(p, f, why)
 	} else {
-		err = a.startProposal(cmd.Context(), p, d, p.Plan(d, o, commandLine(cmd)))
+		err = a.startProposal(cmd.Context(), p, d, o, p.Plan(d, o, commandLine(cmd)))
 	}
 	if err == nil && len(p.Skipped) > 0 {
 		return admin.Partly("the proposal leaves out %s: remove the cause, and run the command again",
@@ -161,13 +161,19 @@ type startedProposal struct {
 }
 
 // startProposal shows a proposal, and starts its plan.
-func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapshot.Document, plan balance.Plan) error {
+func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapshot.Document, o balance.Options, plan balance.Plan) error {
 	if a.flags.output == "table" {
 		proposalTable(a.textWriter(a.out), p, false)
 	} else {
 		a.stderrf("%s", strings.Join(proposalSummary(p), "\n"))
 	}
-	started, err := a.startJob(ctx, d, plan)
+	var started *job.Head
+	err := a.confirmJob(d, plan)
+	if err == nil && o.Repair && d.OpenJob() != nil {
+		started, err = a.replaceJob(ctx, p, d, o, plan.Command)
+	} else if err == nil {
+		started, err = a.startJob(ctx, plan)
+	}
 	return errors.Join(err, a.print(startedProposal{p, started}, func(w io.Writer) {
 		if started != nil {
 			_, _ = fmt.Fprintf(w, "Job %s has started. `controller job --watch` shows how far it is.\n", started.ID)
@@ -175,20 +181,22 @@ func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapsho
 	}))
 }
 
-func (a *app) startJob(ctx context.Context, d *snapshot.Document, plan balance.Plan) (*job.Head, error) {
+// confirmJob returns nil if the plan can become a job, and the operator agrees.
+func (a *app) confirmJob(d *snapshot.Document, plan balance.Plan) error {
 	switch {
 	case d.Controller.Watching:
-		return nil, admin.Refused("nothing was changed: %s", admin.OnlyWatches)
+		return admin.Refused("nothing was changed: %s", admin.OnlyWatches)
 	case len(plan.Steps) > job.MaxSteps:
-		return nil, proposalError(balance.TooManySteps(len(plan.Steps)))
+		return proposalError(balance.TooManySteps(len(plan.Steps)))
 	case a.flags.yes:
+		return nil
 	case !a.tty:
-		return nil, errNoTerminal
-	default:
-		if err := a.askYes("Start?"); err != nil {
-			return nil, err
-		}
+		return errNoTerminal
 	}
+	return a.askYes("Start?")
+}
+
+func (a *app) startJob(ctx context.Context, plan balance.Plan) (*job.Head, error) {
 	started, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (job.Head, error) {
 		return cl.StartJob(ctx, plan, a.request(), a.progress)
 	})

@@ -5,7 +5,7 @@
 // A proposal is made in this order:
 //
 //  1. It does what was asked: it empties brokers, changes a replication factor, or repairs racks (required.go, racks.go).
-//     It relieves nearly full disks (full_disks.go).
+//     It replaces lost replicas (repair.go), and relieves nearly full disks (full_disks.go).
 //  2. It moves and exchanges replicas as long as that pays for the bytes (moves.go, exchanges.go).
 //  3. It orders the steps so that no disk grows beyond 85 % (order.go).
 //  4. It chooses preferred leaders, which copies nothing (leaders.go).
@@ -26,11 +26,15 @@ import (
 // DefaultRate is the bytes a second at which each broker receives its copies.
 const DefaultRate = 30 * units.MB
 
-// Options say what to propose. Without Empty and Factor, the proposal repairs racks and evens out the load.
+// Options say what to propose. Without Empty, Factor and Repair, the proposal repairs racks and evens out the load.
 type Options struct {
 	Empty  []int32 // brokers that give away all their replicas
 	To     []int32 // with Empty, the brokers that receive them; nil: all others
 	Factor int     // the new replication factor of Topics
+	Repair bool    // replace lost replicas, and relieve full disks; an open job counts as cancelled
+
+	// Due, if it is set, limits a repair to some of the lost replicas. No disk is relieved then.
+	Due func(broker int32, topic string, partition int32) bool
 
 	Topics        []string // only these topics change; nil: all. A * stands for any text.
 	ExcludeTopics []string // these topics do not change
@@ -51,13 +55,16 @@ type Options struct {
 	approved bool // and an operator has seen them in this order
 
 	diskMoves []job.Step // given besides the targets
+	avoided   []int32    // brokers that a replaced job was emptying
 }
 
 // evensOut reports whether replicas may be copied for the sake of the load.
-func (o *Options) evensOut() bool { return len(o.Empty) == 0 && o.Factor == 0 && !o.reviews }
+func (o *Options) evensOut() bool {
+	return len(o.Empty) == 0 && o.Factor == 0 && !o.Repair && !o.reviews
+}
 
 // relieves reports whether replicas may be copied for the sake of a nearly full disk.
-func (o *Options) relieves() bool { return o.evensOut() }
+func (o *Options) relieves() bool { return o.evensOut() || o.Repair && o.Due == nil }
 
 // replaces reports whether one broker takes exactly the place of another.
 func (o *Options) replaces() bool { return len(o.Empty) == 1 && len(o.To) == 1 }
@@ -81,6 +88,13 @@ func Propose(d *snapshot.Document, o Options) (*Proposal, error) {
 	if o.Rate == 0 {
 		o.Rate = DefaultRate
 	}
+	if o.Repair {
+		return proposeRepair(d, o, d.OpenJob())
+	}
+	return compute(d, o)
+}
+
+func compute(d *snapshot.Document, o Options) (*Proposal, error) {
 	m, err := newModel(d, &o)
 	if err != nil {
 		return nil, err

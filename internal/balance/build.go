@@ -28,7 +28,7 @@ func newModel(d *snapshot.Document, o *Options) (*model, error) {
 
 func (m *model) addCluster() error {
 	var deleted []deletedLog
-	if j := m.doc.OpenJob(); j != nil && m.options.Preview {
+	if j := m.doc.OpenJob(); j != nil && (m.options.Preview || m.options.Repair) {
 		m.cancels = j
 		m.doc, deleted = afterCancel(m.doc)
 	}
@@ -71,7 +71,7 @@ func (m *model) addBrokers() {
 	}
 	image, o := m.doc.BrokerImage(), m.options
 	// One broker that hangs must not prevent a repair. If none answers, checkLoad says why.
-	avoidsSilent := len(o.Empty) > 0 && len(o.To) == 0 && !o.reviews &&
+	avoidsSilent := (len(o.Empty) > 0 || o.Repair) && len(o.To) == 0 && !o.reviews &&
 		slices.ContainsFunc(m.doc.Brokers, func(b snapshot.Broker) bool { return len(b.LogDirs) > 0 })
 	m.brokers = make([]broker, len(ids))
 	for i, id := range ids {
@@ -81,6 +81,9 @@ func (m *model) addBrokers() {
 		_, b.excluded = image.MayReceive(id, cluster.Proposed)
 		if b.excluded == "" && wasEmptied(m.doc, id) && !o.reviews && !slices.Contains(o.To, id) && !slices.Contains(o.Brokers, id) {
 			b.excluded = emptied
+		}
+		if slices.Contains(o.avoided, id) {
+			b.excluded = cmp.Or(b.excluded, "was being emptied")
 		}
 		if b.info != nil && b.info.LoadError != "" && !slices.Contains(o.Empty, id) {
 			m.silent = append(m.silent, id)

@@ -30,6 +30,7 @@ const (
 	lagging    // the replica on part.awaited is out of sync
 	silent     // part.awaited does not report its sizes
 	incomplete // the replica on part.awaited lacks its oldest records, like all that would stay
+	busy       // its copy might never end at the rate of a repair
 )
 
 func (m *model) whyTopicStays(t *topic) reason {
@@ -61,6 +62,8 @@ func (m *model) whyPartitionStays(p *part) reason {
 		return changesDir
 	case copySize(p.info) == snapshot.UnknownSize:
 		return noSize
+	case m.options.Repair && !m.options.KeepThrottles && 2*p.peakIn() > m.options.Rate:
+		return busy
 	case !m.options.reviews && (len(c.InSync) < len(p.before) || len(m.silent) > 0):
 		return m.whyStepWaits(p, m.outline(p))
 	}
@@ -110,7 +113,9 @@ func (m *model) outline(p *part) []int32 {
 		slices.SortStableFunc(after, func(a, b int32) int { return cmp.Compare(p.harm(a), p.harm(b)) })
 		after = after[:min(len(after), o.Factor)]
 	}
-	after = slices.DeleteFunc(after, func(id int32) bool { return slices.Contains(o.Empty, id) || o.evensOut() && id == p.info.Leader })
+	after = slices.DeleteFunc(after, func(id int32) bool {
+		return slices.Contains(o.Empty, id) || m.isLost(p, id) || o.evensOut() && id == p.info.Leader
+	})
 	for len(after) < cmp.Or(o.Factor, len(p.before)) {
 		after = append(after, int32(-2-len(after)))
 	}
@@ -134,8 +139,17 @@ func (m *model) skipped(p *part) Skipped {
 	s := Skipped{Topic: p.topic.Name, Partition: p.info.Number}
 	switch p.stays {
 	case free:
+		if m.options.Repair {
+			s.Why, s.Remedy = m.whatIsMissing(p)
+		}
 	case notSelected:
 		s.Why, s.Remedy = "the topic is excluded", "This command covers it without --exclude-topics."
+		if !matches(m.options.ExcludeTopics, s.Topic) {
+			s.Remedy = "This command covers it without --topics."
+		}
+	case busy:
+		s.Why = "its traffic is more than half of the rate"
+		s.Remedy = fmt.Sprintf("Use --rate %dMB/s or more.", p.leastRateInMB())
 	case beingDeleted:
 		s.Why = "the topic is marked for deletion"
 	case invalid:
@@ -186,7 +200,7 @@ func (m *model) leftOutNotes() []string {
 		switch p := &m.parts[i]; {
 		case p.stays > notSelected && m.options.evensOut():
 			staying = append(staying, m.skipped(p))
-		case len(p.info.Offline) > 0 && p.reassigned():
+		case len(p.info.Offline) > 0 && p.reassigned() && !m.options.Repair: // a repair lists these as left out
 			if kept := m.conditionOf(p).Offline.Filter(func(id int32) bool { return on(p.now, m.broker(id).index) >= 0 }); len(kept) > 0 {
 				why, remedy := m.lostReplica(p, kept[0])
 				degraded = append(degraded, Skipped{p.topic.Name, p.info.Number, why, remedy})

@@ -56,7 +56,7 @@ func (m *model) orderSteps() ([]*part, error) {
 		order, left = m.play(steps)
 		m.unordered = len(left) > 0
 	}
-	if m.unordered && !m.options.evensOut() {
+	if m.unordered && !m.options.evensOut() && !m.options.Repair {
 		return nil, noOrder(left[0].part)
 	}
 	return order, nil

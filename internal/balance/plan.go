@@ -16,6 +16,8 @@ type Plan struct {
 	Leaving []int32    `json:"leaving,omitempty"` // the brokers that the job empties
 	Offline []int32    `json:"offline,omitempty"` // the brokers that the operator has seen offline
 	Steps   []job.Step `json:"steps"`
+	// Replaces is the command of the job that was cancelled for this repair.
+	Replaces string `json:"replaces,omitempty"`
 
 	AcceptRacks   bool `json:"acceptRacks,omitempty"`
 	KeepThrottles bool `json:"keepThrottles,omitempty"`
@@ -81,7 +83,7 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 		return job.Job{}, outdated("%s-%d cannot move any more, because %s", s.Topic, s.Partition, s.Why)
 	}
 	j := job.Job{Head: job.Head{Command: p.Command, Steps: len(checked.Steps), Rate: cmp.Or(p.Rate, DefaultRate),
-		Offline: offlineBrokers(d), KeepThrottles: p.KeepThrottles, State: job.Running}}
+		Offline: offlineBrokers(d), KeepThrottles: p.KeepThrottles, Replaces: p.Replaces, State: job.Running}}
 	for _, id := range j.Offline {
 		if !slices.Contains(p.Offline, id) && !slices.Contains(p.Leaving, id) {
 			return job.Job{}, outdated("broker %d has gone offline, or is shutting down", id)

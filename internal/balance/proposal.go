@@ -30,7 +30,7 @@ type Proposal struct {
 
 	Unsolved []Unsolved `json:"unsolved"`
 	Notes    []string   `json:"notes"`
-	// Skipped has the partitions that empty-broker or replication-factor should change, and cannot.
+	// Skipped has the partitions that repair, empty-broker or replication-factor should change, and cannot.
 	Skipped []Skipped `json:"skipped"`
 	Steps   []Step    `json:"steps"` // in an order in which no disk grows beyond 85 %
 }
@@ -104,7 +104,7 @@ func (m *model) loads() []Loads {
 // proposal describes the model. The steps that only change a leader follow those in order.
 func (m *model) proposal(now []Loads, order []*part) *Proposal {
 	out := &Proposal{ObservedSeconds: int64(m.observed() / time.Second), Steps: []Step{}, Skipped: []Skipped{},
-		Unsolved: m.unsolved(), Notes: m.notes()}
+		Unsolved: m.unsolved(), Notes: append(m.repairNotes(len(order)+len(m.diskMoves) > 0), m.notes()...)}
 	for i, then := range m.loads() {
 		if b := &m.brokers[i]; b.info != nil || now[i].Replicas > 0 {
 			out.Brokers = append(out.Brokers, Broker{ID: b.id, Rack: b.rackName, State: b.state(now[i]), CapacityBytes: b.capacity,

@@ -3,6 +3,7 @@ package balance
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // This file has the rules for racks. A partition is even if no replica could move to a rack that has two fewer than its own. It gets less
@@ -84,6 +85,24 @@ func (m *model) allLoseARack(parts []*part) bool {
 	return !slices.ContainsFunc(parts, func(p *part) bool { return m.racksOf(p.now) >= m.racksOf(p.before) })
 }
 
+// lackingRacks names the racks in which partitions have fewer replicas than before, or than in their other racks.
+func (m *model) lackingRacks(parts []*part) string {
+	lacks := make([]bool, m.allRacks)
+	for _, p := range parts {
+		had, has := m.rackCounts(p.before), m.rackCounts(p.now)
+		for rack, n := range has {
+			lacks[rack] = lacks[rack] || n < had[rack] || len(p.now) > len(p.before) && n == slices.Min(has[:len(m.racks)])
+		}
+	}
+	var racks []string
+	for i := range m.brokers {
+		if b := &m.brokers[i]; b.rack != noRack && lacks[b.rack] {
+			racks, lacks[b.rack] = append(racks, "rack "+b.rackName), false
+		}
+	}
+	return cmp.Or(strings.Join(racks, " and in "), "the rack that lacks a replica")
+}
+
 // moreEven reports whether a step spreads a partition better over the racks.
 func (m *model) moreEven(before, after []replica) bool {
 	return m.racksOf(after) > m.racksOf(before) || len(after) == len(before) && m.lessEven(after, before) && !m.lessEven(before, after)
@@ -149,7 +168,7 @@ func (m *model) neighbours(p *part, skip int, rack int32) (n int) {
 	for i, r := range p.now {
 		switch b := &m.brokers[r.broker]; {
 		case i == skip || rack == noRack || b.rack != rack:
-		case b.role == leaver:
+		case m.leaves(p, r):
 			n++
 		default:
 			n += len(p.now)

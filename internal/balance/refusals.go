@@ -126,7 +126,7 @@ func (m *model) checkRacks(changed []*part) error {
 	if len(losers) == 0 || m.options.AcceptRacks {
 		return nil
 	}
-	what := "add a broker with room in the rack that lacks a replica"
+	what := "add a broker with room in " + m.lackingRacks(losers)
 	if m.options.reviews {
 		what = "choose brokers in other racks"
 	} else if len(losers[0].now) < len(losers[0].before) {

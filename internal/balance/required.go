@@ -26,6 +26,10 @@ func (m *model) doRequired() error {
 			m.repairRacks(p)
 			continue
 		}
+		if m.options.Repair {
+			m.replaceLost(p)
+			continue
+		}
 		if err := cmp.Or(m.moveFromLeavers(p), m.changeFactor(p)); err != nil {
 			return err
 		}
@@ -46,7 +50,7 @@ func (m *model) needsChange(p *part) bool {
 	case o.Factor > 0:
 		return len(p.now) != o.Factor && p.stays != notSelected
 	}
-	return slices.ContainsFunc(p.now, func(r replica) bool { return m.brokers[r.broker].role == leaver })
+	return slices.ContainsFunc(p.now, func(r replica) bool { return m.leaves(p, r) })
 }
 
 func (m *model) moveFromLeavers(p *part) error {

@@ -25,6 +25,9 @@ func (p *part) partitionID() partition.ID {
 // peakIn returns the higher of the traffic of a day, and of the last five minutes, which a job asks before it starts a step.
 func (p *part) peakIn() int64 { return max(p.in, min(p.info.RecentBytesIn, most/2)) }
 
+// leastRateInMB returns the lowest rate at which a proposal copies the partition.
+func (p *part) leastRateInMB() int64 { return (2*p.peakIn() + units.MB - 1) / units.MB }
+
 // copiesOf yields each new replica with its receiver.
 func (m *model) copiesOf(order []*part) iter.Seq2[*part, *broker] {
 	return func(yield func(*part, *broker) bool) {
@@ -58,7 +61,7 @@ func (m *model) checkCopies(order []*part) error {
 	}
 	if in := busiest.peakIn(); 2*in > m.options.Rate {
 		return refuse("%s gets %s, which is more than half of the rate of %s, so its copy might never end: use --rate %dMB/s or more",
-			busiest.name(), units.Rate(in), units.Rate(m.options.Rate), (2*in+units.MB-1)/units.MB)
+			busiest.name(), units.Rate(in), units.Rate(m.options.Rate), busiest.leastRateInMB())
 	}
 	causes, commands := m.throttlesInTheWay(configs, order)
 	if len(commands) == 0 {

@@ -43,7 +43,11 @@ func (m *model) unsolved() []Unsolved {
 		return slices.ContainsFunc(b.disks, func(v volume) bool { return v.settled().OverLimit() })
 	}
 	if ids := m.ids(overfull); len(ids) > 0 {
-		add(NoRoom, ids, "A disk of %s stays above %d %%.", brokerList(ids), disk.CopyLimit)
+		missing := ""
+		if m.options.Repair && !m.limited {
+			missing = " A repair relieves disks above 90 % as far as others have room. For more, add a disk or a broker, or delete data."
+		}
+		add(NoRoom, ids, "A disk of %s stays above %d %%.%s", brokerList(ids), disk.CopyLimit, missing)
 	}
 	if !m.options.evensOut() {
 		if m.outside(allLoads, startDistance) > 0 {
@@ -204,7 +208,7 @@ func (m *model) hasRoomForMore(b *broker) bool {
 // notes returns what the proposal could not take into account.
 func (m *model) notes() []string {
 	out := []string{}
-	if m.cancels != nil {
+	if m.cancels != nil && (!m.options.Repair || m.options.ForKafkasTool) {
 		out = append(out, fmt.Sprintf("This proposal is for the cluster as `controller job cancel` would leave it, because %s has not ended. "+
 			"Cancel that job before these steps start.", m.cancels.Name()))
 	}

@@ -31,6 +31,8 @@ type Head struct {
 	Steps   int    `json:"steps"`
 	Rate    int64  `json:"rate"` // the most bytes a second at which each broker receives its copies
 
+	// Replaces is the command of the job that was cancelled for this repair.
+	Replaces string `json:"replaces,omitempty"`
 	// Leaving are the brokers that the job empties. They get no new partitions, until they are stopped or the job is cancelled.
 	Leaving []int32 `json:"leaving,omitempty"`
 	// Offline are the brokers that were offline when the operator approved the job. It does not wait for them.

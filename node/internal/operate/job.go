@@ -40,7 +40,7 @@ func (c *Commands) readyForJobs(ctx context.Context) (session.Jobs, zkstore.Role
 // StartJob checks a plan against the cluster as it is now, and stores it as a job. The planner learns of it from ZooKeeper.
 func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Request) (_ job.Head, err error) {
 	begun := time.Now()
-	plan.Command = shortened(cmp.Or(plan.Command, "reassign"))
+	plan.Command, plan.Replaces = shortened(cmp.Or(plan.Command, "reassign")), shortened(plan.Replaces)
 	what := fmt.Sprintf("%s, a job of %s", plan.Command, phrase.Many(len(plan.Steps), "step"))
 	defer func() { c.Journal.CommandAbout(what, news.About{What: news.Started}, req, begun, err) }()
 	store, v, err := c.readyForJobs(ctx)

@@ -1,0 +1,44 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"baton/internal/balance/balancetest"
+	"baton/internal/job"
+	"baton/internal/units"
+	"baton/snapshot"
+)
+
+func TestRepairReplacesAJob(t *testing.T) {
+	const old = "balance --topics o*"
+	for _, c := range []struct {
+		input, line string
+		code        int
+		text, job   string
+	}{
+		{"", "repair", 0, "The repair replaces the job", old},
+		{"", "repair --yes --dry-run", 0, "1, 9 -> 1, 2", old},
+		{">n\n", "repair", 3, "not confirmed", old},
+		{"", "repair --yes --brokers 1", 4, "Left out: orders-0, orders-1", old},
+		{">y\n", "repair", 0, "Job j1 has started", "repair"},
+		{"", "repair --yes --max-bytes 1GB", 4, "leaves out 1 partition", "repair --max-bytes 1GB"},
+	} {
+		n := newJobNode()
+		n.cluster = balancetest.WithRacks(units.TB, "", "").Add("orders", units.GB, 0, []int32{1, 9}, []int32{1, 9}).Snapshot()
+		n.job = &job.Job{Head: job.Head{ID: "j0", Command: old, State: job.Running}}
+		n.snapshot = func([]string) *snapshot.Document {
+			d := *n.cluster
+			d.Job, _ = n.Job(t.Context())
+			return &d
+		}
+		r := n.run(t, c.input, c.line)
+		now, _ := n.Job(t.Context())
+		if r.code != c.code || !strings.Contains(r.out+r.errs, c.text) || now.Command != c.job || now.State != job.Running {
+			t.Errorf("%s: got %+v, and the job %+v", c.line, r, now)
+		}
+		if out := n.run(t, "", "job").out; strings.Contains(out, "balance --topics 'o*'` does the rest") == (c.job == old) {
+			t.Errorf("after %s: %s", c.line, out)
+		}
+	}
+}

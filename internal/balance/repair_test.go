@@ -1,0 +1,102 @@
+package balance
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"baton/internal/balance/balancetest"
+	"baton/internal/job"
+	"baton/snapshot"
+)
+
+func TestRepairReplacesOnlyLostReplicas(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 2, 9}, ids{1, 2}, ids{1, 2}, ids{1, 3, 8}, ids{9}).Snapshot()
+	fail(&d.Topics[0].Partitions[1], 2)
+	d.Away, d.Drained = []snapshot.Away{{ID: 8}, {ID: 9, Since: d.Taken.Add(-3 * time.Hour)}}, ids{8}
+	o := Options{Repair: true}
+	p := propose(t, d, o)
+	wantSteps(t, p, ids{1, 3}, ids{1, 2, 3})
+	wantSkipped(t, p, "orders-4: there is no leader")
+	wantText(t, p, "Broker 9 has been offline for 3 hours")
+	wantText(t, p, "forget-broker 8")
+	wantSameJob(t, "repair", d, o, p)
+
+	d.Forgotten, o.Due = ids{8}, func(broker int32, _ string, _ int32) bool { return broker == 8 }
+	wantSteps(t, propose(t, d, o), ids{1, 3, 2})
+}
+
+func TestRepairSaysWhatIsMissing(t *testing.T) {
+	d := balancetest.WithRacks(tb, "a", "a", "c").Add("all", gb, 0, ids{1, 2, 3, 9}).Add("busy", gb, 20*mb, ids{1, 9}).
+		Add("fits", gb, 0, ids{1, 9}).Add("huge", 860*gb, 0, ids{1, 9}).Add("spread", gb, 0, ids{1, 3, 9}).Snapshot()
+	d.Away = []snapshot.Away{{ID: 9, Rack: "b"}}
+	p := propose(t, d, Options{Repair: true})
+	wantSteps(t, p, ids{1, 3})
+	wantSkipped(t, p, "all-0: each broker that may receive it has a replica already (broker 9 is offline). Add a broker in rack b",
+		"busy-0: its traffic is more than half of the rate. Use --rate 40MB/s", "huge-0: no broker has room",
+		"spread-0: a broker with room in rack b is missing")
+	wantSkipped(t, propose(t, d, Options{Repair: true, AcceptRacks: true, Rate: 40 * mb}), "all-0", "huge-0")
+	wantText(t, propose(t, d, Options{Repair: true, MaxBytes: mb}), "does not fit into --max-bytes")
+	_, err := Propose(d, Options{Empty: ids{9}, Topics: []string{"spread"}})
+	wantError(t, err, false, "add a broker with room in rack b,")
+}
+
+func TestRepairRelievesAFullDisk(t *testing.T) {
+	for _, movesLogs := range []bool{true, false} {
+		d, o := withNewDisks(movesLogs), Options{Repair: true}
+		p := propose(t, d, o)
+		if p.broker(1).Then.FullestPercent > 85 || (p.DiskMoves > 0) != movesLogs || (p.Copies > 0) == movesLogs {
+			t.Errorf("got %+v", p)
+		}
+		wantSameJob(t, "repair", d, o, p)
+		wantSteps(t, propose(t, d, Options{Repair: true, Due: func(int32, string, int32) bool { return true }}))
+		d.Brokers[0].LogDirs[0].TotalBytes, d.Brokers[0].LogDirs[0].UsableBytes = 1020*gb, 120*gb
+		d.Brokers[1].LogDirs = d.Brokers[0].LogDirs
+		wantSteps(t, propose(t, d, o))
+	}
+}
+
+// Broker 2 is being emptied, and broker 9 has died. The copy of partition 0 is complete.
+func TestRepairDuringAJob(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 9, 3, 2}, ids{1, 9}).Add("other", 99*gb, 0, ids{1, 3}).Snapshot()
+	j := job.Job{Head: job.Head{Command: "empty-broker 2", State: job.Running, Leaving: ids{2}},
+		Steps: []job.Step{{Topic: "orders", Before: ids{1, 9, 2}, After: ids{1, 9, 3}}}}
+	first := &d.Topics[0].Partitions[0]
+	first.Adding, first.Removing, d.Job = ids{3}, ids{2}, &job.Progress{Head: j.Head}
+	d.AddSteps(&j)
+	p := propose(t, d, Options{Repair: true})
+	wantSteps(t, p, ids{1, 3}, ids{1, 3, 2})
+	wantText(t, p, `replaces the job "empty-broker 2"`)
+	d.Drained = ids{3}
+	wantSteps(t, propose(t, d, Options{Repair: true}), ids{1, 2}, ids{1, 3, 2})
+
+	_, err := RepairAfter(d, balancetest.WithRacks(tb, "", "").Add("orders", gb, 0, ids{1, 3}).Snapshot(), Options{Repair: true})
+	wantError(t, err, false, "broker 3 has gone offline")
+}
+
+func TestRepairOfDamagedSites(t *testing.T) {
+	copies := 0
+	for seed := range uint64(100) {
+		site := balancetest.Damaged(seed)
+		site.Factor, site.Empty = 0, nil
+		d, o := site.Snapshot(), Options{Repair: true, Rate: gb}
+		p := propose(t, d, o)
+		wantSameJob(t, fmt.Sprint("seed ", seed), d, o, p)
+		copies += p.Copies
+		for _, s := range p.Steps {
+			if err := site.Apply(balancetest.Step{Topic: s.Topic, Partition: s.Partition, Replicas: s.After}, s.LogDirs); err != nil {
+				t.Fatalf("seed %d: %+v: %v", seed, s, err)
+			}
+			for _, id := range s.Before {
+				if !slices.Contains(slices.Concat(s.After, d.Topic(s.Topic).Partition(s.Partition).Offline), id) &&
+					p.broker(id).Now.FullestPercent < 90 {
+					t.Errorf("seed %d: %+v removes a good replica", seed, s)
+				}
+			}
+		}
+	}
+	if copies == 0 {
+		t.Error("no replica is replaced")
+	}
+}
