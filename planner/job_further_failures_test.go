@@ -25,12 +25,11 @@ func TestJobRepairOutlastsARestartBesideAForgottenReceiver(t *testing.T) {
 func TestJobRepairsWithoutAReceiverThatIsOnline(t *testing.T) {
 	for name, hinder := range map[string]func(*jobWorld){
 		"it reports no logs":         func(w *jobWorld) { w.brokers[5].silent = true },
-		"another tool has listed it": func(w *jobWorld) { w.setConfig("topics/other", "0:5") },
+		"another tool has listed it": func(w *jobWorld) { w.setConfig("topics/orders", "0:5") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newJobWorld(t, 5)
 			w.topic("orders", 1, 100*mb, 1, 2, 3)
-			w.topic("other", 1, mb, 1, 5)
 			w.claim()
 			w.stopBroker(2)
 			w.stopBroker(3)
@@ -39,7 +38,7 @@ func TestJobRepairsWithoutAReceiverThatIsOnline(t *testing.T) {
 			w.wait(minute)
 			w.expectReplicas(orders0, 1, 4, 3)
 			w.brokers[5].silent = false
-			w.setConfig("topics/other", "")
+			w.setConfig("topics/orders", "")
 			w.expectDone(w.finish(nil), 1, 0)
 		})
 	}

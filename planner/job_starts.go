@@ -324,6 +324,8 @@ func (js *jobs) hinderedByRate(a *activeStep, broker int32) hindrance {
 		}
 	case a.traffic > js.job.Rate/2 && (!a.repair || a.traffic >= js.job.Rate): // a repair starts if it can catch up at all
 		return a.hinderedByTraffic()
+	case js.run.repairs.to[broker] > 0 && js.withdrawsRate(broker): // without a rate, it copies one replica at a time
+		return hinderedForNow
 	case n.to[broker] > 0 && n.traffic[broker]+a.traffic > rate/2:
 		return hinderedForNow
 	}

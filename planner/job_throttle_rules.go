@@ -79,7 +79,7 @@ func (js *jobs) hinderedByRation(a *activeStep) hindrance {
 }
 
 // hinderedByThrottles returns why the copies of a step cannot have the throttle that the operator has approved. A repair accepts another
-// tool's rate.
+// tool's rate. Beside another tool's list, it starts without a rate.
 func (js *jobs) hinderedByThrottles(a *activeStep) hindrance {
 	if !a.large && (a.repair || js.job.KeepThrottles) {
 		return hindrance{}
@@ -98,6 +98,10 @@ func (js *jobs) hinderedByThrottles(a *activeStep) hindrance {
 		case a.large && js.hasForeignRate(b):
 			if !a.repair {
 				why, remedy = foreignRateText(b)
+			}
+		case a.repair && js.slowedOn(b) != "":
+			if !js.withdrawsRate(b) {
+				return hinderedForNow
 			}
 		case a.large && js.slowedOn(b) != "":
 			why, remedy = foreignListText(js.slowedOn(b))
@@ -128,6 +132,9 @@ func (js *jobs) awaitsThrottle(a *activeStep, c *activeCopy) bool {
 	setAt := js.found.setAt
 	if !js.throttled(a) {
 		return a.large && max(setAt[topic], setAt[receiver], setAt[job.BrokerEntity(a.sender)], setAt[job.AllBrokers]) > since
+	}
+	if a.repair && js.withdrawsRate(c.broker) && !js.hasForeignRate(c.broker) {
+		return false
 	}
 	list, broker := js.throttles.all[topic], js.throttles.all[receiver]
 	if list == nil || broker == nil {

@@ -101,9 +101,12 @@ func TestJobRateSlowsNoOtherTopic(t *testing.T) {
 	w := sixCopies(t, broker2IsDead)
 	w.setConfig("topics/payments", "*")
 	w.untilWait(job.WaitThrottle, "has no throttle")
-	if w.wait(10 * second); w.rate(3) != 0 || w.m.Job().Done != 4 {
-		t.Errorf("the running repairs have not ended: %+v, %v", w.m.Job(), w.configs)
-	}
+	w.wait(3 * second)
+	w.expectDone(w.finish(map[string]string{"topics/payments": "*"}, func() {
+		if w.rate(3) != 0 || w.m.Job().Done >= 4 && len(w.behind(3)) > 1 {
+			t.Fatalf("%v are repaired with %v", w.behind(3), w.configs)
+		}
+	}), 6, 0)
 }
 
 func TestJobReportsAToolThatRemovesItsThrottle(t *testing.T) {
