@@ -174,7 +174,7 @@ func (js *jobs) waitsForBrokers() bool {
 	w := js.run.waits[job.WaitBroker]
 	js.waitForTrouble(job.WaitBroker, w != nil && js.m.now-w.since >= receiverAbsence, brokers, "broker %d %s%s%s",
 		brokers[0], why, others, advise("the job continues two minutes after its return. "+
-			"If it will not return, run `controller job cancel` and `controller empty-broker %d`", brokers[0]))
+			"If it will not return, run `controller repair`, which replaces this job"))
 	return true
 }
 

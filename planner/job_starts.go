@@ -268,7 +268,7 @@ func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hi
 		return c, hinderedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):
 		return c, hindrance{job.WaitPartition, b, "keeps its replica, which is offline", true,
-			advise("if it will not return, run `controller job cancel` and `controller empty-broker %d`", b)}
+			advise("if it will not return, run `controller repair`, which replaces this job")}
 	case obstacle == job.Lagging:
 		return c, hindrance{job.WaitPartition, b, "keeps its replica, which is not in sync", false, ""}
 	}

@@ -40,7 +40,7 @@ func (a *app) forgetBrokerCommand() *cobra.Command {
 		Long: "Says that an offline broker will not return. Elections and topic deletions stop waiting for it, and the verdict stops\n" +
 			"asking for its start. The command first shows the partitions of which only this broker may have acknowledged records. If\n" +
 			"there are any, it needs --accept-data-loss. If more is at stake when Baton gets the command, nothing is changed.\n" +
-			"The broker keeps its place in the assignments until `controller empty-broker` moves its replicas. The next active Baton\n" +
+			"The broker keeps its place in the assignments until `baton repair` replaces its replicas. The next active Baton\n" +
 			"knows that it is forgotten; Kafka's own controller does not. If it returns after all, it is an ordinary broker again: it\n" +
 			"deletes its obsolete logs, and Baton reports the records that it has to truncate.\n\n" + exitCodes,
 		Example: "  controller forget-broker 3 --dry-run\n  controller forget-broker 3 --accept-data-loss --reason 'the host has burnt'",
@@ -151,12 +151,12 @@ func (r forgetResult) text() string {
 		text += " Partitions that have a leader again: " + phrase.Thousands(r.Elected) + "."
 	}
 	steps, when := stepsForOffline(r.Plan), "next"
-	if r.duringJob {
-		when = "when the job has ended or is cancelled"
-	} else if len(steps)+len(r.Pending) > 0 {
+	if len(steps)+len(r.Pending) > 0 {
 		when = "when its partitions have leaders"
 	}
-	if r.Plan.Replicas > 0 && !r.Plan.Emptied {
+	if remains := r.Plan.Replicas > 0 && !r.Plan.Emptied; remains && r.duringJob {
+		steps = append(steps, "Move its replicas to other brokers "+when+" with `controller repair`, which replaces the job.")
+	} else if remains {
 		steps = append(steps, fmt.Sprintf("Move its replicas to other brokers %s: controller empty-broker %d", when, r.Plan.Broker))
 	}
 	return strings.Join(append([]string{text}, steps...), "\n")

@@ -110,7 +110,7 @@ func TestForgetNamesTheNextStepsInOrder(t *testing.T) {
 	if got := r.text(); got != want {
 		t.Errorf("got:\n%s", got)
 	}
-	if r.duringJob = true; !strings.Contains(r.text(), "when the job has ended") {
+	if r.duringJob = true; !strings.Contains(r.text(), "`controller repair`, which replaces the job") {
 		t.Errorf("during a job:\n%s", r.text())
 	}
 }

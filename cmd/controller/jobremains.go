@@ -95,7 +95,8 @@ func adviseRepair(w io.Writer, all []remains) {
 		offline = append(offline, r.Offline...)
 	}
 	if slices.Sort(offline); len(offline) > 0 {
-		_, _ = fmt.Fprintf(w, "\nReplicas are left on offline brokers. If these will not return, run `controller empty-broker %s`.\n",
+		_, _ = fmt.Fprintf(w, "\nReplicas are left on offline brokers. If these will not return, run `controller empty-broker %s`,\n"+
+			"or `controller repair` for all lost replicas.\n",
 			strings.ReplaceAll(phrase.IDs(slices.Compact(offline)), " ", ""))
 	}
 }

@@ -150,7 +150,8 @@ func (m *model) checkBrokers() error {
 	}
 	for i := range m.brokers {
 		if b := &m.brokers[i]; o.evensOut() && b.down() && b.load[replicaLoad] > 0 {
-			return refuse("broker %d %s, and has %s: %s, or move them with `controller empty-broker %d`", b.id, b.excluded,
+			return refuse("broker %d %s, and has %s: %s, or move them with `controller empty-broker %d`. "+
+				"`controller repair` replaces all lost replicas", b.id, b.excluded,
 				phrase.Many(int(b.load[replicaLoad]/piece), "replica"), b.remedy(), b.id)
 		}
 	}
