@@ -37,7 +37,7 @@ BENCH    ?= -json bench.json -svg bench.svg
 # Which random weeks are played under both controllers: flags of e2e/week.
 WEEK     ?= -seeds 1-3
 # The stories of make jobs, as a pattern for go test -run.
-JOBS     ?= TestJobsAndKafkasTool|TestFailuresDuringAJob|TestJobSlowsDown|TestJobUnderOtherControllers|TestJobOfAnOlderBaton|TestBrokersMoveLogs|TestJobEvensOutDisks|TestDiskMovesUnderOtherControllers|TestLogStarts|TestWaitsWhileLeadersMove
+JOBS     ?= TestAutomaticRepair|TestJobsAndKafkasTool|TestFailuresDuringAJob|TestJobSlowsDown|TestJobUnderOtherControllers|TestJobOfAnOlderBaton|TestBrokersMoveLogs|TestJobEvensOutDisks|TestDiskMovesUnderOtherControllers|TestLogStarts|TestWaitsWhileLeadersMove
 # Flags of internal/bugs.
 BUGS     ?=
 # How many mutants are drawn, and more flags of internal/bugs/mutants.

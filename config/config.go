@@ -48,6 +48,7 @@ type Config struct {
 	Loss // a CrashDetection, embedded by its former name because that is the name of the field
 	Rebalance
 	Usage
+	Repair
 
 	Mode                      Mode   // controller.mode
 	UncleanLeaderElection     bool   // unclean.leader.election.enable

@@ -74,7 +74,7 @@ var specByKey = func() map[string]*spec {
 func buildSpecs() []spec {
 	all := slices.Concat(zooKeeperSpecs(), listenerSpecs(), topicSpecs(), logSpecs(), internalTopicSpecs(),
 		ownSpecs(), lossSpecs(), rebalanceSpecs(), securitySpecs(), tlsSpecs(), saslSpecs(), oauthSpecs(),
-		zooKeeperTLSSpecs(), adminSpecs(), usageSpecs())
+		zooKeeperTLSSpecs(), adminSpecs(), usageSpecs(), repairSpecs())
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.key, b.key) })
 	return all
 }

@@ -23,6 +23,7 @@ import (
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/relay"
+	"baton/node/internal/repair"
 	"baton/node/internal/report"
 	"baton/node/internal/role"
 	"baton/node/internal/security"
@@ -54,6 +55,7 @@ type parts struct {
 	campaign   *role.Campaign
 	load       *load.Monitor
 	view       *view.View
+	repair     *repair.Repairer
 	relay      *relay.Relay
 	server     *server.Server
 }
@@ -93,6 +95,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		Replace: p.config.CompareAndSwap})
 	p.load = load.New(load.Options{Env: env, Brokers: p.brokers, Dial: p.security.Dial, Busy: func() bool { return p.role.State().Busy() }})
 	p.view = view.New(view.Options{Env: env, Role: p.role, Brokers: p.brokers, Load: p.load})
+	p.repair = repair.New(repair.Options{Env: env, Role: p.role, Journal: p.journal, Load: p.load, View: p.view})
 	p.liveness = liveness.New(liveness.Options{Env: env, Role: p.role, Alarms: p.alarms, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Online: p.view.OnlineBrokers, TryBroker: with.tryBroker})
 	p.history = history.New(history.Options{Env: env, Role: p.role, Journal: o.Journal, Batons: p.batons})
@@ -116,7 +119,7 @@ func (p *parts) node(o Options) *Node {
 		campaign: p.campaign, view: p.view, relay: p.relay, server: p.server, duties: p.processDuties(), serving: o.Serving,
 		report: report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble,
 			Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
-			Security: p.security, WhyNoClaim: p.campaign.WhyNoClaim}),
+			Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim}),
 		commands: operate.New(operate.Options{Env: p.env, Role: p.role, Campaign: p.campaign, Journal: p.journal, Losses: p.losses,
 			Security: p.security, Batons: p.batons, Brokers: p.brokers, Liveness: p.liveness, View: p.view, Load: o.Load, Level: o.Level,
 			Apply: func(c *config.Config) {
@@ -155,6 +158,7 @@ func (p *parts) sessionDuties() []role.Duty {
 		func(ctx context.Context, s session.Session) { term.SampleAsStandby(ctx, s, p.terms, p.role) },
 		p.view.ReadFirstBrokers,
 		p.relay.Answer,
+		p.repair.Run,
 	}
 }
 

@@ -138,6 +138,7 @@ func (js *jobs) stepEnded(a *activeStep, p *cluster.Partition) {
 	case slices.Equal(replicas, a.After): // a part of a repair; the wait of the rest names the cause
 	case a.ending == "": // starting it again would overrule an operator
 		js.skip(a.index, "another tool has cancelled it")
+		js.run.automatic.overruled = true
 	case len(replicas) > max(len(whole.Before), len(whole.After)):
 		js.remark(whole, "has kept the replicas %v, because %s; if the job ends so, `controller replication-factor %s %d` restores the factor",
 			replicas, a.ending, a.Topic, len(whole.After))

@@ -253,6 +253,9 @@ func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hi
 	if h := js.hinderedByZnodes(s, p); h.kind != "" {
 		return job.Condition{}, h
 	}
+	if h := js.hinderedByReturn(s); h.kind != "" {
+		return job.Condition{}, h
+	}
 	im := js.m.image
 	c, known := js.conditionOf(s, p)
 	switch obstacle, b := s.Obstacle(c); {
@@ -380,6 +383,7 @@ func (js *jobs) stepWaits(i int, h hindrance) {
 		brokers = []int32{h.broker}
 	}
 	switch {
+	case js.skipsInstead(i, h):
 	case h.broker >= 0 && js.neverReturns(h.broker):
 		js.skip(i, fmt.Sprintf("it needs broker %d, which is forgotten", h.broker))
 	case js.run.waitsFor(h.kind):

@@ -35,6 +35,7 @@ type jobRun struct {
 	settings  map[string]TopicConfigRead // of the topics whose min.insync.replicas a step has needed
 	leftovers jobLeftovers
 	moves     jobMoves
+	automatic automaticRun
 
 	pace    jobPace
 	speed   job.Speed

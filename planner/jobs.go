@@ -213,6 +213,7 @@ func (js *jobs) advance() {
 	}
 	js.run.round++
 	js.refreshSteps()
+	js.skipReturned()
 	ordered := js.orderSteps()
 	js.setPace()
 	js.findListed()
@@ -236,6 +237,9 @@ func (js *jobs) endIfFinished() {
 	cancelled := h.State == job.Cancelling
 	if len(r.active) > 0 || r.counts.Waiting > 0 && !cancelled || r.leaders.pending() > 0 || !js.throttles.removed() {
 		return
+	}
+	if r.automatic.overruled {
+		h.Decline()
 	}
 	h.Result = &job.Result{Cancelled: cancelled, Done: r.counts.Done, Skipped: r.counts.Skipped}
 	if h.State, h.TakeBack = job.Ended, false; cancelled {

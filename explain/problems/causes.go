@@ -240,6 +240,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 			"Baton cannot tell how long that takes: it depends on how many records they lack, and on throttles.")
 		c.Steps = step("Wait until the replicas have caught up", "if the number does not fall, read the logs of their brokers", "")
 	}
+	s.announceRepair(&c, o)
 	if c.Impact == ClientErrors && c.Title != worst {
 		worst = c.worst()
 		if c.summary = c.Title + ", and " + worst + "."; len(c.summary) > maxSummary {

@@ -3,6 +3,7 @@ package problems
 import (
 	"time"
 
+	"baton/internal/autorepair"
 	"baton/internal/balance"
 	"baton/partition"
 	"baton/snapshot"
@@ -46,6 +47,8 @@ type Facts struct {
 	RejectedToken *RejectedToken
 	// Risky has the recent elections in which Kafka's controller may have lost records that Baton would have kept, oldest first.
 	Risky []RiskyElection
+	// AutoRepair is empty unless this Baton is active, and has repair.auto.enable.
+	AutoRepair []autorepair.Outlook
 	// Before is the last verdict for which this Baton could see the cluster. It may be nil.
 	Before *Report
 }

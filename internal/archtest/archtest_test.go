@@ -72,7 +72,8 @@ func rules() []rule {
 // document, and the bytes of it.
 func asking() rule {
 	const io = "an answer is a function of a snapshot"
-	r := rule{[]string{"snapshot", "whatif", "whatif/compare", "whatif/observed", "explain", "internal/balance", "internal/usage"},
+	r := rule{[]string{"snapshot", "whatif", "whatif/compare", "whatif/observed", "explain", "internal/balance", "internal/usage",
+		"internal/autorepair"},
 		map[string]string{"net/http": io, "os": io, "syscall": io, "context": io, "sync": io,
 			"math/rand": io, "log": io, "go.uber.org/zap": io, "baton/config": io, "baton/metrics": io, "baton/controller": io, "baton/node": io}}
 	for _, s := range shell {

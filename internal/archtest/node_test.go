@@ -14,7 +14,7 @@ import (
 
 // nodeParts are the packages below node/internal. Each may import only those before it.
 var nodeParts = []string{"process", "session", "record", "security", "ensemble", "batons", "brokers", "access", "liveness", "history",
-	"comparison", "logstart", "term", "role", "load", "view", "relay", "endpoint", "report", "operate"}
+	"comparison", "logstart", "term", "role", "load", "view", "repair", "relay", "endpoint", "report", "operate"}
 
 const (
 	maxNodeFields = 15

@@ -48,6 +48,9 @@ func (h *Head) Resume(by Change, rate int64) error {
 
 // Cancel ends the running steps, and the job. After the end, it lets the brokers that the job has emptied get partitions again.
 func (h *Head) Cancel(by Change) {
+	if h.State != Ended {
+		h.Decline()
+	}
 	switch h.State {
 	case Running, Paused:
 		h.State, h.TakeBack, h.FinishCopies, h.Changed = Cancelling, false, false, &by

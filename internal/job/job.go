@@ -33,6 +33,11 @@ type Head struct {
 
 	// Replaces is the command of the job that was cancelled for this repair.
 	Replaces string `json:"replaces,omitempty"`
+	// Failures are those for which automatic repair has started the job; absent: an operator has started it.
+	Failures []Failure `json:"automaticFor,omitempty"`
+	// Declined are the failures whose automatic repair an operator has cancelled. Each job inherits them, until they have ended.
+	Declined []Failure `json:"declinedRepairs,omitempty"`
+
 	// Leaving are the brokers that the job empties. They get no new partitions, until they are stopped or the job is cancelled.
 	Leaving []int32 `json:"leaving,omitempty"`
 	// Offline are the brokers that were offline when the operator approved the job. It does not wait for them.

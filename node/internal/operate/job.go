@@ -3,10 +3,8 @@ package operate
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"baton/admin"
@@ -66,7 +64,7 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	if err := checkIdentities(j.Steps); err != nil {
 		return job.Head{}, err
 	}
-	j.ID = begun.UTC().Format("20060102-150405-") + strings.ToLower(rand.Text()[:4])
+	j.ID = zkstore.NewJobID(begun)
 	j.Who, j.Why, j.Since = shortened(req.Who), shortened(req.Why), begun.UnixMilli()
 	j.OwnRates = job.Rates{} // without it, the job would count as that of an older release
 	ctx, cancel := context.WithTimeout(ctx, storeJobWait)

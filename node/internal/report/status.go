@@ -20,6 +20,7 @@ import (
 	"baton/node/internal/liveness"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
+	"baton/node/internal/repair"
 	"baton/node/internal/role"
 	"baton/node/internal/security"
 	"baton/node/internal/session"
@@ -40,6 +41,7 @@ type Options struct {
 	Access     *access.Access
 	Liveness   *liveness.Monitor
 	View       *view.View
+	Repair     *repair.Repairer
 	Comparison *comparison.Comparison
 	Security   *security.Security
 	// WhyNoClaim returns why this Baton may not claim in a role view, "" if it may.

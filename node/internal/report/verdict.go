@@ -176,6 +176,7 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	now, found := r.Role.State(), r.Liveness.Findings()
 	f.Alarms, f.Tickets = r.Alarms.ForVerdict(now.Active), r.Security.Tickets()
 	r.Security.AddTokenFacts(f)
+	f.AutoRepair = r.Repair.Outlooks()
 	f.AccessRisks = r.Access.Risks(ctx)
 	addFailures(f, found)
 	if !session.BatonIsActive(now.View) {

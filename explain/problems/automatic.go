@@ -1,0 +1,25 @@
+package problems
+
+import (
+	"slices"
+
+	"baton/internal/autorepair"
+)
+
+// announceRepair says when automatic repair will replace the replicas of a cause, or why it will not.
+func (s *scan) announceRepair(c *Cause, o origin) {
+	var texts []string
+	for _, outlook := range s.f.AutoRepair {
+		if s.isAbout(outlook, o) {
+			texts = append(texts, outlook.String())
+		}
+	}
+	c.Details = append(c.Details, some(texts)...)
+}
+
+func (s *scan) isAbout(outlook autorepair.Outlook, o origin) bool {
+	if outlook.OfDisk() {
+		return o.kind == logDirectory && o.broker == outlook.Broker
+	}
+	return o.kind == brokerForgotten && o.broker == outlook.Broker || o.kind == brokersOffline && slices.Contains(s.down, outlook.Broker)
+}
