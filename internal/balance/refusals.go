@@ -64,10 +64,10 @@ func checkIdle(d *snapshot.Document) error {
 }
 
 // canEnd reports whether a reassignment can end without the return of a replica. One that cannot must not keep other partitions from
-// their repair.
+// their repair. In a topic that is being deleted, it ends only with the deletion, which a failed disk holds up.
 func canEnd(d *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) bool {
 	c := d.ConditionOf(t, p)
-	return c.Leader >= 0 && d.BrokerState(c.Leader).May(brokerstate.BeTrusted) && c.Offline.SubsetOf(p.Removing)
+	return !t.Deleting && c.Leader >= 0 && d.BrokerState(c.Leader).May(brokerstate.BeTrusted) && c.Offline.SubsetOf(p.Removing)
 }
 
 // AnotherJob returns the *Error for a job that has not ended.
