@@ -39,7 +39,7 @@ var brokerSteps = []firstStep{
 		p, _ := c.settled()
 		c.crash(2)
 		c.must(p.ForgetBroker(c.t.Context(), 2, nil, operator))
-		c.says(p, "controller empty-broker 2")
+		c.says(p, "controller repair")
 		c.put("/admin/reassign_partitions", `{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,3]}]}`)
 		c.ends(p)
 	}},

@@ -22,8 +22,8 @@ var loadSteps = []firstStep{
 		active, standby := c.settled("load.interval.ms=20000")
 		time.Sleep(time.Hour)
 		c.must(active.Handover(c.t.Context(), secondBaton, operator, func(string) {}))
-		c.says(standby, "controller balance") // it has measured for an hour as a standby
-		c.runBalance(standby)
+		c.says(standby, "controller repair") // it has measured for an hour as a standby
+		c.runRepair(standby)
 	}},
 	{kind: "disk-full", run: func(c advised) {
 		for id, disk := range map[int32]int64{1: 10 * units.TB, 2: units.TB, 3: 10 * units.TB} {
@@ -33,16 +33,16 @@ var loadSteps = []firstStep{
 			})
 		}
 		active, _ := c.settled("load.interval.ms=20000")
-		c.says(active, "controller balance")
-		c.runBalance(active)
+		c.says(active, "controller repair")
+		c.runRepair(active)
 	}},
 }
 
-// runBalance carries out the proposal of a Baton, which has to end the cause.
-func (c advised) runBalance(p *process) {
+// runRepair carries out the proposal of a Baton, which has to end the cause.
+func (c advised) runRepair(p *process) {
 	d, err := p.Snapshot(c.t.Context(), nil)
 	c.must(err)
-	proposal, err := balance.Propose(d, balance.Options{})
+	proposal, err := balance.Propose(d, balance.Options{Repair: true})
 	c.must(err)
 	var file strings.Builder
 	c.must(proposal.WriteKafkaFile(&file))

@@ -59,7 +59,7 @@ type damage struct {
 	since     time.Time         // when the first one lost its leader
 	wait      *snapshot.Rescue  // of the election that waits longest
 	internal  bool              // a coordinator of transactions or groups may use one of the partitions
-	// withoutReplica names the first offline partition whose replicas are all forgotten.
+	// withoutReplica names the first offline partition whose replicas are all forgotten or in failed directories.
 	withoutReplica string
 }
 
@@ -72,6 +72,7 @@ func (s *scan) damageOf(o origin) *damage {
 
 // blame adds a partition that needs attention to its cause.
 func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Health) {
+	s.noteLostReplicas(p, h)
 	o := s.origin(t, p, h)
 	if o.kind == brokersOffline {
 		s.need(t, p, h)
@@ -82,7 +83,7 @@ func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Healt
 	case h.Offline:
 		dm.Offline++
 		s.awaits(dm, p, h)
-		if dm.withoutReplica == "" && s.allForgotten(p.Replicas) {
+		if dm.withoutReplica == "" && s.allLost(p) {
 			dm.withoutReplica = partition.ID{Topic: t.Name, Number: p.Number}.String()
 		}
 		if p.Leader == isr.NoLeader && !p.New && t.Held == "" && (s.candidates(p) || s.anyInSync(p)) {
@@ -181,9 +182,9 @@ func (s *scan) causes() (out []Cause) {
 		if facts := s.f.Brokers[b.ID]; facts.New.Refused && s.f.Now.Sub(facts.New.Since) >= leaderPatience && !s.isDown(b.ID) {
 			s.damageOf(s.silence(b.ID))
 		}
-		if (s.f.Brokers[b.ID].FailedDir || len(s.failedPaths(b.ID)) > 0) && !s.isDown(b.ID) {
-			s.damageOf(origin{kind: logDirectory, broker: b.ID})
-		}
+	}
+	for _, id := range s.withFailedDir() {
+		s.damageOf(origin{kind: logDirectory, broker: id})
 	}
 	order := slices.SortedFunc(maps.Keys(s.damage), func(a, b origin) int {
 		x, y := s.damage[a], s.damage[b]
@@ -252,11 +253,8 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		c.Details = append(c.Details, "Elections wait until "+clock(w.Until)+" at the latest for replicas that may have more records. "+
 			sentence(explain.WhyWait(w)))
 	}
-	if id, ok := s.awaitedBroker(o, dm); ok && o.kind != brokerForgotten && o.kind != noLeader {
-		c.Steps = slices.Insert(c.Steps, 1, s.forgetStep(id, len(dm.awaited) > 0))
-	}
-	if dm.electable > 0 && o.kind != noLeader && o.kind != brokerSilent && o.kind != loginRefused {
-		c.Steps = append(c.Steps, s.uncleanElection(&c, dm.electable))
+	if slices.Contains([]string{brokersOffline, brokerForgotten, logDirectory, replicasLost}, o.kind) {
+		s.addLaterSteps(&c, o, dm)
 	}
 	return c
 }

@@ -80,7 +80,7 @@ func (s *scan) describeOffline(g *Problem) {
 func (s *scan) withoutElection(g *Problem) []explain.Action {
 	p, brokers, then := g.first, g.Brokers, "loses nothing"
 	if s.allForgotten(p.Replicas) {
-		return []explain.Action{deleteTopics(brokerNames(g.Brokers), g.Examples[0])}
+		return []explain.Action{deleteTopics("", brokerNames(g.Brokers), g.Examples[0])}
 	}
 	if s.needsOtherReplica(p) {
 		brokers, then = p.Replicas, explain.ForgetAfterStart(g.Brokers[0])
@@ -154,11 +154,11 @@ func (s *scan) describeLagging(g *Problem, then string) {
 	case len(g.Brokers) > 0:
 		g.Cause = fmt.Sprintf("Replicas are on %s, %s.", brokerNames(g.Brokers), s.whyOffline(p, g.Brokers))
 		for _, id := range g.Brokers {
-			solution := explain.Action{Do: s.repair(p, id), Then: then + " when it has caught up"}
 			if s.isForgotten(id) || s.replaces(id) {
-				solution = s.moveReplicas(id)
+				g.Solutions = append(g.Solutions, s.replaceSteps("", id)...)
+			} else {
+				g.Solutions = append(g.Solutions, explain.Action{Do: s.repair(p, id), Then: then + " when it has caught up"})
 			}
-			g.Solutions = append(g.Solutions, solution)
 		}
 	case len(p.ISR) == len(p.Replicas):
 		g.Cause = "They have fewer replicas than min.insync.replicas."

@@ -38,7 +38,7 @@ func (f *Facts) fillingDisks() (out []Cause) {
 		}
 	}
 	relieved := f.Relieved
-	if f.Healthy.Partitions == 0 {
+	if f.Healthy.Partitions == 0 && f.Remedy == nil {
 		relieved = balance.BenefitOf(f.Cluster).Relieved
 	}
 	if len(filling) > 0 {
@@ -58,7 +58,7 @@ func (f *Facts) fillingCause(disks []brokerDisk, relieved []balance.DiskID) Caus
 	if len(disks) > 1 {
 		c.Title = fmt.Sprintf("%d disks fill up, the first one of broker %d %s", len(disks), first.broker, first.when())
 	}
-	c.Steps = append(f.moveAway(first, relieved), step("Lower the retention of the busiest topics, or add disks or brokers",
+	c.Steps = append(f.makeRoom(disks, relieved), step("Lower the retention of the busiest topics, or add disks or brokers",
 		"this command lists the busiest partitions", "controller load --partitions")...)
 	return c
 }
@@ -71,9 +71,31 @@ func (f *Facts) fullCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
 	if len(disks) > 1 {
 		c.Title = fmt.Sprintf("%d disks are nearly full, one of broker %d at %d %%", len(disks), first.broker, first.Percent())
 	}
-	c.Steps = append(f.moveAway(first, relieved), step("Make room in "+first.Paths[0]+": lower a retention, or enlarge the disk",
+	c.Steps = append(f.makeRoom(disks, relieved), step("Make room in "+first.Paths[0]+": lower a retention, or enlarge the disk",
 		"this command lists its largest partitions", fmt.Sprint("controller load --broker ", first.broker))...)
 	return c
+}
+
+// makeRoom returns the steps that move replicas away from some disks, if there is room elsewhere. `repair` copies less than `balance`, and
+// works while brokers are offline, but only for disks that are nearly full.
+func (f *Facts) makeRoom(disks []brokerDisk, relieved []balance.DiskID) []explain.Action {
+	way := balance.NoWay
+	for _, d := range disks {
+		if f.Remedy != nil && d.NearlyFull {
+			way = max(way, f.Remedy.Full[d.broker])
+		}
+	}
+	switch j := f.openJob(); {
+	case j != nil && way == balance.Directly && (isRepair(j) || noBatonLeads(j)): // a second repair would only choose other replicas
+		return f.jobStep(j)
+	case way == balance.Directly:
+		return f.repairStep("move replicas to disks with more room", repairCommand)
+	case way == balance.WithWithheld:
+		return f.releaseStep("")
+	case f.Remedy != nil && !disks[0].FillsUp(): // `balance` relieves a full disk in the same way
+		return nil
+	}
+	return f.moveAway(disks[0], relieved)
 }
 
 // moveAway returns the advice to run `balance`, if that makes the disk emptier.
@@ -81,7 +103,7 @@ func (f *Facts) moveAway(d brokerDisk, relieved []balance.DiskID) []explain.Acti
 	if !slices.Contains(relieved, balance.DiskID{Broker: d.broker, Path: d.Paths[0]}) {
 		return nil
 	}
-	return []explain.Action{f.afterJob(explain.Action{Do: "Move replicas to brokers with more room",
+	return []explain.Action{f.afterJob(explain.Action{Do: "Move replicas to disks with more room",
 		Then: "this command proposes a reassignment", Command: "controller balance"})}
 }
 

@@ -22,6 +22,8 @@ type Facts struct {
 	Brokers map[int32]BrokerFacts
 	// Relieved has the disks that `balance` would make emptier. It is needed only if Cluster leaves out partitions, and a disk lacks room.
 	Relieved []balance.DiskID
+	// Remedy is what `repair` could do now; nil: unknown.
+	Remedy *balance.Remedy
 	// Control is nil if only the cluster is known, as from a saved snapshot.
 	Control *Control
 	Losses  []Loss // that no operator has confirmed

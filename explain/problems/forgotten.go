@@ -9,6 +9,7 @@ import (
 	"baton/explain"
 	"baton/internal/brokerstate"
 	"baton/internal/phrase"
+	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -37,11 +38,13 @@ func (s *scan) needsOtherReplica(p *snapshot.Partition) bool {
 // awaits counts the offline brokers for which a partition without a leader waits.
 func (s *scan) awaits(dm *damage, p *snapshot.Partition, h partition.Health) {
 	brokers := s.helpers(p, h)
-	if p.LostRecords {
+	if p.LostRecords || !s.candidates(p) && !slices.ContainsFunc(brokers, s.mayStart) {
 		brokers = p.Replicas
 	}
+	// To forget a broker again helps only if there is a replica to elect, and no in-sync one waits in a failed directory.
+	again := (s.candidates(p) || s.anyInSync(p)) && !slices.ContainsFunc(p.ISR, isr.Set(p.FailedDirs).Has)
 	for _, id := range brokers {
-		if s.mayForget(id) && (!s.isForgotten(id) || !s.needsOtherReplica(p)) {
+		if s.mayForget(id) && (!s.isForgotten(id) || again) {
 			dm.awaited[id]++
 		}
 	}
@@ -74,8 +77,10 @@ func (s *scan) delaysDeletion(id int32) bool {
 // forgetStep is the step that ends the waits for a broker.
 func (s *scan) forgetStep(id int32, offlinePartitions bool) explain.Action {
 	a := explain.Forget(s.d, id)
-	if a.Do = upper(a.Do); !offlinePartitions {
+	if a.Do = upper(a.Do); !offlinePartitions && !s.replaceable[id] {
 		a.Then, a.Loses = "then topic deletions do not wait for it, and Baton stops asking you to start it", false
+	} else {
+		a.Then += ". If there are any, it needs --accept-data-loss"
 	}
 	if s.d.Controller.Watching {
 		a.Then += ". It works only while a Baton is active"
@@ -90,25 +95,18 @@ func (s *scan) forgottenBroker(c *Cause, id int32, dm *damage) {
 	case dm.electable > 0:
 		c.Steps = []explain.Action{s.forgetStep(id, true)}
 	case dm.withoutReplica != "":
-		c.Steps = []explain.Action{deleteTopics(s.place(id), dm.withoutReplica)}
-	case dm.Offline > 0:
-		c.Steps = step("See what the election waits for", "", phrase.Explain(c.Examples[0]))
-	}
-	if dm.RejectWrites+dm.UnderReplicated > 0 {
-		c.Steps = append(c.Steps, s.moveReplicas(id))
+		c.Steps = []explain.Action{deleteTopics("", s.place(id), dm.withoutReplica)}
 	}
 }
 
-// deleteTopics is the step for partitions whose replicas are all forgotten.
-func deleteTopics(where, example string) explain.Action {
-	return explain.Action{Do: "Delete the topics that have no other replica, and create them again",
-		Then: "their records are only on " + where, Command: phrase.Explain(example), Loses: true}
+// allLost reports whether each replica of a partition is forgotten, or in a failed directory.
+func (s *scan) allLost(p *snapshot.Partition) bool {
+	return !slices.ContainsFunc(p.Replicas, func(id int32) bool { return !s.isForgotten(id) && !slices.Contains(p.FailedDirs, id) })
 }
 
-func (s *scan) moveReplicas(id int32) explain.Action {
-	if s.replaces(id) {
-		return s.awaitJob(id)
-	}
-	return s.f.afterJob(explain.Action{Do: fmt.Sprintf("Move the replicas of broker %d to other brokers", id),
-		Then: "this command proposes a reassignment", Command: fmt.Sprint("controller empty-broker ", id)})
+// deleteTopics is the step for partitions whose replicas are all lost. condition begins its sentence, and may be empty.
+func deleteTopics(condition, where, example string) explain.Action {
+	return explain.Action{Do: upper(condition + "delete the topics that have no other replica, and create them again"), Loses: true,
+		Then:    "the records of their offline partitions are only on " + where + ". Save those of their other partitions first",
+		Command: phrase.Explain(example)}
 }

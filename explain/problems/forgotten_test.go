@@ -12,7 +12,7 @@ import (
 
 // The second step for a broker that something waits for is to forget it. Afterwards no step is to start it.
 func TestStepsForABrokerThatDoesNotReturn(t *testing.T) {
-	const forget, empty = "controller forget-broker 3", "controller empty-broker 3"
+	const forget = "controller forget-broker 3"
 	const unclean = "controller elect unclean t-0 --candidate longest"
 	compared := snapshot.Partition{Replicas: []int32{1, 2, 3}, Leader: -1, ISR: []int32{1, 2}, Rescue: &snapshot.Rescue{Comparing: true}}
 	deleted := topic("t", 1, led(1, []int32{1, 3}, 1, 3))
@@ -23,7 +23,7 @@ func TestStepsForABrokerThatDoesNotReturn(t *testing.T) {
 	}{
 		"without replicas":     {topic("t", 1, led(1, []int32{1, 2}, 1, 2)), []string{"", forget}, nil},
 		"a deletion waits":     {deleted, []string{"", forget}, nil},
-		"nothing waits for it": {topic("t", 1, led(1, []int32{1, 3}, 1, 3)), []string{""}, []string{empty}},
+		"nothing waits for it": {topic("t", 1, led(1, []int32{1, 3}, 1, 3)), []string{"", repairCommand}, []string{repairCommand}},
 		"logs are compared":    {topic("t", 1, compared), []string{"", forget, unclean}, []string{forget, unclean}},
 		"only in-sync replica": {topic("t", 1, led(3, []int32{3}, 3, 1)), []string{"", forget, unclean}, []string{forget, unclean}},
 		"only replica":         {topic("t", 1, led(3, []int32{3}, 3)), []string{"", forget}, []string{"controller explain t-0"}},

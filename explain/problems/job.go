@@ -132,7 +132,7 @@ func (f *Facts) endWait(w job.Wait) explain.Action {
 	if len(w.Brokers) > 0 {
 		who = f.place(w.Brokers[0])
 	}
-	a := explain.Action{Do: "Remove the cause of the wait", Then: "then the job continues by itself", Command: "controller job"}
+	a := explain.Action{Do: "See why the job waits, and remove the cause", Then: "then the job continues by itself", Command: "controller job"}
 	switch w.Kind {
 	case job.WaitBroker, job.WaitReceiver:
 		return f.awaitedByJob(w.Brokers, a)
@@ -198,11 +198,7 @@ func (s *scan) replaces(ids ...int32) bool {
 
 // awaitJob is the step for offline brokers that a job empties.
 func (s *scan) awaitJob(ids ...int32) explain.Action {
-	a := explain.Action{Do: "Wait until the job has moved the replicas of " + brokerNames(ids), Command: "controller job --watch"}
-	if s.d.Job.State == job.Paused {
-		a.Do, a.Command = "Resume the job that moves the replicas of "+brokerNames(ids), "controller job resume"
-	}
-	return a
+	return explain.Action{Do: "Wait until the job has moved the replicas of " + brokerNames(ids), Command: "controller job --watch"}
 }
 
 // afterJob returns a step that starts a job, or the step before it while another job has not ended: Baton refuses a second one.
@@ -223,7 +219,5 @@ func (f *Facts) afterJob(next explain.Action) explain.Action {
 
 // advances reports whether a job goes on without an operator, and without a repair of the cluster.
 func advances(j *job.Progress) bool {
-	return j.State == job.Running && !slices.ContainsFunc(j.Waits, func(w job.Wait) bool {
-		return w.NeedsOperator || w.Kind == job.WaitBroker || w.Kind == job.WaitMinISR
-	})
+	return j.State == job.Running && !waitsForHardware(j) && !slices.ContainsFunc(j.Waits, func(w job.Wait) bool { return w.NeedsOperator })
 }

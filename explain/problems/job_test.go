@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"baton/internal/balance"
 	"baton/internal/job"
 )
 
@@ -104,15 +105,16 @@ func TestNoSecondJobIsAdvised(t *testing.T) {
 		{job.Running, job.Wait{Kind: job.WaitCalm}, "job --watch"},
 		{job.Cancelling, job.Wait{Kind: job.WaitBroker}, "job --watch"},
 		{job.Running, job.Wait{Kind: job.WaitMinISR}, "job cancel"},
-		{job.Running, job.Wait{Kind: job.WaitSpace, NeedsOperator: true}, "job cancel"},
-		{job.Paused, job.Wait{Kind: job.WaitPaused}, "job cancel"},
+		{job.Running, job.Wait{Kind: job.WaitSpace, NeedsOperator: true}, "load"},
+		{job.Paused, job.Wait{Kind: job.WaitPaused}, "job resume"},
 		{job.Running, job.Wait{Kind: job.WaitNoBaton, NeedsOperator: true}, "takeover"},
-		{job.Ended, job.Wait{}, "empty-broker 2"},
+		{job.Ended, job.Wait{}, "repair --dry-run"},
 	} {
 		f := withJob(true)
 		stop(f.Cluster, 2)
 		f.Cluster.Forgotten, f.Cluster.Job.State, f.Cluster.Job.Waits = []int32{2}, c.state, []job.Wait{c.wait}
-		if a := Judge(f, 0).Step; a.Command != "controller "+c.want || !strings.Contains(a.Then+a.Command, "empty-broker 2") {
+		f.Remedy = &balance.Remedy{Missing: "no broker has room"}
+		if a := Judge(f, 0).Step; a.Command != "controller "+c.want {
 			t.Errorf("%+v: got %+v", c, a)
 		}
 	}

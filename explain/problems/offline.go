@@ -10,6 +10,7 @@ import (
 	"baton/explain"
 	"baton/internal/brokerstate"
 	"baton/internal/phrase"
+	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
 	"baton/snapshot"
@@ -109,7 +110,8 @@ func (s *scan) need(t *snapshot.Topic, p *snapshot.Partition, h partition.Health
 		d.brokers = slices.DeleteFunc(d.brokers, s.isForgotten)
 		d.missing = len(d.brokers)
 	case !h.Offline:
-		d.missing = max(1, s.d.NeededISR(t, p)-(len(p.Replicas)-len(d.brokers)-len(p.FailedDirs)))
+		failed := isr.Set(p.FailedDirs).Filter(isr.Set(p.Replicas).Has) // it also has replicas that were replaced
+		d.missing = max(1, s.d.NeededISR(t, p)-(len(p.Replicas)-len(d.brokers)-len(failed)))
 	case !p.New:
 		d.awaited = slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !s.mayHaveMore(p, id) })
 	}
@@ -207,7 +209,7 @@ func (s *scan) offlineBrokers(c *Cause) {
 	if len(s.down) == 1 && first.Replicas == 0 {
 		s.emptyBroker(c, first)
 	}
-	if c.Effects.Offline == 0 && s.replaces(s.down...) {
+	if c.Effects.Offline == 0 && s.replaces(s.down...) && advances(s.d.Job) {
 		c.Steps, c.restarts = []explain.Action{s.awaitJob(s.down...)}, false
 	}
 }

@@ -124,6 +124,7 @@ func (r *Report) scan(f *Facts, limit int) *scan {
 	r.Controller, r.Doubts = d.Controller, doubts(d)
 	r.Counts = Counts{Partitions: f.Healthy.Partitions + d.PartitionCount(), Offline: c.Offline, UnderMinISR: c.UnderMinISR, RejectWrites: c.RejectWrites, UnderReplicated: c.UnderReplicated, NotPreferred: c.NotPreferred}
 	s := &scan{f: f, d: d, online: map[int32]bool{}, groups: map[string]*Problem{}, load: map[int32]*Load{}, damage: map[origin]*damage{}, demands: map[string]*demand{}}
+	s.failedDir, s.replaceable, s.notInJob = map[int32]bool{}, map[int32]bool{}, map[int32]bool{}
 	s.findBrokers()
 	for _, b := range d.Brokers {
 		s.online[b.ID] = b.State().May(brokerstate.Serve)
@@ -170,6 +171,9 @@ type scan struct {
 	damage     map[origin]*damage
 	demands    map[string]*demand
 	key        []byte
+	// By broker: it has a replica in a failed directory; a partition with a leader has lost a replica on it; no job replaces that one.
+	failedDir, replaceable, notInJob map[int32]bool
+	repairing                        bool // the job is replacing a lost replica
 }
 
 func (s *scan) partition(t *snapshot.Topic, p *snapshot.Partition) {

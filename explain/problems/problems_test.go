@@ -96,7 +96,7 @@ func TestList(t *testing.T) {
 	want := []string{
 		"ledger-0 has no leader. The only in-sync replica is on broker 2, which is offline. Other replicas are online, but lack records. | Start broker 2: loses nothing  | " +
 			"If broker 2 will not return, forget it: then no election waits for it. This command first shows which records only this broker " +
-			"may have, and asks controller forget-broker 2 | " +
+			"may have, and asks. If there are any, it needs --accept-data-loss controller forget-broker 2 | " +
 			"Elect a replica that is not in sync: loses the records that only broker 2 has; the command first shows how many controller elect unclean ledger-0 --candidate longest",
 		"audit-0 has no leader. The only replica is on broker 2, which is offline. | Start broker 2: loses nothing",
 		"2 partitions of orders reject writes with acks=all. Replicas are on broker 2, which is offline. | Start broker 2: writes with acks=all succeed again when it has caught up",

@@ -36,7 +36,7 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 		copied.AddTo(&f)
 		if c.NoSession == "" {
 			f.Throttles = r.View.LeftThrottles(ctx, f.Cluster)
-			f.Relieved = r.View.Relieved(ctx, f.Cluster)
+			f.Remedy, f.Relieved = r.View.Remedies(ctx, f.Cluster)
 		}
 	}
 	if f.ClusterID = r.View.KnownClusterID(); c.NoSession == "" {

@@ -14,7 +14,6 @@ import (
 
 	"baton/cluster"
 	"baton/explain/problems"
-	"baton/internal/balance"
 	"baton/internal/cached"
 	"baton/internal/job"
 	"baton/node/internal/brokers"
@@ -55,7 +54,7 @@ type View struct {
 	highestMinISR *cached.Value[int32]
 	throttles     *cached.Value[problems.Throttles]
 	badZnodes     *cached.Value[struct{}] // its read sets metrics
-	relieved      *cached.Value[[]balance.DiskID]
+	remedies      *cached.Value[remedies]
 	lastJob       atomic.Pointer[job.Job] // as it was last read from ZooKeeper
 }
 
@@ -71,7 +70,7 @@ func New(o Options) *View {
 	})
 	vw.badZnodes = fromSession(vw, badZnodesAge, vw.readBadZnodes)
 	vw.throttles = fromSession(vw, throttlesAge, readThrottles)
-	vw.relieved = vw.newRelieved()
+	vw.remedies = vw.newRemedies()
 	return vw
 }
 

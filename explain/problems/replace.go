@@ -1,0 +1,219 @@
+package problems
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"baton/explain"
+	"baton/internal/balance"
+	"baton/internal/brokerstate"
+	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/partition"
+	"baton/snapshot"
+)
+
+// Baton cannot know whether a broker or a disk will return. So the steps of such a cause lead through both cases: first those that bring
+// hardware back, then those that give partitions a leader, then those that replace replicas. An operator takes the first that is possible.
+
+const (
+	repairCommand   = "controller repair"
+	lessEvenCommand = repairCommand + " --accept-racks"
+)
+
+// addLaterSteps adds the steps for the case that the hardware of a cause does not return.
+func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
+	if id, ok := s.awaitedBroker(o, dm); ok && o.kind != brokerForgotten {
+		c.Steps = append(c.Steps, s.forgetStep(id, len(dm.awaited) > 0))
+	}
+	if dm.electable > 0 {
+		c.Steps = append(c.Steps, s.uncleanElection(c, dm.electable))
+	}
+	switch o.kind {
+	case brokersOffline:
+		if away := slices.DeleteFunc(slices.Clone(s.down), func(id int32) bool { return !s.mayForget(id) }); len(away) > 0 {
+			c.addSteps(s.replaceSteps("If "+someBrokers(away)+" will not return, ", away...))
+		}
+	case brokerForgotten: // a partition with several of them has only one cause
+		c.addSteps(s.replaceSteps("", s.d.Forgotten...))
+	case logDirectory:
+		const condition = "If the disk is lost, "
+		if c.addSteps(s.replaceSteps(condition, o.broker)); dm.withoutReplica != "" {
+			a := deleteTopics(condition, "that disk", dm.withoutReplica)
+			a.Then += ". The deletion ends when the broker has restarted without that directory in log.dirs"
+			c.Steps = append(c.Steps, a)
+		}
+	}
+	if len(c.Steps) == 0 {
+		c.Steps = step("See what the partition waits for", "", phrase.Explain(c.Examples[0]))
+	}
+	s.addOtherHardware(c, o)
+}
+
+// addSteps adds the steps that the cause does not have yet.
+func (c *Cause) addSteps(steps []explain.Action) {
+	for _, a := range steps {
+		if a.Command == "" || !slices.ContainsFunc(c.Steps, func(other explain.Action) bool { return other.Command == a.Command }) {
+			c.Steps = append(c.Steps, a)
+		}
+	}
+}
+
+// addOtherHardware names the other brokers and disks that may return, before a step gives up records or racks that they could save.
+func (s *scan) addOtherHardware(c *Cause, o origin) {
+	const why = "that may make the next steps unnecessary"
+	var steps []explain.Action
+	switch {
+	case o.kind != brokersOffline && len(s.down) > 0:
+		steps = step("Start "+someBrokers(s.down), why, "")
+	case len(s.down) > 1 && c.restarts:
+		others := slices.DeleteFunc(slices.Clone(s.down), func(id int32) bool { return id == c.Start[0].Broker })
+		c.Steps = slices.Insert(c.Steps, 1, explain.Action{Do: "Start " + someBrokers(others) + ", too"})
+	}
+	if ids := slices.DeleteFunc(s.withFailedDir(), func(id int32) bool { return o.kind == logDirectory && id == o.broker }); len(ids) > 0 {
+		steps = append(steps, step("Repair the "+verb(len(ids), "disk", "disks")+" of "+someBrokers(ids)+", and restart Kafka there", why, "")...)
+	}
+	if i := slices.IndexFunc(c.Steps, func(a explain.Action) bool { return a.Loses || a.Command == lessEvenCommand }); i >= 0 {
+		c.Steps, c.restarts = slices.Insert(c.Steps, i, steps...), c.restarts || i == 0 && len(steps) > 0
+	}
+}
+
+// withFailedDir returns the online brokers with a failed log directory.
+func (s *scan) withFailedDir() []int32 {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.load)), func(id int32) bool {
+		return s.isDown(id) || !s.failedDir[id] && !s.f.Brokers[id].FailedDir && len(s.failedPaths(id)) == 0
+	})
+}
+
+// someBrokers is brokerNames for any number of them.
+func someBrokers(ids []int32) string {
+	if len(ids) > maxGains {
+		return fmt.Sprintf("brokers %s and %d more", phrase.IDs(ids[:maxGains]), len(ids)-maxGains)
+	}
+	return brokerNames(ids)
+}
+
+// replaceSteps returns the steps that replace the lost replicas of some brokers. condition begins their sentences, and may be empty.
+func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
+	lost := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return !s.replaceable[id] })
+	j := s.f.openJob()
+	if j != nil && noBatonLeads(j) && len(lost) > 0 {
+		return withoutBaton("then `" + repairCommand + "` can replace the replicas")[:1]
+	}
+	way := balance.NoWay
+	for _, id := range lost {
+		if s.load[id].Drained && s.mayStart(id) {
+			a := s.forgetStep(id, false)
+			a.Then = "`" + repairCommand + "` leaves out a drained broker until it is forgotten. " + upper(a.Then)
+			return []explain.Action{a}
+		}
+		way = max(way, s.wayToReplace(id))
+	}
+	switch {
+	case way == balance.Directly:
+		return s.f.repairStep(condition+"replace the lost replicas on other brokers", repairCommand)
+	case s.repairing && len(lost) > 0:
+		return []explain.Action{awaitEnd}
+	case j != nil && waitsForHardware(j) && !s.repairing:
+		return step(upper(condition+"cancel the job, because it does not advance"), cancelJob.Then, cancelJob.Command)
+	case len(lost) == 0:
+		return nil
+	case j != nil:
+		return s.f.jobStep(j)
+	case way == balance.WithWithheld:
+		return s.f.releaseStep(condition)
+	}
+	steps := step("Add a broker or a disk for the lost replicas", shorten(s.f.Remedy.Missing, maxText), repairCommand+" --dry-run")
+	switch r := s.f.Remedy; {
+	case r.Refusal != "":
+		steps = step("See why the lost replicas cannot be replaced now", shorten(r.Refusal, maxText), "")
+	case r.Missing == "":
+		steps = nil
+	}
+	if way == balance.WithLessEvenRacks {
+		steps = append(steps, s.f.repairStep(condition+"replace the lost replicas in the racks that have room", lessEvenCommand)...)
+	}
+	return steps
+}
+
+// wayToReplace returns how `repair` can replace more lost replicas of a broker. If that is unknown, the command itself will say it.
+func (s *scan) wayToReplace(id int32) balance.Way {
+	switch {
+	case s.f.Remedy != nil:
+		return s.f.Remedy.Lost[id]
+	case s.f.openJob() != nil && !s.notInJob[id], s.replaces(id) && advances(s.d.Job):
+		return balance.NoWay
+	}
+	return balance.Directly
+}
+
+func (f *Facts) repairStep(do, command string) []explain.Action {
+	then := "this command proposes a job, and asks"
+	switch {
+	case f.Cluster.Controller.Watching:
+		then = "this command only prints its proposal while no Baton is active"
+	case f.openJob() != nil:
+		then = "this command proposes a job that replaces the current one, and asks"
+	}
+	if command == lessEvenCommand {
+		then = "then the failure of a rack affects more replicas of a partition. " + upper(then)
+	}
+	return step(upper(do), then, command)
+}
+
+// releaseStep lets a drained or emptied broker get replicas again.
+func (f *Facts) releaseStep(condition string) []explain.Action {
+	id, why := f.Remedy.Withheld, "then `"+repairCommand+"` can use its disks"
+	if f.Cluster.BrokerState(id).Is(brokerstate.Drained) {
+		return step(upper(fmt.Sprint(condition, "end the drain of broker ", id)), why, fmt.Sprint("controller undrain ", id))
+	}
+	return step(upper(fmt.Sprintf("%skeep broker %d, which the last job has emptied", condition, id)), why, cancelJob.Command)
+}
+
+func isRepair(j *job.Progress) bool { return strings.HasPrefix(j.Command, "repair") }
+
+var awaitEnd = explain.Action{Do: "Wait until the job has ended", Command: "controller job --watch"}
+
+// jobStep is the step while a job has not ended, and `repair` would add nothing to it.
+func (f *Facts) jobStep(j *job.Progress) []explain.Action {
+	if j.State == job.Paused {
+		return step("Resume the job", "", "controller job resume")
+	}
+	if c, waits := f.waitingJob(j); waits {
+		return c.Steps
+	}
+	return []explain.Action{awaitEnd}
+}
+
+// waitsForHardware reports whether a job does nothing more before a broker or a disk returns.
+func waitsForHardware(j *job.Progress) bool {
+	return j.State == job.Running && slices.ContainsFunc(j.Waits, func(w job.Wait) bool {
+		return w.Kind == job.WaitBroker || w.Kind == job.WaitMinISR || w.Kind == job.WaitReceiver
+	})
+}
+
+// goesOn reports whether a step that repairs, and whose receivers work, needs no operator. Offline brokers do not hold it up.
+func goesOn(j *job.Progress, s *snapshot.PartitionStep) bool {
+	return j.State == job.Running && !slices.ContainsFunc(j.Waits, func(w job.Wait) bool {
+		ofOthers := w.Kind == job.WaitBroker || w.Kind == job.WaitReceiver ||
+			s.Runs() && (w.Kind == job.WaitSpace || w.Kind == job.WaitPartition)
+		return w.NeedsOperator && !ofOthers
+	})
+}
+
+// noteLostReplicas notes the brokers with a replica that is offline.
+func (s *scan) noteLostReplicas(p *snapshot.Partition, h partition.Health) {
+	for _, id := range p.Replicas {
+		failed := slices.Contains(p.FailedDirs, id)
+		if failed {
+			s.failedDir[id] = true
+		}
+		if !h.Offline && (failed || s.mayForget(id)) {
+			inJob := balance.JobReplaces(s.d, p, id)
+			s.replaceable[id], s.notInJob[id] = true, s.notInJob[id] || !inJob
+			s.repairing = s.repairing || inJob && goesOn(s.d.Job, p.Step)
+		}
+	}
+}
