@@ -16,6 +16,10 @@
 // The seed also chooses what real clusters differ in (variety.go): the brokers' releases, also mixed, the size of records, and idle and
 // empty partitions. In one situation, brokers need minutes for their first LeaderAndIsr.
 //
+// In other runs, an operator only obeys the verdict (operator.go, operator_steps.go), after up to three lasting failures among jobs,
+// drains and failovers (operator_events.go). The end has to be as good as the hardware allows (operator_judge.go). TestObeyingOperator in
+// cmd/controller runs these seeds, with the real command line.
+//
 // conflicts.go tests batches of writes in which some states were changed by others.
 //
 // At a crash point (crash.go, crash_faults.go), one operation runs, and one fault hits the active Baton at one of its writes to

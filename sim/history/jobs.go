@@ -262,7 +262,11 @@ func ruleState(s State) jobrules.State {
 
 // fitsRecentState reports whether a change is right in a partition's state, or in an earlier one on which it may have been decided.
 func (h *History) fitsRecentState(id partition.ID, c jobrules.Change) bool {
-	return c.Check(ruleState(h.states[id])) == nil ||
+	running := ruleState(h.states[id])
+	if h.Crashed != nil {
+		running.ISR = slices.DeleteFunc(slices.Clone(running.ISR), h.Crashed)
+	}
+	return c.Check(ruleState(h.states[id])) == nil || c.Check(running) == nil ||
 		slices.ContainsFunc(h.jobs.replaced[id], func(s replacedState) bool { return time.Since(s.at) < decisionAge && c.Check(s.State) == nil })
 }
 

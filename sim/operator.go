@@ -1,0 +1,178 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"baton/admin"
+	"baton/explain"
+	"baton/explain/problems"
+)
+
+// The obeying operator reads the verdict, does the first step that is possible, and repeats that. The operator knows which hardware is
+// destroyed, and nothing about Kafka. No advised command may be refused, lose a record that it has not announced, or lead in a circle.
+
+const (
+	// readEvery is the time between two looks at the verdict.
+	readEvery = 3 * time.Second
+	// standstill is how long nothing may change before the end. A job waits for two minutes after trouble.
+	standstill = 4 * time.Minute
+	// quietTime is how long the verdict has to have no possible step at the end. Baton measures the disks meanwhile.
+	quietTime = 12 * time.Second
+	// maxCommands and obeyTime end the circles in which no state repeats.
+	maxCommands = 25
+	obeyTime    = time.Hour
+)
+
+// Terminal runs the program with some arguments against a Baton, and answers its questions with yes.
+type Terminal func(ctx context.Context, cl *admin.Client, args []string) (stdout, stderr string, exitCode int)
+
+// obeyer is the operator of a site.
+type obeyer struct {
+	*site
+	terminal Terminal
+	events   []event         // that have not happened yet
+	commands []string        // the advised ones that change something, in order
+	tried    map[string]bool // each step with the state in which it was done, since the last event
+}
+
+// Obey runs one seed with the obeying operator, and returns the commands that it has needed. Odd seeds have automatic repair. It must be
+// called in a testing/synctest bubble.
+func Obey(cfg Config, terminal Terminal) (commands []string, r Result) {
+	o := &obeyer{site: newSite(cfg), terminal: terminal, tried: map[string]bool{}}
+	o.events = o.chooseEvents()
+	if err := o.open(); err != nil {
+		return nil, Result{Err: err}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), obeyTime)
+	if r.Err = o.build(ctx); r.Err == nil {
+		r.Err = o.work(ctx)
+	}
+	o.trace.add("step: the end: %s: %s", o.state(), errText(r.Err))
+	cancel()
+	o.close()
+	r.Trace = o.trace.text()
+	return o.commands, r
+}
+
+// work obeys between the events, and then until the end.
+func (o *obeyer) work(ctx context.Context) error {
+	for len(o.events) > 0 {
+		o.happen(ctx)
+		clear(o.tried)
+		if o.automatic && o.rng.IntN(2) == 0 { // the operator arrives after an automatic repair has begun
+			time.Sleep(repairDelay + time.Duration(o.rng.IntN(20))*time.Second)
+		}
+		for range o.rng.IntN(6) {
+			if _, err := o.turn(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return o.finish(ctx)
+}
+
+// finish obeys until no step is possible and the judge has no objection.
+func (o *obeyer) finish(ctx context.Context) error {
+	state, changed, busy := "", time.Now(), time.Now()
+	for {
+		step, err := o.turn(ctx)
+		if err != nil {
+			return err
+		}
+		if now := o.state(); now != state {
+			state, changed = now, time.Now()
+		}
+		objection := o.judge()
+		if step != "" {
+			objection = errors.Join(fmt.Errorf("the step is still %q", step), objection)
+		}
+		switch {
+		case objection == nil && time.Since(busy) >= quietTime:
+			return nil
+		case objection == nil:
+		case time.Since(changed) > standstill || ctx.Err() != nil:
+			return fmt.Errorf("the advice leads no further: %w", objection)
+		default:
+			busy = time.Now()
+		}
+	}
+}
+
+// turn reads the verdict once, and returns the step that it has done, "" if none is possible.
+func (o *obeyer) turn(ctx context.Context) (step string, _ error) {
+	time.Sleep(readEvery)
+	if err := errors.Join(o.broken(), o.judgeRecords()); err != nil {
+		return "", err
+	}
+	cl, state := o.client(), o.state()
+	if cl == nil {
+		return "Wait for an active Baton", nil
+	}
+	verdict, err := cl.Problems(ctx, true)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the verdict: %w", err)
+	}
+	o.trace.add("verdict: %s", describeVerdict(&verdict))
+	for _, c := range verdict.Causes {
+		for _, a := range c.Steps {
+			if done, err := o.try(ctx, a, state, &verdict); done || err != nil {
+				return a.Do, err
+			}
+		}
+	}
+	return "", nil
+}
+
+// try does a step if it is possible. state is that of the verdict.
+func (o *obeyer) try(ctx context.Context, a explain.Action, state string, verdict *problems.Report) (done bool, _ error) {
+	result, err := o.follow(ctx, a)
+	key := a.Command + a.Do + state
+	for _, b := range verdict.Brokers {
+		key += fmt.Sprint(b.Drained, b.Forgotten)
+	}
+	switch {
+	case errors.Is(err, errRefused) && o.state() != state: // the cluster has changed in the milliseconds since the verdict
+		return true, nil
+	case err != nil:
+		return false, fmt.Errorf("%q: %w", a.Do, err)
+	case result != acted:
+		return result == waited, nil
+	case o.tried[key] || len(o.commands) > maxCommands:
+		return false, fmt.Errorf("%q leads in a circle: %q", a.Do, o.commands)
+	}
+	o.tried[key] = true
+	return true, nil
+}
+
+// enter runs a command line.
+func (o *obeyer) enter(ctx context.Context, line string) (stdout, stderr string, exitCode int) {
+	cl := o.client()
+	if cl == nil {
+		return "", "no Baton is active", admin.KindUnreachable.ExitCode()
+	}
+	o.trace.add("step: $ %s, in the state %s", line, o.state())
+	stdout, stderr, exitCode = o.terminal(ctx, cl, strings.Fields(line)[1:])
+	o.trace.add("step: exit code %d\n%s%s", exitCode, stdout, stderr)
+	return stdout, stderr, exitCode
+}
+
+func describeVerdict(r *problems.Report) (text string) {
+	for _, c := range r.Causes {
+		text += c.Title + " ["
+		for _, a := range c.Steps {
+			text += a.Do + "; "
+		}
+		text += "] "
+	}
+	if r.Job != nil {
+		text += fmt.Sprintf("%s is %s", r.Job.Command, r.Job.State)
+		for _, w := range r.Job.Waits {
+			text += fmt.Sprintf("; %s: %s", w.Kind, w.Text)
+		}
+	}
+	return text
+}

@@ -1,0 +1,130 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"baton/internal/sleep"
+	"baton/sim/history"
+)
+
+// This file has what happens to the obeying operator's cluster: up to three lasting failures, and the work of a colleague.
+
+// event is a failure, a failover or a colleague's command. h is the broker that it concerns, which is running.
+type event func(o *obeyer, ctx context.Context, h *hardware)
+
+// lastingFailures has each failure as often as it should be chosen.
+var lastingFailures = []event{
+	(*obeyer).destroyBroker, (*obeyer).destroyBroker, (*obeyer).destroyBroker, (*obeyer).killBroker,
+	(*obeyer).failDisk, (*obeyer).failDisk, (*obeyer).fillDisk, (*obeyer).fillDisk,
+}
+
+// chooseEvents returns the events of a run in their order.
+func (o *obeyer) chooseEvents() (events []event) {
+	for range 1 + o.rng.IntN(3) {
+		events = append(events, lastingFailures[o.rng.IntN(len(lastingFailures))])
+	}
+	for _, e := range []event{(*obeyer).drain, (*obeyer).replaceBaton, (*obeyer).interruptJob, (*obeyer).startJob} {
+		if o.rng.IntN(3) == 0 {
+			events = slices.Insert(events, o.rng.IntN(len(events)+1), e)
+		}
+	}
+	if o.rng.IntN(2) == 0 {
+		events = slices.Insert(events, 0, (*obeyer).startJob)
+	}
+	return events
+}
+
+// happen lets the next events happen, at least one. The others follow while the operator is at work. One broker always survives.
+func (o *obeyer) happen(ctx context.Context) {
+	for more := true; more && len(o.events) > 0; more = o.rng.IntN(3) > 0 {
+		running := slices.DeleteFunc(slices.Clone(o.brokers), func(m *machine) bool { return !m.runs() })
+		if len(running) > 1 {
+			o.events[0](o, ctx, o.hardware[running[o.rng.IntN(len(running))].b.ID()])
+		}
+		if o.events = o.events[1:]; o.rng.IntN(3) > 0 {
+			time.Sleep(time.Duration(o.rng.IntN(6000)) * time.Millisecond)
+			o.write(ctx)
+		}
+	}
+}
+
+func (m *machine) runs() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.up && !m.changing
+}
+
+func (o *obeyer) destroyBroker(ctx context.Context, h *hardware) {
+	o.trace.add("step: %s is destroyed", h.host)
+	h.staysAway.Store(true)
+	o.killBroker(ctx, h)
+}
+
+// killBroker ends a broker, which stays offline until the operator starts it.
+func (o *obeyer) killBroker(_ context.Context, h *hardware) { o.crash(h.machine, noLoss) }
+
+func (o *obeyer) failDisk(ctx context.Context, h *hardware) {
+	if h.failedDir >= 0 { // a broker halts with its last directory
+		o.destroyBroker(ctx, h)
+		return
+	}
+	h.failedDir, h.dirIsDead = o.rng.IntN(directories), o.rng.IntN(4) > 0
+	o.trace.add("step: directory %d of %s fails; for good: %t", h.failedDir, h.host, h.dirIsDead)
+	o.history.ElectionsAreDue()
+	for id := range o.created {
+		if h.b.DirOf(id.Topic, id.Number) == h.failedDir {
+			h.failedLogs = append(h.failedLogs, id)
+		}
+	}
+	if err := h.b.FailDir(h.failedDir); err != nil {
+		o.violate("%s: %v", h.host, err)
+	}
+}
+
+// fillDisk lets other files take a disk above 90 %. Where brokers cannot report that, the disk fails instead.
+func (o *obeyer) fillDisk(ctx context.Context, h *hardware) {
+	dir := o.rng.IntN(directories)
+	if !o.reportsSpace() || dir == h.failedDir {
+		o.failDisk(ctx, h)
+		return
+	}
+	percent := 91 + o.rng.Int64N(4)
+	o.trace.add("step: directory %d of %s is %d %% full", dir, h.host, percent)
+	h.other[dir] += siteDirBytes/100*percent - h.b.Space()[dir].Used
+	h.b.Occupy(dir, h.other[dir])
+}
+
+func (o *obeyer) replaceBaton(context.Context, *hardware) {
+	if b := o.active(); b != nil {
+		o.killBaton(b)
+		time.Sleep(time.Second)
+		o.restartBaton(b)
+	}
+}
+
+// The colleague does not read the verdict, so Baton may refuse these commands.
+
+func (o *obeyer) drain(ctx context.Context, h *hardware) {
+	o.history.ElectionsAreDue()
+	o.enter(ctx, fmt.Sprintf("baton drain %d --no-wait", h.b.ID()))
+	leads := func(p history.Partition) bool { return p.State.Leader == h.b.ID() }
+	o.wg.Go(func() { // a drain requests an election as soon as another replica is in sync
+		for sleep.For(ctx, readEvery) {
+			if slices.ContainsFunc(o.history.Partitions(), leads) {
+				o.history.ElectionsAreDue()
+			}
+		}
+	})
+}
+
+func (o *obeyer) startJob(ctx context.Context, h *hardware) {
+	commands := []string{"balance", fmt.Sprint("empty-broker ", h.b.ID()), "replication-factor u 3"}
+	o.enter(ctx, fmt.Sprintf("baton %s --rate %dMB/s", commands[o.rng.IntN(len(commands))], 4+o.rng.IntN(8)))
+}
+
+func (o *obeyer) interruptJob(ctx context.Context, _ *hardware) {
+	o.enter(ctx, "baton job "+[]string{"pause", "cancel"}[o.rng.IntN(2)])
+}

@@ -1,0 +1,178 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"baton/internal/exemption"
+	"baton/partition"
+	"baton/sim/history"
+	"baton/simbroker"
+)
+
+// The judge says whether a cluster is as good as its hardware allows: no start of a broker, no election and no single move of a replica
+// would repair anything. It looks at ZooKeeper's history and at the brokers' disks, and uses no code of the proposals or the verdict.
+
+// fullPercent is the level from which the manual calls a disk nearly full.
+const fullPercent = 90
+
+// judge returns what could be better.
+func (s *site) judge() error {
+	if j := s.openJob(); j != nil {
+		return fmt.Errorf("the job is %s", j.State)
+	}
+	var all []error
+	for _, m := range s.brokers {
+		all = append(all, s.judgeBroker(s.hardware[m.b.ID()]))
+	}
+	for id := range s.created {
+		switch p, exists := s.history.Partition(id); {
+		case s.deleted[id.Topic]:
+			if exists && !s.hasDeadDirWith(id.Topic) {
+				all = append(all, fmt.Errorf("the deletion of %v has not ended", id))
+			}
+		case !exists:
+			all = append(all, fmt.Errorf("%v does not exist", id))
+		default:
+			all = append(all, s.judgePartition(p))
+		}
+	}
+	return errors.Join(all...)
+}
+
+// hasDeadDirWith reports whether a running broker cannot delete a log of a topic. As under Kafka's controller, the deletion then waits.
+func (s *site) hasDeadDirWith(topic string) bool {
+	return slices.ContainsFunc(s.brokers, func(m *machine) bool {
+		h := s.hardware[m.b.ID()]
+		return !h.destroyed() && slices.ContainsFunc(h.failedLogs, func(id partition.ID) bool { return id.Topic == topic })
+	})
+}
+
+func (s *site) judgeBroker(h *hardware) error {
+	known, runs := h.b.Knowledge()
+	switch {
+	case h.destroyed():
+		return nil
+	case !runs:
+		return fmt.Errorf("broker %d could be started", h.b.ID())
+	case h.failedDir >= 0 && !h.dirIsDead:
+		return fmt.Errorf("the disk of broker %d could be repaired", h.b.ID())
+	case len(known.Futures) > 0 && h.failedDir < 0: // a move that a failed directory has stopped stays until a restart
+		return fmt.Errorf("broker %d still moves %v between its disks", h.b.ID(), known.Futures)
+	}
+	for _, id := range known.Logs {
+		p, _ := s.history.Partition(id)
+		if !slices.Contains(p.Replicas, h.b.ID()) && !exemption.LogInFailedDir.If(slices.Contains(h.repairedLogs, id)) &&
+			!exemption.OrphanedLog.If(s.history.MayHaveOrphanedLog(id, h.b.ID())) {
+			return fmt.Errorf("broker %d has a log of %v, and is no replica", h.b.ID(), id)
+		}
+	}
+	return nil
+}
+
+func (s *site) judgePartition(p history.Partition) error {
+	left := s.survivors(p)
+	switch {
+	case len(left) == 0:
+		return fmt.Errorf("%v has no replica left, so its topic could be deleted and created again", p.ID)
+	case !p.Led() || !sameSet(p.State.ISR, left):
+		return fmt.Errorf("%v has leader %d and the ISR %v, and %v could be in sync", p.ID, p.State.Leader, p.State.ISR, left)
+	case len(p.Adding)+len(p.Removing) > 0:
+		return fmt.Errorf("%v is being reassigned", p.ID)
+	case len(p.Replicas) < len(s.created[p.ID]):
+		return fmt.Errorf("%v has only the replicas %v", p.ID, p.Replicas)
+	}
+	for i, from := range p.Replicas {
+		for _, m := range s.brokers {
+			if why := s.whyMove(p, i, m.b.ID()); why != "" {
+				return fmt.Errorf("%v on %v could move from broker %d to broker %d: %s", p.ID, p.Replicas, from, m.b.ID(), why)
+			}
+		}
+	}
+	return nil
+}
+
+// whyMove returns what the move of the replica with an index would repair, "" if it repairs nothing or is impossible.
+func (s *site) whyMove(p history.Partition, i int, to int32) string {
+	from, after := s.hardware[p.Replicas[i]], slices.Clone(p.Replicas)
+	after[i] = to
+	betweenDisks := to == p.Replicas[i] && !from.hasLost(p.ID) && s.varies().protocol() == "3.9"
+	switch {
+	case slices.Contains(p.Replicas, to) && !betweenDisks, !s.hasRoom(s.hardware[to], p.ID):
+		return ""
+	case from.hasLost(p.ID):
+		return "the replica is lost"
+	case !betweenDisks && len(s.survivors(p)) < len(p.Replicas): // only a step that restores a replica starts beside a lost one
+		return ""
+	case from.isFull(p.ID) && s.sameRack(after) <= s.sameRack(p.Replicas):
+		return "its disk is nearly full"
+	case len(after) == len(s.created[p.ID]) && s.sameRack(p.Replicas) > max(s.sameRack(after), s.sameRack(s.created[p.ID])):
+		return "its racks have become less even"
+	}
+	return ""
+}
+
+// survivors returns the replicas on hardware that works, or can be made to.
+func (s *site) survivors(p history.Partition) []int32 {
+	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return s.hardware[id].hasLost(p.ID) })
+}
+
+// sameRack counts the pairs of replicas that share a rack.
+func (s *site) sameRack(replicas []int32) (pairs int) {
+	for i, a := range replicas {
+		for _, b := range replicas[:i] {
+			if s.hardware[a].rack == s.hardware[b].rack {
+				pairs++
+			}
+		}
+	}
+	return pairs
+}
+
+// hasRoom reports whether a broker can get a replica. It cannot while the log of an earlier one is in a failed directory.
+func (s *site) hasRoom(h *hardware, id partition.ID) bool {
+	for dir, space := range h.b.Space() {
+		if dir != h.failedDir && !h.hasLost(id) && space.Used+s.sizes[id]+growth <= space.Total/100*limitPercent {
+			return true
+		}
+	}
+	return false
+}
+
+// isFull reports whether the disk with a log is nearly full.
+func (h *hardware) isFull(id partition.ID) bool {
+	dir, space := h.b.DirOf(id.Topic, id.Number), h.b.Space()
+	return dir >= 0 && space != nil && space[dir].Used > space[dir].Total/100*fullPercent
+}
+
+// judgeRecords checks that a leader lacks only records whose loss a command has announced, and that no surviving replica has.
+func (s *site) judgeRecords() error {
+	for _, p := range s.history.Partitions() {
+		if !p.Led() || s.deleted[p.ID.Topic] || s.hardware[p.State.Leader].hasLost(p.ID) {
+			continue
+		}
+		leader := s.hardware[p.State.Leader].b
+		epochs, failed, _ := leader.Leads()
+		if _, leads := epochs[p.ID]; !leads || failed[p.ID] {
+			continue
+		}
+		for _, r := range s.records.needed(p.ID) {
+			if !leader.Has(p.ID, r) && !slices.Contains(s.announced[p.ID], r) {
+				return fmt.Errorf("%v: leader %d lacks the acknowledged record %+v", p.ID, leader.ID(), r)
+			}
+		}
+	}
+	return nil
+}
+
+// allowLoss notes that a command has announced a loss. That excuses only the records which no surviving hardware has.
+func (s *site) allowLoss(id partition.ID) {
+	p, _ := s.history.Partition(id)
+	s.history.AllowUnclean(id, true)
+	s.announced[id] = slices.DeleteFunc(s.records.needed(id), func(r simbroker.Record) bool {
+		return slices.ContainsFunc(s.survivors(p), func(b int32) bool {
+			return s.hardware[b].b.Has(id, r) || slices.Contains(p.State.ISR, b) && !slices.Contains(s.announced[id], r)
+		})
+	})
+}

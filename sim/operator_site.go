@@ -1,0 +1,227 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"baton/admin"
+	"baton/internal/units"
+	"baton/node"
+	"baton/partition"
+	"baton/sim/history"
+	"baton/simbroker"
+)
+
+// This file builds the cluster of a run with the obeying operator. Brokers and Batons ask each other seldom, so that waits are cheap.
+
+const (
+	siteDirBytes = units.GB
+	// repairDelay is repair.auto.delay.ms.
+	repairDelay = 20 * time.Second
+)
+
+// site is a cluster with the truth about its hardware, which Baton does not know.
+type site struct {
+	*world
+	hardware  map[int32]*hardware
+	sizes     map[partition.ID]int64
+	created   map[partition.ID][]int32 // the first replicas
+	automatic bool                     // repair.auto.enable
+	clients   map[*node.Node]*admin.Client
+	announced map[partition.ID][]simbroker.Record // the records that may be lost
+	deleted   map[string]bool                     // the topics that the operator has deleted
+}
+
+// hardware is the host of a broker.
+type hardware struct {
+	*machine
+	rack  string
+	other [directories]int64 // bytes of other files
+	// failedDir is -1 if both directories work. If dirIsDead, it cannot be repaired. failedLogs were in it.
+	failedDir    int
+	dirIsDead    bool
+	failedLogs   []partition.ID
+	repairedLogs []partition.ID // in directories that work again
+}
+
+func (h *hardware) destroyed() bool { return h.staysAway.Load() }
+
+// hasLost reports whether nothing can bring a replica back.
+func (h *hardware) hasLost(id partition.ID) bool {
+	if h.destroyed() || !h.dirIsDead || !slices.Contains(h.failedLogs, id) {
+		return h.destroyed()
+	}
+	dir := h.b.DirOf(id.Topic, id.Number) // after a restart, the broker can create a new replica in its other directory
+	return dir < 0 || dir == h.failedDir
+}
+
+func newSite(cfg Config) *site {
+	rng := rand.New(rand.NewPCG(cfg.Seed, 12))
+	w := &world{cfg: cfg, rng: rng, variety: newVariety(cfg.Seed),
+		mix: mix{brokers: 3 + rng.IntN(4), batons: 1 + rng.IntN(3)/2, minISR: 1 + rng.IntN(2), latency: 300 * time.Microsecond}}
+	if rng.IntN(3) == 0 { // only these brokers move replicas between their disks
+		w.variety.releases = []string{"3.9.1"}
+	}
+	s := &site{world: w, hardware: map[int32]*hardware{}, sizes: map[partition.ID]int64{}, created: map[partition.ID][]int32{},
+		automatic: cfg.Seed%2 == 1, clients: map[*node.Node]*admin.Client{}, announced: map[partition.ID][]simbroker.Record{},
+		deleted: map[string]bool{}}
+	w.settings = fmt.Sprintf("log.comparison.min.wait.ms=20000\nlog.comparison.wait.ms=60000\nload.interval.ms=10000\n"+
+		"repair.auto.enable=%t\nrepair.auto.delay.ms=%d\n", s.automatic, repairDelay.Milliseconds())
+	racks, tight := []int{0, 2, 3}[rng.IntN(3)], rng.IntN(4) == 0
+	for i := range w.mix.brokers {
+		h := &hardware{machine: &machine{host: brokerHost(i + 1), up: true, mu: newWaitingLock()}, failedDir: -1}
+		if racks > 0 {
+			h.rack = string(rune('a' + i%racks))
+		}
+		for dir := range h.other {
+			if h.other[dir] = rng.Int64N(100) * units.MB; tight && s.reportsSpace() {
+				h.other[dir] += 620 * units.MB
+			}
+		}
+		s.hardware[int32(i+1)] = h
+	}
+	s.place("t", 4, 3)
+	s.place("u", 2, 2)
+	if w.mix.minISR == 1 && rng.IntN(4) == 0 {
+		s.place("v", 1, 1)
+	}
+	return s
+}
+
+func (s *site) reportsSpace() bool { return s.varies().protocol() >= "3.3" }
+
+// place chooses the sizes and replicas of a topic. Neighbours are in different racks, except for the last and the first broker.
+func (s *site) place(topic string, count int32, factor int) {
+	for n := range count {
+		id, first := partition.ID{Topic: topic, Number: n}, s.rng.IntN(s.mix.brokers)
+		s.sizes[id] = (15 + s.rng.Int64N(45)) * units.MB
+		for i := range factor {
+			s.created[id] = append(s.created[id], int32((first+i)%s.mix.brokers+1))
+		}
+	}
+}
+
+// build starts the cluster, and writes to each partition.
+func (s *site) build(ctx context.Context) (err error) {
+	s.history.Crashed = func(id int32) bool { return s.hardware[id].ended.Load() }
+	s.history.CheckJobs()
+	for _, id := range slices.Sorted(maps.Keys(s.hardware)) {
+		h := s.hardware[id]
+		h.b = simbroker.New(s.brokerOptions(id))
+		s.brokers = append(s.brokers, h.machine)
+		s.trace.add("step: broker %d in rack %q has other files of %v bytes", id, h.rack, h.other)
+		if err := h.b.Start(ctx); err != nil {
+			return err
+		}
+	}
+	for i := range int32(s.mix.batons) {
+		s.batons = append(s.batons, &baton{id: firstBaton + i})
+		if err := s.startBaton(s.batons[i]); err != nil {
+			return err
+		}
+		time.Sleep(time.Second)
+	}
+	if s.admin, err = kgo.NewClient(append(s.clientOptions(), kgo.MetadataMaxAge(time.Hour))...); err != nil {
+		return err
+	}
+	for _, topic := range []string{"t", "u", "v"} {
+		var lists [][]int32
+		for id := (partition.ID{Topic: topic}); s.created[id] != nil; id.Number++ {
+			lists = append(lists, s.created[id])
+		}
+		if lists != nil {
+			s.create(ctx, topic, lists)
+		}
+	}
+	time.Sleep(2 * time.Second)
+	s.write(ctx)
+	for id := range s.created {
+		if _, ok := s.records.newest(id); !ok {
+			return fmt.Errorf("%v has acknowledged no record before the failures", id)
+		}
+	}
+	return nil
+}
+
+func (s *site) brokerOptions(id int32) simbroker.Options {
+	h, disk := s.hardware[id], simbroker.NewDisk(directories)
+	for dir, bytes := range h.other {
+		disk.Occupy(dir, bytes)
+	}
+	o := simbroker.Options{ID: id, Rack: h.rack, Network: s.net.Host(h.host), MinISR: s.mix.minISR, Disk: disk, DirBytes: siteDirBytes,
+		Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: h.host + ":9092"}},
+		ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: 6 * time.Second},
+		Release:   s.varies().release(int(id)), Protocol: s.varies().protocol(),
+		FetchWait: 2 * time.Second, FlushEvery: time.Minute, ShutdownTries: 1, ShutdownPause: time.Second,
+		LogSize:      func(p partition.ID, bytes int64) int64 { return s.sizes[p] + bytes },
+		Acknowledged: s.records.acknowledged}
+	if s.cfg.Full {
+		o.Logf = s.trace.add
+	}
+	return o
+}
+
+// write offers a record to each partition that can accept one, so that replicas which are not in sync lack some.
+func (s *site) write(ctx context.Context) {
+	cl, err := kgo.NewClient(append(s.clientOptions(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	if err != nil {
+		s.violate("cannot create a producer: %v", err)
+		return
+	}
+	defer cl.Close()
+	ctx, cancel := context.WithTimeout(ctx, 4*time.Second)
+	defer cancel()
+	for _, p := range s.history.Partitions() {
+		if p.Led() && len(p.State.ISR) >= s.mix.minISR {
+			cl.Produce(ctx, &kgo.Record{Topic: p.ID.Topic, Partition: p.ID.Number, Value: []byte("record")}, nil)
+		}
+	}
+	_ = cl.Flush(ctx) // only what brokers acknowledge counts
+}
+
+// client returns a client of the active Baton, nil if there is none.
+func (s *site) client() *admin.Client {
+	b := s.active()
+	if b == nil {
+		return nil
+	}
+	if s.clients[b.node] == nil {
+		s.clients[b.node] = admin.NewServer(b.node, admin.Options{}).Client()
+	}
+	return s.clients[b.node]
+}
+
+// state describes brokers, partitions, log directories and the job, without epochs and ids. It is the same after a circle.
+func (s *site) state() string {
+	text := fmt.Sprint("brokers ", slices.Sorted(maps.Keys(s.history.Brokers())))
+	if j := s.openJob(); j != nil {
+		text += ", job " + j.State
+		for _, step := range j.Steps {
+			text += fmt.Sprint(" ", step.ID(), step.After)
+		}
+	}
+	for _, p := range s.history.Partitions() {
+		text += fmt.Sprintf(", %v %v ISR %v", p.ID, p.Replicas, slices.Sorted(slices.Values(p.State.ISR)))
+		for _, id := range p.Replicas {
+			text += fmt.Sprint("/", s.hardware[id].b.DirOf(p.ID.Topic, p.ID.Number))
+		}
+		if !p.Led() {
+			text += " offline"
+		}
+	}
+	return text
+}
+
+func (s *site) openJob() *history.Job {
+	if j := s.history.Job(); j != nil && !j.Ended() {
+		return j
+	}
+	return nil
+}
