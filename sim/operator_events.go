@@ -64,7 +64,10 @@ func (o *obeyer) destroyBroker(ctx context.Context, h *hardware) {
 }
 
 // killBroker ends a broker, which stays offline until the operator starts it.
-func (o *obeyer) killBroker(_ context.Context, h *hardware) { o.crash(h.machine, noLoss) }
+func (o *obeyer) killBroker(_ context.Context, h *hardware) {
+	h.killedIn = o.history.Role().Epoch
+	o.crash(h.machine, noLoss)
+}
 
 func (o *obeyer) failDisk(ctx context.Context, h *hardware) {
 	if h.failedDir >= 0 { // a broker halts with its last directory

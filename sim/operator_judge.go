@@ -51,8 +51,11 @@ func (s *site) hasDeadDirWith(topic string) bool {
 
 func (s *site) judgeBroker(h *hardware) error {
 	known, runs := h.b.Knowledge()
+	hosts := slices.ContainsFunc(s.history.Partitions(), func(p history.Partition) bool { return slices.Contains(p.Replicas, h.b.ID()) })
 	switch {
 	case h.destroyed():
+		return nil
+	case exemption.EmptyBrokerUnknown.If(!runs && !hosts && h.killedIn < s.history.Role().Epoch):
 		return nil
 	case !runs:
 		return fmt.Errorf("broker %d could be started", h.b.ID())
@@ -143,7 +146,7 @@ func (s *site) hasRoom(h *hardware, id partition.ID) bool {
 // isFull reports whether the disk with a log is nearly full.
 func (h *hardware) isFull(id partition.ID) bool {
 	dir, space := h.b.DirOf(id.Topic, id.Number), h.b.Space()
-	return dir >= 0 && space != nil && space[dir].Used > space[dir].Total/100*fullPercent
+	return dir >= 0 && dir != h.failedDir && space != nil && space[dir].Used > space[dir].Total/100*fullPercent
 }
 
 // judgeRecords checks that a leader lacks only records whose loss a command has announced, and that no surviving replica has.

@@ -41,8 +41,9 @@ type site struct {
 // hardware is the host of a broker.
 type hardware struct {
 	*machine
-	rack  string
-	other [directories]int64 // bytes of other files
+	rack     string
+	other    [directories]int64 // bytes of other files
+	killedIn int32              // the controller epoch when the broker was last killed
 	// failedDir is -1 if both directories work. If dirIsDead, it cannot be repaired. failedLogs were in it.
 	failedDir    int
 	dirIsDead    bool
@@ -57,8 +58,8 @@ func (h *hardware) hasLost(id partition.ID) bool {
 	if h.destroyed() || !h.dirIsDead || !slices.Contains(h.failedLogs, id) {
 		return h.destroyed()
 	}
-	dir := h.b.DirOf(id.Topic, id.Number) // after a restart, the broker can create a new replica in its other directory
-	return dir < 0 || dir == h.failedDir
+	known, _ := h.b.Knowledge() // after a restart, the broker can create a new replica in its other directory
+	return !slices.Contains(known.Logs, id)
 }
 
 func newSite(cfg Config) *site {
