@@ -68,7 +68,7 @@ func (f *fetcher) run() {
 			}
 			continue
 		}
-		if !f.p.post(func() { f.p.processResponse(plan, resp) }) {
+		if !f.p.awaitCopy(resp) || !f.p.post(func() { f.p.processResponse(plan, resp) }) {
 			return
 		}
 	}

@@ -19,11 +19,12 @@ type process struct {
 	// kafka is the release of the broker, and ibp its inter-broker protocol.
 	kafka, ibp release
 
-	gate Gate
-	ctx  context.Context // ends with the process
-	end  context.CancelFunc
-	wg   sync.WaitGroup
-	halt func() // ends the process from within its loop
+	gate   Gate
+	stalls stalls
+	ctx    context.Context // ends with the process
+	end    context.CancelFunc
+	wg     sync.WaitGroup
+	halt   func() // ends the process from within its loop
 
 	tasks    chan func()
 	zk       *session

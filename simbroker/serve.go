@@ -161,6 +161,9 @@ func (p *process) serve(nc net.Conn, listener string) {
 			p.logf("unsupported request %d on listener %s", h.Key, listener)
 			return
 		}
+		if !p.awaitHandler(kmsg.Key(h.Key)) {
+			return
+		}
 		resp, highest := kmsg.Response(nil), a.max.in(p.kafka)
 		switch {
 		case h.Key == wire.ApiVersions && h.Version > highest:
