@@ -14,6 +14,7 @@ type CrashDetection struct {
 	LossDistrust    time.Duration // broker.loss.distrust.ms
 	LossSilence     time.Duration // broker.loss.silence.ms, 0: off
 	LossWitness     string        // controller.loss.witness: connection or session
+	ReplaceStalled  bool          // broker.stall.replace.enable
 }
 
 // DefaultLossWitnesses is the default of broker.loss.witnesses.
@@ -39,6 +40,9 @@ func lossSpecs() []spec {
 			"has closed one that was in use, in ms. Baton then treats it as crashed, as when a pod or virtual machine was removed. "+
 			"For a broker, another Baton must agree, even with broker.loss.witnesses=1. 0: only refused connections prove a crash.",
 			func(c *Config) *time.Duration { return &c.LossSilence }, parseMillisOrOff, formatMillis, reload),
+		boolean("broker.stall.replace.enable", "false", "Whether Baton replaces a stalled broker that accepts no records: other in-sync "+
+			"replicas take over, and it leaves the ISRs. If the broker wakes up, it can lose records that were written with acks=1.",
+			func(c *Config) *bool { return &c.ReplaceStalled }, reload),
 		word("controller.loss.witness", "connection", "When a standby replaces an active Baton that has ended. connection: as soon as its host refuses connections to the port for brokers, or after broker.loss.silence.ms. session: when its "+
 			"ZooKeeper session has expired.",
 			func(c *Config) *string { return &c.LossWitness }, func(v string) (string, error) { return parseWord(v, "connection", "session") }, reload),

@@ -266,7 +266,8 @@ func ownSpecs() []spec {
 		build("leader.log.sample.interval.ms", "5000",
 			"How often Baton asks each partition leader for its log end offset and high watermark, in ms. "+
 				"These samples show whether replicas have lost records in an outage, and how many records an unclean election loses. "+
-				"A standby with standby.image=warm asks, too, so that it has them after a failover. 0: off.",
+				"A standby with standby.image=warm asks, too, so that it has them after a failover. "+
+				"They also show stalled brokers. 0: off.",
 			func(c *Config) *time.Duration { return &c.LeaderLogSampleInterval }, parseMillisOrOff, formatMillis, reload),
 		integer("leader.log.sample.partitions.per.second", "10000", 5, math.MaxInt32,
 			"Maximum number of partitions per second whose log end offset the active Baton asks for. A standby asks for a quarter of that.",

@@ -16,6 +16,8 @@ type Verdict struct {
 	Severity, Impact, Summary, Advice string
 	Kinds                             map[string]string       // the impact of each kind of problem
 	Drained                           map[int32]time.Duration // for how long each drained broker has been drained
+	Stalled                           map[int32]time.Duration // the same for stalled brokers
+	Stopped                           int                     // partitions whose high watermark stands still
 	LostRecords                       int64
 	UnderMinISR                       *int          // by each topic's own min.insync.replicas; nil: unknown
 	Job                               *job.Progress // nil: there is none, or it has ended
@@ -25,6 +27,7 @@ type Verdict struct {
 type verdictMetrics struct {
 	now                               atomic.Pointer[Verdict]
 	level, info, kinds, lost, drained *prometheus.Desc
+	stalled, stopped                  *prometheus.Desc
 }
 
 func newVerdictMetrics(s *Set) *verdictMetrics {
@@ -38,13 +41,15 @@ func newVerdictMetrics(s *Set) *verdictMetrics {
 		info:    desc("baton_verdict_info", "The verdict and its first step in words. Always 1.", "verdict_impact", "verdict_summary", "verdict_advice"),
 		kinds:   desc("baton_problem", "1 for each kind of problem that the verdict has found, with what clients notice of it.", "kind", "verdict_impact"),
 		lost:    desc("baton_lost_records_unconfirmed", "Lost records that no operator has confirmed with `baton confirm-loss`, as far as their number is known."),
+		stalled: desc("baton_broker_stalled_seconds", "For how long a stalled broker has kept other brokers waiting.", "broker"),
+		stopped: desc("baton_stopped_partitions", "Partitions whose high watermark has stood still below the log's end for 10 s."),
 		drained: desc("baton_broker_drained_seconds", "For how long a broker has been drained. Only the active Baton has it.", "broker"),
 	})
 }
 
 // Describe implements prometheus.Collector.
 func (m *verdictMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{m.level, m.info, m.kinds, m.lost, m.drained} {
+	for _, d := range []*prometheus.Desc{m.level, m.info, m.kinds, m.lost, m.drained, m.stalled, m.stopped} {
 		out <- d
 	}
 }
@@ -65,6 +70,10 @@ func (m *verdictMetrics) Collect(out chan<- prometheus.Metric) {
 	gauge(m.lost, float64(v.LostRecords))
 	for id, age := range v.Drained {
 		gauge(m.drained, age.Seconds(), strconv.Itoa(int(id)))
+	}
+	gauge(m.stopped, float64(v.Stopped))
+	for id, age := range v.Stalled {
+		gauge(m.stalled, age.Seconds(), strconv.Itoa(int(id)))
 	}
 	for kind, impact := range v.Kinds {
 		gauge(m.kinds, 1, kind, impact)

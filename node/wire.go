@@ -105,6 +105,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		View: p.view, FromBroker: p.liveness.BrokerConnected})
 	p.terms = &term.Options{Env: env, Alarms: p.alarms, Journal: p.journal, Losses: p.losses, Security: p.security, Batons: p.batons,
 		Brokers: p.brokers, Liveness: p.liveness, Samples: sample.NewBook(), Disks: p.load, States: o.States, Notes: o.Notes,
+		Stalls:        sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial),
 		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,
 		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: with.connect, Duties: p.sessionDuties(),
@@ -119,7 +120,7 @@ func (p *parts) node(o Options) *Node {
 		campaign: p.campaign, view: p.view, relay: p.relay, server: p.server, duties: p.processDuties(), serving: o.Serving,
 		report: report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble,
 			Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
-			Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim}),
+			Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings}),
 		commands: operate.New(operate.Options{Env: p.env, Role: p.role, Campaign: p.campaign, Journal: p.journal, Losses: p.losses,
 			Security: p.security, Batons: p.batons, Brokers: p.brokers, Liveness: p.liveness, View: p.view, Load: o.Load, Level: o.Level,
 			Apply: func(c *config.Config) {
@@ -156,6 +157,7 @@ func (p *parts) sessionDuties() []role.Duty {
 		p.liveness.TestConnections,
 		p.liveness.AnswerBatons,
 		func(ctx context.Context, s session.Session) { term.SampleAsStandby(ctx, s, p.terms, p.role) },
+		func(ctx context.Context, s session.Session) { term.SampleAsWatcher(ctx, s, p.terms, p.role) },
 		p.view.ReadFirstBrokers,
 		p.relay.Answer,
 		p.repair.Run,

@@ -165,6 +165,9 @@ func (ic *isrChanges) alter(it *alterItem) {
 	}
 	switch verdict {
 	case isr.Accept:
+		if ic.refuseStalled(it, p) {
+			return
+		}
 		c := ic.m.newChange(it.id, p, ISRChange, next)
 		c.alter, c.Asked = it, &it.call.asked
 		c.Replicas = ic.m.decisionRecord.consider(partition.Input{Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR,
@@ -185,6 +188,17 @@ func (ic *isrChanges) alter(it *alterItem) {
 		}
 		ic.answerAlter(it, ic.ineligible(it.call.version), isr.LeaderAndISR{})
 	}
+}
+
+// refuseStalled rejects a shrink that would leave a stalled leader without successors, and reports whether it did.
+func (ic *isrChanges) refuseStalled(it *alterItem, p *cluster.Partition) bool {
+	keeps, known := ic.m.stalls.keepsISR(it.id, p, it.req, it.call.version)
+	if !known {
+		ic.unread = append(ic.unread, it) // the leader repeats its request after the next tick
+	} else if keeps {
+		ic.answerAlter(it, kerr.OperationNotAttempted, isr.LeaderAndISR{})
+	}
+	return keeps || !known
 }
 
 // answerUnread rejects the items whose state cannot be read, with an error code after which every leader repeats its request.

@@ -98,6 +98,7 @@ func (m *Machine) brokerRegistered(b cluster.Broker, all *outbox.Everything) {
 	m.passedOver.brokerRegistered(b.ID)
 	if _, claims := m.event.(Claimed); !claims { // a claim checks all partitions
 		m.brokerHistory.brokerRegistered(b.ID)
+		m.stalls.registrationEnded(b.ID)
 		m.scheduler.recheckAllOn(b.ID)
 	}
 	m.reassignments.brokerRegistered(b.ID)
@@ -112,6 +113,7 @@ func (m *Machine) brokerOffline(id int32) {
 	delete(m.registeredAt, id)
 	m.brokerHistory.brokerOffline(id)
 	m.suspicions.registrationEnded(id)
+	m.stalls.registrationEnded(id)
 	m.logComparisons.registrationEnded(id)
 	m.image.RemoveBroker(id)
 	m.outbox.Unregister(id)

@@ -87,6 +87,8 @@ func (r *rules) propose(c *change) {
 		c.Asked = c.election.request()
 	case c.Strategy == partition.Drained:
 		c.Asked = m.drains.asker(c.From.Leader)
+	case c.Strategy == partition.Stalled:
+		c.Asked = m.drains.stallAsker(c.From.ISR, c.To.ISR)
 	case c.Strategy == partition.Reassign:
 		c.Asked = m.jobs.asker(c.ID)
 	case c.Strategy == partition.SecondEpoch:
@@ -108,6 +110,8 @@ func (c *change) class() Class {
 		return ISR
 	case c.election != nil:
 		return Bulk
+	case c.Strategy == partition.Stalled:
+		return Offline
 	}
 	switch c.Strategy {
 	case partition.Shrink, partition.OfflineElection, partition.ControlledShutdown, partition.Unclean, partition.LogsCompared, partition.Leaderless, partition.Refence:

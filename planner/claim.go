@@ -32,6 +32,7 @@ type Claimed struct {
 	Served   map[int32]epoch.Broker
 	Removed  []RemovedTopic  // children of /baton/removed
 	Drained  []DrainedBroker // the content of /baton/drained
+	Demoted  []DemotedBroker // the content of /baton/demoted
 	History  *BrokerHistory  // the content of /baton/brokers, nil if there is none
 	Alarms   []string        // which of Baton's own znodes are unreadable, and what to do
 	// BadOwn are the unreadable znodes below /baton, for Watched. An active Baton gets them with BatonsChanged.
@@ -66,6 +67,7 @@ func (m *Machine) claim(c Claimed) {
 	}
 	m.image.SetUnreadableBrokers(c.BadIDs)
 	m.drains.load(c.Drained)
+	m.stalls.load(c.Demoted)
 	m.jobs.expect(c.JobThrottles)
 	m.inSyncOnBatons(c.States)
 	m.removedTopics.loadRemoved(c.Removed)

@@ -140,10 +140,17 @@ func (dr *drains) change(token uint64, c ChangeDrained) {
 		}
 		dr.noteChange(c)
 		dr.load(list)
-		if len(c.Undrain) > 0 {
-			dr.m.leaderElections.rebalanceAt(dr.m.now) // the preferred leaders return
-		}
-		dr.m.reply(token, ChangeDrainedReply{})
+		dr.m.stalls.advance()
+		dr.m.stalls.restore(c.Undrain, func(failure string) {
+			if failure != "" {
+				dr.m.reply(token, ChangeDrainedReply{Err: kerr.UnknownServerError, Message: failure})
+				return
+			}
+			if len(c.Undrain) > 0 {
+				dr.m.leaderElections.rebalanceAt(dr.m.now) // the preferred leaders return
+			}
+			dr.m.reply(token, ChangeDrainedReply{})
+		})
 	})
 }
 
@@ -236,6 +243,16 @@ func (dr *drains) asker(broker int32) *Asked {
 		return &Asked{Cause: "requested with controller drain", Who: d.Who, Why: d.Why}
 	}
 	return nil
+}
+
+// stallAsker describes why a stalled broker leaves an ISR, for the journal.
+func (dr *drains) stallAsker(from, to isr.Set) *Asked {
+	for _, id := range from {
+		if asked := dr.asker(id); asked != nil && !to.Has(id) {
+			return asked
+		}
+	}
+	return &Asked{Cause: "broker.stall.replace.enable"}
 }
 
 // DrainStatus is a drained broker with what it still leads.

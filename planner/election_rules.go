@@ -60,7 +60,7 @@ func (le *leaderElections) notElectable(e *election, id partition.ID) *refusal {
 	if e.kind == Preferred && len(p.Assignment.Replicas) > 0 {
 		target := e.target(p.Assignment.Replicas)
 		if why := le.m.image.BrokerState(target).WhyNot(brokerstate.Lead); why != "" && p.State.Leader != target {
-			if le.m.image.Drained(target) {
+			if le.m.image.BrokerState(target).Is(brokerstate.Drained | brokerstate.Demoted) {
 				why += fmt.Sprintf(" until `controller undrain %d`", target)
 			}
 			return refuse(kerr.PreferredLeaderNotAvailable, "No leader is elected for %v: broker %d %s.", id, target, why)

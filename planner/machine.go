@@ -62,6 +62,7 @@ type Machine struct {
 	shutdowns          shutdowns
 	suspicions         suspicions
 	drains             drains
+	stalls             stalls
 	jobs               jobs
 	forgottenBrokers   forgottenBrokers
 	forgetCommands     forgetCommands
@@ -189,6 +190,8 @@ func (m *Machine) handle(ev Event) {
 		if m.outbox.Connect(e.Broker, e.Epoch, e.Conn) {
 			m.isrChanges.brokerConnected(e.Broker)
 		}
+	case BrokersStalled:
+		m.stalls.brokersStalled(e)
 	case BrokerRefused:
 		m.suspicions.brokerRefused(e)
 	case ChannelDown:

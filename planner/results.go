@@ -62,7 +62,7 @@ func (m *Machine) stateCommitted(c *change, r Result) {
 // writes. After a broker failure there are many of them, and deciding them again would double the work.
 func (m *Machine) stillCurrent(c *change, p *cluster.Partition) bool {
 	switch c.Strategy {
-	case partition.Shrink, partition.OfflineElection, partition.ControlledShutdown, partition.PreferredElection:
+	case partition.Shrink, partition.OfflineElection, partition.Stalled, partition.ControlledShutdown, partition.PreferredElection:
 	default:
 		return false
 	}

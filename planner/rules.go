@@ -25,6 +25,7 @@ var inOrder = [...]func(*rules, *question) (applies bool){
 	(*rules).electUnclean,     // only replicas outside the ISR are online: a request or unclean.recovery.strategy may allow one
 	(*rules).awaitUnthrottled, // nothing has failed, and a reassignment of a job is complete, but its new replicas may still be throttled
 	(*rules).electFromISR,     // a reassignment is complete, or a member of the ISR is offline, restarted, suspected or shutting down
+	(*rules).removeStalled,    // a member of the ISR is stalled, and is drained or replaced
 	// Is a change wanted?
 	(*rules).electRequested,     // by a client, an operator or the auto leader rebalance
 	(*rules).leaveDrainedBroker, // its leader is drained, and it is this partition's turn
@@ -120,6 +121,7 @@ func (r *rules) keepHealthy(q *question) bool {
 	}
 	return p.State.ISR.Has(p.State.Leader) && p.State.ISR.SubsetOf(p.Assignment.Replicas) &&
 		!p.State.ISR.Any(func(b int32) bool { return m.image.Standing(p, b) != partition.Alive || m.image.IsBaton(b) }) && !m.suspicions.involve(p) &&
+		!m.stalls.involve(p) &&
 		m.work.of(q.id).settled() && !m.scheduler.busy(q.id, p) && !m.topicWrites.writing(q.t.Name) && !m.logComparisons.involves(q.id, p)
 }
 
@@ -243,6 +245,17 @@ func (r *rules) awaitUnthrottled(q *question) bool {
 }
 
 func (r *rules) electFromISR(q *question) bool { return r.writeIfChanged(q, q.clean) }
+
+func (r *rules) removeStalled(q *question) bool {
+	if !r.m.stalls.involve(q.p) {
+		return false
+	}
+	out, known := r.m.stalls.without(q.id, q.p, q.in)
+	if !known {
+		return r.wait(q)
+	}
+	return r.writeIfChanged(q, out)
+}
 
 func (r *rules) electRequested(q *question) bool {
 	next, why, e := r.m.leaderElections.elect(q.id, q.in)

@@ -29,6 +29,8 @@ type Settings struct {
 	DistrustFor        Millis
 	// SuspectNone: broker.loss.witnesses is 0. The notes say which brokers would have been suspected.
 	SuspectNone bool
+	// ReplaceStalled is broker.stall.replace.enable.
+	ReplaceStalled bool
 
 	QuotaWindow Millis // controller.quota.window.num × controller.quota.window.size.seconds: the time whose unused quota may be saved up
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/epoch"
+	"baton/internal/stall"
 	"baton/partition"
 	"baton/planner"
 	"baton/wire"
@@ -42,8 +43,9 @@ type peer struct {
 	busy  bool // a goroutine processes the queue
 
 	// Only that goroutine uses these.
-	addr string
-	conn *wire.Conn
+	addr   string
+	conn   *wire.Conn
+	before []stall.Sample // the previous samples of the partitions in the current request
 }
 
 var errNoListener = errors.New("the broker does not have this listener")
@@ -106,23 +108,29 @@ func (s *Sampler) askBroker(ctx context.Context, p *peer, b *batch) {
 	answered := 0
 	for logs := range slices.Chunk(b.logs, perRequest) {
 		when := time.Now()
-		resp, err := p.ask(ctx, s.o.Dial, b.addr, offsetsOf(logs, debugging))
+		ends, err := s.listOffsets(ctx, p, b, logs, debugging)
 		if err != nil {
 			break
 		}
-		answered += s.takeEnds(logs, resp.(*kmsg.ListOffsetsResponse), func(l leader, end int64) { s.book.sampled(l, end, when) })
+		if s.o.Stalls != nil {
+			p.before = s.book.before(p.before[:0], logs)
+		}
+		answered += s.takeEnds(logs, ends, func(l leader, end int64) { s.book.sampled(l, end, when) })
 		// The high watermark of a new leader epoch counts only after its beginning is known; see book.high.
 		if slices.ContainsFunc(logs, func(l leader) bool { return l.asks }) {
 			asking := slices.DeleteFunc(slices.Clone(logs), func(l leader) bool { return !l.asks })
-			if resp, err = p.ask(ctx, s.o.Dial, b.addr, epochsOf(asking)); err != nil {
+			resp, err := p.ask(ctx, s.o.Dial, b.addr, epochsOf(asking))
+			if err != nil {
 				break
 			}
 			s.takeEpochs(asking, resp.(*kmsg.OffsetForLeaderEpochResponse))
 		}
-		if resp, err = p.ask(ctx, s.o.Dial, b.addr, offsetsOf(logs, consumer)); err != nil {
+		highs, err := s.listOffsets(ctx, p, b, logs, consumer)
+		if err != nil {
 			break
 		}
-		s.takeEnds(logs, resp.(*kmsg.ListOffsetsResponse), func(l leader, offset int64) { s.book.high(l, offset, when) })
+		s.takeEnds(logs, highs, func(l leader, offset int64) { s.book.high(l, offset, when) })
+		s.noteSamples(logs, p.before, ends, highs)
 	}
 	s.o.Metrics.Sampled(answered, len(b.logs)-answered)
 }
@@ -206,10 +214,18 @@ type asked struct {
 }
 
 func (a *asked) find(topic string, number int32) (l leader, ok bool) {
+	if !a.seek(topic, number) {
+		return l, false
+	}
+	return a.logs[a.next-1], true
+}
+
+// seek sets next behind a partition, and reports whether the request has it.
+func (a *asked) seek(topic string, number int32) bool {
 	id := partition.ID{Topic: topic, Number: number}
 	if a.next < len(a.logs) && a.logs[a.next].id == id {
 		a.next++
-		return a.logs[a.next-1], true
+		return true
 	}
 	if a.at == nil {
 		a.at = make(map[partition.ID]int, len(a.logs))
@@ -219,9 +235,9 @@ func (a *asked) find(topic string, number int32) (l leader, ok bool) {
 	}
 	i, ok := a.at[id]
 	if ok {
-		l, a.next = a.logs[i], i+1
+		a.next = i + 1
 	}
-	return l, ok
+	return ok
 }
 
 func (s *Sampler) takeEnds(logs []leader, resp *kmsg.ListOffsetsResponse, take func(leader, int64)) (answered int) {

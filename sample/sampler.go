@@ -1,6 +1,7 @@
 package sample
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/sleep"
+	"baton/internal/stall"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -48,6 +50,10 @@ type Options struct {
 	Fenced func(planner.LeadersFenced)
 	// Book is where the samples are stored. nil: the Sampler has one of its own.
 	Book *Book
+	// Stalls gets the samples, and the readings of replicas that it needs. nil: not needed.
+	Stalls *Stalls
+	// Stalled receives the stalled brokers twice a second while there are any, and once more afterwards. nil: not needed.
+	Stalled func([]stall.Broker)
 	// Standby is used instead of View by a Baton that is not the active controller. nil: it is the active controller.
 	Standby Standby
 }
@@ -64,10 +70,7 @@ type Sampler struct {
 
 // New returns a Sampler. Run starts it.
 func New(o Options) *Sampler {
-	if o.Book == nil {
-		o.Book = NewBook()
-	}
-	return &Sampler{o: o, book: o.Book, peers: map[int32]*peer{}}
+	return &Sampler{o: o, book: cmp.Or(o.Book, NewBook()), peers: map[int32]*peer{}}
 }
 
 const (
@@ -133,6 +136,11 @@ func (s *Sampler) Moved(id partition.ID, from, to partition.State) {
 // Run samples until ctx or the term ends.
 func (s *Sampler) Run(ctx context.Context) {
 	defer s.close()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	if s.o.Stalls != nil {
+		s.wg.Go(func() { s.watchStalls(ctx) })
+	}
 	for {
 		begun, set := time.Now(), s.o.Settings()
 		wait := offPause
@@ -142,12 +150,20 @@ func (s *Sampler) Run(ctx context.Context) {
 			} else if s.o.Standby == nil {
 				return
 			} else {
-				s.dropPeers(0)
+				s.rest()
 			}
 		}
 		if !sleep.For(ctx, wait) {
 			return
 		}
+	}
+}
+
+// rest frees what a standby does not need while it has nothing to sample.
+func (s *Sampler) rest() {
+	s.dropPeers(0)
+	if s.o.Book == nil {
+		s.book.forget(0)
 	}
 }
 
@@ -164,7 +180,7 @@ func (s *Sampler) close() {
 func (s *Sampler) goRound(ctx context.Context) bool {
 	s.round++
 	r := round{number: s.round}
-	if !s.view(ctx, func(from source) { r.topics = from.TopicNames() }) {
+	if !s.view(ctx, func(from source) { s.begin(from, &r) }) {
 		return false
 	}
 	slices.Sort(r.topics) // the same order in each round, so that the interval between the samples of a partition is constant
@@ -196,6 +212,11 @@ func (s *Sampler) goRound(ctx context.Context) bool {
 	}
 }
 
+func (s *Sampler) begin(from source, r *round) {
+	r.topics = from.TopicNames()
+	s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Prune(states{from}) })
+}
+
 // round is the progress of a round.
 type round struct {
 	number uint64
@@ -209,20 +230,21 @@ type round struct {
 type batches map[int32]*batch
 
 type batch struct {
-	addr string
-	logs []leader
+	broker int32
+	addr   string
+	logs   []leader
 }
 
-func (all batches) add(b *cluster.Broker, listener string, l leader) {
+func (all batches) to(b *cluster.Broker, listener string) *batch {
 	to := all[b.ID]
 	if to == nil {
-		to = &batch{}
+		to = &batch{broker: b.ID}
 		if e, ok := b.Endpoint(listener); ok {
 			to.addr = e.Address()
 		}
 		all[b.ID] = to
 	}
-	to.logs = append(to.logs, l)
+	return to
 }
 
 // choose selects the next partitions of a round. It blocks the controller's event loop, or the standby cache.
@@ -246,7 +268,8 @@ func (s *Sampler) choose(from source, r *round, out batches, limit int, listener
 				if b := from.broker(p.State.Leader); b != nil {
 					l := leader{id: p.ID, created: created, broker: b.ID, epoch: int32(p.State.LeaderEpoch)}
 					l.before, l.asks = m.next(l.broker, l.epoch)
-					out.add(b, listener, l)
+					to := out.to(b, listener)
+					to.logs = append(to.logs, l)
 				}
 			}
 		}

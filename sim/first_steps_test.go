@@ -36,7 +36,7 @@ type firstStep struct {
 }
 
 func firstSteps() []firstStep {
-	return slices.Concat(brokerSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, gapSteps, jobSteps)
+	return slices.Concat(brokerSteps, stallSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, gapSteps, jobSteps)
 }
 
 // inRealTime has the kinds that need a real KDC. TestFirstStepsWithAKDC has them.

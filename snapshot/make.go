@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/internal/brokerstate"
 	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/isr"
@@ -70,6 +71,8 @@ func Make(mem planner.Memory, f Facts) *Document {
 	for _, b := range mem.Image.Brokers() {
 		row := makeBroker(b, mem.Image.ShuttingDown(b.ID))
 		row.Suspected, row.LenientMinISR = mem.Image.Suspected(b.ID), f.StrictMinISR && slices.Contains(f.Lenient, b.ID)
+		state := mem.Image.BrokerState(b.ID)
+		row.Stalled, row.Demoted = state.Is(brokerstate.Stalled), state.Is(brokerstate.Demoted)
 		row.Throttles = f.BrokerThrottles[b.ID]
 		if since := f.Registered[b.ID]; !since.IsZero() {
 			row.Since = since.UTC()

@@ -23,7 +23,8 @@ func (b *Broker) State() brokerstate.State {
 	if b == nil {
 		return brokerstate.Offline
 	}
-	return brokerstate.ShuttingDown.If(b.Leaving) | brokerstate.Suspected.If(b.Suspected) | brokerstate.Unresponsive.If(b.Unresponsive != "")
+	return brokerstate.ShuttingDown.If(b.Leaving) | brokerstate.Suspected.If(b.Suspected) |
+		brokerstate.Unresponsive.If(b.Unresponsive != "") | brokerstate.Stalled.If(b.Stalled) | brokerstate.Demoted.If(b.Demoted)
 }
 
 // LeaderOnline reports whether a partition is online.

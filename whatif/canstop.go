@@ -401,6 +401,8 @@ func whyOffline(doc *snapshot.Document, id int32) string {
 		return "is shutting down"
 	case b.State().Is(brokerstate.Suspected):
 		return "accepts no connections, so its process has probably ended"
+	case b.State().Is(brokerstate.Stalled):
+		return brokerstate.Stalled.WhyNot(brokerstate.BeTrusted)
 	case b.State().Is(brokerstate.Unresponsive):
 		return b.Unresponsive
 	}
@@ -418,7 +420,7 @@ func firstStep(doc *snapshot.Document, id int32) string {
 		return fmt.Sprintf("correct the registration of broker %d", id)
 	case !b.State().May(brokerstate.Work):
 		return fmt.Sprintf("start broker %d", id)
-	case b.State().Is(brokerstate.Unresponsive):
+	case !b.State().May(brokerstate.BeTrusted):
 		return fmt.Sprintf("repair broker %d: `controller status` says how", id)
 	}
 	return fmt.Sprintf("repair the disk of broker %d, and restart that broker", id)

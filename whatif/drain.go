@@ -18,6 +18,8 @@ type DrainPlan struct {
 	Staying *Reason `json:"staying"` // the others, null if there are none
 	Leaders []Gain  `json:"newLeaders"`
 	Job     string  `json:"job,omitempty"` // what the drain means for the job
+	// Stalled are those of the brokers that also leave the ISRs, which can lose records that were written with acks=1.
+	Stalled []int32 `json:"stalledBrokers,omitempty"`
 }
 
 // Drain returns which partitions would get another leader if the brokers were drained.
@@ -30,6 +32,11 @@ func Drain(doc *snapshot.Document, ids []int32) (*DrainPlan, error) {
 		mem.Image.SetDrained(id, true)
 	}
 	out := &DrainPlan{Brokers: ids, Job: jobWhileDrained(doc, ids)}
+	for _, id := range ids {
+		if doc.BrokerState(id).Is(brokerstate.Stalled) {
+			out.Stalled = append(out.Stalled, id)
+		}
+	}
 	before, gains := map[int32]int{}, map[int32]int{}
 	stay := counted("has", "have", "no other in-sync replica that can lead")
 	for i := range mem.Topics {

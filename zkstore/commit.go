@@ -155,6 +155,8 @@ func (c *commit) write(ctx context.Context, body planner.WriteBody) (planner.Res
 	switch w := body.(type) {
 	case planner.SaveRemovedTopic:
 		return c.saveRemoved(ctx, w)
+	case planner.SaveDemoted:
+		return c.saveDemoted(ctx, w)
 	case planner.SaveDrained:
 		return c.saveDrained(ctx, w)
 	case planner.SaveForgotten:

@@ -239,6 +239,7 @@ var writeOperations = map[string]operation{
 		"~"+pathReassign),
 	"no reassignments": committing(planner.SetLegacyReassignments{}, "applied 1", "-"+pathReassign),
 	"EnableFeatures":   committing(planner.EnableFeatures{Version: 2}, "applied 0", "~/feature"),
+	"SaveDemoted":      committing(planner.SaveDemoted{Brokers: []planner.DemotedBroker{{ID: 3, Epoch: 1}}}, "applied 0", "+/baton/demoted"),
 	"SaveDrained":      committing(planner.SaveDrained{}, "applied 0", "-/baton/drained"),
 }
 

@@ -69,6 +69,9 @@ func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
 	if c.Removed, err = st.readRemoved(ctx); err != nil {
 		return fail(err)
 	}
+	if c.Demoted, err = st.readDemoted(ctx); err != nil {
+		return fail(err)
+	}
 	if c.Drained, err = st.readDrained(ctx); err != nil {
 		return fail(err)
 	}

@@ -26,6 +26,7 @@ const (
 	pathTakeover     = "/baton/takeover"
 	pathReturns      = "/baton/returns"
 	pathDrained      = "/baton/drained"
+	pathDemoted      = "/baton/demoted"
 	pathForgotten    = "/baton/forgotten"
 	pathBrokers      = "/baton/brokers"
 	pathRemoved      = "/baton/removed"
@@ -79,6 +80,9 @@ var ownZnodes = []OwnZnode{
 	{Path: pathDrained, check: checkBy(decodeDrained),
 		Content: "the drained brokers",
 		Effect:  "`drain` and `undrain` fail, and no broker is drained after a failover"},
+	{Path: pathDemoted, check: checkBy(decodeDemoted),
+		Content: "the brokers that get no leaders, because Baton has replaced them when they were stalled",
+		Effect:  "Baton replaces no stalled broker by itself, and those that it has replaced get leaders after a failover"},
 	{Path: pathForgotten, Directory: true, check: checkBy(decodeForgotten),
 		Content: "each forgotten broker, with its logs and the losses that the operator has accepted",
 		Effect:  "`forget-broker` fails for that broker, and it is not forgotten after a failover"},

@@ -66,6 +66,7 @@ var ownUses = map[string]ownUse{
 	pathReturns: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.PutReturns(t.Context(), Returns{Count: 1})}
 	}},
+	pathDemoted: {"", saving(planner.SaveDemoted{Brokers: []planner.DemotedBroker{{ID: 4, Epoch: 1}}}, planner.SaveDemoted{})},
 	pathDrained: {"", saving(planner.SaveDrained{Brokers: []planner.DrainedBroker{{ID: 4, PerSecond: 1}}}, planner.SaveDrained{})},
 	pathForgotten: {"/3", saving(planner.SaveForgotten{ForgottenBroker: planner.ForgottenBroker{ID: 3}},
 		planner.SaveForgotten{ForgottenBroker: planner.ForgottenBroker{ID: 3, Returned: true}})},

@@ -34,6 +34,9 @@ func (s *Session) ReadCluster(ctx context.Context, only []string) (*planner.Clai
 		return nil, err
 	}
 	if only == nil {
+		if c.Demoted, err = st.readDemoted(ctx); err != nil {
+			return nil, err
+		}
 		if c.Drained, err = st.readDrained(ctx); err != nil {
 			return nil, err
 		}

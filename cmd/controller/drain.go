@@ -34,6 +34,7 @@ func (a *app) drainCommand() *cobra.Command {
 			"partition only if no other in-sync replica is online, until `controller undrain`. Preferred-leader elections do not elect\n" +
 			"it. It keeps its replicas, and stays in the ISRs. The drain is recorded in ZooKeeper (/baton/drained), so it continues after\n" +
 			"a restart of the broker and under the next active Baton. Kafka's own controller does not know of it.\n" +
+			"A stalled broker also leaves the ISRs, all at once. That can lose records with acks=1, and the plan says so.\n" +
 			"The command waits until the leaders have moved. If --timeout ends before, the drain continues.\n" +
 			"To move the broker's replicas, too, use `controller empty-broker`.\n\n" + exitCodes,
 		Example: "  controller drain 3 --reason 'replace a disk'\n  controller drain 3,4 --per-second 20 --yes\n  controller drain 3 --dry-run",
@@ -138,6 +139,11 @@ func drainText(p *whatif.DrainPlan, perSecond int) string {
 	if p.Staying != nil {
 		text += fmt.Sprintf("\n      Staying: %s.", p.Staying)
 	}
+	for _, id := range p.Stalled {
+		text += fmt.Sprintf("\n      Broker %d is stalled, so it also leaves the ISRs at once, as far as min.insync.replicas allows.", id) +
+			"\n      Records with acks=1 that only it has are lost, and so are those that it acknowledges until it learns of the change." +
+			"\n      Records with acks=all are safe. Killing its process (kill -9) is safer, because it then acknowledges nothing."
+	}
 	if p.Job != "" {
 		text += fmt.Sprintf("\n      Note: %s.", p.Job)
 	}
@@ -174,6 +180,7 @@ func (a *app) undrainCommand() *cobra.Command {
 		Use: "undrain BROKER[,BROKER...]", Short: "Let a drained broker lead partitions again", Args: one(brokerID, "3"),
 		Long: "Ends `controller drain`. The broker can be elected again. With auto.leader.rebalance.enable, preferred leaders return to it\n" +
 			"soon; otherwise run `controller elect preferred`. Does nothing if the broker is not drained.\n" +
+			"It also lets a broker lead again that Baton has replaced because it was stalled.\n" +
 			"With --wait, first waits until the broker is online and its replicas are in sync, for example after a restart. If they are\n" +
 			"not in time, the broker stays drained and the exit code is 1. It does not wait for partitions that are offline because other\n" +
 			"brokers are, for replicas that a reassignment adds or removes, or for topics with --accept-offline.\n\n" + exitCodes,

@@ -325,6 +325,7 @@ var triggerTexts = map[string]string{
 	"LeadersFenced":   "the leader knew another leader epoch than Baton",
 	"BrokersChanged":  "a broker had registered or gone offline",
 	"ChannelUp":       "Baton had connected to a broker",
+	"BrokersStalled":  "a broker was stalled",
 	"ChannelDown":     "Baton had lost its connection to a broker",
 	"LogDirFailed":    "a log directory had failed",
 	"BrokerRefused":   "a broker accepted no connections",

@@ -12,6 +12,7 @@ func Annotate(f *Facts) {
 	d := f.Cluster
 	for i := range d.Brokers {
 		b, facts := &d.Brokers[i], f.Brokers[d.Brokers[i].ID]
+		b.Stalled = b.Stalled || f.Stalls.Of(b.ID) != nil
 		switch {
 		case !facts.Refuses.IsZero():
 			b.Unresponsive = "accepts no connections, so its process has probably ended"

@@ -47,7 +47,8 @@ const (
 )
 
 var origins = []string{
-	brokersOffline, brokerForgotten, logDirectory, loginRefused, brokerSilent, replicasLost, noLeader, fewReplicas, replicaStuck, catchingUp,
+	brokersOffline, brokerForgotten, logDirectory, brokerStalled, loginRefused, brokerSilent, replicasLost, noLeader,
+	fewReplicas, replicaStuck, catchingUp,
 }
 
 // damage is the partitions with one origin.
@@ -128,6 +129,9 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 	if i := slices.IndexFunc(needed, s.isDown); i >= 0 {
 		return origin{kind: brokerForgotten, broker: needed[i]}
 	}
+	if i := slices.IndexFunc(p.Replicas, s.isStalled); i >= 0 {
+		return s.silence(p.Replicas[i])
+	}
 	for _, id := range p.Replicas {
 		if s.silentFor(id) >= changePatience {
 			return s.silence(id)
@@ -161,6 +165,9 @@ func (s *scan) silentFor(id int32) time.Duration {
 
 // silence is the origin for a broker that does not work with Baton. One that refuses a login does not hang, and a restart would not help.
 func (s *scan) silence(id int32) origin {
+	if s.isStalled(id) {
+		return origin{kind: brokerStalled, broker: id}
+	}
 	if s.f.Brokers[id].New.Refused {
 		return origin{kind: loginRefused, broker: id}
 	}
@@ -174,7 +181,7 @@ func (s *scan) causes() (out []Cause) {
 	}
 	for _, b := range s.d.Brokers {
 		ids := s.f.Brokers[b.ID].Unconfirmed
-		if waited := s.silentFor(b.ID); waited >= changePatience || waited >= leaderPatience && len(ids) > 0 {
+		if waited := s.silentFor(b.ID); waited >= changePatience || waited >= leaderPatience && len(ids) > 0 || s.isStalled(b.ID) {
 			dm := s.damageOf(s.silence(b.ID))
 			ids = slices.SortedStableFunc(slices.Values(ids), func(a, b partition.ID) int { return phrase.UsersFirst(a.Topic, b.Topic) })
 			dm.Unconfirmed, dm.examples[1] = len(ids), ids[:min(len(ids), maxExamples)]
@@ -195,7 +202,7 @@ func (s *scan) causes() (out []Cause) {
 	for _, o := range order {
 		out = append(out, s.cause(o, s.damage[o]))
 	}
-	return out
+	return slices.Concat(out, s.unexplainedStop(out), s.demotedBrokers())
 }
 
 func (s *scan) cause(o origin, dm *damage) Cause {
@@ -215,6 +222,8 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		s.forgottenBroker(&c, o.broker, dm)
 	case logDirectory:
 		s.failedDirectory(&c, o.broker, dm)
+	case brokerStalled:
+		s.stalledBroker(&c, o.broker)
 	case loginRefused:
 		s.refusingBroker(&c, o.broker)
 	case brokerSilent:
@@ -242,7 +251,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		c.Steps = step("Wait until the replicas have caught up", "if the number does not fall, read the logs of their brokers", "")
 	}
 	s.announceRepair(&c, o)
-	if c.Impact == ClientErrors && c.Title != worst {
+	if c.Impact == ClientErrors && c.Title != worst && o.kind != brokerStalled {
 		worst = c.worst()
 		if c.summary = c.Title + ", and " + worst + "."; len(c.summary) > maxSummary {
 			c.summary = worst + "."
@@ -286,7 +295,8 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 	c.Title, c.Since = fmt.Sprintf("Broker %d does not answer Baton", id), b.Silent
 	if b.Pending > 0 {
 		c.Details = append(c.Details, "It is registered, but has not confirmed the state of "+phrase.Many(b.Pending, "partition")+".")
-	} else if s.load[id].Leaders > 0 && c.Impact == Unnoticed {
+	}
+	if s.load[id].Leaders > 0 && c.Impact == Unnoticed {
 		c.Impact = Unknown // whether it answers its clients
 	}
 	if b.Why != "" {

@@ -5,6 +5,7 @@ import (
 
 	"baton/internal/autorepair"
 	"baton/internal/balance"
+	"baton/internal/stall"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -40,6 +41,8 @@ type Facts struct {
 	AccessRisks []AccessRisk
 	// Stuck has the partitions with a replica that is online and does not return to the ISR. Only the active Baton knows them.
 	Stuck map[partition.ID]StuckReplica
+	// Stalls says whether writes go on. Only a running Baton knows that.
+	Stalls stall.Findings
 	// ConnectionDoubts are the failed tests of the active Baton's connections that do not prove that it cannot work with the brokers.
 	ConnectionDoubts []string
 	// Tickets is nil unless this Baton gets no Kerberos tickets.

@@ -270,7 +270,7 @@ func TestSilentBrokers(t *testing.T) {
 	}{
 		"a new leader":           {2, leaderPatience, BrokerFacts{Pending: 1, Unconfirmed: leads}, ClientErrors},
 		"other changes, briefly": {2, leaderPatience, BrokerFacts{Pending: 1}, NoImpact},
-		"other changes":          {2, changePatience, BrokerFacts{Pending: 1}, Unnoticed},
+		"other changes":          {2, changePatience, BrokerFacts{Pending: 1}, Unknown},
 		"a leader without news":  {2, changePatience, BrokerFacts{}, Unknown},
 		"a follower":             {3, changePatience, BrokerFacts{}, Unnoticed},
 	} {

@@ -85,7 +85,7 @@ func TestVerdicts(t *testing.T) {
 			"Records were lost: ledger-0 has lost at least 50 records, and 1 other may have lost some.", "--all"},
 		{"a request is on its way", silent(time.Second, partition.ID{Topic: "ledger"}), well, ""},
 		{"a leader does not confirm", silent(4*time.Second, partition.ID{Topic: "ledger"}), "Clients get errors: Broker 2 does not answer Baton, and 1 partition has no confirmed leader. Check broker 2 on kafka2", ""},
-		{"a follower does not", silent(11 * time.Second), "Clients notice nothing: Broker 2 does not answer Baton. Check", "3 partitions"},
+		{"a follower does not", silent(11 * time.Second), "Unknown: Broker 2 does not answer Baton. Check", "3 partitions"},
 		{"a broker is offline", func(f *Facts) { stop(f.Cluster, 2) }, "Clients notice nothing: Broker 2 is offline. All partitions accept writes. Start broker 2 on kafka2.", ""},
 		{"and another does not know it", func(f *Facts) { stop(f.Cluster, 1); silent(time.Second)(f) }, "Clients notice nothing: Broker 1 is offline. Start", ""},
 		{"it has only a topic that is being deleted", func(f *Facts) {

@@ -11,20 +11,20 @@ import (
 var areas = []struct{ name, calls string }{
 	{"partitionAdditions", "topicCreations topicZnodes topicDeletions mutationQuotas topicWrites"},
 	{"topicCreations", "topicZnodes topicIDConflicts removedTopics topicDeletions mutationQuotas topicWrites outbox"},
-	{"topicZnodes", "jobs returnedBrokers forgottenBrokers isrChanges newerEpochs topicIDConflicts passedOver removedTopics " +
+	{"topicZnodes", "stalls jobs returnedBrokers forgottenBrokers isrChanges newerEpochs topicIDConflicts passedOver removedTopics " +
 		"leaderElections logComparisons reassignments leaderless suspicions " +
 		"stateRestores topicDeletions brokerHistory shutdowns stuckISRs topicConfigs scheduler topicWrites outbox"},
 	{"forgetCommands", "jobs passedOver logComparisons reassignments topicDeletions brokerHistory forgottenBrokers scheduler " +
 		"returnedBrokers decisionRecord outbox"},
 	{"returnedBrokers", "passedOver removedTopics logComparisons reassignments topicDeletions forgottenBrokers decisionRecord outbox"},
 	{"brokerResponses", "newerEpochs topicIDConflicts passedOver reassignments topicDeletions scheduler decisionRecord stateReads outbox"},
-	{"isrChanges", "rules reassignments stuckISRs scheduler decisionRecord notifications stateReads topicWrites outbox"},
+	{"isrChanges", "stalls rules reassignments stuckISRs scheduler decisionRecord notifications stateReads topicWrites outbox"},
 	{"newerEpochs", "stateRestores scheduler measurements outbox"},
-	{"rules", "jobs forgottenBrokers drains shutdowns stateRestores leaderElections logComparisons reassignments uncleanRecovery " +
+	{"rules", "stalls jobs forgottenBrokers drains shutdowns stateRestores leaderElections logComparisons reassignments uncleanRecovery " +
 		"suspicions topicConfigs scheduler decisionRecord topicWrites outbox"},
 	{"jobs", "leaderElections reassignments topicConfigs scheduler"},
 	{"topicIDConflicts", "forgottenBrokers removedTopics stateRestores scheduler topicWrites outbox"},
-	{"drains", "leaderElections topicDeletions scheduler decisionRecord"},
+	{"drains", "stalls leaderElections topicDeletions scheduler decisionRecord"},
 	{"uncleanRecovery", "logComparisons leaderless scheduler"},
 	{"passedOver", "forgottenBrokers logComparisons measurements outbox"},
 	{"removedTopics", "stateRestores reassignments outbox"},
@@ -33,6 +33,7 @@ var areas = []struct{ name, calls string }{
 	{"logComparisons", "forgottenBrokers leaderless brokerHistory topicConfigs scheduler measurements outbox"},
 	{"reassignments", "topicDeletions scheduler stateReads topicWrites outbox"},
 	{"leaderless", "brokerHistory"},
+	{"stalls", "topicConfigs scheduler decisionRecord"},
 	{"suspicions", "topicConfigs scheduler decisionRecord outbox"},
 	{"topicDeletions", "brokerHistory scheduler mutationQuotas topicWrites outbox"},
 	{"brokerHistory", "scheduler"},

@@ -19,10 +19,12 @@ const (
 	Unresponsive                   // does not answer Baton; the planner does not know that
 	Drained                        // by an operator
 	BeingEmptied                   // by a job, and until it stops after the job's end
+	Stalled                        // registered, but other brokers wait for it in vain
+	Demoted                        // replaced by Baton when it was stalled, until it registers again or an operator ends that
 	DiskFull                       // one of its disks is nearly full; only the planner knows that
 )
 
-// Marks are the states that do not begin or end with a registration. The image keeps them without knowing them.
+// Marks are the states that the image keeps without knowing them. It does not end them with a registration.
 const Marks = ^(Baton | Unreadable | Offline | ShuttingDown | Suspected | Forgotten)
 
 // Purpose is something that a broker may be good for, or several such things at once.
@@ -57,8 +59,10 @@ var table = [...]struct {
 	{ShuttingDown, "is shutting down", Work | Receive},
 	{Suspected, "accepts no connections", Serve | Work | BeTrusted},
 	{Forgotten, "is forgotten", Return},
+	{Stalled, "is stalled", BeTrusted | Lead},
 	{Unresponsive, "does not answer Baton", BeTrusted},
 	{Drained, "is drained", Lead},
+	{Demoted, "was stalled", Lead},
 	{BeingEmptied, "is being emptied", Keep},
 	{DiskFull, "has a nearly full disk", Grow},
 }

@@ -101,6 +101,11 @@ func (s *Source) Read(ctx context.Context, only []string) (planner.Memory, Recor
 		mem.Image.SetDrained(b.ID, s.batonIsActive() || s.Role.Controller == nil) // Kafka's controller ignores a drain
 		out.Drains = append(out.Drains, planner.DrainStatus{DrainedBroker: b})
 	}
+	for _, b := range read.Demoted {
+		if s.batonIsActive() || s.Role.Controller == nil {
+			b.Mark(mem.Image)
+		}
+	}
 	for _, b := range read.Forgotten {
 		if mem.Image.Forgotten(b.ID) {
 			out.Forgets = append(out.Forgets, planner.ForgottenStatus{ID: b.ID, Who: b.Who, Why: b.Why, Since: b.Since})

@@ -13,6 +13,7 @@ const (
 	FewLogsMS         = 60_000
 	LateISRChangeMS   = 2_000
 	HeldISRChangeMS   = 1_000
+	StallProofMS      = 5_000
 	LeaderFirstMS     = 200
 	MetadataMS        = 500
 	ShutdownMS        = 500
@@ -116,6 +117,12 @@ var All = []Group{
 		Limit: duration(LateISRChangeMS) + "; " + duration(HeldISRChangeMS) + " for each answer to a leader",
 		From:  "its registration, or the claim",
 		Then:  "Leaders may add the broker to their ISRs.",
+	}}},
+	{"A stalled leader's ISR shrink below `min.insync.replicas`", []Wait{{
+		For:   "The leader replicates again, or is replaced. The shrink would allow no write with `acks=all`, and leave no successor.",
+		Limit: duration(StallProofMS) + " and a tick",
+		From:  "the last proof of the stall, which Baton renews twice a second",
+		Then:  "The leader's next request is accepted.",
 	}}},
 	{"A request to a broker, or an answer", []Wait{{
 		For:   "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",

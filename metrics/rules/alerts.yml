@@ -127,6 +127,13 @@ groups:
           summary: "Broker {{ $labels.broker }} has not confirmed the state of {{ $value }} partitions."
           description: It may not know which partitions it leads. `baton status` shows the reason.
 
+      - alert: BatonBrokerStalled
+        expr: max without (instance, pod) (baton_broker_stalled_seconds) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Broker {{ $labels.broker }} is stalled."
+          description: "It keeps its ZooKeeper session, but other brokers wait for it in vain. `baton status` says what to do."
+
       - alert: BatonBrokerStillDrained
         expr: max without (instance, pod) (baton_broker_drained_seconds) > 6 * 3600
         labels: {severity: warning}

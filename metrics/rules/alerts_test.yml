@@ -16,6 +16,16 @@ tests:
         exp_samples:
           - {labels: '{alertname="BatonBrokerStillDrained", broker="2"}', value: 1}
 
+  - name: a broker is stalled
+    interval: 1m
+    input_series:
+      - {series: 'baton_broker_stalled_seconds{env="prod", instance="baton1", broker="2"}', values: '20+60x5'}
+    promql_expr_test:
+      - expr: count by (alertname, broker) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="BatonBrokerStalled", broker="2"}', value: 1}
+
   - name: Baton is active, one standby is ready, nothing is wrong
     interval: 1m
     input_series: &healthy

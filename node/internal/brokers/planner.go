@@ -47,7 +47,7 @@ func (p Protocols) PlannerSettings(c *config.Config) planner.Settings {
 		Recovery: recoveryPolicy(c), MeasureReturned: planner.Millis(c.ReturnedLogTimeout.Milliseconds()),
 		LogComparisonWait:  planner.Millis(c.LogComparisonWait.Milliseconds()),
 		MinComparisonWait:  planner.Millis(c.MinComparisonWait.Milliseconds()),
-		MaxSuspectsPercent: c.LossMaxSuspects, SuspectNone: c.LossWitnesses == 0,
+		MaxSuspectsPercent: c.LossMaxSuspects, SuspectNone: c.LossWitnesses == 0, ReplaceStalled: c.ReplaceStalled,
 		DistrustFor:   planner.Millis(c.LossDistrust.Milliseconds()),
 		QuotaWindow:   planner.Millis(c.QuotaWindows) * planner.Millis(c.QuotaWindowSize.Milliseconds()),
 		AutoRebalance: c.AutoLeaderRebalance, RebalanceEvery: planner.Millis(c.ImbalanceCheckInterval.Milliseconds()),

@@ -10,6 +10,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/facts"
+	"baton/internal/stall"
 	"baton/internal/status"
 	"baton/internal/version"
 	"baton/node/internal/access"
@@ -44,6 +45,7 @@ type Options struct {
 	Repair     *repair.Repairer
 	Comparison *comparison.Comparison
 	Security   *security.Security
+	Stalls     func() stall.Findings
 	// WhyNoClaim returns why this Baton may not claim in a role view, "" if it may.
 	WhyNoClaim func(zkstore.RoleView) string
 }

@@ -115,6 +115,11 @@ func (r *Reporter) Publish(found *problems.Report) {
 			v.Drained[b.ID] = found.Taken.Sub(b.DrainedSince)
 		}
 	}
+	stalls := r.Stalls()
+	v.Stopped, v.Stalled = stalls.Stopped, map[int32]time.Duration{}
+	for _, b := range stalls.Stalled {
+		v.Stalled[b.ID] = time.Since(b.Since)
+	}
 	if found.Job != nil {
 		v.Job = found.Job.Progress
 	}
@@ -178,6 +183,7 @@ func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	r.Security.AddTokenFacts(f)
 	f.AutoRepair = r.Repair.Outlooks()
 	f.AccessRisks = r.Access.Risks(ctx)
+	f.Stalls = r.Stalls()
 	addFailures(f, found)
 	if !session.BatonIsActive(now.View) {
 		r.addWatchedFacts(f)

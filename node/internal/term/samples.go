@@ -7,6 +7,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/news"
+	"baton/internal/stall"
 	"baton/isr"
 	"baton/journal/entry"
 	"baton/node/internal/record"
@@ -22,6 +23,7 @@ func (t *Term) newSampler() *sample.Sampler {
 	options.View, options.Busy, options.Lost = t.View, t.observer.busy, t.lostRecords
 	options.LostEarlier = func(l sample.Loss) { t.noteLoss(l, t.with.lostEarlier(l)) }
 	options.Fenced = func(e planner.LeadersFenced) { t.Push(e) }
+	options.Stalled = func(all []stall.Broker) { t.Push(planner.BrokersStalled{Brokers: all}) }
 	return sample.New(options)
 }
 
@@ -29,7 +31,7 @@ func (t *Term) newSampler() *sample.Sampler {
 // leader.log.sample.partitions.per.second, divided by share.
 func samplerOptions(o *Options, share int) sample.Options {
 	return sample.Options{
-		Book: o.Samples, Dial: o.Security.Dial(o.Env.Config().InterBrokerListener), Metrics: o.Env.Metrics.Samples(),
+		Book: o.Samples, Stalls: o.Stalls, Dial: o.Security.Dial(o.Env.Config().InterBrokerListener), Metrics: o.Env.Metrics.Samples(),
 		Settings: func() sample.Settings {
 			c := o.Env.Config()
 			return sample.Settings{Interval: c.LeaderLogSampleInterval, PerSecond: c.LeaderLogSamplePartitions / share,

@@ -26,10 +26,15 @@ func SampleAsStandby(ctx context.Context, s session.Session, o *Options, role se
 			o.lostEarlier(l)
 		}
 	}
-	options.Busy = func() (busy bool) {
-		s.ViewCache(func(c zkstore.Cache) { busy = c.Behind() })
-		return busy
-	}
+	options.Busy = x.busy
+	sample.New(options).Run(ctx)
+}
+
+// SampleAsWatcher samples the leaders' logs while this Baton may not claim the role and no other one is active, until ctx ends. These
+// samples only tell the verdict whether writes go on.
+func SampleAsWatcher(ctx context.Context, s session.Session, o *Options, role session.Source) {
+	options, x := samplerOptions(o, 1), &standby{with: o, session: s, role: role, watches: true}
+	options.Book, options.Standby, options.Busy = nil, x, x.busy
 	sample.New(options).Run(ctx)
 }
 
@@ -38,17 +43,24 @@ type standby struct {
 	with    *Options
 	session session.Session
 	role    session.Source
+	watches bool // it serves SampleAsWatcher
 	// withoutBaton is when a round has last found a broker as the controller, in Unix nanoseconds.
 	withoutBaton atomic.Int64
 }
 
-// View implements sample.Standby. A Baton that may not claim the role needs no samples, and leaves the brokers alone.
+func (x *standby) busy() (busy bool) {
+	x.session.ViewCache(func(c zkstore.Cache) { busy = c.Behind() })
+	return busy
+}
+
+// View implements sample.Standby. A Baton that may not claim the role leaves the brokers alone while another one is active.
 func (x *standby) View(use func(sample.Cache, []cluster.Broker)) bool {
 	st := x.role.Standing()
 	if st.View.Controller != nil && !session.BatonIsActive(st.View) {
 		x.withoutBaton.Store(time.Now().UnixNano())
 	}
-	if st.Active || !st.Seen || st.View.Hold != nil || st.OnlyWatches(x.with.Env.Mode()) {
+	watches := st.View.Hold != nil || st.OnlyWatches(x.with.Env.Mode())
+	if st.Active || !st.Seen || watches != x.watches || watches && session.BatonIsActive(st.View) {
 		return false
 	}
 	registered := x.with.Brokers.Registered()

@@ -40,6 +40,7 @@ type Options struct {
 	Brokers  *brokers.Registry
 	Liveness *liveness.Monitor
 	Samples  *sample.Book
+	Stalls   *sample.Stalls
 	Disks    Disks
 	States   *statelog.Writer                  // nil: there is no state-change log
 	Notes    func(epoch int32, n planner.Note) // may be nil

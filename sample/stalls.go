@@ -1,0 +1,249 @@
+package sample
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/epoch"
+	"baton/internal/sleep"
+	"baton/internal/stall"
+	"baton/isr"
+)
+
+// This file does the reading for package stall.
+
+const (
+	// readEvery is how often replicas are read while writes may have stopped.
+	readEvery = 500 * time.Millisecond
+	// lateAfter is how long a broker may take before its followers are read.
+	lateAfter = time.Second
+	// anyEpoch also gets an answer from a broker that has not processed its last LeaderAndIsr.
+	anyEpoch int32 = -1
+)
+
+// Stalls knows whether writes go on. It belongs to a process, so a standby keeps its proof when it becomes active. Its methods may be
+// called from any goroutine.
+type Stalls struct {
+	session func() time.Duration
+	connect func(ctx context.Context, addr string) (net.Conn, error)
+
+	mu     sync.Mutex
+	watch  *stall.Watch
+	found  stall.Findings
+	judged time.Time
+}
+
+// NewStalls returns Stalls without readings. session returns the brokers' session time-out. connect uses neither TLS nor a login.
+func NewStalls(session func() time.Duration, connect func(ctx context.Context, addr string) (net.Conn, error)) *Stalls {
+	return &Stalls{session: session, connect: connect, watch: stall.NewWatch()}
+}
+
+// Findings returns the last judgement, unless it is outdated.
+func (x *Stalls) Findings() (found stall.Findings) {
+	x.with(func(_ *stall.Watch, now time.Time) {
+		if now.Sub(x.judged) < stall.Fresh {
+			found = x.found
+		}
+	})
+	return found
+}
+
+// with does nothing if x is nil.
+func (x *Stalls) with(use func(w *stall.Watch, now time.Time)) {
+	if x != nil {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		use(x.watch, time.Now())
+	}
+}
+
+func (l leader) key() stall.Key { return stall.Key{ID: l.id, Created: l.created, Leader: l.broker} }
+
+// listOffsets sends one request, and notes whether the broker answers.
+func (s *Sampler) listOffsets(ctx context.Context, p *peer, b *batch, logs []leader, replica int32) (*kmsg.ListOffsetsResponse, error) {
+	late := time.AfterFunc(lateAfter, func() { s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Late(b.broker) }) })
+	resp, err := p.ask(ctx, s.o.Dial, b.addr, offsetsOf(logs, replica))
+	late.Stop()
+	if err != nil {
+		s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Failed(b.broker) })
+		return nil, err
+	}
+	s.o.Stalls.with(func(w *stall.Watch, now time.Time) { w.Answered(b.broker, now) })
+	return resp.(*kmsg.ListOffsetsResponse), nil
+}
+
+// eachOffset calls take with the index in logs of each partition that has an offset in a response.
+func eachOffset(logs []leader, resp *kmsg.ListOffsetsResponse, take func(i int, offset int64)) {
+	all := asked{logs: logs}
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			switch ok := all.seek(t.Topic, p.Partition); {
+			case ok && p.ErrorCode == 0 && p.Offset >= 0:
+				take(all.next-1, p.Offset)
+			case ok && p.ErrorCode == kerr.OffsetNotAvailable.Code:
+				take(all.next-1, stall.Withheld)
+			}
+		}
+	}
+}
+
+// before appends what the book has of some leaders, before their next samples replace it.
+func (b *Book) before(out []stall.Sample, logs []leader) []stall.Sample {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var t *marks
+	for i := range logs {
+		l, was := &logs[i], stall.Sample{High: stall.Withheld}
+		if i == 0 || l.id.Topic != logs[i-1].id.Topic {
+			t = b.topics[l.id.Topic]
+		}
+		if m := t.find(l.id.Number); m != nil && m.leader == l.broker && m.at != 0 {
+			was.At, was.End, was.Alone = b.begun.Add(m.at), m.end, len(m.last.ISR) < 2
+			if m.committedIn == l.epoch {
+				was.High = m.committed - 1
+			}
+		}
+		out = append(out, was)
+	}
+	return out
+}
+
+// noteSamples passes the responses of a round to the watch.
+func (s *Sampler) noteSamples(logs []leader, before []stall.Sample, ends, highs *kmsg.ListOffsetsResponse) {
+	s.o.Stalls.with(func(w *stall.Watch, now time.Time) {
+		var end [perRequest]int64
+		eachOffset(logs, ends, func(i int, offset int64) { end[i] = offset })
+		eachOffset(logs, highs, func(i int, high int64) {
+			w.Sampled(logs[i].key(), &before[i], &stall.Sample{At: now, End: end[i], High: high})
+		})
+	})
+}
+
+// states implements stall.Cluster.
+type states struct{ source }
+
+// Registration implements stall.Cluster.
+func (x states) Registration(id int32) epoch.Broker {
+	if b := x.broker(id); b != nil {
+		return b.Epoch
+	}
+	return 0
+}
+
+// ISR implements stall.Cluster.
+func (x states) ISR(k stall.Key) isr.Set {
+	if created, n := x.Topic(k.ID.Topic); created != k.Created || int(k.ID.Number) >= n {
+		return nil
+	}
+	if p := x.State(k.ID.Topic, int(k.ID.Number)); p.ID == k.ID && p.Exists && p.State.Leader == k.Leader {
+		return p.State.ISR
+	}
+	return nil
+}
+
+// reader is a connection for reading replicas. It has one request in flight, so a broker that hangs delays no other one.
+type reader struct {
+	peer    peer
+	reading atomic.Bool
+}
+
+// watchStalls reads replicas while writes may have stopped, and has them judged, until ctx ends.
+func (s *Sampler) watchStalls(ctx context.Context) {
+	readers, reported := map[int32]*reader{}, false
+	var reading sync.WaitGroup
+	for sleep.For(ctx, readEvery) {
+		next := s.judgeStalls(ctx)
+		if stalled := s.o.Stalls.Findings().Stalled; s.o.Stalled != nil && (reported || len(stalled) > 0) {
+			s.o.Stalled(stalled)
+			reported = len(stalled) > 0
+		}
+		for id, b := range next {
+			if readers[id] == nil {
+				readers[id] = &reader{}
+			}
+			if r := readers[id]; r.reading.CompareAndSwap(false, true) {
+				reading.Go(func() {
+					defer r.reading.Store(false)
+					s.readReplicas(ctx, &r.peer, b)
+				})
+			}
+		}
+		closeReaders(readers, next)
+	}
+	reading.Wait()
+	closeReaders(readers, nil)
+}
+
+func closeReaders(readers map[int32]*reader, needed batches) {
+	for id, r := range readers {
+		if needed[id] == nil && !r.reading.Load() {
+			r.peer.close()
+			delete(readers, id)
+		}
+	}
+}
+
+// judgeStalls updates the findings, and returns what to read next.
+func (s *Sampler) judgeStalls(ctx context.Context) batches {
+	x, set, session, concerned := s.o.Stalls, s.o.Settings(), s.o.Stalls.session(), false
+	x.with(func(w *stall.Watch, now time.Time) {
+		w.SetLimit(session)
+		if concerned = set.Interval > 0 && w.Concerned(now); !concerned {
+			x.found = stall.Findings{}
+		}
+	})
+	if !concerned {
+		return nil
+	}
+	next := batches{}
+	s.view(ctx, func(from source) {
+		x.with(func(w *stall.Watch, now time.Time) {
+			for id, keys := range w.Choose(states{from}, now) {
+				b := next.to(from.broker(id), set.Listener)
+				for _, k := range keys {
+					b.logs = append(b.logs, leader{id: k.ID, created: k.Created, broker: k.Leader, epoch: anyEpoch})
+				}
+			}
+			x.found, x.judged = w.Judge(now), now
+		})
+	})
+	return next
+}
+
+// readReplicas asks a broker for its log ends, and then for its high watermarks.
+func (s *Sampler) readReplicas(ctx context.Context, p *peer, b *batch) {
+	x, begun := s.o.Stalls, time.Now()
+	limited, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	led := slices.DeleteFunc(slices.Clone(b.logs), func(l leader) bool { return l.broker != b.broker })
+	var highs *kmsg.ListOffsetsResponse
+	ends, err := s.listOffsets(limited, p, b, b.logs, debugging)
+	if err == nil {
+		highs, err = s.listOffsets(limited, p, b, led, consumer)
+	}
+	if err != nil {
+		hangs := time.Since(begun) >= brokerTimeout && x.accepts(ctx, b.addr)
+		x.with(func(w *stall.Watch, _ time.Time) { w.Hangs(b.broker, hangs) })
+		sleep.For(ctx, time.Until(begun.Add(brokerTimeout))) // a broker that refuses a login must not get two attempts a second
+		return
+	}
+	x.with(func(w *stall.Watch, now time.Time) {
+		eachOffset(b.logs, ends, func(i int, end int64) { w.End(b.logs[i].key(), b.broker, end, now) })
+		eachOffset(led, highs, func(i int, high int64) { w.High(led[i].key(), high, now) })
+	})
+}
+
+func (x *Stalls) accepts(ctx context.Context, addr string) bool {
+	ctx, cancel := context.WithTimeout(ctx, lateAfter)
+	defer cancel()
+	c, err := x.connect(ctx, addr)
+	return err == nil && c.Close() == nil
+}
