@@ -6,8 +6,9 @@ var (
 		"the log of a removed replica stays if its broker was offline, or if its reassignment was cancelled")
 	EmptyBrokerUnknown = row("empty-broker-unknown", "monitoring.md", "was offline already only while it has replicas")
 	LogInFailedDir     = row("log-in-failed-directory", "how/differences.md", "A log in a failed directory always stays")
-	OldLogRejects      = row("old-log-rejects-topic", "how/differences.md", "A broker with such a log can reject a later topic of the same name")
-	StaleMetadata      = row("stale-metadata", "how/differences.md",
+	OldLogRejects      = row("old-log-rejects-topic", "how/differences.md",
+		"A broker with such a log can reject a later topic of the same name")
+	StaleMetadata = row("stale-metadata", "how/differences.md",
 		"A broker that has missed a topic's deletion lists the topic until it restarts")
 	ForgottenLog = row("log-on-forgotten-broker", "recovery.md", "Topic deletions complete without it")
 )
