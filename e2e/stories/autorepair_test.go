@@ -14,7 +14,7 @@ import (
 )
 
 // repairDelay is longer than the restart of a broker on a busy machine.
-const repairDelay = 100 * time.Second
+const repairDelay = 70 * time.Second
 
 // Each partition has a replica in each of three racks, and rack a has a spare broker. Restarts and the outage of rack c copy nothing.
 // A dead broker in rack a is replaced, although the active Baton is killed during the delay.
@@ -24,6 +24,7 @@ func TestAutomaticRepair(t *testing.T) {
 	s := beginFilled(t, kafka.Options{Brokers: 4, Racks: []string{"a", "b", "c", "a"}}, orders)
 	s.startClients(orders)
 	sets := map[string]string{"repair.auto.enable": "true", "repair.auto.delay.ms": strconv.FormatInt(repairDelay.Milliseconds(), 10)}
+	sets["log.comparison.min.wait.ms"] = "5000" // so that no comparison of logs is what holds the repair back
 	first := s.baton(batonproc.Options{Sets: sets})
 	s.leads(first)
 	second := s.baton(batonproc.Options{ID: secondID, Sets: sets})
@@ -83,7 +84,7 @@ func TestAutomaticRepair(t *testing.T) {
 func (s *story) outlastsDelay(broker int) {
 	s.Helper()
 	s.must(s.cluster.Broker(broker).WaitGone(s.ctx))
-	sleep.For(s.ctx, repairDelay+20*time.Second)
+	sleep.For(s.ctx, repairDelay+15*time.Second)
 }
 
 func (s *story) startAgain(brokers ...int) {
