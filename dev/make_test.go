@@ -16,7 +16,7 @@ import (
 // TestMakeRunWithoutJava runs `make run` without Java on the PATH, and compares its output with the recorded session.
 func TestMakeRunWithoutJava(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes half a minute")
+		t.Skip("takes a minute")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -37,7 +37,7 @@ func TestMakeRunWithoutJava(t *testing.T) {
 	}
 	for _, want := range []string{"claims /controller", "new partition", "the next in-sync replica becomes leader", "OFFLINE", "an in-sync replica is online again",
 		"every acknowledged message is there exactly once", "0 offline", "The proposal has",
-		"steps done", "the job has ended: broker 4 has"} {
+		"steps done", "the job has ended: broker 4 has", "Broker 4 has been offline for", "broker 4 has 0 replicas"} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("expected %q", want)
 		}

@@ -71,19 +71,59 @@ func (w *World) newBrokerChapter(ctx context.Context) error {
 	if err := w.addBroker(ctx); err != nil {
 		return err
 	}
-	const command = "baton balance --yes --rate " + jobRate
-	w.out.Say(command)
+	return w.runJob(ctx, "balance", w.brokers[len(w.brokers)-1].ID())
+}
+
+// deadBrokerChapter replaces the replicas of a broker that stays offline.
+func (w *World) deadBrokerChapter(ctx context.Context) error {
+	dead := w.brokers[len(w.brokers)-1].ID() // the other brokers have had its replicas, so they have room for them
+	w.out.Title("A broker stays dead, and a repair replaces its replicas")
+	if err := w.awaitFullISRs(ctx); err != nil {
+		return err
+	}
+	w.out.Say("kill -9 broker %d, which will not return", dead)
+	if err := w.Kill(dead); err != nil {
+		return err
+	}
+	if err := w.awaitExpired(ctx, dead); err != nil {
+		return err
+	}
+	err := w.await(ctx, "Baton to see that the broker is offline", func() bool {
+		active := w.active()
+		if active == nil {
+			return false
+		}
+		d, err := active.node.Snapshot(ctx, []string{ledger.Topic})
+		return err == nil && d.Broker(dead) == nil
+	})
+	if w.elections.chapter(); err != nil {
+		return err
+	}
+	return w.runJob(ctx, "repair", dead)
+}
+
+// runJob starts a job with a command, waits for its end, and says how many replicas a broker has then.
+func (w *World) runJob(ctx context.Context, verb string, broker int32) error {
+	command := "baton " + verb + " --yes --rate " + jobRate
+	w.out.Say("%s", command)
 	if err := w.runController(ctx, command); err != nil {
 		return err
 	}
-	if err := w.followJob(ctx); err != nil {
+	if err := w.followJob(ctx, verb); err != nil {
 		return err
 	}
+	replicas := 0
+	for _, p := range w.history.Partitions() {
+		if slices.Contains(p.Replicas, broker) {
+			replicas++
+		}
+	}
+	w.out.Say("the job has ended: broker %d has %d replicas", broker, replicas)
 	return w.Progress(ctx)
 }
 
 // followJob prints the progress of the job that has just been started, until it has ended.
-func (w *World) followJob(ctx context.Context) error {
+func (w *World) followJob(ctx context.Context, verb string) error {
 	active := w.active()
 	if active == nil {
 		return errNoActive
@@ -93,7 +133,7 @@ func (w *World) followJob(ctx context.Context) error {
 	for last.State != job.Ended { // each step has its own time limit
 		err := w.await(ctx, "the next step of the job", func() bool {
 			p, _ := active.node.Job(ctx) // the wait has a time limit
-			if p == nil {
+			if p == nil || p.Command != verb {
 				return false
 			}
 			// If a busy machine has delayed a broker, the job would wait for minutes.
@@ -116,13 +156,6 @@ func (w *World) followJob(ctx context.Context) error {
 	if !last.Complete() {
 		return fmt.Errorf("the job is not complete: %s", last.Summary())
 	}
-	newest, replicas := w.brokers[len(w.brokers)-1].ID(), 0
-	for _, p := range w.history.Partitions() {
-		if slices.Contains(p.Replicas, newest) {
-			replicas++
-		}
-	}
-	w.out.Say("the job has ended: broker %d has %d replicas", newest, replicas)
 	return nil
 }
 

@@ -25,7 +25,7 @@ func Story(ctx context.Context, o Options, out *Screen) error {
 		chapters = append(chapters, w.handback)
 	}
 	if w.cluster.newBroker != nil && w.runsCommands() {
-		chapters = append(chapters, w.newBrokerChapter)
+		chapters = append(chapters, w.newBrokerChapter, w.deadBrokerChapter)
 	}
 	if w.cluster.security != nil {
 		chapters = append([]func(context.Context) error{w.permissions}, chapters...)

@@ -10,11 +10,12 @@ page=${1:-$(dirname "$0")/development/session.md}
 short=$(mktemp) && new=$(mktemp)
 trap 'rm -f "$short" "$new"' EXIT
 awk '
+	/  A broker stays dead/ { repair = 1 }
 	/leader [0-9]+, ISR|no leader, ISR/ {
 		reason = $0; sub(/.*leader epoch [0-9]+: /, "", reason); gsub(/[0-9]+/, "N", reason)
-		if (seen[reason]++) next
+		if (seen[reason]++ || repair) next
 	}
-	/  baton balance / { print; print "  (the loads of the brokers before and after, the steps, and what they cost)"; proposal = 1; next }
+	/  baton (balance|repair) / { print; print "  (the loads of the brokers before and after, the steps, and what they cost)"; proposal = 1; next }
 	proposal && !/^[0-9][0-9]:[0-9][0-9]\./ { next }
 	{ proposal = 0 }
 	/  job: / { next }
