@@ -86,6 +86,10 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 		return proposalError(err)
 	}
 	why, onlyPrints := a.whyNoJob(d, f, needsAnswer)
+	if o.Repair && !onlyPrints && p.IsUnderWay(d) {
+		why, onlyPrints = "Nothing was changed: "+d.Job.Name()+" repairs all of this already, so it is not replaced. "+
+			"`controller job resume --rate` changes its rate.", true
+	}
 	if onlyPrints || len(p.Steps) == 0 {
 		err = a.printProposal(p, f, why)
 	} else {

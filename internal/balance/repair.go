@@ -46,10 +46,30 @@ func RepairAfter(seen, d *snapshot.Document, o Options) (*Proposal, error) {
 	return proposeRepair(d, o, seen.Job)
 }
 
-// isInMaintenance reports whether an offline broker is expected to return.
+// IsUnderWay reports whether the running job achieves all that a repair would. Replacing it would only delete its unfinished copies.
+func (p *Proposal) IsUnderWay(d *snapshot.Document) bool {
+	j := d.OpenJob()
+	if j == nil || j.State != job.Running || slices.ContainsFunc(j.Waits, func(w job.Wait) bool { return w.NeedsOperator }) {
+		return false
+	}
+	return !slices.ContainsFunc(p.Steps, func(s Step) bool {
+		now := d.Topic(s.Topic).Partition(s.Partition)
+		if s.Move != nil || !now.Step.Open() || len(now.Step.After) < len(s.After) {
+			return true
+		}
+		return slices.ContainsFunc(now.Step.After, func(id int32) bool {
+			if slices.Contains(s.Before, id) {
+				return !slices.Contains(s.After, id)
+			}
+			return !d.BrokerState(id).May(brokerstate.GetCopies|brokerstate.BeTrusted) || slices.Contains(now.FailedDirs, id)
+		})
+	})
+}
+
+// isInMaintenance reports whether an offline broker is drained, and expected to return.
 func (m *model) isInMaintenance(id int32) bool {
 	s := m.doc.BrokerState(id)
-	return s.Is(brokerstate.Drained) && !s.Is(brokerstate.Forgotten)
+	return s.Is(brokerstate.Drained) && s.May(brokerstate.Return)
 }
 
 // isLost reports whether a repair replaces the replica of a partition on a broker.
@@ -142,6 +162,8 @@ func (m *model) repairNotes(hasSteps bool) []string {
 		note := fmt.Sprintf("Broker %d has been offline for an unknown time.", a.ID)
 		if !a.Since.IsZero() {
 			note = fmt.Sprintf("Broker %d has been offline for %s.", a.ID, duration(m.doc.Taken.Sub(a.Since)))
+		} else if c := m.doc.Controller; !c.Watching && !c.Since.IsZero() {
+			note = fmt.Sprintf("Broker %d has been offline for at least %s.", a.ID, duration(m.doc.Taken.Sub(c.Since)))
 		}
 		if m.isInMaintenance(a.ID) {
 			note += fmt.Sprintf(" It is drained, so it keeps its replicas until `controller forget-broker %d`.", a.ID)

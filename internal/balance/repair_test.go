@@ -20,6 +20,7 @@ func TestRepairReplacesOnlyLostReplicas(t *testing.T) {
 	wantSteps(t, p, ids{1, 3}, ids{1, 2, 3})
 	wantSkipped(t, p, "orders-4: there is no leader")
 	wantText(t, p, "Broker 9 has been offline for 3 hours")
+	wantText(t, p, "Broker 8 has been offline for at least")
 	wantText(t, p, "forget-broker 8")
 	wantSameJob(t, "repair", d, o, p)
 
@@ -73,6 +74,18 @@ func TestRepairDuringAJob(t *testing.T) {
 
 	_, err := RepairAfter(d, balancetest.WithRacks(tb, "", "").Add("orders", gb, 0, ids{1, 3}).Snapshot(), Options{Repair: true})
 	wantError(t, err, false, "broker 3 has gone offline")
+}
+
+func TestRepairThatIsUnderWay(t *testing.T) {
+	for receiver, want := range map[int32]bool{2: true, 3: true, 8: false, 9: false} {
+		d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 9}).Snapshot()
+		j := job.Job{Head: job.Head{State: job.Running}, Steps: []job.Step{{Topic: "orders", Before: ids{1, 9}, After: ids{receiver, 1}}}}
+		d.Job = &job.Progress{Head: j.Head}
+		d.AddSteps(&j)
+		if got := propose(t, d, Options{Repair: true}).IsUnderWay(d); got != want {
+			t.Errorf("with a step to broker %d: got %t", receiver, got)
+		}
+	}
 }
 
 func TestRepairOfDamagedSites(t *testing.T) {
