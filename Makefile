@@ -20,7 +20,7 @@ SLOWEST  := ./zkstore ./sim ./cmd/controller ./planner/internal/coresim ./server
 CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\)\(/\|$$\)
 # The Kafkas of make test-matrix, and the stories that are told on each.
 KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1
-STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestLogDirFailureInTransactions|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster|TestKerberosCluster|TestOAuthCluster|TestRelayedLogins|TestRelayedLoginsWithACLs|TestLoadAndProposals|TestJobs|TestSecondFailureDuringAJob
+STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestLogDirFailureInTransactions|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster|TestKerberosCluster|TestOAuthCluster|TestRelayedLogins|TestRelayedLoginsWithACLs|TestLoadAndProposals|TestJobs|TestSecondFailureDuringAJob|TestRepairDuringBalance
 # The Baton that its rolling upgrade begins with: a tag or a commit. Empty is the last tag, or the oldest one that has to work.
 OLD      ?= $(BATON_OLD)
 # Seeds of the simulation in a soak.
@@ -37,7 +37,7 @@ BENCH    ?= -json bench.json -svg bench.svg
 # Which random weeks are played under both controllers: flags of e2e/week.
 WEEK     ?= -seeds 1-3
 # The stories of make jobs, as a pattern for go test -run.
-JOBS     ?= TestAutomaticRepair|TestJobsAndKafkasTool|TestFailuresDuringAJob|TestJobSlowsDown|TestJobUnderOtherControllers|TestJobOfAnOlderBaton|TestBrokersMoveLogs|TestJobEvensOutDisks|TestDiskMovesUnderOtherControllers|TestLogStarts|TestWaitsWhileLeadersMove
+JOBS     ?= TestAutomaticRepair|TestJobsAndKafkasTool|TestFailuresDuringAJob|TestJobSlowsDown|TestRepairDuringBalance|TestJobUnderOtherControllers|TestJobOfAnOlderBaton|TestBrokersMoveLogs|TestJobEvensOutDisks|TestDiskMovesUnderOtherControllers|TestLogStarts|TestWaitsWhileLeadersMove
 # Flags of internal/bugs.
 BUGS     ?=
 # How many mutants are drawn, and more flags of internal/bugs/mutants.
@@ -66,7 +66,7 @@ dist: ## dist/: static binaries in archives, deb and rpm packages, an SBOM and c
 test-packages: dist ## the packages on a fresh Debian, a boot with systemd, and make install from a clone; installs debootstrap; some minutes, as root
 	@GO='$(GO)' cmd/controller/packaging/test.sh
 
-run: ## half a minute, with nothing but Go: a cluster in one process; breaks brokers and Batons, or asks what to break
+run: ## a minute, with nothing but Go: a cluster in one process; breaks brokers and Batons, or asks what to break
 	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev
 
 run-kerberos: ## the same with Kerberos, TLS and ACLs; needs MIT's KDC, which make tools installs
