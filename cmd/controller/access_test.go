@@ -172,7 +172,7 @@ func TestAddressForOtherBatons(t *testing.T) {
 var arguments = map[string]string{
 	"confirm-loss": "confirm-loss --all --yes", "forget-broker": "forget-broker 1 --yes",
 	"balance": "balance --yes", "empty-broker": "empty-broker 3 --yes", "replication-factor": "replication-factor orders 2 --yes",
-	"reassign": "reassign - --yes", "job cancel": "job cancel --yes", "job undo": "job undo --yes",
+	"reassign": "reassign - --yes", "job cancel": "job cancel --yes", "job undo": "job undo --yes", "repair": "repair --yes",
 	"takeover": "takeover --yes", "handback": "handback --yes", "handover": "handover --yes", "elect": "elect unclean t-0 --candidate first --accept-data-loss --yes",
 	"config log-level": "config log-level info", "explain": "explain t-0", "why": "why t-0", "can-stop": "can-stop 1", "drain": "drain 1 --yes", "undrain": "undrain 1 --yes", "whatif": "whatif --fail 1",
 }
@@ -190,6 +190,8 @@ func remoteCommands() map[string]string {
 func TestCommandAccess(t *testing.T) {
 	b := serveTLS(t, &fakeNode{st: sample(), snapshot: func([]string) *snapshot.Document { return rackedCluster(4, 3) }})
 	jobs := newJobNode()
+	damaged := newJobNode()
+	damaged.cluster = grownCluster().Add("lost", 1, 0, []int32{1, 9}).Snapshot()
 	withJob, commands := serveTLS(t, jobs), needed()
 	for path, c := range runnable() {
 		if remote := c.Flags().Lookup("address") != nil; remote != (commands[path] != "") {
@@ -203,6 +205,8 @@ func TestCommandAccess(t *testing.T) {
 			if slices.Contains([]string{"balance", "empty-broker", "replication-factor", "reassign", "job"}, strings.Fields(name)[0]) {
 				b = withJob
 				jobs.setEndedJob()
+			} else if name == "repair" {
+				b = serveTLS(t, damaged)
 			}
 			r := command(t, func(a *app) { a.in = strings.NewReader(movesFile) },
 				strings.Fields(strings.NewReplacer("URL", b.address, "FILE", b.file(client+".properties")).Replace(line))...)
