@@ -32,6 +32,10 @@ func (a *app) repairCommand() *cobra.Command {
 func (a *app) replaceJob(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
 	command string) (*job.Head, error) {
 	old, req := seen.Job, a.request()
+	if old.OwnRates == nil { // only 0.3.0 reports none. It would also reject the plan, after the cancellation.
+		return nil, admin.Refused("nothing was changed: an older Baton runs %s, and may delete complete copies when it cancels it: "+
+			"make an upgraded Baton active with `baton handover`, or run `baton job cancel` first", old.Name())
+	}
 	req.Why = "a repair replaces it" + prefixed(": ", req.Why)
 	changed, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (admin.JobChanged, error) {
 		return cl.ChangeJob(ctx, admin.CancelJob, admin.JobChange{ID: old.ID}, req)

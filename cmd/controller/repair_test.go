@@ -26,7 +26,7 @@ func TestRepairReplacesAJob(t *testing.T) {
 	} {
 		n := newJobNode()
 		n.cluster = balancetest.WithRacks(units.TB, "", "").Add("orders", units.GB, 0, []int32{1, 9}, []int32{1, 9}).Snapshot()
-		n.job = &job.Job{Head: job.Head{ID: "j0", Command: old, State: job.Running}}
+		n.job = &job.Job{Head: job.Head{ID: "j0", Command: old, State: job.Running, OwnRates: job.Rates{}}}
 		n.snapshot = func([]string) *snapshot.Document {
 			d := *n.cluster
 			d.Job, _ = n.Job(t.Context())
@@ -40,5 +40,16 @@ func TestRepairReplacesAJob(t *testing.T) {
 		if out := n.run(t, "", "job").out; strings.Contains(out, "balance --topics 'o*'` does the rest") == (c.job == old) {
 			t.Errorf("after %s: %s", c.line, out)
 		}
+	}
+}
+
+func TestRepairLeavesTheJobOfAnOlderBaton(t *testing.T) {
+	n := newJobNode()
+	n.cluster = balancetest.WithRacks(units.TB, "", "").Add("orders", units.GB, 0, []int32{1, 9}).Snapshot()
+	n.job = &job.Job{Head: job.Head{ID: "j0", Command: "balance", State: job.Running}}
+	n.cluster.Job = &job.Progress{Head: n.job.Head}
+	r := n.run(t, "", "repair --yes")
+	if now, _ := n.Job(t.Context()); r.code != 3 || !strings.Contains(r.errs, "an older Baton") || now.State != job.Running {
+		t.Errorf("got %+v, and the job %+v", r, now)
 	}
 }
