@@ -11,6 +11,7 @@ import (
 	"baton/admin"
 	"baton/internal/balance"
 	"baton/internal/job"
+	"baton/internal/phrase"
 	"baton/snapshot"
 )
 
@@ -82,10 +83,13 @@ func (a *app) replaceJob(ctx context.Context, p *balance.Proposal, seen *snapsho
 func restOf(command string) string {
 	switch verb, _, _ := strings.Cut(command, " "); verb {
 	case "balance", "empty-broker", "replication-factor":
+		if strings.HasSuffix(command, "…") { // a list that was cut off would select other topics
+			return "after the repair, the same command does the rest"
+		}
 		words := strings.Fields(printable(command))
 		for i, word := range words {
-			if strings.ContainsAny(word, "*?[") {
-				words[i] = "'" + word + "'"
+			if name := strings.TrimLeft(word, "-"); phrase.Quote(name) != name {
+				words[i] = phrase.Quote(word)
 			}
 		}
 		return "after the repair, `controller " + strings.Join(words, " ") + "` does the rest"

@@ -53,3 +53,15 @@ func TestRepairLeavesTheJobOfAnOlderBaton(t *testing.T) {
 		t.Errorf("got %+v, and the job %+v", r, now)
 	}
 }
+
+func TestRestOfAJobCanBePasted(t *testing.T) {
+	for line, want := range map[string]string{
+		"empty-broker 2,3 --to 7":        " empty-broker 2,3 --to 7`",
+		"balance --topics a;b --$x it's": ` --topics 'a;b' '--$x' 'it'\''s'`,
+		"balance --exclude-topics a,b…":  "the same command",
+	} {
+		if got := restOf(line); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
+}
