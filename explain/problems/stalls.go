@@ -7,6 +7,7 @@ import (
 	"baton/explain"
 	"baton/internal/brokerstate"
 	"baton/internal/phrase"
+	"baton/partition"
 )
 
 // This file has the causes of writes that stop although ZooKeeper shows nothing.
@@ -35,7 +36,7 @@ func (s *scan) stalledBroker(c *Cause, id int32) {
 	}
 	repair := explain.Action{Do: "Repair the disks or the network of " + s.place(id), Then: "that loses no records"}
 	if alone := s.onlyInSync(id); alone > 0 {
-		repair.Then = "if Kafka hangs there, restart it. It is the only in-sync replica of " + phrase.Many(alone, "partition") +
+		repair.Then = "if Kafka hangs there, restart it. It is the only complete in-sync replica of " + phrase.Many(alone, "partition") +
 			", which no other broker can take over"
 		c.Steps = []explain.Action{repair}
 		return
@@ -52,10 +53,11 @@ func (s *scan) stalledBroker(c *Cause, id int32) {
 	}
 }
 
-// onlyInSync counts the partitions whose ISR a broker has shrunk to itself.
+// onlyInSync counts the partitions whose ISR a broker has shrunk to itself, or whose other in-sync replicas lack their oldest records.
 func (s *scan) onlyInSync(id int32) (n int) {
 	for _, p := range s.d.AllPartitions() {
-		if p.Leader == id && len(p.ISR) == 1 && len(p.Replicas) > 1 {
+		succeeds := func(other int32) bool { return other != id && !partition.Gaps(p.Gaps).Has(other) }
+		if p.Leader == id && len(p.Replicas) > 1 && !slices.ContainsFunc(p.ISR, succeeds) {
 			n++
 		}
 	}
