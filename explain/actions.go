@@ -215,6 +215,21 @@ func (a asker) wait(r Replica) (Action, error) {
 	return act, nil
 }
 
+// whyNotPreferred describes a preferred replica that cannot be elected, as part of a sentence.
+func (a asker) whyNotPreferred() string {
+	r := a.e.Replicas[0]
+	switch {
+	case r.State != InSync:
+	case a.e.preferred.Is(brokerstate.Drained):
+		return "on a drained broker"
+	case !a.e.preferred.May(brokerstate.Lead):
+		return "on a broker that " + a.e.preferred.WhyNot(brokerstate.Lead)
+	case partition.Gaps(a.p.Gaps).Has(r.Broker):
+		return "incomplete"
+	}
+	return word(r)
+}
+
 // whenLed lists the actions for a partition with a leader: a preferred leader election, and what happens if the leader stops.
 func (a asker) whenLed() ([]Action, error) {
 	out := []Action{}
@@ -225,11 +240,7 @@ func (a asker) whenLed() ([]Action, error) {
 			return nil, err
 		}
 		if w.Partition(a.e.id()).State.Leader == leader {
-			why := word(a.e.Replicas[0])
-			if a.e.Replicas[0].State == InSync && a.e.preferred.Is(brokerstate.Drained) {
-				why = "on a drained broker"
-			}
-			act.Command, act.Then = "", fmt.Sprintf("no change: replica %d is %s", a.e.Replicas[0].Broker, why)
+			act.Command, act.Then = "", fmt.Sprintf("no change: replica %d is %s", a.e.Replicas[0].Broker, a.whyNotPreferred())
 		}
 		out = append(out, act)
 	}

@@ -456,6 +456,8 @@ func (e *Explanation) led(p *snapshot.Partition) string {
 		text = fmt.Sprintf("leader %d is the preferred leader", p.Leader)
 	case !e.preferred.May(brokerstate.Lead):
 		text = fmt.Sprintf("leader %d, because the preferred leader %d %s", p.Leader, preferred.Broker, e.preferred.WhyNot(brokerstate.Lead))
+	case preferred.State == InSync && partition.Gaps(p.Gaps).Has(preferred.Broker):
+		text = fmt.Sprintf("leader %d, because the preferred leader %d lacks its oldest records", p.Leader, preferred.Broker)
 	case preferred.State == InSync:
 		text = fmt.Sprintf("leader %d; the preferred leader %d is in sync and can be elected", p.Leader, preferred.Broker)
 	default:

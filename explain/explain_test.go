@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/partition"
 	"baton/snapshot"
 )
 
@@ -62,6 +63,13 @@ func TestPartition(t *testing.T) {
 			actions: []string{"elect preferred: leader 1, ISR [1 2 3]", "controlled shutdown of broker 3: leader 1", "failure of broker 3: leader 1"}},
 		{name: "preferred is drained", change: func(d *snapshot.Document, p *snapshot.Partition) { p.Leader, d.Drained = 2, []int32{1} },
 			summary: "leader 2, because the preferred leader 1 is drained", actions: []string{"elect preferred: no change: replica 1 is on a drained broker", "controlled shutdown of broker 2: leader 3", "failure of broker 2: leader 3"}},
+		{name: "preferred is demoted", change: func(d *snapshot.Document, p *snapshot.Partition) { p.Leader, d.Brokers[0].Demoted = 2, true },
+			summary: "leader 2, because the preferred leader 1 was stalled",
+			actions: []string{"elect preferred: no change: replica 1 is on a broker that was stalled", "controlled shutdown", "failure"}},
+		{name: "preferred has a gap", change: func(_ *snapshot.Document, p *snapshot.Partition) {
+			p.Leader, p.Gaps = 2, []partition.Gap{{Broker: 1, To: 30}}
+		}, summary: "leader 2, because the preferred leader 1 lacks its oldest records",
+			actions: []string{"elect preferred: no change: replica 1 is incomplete", "controlled shutdown", "failure"}},
 		{name: "preferred is behind", change: func(_ *snapshot.Document, p *snapshot.Partition) { p.Leader, p.ISR = 2, []int32{2, 3} },
 			summary: "leader 2, because the preferred leader 1 is not in the ISR", has: []string{"1 catching up no"},
 			actions: []string{"elect preferred: no change: replica 1 is not in the ISR", "controlled shutdown of broker 2: leader 3, ISR [3]; under min.insync.replicas",

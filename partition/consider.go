@@ -46,6 +46,8 @@ const (
 	IsDrained
 	// HasGap: it could lead, but lacks its oldest records.
 	HasGap
+	// HasStalled: it could lead, but its broker is stalled or demoted. Consider cannot distinguish that from IsDrained; the planner does.
+	HasStalled
 )
 
 var standingNames = [...]string{"alive", "leaving", "restarted", "offline", "unreadable"}
@@ -56,7 +58,7 @@ func (s Standing) String() string { return standingNames[s] }
 var verdictNames = [...]string{"leads", "is not in the assignment", "is offline", "has an unreadable registration", "is not in the ISR", "is shutting down",
 	"has restarted since the ISR was written", "could lead, but the leader stays", "could lead, but comes later",
 	"could lead, but another one was chosen", "accepts no connections", "could lead, but is drained",
-	"could lead, but lacks its oldest records"}
+	"could lead, but lacks its oldest records", "could lead, but has stalled"}
 
 // String returns the text that follows the replica's id in reports.
 func (v Verdict) String() string { return verdictNames[v] }

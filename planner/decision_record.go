@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"baton/internal/brokerstate"
 	"baton/internal/news"
 	"baton/isr"
 	"baton/partition"
@@ -121,6 +122,12 @@ func (rec *decisionRecord) consider(in partition.Input, out isr.LeaderAndISR) []
 	}
 	from := len(rec.considered)
 	rec.considered = partition.Consider(rec.considered, in, out)
+	for i := from; in.Drained != nil && i < len(rec.considered); i++ {
+		c := &rec.considered[i]
+		if c.Verdict == partition.IsDrained && !rec.m.image.BrokerState(c.ID).Is(brokerstate.Drained) {
+			c.Verdict = partition.HasStalled
+		}
+	}
 	return rec.considered[from:len(rec.considered):len(rec.considered)]
 }
 
