@@ -297,7 +297,7 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 	var results []electionResult
 	var stopped error
 	if dryRun {
-		results, out.Moves = predict(unclean, ids, current)
+		results, out.Moves = predict(unclean, ids, current, a.refusals(ctx, f, unclean, named))
 	} else if results, stopped = a.runElections(cluster, unclean, ids); stopped != nil && len(results) == 0 {
 		return stopped
 	}

@@ -1,13 +1,16 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
 
+	"baton/internal/brokerstate"
 	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
+	"baton/snapshot"
 )
 
 // predictedElection is the expected result of an election.
@@ -21,7 +24,9 @@ type predictedElection struct {
 
 // predict returns the results that elections would have now, by Baton's own election code and the brokers' metadata. The metadata does
 // not show which broker is shutting down, so the real result can differ.
-func predict(unclean bool, ids []partition.ID, current []partitionInfo) (results []electionResult, moves []predictedElection) {
+func predict(unclean bool, ids []partition.ID, current []partitionInfo, refused map[partition.ID]string) (
+	results []electionResult, moves []predictedElection,
+) {
 	at := make(map[partition.ID]*partitionInfo, len(current))
 	for i := range current {
 		at[current[i].ID] = &current[i]
@@ -37,6 +42,8 @@ func predict(unclean bool, ids []partition.ID, current []partitionInfo) (results
 		switch {
 		case p.Leader == next && ok:
 			e.NotNeeded, e.Error = true, "ELECTION_NOT_NEEDED"
+		case ok && refused[id] != "":
+			e.Error, e.Message = "PREFERRED_LEADER_NOT_AVAILABLE", refused[id]
 		case ok:
 			moves = append(moves, predictedElection{id.String(), p.Leader, next, !slices.Contains(p.ISR, next)})
 		case unclean:
@@ -47,6 +54,39 @@ func predict(unclean bool, ids []partition.ID, current []partitionInfo) (results
 		results = append(results, e)
 	}
 	return results, moves
+}
+
+// refusals asks the running Baton why it would refuse preferred elections. Without its answer, the prediction uses only the metadata.
+func (a *app) refusals(ctx context.Context, f *electFlags, unclean bool, named []partition.ID) map[partition.ID]string {
+	if unclean || f.bootstrap != "" {
+		return nil
+	}
+	cl, err := a.client()
+	if err != nil {
+		return nil
+	}
+	topics := topicsOf(f, named)
+	d, err := callWithTimeout(ctx, a, func(ctx context.Context) (*snapshot.Document, error) { return cl.Snapshot(ctx, topics...) })
+	if err != nil || d.Controller.Watching {
+		return nil
+	}
+	return refusalsIn(d)
+}
+
+func refusalsIn(d *snapshot.Document) map[partition.ID]string {
+	out := map[partition.ID]string{}
+	for t, p := range d.AllPartitions() {
+		if len(p.Replicas) == 0 || p.Leader == p.Replicas[0] {
+			continue
+		}
+		id, first := partition.ID{Topic: t.Name, Number: p.Number}, p.Replicas[0]
+		if why := d.BrokerState(first).WhyNot(brokerstate.Lead); why != "" {
+			out[id] = fmt.Sprintf("broker %d %s", first, why)
+		} else if partition.Gaps(p.Gaps).Has(first) {
+			out[id] = fmt.Sprintf("replica %d lacks its oldest records", first)
+		}
+	}
+	return out
 }
 
 // elect returns the leader after an election. ok is false if no replica can be elected.

@@ -1,0 +1,28 @@
+package main
+
+import (
+	"testing"
+
+	"baton/partition"
+	"baton/snapshot"
+)
+
+func TestElectDryRunForeseesRefusals(t *testing.T) {
+	id, both := partition.ID{Topic: "t"}, []int32{1, 2}
+	for want, change := range map[string]func(*snapshot.Document){
+		"":                     func(*snapshot.Document) {},
+		"broker 1 is drained":  func(d *snapshot.Document) { d.Drained = []int32{1} },
+		"broker 1 was stalled": func(d *snapshot.Document) { d.Brokers[0].Demoted = true },
+		"replica 1 lacks its oldest records": func(d *snapshot.Document) {
+			d.Topics[0].Partitions[0].Gaps = []partition.Gap{{Broker: 1, To: 30}}
+		},
+	} {
+		d := &snapshot.Document{Brokers: []snapshot.Broker{{ID: 1}, {ID: 2}},
+			Topics: []snapshot.Topic{{Name: "t", Partitions: []snapshot.Partition{{Replicas: both, Leader: 2, ISR: both}}}}}
+		change(d)
+		results, moves := predict(false, []partition.ID{id}, []partitionInfo{{id, 2, both, both, nil}}, refusalsIn(d))
+		if results[0].Message != want || (len(moves) == 1) != (want == "") {
+			t.Errorf("got %+v with the moves %v, want %q", results, moves, want)
+		}
+	}
+}
