@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -35,7 +36,11 @@ func TestStalledDisk(t *testing.T) {
 	defer stop()
 
 	s.statusWith(b, "Broker 2 is stalled, and writes with acks=all have stopped")
-	contains(t, s.cli(b, 0, "drain", "2", "--dry-run"), "Records with acks=1 that only it has are lost")
+	// A proof expires after five seconds, so it can lapse for a moment on a busy machine.
+	s.eventually("the plan to warn of a loss", func(ctx context.Context) (bool, error) {
+		r, err := b.CLI(ctx, "drain", "2", "--dry-run")
+		return strings.Contains(r.Stdout+r.Stderr, "Records with acks=1 that only it has are lost"), err
+	})
 	s.cli(b, 0, "drain", "2", "--yes")
 	s.until("broker 2 to leave the ISRs", func(_ []int, p kafka.PartitionState) bool { return len(p.ISR) == 2 && p.Leader != 2 }, topics...)
 	s.must(s.cluster.Broker(2).Kill()) // a new client could get outdated metadata from it
