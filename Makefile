@@ -99,7 +99,7 @@ vet: ## go vet, once for all: the tests below leave it out
 
 lint: ## golangci-lint, and the length of new lines
 	sh .ci/long-lines
-	$(LINT) run --allow-parallel-runners --timeout 10m ./...
+	$(LINT) run --allow-parallel-runners --timeout 30m ./...
 
 race: ## the tests of every package outside of e2e, with the race detector; those of the core, which has one goroutine, without it
 	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) $(LONGEST) $$($(GO) list ./... | grep -v -e '^baton/e2e' -e '$(CORE)')
