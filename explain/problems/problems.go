@@ -174,6 +174,7 @@ type scan struct {
 	// By broker: it has a replica in a failed directory; a partition with a leader has lost a replica on it; no job replaces that one.
 	failedDir, replaceable, notInJob map[int32]bool
 	repairing                        bool // the job is replacing a lost replica
+	stepLacksLeader                  bool // the job has a step for an offline partition
 }
 
 func (s *scan) partition(t *snapshot.Topic, p *snapshot.Partition) {

@@ -118,7 +118,7 @@ func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
 		return []explain.Action{awaitEnd}
 	case j != nil && waitsForHardware(j) && !s.repairing:
 		return step(upper(condition+"cancel the job, because it does not advance"), cancelJob.Then, cancelJob.Command)
-	case len(lost) == 0:
+	case len(lost) == 0, s.stepLacksLeader: // the job does not end before the steps for that partition are done
 		return nil
 	case j != nil:
 		return s.f.jobStep(j)
@@ -205,6 +205,7 @@ func goesOn(j *job.Progress, s *snapshot.PartitionStep) bool {
 
 // noteLostReplicas notes the brokers with a replica that is offline.
 func (s *scan) noteLostReplicas(p *snapshot.Partition, h partition.Health) {
+	s.stepLacksLeader = s.stepLacksLeader || h.Offline && p.Step.Open()
 	for _, id := range p.Replicas {
 		failed := slices.Contains(p.FailedDirs, id)
 		if failed {
