@@ -10,6 +10,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/e2e/load"
 	"baton/internal/sleep"
 )
 
@@ -45,6 +46,10 @@ func TestAutomaticRepair(t *testing.T) {
 		s.must(b.Restart(s.ctx))
 		copiesNothing("the restart of broker " + id(b.ID()))
 	}
+
+	// A consumer group reports errors while no broker runs. The producer goes on, and all its records are read at the end.
+	s.must(s.reader.Stop(s.ctx, load.Written{}))
+	s.reader = nil
 
 	// Broker 1 starts last, when it has been offline for longer than the delay.
 	for _, b := range s.cluster.Brokers {
