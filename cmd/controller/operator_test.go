@@ -22,9 +22,9 @@ var (
 	seedCount = flag.Int("seeds", 0, "TestObeyingOperator: number of seeds; a single one has a full trace")
 )
 
-// usualSeeds run without -seeds. They have full disks beside a drain, an ISR that has lost a broker and a disk, two forgotten brokers,
+// usualSeeds run without -seeds. They have full disks beside a drain, an ISR that has lost a broker and a disk, two dead brokers,
 // a deletion that a failed disk holds up, and a step without a leader.
-var usualSeeds = []uint64{23, 1108, 5371, 5656, 598708161}
+var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161}
 
 // maxFailedSeeds ends a batch.
 const maxFailedSeeds = 5

@@ -190,6 +190,11 @@ func (s *scan) causes() (out []Cause) {
 			s.damageOf(s.silence(b.ID))
 		}
 	}
+	for id := range s.replaceable {
+		if s.isForgotten(id) { // its partitions may all count for other causes
+			s.damageOf(origin{kind: brokerForgotten, broker: id})
+		}
+	}
 	for _, id := range s.withFailedDir() {
 		s.damageOf(origin{kind: logDirectory, broker: id})
 	}

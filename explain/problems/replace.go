@@ -36,8 +36,8 @@ func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
 		if away := slices.DeleteFunc(slices.Clone(s.down), func(id int32) bool { return !s.mayForget(id) }); len(away) > 0 {
 			c.addSteps(s.replaceSteps("If "+someBrokers(away)+" will not return, ", away...))
 		}
-	case brokerForgotten: // a partition with several of them has only one cause
-		c.addSteps(s.replaceSteps("", s.d.Forgotten...))
+	case brokerForgotten:
+		c.addSteps(s.replaceSteps("", o.broker))
 	case logDirectory:
 		const condition = "If the disk is lost, "
 		if c.addSteps(s.replaceSteps(condition, o.broker)); dm.withoutReplica != "" {
@@ -46,7 +46,11 @@ func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
 			c.Steps = append(c.Steps, a)
 		}
 	}
-	if len(c.Steps) == 0 {
+	switch {
+	case len(c.Steps) > 0:
+	case len(c.Examples) == 0:
+		c.Steps = step("See the steps of the other causes", "they concern the same partitions", "")
+	default:
 		c.Steps = step("See what the partition waits for", "", phrase.Explain(c.Examples[0]))
 	}
 	s.addOtherHardware(c, o)
