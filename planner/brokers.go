@@ -138,6 +138,7 @@ func (m *Machine) logDirFailed(e LogDirFailed) {
 	for _, b := range e.Brokers {
 		if m.outbox.Registered(b) {
 			m.outbox.QueueReplicasOf(b)
+			m.jobs.logDirFailed(b)
 			m.noteBroker(b, "reported a failed log directory")
 		}
 	}

@@ -36,6 +36,8 @@ type activeStep struct {
 	heldSince   Millis
 
 	move activeMove
+
+	lostSpace bool // a log directory of a receiver has failed since the space was checked
 }
 
 // activeCopy is a new replica of an active step.
@@ -135,7 +137,7 @@ func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
 	cond, h := js.hinderedBy(a.Step, p)
 	a.repair = a.Repairs(cond)
 	if h.kind != "" || !js.mayStart(a.repair) || !slices.Equal(p.Assignment.Replicas, a.Before) || js.hinderedByLogs(a).kind != "" ||
-		js.hinderedByThrottles(a).kind != "" {
+		js.hinderedByThrottles(a).kind != "" || a.lostSpace {
 		js.release(a)
 		return
 	}

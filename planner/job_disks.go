@@ -159,6 +159,19 @@ func (js *jobs) logDirsRead(e LogDirsRead) {
 	js.observeMoves(e.Broker, e.Load)
 }
 
+// logDirFailed drops a broker's last answer, and the space that was found with it. The broker would put a copy for the failed directory
+// into another one, however full that is.
+func (js *jobs) logDirFailed(broker int32) {
+	x := js.disks[broker]
+	if x == nil || js.run == nil {
+		return
+	}
+	x.asking, x.askedAt, x.loadAt = 0, js.m.now-sizesValid, js.m.now-sizesValid
+	for _, a := range js.run.active {
+		a.lostSpace = a.lostSpace || slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return c.broker == broker })
+	}
+}
+
 // catchingUp returns by how much each directory of a broker grows until its replicas are in sync and its future logs complete,
 // without the copies of the job.
 func (js *jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
