@@ -27,6 +27,12 @@ type forgetting struct {
 	named   map[partition.ID][]int32
 	unclean map[partition.ID]bool // only a plan allows its unclean election
 	count   forgetCounts
+	ever    []int32 // the brokers for which the command was sent
+}
+
+func (f *forgetting) wasForgotten(broker int32) (was bool) {
+	f.locked(func() { was = slices.Contains(f.ever, broker) })
+	return was
 }
 
 // forgetCounts shows that the runs have reached what they are for.
@@ -181,6 +187,7 @@ func (w *world) forget(ctx context.Context, r *rand.Rand, broker int32) *whatif.
 			w.history.AllowUnclean(s.ID(), true)
 		}
 	}
+	f.locked(func() { f.ever = append(f.ever, broker) })
 	err := b.node.ForgetBroker(ctx, broker, plan.AtStake, admin.Request{Who: "sim"})
 	w.trace.add("forget broker %d: %s", broker, errText(err))
 	if err != nil && admin.KindOf(err) == admin.KindRefused {

@@ -163,7 +163,8 @@ func (j *jobs) checkResult(stored *history.Job) (err error) {
 	j.count.Finished++
 	for _, s := range stored.Steps {
 		p, _ := j.history.Partition(s.ID())
-		if !slices.Equal(p.Replicas, s.After) && !j.maySkip(s) {
+		if !slices.Equal(p.Replicas, s.After) && !j.maySkip(s) &&
+			!exemption.ReceiverForgotten.If(slices.ContainsFunc(s.After, j.forgetting.wasForgotten)) {
 			err = errors.Join(err, fmt.Errorf("the job has ended, but %v has the replicas %v, and not %v", p.ID, p.Replicas, s.After))
 		}
 	}

@@ -235,6 +235,7 @@ func (h *History) broker(x *zkserver.Txn, c *zkserver.Change, id int32, removed 
 	switch {
 	case removed:
 		delete(h.brokers, id)
+		h.operations.unregistered(id)
 		*events = append(*events, Event{Kind: Unregistered, Broker: id})
 	case c.Op == jute.OpCreate:
 		h.brokers[id] = Broker{Epoch: x.Zxid, Session: c.Owner, Since: time.Now(), First: !h.seen[id]}

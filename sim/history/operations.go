@@ -40,9 +40,21 @@ type replicaOf struct {
 
 // removal describes when a replica was removed from the assignment.
 type removal struct {
-	epoch     int32 // controller epoch
-	created   int64 // the czxid of the topic
-	mayRemain bool  // ZooKeeper does not show that the broker still has to delete the log
+	epoch      int32 // controller epoch
+	created    int64 // the czxid of the topic
+	mayRemain  bool  // ZooKeeper does not show that the broker still has to delete the log
+	at         time.Time
+	endedEarly bool // a job has removed it without waiting for the broker's answer
+}
+
+// unregistered notes that a broker may have been dead already at its last removals: a registration outlives its process.
+func (o *operations) unregistered(broker int32) {
+	for replica, r := range o.removed {
+		if replica.broker == broker && r.endedEarly && time.Since(r.at) < decisionAge {
+			r.mayRemain = true
+			o.removed[replica] = r
+		}
+	}
 }
 
 // reassignment is a reassignment in progress.
@@ -144,7 +156,7 @@ func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int3
 		registration, exists := h.brokers[b]
 		offline := !exists || time.Since(registration.Since) < decisionAge
 		h.operations.removed[replicaOf{id, b}] = removal{epoch: h.role.Epoch, created: h.operations.created[id.Topic],
-			mayRemain: offline || slices.Contains(m.adding, b)}
+			mayRemain: offline || slices.Contains(m.adding, b), at: time.Now(), endedEarly: endsEarly}
 	}
 }
 
