@@ -48,11 +48,11 @@ type removal struct {
 }
 
 // unregistered notes that a broker may have been dead already at its last removals: a registration outlives its process.
-func (o *operations) unregistered(broker int32) {
-	for replica, r := range o.removed {
+func (w *operations) unregistered(broker int32) {
+	for replica, r := range w.removed {
 		if replica.broker == broker && r.endedEarly && time.Since(r.at) < decisionAge {
 			r.mayRemain = true
-			o.removed[replica] = r
+			w.removed[replica] = r
 		}
 	}
 }
