@@ -175,7 +175,8 @@ func reported(out []byte, to any) (found bool, err error) {
 func inChild(t *testing.T, test string, args ...string) ([]byte, error) {
 	args = append([]string{"-test.run=^" + test + "$", "-test.timeout=1h", fmt.Sprint("-test.failfast=", failFast())}, args...)
 	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
-	cmd.Env = append(os.Environ(), childEnv+"=1", "GOMAXPROCS=1", "GOGC=400") // fewer collections, because each run uses little memory
+	// Most runs use little memory, and need few collections. The logs of a run with large records can take 700 MB.
+	cmd.Env = append(os.Environ(), childEnv+"=1", "GOMAXPROCS=1", "GOGC=400", "GOMEMLIMIT=1500MiB")
 	return cmd.CombinedOutput()
 }
 
