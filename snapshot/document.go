@@ -234,6 +234,8 @@ type Partition struct {
 	RecentBytesIn int64 `json:"recentBytesIn,omitempty"`
 	// What the job does with it; absent if the job has no step for it, or has ended.
 	Step *PartitionStep `json:"step,omitempty"`
+	// The replication factor, if an unfinished step of the last job has given it more replicas than that.
+	Factor int `json:"factor,omitempty"`
 }
 
 // LastLeader is the last leader of a partition.

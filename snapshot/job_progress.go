@@ -24,19 +24,25 @@ func (d *Document) StateOf(s *job.Step) (job.StepState, *Partition) {
 }
 
 // AddSteps gives each partition of the document its reassignment in a job that has not ended, and marks its future logs.
-// j may be nil.
+// Of a job that has ended, it adds only Partition.Factor. j may be nil.
 func (d *Document) AddSteps(j *job.Job) {
-	if j == nil || j.State == job.Ended {
+	if j == nil || j.Complete() {
 		return
 	}
+	open := j.State != job.Ended
 	for i := range j.Steps {
 		s := &j.Steps[i]
 		if s.Move != nil {
-			if f := d.futureOf(s); f != nil && f.Path == s.Move.To {
+			if f := d.futureOf(s); open && f != nil && f.Path == s.Move.To {
 				f.Job = true
 			}
 		} else if state, p := d.StateOf(s); p != nil {
-			p.Step = &PartitionStep{State: state, Before: s.Before, After: s.After}
+			if open {
+				p.Step = &PartitionStep{State: state, Before: s.Before, After: s.After}
+			}
+			if factor := j.FactorOf(s); state != job.StepSkipped && len(p.Replicas) > factor {
+				p.Factor = factor
+			}
 		}
 	}
 }

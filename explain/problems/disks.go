@@ -86,7 +86,7 @@ func (f *Facts) makeRoom(disks []brokerDisk, relieved []balance.DiskID) []explai
 		}
 	}
 	switch j := f.openJob(); {
-	case j != nil && way == balance.Directly && (isRepair(j) || noBatonLeads(j)): // a second repair would only choose other replicas
+	case j != nil && way == balance.Directly && (j.IsRepair() || noBatonLeads(j)): // a second repair would only choose other replicas
 		return f.jobStep(j)
 	case way == balance.Directly:
 		return f.repairStep("move replicas to disks with more room", repairCommand)

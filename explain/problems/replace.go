@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"baton/explain"
 	"baton/internal/balance"
@@ -175,8 +174,6 @@ func (f *Facts) releaseStep(condition string) []explain.Action {
 	}
 	return step(upper(fmt.Sprintf("%skeep broker %d, which the last job has emptied", condition, id)), why, cancelJob.Command)
 }
-
-func isRepair(j *job.Progress) bool { return strings.HasPrefix(j.Command, "repair") }
 
 var awaitEnd = explain.Action{Do: "Wait until the job has ended", Command: "controller job --watch"}
 

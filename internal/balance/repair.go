@@ -27,7 +27,7 @@ func proposeRepair(d *snapshot.Document, o Options, replaced *job.Progress) (*Pr
 }
 
 // RepairAfter proposes a repair again when the job that it replaces has ended, because steps of that job may have ended meanwhile. seen
-// is the snapshot of the proposal that the operator has approved. d gets its steps, which show the replicas that are surplus.
+// is the snapshot of the proposal that the operator has approved.
 func RepairAfter(seen, d *snapshot.Document, o Options) (*Proposal, error) {
 	if err := checkIdle(d); err != nil {
 		return nil, err
@@ -35,11 +35,6 @@ func RepairAfter(seen, d *snapshot.Document, o Options) (*Proposal, error) {
 	for _, id := range offlineBrokers(d) {
 		if seen.Broker(id) != nil && d.Broker(id) == nil {
 			return nil, outdated("broker %d has gone offline", id)
-		}
-	}
-	for t, p := range d.AllPartitions() {
-		if was := seen.Topic(t.Name); was != nil && was.Created == t.Created && was.Partition(p.Number) != nil {
-			p.Step = was.Partition(p.Number).Step
 		}
 	}
 	o.Rate = cmp.Or(o.Rate, DefaultRate)
@@ -91,8 +86,8 @@ func (m *model) leaves(p *part, r replica) bool {
 
 // replaceLost replaces the lost replicas that have a place. Those that leave the racks as even as they are come first.
 func (m *model) replaceLost(p *part) {
-	m.dropSurplus(p)
 	for _, anyRack := range []bool{false, m.options.AcceptRacks} {
+		m.dropSurplus(p, anyRack, func(r replica) bool { return m.leaves(p, r) })
 		for i := range p.now {
 			if !m.leaves(p, p.now[i]) {
 				continue
@@ -101,6 +96,10 @@ func (m *model) replaceLost(p *part) {
 				m.replace(p, i, r)
 			}
 		}
+	}
+	// A lost replica that its rack needs was replaced, so the surplus is in another rack. Only an operator removes a working replica.
+	if m.options.Due == nil && !slices.ContainsFunc(p.now, func(r replica) bool { return !r.inSync && !r.copied }) {
+		m.dropSurplus(p, false, func(r replica) bool { return !r.copied })
 	}
 }
 
@@ -111,11 +110,10 @@ func (m *model) keepsRacks(p *part, i int, r replica) bool {
 	return !m.lessEven(p.before, after)
 }
 
-// dropSurplus removes the lost replicas for which a step of the replaced job has kept another one. Otherwise the factor would grow.
-func (m *model) dropSurplus(p *part) {
-	s := p.info.Step
-	for i := len(p.now) - 1; i >= 0 && s.Open() && len(p.now) > max(len(s.Before), len(s.After)); i-- {
-		if m.leaves(p, p.now[i]) && (m.options.AcceptRacks || !m.lessEven(p.before, slices.Delete(slices.Clone(p.now), i, i+1))) {
+// dropSurplus removes replicas that a step of the last job has kept beyond the factor. Those that it wanted to remove are last in the list.
+func (m *model) dropSurplus(p *part, anyRack bool, may func(replica) bool) {
+	for i := len(p.now) - 1; i >= 0 && p.info.Factor > 0 && len(p.now) > p.info.Factor; i-- {
+		if may(p.now[i]) && (anyRack || !m.lessEven(p.before, slices.Delete(slices.Clone(p.now), i, i+1))) {
 			m.account(p, p.now[i], -1)
 			p.now = slices.Delete(p.now, i, i+1)
 		}

@@ -113,3 +113,17 @@ func TestRepairOfDamagedSites(t *testing.T) {
 		t.Error("no replica is replaced")
 	}
 }
+
+func TestRepairAfterACancelledJobKeepsTheFactor(t *testing.T) {
+	for _, c := range []struct {
+		racks []string
+		want  ids
+	}{{[]string{"", "", "", ""}, ids{1, 3, 2}}, {[]string{"a", "c", "c", "b"}, ids{1, 4, 3}}} {
+		d := balancetest.WithRacks(tb, c.racks...).Add("orders", gb, 0, ids{1, 9, 3, 2}).Snapshot()
+		d.Away = []snapshot.Away{{ID: 9, Rack: c.racks[3]}}
+		d.AddSteps(&job.Job{Head: job.Head{State: job.Ended}, Steps: []job.Step{{Topic: "orders", Before: ids{1, 9, 2}, After: ids{1, 9, 3}}}})
+		p := propose(t, d, Options{Repair: true})
+		wantSteps(t, p, c.want)
+		wantSameJob(t, "repair", d, Options{Repair: true}, p)
+	}
+}

@@ -2,6 +2,7 @@ package job
 
 import (
 	"slices"
+	"strings"
 
 	"baton/isr"
 )
@@ -71,4 +72,15 @@ func (s *Step) Without(receiver int32, c Condition) *Step {
 		return s.part(s.Before, after)
 	}
 	return nil
+}
+
+// IsRepair reports whether `repair` has proposed the job.
+func (h *Head) IsRepair() bool { return strings.HasPrefix(h.Command, "repair") }
+
+// FactorOf returns the replication factor of a partition whose step is not done. A repair lowers it only to remove a surplus.
+func (h *Head) FactorOf(s *Step) int {
+	if h.IsRepair() {
+		return len(s.After)
+	}
+	return max(len(s.Before), len(s.After))
 }
