@@ -111,7 +111,7 @@ func (js *jobs) isOffline(p *cluster.Partition, broker int32) bool {
 
 // conditionOf describes the partition of a step. known is false until a min.insync.replicas that matters has been read once.
 func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition, known bool) {
-	c = job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps()}
+	c = job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps(), Racks: js.job.Racks}
 	for _, b := range p.Assignment.Replicas {
 		if js.isOffline(p, b) {
 			c.Offline, c.InSync = append(c.Offline, b), c.InSync.Filter(func(other int32) bool { return other != b })

@@ -10,6 +10,9 @@ import (
 // ConditionOf returns what the rules for a job's steps know about a partition.
 func (d *Document) ConditionOf(t *Topic, p *Partition) job.Condition {
 	c := job.Condition{Leader: p.Leader, InSync: p.ISR, Gaps: p.Gaps}
+	if d.Job != nil {
+		c.Racks = d.Job.Racks
+	}
 	if t.MinISR.From != Unknown {
 		c.MinISR = int(t.MinISR.Value)
 	}

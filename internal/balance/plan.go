@@ -102,7 +102,29 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 		return job.Job{}, outdated("a replica is in its new log directory already")
 	}
 	j.Leaving = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Leaving, stillEmpty(d, checked)))))
+	if j.AcceptRacks = p.AcceptRacks; !p.AcceptRacks {
+		j.Racks = racksForEnds(d, j.Steps)
+	}
 	return j, nil
+}
+
+// racksForEnds returns job.Head.Racks.
+func racksForEnds(d *snapshot.Document, steps []job.Step) (racks map[int32]string) {
+	for i := range steps {
+		s := &steps[i]
+		if len(s.Receivers()) < 2 {
+			continue
+		}
+		for _, id := range slices.Concat(s.Before, s.After) {
+			if rack := rackOf(d, id); rack != "" {
+				if racks == nil {
+					racks = map[int32]string{}
+				}
+				racks[id] = rack
+			}
+		}
+	}
+	return racks
 }
 
 // TooManySteps returns the *Error for more steps than a job can have.

@@ -15,7 +15,7 @@ func (s *Step) Copied(inSync isr.Set) bool {
 // End returns the replicas that a running step leaves if it ends now, for whatever reason. It waits for no broker.
 //
 // They are After if all copies are in sync, and otherwise Before. While fewer of them are in sync than the replication factor, the other
-// in-sync replicas stay, too. Each of these replaces a replica that was to be removed and is out of sync, if there is one.
+// in-sync replicas stay, too. Each of these replaces a replica that was to be removed and is out of sync, if the racks allow it.
 //
 // A partition without a leader keeps all replicas, because a partial copy may be all that is left. Its reassignment goes on, and End
 // returns nil, unless it needs an offline replica: then it might never end, and would be in the way of the repair.
@@ -46,17 +46,26 @@ func (s *Step) End(c Condition) []int32 {
 	if len(spare) == 0 {
 		return base
 	}
-	kept := isr.Set(slices.Concat(base, spare))
+	kept := isr.Set(base)
 	for _, b := range spare {
-		kept = without(kept, s.replacedBy(b, kept, c))
+		kept = append(without(kept, s.replacedBy(b, kept, c)), b)
 	}
 	return all.Filter(kept.Has)
 }
 
-// replacedBy returns the replica among kept that a new one replaces, or none. It prefers the one at the same place in the list, which
-// usually has the same rack, and then an offline one.
+// replacedBy returns the replica among kept that a new one replaces, or none. It prefers one in the same rack, then the one at the same
+// place in the list, and then an offline one. A lost replica that its rack needs stays, so that the verdict and the next repair find it.
 func (s *Step) replacedBy(receiver int32, kept isr.Set, c Condition) []int32 {
-	old := isr.Set(without(s.Removed(), c.InSync)).Filter(kept.Has)
+	rackOf := func(a int32) func(int32) bool {
+		return func(b int32) bool { return c.Racks[a] != "" && c.Racks[a] == c.Racks[b] }
+	}
+	sameRack := rackOf(receiver)
+	old := isr.Set(without(s.Removed(), c.InSync)).Filter(kept.Has).Filter(func(b int32) bool {
+		return c.Racks[b] == "" || sameRack(b) || len(kept.Filter(sameRack)) < len(kept.Filter(rackOf(b)))
+	})
+	if slices.ContainsFunc(old, sameRack) {
+		old = old.Filter(sameRack)
+	}
 	samePlace := func(b int32) bool { return slices.Index(s.Before, b) == slices.Index(s.After, receiver) }
 	return slices.Concat(old.Filter(samePlace), old.Filter(c.Offline.Has), old)[:min(len(old), 1)]
 }

@@ -43,6 +43,19 @@ func TestEnd(t *testing.T) {
 	}
 }
 
+func TestEndKeepsRacks(t *testing.T) {
+	for _, x := range []struct{ what, inSync, offline, want string }{
+		{"the copy is in another rack than the lost replica", "135", "2", "1523"},
+		{"it is in the same rack", "125", "3", "152"},
+		{"the rack counts more than the place", "15", "23", "152"},
+	} {
+		s, c := situation("123", "154", x.inSync, x.offline, 1)
+		if c.Racks = (map[int32]string{1: "a", 2: "b", 3: "c", 4: "b", 5: "c"}); !slices.Equal(s.End(c), digits(x.want)) {
+			t.Errorf("%s: %v, want %s", x.what, s.End(c), x.want)
+		}
+	}
+}
+
 // Each end keeps as many in-sync replicas as it can, and the next controller recognizes it as the job's work.
 func TestEndExhaustively(t *testing.T) {
 	subset := func(bits int) isr.Set {

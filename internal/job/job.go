@@ -42,6 +42,10 @@ type Head struct {
 	Leaving []int32 `json:"leaving,omitempty"`
 	// Offline are the brokers that were offline when the operator approved the job. It does not wait for them.
 	Offline []int32 `json:"offline,omitempty"`
+	// AcceptRacks: the operator has accepted that partitions get less even over their racks.
+	AcceptRacks bool `json:"acceptRacks,omitempty"`
+	// Racks has the racks of the brokers in steps that can end with a part of their changes. An offline broker keeps its rack.
+	Racks map[int32]string `json:"racks,omitempty"`
 	// KeepThrottles: Baton sets no throttles, and those of the operator apply.
 	KeepThrottles bool `json:"keepThrottles,omitempty"`
 	// OwnRates has the brokers for which the job may have throttles now, with the rates that it may have set. It is written before these.

@@ -16,6 +16,7 @@ type Condition struct {
 	Offline isr.Set // the replicas whose broker is offline, or whose log directory has failed
 	MinISR  int     // min.insync.replicas; 0 if it is unknown
 	Gaps    partition.Gaps
+	Racks   map[int32]string // Head.Racks
 }
 
 func (c Condition) countInSync(replicas []int32) (n int) {
