@@ -53,7 +53,7 @@ func RemedyOf(d *snapshot.Document) *Remedy {
 	released.Job = nil
 	withholds := len(released.Drained) < len(d.Drained) || d.Job != nil && len(d.Job.Leaving) > 0
 	for _, o.AcceptRacks = range []bool{false, true} {
-		if o.AcceptRacks {
+		if o.AcceptRacks && len(r.Lost) == 0 { // the flag would also apply to the replicas that a withheld broker can take
 			r.try(d, d, o, WithLessEvenRacks)
 		}
 		if withholds && len(r.Lost) == 0 {
