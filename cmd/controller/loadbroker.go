@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"baton/admin"
+	"baton/internal/balance"
 	"baton/internal/phrase"
 	"baton/internal/units"
 	"baton/internal/usage"
@@ -13,7 +14,7 @@ import (
 
 // printDirectories prints the largest replicas in each log directory of a broker.
 func (a *app) printDirectories(ctx context.Context, w io.Writer, file string, broker int32, limit int) error {
-	d, err := a.readSizes(ctx, file, nil)
+	d, err := a.readSizes(ctx, file, balance.Options{})
 	if err != nil {
 		return err
 	}

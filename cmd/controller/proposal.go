@@ -17,6 +17,7 @@ import (
 	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/internal/units"
+	"baton/internal/usage"
 	"baton/snapshot"
 )
 
@@ -77,7 +78,7 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 	o.Preview = f.dryRun || f.file != "" || a.flags.output == kafkaOutput
 	o.ForKafkasTool = a.flags.output == kafkaOutput
 	o.Progress = a.proposalProgress(time.Now)
-	d, err := a.readSizes(cmd.Context(), f.file, o.Empty)
+	d, err := a.readSizes(cmd.Context(), f.file, o)
 	if err != nil {
 		return err
 	}
@@ -103,19 +104,26 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 }
 
 // readSizes returns the snapshot for a proposal. A running Baton measures the sizes that it lacks.
-func (a *app) readSizes(ctx context.Context, file string, leaving []int32) (*snapshot.Document, error) {
-	d, err := a.readSnapshot(ctx, file)
-	if err != nil || file != "" {
-		return d, err
-	}
-	return balance.WithSizes(d, leaving, func() (*snapshot.Document, error) {
+func (a *app) readSizes(ctx context.Context, file string, o balance.Options) (*snapshot.Document, error) {
+	measure := func() (*snapshot.Document, error) {
 		if a.tty {
-			a.progress("asking the brokers for missing sizes")
+			a.progress("asking the brokers for their sizes")
 		}
 		return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
 			return cl.MeasuredSnapshot(ctx)
 		})
-	})
+	}
+	d, err := a.readSnapshot(ctx, file)
+	if err != nil || file != "" {
+		return d, err
+	}
+	// What has filled one disk may have filled others since. A job with steps to these would only wait.
+	if o.Repair && usage.NeedsRoom(d) {
+		if d, err = measure(); err != nil {
+			return nil, err
+		}
+	}
+	return balance.WithSizes(d, o.Empty, measure)
 }
 
 // proposalError gives an error of package balance its exit code.
