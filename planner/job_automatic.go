@@ -13,7 +13,24 @@ import (
 // automaticRun is what a run knows about an automatic repair.
 type automaticRun struct {
 	returned  []int32 // the brokers of its failures that have registered again, even if they are offline by now
-	overruled bool    // an operator has cancelled a step with another tool
+	overruled bool    // an operator has cancelled a step with another tool, and the head does not show that yet
+	declined  bool    // no further step starts for that reason
+}
+
+// followOverruling stores at once that an operator has cancelled a step with another tool, so that the next Baton knows it, too.
+func (js *jobs) followOverruling() {
+	a, h := &js.run.automatic, js.job.Head
+	stored := slices.ContainsFunc(h.Failures, func(f job.Failure) bool { return f.In(h.Declined) })
+	if !a.declined && h.Automatic() && h.State != job.Cancelling && (a.overruled || stored) {
+		a.declined = true
+		js.skipUnwanted()
+	}
+	if a.overruled {
+		h.Decline()
+		if a.overruled = len(h.Declined) > len(js.job.Declined); a.overruled {
+			js.save(h)
+		}
+	}
 }
 
 // skipReturned skips the waiting steps of brokers that have returned. It looks at all steps once for each such broker.
@@ -24,15 +41,23 @@ func (js *jobs) skipReturned() {
 			continue
 		}
 		r.automatic.returned = append(r.automatic.returned, f.Broker)
-		for i := range js.job.Steps {
-			if r.states[i] == job.StepWaiting && r.byIndex[i] == nil {
-				js.skipsInstead(i, js.hinderedByReturn(&js.job.Steps[i]))
-			}
+		js.skipUnwanted()
+	}
+}
+
+func (js *jobs) skipUnwanted() {
+	for i, state := range js.run.states {
+		if state == job.StepWaiting && js.run.byIndex[i] == nil {
+			js.skipsInstead(i, js.unwanted(&js.job.Steps[i]))
 		}
 	}
 }
 
-func (js *jobs) hinderedByReturn(s *job.Step) hindrance {
+// unwanted returns why a step of an automatic repair has lost its reason.
+func (js *jobs) unwanted(s *job.Step) hindrance {
+	if js.run.automatic.declined {
+		return hindrance{kind: job.WaitPartition, broker: -1, why: "belongs to an automatic repair that another tool has cancelled"}
+	}
 	for _, b := range js.run.automatic.returned {
 		if slices.Contains(s.Removed(), b) {
 			return hindrance{kind: job.WaitReceiver, broker: b, why: "has returned"}

@@ -51,3 +51,13 @@ func TestAutomaticRepairRespectsACancellationWithKafkasTool(t *testing.T) {
 		t.Errorf("the repair would begin again: %+v", w.m.Job().Head)
 	}
 }
+
+func TestACancellationWithKafkasToolOutlastsAFailover(t *testing.T) {
+	w := automaticWorld(t)
+	w.call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: w.copying()[0]}}})
+	w.wait(3 * second)
+	w.claim()
+	if w.expectDone(w.finish(nil), 3, 7); len(w.m.Job().Declined) != 1 {
+		t.Errorf("the repair would begin again: %+v", w.m.Job().Head)
+	}
+}

@@ -253,7 +253,7 @@ func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hi
 	if h := js.hinderedByZnodes(s, p); h.kind != "" {
 		return job.Condition{}, h
 	}
-	if h := js.hinderedByReturn(s); h.kind != "" {
+	if h := js.unwanted(s); h.kind != "" {
 		return job.Condition{}, h
 	}
 	im := js.m.image

@@ -218,6 +218,7 @@ func (js *jobs) advance() {
 	js.setPace()
 	js.findListed()
 	js.advanceActive()
+	js.followOverruling()
 	if js.countCopies(); ordered {
 		js.startSteps()
 	}
