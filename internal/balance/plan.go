@@ -102,10 +102,28 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 		return job.Job{}, outdated("a replica is in its new log directory already")
 	}
 	j.Leaving = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Leaving, stillEmpty(d, checked)))))
+	j.Repairs = repairedFailures(d, j.Steps)
 	if j.AcceptRacks = p.AcceptRacks; !p.AcceptRacks {
 		j.Racks = racksForEnds(d, j.Steps)
 	}
 	return j, nil
+}
+
+// repairedFailures returns the failures whose replicas the steps remove.
+func repairedFailures(d *snapshot.Document, steps []job.Step) (out []job.Failure) {
+	for i := range steps {
+		s := &steps[i]
+		for _, id := range s.Removed() {
+			f, b := job.Failure{Broker: id}, d.Broker(id)
+			if b != nil {
+				f.Epoch = b.Epoch
+			}
+			if (b == nil || slices.Contains(d.Topic(s.Topic).Partition(s.Partition).FailedDirs, id)) && !f.In(out) {
+				out = append(out, f)
+			}
+		}
+	}
+	return out
 }
 
 // racksForEnds returns job.Head.Racks.

@@ -135,3 +135,14 @@ func TestRemedyEndsADrainBeforeItGivesUpRacks(t *testing.T) {
 		t.Errorf("got %+v", r)
 	}
 }
+
+func TestCancellingARepairDeclinesTheAutomaticOne(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 9}, ids{1, 2}).Snapshot()
+	for _, o := range []Options{{Repair: true}, {Empty: ids{2, 9}}} {
+		plan := propose(t, d, o).Plan(d, o, "")
+		j, err := plan.Check(d)
+		if j.Cancel(job.Change{}); err != nil || j.Automatic() || !slices.Equal(j.Declined, []job.Failure{{Broker: 9}}) {
+			t.Errorf("got %+v, %v", j.Head, err)
+		}
+	}
+}

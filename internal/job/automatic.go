@@ -30,9 +30,9 @@ func (f Failure) String() string {
 // Automatic reports whether automatic repair has started the job.
 func (h *Head) Automatic() bool { return len(h.Failures) > 0 }
 
-// Decline keeps automatic repair from beginning again for the failures of this job.
+// Decline keeps automatic repair from beginning for the failures that this job repairs.
 func (h *Head) Decline() {
-	for _, f := range h.Failures {
+	for _, f := range slices.Concat(h.Failures, h.Repairs) {
 		if !f.In(h.Declined) {
 			h.Declined = append(slices.Clip(h.Declined), f)
 		}

@@ -35,7 +35,9 @@ type Head struct {
 	Replaces string `json:"replaces,omitempty"`
 	// Failures are those for which automatic repair has started the job; absent: an operator has started it.
 	Failures []Failure `json:"automaticFor,omitempty"`
-	// Declined are the failures whose automatic repair an operator has cancelled. Each job inherits them, until they have ended.
+	// Repairs are the failures whose lost replicas the job replaces.
+	Repairs []Failure `json:"repairs,omitempty"`
+	// Declined are the failures whose repair an operator has cancelled. Each job inherits them, until they have ended.
 	Declined []Failure `json:"declinedRepairs,omitempty"`
 
 	// Leaving are the brokers that the job empties. They get no new partitions, until they are stopped or the job is cancelled.
