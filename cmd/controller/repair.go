@@ -12,6 +12,7 @@ import (
 	"baton/internal/balance"
 	"baton/internal/job"
 	"baton/internal/phrase"
+	"baton/internal/units"
 	"baton/snapshot"
 )
 
@@ -47,7 +48,7 @@ func (a *app) replaceJob(ctx context.Context, p *balance.Proposal, seen *snapsho
 	if err != nil {
 		return nil, err
 	}
-	replaces := cmp.Or(old.Replaces, old.Command) // a second repair still names the job that the first one has replaced
+	replaces := cmp.Or(old.Replaces, withAllFlags(&old.Head)) // a second repair still names the job that the first one has replaced
 	a.progress(fmt.Sprintf("%s has ended; %s", old.Name(), restOf(replaces)))
 	failed := func(err error) (*job.Head, error) {
 		return nil, admin.Partly("%s is cancelled, but the start of the repair has failed: %s", old.Name(),
@@ -79,11 +80,30 @@ func (a *app) replaceJob(ctx context.Context, p *balance.Proposal, seen *snapsho
 	return started, nil
 }
 
+// withAllFlags returns the command of a job with the flags that its name lacks. The rate may be that of `job resume`.
+func withAllFlags(h *job.Head) string {
+	line := h.Command
+	switch {
+	case h.Rate == 0 || h.Rate == balance.DefaultRate:
+	case h.Rate%units.MB == 0:
+		line += fmt.Sprintf(" --rate %dMB/s", h.Rate/units.MB)
+	default:
+		line += fmt.Sprintf(" --rate %dB/s", h.Rate)
+	}
+	if h.AcceptRacks {
+		line += " --accept-racks"
+	}
+	if h.KeepThrottles {
+		line += " --keep-throttles"
+	}
+	return line
+}
+
 // restOf says how to do the rest of a job that a repair has replaced.
 func restOf(command string) string {
 	switch verb, _, _ := strings.Cut(command, " "); verb {
 	case "balance", "empty-broker", "replication-factor":
-		if strings.HasSuffix(command, "…") { // a list that was cut off would select other topics
+		if strings.Contains(command, "…") { // a list that was cut off would select other topics
 			return "after the repair, the same command does the rest"
 		}
 		words := strings.Fields(printable(command))

@@ -65,3 +65,13 @@ func TestRestOfAJobCanBePasted(t *testing.T) {
 		}
 	}
 }
+
+func TestRestOfAJobHasAllFlags(t *testing.T) {
+	for _, text := range []string{"5MB/s", "1048576B/s"} {
+		rate, err := units.ParseRate(text)
+		got := restOf(withAllFlags(&job.Head{Command: "balance", Rate: rate, AcceptRacks: true, KeepThrottles: true}))
+		if err != nil || !strings.Contains(got, " balance --rate "+text+" --accept-racks --keep-throttles`") {
+			t.Errorf("got %q, %v", got, err)
+		}
+	}
+}

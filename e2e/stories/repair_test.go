@@ -51,7 +51,7 @@ func TestRepairDuringBalance(t *testing.T) {
 	s.until("all replicas to be restored", func(replicas []int, state kafka.PartitionState) bool {
 		return len(replicas) == 3 && len(state.ISR) == 3 && !slices.Contains(replicas, 3)
 	}, "orders", "__consumer_offsets")
-	contains(t, s.cliOut(b, "job"), " balance` does the rest")
+	contains(t, s.cliOut(b, "job"), " balance --rate 1MB/s` does the rest")
 	contains(t, s.cliOut(b, "repair", "--yes"), "There is nothing to change.")
 	if kafka.Soaking() {
 		s.startJob(b, 100*units.MB, "balance")
