@@ -415,7 +415,7 @@ func firstStep(doc *snapshot.Document, id int32) string {
 	case b == nil && doc.Empties(id):
 		return fmt.Sprintf("wait until %s has moved the replicas of broker %d", doc.Job.Name(), id)
 	case !doc.BrokerState(id).May(brokerstate.Return):
-		return fmt.Sprintf("move the replicas of broker %d with `controller empty-broker %[1]d`", id)
+		return fmt.Sprintf("move the replicas of broker %d with `controller repair`", id)
 	case doc.BrokerState(id).Is(brokerstate.Unreadable):
 		return fmt.Sprintf("correct the registration of broker %d", id)
 	case !b.State().May(brokerstate.Work):

@@ -184,6 +184,10 @@ func (m *model) lostReplica(p *part, id int32) (why, remedy string) {
 	leavers := slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.options.Empty, []int32(m.conditionOf(p).Offline)))))
 	list := phrase.Each(leavers, func(id int32) string { return fmt.Sprint(id) })
 	command := "run `controller empty-broker " + strings.Join(list, ",") + "`."
+	// `empty-broker` would also move the replicas on a broker's working disks, and `repair` leaves out a drained broker.
+	if len(p.info.FailedDirs) > 0 || len(m.options.Empty) == 0 && !slices.ContainsFunc(leavers, m.isInMaintenance) {
+		command = "run `controller repair`."
+	}
 	if len(m.ids(func(b *broker) bool { return b.excluded == "" && !slices.Contains(leavers, b.id) })) < len(p.before) {
 		command = "add a broker and " + command
 	}

@@ -51,9 +51,9 @@ func TestBalanceBesideAFailedDisk(t *testing.T) {
 	p := propose(t, d, Options{})
 	wantSameJob(t, "balance", d, Options{}, p)
 	wantText(t, p, "orders-5 will not change, because a log directory of broker 3 has failed. Repair it and restart the broker, or run "+
-		"`controller empty-broker 3`.")
-	if repair := propose(t, d, Options{Empty: ids{3}}); p.Copies == 0 || len(repair.Steps) != 12 {
-		t.Errorf("balance has %d copies, and the advised command %d steps", p.Copies, len(repair.Steps))
+		"`controller repair`.")
+	if repair := propose(t, d, Options{Repair: true}); p.Copies == 0 || repair.Copies != 6 {
+		t.Errorf("balance has %d copies, and the advised command %d", p.Copies, repair.Copies)
 	}
 }
 
@@ -75,7 +75,8 @@ func TestStepsThatCannotStartAreLeftOut(t *testing.T) {
 	wantSkipped(t, p, "orders-1: broker 9 is offline. If it will not return, run `controller empty-broker 1,9`.",
 		"orders-2: the replica on broker 2 is not in sync", "orders-3: a reassignment waits", "orders-4: a move to another log directory")
 	wantSkipped(t, propose(t, d, Options{Empty: ids{1, 9}}), "orders-2", "orders-3", "orders-4")
-	wantSkipped(t, reviewed(t, d, orders(1, 3, 9), orders(2, 1, 3)), "orders-1: broker 9 is offline")
+	wantSkipped(t, reviewed(t, d, orders(1, 3, 9), orders(2, 1, 3)),
+		"orders-1: broker 9 is offline. If it will not return, run `controller repair`")
 
 	plan := p.Plan(d, o, "empty-broker 1")
 	parts[0].ISR = ids{1}
