@@ -211,10 +211,20 @@ func (js *jobs) measureMove(a *activeStep) {
 	case !seen && js.disks[b].loadAt > a.move.answeredAt: // a broker that has just started does not know the replica yet
 		a.started, a.failure = false, "it has created no future log"
 	}
+	if js.movesToFullDisk(a) {
+		js.waitFor(job.WaitSpace, false, []int32{b}, "the move of %v cannot be stopped, and %s of broker %d is more than %d %% full%s", a.ID(),
+			a.Move.To, b, job.TakeBackAbove, advise("make room there; cancelling the job would speed the move up"))
+	}
 	if js.stuck(a) {
 		js.waitFor(job.WaitStuck, true, []int32{b}, "the move of %v between the disks of broker %d has not advanced for %d minutes%s", a.ID(),
 			b, (js.m.now-a.advancedAt)/60_000, advise("raise the rate with `controller job resume --rate`, or restart the broker"))
 	}
+}
+
+// movesToFullDisk reports whether the target of a running move has passed the limit at which a copy would be taken back.
+func (js *jobs) movesToFullDisk(a *activeStep) bool {
+	x := js.disks[a.Move.Broker]
+	return a.started && x != nil && x.load != nil && x.load.TooFull(a.Move.To, nil)
 }
 
 // setsMoveRate reports whether the job throttles the moves of a broker. A rate of another tool applies instead, and stays.
@@ -227,7 +237,11 @@ func (js *jobs) moveRate(broker int32) int64 {
 	if !js.setsMoveRate(broker) {
 		return js.configs().MoveQuota(broker)
 	}
-	return js.paceFor(false).RateFor(js.run.copies.moveTraffic[broker])
+	pace := js.paceFor(false)
+	pace.Waits = pace.Waits || slices.ContainsFunc(js.run.active, func(a *activeStep) bool {
+		return a.Move != nil && a.Move.Broker == broker && js.movesToFullDisk(a)
+	})
+	return pace.RateFor(js.run.copies.moveTraffic[broker])
 }
 
 func (js *jobs) awaitsMoveRate(broker int32) bool {

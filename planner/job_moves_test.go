@@ -64,6 +64,17 @@ func TestJobMoveThatWasRefusedNeedsSpaceAgain(t *testing.T) {
 	w.expectDone(w.finish(nil, w.endMoves), 1, 0)
 }
 
+func TestJobMoveSlowsDownWhileItsTargetIsFull(t *testing.T) {
+	w, steps := newMoveWorld(t)
+	w.start(steps[:1])
+	w.until("the move runs", func() bool { return w.m.Job().Running == 1 })
+	w.brokers[1].disks[1].Used = 950 * mb
+	w.untilWait(job.WaitSpace, "/1 of broker 1 is more than 90 % full")
+	w.until("it has the lowest rate", func() bool { return w.configs[moveRate] == "1000000" })
+	w.brokers[1].disks[1].Used = 0
+	w.until("it has the full rate", func() bool { return w.configs[moveRate] == "10000000" })
+}
+
 func TestJobMoveKeepsTheRateOfAnotherTool(t *testing.T) {
 	w, steps := newMoveWorld(t)
 	w.setConfig(moveRate, "7")

@@ -8,6 +8,7 @@ import (
 
 	"baton/explain"
 	"baton/internal/balance"
+	"baton/internal/job"
 	"baton/internal/phrase"
 	"baton/internal/units"
 	"baton/internal/usage"
@@ -86,6 +87,8 @@ func (f *Facts) makeRoom(disks []brokerDisk, relieved []balance.DiskID) []explai
 		}
 	}
 	switch j := f.openJob(); {
+	case j != nil && movesTo(j, disks): // the end of the job would remove the throttle of that move
+		return nil
 	case j != nil && way == balance.Directly && (j.IsRepair() || noBatonLeads(j)): // a second repair would only choose other replicas
 		return f.jobStep(j)
 	case way == balance.Directly:
@@ -96,6 +99,15 @@ func (f *Facts) makeRoom(disks []brokerDisk, relieved []balance.DiskID) []explai
 		return nil
 	}
 	return f.moveAway(disks[0], relieved)
+}
+
+// movesTo reports whether a job is moving a replica to a nearly full disk from another disk of its broker.
+func movesTo(j *job.Progress, disks []brokerDisk) bool {
+	return slices.ContainsFunc(j.Copies, func(c job.Copy) bool {
+		return slices.ContainsFunc(disks, func(d brokerDisk) bool {
+			return d.NearlyFull && d.broker == c.To && slices.Contains(d.Paths, c.LogDir)
+		})
+	})
 }
 
 // moveAway returns the advice to run `balance`, if that makes the disk emptier.
