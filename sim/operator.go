@@ -10,6 +10,7 @@ import (
 	"baton/admin"
 	"baton/explain"
 	"baton/explain/problems"
+	"baton/internal/exemption"
 )
 
 // The obeying operator reads the verdict, does the first step that is possible, and repeats that. The operator knows which hardware is
@@ -135,7 +136,7 @@ func (o *obeyer) try(ctx context.Context, a explain.Action, state string, verdic
 		key += fmt.Sprint(b.Drained, b.Forgotten)
 	}
 	switch {
-	case errors.Is(err, errRefused) && o.state() != state: // the cluster has changed in the milliseconds since the verdict
+	case errors.Is(err, errRefused) && exemption.OutdatedVerdict.If(o.state() != state):
 		return true, nil
 	case err != nil:
 		return false, fmt.Errorf("%q: %w", a.Do, err)

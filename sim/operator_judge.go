@@ -17,6 +17,9 @@ import (
 // fullPercent is the level from which the manual calls a disk nearly full.
 const fullPercent = 90
 
+// highestFactor is that of topic t, and that which a colleague may give to topic u.
+const highestFactor = 3
+
 // judge returns what could be better.
 func (s *site) judge() error {
 	if j := s.openJob(); j != nil {
@@ -29,7 +32,7 @@ func (s *site) judge() error {
 	for id := range s.created {
 		switch p, exists := s.history.Partition(id); {
 		case s.deleted[id.Topic]:
-			if exists && !s.hasDeadDirWith(id.Topic) {
+			if exists && !exemption.DeletionAwaitsDisk.If(s.hasDeadDirWith(id.Topic)) {
 				all = append(all, fmt.Errorf("the deletion of %v has not ended", id))
 			}
 		case !exists:
@@ -61,7 +64,7 @@ func (s *site) judgeBroker(h *hardware) error {
 		return fmt.Errorf("broker %d could be started", h.b.ID())
 	case h.failedDir >= 0 && !h.dirIsDead:
 		return fmt.Errorf("the disk of broker %d could be repaired", h.b.ID())
-	case len(known.Futures) > 0 && h.failedDir < 0: // a move that a failed directory has stopped stays until a restart
+	case len(known.Futures) > 0 && !exemption.MoveAwaitsRestart.If(h.failedDir >= 0):
 		return fmt.Errorf("broker %d still moves %v between its disks", h.b.ID(), known.Futures)
 	}
 	for _, id := range known.Logs {
@@ -86,9 +89,10 @@ func (s *site) judgePartition(p history.Partition) error {
 	case len(p.Replicas) < len(s.created[p.ID]):
 		return fmt.Errorf("%v has only the replicas %v", p.ID, p.Replicas)
 	}
+	exemption.SurplusReplica.If(len(p.Replicas) > highestFactor)
 	for i, from := range p.Replicas {
 		for _, m := range s.brokers {
-			if why := s.whyMove(p, i, m.b.ID()); why != "" {
+			if why := s.whyMove(p, i, m.b.ID()); why != "" && !s.isExcused(p, from, m.b.ID()) {
 				return fmt.Errorf("%v on %v could move from broker %d to broker %d: %s", p.ID, p.Replicas, from, m.b.ID(), why)
 			}
 		}
@@ -106,14 +110,18 @@ func (s *site) whyMove(p history.Partition, i int, to int32) string {
 		return ""
 	case from.hasLost(p.ID):
 		return "the replica is lost"
-	case !betweenDisks && len(s.survivors(p)) < len(p.Replicas): // only a step that restores a replica starts beside a lost one
-		return ""
 	case from.isFull(p.ID) && s.sameRack(after) <= s.sameRack(p.Replicas):
 		return "its disk is nearly full"
 	case len(after) == len(s.created[p.ID]) && s.sameRack(p.Replicas) > max(s.sameRack(after), s.sameRack(s.created[p.ID])):
 		return "its racks have become less even"
 	}
 	return ""
+}
+
+// isExcused reports whether a limit of the manual rules out a move that would repair something.
+func (s *site) isExcused(p history.Partition, from, to int32) bool {
+	return exemption.NoSecondLog.If(s.hardware[to].hasLost(p.ID)) ||
+		exemption.BesideLostReplica.If(from != to && !s.hardware[from].hasLost(p.ID) && len(s.survivors(p)) < len(p.Replicas))
 }
 
 // survivors returns the replicas on hardware that works, or can be made to.
@@ -133,10 +141,10 @@ func (s *site) sameRack(replicas []int32) (pairs int) {
 	return pairs
 }
 
-// hasRoom reports whether a broker can get a replica. It cannot while the log of an earlier one is in a failed directory.
+// hasRoom reports whether a broker has a working disk with room for a replica.
 func (s *site) hasRoom(h *hardware, id partition.ID) bool {
 	for dir, space := range h.b.Space() {
-		if dir != h.failedDir && !h.hasLost(id) && space.Used+s.sizes[id]+growth <= space.Total/100*limitPercent {
+		if dir != h.failedDir && !h.destroyed() && space.Used+s.sizes[id]+growth <= space.Total/100*limitPercent {
 			return true
 		}
 	}

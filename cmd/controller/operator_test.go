@@ -12,6 +12,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/bubble"
+	"baton/internal/exemption"
 	"baton/sim"
 )
 
@@ -23,8 +24,8 @@ var (
 )
 
 // usualSeeds run without -seeds. They have full disks beside a drain, an ISR that has lost a broker and a disk, two dead brokers,
-// a deletion that a failed disk holds up, and a step without a leader.
-var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161}
+// a deletion that a failed disk holds up, a step without a leader, a step that ends between racks, and disks that fill in turn.
+var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161, 560945676, 560946820}
 
 // maxFailedSeeds ends a batch.
 const maxFailedSeeds = 5
@@ -39,9 +40,13 @@ func TestObeyingOperator(t *testing.T) {
 		}
 	}
 	var most []string
+	exempted := exemption.Counts{}
 	failed, hardest, counts := 0, seeds[0], map[string]int{}
 	for i, seed := range seeds {
 		commands, ok := obey(t, seed)
+		for name, uses := range exemption.Take() {
+			exempted[name] += min(uses, 1) // the judge looks at the same state many times
+		}
 		if !ok {
 			if failed++; failed == maxFailedSeeds {
 				t.Fatalf("stopped after %d seeds", i+1)
@@ -54,6 +59,7 @@ func TestObeyingOperator(t *testing.T) {
 		}
 	}
 	t.Logf("%d seeds, %d failed, commands: %v; seed %d has needed most, %d: %q", len(seeds), failed, counts, hardest, len(most), most)
+	t.Logf("seeds with an exemption:\n%v", exempted)
 }
 
 // obey runs a seed. It writes the trace if that fails, or is the only one.
