@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -32,8 +34,9 @@ type largeCluster struct {
 	elected int
 }
 
-// BenchmarkRepair100000 runs `baton repair --dry-run` against an active Baton. It reports the processor time of the whole process,
-// which includes Baton and ZooKeeper, and then the longest election without and during the command.
+// BenchmarkRepair100000 runs `baton repair --dry-run` against an active Baton. It reports the processor time of the command, Baton
+// and ZooKeeper together, and then the longest election without and during the command. That has its own process, as an operator's has:
+// in this one, its garbage would make Baton collect.
 func BenchmarkRepair100000(b *testing.B) {
 	c, socket := &largeCluster{B: b}, filepath.Join(b.TempDir(), "b.sock")
 	address := c.start()
@@ -45,17 +48,20 @@ func BenchmarkRepair100000(b *testing.B) {
 			"--set", "listeners=PLAINTEXT://127.0.0.1:0", "--set", "admin.listener=", "--set", "auto.leader.rebalance.enable=false",
 			"--set", "inter.broker.protocol.version=2.4", "--set", "broker.disk.capacity=4TB", "--config", "/dev/null")
 	}()
-	var last result
+	var last string
 	repair := func() bool {
-		last = commandIn(ctx, b, "repair", "--dry-run", "--socket", socket)
-		return last.code == 0 && strings.Contains(last.out, "It copies")
+		cmd := exec.CommandContext(ctx, os.Args[0], "repair", "--dry-run", "--socket", socket)
+		cmd.Env = append(os.Environ(), asController+"=1")
+		out, err := cmd.CombinedOutput()
+		last = string(out)
+		return err == nil && strings.Contains(last, "It copies")
 	}
 	for end := time.Now().Add(2 * time.Minute); !repair(); time.Sleep(5 * time.Second) {
 		if time.Now().After(end) || len(done) > 0 {
-			b.Fatal(last.errs)
+			b.Fatal(last)
 		}
 	}
-	b.Log(last.out[strings.Index(last.out, "The proposal has"):])
+	b.Log(last[strings.Index(last, "The proposal has"):])
 	c.longestElection(func() { time.Sleep(10 * time.Second) }) // the brokers get their first metadata meanwhile
 	var used, without, during time.Duration
 	for b.Loop() {
@@ -65,7 +71,7 @@ func BenchmarkRepair100000(b *testing.B) {
 		took := time.Since(began)
 		without = max(without, c.longestElection(func() { time.Sleep(took) }))
 		if during = max(during, c.longestElection(func() { ok = ok && repair() })); !ok {
-			b.Fatal(last.errs)
+			b.Fatal(last)
 		}
 	}
 	b.ReportMetric(used.Seconds()/float64(b.N), "cpu-s/proposal")
@@ -73,10 +79,13 @@ func BenchmarkRepair100000(b *testing.B) {
 	b.ReportMetric(1000*during.Seconds(), "ms-election-during")
 }
 
-func processorTime() time.Duration {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // the arguments are valid
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+func processorTime() (sum time.Duration) {
+	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
+		var u syscall.Rusage
+		_ = syscall.Getrusage(who, &u) // the arguments are valid
+		sum += time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	return sum
 }
 
 func (c *largeCluster) must(err error) {
