@@ -146,3 +146,29 @@ func TestCancellingARepairDeclinesTheAutomaticOne(t *testing.T) {
 		}
 	}
 }
+
+// BenchmarkRemedy measures the verdict's search with 100,000 partitions. A lost rack beside a drained broker needs most proposals.
+func BenchmarkRemedy(b *testing.B) {
+	for _, lost := range []string{"brokers", "rack"} {
+		b.Run(lost, func(b *testing.B) {
+			site := balancetest.Large(100, 0, 100_000, 1)
+			var away []snapshot.Away
+			rack := site.Brokers[0].Rack
+			site.Brokers = slices.DeleteFunc(site.Brokers, func(x balancetest.Broker) bool {
+				dead := x.Rack == rack && (lost == "rack" || len(away) < 3)
+				if dead {
+					away = append(away, snapshot.Away{ID: x.ID, Rack: rack})
+				}
+				return dead
+			})
+			d := site.Snapshot()
+			d.Away, d.Drained = away, ids{d.Brokers[0].ID}
+			b.ReportAllocs()
+			for b.Loop() {
+				if r := RemedyOf(d); len(r.Lost) == 0 {
+					b.Fatalf("got %+v", r)
+				}
+			}
+		})
+	}
+}
