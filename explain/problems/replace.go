@@ -115,6 +115,8 @@ func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
 		way = max(way, s.wayToReplace(id))
 	}
 	switch {
+	case way == balance.Directly && s.f.Remedy == nil && !s.hasReceiver(): // the command would be refused
+		return nil
 	case way == balance.Directly:
 		return s.f.repairStep(condition+"replace the lost replicas on other brokers", repairCommand)
 	case s.repairing && len(lost) > 0:
@@ -139,6 +141,10 @@ func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
 		steps = append(steps, s.f.repairStep(condition+"replace the lost replicas in the racks that have room", lessEvenCommand)...)
 	}
 	return steps
+}
+
+func (s *scan) hasReceiver() bool {
+	return slices.ContainsFunc(s.d.Brokers, func(b snapshot.Broker) bool { return s.d.BrokerState(b.ID).May(brokerstate.GetCopies) })
 }
 
 // wayToReplace returns how `repair` can replace more lost replicas of a broker. If that is unknown, the command itself will say it.
