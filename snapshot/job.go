@@ -59,3 +59,28 @@ func (d *Document) CountSteps(is func(*PartitionStep) bool) (n int) {
 func (p *Partition) assignment() *partition.Assignment {
 	return &partition.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing}
 }
+
+// RackOf returns the rack of a broker, which may be offline, or "".
+func (d *Document) RackOf(id int32) string {
+	if b := d.Broker(id); b != nil && b.Rack != nil {
+		return *b.Rack
+	}
+	if i := slices.IndexFunc(d.Away, func(a Away) bool { return a.ID == id }); i >= 0 {
+		return d.Away[i].Rack
+	}
+	return ""
+}
+
+// RacksOf returns the known racks of some brokers, or nil.
+func (d *Document) RacksOf(ids []int32) map[int32]string {
+	racks := map[int32]string{}
+	for _, id := range ids {
+		if rack := d.RackOf(id); rack != "" {
+			racks[id] = rack
+		}
+	}
+	if len(racks) == 0 {
+		return nil
+	}
+	return racks
+}

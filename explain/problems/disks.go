@@ -83,7 +83,7 @@ func (f *Facts) makeRoom(disks []brokerDisk, relieved []balance.DiskID) []explai
 	way := balance.NoWay
 	for _, d := range disks {
 		if f.Remedy != nil && d.NearlyFull {
-			way = max(way, f.Remedy.Full[d.broker])
+			way = max(way, f.Remedy.Full.Of(d.broker))
 		}
 	}
 	switch j := f.openJob(); {

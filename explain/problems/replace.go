@@ -151,7 +151,7 @@ func (s *scan) hasReceiver() bool {
 func (s *scan) wayToReplace(id int32) balance.Way {
 	switch {
 	case s.f.Remedy != nil:
-		return s.f.Remedy.Lost[id]
+		return s.f.Remedy.Lost.Of(id)
 	case s.f.openJob() != nil && !s.notInJob[id], s.replaces(id) && advances(s.d.Job):
 		return balance.NoWay
 	}

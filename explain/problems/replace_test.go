@@ -28,7 +28,7 @@ func TestRepairIsAdvisedAsFarAsItHelps(t *testing.T) {
 		balance.WithLessEvenRacks: {"Start broker 3", "Add a broker", lessEvenCommand},
 		balance.NoWay:             {"Start broker 3", "Add a broker"},
 	} {
-		remedy := &balance.Remedy{Lost: map[int32]balance.Way{3: way}, Withheld: 2, Missing: "no broker has room"}
+		remedy := &balance.Remedy{Lost: balance.Ways{{Broker: 3, Way: way}}, Withheld: 2, Missing: "no broker has room"}
 		checkSteps(t, &Facts{Now: d.Taken, Cluster: d, Remedy: remedy}, want...)
 	}
 	d.Drained = []int32{3}

@@ -76,7 +76,7 @@ func (m *model) addBrokers() {
 	m.brokers = make([]broker, len(ids))
 	for i, id := range ids {
 		b := &m.brokers[i]
-		*b = broker{id: id, index: int32(i), info: m.doc.Broker(id), rack: noRack, rackName: rackOf(m.doc, id)}
+		*b = broker{id: id, index: int32(i), info: m.doc.Broker(id), rack: noRack, rackName: m.doc.RackOf(id)}
 		b.addDisks()
 		_, b.excluded = image.MayReceive(id, cluster.Proposed)
 		if b.excluded == "" && wasEmptied(m.doc, id) && !o.reviews && !slices.Contains(o.To, id) && !slices.Contains(o.Brokers, id) {
@@ -156,17 +156,6 @@ func (m *model) addRacks() error {
 	}
 	m.allRacks = len(names)
 	return nil
-}
-
-// rackOf returns the rack of a broker, which may be offline, or "".
-func rackOf(d *snapshot.Document, id int32) string {
-	if b := d.Broker(id); b != nil && b.Rack != nil {
-		return *b.Rack
-	}
-	if i := slices.IndexFunc(d.Away, func(a snapshot.Away) bool { return a.ID == id }); i >= 0 {
-		return d.Away[i].Rack
-	}
-	return ""
 }
 
 func (m *model) addPartitions() error {

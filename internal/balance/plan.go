@@ -104,7 +104,7 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 	j.Leaving = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Leaving, stillEmpty(d, checked)))))
 	j.Repairs = repairedFailures(d, j.Steps)
 	if j.AcceptRacks = p.AcceptRacks; !p.AcceptRacks {
-		j.Racks = racksForEnds(d, j.Steps)
+		j.Racks = d.RacksOf(inDivisibleSteps(j.Steps))
 	}
 	return j, nil
 }
@@ -126,23 +126,15 @@ func repairedFailures(d *snapshot.Document, steps []job.Step) (out []job.Failure
 	return out
 }
 
-// racksForEnds returns job.Head.Racks.
-func racksForEnds(d *snapshot.Document, steps []job.Step) (racks map[int32]string) {
+// inDivisibleSteps returns the brokers of the steps that can end with some of their copies.
+func inDivisibleSteps(steps []job.Step) (ids []int32) {
 	for i := range steps {
-		s := &steps[i]
-		if len(s.Receivers()) < 2 {
-			continue
-		}
-		for _, id := range slices.Concat(s.Before, s.After) {
-			if rack := rackOf(d, id); rack != "" {
-				if racks == nil {
-					racks = map[int32]string{}
-				}
-				racks[id] = rack
-			}
+		if s := &steps[i]; len(s.Receivers()) > 1 {
+			ids = append(append(ids, s.Before...), s.After...)
 		}
 	}
-	return racks
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // TooManySteps returns the *Error for more steps than a job can have.

@@ -21,10 +21,36 @@ const (
 	Directly
 )
 
+// BrokerWay is a way for the replicas of one broker.
+type BrokerWay struct {
+	Broker int32
+	Way    Way
+}
+
+// Ways has the ways of some brokers.
+type Ways []BrokerWay
+
+// Of returns the best way for a broker.
+func (w Ways) Of(broker int32) (best Way) {
+	for _, x := range w {
+		if x.Broker == broker {
+			best = max(best, x.Way)
+		}
+	}
+	return best
+}
+
+func (w Ways) with(broker int32, way Way) Ways {
+	if way <= w.Of(broker) {
+		return w
+	}
+	return append(w, BrokerWay{broker, way})
+}
+
 // Remedy is what `repair` could do beyond the steps of an open job.
 type Remedy struct {
 	// Lost has the way for the offline replicas of each broker, and Full for its disks that are nearly full.
-	Lost, Full map[int32]Way
+	Lost, Full Ways
 	Withheld   int32  // a drained or emptied broker that would get replicas, or give some from a full disk
 	Missing    string // why `repair` leaves out a lost replica
 	Refusal    string // why it makes no proposal now
@@ -32,7 +58,7 @@ type Remedy struct {
 
 // RemedyOf returns the remedy for a snapshot of all topics.
 func RemedyOf(d *snapshot.Document) *Remedy {
-	r := &Remedy{Lost: map[int32]Way{}, Full: map[int32]Way{}}
+	r := &Remedy{}
 	o := Options{Repair: true, Preview: true, brief: true}
 	p, err := Propose(d, o)
 	if err != nil {
@@ -90,15 +116,15 @@ func (r *Remedy) add(d *snapshot.Document, proposal *Proposal, way Way) {
 	for _, s := range proposal.Steps {
 		p := d.Topic(s.Topic).Partition(s.Partition)
 		if s.Move != nil {
-			r.Full[s.Move.Broker] = max(r.Full[s.Move.Broker], way)
+			r.Full = r.Full.with(s.Move.Broker, way)
 		}
 		for _, id := range s.Before {
 			switch {
 			case slices.Contains(s.After, id) || JobReplaces(d, p, id):
 			case slices.Contains(p.Offline, id):
-				r.Lost[id] = max(r.Lost[id], way)
+				r.Lost = r.Lost.with(id, way)
 			default:
-				r.Full[id] = max(r.Full[id], way)
+				r.Full = r.Full.with(id, way)
 			}
 		}
 		for _, id := range slices.Concat(s.Before, s.After) {

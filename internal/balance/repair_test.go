@@ -131,7 +131,7 @@ func TestRepairAfterACancelledJobKeepsTheFactor(t *testing.T) {
 func TestRemedyEndsADrainBeforeItGivesUpRacks(t *testing.T) {
 	d := balancetest.WithRacks(tb, "a", "a", "b", "c").Add("orders", gb, 0, ids{1, 4, 8}, ids{1, 3, 4, 9}).Snapshot()
 	d.Away, d.Drained = []snapshot.Away{{ID: 8, Rack: "b"}, {ID: 9, Rack: "d"}}, ids{3}
-	if r := RemedyOf(d); r.Lost[8] != WithWithheld || r.Lost[9] != NoWay || r.Withheld != 3 {
+	if r := RemedyOf(d); r.Lost.Of(8) != WithWithheld || r.Lost.Of(9) != NoWay || r.Withheld != 3 {
 		t.Errorf("got %+v", r)
 	}
 }
