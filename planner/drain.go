@@ -81,6 +81,7 @@ func (dr *drains) load(brokers []DrainedBroker) {
 		dr.brokers[b.ID] = &drain{DrainedBroker: b, pace: rate.New(dr.lastTick, 0)}
 	}
 	dr.withdraw(never)
+	dr.m.stalls.drainsChanged(brokers)
 }
 
 // withdraw ends the turn of the partitions whose turn would end by a time.
@@ -248,8 +249,8 @@ func (dr *drains) asker(broker int32) *Asked {
 // stallAsker describes why a stalled broker leaves an ISR, for the journal.
 func (dr *drains) stallAsker(from, to isr.Set) *Asked {
 	for _, id := range from {
-		if asked := dr.asker(id); asked != nil && !to.Has(id) {
-			return asked
+		if !to.Has(id) && dr.m.stalls.drainedMeanwhile(id) {
+			return dr.asker(id)
 		}
 	}
 	return &Asked{Cause: "broker.stall.replace.enable"}

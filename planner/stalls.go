@@ -31,13 +31,14 @@ func (SaveDemoted) write()    {}
 // replaceEvery is the least time between the replacements of two stalled brokers.
 const replaceEvery Millis = 60_000
 
-// stalls is the brokers that are registered, but replicate nothing. Such a broker leaves the ISRs if an operator drains it, or with
-// broker.stall.replace.enable. Until then, it keeps its successors.
+// stalls is the brokers that are registered, but replicate nothing. Such a broker leaves the ISRs if an operator drains it meanwhile, or
+// with broker.stall.replace.enable. Until then, it keeps its successors.
 type stalls struct {
 	base
 	current   map[int32]*stalled
 	provenAt  Millis
 	demoted   []DemotedBroker // as in ZooKeeper, so some of the registrations may have ended
+	drained   []DrainedBroker
 	saving    bool
 	replaceAt Millis // no broker is demoted before this time
 }
@@ -115,7 +116,7 @@ func (st *stalls) tick() {
 func (st *stalls) advance() {
 	for _, id := range sortedKeys(st.current) {
 		s := st.current[id]
-		if st.m.image.Drained(id) || st.replaceable(s) && st.isDemoted(id) {
+		if st.drainedMeanwhile(id) || st.replaceable(s) && st.isDemoted(id) {
 			st.remove(s)
 			continue
 		}
@@ -123,6 +124,14 @@ func (st *stalls) advance() {
 			st.demote(s)
 		}
 	}
+}
+
+func (st *stalls) drainsChanged(all []DrainedBroker) { st.drained = all }
+
+// drainedMeanwhile reports whether a broker is stalled, and an operator has drained it since.
+func (st *stalls) drainedMeanwhile(id int32) bool {
+	s := st.current[id]
+	return s != nil && slices.ContainsFunc(st.drained, func(d DrainedBroker) bool { return d.ID == id && s.RemovedByDrain(d.Since) })
 }
 
 // replaceable reports whether Baton may replace a stalled broker by itself. The limits of a suspicion apply.

@@ -97,6 +97,30 @@ func TestDrainOfAStalledBroker(t *testing.T) {
 	})
 }
 
+// The whole cluster is drained, so broker 2 still leads when it stalls.
+func TestAnEarlierDrainRemovesNoStalledBroker(t *testing.T) {
+	inBusyCluster(t, busyOptions{}, func(c *busyCluster) {
+		p := c.begin()
+		c.must(p.Drain(c.t.Context(), admin.Drain{Brokers: []int32{1, 2, 3}, PerSecond: 100}, operator))
+		time.Sleep(10 * time.Second)
+		c.stallDisks(2)
+		c.awaitCause(p, true, 30*time.Second)
+		time.Sleep(2 * time.Second)
+		offersDrain := func() bool {
+			cause, _ := c.awaitCause(p, true, 0)
+			return cause.Steps[len(cause.Steps)-1].Command == "controller drain 2"
+		}
+		if c.states()[1].Leader != 2 || !offersDrain() {
+			c.t.Fatalf("the states are %v; the verdict offers a drain: %t", c.states(), offersDrain())
+		}
+		c.must(p.Drain(c.t.Context(), admin.Drain{Brokers: []int32{2}, PerSecond: 100}, operator))
+		if offersDrain() {
+			c.t.Error("the verdict offers a third drain")
+		}
+		c.await("broker 2 leaves the ISRs", 2*time.Second, c.inNoISR(2))
+	})
+}
+
 // Clients reach the leader, so it is not replaced.
 func TestAStalledLeaderKeepsItsSuccessors(t *testing.T) {
 	for name, x := range map[string]struct {

@@ -47,7 +47,7 @@ func (s *scan) stalledBroker(c *Cause, id int32) {
 		kill.Then = "other in-sync replicas take over, and lack only records with acks=1 that they have not copied. " + upper(kill.Then)
 	}
 	c.Steps = []explain.Action{kill, repair}
-	if c.Impact == ClientErrors && !s.d.Controller.Watching && !s.d.BrokerState(id).Is(brokerstate.Drained) {
+	if c.Impact == ClientErrors && !s.d.Controller.Watching && !b.RemovedByDrain(s.f.Brokers[id].Drained.UnixMilli()) {
 		c.Steps = append(c.Steps, explain.Action{Do: "If you cannot reach its host, drain it", Command: fmt.Sprint("controller drain ", id),
 			Then: "it leaves the ISRs. Records with acks=1 that it still acknowledges are lost", Loses: true})
 	}

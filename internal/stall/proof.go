@@ -54,6 +54,10 @@ type Broker struct {
 	MayAccept bool
 }
 
+// RemovedByDrain reports whether a drain at some time removes the broker from the ISRs. An operator who has drained it before the stall has
+// not accepted the loss of records with acks=1.
+func (b *Broker) RemovedByDrain(unixMS int64) bool { return unixMS > b.Since.UnixMilli() }
+
 // Findings say whether writes go on.
 type Findings struct {
 	Stalled []Broker // by id
