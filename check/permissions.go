@@ -198,14 +198,15 @@ func brokersDo(ids []string) string {
 	return "brokers " + joinFirst(ids) + " do"
 }
 
-// topicPermissions checks what Baton needs to look at the logs of replicas: Describe for their end offsets, and Read for their records.
+// topicPermissions checks what Baton needs to look at the logs of replicas: Describe for their end offsets, Read for their records, and
+// DescribeConfigs for the retention that explains where they begin.
 func (e *evaluation) topicPermissions() {
 	i := slices.IndexFunc(e.Brokers, func(b Broker) bool { return b.Access != nil && b.Access.Err == "" })
 	if i < 0 {
 		return
 	}
 	a, broker := e.Brokers[i].Access, e.Brokers[i].ID
-	var denied []string
+	var denied, noConfigs []string
 	for _, topic := range e.Topics.Names {
 		operations, asked := a.Topics[topic]
 		if !asked && e.ACLs != nil {
@@ -216,11 +217,19 @@ func (e *evaluation) topicPermissions() {
 		if operations&(1<<acl.Read) == 0 || operations&(1<<acl.Describe) == 0 {
 			denied = append(denied, topic)
 		}
+		if operations&(1<<acl.DescribeConfigs) == 0 && e.Config.LeaderLogSampleInterval > 0 {
+			noConfigs = append(noConfigs, topic)
+		}
 	}
 	if len(denied) > 0 {
 		e.add(Fail, "topic permissions", e.grant([]string{a.Host}, []string{acl.Read.String()}, "--topic '*'"),
 			"broker %d does not allow %s at %s Describe and Read on %s: Baton could not compare the logs of replicas, so an unclean election could lose more records. Topics: %s",
 			broker, e.principal(), a.Host, phrase.Count(len(denied), "topic"), joinFirst(denied))
+	}
+	if len(noConfigs) > 0 {
+		e.add(Warn, "topic permissions", e.grant([]string{a.Host}, []string{acl.DescribeConfigs.String()}, "--topic '*'"),
+			"broker %d does not allow %s at %s DescribeConfigs on %s: Baton cannot find replicas that lack their oldest records. Topics: %s",
+			broker, e.principal(), a.Host, phrase.Count(len(noConfigs), "topic"), joinFirst(noConfigs))
 	}
 }
 

@@ -66,9 +66,13 @@ func TestPermissions(t *testing.T) {
 			b.Configs, b.ConfErr, b.Denied, b.Unshown = nil, "CLUSTER_AUTHORIZATION_FAILED", true, nil
 		}), []string{"warn broker 1: does not show its settings to Baton", "fail cluster permissions: broker 1 does not allow User:ANONYMOUS at 10.0.0.5 DescribeConfigs on the cluster: Baton cannot compare"}},
 		"no Read on a topic": {func(f *Facts) {
-			withACLs(t, f, "cluster:ClusterAction:*", "topic:Describe:*")
-			each(f, func(b *Broker) { b.Access.Topics = map[string]int32{"a": 1 << acl.Describe} })
+			withACLs(t, f, "cluster:ClusterAction:*", "topic:Describe:*", "topic:DescribeConfigs:*")
+			each(f, func(b *Broker) { b.Access.Topics = map[string]int32{"a": 1<<acl.Describe | 1<<acl.DescribeConfigs} })
 		}, []string{"fail topic permissions: broker 1 does not allow User:ANONYMOUS at 10.0.0.5 Describe and Read on 2 topics: Baton could not compare"}},
+		"no DescribeConfigs on a topic": {func(f *Facts) {
+			withACLs(t, f, "cluster:ClusterAction:*", "topic:Read:*")
+			each(f, func(b *Broker) { b.Access.Topics = map[string]int32{"a": 1<<acl.Describe | 1<<acl.Read} })
+		}, []string{"warn topic permissions: broker 1 does not allow User:ANONYMOUS at 10.0.0.5 DescribeConfigs on 2 topics"}},
 		"a broker without ClusterAction": {func(f *Facts) { withACLs(t, f, "cluster:ClusterAction:10.0.0.2", "topic:All:*") },
 			[]string{"warn broker permissions: no ACL allows User:ANONYMOUS ClusterAction on the cluster at the addresses of brokers 1 (10.0.0.1): if"}},
 		"named broker principals": {func(f *Facts) {

@@ -76,7 +76,7 @@ func (c *Cluster) grantBrokers() error {
 		{"/kafka-acl", ""}, {"/kafka-acl/Cluster", ""}, {"/kafka-acl/Topic", ""},
 		{"/kafka-acl/Cluster/kafka-cluster", `{"version":1,"acls":[` + entry("ClusterAction") + "," + entry("DescribeConfigs") + "," +
 			entry("Describe") + "]}"},
-		{"/kafka-acl/Topic/*", `{"version":1,"acls":[` + entry("Read") + "]}"},
+		{"/kafka-acl/Topic/*", `{"version":1,"acls":[` + entry("Read") + "," + entry("DescribeConfigs") + "]}"},
 	} {
 		if _, err := c.Conn.Create(c.opts.Chroot+z[0], []byte(z[1]), 0, c.opts.protection()); err != nil {
 			return fmt.Errorf("create %s: %w", z[0], err)
