@@ -88,7 +88,7 @@ func (a Accept) Known(doc *snapshot.Document) Accept {
 }
 
 // CanStop checks whether a broker can be shut down and restarted safely. Meanwhile, no partition may be offline, under
-// min.insync.replicas or led by a replica that is not in sync, and nothing in progress may need the broker.
+// min.insync.replicas or led by a replica that is not in sync or not complete, and nothing in progress may need the broker.
 func CanStop(doc *snapshot.Document, id int32) (*Verdict, error) {
 	return CanStopAccepting(doc, id, Accept{})
 }
@@ -131,6 +131,7 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 	}
 	r := w.compare()
 	v.Leaders = slices.DeleteFunc(r.Leaders, func(g Gain) bool { return v.stops(g.Broker) })
+	v.addLastComplete(doc)
 	v.addEffects(r)
 	v.addOtherReasons(doc)
 	v.OK = len(v.Reasons) == 0
@@ -139,6 +140,30 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 
 // stops reports whether the broker is one of those to stop.
 func (v *Verdict) stops(id int32) bool { return slices.Contains(v.ids, id) }
+
+// addLastComplete adds the partitions in which only a replica without its oldest records could take over. That may also be one of the
+// brokers to stop, because they never stop at exactly the same time.
+func (v *Verdict) addLastComplete(doc *snapshot.Document) {
+	reason := would("lose records").explained(": only a replica without its oldest records could take over")
+	reason.First = "refill that replica: `controller status` says how"
+	for t, p := range doc.AllPartitions() {
+		gaps := partition.Gaps(p.Gaps)
+		if len(gaps) == 0 || t.Deleting || !v.stops(p.Leader) {
+			continue
+		}
+		offline := offlineReplicas(doc, p)
+		incomplete := func(id int32) bool { return id != p.Leader && gaps.Has(id) }
+		succeeds := func(id int32) bool {
+			return !v.stops(id) && !gaps.Has(id) && !slices.Contains(offline, id) && doc.BrokerState(id).May(brokerstate.Work)
+		}
+		if slices.ContainsFunc(p.ISR, incomplete) && !slices.ContainsFunc(p.ISR, succeeds) {
+			reason.add(partition.ID{Topic: t.Name, Number: p.Number})
+		}
+	}
+	if reason.Count > 0 {
+		v.Reasons = append(v.Reasons, reason)
+	}
+}
 
 // addEffects adds the changes that make a shutdown unsafe. r does not have changes that would also happen without the shutdown.
 func (v *Verdict) addEffects(r *Result) {

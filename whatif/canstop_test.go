@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"baton/partition"
 	"baton/snapshot"
 )
 
@@ -68,5 +69,21 @@ func TestAcceptKeepsKnownTopics(t *testing.T) {
 	got := Accept{Offline: []string{"deleted", "t"}, Delay: []string{"t", "deleted"}}.Known(document())
 	if !slices.Equal(got.Offline, []string{"t"}) || !slices.Equal(got.Delay, []string{"t"}) {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestTheLastCompleteReplicaCannotStop(t *testing.T) {
+	p := led(ids3(1, 2, 3), ids3(1, 2, 3))
+	p.Gaps = []partition.Gap{{Broker: 2, To: 30}}
+	d := document(p)
+	for _, ids := range [][]int32{{1}, {2}, {3}, {1, 2}, {2, 3}, {1, 3}, {1, 2, 3}} {
+		loses := slices.Contains(ids, 1) && slices.Contains(ids, 3)
+		v, err := CanStopTogether(d, ids, Accept{Offline: []string{"t"}})
+		if err != nil || v.OK == loses || loses && (v.Reasons[0].Brief() != "t-0 would lose records" || v.Reasons[0].Accept != "") {
+			t.Errorf("brokers %v: %+v, %v", ids, v, err)
+		}
+	}
+	if r, err := Fail(d, []int32{1, 3}, Options{}); err != nil || !strings.Contains(r.Changes[0].Why, "2 lacks its oldest records") {
+		t.Errorf("%+v, %v", r, err)
 	}
 }

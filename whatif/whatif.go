@@ -213,6 +213,9 @@ func (w *World) reason(t *snapshot.Topic, p *snapshot.Partition, c *Change) stri
 		return "no leader is elected: " + t.Held
 	case p.Unreadable != "":
 		return "no leader is elected: its state znode is invalid"
+	case c.Has(Moves) && !c.Has(Loss) && partition.Gaps(p.Gaps).Has(c.After.Leader):
+		return fmt.Sprintf("no complete replica of the ISR %v is online; %d lacks its oldest records, which are lost",
+			c.Before.ISR, c.After.Leader)
 	}
 	switch c.Strategy {
 	case partition.Unclean:

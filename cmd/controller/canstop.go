@@ -35,7 +35,7 @@ func (a *app) canStopCommand() *cobra.Command {
 		Use: "can-stop BROKER[,BROKER...]", Short: "Check whether brokers can be shut down safely", Args: one(brokerID, "3"),
 		Long: "Simulates a controlled shutdown of the broker on a copy of the cluster state, with the controller's own election code.\n" +
 			"Several brokers, such as those of a rack, stop at the same time. They should not be stopped if\n" +
-			"  - a partition would go offline, fall below min.insync.replicas, or get a leader that is not in sync,\n" +
+			"  - a partition would go offline, fall below min.insync.replicas, or get a leader that is not in sync or not complete,\n" +
 			"  - a step of the job, another reassignment or a topic deletion would continue only with one of the brokers,\n" +
 			"  - another broker with replicas of the same partitions is offline or does not answer, or\n" +
 			"  - they might not be able to return, because the KDC, DNS, ZooKeeper or the controller does not work.\n" +

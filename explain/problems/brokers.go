@@ -133,7 +133,7 @@ func rank(s State) int {
 // reports true if `can-stop` would have a reason, so that only the other partitions have to be simulated.
 func canLoseAny(d *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) bool {
 	return t.Held == "" && !t.Marked && !t.Deleting && t.Unreadable == "" && !p.New && p.Unreadable == "" && !p.LostRecords &&
-		len(p.Adding)+len(p.Removing)+len(p.Offline)+len(p.FailedDirs)+len(p.Lapsed) == 0 &&
+		len(p.Adding)+len(p.Removing)+len(p.Offline)+len(p.FailedDirs)+len(p.Lapsed)+len(p.Gaps) == 0 &&
 		len(p.ISR) == len(p.Replicas) && len(p.ISR) > 1 && len(p.ISR)-1 >= d.NeededISR(t, p) && slices.Contains(p.ISR, p.Leader)
 }
 
