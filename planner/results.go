@@ -110,6 +110,7 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 	}
 	m.passedOver.elected(c)
 	m.forgottenBrokers.stateApplied(c)
+	m.stalls.stateApplied(p)
 	reason := string(c.Strategy)
 	switch {
 	case c.election != nil:

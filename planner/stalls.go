@@ -195,6 +195,15 @@ func (st *stalls) remove(s *stalled) {
 	s.leaves.RemoveAll(&left)
 }
 
+// stateApplied notes at once that a broker has left an ISR, because it may catch up and return before the next proof.
+func (st *stalls) stateApplied(p *cluster.Partition) {
+	for id, s := range st.current {
+		if s.leaves != nil && !p.State.ISR.Has(id) {
+			s.leaves.Remove(p.Slot())
+		}
+	}
+}
+
 func (st *stalls) forgetPartition(_ partition.ID, p *cluster.Partition) {
 	for _, s := range st.current {
 		if s.leaves != nil {

@@ -2,13 +2,17 @@ package sim
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/admin"
 	"baton/explain/problems"
+	"baton/partition"
+	"baton/planner"
 	"baton/simbroker"
 	"baton/whatif"
 )
@@ -94,6 +98,27 @@ func TestDrainOfAStalledBroker(t *testing.T) {
 		c.must(p.Drain(c.t.Context(), admin.Drain{Brokers: []int32{2}, PerSecond: 1}, operator))
 		c.await("broker 2 leaves the ISRs", 2*time.Second, c.inNoISR(2))
 		c.awaitWrites()
+	})
+}
+
+// The broker catches up before the proof of its stall ends.
+func TestAStalledBrokerLeavesEachISROnce(t *testing.T) {
+	inBusyCluster(t, busyOptions{}, func(c *busyCluster) {
+		var removals atomic.Int32
+		c.notes = func(_ int32, n planner.Note) {
+			if n.Strategy == partition.Stalled && removals.Add(1) > c.size {
+				panic("Baton removes the broker again and again") // no time passes in such a loop, so no time-out would end it
+			}
+		}
+		p := c.begin()
+		c.must(c.brokers[2].SetStall(simbroker.Stall{Handlers: true}))
+		c.awaitCause(p, true, 30*time.Second)
+		time.Sleep(time.Second)
+		c.must(p.Drain(c.t.Context(), admin.Drain{Brokers: []int32{2}, PerSecond: 100}, operator))
+		synctest.Wait()
+		c.repair(2, p)
+		c.ends(p)
+		c.await("all replicas are in sync", time.Minute, c.allInSync)
 	})
 }
 
