@@ -113,7 +113,7 @@ func (s *Sampler) askBroker(ctx context.Context, p *peer, b *batch) {
 			break
 		}
 		if s.o.Stalls != nil {
-			p.before = s.book.before(p.before[:0], logs)
+			p.before = s.book.before(p.before, logs)
 		}
 		answered += s.takeEnds(logs, ends, func(l leader, end int64) { s.book.sampled(l, end, when) })
 		// The high watermark of a new leader epoch counts only after its beginning is known; see book.high.

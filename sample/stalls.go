@@ -95,23 +95,24 @@ func eachOffset(logs []leader, resp *kmsg.ListOffsetsResponse, take func(i int, 
 	}
 }
 
-// before appends what the book has of some leaders, before their next samples replace it.
+// before returns what the book has of some leaders, before their next samples replace it. It reuses out.
 func (b *Book) before(out []stall.Sample, logs []leader) []stall.Sample {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var t *marks
+	out = slices.Grow(out[:0], len(logs))[:len(logs)]
+	clear(out)
 	for i := range logs {
-		l, was := &logs[i], stall.Sample{High: stall.Withheld}
+		l, was := &logs[i], &out[i]
 		if i == 0 || l.id.Topic != logs[i-1].id.Topic {
 			t = b.topics[l.id.Topic]
 		}
 		if m := t.find(l.id.Number); m != nil && m.leader == l.broker && m.at != 0 {
-			was.At, was.End, was.Alone = b.begun.Add(m.at), m.end, len(m.last.ISR) < 2
+			was.At, was.End, was.High, was.Alone = b.begun.Add(m.at), m.end, stall.Withheld, len(m.last.ISR) < 2
 			if m.committedIn == l.epoch {
 				was.High = m.committed - 1
 			}
 		}
-		out = append(out, was)
 	}
 	return out
 }
@@ -121,8 +122,10 @@ func (s *Sampler) noteSamples(logs []leader, before []stall.Sample, ends, highs 
 	s.o.Stalls.with(func(w *stall.Watch, now time.Time) {
 		var end [perRequest]int64
 		eachOffset(logs, ends, func(i int, offset int64) { end[i] = offset })
+		next := stall.Sample{At: now}
 		eachOffset(logs, highs, func(i int, high int64) {
-			w.Sampled(logs[i].key(), &before[i], &stall.Sample{At: now, End: end[i], High: high})
+			next.End, next.High = end[i], high
+			w.Sampled(logs[i].key(), &before[i], &next)
 		})
 	})
 }

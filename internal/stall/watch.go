@@ -94,6 +94,7 @@ type broker struct {
 
 	busy    [PerLeader]written // the logs that it has led and written last, as a ring
 	next    int
+	noted   int       // how many logs have grown in the last response
 	stalled time.Time // since when; zero: it is not
 }
 
@@ -162,8 +163,11 @@ func (w *Watch) Sampled(k Key, was, s *Sample) {
 	if s.End > was.End {
 		if !b.grew.Equal(now) {
 			w.noteWrite(b, was.At, now)
+			b.grew, b.noted = now, 0
 		}
-		b.grew, b.busy[b.next], b.next = now, written{k, now}, (b.next+1)%PerLeader
+		if b.noted++; b.noted <= PerLeader { // more logs of one response would only replace each other
+			b.busy[b.next], b.next = written{k, now}, (b.next+1)%PerLeader
+		}
 	}
 	// An old leader shrinks its ISR by itself. Its high watermark then advances before the controller knows that it is alone.
 	if s.High > was.High && was.High != Withheld && !was.Alone && !b.replicated.Equal(now) && !w.logs[k].waits(now) {
@@ -204,7 +208,7 @@ func (w *Watch) End(k Key, id int32, end int64, now time.Time) {
 	if !r.seen.IsZero() && end != r.offset {
 		w.noteWrite(b, r.seen, now)
 		if id == k.Leader {
-			b.grew, l.written = now, now
+			b.grew, b.noted, l.written = now, 0, now
 		} else {
 			b.copied, w.broker(k.Leader).replicated, r.lacks = now, now, time.Time{}
 		}

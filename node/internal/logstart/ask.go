@@ -27,6 +27,7 @@ type peer struct {
 	epoch  epoch.Broker
 	conn   *wire.Conn
 	failed bool
+	group  []*replica // of the current question
 }
 
 func (p *peer) close() {
@@ -56,42 +57,58 @@ func (p *peer) ask(ctx context.Context, req kmsg.Request) kmsg.Response {
 	return resp
 }
 
-// offsets returns the first offset at or after a timestamp for each partition that the broker answers for, -1 if there is none. The
-// replicas of a partition and the partitions of a topic are adjacent.
-func (p *peer) offsets(ctx context.Context, all []*replica, limit int, timestamp func(*replica) int64) map[partition.ID]int64 {
-	out := make(map[partition.ID]int64, len(all))
+// offsets sets the answer of each replica: the first offset at or after a timestamp, -1 if there is none. The replicas are sorted by
+// partition.
+func (p *peer) offsets(ctx context.Context, all []*replica, limit int, timestamp func(*replica) int64) {
+	for _, r := range all {
+		r.answer, r.answered = 0, false
+	}
 	for some := range slices.Chunk(all, limit) {
-		req := &kmsg.ListOffsetsRequest{Version: 5, ReplicaID: debugging}
-		for i, r := range some {
-			if i == 0 || r.ID.Topic != some[i-1].ID.Topic {
-				req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: r.ID.Topic})
-			}
-			t := &req.Topics[len(req.Topics)-1]
-			if i > 0 && r.ID == some[i-1].ID { // brokers reject a partition that is named twice
-				last := &t.Partitions[len(t.Partitions)-1]
-				last.Timestamp = max(last.Timestamp, timestamp(r))
-				continue
-			}
-			t.Partitions = append(t.Partitions,
-				kmsg.ListOffsetsRequestTopicPartition{Partition: r.ID.Number, CurrentLeaderEpoch: -1, Timestamp: timestamp(r)})
-		}
-		resp, ok := p.ask(ctx, req).(*kmsg.ListOffsetsResponse)
+		resp, ok := p.ask(ctx, offsetsRequest(some, timestamp)).(*kmsg.ListOffsetsResponse)
 		if !ok {
-			break
+			return
 		}
-		for _, t := range resp.Topics {
-			for i := range t.Partitions {
-				if x := &t.Partitions[i]; x.ErrorCode == 0 {
-					out[partition.ID{Topic: t.Topic, Number: x.Partition}] = x.Offset
+		takeOffsets(some, resp)
+	}
+}
+
+func offsetsRequest(all []*replica, timestamp func(*replica) int64) kmsg.Request {
+	req := &kmsg.ListOffsetsRequest{Version: 5, ReplicaID: debugging}
+	list, first := make([]kmsg.ListOffsetsRequestTopicPartition, 0, len(all)), 0
+	for i, r := range all {
+		if i == 0 || r.ID.Topic != all[i-1].ID.Topic {
+			req.Topics, first = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: r.ID.Topic}), len(list)
+		} else if last := &list[len(list)-1]; last.Partition == r.ID.Number { // brokers reject a partition that is named twice
+			last.Timestamp = max(last.Timestamp, timestamp(r))
+			continue
+		}
+		list = append(list, kmsg.ListOffsetsRequestTopicPartition{Partition: r.ID.Number, CurrentLeaderEpoch: -1, Timestamp: timestamp(r)})
+		req.Topics[len(req.Topics)-1].Partitions = list[first:]
+	}
+	return req
+}
+
+// takeOffsets searches only where the response has another order than the request.
+func takeOffsets(all []*replica, resp *kmsg.ListOffsetsResponse) {
+	next := 0
+	for _, t := range resp.Topics {
+		for i := range t.Partitions {
+			x := &t.Partitions[i]
+			id := partition.ID{Topic: t.Topic, Number: x.Partition}
+			if next == len(all) || all[next].ID != id {
+				next, _ = slices.BinarySearchFunc(all, id, func(r *replica, id partition.ID) int { return partition.Compare(r.ID, id) })
+			}
+			for ; next < len(all) && all[next].ID == id; next++ {
+				if x.ErrorCode == 0 {
+					all[next].answer, all[next].answered = x.Offset, true
 				}
 			}
 		}
 	}
-	return out
 }
 
-func (p *peer) starts(ctx context.Context, all []*replica) map[partition.ID]int64 {
-	return p.offsets(ctx, all, perRequest, func(*replica) int64 { return earliest })
+func (p *peer) starts(ctx context.Context, all []*replica) {
+	p.offsets(ctx, all, perRequest, func(*replica) int64 { return earliest })
 }
 
 // retentions asks the broker, because ZooKeeper does not have the defaults in its file.

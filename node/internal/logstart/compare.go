@@ -3,7 +3,6 @@ package logstart
 import (
 	"context"
 	"maps"
-	"slices"
 	"time"
 
 	"baton/epoch"
@@ -27,6 +26,8 @@ type replica struct {
 	start     int64
 	explained int64 // a start that retention has explained, which needs no second search
 	retention retention
+	answer    int64 // to the last ListOffsets
+	answered  bool
 	done      bool
 }
 
@@ -45,13 +46,13 @@ func (r *replica) explain(answered, explained bool) {
 }
 
 // compare asks one question after the other, each about the replicas that are left. Nearly all end with the first two.
-func (w *watch) compare(ctx context.Context, all []*replica) {
+func (w *watch) compare(ctx context.Context, all []replica) {
 	own := func(r *replica) (int32, bool) { return r.Broker, true }
 	// Followers come first. DeleteRecords and a new copy take their start from the leader, so its later answer is never below theirs.
 	w.each(all, own, func(p *peer, some []*replica) {
-		starts := p.starts(ctx, some)
+		p.starts(ctx, some)
 		for _, r := range some {
-			start, ok := starts[r.ID]
+			start, ok := r.answer, r.answered
 			r.start = start
 			if r.narrow(ok && start >= 0, start <= r.Was.From || start == r.explained); !r.done && r.Broker == r.leader {
 				r.Is.Epoch, r.Is.To, r.done = r.epoch, min(start, r.Was.To), true // it was elected after a restart, and was not refilled
@@ -59,9 +60,9 @@ func (w *watch) compare(ctx context.Context, all []*replica) {
 		}
 	})
 	w.each(all, func(r *replica) (int32, bool) { return r.leader, true }, func(p *peer, some []*replica) {
-		starts := p.starts(ctx, some)
+		p.starts(ctx, some)
 		for _, r := range some {
-			start, ok := starts[r.ID]
+			start, ok := r.answer, r.answered
 			r.narrow(ok && start >= 0, start >= r.start)
 		}
 	})
@@ -84,7 +85,7 @@ func (w *watch) compare(ctx context.Context, all []*replica) {
 }
 
 // search asks the leaders for the first record that retention by time keeps. A log that begins after it has a gap.
-func (w *watch) search(ctx context.Context, all []*replica) {
+func (w *watch) search(ctx context.Context, all []replica) {
 	now := time.Now()
 	maps.DeleteFunc(w.noSearch, func(_ epoch.Broker, until time.Time) bool { return now.After(until) })
 	leader := func(r *replica) (int32, bool) {
@@ -92,9 +93,9 @@ func (w *watch) search(ctx context.Context, all []*replica) {
 		return r.leader, !p.failed && w.noSearch[p.epoch].IsZero()
 	}
 	for _, id := range w.each(all, leader, func(p *peer, some []*replica) {
-		kept := p.offsets(ctx, some, perSearch, func(r *replica) int64 { return r.retention.keepsSince(now) })
+		p.offsets(ctx, some, perSearch, func(r *replica) int64 { return r.retention.keepsSince(now) })
 		for _, r := range some {
-			first, ok := kept[r.ID]
+			first, ok := r.answer, r.answered
 			if r.explain(ok, first < 0 || first >= r.start); !r.done {
 				r.Is = partition.Gap{Broker: r.Broker, Epoch: r.epoch, From: first, To: r.start, Compacted: r.retention.compacted}
 			}
@@ -107,17 +108,24 @@ func (w *watch) search(ctx context.Context, all []*replica) {
 }
 
 // each groups the open comparisons by the broker to ask, calls ask concurrently for these brokers, and returns them.
-func (w *watch) each(all []*replica, whom func(*replica) (broker int32, asks bool), ask func(*peer, []*replica)) []int32 {
-	groups := map[int32][]*replica{}
-	for _, r := range all {
+func (w *watch) each(all []replica, whom func(*replica) (broker int32, asks bool), ask func(*peer, []*replica)) []int32 {
+	var ids []int32
+	for i := range all {
+		r := &all[i]
 		if r.done {
 			continue
 		}
 		if b, asks := whom(r); asks {
-			groups[b] = append(groups[b], r)
+			p := w.peers[b]
+			if p.group = append(p.group, r); len(p.group) == 1 {
+				ids = append(ids, b)
+			}
 		}
 	}
-	ids := slices.Sorted(maps.Keys(groups))
-	parallel.For(len(ids), atOnce, func(i int) { ask(w.peers[ids[i]], groups[ids[i]]) })
+	parallel.For(len(ids), atOnce, func(i int) {
+		p := w.peers[ids[i]]
+		ask(p, p.group)
+		p.group = p.group[:0]
+	})
 	return ids
 }

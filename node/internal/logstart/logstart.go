@@ -26,8 +26,8 @@ const (
 	newFor = 2 * time.Minute
 	// fullEvery is the least number of sample intervals between two rounds over all replicas.
 	fullEvery = 12
-	// fullShare and watchedShare divide the sampler's partitions per second, for the rounds over all replicas and for the others.
-	fullShare, watchedShare = 16, 4
+	// share divides the sampler's partitions per second, once for the rounds over all replicas and once for the others.
+	share = 16
 	// slice is how many partitions are selected in one view, which blocks the term loop.
 	slice = 5000
 	// shortestPause is also how often the settings are read while sampling is disabled.
@@ -44,22 +44,23 @@ type Options struct {
 
 type watch struct {
 	Options
-	newUntil  map[epoch.Broker]time.Time // by current registration; nil before the first view
-	noSearch  map[epoch.Broker]time.Time // see searchPause
-	explained map[logID]int64            // see replica.explained; a full round keeps only those that still apply
-	anyGap    bool                       // the last round has seen a gap
-	peers     map[int32]*peer            // of this round
+	newUntil  map[epoch.Broker]time.Time  // by current registration; nil before the first view
+	noSearch  map[epoch.Broker]time.Time  // see searchPause
+	explained map[topicID]map[logID]int64 // see replica.explained
+	withGaps  map[string]bool             // the topics in which the last round has seen a gap
+	peers     map[int32]*peer             // of this round
 }
 
-type logID struct {
+type topicID struct {
+	name    string
 	created int64
-	id      partition.ID
-	broker  int32
 }
+
+type logID struct{ number, broker int32 }
 
 // Run compares logs until ctx or the term ends.
 func Run(ctx context.Context, o Options) {
-	w := &watch{Options: o, noSearch: map[epoch.Broker]time.Time{}}
+	w := &watch{Options: o, noSearch: map[epoch.Broker]time.Time{}, explained: map[topicID]map[logID]int64{}}
 	var nextFull, nextWatched time.Time
 	for w.seeBrokers(ctx); sleep.For(ctx, max(o.Settings().Interval, shortestPause)); {
 		set := o.Settings()
@@ -67,13 +68,13 @@ func Run(ctx context.Context, o Options) {
 			continue
 		}
 		cost := func(replicas int) time.Duration {
-			return time.Duration(replicas) * time.Second / time.Duration(set.PerSecond)
+			return share * time.Duration(replicas) * time.Second / time.Duration(set.PerSecond)
 		}
 		switch anyNew, now := w.seeBrokers(ctx), time.Now(); {
 		case !now.Before(nextFull):
-			nextFull = now.Add(max(fullEvery*set.Interval, fullShare*cost(w.round(ctx, true))))
-		case (anyNew || w.anyGap) && !now.Before(nextWatched):
-			nextWatched = now.Add(watchedShare * cost(w.round(ctx, false)))
+			nextFull = now.Add(max(fullEvery*set.Interval, cost(w.round(ctx, true, anyNew))))
+		case (anyNew || len(w.withGaps) > 0) && !now.Before(nextWatched):
+			nextWatched = now.Add(cost(w.round(ctx, false, anyNew)))
 		}
 	}
 }
@@ -106,15 +107,16 @@ type cursor struct {
 	newUntil map[epoch.Broker]time.Time
 	topics   []string
 	next     int // the index of the next partition in the first topic
-	replicas []*replica
+	replicas []replica
 	brokers  []cluster.Broker
-	anyGap   bool
+	withGaps map[string]bool
+	watched  []int32 // the brokers with a new registration
 }
 
 // round compares all followers, or only the watched ones, and returns their number.
-func (w *watch) round(ctx context.Context, full bool) (compared int) {
-	c := &cursor{full: full, newUntil: w.newUntil}
-	if w.View(ctx, func(v planner.View) { c.topics = v.Image.TopicNames() }) != nil {
+func (w *watch) round(ctx context.Context, full, anyNew bool) (compared int) {
+	c := &cursor{full: full, newUntil: w.newUntil, topics: slices.Collect(maps.Keys(w.withGaps)), withGaps: map[string]bool{}}
+	if (full || anyNew) && w.View(ctx, func(v planner.View) { c.topics = v.Image.TopicNames() }) != nil {
 		return 0
 	}
 	slices.Sort(c.topics)
@@ -124,34 +126,47 @@ func (w *watch) round(ctx context.Context, full bool) (compared int) {
 			p.close()
 		}
 	}()
-	explained := map[logID]int64{}
-	if !full {
-		maps.Copy(explained, w.explained)
-	}
+	seen := map[topicID]bool{}
 	for len(c.topics) > 0 {
 		if w.View(ctx, func(v planner.View) { c.advance(v.Image) }) != nil {
 			return compared
 		}
 		w.addPeers(c.brokers)
-		for _, r := range c.replicas {
-			r.explained = w.explained[logID{r.Created, r.ID, r.Broker}]
-		}
+		w.eachExplained(c.replicas, seen, func(r *replica, starts map[logID]int64) { r.explained = starts[logID{r.ID.Number, r.Broker}] })
 		w.compare(ctx, c.replicas)
 		var changed []planner.GapRead
-		for _, r := range c.replicas {
+		w.eachExplained(c.replicas, seen, func(r *replica, starts map[logID]int64) {
 			if r.explained > 0 && r.explained >= r.start {
-				explained[logID{r.Created, r.ID, r.Broker}] = r.explained
+				starts[logID{r.ID.Number, r.Broker}] = r.explained
+			} else if r.explained > 0 {
+				delete(starts, logID{r.ID.Number, r.Broker})
 			}
 			if r.Is != r.Was {
-				changed, c.anyGap = append(changed, r.GapRead), true
+				changed, c.withGaps[r.ID.Topic] = append(changed, r.GapRead), true
 			}
-		}
+		})
 		if compared += len(c.replicas); len(changed) > 0 {
 			w.Found(planner.GapsRead{Replicas: changed})
 		}
 	}
-	w.explained, w.anyGap = explained, c.anyGap
+	if w.withGaps = c.withGaps; full {
+		maps.DeleteFunc(w.explained, func(t topicID, _ map[logID]int64) bool { return !seen[t] })
+	}
 	return compared
+}
+
+// eachExplained calls use for each replica with the explained starts of its topic, and adds the topics to seen.
+func (w *watch) eachExplained(all []replica, seen map[topicID]bool, use func(*replica, map[logID]int64)) {
+	var starts map[logID]int64
+	for i := range all {
+		if t := (topicID{all[i].ID.Topic, all[i].Created}); i == 0 || t.name != all[i-1].ID.Topic {
+			if seen[t] = true; w.explained[t] == nil {
+				w.explained[t] = map[logID]int64{}
+			}
+			starts = w.explained[t]
+		}
+		use(&all[i], starts)
+	}
 }
 
 func (w *watch) addPeers(registered []cluster.Broker) {
@@ -165,14 +180,15 @@ func (w *watch) addPeers(registered []cluster.Broker) {
 
 // advance selects the replicas of the next partitions.
 func (c *cursor) advance(im *cluster.Image) {
-	c.replicas, c.brokers = nil, nil
+	c.replicas, c.brokers, c.watched = c.replicas[:0], nil, nil
 	for _, b := range im.Brokers() {
-		c.brokers = append(c.brokers, *b)
+		if c.brokers = append(c.brokers, *b); time.Now().Before(c.newUntil[b.Epoch]) {
+			c.watched = append(c.watched, b.ID)
+		}
 	}
-	now := time.Now()
 	for n := 0; n < slice && len(c.topics) > 0; n++ {
 		if t := im.Topic(c.topics[0]); t != nil && !t.Deleting && c.next < len(t.Partitions) {
-			c.choose(im, t, &t.Partitions[c.next], now)
+			c.choose(im, t, &t.Partitions[c.next])
 			c.next++
 		} else {
 			c.topics, c.next = c.topics[1:], 0
@@ -181,13 +197,13 @@ func (c *cursor) advance(im *cluster.Image) {
 }
 
 // choose also selects followers outside of the ISR, so that a gap is known before they can be elected.
-func (c *cursor) choose(im *cluster.Image, t *cluster.Topic, p *cluster.Partition, now time.Time) {
+func (c *cursor) choose(im *cluster.Image, t *cluster.Topic, p *cluster.Partition) {
 	read := func(b int32) planner.GapRead {
 		return planner.GapRead{ID: partition.ID{Topic: t.Name, Number: p.Number}, Created: t.Created, Broker: b, Was: p.Gaps().Of(b)}
 	}
 	for _, g := range p.Gaps() {
-		if c.anyGap = true; !slices.Contains(p.Assignment.Replicas, g.Broker) {
-			c.replicas = append(c.replicas, &replica{GapRead: read(g.Broker), done: true})
+		if c.withGaps[t.Name] = true; !slices.Contains(p.Assignment.Replicas, g.Broker) {
+			c.replicas = append(c.replicas, replica{GapRead: read(g.Broker), done: true})
 		}
 	}
 	leader := p.State.Leader
@@ -195,9 +211,10 @@ func (c *cursor) choose(im *cluster.Image, t *cluster.Topic, p *cluster.Partitio
 		return
 	}
 	for _, id := range p.Assignment.Replicas {
-		if b := im.Broker(id); b != nil && (p.Gaps().Has(id) || id != leader && (c.full || now.Before(c.newUntil[b.Epoch]))) {
-			r := &replica{GapRead: read(id), epoch: b.Epoch, leader: leader}
-			r.Is, c.replicas = r.Was, append(c.replicas, r)
+		if b := im.Broker(id); b != nil && (p.Gaps().Has(id) || id != leader && (c.full || slices.Contains(c.watched, id))) {
+			r := replica{GapRead: read(id), epoch: b.Epoch, leader: leader}
+			r.Is = r.Was
+			c.replicas = append(c.replicas, r)
 		}
 	}
 }
