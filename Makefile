@@ -180,6 +180,7 @@ soak: tools ## hours: the search for new failures, from a random seed or from SE
 	@echo 'soak: the first seed is $(SEED); make soak SEED=$(SEED) runs the same seeds again'
 	$(GO) test -count=1 -timeout 6h ./planner/internal/coresim -first $(SEED)
 	$(GO) test -count=1 -timeout 6h ./sim -seed $(SEED)
+	$(GO) test -count=1 -timeout 6h -v ./sim -run TestStallSeeds -seed $(SEED) -seeds 2000
 	$(GO) test -count=1 -timeout 6h -v ./cmd/controller -run TestObeyingOperator -seed $(SEED) -seeds 2000
 	BATON_WALKS_SEED=$(SEED) $(GO) test -count=1 -timeout 6h $$($(GO) list ./... | grep -v -e '^baton/e2e' -e '/sim$$' -e '/coresim$$')
 	@$(MAKE) --no-print-directory fuzz

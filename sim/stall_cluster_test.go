@@ -82,11 +82,30 @@ func (c *busyCluster) baton(settings ...string) *process {
 	return c.start(settings...)
 }
 
+const clientTimeout = 10 * time.Second
+
+// timedConn ends a write to a frozen link, which ignores deadlines. A client would otherwise never leave a leader that is cut off.
+type timedConn struct{ net.Conn }
+
+func (c timedConn) Write(b []byte) (int, error) {
+	timer := time.AfterFunc(clientTimeout, func() { _ = c.Close() })
+	defer timer.Stop()
+	return c.Conn.Write(b)
+}
+
 func (c *busyCluster) produce(acks kgo.Acks) {
 	network := c.net.Host(client)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(brokerHost(1)+":9092"), kgo.RequiredAcks(acks), kgo.DisableIdempotentWrite(),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) { return network.Dial(ctx, addr) }))
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMaxAge(time.Minute),
+		kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, clientTimeout)
+			defer cancel()
+			conn, err := network.Dial(ctx, addr)
+			if err != nil {
+				return nil, err
+			}
+			return timedConn{conn}, nil
+		}))
 	c.must(err)
 	c.t.Cleanup(cl.Close)
 	go func() {

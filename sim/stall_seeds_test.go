@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"baton/admin"
+	"baton/internal/exemption"
 	"baton/partition"
 	"baton/planner"
 	"baton/simbroker"
@@ -71,6 +72,9 @@ func TestStallSeeds(t *testing.T) {
 			release: []string{"", "", "2.8.2", "2.4.1"}[rng.IntN(4)], minISR: 1 + min(rng.IntN(4), 1)}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { inBusyCluster(t, o, func(c *busyCluster) { c.runSeed(seed, rng) }) })
 	}
+	if *count > 0 {
+		t.Logf("%v was used %d times", exemption.LoneLeader, exemption.Take()[exemption.LoneLeader.String()])
+	}
 }
 
 func (c *busyCluster) runSeed(seed uint64, rng *rand.Rand) {
@@ -98,7 +102,7 @@ func (c *busyCluster) runSeed(seed uint64, rng *rand.Rand) {
 	if fault.inject(c, x, p); fault.stalls {
 		c.awaitCause(p, true, c.session+12*time.Second)
 		time.Sleep(time.Duration(1+rng.IntN(20)) * time.Second)
-		c.obeyStall(p, x, rng.IntN(2) == 0)
+		c.endStall(p, x, rng)
 	} else {
 		time.Sleep(c.session + time.Duration(8+rng.IntN(20))*time.Second)
 		for id := range c.brokers {
@@ -109,29 +113,27 @@ func (c *busyCluster) runSeed(seed uint64, rng *rand.Rand) {
 	c.ends(p)
 }
 
-// obeyStall does the first step of the verdict. An operator who cannot reach the host drains the broker before, if the verdict offers that.
-func (c *busyCluster) obeyStall(p *process, x int32, remote bool) {
-	cause, all := c.awaitCause(p, true, 0)
-	// Until its next notification, the verdict does not know that an old leader has shrunk its ISR.
-	aloneUnnoticed := func() bool { s := c.states()[x-1]; return c.release == "2.4.1" && len(s.ISR) == 1 && s.ISR[0] == x }
-	if remote && cause.Steps[len(cause.Steps)-1].Command == fmt.Sprint("controller drain ", x) {
-		c.must(p.Drain(c.t.Context(), admin.Drain{Brokers: []int32{x}, PerSecond: 100}, operator))
-		c.await("the drained broker leaves the ISRs", 3*time.Second, func() bool { return c.inNoISR(x)() || aloneUnnoticed() })
-		c.repair(x, p) // it wakes up as an outdated leader
-		return
-	}
-	switch do := all.Step.Do; {
-	case strings.HasPrefix(do, fmt.Sprint("Kill Kafka (kill -9) of broker ", x)):
-		c.must(c.brokers[x].Crash(simbroker.CrashOptions{}))
-		if aloneUnnoticed() {
-			c.repair(x, p)
-			time.Sleep(2 * c.session)
-			c.run(x)
+// endStall lets an operator obey the verdict, first while the hardware cannot be repaired, and checks what the steps achieve.
+func (c *busyCluster) endStall(p *process, x int32, rng *rand.Rand) {
+	o := stallOperator{c: c, p: p, done: map[string]bool{}, reachesHost: rng.IntN(2) == 0}
+	c.awaitCause(p, true, 0)
+	if o.turn() {
+		alone := func() bool {
+			mayShrink := c.release != "" || c.minISR == 1
+			return exemption.LoneLeader.If(mayShrink && slices.Equal(c.states()[x-1].ISR, []int32{x}))
 		}
-	case strings.HasPrefix(do, fmt.Sprint("Repair the disks or the network of broker ", x)):
-		c.repair(x, p)
-	default:
-		c.t.Fatalf("the first step is %q: %+v", do, all.Causes)
+		if !o.reachesHost {
+			c.await("the drained broker leaves the ISRs", 3*time.Second, func() bool { return c.inNoISR(x)() || alone() })
+		}
+		// A drained broker is repaired at once in half of the seeds, so that it wakes up as an outdated leader with waiting clients.
+		if (o.reachesHost || rng.IntN(2) == 0) && !alone() {
+			c.awaitWrites()
+		}
+	}
+	o.canRepair = true
+	c.await("the verdict has no possible step", 3*time.Minute, func() bool { return !o.turn() })
+	if slices.ContainsFunc(o.handled, func(id int32) bool { return id != x }) {
+		c.t.Errorf("the steps were about brokers %v", o.handled)
 	}
 }
 

@@ -18,3 +18,6 @@ var (
 	GuessedMove   = row("one-guessed-move", "how/role.md", "The role moves only once for this")
 	SilentBrokers = row("silent-brokers", "how/role.md", "More than half of the brokers do not answer the active Baton but stay registered")
 )
+
+// LoneLeader allows that writes wait for the repair of a stalled broker that an operator has killed or drained.
+var LoneLeader = row("cut-off-leader-shrinks", "limits.md", "but not from Baton, can shrink an ISR to itself")
