@@ -25,8 +25,8 @@ var (
 
 // usualSeeds run without -seeds. They have full disks beside a drain, an ISR that has lost a broker and a disk, two dead brokers,
 // a deletion that a failed disk holds up, a step without a leader, a step that ends between racks, disks that fill in turn,
-// and a last broker that is drained.
-var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161, 560945676, 560946820, 158778406}
+// a last broker that is drained, and a step that only has a dead replica left to remove.
+var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161, 560945676, 560946820, 158778406, 625159669}
 
 // maxFailedSeeds ends a batch.
 const maxFailedSeeds = 5

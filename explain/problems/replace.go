@@ -202,7 +202,12 @@ func waitsForHardware(j *job.Progress) bool {
 }
 
 // goesOn reports whether a step that repairs, and whose receivers work, needs no operator. Offline brokers do not hold it up.
-func goesOn(j *job.Progress, s *snapshot.PartitionStep) bool {
+func goesOn(j *job.Progress, p *snapshot.Partition) bool {
+	s := p.Step
+	// The rest of a step that has ended early may only remove a replica. That waits like any step that restores nothing.
+	if !s.Runs() && waitsForHardware(j) && !slices.ContainsFunc(s.After, func(id int32) bool { return !slices.Contains(p.Replicas, id) }) {
+		return false
+	}
 	return j.State == job.Running && !slices.ContainsFunc(j.Waits, func(w job.Wait) bool {
 		ofOthers := w.Kind == job.WaitBroker || w.Kind == job.WaitReceiver ||
 			s.Runs() && (w.Kind == job.WaitSpace || w.Kind == job.WaitPartition)
@@ -221,7 +226,7 @@ func (s *scan) noteLostReplicas(p *snapshot.Partition, h partition.Health) {
 		if !h.Offline && (failed || s.mayForget(id)) {
 			inJob := balance.JobReplaces(s.d, p, id)
 			s.replaceable[id], s.notInJob[id] = true, s.notInJob[id] || !inJob
-			s.repairing = s.repairing || inJob && goesOn(s.d.Job, p.Step)
+			s.repairing = s.repairing || inJob && goesOn(s.d.Job, p)
 		}
 	}
 }
