@@ -83,6 +83,12 @@ func (o *obeyer) repairDisk(ctx context.Context, named []*hardware) stepResult {
 	}
 	h := named[i]
 	if h.runs() {
+		known, _ := h.b.Knowledge()
+		for id := range o.created { // a directory also fails without an event, when it runs out of space
+			if h.b.DirOf(id.Topic, id.Number) >= 0 && !slices.Contains(known.Logs, id) {
+				h.failedLogs = append(h.failedLogs, id)
+			}
+		}
 		o.history.ElectionsAreDue()
 		_, _ = h.b.Stop(ctx) // it stops even if its controlled shutdown fails
 		o.crash(h.machine, noLoss)
