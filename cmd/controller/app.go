@@ -199,9 +199,16 @@ func (a *app) configFlags(c *cobra.Command) {
 	_ = c.MarkFlagFilename("config", "properties")
 }
 
+// completeFlag registers the completion of a flag. Cobra keeps it for ever, so a simulation would keep each command that it has run.
+func (a *app) completeFlag(c *cobra.Command, name string, complete cobra.CompletionFunc) {
+	if a.simulated == nil {
+		_ = c.RegisterFlagCompletionFunc(name, complete) // the flag exists
+	}
+}
+
 func (a *app) outputFlag(c *cobra.Command) {
 	c.Flags().StringVarP(&a.flags.output, "output", "o", "table", "output `format`: table, json or yaml")
-	_ = c.RegisterFlagCompletionFunc("output", func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	a.completeFlag(c, "output", func(c *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 		return outputsOf(c), cobra.ShellCompDirectiveNoFileComp
 	})
 }

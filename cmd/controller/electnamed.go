@@ -36,7 +36,7 @@ func (a *app) namedFlags(c *cobra.Command, f *namedFlags) {
 	fl.BoolVar(&f.offline, "offline", false, "elect the --candidate of all offline partitions, or of those of --topic")
 	fl.BoolVar(&f.dryRun, "dry-run", false, "show the plan without changing anything")
 	fl.StringVar(&a.flags.reason, "reason", "", "reason `text`, recorded in the log and the journal; only with --candidate or --replica")
-	_ = c.RegisterFlagCompletionFunc("candidate", cobra.FixedCompletions([]string{"longest", "first"}, cobra.ShellCompDirectiveNoFileComp))
+	a.completeFlag(c, "candidate", cobra.FixedCompletions([]string{"longest", "first"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // ignoreOtherKinds resets flags that were set by environment variables and belong to another kind of election: the variables apply

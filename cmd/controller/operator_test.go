@@ -85,6 +85,5 @@ func agreeingTerminal(ctx context.Context, cl *admin.Client, args []string) (std
 	var out, errs strings.Builder
 	a := &app{in: strings.NewReader("yes\n"), out: &out, errs: &errs, tty: true, simulated: cl}
 	exitCode = a.main(ctx, args)
-	a.simulated = nil // cobra keeps the completions of flags for ever, and with them the cluster of each seed
 	return out.String(), errs.String(), exitCode
 }
