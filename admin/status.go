@@ -70,14 +70,14 @@ const (
 	SourceUnknown   = "unknown" // the status has only the role, and perhaps the registered brokers
 )
 
-// Status is the output of `controller status`. A standby has what it says about the cluster from the active Baton, or else from ZooKeeper.
+// Status is the output of `baton status`. A standby has what it says about the cluster from the active Baton, or else from ZooKeeper.
 type Status struct {
 	// Source is where the facts about the cluster are from: active, zookeeper or unknown. ZooKeeper does not show failed log directories,
 	// the connections to brokers, or what the controller waits for. With unknown, an empty list does not mean that there is nothing.
 	Source string `json:"source,omitempty"`
 	// SourceWhy says why the source is not the active Baton.
 	SourceWhy string `json:"sourceBecause,omitempty"`
-	// Verdict is what /api/v1/problems returns. Only `controller status` adds it.
+	// Verdict is what /api/v1/problems returns. Only `baton status` adds it.
 	Verdict *problems.Report `json:"verdict,omitempty"`
 	// Secured: clients of the brokers may need TLS, a login or permissions.
 	Secured  bool     `json:"secured,omitempty"`
@@ -85,7 +85,7 @@ type Status struct {
 	Holder   *Holder  `json:"holder"` // null: /controller does not exist
 	Epoch    int32    `json:"controllerEpoch"`
 	Hold     *Hold    `json:"hold,omitempty"`
-	// ReplacedByBroker: a broker is the active controller, although an operator has run `controller takeover` and has not handed back since.
+	// ReplacedByBroker: a broker is the active controller, although an operator has run `baton takeover` and has not handed back since.
 	ReplacedByBroker bool      `json:"replacedByBroker,omitempty"`
 	Migration        string    `json:"migration,omitempty"` // an active migration to KRaft
 	ZooKeeper        ZooKeeper `json:"zookeeper"`
@@ -109,7 +109,7 @@ type Status struct {
 	// whose offline replicas may have more records than the online ones.
 	LostRecords []string `json:"lostRecords,omitempty"`
 	Awaiting    int      `json:"awaitingReplicas,omitempty"`
-	// Compared sums up `controller compare`, while a broker is the controller.
+	// Compared sums up `baton compare`, while a broker is the controller.
 	Compared string `json:"compared,omitempty"`
 	// Drained are the drained brokers.
 	Drained []DrainedBroker `json:"drainedBrokers,omitempty"`

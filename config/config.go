@@ -15,7 +15,7 @@ import (
 type Mode string
 
 // The modes: Standby claims the role only when no other controller has it; Active also takes it from a broker. Observe does not claim it until an
-// operator has run `controller takeover` in the cluster, and then works as Standby.
+// operator has run `baton takeover` in the cluster, and then works as Standby.
 const (
 	Standby Mode = "standby"
 	Active  Mode = "active"

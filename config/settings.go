@@ -3,7 +3,7 @@ package config
 // Setting describes a supported key.
 type Setting struct {
 	Key, Default, Doc string
-	Reload            bool // SIGHUP and `controller config reload` apply a new value
+	Reload            bool // SIGHUP and `baton config reload` apply a new value
 }
 
 // Settings lists the supported keys, sorted.

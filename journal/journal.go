@@ -1,5 +1,5 @@
 // Package journal records on disk what the controller decided and wrote, the requests to brokers and their responses, and keeps copies of
-// other Batons' journals. So `controller history` and `controller why` work even if a Baton and its disk are lost. Package entry defines
+// other Batons' journals. So `baton history` and `baton why` work even if a Baton and its disk are lost. Package entry defines
 // the entries.
 //
 // The controller never waits for the journal: its loop adds items to a bounded queue, and one goroutine writes them. Items that do not fit are

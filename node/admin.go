@@ -26,7 +26,7 @@ func (n *Node) Ready() (bool, string) { return n.report.Ready() }
 // Role returns the role for /leader and /standby. It never blocks. An error means that this Baton owns /controller but cannot act now.
 func (n *Node) Role() (string, error) { return n.report.RoleName() }
 
-// Status returns what `controller status` shows.
+// Status returns what `baton status` shows.
 func (n *Node) Status(ctx context.Context) (admin.Status, error) { return n.report.Status(ctx), nil }
 
 // AddCluster adds what ZooKeeper shows of the cluster to the status of a Baton that is not active.

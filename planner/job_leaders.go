@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// jobLeadersPerSecond is the default pace of `controller drain`. Clients need some milliseconds to find each new leader.
+	// jobLeadersPerSecond is the default pace of `baton drain`. Clients need some milliseconds to find each new leader.
 	jobLeadersPerSecond = 100
 	// maxLeadersBehind is the number of pending elections at which no further steps start.
 	maxLeadersBehind = 2 * jobLeadersPerSecond

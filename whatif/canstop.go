@@ -72,7 +72,7 @@ type Accept struct {
 	OfflineBrokers []int32
 }
 
-// The flags of `controller can-stop` for Accept.
+// The flags of `baton can-stop` for Accept.
 const (
 	AcceptSingleReplica = "--accept-single-replica"
 	AcceptOffline       = "--accept-offline"

@@ -19,7 +19,7 @@ type ForgetPlan struct {
 	AtStake       []Stake  `json:"atStake"`
 	Deletions     []string `json:"deletions"`     // topics whose deletion stops waiting for it
 	Reassignments []string `json:"reassignments"` // partitions whose reassignment cannot complete, because its target has the broker
-	// Job says what the job still has to do with the broker. Only `controller forget-broker` adds it.
+	// Job says what the job still has to do with the broker. Only `baton forget-broker` adds it.
 	Job     string `json:"job,omitempty"`
 	Emptied bool   `json:"emptiedByJob,omitempty"` // the job moves its replicas to other brokers
 }

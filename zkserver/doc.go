@@ -1,4 +1,4 @@
-// Package zkserver is an in-memory server for ZooKeeper 3.8's wire protocol, for `controller dev` and for tests.
+// Package zkserver is an in-memory server for ZooKeeper 3.8's wire protocol, for `baton dev` and for tests.
 //
 // It is one process with one copy of the data, without a log and without a quorum. Data that has to survive belongs on a real ensemble.
 //

@@ -24,7 +24,7 @@ import (
 	"baton/partition"
 )
 
-// elector is a connection to the Kafka cluster for `controller elect`.
+// elector is a connection to the Kafka cluster for `baton elect`.
 type elector interface {
 	// Partitions describes the partitions of the given topics, or of all topics if none are given. An unknown topic has none.
 	Partitions(topics []string) ([]partitionInfo, error)

@@ -60,7 +60,7 @@ func (c *Cluster) elections() (out []string) {
 	return out
 }
 
-// maxRejectedShown is how many rejected partitions `controller status` lists.
+// maxRejectedShown is how many rejected partitions `baton status` lists.
 const maxRejectedShown = 20
 
 // rejectedTexts describes the partitions for which brokers reject every LeaderAndIsr.

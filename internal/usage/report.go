@@ -20,7 +20,7 @@ type Report struct {
 	Measured time.Time    `json:"measured"` // when the brokers were last asked for their sizes
 	Since    time.Time    `json:"since"`    // since when the traffic was observed; it is unknown while this equals `measured`
 	Brokers  []BrokerLoad `json:"brokers"`  // by id, with the offline ones that have replicas
-	// Why `controller balance` is worth running, as a sentence; absent if nothing says so.
+	// Why `baton balance` is worth running, as a sentence; absent if nothing says so.
 	Uneven string `json:"uneven,omitempty"`
 	// The partitions with the most traffic, and then the largest ones, up to the limit.
 	Partitions     []PartitionLoad `json:"partitions"`

@@ -69,7 +69,7 @@ type Entry struct {
 	Error string `json:"error,omitempty"` // Command: why it failed
 	Count int    `json:"count,omitempty"` // Dropped: the number of steps
 
-	Compared json.RawMessage `json:"compared,omitempty"` // for `controller compare`
+	Compared json.RawMessage `json:"compared,omitempty"` // for `baton compare`
 }
 
 // State is a partition's state. Version is the version of its znode. In Decision.To, it is the version that the znode must have

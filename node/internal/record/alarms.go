@@ -16,7 +16,7 @@ import (
 	"baton/planner"
 )
 
-// maxAlarms is how many different alarms `controller status` shows.
+// maxAlarms is how many different alarms `baton status` shows.
 const maxAlarms = 100
 
 // Alarm is something that an operator should look at.

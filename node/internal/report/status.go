@@ -115,7 +115,7 @@ func (r *Reporter) RoleName() (string, error) {
 	return admin.RoleStandby, nil
 }
 
-// Status returns what `controller status` shows.
+// Status returns what `baton status` shows.
 func (r *Reporter) Status(ctx context.Context) admin.Status {
 	c, st := r.Env.Config(), r.Role.State()
 	why, s := r.whyNotReady(st), st.Session

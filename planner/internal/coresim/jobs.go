@@ -197,7 +197,7 @@ func (j *jobs) leaveOldLogs() {
 }
 
 // startJob stores a job, unless it would have no step. Most jobs replace the dead brokers, or one of them. The others are like any file
-// for `controller reassign`.
+// for `baton reassign`.
 func (j *jobs) startJob() {
 	for _, entity := range j.otherRates() { // as the refusal of the command advises
 		j.zk.putThrottle(entity, "")
