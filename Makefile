@@ -19,8 +19,10 @@ SLOWEST  := ./zkstore ./sim ./cmd/controller ./planner/internal/coresim ./server
 # The core, as internal/archtest has it: one goroutine owns its state, so the race detector has nothing to find there.
 CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\)\(/\|$$\)
 # The Kafkas of make test-matrix, and the stories that are told on each.
-KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1
+KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1 3.9.2
 STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestLogDirFailureInTransactions|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster|TestKerberosCluster|TestOAuthCluster|TestRelayedLogins|TestRelayedLoginsWithACLs|TestLoadAndProposals|TestJobs|TestSecondFailureDuringAJob|TestRepairDuringBalance
+# Its Java client that is newer than every broker with ZooKeeper.
+JAVA_CLIENT ?= 4.1.1
 # The Baton that its rolling upgrade begins with: a tag or a commit. Empty is the last tag, or the oldest one that has to work.
 OLD      ?= $(BATON_OLD)
 # Seeds of the simulation in a soak.
@@ -136,11 +138,14 @@ fuzz: ## try FUZZTIME new inputs on every fuzz target; an input that fails is st
 		$(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) "$$package" || exit 1; \
 	done
 
-test-matrix: tools ## the stories of operators on each Kafka from 2.4.1 to 3.9.1, and upgrades under load; an hour
+test-matrix: tools ## the stories of operators on each Kafka from 2.4.1 to 3.9.2, a Java client 4.x, and upgrades under load; over an hour
 	@failed=; for v in $(KAFKAS); do \
 		echo "=== Kafka $$v"; \
 		BATON_MATRIX=1 BATON_KAFKA=$$v $(GO) test -count=1 -timeout 40m -v -run '^($(STORIES))$$' ./e2e/stories || failed="$$failed $$v"; \
 	done; \
+	echo '=== Java client $(JAVA_CLIENT)'; \
+	BATON_JAVA_CLIENT=$(JAVA_CLIENT) $(GO) test -count=1 -timeout 20m -v -run '^(TestAdminAnswers|TestClientsOnAnEmptyCluster)$$' \
+		./e2e/stories || failed="$$failed client"; \
 	echo '=== upgrades'; \
 	BATON_MATRIX=1 BATON_OLD=$(OLD) $(GO) test -count=1 -timeout 40m -v -run '^(TestOldestProtocolOnNewestKafka|TestRollingUpgrade|TestRollingUpgradeOfBaton|TestABrokerRejectsOnePartition|TestMaintenancePage|TestLeaveZooKeeper)$$' ./e2e/stories || failed="$$failed upgrades"; \
 	if [ -n "$$failed" ]; then echo "test-matrix: failed:$$failed"; exit 1; fi

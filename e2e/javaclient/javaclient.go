@@ -2,7 +2,9 @@
 package javaclient
 
 import (
+	"cmp"
 	_ "embed"
+	"os"
 	"strings"
 	"testing"
 
@@ -19,10 +21,10 @@ var transactionsSource []byte
 // Client is a running JVM; every question makes a Java client of its own.
 type Client struct{ *javaprog.Program }
 
-// New starts the JVM with the clients of kafka.DefaultVersion.
+// New starts the JVM with the clients of the release in BATON_JAVA_CLIENT, or of kafka.DefaultVersion.
 func New(t testing.TB) *Client {
 	t.Helper()
-	return &Client{javaprog.Start(t, kafka.DefaultVersion, "Client", map[string][]byte{
+	return &Client{javaprog.Start(t, cmp.Or(os.Getenv("BATON_JAVA_CLIENT"), kafka.DefaultVersion), "Client", map[string][]byte{
 		"Client.java": clientSource, "Transactions.java": transactionsSource,
 	})}
 }
