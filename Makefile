@@ -48,7 +48,7 @@ MUTANTS  ?=
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.
 CLASSES  ?=
 
-.PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go failover jobs week disks soak bugs mutants build docs screenshots clean help
+.PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go bench-once failover jobs week disks soak bugs mutants build docs screenshots clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -83,7 +83,7 @@ test: tools vet lint ## everything that has to pass, about 40 minutes the first 
 # The end-to-end tests mostly wait for sessions to expire and brokers to start. These tests need processors: they run
 # beside them, one after the other, and with a lower priority, so that brokers do not miss their time-outs.
 test-go: ## the tests of make test that need no Java
-	@failed=; for tests in race sizes whatif crash; do \
+	@failed=; for tests in race sizes whatif crash bench-once; do \
 		echo "=== make $$tests"; \
 		nice -n 10 $(MAKE) --no-print-directory $$tests || failed="$$failed $$tests"; \
 	done; \
@@ -173,6 +173,12 @@ week: tools ## random weeks of work and failures on real brokers, under Kafka's 
 
 bench-go: ## the benchmarks of every package
 	$(GO) test -run '^$$' -bench . -benchmem $$($(GO) list ./... | grep -v '^baton/e2e')
+
+# With the flag -bench itself, go test would run one package at a time.
+bench-once: ## each benchmark of bench-go once, the long ones at a small size, to notice a broken one
+	$(GO) test -short -vet=off -count=1 -run '^$$' \
+		$$(grep -rl --include='*_test.go' '^func Benchmark' * | grep -v '^e2e/' | xargs dirname | sort -u | sed 's|^|./|') \
+		-args -test.bench=. -test.benchtime=1x
 
 disks: tools ## incidents with damaged disks on real brokers, under Kafka's own controller and under Baton, and a table of what was lost: half an hour
 	@out=$$(mktemp); BATON_DISKS=all $(GO) test -count=1 -timeout 3h -v ./e2e/disks > $$out 2>&1; code=$$?; \

@@ -8,15 +8,18 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"baton/internal/benchsize"
 )
 
 // BenchmarkStart10000 runs the demo cluster with 10,000 partitions of three replicas. It reports the time until ZooKeeper, the brokers
 // and both Batons have started, the time from the first CreateTopics request until all partitions have a leader, and the memory of the
 // whole process, including brokers and ZooKeeper: the live heap and the peak RSS.
 func BenchmarkStart10000(b *testing.B) {
+	each := benchsize.Of(1000)
 	for b.Loop() {
 		start := time.Now()
-		w, err := Start(b.Context(), Options{Topics: 10, Partitions: 1000, Patience: 3 * time.Minute}, NewScreen(io.Discard, false))
+		w, err := Start(b.Context(), Options{Topics: 10, Partitions: each, Patience: 3 * time.Minute}, NewScreen(io.Discard, false))
 		if err != nil {
 			b.Fatal(err)
 		}

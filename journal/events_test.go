@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"baton/epoch"
+	"baton/internal/benchsize"
 	"baton/isr"
 	"baton/journal/entry"
 	"baton/partition"
@@ -111,7 +112,7 @@ func BenchmarkFullJournal(b *testing.B) {
 	for _, o := range []Origin{{8, 1}, {7, 2}} { // own entries and copies
 		f.open(o)
 		write := uint64(0)
-		for round := 0; round < 400; round++ {
+		for round := 0; round < benchsize.Of(400); round++ {
 			at = at.Add(time.Hour)
 			broker := int32(round % 6)
 			detail := fmt.Sprintf("broker %d is offline", broker)
@@ -119,7 +120,7 @@ func BenchmarkFullJournal(b *testing.B) {
 			var ds []*planner.Decision
 			var ls []planner.Learned
 			states := planner.TopicStates{Name: "orders"}
-			for n := range int32(50_000) {
+			for n := range int32(benchsize.Of(50_000)) {
 				write++
 				d := &planner.Decision{Seq: write, ID: partition.ID{Topic: "orders", Number: 2 * n}, Trigger: trigger, Strategy: partition.OfflineElection,
 					Replicas: []partition.Considered{{ID: broker, InISR: true}, {ID: random.Int32N(6), InISR: true}, {ID: random.Int32N(6), InISR: true}}}

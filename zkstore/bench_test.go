@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/epoch"
+	"baton/internal/benchsize"
 	"baton/partition"
 	"baton/planner"
 
@@ -58,7 +59,7 @@ func manyStates(tb testing.TB, cfg Config, n int) (*Session, *Store, []planner.W
 // Conditional writes of states, as after the loss of a broker. Without -short they go to a real ZooKeeper, whose heap only allows
 // 20,000 states.
 func BenchmarkCommit(b *testing.B) {
-	const n = 20_000
+	n := benchsize.Of(20_000)
 	addr, chroot := testServer(b)
 	_, st, writes := manyStates(b, Config{Servers: []string{addr}, Chroot: chroot, SessionTimeout: 10 * time.Second}, n)
 	version := int32(0)

@@ -19,6 +19,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/benchsize"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"
@@ -599,7 +600,7 @@ func hundredThousand(b *testing.B, m Metrics) (*Session, epoch.Fence) {
 	if err := s.EnsurePaths(b.Context()); err != nil {
 		b.Fatal(err)
 	}
-	err = parallel.Do(b.Context(), 2000, 4, func(_ context.Context, i int) error {
+	err = parallel.Do(b.Context(), benchsize.Of(2000), 4, func(_ context.Context, i int) error {
 		_, err := s.conn.Multi(s.topicOps("topic-"+strconv.Itoa(i), 50, 1)...)
 		return err
 	})
@@ -626,7 +627,7 @@ func BenchmarkClaim(b *testing.B) {
 					b.StartTimer()
 				}
 				c, err := s.Store(fence).Load(b.Context())
-				if err != nil || len(c.States) != 100_000 {
+				if err != nil || len(c.States) != benchsize.Of(100_000) {
 					b.Fatal(err)
 				}
 			}
@@ -654,7 +655,7 @@ func BenchmarkStandby(b *testing.B) {
 		m.requests, m.reads, m.bytes, m.events = 0, 0, 0, 0
 		m.mu.Unlock()
 		var ops []jute.MultiOp
-		for n := range 60_000 {
+		for n := range benchsize.Of(60_000) {
 			ops = append(ops, s.opSet(statePath(partition.ID{Topic: "topic-" + strconv.Itoa(n/30), Number: int32(n % 30)}), []byte(stateText(i+2)), -1))
 		}
 		b.ResetTimer()

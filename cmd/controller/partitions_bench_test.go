@@ -13,13 +13,14 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"baton/internal/benchsize"
 	"baton/zkserver"
 )
 
 // BenchmarkPartitions100000 measures `controller partitions` on a cluster with 100,000 partitions in 2,000 topics. Half of them are not led by their
 // preferred leader and have fewer in-sync replicas than min.insync.replicas.
 func BenchmarkPartitions100000(b *testing.B) {
-	const topics, each = 2000, 50
+	topics, each := benchsize.Of(2000), 50
 	server, err := zkserver.New(zkserver.Options{TickTime: time.Second, MaxSession: time.Minute})
 	if err != nil {
 		b.Fatal(err)

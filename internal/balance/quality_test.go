@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"baton/internal/balance/balancetest"
+	"baton/internal/benchsize"
 	"baton/internal/units"
 	"baton/snapshot"
 )
@@ -90,6 +91,7 @@ func TestLargeCluster(t *testing.T) {
 // BenchmarkPropose reads a snapshot, and computes a proposal that fills a tenth of the brokers.
 func BenchmarkPropose(b *testing.B) {
 	for _, size := range []struct{ partitions, brokers int }{{100_000, 100}, {1_000_000, 100}, {1_000_000, 1000}} {
+		size.partitions = benchsize.Of(size.partitions)
 		b.Run(fmt.Sprintf("partitions=%d/brokers=%d", size.partitions, size.brokers), func(b *testing.B) {
 			var text bytes.Buffer
 			if err := balancetest.Large(size.brokers, size.brokers/10, size.partitions, 1).Snapshot().Encode(&text); err != nil {
