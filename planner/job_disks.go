@@ -101,7 +101,7 @@ func (js *jobs) loadOf(id int32, every Millis) *job.Load {
 	}
 	if restarted := x.epoch != b.Epoch; restarted || x.asking == 0 && now-x.askedAt >= every {
 		if restarted {
-			*x = brokerDisks{epoch: b.Epoch}
+			*x = brokerDisks{epoch: b.Epoch, deleted: x.deleted} // it may only have lost its session
 		}
 		js.m.seq++
 		x.asking, x.askedAt = js.m.seq, now
@@ -193,18 +193,43 @@ func (js *jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 	return out
 }
 
-// keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them.
+// keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them, and the logs that it
+// has deleted, unless the next answer will show that they are missing.
 func (js *jobs) keepSpace(a *activeStep) {
 	for _, c := range a.copies {
 		if x := js.disks[c.broker]; x != nil && a.size > 0 {
 			x.arrived = append(x.arrived, arrivedCopy{a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}, js.m.now})
 		}
 	}
+	p := js.m.image.Partition(a.ID())
+	for _, id := range a.Before {
+		if b := js.m.image.Broker(id); b != nil && p != nil && !slices.Contains(p.Assignment.Replicas, id) && !js.hasShown(b, a.ID()) {
+			js.deletedUnseen(id, a.size)
+		}
+	}
+}
+
+// hasShown reports whether a log is in the last answer that a broker has given since it registered.
+func (js *jobs) hasShown(b *cluster.Broker, id partition.ID) (shown bool) {
+	if x := js.disks[b.ID]; x != nil && x.epoch == b.Epoch && x.load != nil {
+		_, shown = x.load.Logs[id]
+	}
+	return shown
+}
+
+func (js *jobs) deletedUnseen(broker int32, bytes int64) {
+	until := js.m.now + freedAfter
+	logs := slices.DeleteFunc(js.run.unseen[broker], func(d deletedLogs) bool { return d.until <= js.m.now })
+	if len(logs) == 0 || logs[len(logs)-1].until != until {
+		logs = append(logs, deletedLogs{until: until})
+	}
+	logs[len(logs)-1].Bytes += bytes
+	js.run.unseen[broker] = logs
 }
 
 // undeleted returns the files of deleted logs that may still exist.
-func (x *brokerDisks) undeleted(now Millis) (out []job.Reserved) {
-	for _, d := range x.deleted {
+func undeleted(logs []deletedLogs, now Millis) (out []job.Reserved) {
+	for _, d := range logs {
 		if now < d.until {
 			out = append(out, d.Reserved)
 		}
@@ -215,7 +240,7 @@ func (x *brokerDisks) undeleted(now Millis) (out []job.Reserved) {
 // reserved returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size.
 func (js *jobs) reserved(broker int32) []job.Reserved {
 	x, r := js.disks[broker], js.run
-	out := append(x.undeleted(js.m.now), x.behind...)
+	out := append(undeleted(x.deleted, js.m.now), x.behind...)
 	rest := func(id partition.ID, whole job.Reserved) {
 		if l, ok := x.load.Logs[id]; ok {
 			whole = job.Reserved{Dir: l.Dir, Bytes: max(whole.Bytes-l.Size, 0)}
@@ -235,8 +260,8 @@ func (js *jobs) reserved(broker int32) []job.Reserved {
 			}
 		}
 	}
-	if !x.load.ReportsFree && js.m.now-r.begun < freedAfter {
-		out = append(out, job.Reserved{Bytes: r.givenBefore[broker]})
+	if !x.load.ReportsFree {
+		out = append(out, undeleted(r.unseen[broker], js.m.now)...)
 	}
 	return out
 }
@@ -244,7 +269,7 @@ func (js *jobs) reserved(broker int32) []job.Reserved {
 // tooFull reports whether the disk of a running copy has passed the limit.
 func (js *jobs) tooFull(c *activeCopy) bool {
 	l := js.loadOf(c.broker, sizesEvery)
-	return l != nil && c.dir != "" && l.TooFull(c.dir, js.disks[c.broker].undeleted(js.m.now))
+	return l != nil && c.dir != "" && l.TooFull(c.dir, undeleted(js.disks[c.broker].deleted, js.m.now))
 }
 
 // chooseDir finds the directory of a new replica, or returns why it fits nowhere. passed is what earlier steps need of the broker's space.

@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"slices"
 	"testing"
 
 	"baton/internal/job"
@@ -28,4 +29,20 @@ func TestJobChecksTheSpaceAgainAfterADiskHasFailed(t *testing.T) {
 	w.setDisks(3, 310*mb)
 	w.step(planner.LogDirFailed{Brokers: []int32{3}})
 	w.until("the step waits for space", func() bool { return w.waitOf(job.WaitSpace) != nil }, func() { w.expectReplicas(orders0, 1, 2) })
+}
+
+func TestJobCountsADeletedLogThatNoAnswerHasShown(t *testing.T) {
+	w := newJobWorld(t, 3)
+	w.setDisks(2, 1000*mb)
+	w.brokers[2].old = true
+	w.topic("out", 1, 600*mb, 1, 2)
+	w.topic("in", 1, 600*mb, 1, 3)
+	w.start(slices.Concat(w.moves("out", 1, 3), w.moves("in", 1, 2)), func(h *job.Head) { h.Rate = 100 * mb })
+	w.untilCopying(1)
+	w.brokers[2].silent = true
+	w.startBroker(2)
+	w.until("a step", func() bool { return w.m.Job().Done == 1 })
+	w.brokers[2].silent = false
+	w.setState(job.Running)
+	w.expectDone(w.finish(nil, w.below(2, 85)), 2, 0)
 }

@@ -18,9 +18,9 @@ type jobRun struct {
 	counts  job.Progress       // of states, with the remarks
 	toCopy  map[int32]int64    // by receiver: the bytes of the steps that are not final
 	gives   map[int32]bool     // the brokers that lose a replica in some step
-	// givenBefore has the bytes that brokers have lost before the claim, perhaps a moment ago. begun is when the steps were read.
-	givenBefore map[int32]int64
-	begun       Millis
+	begun   Millis             // when the steps were read
+	// unseen has the logs that brokers have deleted for the job, perhaps a moment ago, and that no answer of theirs has shown.
+	unseen map[int32][]deletedLogs
 	// long is the number of steps that are not final, and need a throttle in any case because they have longFrom bytes.
 	long     int
 	longFrom int64
@@ -48,7 +48,7 @@ type jobRun struct {
 func (js *jobs) loadSteps() {
 	steps := js.job.Steps
 	r := &jobRun{states: make([]job.StepState, len(steps)), byTopic: map[string][]int32{}, changed: map[string]bool{}, begun: js.m.now,
-		toCopy: map[int32]int64{}, gives: map[int32]bool{}, givenBefore: map[int32]int64{}, byID: map[partition.ID]*activeStep{},
+		toCopy: map[int32]int64{}, gives: map[int32]bool{}, unseen: map[int32][]deletedLogs{}, byID: map[partition.ID]*activeStep{},
 		byIndex: map[int]*activeStep{}, waits: map[job.WaitKind]*jobWait{}, settings: map[string]TopicConfigRead{},
 		leftovers: jobLeftovers{map[int32][]int{}, map[int]Millis{}}, pace: jobPace{repairsUntil: map[int32]Millis{}}}
 	r.moves = jobMoves{map[int32][]int{}, map[int]bool{}}
@@ -64,7 +64,7 @@ func (js *jobs) loadSteps() {
 		for _, b := range s.Before {
 			if !slices.Contains(s.After, b) {
 				if r.gives[b] = true; state == job.StepDone {
-					r.givenBefore[b] += s.Size
+					js.deletedUnseen(b, s.Size)
 				}
 			}
 		}
