@@ -287,6 +287,8 @@ func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, regis
 	case !stayed && blank && slices.ContainsFunc(p.Replicas, isOffline): // any offline replica may have more than a new disk
 		exemption.BlankBrokers.Use()
 		return awaitsOffline, longWait
+	case !stayed && exemption.LongerLog.If(y.sawLongerLog(p, registered)):
+		return awaitsOffline, longWait
 	case stayed, !y.mayHaveMore(p, brokers):
 		return "working leader", decideTime
 	case y.records.damaged.Load(): // an offline replica may have what these have lost
@@ -343,6 +345,30 @@ func (y *yardstick) stayed(id partition.ID, broker int32, since time.Time) bool 
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	return since.Before(y.synced[id][broker].Add(-startsAfter)) && since.Before(y.named[id][broker])
+}
+
+// sawLongerLog reports whether the longest log is on a broker that is offline now, and was online after an in-sync replica had returned.
+func (y *yardstick) sawLongerLog(p history.Partition, registered map[int32]history.Broker) bool {
+	returned, online, seen := time.Now(), int64(0), int64(0)
+	for _, id := range p.State.ISR {
+		if b, ok := registered[id]; ok && b.Since.Before(returned) {
+			returned = b.Since
+		}
+	}
+	for _, id := range p.Replicas {
+		if int(id) > len(y.brokers) || y.brokers[id-1].paused.Load() {
+			continue
+		}
+		y.mu.Lock()
+		wasOnline := slices.ContainsFunc(y.offline[id], returned.Before)
+		y.mu.Unlock()
+		if _, ok := registered[id]; ok {
+			online = max(online, y.brokers[id-1].b.LogEnd(p.ID))
+		} else if wasOnline {
+			seen = max(seen, y.brokers[id-1].b.LogEnd(p.ID))
+		}
+	}
+	return seen > online
 }
 
 // mayHaveMore reports whether an offline replica may have records that the online ones lack.

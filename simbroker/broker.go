@@ -298,15 +298,29 @@ func (b *Broker) ID() int32 { return b.opts.ID }
 
 // Has reports whether the broker's log has a record. The broker need not be running.
 func (b *Broker) Has(id partition.ID, r Record) bool {
+	return readDisk(b, func(d *Disk) bool { return d.Has(id, r) })
+}
+
+// LogEnd returns the log end offset of a replica, 0 without a log. The broker need not be running.
+func (b *Broker) LogEnd(id partition.ID) int64 {
+	return readDisk(b, func(d *Disk) int64 {
+		if l, _ := d.find(id); l != nil {
+			return l.end()
+		}
+		return 0
+	})
+}
+
+func readDisk[T any](b *Broker, read func(*Disk) T) T {
 	for {
 		b.mu.Lock()
 		p := cmp.Or(b.proc, b.starting)
 		b.mu.Unlock()
 		if p == nil {
-			return b.opts.Disk.Has(id, r)
+			return read(b.opts.Disk)
 		}
-		if has, ok := ask(p, func() bool { return p.opts.Disk.Has(id, r) }); ok {
-			return has
+		if result, ok := ask(p, func() T { return read(p.opts.Disk) }); ok {
+			return result
 		}
 		p.wg.Wait() // the process has just ended
 	}

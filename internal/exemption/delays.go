@@ -4,6 +4,7 @@ package exemption
 var (
 	ShortWait       = row("short-wait", "how/log-comparison.md", "So Baton waits a minute even if the logs look intact")
 	LongWait        = row("long-wait", "how/log-comparison.md", "one short log makes the wait ten minutes for the whole cluster")
+	LongerLog       = row("longer-log-seen", "reference/waits.md", "the offline replica was measured with more records")
 	BlankBrokers    = row("brokers-without-records", "how/log-comparison.md", "on brokers without any record, which may have new disks")
 	OperatorDecides = row("operator-decides", "how/log-comparison.md", "A partition waits without a limit if all of this is true")
 	NoCompleteLog   = row("no-complete-in-sync-log", "how/log-comparison.md", "You decide, or a broker returns with the records")
