@@ -28,17 +28,21 @@ func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
 func (p Prober) timeout() time.Duration { return cmp.Or(p.Timeout, 5*time.Second) }
 
 func (p Prober) open(ctx context.Context, addr string, dial func(context.Context, string) (net.Conn, error)) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.timeout())
+	dialing, cancel := context.WithTimeout(ctx, p.timeout())
 	defer cancel()
-	deadline, _ := ctx.Deadline()
+	deadline, _ := dialing.Deadline()
 	if dial == nil {
 		dial = dialTCP
 	}
-	c, err := dial(ctx, addr)
+	c, err := dial(dialing, addr)
 	if err != nil {
 		return nil, err
 	}
-	return c, c.SetDeadline(deadline)
+	err = c.SetDeadline(deadline)
+	// A Baton opens its next ZooKeeper session only when its probes have returned, so a frozen broker must not hold them up.
+	stop := context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })
+	time.AfterFunc(time.Until(deadline), func() { stop() })
+	return c, err
 }
 
 // zooKeeper sends srvr to a server, the only four-letter command that ZooKeeper allows by default. A server that rejects
