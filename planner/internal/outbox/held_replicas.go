@@ -81,12 +81,13 @@ func (q *brokerQueue) isStarting() bool {
 	return !q.started && (q.inFlight != nil || q.leaderAndISRSentAt > 0)
 }
 
-// isHeld reports whether a broker is not sent a partition's leader yet. A broker that leads the partition again loses no records.
+// isHeld reports whether a broker is not sent a partition's leader yet. A broker that leads the partition again loses no records. Neither
+// does one that is sent a state without a leader, and the next election waits until it has opened its log.
 func (o *Outbox) isHeld(broker int32, q *brokerQueue, p *cluster.Partition) bool {
 	if q.holds(p.Slot()) && p.State.Leader == broker {
 		o.endHold(broker, o.image.ID(p.Slot()), "it is the leader again")
 	}
-	return q.holds(p.Slot())
+	return q.holds(p.Slot()) && p.State.Leader != isr.NoLeader
 }
 
 // logsToOpen returns the partitions whose logs a broker can open now: it has their metadata, and has not opened them.
