@@ -19,6 +19,8 @@ const (
 	receiverAbsence Millis = 15 * 60_000
 	// endSettles is how long the end of a step waits for an election, or for a replica that may be about to join the ISR.
 	endSettles Millis = 5_000
+	// suspicionSettles is how long it waits for the ZooKeeper session of a suspected broker to end.
+	suspicionSettles Millis = 20_000
 )
 
 // supervise follows a running step, and ends it if it must not wait for its target.
@@ -98,6 +100,11 @@ func (js *jobs) neverReturns(broker int32) bool {
 // delaysEnd reports whether a step that has to end waits a few seconds first: for a better result, or for the reason of holdsEnd.
 func (js *jobs) delaysEnd(a *activeStep, p *cluster.Partition, c job.Condition) bool {
 	waited := js.m.now - a.endingSince
+	// A suspected broker stays in an ISR that needs it, because the suspicion may be wrong. The job must not remove it either.
+	needed := func(b int32) bool { return js.m.image.Suspected(b) && !slices.Contains(a.End(c), b) }
+	if waited < suspicionSettles && !js.job.TakeBack && p.State.ISR.Any(needed) {
+		return true
+	}
 	// An election that is due comes first, because a leader that has restarted may lack records which only an offline member has.
 	undecided := p.State.ISR.Any(func(b int32) bool { return js.m.image.Standing(p, b) != partition.Alive })
 	if undecided || c.Leader == isr.NoLeader || a.Copied(c.InSync) && !isr.Set(a.Removed()).SubsetOf(c.Offline) && !a.Arrived(c.InSync) {

@@ -106,3 +106,20 @@ func TestPlanToForgetLeavesRunningStepsToTheJob(t *testing.T) {
 		w.finish(nil)
 	}
 }
+
+func TestStepKeepsASuspectedBrokerThatItsISRNeeds(t *testing.T) {
+	w := newJobWorld(t, 4)
+	w.minISR = 3
+	w.topic("orders", 1, 100*mb, 4, 1, 2)
+	w.start(w.moves("orders", 4, 3, 2))
+	w.untilCopying(1)
+	w.stopBroker(2)
+	w.until("broker 3 is in sync", func() bool { return w.states[orders0].State.ISR.Has(3) })
+	w.step(planner.BrokerRefused{Broker: 1, Epoch: w.brokers[1].epoch, Served: true})
+	if w.wait(10 * second); !w.states[orders0].State.ISR.Has(1) {
+		t.Errorf("the step has dropped broker 1: %+v", w.assignment(orders0))
+	}
+	w.stopBroker(1)
+	w.until("the step ends", func() bool { return len(w.copying()) == 0 })
+	w.expectReplicas(orders0, 4, 3, 2)
+}

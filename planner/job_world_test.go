@@ -177,6 +177,7 @@ func (w *jobWorld) claimBeforeTheJobIsRead() {
 	w.m = planner.New()
 	c.JobThrottles, c.Settings.AutoRebalance = w.job != nil && w.job.State != job.Ended, w.rebalances
 	c.Settings.RebalanceEvery, c.Settings.LeadersWriteISR = second, w.oldLeaders
+	c.Settings.MaxSuspectsPercent = 34
 	w.step(c)
 }
 
