@@ -51,3 +51,10 @@ func TestSpace(t *testing.T) {
 		t.Error("a replica does not go to the working disk that is least full with it")
 	}
 }
+
+func TestDiskIsAsFullAsItsFullestDirectory(t *testing.T) {
+	disks := Group([]Dir{{Total: 100 * gb, Usable: 70 * gb}, {Total: 100 * gb, Usable: 70*gb - 1000}}, 0)
+	if len(disks) != 1 || disks[0].Used != 30*gb+1000 {
+		t.Errorf("%+v", disks)
+	}
+}

@@ -106,7 +106,10 @@ func (d *Disk) measure(dirs []Dir, capacity int64) {
 	case first.Failed:
 		d.Failed = true
 	case first.Total > 0:
-		d.Total, d.Used, d.Reported = first.Total, first.used(), true
+		d.Total, d.Reported = first.Total, true
+		for _, i := range d.Dirs { // they may be different disks after all, and a copy has to fit on each
+			d.Used = max(d.Used, dirs[i].used())
+		}
 	default:
 		d.Total = shareOf(capacity, len(d.Dirs), len(dirs))
 		for _, i := range d.Dirs {
