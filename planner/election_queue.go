@@ -44,6 +44,7 @@ type election struct {
 
 	elected, unneeded, failed int
 
+	restoring bool // it waits until ZooKeeper has the end of a demotion
 	automatic bool // it belongs to the auto leader rebalance, which has a pace
 	twoEpochs bool // each new leader gets a second leader epoch at once, so that producers do not wait for the replaced leader
 
@@ -84,7 +85,7 @@ func (le *leaderElections) activateElections() {
 			if (e.token != 0) != calls {
 				continue
 			}
-			for ; len(e.queue) > 0 && room > 0 && looks > 0 && le.paceAllows(e); looks-- {
+			for ; len(e.queue) > 0 && room > 0 && looks > 0 && le.mayGoOn(e); looks-- {
 				id := e.queue[0]
 				e.queue = e.queue[1:]
 				if e.automatic && !le.returns(id) || le.settleAtOnce(e, id) {
@@ -97,6 +98,8 @@ func (le *leaderElections) activateElections() {
 		}
 	}
 }
+
+func (le *leaderElections) mayGoOn(e *election) bool { return !e.restoring && le.paceAllows(e) }
 
 func (le *leaderElections) activate(id partition.ID, e *election) {
 	w := le.m.work.add(id)
@@ -130,7 +133,7 @@ func (le *leaderElections) deactivate(id partition.ID, e *election) bool {
 
 // requestNextStep requests another step if more partitions can be activated, because an election without a write is not followed by an event.
 func (le *leaderElections) requestNextStep() {
-	waits := slices.ContainsFunc(le.elections, func(e *election) bool { return len(e.queue) > 0 && le.paceAllows(e) })
+	waits := slices.ContainsFunc(le.elections, func(e *election) bool { return len(e.queue) > 0 && le.mayGoOn(e) })
 	le.m.plan.Again = le.m.plan.Again || waits && le.activeCount < maxActive
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/brokerstate"
 	"baton/partition"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -63,6 +64,25 @@ func (le *leaderElections) electLeaders(token uint64, c ElectLeaders) {
 	}
 	e.queue, e.results = e.asked, make(map[partition.ID]*refusal, len(e.asked))
 	le.startElection(e)
+	if e.electsPreferred() && !c.All {
+		le.endDemotions(e)
+	}
+}
+
+// endDemotions lets the brokers lead again that were stalled, are in sync, and are the preferred leaders of the partitions that an operator
+// has named. A request for all partitions does not do that, because timers send those.
+func (le *leaderElections) endDemotions(e *election) {
+	var ids []int32
+	for _, id := range e.asked {
+		if p := le.m.image.Partition(id); p != nil && len(p.Assignment.Replicas) > 0 {
+			b := p.Assignment.Replicas[0]
+			if le.m.image.BrokerState(b) == brokerstate.Demoted && p.State.ISR.Has(b) && !slices.Contains(ids, b) {
+				ids = append(ids, b)
+			}
+		}
+	}
+	e.restoring = true
+	le.m.stalls.restore(ids, func(string) { e.restoring = false }) // after a failure, the result of each partition names `undrain`
 }
 
 // answerCalls answers the calls whose new leaders the brokers know, or whose deadline has passed, and ends elections that have all results.

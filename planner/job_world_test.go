@@ -46,6 +46,7 @@ type jobWorld struct {
 	brokers map[int32]*jobBroker
 	sizes   map[partition.ID]int64
 	traffic map[partition.ID]int64
+	demoted []planner.DemotedBroker
 
 	defaultMinISR int32 // of the brokers; each topic overrides it with minISR
 
@@ -177,7 +178,7 @@ func (w *jobWorld) claimBeforeTheJobIsRead() {
 	w.m = planner.New()
 	c.JobThrottles, c.Settings.AutoRebalance = w.job != nil && w.job.State != job.Ended, w.rebalances
 	c.Settings.RebalanceEvery, c.Settings.LeadersWriteISR = second, w.oldLeaders
-	c.Settings.MaxSuspectsPercent = 34
+	c.Settings.MaxSuspectsPercent, c.Demoted = 34, w.demoted
 	w.step(c)
 }
 

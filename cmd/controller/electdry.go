@@ -80,7 +80,8 @@ func refusalsIn(d *snapshot.Document) map[partition.ID]string {
 			continue
 		}
 		id, first := partition.ID{Topic: t.Name, Number: p.Number}, p.Replicas[0]
-		if why := d.BrokerState(first).WhyNot(brokerstate.Lead); why != "" {
+		state := d.BrokerState(first) &^ brokerstate.Demoted // the election ends a demotion
+		if why := state.WhyNot(brokerstate.Lead); why != "" {
 			out[id] = fmt.Sprintf("broker %d %s", first, why)
 		} else if partition.Gaps(p.Gaps).Has(first) {
 			out[id] = fmt.Sprintf("replica %d lacks its oldest records", first)

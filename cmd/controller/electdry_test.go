@@ -10,9 +10,8 @@ import (
 func TestElectDryRunForeseesRefusals(t *testing.T) {
 	id, both := partition.ID{Topic: "t"}, []int32{1, 2}
 	for want, change := range map[string]func(*snapshot.Document){
-		"":                     func(*snapshot.Document) {},
-		"broker 1 is drained":  func(d *snapshot.Document) { d.Drained = []int32{1} },
-		"broker 1 was stalled": func(d *snapshot.Document) { d.Brokers[0].Demoted = true },
+		"":                    func(d *snapshot.Document) { d.Brokers[0].Demoted = true },
+		"broker 1 is drained": func(d *snapshot.Document) { d.Drained = []int32{1} },
 		"replica 1 lacks its oldest records": func(d *snapshot.Document) {
 			d.Topics[0].Partitions[0].Gaps = []partition.Gap{{Broker: 1, To: 30}}
 		},

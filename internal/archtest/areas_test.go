@@ -29,7 +29,7 @@ var areas = []struct{ name, calls string }{
 	{"passedOver", "forgottenBrokers logComparisons measurements outbox"},
 	{"removedTopics", "stateRestores reassignments outbox"},
 	{"stateRestores", "scheduler topicWrites"},
-	{"leaderElections", "suspicions topicDeletions scheduler stateReads outbox"},
+	{"leaderElections", "stalls suspicions topicDeletions scheduler stateReads outbox"},
 	{"logComparisons", "forgottenBrokers leaderless brokerHistory topicConfigs scheduler measurements outbox"},
 	{"reassignments", "topicDeletions scheduler stateReads topicWrites outbox"},
 	{"leaderless", "brokerHistory"},
