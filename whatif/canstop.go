@@ -370,6 +370,10 @@ func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 		if t.Marked || t.Deleting || !v.affects(p) || v.accepts(t.Name, p.Replicas) {
 			continue
 		}
+		works := func(id int32) bool { return v.stops(id) && !slices.Contains(p.FailedDirs, id) }
+		if p.Leader == isr.NoLeader && !slices.ContainsFunc(slices.Concat(p.Replicas, p.ISR), works) {
+			continue // the partition has nothing to lose, and only a restart brings a failed directory back
+		}
 		for _, id := range offlineReplicas(doc, p) {
 			if v.stops(id) {
 				continue

@@ -87,3 +87,13 @@ func TestTheLastCompleteReplicaCannotStop(t *testing.T) {
 		t.Errorf("%+v, %v", r, err)
 	}
 }
+
+func TestOfflinePartitionInAFailedDirectoryAllowsTheRestart(t *testing.T) {
+	p := led([]int32{1, 3}, []int32{1})
+	p.Leader, p.Offline, p.FailedDirs = -1, []int32{1, 3}, []int32{1}
+	d := document(p)
+	d.Brokers, d.Away = slices.Delete(d.Brokers, 2, 3), []snapshot.Away{{ID: 3}}
+	if v, err := CanStop(d, 1); err != nil || !v.OK {
+		t.Errorf("%+v, %v", v, err)
+	}
+}
