@@ -122,10 +122,7 @@ func (r *Report) addBrokers(d *snapshot.Document) {
 	rows := map[int32]*BrokerLoad{}
 	for i := range d.Brokers {
 		b := &d.Brokers[i]
-		row := &BrokerLoad{ID: b.ID, Disks: append([]Disk{}, Disks(b)...)}
-		if b.Rack != nil {
-			row.Rack = *b.Rack
-		}
+		row := &BrokerLoad{ID: b.ID, Rack: d.RackOf(b.ID), Disks: append([]Disk{}, Disks(b)...)}
 		if rows[b.ID] = row; len(row.Disks) == 0 {
 			row.Unknown = cmp.Or(b.LoadError, notAsked)
 		}
@@ -133,7 +130,7 @@ func (r *Report) addBrokers(d *snapshot.Document) {
 	for _, p := range d.AllPartitions() {
 		for i, id := range p.Replicas {
 			if rows[id] == nil {
-				rows[id] = &BrokerLoad{ID: id, Unknown: "it is offline", Disks: []Disk{}}
+				rows[id] = &BrokerLoad{ID: id, Rack: d.RackOf(id), Unknown: "it is offline", Disks: []Disk{}}
 			}
 			row := rows[id]
 			row.Replicas, row.Bytes, row.BytesIn = row.Replicas+1, row.Bytes+max(p.Size(i), 0), row.BytesIn+p.RecentBytesIn
