@@ -42,7 +42,9 @@ func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
 		if c.addSteps(s.replaceSteps(condition, o.broker)); dm.withoutReplica != "" {
 			a := deleteTopics(condition, "that disk", dm.withoutReplica)
 			a.Then += ". The deletion ends when the broker has restarted without that directory in log.dirs"
-			c.Steps = append(c.Steps, a)
+			c.Steps = append(c.Steps, explain.Action{Loses: true,
+				Do:   fmt.Sprintf("Add an empty disk to broker %d in place of the lost one, and restart Kafka there", o.broker),
+				Then: "then the offline partitions can start again without their records, and their topics keep the other partitions"}, a)
 		}
 	}
 	switch {
