@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"baton/explain"
 	"baton/internal/balance"
@@ -72,9 +73,18 @@ func (f *Facts) fullCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
 	if len(disks) > 1 {
 		c.Title = fmt.Sprintf("%d disks are nearly full, one of broker %d at %d %%", len(disks), first.broker, first.Percent())
 	}
-	c.Steps = append(f.makeRoom(disks, relieved), step("Make room in "+first.Paths[0]+": lower a retention, or enlarge the disk",
+	if c.Steps = f.makeRoom(disks, relieved); len(c.Steps) == 0 && f.awaitsDeletedFiles() {
+		c.Steps = step("Wait until the brokers have freed the space of the logs that the job has moved", "that takes two minutes", "")
+	}
+	c.Steps = append(c.Steps, step("Make room in "+first.Paths[0]+": lower a retention, or enlarge the disk",
 		"this command lists its largest partitions", fmt.Sprint("controller load --broker ", first.broker))...)
 	return c
+}
+
+// awaitsDeletedFiles reports whether a job has just ended. Brokers keep deleted logs for a minute, and Baton measures once a minute.
+func (f *Facts) awaitsDeletedFiles() bool {
+	j := f.Cluster.Job
+	return j != nil && j.Result != nil && j.Result.Done > 0 && f.Cluster.Taken.Sub(time.UnixMilli(j.Result.Ended)) < 2*time.Minute
 }
 
 // makeRoom returns the steps that move replicas away from some disks, if there is room elsewhere. `repair` copies less than `balance`, and
