@@ -112,6 +112,8 @@ func (b *Book) before(out []stall.Sample, logs []leader) []stall.Sample {
 			if m.committedIn == l.epoch {
 				was.High = m.committed - 1
 			}
+		} else if m != nil && m.committed > 0 {
+			was.High, was.Inherited = m.committed-1, true
 		}
 	}
 	return out

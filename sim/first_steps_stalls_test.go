@@ -185,3 +185,17 @@ func TestOneStalledBrokerIsReplacedInAMinute(t *testing.T) {
 		c.await("broker 6 is replaced", 10*time.Second, c.inNoISR(6))
 	})
 }
+
+func TestStallAfterTheFirstSampleOfANewLeader(t *testing.T) {
+	inBusyCluster(t, busyOptions{}, func(c *busyCluster) {
+		p := c.begin(replaceStalled)
+		c.crash(3)
+		time.Sleep(30 * time.Second)
+		c.must(c.brokers[3].Start(c.t.Context()))
+		c.await("broker 3 leads", time.Minute, func() bool { return c.states()[2].Leader == 3 })
+		time.Sleep(5 * time.Second) // one round of samples
+		c.must(c.brokers[3].SetStall(simbroker.Stall{Handlers: true}))
+		c.await("broker 3 is replaced", 30*time.Second, func() bool { return c.states()[2].Leader != 3 })
+		c.repair(3, p)
+	})
+}

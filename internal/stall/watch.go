@@ -48,6 +48,7 @@ type Sample struct {
 	At        time.Time // zero: there is none
 	End, High int64
 	Alone     bool // no follower is in sync, so the high watermark says nothing of them
+	Inherited bool // there is no sample of this leader, and High is the last high watermark of another one
 }
 
 // reading is an offset that all responses from since to seen have had.
@@ -152,6 +153,10 @@ func (w *Watch) Hangs(id int32, hangs bool) { w.broker(id).hangs = hangs }
 // high watermark moves.
 func (w *Watch) Sampled(k Key, was, s *Sample) {
 	if was.At.IsZero() {
+		// Handlers may get stuck right after a broker has become the leader. Only this shows then that records flowed.
+		if was.Inherited && s.End > was.High {
+			w.broker(k.Leader).noteGrowth(k, s.At)
+		}
 		return
 	}
 	b, now := w.broker(k.Leader), s.At
@@ -163,15 +168,22 @@ func (w *Watch) Sampled(k Key, was, s *Sample) {
 	if s.End > was.End {
 		if !b.grew.Equal(now) {
 			w.noteWrite(b, was.At, now)
-			b.grew, b.noted = now, 0
 		}
-		if b.noted++; b.noted <= PerLeader { // more logs of one response would only replace each other
-			b.busy[b.next], b.next = written{k, now}, (b.next+1)%PerLeader
-		}
+		b.noteGrowth(k, now)
 	}
 	// An old leader shrinks its ISR by itself. Its high watermark then advances before the controller knows that it is alone.
 	if s.High > was.High && was.High != Withheld && !was.Alone && !b.replicated.Equal(now) && !w.logs[k].waits(now) {
 		b.replicated = now
+	}
+}
+
+// noteGrowth notes that a log has grown which the broker leads.
+func (b *broker) noteGrowth(k Key, now time.Time) {
+	if !b.grew.Equal(now) {
+		b.grew, b.noted = now, 0
+	}
+	if b.noted++; b.noted <= PerLeader { // more logs of one response would only replace each other
+		b.busy[b.next], b.next = written{k, now}, (b.next+1)%PerLeader
 	}
 }
 
