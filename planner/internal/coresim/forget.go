@@ -111,9 +111,12 @@ func (s *sim) isForgotten(broker int32, id partition.ID) bool {
 	return (ok && !record.Returned || s.forgetting.sent[broker] > 0) && !announced
 }
 
-// isWrittenOff reports whether the operator has accepted the loss of the records that only a broker has of a partition.
+// isWrittenOff reports whether the operator has accepted the loss of the records that only a broker has of a partition. Who gives up
+// the whole ISR also gives up the copies of those records on brokers that were forgotten before.
 func (s *sim) isWrittenOff(broker int32, id partition.ID) bool {
-	return s.forgetting.named[id].Has(broker)
+	named, inSync := s.forgetting.named[id], s.was(id).ISR
+	record, forgotten := s.zk.forgotten[broker]
+	return named.Has(broker) || forgotten && !record.Returned && len(inSync) > 0 && inSync.SubsetOf(named)
 }
 
 // acceptAnnounced reports whether an election may be unclean because a plan has announced it.
