@@ -97,8 +97,8 @@ func (m *model) replaceLost(p *part) {
 			}
 		}
 	}
-	// A lost replica that its rack needs was replaced, so the surplus is in another rack. Only an operator removes a working replica.
-	if m.options.Due == nil && !slices.ContainsFunc(p.now, func(r replica) bool { return !r.inSync && !r.copied }) {
+	// A lost replica that its rack needs was replaced, so the surplus is in another rack.
+	if !slices.ContainsFunc(p.now, func(r replica) bool { return !r.inSync && !r.copied }) {
 		m.dropSurplus(p, false, func(r replica) bool { return !r.copied })
 	}
 }
@@ -112,6 +112,9 @@ func (m *model) keepsRacks(p *part, i int, r replica) bool {
 
 // dropSurplus removes replicas that a step of the last job has kept beyond the factor. Those that it wanted to remove are last in the list.
 func (m *model) dropSurplus(p *part, anyRack bool, may func(replica) bool) {
+	if m.options.Due != nil {
+		return // an operator may have added the same broker since, to raise the factor, and nobody reads this proposal
+	}
 	for i := len(p.now) - 1; i >= 0 && p.info.Factor > 0 && len(p.now) > p.info.Factor; i-- {
 		if may(p.now[i]) && (anyRack || !m.lessEven(p.before, slices.Delete(slices.Clone(p.now), i, i+1))) {
 			m.account(p, p.now[i], -1)
