@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"baton/internal/balance/balancetest"
+	"baton/internal/benchsize"
 	"baton/zkserver"
 )
 
@@ -145,7 +146,7 @@ func (c *largeCluster) start() string {
 	c.Cleanup(func() { c.zk.Close(); server.Close() })
 	c.create(0, "/brokers", "", "/brokers/ids", "", "/brokers/topics", "", "/config", "", "/config/topics", "", "/cluster", "",
 		"/cluster/id", `{"version":"1","id":"abc"}`)
-	site := balancetest.Large(100, 0, 100_000, 1).Add("probe", 1, 0, slices.Repeat([][]int32{{1, 2}}, probes)...)
+	site := balancetest.Large(100, 0, benchsize.Of(100_000), 1).Add("probe", 1, 0, slices.Repeat([][]int32{{1, 2}}, probes)...)
 	site.Brokers = slices.DeleteFunc(site.Brokers, func(b balancetest.Broker) bool { return b.ID == 10 || b.ID == 40 || b.ID == 80 })
 	logs := map[int32][]kmsg.DescribeLogDirsResponseDirTopic{}
 	for _, p := range site.Partitions {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/internal/balance/balancetest"
+	"baton/internal/benchsize"
 	"baton/internal/job"
 	"baton/snapshot"
 )
@@ -151,7 +152,7 @@ func TestCancellingARepairDeclinesTheAutomaticOne(t *testing.T) {
 func BenchmarkRemedy(b *testing.B) {
 	for _, lost := range []string{"brokers", "rack"} {
 		b.Run(lost, func(b *testing.B) {
-			site := balancetest.Large(100, 0, 100_000, 1)
+			site := balancetest.Large(100, 0, benchsize.Of(100_000), 1)
 			var away []snapshot.Away
 			rack := site.Brokers[0].Rack
 			site.Brokers = slices.DeleteFunc(site.Brokers, func(x balancetest.Broker) bool {
