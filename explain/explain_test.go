@@ -65,7 +65,7 @@ func TestPartition(t *testing.T) {
 			summary: "leader 2, because the preferred leader 1 is drained", actions: []string{"elect preferred: no change: replica 1 is on a drained broker", "controlled shutdown of broker 2: leader 3", "failure of broker 2: leader 3"}},
 		{name: "preferred is demoted", change: func(d *snapshot.Document, p *snapshot.Partition) { p.Leader, d.Brokers[0].Demoted = 2, true },
 			summary: "leader 2, because the preferred leader 1 was stalled",
-			actions: []string{"elect preferred: no change: replica 1 is on a broker that was stalled", "controlled shutdown", "failure"}},
+			actions: []string{"elect preferred: leader 1", "controlled shutdown", "failure"}},
 		{name: "preferred has a gap", change: func(_ *snapshot.Document, p *snapshot.Partition) {
 			p.Leader, p.Gaps = 2, []partition.Gap{{Broker: 1, To: 30}}
 		}, summary: "leader 2, because the preferred leader 1 lacks its oldest records",

@@ -172,13 +172,13 @@ func (w *World) outcomes(plan planner.Plan) (events []planner.Event) {
 	return events
 }
 
-// applied returns the result of a write. Changes of states and assignments succeed. Other writes do not affect elections and fail.
+// applied returns the result of a write. Changes of states, assignments and demotions succeed. Others do not affect elections and fail.
 func applied(w planner.Write) planner.Result {
 	r := planner.Result{Seq: w.Seq}
 	switch b := w.Body.(type) {
 	case planner.SetState:
 		r.Version = int32(b.State.PartitionEpoch) + 1
-	case planner.CreateState:
+	case planner.CreateState, planner.SaveDemoted:
 	case planner.RestoreState:
 		r.Version = b.Least
 	case planner.SetTopic:
