@@ -101,7 +101,7 @@ func (js *jobs) neverReturns(broker int32) bool {
 func (js *jobs) delaysEnd(a *activeStep, p *cluster.Partition, c job.Condition) bool {
 	waited := js.m.now - a.endingSince
 	// A suspected broker stays in an ISR that needs it, because the suspicion may be wrong. The job must not remove it either.
-	needed := func(b int32) bool { return js.m.image.Suspected(b) && !slices.Contains(a.End(c), b) }
+	needed := func(b int32) bool { return js.m.image.Suspected(b) && a.End(c) != nil && !slices.Contains(a.End(c), b) }
 	if waited < suspicionSettles && !js.job.TakeBack && p.State.ISR.Any(needed) {
 		return true
 	}
