@@ -127,6 +127,7 @@ func (o *obeyer) command(ctx context.Context, a explain.Action) error {
 		if err := o.readPlan(ctx, line); err != nil {
 			return err
 		}
+		o.history.ElectionsAreDue()
 	}
 	if _, stderr, code := o.enter(ctx, line); code != 0 && code != admin.KindPartly.ExitCode() {
 		return fmt.Errorf("%w: %s: %s", errRefused, line, stderr)
