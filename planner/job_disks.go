@@ -228,9 +228,9 @@ func (js *jobs) deletedUnseen(broker int32, bytes int64) {
 }
 
 // undeleted returns the files of deleted logs that may still exist.
-func undeleted(logs []deletedLogs, now Millis) (out []job.Reserved) {
+func (js *jobs) undeleted(logs []deletedLogs) (out []job.Reserved) {
 	for _, d := range logs {
-		if now < d.until {
+		if js.m.now < d.until {
 			out = append(out, d.Reserved)
 		}
 	}
@@ -240,7 +240,7 @@ func undeleted(logs []deletedLogs, now Millis) (out []job.Reserved) {
 // reserved returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size.
 func (js *jobs) reserved(broker int32) []job.Reserved {
 	x, r := js.disks[broker], js.run
-	out := append(undeleted(x.deleted, js.m.now), x.behind...)
+	out := append(js.undeleted(x.deleted), x.behind...)
 	rest := func(id partition.ID, whole job.Reserved) {
 		if l, ok := x.load.Logs[id]; ok {
 			whole = job.Reserved{Dir: l.Dir, Bytes: max(whole.Bytes-l.Size, 0)}
@@ -261,7 +261,7 @@ func (js *jobs) reserved(broker int32) []job.Reserved {
 		}
 	}
 	if !x.load.ReportsFree {
-		out = append(out, undeleted(r.unseen[broker], js.m.now)...)
+		out = append(out, js.undeleted(r.unseen[broker])...)
 	}
 	return out
 }
@@ -269,7 +269,7 @@ func (js *jobs) reserved(broker int32) []job.Reserved {
 // tooFull reports whether the disk of a running copy has passed the limit.
 func (js *jobs) tooFull(c *activeCopy) bool {
 	l := js.loadOf(c.broker, sizesEvery)
-	return l != nil && c.dir != "" && l.TooFull(c.dir, undeleted(js.disks[c.broker].deleted, js.m.now))
+	return l != nil && c.dir != "" && l.TooFull(c.dir, js.undeleted(js.disks[c.broker].deleted))
 }
 
 // chooseDir finds the directory of a new replica, or returns why it fits nowhere. passed is what earlier steps need of the broker's space.
