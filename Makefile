@@ -13,11 +13,14 @@ TIMEOUT  ?= 60m
 # Baton does not depend on that value (zkstore/internal/client/dial.go).
 RACE     := -race -gcflags=github.com/go-zookeeper/zk=-race=false
 # Packages whose tests take longest: they start first, so that both processors have work until the end.
-LONGEST  := ./sim ./zkserver/conformance ./zkstore
+LONGEST  := ./cmd/controller ./zkserver/conformance ./zkstore
 # The same for the short tests.
 SLOWEST  := ./zkstore ./sim ./cmd/controller ./planner/internal/coresim ./server ./node ./dev
-# The core, as internal/archtest has it: one goroutine owns its state, so the race detector has nothing to find there.
-CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\)\(/\|$$\)
+# The core, the proposals and internal/archtest: one goroutine owns their state, so the race detector has nothing to find there.
+CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\|internal/balance\|internal/archtest\)\(/\|$$\)
+# The targets of make test that have no clock or a simulated one, and those that have real time-outs.
+NO_CLOCK  := core whatif crash race-sim
+REAL_TIME := race-others sizes bench-once
 # The Kafkas of make test-matrix, and the stories that are told on each.
 KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1 3.9.2
 STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestLogDirFailureInTransactions|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster|TestKerberosCluster|TestOAuthCluster|TestRelayedLogins|TestRelayedLoginsWithACLs|TestLoadAndProposals|TestJobs|TestSecondFailureDuringAJob|TestRepairDuringBalance
@@ -48,7 +51,7 @@ MUTANTS  ?=
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.
 CLASSES  ?=
 
-.PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go bench-once failover jobs week disks soak bugs mutants build docs screenshots clean help
+.PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race core race-sim race-others beside-e2e sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go bench-once failover jobs week disks soak bugs mutants build docs screenshots clean help
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -78,16 +81,16 @@ run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 a
 	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kafka 3.9.1
 
 test: tools vet lint ## everything that has to pass, about 40 minutes the first time on two cores; installs Java, Maven, kcat and a KDC if they are missing
-	@$(MAKE) --no-print-directory -j 2 e2e test-go
+	@$(MAKE) --no-print-directory -j 2 e2e beside-e2e
+	@$(MAKE) --no-print-directory -k $(REAL_TIME)
 
-# The end-to-end tests mostly wait for sessions to expire and brokers to start. These tests need processors: they run
-# beside them, one after the other, and with a lower priority, so that brokers do not miss their time-outs.
+# The end-to-end tests often wait for sessions to expire and brokers to start. These tests run beside them, one after the other, and with
+# a lower priority, so that brokers do not miss their time-outs. Tests with a real clock would miss their own, so they run afterwards.
+beside-e2e:
+	@nice -n 10 $(MAKE) --no-print-directory -j 1 -k $(NO_CLOCK)
+
 test-go: ## the tests of make test that need no Java
-	@failed=; for tests in race sizes whatif crash bench-once; do \
-		echo "=== make $$tests"; \
-		nice -n 10 $(MAKE) --no-print-directory $$tests || failed="$$failed $$tests"; \
-	done; \
-	if [ -n "$$failed" ]; then echo "test-go: failed:$$failed"; exit 1; fi
+	@$(MAKE) --no-print-directory -k $(NO_CLOCK) $(REAL_TIME)
 
 tools: ## Java 17, Maven, kcat and a KDC, with apt-get, if they are missing
 	@e2e/install.sh
@@ -103,9 +106,17 @@ lint: ## golangci-lint, and the length of new lines
 	sh .ci/long-lines
 	$(LINT) run --allow-parallel-runners --timeout 30m ./...
 
-race: ## the tests of every package outside of e2e, with the race detector; those of the core, which has one goroutine, without it
-	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) $(LONGEST) $$($(GO) list ./... | grep -v -e '^baton/e2e' -e '$(CORE)')
+race: core race-sim race-others ## the tests of every package outside of e2e, with the race detector; those of the core, which has one goroutine, without it
+
+core:
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) $$($(GO) list ./... | grep '$(CORE)')
+
+race-sim:
+	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) ./sim
+
+race-others:
+	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) $(LONGEST) \
+		$$($(GO) list ./... | grep -v -e '^baton/e2e' -e '^baton/sim$$' -e '$(CORE)')
 
 sizes: ## requests of the greatest sizes; the race detector has time for a tenth
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -run '^TestRequestsThatMakeNoSense$$' ./server
