@@ -31,6 +31,8 @@ var controllerRules = []struct {
 	{regexp.MustCompile(`(?m)^.+\nFirst step: .*\n\n`), ""},
 	// A snapshot has the load only from some seconds after Baton's start on.
 	{regexp.MustCompile(`,"(logDirs|sizes|dirs)":\[[^]]*\]|,"load":\{[^{}]*(\{[^{}]*\}[^{}]*)*\}`), ""},
+	{regexp.MustCompile(`(?m)^load:\n( {4}.*\n)+|^ {6}logDirs:\n( {8}.*\n)+|^ {10}(sizes|dirs):\n( {12}.*\n)+`), ""},
+	{regexp.MustCompile(`(?m)^ +(bytesIn|recentBytesIn|loadError): .*\n`), ""},
 	{regexp.MustCompile(`,"(bytesIn|recentBytesIn)":\d+|,"loadError":"[^"]*"`), ""},
 	{regexp.MustCompile(`(?m)^(ALARM .*Z \S+) (has|may have) lost .*$`), "$1 has lost records"}, // they are counted when the old leader is online again
 	{regexp.MustCompile(`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(\.\d+)?Z`), "TIME"},
