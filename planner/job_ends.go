@@ -101,9 +101,10 @@ func (js *jobs) neverReturns(broker int32) bool {
 func (js *jobs) delaysEnd(a *activeStep, p *cluster.Partition, c job.Condition) bool {
 	waited := js.m.now - a.endingSince
 	// A suspected broker stays in an ISR that needs it, because the suspicion may be wrong. The job must not remove it either.
-	needed := func(b int32) bool { return js.m.image.Suspected(b) && a.End(c) != nil && !slices.Contains(a.End(c), b) }
-	if waited < suspicionSettles && !js.job.TakeBack && p.State.ISR.Any(needed) {
-		return true
+	if suspects := p.State.ISR.Filter(js.m.image.Suspected); len(suspects) > 0 && waited < suspicionSettles && !js.job.TakeBack {
+		if kept := a.End(c); kept != nil && !suspects.SubsetOf(kept) {
+			return true
+		}
 	}
 	// An election that is due comes first, because a leader that has restarted may lack records which only an offline member has.
 	undecided := p.State.ISR.Any(func(b int32) bool { return js.m.image.Standing(p, b) != partition.Alive })

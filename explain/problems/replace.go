@@ -10,6 +10,7 @@ import (
 	"baton/internal/brokerstate"
 	"baton/internal/job"
 	"baton/internal/phrase"
+	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -207,7 +208,7 @@ func waitsForHardware(j *job.Progress) bool {
 func goesOn(j *job.Progress, p *snapshot.Partition) bool {
 	s := p.Step
 	// The rest of a step that has ended early may only remove a replica. That waits like any step that restores nothing.
-	if !s.Runs() && waitsForHardware(j) && !slices.ContainsFunc(s.After, func(id int32) bool { return !slices.Contains(p.Replicas, id) }) {
+	if !s.Runs() && waitsForHardware(j) && isr.Set(s.After).SubsetOf(p.Replicas) {
 		return false
 	}
 	return j.State == job.Running && !slices.ContainsFunc(j.Waits, func(w job.Wait) bool {
