@@ -13,6 +13,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -43,6 +44,8 @@ func ByHost(ctx context.Context, addr string, err error) bool {
 	if _, tcp := op.Addr.(*net.TCPAddr); !tcp {
 		return true // a simulated network, in which hosts have one address and no firewall
 	}
+	var connecting sync.WaitGroup
+	defer connecting.Wait() // this runs after cancel, which ends the remaining attempts at once
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	addrs, ok := resolve(ctx, addr)
@@ -51,7 +54,7 @@ func ByHost(ctx context.Context, addr string, err error) bool {
 	}
 	results := make(chan result, len(addrs))
 	for _, a := range addrs {
-		go func() { results <- connect(ctx, a) }()
+		connecting.Go(func() { results <- connect(ctx, a) })
 	}
 	count := map[result]int{}
 	for range addrs {
