@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -90,6 +91,20 @@ func ordersAre(n int32, leader int32, isr ...int32) func(*snapshot.Document) boo
 	}
 }
 
+// leadersAre reports whether all partitions, in the snapshot's order, have these leaders and no ISR member other than inSync.
+func leadersAre(leaders []int32, inSync ...int32) func(*snapshot.Document) bool {
+	return func(d *snapshot.Document) bool {
+		var got []int32
+		for _, p := range d.AllPartitions() {
+			if slices.ContainsFunc(p.ISR, func(id int32) bool { return !slices.Contains(inSync, id) }) {
+				return false
+			}
+			got = append(got, p.Leader)
+		}
+		return slices.Equal(got, leaders)
+	}
+}
+
 // TestInsight asks the verbs that only look, of the cluster of `controller dev`: all well, a broker away, nobody left in sync.
 func TestInsight(t *testing.T) {
 	t.Parallel() // it mostly waits for sessions to end
@@ -101,7 +116,11 @@ func TestInsight(t *testing.T) {
 	defer w.Close()
 	createTopic(t, w, "orders", map[string]string{"min.insync.replicas": "2"}, []int32{1, 2, 3}, []int32{2, 3, 1}, []int32{3, 1, 2})
 	createTopic(t, w, "orders-1", map[string]string{"unclean.leader.election.enable": "true"}, []int32{2, 3})
-	active, standby := serve(t, w.Nodes()[0]), serve(t, w.Nodes()[1])
+	node := w.Nodes()[0]
+	until(t, node, "the topics' czxids and the standby's id", func(d *snapshot.Document) bool {
+		return len(d.Batons) == 2 && !slices.ContainsFunc(d.Topics, func(topic snapshot.Topic) bool { return topic.Created == 0 })
+	})
+	active, standby := serve(t, node), serve(t, w.Nodes()[1])
 	ask := func(name string, code int, args ...string) {
 		t.Helper()
 		r := command(t, nil, append(args, "--socket", active)...)
@@ -162,7 +181,6 @@ func TestInsight(t *testing.T) {
 	command(t, func(a *app) { a.in = strings.NewReader("{}") }, "can-stop", "1", "--snapshot", "-").want(t, 2, "standard input", "not a snapshot")
 	command(t, nil, "can-stop", "1", "--snapshot", "/none").want(t, 1, "/none")
 
-	node := w.Nodes()[0]
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -176,18 +194,20 @@ func TestInsight(t *testing.T) {
 	}
 	stop(1)
 	until(t, node, "1 gone", away(1, ordersAre(0, 2, 2, 3)))
+	until(t, node, "1 in no ISR", leadersAre([]int32{2, 2, 3, 2}, 2, 3))
 	ask("can-stop-not", 1, "can-stop", "3")
 	command(t, nil, "can-stop", "3", "--accept-offline", "orders", "--socket", active).want(t, 0, "OK: broker 3 can be stopped", "(accepted)")
 	command(t, nil, "status", "--socket", active).want(t, 0, "1       -      -     offline since ", "(shut down), 3 replicas")
 	ask("can-stop-gone", 0, "can-stop", "1")
 	ask("explain-away", 0, "explain", "orders-0")
 	stop(3)
-	until(t, node, "3 gone", away(3, ordersAre(0, 2, 2)))
+	until(t, node, "3 gone", away(3, leadersAre([]int32{2, 2, 2, 2}, 2)))
 	must(w.Kill(2))
-	until(t, node, "2 gone", away(2, ordersAre(0, -1, 2)))
+	until(t, node, "2 gone", away(2, leadersAre([]int32{-1, -1, -1, -1}, 2)))
 	must(w.Restart(ctx, 1))
 	must(w.Restart(ctx, 3))
 	until(t, node, "1 and 3 back", func(d *snapshot.Document) bool { return d.Broker(1) != nil && d.Broker(3) != nil && d.Broker(2) == nil })
+	until(t, node, "the unclean election in the topic orders-1", leadersAre([]int32{-1, -1, -1, 3}, 2, 3))
 	ask("explain-offline", 0, "explain", "--offline")
 	command(t, nil, "status", "--socket", active).want(t, 0, "Offline partitions:  3: orders-0, orders-1, orders-2 -> controller explain --offline", "offline since ")
 	ask("explain-leaderless", 0, "explain", "orders-0")
