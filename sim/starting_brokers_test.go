@@ -23,10 +23,20 @@ func (c powerFailure) startSlowly(silent time.Duration) {
 	}
 }
 
+// endFirst ends the process of the first Baton, whose host closes its connections. After a loss of power, its session would have to expire,
+// and the brokers would race with the standby for the free role.
+func (c powerFailure) endFirst() {
+	c.newTerm(secondBaton, func() {
+		for _, host := range []string{zooKeeper, c.second.host, brokerHost(1), brokerHost(2), brokerHost(3)} {
+			c.net.End(c.first.host, host)
+		}
+	})
+}
+
 func TestStartingBrokersDoNotGetTheRole(t *testing.T) {
 	for name, meanwhile := range map[string]func(powerFailure){
 		"one term":                   func(powerFailure) {},
-		"the active Baton is killed": powerFailure.killActive,
+		"the active Baton is killed": powerFailure.endFirst,
 		"the active Baton stops":     func(c powerFailure) { c.newTerm(secondBaton, func() { c.must(c.first.stop()) }) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -65,7 +75,7 @@ func TestLossUnderAnotherControllerIsReported(t *testing.T) {
 			`{"controller_epoch":`+c.get("/controller_epoch")+`,"leader":2,"version":1,"leader_epoch":50,"isr":[2]}`)
 		c.must(c.first.Takeover(ctx, request, func(string) {}))
 		time.Sleep(time.Minute)
-		c.killActive()
+		c.endFirst()
 		time.Sleep(time.Minute)
 		got, err := c.second.Losses(ctx)
 		if err != nil || len(got.Losses) != 1 || got.Losses[0].Records != 10 {
