@@ -181,7 +181,7 @@ func (c *connections) whyCutOff(now time.Time) string {
 			lost, why = lost+1, fmt.Sprintf("broker %d: %s", id, l.why)
 		}
 	}
-	if lost <= reached {
+	if lost <= reached+len(c.starting(now)) { // this Baton may yet reach the brokers that are starting
 		return ""
 	}
 	return c.reachesOnly(reached, why)

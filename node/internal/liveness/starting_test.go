@@ -35,3 +35,18 @@ func TestStartingBrokersProveNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestOneHungBrokerDoesNotGiveTheRoleToStartingOnes(t *testing.T) {
+	links := connections{steady: now0.Add(-time.Hour), startTime: 10 * time.Minute}
+	links.register(now0, []cluster.Broker{{ID: 1, Epoch: 7}, {ID: 2, Epoch: 8}, {ID: 3, Epoch: 1}})
+	links.brokers[3].tested(now0, Answers, "")
+	for _, l := range links.brokers {
+		l.awaited = true
+		l.tested(now0, Silent, "failed")
+	}
+	for after, release := range map[time.Duration]bool{9 * time.Minute: false, 10 * time.Minute: true} {
+		if got := links.transfer(now0.Add(after), 1, nil); got.Release != release {
+			t.Errorf("after %v: %+v", after, got)
+		}
+	}
+}
