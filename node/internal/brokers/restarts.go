@@ -23,7 +23,8 @@ type Restarts struct {
 type restarts struct {
 	Restarts
 	last []cluster.Broker // the last list that was not empty
-	// seen has the listeners of Baton that a broker has had, with the same protocol.
+	// seen has the listeners of Baton that a broker has had, with the same protocol or any secured one. A broker that
+	// registers PLAINTEXT may have a proxy for TLS.
 	seen map[string]bool
 }
 
@@ -38,7 +39,10 @@ func (r *restarts) note(registered []cluster.Broker, c *config.Config) {
 		r.First, r.seen = r.Newest, map[string]bool{}
 	}
 	for _, l := range c.Servable() {
-		r.seen[l.Name] = r.seen[l.Name] || slices.ContainsFunc(registered, func(b cluster.Broker) bool { return listens(b, l) })
+		r.seen[l.Name] = r.seen[l.Name] || slices.ContainsFunc(registered, func(b cluster.Broker) bool {
+			e, has := b.Endpoint(l.Name)
+			return listens(b, l) || has && cluster.ProtocolName(e.Protocol) != config.Plaintext
+		})
 	}
 }
 
@@ -54,14 +58,27 @@ func (t *table) retired(c *config.Config, l config.Listener) (logins []string) {
 		return nil
 	}
 	for _, r := range c.LoginRoutes(l.Name, config.BrokerLogins{}) {
-		accepts := func(b cluster.Broker) bool {
-			known := t.all[b.ID]
-			return listens(b, l) &&
-				(known == nil || known.settings == nil || !c.RefusesLogin(l.Name, r.Login, known.settings.shown, known.settings.unshown))
-		}
-		if !slices.ContainsFunc(t.restarts.last, accepts) {
+		if t.allRefuse(l, func(s *settings) bool { return c.RefusesLogin(l.Name, r.Login, s.shown, s.unshown) }) {
 			logins = append(logins, r.Login)
 		}
 	}
 	return logins
+}
+
+// allRefuse reports whether the brokers with a listener refuse a kind of client. One that has not shown its settings counts only if none
+// has. Otherwise each new broker would let these clients in again while it starts.
+func (t *table) allRefuse(l config.Listener, refuses func(*settings) bool) bool {
+	unknown, refused := false, false
+	for _, b := range t.restarts.last {
+		switch known := t.all[b.ID]; {
+		case !listens(b, l):
+		case known == nil || known.settings == nil || known.settings.shown == nil:
+			unknown = true
+		case refuses(known.settings):
+			refused = true
+		default:
+			return false
+		}
+	}
+	return refused || !unknown
 }
