@@ -22,6 +22,8 @@ type BrokerFacts struct {
 	Users map[string]config.Secret
 	// Retired has the logins that Baton's settings allow and no broker accepts any more, as in config.LoginRoute.
 	Retired []string
+	// NeedsCertificate: all brokers require a certificate besides the SASL login.
+	NeedsCertificate bool
 	// OtherBuilder and OtherAuthorizer are set if the brokers have such a class that Baton cannot run.
 	OtherBuilder, OtherAuthorizer bool
 }

@@ -59,6 +59,8 @@ func (c *conn) checkLogin(ctx context.Context, key kmsg.Key) error {
 		return err
 	}
 	switch p, brokers := c.proof(), c.facts.Registered; {
+	case c.facts.NeedsCertificate && !c.certificate && !c.ofBroker(key): // brokers present theirs only if Baton's settings ask for it
+		return fmt.Errorf("%w: the brokers require a certificate on this listener (ssl.client.auth)", sasl.ErrUnverified)
 	case p != nil && p.Mechanism == sasl.Plain:
 		if c.confirmPassword(ctx, p, c.ofBroker(key)) != confirmed {
 			return fmt.Errorf("%w: no broker confirms the password of %s", sasl.ErrUnverified, c.loggedIn)

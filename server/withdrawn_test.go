@@ -24,6 +24,7 @@ type registry struct {
 	mu              sync.Mutex
 	epochs          []epoch.Broker
 	otherAuthorizer bool
+	certificates    bool
 }
 
 func (g *registry) configure(c *server.Config) {
@@ -31,7 +32,8 @@ func (g *registry) configure(c *server.Config) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		f := server.BrokerFacts{First: epoch.Broker(len(g.epochs)), Newest: slices.Max(g.epochs), OtherAuthorizer: g.otherAuthorizer,
-			Users: map[string]config.Secret{"alice": config.NewSecret("alice"), "broker": config.NewSecret("broker")}}
+			NeedsCertificate: g.certificates,
+			Users:            map[string]config.Secret{"alice": config.NewSecret("alice"), "broker": config.NewSecret("broker")}}
 		for _, e := range slices.Sorted(slices.Values(g.epochs)) {
 			host := fmt.Sprint("h", slices.Index(g.epochs, e))
 			f.Registered = append(f.Registered, cluster.Broker{Epoch: e,
@@ -150,5 +152,13 @@ func TestRemovedUserCannotRenewItsLogin(t *testing.T) {
 		g.restart(0)
 		expect(t, "error after the restart", p.authenticate(sasl.Plain, "\x00alice\x00alice").ErrorCode, 58)
 		p.expectClosed()
+	})
+}
+
+func TestLoginWithoutTheCertificateThatBrokersRequire(t *testing.T) {
+	g := &registry{epochs: []epoch.Broker{1}, certificates: true}
+	relaying(t, 1, "", g.configure, func(t *testing.T, r *relayingEndpoint) {
+		expect(t, "a topic", r.withPassword("alice").creates("a"), closed)
+		expect(t, "an ISR change", r.withPassword("broker").changesISR(), true)
 	})
 }

@@ -82,3 +82,10 @@ func (t *table) allRefuse(l config.Listener, refuses func(*settings) bool) bool 
 	}
 	return refused || !unknown
 }
+
+// needsCertificate reports whether all brokers require a certificate besides the SASL login.
+func (t *table) needsCertificate(l config.Listener) bool {
+	return l.Protocol == config.SASLSSL && t.restarts.seen[l.Name] && t.allRefuse(l, func(s *settings) bool {
+		return s.protocol != nil && config.NeedsCertificateWithSASL(l.Name, s.shown, *s.protocol)
+	})
+}

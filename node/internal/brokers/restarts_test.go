@@ -56,3 +56,15 @@ func TestRetiredLogins(t *testing.T) {
 		}
 	}
 }
+
+func TestCertificatesBesideSASL(t *testing.T) {
+	for _, x := range []struct {
+		prefix, protocol string
+		want             bool
+	}{{"listener.name.apps.", "2.8", true}, {"listener.name.apps.", "2.7", false}, {"", "3.9", false}} {
+		f, _ := withApps(t, saslSSL, map[string]string{x.prefix + "ssl.client.auth": "required", "inter.broker.protocol.version": x.protocol})
+		if got := f.needsCertificate(config.Listener{Name: "APPS", Protocol: config.SASLSSL}); got != x.want {
+			t.Errorf("%+v: got %v", x, got)
+		}
+	}
+}
