@@ -20,6 +20,17 @@ func (a *Access) Risks(ctx context.Context) (out []problems.AccessRisk) {
 	for _, rule := range c.WideRules(a.OwnPrincipal()) {
 		out = append(out, problems.AccessRisk{Why: rule, Fix: config.WideRuleAdvice, Command: reloadCommand})
 	}
+	logins := a.Brokers.Logins()
+	for _, l := range c.Servable() {
+		why := logins.ByListener[l.Name].Users
+		if logins.NeedsCertificate[l.Name] && c.ListenerSecurity(l.Name).TLS.ClientAuth == "none" {
+			why = "the brokers have another ssl.client.auth than Baton"
+		}
+		if why != "" {
+			out = append(out, problems.AccessRisk{Why: "on listener " + l.Name + ", " + why,
+				Fix: "copy the brokers' value into Baton's files, and restart Baton; this command shows both values", Command: "controller check"})
+		}
+	}
 	if !c.HasUsers() {
 		return out
 	}
