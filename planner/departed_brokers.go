@@ -23,6 +23,16 @@ func (bh *brokerHistory) dropBroker(id int32) {
 	bh.forgetProgress(id)
 }
 
+// dropBroker gives up the deletions that wait for the broker. If it returns after all, these logs stay as leftovers.
+func (rs *reassignments) dropBroker(broker int32) {
+	for id, d := range rs.allRemovals {
+		if d.brokers[broker] != nil {
+			delete(d.brokers, broker)
+			rs.m.scheduler.recheck(id)
+		}
+	}
+}
+
 func (ic *isrChanges) dropBroker(id int32)     { delete(ic.missedEpochs, id) }
 func (lc *logComparisons) dropBroker(id int32) { delete(lc.restartedOffline, id) }
 func (po *passedOver) dropBroker(id int32)     { delete(po.byBroker, id) }

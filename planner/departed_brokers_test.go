@@ -71,3 +71,21 @@ func countEntries(path string, v reflect.Value, sizes map[string]int, seen map[a
 	default:
 	}
 }
+
+func TestDeletionsWaitOnlyForTheLastDepartedBrokers(t *testing.T) {
+	const last = departed.Max + 10
+	w := newJobWorld(t, last)
+	w.topic("orders", 1, mb, 1, 2)
+	w.claim()
+	for id := int32(2); id < last; id++ {
+		w.stopBroker(id)
+		w.start(w.moves("orders", 1, id+1))
+		w.expectDone(w.finish(nil), 1, 0)
+	}
+	w.startBroker(2)
+	w.startBroker(last - 1)
+	w.wait(10 * second)
+	if first, recent := w.brokers[2].logs[orders0], w.brokers[last-1].logs[orders0]; first == nil || recent != nil {
+		t.Errorf("the first broker has the log %v, and the last one %v", first, recent)
+	}
+}
