@@ -123,3 +123,16 @@ func TestStepKeepsASuspectedBrokerThatItsISRNeeds(t *testing.T) {
 	w.until("the step ends", func() bool { return len(w.copying()) == 0 })
 	w.expectReplicas(orders0, 4, 3, 2)
 }
+
+func TestCopiesFinishAtTheRateWhileAnotherBrokerIsOffline(t *testing.T) {
+	w := newJobWorld(t, 4)
+	w.topic("orders", 1, 500*mb, 1, 2)
+	w.topic("other", 1, mb, 1, 4)
+	w.start(w.moves("orders", 1, 3))
+	w.untilCopying(1)
+	w.stopBroker(4)
+	w.change(func(h *job.Head) { h.State, h.FinishCopies = job.Paused, true })
+	if w.wait(10 * second); w.rate(3) != 10*mb {
+		t.Errorf("the rate is %d", w.rate(3))
+	}
+}

@@ -130,7 +130,7 @@ func (js *jobs) setPace() {
 	case js.job.State == job.Paused:
 		js.waitFor(job.WaitPaused, false, nil, "the job is paused%s%s", changedBy(js.job.Changed),
 			advise("`controller job resume` continues it"))
-		pace.Waits = !js.job.FinishCopies || trouble
+		pace.Waits = !js.job.FinishCopies // the operator waits for these copies, maybe to restart the next broker
 	case trouble:
 	case now < pace.calmAt:
 		js.waitForTrouble(job.WaitCalm, false, nil,
