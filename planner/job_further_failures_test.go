@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"slices"
 	"testing"
 
 	"baton/internal/job"
@@ -135,4 +136,22 @@ func TestCopiesFinishAtTheRateWhileAnotherBrokerIsOffline(t *testing.T) {
 	if w.wait(10 * second); w.rate(3) != 10*mb {
 		t.Errorf("the rate is %d", w.rate(3))
 	}
+}
+
+// After the second failure, the step of orders needs a place on both receivers at once. Their other copies end at different times.
+func TestLessUrgentRepairsDoNotOvertake(t *testing.T) {
+	w := newJobWorld(t, 7)
+	w.minISR = 2
+	w.topic("a", 24, 70*mb, 6, 7, 2)
+	w.topic("b", 24, 113*mb, 7, 6, 2)
+	w.topic("orders", 1, 100*mb, 1, 2, 3)
+	w.claim()
+	w.stopBroker(2)
+	w.start(slices.Concat(w.moves("a", 6, 7, 4), w.moves("b", 7, 6, 5), w.moves("orders", 1, 4, 5)))
+	w.untilCopying(8)
+	w.stopBroker(3)
+	if took := w.until("orders-0 is copied", func() bool { return slices.Contains(w.copying(), orders0) }); took > minute {
+		t.Errorf("the partition that rejects writes has waited %d ms for its copies", took)
+	}
+	w.expectDone(w.finish(nil), 49, 0)
 }

@@ -143,8 +143,9 @@ func (js *jobs) startSteps() {
 	if r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind {
 		return
 	}
-	passed, soon := map[int32]int64{}, false
+	passed, soon := &passedSteps{bytes: map[int32]int64{}}, false
 	try := func(c laneStep) {
+		passed.reach(c.lane.urgency)
 		s, p := js.restOf(c.index)
 		h := js.tryStart(c.index, s, p, passed)
 		switch h.kind {
@@ -173,8 +174,7 @@ func (js *jobs) startSteps() {
 }
 
 // tryStart activates what is left of a step, unless something hinders it. A repair starts without a receiver that cannot take its copy.
-// passed has the bytes of the earlier steps that wait for each receiver.
-func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed map[int32]int64) hindrance {
+func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed *passedSteps) hindrance {
 	if s.Move != nil {
 		return js.tryMove(i, s, p)
 	}
@@ -196,10 +196,10 @@ func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed map[in
 }
 
 // tryCopies activates a step if the limits, the rates and the disks have room for its copies.
-func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed map[int32]int64) hindrance {
+func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed *passedSteps) hindrance {
 	js.measureSender(a, p, idleSizesEvery)
 	h := hinderedForNow
-	if js.mayStart(a.repair) && js.run.countsFor(a.repair).allow(a) {
+	if js.mayStart(a.repair) && js.run.countsFor(a.repair).allow(a) && js.leavesRoom(a, &passed.urgent) {
 		h = js.hinderedByThrottles(a)
 	}
 	if h.kind == "" {
@@ -217,7 +217,7 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed map[int32]
 			}
 		}
 		if h.kind == "" {
-			h = js.chooseDir(a, c, passed[c.broker])
+			h = js.chooseDir(a, c, passed.bytes[c.broker])
 		}
 	}
 	for _, c := range a.copies {
@@ -226,13 +226,15 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed map[int32]
 			js.startCopy(a, c)
 		case (h.kind == notYet || h.kind == job.WaitSpace) && js.run.gives[c.broker] && !js.run.lanes.overtake:
 			// The order of the steps may be the only one that fits, so later steps leave room for this one.
-			passed[c.broker] += a.size
+			passed.bytes[c.broker] += a.size
 		}
 	}
 	if h.kind == "" {
 		js.run.activate(a)
 		js.countStep(a)
 		js.prepare(a, p)
+	} else if h.kind == notYet {
+		passed.add(a)
 	}
 	return h
 }
