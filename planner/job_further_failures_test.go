@@ -155,3 +155,17 @@ func TestLessUrgentRepairsDoNotOvertake(t *testing.T) {
 	}
 	w.expectDone(w.finish(nil), 49, 0)
 }
+
+func TestKeptReplicaOutlastsARestartOfItsBroker(t *testing.T) {
+	w := newJobWorld(t, 4)
+	w.minISR = 2
+	w.topic("orders", 1, 100*mb, 1, 2)
+	w.claim()
+	w.stopBroker(2)
+	w.start(w.moves("orders", 4, 2), func(h *job.Head) { h.Leaving, h.Offline = []int32{1}, []int32{2} })
+	w.untilWait(job.WaitPartition, "broker 2 keeps its replica")
+	w.stopBroker(1)
+	w.wait(14 * minute)
+	w.expectReplicas(orders0, 4, 2, 1)
+	w.expectDone(w.finish(nil), 1, 0)
+}

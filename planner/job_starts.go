@@ -180,6 +180,9 @@ func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed *passe
 	}
 	c, h := js.hinderedBy(s, p)
 	if h.kind == "" {
+		h = js.hinderedByRestart(i, s, c)
+	}
+	if h.kind == "" {
 		a := js.newActive(i, s)
 		a.repair = s.Repairs(c)
 		h = js.tryCopies(a, p, passed)
@@ -272,8 +275,7 @@ func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hi
 	case !known:
 		return c, hinderedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):
-		return c, hindrance{job.WaitPartition, b, "keeps its replica, which is offline", true,
-			advise("if it will not return, run `controller repair`, which replaces this job")}
+		return c, hinderedByOfflineReplica(b)
 	case obstacle == job.Lagging:
 		return c, hindrance{job.WaitPartition, b, "keeps its replica, which is not in sync", false, ""}
 	}
@@ -293,6 +295,28 @@ func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hi
 		}
 	}
 	return c, hindrance{}
+}
+
+// hinderedByRestart keeps the rest of a step from removing a replica whose broker may only be restarting. The step has kept that replica
+// because another one is offline.
+func (js *jobs) hinderedByRestart(i int, rest *job.Step, c job.Condition) hindrance {
+	lost := slices.IndexFunc(rest.After, c.Offline.Has)
+	if lost < 0 || len(rest.Receivers()) > 0 || slices.Equal(rest.Before, js.job.Steps[i].Before) {
+		return hindrance{}
+	}
+	for _, b := range rest.Removed() {
+		since := max(js.m.offlineBrokers[b].At, js.m.claimedAt)
+		recent := js.m.image.Suspected(b) || js.m.image.Broker(b) == nil && js.m.now-since < receiverAbsence
+		if recent && !js.neverReturns(b) && !slices.Contains(js.job.Offline, b) {
+			return hinderedByOfflineReplica(rest.After[lost])
+		}
+	}
+	return hindrance{}
+}
+
+func hinderedByOfflineReplica(broker int32) hindrance {
+	return hindrance{job.WaitPartition, broker, "keeps its replica, which is offline", true,
+		advise("if it will not return, run `controller repair`, which replaces this job")}
 }
 
 func hinderedByLeftover(broker int32) hindrance {
