@@ -12,6 +12,7 @@ import (
 
 	"baton/internal/brokerstate"
 	"baton/internal/job"
+	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -88,7 +89,24 @@ func (w *Watch) Decide(d *snapshot.Document, delay time.Duration) *Decision {
 		}
 		out.Outlooks = append(out.Outlooks, o)
 	}
+	if j := d.OpenJob(); j != nil && j.Automatic() && j.State == job.Running && obstacle == "" && !earliest.After(d.Taken) {
+		out.Withdraw = cmp.Or(out.Withdraw, w.whyStuck(d, delay))
+	}
 	return out
+}
+
+// whyStuck names a running step that has had no leader for the whole delay. It would keep all later repairs from starting. Its cause need
+// not be a new failure that is due: it can be a further disk of the same broker, or a drained broker.
+func (w *Watch) whyStuck(d *snapshot.Document, delay time.Duration) string {
+	for t, p := range d.AllPartitions() {
+		isRecent := func(id int32) bool {
+			return cmp.Or(w.since[replicaOf(d, id, t.Name, p.Number)], d.Taken).Add(delay).After(d.Taken)
+		}
+		if p.Step.Runs() && !d.LeaderOnline(p) && isr.Set(p.ISR).SubsetOf(p.Offline) && !slices.ContainsFunc(p.Offline, isRecent) {
+			return fmt.Sprintf("%s-%d has no leader to copy from", t.Name, p.Number)
+		}
+	}
+	return ""
 }
 
 // findLost notes since when each lost replica is offline, and returns the earliest of these times for each failure. Brokers do not say when

@@ -163,3 +163,15 @@ func TestOnlyItsOwnJobMakesWayAfterASecondFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestRepairMakesWayIfAStepHasLostItsDrainedLeader(t *testing.T) {
+	for offline, want := range map[time.Duration]string{delay - time.Second: "", delay: "orders-1 has no leader to copy from"} {
+		d := damaged(ids{8, 9})
+		d.Drained, d.Away[1].Since = ids{8}, d.Taken.Add(-offline)
+		d.Job = &job.Progress{Head: job.Head{State: job.Running, Failures: nine}}
+		d.Topics[0].Partitions[1].Step = &snapshot.PartitionStep{State: job.StepRunning, Before: ids{8, 9}, After: ids{8, 3}}
+		if got := new(Watch).Decide(d, delay).Withdraw; got != want {
+			t.Errorf("after %v: got %q, want %q", offline, got, want)
+		}
+	}
+}
