@@ -17,7 +17,22 @@ func (m *Machine) Job() *job.Progress { return m.jobs.progress() }
 // JobSteps returns the steps of the job with their states, and nil while they are being read.
 func (m *Machine) JobSteps() []job.StepStatus { return m.jobs.steps() }
 
+// SkippedSteps returns the indexes of the steps that the job will not start. Their assignments may not show that.
+func (m *Machine) SkippedSteps() []int { return m.jobs.skippedSteps() }
+
 func (js *jobs) stored() *job.Job { return js.job }
+
+func (js *jobs) skippedSteps() (indexes []int) {
+	if js.run == nil || js.run.counts.Skipped == 0 {
+		return nil
+	}
+	for i, state := range js.run.states {
+		if state == job.StepSkipped {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
 
 func (js *jobs) steps() []job.StepStatus {
 	if js.run == nil {

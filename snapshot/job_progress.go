@@ -47,6 +47,16 @@ func (d *Document) AddSteps(j *job.Job) {
 	}
 }
 
+// SkipSteps corrects AddSteps for the steps that the active Baton has skipped, although their assignments would allow them.
+func (d *Document) SkipSteps(j *job.Job, indexes []int) {
+	for _, i := range indexes {
+		s := &j.Steps[i]
+		if state, p := d.StateOf(s); state == job.StepWaiting && s.Move == nil && p.Step != nil {
+			p.Step.State = job.StepSkipped
+		}
+	}
+}
+
 // ProgressOf returns how far a job is, for readers without the active Baton. The document needs all topics of the job. It does not show the
 // rate, the time left, or whether a copy is stuck. batonLeads is whether a Baton is the active controller.
 func (d *Document) ProgressOf(j *job.Job, batonLeads bool) *job.Progress {

@@ -173,3 +173,16 @@ func BenchmarkRemedy(b *testing.B) {
 		})
 	}
 }
+
+func TestRepairDoesNotRelyOnASkippedStep(t *testing.T) {
+	for _, skipped := range [][]int{nil, {0}} {
+		d := balancetest.WithRacks(tb, "", "").Add("orders", gb, 0, ids{1, 9}).Snapshot()
+		j := &job.Job{Head: job.Head{State: job.Running}, Steps: []job.Step{{Topic: "orders", Before: ids{1, 9}, After: ids{1, 2}}}}
+		d.Job = &job.Progress{Head: j.Head}
+		d.AddSteps(j)
+		d.SkipSteps(j, skipped)
+		if underWay := propose(t, d, Options{Repair: true, Preview: true}).IsUnderWay(d); underWay != (skipped == nil) {
+			t.Errorf("with the skipped steps %v, the repair is under way: %v", skipped, underWay)
+		}
+	}
+}

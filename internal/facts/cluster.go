@@ -20,6 +20,7 @@ type Cluster struct {
 	Live *Live // nil unless the source is the active Baton
 
 	stored   *job.Job
+	skipped  []int // indexes of its steps, which only the active Baton knows
 	progress *job.Progress
 }
 
