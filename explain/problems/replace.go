@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"baton/explain"
 	"baton/internal/balance"
@@ -81,7 +82,8 @@ func (s *scan) addOtherHardware(c *Cause, o origin) {
 	if ids := slices.DeleteFunc(s.withFailedDir(), func(id int32) bool { return o.kind == logDirectory && id == o.broker }); len(ids) > 0 {
 		steps = append(steps, step("Repair the "+verb(len(ids), "disk", "disks")+" of "+someBrokers(ids)+", and restart Kafka there", why, "")...)
 	}
-	if i := slices.IndexFunc(c.Steps, func(a explain.Action) bool { return a.Loses || a.Command == lessEvenCommand }); i >= 0 {
+	givesUp := func(a explain.Action) bool { return a.Loses || strings.HasPrefix(a.Command, lessEvenCommand) }
+	if i := slices.IndexFunc(c.Steps, givesUp); i >= 0 {
 		c.Steps, c.restarts = slices.Insert(c.Steps, i, steps...), c.restarts || i == 0 && len(steps) > 0
 	}
 }
@@ -171,6 +173,9 @@ func (f *Facts) repairStep(do, command string) []explain.Action {
 	}
 	if command == lessEvenCommand {
 		then = "then the failure of a rack affects more replicas of a partition. " + upper(then)
+	}
+	if f.Remedy != nil && f.Remedy.RateInMB > 0 {
+		command += fmt.Sprintf(" --rate %dMB/s", f.Remedy.RateInMB)
 	}
 	return step(upper(do), then, command)
 }

@@ -148,8 +148,8 @@ func (m *model) skipped(p *part) Skipped {
 			s.Remedy = "This command covers it without --topics."
 		}
 	case busy:
-		s.Why = "its traffic is more than half of the rate"
-		s.Remedy = fmt.Sprintf("Use --rate %dMB/s or more.", p.leastRateInMB())
+		s.Why, s.rateInMB = "its traffic is more than half of the rate", p.leastRateInMB()
+		s.Remedy = fmt.Sprintf("Use --rate %dMB/s or more.", s.rateInMB)
 	case beingDeleted:
 		s.Why = "the topic is marked for deletion"
 	case invalid:
@@ -207,7 +207,7 @@ func (m *model) leftOutNotes() []string {
 		case len(p.info.Offline) > 0 && p.reassigned() && !m.options.Repair: // a repair lists these as left out
 			if kept := m.conditionOf(p).Offline.Filter(func(id int32) bool { return on(p.now, m.broker(id).index) >= 0 }); len(kept) > 0 {
 				why, remedy := m.lostReplica(p, kept[0])
-				degraded = append(degraded, Skipped{p.topic.Name, p.info.Number, why, remedy})
+				degraded = append(degraded, Skipped{Topic: p.topic.Name, Partition: p.info.Number, Why: why, Remedy: remedy})
 			}
 		}
 	}

@@ -79,6 +79,8 @@ type Skipped struct {
 	Partition int32  `json:"partition"`
 	Why       string `json:"why"`
 	Remedy    string `json:"remedy,omitempty"` // the command that covers it, in sentences
+
+	rateInMB int64 // the rate that it needs, if that is the reason
 }
 
 // loads returns the current loads of all brokers.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/internal/brokerstate"
+	"baton/internal/units"
 	"baton/snapshot"
 )
 
@@ -54,6 +55,7 @@ type Remedy struct {
 	Withheld   int32  // a drained or emptied broker that would get replicas, or give some from a full disk
 	Missing    string // why `repair` leaves out a lost replica
 	Refusal    string // why it makes no proposal now
+	RateInMB   int64  // the rate that a busy partition needs; 0: the default is enough
 }
 
 // RemedyOf returns the remedy for a snapshot of all topics.
@@ -61,6 +63,15 @@ func RemedyOf(d *snapshot.Document) *Remedy {
 	r := &Remedy{}
 	o := Options{Repair: true, Preview: true, brief: true}
 	p, err := Propose(d, o)
+	if err == nil {
+		for _, s := range p.Skipped {
+			r.RateInMB = max(r.RateInMB, s.rateInMB+s.rateInMB/10) // the traffic may grow until the operator runs the command
+		}
+	}
+	if r.RateInMB > 0 {
+		o.Rate = r.RateInMB * units.MB
+		p, err = Propose(d, o)
+	}
 	if err != nil {
 		r.Refusal = err.Error()
 	} else {

@@ -186,3 +186,10 @@ func TestRepairDoesNotRelyOnASkippedStep(t *testing.T) {
 		}
 	}
 }
+
+func TestRemedyRaisesTheRateForABusyPartition(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "").Add("orders", gb, 20_000_000, ids{1, 9}).Snapshot()
+	if r := RemedyOf(d); r.Lost.Of(9) != Directly || r.RateInMB != 44 {
+		t.Errorf("got %+v", r)
+	}
+}
