@@ -52,7 +52,7 @@ func (w Ways) with(broker int32, way Way) Ways {
 type Remedy struct {
 	// Lost has the way for the offline replicas of each broker, and Full for its disks that are nearly full.
 	Lost, Full Ways
-	Withheld   int32  // a drained or emptied broker that would get replicas, or give some from a full disk
+	Withheld   int32  // a drained, demoted or emptied broker that would get replicas, or give some from a full disk
 	Missing    string // why `repair` leaves out a lost replica
 	Refusal    string // why it makes no proposal now
 	RateInMB   int64  // the rate that a busy partition needs; 0: the default is enough
@@ -88,7 +88,8 @@ func RemedyOf(d *snapshot.Document) *Remedy {
 	released := *d
 	released.Drained = slices.DeleteFunc(slices.Clone(d.Drained), func(id int32) bool { return d.Broker(id) != nil })
 	released.Job = nil
-	withholds := len(released.Drained) < len(d.Drained) || d.Job != nil && len(d.Job.Leaving) > 0
+	demoted := released.EndDemotions()
+	withholds := demoted || len(released.Drained) < len(d.Drained) || d.Job != nil && len(d.Job.Leaving) > 0
 	for _, o.AcceptRacks = range []bool{false, true} {
 		if o.AcceptRacks && len(r.Lost) == 0 { // the flag would also apply to the replicas that a withheld broker can take
 			r.try(d, d, o, WithLessEvenRacks)

@@ -193,3 +193,11 @@ func TestRemedyRaisesTheRateForABusyPartition(t *testing.T) {
 		t.Errorf("got %+v", r)
 	}
 }
+
+func TestRemedyEndsADemotionBeforeItGivesUpRacks(t *testing.T) {
+	d := balancetest.WithRacks(tb, "a", "a", "b", "c").Add("orders", gb, 0, ids{1, 4, 8}).Snapshot()
+	d.Away, d.Broker(3).Demoted = []snapshot.Away{{ID: 8, Rack: "b"}}, true
+	if r := RemedyOf(d); r.Lost.Of(8) != WithWithheld || r.Withheld != 3 || !d.Broker(3).Demoted {
+		t.Errorf("got %+v", r)
+	}
+}
