@@ -426,3 +426,9 @@ func TestSmallBrokerDoesNotStopTheOthers(t *testing.T) {
 		t.Errorf("got %+v, %+v", p.Brokers, p.Unsolved)
 	}
 }
+
+func TestProposalNamesALoadThatItMakesWorse(t *testing.T) {
+	c := balancetest.WithRacks(tb, "", "", "", "").Add("orders", gb, 0, slices.Repeat([]ids{{1}, {1}, {2}, {2}, {3}, {3}, {4}}, 30)...)
+	c.Brokers[3].Capacity = tb / 2
+	wantText(t, propose(t, c.Snapshot(), Options{}), "above the fair share: that is further than today")
+}

@@ -60,6 +60,7 @@ type broker struct {
 	diskOf   []int16 // by the index of a log directory
 	capacity int64   // of all disks; 0: unknown
 	load     amounts
+	first    amounts // the load before the proposal
 	bands    [loadCount]band
 	idle     band  // of the traffic while that causes no copies, and only chooses among them
 	cost     int64 // of the loads that depend on replicas

@@ -51,6 +51,7 @@ func (m *model) setBands() {
 			b.bands[l] = newBand(l, total[l]/n)
 		}
 		b.setEntries()
+		b.first = b.load
 		m.busiest = max(m.busiest, b.load[inLoad])
 		if m.idleTraffic != "" {
 			b.idle = b.bands[inLoad]

@@ -152,7 +152,7 @@ func (m *model) unsolvedLoad(l load) (out []Unsolved) {
 		if g.above {
 			side = "above"
 		}
-		text := fmt.Sprintf("On %s, the %s stays %s %s the fair share: %s.", brokerList(g.ids), loadNames[l], amount, side, g.why)
+		text := fmt.Sprintf("On %s, the %s will be %s %s the fair share: %s.", brokerList(g.ids), loadNames[l], amount, side, g.why)
 		out = append(out, Unsolved{g.cause, g.ids, text, l == leaderInLoad})
 	}
 	return out
@@ -180,6 +180,8 @@ func (m *model) whyOutside(b *broker, l load, held []holdings) (Cause, string) {
 		return Limit, "the search has reached its limit, and the next proposal continues it"
 	case b.distance(l) <= startDistance:
 		return NotWorthIt, "that is too little for a further change"
+	case l < leaderInLoad && b.distance(l) > b.bands[l].distance(b.first[l]):
+		return NotWorthIt, "that is further than today, and the price of the proposal's other gains"
 	case l < leaderInLoad:
 		return NotWorthIt, "no further copy gains enough for its bytes, because the partitions are few or unequal"
 	}
