@@ -46,14 +46,10 @@ var brokerStates = []struct {
 		c.must(err)
 		c.must(batons[0].ForgetBroker(c.t.Context(), 2, plan.AtStake, operator))
 	}},
-	{"unreadable", true, func(c advised, batons []*process) {
-		c.must(errors.Join(batons[1].stop(), batons[0].stop()))
-		c.put("/brokers/ids/2", "{")
-		batons[0] = c.start()
-		time.Sleep(10 * time.Second)
-		batons[1] = c.start("node.id=2000002")
-		time.Sleep(20 * time.Second)
+	{"demoted", true, func(c advised, batons []*process) {
+		c.putBetweenBatons(batons, "/baton/demoted", fmt.Sprintf(`{"version":1,"brokers":[{"id":2,"broker_epoch":%d}]}`, c.brokers[2].Epoch()))
 	}},
+	{"unreadable", true, func(c advised, batons []*process) { c.putBetweenBatons(batons, "/brokers/ids/2", "{") }},
 	{"emptied", true, func(c advised, batons []*process) {
 		_, err := batons[0].StartJob(c.t.Context(), balance.Plan{Command: "empty-broker 2", Leaving: []int32{2}, Steps: []job.Step{
 			{Topic: "t", Before: []int32{1, 2}, After: []int32{1, 3}}, {Topic: "u", Before: []int32{2, 3}, After: []int32{3, 1}},
@@ -74,6 +70,16 @@ var brokerStates = []struct {
 		}
 		time.Sleep(20 * time.Second)
 	}},
+}
+
+// putBetweenBatons stops both Batons, writes a znode, and starts them again.
+func (c advised) putBetweenBatons(batons []*process, path, data string) {
+	c.must(errors.Join(batons[1].stop(), batons[0].stop()))
+	c.put(path, data)
+	batons[0] = c.start()
+	time.Sleep(10 * time.Second)
+	batons[1] = c.start("node.id=2000002")
+	time.Sleep(20 * time.Second)
 }
 
 // TestAnswers records what operators are told in each state of a broker. The active Baton, a standby and a command without a Baton

@@ -12,7 +12,9 @@ func Annotate(f *Facts) {
 	d := f.Cluster
 	for i := range d.Brokers {
 		b, facts := &d.Brokers[i], f.Brokers[d.Brokers[i].ID]
-		b.Stalled = b.Stalled || f.Stalls.Of(b.ID) != nil
+		if f.Stalls.Of(b.ID) != nil {
+			b.Stalled = true
+		}
 		switch {
 		case !facts.Refuses.IsZero():
 			b.Unresponsive = "accepts no connections, so its process has probably ended"

@@ -18,7 +18,8 @@ func TestAnswersDoNotCombineTheFlagsOfABroker(t *testing.T) {
 			t.Errorf("%s: ask BrokerState(id).May instead", place)
 		}
 	}
-	for _, planted := range []string{"d.Broker(1).Leaving", `d.Brokers[0].Unresponsive != ""`, "slices.Contains(d.Drained, 1)",
+	for _, planted := range []string{"d.Broker(1).Leaving", "d.Broker(1).Stalled",
+		`d.Brokers[0].Unresponsive != ""`, "slices.Contains(d.Drained, 1)",
 		"d.BrokerImage().Suspected(1)", "d.BrokerState(1).Is(1) || d.BrokerState(1).Is(2)", "d.BrokerState(1).Is(1 | 2)"} {
 		code := `package p; import ("slices"; "baton/snapshot"); var d snapshot.Document; var _, _ = slices.Clip(d.Only), ` + planted
 		if len(flagReads(t, "none", code)) != 1 {
@@ -55,8 +56,12 @@ func flagReads(t *testing.T, dir, planted string) (places []string) {
 		t.Fatal(err)
 	}
 	for _, f := range files {
+		var written ast.Node
 		for n := range ast.Preorder(f) {
-			if readsFlag(info, n) {
+			if assignment, ok := n.(*ast.AssignStmt); ok {
+				written = assignment.Lhs[0]
+			}
+			if n != written && readsFlag(info, n) {
 				places = append(places, fset.Position(n.Pos()).String())
 			}
 		}
@@ -83,6 +88,6 @@ func readsFlag(info *types.Info, n ast.Node) bool {
 		}
 		return types.ExprString(n.Fun) == "slices.Contains" && selects(n.Args[0], "snapshot.Document", "Drained", "Forgotten", "Unreadable")
 	}
-	return selects(n, "snapshot.Broker", "Leaving", "Suspected") ||
+	return selects(n, "snapshot.Broker", "Leaving", "Suspected", "Stalled", "Demoted") ||
 		selects(n, "cluster.Image", "Drained", "Suspected", "ShuttingDown", "Forgotten", "BeingEmptied")
 }
