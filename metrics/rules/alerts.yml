@@ -274,4 +274,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.log_dir }} of broker {{ $labels.broker }} is full in {{ $value | humanizeDuration }}."
-          description: "`baton load` shows the disks and the busiest partitions, and `baton balance` proposes moves."
+          description: "`baton status` has the first step, and `baton load` shows the disks and the busiest partitions."
