@@ -54,14 +54,10 @@ func (j *jobs) repairAll() {
 		m.staysAway.Store(false)
 	}
 	if m := j.deadDisk; m != nil {
-		_, j.deadLogs, _ = m.b.Leads()
+		m.noteFailedLogs()
 		j.fail(m)
 		m.b.Disk().Repair()
 	}
-}
-
-func (j *jobs) wasOnDeadDisk(m *machine, id partition.ID) bool {
-	return j != nil && m == j.deadDisk && j.deadLogs[id]
 }
 
 // failDuringJob has something fail for good during the current job or a new one, and then runs another job.

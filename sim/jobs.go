@@ -51,12 +51,11 @@ type jobs struct {
 	keepThrottles bool
 	first         bool // the faults begin after the job
 	handsBack     bool
-	patient       bool                  // after the faults, the operator lets the job continue by itself
-	failsForGood  bool                  // a broker or a disk, during a job
-	deadDisk      *machine              // the broker of that disk
-	deadLogs      map[partition.ID]bool // the logs on it when it was repaired
-	configured    bool                  // another tool has changed a throttle
-	previous      string                // the id of the job before the current one
+	patient       bool     // after the faults, the operator lets the job continue by itself
+	failsForGood  bool     // a broker or a disk, during a job
+	deadDisk      *machine // the broker of that disk
+	configured    bool     // another tool has changed a throttle
+	previous      string   // the id of the job before the current one
 
 	stop       context.CancelFunc // ends the random commands
 	done       chan struct{}      // closed after them

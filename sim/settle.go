@@ -164,7 +164,8 @@ func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Part
 	for _, id := range mem.Logs {
 		logs[id] = true
 		// A broker that has started with a failed directory does not know the logs in it, and confirms their deletion.
-		inFailedDir := m.dirFailed.Load() && (w.history.WasRemoved(id, m.b.ID()) || w.history.WasDeleted(id) || w.jobs.wasOnDeadDisk(m, id))
+		_, inFailedDir := m.failedLogs.Load(id)
+		inFailedDir = inFailedDir || m.dirFailed.Load() && (w.history.WasRemoved(id, m.b.ID()) || w.history.WasDeleted(id))
 		if !hosts[id] && !exemption.OrphanedLog.If(w.history.MayHaveOrphanedLog(id, m.b.ID())) && !exemption.LogInFailedDir.If(inFailedDir) {
 			return fmt.Errorf("has a log of %v", id)
 		}
