@@ -114,7 +114,7 @@ func (w *world) removesReplicas(id partition.ID, target []int32) {
 }
 
 // forgetDeletedFiles exempts the brokers that do not report their free space, because the next job does not know what the last one has
-// deleted.
+// deleted, and the next term does not know the copies that a hand-back has dropped.
 func (d *disks) forgetDeletedFiles() {
 	for _, m := range d.brokers {
 		if !d.reportsSpace(m.b.ID()) {

@@ -271,6 +271,7 @@ func (j *jobs) handBack(ctx context.Context, pause time.Duration, meanwhile func
 	}
 	const limit = 15 * time.Second // ten seconds for the job, and the broker's claim
 	j.trace.add("step: handback")
+	j.forgetDeletedFiles()
 	j.moves.excuse(limit)
 	back, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

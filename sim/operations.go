@@ -190,6 +190,11 @@ func deleteRequest(topic string) *kmsg.DeleteTopicsRequest {
 
 func (w *world) delete(ctx context.Context, topic string) {
 	created := w.history.Topic(topic)
+	for _, p := range w.history.Partitions() {
+		if p.ID.Topic == topic && topic == jobTopic {
+			w.removesReplicas(p.ID, []int32{})
+		}
+	}
 	w.call(ctx, "delete "+topic, deleteRequest(topic), func(r kmsg.Response) int16 {
 		code := r.(*kmsg.DeleteTopicsResponse).Topics[0].ErrorCode
 		if code == 0 && created != 0 { // otherwise it was created after the request was sent
