@@ -70,9 +70,10 @@ func (f *forgetting) onEvent(e history.Event) {
 	}
 }
 
-// hasWrittenOff reports whether the operator has accepted the loss of the records that only a broker has of a partition.
+// hasWrittenOff reports whether the operator has accepted the loss of the records that only a broker has of a partition. A plan
+// that lets the best online replica lead does so for the brokers that were forgotten earlier, too.
 func (f *forgetting) hasWrittenOff(broker int32, id partition.ID) (yes bool) {
-	f.locked(func() { yes = slices.Contains(f.named[id], broker) })
+	f.locked(func() { yes = slices.Contains(f.named[id], broker) || f.unclean[id] && f.brokers[broker] })
 	return yes
 }
 
