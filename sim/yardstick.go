@@ -274,7 +274,7 @@ func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, regis
 			exemption.LostRequest.If(what != "" && join > 0)
 			return what, joinTime + join
 		}
-		online, blank = online+1, blank && !acknowledged && y.isBlank(id)
+		online, blank = online+1, blank && !acknowledged && y.isBlank(id, brokers)
 		complete = complete || y.has(id, p.ID, last)
 		stayed = stayed || y.stayed(p.ID, id, registered[id].Since)
 	}
@@ -306,11 +306,12 @@ func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, regis
 // awaitsOffline is what a partition lacks while Baton may wait for an offline replica.
 const awaitsOffline = "working leader, with an offline replica that may have more records"
 
-// isBlank reports whether a broker has no acknowledged record in the partitions that are offline, as if it had new disks.
-func (y *yardstick) isBlank(broker int32) bool {
+// isBlank reports whether a broker has no acknowledged record in the partitions whose logs are compared, as if it had new disks.
+func (y *yardstick) isBlank(broker int32, brokers map[int32]replicas) bool {
+	answers := func(id int32) bool { return brokers[id].reaches }
 	return !slices.ContainsFunc(y.history.Partitions(), func(p history.Partition) bool {
 		last, acknowledged := y.records.newest(p.ID)
-		return acknowledged && p.State.Leader == history.NoLeader && y.has(broker, p.ID, last)
+		return acknowledged && p.State.Leader == history.NoLeader && slices.ContainsFunc(p.State.ISR, answers) && y.has(broker, p.ID, last)
 	})
 }
 
