@@ -447,6 +447,17 @@ func TestHandover(t *testing.T) {
 	})
 }
 
+func TestARequestAfterTheSuccessorsClaimIsRemoved(t *testing.T) {
+	inWorld(t, 0, func(t *testing.T, w *world) {
+		b := w.join(t, b2, Active)
+		time.Sleep(time.Second)
+		campaign := b.parts.campaign
+		if err := campaign.HandOver(t.Context(), campaign.Published.State().Session, a1, b2); err != nil || w.now().Handover != nil {
+			t.Errorf("got %v, and the request %+v", err, w.now().Handover)
+		}
+	})
+}
+
 func TestAHandoverToAMemberThatNeverClaims(t *testing.T) {
 	inWorld(t, 0, func(t *testing.T, w *world) {
 		a := w.join(t, a1, Active)

@@ -96,6 +96,20 @@ func (c *Campaign) awaitSuccessor(ctx context.Context, s session.Session, to int
 	return errors.Join(fmt.Errorf("%d did not take over: %w", to, err), s.ClearHandover(ctx))
 }
 
+// clearLateRequest removes a request that was written after the successor's claim, as when two operators ask at once. It would keep the
+// standbys from replacing that Baton when it ends, and would give it the role back after the next failover.
+func (c *Campaign) clearLateRequest(ctx context.Context, s session.Session, to int32) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), clearTime)
+	defer cancel()
+	v, err := s.ReadRole(ctx)
+	if err == nil && v.Handover != nil && v.Handover.To == to && session.BatonIsActive(v) && v.Controller.BrokerID == to {
+		err = s.ClearHandover(ctx)
+	}
+	if err != nil {
+		c.Env.Log.Warn("cannot check that the request for the handover is removed", zap.Error(err))
+	}
+}
+
 // handOver gives the role to another Baton, and ends the term when that has claimed it.
 func (c *Campaign) handOver(ctx context.Context, s session.Session, h zkstore.Handover) error {
 	ctx, cancel := context.WithTimeout(ctx, handoverTime)

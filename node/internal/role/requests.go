@@ -130,7 +130,11 @@ func (c *Campaign) HandOver(ctx context.Context, s session.Session, from, to int
 		if err := s.PutHandover(ctx, zkstore.Handover{From: from, To: to, When: time.Now()}); err != nil {
 			return fmt.Errorf("requesting the handover: %w", err)
 		}
-		return c.awaitSuccessor(ctx, s, to, before)
+		if err := c.awaitSuccessor(ctx, s, to, before); err != nil {
+			return err
+		}
+		c.clearLateRequest(ctx, s, to)
+		return nil
 	}
 	var ending *term.Term
 	err := c.ask(ctx, s, func(ctx context.Context) error {
