@@ -39,11 +39,11 @@ func (p *passedSteps) reach(u job.Urgency) {
 }
 
 // leavesRoom reports whether the limits and the rate have room for a step beside the more urgent repairs that wait.
-func (js *jobs) leavesRoom(a *activeStep, urgent *copyCounts) bool {
+func (js *jobs) leavesRoom(a *activeStep) bool {
 	if !a.large {
 		return true
 	}
-	r := js.run
+	r, urgent := js.run, &js.run.passed.urgent
 	full := func(c *activeCopy) bool {
 		b := c.broker
 		return urgent.to[b] > 0 && (r.repairs.to[b]+urgent.to[b] >= maxCopies || r.copies.traffic[b]+urgent.traffic[b]+a.traffic > js.job.Rate/2)

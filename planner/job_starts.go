@@ -143,11 +143,12 @@ func (js *jobs) startSteps() {
 	if r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind {
 		return
 	}
-	passed, soon := &passedSteps{bytes: map[int32]int64{}}, false
+	r.passed = passedSteps{bytes: map[int32]int64{}}
+	soon := false
 	try := func(c laneStep) {
-		passed.reach(c.lane.urgency)
+		r.passed.reach(c.lane.urgency)
 		s, p := js.restOf(c.index)
-		h := js.tryStart(c.index, s, p, passed)
+		h := js.tryStart(c.index, s, p)
 		switch h.kind {
 		case "":
 			c.lane.stalled = c.lane.stalled && !c.first
@@ -174,7 +175,7 @@ func (js *jobs) startSteps() {
 }
 
 // tryStart activates what is left of a step, unless something hinders it. A repair starts without a receiver that cannot take its copy.
-func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed *passedSteps) hindrance {
+func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition) hindrance {
 	if s.Move != nil {
 		return js.tryMove(i, s, p)
 	}
@@ -185,12 +186,12 @@ func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed *passe
 	if h.kind == "" {
 		a := js.newActive(i, s)
 		a.repair = s.Repairs(c)
-		h = js.tryCopies(a, p, passed)
+		h = js.tryCopies(a, p)
 	}
 	if h.kind == job.WaitReceiver || h.kind == job.WaitSpace || h.kind == job.WaitThrottle {
 		if part := s.Without(h.broker, c); part != nil {
 			// A forgotten receiver has the step skipped, so the step waits for the other one first.
-			if next := js.tryStart(i, part, p, passed); next.kind != job.WaitReceiver || !js.neverReturns(next.broker) {
+			if next := js.tryStart(i, part, p); next.kind != job.WaitReceiver || !js.neverReturns(next.broker) {
 				return next
 			}
 		}
@@ -199,10 +200,10 @@ func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition, passed *passe
 }
 
 // tryCopies activates a step if the limits, the rates and the disks have room for its copies.
-func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed *passedSteps) hindrance {
+func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition) hindrance {
 	js.measureSender(a, p, idleSizesEvery)
 	h := hinderedForNow
-	if js.mayStart(a.repair) && js.run.countsFor(a.repair).allow(a) && js.leavesRoom(a, &passed.urgent) {
+	if js.mayStart(a.repair) && js.run.countsFor(a.repair).allow(a) && js.leavesRoom(a) {
 		h = js.hinderedByThrottles(a)
 	}
 	if h.kind == "" {
@@ -220,7 +221,7 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed *passedSte
 			}
 		}
 		if h.kind == "" {
-			h = js.chooseDir(a, c, passed.bytes[c.broker])
+			h = js.chooseDir(a, c, js.run.passed.bytes[c.broker])
 		}
 	}
 	for _, c := range a.copies {
@@ -229,7 +230,7 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed *passedSte
 			js.startCopy(a, c)
 		case (h.kind == notYet || h.kind == job.WaitSpace) && js.run.gives[c.broker] && !js.run.lanes.overtake:
 			// The order of the steps may be the only one that fits, so later steps leave room for this one.
-			passed.bytes[c.broker] += a.size
+			js.run.passed.bytes[c.broker] += a.size
 		}
 	}
 	if h.kind == "" {
@@ -237,7 +238,7 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition, passed *passedSte
 		js.countStep(a)
 		js.prepare(a, p)
 	} else if h.kind == notYet {
-		passed.add(a)
+		js.run.passed.add(a)
 	}
 	return h
 }

@@ -28,9 +28,10 @@ type jobRun struct {
 	active  []*activeStep                // in the order of their start
 	byID    map[partition.ID]*activeStep // without the moves between disks
 	byIndex map[int]*activeStep
-	copies  copyCounts // of the active steps, as of the last round
-	repairs copyCounts // of those that restore redundancy
-	lanes   *lanes     // nil until the steps are ordered
+	passed  passedSteps // in the current round
+	copies  copyCounts  // of the active steps, as of the last round
+	repairs copyCounts  // of those that restore redundancy
+	lanes   *lanes      // nil until the steps are ordered
 
 	settings  map[string]TopicConfigRead // of the topics whose min.insync.replicas a step has needed
 	leftovers jobLeftovers
