@@ -100,6 +100,8 @@ func (c *Config) RefusesLogin(listener, login string, shown map[string]string, u
 
 // NeedsCertificateWithSASL reports whether a broker's SASL_SSL listener requires a certificate. Only the key with the listener's prefix
 // applies there, and only since Kafka 2.8.
-func NeedsCertificateWithSASL(listener string, shown map[string]string, protocol IBP) bool {
-	return protocol >= mustIBP("2.8-IV0") && strings.EqualFold(shown[listenerPrefix+strings.ToLower(listener)+"."+clientAuthKey], "required")
+func NeedsCertificateWithSASL(listener string, shown map[string]string) bool {
+	protocol, err := ParseIBP(shown["inter.broker.protocol.version"])
+	return err == nil && protocol >= mustIBP("2.8-IV0") &&
+		strings.EqualFold(shown[listenerPrefix+strings.ToLower(listener)+"."+clientAuthKey], "required")
 }

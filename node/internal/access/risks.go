@@ -22,13 +22,10 @@ func (a *Access) Risks(ctx context.Context) (out []problems.AccessRisk) {
 	}
 	logins := a.Brokers.Logins()
 	for _, l := range c.Servable() {
-		why := logins.ByListener[l.Name].Users
-		if logins.NeedsCertificate[l.Name] && c.ListenerSecurity(l.Name).TLS.ClientAuth == "none" {
-			why = "the brokers have another ssl.client.auth than Baton"
-		}
-		if why != "" {
+		if why := logins.OtherUsers[l.Name]; why != "" {
 			out = append(out, problems.AccessRisk{Why: "on listener " + l.Name + ", " + why,
-				Fix: "copy the brokers' value into Baton's files, and restart Baton; this command shows both values", Command: "controller check"})
+				Fix:     "this command shows the brokers' value; put it into Baton's files and reload them, or restart Baton for Kerberos",
+				Command: "controller check"})
 		}
 	}
 	if !c.HasUsers() {

@@ -83,9 +83,26 @@ func (t *table) allRefuse(l config.Listener, refuses func(*settings) bool) bool 
 	return refused || !unknown
 }
 
-// needsCertificate reports whether all brokers require a certificate besides the SASL login.
+// needsCertificate reports whether all brokers with a listener require a certificate besides the SASL login.
 func (t *table) needsCertificate(l config.Listener) bool {
-	return l.Protocol == config.SASLSSL && t.restarts.seen[l.Name] && t.allRefuse(l, func(s *settings) bool {
-		return s.protocol != nil && config.NeedsCertificateWithSASL(l.Name, s.shown, *s.protocol)
-	})
+	return l.Protocol == config.SASLSSL && slices.ContainsFunc(t.restarts.last, func(b cluster.Broker) bool { return listens(b, l) }) &&
+		t.allRefuse(l, func(s *settings) bool { return config.NeedsCertificateWithSASL(l.Name, s.shown) })
+}
+
+// otherUsers returns why the registered brokers identify the clients of a listener differently from Baton, "" if they do not. Beside a
+// principal builder, Baton's rules imitate that class, so they differ on purpose.
+func (t *table) otherUsers(c *config.Config, l config.Listener) string {
+	if t.needsCertificate(l) && c.ListenerSecurity(l.Name).TLS.ClientAuth == "none" {
+		return "the brokers have another ssl.client.auth than Baton"
+	}
+	found := c.BrokerLogins(l.Name)
+	for _, b := range t.restarts.Registered {
+		if known := t.all[b.ID]; listens(b, l) && known != nil && known.settings != nil {
+			c.CompareLogins(&found, l.Name, known.settings.shown, known.settings.unshown)
+		}
+	}
+	if found.Builder != "" {
+		return ""
+	}
+	return found.Users
 }

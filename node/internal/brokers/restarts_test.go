@@ -10,7 +10,7 @@ import (
 )
 
 // The numbers of security protocols in a registration.
-const saslPlaintext, saslSSL = 2, 3
+const ssl, saslPlaintext, saslSSL = 1, 2, 3
 
 // withApps returns a table whose brokers have the listener APPS. Those with nil have not shown their settings.
 func withApps(t *testing.T, protocol int16, shown ...map[string]string) (*table, *config.Config) {
@@ -65,6 +65,30 @@ func TestCertificatesBesideSASL(t *testing.T) {
 		f, _ := withApps(t, saslSSL, map[string]string{x.prefix + "ssl.client.auth": "required", "inter.broker.protocol.version": x.protocol})
 		if got := f.needsCertificate(config.Listener{Name: "APPS", Protocol: config.SASLSSL}); got != x.want {
 			t.Errorf("%+v: got %v", x, got)
+		}
+	}
+}
+
+func TestOtherRulesForUserNames(t *testing.T) {
+	const rules, builder = "ssl.principal.mapping.rules", "principal.builder.class"
+	c, _, err := config.Parse(strings.NewReader("node.id=2000001\nzookeeper.connect=z\nlisteners=PLAINTEXT://h:1,APPS://h:2\n"+
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,APPS:SSL\nssl.keystore.location=/k\nssl.keystore.password=p\n"), "test", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, x := range map[string]struct {
+		protocol int16
+		shown    map[string]string
+		differ   bool
+	}{
+		"the same":            {ssl, map[string]string{rules: "DEFAULT"}, false},
+		"others":              {ssl, map[string]string{rules: "RULE:a/b/"}, true},
+		"a principal builder": {ssl, map[string]string{rules: "RULE:a/b/", builder: "org.example.B"}, false},
+		"another listener":    {saslSSL, map[string]string{rules: "RULE:a/b/"}, false},
+	} {
+		f, _ := withApps(t, x.protocol, x.shown)
+		if why := f.compareLogins(time.Now(), c).OtherUsers["APPS"]; (why != "") != x.differ {
+			t.Errorf("%s: %q", name, why)
 		}
 	}
 }

@@ -96,6 +96,7 @@ type Logins struct {
 	Retired    map[string][]string // by listener, the logins that no broker accepts any more
 	// NeedsCertificate has the listeners on which all brokers require a certificate besides the SASL login.
 	NeedsCertificate map[string]bool
+	OtherUsers       map[string]string // by listener, why the registered brokers identify its clients differently
 	Restarts
 	made time.Time
 }
@@ -106,7 +107,7 @@ func (t *table) compareLogins(now time.Time, c *config.Config) Logins {
 		return t.logins
 	}
 	t.logins = Logins{Config: c, made: now, ByListener: map[string]config.BrokerLogins{}, Retired: map[string][]string{},
-		NeedsCertificate: map[string]bool{}, Restarts: t.restarts.Restarts}
+		NeedsCertificate: map[string]bool{}, OtherUsers: map[string]string{}, Restarts: t.restarts.Restarts}
 	for _, l := range c.Servable() {
 		found := c.BrokerLogins(l.Name)
 		for _, s := range t.counting(now) {
@@ -114,7 +115,7 @@ func (t *table) compareLogins(now time.Time, c *config.Config) Logins {
 			c.CompareLogins(&found, l.Name, s.shown, s.unshown)
 		}
 		t.logins.ByListener[l.Name], t.logins.Retired[l.Name] = found, t.retired(c, l)
-		t.logins.NeedsCertificate[l.Name] = t.needsCertificate(l)
+		t.logins.NeedsCertificate[l.Name], t.logins.OtherUsers[l.Name] = t.needsCertificate(l), t.otherUsers(c, l)
 	}
 	return t.logins
 }
