@@ -165,8 +165,12 @@ func TestAuthorizerThatBatonIgnores(t *testing.T) {
 	compare(t, "allow", Evaluate(f), []string{"warn " + AuthorizerKey + ": although ACLs deny"})
 }
 
-func TestOrderOfAListIsNoDifference(t *testing.T) {
-	if !compatible("ssl.enabled.protocols", "TLSv1.3, TLSv1.2", "TLSv1.2,TLSv1.3") || compatible("ssl.enabled.protocols", "TLSv1.3", "TLSv1.2") {
+func TestOnlyTheOrderOfRulesIsADifference(t *testing.T) {
+	const rules = "ssl.principal.mapping.rules"
+	if !compatible(mechanismsKey, "PLAIN, GSSAPI", "GSSAPI,PLAIN") || !compatible(rules, "RULE:a/b/, DEFAULT", "RULE:a/b/,DEFAULT") {
 		t.Error("want lists to be compared by their items")
+	}
+	if compatible(rules, "RULE:a/b/,DEFAULT", "DEFAULT,RULE:a/b/") {
+		t.Error("the first rule that matches applies, so their order counts")
 	}
 }

@@ -269,6 +269,7 @@ func (e *evaluation) authentication() {
 		if l.Protocol == config.Plaintext {
 			continue
 		}
+		e.certificatesWithSASL(l)
 		for _, key := range comparedSettings {
 			if strings.HasPrefix(key, "ssl.") && l.Protocol != config.SSL || strings.HasPrefix(key, "sasl.") && l.Protocol == config.SSL {
 				continue
@@ -288,13 +289,24 @@ func (e *evaluation) authentication() {
 	}
 }
 
-// compatible compares Baton's value of a setting with a broker's, without regard to white space and the order of a list. Baton may lack
-// mechanisms: it relays their logins.
+// certificatesWithSASL finds a listener on which the brokers require certificates that Baton does not ask for.
+func (e *evaluation) certificatesWithSASL(l config.Listener) {
+	if l.Protocol != config.SASLSSL || e.Config.ListenerSecurity(l.Name).TLS.ClientAuth != "none" {
+		return
+	}
+	for theirs, ids := range e.brokersBy(func(b Broker) (string, bool) {
+		return "required", config.NeedsCertificateWithSASL(l.Name, b.Configs)
+	}) {
+		e.add(Fail, listenerPrefix(l.Name)+"ssl.client.auth", "set it for Baton as on the brokers",
+			`Baton has "none", brokers %s have %q: Baton would close the connections of clients`, ids, theirs)
+	}
+}
+
+// compatible compares Baton's value of a setting with a broker's, without regard to white space. Baton may lack mechanisms: it relays their
+// logins.
 func compatible(key, ours, theirs string) bool {
 	items := func(s string) []string {
-		out := strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == ' ' })
-		slices.Sort(out)
-		return out
+		return strings.FieldsFunc(s, func(r rune) bool { return r == ',' || r == ' ' })
 	}
 	if key == "ssl.client.auth" { // brokers accept it in any case
 		return strings.EqualFold(ours, theirs)

@@ -175,6 +175,18 @@ func TestAuthenticationAsOnTheBrokers(t *testing.T) {
 	}
 }
 
+func TestCertificatesBesideSASL(t *testing.T) {
+	const key = "listener.name.apps.ssl.client.auth"
+	const file = "node.id=2000001\nzookeeper.connect=z\nlisteners=PLAINTEXT://h:1,APPS://h:2\nssl.keystore.location=/k\n" +
+		"ssl.keystore.password=p\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,APPS:SASL_SSL\nsasl.enabled.mechanisms=SCRAM-SHA-256\n"
+	brokers := []Broker{{Broker: cluster.Broker{ID: 1}, Configs: map[string]string{key: "required", "inter.broker.protocol.version": "3.9"}}}
+	for own, want := range map[string][]string{key: nil, "ssl.client.auth": {"fail " + key + `: Baton has "none"`}} {
+		e := &evaluation{Facts: &Facts{Config: parseText(t, file+own+"=required\n"), Brokers: brokers}}
+		e.authentication()
+		compareFindings(t, own, e.found, want)
+	}
+}
+
 func TestOpenAdminListener(t *testing.T) {
 	for addr, warned := range map[string]bool{"127.0.0.1:1": false, "[::1]:1": false, "localhost:1": false, "": false, "0.0.0.0:1": true, ":1": true, "baton-1:1": true} {
 		f := healthy(t)
