@@ -74,17 +74,21 @@ func (f *Facts) fullCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
 		c.Title = fmt.Sprintf("%d disks are nearly full, one of broker %d at %d %%", len(disks), first.broker, first.Percent())
 	}
 	if c.Steps = f.makeRoom(disks, relieved); len(c.Steps) == 0 && f.awaitsDeletedFiles() {
-		c.Steps = step("Wait until the brokers have freed the space of the logs that the job has moved", "that takes two minutes", "")
+		c.Steps = []explain.Action{awaitFreedSpace}
 	}
 	c.Steps = append(c.Steps, step("Make room in "+first.Paths[0]+": lower a retention, or enlarge the disk",
 		"this command lists its largest partitions", fmt.Sprint("controller load --broker ", first.broker))...)
 	return c
 }
 
+var awaitFreedSpace = explain.Action{Do: "Wait until the brokers have freed the space of the logs that the job has moved",
+	Then: "that takes two minutes"}
+
 // awaitsDeletedFiles reports whether a job has just ended. Brokers keep deleted logs for a minute, and Baton measures once a minute.
 func (f *Facts) awaitsDeletedFiles() bool {
 	j := f.Cluster.Job
-	return j != nil && j.Result != nil && j.Result.Done > 0 && f.Cluster.Taken.Sub(time.UnixMilli(j.Result.Ended)) < 2*time.Minute
+	return j != nil && j.Result != nil && (j.Result.Done > 0 || j.Result.Cancelled) &&
+		f.Cluster.Taken.Sub(time.UnixMilli(j.Result.Ended)) < 2*time.Minute
 }
 
 // makeRoom returns the steps that move replicas away from some disks, if there is room elsewhere. `repair` copies less than `balance`, and

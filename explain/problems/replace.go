@@ -143,9 +143,17 @@ func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
 		steps = nil
 	}
 	if way == balance.WithLessEvenRacks {
+		if s.f.awaitsDeletedFiles() && slices.ContainsFunc(lost, s.hasNeighbour) { // the replicas may soon fit into their own rack
+			steps = slices.Insert(steps, 0, awaitFreedSpace)
+		}
 		steps = append(steps, s.f.repairStep(condition+"replace the lost replicas in the racks that have room", lessEvenCommand)...)
 	}
 	return steps
+}
+
+// hasNeighbour reports whether another broker is online in the rack of a broker.
+func (s *scan) hasNeighbour(id int32) bool {
+	return slices.ContainsFunc(s.loads(), func(l Load) bool { return l.ID != id && l.Rack == s.load[id].Rack && !s.isDown(l.ID) })
 }
 
 func (s *scan) hasReceiver() bool {

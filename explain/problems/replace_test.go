@@ -7,6 +7,7 @@ import (
 
 	"baton/explain"
 	"baton/internal/balance"
+	"baton/internal/job"
 	"baton/snapshot"
 )
 
@@ -43,4 +44,19 @@ func TestAllHardwareIsTriedBeforeALoss(t *testing.T) {
 	p.FailedDirs, p.Offline = []int32{4}, append(p.Offline, 4)
 	checkSteps(t, &Facts{Now: d.Taken, Cluster: d},
 		"Start broker 3", "Start broker 2", "Repair the disk of broker 4", "forget-broker 3", "elect unclean")
+}
+
+func TestNoRackIsGivenUpForSpaceThatIsBeingFreed(t *testing.T) {
+	d := document(3)
+	d.Topics = []snapshot.Topic{topic("t", 1, led(1, []int32{1, 3}, 1, 3))}
+	d.Job = &job.Progress{Head: job.Head{State: job.Ended, Result: &job.Result{Done: 1, Ended: d.Taken.UnixMilli()}}}
+	d.Brokers[1].Rack = new("b")
+	stop(d, 3)
+	remedy := &balance.Remedy{Lost: balance.Ways{{Broker: 3, Way: balance.WithLessEvenRacks}}, Missing: "no broker has room"}
+	for rack, want := range map[string][]string{
+		"b": {"Start broker 3", "freed the space", "Add a broker", lessEvenCommand},
+		"c": {"Start broker 3", "Add a broker", lessEvenCommand},
+	} {
+		checkSteps(t, &Facts{Now: d.Taken, Cluster: d, Remedy: remedy, Brokers: map[int32]BrokerFacts{3: {Rack: rack}}}, want...)
+	}
 }
