@@ -15,6 +15,7 @@ package main
 //	                    KafkaServer.kafkaController and by the stack of the failure, and only if it fails; or listed in exclusions.txt, with two for which a
 //	                    broker that they start first has to be the controller
 //	node-count          it expects exactly its brokers in the metadata (listed)
+//	log-comparison      it expects a leader sooner than Baton's wait for an offline replica allows (listed)
 //	security            it needs a Java class in the controller, and no broker can give that class's answer (listed)
 //	kraft               its brokers migrate to KRaft (found)
 //

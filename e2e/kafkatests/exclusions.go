@@ -19,9 +19,10 @@ const (
 	kindNodes    = "node-count"        // counts the nodes of the cluster
 	kindSecurity = "security"          // needs the answer of a Java class that no broker can give to Baton
 	kindKRaft    = "kraft"             // needs KRaft
+	kindWait     = "log-comparison"    // expects a leader while Baton waits a minute for an offline replica that may have more records
 )
 
-var kinds = []string{kindObject, kindNodes, kindSecurity, kindKRaft}
+var kinds = []string{kindObject, kindNodes, kindSecurity, kindKRaft, kindWait}
 
 // exclusion is one line of exclusions.txt.
 type exclusion struct{ class, method, kind, reason string }
