@@ -75,7 +75,7 @@ func (n *naming) rename(c *cobra.Command) {
 }
 
 // unquoted finds the commands that alarms and the causes of decisions name without quotes.
-var unquoted = regexp.MustCompile(`(: |\(|with )` + ownName + `( (?:drain|elect|empty-broker|forget-broker))($|[^a-z-])`)
+var unquoted = regexp.MustCompile(`(: |\(|with |see )` + ownName + `( (?:drain|elect|empty-broker|explain|forget-broker))($|[^a-z-])`)
 
 // named returns a message with the name by which the command was called.
 func (a *app) named(text string) string {
