@@ -251,7 +251,11 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 	case replicaStuck:
 		s.stuckReplica(&c, o, ids)
 	case catchingUp:
-		c.Details = append(c.Details, "All brokers with these replicas are online.", s.followers(ids[0]),
+		online := "All brokers with these replicas are online."
+		if s.f.Control != nil && s.f.Control.Unasked != "" {
+			online = "All brokers with these replicas are registered. A broker that has crashed stays registered until its session expires."
+		}
+		c.Details = append(c.Details, online, s.followers(ids[0]),
 			"Baton cannot tell how long that takes: it depends on how many records they lack, and on throttles.")
 		c.Steps = step("Wait until the replicas have caught up", "if the number does not fall, read the logs of their brokers", "")
 	}
