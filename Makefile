@@ -131,7 +131,9 @@ fingerprint: ## hashes of what the planner does and reports in 200 simulated clu
 	@$(GO) run ./planner/internal/coresim/fingerprint
 
 # Three packages at a time, which together run three clusters at most (kafka.Room). CI=true: a missing tool is a failure.
+# Baton is compiled first, or each package would do that again while its brokers wait.
 e2e: tools ## real ZooKeeper and Kafka on loopback ports
+	$(GO) build -o /dev/null ./cmd/controller
 	CI=true $(GO) test -vet=off -count=1 -timeout 75m -p 3 -parallel 4 -v ./e2e/stories ./e2e/...
 	@$(MAKE) --no-print-directory e2e-older
 

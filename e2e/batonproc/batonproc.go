@@ -114,6 +114,11 @@ func compile(ctx context.Context, tree, name string, flags ...string) (string, e
 // Start runs a Baton for a test. It does not wait for anything; see WaitActive and WaitStandby.
 func Start(t testing.TB, o Options) *Baton {
 	t.Helper()
+	if o.Binary == "" { // the first build takes minutes on a busy machine, and all tests share its result
+		if _, err := Build(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	b, err := New(ctx, t, o)
