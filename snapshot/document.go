@@ -255,6 +255,9 @@ func (d *Document) Topic(name string) *Topic {
 
 // Partition returns a partition of the topic, nil if it does not exist.
 func (t *Topic) Partition(n int32) *Partition {
+	if n >= 0 && int(n) < len(t.Partitions) && t.Partitions[n].Number == n { // unless the document leaves out partitions
+		return &t.Partitions[n]
+	}
 	i, ok := slices.BinarySearchFunc(t.Partitions, n, func(p Partition, n int32) int { return cmp.Compare(p.Number, n) })
 	if !ok {
 		return nil

@@ -7,6 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+
+	fastjson "github.com/segmentio/encoding/json"
 
 	"baton/internal/jsontext"
 	"baton/internal/plaintext"
@@ -56,11 +59,7 @@ func Decode(r io.Reader) (*Document, error) {
 	case err != nil:
 		return nil, fmt.Errorf("snapshot: %w", err)
 	}
-	d := &Document{}
-	err = jsontext.Unmarshal(text, d)
-	if e, ok := errors.AsType[*jsontext.Error](err); ok && e.End > 0 && !e.Several { // a warning that was redirected into the same file
-		err = jsontext.Unmarshal(text[:e.End], d)
-	}
+	d, err := unmarshal(text)
 	if err != nil {
 		return nil, fmt.Errorf("snapshot: %w", err)
 	}
@@ -68,6 +67,46 @@ func Decode(r io.Reader) (*Document, error) {
 		return nil, fmt.Errorf("snapshot: %w", err)
 	}
 	return d, nil
+}
+
+// unmarshal reads a text with a mistake a second time, so that the error has its line and column.
+func unmarshal(text []byte) (*Document, error) {
+	if d := unmarshalQuickly(text); d != nil {
+		return d, nil
+	}
+	d := &Document{}
+	err := jsontext.Unmarshal(text, d)
+	if e, ok := errors.AsType[*jsontext.Error](err); ok && e.End > 0 && !e.Several { // a warning that was redirected into the same file
+		err = jsontext.Unmarshal(text[:e.End], d)
+	}
+	return d, err
+}
+
+// unmarshalQuickly returns nil for a text with a mistake, or without topics. With encoding/json, reading a large cluster takes longer than
+// its proposal.
+func unmarshalQuickly(text []byte) *Document {
+	var head struct {
+		Document
+		Topics []fastjson.RawMessage `json:"topics"`
+	}
+	if !json.Valid(text) { // this also limits the nesting
+		return nil
+	}
+	if _, err := fastjson.Parse(text, &head, fastjson.DontCopyRawMessage); err != nil || len(head.Topics) == 0 {
+		return nil
+	}
+	d := head.Document
+	d.Topics = make([]Topic, len(head.Topics))
+	var shared []Partition // the library would give each topic room for at least ten
+	for i, raw := range head.Topics {
+		t := &d.Topics[i]
+		if t.Partitions = shared[:0]; fastjson.Unmarshal(raw, t) != nil {
+			return nil
+		}
+		shared, t.Partitions = t.Partitions, slices.Clone(t.Partitions)
+		clear(shared)
+	}
+	return &d
 }
 
 // readText reads to the end, unless the beginning shows that the text is no document: a wrong path can be that of a large log.
