@@ -152,6 +152,9 @@ var layout = regexp.MustCompile("[\n\t]|\x1b\\[(0|" + red + "|" + green + "|" + 
 
 // text prepares results, messages and questions for a terminal. All of them pass through it, so no command can forget to clean a name.
 func (a *app) text(raw string) string {
+	if !strings.ContainsAny(raw, "\n\t\x1b") { // as in each cell of a table
+		return a.named(printable(raw))
+	}
 	var out strings.Builder
 	done := 0
 	for _, at := range layout.FindAllStringIndex(raw, -1) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -163,7 +164,11 @@ func (a *app) printProposal(p *balance.Proposal, f *proposalFlags, why string) e
 			a.stderrf("%s", why)
 		}
 	}
-	return a.print(p, func(w io.Writer) { proposalTable(w, p, f.dryRun, end...) })
+	out := bufio.NewWriter(a.out) // a table is written cell by cell, and can have 100,000 rows
+	if err := a.printTo(out, p, func(w io.Writer) { proposalTable(w, p, f.dryRun, end...) }); err != nil {
+		return err
+	}
+	return out.Flush()
 }
 
 // startedProposal is the output of a command that has tried to start a job.
