@@ -64,18 +64,22 @@ func BenchmarkRepair100000(b *testing.B) {
 	}
 	b.Log(last[strings.Index(last, "The proposal has"):])
 	c.longestElection(func() { time.Sleep(10 * time.Second) }) // the brokers get their first metadata meanwhile
-	var used, without, during time.Duration
+	var used, idle, without, during time.Duration
 	for b.Loop() {
 		before, began := processorTime(), time.Now()
 		ok := repair()
 		used += processorTime() - before
 		took := time.Since(began)
+		before = processorTime()
+		time.Sleep(took)
+		idle += processorTime() - before
 		without = max(without, c.longestElection(func() { time.Sleep(took) }))
 		if during = max(during, c.longestElection(func() { ok = ok && repair() })); !ok {
 			b.Fatal(last)
 		}
 	}
-	b.ReportMetric(used.Seconds()/float64(b.N), "cpu-s/proposal")
+	b.ReportMetric((used-idle).Seconds()/float64(b.N), "cpu-s/proposal")
+	b.ReportMetric(idle.Seconds()/float64(b.N), "cpu-s-idle") // Baton's samples and the brokers' answers go on without the command, too
 	b.ReportMetric(1000*without.Seconds(), "ms-election-without")
 	b.ReportMetric(1000*during.Seconds(), "ms-election-during")
 }
