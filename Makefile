@@ -80,7 +80,7 @@ run-kerberos: ## the same with Kerberos, TLS and ACLs; needs MIT's KDC, which ma
 run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 and Maven 3
 	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kafka 3.9.1
 
-test: tools vet lint ## everything that has to pass, about 40 minutes the first time on two cores; installs Java, Maven, kcat and a KDC if they are missing
+test: tools vet lint ## everything that has to pass, 40 to 70 minutes the first time on two cores; installs Java, Maven, kcat and a KDC if they are missing
 	@$(MAKE) --no-print-directory -j 2 e2e beside-e2e
 	@$(MAKE) --no-print-directory -k $(REAL_TIME)
 
