@@ -233,11 +233,12 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition) hindrance {
 			js.run.passed.bytes[c.broker] += a.size
 		}
 	}
-	if h.kind == "" {
+	switch h.kind {
+	case "":
 		js.run.activate(a)
 		js.countStep(a)
 		js.prepare(a, p)
-	} else if h.kind == notYet {
+	case notYet:
 		js.run.passed.add(a)
 	}
 	return h
