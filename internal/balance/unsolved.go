@@ -129,6 +129,7 @@ func (m *model) unsolvedLoad(l load) (out []Unsolved) {
 		above     bool
 		ids       []int32
 		deviation int64 // the largest
+		worse     bool  // the proposal takes one of them further from its band
 	}
 	var groups []*group
 	held := m.holdings(l)
@@ -143,6 +144,7 @@ func (m *model) unsolvedLoad(l load) (out []Unsolved) {
 			i, groups = len(groups), append(groups, &group{cause: cause, why: why, above: deviation > 0})
 		}
 		groups[i].ids, groups[i].deviation = append(groups[i].ids, b.id), max(groups[i].deviation, deviation, -deviation)
+		groups[i].worse = groups[i].worse || b.getsWorse(l)
 	}
 	for _, g := range groups {
 		amount, side := fmt.Sprintf("%d %%", (g.deviation+percent/2)/percent), "below"
@@ -152,11 +154,17 @@ func (m *model) unsolvedLoad(l load) (out []Unsolved) {
 		if g.above {
 			side = "above"
 		}
-		text := fmt.Sprintf("On %s, the %s will be %s %s the fair share: %s.", brokerList(g.ids), loadNames[l], amount, side, g.why)
+		verb := "stays"
+		if g.worse {
+			verb = "will be"
+		}
+		text := fmt.Sprintf("On %s, the %s %s %s %s the fair share: %s.", brokerList(g.ids), loadNames[l], verb, amount, side, g.why)
 		out = append(out, Unsolved{g.cause, g.ids, text, l == leaderInLoad})
 	}
 	return out
 }
+
+func (b *broker) getsWorse(l load) bool { return b.distance(l) > b.bands[l].distance(b.first[l]) }
 
 // whyOutside returns the first reason that explains why a load of a broker is outside of its band.
 func (m *model) whyOutside(b *broker, l load, held []holdings) (Cause, string) {
@@ -180,7 +188,7 @@ func (m *model) whyOutside(b *broker, l load, held []holdings) (Cause, string) {
 		return Limit, "the search has reached its limit, and the next proposal continues it"
 	case b.distance(l) <= startDistance:
 		return NotWorthIt, "that is too little for a further change"
-	case l < leaderInLoad && b.distance(l) > b.bands[l].distance(b.first[l]):
+	case l < leaderInLoad && b.getsWorse(l):
 		return NotWorthIt, "that is further than today, and the price of the proposal's other gains"
 	case l < leaderInLoad:
 		return NotWorthIt, "no further copy gains enough for its bytes, because the partitions are few or unequal"
