@@ -142,9 +142,7 @@ func TestALeaderCannotReachTheActiveBaton(t *testing.T) {
 				if got := second.verdict(); strings.Contains(got, "the leader does not report that") != neither {
 					t.Errorf("the verdict is\n%s", got)
 				}
-				for _, host := range []string{zooKeeper, first.host, brokerHost(1), brokerHost(2), brokerHost(3)} {
-					c.net.End(second.host, host)
-				}
+				c.endProcess(second, first)
 				if !c.within(time.Second, func() bool { return c.controller() == firstBaton }) {
 					t.Errorf("after the end of the active Baton, /controller has %d", c.controller())
 				}
@@ -253,9 +251,7 @@ func TestTheMarkOfAStandby(t *testing.T) {
 		}
 		cut()
 		epoch := c.get("/controller_epoch")
-		for _, host := range []string{zooKeeper, second.host, brokerHost(1), brokerHost(2), brokerHost(3)} {
-			c.net.End(first.host, host)
-		}
+		c.endProcess(first, second)
 		if !c.within(3*time.Second, func() bool { return c.get("/controller_epoch") != epoch }) {
 			t.Error("the dead Baton still has the role")
 		}

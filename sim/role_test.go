@@ -146,6 +146,13 @@ func (c *cluster) kill(p *process) {
 	}
 }
 
+// endProcess ends a Baton whose host keeps running, so the other Baton, ZooKeeper and brokers 1 to 3 see its connections closed.
+func (c *cluster) endProcess(p, other *process) {
+	for _, host := range []string{zooKeeper, other.host, brokerHost(1), brokerHost(2), brokerHost(3)} {
+		c.net.End(p.host, host)
+	}
+}
+
 // within waits until f returns true, and reports whether it did.
 func (c *cluster) within(d time.Duration, f func() bool) bool {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
@@ -394,9 +401,7 @@ func TestAStandbyReplacesABatonThatHasEnded(t *testing.T) {
 	inCluster(t, noSetup, false, func(c *cluster) {
 		first, second := c.startWithStandby()
 		epoch := c.get("/controller_epoch")
-		for _, host := range []string{zooKeeper, second.host, brokerHost(1), brokerHost(2), brokerHost(3)} {
-			c.net.End(first.host, host)
-		}
+		c.endProcess(first, second)
 		if !c.within(time.Second, func() bool { return c.get("/controller_epoch") != epoch }) {
 			t.Error("the role did not move within a second")
 		}
@@ -418,9 +423,7 @@ func TestAHostLosesABatonAndABroker(t *testing.T) {
 				if active {
 					lost, remains = first, second
 				}
-				for _, host := range []string{zooKeeper, remains.host, brokerHost(1), brokerHost(2), brokerHost(3)} {
-					c.net.End(lost.host, host)
-				}
+				c.endProcess(lost, remains)
 				c.must(c.brokers[4].Crash(simbroker.CrashOptions{}))
 				if !c.within(time.Second, func() bool { return strings.Contains(c.get("/brokers/topics/t/partitions/0/state"), `"leader":1`) }) {
 					t.Errorf("no other replica leads: %s", c.get("/brokers/topics/t/partitions/0/state"))
@@ -441,9 +444,7 @@ func TestABrokerThatRefusesOnlyNewConnections(t *testing.T) {
 		}
 		epoch, state := c.get("/controller_epoch"), c.get("/brokers/topics/t/partitions/0/state")
 		c.net.Refuse(second.host, brokerHost(1))
-		for _, host := range []string{zooKeeper, second.host, brokerHost(1), brokerHost(2), brokerHost(3)} {
-			c.net.End(first.host, host)
-		}
+		c.endProcess(first, second)
 		if c.within(time.Minute, func() bool { return c.get("/brokers/topics/t/partitions/0/state") != state }) {
 			t.Errorf("the leader has been replaced: %s, then %s", state, c.get("/brokers/topics/t/partitions/0/state"))
 		}

@@ -27,9 +27,7 @@ func (c powerFailure) startSlowly(silent time.Duration) {
 // and the brokers would race with the standby for the free role.
 func (c powerFailure) endFirst() {
 	c.newTerm(secondBaton, func() {
-		for _, host := range []string{zooKeeper, c.second.host, brokerHost(1), brokerHost(2), brokerHost(3)} {
-			c.net.End(c.first.host, host)
-		}
+		c.endProcess(c.first, c.second)
 	})
 }
 
