@@ -96,7 +96,7 @@ tools: ## Java 17, Maven, kcat and a KDC, with apt-get, if they are missing
 	@e2e/install.sh
 
 # Several packages and tests run for each core, because many mostly wait. Fewer garbage collections save a quarter of the processor time.
-test-fast: ## no Java, no network, about a minute; with the seeded simulation
+test-fast: ## no Java, no network, one to three minutes; with the seeded simulation
 	GOGC=400 $(GO) test -short -vet=off -count=1 -p 6 -parallel 8 $(SLOWEST) $$($(GO) list ./... | grep -v '^baton/e2e')
 
 vet: ## go vet, once for all: the tests below leave it out
