@@ -92,7 +92,7 @@ func (f *whatIfFigures) add(o whatIfFigures) {
 }
 
 func whatIfChild(t *testing.T, from uint64, n int) (f whatIfFigures, err error) {
-	out, err := inChild(t, "TestWhatIf", "-test.timeout=5m", fmt.Sprint("-seed=", from), fmt.Sprint("-seeds=", n))
+	out, err := inChild(t, "TestWhatIf", fmt.Sprint("-seed=", from), fmt.Sprint("-seeds=", n))
 	if found, bad := reported(out, &f); found {
 		return f, bad
 	}
