@@ -128,6 +128,7 @@ func (f *Facts) readCertificate(ctx context.Context, s config.ListenerSecurity, 
 				s.TLS.TrustStore.Certificates += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c}))
 			}
 			s.TLS.TrustStore.Location = ""
+			s.TLS.ClientAuth = "none" // clients have certificates of their own, too, so Baton's says nothing about them
 			if l, err = secure.New([]config.ListenerSecurity{s}, nil); err != nil {
 				out.Err = err.Error()
 				return out

@@ -216,17 +216,17 @@ func TestPrincipalsOfBrokers(t *testing.T) {
 }
 
 // Clients have trust stores of their own, so the certificate of their listener may come from any CA. It still has to be valid.
+// The listener requires certificates of clients, which its own need not be good for.
 func TestCertificateForClients(t *testing.T) {
 	s, hosts := newSite(t), []string{"127.0.0.1"}
 	public := newSite(t)
 	for want, o := range map[string]securetest.Options{
-		"": {Hosts: hosts},
+		"": {Hosts: hosts, Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}},
 		"expired on 2020-02-01": {Hosts: hosts,
 			NotBefore: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC), NotAfter: time.Date(2020, 2, 1, 0, 0, 0, 0, time.UTC)},
 	} {
 		text := overTLS + s.settings(s.ca, "baton", securetest.Options{Hosts: hosts}) +
-			"listeners=INTERNAL://127.0.0.1:9290,APPS://127.0.0.1:9291\nlistener.security.protocol.map=INTERNAL:SSL,APPS:SSL\n" +
-			"listener.name.apps.ssl.client.auth=none\n"
+			"listeners=INTERNAL://127.0.0.1:9290,APPS://127.0.0.1:9291\nlistener.security.protocol.map=INTERNAL:SSL,APPS:SSL\n"
 		for line := range strings.Lines(public.settings(public.ca, "apps", o)) {
 			if strings.HasPrefix(line, "ssl.key") {
 				text += "listener.name.apps." + line
