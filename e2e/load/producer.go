@@ -38,8 +38,10 @@ func Partitions(topic string, n int) []Target {
 type Options struct {
 	Seeds   []string
 	Targets []Target
-	Rate    int // messages a second over all targets, 500
-	Size    int // bytes of a value, 100
+	// Pace is how often messages are sent, 50 ms. A request costs a broker about the same whether it has one message or ten.
+	Pace time.Duration
+	Rate int // messages a second over all targets, 500
+	Size int // bytes of a value, 100
 	// Client adds options to the producing client.
 	Client []kgo.Opt
 	// Acknowledged is called for each acknowledged message, with its number in the partition.
@@ -100,16 +102,13 @@ func Start(o Options) (*Producer, error) {
 	return p, nil
 }
 
-// pace is how often messages are sent. A request costs a broker about the same whether it has one message or ten.
-const pace = 50 * time.Millisecond
-
 // run paces itself by the clock rather than by a sleep for each message, so that a stall is made up for.
 func (p *Producer) run() {
 	defer close(p.done)
 	if !p.identify() {
 		return
 	}
-	tick := time.NewTicker(pace)
+	tick := time.NewTicker(cmp.Or(p.o.Pace, 50*time.Millisecond))
 	defer tick.Stop()
 	start := time.Now()
 	n := 0

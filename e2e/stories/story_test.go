@@ -60,7 +60,11 @@ func (s *story) produce(seeds []string, partitions int, topics ...string) {
 	for _, topic := range topics {
 		targets = append(targets, load.Partitions(topic, partitions)...)
 	}
-	p, err := load.Start(load.Options{Seeds: seeds, Client: kafka.ClientOptions(seeds...), Targets: targets})
+	o := load.Options{Seeds: seeds, Client: kafka.ClientOptions(seeds...), Targets: targets}
+	if !kafka.Soaking() { // at the full pace, the requests of three stories keep two cores busy
+		o.Pace, o.Rate = 200*time.Millisecond, 125
+	}
+	p, err := load.Start(o)
 	s.must(err)
 	s.load, s.topics = p, topics
 	s.more(50)
