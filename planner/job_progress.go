@@ -23,7 +23,7 @@ func (m *Machine) SkippedSteps() []int { return m.jobs.skippedSteps() }
 func (js *jobs) stored() *job.Job { return js.job }
 
 func (js *jobs) skippedSteps() (indexes []int) {
-	if js.run == nil || js.run.counts.Skipped == 0 || len(js.job.Steps) != len(js.run.states) { // a damaged head has no steps
+	if js.run == nil || js.run.counts.Skipped == 0 {
 		return nil
 	}
 	for i, state := range js.run.states {

@@ -244,6 +244,19 @@ func TestJobUnreadable(t *testing.T) {
 	}
 }
 
+func TestJobWhoseNumberOfStepsIsChangedByHand(t *testing.T) {
+	for _, steps := range []int{0, 7} {
+		w := newJobWorld(t, 3)
+		w.topic("orders", 6, 20*mb, 1, 2)
+		w.start(w.moves("orders", 1, 3))
+		w.untilCopying(4)
+		damaged := &job.Job{Head: w.job.Head}
+		damaged.Head.Steps = steps
+		w.step(planner.JobChanged{Job: damaged, Version: w.version})
+		w.expectDone(w.finish(nil), 6, 0)
+	}
+}
+
 func TestJobSkipsDeletedTopics(t *testing.T) {
 	w := newJobWorld(t, 3)
 	for _, name := range []string{"deleted", "again", "orders"} {

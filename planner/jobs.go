@@ -119,6 +119,10 @@ func (js *jobs) replace(next *job.Job) {
 		js.throttles.sent, js.ration.showUntil = nil, 0
 		js.run, js.inherited = nil, !js.watched || same
 	}
+	if js.run != nil && len(next.Steps) != len(last.Steps) { // the number was changed by hand; the steps of a job never change
+		next = &job.Job{Head: next.Head, Steps: last.Steps}
+		next.Head.Steps = len(last.Steps)
+	}
 	js.job = next
 	if next == nil || next.State == job.Cancelling {
 		js.m.image.SetBeingEmptied(nil)
