@@ -89,7 +89,7 @@ func unmarshalQuickly(text []byte) *Document {
 		Document
 		Topics []fastjson.RawMessage `json:"topics"`
 	}
-	if !json.Valid(text) { // this also limits the nesting
+	if !json.Valid(text) || hasLongNumber(text) { // Valid also limits the nesting
 		return nil
 	}
 	if _, err := fastjson.Parse(text, &head, fastjson.DontCopyRawMessage); err != nil || len(head.Topics) == 0 {
@@ -107,6 +107,19 @@ func unmarshalQuickly(text []byte) *Document {
 		clear(shared)
 	}
 	return &d
+}
+
+// hasLongNumber reports whether a text has more digits in a row than an int64. The quick library lets some such numbers wrap around.
+func hasLongNumber(text []byte) bool {
+	digits := 0
+	for _, c := range text {
+		if digits++; c-'0' > 9 {
+			digits = 0
+		} else if digits > 19 {
+			return true
+		}
+	}
+	return false
 }
 
 // readText reads to the end, unless the beginning shows that the text is no document: a wrong path can be that of a large log.

@@ -56,3 +56,11 @@ func TestEachFieldIsReadAsByTheStandardLibrary(t *testing.T) {
 		}
 	}
 }
+
+func TestNumbersDoNotWrapAround(t *testing.T) {
+	for _, epoch := range []string{"9223372036854775808", "-9999999999999999999", "25000000000000000000"} {
+		if d := unmarshalQuickly([]byte(`{"brokers":[{"epoch":` + epoch + `}],"topics":[{}]}`)); d != nil {
+			t.Errorf("%s is read as %+v", epoch, d.Brokers)
+		}
+	}
+}
