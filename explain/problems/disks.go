@@ -81,7 +81,7 @@ func (f *Facts) fullCause(disks []brokerDisk, relieved []balance.DiskID) Cause {
 	return c
 }
 
-var awaitFreedSpace = explain.Action{Do: "Wait until the brokers have freed the space of the logs that the job has moved",
+var awaitFreedSpace = explain.Action{Do: "Wait until the brokers have freed the space of any logs that the job has deleted",
 	Then: "that takes two minutes"}
 
 // awaitsDeletedFiles reports whether a job has just ended. Brokers keep deleted logs for a minute, and Baton measures once a minute.
