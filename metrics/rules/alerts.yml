@@ -6,13 +6,18 @@ groups:
   - name: baton
     rules:
       # These two say what the web page and `baton status` say. The others are for single numbers.
+      # The commands in the labels have the program's older name.
       - alert: BatonVerdictCritical
         expr: baton_verdict == 2
         for: 1m
         labels: {severity: critical}
         annotations: &verdict
-          summary: '{{ with printf "baton_verdict_info{instance=%q}" $labels.instance | query }}{{ first . | label "verdict_summary" }}{{ end }}'
-          description: '{{ with printf "baton_verdict_info{instance=%q}" $labels.instance | query }}{{ first . | label "verdict_advice" }}{{ end }}'
+          summary: >-
+            {{ with printf "baton_verdict_info{instance=%q}" $labels.instance | query -}}
+            {{ first . | label "verdict_summary" | reReplaceAll "`(controller) " "`baton " }}{{ end }}
+          description: >-
+            {{ with printf "baton_verdict_info{instance=%q}" $labels.instance | query -}}
+            {{ first . | label "verdict_advice" | reReplaceAll "`(controller) " "`baton " }}{{ end }}
 
       - alert: BatonVerdictWarning
         expr: baton_verdict == 1

@@ -200,13 +200,15 @@ tests:
     interval: 1m
     input_series:
       - {series: 'baton_verdict{instance="baton1"}', values: '2x9 1x30'}
-      - {series: 'baton_verdict_info{instance="baton1", verdict_summary="ledger-0 has no leader.", verdict_advice="Start broker 2."}', values: '1x4 stale'}
+      - series: 'baton_verdict_info{instance="baton1", verdict_summary="ledger-0 has no leader.", verdict_advice="`controller repair`"}'
+        values: '1x4 stale'
       - {series: 'baton_verdict_info{instance="baton1", verdict_summary="Broker 3 is offline.", verdict_advice="Start broker 3."}', values: '_x5 1x35'}
     alert_rule_test:
       - eval_time: 2m
         alertname: BatonVerdictCritical
         exp_alerts:
-          - {exp_labels: {severity: critical, instance: baton1}, exp_annotations: {summary: ledger-0 has no leader., description: Start broker 2.}}
+          - exp_labels: {severity: critical, instance: baton1}
+            exp_annotations: {summary: ledger-0 has no leader., description: '`baton repair`'}
       - eval_time: 5m
         alertname: BatonVerdictCritical
         exp_alerts:
