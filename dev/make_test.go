@@ -18,7 +18,7 @@ func TestMakeRunWithoutJava(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a minute")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute) // it may have to compile everything
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "make", "-s", "-C", "..", "run")
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(kv string) bool {

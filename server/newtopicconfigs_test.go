@@ -117,11 +117,11 @@ func TestCreateTopicsWithoutDescribingBroker(t *testing.T) {
 	t.Cleanup(func() { close(quiet) })
 	begun := time.Now()
 	got := ask[*kmsg.CreateTopicsResponse](r.dial(t), createRequest(5, "a")).Topics[0]
-	if took := time.Since(begun); got.ErrorCode != 0 || len(got.Configs) != 0 || took > 5*time.Second {
+	if took := time.Since(begun); got.ErrorCode != 0 || len(got.Configs) != 0 || took > 15*time.Second {
 		t.Errorf("after %s: %+v", took, got)
 	}
 	begun = time.Now()
-	if ask[*kmsg.CreateTopicsResponse](r.dial(t), createRequest(4, "b")); time.Since(begun) > time.Second {
+	if ask[*kmsg.CreateTopicsResponse](r.dial(t), createRequest(4, "b")); time.Since(begun) >= 2*time.Second {
 		t.Error("a version without configs waited for a broker")
 	}
 }

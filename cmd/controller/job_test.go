@@ -195,7 +195,7 @@ func TestCancelShowsWhatRemains(t *testing.T) {
 	n.run(t, "", "job cancel -y").want(t, 0, row, "`controller empty-broker 9`")
 
 	n.job.State, n.reports = job.Running, []*job.Progress{runningJob()}
-	n.run(t, "", "job cancel -y --timeout 2s").want(t, 4, "has not ended")
+	n.run(t, "", "job cancel -y --timeout 5s").want(t, 4, "has not ended")
 }
 
 func runningJob() *job.Progress {

@@ -278,6 +278,9 @@ func (p *player) topics() string {
 	for _, part := range d.AllPartitions() { // the load changes by itself
 		part.Sizes, part.Dirs, part.BytesIn, part.RecentBytesIn = nil, nil, 0, 0
 	}
+	for i := range d.Topics { // Baton reads this some time after it has created the topic
+		d.Topics[i].Created = 0
+	}
 	text, err := json.Marshal(d.Topics)
 	if err != nil {
 		p.Fatal(err)
