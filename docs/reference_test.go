@@ -67,6 +67,17 @@ func causesPage() string {
 	for _, c := range causes.All {
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", c.Kind, c.Group, c.When)
 	}
+	b.WriteString(strings.ReplaceAll(`
+## Rules of the verdict
+
+Three rules make the first step safe to follow:
+
+- **A cause that blocks repairs comes first:** the KDC, DNS, the network, ZooKeeper and the controller. While one of them does not work,
+  ~baton can-stop~ says no, and ~baton restart-order~ says why no broker should be restarted. The same holds while a broker with
+  replicas of the same partitions does not answer, which Baton notices within about 5 s.
+- **A critical verdict stays critical while Baton can't see the cluster.** It then quotes what Baton saw last.
+- **A wait has a reason and an end.** The cause says why it is that long, and has the time in the JSON key ~until~.
+`, "~", "`"))
 	return b.String()
 }
 
@@ -93,6 +104,25 @@ The active Baton loads '/baton/drained', '/baton/demoted',
 correction of their content, run 'baton handover'. A Baton cannot register, and logs why, if it may not list '/baton/ids' or if the
 znode with its own id below '/baton/members' is unreadable.
 `, "'", "`"))
+	b.WriteString(strings.ReplaceAll(`
+## Kafka's znodes
+
+An [invalid znode](../troubleshooting.md#invalid-znodes) of Kafka has this effect until it is corrected:
+
+| znode | effect |
+|---|---|
+| ~/controller~, ~/controller_epoch~, ~/migration~ | no Baton claims the role. `+
+		`An active one continues, unless ~/controller_epoch~ is unreadable |
+| ~/brokers/ids/*~ | the broker stays as it was. `+
+		`If Baton has never read it, the broker keeps its leaders and ISRs and gets nothing new |
+| ~/brokers/topics/*~ | the topic stays as it was, and is not deleted. If Baton has never read it, it gets no leaders |
+| a partition's ~state~ | Baton does not change the partition, and elects no leader. The topic can be deleted |
+| ~/config/topics/*~ | no unclean election for the topic, and no new topic with this name |
+| ~/config/brokers/<default>~ | unclean elections only for topics that allow them |
+| ~/config/users/*~, ~/config/clients/*~ | the last quota that was read applies |
+| ~/admin/*~, ~/config/changes/*~, notifications | this request is not carried out |
+| ~/latest_producer_id_block~ | no new producer ids |
+`, "~", "`"))
 	return b.String()
 }
 
@@ -187,7 +217,15 @@ func metricsPage(t *testing.T) string {
 	return `# Metrics
 
 ` + generated + "Served at `/metrics` of `admin.listener`. Kafka's own metrics come first, with the names that jmx_exporter gives them in lower case. On a standby, they are 0. Latencies also\n" +
-		"have the series `_count` and `_sum`. There are also the usual `go_` and `process_` metrics. `metrics.labels` adds labels to all of them.\n\n| metric | labels | |\n|---|---|---|\n" + strings.Join(rows, "")
+		"have the series `_count` and `_sum`. There are also the usual `go_` and `process_` metrics. " +
+		"`metrics.labels` adds labels to all of them.\n\n| metric | labels | |\n|---|---|---|\n" + strings.Join(rows, "") +
+		strings.ReplaceAll(`
+## How partitions are counted
+
+As in ~kafka-topics --describe~, an offline partition can also count as under-replicated, under ~min.insync.replicas~ and not preferred. A
+partition can have fewer replicas than ~min.insync.replicas~. Before Kafka 3.7, it is then always under min ISR, because its leader
+rejects ~acks=all~. From 3.7 on, it is under min ISR only while a replica is out of sync.
+`, "~", "`")
 }
 
 // snapshotPage describes the JSON of `baton snapshot` by the comments of its Go types.
