@@ -97,7 +97,7 @@ func consider(in Input, out isr.LeaderAndISR, id int32, replica bool) Considered
 		c.Verdict = OutsideISR
 	case c.Standing == ShuttingDown:
 		c.Verdict = IsShuttingDown
-	case c.Standing == Restarted && out.Leader != isr.NoLeader && c.InISR:
+	case c.Standing == Restarted && c.InISR:
 		c.Verdict = HasRestarted
 	case in.Gaps.Has(id):
 		c.Verdict = HasGap

@@ -40,6 +40,15 @@ func TestConsiderExhaustively(t *testing.T) {
 	}
 }
 
+// While logs are compared, a restarted replica is not elected. It must not look as if it had given way to a leader.
+func TestConsiderRestartedReplicaWithoutALeader(t *testing.T) {
+	in := Input{Replicas: []int32{1}, Standing: func(int32) Standing { return Restarted }}
+	in.Current.Leader, in.Current.ISR = -1, []int32{1}
+	if got := Consider(nil, in, in.Current)[0].Verdict; got != HasRestarted {
+		t.Errorf("the replica %v", got)
+	}
+}
+
 // leaderStanding returns the leader's standing. A replica with a better standing is elected before a more preferred
 // one.
 func leaderStanding(all []Considered, leader int32) Standing {
