@@ -24,6 +24,7 @@ func TestEveryVerb(t *testing.T) {
 	if !kafka.AtLeast(s.cluster.Version(), 3, 2) {
 		site.names[`"leaderRecovery":false`] = `"leaderRecovery":true` // all that a snapshot lacks of it
 	}
+	site.names[`,"strictMinIsr":true`] = "" // only snapshots of older brokers have it
 	for i := range 2 {
 		b := s.baton(batonproc.Options{ID: batonproc.FirstID + i, Mode: batonproc.Standby, Sets: map[string]string{"instance.name": fmt.Sprint("dev-", i+1),
 			"leader.log.sample.interval.ms": "0"}}) // a loss would be another interval each time
