@@ -13,14 +13,17 @@ TIMEOUT  ?= 60m
 # Baton does not depend on that value (zkstore/internal/client/dial.go).
 RACE     := -race -gcflags=github.com/go-zookeeper/zk=-race=false
 # Packages whose tests take longest: they start first, so that both processors have work until the end.
-LONGEST  := ./cmd/controller ./zkserver/conformance ./zkstore
+LONGEST  := ./cmd/controller ./server ./zkstore ./zkserver/conformance ./node ./dev
 # The same for the short tests.
 SLOWEST  := ./zkstore ./sim ./cmd/controller ./planner/internal/coresim ./server ./node ./dev
 # The core, the proposals and internal/archtest: one goroutine owns their state, so the race detector has nothing to find there.
 CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\|internal/balance\|internal/archtest\)\(/\|$$\)
-# The targets of make test that have no clock or a simulated one, and those that have real time-outs.
-NO_CLOCK  := core whatif crash race-sim
-REAL_TIME := race-others sizes bench-once
+# The only test of sim that has real time-outs.
+SIM_KDC  := ^TestFirstStepsWithAKDC$$
+# The tests of sim that make test repeats with the race detector.
+SIM_RACE := ^Test(Seeds|StallSeeds|FirstSteps|DiskMoves|AutomaticRepair|Images|Answers)$$
+# Fewer garbage collections save processor time. The race detector would sleep for a second at the end of each process.
+QUICKER  := GOGC=400 GORACE=atexit_sleep_ms=0
 # The Kafkas of make test-matrix, and the stories that are told on each.
 KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1 3.9.2
 STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestLogDirFailureInTransactions|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster|TestKerberosCluster|TestOAuthCluster|TestRelayedLogins|TestRelayedLoginsWithACLs|TestLoadAndProposals|TestJobs|TestSecondFailureDuringAJob|TestRepairDuringBalance
@@ -52,6 +55,7 @@ MUTANTS  ?=
 CLASSES  ?=
 
 .PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race core race-sim race-others beside-e2e sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go bench-once failover jobs week disks soak bugs mutants build docs screenshots clean help
+.PHONY: core-sample sim-sample sim-kdc
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -80,17 +84,27 @@ run-kerberos: ## the same with Kerberos, TLS and ACLs; needs MIT's KDC, which ma
 run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 and Maven 3
 	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kafka 3.9.1
 
-test: tools vet lint ## everything that has to pass, 40 to 70 minutes the first time on two cores; installs Java, Maven, kcat and a KDC if they are missing
+test: tools vet lint ## everything that has to pass; installs Java, Maven, kcat and a KDC if they are missing
 	@$(MAKE) --no-print-directory -j 2 e2e beside-e2e
-	@$(MAKE) --no-print-directory -k $(REAL_TIME)
+	@$(MAKE) --no-print-directory -k race-others
+	@$(MAKE) --no-print-directory -k -j 2 sim-kdc sizes bench-once
 
 # The end-to-end tests often wait for sessions to expire and brokers to start. These tests run beside them, one after the other, and with
 # a lower priority, so that brokers do not miss their time-outs. Tests with a real clock would miss their own, so they run afterwards.
 beside-e2e:
-	@nice -n 10 $(MAKE) --no-print-directory -j 1 -k $(NO_CLOCK)
+	@nice -n 10 $(MAKE) --no-print-directory -j 1 -k core-sample sim-sample TIMEOUT=3h
 
-test-go: ## the tests of make test that need no Java
-	@$(MAKE) --no-print-directory -k $(NO_CLOCK) $(REAL_TIME)
+core-sample:
+	$(QUICKER) $(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) $$($(GO) list ./... | grep '$(CORE)')
+	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -run '^TestWorkGrowsWithTheJob$$' ./planner
+
+sim-sample:
+	$(QUICKER) BATON_SIM_SEEDS=150 BATON_SIM_POINTS=300 BATON_WHATIF_SEEDS=200 \
+		$(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) -skip '$(SIM_KDC)' ./sim
+	$(QUICKER) BATON_SIM_SEEDS=10 $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_RACE)' ./sim
+
+test-go: ## the tests of make test that need no Java, with more seeds, every crash point, and the race detector for all of sim
+	@$(MAKE) --no-print-directory -k core whatif crash race-sim race-others sizes bench-once
 
 tools: ## Java 17, Maven, kcat and a KDC, with apt-get, if they are missing
 	@e2e/install.sh
@@ -115,8 +129,11 @@ race-sim:
 	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) ./sim
 
 race-others:
-	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) $(LONGEST) \
+	$(QUICKER) $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -p 3 $(LONGEST) \
 		$$($(GO) list ./... | grep -v -e '^baton/e2e' -e '^baton/sim$$' -e '$(CORE)')
+
+sim-kdc:
+	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_KDC)' ./sim
 
 sizes: ## requests of the greatest sizes; the race detector has time for a tenth
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -run '^TestRequestsThatMakeNoSense$$' ./server
@@ -154,7 +171,8 @@ fuzz: ## try FUZZTIME new inputs on every fuzz target; an input that fails is st
 test-matrix: tools ## the stories of operators on each Kafka from 2.4.1 to 3.9.2, a Java client 4.x, and upgrades under load; over an hour
 	@failed=; for v in $(KAFKAS); do \
 		echo "=== Kafka $$v"; \
-		BATON_MATRIX=1 BATON_KAFKA=$$v $(GO) test -count=1 -timeout 40m -v -run '^($(STORIES))$$' ./e2e/stories || failed="$$failed $$v"; \
+		BATON_MATRIX=1 BATON_KAFKA=$$v $(GO) test -count=1 -timeout 40m -parallel 4 -v -run '^($(STORIES))$$' ./e2e/stories \
+			|| failed="$$failed $$v"; \
 	done; \
 	echo '=== Java client $(JAVA_CLIENT)'; \
 	BATON_JAVA_CLIENT=$(JAVA_CLIENT) $(GO) test -count=1 -timeout 20m -v -run '^(TestAdminAnswers|TestClientsOnAnEmptyCluster)$$' \
@@ -207,6 +225,7 @@ soak: tools ## hours: the search for new failures, from a random seed or from SE
 	$(GO) test -count=1 -timeout 6h -v ./sim -run TestStallSeeds -seed $(SEED) -seeds 2000
 	$(GO) test -count=1 -timeout 6h -v ./cmd/controller -run TestObeyingOperator -seed $(SEED) -seeds 2000
 	BATON_WALKS_SEED=$(SEED) $(GO) test -count=1 -timeout 6h $$($(GO) list ./... | grep -v -e '^baton/e2e' -e '/sim$$' -e '/coresim$$')
+	BATON_SOAK= BATON_SIM_SEEDS= $(MAKE) --no-print-directory race-sim
 	@$(MAKE) --no-print-directory fuzz
 	CI=true BATON_NAMES_SEED=$(SEED) BATON_ACL_SEED=$(SEED) BATON_SEQUENCE_SEED=$(SEED)-$$(($(SEED) + 299)) \
 		$(GO) test -count=1 -timeout 12h -p 3 -parallel 4 -v ./e2e/...

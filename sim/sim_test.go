@@ -173,7 +173,7 @@ func reported(out []byte, to any) (found bool, err error) {
 
 // inChild runs a test in a process with one thread.
 func inChild(t *testing.T, test string, args ...string) ([]byte, error) {
-	args = append([]string{"-test.run=^" + test + "$", "-test.timeout=1h", fmt.Sprint("-test.failfast=", failFast())}, args...)
+	args = append([]string{"-test.run=^" + test + "$", "-test.timeout=3h", fmt.Sprint("-test.failfast=", failFast())}, args...)
 	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
 	// Most runs use little memory, and need few collections. The logs of a run with large records can take 700 MB.
 	cmd.Env = append(os.Environ(), childEnv+"=1", "GOMAXPROCS=1", "GOGC=400", "GOMEMLIMIT=1500MiB")
