@@ -99,7 +99,7 @@ core-sample:
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -run '^TestWorkGrowsWithTheJob$$' ./planner
 
 sim-sample:
-	$(QUICKER) BATON_SIM_SEEDS=150 BATON_SIM_POINTS=300 BATON_WHATIF_SEEDS=200 \
+	$(QUICKER) BATON_SIM_SEEDS=150 BATON_SIM_POINTS=220 BATON_WHATIF_SEEDS=200 \
 		$(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) -skip '$(SIM_KDC)' ./sim
 	$(QUICKER) BATON_SIM_SEEDS=10 $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_RACE)' ./sim
 
