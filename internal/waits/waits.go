@@ -33,6 +33,7 @@ const (
 	SessionSlackMS    = 3_000
 	OtherBatonsMS     = 2_500
 	LostRequestMS     = 35_000
+	LoginRetryMS      = 60_000
 	BrokersTryMS      = 60_000
 	BrokersKeepMS     = 600_000
 	FirstMoveMS       = 15_000
@@ -191,6 +192,11 @@ var All = []Group{
 		For:   "A leader that reports no ISR changes has given up its last request to the previous controller.",
 		Limit: duration(LostRequestMS),
 		From:  "the claim",
+		Then:  "If the leader still does not connect, the role may move.",
+	}, {
+		For:   "A leader that does not connect to Baton gets a new Kerberos ticket or OAuth token.",
+		Limit: duration(LoginRetryMS),
+		From:  "when the KDC or the token endpoint answered again",
 		Then:  "If the leader still does not connect, the role may move.",
 	}, {
 		For:   "A broker that was given the role because of a replica brings that replica back into the ISR.",

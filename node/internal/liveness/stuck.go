@@ -23,6 +23,8 @@ const (
 	awayTime = waits.BrokersKeepMS * time.Millisecond
 	// brokersTry is how long a broker as the controller has to bring the replica back. After that, it is no better than this Baton.
 	brokersTry = waits.BrokersTryMS * time.Millisecond
+	// loginRetry is how long brokers may need to get a ticket or a token once that is possible again.
+	loginRetry = waits.LoginRetryMS * time.Millisecond
 	// unheardMark begins the Reach.Unfit of an earlier release that has moved the role for a replica. It has no Reach.MovedFor.
 	unheardMark = "brokers do not connect to it"
 )
@@ -128,16 +130,17 @@ func (m *Monitor) followMovedFor(ctx context.Context, s session.Session) {
 }
 
 // cannotConnect reports whether a leader that reports no ISR changes runs, and has no connection to this Baton. A connection also ends with
-// its broker's process, so the broker has to outlive its session after that.
+// its broker's process, so the broker has to outlive its session after that. Without a ticket or a token, it could not connect to another
+// controller either.
 func (c *connections) cannotConnect(now time.Time, leader int32) bool {
 	l := c.brokers[leader]
-	return l != nil && l.failures == 0 && now.Sub(l.connected) > c.session+SessionSlack
+	return l != nil && l.failures == 0 && now.Sub(l.connected) > c.session+SessionSlack && now.Sub(c.noLogins) > loginRetry
 }
 
 // LeadersNotReporting records whether a leader that reports no ISR changes has no connection to this Baton either. The connections of other
 // brokers prove nothing: a new firewall rule leaves open ones alone.
 func (m *Monitor) LeadersNotReporting(st planner.Stats, hasConnection func(leader int32) bool) {
-	now, noLogins := time.Now(), len(st.Unreported) > 0 && (m.Security.NoKDC() || m.Security.NoTokenEndpoint())
+	now, noLogins := time.Now(), m.Security.NoKDC() || m.Security.NoTokenEndpoint()
 	var connected []int32
 	for _, s := range st.Unreported {
 		if hasConnection(s.Leader) {
@@ -146,6 +149,9 @@ func (m *Monitor) LeadersNotReporting(st planner.Stats, hasConnection func(leade
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if noLogins {
+		m.links.noLogins = now
+	}
 	stuck := &m.links.stuck
 	for _, id := range connected {
 		if l := m.links.brokers[id]; l != nil {
@@ -154,7 +160,7 @@ func (m *Monitor) LeadersNotReporting(st planner.Stats, hasConnection func(leade
 	}
 	why, replica := "", zkstore.Replica{}
 	i := slices.IndexFunc(st.Unreported, func(s planner.StuckReplica) bool { return m.links.cannotConnect(now, s.Leader) })
-	if i >= 0 && !noLogins { // without tickets or tokens, brokers could not connect to another controller either
+	if i >= 0 {
 		s := st.Unreported[i]
 		why, replica = st.Unheard[s.Leader], zkstore.Replica{Topic: s.Partition.Topic, Partition: s.Partition.Number, Broker: s.Follower}
 	}

@@ -284,3 +284,13 @@ func TestALeaderThatHasEndedProvesNothing(t *testing.T) {
 		}
 	}
 }
+
+// After an outage of the token endpoint, a broker logs in with its expired token until it has asked for a new one.
+func TestALeaderWithoutATokenProvesNothing(t *testing.T) {
+	for ago, want := range map[time.Duration]bool{0: false, 11 * time.Second: false, 61 * time.Second: true} {
+		c := connections{noLogins: now0.Add(-ago), brokers: map[int32]*brokerLink{1: {}}}
+		if got := c.cannotConnect(now0, 1); got != want {
+			t.Errorf("%v after the outage: %v, expected %v", ago, got, want)
+		}
+	}
+}
