@@ -86,6 +86,12 @@ func (l *Logins) Renew(ctx context.Context) {
 	}
 }
 
+// NoKDC reports whether the last request for a ticket had no answer. Unlike Troubles, it reads no file, so it does not block.
+func (l *Logins) NoKDC() bool {
+	caches, _ := l.all()
+	return slices.ContainsFunc(caches, func(c *cache) bool { return errors.Is(c.trouble(), ErrNoKDC) })
+}
+
 // Troubles returns why tickets cannot be renewed and why changed keytabs cannot be read, in a fixed order. Logins may still work.
 func (l *Logins) Troubles() (out []error) {
 	caches, keytabs := l.all()

@@ -162,6 +162,4 @@ func (s *Security) PrepareTickets(brokers []cluster.Broker) {
 }
 
 // NoKDC reports whether Baton's last request for a ticket had no answer.
-func (s *Security) NoKDC() bool {
-	return slices.ContainsFunc(s.kerberos.Troubles(), func(err error) bool { return errors.Is(err, kerberos.ErrNoKDC) })
-}
+func (s *Security) NoKDC() bool { return s.kerberos.NoKDC() }
