@@ -24,6 +24,8 @@ SIM_KDC  := ^TestFirstStepsWithAKDC$$
 SIM_RACE := ^Test(Seeds|StallSeeds|FirstSteps|DiskMoves|AutomaticRepair|Images|Answers)$$
 # Fewer garbage collections save processor time. The race detector would sleep for a second at the end of each process.
 QUICKER  := GOGC=400 GORACE=atexit_sleep_ms=0
+# The packages outside of e2e whose tests have a function with this prefix.
+packages-with = $$(grep -rl --include='*_test.go' '^func $(1)' * | grep -v '^e2e/' | xargs dirname | sort -u | sed 's|^|./|')
 # The Kafkas of make test-matrix, and the stories that are told on each.
 KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1 3.9.2
 STORIES  ?= TestAdminAnswers|TestTakeoverAndHandback|TestRollingRestart|TestActiveKilled|TestZombie|TestArbitration|TestAutoCreatedTopicsLeaveBaton|TestClientsOnAnEmptyCluster|TestTopicDeletion|TestReassignment|TestElections|TestLogDirFailure|TestLogDirFailureInTransactions|TestReplicasAreMeasuredAboveTheHighWatermark|TestRecoveryPage|TestLongerLogIsTheWrongOne|TestReturnedLeader|TestRecoveryStrategies|TestEveryVerb|TestSecuredCluster|TestKerberosCluster|TestOAuthCluster|TestRelayedLogins|TestRelayedLoginsWithACLs|TestLoadAndProposals|TestJobs|TestSecondFailureDuringAJob|TestRepairDuringBalance
@@ -161,7 +163,7 @@ e2e-older: tools ## the main stories on Kafka 2.8.2
 
 # make test runs only the stored inputs of the fuzz targets, so that its result does not depend on luck.
 fuzz: ## try FUZZTIME new inputs on every fuzz target; an input that fails is stored in testdata/fuzz
-	@targets=$$($(GO) test -list '^Fuzz' $$($(GO) list ./... | grep -v '^baton/e2e')) || { echo "$$targets"; exit 1; }; \
+	@targets=$$($(GO) test -vet=off -list '^Fuzz' $(call packages-with,Fuzz)) || { echo "$$targets"; exit 1; }; \
 	echo "$$targets" | awk '/^Fuzz/ { found[n++] = $$1 } /^ok/ { for (i = 0; i < n; i++) print $$2, found[i]; n = 0 }' | \
 	while read -r package target; do \
 		echo "=== $$package $$target"; \
@@ -207,9 +209,7 @@ bench-go: ## the benchmarks of every package
 
 # With the flag -bench itself, go test would run one package at a time.
 bench-once: ## each benchmark of bench-go once, the long ones at a small size, to notice a broken one
-	$(GO) test -short -vet=off -count=1 -run '^$$' \
-		$$(grep -rl --include='*_test.go' '^func Benchmark' * | grep -v '^e2e/' | xargs dirname | sort -u | sed 's|^|./|') \
-		-args -test.bench=. -test.benchtime=1x
+	$(GO) test -short -vet=off -count=1 -run '^$$' $(call packages-with,Benchmark) -args -test.bench=. -test.benchtime=1x
 
 disks: tools ## incidents with damaged disks on real brokers, under Kafka's own controller and under Baton, and a table of what was lost: half an hour
 	@out=$$(mktemp); BATON_DISKS=all $(GO) test -count=1 -timeout 3h -v ./e2e/disks > $$out 2>&1; code=$$?; \
