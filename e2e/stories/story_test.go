@@ -62,7 +62,7 @@ func (s *story) produce(seeds []string, partitions int, topics ...string) {
 	}
 	o := load.Options{Seeds: seeds, Client: kafka.ClientOptions(seeds...), Targets: targets}
 	if !kafka.Soaking() { // at the full pace, the requests of three stories keep two cores busy
-		o.Pace, o.Rate = 200*time.Millisecond, 125
+		o.Pace = 200 * time.Millisecond
 	}
 	p, err := load.Start(o)
 	s.must(err)
@@ -75,7 +75,7 @@ func (s *story) must(err error) {
 	must(s.T, err)
 }
 
-// more waits until the producer has had n more acknowledgements.
+// more waits until the producer has had n more acknowledgements on each partition.
 func (s *story) more(n int) {
 	s.Helper()
 	ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
