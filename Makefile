@@ -131,7 +131,7 @@ race-sim:
 	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) ./sim
 
 race-others:
-	$(QUICKER) $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -p 3 $(LONGEST) \
+	$(QUICKER) $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) $(LONGEST) \
 		$$($(GO) list ./... | grep -v -e '^baton/e2e' -e '^baton/sim$$' -e '$(CORE)')
 
 sim-kdc:
