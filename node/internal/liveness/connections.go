@@ -84,7 +84,7 @@ type connections struct {
 	doubt      string               // why brokers possibly cannot connect: this Baton cannot connect to its own address
 	doubted    time.Time            // since when this Baton's address counts as unreachable; zero: it does not
 	fromBroker time.Time            // when a broker last opened a connection to this Baton
-	noLogins   time.Time            // when the KDC or the token endpoint was last known not to answer
+	logins     loginWait            // brokers may be without a ticket or a token
 	batons     []int32              // other Batons that this one cannot connect to, ascending; the slice is never changed
 	addressed  time.Time            // when the last test of the Batons' addresses began
 	silent     map[string]time.Time // since when each address of a Baton has not answered

@@ -129,12 +129,34 @@ func (m *Monitor) followMovedFor(ctx context.Context, s session.Session) {
 	}
 }
 
+// loginWait is the time that brokers have to get a new ticket or token after an outage of the KDC or the token endpoint. While a leader
+// is missing, further outages pause it and do not renew it. Otherwise an endpoint that fails every minute would keep the role here forever.
+type loginWait struct {
+	left     time.Duration
+	observed time.Time
+	outage   bool
+	granted  bool // the leaders that are missing now have been given their time
+}
+
+// observe takes in whether there is an outage, and whether a leader that reports no ISR changes has no connection to this Baton.
+func (w *loginWait) observe(now time.Time, outage, leaderMissing bool) {
+	w.granted = w.granted && leaderMissing
+	if !outage {
+		w.left -= min(w.left, now.Sub(w.observed))
+	} else if !w.granted {
+		w.left, w.granted = loginRetry, leaderMissing
+	}
+	w.observed, w.outage = now, outage
+}
+
+func (w *loginWait) pending() bool { return w.outage || w.left > 0 }
+
 // cannotConnect reports whether a leader that reports no ISR changes runs, and has no connection to this Baton. A connection also ends with
 // its broker's process, so the broker has to outlive its session after that. Without a ticket or a token, it could not connect to another
 // controller either.
 func (c *connections) cannotConnect(now time.Time, leader int32) bool {
 	l := c.brokers[leader]
-	return l != nil && l.failures == 0 && now.Sub(l.connected) > c.session+SessionSlack && now.Sub(c.noLogins) > loginRetry
+	return l != nil && l.failures == 0 && now.Sub(l.connected) > c.session+SessionSlack && !c.logins.pending()
 }
 
 // LeadersNotReporting records whether a leader that reports no ISR changes has no connection to this Baton either. The connections of other
@@ -149,9 +171,7 @@ func (m *Monitor) LeadersNotReporting(st planner.Stats, hasConnection func(leade
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if noLogins {
-		m.links.noLogins = now
-	}
+	m.links.logins.observe(now, noLogins, len(connected) < len(st.Unreported))
 	stuck := &m.links.stuck
 	for _, id := range connected {
 		if l := m.links.brokers[id]; l != nil {

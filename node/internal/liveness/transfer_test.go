@@ -288,9 +288,40 @@ func TestALeaderThatHasEndedProvesNothing(t *testing.T) {
 // After an outage of the token endpoint, a broker logs in with its expired token until it has asked for a new one.
 func TestALeaderWithoutATokenProvesNothing(t *testing.T) {
 	for ago, want := range map[time.Duration]bool{0: false, 11 * time.Second: false, 61 * time.Second: true} {
-		c := connections{noLogins: now0.Add(-ago), brokers: map[int32]*brokerLink{1: {}}}
+		c := connections{brokers: map[int32]*brokerLink{1: {}}}
+		c.logins.observe(now0.Add(-ago), true, true)
+		c.logins.observe(now0, false, true)
 		if got := c.cannotConnect(now0, 1); got != want {
 			t.Errorf("%v after the outage: %v, expected %v", ago, got, want)
+		}
+	}
+}
+
+func TestRepeatedOutagesDoNotRenewTheWaitForLogins(t *testing.T) {
+	var w loginWait
+	now := now0
+	for i, step := range []struct {
+		seconds                        int
+		outage, leaderMissing, pending bool
+	}{
+		{seconds: 600, outage: true, leaderMissing: true, pending: true},
+		{seconds: 40, leaderMissing: true, pending: true},
+		{seconds: 600, outage: true, leaderMissing: true, pending: true},
+		{seconds: 19, leaderMissing: true, pending: true},
+		{seconds: 1, leaderMissing: true},
+		{seconds: 5, outage: true, leaderMissing: true, pending: true},
+		{seconds: 1, leaderMissing: true},
+		{seconds: 1}, // the leader has connected, so the next outage has the whole minute
+		{seconds: 5, outage: true, pending: true},
+		{seconds: 59, leaderMissing: true, pending: true},
+		{seconds: 1, leaderMissing: true},
+	} {
+		for range step.seconds {
+			now = now.Add(time.Second)
+			w.observe(now, step.outage, step.leaderMissing)
+		}
+		if w.pending() != step.pending {
+			t.Errorf("after step %d, the wait is pending: %v, expected %v", i, w.pending(), step.pending)
 		}
 	}
 }
