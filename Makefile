@@ -22,6 +22,16 @@ CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\|i
 SIM_KDC  := ^TestFirstStepsWithAKDC$$
 # The tests of sim that make test repeats with the race detector.
 SIM_RACE := ^Test(Seeds|StallSeeds|FirstSteps|DiskMoves|AutomaticRepair|Images|Answers)$$
+# Packages that make test runs without the race detector. The tests of node, admin, dev, sim and zkserver run their servers with it.
+NO_RACE  := cmd/controller zkserver/conformance
+# End-to-end tests that make test leaves to make test-full, to stay within half an hour. These compare Kafka's tools, clients and key stores:
+E2E_LONG := SameTools|SameToolsForTwoUsers|Week|Stores
+# These repeat on real servers what the tests of sim, zkstore and server show:
+E2E_LONG := $(E2E_LONG)|BadData|Ensemble|IdleClients|BrokersDoNotFindBaton
+# These test the demo and the test programs:
+E2E_LONG := $(E2E_LONG)|MakeRunKafka|PromptOnRealBrokers|BrokersOnZkserver|TwoBatons|OneTestOfKafka
+# The stories of make e2e-older.
+OLDER    := TakeoverAndHandback|RollingRestart|PowerLoss|Reassignment|TopicDeletion
 # Fewer garbage collections save processor time. The race detector would sleep for a second at the end of each process.
 QUICKER  := GOGC=400 GORACE=atexit_sleep_ms=0
 # The packages outside of e2e whose tests have a function with this prefix.
@@ -57,7 +67,7 @@ MUTANTS  ?=
 CLASSES  ?=
 
 .PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race core race-sim race-others beside-e2e sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go bench-once failover jobs week disks soak bugs mutants build docs screenshots clean help
-.PHONY: core-sample sim-sample sim-kdc
+.PHONY: test-full e2e-sample core-sample sim-sample race-sample no-race sim-kdc
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -87,9 +97,21 @@ run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 a
 	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kafka 3.9.1
 
 test: tools vet lint ## everything that has to pass; installs Java, Maven, kcat and a KDC if they are missing
-	@$(MAKE) --no-print-directory -j 2 e2e beside-e2e
-	@$(MAKE) --no-print-directory -k race-others
+	@$(MAKE) --no-print-directory -j 2 e2e-sample beside-e2e
+	@$(MAKE) --no-print-directory -k -j 2 race-sample no-race
 	@$(MAKE) --no-print-directory -k -j 2 sim-kdc sizes bench-once
+
+test-full: tools vet lint ## before a release: make test with the long end-to-end tests, more seeds, and every crash point
+	@$(MAKE) --no-print-directory -k e2e test-go
+
+e2e-sample:
+	@$(MAKE) --no-print-directory e2e E2E_SKIP='$(E2E_LONG)' OLDER='TakeoverAndHandback|RollingRestart|PowerLoss'
+
+race-sample:
+	@$(MAKE) --no-print-directory race-others RACE_SKIP='$(NO_RACE)'
+
+no-race:
+	$(QUICKER) $(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -p 1 $(NO_RACE:%=./%)
 
 # The end-to-end tests often wait for sessions to expire and brokers to start. These tests run beside them, one after the other, and with
 # a lower priority, so that brokers do not miss their time-outs. Tests with a real clock would miss their own, so they run afterwards.
@@ -112,7 +134,7 @@ tools: ## Java 17, Maven, kcat and a KDC, with apt-get, if they are missing
 	@e2e/install.sh
 
 # Several packages and tests run for each core, because many mostly wait. Fewer garbage collections save a quarter of the processor time.
-test-fast: ## no Java, no network, one to three minutes; with the seeded simulation
+test-fast: ## no Java, no network, a few minutes; with the seeded simulation
 	GOGC=400 $(GO) test -short -vet=off -count=1 -p 6 -parallel 8 $(SLOWEST) $$($(GO) list ./... | grep -v '^baton/e2e')
 
 vet: ## go vet, once for all: the tests below leave it out
@@ -131,8 +153,8 @@ race-sim:
 	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) ./sim
 
 race-others:
-	$(QUICKER) $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) $(LONGEST) \
-		$$($(GO) list ./... | grep -v -e '^baton/e2e' -e '^baton/sim$$' -e '$(CORE)')
+	$(QUICKER) $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) \
+		$$($(GO) list $(LONGEST) ./... | grep -v -e '^baton/e2e' -e '^baton/sim$$' -e '$(CORE)' $(RACE_SKIP:%=-e '^baton/%$$'))
 
 sim-kdc:
 	$(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_KDC)' ./sim
@@ -153,13 +175,13 @@ fingerprint: ## hashes of what the planner does and reports in 200 simulated clu
 # Baton is compiled first, or each package would do that again while its brokers wait.
 e2e: tools ## real ZooKeeper and Kafka on loopback ports
 	$(GO) build -o /dev/null ./cmd/controller
-	CI=true $(GO) test -vet=off -count=1 -timeout 75m -p 3 -parallel 4 -v ./e2e/stories ./e2e/...
+	CI=true $(GO) test -vet=off -count=1 -timeout 75m -p 3 -parallel 4 -v -skip '^Test($(E2E_SKIP))$$' ./e2e/stories ./e2e/...
 	@$(MAKE) --no-print-directory e2e-older
 
 # Takeover and hand-back, a crash and a rolling restart, reassignment, deletion, and a restart of everything.
 e2e-older: tools ## the main stories on Kafka 2.8.2
 	CI=true BATON_KAFKA=2.8.2 $(GO) test -vet=off -count=1 -timeout 30m -parallel 4 -v ./e2e/stories ./e2e/disks \
-		-run '^(TestTakeoverAndHandback|TestRollingRestart|TestReassignment|TestTopicDeletion|TestPowerLoss)$$'
+		-run '^Test($(OLDER))$$'
 
 # make test runs only the stored inputs of the fuzz targets, so that its result does not depend on luck.
 fuzz: ## try FUZZTIME new inputs on every fuzz target; an input that fails is stored in testdata/fuzz

@@ -10,7 +10,7 @@ import (
 )
 
 // One of Kafka's tests counts with Baton, and does not with something that is no controller.
-func TestRun(t *testing.T) {
+func TestOneTestOfKafka(t *testing.T) {
 	kafka.RequireJava(t)
 	const test = "kafka.admin.AddPartitionsTest#testMissingPartitionsInCreateTopics"
 	for name, c := range map[string]struct {
