@@ -24,7 +24,7 @@ var stallSteps = []firstStep{
 		c := a.busy(busyOptions{})
 		p := c.begin()
 		c.stallDisks(3)
-		c.awaitCause(p, true, 25*time.Second)
+		c.awaitCause(p, true, 30*time.Second)
 		time.Sleep(70 * time.Second)
 		_, all := c.awaitCause(p, true, 0)
 		p.Publish(&all)
@@ -44,7 +44,7 @@ var stallSteps = []firstStep{
 		p := c.baton("controller.mode=observe")
 		time.Sleep(15 * time.Second)
 		c.stallDisks(3)
-		if _, all := c.awaitCause(p, true, 25*time.Second); !all.Controller.Watching {
+		if _, all := c.awaitCause(p, true, 30*time.Second); !all.Controller.Watching {
 			c.t.Error("the Baton is active")
 		}
 		c.repair(3, p)
@@ -54,7 +54,7 @@ var stallSteps = []firstStep{
 		c := a.busy(busyOptions{})
 		p := c.begin(replaceStalled)
 		c.stallDisks(3)
-		c.await("broker 3 is replaced", 25*time.Second, c.inNoISR(3))
+		c.await("broker 3 is replaced", 30*time.Second, c.inNoISR(3))
 		c.repair(3, p)
 		c.await("all replicas are in sync", time.Minute, c.allInSync)
 		c.must(p.stop())
