@@ -196,7 +196,7 @@ var All = []Group{
 	}, {
 		For:   "A leader that does not connect to Baton gets a new Kerberos ticket or OAuth token.",
 		Limit: duration(LoginRetryMS),
-		From:  "when the KDC or the token endpoint answered again; further outages pause it",
+		From:  "when the KDC or the token endpoint answered again; while a replica stays ready for the ISR, outages only pause it",
 		Then:  "If the leader still does not connect, the role may move.",
 	}, {
 		For:   "A broker that was given the role because of a replica brings that replica back into the ISR.",

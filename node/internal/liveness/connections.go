@@ -65,6 +65,7 @@ type brokerLink struct {
 	noName       bool // the last new connection has failed because the broker's name could not be resolved
 	// connected is when the broker last had a connection to this Baton although it reported no ISR change; see cannotConnect.
 	connected time.Time
+	logins    loginWait // it may be without a ticket or a token
 }
 
 // connections is what a Baton knows about the connections between it, the brokers and other Batons.
@@ -84,7 +85,6 @@ type connections struct {
 	doubt      string               // why brokers possibly cannot connect: this Baton cannot connect to its own address
 	doubted    time.Time            // since when this Baton's address counts as unreachable; zero: it does not
 	fromBroker time.Time            // when a broker last opened a connection to this Baton
-	logins     loginWait            // brokers may be without a ticket or a token
 	batons     []int32              // other Batons that this one cannot connect to, ascending; the slice is never changed
 	addressed  time.Time            // when the last test of the Batons' addresses began
 	silent     map[string]time.Time // since when each address of a Baton has not answered

@@ -129,16 +129,16 @@ func (m *Monitor) followMovedFor(ctx context.Context, s session.Session) {
 	}
 }
 
-// loginWait is the time that brokers have to get a new ticket or token after an outage of the KDC or the token endpoint. While a leader
+// loginWait is the time that a broker has to get a new ticket or token after an outage of the KDC or the token endpoint. While the broker
 // is missing, further outages pause it and do not renew it. Otherwise an endpoint that fails every minute would keep the role here forever.
 type loginWait struct {
 	left     time.Duration
 	observed time.Time
 	outage   bool
-	granted  bool // the leaders that are missing now have been given their time
+	granted  bool // the broker has been missing ever since it was given its time
 }
 
-// observe takes in whether there is an outage, and whether a leader that reports no ISR changes has no connection to this Baton.
+// observe takes in whether there is an outage, and whether the broker reports no ISR changes and has no connection to this Baton.
 func (w *loginWait) observe(now time.Time, outage, leaderMissing bool) {
 	w.granted = w.granted && leaderMissing
 	if !outage {
@@ -156,27 +156,26 @@ func (w *loginWait) pending() bool { return w.outage || w.left > 0 }
 // controller either.
 func (c *connections) cannotConnect(now time.Time, leader int32) bool {
 	l := c.brokers[leader]
-	return l != nil && l.failures == 0 && now.Sub(l.connected) > c.session+SessionSlack && !c.logins.pending()
+	return l != nil && l.failures == 0 && now.Sub(l.connected) > c.session+SessionSlack && !l.logins.pending()
 }
 
 // LeadersNotReporting records whether a leader that reports no ISR changes has no connection to this Baton either. The connections of other
 // brokers prove nothing: a new firewall rule leaves open ones alone.
 func (m *Monitor) LeadersNotReporting(st planner.Stats, hasConnection func(leader int32) bool) {
 	now, noLogins := time.Now(), m.Security.NoKDC() || m.Security.NoTokenEndpoint()
-	var connected []int32
+	leaders := map[int32]bool{}
 	for _, s := range st.Unreported {
-		if hasConnection(s.Leader) {
-			connected = append(connected, s.Leader)
-		}
+		leaders[s.Leader] = hasConnection(s.Leader)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.links.logins.observe(now, noLogins, len(connected) < len(st.Unreported))
 	stuck := &m.links.stuck
-	for _, id := range connected {
-		if l := m.links.brokers[id]; l != nil {
+	for id, l := range m.links.brokers {
+		connected, unreported := leaders[id]
+		if connected {
 			l.connected = now
 		}
+		l.logins.observe(now, noLogins, unreported && !connected)
 	}
 	why, replica := "", zkstore.Replica{}
 	i := slices.IndexFunc(st.Unreported, func(s planner.StuckReplica) bool { return m.links.cannotConnect(now, s.Leader) })

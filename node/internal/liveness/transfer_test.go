@@ -289,8 +289,8 @@ func TestALeaderThatHasEndedProvesNothing(t *testing.T) {
 func TestALeaderWithoutATokenProvesNothing(t *testing.T) {
 	for ago, want := range map[time.Duration]bool{0: false, 11 * time.Second: false, 61 * time.Second: true} {
 		c := connections{brokers: map[int32]*brokerLink{1: {}}}
-		c.logins.observe(now0.Add(-ago), true, true)
-		c.logins.observe(now0, false, true)
+		c.brokers[1].logins.observe(now0.Add(-ago), true, true)
+		c.brokers[1].logins.observe(now0, false, true)
 		if got := c.cannotConnect(now0, 1); got != want {
 			t.Errorf("%v after the outage: %v, expected %v", ago, got, want)
 		}
