@@ -26,8 +26,8 @@ SIM_RACE := ^Test(Seeds|StallSeeds|FirstSteps|DiskMoves|AutomaticRepair|Images|A
 NO_RACE  := cmd/controller zkserver/conformance
 # End-to-end tests that make test leaves to make test-full, to stay within half an hour. These compare Kafka's tools, clients and key stores:
 E2E_LONG := SameTools|SameToolsForTwoUsers|Week|Stores
-# These repeat on real servers what the tests of sim, zkstore and server show:
-E2E_LONG := $(E2E_LONG)|BadData|Ensemble|IdleClients|BrokersDoNotFindBaton
+# These have smaller counterparts in the tests of sim, node, zkstore and server:
+E2E_LONG := $(E2E_LONG)|BadData|IdleClients|BrokersDoNotFindBaton
 # These test the demo and the test programs:
 E2E_LONG := $(E2E_LONG)|MakeRunKafka|PromptOnRealBrokers|BrokersOnZkserver|TwoBatons|OneTestOfKafka
 # The stories of make e2e-older.
@@ -127,7 +127,7 @@ sim-sample:
 		$(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) -skip '$(SIM_KDC)' ./sim
 	$(QUICKER) BATON_SIM_SEEDS=10 $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_RACE)' ./sim
 
-test-go: ## the tests of make test that need no Java, with more seeds, every crash point, and the race detector for all of sim
+test-go: ## the tests of make test that need no Java, with more seeds, every crash point, and the race detector for the commands and all of sim
 	@$(MAKE) --no-print-directory -k core whatif crash race-sim race-others sizes bench-once
 
 tools: ## Java 17, Maven, kcat and a KDC, with apt-get, if they are missing

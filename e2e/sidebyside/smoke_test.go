@@ -19,7 +19,7 @@ import (
 
 // Both controllers play all scenarios on a small cluster, and end with the same states. How long they take is not judged.
 func TestBothArriveAtTheSame(t *testing.T) {
-	kafka.SoakOnly(t) // e2e/week compares the controllers in make test
+	kafka.SoakOnly(t) // e2e/week compares the controllers in make e2e
 	kafka.RequireJava(t)
 	// TestFreshZooKeeper plays the first, and only Kafka's controller plays the second.
 	var chosen []string
