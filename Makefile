@@ -110,8 +110,10 @@ e2e-sample:
 race-sample:
 	@$(MAKE) --no-print-directory race-others RACE_SKIP='$(NO_RACE)'
 
+# baton run has goroutines of its own, so its tests are repeated with the race detector.
 no-race:
 	$(QUICKER) $(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -p 1 $(NO_RACE:%=./%)
+	$(QUICKER) $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '^Test(Run|SecondSignal|Metrics|Secrets)' ./cmd/controller
 
 # The end-to-end tests often wait for sessions to expire and brokers to start. These tests run beside them, one after the other, and with
 # a lower priority, so that brokers do not miss their time-outs. Tests with a real clock would miss their own, so they run afterwards.
