@@ -15,7 +15,6 @@ import (
 	"go.uber.org/zap"
 
 	"baton/config"
-	"baton/internal/bubble"
 	"baton/internal/testcluster"
 	"baton/journal"
 	"baton/metrics"
@@ -41,7 +40,7 @@ type cluster struct {
 // inCluster runs a test in fake time. elections: the brokers take part in controller elections, like real ones.
 func inCluster(t *testing.T, before func(*cluster), elections bool, f func(*cluster)) {
 	t.Helper()
-	bubble.Test(t, func(t *testing.T) {
+	inFakeTime(t, func(t *testing.T) {
 		c := &cluster{t: t, net: simbroker.NewMemory(), brokers: map[int32]*simbroker.Broker{}}
 		c.zk = testcluster.ZooKeeperInFakeTime(t, c.net, zooKeeper, client)
 		before(c)

@@ -215,7 +215,17 @@ func traceFile(seed uint64) string {
 
 func inBubble(t *testing.T, f func()) {
 	t.Helper()
-	bubble.Test(t, func(*testing.T) { f() })
+	inFakeTime(t, func(*testing.T) { f() })
+}
+
+// inFakeTime uses one thread under the race detector. In Go 1.26, all timers of a bubble share one context of the detector, which can
+// crash when two threads run timers at once. It finds races with one thread, too.
+func inFakeTime(t *testing.T, f func(*testing.T)) {
+	t.Helper()
+	if slower > 1 {
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	}
+	bubble.Test(t, f)
 }
 
 func runSeed(t *testing.T, cfg Config, run func(Config) Result) (r Result) {
