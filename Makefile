@@ -27,7 +27,7 @@ NO_RACE  := cmd/controller zkserver/conformance
 # End-to-end tests that make test leaves to make test-full, to stay within half an hour. These compare Kafka's tools, clients and key stores:
 E2E_LONG := SameTools|SameToolsForTwoUsers|Week|Stores
 # These have smaller counterparts in the tests of sim, node, zkstore and server:
-E2E_LONG := $(E2E_LONG)|BadData|IdleClients|BrokersDoNotFindBaton
+E2E_LONG := $(E2E_LONG)|BadData|IdleClients|BrokersDoNotFindBaton|Arbitration|Elections
 # These test the demo and the test programs:
 E2E_LONG := $(E2E_LONG)|MakeRunKafka|PromptOnRealBrokers|BrokersOnZkserver|TwoBatons|OneTestOfKafka
 # The stories of make e2e-older.
@@ -124,10 +124,11 @@ core-sample:
 	$(QUICKER) $(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) $$($(GO) list ./... | grep '$(CORE)')
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -run '^TestWorkGrowsWithTheJob$$' ./planner
 
+# The run with the race detector is first, because it has one thread and would leave a core idle at the end.
 sim-sample:
+	$(QUICKER) BATON_SIM_SEEDS=10 $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_RACE)' ./sim
 	$(QUICKER) BATON_SIM_SEEDS=150 BATON_SIM_POINTS=220 BATON_WHATIF_SEEDS=200 \
 		$(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) -skip '$(SIM_KDC)' ./sim
-	$(QUICKER) BATON_SIM_SEEDS=10 $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_RACE)' ./sim
 
 test-go: ## the tests of make test that need no Java, with more seeds, every crash point, and the race detector for the commands and all of sim
 	@$(MAKE) --no-print-directory -k core whatif crash race-sim race-others sizes bench-once
