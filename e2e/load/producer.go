@@ -34,6 +34,9 @@ func Partitions(topic string, n int) []Target {
 	return all
 }
 
+// DefaultPace is the default of Options.Pace.
+const DefaultPace = 50 * time.Millisecond
+
 // Options of a producer.
 type Options struct {
 	Seeds   []string
@@ -108,7 +111,7 @@ func (p *Producer) run() {
 	if !p.identify() {
 		return
 	}
-	tick := time.NewTicker(cmp.Or(p.o.Pace, 50*time.Millisecond))
+	tick := time.NewTicker(cmp.Or(p.o.Pace, DefaultPace))
 	defer tick.Stop()
 	start := time.Now()
 	n := 0
