@@ -67,7 +67,7 @@ MUTANTS  ?=
 CLASSES  ?=
 
 .PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race core race-sim race-others beside-e2e sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go bench-once failover jobs week disks soak bugs mutants build docs screenshots clean help
-.PHONY: test-full e2e-sample core-sample sim-sample race-sample no-race sim-kdc
+.PHONY: test-full e2e-sample core-sample sim-sample sim-race-sample race-sample no-race sim-kdc
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -98,8 +98,7 @@ run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 a
 
 test: tools vet lint ## everything that has to pass; installs Java, Maven, kcat and a KDC if they are missing
 	@$(MAKE) --no-print-directory -j 2 e2e-sample beside-e2e
-	@$(MAKE) --no-print-directory -k -j 2 race-sample no-race
-	@$(MAKE) --no-print-directory -k -j 2 sim-kdc sizes bench-once
+	@$(MAKE) --no-print-directory -k -j 2 race-sample no-race sim-kdc sizes bench-once
 
 test-full: tools vet lint ## before a release: make test with the long end-to-end tests, more seeds, and every crash point
 	@$(MAKE) --no-print-directory -k e2e test-go
@@ -118,15 +117,17 @@ no-race:
 # The end-to-end tests often wait for sessions to expire and brokers to start. These tests run beside them, one after the other, and with
 # a lower priority, so that brokers do not miss their time-outs. Tests with a real clock would miss their own, so they run afterwards.
 beside-e2e:
-	@nice -n 10 $(MAKE) --no-print-directory -j 1 -k core-sample sim-sample TIMEOUT=3h
+	@nice -n 10 $(MAKE) --no-print-directory -j 1 -k sim-race-sample core-sample sim-sample TIMEOUT=3h
 
 core-sample:
 	$(QUICKER) $(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) $$($(GO) list ./... | grep '$(CORE)')
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -run '^TestWorkGrowsWithTheJob$$' ./planner
 
 # The run with the race detector is first, because it has one thread and would leave a core idle at the end.
-sim-sample:
+sim-race-sample:
 	$(QUICKER) BATON_SIM_SEEDS=10 $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_RACE)' ./sim
+
+sim-sample:
 	$(QUICKER) BATON_SIM_SEEDS=150 BATON_SIM_POINTS=220 BATON_WHATIF_SEEDS=200 \
 		$(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) -skip '$(SIM_KDC)' ./sim
 
