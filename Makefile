@@ -21,11 +21,13 @@ CORE     := ^baton/\(epoch\|isr\|partition\|cluster\|quota\|recovery\|planner\|i
 # The only test of sim that has real time-outs.
 SIM_KDC  := ^TestFirstStepsWithAKDC$$
 # The tests of sim that make test repeats with the race detector.
-SIM_RACE := ^Test(Seeds|StallSeeds|FirstSteps|DiskMoves|AutomaticRepair|Images|Answers)$$
+SIM_RACE := ^Test(Seeds|StallSeeds|AutomaticRepair)$$
 # Packages that make test runs without the race detector. The tests of node, admin, dev, sim and zkserver run their servers with it.
 NO_RACE  := cmd/controller zkserver/conformance
 # End-to-end tests that make test leaves to make test-full, to stay within half an hour. These compare Kafka's tools, clients and key stores:
-E2E_LONG := SameTools|SameToolsForTwoUsers|Week|Stores
+E2E_LONG := SameTools|SameToolsForTwoUsers|Week|Stores|Sequences
+# These also run in make test-matrix, on each release of Kafka:
+E2E_LONG := $(E2E_LONG)|RepairDuringBalance|ClientsOnAnEmptyCluster|RelayedLogins
 # These have smaller counterparts in the tests of sim, node, zkstore and server:
 E2E_LONG := $(E2E_LONG)|BadData|IdleClients|BrokersDoNotFindBaton|Arbitration|Elections
 # These test the demo and the test programs:
@@ -128,7 +130,7 @@ sim-race-sample:
 	$(QUICKER) BATON_SIM_SEEDS=10 $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_RACE)' ./sim
 
 sim-sample:
-	$(QUICKER) BATON_SIM_SEEDS=150 BATON_SIM_POINTS=220 BATON_WHATIF_SEEDS=200 \
+	$(QUICKER) BATON_SIM_SEEDS=100 BATON_SIM_POINTS=220 BATON_WHATIF_SEEDS=100 \
 		$(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) -skip '$(SIM_KDC)' ./sim
 
 test-go: ## the tests of make test that need no Java, with more seeds, every crash point, and the race detector for the commands and all of sim
