@@ -130,7 +130,7 @@ sim-race-sample:
 	$(QUICKER) BATON_SIM_SEEDS=10 $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_RACE)' ./sim
 
 sim-sample:
-	$(QUICKER) BATON_SIM_SEEDS=100 BATON_SIM_POINTS=220 BATON_WHATIF_SEEDS=100 \
+	$(QUICKER) BATON_SIM_SEEDS=150 BATON_SIM_POINTS=220 BATON_WHATIF_SEEDS=200 \
 		$(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) -skip '$(SIM_KDC)' ./sim
 
 test-go: ## the tests of make test that need no Java, with more seeds, every crash point, and the race detector for the commands and all of sim
