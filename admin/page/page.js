@@ -73,7 +73,8 @@ function duration(ms) {
 // Data. Each source asks for itself, so that a slow one delays no other.
 
 // JSON has the program's older name.
-const named = json => json.replace(/(`|"command": ?"|(?:: |\(|with )(?=\w+ (?:drain|elect|forget)\b))controller /g, '$1baton ');
+const named = json =>
+  json.replace(/(`|"command": ?"|(?:: |\(|with |see |by )(?=\w+ (?:drain|elect|empty|explain|forget)\b))controller /g, '$1baton ');
 
 async function get(path) {
   const response = await fetch('api/v1/' + path, { cache: 'no-store', signal: AbortSignal.timeout(path.startsWith('problems') ? LOST : TIMEOUT) });

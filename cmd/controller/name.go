@@ -75,7 +75,8 @@ func (n *naming) rename(c *cobra.Command) {
 }
 
 // unquoted finds the commands that alarms and the causes of decisions name without quotes.
-var unquoted = regexp.MustCompile(`(: |\(|with |see )` + ownName + `( (?:drain|elect|empty-broker|explain|forget-broker))($|[^a-z-])`)
+// admin/page/page.js has the same rule.
+var unquoted = regexp.MustCompile(`(: |\(|with |see |by )` + ownName + `( (?:drain|elect|empty-broker|explain|forget-broker))($|[^a-z-])`)
 
 // named returns a message with the name by which the command was called.
 func (a *app) named(text string) string {

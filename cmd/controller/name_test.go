@@ -49,6 +49,8 @@ func TestNameOfTheCommand(t *testing.T) {
 	command(t, asBaton, "status", "--socket", socket).want(t, 0, "ann", ": controller takeover", "-> baton explain --offline")
 	command(t, asBaton, "status", "--socket", socket, "-o", "json").want(t, 0, `"controller takeover"`)
 	command(t, asBaton, "handback", "--yes", "--socket", socket).want(t, 3, "baton: run `baton check` first", "repeat: baton forget-broker 2")
+	n.err = admin.Refused("allowed by controller forget-broker, written by controller epoch 3")
+	command(t, asBaton, "handback", "--yes", "--socket", socket).want(t, 3, "by baton forget-broker", "by controller epoch 3")
 }
 
 // TestPackagesFiles: without flags and variables, the command line finds the files of the packages.
