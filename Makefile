@@ -27,7 +27,7 @@ NO_RACE  := cmd/controller zkserver/conformance
 # End-to-end tests that make test leaves to make test-full, to stay within half an hour. These compare Kafka's tools, clients and key stores:
 E2E_LONG := SameTools|SameToolsForTwoUsers|Week|Stores|Sequences
 # These also run in make test-matrix, on each release of Kafka:
-E2E_LONG := $(E2E_LONG)|RepairDuringBalance|ClientsOnAnEmptyCluster|RelayedLogins
+E2E_LONG := $(E2E_LONG)|RepairDuringBalance|ClientsOnAnEmptyCluster
 # These have smaller counterparts in the tests of sim, node, zkstore and server:
 E2E_LONG := $(E2E_LONG)|BadData|IdleClients|BrokersDoNotFindBaton|Arbitration|Elections
 # These test the demo and the test programs:
@@ -69,7 +69,7 @@ MUTANTS  ?=
 CLASSES  ?=
 
 .PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race core race-sim race-others beside-e2e sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go bench-once failover jobs week disks soak bugs mutants build docs screenshots clean help
-.PHONY: test-full e2e-sample core-sample sim-sample sim-race-sample race-sample no-race sim-kdc
+.PHONY: test-full e2e-sample core-sample sim-sample sim-race-sample race-sample no-race sim-kdc bench-e2e bench-e2e-once
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -100,10 +100,10 @@ run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 a
 
 test: tools vet lint ## everything that has to pass; installs Java, Maven, kcat and a KDC if they are missing
 	@$(MAKE) --no-print-directory -j 2 e2e-sample beside-e2e
-	@$(MAKE) --no-print-directory -k -j 2 race-sample no-race sim-kdc sizes bench-once
+	@$(MAKE) --no-print-directory -k -j 2 race-sample no-race bench-e2e-once sim-kdc sizes bench-once
 
 test-full: tools vet lint ## before a release: make test with the long end-to-end tests, more seeds, and every crash point
-	@$(MAKE) --no-print-directory -k e2e test-go
+	@$(MAKE) --no-print-directory -k e2e bench-e2e-once test-go
 
 e2e-sample:
 	@$(MAKE) --no-print-directory e2e E2E_SKIP='$(E2E_LONG)' OLDER='TakeoverAndHandback|RollingRestart|PowerLoss'
@@ -125,13 +125,15 @@ core-sample:
 	$(QUICKER) $(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) $$($(GO) list ./... | grep '$(CORE)')
 	$(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -run '^TestWorkGrowsWithTheJob$$' ./planner
 
-# The run with the race detector is first, because it has one thread and would leave a core idle at the end.
+# The run with the race detector is first, because most of it has one thread and would leave a core idle at the end.
 sim-race-sample:
 	$(QUICKER) BATON_SIM_SEEDS=10 $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '$(SIM_RACE)' ./sim
 
+# With -short, TestFirstSteps would leave out the causes that take an hour of fake time.
 sim-sample:
 	$(QUICKER) BATON_SIM_SEEDS=150 BATON_SIM_POINTS=220 BATON_WHATIF_SEEDS=200 \
-		$(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) -skip '$(SIM_KDC)' ./sim
+		$(GO) test -short -vet=off -count=1 -timeout $(TIMEOUT) -skip '$(SIM_KDC)|^TestFirstSteps$$' ./sim
+	$(QUICKER) $(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -run '^TestFirstSteps$$' ./sim
 
 test-go: ## the tests of make test that need no Java, with more seeds, every crash point, and the race detector for the commands and all of sim
 	@$(MAKE) --no-print-directory -k core whatif crash race-sim race-others sizes bench-once
@@ -232,12 +234,19 @@ jobs: tools ## jobs on real brokers: with 1 GB in turns with Kafka's tool, throu
 week: tools ## random weeks of work and failures on real brokers, under Kafka's own controller and under Baton at the same time, and a table of what clients notice: a few minutes each; WEEK='-seeds 1-20' for more, WEEK=-help for all flags
 	@$(GO) run ./e2e/week $(WEEK)
 
-bench-go: ## the benchmarks of every package
+bench-go: ## the benchmarks of every package outside of e2e
 	$(GO) test -run '^$$' -bench . -benchmem $$($(GO) list ./... | grep -v '^baton/e2e')
 
 # With the flag -bench itself, go test would run one package at a time.
 bench-once: ## each benchmark of bench-go once, the long ones at a small size, to notice a broken one
 	$(GO) test -short -vet=off -count=1 -run '^$$' $(call packages-with,Benchmark) -args -test.bench=. -test.benchtime=1x
+
+bench-e2e: tools ## the benchmarks that need real brokers or a browser: elections during 1,000 logins, and the page of a large cluster
+	CI=true BATON_SOAK=1 $(GO) test -count=1 -run '^$$' -bench . -benchtime 20x ./e2e/stories ./e2e/page
+
+# Each variant starts a cluster, so one variant of each benchmark has to do.
+bench-e2e-once:
+	CI=true $(GO) test -vet=off -count=1 -run '^$$' -bench . -skip 'Logins/(SCRAM|SASL_PLAINTEXT)' -benchtime 1x ./e2e/stories ./e2e/page
 
 disks: tools ## incidents with damaged disks on real brokers, under Kafka's own controller and under Baton, and a table of what was lost: half an hour
 	@out=$$(mktemp); BATON_DISKS=all $(GO) test -count=1 -timeout 3h -v ./e2e/disks > $$out 2>&1; code=$$?; \

@@ -108,6 +108,14 @@ func Unavailable(t testing.TB, format string, args ...any) {
 // Soaking reports whether this is `make soak`, which has hours: tests then repeat more and last longer.
 func Soaking() bool { return os.Getenv("BATON_SOAK") == "1" }
 
+// Sized returns long during a soak, and otherwise short.
+func Sized[T any](short, long T) T {
+	if Soaking() {
+		return long
+	}
+	return short
+}
+
 // SoakOnly skips a test that takes too long for `make test`.
 func SoakOnly(t testing.TB) {
 	t.Helper()

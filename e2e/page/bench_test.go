@@ -10,18 +10,18 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"baton/e2e/kafka"
 	"baton/explain/problems"
 	"baton/internal/phrase"
 )
 
 const (
-	manyTopics    = 1000
 	manyOfATopic  = 100
 	allBrokers    = 24
 	onlineBrokers = 15
 )
 
-// manyPartitions creates 100,000 partitions with three replicas on 24 brokers, of which nine are offline.
+// manyPartitions creates 100,000 partitions with three replicas on 24 brokers, of which nine are offline. The short form has 1,000.
 func manyPartitions(s *site) {
 	s.Helper()
 	c, _, err := zk.Connect(s.zk.Servers, 30*time.Second, zk.WithLogInfo(false))
@@ -47,7 +47,7 @@ func manyPartitions(s *site) {
 			must(s.TB, err)
 		}
 	}
-	for i := range manyTopics {
+	for i := range kafka.Sized(10, 1000) {
 		topic, assignment, states := fmt.Sprintf("/brokers/topics/topic-%d", i), "", make([]string, manyOfATopic)
 		for n := range manyOfATopic {
 			var all, online []int32
@@ -76,9 +76,15 @@ func manyPartitions(s *site) {
 // BenchmarkQueries100000 sends the page's requests and all queries to the active Baton of that cluster, and measures what an open page costs.
 func BenchmarkQueries100000(b *testing.B) {
 	s := newSite(b, onlineBrokers, 20*time.Minute, manyPartitions)
-	for settled := false; !settled; time.Sleep(5 * time.Second) {
+	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(time.Second) {
 		var r problems.Report
-		settled = get(s.batons[0]+"api/v1/problems?limit=0", &r) == nil && r.Counted && len(r.Causes) == 1
+		err := get(s.batons[0]+"api/v1/problems?limit=0", &r)
+		if err == nil && r.Counted && len(r.Causes) == 1 {
+			break
+		}
+		if time.Now().After(deadline) {
+			b.Fatalf("the offline brokers are not the verdict's only cause: %+v, %v", r.Causes, err)
+		}
 	}
 	for _, path := range []string{"", "metrics", "api/v1/problems?limit=0&fresh=true", "api/v1/problems", "api/v1/brokers", "api/v1/status", "api/v1/explain/topic-7/7", "api/v1/explain/topic-7?limit=21",
 		"api/v1/why/topic-7/3", "api/v1/history?limit=50", "api/v1/events?limit=50", "api/v1/whatif?limit=0&fail=2", "api/v1/can-stop/2", "api/v1/partitions?limit=100"} {
@@ -102,9 +108,9 @@ func BenchmarkQueries100000(b *testing.B) {
 	})
 }
 
-// percentOfACore reads clocks of processor time, in seconds, half a minute apart.
+// percentOfACore reads clocks of processor time, in seconds, before and after a period.
 func percentOfACore(clocks ...func() float64) []float64 {
-	const period = 30 * time.Second
+	period := kafka.Sized(time.Second, 30*time.Second)
 	out := make([]float64, len(clocks))
 	for i, clock := range clocks {
 		out[i] = clock()

@@ -22,7 +22,8 @@ import (
 )
 
 // BenchmarkElectionDuringLogins measures a preferred election, alone and while 1,000 clients log in to Baton at once: the time from the request to the write in
-// ZooKeeper, by ZooKeeper's clock, which has milliseconds. The clients run on the same machine. Use it with -benchtime 20x.
+// ZooKeeper, by ZooKeeper's clock, which has milliseconds. The clients run on the same machine.
+// The short form has 20 clients.
 func BenchmarkElectionDuringLogins(b *testing.B) {
 	for _, mechanism := range []string{kafka.ScramSHA512, kafka.GSSAPI} {
 		b.Run(mechanism, func(b *testing.B) {
@@ -55,9 +56,9 @@ func (e *elections) measure(login oneLogin) {
 		e.swapReplicas()
 		alone = append(alone, e.elect())
 		e.swapReplicas()
-		logins = append(logins, e.logIn(1000, login, func() { during = append(during, e.elect()) }))
+		logins = append(logins, e.logIn(kafka.Sized[int32](20, 1000), login, func() { during = append(during, e.elect()) }))
 	}
-	for unit, times := range map[string][]time.Duration{"alone": alone, "during-logins": during, "for-1000-logins": logins} {
+	for unit, times := range map[string][]time.Duration{"alone": alone, "during-logins": during, "for-all-logins": logins} {
 		slices.Sort(times)
 		e.ReportMetric(float64(times[len(times)/2].Milliseconds()), "median-ms-"+unit)
 		e.ReportMetric(float64(times[len(times)-1].Milliseconds()), "max-ms-"+unit)

@@ -15,7 +15,7 @@ import (
 
 // BenchmarkElectionDuringRelayedLogins is BenchmarkElectionDuringLogins for logins that Baton relays to a broker with a callback handler.
 // Half of the clients have a wrong password, and the others stay connected until all have their answer. MB-more is how far Baton's
-// resident memory has grown, at its highest in all rounds. Use it with -benchtime 20x.
+// resident memory has grown, at its highest in all rounds.
 func BenchmarkElectionDuringRelayedLogins(b *testing.B) {
 	for _, protocol := range []string{kafka.SASLPlaintext, kafka.SASLSSL} {
 		b.Run(protocol, func(b *testing.B) {
