@@ -58,10 +58,11 @@ func (h *History) observe(t traffic, before, now []replica) traffic {
 	rates := make([]growth, 0, 8)
 	for i := range now {
 		r := &now[i]
-		r.copying = r.copying && settled > 0 // the sources of the copies have been removed
 		if g, ok := h.growthOf(r, before); ok && !r.copying && g.rate >= 0 {
 			rates = append(rates, g)
 		}
+		// A copy has ended when its sources have been removed. It counts from the next round on, because this one has its last part.
+		r.copying = r.copying && settled > 0
 	}
 	var median growth
 	if len(rates) > 0 {

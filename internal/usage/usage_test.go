@@ -79,6 +79,15 @@ func TestTraffic(t *testing.T) {
 			}
 			return []int64{none, n * step}
 		},
+		"the only replica is replaced by a copy that takes some rounds": func(n int64) []int64 {
+			switch {
+			case n < 3:
+				return []int64{1e9 + n*step, none}
+			case n < 6:
+				return []int64{1e9 + n*step, n * 1e8}
+			}
+			return []int64{none, 1e9 + n*step}
+		},
 		"the only broker is silent for a while": func(n int64) []int64 {
 			if 3 < n && n < 9 {
 				return []int64{silent}
@@ -93,6 +102,18 @@ func TestTraffic(t *testing.T) {
 				t.Errorf("%s, round %d: %d bytes a second, and %d recently", name, n, p.BytesIn, p.RecentBytesIn)
 			}
 		}
+	}
+}
+
+func TestTrafficIsMeasuredAgainAfterAllReplicasHaveMoved(t *testing.T) {
+	var w world
+	w.round(1e9, none)
+	w.round(1e9, 1e8)
+	for n := range int64(30) {
+		w.round(none, 1e9+n*60_000)
+	}
+	if p := document(w.h, 2).Topics[0].Partitions[0]; !near(p.RecentBytesIn, 1000) {
+		t.Errorf("%d bytes a second, want 1,000", p.RecentBytesIn)
 	}
 }
 
