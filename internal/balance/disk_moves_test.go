@@ -55,6 +55,9 @@ func TestMovedLogsCountAsDeleted(t *testing.T) {
 		dirs[0].DeletedBytes, dirs[1].UsableBytes = dirs[0].DeletedBytes+45*gb, dirs[1].UsableBytes-45*gb
 	}
 	wantSteps(t, propose(t, d, Options{}))
+	if p := propose(t, d, Options{Repair: true}); !strings.Contains(fmt.Sprint(p.Notes), "until the space of deleted logs is freed") {
+		t.Errorf("a repair does not say why it leaves the full disks alone: %+v", p)
+	}
 	_, err := plan.Check(d)
 	wantError(t, err, false, `has left "/a"`)
 	d.Brokers[0].LogDirs[0].UsableBytes = 500 * gb

@@ -108,3 +108,7 @@ func (m *model) diskNotes() (notes []string) {
 	}
 	return notes
 }
+
+func (b *broker) isFullOfDeletedLogs() bool {
+	return slices.ContainsFunc(b.disks, func(v volume) bool { return v.IsNearlyFull() && !v.settled().IsNearlyFull() })
+}

@@ -149,7 +149,7 @@ func (m *model) whatIsMissing(p *part) (why, remedy string) {
 	return "each broker that may receive it has a replica already" + m.exclusions(), "Add a broker" + where + "."
 }
 
-// repairNotes says how long the brokers with replicas have been offline, and which of them are left out.
+// repairNotes says how long the brokers with replicas have been offline, and why a broker or a full disk is left out.
 func (m *model) repairNotes(hasSteps bool) []string {
 	notes := []string{}
 	if !m.options.Repair {
@@ -172,7 +172,12 @@ func (m *model) repairNotes(hasSteps bool) []string {
 		notes = append(notes, note)
 	}
 	if ids := m.ids(func(b *broker) bool { return b.info != nil && b.down() && b.load[replicaLoad] > 0 }); len(ids) > 0 {
-		notes = append(notes, fmt.Sprintf("The replicas of %s count as lost only when the registration in ZooKeeper has ended.", brokerList(ids)))
+		notes = append(notes, fmt.Sprintf("The replicas of %s count as lost only when the registration in ZooKeeper has ended. "+
+			"Run this command again then.", brokerList(ids)))
+	}
+	if ids := m.ids((*broker).isFullOfDeletedLogs); len(ids) > 0 && !hasSteps {
+		notes = append(notes, fmt.Sprintf("A disk of %s is nearly full only until the space of deleted logs is freed. That takes two minutes.",
+			brokerList(ids)))
 	}
 	return notes
 }
