@@ -52,6 +52,43 @@ func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 	return o.ConfirmedByLeaders(&pending) && len(o.finalStates(&q.metadata, true)) > 0
 }
 
+// overdueMetadata returns the metadata that goes before further LeaderAndIsr requests once metadataInterval has passed, or nil. That
+// includes new topics: until a leader has their metadata, it rejects its followers with UNKNOWN_TOPIC_ID, and in the end shrinks the ISR.
+func (o *Outbox) overdueMetadata(q *brokerQueue) *metadataBody {
+	known := o.earlyMetadata(q, &q.metadata)
+	if !q.knowsAll || q.metadata.SubsetOf(&q.inMetadata) {
+		return known
+	}
+	pending := o.readyNewPartitions(q)
+	if pending.Len() == 0 {
+		return known
+	}
+	if known != nil {
+		pending.AddAll(&known.sent)
+	}
+	if body := o.nextMetadata(&pending, true); body.sent.Len() > 0 {
+		return body
+	}
+	return known
+}
+
+// readyNewPartitions returns the partitions that a broker's metadata lacks. Clients count the partitions of a topic, so it leaves out
+// the whole topic if one of them waits for a decision or for its LeaderAndIsr.
+func (o *Outbox) readyNewPartitions(q *brokerQueue) (ready cluster.Slots) {
+	waiting := map[*cluster.Topic]bool{}
+	for slot := range q.metadata.AllExcept(&q.inMetadata) {
+		if t, _ := o.image.At(slot); q.leaderAndISR.Has(slot) || o.undecided.Has(slot) {
+			waiting[t] = true
+		}
+	}
+	for slot := range q.metadata.AllExcept(&q.inMetadata) {
+		if t, _ := o.image.At(slot); !waiting[t] {
+			ready.Add(slot)
+		}
+	}
+	return ready
+}
+
 // earlyMetadata returns the metadata of those partitions that may be sent before LeaderAndIsr, because the broker has none pending for them. It
 // returns nil if there is none, and for a broker that was not sent every partition yet, because that one has no clients. If for more than half
 // of these partitions no broker has a LeaderAndIsr pending, only they are sent: all brokers can then get the same request body, although at

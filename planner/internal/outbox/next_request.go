@@ -149,7 +149,7 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		return o.updateMetadata(b, q, nil), true
 	case len(due) > 0:
 		if !early {
-			if body := o.earlyMetadata(q, &q.metadata); body != nil {
+			if body := o.overdueMetadata(q); body != nil {
 				return o.updateMetadata(b, q, body), true
 			}
 		}
