@@ -59,31 +59,38 @@ func (o *Outbox) overdueMetadata(q *brokerQueue) *metadataBody {
 	if !q.knowsAll || q.metadata.SubsetOf(&q.inMetadata) {
 		return known
 	}
-	pending := o.readyNewPartitions(q)
-	if pending.Len() == 0 {
-		return known
-	}
+	var pending cluster.Slots
 	if known != nil {
 		pending.AddAll(&known.sent)
 	}
-	if body := o.nextMetadata(&pending, true); body.sent.Len() > 0 {
-		return body
-	}
-	return known
-}
-
-// readyNewPartitions returns the partitions that a broker's metadata lacks. Clients count the partitions of a topic, so it leaves out
-// the whole topic if one of them waits for a decision or for its LeaderAndIsr.
-func (o *Outbox) readyNewPartitions(q *brokerQueue) (ready cluster.Slots) {
-	waiting := map[*cluster.Topic]bool{}
+	before, seen, last := pending.Len(), map[*cluster.Topic]bool{}, (*cluster.Topic)(nil)
 	for slot := range q.metadata.AllExcept(&q.inMetadata) {
-		if t, _ := o.image.At(slot); q.leaderAndISR.Has(slot) || o.undecided.Has(slot) {
-			waiting[t] = true
+		if t, _ := o.image.At(slot); t != last && !seen[t] {
+			last, seen[t] = t, true
+			for _, s := range o.readyNewPartitions(q, t, o.maxPartitions()-pending.Len()) {
+				pending.Add(s)
+			}
 		}
 	}
-	for slot := range q.metadata.AllExcept(&q.inMetadata) {
-		if t, _ := o.image.At(slot); !waiting[t] {
-			ready.Add(slot)
+	if pending.Len() == before {
+		return known
+	}
+	return o.nextMetadata(&pending, true)
+}
+
+// readyNewPartitions returns the partitions of a topic that a broker's metadata lacks. Clients count the partitions of a topic, so it
+// returns none if one of them waits for its state or its LeaderAndIsr, or if the request has no room for all.
+func (o *Outbox) readyNewPartitions(q *brokerQueue, t *cluster.Topic, room int) (ready []int32) {
+	if o.progress.createsPartitionsOf(t) {
+		return nil
+	}
+	for i := range t.Partitions {
+		switch slot := t.Partitions[i].Slot(); {
+		case !q.metadata.Has(slot) || q.inMetadata.Has(slot):
+		case q.leaderAndISR.Has(slot) || o.undecided.Has(slot) || len(ready) >= room:
+			return nil
+		default:
+			ready = append(ready, slot)
 		}
 	}
 	return ready

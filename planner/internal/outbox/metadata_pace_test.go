@@ -24,7 +24,7 @@ func (w *world) create(name string, leaders ...int32) {
 	w.step(nil)
 }
 
-// Topics are created faster than broker 1 opens their logs. It hears of each topic as a whole, after the topic's own LeaderAndIsr.
+// Topics are created faster than broker 1 opens their logs. It is sent each topic's metadata as a whole, after the topic's LeaderAndIsr.
 func TestMetadataOfANewTopicDoesNotWaitForLaterTopics(t *testing.T) {
 	w := newWorld(t)
 	w.create("a", 1, 2)
@@ -44,4 +44,15 @@ func TestMetadataOfANewTopicDoesNotWaitForLaterTopics(t *testing.T) {
 	w.after(2 * metadataInterval)
 	w.answer(1)
 	w.want(1, "UpdateMetadata b-0@0 b-1@0 c-0@0 t-0@3")
+}
+
+func TestOverdueMetadataLeavesOutATopicThatDoesNotFit(t *testing.T) {
+	w := newWorld(t)
+	w.o.settings.MaxPerRequest = 3
+	w.create("a", 1)
+	w.create("b", 2, 2, 2)
+	w.create("c", 1)
+	w.after(2 * metadataInterval)
+	w.answer(1)
+	w.want(1, "UpdateMetadata a-0@0")
 }
