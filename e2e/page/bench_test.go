@@ -76,16 +76,13 @@ func manyPartitions(s *site) {
 // BenchmarkQueries100000 sends the page's requests and all queries to the active Baton of that cluster, and measures what an open page costs.
 func BenchmarkQueries100000(b *testing.B) {
 	s := newSite(b, onlineBrokers, 20*time.Minute, manyPartitions)
-	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(time.Second) {
+	eventually(b, "verdict with the offline brokers as its only cause", func() error {
 		var r problems.Report
-		err := get(s.batons[0]+"api/v1/problems?limit=0", &r)
-		if err == nil && r.Counted && len(r.Causes) == 1 {
-			break
+		if err := get(s.batons[0]+"api/v1/problems?limit=0", &r); err != nil || r.Counted && len(r.Causes) == 1 {
+			return err
 		}
-		if time.Now().After(deadline) {
-			b.Fatalf("the offline brokers are not the verdict's only cause: %+v, %v", r.Causes, err)
-		}
-	}
+		return fmt.Errorf("counted: %t, causes: %+v", r.Counted, r.Causes)
+	})
 	for _, path := range []string{"", "metrics", "api/v1/problems?limit=0&fresh=true", "api/v1/problems", "api/v1/brokers", "api/v1/status", "api/v1/explain/topic-7/7", "api/v1/explain/topic-7?limit=21",
 		"api/v1/why/topic-7/3", "api/v1/history?limit=50", "api/v1/events?limit=50", "api/v1/whatif?limit=0&fail=2", "api/v1/can-stop/2", "api/v1/partitions?limit=100"} {
 		b.Run("/"+path, func(b *testing.B) {

@@ -99,7 +99,8 @@ func TestChanges(t *testing.T) {
 		f.Now, f.Healthy.Partitions, f.Work = night.Add(time.Minute), 39, []string{"12 offline partitions wait, see controller explain orders-1"}
 		f.Control.Batons[0].CannotLead = "it reaches no broker" // another card comes first
 	}, 2), "events")
-	b.wait("100 partitions", "Broker 2 is offline for 10 min", "partitions wait, see baton explain orders-1", "This can lose records")
+	b.wait("100 partitions", "Broker 2 is offline for 10 min", "12 offline partitions wait, see baton explain orders-1",
+		"This can lose records")
 	b.holds("selection and focus stay", `String(getSelection()) === 'baton forget-broker 2' && document.activeElement.dataset.copy`)
 
 	b.run(`document.querySelector('[data-broker="3"]').dispatchEvent(new KeyboardEvent('keydown', {key: 'ArrowLeft', bubbles: true}))`, nil)

@@ -50,7 +50,7 @@ func (s *story) twoActive() {
 	_, err := s.cluster.WaitController(s.ctx, func(id int) bool { return id >= batonproc.FirstID })
 	s.must(err)
 	before := s.tenure()
-	for end := time.Now().Add(soak(20*time.Second, time.Minute)); time.Now().Before(end); {
+	for end := time.Now().Add(kafka.Sized(20*time.Second, time.Minute)); time.Now().Before(end); {
 		s.more(20)
 	}
 	if now := s.tenure(); now != before {

@@ -101,7 +101,7 @@ func (e *ensemble) noQuorum(s *story) {
 	blind := time.Now()
 	// On a new connection to broker 1, Baton could send it everything, from a state that it cannot confirm.
 	s.cluster.Broker(1).Proxy(kafka.Internal).Cut()
-	for end := blind.Add(soak(20*time.Second, time.Minute)); time.Now().Before(end); { // longer than every session
+	for end := blind.Add(kafka.Sized(20*time.Second, time.Minute)); time.Now().Before(end); { // longer than every session
 		s.more(10)
 	}
 	for _, b := range []*batonproc.Baton{e.active, e.standby} {

@@ -98,14 +98,6 @@ func (s *story) tenure() (t tenure) {
 	return tenure{v.BrokerID, stat.Czxid, string(epoch)}
 }
 
-// soak is how long something has to last, briefly or in a soak.
-func soak(brief, long time.Duration) time.Duration {
-	if kafka.Soaking() {
-		return long
-	}
-	return brief
-}
-
 // forgetTakeover keeps the next Baton that starts from taking the role back from a broker.
 func (s *story) forgetTakeover() {
 	s.Helper()
