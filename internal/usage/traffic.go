@@ -61,8 +61,8 @@ func (h *History) observe(t traffic, before, now []replica) traffic {
 		if g, ok := h.growthOf(r, before); ok && !r.copying && g.rate >= 0 {
 			rates = append(rates, g)
 		}
-		// A copy has ended when its sources have been removed. It counts from the next round on, because this one has its last part.
-		r.copying = r.copying && settled > 0
+		// A copy has ended when its sources have been removed. It counts only after the answer that has its last part.
+		r.copying = r.copying && (settled > 0 || !h.brokers[r.broker].current)
 	}
 	var median growth
 	if len(rates) > 0 {

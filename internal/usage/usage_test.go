@@ -117,6 +117,17 @@ func TestTrafficIsMeasuredAgainAfterAllReplicasHaveMoved(t *testing.T) {
 	}
 }
 
+func TestACopyIsNoTrafficIfItsReceiverMissesARound(t *testing.T) {
+	var w world
+	w.round(1e9, none)
+	w.round(1e9, 1e8)
+	w.round(none, silent)
+	w.round(none, 1e9)
+	if p := document(w.h, 2).Topics[0].Partitions[0]; p.RecentBytesIn != 0 {
+		t.Errorf("an idle partition has %d bytes a second", p.RecentBytesIn)
+	}
+}
+
 func TestMeansOfFiveMinutesAndOfADay(t *testing.T) {
 	var w world
 	var size int64
