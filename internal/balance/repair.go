@@ -176,8 +176,8 @@ func (m *model) repairNotes(hasSteps bool) []string {
 			"Run this command again then.", brokerList(ids)))
 	}
 	if ids := m.ids((*broker).isFullOfDeletedLogs); len(ids) > 0 && !hasSteps {
-		notes = append(notes, fmt.Sprintf("A disk of %s is nearly full only until the space of deleted logs is freed. That takes two minutes.",
-			brokerList(ids)))
+		notes = append(notes, fmt.Sprintf("A disk of %s is nearly full only until the space of deleted logs is freed. "+
+			"That takes two minutes after their moves have ended.", brokerList(ids)))
 	}
 	return notes
 }
