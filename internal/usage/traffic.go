@@ -2,6 +2,7 @@ package usage
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 )
@@ -48,11 +49,11 @@ func (h *History) growthOf(r *replica, before []replica) (growth, bool) {
 // A log that retention or compaction has shrunk says nothing about the traffic. Of the others, the median counts, and of two the lower one,
 // so that a follower that catches up does not count.
 func (h *History) observe(t traffic, before, now []replica) traffic {
-	settled := 0
+	settled, smallest := 0, int64(math.MaxInt64)
 	for i := range now {
 		old := on(before, now[i].broker)
 		if now[i].copying = old == nil || old.copying; !now[i].copying {
-			settled++
+			settled, smallest = settled+1, min(smallest, now[i].size())
 		}
 	}
 	rates := make([]growth, 0, 8)
@@ -77,9 +78,12 @@ func (h *History) observe(t traffic, before, now []replica) traffic {
 			continue
 		}
 		usual := max(median.rate, t.recent)
-		if catchesUp := g.rate > copyFactor*usual; catchesUp {
+		switch {
+		case g.rate > copyFactor*usual: // The replica catches up.
 			g.rate = usual
-		} else {
+		case r.size()+int64(usual*g.seconds) >= smallest: // A copy that only pauses is still smaller than its sources.
+			r.copying = false
+		case len(rates) == 0 && g.rate > 0: // A compacted copy can stay smaller, and no other log shows the traffic.
 			r.copying = false
 		}
 		h.brokers[r.broker].dirs[r.dir].grown += float64(g.rate) * float64(g.seconds)

@@ -117,14 +117,32 @@ func TestTrafficIsMeasuredAgainAfterAllReplicasHaveMoved(t *testing.T) {
 	}
 }
 
-func TestACopyIsNoTrafficIfItsReceiverMissesARound(t *testing.T) {
+func TestAnInterruptedCopyIsNoTraffic(t *testing.T) {
+	for name, sizes := range map[string][]int64{
+		"the receiver does not answer": {none, silent},
+		"the source does not answer":   {silent, 1e8},
+		"the copy pauses":              {1e9, 1e8},
+	} {
+		var w world
+		w.round(1e9, none)
+		w.round(1e9, 1e8)
+		w.round(sizes...)
+		w.round(none, 1e9)
+		if p := document(w.h, 2).Topics[0].Partitions[0]; p.RecentBytesIn != 0 {
+			t.Errorf("%s: an idle partition has %d bytes a second", name, p.RecentBytesIn)
+		}
+	}
+}
+
+func TestASmallerCopyShowsTheTrafficWhileItsSourceDoesNotAnswer(t *testing.T) {
 	var w world
 	w.round(1e9, none)
-	w.round(1e9, 1e8)
-	w.round(none, silent)
-	w.round(none, 1e9)
-	if p := document(w.h, 2).Topics[0].Partitions[0]; p.RecentBytesIn != 0 {
-		t.Errorf("an idle partition has %d bytes a second", p.RecentBytesIn)
+	w.round(1e9+120_000, 1e8)
+	for n := range int64(40) {
+		w.round(silent, 1e8+n*60_000)
+	}
+	if p := document(w.h, 2, 1).Topics[0].Partitions[0]; !near(p.RecentBytesIn, 1000) {
+		t.Errorf("%d bytes a second, want 1,000", p.RecentBytesIn)
 	}
 }
 
