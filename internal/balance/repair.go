@@ -173,11 +173,11 @@ func (m *model) repairNotes(hasSteps bool) []string {
 	}
 	if ids := m.ids(func(b *broker) bool { return b.info != nil && b.down() && b.load[replicaLoad] > 0 }); len(ids) > 0 {
 		notes = append(notes, fmt.Sprintf("The replicas of %s count as lost only when the registration in ZooKeeper has ended. "+
-			"Run this command again then.", brokerList(ids)))
+			"Unless the stop is planned, run this command again then.", brokerList(ids)))
 	}
 	if ids := m.ids((*broker).isFullOfDeletedLogs); len(ids) > 0 && !hasSteps {
 		notes = append(notes, fmt.Sprintf("A disk of %s is nearly full only until the space of deleted logs is freed. "+
-			"That takes two minutes after their moves have ended.", brokerList(ids)))
+			"By default, that takes up to two minutes after a log was deleted or its move has ended.", brokerList(ids)))
 	}
 	return notes
 }
