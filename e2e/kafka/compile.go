@@ -42,7 +42,9 @@ func Compile(ctx context.Context, version, classpath string, sources map[string]
 		return "", err
 	}
 	defer func() { _ = os.RemoveAll(tmp) }()
-	args := []string{"-nowarn", "-encoding", "UTF-8", "-d", filepath.Join(tmp, "classes"), "-cp", classpath}
+	// javac ends before the optimising compiler would pay off, and the sources have no annotations to process.
+	args := []string{"-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none",
+		"-nowarn", "-encoding", "UTF-8", "-d", filepath.Join(tmp, "classes"), "-cp", classpath}
 	for _, name := range names {
 		file := filepath.Join(tmp, name)
 		if err := os.WriteFile(file, sources[name], 0o644); err != nil {
