@@ -24,6 +24,8 @@ SIM_KDC  := ^TestFirstStepsWithAKDC$$
 SIM_RACE := ^Test(Seeds|StallSeeds|AutomaticRepair)$$
 # Packages that make test runs without the race detector. The tests of node, admin, dev, sim and zkserver run their servers with it.
 NO_RACE  := cmd/controller zkserver/conformance
+# These packages and their tests start no goroutine.
+NO_RACE  += internal/acl internal/usage whatif/compare
 # End-to-end tests that make test leaves to make test-full, to stay within half an hour. These compare Kafka's tools, clients and key stores:
 E2E_LONG := SameTools|SameToolsForTwoUsers|Week|Stores|Sequences
 # These also run in make test-matrix, on each release of Kafka:
@@ -68,8 +70,8 @@ MUTANTS  ?=
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.
 CLASSES  ?=
 
-.PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race core race-sim race-others beside-e2e sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go bench-once failover jobs week disks soak bugs mutants build docs screenshots clean help
-.PHONY: test-full e2e-sample core-sample sim-sample sim-race-sample race-sample no-race sim-kdc bench-e2e bench-e2e-once
+.PHONY: run install dist test-packages run-kerberos run-kafka test test-go tools test-fast test-matrix record-brokers test-kafka lint vet race core race-sim race-others low-priority sizes whatif crash fingerprint e2e e2e-older fuzz bench bench-smoke bench-go bench-once failover jobs week disks soak bugs mutants build docs screenshots clean help
+.PHONY: test-full real-clock e2e-sample core-sample sim-sample sim-race-sample race-sample no-race sim-kdc bench-e2e bench-e2e-once
 
 help: ## list the targets
 	@grep -hE '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 12
@@ -99,11 +101,15 @@ run-kafka: ## make run on real Kafka 3.9.1, in some two minutes; needs Java 17 a
 	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev --kafka 3.9.1
 
 test: tools vet lint ## everything that has to pass; installs Java, Maven, kcat and a KDC if they are missing
-	@$(MAKE) --no-print-directory -j 2 e2e-sample beside-e2e
-	@$(MAKE) --no-print-directory -k -j 2 race-sample no-race bench-e2e-once sim-kdc sizes bench-once
+	@$(MAKE) --no-print-directory -j 2 real-clock low-priority
 
 test-full: tools vet lint ## before a release: make test with the long end-to-end tests, more seeds, and every crash point
 	@$(MAKE) --no-print-directory -k e2e bench-e2e-once test-go
+
+# make test has given one of its two jobs to low-priority, so the second line starts two of its own.
+real-clock:
+	@$(MAKE) --no-print-directory e2e-sample
+	@$(MAKE) --no-print-directory -k -j 2 race-sample no-race bench-e2e-once sim-kdc sizes bench-once
 
 e2e-sample:
 	@$(MAKE) --no-print-directory e2e E2E_SKIP='$(E2E_LONG)' OLDER='TakeoverAndHandback|RollingRestart|PowerLoss'
@@ -116,9 +122,9 @@ no-race:
 	$(QUICKER) $(GO) test -vet=off -count=1 -timeout $(TIMEOUT) -p 1 $(NO_RACE:%=./%)
 	$(QUICKER) $(GO) test -vet=off $(RACE) -count=1 -timeout $(TIMEOUT) -run '^Test(Run|SecondSignal|Metrics|Secrets)' ./cmd/controller
 
-# The end-to-end tests often wait for sessions to expire and brokers to start. These tests run beside them, one after the other, and with
-# a lower priority, so that brokers do not miss their time-outs. Tests with a real clock would miss their own, so they run afterwards.
-beside-e2e:
+# Tests with a real clock often wait for sessions to expire and brokers to start. These tests run beside them, one after the other, and with
+# a lower priority, so that the others do not miss their time-outs.
+low-priority:
 	@nice -n 10 $(MAKE) --no-print-directory -j 1 -k sim-race-sample core-sample sim-sample TIMEOUT=3h
 
 core-sample:
