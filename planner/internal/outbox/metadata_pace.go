@@ -1,6 +1,8 @@
 package outbox
 
 import (
+	"slices"
+
 	"baton/cluster"
 	"baton/internal/waits"
 	"baton/planner/internal/clock"
@@ -54,9 +56,12 @@ func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 
 // overdueMetadata returns the metadata that goes before further LeaderAndIsr requests once metadataInterval has passed, or nil. That
 // includes new topics: until a leader has their metadata, it rejects its followers with UNKNOWN_TOPIC_ID, and in the end shrinks the ISR.
-func (o *Outbox) overdueMetadata(q *brokerQueue) *metadataBody {
+func (o *Outbox) overdueMetadata(q *brokerQueue, due []int32) *metadataBody {
+	if o.now-q.metadataSince < metadataInterval || !q.knowsAll && !o.newReplicasDelayMetadata(q, due) {
+		return nil
+	}
 	known := o.earlyMetadata(q, &q.metadata)
-	if !q.knowsAll || q.metadata.SubsetOf(&q.inMetadata) {
+	if q.metadata.SubsetOf(&q.inMetadata) {
 		return known
 	}
 	var pending cluster.Slots
@@ -78,8 +83,15 @@ func (o *Outbox) overdueMetadata(q *brokerQueue) *metadataBody {
 	return o.nextMetadata(&pending, true)
 }
 
+// newReplicasDelayMetadata reports whether a broker has had its first LeaderAndIsr requests from a new controller, and the next one has new
+// replicas. New replicas can keep coming without an end, and until the broker gets metadata, it may send clients to a failed leader.
+func (o *Outbox) newReplicasDelayMetadata(q *brokerQueue, due []int32) bool {
+	isFirst := func(slot int32) bool { return !q.isNew.Has(slot) && !q.opened.Has(slot) }
+	return !o.bulk() && !slices.ContainsFunc(due, isFirst) && slices.ContainsFunc(due, q.isNew.Has)
+}
+
 // readyNewPartitions returns the partitions of a topic that a broker's metadata lacks. Clients count the partitions of a topic, so it
-// returns none if one of them waits for its state or its LeaderAndIsr, or if the request has no room for all.
+// returns none if one of them waits for its state or for a LeaderAndIsr that is not parked, or if the request has no room for all.
 func (o *Outbox) readyNewPartitions(q *brokerQueue, t *cluster.Topic, room int) (ready []int32) {
 	if o.progress.createsPartitionsOf(t) {
 		return nil
@@ -87,7 +99,7 @@ func (o *Outbox) readyNewPartitions(q *brokerQueue, t *cluster.Topic, room int) 
 	for i := range t.Partitions {
 		switch slot := t.Partitions[i].Slot(); {
 		case !q.metadata.Has(slot) || q.inMetadata.Has(slot):
-		case q.leaderAndISR.Has(slot) || o.undecided.Has(slot) || len(ready) >= room:
+		case q.leaderAndISR.Has(slot) && !q.parked.Has(slot) || o.undecided.Has(slot) || len(ready) >= room:
 			return nil
 		default:
 			ready = append(ready, slot)
@@ -97,11 +109,10 @@ func (o *Outbox) readyNewPartitions(q *brokerQueue, t *cluster.Topic, room int) 
 }
 
 // earlyMetadata returns the metadata of those partitions that may be sent before LeaderAndIsr, because the broker has none pending for them. It
-// returns nil if there is none, and for a broker that was not sent every partition yet, because that one has no clients. If for more than half
-// of these partitions no broker has a LeaderAndIsr pending, only they are sent: all brokers can then get the same request body, although at
-// different times.
+// returns nil if there is none. If for more than half of these partitions no broker has a LeaderAndIsr pending, only they are sent: all
+// brokers can then get the same request body, although at different times.
 func (o *Outbox) earlyMetadata(q *brokerQueue, of *cluster.Slots) *metadataBody {
-	if !q.knowsAll {
+	if q.inMetadata.Len() == 0 {
 		return nil
 	}
 	pending := q.metadata.Clone()

@@ -56,3 +56,25 @@ func TestOverdueMetadataLeavesOutATopicThatDoesNotFit(t *testing.T) {
 	w.answer(1)
 	w.want(1, "UpdateMetadata a-0@0")
 }
+
+// A new controller sends metadata after its first LeaderAndIsr. Until then, clients may be sent to a leader that has failed.
+func TestMetadataAfterAFailoverDoesNotWaitForNewTopics(t *testing.T) {
+	w := newWorld(t)
+	w.register(1, 10)
+	w.o.byBroker[1].justRegistered = false // it has registered under the previous controller
+	w.connect(1, 3)
+	w.answer(1)
+	w.want(1, "LeaderAndIsr t-0@3")
+	w.create("a", 1, 2)
+	w.after(2 * metadataInterval)
+	w.answer(1)
+	w.want(1, "UpdateMetadata t-0@3")
+
+	w.o.QueueISRChange(w.o.image.Partition(t0))
+	w.answer(1)
+	w.want(1, "LeaderAndIsr a-0@0")
+	w.create("b", 1)
+	w.after(2 * metadataInterval)
+	w.answer(1)
+	w.want(1, "UpdateMetadata a-0@0 a-1@0 t-0@3")
+}

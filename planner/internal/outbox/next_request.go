@@ -148,10 +148,8 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 	case unknownLeader:
 		return o.updateMetadata(b, q, nil), true
 	case len(due) > 0:
-		if !early {
-			if body := o.overdueMetadata(q); body != nil {
-				return o.updateMetadata(b, q, body), true
-			}
+		if body := o.overdueMetadata(q, due); body != nil {
+			return o.updateMetadata(b, q, body), true
 		}
 		return o.leaderAndISR(b, q, due), true
 	case len(opens) > 0:
