@@ -152,12 +152,13 @@ func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 	live := o.liveBrokers()
 	if body == nil {
 		body = &live.body
+	} else {
+		q.metadataSince = 0
 	}
 	if body.seq == 0 {
 		body.seq = r.Seq
 	}
 	r.Topics, r.Live, r.Body = body.topics, live.brokers, body.seq
-	q.metadataSince = 0
 	q.metadata.RemoveAll(&body.sent)
 	q.inFlight.items, q.inFlight.named = body.sent.Clone(), r.Topics
 	q.inFlight.liveGeneration, q.inFlight.liveBrokers = o.liveGen, live.ids

@@ -78,3 +78,14 @@ func TestMetadataAfterAFailoverDoesNotWaitForNewTopics(t *testing.T) {
 	w.answer(1)
 	w.want(1, "UpdateMetadata a-0@0 a-1@0 t-0@3")
 }
+
+func TestADeletionDoesNotRestartTheWaitOfOtherMetadata(t *testing.T) {
+	w := newWorld(t)
+	w.create("a", 1)
+	w.create("b", 1)
+	w.o.QueueDeletion(partition.ID{Topic: "deleted"})
+	w.after(2 * metadataInterval)
+	w.answer(1)
+	w.answer(1) // the deletion
+	w.want(1, "UpdateMetadata a-0@0")
+}
