@@ -70,7 +70,7 @@ type replica struct {
 	sizeLow  uint32
 	sizeHigh uint16
 	dir      uint8 // the index in the broker's dirs
-	// copying: the log has appeared beside older ones, and has grown faster than these ever since.
+	// copying: the log has appeared beside older ones, and has not caught up with them yet.
 	copying bool
 }
 
