@@ -89,3 +89,16 @@ func TestADeletionDoesNotRestartTheWaitOfOtherMetadata(t *testing.T) {
 	w.answer(1) // the deletion
 	w.want(1, "UpdateMetadata a-0@0")
 }
+
+// Otherwise the successor of a leader on this broker could be sent its LeaderAndIsr first, and both would accept writes.
+func TestABrokerWithPartOfItsFirstMetadataTakesLeaderAndISR(t *testing.T) {
+	w := newWorld(t)
+	w.after(2 * metadataInterval)
+	w.o.QueueISRChange(w.o.image.Partition(t0))
+	w.o.Flush()
+	q := w.o.byBroker[1]
+	q.knowsAll, q.metadataSince = false, 1
+	if !w.o.takesLeaderAndISR(q) {
+		t.Error("broker 1 waits for metadata that it is not sent before LeaderAndIsr")
+	}
+}
