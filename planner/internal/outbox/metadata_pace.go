@@ -21,7 +21,12 @@ const (
 
 // delaysMetadata reports whether a broker's UpdateMetadata still waits.
 func (o *Outbox) delaysMetadata(q *brokerQueue) bool {
-	return q.knowsAll && q.metadata.Len() > 0 && o.now-q.metadataSince < metadataInterval
+	return q.knowsAll && q.metadata.Len() > 0 && !o.isMetadataOverdue(q)
+}
+
+// isMetadataOverdue reports whether a broker's pending metadata has waited for metadataInterval.
+func (o *Outbox) isMetadataOverdue(q *brokerQueue) bool {
+	return o.now-q.metadataSince >= metadataInterval
 }
 
 // newLeaders returns an UpdateMetadata with new leaders only, if it is time for one.
@@ -57,7 +62,7 @@ func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 // overdueMetadata returns the metadata that goes before further LeaderAndIsr requests once metadataInterval has passed, or nil. That
 // includes new topics: until a leader has their metadata, it rejects its followers with UNKNOWN_TOPIC_ID, and in the end shrinks the ISR.
 func (o *Outbox) overdueMetadata(q *brokerQueue, due []int32) *metadataBody {
-	if o.now-q.metadataSince < metadataInterval || !q.knowsAll && !o.newReplicasDelayMetadata(q, due) {
+	if !o.isMetadataOverdue(q) || !q.knowsAll && !o.newReplicasDelayMetadata(q, due) {
 		return nil
 	}
 	known := o.earlyMetadata(q, &q.metadata)

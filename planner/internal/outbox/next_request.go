@@ -143,7 +143,6 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 	case q.metadataSince == 0:
 		q.metadataSince = max(o.now, 1)
 	}
-	early := o.delaysMetadata(q)
 	switch {
 	case unknownLeader:
 		return o.updateMetadata(b, q, nil), true
@@ -157,7 +156,7 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 	case len(removals) > 0:
 		return o.deleteReplicas(b, q, removals), true
 	case !o.stopsFirst(q) && (q.metadata.Len() > 0 || q.liveGeneration != o.liveGen):
-		if early && (o.bulk() || q.metadata.Len() > manyPartitions && q.metadata.Intersects(o.progress.Writing)) {
+		if o.delaysMetadata(q) && (o.bulk() || q.metadata.Len() > manyPartitions && q.metadata.Intersects(o.progress.Writing)) {
 			return Request{}, false
 		}
 		body := o.nextMetadata(&q.metadata, q.knowsAll)
