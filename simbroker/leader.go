@@ -3,6 +3,7 @@ package simbroker
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -35,13 +36,34 @@ func (r *replica) maximal() []int32 {
 	return r.isr
 }
 
-// enough reports whether the members are at least min.insync.replicas. From 3.7 on, a partition with fewer replicas needs only these.
+// enough reports whether the members are at least min.insync.replicas. From 3.7 on, a partition with fewer replicas needs only these, and
+// those that a reassignment adds count (3.9: Partition.effectiveMinIsr).
 func (p *process) enough(r *replica, members []int32) bool {
-	want := cmp.Or(p.minISR[r.id.Topic], p.opts.MinISR)
+	want := cmp.Or(p.minISR[r.id.Topic], p.ownMinISR, p.defaultMinISR, p.opts.MinISR)
 	if p.kafka >= v3_7 {
 		want = min(want, len(r.replicas))
 	}
 	return len(members) >= want
+}
+
+// setMinISR applies the min.insync.replicas of a topic, of this broker or of all brokers. 0: the entity does not set it.
+func (p *process) setMinISR(entity string, n int) {
+	kind, name, _ := strings.Cut(entity, "/")
+	var was int
+	switch {
+	case kind == "topics":
+		was, p.minISR[name] = p.minISR[name], n
+	case name == "<default>":
+		was, p.defaultMinISR = p.defaultMinISR, n
+	default:
+		was, p.ownMinISR = p.ownMinISR, n
+	}
+	if n == was {
+		return
+	}
+	for _, r := range p.parts {
+		p.advance(r)
+	}
 }
 
 // advance raises the high watermark to the lowest log end offset of the maximal ISR and of the followers that are about to join it.

@@ -45,6 +45,8 @@ type process struct {
 	loading         loading
 	pids            producerIDs
 	minISR          map[string]int            // of topics that set it
+	ownMinISR       int                       // of this broker's dynamic configuration; 0: not set
+	defaultMinISR   int                       // of that of all brokers
 	reading         map[string]bool           // topics whose configuration is being read
 	fetchedBy       map[string][]fetchedBytes // by client id
 	throttles       throttles

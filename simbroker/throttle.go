@@ -67,6 +67,8 @@ func (t *throttles) holdsBack(r *replica) time.Duration {
 
 // configure applies the configuration of an entity, such as topics/orders or brokers/3.
 func (p *process) configure(entity string, config map[string]string) {
+	minISR, _ := strconv.Atoi(config[minISRKey])
+	p.setMinISR(entity, minISR)
 	t, own := &p.throttles, strconv.Itoa(int(p.opts.ID))
 	rate, _ := strconv.ParseInt(config[followerRateKey], 10, 64)
 	moveRate, _ := strconv.ParseInt(config[moveRateKey], 10, 64)

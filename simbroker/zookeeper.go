@@ -287,15 +287,7 @@ func (p *process) readTopicConfig(topic string) {
 		n := p.zk.minISR(topic)
 		p.post(func() {
 			delete(p.reading, topic)
-			if n == p.minISR[topic] {
-				return
-			}
-			p.minISR[topic] = n
-			for _, r := range p.parts {
-				if r.id.Topic == topic && r.role == leading {
-					p.advance(r)
-				}
-			}
+			p.setMinISR("topics/"+topic, n)
 		})
 	})
 }
