@@ -14,7 +14,7 @@
 //   - ListOffsets v5 with the replica id of a consumer returns the high watermark. Records below it were acknowledged to producers with acks=all.
 //
 // If the log of a new leader ends before the high watermark that an earlier leader had, records are lost. The start offset of its epoch is the exact
-// end, whatever was written since.
+// end, whatever was written since. If the leader does not know that offset, the end of its log is compared instead.
 //
 // The samples are in a Book, which belongs to the process. A standby fills it, too, with the leaders from its standby cache, so that a
 // failover or a handover loses no samples. That costs ZooKeeper nothing, and the Batons exchange nothing. A standby reports no losses. What

@@ -95,8 +95,7 @@ type Loss struct {
 	After           time.Time // when an earlier leader still had them
 }
 
-// checkDoubted compares a doubted high watermark with the end of its leader epoch in a later leader's log, and drops it. end is
-// negative if the log has no leader epochs.
+// checkDoubted compares a doubted high watermark with the end of its leader epoch in a later leader's log, and drops it.
 func (b *Book) checkDoubted(l leader, end int64) (loss Loss) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -104,7 +103,7 @@ func (b *Book) checkDoubted(l leader, end int64) (loss Loss) {
 	if m == nil || !m.doubted || l.before != m.committedIn {
 		return loss
 	}
-	if end >= 0 && end < m.committed-1 {
+	if end < m.committed-1 {
 		loss = Loss{l.id, l.broker, end, m.committed - 1 - end, b.begun.Add(m.committedAt)}
 	}
 	m.dropCommitted()

@@ -27,6 +27,8 @@ type mark struct {
 	n      int8
 	epochs [known]int32
 	starts [known]int64
+	// noStart: the leader does not know where the last of these epochs starts.
+	noStart bool
 	// committed is the last high watermark plus 1, 0 if none is known. committedIn is the leader epoch in which it was read. It is kept when the
 	// leader changes, because the log of the next leader must reach it.
 	committed   int64
@@ -131,7 +133,7 @@ func (m *mark) next(leader, epoch int32) (before int32, ok bool) {
 		return epoch - 1, epoch > 0
 	}
 	last := m.n - 1
-	return m.epochs[last] - 1, m.starts[last] == recovery.Unbounded && m.epochs[last] > 0
+	return m.epochs[last] - 1, m.starts[last] == recovery.Unbounded && m.epochs[last] > 0 && !m.noStart
 }
 
 // sampled stores the end of a leader's log, and when it was read.
@@ -173,9 +175,28 @@ func (b *Book) high(l leader, offset int64, asked time.Time) {
 	}
 }
 
-// setEpochEnd stores where the epochs up to l.before end, and the newest of them, -1 if there is none. It returns how many committed records the leader's
-// log lacked when its epoch began.
-func (b *Book) setEpochEnd(l leader, newest int32, end int64) (lost int64) {
+// epochEnd is a leader's answer to where the epochs up to a requested one end.
+type epochEnd struct {
+	newest int32 // the newest of these epochs, -1 if there is none
+	end    int64
+	// unknown: the leader has answered -1, and end is that of its log, which no epoch exceeds. A log that has moved to another disk knows no
+	// epoch after that of its last record, and a log in a format before 0.11 knows none.
+	unknown bool
+}
+
+// logEnd returns the end of a leader's log, if it has answered the request of that time. An older end may be below the high watermark.
+func (b *Book) logEnd(l leader, asked time.Time) (end int64, ok bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if m := b.asked(l); m != nil && m.leader == l.broker && m.epoch == l.epoch && m.at == b.since(asked) {
+		return m.end, true
+	}
+	return 0, false
+}
+
+// setEpochEnd stores where the epochs up to l.before end. It returns how many committed records the leader's log lacked at least when its
+// epoch began.
+func (b *Book) setEpochEnd(l leader, e epochEnd) (lost int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.asked(l)
@@ -187,17 +208,21 @@ func (b *Book) setEpochEnd(l leader, newest int32, end int64) (lost int64) {
 	}
 	if m.n == 0 || m.epochs[0] != l.epoch {
 		m.n, m.epochs[0] = 1, l.epoch
-		lost = b.began(l, m, max(end, 0))
+		lost = b.began(l, m, e.end)
 	}
-	m.starts[m.n-1] = max(end, 0)
-	if newest >= 0 && newest < m.epochs[m.n-1] && end > 0 && m.n < known {
-		m.epochs[m.n], m.starts[m.n] = newest, recovery.Unbounded
+	if m.noStart = e.unknown; e.unknown {
+		m.starts[m.n-1] = recovery.Unbounded
+		return lost
+	}
+	m.starts[m.n-1] = e.end
+	if e.newest >= 0 && e.newest < m.epochs[m.n-1] && e.end > 0 && m.n < known {
+		m.epochs[m.n], m.starts[m.n] = e.newest, recovery.Unbounded
 		m.n++
 	}
 	return lost
 }
 
-// began stores where a leader's log ended when its epoch began, and returns how many committed records are missing.
+// began stores where a leader's log ended at most when its epoch began, and returns how many committed records are missing.
 func (b *Book) began(l leader, m *mark, start int64) (lost int64) {
 	b.keep(l.id, start)
 	if m.committed == 0 || m.committedIn >= l.epoch || start >= m.committed-1 {

@@ -123,7 +123,7 @@ func (s *Sampler) askBroker(ctx context.Context, p *peer, b *batch) {
 			if err != nil {
 				break
 			}
-			s.takeEpochs(asking, resp.(*kmsg.OffsetForLeaderEpochResponse))
+			s.takeEpochs(asking, resp.(*kmsg.OffsetForLeaderEpochResponse), when)
 		}
 		highs, err := s.listOffsets(ctx, p, b, logs, consumer)
 		if err != nil {
@@ -262,17 +262,24 @@ func (s *Sampler) takeEnds(logs []leader, resp *kmsg.ListOffsetsResponse, take f
 	return answered
 }
 
-func (s *Sampler) takeEpochs(logs []leader, resp *kmsg.OffsetForLeaderEpochResponse) {
+// takeEpochs follows the request for the ends of the same logs, which was sent at the given time.
+func (s *Sampler) takeEpochs(logs []leader, resp *kmsg.OffsetForLeaderEpochResponse, when time.Time) {
 	all := asked{logs: logs}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if l, ok := all.find(t.Topic, p.Partition); ok && p.ErrorCode == 0 {
-				if loss := s.book.checkDoubted(l, p.EndOffset); loss.Records > 0 && s.o.LostEarlier != nil {
-					s.o.LostEarlier(loss)
-				}
-				if lost := s.book.setEpochEnd(l, p.LeaderEpoch, p.EndOffset); lost > 0 && s.o.Lost != nil {
-					s.o.Lost(l.id, l.broker, max(p.EndOffset, 0), lost)
-				}
+			l, ok := all.find(t.Topic, p.Partition)
+			e := epochEnd{newest: p.LeaderEpoch, end: p.EndOffset, unknown: p.EndOffset < 0}
+			if ok && e.unknown {
+				e.end, ok = s.book.logEnd(l, when)
+			}
+			if !ok || p.ErrorCode != 0 {
+				continue
+			}
+			if loss := s.book.checkDoubted(l, e.end); loss.Records > 0 && s.o.LostEarlier != nil {
+				s.o.LostEarlier(loss)
+			}
+			if lost := s.book.setEpochEnd(l, e); lost > 0 && s.o.Lost != nil {
+				s.o.Lost(l.id, l.broker, e.end, lost)
 			}
 		}
 	}
