@@ -76,7 +76,7 @@ func lossLines(all admin.Losses) string {
 		lines = append(lines, fmt.Sprintf("and %d more; -o json has all", more))
 	}
 	if all.Incomplete {
-		lines = append(lines, "More partitions have lost records than ZooKeeper has room for: `controller history` has them.")
+		lines = append(lines, "More partitions may have lost records than ZooKeeper has room for: `controller history` has them.")
 	}
 	return strings.Join(lines, "\n")
 }

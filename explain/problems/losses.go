@@ -45,7 +45,7 @@ func (f *Facts) lostRecords() []Cause {
 	if len(f.Losses) == 0 && !f.MoreLosses {
 		return nil
 	}
-	c := Cause{Kind: "records-lost", Impact: RecordsLost, Title: "Partitions have lost records",
+	c := Cause{Kind: "records-lost", Impact: RecordsLost, Title: "Partitions may have lost records",
 		Steps: step("Tell the owners of the data, then confirm the loss", "", "controller confirm-loss --all")}
 	losses := slices.Clone(f.Losses) // the largest first, then the newest
 	slices.Reverse(losses)

@@ -114,6 +114,9 @@ func Judge(f *Facts, limit int) Report {
 		r.Advice = strings.TrimSpace(sentence(r.Step.Do) + " " + sentence(r.Step.Then))
 	}
 	r.Severity, r.Headline = r.Impact.Severity(), headlines[r.Impact]
+	if r.Impact == RecordsLost && !slices.ContainsFunc(f.Losses, func(l Loss) bool { return l.Records > 0 }) {
+		r.Headline = "Records may have been lost"
+	}
 	for _, c := range slices.Backward(causes) {
 		r.Kinds[c.Kind] = c.Impact
 	}
