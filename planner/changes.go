@@ -88,7 +88,7 @@ func (r *rules) propose(c *change) {
 	case c.Strategy == partition.Drained:
 		c.Asked = m.drains.asker(c.From.Leader)
 	case c.Strategy == partition.Stalled:
-		c.Asked = m.drains.stallAsker(c.From.ISR, c.To.ISR)
+		c.Asked = m.drains.stallAsker(c.From.LeaderAndISR, c.To.LeaderAndISR)
 	case c.Strategy == partition.Reassign:
 		c.Asked = m.jobs.asker(c.ID)
 	case c.Strategy == partition.SecondEpoch:

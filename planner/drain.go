@@ -246,10 +246,10 @@ func (dr *drains) asker(broker int32) *Asked {
 	return nil
 }
 
-// stallAsker describes why a stalled broker leaves an ISR, for the journal.
-func (dr *drains) stallAsker(from, to isr.Set) *Asked {
-	for _, id := range from {
-		if !to.Has(id) && dr.m.stalls.drainedMeanwhile(id) {
+// stallAsker describes why a stalled broker leaves an ISR or is replaced as its leader, for the journal.
+func (dr *drains) stallAsker(from, to isr.LeaderAndISR) *Asked {
+	for _, id := range from.ISR {
+		if (!to.ISR.Has(id) || id == from.Leader && id != to.Leader) && dr.m.stalls.drainedMeanwhile(id) {
 			return dr.asker(id)
 		}
 	}

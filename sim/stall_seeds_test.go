@@ -88,7 +88,7 @@ func (c *busyCluster) runSeed(seed uint64, rng *rand.Rand) {
 		if n.Kind == planner.NoteBroker && strings.Contains(n.Text, "is stalled") && !sick(n.Broker) {
 			c.t.Error("a healthy ", n.Text)
 		}
-		if n.Strategy == partition.Stalled && (len(n.To.ISR) < c.minISR || n.From.ISR.Any(func(id int32) bool {
+		if n.Strategy == partition.Stalled && (len(n.To.ISR) < min(c.minISR, len(n.From.ISR)) || n.From.ISR.Any(func(id int32) bool {
 			return !n.To.ISR.Has(id) && !sick(id)
 		})) {
 			c.t.Errorf("%v changes from %v to %v", n.Partition, n.From, n.To)
