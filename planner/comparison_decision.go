@@ -152,7 +152,7 @@ func (lc *logComparisons) uncompared(id partition.ID, p *cluster.Partition, r re
 // with the ISR that it knows, and what was measured is outdated at once: a replica outside of the ISR must not lead, however long its log is. It returns
 // -1 if an in-sync replica was not measured, or has restarted.
 func (lc *logComparisons) stillInSync(p *cluster.Partition, c *comparison) int32 {
-	best, end := isr.NoLeader, int64(-1)
+	best, longest := isr.NoLeader, recovery.Log{End: -1}
 	if p.State.LostRecords {
 		return best
 	}
@@ -161,12 +161,12 @@ func (lc *logComparisons) stillInSync(p *cluster.Partition, c *comparison) int32
 		if found == nil || !found.runs || found.Log == nil && found.grownTo == 0 {
 			return isr.NoLeader
 		}
-		has := found.grownTo // while clients write to that leader, its log never stands still
+		has := recovery.Log{End: found.grownTo} // while clients write to that leader, its log never stands still
 		if found.Log != nil {
-			has = found.Log.End
+			has = *found.Log
 		}
-		if has > end {
-			best, end = b, has
+		if has.End > longest.End || has.End == longest.End && found.Log != nil && has.Start < longest.Start {
+			best, longest = b, has
 		}
 	}
 	return best

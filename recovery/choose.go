@@ -89,7 +89,7 @@ func Choose(live []Candidate, which Selection) Choice {
 }
 
 // longest returns the first candidate that no other log is certainly ahead of. If the order is unknown, the later
-// epoch and then the higher end offset decide. It returns nil if no log was measured.
+// epoch and then the higher end offset decide. Of equal logs, it takes the one that starts first. It returns nil if no log was measured.
 func longest(live []Candidate) *Candidate {
 	var best *Candidate
 	for i := range live {
@@ -109,8 +109,10 @@ func better(a, b Log) bool {
 		return a.Last.Max > b.Last.Max
 	case a.Last.Min != b.Last.Min:
 		return a.Last.Min > b.Last.Min
+	case a.End != b.End:
+		return a.End > b.End
 	}
-	return a.End > b.End
+	return a.Start < b.Start
 }
 
 func doubts(live []Candidate, chosen *Candidate) []string {

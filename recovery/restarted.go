@@ -193,7 +193,7 @@ func (r RestartedPartition) hasLostDisks(damaged []int32) bool {
 }
 
 // bestReplica returns the replica with the best log, or nil if no log is known. No other log is certainly ahead of it. Among the logs of which this is
-// true, the highest log end offset decides, then an in-sync replica comes first, then a more preferred one.
+// true, the highest log end offset decides, then the earliest start, then an in-sync replica comes first, then a more preferred one.
 //
 // Comparing each log with the best one so far would not do: a log with an unknown last epoch can be taken for better than one log and worse than another,
 // although these two are in the opposite order. Then the result depends on the order of the replicas.
@@ -209,7 +209,23 @@ func (r RestartedPartition) bestReplica() *Replica {
 			best = h
 		}
 	}
+	// The followers delete the records before their leader's start.
+	for i := range r.Holders {
+		h := &r.Holders[i]
+		if best == nil || !counts(*h) || !endsLike(*h.Log, *best.Log) {
+			continue
+		}
+		if h.Log.Start < best.Log.Start || h.Log.Start == best.Log.Start && h.InSync && !best.InSync {
+			best = h
+		}
+	}
 	return best
+}
+
+// endsLike reports whether a log can replace the best one. If all records of that are deleted, its last epoch is unknown, and only its end
+// has to be kept.
+func endsLike(l, best Log) bool {
+	return Compare(l, best) == Equal || l.End == best.End && best.Start == best.End
 }
 
 // hasAbandonedTail reports whether a replica outside of the ISR ends with records that a later leader has not taken over. That leader has
