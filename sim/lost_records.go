@@ -91,7 +91,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 		for _, m := range w.brokers {
 			if b := m.b.ID(); b != leader && slices.Contains(p.Replicas, b) && (m.paused.Load() || m.b.Has(id, r)) {
 				copies = append(copies, exemption.Copy{Measurable: w.wasMeasurable(m, offline.until),
-					Forgotten: w.forgetting.hasWrittenOff(b, id), NotAwaited: slices.Contains(p.Adding, b) && !slices.Contains(offline.isr, b)})
+					Forgotten: w.forgetting.hasWrittenOff(b, id)})
 			}
 		}
 		row := exemption.ForLoss(copies, passOver)

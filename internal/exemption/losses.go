@@ -5,8 +5,6 @@ var (
 	AllCopiesLost  = row("all-copies-lost", "limits.md", "Records that every replica has lost")
 	WaitEnded      = row("wait-ended", "limits.md", "that only a replica has which returns after the wait")
 	OnlyForgotten  = row("only-on-forgotten-broker", "recovery.md", "of which only this broker may have acknowledged records")
-	OnlyNotAwaited = row("only-on-failed-or-new-replica", "how/log-comparison.md",
-		"that a reassignment is adding, whose log directory has failed")
 	UncleanAllowed = row("unclean-election-allowed", "how/log-comparison.md",
 		"A topic that allows unclean elections waits for no offline replica")
 	ForeignWrite = row("state-written-by-another", "limits.md", "A restart is also hidden if something else writes the state first")
@@ -32,7 +30,7 @@ var RestoredState = row("restored-state", "troubleshooting.md", "Baton continues
 type Copy struct {
 	Measurable bool // its broker was online and answered when the leader was elected
 	Forgotten  bool // an operator has forgotten its broker, after a plan that named the partition
-	NotAwaited bool // its log directory has failed, or a reassignment is still adding it
+	NotAwaited bool // its log directory has failed, so this copy is lost
 }
 
 // ForLoss returns the row that allows the loss of a record with these copies, nil if there is none. passOver is the row that lets the
@@ -46,7 +44,7 @@ func ForLoss(copies []Copy, passOver *Row) (allowed *Row) {
 		case c.Forgotten:
 			r = OnlyForgotten
 		case c.NotAwaited:
-			r = OnlyNotAwaited
+			r = AllCopiesLost
 		default:
 			r = passOver
 		}

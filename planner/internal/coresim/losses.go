@@ -83,7 +83,7 @@ func (s *sim) mayLose(broker int32, id partition.ID) bool {
 	for _, other := range replicas {
 		switch {
 		case other == broker:
-		case s.isJoining(other, id): // no election waits for it, and it does not count as a copy
+		case s.isJoining(other, id): // it does not count as a copy
 			damaged++
 		case s.offersAll(other, id):
 			whole = true
