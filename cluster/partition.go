@@ -38,6 +38,7 @@ type exceptions struct {
 	stateLost  bool // see StateLost
 	failedDirs []int32
 	gaps       partition.Gaps
+	unfinished []int32
 	hosts      []int32 // see hostedBy
 }
 
@@ -133,6 +134,21 @@ func (p *Partition) SetGaps(gaps partition.Gaps) {
 	}
 }
 
+// UnfinishedCopies returns the replicas that a job has added and that have not been in sync yet. The list must not be changed.
+func (p *Partition) UnfinishedCopies() []int32 {
+	if p.exceptions == nil {
+		return nil
+	}
+	return p.exceptions.unfinished
+}
+
+// SetUnfinishedCopies replaces the list that UnfinishedCopies returns.
+func (p *Partition) SetUnfinishedCopies(ids []int32) {
+	if len(ids)+len(p.UnfinishedCopies()) > 0 {
+		p.updateExceptions(func(r *exceptions) { r.unfinished = ids })
+	}
+}
+
 // hostedBy returns the brokers whose index has the partition.
 func (p *Partition) hostedBy() []int32 {
 	if p.exceptions == nil || p.exceptions.hosts == nil {
@@ -156,7 +172,7 @@ func (p *Partition) updateExceptions(f func(*exceptions)) {
 		r = *p.exceptions
 	}
 	f(&r)
-	if p.exceptions = &r; len(r.restarted)+len(r.stateError)+len(r.failedDirs)+len(r.gaps) == 0 && r.hosts == nil {
+	if p.exceptions = &r; len(r.restarted)+len(r.stateError)+len(r.failedDirs)+len(r.gaps)+len(r.unfinished) == 0 && r.hosts == nil {
 		p.exceptions = nil
 	}
 }

@@ -49,7 +49,8 @@ type Explanation struct {
 	Doubts  []string `json:"doubts"`
 	Actions []Action `json:"actions"`
 
-	preferred brokerstate.State // of the broker of the first replica
+	preferred  brokerstate.State // of the broker of the first replica
+	unfinished []int32           // the copies of a job that have not been in sync
 }
 
 // LastLeader is the last leader of an offline partition.
@@ -165,7 +166,7 @@ func Offline(doc *snapshot.Document) []*Explanation {
 func describe(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) *Explanation {
 	e := &Explanation{Topic: t.Name, Number: p.Number, Taken: doc.Taken, Controller: doc.Controller, Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, ISR: p.ISR, Logs: p.Logs,
 		MinISR: t.MinISR, Unclean: t.Unclean, Recovery: t.Recovery, Rescue: p.Rescue, NeededISR: doc.NeededISR(t, p), Actions: []Action{}}
-	if len(p.Replicas) > 0 {
+	if e.unfinished = p.UnfinishedCopies; len(p.Replicas) > 0 {
 		e.preferred = doc.BrokerState(p.Replicas[0])
 	}
 	e.UnderMinISR = doc.Health(t, p).UnderMinISR
@@ -420,6 +421,8 @@ func (e *Explanation) leaderless() string {
 	switch {
 	case len(outside) == 0:
 		return why + ", nor any other replica"
+	case isr.Set(outside).SubsetOf(e.unfinished):
+		return fmt.Sprintf("%s; a job's copy on %s is unfinished, so only `controller elect unclean` elects it", why, phrase.IDs(outside))
 	case e.Recovery != nil:
 		return fmt.Sprintf("%s; %s could lead, with loss of records: %s", why, phrase.IDs(outside), e.recoveryText())
 	case e.Unclean.Value:

@@ -15,9 +15,10 @@ import (
 //   - when a broker registers, because its replicas catch up from then on;
 //   - a minute after a replica has left an ISR, or a registration has ended. This shows that the others have gone on without it
 //     for that long;
-//   - while partitions wait for a comparison of their logs (comparison_history.go).
+//   - while partitions wait for a comparison of their logs (comparison_history.go);
+//   - when it finds replicas that elections should avoid (replica_history.go).
 //
-// Nothing is recorded while all replicas are in sync.
+// Nothing is recorded while all replicas are in sync and complete.
 
 // BrokerHistory is the content of /baton/brokers. Its times are durations before it was written.
 type BrokerHistory struct {
@@ -32,7 +33,9 @@ type BrokerHistory struct {
 	LossFor Millis
 	// Compared has how far the registered brokers have come, while logs are compared.
 	Compared []ComparedBroker
-	Age      Millis // the time since it was written; only set when it is read
+	// Incomplete has the replicas that elections avoid.
+	Incomplete []IncompleteReplicas
+	Age        Millis // the time since it was written; only set when it is read
 }
 
 // BrokerSince is a broker, and since when something is true of it.
@@ -84,6 +87,7 @@ type brokerHistory struct {
 	everRegistered map[int32]bool
 
 	comparisons comparisonHistory
+	incomplete  cluster.Slots // the partitions whose incomplete replicas are recorded
 
 	due    []Millis // the times at which the history is written, sorted and without duplicates
 	saving bool
@@ -100,6 +104,7 @@ func (bh *brokerHistory) load(h *BrokerHistory) {
 		at := bh.m.now - h.Age
 		bh.recorded, bh.seenAt, bh.replaced = true, at-h.Seen, h.ControllerEpoch+1 != bh.m.fence.Epoch
 		bh.loadComparisons(h, at)
+		bh.loadIncomplete(h)
 		for _, b := range h.Offline {
 			bh.absences[b.ID] = []absence{{at - b.For, never}}
 		}
@@ -142,6 +147,7 @@ func (bh *brokerHistory) load(h *BrokerHistory) {
 
 func (bh *brokerHistory) forgetPartition(_ partition.ID, p *cluster.Partition) {
 	bh.initialised.Remove(p.Slot())
+	bh.incomplete.Remove(p.Slot())
 	for _, out := range bh.outOfSync {
 		delete(out, p.Slot())
 	}
@@ -274,6 +280,7 @@ func (bh *brokerHistory) current() BrokerHistory {
 		h.Seen = bh.m.now - bh.seenAt
 	}
 	bh.addComparisons(&h)
+	bh.addIncomplete(&h)
 	bh.addOfflineHosts()
 	for _, id := range sortedKeys(bh.absences) {
 		last := bh.absences[id][len(bh.absences[id])-1]

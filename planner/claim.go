@@ -39,7 +39,9 @@ type Claimed struct {
 	BadOwn []Bad
 	// Forgotten are the children of /baton/forgotten.
 	Forgotten []ForgottenBroker
-	// JobThrottles: a job that sets throttles has not ended. It is only read if a replica is being added. JobChanged has the job.
+	// JobOpen: a job has not ended. It is only read if a partition is being reassigned. JobChanged has the job.
+	JobOpen bool
+	// JobThrottles means the same as JobOpen, which has replaced it.
 	JobThrottles bool
 }
 
@@ -68,7 +70,7 @@ func (m *Machine) claim(c Claimed) {
 	m.image.SetUnreadableBrokers(c.BadIDs)
 	m.drains.load(c.Drained)
 	m.stalls.load(c.Demoted)
-	m.jobs.expect(c.JobThrottles)
+	m.jobs.expect(c.JobOpen || c.JobThrottles)
 	m.inSyncOnBatons(c.States)
 	m.removedTopics.loadRemoved(c.Removed)
 	states := indexStates(c.States)
@@ -99,6 +101,7 @@ func (m *Machine) claim(c Claimed) {
 	}
 	clear(m.registeredAt) // it is unknown when these brokers registered
 	m.brokerHistory.load(c.History)
+	m.jobs.loadCopies()
 	m.outbox.NoteLeaders()
 	m.topicZnodes.repairAll()
 	m.reassignments.legacyRead(c.Reassigning)

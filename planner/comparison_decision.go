@@ -216,6 +216,7 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 	l := lc.brokers[b]
 	if !lc.m.image.EligibleForISR(p, b) || l == nil {
 		h.Awaited = lc.mayHaveMore(id, p, b)
+		h.Joining = h.Joining && (!h.Awaited || slices.Contains(p.UnfinishedCopies(), b))
 		h.Forgotten = lc.m.forgottenBrokers.covers(id, p, b)
 		h.WrittenOff = lc.m.forgottenBrokers.acceptsLoss(id, p, b) || h.Forgotten && lc.replacesForgotten(id, p)
 		if !h.InSync && lc.leftBefore(p, b, c.sampledAt) {

@@ -75,8 +75,9 @@ func (r *jobRun) activate(a *activeStep) {
 
 // adopt follows a step that another controller has started.
 func (js *jobs) adopt(i int) {
-	s, _ := js.restOf(i)
+	s, p := js.restOf(i)
 	a := js.newActive(i, s)
+	js.markCopies(a, p)
 	a.started, a.large = true, len(a.copies) > 0 && a.size >= job.SmallReplica
 	js.run.activate(a)
 }
@@ -149,6 +150,7 @@ func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
 	if _, recent := js.m.topicConfigs.keptSettings(a.Topic); !recent && len(a.After) < len(a.Before) {
 		return // min.insync.replicas is being read again
 	}
+	js.markCopies(a, p)
 	js.request(a, &partition.Assignment{Replicas: a.Before}, a.After, nil)
 }
 

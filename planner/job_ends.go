@@ -189,6 +189,7 @@ func (js *jobs) expect(steps bool) {
 		for _, id := range js.unknown {
 			js.m.scheduler.recheck(id)
 		}
+		js.m.scheduler.recheckLeaderless()
 	}
 	js.expected = steps
 }

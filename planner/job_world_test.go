@@ -47,6 +47,9 @@ type jobWorld struct {
 	sizes   map[partition.ID]int64
 	traffic map[partition.ID]int64
 	demoted []planner.DemotedBroker
+	history *planner.BrokerHistory
+
+	settings func(*planner.Settings) // changes those of each claim; may be nil
 
 	defaultMinISR int32 // of the brokers; each topic overrides it with minISR
 
@@ -176,9 +179,12 @@ func (w *jobWorld) claimBeforeTheJobIsRead() {
 		c.States = append(c.States, *w.states[id])
 	}
 	w.m = planner.New()
-	c.JobThrottles, c.Settings.AutoRebalance = w.job != nil && w.job.State != job.Ended, w.rebalances
+	c.JobOpen, c.Settings.AutoRebalance = w.job != nil && w.job.State != job.Ended, w.rebalances
 	c.Settings.RebalanceEvery, c.Settings.LeadersWriteISR = second, w.oldLeaders
 	c.Settings.MaxSuspectsPercent, c.Demoted = 34, w.demoted
+	if c.History = w.history; w.settings != nil {
+		w.settings(&c.Settings)
+	}
 	w.step(c)
 }
 
@@ -337,6 +343,8 @@ func (w *jobWorld) apply(body planner.WriteBody) planner.Result {
 		maps.DeleteFunc(w.states, func(id partition.ID, _ *planner.StateRead) bool { return id.Topic == b.Name })
 		delete(w.topics, b.Name)
 		delete(w.configs, "topics/"+b.Name)
+	case planner.SaveBrokerHistory:
+		w.history = &b.BrokerHistory
 	case planner.SaveJob:
 		if b.Version != w.version {
 			return planner.Result{Outcome: planner.Conflict}

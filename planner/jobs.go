@@ -66,6 +66,8 @@ type jobs struct {
 	// expected: the claim has found a job whose steps are not read yet. Any reassignment may be one of them, so the ends of these wait.
 	expected bool
 	unknown  []partition.ID
+	// withCopies has the partitions with unfinished copies, which may outlive their job; see job_unfinished.go.
+	withCopies cluster.Slots
 
 	run       *jobRun      // nil until the steps are read
 	throttles jobThrottles // they outlive a job whose znode is deleted by hand
@@ -200,7 +202,7 @@ func (js *jobs) tick() {
 	if js.expected && js.m.now-js.m.claimedAt >= waits.StepEndMS {
 		js.expect(false)
 	}
-	if js.carriesOut() {
+	if js.dropFinishedCopies(); js.carriesOut() {
 		js.endHolds()
 	}
 	if !js.m.scheduler.isSliced() || js.m.now-js.advancedAt >= jobYieldsFor {
@@ -322,7 +324,7 @@ func (js *jobs) forgetTopic(name string) {
 }
 
 func (js *jobs) forgetPartition(_ partition.ID, p *cluster.Partition) {
-	if js.run != nil {
+	if js.withCopies.Remove(p.Slot()); js.run != nil {
 		js.run.pace.shrunk.Remove(p.Slot())
 	}
 }

@@ -215,7 +215,9 @@ func (r *rules) electUnclean(q *question) bool {
 	if r.keepsSuspect(q) || q.returnsOnline() {
 		return false
 	}
-	if q.clean.next.Leader != isr.NoLeader || !slices.ContainsFunc(q.in.Replicas, func(b int32) bool { return !p.State.ISR.Has(b) && m.image.EligibleForISR(p, b) }) {
+	candidates := m.jobs.withoutUnfinished(p, q.in.Replicas) // a requested election has its leader already
+	online := func(b int32) bool { return !p.State.ISR.Has(b) && m.image.EligibleForISR(p, b) }
+	if q.clean.next.Leader != isr.NoLeader || !slices.ContainsFunc(candidates, online) {
 		m.uncleanRecovery.forgetRecovery(q.id)
 		return false
 	}
@@ -224,7 +226,11 @@ func (r *rules) electUnclean(q *question) bool {
 		return r.wait(q) // for the topic's configuration
 	}
 	q.uncleanRule = m.uncleanRecovery.allowElection(&q.in, q.id, p, s, source)
-	if q.clean.next, q.clean.why = partition.Elect(q.in); q.clean.why == partition.Keep && s.Measures() {
+	in := q.in
+	if in.Chosen == nil { // otherwise a measurement has shown that no online replica has more records
+		in.Replicas = candidates
+	}
+	if q.clean.next, q.clean.why = partition.Elect(in); q.clean.why == partition.Keep && s.Measures() {
 		m.uncleanRecovery.awaitMeasurement(q.id, p, s, source)
 	}
 	return r.writeIfChanged(q, q.clean)

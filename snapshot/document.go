@@ -213,6 +213,8 @@ type Partition struct {
 	FailedDirs []int32 `json:"failedLogDirs,omitempty"`
 	// Replicas that lack their oldest records. Only the active Baton knows them.
 	Gaps []partition.Gap `json:"gaps,omitempty"`
+	// Replicas that a job has added and that have not been in sync yet. Only the active Baton knows them.
+	UnfinishedCopies []int32 `json:"unfinishedCopies,omitempty"`
 	// Members of the ISR whose brokers have restarted since it was written.
 	Lapsed []int32 `json:"restarted,omitempty"`
 	// The leader before the partition went offline, if that happened since this Baton became active.

@@ -62,6 +62,7 @@ func (t *Topic) memory(registrationCount int64) planner.TopicMemory {
 		one.SetRestartedMembers(p.Lapsed)
 		one.SetStateError(p.Unreadable)
 		one.SetGaps(p.Gaps)
+		one.SetUnfinishedCopies(p.UnfinishedCopies)
 		one.SetFailedDirBrokers(p.FailedDirs)
 		out.Partitions = append(out.Partitions, one)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"baton/epoch"
+	"baton/partition"
 	"baton/planner"
 )
 
@@ -15,9 +16,17 @@ type brokerHistoryJSON struct {
 	Offline         []brokerSinceJSON `json:"offline"`
 	Registered      []brokerSinceJSON `json:"registered"`
 	Unknown         []int32           `json:"unknown,omitempty"`
+	Incomplete      []incompleteJSON  `json:"incomplete,omitempty"`
 	// The other keys exist only while partitions wait for a comparison of their logs. Earlier releases ignore them.
 	LossMS   int64                `json:"loss_ms,omitempty"`
 	Compared []comparedBrokerJSON `json:"compared,omitempty"`
+}
+
+type incompleteJSON struct {
+	Topic     string  `json:"topic"`
+	Partition int32   `json:"partition"`
+	Created   int64   `json:"czxid"`
+	Copies    []int32 `json:"copies,omitempty"`
 }
 
 type comparedBrokerJSON struct {
@@ -48,6 +57,9 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 	for _, b := range h.Compared {
 		out.Compared = append(out.Compared, comparedBrokerJSON(b))
 	}
+	for _, r := range h.Incomplete {
+		out.Incomplete = append(out.Incomplete, incompleteJSON{r.ID.Topic, r.ID.Number, r.Created, r.Copies})
+	}
 	return mustJSON(out)
 }
 
@@ -63,6 +75,10 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	for _, b := range in.Compared {
 		bad = bad || b.ID < 0 || min(b.Awaited, b.Acknowledged, b.Known) < -1
 		out.Compared = append(out.Compared, planner.ComparedBroker(b))
+	}
+	for _, r := range in.Incomplete {
+		id := partition.ID{Topic: r.Topic, Number: r.Partition}
+		out.Incomplete = append(out.Incomplete, planner.IncompleteReplicas{ID: id, Created: r.Created, Copies: r.Copies})
 	}
 	list := func(in []brokerSinceJSON) (out []planner.BrokerSince) {
 		for _, b := range in {

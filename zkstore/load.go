@@ -87,7 +87,7 @@ func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
 		return fail(err)
 	}
 	c.Topics, c.States = read.Topics, read.States
-	if c.JobThrottles, err = st.jobMayThrottle(ctx, c.Topics); err != nil {
+	if c.JobOpen, err = st.hasOpenJob(ctx, c.Topics); err != nil {
 		return fail(err)
 	}
 	// Topics and states came over another connection, perhaps from a server that is ahead of the connected one. Run must not deliver

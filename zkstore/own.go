@@ -87,7 +87,7 @@ var ownZnodes = []OwnZnode{
 		Content: "each forgotten broker, with its logs and the losses that the operator has accepted",
 		Effect:  "`forget-broker` fails for that broker, and it is not forgotten after a failover"},
 	{Path: pathBrokers, check: checkBy(decodeBrokerHistory),
-		Content: "since when brokers are offline, and how long elections have waited for them",
+		Content: "since when brokers are offline, how long elections have waited for them, and which replicas are incomplete",
 		Effect:  "after a failure of all brokers, partitions may wait for brokers that have been offline for long"},
 	{Path: pathRemoved, Directory: true, check: checkBy(decodeRemoved),
 		Content: "the last state of each topic whose znode was removed by hand",

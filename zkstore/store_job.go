@@ -19,19 +19,19 @@ const (
 	stepsRetry = 10 * time.Second
 )
 
-// jobMayThrottle reports whether a job may have throttled a replica of these topics. It reads nothing unless a replica is being added.
+// hasOpenJob reports whether a job may have started a reassignment of these topics. It reads nothing unless there is one.
 // followJob reports an unreadable head.
-func (st *Store) jobMayThrottle(ctx context.Context, topics []planner.TopicRead) (bool, error) {
+func (st *Store) hasOpenJob(ctx context.Context, topics []planner.TopicRead) (bool, error) {
 	for i := range topics {
 		for j := range topics[i].Partitions {
-			if len(topics[i].Partitions[j].Assignment.Adding) == 0 {
+			if !topics[i].Partitions[j].Assignment.Reassigning() {
 				continue
 			}
 			h, err := st.s.ReadJobHead(ctx)
 			if errors.Is(err, ErrInvalid) {
 				return false, nil
 			}
-			return h != nil && h.State != job.Ended && !h.KeepThrottles, err
+			return h != nil && h.State != job.Ended, err
 		}
 	}
 	return false, nil

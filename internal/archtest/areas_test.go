@@ -22,7 +22,7 @@ var areas = []struct{ name, calls string }{
 	{"newerEpochs", "stateRestores scheduler measurements outbox"},
 	{"rules", "stalls jobs forgottenBrokers drains shutdowns stateRestores leaderElections logComparisons reassignments uncleanRecovery " +
 		"suspicions topicConfigs scheduler decisionRecord topicWrites outbox"},
-	{"jobs", "leaderElections reassignments topicConfigs scheduler"},
+	{"jobs", "leaderElections reassignments brokerHistory topicConfigs scheduler"},
 	{"topicIDConflicts", "forgottenBrokers removedTopics stateRestores scheduler topicWrites outbox"},
 	{"drains", "stalls leaderElections topicDeletions scheduler decisionRecord"},
 	{"uncleanRecovery", "logComparisons leaderless scheduler"},
