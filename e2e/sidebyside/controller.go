@@ -7,9 +7,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
-	"net/http"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -91,16 +89,14 @@ var controllers = []controller{
 
 // process is the one that controls.
 type process struct {
-	id   int
-	pid  int
-	addr string
-	// liveHeap asks for what is reachable after a forced garbage collection, in bytes.
-	liveHeap func(ctx context.Context) (int64, error)
-	baton    *batonproc.Baton // nil of a broker
+	id    int
+	pid   int
+	addr  string
+	baton *batonproc.Baton // nil of a broker
 }
 
 func brokerProcess(b *kafka.Broker) process {
-	return process{id: b.ID(), pid: b.PID(), addr: b.Addr(), liveHeap: func(ctx context.Context) (int64, error) { return javaHeap(ctx, b.PID()) }}
+	return process{id: b.ID(), pid: b.PID(), addr: b.Addr()}
 }
 
 // startBaton starts one that says after each garbage collection how much was live.
@@ -123,47 +119,7 @@ func (r *rig) startBaton(ctx context.Context, id int) (process, error) {
 }
 
 func batonProcess(b *batonproc.Baton) process {
-	return process{id: b.ID(), pid: b.PID(), addr: b.Addr(), baton: b, liveHeap: func(ctx context.Context) (int64, error) { return goHeap(ctx, b) }}
-}
-
-// javaHeap uses the JDK's jcmd: GC.run is System.gc(), which is a full collection.
-func javaHeap(ctx context.Context, pid int) (int64, error) {
-	for range 2 { // the second one gets what finalizers of the first have let go
-		if out, err := exec.CommandContext(ctx, "jcmd", strconv.Itoa(pid), "GC.run").CombinedOutput(); err != nil {
-			return 0, fmt.Errorf("jcmd GC.run: %w: %s", err, out)
-		}
-	}
-	out, err := exec.CommandContext(ctx, "jcmd", strconv.Itoa(pid), "GC.heap_info").CombinedOutput()
-	if err != nil {
-		return 0, fmt.Errorf("jcmd GC.heap_info: %w: %s", err, out)
-	}
-	m := heapUsed.FindSubmatch(out)
-	if m == nil {
-		return 0, fmt.Errorf("jcmd GC.heap_info: no heap in %q", out)
-	}
-	kb, err := strconv.ParseInt(string(m[1]), 10, 64)
-	return kb << 10, err
-}
-
-var heapUsed = regexp.MustCompile(`heap\s+total \d+K, used (\d+)K`)
-
-// goHeap has the profile of the heap collect the garbage first, and asks the metrics what is left.
-func goHeap(ctx context.Context, b *batonproc.Baton) (int64, error) {
-	if _, _, err := b.Get(ctx, "/metrics"); err != nil { // the next request reuses its verdict, and leaves no garbage
-		return 0, err
-	}
-	if status, _, err := b.Get(ctx, "/debug/pprof/heap?gc=1"); err != nil || status != http.StatusOK {
-		return 0, fmt.Errorf("/debug/pprof/heap: %d, %w", status, err)
-	}
-	_, text, err := b.Get(ctx, "/metrics")
-	if err != nil {
-		return 0, err
-	}
-	bytes, ok := metric(text, "go_memstats_heap_alloc_bytes")
-	if !ok {
-		return 0, fmt.Errorf("/metrics says nothing of go_memstats_heap_alloc_bytes")
-	}
-	return int64(bytes), nil
+	return process{id: b.ID(), pid: b.PID(), addr: b.Addr(), baton: b}
 }
 
 // metric finds the value of one by its name and, as they are printed, its labels.

@@ -15,29 +15,12 @@ package main
 //	                            standby and the idle broker are stopped
 //	failover, warm standby      the active Baton is stopped (SIGSTOP) and      the same, from another Baton
 //	                            /controller deleted
-//	failover while a broker     the same, when half of the states are written  the same, with all states of the loss
-//	  is lost
-//	ZooKeeper alone             the first transaction with the states of a     the last one is answered; or the last one with a new leader
-//	                            lost broker is sent: 250 in each, four at once
 //	broker lost                 a stub's session is closed                     the others know that it leads nothing (new leaders) and is in no ISR
 //	  new leaders know          the same                                       each new leader has its LeaderAndIsr
 //	  metadata names live       the same                                       the others' metadata names no other leaders: clients look there
 //	    leaders only
 //	  clients find a new leader the same                                       one broker's metadata names it; the mean of partitions and brokers
-//	broker lost,                the same, on a cluster of its own: ZooKeeper   the same
-//	  fresh ZooKeeper           has just been restarted, syncs to disk, and has
-//	                            the 512 MB and the flags of Kafka's start script
-//	two brokers lost            the first of two sessions is closed, 100 ms    the same of both
-//	                            apart
 //	controlled shutdown         ControlledShutdown 3 is sent                   it is answered with nothing left, and the others know
-//	rolling restart             for each stub: ControlledShutdown is sent; it  the others know; it has everything; all know that it is in the ISRs.
-//	                            registers again; leaders ask to add it         The figure is the sum of these parts
-//	reassignment                AlterPartitionReassignments is sent; leaders   leaders and new replicas know; all know the final ISRs. The sum
-//	                            ask to add the new replicas
-//	preferred election          ElectLeaders 2 is sent for everything; half    all stubs know the preferred leaders
-//	                            is led by the second replica
-//	AlterPartition              each request is due: 200 a second over 8       it is answered; of partitions that do not change otherwise, idle and
-//	                            connections, whether answers come or not       while a broker is lost
 //	all brokers restart         the last stub is registered again; all had     all replicas and all brokers' metadata know a leader of each
 //	                            crashed at once, and the controller had        partition
 //	                            processed that
@@ -45,16 +28,11 @@ package main
 //	ZooKeeper outage            ZooKeeper answers again after 22 s (SIGSTOP);  all stubs know a leader of each partition; figures: how many partitions
 //	                            all sessions have expired, stubs never         had none, and the longest time of one
 //	                            stopped and register within a second
-//	one topic, many topics      the znodes are written: at once, or each       all stubs know their leaders
-//	                            after the one before
-//	memory at rest              a failover is over                             live heap after a forced collection: /debug/pprof/heap?gc=1, jcmd GC.run
-//	a Baton watches             a broker is lost under Kafka's controller      Baton has judged all decisions; figures: its memory and processor time
-//	takeover while it compares  controller takeover starts after such a loss   the command has ended; all brokers know the new controller
 //
 // "First told" is the arrival of the first byte of the first LeaderAndIsr with a new state. It includes ZooKeeper's share: ending the session and
 // sending the event. Baton's own phases (baton_phase_seconds) begin when Baton has the event. CPU seconds are counted for each process until
 // the scenario's end, so without what a standby reads afterwards. Requests are those that ZooKeeper counted. Live heap during a scenario is the maximum after Go's own collections
-// (gctrace), so it is missing where there was none; Kafka's is a whole broker's, and cannot be read during a scenario without stopping it.
+// (gctrace), so it is missing where there was none; Kafka's cannot be read during a scenario without stopping the broker.
 //
 // Stubs answer ListOffsets, Fetch and OffsetForLeaderEpoch for the replicas that LeaderAndIsr has named since they started, as brokers do
 // (package measure). Each log has 1,000 records in batches of 16 KiB. When all brokers restart, the second half is of the leader epoch
@@ -62,12 +40,11 @@ package main
 // offline while no broker's last LeaderAndIsr makes that broker its leader, and during the outage also while any broker's metadata names no
 // leader.
 //
-// After each scenario, the run fails if leader, ISR, leader epoch or the JSON's version of any partition state differs between controllers. Epochs are not
-// compared after two brokers were lost, because a controller that sees both at once elects once. Nothing is compared after AlterPartition, because the
-// number of requests depends on the duration. After a restart of the cluster and an outage, each partition must have a leader in the ISR; ISRs
+// After a lost broker and a controlled shutdown, the run fails if leader, ISR, leader epoch or the JSON's version of any partition state
+// differs between controllers. After a restart of the cluster and an outage, each partition must have a leader in the ISR; ISRs
 // depend on the order in which sessions ended.
 //
-// "Kafka tuned" has 1,000 requests to ZooKeeper in flight instead of 10, and its controller logs at WARN. It plays the first three scenarios.
+// "Kafka tuned" has 1,000 requests to ZooKeeper in flight instead of 10, and its controller logs at WARN. It plays failover, lost and shutdown.
 // Seconds are medians, with the worst in brackets. If other processes used more than 0.2 cores in the two seconds before a run, the ratio of CPU
 // seconds decides, and the table says so. Each controller first loses a broker, Baton twice, which does not count:
 // JVMs are slow at first. ZooKeeper has had four writes or more for each partition by then.

@@ -26,11 +26,6 @@ func startEnsemble(ctx context.Context, env *kafka.Run, o options) (*ensemble, e
 		return startInProcess(env)
 	}
 	options := kafka.ZooKeeperOptions{Servers: o.zooKeepers, HeapMB: 3072 + o.partitions/250, Shipped: true, Tick: tickTime}
-	if o.fresh {
-		options.HeapMB = 512 // as zookeeper-server-start.sh has it
-		// ZooKeeper turns keys that it does not know into system properties. These are its defaults.
-		options.ExtraConfig = map[string]string{"forceSync": "yes", "preAllocSize": "65536"}
-	}
 	z, err := kafka.StartZooKeeper(ctx, env, options)
 	if err != nil {
 		return nil, err

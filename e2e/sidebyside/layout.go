@@ -27,12 +27,11 @@ func (s *span) topic(n int) string { return fmt.Sprintf("%s-%07d", s.kind, n) }
 
 func (s *span) end() int { return s.from + s.topics*s.per }
 
-// layout is which replicas there are. Partitions are numbered through, those of topics that a scenario creates behind the
-// others, so that all that is known of them fits into slices.
+// layout is which replicas there are. Partitions are numbered through, so that all that is known of them fits into slices.
 type layout struct {
 	partitions int     // when the scenarios begin
 	brokers    []int32 // the stubs
-	// spans are replaced as a whole: stubs look topics up while a scenario adds some. The first one exists when the scenarios begin.
+	// spans are replaced as a whole: stubs look topics up at any time. The first one exists when the scenarios begin.
 	spans atomic.Pointer[[]span]
 }
 
@@ -50,7 +49,7 @@ func (l *layout) total() int {
 	return spans[len(spans)-1].end()
 }
 
-// grow adds topics that a scenario creates.
+// grow adds topics behind the others.
 func (l *layout) grow(kind string, topics, per int) span {
 	s := span{kind, l.total(), topics, per}
 	spans := append(slices.Clone(*l.spans.Load()), s)

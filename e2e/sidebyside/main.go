@@ -52,13 +52,14 @@ func parse(args []string) (f flags, err error) {
 	chosen := set.String("scenarios", strings.Join(names, ","), usage)
 	set.IntVar(&f.runs, "runs", 3, "how often each controller plays, in turns")
 	set.IntVar(&f.options.repeat, "repeat", 1, "how often each scenario is played in a run: without filling ZooKeeper again")
-	set.IntVar(&f.options.storm, "storm", 10_000, "partitions to create or to reassign at once")
+	set.Int("storm", 0, "has no effect: the scenarios that used it were removed")
 	set.IntVar(&f.options.zooKeepers, "zookeepers", 1, "servers of the ensemble, 1 or 3; 0: Baton's own zkserver, to try scenarios without Java. Only -alone")
 	set.BoolVar(&f.options.alone, "alone", false, "Batons only, without the idle broker beside them: ZooKeeper is the only JVM. Implied by -against without -contenders")
 	other := set.String("against", "", "`path` of another Baton, which plays the same in turns; unless -contenders says otherwise, only the two Batons play")
 	own := set.String("baton", "", "`path` of this Baton; built from this checkout if not given. The same path as -against shows the noise of the machine")
-	set.StringVar(&f.options.watcher, "watcher", "", "watched: `path` of another Baton that takes over in turns, such as one that does not compare decisions")
-	set.StringVar(&f.options.second, "standby", "", "`path` of another Baton that begins as the standby of the contender baton; the two change places in warm and midway")
+	set.String("watcher", "", "has no effect: the scenario that used it was removed")
+	set.StringVar(&f.options.second, "standby", "",
+		"`path` of another Baton that begins as the standby of the contender baton; the two change places in warm")
 	set.IntVar(&f.options.damaged, "damaged", 0, "restart: in every how many-th partition the preferred replica has lost its newest records; 0: none")
 	from := set.String("from", "", "`files` with figures of earlier runs, which are reported with those of this one")
 	set.StringVar(&f.json, "json", "", "`file` for all figures")
@@ -101,7 +102,7 @@ func parse(args []string) (f flags, err error) {
 	}
 	for _, name := range list(*chosen) {
 		if !slices.Contains(names, name) {
-			return f, fmt.Errorf("-scenarios %q: expected some of %s", name, strings.Join(names, ", "))
+			return f, fmt.Errorf("-scenarios: there is no scenario %q; expected some of %s", name, strings.Join(names, ", "))
 		}
 		f.options.scenarios = append(f.options.scenarios, name)
 	}
@@ -198,20 +199,20 @@ func (f *flags) play(ctx context.Context, report func(result)) error {
 		for _, partitions := range f.sizes {
 			o := f.options
 			o.partitions, o.brokers = partitions, stubs
-			for _, o := range o.clusters() {
-				err := f.turns(ctx, o.size(), report, func(env *kafka.Run, who *controller, report func(result)) error {
-					return round(ctx, env, who, o, report)
-				})
-				if err != nil {
-					return err
-				}
+			if err := f.turns(ctx, o, report); err != nil {
+				return err
 			}
 		}
 	}
 	return nil
 }
 
-func (f *flags) turns(ctx context.Context, size string, report func(result), round func(env *kafka.Run, who *controller, report func(result)) error) error {
+// turns plays all runs on one size of cluster.
+func (f *flags) turns(ctx context.Context, o options, report func(result)) error {
+	if len(o.scenarios) == 0 {
+		return nil
+	}
+	size := o.size()
 	for n := range f.runs {
 		order := slices.Clone(f.who)
 		if n%2 == 1 { // nobody is always first
@@ -224,7 +225,7 @@ func (f *flags) turns(ctx context.Context, size string, report func(result), rou
 			if err != nil {
 				return err
 			}
-			err = round(env, who, func(r result) {
+			err = round(ctx, env, who, o, func(r result) {
 				r.Contender, r.Binary, r.Size, r.Run, r.Load = who.name, who.sum, size, n+1, load
 				report(r)
 			})
@@ -240,34 +241,8 @@ func (f *flags) turns(ctx context.Context, size string, report func(result), rou
 	return nil
 }
 
-// clusters are the options of each cluster that the scenarios need.
-func (o options) clusters() (out []options) {
-	own := o
-	own.fresh, own.scenarios = true, []string{fresh}
-	rest := o
-	rest.scenarios = slices.DeleteFunc(slices.Clone(o.scenarios), func(s string) bool { return s == fresh })
-	if len(rest.scenarios) > 0 {
-		out = append(out, rest)
-	}
-	if len(rest.scenarios) < len(o.scenarios) && o.zooKeepers > 0 {
-		out = append(out, own)
-	}
-	return out
-}
-
 // round is one controller playing all scenarios with stubs.
 func round(ctx context.Context, env *kafka.Run, who *controller, o options, report func(result)) error {
-	if o.fresh {
-		if !who.plays(fresh) {
-			return nil
-		}
-		all := report
-		report = func(one result) { // claims are other scenarios, on the usual ZooKeeper
-			if strings.Contains(one.Scenario, freshZooKeeper) {
-				all(one)
-			}
-		}
-	}
 	r, err := newRig(ctx, env, who, o, report)
 	if err != nil {
 		return err

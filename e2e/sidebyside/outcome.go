@@ -8,7 +8,7 @@ import (
 )
 
 // same compares all that ZooKeeper says of partitions after a scenario with what it said when another controller had played it.
-func (r *rig) same(ctx context.Context, scenario string, epochs bool) error {
+func (r *rig) same(ctx context.Context, scenario string) error {
 	if !r.compared {
 		return nil
 	}
@@ -18,9 +18,7 @@ func (r *rig) same(ctx context.Context, scenario string, epochs bool) error {
 	}
 	for i := range states {
 		states[i].ControllerEpoch = 0 // each claim has its own
-		if i < r.partitions {
-			states[i].LeaderEpoch -= 100 * r.begun
-		}
+		states[i].LeaderEpoch -= 100 * r.begun
 	}
 	mine := outcome{r.size(), scenario}
 	theirs, ok := outcomes[mine]
@@ -29,7 +27,7 @@ func (r *rig) same(ctx context.Context, scenario string, epochs bool) error {
 		return nil
 	}
 	// A controller that continues a reassignment raises its leader epoch.
-	epochs = epochs && r.who.name != withJob && theirs.who != withJob
+	epochs := r.who.name != withJob && theirs.who != withJob
 	for i := range states {
 		s, t := states[i], theirs.states[i]
 		if s.Version != t.Version || s.Leader != t.Leader || epochs && s.LeaderEpoch != t.LeaderEpoch || !slices.Equal(s.ISR, t.ISR) {

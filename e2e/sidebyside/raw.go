@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"time"
 
 	"baton/jute"
 )
@@ -51,40 +50,37 @@ func (c *rawSession) receive() (frame []byte, err error) {
 	return c.frame, err
 }
 
-// commit sends transactions, width at a time, and returns when each was answered.
-func (c *rawSession) commit(frames [][]byte) (answered []time.Time, err error) {
-	for sent := 0; len(answered) < len(frames); {
-		for ; sent < min(len(frames), len(answered)+width); sent++ {
+// commit sends transactions, width at a time, and returns when all are answered.
+func (c *rawSession) commit(frames [][]byte) error {
+	sent := 0
+	for answered := range frames {
+		for ; sent < min(len(frames), answered+width); sent++ {
 			if _, err := c.conn.Write(frames[sent]); err != nil {
-				return nil, err
+				return err
 			}
 		}
 		frame, err := c.receive()
 		if err != nil {
-			return nil, err
+			return err
 		}
 		d, header, first := jute.NewDecoder(frame), &jute.ReplyHeader{}, &jute.MultiHeader{}
 		header.Decode(d)
 		if first.Decode(d); d.Err() != nil || first.Op == jute.OpError { // all operations of a failed transaction are errors
-			return nil, errors.Join(fmt.Errorf("a transaction has failed: %v", header.Err), d.Err())
+			return errors.Join(fmt.Errorf("a transaction has failed: %v", header.Err), d.Err())
 		}
-		answered = append(answered, time.Now())
 	}
-	return answered, nil
+	return nil
 }
 
-// The rows of zooKeeperAlone.
-const zooKeeperAlone, leadersWritten = "ZooKeeper alone", "new leaders written"
-
-// zooKeeperAlone writes the states that a lost broker changes, new leaders first, as fast as ZooKeeper takes them. Nobody watches them, and the
-// controller does nothing meanwhile.
-func (r *rig) zooKeeperAlone(ctx context.Context) error {
+// warmUpZooKeeper writes the states that a lost broker changes, new leaders first, as fast as ZooKeeper takes them. No process watches
+// them, and the controller does nothing meanwhile.
+func (r *rig) warmUpZooKeeper(ctx context.Context) error {
 	const statesOfTransaction = 250 // as Baton has it
 	if err := r.stopStandby(ctx); err != nil {
 		return err
 	}
 	r.dirty = true
-	gone := r.toLose(1)[0].id
+	gone := r.toLose().id
 	var leaders, others []jute.MultiOp
 	for i := range r.partitions {
 		s, ops := r.inOrder(i), &others
@@ -106,21 +102,5 @@ func (r *rig) zooKeeperAlone(ctx context.Context) error {
 		return err
 	}
 	defer c.close()
-	before, err := used(ctx, r.process, r.zooKeeper.ZooKeeper)
-	if err != nil {
-		return err
-	}
-	begun := time.Now()
-	answered, err := c.commit(frames)
-	if err != nil {
-		return err
-	}
-	u, err := before.since(ctx)
-	if err != nil {
-		return err
-	}
-	r.report(result{Scenario: zooKeeperAlone + ", " + leadersWritten, Seconds: answered[(len(leaders)-1)/statesOfTransaction].Sub(begun).Seconds()})
-	r.report(result{Scenario: zooKeeperAlone, Seconds: answered[len(answered)-1].Sub(begun).Seconds(), Affected: len(leaders) + len(others),
-		ZooKeeperCPU: u.ZooKeeperCPU, Requests: u.Requests})
-	return nil
+	return c.commit(frames)
 }

@@ -43,8 +43,6 @@ type goal struct {
 type receivers struct {
 	layout *layout
 	stubs  []*stub
-	// restless is a time in which somebody is told something all the time.
-	restless bool
 	// keep has all requests kept until a scenario has gone through them in their order (leadership).
 	keep bool
 	kept []received
@@ -110,7 +108,7 @@ func (a *receivers) wait(ctx context.Context, goals ...*goal) (sent int64, err e
 		if err != nil {
 			return 0, err
 		}
-		if !news || !idle && !a.restless {
+		if !news || !idle {
 			continue
 		}
 		for n, s := range a.stubs {

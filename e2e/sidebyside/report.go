@@ -29,18 +29,10 @@ type result struct {
 	Metadata int   `json:"metadata_requests,omitempty"` // UpdateMetadata requests with partitions, to all brokers together
 	RSS      int64 `json:"rss_bytes,omitempty"`
 	PeakRSS  int64 `json:"peak_rss_bytes,omitempty"`  // during the scenario
-	LiveHeap int64 `json:"live_heap_bytes,omitempty"` // after a forced collection
+	LiveHeap int64 `json:"live_heap_bytes,omitempty"` // after a forced collection; only in files of earlier versions
 	PeakHeap int64 `json:"peak_live_heap_bytes,omitempty"`
 	// Offline is nil where nobody looked.
 	Offline *offline `json:"without_leader,omitempty"`
-}
-
-// add adds what another part of a scenario has used.
-func (r *result) add(o result) {
-	r.Seconds, r.ControllerCPU, r.ZooKeeperCPU = r.Seconds+o.Seconds, r.ControllerCPU+o.ControllerCPU, r.ZooKeeperCPU+o.ZooKeeperCPU
-	r.otherCPU = otherCPU{r.StandbyCPU + o.StandbyCPU, r.BrokerCPU + o.BrokerCPU, r.StubsCPU + o.StubsCPU}
-	r.Requests, r.Bytes, r.Metadata = r.Requests+o.Requests, r.Bytes+o.Bytes, r.Metadata+o.Metadata
-	r.PeakRSS, r.PeakHeap = max(r.PeakRSS, o.PeakRSS), max(r.PeakHeap, o.PeakHeap)
 }
 
 // offline is how many partitions were without a leader at some time, and the longest time that one was.
@@ -188,7 +180,7 @@ var columns = []column{
 	{title: "MB sent to brokers", short: "MB sent to brokers", format: "%.1f", field: func(r result) float64 { return float64(r.Bytes) / 1e6 }},
 	{title: "UpdateMetadata requests with partitions, to all brokers together", short: "UpdateMetadata requests", format: "%.0f",
 		field: func(r result) float64 { return float64(r.Metadata) }},
-	{title: "Live heap, MB: after a forced collection at rest, otherwise the most after any collection (Go only)", short: "live heap, MB", format: "%.1f",
+	{title: "Live heap, MB: the most after any collection (Go only)", short: "live heap, MB", format: "%.1f",
 		field: func(r result) float64 { return liveHeap(r) / 1e6 }},
 	{title: "Live heap for each partition that the cluster began with, bytes", format: "%.0f", field: heapEach},
 	{title: "Resident memory, MB: at its peak during the scenario", short: "resident memory, MB", format: "%.0f", field: residentMB},

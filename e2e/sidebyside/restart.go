@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"baton/e2e/kafka"
 )
 
 // all does something with every stub at once.
@@ -73,13 +75,36 @@ func (r *rig) zooKeeperOutage(ctx context.Context) error {
 	if err := r.stopStandby(ctx); err != nil { // either Baton could claim afterwards
 		return err
 	}
-	u, _, l, err := r.leaders(ctx, name, false, func() (time.Time, error) { return r.outage(ctx) })
+	u, _, l, err := r.leaders(ctx, name, false, func() (time.Time, error) { return r.outageWithoutRival(ctx) })
 	if err != nil {
 		return err
 	}
 	u.Scenario, u.Offline = name, &offline{Partitions: l.ever, Longest: l.longest.Seconds()}
 	r.report(u)
 	return nil
+}
+
+// outageWithoutRival is outage, after which the same process is the controller. Either of Kafka's two brokers could claim the role, so
+// the other one is stopped until then.
+func (r *rig) outageWithoutRival(ctx context.Context) (ended time.Time, err error) {
+	if r.who.baton {
+		return r.outage(ctx)
+	}
+	before, err := r.controllerEpoch()
+	if err != nil {
+		return ended, err
+	}
+	rival := r.cluster.Broker(r.standby.id)
+	if err = rival.Pause(); err == nil {
+		ended, err = r.outage(ctx)
+	}
+	if err == nil {
+		err = kafka.Eventually(ctx, "the claim", func(context.Context) (bool, error) {
+			epoch, err := r.controllerEpoch()
+			return epoch > before, err
+		})
+	}
+	return ended, errors.Join(err, rival.Resume())
 }
 
 // outage returns when ZooKeeper has answered again and all stubs are registered; the time is that of the first.

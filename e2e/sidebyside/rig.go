@@ -22,17 +22,12 @@ type options struct {
 	partitions int
 	brokers    int
 	zooKeepers int
-	storm      int // partitions that are created at once
 	scenarios  []string
 	repeat     int // how often each is played
 	// alone leaves out the idle broker beside Baton: ZooKeeper is the only JVM.
 	alone bool
-	// fresh restarts ZooKeeper before the only scenario. It syncs to disk, and has the heap and the flags of Kafka's start script.
-	fresh bool
 	// damaged says in every how many-th partition the preferred replica loses records when all brokers crash; 0: in none.
 	damaged int
-	// watcher is the path of a Baton that takes over in turns with this one in the scenario watched; may be empty.
-	watcher string
 	// second is the path of the Baton that begins as the standby of the contender baton; empty: the same one.
 	second string
 	// compared says whether somebody else plays the same, so that the outcomes have to be kept.
@@ -64,7 +59,6 @@ type rig struct {
 	standby   process // the other Baton, or the second broker beside Kafka's controller; pid 0: none is running
 	config    string  // Baton's configuration file; that of the idle broker if empty
 	begun     int32   // how often all was set back
-	watches   int     // how often the scenario watched was played
 	dirty     bool    // whether partitions are not as they began
 	steps     int     // of the job that runs; 0: none
 	report    func(result)

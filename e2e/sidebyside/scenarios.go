@@ -19,35 +19,20 @@ type scenario struct {
 	play func(*rig, context.Context) error
 }
 
-// scenarios in the order in which they are played; those that create topics, which stay, come last.
+// scenarios in the order in which they are played.
 var scenarios = []scenario{
 	{"failover", "the role is claimed anew, by the process that had it", (*rig).failover},
-	{"warm", "the same by another Baton, which was standing by", standbyScenario((*rig).warmFailover)},
-	{"midway", "the same when half of the states of a lost broker are written", standbyScenario((*rig).failoverMidway)},
-	{"lost", "a broker's session ends", func(r *rig, ctx context.Context) error { return r.lost(ctx, "broker lost", 1) }},
-	{"zookeeper", "ZooKeeper alone gets the same writes, in transactions that are encoded before", (*rig).zooKeeperAlone},
-	{fresh, "a broker's session ends on a ZooKeeper that has just started, syncs to disk and has the flags of Kafka's start script", (*rig).lostFresh},
-	{"two", "two brokers' sessions end, 100 ms apart", func(r *rig, ctx context.Context) error { return r.lost(ctx, "two brokers lost", 2) }},
+	{"warm", "the same by another Baton, which was standing by", (*rig).warmFailover},
+	{"lost", "a broker's session ends", (*rig).lost},
 	{"shutdown", "a broker asks to be shut down", (*rig).controlledShutdown},
-	{"rolling", "each broker is shut down, starts again and returns to the ISRs", (*rig).rollingRestart},
-	{"reassign", "one replica of -storm partitions moves to another broker", (*rig).reassignment},
-	{"preferred", "half of all partitions go home to their preferred leaders", (*rig).preferred},
-	{"alter", "AlterPartition of one partition, while nothing happens and while a broker is lost", (*rig).alterPartition},
-	{"memory", "live heap after a garbage collection, at rest", (*rig).memory},
 	{"restart", "all brokers restart: they crash, and start again when the controller has dealt with that", (*rig).clusterRestart},
 	{"outage", "ZooKeeper stops answering until all sessions have expired; no broker stops", (*rig).zooKeeperOutage},
-	{"one", "one topic of -storm partitions is created", (*rig).oneTopic},
-	{"many", "-storm topics of one partition are created at once", (*rig).manyTopics},
-	{"each", "the same, one after the other", (*rig).eachTopic},
-	{"watched", "a Baton compares the decisions of Kafka's controller about a lost broker, and takes over", (*rig).watched},
 }
 
 // play runs the chosen scenarios, one after the other.
 func (r *rig) play(ctx context.Context) error {
-	if !r.fresh {
-		if err := r.warmUp(ctx); err != nil {
-			return fmt.Errorf("the round that does not count: %w", err)
-		}
+	if err := r.warmUp(ctx); err != nil {
+		return fmt.Errorf("the round that does not count: %w", err)
 	}
 	if r.who.job {
 		if err := r.startJob(ctx); err != nil {
@@ -79,10 +64,10 @@ func (r *rig) warmUp(ctx context.Context) error {
 	ctx, cancel := r.limited(ctx)
 	defer cancel()
 	for range warmUpRounds {
-		if err := r.zooKeeperAlone(ctx); err != nil {
+		if err := r.warmUpZooKeeper(ctx); err != nil {
 			return err
 		}
-		if err := r.lost(ctx, "warm-up", 1); err != nil {
+		if err := r.lost(ctx); err != nil {
 			return err
 		}
 		if !r.who.baton { // it takes twenty times as long, and its JVM and ZooKeeper's are warm after one
@@ -100,8 +85,6 @@ func (r *rig) limited(ctx context.Context) (context.Context, context.CancelFunc)
 	return context.WithTimeout(ctx, 5*time.Minute+time.Duration(r.partitions)*time.Millisecond)
 }
 
-func (r *rig) failover(ctx context.Context) error { return r.setBack(ctx, r.inOrder) }
-
 func (r *rig) inOrder(i int) state { return r.layout.initial(i, r.begun) }
 
 // clean sets all back if a scenario before has changed it.
@@ -109,17 +92,17 @@ func (r *rig) clean(ctx context.Context) error {
 	if !r.dirty {
 		return r.readyStandby(ctx)
 	}
-	return r.setBack(ctx, r.inOrder)
+	return r.failover(ctx)
 }
 
-// setBack writes all states anew, and has the role claimed anew: the clock runs from the end of the last claim until the last
+// failover writes all states anew, and has the role claimed anew: the clock runs from the end of the last claim until the last
 // stub was told of everything.
-func (r *rig) setBack(ctx context.Context, of func(i int) state) error {
+func (r *rig) failover(ctx context.Context) error {
 	r.begun++
 	if err := r.stopStandby(ctx); err != nil {
 		return err
 	}
-	if err := r.layout.reset(ctx, r.conn, of); err != nil {
+	if err := r.layout.reset(ctx, r.conn, r.inOrder); err != nil {
 		return err
 	}
 	if err := r.done(ctx); err != nil {
@@ -178,29 +161,20 @@ func (r *rig) waitIdle(ctx context.Context) error {
 	})
 }
 
-// toLose are the stubs to which something happens.
-func (r *rig) toLose(n int) []*stub { return r.stubs[len(r.stubs)-n:] }
+// toLose is the stub to which something happens.
+func (r *rig) toLose() *stub { return r.stubs[len(r.stubs)-1] }
 
-// without are the goals that brokers lead nothing, and are in no ISR; affected is how many partitions that is about.
-func (r *rig) without(gone []*stub) (affected int, goals []*goal) {
-	leads := func(i int) bool {
-		return slices.ContainsFunc(gone, func(s *stub) bool { return s.id == r.layout.first(i) })
-	}
-	has := func(i int) bool {
-		return slices.ContainsFunc(gone, func(s *stub) bool { return r.layout.has(i, s.id) })
-	}
+// without are the goals that a broker leads nothing, and is in no ISR; affected is how many partitions that is about.
+func (r *rig) without(broker int32) (affected int, goals []*goal) {
+	leads := func(i int) bool { return r.layout.first(i) == broker }
+	has := func(i int) bool { return r.layout.has(i, broker) }
 	for i := range r.layout.total() {
 		if has(i) {
 			affected++
 		}
 	}
-	next := func(i int) int32 { // all replicas are in sync
-		replicas := r.layout.replicas(i)
-		return replicas[slices.IndexFunc(replicas, func(id int32) bool { return !slices.ContainsFunc(gone, func(s *stub) bool { return s.id == id }) })]
-	}
-	alive := func(_ int, h *sentState) bool {
-		return h.leader >= 0 && !slices.ContainsFunc(gone, func(s *stub) bool { return s.id == h.leader })
-	}
+	next := func(i int) int32 { return r.layout.replicas(i)[1] } // all replicas are in sync
+	alive := func(_ int, h *sentState) bool { return h.leader >= 0 && h.leader != broker }
 	return affected, []*goal{{
 		name:  "new leaders",
 		needs: func(id int32, i int) (bool, bool) { return leads(i) && r.layout.has(i, id), leads(i) },
@@ -216,9 +190,7 @@ func (r *rig) without(gone []*stub) (affected int, goals []*goal) {
 	}, {
 		name:  "all",
 		needs: func(id int32, i int) (bool, bool) { return has(i) && r.layout.has(i, id), has(i) },
-		met: func(_ int, h *sentState) bool {
-			return !slices.ContainsFunc(gone, func(s *stub) bool { return h.inSync(s.id) })
-		},
+		met:   func(_ int, h *sentState) bool { return !h.inSync(broker) },
 	}}
 }
 
@@ -229,84 +201,25 @@ const (
 	clientsFind = "clients find a new leader, mean" // the same for one partition and one broker
 )
 
-// fresh is the scenario that has a cluster to itself, because it needs another ZooKeeper.
-const fresh = "fresh"
-
-// lostFresh loses a broker just after ZooKeeper has started: its JVM has not compiled anything yet.
-func (r *rig) lostFresh(ctx context.Context) error {
-	if err := r.stopStandby(ctx); err != nil { // it could claim when sessions expire
-		return err
-	}
-	for _, s := range r.zooKeeper.Servers {
-		if err := s.Restart(ctx); err != nil {
-			return err
-		}
-	}
-	// The controller's session may have expired while ZooKeeper was away. Then it claims the role again.
-	err := kafka.Eventually(ctx, "the controller to control the cluster on the new ZooKeeper", func(ctx context.Context) (bool, error) {
-		ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // without a controller, the answer may take minutes
-		defer cancel()
-		_, err := r.claimedAt()
-		if err == nil {
-			err = r.done(ctx)
-		}
-		return err == nil, err
-	})
-	if err != nil {
-		return err
-	}
-	for _, s := range r.stubs {
-		switch registered, err := s.registered(r.conn); {
-		case err != nil:
-			return err
-		case !registered: // on a busy machine, ZooKeeper may have been away for longer than the session's time-out
-			s.leave()
-			if err := s.register(); err != nil {
-				return err
-			}
-			r.dirty = true
-		}
-	}
-	if err := r.settled(ctx); err != nil {
-		return err
-	}
-	return r.lost(ctx, "broker lost, "+freshZooKeeper, 1)
-}
-
-const freshZooKeeper = "fresh ZooKeeper"
-
-// lost ends the sessions of some brokers, a tenth of a second apart.
-func (r *rig) lost(ctx context.Context, name string, n int) error {
+// lost ends the session of a broker.
+func (r *rig) lost(ctx context.Context) error {
+	const name = "broker lost"
 	if err := r.clean(ctx); err != nil {
 		return err
 	}
-	gone := r.toLose(n)
-	affected, goals := r.without(gone)
+	s := r.toLose()
+	affected, goals := r.without(s.id)
 	r.dirty = true
-	err := r.timed(ctx, name, affected, gone, func() error {
-		var pause <-chan time.Time
-		for _, v := range gone {
-			if pause != nil {
-				<-pause
-			}
-			pause = time.After(100 * time.Millisecond)
-			v.leave()
-		}
-		return nil
-	}, goals...)
-	if err != nil {
+	if err := r.timed(ctx, name, affected, []*stub{s}, func() error { s.leave(); return nil }, goals...); err != nil {
 		return err
 	}
-	if n == 1 {
-		if err := r.phases(ctx, name, "broker_lost"); err != nil {
-			return err
-		}
-	}
-	// Who hears of both at once may elect once where the other does so twice.
-	if err := r.same(ctx, name, n == 1); err != nil {
+	if err := r.phases(ctx, name, "broker_lost"); err != nil {
 		return err
 	}
-	return r.rejoin(ctx, gone)
+	if err := r.same(ctx, name); err != nil {
+		return err
+	}
+	return r.rejoin(ctx, s)
 }
 
 // phases are what Baton itself says of its last work of a kind: how long after it had the event, all was decided, and the first
@@ -327,19 +240,15 @@ func (r *rig) phases(ctx context.Context, name, trigger string) error {
 	return nil
 }
 
-// rejoin registers stubs again and waits until they were told of everything: a controller that is not done with their leave would
-// write into what is set back next.
-func (r *rig) rejoin(ctx context.Context, back []*stub) error {
+// rejoin registers a stub again and waits until it has all metadata. A controller that still handles its loss would overwrite the
+// states that the next scenario begins with.
+func (r *rig) rejoin(ctx context.Context, s *stub) error {
 	known := &goal{name: "rejoin",
-		needs: func(id int32, _ int) (bool, bool) {
-			return false, slices.ContainsFunc(back, func(s *stub) bool { return s.id == id })
-		},
-		met: func(int, *sentState) bool { return true }}
+		needs: func(id int32, _ int) (bool, bool) { return false, id == s.id },
+		met:   func(int, *sentState) bool { return true }}
 	r.begin(nil, known)
-	for _, v := range back {
-		if err := v.register(); err != nil {
-			return err
-		}
+	if err := s.register(); err != nil {
+		return err
 	}
 	_, err := r.wait(ctx, known)
 	return err
@@ -349,12 +258,11 @@ func (r *rig) controlledShutdown(ctx context.Context) error {
 	if err := r.clean(ctx); err != nil {
 		return err
 	}
-	gone := r.toLose(1)
-	v := gone[0]
-	affected, goals := r.without(gone)
+	v := r.toLose()
+	affected, goals := r.without(v.id)
 	r.dirty = true
 	var answered time.Duration
-	err := r.timed(ctx, "controlled shutdown", affected, gone, func() error {
+	err := r.timed(ctx, "controlled shutdown", affected, []*stub{v}, func() error {
 		defer func(begun time.Time) { answered = time.Since(begun) }(time.Now())
 		return r.askToShutDown(ctx, v)
 	}, goals...)
@@ -362,11 +270,11 @@ func (r *rig) controlledShutdown(ctx context.Context) error {
 		return err
 	}
 	r.report(result{Scenario: "controlled shutdown, answered", Seconds: answered.Seconds()})
-	if err := r.same(ctx, "controlled shutdown", true); err != nil {
+	if err := r.same(ctx, "controlled shutdown"); err != nil {
 		return err
 	}
 	v.leave()
-	return r.rejoin(ctx, gone)
+	return r.rejoin(ctx, v)
 }
 
 func (r *rig) askToShutDown(ctx context.Context, s *stub) error {
@@ -379,59 +287,5 @@ func (r *rig) askToShutDown(ctx context.Context, s *stub) error {
 	if a := resp.(*kmsg.ControlledShutdownResponse); a.ErrorCode != 0 || len(a.PartitionsRemaining) > 0 {
 		return fmt.Errorf("error %d, %d partitions remain", a.ErrorCode, len(a.PartitionsRemaining))
 	}
-	return nil
-}
-
-// preferred begins with half of the partitions led by their second replica.
-func (r *rig) preferred(ctx context.Context) error {
-	err := r.setBack(ctx, func(i int) state {
-		s := r.inOrder(i)
-		if i%2 == 0 {
-			s.Leader = s.ISR[1]
-		}
-		return s
-	})
-	if err != nil {
-		return err
-	}
-	home := &goal{name: "all",
-		needs: func(id int32, i int) (bool, bool) {
-			moves := i < r.layout.partitions && i%2 == 0
-			return moves && r.layout.has(i, id), moves
-		},
-		met: func(i int, h *sentState) bool { return h.leader == r.layout.first(i) }}
-	r.dirty = true
-	err = r.timed(ctx, "preferred election", r.partitions/2, nil, func() error {
-		req := kmsg.NewPtrElectLeadersRequest()
-		req.Version, req.Topics, req.TimeoutMillis = 2, nil, 280_000
-		resp, err := kafka.Ask(ctx, r.process.addr, req)
-		if err != nil {
-			return err
-		}
-		if a := resp.(*kmsg.ElectLeadersResponse); a.ErrorCode != 0 {
-			return fmt.Errorf("error %d", a.ErrorCode)
-		}
-		return nil
-	}, home)
-	if err != nil {
-		return err
-	}
-	return r.same(ctx, "preferred election", true)
-}
-
-// memory counts what is live, of all that is there by then.
-func (r *rig) memory(ctx context.Context) error {
-	if err := r.clean(ctx); err != nil {
-		return err
-	}
-	live, err := r.process.liveHeap(ctx)
-	if err != nil {
-		return err
-	}
-	now, _, err := memory(r.process.pid)
-	if err != nil {
-		return err
-	}
-	r.report(result{Scenario: "memory at rest", LiveHeap: live, RSS: now, Affected: r.layout.total()})
 	return nil
 }

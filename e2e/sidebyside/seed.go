@@ -26,7 +26,6 @@ type state struct {
 	LeaderEpoch     int32   `json:"leader_epoch"`
 	ISR             []int32 `json:"isr"`
 	ControllerEpoch int32   `json:"controller_epoch"`
-	znodeVersion    int32
 }
 
 func (s state) json() []byte {
@@ -184,7 +183,6 @@ func (l *layout) appendStates(out []state, frame []byte) ([]state, error) {
 		if !ok || json.Unmarshal(data.Data, &s) != nil {
 			return nil, fmt.Errorf("%s: expected a partition state, ZooKeeper answers %v", statePath(l.partition(len(out))), r.Err)
 		}
-		s.znodeVersion = data.Stat.Version
 		out = append(out, s)
 	}
 	return out, nil

@@ -21,14 +21,7 @@ import (
 func TestBothArriveAtTheSame(t *testing.T) {
 	kafka.SoakOnly(t) // e2e/week compares the controllers in make e2e
 	kafka.RequireJava(t)
-	// TestFreshZooKeeper plays the first, and only Kafka's controller plays the second.
-	var chosen []string
-	for _, s := range scenarios {
-		if s.name != fresh && s.name != "watched" {
-			chosen = append(chosen, s.name)
-		}
-	}
-	all := played(t, "-partitions", "1000", "-storm", "200", "-runs", "1", "-contenders", "kafka,baton", "-scenarios", strings.Join(chosen, ","))
+	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "kafka,baton")
 	var tables, picture bytes.Buffer
 	if err := text(&tables, report(all)); err != nil {
 		t.Fatal(err)
@@ -40,8 +33,7 @@ func TestBothArriveAtTheSame(t *testing.T) {
 	known := func(r result) float64 { return seconds(r) + liveHeap(r) }
 	for _, k := range rows(all) {
 		for _, n := range names(all) {
-			ofBaton := strings.HasPrefix(k.scenario, "failover, warm") || strings.HasPrefix(k.scenario, "failover while") ||
-				strings.Contains(k.scenario, "Baton's own")
+			ofBaton := strings.HasPrefix(k.scenario, "failover, warm") || strings.Contains(k.scenario, "Baton's own")
 			if _, _, ok := median(all, k, n, known); !ok && (n == "baton" || !ofBaton) {
 				t.Errorf("%s has no figure for %s", n, k.scenario)
 			}
@@ -54,19 +46,6 @@ func TestBothArriveAtTheSame(t *testing.T) {
 	for _, a := range targets {
 		if a.from == 0 && a.against != "tuned" && !strings.HasPrefix(a.scenario, "failover") && !slices.ContainsFunc(judged.rows, func(r []string) bool { return strings.HasPrefix(r[1], a.what) }) {
 			t.Errorf("nothing is said of the goal %q", a.what)
-		}
-	}
-}
-
-// A broker is lost just after ZooKeeper has restarted. All other scenarios are on another cluster.
-func TestFreshZooKeeper(t *testing.T) {
-	kafka.SoakOnly(t) // it takes minutes on a busy machine
-	kafka.RequireJava(t)
-	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "baton", "-alone", "-scenarios", fresh)
-	for _, milestone := range []string{"", ", " + leadersKnow, ", " + clientsKnow} {
-		scenario := "broker lost, " + freshZooKeeper + milestone
-		if !slices.ContainsFunc(all, func(r result) bool { return r.Scenario == scenario && r.Seconds > 0 }) {
-			t.Errorf("no figure for %q", scenario)
 		}
 	}
 }

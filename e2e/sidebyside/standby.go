@@ -60,70 +60,24 @@ func (r *rig) vacate(ctx context.Context) error {
 	return errors.Join(err, idle.Resume())
 }
 
-// standbyScenario returns a scenario that only a Baton with a standby plays. play gets the controller epoch of the clean cluster.
-func standbyScenario(play func(r *rig, ctx context.Context, before int32) error) func(*rig, context.Context) error {
-	return func(r *rig, ctx context.Context) error {
-		if !r.who.baton || r.who.single {
-			return nil
-		}
-		if err := r.clean(ctx); err != nil {
-			return err
-		}
-		before, err := r.controllerEpoch()
-		if err != nil {
-			return err
-		}
-		return play(r, ctx, before)
+// warmFailover stops the idle active Baton where it is, and takes the role from it. The clock runs from then on, so the figure does not
+// include how a crash is noticed. Afterwards the two Batons have changed places. Only a Baton with a standby plays it.
+func (r *rig) warmFailover(ctx context.Context) error {
+	const name = "failover, warm standby"
+	if !r.who.baton || r.who.single {
+		return nil
 	}
-}
-
-// warmFailover has the standby take over from an idle controller.
-func (r *rig) warmFailover(ctx context.Context, before int32) error {
+	if err := r.clean(ctx); err != nil {
+		return err
+	}
+	before, err := r.controllerEpoch()
+	if err != nil {
+		return err
+	}
 	r.dirty = true // the next scenario begins after the same steps as without a standby
-	return r.toStandby(ctx, "failover, warm standby", nil, func() error { return nil }, r.everything(before))
-}
-
-// failoverMidway has the standby take over while the loss of a broker is dealt with.
-func (r *rig) failoverMidway(ctx context.Context, before int32) error {
-	gone := r.toLose(1)
-	// A third of the states have new leaders and come first, the others follow in their order.
-	middle := r.partitions / 4
-	for !r.layout.has(middle, gone[0].id) || r.layout.first(middle) == gone[0].id {
-		middle++
-	}
-	_, _, written, err := r.conn.GetW(statePath(r.layout.partition(middle)))
-	if err != nil {
-		return err
-	}
-	all := r.everything(before)
-	all.met = func(_ int, h *sentState) bool { return h.controller > before && !h.inSync(gone[0].id) }
-	r.dirty = true
-	err = r.toStandby(ctx, "failover while a broker is lost", gone, func() error {
-		gone[0].leave()
-		select {
-		case <-written:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}, all)
-	if err == nil {
-		err = r.same(ctx, "failover while a broker is lost", true)
-	}
-	if err != nil {
-		return err
-	}
-	return r.rejoin(ctx, gone)
-}
-
-// toStandby calls first, stops the active Baton where it is, and takes the role from it. The clock runs from then on, so that it says nothing of how a
-// death is noticed. Afterwards the two have changed places.
-func (r *rig) toStandby(ctx context.Context, name string, absent []*stub, first func() error, g *goal) error {
 	r.process, r.standby = r.standby, r.process
-	u, begun, err := r.timedFrom(ctx, absent, func() (time.Time, error) {
-		if err := first(); err != nil {
-			return time.Time{}, err
-		}
+	g := r.everything(before)
+	u, begun, err := r.timedFrom(ctx, nil, func() (time.Time, error) {
 		begun := time.Now()
 		return begun, errors.Join(r.standby.baton.Pause(), r.vacate(ctx))
 	}, g)

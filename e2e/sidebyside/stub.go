@@ -102,12 +102,6 @@ func (s *stub) register() error {
 	return nil
 }
 
-// registered reports whether the broker still has its session and registration.
-func (s *stub) registered(conn *zk.Conn) (bool, error) {
-	exists, stat, err := conn.Exists(fmt.Sprint("/brokers/ids/", s.id))
-	return exists && stat.Czxid == s.epoch.Load() && s.session.State() == zk.StateHasSession, err
-}
-
 // leave closes the session, as a broker that stops does. The process goes on answering.
 func (s *stub) leave() { s.session.Close() }
 

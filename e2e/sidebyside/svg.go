@@ -60,7 +60,7 @@ func plot(w io.Writer, all []result) error {
 
 // plotted leaves milestones out.
 func plotted(all []result, k row) bool {
-	if strings.Contains(k.scenario, ",") && !strings.HasSuffix(k.scenario, "warm standby") && !strings.HasSuffix(k.scenario, freshZooKeeper) && !strings.HasSuffix(k.scenario, "lost, p99") {
+	if strings.Contains(k.scenario, ",") && !strings.HasSuffix(k.scenario, "warm standby") {
 		return false
 	}
 	return slices.ContainsFunc(all, func(r result) bool { return r.Size == k.size && r.Scenario == k.scenario && r.Seconds > 0 })
