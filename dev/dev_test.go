@@ -13,17 +13,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/partition"
+	"baton/simbroker"
 )
 
 // TestPrompt: the prompt runs each command before it reads the next one.
-func TestPrompt(t *testing.T) {
-	t.Parallel() // it mostly waits for sessions to expire
+func TestPrompt(t *testing.T) { inFakeTime(t, testPrompt) }
+
+func testPrompt(t *testing.T, network simbroker.Network) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	var out bytes.Buffer
 	lines := "add\nadd broker\n" +
 		"load\nhandover\nkill 9\nfly\nelect\nelect preferred nothing\nelect unclean payments\nelect preferred payments\nelect unclean ledger-0\nshrink payments\nshrink ledger-0\nshow ledger\nkill baton\nstart baton\nstart baton\ncontroller status\nrestart 2\nrestart 3\nquit\n"
-	err := Prompt(ctx, Options{Partitions: 2}, NewScreen(&out, false), strings.NewReader(lines))
+	err := Prompt(ctx, Options{Partitions: 2, Network: network}, NewScreen(&out, false), strings.NewReader(lines))
 	text := out.String()
 	t.Log(text)
 	if err != nil {
@@ -68,11 +70,14 @@ func TestElectAnswer(t *testing.T) {
 
 // An offline partition is a failure of the demo only if a replica could lead it.
 func TestFinishWithAnOfflinePartition(t *testing.T) {
-	t.Parallel() // it mostly waits for sessions to expire
+	inFakeTime(t, testFinishWithAnOfflinePartition)
+}
+
+func testFinishWithAnOfflinePartition(t *testing.T, network simbroker.Network) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	var out bytes.Buffer
-	err := Prompt(ctx, Options{Partitions: 1, Topics: 1}, NewScreen(&out, false), strings.NewReader("shrink\n"))
+	err := Prompt(ctx, Options{Partitions: 1, Topics: 1, Network: network}, NewScreen(&out, false), strings.NewReader("shrink\n"))
 	t.Log(out.String())
 	if err != nil {
 		t.Fatal(err)

@@ -68,7 +68,8 @@ func (w *World) readBack(ctx context.Context, all bool) error {
 	}
 	read, cancelRead := context.WithTimeout(ctx, w.o.Patience)
 	defer cancelRead()
-	report, err := load.VerifyWith(read, append(w.cluster.security.client(adminUser), kgo.SeedBrokers(w.Seeds()...), kgo.MetadataMinAge(100*time.Millisecond)), written)
+	client := append(w.clientOptions(adminUser), kgo.SeedBrokers(w.Seeds()...), kgo.MetadataMinAge(100*time.Millisecond))
+	report, err := load.VerifyWith(read, client, written)
 	if err != nil {
 		return fmt.Errorf("cannot read the records: %w", err)
 	}

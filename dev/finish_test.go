@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"baton/partition"
+	"baton/simbroker"
 )
 
 // Finish fails if a partition is offline although a replica could lead it. Here no Baton runs, so no leader is elected.
-func TestFinishWithoutAController(t *testing.T) {
-	t.Parallel() // it mostly waits for sessions to expire
-	w, out := begin(t)
+func TestFinishWithoutAController(t *testing.T) { inFakeTime(t, testFinishWithoutAController) }
+
+func testFinishWithoutAController(t *testing.T, network simbroker.Network) {
+	w, out := begin(t, network)
 	for _, b := range w.batons {
 		must(t, w.KillBaton(b))
 	}
@@ -33,9 +35,10 @@ func TestFinishWithoutAController(t *testing.T) {
 }
 
 // Finish fails if acknowledged records are lost. The only in-sync replica restarts with an empty disk.
-func TestFinishAfterLostRecords(t *testing.T) {
-	t.Parallel() // it mostly waits for sessions to expire
-	w, out := beginWith(t, Options{Topics: 1, Partitions: 1, LoseRecords: true})
+func TestFinishAfterLostRecords(t *testing.T) { inFakeTime(t, testFinishAfterLostRecords) }
+
+func testFinishAfterLostRecords(t *testing.T, network simbroker.Network) {
+	w, out := beginWith(t, Options{Topics: 1, Partitions: 1, LoseRecords: true, Network: network})
 	must(t, w.ShrinkToDead(t.Context(), ledger))
 	p, _ := w.history.Partition(ledger)
 	last := p.State.ISR[0]
@@ -51,9 +54,9 @@ func TestFinishAfterLostRecords(t *testing.T) {
 }
 
 // begin starts a small demo cluster with a producer.
-func begin(t *testing.T) (*World, *transcript) {
+func begin(t *testing.T, network simbroker.Network) (*World, *transcript) {
 	t.Helper()
-	return beginWith(t, Options{Topics: 1, Partitions: 1})
+	return beginWith(t, Options{Topics: 1, Partitions: 1, Network: network})
 }
 
 func beginWith(t *testing.T, o Options) (*World, *transcript) {

@@ -2,8 +2,10 @@ package dev
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -39,7 +41,32 @@ func (w *World) client() (*kgo.Client, error) { return w.clientOf(adminUser) }
 
 // clientOf returns a client that logs in as a user if the cluster is secured.
 func (w *World) clientOf(user string) (*kgo.Client, error) {
-	return kgo.NewClient(append(w.cluster.security.client(user), kgo.SeedBrokers(w.Seeds()...), kgo.MetadataMinAge(100*time.Millisecond))...)
+	return kgo.NewClient(append(w.clientOptions(user), kgo.SeedBrokers(w.Seeds()...), kgo.MetadataMinAge(100*time.Millisecond))...)
+}
+
+// clientOptions returns the options with which a user's Kafka client connects and logs in.
+func (w *World) clientOptions(user string) (opts []kgo.Opt) {
+	var secured *tls.Config
+	if s := w.cluster.security; s != nil {
+		var login kgo.Opt
+		secured, login = s.client(user)
+		opts = append(opts, login)
+	}
+	switch {
+	case w.o.Network != nil: // franz-go accepts a dialer or TLS settings, not both
+		return append(opts, kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) {
+			c, err := w.o.Network.Dial(ctx, addr)
+			if err != nil || secured == nil {
+				return c, err
+			}
+			cfg := secured.Clone()
+			cfg.ServerName, _, _ = net.SplitHostPort(addr) // Dial has accepted the address
+			return tls.Client(c, cfg), nil
+		}))
+	case secured != nil:
+		return append(opts, kgo.DialTLSConfig(secured))
+	}
+	return opts
 }
 
 // CreateTopics creates the topics and waits until all partitions have leaders. The client finds the controller in the brokers' metadata.
@@ -103,8 +130,8 @@ func (w *World) Produce() error {
 	}
 	p, err := load.Start(load.Options{Seeds: w.Seeds(), Targets: targets, Rate: w.o.Rate,
 		// A partition may be offline for any time, so the producer retries without a limit.
-		Client: append(w.cluster.security.client(adminUser), kgo.MetadataMaxAge(2*time.Second), kgo.RetryTimeout(24*time.Hour), kgo.MaxBufferedRecords(1_000_000),
-			kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))})
+		Client: append(w.clientOptions(adminUser), kgo.MetadataMaxAge(2*time.Second), kgo.RetryTimeout(24*time.Hour),
+			kgo.MaxBufferedRecords(1_000_000), kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }))})
 	if err != nil {
 		return err
 	}

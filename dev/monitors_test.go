@@ -12,20 +12,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/simbroker"
 )
 
 // TestMonitorsOfAllNodes sends the requests of monitors that want a partition on each node of the cluster, of which the active Baton is one. Their
 // topics are as docs/compatibility.md says.
-func TestMonitorsOfAllNodes(t *testing.T) {
-	t.Parallel()
+func TestMonitorsOfAllNodes(t *testing.T) { inFakeTime(t, testMonitorsOfAllNodes) }
+
+func testMonitorsOfAllNodes(t *testing.T, network simbroker.Network) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	w, err := Start(ctx, Options{Session: 30 * time.Second}, NewScreen(io.Discard, false)) // longer than a busy machine delays a process
+	w, err := Start(ctx, Options{Network: network}, NewScreen(io.Discard, false))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	client, err := kgo.NewClient(kgo.SeedBrokers(w.Seeds()...))
+	client, err := kgo.NewClient(append(w.clientOptions(adminUser), kgo.SeedBrokers(w.Seeds()...))...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,9 +38,9 @@ func TestMonitorsOfAllNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	t.Run("KMinion", func(t *testing.T) { kminion(ctx, t, client) })
-	t.Run("Strimzi's canary", func(t *testing.T) { strimziCanary(t, w.Seeds()) })
-	t.Run("Xinfra Monitor", func(t *testing.T) { xinfraMonitor(ctx, t, client) })
+	kminion(ctx, t, client)
+	strimziCanary(t, network, w.Seeds())
+	xinfraMonitor(ctx, t, client)
 }
 
 // nodes returns the ids of all nodes in the metadata, sorted. That of the active Baton comes last. `cub kafka-ready` counts them.
@@ -97,10 +100,11 @@ func kminion(ctx context.Context, t *testing.T, client *kgo.Client) {
 	}
 }
 
-func strimziCanary(t *testing.T, seeds []string) {
+func strimziCanary(t *testing.T, network simbroker.Network, seeds []string) {
 	const topic = "__strimzi_canary"
 	cfg := sarama.NewConfig()
 	cfg.Version = sarama.V2_4_0_0
+	cfg.Net.Proxy.Enable, cfg.Net.Proxy.Dialer = true, saramaDialer{network}
 	admin, err := sarama.NewClusterAdmin(seeds, cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,8 @@ import (
 // Net is a network of hosts on loopback addresses. Connections between two hosts can be cut, and its process can end. A listening host
 // is identified by its addresses, a dialling host by its NetHost.
 type Net struct {
+	transport simbroker.Network
+
 	mu     sync.Mutex
 	owners map[string]string // address to host
 	cut    map[[2]string]bool
@@ -23,7 +25,7 @@ type Net struct {
 // NewNet returns a network without any cut connections.
 func NewNet() *Net {
 	return &Net{owners: map[string]string{}, cut: map[[2]string]bool{}, down: map[string]bool{}, conns: map[*netConn]struct{}{},
-		ports: map[*netListener]struct{}{}}
+		ports: map[*netListener]struct{}{}, transport: simbroker.TCP{}}
 }
 
 // Host returns the network for one host.
@@ -108,9 +110,9 @@ type NetHost struct {
 	name string
 }
 
-// Listen listens on TCP.
+// Listen implements simbroker.Network.
 func (h *NetHost) Listen(addr string) (net.Listener, error) {
-	l, err := net.Listen("tcp", addr)
+	l, err := h.n.transport.Listen(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +124,7 @@ func (h *NetHost) Listen(addr string) (net.Listener, error) {
 	return out, nil
 }
 
-// Dial connects by TCP, unless the connection is cut.
+// Dial connects to an address, unless the connection is cut.
 func (h *NetHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	h.n.mu.Lock()
 	to := h.n.owners[addr]
@@ -131,7 +133,7 @@ func (h *NetHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	if unreachable {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: errUnreachable}
 	}
-	c, err := simbroker.TCP{}.Dial(ctx, addr)
+	c, err := h.n.transport.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

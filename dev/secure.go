@@ -163,18 +163,15 @@ func (s *security) znodes() (out []simbroker.Znode, err error) {
 		Data: fmt.Sprintf(`{"version":1,"acls":[`+rule+","+rule+"]}", restrictedUser, "Read", restrictedUser, "Write")}), nil
 }
 
-// client returns the options of a Kafka client that logs in as a user.
-func (s *security) client(user string) []kgo.Opt {
-	if s == nil {
-		return nil
-	}
+// client returns the TLS settings and the login of a user's Kafka client.
+func (s *security) client(user string) (*tls.Config, kgo.Opt) {
 	roots := x509.NewCertPool()
 	roots.AddCert(s.ca)
 	mechanism := scram.Auth{User: user, Pass: s.passwords[user]}.AsSha512Mechanism()
 	if s.realm != nil {
 		mechanism = s.realm.clients[user]
 	}
-	return []kgo.Opt{kgo.DialTLSConfig(&tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}), kgo.SASL(mechanism)}
+	return &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, kgo.SASL(mechanism)
 }
 
 // Guide returns the client properties of the administrator and commands to try on a secured cluster, otherwise "".

@@ -3,7 +3,6 @@ package dev
 import (
 	"context"
 	"fmt"
-	"net"
 	"sync"
 	"time"
 
@@ -44,7 +43,7 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 	if err != nil {
 		return nil, err
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := s.Net.transport.Listen(anyPort)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +72,7 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 			c.Text += ", and a KDC for the realm " + sec.realm.kdc.Realm
 		}
 		c.Baton = sec.settings() + "inter.broker.protocol.version=3.9\n"
-		if err := prepare(ctx, c); err != nil {
+		if err := prepare(ctx, c, s.Net.transport); err != nil {
 			c.Close()
 			return nil, err
 		}
@@ -91,12 +90,14 @@ func simulated(ctx context.Context, s Site) (c *Cluster, err error) {
 }
 
 // prepare creates the users and ACLs of a secured cluster, and reads the settings of its brokers.
-func prepare(ctx context.Context, c *Cluster) error {
+func prepare(ctx context.Context, c *Cluster, network simbroker.Network) error {
 	znodes, err := c.security.znodes()
 	if err != nil {
 		return err
 	}
-	if err := simbroker.CreateZnodes(ctx, zooKeeperOf(c), znodes...); err != nil {
+	zk := zooKeeperOf(c)
+	zk.Dialer = simbroker.ZooKeeperDialer(network)
+	if err := simbroker.CreateZnodes(ctx, zk, znodes...); err != nil {
 		return err
 	}
 	cfg, err := c.security.load("brokers", "node.id=1\nzookeeper.connect="+c.ZooKeeper+"\n"+c.Baton)

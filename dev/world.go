@@ -14,6 +14,7 @@ import (
 	"baton/e2e/load"
 	"baton/partition"
 	"baton/sim/history"
+	"baton/simbroker"
 )
 
 // Options are the size and behaviour of the demo cluster. Zero values mean the defaults.
@@ -47,6 +48,10 @@ type Options struct {
 
 	// Controller runs a command of `controller` for the prompt. It returns false if there is no such command. It needs Page.
 	Controller func(ctx context.Context, demo Files, args []string, in io.Reader, out io.Writer) bool
+
+	// Network carries the connections of the simulated cluster and of its clients. nil: TCP. Tests in fake time set one in memory.
+	// Page and Kerberos use the host's sockets in any case.
+	Network simbroker.Network
 
 	// Cluster starts ZooKeeper and the brokers. nil: simulated ones.
 	Cluster func(context.Context, Site) (*Cluster, error)
@@ -95,6 +100,9 @@ type World struct {
 func Start(ctx context.Context, o Options, out *Screen) (*World, error) {
 	w := &World{o: o.withDefaults(), out: out, net: NewNet(), history: history.New(), elections: newElections(out), unclean: map[partition.ID]bool{},
 		events: make(chan history.Event, 4096), stopped: make(chan struct{})}
+	if o.Network != nil {
+		w.net.transport = o.Network
+	}
 	w.history.Refused = func(id int32) bool { _, ok := w.killed.Load(id); return ok }
 	w.history.OnEvent = func(e history.Event) {
 		select {

@@ -38,6 +38,9 @@ type app struct {
 	elector   func(addrs []string, secured *secure.Listeners) (elector, error)
 	simulated *admin.Client // not nil: the command is for this Baton of a simulation
 
+	socketClient func(path string) *admin.Client // nil: admin.NewClient
+	adjustDemo   func(*dev.Options)              // nil: the demo has the options of its flags
+
 	demo      *dev.Files // not nil: the command is for this demo
 	flags     flags
 	variables map[string]bool // flags that were set from the environment

@@ -96,6 +96,9 @@ func (a *app) client() (*admin.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	if a.socketClient != nil {
+		return a.socketClient(path), nil
+	}
 	return admin.NewClient(path), nil
 }
 

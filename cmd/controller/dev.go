@@ -70,6 +70,9 @@ func (a *app) dev(ctx context.Context, f devFlags) error {
 		return a.devKafka(ctx, f)
 	}
 	f.Controller = a.atPrompt
+	if a.adjustDemo != nil {
+		a.adjustDemo(&f.Options)
+	}
 	screen := dev.NewScreen(a.namedWriter(a.out), a.paint(red, "") != "")
 	var err error
 	if a.showsPrompt(f) {

@@ -11,7 +11,7 @@ import (
 
 // What the world's judgement is becomes the exit code; that it can be bad is tested in dev.
 func TestDev(t *testing.T) {
-	at := func(a *app) { a.tty, a.in = true, strings.NewReader("show\nquit\n") }
+	at := func(a *app) { a.tty, a.in, a.adjustDemo = true, strings.NewReader("show\nquit\n"), withLongTimeouts }
 	command(t, at, "dev", "--topics", "1", "--partitions", "2", "--brokers", "4").want(t, 0, "baton> ", "3 partitions: 3 with a leader")
 	command(t, nil, "dev", "--brokers", "2").want(t, 2, "expected --brokers of at least 3")
 
@@ -38,6 +38,7 @@ func TestCommandsWithTheDemo(t *testing.T) {
 		defer in.Close()
 		at := func(a *app) {
 			beside(a)
+			a.adjustDemo = withLongTimeouts
 			a.tty, a.in, a.environ = true, in, append(a.environ, "BATON_SOCKET=/other.sock")
 		}
 		ended <- command(t, at, "dev", "--topics", "1", "--partitions", "1")

@@ -11,27 +11,37 @@ import (
 	"testing"
 	"time"
 
+	"baton/dev"
 	"baton/docs"
 	"baton/internal/secure/kerberos/kdctest"
 )
 
 // TestDevSecure runs the commands that `dev --secure` prints. Baton refuses those of the restricted user.
-func TestDevSecure(t *testing.T) { devSecure(t, "--secure") }
+func TestDevSecure(t *testing.T) {
+	inFakeTime(t, func(t *testing.T, network loopback) {
+		devSecure(t, "--secure", func(a *app) {
+			a.elector = network.elector
+			a.adjustDemo = func(o *dev.Options) { o.Network, o.Page = network, false } // the page needs the host's sockets
+		})
+	})
+}
 
 func TestDevKerberos(t *testing.T) {
 	kdctest.Require(t)
-	devSecure(t, "--kerberos")
+	t.Parallel() // it mostly waits for the KDC
+	devSecure(t, "--kerberos", func(a *app) { a.elector, a.adjustDemo = newSaramaElector, withLongTimeouts })
 }
 
-func devSecure(t *testing.T, flag string) {
-	t.Parallel() // it mostly waits for sessions to expire
+func devSecure(t *testing.T, flag string, change func(*app)) {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	in, keyboard := io.Pipe()
+	defer keyboard.Close() // the prompt reads one line ahead
 	screen := &transcript{changed: make(chan struct{}, 1)}
 	done := make(chan int, 1)
 	go func() {
 		a := &app{in: in, out: screen, errs: screen, tty: true}
+		change(a)
 		done <- a.main(ctx, []string{"dev", flag, "--topics", "1", "--partitions", "2"})
 		cancel() // ends a wait for the prompt
 	}()
@@ -42,7 +52,7 @@ func devSecure(t *testing.T, flag string) {
 		t.Fatalf("expected a command for each user:\n%s", guide)
 	}
 	elect := func(line string) result {
-		return command(t, func(a *app) { a.elector = newSaramaElector }, strings.Fields(line)...)
+		return command(t, change, strings.Fields(line)...)
 	}
 	elect(elections[0][1]).want(t, 0)
 	elect(elections[1][1]).want(t, 1, "CLUSTER_AUTHORIZATION_FAILED")

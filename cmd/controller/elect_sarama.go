@@ -30,12 +30,30 @@ const connectTimeout = 5 * time.Second
 
 // newSaramaElector connects to the first broker that is reachable. secured is nil for PLAINTEXT.
 func newSaramaElector(addrs []string, secured *secure.Listeners) (elector, error) {
+	return dialSaramaElector(addrs, secured, nil)
+}
+
+// dialFunc opens a connection, like net.Dialer.DialContext.
+type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// Dial implements the dialer of sarama.
+func (f dialFunc) Dial(network, addr string) (net.Conn, error) {
+	return f(context.Background(), network, addr)
+}
+
+// dialSaramaElector is newSaramaElector on another network than the host's, unless dial is nil.
+func dialSaramaElector(addrs []string, secured *secure.Listeners, dial dialFunc) (elector, error) {
 	cfg := sarama.NewConfig()
 	cfg.ClientID = "baton-elect"
 	cfg.Version = sarama.V2_4_0_0 // the oldest brokers that Baton leads
 	cfg.Net.DialTimeout = connectTimeout
 	cfg.Net.ReadTimeout = 75 * time.Second // the controller responds within 60 s
-	dialer := &secureDialer{listeners: secured}
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: connectTimeout}).DialContext
+	} else {
+		cfg.Net.Proxy.Enable, cfg.Net.Proxy.Dialer = true, dial
+	}
+	dialer := &secureDialer{listeners: secured, dial: dial}
 	if secured != nil {
 		cfg.Net.Proxy.Enable, cfg.Net.Proxy.Dialer = true, dialer
 	}
@@ -56,6 +74,7 @@ func newSaramaElector(addrs []string, secured *secure.Listeners) (elector, error
 // secureDialer opens connections to brokers with TLS and SASL.
 type secureDialer struct {
 	listeners *secure.Listeners
+	dial      dialFunc
 	rejected  atomic.Pointer[sasl.LoginError] // then there are no more attempts: all brokers have the same users
 }
 
@@ -64,9 +83,8 @@ func (d *secureDialer) Dial(network, addr string) (net.Conn, error) {
 	if rejected := d.rejected.Load(); rejected != nil {
 		return nil, rejected
 	}
-	dialer := net.Dialer{Timeout: connectTimeout}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
-		return dialer.DialContext(ctx, network, addr)
+		return d.dial(ctx, network, addr)
 	}
 	nc, err := secure.Dial(context.Background(), addr, dial, func(nc net.Conn, host string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*connectTimeout)

@@ -16,11 +16,11 @@ import (
 )
 
 // produceOrders writes n records to orders-0, one after the other, each acknowledged.
-func produceOrders(t *testing.T, w *dev.World, n int) {
+func produceOrders(t *testing.T, w *demo, n int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(w.Seeds()...))
+	cl, err := w.client()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,18 +33,13 @@ func produceOrders(t *testing.T, w *dev.World, n int) {
 }
 
 // TestElectLongest is the incident, in the cluster of `controller dev`: the only in-sync replica dies, and the first of the
-// others lacks more than the last. Sessions are long: if a busy machine lets that of 1 end, 3 is the only one that could lead, and
-// then nobody has more than it.
-func TestElectLongest(t *testing.T) {
-	t.Parallel() // it mostly waits for sessions to end
+// others lacks more than the last.
+func TestElectLongest(t *testing.T) { onDemo(t, dev.Options{}, testElectLongest) }
+
+func testElectLongest(t *testing.T, w *demo) {
 	ctx := t.Context()
-	w, err := dev.Start(ctx, dev.Options{Session: 10 * time.Second}, dev.NewScreen(io.Discard, false))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Close()
 	createTopic(t, w, "orders", map[string]string{"min.insync.replicas": "1"}, []int32{2, 3, 1})
-	active, standby, node := serve(t, w.Nodes()[0]), serve(t, w.Nodes()[1]), w.Nodes()[0]
+	active, standby, node := w.serve(w.Nodes()[0]), w.serve(w.Nodes()[1]), w.Nodes()[0]
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -59,7 +54,7 @@ func TestElectLongest(t *testing.T) {
 	}
 	ask := func(name string, code int, args ...string) {
 		t.Helper()
-		r := command(t, nil, append(args, "--socket", active)...)
+		r := command(t, w.attach, append(args, "--socket", active)...)
 		r.want(t, code)
 		golden(t, name, steady(r.out+"-- stderr --\n"+r.errs))
 	}
@@ -121,9 +116,9 @@ func TestElectLongest(t *testing.T) {
 		{1, "unknown topic nosuch", []string{"nosuch-0", "--yes"}},
 		{2, "--reason requires --candidate or --replica", []string{"--topic", "orders", "--reason", "x"}},
 	} {
-		command(t, nil, append(append([]string{"elect", "unclean"}, c.args...), "--socket", active)...).want(t, c.code, c.text)
+		command(t, w.attach, append(append([]string{"elect", "unclean"}, c.args...), "--socket", active)...).want(t, c.code, c.text)
 	}
-	command(t, nil, "elect", "unclean", "orders-0", "--candidate", "longest", "--socket", standby).
+	command(t, w.attach, "elect", "unclean", "orders-0", "--candidate", "longest", "--socket", standby).
 		want(t, 3, "Plan: broker 1 becomes the leader")
 	if until(t, node, "nothing changed", ordersAre(0, -1, 2)); t.Failed() {
 		return
@@ -140,7 +135,8 @@ func TestElectLongest(t *testing.T) {
 			return d.Broker(3) != nil && d.Broker(3).Epoch != before.Broker(3).Epoch
 		})
 	}}
-	command(t, func(a *app) { a.tty, a.in = true, late }, "elect", "unclean", "orders-0", "--candidate", "longest", "--accept-data-loss", "--socket", active).
+	atTerminal := func(a *app) { w.attach(a); a.tty, a.in = true, late }
+	command(t, atTerminal, "elect", "unclean", "orders-0", "--candidate", "longest", "--accept-data-loss", "--socket", active).
 		want(t, 3, "nothing was changed: No leader is elected for orders-0: replica 3 has restarted since 1 was chosen", "Trying again.", "nothing was changed: not confirmed")
 	until(t, node, "nothing changed", ordersAre(0, -1, 2))
 	until(t, node, "1 and 3 measured again", bothMeasured)

@@ -1,12 +1,9 @@
 package main
 
 import (
-	"io"
 	"slices"
 	"testing"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/dev"
@@ -15,17 +12,15 @@ import (
 
 // The script for a rolling restart ends although a broker never returns, which a topic deletion and an offline partition wait for.
 func TestRestartWhileABrokerNeverReturns(t *testing.T) {
-	t.Parallel() // it mostly waits for sessions to end
-	w, err := dev.Start(t.Context(), dev.Options{NoSamples: true, Session: 10 * time.Second}, dev.NewScreen(io.Discard, false))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Close()
+	onDemo(t, dev.Options{NoSamples: true}, testRestartWhileABrokerNeverReturns)
+}
+
+func testRestartWhileABrokerNeverReturns(t *testing.T, w *demo) {
 	createTopic(t, w, "old", nil, []int32{1, 3})
 	createTopic(t, w, "lost", nil, []int32{3, 1})
 	createTopic(t, w, "orders", nil, []int32{1, 2})
 	n := w.Nodes()[0]
-	socket := serve(t, n)
+	socket := w.serve(n)
 	inSync := func(topic string, ids ...int32) func(*snapshot.Document) bool {
 		return func(d *snapshot.Document) bool {
 			isr := slices.Sorted(slices.Values(d.Topic(topic).Partitions[0].ISR))
@@ -45,7 +40,7 @@ func TestRestartWhileABrokerNeverReturns(t *testing.T) {
 	do(w.Restart(t.Context(), 1))
 	until(t, n, "broker 1 in sync", inSync("orders", 1, 2))
 
-	cl, err := kgo.NewClient(kgo.SeedBrokers(w.Seeds()...))
+	cl, err := w.client()
 	do(err)
 	defer cl.Close()
 	req := kmsg.NewPtrDeleteTopicsRequest()
@@ -59,11 +54,13 @@ func TestRestartWhileABrokerNeverReturns(t *testing.T) {
 		return slices.Equal(old.DeletedBy, []int32{1}) && old.DeletionWaitsFor != ""
 	})
 
-	command(t, nil, "can-stop", "1", "--socket", socket).want(t, 1, "1 partition also has a replica on broker 3, which is offline (lost-0)", "to accept this: --accept-offline lost")
-	command(t, nil, "can-stop", "1", "--socket", socket, "--accept-offline", "lost", "--wait", "1m").want(t, 0, "OK: broker 1 can be stopped.")
-	command(t, nil, "drain", "1", "--socket", socket, "--yes").want(t, 0)
+	command(t, w.attach, "can-stop", "1", "--socket", socket).
+		want(t, 1, "1 partition also has a replica on broker 3, which is offline (lost-0)", "to accept this: --accept-offline lost")
+	command(t, w.attach, "can-stop", "1", "--socket", socket, "--accept-offline", "lost", "--wait", "1m").
+		want(t, 0, "OK: broker 1 can be stopped.")
+	command(t, w.attach, "drain", "1", "--socket", socket, "--yes").want(t, 0)
 	_, err = w.Stop(t.Context(), 1)
 	do(err)
 	do(w.Restart(t.Context(), 1))
-	command(t, nil, "undrain", "1", "--socket", socket, "--wait", "1m", "--yes").want(t, 0, "Done: broker 1 can lead partitions again.")
+	command(t, w.attach, "undrain", "1", "--socket", socket, "--wait", "1m", "--yes").want(t, 0, "Done: broker 1 can lead partitions again.")
 }

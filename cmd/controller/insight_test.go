@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
@@ -26,9 +24,9 @@ import (
 func steady(text string) string { return normal.Controller(nil, text) }
 
 // createTopic makes a topic with the given replicas of each partition.
-func createTopic(t *testing.T, w *dev.World, name string, config map[string]string, replicas ...[]int32) {
+func createTopic(t *testing.T, w *demo, name string, config map[string]string, replicas ...[]int32) {
 	t.Helper()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(w.Seeds()...))
+	cl, err := w.client()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,27 +104,20 @@ func leadersAre(leaders []int32, inSync ...int32) func(*snapshot.Document) bool 
 }
 
 // TestInsight asks the verbs that only look, of the cluster of `controller dev`: all well, a broker away, nobody left in sync.
-func TestInsight(t *testing.T) {
-	t.Parallel() // it mostly waits for sessions to end
+func TestInsight(t *testing.T) { onDemo(t, dev.Options{NoSamples: true}, testInsight) }
+
+func testInsight(t *testing.T, w *demo) {
 	ctx := t.Context()
-	w, err := dev.Start(ctx, dev.Options{NoSamples: true, Session: 10 * time.Second}, dev.NewScreen(io.Discard, false))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Close()
 	createTopic(t, w, "orders", map[string]string{"min.insync.replicas": "2"}, []int32{1, 2, 3}, []int32{2, 3, 1}, []int32{3, 1, 2})
 	createTopic(t, w, "orders-1", map[string]string{"unclean.leader.election.enable": "true"}, []int32{2, 3})
 	node := w.Nodes()[0]
 	until(t, node, "the topics' czxids and the standby's id", func(d *snapshot.Document) bool {
 		return len(d.Batons) == 2 && !slices.ContainsFunc(d.Topics, func(topic snapshot.Topic) bool { return topic.Created == 0 })
 	})
-	active, standby := serve(t, node), serve(t, w.Nodes()[1])
+	active, standby := w.serve(node), w.serve(w.Nodes()[1])
 	ask := func(name string, code int, args ...string) {
 		t.Helper()
-		r := command(t, nil, append(args, "--socket", active)...)
-		for strings.Contains(r.errs, "has not confirmed the session recently") { // on a busy machine
-			r = command(t, nil, append(args, "--socket", active)...)
-		}
+		r := command(t, w.attach, append(args, "--socket", active)...)
 		r.want(t, code)
 		golden(t, name, steady(r.out+"-- stderr --\n"+r.errs))
 	}
@@ -139,7 +130,7 @@ func TestInsight(t *testing.T) {
 	ask("explain-led", 0, "explain", "orders-0")
 	ask("explain-topic", 0, "explain", "orders")
 	ask("explain-ambiguous", 0, "explain", "orders-1")
-	command(t, nil, "explain", "--offline", "--socket", active).want(t, 0, "No partition is offline.")
+	command(t, w.attach, "explain", "--offline", "--socket", active).want(t, 0, "No partition is offline.")
 
 	// What cannot be answered: a message that helps, and a code that says why.
 	for _, c := range []struct {
@@ -159,27 +150,27 @@ func TestInsight(t *testing.T) {
 		{2, "--offline cannot be used with a topic", []string{"explain", "orders", "--offline"}},
 		{2, "--accept-offline none: unknown topic none", []string{"can-stop", "1", "--accept-offline", "none"}},
 	} {
-		command(t, nil, append(c.args, "--socket", active)...).want(t, c.code, "controller: ", c.text)
+		command(t, w.attach, append(c.args, "--socket", active)...).want(t, c.code, "controller: ", c.text)
 	}
 	for _, args := range [][]string{{"snapshot"}, {"whatif", "--fail", "1"}, {"can-stop", "1"}, {"explain", "orders-0"}} {
-		command(t, nil, append(args, "--socket", standby)...).want(t, 0) // through ZooKeeper
-		command(t, nil, append(args, "--socket", "/none")...).want(t, 5, "no running Baton answers on /none")
-		command(t, nil, args...).want(t, 5, "no running Baton found")
+		command(t, w.attach, append(args, "--socket", standby)...).want(t, 0) // through ZooKeeper
+		command(t, w.attach, append(args, "--socket", "/none")...).want(t, 5, "no running Baton answers on /none")
+		command(t, w.attach, args...).want(t, 5, "no running Baton found")
 	}
 
 	// From a file the answers are the same, and need no Baton.
 	file := filepath.Join(t.TempDir(), "cluster.json")
-	if err := os.WriteFile(file, []byte(command(t, nil, "snapshot", "--socket", active).out), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(command(t, w.attach, "snapshot", "--socket", active).out), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"whatif", "--fail", "2"}, {"can-stop", "1"}, {"explain", "orders-0"}} {
-		live, kept := command(t, nil, append(args, "--socket", active)...), command(t, nil, append(args, "--snapshot", file)...)
+		live, kept := command(t, w.attach, append(args, "--socket", active)...), command(t, w.attach, append(args, "--snapshot", file)...)
 		if kept.want(t, 0); live.out != kept.out {
 			t.Errorf("%q: from the file\n%s\nfrom the Baton\n%s", args, kept.out, live.out)
 		}
 	}
 	command(t, func(a *app) { a.in = strings.NewReader("{}") }, "can-stop", "1", "--snapshot", "-").want(t, 2, "standard input", "not a snapshot")
-	command(t, nil, "can-stop", "1", "--snapshot", "/none").want(t, 1, "/none")
+	command(t, w.attach, "can-stop", "1", "--snapshot", "/none").want(t, 1, "/none")
 
 	must := func(err error) {
 		t.Helper()
@@ -196,8 +187,9 @@ func TestInsight(t *testing.T) {
 	until(t, node, "1 gone", away(1, ordersAre(0, 2, 2, 3)))
 	until(t, node, "1 in no ISR", leadersAre([]int32{2, 2, 3, 2}, 2, 3))
 	ask("can-stop-not", 1, "can-stop", "3")
-	command(t, nil, "can-stop", "3", "--accept-offline", "orders", "--socket", active).want(t, 0, "OK: broker 3 can be stopped", "(accepted)")
-	command(t, nil, "status", "--socket", active).want(t, 0, "1       -      -     offline since ", "(shut down), 3 replicas")
+	command(t, w.attach, "can-stop", "3", "--accept-offline", "orders", "--socket", active).
+		want(t, 0, "OK: broker 3 can be stopped", "(accepted)")
+	command(t, w.attach, "status", "--socket", active).want(t, 0, "1       -      -     offline since ", "(shut down), 3 replicas")
 	ask("can-stop-gone", 0, "can-stop", "1")
 	ask("explain-away", 0, "explain", "orders-0")
 	stop(3)
@@ -209,7 +201,8 @@ func TestInsight(t *testing.T) {
 	until(t, node, "1 and 3 back", func(d *snapshot.Document) bool { return d.Broker(1) != nil && d.Broker(3) != nil && d.Broker(2) == nil })
 	until(t, node, "the unclean election in the topic orders-1", leadersAre([]int32{-1, -1, -1, 3}, 2, 3))
 	ask("explain-offline", 0, "explain", "--offline")
-	command(t, nil, "status", "--socket", active).want(t, 0, "Offline partitions:  3: orders-0, orders-1, orders-2 -> controller explain --offline", "offline since ")
+	command(t, w.attach, "status", "--socket", active).
+		want(t, 0, "Offline partitions:  3: orders-0, orders-1, orders-2 -> controller explain --offline", "offline since ")
 	ask("explain-leaderless", 0, "explain", "orders-0")
 	ask("explain-leaderless-json", 0, "explain", "orders-0", "-o", "json")
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -165,15 +164,13 @@ func TestDrain(t *testing.T) {
 
 // A broker fails while another one is drained, and another Baton becomes active: the drain continues, and no partition with an in-sync replica is offline.
 func TestDrainWhileBrokersFail(t *testing.T) {
-	t.Parallel() // it mostly waits for sessions to end
-	w, err := dev.Start(t.Context(), dev.Options{NoSamples: true, Session: 10 * time.Second}, dev.NewScreen(io.Discard, false))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Close()
+	onDemo(t, dev.Options{NoSamples: true}, testDrainWhileBrokersFail)
+}
+
+func testDrainWhileBrokersFail(t *testing.T, w *demo) {
 	createTopic(t, w, "orders", nil, slices.Repeat([][]int32{{1, 2, 3}}, 8)...)
 	nodes := w.Nodes() // the active Baton first
-	first, second := serve(t, nodes[0]), serve(t, nodes[1])
+	first, second := w.serve(nodes[0]), w.serve(nodes[1])
 	// led waits until the active Baton has these leaders for all partitions of the topic.
 	led := func(what string, n admin.Node, by ...int32) {
 		t.Helper()
@@ -192,15 +189,16 @@ func TestDrainWhileBrokersFail(t *testing.T) {
 		}
 		t.Fatalf("%s: not within two minutes: %s", what, last)
 	}
-	command(t, nil, "drain", "1", "--per-second", "1", "--yes", "--no-wait", "--reason", "a disk", "--socket", first).want(t, 0, "Broker 1 is being drained: ")
+	command(t, w.attach, "drain", "1", "--per-second", "1", "--yes", "--no-wait", "--reason", "a disk", "--socket", first).
+		want(t, 0, "Broker 1 is being drained: ")
 	if err := w.Kill(2); err != nil {
 		t.Fatal(err)
 	}
 	led("broker 2 is offline", nodes[0], 1, 3)
-	command(t, nil, "handover", "--yes", "--socket", first).want(t, 0)
+	command(t, w.attach, "handover", "--yes", "--socket", first).want(t, 0)
 	led("the next Baton continues", nodes[1], 3)
-	command(t, nil, "status", "--socket", second).want(t, 0, "Drained:", "a disk; leaders: ")
-	command(t, nil, "handback", "--socket", second).want(t, 3, "Kafka's own controller may return leaders to the drained brokers: 1.")
+	command(t, w.attach, "status", "--socket", second).want(t, 0, "Drained:", "a disk; leaders: ")
+	command(t, w.attach, "handback", "--socket", second).want(t, 3, "Kafka's own controller may return leaders to the drained brokers: 1.")
 	if err := w.Kill(3); err != nil {
 		t.Fatal(err)
 	}

@@ -4,42 +4,38 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/dev"
 	"baton/e2e/verbs"
 )
 
 // TestEveryVerb plays the script of all verbs on the cluster of `controller dev`; e2e/stories has it on real brokers.
-func TestEveryVerb(t *testing.T) {
-	t.Parallel() // it mostly waits for sessions to end
-	w, err := dev.Start(t.Context(), dev.Options{NoSamples: true, Session: 10 * time.Second}, dev.NewScreen(io.Discard, false))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer w.Close()
-	verbs.Play(t, devSite{t, w, []string{serve(t, w.Nodes()[0]), serve(t, w.Nodes()[1])}})
+func TestEveryVerb(t *testing.T) { onDemo(t, dev.Options{NoSamples: true}, testEveryVerb) }
+
+func testEveryVerb(t *testing.T, w *demo) {
+	verbs.Play(t, devSite{t, w, []string{w.serve(w.Nodes()[0]), w.serve(w.Nodes()[1])}}, kgo.Dialer(w.network.dial))
 }
 
 // devSite is a cluster in this process; the verbs are told the sockets by their variable.
 type devSite struct {
 	*testing.T
-	w       *dev.World
+	w       *demo
 	sockets []string
 }
 
 func (s devSite) Run(ctx context.Context, baton int, args []string, answer func() string) (verbs.Result, error) {
 	var out, errs bytes.Buffer
 	a := &app{in: strings.NewReader(""), out: &out, errs: &errs, environ: []string{"TMPDIR=" + s.TempDir(), "SUDO_USER=ann", "BATON_SOCKET=" + s.sockets[baton-1]},
-		newNode: newRealNode, connect: realConnect, elector: newSaramaElector}
+		newNode: newRealNode, connect: realConnect}
+	s.w.attach(a)
 	if answer != nil {
 		a.tty, a.in = true, typist(answer)
 	}

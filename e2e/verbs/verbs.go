@@ -123,9 +123,9 @@ func (st *step) isFor(real bool) bool {
 	return !strings.HasPrefix(st.line, map[bool]string{true: "simulated ", false: "real "}[real])
 }
 
-// Play runs the script and compares.
-func Play(t *testing.T, site Site) {
-	p := &player{T: t, site: site, leads: 1}
+// Play runs the script and compares. client has additional options for its Kafka clients.
+func Play(t *testing.T, site Site, client ...kgo.Opt) {
+	p := &player{T: t, site: site, client: slices.Clip(client), leads: 1}
 	var b strings.Builder
 	for _, st := range steps() {
 		b.WriteString(p.play(st))
@@ -144,6 +144,7 @@ func Play(t *testing.T, site Site) {
 type player struct {
 	*testing.T
 	site      Site
+	client    []kgo.Opt
 	leads     int     // the Baton that is asked what the cluster is like
 	meanwhile []*step // what happens while the next command asks
 }
@@ -426,7 +427,7 @@ func (p *player) create(ctx context.Context, w []string) error {
 		}
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, a)
 	}
-	cl, err := kgo.NewClient(kgo.SeedBrokers(p.site.Seeds()...))
+	cl, err := kgo.NewClient(append(p.client, kgo.SeedBrokers(p.site.Seeds()...))...)
 	if err != nil {
 		return err
 	}
@@ -441,7 +442,7 @@ func (p *player) create(ctx context.Context, w []string) error {
 }
 
 func (p *player) write(ctx context.Context, topic string, n int) error {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(p.site.Seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	cl, err := kgo.NewClient(append(p.client, kgo.SeedBrokers(p.site.Seeds()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	if err != nil {
 		return err
 	}
