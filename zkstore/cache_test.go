@@ -155,36 +155,40 @@ func cluster60(t *testing.T, a, b *Session) {
 
 // The standby loses its connection during ten thousand writes and claims at once.
 func TestImageCutDuringWrites(t *testing.T) {
-	a, b := pair(t)
-	m := &counts{}
-	cfg := a.cfg
-	cfg.Metrics = m
-	a = open(t, cfg)
-	cluster60(t, a, b)
-	storm(t, b)
-	sameLoad(t, a, claim(t, a, 2000001))
-	if m.get(&m.warm) != 1 || m.get(&m.cold) != 1 {
-		t.Errorf("%d loads from an image, %d without", m.get(&m.warm), m.get(&m.cold))
-	}
+	inFakeTimeIfShort(t, func(t *testing.T) {
+		a, b := pair(t)
+		m := &counts{}
+		cfg := a.cfg
+		cfg.Metrics = m
+		a = open(t, cfg)
+		cluster60(t, a, b)
+		storm(t, b)
+		sameLoad(t, a, claim(t, a, 2000001))
+		if m.get(&m.warm) != 1 || m.get(&m.cold) != 1 {
+			t.Errorf("%d loads from an image, %d without", m.get(&m.warm), m.get(&m.cold))
+		}
+	})
 }
 
 // Other clients continue to write. Run delivers the changes after the claim.
 func TestImageClaimedWhileOthersWrite(t *testing.T) {
-	a, b := pair(t)
-	cluster60(t, a, b)
-	written := make(chan struct{})
-	go func() { defer close(written); storm(t, b) }()
-	fence := claim(t, a, 2000001)
-	got, err := a.Store(fence).Load(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(got.Topics) == 0 || len(got.States) == 0 {
-		t.Errorf("%d topics, %d states", len(got.Topics), len(got.States))
-	}
-	within(t, "the storm's end", written)
-	warm(t, b)
-	sameLoad(t, b, claimOver(t, b, a))
+	inFakeTimeIfShort(t, func(t *testing.T) {
+		a, b := pair(t)
+		cluster60(t, a, b)
+		written := make(chan struct{})
+		go func() { defer close(written); storm(t, b) }()
+		fence := claim(t, a, 2000001)
+		got, err := a.Store(fence).Load(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(got.Topics) == 0 || len(got.States) == 0 {
+			t.Errorf("%d topics, %d states", len(got.Topics), len(got.States))
+		}
+		within(t, "the storm's end", written)
+		warm(t, b)
+		sameLoad(t, b, claimOver(t, b, a))
+	})
 }
 
 // claimOver takes the role from another session.
@@ -208,15 +212,17 @@ func imageSession(t *testing.T, srv *zkserver.Server, before []int64) int64 {
 
 // The second connection leads to a server that is behind and has reported none of the writes.
 func TestImageFromALaggingServer(t *testing.T) {
-	srv, cfg := ownServer(t, nil)
-	a, b := open(t, cfg), open(t, cfg)
-	before := srv.Sessions()
-	cluster60(t, a, b)
-	if !srv.Lag(imageSession(t, srv, before)) {
-		t.Fatal("it cannot lag")
-	}
-	storm(t, b)
-	sameLoad(t, a, claim(t, a, 2000001))
+	inFakeTime(t, func(t *testing.T) {
+		srv, cfg := ownServer(t, nil)
+		a, b := open(t, cfg), open(t, cfg)
+		before := srv.Sessions()
+		cluster60(t, a, b)
+		if !srv.Lag(imageSession(t, srv, before)) {
+			t.Fatal("it cannot lag")
+		}
+		storm(t, b)
+		sameLoad(t, a, claim(t, a, 2000001))
+	})
 }
 
 // An answer with a zxid before the claim does not verify the cache.
@@ -241,25 +247,27 @@ func TestImageOfAServerThatStaysBehind(t *testing.T) {
 
 // A lost connection discards the cache. A claim then reads everything; a later claim uses a new cache.
 func TestImageIsLostWithItsConnection(t *testing.T) {
-	srv, cfg := ownServer(t, nil)
-	m := &counts{}
-	cfg.Metrics = m
-	a, b := open(t, cfg), open(t, cfg)
-	before := srv.Sessions()
-	cluster60(t, a, b)
-	f := srv.Inject(zkserver.Fault{Op: jute.OpMultiRead, Session: imageSession(t, srv, before), Times: 1, Do: zkserver.CutBefore})
-	storm(t, b)
-	fence := claim(t, a, 2000001)
-	sameLoad(t, a, fence)
-	f.Remove()
-	if m.get(&m.warm) != 0 || m.get(&m.cold) != 2 {
-		t.Fatalf("%d loads from an image, %d without", m.get(&m.warm), m.get(&m.cold))
-	}
-	warm(t, a)
-	sameLoad(t, a, fence)
-	if m.get(&m.warm) != 1 {
-		t.Errorf("%d loads from an image", m.get(&m.warm))
-	}
+	inFakeTime(t, func(t *testing.T) {
+		srv, cfg := ownServer(t, nil)
+		m := &counts{}
+		cfg.Metrics = m
+		a, b := open(t, cfg), open(t, cfg)
+		before := srv.Sessions()
+		cluster60(t, a, b)
+		f := srv.Inject(zkserver.Fault{Op: jute.OpMultiRead, Session: imageSession(t, srv, before), Times: 1, Do: zkserver.CutBefore})
+		storm(t, b)
+		fence := claim(t, a, 2000001)
+		sameLoad(t, a, fence)
+		f.Remove()
+		if m.get(&m.warm) != 0 || m.get(&m.cold) != 2 {
+			t.Fatalf("%d loads from an image, %d without", m.get(&m.warm), m.get(&m.cold))
+		}
+		warm(t, a)
+		sameLoad(t, a, fence)
+		if m.get(&m.warm) != 1 {
+			t.Errorf("%d loads from an image", m.get(&m.warm))
+		}
+	})
 }
 
 // After a lost connection the standby cache reads a new cache by itself.
@@ -319,24 +327,26 @@ func TestImageOfAnIdleCluster(t *testing.T) {
 // The verification covers only the changes up to the claim. A later topic may be missing in the cache although no watch of the session
 // reports it.
 func TestTopicThatTheImageLacks(t *testing.T) {
-	a, b := pair(t)
-	fence := claim(t, a, 2000001)
-	putTopic(t, b, "late", 1)
-	warm(t, a)
-	a.withCache(func(f *standbyCache) { f.img.mergeTopic("late", znode{}) })
-	st := a.Store(fence)
-	if c, err := st.Load(t.Context()); err != nil || len(c.Topics) != 0 {
-		t.Fatalf("%+v, %v", c, err)
-	}
-	var topics []planner.TopicRead
-	r := newRunner(st, func(ev planner.Event) {
-		if e, ok := ev.(planner.TopicsChanged); ok {
-			topics = append(topics, e.Topics...)
+	inFakeTimeIfShort(t, func(t *testing.T) {
+		a, b := pair(t)
+		fence := claim(t, a, 2000001)
+		putTopic(t, b, "late", 1)
+		warm(t, a)
+		a.withCache(func(f *standbyCache) { f.img.mergeTopic("late", znode{}) })
+		st := a.Store(fence)
+		if c, err := st.Load(t.Context()); err != nil || len(c.Topics) != 0 {
+			t.Fatalf("%+v, %v", c, err)
+		}
+		var topics []planner.TopicRead
+		r := newRunner(st, func(ev planner.Event) {
+			if e, ok := ev.(planner.TopicsChanged); ok {
+				topics = append(topics, e.Topics...)
+			}
+		})
+		if err := r.step(t.Context(), st.takePending()); err != nil || len(topics) != 1 {
+			t.Errorf("the first step delivers %+v, %v", topics, err)
 		}
 	})
-	if err := r.step(t.Context(), st.takePending()); err != nil || len(topics) != 1 {
-		t.Errorf("the first step delivers %+v, %v", topics, err)
-	}
 }
 
 // oldServer rejects addWatch, like ZooKeeper before 3.6.
@@ -370,22 +380,25 @@ func TestNoImageFromOldServers(t *testing.T) {
 
 // Without changes the standby cache sends no reads, and it reads many changes together.
 func TestImageCostsLittle(t *testing.T) {
-	a, b := pair(t)
-	m := &counts{}
-	cfg := a.cfg
-	cfg.Metrics = m
-	a = open(t, cfg)
-	cluster60(t, a, b)
-	begun := m.get(&m.imageRequests)
-	var ops []jute.MultiOp
-	for i := range 10_000 {
-		ops = append(ops, b.opSet(statePath(partition.ID{Topic: "t" + strconv.Itoa(i%60), Number: int32(i / 60 % 50)}), []byte(stateText(i)), -1))
-	}
-	b.multiInBatches(t, ops)
-	warm(t, a)
-	if n := m.get(&m.imageRequests) - begun; n == 0 || n > 200 {
-		t.Errorf("%d requests for ten thousand changes", n)
-	}
+	inFakeTimeIfShort(t, func(t *testing.T) {
+		a, b := pair(t)
+		m := &counts{}
+		cfg := a.cfg
+		cfg.Metrics = m
+		a = open(t, cfg)
+		cluster60(t, a, b)
+		begun := m.get(&m.imageRequests)
+		var ops []jute.MultiOp
+		for i := range 10_000 {
+			id := partition.ID{Topic: "t" + strconv.Itoa(i%60), Number: int32(i / 60 % 50)}
+			ops = append(ops, b.opSet(statePath(id), []byte(stateText(i)), -1))
+		}
+		b.multiInBatches(t, ops)
+		warm(t, a)
+		if n := m.get(&m.imageRequests) - begun; n == 0 || n > 200 {
+			t.Errorf("%d requests for ten thousand changes", n)
+		}
+	})
 }
 
 // model is a server that reports changes before it answers with them, and the connection to its client.
