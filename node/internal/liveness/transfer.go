@@ -203,8 +203,12 @@ func (c *connections) compare(other int32, theirs []int32, answered time.Time) (
 		l := c.brokers[id]
 		has := slices.Contains(theirs, id)
 		fails := l.failures > 0 && l.began.Sub(l.failed) >= briefFailure
+		reached := c.listed[batonReaches{other, id}]
+		if l.sign == NoTicket {
+			reached = reached.Add(repeatedError)
+		}
 		switch {
-		case has && fails && l.began.After(answered) && l.began.After(c.listed[batonReaches{other, id}]):
+		case has && fails && l.began.After(answered) && l.began.After(reached):
 			gain, example = gain+1, id
 		case !has && l.failures == 0 && !l.began.IsZero():
 			loss++

@@ -64,6 +64,23 @@ func TestNoKDCKeepsTheRole(t *testing.T) {
 	}
 }
 
+// The token endpoint answers again, and the other Baton happens to ask it first.
+func TestTheRoleStaysAtTheEndOfATokenOutage(t *testing.T) {
+	c, other := found([]int{noKDC, noKDC, noKDC}, time.Hour), found([]int{works, works, works}, 0)
+	reach := other.reach(now0)
+	members := []zkstore.Member{{ID: 1}, {ID: 2, Reach: &reach}}
+	c.observe(now0.Add(-time.Second), 1, members, true)
+	reach.Answer = c.question
+	c.observe(now0.Add(-time.Second), 1, members, true)
+	if got := c.transfer(now0.Add(time.Minute), 1, members); got.Release || got.To != 0 {
+		t.Errorf("before this Baton has asked the endpoint again: %+v", got)
+	}
+	c.brokers[1].tested(now0.Add(repeatedError), NoTicket, "failed")
+	if got := c.transfer(now0.Add(time.Minute), 1, members); got.To != 2 {
+		t.Errorf("after it has failed again: %+v", got)
+	}
+}
+
 func TestTransfer(t *testing.T) {
 	const long = 10 * time.Second
 	both := []int{works, works, works}
