@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"baton/internal/tier"
 )
 
 func TestFindOwner(t *testing.T) {
@@ -34,7 +36,7 @@ func TestFindOwner(t *testing.T) {
 
 func TestOwnerOfARealConnection(t *testing.T) {
 	if runtime.GOOS != "linux" {
-		t.Skip("Linux only")
+		tier.Unable(t, "Linux only")
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"baton/internal/sensitive"
+	"baton/internal/tier"
 )
 
 const marker = "MaRkEr-7531"
@@ -169,7 +170,7 @@ func publicDirectory(t *testing.T) string {
 		}
 	}
 	if info, err := os.Stat(os.TempDir()); err != nil || info.Mode().Perm()&1 == 0 {
-		t.Skip("other users cannot enter the temporary directory")
+		tier.Unable(t, "other users cannot enter the temporary directory")
 	}
 	return dir
 }

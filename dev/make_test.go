@@ -11,13 +11,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"baton/internal/tier"
 )
 
 // TestMakeRunWithoutJava runs `make run` without Java on the PATH, and compares its output with the recorded session.
 func TestMakeRunWithoutJava(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
+	tier.Need(t, tier.CI)                                           // it takes a minute
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute) // it may have to compile everything
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "make", "-s", "-C", "..", "run")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"baton/e2e/batonproc"
+	"baton/internal/tier"
 )
 
 // machine is a PATH with stand-ins only: nothing is installed, and what this machine has is not seen.
@@ -106,6 +107,7 @@ const (
 )
 
 func TestInstall(t *testing.T) {
+	tier.Need(t, tier.CI) // it needs bash
 	for _, c := range []struct {
 		name   string
 		given  func(*machine)

@@ -7,7 +7,7 @@ import (
 
 func TestQuote(t *testing.T) {
 	for _, name := range []string{"orders-3", "a_b.c", "x; echo y", "$(id)", "it's", "`id`", "", "<b>", "a\nb", `\`, "*"} {
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf %s "+Quote(name)).Output()
+		out, err := exec.CommandContext(t.Context(), "/bin/sh", "-c", "printf %s "+Quote(name)).Output()
 		if err != nil || string(out) != name {
 			t.Errorf("the shell reads %q as %q, %v", name, out, err)
 		}

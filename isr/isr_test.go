@@ -1,5 +1,7 @@
 package isr
 
+//tier:background The package has no goroutines and no clock.
+
 import "testing"
 
 func TestSubsetOf(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"baton/docs"
+	"baton/internal/tier"
 )
 
 var (
@@ -75,18 +76,14 @@ func TestCurrentValues(t *testing.T) {
 
 // TestRules runs the tests of the alert rules with promtool, which also checks the expressions of the dashboard.
 func TestRules(t *testing.T) {
-	if testing.Short() {
-		t.Skip("may fetch promtool")
-	}
+	tier.Need(t, tier.CI) // it may fetch promtool
 	promtool(t, "test", "rules", "rules/alerts_test.yml")
 	promtool(t, "check", "rules", dashboardAsRules(t))
 }
 
 // TestScrapeConfigs checks the examples of the page about monitoring.
 func TestScrapeConfigs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("may fetch promtool")
-	}
+	tier.Need(t, tier.CI) // it may fetch promtool
 	n := 0
 	for _, block := range docs.Blocks(docs.Text("monitoring.md")) {
 		if block.Language != "yaml" {
@@ -110,7 +107,7 @@ func promtool(t *testing.T, args ...string) {
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "rules/promtool.sh", args...).CombinedOutput()
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == 127 {
-		t.Skipf("%s", out) // also in CI: whether a package can be fetched says nothing about the rules
+		tier.Unable(t, "%s", out) // also in CI: whether a package can be fetched says nothing about the rules
 	}
 	if err != nil {
 		t.Errorf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)

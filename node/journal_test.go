@@ -25,6 +25,7 @@ import (
 	"baton/internal/secure"
 	"baton/internal/secure/securetest"
 	"baton/internal/testcluster"
+	"baton/internal/tier"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/metrics"
@@ -188,9 +189,7 @@ func startZooKeeper(t *testing.T) string {
 
 // The active controller elects a leader, and then its host and disk fail. The standby, which has copied its journal, shows the reason.
 func TestWhyOutlivesTheHoldersDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits ten seconds for a copy and for the expiry of a session")
-	}
+	tier.Need(t, tier.CI) // it waits ten seconds for a copy and for the expiry of a session
 	zooKeeper := startZooKeeper(t)
 	var brokers []*simbroker.Broker
 	var seeds []string

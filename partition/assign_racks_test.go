@@ -1,5 +1,7 @@
 package partition
 
+//tier:background The package has no goroutines and no clock.
+
 import (
 	"reflect"
 	"slices"

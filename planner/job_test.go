@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"baton/internal/job"
+	"baton/internal/tier"
 	"baton/partition"
 	"baton/planner"
 )
@@ -820,10 +821,7 @@ func TestJobKeepsNewPartitionsOffLeavingBrokers(t *testing.T) {
 
 // Batons, brokers and operators do anything at any time.
 func TestJobUnderRandomFaults(t *testing.T) {
-	seeds := uint64(300)
-	if testing.Short() {
-		seeds = 20
-	}
+	seeds := tier.Pick[uint64](20, 20, 300)
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomJob(t, rand.New(rand.NewPCG(seed, 0))) })
 	}

@@ -12,6 +12,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/tier"
 	"baton/planner"
 )
 
@@ -20,10 +21,7 @@ import (
 // topic, or be applied to the next topic with that name or slot.
 func TestDeletionAtEachStepOfTheScenarios(t *testing.T) {
 	skipRewrite(t)
-	stride := 1
-	if testing.Short() {
-		stride = 3
-	}
+	stride := tier.Pick(3, 3, 1)
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		var steps []datadriven.TestData
 		datadriven.RunTest(t, path, func(_ *testing.T, d *datadriven.TestData) string {

@@ -1,5 +1,7 @@
 package planner_test
 
+//tier:background One goroutine owns the planner, and it has no clock.
+
 import (
 	"flag"
 	"fmt"
@@ -9,6 +11,7 @@ import (
 	"testing"
 
 	"baton/epoch"
+	"baton/internal/tier"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -27,8 +30,8 @@ func TestScenariosWithShortResponses(t *testing.T) {
 }
 
 func skipRewrite(t *testing.T) {
-	if flag.Lookup("rewrite").Value.String() == "true" {
-		t.Skip("TestScenarios writes the files")
+	if rewriting := flag.Lookup("rewrite").Value.String() == "true"; rewriting {
+		tier.Unable(t, "TestScenarios is writing the files")
 	}
 }
 

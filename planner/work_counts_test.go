@@ -12,6 +12,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/tier"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -40,9 +41,7 @@ var jobs = map[string]struct {
 // TestWorkGrowsWithTheJob counts the statements that the planner executes, because unlike a time they do not depend on the machine, and
 // unlike allocations they include scans. Coverage counters do the counting, so each workload runs in a test binary that has them.
 func TestWorkGrowsWithTheJob(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles the planner again")
-	}
+	tier.Need(t, tier.CI) // it compiles the planner again
 	binary := filepath.Join(t.TempDir(), "planner.test")
 	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-o", binary,
 		"-covermode=count", "-coverpkg=.,./internal/outbox")
@@ -89,13 +88,16 @@ func statements(t *testing.T, binary, name string, size int, operate bool) (n in
 	return n
 }
 
-// TestOneJob is the process that TestWorkGrowsWithTheJob starts.
+// TestOneJob is the process that TestWorkGrowsWithTheJob starts. Alone, it runs each workload at a small size.
 func TestOneJob(t *testing.T) {
 	var name string
 	var size int
 	var operate bool
 	if _, err := fmt.Sscanf(os.Getenv("BATON_TEST_JOB"), "%q %d %t", &name, &size, &operate); err != nil {
-		t.Skip("only for TestWorkGrowsWithTheJob")
+		for name, j := range jobs {
+			t.Run(name, func(t *testing.T) { j.prepare(t, j.size)() })
+		}
+		return
 	}
 	if operation := jobs[name].prepare(t, size); operate {
 		operation()

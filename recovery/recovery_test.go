@@ -1,5 +1,7 @@
 package recovery
 
+//tier:background The package has no goroutines and no clock.
+
 import (
 	"math/rand/v2"
 	"slices"

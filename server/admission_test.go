@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"baton/internal/tier"
 	"baton/planner"
 	"baton/server"
 	"baton/server/servertest"
@@ -23,7 +24,7 @@ func (r *testEndpoint) dialFrom(t *testing.T, ip, listener string) *peer {
 	d := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}
 	nc, err := d.DialContext(t.Context(), "tcp", r.Addr(listener).String())
 	if err != nil {
-		t.Skipf("connecting from %s: %v", ip, err)
+		tier.Unable(t, "connecting from %s: %v", ip, err)
 	}
 	t.Cleanup(func() { _ = nc.Close() })
 	return newPeer(t, nc)

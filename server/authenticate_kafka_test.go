@@ -17,6 +17,7 @@ import (
 	"baton/config"
 	"baton/e2e/kafka"
 	"baton/internal/secure/sasl"
+	"baton/internal/tier"
 	"baton/server"
 	"baton/wire"
 
@@ -237,7 +238,7 @@ func textOfPtr(s *string) string {
 // connection. The responses have to be equal, and the same connections have to be closed.
 func TestAuthenticationIsThatOfKafka(t *testing.T) {
 	if !kafka.AtLeast(kafka.SelectedVersion(), 3, 9) {
-		t.Skip("the texts are those of Kafka 3.9")
+		tier.Unable(t, "the texts are those of Kafka 3.9")
 	}
 	kafka.RequireJava(t)
 	const plain = "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"internal\" password=\"the password of internal\" " +

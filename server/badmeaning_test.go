@@ -8,13 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/tier"
 	"baton/server/servertest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// largeCount is the number of entries in a large request. -short and the race detector use fewer.
+// largeCount is the number of entries in a large request. The first tier and the race detector use fewer.
 var largeCount = 100_000 / slowdown
 
 // errorCodes returns the error codes of a response: the one of the whole response, if it has one, and that of each
@@ -207,12 +208,13 @@ func upTo(n int32) []int32 { return repeat(int(n), func(i int) int32 { return in
 // Requests with a valid format and invalid content get Kafka's error code for each item, in limited time and memory,
 // and nothing is written to ZooKeeper.
 func TestRequestsThatMakeNoSense(t *testing.T) {
+	tier.Need(t, tier.First, tier.NoRace)
 	const (
 		topics  = 5000
 		most    = 1 << 30         // bytes that one request of at most 4 MB may allocate
 		longest = 4 * time.Minute // a quadratic algorithm takes longer; nothing else does, even with the race detector on a busy machine
 	)
-	if testing.Short() {
+	if !tier.Has(tier.CI) {
 		largeCount = 10_000
 	}
 	r, ctl := newPlannedEndpoint(t, topics)

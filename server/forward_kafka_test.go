@@ -12,6 +12,7 @@ import (
 
 	"baton/e2e/kafka"
 	"baton/internal/acl"
+	"baton/internal/tier"
 	"baton/server"
 	"baton/server/servertest"
 
@@ -22,7 +23,7 @@ import (
 // forwards them to the same broker as a super user. The responses have to be equal.
 func TestForwardedResponsesAreThoseOfKafka(t *testing.T) {
 	if !kafka.AtLeast(kafka.SelectedVersion(), 3, 9) {
-		t.Skip("the errors are those of Kafka 3.9")
+		tier.Unable(t, "the errors are those of Kafka 3.9")
 	}
 	kafka.RequireJava(t)
 	c := kafka.Start(t, kafka.Options{Brokers: 1, Authorizer: true, Users: []string{listener}, AutoCreateTopics: true})

@@ -17,6 +17,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/internal/acl"
+	"baton/internal/tier"
 	"baton/simbroker"
 	"baton/zkserver"
 	"baton/zkstore"
@@ -25,10 +26,7 @@ import (
 // TestACLs changes ACLs at random while ZooKeeper loses connections and sessions, answers late or lags. Afterwards, the ACLs that
 // WatchACLs has delivered are those in ZooKeeper.
 func TestACLs(t *testing.T) {
-	n := 200 / slower // make crash runs all, without the race detector
-	if testing.Short() {
-		n = 40
-	}
+	n := tier.Pick(20, 40, 200)
 	var total aclFigures
 	for seed := range uint64(n) {
 		var err error

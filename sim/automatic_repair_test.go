@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/tier"
 	"baton/internal/units"
 	"baton/partition"
 	"baton/simbroker"
@@ -29,6 +30,7 @@ func (c advised) announces(p *process, text string) {
 
 // A cancellation outlasts a failover, and ends when the broker returns. The next failure is repaired through another failover.
 func TestAutomaticRepair(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	inCluster(t, func(c *cluster) { c.topic("t", 1, 1, 2) }, false, func(in *cluster) {
 		c, settings := advised{in, "brokers-offline"}, []string{"repair.auto.enable=true", "repair.auto.delay.ms=30000"}
 		for id := int32(1); id <= 3; id++ {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"baton/internal/tier"
 )
 
 // What one fixed change may cost: a broker with 3,000 of 4,000 partitions is lost, and a standby runs. None of this depends on the machine. Each
@@ -31,8 +33,9 @@ var budget = []struct {
 }
 
 func TestBudget(t *testing.T) {
+	tier.Need(t, tier.CI)
 	if slower > 1 {
-		t.Skip("the race detector changes allocations; make crash runs this test without it")
+		tier.Unable(t, "the race detector changes allocations")
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	var used []int

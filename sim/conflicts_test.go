@@ -3,15 +3,14 @@ package sim
 import (
 	"fmt"
 	"testing"
+
+	"baton/internal/tier"
 )
 
 // TestConflicts: the controller finds unknown state changes in the middle of a batch, and brokers are only sent states that were
 // written.
 func TestConflicts(t *testing.T) {
-	n := 30 / slower
-	if testing.Short() {
-		n = min(n, 10)
-	}
+	n := min(tier.Pick(10, 10, 30), 30/slower)
 	if *count > 0 {
 		n = *count
 	}

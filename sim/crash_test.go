@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"baton/internal/tier"
 )
 
 var points = flag.String("points", "", "TestCrashPoints: run only these points, as OPERATION/FAULT/STEP,…; a single one has a full trace")
@@ -20,8 +22,6 @@ var points = flag.String("points", "", "TestCrashPoints: run only these points, 
 const (
 	pointLine = "sim point: "
 
-	// shortPoints is the approximate number of points in a short run.
-	shortPoints = 60
 	// pointChunk is the number of points per process.
 	pointChunk = 20
 )
@@ -33,7 +33,7 @@ type pointFigures struct {
 }
 
 // TestCrashPoints injects each fault at each step of the operations. First it runs each operation without a fault, to count the steps.
-// In a soak test it runs each point with several seeds.
+// In a search for new failures it runs each point with several seeds.
 func TestCrashPoints(t *testing.T) {
 	if *points != "" {
 		reportPoints(t, *points)
@@ -41,17 +41,13 @@ func TestCrashPoints(t *testing.T) {
 	}
 	start := time.Now()
 	all := everyPoint(t)
-	n, times := len(all), 1
+	n, times := len(all), tier.NewSeeds(1, 10)
 	some, err := strconv.Atoi(os.Getenv("BATON_SIM_POINTS"))
-	switch {
-	case err == nil:
+	if err != nil {
+		some = min(tier.Pick(15, 220, n), n/slower)
+	}
+	if some < n {
 		all = sample(all, some)
-	case testing.Short():
-		all = sample(all, shortPoints/slower)
-	case slower > 1:
-		all = sample(all, n/slower)
-	case os.Getenv("BATON_SOAK") != "":
-		times = 10
 	}
 	var f pointFigures
 	for i := range times {

@@ -13,6 +13,7 @@ import (
 	"baton/internal/secure/kerberos/kdctest"
 	"baton/internal/secure/kerberos/localkdc"
 	"baton/internal/secure/securetest"
+	"baton/internal/tier"
 	"baton/simbroker"
 	"baton/whatif/compare"
 	"baton/zkserver"
@@ -212,6 +213,7 @@ func (c advised) standInForZooKeeper(host string) *atomic.Pointer[string] {
 
 // A KDC is a real process, so this test runs in real time. Only a listener of the Baton has Kerberos.
 func TestFirstStepsWithAKDC(t *testing.T) {
+	tier.Need(t, tier.CI, tier.RealClock)
 	kdc := kdctest.Start(t, localkdc.Options{Lifetime: 30 * time.Second})
 	t.Parallel()
 	base := &cluster{t: t, net: simbroker.NewMemory(), brokers: map[int32]*simbroker.Broker{}}

@@ -20,6 +20,7 @@ import (
 	"baton/internal/causes"
 	"baton/internal/phrase"
 	"baton/internal/testcluster"
+	"baton/internal/tier"
 	"baton/simbroker"
 	"baton/whatif"
 )
@@ -45,8 +46,8 @@ var inRealTime = []string{"kdc-offline", "kerberos-login"}
 func TestFirstSteps(t *testing.T) {
 	for _, s := range firstSteps() {
 		t.Run(s.kind, func(t *testing.T) {
-			if s.long && testing.Short() {
-				t.Skip("waits for an hour of fake time")
+			if s.long {
+				tier.Need(t, tier.CI) // it waits for an hour of fake time
 			}
 			inCluster(t, func(c *cluster) { c.topic("t", 1, 1, 2) }, s.elections, func(c *cluster) { s.run(advised{c, s.kind}) })
 		})

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"baton/internal/tier"
 )
 
 // imageSeeds is the number of seeds in a full run. One in bulkEvery is a bulk run.
@@ -46,16 +48,13 @@ func TestImages(t *testing.T) {
 // imageTest is a test of standby caches with many seeds.
 type imageTest struct {
 	name                string
-	seeds, short, chunk int // in a full run, in a short run, and in one process
+	seeds, short, chunk int // in the last tier, in CI, and in one process
 	run                 func(Config) (Result, imageFigures)
 }
 
 // runAll runs the seeds. summed is false if this process has run only some of them.
 func (x imageTest) runAll(t *testing.T) (all imageFigures, summed bool) {
-	n := x.seeds / slower
-	if testing.Short() {
-		n = min(n, x.short)
-	}
+	n := min(x.seeds/slower, tier.Pick(x.short/2, x.short, x.seeds))
 	if env, err := strconv.Atoi(os.Getenv("BATON_IMAGE_SEEDS")); err == nil {
 		n = env
 	}

@@ -7,15 +7,13 @@ import (
 	"time"
 
 	"baton/config"
+	"baton/internal/tier"
 )
 
 // TestSecured restarts brokers and Batons of a cluster on which every process has to log in again and again. Half of the seeds use
 // SASL_SSL. With SASL_PLAINTEXT, the requests to brokers are checked, too.
 func TestSecured(t *testing.T) {
-	n := 4
-	if testing.Short() {
-		n = 2
-	}
+	n := tier.Pick(2, 2, 4)
 	for seed := range uint64(n) {
 		protocol := config.SASLSSL
 		if seed%2 == 1 {

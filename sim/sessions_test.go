@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/tier"
 	"baton/partition"
 )
 
@@ -17,10 +18,7 @@ const longestWithout = 250 * time.Millisecond
 // TestSessions: the sessions of all brokers expire, in half of the seeds also those of the Batons, and no process stops. All brokers
 // register again, as if they had restarted. Each partition must get a leader as soon as an in-sync replica is registered.
 func TestSessions(t *testing.T) {
-	n := 12
-	if testing.Short() {
-		n = 4
-	}
+	n := tier.Pick(4, 4, 12)
 	var longest time.Duration
 	for seed := range uint64(n) {
 		w := &world{cfg: Config{Seed: seed}, rng: rand.New(rand.NewPCG(seed, 0)), mix: crashMix}

@@ -1,5 +1,7 @@
 package sim
 
+//tier:background The simulation has fake time, and the race detector would make it ten times slower.
+
 import (
 	"bytes"
 	"encoding/json"
@@ -18,15 +20,16 @@ import (
 
 	"baton/internal/bubble"
 	"baton/internal/exemption"
+	"baton/internal/tier"
 )
 
 var (
-	first = flag.Uint64("seed", 0, "TestSeeds: the first seed; with -seeds 1 it has a full trace")
+	first = flag.Uint64("seed", tier.FirstSeed(), "TestSeeds: the first seed; with -seeds 1 it has a full trace")
 	given = flag.String("situation", "", "TestSeeds: a situation for all seeds")
 	count = flag.Int("seeds", 0, "TestSeeds: number of seeds")
 )
 
-// seeds returns the number of seeds to run: from the flag, the Makefile's variable, or a default.
+// seeds returns the number of seeds to run: from the flag, the environment, or the tier.
 func seeds(t *testing.T) int {
 	if *count > 0 {
 		return *count
@@ -35,12 +38,9 @@ func seeds(t *testing.T) int {
 		return n
 	}
 	if slower > 1 {
-		return 25 // make crash runs more, without the race detector
+		return tier.Pick(10, 10, 25)
 	}
-	if testing.Short() {
-		return 100 // make crash runs more
-	}
-	return 1000
+	return tier.Pick(20, 150, tier.NewSeeds(1000, 2000))
 }
 
 // figures sums up many runs.
@@ -78,6 +78,7 @@ const (
 // TestSeeds runs seeds in processes with one thread each, because runs are easier to repeat there. For a failed seed it writes a trace
 // and prints the command that repeats it.
 func TestSeeds(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	n, start := seeds(t), time.Now()
 	if n == 1 || os.Getenv(childEnv) != "" {
 		f := runHere(t, *first, n)

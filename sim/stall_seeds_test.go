@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/internal/exemption"
+	"baton/internal/tier"
 	"baton/partition"
 	"baton/planner"
 	"baton/simbroker"
@@ -65,14 +65,16 @@ var stallFaults = []struct {
 
 // TestStallSeeds: no healthy broker counts as stalled, no record with acks=all is lost, and the verdict's steps end each stall.
 func TestStallSeeds(t *testing.T) {
-	for n := range uint64(cmp.Or(*count, len(stallFaults))) {
+	tier.Need(t, tier.First, tier.Race)
+	seeds := cmp.Or(*count, tier.NewSeeds(len(stallFaults), 2000))
+	for n := range uint64(seeds) {
 		seed := *first + n
 		rng := rand.New(rand.NewPCG(seed, 55))
 		o := busyOptions{size: 3 + rng.Int32N(5), session: []time.Duration{6, 6, 9, 18}[rng.IntN(4)] * time.Second,
 			release: []string{"", "", "2.8.2", "2.4.1"}[rng.IntN(4)], minISR: 1 + min(rng.IntN(4), 1)}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { inBusyCluster(t, o, func(c *busyCluster) { c.runSeed(seed, rng) }) })
 	}
-	if *count > 0 {
+	if seeds != len(stallFaults) {
 		t.Logf("%v was used %d times", exemption.LoneLeader, exemption.Take()[exemption.LoneLeader.String()])
 	}
 }
@@ -139,9 +141,7 @@ func (c *busyCluster) endStall(p *process, x int32, rng *rand.Rand) {
 
 // A round of samples takes 10 s here, so the disk stalls at several points of one. The times are simulated.
 func TestStallAmong100000Partitions(t *testing.T) {
-	if os.Getenv("BATON_SOAK") == "" {
-		t.Skip("a benchmark; set BATON_SOAK=1")
-	}
+	tier.Need(t, tier.Release)
 	inBusyCluster(t, busyOptions{}, func(c *busyCluster) {
 		var lists []string
 		for n := range 1000 {

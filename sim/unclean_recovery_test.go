@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/tier"
 	"baton/measure"
 	"baton/partition"
 	"baton/recovery"
@@ -17,10 +18,7 @@ import (
 // Two of them restart within the time of the strategy `wait`. After this time, and not before, the replica with the longest log becomes
 // leader. In some runs a broker restarts or the active Baton changes in the meantime.
 func TestUncleanRecovery(t *testing.T) {
-	n := uint64(16 / slower)
-	if testing.Short() {
-		n = 4
-	}
+	n := tier.Pick[uint64](4, 4, 16)
 	differ := 0
 	for seed := range n {
 		var r Result

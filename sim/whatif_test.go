@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/load"
+	"baton/internal/tier"
 	"baton/partition"
 	"baton/snapshot"
 	"baton/whatif"
@@ -28,10 +29,7 @@ import (
 // starts 3 to 5 brokers and some topics with different settings, and takes some brokers offline or out of ISRs. Then it takes a
 // snapshot, runs whatif, kills the same brokers and compares the result with ZooKeeper.
 func TestWhatIf(t *testing.T) {
-	n := 200 / slower
-	if testing.Short() {
-		n = min(n, 8)
-	}
+	n := tier.Pick(8, 200/slower, 200/slower)
 	if env, err := strconv.Atoi(os.Getenv("BATON_WHATIF_SEEDS")); err == nil {
 		n = env
 	}

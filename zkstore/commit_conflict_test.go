@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/tier"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"
@@ -71,10 +72,7 @@ func requests(srv *zkserver.Server) (n *atomic.Int64, stop func()) {
 
 // Every batch has conflicts. Each batch is read at once, and the writes without a conflict are sent again.
 func TestConflictsInAFifthOfAllWrites(t *testing.T) {
-	n := 60_000
-	if testing.Short() {
-		n = 6_000
-	}
+	n := tier.Pick(6_000, 60_000, 60_000)
 	srv, cfg := ownServer(t, nil)
 	_, st, writes := manyStates(t, cfg, n)
 	moveEveryFifth(t, st, writes)

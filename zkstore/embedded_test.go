@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"baton/internal/bubble"
+	"baton/internal/tier"
 	"baton/zkserver"
 )
 
@@ -57,7 +58,7 @@ func inFakeTime(t *testing.T, test func(t *testing.T)) {
 
 // inFakeTimeIfShort is inFakeTime for a test that runs on a real ZooKeeper without -short.
 func inFakeTimeIfShort(t *testing.T, test func(t *testing.T)) {
-	if testing.Short() {
+	if !tier.Has(tier.CI) {
 		inFakeTime(t, test)
 	} else {
 		test(t)

@@ -10,11 +10,12 @@ import (
 	"baton/e2e/kafka"
 	"baton/internal/secure/kerberos/kdctest"
 	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/tier"
 )
 
 // Real servers give a principal one of the identities that `controller check` expects, and those without Kerberos cause clear errors.
 func TestKerberosAtZooKeeper(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release)
 	kafka.RequireSmallJava(t)
 	for name, c := range map[string]struct {
 		server kafka.ZooKeeperOptions

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/jute"
 	"baton/zkstore/internal/client"
 
@@ -55,7 +56,7 @@ func startServer() (err error) {
 // testServer returns the server's address and a fresh chroot.
 func testServer(t testing.TB) (addr, chroot string) {
 	t.Helper()
-	if testing.Short() || hasFakeTime(t) {
+	if !tier.Has(tier.CI) || hasFakeTime(t) {
 		return embeddedServer(t), fmt.Sprintf("/test%d", server.seq.Add(1))
 	}
 	kafka.RequireSmallJava(t)

@@ -17,6 +17,7 @@ import (
 	"baton/internal/balance"
 	"baton/internal/balance/balancetest"
 	"baton/internal/job"
+	"baton/internal/tier"
 	"baton/internal/units"
 	"baton/snapshot"
 )
@@ -163,6 +164,7 @@ func TestProposalProgress(t *testing.T) {
 
 // TestBalancePage runs the commands of the page in a shell.
 func TestBalancePage(t *testing.T) {
+	tier.Need(t, tier.CI) // it needs bash
 	socket := serve(t, newJobNode())
 	s := &pageSite{T: t, dir: t.TempDir()}
 	script := fmt.Sprintf("baton() { %s=1 BATON_SOCKET=%q %q \"$@\"; }\n", asController, socket, self(t))

@@ -14,6 +14,7 @@ import (
 	"baton/dev"
 	"baton/docs"
 	"baton/internal/secure/kerberos/kdctest"
+	"baton/internal/tier"
 )
 
 // TestDevSecure runs the commands that `dev --secure` prints. Baton refuses those of the restricted user.
@@ -72,10 +73,8 @@ func devSecure(t *testing.T, flag string, change func(*app)) {
 
 // TestDemoPage runs the commands of docs/demo.md.
 func TestDemoPage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
-	t.Parallel() // it mostly waits for sessions to expire
+	tier.Need(t, tier.CI) // it takes half a minute
+	t.Parallel()          // it mostly waits for sessions to expire
 	for line := range strings.Lines(docs.Commands(docs.Text("demo.md"))) {
 		line, _, _ = strings.Cut(line, "#")
 		command(t, nil, strings.Fields(line)[1:]...).want(t, 0, "user admin: created topic-of-admin", "user alice: refused: TOPIC_AUTHORIZATION_FAILED", "0 offline",

@@ -13,14 +13,15 @@ import (
 	"baton/admin"
 	"baton/internal/bubble"
 	"baton/internal/exemption"
+	"baton/internal/tier"
 	"baton/sim"
 )
 
 // The obeying operator of package sim is tested here, because it enters real command lines.
 
 var (
-	firstSeed = flag.Uint64("seed", 0, "TestObeyingOperator: the first seed")
-	seedCount = flag.Int("seeds", 0, "TestObeyingOperator: number of seeds; a single one has a full trace")
+	firstSeed = flag.Uint64("seed", tier.FirstSeed(), "TestObeyingOperator: the first seed")
+	seedCount = flag.Int("seeds", tier.NewSeeds(0, 2000), "TestObeyingOperator: number of seeds; a single one has a full trace")
 )
 
 // usualSeeds run without -seeds. They have full disks beside a drain, an ISR that has lost a broker and a disk, two dead brokers,

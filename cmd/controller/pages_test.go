@@ -21,6 +21,7 @@ import (
 	"baton/docs"
 	"baton/explain"
 	"baton/internal/testcluster"
+	"baton/internal/tier"
 	"baton/simbroker"
 	"baton/zkserver"
 )
@@ -38,10 +39,8 @@ func TestMain(m *testing.M) {
 // TestPages runs the commands of the operators' pages in a shell, as they are, beside two Batons and simulated brokers. Only addresses and paths are
 // replaced. Pages that need real brokers are run by e2e/stories.
 func TestPages(t *testing.T) {
-	if testing.Short() {
-		t.Skip("half a minute")
-	}
-	t.Parallel() // it mostly waits for sessions to end
+	tier.Need(t, tier.CI) // it needs a shell, and takes half a minute
+	t.Parallel()          // it mostly waits for sessions to end
 	s := newPageSite(t)
 	s.create("orders", []int32{2, 3, 1}, []int32{1, 2, 3})
 	s.write("orders", 20)

@@ -1,5 +1,7 @@
 package main
 
+//tier:norace The tests of node, admin and dev run the same servers with the race detector.
+
 import (
 	"bytes"
 	"context"
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/internal/tier"
 	"baton/zkstore"
 )
 
@@ -89,6 +92,7 @@ func startDaemon(t *testing.T, n *fakeNode, args ...string) *daemonTest {
 }
 
 func TestRunUntilSIGTERM(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	n := &fakeNode{st: sample(), reloaded: make(chan struct{}, 1)}
 	dir := t.TempDir()
 	states := filepath.Join(dir, "state-change.log")
@@ -124,6 +128,7 @@ func TestRunUntilSIGTERM(t *testing.T) {
 }
 
 func TestSecondSignalEndsAtOnce(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	never := make(chan struct{})
 	defer close(never)
 	d := startDaemon(t, &fakeNode{run: func(context.Context) error { <-never; return nil }}, "--config", configFile(t))
@@ -136,6 +141,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 }
 
 func TestRunThatFails(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	d := startDaemon(t, &fakeNode{run: func(context.Context) error { return errors.New("broken invariant") }}, "--config", configFile(t))
 	if code := <-d.code; code != exitInternal || !strings.Contains(d.log.String(), "broken invariant") {
 		t.Errorf("exit code %d:\n%s", code, d.log)
@@ -143,6 +149,7 @@ func TestRunThatFails(t *testing.T) {
 }
 
 func TestRunWithAWrongConfiguration(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	file := configFile(t)
 	none := func(a *app) { a.newNode = func(parts) (node, error) { return nil, errors.New("port taken") } }
 	command(t, none, "run", "--config", file, "--set", "node.id=x").want(t, 1, "node.id")
@@ -153,6 +160,7 @@ func TestRunWithAWrongConfiguration(t *testing.T) {
 }
 
 func TestMetricsAreServed(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	d := startDaemon(t, &fakeNode{st: sample()}, "--config", configFile(t, "log.format=json", "metrics.labels=env=prod"))
 	var addr string
 	for addr == "" {
@@ -182,6 +190,7 @@ func TestMetricsAreServed(t *testing.T) {
 }
 
 func TestRunWithTheIDOfABroker(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	wrong := &zkstore.BrokerIDError{ID: 1, Why: "a broker is registered with it"}
 	d := startDaemon(t, &fakeNode{run: func(context.Context) error { return errors.Join(wrong, nil) }}, "--config", configFile(t))
 	if code := <-d.code; code != 1 || !strings.Contains(d.log.String(), "node.id=1 is the id of a broker: a broker is registered with it") {
@@ -191,6 +200,7 @@ func TestRunWithTheIDOfABroker(t *testing.T) {
 
 // TestRunWithAnUnwritableJournal: the cluster is led all the same, and the log says at once what is missing.
 func TestRunWithAnUnwritableJournal(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
@@ -205,6 +215,7 @@ func TestRunWithAnUnwritableJournal(t *testing.T) {
 
 // TestRunOnAPortInUse: a restart does not help, so it is the exit code of a wrong configuration.
 func TestRunOnAPortInUse(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

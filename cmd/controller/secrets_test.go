@@ -27,6 +27,7 @@ import (
 	"baton/admin"
 	"baton/internal/secure/securetest"
 	"baton/internal/testcluster"
+	"baton/internal/tier"
 	"baton/simbroker"
 	"baton/zkserver"
 )
@@ -86,6 +87,7 @@ func smallCluster(t *testing.T) (zooKeeper string, broker *simbroker.Broker) {
 // TestSecretsAreNotShown runs a Baton whose configuration file has a marker in each secret setting, and searches for the marker in
 // everything that it shows.
 func TestSecretsAreNotShown(t *testing.T) {
+	tier.Need(t, tier.First, tier.Race)
 	t.Parallel()
 	zooKeeper, broker := smallCluster(t)
 	dir, secrets := t.TempDir(), t.TempDir()

@@ -10,10 +10,12 @@ import (
 
 	"baton/dev"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // `make run-kafka` works on a fresh clone: the same story as `make run`, told on real brokers.
 func TestMakeRunKafka(t *testing.T) {
+	tier.Need(t, tier.Release)
 	kafka.RequireJava(t)
 	root, err := kafka.RepoRoot()
 	if err != nil {
@@ -32,6 +34,7 @@ func TestMakeRunKafka(t *testing.T) {
 
 // The prompt breaks real brokers too, and gives the role back and takes it again.
 func TestPromptOnRealBrokers(t *testing.T) {
+	tier.Need(t, tier.Release)
 	kafka.RequireJava(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

@@ -12,15 +12,8 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
-
-// soak skips what only `make disks` and `make soak` play.
-func soak(t *testing.T) {
-	t.Helper()
-	if os.Getenv("BATON_SOAK") == "" && os.Getenv("BATON_DISKS") == "" {
-		t.Skip("an incident of `make disks`")
-	}
-}
 
 // onlyInSync makes topics whose only in-sync replica is broker 2: 3 has the first 60 records, 1 has 30 more, and where min.insync.replicas is 1
 // broker 2 has the last 10 alone. All brokers are offline afterwards.
@@ -74,7 +67,7 @@ func (w *world) acceptLoss(topic string) {
 
 // TestOneLogDirectoryReturnsEmpty: the topics in the other directory are led at once.
 func TestOneLogDirectoryReturnsEmpty(t *testing.T) {
-	soak(t)
+	tier.Need(t, tier.Release) // TestOnlyInSyncReplicaReturnsEmpty has the same rule
 	play(t, kafka.Options{LogDirs: 2}, nil, func(w *world) {
 		one, two := w.onlyInSync("directory")
 		w.start(1, 3)
@@ -87,7 +80,6 @@ func TestOneLogDirectoryReturnsEmpty(t *testing.T) {
 // TestOnlyInSyncReplicaIsShutDown: a follower has failed, and then the only in-sync replica is restarted cleanly. It has all records and leads at
 // once, without a wait for the follower.
 func TestOnlyInSyncReplicaIsShutDown(t *testing.T) {
-	soak(t)
 	play(t, kafka.Options{}, nil, func(w *world) {
 		const topic = "clean"
 		w.topic(topic, 1, 2, 1)
@@ -109,6 +101,7 @@ func TestOnlyInSyncReplicaIsShutDown(t *testing.T) {
 
 // TestPowerLoss: all brokers are killed at once, the logs of one lose their end, and that one returns first.
 func TestPowerLoss(t *testing.T) {
+	tier.Need(t, tier.CI, tier.OlderKafka)
 	play(t, kafka.Options{}, nil, func(w *world) {
 		topics := w.bothMinISRs("power", 1, 2, 3)
 		w.write(100, topics...)
@@ -131,10 +124,9 @@ func TestPowerLoss(t *testing.T) {
 
 // TestPowerLossWithoutBaton: Baton loses power, too, and one broker never returns: the others lead when the wait is over.
 func TestPowerLossWithoutBaton(t *testing.T) {
-	soak(t)
 	play(t, kafka.Options{}, map[string]string{"log.comparison.wait.ms": "20000"}, func(w *world) {
 		if w.baton == nil {
-			w.Skip("about Baton")
+			tier.Unable(w, "the incident needs a Baton")
 		}
 		topics := w.bothMinISRs("both", 1, 2, 3)
 		w.write(100, topics...)
@@ -156,7 +148,6 @@ func TestPowerLossWithoutBaton(t *testing.T) {
 // TestLongerLogOfAnOlderEpoch: the first replica that returns has a longer log whose last record is of an older leader epoch, as a disk of an
 // earlier day has.
 func TestLongerLogOfAnOlderEpoch(t *testing.T) {
-	soak(t)
 	play(t, kafka.Options{}, nil, func(w *world) {
 		w.topic("older", 1, 1, 2, 3)
 		w.topic("donor", 1, 1, 2, 3)
@@ -195,10 +186,9 @@ func (w *world) replaceLog(broker int, topic, by string) {
 
 // TestHandbackDoesNotLoseRecords: Kafka's own controller respects that no in-sync replica may lead, and another Baton ends that state.
 func TestHandbackDoesNotLoseRecords(t *testing.T) {
-	soak(t)
 	play(t, kafka.Options{}, nil, func(w *world) {
 		if w.baton == nil {
-			w.Skip("about Baton")
+			tier.Unable(w, "the incident needs a Baton")
 		}
 		one, two := w.onlyInSync("handback")
 		w.start(1, 3)
@@ -224,7 +214,6 @@ func TestHandbackDoesNotLoseRecords(t *testing.T) {
 // TestFollowerReturnsEmptyUnnoticed: an in-sync follower restarts with an empty log while the leader's session has not expired, and no Baton is
 // active. The replica that never stopped leads.
 func TestFollowerReturnsEmptyUnnoticed(t *testing.T) {
-	soak(t)
 	play(t, kafka.Options{BrokerSession: kafkaSession, Overrides: map[string]string{"controlled.shutdown.enable": "false"}}, nil, func(w *world) {
 		leader := 1
 		if w.baton == nil {
@@ -261,7 +250,6 @@ func TestFollowerReturnsEmptyUnnoticed(t *testing.T) {
 // TestSessionsExpire: ZooKeeper does not answer until the sessions of all brokers have expired, and no broker stops. The partitions keep their
 // records, and no leader waits for another replica.
 func TestSessionsExpire(t *testing.T) {
-	soak(t)
 	play(t, kafka.Options{}, map[string]string{"zookeeper.session.timeout.ms": "6000"}, func(w *world) {
 		topics := w.bothMinISRs("session", 1, 2, 3)
 		w.write(50, topics...)

@@ -20,7 +20,6 @@ import (
 // TestOutageOfEverything: one of five brokers has been offline for more than a minute. Then all processes end, and all return except for this broker. No
 // partition waits for it: that would take ten minutes. The table says how long the partitions did not accept writes after the brokers had been started.
 func TestOutageOfEverything(t *testing.T) {
-	soak(t)
 	play(t, kafka.Options{Brokers: 5}, nil, func(w *world) {
 		const dead = 5
 		topics := map[string][]int32{"all-1": {1, 2, 3}, "all-2": {2, 3, 4}, "all-3": {3, 4, 1}, "all-4": {4, 1, 2}, "dead-1": {dead, 1, 2}, "dead-2": {3, dead, 4}, "dead-3": {4, 2, dead}}

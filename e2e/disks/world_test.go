@@ -20,6 +20,7 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
+	"baton/internal/tier"
 )
 
 const (
@@ -43,8 +44,8 @@ type world struct {
 	best       map[string]int64  // by topic: where the longest log ended then
 }
 
-// play runs an incident under Baton. With BATON_DISKS=all it runs under Kafka's own controller, too, and with BATON_OLD under the Baton of
-// that commit.
+// play runs an incident under Baton. In the last tier it runs under Kafka's own controller, too, and with BATON_OLD under the
+// Baton of that commit.
 func play(t *testing.T, o kafka.Options, settings map[string]string, incident func(w *world)) {
 	t.Helper()
 	kafka.RequireJava(t)
@@ -53,7 +54,7 @@ func play(t *testing.T, o kafka.Options, settings map[string]string, incident fu
 	sets := map[string]string{"zookeeper.session.timeout.ms": "40000", "leader.log.sample.interval.ms": "1000"}
 	maps.Copy(sets, settings)
 	controllers := []string{underBaton}
-	if os.Getenv("BATON_DISKS") == "all" {
+	if tier.Has(tier.Release) {
 		controllers = []string{underKafka, underBaton}
 	}
 	if os.Getenv("BATON_OLD") != "" {

@@ -22,6 +22,7 @@ import (
 	"baton/e2e/kafka"
 	"baton/internal/secure"
 	"baton/internal/secure/securetest"
+	"baton/internal/tier"
 )
 
 //go:embed Stores.java
@@ -100,6 +101,7 @@ func (m *storeMaker) store(what string) []string {
 
 // TestStores compares which key stores and trust stores Kafka's own class opens with those that Baton does.
 func TestStores(t *testing.T) {
+	tier.Need(t, tier.Release)
 	m := newStoreMaker(t)
 	valid, different, count := 0, 0, 150
 	if kafka.Soaking() {

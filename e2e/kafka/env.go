@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"baton/internal/tier"
 )
 
 // Env is what a cluster needs from the test or program that starts it. A *testing.T is one, and so is a *Run.
@@ -94,19 +96,17 @@ func (r *Run) Close() {
 }
 
 // InCI reports whether a missing tool is a failure rather than a reason to skip.
-func InCI() bool { return os.Getenv("CI") == "true" }
+func InCI() bool { return tier.InCI() }
 
 // Unavailable skips the test, or fails it in CI, where every tool is expected to be present.
 func Unavailable(t testing.TB, format string, args ...any) {
 	t.Helper()
-	if InCI() {
-		t.Fatalf(format, args...)
-	}
-	t.Skipf(format, args...)
+	tier.Missing(t, format, args...)
 }
 
-// Soaking reports whether this is `make soak`, which has hours: tests then repeat more and last longer.
-func Soaking() bool { return os.Getenv("BATON_SOAK") == "1" }
+// Soaking reports whether stories repeat more and last longer. They do in the last tier, unless BATON_KAFKA selects a release: the matrix
+// repeats them on each release instead.
+func Soaking() bool { return tier.Has(tier.Release) && os.Getenv("BATON_KAFKA") == "" }
 
 // Sized returns long during a soak, and otherwise short.
 func Sized[T any](short, long T) T {
@@ -116,15 +116,15 @@ func Sized[T any](short, long T) T {
 	return short
 }
 
-// SoakOnly skips a test that takes too long for `make test`.
+// SoakOnly leaves a test to `make test-release`.
+//
+// Deprecated: a test names its tier with tier.Need.
 func SoakOnly(t testing.TB) {
 	t.Helper()
-	if !Soaking() {
-		t.Skip("a part of make soak (BATON_SOAK=1)")
-	}
+	tier.Need(t, tier.Release)
 }
 
-// RequireJava skips a test that cannot run here: Java or Maven is missing, or only short tests were asked for. Then it waits
+// RequireJava skips a test that cannot run here: Java or Maven is missing, or only the first tier runs. Then it waits
 // for Room for one cluster. It comes after t.Parallel and before any deadline of the test.
 func RequireJava(t testing.TB) {
 	t.Helper()
@@ -135,9 +135,7 @@ func RequireJava(t testing.TB) {
 // RequireSmallJava is RequireJava for a test that starts no broker, but a ZooKeeper or a small program: it needs no room.
 func RequireSmallJava(t testing.TB) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs Java; left out by -short")
-	}
+	tier.Need(t, tier.CI)
 	if err := haveJava(); err != nil {
 		Unavailable(t, "%v", err)
 	}
@@ -155,6 +153,7 @@ func haveJava() error {
 // RequireKcat returns the path of kcat; e2e/install.sh installs it.
 func RequireKcat(t testing.TB) string {
 	t.Helper()
+	tier.Need(t, tier.CI)
 	path, err := exec.LookPath("kcat")
 	if err != nil {
 		Unavailable(t, "kcat is not installed: run e2e/install.sh")

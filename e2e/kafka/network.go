@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"baton/internal/tier"
 )
 
 // Host is where a process runs. The zero value is the host of the test, on its loopback address.
@@ -49,6 +51,7 @@ const ownNetwork = "BATON_OWN_NETWORK"
 // namespaces cannot be made. The kernel removes them with their last process.
 func InOwnNetwork(t *testing.T, prepare func(context.Context) error) *Network {
 	t.Helper()
+	tier.Need(t, tier.CI)
 	if os.Getenv(ownNetwork) == t.Name() {
 		n, err := NewNetwork(t)
 		if err != nil {
@@ -57,15 +60,15 @@ func InOwnNetwork(t *testing.T, prepare func(context.Context) error) *Network {
 		return n
 	}
 	if runtime.GOOS != "linux" || os.Geteuid() != 0 {
-		t.Skip("only root on Linux can make network namespaces")
+		tier.Unable(t, "only root on Linux can make network namespaces")
 	}
 	for _, tool := range []string{"ip", "nft", "nsenter", "unshare"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is not installed: run apt-get install iproute2 nftables util-linux", tool)
+			tier.Unable(t, "%s is not installed: run apt-get install iproute2 nftables util-linux", tool)
 		}
 	}
 	if out, err := exec.Command("unshare", "--net", "nft", "list", "ruleset").CombinedOutput(); err != nil {
-		t.Skipf("this process cannot make network namespaces with a firewall: %v: %s", err, out)
+		tier.Unable(t, "this process cannot make network namespaces with a firewall: %v: %s", err, out)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -86,7 +89,7 @@ func InOwnNetwork(t *testing.T, prepare func(context.Context) error) *Network {
 	case c.err != nil:
 		t.Errorf("the test in its network namespace: %v", c.err)
 	case strings.Contains(out.String(), "--- SKIP"):
-		t.Skip("see above")
+		tier.Unable(t, "see above")
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 const childOfDeath = "BATON_TEST_START_AND_WAIT"
@@ -42,6 +43,7 @@ func startAndWait(dir string) {
 
 // TestNothingOutlivesUs kills a process that has started another one.
 func TestNothingOutlivesUs(t *testing.T) {
+	tier.Need(t, tier.CI) // it starts sleep
 	ctx := within(t, 30*time.Second)
 	cmd := exec.Command(os.Args[0])
 	dir := t.TempDir()
@@ -64,6 +66,7 @@ func TestNothingOutlivesUs(t *testing.T) {
 }
 
 func TestProcessLives(t *testing.T) {
+	tier.Need(t, tier.CI) // it starts sleep
 	ctx := within(t, 30*time.Second)
 	run, err := kafka.NewRun("lives", t.Logf)
 	must(t, err)

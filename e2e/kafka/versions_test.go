@@ -9,14 +9,15 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
+	"baton/internal/tier"
 )
 
-// TestVersions runs the harness on the Kafkas named in BATON_VERSIONS, separated by commas: fetching and starting
-// four of them is too much for every run.
+// TestVersions runs the harness on the Kafkas named in BATON_VERSIONS, separated by commas, or else on the oldest and the newest one.
 func TestVersions(t *testing.T) {
 	versions := os.Getenv("BATON_VERSIONS")
 	if versions == "" {
-		t.Skip("BATON_VERSIONS names none")
+		tier.Need(t, tier.Release)
+		versions = "2.4.1," + kafka.DefaultVersion
 	}
 	for version := range strings.SplitSeq(versions, ",") {
 		t.Run(version, func(t *testing.T) { runVersion(t, version) })

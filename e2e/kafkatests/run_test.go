@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // One of Kafka's tests counts with Baton, and does not with something that is no controller.
 func TestOneTestOfKafka(t *testing.T) {
+	tier.Need(t, tier.Release)
 	kafka.RequireJava(t)
 	const test = "kafka.admin.AddPartitionsTest#testMissingPartitionsInCreateTopics"
 	for name, c := range map[string]struct {

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // browser is a headless Chromium. ChromeDriver controls it over HTTP (https://www.w3.org/TR/webdriver2).
@@ -34,6 +35,7 @@ type browser struct {
 // openBrowser starts Chromium, which e2e/install.sh installs, until the test ends.
 func openBrowser(t testing.TB) *browser {
 	t.Helper()
+	tier.Need(t, tier.CI)
 	chromium, err := exec.LookPath("chromium")
 	driver, driverErr := exec.LookPath("chromedriver")
 	if err != nil || driverErr != nil {

@@ -14,12 +14,13 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/wire"
 )
 
 // Both controllers play all scenarios on a small cluster, and end with the same states. How long they take is not judged.
 func TestBothArriveAtTheSame(t *testing.T) {
-	kafka.SoakOnly(t) // e2e/week compares the controllers in make e2e
+	tier.Need(t, tier.Release)
 	kafka.RequireJava(t)
 	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "kafka,baton")
 	var tables, picture bytes.Buffer
@@ -52,6 +53,7 @@ func TestBothArriveAtTheSame(t *testing.T) {
 
 // Two Batons need neither brokers nor Java to be compared, and end with the same states, too.
 func TestTwoBatons(t *testing.T) {
+	tier.Need(t, tier.Release)
 	binary, err := batonproc.Build(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +72,7 @@ func TestTwoBatons(t *testing.T) {
 
 // A job runs on the stubs while Batons fail over and a broker is lost, and the partitions end as they do without one.
 func TestDuringAJob(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release)
 	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "job,baton", "-alone", "-zookeepers", "0", "-scenarios", "warm,lost")
 	for _, scenario := range []string{"failover", "failover, warm standby", "broker lost"} {
 		if _, _, ok := median(all, row{all[0].Size, scenario}, withJob, seconds); !ok {

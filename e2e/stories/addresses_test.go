@@ -11,6 +11,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // The servers of ZooKeeper get other addresses, as pods do in a rolling restart, and their names follow. One more name in
@@ -58,11 +59,12 @@ type hosts struct{ dir string }
 
 func newHosts(t *testing.T) hosts {
 	t.Helper()
+	tier.Need(t, tier.CI)
 	h := hosts{t.TempDir()}
 	h.write(t, "")
 	must(t, os.WriteFile(filepath.Join(h.dir, "nsswitch.conf"), []byte("hosts: files\n"), 0o644))
 	if out, err := exec.CommandContext(t.Context(), h.wrap(t, "true")).CombinedOutput(); err != nil {
-		t.Skipf("needs unshare, mounts in a namespace of its own and /etc/nsswitch.conf: %v\n%s", err, out)
+		tier.Unable(t, "needs unshare, mounts in a namespace of its own and /etc/nsswitch.conf: %v\n%s", err, out)
 	}
 	return h
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/topicconfig"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,6 +28,7 @@ type adminRequest struct {
 // Kafka's own controller and Baton give the same answers to requests that create topics and partitions, in a cluster in which
 // one broker has no rack.
 func TestAdminAnswers(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka, tier.NewestClient)
 	s := begin(t, kafka.Options{PerBroker: func(id int) map[string]string {
 		if id == 3 {
 			return nil

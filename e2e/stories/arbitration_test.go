@@ -9,10 +9,12 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/history"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // Which controller is active, and which may claim the role, while Batons start and stop.
 func TestArbitration(t *testing.T) {
+	tier.Need(t, tier.Release, tier.EachKafka)
 	s := begin(t, kafka.Options{}, "orders")
 	s.step("all Batons killed", (*story).allKilled)
 	s.step("two active", (*story).twoActive)

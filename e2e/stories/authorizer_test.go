@@ -10,6 +10,7 @@ import (
 	"baton/check"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/internal/usage"
 
 	"github.com/go-zookeeper/zk"
@@ -21,9 +22,7 @@ import (
 // until it has DescribeConfigs, too. Then it claims, and denies what Kafka's controller denies. A Baton that cannot run the
 // authorizer leaves the role with the brokers.
 func TestClusterWithAnAuthorizer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real Kafka")
-	}
+	tier.Need(t, tier.CI)
 	z := embeddedZooKeeper(t)
 	allow(t, z, "ClusterAction")
 	s := begin(t, kafka.Options{ExternalZooKeeper: z, Overrides: map[string]string{check.AuthorizerKey: "kafka.security.authorizer.AclAuthorizer"}})

@@ -11,6 +11,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/history"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,6 +22,7 @@ import (
 // stays there, whichever node was asked, and none is ever in an ISR; what a broker's own controller has initialised is
 // repaired with leader, ISR and id kept.
 func TestAutoCreatedTopicsLeaveBaton(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, kafka.Options{
 		Racks: []string{"a", "b", "c"}, AutoCreateTopics: true,
 		Overrides: map[string]string{"num.partitions": "6", "default.replication.factor": "2"},

@@ -12,6 +12,7 @@ import (
 	"baton/e2e/kafka"
 	"baton/e2e/load"
 	"baton/internal/sleep"
+	"baton/internal/tier"
 )
 
 // repairDelay is longer than the restart of a broker on a busy machine.
@@ -20,7 +21,7 @@ const repairDelay = 70 * time.Second
 // Each partition has a replica in each of three racks, and rack a has a spare broker. Restarts and the outage of rack c copy nothing.
 // A dead broker in rack a is replaced, although the active Baton is killed during the delay.
 func TestAutomaticRepair(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release, tier.Jobs)
 	orders := filledTopic{"orders", inTurns(3, 3, 3), 12}
 	s := beginFilled(t, kafka.Options{Brokers: 4, Racks: []string{"a", "b", "c", "a"}}, orders)
 	s.startClients(orders)

@@ -14,11 +14,13 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // Garbage in any znode that Baton reads, before it claims and while it leads: what decides about the role keeps it from
 // claiming, everything else is named, left alone, and keeps nobody from leading the rest of the cluster.
 func TestBadData(t *testing.T) {
+	tier.Need(t, tier.Release)
 	s := begin(t, kafka.Options{}, "orders")
 	g := &garbage{}
 	for i := range shapes {

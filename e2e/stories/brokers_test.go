@@ -6,6 +6,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // killed ends a broker with kill -9, and returns how long it took until other brokers led its partitions.
@@ -47,6 +48,7 @@ func (s *story) shutDownCleanly(broker *kafka.Broker, times int) {
 // A broker is killed and returns. Then every broker in turn is stopped by SIGTERM and started again. No message is lost, and no partition
 // is ever without a leader.
 func TestRollingRestart(t *testing.T) {
+	tier.Need(t, tier.CI, tier.OlderKafka, tier.EachKafka)
 	s := begin(t, kafka.Options{Chroot: "/kafka"}, "orders", "payments")
 	b := s.baton(batonproc.Options{Mode: batonproc.Active})
 	s.leads(b)

@@ -14,6 +14,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/javaclient"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -31,6 +32,7 @@ type client struct {
 // Every client works on a cluster where nothing exists yet, whether it knows the brokers, nobody but
 // Baton, or nobody but a Baton that does not hold the role.
 func TestClientsOnAnEmptyCluster(t *testing.T) {
+	tier.Need(t, tier.Release, tier.EachKafka, tier.NewestClient)
 	kcat := kafka.RequireKcat(t)
 	s := begin(t, kafka.Options{
 		Racks: []string{"a", "a", "b"}, AutoCreateTopics: true,

@@ -10,13 +10,14 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/history"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/whatif/compare"
 )
 
 // TestCompare: two Batons watch Kafka's controller through failures of ZooKeeper and of themselves, a takeover and a hand-back. They find no difference,
 // and count each decision in ZooKeeper's transaction log once.
 func TestCompare(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release)
 	s := begin(t, kafka.Options{ZooKeepers: 3, Overrides: map[string]string{"auto.leader.rebalance.enable": "false"}}, "orders")
 	sets := map[string]string{"zookeeper.session.timeout.ms": id(int(ensembleSession.Milliseconds()))}
 	one := s.baton(batonproc.Options{Mode: "observe", Sets: sets})

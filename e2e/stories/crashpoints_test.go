@@ -11,6 +11,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,7 +26,7 @@ import (
 // The broker is killed because a controller of Kafka's that is caught here and lives on is of no use any more: the requests
 // that it had collected stay, and each further one fails ("state change requests batch is not empty") should it be elected again.
 func TestCrashPoints(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release)
 	s := begin(t, kafka.Options{ZooKeeperProxies: true, Proxies: []string{kafka.Internal}, BrokerSession: 4 * time.Second,
 		Overrides: map[string]string{"log.segment.delete.delay.ms": "200"}}, "busy")
 	proxy, err := kafka.NewZooKeeperProxy(s, s.cluster.ZooKeeper.Servers[0].Addr())
@@ -160,7 +161,7 @@ func (s *story) catches(held *kafka.Held, w operation, addr string) {
 	go w.ask(s.ctx, addr)
 	if _, err := held.Wait(ctx); err != nil && w.kafka {
 		s.ends(w, addr)
-		s.Skipf("Kafka has done all with fewer writes than %d", w.write)
+		tier.Unable(s, "Kafka has done all with fewer writes than %d", w.write)
 	} else {
 		s.must(err)
 	}

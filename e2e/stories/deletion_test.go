@@ -11,6 +11,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
+	"baton/internal/tier"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,6 +20,7 @@ import (
 // Topics are deleted by Kafka's own tool while others are written to: at once, after an absent broker's return, and
 // across a hand-back and a takeover in the middle. The brokers delete the logs from their disks.
 func TestTopicDeletion(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	// By default, brokers keep what they have deleted for a minute, and delete nothing in the half minute after their start.
 	s := begin(t, kafka.Options{Overrides: map[string]string{"log.segment.delete.delay.ms": "200", "log.initial.task.delay.ms": "1000"}}, "busy")
 	s.embedded()

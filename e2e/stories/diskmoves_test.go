@@ -14,13 +14,14 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/internal/job"
+	"baton/internal/tier"
 	"baton/internal/units"
 )
 
 // The disks of a broker are 90 and 0 % full. The first job is cancelled during a move, and the second one has a failover. Leaders change
 // during both.
 func TestJobEvensOutDisks(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release, tier.Jobs)
 	const partitions, size = 6, 24 * units.MB
 	s := beginFilled(t, kafka.Options{Version: "3.9.1", IBP: "3.9", LogDirs: 2, Overrides: cleansOften()})
 	broker := s.cluster.Broker(1)
@@ -82,7 +83,7 @@ func (s *story) giveDisks(b *kafka.Broker, bytes int64) {
 	s.must(b.Terminate(s.ctx))
 	for _, dir := range b.DataDirs() {
 		if out, err := exec.Command("mount", "-t", "tmpfs", "-o", fmt.Sprint("size=", bytes), "tmpfs", dir).CombinedOutput(); err != nil {
-			s.Skipf("only root on Linux can mount file systems: %v: %s", err, out)
+			tier.Unable(s, "only root on Linux can mount file systems: %v: %s", err, out)
 		}
 		s.Cleanup(func() { s.must(exec.Command("umount", "--lazy", dir).Run()) })
 	}
@@ -122,7 +123,7 @@ func (s *story) electsDuringMove(b *batonproc.Baton) {
 // The first release with jobs becomes active during a move between disks, and leaves the job alone. This release continues it, through a
 // hand-back and a crash of the broker.
 func TestDiskMovesUnderOtherControllers(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release, tier.Jobs)
 	orders := filledTopic{"orders", slices.Repeat([][]int32{{1, 2, 3}}, 4), 30}
 	s := beginFilled(t, kafka.Options{Version: "3.9.1", IBP: "3.9", LogDirs: 2}, orders)
 	binary, _, err := batonproc.BuildCommit(s.ctx, firstWithJobs)

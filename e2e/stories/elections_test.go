@@ -11,12 +11,14 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // What ElectLeaders answers and does under Baton, at every version, is what it answers and does under
 // Kafka's own controller; unclean elections follow their settings at once. sametools_test.go compares
 // the output of kafka-leader-election.
 func TestElections(t *testing.T) {
+	tier.Need(t, tier.Release, tier.EachKafka)
 	s := begin(t, kafka.Options{Overrides: map[string]string{"controlled.shutdown.retry.backoff.ms": "100"}})
 	under := func(who string, addr func() string) *electionScript {
 		e := &electionScript{story: s, who: who, controller: addr}

@@ -10,12 +10,13 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // TestFalseAlarms: brokers that are alive do not answer, or refuse connections. No acknowledged record is lost, and the history has what Baton
 // did. Each broker and each Baton has a host of its own, so that the network between two of them can be cut.
 func TestFalseAlarms(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release)
 	n := kafka.InOwnNetwork(t, func(ctx context.Context) error {
 		_, fetched := kafka.Fetch(ctx, kafka.SelectedVersion())
 		_, built := batonproc.Build(ctx)

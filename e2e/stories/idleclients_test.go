@@ -10,6 +10,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,6 +19,7 @@ import (
 // Every starting client may ask Baton for the metadata, and then stays connected for minutes. 5,000 of them keep neither
 // brokers nor new clients from it: by default there is no limit, and with one, brokers get through all the same.
 func TestIdleClients(t *testing.T) {
+	tier.Need(t, tier.Release)
 	const clients = 5_000
 	s := begin(t, kafka.Options{}, "orders")
 	for _, limited := range []bool{false, true} {

@@ -9,6 +9,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/internal/units"
 )
 
@@ -18,6 +19,7 @@ func measuresOften() map[string]string { return map[string]string{"load.interval
 // Jobs fill a new broker, raise and lower a replication factor, and replace a dead broker, under a producer with acks=all and a consumer
 // group. TestJobsAndKafkasTool is the long form.
 func TestJobs(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	const rate = 20 * units.MB
 	orders, clicks := filledTopic{"orders", inTurns(3, 3, 3), 16}, filledTopic{"clicks", inTurns(3, 2, 3), 12}
 	s := beginFilled(t, kafka.Options{LogDirs: 2}, orders, clicks)

@@ -15,6 +15,7 @@ import (
 	"baton/e2e/kafka"
 	"baton/internal/job"
 	"baton/internal/sleep"
+	"baton/internal/tier"
 	"baton/internal/units"
 )
 
@@ -50,7 +51,7 @@ func waitsFor(kind job.WaitKind) func(*job.Progress) bool {
 
 // Seven failures hit one job, each while a copy runs. After each, the job continues or says why it waits.
 func TestFailuresDuringAJob(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release, tier.Jobs)
 	const from, receiver, rate = 3, 4, 2 * units.MB
 	orders, clicks := filledTopic{"orders", inTurns(12, 3, 3), 40}, filledTopic{"clicks", inTurns(6, 3, 3), 50}
 	s := beginFilled(t, kafka.Options{}, orders, clicks)
@@ -172,7 +173,7 @@ func (s *story) reassigning(topics ...string) (moving []history.TopicPartition) 
 // A receiver stands still until it has left an ISR, but keeps its session. The job halves its rate, and doubles it two minutes later. It is
 // then cancelled.
 func TestJobSlowsDown(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release, tier.Jobs)
 	const rate = 3 * units.MB
 	s := beginFilled(t, kafka.Options{BrokerSession: 18 * time.Second, DataBytes: 1500 * units.MB,
 		Overrides: map[string]string{"replica.lag.time.max.ms": "4000"}})
@@ -225,7 +226,7 @@ const beforeJobs = "6123294aa7865bcb9090bba2bd4bf250e972824a"
 
 // A controller that knows no jobs finishes the running steps, and leaves the rest: first an older Baton, then Kafka's own controller.
 func TestJobUnderOtherControllers(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release, tier.Jobs)
 	const rate = 2 * units.MB
 	orders := filledTopic{"orders", slices.Repeat([][]int32{{1, 2}}, 8), 20}
 	s := beginFilled(t, kafka.Options{}, orders)

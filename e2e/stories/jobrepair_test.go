@@ -7,12 +7,14 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/internal/job"
+	"baton/internal/tier"
 	"baton/internal/units"
 )
 
 // Broker 3 is being replaced, and broker 2 dies for good, so that all partitions reject writes. The job goes on. The operator cancels it,
 // and replaces both brokers.
 func TestSecondFailureDuringAJob(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	orders, archive := filledTopic{"orders", inTurns(3, 3, 3), 12}, filledTopic{"archive", inTurns(1, 3, 3), 120}
 	s := beginFilled(t, kafka.Options{}, orders, archive)
 	s.startClients(orders, archive)
@@ -50,7 +52,7 @@ const firstWithJobs = "0d940217705eec0aed4d429627601d0afa987f6e"
 
 // The first release with jobs starts one, and is killed while steps run and others wait. This release finishes it, and leaves no throttle.
 func TestJobOfAnOlderBaton(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release, tier.Jobs)
 	orders := filledTopic{"orders", slices.Repeat([][]int32{{1, 2}}, 6), 20}
 	s := beginFilled(t, kafka.Options{}, orders)
 	binary, _, err := batonproc.BuildCommit(s.ctx, firstWithJobs)

@@ -16,6 +16,7 @@ import (
 	"baton/e2e/kafka"
 	"baton/internal/secure/kerberos/kdctest"
 	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/tier"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,9 +25,7 @@ import (
 // TestKerberosCluster: Kerberos between brokers, for clients and for ZooKeeper, with TLS and ACLs. A client writes and reads through takeover, failover, new
 // keys, a crashed broker, a controlled shutdown, a KDC that is away for longer than Baton's tickets live, and hand-back.
 func TestKerberosCluster(t *testing.T) {
-	if !inMatrix() {
-		t.Skip("takes over two minutes: a part of make test-matrix and make soak")
-	}
+	tier.Need(t, tier.Release, tier.EachKafka)
 	kdc := kdctest.Start(t, localkdc.Options{})
 	s := begin(t, kafka.Options{KDC: kdc.KDC, Protocol: kafka.SASLSSL, Authorizer: true, Users: []string{alice}, ZooKeeperLogin: true,
 		Overrides: map[string]string{"log.segment.delete.delay.ms": "200"}})

@@ -3,21 +3,19 @@ package stories
 import (
 	"context"
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // A cluster migrates to KRaft, is rolled back while KRaft's epoch is far above /controller_epoch, and migrates again: no topic and no record is lost.
 func TestLeaveZooKeeper(t *testing.T) {
-	if !kafka.Soaking() && os.Getenv("BATON_MATRIX") == "" {
-		t.Skip("takes several minutes; make test-matrix runs it")
-	}
+	tier.Need(t, tier.Release, tier.Upgrades)
 	if kafka.SelectedVersion() != kafka.DefaultVersion {
-		t.Skip("only Kafka 3.9 can migrate")
+		tier.Unable(t, "only Kafka 3.9 can migrate")
 	}
 	s := begin(t, kafka.Options{}, "orders")
 	ctx, cancel := context.WithTimeout(context.Background(), 25*time.Minute) // each broker starts five times

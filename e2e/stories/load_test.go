@@ -17,6 +17,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
+	"baton/internal/tier"
 	"baton/internal/usage"
 	"baton/snapshot"
 )
@@ -24,7 +25,7 @@ import (
 // A Baton that only watches measures three brokers with uneven data and steady producers. Kafka's own tool and controller carry out its
 // proposals. TestObserveUntilTakeover has the short form.
 func TestLoadAndProposals(t *testing.T) {
-	matrixOnly(t)
+	tier.Need(t, tier.Release, tier.EachKafka)
 	s := begin(t, kafka.Options{DataBytes: 1e9, Overrides: map[string]string{"min.insync.replicas": "1"}})
 	s.must(s.cluster.CreateTopicOn(s.ctx, "clicks", slices.Repeat([][]int32{{1}}, 6)...))
 	s.must(s.cluster.CreateTopicOn(s.ctx, "orders", slices.Repeat([][]int32{{1, 2}}, 6)...))

@@ -10,11 +10,13 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // A log directory of a broker fails under a leader: another replica takes over, and the
 // directory's replicas come back with the broker.
 func TestLogDirFailure(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, kafka.Options{LogDirs: 2, Overrides: map[string]string{"replica.high.watermark.checkpoint.interval.ms": "500"}}, "orders")
 	b := s.baton(batonproc.Options{Mode: batonproc.Active})
 	s.leads(b)

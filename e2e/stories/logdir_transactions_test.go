@@ -13,13 +13,15 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // A leader's log directory fails while the record of one transaction and the commit marker of another one wait for the follower. Both
 // controllers end these waits. A coordinator of 2.4 then repeats the marker only after its restart (KAFKA-9749).
 func TestLogDirFailureInTransactions(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	if kafka.AtLeast(kafka.SelectedVersion(), 2, 6) {
-		t.Skip("from Kafka 2.6 on, no controller can end these waits")
+		tier.Unable(t, "from Kafka 2.6 on, no controller can end these waits")
 	}
 	s := begin(t, kafka.Options{LogDirs: 3, BrokerSession: 18 * time.Second, Overrides: map[string]string{
 		"replica.high.watermark.checkpoint.interval.ms": "500", "replica.lag.time.max.ms": "120000", "min.insync.replicas": "1",

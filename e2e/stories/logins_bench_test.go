@@ -16,6 +16,7 @@ import (
 	"baton/e2e/kafka"
 	"baton/internal/secure/kerberos/kdctest"
 	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/tier"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,6 +31,8 @@ func BenchmarkElectionDuringLogins(b *testing.B) {
 			o := kafka.Options{Brokers: 2, Protocol: kafka.SASLPlaintext, Mechanism: mechanism}
 			if mechanism == kafka.GSSAPI {
 				o.KDC = kdctest.Start(b, localkdc.Options{}).KDC
+			} else {
+				tier.Need(b, tier.Release) // each variant starts a cluster
 			}
 			e := newElections(b, o)
 			e.measure(func(int, *sync.WaitGroup) error {

@@ -14,12 +14,13 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // Broker 1 leads, and never applies retention, so the logs of its followers begin later for good reasons. Baton names only the replica
 // whose segment was deleted by hand, elects another one, and ends its warning after the advised refill.
 func TestLogStarts(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release, tier.Jobs)
 	const checkEvery = "log.retention.check.interval.ms"
 	s := beginFilled(t, kafka.Options{Brokers: 3, Overrides: map[string]string{checkEvery: "500", "log.cleaner.enable": "true",
 		"log.cleaner.backoff.ms": "500", "log.initial.task.delay.ms": "0"}})

@@ -13,6 +13,7 @@ import (
 	"baton/docs"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/journal/entry"
 )
 
@@ -20,7 +21,7 @@ import (
 // has fewer in-sync replicas than min.insync.replicas, and the producer sees no error. The script runs on the host of a standby, and the
 // role moves to a third Baton while a broker is drained. ssh is replaced.
 func TestMaintenancePage(t *testing.T) {
-	matrixOnly(t)
+	tier.Need(t, tier.Release, tier.Upgrades)
 	s := begin(t, kafka.Options{Brokers: 5, Racks: []string{"a", "a", "b", "b", "c"}, Overrides: map[string]string{"min.insync.replicas": "2"}})
 	ctx, cancel := context.WithTimeout(context.Background(), 25*time.Minute) // a minute or two for each broker on a busy machine
 	t.Cleanup(cancel)

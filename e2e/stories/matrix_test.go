@@ -10,6 +10,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 const (
@@ -32,16 +33,8 @@ func needsRelease(t *testing.T) {
 	t.Helper()
 	for _, l := range lacks {
 		if strings.HasPrefix(t.Name(), l.test) && !kafka.AtLeast(kafka.SelectedVersion(), l.major, l.minor) {
-			t.Skipf("Kafka %s: %s", kafka.SelectedVersion(), l.why)
+			tier.Unable(t, "Kafka %s: %s", kafka.SelectedVersion(), l.why)
 		}
-	}
-}
-
-// matrixOnly skips a test that is too long for every run.
-func matrixOnly(t *testing.T) {
-	t.Helper()
-	if os.Getenv("BATON_MATRIX") != "1" {
-		t.Skip("a part of make test-matrix (BATON_MATRIX=1)")
 	}
 }
 
@@ -54,7 +47,7 @@ func TestOldestKafka(t *testing.T) {
 
 // The newest Kafka with the oldest protocol: leaders write the ISR to ZooKeeper themselves, topics have no ids.
 func TestOldestProtocolOnNewestKafka(t *testing.T) {
-	matrixOnly(t)
+	tier.Need(t, tier.Release, tier.Upgrades)
 	s := begin(t, kafka.Options{Version: newest, IBP: "2.4"}, "orders", "payments")
 	s.killStopHandBack()
 }
@@ -79,7 +72,7 @@ func (s *story) killStopHandBack() {
 // As long as a broker of 2.8 is there, Baton is in /brokers/ids. On the way brokers of either release are killed while
 // the other is there, and each mixture has topics made and deleted.
 func TestRollingUpgrade(t *testing.T) {
-	matrixOnly(t)
+	tier.Need(t, tier.Release, tier.Upgrades)
 	const from, ibp = "2.8.2", "2.8"
 	s := begin(t, kafka.Options{Version: from, IBP: ibp, Overrides: map[string]string{"log.segment.delete.delay.ms": "200"}}, "orders", "payments")
 	old := s.baton(batonproc.Options{Mode: batonproc.Active})
@@ -142,7 +135,7 @@ func (s *story) registered(b *batonproc.Baton, want bool) {
 // A rolling upgrade of Baton, from the last release to this build: both share a cluster, and the role goes to and fro
 // between them, in order and not. The new one completes what the old one has started.
 func TestRollingUpgradeOfBaton(t *testing.T) {
-	matrixOnly(t)
+	tier.Need(t, tier.Release, tier.Upgrades)
 	s := begin(t, kafka.Options{Overrides: map[string]string{"log.segment.delete.delay.ms": "200"}}, "orders")
 	binary, version, err := batonproc.BuildOld(s.ctx)
 	s.must(err)
@@ -196,6 +189,3 @@ func (s *story) opensDataOf(old *batonproc.Baton) {
 	contains(s.T, s.cli(b, 0, "explain", "orders-0", "--snapshot", file), "orders-0")
 	contains(s.T, s.cli(b, 0, "history", "--details", "--topic", "handed-over"), "handed-over-0")
 }
-
-// inMatrix reports whether this is make test-matrix or a soak, which have time for more than make test.
-func inMatrix() bool { return os.Getenv("BATON_KAFKA") != "" || kafka.Soaking() }

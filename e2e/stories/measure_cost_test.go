@@ -13,6 +13,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/measure"
 	"baton/partition"
 	"baton/recovery"
@@ -105,7 +106,7 @@ public class ForgetfulStore implements RemoteStorageManager {
 
 // TestRemoteLogsAreCompared: an idle partition with tiered storage has no local record. Its logs are measured exactly after a restart, too.
 func TestRemoteLogsAreCompared(t *testing.T) {
-	kafka.SoakOnly(t) // it needs a cluster of its own
+	tier.Need(t, tier.Release) // it needs a cluster of its own
 	kafka.RequireJava(t)
 	const version = "3.9.1"
 	classpath, err := kafka.Fetch(t.Context(), version)

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/measure"
 	"baton/partition"
 	"baton/recovery"
@@ -24,6 +25,7 @@ import (
 // above the high watermark: as a leader, as a follower, without a leader, and after a restart before it is told whom to
 // follow. doc.go of package measure has what each release answered.
 func TestReplicasAreMeasuredAboveTheHighWatermark(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, kafka.Options{Brokers: 1})
 	s.measuresLargeBatches()
 	s.takeController()

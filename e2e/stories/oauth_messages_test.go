@@ -13,13 +13,14 @@ import (
 	"baton/e2e/kafka"
 	"baton/internal/secure/oauth"
 	"baton/internal/secure/oauth/oauthtest"
+	"baton/internal/tier"
 )
 
 // tokenEndpoint starts the endpoint of a cluster with OAUTHBEARER.
 func tokenEndpoint(t *testing.T, lifetime time.Duration) *kafka.TokenEndpoint {
 	t.Helper()
 	if !kafka.AtLeast(kafka.SelectedVersion(), 3, 1) {
-		t.Skip("Kafka verifies signed tokens since 3.1")
+		tier.Unable(t, "Kafka verifies signed tokens since 3.1")
 	}
 	tokens, err := kafka.StartTokenEndpoint(t, lifetime)
 	must(t, err)

@@ -19,6 +19,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
+	"baton/internal/tier"
 )
 
 // storyTokenLife is the lifetime of all tokens. Brokers accept a token for 30 s more by default, so the story sets that to 0.
@@ -28,9 +29,7 @@ const storyTokenLife = 20 * time.Second
 // consumer and two admin clients work through a takeover, a crashed broker, a rolling restart, a token endpoint that is away for longer
 // than a token lives, and the hand-back. The same steps run under Kafka's controller, and the clients have to get the same results.
 func TestOAuthCluster(t *testing.T) {
-	if !inMatrix() {
-		t.Skip("takes two minutes for each controller: a part of make test-matrix and make soak")
-	}
+	tier.Need(t, tier.Release, tier.EachKafka)
 	var results [2]map[string]string
 	t.Run("controller", func(t *testing.T) {
 		for i, name := range []string{"Kafka", "Baton"} {

@@ -13,12 +13,14 @@ import (
 	"baton/admin"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // TestLongerLogIsTheWrongOne: of two live replicas the one with the longer log was a leader whose last records were never
 // committed, and lacks records that are. `--candidate longest` takes the other one and shows where the logs part; Kafka's own
 // controller, on the same state of another topic, takes the first live one. What was really lost is read from the dead leader's disk.
 func TestLongerLogIsTheWrongOne(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, kafka.Options{TwoListeners: true, Proxies: []string{kafka.Internal},
 		Overrides: map[string]string{"min.insync.replicas": "1", "replica.lag.time.max.ms": "60000"}})
 	b := s.baton(batonproc.Options{})

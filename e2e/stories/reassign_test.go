@@ -16,6 +16,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -27,6 +28,7 @@ type targets map[int32][]int32
 // and through the legacy znode. A broker that dies holds up its own partitions only; and
 // each controller resumes what the other one has started.
 func TestReassignment(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, kafka.Options{Brokers: 4, BrokerSession: 10 * time.Second}, "moved")
 	b := s.baton(batonproc.Options{Sets: short()})
 	s.leads(b)

@@ -14,6 +14,7 @@ import (
 	"baton/docs"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // TestRecoveryPage is the incident on real brokers as docs/recovery.sh has it for its readers, with their shell and Kafka's own tools: the
@@ -21,6 +22,7 @@ import (
 // replica that loses least leads, and what is lost, read from the dead leader's disk, is what was shown before, exactly, as the
 // leader was idle when it died. Kafka's own controller loses more on the same state.
 func TestRecoveryPage(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	t.Parallel()
 	kafka.RequireJava(t)
 	needsRelease(t)

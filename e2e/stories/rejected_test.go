@@ -8,15 +8,17 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // TestABrokerRejectsOnePartition: a topic has a configuration that brokers cannot read, so they reject each LeaderAndIsr that names it. Topics
 // that are created afterwards work, and so does the failover of all others. The status names the partition.
 func TestABrokerRejectsOnePartition(t *testing.T) {
+	tier.Need(t, tier.CI, tier.Upgrades)
 	for _, version := range []string{"2.8.2", newest} {
 		t.Run(version, func(t *testing.T) {
-			if version != newest && !kafka.Soaking() {
-				matrixOnly(t)
+			if version != newest {
+				tier.Need(t, tier.Release)
 			}
 			s := begin(t, kafka.Options{Version: version}, "before")
 			b := s.baton(batonproc.Options{Mode: batonproc.Active})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // BenchmarkElectionDuringRelayedLogins is BenchmarkElectionDuringLogins for logins that Baton relays to a broker with a callback handler.
@@ -19,6 +20,9 @@ import (
 func BenchmarkElectionDuringRelayedLogins(b *testing.B) {
 	for _, protocol := range []string{kafka.SASLPlaintext, kafka.SASLSSL} {
 		b.Run(protocol, func(b *testing.B) {
+			if protocol != kafka.SASLSSL {
+				tier.Need(b, tier.Release) // each variant starts a cluster
+			}
 			o := relayedOptions(2)
 			o.MoreListeners[len(o.MoreListeners)-1].Protocol = protocol // of directoryListener
 			e := newElections(b, o)

@@ -30,6 +30,7 @@ import (
 	"baton/internal/secure/kerberos/kdctest"
 	"baton/internal/secure/kerberos/localkdc"
 	"baton/internal/secure/securetest"
+	"baton/internal/tier"
 	"baton/wire"
 )
 
@@ -45,9 +46,7 @@ const (
 // TestRelayedLogins: the brokers have an authorizer that Baton cannot run, and a listener for each kind of login. The same clients send the
 // same requests to Kafka's controller and then to Baton.
 func TestRelayedLogins(t *testing.T) {
-	if testing.Short() {
-		t.Skip("needs real Kafka")
-	}
+	tier.Need(t, tier.CI, tier.EachKafka)
 	o := relayedOptions(2)
 	o.KDC = kdctest.Start(t, localkdc.Options{}).KDC
 	addOAuthListener(&o, shortListener, kafka.SASLPlaintext)
@@ -97,6 +96,7 @@ func TestRelayedLogins(t *testing.T) {
 
 // TestRelayedLoginsWithACLs: with Kafka's ACLs, Baton needs no Describe, and rules about addresses apply to the client's own.
 func TestRelayedLoginsWithACLs(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, relayedOptions(1))
 	const elsewhere = "127.0.0.2"
 	allow := func(user, host string, kind kmsg.ACLResourceType, name string, o kmsg.ACLOperation) kmsg.CreateACLsRequestCreation {

@@ -8,13 +8,15 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/internal/job"
+	"baton/internal/tier"
 	"baton/internal/units"
 	"baton/snapshot"
 )
 
-// During `balance`, broker 3 dies for good and broker 2 loses a disk. One command restores every replica. With BATON_SOAK there is more
+// During `balance`, broker 3 dies for good and broker 2 loses a disk. One command restores every replica. In a soak there is more
 // data, and the rest of `balance` follows.
 func TestRepairDuringBalance(t *testing.T) {
+	tier.Need(t, tier.Release, tier.EachKafka, tier.Jobs)
 	orders := filledTopic{"orders", inTurns(4, 3, 3), 30}
 	if kafka.Soaking() {
 		orders.replicas = inTurns(12, 3, 3)

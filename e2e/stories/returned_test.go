@@ -13,6 +13,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // The only in-sync replica dies while one topic is written to, and two others have not been for some time. What each of the two other replicas
@@ -20,6 +21,7 @@ import (
 // and write on. Then the old leader returns with its disk, and Baton reports the records that only it had. Of one topic, the new leader has
 // nothing of the last two leader epochs.
 func TestReturnedLeader(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, kafka.Options{Overrides: map[string]string{"min.insync.replicas": "1"}})
 	b := s.baton(batonproc.Options{Sets: map[string]string{"leader.log.sample.interval.ms": "500"}})
 	s.must(b.WaitReady(s.ctx))

@@ -20,6 +20,7 @@ import (
 	"baton/e2e/javatools"
 	"baton/e2e/kafka"
 	"baton/e2e/normal"
+	"baton/internal/tier"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,6 +39,7 @@ type toolSide struct {
 // Kafka's tools print the same output under Baton as under Kafka's own controller, except for what package normal
 // names: the scripts in testdata/tools, step by step on two clusters of the same shape.
 func TestSameTools(t *testing.T) {
+	tier.Need(t, tier.Release)
 	kafkas, batons := twoSides(t, kafka.Options{Racks: []string{"a", "b", "c"}})
 	playTools(t, &toolPlay{T: t, sides: []*toolSide{kafkas, batons}, kcat: kafka.RequireKcat(t)}, "testdata/tools/*.txt")
 }
@@ -63,7 +65,7 @@ func playTools(t *testing.T, p *toolPlay, scripts string) {
 func twoSides(t *testing.T, o kafka.Options) (kafkas, batons *toolSide) {
 	t.Helper()
 	if kafka.SelectedVersion() != kafka.DefaultVersion {
-		t.Skipf("the scripts are written for the tools of Kafka %s", kafka.DefaultVersion)
+		tier.Unable(t, "the scripts are written for the tools of Kafka %s", kafka.DefaultVersion)
 	}
 	o.Overrides = map[string]string{"controlled.shutdown.retry.backoff.ms": "100", "replica.fetch.max.bytes": "100000"}
 	kafkas, batons = &toolSide{who: "Kafka"}, &toolSide{who: "Baton"}

@@ -15,6 +15,7 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
+	"baton/internal/tier"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,8 +28,9 @@ const alice = "ALICE" // the listener of a user who has only the permissions tha
 // through takeover, broker failure, rolling restart, a new certificate and hand-back. Afterwards Kafka's controller works with what Baton created,
 // because its znodes have the ACLs that Kafka gives them.
 func TestSecuredCluster(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	protocols := []string{kafka.SASLSSL}
-	if inMatrix() {
+	if tier.Has(tier.Release) {
 		protocols = append(protocols, kafka.SSL, kafka.Plaintext)
 	}
 	for _, protocol := range protocols {
@@ -63,7 +65,7 @@ func securedCluster(t *testing.T, protocol string) {
 	s.prompt(s.killed(2))
 	s.isBack(2)
 	restarted := s.cluster.Brokers
-	if !inMatrix() { // TestRollingRestart has them all
+	if !tier.Has(tier.Release) { // TestRollingRestart has them all
 		restarted = restarted[:1]
 	}
 	for _, broker := range restarted {

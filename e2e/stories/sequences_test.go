@@ -12,11 +12,13 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/sequence"
+	"baton/internal/tier"
 )
 
 // The same operations end the same under Kafka's own controller and under Baton: every znode, and what every broker says. 8 seeds,
 // 300 in a soak; BATON_SEQUENCE_SEED chooses others.
 func TestSequences(t *testing.T) {
+	tier.Need(t, tier.Release)
 	o := kafka.Options{
 		Version: kafka.DefaultVersion, IBP: "3.9", // whose newest requests are sent
 		Brokers: 4, Racks: []string{"a", "b", "a", "b"}, LogDirs: 2,

@@ -19,6 +19,7 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
+	"baton/internal/tier"
 )
 
 // story is a cluster under load with what a test needs to lead it through.
@@ -35,9 +36,7 @@ type story struct {
 // them (RF 3, six partitions each). The test runs beside another one.
 func begin(t *testing.T, o kafka.Options, topics ...string) *story {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs real Kafka")
-	}
+	tier.Need(t, tier.CI)
 	needsRelease(t)
 	t.Parallel()
 	cluster := kafka.Start(t, o)

@@ -8,15 +8,14 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // TestRecoveryStrategies is the incident of TestRecoveryPage four times over, each topic with another
 // unclean.recovery.strategy, which is switched on while Baton runs: `longest` has the live replica lead that loses less, `first`
 // the first one, `wait` gives the last in-sync replica its time, and so it does not lose anything; `none` does nothing.
 func TestRecoveryStrategies(t *testing.T) {
-	if !inMatrix() {
-		t.Skip("a part of make test-matrix (BATON_KAFKA=3.9.1); sim has the same on simulated brokers")
-	}
+	tier.Need(t, tier.Release, tier.EachKafka) // sim has the same on simulated brokers
 	s := begin(t, kafka.Options{Overrides: map[string]string{"min.insync.replicas": "1"}})
 	config := s.ownConfig()
 	own, err := os.ReadFile(config)

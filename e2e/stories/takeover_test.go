@@ -6,10 +6,12 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // Takeovers and hand-backs in a row, under load: no error reaches a client, and epochs only grow.
 func TestTakeoverAndHandback(t *testing.T) {
+	tier.Need(t, tier.CI, tier.OlderKafka, tier.EachKafka)
 	s := begin(t, kafka.Options{}, "orders")
 	before := s.embedded()
 	b := s.baton(batonproc.Options{Mode: batonproc.Standby})

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // Another program answers at the address that Baton publishes, so Baton can connect to it, and brokers do not find a controller there. Replicas of a restarted
 // broker would never return to the ISR. Baton notices that, and returns the role to the brokers.
 func TestBrokersDoNotFindBaton(t *testing.T) {
+	tier.Need(t, tier.Release)
 	s := begin(t, kafka.Options{}, "orders")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	s.must(err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,6 +16,7 @@ import (
 // On a cluster with ACLs, Kafka's own tools tell a super user and a user with few permissions the same under Baton as under Kafka's own controller:
 // the scripts in testdata/users.
 func TestSameToolsForTwoUsers(t *testing.T) {
+	tier.Need(t, tier.Release)
 	kafkas, batons := twoSides(t, kafka.Options{Authorizer: true, Users: []string{alice}})
 	playTools(t, &toolPlay{T: t, sides: []*toolSide{kafkas, batons}, turns: 3}, "testdata/users/*.txt")
 	batons.wasAsked("ApiVersions", "Metadata", "CreateTopics", "DeleteTopics", "CreatePartitions", "AlterPartitionAssignments", "ListPartitionReassignments",

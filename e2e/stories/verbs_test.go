@@ -10,13 +10,12 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/verbs"
+	"baton/internal/tier"
 )
 
 // TestEveryVerb plays the script of all verbs on real brokers: what they print is what they print of the cluster of `controller dev`.
 func TestEveryVerb(t *testing.T) {
-	if !inMatrix() {
-		t.Skip("a part of make test-matrix (BATON_KAFKA=3.9.1); cmd/controller plays the script on simulated brokers")
-	}
+	tier.Need(t, tier.Release, tier.EachKafka) // cmd/controller plays the script on simulated brokers
 	s := begin(t, kafka.Options{})
 	host, err := os.Hostname()
 	s.must(err)

@@ -17,12 +17,13 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/explain/problems"
+	"baton/internal/tier"
 )
 
 // TestVerdictAgrees causes 30 random failures of brokers and ZooKeeper servers, several at a time. An operator does nothing but the first step, again and
 // again. Before each step, the page, status, the metrics and kafka-topics have the same numbers. After it, what it promised has happened.
 func TestVerdictAgrees(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release)
 	s := begin(t, kafka.Options{ZooKeepers: 3, Overrides: map[string]string{"auto.leader.rebalance.enable": "false"}})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/jute"
 	"baton/zkserver"
 )
@@ -17,6 +18,7 @@ import (
 // Three real brokers on the embedded ZooKeeper cannot tell it from a real one: their own controller leads them over
 // the death of a broker, a Baton takes the role under load, leads them over another death, and hands the role back.
 func TestBrokersOnZkserver(t *testing.T) {
+	tier.Need(t, tier.Release)
 	s := begin(t, kafka.Options{ExternalZooKeeper: embeddedZooKeeper(t)}, "orders")
 	own := s.embedded()
 	s.killed(own) // the controller itself: another broker becomes it

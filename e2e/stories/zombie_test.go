@@ -10,6 +10,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // Keys of the requests that a controller sends to brokers.
@@ -22,6 +23,7 @@ const (
 // A Baton that has lost the role without knowing it does no harm, wherever it was caught: stopped, with a write on its
 // way to ZooKeeper, or with a request on its way to a broker.
 func TestZombie(t *testing.T) {
+	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, kafka.Options{Proxies: []string{kafka.Internal}}, "orders")
 	s.step("stopped past its session", (*story).zombieStopped)
 	s.step("write on its way", (*story).zombieWrite)

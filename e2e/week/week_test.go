@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 )
 
 // A short week: ordinary work, leaders that move, and a planned restart of a broker. The controllers take turns on one cluster.
 func TestWeek(t *testing.T) {
+	tier.Need(t, tier.Release)
 	t.Parallel()
 	kafka.RequireJava(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Minute)

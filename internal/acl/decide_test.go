@@ -1,5 +1,7 @@
 package acl
 
+//tier:background The package has no goroutines and no clock.
+
 import (
 	"fmt"
 	"math/rand/v2"

@@ -1,5 +1,7 @@
 package archtest
 
+//tier:background The tests only read source files.
+
 import (
 	"go/parser"
 	"go/token"

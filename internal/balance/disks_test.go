@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"baton/internal/balance/balancetest"
+	"baton/internal/tier"
 	"baton/snapshot"
 )
 
@@ -52,7 +53,7 @@ func TestBalanceWhileABrokerRefills(t *testing.T) {
 
 // TestDamagedClusters: with two zones, several disks, and failed, offline or refilling ones, no proposal breaks a rule for racks or disks.
 func TestDamagedClusters(t *testing.T) {
-	seeds, withSteps := map[bool]uint64{false: 2000, true: 150}[testing.Short()], uint64(0)
+	seeds, withSteps := tier.Pick[uint64](150, 150, 2000), uint64(0)
 	for seed := range seeds {
 		site := balancetest.Damaged(seed)
 		d, o := site.Snapshot(), Options{Empty: site.Empty, Factor: site.Factor, Rate: gb}

@@ -1,5 +1,7 @@
 package balance
 
+//tier:background Proposals are computed without goroutines and without a clock.
+
 import (
 	"bytes"
 	"flag"
@@ -8,11 +10,12 @@ import (
 
 	"baton/internal/balance/balancetest"
 	"baton/internal/benchsize"
+	"baton/internal/tier"
 	"baton/internal/units"
 	"baton/snapshot"
 )
 
-var seeds = flag.Uint64("seeds", 0, "judge this many small clusters of each kind; default: 250, and 15 with -short")
+var seeds = flag.Uint64("seeds", 0, "judge this many small clusters of each kind; the default depends on the tier")
 
 // judged returns the proposal for a cluster and the cluster afterwards. It fails the test if a step breaks a rule.
 func judged(t testing.TB, name string, c *balancetest.Cluster) (*Proposal, *balancetest.Cluster) {
@@ -46,7 +49,7 @@ func applied(t testing.TB, name string, c *balancetest.Cluster, p *Proposal) *ba
 func TestSmallClusters(t *testing.T) {
 	each := *seeds
 	if each == 0 {
-		each = map[bool]uint64{false: 250, true: 15}[testing.Short()]
+		each = tier.Pick[uint64](15, 15, 250)
 	}
 	var n, before, outside, again, shaken int
 	var copied float64
@@ -74,7 +77,7 @@ func TestSmallClusters(t *testing.T) {
 }
 
 func TestLargeCluster(t *testing.T) {
-	partitions := map[bool]int{false: 20_000, true: 5000}[testing.Short()]
+	partitions := tier.Pick(5000, 5000, 20_000)
 	c := balancetest.Large(51, 6, partitions, 1)
 	p, after := judged(t, "first", c)
 	if b := BenefitOf(c.Snapshot()); len(b.Filled) != 6 {

@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"baton/internal/balance/balancetest"
+	"baton/internal/tier"
 	"baton/snapshot"
 )
 
 // TestTroubledClusters combines options with brokers and partitions in every state. Each step has to be one that Kafka can carry out.
 func TestTroubledClusters(t *testing.T) {
-	seeds, withSteps := map[bool]uint64{false: 3000, true: 200}[testing.Short()], uint64(0)
+	seeds, withSteps := tier.Pick[uint64](200, 200, 3000), uint64(0)
 	for seed := range seeds {
 		d, o := troubled(seed)
 		p, err := Propose(d, o)

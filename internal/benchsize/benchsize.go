@@ -1,12 +1,7 @@
-// Package benchsize shrinks the benchmarks that take many seconds, so that make test can run each of them once.
+// Package benchsize shrinks the benchmarks that take many seconds, so that make test-ci can run each of them once.
 package benchsize
 
-import "testing"
+import "baton/internal/tier"
 
-// Of returns the full size, or a twentieth of it with -short.
-func Of(full int) int {
-	if testing.Short() {
-		return max(full/20, 1)
-	}
-	return full
-}
+// Of returns the full size, or a twentieth of it in the first tier.
+func Of(full int) int { return tier.Pick(max(full/20, 1), full, full) }

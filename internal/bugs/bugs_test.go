@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"baton/internal/tier"
 )
 
 // TestPatchesApply checks that the patches still apply. A change of the patched code has to update the patch too.
@@ -41,16 +43,12 @@ func TestPatchesApply(t *testing.T) {
 // archive.
 func repository(t *testing.T) string {
 	t.Helper()
-	skip := t.Skipf
-	if os.Getenv("CI") == "true" {
-		skip = t.Fatalf
-	}
 	if _, err := exec.LookPath("git"); err != nil {
-		skip("git is needed to apply the bugs: %v", err)
+		tier.Missing(t, "git is needed to apply the bugs: %v", err)
 	}
 	root, err := findRoot(t.Context())
 	if err != nil {
-		skip("%v", err)
+		tier.Missing(t, "%v", err)
 	}
 	return root
 }

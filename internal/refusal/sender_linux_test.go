@@ -9,13 +9,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"baton/internal/tier"
 )
 
 // TestRejectedOnTheWay: a firewall answers a connection attempt with the ICMP message "port unreachable", as kube-proxy does for a Service without
 // ready endpoints. The error is that of a refused connection, but the process runs.
 func TestRejectedOnTheWay(t *testing.T) {
 	if !SeesICMP() {
-		t.Skip("needs Linux 5.8")
+		tier.Unable(t, "needs Linux 5.8")
 	}
 	const ip = "127.0.0.3"
 	port := busy(t, ip) // the host itself does not answer
@@ -47,7 +49,7 @@ func rejectConnections(t *testing.T, ip, port string) {
 	raw := func(protocol int) int {
 		s, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_RAW|syscall.SOCK_CLOEXEC, protocol)
 		if errors.Is(err, syscall.EPERM) {
-			t.Skip("only root can send ICMP messages")
+			tier.Unable(t, "only root can send ICMP messages")
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -1,5 +1,7 @@
 package usage
 
+//tier:background The package has no goroutines and no clock.
+
 import (
 	"errors"
 	"fmt"
@@ -11,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/tier"
 	"baton/internal/units"
 	"baton/partition"
 	"baton/snapshot"
@@ -309,9 +312,7 @@ func heapBytes() int64 {
 }
 
 func TestMemory(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes some seconds")
-	}
+	tier.Need(t, tier.CI) // it takes some seconds
 	for _, partitionsOfTopic := range []int{1, 10} {
 		before := heapBytes()
 		var h *History

@@ -1,5 +1,7 @@
 package compare
 
+//tier:background The package has no goroutines and no clock.
+
 import (
 	"compress/gzip"
 	"encoding/json"

@@ -1,18 +1,21 @@
 package conformance_test
 
+//tier:norace The tests of zkserver run the same server with the race detector.
+
 import (
 	"net"
 	"testing"
 	"time"
 
+	"baton/internal/tier"
 	"baton/zkserver"
 	"baton/zkserver/conformance"
 )
 
-// TestZkserver runs the cases on zkserver, and without -short also those with the Java client.
+// TestZkserver runs the cases on zkserver, and above the first tier also those with the Java client.
 func TestZkserver(t *testing.T) {
 	target := startZkserver(t)
-	if !testing.Short() && haveJava() {
+	if tier.Has(tier.CI) && haveJava() {
 		target.Java = javaClient(t)
 	}
 	run(t, target)

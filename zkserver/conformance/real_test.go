@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"baton/internal/tier"
 	"baton/zkserver/conformance"
 )
 
@@ -33,15 +34,10 @@ func testZooKeeper(t *testing.T, v conformance.Version) {
 
 func needJava(t *testing.T) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("real ZooKeeper is left out by -short")
-	}
+	tier.Need(t, tier.CI)
 	for _, tool := range []string{"java", "javac", "mvn"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			if os.Getenv("CI") == "true" {
-				t.Fatal(err)
-			}
-			t.Skip(err)
+			tier.Missing(t, "%v", err)
 		}
 	}
 }

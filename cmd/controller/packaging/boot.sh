@@ -10,7 +10,7 @@ cat > "$root/etc/systemd/system/cluster.service" <<'END'
 [Unit]
 Before=baton.service
 [Service]
-Environment=BATON_SERVE=/disk HOME=/tmp
+Environment=BATON_TIER=release BATON_SERVE=/disk HOME=/tmp
 ExecStart=/usr/local/bin/cluster -test.run ^TestServeCluster$ -test.timeout 10m
 [Install]
 WantedBy=multi-user.target

@@ -19,6 +19,7 @@ import (
 	"baton/config"
 	"baton/internal/secure/securetest"
 	"baton/internal/testcluster"
+	"baton/internal/tier"
 	"baton/zkserver"
 )
 
@@ -97,9 +98,10 @@ func TestDependencies(t *testing.T) {
 
 // TestDebian installs the package of $BATON_DEB in the Debian below $BATON_ROOT, as `make test-packages` does. It has to run as root.
 func TestDebian(t *testing.T) {
+	tier.Need(t, tier.Release, tier.Packages)
 	root, deb := os.Getenv("BATON_ROOT"), os.Getenv("BATON_DEB")
 	if root == "" || deb == "" {
-		t.Skip("make test-packages runs it")
+		tier.Unable(t, "make test-packages prepares its Debian")
 	}
 	run := func(args ...string) string {
 		t.Helper()
@@ -179,9 +181,10 @@ func upgradeRunning(t *testing.T, root string, run func(...string) string) {
 
 // TestServeCluster is the cluster of boot.sh. $BATON_SERVE is the disk with the broker's files, among them a certificate that is valid a little later.
 func TestServeCluster(t *testing.T) {
+	tier.Need(t, tier.Release, tier.Packages)
 	dir := os.Getenv("BATON_SERVE")
 	if dir == "" {
-		t.Skip("boot.sh runs it")
+		tier.Unable(t, "boot.sh prepares its machine")
 	}
 	clusterAt(t, "127.0.0.1:2181")
 	ca, err := securetest.NewCA("CA")

@@ -5,7 +5,7 @@ cd "$(dirname "$0")/../../.."
 missing=
 for program in debootstrap systemd-analyze git; do command -v $program > /dev/null || missing="$missing ${program/systemd-analyze/systemd}"; done
 if [ -n "$missing" ]; then apt-get update -qq && apt-get install -y -qq -o DPkg::Lock::Timeout=300 $missing; fi
-export BATON_ROOT BATON_DEB
+export BATON_ROOT BATON_DEB BATON_TIER=release
 dir=$(mktemp -d)
 trap 'rm -rf --one-file-system "$dir"' EXIT
 

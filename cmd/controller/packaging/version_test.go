@@ -5,11 +5,13 @@ import (
 	"strings"
 	"testing"
 
+	"baton/internal/tier"
 	"baton/internal/version"
 )
 
 // TestVersionOfPackages: a package has the number of the release, and is an upgrade of the last one without a number.
 func TestVersionOfPackages(t *testing.T) {
+	tier.Need(t, tier.CI) // it needs the programs of a shell
 	out, err := exec.CommandContext(t.Context(), "./version.sh").Output()
 	must(t, err)
 	built := strings.TrimSpace(string(out))
@@ -17,7 +19,7 @@ func TestVersionOfPackages(t *testing.T) {
 		t.Errorf("the package has the version %s, and the program %s", built, version.Get().Version)
 	}
 	if _, err := exec.LookPath("dpkg"); err != nil {
-		t.Skip("the order of versions needs dpkg")
+		tier.Unable(t, "the order of versions needs dpkg")
 	}
 	must(t, exec.CommandContext(t.Context(), "dpkg", "--compare-versions", built, "gt", "0.0.0+1706.g0d940217").Run())
 }

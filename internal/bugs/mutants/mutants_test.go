@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"baton/internal/tier"
 )
 
 func TestMutants(t *testing.T) {
@@ -77,9 +79,7 @@ func TestPackagesBelow(t *testing.T) {
 
 // TestRun measures a small module, in which the only test of package low is in package high.
 func TestRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a module several times")
-	}
+	tier.Need(t, tier.CI) // it compiles a module several times
 	const low = `package low
 
 func Adult(age int) bool { return age >= 18 }

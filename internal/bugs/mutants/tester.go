@@ -71,7 +71,7 @@ func newTester(ctx context.Context, root string, depth int) (*tester, error) {
 
 func (t *tester) close() error { return os.RemoveAll(t.temp) }
 
-// list returns the packages of make test-fast.
+// list returns the packages outside of e2e.
 func (t *tester) list(ctx context.Context) ([]goPackage, error) {
 	out, err := t.goCommand(ctx, "list", "-test", "-json=ImportPath,ForTest,GoFiles,Deps,Module", "./...").Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {

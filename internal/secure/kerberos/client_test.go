@@ -17,6 +17,7 @@ import (
 
 	"baton/internal/secure/kerberos/kdctest"
 	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/tier"
 )
 
 // site is a realm with the client alice and the service kafka/localhost.
@@ -112,8 +113,8 @@ func TestRefusedLoginPauses(t *testing.T) {
 func TestClockOfKDC(t *testing.T) {
 	s := newSite(t, localkdc.Options{})
 	libraries, _ := filepath.Glob("/usr/lib*/*/faketime/libfaketime.so.1")
-	if len(libraries) == 0 && os.Getenv("CI") != "true" {
-		t.Skip("needs faketime")
+	if len(libraries) == 0 {
+		tier.Missing(t, "faketime is not installed: run e2e/install.sh")
 	}
 	for _, offset := range []string{"+10m", "-10m"} {
 		s.Restart("LD_PRELOAD="+strings.Join(libraries, ":"), "FAKETIME="+offset)

@@ -12,6 +12,7 @@ import (
 	"baton/internal/secure/kerberos"
 	"baton/internal/secure/kerberos/kdctest"
 	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/tier"
 )
 
 //go:embed testdata/Tickets.java
@@ -19,7 +20,7 @@ var ticketsSource []byte
 
 // Java asks the KDC for the principals that TestHostNames expects of Baton.
 func TestHostNamesOfJava(t *testing.T) {
-	kafka.SoakOnly(t)
+	tier.Need(t, tier.Release)
 	kdc := kdctest.Start(t, localkdc.Options{})
 	keytab, java := kdc.Keytab("alice"), javaprog.Start(t, kafka.DefaultVersion, "Tickets", map[string][]byte{"Tickets.java": ticketsSource})
 	hosts, canonical := filepath.Join(t.TempDir(), "hosts"), filepath.Join(t.TempDir(), "krb5.conf")

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net"
-	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -18,6 +17,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/tier"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -192,9 +192,7 @@ func measure(t *testing.T, l logs, minutes int, loop func(*flowing, context.Cont
 
 // The sampler alone is the baseline, which leaves out all other work of an idle Baton. Only requests are asserted, because times vary.
 func TestCostAmong100000Partitions(t *testing.T) {
-	if os.Getenv("BATON_SOAK") == "" {
-		t.Skip("a benchmark; set BATON_SOAK=1")
-	}
+	tier.Need(t, tier.Release)
 	var alone, watched usage
 	const turns = 3 // the two alternate, so that other load on the machine affects both
 	add := func(sum *usage, u usage) {

@@ -3,11 +3,14 @@ package coresim
 import (
 	"reflect"
 	"testing"
+
+	"baton/internal/tier"
 )
 
 // TestPlantedBugs: each bug of Bugs, alone, breaks an invariant within some
 // thousand seeds. A simulation that sees none of them would prove nothing.
 func TestPlantedBugs(t *testing.T) {
+	tier.Need(t, tier.CI)
 	t.Parallel()
 	kind := reflect.TypeFor[Bugs]()
 	for i := range kind.NumField() {

@@ -1,6 +1,9 @@
 package coresim
 
+//tier:background The simulation has no goroutines and no clock.
+
 import (
+	"cmp"
 	"flag"
 	"os"
 	"slices"
@@ -8,17 +11,15 @@ import (
 	"testing"
 
 	"baton/internal/exemption"
+	"baton/internal/tier"
 )
 
 var seedFlag = flag.Uint64("seed", 0, "replay this seed with its trace")
-var firstFlag = flag.Uint64("first", 1, "TestSeeds: the first seed")
+var firstFlag = flag.Uint64("first", max(1, tier.FirstSeed()), "TestSeeds: the first seed")
 
 // TestSeed replays one seed: go test ./planner/internal/coresim -run TestSeed -seed=N -v
 func TestSeed(t *testing.T) {
-	if *seedFlag == 0 {
-		t.Skip("no -seed")
-	}
-	r := Run(*seedFlag, Bugs{}, true)
+	r := Run(cmp.Or(*seedFlag, 1), Bugs{}, *seedFlag != 0)
 	t.Logf("seed %d: %d steps, %d acknowledged, hash %x, marks %v\n%s", r.Seed, r.Steps, r.Acked, r.Hash, r.Marks, r.Trace)
 	if r.Fail != "" {
 		t.Fatal(r.Fail)
@@ -28,11 +29,8 @@ func TestSeed(t *testing.T) {
 func seeds(t *testing.T, normal int) int {
 	t.Helper()
 	v := os.Getenv("BATON_SIM_SEEDS")
-	if v == "" && testing.Short() {
-		return min(normal, defaultSeeds, 500)
-	}
 	if v == "" {
-		return min(normal, defaultSeeds)
+		return min(normal, defaultSeeds, tier.Pick(min(normal/2, 200), 500, normal))
 	}
 	n, err := strconv.Atoi(v)
 	if err != nil {
@@ -75,6 +73,7 @@ func TestSameSeedSameTrace(t *testing.T) {
 
 // TestCoverage: over some hundred seeds everything the simulation is for does happen.
 func TestCoverage(t *testing.T) {
+	tier.Need(t, tier.CI)
 	t.Parallel()
 	marks, acked := map[string]int{}, 0
 	missing := []string{

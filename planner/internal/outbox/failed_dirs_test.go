@@ -1,5 +1,7 @@
 package outbox
 
+//tier:background The package has no goroutines and no clock.
+
 import (
 	"testing"
 

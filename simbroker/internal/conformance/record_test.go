@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,15 +16,17 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/e2e/kafka"
+	"baton/internal/tier"
 	"baton/simbroker"
 )
 
 var record = flag.Bool("record", false, "record the answers of real brokers in testdata; needs Java and Maven")
 
-// TestRecord runs the scripts on a real broker of each release, one after the other, and stores the answers.
+// TestRecord runs the scripts on a real broker of each release, one after the other, and compares the answers with the recorded ones.
+// With -record it stores them instead.
 func TestRecord(t *testing.T) {
 	if !*record {
-		t.Skip("make record-brokers runs this test")
+		tier.Need(t, tier.Release)
 	}
 	for _, rel := range releases {
 		t.Run(rel.name, func(t *testing.T) {
@@ -33,8 +36,12 @@ func TestRecord(t *testing.T) {
 			r := &run{T: t, release: rel, broker: b, silent: fmt.Sprint("127.0.0.1:", ports[0]),
 				dial: func(addr string) (net.Conn, error) { return kafka.Dial(t.Context(), addr) },
 				peer: startPeer(t, rel, simbroker.TCP{}, "127.0.0.1:0", b.cluster.ZooKeeper.Addrs())}
-			if lines := r.play(); !t.Failed() {
+			lines := r.play()
+			if *record && !t.Failed() {
 				writeRecording(t, rel, lines)
+			}
+			if recorded := readRecording(t, rel); !slices.Equal(recorded, lines) {
+				t.Errorf("the recording is outdated; run make record-brokers:\n%s", strings.Join(compare(recorded, lines, nil), "\n"))
 			}
 		})
 	}

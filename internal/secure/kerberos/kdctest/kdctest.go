@@ -2,10 +2,10 @@
 package kdctest
 
 import (
-	"os"
 	"testing"
 
 	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/tier"
 )
 
 // KDC is a running KDC whose failures end the test.
@@ -14,16 +14,12 @@ type KDC struct {
 	t testing.TB
 }
 
-// Require skips the test under -short, and if no KDC is installed. With CI=true, the latter is a failure.
+// Require skips the test in the first tier, and if no KDC is installed. With CI=true, the latter is a failure.
 func Require(t testing.TB) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a KDC")
-	}
-	if err := localkdc.Installed(); err != nil && os.Getenv("CI") == "true" {
-		t.Fatal(err)
-	} else if err != nil {
-		t.Skip(err)
+	tier.Need(t, tier.CI)
+	if err := localkdc.Installed(); err != nil {
+		tier.Missing(t, "%v", err)
 	}
 }
 

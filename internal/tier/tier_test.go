@@ -1,0 +1,56 @@
+package tier
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+)
+
+// recorder notes how a test would have ended.
+type recorder struct {
+	testing.TB
+	end string
+}
+
+func (r *recorder) Helper()                          {}
+func (r *recorder) Skipf(format string, args ...any) { r.end = "skip: " + fmt.Sprintf(format, args...) }
+func (r *recorder) Fatalf(format string, args ...any) {
+	r.end = "fail: " + fmt.Sprintf(format, args...)
+}
+
+func TestEachTierContainsTheOneBefore(t *testing.T) {
+	short := flag.Lookup("test.short").Value
+	defer short.Set(short.String())
+	for _, c := range []struct {
+		short      bool
+		tier, soak string
+		want       Tier
+	}{
+		{false, "", "", CI}, {true, "", "", First}, {true, "release", "", First}, {false, "first", "", First}, {false, "release", "", Release},
+		{false, "", "1", Release}, {false, "first", "1", First},
+	} {
+		short.Set(fmt.Sprint(c.short))
+		for name, value := range map[string]string{"BATON_TIER": c.tier, "BATON_SOAK": c.soak, "BATON_MATRIX": "", "BATON_DISKS": ""} {
+			t.Setenv(name, value)
+		}
+		if got := Pick(First, CI, Release); got != c.want {
+			t.Errorf("%+v: the tier is %v", c, got)
+		}
+		for needed := range Release + 1 {
+			var r recorder
+			if Need(&r, needed); (r.end == "") != (needed <= c.want) {
+				t.Errorf("%+v: a test of the tier %v ends with %q", c, needed, r.end)
+			}
+		}
+	}
+}
+
+func TestAMissingToolFailsInCI(t *testing.T) {
+	for ci, want := range map[string]string{"true": "fail: no java", "": "skip: no java"} {
+		t.Setenv("CI", ci)
+		var r recorder
+		if Missing(&r, "no %s", "java"); r.end != want {
+			t.Errorf("CI=%s: got %q, want %q", ci, r.end, want)
+		}
+	}
+}
