@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs with apt-get what `make test` needs besides Go: a JDK (17 or newer), Maven, kcat, MIT's KDC, Chromium for the test
+# Installs with apt-get what `make test-ci` needs besides Go: a JDK (17 or newer), Maven, kcat, MIT's KDC, Chromium for the test
 # of the web page, and a C compiler for the race detector. What is there already stays as it is. Where this cannot install anything, it prints the command and fails.
 set -euo pipefail
 
@@ -60,7 +60,7 @@ set_packages() {
 fail() {
   set_packages
   {
-    echo "make test needs ${tools[*]}: $1. Run this command, then make test again:"
+    echo "The tests on real Kafka need ${tools[*]}: $1. Run this command, then try again:"
     echo "  sudo apt-get update && sudo apt-get install -y --no-install-recommends ${packages[*]}"
   } >&2
   exit 1
@@ -74,7 +74,7 @@ as_root=()
 if [[ $(id -u) != 0 ]]; then
   [[ -t 0 ]] || fail "only root can install them, and there is no terminal to ask for sudo"
   command -v sudo >/dev/null || fail "only root can install them, and there is no sudo"
-  read -r -p "make test needs ${tools[*]}. Install with sudo apt-get? [y/N] " answer || true
+  read -r -p "The tests on real Kafka need ${tools[*]}. Install with sudo apt-get? [y/N] " answer || true
   [[ ${answer:-} == [yY]* ]] || fail "not installed"
   as_root=(sudo)
 fi
