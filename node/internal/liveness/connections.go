@@ -26,8 +26,9 @@ const (
 	failingTime = waits.FailingMS * time.Millisecond
 	// briefFailure is how long tests have to fail before another Baton counts as better. That one notices the same failure a little later.
 	briefFailure = time.Second
-	// repeatedError is how long a test may fail only because the last request for a token has. After an outage of the token
-	// endpoint, another Baton can be that much faster without being better connected.
+	// repeatedError is how long a test may repeat the error of the last request for a token, which is sent every two seconds when the token
+	// has expired. After an outage of the endpoint, another Baton can be that much faster without being better connected. The first
+	// pauses between requests to a KDC are shorter, too.
 	repeatedError = 2500 * time.Millisecond
 	// answerWait is how long an active Baton waits for the other Batons before it returns the role to the brokers.
 	answerWait = waits.OtherBatonsMS * time.Millisecond
