@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/tier"
 	"baton/simbroker"
 )
 
@@ -30,7 +29,6 @@ func (c *cluster) moves(d time.Duration) int { return len(c.epochs(d)) - 1 }
 
 // The active Baton loses brokers that the standby reaches. The role moves once, within ten seconds, and does not return when the network does.
 func TestABetterConnectedBatonTakesOver(t *testing.T) {
-	tier.Need(t, tier.CI)
 	for name, lose := range map[string]func(c *cluster, host string){
 		"all brokers are silent":  func(c *cluster, host string) { c.each(func(b string) { c.net.Freeze(host, b) }) },
 		"all brokers refuse it":   func(c *cluster, host string) { c.each(func(b string) { c.net.Cut(host, b) }) },

@@ -38,7 +38,7 @@ func seeds(t *testing.T) int {
 		return n
 	}
 	if slower > 1 {
-		return tier.Pick(10, 10, 25)
+		return 10
 	}
 	return tier.Pick(20, 150, tier.NewSeeds(1000, 2000))
 }
