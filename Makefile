@@ -36,13 +36,13 @@ MUTANTS  ?=
 CLASSES  ?=
 
 RUN       = $(GO) run ./internal/tier/run -go '$(GO)' -kafkas '$(KAFKAS)' -java-client '$(JAVA_CLIENT)' $(if $(SEED),-seed $(SEED))
-# go test for a target that prints what its tests find.
-LONG      = CI=true BATON_TIER=release $(GO) test -vet=off -count=1 -timeout 6h
+# go test for a target that prints what its tests find. With BATON_SEED, stories have their long form.
+LONG      = CI=true BATON_TIER=release $(GO) test -vet=off -count=1 -timeout $(or $(TIMEOUT),6h)
 PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
 .PHONY: test-packages fuzz soak disks jobs week bench failover bugs mutants fingerprint docs screenshots record-brokers
-.PHONY: after-test tools vet compile bench-go bench-e2e
+.PHONY: after-test tools release-tools vet compile bench-go bench-e2e
 
 help:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' Makefile
@@ -83,20 +83,23 @@ test-fast: ## after an edit: make test for the packages that have changed, witho
 test: ## every package, with simulated brokers and few seeds; needs only Go
 	@$(RUN) first
 
-test-ci: test ## also the linter, the race detector, more seeds and real Kafka; installs Java, Maven, kcat, a KDC and Chromium
+test-ci: test ## also the linter, the race detector, more seeds and real Kafka; runs make tools
 	@$(MAKE) --no-print-directory after-test
 
-test-release: ## every test; takes hours, as root; goes on after a failure, and resumes when it is run again
+test-release: release-tools ## every test; takes hours, as root; goes on after a failure, and resumes when it is run again
 	@$(RUN) -resume first ci release
 
 lint: ## golangci-lint, and the length of new lines
 	sh .ci/long-lines
 	$(LINT) run --allow-parallel-runners --timeout 30m ./...
 
-## Parts of test-release
+tools: ## install Java, Maven, kcat, a KDC and Chromium with apt-get, if they are missing
+	@e2e/install.sh
+
+## Long tests alone
 
 test-matrix: ## the stories on each Kafka in KAFKAS, a Java client 4.x, and upgrades under load; over an hour
-	@BATON_OLD='$(OLD)' $(RUN) -run '$(STORIES)' tools matrix $(if $(STORIES),,java-client upgrades)
+	@BATON_OLD='$(OLD)' $(RUN) -fixed-seeds $(if $(STORIES),-run '^($(STORIES))$$' tools matrix,tools matrix java-client upgrades)
 
 test-kafka: tools ## Kafka's own integration tests with Baton as the controller; CLASSES=A,B chooses others
 	$(GO) run ./e2e/kafkatests -classes '$(CLASSES)'
@@ -122,7 +125,7 @@ disks: tools ## incidents with damaged disks under both controllers, and a table
 	sed -n 's/.*TABLE //p' $$out; rm -f $$out; exit $$code
 
 jobs: tools ## the long stories of jobs, and how long producers wait; JOBS=TestName chooses one; twenty minutes
-	$(LONG) -v -parallel 2 -run '$(JOBS)' ./e2e/stories
+	BATON_SEED=1 $(LONG) -v -parallel 2 -run '$(JOBS)' ./e2e/stories
 
 ## Measure
 
@@ -161,8 +164,10 @@ record-brokers: tools ## the answers of real brokers, which make test compares s
 after-test:
 	@$(RUN) ci
 
-tools:
-	@e2e/install.sh
+# Some stories cut the network in a namespace of their own. Without this, the run would only fail at its end.
+release-tools:
+	@[ "$$(id -u)" = 0 ] || { echo 'make test-release needs root, for network namespaces, mounts and the packages.'; exit 1; }
+	@{ command -v ip && command -v nft; } > /dev/null || { apt-get update -q && apt-get install -y -q iproute2 nftables; }
 
 vet:
 	$(GO) vet ./...
@@ -174,6 +179,6 @@ bench-go:
 	$(GO) test -run '^$$' -bench . -benchmem $(PACKAGES)
 
 bench-e2e: tools
-	$(LONG) -run '^$$' -bench . -benchtime 20x ./e2e/stories ./e2e/page
+	BATON_SEED=1 $(LONG) -run '^$$' -bench . -benchtime 20x ./e2e/stories ./e2e/page
 
 include .ci/older-targets.mk

@@ -30,7 +30,7 @@ func TestScenariosWithShortResponses(t *testing.T) {
 }
 
 func skipRewrite(t *testing.T) {
-	if rewriting := flag.Lookup("rewrite").Value.String() == "true"; rewriting {
+	if flag.Lookup("rewrite").Value.String() == "true" {
 		tier.Unable(t, "TestScenarios is writing the files")
 	}
 }

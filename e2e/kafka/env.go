@@ -104,9 +104,8 @@ func Unavailable(t testing.TB, format string, args ...any) {
 	tier.Missing(t, format, args...)
 }
 
-// Soaking reports whether stories repeat more and last longer. They do in the last tier, unless BATON_KAFKA selects a release: the matrix
-// repeats them on each release instead.
-func Soaking() bool { return tier.Has(tier.Release) && os.Getenv("BATON_KAFKA") == "" }
+// Soaking reports whether stories repeat more and last longer, as they do in `make test-release` but not in its matrix.
+func Soaking() bool { return tier.Soaking() }
 
 // Sized returns long during a soak, and otherwise short.
 func Sized[T any](short, long T) T {

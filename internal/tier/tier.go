@@ -58,7 +58,7 @@ func Current() Tier {
 	name := os.Getenv("BATON_TIER")
 	if name == "" {
 		// These variables are deprecated names of the last tier.
-		if os.Getenv("BATON_SOAK")+os.Getenv("BATON_MATRIX")+os.Getenv("BATON_DISKS") != "" {
+		if os.Getenv("BATON_SOAK") == "1" || os.Getenv("BATON_MATRIX") == "1" || os.Getenv("BATON_DISKS") != "" {
 			return Release
 		}
 		return CI
@@ -120,6 +120,9 @@ func FirstSeed() uint64 {
 	}
 	return seed
 }
+
+// Soaking reports whether tests repeat more and last longer. They do while the last tier searches for new failures.
+func Soaking() bool { return Has(Release) && (FirstSeed() != 0 || os.Getenv("BATON_SOAK") == "1") }
 
 // NewSeeds returns many in a search for new failures, and otherwise usual.
 func NewSeeds(usual, many int) int {

@@ -19,7 +19,7 @@ func TestWalks(t *testing.T) {
 	v := conformance.Version{3, 8, 4}
 	real := &conformance.Target{Server: "ZooKeeper", Addr: startZooKeeper(t, v), Version: v, MinSession: 2 * realTick, MaxSession: time.Minute}
 	ours := startZkserver(t)
-	seeds, steps := tier.Pick[uint64](10, 10, 200), 500
+	seeds, steps := uint64(tier.NewSeeds(10, 200)), 500
 	first, err := strconv.ParseUint(cmp.Or(os.Getenv("BATON_WALKS_SEED"), "0"), 10, 64)
 	if err != nil {
 		t.Fatalf("BATON_WALKS_SEED: %v", err)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/build"
+	"go/types"
 	"maps"
 	"os"
 	"path"
@@ -30,12 +31,18 @@ func TestForgottenTestsAreFound(t *testing.T) {
 	for want, files := range map[string]map[string]string{
 		"": {"p/p_test.go": head + `func TestA(t *testing.T) { tier.Need(t, tier.Release, tier.Jobs); if old() { tier.Unable(t, "old") } }
 			func BenchmarkA(b *testing.B) { tier.Need(b, tier.Release) }`},
-		"calls Skip;":                 {"p/p_test.go": head + `func TestA(t *testing.T) { t.Skip("later") }`},
-		"calls SkipNow;":              {"p/help.go": head + `func need(w *world) { w.t.SkipNow() }`},
-		"calls Short;":                {"p/p_test.go": head + `func TestA(t *testing.T) { if testing.Short() { return } }`},
-		"needs a condition":           {"p/p_test.go": head + `func TestA(t *testing.T) { tier.Unable(t, "later") }`},
-		"a switch of its own":         {"p/p_test.go": head + `func TestA(t *testing.T) { if os.Getenv("X") == "" { tier.Unable(t, "x") } }`},
-		"returns unless":              {"p/p_test.go": head + `func TestA(t *testing.T) { if os.Getenv("X") == "" { return }; work() }`},
+		"calls Skip;":         {"p/p_test.go": head + `func TestA(t *testing.T) { t.Skip("later") }`},
+		"calls SkipNow;":      {"p/help.go": head + `func need(w *world) { w.t.SkipNow() }`},
+		"calls Short;":        {"p/p_test.go": head + `func TestA(t *testing.T) { if testing.Short() { return } }`},
+		"needs a condition":   {"p/p_test.go": head + `func TestA(t *testing.T) { tier.Unable(t, "later") }`},
+		"a switch of its own": {"p/p_test.go": head + `func TestA(t *testing.T) { if os.Getenv("X") == "" { tier.Unable(t, "x") } }`},
+		"returns unless":      {"p/p_test.go": head + `func TestA(t *testing.T) { if os.Getenv("X") == "" { return }; work() }`},
+		"TestB returns unless": {"p/p_test.go": head + `func TestB(t *testing.T) {
+			if v := os.Getenv("X"); v == "" { t.Log("x"); return } }`},
+		"has a switch": {"p/p_test.go": head + `func TestA(t *testing.T) {
+			v := os.Getenv("X"); if v == "" { tier.Unable(t, "x") } }`},
+		"no script":                   {"p/p_test.go": head + `func TestA(t *testing.T) { tier.Need(t, tier.Release, tier.Packages) }`},
+		"mark Race asks":              {"p/p_test.go": head + `func TestA(t *testing.T) { tier.Need(t, tier.Release, tier.Race) }`},
 		"marks only count":            {"p/p_test.go": head + `func help(t *testing.T) { tier.Need(t, tier.CI, tier.EachKafka) }`},
 		"build constraints":           {"p/p_test.go": "//go:build slow\n\n" + head + `func TestA(t *testing.T) {}`},
 		"TestA: build constraints":    {"p/p_windows_test.go": head + `func TestA(t *testing.T) {}`},
@@ -82,16 +89,31 @@ func forgotten(t *testing.T, root string) (complaints []string) {
 			}) {
 				complaints = append(complaints, fmt.Sprintf("%s: %s: no step of make %s runs it", p.dir, x.name, in.Target()))
 			}
+			for _, mark := range []tier.Mark{tier.Race, tier.NoRace, tier.RealClock, tier.OlderKafka} {
+				if x.has(mark) && x.tier > tier.CI {
+					complaints = append(complaints, fmt.Sprintf("%s: %s: the mark %s asks for a run in make test-ci", p.dir, x.name, mark))
+				}
+			}
+			if x.has(tier.Packages) && !isInAScript(filepath.Join(root, p.dir), x.name) {
+				complaints = append(complaints, fmt.Sprintf("%s: %s: no script in its directory runs it", p.dir, x.name))
+			}
 		}
 	}
 	return complaints
+}
+
+func isInAScript(dir, name string) bool {
+	scripts, _ := filepath.Glob(filepath.Join(dir, "*.sh"))
+	return slices.ContainsFunc(scripts, func(script string) bool {
+		text, _ := os.ReadFile(script)
+		return strings.Contains(string(text), "^"+name+"$")
+	})
 }
 
 type complainer func(at ast.Node, format string, args ...any)
 
 var (
 	looksLikeTest = regexp.MustCompile(`^(Test|Benchmark|Fuzz)`)
-	ignoredPath   = regexp.MustCompile(`(^|/)(testdata/|_|\.)`)
 	validLine     = regexp.MustCompile(`^//tier:(norace|background) \S`)
 )
 
@@ -122,21 +144,28 @@ func checkFunctions(root string, f sourceFile, complain complainer) {
 				complain(call, "%s: no step of make test-release knows this tier; expected tier.First, tier.CI or tier.Release", fn.Name)
 			}
 		}
-		if s := firstCondition(fn); s != nil && readsSwitch(s.Cond) && len(s.Body.List) == 1 {
-			if _, returns := s.Body.List[0].(*ast.ReturnStmt); returns {
+		for _, statement := range fn.Body.List {
+			if s, ok := statement.(*ast.IfStmt); ok && onlyReturns(s.Body) && readsSwitch(s.Cond, fn) {
 				complain(s, "%s returns unless a switch of its own is set; call tier.Need", fn.Name)
 			}
 		}
 	}
 }
 
-func firstCondition(fn *ast.FuncDecl) *ast.IfStmt {
-	for _, statement := range fn.Body.List {
-		if s, ok := statement.(*ast.IfStmt); ok {
-			return s
+// onlyReturns reports whether a block returns, and at most logs before that.
+func onlyReturns(block *ast.BlockStmt) (returns bool) {
+	works := false
+	ast.Inspect(block, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.ReturnStmt:
+			returns = true
+		case *ast.CallExpr:
+			_, name := qualified(n.Fun)
+			works = works || !strings.HasPrefix(name, "Log")
 		}
-	}
-	return nil
+		return true
+	})
+	return returns && !works
 }
 
 func takesOnlyATest(fn *ast.FuncDecl) bool {
@@ -193,9 +222,10 @@ func checkSkips(f sourceFile, complain complainer) {
 				complain(n, "marks only count among the statements of the test function itself")
 			}
 		case owner == "tier" && name == "Unable":
+			fn, _ := around[1].(*ast.FuncDecl)
 			if condition := innermostCondition(around); condition == nil {
 				complain(n, "tier.Unable needs a condition, or the test never runs")
-			} else if readsSwitch(condition) {
+			} else if fn != nil && !readTest(fn).has(tier.Packages) && readsSwitch(condition, fn) {
 				complain(n, "the test has a switch of its own; call tier.Need")
 			}
 		}
@@ -217,18 +247,31 @@ func innermostCondition(around []ast.Node) ast.Expr {
 	return nil
 }
 
-// readsSwitch reports whether a condition is a constant, or reads a variable of the environment or the pointer of a flag.
-func readsSwitch(condition ast.Expr) (reads bool) {
-	if name, ok := condition.(*ast.Ident); ok {
-		return name.Name == "true"
+// readsSwitch reports whether a condition is true, or depends on the environment or on the pointer of a flag, also through a variable of
+// its function.
+func readsSwitch(condition ast.Expr, fn *ast.FuncDecl) bool {
+	switches := map[string]bool{}
+	reads := func(e ast.Node) (found bool) {
+		ast.Inspect(e, func(n ast.Node) bool {
+			_, name := qualified(n)
+			variable, _ := n.(*ast.Ident)
+			found = found || name == "Getenv" || name == "LookupEnv" || variable != nil && switches[variable.Name]
+			return true
+		})
+		return found
 	}
-	ast.Inspect(condition, func(n ast.Node) bool {
-		_, name := qualified(n)
-		_, isPointer := n.(*ast.StarExpr)
-		reads = reads || isPointer || name == "Getenv" || name == "LookupEnv"
+	ast.Inspect(fn, func(n ast.Node) bool {
+		if s, ok := n.(*ast.AssignStmt); ok && s.Pos() < condition.Pos() {
+			for _, left := range s.Lhs {
+				if variable, ok := left.(*ast.Ident); ok {
+					switches[variable.Name] = slices.ContainsFunc(s.Rhs, func(e ast.Expr) bool { return reads(e) })
+				}
+			}
+		}
 		return true
 	})
-	return reads
+	text := types.ExprString(condition)
+	return text == "true" || strings.HasPrefix(strings.TrimPrefix(text, "!"), "*") || reads(condition)
 }
 
 func importNames(f sourceFile) (names []string) {

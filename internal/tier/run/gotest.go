@@ -45,6 +45,9 @@ func pattern(names []string) string { return "^(" + strings.Join(names, "|") + "
 // testArgs returns the arguments of go test, or nil if the step has nothing to run. -count=1 keeps every result out of Go's cache.
 func (r *runner) testArgs(s step, before *result) []string {
 	dirs, run, skip := selection(s, r.packages, before)
+	if s.compilesAll {
+		dirs = append(dirs, r.untested...)
+	}
 	if len(dirs) == 0 {
 		return nil
 	}
@@ -178,6 +181,9 @@ func lastMessage(output string) string {
 }
 
 func (r *reader) packageEnded(dir string, e event) {
+	if e.Action == "skip" { // it has no tests
+		return
+	}
 	p := r.result.of(dir)
 	p.Passed = e.Action != "fail"
 	// No event ends a benchmark that passes, or a test that is running when its process ends.

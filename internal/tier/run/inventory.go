@@ -18,7 +18,7 @@ import (
 	"baton/internal/tier"
 )
 
-// test is a function that go test runs: a test, a fuzz target or a benchmark.
+// test is a function that go test runs: a test, a fuzz target, an example or a benchmark.
 type test struct {
 	name  string
 	tier  tier.Tier // the one that it names itself; a helper may need a later one
@@ -103,7 +103,21 @@ func packagesOf(files []sourceFile) (all []*testPackage) {
 	return all
 }
 
-var testName = regexp.MustCompile(`^(Test|Benchmark|Fuzz)($|\P{Ll})`)
+// untestedOf returns the packages without tests, as arguments of go test.
+func untestedOf(files []sourceFile, tested []*testPackage) (dirs []string) {
+	for _, f := range files {
+		hasTests := slices.ContainsFunc(tested, func(p *testPackage) bool { return p.dir == f.dir() })
+		if !hasTests && !ignoredPath.MatchString(f.path) && !slices.Contains(dirs, "./"+f.dir()) {
+			dirs = append(dirs, "./"+f.dir())
+		}
+	}
+	return dirs
+}
+
+// ignoredPath matches the files that the pattern ./... leaves out.
+var ignoredPath = regexp.MustCompile(`(^|/)(testdata/|_|\.)`)
+
+var testName = regexp.MustCompile(`^(Test|Benchmark|Fuzz|Example)($|\P{Ll})`)
 
 func isTestFunction(fn *ast.FuncDecl) bool {
 	return fn.Recv == nil && testName.MatchString(fn.Name.Name) && fn.Name.Name != "TestMain"

@@ -28,7 +28,7 @@ func main() {
 	if len(os.Args) > 2 && os.Args[1] == timedCommand {
 		os.Exit(runTimed(os.Args[2:]))
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	err := run(ctx, ".", os.Args[1:], os.Stdout)
 	stop()
 	if err != nil {
@@ -46,7 +46,7 @@ type request struct {
 	names           []string
 	goCommand, only string
 	listMark        string
-	resume          bool
+	resume, fixed   bool
 }
 
 func parse(args []string) (q request, err error) {
@@ -56,6 +56,7 @@ func parse(args []string) (q request, err error) {
 	flags.StringVar(&q.listMark, "marked", "", "run nothing, and print a pattern of the tests with this mark")
 	flags.BoolVar(&q.resume, "resume", false, "leave out what has passed in an unfinished run of the same source")
 	flags.Uint64Var(&q.seed, "seed", 0, "the first seed of the last tier; by default a random one")
+	flags.BoolVar(&q.fixed, "fixed-seeds", false, "run fixed seeds and the short forms of stories in the last tier, too")
 	flags.StringVar(&q.javaClient, "java-client", "", "the release of the newest Java client")
 	kafkas := flags.String("kafkas", "", "the releases of Kafka in the matrix, separated by spaces")
 	if err := flags.Parse(args); err != nil {
@@ -85,13 +86,14 @@ func run(ctx context.Context, root string, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	r.untested = untestedOf(files, packages)
 	q.seed = r.results.Seed
 	steps, err := choose(allSteps(q.options), q.names)
 	if err != nil {
 		return err
 	}
 	last := steps[len(steps)-1].in
-	if last == tier.Release {
+	if last == tier.Release && q.seed != 0 {
 		fmt.Fprintf(out, "The first seed is %d; SEED=%d runs the same seeds again.\n", q.seed, q.seed)
 	}
 	r.runAll(ctx, steps)
@@ -125,7 +127,10 @@ func newRunner(ctx context.Context, root string, q request, packages []*testPack
 	if err := os.MkdirAll(filepath.Join(root, logDir), 0o755); err != nil {
 		return nil, err
 	}
-	r.results = &results{Seed: cmp.Or(q.seed, 1+rand.Uint64N(1<<24)), Steps: map[string]*result{}}
+	r.results = &results{Steps: map[string]*result{}}
+	if !q.fixed {
+		r.results.Seed = cmp.Or(q.seed, 1+rand.Uint64N(1<<24))
+	}
 	if !q.resume {
 		return r, nil
 	}
@@ -137,6 +142,7 @@ func newRunner(ctx context.Context, root string, q request, packages []*testPack
 	if earlier != nil && (q.seed == 0 || q.seed == earlier.Seed) {
 		fmt.Fprintf(out, "Resuming an earlier run of the same source. Delete %s to start again.\n", r.resumeFile)
 		r.results = earlier
+		earlier.reopenSkipped()
 	}
 	return r, err
 }

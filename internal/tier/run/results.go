@@ -9,9 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -73,6 +75,17 @@ type results struct {
 	Inputs string // a hash of the source and the options, for which alone the results hold
 	Seed   uint64
 	Steps  map[string]*result
+}
+
+// reopenSkipped lets a resumed run try the skipped tests again, because the machine may have got what they need.
+func (r *results) reopenSkipped() {
+	for _, step := range r.Steps {
+		for _, p := range step.Packages {
+			if slices.Contains(slices.Collect(maps.Values(p.Tests)), unable) {
+				step.Passed, p.Passed = false, false
+			}
+		}
+	}
 }
 
 // loadResults returns the results of an unfinished run with the same inputs, or nil if there is none.

@@ -147,17 +147,25 @@ func TestReleaseGoesOnAndResumes(t *testing.T) {
 
 func TestReleaseFailsForATestThatNeverRan(t *testing.T) {
 	tier.Need(t, tier.CI)
-	m := newModule(t, map[string]string{"a TestNever": `if os.Getpid() > 0 { tier.Unable(t, "no such machine") }`,
+	tool := filepath.Join(t.TempDir(), "tool")
+	m := newModule(t, map[string]string{
+		"a TestNever":     fmt.Sprintf(`if _, err := os.Stat(%q); err != nil { tier.Unable(t, "no tool") }`, tool),
 		"a TestInstalled": `tier.Need(t, tier.Release, tier.Packages); if os.Getpid() > 0 { tier.Unable(t, "a script runs it") }`})
-	out, _ := m.run(errFailed, "release")
-	m.matches(out, "skipped a TestNever: .*no such machine", "\n\nFAIL: ./a TestNever has run in no step\n$")
+	out, _ := m.run(errFailed, "-resume", "release")
+	m.matches(out, "skipped a TestNever: .*no tool", "\n\nFAIL: ./a TestNever has run in no step\n$")
+	m.must(os.WriteFile(tool, nil, 0o644))
+	_, ran := m.run(nil, "-resume", "release")
+	m.matches(strings.Join(ran, ""), "^TestNever .*\n$")
+	m.run(errFailed, "-run", "TestTypo", "long-tests")
 }
 
 func TestPackagesThatEndBadly(t *testing.T) {
 	tier.Need(t, tier.CI)
 	m := newModule(t, map[string]string{"a TestExits": `t.Log("last words"); os.Exit(3)`, "b TestSyntax": "undefined()", "c TestGood": "",
 		"d TestPanics": `go panic("in another goroutine"); select {}`})
+	m.must(os.WriteFile(filepath.Join(m.root, "untested.go"), []byte(`package baton; var _ int = "text"`), 0o644))
 	out, ran := m.run(errFailed, "-resume", "first")
+	m.matches(out, "untested.go:1")
 	m.matches(out, "last words", "FAIL in step go: ./a TestExits", "undefined: undefined", "go: FAIL b", "in another goroutine")
 	m.matches(strings.Join(ran, ""), "^TestGood")
 	if out, ran = m.run(errFailed, "-resume", "first"); len(ran) > 0 {

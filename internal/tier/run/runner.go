@@ -23,8 +23,9 @@ type runner struct {
 	goCommand    string
 	self         string // this program
 	packages     []*testPackage
-	only         string // a pattern that replaces the names which a step selects
-	resumeFile   string // gets the results after each test; empty if the run cannot be resumed
+	untested     []string // the packages without tests
+	only         string   // a pattern that replaces the names which a step selects
+	resumeFile   string   // gets the results after each test; empty if the run cannot be resumed
 
 	mu      sync.Mutex // guards the fields below, because one step runs in the background
 	out     io.Writer
@@ -129,7 +130,10 @@ func (r *runner) goTest(ctx context.Context, s step, found *result) error {
 	}
 	defer log.Close()
 	cmd := r.command(ctx, s, append([]string{r.goCommand}, args...)...)
-	cmd.Env = slices.Concat(environment(s), os.Environ(), []string{"BATON_TIER=" + s.size.String()}, s.env)
+	// go test does not pass a signal on to its tests, so they get a process group of their own, and the signal goes to all of it.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
+	cmd.Env = slices.Concat(r.environment(s), os.Environ(), []string{"BATON_TIER=" + s.size.String()}, s.env)
 	events, err := cmd.StdoutPipe()
 	if err != nil {
 		return err
@@ -143,18 +147,24 @@ func (r *runner) goTest(ctx context.Context, s step, found *result) error {
 	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("go test: %w; %s has the full output", err, name)
 	}
+	if r.only != "" && found.count(passed)+found.count(unable) == 0 {
+		return fmt.Errorf("no test matches %s", r.only)
+	}
 	return readErr
 }
 
 // environment returns the variables of a step that a person's own override.
-func environment(s step) (env []string) {
+func (r *runner) environment(s step) (env []string) {
 	// The race detector would sleep for a second at the end of each process.
 	env = append(env, "GORACE=atexit_sleep_ms=0")
 	if s.in > tier.First {
 		env = append(env, "CI=true") // a missing tool is a failure
 	}
 	// Fewer garbage collections save a quarter of the processor time. A Baton on real Kafka keeps the settings of production.
-	if !slices.Equal(s.flags, clusters) && !s.benchmarks {
+	startsKafka := slices.ContainsFunc(r.packages, func(p *testPackage) bool {
+		return s.size > tier.First && p.isE2E() && slices.ContainsFunc(p.tests, func(t test) bool { return s.takes(p, t) })
+	})
+	if !startsKafka {
 		env = append(env, "GOGC=400")
 	}
 	return env

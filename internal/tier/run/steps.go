@@ -20,11 +20,12 @@ type step struct {
 	make   string    // a target of make; the other fields are for go test
 	covers tier.Mark // the target runs the tests with this mark
 
-	size       tier.Tier // BATON_TIER of its tests
-	selects    func(*testPackage, test) bool
-	benchmarks bool // it runs each benchmark once, instead of the tests
-	background bool // it runs at a low priority, beside the other steps of its tier
-	env, flags []string
+	size        tier.Tier // BATON_TIER of its tests
+	selects     func(*testPackage, test) bool
+	benchmarks  bool // it runs each benchmark once, instead of the tests
+	background  bool // it runs at a low priority, beside the other steps of its tier
+	compilesAll bool // it also compiles the packages without tests
+	env, flags  []string
 }
 
 func (s step) String() string {
@@ -38,7 +39,7 @@ func (s step) String() string {
 type options struct {
 	kafkas     []string // the releases of the matrix
 	javaClient string
-	seed       uint64 // the first seed of the last tier
+	seed       uint64 // the first seed of the last tier; 0 keeps the fixed seeds and the short forms of stories
 }
 
 // The race detector leaves out go-zookeeper: after each connect it reads the newest zxid without a lock while replies come in. Baton does
@@ -75,8 +76,11 @@ func allSteps(o options) []step {
 	many := []string{fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+2), "-parallel=8"}
 	seeds := []string{fmt.Sprint("BATON_SEED=", o.seed), fmt.Sprintf("BATON_SEQUENCE_SEED=%d-%d", o.seed, o.seed+299),
 		fmt.Sprint("BATON_WALKS_SEED=", o.seed), fmt.Sprint("BATON_NAMES_SEED=", o.seed), fmt.Sprint("BATON_ACL_SEED=", o.seed)}
+	if o.seed == 0 {
+		seeds = nil
+	}
 	steps := []step{
-		{name: "go", in: first, size: first, selects: everything, flags: many},
+		{name: "go", in: first, size: first, selects: everything, flags: many, compilesAll: true},
 
 		{name: "tools", in: ci, make: "tools"},
 		{name: "vet", in: ci, make: "vet"},
@@ -96,7 +100,8 @@ func allSteps(o options) []step {
 		{name: "long-simulations", in: release, size: release, selects: inBackground, env: seeds},
 		{name: "long-tests", in: release, size: release, selects: withRealClock, env: seeds},
 		{name: "long-stories", in: release, size: release, selects: inE2E, env: seeds, flags: clusters},
-		{name: "more-race", in: release, size: ci, selects: partlyWithRace, flags: append([]string{"-p=1"}, race...)},
+		{name: "more-race", in: release, size: ci, selects: partlyWithRace, env: []string{"BATON_SIM_SEEDS=25"},
+			flags: append([]string{"-p=1"}, race...)},
 		{name: "long-benchmarks", in: release, size: release, selects: everything, benchmarks: true, flags: []string{"-p=1"}},
 	}
 	for _, version := range o.kafkas {
