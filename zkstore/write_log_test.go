@@ -162,15 +162,17 @@ func TestStandbyFindsAStateThatWasChangedByHandInAPause(t *testing.T) {
 	})
 }
 
-// This test always has fake time, because a claim does not use the cache if the verification exceeds verifyWithin.
 func TestClaimFindsAStateThatWasChangedByHandInAPause(t *testing.T) {
-	inFakeTime(t, func(t *testing.T) {
+	inFakeTimeIfShort(t, func(t *testing.T) {
 		c := newChanging(t)
 		c.store.log.keeping = true // the promise does not end, or all states would be read for the claim
 		c.pause(t)
 		write(t, c.active, statePath(byHand), stateText(4711))
 		f := follow(t, c.standby, claim(t, c.standby, 2000002))
 		if slices.ContainsFunc(f.loaded.States, func(s planner.StateRead) bool { return s.State.LeaderEpoch == 4711 }) {
+			if !hasFakeTime(t) {
+				tier.Unable(t, "the machine is too slow to verify the cache within %v", verifyWithin)
+			}
 			t.Fatal("the claim has not used the cache")
 		}
 		ev := until(t, f, "the state", func(planner.ISRChanged) bool { return true })
