@@ -58,6 +58,12 @@ func (x *executor) carryOut(p planner.Plan) error {
 	}
 	x.term.measuring.ask(p.Measures)
 	x.term.logDirs.ask(p.LogDirs)
+	if p.ReadStarts {
+		select {
+		case x.term.awaited <- struct{}{}:
+		default:
+		}
+	}
 	if p.RereadBrokers {
 		x.term.store.RereadBrokers()
 	}

@@ -85,6 +85,7 @@ type Term struct {
 	nextStats time.Time
 	open      atomic.Bool // the gate: false from the first sign of the end, and never true again
 	ready     chan struct{}
+	awaited   chan struct{} // see StartsAwaited
 	done      chan struct{}
 	stopping  context.Context
 	stop      context.CancelCauseFunc
@@ -102,6 +103,7 @@ func NewTerm(fence epoch.Fence, store Store, observer Observer) *Term {
 	t := &Term{store: store, observer: observer, done: make(chan struct{}), started: time.Now(),
 		queue: newQueue(), machine: planner.New(), ready: make(chan struct{}), calls: map[uint64]chan planner.ReplyBody{}}
 	t.fence.Store(&fence)
+	t.awaited = make(chan struct{}, 1)
 	t.stopping, t.stop = context.WithCancelCause(context.Background())
 	t.open.Store(true)
 	t.progress.Store(new(time.Now()))
@@ -119,6 +121,9 @@ func (t *Term) SetMeasurer(m Measurer) { t.measurer = m }
 
 // Push adds an event to the queue.
 func (t *Term) Push(ev planner.Event) { t.queue.push(ev) }
+
+// StartsAwaited gets a signal when planner.View.AwaitedStarts has new replicas.
+func (t *Term) StartsAwaited() <-chan struct{} { return t.awaited }
 
 // Ready is closed when the image has been loaded.
 func (t *Term) Ready() <-chan struct{} { return t.ready }

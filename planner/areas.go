@@ -38,6 +38,6 @@ func (m *Machine) listAreas() []area {
 		&m.notifications, &m.brokerResponses, &m.topicWrites, &m.topicConfigs, &m.topicIDConflicts, &m.removedTopics,
 		&m.stateRestores, &m.stateReads, &m.newerEpochs, &m.stuckISRs,
 		&m.leaderless, &m.brokerHistory, &m.passedOver, &m.suspicions, &m.drains, &m.decisionRecord, &m.rules,
-		&m.returnedBrokers, &m.forgetCommands, &m.forgottenBrokers, &m.jobs, &m.stalls,
+		&m.returnedBrokers, &m.forgetCommands, &m.forgottenBrokers, &m.jobs, &m.stalls, &m.logStarts,
 	}
 }

@@ -91,6 +91,7 @@ func (m *Machine) brokerRegistered(b cluster.Broker, all *outbox.Everything) {
 	m.suspicions.registrationEnded(b.ID)
 	m.logComparisons.brokerRegistered(b)
 	m.image.PutBroker(b)
+	m.logStarts.brokerRegistered(b.ID)
 	m.isrChanges.brokerRegistered(b.ID, m.offlineBrokers[b.ID])
 	delete(m.offlineBrokers, b.ID)
 	m.registeredAt[b.ID] = m.now
@@ -115,6 +116,7 @@ func (m *Machine) brokerOffline(id int32) {
 	m.suspicions.registrationEnded(id)
 	m.stalls.registrationEnded(id)
 	m.logComparisons.registrationEnded(id)
+	m.logStarts.brokerOffline(id)
 	m.image.RemoveBroker(id)
 	m.outbox.Unregister(id)
 	m.outbox.QueueMetadataOf(id)

@@ -6,13 +6,15 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/epoch"
 	"baton/internal/news"
 	"baton/partition"
 )
 
-// The image has the replicas that lack their oldest records; see partition.Gap. They are not stored: each term reads the logs again.
+// The image has the replicas that lack their oldest records; see partition.Gap. Each term begins with those that the previous one has
+// recorded (replica_history.go), and reads the logs again (log_starts.go).
 
-// GapsRead has the replicas whose gaps are new, have changed or have ended.
+// GapsRead has the replicas whose gaps are new, have changed or have ended, and those that were read for the first time.
 type GapsRead struct{ Replicas []GapRead }
 
 // GapRead is what the start of one replica's log has shown.
@@ -20,6 +22,8 @@ type GapRead struct {
 	ID      partition.ID
 	Created int64 // the czxid of the topic's znode
 	Broker  int32
+	// BrokerEpoch is the registration under which the log was read; 0: the current one.
+	BrokerEpoch epoch.Broker
 	// Was is the gap in the image before the logs were read, and Is replaces it. The zero value is a complete log.
 	Was, Is partition.Gap
 }
@@ -38,6 +42,13 @@ func (m *Machine) gapsRead(e GapsRead) {
 		if p == nil || t.Created != r.Created || p.Gaps().Of(r.Broker) != r.Was {
 			continue // the topic was recreated, or an election has turned the gap into a loss
 		}
+		if b := m.image.Broker(r.Broker); b != nil && cmp.Or(r.BrokerEpoch, b.Epoch) == b.Epoch {
+			m.logStarts.startRead(r.ID, p, r.Broker)
+		}
+		if r.Is == r.Was { // nearly always
+			m.reportLeadersGap(r.ID, p)
+			continue
+		}
 		gaps := slices.DeleteFunc(slices.Clone(p.Gaps()), func(g partition.Gap) bool { return g.Broker == r.Broker })
 		text := "no longer lacks records that the leader keeps"
 		if r.Is.To > 0 {
@@ -50,6 +61,8 @@ func (m *Machine) gapsRead(e GapsRead) {
 			m.scheduler.recheck(r.ID) // the end of a job's step depends on it
 		}
 		p.SetGaps(gaps)
+		m.brokerHistory.recordReplicasOf(p)
+		m.leaderElections.refuseElections(r.ID)
 		m.reportLeadersGap(r.ID, p)
 	}
 }
@@ -64,6 +77,7 @@ func (m *Machine) reportLeadersGap(id partition.ID, p *cluster.Partition) {
 		return
 	}
 	p.SetGaps(p.Gaps().Above(g.To))
+	m.brokerHistory.recordReplicasOf(p)
 	m.note(Note{Kind: NoteGapLost, Partition: id, Broker: g.Broker, Gap: new(g), About: &news.About{What: news.Loss},
 		Text: fmt.Sprintf("%v: records are lost: replica %d has become the leader without its oldest records, from offset %d to %d",
 			id, g.Broker, g.From, g.To-1)})

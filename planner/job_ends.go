@@ -86,8 +86,14 @@ func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) str
 
 // removesLastComplete reports whether the reassignment of a running step must not reach its target.
 func (js *jobs) removesLastComplete(id partition.ID, p *cluster.Partition) bool {
-	if len(p.Gaps()) == 0 || js.run == nil || !p.Assignment.Reassigning() {
+	if len(p.Gaps()) == 0 || !p.Assignment.Reassigning() {
 		return false
+	}
+	if js.run == nil {
+		if js.expected { // it may be such a step
+			js.unknown = append(js.unknown, id)
+		}
+		return js.expected
 	}
 	a := js.run.byID[id]
 	return a != nil && a.RemovesLastComplete(p.Gaps())
@@ -106,6 +112,9 @@ func (js *jobs) delaysEnd(a *activeStep, p *cluster.Partition, c job.Condition) 
 			return true
 		}
 	}
+	if js.awaitsSuccessor(p, a.End(c)) {
+		return true
+	}
 	// An election that is due comes first, because a leader that has restarted may lack records which only an offline member has.
 	undecided := p.State.ISR.Any(func(b int32) bool { return js.m.image.Standing(p, b) != partition.Alive })
 	if undecided || c.Leader == isr.NoLeader || a.Copied(c.InSync) && !isr.Set(a.Removed()).SubsetOf(c.Offline) && !a.Arrived(c.InSync) {
@@ -115,6 +124,14 @@ func (js *jobs) delaysEnd(a *activeStep, p *cluster.Partition, c job.Condition) 
 	}
 	return js.throttled(a) && !a.Arrived(c.InSync) && waited < waits.StepEndMS+js.endDelay() &&
 		slices.ContainsFunc(a.copies, func(x *activeCopy) bool { return x.inSync && js.mayBeListed(x) })
+}
+
+// awaitsSuccessor reports whether an assignment lacks the leader, while it is unknown whether the replicas that may follow it are complete.
+func (js *jobs) awaitsSuccessor(p *cluster.Partition, replicas isr.Set) bool {
+	if !js.m.image.HasLeader(p) || replicas.Has(p.State.Leader) {
+		return false
+	}
+	return len(replicas.Filter(func(b int32) bool { return p.State.ISR.Has(b) && js.m.logStarts.awaits(p, b) })) > 0
 }
 
 // endStep writes the replicas that the step leaves as a plain assignment. Kafka's own cancellation would drop the complete copies, and lose
@@ -131,7 +148,7 @@ func (js *jobs) endStep(a *activeStep, p *cluster.Partition, c job.Condition) {
 				return false
 			}
 			c, _ := js.conditionOf(a.Step, p)
-			return slices.Equal(a.End(c), replicas)
+			return slices.Equal(a.End(c), replicas) && !js.awaitsSuccessor(p, replicas)
 		})
 	case js.job.State == job.Cancelling:
 		js.skip(a.index, "the partition has no usable leader; its reassignment stays, and has no throttle when it continues")

@@ -18,7 +18,9 @@ func (js *jobs) markCopies(a *activeStep, p *cluster.Partition) {
 	for _, c := range a.copies {
 		if !p.State.ISR.Has(c.broker) && !slices.Contains(p.UnfinishedCopies(), c.broker) {
 			p.SetUnfinishedCopies(append(slices.Clone(p.UnfinishedCopies()), c.broker))
-			js.withCopies.Add(p.Slot())
+			if js.withCopies.Add(p.Slot()); js.m.brokerHistory.hasReplicasOf(p) {
+				js.m.brokerHistory.recordReplicasOf(p)
+			}
 		}
 	}
 }

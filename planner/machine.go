@@ -58,6 +58,7 @@ type Machine struct {
 	measurements       measurements
 	topicConfigs       topicConfigs
 	logComparisons     logComparisons
+	logStarts          logStarts
 	passedOver         passedOver
 	shutdowns          shutdowns
 	suspicions         suspicions
@@ -111,7 +112,8 @@ func (m *Machine) Active() bool { return m.active }
 
 // View returns the state for readers on the goroutine that calls Step.
 func (m *Machine) View() View {
-	return View{ControllerID: m.id, Fence: m.fence, Self: m.outbox.Self(), Image: m.image} // clients get the same entry from Baton as from brokers
+	// Clients get the same entry of Baton from it as from brokers.
+	return View{ControllerID: m.id, Fence: m.fence, Self: m.outbox.Self(), Image: m.image, starts: &m.logStarts}
 }
 
 // Step handles one event at the time now, and returns what to do. now never decreases.
@@ -122,7 +124,8 @@ func (m *Machine) Step(now Millis, ev Event) Plan {
 	m.begin(m.settings)
 	m.decisionRecord.begin()
 	switch ev.(type) {
-	case ChannelUp, BrokerReplied, Continue, Committed, ConfigsChanged, ThrottlesRead, NotificationsCounted, LogDirsRead, DisksMeasured:
+	case ChannelUp, BrokerReplied, Continue, Committed, ConfigsChanged, ThrottlesRead, NotificationsCounted, LogDirsRead, DisksMeasured,
+		GapsRead:
 		// These do not change what brokers are sent, or drop the bodies themselves.
 	default:
 		m.outbox.DropBodies()

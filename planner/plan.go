@@ -33,6 +33,8 @@ type Plan struct {
 	Undecided int
 	// RereadBrokers: a broker has a newer czxid than the image.
 	RereadBrokers bool
+	// ReadStarts: View.AwaitedStarts has new replicas.
+	ReadStarts bool
 }
 
 // Write is one conditional change of ZooKeeper. All of them are made under the Fence. Seq identifies the write in its Result, and is unique
@@ -128,4 +130,6 @@ type View struct {
 	Fence        epoch.Fence
 	Self         cluster.Broker
 	Image        *cluster.Image
+
+	starts *logStarts
 }

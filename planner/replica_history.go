@@ -5,15 +5,17 @@ import (
 	"baton/partition"
 )
 
-// An election after a failure waits for nothing, not even right after a claim. So /baton/brokers also has the replicas that it should avoid.
+// An election after a failure waits for nothing, not even right after a claim. So /baton/brokers also has the replicas that it
+// should avoid.
 
-// maxRecordedPartitions keeps /baton/brokers far below the size limit of a znode, even if all topics have the longest names.
-const maxRecordedPartitions = 1_000
+// maxRecordedReplicas keeps /baton/brokers below half the size limit of a znode, even if all topics have the longest names.
+const maxRecordedReplicas = 1_000
 
 // IncompleteReplicas are the replicas of one partition that lack records, although its state does not show that.
 type IncompleteReplicas struct {
 	ID      partition.ID
-	Created int64   // the czxid of the topic's znode
+	Created int64 // the czxid of the topic's znode
+	Gaps    partition.Gaps
 	Copies  []int32 // a job has added them, and they have not been in sync
 }
 
@@ -28,12 +30,15 @@ func (bh *brokerHistory) hasReplicasOf(p *cluster.Partition) bool { return bh.in
 func (bh *brokerHistory) recordedPartitions() cluster.Slots { return bh.incomplete.Clone() }
 
 func (bh *brokerHistory) addIncomplete(h *BrokerHistory) {
+	room := maxRecordedReplicas
 	for _, slot := range bh.incomplete.List() {
-		switch t, p := bh.m.image.At(slot); {
-		case len(p.UnfinishedCopies()) == 0:
+		t, p := bh.m.image.At(slot)
+		switch n := len(p.Gaps()) + len(p.UnfinishedCopies()); {
+		case n == 0:
 			bh.incomplete.Remove(slot)
-		case len(h.Incomplete) < maxRecordedPartitions:
-			h.Incomplete = append(h.Incomplete, IncompleteReplicas{ID: bh.m.image.ID(slot), Created: t.Created, Copies: p.UnfinishedCopies()})
+		case n <= room:
+			room -= n
+			h.Incomplete = append(h.Incomplete, IncompleteReplicas{bh.m.image.ID(slot), t.Created, p.Gaps(), p.UnfinishedCopies()})
 		}
 	}
 }
@@ -42,6 +47,7 @@ func (bh *brokerHistory) addIncomplete(h *BrokerHistory) {
 func (bh *brokerHistory) loadIncomplete(h *BrokerHistory) {
 	for _, r := range h.Incomplete {
 		if p := bh.m.image.Partition(r.ID); p != nil && !bh.replaced && bh.m.image.Topic(r.ID.Topic).Created == r.Created {
+			p.SetGaps(r.Gaps)
 			p.SetUnfinishedCopies(r.Copies)
 			bh.incomplete.Add(p.Slot())
 		}

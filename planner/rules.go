@@ -93,6 +93,11 @@ func (r *rules) writeIfChanged(q *question, out outcome) bool {
 	return out.why != partition.Keep
 }
 
+// writeByChoice is writeIfChanged for a change that no failure forces. While it waits, the rules that follow apply.
+func (r *rules) writeByChoice(q *question, out outcome) bool {
+	return out.why != partition.Keep && !r.m.logStarts.awaits(q.p, out.next.Leader) && r.writeIfChanged(q, out)
+}
+
 // restoreLastState writes a state without a leader at once, because the election may take a while. Other states are written by the rules that follow.
 func (r *rules) restoreLastState(q *question) bool {
 	m, p := r.m, q.p
@@ -175,8 +180,8 @@ func (r *rules) awaitMinISR(q *question) bool {
 		return r.wait(q)
 	}
 	q.clean.next, q.clean.why = partition.AdvanceReassignment(p.Assignment, q.in)
-	if m.jobs.removesLastComplete(q.id, p) { // the job takes the step back
-		q.clean.why = partition.Keep
+	if m.jobs.removesLastComplete(q.id, p) || m.image.HasLeader(p) && m.logStarts.awaits(p, q.clean.next.Leader) {
+		q.clean.why = partition.Keep // the reassignment waits, or the job takes its step back; the election after a failure does not wait
 	}
 	if q.clean.why == partition.Keep || p.State.Leader == isr.NoLeader { // an offline partition needs a leader before its reassignment continues
 		q.clean.next, q.clean.why = partition.Elect(q.in)
@@ -260,17 +265,17 @@ func (r *rules) removeStalled(q *question) bool {
 	if !known {
 		return r.wait(q)
 	}
-	return r.writeIfChanged(q, out)
+	return r.writeByChoice(q, out)
 }
 
 func (r *rules) electRequested(q *question) bool {
 	next, why, e := r.m.leaderElections.elect(q.id, q.in)
-	return r.writeIfChanged(q, outcome{next: next, why: why, election: e})
+	return r.writeByChoice(q, outcome{next: next, why: why, election: e})
 }
 
 func (r *rules) leaveDrainedBroker(q *question) bool {
 	next, why := r.m.drains.moveLeader(q.id, q.in)
-	return r.writeIfChanged(q, outcome{next: next, why: why})
+	return r.writeByChoice(q, outcome{next: next, why: why})
 }
 
 func (r *rules) raiseLeaderEpoch(q *question) bool {

@@ -45,6 +45,9 @@ type Settings struct {
 	// The broker is sent the partition's leader afterwards. 0: it is sent the leader at once.
 	MeasureReturned Millis
 
+	// ReadLogStarts: the starts of logs are compared, so elections that can wait do; see log_starts.go.
+	ReadLogStarts bool
+
 	AutoRebalance    bool   // auto.leader.rebalance.enable
 	RebalanceEvery   Millis // leader.imbalance.check.interval.seconds
 	RebalancePercent int    // leader.imbalance.per.broker.percentage

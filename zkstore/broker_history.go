@@ -23,10 +23,19 @@ type brokerHistoryJSON struct {
 }
 
 type incompleteJSON struct {
-	Topic     string  `json:"topic"`
-	Partition int32   `json:"partition"`
-	Created   int64   `json:"czxid"`
-	Copies    []int32 `json:"copies,omitempty"`
+	Topic     string    `json:"topic"`
+	Partition int32     `json:"partition"`
+	Created   int64     `json:"czxid"`
+	Gaps      []gapJSON `json:"gaps,omitempty"`
+	Copies    []int32   `json:"copies,omitempty"`
+}
+
+type gapJSON struct {
+	Broker    int32        `json:"id"`
+	Epoch     epoch.Broker `json:"broker_epoch"`
+	From      int64        `json:"from"`
+	To        int64        `json:"log_start"`
+	Compacted bool         `json:"compacted,omitempty"`
 }
 
 type comparedBrokerJSON struct {
@@ -58,7 +67,11 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 		out.Compared = append(out.Compared, comparedBrokerJSON(b))
 	}
 	for _, r := range h.Incomplete {
-		out.Incomplete = append(out.Incomplete, incompleteJSON{r.ID.Topic, r.ID.Number, r.Created, r.Copies})
+		one := incompleteJSON{Topic: r.ID.Topic, Partition: r.ID.Number, Created: r.Created, Copies: r.Copies}
+		for _, g := range r.Gaps {
+			one.Gaps = append(one.Gaps, gapJSON(g))
+		}
+		out.Incomplete = append(out.Incomplete, one)
 	}
 	return mustJSON(out)
 }
@@ -77,8 +90,12 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 		out.Compared = append(out.Compared, planner.ComparedBroker(b))
 	}
 	for _, r := range in.Incomplete {
-		id := partition.ID{Topic: r.Topic, Number: r.Partition}
-		out.Incomplete = append(out.Incomplete, planner.IncompleteReplicas{ID: id, Created: r.Created, Copies: r.Copies})
+		one := planner.IncompleteReplicas{ID: partition.ID{Topic: r.Topic, Number: r.Partition}, Created: r.Created, Copies: r.Copies}
+		for _, g := range r.Gaps {
+			bad = bad || g.Broker < 0 || g.From < 0 || g.To < g.From
+			one.Gaps = append(one.Gaps, partition.Gap(g))
+		}
+		out.Incomplete = append(out.Incomplete, one)
 	}
 	list := func(in []brokerSinceJSON) (out []planner.BrokerSince) {
 		for _, b := range in {

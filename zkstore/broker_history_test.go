@@ -12,7 +12,8 @@ import (
 func TestBrokerHistoryIsSaved(t *testing.T) {
 	first := planner.BrokerHistory{ControllerEpoch: 7, Seen: 5, Offline: []planner.BrokerSince{{ID: 3, For: 62_000}}, Registered: []planner.BrokerSince{{ID: 2}}, Unknown: []int32{9}}
 	first.LossFor = 500_000
-	first.Incomplete = []planner.IncompleteReplicas{{ID: partition.ID{Topic: "t", Number: 2}, Created: 1 << 40, Copies: []int32{4}}}
+	first.Incomplete = []planner.IncompleteReplicas{{ID: partition.ID{Topic: "t", Number: 2}, Created: 1 << 40, Copies: []int32{4},
+		Gaps: partition.Gaps{{Broker: 1, Epoch: 9, From: 3, To: 80, Compacted: true}}}}
 	first.Compared = []planner.ComparedBroker{{ID: 2, Epoch: 1 << 40, Awaited: 9, Acknowledged: 7, Known: -1, Failed: true, HasRecords: true}}
 	for _, fate := range []string{"", "before", "after"} {
 		tr, st := newTree(t, Config{}, pathBatonIDs)

@@ -13,7 +13,7 @@ var areas = []struct{ name, calls string }{
 	{"topicCreations", "topicZnodes topicIDConflicts removedTopics topicDeletions mutationQuotas topicWrites outbox"},
 	{"topicZnodes", "stalls jobs returnedBrokers forgottenBrokers isrChanges newerEpochs topicIDConflicts passedOver removedTopics " +
 		"leaderElections logComparisons reassignments leaderless suspicions " +
-		"stateRestores topicDeletions brokerHistory shutdowns stuckISRs topicConfigs scheduler topicWrites outbox"},
+		"stateRestores topicDeletions brokerHistory shutdowns stuckISRs logStarts topicConfigs scheduler topicWrites outbox"},
 	{"forgetCommands", "jobs passedOver logComparisons reassignments topicDeletions brokerHistory forgottenBrokers scheduler " +
 		"returnedBrokers decisionRecord outbox"},
 	{"returnedBrokers", "passedOver removedTopics logComparisons reassignments topicDeletions forgottenBrokers decisionRecord outbox"},
@@ -21,8 +21,8 @@ var areas = []struct{ name, calls string }{
 	{"isrChanges", "stalls rules reassignments stuckISRs scheduler decisionRecord notifications stateReads topicWrites outbox"},
 	{"newerEpochs", "stateRestores scheduler measurements outbox"},
 	{"rules", "stalls jobs forgottenBrokers drains shutdowns stateRestores leaderElections logComparisons reassignments uncleanRecovery " +
-		"suspicions topicConfigs scheduler decisionRecord topicWrites outbox"},
-	{"jobs", "leaderElections reassignments brokerHistory topicConfigs scheduler"},
+		"suspicions logStarts topicConfigs scheduler decisionRecord topicWrites outbox"},
+	{"jobs", "leaderElections reassignments brokerHistory logStarts topicConfigs scheduler"},
 	{"topicIDConflicts", "forgottenBrokers removedTopics stateRestores scheduler topicWrites outbox"},
 	{"drains", "stalls leaderElections topicDeletions scheduler decisionRecord"},
 	{"uncleanRecovery", "logComparisons leaderless scheduler"},
@@ -39,6 +39,7 @@ var areas = []struct{ name, calls string }{
 	{"brokerHistory", "scheduler"},
 	{"shutdowns", "scheduler decisionRecord stateReads topicWrites outbox"},
 	{"stuckISRs", "topicConfigs scheduler measurements outbox"},
+	{"logStarts", "scheduler"},
 	{"topicConfigs", "scheduler"},
 	{"forgottenBrokers", "decisionRecord"},
 	{"scheduler", "decisionRecord"},

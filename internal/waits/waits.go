@@ -14,6 +14,7 @@ const (
 	LateISRChangeMS   = 2_000
 	HeldISRChangeMS   = 1_000
 	StallProofMS      = 5_000
+	LogStartMS        = 15_000
 	LeaderFirstMS     = 200
 	MetadataMS        = 500
 	ShutdownMS        = 500
@@ -107,6 +108,12 @@ var All = []Group{
 		Limit: "none: Kafka's controller without unclean elections leaves the partition offline too",
 		From:  "when the partition went offline",
 		Then:  "`explain` says which log is missing, and `elect unclean` ends the wait.",
+	}}},
+	{"A preferred or named election, a drain, the end of a reassignment, or the replacement of a stalled leader", []Wait{{
+		For:   "The start of the new leader's log has been compared with the old one's, since the claim and since its broker's registration.",
+		Limit: duration(LogStartMS) + " and a tick, once for each registration",
+		From:  "when the election is due",
+		Then:  "The replica is elected. Alarm.",
 	}}},
 	{"A replica's return to the ISR", []Wait{{
 		For:   "The log of a replica that an election has passed over is compared with the leader's.",

@@ -52,7 +52,8 @@ func (p Protocols) PlannerSettings(c *config.Config) planner.Settings {
 		QuotaWindow:   planner.Millis(c.QuotaWindows) * planner.Millis(c.QuotaWindowSize.Milliseconds()),
 		AutoRebalance: c.AutoLeaderRebalance, RebalanceEvery: planner.Millis(c.ImbalanceCheckInterval.Milliseconds()),
 		RebalancePercent: c.ImbalancePercentage, RebalancePerSecond: c.RebalancePerSecond,
-		SettledAfter: planner.Millis(c.RebalanceSettled.Milliseconds()),
+		ReadLogStarts: c.LeaderLogSampleInterval > 0,
+		SettledAfter:  planner.Millis(c.RebalanceSettled.Milliseconds()),
 	}
 }
 

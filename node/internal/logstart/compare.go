@@ -29,12 +29,17 @@ type replica struct {
 	answer    int64 // to the last ListOffsets
 	answered  bool
 	done      bool
+	unread    bool // the planner does not know yet whether it is complete
+	complete  bool // the answers prove that
 }
+
+// isNews reports whether the planner has to be sent the result.
+func (r *replica) isNews() bool { return r.Is != r.Was || r.unread && (r.complete || r.Is.To > 0) }
 
 // narrow ends the comparison if an answer is missing, or shows that the log is complete.
 func (r *replica) narrow(answered, complete bool) {
 	if r.done = !answered || complete; answered && complete {
-		r.Is = partition.Gap{}
+		r.Is, r.complete = partition.Gap{}, true
 	}
 }
 

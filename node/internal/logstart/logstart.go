@@ -1,5 +1,5 @@
 // Package logstart finds followers whose logs begin later than their leaders', although the topic's settings keep those records. It runs
-// beside the term loop, so no election waits for it.
+// beside the term loop, so no election after a failure waits for it.
 //
 // A broker notices missing segments when it starts, and first applies retention half a minute later. So brokers that have just registered
 // are asked often, like replicas with a known gap, and all others rarely.
@@ -58,9 +58,13 @@ type topicID struct {
 
 type logID struct{ number, broker int32 }
 
+func newWatch(o Options) *watch {
+	return &watch{Options: o, noSearch: map[epoch.Broker]time.Time{}, explained: map[topicID]map[logID]int64{}}
+}
+
 // Run compares logs until ctx or the term ends.
 func Run(ctx context.Context, o Options) {
-	w := &watch{Options: o, noSearch: map[epoch.Broker]time.Time{}, explained: map[topicID]map[logID]int64{}}
+	w := newWatch(o)
 	var nextFull, nextWatched time.Time
 	for w.seeBrokers(ctx); sleep.For(ctx, max(o.Settings().Interval, shortestPause)); {
 		set := o.Settings()
@@ -120,15 +124,10 @@ func (w *watch) round(ctx context.Context, full, anyNew bool) (compared int) {
 		return 0
 	}
 	slices.Sort(c.topics)
-	w.peers = map[int32]*peer{}
-	defer func() {
-		for _, p := range w.peers {
-			p.close()
-		}
-	}()
+	defer w.openPeers()()
 	seen := map[topicID]bool{}
 	for len(c.topics) > 0 {
-		if w.View(ctx, func(v planner.View) { c.advance(v.Image) }) != nil {
+		if w.View(ctx, c.advance) != nil {
 			return compared
 		}
 		w.addPeers(c.brokers)
@@ -141,8 +140,11 @@ func (w *watch) round(ctx context.Context, full, anyNew bool) (compared int) {
 			} else if r.explained > 0 {
 				delete(starts, logID{r.ID.Number, r.Broker})
 			}
+			if r.isNews() {
+				changed = append(changed, r.GapRead)
+			}
 			if r.Is != r.Was {
-				changed, c.withGaps[r.ID.Topic] = append(changed, r.GapRead), true
+				c.withGaps[r.ID.Topic] = true
 			}
 		})
 		if compared += len(c.replicas); len(changed) > 0 {
@@ -169,6 +171,16 @@ func (w *watch) eachExplained(all []replica, seen map[topicID]bool, use func(*re
 	}
 }
 
+// openPeers begins a round, and returns the function that closes its connections.
+func (w *watch) openPeers() (closeAll func()) {
+	w.peers = map[int32]*peer{}
+	return func() {
+		for _, p := range w.peers {
+			p.close()
+		}
+	}
+}
+
 func (w *watch) addPeers(registered []cluster.Broker) {
 	for _, b := range registered {
 		if w.peers[b.ID] == nil {
@@ -179,7 +191,8 @@ func (w *watch) addPeers(registered []cluster.Broker) {
 }
 
 // advance selects the replicas of the next partitions.
-func (c *cursor) advance(im *cluster.Image) {
+func (c *cursor) advance(v planner.View) {
+	im := v.Image
 	c.replicas, c.brokers, c.watched = c.replicas[:0], nil, nil
 	for _, b := range im.Brokers() {
 		if c.brokers = append(c.brokers, *b); time.Now().Before(c.newUntil[b.Epoch]) {
@@ -188,7 +201,7 @@ func (c *cursor) advance(im *cluster.Image) {
 	}
 	for n := 0; n < slice && len(c.topics) > 0; n++ {
 		if t := im.Topic(c.topics[0]); t != nil && !t.Deleting && c.next < len(t.Partitions) {
-			c.choose(im, t, &t.Partitions[c.next])
+			c.choose(v, t, &t.Partitions[c.next])
 			c.next++
 		} else {
 			c.topics, c.next = c.topics[1:], 0
@@ -197,24 +210,30 @@ func (c *cursor) advance(im *cluster.Image) {
 }
 
 // choose also selects followers outside of the ISR, so that a gap is known before they can be elected.
-func (c *cursor) choose(im *cluster.Image, t *cluster.Topic, p *cluster.Partition) {
-	read := func(b int32) planner.GapRead {
-		return planner.GapRead{ID: partition.ID{Topic: t.Name, Number: p.Number}, Created: t.Created, Broker: b, Was: p.Gaps().Of(b)}
-	}
+func (c *cursor) choose(v planner.View, t *cluster.Topic, p *cluster.Partition) {
 	for _, g := range p.Gaps() {
 		if c.withGaps[t.Name] = true; !slices.Contains(p.Assignment.Replicas, g.Broker) {
-			c.replicas = append(c.replicas, replica{GapRead: read(g.Broker), done: true})
+			c.replicas = append(c.replicas, replica{GapRead: newRead(t, p, g.Broker), done: true})
 		}
 	}
 	leader := p.State.Leader
-	if !p.Known || im.Broker(leader) == nil {
+	if !p.Known || v.Image.Broker(leader) == nil {
 		return
 	}
 	for _, id := range p.Assignment.Replicas {
-		if b := im.Broker(id); b != nil && (p.Gaps().Has(id) || id != leader && (c.full || slices.Contains(c.watched, id))) {
-			r := replica{GapRead: read(id), epoch: b.Epoch, leader: leader}
-			r.Is = r.Was
-			c.replicas = append(c.replicas, r)
+		if v.Image.Broker(id) != nil && (p.Gaps().Has(id) || id != leader && (c.full || slices.Contains(c.watched, id))) {
+			c.replicas = append(c.replicas, newReplica(v, t, p, id))
 		}
 	}
+}
+
+func newRead(t *cluster.Topic, p *cluster.Partition, b int32) planner.GapRead {
+	return planner.GapRead{ID: partition.ID{Topic: t.Name, Number: p.Number}, Created: t.Created, Broker: b, Was: p.Gaps().Of(b)}
+}
+
+// newReplica begins the comparison of a replica on a registered broker.
+func newReplica(v planner.View, t *cluster.Topic, p *cluster.Partition, b int32) replica {
+	r := replica{GapRead: newRead(t, p, b), epoch: v.Image.Broker(b).Epoch, leader: p.State.Leader, unread: v.IsStartUnread(p, b)}
+	r.Is, r.BrokerEpoch = r.Was, r.epoch
+	return r
 }

@@ -10,9 +10,16 @@ import (
 )
 
 // compareLogStarts finds the replicas that lack their oldest records.
-func (t *Term) compareLogStarts(ctx context.Context) {
+func (t *Term) compareLogStarts(ctx context.Context) { logstart.Run(ctx, t.logStartOptions()) }
+
+// compareAwaitedStarts does so at once for the replicas that elections wait for.
+func (t *Term) compareAwaitedStarts(ctx context.Context) {
+	logstart.RunAwaited(ctx, t.logStartOptions(), t.StartsAwaited())
+}
+
+func (t *Term) logStartOptions() logstart.Options {
 	o := samplerOptions(t.with, 1)
-	logstart.Run(ctx, logstart.Options{View: t.View, Settings: o.Settings, Dial: o.Dial, Found: func(e planner.GapsRead) { t.Push(e) }})
+	return logstart.Options{View: t.View, Settings: o.Settings, Dial: o.Dial, Found: func(e planner.GapsRead) { t.Push(e) }}
 }
 
 // lostOldest reports that such a replica has become the leader.

@@ -102,7 +102,8 @@ func New(o *Options, c Claim) *Term {
 func (t *Term) Start(ctx context.Context) {
 	t.with.Env.Metrics.Claimed(int32(t.Fence().Epoch))
 	// These duties start and end with the term.
-	duties := []func(context.Context){t.samples.Run, t.registration.run, t.expireTokens, t.compareLogStarts, t.followFullDisks}
+	duties := []func(context.Context){t.samples.Run, t.registration.run, t.expireTokens, t.compareLogStarts, t.compareAwaitedStarts,
+		t.followFullDisks}
 	during, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	for _, duty := range duties {

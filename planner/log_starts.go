@@ -1,0 +1,134 @@
+package planner
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/waits"
+	"baton/isr"
+	"baton/partition"
+)
+
+// A replica without a known gap is not known to be complete: a new active Baton has read no log, and a broker that has registered again may
+// have lost segments. So Baton moves a leader by choice only to a replica whose start it has read since the claim and since that
+// registration. That also covers removals: the leader has the oldest records, so only its own removal can lose them.
+//
+// Elections after a failure, and for a controlled shutdown, do not ask this area.
+
+// logStarts knows which replicas have not been compared with their leaders yet, and which of them an election waits for.
+type logStarts struct {
+	base
+	brokers map[int32]*brokerStarts // of the current registrations
+}
+
+type brokerStarts struct {
+	unread  cluster.Slots    // a replica that is added later is not among them, because it takes its start from the leader
+	awaited map[int32]Millis // by slot: when the wait for an unread replica ends
+}
+
+func (ls *logStarts) reset(m *Machine) {
+	*ls = logStarts{base: base{m}, brokers: map[int32]*brokerStarts{}}
+}
+
+func (ls *logStarts) brokerRegistered(broker int32) {
+	ls.brokers[broker] = &brokerStarts{unread: ls.m.image.HostedBy(broker).Clone(), awaited: map[int32]Millis{}}
+}
+
+func (ls *logStarts) brokerOffline(broker int32) { delete(ls.brokers, broker) }
+
+func (ls *logStarts) forgetPartition(_ partition.ID, p *cluster.Partition) {
+	for _, b := range ls.brokers {
+		b.unread.Remove(p.Slot())
+		delete(b.awaited, p.Slot())
+	}
+}
+
+func (ls *logStarts) isUnread(p *cluster.Partition, broker int32) bool {
+	b := ls.brokers[broker]
+	return b != nil && b.unread.Has(p.Slot())
+}
+
+// awaits reports whether a move of the leadership to a replica has to wait. If so, the start of its log is read, and the partition is
+// decided again afterwards.
+func (ls *logStarts) awaits(p *cluster.Partition, leader int32) bool {
+	if !ls.m.settings.ReadLogStarts || leader == p.State.Leader || !ls.isUnread(p, leader) {
+		return false
+	}
+	if b := ls.brokers[leader]; b.awaited[p.Slot()] == 0 {
+		b.awaited[p.Slot()], ls.m.plan.ReadStarts = ls.m.now+waits.LogStartMS, true
+	}
+	return true
+}
+
+// startRead follows the comparison of a replica with its leader.
+func (ls *logStarts) startRead(id partition.ID, p *cluster.Partition, broker int32) {
+	b := ls.brokers[broker]
+	if b == nil {
+		return
+	}
+	if b.unread.Remove(p.Slot()); b.awaited[p.Slot()] != 0 {
+		delete(b.awaited, p.Slot())
+		ls.m.scheduler.recheck(id)
+	}
+}
+
+func (ls *logStarts) tick() {
+	for _, broker := range sortedKeys(ls.brokers) {
+		b, overdue := ls.brokers[broker], false
+		for slot, until := range b.awaited {
+			_, p := ls.m.image.At(slot)
+			if p.State.Leader == isr.NoLeader || p.State.Leader == broker || !p.State.ISR.Has(broker) { // no such election is possible now
+				delete(b.awaited, slot)
+				ls.m.scheduler.recheck(ls.m.image.ID(slot))
+			} else if ls.m.now >= until {
+				overdue = true
+			}
+		}
+		if overdue {
+			ls.giveUp(broker, b)
+		}
+	}
+}
+
+// giveUp ends all waits for a registration, so that the partitions of a large election do not wait one after the other.
+func (ls *logStarts) giveUp(broker int32, b *brokerStarts) {
+	slots := slices.Sorted(maps.Keys(b.awaited))
+	for _, slot := range slots {
+		ls.m.scheduler.recheck(ls.m.image.ID(slot))
+	}
+	b.unread.Clear()
+	clear(b.awaited)
+	ls.m.note(Note{Kind: NoteAlarm, Broker: broker, Text: fmt.Sprintf("cannot compare the start of the log of %v on broker %d with its "+
+		"leader's within %d s: the broker gets leaders although it may lack old records. `controller check` tests the permissions",
+		ls.m.image.ID(slots[0]), broker, waits.LogStartMS/1000)})
+}
+
+// AwaitedStart is a replica that an election waits for.
+type AwaitedStart struct {
+	ID     partition.ID
+	Broker int32
+}
+
+func (ls *logStarts) allAwaited() (out []AwaitedStart) {
+	for _, broker := range sortedKeys(ls.brokers) {
+		for _, slot := range slices.Sorted(maps.Keys(ls.brokers[broker].awaited)) {
+			out = append(out, AwaitedStart{ls.m.image.ID(slot), broker})
+		}
+	}
+	return out
+}
+
+// AwaitedStarts returns the replicas that elections wait for. GapsRead ends these waits.
+func (v View) AwaitedStarts() []AwaitedStart {
+	if v.starts == nil {
+		return nil
+	}
+	return v.starts.allAwaited()
+}
+
+// IsStartUnread reports whether GapsRead has to name a replica even if it is complete.
+func (v View) IsStartUnread(p *cluster.Partition, broker int32) bool {
+	return v.starts != nil && v.starts.isUnread(p, broker)
+}
