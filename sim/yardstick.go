@@ -388,9 +388,6 @@ func (y *yardstick) mayHaveMore(p history.Partition, brokers map[int32]replicas)
 		if _, online := brokers[id]; online && y.brokers[id-1].firstConnection() <= 0 {
 			return false
 		}
-		if slices.Contains(p.Adding, id) && !slices.Contains(p.State.ISR, id) {
-			return false
-		}
 		// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
 		isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+sessionTime+allowance }
 		return slices.Contains(p.State.ISR, id) || slices.ContainsFunc(y.offline[id], isLate)
