@@ -93,18 +93,23 @@ func TestBrokerIsAwaitedOnlyOnce(t *testing.T) {
 	}
 }
 
+// One of two copies has become the leader while the old replicas restarted without their oldest records.
 func TestCancelledStepKeepsALeaderWhoseSuccessorIsUnread(t *testing.T) {
-	w := unreadWorld(t, 1)
-	w.sizes[tp("orders", 0)] = 20_000 * mb
-	w.brokers[1].logs[tp("orders", 0)].Size = 20_000 * mb
-	w.start(w.moves("orders", 2, 3))
-	w.untilCopying(1)
-	w.setISR(tp("orders", 0), 2, 1, 3)
-	w.claim()
+	w := newJobWorld(t, 4)
+	w.settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+	w.topic("orders", 1, 20_000*mb, 2, 4)
+	w.start(w.moves("orders", 1, 3))
+	w.until("the copies start", func() bool { return w.assignment(tp("orders", 0)).Reassigning() })
+	w.setISR(tp("orders", 0), 2, 4, 1)
+	for _, old := range []int32{2, 4} {
+		w.stopBroker(old)
+		w.startBroker(old)
+		w.untilInSync(tp("orders", 0), old)
+	}
 	w.setState(job.Cancelling)
-	w.wait(12 * second)
+	w.untilAwaited(2)
 	w.readGap(2, 30)
-	w.readGap(3, 30)
+	w.readGap(4, 30)
 	w.wait(minute)
 	w.expectLedBy(1)
 }
