@@ -117,7 +117,7 @@ func (c *channel) connect(addr string) (healthy bool, err error) {
 	c.stopWatch()
 	c.logConnected(addr, s)
 	c.m.cfg.Metrics.Connected(c.broker.ID, true)
-	c.m.sink(planner.ChannelUp{Broker: c.broker.ID, Epoch: c.broker.Epoch, Conn: s.conn})
+	c.m.sink(planner.ChannelUp{Broker: c.broker.ID, Epoch: c.broker.Epoch, Conn: s.conn, StrictMinISR: s.strictMinISR})
 
 	err = s.serve()
 

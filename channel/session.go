@@ -39,8 +39,9 @@ type session struct {
 	net  net.Conn
 	conn uint64 // the number by which events name this connection
 	// requests has one slot, because at most one request is in flight.
-	requests chan planner.Request
-	versions [len(apiKeys)]int16 // the version to send, by kind of request
+	requests     chan planner.Request
+	versions     [len(apiKeys)]int16 // the version to send, by kind of request
+	strictMinISR bool                // see planner.ChannelUp
 
 	frames  chan []byte // the responses that the reader has read; closed when it has ended and readErr is set
 	readErr error
@@ -151,6 +152,7 @@ func (s *session) handshake() error {
 	if err := s.agree(keys); err != nil {
 		return err
 	}
+	s.strictMinISR = wire.StrictMinISR(keys[kmsg.Fetch.Int16()][1])
 	s.c.m.cfg.OnVersions(s.c.broker.ID, keys)
 	return nil
 }

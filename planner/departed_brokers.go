@@ -34,6 +34,7 @@ func (rs *reassignments) dropBroker(broker int32) {
 }
 
 func (ic *isrChanges) dropBroker(id int32)     { delete(ic.missedEpochs, id) }
+func (js *jobs) dropBroker(id int32)           { delete(js.strict, id) }
 func (lc *logComparisons) dropBroker(id int32) { delete(lc.restartedOffline, id) }
 func (po *passedOver) dropBroker(id int32)     { delete(po.byBroker, id) }
 func (sd *shutdowns) dropBroker(id int32)      { delete(sd.refused, id) }

@@ -147,8 +147,8 @@ func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
 			return
 		}
 	}
-	if _, recent := js.m.topicConfigs.keptSettings(a.Topic); !recent && len(a.After) < len(a.Before) {
-		return // min.insync.replicas is being read again
+	if _, recent := js.m.topicConfigs.keptSettings(a.Topic); !recent && minISRMayForbid(a.Step, cond) {
+		return // min.insync.replicas is being read
 	}
 	js.markCopies(a, p)
 	js.request(a, &partition.Assignment{Replicas: a.Before}, a.After, nil)

@@ -60,6 +60,8 @@ func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) str
 		return "the controller role is handed back"
 	case obstacle == job.BelowMinISR:
 		return fmt.Sprintf("min.insync.replicas is %d now", c.MinISR)
+	case obstacle == job.WriteStop && !c.MinISRUnreadable && js.knowsRelease(c.Leader): // a copy is deleted only on proof
+		return fmt.Sprintf("its copy stops writes with acks=all, since min.insync.replicas is %d", c.MinISR)
 	case obstacle == job.LastComplete:
 		return "the replicas that stay lack the oldest records"
 	case a.Copied(c.InSync) && !a.Arrived(c.InSync):
@@ -97,6 +99,11 @@ func (js *jobs) removesLastComplete(id partition.ID, p *cluster.Partition) bool 
 	}
 	a := js.run.byID[id]
 	return a != nil && a.RemovesLastComplete(p.Gaps())
+}
+
+func (js *jobs) knowsRelease(broker int32) bool {
+	_, known := js.strict[broker]
+	return known
 }
 
 func (js *jobs) neverReturns(broker int32) bool {

@@ -274,6 +274,12 @@ func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hi
 	case obstacle == job.LastComplete:
 		return c, hindrance{job.WaitPartition, b, "keeps its replica, which lacks the oldest records", true,
 			advise("refill it as `controller status` says, or run `controller job cancel`")}
+	case obstacle == job.WriteStop && c.MinISRUnreadable:
+		return c, hindrance{job.WaitPartition, -1, "has a min.insync.replicas that cannot be read, so a copy may stop its writes", true,
+			advise("correct the znode that `controller status` names")}
+	case obstacle == job.WriteStop:
+		return c, hindrance{job.WaitPartition, -1, "has fewer replicas than min.insync.replicas, so a copy would stop its writes", true,
+			advise("lower that setting of topic %s to %d, or run `controller job cancel`", s.Topic, len(s.Before))}
 	case !known:
 		return c, hinderedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):

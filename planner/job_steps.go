@@ -110,9 +110,11 @@ func (js *jobs) isOffline(p *cluster.Partition, broker int32) bool {
 	return js.m.image.Standing(p, broker) == partition.Offline || js.m.image.Suspected(broker)
 }
 
-// conditionOf describes the partition of a step. known is false until a min.insync.replicas that matters has been read once.
+// conditionOf describes the partition of a step. known is false until min.insync.replicas has been read once, if the order of the steps
+// or the removal of a replica depends on it. A copy waits for it only just before its start, so that the steps keep their order.
 func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition, known bool) {
-	c = job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps(), Racks: js.job.Racks}
+	c = job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps(), Racks: js.job.Racks,
+		StrictMinISR: js.strict[p.State.Leader]}
 	for _, b := range p.Assignment.Replicas {
 		if js.isOffline(p, b) {
 			c.Offline, c.InSync = append(c.Offline, b), c.InSync.Filter(func(other int32) bool { return other != b })
@@ -121,21 +123,32 @@ func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 	if !js.m.image.HasLeader(p) || !c.InSync.Has(c.Leader) {
 		c.Leader = isr.NoLeader
 	}
-	lowers := len(s.After) < len(s.Before)
-	if !lowers && len(c.Offline) == 0 {
+	lowers, forbids := len(s.After) < len(s.Before), minISRMayForbid(s, c)
+	if !forbids && len(c.Offline) == 0 {
 		return c, true
 	}
-	// For the order, the last value is good enough, because a watch delivers changes. Each read has the whole topic decided again.
+	// For the order and a running copy, the last value is good enough, because a watch delivers changes. Each read has the whole topic
+	// decided again.
 	settings, known := js.run.settings[s.Topic]
 	if kept, ok := js.m.topicConfigs.keptSettings(s.Topic); ok {
 		settings, js.run.settings[s.Topic], known = kept, kept, true
-	} else if !known || lowers {
+	} else if !known || lowers || forbids && !p.Assignment.Reassigning() {
 		js.m.topicConfigs.readConfig(s.Topic)
 	}
-	if known { // the topic may override the brokers' default
-		c.MinISR = js.m.topicConfigs.minISR(settings, p)
+	switch {
+	case !known: // the topic may override the brokers' default
+	case settings.Bad != "":
+		c.MinISR, c.MinISRUnreadable = js.m.topicConfigs.minISR(settings, p), true
+	default:
+		c.MinISR = js.m.topicConfigs.configuredMinISR(settings)
 	}
-	return c, known
+	return c, known || !lowers && len(c.Offline) == 0
+}
+
+// minISRMayForbid reports whether some value of min.insync.replicas would be an obstacle to a step.
+func minISRMayForbid(s *job.Step, c job.Condition) bool {
+	c.MinISRUnreadable = true
+	return len(s.After) < len(s.Before) || !s.AcceptWriteStop && s.StopsWrites(c)
 }
 
 func (js *jobs) whySkipped(s *job.Step) string {

@@ -74,6 +74,7 @@ type jobs struct {
 	found     foundThrottles
 	ration    notificationRation
 	disks     map[int32]*brokerDisks
+	strict    map[int32]bool // ChannelUp.StrictMinISR of the brokers that have answered
 
 	advancedAt  Millis
 	saved       job.Head // the last head that was sent to ZooKeeper
@@ -82,7 +83,11 @@ type jobs struct {
 	saveFailure string
 }
 
-func (js *jobs) reset(m *Machine) { *js = jobs{base: base{m}, disks: map[int32]*brokerDisks{}} }
+func (js *jobs) reset(m *Machine) {
+	*js = jobs{base: base{m}, disks: map[int32]*brokerDisks{}, strict: map[int32]bool{}}
+}
+
+func (js *jobs) channelUp(e ChannelUp) { js.strict[e.Broker] = e.StrictMinISR }
 
 // carriesOut reports whether there is a job that has not ended, and whose steps are known.
 func (js *jobs) carriesOut() bool { return js.run != nil && js.job.State != job.Ended }

@@ -188,6 +188,7 @@ func (m *Machine) handle(ev Event) {
 	case ChannelUp:
 		if b := m.image.Broker(e.Broker); b != nil && b.Epoch == e.Epoch {
 			m.suspicions.answers(e.Broker)
+			m.jobs.channelUp(e)
 		}
 		m.brokerHistory.channelUp(e)
 		if m.outbox.Connect(e.Broker, e.Epoch, e.Conn) {

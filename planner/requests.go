@@ -33,6 +33,8 @@ type ChannelUp struct {
 	Broker int32
 	Epoch  epoch.Broker // the broker epoch that the connection was opened for
 	Conn   uint64
+	// StrictMinISR: the broker is older than Kafka 3.7; see partition.NeededISR.
+	StrictMinISR bool
 }
 
 func (ChannelUp) event() {}

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -176,16 +177,16 @@ func (cf *topicConfigs) provenCopies(topic string, p *cluster.Partition) int {
 
 // minISR returns a topic's min.insync.replicas, at most the number of its replicas. If the settings cannot be parsed, no ISR becomes smaller.
 func (cf *topicConfigs) minISR(c TopicConfigRead, p *cluster.Partition) int {
-	n := cf.m.settings.MinISR
-	switch {
-	case c.Bad != "":
-		n = math.MaxInt32
-	case c.MinISR != nil:
-		n = *c.MinISR
-	case cf.minISRDynamic != nil:
-		n = *cf.minISRDynamic
+	replicas := len(p.VisibleAssignment().Replicas)
+	if c.Bad != "" {
+		return replicas
 	}
-	return min(int(n), len(p.VisibleAssignment().Replicas))
+	return min(cf.configuredMinISR(c), replicas)
+}
+
+// configuredMinISR returns the value of min.insync.replicas that applies to a topic with valid settings.
+func (cf *topicConfigs) configuredMinISR(c TopicConfigRead) int {
+	return int(*cmp.Or(c.MinISR, cf.minISRDynamic, &cf.m.settings.MinISR))
 }
 
 // keptMinISR is minISR with the kept settings. known is false while they are being read.

@@ -9,11 +9,11 @@ import (
 
 // ConditionOf returns what the rules for a job's steps know about a partition.
 func (d *Document) ConditionOf(t *Topic, p *Partition) job.Condition {
-	c := job.Condition{Leader: p.Leader, InSync: p.ISR, Gaps: p.Gaps}
+	c := job.Condition{Leader: p.Leader, InSync: p.ISR, Gaps: p.Gaps, StrictMinISR: d.strictMinISR(p)}
 	if d.Job != nil {
 		c.Racks = d.Job.Racks
 	}
-	if t.MinISR.From != Unknown {
+	if c.MinISRUnreadable = t.MinISR.From == Unknown; !c.MinISRUnreadable {
 		c.MinISR = int(t.MinISR.Value)
 	}
 	for _, id := range p.Offline {

@@ -4,12 +4,20 @@ import "baton/partition"
 
 // Health returns what needs attention about a partition.
 func (d *Document) Health(t *Topic, p *Partition) partition.Health {
-	leader := d.Broker(p.Leader)
 	return partition.Condition{
 		Replicas: p.Replicas, Adding: len(p.Adding), Leader: p.Leader, InSync: len(p.ISR), LeaderOnline: d.LeaderOnline(p),
 		New: p.New, Marked: t.Marked, Deleting: t.Deleting, PreferredIsNew: p.assignment().PreferredIsNew(p.ISR),
-		MinISR: int(t.MinISR.Value), StrictMinISR: d.Static.StrictMinISR && (leader == nil || !leader.LenientMinISR),
+		MinISR: int(t.MinISR.Value), StrictMinISR: d.strictMinISR(p),
 	}.Health()
+}
+
+// strictMinISR reports whether the leader of a partition is older than Kafka 3.7; see partition.NeededISR.
+func (d *Document) strictMinISR(p *Partition) bool {
+	if !d.Static.StrictMinISR {
+		return false
+	}
+	leader := d.Broker(p.Leader)
+	return leader == nil || !leader.LenientMinISR
 }
 
 // Counts has the numbers of partitions by their health. A partition can count several times.

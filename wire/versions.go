@@ -25,6 +25,10 @@ const (
 	AllocateProducerIDs         int16 = 67
 )
 
+// StrictMinISR reports whether a broker with this highest version of Fetch is older than Kafka 3.7, which has added v16. Such a leader
+// demands min.insync.replicas even of a partition with fewer replicas. 0 stands for an unknown version.
+func StrictMinISR(newestFetch int16) bool { return newestFetch > 0 && newestFetch < 16 }
+
 // Range is a range of versions, from Min to Max inclusive.
 type Range struct{ Min, Max int16 }
 

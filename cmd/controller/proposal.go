@@ -40,6 +40,7 @@ type proposalFlags struct {
 	file, rate                         string
 	exclude                            []string
 	acceptRacks, keepThrottles, dryRun bool
+	acceptWriteStop                    bool
 }
 
 func (a *app) proposalFlags(c *cobra.Command, f *proposalFlags) {
@@ -48,6 +49,10 @@ func (a *app) proposalFlags(c *cobra.Command, f *proposalFlags) {
 	c.Flags().StringSliceVar(&f.exclude, "exclude-topics", nil, "do not change these `topics`, separated by commas; * stands for any text")
 	c.Flags().BoolVar(&f.acceptRacks, "accept-racks", false,
 		"accept that partitions get less even over their racks, and ignore racks if only some brokers have one")
+	if c.Name() != "balance" { // an even load is not worth a write
+		c.Flags().BoolVar(&f.acceptWriteStop, "accept-write-stop", false,
+			"also copy partitions with fewer replicas than min.insync.replicas, which reject acks=all meanwhile")
+	}
 	c.Flags().BoolVar(&f.keepThrottles, "keep-throttles", false, "set no throttles: yours have to apply to each copy of 10 MB or more")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "list all steps, and change nothing")
 	a.snapshotFlag(c, &f.file)
@@ -75,7 +80,7 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 	if o.Rate, err = positive("rate", f.rate, units.ParseRate); err != nil {
 		return err
 	}
-	o.ExcludeTopics, o.AcceptRacks, o.KeepThrottles = f.exclude, f.acceptRacks, f.keepThrottles
+	o.ExcludeTopics, o.AcceptRacks, o.AcceptWriteStop, o.KeepThrottles = f.exclude, f.acceptRacks, f.acceptWriteStop, f.keepThrottles
 	o.Preview = f.dryRun || f.file != "" || a.flags.output == kafkaOutput
 	o.ForKafkasTool = a.flags.output == kafkaOutput
 	o.Progress = a.proposalProgress(time.Now)

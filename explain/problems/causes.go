@@ -143,6 +143,9 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 	if r, ok := s.stuck(t, p); ok {
 		return origin{kind: replicaStuck, broker: r.Follower, leader: p.Leader}
 	}
+	if h.UnderMinISR && !h.UnderReplicated && len(p.Adding) > 0 {
+		return origin{kind: fewReplicas, detail: "copy"}
+	}
 	return origin{kind: catchingUp}
 }
 
@@ -210,6 +213,17 @@ func (s *scan) causes() (out []Cause) {
 	return slices.Concat(out, s.unexplainedStop(out), s.demotedBrokers())
 }
 
+func (c *Cause) fewReplicas(o origin) {
+	if o.detail == "" {
+		c.Details = append(c.Details, "There are fewer replicas than min.insync.replicas, which brokers before Kafka 3.7 do not allow.")
+		c.Steps = step("Add replicas, or reduce min.insync.replicas", "", "")
+		return
+	}
+	c.Details = append(c.Details, "There are fewer replicas than min.insync.replicas, so those that are added have to be in sync, too.")
+	c.Steps = step("Lower min.insync.replicas of these topics to the number of in-sync replicas",
+		"otherwise writes fail until the copies end", "")
+}
+
 func (s *scan) cause(o origin, dm *damage) Cause {
 	c := Cause{Kind: o.kind, Impact: Unnoticed, Effects: dm.Effects, Since: dm.since, Details: []string{}}
 	ids := slices.Concat(dm.examples[:]...)
@@ -246,8 +260,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		}
 		c.Steps = step("See what the election waits for", "", phrase.Explain(c.Examples[0]))
 	case fewReplicas:
-		c.Details = append(c.Details, "There are fewer replicas than min.insync.replicas, which brokers before Kafka 3.7 do not allow.")
-		c.Steps = step("Add replicas, or reduce min.insync.replicas", "", "")
+		c.fewReplicas(o)
 	case replicaStuck:
 		s.stuckReplica(&c, o, ids)
 	case catchingUp:

@@ -42,10 +42,12 @@ type Options struct {
 	MaxBytes      int64    // the most that is copied; 0: no limit
 	Rate          int64    // 0: DefaultRate
 
-	AcceptRacks   bool // partitions may get less even over their racks, and racks are ignored if only some brokers have one
-	Preview       bool // no job follows, so an open job is no reason to refuse: it counts as cancelled
-	KeepThrottles bool // the job sets no throttles, and existing ones apply to the copies
-	ForKafkasTool bool // the proposal becomes a file, so the operator can still set throttles
+	AcceptRacks bool // partitions may get less even over their racks, and racks are ignored if only some brokers have one
+	// AcceptWriteStop: partitions may reject writes while they are copied. It has no effect on a proposal that evens out the load.
+	AcceptWriteStop bool
+	Preview         bool // no job follows, so an open job is no reason to refuse: it counts as cancelled
+	KeepThrottles   bool // the job sets no throttles, and existing ones apply to the copies
+	ForKafkasTool   bool // the proposal becomes a file, so the operator can still set throttles
 
 	// Progress, if it is set, is called often with the current activity and the number of loads that are outside of their band.
 	Progress func(activity string, outside int)
@@ -62,6 +64,9 @@ type Options struct {
 func (o *Options) evensOut() bool {
 	return len(o.Empty) == 0 && o.Factor == 0 && !o.Repair && !o.reviews
 }
+
+// mayStopWrites reports whether a partition may be copied although it rejects writes meanwhile.
+func (o *Options) mayStopWrites() bool { return o.AcceptWriteStop && !o.evensOut() }
 
 // relieves reports whether replicas may be copied for the sake of a nearly full disk.
 func (o *Options) relieves() bool { return o.evensOut() || o.Repair && o.Due == nil }

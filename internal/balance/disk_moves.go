@@ -164,7 +164,7 @@ func (m *model) evenOutDisks(budget int64) (moves []diskMove) {
 
 // mayChangeDisk reports whether the partition's logs may move between disks. That does not depend on its other replicas.
 func (p *part) mayChangeDisk() bool {
-	return p.stays == free || p.stays == lagging || p.stays == silent
+	return p.stays == free || p.stays == lagging || p.stays == silent || p.stays == writeStop
 }
 
 // moveLogs evens out the disks of one broker with some of its logs.

@@ -31,6 +31,7 @@ const (
 	silent     // part.awaited does not report its sizes
 	incomplete // the replica on part.awaited lacks its oldest records, like all that would stay
 	busy       // its copy might never end at the rate of a repair
+	writeStop  // it would reject writes while it is copied
 )
 
 func (m *model) whyTopicStays(t *topic) reason {
@@ -64,8 +65,22 @@ func (m *model) whyPartitionStays(p *part) reason {
 		return noSize
 	case m.options.Repair && !m.options.KeepThrottles && 2*p.peakIn() > m.options.Rate:
 		return busy
-	case !m.options.reviews && (len(c.InSync) < len(p.before) || len(m.silent) > 0):
-		return m.whyStepWaits(p, m.outline(p))
+	case m.options.reviews:
+	case len(c.InSync) < len(p.before) || len(m.silent) > 0:
+		return cmp.Or(m.whyStepWaits(p, m.outline(p)), m.whyNoCopy(p, c))
+	default:
+		return m.whyNoCopy(p, c)
+	}
+	return free
+}
+
+// whyNoCopy returns why a partition may get no new replica on any broker, if the options may ask for one.
+func (m *model) whyNoCopy(p *part, c job.Condition) reason {
+	if o := m.options; o.mayStopWrites() || o.Factor > 0 && o.Factor <= len(p.before) || !c.HasFewReplicas(len(p.before)) {
+		return free
+	}
+	if p.jobStep([]int32{anyReceiver}).StopsWrites(c) {
+		return writeStop
 	}
 	return free
 }
@@ -86,6 +101,8 @@ func (m *model) whyStepWaits(p *part, after []int32) reason {
 	case obstacle == job.LastComplete:
 		p.awaited = lagger
 		return incomplete
+	case obstacle == job.WriteStop && !m.options.mayStopWrites():
+		return writeStop
 	case obstacle == job.Lagging && lost >= 0:
 		p.awaited = after[lost]
 		return lagging
@@ -105,8 +122,11 @@ func (p *part) mayGet(b *broker) bool {
 	return on(p.now, b.index) < 0 && !slices.Contains(p.info.FailedDirs, b.id)
 }
 
-// outline returns the replicas after the step that the options ask for. Negative ids stand for receivers, which are not chosen yet. A move
-// for the sake of the load may take any replica, so the leader stands for all.
+// anyReceiver and the ids below it stand for receivers that are not chosen yet.
+const anyReceiver int32 = -2
+
+// outline returns the replicas after the step that the options ask for. A move for the sake of the load may take any replica, so the
+// leader stands for all.
 func (m *model) outline(p *part) []int32 {
 	o, after := m.options, slices.Clone(p.info.Replicas)
 	if o.Factor > 0 {
@@ -117,7 +137,7 @@ func (m *model) outline(p *part) []int32 {
 		return slices.Contains(o.Empty, id) || m.isLost(p, id) || o.evensOut() && id == p.info.Leader
 	})
 	for len(after) < cmp.Or(o.Factor, len(p.before)) {
-		after = append(after, int32(-2-len(after)))
+		after = append(after, anyReceiver-int32(len(after)))
 	}
 	return after
 }
@@ -150,6 +170,8 @@ func (m *model) skipped(p *part) Skipped {
 	case busy:
 		s.Why, s.rateInMB = "its traffic is more than half of the rate", p.leastRateInMB()
 		s.Remedy = fmt.Sprintf("Use --rate %dMB/s or more.", s.rateInMB)
+	case writeStop:
+		s.Why, s.Remedy = m.whyWritesStop(p)
 	case beingDeleted:
 		s.Why = "the topic is marked for deletion"
 	case invalid:
@@ -179,6 +201,36 @@ func (m *model) skipped(p *part) Skipped {
 	return s
 }
 
+// whyWritesStop says why a partition rejects writes while it is copied, and how to copy it.
+func (m *model) whyWritesStop(p *part) (why, remedy string) {
+	why = fmt.Sprintf("a copy stops writes with acks=all (%s, min.insync.replicas=%d)", phrase.Many(len(p.before), "replica"),
+		p.topic.MinISR.Value)
+	remedy = fmt.Sprintf("Lower min.insync.replicas of the topic to %d first", len(p.before))
+	if p.topic.MinISR.From == snapshot.Unknown {
+		why, remedy = "min.insync.replicas cannot be read, so a copy may stop writes", "Correct the znode that `controller status` names"
+	}
+	if o := m.options; !o.evensOut() && !o.AcceptWriteStop {
+		remedy += ", or accept that with --accept-write-stop"
+	}
+	return why, remedy + "."
+}
+
+// stopsWrites reports whether the step of a partition stops its writes.
+func (m *model) stopsWrites(p *part) bool {
+	if !m.options.mayStopWrites() || p.copies() == 0 {
+		return false
+	}
+	return p.jobStep([]int32{anyReceiver}).StopsWrites(m.conditionOf(p))
+}
+
+// onFullDisk reports whether a partition has a replica on a disk that the proposal should relieve, and has left too full.
+func (m *model) onFullDisk(p *part) bool {
+	return m.options.relieves() && slices.ContainsFunc(p.now, func(r replica) bool {
+		v := &m.brokers[r.broker].disks[r.disk]
+		return v.wasFull && v.settled().OverLimit()
+	})
+}
+
 // lostReplica says why a replica is offline, and which command replaces all offline replicas of the partition.
 func (m *model) lostReplica(p *part, id int32) (why, remedy string) {
 	leavers := slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.options.Empty, []int32(m.conditionOf(p).Offline)))))
@@ -197,13 +249,17 @@ func (m *model) lostReplica(p *part, id int32) (why, remedy string) {
 	return fmt.Sprintf("broker %d is offline", id), "If it will not return, " + command
 }
 
-// leftOutNotes names the partitions that `balance` cannot change, and those that keep an offline replica after their step.
+// leftOutNotes names the partitions that `balance` cannot change or that stay on a full disk for the sake of their writes, those whose
+// steps stop their writes, and those that keep an offline replica after their step.
 func (m *model) leftOutNotes() []string {
-	var staying, degraded []Skipped
+	var staying, stopping, degraded []Skipped
 	for i := range m.parts {
 		switch p := &m.parts[i]; {
-		case p.stays > notSelected && m.options.evensOut():
+		case p.stays > notSelected && m.options.evensOut(), p.stays == writeStop && m.onFullDisk(p):
 			staying = append(staying, m.skipped(p))
+		case m.stopsWrites(p):
+			why, remedy := m.whyWritesStop(p)
+			stopping = append(stopping, Skipped{Topic: p.topic.Name, Partition: p.info.Number, Why: why, Remedy: remedy})
 		case len(p.info.Offline) > 0 && p.reassigned() && !m.options.Repair: // a repair lists these as left out
 			if kept := m.conditionOf(p).Offline.Filter(func(id int32) bool { return on(p.now, m.broker(id).index) >= 0 }); len(kept) > 0 {
 				why, remedy := m.lostReplica(p, kept[0])
@@ -212,6 +268,7 @@ func (m *model) leftOutNotes() []string {
 		}
 	}
 	return slices.Concat(DescribeSkipped(staying, "%s will not change, because %s."),
+		DescribeSkipped(stopping, "%s will reject writes until the new replicas are in sync, because %s."),
 		DescribeSkipped(degraded, "%s will keep an offline replica, because %s."))
 }
 

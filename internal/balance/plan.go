@@ -6,6 +6,7 @@ import (
 
 	"baton/internal/job"
 	"baton/internal/phrase"
+	"baton/partition"
 	"baton/snapshot"
 )
 
@@ -30,7 +31,7 @@ func (p *Proposal) Plan(d *snapshot.Document, o Options, command string) Plan {
 	hasDirs := false
 	for _, s := range p.Steps {
 		plan.Steps = append(plan.Steps, job.Step{Topic: s.Topic, Created: d.Topic(s.Topic).Created, Partition: s.Partition,
-			Before: s.Before, After: s.After, LogDirs: s.named, Move: s.Move})
+			Before: s.Before, After: s.After, LogDirs: s.named, Move: s.Move, AcceptWriteStop: s.StopsWrites})
 		hasDirs = hasDirs || s.Move == nil && !slices.Equal(s.LogDirs, s.named)
 	}
 	// A job chooses each disk when its step starts, and knows more then. So it gets the proposal's choices only if it needs them.
@@ -72,7 +73,8 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 	if err != nil {
 		return job.Job{}, err
 	}
-	o := Options{Empty: p.Leaving, Rate: p.Rate, AcceptRacks: p.AcceptRacks, KeepThrottles: p.KeepThrottles, approved: true}
+	o := Options{Empty: p.Leaving, Rate: p.Rate, AcceptRacks: p.AcceptRacks, KeepThrottles: p.KeepThrottles, approved: true,
+		AcceptWriteStop: true} // the consent is for single steps, and is checked below
 	o.diskMoves = slices.DeleteFunc(slices.Clone(p.Steps), func(s job.Step) bool { return s.Move == nil })
 	checked, err := Review(d, targets, o, nil)
 	switch {
@@ -89,14 +91,19 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 			return job.Job{}, outdated("broker %d has gone offline, or is shutting down", id)
 		}
 	}
+	accepted := p.acceptedWriteStops()
 	for _, s := range checked.Steps {
-		t := d.Topic(s.Topic)
+		t, id := d.Topic(s.Topic), partition.ID{Topic: s.Topic, Number: s.Partition}
+		_, consent := slices.BinarySearchFunc(accepted, id, partition.Compare)
+		if s.StopsWrites && !consent {
+			return job.Job{}, outdated("%v has fewer replicas than min.insync.replicas, so a copy would stop its writes", id)
+		}
 		size := max(copySize(t.Partition(s.Partition)), 0)
 		if s.Move != nil {
 			size = s.Bytes
 		}
 		j.Steps = append(j.Steps, job.Step{Topic: s.Topic, Created: t.Created, Partition: s.Partition, Before: s.Before, After: s.After,
-			Size: size, LogDirs: s.named, Move: s.Move})
+			Size: size, LogDirs: s.named, Move: s.Move, AcceptWriteStop: consent && s.Move == nil})
 	}
 	if j.DiskMoves = checked.DiskMoves; j.DiskMoves != len(o.diskMoves) {
 		return job.Job{}, outdated("a replica is in its new log directory already")
@@ -107,6 +114,17 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 		j.Racks = d.RacksOf(inDivisibleSteps(j.Steps))
 	}
 	return j, nil
+}
+
+// acceptedWriteStops returns the sorted partitions whose writes may stop.
+func (p *Plan) acceptedWriteStops() (ids []partition.ID) {
+	for i := range p.Steps {
+		if s := &p.Steps[i]; s.AcceptWriteStop {
+			ids = append(ids, s.ID())
+		}
+	}
+	slices.SortFunc(ids, partition.Compare)
+	return ids
 }
 
 // repairedFailures returns the failures whose replicas the steps remove.

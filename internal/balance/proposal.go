@@ -69,6 +69,8 @@ type Step struct {
 	LogDirs []string `json:"logDirs,omitempty"`
 	// Move is set for a move between disks. It follows the reassignment of its partition, if there is one.
 	Move *job.DiskMove `json:"move,omitempty"`
+	// StopsWrites: the partition rejects writes with acks=all while it is copied, which the options accept.
+	StopsWrites bool `json:"stopsWrites,omitempty"`
 
 	named []string // the part of LogDirs that the operator has chosen
 }
@@ -151,7 +153,7 @@ func (b *broker) state(now Loads) string {
 
 // step returns the step of a partition. needsDir says which brokers have to be given the directory.
 func (m *model) step(p *part, needsDir []bool) Step {
-	s := Step{Topic: p.topic.Name, Partition: p.info.Number, Before: p.info.Replicas, Bytes: p.bytes()}
+	s := Step{Topic: p.topic.Name, Partition: p.info.Number, Before: p.info.Replicas, Bytes: p.bytes(), StopsWrites: m.stopsWrites(p)}
 	if p.named != nil {
 		s.named, s.LogDirs = *p.named, slices.Clone(*p.named)
 	}

@@ -51,7 +51,7 @@ var All = []Row{
 	{"writes-stopped", Brokers, "A high watermark has stood still below the log's end for 10 s, or a leader neither writes nor copies."},
 	{"replicas-lost-records", Brokers, "All in-sync replicas of a partition have lost records, so an operator has to decide."},
 	{"no-leader", Brokers, "Partitions have no leader, and no offline broker explains that."},
-	{"few-replicas", Brokers, "Partitions have fewer replicas than `min.insync.replicas`."},
+	{"few-replicas", Brokers, "Partitions have fewer replicas than `min.insync.replicas`, without those that are being added."},
 	{"replica-stuck", Brokers, "A replica is online, and does not return to the ISR."},
 	{"replica-incomplete", Brokers, "An in-sync replica lacks its oldest records, and retention does not explain that."},
 	{"catching-up", Brokers, "Replicas are online, and not in sync yet."},

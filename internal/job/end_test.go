@@ -101,7 +101,7 @@ func TestObstacleAndRepair(t *testing.T) {
 		{"followers only lag", "123", "124", "1", "", NoObstacle, false},
 		{"a higher factor beside a dead replica", "123", "1234", "13", "2", NoObstacle, true},
 		{"too low a factor", "12", "1", "12", "", BelowMinISR, false},
-		{"the factor was too low before", "1", "2", "1", "", NoObstacle, false},
+		{"the factor was too low before", "1", "2", "1", "", WriteStop, false},
 	} {
 		s, c := situation(x.before, x.after, x.inSync, x.offline, 2)
 		if got, _ := s.Obstacle(c); got != x.want || s.Repairs(c) != x.repairs {

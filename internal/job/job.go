@@ -98,6 +98,8 @@ type Step struct {
 	LogDirs []string `json:"logDirs,omitempty"`
 	// Move is set for a move between disks. Before and After are equal then, and the partition may have other steps.
 	Move *DiskMove `json:"move,omitempty"`
+	// AcceptWriteStop: the operator has accepted that the partition rejects writes with acks=all while it is copied.
+	AcceptWriteStop bool `json:"acceptWriteStop,omitempty"`
 }
 
 // MaxSteps limits the steps of a job.

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"math"
 	"slices"
 
 	"baton/isr"
@@ -15,8 +16,11 @@ type Condition struct {
 	InSync  isr.Set // the ISR without the members of Offline
 	Offline isr.Set // the replicas whose broker is offline, or whose log directory has failed
 	MinISR  int     // min.insync.replicas; 0 if it is unknown
-	Gaps    partition.Gaps
-	Racks   map[int32]string // Head.Racks
+	// MinISRUnreadable: the setting cannot be read, so it may have any value.
+	MinISRUnreadable bool
+	StrictMinISR     bool // of the leader; see partition.NeededISR
+	Gaps             partition.Gaps
+	Racks            map[int32]string // Head.Racks
 }
 
 func (c Condition) countInSync(replicas []int32) (n int) {
@@ -28,6 +32,9 @@ func (c Condition) countInSync(replicas []int32) (n int) {
 	return n
 }
 
+// HasFewReplicas reports whether a number of replicas may be below min.insync.replicas.
+func (c Condition) HasFewReplicas(n int) bool { return c.MinISRUnreadable || n < c.MinISR }
+
 // Obstacle is what keeps a step from starting in its partition. The receivers have to be able to take their copies, too.
 type Obstacle int
 
@@ -38,6 +45,7 @@ const (
 	BelowMinISR           // the step lowers the replication factor below min.insync.replicas
 	Lagging               // a replica that stays is not in sync, so the partition needs the one that the step removes
 	LastComplete          // all replicas that stay lack their oldest records
+	WriteStop             // the partition would reject writes while it is copied, and the operator has not accepted that
 )
 
 // Obstacle returns why the step cannot start. For Lagging and LastComplete it also returns such a replica, and otherwise -1.
@@ -55,7 +63,25 @@ func (s *Step) Obstacle(c Condition) (_ Obstacle, broker int32) {
 			return Lagging, b
 		}
 	}
+	if !s.AcceptWriteStop && s.StopsWrites(c) {
+		return WriteStop, -1
+	}
 	return NoObstacle, -1
+}
+
+// StopsWrites reports whether a partition accepts writes with acks=all without the step, and rejects them while the step copies. From
+// Kafka 3.7 on, a partition with fewer replicas than min.insync.replicas needs all its replicas in sync, also those that are being added.
+func (s *Step) StopsWrites(c Condition) bool {
+	if !c.HasFewReplicas(len(s.Before)) {
+		return false
+	}
+	if c.MinISRUnreadable {
+		c.MinISR = math.MaxInt32
+	}
+	accepts := func(replicas []int32) bool {
+		return c.countInSync(replicas) >= partition.NeededISR(c.MinISR, len(replicas), c.StrictMinISR)
+	}
+	return accepts(s.Before) && !accepts(slices.Concat(s.Before, s.Receivers()))
 }
 
 // RemovesLastComplete reports whether the step leaves only replicas with a gap. A new replica copies the leader, which has none.

@@ -5,13 +5,10 @@ import (
 
 	"baton/config"
 	"baton/planner"
+	"baton/wire"
 )
 
-// Brokers support Fetch v16 since 3.7.
-const (
-	fetchKey     int16 = 1
-	fetchSince37 int16 = 16
-)
+const fetchKey int16 = 1
 
 // SawVersions stores the API versions of a broker.
 func (r *Registry) SawVersions(id int32, keys map[int16][2]int16) {
@@ -26,10 +23,10 @@ func (r *Registry) StrictMinISR() (strict bool, lenient []int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, b := range r.table.all {
-		if b.fetch >= fetchSince37 {
+		if wire.StrictMinISR(b.fetch) {
+			strict = strict || b.offline.IsZero()
+		} else if b.fetch > 0 {
 			lenient = append(lenient, id)
-		} else if b.fetch > 0 && b.offline.IsZero() {
-			strict = true
 		}
 	}
 	return strict, lenient

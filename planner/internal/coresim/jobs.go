@@ -223,6 +223,7 @@ func (j *jobs) startJob() {
 		}
 		s := job.Step{Topic: id.Topic, Created: t.czxid, Partition: id.Number, Before: j.zk.replicas(id), Size: j.sizeOf(id)}
 		if s.After = j.targetOf(s.Before, &h); !slices.Equal(s.Before, s.After) {
+			s.AcceptWriteStop = len(s.Before) < int(j.p.settings.MinISR)
 			steps = append(steps, s)
 			j.asked(id, s.Before)
 			j.foreign[id] = j.foreign[id] && (!j.healed || j.zk.legacy != nil)
