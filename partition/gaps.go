@@ -18,11 +18,16 @@ type Gap struct {
 	To     int64        `json:"logStart"`    // where its log begins
 	// The topic is compacted, so not every offset has a record.
 	Compacted bool `json:"compacted,omitempty"`
+	// Settings have changed since these records were written, so an earlier retention may have deleted them.
+	Possible bool `json:"possible,omitempty"`
 }
 
-// Records returns how many records the replica lacks at least.
+// Records returns how many records the replica has lost at least.
 func (g Gap) Records() int64 {
-	if g.Compacted {
+	switch {
+	case g.Possible:
+		return 0
+	case g.Compacted:
 		return 1
 	}
 	return g.To - g.From

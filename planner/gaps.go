@@ -78,7 +78,11 @@ func (m *Machine) reportLeadersGap(id partition.ID, p *cluster.Partition) {
 	}
 	p.SetGaps(p.Gaps().Above(g.To))
 	m.brokerHistory.recordReplicasOf(p)
+	lost, doubt := "are lost", ""
+	if g.Possible {
+		lost, doubt = "may be lost", ", which an earlier retention may have deleted"
+	}
 	m.note(Note{Kind: NoteGapLost, Partition: id, Broker: g.Broker, Gap: new(g), About: &news.About{What: news.Loss},
-		Text: fmt.Sprintf("%v: records are lost: replica %d has become the leader without its oldest records, from offset %d to %d",
-			id, g.Broker, g.From, g.To-1)})
+		Text: fmt.Sprintf("%v: records %s: replica %d has become the leader without its oldest records, from offset %d to %d%s",
+			id, lost, g.Broker, g.From, g.To-1, doubt)})
 }

@@ -146,6 +146,7 @@ func (v *Verdict) stops(id int32) bool { return slices.Contains(v.ids, id) }
 func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 	reason := would("lose records").explained(": only a replica without its oldest records could take over")
 	reason.First = "refill that replica: `controller status` says how"
+	possible := would("lose the oldest records").explained(", but an earlier retention may have deleted them on the replica that takes over")
 	for t, p := range doc.AllPartitions() {
 		gaps := partition.Gaps(p.Gaps)
 		if len(gaps) == 0 || t.Deleting || !v.stops(p.Leader) {
@@ -156,9 +157,16 @@ func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 		succeeds := func(id int32) bool {
 			return !v.stops(id) && !gaps.Has(id) && !slices.Contains(offline, id) && doc.BrokerState(id).May(brokerstate.Work)
 		}
-		if slices.ContainsFunc(p.ISR, incomplete) && !slices.ContainsFunc(p.ISR, succeeds) {
-			reason.add(partition.ID{Topic: t.Name, Number: p.Number})
+		switch id := (partition.ID{Topic: t.Name, Number: p.Number}); {
+		case !slices.ContainsFunc(p.ISR, incomplete) || slices.ContainsFunc(p.ISR, succeeds):
+		case slices.ContainsFunc(p.ISR, func(b int32) bool { return incomplete(b) && !gaps.Of(b).Possible }):
+			reason.add(id)
+		default:
+			possible.add(id)
 		}
+	}
+	if possible.Count > 0 {
+		v.Notes = append(v.Notes, possible)
 	}
 	if reason.Count > 0 {
 		v.Reasons = append(v.Reasons, reason)

@@ -36,6 +36,7 @@ type gapJSON struct {
 	From      int64        `json:"from"`
 	To        int64        `json:"log_start"`
 	Compacted bool         `json:"compacted,omitempty"`
+	Possible  bool         `json:"possible,omitempty"`
 }
 
 type comparedBrokerJSON struct {

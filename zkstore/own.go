@@ -31,6 +31,7 @@ const (
 	pathBrokers      = "/baton/brokers"
 	pathRemoved      = "/baton/removed"
 	pathHosts        = "/baton/hosts"
+	pathLogStarts    = "/baton/log-starts"
 	pathQuestions    = "/baton/questions"
 	pathWitnesses    = "/baton/witnesses"
 	pathWrites       = "/baton/writes"
@@ -98,6 +99,9 @@ var ownZnodes = []OwnZnode{
 	{Path: pathHosts, check: checkBy(decodeRecord[map[int32]Host]),
 		Content: "the last host and rack of each broker",
 		Effect:  "the hosts of offline brokers are forgotten when Baton restarts"},
+	{Path: pathLogStarts, check: checkBy(decodeRecord[[]LogStart]),
+		Content: "up to 2,000 followers whose logs begin later than their leaders' because of retention",
+		Effect:  "after a failover, such a follower has a possible gap if the retention was raised"},
 	{Path: pathJob, check: checkBy(decodeJobHead),
 		Content: "the last job: who has started it, its rate and its state; with moves between disks, version 2 until it ends",
 		Effect:  "the job starts no step and cannot be changed, and no other job starts"},

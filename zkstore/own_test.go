@@ -85,6 +85,9 @@ var ownUses = map[string]ownUse{
 		startJob(t, s, jobOf("b", 1)) // it deletes the steps of other jobs
 		return []error{err}
 	}},
+	pathLogStarts: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		return []error{s.PutLogStarts(t.Context(), []LogStart{{Topic: "t", Offset: 5}})}
+	}},
 	pathHosts: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.AddHosts(t.Context(), map[int32]Host{1: {Name: "h"}})}
 	}},

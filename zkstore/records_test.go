@@ -15,14 +15,15 @@ func TestRecordFormats(t *testing.T) {
 	if err := errors.Join(
 		a.ChangeLosses(t.Context(), func(l *Losses) { l.List = []Loss{{"ledger", 0, at, 50, true, true, "ann", "disk"}} }),
 		a.AddHosts(t.Context(), map[int32]Host{1: {"old", ""}, 2: {"kafka2", "b"}}), b.AddHosts(t.Context(), map[int32]Host{1: {"kafka1", ""}}),
-		a.PutReturns(t.Context(), Returns{2, at}),
+		a.PutReturns(t.Context(), Returns{2, at}), a.PutLogStarts(t.Context(), []LogStart{{"ledger", 7, 0, 2, 5}}),
 	); err != nil {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		PathLosses:  `{"version":1,"data":{"losses":[{"topic":"ledger","partition":0,"when":"2026-12-25T02:31:02Z","records":50,"exact":true,"unclean":true,"who":"ann","why":"disk"}]}}`,
-		pathHosts:   `{"version":1,"data":{"1":{"host":"kafka1"},"2":{"host":"kafka2","rack":"b"}}}`,
-		pathReturns: `{"version":1,"data":{"count":2,"last":"2026-12-25T02:31:02Z"}}`,
+		PathLosses:    `{"version":1,"data":{"losses":[{"topic":"ledger","partition":0,"when":"2026-12-25T02:31:02Z","records":50,"exact":true,"unclean":true,"who":"ann","why":"disk"}]}}`,
+		pathHosts:     `{"version":1,"data":{"1":{"host":"kafka1"},"2":{"host":"kafka2","rack":"b"}}}`,
+		pathLogStarts: `{"version":1,"data":[{"topic":"ledger","created":7,"partition":0,"broker":2,"offset":5}]}`,
+		pathReturns:   `{"version":1,"data":{"count":2,"last":"2026-12-25T02:31:02Z"}}`,
 	} {
 		if n, err := b.get(t.Context(), path); err != nil || string(n.data) != want {
 			t.Errorf("%s: %s, %v", path, n.data, err)

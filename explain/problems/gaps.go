@@ -23,9 +23,12 @@ func (f *Facts) incompleteReplicas() (out []Cause) {
 			}
 			id := partition.ID{Topic: t.Name, Number: p.Number}
 			names[g.Broker] = append(names[g.Broker], id.String())
-			details[g.Broker] = append(details[g.Broker],
-				fmt.Sprintf("%v begins at offset %d on broker %d. Leader %d has records from offset %d on, which retention keeps.",
-					id, g.To, g.Broker, p.Leader, g.From))
+			text := fmt.Sprintf("%v begins at offset %d on broker %d. Leader %d has records from offset %d on, which retention keeps.",
+				id, g.To, g.Broker, p.Leader, g.From)
+			if g.Possible {
+				text += " Settings have changed, so an earlier retention may have deleted them."
+			}
+			details[g.Broker] = append(details[g.Broker], text)
 		}
 	}
 	for _, b := range slices.Sorted(maps.Keys(names)) {

@@ -24,14 +24,19 @@ type replica struct {
 	epoch     epoch.Broker
 	leader    int32
 	start     int64
-	explained int64 // a start that retention has explained, which needs no second search
+	explained int64     // a start that retention has explained, which needs no second search
+	judgedAt  time.Time // see topicMemory
 	retention retention
-	answer    int64 // to the last ListOffsets
+	changed   time.Time // when its settings were last written
+	answer    int64     // to the last ListOffsets
 	answered  bool
 	done      bool
 	unread    bool // the planner does not know yet whether it is complete
 	complete  bool // the answers prove that
+	searched  bool // Is has the gap that today's retention does not explain
 }
+
+func (r *replica) topic() topicID { return topicID{r.ID.Topic, r.Created} }
 
 // isNews reports whether the planner has to be sent the result.
 func (r *replica) isNews() bool { return r.Is != r.Was || r.unread && (r.complete || r.Is.To > 0) }
@@ -39,7 +44,7 @@ func (r *replica) isNews() bool { return r.Is != r.Was || r.unread && (r.complet
 // narrow ends the comparison if an answer is missing, or shows that the log is complete.
 func (r *replica) narrow(answered, complete bool) {
 	if r.done = !answered || complete; answered && complete {
-		r.Is, r.complete = partition.Gap{}, true
+		r.Is, r.complete, r.explained = partition.Gap{}, true, 0
 	}
 }
 
@@ -52,6 +57,8 @@ func (r *replica) explain(answered, explained bool) {
 
 // compare asks one question after the other, each about the replicas that are left. Nearly all end with the first two.
 func (w *watch) compare(ctx context.Context, all []replica) {
+	w.Memory.recall(ctx, all)
+	defer w.Memory.keep(all)
 	own := func(r *replica) (int32, bool) { return r.Broker, true }
 	// Followers come first. DeleteRecords and a new copy take their start from the leader, so its later answer is never below theirs.
 	w.each(all, own, func(p *peer, some []*replica) {
@@ -59,7 +66,7 @@ func (w *watch) compare(ctx context.Context, all []replica) {
 		for _, r := range some {
 			start, ok := r.answer, r.answered
 			r.start = start
-			if r.narrow(ok && start >= 0, start <= r.Was.From || start == r.explained); !r.done && r.Broker == r.leader {
+			if r.narrow(ok && start >= 0, start <= r.Was.From); !r.done && r.Broker == r.leader {
 				r.Is.Epoch, r.Is.To, r.done = r.epoch, min(start, r.Was.To), true // it was elected after a restart, and was not refilled
 			}
 		}
@@ -68,7 +75,9 @@ func (w *watch) compare(ctx context.Context, all []replica) {
 		p.starts(ctx, some)
 		for _, r := range some {
 			start, ok := r.answer, r.answered
-			r.narrow(ok && start >= 0, start >= r.start)
+			if r.narrow(ok && start >= 0, start >= r.start); !r.done {
+				r.explain(true, r.start <= r.explained)
+			}
 		}
 	})
 	w.each(all, own, func(p *peer, some []*replica) {
@@ -87,10 +96,24 @@ func (w *watch) compare(ctx context.Context, all []replica) {
 		}
 	})
 	w.search(ctx, all)
+	w.prove(ctx, all)
 }
 
-// search asks the leaders for the first record that retention by time keeps. A log that begins after it has a gap.
+// search asks the leaders for the first record that retention by time keeps. A log that begins after it may have a gap.
 func (w *watch) search(ctx context.Context, all []replica) {
+	now := time.Now()
+	w.searchLeaders(ctx, all, func(r *replica) int64 { return r.retention.keepsSince(now) }, func(r *replica) {
+		first, ok := r.answer, r.answered
+		if r.explain(ok, first < 0 || first >= r.start); !r.done {
+			r.Is = partition.Gap{Broker: r.Broker, Epoch: r.epoch, From: max(first, r.explained), To: r.start,
+				Compacted: r.retention.compacted, Possible: true}
+			r.searched = true
+		}
+	})
+}
+
+// searchLeaders asks the leaders of the open comparisons for the first record at or after a timestamp, and calls take with each answer.
+func (w *watch) searchLeaders(ctx context.Context, all []replica, timestamp func(*replica) int64, take func(*replica)) {
 	now := time.Now()
 	maps.DeleteFunc(w.noSearch, func(_ epoch.Broker, until time.Time) bool { return now.After(until) })
 	leader := func(r *replica) (int32, bool) {
@@ -98,12 +121,9 @@ func (w *watch) search(ctx context.Context, all []replica) {
 		return r.leader, !p.failed && w.noSearch[p.epoch].IsZero()
 	}
 	for _, id := range w.each(all, leader, func(p *peer, some []*replica) {
-		p.offsets(ctx, some, perSearch, func(r *replica) int64 { return r.retention.keepsSince(now) })
+		p.offsets(ctx, some, perSearch, timestamp)
 		for _, r := range some {
-			first, ok := r.answer, r.answered
-			if r.explain(ok, first < 0 || first >= r.start); !r.done {
-				r.Is = partition.Gap{Broker: r.Broker, Epoch: r.epoch, From: first, To: r.start, Compacted: r.retention.compacted}
-			}
+			take(r)
 		}
 	}) {
 		if p := w.peers[id]; p.failed {

@@ -162,7 +162,7 @@ func (f *flowing) sample(ctx context.Context, stalls *sample.Stalls) {
 }
 
 func (f *flowing) compare(ctx context.Context) {
-	Run(ctx, Options{View: f.view, Settings: defaultSettings, Dial: f.dial, Found: f.found})
+	Run(ctx, Options{View: f.view, Settings: defaultSettings, Dial: f.dial, Found: f.found, Memory: NewMemory(nil)})
 }
 
 // usage is per simulated minute.

@@ -40,26 +40,19 @@ type Options struct {
 	Settings func() sample.Settings
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	Found    func(planner.GapsRead)
+	Memory   *Memory // the same for Run and RunAwaited
 }
 
 type watch struct {
 	Options
-	newUntil  map[epoch.Broker]time.Time  // by current registration; nil before the first view
-	noSearch  map[epoch.Broker]time.Time  // see searchPause
-	explained map[topicID]map[logID]int64 // see replica.explained
-	withGaps  map[string]bool             // the topics in which the last round has seen a gap
-	peers     map[int32]*peer             // of this round
+	newUntil map[epoch.Broker]time.Time // by current registration; nil before the first view
+	noSearch map[epoch.Broker]time.Time // see searchPause
+	withGaps map[string]bool            // the topics in which the last round has seen a gap
+	peers    map[int32]*peer            // of this round
 }
-
-type topicID struct {
-	name    string
-	created int64
-}
-
-type logID struct{ number, broker int32 }
 
 func newWatch(o Options) *watch {
-	return &watch{Options: o, noSearch: map[epoch.Broker]time.Time{}, explained: map[topicID]map[logID]int64{}}
+	return &watch{Options: o, noSearch: map[epoch.Broker]time.Time{}}
 }
 
 // Run compares logs until ctx or the term ends.
@@ -114,31 +107,31 @@ type cursor struct {
 	replicas []replica
 	brokers  []cluster.Broker
 	withGaps map[string]bool
-	watched  []int32 // the brokers with a new registration
+	judged   map[topicID]bool // of each topic: whether all its followers have been judged so far
+	watched  []int32          // the brokers with a new registration
 }
 
 // round compares all followers, or only the watched ones, and returns their number.
 func (w *watch) round(ctx context.Context, full, anyNew bool) (compared int) {
-	c := &cursor{full: full, newUntil: w.newUntil, topics: slices.Collect(maps.Keys(w.withGaps)), withGaps: map[string]bool{}}
+	c := &cursor{full: full, newUntil: w.newUntil, topics: slices.Collect(maps.Keys(w.withGaps)), withGaps: map[string]bool{},
+		judged: map[topicID]bool{}}
+	begun := time.Now()
 	if (full || anyNew) && w.View(ctx, func(v planner.View) { c.topics = v.Image.TopicNames() }) != nil {
 		return 0
 	}
 	slices.Sort(c.topics)
 	defer w.openPeers()()
-	seen := map[topicID]bool{}
 	for len(c.topics) > 0 {
 		if w.View(ctx, c.advance) != nil {
 			return compared
 		}
 		w.addPeers(c.brokers)
-		w.eachExplained(c.replicas, seen, func(r *replica, starts map[logID]int64) { r.explained = starts[logID{r.ID.Number, r.Broker}] })
 		w.compare(ctx, c.replicas)
 		var changed []planner.GapRead
-		w.eachExplained(c.replicas, seen, func(r *replica, starts map[logID]int64) {
-			if r.explained > 0 && r.explained >= r.start {
-				starts[logID{r.ID.Number, r.Broker}] = r.explained
-			} else if r.explained > 0 {
-				delete(starts, logID{r.ID.Number, r.Broker})
+		for i := range c.replicas {
+			r := &c.replicas[i]
+			if !r.isJudged() {
+				c.judged[r.topic()] = false
 			}
 			if r.isNews() {
 				changed = append(changed, r.GapRead)
@@ -146,29 +139,16 @@ func (w *watch) round(ctx context.Context, full, anyNew bool) (compared int) {
 			if r.Is != r.Was {
 				c.withGaps[r.ID.Topic] = true
 			}
-		})
+		}
 		if compared += len(c.replicas); len(changed) > 0 {
 			w.Found(planner.GapsRead{Replicas: changed})
 		}
 	}
 	if w.withGaps = c.withGaps; full {
-		maps.DeleteFunc(w.explained, func(t topicID, _ map[logID]int64) bool { return !seen[t] })
+		w.Memory.endRound(begun, c.judged)
+		w.Memory.save(ctx)
 	}
 	return compared
-}
-
-// eachExplained calls use for each replica with the explained starts of its topic, and adds the topics to seen.
-func (w *watch) eachExplained(all []replica, seen map[topicID]bool, use func(*replica, map[logID]int64)) {
-	var starts map[logID]int64
-	for i := range all {
-		if t := (topicID{all[i].ID.Topic, all[i].Created}); i == 0 || t.name != all[i-1].ID.Topic {
-			if seen[t] = true; w.explained[t] == nil {
-				w.explained[t] = map[logID]int64{}
-			}
-			starts = w.explained[t]
-		}
-		use(&all[i], starts)
-	}
 }
 
 // openPeers begins a round, and returns the function that closes its connections.
@@ -201,7 +181,15 @@ func (c *cursor) advance(v planner.View) {
 	}
 	for n := 0; n < slice && len(c.topics) > 0; n++ {
 		if t := im.Topic(c.topics[0]); t != nil && !t.Deleting && c.next < len(t.Partitions) {
-			c.choose(v, t, &t.Partitions[c.next])
+			id, p := topicID{t.Name, t.Created}, &t.Partitions[c.next]
+			offline := func(b int32) bool { return im.Broker(b) == nil }
+			if c.next == 0 {
+				c.judged[id] = true
+			}
+			if offline(p.State.Leader) || slices.ContainsFunc(p.Assignment.Replicas, offline) {
+				c.judged[id] = false
+			}
+			c.choose(v, t, p)
 			c.next++
 		} else {
 			c.topics, c.next = c.topics[1:], 0

@@ -3,6 +3,9 @@ package term
 import (
 	"context"
 	"strings"
+	"time"
+
+	"go.uber.org/zap"
 
 	"baton/node/internal/logstart"
 	"baton/planner"
@@ -19,13 +22,19 @@ func (t *Term) compareAwaitedStarts(ctx context.Context) {
 
 func (t *Term) logStartOptions() logstart.Options {
 	o := samplerOptions(t.with, 1)
-	return logstart.Options{View: t.View, Settings: o.Settings, Dial: o.Dial, Found: func(e planner.GapsRead) { t.Push(e) }}
+	return logstart.Options{View: t.View, Settings: o.Settings, Dial: o.Dial, Found: func(e planner.GapsRead) { t.Push(e) },
+		Memory: t.logStarts}
 }
 
 // lostOldest reports that such a replica has become the leader.
 func (t *Term) lostOldest(n *planner.Note) {
 	text := strings.TrimPrefix(n.Text, n.Partition.String()+": ")
-	t.with.Losses.Measured(n.Partition, n.Gap.Records(), false)
-	t.with.announceLoss(sample.Loss{Partition: n.Partition, Records: n.Gap.Records()}, text)
+	if n.Gap.Possible {
+		t.with.Losses.Found(n.Partition, 0, time.Now())
+		t.with.Env.Log.Warn("records may be lost", zap.String("text", n.Text))
+	} else {
+		t.with.Losses.Measured(n.Partition, n.Gap.Records(), false)
+		t.with.announceLoss(sample.Loss{Partition: n.Partition, Records: n.Gap.Records()}, text)
+	}
 	t.logNote(n.Partition, logNoteNow(text))
 }

@@ -18,6 +18,7 @@ import (
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/liveness"
+	"baton/node/internal/logstart"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/security"
@@ -68,6 +69,7 @@ type Term struct {
 	observer     *observer
 	samples      *sample.Sampler
 	registration *registration
+	logStarts    *logstart.Memory
 	writeLog     writeLog // nil: the store has none
 
 	ledIn atomic.Int32  // the controller epoch, once the cluster is loaded
@@ -92,6 +94,8 @@ func New(o *Options, c Claim) *Term {
 	t.writeLog, _ = store.(writeLog)
 	t.samples = t.newSampler()
 	t.registration = t.newRegistration()
+	starts, _ := c.Session.(logstart.Store)
+	t.logStarts = logstart.NewMemory(starts)
 	t.SetChannels(channel.NewManager(t.channelConfig(), t.Push))
 	t.SetMeasurer(measurer{o, t.samples})
 	t.SetLogDirs(logDirs{t})

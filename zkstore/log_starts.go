@@ -1,0 +1,67 @@
+package zkstore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// This file has what the comparison of log starts needs of ZooKeeper. Like the records of records.go, /baton/log-starts is written without
+// the controller epoch: what any Baton has found about a log stays true.
+
+// LogStart is the start of a follower's log, which is later than that of its leader's.
+type LogStart struct {
+	Topic     string `json:"topic"`
+	Created   int64  `json:"created"` // the czxid of the topic's znode
+	Partition int32  `json:"partition"`
+	Broker    int32  `json:"broker"`
+	Offset    int64  `json:"offset"`
+}
+
+// maxLogStarts keeps /baton/log-starts below the size of a znode, also with the longest names of topics.
+const maxLogStarts = 2000
+
+// ReadLogStarts reads /baton/log-starts: the starts that retention has explained.
+func (s *Session) ReadLogStarts(ctx context.Context) ([]LogStart, error) {
+	all, _, err := readOwn(ctx, s, pathLogStarts, decodeRecord[[]LogStart])
+	return all, err
+}
+
+// PutLogStarts writes /baton/log-starts. The last entries are left out if there are too many.
+func (s *Session) PutLogStarts(ctx context.Context, all []LogStart) error {
+	return changeRecord(ctx, s, pathLogStarts, func(old *[]LogStart) { *old = all[:min(len(all), maxLogStarts)] })
+}
+
+// SettingsChanged returns for each log when the settings of its topic, of its broker or of all brokers were last written, by the local
+// clock. The time is zero if they are older than the topic. A znode that may not be read counts as written now.
+func (s *Session) SettingsChanged(ctx context.Context, logs []LogStart) ([]time.Time, error) {
+	pathsOf := func(l LogStart) []string {
+		return []string{topicConfigPath(l.Topic), fmt.Sprint(pathConfig, "/brokers/", l.Broker), pathBrokerDefaults}
+	}
+	var paths []string
+	for _, l := range logs {
+		paths = append(paths, pathsOf(l)...)
+	}
+	slices.Sort(paths)
+	paths = slices.Compact(paths)
+	nodes, err := s.getAll(ctx, paths, s.conn.Read)
+	if err != nil {
+		return nil, err
+	}
+	now, changed := time.Now(), make([]time.Time, len(logs))
+	for i, l := range logs {
+		for _, path := range pathsOf(l) {
+			at, _ := slices.BinarySearch(paths, path)
+			switch n := &nodes[at]; {
+			case n.Refused != nil:
+				changed[i] = now
+			case n.Exists && n.Stat.Mzxid > l.Created:
+				if written := now.Add(-time.Duration(s.age(n.Stat.Mtime)) * time.Millisecond); written.After(changed[i]) {
+					changed[i] = written
+				}
+			}
+		}
+	}
+	return changed, nil
+}
