@@ -138,9 +138,9 @@ var All = []Group{
 		From:  "the write of the state; for followers, the request to a new leader that has waited itself",
 		Then:  "The request is sent.",
 	}, {
-		For:   "More partitions change, so that one UpdateMetadata is enough.",
-		Limit: duration(MetadataMS) + " and a tick",
-		From:  "the last UpdateMetadata",
+		For:   "Other requests go first, or more partitions change, so that one UpdateMetadata is enough.",
+		Limit: duration(MetadataMS) + ", a tick and one other request",
+		From:  "the response to the last UpdateMetadata",
 		Then:  "The request is sent.",
 	}, {
 		For:   "The new leaders answer before a broker that shuts down gets its answer.",

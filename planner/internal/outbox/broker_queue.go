@@ -68,6 +68,8 @@ type pacing struct {
 	lastWaiting          int32         // the slot of a partition whose leader the broker waits for
 	follows              cluster.Slots // queued partitions that the broker was found not to lead while it waited for leaders
 	metadataSince        clock.Millis  // since when metadata has been pending, 0: none is
+	overdueRest          cluster.Slots // the overdue metadata that did not fit into the last request
+	answeredAt           clock.Millis  // when it last answered a request
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
 	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never
 	retryStopAt          clock.Millis  // when replicas that the broker did not stop are sent again
@@ -127,7 +129,7 @@ func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 // in flight.
 func (q *brokerQueue) sets() []*cluster.Slots {
 	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata, &q.sent, &q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored,
-		&q.unopened, &q.parked, &q.parkedLogs, &q.unsent}
+		&q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.overdueRest}
 	if q.inFlight != nil {
 		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)
 	}

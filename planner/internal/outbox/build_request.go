@@ -160,6 +160,7 @@ func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 	}
 	r.Topics, r.Live, r.Body = body.topics, live.brokers, body.seq
 	q.metadata.RemoveAll(&body.sent)
+	q.overdueRest.RemoveAll(&body.sent)
 	q.inFlight.items, q.inFlight.named = body.sent.Clone(), r.Topics
 	q.inFlight.liveGeneration, q.inFlight.liveBrokers = o.liveGen, live.ids
 	// Until the broker responds, it certainly knows only the brokers that are in both lists. If the response is lost, it may have either list, and it

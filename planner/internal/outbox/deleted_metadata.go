@@ -29,6 +29,16 @@ func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 	return r
 }
 
+// deletesReusedName reports whether a broker has to be sent the deletion of a topic whose name a new topic has.
+func (o *Outbox) deletesReusedName(q *brokerQueue) bool {
+	for id := range q.deletions {
+		if t := o.image.Topic(id.Topic); t != nil && !t.Deleting {
+			return true
+		}
+	}
+	return false
+}
+
 func topicsOf(named []TopicStates) []string {
 	names := make([]string, len(named))
 	for i := range named {

@@ -30,6 +30,7 @@ func (o *Outbox) Verify() (err error) {
 		require(b != nil && b.Epoch == q.epoch, "a queue belongs to no registration")
 		require(q.up || q.inFlight == nil, "a request is in flight without a connection")
 		require(q.isNew.SubsetOf(&q.leaderAndISR), "a new replica is not queued")
+		require(q.overdueRest.SubsetOf(&q.metadata), "overdue metadata is not queued")
 		require(q.liveGeneration <= o.liveGen, "a broker knows a list of live brokers that does not exist")
 		for id := range q.removals {
 			require(q.inFlight == nil || q.inFlight.removals[id] == nil, "a removal is both queued and in flight")

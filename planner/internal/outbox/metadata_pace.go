@@ -1,8 +1,6 @@
 package outbox
 
 import (
-	"slices"
-
 	"baton/cluster"
 	"baton/internal/waits"
 	"baton/planner/internal/clock"
@@ -13,7 +11,7 @@ import (
 // new leaders. With one interval for both, the last client finds its leader much later, so new leaders have requests of their own.
 
 const (
-	// metadataInterval is how long UpdateMetadata waits while there is LeaderAndIsr to send or more to decide.
+	// metadataInterval is how long UpdateMetadata waits while there are other requests to send or more to decide.
 	metadataInterval clock.Millis = waits.MetadataMS
 	// newLeadersInterval is how long new leaders wait for more. The last ones do not wait.
 	newLeadersInterval clock.Millis = 100
@@ -26,7 +24,17 @@ func (o *Outbox) delaysMetadata(q *brokerQueue) bool {
 
 // isMetadataOverdue reports whether a broker's pending metadata has waited for metadataInterval.
 func (o *Outbox) isMetadataOverdue(q *brokerQueue) bool {
-	return o.now-q.metadataSince >= metadataInterval
+	return q.metadataSince != 0 && o.now-q.metadataSince >= metadataInterval
+}
+
+// timeMetadata starts or ends the wait of a broker's metadata. It is called while the connection is free.
+func (o *Outbox) timeMetadata(q *brokerQueue) {
+	switch {
+	case q.metadata.Len() == 0:
+		q.metadataSince = 0
+	case q.metadataSince == 0:
+		q.metadataSince = max(o.now, 1)
+	}
 }
 
 // newLeaders returns an UpdateMetadata with new leaders only, if it is time for one.
@@ -59,58 +67,69 @@ func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 	return o.ConfirmedByLeaders(&pending) && len(o.finalStates(&q.metadata, true)) > 0
 }
 
-// overdueMetadata returns the metadata that goes before further LeaderAndIsr requests once metadataInterval has passed, or nil. That
-// includes new topics: until a leader has their metadata, it rejects its followers with UNKNOWN_TOPIC_ID, and in the end shrinks the ISR.
-func (o *Outbox) overdueMetadata(q *brokerQueue, due []int32) *metadataBody {
-	if !o.isMetadataOverdue(q) || !q.knowsAll && !o.newReplicasDelayMetadata(q, due) {
-		return nil
+// overdueMetadata returns the metadata that has waited for metadataInterval, or nil. It goes before whatever else is pending: until a
+// broker has it, its clients are sent to outdated leaders, and it rejects the followers of new topics with UNKNOWN_TOPIC_ID. The next wait
+// starts with the broker's response, so other requests get their turn. more: see metadataOf.
+func (o *Outbox) overdueMetadata(q *brokerQueue) (body *metadataBody, more bool) {
+	pending := &q.overdueRest
+	// If it has only waited for a write or a connection, the usual order holds for one more request: a new leader needs LeaderAndIsr first.
+	if pending.Len() == 0 && o.isMetadataOverdue(q) && q.answeredAt > q.metadataSince {
+		pending = &q.metadata
 	}
-	known := o.earlyMetadata(q, &q.metadata)
-	if q.metadata.SubsetOf(&q.inMetadata) {
-		return known
+	if pending.Len() == 0 || o.deletesReusedName(q) {
+		return nil, false
 	}
-	var pending cluster.Slots
-	if known != nil {
-		pending.AddAll(&known.sent)
+	if body, more = o.metadataOf(q, pending); body.sent.Len() == 0 {
+		return nil, false // all of it is being decided
 	}
-	before, seen, last := pending.Len(), map[*cluster.Topic]bool{}, (*cluster.Topic)(nil)
+	return body, more
+}
+
+// nextOverdueMetadata returns that request. The requests for the rest follow at once, without the partitions that have changed since.
+func (o *Outbox) nextOverdueMetadata(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+	body, more := o.overdueMetadata(q)
+	if !more {
+		q.overdueRest.Clear()
+	} else if q.overdueRest.Len() == 0 {
+		q.overdueRest.Copy(&q.metadata)
+	}
+	if body == nil {
+		return Request{}, false
+	}
+	return o.updateMetadata(b, q, body), true
+}
+
+// metadataOf returns the next UpdateMetadata for some of a broker's pending partitions. more reports that it has no room for all of them.
+// Clients count the partitions of a topic, so a new topic is divided only if it fits into no request.
+func (o *Outbox) metadataOf(q *brokerQueue, pending *cluster.Slots) (body *metadataBody, more bool) {
+	body = o.nextMetadata(pending, o.knowsUndecided(q))
+	if more = body.sent.Len() == o.maxPartitions(); !more || !q.knowsAll || len(body.topics) == 1 {
+		return body, more
+	}
+	others, divided := body.sent.Clone(), false
+	last := o.image.Topic(body.topics[len(body.topics)-1].Name)
+	for i := range last.Partitions {
+		slot := last.Partitions[i].Slot()
+		divided = divided || pending.Has(slot) && !body.sent.Has(slot) && !q.inMetadata.Has(slot)
+		others.Remove(slot)
+	}
+	if divided {
+		body = o.nextMetadata(&others, body.full)
+	}
+	return body, true
+}
+
+// knowsUndecided reports whether a broker's metadata has all partitions whose states are about to change, so a request may leave them out.
+func (o *Outbox) knowsUndecided(q *brokerQueue) bool {
+	if !q.knowsAll {
+		return false
+	}
 	for slot := range q.metadata.AllExcept(&q.inMetadata) {
-		if t, _ := o.image.At(slot); t != last && !seen[t] {
-			last, seen[t] = t, true
-			for _, s := range o.readyNewPartitions(q, t, o.maxPartitions()-pending.Len()) {
-				pending.Add(s)
-			}
+		if o.undecided.Has(slot) {
+			return false
 		}
 	}
-	if pending.Len() == before {
-		return known
-	}
-	return o.nextMetadata(&pending, true)
-}
-
-// newReplicasDelayMetadata reports whether a broker has had its first LeaderAndIsr requests from a new controller, and the next one has new
-// replicas. New replicas can keep coming without an end, and until the broker gets metadata, it may send clients to a failed leader.
-func (o *Outbox) newReplicasDelayMetadata(q *brokerQueue, due []int32) bool {
-	isFirst := func(slot int32) bool { return !q.isNew.Has(slot) && !q.opened.Has(slot) }
-	return !o.bulk() && !slices.ContainsFunc(due, isFirst) && slices.ContainsFunc(due, q.isNew.Has)
-}
-
-// readyNewPartitions returns the partitions of a topic that a broker's metadata lacks. Clients count the partitions of a topic, so it
-// returns none if one of them waits for its state or for a LeaderAndIsr that is not parked, or if the request has no room for all.
-func (o *Outbox) readyNewPartitions(q *brokerQueue, t *cluster.Topic, room int) (ready []int32) {
-	if o.progress.createsPartitionsOf(t) {
-		return nil
-	}
-	for i := range t.Partitions {
-		switch slot := t.Partitions[i].Slot(); {
-		case !q.metadata.Has(slot) || q.inMetadata.Has(slot):
-		case q.leaderAndISR.Has(slot) && !q.parked.Has(slot) || o.undecided.Has(slot) || len(ready) >= room:
-			return nil
-		default:
-			ready = append(ready, slot)
-		}
-	}
-	return ready
+	return true
 }
 
 // earlyMetadata returns the metadata of those partitions that may be sent before LeaderAndIsr, because the broker has none pending for them. It

@@ -92,7 +92,7 @@ func (o *Outbox) bulk() bool {
 }
 
 // nextRequest chooses in this order: the list of live brokers, if the broker has none yet or lacks a leader that it is about to follow;
-// deletions; UpdateMetadata that has waited for long enough; LeaderAndIsr; LeaderAndIsr that only opens logs; StopReplica with delete, where the
+// UpdateMetadata that has waited for long enough; deletions; LeaderAndIsr; LeaderAndIsr that only opens logs; StopReplica with delete, where the
 // metadata was sent; UpdateMetadata; StopReplica. A follower ignores a leader that is not in its list of live brokers and still reports success,
 // so it would count as informed.
 func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) {
@@ -101,7 +101,13 @@ func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 		return o.firstUpdateMetadata(b, q), true
 	case q.liveGeneration == 0:
 		return o.updateMetadata(b, q, nil), true
+	}
+	if r, ok := o.nextOverdueMetadata(b, q); ok {
+		return r, true
+	}
+	switch {
 	case len(q.deletions) > 0:
+		o.timeMetadata(q)
 		return o.metadataOfDeleted(b, q), true
 	case q.justRegistered:
 		if r, ok := o.firstLeaderAndISR(b, q); ok {
@@ -137,19 +143,11 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 	if awaitsLeaders {
 		return Request{}, false
 	}
-	switch {
-	case q.metadata.Len() == 0:
-		q.metadataSince = 0
-	case q.metadataSince == 0:
-		q.metadataSince = max(o.now, 1)
-	}
+	o.timeMetadata(q)
 	switch {
 	case unknownLeader:
 		return o.updateMetadata(b, q, nil), true
 	case len(due) > 0:
-		if body := o.overdueMetadata(q, due); body != nil {
-			return o.updateMetadata(b, q, body), true
-		}
 		return o.leaderAndISR(b, q, due), true
 	case len(opens) > 0:
 		return o.openLogs(b, q, opens), true
@@ -159,11 +157,16 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		if o.delaysMetadata(q) && (o.bulk() || q.metadata.Len() > manyPartitions && q.metadata.Intersects(o.progress.Writing)) {
 			return Request{}, false
 		}
-		body := o.nextMetadata(&q.metadata, q.knowsAll)
+		body, more := o.metadataOf(q, &q.metadata)
 		if body.sent.Len() == 0 && q.metadata.Len() > 0 {
 			return Request{}, false // all of it is being decided, and is sent after that
 		}
-		return o.updateMetadata(b, q, body), true
+		since := q.metadataSince
+		r := o.updateMetadata(b, q, body)
+		if more {
+			q.metadataSince = since // the rest goes on waiting
+		}
+		return r, true
 	case q.stopReplica.Len() > 0 && o.now >= q.retryStopAt:
 		if o.dropStopReplicas(b.ID, q); q.stopReplica.Len() > 0 {
 			return o.stopReplica(b, q), true

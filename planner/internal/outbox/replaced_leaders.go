@@ -180,7 +180,8 @@ func (o *Outbox) takesLeaderAndISR(q *brokerQueue) bool {
 	if !q.up || q.inFlight != nil || o.now < q.retryAt || q.justRegistered || q.liveGeneration == 0 || len(q.deletions) > 0 || o.delaysRequest(q) {
 		return false
 	}
-	return !q.knowsAll || q.metadataSince == 0 || o.delaysMetadata(q) || o.earlyMetadata(q, &q.metadata) == nil
+	overdue, _ := o.overdueMetadata(q)
+	return overdue == nil
 }
 
 // canSend reports whether a partition's LeaderAndIsr is pending for a broker, and can be sent now.

@@ -81,6 +81,7 @@ func (o *Outbox) Answered(e Response) []Fact {
 	if q == nil || q.inFlight == nil || q.conn != e.Conn || q.inFlight.seq != e.Seq {
 		return o.takeFacts()
 	}
+	q.answeredAt = o.now
 	if q.inFlight.kind == LeaderAndISR {
 		o.restartTimeLimits(q)
 	}
