@@ -14,16 +14,16 @@ func (DisksMeasured) event() {}
 
 func (e DisksMeasured) mark(im *cluster.Image) { im.MarkOnly(e.Full, brokerstate.DiskFull) }
 
-// avoidFullDisks gives the new replicas of brokers with a nearly full disk to other brokers, unless that makes a partition less even over
-// its racks. It changes a finished assignment, so it cannot make a creation fail.
+// avoidFullDisks gives the new replicas of brokers with a nearly full disk, and of demoted ones, to other brokers, unless that makes a
+// partition less even over its racks. It changes a finished assignment, so it cannot make a creation fail.
 func avoidFullDisks(im *cluster.Image, lists [][]int32) {
-	if len(im.Marked(brokerstate.DiskFull)) == 0 {
+	if !slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return !im.BrokerState(b.ID).May(brokerstate.Grow) }) {
 		return
 	}
 	racks, replicas, leaders := map[int32]string{}, map[int32]int{}, map[int32]int{}
 	var roomy []int32
 	for _, b := range im.Brokers() {
-		if racks[b.ID] = b.Rack; im.BrokerState(b.ID).May(brokerstate.GetRepairs | brokerstate.Keep | brokerstate.Grow) {
+		if racks[b.ID] = b.Rack; im.BrokerState(b.ID).May(brokerstate.GetRepairs | brokerstate.BeTrusted | brokerstate.Keep | brokerstate.Grow) {
 			roomy = append(roomy, b.ID)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/brokerstate"
 	"baton/partition"
 )
 
@@ -40,7 +41,9 @@ func (tz *topicZnodes) addMissingReplicas(t *cluster.Topic) {
 	if t == nil || t.Held != "" || tz.m.topicWrites.writing(t.Name) || tz.m.topicWrites.delayed(t) {
 		return
 	}
-	pool := tz.m.image.Receivers(cluster.Automatic)
+	pool := slices.DeleteFunc(tz.m.image.Receivers(cluster.Automatic), func(b int32) bool {
+		return !tz.m.image.BrokerState(b).May(brokerstate.BeTrusted) // a stalled broker would not copy the records
+	})
 	load, leads := map[int32]int{}, map[int32]int{}
 	for i := range t.Partitions {
 		target := t.Partitions[i].Assignment.TargetReplicas()

@@ -194,7 +194,7 @@ func (pa *partitionAdditions) validateAddition(want CreatePartitionsTopic, room 
 // placePartitions continues the automatic placement after the topic's last partition, as Kafka does.
 func (pa *partitionAdditions) placePartitions(t *cluster.Topic, have, add int32) ([][]int32, *refusal) {
 	first := t.Partitions[0].Assignment.Replicas
-	brokers := pa.m.staying(pa.m.usableBrokers(), len(first))
+	brokers := pa.m.bestBrokers(pa.m.usableBrokers(), len(first))
 	lists, err := partition.AssignAddedPartitions(brokers, have, add, int16(len(first)), first[0])
 	switch {
 	case errors.Is(err, partition.ErrInvalidPartitions):

@@ -81,7 +81,7 @@ func (tz *topicZnodes) assignAgain(t *cluster.Topic) (parts []PartitionRead, ok 
 		ok, _ := tz.m.image.MayReceive(b.ID, cluster.Requested)
 		return !ok
 	})
-	places = tz.m.staying(places, factor)
+	places = tz.m.bestBrokers(places, factor)
 	start := fnv.New64a()
 	_, _ = start.Write([]byte(t.Name)) // never fails
 	lists, err := partition.AssignReplicas(partition.WithoutMixedRacks(places), int32(len(t.Partitions)), int16(factor), start.Sum64())
@@ -92,9 +92,9 @@ func (tz *topicZnodes) assignAgain(t *cluster.Topic) (parts []PartitionRead, ok 
 	return numberPartitions(lists), true
 }
 
-// repair returns the assignment with every Baton replaced by a broker. It prefers live brokers to those that are known only by the replicas
-// that they host, then racks that the partition does not use yet, then brokers with the least load of this topic. If no broker is left, the
-// replica is dropped. ok is false if a partition would have no replica.
+// repair returns the assignment with every Baton replaced by a broker. It prefers brokers that work, then live ones to those that are known
+// only by their replicas, then racks that the partition does not use yet, then brokers with the least load of this topic. If no
+// broker is left, the replica is dropped. ok is false if a partition would have no replica.
 func repair(parts []PartitionRead, im *cluster.Image) (out []PartitionRead, ok bool) {
 	load := map[int32]int{}
 	for _, p := range parts {
@@ -160,6 +160,8 @@ func pickBroker(pool, taken []int32, load map[int32]int, im *cluster.Image) (int
 		key := [4]int{}
 		b := im.Broker(c)
 		if ok, _ := im.MayReceive(c, cluster.Requested); !ok {
+			key[0] = 3
+		} else if !im.BrokerState(c).May(brokerstate.BeTrusted) {
 			key[0] = 2
 		} else if im.BeingEmptied(c) {
 			key[0] = 1

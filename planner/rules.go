@@ -5,6 +5,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/brokerstate"
 	"baton/isr"
 	"baton/partition"
 )
@@ -159,12 +160,26 @@ func (r *rules) writeFirstState(q *question) bool {
 	}
 	in := partition.Input{Replicas: p.Assignment.Replicas, Current: isr.LeaderAndISR{Leader: isr.NoLeader}, Drained: m.image.ElectedLast(),
 		Standing: m.suspicions.initialStanding(p.Assignment.Replicas, r.standing)}
-	if first, ok := partition.InitialState(m.drains.initialOrder(in.Replicas), in.Standing); ok {
+	if first, ok := initialState(m.image, m.drains.initialOrder(in.Replicas), in.Standing); ok {
 		c := m.newChange(q.id, p, partition.Initial, first)
 		c.From, c.Replicas = partition.State{LeaderAndISR: in.Current}, m.decisionRecord.consider(in, first)
 		r.propose(c)
 	}
 	return true
+}
+
+// initialState leaves brokers that may not replicate out of the first ISR, unless only they are online: writes with acks=all would wait
+// for them. If they work, they join it at once.
+func initialState(im *cluster.Image, replicas []int32, standing func(int32) partition.Standing) (isr.LeaderAndISR, bool) {
+	if first, ok := partition.InitialState(replicas, func(b int32) partition.Standing {
+		if !im.BrokerState(b).May(brokerstate.Start) {
+			return partition.Offline
+		}
+		return standing(b)
+	}); ok {
+		return first, true
+	}
+	return partition.InitialState(replicas, standing)
 }
 
 // awaitMinISR also completes the question for the rules that follow.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"baton/cluster"
+	"baton/internal/brokerstate"
 	"baton/isr"
 	"baton/partition"
 	"baton/topicconfig"
@@ -233,7 +234,7 @@ func (tc *topicCreations) assignment(t NewTopic, room int32) ([]PartitionRead, *
 	if n > room {
 		return nil, tooManyPartitions(n, room)
 	}
-	lists, err := partition.AssignReplicas(tc.m.staying(tc.m.usableBrokers(), int(factor)), n, factor, t.Seed)
+	lists, err := partition.AssignReplicas(tc.m.bestBrokers(tc.m.usableBrokers(), int(factor)), n, factor, t.Seed)
 	switch {
 	case errors.Is(err, partition.ErrInvalidPartitions):
 		return nil, refuse(kerr.InvalidPartitions, "%s", err)
@@ -249,11 +250,14 @@ func (tc *topicCreations) assignment(t NewTopic, room int32) ([]PartitionRead, *
 // refuseRacks returns the error of Kafka's controller. Kafka sends this message only before 2.8, but it is useful for the client.
 func refuseRacks() *refusal { return refuse(kerr.UnknownServerError, "%s", partition.ErrMixedRacks) }
 
-// staying returns the brokers without those that a job empties, as long as enough are left for a replication factor.
-func (m *Machine) staying(brokers []partition.UsableBroker, factor int) []partition.UsableBroker {
-	for i := len(brokers) - 1; i >= 0 && len(brokers) > factor; i-- {
-		if m.image.BeingEmptied(brokers[i].ID) {
-			brokers = slices.Delete(brokers, i, i+1)
+// bestBrokers leaves out the brokers that should get no new partitions, the worst first, as long as enough are left for a replication
+// factor. Like offline brokers under Kafka's controller, they are left out even if their racks then get no replicas.
+func (m *Machine) bestBrokers(brokers []partition.UsableBroker, factor int) []partition.UsableBroker {
+	for _, purpose := range [...]brokerstate.Purpose{brokerstate.Serve, brokerstate.BeTrusted, brokerstate.Keep, brokerstate.Work} {
+		for i := len(brokers) - 1; i >= 0 && len(brokers) > factor; i-- {
+			if !m.image.BrokerState(brokers[i].ID).May(purpose) {
+				brokers = slices.Delete(brokers, i, i+1)
+			}
 		}
 	}
 	return brokers

@@ -40,6 +40,7 @@ const (
 	Keep                          // its replicas are meant to stay
 	Return                        // it is expected back when it is offline
 	Grow                          // it gets new partitions although another broker could
+	Start                         // it is in the first ISR of a partition although another replica is online
 
 	GetLeaders  = Work | Lead       // leaders are moved to it
 	GetRepairs  = Work | Receive    // it gets replicas that Baton adds by itself, and that can wait for a better broker
@@ -57,12 +58,12 @@ var table = [...]struct {
 	{Unreadable, "has an invalid registration", Work | Receive},
 	{Offline, "is offline", Serve | Work | Receive},
 	{ShuttingDown, "is shutting down", Work | Receive},
-	{Suspected, "accepts no connections", Serve | Work | BeTrusted},
+	{Suspected, "accepts no connections", Serve | Work | BeTrusted | Start},
 	{Forgotten, "is forgotten", Return},
-	{Stalled, "is stalled", BeTrusted | Lead},
+	{Stalled, "is stalled", BeTrusted | Lead | Start},
 	{Unresponsive, "does not answer Baton", BeTrusted},
 	{Drained, "is drained", Lead},
-	{Demoted, "was stalled", Lead},
+	{Demoted, "was stalled", Lead | Grow | Start},
 	{BeingEmptied, "is being emptied", Keep},
 	{DiskFull, "has a nearly full disk", Grow},
 }
