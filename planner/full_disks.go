@@ -14,18 +14,36 @@ func (DisksMeasured) event() {}
 
 func (e DisksMeasured) mark(im *cluster.Image) { im.MarkOnly(e.Full, brokerstate.DiskFull) }
 
+// substitutes returns the brokers that get the new replicas of brokers that should not grow, or none if no broker needs that. Where those
+// are the majority, in the cluster or in a rack, the rest gets only its own share. It would otherwise fill more than twice as fast.
+func substitutes(im *cluster.Image) (ids []int32) {
+	const takesMore = brokerstate.GetRepairs | brokerstate.BeTrusted | brokerstate.Keep | brokerstate.Grow
+	full, fullIn, roomyIn := 0, map[string]int{}, map[string]int{}
+	for _, b := range im.Brokers() {
+		if state := im.BrokerState(b.ID); state.May(takesMore) {
+			ids = append(ids, b.ID)
+			roomyIn[b.Rack]++
+		} else if !state.May(brokerstate.Grow) {
+			full++
+			fullIn[b.Rack]++
+		}
+	}
+	if full == 0 || full > len(ids) {
+		return nil
+	}
+	return slices.DeleteFunc(ids, func(id int32) bool { return fullIn[im.Broker(id).Rack] > roomyIn[im.Broker(id).Rack] })
+}
+
 // avoidFullDisks gives the new replicas of brokers with a nearly full disk, and of demoted ones, to other brokers, unless that makes a
 // partition less even over its racks. It changes a finished assignment, so it cannot make a creation fail.
 func avoidFullDisks(im *cluster.Image, lists [][]int32) {
-	if !slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return !im.BrokerState(b.ID).May(brokerstate.Grow) }) {
+	roomy := substitutes(im)
+	if len(roomy) == 0 {
 		return
 	}
 	racks, replicas, leaders := map[int32]string{}, map[int32]int{}, map[int32]int{}
-	var roomy []int32
 	for _, b := range im.Brokers() {
-		if racks[b.ID] = b.Rack; im.BrokerState(b.ID).May(brokerstate.GetRepairs | brokerstate.BeTrusted | brokerstate.Keep | brokerstate.Grow) {
-			roomy = append(roomy, b.ID)
-		}
+		racks[b.ID] = b.Rack
 	}
 	slices.SortStableFunc(roomy, func(a, b int32) int { return im.HostedBy(a).Len() - im.HostedBy(b).Len() })
 	for _, list := range lists {

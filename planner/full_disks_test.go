@@ -15,7 +15,9 @@ func TestAvoidFullDisks(t *testing.T) {
 		placed, want lists
 	}{
 		"evenly":            {"aaaa", []int32{1}, lists{{1}, {1}, {1}}, lists{{2}, {3}, {4}}},
-		"too few others":    {"aaa", []int32{1, 2}, lists{{1, 2}, {3, 1}}, lists{{3, 2}, {3, 1}}},
+		"too few others":    {"aaaa", []int32{1, 2}, lists{{1, 2, 3}, {3, 4, 1}}, lists{{4, 2, 3}, {3, 4, 1}}},
+		"most are full":     {"aaa", []int32{1, 2}, lists{{1}, {2}}, lists{{1}, {2}}},
+		"most of its rack":  {"aaabbb", []int32{1, 2}, lists{{1, 4}, {2, 5}}, lists{{1, 4}, {2, 5}}},
 		"all are full":      {"aa", []int32{1, 2}, lists{{1}, {2}}, lists{{1}, {2}}},
 		"within its rack":   {"abba", []int32{1}, lists{{1, 2}}, lists{{4, 2}}},
 		"alone in its rack": {"abb", []int32{1}, lists{{1, 2}}, lists{{1, 2}}},

@@ -44,7 +44,7 @@ func (tz *topicZnodes) addMissingReplicas(t *cluster.Topic) {
 	pool := slices.DeleteFunc(tz.m.image.Receivers(cluster.Automatic), func(b int32) bool {
 		return !tz.m.image.BrokerState(b).May(brokerstate.BeTrusted) // a stalled broker would not copy the records
 	})
-	load, leads := map[int32]int{}, map[int32]int{}
+	roomy, load, leads := substitutes(tz.m.image), map[int32]int{}, map[int32]int{}
 	for i := range t.Partitions {
 		target := t.Partitions[i].Assignment.TargetReplicas()
 		for n, b := range target {
@@ -57,7 +57,7 @@ func (tz *topicZnodes) addMissingReplicas(t *cluster.Topic) {
 		p := &t.Partitions[i]
 		target := slices.Clone(p.Assignment.TargetReplicas())
 		for len(target) < t.Wanted && tz.canAddReplica(p) {
-			b, ok := pickBroker(pool, target, load, tz.m.image)
+			b, ok := pickBroker(pool, roomy, target, load, tz.m.image)
 			if !ok {
 				break
 			}

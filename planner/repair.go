@@ -102,7 +102,7 @@ func repair(parts []PartitionRead, im *cluster.Image) (out []PartitionRead, ok b
 			load[b] += weight(i)
 		}
 	}
-	pool := im.AssignableBrokers()
+	pool, roomy := im.AssignableBrokers(), substitutes(im)
 	for _, p := range parts {
 		var fixed []int32
 		for i, b := range p.Assignment.Replicas {
@@ -111,7 +111,7 @@ func repair(parts []PartitionRead, im *cluster.Image) (out []PartitionRead, ok b
 				continue
 			}
 			taken := append(slices.Clone(fixed), p.Assignment.Replicas[i:]...)
-			if c, found := pickBroker(pool, taken, load, im); found {
+			if c, found := pickBroker(pool, roomy, taken, load, im); found {
 				load[c] += weight(i)
 				fixed = append(fixed, c)
 			}
@@ -150,7 +150,7 @@ func weight(position int) int {
 	return 1
 }
 
-func pickBroker(pool, taken []int32, load map[int32]int, im *cluster.Image) (int32, bool) {
+func pickBroker(pool, roomy, taken []int32, load map[int32]int, im *cluster.Image) (int32, bool) {
 	best, found := int32(0), false
 	var bestKey [4]int
 	for _, c := range pool {
@@ -172,7 +172,7 @@ func pickBroker(pool, taken []int32, load map[int32]int, im *cluster.Image) (int
 		}) {
 			key[1] = 1
 		}
-		if !im.BrokerState(c).May(brokerstate.Grow) {
+		if !slices.Contains(roomy, c) {
 			key[2] = 1
 		}
 		key[3] = load[c]
