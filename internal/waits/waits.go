@@ -143,6 +143,11 @@ var All = []Group{
 		From:  "the response to the last UpdateMetadata",
 		Then:  "The request is sent.",
 	}, {
+		For:   "LeaderAndIsr goes before the StopReplica that deletes a replica.",
+		Limit: duration(MetadataMS) + " and the requests that are in flight or overdue",
+		From:  "the first LeaderAndIsr that goes before it",
+		Then:  "The request is sent.",
+	}, {
 		For:   "The new leaders answer before a broker that shuts down gets its answer.",
 		Limit: duration(ShutdownMS) + " and a tick",
 		From:  "the write of the states",

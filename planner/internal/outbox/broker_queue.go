@@ -69,6 +69,7 @@ type pacing struct {
 	follows              cluster.Slots // queued partitions that the broker was found not to lead while it waited for leaders
 	metadataSince        clock.Millis  // since when metadata has been pending, 0: none is
 	overdueRest          cluster.Slots // the overdue metadata that did not fit into the last request
+	removalsSince        clock.Millis  // since when LeaderAndIsr requests have gone before due removals, 0: none has
 	answeredAt           clock.Millis  // when it last answered a request
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
 	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never

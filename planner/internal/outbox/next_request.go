@@ -148,6 +148,9 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 	case unknownLeader:
 		return o.updateMetadata(b, q, nil), true
 	case len(due) > 0:
+		if overdue := o.overdueRemovals(q, removals); len(overdue) > 0 {
+			return o.deleteReplicas(b, q, overdue), true
+		}
 		return o.leaderAndISR(b, q, due), true
 	case len(opens) > 0:
 		return o.openLogs(b, q, opens), true

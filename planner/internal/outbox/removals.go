@@ -101,10 +101,28 @@ func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 	return ids[:min(len(ids), o.stopReplicaLimit(q))]
 }
 
+// overdueRemovals returns the due removals that go before the next LeaderAndIsr, because they have waited for as long as metadata may.
+// A replaced leader is still sent its successor first.
+func (o *Outbox) overdueRemovals(q *brokerQueue, due []partition.ID) []partition.ID {
+	switch {
+	case len(q.removals) == 0:
+		q.removalsSince = 0
+	case len(due) == 0:
+	case q.removalsSince == 0:
+		q.removalsSince = max(o.now, 1)
+	case o.now-q.removalsSince >= metadataInterval:
+		return slices.DeleteFunc(due, func(id partition.ID) bool {
+			p := o.image.Partition(id)
+			return p != nil && q.leaderAndISR.Has(p.Slot()) && q.leads.Has(p.Slot())
+		})
+	}
+	return nil
+}
+
 // deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
 func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partition.ID) Request {
 	r := o.request(StopReplica, b, q)
-	r.Delete = true
+	r.Delete, q.removalsSince = true, 0
 	q.inFlight.removals = make(map[partition.ID]*removal, len(ids))
 	for _, id := range ids {
 		x := q.removals[id]
