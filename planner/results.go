@@ -66,7 +66,8 @@ func (m *Machine) stillCurrent(c *change, p *cluster.Partition) bool {
 	default:
 		return false
 	}
-	return c.registrationCount == m.image.RegistrationCount() && c.From.Leader != isr.NoLeader && c.To.Leader != isr.NoLeader && !p.Assignment.Reassigning() && m.work.of(c.ID).settled()
+	return c.registrationCount == m.image.RegistrationCount() && c.From.Leader != isr.NoLeader && c.To.Leader != isr.NoLeader &&
+		!p.Assignment.Reassigning() && m.work.of(c.ID).settled() && !m.stalls.involve(p)
 }
 
 // stateApplied puts a state that ZooKeeper has acknowledged into the image, and only then queues it for the brokers.
