@@ -1,0 +1,222 @@
+package search
+
+import (
+	"cmp"
+	"slices"
+
+	"baton/isr"
+	"baton/planner"
+)
+
+// Harm is why a schedule fails.
+type Harm string
+
+// The first two compare a run with the same faults without the action.
+const (
+	LostRecords Harm = "acknowledged records are lost that are not lost without the action"
+	NoLeader    Harm = "the partition has no leader, and without the action it has one"
+	StillLeads  Harm = "a drained or replaced broker still leads, although another replica could"
+	Broken      Harm = "the planner breaks an invariant, or does not come to rest"
+)
+
+// evidence is what a run records for the judge.
+type evidence struct {
+	produced     int
+	acknowledged recordSet
+	unwritten    []planner.Millis          // the faults before which the producer has paused
+	left         [maxBrokers + 1]recordSet // what each log had just after the last fault
+	failedAt     planner.Millis            // when the last broker failed
+	// joinedAt is when each replica was first in sync, and movedAt when the new replicas had taken the place of the old ones in the ISR.
+	// They are 0 until then.
+	joinedAt    [maxBrokers + 1]planner.Millis
+	movedAt     planner.Millis
+	movedLeader bool     // a leader was replaced by choice after the first failure of a broker
+	cause       string   // see causes.go
+	layouts     []layout // all that the partition has had
+}
+
+// layout is a partition without the copies that are unfinished.
+type layout struct {
+	replicas, isr isr.Set
+	leader        int32
+}
+
+// noteLayout is called after each change of the state or the assignment.
+func (r *run) noteLayout() {
+	s := &r.zk.state
+	for _, b := range s.ISR {
+		r.joinedAt[b] = cmp.Or(r.joinedAt[b], r.now)
+	}
+	if r.movedAt == 0 && r.isJob() && r.added().SubsetOf(s.ISR) && !r.removed().Any(s.ISR.Has) {
+		r.movedAt = r.now
+		r.noteEndOfStep()
+	}
+	if r.failedAt > 0 {
+		return // only the layouts of the run without a fault are used
+	}
+	replicas := isr.Set(r.zk.assignment.Replicas).Filter(func(b int32) bool { return s.ISR.Has(b) || r.Replicas.Has(b) })
+	if !slices.ContainsFunc(r.layouts, func(l layout) bool {
+		return l.leader == s.Leader && setOf(l.replicas) == setOf(replicas) && setOf(l.isr) == setOf(s.ISR)
+	}) {
+		r.layouts = append(r.layouts, layout{replicas, s.ISR, s.Leader})
+	}
+}
+
+// reached reports whether the copies of a layout had replaced the old replicas, as far as they do, when the last broker failed. That
+// includes the rest of that moment, because no controller can tell a failure just before a write from one just after it.
+func (r *run) reached(l layout) bool {
+	inTime := func(at planner.Millis) bool { return at > 0 && at <= max(r.failedAt, r.begunAt) }
+	if l.isr.Any(func(b int32) bool { return !inTime(r.joinedAt[b]) }) {
+		return false
+	}
+	return !r.isJob() || inTime(r.movedAt) || r.layouts[0].isr.SubsetOf(l.isr)
+}
+
+// outcome is the end of a run.
+type outcome struct {
+	broken     bool
+	hasLeader  bool
+	stillLeads bool
+	// These count acknowledged records. The leader's log has those that are kept. Without a leader, the best log of a working broker has.
+	kept, lost int
+	deleted    int // how many more the best log of a working replica had after the last fault
+}
+
+func (r *run) outcome() outcome {
+	l := r.leader()
+	o, best := outcome{hasLeader: l != nil}, 0
+	for i := range r.brokers {
+		if b := &r.brokers[i]; b.status == working {
+			if slices.Contains(r.zk.assignment.Replicas, b.id) {
+				best = max(best, (r.left[i] & r.acknowledged).count())
+			}
+			if l == nil || b == l {
+				o.kept = max(o.kept, (b.log.all() & r.acknowledged).count())
+			}
+		}
+	}
+	o.lost, o.deleted = r.acknowledged.count()-o.kept, max(0, best-o.kept)
+	o.stillLeads = r.enabled && r.mustNotLead(r.zk.state.Leader) && r.zk.state.ISR.Any(func(n int32) bool {
+		b := &r.brokers[n]
+		return n != r.zk.state.Leader && b.status == working && b.log.start <= r.brokers[r.zk.state.Leader].log.start
+	})
+	return o
+}
+
+func (r *run) mustNotLead(b int32) bool {
+	return slices.ContainsFunc(r.zk.drained, func(d planner.DrainedBroker) bool { return d.ID == b }) ||
+		slices.ContainsFunc(r.zk.demoted, func(d planner.DemotedBroker) bool { return d.ID == b && d.Epoch == r.brokers[b].epoch })
+}
+
+// comparisons say whether an outcome is worse than another one.
+var comparisons = [...]struct {
+	harm  Harm
+	worse func(with, without outcome) bool
+}{
+	// A partition that rejects writes loses none of them. So it is no harm to lose records that only the action has let in, unless a
+	// replica still had them after the faults.
+	{LostRecords, func(with, without outcome) bool {
+		return with.lost > without.lost && (with.kept < without.kept || with.deleted > without.deleted)
+	}},
+	{NoLeader, func(with, without outcome) bool { return !with.hasLeader && without.hasLeader }},
+}
+
+// judge returns the harm that the action has done in a run, or "".
+func (s *search) judge(r *run, schedule []event, with outcome) Harm {
+	switch {
+	case with.broken:
+		return Broken
+	case with.stillLeads:
+		return StillLeads
+	}
+	ideal := outcome{hasLeader: true, kept: maxRecords}
+	for _, c := range comparisons {
+		if c.worse(with, ideal) && s.everyRunWithout(r, schedule, func(without outcome) bool { return c.worse(with, without) }) {
+			return c.harm
+		}
+	}
+	return ""
+}
+
+// everyRunWithout reports whether something holds for each way to have the same faults without the action.
+//
+// An action changes which broker matters. Once a step has replaced broker 2 with broker 3, the death of 3 is what the death of 2 was
+// before. So the faults also hit partitions that have always had one of the layouts through which the action leads without any fault,
+// as far as this run had reached them. If the action exchanges two brokers between the faults, these also hit the one that had
+// the place before.
+func (s *search) everyRunWithout(r *run, schedule []event, holds func(outcome) bool) bool {
+	schedule = slices.Clone(schedule)
+	for i, e := range schedule {
+		schedule[i].unwritten = slices.Contains(r.unwritten, e.at)
+	}
+	for i, l := range s.layouts {
+		if r.reached(l) && !s.everyTiming(i, schedule, holds) {
+			return false
+		}
+	}
+	if r.isJob() {
+		return s.everyTiming(0, r.inOldPlaces(schedule), holds)
+	}
+	for swapped := 1; swapped < 1<<len(schedule) && r.movedLeader; swapped++ {
+		for i := range s.layouts {
+			if !s.everyTiming(i, s.withLeadersSwapped(schedule, swapped), holds) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// withLeadersSwapped returns a schedule in which some faults, given as bits, hit the old leader instead of the new one, and the reverse.
+func (s *search) withLeadersSwapped(schedule []event, swapped int) []event {
+	out, from, to := slices.Clone(schedule), s.Leader, s.layouts[len(s.layouts)-1].leader
+	for i, e := range out {
+		if swapped>>i&1 != 0 && (e.broker == from || e.broker == to) {
+			out[i].broker = from + to - e.broker
+		}
+	}
+	return out
+}
+
+// everyTiming tries each fault before all deliveries of its moment and after all of them, because these differ without the action.
+func (s *search) everyTiming(layout int, schedule []event, holds func(outcome) bool) bool {
+	for late := range 1 << len(schedule) {
+		same := baseline{layout: layout}
+		for i, e := range schedule {
+			e.deliveries = (late >> i & 1) * maxDeliveries
+			same.schedule[i] = e
+		}
+		if !holds(s.without(same, len(schedule))) {
+			return false
+		}
+	}
+	return true
+}
+
+// inOldPlaces returns a schedule in which the faults after the end of a step hit the replicas that the step has replaced.
+func (r *run) inOldPlaces(schedule []event) []event {
+	out, added, removed := slices.Clone(schedule), r.added(), r.removed()
+	for i, e := range out {
+		if n := slices.Index(added, e.broker); n >= 0 && n < len(removed) && r.movedAt > 0 && e.at >= r.movedAt {
+			out[i].broker = removed[n]
+		}
+	}
+	return out
+}
+
+// baseline is a run without the action.
+type baseline struct {
+	layout   int
+	schedule [MaxFaults]event
+}
+
+func (s *search) without(b baseline, faults int) outcome {
+	o, known := s.baselines[b]
+	if !known {
+		c := *s.Case
+		c.Action = nothing
+		o = newRun(&c, s.layouts[b.layout]).play(b.schedule[:faults])
+		s.baselines[b] = o
+	}
+	return o
+}
