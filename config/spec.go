@@ -136,7 +136,9 @@ func listenerSpecs() []spec {
 			func(c *Config) *int { return &c.SocketRequestMaxBytes }),
 		integer("max.connections", "2147483647", 0, math.MaxInt32, "Maximum number of connections that Baton accepts. Each registered broker can open 10 more.",
 			func(c *Config) *int { return &c.MaxConnections }, reload),
-		build("connections.max.idle.ms", "600000", "Idle connection timeout, in ms: Baton closes a connection that sends no request for this long. -1: no timeout.",
+		build("connections.max.idle.ms", "600000",
+			"Idle connection timeout, in ms: Baton closes a connection that sends no request for this long. -1: no timeout. "+
+				"The active Baton closes idle connections of Java producers and consumers after a second at most.",
 			func(c *Config) *time.Duration { return &c.ConnectionsMaxIdle }, parseIdle, formatMillis),
 		text("broker.rack", "", "Rack that Baton publishes for itself.", func(c *Config) *string { return &c.Rack }),
 	}

@@ -104,6 +104,7 @@ type conn struct {
 	nc net.Conn // client.nc, or TLS over it
 	sender
 	login login
+	kind  clientKind
 	// facts are those at the beginning of the current request.
 	facts BrokerFacts
 	// certificate: the client has presented one.
@@ -159,13 +160,14 @@ func (c *conn) run(ctx context.Context) {
 // connection to a broker is closed, unless that has its login.
 func (c *conn) awaitRequest(r *timeoutReader, br *bufio.Reader, frame *[]byte) bool {
 	stop := c.watchRelay()
-	r.timeout = c.idleAfter()
+	limit := c.idleTimeout()
+	r.timeout = min(c.idleAfter(), limit)
 	_, err := br.Peek(1)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		if *frame, c.out = nil, nil; !c.relayed {
 			c.dropBackend()
 		}
-		r.timeout = c.cfg.IdleTimeout - c.idleAfter()
+		r.timeout = limit - r.timeout
 		_, err = br.Peek(1)
 	}
 	return stop() && err == nil
@@ -265,6 +267,7 @@ func (c *conn) serve(ctx context.Context, frame []byte) error {
 		return err
 	}
 	h, resp, err := c.answer(ctx, who, frame)
+	c.kind = c.kind.after(h, frame[h.body:])
 	if errors.Is(err, errForward) && !c.relayed {
 		if token, terr := tokenResponse(who, h, frame); token != nil || terr != nil {
 			resp, err = token, terr

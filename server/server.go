@@ -98,7 +98,7 @@ type Config struct {
 
 	MaxFrame       int           // socket.request.max.bytes: 100 MiB
 	MaxConnections int           // max.connections: limited only by open files
-	IdleTimeout    time.Duration // connections.max.idle.ms: 10 min; negative: no limit
+	IdleTimeout    time.Duration // connections.max.idle.ms: 10 min; negative: no limit. Java producers and consumers: see idle.go
 	CallTimeout    time.Duration // 30 s: how long a request waits for the controller
 
 	// ConnectionLimit replaces MaxConnections if the limit can change or be 0.
