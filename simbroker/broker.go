@@ -301,6 +301,16 @@ func (b *Broker) Has(id partition.ID, r Record) bool {
 	return readDisk(b, func(d *Disk) bool { return d.Has(id, r) })
 }
 
+// LogStart returns the log start offset of a replica, 0 without a log. The broker need not be running.
+func (b *Broker) LogStart(id partition.ID) int64 {
+	return readDisk(b, func(d *Disk) int64 {
+		if l, _ := d.find(id); l != nil {
+			return l.start
+		}
+		return 0
+	})
+}
+
 // LogEnd returns the log end offset of a replica, 0 without a log. The broker need not be running.
 func (b *Broker) LogEnd(id partition.ID) int64 {
 	return readDisk(b, func(d *Disk) int64 {

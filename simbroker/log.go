@@ -156,10 +156,10 @@ func (l *plog) find(offset int64) int {
 	return i
 }
 
-// has reports whether a record is in the log.
+// has reports whether a record is in the log. No client can read one below the start, although its batch is still there.
 func (l *plog) has(r Record) bool {
 	i := l.find(r.Offset)
-	return i < len(l.batches) && l.batches[i].base <= r.Offset && l.batches[i].epoch == r.Epoch
+	return r.Offset >= l.start && i < len(l.batches) && l.batches[i].base <= r.Offset && l.batches[i].epoch == r.Epoch
 }
 
 // read returns at most maxBytes of the batches from an offset up to a bound. As in Kafka, the last batch may be incomplete, but not the
