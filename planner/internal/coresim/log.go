@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/epoch"
+	"baton/internal/exemption"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -83,7 +84,11 @@ func (p *process) advance(id partition.ID, h *hosted) {
 
 // acknowledge remembers a record that a producer was told is safe.
 func (s *sim) acknowledge(id partition.ID, record int, in epoch.Leader) {
-	s.excuses.ackedIn[record] = max(s.excuses.ackedIn[record], in)
+	if in < s.excuses.unclean[id] && !slices.Contains(s.acked[id], record) { // by a leader that does not know of that election yet
+		s.excuses.records[record] = exemption.UncleanAllowed
+	} else if in >= s.excuses.unclean[id] && s.excuses.records[record] == exemption.UncleanAllowed {
+		delete(s.excuses.records, record)
+	}
 	if !slices.Contains(s.acked[id], record) {
 		s.acked[id] = append(s.acked[id], record)
 	}

@@ -9,8 +9,8 @@ import (
 	"baton/recovery"
 )
 
-// Brokers return with less than they had: a power loss takes the ends of their logs, or a disk is replaced. Fewer replicas of a partition are
-// damaged at a time than hold each acknowledged record, so a live replica has every one of them.
+// Brokers return with less than they had: a power loss takes the ends of their logs, or a disk is replaced. Only the last copy of an
+// acknowledged record is spared, whether it is in the ISR or not.
 
 // loss is what a broker loses while it does not run.
 type loss int
@@ -60,14 +60,10 @@ func (b *broker) damage() {
 		s.lost[bounce{id, b.id}] = true
 		s.trace("broker %d has lost %d records of %v", b.id, n, id)
 		s.mark([]string{logEnds: "lost-log-end", wholeDisk: "lost-disk"}[l])
-		if s.p.old > 0 { // a leader may write it into the ISR without asking anybody
-			s.hidesRestart(id, b.id)
-		}
 	}
 }
 
-// mayLose reports whether a replica may lose records without a loss to the partition: fewer replicas are damaged then than have each
-// record, or another in-sync replica has them all.
+// mayLose reports whether a replica may lose records, because another one has them all. A forgotten broker is no replica any more.
 func (s *sim) mayLose(broker int32, id partition.ID) bool {
 	n, replicas := s.zk.states[id], s.zk.replicas(id)
 	if n == nil || !slices.Contains(replicas, broker) && !n.state.ISR.Has(broker) {
@@ -79,29 +75,8 @@ func (s *sim) mayLose(broker int32, id partition.ID) bool {
 	if t := s.zk.topics[id.Topic]; t != nil && int(id.Number) < len(t.parts) {
 		replicas = t.parts[id.Number].VisibleAssignment(n.state.LeaderAndISR).Replicas // without those that are being deleted
 	}
-	damaged, whole := 1, false
-	for _, other := range replicas {
-		switch {
-		case other == broker:
-		case s.isJoining(other, id): // it does not count as a copy
-			damaged++
-		case s.offersAll(other, id):
-			whole = true
-		case s.lost[bounce{id, other}]:
-			damaged++
-		}
-	}
-	safe := whole && damaged < s.copies(replicas) ||
-		n.state.ISR.Any(func(other int32) bool { return other != broker && s.offersAll(other, id) })
-	return !exemption.LastCopySpared.If(!safe)
-}
-
-// offersAll reports whether a replica has all acknowledged records outside of a failed log directory, for which no election waits.
-func (s *sim) offersAll(broker int32, id partition.ID) bool {
-	if !s.hasAll(broker, id) {
-		return false
-	}
-	return !s.broker(broker).failed[id] && !s.isForgotten(broker, id)
+	keeps := func(other int32) bool { return other != broker && s.hasAll(other, id) && !s.isForgotten(other, id) }
+	return !exemption.LastCopySpared.If(!slices.ContainsFunc(replicas, keeps) && !n.state.ISR.Any(keeps))
 }
 
 // isJoining reports whether a reassignment is adding a replica that is not in sync yet.

@@ -13,7 +13,6 @@ import (
 
 // excuses says which acknowledged records a leader may lack.
 type excuses struct {
-	ackedIn  map[int]epoch.Leader          // the newest leader epoch in which each record was committed
 	unclean  map[partition.ID]epoch.Leader // the epoch of the last election that was allowed to be unclean
 	replaced map[partition.ID]epoch.Leader // the same, or of the last one after forget-broker that was unclean
 	records  map[int]*exemption.Row
@@ -21,16 +20,8 @@ type excuses struct {
 }
 
 func newExcuses() excuses {
-	return excuses{ackedIn: map[int]epoch.Leader{}, unclean: map[partition.ID]epoch.Leader{}, replaced: map[partition.ID]epoch.Leader{},
+	return excuses{unclean: map[partition.ID]epoch.Leader{}, replaced: map[partition.ID]epoch.Leader{},
 		records: map[int]*exemption.Row{}, used: map[partition.ID]bool{}}
-}
-
-// excuseOf returns the row that allows the loss of a record, nil if there is none.
-func (s *sim) excuseOf(id partition.ID, record int) *exemption.Row {
-	if s.excuses.ackedIn[record] < s.excuses.unclean[id] {
-		return exemption.UncleanAllowed
-	}
-	return s.excuses.records[record]
 }
 
 func (l *plog) has(record int) bool {
@@ -65,13 +56,53 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 	if s.mayBeUnclean(id) && (len(missing) > 0 || !prev.ISR.Has(next.Leader)) {
 		s.excuses.unclean[id], s.excuses.replaced[id] = next.LeaderEpoch, next.LeaderEpoch
 	}
+	isOrdinary := func(b int32) bool { return s.zk.brokers[b] != nil && !s.isUnfinishedCopy(b, id) }
+	if s.isUnfinishedCopy(next.Leader, id) && s.accepted[id] <= s.now && !s.isAnnounced(id) &&
+		!slices.ContainsFunc(s.zk.replicas(id), isOrdinary) {
+		return // without the job, the partition would have waited
+	}
 	for _, record := range missing {
-		if row := exemption.ForLoss(s.copiesOf(id, record), s.passOver(id)); row != nil {
+		copies := s.copiesOf(id, record)
+		if s.accepted[id] > s.now || s.mayBeUnclean(id) && !prev.ISR.Any(func(b int32) bool { return s.wasMeasurable(b, id) }) {
+			for i := range copies {
+				copies[i].Measurable = false // as under Kafka's controller, any online replica may lead
+			}
+		}
+		if row := exemption.ForLoss(copies, s.passOver(id)); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
 			if s.excuses.records[record] = row; row == exemption.OnlyForgotten {
 				s.excuses.replaced[id] = next.LeaderEpoch
 			}
 		}
 	}
+}
+
+// isUnfinishedCopy reports whether a job is adding a replica that has never been in sync.
+func (s *sim) isUnfinishedCopy(broker int32, id partition.ID) bool {
+	if s.jobs == nil || s.jobs.foreign[id] || !s.isJoining(broker, id) {
+		return false
+	}
+	for _, st := range s.zk.states[id].history {
+		if st.ISR.Has(broker) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *sim) isAnnounced(id partition.ID) bool {
+	_, announced := s.forgetting.announced[id]
+	return announced
+}
+
+// staysInSyncWith reports whether a replica with a record could lead without an unclean election: it is in the ISR, and its
+// registration is older than that state.
+func (s *sim) staysInSyncWith(id partition.ID, record int, leader int32) bool {
+	n := s.zk.states[id]
+	return !n.state.ISR.Has(leader) && n.state.ISR.Any(func(member int32) bool {
+		b, registered := s.broker(member), s.zk.brokers[member]
+		return b.logs[id].has(record) && !b.failed[id] && b.proc != nil && !b.proc.leaving && n.state.Leader != isr.NoLeader &&
+			registered != nil && registered.owner == b.session && registered.czxid < n.mzxid
+	})
 }
 
 // copiesOf returns the replicas that have a record.
@@ -87,7 +118,8 @@ func (s *sim) copiesOf(id partition.ID, record int) (copies []exemption.Copy) {
 
 // hasAllNeeded reports whether a replica has each acknowledged record whose loss is not allowed.
 func (s *sim) hasAllNeeded(broker int32, id partition.ID) bool {
-	return s.zk.doomed[id.Topic] || !slices.ContainsFunc(s.lacks(broker, id), func(record int) bool { return s.excuseOf(id, record) == nil })
+	isNeeded := func(record int) bool { return s.excuses.records[record] == nil }
+	return s.zk.doomed[id.Topic] || !slices.ContainsFunc(s.lacks(broker, id), isNeeded)
 }
 
 // checkNewLeader checks the log of a leader of the current epoch.
@@ -103,7 +135,7 @@ func (s *sim) checkLog(b *broker, id partition.ID) {
 		return
 	}
 	for _, record := range s.lacks(b.id, id) {
-		row := s.excuseOf(id, record)
+		row := s.excuses.records[record]
 		if row == nil {
 			s.failf("%v: acknowledged record %d is not in the log of leader %d; its copies: %+v", id, record, b.id, s.copiesOf(id, record))
 			return

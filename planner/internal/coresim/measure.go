@@ -201,7 +201,7 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 	}
 	for _, other := range sortedKeys(logs) {
 		for _, r := range logs[other] {
-			if slices.Contains(s.acked[id], r.id) && !have[r.id] && s.excuseOf(id, r.id) == nil {
+			if slices.Contains(s.acked[id], r.id) && !have[r.id] && s.excuses.records[r.id] == nil {
 				s.failf("%v: acknowledged record %d is in the log of %d, and not in that of %d, which is to lead", id, r.id, other, st.State.Leader)
 				return
 			}

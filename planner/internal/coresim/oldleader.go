@@ -77,6 +77,7 @@ func (z *zookeeper) leaderWrites(session int64, id partition.ID, st partition.St
 	}
 	z.s.mark("old-leader-wrote")
 	z.s.trace("zk: leader %d writes %v: %v", st.Leader, id, st)
+	z.s.hidesRestart(id, st.ISR...)
 	version := z.put(id, st)
 	for _, b := range z.s.batons {
 		for _, m := range z.replicas(id) {
