@@ -20,6 +20,8 @@
 // drains and failovers (operator_events.go). The end has to be as good as the hardware allows (operator_judge.go). TestObeyingOperator in
 // cmd/controller runs these seeds, with the real command line.
 //
+// TestCombinedSeeds lets Baton's own mechanisms meet, such as jobs, stalls and the loss of oldest records (combined_seeds_test.go).
+//
 // conflicts.go tests batches of writes in which some states were changed by others.
 //
 // At a crash point (crash.go, crash_faults.go), one operation runs, and one fault hits the active Baton at one of its writes to
@@ -42,10 +44,9 @@
 // broker has the metadata that is in ZooKeeper and exactly the logs of its replicas. All records that an idempotent producer got
 // acknowledged can be read once and in order.
 //
-// Brokers lose unflushed records or whole disks (losses.go), but never on as many replicas of a partition at once as have a copy of
-// each acknowledged record. So one live replica has all of them, and no leader may lack any. Some runs end with a disaster (disaster.go),
-// which spares no copy: brokers lose any disks, register long before they answer, or never return. lost_records.go judges each record
-// that a leader lacks. Package exemption has the table of what the checks allow.
+// Brokers lose unflushed records or whole disks (losses.go), but never the last copy of an acknowledged record, whether that is in the ISR
+// or not. Some runs end with a disaster (disaster.go), which spares no copy: brokers lose any disks, register long before they answer, or
+// never return. lost_records.go judges each record that a leader lacks. Package exemption has the table of what the checks allow.
 //
 // # Repeating a run
 //

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/exemption"
 	"baton/jute"
 	"baton/simbroker"
 	"baton/zkserver"
@@ -157,9 +156,7 @@ func (w *world) restart(ctx context.Context, m *machine) {
 	case !m.up:
 		w.trace.add("step: %s starts", m.host)
 		l := m.loss
-		if l != noLoss || w.isReceiver(m.b.ID()) {
-			w.fillsDisks(exemption.BrokerChoosesDisk, m.b.ID())
-		}
+		w.choosesDisks(m.b.ID(), l)
 		m.up, m.changing, m.loss = true, true, noLoss
 		m.ended.Store(false)
 		w.wg.Go(func() {

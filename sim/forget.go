@@ -239,10 +239,12 @@ func (w *world) checkForgotten(ctx context.Context, plan *whatif.ForgetPlan) {
 	}
 }
 
-// acceptAgain does what the alarm says if a returned broker proves a loss that was announced, and that no log had shown then.
+// acceptAgain does what the alarm says if the logs prove that all in-sync replicas have lost records.
 func (w *world) acceptAgain(ctx context.Context) {
 	for _, p := range w.history.Partitions() {
-		if w.records.hasLost(p.ID) {
+		last, _ := w.records.newest(p.ID)
+		if w.records.hasLost(p.ID) || p.State.LostRecords &&
+			!slices.ContainsFunc(p.State.ISR, func(b int32) bool { return w.has(b, p.ID, last) }) {
 			w.acceptLoss(ctx, p)
 		}
 	}
@@ -252,6 +254,9 @@ func (w *world) acceptAgain(ctx context.Context) {
 func (w *world) acceptLoss(ctx context.Context, p history.Partition) {
 	if exemption.OperatorDecides.If(p.State.LostRecords) {
 		w.forgetting.locked(func() { delete(w.forgetting.unclean, p.ID) })
+		w.records.mu.Lock()
+		w.records.requested[p.ID] = true
+		w.records.mu.Unlock()
 		w.history.AllowUnclean(p.ID, true)
 		w.elect(ctx, p.ID, 1)
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"baton/internal/exemption"
+	"baton/internal/jobrules"
 	"baton/internal/units"
 	"baton/partition"
 	"baton/sim/history"
@@ -17,10 +19,13 @@ import (
 )
 
 // In a run with a job, logs have a size, and in some runs the disks are nearly at their limit. No copy of the job may take a disk beyond
-// it. A broker is exempt once something else has decided what is on its disks:
+// it. The check leaves out only the bytes that the job cannot have planned for:
 //
-//   - Another tool has given it a replica, or has removed one whose files the broker still has and does not report.
-//   - It has lost logs, or has restarted during a copy. It then chooses the directories itself.
+//   - Logs that another tool or a new partition has put there.
+//   - Logs that a broker has lost, or was copying when it restarted. It then chooses their directories itself.
+//   - Files of deleted logs that a broker does not report, if the job does not know of the deletion.
+//
+// Only the last ones are left out at 90 %, where the job has to end its step.
 
 const (
 	// dirBytes is so large that no other operation can fill the part above the limit, which would make the directory fail.
@@ -28,7 +33,15 @@ const (
 	limitPercent = 85
 	// growth is more than all logs of a broker grow in a run.
 	growth = units.MB
+	// filesStay is how long brokers keep the files of a deleted log, and the time of a hand-back.
+	filesStay = time.Minute + 15*time.Second
 )
+
+// replicaOn is a partition's replica on a broker.
+type replicaOn struct {
+	id     partition.ID
+	broker int32
+}
 
 // disks has the sizes of logs and disks.
 type disks struct {
@@ -36,8 +49,9 @@ type disks struct {
 	sizes [partitions]int64 // of the old records of a partition with that number, in any topic
 	room  []int64           // for each log directory of each broker, the bytes below its limit; nil: the disks are empty
 
-	begun  atomic.Bool // the topics of the job exist
-	exempt sync.Map    // the exemption of a broker, by its id
+	begun     atomic.Bool  // the topics of the job exist
+	unplanned sync.Map     // the exemption of a log, by its replicaOn
+	forgotAt  atomic.Int64 // when Baton has last forgotten which logs it has deleted, in Unix nanoseconds
 }
 
 func newDisks(w *world, rng *rand.Rand) *disks {
@@ -94,11 +108,20 @@ func (d *disks) settings() string {
 
 func (d *disks) capacity(broker int32) int64 { return 2 * d.roomOf(broker)[0] }
 
-// fillsDisks exempts brokers from the limit.
-func (w *world) fillsDisks(why *exemption.Row, brokers ...int32) {
-	for _, id := range brokers {
+// fillsDisks exempts the logs of a partition on some brokers from the limit.
+func (w *world) fillsDisks(why *exemption.Row, id partition.ID, brokers ...int32) {
+	for _, broker := range brokers {
 		if w.jobs != nil && w.jobs.begun.Load() {
-			w.jobs.exempt.Store(id, why)
+			w.jobs.unplanned.Store(replicaOn{id, broker}, why)
+		}
+	}
+}
+
+// choosesDisks exempts the logs that a broker may create again when it starts.
+func (w *world) choosesDisks(broker int32, l loss) {
+	for _, p := range w.history.Partitions() {
+		if slices.Contains(p.Adding, broker) || l >= directory && slices.Contains(p.Replicas, broker) {
+			w.fillsDisks(exemption.BrokerChoosesDisk, p.ID, broker)
 		}
 	}
 }
@@ -108,59 +131,85 @@ func (w *world) removesReplicas(id partition.ID, target []int32) {
 	p, _ := w.history.Partition(id)
 	for _, broker := range p.Replicas {
 		if w.jobs != nil && target != nil && !w.jobs.reportsSpace(broker) && !slices.Contains(target, broker) {
-			w.fillsDisks(exemption.UnreportedFiles, broker)
+			w.fillsDisks(exemption.UnreportedFiles, id, broker)
 		}
 	}
 }
 
-// forgetDeletedFiles exempts the brokers that do not report their free space, because the next job does not know what the last one has
-// deleted, and the next term does not know the copies that a hand-back has dropped.
-func (d *disks) forgetDeletedFiles() {
-	for _, m := range d.brokers {
-		if !d.reportsSpace(m.b.ID()) {
-			d.fillsDisks(exemption.UnreportedFiles, m.b.ID())
-		}
-	}
-}
-
-func (w *world) isReceiver(broker int32) bool {
-	return slices.ContainsFunc(w.history.Partitions(), func(p history.Partition) bool { return slices.Contains(p.Adding, broker) })
-}
+// forgetDeletedFiles exempts the files of all deleted logs for as long as they stay, because the next job does not know what the last one
+// has deleted, and the next term does not know the copies that a hand-back has dropped.
+func (d *disks) forgetDeletedFiles() { d.forgotAt.Store(time.Now().UnixNano()) }
 
 // run checks the disks of the running copies until the context ends.
 func (d *disks) run(ctx context.Context) {
-	judged := map[int32]bool{}
+	fullSince := map[replicaOn]time.Time{}
 	for ; ctx.Err() == nil && d.room != nil; time.Sleep(2 * sampleEvery) {
+		full := map[replicaOn]time.Time{}
 		for _, p := range d.history.Partitions() {
 			for _, broker := range p.Adding {
-				if !judged[broker] && int(broker) <= len(d.brokers) {
-					judged[broker] = d.check(p.ID, d.brokers[broker-1])
+				r := replicaOn{p.ID, broker}
+				if int(broker) > len(d.brokers) || !d.check(r) || !d.mayEndStep(p, broker) {
+					continue
+				}
+				if full[r] = cmp.Or(fullSince[r], time.Now()); time.Since(full[r]) > jobrules.NoticeTime {
+					d.violate("the copy of %v to broker %d goes on, although its disk is above %d %%", p.ID, broker, fullPercent)
 				}
 			}
 		}
+		fullSince = full
 	}
 }
 
-// check reports whether the disk of a copy has passed its limit.
-func (d *disks) check(id partition.ID, m *machine) bool {
+// mayEndStep reports whether nothing keeps the active Baton from ending a copy of its job.
+func (d *disks) mayEndStep(p history.Partition, broker int32) bool {
+	return d.yardstick.inControl.Load() && p.Led() && !slices.Contains(p.State.ISR, broker) && d.jobs.isOpen() &&
+		!d.history.ChangedByOtherTool(p.ID)
+}
+
+// check judges the disk of a copy by the limit, and reports whether it is nearly full as far as Baton can know.
+func (d *disks) check(r replicaOn) (full bool) {
+	m := d.brokers[r.broker-1]
 	if m.paused.Load() {
 		return false
 	}
-	dir, space := m.b.DirOf(id.Topic, id.Number), m.b.Space()
-	if dir < 0 || space == nil {
+	dir, all := m.b.DirOf(r.id.Topic, r.id.Number), m.b.Space()
+	if dir < 0 || all == nil {
 		return false
 	}
-	used, limit := space[dir].Used, space[dir].Total/100*limitPercent
-	if !d.reportsSpace(m.b.ID()) {
-		used, limit = space[0].Used+space[1].Used, d.capacity(m.b.ID())/100*limitPercent
+	space, reported := all[dir], all[dir].Used
+	if !d.reportsSpace(r.broker) {
+		space = simbroker.Space{Used: all[0].Used + all[1].Used, Deleted: all[0].Deleted + all[1].Deleted, Total: d.capacity(r.broker)}
+		reported = space.Used - space.Deleted
 	}
-	if used <= limit+growth {
-		return false
+	limit := space.Total / 100 * limitPercent
+	if excess := space.Used - limit - growth; excess > 0 && !d.isUnplanned(m, dir, excess, space.Deleted) {
+		d.violate("the copy of %v has taken directory %d of %s to %d bytes, and its limit is %d", r.id, dir, m.host, space.Used, limit)
 	}
-	if why, exempt := d.exempt.Load(m.b.ID()); exempt {
-		why.(*exemption.Row).Use()
-	} else {
-		d.violate("the copy of %v has taken directory %d of %s to %d bytes, and its limit is %d", id, dir, m.host, used, limit)
+	return reported > space.Total/100*fullPercent+growth
+}
+
+// isUnplanned reports whether a disk has at least some bytes that are exempt. deleted is the size of its deleted logs.
+func (d *disks) isUnplanned(m *machine, dir int, bytes, deleted int64) bool {
+	oneDisk := !d.reportsSpace(m.b.ID())
+	if exemption.UnreportedFiles.If(oneDisk && deleted > 0 && time.Since(time.Unix(0, d.forgotAt.Load())) < filesStay) {
+		bytes, deleted = bytes-deleted, 0
 	}
-	return true
+	d.unplanned.Range(func(key, value any) bool {
+		r, why := key.(replicaOn), value.(*exemption.Row)
+		if r.broker != m.b.ID() {
+			return true
+		}
+		size := d.sizes[r.id.Number%partitions]
+		if at := m.b.DirOf(r.id.Topic, r.id.Number); at < 0 || why == exemption.UnreportedFiles {
+			size = min(size, deleted)
+			deleted -= size
+		} else if at != dir && !oneDisk {
+			size = 0
+		}
+		if why.If(size > 0) {
+			bytes -= size
+		}
+		return bytes > 0
+	})
+	return bytes <= 0
 }

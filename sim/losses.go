@@ -2,7 +2,6 @@ package sim
 
 import (
 	"context"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -11,12 +10,12 @@ import (
 
 	"baton/internal/exemption"
 	"baton/partition"
+	"baton/sim/history"
 	"baton/simbroker"
 )
 
 // Brokers restart with lost data: a power loss removes unflushed records, or a disk is replaced. The damage is chosen just before a
-// broker starts again, so that fewer replicas of a partition are damaged than have each acknowledged record. Then one live replica has
-// all of them, and no leader may lack any.
+// broker starts again. It spares only the last copy of an acknowledged record, whether that is in the ISR or not.
 
 // loss is the data that a broker loses while it is stopped.
 type loss int
@@ -38,18 +37,21 @@ const startsAfter = 10 * time.Second
 // directories is the number of log directories of a broker.
 const directories = 2
 
-// records has the acknowledged records of each partition, and the replicas that have lost acknowledged records.
+// records has the acknowledged records of each partition, and what the judge of a loss needs.
 type records struct {
 	mu   sync.Mutex
 	last map[partition.ID]simbroker.Record
 	at   map[partition.ID]time.Time // when it was acknowledged
-	lost map[partition.ID]map[int32]bool
 
 	all        map[partition.ID][]simbroker.Record // the last one of each acknowledged batch, until it is given up
 	givenUp    map[partition.ID]bool               // it has lost records within a limit of the manual
 	sampled    map[partition.ID]simbroker.Record   // the newest one that the active Baton has certainly seen committed
 	offline    map[partition.ID]offlineTime
 	registered map[int32][]time.Time
+	states     map[partition.ID]history.State
+	elections  map[partition.ID]election // the last one
+	misled     map[partition.ID]bool     // a former leader has rejected a batch for its sequence number
+	requested  map[partition.ID]bool     // an operator has asked for an unclean election
 
 	damaging chan struct{} // held by the broker whose damage is being chosen
 	damaged  atomic.Bool   // a broker may have lost records
@@ -57,8 +59,10 @@ type records struct {
 
 func newRecords() *records {
 	return &records{last: map[partition.ID]simbroker.Record{}, at: map[partition.ID]time.Time{},
-		lost: map[partition.ID]map[int32]bool{}, damaging: make(chan struct{}, 1), all: map[partition.ID][]simbroker.Record{},
-		givenUp: map[partition.ID]bool{}, offline: map[partition.ID]offlineTime{}, registered: map[int32][]time.Time{}}
+		damaging: make(chan struct{}, 1), all: map[partition.ID][]simbroker.Record{},
+		givenUp: map[partition.ID]bool{}, offline: map[partition.ID]offlineTime{}, registered: map[int32][]time.Time{},
+		states: map[partition.ID]history.State{}, elections: map[partition.ID]election{}, requested: map[partition.ID]bool{},
+		misled: map[partition.ID]bool{}}
 }
 
 func (r *records) acknowledged(id partition.ID, last simbroker.Record) {
@@ -121,11 +125,6 @@ func (w *world) damage(ctx context.Context, m *machine, l loss, dir int) {
 	for _, id := range slices.Concat(logs...) {
 		may[id] = !exemption.LastCopySpared.If(!w.mayLose(m.b.ID(), id))
 	}
-	had := map[partition.ID]bool{}
-	for id := range may {
-		last, ok := w.records.newest(id)
-		had[id] = ok && disk.Has(id, last)
-	}
 	keeps := func(id partition.ID) bool { return !may[id] }
 	disk.LoseTail(func(id partition.ID) bool { return may[id] })
 	var replaced []int
@@ -135,48 +134,19 @@ func (w *world) damage(ctx context.Context, m *machine, l loss, dir int) {
 			replaced = append(replaced, i)
 		}
 	}
-	var lost []string
-	for _, id := range slices.Concat(logs...) {
-		emptied := slices.ContainsFunc(replaced, func(i int) bool { return slices.Contains(logs[i], id) }) // also if it lagged behind
-		if last, ok := w.records.newest(id); ok && (had[id] || emptied) && !disk.Has(id, last) {
-			w.records.mu.Lock()
-			if w.records.lost[id] == nil {
-				w.records.lost[id] = map[int32]bool{}
-			}
-			w.records.lost[id][m.b.ID()] = true
-			w.records.mu.Unlock()
-			lost = append(lost, id.String())
-		}
-	}
-	w.trace.add("%s lost %v: acknowledged records of %v; replaced directories: %v", m.host, l, lost, replaced)
+	w.trace.add("%s lost %v; replaced directories: %v", m.host, l, replaced)
 }
 
-// mayLose reports whether a replica may lose records while the partition keeps them. Either fewer replicas are damaged than
-// min.insync.replicas, so another one has each record, or another in-sync replica is not damaged.
+// mayLose reports whether a replica may lose records, because another one has them all. A forgotten broker is no replica any more.
 func (w *world) mayLose(broker int32, id partition.ID) bool {
 	last, ok := w.records.newest(id)
 	p, exists := w.history.Partition(id)
 	if !ok || !exists || !slices.Contains(p.Replicas, broker) && !slices.Contains(p.State.ISR, broker) {
 		return true
 	}
-	w.records.mu.Lock()
-	lost := maps.Clone(w.records.lost[id])
-	w.records.mu.Unlock()
-	isCopy := func(other int32) bool { return w.has(other, id, last) && !w.forgetting.isNoCopy(other, id) }
-	damaged, whole := 1, false
-	for _, other := range p.Replicas {
-		switch {
-		case other == broker:
-		case isCopy(other):
-			whole = true
-		case lost[other] || w.forgetting.isNoCopy(other, id):
-			damaged++
-		}
-	}
-	if whole && damaged < min(w.mix.minISR, len(p.Replicas)) {
-		return true
-	}
-	return slices.ContainsFunc(p.State.ISR, func(other int32) bool { return other != broker && isCopy(other) })
+	return slices.ContainsFunc(slices.Concat(p.Replicas, p.State.ISR), func(other int32) bool {
+		return other != broker && int(other) <= len(w.brokers) && w.has(other, id, last) && !w.forgetting.isNoCopy(other, id)
+	})
 }
 
 // has reports whether a replica has a record. It is unknown, so false, for a paused broker.

@@ -1,9 +1,13 @@
 package sim
 
 import (
+	"errors"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"baton/e2e/load"
 	"baton/internal/exemption"
 	"baton/partition"
 	"baton/sim/history"
@@ -18,10 +22,20 @@ type offlineTime struct {
 	isr         []int32   // at its beginning
 }
 
+// election is a write that has given a partition another leader.
+type election struct {
+	at      time.Time
+	was, is history.State
+}
+
 // onState is called for each written state.
 func (r *records) onState(id partition.ID, s history.State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if was := r.states[id]; s.Leader != history.NoLeader && s.Leader != was.Leader {
+		r.elections[id] = election{time.Now(), was, s}
+	}
+	r.states[id] = s
 	switch o, was := r.offline[id]; {
 	case s.Leader == history.NoLeader && (!was || !o.until.IsZero()):
 		r.offline[id] = offlineTime{from: time.Now(), isr: s.ISR}
@@ -61,14 +75,42 @@ func (r *records) hasLost(id partition.ID) bool {
 	return r.givenUp[id]
 }
 
-// leads is called when a broker starts to lead a partition. All other replicas then truncate to its log, so it must have all
-// acknowledged records. The check does not apply to a leader epoch below that of the newest record, because such a leader has no
-// followers any more.
-func (w *world) leads(broker int32, id partition.ID, epoch int32, has func(simbroker.Record) bool) {
-	if last, ok := w.records.newest(id); !ok || last.Epoch > epoch {
-		return
+// outOfSequence is called when a leader rejects a batch for its sequence number.
+func (r *records) outOfSequence(id partition.ID, epoch int32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.misled[id] = r.misled[id] || epoch < r.states[id].LeaderEpoch
+}
+
+// explains reports whether a limit of the manual allows the producer's first error: its partition has lost records, or a former leader with
+// fewer records has rejected the batch. franz-go then stops, and fails the messages of all partitions with that error.
+func (r *records) explains(errs []error) bool {
+	if len(errs) == 0 {
+		return false
 	}
-	if missing := slices.DeleteFunc(w.records.needed(id), has); len(missing) > 0 {
+	first, ok := errors.AsType[*load.MessageError](errs[0])
+	if !ok || !errors.Is(first, kerr.OutOfOrderSequenceNumber) {
+		return false
+	}
+	id := partition.ID{Topic: first.Target.Topic, Number: first.Target.Partition}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return exemption.OffsetsReused.If(r.givenUp[id]) || exemption.FormerLeader.If(r.misled[id])
+}
+
+// lacking returns the needed records that a new leader does not have. There are none in a leader epoch below that of the newest record,
+// because such a leader has no followers any more.
+func (r *records) lacking(id partition.ID, epoch int32, has func(simbroker.Record) bool) []simbroker.Record {
+	if last, ok := r.newest(id); !ok || last.Epoch > epoch {
+		return nil
+	}
+	return slices.DeleteFunc(r.needed(id), has)
+}
+
+// leads is called when a broker starts to lead a partition. All other replicas then truncate to its log, so it must have all
+// acknowledged records.
+func (w *world) leads(broker int32, id partition.ID, epoch int32, has func(simbroker.Record) bool) {
+	if missing := w.records.lacking(id, epoch, has); len(missing) > 0 {
 		// The caller must not wait for other brokers. No time passes meanwhile, so none of them truncates its log.
 		w.wg.Go(func() { w.judgeLoss(broker, id, epoch, missing) })
 	}
@@ -77,8 +119,12 @@ func (w *world) leads(broker int32, id partition.ID, epoch int32, has func(simbr
 func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []simbroker.Record) {
 	p, _ := w.history.Partition(id)
 	w.records.mu.Lock()
-	offline := w.records.offline[id]
+	offline, e, requested := w.records.offline[id], w.records.elections[id], w.records.requested[id]
 	w.records.mu.Unlock()
+	if e.is.ElectsCopy && !requested && !w.forgetting.hasAllowedUnclean(id) && !w.beatsOrdinaryReplica(p, e) {
+		w.violate("%v: the unfinished copy on broker %d leads in epoch %d without %d acknowledged records", id, leader, epoch, len(missing))
+		return
+	}
 	waited, due := offline.until.Sub(w.waitBegan(p, offline)), w.dueWait(id, offline, missing[0])
 	var passOver *exemption.Row
 	if w.history.Unclean(id) && !w.forgetting.hasAllowedUnclean(id) {
@@ -90,7 +136,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 		var copies []exemption.Copy
 		for _, m := range w.brokers {
 			if b := m.b.ID(); b != leader && slices.Contains(p.Replicas, b) && (m.paused.Load() || m.b.Has(id, r)) {
-				copies = append(copies, exemption.Copy{Measurable: w.wasMeasurable(m, offline.until),
+				copies = append(copies, exemption.Copy{Measurable: w.comparesLogs(id, e) && w.wasMeasurable(m, e.at),
 					Forgotten: w.forgetting.hasWrittenOff(b, id)})
 			}
 		}
@@ -105,11 +151,28 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 	w.trace.add("%v has lost %d acknowledged records, after a wait of %v of %v", id, len(missing), waited, due)
 }
 
+// beatsOrdinaryReplica reports whether a job's copy has won a comparison of logs with a replica that would have led without the job.
+func (w *world) beatsOrdinaryReplica(p history.Partition, e election) bool {
+	online := w.history.Brokers()
+	return slices.ContainsFunc(p.Replicas, func(b int32) bool {
+		_, ok := online[b]
+		compared := p.ID.Topic != w.mix.uncleanTopic || slices.Contains(e.was.ISR, b)
+		return ok && compared && b != e.is.Leader && !w.history.IsUnfinishedCopy(p.ID, b) &&
+			w.brokers[b-1].b.LogEnd(p.ID) <= w.brokers[e.is.Leader-1].b.LogEnd(p.ID)
+	})
+}
+
+// comparesLogs is false for an unclean election like that of Kafka's controller: no in-sync replica is online, so any other one leads.
+func (w *world) comparesLogs(id partition.ID, e election) bool {
+	return id.Topic != w.mix.uncleanTopic ||
+		slices.ContainsFunc(e.was.ISR, func(b int32) bool { return w.wasMeasurable(w.brokers[b-1], e.at) })
+}
+
 // wasMeasurable reports whether the active Baton could have measured the logs of a broker for an election at a time.
 func (w *world) wasMeasurable(m *machine, at time.Time) bool {
 	at = at.Add(-decideTime)
 	b, online := w.history.Brokers()[m.b.ID()]
-	return online && b.Since.Before(at) && max(m.loadsUntil.Load(), m.silentUntil.Load()) < at.UnixNano() &&
+	return online && b.Since.Before(at) && max(m.loadsUntil.Load(), m.silentUntil.Load(), m.stallsUntil.Load()) < at.UnixNano() &&
 		!m.paused.Load() && !m.ended.Load() && !w.apart(w.history.Role().Holder, m.b.ID())
 }
 

@@ -151,7 +151,7 @@ func (w *world) create(ctx context.Context, topic string, lists [][]int32) {
 	for n, list := range lists {
 		w.mayEnd(partition.ID{Topic: topic, Number: int32(n)}, list)
 		if topic == jobTopic {
-			w.fillsDisks(exemption.OtherReplicas, list...)
+			w.fillsDisks(exemption.OtherReplicas, partition.ID{Topic: topic, Number: int32(n)}, list...)
 		}
 	}
 	w.call(ctx, fmt.Sprintf("create %s on %v", topic, lists), createRequest(topic, lists), func(r kmsg.Response) int16 {
@@ -169,7 +169,7 @@ func (w *world) addPartition(ctx context.Context, topic string, ps []history.Par
 	if n > partitions+2 {
 		return
 	}
-	w.fillsDisks(exemption.OtherReplicas, list...)
+	w.fillsDisks(exemption.OtherReplicas, partition.ID{Topic: topic, Number: int32(n - 1)}, list...)
 	w.mayEnd(partition.ID{Topic: topic, Number: int32(n - 1)}, list)
 	t := kmsg.CreatePartitionsRequestTopic{Topic: topic, Count: int32(n), Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: list}}}
 	req := &kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{t}, TimeoutMillis: answerWithin}
@@ -235,8 +235,8 @@ func (w *world) reassign(ctx context.Context, p history.Partition, target []int3
 }
 
 func (w *world) reassignTo(ctx context.Context, target []int32, ids ...partition.ID) {
-	w.fillsDisks(exemption.OtherReplicas, target...)
 	for _, id := range ids {
+		w.fillsDisks(exemption.OtherReplicas, id, target...)
 		w.removesReplicas(id, target)
 		w.history.OtherToolReassigns(id, target)
 	}

@@ -20,6 +20,7 @@ type mix struct {
 	operations              bool          // with operations (operations.go)
 	lists                   [][]int32     // replicas of the topic with the producer; nil: random
 	recoveryTopics          string        // unclean.recovery.strategy.topics
+	uncleanTopic            string        // it has unclean.leader.election.enable
 	elections               bool          // brokers take part in controller elections, but do no controller work
 	pace                    time.Duration // average time between two steps
 	latency                 time.Duration // maximum delay of a message

@@ -2,13 +2,10 @@ package sim
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/e2e/load"
 	"baton/internal/exemption"
@@ -194,11 +191,15 @@ func (w *world) readBack(ctx context.Context) error {
 	written, err := w.load.Stop(ctx)
 	w.load = nil
 	w.checkLeadersLogs()
+	if w.records.explains(written.FirstErrors) {
+		if written.Errors -= written.LikeFirst; written.Errors == 0 {
+			written.FirstErrors = nil
+		}
+	}
 	for target := range written.Acked {
-		// After a loss, offsets are used twice and the producer gets errors. Only the check above applies to such a partition.
+		// After a loss, offsets are used twice. Only the check above applies to such a partition.
 		if exemption.OffsetsReused.If(w.records.hasLost(partition.ID{Topic: target.Topic, Number: target.Partition})) {
 			delete(written.Acked, target)
-			written.Errors, written.FirstErrors, err = 0, nil, nil
 		}
 	}
 	if len(written.Acked) == 0 {
@@ -206,11 +207,6 @@ func (w *world) readBack(ctx context.Context) error {
 	}
 	if err != nil {
 		return fmt.Errorf("stopping the producer, %d records acknowledged: %w", before, err)
-	}
-	// A leader that is disconnected from the controller may not know its successor, and has fewer records. A client with outdated
-	// metadata then gets OUT_OF_ORDER_SEQUENCE_NUMBER. No record is lost, but franz-go drops its buffered records.
-	if len(written.FirstErrors) > 0 && exemption.FormerLeader.If(errors.Is(written.FirstErrors[0], kerr.OutOfOrderSequenceNumber)) {
-		written.Errors, written.FirstErrors = 0, nil
 	}
 	report, err := load.VerifyWith(ctx, w.clientOptions(), written)
 	if err != nil {

@@ -131,6 +131,7 @@ type machine struct {
 
 	loadsUntil  atomic.Int64 // when the broker can have processed its first LeaderAndIsr, in Unix nanoseconds
 	silentUntil atomic.Int64 // when it begins to accept connections, likewise
+	stallsUntil atomic.Int64 // when its last stall ends, likewise
 	blank       atomic.Bool  // a disaster has emptied all its disks
 }
 
@@ -264,7 +265,7 @@ func (w *world) start(ctx context.Context) (err error) {
 		m := &machine{host: host, up: true, mu: newWaitingLock()}
 		o := simbroker.Options{ID: int32(id), Network: w.net.Host(host), MinISR: w.mix.minISR, LagTime: 5 * time.Second, FlushEvery: 5 * time.Second,
 			Listeners: []simbroker.Listener{{Name: w.secured.name(), Addr: host + ":9092"}}, Security: w.secured.brokerSettings(),
-			Disk: simbroker.NewDisk(directories), Acknowledged: w.records.acknowledged,
+			Disk: simbroker.NewDisk(directories), Acknowledged: w.records.acknowledged, OutOfSequence: w.records.outOfSequence,
 			Release: w.varies().release(id), Protocol: w.varies().protocol(), FirstLeaderAndISR: m.firstLeaderAndISR,
 			FirstConnection: m.firstConnection,
 			Leading: func(p partition.ID, epoch int32, has func(simbroker.Record) bool) {

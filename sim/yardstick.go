@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"baton/internal/exemption"
@@ -24,9 +25,9 @@ import (
 //
 // A Baton that fails is like a controller that fails: it has sessionTime more. That includes a Baton that reaches ZooKeeper but not the brokers,
 // or not the other way round, if another Baton can lead. Nothing else excuses Baton, except that its choice must not lose an acknowledged
-// record. So it may wait if no online in-sync replica has all of them. It may also wait if none of these has stayed online and an offline replica may have
-// more: one of the ISR, or one that was online less than a minute before the leader failed. These waits end as package waits
-// says, and a failover does not begin them again.
+// record. So if no online in-sync replica has all of them, it may wait for an offline replica, and for an operator if it has marked the
+// state. It may also wait if none of these has stayed online and an offline replica may have more: one of the ISR, or one that was online
+// less than a minute before the leader failed. These waits end as package waits says, and a failover does not begin them again.
 //
 // A partition has a leader if the broker knows it and accepts writes, and no other broker does. For writes it may need more in-sync replicas. Under
 // Kafka's controller, a replica that is online joins the ISR within joinTime.
@@ -58,6 +59,8 @@ type yardstick struct {
 	// controlled is since when a Baton has to be as good as Kafka's controller; zero if none has to.
 	controlled time.Time
 
+	inControl atomic.Bool // controlled is not zero
+
 	mu        sync.Mutex
 	disturbed time.Time                            // until when ZooKeeper does not work
 	isr       map[partition.ID][]int32             // the last one with a leader
@@ -75,6 +78,7 @@ func newYardstick(w *world) *yardstick {
 func (y *yardstick) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		y.sample()
+		y.inControl.Store(!y.controlled.IsZero())
 		time.Sleep(sampleEvery)
 	}
 }
@@ -214,8 +218,7 @@ func (y *yardstick) controllerWorks(role history.Role, brokers map[int32]replica
 	if exemption.MovePaused.If(y.moves.isPaused() && y.batons[active].running.Load() != nil) {
 		return false
 	}
-	// Other faults may move the role too often.
-	return time.Since(y.unable) > sessionTime && !exemption.MovePaused.If(y.chosen.situation == nil)
+	return time.Since(y.unable) > sessionTime
 }
 
 // claimHasEnded reports whether the role belongs to a process of a Baton that has ended, although the Baton runs again.
@@ -283,7 +286,10 @@ func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, regis
 		return !ok || r.failed[p.ID] || y.brokers[id-1].firstConnection() > 0
 	}
 	switch {
-	case online == 0, exemption.NoCompleteLog.If(!complete):
+	case online == 0, exemption.NoCompleteLog.If(!complete && p.State.LostRecords):
+	case !complete && slices.ContainsFunc(p.Replicas, func(id int32) bool { return isOffline(id) || !brokers[id].reaches }):
+		exemption.LongWait.Use()
+		return awaitsOffline, longWait
 	case !stayed && blank && slices.ContainsFunc(p.Replicas, isOffline): // any offline replica may have more than a new disk
 		exemption.BlankBrokers.Use()
 		return awaitsOffline, longWait

@@ -113,6 +113,9 @@ func (p *process) append(id partition.ID, records []byte, acks int16) (base, end
 	}
 	rb := &batches[0]
 	at, known, e := r.log.sequence(rb)
+	if e == kerr.OutOfOrderSequenceNumber && p.opts.OutOfSequence != nil {
+		p.opts.OutOfSequence(id, r.leaderEpoch)
+	}
 	if e != nil || known {
 		return at, at + rb.lastDelta() + 1, e
 	}

@@ -74,6 +74,8 @@ type Options struct {
 	// within the hook. Neither hook may block.
 	Acknowledged func(id partition.ID, r Record)
 	Leading      func(id partition.ID, epoch int32, has func(Record) bool)
+	// OutOfSequence is called when the leader of a leader epoch rejects a batch for its sequence number. It must not block.
+	OutOfSequence func(id partition.ID, epoch int32)
 
 	Logf func(format string, args ...any)
 }

@@ -21,6 +21,8 @@ type deletedLog struct {
 type Space struct {
 	Used  int64 // with other files, and those of replicas that were deleted in the last minute
 	Total int64
+	// Deleted is the part of Used that deleted replicas take. DescribeLogDirs lists no logs for it.
+	Deleted int64
 }
 
 // Space returns the file systems of the log directories, nil if the broker is not running.
@@ -46,7 +48,7 @@ func (p *process) space(dir *logDir) Space {
 	}
 	dir.deleted = slices.DeleteFunc(dir.deleted, func(d deletedLog) bool { return !now.Before(d.until) })
 	for _, d := range dir.deleted {
-		s.Used += d.bytes
+		s.Used, s.Deleted = s.Used+d.bytes, s.Deleted+d.bytes
 	}
 	return s
 }

@@ -63,14 +63,15 @@ type Producer struct {
 	done   chan struct{}
 	once   sync.Once
 
-	mu      sync.Mutex
-	sent    map[Target]uint64
-	acked   map[Target]map[uint64]int64 // sequence number -> offset
-	last    time.Time                   // of the last acknowledgement
-	longest time.Duration               // between two acknowledgements
-	errs    []error
-	errors  int
-	changed chan struct{} // closed and replaced at every acknowledgement and error
+	mu        sync.Mutex
+	sent      map[Target]uint64
+	acked     map[Target]map[uint64]int64 // sequence number -> offset
+	last      time.Time                   // of the last acknowledgement
+	longest   time.Duration               // between two acknowledgements
+	errs      []error
+	errors    int
+	likeFirst int
+	changed   chan struct{} // closed and replaced at every acknowledgement and error
 }
 
 // Start begins to write.
@@ -176,7 +177,7 @@ func (p *Producer) produce(t Target) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if err != nil {
-			p.fail(fmt.Errorf("message %d to %s-%d: %w", seq, t.Topic, t.Partition, err))
+			p.fail(&MessageError{t, seq, err})
 		} else {
 			p.acked[t][seq] = r.Offset
 			now := time.Now()
@@ -190,9 +191,24 @@ func (p *Producer) produce(t Target) {
 	})
 }
 
+// MessageError is an error that the client has returned for a message.
+type MessageError struct {
+	Target Target
+	Number uint64
+	Err    error
+}
+
+func (e *MessageError) Error() string {
+	return fmt.Sprintf("message %d to %s-%d: %v", e.Number, e.Target.Topic, e.Target.Partition, e.Err)
+}
+
+func (e *MessageError) Unwrap() error { return e.Err }
+
 // fail counts an error; the first few are kept, a broken cluster gives thousands of the same.
-func (p *Producer) fail(err error) {
-	p.errors++
+func (p *Producer) fail(err *MessageError) {
+	if p.errors++; len(p.errs) == 0 || errors.Is(p.errs[0], err.Err) {
+		p.likeFirst++
+	}
 	if len(p.errs) < 5 {
 		p.errs = append(p.errs, err)
 	}
@@ -272,7 +288,7 @@ func (p *Producer) written() Written {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := Written{Producer: p.id, Acked: map[Target]map[uint64]int64{}, Errors: p.errors, FirstErrors: p.errs,
-		LongestGap: p.longest}
+		LikeFirst: p.likeFirst, LongestGap: p.longest}
 	for t, a := range p.acked {
 		w.Sent += int(p.sent[t])
 		w.Acked[t] = maps.Clone(a)
@@ -288,6 +304,8 @@ type Written struct {
 	Errors      int
 	FirstErrors []error
 	LongestGap  time.Duration // the longest time without any acknowledgement between two
+	// LikeFirst counts the errors with the cause of the first one. After a wrong sequence number, the client fails all later messages.
+	LikeFirst int
 }
 
 // Count of acknowledged messages.

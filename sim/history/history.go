@@ -34,6 +34,9 @@ type State struct {
 	// ByLeader: the partition's leader has written the state.
 	ByLeader bool `json:"-"`
 
+	// ElectsCopy: the leader is a copy of a job, and was never in the ISR before this state.
+	ElectsCopy bool `json:"-"`
+
 	// Led is when the last state with a leader was written.
 	Led time.Time `json:"-"`
 
@@ -283,6 +286,8 @@ func (h *History) topic(x *zkserver.Txn, c *zkserver.Change, parts []string, rem
 		} else {
 			s.Led = s.written
 		}
+		s.ElectsCopy = h.isUnfinishedCopy(id, s.Leader)
+		h.noteInSync(id, s.ISR)
 		if !h.restoring {
 			h.checkState(x, id, s)
 		}

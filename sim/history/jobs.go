@@ -34,6 +34,9 @@ type Job struct {
 		Done      int
 	}
 
+	// Failures are those for which automatic repair has started the job.
+	Failures []json.RawMessage `json:"automaticFor"`
+
 	running time.Time // when the state was last running; zero while it is
 	fastest int64     // the highest rate that it has had
 }

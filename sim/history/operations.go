@@ -24,6 +24,7 @@ type operations struct {
 	deletedMarkers []string              // markers that the current transaction deletes
 	removed        map[replicaOf]removal // replicas that are no longer in the assignment
 	deletions      map[partition.ID]deletion
+	wasInSync      map[replicaOf]bool // since the replica was assigned
 }
 
 // deletion is the last deletion of a partition. A topic that is created again may have fewer partitions.
@@ -62,7 +63,8 @@ type reassignment struct{ adding, removing []int32 }
 
 func newOperations() operations {
 	return operations{reassignments: map[partition.ID]reassignment{}, created: map[string]int64{}, configs: map[string]bool{}, markers: map[string]int64{},
-		legacy: map[string]bool{}, removed: map[replicaOf]removal{}, deletions: map[partition.ID]deletion{}}
+		legacy: map[string]bool{}, removed: map[replicaOf]removal{}, deletions: map[partition.ID]deletion{},
+		wasInSync: map[replicaOf]bool{}}
 }
 
 func (w *operations) change(c *zkserver.Change, removed bool) {
@@ -118,6 +120,9 @@ func (h *History) assign(x *zkserver.Txn, c *zkserver.Change, topic string, remo
 		if n, err := strconv.Atoi(number); err == nil {
 			id := partition.ID{Topic: topic, Number: int32(n)}
 			h.replicas[id], h.operations.reassignments[id] = replicas, reassignment{v.Adding[number], v.Removing[number]}
+			for _, added := range without(replicas, was[id]) {
+				delete(h.operations.wasInSync, replicaOf{id, added})
+			}
 			h.checkReassignment(x, id, was[id], moved[id])
 			if h.jobs.checked {
 				h.checkJobAssignment(x, id, was[id], moved[id])
