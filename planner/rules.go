@@ -216,6 +216,11 @@ func (r *rules) electByLogs(q *question) bool {
 	lc, suspect := &r.m.logComparisons, r.keepsSuspect(q)
 	if q.clean.next.Leader == isr.NoLeader && lc.replacesForgotten(q.id, q.p) {
 		r.m.uncleanRecovery.forgetRecovery(q.id)
+	} else if suspect && q.returnsOnline() && lc.comparesLogs(q.p, q.in, q.clean.next, q.clean.why) {
+		// A state without a leader can be newer than the restarts of its members. Only their logs can say which one leads.
+		lc.pauseComparison(q.id, q.p)
+		r.m.leaderElections.refusePreferred(q.id)
+		return r.wait(q)
 	} else if suspect || !lc.comparesLogs(q.p, q.in, q.clean.next, q.clean.why) {
 		if suspect || !q.returnsOnline() {
 			lc.pauseComparison(q.id, q.p)
