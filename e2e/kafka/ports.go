@@ -19,10 +19,11 @@ const (
 
 var heldPorts sync.Map // port -> *os.File
 
-// ReservePorts returns n free loopback ports that no other run on this machine is given until env ends.
+// ReservePorts returns n free loopback ports that no other run of this user is given until env ends. Another user could not write the
+// same lock files.
 func ReservePorts(env Env, n int) ([]int, error) {
-	dir := filepath.Join(os.TempDir(), "baton-ports")
-	if err := os.MkdirAll(dir, 0o777); err != nil {
+	dir := filepath.Join(os.TempDir(), fmt.Sprint("baton-ports-", os.Getuid()))
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
 	var ports []int
