@@ -64,7 +64,7 @@ func (r *Reason) add(id partition.ID) {
 type Accept struct {
 	// SingleReplica: partitions whose only replica is on the broker go offline.
 	SingleReplica bool
-	// Offline are topics whose partitions may go offline or reject acks=all.
+	// Offline are topics whose partitions may go offline, reject acks=all, or get a leader with a gap that is only possible.
 	Offline []string
 	// Delay are topics whose reassignment or deletion may wait until the broker is online again.
 	Delay []string
@@ -93,7 +93,7 @@ func CanStop(doc *snapshot.Document, id int32) (*Verdict, error) {
 	return CanStopAccepting(doc, id, Accept{})
 }
 
-// CanStopAccepting is CanStop, but ignores partitions that may be unavailable. It never accepts a loss of records.
+// CanStopAccepting is CanStop, but ignores partitions that may be unavailable. It never accepts a proven loss of records.
 func CanStopAccepting(doc *snapshot.Document, id int32, accept Accept) (*Verdict, error) {
 	return CanStopTogether(doc, []int32{id}, accept)
 }
@@ -146,7 +146,10 @@ func (v *Verdict) stops(id int32) bool { return slices.Contains(v.ids, id) }
 func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 	reason := would("lose records").explained(": only a replica without its oldest records could take over")
 	reason.First = "refill that replica: `controller status` says how"
-	possible := would("lose the oldest records").explained(", but an earlier retention may have deleted them on the replica that takes over")
+	const doubt = "the replica that would take over lacks them, but an earlier retention may have deleted them"
+	possible := topicReason{Reason: would("possibly lose the oldest records").explained(": " + doubt)}
+	possible.First = reason.First
+	accepted := would("possibly lose the oldest records (accepted)")
 	for t, p := range doc.AllPartitions() {
 		gaps := partition.Gaps(p.Gaps)
 		if len(gaps) == 0 || t.Deleting || !v.stops(p.Leader) {
@@ -161,15 +164,21 @@ func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 		case !slices.ContainsFunc(p.ISR, incomplete) || slices.ContainsFunc(p.ISR, succeeds):
 		case slices.ContainsFunc(p.ISR, func(b int32) bool { return incomplete(b) && !gaps.Of(b).Possible }):
 			reason.add(id)
+		case slices.Contains(v.accept.Offline, t.Name):
+			accepted.add(id)
 		default:
 			possible.add(id)
 		}
 	}
-	if possible.Count > 0 {
-		v.Notes = append(v.Notes, possible)
-	}
 	if reason.Count > 0 {
 		v.Reasons = append(v.Reasons, reason)
+	}
+	if possible.Count > 0 {
+		possible.Accept = acceptTopics(AcceptOffline, possible.topics)
+		v.Reasons = append(v.Reasons, possible.Reason)
+	}
+	if accepted.Count > 0 {
+		v.Notes = append(v.Notes, accepted)
 	}
 }
 

@@ -43,7 +43,8 @@ func (a *app) canStopCommand() *cobra.Command {
 			"waits while the active Baton is unreachable. --timeout applies to each check.\n" +
 			"Each reason comes with the flag that accepts it, if there is one: with --accept-single-replica and --accept-offline TOPIC,\n" +
 			"partitions may be unavailable until the broker is online again; with --accept-delay TOPIC, reassignments and deletions may\n" +
-			"wait for it; with --accept-offline-broker BROKER, another broker may be offline meanwhile. Changes nothing.\n\n" +
+			"wait for it; with --accept-offline-broker BROKER, another broker may be offline meanwhile. --accept-offline also accepts\n" +
+			"a leader without old records that an earlier retention may have deleted. Changes nothing.\n\n" +
 			"Exit codes: 0 the brokers can be stopped, 1 they should not be stopped, or the check failed (see the message), 2 usage\n" +
 			"error or unknown broker, 5 the active Baton is unreachable.",
 		Example: "  controller can-stop 3\n  controller can-stop 3,4 --wait 20m\n  controller can-stop 3 --accept-single-replica --accept-offline metrics\n  controller can-stop 3 --socket /run/baton/admin.sock && systemctl stop kafka\n  controller can-stop 3 --snapshot cluster.json -o json",
