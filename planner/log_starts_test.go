@@ -116,6 +116,7 @@ func TestCancelledStepKeepsALeaderWhoseSuccessorIsUnread(t *testing.T) {
 
 func TestNextBatonKnowsTheGaps(t *testing.T) {
 	w := gapWorld(t, 1, 2, 3)
+	w.settings = func(s *planner.Settings) { s.ReadLogStarts = true }
 	w.wait(second)
 	w.claim()
 	w.stopBroker(1)
@@ -129,6 +130,7 @@ func TestNextBatonKnowsTheGaps(t *testing.T) {
 
 func TestGapsOfAnotherControllersTimeAreReadAgain(t *testing.T) {
 	w := gapWorld(t, 1, 2)
+	w.settings = func(s *planner.Settings) { s.ReadLogStarts = true }
 	w.wait(second)
 	w.fence.Epoch++
 	if w.claim(); len(w.gaps()) > 0 {

@@ -47,7 +47,9 @@ func (bh *brokerHistory) addIncomplete(h *BrokerHistory) {
 func (bh *brokerHistory) loadIncomplete(h *BrokerHistory) {
 	for _, r := range h.Incomplete {
 		if p := bh.m.image.Partition(r.ID); p != nil && !bh.replaced && bh.m.image.Topic(r.ID.Topic).Created == r.Created {
-			p.SetGaps(r.Gaps)
+			if bh.m.settings.ReadLogStarts { // only a comparison ends a gap
+				p.SetGaps(r.Gaps)
+			}
 			p.SetUnfinishedCopies(r.Copies)
 			bh.incomplete.Add(p.Slot())
 		}
