@@ -26,6 +26,7 @@ type logStarts struct {
 type brokerStarts struct {
 	unread  cluster.Slots    // a replica that is added later is not among them, because it takes its start from the leader
 	awaited map[int32]Millis // by slot: when the wait for an unread replica ends
+	overdue bool             // a wait has reached its limit, so the others are short
 }
 
 func (ls *logStarts) reset(m *Machine) {
@@ -57,7 +58,11 @@ func (ls *logStarts) awaits(p *cluster.Partition, leader int32) bool {
 		return false
 	}
 	if b := ls.brokers[leader]; b.awaited[p.Slot()] == 0 {
-		b.awaited[p.Slot()], ls.m.plan.ReadStarts = ls.m.now+waits.LogStartMS, true
+		limit := Millis(waits.LogStartMS)
+		if b.overdue {
+			limit = waits.NextLogStartMS
+		}
+		b.awaited[p.Slot()], ls.m.plan.ReadStarts = ls.m.now+limit, true
 	}
 	return true
 }
@@ -76,30 +81,39 @@ func (ls *logStarts) startRead(id partition.ID, p *cluster.Partition, broker int
 
 func (ls *logStarts) tick() {
 	for _, broker := range sortedKeys(ls.brokers) {
-		b, overdue := ls.brokers[broker], false
+		b := ls.brokers[broker]
+		var overdue []int32
 		for slot, until := range b.awaited {
 			_, p := ls.m.image.At(slot)
 			if p.State.Leader == isr.NoLeader || p.State.Leader == broker || !p.State.ISR.Has(broker) { // no such election is possible now
 				delete(b.awaited, slot)
 				ls.m.scheduler.recheck(ls.m.image.ID(slot))
 			} else if ls.m.now >= until {
-				overdue = true
+				overdue = append(overdue, slot)
 			}
 		}
-		if overdue {
-			ls.giveUp(broker, b)
+		if len(overdue) > 0 {
+			ls.giveUp(broker, b, overdue)
 		}
 	}
 }
 
-// giveUp ends all waits for a registration, so that the partitions of a large election do not wait one after the other.
-func (ls *logStarts) giveUp(broker int32, b *brokerStarts) {
-	slots := slices.Sorted(maps.Keys(b.awaited))
+// giveUp ends the overdue waits. It shortens all others for that registration, so that the partitions of a large election do not take the
+// whole limit one after the other.
+func (ls *logStarts) giveUp(broker int32, b *brokerStarts, slots []int32) {
+	slices.Sort(slots)
 	for _, slot := range slots {
+		b.unread.Remove(slot)
+		delete(b.awaited, slot)
 		ls.m.scheduler.recheck(ls.m.image.ID(slot))
 	}
-	b.unread.Clear()
-	clear(b.awaited)
+	if b.overdue {
+		return
+	}
+	b.overdue = true
+	for slot, until := range b.awaited {
+		b.awaited[slot] = min(until, ls.m.now+waits.NextLogStartMS)
+	}
 	ls.m.note(Note{Kind: NoteAlarm, Broker: broker, Text: fmt.Sprintf("cannot compare the start of the log of %v on broker %d with its "+
 		"leader's within %d s: the broker gets leaders although it may lack old records. `controller check` tests the permissions",
 		ls.m.image.ID(slots[0]), broker, waits.LogStartMS/1000)})

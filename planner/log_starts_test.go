@@ -82,12 +82,12 @@ func TestStartOfAnEarlierRegistrationEndsNoWait(t *testing.T) {
 	w.expectLedBy(1)
 }
 
-func TestBrokerIsAwaitedOnlyOnce(t *testing.T) {
+func TestBrokerGetsTheWholeWaitOnlyOnce(t *testing.T) {
 	w := unreadWorld(t, 2)
 	w.elect(planner.Preferred)
 	w.wait(waits.LogStartMS + second)
 	w.drain(1)
-	w.wait(second)
+	w.wait(waits.NextLogStartMS + second)
 	if got := w.states[tp("orders", 1)].State; got.Leader != 2 {
 		t.Errorf("the second partition waits, too: %v", got)
 	}

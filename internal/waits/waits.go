@@ -15,6 +15,7 @@ const (
 	HeldISRChangeMS   = 1_000
 	StallProofMS      = 5_000
 	LogStartMS        = 15_000
+	NextLogStartMS    = 1_000
 	LeaderFirstMS     = 200
 	MetadataMS        = 500
 	ShutdownMS        = 500
@@ -111,7 +112,7 @@ var All = []Group{
 	}}},
 	{"A preferred or named election, a drain, the end of a reassignment, or the replacement of a stalled leader", []Wait{{
 		For:   "The start of the new leader's log has been compared with the old one's, since the claim and since its broker's registration.",
-		Limit: duration(LogStartMS) + " and a tick, once for each registration",
+		Limit: duration(LogStartMS) + " and a tick; " + duration(NextLogStartMS) + " after a wait for that registration has run out",
 		From:  "when the election is due",
 		Then:  "The replica is elected. Alarm.",
 	}}},
