@@ -30,6 +30,9 @@ func (js *jobs) supervise(a *activeStep, p *cluster.Partition) {
 		js.release(a)
 		return
 	}
+	if js.job.TakeBack {
+		js.m.logStarts.hurry(p)
+	}
 	c, _ := js.conditionOf(a.Step, p)
 	js.measure(a, p, c)
 	a.held = a.held && a.Arrived(c.InSync)

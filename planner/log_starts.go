@@ -67,6 +67,15 @@ func (ls *logStarts) awaits(p *cluster.Partition, leader int32) bool {
 	return true
 }
 
+// hurry shortens the waits of a partition whose step has to end before a hand-back.
+func (ls *logStarts) hurry(p *cluster.Partition) {
+	for _, b := range ls.brokers {
+		if until, ok := b.awaited[p.Slot()]; ok {
+			b.awaited[p.Slot()] = min(until, ls.m.now+waits.LastLogStartMS)
+		}
+	}
+}
+
 // startRead follows the comparison of a replica with its leader.
 func (ls *logStarts) startRead(id partition.ID, p *cluster.Partition, broker int32) {
 	b := ls.brokers[broker]
@@ -115,8 +124,8 @@ func (ls *logStarts) giveUp(broker int32, b *brokerStarts, slots []int32) {
 		b.awaited[slot] = min(until, ls.m.now+waits.NextLogStartMS)
 	}
 	ls.m.note(Note{Kind: NoteAlarm, Broker: broker, Text: fmt.Sprintf("cannot compare the start of the log of %v on broker %d with its "+
-		"leader's within %d s: the broker gets leaders although it may lack old records. `controller check` tests the permissions",
-		ls.m.image.ID(slots[0]), broker, waits.LogStartMS/1000)})
+		"leader's in time: the broker gets leaders although it may lack old records. `controller check` tests the permissions",
+		ls.m.image.ID(slots[0]), broker)})
 }
 
 // AwaitedStart is a replica that an election waits for.

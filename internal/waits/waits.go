@@ -16,6 +16,7 @@ const (
 	StallProofMS      = 5_000
 	LogStartMS        = 15_000
 	NextLogStartMS    = 1_000
+	LastLogStartMS    = 3_000
 	LeaderFirstMS     = 200
 	MetadataMS        = 500
 	ShutdownMS        = 500
@@ -111,10 +112,11 @@ var All = []Group{
 		Then:  "`explain` says which log is missing, and `elect unclean` ends the wait.",
 	}}},
 	{"A preferred or named election, a drain, the end of a reassignment, or the replacement of a stalled leader", []Wait{{
-		For:   "The start of the new leader's log has been compared with the old one's, since the claim and since its broker's registration.",
-		Limit: duration(LogStartMS) + " and a tick; " + duration(NextLogStartMS) + " after a wait for that registration has run out",
-		From:  "when the election is due",
-		Then:  "The replica is elected. Alarm.",
+		For: "The start of the new leader's log has been compared with the old one's, since the claim and since its broker's registration.",
+		Limit: duration(LogStartMS) + " and a tick; " + duration(NextLogStartMS) + " after a wait for that registration has run out; " +
+			duration(LastLogStartMS) + " for a job's step after `handback`",
+		From: "when the election is due",
+		Then: "The replica is elected. Alarm.",
 	}}},
 	{"A replica's return to the ISR", []Wait{{
 		For:   "The log of a replica that an election has passed over is compared with the leader's.",
