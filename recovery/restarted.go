@@ -212,7 +212,7 @@ func (r RestartedPartition) bestReplica() *Replica {
 	// The followers delete the records before their leader's start.
 	for i := range r.Holders {
 		h := &r.Holders[i]
-		if best == nil || !counts(*h) || !endsLike(*h.Log, *best.Log) {
+		if best == nil || !counts(*h) || !endsLike(*h.Log, *best.Log) || r.hasMissedDeletion(*h) {
 			continue
 		}
 		if h.Log.Start < best.Log.Start || h.Log.Start == best.Log.Start && h.InSync && !best.InSync {
@@ -220,6 +220,16 @@ func (r RestartedPartition) bestReplica() *Replica {
 		}
 	}
 	return best
+}
+
+// hasMissedDeletion reports whether a replica outside of the ISR starts before an offset at which an in-sync replica and another one both
+// start. Followers take their start from the leader, so these records were deleted on purpose, as by DeleteRecords.
+func (r RestartedPartition) hasMissedDeletion(h Replica) bool {
+	return !h.InSync && slices.ContainsFunc(r.Holders, func(a Replica) bool {
+		return a.InSync && a.Log != nil && a.Log.Start > h.Log.Start && slices.ContainsFunc(r.Holders, func(b Replica) bool {
+			return b.ID != a.ID && b.Log != nil && b.Log.Start == a.Log.Start
+		})
+	})
 }
 
 // endsLike reports whether a log can replace the best one. If all records of that are deleted, its last epoch is unknown, and only its end
