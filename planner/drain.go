@@ -8,6 +8,7 @@ import (
 	"baton/internal/brokerstate"
 	"baton/internal/departed"
 	"baton/internal/rate"
+	"baton/internal/waits"
 	"baton/isr"
 	"baton/partition"
 
@@ -231,8 +232,13 @@ func (dr *drains) moveLeader(id partition.ID, in partition.Input) (isr.LeaderAnd
 	if !dr.isReleased(id) {
 		return in.Current, partition.Keep
 	}
+	next, ok := partition.Drain(in)
+	if ok && dr.m.logStarts.awaits(dr.m.image.Partition(id), next.Leader) {
+		dr.m.work.of(id).drainUntil = dr.m.now + waits.LogStartMS + releasedFor // it keeps its turn
+		return in.Current, partition.Keep
+	}
 	dr.m.work.of(id).drainUntil = 0 // if the write fails, the next check releases it again
-	if next, ok := partition.Drain(in); ok {
+	if ok {
 		return next, partition.Drained
 	}
 	return in.Current, partition.Keep

@@ -24,7 +24,7 @@ var areas = []struct{ name, calls string }{
 		"suspicions logStarts topicConfigs scheduler decisionRecord topicWrites outbox"},
 	{"jobs", "leaderElections reassignments brokerHistory logStarts topicConfigs scheduler"},
 	{"topicIDConflicts", "forgottenBrokers removedTopics stateRestores scheduler topicWrites outbox"},
-	{"drains", "stalls leaderElections topicDeletions scheduler decisionRecord"},
+	{"drains", "stalls leaderElections topicDeletions logStarts scheduler decisionRecord"},
 	{"uncleanRecovery", "logComparisons leaderless scheduler"},
 	{"passedOver", "forgottenBrokers logComparisons measurements outbox"},
 	{"removedTopics", "stateRestores reassignments outbox"},
