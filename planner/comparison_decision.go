@@ -98,7 +98,7 @@ func (lc *logComparisons) knownLog(p *cluster.Partition, c *comparison, b int32)
 
 // lastAnswer is knownLog, but also returns a measurement that has failed.
 func (lc *logComparisons) lastAnswer(p *cluster.Partition, c *comparison, b int32) *comparedLog {
-	if l := lc.brokers[b]; l != nil && lc.m.image.EligibleForISR(p, b) {
+	if l := lc.brokers[b]; l != nil && lc.isOnline(p, b) {
 		return c.logs.of(b, l.epoch)
 	}
 	return nil
@@ -126,7 +126,7 @@ func (lc *logComparisons) unmeasuredLeader(id partition.ID, p *cluster.Partition
 // leader if possible: Kafka's controller keeps a leader that is registered, and leaves only the last leader in the ISR if all fail.
 func (lc *logComparisons) kafkasLeader(id partition.ID, p *cluster.Partition, in partition.Input, among func(int32) bool) int32 {
 	in.AllowUnclean = false
-	in.Current.ISR = in.Current.ISR.Filter(func(b int32) bool { return among(b) && lc.m.image.EligibleForISR(p, b) })
+	in.Current.ISR = in.Current.ISR.Filter(func(b int32) bool { return among(b) && lc.isOnline(p, b) })
 	last, known := lc.m.leaderless.lastLeader(id)
 	if known && in.Current.ISR.Has(last.Leader) && slices.Contains(in.Replicas, last.Leader) {
 		return last.Leader
@@ -174,7 +174,7 @@ func (lc *logComparisons) stillInSync(p *cluster.Partition, c *comparison) int32
 
 // hasUnanswered reports whether the log of an online replica is unknown.
 func (lc *logComparisons) hasUnanswered(p *cluster.Partition, all []recovery.Replica) bool {
-	return slices.ContainsFunc(all, func(h recovery.Replica) bool { return h.Log == nil && lc.m.image.EligibleForISR(p, h.ID) })
+	return slices.ContainsFunc(all, func(h recovery.Replica) bool { return h.Log == nil && lc.isOnline(p, h.ID) })
 }
 
 func pending(all []recovery.Replica) bool {
@@ -196,7 +196,7 @@ func (lc *logComparisons) removeDamaged(p *cluster.Partition, in partition.Input
 		return out
 	}
 	r.TimeUp = true
-	if last := r.Decide().Leader; last != isr.NoLeader && !out.next.ISR.Any(func(b int32) bool { return lc.m.image.EligibleForISR(p, b) }) {
+	if last := r.Decide().Leader; last != isr.NoLeader && !out.next.ISR.Any(func(b int32) bool { return lc.isOnline(p, b) }) {
 		// Without an online in-sync replica, the wait would have no end. So the replica stays that leads if no other one returns.
 		if !in.Current.ISR.Has(last) || len(d.Damaged) == 1 {
 			return outcome{}
@@ -214,7 +214,7 @@ func (lc *logComparisons) removeDamaged(p *cluster.Partition, in partition.Input
 func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comparison, b int32) recovery.Replica {
 	h := recovery.Replica{ID: b, InSync: p.State.ISR.Has(b), Joining: slices.Contains(p.Assignment.Adding, b), Failed: slices.Contains(p.FailedDirBrokers(), b)}
 	l := lc.brokers[b]
-	if !lc.m.image.EligibleForISR(p, b) || l == nil {
+	if !lc.isOnline(p, b) || l == nil {
 		h.Awaited = lc.mayHaveMore(id, p, b)
 		h.Joining = h.Joining && (!h.Awaited || slices.Contains(p.UnfinishedCopies(), b))
 		h.Forgotten = lc.m.forgottenBrokers.covers(id, p, b)

@@ -171,7 +171,7 @@ func (lc *logComparisons) shortWaitEnd(id partition.ID, p *cluster.Partition, in
 // isStarting reports whether a broker is online, and has not acknowledged its replica yet.
 func (lc *logComparisons) isStarting(p *cluster.Partition, c *comparison, b int32) bool {
 	l := lc.brokers[b]
-	return l != nil && lc.m.image.EligibleForISR(p, b) && c.acknowledgedAt(l) == never
+	return l != nil && lc.isOnline(p, b) && c.acknowledgedAt(l) == never
 }
 
 // scheduleWaitEnd has a partition decided again when its wait for offline replicas ends, and returns when all its waits have ended.

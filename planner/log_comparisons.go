@@ -112,6 +112,11 @@ func (lc *logComparisons) comparesLogs(p *cluster.Partition, in partition.Input,
 	return ElectsByLogs(replicas, p.State.Leader, next.Leader, why, lc.m.image.Restarted(p, next.Leader))
 }
 
+// isOnline reports whether a replica can be measured and elected. A suspect counts as offline.
+func (lc *logComparisons) isOnline(p *cluster.Partition, b int32) bool {
+	return lc.m.image.EligibleForISR(p, b) && !lc.m.image.Suspected(b)
+}
+
 // replacesForgotten reports whether an operator has forgotten all in-sync replicas of a partition, so that another one has to lead. The
 // operator has given up only the records that no other replica has, so this election waits for offline replicas, too.
 func (lc *logComparisons) replacesForgotten(id partition.ID, p *cluster.Partition) bool {
@@ -127,7 +132,7 @@ func ElectsByLogs(replicas int, leader, next int32, why partition.Strategy, rest
 // electByLogs decides who leads a partition whose in-sync replicas have all been offline.
 func (lc *logComparisons) electByLogs(id partition.ID, p *cluster.Partition, in partition.Input) outcome {
 	if in.Chosen != nil { // an operator has seen the logs, and accepts the loss
-		if slices.Contains(in.Replicas, *in.Chosen) && lc.m.image.EligibleForISR(p, *in.Chosen) {
+		if slices.Contains(in.Replicas, *in.Chosen) && lc.isOnline(p, *in.Chosen) {
 			return lc.leadByLogs(in, *in.Chosen, partition.Unclean)
 		}
 		return outcome{}
@@ -186,7 +191,7 @@ func (lc *logComparisons) pauseComparison(id partition.ID, p *cluster.Partition)
 func (lc *logComparisons) acceptLoss(p *cluster.Partition, in partition.Input) outcome {
 	for _, inSync := range []bool{false, true} {
 		for _, b := range in.Replicas {
-			if in.AllowUnclean && in.Current.ISR.Has(b) == inSync && lc.m.image.EligibleForISR(p, b) {
+			if in.AllowUnclean && in.Current.ISR.Has(b) == inSync && lc.isOnline(p, b) {
 				return lc.leadByLogs(in, b, partition.Unclean)
 			}
 		}

@@ -43,7 +43,7 @@ func (lc *logComparisons) runningReplica(p *cluster.Partition, in partition.Inpu
 			b = in.Replicas[i]
 		}
 		l := lc.brokers[b]
-		if b == isr.NoLeader || l == nil || !p.State.ISR.Has(b) || !lc.m.image.EligibleForISR(p, b) {
+		if b == isr.NoLeader || l == nil || !p.State.ISR.Has(b) || !lc.isOnline(p, b) {
 			continue
 		}
 		if l.wasInSync.Has(p.Slot()) {

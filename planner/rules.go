@@ -204,7 +204,7 @@ func (r *rules) awaitMinISR(q *question) bool {
 	return false
 }
 
-// keepsSuspect reports whether a suspect stays in the ISR. It may have the only complete log, so no other log decides.
+// keepsSuspect reports whether a suspect stays in the ISR. It may have the only complete log, so no unclean election passes it over.
 func (r *rules) keepsSuspect(q *question) bool { return q.clean.next.ISR.Any(r.m.image.Suspected) }
 
 // returnsOnline reports whether an offline partition gets an in-sync replica as its leader.
@@ -212,16 +212,23 @@ func (q *question) returnsOnline() bool {
 	return q.p.State.Leader == isr.NoLeader && q.clean.next.Leader != isr.NoLeader
 }
 
+// comparesWithoutSuspects reports whether a partition is offline, and the logs of in-sync replicas that are not suspected can be compared.
+// The comparison awaits a suspect like an offline replica, so the wait ends even if its session does not.
+func (r *rules) comparesWithoutSuspects(q *question) bool {
+	lc, in := &r.m.logComparisons, q.in
+	if q.p.State.Leader != isr.NoLeader {
+		return false
+	}
+	in.AllowUnclean, in.Current.ISR = false, in.Current.ISR.Filter(func(b int32) bool { return !r.m.image.Suspected(b) })
+	next, why := partition.Elect(in)
+	return next.Leader != isr.NoLeader && lc.comparesLogs(q.p, in, next, why)
+}
+
 func (r *rules) electByLogs(q *question) bool {
 	lc, suspect := &r.m.logComparisons, r.keepsSuspect(q)
 	if q.clean.next.Leader == isr.NoLeader && lc.replacesForgotten(q.id, q.p) {
 		r.m.uncleanRecovery.forgetRecovery(q.id)
-	} else if suspect && q.returnsOnline() && lc.comparesLogs(q.p, q.in, q.clean.next, q.clean.why) {
-		// A state without a leader can be newer than the restarts of its members. Only their logs can say which one leads.
-		lc.pauseComparison(q.id, q.p)
-		r.m.leaderElections.refusePreferred(q.id)
-		return r.wait(q)
-	} else if suspect || !lc.comparesLogs(q.p, q.in, q.clean.next, q.clean.why) {
+	} else if suspect && !r.comparesWithoutSuspects(q) || !suspect && !lc.comparesLogs(q.p, q.in, q.clean.next, q.clean.why) {
 		if suspect || !q.returnsOnline() {
 			lc.pauseComparison(q.id, q.p)
 		}

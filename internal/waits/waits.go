@@ -82,7 +82,7 @@ var All = []Group{
 		From:  "the first known log",
 		Then:  "The other logs are compared without it.",
 	}, {
-		For: "An offline replica returns that may have more records. No log shows a loss.",
+		For: "An offline or suspected replica returns that may have more records. No log shows a loss.",
 		Limit: "`log.comparison.min.wait.ms`; at least " + duration(FewLogsMS) + " if fewer than two in-sync logs, or fewer " +
 			"than `min.insync.replicas`, are known",
 		From: "the first known log of an in-sync replica",
