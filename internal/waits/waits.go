@@ -144,12 +144,12 @@ var All = []Group{
 		For:   "Other requests go first, or more partitions change, so that one UpdateMetadata is enough.",
 		Limit: duration(MetadataMS) + ", a tick and one other request",
 		From:  "the response to the last UpdateMetadata",
-		Then:  "The request is sent.",
+		Then:  "The request is sent. If it has several parts, one LeaderAndIsr with new leaders may go between two of them.",
 	}, {
 		For:   "LeaderAndIsr goes before the StopReplica that deletes a replica.",
 		Limit: duration(MetadataMS) + " and the requests that are in flight or overdue",
 		From:  "the first LeaderAndIsr that goes before it",
-		Then:  "The request is sent.",
+		Then:  "The request is sent, for at most 250 replicas while new leaders are pending.",
 	}, {
 		For:   "The new leaders answer before a broker that shuts down gets its answer.",
 		Limit: duration(ShutdownMS) + " and a tick",

@@ -54,6 +54,7 @@ type knowledge struct {
 	sent               cluster.Slots // the partitions of which it was sent a leader
 	ignored            cluster.Slots // the partitions for which it has answered that it already knows a leader epoch that this controller has written
 	unsent             cluster.Slots // the partitions whose leader epoch this controller has written, and has never sent to it
+	elected            cluster.Slots // those of them that have got another leader
 	// stopsWithoutEpoch: it has rejected the leader epoch of a StopReplica without delete; see stopReplicaReplied.
 	stopsWithoutEpoch bool
 }
@@ -69,6 +70,7 @@ type pacing struct {
 	follows              cluster.Slots // queued partitions that the broker was found not to lead while it waited for leaders
 	metadataSince        clock.Millis  // since when metadata has been pending, 0: none is
 	overdueRest          cluster.Slots // the overdue metadata that did not fit into the last request
+	leadersWentFirst     bool          // new leaders were sent since that request, so the rest is next
 	removalsSince        clock.Millis  // since when LeaderAndIsr requests have gone before due removals, 0: none has
 	answeredAt           clock.Millis  // when it last answered a request
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
@@ -130,7 +132,7 @@ func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 // in flight.
 func (q *brokerQueue) sets() []*cluster.Slots {
 	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata, &q.sent, &q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored,
-		&q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.overdueRest}
+		&q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.elected, &q.overdueRest}
 	if q.inFlight != nil {
 		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)
 	}

@@ -37,6 +37,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		row := o.stateToStopLeading(b.ID, q, p)
 		if row == nil && q.unsent.Has(slot) {
 			q.unsent.Remove(slot)
+			q.elected.Remove(slot)
 			q.inFlight.first.Add(slot)
 		}
 		if withoutLeader.Has(slot) {

@@ -85,8 +85,16 @@ func (o *Outbox) overdueMetadata(q *brokerQueue) (body *metadataBody, more bool)
 	return body, more
 }
 
-// nextOverdueMetadata returns that request. The requests for the rest follow at once, without the partitions that have changed since.
+// nextOverdueMetadata returns that request. The requests for the rest follow, without the partitions that have changed since. One
+// LeaderAndIsr with new leaders may go before each of them.
 func (o *Outbox) nextOverdueMetadata(b *cluster.Broker, q *brokerQueue) (Request, bool) {
+	if q.overdueRest.Len() > 0 && !q.leadersWentFirst {
+		if due := o.sendableElections(b.ID, q); len(due) > 0 {
+			q.leadersWentFirst = true
+			return o.leaderAndISR(b, q, due), true
+		}
+	}
+	q.leadersWentFirst = false
 	body, more := o.overdueMetadata(q)
 	if !more {
 		q.overdueRest.Clear()
@@ -97,6 +105,22 @@ func (o *Outbox) nextOverdueMetadata(b *cluster.Broker, q *brokerQueue) (Request
 		return Request{}, false
 	}
 	return o.updateMetadata(b, q, body), true
+}
+
+// sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now.
+func (o *Outbox) sendableElections(broker int32, q *brokerQueue) (due []int32) {
+	if q.justRegistered || len(q.deletions) > 0 {
+		return nil
+	}
+	for slot := range q.elected.AllExcept(o.undecided) {
+		if t, p := o.image.At(slot); o.canSend(broker, t, p) && !o.waitsForOther(broker, q, p) {
+			if due = append(due, slot); len(due) == o.maxPartitionsFor(q) {
+				break
+			}
+		}
+	}
+	o.image.SortByName(due)
+	return due
 }
 
 // metadataOf returns the next UpdateMetadata for some of a broker's pending partitions. more reports that it has no room for all of them.

@@ -42,7 +42,8 @@ func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from parti
 	o.leaderReplaced(p, from.Leader)
 	o.keepEarlierEpoch(p, from)
 	o.QueueLeadership(id, p, deleted)
-	if p.State.Leader != from.Leader && p.State.Leader != isr.NoLeader {
+	elected := p.State.Leader != from.Leader && p.State.Leader != isr.NoLeader
+	if elected {
 		o.elected.Add(p.Slot())
 	}
 	for _, b := range p.VisibleAssignment().Replicas {
@@ -51,6 +52,9 @@ func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from parti
 			continue
 		}
 		q.unsent.Add(p.Slot())
+		if elected {
+			q.elected.Add(p.Slot())
+		}
 		// Followers on a broker that is shutting down are stopped instead: they would fetch, and join the ISR again.
 		if o.image.ShuttingDown(b) && b != p.State.Leader && b != from.Leader && !q.stopsLeading(b, p) {
 			q.dropLeaderAndISR(p.Slot())

@@ -102,7 +102,7 @@ func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 }
 
 // overdueRemovals returns the due removals that go before the next LeaderAndIsr, because they have waited for as long as metadata may.
-// A replaced leader is still sent its successor first.
+// A replaced leader is still sent its successor first. While new leaders are pending, only a few go first: a broker needs long for many.
 func (o *Outbox) overdueRemovals(q *brokerQueue, due []partition.ID) []partition.ID {
 	switch {
 	case len(q.removals) == 0:
@@ -111,10 +111,14 @@ func (o *Outbox) overdueRemovals(q *brokerQueue, due []partition.ID) []partition
 	case q.removalsSince == 0:
 		q.removalsSince = max(o.now, 1)
 	case o.now-q.removalsSince >= metadataInterval:
-		return slices.DeleteFunc(due, func(id partition.ID) bool {
+		due = slices.DeleteFunc(due, func(id partition.ID) bool {
 			p := o.image.Partition(id)
 			return p != nil && q.leaderAndISR.Has(p.Slot()) && q.leads.Has(p.Slot())
 		})
+		if o.progress.ElectsLeaders || q.elected.Intersects(&q.leaderAndISR) {
+			return due[:min(len(due), manyPartitions)]
+		}
+		return due
 	}
 	return nil
 }
