@@ -450,6 +450,7 @@ func (im *Image) ApplyReadState(p *Partition, s partition.State, zxid int64) {
 	}
 	p.Known, p.State, p.Seen, p.Decided = true, s, zxid, im.registrationCount
 	p.SetRestartedMembers(restarted)
+	p.FollowNeverInSync()
 }
 
 // EligibleForISR reports whether a leader may add the broker to the ISR: it is registered, not shutting down, and its

@@ -3,6 +3,8 @@ package cluster
 import (
 	"slices"
 
+	"baton/epoch"
+	"baton/isr"
 	"baton/partition"
 )
 
@@ -33,13 +35,14 @@ type Partition struct {
 // exceptions are the fields that few partitions need. Copies of a partition share them, so they are never changed in
 // place.
 type exceptions struct {
-	restarted  []int32
-	stateError string
-	stateLost  bool // see StateLost
-	failedDirs []int32
-	gaps       partition.Gaps
-	unfinished []int32
-	hosts      []int32 // see hostedBy
+	restarted   []int32
+	stateError  string
+	stateLost   bool // see StateLost
+	failedDirs  []int32
+	gaps        partition.Gaps
+	unfinished  []int32
+	neverInSync neverInSync
+	hosts       []int32 // see hostedBy
 }
 
 // Slot returns the partition's number in the image, its bit in sets of partitions (Slots). It stays the same until
@@ -146,7 +149,42 @@ func (p *Partition) UnfinishedCopies() []int32 {
 func (p *Partition) SetUnfinishedCopies(ids []int32) {
 	if len(ids)+len(p.UnfinishedCopies()) > 0 {
 		p.updateExceptions(func(r *exceptions) { r.unfinished = ids })
+		p.FollowNeverInSync()
 	}
+}
+
+// neverInSync are replicas that were in no ISR up to a version of the state.
+type neverInSync struct {
+	replicas []int32
+	upTo     epoch.Partition
+}
+
+// NeverInSync returns the unfinished copies that certainly were in no ISR, because this image has had each state since they were added.
+func (p *Partition) NeverInSync() []int32 {
+	if p.exceptions == nil || p.exceptions.neverInSync.upTo != p.State.PartitionEpoch {
+		return nil
+	}
+	return p.exceptions.neverInSync.replicas
+}
+
+// SetNeverInSync replaces the list that NeverInSync returns. It holds for the current state; see FollowNeverInSync.
+func (p *Partition) SetNeverInSync(ids []int32) {
+	if p.exceptions != nil {
+		ids = isr.Set(ids).Filter(func(b int32) bool { return !p.State.ISR.Has(b) && slices.Contains(p.UnfinishedCopies(), b) })
+		p.updateExceptions(func(r *exceptions) { r.neverInSync = neverInSync{ids, p.State.PartitionEpoch} })
+	}
+}
+
+// FollowNeverInSync is called with each new state. If a version was skipped, any replica may have been in sync in it.
+func (p *Partition) FollowNeverInSync() {
+	if p.exceptions == nil || len(p.exceptions.neverInSync.replicas) == 0 {
+		return
+	}
+	known := p.exceptions.neverInSync
+	if p.State.PartitionEpoch != known.upTo && p.State.PartitionEpoch != known.upTo+1 {
+		known.replicas = nil
+	}
+	p.SetNeverInSync(known.replicas)
 }
 
 // hostedBy returns the brokers whose index has the partition.

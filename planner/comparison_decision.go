@@ -254,8 +254,8 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 // replica. In-sync replicas are among them, and replicas that may have been in sync just before the leader failed: the leader may have lost records that it
 // had committed with them. A controlled shutdown makes no difference, because a UPS requests one when the power is about to fail.
 //
-// A replica that a reassignment is adding is no exception: it may have been in sync while another one was still being copied. A failed log
-// directory stays offline until an operator restarts the broker.
+// A replica that a reassignment is adding may have been in sync while another one was still being copied, unless it is known that it never
+// was. A failed log directory stays offline until an operator restarts the broker.
 // If all in-sync replicas are forgotten, any other one may have the most records.
 func (lc *logComparisons) mayHaveMore(id partition.ID, p *cluster.Partition, b int32) bool {
 	switch {
@@ -263,6 +263,8 @@ func (lc *logComparisons) mayHaveMore(id partition.ID, p *cluster.Partition, b i
 		return false
 	case p.State.ISR.Has(b), lc.replacesForgotten(id, p):
 		return true
+	case slices.Contains(p.NeverInSync(), b):
+		return false
 	}
 	failedAt := lc.m.leaderless.leaderFailedAt(id)
 	return lc.m.brokerHistory.caughtUpUntil(p, b, failedAt) >= failedAt-sameCause

@@ -151,6 +151,7 @@ func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
 		return // min.insync.replicas is being read
 	}
 	js.markCopies(a, p)
+	p.SetNeverInSync(a.Receivers()) // unlike those of an adopted step, whose earlier states are unknown
 	js.request(a, &partition.Assignment{Replicas: a.Before}, a.After, nil)
 }
 

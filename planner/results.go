@@ -86,6 +86,7 @@ func (m *Machine) stateApplied(c *change, p *cluster.Partition, r Result) {
 	p.SetRestartedMembers(nil)
 	p.SetStateError("")
 	p.State.PartitionEpoch = partitionEpoch(r.Version)
+	p.FollowNeverInSync()
 	m.image.IndexVisibleReplicas(p)
 	m.reassignments.removeDeparted(c.ID, was, p)
 	kind := NoteElection

@@ -137,7 +137,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 		for _, m := range w.brokers {
 			if b := m.b.ID(); b != leader && slices.Contains(p.Replicas, b) && (m.paused.Load() || m.b.Has(id, r)) {
 				copies = append(copies, exemption.Copy{Measurable: w.comparesLogs(id, e) && w.wasMeasurable(m, e.at),
-					Forgotten: w.forgetting.hasWrittenOff(b, id)})
+					Forgotten: w.forgetting.hasWrittenOff(b, id), NotAwaited: w.history.IsUnfinishedCopy(id, b)})
 			}
 		}
 		row := exemption.ForLoss(copies, passOver)

@@ -215,6 +215,8 @@ type Partition struct {
 	Gaps []partition.Gap `json:"gaps,omitempty"`
 	// Replicas that a job has added and that have not been in sync yet. Only the active Baton knows them.
 	UnfinishedCopies []int32 `json:"unfinishedCopies,omitempty"`
+	// Those of them that the active Baton has followed from their start. No election waits for them.
+	NeverInSync []int32 `json:"neverInSync,omitempty"`
 	// Members of the ISR whose brokers have restarted since it was written.
 	Lapsed []int32 `json:"restarted,omitempty"`
 	// The leader before the partition went offline, if that happened since this Baton became active.

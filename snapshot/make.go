@@ -191,7 +191,7 @@ func makePartition(im *cluster.Image, p *cluster.Partition) Partition {
 	out := Partition{
 		Number: p.Number, Replicas: p.Assignment.Replicas, Adding: p.Assignment.Adding, Removing: p.Assignment.Removing,
 		Leader: isr.NoLeader, ISR: []int32{}, New: !p.Known, Unreadable: p.StateError(), Offline: im.OfflineReplicas(p), FailedDirs: p.FailedDirBrokers(),
-		Gaps: p.Gaps(), UnfinishedCopies: p.UnfinishedCopies(),
+		Gaps: p.Gaps(), UnfinishedCopies: p.UnfinishedCopies(), NeverInSync: p.NeverInSync(),
 	}
 	if out.Replicas == nil {
 		out.Replicas = []int32{}

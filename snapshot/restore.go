@@ -63,6 +63,7 @@ func (t *Topic) memory(registrationCount int64) planner.TopicMemory {
 		one.SetStateError(p.Unreadable)
 		one.SetGaps(p.Gaps)
 		one.SetUnfinishedCopies(p.UnfinishedCopies)
+		one.SetNeverInSync(p.NeverInSync)
 		one.SetFailedDirBrokers(p.FailedDirs)
 		out.Partitions = append(out.Partitions, one)
 	}

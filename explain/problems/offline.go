@@ -125,7 +125,7 @@ func (s *scan) need(t *snapshot.Topic, p *snapshot.Partition, h partition.Health
 
 // mayHaveMore reports whether an offline replica may have been in sync shortly before the partition lost its leader.
 func (s *scan) mayHaveMore(p *snapshot.Partition, id int32) bool {
-	if !s.isDown(id) {
+	if !s.isDown(id) || slices.Contains(p.NeverInSync, id) {
 		return false
 	}
 	since := s.load[id].Since

@@ -30,7 +30,7 @@ var RestoredState = row("restored-state", "troubleshooting.md", "Baton continues
 type Copy struct {
 	Measurable bool // its broker was online and answered when the leader was elected
 	Forgotten  bool // an operator has forgotten its broker, after a plan that named the partition
-	NotAwaited bool // its log directory has failed, so this copy is lost
+	NotAwaited bool // its log directory has failed, or it is a job's copy that has never been in sync
 }
 
 // ForLoss returns the row that allows the loss of a record with these copies, nil if there is none. passOver is the row that lets the

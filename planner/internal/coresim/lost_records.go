@@ -110,7 +110,7 @@ func (s *sim) copiesOf(id partition.ID, record int) (copies []exemption.Copy) {
 	for _, b := range s.brokers {
 		if b.logs[id].has(record) && (slices.Contains(s.zk.replicas(id), b.id) || s.was(id).ISR.Has(b.id)) {
 			copies = append(copies, exemption.Copy{Measurable: s.wasMeasurable(b.id, id), Forgotten: s.isWrittenOff(b.id, id),
-				NotAwaited: b.failed[id]})
+				NotAwaited: b.failed[id] || s.isUnfinishedCopy(b.id, id)})
 		}
 	}
 	return copies
