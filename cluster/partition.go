@@ -171,6 +171,9 @@ func (p *Partition) NeverInSync() []int32 {
 func (p *Partition) SetNeverInSync(ids []int32) {
 	if p.exceptions != nil {
 		ids = isr.Set(ids).Filter(func(b int32) bool { return !p.State.ISR.Has(b) && slices.Contains(p.UnfinishedCopies(), b) })
+		if len(ids) == 0 {
+			ids = nil
+		}
 		p.updateExceptions(func(r *exceptions) { r.neverInSync = neverInSync{ids, p.State.PartitionEpoch} })
 	}
 }
