@@ -64,6 +64,8 @@ var openFindings = []openFinding{
 	{"the step ends, and a removed replica is elected", "move/unclean", 1},
 	// The wait for the start of a log ends while the leader or the replica still hangs.
 	{"a broker hangs, and a replica is elected whose start is unknown", "drain/plain", 2},
+	// The leader moves away from a broker that hangs, so writes go on. The new leader alone has them when an unclean election follows.
+	{"1 hangs, 2 loses its oldest records", "drain/unclean", 2},
 	// Both replicas fail while the leader changes, so both stay in the ISR. A comparison of the logs finds that one lacks its oldest records,
 	// but does not record that. It leads after a third failure.
 	{"2 loses its newest records, 1 loses its oldest records, 2 loses its newest records", "drain/plain", 3},
