@@ -14,3 +14,12 @@ func TestReplicaThatHasMissedDeleteRecordsDoesNotLead(t *testing.T) {
 		}
 	}
 }
+
+func TestNewCopyDoesNotProveDeleteRecords(t *testing.T) {
+	late := &Log{Start: 80, End: 100, Last: KnownEpoch(3)}
+	holders := []Replica{{ID: 1, InSync: true, Log: late}, {ID: 2, Joining: true, Log: late},
+		{ID: 3, Log: &Log{End: 100, Last: KnownEpoch(3)}}}
+	if d := (RestartedPartition{Holders: holders}).Decide(); d.Leader != 3 {
+		t.Errorf("%+v, want leader 3", d)
+	}
+}

@@ -223,11 +223,12 @@ func (r RestartedPartition) bestReplica() *Replica {
 }
 
 // hasMissedDeletion reports whether a replica outside of the ISR starts before an offset at which an in-sync replica and another one both
-// start. Followers take their start from the leader, so these records were deleted on purpose, as by DeleteRecords.
+// start. Followers take their start from the leader, so these records were deleted on purpose, as by DeleteRecords. A new copy
+// proves nothing, because it starts where its leader does in any case.
 func (r RestartedPartition) hasMissedDeletion(h Replica) bool {
 	return !h.InSync && slices.ContainsFunc(r.Holders, func(a Replica) bool {
 		return a.InSync && a.Log != nil && a.Log.Start > h.Log.Start && slices.ContainsFunc(r.Holders, func(b Replica) bool {
-			return b.ID != a.ID && b.Log != nil && b.Log.Start == a.Log.Start
+			return b.ID != a.ID && !b.Joining && b.Log != nil && b.Log.Start == a.Log.Start
 		})
 	})
 }
