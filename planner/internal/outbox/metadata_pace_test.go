@@ -33,7 +33,7 @@ func (w *world) changeLeaderEpoch() {
 }
 
 // Topics are created faster than broker 1 opens their logs.
-func TestMetadataAndLeaderAndISRTakeTurns(t *testing.T) {
+func TestMetadataOfANewTopicDoesNotWaitForLaterTopics(t *testing.T) {
 	w := newWorld(t)
 	w.create("a", 1, 2)
 	w.want(1, "LeaderAndIsr a-0@0")
@@ -69,7 +69,7 @@ func TestMetadataAfterAFailoverDoesNotWaitForLeaderAndISR(t *testing.T) {
 }
 
 // Clients count the partitions of a topic, so b gets a request of its own. Newer changes do not keep it waiting.
-func TestOverdueMetadataTakesSeveralRequests(t *testing.T) {
+func TestOverdueMetadataLeavesOutATopicThatDoesNotFit(t *testing.T) {
 	w := newWorld(t)
 	w.o.settings.MaxPerRequest = 3
 	w.create("a", 1)
@@ -130,5 +130,52 @@ func TestABrokerWithOverdueMetadataTakesNoChangeOfLeaders(t *testing.T) {
 	q.knowsAll, q.metadataSince, q.answeredAt = false, 1, 2
 	if w.o.takesLeaderAndISR(q) {
 		t.Error("broker 1 is sent LeaderAndIsr before its overdue metadata")
+	}
+}
+
+// A new controller sends metadata after its first LeaderAndIsr. Until then, clients may be sent to a leader that has failed.
+func TestMetadataAfterAFailoverDoesNotWaitForNewTopics(t *testing.T) {
+	w := newWorld(t)
+	w.register(1, 10)
+	w.o.byBroker[1].justRegistered = false // it has registered under the previous controller
+	w.connect(1, 3)
+	w.answer(1)
+	w.want(1, "LeaderAndIsr t-0@3")
+	w.create("a", 1, 2)
+	w.after(2 * metadataInterval)
+	w.answer(1)
+	w.want(1, "UpdateMetadata a-0@0 a-1@0 t-0@3")
+
+	w.o.QueueISRChange(w.o.image.Partition(t0))
+	w.answer(1)
+	w.want(1, "LeaderAndIsr a-0@0")
+	w.create("b", 1)
+	w.after(2 * metadataInterval)
+	w.answer(1)
+	w.want(1, "UpdateMetadata b-0@0 t-0@3")
+}
+
+func TestADeletionDoesNotRestartTheWaitOfOtherMetadata(t *testing.T) {
+	w := newWorld(t)
+	w.create("a", 1)
+	w.create("b", 1)
+	w.o.QueueDeletion(partition.ID{Topic: "deleted"})
+	w.after(2 * metadataInterval)
+	w.answer(1)
+	w.want(1, "UpdateMetadata a-0@0 b-0@0")
+	w.answer(1)
+	w.want(1, "UpdateMetadata deleted-0@0")
+}
+
+// Otherwise the successor of a leader on this broker could be sent its LeaderAndIsr first, and both would accept writes.
+func TestABrokerWithPartOfItsFirstMetadataTakesLeaderAndISR(t *testing.T) {
+	w := newWorld(t)
+	w.after(2 * metadataInterval)
+	w.o.QueueISRChange(w.o.image.Partition(t0))
+	w.o.Flush()
+	q := w.o.byBroker[1]
+	q.knowsAll, q.metadataSince = false, 1
+	if !w.o.takesLeaderAndISR(q) {
+		t.Error("broker 1 waits for metadata that it is not sent before LeaderAndIsr")
 	}
 }
