@@ -88,6 +88,12 @@ func (b *realBroker) grant() {
 	entry := fmt.Sprintf(`[{"principal":%q,"permissionType":"Allow","operation":"ClusterAction","host":"*"},`, kafka.Principal(clusterUser))
 	_, err = conn.Set(path, []byte(strings.Replace(string(acls), "[", entry, 1)), -1)
 	must(b.t, err)
+	// The scripts need a user who may read topics, but not their settings.
+	const topics = "/kafka-acl/Topic/*"
+	acls, _, err = conn.Get(topics)
+	must(b.t, err)
+	_, err = conn.Set(topics, []byte(strings.Replace(string(acls), `"DescribeConfigs"`, `"Describe"`, 1)), -1)
+	must(b.t, err)
 	quota := fmt.Appendf(nil, `{"version":1,"config":{"consumer_byte_rate":"%d"}}`, bytesPerSecond)
 	_, err = conn.Create("/config/clients/"+throttledClient, quota, 0, zk.WorldACL(zk.PermAll))
 	must(b.t, err)
