@@ -138,7 +138,7 @@ failover: tools ## how long writes wait after kill -9 of a broker; FAILOVER='-ki
 week: tools ## random weeks of work and failures under both controllers; WEEK=-help lists the flags
 	@$(GO) run ./e2e/week $(WEEK)
 
-bugs: ## plant known bugs, and show which kind of test finds which; hours, or minutes with BUGS=-first
+bugs: ## plant known bugs, and show which kind of test finds which; BUGS=-first is many times faster
 	$(GO) run ./internal/bugs $(BUGS)
 
 mutants: ## draw N small changes of the packages that decide, and list those that the tests do not notice

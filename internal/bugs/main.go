@@ -1,8 +1,8 @@
 // Command bugs checks that the tests find bugs. It builds the tests of each level with a known bug, and runs them. The checkout stays as
 // it is.
 //
-// Each bug is a patch of product code under internal/bugs/patches. The patch starts with comment lines that describe
-// the bug. Create one with
+// Each bug is a patch of product code under internal/bugs/patches, and loses records or admits a client wrongly. The patch starts with
+// comment lines that describe the bug. Create one with
 //
 //	git diff -U2 -- planner > internal/bugs/patches/NAME.patch
 //
