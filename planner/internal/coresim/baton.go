@@ -310,8 +310,8 @@ func (b *baton) load() {
 		Self: cluster.Broker{ID: b.id}, Batons: s.batonIDs(), Deleting: sortedKeys(z.deleting), Reassigning: z.readLegacy(),
 	}
 	b.brokers.busy, b.topics.busy = true, true
-	b.listBrokers(func(good []cluster.Broker, bad []planner.Bad, _ []int32) {
-		c.Brokers, c.BadBrokers = good, bad
+	b.listBrokers(func(good []cluster.Broker, bad []planner.Bad, badIDs []int32) {
+		c.Brokers, c.BadBrokers, c.BadIDs = good, bad, badIDs
 		b.later(func() {
 			for _, name := range sortedKeys(z.topics) {
 				t, states := z.topicRead(name)
