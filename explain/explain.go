@@ -416,6 +416,10 @@ func (e *Explanation) leaderless() string {
 		}
 		return fmt.Sprintf("offline, but %s of the ISR %v can become leader: an election is in progress", phrase.IDs(live), e.ISR)
 	}
+	if unread := e.ids(func(r *Replica) bool { return r.InISR && r.State == Unread }); len(unread) > 0 {
+		return fmt.Sprintf("offline: the registration of %s of the ISR %v is invalid, so no replica is elected until it is corrected or "+
+			"its broker stops", phrase.IDs(unread), e.ISR)
+	}
 	why := fmt.Sprintf("offline: no replica of the ISR %v is online", e.ISR)
 	outside := e.ids(func(r *Replica) bool { return r.State == Catching || r.State == Restarted && !r.InISR })
 	switch {

@@ -87,6 +87,10 @@ func TestPartition(t *testing.T) {
 			actions: []string{"wait for broker 1: leader 1, ISR [1]; all records in its log are kept", "!if broker 1 will not return, forget it: ",
 				"!elect unclean, by their logs: shows the logs of the online replicas",
 				"!elect unclean: leader 2, ISR [2]; records that are only on 1 are lost"}},
+		{name: "the only one in sync has an invalid registration", change: func(d *snapshot.Document, _ *snapshot.Partition) {
+			leaderless(d)
+			d.Unreadable, d.Topics[0].Unclean.Value = []int32{1}, true
+		}, summary: "the registration of 1 of the ISR [1] is invalid, so no replica is elected until it is corrected or its broker stops"},
 		{name: "only unfinished copies are online", change: func(d *snapshot.Document, _ *snapshot.Partition) {
 			leaderless(d).UnfinishedCopies, d.Topics[0].Unclean.Value = []int32{2, 3}, true
 		}, summary: "a job's copy on 2, 3 is unfinished, so only `controller elect unclean` elects it"},
