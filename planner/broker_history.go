@@ -124,6 +124,9 @@ func (bh *brokerHistory) load(h *BrokerHistory) {
 		bh.endAbsence(b.ID)
 		bh.everRegistered[b.ID] = true
 	}
+	for _, id := range bh.m.image.UnreadableBrokers() {
+		bh.endAbsence(id)
+	}
 	bh.addOfflineHosts()
 	bh.findUnknown(bh.m.image.OfflineHosts())
 	bh.m.image.Each(func(_ *cluster.Topic, p *cluster.Partition) {
@@ -156,7 +159,7 @@ func (bh *brokerHistory) forgetPartition(_ partition.ID, p *cluster.Partition) {
 // addOfflineHosts adds brokers that have replicas and have been offline since before the claim. They may have been online until then.
 func (bh *brokerHistory) addOfflineHosts() {
 	for _, id := range bh.m.image.OfflineHosts() {
-		if !bh.isAbsent(id) {
+		if !bh.isAbsent(id) && !slices.Contains(bh.m.image.UnreadableBrokers(), id) {
 			bh.addAbsence(id, absence{bh.m.claimedAt, never})
 		}
 	}
