@@ -18,7 +18,8 @@ import (
 // Besides the rules of package history and of lost_records.go, these hold in a combined seed:
 //
 //  1. A replica without its oldest records never takes the place of a leader that works.
-//  2. After a comparison of logs, it does not lead if another measured log ends at the same offset, and has these records.
+//  2. After a comparison of logs, it does not lead if another measured log ends at the same offset, and has these records. The
+//     exception is logs that DeleteRecords would have left just so: the in-sync replica then leads, as under Kafka's controller.
 //  3. After a failure, it does not lead if the active Baton has had the time to find the gap, and another in-sync replica works and has
 //     these records. Such an election waits for nothing, so it costs them otherwise, as under Kafka's controller. A run counts those.
 //  4. If a complete in-sync replica works, and Baton has replaced the stalled ones, the partition has a leader that works. It accepts
@@ -207,11 +208,26 @@ func (w *watch) whyBetter(complete, leader *server, id partition.ID, e election)
 	case e.was.Leader == complete.b.ID() && complete.worksSince(e.was.Led) && complete.stallsUntil.Load() < before.UnixNano():
 		return fmt.Sprintf("was a leader that worked, in controller epoch %d", e.is.ControllerEpoch)
 	case afterRestart:
-		if w.comparesLogs(id, e) && w.wasMeasurable(complete.machine, e.at) && complete.b.LogEnd(id) == leader.b.LogEnd(id) {
+		if w.comparesLogs(id, e) && w.wasMeasurable(complete.machine, e.at) && complete.b.LogEnd(id) == leader.b.LogEnd(id) &&
+			!w.seemsToHaveMissedDeletion(complete, id, e) {
 			return "its log ends at the same offset"
 		}
 	case !found.IsZero() && found.Before(e.at) && slices.Contains(e.was.ISR, complete.b.ID()) && complete.worksSince(before):
 		return "was in sync when the gap was known"
 	}
 	return ""
+}
+
+// seemsToHaveMissedDeletion reports whether a replica was outside of the ISR, and an in-sync replica and another one start at the same
+// later offset. No request to a broker tells that from a DeleteRecords request that the replica has missed.
+func (w *watch) seemsToHaveMissedDeletion(complete *server, id partition.ID, e election) bool {
+	p, _ := w.history.Partition(id)
+	online := w.history.Brokers()
+	others := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int32) bool { _, ok := online[b]; return !ok })
+	return !slices.Contains(e.was.ISR, complete.b.ID()) && slices.ContainsFunc(others, func(a int32) bool {
+		start := w.server(a).b.LogStart(id)
+		return slices.Contains(e.was.ISR, a) && start > complete.b.LogStart(id) && slices.ContainsFunc(others, func(b int32) bool {
+			return b != a && !slices.Contains(p.Adding, b) && w.server(b).b.LogStart(id) == start
+		})
+	})
 }
