@@ -16,7 +16,8 @@ import (
 //   - a minute after a replica has left an ISR, or a registration has ended. This shows that the others have gone on without it
 //     for that long;
 //   - while partitions wait for a comparison of their logs (comparison_history.go);
-//   - when it finds replicas that elections should avoid (replica_history.go).
+//   - when it finds replicas that elections should avoid (replica_history.go);
+//   - when an online broker does not delete a removed replica (removal_history.go).
 //
 // Nothing is recorded while all replicas are in sync and complete.
 
@@ -35,7 +36,9 @@ type BrokerHistory struct {
 	Compared []ComparedBroker
 	// Incomplete has the replicas that elections avoid.
 	Incomplete []IncompleteReplicas
-	Age        Millis // the time since it was written; only set when it is read
+	// Removed has the replicas that online brokers have yet to delete.
+	Removed []RemovedReplica
+	Age     Millis // the time since it was written; only set when it is read
 }
 
 // BrokerSince is a broker, and since when something is true of it.
@@ -88,6 +91,7 @@ type brokerHistory struct {
 
 	comparisons comparisonHistory
 	incomplete  cluster.Slots // the partitions whose incomplete replicas are recorded
+	removed     []RemovedReplica
 
 	due    []Millis // the times at which the history is written, sorted and without duplicates
 	saving bool
@@ -105,6 +109,7 @@ func (bh *brokerHistory) load(h *BrokerHistory) {
 		bh.recorded, bh.seenAt, bh.replaced = true, at-h.Seen, h.ControllerEpoch+1 != bh.m.fence.Epoch
 		bh.loadComparisons(h, at)
 		bh.loadIncomplete(h)
+		bh.removed = h.Removed
 		for _, b := range h.Offline {
 			bh.absences[b.ID] = []absence{{at - b.For, never}}
 		}
@@ -278,7 +283,7 @@ func (bh *brokerHistory) tick() {
 
 // current returns what the next active Baton has to know.
 func (bh *brokerHistory) current() BrokerHistory {
-	h := BrokerHistory{ControllerEpoch: bh.m.fence.Epoch}
+	h := BrokerHistory{ControllerEpoch: bh.m.fence.Epoch, Removed: bh.removed}
 	if bh.m.now < bh.m.claimedAt+recordAfter { // brokers may still be registered that have failed before the claim
 		h.Seen = bh.m.now - bh.seenAt
 	}

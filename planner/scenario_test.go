@@ -341,6 +341,9 @@ func showHistory(h planner.BrokerHistory) string {
 	for _, id := range h.Unknown {
 		out = append(out, fmt.Sprintf("%d unknown", id))
 	}
+	for _, r := range h.Removed {
+		out = append(out, fmt.Sprintf("%d has to delete %v", r.Broker, r.ID))
+	}
 	if h.LossFor > 0 {
 		out = append(out, fmt.Sprintf("long wait for %d ms", h.LossFor))
 	}

@@ -40,7 +40,7 @@ func (f *combinedFigures) add(o *combinedFigures) {
 
 // TestCombinedSeeds runs seeds in processes with one thread each, like TestSeeds.
 func TestCombinedSeeds(t *testing.T) {
-	n := cmp.Or(*count, tier.Pick(12, 40, tier.NewSeeds(300, 2000)))
+	n := cmp.Or(*count, tier.Pick(12, 100, tier.NewSeeds(300, 2000)))
 	if os.Getenv(childEnv) != "" {
 		report, err := json.Marshal(combineHere(t, *first, n))
 		if err != nil {

@@ -10,13 +10,14 @@ import (
 )
 
 type brokerHistoryJSON struct {
-	Version         int               `json:"version"`
-	ControllerEpoch int32             `json:"controller_epoch"`
-	SeenMS          int64             `json:"seen_ms"`
-	Offline         []brokerSinceJSON `json:"offline"`
-	Registered      []brokerSinceJSON `json:"registered"`
-	Unknown         []int32           `json:"unknown,omitempty"`
-	Incomplete      []incompleteJSON  `json:"incomplete,omitempty"`
+	Version         int                  `json:"version"`
+	ControllerEpoch int32                `json:"controller_epoch"`
+	SeenMS          int64                `json:"seen_ms"`
+	Offline         []brokerSinceJSON    `json:"offline"`
+	Registered      []brokerSinceJSON    `json:"registered"`
+	Unknown         []int32              `json:"unknown,omitempty"`
+	Incomplete      []incompleteJSON     `json:"incomplete,omitempty"`
+	Removed         []removedReplicaJSON `json:"removed,omitempty"`
 	// The other keys exist only while partitions wait for a comparison of their logs. Earlier releases ignore them.
 	LossMS   int64                `json:"loss_ms,omitempty"`
 	Compared []comparedBrokerJSON `json:"compared,omitempty"`
@@ -28,6 +29,13 @@ type incompleteJSON struct {
 	Created   int64     `json:"czxid"`
 	Gaps      []gapJSON `json:"gaps,omitempty"`
 	Copies    []int32   `json:"copies,omitempty"`
+}
+
+type removedReplicaJSON struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Created   int64  `json:"czxid"`
+	Broker    int32  `json:"id"`
 }
 
 type gapJSON struct {
@@ -74,6 +82,9 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 		}
 		out.Incomplete = append(out.Incomplete, one)
 	}
+	for _, r := range h.Removed {
+		out.Removed = append(out.Removed, removedReplicaJSON{r.ID.Topic, r.ID.Number, r.Created, r.Broker})
+	}
 	return mustJSON(out)
 }
 
@@ -97,6 +108,11 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 			one.Gaps = append(one.Gaps, partition.Gap(g))
 		}
 		out.Incomplete = append(out.Incomplete, one)
+	}
+	for _, r := range in.Removed {
+		bad = bad || r.Broker < 0
+		id := partition.ID{Topic: r.Topic, Number: r.Partition}
+		out.Removed = append(out.Removed, planner.RemovedReplica{ID: id, Created: r.Created, Broker: r.Broker})
 	}
 	list := func(in []brokerSinceJSON) (out []planner.BrokerSince) {
 		for _, b := range in {

@@ -31,7 +31,7 @@ var areas = []struct{ name, calls string }{
 	{"stateRestores", "scheduler topicWrites"},
 	{"leaderElections", "stalls suspicions topicDeletions scheduler stateReads outbox"},
 	{"logComparisons", "forgottenBrokers leaderless brokerHistory topicConfigs scheduler measurements outbox"},
-	{"reassignments", "topicDeletions scheduler stateReads topicWrites outbox"},
+	{"reassignments", "topicDeletions brokerHistory scheduler stateReads topicWrites outbox"},
 	{"leaderless", "brokerHistory"},
 	{"stalls", "topicConfigs scheduler decisionRecord"},
 	{"suspicions", "topicConfigs scheduler decisionRecord outbox"},
