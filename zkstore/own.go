@@ -90,7 +90,7 @@ var ownZnodes = []OwnZnode{
 	{Path: pathBrokers, check: checkBy(decodeBrokerHistory),
 		Content: "since when brokers are offline, how long elections have waited for them, which replicas are incomplete, " +
 			"and which removed ones are not deleted yet",
-		Effect:  "after a failure of all brokers, partitions may wait for brokers that have been offline for long; " +
+		Effect: "after a failure of all brokers, partitions may wait for brokers that have been offline for long; " +
 			"logs of removed replicas may stay"},
 	{Path: pathRemoved, Directory: true, check: checkBy(decodeRemoved),
 		Content: "the last state of each topic whose znode was removed by hand",
