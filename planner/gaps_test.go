@@ -92,3 +92,19 @@ func TestJobTakesBackACopyWithAGap(t *testing.T) {
 	w.expectReplicas(tp("orders", 0), 1, 2)
 	w.expectLedBy(1)
 }
+
+// A partition with a gap is decided again when the job has been read. That is no reason to count the wait of its end from the claim.
+func TestStepWithAGapWaitsForItsThrottleLongAfterAClaim(t *testing.T) {
+	w := newJobWorld(t, 4)
+	w.settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+	w.topic("orders", 1, 300*mb, 1, 2, 3)
+	w.start(w.moves("orders", 1, 2, 4))
+	w.untilCopying(1)
+	w.readGap(2, 30)
+	w.wait(second)
+	w.claim()
+	w.finish(nil)
+	if epochs, removed := w.epochsAt[orders0], w.changedAt["orders 0:4"]; epochs[len(epochs)-1]-removed < 2*second {
+		t.Errorf("the entry was removed at %d, and the leader epochs began at %v", removed, epochs)
+	}
+}

@@ -188,9 +188,7 @@ func (js *jobs) stepEnded(a *activeStep, p *cluster.Partition) {
 // that it is in sync until it has fetched again. If it were still throttled, the other copies would delay that, and producers would wait
 // for it.
 func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
-	if !isr.Set(p.Assignment.TargetReplicas()).SubsetOf(p.State.ISR) { // the end that has waited since the claim was another one
-		js.unknown = slices.DeleteFunc(js.unknown, func(other partition.ID) bool { return other == id })
-	} else if js.expected && len(p.Assignment.Adding) > 0 {
+	if js.expected && len(p.Assignment.Adding) > 0 && isr.Set(p.Assignment.TargetReplicas()).SubsetOf(p.State.ISR) {
 		js.unknown = append(js.unknown, id)
 		return true
 	}
@@ -203,9 +201,6 @@ func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
 	}
 	if !a.held {
 		a.held, a.heldSince = true, js.m.now
-		if slices.Contains(js.unknown, id) {
-			a.heldSince = js.m.claimedAt
-		}
 	}
 	return js.stillHeld(a)
 }
@@ -214,11 +209,22 @@ func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
 func (js *jobs) expect(steps bool) {
 	if js.expected && !steps {
 		for _, id := range js.unknown {
+			js.holdSinceClaim(id)
 			js.m.scheduler.recheck(id)
 		}
+		js.unknown = nil
 		js.m.scheduler.recheckLeaderless()
 	}
 	js.expected = steps
+}
+
+// holdSinceClaim counts the time in which a step was not known towards the limit of its wait, if it could have ended.
+func (js *jobs) holdSinceClaim(id partition.ID) {
+	if p := js.m.image.Partition(id); p != nil && js.run != nil {
+		if a := js.run.byID[id]; a != nil && a.Arrived(p.State.ISR) {
+			a.held, a.heldSince = true, js.m.claimedAt
+		}
+	}
 }
 
 func (js *jobs) stillHeld(a *activeStep) bool {
