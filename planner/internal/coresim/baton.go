@@ -41,6 +41,7 @@ type baton struct {
 	handovers handovers
 	// followsJob is the id of the job for which it reads the throttles.
 	followsJob string
+	sawStalls  bool // its last report has had a stalled broker
 }
 
 // watcher keeps at most one reader under way; news during a read starts another one.
@@ -62,6 +63,9 @@ func (b *baton) tick() {
 			b.step(planner.Tick{})
 			if b.leading {
 				b.sample()
+				b.reportFenced()
+				b.reportStalls()
+				b.watchStarts()
 			}
 			b.campaign()
 			b.tick()
@@ -115,6 +119,10 @@ func (b *baton) step(ev planner.Event) {
 	}
 	b.noteBounces(ev, before)
 	s.markAlarms(plan.Notes)
+	s.markSuspicions(plan.Notes)
+	s.markGaps(plan.Notes)
+	b.checkStalledLeft(plan.Decisions)
+	b.checkGapsAvoided(plan.Decisions)
 	image := b.mach.View().Image
 	maps.DeleteFunc(b.writing, func(id partition.ID, _ uint64) bool { return image.Partition(id) == nil }) // as the machine does
 	writes := slices.DeleteFunc(slices.Clone(plan.Writes), func(w planner.Write) bool {
@@ -162,6 +170,9 @@ func (b *baton) step(ev planner.Event) {
 	}
 	for _, q := range plan.LogDirs {
 		b.askLogDirs(q)
+	}
+	if plan.ReadStarts {
+		b.later(b.readAwaitedStarts)
 	}
 	if plan.Again {
 		b.later(func() { b.step(planner.Continue{}) })
@@ -321,7 +332,7 @@ func (b *baton) load() {
 				b.loading, b.leading = false, true
 				s.mark("claimed")
 				s.claimedAt = s.now
-				c.Defaults.Unclean, c.Drained = z.defaultUnclean, z.drained
+				c.Defaults.Unclean, c.Drained, c.Demoted = z.defaultUnclean, z.drained, z.demoted
 				for _, id := range sortedKeys(z.forgotten) {
 					c.Forgotten = append(c.Forgotten, z.forgotten[id])
 				}

@@ -23,6 +23,8 @@ type broker struct {
 	failed       map[partition.ID]bool // the replicas in a failed directory, until it registers again
 	staysOffline bool                  // during an outage, or until the jobs have ended
 	disks        disks
+	refusesUntil planner.Millis // a firewall rejects the Batons until then
+	hidesStarts  bool           // the Batons may not read where its logs begin
 }
 
 // process is one life of a broker. All of its memory ends with it, its disk does not.
@@ -40,6 +42,7 @@ type process struct {
 	changed    []partition.ID
 	leaving    bool
 	unable     unable
+	stall      stalled
 }
 
 // hosted is what a process remembers of one replica.
@@ -243,7 +246,7 @@ func (p *process) take(id partition.ID, ps *planner.PartitionState) int16 {
 		p.open(id)
 		return 0 // the log is open, and nothing of the state is taken (package measure, doc.go)
 	}
-	if ps.State.PartitionEpoch < h.version {
+	if ps.State.PartitionEpoch < h.version && !s.restore.acceptsLowerVersion() {
 		return 0
 	}
 	h.replicas = ps.Assignment.Replicas
@@ -327,6 +330,7 @@ func (p *process) loop() {
 				p.advance(id, h)
 			}
 		}
+		p.moveLogs()
 		if p.b.old {
 			p.writeISR()
 		} else {

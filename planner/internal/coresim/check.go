@@ -211,6 +211,7 @@ func (s *sim) checkWell() {
 	s.checkElections()
 	s.checkDrained()
 	s.checkForgotten()
+	s.checkTrusted()
 	if len(s.zk.isrs) > 0 {
 		s.failf("ISR notifications are left: %v", s.zk.isrs)
 	}

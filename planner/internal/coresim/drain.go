@@ -7,13 +7,24 @@ import (
 	"baton/planner"
 )
 
+// withDrains has an operator drain brokers among the other faults.
+func (s *sim) withDrains() { s.addFaults((*sim).changeDrained) }
+
 // changeDrained has an operator drain a broker, or use it again.
 func (s *sim) changeDrained() {
 	id := pick(&s.r, s.brokers).id
 	body := planner.ChangeDrained{Undrain: []int32{id}}
 	if s.r.chance(60) {
-		body = planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: id, Who: "ann", PerSecond: 1 + s.r.n(5)}}}
+		body = s.drainOf(id)
 	}
+	s.sendDrain(body)
+}
+
+func (s *sim) drainOf(id int32) planner.ChangeDrained {
+	return planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: id, Who: "ann", Since: int64(s.now), PerSecond: 1 + s.r.n(5)}}}
+}
+
+func (s *sim) sendDrain(body planner.ChangeDrained) {
 	for _, b := range s.batons {
 		if b.up && b.leading {
 			s.callBaton(b, body, func(r planner.ReplyBody) {

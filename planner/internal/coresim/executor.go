@@ -231,7 +231,8 @@ func (ch *channel) connect() {
 			return
 		}
 		p := s.broker(ch.broker).proc
-		if p == nil || p.epoch == 0 {
+		if p == nil || p.epoch == 0 || p.b.refusesBatons() {
+			ch.refused()
 			s.after(200, ch.connect)
 			return
 		}

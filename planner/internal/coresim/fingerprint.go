@@ -7,8 +7,10 @@ import (
 	"hash/fnv"
 	"math"
 	"reflect"
+	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -16,7 +18,8 @@ import (
 	"baton/planner"
 )
 
-// Fingerprints are two hashes of a run. Neither covers the names of types and fields, so both stay the same when code is renamed or moved.
+// Fingerprints are two hashes of a run. Neither covers the names of packages, types and fields, nor private fields, so both stay the same
+// when code is renamed or moved.
 type Fingerprints struct {
 	// Actions covers writes, reads, control requests, measurements and replies: their ids, numbers, error codes and znode contents, but no messages.
 	Actions uint64
@@ -24,15 +27,39 @@ type Fingerprints struct {
 	Reports uint64
 }
 
+// printed has the kinds of runs. They take turns.
+var printed = []func(*sim) *sim{
+	func(s *sim) *sim { return s },
+	func(s *sim) *sim { return s.with((*sim).withSuspicions) },
+	func(s *sim) *sim { return s.withJobs() },
+	func(s *sim) *sim { return s.with((*sim).withStalls) },
+	func(s *sim) *sim { return s },
+	func(s *sim) *sim { return s.with((*sim).withGaps, (*sim).withDrains) },
+	func(s *sim) *sim { return s.withJobs().with((*sim).withMoves) },
+	func(s *sim) *sim { return s.with((*sim).withRestore) },
+	func(s *sim) *sim { return s.with((*sim).withUsers, (*sim).withDrains) },
+	func(s *sim) *sim { return s.withJobs().with((*sim).withGaps) },
+	func(s *sim) *sim { return s },
+	func(s *sim) *sim { return s },
+}
+
+func runPrinted(seed uint64) Result {
+	s := printed[seed%uint64(len(printed))](newSim(seed, Bugs{}, false))
+	s.actions, s.reports = newFingerprint(), newFingerprint()
+	r := s.run(nil)
+	r.Fingerprints = Fingerprints{s.actions.hash.Sum64(), s.reports.hash.Sum64()}
+	return r
+}
+
 // Fingerprint simulates the seeds from 1 to last and returns the hashes of everything that the planner has done and reported.
 func Fingerprint(last uint64) (Fingerprints, error) {
 	results := make([]Result, last)
 	var wg sync.WaitGroup
-	const workers = 4
-	for w := range uint64(workers) {
+	var taken atomic.Uint64
+	for range runtime.GOMAXPROCS(0) {
 		wg.Go(func() {
-			for n := w; n < last; n += workers {
-				results[n] = runPrinted(n + 1)
+			for seed := taken.Add(1); seed <= last; seed = taken.Add(1) {
+				results[seed-1] = runPrinted(seed)
 			}
 		})
 	}
@@ -112,21 +139,27 @@ func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
 		f.value(reflect.ValueOf(r.Body), false)
 	}
 	f.number(partFlags)
-	f.value(reflect.ValueOf([]bool{p.Resign != "", p.Reclaim, p.Again, p.RereadBrokers}), false)
+	f.value(reflect.ValueOf([]bool{p.Resign != "", p.Reclaim, p.Again, p.RereadBrokers, p.ReadStarts}), false)
 	f.number(uint64(p.Above))
 }
 
 // report hashes what a step has reported. After a tick it also hashes what the machine answers to questions, which takes too long for each step.
 func (f *fingerprint) report(m *planner.Machine, ev planner.Event, p planner.Plan) {
-	all := []any{p.Notes, p.Decisions, p.Learned, p.Replies, p.Resign}
+	all := []any{p.Notes, p.Decisions, p.Learned, p.Replies, p.Resign, p.Undecided}
 	if _, tick := ev.(planner.Tick); tick && m.Active() {
 		mem, names := m.Snapshot(), m.TopicNames()
 		slices.Sort(names)
 		mem.Topics, _ = m.SnapshotTopics(names, math.MaxInt)
-		all = append(all, m.Stats(), m.Drained(), m.Job(), m.JobSteps(), mem, mem.Image.Brokers())
+		all = append(all, m.Stats(), m.Drained(), m.Job(), m.JobSteps(), m.SkippedSteps(), m.View().AwaitedStarts(), mem, mem.Image.Brokers())
 		for _, b := range mem.Image.Brokers() {
 			all = append(all, m.UnconfirmedLeaders(b.ID))
 		}
+	}
+	if c, ok := ev.(planner.Claimed); ok { // what a standby would show of the same znodes, and what `whatif` would begin with
+		mem, bad := planner.Watched(&c)
+		f.value(reflect.ValueOf([]any{mem, bad}), true)
+		_, first := planner.Resume(mem)
+		all = append(all, first.Decisions)
 	}
 	f.value(reflect.ValueOf(all), true)
 }
@@ -196,6 +229,8 @@ func writeKind(body planner.WriteBody) uint64 {
 		return 19
 	case planner.SetThrottle:
 		return 20
+	case planner.SaveDemoted:
+		return 21
 	}
 	panic(fmt.Sprintf("no number for writes of type %T", body))
 }
@@ -243,9 +278,14 @@ func (f *fingerprint) value(v reflect.Value, texts bool) {
 	case reflect.Pointer, reflect.Interface:
 		f.value(v.Elem(), texts)
 	case reflect.Struct:
+		var place uint64 // among the exported fields, so that private ones may come and go
 		for i := range v.NumField() {
-			if field := v.Field(i); field.CanInterface() && !field.IsZero() {
-				f.number(uint64(i) + 1)
+			field := v.Field(i)
+			if !field.CanInterface() {
+				continue
+			}
+			if place++; !field.IsZero() {
+				f.number(place)
 				f.value(field, texts)
 			}
 		}

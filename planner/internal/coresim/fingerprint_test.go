@@ -1,11 +1,13 @@
 package coresim
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/cluster"
+	"baton/internal/tier"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -104,6 +106,30 @@ func TestFingerprintOfReports(t *testing.T) {
 	}
 	if of(claimed(cluster.Broker{ID: 1, Epoch: 5}), func(*planner.Plan) {}) == want {
 		t.Error("other statistics and another snapshot have not changed the fingerprint")
+	}
+}
+
+func TestFingerprintIgnoresDeclarations(t *testing.T) {
+	type moved struct {
+		private int
+		Number  int32
+		Text    string
+	}
+	one, two := newFingerprint(), newFingerprint()
+	one.value(reflect.ValueOf(planner.DrainedBroker{ID: 3, Who: "ann"}), true)
+	two.value(reflect.ValueOf(moved{private: 1, Number: 3, Text: "ann"}), true)
+	if one.hash.Sum64() != two.hash.Sum64() {
+		t.Error("another package, other names or a private field have changed the fingerprint")
+	}
+}
+
+func TestFingerprintOfEachKindRepeats(t *testing.T) {
+	tier.Need(t, tier.CI)
+	t.Parallel()
+	for seed := range uint64(2 * len(printed)) {
+		if one, two := runPrinted(seed+1), runPrinted(seed+1); one.Fingerprints != two.Fingerprints {
+			t.Errorf("seed %d: fingerprints %x and %x", one.Seed, one.Fingerprints, two.Fingerprints)
+		}
 	}
 }
 

@@ -22,13 +22,13 @@ const (
 	longestJob planner.Millis = 60 * 60_000
 )
 
-// steps yields the steps of the last job whose topics still exist, and are not marked for deletion.
+// steps yields the reassignments of the last job whose topics still exist, and are not marked for deletion.
 func (j *jobs) steps(yield func(partition.ID, jobrules.Step) bool) {
 	if j.zk.job == nil {
 		return
 	}
 	for _, s := range j.zk.job.Steps {
-		if t := j.zk.topics[s.Topic]; t != nil && t.czxid == s.Created && !j.zk.deleting[s.Topic] &&
+		if t := j.zk.topics[s.Topic]; t != nil && t.czxid == s.Created && !j.zk.deleting[s.Topic] && s.Move == nil &&
 			!yield(partition.ID{Topic: s.Topic, Number: s.Partition}, jobrules.Step{Before: s.Before, After: s.After}) {
 			return
 		}
@@ -233,7 +233,7 @@ func (j *jobs) checkFullDisks(watchedSince planner.Millis) {
 
 // work describes how far the steps are. Commands, failovers and other rates count as progress, because a job needs time to follow them.
 func (j *jobs) work() string {
-	text := fmt.Append(nil, j.zk.job.Changed, j.zk.epoch, j.otherRates())
+	text := fmt.Append(nil, j.zk.job.Changed, j.zk.epoch, j.otherRates(), j.movesWork())
 	for id, step := range j.steps {
 		text = fmt.Append(text, j.assignmentOf(id), j.stateOf(id))
 		for _, b := range step.Receivers() {

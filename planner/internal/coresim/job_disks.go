@@ -33,6 +33,9 @@ type disks struct {
 type segments struct {
 	dir     string
 	missing int64 // bytes that the replica has yet to copy
+	// future is the directory to which the broker is moving the log, and moved is what has arrived there.
+	future string
+	moved  int64
 }
 
 func (s *sim) sizeOf(id partition.ID) int64 {
@@ -118,6 +121,8 @@ func (b *baton) askLogDirs(q planner.LogDirsRequest) {
 			answer = planner.LogDirsRead{Broker: to.id, Seq: q.Seq, Load: to.describeLogDirs()}
 		case lost || q.Dir == to.disks.dead:
 			answer = planner.DirChosen{Broker: to.id, ID: q.ID, Dir: q.Dir, Err: "the request has failed"}
+		case s.jobs.moves && to.startMove(q.ID, q.Dir):
+			answer = planner.DirChosen{Broker: to.id, ID: q.ID, Dir: q.Dir}
 		default:
 			if to.disks.chosen == nil {
 				to.disks.chosen = map[partition.ID]string{}
@@ -133,12 +138,12 @@ func (b *baton) askLogDirs(q planner.LogDirsRequest) {
 }
 
 func (b *broker) describeLogDirs() *job.Load {
-	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: true}
+	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: true, MovesLogs: b.s.jobs.moves}
 	for _, dir := range b.workingDirs() {
 		var bytes int64
 		for id, l := range b.logs {
 			if l.dir == dir && !b.failed[id] {
-				load.Logs[id] = job.Log{Dir: dir, Size: b.s.sizeOf(id) - l.missing}
+				load.Logs[id] = job.Log{Dir: dir, Size: b.s.sizeOf(id) - l.missing, Future: l.future != "", FutureDir: l.future, FutureSize: l.moved}
 				bytes += load.Logs[id].Size
 			}
 		}

@@ -14,7 +14,7 @@ import (
 type jobZnodes struct {
 	job        *job.Job // it is replaced, and never changed
 	jobVersion int32
-	throttles  map[string]string // a topic's list or a broker's rate, by entity; empty after its removal
+	throttles  map[string]string // a topic's list or a broker's rate, by job.Throttle.ID; empty after its removal
 }
 
 func (z *zookeeper) hasOpenJob() bool { return z.job != nil && z.job.State != job.Ended }
@@ -54,19 +54,31 @@ func (b *baton) followThrottles() {
 
 func (b *baton) reportThrottles() {
 	ev := planner.ThrottlesRead{Settings: map[string]map[string]string{}}
-	for entity, value := range b.s.zk.throttles {
-		switch {
+	for id, value := range b.s.zk.throttles {
+		entity, key := settingOf(id)
+		switch settings := ev.Settings[entity]; {
 		case value == "":
-			ev.Settings[entity] = nil
-		case strings.HasPrefix(entity, "topics/"):
-			ev.Settings[entity] = map[string]string{job.ReplicasKey: value}
+			ev.Settings[entity] = settings
+		case settings == nil:
+			ev.Settings[entity] = map[string]string{key: value}
 		default:
-			ev.Settings[entity] = map[string]string{job.RateKey: value}
+			settings[key] = value
 		}
 	}
 	if b.followsJob != "" {
 		b.step(ev)
 	}
+}
+
+// settingOf returns the configuration and the key that have a throttle.
+func settingOf(id string) (entity, key string) {
+	switch entity, moves := strings.CutSuffix(id, job.MovesID("")); {
+	case moves:
+		return entity, job.MoveRateKey
+	case strings.HasPrefix(id, "topics/"):
+		return id, job.ReplicasKey
+	}
+	return id, job.RateKey
 }
 
 func (z *zookeeper) saveJob(r planner.Result, w planner.SaveJob) planner.Result {
@@ -83,7 +95,7 @@ func (z *zookeeper) saveJob(r planner.Result, w planner.SaveJob) planner.Result 
 }
 
 func (z *zookeeper) setThrottle(r planner.Result, w planner.SetThrottle) planner.Result {
-	entity := w.Entity()
+	entity := w.ID()
 	switch next := w.Apply(z.throttles[entity]); {
 	case next == z.throttles[entity]:
 	case w.Topic != "" && z.topics[w.Topic] == nil:
@@ -97,10 +109,11 @@ func (z *zookeeper) setThrottle(r planner.Result, w planner.SetThrottle) planner
 	return r
 }
 
-func (z *zookeeper) putThrottle(entity, value string) {
+func (z *zookeeper) putThrottle(id, value string) {
 	z.tick()
-	z.throttles[entity] = value
-	z.s.trace("zk: the throttle of %s is %q", entity, value)
+	z.throttles[id] = value
+	z.s.trace("zk: the throttle of %s is %q", id, value)
+	entity, _ := settingOf(id)
 	z.s.watchers(func(b *baton) {
 		b.later(func() {
 			b.step(planner.ConfigsChanged{Entities: []string{entity}})

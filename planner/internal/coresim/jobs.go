@@ -24,6 +24,7 @@ type jobs struct {
 	foreign map[partition.ID]bool
 	// dropped has the steps that have ended early, with the processes that have to delete a log.
 	dropped   map[partition.ID][]*process
+	moves     bool  // jobs also move replicas between the disks of a broker
 	stoppedAt int64 // the zxid of the job's start, or of the last command while it was running
 }
 
@@ -227,6 +228,9 @@ func (j *jobs) startJob() {
 			steps = append(steps, s)
 			j.asked(id, s.Before)
 			j.foreign[id] = j.foreign[id] && (!j.healed || j.zk.legacy != nil)
+		} else if s.Move = j.moveOf(id); s.Move != nil {
+			steps = append(steps, s)
+			h.DiskMoves++
 		}
 	}
 	if h.Steps = len(steps); h.Steps > 0 {

@@ -16,6 +16,7 @@ type plog struct {
 	czxid int64 // of the topic that it was made for
 	// obsolete: its topic was deleted while its broker was forgotten.
 	obsolete bool
+	start    int64 // how many of the oldest records it lacks; they lie before recs
 	segments
 }
 
@@ -32,11 +33,15 @@ func (p *process) fetch(id partition.ID, h *hosted) {
 	if leader.proc == nil || s.r.chance(s.p.fetchFails) && !s.healed || s.lags(p.b.id, id) {
 		return
 	}
+	if p.isStalled() || leader.proc.isStalled() || s.restore.holdsBack(p.b.id, id) {
+		return
+	}
 	lh := leader.proc.parts[id]
 	if lh == nil || !lh.leading || lh.epoch != h.epoch || !slices.Contains(lh.replicas, p.b.id) {
 		return
 	}
 	mine, theirs := p.b.logs[id], leader.logs[id]
+	mine.start = max(mine.start, theirs.start) // a follower deletes what its leader lacks
 	if mine.missing > 0 {
 		p.copySegments(id)
 		return
@@ -100,18 +105,22 @@ func (s *sim) produce() {
 		if !s.healed {
 			s.produce()
 		}
-		b := pick(&s.r, s.brokers)
-		if b.proc == nil {
-			return
-		}
-		for _, id := range sortedIDs(b.proc.parts) {
-			if h := b.proc.parts[id]; h.leading && s.r.chance(70) {
-				s.record++
-				l := b.logs[id]
-				l.recs = append(l.recs, rec{h.epoch, s.record})
-			}
-		}
+		pick(&s.r, s.brokers).acceptRecords()
 	})
+}
+
+func (b *broker) acceptRecords() {
+	s := b.s
+	if b.proc == nil || b.proc.isStalled() && !b.proc.stall.accepts {
+		return
+	}
+	for _, id := range sortedIDs(b.proc.parts) {
+		if h := b.proc.parts[id]; h.leading && s.r.chance(70) {
+			s.record++
+			l := b.logs[id]
+			l.recs = append(l.recs, rec{h.epoch, s.record})
+		}
+	}
 }
 
 // wanted is the ISR a leader would like to have, nil if it is content.

@@ -82,7 +82,7 @@ func (b *baton) measure(q planner.Measure) {
 	}
 	found := map[bounce]evidence{}
 	gen := b.gen
-	s.after(s.p.net(s), func() {
+	s.after(s.p.net(s)+s.restore.measuresFor(), func() {
 		ev := planner.Measured{Token: q.Token}
 		for _, a := range q.Asks {
 			for _, l := range a.Logs {
@@ -155,7 +155,7 @@ func (b *broker) measured(l planner.AskedLog) planner.MeasuredLog {
 	if h := b.proc.parts[l.ID]; h.epoch >= 0 {
 		out.WasSent, out.Sent = true, h.epoch
 	}
-	return out
+	return b.measuredAfterRestore(out, l)
 }
 
 // checkRescue judges a leader from outside the ISR that nobody but a strategy has asked for: all that are live were measured, as

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strings"
 
 	"baton/cluster"
@@ -59,6 +60,12 @@ type sim struct {
 	jobs      *jobs          // nil if the run has none
 	claimedAt planner.Millis // when the last claim was complete
 
+	// situations are the parts of the world that only some runs have. Each is called when the parameters have been chosen.
+	situations []func(*sim)
+	suspects   bool     // Batons notice brokers that refuse connections
+	stalls     bool     // Batons notice brokers that replicate nothing
+	restore    *restore // at the end of the run, nil if it has none
+
 	calls    map[uint64]*openCall
 	token    uint64
 	conns    uint64
@@ -95,16 +102,15 @@ func run(seed uint64, bugs Bugs, trace bool, kinds []func(*sim)) Result {
 	return newSim(seed, bugs, trace).run(kinds)
 }
 
-// runPrinted is Run with fingerprints. Every fourth seed has jobs.
-func runPrinted(seed uint64) Result {
-	s := newSim(seed, Bugs{}, false)
-	if seed%4 == 0 {
-		s.withJobs()
-	}
-	s.actions, s.reports = newFingerprint(), newFingerprint()
-	r := s.run(nil)
-	r.Fingerprints = Fingerprints{s.actions.hash.Sum64(), s.reports.hash.Sum64()}
-	return r
+// with adds situations to a run.
+func (s *sim) with(situations ...func(*sim)) *sim {
+	s.situations = append(s.situations, situations...)
+	return s
+}
+
+// addFaults makes some kinds of faults about as frequent as all others together.
+func (s *sim) addFaults(kinds ...func(*sim)) {
+	s.p.kinds = slices.Concat(s.p.kinds, slices.Repeat(kinds, 1+len(s.p.kinds)/len(kinds)))
 }
 
 func newSim(seed uint64, bugs Bugs, trace bool) *sim {
@@ -130,6 +136,9 @@ func (s *sim) run(kinds []func(*sim)) Result {
 	if s.jobs != nil {
 		s.jobs.prepare()
 	}
+	for _, add := range s.situations {
+		add(s)
+	}
 	s.start()
 	s.runUntil(s.p.chaos)
 	if s.fail == "" {
@@ -141,11 +150,16 @@ func (s *sim) run(kinds []func(*sim)) Result {
 	if s.fail == "" {
 		s.checkWell()
 	}
-	if s.outage == nil && kinds == nil && s.jobs == nil {
+	if s.outage == nil && kinds == nil && s.jobs == nil && s.situations == nil && s.restore == nil {
 		s.outage = s.chooseOutage()
 	}
 	if s.fail == "" && s.outage != nil && s.marks["refused"] == 0 {
 		if s.runOutage(s.outage); s.fail == "" {
+			s.checkWell()
+		}
+	}
+	if s.fail == "" && s.restore != nil && s.marks["refused"] == 0 {
+		if s.runRestore(); s.fail == "" {
 			s.checkWell()
 		}
 	}

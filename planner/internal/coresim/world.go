@@ -101,6 +101,8 @@ func (s *sim) heal() {
 			}
 		}
 	}
+	s.endStalls()
+	s.refillLogs()
 	s.after(15_000, s.freeStuck)
 	s.after(5000, func() { // an operator deletes what is left of removed topics
 		for _, b := range s.brokers {

@@ -33,6 +33,8 @@ type zookeeper struct {
 	revoked        map[string]planner.Millis
 	preferred      *planner.PreferredRequested
 	drained        []planner.DrainedBroker
+	demoted        []planner.DemotedBroker
+	users          map[string]map[string]string
 	forgotten      map[int32]planner.ForgottenBroker
 	history        *planner.BrokerHistory
 	historyAt      planner.Millis // when it was written
@@ -229,6 +231,7 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 			return r, false
 		}
 		z.s.checkState(fence, b.ID, b.State)
+		z.s.mark("state-restored")
 		for r.Version = z.put(b.ID, b.State); r.Version < b.Least; {
 			r.Version = z.put(b.ID, b.State)
 		}
@@ -256,6 +259,10 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 	case planner.SaveDrained:
 		z.drained = b.Brokers
 		z.tick()
+	case planner.AlterUser:
+		return z.alterUser(r, b), false
+	case planner.SaveDemoted:
+		return z.saveDemoted(r, b), false
 	case planner.SaveForgotten:
 		z.saveForgotten(b)
 		z.tick()

@@ -1,5 +1,5 @@
-// Command fingerprint prints hashes of what the planner does and reports in 200 simulated clusters. Compare them before and after a change that must
-// not change the behaviour, such as a rename.
+// Command fingerprint prints hashes of what the planner does and reports in 300 simulated clusters. Compare them before and after a change
+// that must not change the behaviour, such as a rename.
 package main
 
 import (
@@ -10,7 +10,7 @@ import (
 )
 
 func main() {
-	sum, err := coresim.Fingerprint(200)
+	sum, err := coresim.Fingerprint(300)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "fingerprint:", err)
 		os.Exit(1)
