@@ -26,6 +26,7 @@ type Replica struct {
 	Had *Log
 	// Joining: a reassignment is adding the replica, so it may never have had all records.
 	Joining bool
+	Copy    Copy
 	// Failed: the log directory has failed, so the log cannot be read before somebody repairs it and restarts the broker.
 	Failed bool
 	// Blank: none of the broker's measured logs has ever had a record, as with new disks.
@@ -87,8 +88,31 @@ type Decision struct {
 	Why          string
 }
 
-// Decide returns which replica leads, or why none may lead yet.
+// Decide returns which replica leads, or why none may lead yet. The log of an unfinished copy plays no part in whether one leads.
 func (r RestartedPartition) Decide() Decision {
+	isCopy := func(h Replica) bool { return h.Copy != NoCopy && h.Log != nil }
+	all := r.Holders
+	if !slices.ContainsFunc(all, isCopy) {
+		return r.decide()
+	}
+	r.Holders = slices.DeleteFunc(slices.Clone(all), isCopy)
+	out := r.decide()
+	i := slices.IndexFunc(all, func(h Replica) bool { return h.ID == out.Leader && h.Log != nil })
+	if i < 0 {
+		return out
+	}
+	best := all[i].Log
+	for _, h := range all {
+		if !isCopy(h) || r.hasAbandonedTail(h) || endsLike(*h.Log, *best) && r.hasMissedDeletion(h) || !h.Copy.replaces(*h.Log, *best) {
+			continue
+		}
+		best, out.Leader = h.Log, h.ID
+		out.Why = fmt.Sprintf("%d would lead, and the unfinished copy on %d has more records", all[i].ID, h.ID)
+	}
+	return out
+}
+
+func (r RestartedPartition) decide() Decision {
 	out := Decision{Leader: -1}
 	if out.Waits = r.replicaIDs(func(h Replica) bool { return h.Pending }); len(out.Waits) > 0 {
 		out.Why = "its replicas' logs are being measured"
