@@ -137,7 +137,7 @@ func (p *Partition) SetGaps(gaps partition.Gaps) {
 	}
 }
 
-// UnfinishedCopies returns the replicas that a job has added and that have not been in sync yet. The list must not be changed.
+// UnfinishedCopies returns the replicas that Baton has added and that have not been in sync yet. The list must not be changed.
 func (p *Partition) UnfinishedCopies() []int32 {
 	if p.exceptions == nil {
 		return nil

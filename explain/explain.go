@@ -50,7 +50,7 @@ type Explanation struct {
 	Actions []Action `json:"actions"`
 
 	preferred  brokerstate.State // of the broker of the first replica
-	unfinished []int32           // the copies of a job that have not been in sync
+	unfinished []int32           // Baton's copies that have not been in sync
 }
 
 // LastLeader is the last leader of an offline partition.
@@ -426,7 +426,7 @@ func (e *Explanation) leaderless() string {
 	case len(outside) == 0:
 		return why + ", nor any other replica"
 	case isr.Set(outside).SubsetOf(e.unfinished):
-		return fmt.Sprintf("%s; a job's copy on %s is unfinished, so only `controller elect unclean` elects it", why, phrase.IDs(outside))
+		return fmt.Sprintf("%s; Baton's copy on %s is unfinished, so only `controller elect unclean` elects it", why, phrase.IDs(outside))
 	case e.Recovery != nil:
 		return fmt.Sprintf("%s; %s could lead, with loss of records: %s", why, phrase.IDs(outside), e.recoveryText())
 	case e.Unclean.Value:

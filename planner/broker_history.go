@@ -92,6 +92,7 @@ type brokerHistory struct {
 	comparisons comparisonHistory
 	incomplete  cluster.Slots // the partitions whose incomplete replicas are recorded
 	removed     []RemovedReplica
+	provenUpTo  map[int32]epoch.Partition // IncompleteReplicas.UpTo of the last record, by slot
 
 	due    []Millis // the times at which the history is written, sorted and without duplicates
 	saving bool
@@ -156,6 +157,7 @@ func (bh *brokerHistory) load(h *BrokerHistory) {
 func (bh *brokerHistory) forgetPartition(_ partition.ID, p *cluster.Partition) {
 	bh.initialised.Remove(p.Slot())
 	bh.incomplete.Remove(p.Slot())
+	delete(bh.provenUpTo, p.Slot())
 	for _, out := range bh.outOfSync {
 		delete(out, p.Slot())
 	}

@@ -53,7 +53,8 @@ func (lc *logComparisons) decideByLogs(id partition.ID, p *cluster.Partition, in
 		if r.Accepted {
 			says = ruleText(true, from)
 		}
-		r.MinISR = lc.m.topicConfigs.provenCopies(id.Topic, p)
+		ordinary := isr.Set(in.Replicas).Filter(func(b int32) bool { return !c.copies.Has(b) })
+		r.MinISR = min(lc.m.topicConfigs.provenCopies(id.Topic, p), len(ordinary))
 		trustedAt = lc.shortWaitEnd(id, p, in, c, r)
 		r.NothingLost = lc.m.now >= trustedAt
 		d = r.Decide()
@@ -214,9 +215,21 @@ func (lc *logComparisons) removeDamaged(p *cluster.Partition, in partition.Input
 	return out
 }
 
+// copyOf says whether a replica is among the unfinished copies, and what is known of its past.
+func copyOf(p *cluster.Partition, copies isr.Set, b int32) recovery.Copy {
+	switch {
+	case !copies.Has(b):
+		return recovery.NoCopy
+	case slices.Contains(p.NeverInSync(), b):
+		return recovery.NeverInSync
+	}
+	return recovery.NotSeenInSync
+}
+
 // replica returns what is known of one replica's log, and requests its measurement if necessary.
 func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comparison, b int32) recovery.Replica {
 	h := recovery.Replica{ID: b, InSync: p.State.ISR.Has(b), Joining: slices.Contains(p.Assignment.Adding, b), Failed: slices.Contains(p.FailedDirBrokers(), b)}
+	h.Copy = copyOf(p, c.copies, b)
 	l := lc.brokers[b]
 	if !lc.isOnline(p, b) || l == nil {
 		h.Awaited = lc.mayHaveMore(id, p, b)

@@ -76,7 +76,7 @@ func (lc *logComparisons) noteAcknowledged(broker int32, slots []int32) {
 func (lc *logComparisons) startWait(id partition.ID, p *cluster.Partition, c *comparison) {
 	for _, b := range p.VisibleAssignment().Replicas {
 		l := lc.brokers[b]
-		if l == nil || !p.State.ISR.Has(b) && !p.State.LostRecords && !lc.replacesForgotten(id, p) {
+		if l == nil || c.copies.Has(b) || !p.State.ISR.Has(b) && !p.State.LostRecords && !lc.replacesForgotten(id, p) {
 			continue
 		}
 		earlier := lc.beforeClaim(id, b)
@@ -128,10 +128,10 @@ func (lc *logComparisons) measuredBy(id partition.ID, p *cluster.Partition, c *c
 
 // firstAcknowledged returns when the first replica was acknowledged under this claim, or c.since if its broker is offline again.
 func (lc *logComparisons) firstAcknowledged(c *comparison) Millis {
-	if len(c.acknowledged) == 0 {
-		return c.since
+	if i := slices.IndexFunc(c.acknowledged, func(a acknowledgement) bool { return !c.copies.Has(a.by.id) }); i >= 0 {
+		return max(c.since, c.acknowledged[i].at)
 	}
-	return max(c.since, c.acknowledged[0].at)
+	return c.since
 }
 
 // longWaitEnd returns when an election stops waiting for offline replicas in any case.

@@ -77,7 +77,7 @@ func (r *jobRun) activate(a *activeStep) {
 func (js *jobs) adopt(i int) {
 	s, p := js.restOf(i)
 	a := js.newActive(i, s)
-	js.markCopies(a, p)
+	js.markCopies(p, a.Receivers())
 	a.started, a.large = true, len(a.copies) > 0 && a.size >= job.SmallReplica
 	js.run.activate(a)
 }
@@ -150,8 +150,7 @@ func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
 	if _, recent := js.m.topicConfigs.keptSettings(a.Topic); !recent && minISRMayForbid(a.Step, cond) {
 		return // min.insync.replicas is being read
 	}
-	js.markCopies(a, p)
-	p.SetNeverInSync(a.Receivers()) // unlike those of an adopted step, whose earlier states are unknown
+	js.markNewCopies(p, a.Receivers())
 	js.request(a, &partition.Assignment{Replicas: a.Before}, a.After, nil)
 }
 

@@ -14,9 +14,12 @@ func TestOnlyACopyThatMayHaveBeenInSyncIsAwaited(t *testing.T) {
 		before  func(*jobWorld)
 		awaited bool
 	}{
-		"never in sync":    {func(*jobWorld) {}, false},
-		"briefly in sync":  {func(w *jobWorld) { w.setISR(id, 1, 3); w.setISR(id, 1) }, true},
-		"after a failover": {(*jobWorld).claim, true},
+		"never in sync":                     {func(*jobWorld) {}, false},
+		"briefly in sync":                   {func(w *jobWorld) { w.setISR(id, 1, 3); w.setISR(id, 1) }, true},
+		"after a failover":                  {func(w *jobWorld) { w.wait(second); w.claim() }, false},
+		"after two failovers within a tick": {func(w *jobWorld) { w.wait(second); w.claim(); w.claim() }, false},
+		"after a failover without a record": {func(w *jobWorld) { w.history = nil; w.claim() }, true},
+		"in sync just before a failover":    {func(w *jobWorld) { w.wait(second); w.setISR(id, 1, 3); w.setISR(id, 1); w.claim() }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newJobWorld(t, 4)

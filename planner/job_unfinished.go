@@ -7,20 +7,28 @@ import (
 	"baton/isr"
 )
 
-// A job's copy that has never been in sync has only the oldest records. If it won an unclean election, the former leader would truncate its
-// complete log, whereas the partition would have waited for that leader without the job. So such a copy causes no election by itself.
+// A copy that Baton has started, and that has never been in sync, has only the oldest records. If it won an unclean election, the former
+// leader would truncate its complete log, whereas the partition would have waited for that leader without the copy. So such a copy causes
+// no election, and ends no wait. It only takes the place of the winner of an election, if it has all of that one's records and more.
 //
-// The running steps say which replicas are copies. A step without a leader may end and leave its copy in the assignment, so /baton/brokers
-// has the copies of offline partitions, too.
+// /baton/brokers has the copies for the next Baton. That record may be a tick old or missing, so the running steps of a job, and the
+// topics that get their missing replicas, say which replicas are copies, too.
 
-// markCopies is called before the reassignment of a step is written, and when one is found running.
-func (js *jobs) markCopies(a *activeStep, p *cluster.Partition) {
-	for _, c := range a.copies {
-		if !p.State.ISR.Has(c.broker) && !slices.Contains(p.UnfinishedCopies(), c.broker) {
-			p.SetUnfinishedCopies(append(slices.Clone(p.UnfinishedCopies()), c.broker))
-			if js.withCopies.Add(p.Slot()); js.m.brokerHistory.hasReplicasOf(p) {
-				js.m.brokerHistory.recordReplicasOf(p)
-			}
+// markNewCopies is called before Baton adds replicas to a partition.
+func (js *jobs) markNewCopies(p *cluster.Partition, brokers []int32) {
+	js.markCopies(p, brokers)
+	if added := isr.Set(brokers).Filter(func(b int32) bool { return !slices.Contains(p.NeverInSync(), b) }); len(added) > 0 {
+		p.SetNeverInSync(slices.Concat(p.NeverInSync(), added))
+	}
+}
+
+// markCopies is called for copies that another controller has started. They may have been in sync under it.
+func (js *jobs) markCopies(p *cluster.Partition, brokers []int32) {
+	for _, b := range brokers {
+		if !p.State.ISR.Has(b) && !slices.Contains(p.UnfinishedCopies(), b) {
+			p.SetUnfinishedCopies(append(slices.Clone(p.UnfinishedCopies()), b))
+			js.withCopies.Add(p.Slot())
+			js.m.brokerHistory.recordReplicasOf(p)
 		}
 	}
 }
@@ -28,35 +36,33 @@ func (js *jobs) markCopies(a *activeStep, p *cluster.Partition) {
 // loadCopies follows the copies that the previous active Baton has recorded.
 func (js *jobs) loadCopies() { js.withCopies = js.m.brokerHistory.recordedPartitions() }
 
-// dropFinishedCopies forgets the copies that are in sync, or no longer assigned.
+// dropFinishedCopies forgets the copies that are in sync, or neither assigned nor about to be.
 func (js *jobs) dropFinishedCopies() {
 	for _, slot := range js.withCopies.List() {
-		_, p := js.m.image.At(slot)
-		active := js.run != nil && js.run.byID[js.m.image.ID(slot)] != nil
+		t, p := js.m.image.At(slot)
+		mayBeAdded := js.run != nil && js.run.byID[js.m.image.ID(slot)] != nil || js.m.topicWrites.writing(t.Name) ||
+			js.m.topicWrites.delayed(t)
 		left := isr.Set(p.UnfinishedCopies()).Filter(func(b int32) bool {
-			return !p.State.ISR.Has(b) && (active || slices.Contains(p.Assignment.Replicas, b))
+			return !p.State.ISR.Has(b) && (mayBeAdded || slices.Contains(p.Assignment.Replicas, b))
 		})
-		changed := len(left) < len(p.UnfinishedCopies())
-		if changed {
+		if len(left) < len(p.UnfinishedCopies()) || js.m.brokerHistory.lacksProof(p) {
 			p.SetUnfinishedCopies(left)
+			js.m.brokerHistory.recordReplicasOf(p)
 		}
 		if len(left) == 0 {
 			js.withCopies.Remove(slot)
 		}
-		if recorded := js.m.brokerHistory.hasReplicasOf(p); recorded && changed || !recorded && len(left) > 0 && p.State.Leader == isr.NoLeader {
-			js.m.brokerHistory.recordReplicasOf(p)
-		}
 	}
 }
 
-// withoutUnfinished returns the replicas that are no unfinished copies. Until the steps of a job are read, any new replica may be one.
-func (js *jobs) withoutUnfinished(p *cluster.Partition, replicas []int32) []int32 {
-	copies := p.UnfinishedCopies()
+// unfinishedCopies returns the copies outside of the ISR. Until the steps of a job are read, any new replica may be one.
+func (js *jobs) unfinishedCopies(p *cluster.Partition) isr.Set {
+	copies := isr.Set(p.UnfinishedCopies())
 	if js.expected {
 		copies = slices.Concat(copies, p.Assignment.Adding)
 	}
 	if len(copies) == 0 {
-		return replicas
+		return nil
 	}
-	return isr.Set(replicas).Filter(func(b int32) bool { return p.State.ISR.Has(b) || !slices.Contains(copies, b) })
+	return copies.Filter(func(b int32) bool { return !p.State.ISR.Has(b) })
 }

@@ -1,7 +1,11 @@
 package planner
 
 import (
+	"slices"
+
 	"baton/cluster"
+	"baton/epoch"
+	"baton/isr"
 	"baton/partition"
 )
 
@@ -16,7 +20,10 @@ type IncompleteReplicas struct {
 	ID      partition.ID
 	Created int64 // the czxid of the topic's znode
 	Gaps    partition.Gaps
-	Copies  []int32 // a job has added them, and they have not been in sync
+	Copies  []int32 // Baton has added them, and has not seen them in sync
+	// NeverInSync are the copies that certainly were in no ISR up to a version of the state.
+	NeverInSync []int32
+	UpTo        epoch.Partition
 }
 
 // recordReplicasOf has the incomplete replicas of a partition written with the next tick.
@@ -25,20 +32,38 @@ func (bh *brokerHistory) recordReplicasOf(p *cluster.Partition) {
 	bh.saveAt(bh.m.now)
 }
 
-func (bh *brokerHistory) hasReplicasOf(p *cluster.Partition) bool { return bh.incomplete.Has(p.Slot()) }
+// lacksProof reports whether a copy is known to have been in no ISR, and the record does not say so for the present state.
+func (bh *brokerHistory) lacksProof(p *cluster.Partition) bool {
+	upTo, recorded := bh.provenUpTo[p.Slot()]
+	return len(p.NeverInSync()) > 0 && (!recorded || upTo != p.State.PartitionEpoch)
+}
 
 func (bh *brokerHistory) recordedPartitions() cluster.Slots { return bh.incomplete.Clone() }
 
 func (bh *brokerHistory) addIncomplete(h *BrokerHistory) {
 	room := maxRecordedReplicas
+	var first, last []int32
 	for _, slot := range bh.incomplete.List() {
+		if _, p := bh.m.image.At(slot); len(p.Gaps()) > 0 || !p.Assignment.Reassigning() {
+			first = append(first, slot)
+		} else {
+			last = append(last, slot) // the next Baton finds running copies without the record, too
+		}
+	}
+	bh.provenUpTo = map[int32]epoch.Partition{}
+	for _, slot := range slices.Concat(first, last) {
 		t, p := bh.m.image.At(slot)
+		r := IncompleteReplicas{ID: bh.m.image.ID(slot), Created: t.Created, Gaps: p.Gaps(), Copies: p.UnfinishedCopies()}
+		if len(p.NeverInSync()) > 0 {
+			r.NeverInSync, r.UpTo = p.NeverInSync(), p.State.PartitionEpoch
+			bh.provenUpTo[slot] = r.UpTo
+		}
 		switch n := len(p.Gaps()) + len(p.UnfinishedCopies()); {
 		case n == 0:
 			bh.incomplete.Remove(slot)
 		case n <= room:
 			room -= n
-			h.Incomplete = append(h.Incomplete, IncompleteReplicas{bh.m.image.ID(slot), t.Created, p.Gaps(), p.UnfinishedCopies()})
+			h.Incomplete = append(h.Incomplete, r)
 		}
 	}
 }
@@ -50,8 +75,28 @@ func (bh *brokerHistory) loadIncomplete(h *BrokerHistory) {
 			if bh.m.settings.ReadLogStarts { // only a comparison ends a gap
 				p.SetGaps(r.Gaps)
 			}
-			p.SetUnfinishedCopies(r.Copies)
 			bh.incomplete.Add(p.Slot())
 		}
+		bh.loadCopiesOf(r)
+	}
+}
+
+// loadCopiesOf marks the recorded copies. If the state was written at most once since, it shows each ISR that they can have been in. Then
+// it does not matter which controllers were active.
+func (bh *brokerHistory) loadCopiesOf(r IncompleteReplicas) {
+	p := bh.m.image.Partition(r.ID)
+	if p == nil || bh.m.image.Topic(r.ID.Topic).Created != r.Created {
+		return
+	}
+	if v := p.State.PartitionEpoch; !p.Known || p.StateError() != "" || v != r.UpTo && v != r.UpTo+1 {
+		r.NeverInSync = nil
+	}
+	if bh.replaced {
+		r.Copies = r.NeverInSync
+	}
+	if copies := isr.Set(r.Copies).Filter(func(b int32) bool { return !p.State.ISR.Has(b) }); len(copies) > 0 {
+		p.SetUnfinishedCopies(copies)
+		p.SetNeverInSync(r.NeverInSync)
+		bh.incomplete.Add(p.Slot())
 	}
 }

@@ -144,6 +144,8 @@ func (w *world) parseState(f []string) planner.StateRead {
 		case "bad":
 			s.Bad = strings.Join(f[i+2:], " ")
 			return s
+		case "lost":
+			s.State.LostRecords = true
 		case "leader":
 			s.State.Leader = int32(w.parseNum(v))
 		case "epoch":
@@ -165,7 +167,8 @@ func (w *world) parseState(f []string) planner.StateRead {
 	return s
 }
 
-// parseHistory parses [by=4] [age=MS] [seen=MS] offline=ID/MS registered=ID/MS.
+// parseHistory parses [by=4] [age=MS] [seen=MS] offline=ID/MS registered=ID/MS copy=PARTITION/ID/VERSION. That copy was
+// never in sync up to that version of the state.
 func (w *world) parseHistory(f []string) *planner.BrokerHistory {
 	h := &planner.BrokerHistory{ControllerEpoch: 4}
 	for _, x := range f {
@@ -180,6 +183,11 @@ func (w *world) parseHistory(f []string) *planner.BrokerHistory {
 			h.Seen = planner.Millis(w.parseNum(v))
 		case "offline":
 			h.Offline = append(h.Offline, planner.BrokerSince{ID: int32(w.parseNum(id)), For: planner.Millis(w.parseNum(ms))})
+		case "copy":
+			broker, version, _ := strings.Cut(ms, "/")
+			copies := []int32{int32(w.parseNum(broker))}
+			h.Incomplete = append(h.Incomplete, planner.IncompleteReplicas{ID: w.parseID(id), Copies: copies, NeverInSync: copies,
+				UpTo: epoch.Partition(w.parseNum(version))})
 		case "registered":
 			h.Registered = append(h.Registered, planner.BrokerSince{ID: int32(w.parseNum(id)), For: planner.Millis(w.parseNum(ms))})
 		default:

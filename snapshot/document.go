@@ -213,7 +213,7 @@ type Partition struct {
 	FailedDirs []int32 `json:"failedLogDirs,omitempty"`
 	// Replicas that lack their oldest records. Only the active Baton knows them.
 	Gaps []partition.Gap `json:"gaps,omitempty"`
-	// Replicas that a job has added and that have not been in sync yet. Only the active Baton knows them.
+	// Replicas that Baton has added and that have not been in sync yet. Only the active Baton knows them.
 	UnfinishedCopies []int32 `json:"unfinishedCopies,omitempty"`
 	// Those of them that the active Baton has followed from their start. No election waits for them.
 	NeverInSync []int32 `json:"neverInSync,omitempty"`

@@ -29,6 +29,9 @@ type incompleteJSON struct {
 	Created   int64     `json:"czxid"`
 	Gaps      []gapJSON `json:"gaps,omitempty"`
 	Copies    []int32   `json:"copies,omitempty"`
+	// These copies were in no ISR up to that version of the state.
+	NeverInSync []int32         `json:"never_in_sync,omitempty"`
+	UpTo        epoch.Partition `json:"state_version,omitempty"`
 }
 
 type removedReplicaJSON struct {
@@ -77,6 +80,7 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 	}
 	for _, r := range h.Incomplete {
 		one := incompleteJSON{Topic: r.ID.Topic, Partition: r.ID.Number, Created: r.Created, Copies: r.Copies}
+		one.NeverInSync, one.UpTo = r.NeverInSync, r.UpTo
 		for _, g := range r.Gaps {
 			one.Gaps = append(one.Gaps, gapJSON(g))
 		}
@@ -103,6 +107,7 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	}
 	for _, r := range in.Incomplete {
 		one := planner.IncompleteReplicas{ID: partition.ID{Topic: r.Topic, Number: r.Partition}, Created: r.Created, Copies: r.Copies}
+		one.NeverInSync, one.UpTo = r.NeverInSync, r.UpTo
 		for _, g := range r.Gaps {
 			bad = bad || g.Broker < 0 || g.From < 0 || g.To < g.From
 			one.Gaps = append(one.Gaps, partition.Gap(g))

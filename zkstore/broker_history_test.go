@@ -13,6 +13,7 @@ func TestBrokerHistoryIsSaved(t *testing.T) {
 	first := planner.BrokerHistory{ControllerEpoch: 7, Seen: 5, Offline: []planner.BrokerSince{{ID: 3, For: 62_000}}, Registered: []planner.BrokerSince{{ID: 2}}, Unknown: []int32{9}}
 	first.LossFor = 500_000
 	first.Incomplete = []planner.IncompleteReplicas{{ID: partition.ID{Topic: "t", Number: 2}, Created: 1 << 40, Copies: []int32{4},
+		NeverInSync: []int32{4}, UpTo: 6,
 		Gaps: partition.Gaps{{Broker: 1, Epoch: 9, From: 3, To: 80, Compacted: true}}}}
 	first.Removed = []planner.RemovedReplica{{ID: partition.ID{Topic: "t", Number: 1}, Created: 1 << 40, Broker: 3}}
 	first.Compared = []planner.ComparedBroker{{ID: 2, Epoch: 1 << 40, Awaited: 9, Acknowledged: 7, Known: -1, Failed: true, HasRecords: true}}

@@ -22,7 +22,7 @@ var areas = []struct{ name, calls string }{
 	{"newerEpochs", "stateRestores scheduler measurements outbox"},
 	{"rules", "stalls jobs forgottenBrokers drains shutdowns stateRestores leaderElections logComparisons reassignments uncleanRecovery " +
 		"suspicions logStarts topicConfigs scheduler decisionRecord topicWrites outbox"},
-	{"jobs", "leaderElections reassignments brokerHistory logStarts topicConfigs scheduler"},
+	{"jobs", "leaderElections reassignments brokerHistory logStarts topicConfigs scheduler topicWrites"},
 	{"topicIDConflicts", "forgottenBrokers removedTopics stateRestores scheduler topicWrites outbox"},
 	{"drains", "stalls leaderElections topicDeletions logStarts scheduler decisionRecord"},
 	{"uncleanRecovery", "logComparisons leaderless scheduler"},
