@@ -113,16 +113,8 @@ func (js *jobs) isOffline(p *cluster.Partition, broker int32) bool {
 // conditionOf describes the partition of a step. known is false until min.insync.replicas has been read once, if the order of the steps
 // or the removal of a replica depends on it. A copy waits for it only just before its start, so that the steps keep their order.
 func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition, known bool) {
-	c = job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps(), Racks: js.job.Racks,
-		StrictMinISR: js.strict[p.State.Leader]}
-	for _, b := range p.Assignment.Replicas {
-		if js.isOffline(p, b) {
-			c.Offline, c.InSync = append(c.Offline, b), c.InSync.Filter(func(other int32) bool { return other != b })
-		}
-	}
-	if !js.m.image.HasLeader(p) || !c.InSync.Has(c.Leader) {
-		c.Leader = isr.NoLeader
-	}
+	c = js.replicasOf(p)
+	c.Racks = js.job.Racks
 	lowers, forbids := len(s.After) < len(s.Before), minISRMayForbid(s, c)
 	if !forbids && len(c.Offline) == 0 {
 		return c, true
@@ -135,14 +127,49 @@ func (js *jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 	} else if !known || lowers || forbids && !p.Assignment.Reassigning() {
 		js.m.topicConfigs.readConfig(s.Topic)
 	}
-	switch {
-	case !known: // the topic may override the brokers' default
-	case settings.Bad != "":
-		c.MinISR, c.MinISRUnreadable = js.m.topicConfigs.minISR(settings, p), true
-	default:
-		c.MinISR = js.m.topicConfigs.configuredMinISR(settings)
+	if known { // the topic may override the brokers' default
+		js.addMinISR(&c, settings, p)
 	}
 	return c, known || !lowers && len(c.Offline) == 0
+}
+
+// replicasOf returns the part of a partition's condition that the image has.
+func (js *jobs) replicasOf(p *cluster.Partition) job.Condition {
+	c := job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps(), StrictMinISR: js.strict[p.State.Leader]}
+	for _, b := range p.Assignment.Replicas {
+		if js.isOffline(p, b) {
+			c.Offline, c.InSync = append(c.Offline, b), c.InSync.Filter(func(other int32) bool { return other != b })
+		}
+	}
+	if !js.m.image.HasLeader(p) || !c.InSync.Has(c.Leader) {
+		c.Leader = isr.NoLeader
+	}
+	return c
+}
+
+func (js *jobs) addMinISR(c *job.Condition, settings TopicConfigRead, p *cluster.Partition) {
+	if c.MinISRUnreadable = settings.Bad != ""; c.MinISRUnreadable {
+		c.MinISR = js.m.topicConfigs.minISR(settings, p)
+	} else {
+		c.MinISR = js.m.topicConfigs.configuredMinISR(settings)
+	}
+}
+
+// copyStopsWrites asks of a copy without a job what is asked of a step. proven is false while the topic's settings or the release of its
+// leader are not known.
+func (js *jobs) copyStopsWrites(topic string, p *cluster.Partition, receiver int32) (mayStop, proven bool) {
+	s, c := &job.Step{Before: p.Assignment.Replicas, After: append(slices.Clone(p.Assignment.Replicas), receiver)}, js.replicasOf(p)
+	if !minISRMayForbid(s, c) {
+		return false, false
+	}
+	settings, known := js.m.topicConfigs.keptSettings(topic)
+	if !known {
+		js.m.topicConfigs.readConfig(topic)
+		return true, false
+	}
+	js.addMinISR(&c, settings, p)
+	mayStop = s.StopsWrites(c)
+	return mayStop, mayStop && !c.MinISRUnreadable && js.knowsRelease(c.Leader)
 }
 
 // minISRMayForbid reports whether some value of min.insync.replicas would be an obstacle to a step.

@@ -337,7 +337,7 @@ func (w *jobWorld) apply(body planner.WriteBody) planner.Result {
 		w.topics[b.Name] = &planner.TopicRead{Name: b.Name, Created: w.next(), Partitions: b.Partitions}
 	case planner.SetTopic:
 		t := w.topics[b.Name]
-		t.Partitions, t.Version, t.Zxid = b.Partitions, t.Version+1, w.next()
+		t.Partitions, t.Wanted, t.Version, t.Zxid = b.Partitions, b.Wanted, t.Version+1, w.next()
 		return planner.Result{Version: t.Version}
 	case planner.DeleteTopic:
 		maps.DeleteFunc(w.states, func(id partition.ID, _ *planner.StateRead) bool { return id.Topic == b.Name })

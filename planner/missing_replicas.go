@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"fmt"
 	"slices"
 
 	"baton/cluster"
@@ -12,6 +13,8 @@ import (
 // online, which Kafka refuses without Baton. The topic starts with two replicas, because its clients wait for it. Its znode keeps how many it should have,
 // for the next controller, and the missing ones are added when another broker is online. That ends as soon as somebody else writes the znode or requests
 // a reassignment of the topic: then the number of replicas is intended.
+//
+// The znode keeps that number until the copies are complete, so the next Baton knows that they are Baton's (job_unfinished.go).
 
 // lacksReplicas returns how many replicas each partition should have after a repair, 0 if they have them.
 func lacksReplicas(t *cluster.Topic, repaired []PartitionRead) int {
@@ -32,6 +35,17 @@ func (tz *topicZnodes) noteWanted(t *cluster.Topic) {
 		tz.short[t.Name] = true
 	} else {
 		delete(tz.short, t.Name)
+		delete(tz.heldBack, t.Name)
+	}
+}
+
+// adoptCopies marks the missing replicas that the previous active Baton has begun to add.
+func (tz *topicZnodes) adoptCopies() {
+	for _, name := range sortedKeys(tz.short) {
+		t := tz.m.image.Topic(name)
+		for i := range t.Partitions {
+			tz.m.jobs.markCopies(&t.Partitions[i], t.Partitions[i].Assignment.Adding)
+		}
 	}
 }
 
@@ -58,7 +72,7 @@ func (tz *topicZnodes) addMissingReplicas(t *cluster.Topic) {
 		target := slices.Clone(p.Assignment.TargetReplicas())
 		for len(target) < t.Wanted && tz.canAddReplica(p) {
 			b, ok := pickBroker(pool, roomy, target, load, tz.m.image)
-			if !ok {
+			if !ok || tz.stopsWrites(t, p, b) {
 				break
 			}
 			// The others lead everything, so the new one becomes the preferred leader of its share.
@@ -71,15 +85,16 @@ func (tz *topicZnodes) addMissingReplicas(t *cluster.Topic) {
 			load[b]++
 			added++
 		}
-		if len(target) < t.Wanted {
-			wanted = t.Wanted
-		}
 		switch {
 		case len(target) == len(p.Assignment.TargetReplicas()):
 		case p.Known:
 			parts[i].Assignment = p.Assignment.ReassignTo(target)
+			tz.m.jobs.markNewCopies(p, parts[i].Assignment.Adding)
 		default:
 			parts[i].Assignment = partition.Assignment{Replicas: target}
+		}
+		if len(target) < t.Wanted || len(parts[i].Assignment.Adding) > 0 {
+			wanted = t.Wanted
 		}
 	}
 	if added == 0 && wanted > 0 {
@@ -97,6 +112,21 @@ func (tz *topicZnodes) addMissingReplicas(t *cluster.Topic) {
 		default:
 		}
 	})
+}
+
+// stopsWrites reports whether a copy may stop the writes of a partition. If it would, an operator has to decide.
+func (tz *topicZnodes) stopsWrites(t *cluster.Topic, p *cluster.Partition, receiver int32) bool {
+	if !p.Known {
+		return false
+	}
+	mayStop, proven := tz.m.jobs.copyStopsWrites(t.Name, p, receiver)
+	if proven && !tz.heldBack[t.Name] {
+		tz.heldBack[t.Name] = true
+		tz.m.note(Note{Kind: NoteAlarm, Broker: -1, Partition: partition.ID{Topic: t.Name, Number: -1}, Text: fmt.Sprintf("topic %s "+
+			"does not get its missing replicas: it has fewer than min.insync.replicas, so a copy would stop its writes. Lower that setting to "+
+			"%d until it has %d replicas, or reassign the topic", t.Name, len(p.Assignment.Replicas), t.Wanted)})
+	}
+	return mayStop
 }
 
 // canAddReplica reports whether a partition can get another replica now. Without a leader, none could copy the records.

@@ -31,6 +31,7 @@ func (tz *topicZnodes) repairTopic(t *cluster.Topic) {
 		}
 		if ok {
 			fixed, wanted = parts, lacksReplicas(t, parts)
+			tz.markSubstitutes(t, parts)
 			tz.m.note(topicNote(t.Name, "topic %s was assigned to a Baton: its replicas are assigned to brokers", t.Name))
 			if wanted > 0 {
 				tz.m.note(topicNote(t.Name, "topic %s has fewer than %d replicas until another broker is online", t.Name, wanted))
@@ -42,6 +43,16 @@ func (tz *topicZnodes) repairTopic(t *cluster.Topic) {
 		return
 	}
 	tz.m.topicWrites.rewrite(t, fixed, wanted, func(Result) {})
+}
+
+// markSubstitutes marks the brokers that replace a Baton as copies, if another replica has records. They stop no writes, because the
+// partition gets no more replicas than it had.
+func (tz *topicZnodes) markSubstitutes(t *cluster.Topic, repaired []PartitionRead) {
+	for i := range t.Partitions {
+		if p := &t.Partitions[i]; p.Known && p.State.ISR.Any(func(b int32) bool { return !tz.m.image.IsBaton(b) }) {
+			tz.m.jobs.markNewCopies(p, partition.RemovedReplicas(&repaired[i].Assignment, p.Assignment))
+		}
+	}
 }
 
 // repairAll repairs every topic that is assigned to a Baton or lacks its id. It is called whenever a repair may have become possible.
