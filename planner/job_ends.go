@@ -19,7 +19,7 @@ const (
 	receiverAbsence Millis = 15 * 60_000
 	// endSettles is how long the end of a step waits for an election, or for a replica that may be about to join the ISR.
 	endSettles Millis = 5_000
-	// suspicionSettles is how long it waits for the ZooKeeper session of a suspected broker to end.
+	// suspicionSettles is how long it waits for the ZooKeeper session of a suspected or silent broker to end.
 	suspicionSettles Millis = 20_000
 )
 
@@ -115,18 +115,17 @@ func (js *jobs) neverReturns(broker int32) bool {
 
 // delaysEnd reports whether a step that has to end waits a few seconds first: for a better result, or for the reason of holdsEnd.
 func (js *jobs) delaysEnd(a *activeStep, p *cluster.Partition, c job.Condition) bool {
-	waited := js.m.now - a.endingSince
+	waited, kept := js.m.now-a.endingSince, isr.Set(a.End(c))
 	// A suspected broker stays in an ISR that needs it, because the suspicion may be wrong. The job must not remove it either.
-	if suspects := p.State.ISR.Filter(js.m.image.Suspected); len(suspects) > 0 && waited < suspicionSettles && !js.job.TakeBack {
-		if kept := a.End(c); kept != nil && !suspects.SubsetOf(kept) {
-			return true
-		}
-	}
-	if js.awaitsSuccessor(p, a.End(c)) {
+	dropsSuspect := kept != nil && !p.State.ISR.Filter(js.m.image.Suspected).SubsetOf(kept)
+	// The replicas that stay may have failed together with an old one, which may be the only one that returns with all records.
+	unanswered := !isr.Set(a.Before).SubsetOf(kept) &&
+		kept.Any(func(b int32) bool { return p.State.ISR.Has(b) && !js.m.reassignments.hasAnswered(p, b) })
+	if (dropsSuspect || unanswered) && waited < suspicionSettles && !js.job.TakeBack || js.awaitsSuccessor(p, kept) {
 		return true
 	}
 	// An election that is due comes first, because a leader that has restarted may lack records which only an offline member has.
-	undecided := p.State.ISR.Any(func(b int32) bool { return js.m.image.Standing(p, b) != partition.Alive })
+	undecided := unanswered || p.State.ISR.Any(func(b int32) bool { return js.m.image.Standing(p, b) != partition.Alive })
 	if undecided || c.Leader == isr.NoLeader || a.Copied(c.InSync) && !isr.Set(a.Removed()).SubsetOf(c.Offline) && !a.Arrived(c.InSync) {
 		if waited < endSettles {
 			return true

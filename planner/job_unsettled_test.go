@@ -47,3 +47,22 @@ func TestJobFencesAnOldLeaderBeforeItDeletesADroppedCopy(t *testing.T) {
 		t.Error("the leader still has the epoch in which broker 3 was a replica")
 	}
 }
+
+// The power has failed. Only broker 1 has shut down in time, and the others are still registered.
+func TestJobDropsNoOldReplicaBeforeTheOthersHaveAnswered(t *testing.T) {
+	w := newJobWorld(t, 4)
+	w.topic("orders", 1, 5*mb, 1, 2)
+	w.brokers[4].frozen = true
+	w.start(w.moves("orders", 3, 4))
+	w.untilInSync(orders0, 3)
+	w.brokers[2].hangs, w.brokers[3].hangs = true, true
+	w.stopBroker(1)
+	w.setState(job.Cancelling)
+	w.wait(18 * second)
+	w.stopBroker(2)
+	w.stopBroker(3)
+	w.wait(minute)
+	if a := w.assignment(orders0); !slices.Contains(a.Replicas, 1) {
+		t.Errorf("replica 1 was dropped: %+v in %v", *a, w.states[orders0].State)
+	}
+}
