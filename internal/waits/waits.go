@@ -141,15 +141,11 @@ var All = []Group{
 		From:  "the write of the state; for followers, the request to a new leader that has waited itself",
 		Then:  "The request is sent.",
 	}, {
-		For:   "Other requests go first, or more partitions change, so that one UpdateMetadata is enough.",
-		Limit: duration(MetadataMS) + ", a tick and one other request",
-		From:  "the response to the last UpdateMetadata",
-		Then:  "The request is sent. If it has several parts, one LeaderAndIsr with new leaders may go between two of them.",
-	}, {
-		For:   "LeaderAndIsr goes before the StopReplica that deletes a replica.",
-		Limit: duration(MetadataMS) + " and the requests that are in flight or overdue",
-		From:  "the first LeaderAndIsr that goes before it",
-		Then:  "The request is sent, for at most 250 replicas while new leaders are pending.",
+		For:   "Other kinds of requests go first, or more partitions change, so that one UpdateMetadata is enough.",
+		Limit: duration(MetadataMS) + ", a tick, the request in flight, and the kinds that have waited longer",
+		From:  "the change, or the response to the last request of that kind",
+		Then: "The request is sent. New leaders may go between the parts of an UpdateMetadata, and a StopReplica deletes at most 250 " +
+			"replicas before them.",
 	}, {
 		For:   "The new leaders answer before a broker that shuts down gets its answer.",
 		Limit: duration(ShutdownMS) + " and a tick",

@@ -68,16 +68,16 @@ type pacing struct {
 	waitsForLeadersSince clock.Millis
 	lastWaiting          int32         // the slot of a partition whose leader the broker waits for
 	follows              cluster.Slots // queued partitions that the broker was found not to lead while it waited for leaders
-	metadataSince        clock.Millis  // since when metadata has been pending, 0: none is
 	overdueRest          cluster.Slots // the overdue metadata that did not fit into the last request
 	leadersWentFirst     bool          // new leaders were sent since that request, so the rest is next
-	removalsSince        clock.Millis  // since when LeaderAndIsr requests have gone before due removals, 0: none has
 	answeredAt           clock.Millis  // when it last answered a request
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
 	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never
 	retryStopAt          clock.Millis  // when replicas that the broker did not stop are sent again
 	retryAt              clock.Millis  // back-off after a rejected request
 	failures             int
+	// waitingSince is since when each kind of request has waited, 0: it does not wait; see overdue.go.
+	waitingSince [turns]clock.Millis
 	// delayed holds partitions that the broker has rejected. Each waits by itself, so that it does not delay the others.
 	delayed map[partition.ID]wait
 }
@@ -104,6 +104,7 @@ type wait struct {
 type outstanding struct {
 	seq            uint64
 	kind           RequestKind
+	turn           turn
 	items          cluster.Slots
 	isNew          cluster.Slots
 	stops          cluster.Slots // LeaderAndIsr: the items that the broker may lead, and should stop leading

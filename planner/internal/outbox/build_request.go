@@ -26,9 +26,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 	r := o.request(LeaderAndISR, b, q)
 	q.waitsForLeadersSince = 0
 	q.leaderAndISRSentAt = max(o.now, 1)
-	if q.metadataSince == 0 {
-		q.metadataSince = max(o.now, 1)
-	}
+	q.takeTurn(leaderAndISRTurn)
 	var leaders []int32
 	var notCurrent cluster.Slots // they remain queued
 	offline := o.offlineLists()
@@ -113,9 +111,27 @@ func (o *Outbox) nextMetadata(pending *cluster.Slots, whole bool) *metadataBody 
 			return b
 		}
 	}
+	slots := o.finalStates(pending, whole)
+	for _, b := range o.bodies { // what differs between the brokers may not be part of this request
+		lacks := func(slot int32) bool { return !b.sent.Has(slot) }
+		if len(slots) > 0 && b.full == whole && b.sent.Len() == len(slots) && !slices.ContainsFunc(slots, lacks) {
+			return b
+		}
+	}
 	b := &metadataBody{metadata: pending.Clone(), full: whole, changes: o.changes}
-	o.fillBody(b, o.finalStates(pending, whole))
+	o.fillBody(b, slots)
 	return b
+}
+
+// sharedPart returns another broker's body that has most of what the next request would have, or nil. It has no partition that is new
+// to this broker, because clients count the partitions of a topic.
+func (o *Outbox) sharedPart(q *brokerQueue, pending *cluster.Slots) *metadataBody {
+	for _, b := range o.bodies {
+		if b.full && 2*b.sent.Len() > min(pending.Len(), o.maxPartitions()) && b.sent.SubsetOf(pending) && b.sent.SubsetOf(&q.inMetadata) {
+			return b
+		}
+	}
+	return nil
 }
 
 // fillBody adds the partition states to a body, and keeps it for other brokers.
@@ -154,7 +170,7 @@ func (o *Outbox) updateMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 	if body == nil {
 		body = &live.body
 	} else {
-		q.metadataSince = 0
+		q.takeTurn(metadataTurn)
 	}
 	if body.seq == 0 {
 		body.seq = r.Seq
@@ -254,12 +270,13 @@ func (o *Outbox) Self() cluster.Broker {
 }
 
 // stopReplica builds a StopReplica without delete. Its partitions move from the queue to the request in flight: stopReplicaReplied returns those that the
-// broker did not stop, and requeue all of them if the request is lost or rejected.
-func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue) Request {
+// broker did not stop, and requeue all of them if the request is lost or rejected. Those in except remain queued.
+func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue, except *cluster.Slots) Request {
 	r := o.request(StopReplica, b, q)
+	q.takeTurn(stopReplicaTurn)
 	most := o.stopReplicaLimit(q)
 	due := make([]int32, 0, min(q.stopReplica.Len(), most))
-	for slot := range q.stopReplica.All() {
+	for slot := range q.stopReplica.AllExcept(except) {
 		if len(due) == most {
 			break
 		}

@@ -11,6 +11,7 @@ import (
 func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 	r := o.updateMetadata(b, q, nil)
 	r.Body = 0
+	q.takeTurn(deletionsTurn)
 	q.inFlight.deletions = map[partition.ID]bool{}
 	for _, id := range limited(o, sorted(q.deletions)) {
 		delete(q.deletions, id)

@@ -111,6 +111,7 @@ func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) (ids []partition.ID) {
 // openLogs returns a LeaderAndIsr that names no leaders.
 func (o *Outbox) openLogs(b *cluster.Broker, q *brokerQueue, ids []partition.ID) Request {
 	r := o.request(LeaderAndISR, b, q)
+	q.takeTurn(openLogsTurn)
 	for _, id := range ids {
 		p := o.image.Partition(id)
 		state := p.State

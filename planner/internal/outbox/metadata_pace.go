@@ -1,6 +1,8 @@
 package outbox
 
 import (
+	"cmp"
+
 	"baton/cluster"
 	"baton/internal/waits"
 	"baton/planner/internal/clock"
@@ -11,7 +13,7 @@ import (
 // new leaders. With one interval for both, the last client finds its leader much later, so new leaders have requests of their own.
 
 const (
-	// metadataInterval is how long UpdateMetadata waits while there are other requests to send or more to decide.
+	// metadataInterval is how long UpdateMetadata waits while there is more to decide, and how long any request waits for others.
 	metadataInterval clock.Millis = waits.MetadataMS
 	// newLeadersInterval is how long new leaders wait for more. The last ones do not wait.
 	newLeadersInterval clock.Millis = 100
@@ -19,27 +21,12 @@ const (
 
 // delaysMetadata reports whether a broker's UpdateMetadata still waits.
 func (o *Outbox) delaysMetadata(q *brokerQueue) bool {
-	return q.knowsAll && q.metadata.Len() > 0 && !o.isMetadataOverdue(q)
-}
-
-// isMetadataOverdue reports whether a broker's pending metadata has waited for metadataInterval.
-func (o *Outbox) isMetadataOverdue(q *brokerQueue) bool {
-	return q.metadataSince != 0 && o.now-q.metadataSince >= metadataInterval
-}
-
-// timeMetadata starts or ends the wait of a broker's metadata. It is called while the connection is free.
-func (o *Outbox) timeMetadata(q *brokerQueue) {
-	switch {
-	case q.metadata.Len() == 0:
-		q.metadataSince = 0
-	case q.metadataSince == 0:
-		q.metadataSince = max(o.now, 1)
-	}
+	return q.knowsAll && q.metadata.Len() > 0 && !o.hasWaited(q.waitingSince[metadataTurn])
 }
 
 // newLeaders returns an UpdateMetadata with new leaders only, if it is time for one.
 func (o *Outbox) newLeaders(b *cluster.Broker, q *brokerQueue) (Request, bool) {
-	since := q.metadataSince
+	since := q.waitingSince[metadataTurn]
 	waits := o.progress.ElectsLeaders && o.now-max(since, q.newLeadersSentAt) < newLeadersInterval
 	if since == 0 || waits || !o.elected.Intersects(&q.metadata) {
 		return Request{}, false
@@ -51,9 +38,8 @@ func (o *Outbox) newLeaders(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	if body == nil {
 		return Request{}, false
 	}
-	r := o.updateMetadata(b, q, body)
-	q.metadataSince, q.newLeadersSentAt = since, o.now // the rest goes on waiting
-	return r, true
+	q.newLeadersSentAt = o.now
+	return o.partOfMetadata(b, q, body, true), true
 }
 
 // metadataBeforeFollowing reports whether a broker is sent its metadata now, before the partitions that it will follow. During a controlled shutdown the
@@ -67,49 +53,51 @@ func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 	return o.ConfirmedByLeaders(&pending) && len(o.finalStates(&q.metadata, true)) > 0
 }
 
-// overdueMetadata returns the metadata that has waited for metadataInterval, or nil. It goes before whatever else is pending: until a
-// broker has it, its clients are sent to outdated leaders, and it rejects the followers of new topics with UNKNOWN_TOPIC_ID. The next wait
-// starts with the broker's response, so other requests get their turn. more: see metadataOf.
-func (o *Outbox) overdueMetadata(q *brokerQueue) (body *metadataBody, more bool) {
-	pending := &q.overdueRest
-	// If it has only waited for a write or a connection, the usual order holds for one more request: a new leader needs LeaderAndIsr first.
-	if pending.Len() == 0 && o.isMetadataOverdue(q) && q.answeredAt > q.metadataSince {
+// overdueMetadata is overdueRequest for metadata. Until a broker has it, its clients are sent to outdated leaders, and it rejects the
+// followers of new topics with UNKNOWN_TOPIC_ID. What does not fit into the request stays overdue, without the partitions that change
+// later. One LeaderAndIsr with new leaders may go before each further part.
+func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Request {
+	rest, pending := &q.overdueRest, &q.overdueRest
+	if rest.Len() == 0 {
 		pending = &q.metadata
 	}
-	if pending.Len() == 0 || o.deletesReusedName(q) {
-		return nil, false
+	body, more := o.sharedPart(q, pending), true
+	if body == nil {
+		body, more = o.metadataOf(q, pending)
 	}
-	if body, more = o.metadataOf(q, pending); body.sent.Len() == 0 {
-		return nil, false // all of it is being decided
+	if body.sent.Len() == 0 && (pending.Len() > 0 || q.liveGeneration == o.liveGen) {
+		rest.Clear()
+		return nil // all of it is being decided
 	}
-	return body, more
+	return func() Request {
+		if rest.Len() > 0 && !q.leadersWentFirst {
+			if due := o.sendableElections(b.ID, q); len(due) > 0 {
+				q.leadersWentFirst = true
+				return o.leaderAndISR(b, q, due)
+			}
+		}
+		if q.leadersWentFirst = false; !more {
+			rest.Clear()
+		} else if rest.Len() == 0 {
+			rest.Copy(&q.metadata)
+		}
+		return o.partOfMetadata(b, q, body, !rest.SubsetOf(&body.sent))
+	}
 }
 
-// nextOverdueMetadata returns that request. The requests for the rest follow, without the partitions that have changed since. One
-// LeaderAndIsr with new leaders may go before each of them.
-func (o *Outbox) nextOverdueMetadata(b *cluster.Broker, q *brokerQueue) (Request, bool) {
-	if q.overdueRest.Len() > 0 && !q.leadersWentFirst {
-		if due := o.sendableElections(b.ID, q); len(due) > 0 {
-			q.leadersWentFirst = true
-			return o.leaderAndISR(b, q, due), true
-		}
+// partOfMetadata builds an UpdateMetadata. If more follows, that goes on waiting.
+func (o *Outbox) partOfMetadata(b *cluster.Broker, q *brokerQueue, body *metadataBody, more bool) Request {
+	since := q.waitingSince[metadataTurn]
+	r := o.updateMetadata(b, q, body)
+	if more {
+		q.waitingSince[metadataTurn] = cmp.Or(since, max(o.now, 1))
 	}
-	q.leadersWentFirst = false
-	body, more := o.overdueMetadata(q)
-	if !more {
-		q.overdueRest.Clear()
-	} else if q.overdueRest.Len() == 0 {
-		q.overdueRest.Copy(&q.metadata)
-	}
-	if body == nil {
-		return Request{}, false
-	}
-	return o.updateMetadata(b, q, body), true
+	return r
 }
 
 // sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now.
 func (o *Outbox) sendableElections(broker int32, q *brokerQueue) (due []int32) {
-	if q.justRegistered || len(q.deletions) > 0 {
+	if q.justRegistered {
 		return nil
 	}
 	for slot := range q.elected.AllExcept(o.undecided) {
@@ -178,10 +166,8 @@ func (o *Outbox) earlyMetadata(q *brokerQueue, of *cluster.Slots) *metadataBody 
 	if 2*all.Len() > pending.Len() {
 		pending = all
 	}
-	for _, b := range o.bodies {
-		if b.full && 2*b.sent.Len() > pending.Len() && b.sent.SubsetOf(&pending) {
-			return b
-		}
+	if body := o.sharedPart(q, &pending); body != nil {
+		return body
 	}
 	if body := o.nextMetadata(&pending, true); body.sent.Len() > 0 {
 		return body

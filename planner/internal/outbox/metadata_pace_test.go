@@ -127,8 +127,8 @@ func TestABrokerWithOverdueMetadataTakesNoChangeOfLeaders(t *testing.T) {
 	w.o.QueueISRChange(w.o.image.Partition(t0))
 	w.o.Flush()
 	q := w.o.byBroker[1]
-	q.knowsAll, q.metadataSince, q.answeredAt = false, 1, 2
-	if w.o.takesLeaderAndISR(q) {
+	q.knowsAll, q.waitingSince[metadataTurn], q.answeredAt = false, 1, 2
+	if w.o.takesLeaderAndISR(w.o.image.Broker(1), q) {
 		t.Error("broker 1 is sent LeaderAndIsr before its overdue metadata")
 	}
 }
@@ -174,8 +174,8 @@ func TestABrokerWithPartOfItsFirstMetadataTakesLeaderAndISR(t *testing.T) {
 	w.o.QueueISRChange(w.o.image.Partition(t0))
 	w.o.Flush()
 	q := w.o.byBroker[1]
-	q.knowsAll, q.metadataSince = false, 1
-	if !w.o.takesLeaderAndISR(q) {
+	q.knowsAll, q.waitingSince[metadataTurn] = false, 1
+	if !w.o.takesLeaderAndISR(w.o.image.Broker(1), q) {
 		t.Error("broker 1 waits for metadata that it is not sent before LeaderAndIsr")
 	}
 }

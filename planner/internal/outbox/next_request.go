@@ -68,6 +68,11 @@ func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
 			}
 		}
 	}
+	for _, q := range o.byBroker {
+		if q.up {
+			o.timeTurns(q)
+		}
+	}
 	return o.requests, o.takeFacts()
 }
 
@@ -92,8 +97,8 @@ func (o *Outbox) bulk() bool {
 }
 
 // nextRequest chooses in this order: the list of live brokers, if the broker has none yet or lacks a leader that it is about to follow;
-// UpdateMetadata that has waited for long enough; deletions; LeaderAndIsr; LeaderAndIsr that only opens logs; StopReplica with delete, where the
-// metadata was sent; UpdateMetadata; StopReplica. A follower ignores a leader that is not in its list of live brokers and still reports success,
+// overdue requests (overdue.go); deletions; LeaderAndIsr; LeaderAndIsr that only opens logs; StopReplica with delete, where the metadata
+// was sent; UpdateMetadata; StopReplica. A follower ignores a leader that is not in its list of live brokers and still reports success,
 // so it would count as informed.
 func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	switch {
@@ -102,18 +107,23 @@ func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 	case q.liveGeneration == 0:
 		return o.updateMetadata(b, q, nil), true
 	}
-	if r, ok := o.nextOverdueMetadata(b, q); ok {
+	if r, ok := o.nextOverdue(b, q); ok {
 		return r, true
 	}
 	switch {
 	case len(q.deletions) > 0:
-		o.timeMetadata(q)
 		return o.metadataOfDeleted(b, q), true
 	case q.justRegistered:
 		if r, ok := o.firstLeaderAndISR(b, q); ok {
 			return r, true
 		}
 	}
+	return o.betweenRejected(b, q, o.nextUnrejected)
+}
+
+// betweenRejected lets the parts of rejected requests take turns with the requests of next.
+func (o *Outbox) betweenRejected(b *cluster.Broker, q *brokerQueue,
+	next func(*cluster.Broker, *brokerQueue) (Request, bool)) (Request, bool) {
 	if !q.lastWasPart {
 		if r, ok := o.nextRejectedPart(b, q); ok {
 			q.lastWasPart = true
@@ -121,7 +131,7 @@ func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) 
 		}
 	}
 	q.lastWasPart = false
-	if r, ok := o.nextUnrejected(b, q); ok {
+	if r, ok := next(b, q); ok {
 		return r, true
 	}
 	return o.nextRejectedPart(b, q)
@@ -140,17 +150,11 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 	}
 	opens, removals := o.logsToOpen(b.ID, q), o.dueRemovals(b.ID, q)
 	due, unknownLeader, awaitsLeaders := o.sendableLeaderAndISR(b.ID, q)
-	if awaitsLeaders {
-		return Request{}, false
-	}
-	o.timeMetadata(q)
 	switch {
+	case awaitsLeaders:
 	case unknownLeader:
 		return o.updateMetadata(b, q, nil), true
 	case len(due) > 0:
-		if overdue := o.overdueRemovals(q, removals); len(overdue) > 0 {
-			return o.deleteReplicas(b, q, overdue), true
-		}
 		return o.leaderAndISR(b, q, due), true
 	case len(opens) > 0:
 		return o.openLogs(b, q, opens), true
@@ -164,15 +168,10 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		if body.sent.Len() == 0 && q.metadata.Len() > 0 {
 			return Request{}, false // all of it is being decided, and is sent after that
 		}
-		since := q.metadataSince
-		r := o.updateMetadata(b, q, body)
-		if more {
-			q.metadataSince = since // the rest goes on waiting
-		}
-		return r, true
+		return o.partOfMetadata(b, q, body, more), true
 	case q.stopReplica.Len() > 0 && o.now >= q.retryStopAt:
 		if o.dropStopReplicas(b.ID, q); q.stopReplica.Len() > 0 {
-			return o.stopReplica(b, q), true
+			return o.stopReplica(b, q, &cluster.Slots{}), true
 		}
 	}
 	return Request{}, false

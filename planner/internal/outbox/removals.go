@@ -93,6 +93,9 @@ func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 		if r.again > o.now || q.lateLeaderAndISR[id] > o.now || r.cancellable() && o.progress.WritingTopics[id.Topic] != 0 {
 			continue
 		}
+		if _, listed := q.deletions[id]; listed {
+			continue
+		}
 		if p := o.image.Partition(id); p == nil || !q.metadata.Has(p.Slot()) && (!o.replaced.has(p.Slot()) || !q.stopsLeading(broker, p)) {
 			ids = append(ids, id)
 		}
@@ -101,32 +104,11 @@ func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 	return ids[:min(len(ids), o.stopReplicaLimit(q))]
 }
 
-// overdueRemovals returns the due removals that go before the next LeaderAndIsr, because they have waited for as long as metadata may.
-// A replaced leader is still sent its successor first. While new leaders are pending, only a few go first: a broker needs long for many.
-func (o *Outbox) overdueRemovals(q *brokerQueue, due []partition.ID) []partition.ID {
-	switch {
-	case len(q.removals) == 0:
-		q.removalsSince = 0
-	case len(due) == 0:
-	case q.removalsSince == 0:
-		q.removalsSince = max(o.now, 1)
-	case o.now-q.removalsSince >= metadataInterval:
-		due = slices.DeleteFunc(due, func(id partition.ID) bool {
-			p := o.image.Partition(id)
-			return p != nil && q.leaderAndISR.Has(p.Slot()) && q.leads.Has(p.Slot())
-		})
-		if o.progress.ElectsLeaders || q.elected.Intersects(&q.leaderAndISR) {
-			return due[:min(len(due), manyPartitions)]
-		}
-		return due
-	}
-	return nil
-}
-
 // deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
 func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partition.ID) Request {
 	r := o.request(StopReplica, b, q)
-	r.Delete, q.removalsSince = true, 0
+	r.Delete = true
+	q.takeTurn(removalsTurn)
 	q.inFlight.removals = make(map[partition.ID]*removal, len(ids))
 	for _, id := range ids {
 		x := q.removals[id]

@@ -136,7 +136,7 @@ func (o *Outbox) sendReplaced() {
 	}
 	free := map[int32]bool{}
 	for b, q := range o.byBroker {
-		if o.takesLeaderAndISR(q) {
+		if o.takesLeaderAndISR(o.image.Broker(b), q) {
 			free[b] = true
 		}
 	}
@@ -176,12 +176,11 @@ func (o *Outbox) sendReplaced() {
 }
 
 // takesLeaderAndISR reports whether a broker can be sent a LeaderAndIsr now, and nothing else has to be sent before.
-func (o *Outbox) takesLeaderAndISR(q *brokerQueue) bool {
-	if !q.up || q.inFlight != nil || o.now < q.retryAt || q.justRegistered || q.liveGeneration == 0 || len(q.deletions) > 0 || o.delaysRequest(q) {
+func (o *Outbox) takesLeaderAndISR(b *cluster.Broker, q *brokerQueue) bool {
+	if !q.up || q.inFlight != nil || o.now < q.retryAt || q.justRegistered || q.liveGeneration == 0 || o.delaysRequest(q) {
 		return false
 	}
-	overdue, _ := o.overdueMetadata(q)
-	return overdue == nil
+	return o.isLeaderAndISRNext(b, q)
 }
 
 // canSend reports whether a partition's LeaderAndIsr is pending for a broker, and can be sent now.
