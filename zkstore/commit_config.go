@@ -20,6 +20,8 @@ type configChange struct {
 	owner string
 	// unaffected reports whether invalid content can stay as it is. It may be nil.
 	unaffected func(data []byte) bool
+	// throttle: only a replication throttle changes.
+	throttle bool
 }
 
 // missingKeyError makes the result of a change a Conflict.
@@ -48,6 +50,9 @@ func (c *commit) changeConfig(ctx context.Context, w configChange) (planner.Resu
 			return planner.Result{Outcome: planner.Applied, Written: lost}, nil
 		case len(data) > maxZnode:
 			return tooLarge(path, len(data)), nil
+		}
+		if w.throttle {
+			c.s.noteThrottle(path, n, data)
 		}
 		ops := c.s.opsOfConfig(w.entity, n, data)
 		if n.Exists && len(config) == 0 && w.deleteEmpty {

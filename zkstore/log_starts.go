@@ -2,6 +2,7 @@ package zkstore
 
 import (
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"time"
@@ -34,7 +35,8 @@ func (s *Session) PutLogStarts(ctx context.Context, all []LogStart) error {
 }
 
 // SettingsChanged returns for each log when the settings of its topic, of its broker or of all brokers were last written, by the local
-// clock. The time is zero if they are older than the topic. A znode that may not be read counts as written now.
+// clock. The time is zero if they are older than the topic. A znode that may not be read counts as written now. The throttles
+// that this session has written do not count.
 func (s *Session) SettingsChanged(ctx context.Context, logs []LogStart) ([]time.Time, error) {
 	pathsOf := func(l LogStart) []string {
 		return []string{topicConfigPath(l.Topic), fmt.Sprint(pathConfig, "/brokers/", l.Broker), pathBrokerDefaults}
@@ -53,15 +55,47 @@ func (s *Session) SettingsChanged(ctx context.Context, logs []LogStart) ([]time.
 	for i, l := range logs {
 		for _, path := range pathsOf(l) {
 			at, _ := slices.BinarySearch(paths, path)
-			switch n := &nodes[at]; {
-			case n.Refused != nil:
+			switch w := s.lastChange(path, nodes[at]); {
+			case nodes[at].Refused != nil:
 				changed[i] = now
-			case n.Exists && n.Stat.Mzxid > l.Created:
-				if written := now.Add(-time.Duration(s.age(n.Stat.Mtime)) * time.Millisecond); written.After(changed[i]) {
+			case w.zxid > l.Created:
+				if written := now.Add(-time.Duration(s.age(w.time)) * time.Millisecond); written.After(changed[i]) {
 					changed[i] = written
 				}
 			}
 		}
 	}
 	return changed, nil
+}
+
+// configWrite is a write of a configuration, by the server's clock. The zero value is none.
+type configWrite struct{ zxid, time int64 }
+
+// throttleWrite is an attempt to change only a throttle.
+type throttleWrite struct {
+	over    int64 // the mzxid of the znode that it replaces
+	version int32 // of the znode afterwards
+	content [sha256.Size]byte
+	before  configWrite // the last write that may have changed anything else
+}
+
+// noteThrottle precedes the write, whose outcome may stay unknown. If another client writes that version, the content shows it.
+func (s *Session) noteThrottle(path string, read znode, data []byte) {
+	w := throttleWrite{content: sha256.Sum256(data), before: s.lastChange(path, read)}
+	if read.Exists {
+		w.over, w.version = read.Stat.Mzxid, read.Stat.Version+1
+	}
+	s.throttled.Store(path, w)
+}
+
+// lastChange returns the last write of a configuration that was not a throttle of this session.
+func (s *Session) lastChange(path string, n znode) configWrite {
+	if !n.Exists {
+		return configWrite{}
+	}
+	noted, _ := s.throttled.Load(path)
+	if w, ok := noted.(throttleWrite); ok && (n.Stat.Mzxid == w.over || n.Stat.Version == w.version && sha256.Sum256(n.Data) == w.content) {
+		return w.before
+	}
+	return configWrite{n.Stat.Mzxid, n.Stat.Mtime}
 }

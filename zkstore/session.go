@@ -53,6 +53,7 @@ type Session struct {
 	lastInUse  error     // the error that names it
 
 	lastValid sync.Map // the last valid registration of each broker, by the znode's name
+	throttled sync.Map // the last throttleWrite of each configuration, by path
 }
 
 // Connect opens a session and waits for it.

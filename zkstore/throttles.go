@@ -15,7 +15,7 @@ import (
 
 // throttleChange is the change of a configuration that gives it a job's throttle, and changes nothing else.
 func throttleChange(t *job.Throttle) configChange {
-	w := configChange{entity: t.Entity(),
+	w := configChange{entity: t.Entity(), throttle: true,
 		unaffected: func(data []byte) bool { return t.Removes() && !bytes.Contains(data, []byte(t.Key())) },
 		edit: func(config object, _ bool) (object, error) {
 			d := &decoder{config, nil}
