@@ -18,9 +18,9 @@ type restore struct {
 	// behind has the replicas that do not fetch around the restore, although the backup has them in sync.
 	behind map[bounce]bool
 
-	// These two let a run meet a fault that the planner still has; see TestOpenFindingsAfterRestore.
-	quick       bool // logs are measured before all brokers have been sent their first metadata
-	newRestarts bool // brokers from 3.3 on restart after the backup
+	// quick: logs are measured before all brokers have been sent their first metadata. That lets a run meet a fault that the planner still
+	// has; see TestOpenFindingsAfterRestore.
+	quick bool
 
 	anyVersion bool // the brokers are older than 3.3, and accept a new leader epoch with a lower version
 }
@@ -69,7 +69,7 @@ func (s *sim) keepWriting() {
 
 // restartSome raises leader epochs by controlled shutdowns. All replicas are in sync afterwards.
 func (s *sim) restartSome() {
-	s.restore.anyVersion = !s.restore.newRestarts
+	s.restore.anyVersion = s.r.chance(50)
 	for range 1 + s.r.n(3) {
 		pick(&s.r, s.brokers).shutdown(3)
 		s.runUntil(s.now + 8_000)

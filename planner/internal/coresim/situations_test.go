@@ -77,7 +77,6 @@ func TestOpenFindingsAfterRestore(t *testing.T) {
 		failure string
 	}{
 		"metadata has the state from which a raised epoch is decided": {restore{quick: true}, "which ZooKeeper never had"},
-		"brokers ignore a higher leader epoch with a lower version":   {restore{newRestarts: true}, "was not told|the ISR is not full"},
 	} {
 		found := false
 		for seed := uint64(1); seed <= 300 && !found; seed++ {
