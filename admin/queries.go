@@ -138,6 +138,7 @@ func (s *Server) canStop(ctx context.Context, r *http.Request) (*whatif.Verdict,
 	}
 	q := r.URL.Query()
 	accept := whatif.Accept{SingleReplica: q.Get("accept-single-replica") == "true", Offline: q["accept-offline"], Delay: q["accept-delay"]}
+	accept.PossibleLoss = q["accept-possible-loss"]
 	if list := q.Get("accept-offline-broker"); list != "" {
 		if accept.OfflineBrokers, err = brokerIDs(list); err != nil {
 			return nil, Usage("accept-offline-broker=%q: expected broker ids, comma-separated", list)

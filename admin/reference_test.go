@@ -55,6 +55,7 @@ var examples = []example{
 	{route: "GET /api/v1/explain/{topic}", text: "The same for all partitions of a topic, without the actions.", query: limitQuery, send: "/api/v1/explain/ledger", body: []explain.Explanation{}},
 	{route: "GET /api/v1/can-stop/{broker}", text: "Whether a broker, or several at the same time (`3,4`), can be shut down safely, like `baton can-stop`.",
 		query: "accept-single-replica: true accepts that partitions whose only replica is on the broker go offline\naccept-offline: accepts that partitions of this topic go offline; repeatable\n" +
+			"accept-possible-loss: accepts that this topic loses old records that may have been deleted on purpose; repeatable\n" +
 			"accept-delay: accepts that a reassignment or deletion of this topic waits; repeatable\naccept-offline-broker: accepts that these other brokers are offline; repeatable\n",
 		send: "/api/v1/can-stop/1", body: whatif.Verdict{}, inPage: true},
 	{route: "GET /api/v1/whatif", text: "The result of a failure of brokers, like `baton whatif`.",

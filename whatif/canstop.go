@@ -64,8 +64,10 @@ func (r *Reason) add(id partition.ID) {
 type Accept struct {
 	// SingleReplica: partitions whose only replica is on the broker go offline.
 	SingleReplica bool
-	// Offline are topics whose partitions may go offline, reject acks=all, or get a leader with a gap that is only possible.
+	// Offline are topics whose partitions may go offline or reject acks=all.
 	Offline []string
+	// PossibleLoss are topics whose partitions may get a leader with a gap that is only possible.
+	PossibleLoss []string
 	// Delay are topics whose reassignment or deletion may wait until the broker is online again.
 	Delay []string
 	// OfflineBrokers are other brokers that may be offline meanwhile, for example because they never return.
@@ -76,6 +78,7 @@ type Accept struct {
 const (
 	AcceptSingleReplica = "--accept-single-replica"
 	AcceptOffline       = "--accept-offline"
+	AcceptPossibleLoss  = "--accept-possible-loss"
 	AcceptDelay         = "--accept-delay"
 	AcceptOfflineBroker = "--accept-offline-broker"
 )
@@ -84,6 +87,7 @@ const (
 func (a Accept) Known(doc *snapshot.Document) Accept {
 	unknown := func(name string) bool { return doc.Topic(name) == nil }
 	a.Offline, a.Delay = slices.DeleteFunc(slices.Clone(a.Offline), unknown), slices.DeleteFunc(slices.Clone(a.Delay), unknown)
+	a.PossibleLoss = slices.DeleteFunc(slices.Clone(a.PossibleLoss), unknown)
 	return a
 }
 
@@ -103,7 +107,7 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 	if err := checkBrokerIDs(doc, ids); err != nil {
 		return nil, err
 	}
-	for _, name := range slices.Concat(accept.Offline, accept.Delay) {
+	for _, name := range slices.Concat(accept.Offline, accept.Delay, accept.PossibleLoss) {
 		if doc.Topic(name) == nil {
 			return nil, &UnknownTopicError{name}
 		}
@@ -146,7 +150,7 @@ func (v *Verdict) stops(id int32) bool { return slices.Contains(v.ids, id) }
 func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 	reason := would("lose records").explained(": only a replica without its oldest records could take over")
 	reason.First = "refill that replica: `controller status` says how"
-	const doubt = "the replica that would take over lacks them, but an earlier retention may have deleted them"
+	const doubt = "the replica that would take over lacks them, but they may have been deleted on purpose"
 	possible := topicReason{Reason: would("possibly lose the oldest records").explained(": " + doubt)}
 	possible.First = reason.First
 	accepted := would("possibly lose the oldest records (accepted)")
@@ -164,7 +168,7 @@ func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 		case !slices.ContainsFunc(p.ISR, incomplete) || slices.ContainsFunc(p.ISR, succeeds):
 		case slices.ContainsFunc(p.ISR, func(b int32) bool { return incomplete(b) && !gaps.Of(b).Possible }):
 			reason.add(id)
-		case slices.Contains(v.accept.Offline, t.Name):
+		case slices.Contains(v.accept.PossibleLoss, t.Name):
 			accepted.add(id)
 		default:
 			possible.add(id)
@@ -174,7 +178,7 @@ func (v *Verdict) addLastComplete(doc *snapshot.Document) {
 		v.Reasons = append(v.Reasons, reason)
 	}
 	if possible.Count > 0 {
-		possible.Accept = acceptTopics(AcceptOffline, possible.topics)
+		possible.Accept = acceptTopics(AcceptPossibleLoss, possible.topics)
 		v.Reasons = append(v.Reasons, possible.Reason)
 	}
 	if accepted.Count > 0 {

@@ -43,8 +43,8 @@ func (a *app) canStopCommand() *cobra.Command {
 			"waits while the active Baton is unreachable. --timeout applies to each check.\n" +
 			"Each reason comes with the flag that accepts it, if there is one: with --accept-single-replica and --accept-offline TOPIC,\n" +
 			"partitions may be unavailable until the broker is online again; with --accept-delay TOPIC, reassignments and deletions may\n" +
-			"wait for it; with --accept-offline-broker BROKER, another broker may be offline meanwhile. --accept-offline also accepts\n" +
-			"a leader without old records that an earlier retention may have deleted. Changes nothing.\n\n" +
+			"wait for it; with --accept-offline-broker BROKER, another broker may be offline meanwhile. --accept-possible-loss TOPIC\n" +
+			"accepts a leader without old records that may have been deleted on purpose. Changes nothing.\n\n" +
 			"Exit codes: 0 the brokers can be stopped, 1 they should not be stopped, or the check failed (see the message), 2 usage\n" +
 			"error or unknown broker, 5 the active Baton is unreachable.",
 		Example: "  controller can-stop 3\n  controller can-stop 3,4 --wait 20m\n  controller can-stop 3 --accept-single-replica --accept-offline metrics\n  controller can-stop 3 --socket /run/baton/admin.sock && systemctl stop kafka\n  controller can-stop 3 --snapshot cluster.json -o json",
@@ -80,6 +80,8 @@ func (a *app) canStopCommand() *cobra.Command {
 	c.Flags().BoolVar(&accept.SingleReplica, "accept-single-replica", false, "accept that partitions whose only replica is on this broker go offline")
 	c.Flags().StringArrayVar(&accept.Offline, "accept-offline", nil, "accept that partitions of this `topic` go offline or reject acks=all; repeatable")
 	c.Flags().StringArrayVar(&accept.Delay, "accept-delay", nil, "accept that the reassignment or deletion of this `topic` waits for the broker; repeatable")
+	c.Flags().StringArrayVar(&accept.PossibleLoss, "accept-possible-loss", nil,
+		"accept that this `topic` loses old records that may have been deleted on purpose; repeatable")
 	c.Flags().Int32SliceVar(&accept.OfflineBrokers, "accept-offline-broker", nil, "accept that this other `broker` is offline meanwhile; repeatable")
 	a.snapshotFlag(c, &file)
 	a.clientFlags(c, snapshotTimeout)
@@ -115,8 +117,10 @@ func (a *app) canStopNow(ctx context.Context, file string, ids []int32, accept w
 func canStop(d *snapshot.Document, ids []int32, accept whatif.Accept) (*whatif.Verdict, error) {
 	v, err := whatif.CanStopTogether(d, ids, accept)
 	if noTopic := (*whatif.UnknownTopicError)(nil); errors.As(err, &noTopic) {
-		flag := whatif.AcceptOffline
-		if !slices.Contains(accept.Offline, noTopic.Topic) {
+		flag := whatif.AcceptPossibleLoss
+		if slices.Contains(accept.Offline, noTopic.Topic) {
+			flag = whatif.AcceptOffline
+		} else if slices.Contains(accept.Delay, noTopic.Topic) {
 			flag = whatif.AcceptDelay
 		}
 		return nil, admin.Usage("%s %s: %w", flag, noTopic.Topic, err)
