@@ -18,7 +18,7 @@ type Gap struct {
 	To     int64        `json:"logStart"`    // where its log begins
 	// The topic is compacted, so not every offset has a record.
 	Compacted bool `json:"compacted,omitempty"`
-	// Settings have changed since these records were written, so an earlier retention may have deleted them.
+	// An earlier retention may have deleted these records, or a DeleteRecords request that the leader has missed.
 	Possible bool `json:"possible,omitempty"`
 }
 

@@ -3,6 +3,7 @@ package sim
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"baton/partition"
 	"baton/simbroker"
@@ -33,6 +34,13 @@ func TestNextBatonReportsTheLossOfOldestRecords(t *testing.T) {
 	inCluster(t, func(c *cluster) { c.topic("t", 1, 1, 2) }, false, func(base *cluster) {
 		c := advised{cluster: base, kind: "replica-incomplete"}
 		active, standby := c.withGap()
+		recorded := func() bool { // only the Baton that has seen the restart has the proof
+			data, _, _ := c.zk.Get("/baton/brokers")
+			return strings.Contains(string(data), `"gaps"`)
+		}
+		if !c.within(time.Minute, recorded) {
+			t.Fatal("the gap is not recorded")
+		}
 		c.must(active.Handover(c.t.Context(), secondBaton, operator, func(string) {}))
 		c.says(standby, "move the directory of t-0")
 		c.crash(1)

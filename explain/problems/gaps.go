@@ -26,7 +26,7 @@ func (f *Facts) incompleteReplicas() (out []Cause) {
 			text := fmt.Sprintf("%v begins at offset %d on broker %d. Leader %d has records from offset %d on, which retention keeps.",
 				id, g.To, g.Broker, p.Leader, g.From)
 			if g.Possible {
-				text += " Settings have changed, so an earlier retention may have deleted them."
+				text += " An earlier retention may have deleted them, or a DeleteRecords request that the leader has missed."
 			}
 			details[g.Broker] = append(details[g.Broker], text)
 		}

@@ -127,18 +127,22 @@ func (p *peer) retentions(ctx context.Context, all []*replica) map[string]retent
 			break
 		}
 		for _, t := range resp.Resources {
-			settings := map[string]string{}
-			for _, c := range t.Configs {
-				if c.Value != nil {
-					settings[c.Name] = *c.Value
-				}
-			}
 			if t.ErrorCode == 0 {
-				out[t.ResourceName] = retentionOf(settings)
+				out[t.ResourceName] = retentionOf(settingsOf(t))
 			}
 		}
 	}
 	return out
+}
+
+func settingsOf(r kmsg.DescribeConfigsResponseResource) map[string]string {
+	settings := map[string]string{}
+	for _, c := range r.Configs {
+		if c.Value != nil {
+			settings[c.Name] = *c.Value
+		}
+	}
+	return settings
 }
 
 func (p *peer) sizes(ctx context.Context, all []*replica) map[partition.ID]int64 {

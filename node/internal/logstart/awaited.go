@@ -34,9 +34,7 @@ func (w *watch) compareAwaited(ctx context.Context) bool {
 	var registered []cluster.Broker
 	awaited := 0
 	if w.View(ctx, func(v planner.View) {
-		for _, b := range v.Image.Brokers() {
-			registered = append(registered, *b)
-		}
+		registered = brokersOf(v)
 		for _, a := range v.AwaitedStarts() {
 			awaited++
 			if p := v.Image.Partition(a.ID); v.Image.Broker(p.State.Leader) != nil && p.State.Leader != a.Broker {

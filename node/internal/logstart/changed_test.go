@@ -22,6 +22,7 @@ type changing struct {
 	t        *testing.T
 	start    int64
 	settings map[string]string
+	file     string // log.retention.ms
 	changed  time.Time
 	stored   []zkstore.LogStart
 	stop     func()
@@ -78,6 +79,11 @@ func (c *changing) respond(deletes bool, req kmsg.Request) kmsg.Response {
 		}
 		return resp
 	case *kmsg.DescribeConfigsResponse:
+		if req.(*kmsg.DescribeConfigsRequest).Resources[0].ResourceType == kmsg.ConfigResourceTypeBroker {
+			resp.Resources = []kmsg.DescribeConfigsResponseResource{{
+				Configs: []kmsg.DescribeConfigsResponseResourceConfig{{Name: "log.retention.ms", Value: new(c.file)}}}}
+			return resp
+		}
 		resp.Resources = []kmsg.DescribeConfigsResponseResource{{ResourceName: gapTopic}}
 		for key, value := range c.settings {
 			resp.Resources[0].Configs = append(resp.Resources[0].Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: key, Value: &value})
@@ -103,6 +109,9 @@ func TestChangedRetentionProvesNoGap(t *testing.T) {
 	const week, compared = "604800000", 3 * time.Minute
 	proven, possible := partition.Gap{Broker: 1, Epoch: 2, To: 20}, partition.Gap{Broker: 1, Epoch: 2, To: 20, Possible: true}
 	wait := func() { time.Sleep(compared) }
+	const leader, follower = 6, 7 // the next registrations of brokers 0 and 1
+	restarted := func(g partition.Gap) partition.Gap { g.Epoch = follower + 1; return g }
+	afterAWeek := func(c *changing) { c.configure(ageKey, week); wait() }
 	for name, x := range map[string]struct {
 		events func(*changing)
 		want   partition.Gap
@@ -114,7 +123,29 @@ func TestChangedRetentionProvesNoGap(t *testing.T) {
 			wait()
 			c.set(func() { c.settings[ageKey] = week })
 		}, partition.Gap{}},
-		"another policy":        {func(c *changing) { c.deleteBelow(20); wait(); c.configure(policyKey, "compact") }, partition.Gap{}},
+		"raised in the follower's file before a comparison": {func(c *changing) {
+			wait()
+			c.register(follower)
+			c.set(func() { c.start, c.settings[ageKey], c.file = 20, week, week })
+		}, restarted(possible)},
+		"a loss in a restart": {func(c *changing) { afterAWeek(c); c.register(follower); c.deleteBelow(20) }, restarted(proven)},
+		"a restart before the term": {func(c *changing) {
+			c.stop()
+			c.register(follower)
+			c.set(func() { c.start, c.settings[ageKey], c.file = 20, week, week })
+			c.failOver()
+		}, restarted(possible)},
+		"the leader has missed DeleteRecords": {func(c *changing) {
+			afterAWeek(c)
+			c.register(leader)
+			c.deleteBelow(20)
+		}, possible},
+		"a loss after the leader's restart": {func(c *changing) { c.register(leader); afterAWeek(c); c.deleteBelow(20) }, proven},
+		"another policy": {func(c *changing) {
+			c.deleteBelow(20)
+			wait()
+			c.configure(policyKey, "compact")
+		}, partition.Gap{}},
 		"a loss after a change": {func(c *changing) { c.configure(ageKey, week); wait(); c.deleteBelow(20) }, proven},
 		"a change after the gap": {func(c *changing) {
 			c.configure(ageKey, week)
@@ -137,6 +168,7 @@ func TestChangedRetentionProvesNoGap(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := &changing{flowing: newFlowing(logs{}, 1), t: t, settings: map[string]string{policyKey: "delete", ageKey: "3600000"},
 				stop: func() {}}
+			c.image.Topic(gapTopic).Created = 5 // after the brokers have registered
 			c.failOver()
 			x.events(c)
 			for _, term := range []string{"first", "next"} {

@@ -3,6 +3,7 @@ package logstart
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"baton/epoch"
@@ -27,7 +28,7 @@ type replica struct {
 	explained int64     // a start that retention has explained, which needs no second search
 	judgedAt  time.Time // see topicMemory
 	retention retention
-	changed   time.Time // when its settings were last written
+	changed   time.Time // when its settings were last written, or a restart may have had that effect
 	answer    int64     // to the last ListOffsets
 	answered  bool
 	done      bool
@@ -59,6 +60,9 @@ func (r *replica) explain(answered, explained bool) {
 func (w *watch) compare(ctx context.Context, all []replica) {
 	w.Memory.recall(ctx, all)
 	defer w.Memory.keep(all)
+	w.readDefaults(ctx, func(b int32) bool {
+		return slices.ContainsFunc(all, func(r replica) bool { return r.Broker == b && !r.done })
+	})
 	own := func(r *replica) (int32, bool) { return r.Broker, true }
 	// Followers come first. DeleteRecords and a new copy take their start from the leader, so its later answer is never below theirs.
 	w.each(all, own, func(p *peer, some []*replica) {

@@ -59,7 +59,8 @@ func newWatch(o Options) *watch {
 func Run(ctx context.Context, o Options) {
 	w := newWatch(o)
 	var nextFull, nextWatched time.Time
-	for w.seeBrokers(ctx); sleep.For(ctx, max(o.Settings().Interval, shortestPause)); {
+	w.seeBrokers(ctx)
+	for w.readAllDefaults(ctx); sleep.For(ctx, max(o.Settings().Interval, shortestPause)); {
 		set := o.Settings()
 		if set.Interval <= 0 {
 			continue
@@ -78,24 +79,28 @@ func Run(ctx context.Context, o Options) {
 
 // seeBrokers reports whether a registration is new. Those from before the term are not.
 func (w *watch) seeBrokers(ctx context.Context) (anyNew bool) {
-	var epochs []epoch.Broker
-	if w.View(ctx, func(v planner.View) {
-		for _, b := range v.Image.Brokers() {
-			epochs = append(epochs, b.Epoch)
-		}
-	}) != nil {
+	var registered []cluster.Broker
+	if w.View(ctx, func(v planner.View) { registered = brokersOf(v) }) != nil {
 		return false
 	}
+	w.Memory.see(registered)
 	now, next := time.Now(), map[epoch.Broker]time.Time{}
-	for _, e := range epochs {
-		until, known := w.newUntil[e]
+	for _, b := range registered {
+		until, known := w.newUntil[b.Epoch]
 		if !known && w.newUntil != nil {
 			until = now.Add(newFor)
 		}
-		next[e], anyNew = until, anyNew || now.Before(until)
+		next[b.Epoch], anyNew = until, anyNew || now.Before(until)
 	}
 	w.newUntil = next
 	return anyNew
+}
+
+func brokersOf(v planner.View) (all []cluster.Broker) {
+	for _, b := range v.Image.Brokers() {
+		all = append(all, *b)
+	}
+	return all
 }
 
 // cursor is the progress of a round.
@@ -162,6 +167,7 @@ func (w *watch) openPeers() (closeAll func()) {
 }
 
 func (w *watch) addPeers(registered []cluster.Broker) {
+	w.Memory.see(registered)
 	for _, b := range registered {
 		if w.peers[b.ID] == nil {
 			addr := brokers.Address(b, w.Settings().Listener)

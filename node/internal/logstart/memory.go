@@ -27,6 +27,7 @@ type Memory struct {
 
 	mu              sync.Mutex
 	topics          map[topicID]*topicMemory
+	brokers         map[int32]brokerMemory
 	loaded, unsaved bool
 }
 
@@ -44,7 +45,9 @@ type topicMemory struct {
 }
 
 // NewMemory returns the memory of a term. Without a store, settings count as unchanged, and the memory ends with the term.
-func NewMemory(store Store) *Memory { return &Memory{store: store, topics: map[topicID]*topicMemory{}} }
+func NewMemory(store Store) *Memory {
+	return &Memory{store: store, topics: map[topicID]*topicMemory{}, brokers: map[int32]brokerMemory{}}
+}
 
 func (m *Memory) of(t topicID) *topicMemory {
 	if m.topics[t] == nil {

@@ -7,7 +7,8 @@ import (
 )
 
 // A gap that today's retention does not explain may be the work of an earlier one. ZooKeeper shows when settings were last written, but not
-// what has changed. So the gap is only possible, unless it has arisen since then, or was proven before.
+// what has changed. So the gap is only possible, unless it has arisen since then, or was proven before. Some restarts
+// count like such a write; see restarts.go.
 
 // prove looks for the proof of each possible gap that the search has found.
 func (w *watch) prove(ctx context.Context, all []replica) {
@@ -33,7 +34,7 @@ func (w *watch) prove(ctx context.Context, all []replica) {
 		return
 	}
 	for i, r := range open {
-		if r.changed = changed[i]; !r.changed.After(r.judgedAt) {
+		if r.changed = later(changed[i], w.Memory.lastRestart(r)); !r.changed.After(r.judgedAt) {
 			r.prove(0) // the settings have never changed, or the log was complete after that
 		}
 	}
