@@ -81,13 +81,14 @@ func (lc *logComparisons) decideByLogs(id partition.ID, p *cluster.Partition, in
 }
 
 // leadWithEqualLogs makes an in-sync replica the leader. The members of the ISR that have the same records stay in it, so that writes with
-// acks=all need not wait until they have joined it again.
+// acks=all need not wait until they have joined it again. One that has restarted and begins later may have lost its oldest records.
 func (lc *logComparisons) leadWithEqualLogs(p *cluster.Partition, in partition.Input, c *comparison, leader int32) outcome {
 	out := lc.leadByLogs(in, leader, partition.OfflineElection)
 	if led := lc.knownLog(p, c, leader); led != nil {
 		out.next.ISR = in.Current.ISR.Filter(func(b int32) bool {
 			l := lc.knownLog(p, c, b)
-			return b == leader || l != nil && slices.Contains(in.Replicas, b) && recovery.SameRecords(*led.Log, *l.Log)
+			return b == leader || l != nil && slices.Contains(in.Replicas, b) && recovery.SameRecords(*led.Log, *l.Log) &&
+				(l.runs || l.Log.Start <= led.Log.Start)
 		})
 	}
 	return out
