@@ -328,8 +328,13 @@ func (r RestartedPartition) awaited(best *Replica) []int32 {
 		case best == nil:
 			return (h.Awaited || h.Had != nil) && !r.NothingLost
 		}
-		return h.Awaited && !r.NothingLost && (h.Limit == nil || !best.Log.Reaches(h.Limit)) || h.Had != nil && behind(*best.Log, *h.Had)
+		return h.Awaited && !r.NothingLost && (h.Limit == nil || !best.Log.Reaches(h.Limit)) || h.hadMoreThan(*best.Log)
 	})
+}
+
+// hadMoreThan reports whether an offline replica was measured with records that a log lacks. Those of an in-sync one may be the oldest.
+func (h Replica) hadMoreThan(l Log) bool {
+	return h.Had != nil && (behind(l, *h.Had) || h.InSync && endsLike(*h.Had, l) && h.Had.Start < l.Start)
 }
 
 func (r RestartedPartition) replicaIDs(is func(Replica) bool) (out []int32) {

@@ -27,3 +27,14 @@ func TestOfEqualLogsTheEarliestStartLeads(t *testing.T) {
 		t.Errorf("the longest log is %+v, want that of replica 2", c)
 	}
 }
+
+func TestOfflineReplicaWithAnEarlierStartIsAwaited(t *testing.T) {
+	logFrom := func(start int64) *Log { return &Log{Start: start, End: 100, Last: KnownEpoch(1)} }
+	for had, leader := range map[int64]int32{0: -1, 30: 2} {
+		r := RestartedPartition{NothingLost: true, Holders: []Replica{
+			{ID: 1, InSync: true, Awaited: true, Had: logFrom(had)}, {ID: 2, InSync: true, Log: logFrom(30)}}}
+		if d := r.Decide(); d.Leader != leader {
+			t.Errorf("its log began at %d: %+v", had, d)
+		}
+	}
+}
