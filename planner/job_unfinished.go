@@ -5,6 +5,7 @@ import (
 
 	"baton/cluster"
 	"baton/isr"
+	"baton/partition"
 )
 
 // A copy that Baton has started, and that has never been in sync, has only the oldest records. If it won an unclean election, the former
@@ -31,6 +32,15 @@ func (js *jobs) markCopies(p *cluster.Partition, brokers []int32) {
 			js.m.brokerHistory.recordReplicasOf(p)
 		}
 	}
+}
+
+// removeReplicas has the logs deleted that a partition does not need any more. Their replicas stay in the assignment until the reassignment
+// ends, and begin as new copies if they are needed again before that.
+func (js *jobs) removeReplicas(id partition.ID, p *cluster.Partition) {
+	if len(p.Assignment.Removing) > 0 && !p.Assignment.TargetReached(p.State.LeaderAndISR) {
+		js.markCopies(p, isr.Set(p.Assignment.Removing).Filter(func(b int32) bool { return js.m.reassignments.isDeleting(id, b) }))
+	}
+	js.m.reassignments.removeReplicas(id, p, js.asker(id) != nil)
 }
 
 // loadCopies follows the copies that the previous active Baton has recorded.

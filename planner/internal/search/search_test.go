@@ -60,8 +60,8 @@ var openFindings = []openFinding{
 	{"a replica that stays dies, and the step ends", "move/plain", 1},
 	{"a replica that stays loses its newest records, and the step ends", "step/incomplete", 1},
 	{"a replica that stays hangs, and the step ends", "step/incomplete", 2},
-	// A removed replica stays in the assignment until its log is deleted, so it can win an unclean election with an empty log.
-	{"the step ends, and a removed replica is elected", "move/unclean", 1},
+	// After a failover, Baton does not know that a removed replica gets no records any more, so it can win an unclean election.
+	{"the step ends, and a removed replica is elected", "move/unclean", 2},
 	// The wait for the start of a log ends while the leader or the replica still hangs.
 	{"a broker hangs, and a replica is elected whose start is unknown", "drain/plain", 2},
 	// The leader moves away from a broker that hangs, so writes go on. The new leader alone has them when an unclean election follows.
