@@ -89,21 +89,6 @@ func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) str
 	return ""
 }
 
-// removesLastComplete reports whether the reassignment of a running step must not reach its target.
-func (js *jobs) removesLastComplete(id partition.ID, p *cluster.Partition) bool {
-	if len(p.Gaps()) == 0 || !p.Assignment.Reassigning() {
-		return false
-	}
-	if js.run == nil {
-		if js.expected { // it may be such a step
-			js.unknown = append(js.unknown, id)
-		}
-		return js.expected
-	}
-	a := js.run.byID[id]
-	return a != nil && a.RemovesLastComplete(p.Gaps())
-}
-
 func (js *jobs) knowsRelease(broker int32) bool {
 	_, known := js.strict[broker]
 	return known

@@ -117,6 +117,11 @@ var All = []Group{
 			duration(LastLogStartMS) + " for a job's step after `handback`",
 		From: "when the election is due",
 		Then: "The replica is elected. Alarm.",
+	}, {
+		For:   "A reassignment has a replica in its target that does not lack its oldest records.",
+		Limit: "none while the leader has these records: Kafka's controller would delete them. The partition stays online",
+		From:  "when the target is in sync",
+		Then:  "A job takes its step back at once. Another reassignment can be cancelled or changed.",
 	}}},
 	{"A replica's return to the ISR", []Wait{{
 		For:   "The log of a replica that an election has passed over is compared with the leader's.",
