@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/brokerstate"
 	"baton/internal/waits"
 	"baton/isr"
 	"baton/partition"
@@ -14,6 +15,9 @@ import (
 // A replica without a known gap is not known to be complete: a new active Baton has read no log, and a broker that has registered again may
 // have lost segments. So Baton moves a leader by choice only to a replica whose start it has read since the claim and since that
 // registration. That also covers removals: the leader has the oldest records, so only its own removal can lose them.
+//
+// The wait is short for brokers that answer and cannot be read, as without a permission. A broker that hangs will soon either answer,
+// or count as failed. So its silence restarts the wait, up to a longer limit.
 //
 // Elections after a failure, and for a controlled shutdown, do not ask this area.
 
@@ -24,9 +28,16 @@ type logStarts struct {
 }
 
 type brokerStarts struct {
-	unread  cluster.Slots    // a replica that is added later is not among them, because it takes its start from the leader
-	awaited map[int32]Millis // by slot: when the wait for an unread replica ends
-	overdue bool             // a wait has reached its limit, so the others are short
+	unread  cluster.Slots       // a replica that is added later is not among them, because it takes its start from the leader
+	awaited map[int32]startWait // by slot
+	overdue bool                // a wait has reached its limit, so the others are short
+}
+
+// startWait says when the wait for an unread replica ends: if the brokers answer, and if they stay silent.
+type startWait struct{ until, atLatest Millis }
+
+func (w startWait) endingBy(at Millis) startWait {
+	return startWait{min(w.until, at), min(w.atLatest, at)}
 }
 
 func (ls *logStarts) reset(m *Machine) {
@@ -34,7 +45,7 @@ func (ls *logStarts) reset(m *Machine) {
 }
 
 func (ls *logStarts) brokerRegistered(broker int32) {
-	ls.brokers[broker] = &brokerStarts{unread: ls.m.image.HostedBy(broker).Clone(), awaited: map[int32]Millis{}}
+	ls.brokers[broker] = &brokerStarts{unread: ls.m.image.HostedBy(broker).Clone(), awaited: map[int32]startWait{}}
 }
 
 func (ls *logStarts) brokerOffline(broker int32) { delete(ls.brokers, broker) }
@@ -57,12 +68,12 @@ func (ls *logStarts) awaits(p *cluster.Partition, leader int32) bool {
 	if !ls.m.settings.ReadLogStarts || leader == p.State.Leader || !ls.isUnread(p, leader) {
 		return false
 	}
-	if b := ls.brokers[leader]; b.awaited[p.Slot()] == 0 {
-		limit := Millis(waits.LogStartMS)
+	if b := ls.brokers[leader]; b.awaited[p.Slot()].until == 0 {
+		w := startWait{ls.m.now + waits.LogStartMS, ls.m.now + waits.SilentLogStartMS}
 		if b.overdue {
-			limit = waits.NextLogStartMS
+			w = w.endingBy(ls.m.now + waits.NextLogStartMS)
 		}
-		b.awaited[p.Slot()], ls.m.plan.ReadStarts = ls.m.now+limit, true
+		b.awaited[p.Slot()], ls.m.plan.ReadStarts = w, true
 	}
 	return true
 }
@@ -70,8 +81,22 @@ func (ls *logStarts) awaits(p *cluster.Partition, leader int32) bool {
 // hurry shortens the waits of a partition whose step has to end before a hand-back.
 func (ls *logStarts) hurry(p *cluster.Partition) {
 	for _, b := range ls.brokers {
-		if until, ok := b.awaited[p.Slot()]; ok {
-			b.awaited[p.Slot()] = min(until, ls.m.now+waits.LastLogStartMS)
+		if w, ok := b.awaited[p.Slot()]; ok {
+			b.awaited[p.Slot()] = w.endingBy(ls.m.now + waits.LastLogStartMS)
+		}
+	}
+}
+
+// brokersSilent restarts the waits that need an answer of these brokers. A leader that is proven to be stalled has failed, and its
+// partition takes no writes until it is replaced.
+func (ls *logStarts) brokersSilent(silent isr.Set) {
+	for broker, b := range ls.brokers {
+		for slot, w := range b.awaited {
+			_, p := ls.m.image.At(slot)
+			if leader := p.State.Leader; (silent.Has(broker) || silent.Has(leader)) && !ls.m.image.BrokerState(leader).Is(brokerstate.Stalled) {
+				w.until = min(ls.m.now+waits.LogStartMS, w.atLatest)
+				b.awaited[slot] = w
+			}
 		}
 	}
 }
@@ -82,7 +107,7 @@ func (ls *logStarts) startRead(id partition.ID, p *cluster.Partition, broker int
 	if b == nil {
 		return
 	}
-	if b.unread.Remove(p.Slot()); b.awaited[p.Slot()] != 0 {
+	if b.unread.Remove(p.Slot()); b.awaited[p.Slot()].until != 0 {
 		delete(b.awaited, p.Slot())
 		ls.m.scheduler.recheck(id)
 	}
@@ -92,12 +117,12 @@ func (ls *logStarts) tick() {
 	for _, broker := range sortedKeys(ls.brokers) {
 		b := ls.brokers[broker]
 		var overdue []int32
-		for slot, until := range b.awaited {
+		for slot, w := range b.awaited {
 			_, p := ls.m.image.At(slot)
 			if p.State.Leader == isr.NoLeader || p.State.Leader == broker || !p.State.ISR.Has(broker) { // no such election is possible now
 				delete(b.awaited, slot)
 				ls.m.scheduler.recheck(ls.m.image.ID(slot))
-			} else if ls.m.now >= until {
+			} else if ls.m.now >= w.until {
 				overdue = append(overdue, slot)
 			}
 		}
@@ -120,8 +145,8 @@ func (ls *logStarts) giveUp(broker int32, b *brokerStarts, slots []int32) {
 		return
 	}
 	b.overdue = true
-	for slot, until := range b.awaited {
-		b.awaited[slot] = min(until, ls.m.now+waits.NextLogStartMS)
+	for slot, w := range b.awaited {
+		b.awaited[slot] = w.endingBy(ls.m.now + waits.NextLogStartMS)
 	}
 	ls.m.note(Note{Kind: NoteAlarm, Broker: broker, Text: fmt.Sprintf("cannot compare the start of the log of %v on broker %d with its "+
 		"leader's in time: the broker gets leaders although it may lack old records. `controller check` tests the permissions",

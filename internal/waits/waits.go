@@ -15,6 +15,7 @@ const (
 	HeldISRChangeMS   = 1_000
 	StallProofMS      = 5_000
 	LogStartMS        = 15_000
+	SilentLogStartMS  = 120_000
 	NextLogStartMS    = 1_000
 	LastLogStartMS    = 3_000
 	LeaderFirstMS     = 200
@@ -117,6 +118,11 @@ var All = []Group{
 			duration(LastLogStartMS) + " for a job's step after `handback`",
 		From: "when the election is due",
 		Then: "The replica is elected. Alarm.",
+	}, {
+		For:   "One of these two brokers answers again. Its silence restarts the " + duration(LogStartMS) + ", unless the leader is stalled.",
+		Limit: duration(SilentLogStartMS) + " and a tick",
+		From:  "when the election is due",
+		Then:  "The replica is elected. Alarm.",
 	}, {
 		For:   "A reassignment has a replica in its target that does not lack its oldest records.",
 		Limit: "none while the leader has these records: Kafka's controller would delete them. The partition stays online",

@@ -27,6 +27,7 @@ type peer struct {
 	epoch  epoch.Broker
 	conn   *wire.Conn
 	failed bool
+	silent bool       // the failure is a time-out
 	group  []*replica // of the current question
 }
 
@@ -45,16 +46,24 @@ func (p *peer) ask(ctx context.Context, req kmsg.Request) kmsg.Response {
 	defer cancel()
 	if p.conn == nil {
 		nc, err := p.dial(ctx)
-		if p.failed = err != nil; p.failed {
+		if p.fails(ctx, err) {
 			return nil
 		}
 		p.conn = wire.NewConn(nc)
 	}
 	resp, err := p.conn.Ask(ctx, req)
-	if p.failed = err != nil; p.failed {
+	if p.fails(ctx, err) {
 		return nil
 	}
 	return resp
+}
+
+// fails records how a step of a request has ended. The deadline of a socket may pass just before that of its context.
+func (p *peer) fails(ctx context.Context, err error) bool {
+	deadline, _ := ctx.Deadline()
+	p.failed = err != nil
+	p.silent = p.failed && !time.Now().Before(deadline)
+	return p.failed
 }
 
 // offsets sets the answer of each replica: the first offset at or after a timestamp, -1 if there is none. The replicas are sorted by

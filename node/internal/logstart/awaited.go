@@ -54,8 +54,14 @@ func (w *watch) compareAwaited(ctx context.Context) bool {
 			read = append(read, all[i].GapRead)
 		}
 	}
-	if len(read) > 0 {
-		w.Found(planner.GapsRead{Replicas: read})
+	var silent []int32
+	for _, b := range registered {
+		if w.peers[b.ID].silent {
+			silent = append(silent, b.ID)
+		}
+	}
+	if len(read)+len(silent) > 0 {
+		w.Found(planner.GapsRead{Replicas: read, Silent: silent})
 	}
 	return len(read) == awaited
 }
