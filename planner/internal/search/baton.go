@@ -1,6 +1,8 @@
 package search
 
 import (
+	"reflect"
+
 	"baton/internal/stall"
 	"baton/partition"
 	"baton/planner"
@@ -55,11 +57,7 @@ func (r *run) step(e planner.Event) {
 		panic("Baton resigns: " + plan.Resign)
 	}
 	for i := range plan.Notes {
-		n := &plan.Notes[i]
-		if n.Kind == planner.NoteAlarm {
-			r.noteAlarm(n)
-		}
-		if r.trace != nil && n.Text != "" {
+		if n := &plan.Notes[i]; r.trace != nil && n.Text != "" {
 			r.note("Baton: %s", n.Text)
 		}
 	}
@@ -143,6 +141,24 @@ func (r *run) measure(q planner.Measure) {
 func (r *run) proveStall() {
 	if b := &r.brokers[r.stalled]; b.status == stalled && r.now >= max(r.begunAt, r.claimedAt)+sessionTimeout {
 		r.send(planner.BrokersStalled{Brokers: []stall.Broker{{ID: b.id, Epoch: b.epoch}}})
+	}
+}
+
+// reportSilence comes before each tick, because the real code repeats its requests for the starts of logs without a pause.
+func (r *run) reportSilence() {
+	var silent []int32
+	for i := range r.brokers {
+		if b := &r.brokers[i]; b.epoch != 0 && b.status != working {
+			silent = append(silent, b.id)
+		}
+	}
+	if len(silent) == 0 {
+		return
+	}
+	var read planner.GapsRead
+	if f := reflect.ValueOf(&read).Elem().FieldByName("Silent"); f.IsValid() { // older planners do not have it
+		f.Set(reflect.ValueOf(silent))
+		r.step(read)
 	}
 }
 

@@ -54,7 +54,8 @@ func (c *Case) online() isr.Set {
 }
 
 func (c *Case) firstLayout() layout {
-	return layout{c.Replicas, c.Replicas.Filter(func(b int32) bool { return !c.Offline.Has(b) && b != c.Lagging }), c.Leader}
+	inSync := c.Replicas.Filter(func(b int32) bool { return !c.Offline.Has(b) && b != c.Lagging })
+	return layout{replicas: c.Replicas, isr: inSync, leader: c.Leader}
 }
 
 // copyTime returns how long a replica needs to catch up. Two copies of a step end at different times.

@@ -39,6 +39,7 @@ type evidence struct {
 type layout struct {
 	replicas, isr isr.Set
 	leader        int32
+	copiesLate    bool // the lagging replica never catches up, because its copy may have begun only with this leader
 }
 
 // noteLayout is called after each change of the state or the assignment.
@@ -58,18 +59,34 @@ func (r *run) noteLayout() {
 	if !slices.ContainsFunc(r.layouts, func(l layout) bool {
 		return l.leader == s.Leader && setOf(l.replicas) == setOf(replicas) && setOf(l.isr) == setOf(s.ISR)
 	}) {
-		r.layouts = append(r.layouts, layout{replicas, s.ISR, s.Leader})
+		l := layout{replicas: replicas, isr: s.ISR, leader: s.Leader}
+		r.layouts = append(r.layouts, l)
+		if l.copiesLate = r.Lagging != 0 && !l.isr.Has(r.Lagging) && l.leader != r.Leader; l.copiesLate {
+			r.layouts = append(r.layouts, l)
+		}
 	}
 }
 
 // reached reports whether the copies of a layout had replaced the old replicas, as far as they do, when the last broker failed. That
 // includes the rest of that moment, because no controller can tell a failure just before a write from one just after it.
 func (r *run) reached(l layout) bool {
-	inTime := func(at planner.Millis) bool { return at > 0 && at <= max(r.failedAt, r.begunAt) }
-	if l.isr.Any(func(b int32) bool { return !inTime(r.joinedAt[b]) }) {
-		return false
+	at := r.reachedAt(l)
+	return at > 0 && at <= max(r.failedAt, r.begunAt)
+}
+
+// reachedAt returns when that was, or 0.
+func (r *run) reachedAt(l layout) planner.Millis {
+	var times []planner.Millis
+	for _, b := range l.isr {
+		times = append(times, r.joinedAt[b])
 	}
-	return !r.isJob() || inTime(r.movedAt) || r.layouts[0].isr.SubsetOf(l.isr)
+	if r.isJob() && !r.layouts[0].isr.SubsetOf(l.isr) {
+		times = append(times, r.movedAt)
+	}
+	if slices.Contains(times, 0) {
+		return 0
+	}
+	return slices.Max(times)
 }
 
 // outcome is the end of a run.
@@ -108,6 +125,9 @@ func (r *run) mustNotLead(b int32) bool {
 		slices.ContainsFunc(r.zk.demoted, func(d planner.DemotedBroker) bool { return d.ID == b && d.Epoch == r.brokers[b].epoch })
 }
 
+// ideal is an outcome that none is better than.
+var ideal = outcome{hasLeader: true, kept: maxRecords}
+
 // comparisons say whether an outcome is worse than another one.
 var comparisons = [...]struct {
 	harm  Harm
@@ -129,9 +149,8 @@ func (s *search) judge(r *run, schedule []event, with outcome) Harm {
 	case with.stillLeads:
 		return StillLeads
 	}
-	ideal := outcome{hasLeader: true, kept: maxRecords}
 	for _, c := range comparisons {
-		if c.worse(with, ideal) && s.everyRunWithout(r, schedule, func(without outcome) bool { return c.worse(with, without) }) {
+		if c.worse(with, ideal) && s.everyRunWithout(r, schedule, func(b baseline) bool { return c.worse(with, s.without(b)) }) {
 			return c.harm
 		}
 	}
@@ -144,22 +163,27 @@ func (s *search) judge(r *run, schedule []event, with outcome) Harm {
 // before. So the faults also hit partitions that have always had one of the layouts through which the action leads without any fault,
 // as far as this run had reached them. If the action exchanges two brokers between the faults, these also hit the one that had
 // the place before.
-func (s *search) everyRunWithout(r *run, schedule []event, holds func(outcome) bool) bool {
+//
+// What faults have cost before a layout was reached, its replicas could not have saved. So these may hit the first layout, and only the
+// later ones that layout, with the log that is left.
+func (s *search) everyRunWithout(r *run, schedule []event, holds func(baseline) bool) bool {
 	schedule = slices.Clone(schedule)
 	for i, e := range schedule {
 		schedule[i].unwritten = slices.Contains(r.unwritten, e.at)
 	}
 	for i, l := range s.layouts {
-		if r.reached(l) && !s.everyTiming(i, schedule, holds) {
-			return false
+		for before := 0; r.reached(l) && (before == 0 || before < len(schedule) && schedule[before-1].at < r.reachedAt(l)); before++ {
+			if !everyTiming(baseline{layout: i, before: before}, schedule, holds) {
+				return false
+			}
 		}
 	}
 	if r.isJob() {
-		return s.everyTiming(0, r.inOldPlaces(schedule), holds)
+		return everyTiming(baseline{}, r.inOldPlaces(schedule), holds)
 	}
 	for swapped := 1; swapped < 1<<len(schedule) && r.movedLeader; swapped++ {
 		for i := range s.layouts {
-			if !s.everyTiming(i, s.withLeadersSwapped(schedule, swapped), holds) {
+			if !everyTiming(baseline{layout: i}, s.withLeadersSwapped(schedule, swapped), holds) {
 				return false
 			}
 		}
@@ -179,14 +203,14 @@ func (s *search) withLeadersSwapped(schedule []event, swapped int) []event {
 }
 
 // everyTiming tries each fault before all deliveries of its moment and after all of them, because these differ without the action.
-func (s *search) everyTiming(layout int, schedule []event, holds func(outcome) bool) bool {
+func everyTiming(same baseline, schedule []event, holds func(baseline) bool) bool {
+	same.faults = len(schedule)
 	for late := range 1 << len(schedule) {
-		same := baseline{layout: layout}
 		for i, e := range schedule {
 			e.deliveries = (late >> i & 1) * maxDeliveries
 			same.schedule[i] = e
 		}
-		if !holds(s.without(same, len(schedule))) {
+		if !holds(same) {
 			return false
 		}
 	}
@@ -208,15 +232,50 @@ func (r *run) inOldPlaces(schedule []event) []event {
 type baseline struct {
 	layout   int
 	schedule [MaxFaults]event
+	faults   int
+	before   int // this many faults hit the first layout instead
 }
 
-func (s *search) without(b baseline, faults int) outcome {
+func (s *search) without(b baseline) outcome {
 	o, known := s.baselines[b]
 	if !known {
-		c := *s.Case
-		c.Action = nothing
-		o = newRun(&c, s.layouts[b.layout]).play(b.schedule[:faults])
+		o = ideal
+		if r, rest := s.runWithout(b); r != nil {
+			o = r.play(rest)
+		}
 		s.baselines[b] = o
 	}
 	return o
+}
+
+// runWithout returns the run of a baseline, and the faults that it has to play. It is nil if the earlier ones leave no leader.
+func (s *search) runWithout(b baseline) (*run, []event) {
+	c := *s.Case
+	c.Action = nothing
+	r := newRun(&c, s.layouts[b.layout])
+	if b.before > 0 {
+		earlier := newRun(&c, s.layouts[0])
+		if !earlier.play(b.schedule[:b.before]).hasLeader {
+			return nil, nil
+		}
+		r.inherit(earlier)
+	}
+	return r, b.schedule[b.before:b.faults]
+}
+
+// inherit gives the replicas the log with which the leader of another run has ended.
+func (r *run) inherit(earlier *run) {
+	r.produced, r.acknowledged = earlier.produced, earlier.acknowledged
+	left := earlier.leader().log
+	for i := range left.records {
+		left.records[i].epoch = 0
+	}
+	for i := range r.brokers {
+		if b := &r.brokers[i]; b.hasLog {
+			b.log.records, b.log.start = left.records, max(b.log.start, left.start)
+			if b.copyLeft == 0 {
+				b.log.end = left.end
+			}
+		}
+	}
 }

@@ -23,7 +23,7 @@ func (r *run) eachLeader(do func(*broker)) {
 func (r *run) produce(l *broker) {
 	members := slices.Concat(l.state.ISR, l.proposed)
 	between := members.Any(func(n int32) bool { f := &r.brokers[n]; return f != l && f.status == working && !f.follows(l) })
-	if between {
+	if between && (r.leader() == nil || r.leader() == l) { // a replaced leader that does not know it yet keeps nobody from writing
 		r.unwritten = append(r.unwritten, r.now)
 	}
 	if between || len(l.state.ISR) < int(r.MinISR) {

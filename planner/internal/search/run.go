@@ -96,8 +96,8 @@ func newRun(c *Case, l layout) *run {
 		}
 		if n == c.Lagging && !l.isr.Has(n) {
 			b.log.end, b.copyLeft = initialRecords/2, slowCopy
-			if l.leader != c.Leader {
-				b.copyLeft = lastMoment // it may have begun late with this leader; a later layout has it in sync
+			if l.copiesLate {
+				b.copyLeft = lastMoment
 			}
 		}
 	}
@@ -190,6 +190,7 @@ func (r *run) nextTick() planner.Millis {
 
 func (r *run) advanceTo(now planner.Millis) {
 	r.now = now
+	r.reportSilence()
 	r.eachLeader(r.replicate)
 	for i := 0; i < len(r.timers); {
 		if t := r.timers[i]; t.at > now {

@@ -10,6 +10,8 @@ import (
 type Options struct {
 	Faults     int  // in a schedule, at most MaxFaults
 	EveryPoint bool // faults are also tried where they meet a state that they have met before
+	// Only has the faults of the schedules to try, as in the name of a finding. The trace then also has the runs without the action.
+	Only string
 }
 
 // Finding is the failing schedules that have the same cause, or else the same faults in the same order.
@@ -79,12 +81,21 @@ func (s *search) visitor(r *run, schedule []event, add func(event)) func(point) 
 		for _, f := range s.faults {
 			met := common
 			met.faults[len(schedule)], met.informed = f, informed&(1<<f.broker) != 0
-			if r.possible(f) && (s.EveryPoint || !s.seen[met]) {
+			if r.possible(f) && s.wants(len(schedule), f) && (s.EveryPoint || !s.seen[met]) {
 				s.seen[met] = true
 				add(event{fault: f, point: p})
 			}
 		}
 	}
+}
+
+// wants reports whether a fault is tried at a place of a schedule.
+func (s *search) wants(place int, f fault) bool {
+	if s.Only == "" {
+		return true
+	}
+	names := strings.Split(s.Only, ", ")
+	return place < len(names) && names[place] == f.String()
 }
 
 func (s *search) report(schedule []event, cause string, harm Harm) {
@@ -94,10 +105,23 @@ func (s *search) report(schedule []event, cause string, harm Harm) {
 		return
 	}
 	r := newRun(s.Case, s.firstLayout())
+	trace := r.traced(schedule)
+	if s.Only != "" {
+		s.everyRunWithout(r, schedule, func(b baseline) bool {
+			if without, rest := s.runWithout(b); without != nil {
+				trace += fmt.Sprintf("\n\nwithout the action, on %+v from fault %d on:\n%s", s.layouts[b.layout], b.before+1, without.traced(rest))
+			}
+			return true
+		})
+	}
+	s.result.Findings = append(s.result.Findings, &Finding{Name: name, Schedules: 1, Harm: harm, Trace: trace})
+}
+
+// traced plays a schedule, and returns what has happened.
+func (r *run) traced(schedule []event) string {
 	r.trace = new([]string)
 	o := r.play(schedule)
-	s.result.Findings = append(s.result.Findings, &Finding{Name: name, Schedules: 1, Harm: harm,
-		Trace: fmt.Sprintf("%s\nacknowledged records: %d kept, %d lost", strings.Join(*r.trace, "\n"), o.kept, o.lost)})
+	return fmt.Sprintf("%s\nacknowledged records: %d kept, %d lost", strings.Join(*r.trace, "\n"), o.kept, o.lost)
 }
 
 func findingName(schedule []event, cause string) string {

@@ -13,7 +13,10 @@ import (
 	"baton/isr"
 )
 
-var faults = flag.Int("faults", 0, "the number of faults in a schedule; 0: that of the tier")
+var (
+	faults = flag.Int("faults", 0, "the number of faults in a schedule; 0: that of the tier")
+	only   = flag.String("only", "", "the faults of the schedules to try, as in the name of a finding")
+)
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(800) // a run leaves nothing but garbage
@@ -62,15 +65,6 @@ var openFindings = []openFinding{
 	{"a replica that stays hangs, and the step ends", "step/incomplete", 2},
 	// After a failover, Baton does not know that a removed replica gets no records any more, so it can win an unclean election.
 	{"the step ends, and a removed replica is elected", "move/unclean", 2},
-	// The wait for the start of a log ends while the leader or the replica still hangs.
-	{"a broker hangs, and a replica is elected whose start is unknown", "drain/plain", 2},
-	// The leader moves away from a broker that hangs, so writes go on. The new leader alone has them when an unclean election follows.
-	{"1 hangs, 2 loses its oldest records", "drain/unclean", 2},
-	// Both replicas fail while the leader changes, so both stay in the ISR. A comparison of the logs finds that one lacks its oldest records,
-	// but does not record that. It leads after a third failure.
-	{"2 loses its newest records, 1 loses its oldest records, 2 loses its newest records", "drain/plain", 3},
-	{"2 loses its oldest records, 1 loses its newest records, 1 loses its newest records", "drain/plain", 3},
-	{"2 loses its oldest records, 1 loses its newest records, 1 loses its oldest records", "drain/plain", 3},
 }
 
 func eachCase(t *testing.T, test func(t *testing.T, name string, c Case, deep bool)) {
@@ -95,6 +89,9 @@ func TestSchedules(t *testing.T) {
 		}
 		if *faults > 0 {
 			o.Faults = min(*faults, MaxFaults)
+		}
+		if *only != "" {
+			o = Options{Faults: MaxFaults, Only: *only}
 		}
 		check(t, name, c, o)
 	})
@@ -125,7 +122,7 @@ func check(t *testing.T, name string, c Case, o Options) {
 	}
 	for _, open := range openFindings {
 		found := slices.ContainsFunc(result.Findings, func(f *Finding) bool { return f.Name == open.name })
-		if open.occursIn == name && open.faults <= o.Faults && !found {
+		if open.occursIn == name && open.faults <= o.Faults && o.Only == "" && !found {
 			t.Errorf("%q does no harm any more: delete it from openFindings", open.name)
 		}
 	}
