@@ -133,6 +133,13 @@ func TestGapsOfAnotherControllersTimeAreReadAgain(t *testing.T) {
 	w.settings = func(s *planner.Settings) { s.ReadLogStarts = true }
 	w.wait(second)
 	w.fence.Epoch++
+	if w.claim(); !w.gaps().Of(2).Possible {
+		t.Errorf("the replica cannot have been refilled, but retention may have passed its gap: %v", w.gaps())
+	}
+	w.stopBroker(2)
+	w.startBroker(2)
+	w.wait(second)
+	w.fence.Epoch++
 	if w.claim(); len(w.gaps()) > 0 {
 		t.Errorf("the replica may have been refilled: %v", w.gaps())
 	}

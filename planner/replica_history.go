@@ -68,17 +68,32 @@ func (bh *brokerHistory) addIncomplete(h *BrokerHistory) {
 	}
 }
 
-// loadIncomplete puts the recorded replicas into the image. Under another controller, they may have been refilled since.
+// loadIncomplete puts the recorded replicas into the image.
 func (bh *brokerHistory) loadIncomplete(h *BrokerHistory) {
 	for _, r := range h.Incomplete {
-		if p := bh.m.image.Partition(r.ID); p != nil && !bh.replaced && bh.m.image.Topic(r.ID.Topic).Created == r.Created {
+		if p := bh.m.image.Partition(r.ID); p != nil && bh.m.image.Topic(r.ID.Topic).Created == r.Created {
 			if bh.m.settings.ReadLogStarts { // only a comparison ends a gap
-				p.SetGaps(r.Gaps)
+				p.SetGaps(bh.remainingGaps(p, r.Gaps))
 			}
 			bh.incomplete.Add(p.Slot())
 		}
 		bh.loadCopiesOf(r)
 	}
+}
+
+// remainingGaps returns the recorded gaps that may still exist. If another controller was active since, a broker that has restarted may
+// have been refilled, and retention may have passed any gap.
+func (bh *brokerHistory) remainingGaps(p *cluster.Partition, recorded partition.Gaps) (out partition.Gaps) {
+	if !bh.replaced {
+		return recorded
+	}
+	for _, g := range recorded {
+		if b := bh.m.image.Broker(g.Broker); b != nil && b.Epoch == g.Epoch && g.Broker != p.State.Leader {
+			g.Possible = true
+			out = append(out, g)
+		}
+	}
+	return out
 }
 
 // loadCopiesOf marks the recorded copies. If the state was written at most once since, it shows each ISR that they can have been in. Then
