@@ -10,7 +10,7 @@ import (
 // A reassignment ends without a broker that hangs, and its topic's znode then no longer names that broker's log. So /baton/brokers has the
 // deletions that online brokers have not confirmed, and the next active Baton requests them again.
 //
-// The replicas of brokers that were offline at their removal are not recorded. Such an entry could stay for weeks, and get into a backup of
+// The replicas of offline brokers are not recorded, or only for some minutes. Such an entry could stay for weeks, and get into a backup of
 // ZooKeeper that is restored when the broker has the only copy.
 
 const (
@@ -18,6 +18,8 @@ const (
 	maxRecordedRemovals = 1_000
 	// recordRemovalBefore is how long before a reassignment ends without a broker its replica is recorded.
 	recordRemovalBefore Millis = 2 * retrySaveAfter
+	// keepRemovalFor is how long an entry outlasts its broker's registration. It is enough for the restart of a broker that hangs.
+	keepRemovalFor Millis = 10 * 60_000
 )
 
 // RemovedReplica is a replica that Baton has removed from an assignment, and whose deletion its broker has not confirmed.
@@ -30,7 +32,7 @@ type RemovedReplica struct {
 // removalHistory is the removals that the next active Baton has to know.
 type removalHistory struct {
 	recorded []RemovedReplica
-	added    []replica // since the last tick; most of them are deleted by the next one
+	added    []replica // since the last tick, and those that have found no room; most of them are deleted by the next tick
 }
 
 // rememberRemoval has a removal recorded with the next tick, unless it is done by then.
@@ -43,6 +45,9 @@ func (rs *reassignments) rememberRemoval(id partition.ID, broker int32, x *repli
 
 // isRemembered reports whether a removal belongs into the record.
 func (rs *reassignments) isRemembered(id partition.ID, broker int32) bool {
+	if rs.m.image.Broker(broker) == nil && rs.m.now >= max(rs.m.claimedAt, rs.m.offlineBrokers[broker].At)+keepRemovalFor {
+		return false
+	}
 	d := rs.m.work.of(id).removals
 	return d != nil && d.brokers[broker] != nil && d.brokers[broker].remembered && !d.brokers[broker].done
 }
@@ -60,7 +65,12 @@ func (rs *reassignments) recordRemovals() {
 		return cmp.Or(partition.Compare(a.ID, b.ID), cmp.Compare(a.Broker, b.Broker))
 	})
 	all = slices.Compact(all)
-	if h.added, all = nil, all[:min(len(all), maxRecordedRemovals)]; !slices.Equal(all, h.recorded) {
+	h.added = nil
+	for _, r := range all[min(len(all), maxRecordedRemovals):] {
+		h.added = append(h.added, replica{r.ID, r.Broker})
+	}
+	all = all[:min(len(all), maxRecordedRemovals)]
+	if !slices.Equal(all, h.recorded) {
 		h.recorded = all
 		rs.m.brokerHistory.recordRemovals(all)
 	}
