@@ -77,7 +77,7 @@ func (r *jobRun) activate(a *activeStep) {
 func (js *jobs) adopt(i int) {
 	s, p := js.restOf(i)
 	a := js.newActive(i, s)
-	js.markCopies(p, a.Receivers())
+	js.adoptCopies(p, a.Receivers())
 	a.started, a.large = true, len(a.copies) > 0 && a.size >= job.SmallReplica
 	js.run.activate(a)
 }

@@ -23,7 +23,18 @@ func (js *jobs) markNewCopies(p *cluster.Partition, brokers []int32) {
 	}
 }
 
-// markCopies is called for copies that another controller has started. They may have been in sync under it.
+// adoptCopies is called for copies that another controller has started. They may have been in sync under it.
+func (js *jobs) adoptCopies(p *cluster.Partition, brokers []int32) {
+	if !hasMarkedCopies(p) {
+		js.markCopies(p, brokers)
+	}
+}
+
+// hasMarkedCopies reports whether the copies of a reassignment are marked. They are marked together, so the others have been in sync.
+func hasMarkedCopies(p *cluster.Partition) bool {
+	return isr.Set(p.Assignment.Adding).Any(func(b int32) bool { return slices.Contains(p.UnfinishedCopies(), b) })
+}
+
 func (js *jobs) markCopies(p *cluster.Partition, brokers []int32) {
 	for _, b := range brokers {
 		if !p.State.ISR.Has(b) && !slices.Contains(p.UnfinishedCopies(), b) {
@@ -68,7 +79,7 @@ func (js *jobs) dropFinishedCopies() {
 // unfinishedCopies returns the copies outside of the ISR. Until the steps of a job are read, any new replica may be one.
 func (js *jobs) unfinishedCopies(p *cluster.Partition) isr.Set {
 	copies := isr.Set(p.UnfinishedCopies())
-	if js.expected {
+	if js.expected && !hasMarkedCopies(p) {
 		copies = slices.Concat(copies, p.Assignment.Adding)
 	}
 	if len(copies) == 0 {

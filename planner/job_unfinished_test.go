@@ -60,13 +60,19 @@ func TestOperatorElectsAnUnfinishedCopy(t *testing.T) {
 }
 
 func TestCopyThatWasInSyncIsElectedUncleanly(t *testing.T) {
-	w := uncleanWorld(t, 1, 4, 3)
-	w.setISR(tp("orders", 0), 1, 3)
-	w.wait(second)
-	w.stopBroker(3)
-	w.stopBroker(1)
-	w.startBroker(3)
-	w.expectLedBy(3)
+	for _, failover := range []bool{false, true} {
+		w := uncleanWorld(t, 1, 4, 3)
+		w.setISR(tp("orders", 0), 1, 3)
+		w.wait(second)
+		w.stopBroker(3)
+		if failover {
+			w.claim()
+			w.wait(second)
+		}
+		w.stopBroker(1)
+		w.startBroker(3)
+		w.expectLedBy(3)
+	}
 }
 
 func (w *jobWorld) elect(kind planner.ElectionType) {

@@ -44,7 +44,7 @@ func (tz *topicZnodes) adoptCopies() {
 	for _, name := range sortedKeys(tz.short) {
 		t := tz.m.image.Topic(name)
 		for i := range t.Partitions {
-			tz.m.jobs.markCopies(&t.Partitions[i], t.Partitions[i].Assignment.Adding)
+			tz.m.jobs.adoptCopies(&t.Partitions[i], t.Partitions[i].Assignment.Adding)
 		}
 	}
 }
