@@ -30,7 +30,7 @@ type logStarts struct {
 type brokerStarts struct {
 	unread  cluster.Slots       // a replica that is added later is not among them, because it takes its start from the leader
 	awaited map[int32]startWait // by slot
-	overdue bool                // a wait has reached its limit, so the others are short
+	overdue isr.Set             // a wait has reached its limit with these leaders, so the others with them are short
 }
 
 // startWait says when the wait for an unread replica ends: if the brokers answer, and if they stay silent.
@@ -70,7 +70,7 @@ func (ls *logStarts) awaits(p *cluster.Partition, leader int32) bool {
 	}
 	if b := ls.brokers[leader]; b.awaited[p.Slot()].until == 0 {
 		w := startWait{ls.m.now + waits.LogStartMS, ls.m.now + waits.SilentLogStartMS}
-		if b.overdue {
+		if b.overdue.Has(p.State.Leader) {
 			w = w.endingBy(ls.m.now + waits.NextLogStartMS)
 		}
 		b.awaited[p.Slot()], ls.m.plan.ReadStarts = w, true
@@ -132,21 +132,26 @@ func (ls *logStarts) tick() {
 	}
 }
 
-// giveUp ends the overdue waits. It shortens all others for that registration, so that the partitions of a large election do not take the
-// whole limit one after the other.
+// giveUp ends the overdue waits. It shortens all others for that registration and these leaders, so that the partitions of a large
+// election do not take the whole limit one after the other. Those of other leaders keep their time, because only a leader may be at fault.
 func (ls *logStarts) giveUp(broker int32, b *brokerStarts, slots []int32) {
 	slices.Sort(slots)
+	known := len(b.overdue)
 	for _, slot := range slots {
+		if _, p := ls.m.image.At(slot); !b.overdue.Has(p.State.Leader) {
+			b.overdue = append(b.overdue, p.State.Leader)
+		}
 		b.unread.Remove(slot)
 		delete(b.awaited, slot)
 		ls.m.scheduler.recheck(ls.m.image.ID(slot))
 	}
-	if b.overdue {
+	if len(b.overdue) == known {
 		return
 	}
-	b.overdue = true
 	for slot, w := range b.awaited {
-		b.awaited[slot] = w.endingBy(ls.m.now + waits.NextLogStartMS)
+		if _, p := ls.m.image.At(slot); b.overdue.Has(p.State.Leader) {
+			b.awaited[slot] = w.endingBy(ls.m.now + waits.NextLogStartMS)
+		}
 	}
 	ls.m.note(Note{Kind: NoteAlarm, Broker: broker, Text: fmt.Sprintf("cannot compare the start of the log of %v on broker %d with its "+
 		"leader's in time: the broker gets leaders although it may lack old records. `controller check` tests the permissions",

@@ -21,3 +21,19 @@ func TestOverdueStartReleasesNoOtherPartition(t *testing.T) {
 		t.Errorf("the second partition still waits: %v", got)
 	}
 }
+
+func TestOverdueStartShortensNoWaitWithAnotherLeader(t *testing.T) {
+	w := unreadWorld(t, 1)
+	w.topic("other", 1, mb, 2, 3)
+	other := tp("other", 0)
+	w.states[other].State.Leader = 3
+	w.claim()
+	w.drain(1)
+	w.until("the first wait ends", func() bool { return w.states[orders0].State.Leader == 2 })
+	w.drain(3)
+	w.wait(waits.LogStartMS - second)
+	if got := w.states[other].State; got.Leader != 3 {
+		t.Errorf("the other partition has not waited: %v", got)
+	}
+	w.until("its wait ends", func() bool { return w.states[other].State.Leader == 2 })
+}

@@ -114,8 +114,8 @@ var All = []Group{
 	}}},
 	{"A preferred or named election, a drain, the end of a reassignment, or the replacement of a stalled leader", []Wait{{
 		For: "The start of the new leader's log has been compared with the old one's, since the claim and since its broker's registration.",
-		Limit: duration(LogStartMS) + " and a tick; " + duration(NextLogStartMS) + " after a wait for that registration has run out; " +
-			duration(LastLogStartMS) + " for a job's step after `handback`",
+		Limit: duration(LogStartMS) + " and a tick; " + duration(NextLogStartMS) + " after a wait for that registration and leader has " +
+			"run out; " + duration(LastLogStartMS) + " for a job's step after `handback`",
 		From: "when the election is due",
 		Then: "The replica is elected. Alarm.",
 	}, {
