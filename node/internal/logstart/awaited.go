@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"baton/cluster"
+	"baton/epoch"
 	"baton/internal/sleep"
 	"baton/partition"
 	"baton/planner"
@@ -17,6 +18,7 @@ const retryPause = 500 * time.Millisecond
 // RunAwaited compares the replicas that elections wait for, after each signal. It runs beside Run, whose rounds can take minutes.
 func RunAwaited(ctx context.Context, o Options, signal <-chan struct{}) {
 	w := newWatch(o)
+	w.failedOnce = map[epoch.Broker]bool{}
 	for {
 		select {
 		case <-ctx.Done():

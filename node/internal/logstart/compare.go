@@ -130,7 +130,13 @@ func (w *watch) searchLeaders(ctx context.Context, all []replica, timestamp func
 			take(r)
 		}
 	}) {
-		if p := w.peers[id]; p.failed {
+		switch p := w.peers[id]; {
+		case !p.failed:
+			delete(w.failedOnce, p.epoch)
+		case w.failedOnce != nil && !w.failedOnce[p.epoch]:
+			w.failedOnce[p.epoch] = true
+		default:
+			delete(w.failedOnce, p.epoch)
 			w.noSearch[p.epoch] = now.Add(searchPause)
 		}
 	}

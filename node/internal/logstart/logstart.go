@@ -47,8 +47,10 @@ type watch struct {
 	Options
 	newUntil map[epoch.Broker]time.Time // by current registration; nil before the first view
 	noSearch map[epoch.Broker]time.Time // see searchPause
-	withGaps map[string]bool            // the topics in which the last round has seen a gap
-	peers    map[int32]*peer            // of this round
+	// failedOnce has the leaders that get a second search before the pause. It is nil unless elections wait for the result.
+	failedOnce map[epoch.Broker]bool
+	withGaps   map[string]bool // the topics in which the last round has seen a gap
+	peers      map[int32]*peer // of this round
 }
 
 func newWatch(o Options) *watch {

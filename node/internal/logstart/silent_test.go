@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"baton/epoch"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -36,5 +38,19 @@ func TestOnlyATimeOutIsSilence(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestElectionGetsASecondSearch(t *testing.T) {
+	for want, failedOnce := range map[int]map[epoch.Broker]bool{1: nil, 2: {}} {
+		w, searches := newWatch(Options{}), 0
+		w.failedOnce = failedOnce
+		for range 4 {
+			w.peers = map[int32]*peer{1: {epoch: 11, dial: func(context.Context) (net.Conn, error) { searches++; return nil, io.EOF }}}
+			w.searchLeaders(t.Context(), []replica{{leader: 1}}, func(*replica) int64 { return 0 }, func(*replica) {})
+		}
+		if searches != want {
+			t.Errorf("%d searches have failed, want %d", searches, want)
+		}
 	}
 }
