@@ -67,3 +67,8 @@ func (s *Slots) Meets(o *Slots) bool { return s.Intersects(o) }
 
 // Deprecated: use AllExcept.
 func (s *Slots) AllBut(o *Slots) iter.Seq[int32] { return s.AllExcept(o) }
+
+// Deprecated: use ReplicaStatus.
+func (im *Image) Standing(p *Partition, id int32) partition.ReplicaStatus {
+	return im.ReplicaStatus(p, id)
+}

@@ -415,8 +415,8 @@ func (im *Image) Each(f func(*Topic, *Partition)) {
 	}
 }
 
-// Standing returns the standing of a broker for partition p; see partition.Standing.
-func (im *Image) Standing(p *Partition, id int32) partition.Standing {
+// ReplicaStatus returns the status of a replica of partition p; see partition.ReplicaStatus.
+func (im *Image) ReplicaStatus(p *Partition, id int32) partition.ReplicaStatus {
 	m := im.brokers.get(id)
 	switch {
 	case m.broker == nil && m.unreadable:
@@ -443,7 +443,7 @@ func (im *Image) Restarted(p *Partition, id int32) bool {
 func (im *Image) ApplyReadState(p *Partition, s partition.State, zxid int64) {
 	var restarted []int32
 	if p.Known && (s.LeaderEpoch == p.State.LeaderEpoch || p.StateError() != "") {
-		restarted = p.State.ISR.Filter(func(id int32) bool { return s.ISR.Has(id) && im.Standing(p, id) == partition.Restarted })
+		restarted = p.State.ISR.Filter(func(id int32) bool { return s.ISR.Has(id) && im.ReplicaStatus(p, id) == partition.Restarted })
 	}
 	if slices.Equal(s.ISR, p.Assignment.Replicas) {
 		s.ISR = p.Assignment.Replicas // true for nearly all partitions; saves a list
@@ -456,7 +456,7 @@ func (im *Image) ApplyReadState(p *Partition, s partition.State, zxid int64) {
 // EligibleForISR reports whether a leader may add the broker to the ISR: it is registered, not shutting down, and its
 // log directory works (KAFKA-14140).
 func (im *Image) EligibleForISR(p *Partition, id int32) bool {
-	s := im.Standing(p, id)
+	s := im.ReplicaStatus(p, id)
 	return s == partition.Alive || s == partition.Restarted
 }
 
@@ -465,7 +465,7 @@ func (im *Image) EligibleForISR(p *Partition, id int32) bool {
 func (im *Image) OfflineReplicas(p *Partition) []int32 {
 	out := []int32{}
 	for _, id := range p.VisibleAssignment().Replicas {
-		if s := im.Standing(p, id); s != partition.Alive && s != partition.Restarted {
+		if s := im.ReplicaStatus(p, id); s != partition.Alive && s != partition.Restarted {
 			out = append(out, id)
 		}
 	}

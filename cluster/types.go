@@ -98,6 +98,6 @@ type Topic struct {
 	// Deleting: brokers are sent StopReplica requests to delete their replicas, and UpdateMetadata requests without
 	// the topic. It stays set until the topic is deleted.
 	Deleting bool
-	// Held is the reason why the topic's partitions get no leader elections (its deletion). It is empty otherwise.
+	// Held is why the topic is suspended, such as its deletion: its partitions get no leader elections. It is empty otherwise.
 	Held string
 }

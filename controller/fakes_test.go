@@ -168,7 +168,7 @@ type fakeObserver struct {
 	stats  int
 
 	decided []*planner.Decision
-	learned []planner.Learned
+	learned []planner.DecisionResult
 
 	measured []measured
 	timed    []Phases
@@ -192,7 +192,7 @@ func (f *fakeObserver) Event(name string, _, _ time.Duration) {
 func (f *fakeObserver) QueueSize(int)                        {}
 func (f *fakeObserver) Sending(epoch.Fence, planner.Request) {}
 
-func (f *fakeObserver) Planned(_ epoch.Fence, decided []*planner.Decision, learned []planner.Learned) {
+func (f *fakeObserver) Planned(_ epoch.Fence, decided []*planner.Decision, learned []planner.DecisionResult) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.decided, f.learned = append(f.decided, decided...), append(f.learned, learned...)

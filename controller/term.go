@@ -53,7 +53,7 @@ type Channels interface {
 type Observer interface {
 	Note(fence epoch.Fence, n planner.Note)
 	// Planned receives decisions before they are written, and the results of earlier writes.
-	Planned(fence epoch.Fence, decided []*planner.Decision, learned []planner.Learned)
+	Planned(fence epoch.Fence, decided []*planner.Decision, learned []planner.DecisionResult)
 	Event(name string, waited, took time.Duration)
 	QueueSize(n int)
 	Sending(fence epoch.Fence, r planner.Request)

@@ -118,7 +118,7 @@ func BenchmarkFullJournal(b *testing.B) {
 			detail := fmt.Sprintf("broker %d is offline", broker)
 			trigger := &planner.Trigger{Event: "BrokersChanged", Detail: detail}
 			var ds []*planner.Decision
-			var ls []planner.Learned
+			var ls []planner.DecisionResult
 			states := planner.TopicStates{Name: "orders"}
 			for n := range int32(benchsize.Of(50_000)) {
 				write++
@@ -126,7 +126,7 @@ func BenchmarkFullJournal(b *testing.B) {
 					Replicas: []partition.Considered{{ID: broker, InISR: true}, {ID: random.Int32N(6), InISR: true}, {ID: random.Int32N(6), InISR: true}}}
 				d.From.Leader, d.From.ISR, d.From.PartitionEpoch = broker, isr.Set{broker, random.Int32N(6)}, epoch.Partition(random.Int32N(20))
 				d.To.Leader, d.To.ISR = random.Int32N(6), isr.Set{random.Int32N(6)}
-				ds, ls = append(ds, d), append(ls, planner.Learned{Seq: write, ID: d.ID, Took: planner.Millis(random.Int32N(100))})
+				ds, ls = append(ds, d), append(ls, planner.DecisionResult{Seq: write, ID: d.ID, Took: planner.Millis(random.Int32N(100))})
 				states.Partitions = append(states.Partitions, &planner.PartitionState{Number: d.ID.Number, Assignment: &partition.Assignment{}})
 			}
 			f.add(at, entry.OfDecisions(1, ds)...)

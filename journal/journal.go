@@ -72,7 +72,7 @@ func New(o Options) *Journal {
 }
 
 // Planned records decisions, and the results of earlier ones.
-func (j *Journal) Planned(epoch int32, decided []*planner.Decision, learned []planner.Learned) {
+func (j *Journal) Planned(epoch int32, decided []*planner.Decision, learned []planner.DecisionResult) {
 	if j == nil {
 		return
 	}

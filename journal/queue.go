@@ -16,7 +16,7 @@ const maxQueued = 500_000
 type item struct {
 	at    time.Time
 	epoch int32
-	what  any // []*planner.Decision, []planner.Learned, planner.Request, response, entry.Note, entry.Entry
+	what  any // []*planner.Decision, []planner.DecisionResult, planner.Request, response, entry.Note, entry.Entry
 	rows  int
 }
 
@@ -77,7 +77,7 @@ func (i item) entries() []entry.Entry {
 	switch what := i.what.(type) {
 	case []*planner.Decision:
 		return entry.OfDecisions(i.epoch, what)
-	case []planner.Learned:
+	case []planner.DecisionResult:
 		return entry.OfOutcomes(i.epoch, what)
 	case planner.Request:
 		return []entry.Entry{entry.OfRequest(i.epoch, what)}

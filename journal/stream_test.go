@@ -51,7 +51,7 @@ func TestCopiesWaitForLargeChanges(t *testing.T) {
 		}
 		change := func(steps int) {
 			for range steps {
-				j.Planned(1, nil, make([]planner.Learned, manyRows))
+				j.Planned(1, nil, make([]planner.DecisionResult, manyRows))
 				time.Sleep(100 * time.Millisecond)
 			}
 		}

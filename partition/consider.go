@@ -10,7 +10,7 @@ import (
 type Considered struct {
 	ID       int32
 	InISR    bool // before the decision
-	Standing Standing
+	Standing ReplicaStatus
 	Verdict  Verdict
 }
 
@@ -50,10 +50,10 @@ const (
 	HasStalled
 )
 
-var standingNames = [...]string{"alive", "leaving", "restarted", "offline", "unreadable"}
+var statusNames = [...]string{"alive", "leaving", "restarted", "offline", "unreadable"}
 
 // String returns the value used in logs and in the journal, whose format must not change.
-func (s Standing) String() string { return standingNames[s] }
+func (s ReplicaStatus) String() string { return statusNames[s] }
 
 var verdictNames = [...]string{"leads", "is not in the assignment", "is offline", "has an unreadable registration", "is not in the ISR", "is shutting down",
 	"has restarted since the ISR was written", "could lead, but the leader stays", "could lead, but comes later",

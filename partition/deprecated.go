@@ -57,8 +57,8 @@ func Preferred(in Input) (out isr.LeaderAndISR, ok bool) { return ElectPreferred
 func Give(in Input, id int32) (out isr.LeaderAndISR, ok bool) { return TransferLeadership(in, id) }
 
 // Deprecated: use InitialState.
-func First(replicas []int32, standing func(int32) Standing) (isr.LeaderAndISR, bool) {
-	return InitialState(replicas, standing)
+func First(replicas []int32, status func(int32) ReplicaStatus) (isr.LeaderAndISR, bool) {
+	return InitialState(replicas, status)
 }
 
 // Deprecated: use AdvanceReassignment.
@@ -78,3 +78,6 @@ func (a *Assignment) Settled(s isr.LeaderAndISR) bool { return a.TargetReached(s
 
 // Deprecated: use VisibleAssignment.
 func (a *Assignment) Told(s isr.LeaderAndISR) *Assignment { return a.VisibleAssignment(s) }
+
+// Deprecated: use ReplicaStatus.
+type Standing = ReplicaStatus

@@ -11,27 +11,27 @@ import (
 func TestDrained(t *testing.T) {
 	const alive, restarted, offline, stopping = Alive, Restarted, Offline, ShuttingDown
 	for _, c := range []struct {
-		name     string
-		leader   int32
-		isr      isr.Set
-		standing [4]Standing // by broker id
-		drained  []int32
-		elected  string // by Elect
-		moved    string // by Drain
+		name    string
+		leader  int32
+		isr     isr.Set
+		status  [4]ReplicaStatus // by broker id
+		drained []int32
+		elected string // by Elect
+		moved   string // by Drain
 	}{
-		{"leads", 1, isr.Set{1, 2, 3}, [4]Standing{}, []int32{1}, "1 [1 2 3]", "2 [1 2 3]"},
-		{"leads alone", 1, isr.Set{1}, [4]Standing{}, []int32{1}, "1 [1]", "no"},
-		{"others are not in sync", 1, isr.Set{1, 2}, [4]Standing{2: offline}, []int32{1}, "1 [1]", "no"},
-		{"other has restarted", 1, isr.Set{1, 2}, [4]Standing{2: restarted}, []int32{1}, "1 [1]", "no"},
-		{"all are drained", 1, isr.Set{1, 2, 3}, [4]Standing{}, []int32{1, 2, 3}, "1 [1 2 3]", "no"},
-		{"another leads", 2, isr.Set{1, 2, 3}, [4]Standing{}, []int32{1}, "2 [1 2 3]", "no"},
-		{"leader dies", 2, isr.Set{1, 2, 3}, [4]Standing{2: offline}, []int32{1}, "3 [1 3]", "no"},
-		{"leader shuts down", 2, isr.Set{1, 2, 3}, [4]Standing{2: stopping}, []int32{1}, "3 [1 3]", "no"},
-		{"only the drained one is left", 2, isr.Set{1, 2}, [4]Standing{2: offline}, []int32{1}, "1 [1]", "no"},
-		{"offline, only the drained one is alive", isr.NoLeader, isr.Set{1, 2, 3}, [4]Standing{2: offline, 3: offline}, []int32{1}, "1 [1]", "no"},
-		{"two are drained", 3, isr.Set{1, 2, 3}, [4]Standing{3: offline}, []int32{1, 3}, "2 [1 2]", "2 [1 2]"},
+		{"leads", 1, isr.Set{1, 2, 3}, [4]ReplicaStatus{}, []int32{1}, "1 [1 2 3]", "2 [1 2 3]"},
+		{"leads alone", 1, isr.Set{1}, [4]ReplicaStatus{}, []int32{1}, "1 [1]", "no"},
+		{"others are not in sync", 1, isr.Set{1, 2}, [4]ReplicaStatus{2: offline}, []int32{1}, "1 [1]", "no"},
+		{"other has restarted", 1, isr.Set{1, 2}, [4]ReplicaStatus{2: restarted}, []int32{1}, "1 [1]", "no"},
+		{"all are drained", 1, isr.Set{1, 2, 3}, [4]ReplicaStatus{}, []int32{1, 2, 3}, "1 [1 2 3]", "no"},
+		{"another leads", 2, isr.Set{1, 2, 3}, [4]ReplicaStatus{}, []int32{1}, "2 [1 2 3]", "no"},
+		{"leader dies", 2, isr.Set{1, 2, 3}, [4]ReplicaStatus{2: offline}, []int32{1}, "3 [1 3]", "no"},
+		{"leader shuts down", 2, isr.Set{1, 2, 3}, [4]ReplicaStatus{2: stopping}, []int32{1}, "3 [1 3]", "no"},
+		{"only the drained one is left", 2, isr.Set{1, 2}, [4]ReplicaStatus{2: offline}, []int32{1}, "1 [1]", "no"},
+		{"offline, only the drained one is alive", isr.NoLeader, isr.Set{1, 2, 3}, [4]ReplicaStatus{2: offline, 3: offline}, []int32{1}, "1 [1]", "no"},
+		{"two are drained", 3, isr.Set{1, 2, 3}, [4]ReplicaStatus{3: offline}, []int32{1, 3}, "2 [1 2]", "2 [1 2]"},
 	} {
-		in := Input{Replicas: []int32{1, 2, 3}, Current: isr.LeaderAndISR{Leader: c.leader, ISR: c.isr}, Standing: func(id int32) Standing { return c.standing[id] },
+		in := Input{Replicas: []int32{1, 2, 3}, Current: isr.LeaderAndISR{Leader: c.leader, ISR: c.isr}, Standing: func(id int32) ReplicaStatus { return c.status[id] },
 			Drained: func(id int32) bool { return isr.Set(c.drained).Has(id) }}
 		next, _ := Elect(in)
 		if got := fmt.Sprint(next.Leader, " ", next.ISR); got != c.elected {

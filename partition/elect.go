@@ -6,13 +6,13 @@ import (
 	"baton/isr"
 )
 
-// Standing is the state of a replica's broker, as far as it matters for leadership and ISR membership.
-type Standing uint8
+// ReplicaStatus is the state of a replica's broker, as far as it matters for leadership and ISR membership.
+type ReplicaStatus uint8
 
 const (
 	// Alive: the broker is registered and has not restarted since the ISR was written. It is not shutting down, and
 	// the replica's log directory works.
-	Alive Standing = iota
+	Alive ReplicaStatus = iota
 	// ShuttingDown: the broker is registered and in a controlled shutdown. It keeps its ISR memberships and gets no
 	// new leaderships.
 	ShuttingDown
@@ -67,7 +67,8 @@ const (
 type Input struct {
 	Replicas []int32 // in preference order
 	Current  isr.LeaderAndISR
-	Standing func(id int32) Standing
+	// Standing returns the status of the replica on a broker.
+	Standing func(id int32) ReplicaStatus
 	// Suspect reports whether a registered broker accepts no connections. nil: none does.
 	Suspect func(id int32) bool
 	// Drained reports whether a broker is drained; see Drain. nil: none is.
@@ -172,10 +173,10 @@ func TransferLeadership(in Input, id int32) (out isr.LeaderAndISR, ok bool) {
 
 // InitialState returns leader and ISR of a new partition: all live replicas are in the ISR, because none has any
 // data, and the first of them leads. ok is false if no replica is live. The partition then stays new.
-func InitialState(replicas []int32, standing func(int32) Standing) (isr.LeaderAndISR, bool) {
+func InitialState(replicas []int32, status func(int32) ReplicaStatus) (isr.LeaderAndISR, bool) {
 	var members isr.Set
 	for _, id := range replicas {
-		if s := standing(id); s == Alive || s == Restarted {
+		if s := status(id); s == Alive || s == Restarted {
 			members = append(members, id)
 		}
 	}
@@ -200,9 +201,9 @@ func remainsWithLastLeader(in Input, leader int32) func(int32) bool {
 	return func(id int32) bool { return id == leader || in.Standing(id) == Unreadable }
 }
 
-// firstInISR returns the most preferred in-sync replica with standing s. It ignores members of the ISR that are not
+// firstInISR returns the most preferred in-sync replica with status s. It ignores members of the ISR that are not
 // in the assignment.
-func firstInISR(in Input, s Standing) (int32, bool) {
+func firstInISR(in Input, s ReplicaStatus) (int32, bool) {
 	for _, id := range in.inElectionOrder(in.Replicas) {
 		if in.Current.ISR.Has(id) && in.Standing(id) == s {
 			return id, true

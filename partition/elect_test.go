@@ -8,18 +8,18 @@ import (
 	"baton/isr"
 )
 
-// testCase is one small case: up to four brokers with a standing each.
+// testCase is one small case: up to four brokers with a status each.
 type testCase struct {
-	in        Input
-	standings [5]Standing
+	in       Input
+	statuses [5]ReplicaStatus
 }
 
 func (w *testCase) String() string {
-	return fmt.Sprintf("replicas %v, %v, standings %v, unclean %v", w.in.Replicas, w.in.Current, w.standings[1:len(w.in.Replicas)+1], w.in.AllowUnclean)
+	return fmt.Sprintf("replicas %v, %v, statuses %v, unclean %v", w.in.Replicas, w.in.Current, w.statuses[1:len(w.in.Replicas)+1], w.in.AllowUnclean)
 }
 
 // each calls f for all combinations of up to four replicas in two orders, every subset as ISR, every leader, every
-// combination of standings, and unclean elections allowed or not.
+// combination of statuses, and unclean elections allowed or not.
 func each(f func(*testCase)) {
 	for n := 1; n <= 4; n++ {
 		asc := make([]int32, n)
@@ -42,25 +42,25 @@ func each(f func(*testCase)) {
 	}
 }
 
-// standingCount is the number of different standings.
-const standingCount = int(Unreadable) + 1
+// statusCount is the number of different statuses.
+const statusCount = int(Unreadable) + 1
 
 func eachStanding(n int, replicas []int32, members isr.Set, f func(*testCase)) {
 	combos := 1
 	for range n {
-		combos *= standingCount
+		combos *= statusCount
 	}
 	for c := range combos {
 		for _, leader := range append([]int32{isr.NoLeader}, replicas...) {
 			for _, unclean := range []bool{false, true} {
 				w := &testCase{}
-				for i, rest := 0, c; i < n; i, rest = i+1, rest/standingCount {
-					w.standings[i+1] = Standing(rest % standingCount)
+				for i, rest := 0, c; i < n; i, rest = i+1, rest/statusCount {
+					w.statuses[i+1] = ReplicaStatus(rest % statusCount)
 				}
 				w.in = Input{
 					Replicas: replicas, AllowUnclean: unclean, MarkRecovering: true,
 					Current:  isr.LeaderAndISR{Leader: leader, LeaderEpoch: 3, ISR: members, PartitionEpoch: 8},
-					Standing: func(id int32) Standing { return w.standings[id] },
+					Standing: func(id int32) ReplicaStatus { return w.statuses[id] },
 				}
 				f(w)
 			}
@@ -68,8 +68,8 @@ func eachStanding(n int, replicas []int32, members isr.Set, f func(*testCase)) {
 	}
 }
 
-func (w *testCase) anyMemberIs(s Standing) bool {
-	return slices.ContainsFunc(w.in.Current.ISR, func(id int32) bool { return w.standings[id] == s })
+func (w *testCase) anyMemberIs(s ReplicaStatus) bool {
+	return slices.ContainsFunc(w.in.Current.ISR, func(id int32) bool { return w.statuses[id] == s })
 }
 
 // TestElectExhaustively checks the rules that hold for every election.
@@ -104,12 +104,12 @@ func brokenElectRules(w *testCase, cur, got isr.LeaderAndISR, why Strategy) (bro
 	must(why == Keep || got.LeaderEpoch == cur.LeaderEpoch+1, "a change does not raise the leader epoch by one")
 	must(got.PartitionEpoch == cur.PartitionEpoch, "the partition epoch changed")
 	must(why == Unclean || got.ISR.SubsetOf(cur.ISR), "a clean election adds to the ISR")
-	must(!has || w.standings[cur.Leader] != Alive || got.Leader == cur.Leader, "a live leader lost leadership")
-	must(!has || w.standings[cur.Leader] != Unreadable || got.Leader == cur.Leader, "a leader with an unreadable registration lost leadership")
-	must(got.Leader == isr.NoLeader || w.standings[got.Leader] != Offline, "the leader is offline")
-	must(got.Leader == isr.NoLeader || got.Leader == cur.Leader || w.standings[got.Leader] != Unreadable, "the new leader has an unreadable registration")
+	must(!has || w.statuses[cur.Leader] != Alive || got.Leader == cur.Leader, "a live leader lost leadership")
+	must(!has || w.statuses[cur.Leader] != Unreadable || got.Leader == cur.Leader, "a leader with an unreadable registration lost leadership")
+	must(got.Leader == isr.NoLeader || w.statuses[got.Leader] != Offline, "the leader is offline")
+	must(got.Leader == isr.NoLeader || got.Leader == cur.Leader || w.statuses[got.Leader] != Unreadable, "the new leader has an unreadable registration")
 	for _, id := range cur.ISR {
-		must(w.standings[id] != Unreadable || got.ISR.Has(id) || got.Leader != isr.NoLeader && w.standings[got.Leader] == Restarted, "a member with an unreadable registration left the ISR")
+		must(w.statuses[id] != Unreadable || got.ISR.Has(id) || got.Leader != isr.NoLeader && w.statuses[got.Leader] == Restarted, "a member with an unreadable registration left the ISR")
 	}
 	if why == Unclean {
 		must(w.in.AllowUnclean, "unclean election, which is not allowed")
@@ -123,17 +123,17 @@ func brokenElectRules(w *testCase, cur, got isr.LeaderAndISR, why Strategy) (bro
 		must(got.ISR.Equal(cur.ISR), "the ISR of an offline partition changed")
 		return broken
 	}
-	must(why == Unclean || !w.anyMemberIs(Alive) || w.standings[got.Leader] == Alive || w.standings[got.Leader] == Unreadable, "a live in-sync replica was passed over")
+	must(why == Unclean || !w.anyMemberIs(Alive) || w.statuses[got.Leader] == Alive || w.statuses[got.Leader] == Unreadable, "a live in-sync replica was passed over")
 	for _, id := range cur.ISR {
 		if why == Unclean {
 			break
 		}
-		restarted := w.standings[got.Leader] == Restarted
-		must(got.ISR.Has(id) == (id == got.Leader || w.standings[id] == Alive || w.standings[id] == Unreadable && !restarted), "the ISR is not the leader and the live and unreadable members")
+		restarted := w.statuses[got.Leader] == Restarted
+		must(got.ISR.Has(id) == (id == got.Leader || w.statuses[id] == Alive || w.statuses[id] == Unreadable && !restarted), "the ISR is not the leader and the live and unreadable members")
 	}
 	if got.Leader != cur.Leader && why != Unclean {
 		for _, id := range w.in.Replicas[:slices.Index(w.in.Replicas, got.Leader)] {
-			must(!cur.ISR.Has(id) || w.standings[id] != w.standings[got.Leader], "a more preferred in-sync replica with the same standing was passed over")
+			must(!cur.ISR.Has(id) || w.statuses[id] != w.statuses[got.Leader], "a more preferred in-sync replica with the same status was passed over")
 		}
 	}
 	return broken
@@ -144,8 +144,8 @@ func checkStable(t *testing.T, w *testCase, got isr.LeaderAndISR, why Strategy) 
 	t.Helper()
 	again := w.in
 	again.Current = got
-	again.Standing = func(id int32) Standing {
-		if s := w.standings[id]; s != Restarted || why == Keep || !got.ISR.Has(id) || got.Leader == isr.NoLeader {
+	again.Standing = func(id int32) ReplicaStatus {
+		if s := w.statuses[id]; s != Restarted || why == Keep || !got.ISR.Has(id) || got.Leader == isr.NoLeader {
 			return s
 		}
 		return Alive
@@ -162,7 +162,7 @@ func TestPreferredExhaustively(t *testing.T) {
 	each(func(w *testCase) {
 		cur, first := w.in.Current, w.in.Replicas[0]
 		got, ok := ElectPreferred(w.in)
-		may := cur.Leader != first && cur.ISR.Has(first) && w.standings[first] == Alive && (cur.Leader == isr.NoLeader || w.standings[cur.Leader] != Unreadable)
+		may := cur.Leader != first && cur.ISR.Has(first) && w.statuses[first] == Alive && (cur.Leader == isr.NoLeader || w.statuses[cur.Leader] != Unreadable)
 		if ok != may {
 			t.Fatalf("%v: elected %v, may lead %v", w, ok, may)
 		}
@@ -173,7 +173,7 @@ func TestPreferredExhaustively(t *testing.T) {
 			return
 		}
 		elected++
-		want := cur.ISR.Filter(func(id int32) bool { return w.standings[id] == Alive || w.standings[id] == Unreadable })
+		want := cur.ISR.Filter(func(id int32) bool { return w.statuses[id] == Alive || w.statuses[id] == Unreadable })
 		if got.Leader != first || !got.ISR.Equal(want) || got.LeaderEpoch != cur.LeaderEpoch+1 || got.PartitionEpoch != cur.PartitionEpoch || got.Recovery != cur.Recovery {
 			t.Fatalf("%v: %v", w, got)
 		}
@@ -193,7 +193,7 @@ func TestUncleanOnRequest(t *testing.T) {
 		}
 		got, why := Elect(w.in)
 		otherReplica := slices.ContainsFunc(w.in.Replicas, func(id int32) bool {
-			return !w.in.Current.ISR.Has(id) && (w.standings[id] == Alive || w.standings[id] == Restarted)
+			return !w.in.Current.ISR.Has(id) && (w.statuses[id] == Alive || w.statuses[id] == Restarted)
 		})
 		if got.Leader == isr.NoLeader && otherReplica && !w.anyMemberIs(Unreadable) {
 			t.Fatalf("%v: %v by %s", w, got, why)
@@ -207,7 +207,7 @@ func TestInitialStateExhaustively(t *testing.T) {
 		got, ok := InitialState(w.in.Replicas, w.in.Standing)
 		var want isr.Set
 		for _, id := range w.in.Replicas {
-			if w.standings[id] == Alive || w.standings[id] == Restarted {
+			if w.statuses[id] == Alive || w.statuses[id] == Restarted {
 				want = append(want, id)
 			}
 		}
@@ -225,7 +225,7 @@ func TestTransferLeadershipExhaustively(t *testing.T) {
 			in.Chosen = &id
 			checkNamedUnclean(t, w, in, id)
 			got, ok := TransferLeadership(w.in, id)
-			could := slices.Contains(in.Replicas, id) && in.Current.ISR.Has(id) && w.standings[min(id, 4)] == Alive
+			could := slices.Contains(in.Replicas, id) && in.Current.ISR.Has(id) && w.statuses[min(id, 4)] == Alive
 			if ok && (!could || got.Leader != id || got.LeaderEpoch != in.Current.LeaderEpoch+1 || !got.ISR.Has(id) || !got.ISR.SubsetOf(in.Current.ISR)) {
 				t.Fatalf("%v: wrong transfer to %d: %v", w, id, got)
 			}

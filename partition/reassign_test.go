@@ -97,14 +97,15 @@ func TestAdvanceReassignmentExhaustively(t *testing.T) {
 			for _, a := range []Assignment{{Replicas: origin}, (&Assignment{Replicas: origin}).ReassignTo(target)} {
 				for _, members := range all { // including replicas that are not assigned
 					for _, leader := range append([]int32{isr.NoLeader}, members...) {
-						for c := range standingCount * standingCount * standingCount {
-							stand := [4]Standing{0, Standing(c % standingCount), Standing(c / standingCount % standingCount), Standing(c / standingCount / standingCount)}
+						for c := range statusCount * statusCount * statusCount {
+							stand := [4]ReplicaStatus{0, ReplicaStatus(c % statusCount), ReplicaStatus(c / statusCount % statusCount),
+								ReplicaStatus(c / statusCount / statusCount)}
 							in := Input{Replicas: a.Replicas, Current: isr.LeaderAndISR{Leader: leader, LeaderEpoch: 3, ISR: members},
-								Standing: func(id int32) Standing { return stand[id] }}
+								Standing: func(id int32) ReplicaStatus { return stand[id] }}
 							got, why := AdvanceReassignment(&a, in)
 							seen[why]++
 							if broken := brokenAdvanceRule(a, in, got, why); broken != "" {
-								t.Fatalf("%v, %v, standings %v: %v by %s: %s", a, in.Current, stand[1:], got, why, broken)
+								t.Fatalf("%v, %v, statuses %v: %v by %s: %s", a, in.Current, stand[1:], got, why, broken)
 							}
 						}
 					}

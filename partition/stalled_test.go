@@ -10,12 +10,12 @@ import (
 func TestStalledLeaderIsReplacedWheneverAnotherReplicaCanLead(t *testing.T) {
 	eachSuspicion(func(w *testCase, suspects isr.Set, _ Input) {
 		in, cur := w.in, w.in.Current
-		if _, why := Elect(in); why != Keep || cur.Leader == isr.NoLeader || w.standings[cur.Leader] != Alive || suspects.Has(cur.Leader) {
+		if _, why := Elect(in); why != Keep || cur.Leader == isr.NoLeader || w.statuses[cur.Leader] != Alive || suspects.Has(cur.Leader) {
 			return
 		}
 		for _, stalled := range []isr.Set{{cur.Leader}, {cur.Leader, 2}} {
 			canLead := func(id int32) bool {
-				return cur.ISR.Has(id) && w.standings[id] == Alive && !stalled.Has(id) && !suspects.Has(id)
+				return cur.ISR.Has(id) && w.statuses[id] == Alive && !stalled.Has(id) && !suspects.Has(id)
 			}
 			in.Drained = func(int32) bool { return true }
 			next, why := RemoveStalled(in, stalled.Has)

@@ -10,30 +10,30 @@ import "slices"
 // leader would wait. Where no live replica is in sync, or where the ISR would become smaller than min.insync.replicas, the partition stays as it
 // is until the registration has ended or the broker answers again.
 
-// resolveSuspects replaces the standing of suspects. They count as Offline if other replicas can take over. Otherwise those in the ISR count as
+// resolveSuspects replaces the status of suspects. They count as Offline if other replicas can take over. Otherwise those in the ISR count as
 // Unreadable, which means that they keep what they have and get nothing new, and kept is true.
 func (in Input) resolveSuspects() (_ Input, kept bool) {
 	if in.Suspect == nil {
 		return in, false
 	}
-	standing, suspect, members := in.Standing, in.Suspect, in.Current.ISR
+	status, suspect, members := in.Standing, in.Suspect, in.Current.ISR
 	suspected := func(id int32) bool {
-		s := standing(id)
+		s := status(id)
 		return (s == Alive || s == Restarted) && suspect(id)
 	}
 	if members.Any(suspected) {
 		remaining := members.Filter(func(id int32) bool {
-			s := standing(id)
+			s := status(id)
 			return (s == Alive || s == Unreadable) && !suspected(id)
 		})
-		canLead := func(id int32) bool { return remaining.Has(id) && standing(id) == Alive }
+		canLead := func(id int32) bool { return remaining.Has(id) && status(id) == Alive }
 		kept = len(remaining) < in.MinISR || !slices.ContainsFunc(in.Replicas, canLead)
 	}
-	in.Standing = func(id int32) Standing {
+	in.Standing = func(id int32) ReplicaStatus {
 		switch {
 		case !suspected(id):
-			return standing(id)
-		case kept && members.Has(id) && standing(id) == Restarted:
+			return status(id)
+		case kept && members.Has(id) && status(id) == Restarted:
 			return Restarted // it leaves the ISR with the next change, suspected or not
 		case kept && members.Has(id):
 			return Unreadable

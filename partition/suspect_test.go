@@ -18,7 +18,7 @@ func eachSuspicion(f func(w *testCase, suspects isr.Set, plain Input)) {
 		for mask := 0; mask < 1<<len(plain.Replicas); mask++ {
 			var suspects isr.Set
 			for id := int32(1); int(id) <= len(plain.Replicas); id++ {
-				if s := w.standings[id]; mask>>(id-1)&1 == 1 && (s == Alive || s == Restarted) {
+				if s := w.statuses[id]; mask>>(id-1)&1 == 1 && (s == Alive || s == Restarted) {
 					suspects = append(suspects, id)
 				}
 			}
@@ -52,17 +52,17 @@ func TestSuspectsKeepWhatNoOtherReplicaCanTakeOver(t *testing.T) {
 		must(len(got.ISR) > 0 && (why == Keep || got.Leader == isr.NoLeader || got.ISR.Has(got.Leader)), "invalid state")
 		if member {
 			must(why != Unclean, "an unclean election although a suspect may have all records")
-			must(why == Keep || !got.ISR.Any(func(id int32) bool { return w.standings[id] == Restarted && id != got.Leader }), "a new state hides a restart")
-			must(got.Leader == isr.NoLeader || got.Leader == cur.Leader || w.standings[got.Leader] != Restarted, "a restarted replica leads although a suspect may have more records")
+			must(why == Keep || !got.ISR.Any(func(id int32) bool { return w.statuses[id] == Restarted && id != got.Leader }), "a new state hides a restart")
+			must(got.Leader == isr.NoLeader || got.Leader == cur.Leader || w.statuses[got.Leader] != Restarted, "a restarted replica leads although a suspect may have more records")
 		}
-		if left := cur.ISR.Filter(func(id int32) bool { return suspects.Has(id) && !got.ISR.Has(id) && w.standings[id] != Restarted }); len(left) > 0 { // others leave without a suspicion, too
-			must(got.Leader != isr.NoLeader && !suspects.Has(got.Leader) && (w.standings[got.Leader] == Alive || w.standings[got.Leader] == Unreadable), "a suspect left the ISR, and no live replica leads")
+		if left := cur.ISR.Filter(func(id int32) bool { return suspects.Has(id) && !got.ISR.Has(id) && w.statuses[id] != Restarted }); len(left) > 0 { // others leave without a suspicion, too
+			must(got.Leader != isr.NoLeader && !suspects.Has(got.Leader) && (w.statuses[got.Leader] == Alive || w.statuses[got.Leader] == Unreadable), "a suspect left the ISR, and no live replica leads")
 			must(len(got.ISR) >= w.in.MinISR, "the ISR became smaller than min.insync.replicas")
 			moved++
 		} else if member {
 			kept++
 		}
-		takeover := cur.ISR.Filter(func(id int32) bool { return w.standings[id] == Alive && !suspects.Has(id) })
+		takeover := cur.ISR.Filter(func(id int32) bool { return w.statuses[id] == Alive && !suspects.Has(id) })
 		if has := cur.Leader != isr.NoLeader && cur.ISR.Has(cur.Leader); has && suspects.Has(cur.Leader) && len(takeover) >= max(w.in.MinISR, 1) {
 			must(takeover.Has(got.Leader), "a live in-sync replica did not take over")
 		}
@@ -72,7 +72,7 @@ func TestSuspectsKeepWhatNoOtherReplicaCanTakeOver(t *testing.T) {
 		}
 		again := w.in
 		again.Current = got
-		if next, reason := Elect(again); why != Keep && !slices.ContainsFunc(got.ISR, func(id int32) bool { return w.standings[id] == Restarted }) {
+		if next, reason := Elect(again); why != Keep && !slices.ContainsFunc(got.ISR, func(id int32) bool { return w.statuses[id] == Restarted }) {
 			must(reason == Keep, "the next election changes it again to "+next.String())
 		}
 	})

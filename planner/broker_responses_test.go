@@ -139,7 +139,7 @@ func TestARepairedPartitionIsSentToNewBrokers(t *testing.T) {
 	}
 }
 
-// A broker may use only some log directories for a replica that is not new. A new replica must stay new while its topic is held.
+// A broker may use only some log directories for a replica that is not new. A new replica must stay new while its topic is suspended.
 func TestANewReplicaOfAHeldTopicStaysNew(t *testing.T) {
 	w := newSmall(t)
 	w.step(planner.ChannelDown{Broker: 2, Conn: 2})
@@ -159,7 +159,7 @@ func TestANewReplicaOfAHeldTopicStaysNew(t *testing.T) {
 		return sent, isNew
 	}
 	if sent, _ := find(); sent {
-		t.Fatal("a held topic was sent")
+		t.Fatal("a suspended topic was sent")
 	}
 	w.step(planner.WorkChanged{})
 	w.after(1_000)

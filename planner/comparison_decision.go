@@ -42,7 +42,7 @@ func (lc *logComparisons) decideByLogs(id partition.ID, p *cluster.Partition, in
 		if strategy.Measures() && !r.TimeUp && !in.AllowUnclean && lc.hasUnanswered(p, r.Holders) {
 			r.Accepted = false // that replica may have the most records
 		}
-		unreadable := func(b int32) bool { return lc.m.image.Standing(p, b) == partition.Unreadable }
+		unreadable := func(b int32) bool { return lc.m.image.ReplicaStatus(p, b) == partition.Unreadable }
 		if !r.TimeUp && !in.AllowUnclean && p.State.ISR.Any(unreadable) {
 			r.Accepted = false // that replica is not offline, and may have all records
 		}

@@ -55,7 +55,7 @@ func (rec *decisionRecord) emptyNotes(n int) []Note {
 // Decision describes why a partition state is written: the trigger, the states before and after, and the replicas that were considered. It is for
 // the journal only.
 type Decision struct {
-	Seq      uint64 // the number of the decision's Write, and of the Learned that follows
+	Seq      uint64 // the number of the decision's Write, and of the DecisionResult that follows
 	ID       partition.ID
 	Trigger  *Trigger // the event that caused the decision; all decisions after one event share it
 	Asked    *Asked   // the request that caused the decision, nil if the controller decided by itself
@@ -86,9 +86,9 @@ type Asked struct {
 	ByJob           bool
 }
 
-// Learned is the result of the Decision with the same Seq. Version is the znode's new version if What is Applied. Took is the time from the decision
-// to its result.
-type Learned struct {
+// DecisionResult is the result of the Decision with the same Seq. Version is the znode's new version if What is Applied. Took is the time
+// from the decision to its result.
+type DecisionResult struct {
 	Seq     uint64
 	ID      partition.ID
 	What    Outcome
@@ -133,7 +133,7 @@ func (rec *decisionRecord) consider(in partition.Input, out isr.LeaderAndISR) []
 
 // recordResult records the result of a change.
 func (rec *decisionRecord) recordResult(c *change, r Result) {
-	o := Learned{Seq: c.Seq, ID: c.ID, What: r.Outcome, Version: r.Version, Took: rec.m.now - c.decidedAt, Reason: r.Reason}
+	o := DecisionResult{Seq: c.Seq, ID: c.ID, What: r.Outcome, Version: r.Version, Took: rec.m.now - c.decidedAt, Reason: r.Reason}
 	if r.Outcome == Conflict {
 		o.Version = int32(r.Found.State.PartitionEpoch)
 	}

@@ -33,8 +33,8 @@ type ForgottenBroker struct {
 	ControllerEpoch epoch.Controller
 	// Returned: the broker has registered again, and is an ordinary broker. Logs and Stakes have what is left to do.
 	Returned bool
-	Logs     []HostedLog // sorted by partition
-	Stakes   []Stake     // sorted by partition
+	Logs     []HostedLog       // sorted by partition
+	Stakes   []PartitionAtRisk // the partitions at risk, sorted
 }
 
 // HostedLog is a log on the disks of a forgotten broker.
@@ -86,7 +86,7 @@ type forgottenBrokers struct {
 type forgottenRecord struct {
 	ForgottenBroker // without Logs and Stakes
 	logs            map[partition.ID]TopicIdentity
-	stakes          map[partition.ID]Stake
+	atRisk          map[partition.ID]PartitionAtRisk
 	doubted         bool // the broker may have been online under another controller
 	changed         bool // since the last write
 	shortened       bool // the znode has no room for all of it
@@ -97,13 +97,13 @@ func (fb *forgottenBrokers) reset(m *Machine) {
 }
 
 func (fb *forgottenBrokers) newRecord(b ForgottenBroker) *forgottenRecord {
-	r := &forgottenRecord{ForgottenBroker: b, logs: map[partition.ID]TopicIdentity{}, stakes: map[partition.ID]Stake{}}
+	r := &forgottenRecord{ForgottenBroker: b, logs: map[partition.ID]TopicIdentity{}, atRisk: map[partition.ID]PartitionAtRisk{}}
 	r.Logs, r.Stakes = nil, nil
 	for _, l := range b.Logs {
 		r.logs[l.Partition] = l.Of
 	}
 	for _, s := range b.Stakes {
-		r.stakes[s.Partition] = s
+		r.atRisk[s.Partition] = s
 	}
 	return r
 }
@@ -114,15 +114,15 @@ func (r *forgottenRecord) stored() ForgottenBroker {
 	for _, id := range slices.SortedFunc(maps.Keys(r.logs), partition.Compare) {
 		out.Logs = append(out.Logs, HostedLog{id, r.logs[id]})
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(r.stakes), partition.Compare) {
-		out.Stakes = append(out.Stakes, r.stakes[id])
+	for _, id := range slices.SortedFunc(maps.Keys(r.atRisk), partition.Compare) {
+		out.Stakes = append(out.Stakes, r.atRisk[id])
 	}
 	return out
 }
 
 // put makes a record count that ZooKeeper has. Topics may have been deleted since it was made.
 func (fb *forgottenBrokers) put(r *forgottenRecord) {
-	maps.DeleteFunc(r.stakes, func(id partition.ID, s Stake) bool {
+	maps.DeleteFunc(r.atRisk, func(id partition.ID, s PartitionAtRisk) bool {
 		return fb.m.image.Partition(id) == nil || s.Of.replacedBy(fb.m.image.Topic(id.Topic))
 	})
 	fb.records[r.ID] = r
@@ -140,7 +140,7 @@ func (fb *forgottenBrokers) load(brokers []ForgottenBroker) {
 		r.changed = hosts // with this controller epoch, so that the next claim has no doubt
 		if id, was := fb.wasInSyncSince(r); was {
 			r.Returned = true
-			clear(r.stakes)
+			clear(r.atRisk)
 			fb.m.noteBroker(b.ID, fmt.Sprintf("is no longer forgotten: the ISR of %v shows that it was online again", id))
 			continue
 		}
@@ -159,7 +159,7 @@ func (fb *forgottenBrokers) wasInSyncSince(r *forgottenRecord) (partition.ID, bo
 			continue
 		}
 		// An earlier Baton may have written a state without a leader, and have ended before it had written the record.
-		s, announced := r.stakes[fb.m.image.ID(slot)]
+		s, announced := r.atRisk[fb.m.image.ID(slot)]
 		if !announced || s.LeaderEpoch != p.State.LeaderEpoch && (r.doubted || p.State.Leader != isr.NoLeader) {
 			return fb.m.image.ID(slot), true
 		}
@@ -187,9 +187,9 @@ func (fb *forgottenBrokers) forget(b ForgottenBroker, then func(r Result, regist
 	next, registrations := fb.newRecord(b), fb.m.image.RegistrationCount()
 	if old := fb.records[b.ID]; old != nil {
 		maps.Copy(next.logs, old.logs)
-		for id, s := range old.stakes {
-			if _, again := next.stakes[id]; !again {
-				next.stakes[id] = s
+		for id, s := range old.atRisk {
+			if _, again := next.atRisk[id]; !again {
+				next.atRisk[id] = s
 			}
 		}
 	}
@@ -218,7 +218,7 @@ func (fb *forgottenBrokers) dropOldest(except int32) {
 	if len(fb.records) > maxForgotten && len(unused) > 0 {
 		id := slices.MinFunc(unused, func(a, b int32) int { return cmp.Compare(fb.records[a].Since, fb.records[b].Since) })
 		clear(fb.records[id].logs)
-		clear(fb.records[id].stakes)
+		clear(fb.records[id].atRisk)
 		fb.markReturned(id)
 	}
 }
@@ -260,7 +260,7 @@ func (fb *forgottenBrokers) answerCalls() {
 			fb.m.writeFailed("", fmt.Sprintf("cannot write /baton/forgotten/%d", r.ID), result)
 		case r.changed:
 			fb.saveAt = fb.m.now + saveForgottenEvery
-		case r.Returned && len(r.logs)+len(r.stakes) == 0:
+		case r.Returned && len(r.logs)+len(r.atRisk) == 0:
 			delete(fb.records, r.ID)
 		}
 	})
@@ -268,8 +268,8 @@ func (fb *forgottenBrokers) answerCalls() {
 
 func (fb *forgottenBrokers) forgetPartition(id partition.ID, _ *cluster.Partition) {
 	for _, r := range fb.records {
-		if _, had := r.stakes[id]; had {
-			delete(r.stakes, id)
+		if _, had := r.atRisk[id]; had {
+			delete(r.atRisk, id)
 			r.changed = true
 		}
 	}
@@ -281,9 +281,9 @@ func (fb *forgottenBrokers) stateApplied(c *change) {
 		return
 	}
 	for _, r := range fb.records {
-		if s, ok := r.stakes[c.ID]; ok && s.LeaderEpoch == c.From.LeaderEpoch {
+		if s, ok := r.atRisk[c.ID]; ok && s.LeaderEpoch == c.From.LeaderEpoch {
 			s.LeaderEpoch = c.To.LeaderEpoch
-			r.stakes[c.ID], r.changed = s, true
+			r.atRisk[c.ID], r.changed = s, true
 		}
 	}
 }
@@ -291,15 +291,15 @@ func (fb *forgottenBrokers) stateApplied(c *change) {
 // passedOver notes that a broker may have records which a new leader lacks, so that the next Baton compares their logs too.
 func (fb *forgottenBrokers) passedOver(broker int32, id partition.ID) {
 	if r := fb.records[broker]; r != nil && !r.Returned {
-		if _, known := r.stakes[id]; !known {
-			r.stakes[id], r.changed = passedOverStake(fb.m.image.Topic(id.Topic), id), true
+		if _, known := r.atRisk[id]; !known {
+			r.atRisk[id], r.changed = passedOverAtRisk(fb.m.image.Topic(id.Topic), id), true
 		}
 	}
 }
 
 // announced returns what the operator has accepted for a partition in its present state.
-func (r *forgottenRecord) announced(id partition.ID, p *cluster.Partition) (Stake, bool) {
-	s, ok := r.stakes[id]
+func (r *forgottenRecord) announced(id partition.ID, p *cluster.Partition) (PartitionAtRisk, bool) {
+	s, ok := r.atRisk[id]
 	return s, ok && s.LeaderEpoch == p.State.LeaderEpoch
 }
 
@@ -352,9 +352,9 @@ func (fb *forgottenBrokers) doubted() []int32 {
 }
 
 // endDoubt does so if everything that is at stake now was announced.
-func (fb *forgottenBrokers) endDoubt(broker int32, now []Stake) {
+func (fb *forgottenBrokers) endDoubt(broker int32, now []PartitionAtRisk) {
 	r := fb.records[broker]
-	if !slices.ContainsFunc(now, func(s Stake) bool {
+	if !slices.ContainsFunc(now, func(s PartitionAtRisk) bool {
 		_, ok := r.announced(s.Partition, fb.m.image.Partition(s.Partition))
 		return !ok
 	}) {
@@ -405,10 +405,10 @@ func (fb *forgottenBrokers) dropLog(broker int32, id partition.ID) {
 	fb.records[broker].changed = true
 }
 
-// dropStakes is called when the logs of a returned broker are compared with those of their leaders, or cannot be any more.
-func (fb *forgottenBrokers) dropStakes(broker int32) {
-	if r := fb.records[broker]; len(r.stakes) > 0 {
-		clear(r.stakes)
+// dropAtRisk is called when the logs of a returned broker are compared with those of their leaders, or cannot be any more.
+func (fb *forgottenBrokers) dropAtRisk(broker int32) {
+	if r := fb.records[broker]; len(r.atRisk) > 0 {
+		clear(r.atRisk)
 		r.changed = true
 	}
 }

@@ -30,10 +30,10 @@ type activeStep struct {
 	advancedAt Millis // when it started, or a copy last came nearer to its leader
 	grownAt    Millis // when a copy last changed its size
 
-	ending      string // why it ends with the replicas that it has; empty if it does not
-	endingSince Millis
-	held        bool // its end waits; see holdsEnd
-	heldSince   Millis
+	ending       string // why it ends with the replicas that it has; empty if it does not
+	endingSince  Millis
+	endDelayed   bool // its end waits; see endAwaitsUnthrottling
+	endDelayedAt Millis
 
 	move activeMove
 
@@ -89,7 +89,7 @@ func (js *jobs) release(a *activeStep) {
 	if delete(r.byIndex, a.index); a.Move != nil {
 		return
 	}
-	if delete(r.byID, a.ID()); a.held {
+	if delete(r.byID, a.ID()); a.endDelayed {
 		js.m.scheduler.recheck(a.ID())
 	}
 	if a.started {
@@ -135,10 +135,10 @@ func (js *jobs) advanceActive() {
 
 // prepare starts the reassignment of a step when its directories are chosen and the brokers have had time to read its throttles.
 func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
-	cond, h := js.hinderedBy(a.Step, p)
+	cond, block := js.blockedBy(a.Step, p)
 	a.repair = a.Repairs(cond)
-	if h.kind != "" || !js.mayStart(a.repair) || !slices.Equal(p.Assignment.Replicas, a.Before) || js.hinderedByLogs(a).kind != "" ||
-		js.hinderedByThrottles(a).kind != "" || a.lostSpace {
+	if block.kind != "" || !js.mayStart(a.repair) || !slices.Equal(p.Assignment.Replicas, a.Before) || js.blockedByLogs(a).kind != "" ||
+		js.blockedByThrottles(a).kind != "" || a.lostSpace {
 		js.release(a)
 		return
 	}

@@ -54,27 +54,27 @@ func (js *jobs) skipUnwanted() {
 }
 
 // unwanted returns why a step of an automatic repair has lost its reason.
-func (js *jobs) unwanted(s *job.Step) hindrance {
+func (js *jobs) unwanted(s *job.Step) blocker {
 	if js.run.automatic.declined {
-		return hindrance{kind: job.WaitPartition, broker: -1, why: "belongs to an automatic repair that another tool has cancelled"}
+		return blocker{kind: job.WaitPartition, broker: -1, why: "belongs to an automatic repair that another tool has cancelled"}
 	}
 	for _, b := range js.run.automatic.returned {
 		if slices.Contains(s.Removed(), b) {
-			return hindrance{kind: job.WaitReceiver, broker: b, why: "has returned"}
+			return blocker{kind: job.WaitReceiver, broker: b, why: "has returned"}
 		}
 	}
-	return hindrance{}
+	return blocker{}
 }
 
-// skipsInstead skips a step of an automatic repair that must not wait for a hindrance, and reports whether it has.
-func (js *jobs) skipsInstead(i int, h hindrance) bool {
+// skipsInstead skips a step of an automatic repair that must not wait for a blocker, and reports whether it has.
+func (js *jobs) skipsInstead(i int, block blocker) bool {
 	switch {
 	case !js.job.Automatic():
 		return false
-	case h.kind == job.WaitReceiver || h.kind == job.WaitSpace:
-		js.skip(i, fmt.Sprintf("broker %d %s", h.broker, h.why))
-	case h.kind == job.WaitPartition && h.broker < 0:
-		js.skip(i, "the partition "+h.why)
+	case block.kind == job.WaitReceiver || block.kind == job.WaitSpace:
+		js.skip(i, fmt.Sprintf("broker %d %s", block.broker, block.why))
+	case block.kind == job.WaitPartition && block.broker < 0:
+		js.skip(i, "the partition "+block.why)
 	default:
 		return false
 	}

@@ -274,18 +274,18 @@ func (js *jobs) tooFull(c *activeCopy) bool {
 
 // chooseDir finds the directory of a new replica, or returns why it fits nowhere. passed is what earlier steps need of the broker's space.
 // A broker would take the directory with the fewest logs, however full it is.
-func (js *jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) hindrance {
+func (js *jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) blocker {
 	l := js.loadOf(c.broker, sizesEvery)
 	if l == nil {
-		return hinderedForNow
+		return blockedForNow
 	}
 	x, wanted := js.disks[c.broker], a.LogDir(c.broker)
 	if wanted != "" && !l.HasDir(wanted) {
-		return hindrance{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true, ""}
+		return blocker{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true, ""}
 	}
 	refuses := js.m.now < x.refusedUntil
 	if c.choosing = l.HasChoice() && !refuses; wanted != "" && refuses {
-		return hindrance{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true, ""}
+		return blocker{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true, ""}
 	}
 	fits := func(reserved []job.Reserved) (ok bool) {
 		if c.choosing && wanted == "" {
@@ -302,23 +302,24 @@ func (js *jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) hindrance 
 	case !fits(reserved):
 		return js.noSpace(a, c.broker, refuses && l.HasChoice())
 	case passed > 0 && !fits(append(reserved, job.Reserved{Bytes: passed})):
-		return hinderedForNow
+		return blockedForNow
 	}
-	return hindrance{}
+	return blocker{}
 }
 
-func (js *jobs) noSpace(a *activeStep, broker int32, refuses bool) hindrance {
+func (js *jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
 	r := js.run
-	h := hindrance{kind: job.WaitSpace, broker: broker, lasts: len(r.active) == 0 && js.m.now-r.lanes.activeAt > freedAfter}
-	if r.waitsFor(h.kind) {
-		return h // another step gives the text
+	block := blocker{kind: job.WaitSpace, broker: broker, lasts: len(r.active) == 0 && js.m.now-r.lanes.activeAt > freedAfter}
+	if r.waitsFor(block.kind) {
+		return block // another step gives the text
 	}
-	h.why = fmt.Sprintf("has no disk that stays below %d %% with %s more", job.StartBelow, units.Size(a.size))
+	block.why = fmt.Sprintf("has no disk that stays below %d %% with %s more", job.StartBelow, units.Size(a.size))
 	if refuses {
-		h.why = fmt.Sprintf("has a disk that would pass %d %% with %s more, and lets Baton choose none (%s)", job.StartBelow, units.Size(a.size),
+		block.why = fmt.Sprintf("has a disk that would pass %d %% with %s more, and lets Baton choose none (%s)", job.StartBelow,
+			units.Size(a.size),
 			js.disks[broker].refusal)
 	}
-	return h
+	return block
 }
 
 func (js *jobs) sendDir(a *activeStep, c *activeCopy) {

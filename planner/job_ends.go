@@ -35,7 +35,7 @@ func (js *jobs) supervise(a *activeStep, p *cluster.Partition) {
 	}
 	c, _ := js.conditionOf(a.Step, p)
 	js.measure(a, p, c)
-	a.held = a.held && a.Arrived(c.InSync)
+	a.endDelayed = a.endDelayed && a.Arrived(c.InSync)
 	why := js.whyEnd(a, p, c)
 	if a.ending == "" {
 		a.endingSince = js.m.now
@@ -53,7 +53,7 @@ func (js *jobs) endsAllSteps() bool { return js.job.State == job.Cancelling || j
 // whyEnd returns why a running step has to end with the replicas that it has, or "".
 func (js *jobs) whyEnd(a *activeStep, p *cluster.Partition, c job.Condition) string {
 	switch obstacle, _ := a.Obstacle(c); {
-	case obstacle == job.NoObstacle && a.Arrived(c.InSync) && js.hinderedByZnodes(a.Step, p).kind == "":
+	case obstacle == job.NoObstacle && a.Arrived(c.InSync) && js.blockedByZnodes(a.Step, p).kind == "":
 		return "" // it ends by itself within seconds
 	case js.job.State == job.Cancelling:
 		return "the job is cancelled"
@@ -98,7 +98,8 @@ func (js *jobs) neverReturns(broker int32) bool {
 	return js.m.image.Forgotten(broker) && js.m.image.Broker(broker) == nil
 }
 
-// delaysEnd reports whether a step that has to end waits a few seconds first: for a better result, or for the reason of holdsEnd.
+// delaysEnd reports whether a step that has to end waits a few seconds first: for a better result, or for the reason of
+// endAwaitsUnthrottling.
 func (js *jobs) delaysEnd(a *activeStep, p *cluster.Partition, c job.Condition) bool {
 	waited, kept := js.m.now-a.endingSince, isr.Set(a.End(c))
 	// A suspected broker stays in an ISR that needs it, because the suspicion may be wrong. The job must not remove it either.
@@ -110,7 +111,7 @@ func (js *jobs) delaysEnd(a *activeStep, p *cluster.Partition, c job.Condition) 
 		return true
 	}
 	// An election that is due comes first, because a leader that has restarted may lack records which only an offline member has.
-	undecided := unanswered || p.State.ISR.Any(func(b int32) bool { return js.m.image.Standing(p, b) != partition.Alive })
+	undecided := unanswered || p.State.ISR.Any(func(b int32) bool { return js.m.image.ReplicaStatus(p, b) != partition.Alive })
 	if undecided || c.Leader == isr.NoLeader || a.Copied(c.InSync) && !isr.Set(a.Removed()).SubsetOf(c.Offline) && !a.Arrived(c.InSync) {
 		if waited < endSettles {
 			return true
@@ -136,7 +137,7 @@ func (js *jobs) endStep(a *activeStep, p *cluster.Partition, c job.Condition) {
 		js.skip(a.index, "another tool has requested its reassignment, too")
 		js.release(a)
 	case p.Assignment.TargetReached(p.State.LeaderAndISR): // a request would wait for the end of the reassignment, without a limit
-	case replicas != nil && js.hinderedByZnodes(a.Step, p).kind == "":
+	case replicas != nil && js.blockedByZnodes(a.Step, p).kind == "":
 		js.request(a, p.Assignment, replicas, func(p *cluster.Partition) bool {
 			if js.run == nil {
 				return false
@@ -168,10 +169,10 @@ func (js *jobs) stepEnded(a *activeStep, p *cluster.Partition) {
 	}
 }
 
-// holdsEnd reports whether the end of a step's reassignment has to wait. The end raises the leader epoch. A follower then does not know
-// that it is in sync until it has fetched again. If it were still throttled, the other copies would delay that, and producers would wait
-// for it.
-func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
+// endAwaitsUnthrottling reports whether the end of a step's reassignment has to wait. The end raises the leader epoch. A follower then does
+// not know that it is in sync until it has fetched again. If it were still throttled, the other copies would delay that, and producers
+// would wait for it.
+func (js *jobs) endAwaitsUnthrottling(id partition.ID, p *cluster.Partition) bool {
 	if js.expected && len(p.Assignment.Adding) > 0 && isr.Set(p.Assignment.TargetReplicas()).SubsetOf(p.State.ISR) {
 		js.unknown = append(js.unknown, id)
 		return true
@@ -183,10 +184,10 @@ func (js *jobs) holdsEnd(id partition.ID, p *cluster.Partition) bool {
 	if a == nil || !a.large || js.job.KeepThrottles || !a.Arrived(p.State.ISR) {
 		return false
 	}
-	if !a.held {
-		a.held, a.heldSince = true, js.m.now
+	if !a.endDelayed {
+		a.endDelayed, a.endDelayedAt = true, js.m.now
 	}
-	return js.stillHeld(a)
+	return js.endStillDelayed(a)
 }
 
 // expect begins or ends the time after a claim in which a job's steps are not known.
@@ -206,13 +207,13 @@ func (js *jobs) expect(steps bool) {
 func (js *jobs) holdSinceClaim(id partition.ID) {
 	if p := js.m.image.Partition(id); p != nil && js.run != nil {
 		if a := js.run.byID[id]; a != nil && a.Arrived(p.State.ISR) {
-			a.held, a.heldSince = true, js.m.claimedAt
+			a.endDelayed, a.endDelayedAt = true, js.m.claimedAt
 		}
 	}
 }
 
-func (js *jobs) stillHeld(a *activeStep) bool {
-	return js.m.now-a.heldSince < waits.StepEndMS+js.endDelay() && slices.ContainsFunc(a.copies, js.mayBeListed)
+func (js *jobs) endStillDelayed(a *activeStep) bool {
+	return js.m.now-a.endDelayedAt < waits.StepEndMS+js.endDelay() && slices.ContainsFunc(a.copies, js.mayBeListed)
 }
 
 // mayBeListed reports whether the broker of a copy may still throttle it.
@@ -220,10 +221,10 @@ func (js *jobs) mayBeListed(c *activeCopy) bool {
 	return !c.unlisted || js.m.now-c.unlistedAt < waits.UnthrottledMS+js.endDelay()
 }
 
-// endHolds has the partitions decided again whose ends have waited long enough.
-func (js *jobs) endHolds() {
+// recheckDelayedEnds requeues the partitions whose ends have waited long enough.
+func (js *jobs) recheckDelayedEnds() {
 	for _, a := range js.run.active {
-		if a.held && !js.stillHeld(a) {
+		if a.endDelayed && !js.endStillDelayed(a) {
 			js.m.scheduler.recheck(a.ID())
 		}
 	}

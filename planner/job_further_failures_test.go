@@ -24,7 +24,7 @@ func TestJobRepairOutlastsARestartBesideAForgottenReceiver(t *testing.T) {
 }
 
 func TestJobRepairsWithoutAReceiverThatIsOnline(t *testing.T) {
-	for name, hinder := range map[string]func(*jobWorld){
+	for name, block := range map[string]func(*jobWorld){
 		"it reports no logs":         func(w *jobWorld) { w.brokers[5].silent = true },
 		"another tool has listed it": func(w *jobWorld) { w.setConfig("topics/orders", "0:5") },
 	} {
@@ -34,7 +34,7 @@ func TestJobRepairsWithoutAReceiverThatIsOnline(t *testing.T) {
 			w.claim()
 			w.stopBroker(2)
 			w.stopBroker(3)
-			hinder(w)
+			block(w)
 			w.start(w.moves("orders", 1, 4, 5))
 			w.wait(minute)
 			w.expectReplicas(orders0, 1, 4, 3)

@@ -83,58 +83,58 @@ func (js *jobs) whyMoveFails(i int, l *job.Load) (why string) {
 	return why
 }
 
-// tryMove activates a move, unless something hinders it.
-func (js *jobs) tryMove(i int, s *job.Step, p *cluster.Partition) hindrance {
+// tryMove activates a move, unless something blocks it.
+func (js *jobs) tryMove(i int, s *job.Step, p *cluster.Partition) blocker {
 	a := js.newActive(i, s)
-	h := js.hinderedMove(a, p, sizesEvery)
-	if h.kind != "" {
-		return h
+	block := js.moveBlockedBy(a, p, sizesEvery)
+	if block.kind != "" {
+		return block
 	}
 	switch m := s.Move; {
 	case !js.run.copies.allowMove(m.Broker, a.size >= job.SmallReplica):
-		return hinderedForNow
+		return blockedForNow
 	case !js.disks[m.Broker].load.Fits(m.To, a.size, js.reserved(m.Broker)):
-		if h = js.noSpace(a, m.Broker, false); h.why != "" {
-			h.why = fmt.Sprintf("would pass %d %% in %s with %s more", job.StartBelow, m.To, units.Size(a.size))
+		if block = js.noSpace(a, m.Broker, false); block.why != "" {
+			block.why = fmt.Sprintf("would pass %d %% in %s with %s more", job.StartBelow, m.To, units.Size(a.size))
 		}
-		return h
+		return block
 	}
 	js.run.activate(a)
 	js.countStep(a)
-	return h
+	return block
 }
 
 func (n *copyCounts) allowMove(broker int32, large bool) bool {
 	return n.moves[broker] < maxSmallSteps && (!large || !n.movesLarge[broker])
 }
 
-// hinderedMove measures the log of a move, and returns what keeps it from starting, apart from the limits and the space.
-func (js *jobs) hinderedMove(a *activeStep, p *cluster.Partition, every Millis) hindrance {
+// moveBlockedBy measures the log of a move, and returns what keeps it from starting, apart from the limits and the space.
+func (js *jobs) moveBlockedBy(a *activeStep, p *cluster.Partition, every Millis) blocker {
 	b := a.Move.Broker
-	if h := js.hinderedByZnodes(a.Step, p); h.kind != "" {
-		return h
+	if block := js.blockedByZnodes(a.Step, p); block.kind != "" {
+		return block
 	}
 	if ok, why := js.m.image.MayReceive(b, cluster.Automatic); !ok {
-		return hindrance{kind: job.WaitReceiver, broker: b, why: why}
+		return blocker{kind: job.WaitReceiver, broker: b, why: why}
 	}
 	l := js.loadOf(b, every)
 	if l == nil || js.found.reading || !js.mayStart(false) || js.run.moves.doubted[a.index] {
-		return hinderedForNow
+		return blockedForNow
 	}
 	log := l.Logs[a.ID()]
 	switch a.size, a.traffic = log.Size, log.Traffic; {
 	case a.Move.State(log) != job.StepWaiting:
-		return hinderedForNow
+		return blockedForNow
 	case !l.MovesLogs:
-		return hindrance{kind: job.WaitReceiver, broker: b, why: job.OldBroker, lasts: true}
+		return blocker{kind: job.WaitReceiver, broker: b, why: job.OldBroker, lasts: true}
 	case slices.Contains(p.Assignment.Removing, b):
-		return hindrance{kind: job.WaitPartition, broker: b, why: "is losing its replica to a reassignment"}
+		return blocker{kind: job.WaitPartition, broker: b, why: "is losing its replica to a reassignment"}
 	case js.job.KeepThrottles && js.configs().MoveQuota(b) == 0:
-		return hindrance{kind: job.WaitThrottle, broker: b, why: "has no " + job.MoveRateKey, lasts: true}
+		return blocker{kind: job.WaitThrottle, broker: b, why: "has no " + job.MoveRateKey, lasts: true}
 	case js.setsMoveRate(b) && a.traffic > js.job.Rate/2:
-		return a.hinderedByTraffic()
+		return a.blockedByTraffic()
 	}
-	return hindrance{}
+	return blocker{}
 }
 
 // advanceMove starts, follows or ends an active move.
@@ -172,11 +172,11 @@ func (js *jobs) advanceMove(a *activeStep) {
 func (js *jobs) prepareMove(a *activeStep) {
 	b, now := a.Move.Broker, js.m.now
 	if a.failure != "" {
-		js.stepWaits(a.index, hindrance{kind: job.WaitReceiver, broker: b, why: "refuses the move to " + a.Move.To + ": " + a.failure})
+		js.stepWaits(a.index, blocker{kind: job.WaitReceiver, broker: b, why: "refuses the move to " + a.Move.To + ": " + a.failure})
 	}
 	switch {
 	case now < a.retryAt:
-	case js.hinderedMove(a, js.m.image.Partition(a.ID()), movesEvery).kind != "":
+	case js.moveBlockedBy(a, js.m.image.Partition(a.ID()), movesEvery).kind != "":
 		js.release(a)
 	case !js.disks[b].load.Fits(a.Move.To, 0, js.reserved(b)): // the disk has filled since this move has reserved its space
 		js.release(a)

@@ -22,8 +22,8 @@ const (
 	smallShare int64  = 10
 )
 
-// hindrance is why a step does not start now. Without a kind, nothing hinders it.
-type hindrance struct {
+// blocker is why a step does not start now. Without a kind, nothing blocks it.
+type blocker struct {
 	kind   job.WaitKind
 	broker int32  // -1 if it is about none
 	why    string // the rest of a sentence about the broker, or else about the partition
@@ -31,10 +31,10 @@ type hindrance struct {
 	advice advice
 }
 
-// notYet is the kind of a hindrance that ends by itself as the job goes on, such as a limit. It is not reported.
+// notYet is the kind of a blocker that ends by itself as the job goes on, such as a limit. It is not reported.
 const notYet job.WaitKind = "not yet"
 
-var hinderedForNow = hindrance{kind: notYet}
+var blockedForNow = blocker{kind: notYet}
 
 // copyCounts is what the active steps use of the limits.
 type copyCounts struct {
@@ -148,14 +148,14 @@ func (js *jobs) startSteps() {
 	try := func(c laneStep) {
 		r.passed.reach(c.lane.urgency)
 		s, p := js.restOf(c.index)
-		h := js.tryStart(c.index, s, p)
-		switch h.kind {
+		block := js.tryStart(c.index, s, p)
+		switch block.kind {
 		case "":
 			c.lane.stalled = c.lane.stalled && !c.first
 		case notYet:
 			soon = true
 		default:
-			js.stepWaits(c.index, h)
+			js.stepWaits(c.index, block)
 		}
 	}
 	for _, c := range r.lanes.next(r, js.hasRoom) {
@@ -174,66 +174,66 @@ func (js *jobs) startSteps() {
 	r.lanes.endRound(js.m.now, len(r.active) > 0, r.waitsFor(job.WaitSpace))
 }
 
-// tryStart activates what is left of a step, unless something hinders it. A repair starts without a receiver that cannot take its copy.
-func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition) hindrance {
+// tryStart activates what is left of a step, unless something blocks it. A repair starts without a receiver that cannot take its copy.
+func (js *jobs) tryStart(i int, s *job.Step, p *cluster.Partition) blocker {
 	if s.Move != nil {
 		return js.tryMove(i, s, p)
 	}
-	c, h := js.hinderedBy(s, p)
-	if h.kind == "" {
-		h = js.hinderedByRestart(i, s, c)
+	c, block := js.blockedBy(s, p)
+	if block.kind == "" {
+		block = js.blockedByRestart(i, s, c)
 	}
-	if h.kind == "" {
+	if block.kind == "" {
 		a := js.newActive(i, s)
 		a.repair = s.Repairs(c)
-		h = js.tryCopies(a, p)
+		block = js.tryCopies(a, p)
 	}
-	if h.kind == job.WaitReceiver || h.kind == job.WaitSpace || h.kind == job.WaitThrottle {
-		if part := s.Without(h.broker, c); part != nil {
+	if block.kind == job.WaitReceiver || block.kind == job.WaitSpace || block.kind == job.WaitThrottle {
+		if part := s.Without(block.broker, c); part != nil {
 			// A forgotten receiver has the step skipped, so the step waits for the other one first.
 			if next := js.tryStart(i, part, p); next.kind != job.WaitReceiver || !js.neverReturns(next.broker) {
 				return next
 			}
 		}
 	}
-	return h
+	return block
 }
 
 // tryCopies activates a step if the limits, the rates and the disks have room for its copies.
-func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition) hindrance {
+func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition) blocker {
 	js.measureSender(a, p, idleSizesEvery)
-	h := hinderedForNow
+	block := blockedForNow
 	if js.mayStart(a.repair) && js.run.countsFor(a.repair).allow(a) && js.leavesRoom(a) {
-		h = js.hinderedByThrottles(a)
+		block = js.blockedByThrottles(a)
 	}
-	if h.kind == "" {
-		h = js.hinderedByLogs(a)
+	if block.kind == "" {
+		block = js.blockedByLogs(a)
 	}
-	if h.kind == "" {
-		if h = js.hinderedByRation(a); h.kind != "" && a.repair {
+	if block.kind == "" {
+		if block = js.blockedByBudget(a); block.kind != "" && a.repair {
 			js.needsFullRate(a.copies[0].broker)
 		}
 	}
 	for _, c := range a.copies {
-		if h.kind == "" {
-			if h = js.hinderedByRate(a, c.broker); h.kind == notYet && a.repair {
+		if block.kind == "" {
+			if block = js.blockedByRate(a, c.broker); block.kind == notYet && a.repair {
 				js.needsFullRate(c.broker) // it waits for the copies before it
 			}
 		}
-		if h.kind == "" {
-			h = js.chooseDir(a, c, js.run.passed.bytes[c.broker])
+		if block.kind == "" {
+			block = js.chooseDir(a, c, js.run.passed.bytes[c.broker])
 		}
 	}
 	for _, c := range a.copies {
 		switch {
-		case h.kind == "":
+		case block.kind == "":
 			js.startCopy(a, c)
-		case (h.kind == notYet || h.kind == job.WaitSpace) && js.run.gives[c.broker] && !js.run.lanes.overtake:
+		case (block.kind == notYet || block.kind == job.WaitSpace) && js.run.gives[c.broker] && !js.run.lanes.overtake:
 			// The order of the steps may be the only one that fits, so later steps leave room for this one.
 			js.run.passed.bytes[c.broker] += a.size
 		}
 	}
-	switch h.kind {
+	switch block.kind {
 	case "":
 		js.run.activate(a)
 		js.countStep(a)
@@ -241,136 +241,136 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition) hindrance {
 	case notYet:
 		js.run.passed.add(a)
 	}
-	return h
+	return block
 }
 
-// hinderedByZnodes returns why the assignment of a step's partition must not change. p is nil if the topic's znode is unreadable.
-func (js *jobs) hinderedByZnodes(s *job.Step, p *cluster.Partition) hindrance {
+// blockedByZnodes returns why the assignment of a step's partition must not change. p is nil if the topic's znode is unreadable.
+func (js *jobs) blockedByZnodes(s *job.Step, p *cluster.Partition) blocker {
 	if p == nil || p.StateError() != "" || js.m.badTopics[s.Topic] != "" {
-		return hindrance{job.WaitPartition, -1, "has an unreadable znode", true, ""}
+		return blocker{job.WaitPartition, -1, "has an unreadable znode", true, ""}
 	}
-	if held := js.m.image.Topic(s.Topic).Held; held != "" {
-		return hindrance{job.WaitPartition, -1, "belongs to a topic that gets no elections: " + held, false, ""}
+	if why := js.m.image.Topic(s.Topic).Held; why != "" {
+		return blocker{job.WaitPartition, -1, "belongs to a topic that gets no elections: " + why, false, ""}
 	}
-	return hindrance{}
+	return blocker{}
 }
 
-// hinderedBy returns the condition of a step's partition, and what keeps the step from starting in the image.
-func (js *jobs) hinderedBy(s *job.Step, p *cluster.Partition) (job.Condition, hindrance) {
-	if h := js.hinderedByZnodes(s, p); h.kind != "" {
-		return job.Condition{}, h
+// blockedBy returns the condition of a step's partition, and what keeps the step from starting in the image.
+func (js *jobs) blockedBy(s *job.Step, p *cluster.Partition) (job.Condition, blocker) {
+	if block := js.blockedByZnodes(s, p); block.kind != "" {
+		return job.Condition{}, block
 	}
-	if h := js.unwanted(s); h.kind != "" {
-		return job.Condition{}, h
+	if block := js.unwanted(s); block.kind != "" {
+		return job.Condition{}, block
 	}
 	im := js.m.image
 	c, known := js.conditionOf(s, p)
 	switch obstacle, b := s.Obstacle(c); {
 	case obstacle == job.NoLeader:
-		return c, hindrance{job.WaitPartition, -1, "has no leader", false, ""}
+		return c, blocker{job.WaitPartition, -1, "has no leader", false, ""}
 	case obstacle == job.BelowMinISR:
-		return c, hindrance{job.WaitPartition, -1, "would be left with fewer replicas than min.insync.replicas", true,
+		return c, blocker{job.WaitPartition, -1, "would be left with fewer replicas than min.insync.replicas", true,
 			advise("lower that setting, or run `controller job cancel`")}
 	case obstacle == job.LastComplete:
-		return c, hindrance{job.WaitPartition, b, "keeps its replica, which lacks the oldest records", true,
+		return c, blocker{job.WaitPartition, b, "keeps its replica, which lacks the oldest records", true,
 			advise("refill it as `controller status` says, or run `controller job cancel`")}
 	case obstacle == job.WriteStop && c.MinISRUnreadable:
-		return c, hindrance{job.WaitPartition, -1, "has a min.insync.replicas that cannot be read, so a copy may stop its writes", true,
+		return c, blocker{job.WaitPartition, -1, "has a min.insync.replicas that cannot be read, so a copy may stop its writes", true,
 			advise("correct the znode that `controller status` names")}
 	case obstacle == job.WriteStop:
-		return c, hindrance{job.WaitPartition, -1, "has fewer replicas than min.insync.replicas, so a copy would stop its writes", true,
+		return c, blocker{job.WaitPartition, -1, "has fewer replicas than min.insync.replicas, so a copy would stop its writes", true,
 			advise("lower that setting of topic %s to %d, or run `controller job cancel`", s.Topic, len(s.Before))}
 	case !known:
-		return c, hinderedForNow
+		return c, blockedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):
-		return c, hinderedByOfflineReplica(b)
+		return c, blockedByOfflineReplica(b)
 	case obstacle == job.Lagging:
-		return c, hindrance{job.WaitPartition, b, "keeps its replica, which is not in sync", false, ""}
+		return c, blocker{job.WaitPartition, b, "keeps its replica, which is not in sync", false, ""}
 	}
 	for _, b := range s.After {
 		if slices.Contains(s.Before, b) {
 			continue
 		}
 		if ok, why := im.MayReceive(b, cluster.Proposed); !ok {
-			return c, hindrance{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b), ""}
+			return c, blocker{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b), ""}
 		}
 		if slices.Contains(p.FailedDirBrokers(), b) { // until its restart, it creates no other log for this partition
-			return c, hindrance{job.WaitReceiver, b, "has a log of it in a failed log directory", true,
+			return c, blocker{job.WaitReceiver, b, "has a log of it in a failed log directory", true,
 				advise("repair the disk, and restart the broker")}
 		}
 		if slices.Contains(js.m.reassignments.removing(s.ID()), b) {
-			return c, hinderedByLeftover(b)
+			return c, blockedByLeftover(b)
 		}
 	}
-	return c, hindrance{}
+	return c, blocker{}
 }
 
-// hinderedByRestart keeps the rest of a step from removing a replica whose broker may only be restarting. The step has kept that replica
+// blockedByRestart keeps the rest of a step from removing a replica whose broker may only be restarting. The step has kept that replica
 // because another one is offline.
-func (js *jobs) hinderedByRestart(i int, rest *job.Step, c job.Condition) hindrance {
+func (js *jobs) blockedByRestart(i int, rest *job.Step, c job.Condition) blocker {
 	lost := slices.IndexFunc(rest.After, c.Offline.Has)
 	if lost < 0 || len(rest.Receivers()) > 0 || slices.Equal(rest.Before, js.job.Steps[i].Before) {
-		return hindrance{}
+		return blocker{}
 	}
 	for _, b := range rest.Removed() {
 		since := max(js.m.offlineBrokers[b].At, js.m.claimedAt)
 		recent := js.m.image.Suspected(b) || js.m.image.Broker(b) == nil && js.m.now-since < receiverAbsence
 		if recent && !js.neverReturns(b) && !slices.Contains(js.job.Offline, b) {
-			return hinderedByOfflineReplica(rest.After[lost])
+			return blockedByOfflineReplica(rest.After[lost])
 		}
 	}
-	return hindrance{}
+	return blocker{}
 }
 
-func hinderedByOfflineReplica(broker int32) hindrance {
-	return hindrance{job.WaitPartition, broker, "keeps its replica, which is offline", true,
+func blockedByOfflineReplica(broker int32) blocker {
+	return blocker{job.WaitPartition, broker, "keeps its replica, which is offline", true,
 		advise("if it will not return, run `controller repair`, which replaces this job")}
 }
 
-func hinderedByLeftover(broker int32) hindrance {
-	return hindrance{job.WaitPartition, broker, "has an old log of this partition, which Baton deletes first", false, ""}
+func blockedByLeftover(broker int32) blocker {
+	return blocker{job.WaitPartition, broker, "has an old log of this partition, which Baton deletes first", false, ""}
 }
 
-// hinderedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers.
-func (js *jobs) hinderedByLogs(a *activeStep) (h hindrance) {
+// blockedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers.
+func (js *jobs) blockedByLogs(a *activeStep) (block blocker) {
 	for _, b := range slices.Concat(a.Before, a.Receivers()) {
 		receives := !slices.Contains(a.Before, b)
 		if receives && js.deleteLeftover(a.index, b) {
-			return hinderedByLeftover(b)
+			return blockedByLeftover(b)
 		}
 		switch l := js.loadOf(b, idleSizesEvery); {
 		case l != nil && l.Logs[a.ID()].Future && (!l.MovesLogs || !slices.Contains(a.After, b)): // see job.DiskMove
-			return hindrance{job.WaitPartition, b, "is moving its replica to another log directory", false, ""}
+			return blocker{job.WaitPartition, b, "is moving its replica to another log directory", false, ""}
 		case l == nil && receives && a.repair && js.disks[b].failure != "" && js.m.now-js.disks[b].failingSince >= loadMissingFor:
-			return hindrance{job.WaitReceiver, b, "does not report the sizes of its logs", false, ""}
+			return blocker{job.WaitReceiver, b, "does not report the sizes of its logs", false, ""}
 		case l == nil && (receives || js.isAsked(b) || js.awaitsLoad(b) && !a.repair):
-			h = hinderedForNow
+			block = blockedForNow
 		}
 	}
-	return h
+	return block
 }
 
-// hinderedByRate returns why a receiver's rate has no room for a copy.
-func (js *jobs) hinderedByRate(a *activeStep, broker int32) hindrance {
+// blockedByRate returns why a receiver's rate has no room for a copy.
+func (js *jobs) blockedByRate(a *activeStep, broker int32) blocker {
 	n, rate := &js.run.copies, js.paceFor(a.repair).RateFor(0)
 	switch {
 	case js.job.KeepThrottles && (a.large || js.configs().CopyRate(a.ID(), a.sender, broker) > 0):
 	case !a.large:
 		if js.run.pace.smallBytes[broker] > smallRate(rate, n.to[broker])*int64(smallAhead/1000) {
-			return hinderedForNow
+			return blockedForNow
 		}
 	case a.traffic > js.job.Rate/2 && (!a.repair || a.traffic >= js.job.Rate): // a repair starts if it can catch up at all
-		return a.hinderedByTraffic()
+		return a.blockedByTraffic()
 	case js.run.repairs.to[broker] > 0 && js.withdrawsRate(broker): // without a rate, it copies one replica at a time
-		return hinderedForNow
+		return blockedForNow
 	case n.to[broker] > 0 && n.traffic[broker]+a.traffic > rate/2:
-		return hinderedForNow
+		return blockedForNow
 	}
-	return hindrance{}
+	return blocker{}
 }
 
-func (a *activeStep) hinderedByTraffic() hindrance {
-	return hindrance{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate",
+func (a *activeStep) blockedByTraffic() blocker {
+	return blocker{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate",
 		units.Rate(a.traffic)), advice: advise("`controller job resume --rate` raises it")}
 }
 
@@ -402,29 +402,30 @@ func (js *jobs) startCopy(a *activeStep, c *activeCopy) {
 		pace.smallBytes[c.broker] += a.size
 	}
 	if js.throttled(a) {
-		js.ration.planned++
+		js.budget.planned++
 	}
 	if c.choosing {
 		js.sendDir(a, c)
 	}
 }
 
-// stepWaits reports a hindrance. Of each kind, the first step gives the text. No step waits for a forgotten broker.
-func (js *jobs) stepWaits(i int, h hindrance) {
+// stepWaits reports a blocker. Of each kind, the first step gives the text. No step waits for a forgotten broker.
+func (js *jobs) stepWaits(i int, block blocker) {
 	s := &js.job.Steps[i]
 	var brokers []int32
-	if h.broker >= 0 {
-		brokers = []int32{h.broker}
+	if block.broker >= 0 {
+		brokers = []int32{block.broker}
 	}
 	switch {
-	case js.skipsInstead(i, h):
-	case h.broker >= 0 && js.neverReturns(h.broker):
-		js.skip(i, fmt.Sprintf("it needs broker %d, which is forgotten", h.broker))
-	case js.run.waitsFor(h.kind):
-		js.waitFor(h.kind, h.lasts, brokers, "")
-	case h.broker >= 0:
-		js.waitFor(h.kind, h.lasts, brokers, "the step of %v does not start while broker %d %s%s", s.ID(), h.broker, h.why, h.advice)
+	case js.skipsInstead(i, block):
+	case block.broker >= 0 && js.neverReturns(block.broker):
+		js.skip(i, fmt.Sprintf("it needs broker %d, which is forgotten", block.broker))
+	case js.run.waitsFor(block.kind):
+		js.waitFor(block.kind, block.lasts, brokers, "")
+	case block.broker >= 0:
+		js.waitFor(block.kind, block.lasts, brokers, "the step of %v does not start while broker %d %s%s", s.ID(), block.broker, block.why,
+			block.advice)
 	default:
-		js.waitFor(h.kind, h.lasts, nil, "the step of %v does not start while the partition %s%s", s.ID(), h.why, h.advice)
+		js.waitFor(block.kind, block.lasts, nil, "the step of %v does not start while the partition %s%s", s.ID(), block.why, block.advice)
 	}
 }

@@ -107,7 +107,7 @@ func (js *jobs) restOf(i int) (*job.Step, *cluster.Partition) {
 }
 
 func (js *jobs) isOffline(p *cluster.Partition, broker int32) bool {
-	return js.m.image.Standing(p, broker) == partition.Offline || js.m.image.Suspected(broker)
+	return js.m.image.ReplicaStatus(p, broker) == partition.Offline || js.m.image.Suspected(broker)
 }
 
 // conditionOf describes the partition of a step. known is false until min.insync.replicas has been read once, if the order of the steps

@@ -22,27 +22,27 @@ const (
 	throttleFirst Millis = 1_000
 	// listSettles is how long the job keeps a rate beside another tool's list. Kafka's tool sets its lists first, and then its own rates.
 	listSettles Millis = 5_000
-	// rationShown is how long the job reports that a step has waited for a notification.
-	rationShown Millis = 60_000
+	// budgetShown is how long the job reports that a step has waited for a notification.
+	budgetShown Millis = 60_000
 )
 
-// notificationRation keeps /config/changes short. It outlives a job.
-type notificationRation struct {
+// notificationBudget keeps /config/changes short. It outlives a job.
+type notificationBudget struct {
 	job.Notifications
 	planned   int // for the steps that are active and not listed yet
 	showUntil Millis
 }
 
 func (js *jobs) notificationsCounted(e NotificationsCounted) {
-	js.ration.Count(int64(js.m.now), e.Count)
+	js.budget.Count(int64(js.m.now), e.Count)
 }
 
 func (js *jobs) mayNotify(need job.Need) bool {
-	return js.ration.Allow(int64(js.m.now), js.ration.planned, need)
+	return js.budget.Allow(int64(js.m.now), js.budget.planned, need)
 }
 
 // brokersDelay returns how much longer than usual the brokers may need to apply a change.
-func (js *jobs) brokersDelay() Millis { return Millis(js.ration.Delay()) }
+func (js *jobs) brokersDelay() Millis { return Millis(js.budget.Delay()) }
 
 // endDelay returns how much of that the end of a step waits. A hand-back has no time for it.
 func (js *jobs) endDelay() Millis {
@@ -52,10 +52,10 @@ func (js *jobs) endDelay() Millis {
 	return min(js.brokersDelay(), waits.NotificationsMS)
 }
 
-// hinderedByRation decides whether a large step is worth its notifications now. It may turn a brief one into a step without a throttle.
-func (js *jobs) hinderedByRation(a *activeStep) hindrance {
+// blockedByBudget decides whether a large step is worth its notifications now. It may turn a brief one into a step without a throttle.
+func (js *jobs) blockedByBudget(a *activeStep) blocker {
 	if !js.throttled(a) || js.mayNotify(job.Optional) {
-		return hindrance{}
+		return blocker{}
 	}
 	r, rate := js.run, js.paceFor(a.repair).RateFor(0)
 	busy := func(n *copyCounts) bool {
@@ -66,26 +66,26 @@ func (js *jobs) hinderedByRation(a *activeStep) hindrance {
 	case brief && !busy(&r.copies):
 		a.large, a.briefBelow = false, job.BriefBelow(rate)
 	case slices.ContainsFunc(a.copies, ahead):
-		return hinderedForNow
+		return blockedForNow
 	case busy(r.countsFor(a.repair)):
 		if brief || !js.mayNotify(job.Useful) {
-			return hinderedForNow
+			return blockedForNow
 		}
 	case !js.mayNotify(job.Essential):
-		js.ration.showUntil = js.m.now + rationShown
-		return hinderedForNow
+		js.budget.showUntil = js.m.now + budgetShown
+		return blockedForNow
 	}
-	return hindrance{}
+	return blocker{}
 }
 
-// hinderedByThrottles returns why the copies of a step cannot have the throttle that the operator has approved. A repair accepts another
+// blockedByThrottles returns why the copies of a step cannot have the throttle that the operator has approved. A repair accepts another
 // tool's rate. Beside another tool's list, it starts without a rate.
-func (js *jobs) hinderedByThrottles(a *activeStep) hindrance {
+func (js *jobs) blockedByThrottles(a *activeStep) blocker {
 	if !a.large && (a.repair || js.job.KeepThrottles) {
-		return hindrance{}
+		return blocker{}
 	}
 	if js.found.reading {
-		return hinderedForNow
+		return blockedForNow
 	}
 	for _, c := range a.copies {
 		why := ""
@@ -101,7 +101,7 @@ func (js *jobs) hinderedByThrottles(a *activeStep) hindrance {
 			}
 		case a.repair && js.slowedOn(b) != "":
 			if !js.withdrawsRate(b) {
-				return hinderedForNow
+				return blockedForNow
 			}
 		case a.large && js.slowedOn(b) != "":
 			why, remedy = foreignListText(js.slowedOn(b))
@@ -109,10 +109,10 @@ func (js *jobs) hinderedByThrottles(a *activeStep) hindrance {
 			why, remedy = foreignListText(a.Topic)
 		}
 		if why != "" {
-			return hindrance{job.WaitThrottle, c.broker, why, true, remedy}
+			return blocker{job.WaitThrottle, c.broker, why, true, remedy}
 		}
 	}
-	return hindrance{}
+	return blocker{}
 }
 
 func removal(command string) advice { return advise("`%s` removes it", command) }
@@ -195,9 +195,9 @@ func (js *jobs) hasOwnRate(a *activeStep, c *activeCopy) bool {
 	return !js.hasForeignRate(c.broker) && (sent == 0 || sent >= js.rateOf(c.broker))
 }
 
-// reportThrottles reports the running copies that do not have the throttle that the operator has approved, and the ration.
+// reportThrottles reports the running copies that do not have the throttle that the operator has approved, and the budget.
 func (js *jobs) reportThrottles() {
-	if js.m.now < js.ration.showUntil && js.mayStart(true) {
+	if js.m.now < js.budget.showUntil && js.mayStart(true) {
 		js.waitFor(job.WaitSlowed, false, nil, "a throttled step starts only about every three seconds, because brokers apply all settings "+
 			"late if /config/changes is long")
 	}

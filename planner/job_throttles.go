@@ -189,7 +189,7 @@ func (t *throttle) isContested(now Millis) bool {
 // its last step has ended.
 func (js *jobs) wantThrottles() {
 	ts, now := &js.throttles, js.m.now
-	js.ration.planned = 0
+	js.budget.planned = 0
 	lingers := js.carriesOut() && js.mayStart(true) && !js.mayNotify(job.Optional)
 	for _, t := range ts.open {
 		t.Listed, t.Rate, t.needed = nil, 0, false
@@ -214,7 +214,7 @@ func (js *jobs) wantThrottles() {
 			broker, list, r := need(job.Throttle{Broker: c.broker}), need(job.Throttle{Topic: a.Topic}), a.entry(c)
 			if broker.Rate = js.nextRate(broker); !slices.Contains(list.Own, r) {
 				if !js.isRecorded(c.broker) {
-					js.ration.planned++
+					js.budget.planned++
 					continue
 				}
 				list.Own = append(list.Own, r)
@@ -370,7 +370,7 @@ func (js *jobs) writeThrottle(t *throttle) {
 			return
 		}
 		if r.Written || w.Notify {
-			js.ration.Spend(int64(now), 1)
+			js.budget.Spend(int64(now), 1)
 		}
 		if r.Written && restores {
 			if now-t.restoredAt >= contestedFor {

@@ -72,7 +72,7 @@ type jobs struct {
 	run       *jobRun      // nil until the steps are read
 	throttles jobThrottles // they outlive a job whose znode is deleted by hand
 	found     foundThrottles
-	ration    notificationRation
+	budget    notificationBudget
 	disks     map[int32]*brokerDisks
 	strict    map[int32]bool // ChannelUp.StrictMinISR of the brokers that have answered
 
@@ -123,7 +123,7 @@ func (js *jobs) replace(next *job.Job) {
 	}
 	if !same || last.State == job.Ended && next.State != job.Ended {
 		js.stop()
-		js.throttles.sent, js.ration.showUntil = nil, 0
+		js.throttles.sent, js.budget.showUntil = nil, 0
 		js.run, js.inherited = nil, !js.watched || same
 	}
 	if js.run != nil && len(next.Steps) != len(last.Steps) { // the number was changed by hand; the steps of a job never change
@@ -208,7 +208,7 @@ func (js *jobs) tick() {
 		js.expect(false)
 	}
 	if js.dropFinishedCopies(); js.carriesOut() {
-		js.endHolds()
+		js.recheckDelayedEnds()
 	}
 	if !js.m.scheduler.isSliced() || js.m.now-js.advancedAt >= jobYieldsFor {
 		js.advance()

@@ -34,7 +34,7 @@ type MeasuredLog struct {
 	ID     partition.ID
 	Log    *recovery.Log
 	Silent string
-	// Parted is the offset up to which the log has the same records as that of AskedLog.Leader.
+	// Parted is the diverging offset: up to it, the log has the same records as that of AskedLog.Leader.
 	Parted int64
 	// WasSent: the broker's process was sent a leader of the partition, and Sent is that leader's epoch. A process that has just started was
 	// sent none.

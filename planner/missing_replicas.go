@@ -35,7 +35,7 @@ func (tz *topicZnodes) noteWanted(t *cluster.Topic) {
 		tz.short[t.Name] = true
 	} else {
 		delete(tz.short, t.Name)
-		delete(tz.heldBack, t.Name)
+		delete(tz.copyAlarms, t.Name)
 	}
 }
 
@@ -120,8 +120,8 @@ func (tz *topicZnodes) stopsWrites(t *cluster.Topic, p *cluster.Partition, recei
 		return false
 	}
 	mayStop, proven := tz.m.jobs.copyStopsWrites(t.Name, p, receiver)
-	if proven && !tz.heldBack[t.Name] {
-		tz.heldBack[t.Name] = true
+	if proven && !tz.copyAlarms[t.Name] {
+		tz.copyAlarms[t.Name] = true
 		tz.m.note(Note{Kind: NoteAlarm, Broker: -1, Partition: partition.ID{Topic: t.Name, Number: -1}, Text: fmt.Sprintf("topic %s "+
 			"does not get its missing replicas: it has fewer than min.insync.replicas, so a copy would stop its writes. Lower that setting to "+
 			"%d until it has %d replicas, or reassign the topic", t.Name, len(p.Assignment.Replicas), t.Wanted)})

@@ -127,7 +127,7 @@ func (pa *partitionAdditions) addPartitions(call *createPartitionsCall, i int, r
 				return // the topic was deleted, and perhaps created again
 			}
 			fresh := pa.m.topicWrites.newID(want.Name) // the write that should have given the topic its id may have failed
-			pa.m.topicZnodes.intakeTopic(TopicRead{Name: want.Name, Version: w.Version, ID: id, FreshID: fresh,
+			pa.m.topicZnodes.applyTopicZnode(TopicRead{Name: want.Name, Version: w.Version, ID: id, FreshID: fresh,
 				Partitions: all, Wanted: wanted}, nil)
 			if t := pa.m.image.Topic(want.Name); t != nil && t.Partition(all[len(all)-1].Number) == nil {
 				// A newer znode without the new partitions was read before this result arrived: another tool has written back what it

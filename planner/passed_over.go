@@ -11,8 +11,9 @@ import (
 )
 
 // After an unclean election, the replicas that were in sync before may have records that no other replica has. Such a replica truncates its log as
-// soon as it is sent its new leader. So when its broker is online again, the outbox holds the replica, and its log is compared with the new leader's
-// first. This shows exactly which records are lost. The same is done after an election that has stopped waiting for a replica's log.
+// soon as it is sent its new leader. So when its broker is online again, the outbox withholds the replica, and its log is compared with the
+// new leader's first. This shows exactly which records are lost. The same is done after an election that has stopped waiting for a
+// replica's log.
 
 // passedOver is the replicas that may have records which the leader lacked at its election, and have not been compared with it since.
 type passedOver struct {
@@ -64,7 +65,7 @@ func (po *passedOver) add(broker int32, id partition.ID) {
 	po.byBroker[broker][id] = struct{}{}
 	po.m.forgottenBrokers.passedOver(broker, id)
 	if po.m.outbox.Registered(broker) { // its log could not be measured, or it has registered during the write of the election
-		po.hold(broker, id)
+		po.withhold(broker, id)
 	}
 }
 
@@ -76,13 +77,13 @@ func (po *passedOver) partitionsOf(broker int32) []partition.ID {
 // brokerRegistered delays LeaderAndIsr for the partitions in whose elections a broker was passed over.
 func (po *passedOver) brokerRegistered(broker int32) {
 	for id := range po.byBroker[broker] {
-		po.hold(broker, id)
+		po.withhold(broker, id)
 	}
 }
 
-func (po *passedOver) hold(broker int32, id partition.ID) {
+func (po *passedOver) withhold(broker int32, id partition.ID) {
 	if p := po.m.image.Partition(id); p != nil && p.IsVisibleOn(broker) {
-		po.m.outbox.Hold(broker, p.Slot())
+		po.m.outbox.WithholdReplica(broker, p.Slot())
 	} else {
 		po.remove(broker, id)
 	}
@@ -107,8 +108,8 @@ func (po *passedOver) logsOpened(f outbox.LogsOpened) {
 	})
 }
 
-// holdEnded handles a replica that is sent its leader without a comparison.
-func (po *passedOver) holdEnded(f outbox.HoldEnded) {
+// withholdingEnded handles a replica that is sent its leader without a comparison.
+func (po *passedOver) withholdingEnded(f outbox.WithholdingEnded) {
 	if f.Why == "" {
 		po.remove(f.Broker, f.ID)
 		return

@@ -20,7 +20,7 @@ type Plan struct {
 	Notes    []Note // valid until the next step, which may reuse their memory
 	// Decisions explains the state writes in Writes, Learned has the results of earlier ones.
 	Decisions []*Decision
-	Learned   []Learned
+	Learned   []DecisionResult
 	// Resign is why the machine must not continue: a broken invariant. Empty if it can continue.
 	Resign string
 	// Reclaim: a broker knows a higher controller epoch than ours. Verify the fence in ZooKeeper. If it still holds, claim again with back-off.

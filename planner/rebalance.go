@@ -122,7 +122,7 @@ func (le *leaderElections) unbalanced() []partition.ID {
 		}
 		before := len(ids)
 		for _, id := range h.notLed {
-			if p := le.m.image.Partition(id); p != nil && p.StateError() == "" && le.m.image.Standing(p, b) == partition.Alive &&
+			if p := le.m.image.Partition(id); p != nil && p.StateError() == "" && le.m.image.ReplicaStatus(p, b) == partition.Alive &&
 				p.State.ISR.Has(b) && !p.Gaps().Has(b) && le.m.image.BrokerState(b).May(brokerstate.GetLeaders) {
 				ids = append(ids, id)
 			}

@@ -72,7 +72,7 @@ func TestDecisionAfterABrokerFailure(t *testing.T) {
 		}
 	}
 	p = m.Step(25, planner.Committed{Results: []planner.Result{{Seq: d.Seq, Outcome: planner.Applied, Version: 2}}})
-	want := []planner.Learned{{Seq: d.Seq, ID: d.ID, What: planner.Applied, Version: 2, Took: 15}}
+	want := []planner.DecisionResult{{Seq: d.Seq, ID: d.ID, What: planner.Applied, Version: 2, Took: 15}}
 	if !slices.Equal(p.Learned, want) {
 		t.Errorf("%+v, want %+v", p.Learned, want)
 	}
@@ -96,7 +96,7 @@ func TestDeferredDecisionsKeepTheirTrigger(t *testing.T) {
 	if got := describe(only(t, p)); !strings.Contains(got, "broker 2 is offline") {
 		t.Error(got)
 	}
-	if want := (planner.Learned{Seq: second.Seq, ID: second.ID, What: planner.Conflict, Version: 3, Took: 10}); p.Learned[0] != want {
+	if want := (planner.DecisionResult{Seq: second.Seq, ID: second.ID, What: planner.Conflict, Version: 3, Took: 10}); p.Learned[0] != want {
 		t.Errorf("%+v, want %+v", p.Learned[0], want)
 	}
 }

@@ -212,7 +212,7 @@ func (rt *removedTopics) describeRemoved(name string, r *removedTopic) RemovedTo
 		out.Partitions[i] = RemovedPartition{PartitionRead: read, Removed: r.removing[partition.ID{Topic: name, Number: p.Number}]}
 		if p.Known {
 			out.Partitions[i].State = &p.State
-			out.Partitions[i].Lapsed = p.State.ISR.Filter(func(b int32) bool { return rt.m.image.Standing(p, b) == partition.Restarted })
+			out.Partitions[i].Lapsed = p.State.ISR.Filter(func(b int32) bool { return rt.m.image.ReplicaStatus(p, b) == partition.Restarted })
 		}
 	}
 	return out

@@ -64,7 +64,7 @@ func (tz *topicZnodes) repairAll() {
 		tz.addMissingReplicas(tz.m.image.Topic(name))
 	}
 	for _, name := range tz.m.topicIDConflicts.updateRejected() {
-		tz.updateHeld(tz.m.image.Topic(name))
+		tz.updateSuspension(tz.m.image.Topic(name))
 	}
 	for _, b := range tz.m.image.Batons() {
 		last := ""

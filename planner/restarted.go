@@ -46,7 +46,7 @@ func (lc *logComparisons) registrationEnded(broker int32) {
 	}
 	var before cluster.Slots
 	for slot := range lc.m.image.HostedBy(broker).All() {
-		if _, p := lc.m.image.At(slot); p.Known && p.State.ISR.Has(broker) && (l.restarted.Has(slot) || lc.compares(lc.m.image.ID(slot)) || l.process != processRuns && lc.m.image.Standing(p, broker) == partition.Restarted) {
+		if _, p := lc.m.image.At(slot); p.Known && p.State.ISR.Has(broker) && (l.restarted.Has(slot) || lc.compares(lc.m.image.ID(slot)) || l.process != processRuns && lc.m.image.ReplicaStatus(p, broker) == partition.Restarted) {
 			before.Add(slot)
 		}
 	}
@@ -76,7 +76,7 @@ func (lc *logComparisons) noteSuspects(p *cluster.Partition) {
 		return
 	}
 	for _, b := range p.State.ISR {
-		if l := lc.brokers[b]; l != nil && lc.m.image.Suspected(b) && lc.m.image.Standing(p, b) == partition.Alive {
+		if l := lc.brokers[b]; l != nil && lc.m.image.Suspected(b) && lc.m.image.ReplicaStatus(p, b) == partition.Alive {
 			l.wasInSync.Add(p.Slot())
 		}
 	}

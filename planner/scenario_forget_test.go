@@ -26,7 +26,9 @@ func showForgotten(b planner.SaveForgotten) string {
 		return fmt.Sprintf("forgotten-%d: deleted", b.ID)
 	}
 	logs := phrase.Each(b.Logs, func(l planner.HostedLog) string { return l.Partition.String() })
-	stakes := phrase.Each(b.Stakes, func(s planner.Stake) string { return fmt.Sprintf("%v@%d %v", s.Partition, s.LeaderEpoch, s.Risk) })
+	stakes := phrase.Each(b.Stakes, func(s planner.PartitionAtRisk) string {
+		return fmt.Sprintf("%v@%d %v", s.Partition, s.LeaderEpoch, s.Risk)
+	})
 	return fmt.Sprintf("forgotten-%d: by %d, returned %t, logs %v, stakes [%s]",
 		b.ID, b.ControllerEpoch, b.Returned, logs, strings.Join(stakes, ", "))
 }

@@ -29,11 +29,11 @@ func (sd *shutdowns) reset(m *Machine) {
 	*sd = shutdowns{base: base{m}, refused: map[int32]*refusedShutdown{}}
 }
 
-// standing returns a replica's standing for decisions. A leader whose shutdown was refused counts as alive until it asks again, as with
+// status returns a replica's status for decisions. A leader whose shutdown was refused counts as alive until it asks again, as with
 // Kafka's controller. If it gave way to the first follower that joins, the ISR would have one member again, although the broker may not
 // stop at all.
-func (sd *shutdowns) standing(p *cluster.Partition, b int32) partition.Standing {
-	s := sd.m.image.Standing(p, b)
+func (sd *shutdowns) status(p *cluster.Partition, b int32) partition.ReplicaStatus {
+	s := sd.m.image.ReplicaStatus(p, b)
 	if s != partition.ShuttingDown || p.State.Leader != b || p.Assignment.Reassigning() || sd.m.image.Restarted(p, b) {
 		return s
 	}

@@ -125,7 +125,7 @@ func (su *suspicions) involve(p *cluster.Partition) bool {
 // hideRestart reports whether a partition keeps an in-sync replica that has restarted, because a suspect may have the only complete log. A new state
 // with that replica would look as if it had been decided after the restart.
 func (su *suspicions) hideRestart(p *cluster.Partition) bool {
-	return su.involve(p) && p.State.ISR.Any(func(b int32) bool { return su.m.image.Standing(p, b) == partition.Restarted })
+	return su.involve(p) && p.State.ISR.Any(func(b int32) bool { return su.m.image.ReplicaStatus(p, b) == partition.Restarted })
 }
 
 // disconnected notes when a broker has closed its connection.
@@ -355,17 +355,17 @@ func (su *suspicions) input(in *partition.Input, id partition.ID, p *cluster.Par
 	return true
 }
 
-// initialStanding returns the standings for the first state of a partition. Suspects count as offline if another replica is online.
-func (su *suspicions) initialStanding(replicas []int32, standing func(int32) partition.Standing) func(int32) partition.Standing {
-	online := func(id int32) bool { s := standing(id); return s == partition.Alive || s == partition.Restarted }
+// initialStatus returns the statuses for the first state of a partition. Suspects count as offline if another replica is online.
+func (su *suspicions) initialStatus(replicas []int32, status func(int32) partition.ReplicaStatus) func(int32) partition.ReplicaStatus {
+	online := func(id int32) bool { s := status(id); return s == partition.Alive || s == partition.Restarted }
 	if su.m.image.SuspectCount() == 0 || !slices.ContainsFunc(replicas, func(id int32) bool { return online(id) && !su.has(id) }) {
-		return standing
+		return status
 	}
-	return func(id int32) partition.Standing {
+	return func(id int32) partition.ReplicaStatus {
 		if su.has(id) {
 			return partition.Offline
 		}
-		return standing(id)
+		return status(id)
 	}
 }
 

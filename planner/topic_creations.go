@@ -331,7 +331,7 @@ func (tc *topicCreations) manualAssignment(t NewTopic) ([]PartitionRead, *refusa
 func (tc *topicCreations) topicCreated(call *createCall, i int, parts []PartitionRead, w Result) {
 	r := &call.reply.Topics[i]
 	wanted := tc.m.topicWrites.finishCreating(r.Name)
-	defer tc.m.topicZnodes.intakeEarly(r.Name)
+	defer tc.m.topicZnodes.applyEarlyRead(r.Name)
 	switch w.Outcome {
 	case Applied:
 		call.written[i] = tc.m.now
@@ -342,7 +342,7 @@ func (tc *topicCreations) topicCreated(call *createCall, i int, parts []Partitio
 			tc.m.topicIDConflicts.request(r.Name, r.ID)
 			tc.m.removedTopics.discardRemoved(r.Name, r.ID)
 		}
-		tc.m.topicZnodes.intakeTopic(TopicRead{Name: r.Name, Version: w.Version, ID: r.ID, Partitions: parts}, nil)
+		tc.m.topicZnodes.applyTopicZnode(TopicRead{Name: r.Name, Version: w.Version, ID: r.ID, Partitions: parts}, nil)
 		return
 	case Conflict:
 		r.Err, r.Message = kerr.TopicAlreadyExists, fmt.Sprintf("Topic '%s' already exists.", r.Name)

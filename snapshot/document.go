@@ -110,7 +110,7 @@ type Broker struct {
 	Endpoints []string  `json:"endpoints"`           // NAME://host:port
 	Leaving   bool      `json:"leaving,omitempty"`   // in a controlled shutdown
 	Suspected bool      `json:"suspected,omitempty"` // accepts no connections: its process has probably ended
-	Stalled   bool      `json:"stalled,omitempty"`   // other brokers wait for it in vain
+	Stalled   bool      `json:"stalled,omitempty"`   // replication with it makes no progress
 	Demoted   bool      `json:"demoted,omitempty"`   // gets no leaders, because Baton has replaced it when it was stalled
 	// Why it does not count as working although it is registered, for example "does not answer Baton".
 	Unresponsive string `json:"unresponsive,omitempty"`

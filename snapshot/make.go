@@ -203,7 +203,7 @@ func makePartition(im *cluster.Image, p *cluster.Partition) Partition {
 	out.Leader, out.LeaderEpoch, out.ISR, out.PartitionEpoch = s.Leader, int32(s.LeaderEpoch), s.ISR, int32(s.PartitionEpoch)
 	out.ControllerEpoch, out.Recovering, out.LostRecords = int32(s.ControllerEpoch), s.Recovery == isr.Recovering, s.LostRecords
 	for _, id := range s.ISR {
-		if im.Standing(p, id) == partition.Restarted {
+		if im.ReplicaStatus(p, id) == partition.Restarted {
 			out.Lapsed = append(out.Lapsed, id)
 		}
 	}

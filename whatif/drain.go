@@ -56,11 +56,11 @@ func Drain(doc *snapshot.Document, ids []int32) (*DrainPlan, error) {
 			out.Leads++
 			next, ok := partition.Drain(partition.Input{Replicas: p.VisibleAssignment().Replicas, Current: p.State.LeaderAndISR,
 				Drained: mem.Image.ElectedLast(), Gaps: p.Gaps(),
-				Standing: func(id int32) partition.Standing {
+				Standing: func(id int32) partition.ReplicaStatus {
 					if mem.Image.BrokerState(id).Is(brokerstate.Suspected) {
 						return partition.Unreadable
 					}
-					return mem.Image.Standing(p, id)
+					return mem.Image.ReplicaStatus(p, id)
 				}})
 			if !ok || t.Held != "" || p.StateError() != "" {
 				stay.add(partition.ID{Topic: t.Name, Number: p.Number})

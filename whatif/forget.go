@@ -70,7 +70,7 @@ func Forget(p planner.ForgetPlan) *ForgetPlan {
 	return out
 }
 
-func outcomeOf(s planner.Stake) Outcome {
+func outcomeOf(s planner.PartitionAtRisk) Outcome {
 	switch {
 	case s.Led:
 		return KeepsLeader
@@ -85,14 +85,15 @@ func outcomeOf(s planner.Stake) Outcome {
 }
 
 // Accepted returns the stakes of a plan for planner.ForgetBroker.
-func Accepted(stakes []Stake) ([]planner.Stake, error) {
-	out := make([]planner.Stake, len(stakes))
+func Accepted(stakes []Stake) ([]planner.PartitionAtRisk, error) {
+	out := make([]planner.PartitionAtRisk, len(stakes))
 	for i, s := range stakes {
 		risk, ok := planner.ParseRisk(s.Risk)
 		if !ok {
 			return nil, fmt.Errorf("%v: risk %q: expected the risk that the plan has for it", s.ID(), s.Risk)
 		}
-		out[i] = planner.Stake{Partition: s.ID(), LeaderEpoch: epoch.Leader(s.LeaderEpoch), Risk: risk, Lacks: s.Lacks, Online: s.Online,
+		out[i] = planner.PartitionAtRisk{Partition: s.ID(), LeaderEpoch: epoch.Leader(s.LeaderEpoch), Risk: risk, Lacks: s.Lacks,
+			Online:       s.Online,
 			NewestBroker: epoch.Broker(s.NewestBroker)}
 	}
 	return out, nil

@@ -264,7 +264,7 @@ func (w *World) strategy(t *snapshot.Topic) recovery.Strategy {
 func (w *World) onlineOutsideISR(id partition.ID, t *snapshot.Topic, p *snapshot.Partition, isr []int32) string {
 	var live []int32
 	for _, b := range p.Replicas {
-		if s := w.Standing(id, b); !slices.Contains(isr, b) && (s == partition.Alive || s == partition.Restarted) {
+		if s := w.ReplicaStatus(id, b); !slices.Contains(isr, b) && (s == partition.Alive || s == partition.Restarted) {
 			live = append(live, b)
 		}
 	}

@@ -201,7 +201,7 @@ func TestWorld(t *testing.T) {
 		return w
 	}
 	w := open()
-	if err := w.Return(4); err != nil || !w.Led(id) || w.Partition(id).State.Leader != 4 || w.Standing(id, 4) != partition.Alive {
+	if err := w.Return(4); err != nil || !w.Led(id) || w.Partition(id).State.Leader != 4 || w.ReplicaStatus(id, 4) != partition.Alive {
 		t.Errorf("after 4 is back: %+v, %v", w.Partition(id), err)
 	}
 	w = open()

@@ -105,10 +105,10 @@ func (w *World) Partition(id partition.ID) *cluster.Partition {
 	return w.m.View().Image.Partition(id)
 }
 
-// Standing is the state of a partition's replica on a broker.
-func (w *World) Standing(id partition.ID, broker int32) partition.Standing {
+// ReplicaStatus is the status of a partition's replica on a broker.
+func (w *World) ReplicaStatus(id partition.ID, broker int32) partition.ReplicaStatus {
 	im := w.m.View().Image
-	return im.Standing(im.Partition(id), broker)
+	return im.ReplicaStatus(im.Partition(id), broker)
 }
 
 // Led reports whether a partition has a leader that is registered, accepts connections and has no failed log directory.

@@ -101,7 +101,7 @@ func decodeForgotten(data []byte) (*planner.ForgottenBroker, error) {
 		}
 	}
 	slices.SortFunc(out.Logs, func(a, b planner.HostedLog) int { return partition.Compare(a.Partition, b.Partition) })
-	slices.SortFunc(out.Stakes, func(a, b planner.Stake) int { return partition.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(out.Stakes, func(a, b planner.PartitionAtRisk) int { return partition.Compare(a.Partition, b.Partition) })
 	return out, nil
 }
 
@@ -120,7 +120,7 @@ func (t *forgottenTopicJSON) addTo(b *planner.ForgottenBroker) (err error) {
 		b.Logs = append(b.Logs, planner.HostedLog{Partition: id(n), Of: of})
 	}
 	for n, e := range t.LastRecords {
-		b.Stakes = append(b.Stakes, planner.Stake{Partition: id(n), Of: of, LeaderEpoch: e, Risk: planner.LastRecords})
+		b.Stakes = append(b.Stakes, planner.PartitionAtRisk{Partition: id(n), Of: of, LeaderEpoch: e, Risk: planner.LastRecords})
 	}
 	for _, n := range slices.Sorted(maps.Keys(t.AtStake)) {
 		s := t.AtStake[n]
@@ -129,7 +129,8 @@ func (t *forgottenTopicJSON) addTo(b *planner.ForgottenBroker) (err error) {
 			return fmt.Errorf("partition %d: expected a risk such as %v, found %s", n, planner.OnlyInSync, excerpt([]byte(s.Risk)))
 		}
 		b.Stakes = append(b.Stakes,
-			planner.Stake{Partition: id(n), Of: of, LeaderEpoch: s.LeaderEpoch, Risk: risk, Online: s.Online, NewestBroker: s.NewestBroker})
+			planner.PartitionAtRisk{Partition: id(n), Of: of, LeaderEpoch: s.LeaderEpoch, Risk: risk, Online: s.Online,
+				NewestBroker: s.NewestBroker})
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ func TestForgottenBrokerIsReadAsWritten(t *testing.T) {
 	id := func(topic string, n int32) partition.ID { return partition.ID{Topic: topic, Number: n} }
 	want := planner.ForgottenBroker{Who: "ann", Why: "burnt", Since: 1_700_000_000_123, ControllerEpoch: 5, Returned: true,
 		Logs: []planner.HostedLog{{Partition: id("a", 0), Of: recreated}, {Partition: id("t", 0), Of: old}, {Partition: id("t", 1), Of: old}},
-		Stakes: []planner.Stake{
+		Stakes: []planner.PartitionAtRisk{
 			{Partition: id("t", 0), Of: recreated, LeaderEpoch: 4, Risk: planner.OnlyInSync, Online: []int32{1, 2}, NewestBroker: 31},
 			{Partition: id("t", 1), Of: old, LeaderEpoch: -1, Risk: planner.LastRecords},
 		}}
@@ -35,7 +35,7 @@ func TestForgottenBrokerIsReadAsWritten(t *testing.T) {
 
 // A broker with very many topics can be forgotten too. What elections depend on is left out last.
 func TestForgottenBrokerWithTooManyTopics(t *testing.T) {
-	b := planner.ForgottenBroker{Stakes: []planner.Stake{{Partition: partition.ID{Topic: "z"}, Risk: planner.OnlyInSync}}}
+	b := planner.ForgottenBroker{Stakes: []planner.PartitionAtRisk{{Partition: partition.ID{Topic: "z"}, Risk: planner.OnlyInSync}}}
 	for i := range 5_000 {
 		b.Logs = append(b.Logs, planner.HostedLog{Partition: partition.ID{Topic: fmt.Sprintf("%0240d", i)}})
 	}

@@ -92,7 +92,7 @@ func refusalsIn(d *snapshot.Document) map[partition.ID]string {
 
 // elect returns the leader after an election. ok is false if no replica can be elected.
 func (p *partitionInfo) elect(unclean bool) (leader int32, ok bool) {
-	in := partition.Input{Replicas: p.Replicas, Current: isr.LeaderAndISR{Leader: p.Leader, ISR: p.ISR}, AllowUnclean: unclean, Standing: func(id int32) partition.Standing {
+	in := partition.Input{Replicas: p.Replicas, Current: isr.LeaderAndISR{Leader: p.Leader, ISR: p.ISR}, AllowUnclean: unclean, Standing: func(id int32) partition.ReplicaStatus {
 		if slices.Contains(p.Offline, id) {
 			return partition.Offline
 		}

@@ -17,7 +17,7 @@ import (
 func TestForgetPlanText(t *testing.T) {
 	id := func(topic string, n int32) partition.ID { return partition.ID{Topic: topic, Number: n} }
 	p := planner.ForgetPlan{Broker: 3, Replicas: 14, Deletions: []string{"old"}, Targets: []partition.ID{id("moved", 0)}}
-	p.Stakes = []planner.Stake{
+	p.Stakes = []planner.PartitionAtRisk{
 		{Partition: id("cut", 0), Risk: planner.MissingRecords, Lacks: 1200, Online: []int32{1}},
 		{Partition: id("cut", 1), Risk: planner.MissingRecords, Lacks: 34, Online: []int32{1}},
 		{Partition: id("ledger", 0), Risk: planner.OnlyInSync, Online: []int32{1}},
@@ -26,7 +26,7 @@ func TestForgetPlanText(t *testing.T) {
 		{Partition: id("single", 0), Risk: planner.OnlyReplica},
 	}
 	for n := range int32(7) {
-		p.Stakes = append(p.Stakes, planner.Stake{Partition: id("t", n), Risk: planner.LastRecords, Online: []int32{1, 2}})
+		p.Stakes = append(p.Stakes, planner.PartitionAtRisk{Partition: id("t", n), Risk: planner.LastRecords, Online: []int32{1, 2}})
 	}
 	want := `Plan: forget broker 3. Elections and topic deletions stop waiting for it.
 Only this broker may have some acknowledged records of 13 partitions:
@@ -75,10 +75,10 @@ type worseningNode struct {
 }
 
 func (n *worseningNode) ForgetPlan(_ context.Context, broker int32) (*whatif.ForgetPlan, error) {
-	stakes := []planner.Stake{{Partition: partition.ID{Topic: "cut"}, Risk: planner.MissingRecords, Online: []int32{1}}}
+	stakes := []planner.PartitionAtRisk{{Partition: partition.ID{Topic: "cut"}, Risk: planner.MissingRecords, Online: []int32{1}}}
 	if !n.forgotten.Load() {
 		stakes[0].Risk = planner.LastRecords
-		stakes = append(stakes, planner.Stake{Partition: partition.ID{Topic: "t"}, Risk: planner.LastRecords, Online: []int32{1}})
+		stakes = append(stakes, planner.PartitionAtRisk{Partition: partition.ID{Topic: "t"}, Risk: planner.LastRecords, Online: []int32{1}})
 	}
 	return whatif.Forget(planner.ForgetPlan{Broker: broker, Stakes: stakes}), nil
 }
@@ -99,7 +99,7 @@ func TestForgetIsPartlyDone(t *testing.T) {
 }
 
 func TestForgetNamesTheNextStepsInOrder(t *testing.T) {
-	r := forgetResult{Plan: whatif.Forget(planner.ForgetPlan{Broker: 5, Replicas: 2, Stakes: []planner.Stake{
+	r := forgetResult{Plan: whatif.Forget(planner.ForgetPlan{Broker: 5, Replicas: 2, Stakes: []planner.PartitionAtRisk{
 		{Partition: partition.ID{Topic: "a"}, Risk: planner.OnlyInSync, Online: []int32{1}, WaitsFor: []int32{6}},
 		{Partition: partition.ID{Topic: "b"}, Risk: planner.OnlyInSync},
 	}})}

@@ -202,6 +202,6 @@ func (m *model) copyTime(order []*part) (seconds, rate int64) {
 			}
 		}
 	}
-	var ration job.Notifications
-	return (max(slowest.milliseconds, ration.TimeFor(0, throttled)) + 999) / 1000, cmp.Or(slowest.rate, m.options.Rate)
+	var budget job.Notifications
+	return (max(slowest.milliseconds, budget.TimeFor(0, throttled)) + 999) / 1000, cmp.Or(slowest.rate, m.options.Rate)
 }

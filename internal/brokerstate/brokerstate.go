@@ -1,6 +1,6 @@
 // Package brokerstate has the states of a broker, and the one table of what each allows. The image and a snapshot both yield a State.
 //
-// The table says what Baton prefers and reports. What is safe is decided by partition.Standing, partition.Elect and the ISR rules.
+// The table says what Baton prefers and reports. What is safe is decided by partition.ReplicaStatus, partition.Elect and the ISR rules.
 package brokerstate
 
 import "slices"
@@ -19,7 +19,7 @@ const (
 	Unresponsive                   // does not answer Baton; the planner does not know that
 	Drained                        // by an operator
 	BeingEmptied                   // by a job, and until it stops after the job's end
-	Stalled                        // registered, but other brokers wait for it in vain
+	Stalled                        // registered, but replication with it makes no progress
 	Demoted                        // replaced by Baton when it was stalled, until it registers again or an operator ends that
 	DiskFull                       // one of its disks is nearly full; only the planner knows that
 )

@@ -31,7 +31,7 @@ const (
 	Optional  Need = notificationBurst * 2 / 3 // the job keeps its rate without it
 )
 
-// Notifications rations the notifications of jobs, and knows how long they delay the brokers. The zero value allows a whole burst.
+// Notifications is the notification budget of jobs, and knows how long they delay the brokers. The zero value allows a whole burst.
 type Notifications struct {
 	count   int
 	counted bool
@@ -61,7 +61,7 @@ func (n *Notifications) Delay() int64 {
 	return int64(max(n.count-fewNotifications, 0)) * readNotification
 }
 
-// TimeFor returns how long the ration takes for some throttled steps. Each adds its entries to a list, and removes them.
+// TimeFor returns how long it takes until the budget allows some throttled steps. Each adds its entries to a list, and removes them.
 func (n *Notifications) TimeFor(now int64, steps int) int64 {
 	return max(min(max(n.paidAt-now, 0)-notificationBurst*notificationEvery, 0)+2*int64(steps)*notificationEvery, 0)
 }

@@ -96,7 +96,7 @@ const (
 
 // These waits concern some steps, and the others continue.
 const (
-	WaitSlowed    WaitKind = "slowed"    // the rate is reduced, because a follower has left an ISR, or notifications are rationed
+	WaitSlowed    WaitKind = "slowed"    // the rate is reduced, because a follower has left an ISR, or the budget of notifications is spent
 	WaitPartition WaitKind = "partition" // the step has an Obstacle, or a broker moves or deletes a log of the partition
 	WaitReceiver  WaitKind = "receiver"  // the broker may not get new replicas, or it has failed during a copy
 	WaitSpace     WaitKind = "space"     // the receiver's disk would become too full

@@ -7,43 +7,43 @@ import "fmt"
 
 // The limits that are not settings, in milliseconds.
 const (
-	ProcessCheckMS    = 10_000
-	UnmeasuredLogMS   = 60_000
-	LaggingLogMS      = 2_000
-	FewLogsMS         = 60_000
-	LateISRChangeMS   = 2_000
-	HeldISRChangeMS   = 1_000
-	StallProofMS      = 5_000
-	LogStartMS        = 15_000
-	SilentLogStartMS  = 120_000
-	NextLogStartMS    = 1_000
-	LastLogStartMS    = 3_000
-	LeaderFirstMS     = 200
-	MetadataMS        = 500
-	ShutdownMS        = 500
-	AnswerMS          = 3_000
-	ReplicaRemovalMS  = 30_000
-	StayingReplicasMS = 60_000
-	UnthrottledMS     = 2_000
-	StepEndMS         = 10_000
-	NotificationsMS   = 60_000
-	AuthorizationMS   = 1_000
-	RelayedLoginMS    = 1_000
-	ConfirmationMS    = 6_000
-	BrokerAnswerMS    = 10_000
-	FreeRoleMS        = 5_000
-	DeadBatonMS       = 1_000
-	FailingMS         = 5_000
-	SessionSlackMS    = 3_000
-	OtherBatonsMS     = 2_500
-	LostRequestMS     = 35_000
-	LoginRetryMS      = 60_000
-	BrokersTryMS      = 60_000
-	BrokersKeepMS     = 600_000
-	FirstMoveMS       = 15_000
-	LastMoveMS        = 3_600_000
-	FirstWrongKeyMS   = 1_800_000
-	LastWrongKeyMS    = 28_800_000
+	ProcessCheckMS     = 10_000
+	UnmeasuredLogMS    = 60_000
+	LaggingLogMS       = 2_000
+	FewLogsMS          = 60_000
+	LateISRChangeMS    = 2_000
+	DelayedISRChangeMS = 1_000
+	StallProofMS       = 5_000
+	LogStartMS         = 15_000
+	SilentLogStartMS   = 120_000
+	NextLogStartMS     = 1_000
+	LastLogStartMS     = 3_000
+	LeaderFirstMS      = 200
+	MetadataMS         = 500
+	ShutdownMS         = 500
+	AnswerMS           = 3_000
+	ReplicaRemovalMS   = 30_000
+	StayingReplicasMS  = 60_000
+	UnthrottledMS      = 2_000
+	StepEndMS          = 10_000
+	NotificationsMS    = 60_000
+	AuthorizationMS    = 1_000
+	RelayedLoginMS     = 1_000
+	ConfirmationMS     = 6_000
+	BrokerAnswerMS     = 10_000
+	FreeRoleMS         = 5_000
+	DeadBatonMS        = 1_000
+	FailingMS          = 5_000
+	SessionSlackMS     = 3_000
+	OtherBatonsMS      = 2_500
+	LostRequestMS      = 35_000
+	LoginRetryMS       = 60_000
+	BrokersTryMS       = 60_000
+	BrokersKeepMS      = 600_000
+	FirstMoveMS        = 15_000
+	LastMoveMS         = 3_600_000
+	FirstWrongKeyMS    = 1_800_000
+	LastWrongKeyMS     = 28_800_000
 )
 
 // Wait is one row of the table.
@@ -136,7 +136,7 @@ var All = []Group{
 		Then:  "The replica follows the leader, and its loss is reported as unknown.",
 	}, {
 		For:   "ISR changes from before a broker's restart have arrived.",
-		Limit: duration(LateISRChangeMS) + "; " + duration(HeldISRChangeMS) + " for each answer to a leader",
+		Limit: duration(LateISRChangeMS) + "; " + duration(DelayedISRChangeMS) + " for each answer to a leader",
 		From:  "its registration, or the claim",
 		Then:  "Leaders may add the broker to their ISRs.",
 	}}},

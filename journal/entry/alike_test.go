@@ -46,14 +46,14 @@ func TestAlike(t *testing.T) {
 		func(d *planner.Decision) { d.Measured = []recovery.Candidate{{ID: 2, Log: &recovery.Log{End: 6}}} },
 	}
 	var ds []*planner.Decision
-	var ls []planner.Learned
+	var ls []planner.DecisionResult
 	for i := range 5 * len(change) {
 		d := &planner.Decision{ID: partition.ID{Topic: fmt.Sprintf("orders-%d", i/20), Number: int32(i)}, Seq: uint64(100 + i + i/7*i), Strategy: partition.OfflineElection, Trigger: trigger,
 			Replicas: []partition.Considered{{ID: 1}, {ID: 2, InISR: true}, {ID: 3, InISR: true}}}
 		d.From.Leader, d.From.ISR, d.To.Leader, d.To.ISR = 1, isr.Set{1, 2, 3}, 2, isr.Set{2, 3}
 		change[i%len(change)](d)
 		ds = append(ds, d)
-		ls = append(ls, planner.Learned{ID: d.ID, Seq: d.Seq, What: planner.Outcome(i % 3), Version: int32(i % 2), Took: planner.Millis(i % 5), Reason: strings.Repeat("x", i%4)})
+		ls = append(ls, planner.DecisionResult{ID: d.ID, Seq: d.Seq, What: planner.Outcome(i % 3), Version: int32(i % 2), Took: planner.Millis(i % 5), Reason: strings.Repeat("x", i%4)})
 	}
 	made, learned := OfDecisions(7, ds), OfOutcomes(7, ls)
 	if len(made) != 1 || len(made[0].Decisions) != len(ds)-4*(len(change)-2) || len(made[0].Alike) != 4 || len(learned[0].Outcomes) != 60 {

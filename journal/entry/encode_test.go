@@ -115,7 +115,7 @@ func TestAppendRequest(t *testing.T) {
 }
 
 // storm is what a step of a lost broker decides, and what comes of it.
-func storm(n int) (ds []*planner.Decision, ls []planner.Learned) {
+func storm(n int) (ds []*planner.Decision, ls []planner.DecisionResult) {
 	lost := &planner.Trigger{Event: "BrokersChanged", Detail: "gone: 1"}
 	for i := range n {
 		id := partition.ID{Topic: fmt.Sprintf("topic-%04d", i/50), Number: int32(i % 50)}
@@ -123,7 +123,7 @@ func storm(n int) (ds []*planner.Decision, ls []planner.Learned) {
 			Replicas: []partition.Considered{{ID: 1}, {ID: 2, InISR: true}, {ID: 3, InISR: true}}}
 		d.From.Leader, d.From.ISR, d.To.Leader, d.To.ISR = 1, []int32{1, 2, 3}, 2, []int32{2, 3}
 		ds = append(ds, d)
-		ls = append(ls, planner.Learned{ID: id, Seq: d.Seq, Version: 12, Took: 20})
+		ls = append(ls, planner.DecisionResult{ID: id, Seq: d.Seq, Version: 12, Took: 20})
 	}
 	return ds, ls
 }

@@ -278,7 +278,7 @@ func TestMake(t *testing.T) {
 	if _, ok := OfNote(planner.Note{Kind: planner.NoteElection}); ok {
 		t.Error("an election is on record twice")
 	}
-	os := written(t, OfOutcomes(4, []planner.Learned{{Seq: 1, What: planner.Conflict, Version: 9}, {Seq: 2, What: planner.Failed, Reason: "no"}}))
+	os := written(t, OfOutcomes(4, []planner.DecisionResult{{Seq: 1, What: planner.Conflict, Version: 9}, {Seq: 2, What: planner.Failed, Reason: "no"}}))
 	if os[0].Outcomes[0].Result != Conflict || os[0].Outcomes[1].Reason != "no" {
 		t.Errorf("%+v", os)
 	}

@@ -105,7 +105,8 @@ func TestOneCauseIsOneEvent(t *testing.T) {
 	r.note("leader-log", "single-0", "single-0: the log of the former leader 2 ended at 0 (its log 4.1 s before)")
 	r.note("timed", "", "broker_lost: 91 writes")
 	r.after(time.Second)
-	r.add(OfOutcomes(4, []planner.Learned{{Seq: 1}, {Seq: conflict, What: planner.Conflict}, {Seq: conflict + 1, What: planner.Conflict}})...)
+	r.add(OfOutcomes(4, []planner.DecisionResult{{Seq: 1}, {Seq: conflict, What: planner.Conflict},
+		{Seq: conflict + 1, What: planner.Conflict}})...)
 	r.decide(2, "late", because(offline, moved(3, 3, isr.Set{3, 2}, isr.Set{3}))) // decided again
 	r.want("Baton 1 (one) claimed /controller: no active controller",
 		"broker 2 is offline: 1,397 partitions have a new leader, 2 have none, 3 have a smaller ISR")
@@ -207,7 +208,7 @@ func TestTextIsEnoughToSelect(t *testing.T) {
 	for i, topic := range []string{"a", "a-1", "b", "text"} {
 		r.after(time.Second)
 		r.decide(12, topic, because("broker 1 is offline", moved(1, 2, isr.Set{1, 2}, isr.Set{2})))
-		r.add(OfOutcomes(4, []planner.Learned{{Seq: 1, ID: partition.ID{Topic: topic, Number: 5}}, {Seq: 2, ID: partition.ID{Topic: topic, Number: 15}}})...)
+		r.add(OfOutcomes(4, []planner.DecisionResult{{Seq: 1, ID: partition.ID{Topic: topic, Number: 5}}, {Seq: 2, ID: partition.ID{Topic: topic, Number: 15}}})...)
 		r.note(planner.NoteConflict, fmt.Sprintf("%s-%d", topic, i), "x")
 	}
 	r.add(Entry{Kind: Role, Text: "a-1"}, Entry{Kind: Command, Text: "a"}, Entry{Kind: Dropped}, Entry{Kind: Sent, Partitions: map[string]string{"a": "0-4", "b": "7"}})

@@ -126,11 +126,11 @@ func state(s partition.State) State {
 func name(id partition.ID) string { return id.Topic + "-" + strconv.Itoa(int(id.Number)) }
 
 // OfOutcomes returns entries for the results of writes.
-func OfOutcomes(epoch int32, ls []planner.Learned) []Entry {
+func OfOutcomes(epoch int32, ls []planner.DecisionResult) []Entry {
 	var out []Entry
 	for part := range slices.Chunk(ls, maxRows) {
 		e := Entry{Kind: Learned, Epoch: epoch}
-		seen := map[planner.Learned]int{}
+		seen := map[planner.DecisionResult]int{}
 		var repeated alikeBuilder
 		for _, l := range part {
 			id, seq := l.ID, l.Seq

@@ -237,7 +237,7 @@ func (o *observer) accepted(broker int32) {
 }
 
 // Planned implements controller.Observer.
-func (o *observer) Planned(f epoch.Fence, decided []*planner.Decision, learned []planner.Learned) {
+func (o *observer) Planned(f epoch.Fence, decided []*planner.Decision, learned []planner.DecisionResult) {
 	o.Journal.Planned(int32(f.Epoch), decided, learned)
 }
 

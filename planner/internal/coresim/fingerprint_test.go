@@ -98,7 +98,7 @@ func TestFingerprintOfReports(t *testing.T) {
 		"another note":     func(p *planner.Plan) { p.Notes[0].Text = "2 partitions: topic t" },
 		"another message":  func(p *planner.Plan) { p.Replies[0].Body.(planner.ElectLeadersReply).Results[0].Message = "No." },
 		"a decision":       func(p *planner.Plan) { p.Decisions = []*planner.Decision{{Unclean: "allowed"}} },
-		"a write's result": func(p *planner.Plan) { p.Learned = []planner.Learned{{What: planner.Conflict}} },
+		"a write's result": func(p *planner.Plan) { p.Learned = []planner.DecisionResult{{What: planner.Conflict}} },
 	} {
 		if of(claimed(), change) == want {
 			t.Errorf("%s: the fingerprint has not changed", name)

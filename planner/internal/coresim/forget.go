@@ -16,10 +16,10 @@ import (
 
 // forgetting is what the operator has accepted.
 type forgetting struct {
-	sent      map[int32]int                  // commands without an answer, by broker
-	announced map[partition.ID]planner.Stake // until the partition gets a leader
-	under     map[int32]int32                // the controller epoch in which a broker was forgotten
-	named     map[partition.ID]isr.Set       // the brokers whose plans have announced a partition, until they are in sync again
+	sent      map[int32]int                            // commands without an answer, by broker
+	announced map[partition.ID]planner.PartitionAtRisk // until the partition gets a leader
+	under     map[int32]int32                          // the controller epoch in which a broker was forgotten
+	named     map[partition.ID]isr.Set                 // the brokers whose plans have announced a partition, until they are in sync again
 }
 
 // burn ends a broker for a long time, and often all others for a short one. The operator loses patience, and may try again.

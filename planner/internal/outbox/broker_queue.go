@@ -25,12 +25,13 @@ type brokerQueue struct {
 	deletions         map[partition.ID]struct{}
 	removals          map[partition.ID]*removal // the replicas to stop and delete, except those in flight; see removals.go
 	removalsCheckedAt clock.Millis              // when dueRemovals last looked at them
-	// held has the time limits of the held replicas by slot, 0 only while the broker is not connected. unopened are those of them whose logs it has not
-	// opened yet. See held_replicas.go.
-	held     map[int32]clock.Millis
-	unopened cluster.Slots
-	// parked are partitions whose LeaderAndIsr cannot be sent, and parkedLogs those whose logs cannot be opened, until their state, their hold or the live
-	// brokers change. After a power failure these can be most partitions, so only the first step after a tick looks at them again.
+	// withheldReplicas has the time limits of the withheld replicas by slot, 0 only while the broker is not connected. unopened are those of
+	// them whose logs it has not opened yet. See withheld_replicas.go.
+	withheldReplicas map[int32]clock.Millis
+	unopened         cluster.Slots
+	// parked are partitions whose LeaderAndIsr cannot be sent, and parkedLogs those whose logs cannot be opened, until their state, their
+	// suspension, their withholding or the live brokers change. After a power failure these can be most partitions, so only the first step
+	// after a tick looks at them again.
 	parked, parkedLogs cluster.Slots
 
 	knowledge
@@ -123,7 +124,7 @@ type outstanding struct {
 
 func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 	return &brokerQueue{
-		epoch: e, registration: registration, removals: map[partition.ID]*removal{}, deletions: map[partition.ID]struct{}{}, held: map[int32]clock.Millis{},
+		epoch: e, registration: registration, removals: map[partition.ID]*removal{}, deletions: map[partition.ID]struct{}{}, withheldReplicas: map[int32]clock.Millis{},
 		pacing: pacing{delayed: map[partition.ID]wait{}}, lostRequests: lostRequests{lateLeaderAndISR: map[partition.ID]clock.Millis{}},
 	}
 }
@@ -172,7 +173,7 @@ func (q *brokerQueue) forget(id partition.ID, slot int32) {
 	}
 	delete(q.delayed, id)
 	delete(q.alone, id)
-	delete(q.held, slot)
+	delete(q.withheldReplicas, slot)
 }
 
 // requeue makes the request in flight pending again. It was not answered, so it counts as not sent. Only what building the request

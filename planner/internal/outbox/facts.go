@@ -59,15 +59,16 @@ type PartitionError struct {
 	failures int
 }
 
-// LogsOpened: a broker has opened the logs of held replicas. They can be measured Within that time, and have online leaders.
+// LogsOpened: a broker has opened the logs of withheld replicas. They can be measured Within that time, and have online leaders.
 type LogsOpened struct {
 	Broker int32
 	IDs    []partition.ID
 	Within clock.Millis
 }
 
-// HoldEnded: a held replica was released before its log was measured. Why is empty if the broker does not host the partition any more.
-type HoldEnded struct {
+// WithholdingEnded: a withheld replica was released before its log was measured. Why is empty if the broker does not host the partition any
+// more.
+type WithholdingEnded struct {
 	Broker int32
 	ID     partition.ID
 	Why    string
@@ -81,7 +82,7 @@ func (EpochKnown) fact()         {}
 func (NeedsEpoch) fact()         {}
 func (PartitionErrors) fact()    {}
 func (LogsOpened) fact()         {}
-func (HoldEnded) fact()          {}
+func (WithholdingEnded) fact()   {}
 
 func (o *Outbox) report(f Fact) { o.facts = append(o.facts, f) }
 

@@ -35,13 +35,13 @@ func (o *Outbox) Verify() (err error) {
 		for id := range q.removals {
 			require(q.inFlight == nil || q.inFlight.removals[id] == nil, "a removal is both queued and in flight")
 		}
-		var held cluster.Slots
-		for slot, until := range q.held {
-			held.Add(slot)
-			require(until != 0 || !q.up, "a replica is held without a time limit")
+		var withheld cluster.Slots
+		for slot, until := range q.withheldReplicas {
+			withheld.Add(slot)
+			require(until != 0 || !q.up, "a replica is withheld without a time limit")
 		}
-		require(q.unopened.SubsetOf(&held), "a log has to be opened that is not held")
-		sets = append(append(sets, &held), q.sets()...)
+		require(q.unopened.SubsetOf(&withheld), "a log has to be opened that is not withheld")
+		sets = append(append(sets, &withheld), q.sets()...)
 	}
 	for _, set := range sets {
 		require(set.Len() == 0 || o.image.HasSlots(set), "a partition is not in the image")

@@ -66,7 +66,7 @@ type Settings struct {
 	MaxPerRequest   int          // partitions in one LeaderAndIsr or UpdateMetadata; 0 = no limit
 	MaxRequestBytes int          // limits the first UpdateMetadata and LeaderAndIsr after a registration; 0 = no limit
 	RetryAfter      clock.Millis // the first pause after a failure
-	HoldFor         clock.Millis // the time limit of a held replica; see held_replicas.go
+	WithholdFor     clock.Millis // the time limit of a withheld replica; see withheld_replicas.go
 	LeadersWriteISR bool         // the inter-broker protocol is below 2.7-IV2
 }
 
@@ -86,7 +86,7 @@ func (o *Outbox) Begin(now clock.Millis, s Settings) { o.now, o.settings = now, 
 // Tick handles the passage of time.
 func (o *Outbox) Tick() []Fact {
 	o.unpark()
-	o.endOverdueHolds()
+	o.releaseOverdue()
 	o.resendOverwritten()
 	o.reportStuckFollowers()
 	o.freeSharedStates()

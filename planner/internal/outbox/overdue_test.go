@@ -16,7 +16,7 @@ import (
 var pendingKinds = map[string]func(w *world, n int32){
 	"UpdateMetadata deleted": func(w *world, n int32) { w.o.QueueDeletion(partition.ID{Topic: "deleted", Number: n}) },
 	"LeaderAndIsr led":       func(w *world, n int32) { w.o.QueueNewReplica(1, w.slot("led", n)) },
-	"LeaderAndIsr held":      func(w *world, n int32) { w.o.Hold(1, w.slot("held", n)) },
+	"LeaderAndIsr withheld":  func(w *world, n int32) { w.o.WithholdReplica(1, w.slot("withheld", n)) },
 	"StopReplica delete removed": func(w *world, n int32) {
 		w.o.DeleteReplica(1, partition.ID{Topic: "removed", Number: n}, epoch.LeaderDuringDelete, w)
 	},
@@ -35,7 +35,7 @@ func (w *world) slot(topic string, n int32) int32 {
 // newBusyWorld has the topics of pendingKinds. Broker 1 follows them, and shuts down.
 func newBusyWorld(t *testing.T) *world {
 	w := newWorld(t)
-	for _, name := range []string{"led", "held", "changed", "stopped"} {
+	for _, name := range []string{"led", "withheld", "changed", "stopped"} {
 		topic := cluster.Topic{Name: name}
 		for n := range int32(busyRequests) {
 			topic.Partitions = append(topic.Partitions, cluster.Partition{Number: n, Known: true, Decided: math.MaxInt64,

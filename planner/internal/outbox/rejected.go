@@ -59,7 +59,7 @@ func (o *Outbox) leaderAndISRRejected(e Response, q *brokerQueue) {
 	q.requeue()
 	if out.opensLogs {
 		for id := range partitionsOf(out.named) {
-			o.endHold(e.Broker, id, "the request to open the log was rejected: "+kerr.TypedErrorForCode(e.Code).Message)
+			o.endWithholding(e.Broker, id, "the request to open the log was rejected: "+kerr.TypedErrorForCode(e.Code).Message)
 		}
 		return
 	}

@@ -25,7 +25,7 @@ var t0 = partition.ID{Topic: "t"}
 
 func newWorld(t *testing.T) *world {
 	w := &world{T: t, o: New(cluster.NewImage(nil), cluster.Broker{ID: 2_000_001}, 5, 0), last: map[int32]Request{}}
-	w.o.Begin(0, Settings{RetryAfter: 500, HoldFor: 10_000})
+	w.o.Begin(0, Settings{RetryAfter: 500, WithholdFor: 10_000})
 	w.putTopic(3, 1, 2)
 	w.register(1, 10)
 	w.register(2, 11)

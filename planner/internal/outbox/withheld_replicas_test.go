@@ -7,11 +7,11 @@ import (
 	"baton/isr"
 )
 
-// hold holds the replica of broker 2, and queues a new leader epoch.
-func (w *world) hold() *cluster.Partition {
+// withhold withholds the replica of broker 2, and queues a new leader epoch.
+func (w *world) withhold() *cluster.Partition {
 	p := w.o.image.Partition(t0)
 	p.State.LeaderEpoch++
-	w.o.Hold(2, p.Slot())
+	w.o.WithholdReplica(2, p.Slot())
 	w.o.QueueLeadership(t0, p, nil)
 	w.step(nil)
 	return p
@@ -27,7 +27,7 @@ func (w *world) wantLeader(broker, leader int32) {
 
 func TestAHeldReplicaIsSentMetadataThenNoLeaderThenItsLeader(t *testing.T) {
 	w := newWorld(t)
-	w.hold()
+	w.withhold()
 	w.answer(1)
 	w.want(2, "UpdateMetadata t-0@4")
 	w.answer(2)
@@ -44,7 +44,7 @@ func TestAParkedPartitionIsSentWithoutATick(t *testing.T) {
 	w := newWorld(t)
 	w.o.image.RemoveBroker(1)
 	w.o.Unregister(1)
-	p := w.hold()
+	p := w.withhold()
 	w.answer(2)
 	w.want(2, "nothing")
 	if q := w.o.byBroker[2]; !q.parked.Has(p.Slot()) || !q.parkedLogs.Has(p.Slot()) {

@@ -11,56 +11,57 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// A follower truncates its log as soon as it is sent its leader. A held replica is not sent the leader yet, so that its log can be measured first:
+// A follower truncates its log as soon as it is sent its leader. A withheld replica is not sent the leader yet, so that its log can be
+// measured first:
 //
 //  1. The broker is sent the partition's state by UpdateMetadata.
 //  2. It is sent a LeaderAndIsr without a leader. Brokers then open the log, but neither store the state nor truncate the log; see package measure,
 //     doc.go. LogsOpened says so.
-//  3. After Release, or after Settings.HoldFor, the broker is sent the leader. A broker may need minutes for its first LeaderAndIsr, so the
-//     time begins again when it has answered that.
+//  3. After Release, or after Settings.WithholdFor, the broker is sent the leader. A broker may need minutes for its first LeaderAndIsr, so
+//     the time begins again when it has answered that.
 //
 // Requests about other partitions do not wait for it.
 
-// Hold holds a replica until the broker's registration ends, at the latest.
-func (o *Outbox) Hold(broker, slot int32) {
+// WithholdReplica withholds a replica until the broker's registration ends, at the latest.
+func (o *Outbox) WithholdReplica(broker, slot int32) {
 	q := o.byBroker[broker]
-	if q == nil || q.holds(slot) {
+	if q == nil || q.withholds(slot) {
 		return
 	}
 	q.unopened.Add(slot)
-	if q.held[slot] = 0; q.up {
-		q.held[slot] = o.now + o.settings.HoldFor
+	if q.withheldReplicas[slot] = 0; q.up {
+		q.withheldReplicas[slot] = o.now + o.settings.WithholdFor
 	}
 }
 
-func (q *brokerQueue) holds(slot int32) bool {
-	_, held := q.held[slot]
-	return held
+func (q *brokerQueue) withholds(slot int32) bool {
+	_, withheld := q.withheldReplicas[slot]
+	return withheld
 }
 
-// Release ends that, and reports whether the replica was held.
+// Release ends that, and reports whether the replica was withheld.
 func (o *Outbox) Release(broker int32, id partition.ID) bool {
 	q, p := o.byBroker[broker], o.image.Partition(id)
-	if q == nil || p == nil || !q.holds(p.Slot()) {
+	if q == nil || p == nil || !q.withholds(p.Slot()) {
 		return false
 	}
-	delete(q.held, p.Slot())
+	delete(q.withheldReplicas, p.Slot())
 	q.unopened.Remove(p.Slot())
 	q.parked.Remove(p.Slot())
 	return true
 }
 
-func (o *Outbox) endHold(broker int32, id partition.ID, why string) {
+func (o *Outbox) endWithholding(broker int32, id partition.ID, why string) {
 	if o.Release(broker, id) {
-		o.report(HoldEnded{broker, id, why})
+		o.report(WithholdingEnded{broker, id, why})
 	}
 }
 
 // startTimeLimits starts the time limits when the broker is connected for the first time.
 func (o *Outbox) startTimeLimits(q *brokerQueue) {
-	for slot, until := range q.held {
+	for slot, until := range q.withheldReplicas {
 		if until == 0 {
-			q.held[slot] = o.now + o.settings.HoldFor
+			q.withheldReplicas[slot] = o.now + o.settings.WithholdFor
 		}
 	}
 }
@@ -71,8 +72,8 @@ func (o *Outbox) restartTimeLimits(q *brokerQueue) {
 		return
 	}
 	q.started = true
-	for slot := range q.held {
-		q.held[slot] = o.now + o.settings.HoldFor
+	for slot := range q.withheldReplicas {
+		q.withheldReplicas[slot] = o.now + o.settings.WithholdFor
 	}
 }
 
@@ -81,13 +82,13 @@ func (q *brokerQueue) isStarting() bool {
 	return !q.started && (q.inFlight != nil || q.leaderAndISRSentAt > 0)
 }
 
-// isHeld reports whether a broker is not sent a partition's leader yet. A broker that leads the partition again loses no records. Neither
-// does one that is sent a state without a leader, and the next election waits until it has opened its log.
-func (o *Outbox) isHeld(broker int32, q *brokerQueue, p *cluster.Partition) bool {
-	if q.holds(p.Slot()) && p.State.Leader == broker {
-		o.endHold(broker, o.image.ID(p.Slot()), "it is the leader again")
+// isWithheld reports whether a broker is not sent a partition's leader yet. A broker that leads the partition again loses no records.
+// Neither does one that is sent a state without a leader, and the next election waits until it has opened its log.
+func (o *Outbox) isWithheld(broker int32, q *brokerQueue, p *cluster.Partition) bool {
+	if q.withholds(p.Slot()) && p.State.Leader == broker {
+		o.endWithholding(broker, o.image.ID(p.Slot()), "it is the leader again")
 	}
-	return q.holds(p.Slot()) && p.State.Leader != isr.NoLeader
+	return q.withholds(p.Slot()) && p.State.Leader != isr.NoLeader
 }
 
 // logsToOpen returns the partitions whose logs a broker can open now: it has their metadata, and has not opened them.
@@ -98,10 +99,10 @@ func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) (ids []partition.ID) {
 		t, p := o.image.At(slot)
 		switch id := o.image.ID(slot); {
 		case !p.IsVisibleOn(broker):
-			o.endHold(broker, id, "")
+			o.endWithholding(broker, id, "")
 		case o.image.Broker(p.State.Leader) == nil || t.Held != "" || p.StateError() != "": // it may lead by an unreadable state, and would stop leading
 			q.parkedLogs.Add(slot)
-		case !q.metadata.Has(slot) && !o.progress.Writing.Has(slot) && q.removals[id] == nil && o.isHeld(broker, q, p):
+		case !q.metadata.Has(slot) && !o.progress.Writing.Has(slot) && q.removals[id] == nil && o.isWithheld(broker, q, p):
 			ids = append(ids, id)
 		}
 	}
@@ -123,7 +124,7 @@ func (o *Outbox) openLogs(b *cluster.Broker, q *brokerQueue, ids []partition.ID)
 	return r
 }
 
-// logsOpened reports the logs of held replicas that a broker has opened.
+// logsOpened reports the logs of withheld replicas that a broker has opened.
 func (o *Outbox) logsOpened(e Response, q *brokerQueue, out *outstanding) {
 	codes := make(map[partition.ID]int16, len(e.Partitions))
 	for _, p := range e.Partitions {
@@ -132,15 +133,15 @@ func (o *Outbox) logsOpened(e Response, q *brokerQueue, out *outstanding) {
 	f := LogsOpened{Broker: e.Broker, Within: 1}
 	for id := range partitionsOf(out.named) {
 		p := o.image.Partition(id)
-		if p == nil || !q.holds(p.Slot()) {
+		if p == nil || !q.withholds(p.Slot()) {
 			continue
 		}
 		code, answered := codes[id]
 		switch {
 		case !answered && !e.Whole:
-			o.endHold(e.Broker, id, "its response does not name the partition")
+			o.endWithholding(e.Broker, id, "its response does not name the partition")
 		case code != 0:
-			o.endHold(e.Broker, id, "it has not opened the log: "+kerr.TypedErrorForCode(code).Error())
+			o.endWithholding(e.Broker, id, "it has not opened the log: "+kerr.TypedErrorForCode(code).Error())
 		case o.image.Broker(p.State.Leader) == nil: // the log is opened again when there is a leader
 		default:
 			q.unopened.Remove(p.Slot())
@@ -150,28 +151,28 @@ func (o *Outbox) logsOpened(e Response, q *brokerQueue, out *outstanding) {
 	if len(f.IDs) == 0 {
 		return
 	}
-	for _, until := range q.held {
+	for _, until := range q.withheldReplicas {
 		f.Within = max(f.Within, until-o.now)
 	}
 	o.report(f)
 }
 
-// endOverdueHolds ends the delay of partitions whose time limit has passed.
-func (o *Outbox) endOverdueHolds() {
+// releaseOverdue ends the delay of partitions whose time limit has passed.
+func (o *Outbox) releaseOverdue() {
 	for _, b := range o.image.Brokers() {
 		q := o.byBroker[b.ID]
-		if q == nil || len(q.held) == 0 || q.isStarting() {
+		if q == nil || len(q.withheldReplicas) == 0 || q.isStarting() {
 			continue
 		}
 		var overdue []int32
-		for slot, until := range q.held {
+		for slot, until := range q.withheldReplicas {
 			if until != 0 && o.now >= until {
 				overdue = append(overdue, slot)
 			}
 		}
 		o.image.SortByName(overdue)
 		for _, slot := range overdue {
-			o.endHold(b.ID, o.image.ID(slot), fmt.Sprintf("no answer within %d ms", o.settings.HoldFor))
+			o.endWithholding(b.ID, o.image.ID(slot), fmt.Sprintf("no answer within %d ms", o.settings.WithholdFor))
 		}
 	}
 }
