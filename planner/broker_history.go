@@ -5,6 +5,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/partition"
 )
 
@@ -292,7 +293,7 @@ func (bh *brokerHistory) current() BrokerHistory {
 	bh.addComparisons(&h)
 	bh.addIncomplete(&h)
 	bh.addOfflineHosts()
-	for _, id := range sortedKeys(bh.absences) {
+	for _, id := range ordered.Keys(bh.absences) {
 		last := bh.absences[id][len(bh.absences[id])-1]
 		if bh.replaced {
 			last.from = max(last.from, bh.m.claimedAt)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 )
 
 // A failover must neither begin the waits of log comparisons again nor cut them short. So while partitions wait, /baton/brokers also has
@@ -69,7 +70,7 @@ func (bh *brokerHistory) addComparisons(h *BrokerHistory) {
 		}
 		return bh.m.now - at
 	}
-	for _, id := range sortedKeys(ch.brokers) {
+	for _, id := range ordered.Keys(ch.brokers) {
 		p := ch.brokers[id]
 		if p.awaited == never {
 			continue

@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner/internal/outbox"
 
@@ -150,7 +151,7 @@ func (td *topicDeletions) queued(t *cluster.Topic) bool {
 // advanceDeletions advances the deletions for which something may have changed. It yields each topic whose deletion starts, before that continues.
 func (td *topicDeletions) advanceDeletions(yield func(*cluster.Topic) bool) {
 	for len(td.toAdvance) > 0 || td.callNext() {
-		names := sortedKeys(td.toAdvance)
+		names := ordered.Keys(td.toAdvance)
 		td.toAdvance = map[string]struct{}{} // a map that was large stays slow
 		for _, name := range names {
 			d, t := td.deletions[name], td.m.image.Topic(name)
@@ -312,7 +313,7 @@ func (td *topicDeletions) removeReplicas(d *deletion, t *cluster.Topic) {
 	}
 	var why []string
 	if len(offline) > 0 {
-		why = append(why, fmt.Sprintf("brokers %v are offline", sortedKeys(offline)))
+		why = append(why, fmt.Sprintf("brokers %v are offline", ordered.Keys(offline)))
 	}
 	if refused > 0 {
 		why = append(why, fmt.Sprintf("brokers failed to delete %d replicas, first: %s", refused, first))
@@ -473,7 +474,7 @@ func (td *topicDeletions) updateDeleting(old *cluster.Topic, t TopicRead) {
 
 // countDeletions sets the values of Kafka's metrics about deletions, and describes each deletion for status.
 func (td *topicDeletions) countDeletions(st *Stats) {
-	for _, name := range sortedKeys(td.deletions) {
+	for _, name := range ordered.Keys(td.deletions) {
 		d, t := td.deletions[name], td.m.image.Topic(name)
 		if t == nil && td.m.badTopics[name] == "" {
 			continue // a marker without a topic
@@ -501,7 +502,7 @@ func (td *topicDeletions) countDeletions(st *Stats) {
 			}
 		}
 		if len(unanswered) > 0 {
-			text += fmt.Sprintf(", no response yet from brokers %v", sortedKeys(unanswered))
+			text += fmt.Sprintf(", no response yet from brokers %v", ordered.Keys(unanswered))
 		}
 		st.Deleting, st.Deletions = append(st.Deleting, text), append(st.Deletions, d.progress(t))
 	}

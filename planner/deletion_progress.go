@@ -1,6 +1,9 @@
 package planner
 
-import "baton/cluster"
+import (
+	"baton/cluster"
+	"baton/internal/ordered"
+)
 
 // DeletionProgress is a topic that is being deleted or marked for deletion.
 type DeletionProgress struct {
@@ -44,5 +47,5 @@ func (td *topicDeletions) needs(t *cluster.Topic) (deletedBy []int32, waitsFor s
 			}
 		}
 	}
-	return sortedKeys(brokers), d.waitsFor
+	return append([]int32{}, ordered.Keys(brokers)...), d.waitsFor
 }

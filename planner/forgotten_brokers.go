@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 )
@@ -214,7 +215,7 @@ func (fb *forgottenBrokers) forget(b ForgottenBroker, then func(r Result, regist
 
 // dropOldest keeps the number of records within maxForgotten, except that of the broker which was just forgotten.
 func (fb *forgottenBrokers) dropOldest(except int32) {
-	unused := slices.DeleteFunc(sortedKeys(fb.records), func(id int32) bool { return id == except || fb.m.image.HostedBy(id).Len() > 0 })
+	unused := slices.DeleteFunc(ordered.Keys(fb.records), func(id int32) bool { return id == except || fb.m.image.HostedBy(id).Len() > 0 })
 	if len(fb.records) > maxForgotten && len(unused) > 0 {
 		id := slices.MinFunc(unused, func(a, b int32) int { return cmp.Compare(fb.records[a].Since, fb.records[b].Since) })
 		clear(fb.records[id].logs)
@@ -348,7 +349,7 @@ func (fb *forgottenBrokers) asker(id partition.ID, p *cluster.Partition) *Asked 
 
 // doubted returns the forgotten brokers that may have been online under another controller.
 func (fb *forgottenBrokers) doubted() []int32 {
-	return slices.DeleteFunc(sortedKeys(fb.records), func(id int32) bool { return !fb.records[id].doubted || fb.records[id].Returned })
+	return slices.DeleteFunc(ordered.Keys(fb.records), func(id int32) bool { return !fb.records[id].doubted || fb.records[id].Returned })
 }
 
 // endDoubt does so if everything that is at stake now was announced.
@@ -377,7 +378,7 @@ func (fb *forgottenBrokers) has(broker int32) bool { return fb.records[broker] !
 
 // returned returns the brokers that have returned, and are not cleaned up yet.
 func (fb *forgottenBrokers) returned() []int32 {
-	return slices.DeleteFunc(sortedKeys(fb.records), func(id int32) bool { return !fb.records[id].Returned })
+	return slices.DeleteFunc(ordered.Keys(fb.records), func(id int32) bool { return !fb.records[id].Returned })
 }
 
 // recordOf returns a copy of a broker's record.
@@ -423,7 +424,7 @@ type ForgottenStatus struct {
 
 // status returns the forgotten brokers, sorted by id.
 func (fb *forgottenBrokers) status() (out []ForgottenStatus) {
-	for _, id := range sortedKeys(fb.records) {
+	for _, id := range ordered.Keys(fb.records) {
 		if r := fb.records[id]; fb.m.image.Forgotten(id) {
 			out = append(out, ForgottenStatus{ID: id, Who: r.Who, Why: r.Why, Since: r.Since, Replicas: fb.m.image.HostedBy(id).Len()})
 		}

@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/job"
+	"baton/internal/ordered"
 	"baton/internal/units"
 	"baton/partition"
 )
@@ -149,7 +150,7 @@ func (js *jobs) logDirsRead(e LogDirsRead) {
 				byDir[l.Dir] += l.Size
 			}
 		}
-		for _, dir := range sortedKeys(byDir) {
+		for _, dir := range ordered.Keys(byDir) {
 			x.deleted = append(x.deleted, deletedLogs{job.Reserved{Dir: dir, Bytes: byDir[dir]}, now + freedAfter})
 		}
 	}
@@ -187,7 +188,7 @@ func (js *jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 			byDir[l.Dir] += l.Largest - l.Size
 		}
 	}
-	for _, dir := range sortedKeys(byDir) {
+	for _, dir := range ordered.Keys(byDir) {
 		out = append(out, job.Reserved{Dir: dir, Bytes: byDir[dir]})
 	}
 	return out

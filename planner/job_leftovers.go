@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/job"
+	"baton/internal/ordered"
 	"baton/internal/waits"
 	"baton/partition"
 )
@@ -31,7 +32,7 @@ func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
 // deleteLeftovers looks for the suspected logs, and reports whether the job's end has to wait. It never waits for an offline broker.
 func (js *jobs) deleteLeftovers() (pending bool) {
 	l := &js.run.leftovers
-	for _, b := range sortedKeys(l.unchecked) {
+	for _, b := range ordered.Keys(l.unchecked) {
 		if js.loadOf(b, idleSizesEvery) == nil {
 			pending = pending || js.isAsked(b) && js.m.now-js.run.begun < waits.BrokerAnswerMS
 			continue

@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/job"
+	"baton/internal/ordered"
 )
 
 const (
@@ -101,7 +102,7 @@ func (js *jobs) hasOfflineReplicas() bool {
 // makeLanes reports false while it waits for the sizes of the brokers that lose replicas.
 func (js *jobs) makeLanes() bool {
 	r, full, known := js.run, map[int32]*job.Load{}, true
-	for _, b := range sortedKeys(r.gives) {
+	for _, b := range ordered.Keys(r.gives) {
 		if l := js.loadOf(b, idleSizesEvery); l == nil {
 			known = known && !js.isAsked(b)
 		} else if !l.Fits("", 0, nil) {

@@ -5,6 +5,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/job"
+	"baton/internal/ordered"
 	"baton/internal/phrase"
 	"baton/internal/units"
 	"baton/isr"
@@ -214,7 +215,7 @@ func (js *jobs) waitsForLoad() (waits bool) {
 	if js.job.State != job.Running {
 		return false
 	}
-	for _, b := range sortedKeys(js.disks) {
+	for _, b := range ordered.Keys(js.disks) {
 		x := js.disks[b]
 		if x.failure == "" || !js.awaitsLoad(b) {
 			continue

@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/job"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 )
@@ -200,7 +201,7 @@ func (js *jobs) topicChanged(name string) {
 
 func (js *jobs) refreshSteps() {
 	r := js.run
-	for _, name := range sortedKeys(r.changed) {
+	for _, name := range ordered.Keys(r.changed) {
 		for _, i := range r.byTopic[name] {
 			js.refreshStep(int(i))
 		}

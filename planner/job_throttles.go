@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/internal/job"
+	"baton/internal/ordered"
 )
 
 // This file writes the throttles that the active steps need, and removes them. job_throttle_rules.go says which steps get one.
@@ -305,7 +306,7 @@ func (js *jobs) writeThrottles() {
 		t := ts.queue[0]
 		t.queued, ts.open[t.ID()], ts.queue = false, t, ts.queue[1:]
 	}
-	for _, entity := range sortedKeys(ts.open) {
+	for _, entity := range ordered.Keys(ts.open) {
 		t := ts.open[entity]
 		switch due := t.outdated || t.missing || t.differs(); {
 		case t.writing || js.m.now < t.writeAt:

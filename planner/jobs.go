@@ -225,12 +225,12 @@ func (js *jobs) advance() {
 	js.run.round++
 	js.refreshSteps()
 	js.skipReturned()
-	ordered := js.orderSteps()
+	isOrdered := js.orderSteps()
 	js.setPace()
 	js.findListed()
 	js.advanceActive()
 	js.followOverruling()
-	if js.countCopies(); ordered {
+	if js.countCopies(); isOrdered {
 		js.startSteps()
 	}
 	js.reportThrottles()

@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/brokerstate"
+	"baton/internal/ordered"
 	"baton/internal/waits"
 	"baton/isr"
 	"baton/partition"
@@ -114,7 +115,7 @@ func (ls *logStarts) startRead(id partition.ID, p *cluster.Partition, broker int
 }
 
 func (ls *logStarts) tick() {
-	for _, broker := range sortedKeys(ls.brokers) {
+	for _, broker := range ordered.Keys(ls.brokers) {
 		b := ls.brokers[broker]
 		var overdue []int32
 		for slot, w := range b.awaited {
@@ -165,7 +166,7 @@ type AwaitedStart struct {
 }
 
 func (ls *logStarts) allAwaited() (out []AwaitedStart) {
-	for _, broker := range sortedKeys(ls.brokers) {
+	for _, broker := range ordered.Keys(ls.brokers) {
 		for _, slot := range slices.Sorted(maps.Keys(ls.brokers[broker].awaited)) {
 			out = append(out, AwaitedStart{ls.m.image.ID(slot), broker})
 		}

@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/recovery"
 )
@@ -122,7 +123,7 @@ func (ms *measurements) measure(asks []Ask, within Millis, then func([]MeasuredL
 
 // asksOf returns the questions for the logs of each broker, without brokers that are offline.
 func (ms *measurements) asksOf(logs map[int32][]AskedLog) (asks []Ask) {
-	for _, id := range sortedKeys(logs) {
+	for _, id := range ordered.Keys(logs) {
 		if b := ms.m.image.Broker(id); b != nil {
 			asks = append(asks, Ask{Broker: *b, Logs: logs[id]})
 		}

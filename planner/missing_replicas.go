@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/brokerstate"
+	"baton/internal/ordered"
 	"baton/partition"
 )
 
@@ -41,7 +42,7 @@ func (tz *topicZnodes) noteWanted(t *cluster.Topic) {
 
 // adoptCopies marks the missing replicas that the previous active Baton has begun to add.
 func (tz *topicZnodes) adoptCopies() {
-	for _, name := range sortedKeys(tz.short) {
+	for _, name := range ordered.Keys(tz.short) {
 		t := tz.m.image.Topic(name)
 		for i := range t.Partitions {
 			tz.m.jobs.adoptCopies(&t.Partitions[i], t.Partitions[i].Assignment.Adding)

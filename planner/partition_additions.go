@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/ordered"
 	"baton/internal/phrase"
 	"baton/isr"
 	"baton/partition"
@@ -219,7 +220,7 @@ func (pa *partitionAdditions) checkAssignments(lists [][]int32, have, add int32,
 		}
 	}
 	if len(unknown) > 0 {
-		return refuse(kerr.InvalidReplicaAssignment, "Unknown broker(s) in replica assignment: %s.", phrase.IDs(sortedKeys(unknown)))
+		return refuse(kerr.InvalidReplicaAssignment, "Unknown broker(s) in replica assignment: %s.", phrase.IDs(ordered.Keys(unknown)))
 	}
 	if len(lists) != int(add) {
 		return refuse(kerr.InvalidReplicaAssignment, "Increasing the number of partitions by %d but %d assignments provided.", add, len(lists))
@@ -245,7 +246,7 @@ func (pa *partitionAdditions) checkAssignments(lists [][]int32, have, add int32,
 
 func (pa *partitionAdditions) answerCalls() {
 	pa.calls = slices.DeleteFunc(pa.calls, func(c *createPartitionsCall) bool {
-		for _, i := range sortedKeys(c.waiting) {
+		for _, i := range ordered.Keys(c.waiting) {
 			if t := pa.m.image.Topic(c.body.Topics[i].Name); t == nil || t.Version != c.waiting[i] {
 				pa.addPartitions(c, i, maxNewPartitions)
 			}

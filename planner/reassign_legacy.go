@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/ordered"
 	"baton/partition"
 )
 
@@ -155,7 +156,7 @@ func (rs *reassignments) shrinkLegacy() {
 		return
 	}
 	w := SetLegacyReassignments{Version: l.version}
-	for _, topic := range sortedKeys(l.topics) {
+	for _, topic := range ordered.Keys(l.topics) {
 		for _, number := range slices.Sorted(maps.Keys(l.topics[topic])) {
 			w.Left = append(w.Left, Reassignment{partition.ID{Topic: topic, Number: number}, l.topics[topic][number]})
 		}

@@ -5,6 +5,7 @@ import (
 
 	"baton/internal/brokerstate"
 	"baton/internal/news"
+	"baton/internal/ordered"
 	"baton/internal/rate"
 	"baton/partition"
 )
@@ -104,7 +105,7 @@ func (le *leaderElections) countPreferred(topic string) int {
 // another leader is above the limit, and partitions for which the election would succeed.
 func (le *leaderElections) unbalanced() []partition.ID {
 	var ids []partition.ID
-	for _, b := range sortedKeys(le.balance.byBroker) {
+	for _, b := range ordered.Keys(le.balance.byBroker) {
 		h := le.balance.byBroker[b]
 		if len(h.notLed)*100 <= h.preferred*le.m.settings.RebalancePercent {
 			continue

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/ordered"
 	"baton/partition"
 )
 
@@ -38,7 +39,7 @@ func (rt *removedTopics) deleteSaved(name string) {
 // of returns a removed topic, nil if there is none of that name.
 func (rt *removedTopics) of(name string) *removedTopic { return rt.removed[name] }
 
-func (rt *removedTopics) names() []string { return sortedKeys(rt.removed) }
+func (rt *removedTopics) names() []string { return ordered.Keys(rt.removed) }
 
 func (rt *removedTopics) forget(name string) { delete(rt.removed, name) }
 

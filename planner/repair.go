@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/brokerstate"
+	"baton/internal/ordered"
 	"baton/partition"
 )
 
@@ -60,7 +61,7 @@ func (tz *topicZnodes) repairAll() {
 	for _, name := range tz.m.topicWrites.unfinishedTopics() {
 		tz.repairTopic(tz.m.image.Topic(name))
 	}
-	for _, name := range sortedKeys(tz.short) {
+	for _, name := range ordered.Keys(tz.short) {
 		tz.addMissingReplicas(tz.m.image.Topic(name))
 	}
 	for _, name := range tz.m.topicIDConflicts.updateRejected() {

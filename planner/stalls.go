@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/brokerstate"
+	"baton/internal/ordered"
 	"baton/internal/stall"
 	"baton/internal/waits"
 	"baton/isr"
@@ -80,7 +81,7 @@ func (st *stalls) isDemoted(id int32) bool { return st.m.image.BrokerState(id).I
 
 func (st *stalls) brokersStalled(e BrokersStalled) {
 	st.provenAt = st.m.now
-	for _, id := range sortedKeys(st.current) {
+	for _, id := range ordered.Keys(st.current) {
 		if !slices.ContainsFunc(e.Brokers, func(b stall.Broker) bool { return b.ID == id }) {
 			delete(st.current, id)
 			st.m.image.Mark(id, brokerstate.Stalled, false)
@@ -114,7 +115,7 @@ func (st *stalls) tick() {
 
 // advance starts or ends the removal of each stalled broker from its ISRs.
 func (st *stalls) advance() {
-	for _, id := range sortedKeys(st.current) {
+	for _, id := range ordered.Keys(st.current) {
 		s := st.current[id]
 		if st.drainedMeanwhile(id) || st.replaceable(s) && st.isDemoted(id) {
 			st.remove(s)

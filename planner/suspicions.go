@@ -8,6 +8,7 @@ import (
 	"baton/epoch"
 	"baton/internal/backoff"
 	"baton/internal/news"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 )
@@ -268,7 +269,7 @@ func (su *suspicions) settingsChanged() {
 	if !su.m.settings.SuspectNone {
 		return
 	}
-	for _, id := range sortedKeys(su.current) {
+	for _, id := range ordered.Keys(su.current) {
 		su.withdraw(id, "is no longer suspected to have ended: broker.loss.witnesses is 0 now, so only its ZooKeeper session counts", GuardOff)
 	}
 }
@@ -303,7 +304,7 @@ func (su *suspicions) reportReplaced() {
 	if len(su.replacing) == 0 {
 		return
 	}
-	for _, broker := range sortedKeys(su.replacing) {
+	for _, broker := range ordered.Keys(su.replacing) {
 		r := su.replacing[broker]
 		if !su.confirmed(broker, r) {
 			continue

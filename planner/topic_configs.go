@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"baton/cluster"
+	"baton/internal/ordered"
 	"baton/recovery"
 )
 
@@ -203,7 +204,7 @@ func (cf *topicConfigs) keptMinISR(topic string, p *cluster.Partition) (n int, k
 // also drops the settings that are too old.
 func (cf *topicConfigs) rereadConfigs() {
 	maps.DeleteFunc(cf.read, func(name string, _ topicConfig) bool { _, ok := cf.kept(name); return !ok })
-	for _, scope := range sortedKeys(cf.m.unreadable) {
+	for _, scope := range ordered.Keys(cf.m.unreadable) {
 		if topic, ok := strings.CutPrefix(scope, scopeConfig); ok {
 			cf.readConfig(topic)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/brokerstate"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/topicconfig"
@@ -359,7 +360,7 @@ func (tc *topicCreations) answerCalls() {
 	}
 	names := &topicNames{m: tc.m}
 	tc.creates = slices.DeleteFunc(tc.creates, func(c *createCall) bool {
-		for _, i := range sortedKeys(c.waiting) {
+		for _, i := range ordered.Keys(c.waiting) {
 			if slices.ContainsFunc(c.waiting[i], tc.keepsName) {
 				tc.create(c, i, maxNewPartitions, names)
 			}

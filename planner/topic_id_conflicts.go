@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 
@@ -140,7 +141,7 @@ func (ti *topicIDConflicts) updateRejected() []string {
 			delete(ti.appeared, name)
 		}
 	}
-	names := sortedKeys(ti.rejections)
+	names := ordered.Keys(ti.rejections)
 	for _, name := range names {
 		for r, e := range ti.rejections[name] {
 			b, p := ti.m.image.Broker(r.broker), ti.m.image.Partition(r.id)
@@ -166,7 +167,7 @@ func (ti *topicIDConflicts) explainRejection(topic string) string {
 		giveUp = "delete the topic and create it again"
 	}
 	return fmt.Sprintf("brokers %v reject it, because they have logs of it with another topic id. To continue with the records in these logs, write their id, "+
-		"which is in partition.metadata next to them, as topic_id into /brokers/topics/%s. To discard these records, %s", sortedKeys(brokers), topic, giveUp)
+		"which is in partition.metadata next to them, as topic_id into /brokers/topics/%s. To discard these records, %s", ordered.Keys(brokers), topic, giveUp)
 }
 
 // acceptID continues a rejected topic with the id that an operator has written into its znode. If the topic is new, the old leader epochs and znode
@@ -203,7 +204,7 @@ const (
 
 // addToStats adds rejected topics, and topics that were removed from ZooKeeper, to the status.
 func (ti *topicIDConflicts) addToStats(st *Stats) {
-	for _, name := range sortedKeys(ti.rejections) {
+	for _, name := range ordered.Keys(ti.rejections) {
 		st.Bad = append(st.Bad, Bad{"/brokers/topics/" + name, ti.explainRejection(name)})
 	}
 	names := ti.m.removedTopics.names()

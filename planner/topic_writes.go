@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/ordered"
 )
 
 // topicWrites is the writes of topic znodes: those in flight, at most one for each topic, and those that are needed.
@@ -123,7 +124,7 @@ func (tw *topicWrites) unfinished(name string) bool {
 
 // unfinishedTopics returns these topics. One may appear twice.
 func (tw *topicWrites) unfinishedTopics() []string {
-	return append(sortedKeys(tw.newIDs), sortedKeys(tw.incomplete)...)
+	return append(ordered.Keys(tw.newIDs), ordered.Keys(tw.incomplete)...)
 }
 
 // completed notes that a topic's znode lacks nothing.

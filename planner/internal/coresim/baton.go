@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -80,7 +81,7 @@ func (b *baton) crash() {
 	b.drop()
 	b.up, b.leading, b.loading = false, false, false
 	b.life++
-	for _, t := range sortedKeys(s.calls) {
+	for _, t := range ordered.Keys(s.calls) {
 		if c := s.calls[t]; c.baton == b {
 			delete(s.calls, t)
 			s.after(s.p.net(s), func() { c.answer(nil) })
@@ -264,7 +265,7 @@ func (b *baton) lose(reason string) {
 // drop closes what belongs to the role.
 func (b *baton) drop() {
 	b.gen++
-	for _, id := range sortedKeys(b.chans) {
+	for _, id := range ordered.Keys(b.chans) {
 		b.chans[id].closed = true
 	}
 	b.chans, b.writing = map[int32]*channel{}, map[partition.ID]uint64{}
@@ -318,13 +319,13 @@ func (b *baton) load() {
 	s, z := b.s, b.s.zk
 	c := planner.Claimed{
 		ID: b.id, Fence: b.fence, Settings: s.p.settings,
-		Self: cluster.Broker{ID: b.id}, Batons: s.batonIDs(), Deleting: sortedKeys(z.deleting), Reassigning: z.readLegacy(),
+		Self: cluster.Broker{ID: b.id}, Batons: s.batonIDs(), Deleting: ordered.Keys(z.deleting), Reassigning: z.readLegacy(),
 	}
 	b.brokers.busy, b.topics.busy = true, true
 	b.listBrokers(func(good []cluster.Broker, bad []planner.Bad, badIDs []int32) {
 		c.Brokers, c.BadBrokers, c.BadIDs = good, bad, badIDs
 		b.later(func() {
-			for _, name := range sortedKeys(z.topics) {
+			for _, name := range ordered.Keys(z.topics) {
 				t, states := z.topicRead(name)
 				c.Topics, c.States = append(c.Topics, t), append(c.States, states...)
 			}
@@ -333,7 +334,7 @@ func (b *baton) load() {
 				s.mark("claimed")
 				s.claimedAt = s.now
 				c.Defaults.Unclean, c.Drained, c.Demoted = z.defaultUnclean, z.drained, z.demoted
-				for _, id := range sortedKeys(z.forgotten) {
+				for _, id := range ordered.Keys(z.forgotten) {
 					c.Forgotten = append(c.Forgotten, z.forgotten[id])
 				}
 				if z.history != nil {
@@ -372,7 +373,7 @@ func (b *baton) later(do func()) {
 
 // listBrokers reads the list, then each registration; brokers restart in between.
 func (b *baton) listBrokers(then func([]cluster.Broker, []planner.Bad, []int32)) {
-	ids := sortedKeys(b.s.zk.brokers)
+	ids := ordered.Keys(b.s.zk.brokers)
 	var good []cluster.Broker
 	var bad []planner.Bad
 	var badIDs []int32
@@ -429,7 +430,7 @@ func (b *baton) kickTopics() {
 	b.topics = watcher{busy: true}
 	b.later(func() {
 		var ev planner.TopicsChanged
-		for _, name := range sortedKeys(b.s.zk.topics) {
+		for _, name := range ordered.Keys(b.s.zk.topics) {
 			t, states := b.s.zk.topicRead(name)
 			ev.Topics, ev.States = append(ev.Topics, t), append(ev.States, states...)
 		}

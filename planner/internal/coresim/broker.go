@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -120,7 +121,7 @@ func (b *broker) stop(graceful bool) {
 	p.alive = false
 	b.proc = nil
 	for _, t := range s.batons {
-		for _, id := range sortedKeys(t.chans) {
+		for _, id := range ordered.Keys(t.chans) {
 			if t.chans[id].proc == p {
 				t.chans[id].cut("broker stopped")
 			}
@@ -149,7 +150,7 @@ func (b *broker) failDir() {
 	if p == nil || p.epoch == 0 {
 		return
 	}
-	for _, id := range sortedIDs(p.parts) {
+	for _, id := range ordered.KeysFunc(p.parts, partition.Compare) {
 		if s.r.chance(40) {
 			h := p.parts[id]
 			h.offline, h.leading, h.following, b.failed[id] = true, false, false, true
@@ -322,7 +323,7 @@ func (p *process) loop() {
 		if !p.alive {
 			return
 		}
-		for _, id := range sortedIDs(p.parts) {
+		for _, id := range ordered.KeysFunc(p.parts, partition.Compare) {
 			switch h := p.parts[id]; {
 			case h.following:
 				p.fetch(id, h)

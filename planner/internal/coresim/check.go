@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/exemption"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -168,7 +169,7 @@ func (z *zookeeper) had(id partition.ID, st partition.State) bool {
 
 // checkLeft: a broker that was told it may go leads nothing that others could lead.
 func (s *sim) checkLeft(p *process) {
-	for _, id := range sortedIDs(s.zk.states) {
+	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		n := s.zk.states[id]
 		if n.bad != "" || n.state.Leader != p.b.id || len(s.zk.replicas(id)) < 2 || len(n.state.ISR) < 2 || s.zk.deleting[id.Topic] {
 			continue
@@ -205,7 +206,7 @@ func (s *sim) checkWell() {
 			s.failf("baton %d is not idle", b.id)
 		}
 	}
-	for _, token := range sortedKeys(s.calls) {
+	for _, token := range ordered.Keys(s.calls) {
 		s.failf("call %d of %d ms was never answered", token, s.calls[token].since)
 	}
 	s.checkElections()
@@ -215,14 +216,14 @@ func (s *sim) checkWell() {
 	if len(s.zk.isrs) > 0 {
 		s.failf("ISR notifications are left: %v", s.zk.isrs)
 	}
-	for _, name := range sortedKeys(s.zk.deleting) {
+	for _, name := range ordered.Keys(s.zk.deleting) {
 		s.failf("topic %s was never deleted", name)
 	}
 	if len(s.zk.dirs) > 0 {
 		s.mark("notifications-left")
 	}
 	s.checkEnds()
-	for _, name := range sortedKeys(s.zk.topics) {
+	for _, name := range ordered.Keys(s.zk.topics) {
 		t := s.zk.topics[name]
 		if t.id.IsZero() && s.p.settings.TopicIDs {
 			s.failf("topic %s has no id", name)

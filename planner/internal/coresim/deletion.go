@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner"
 )
@@ -92,7 +93,7 @@ func (z *zookeeper) deleteSlice(r planner.Result, b planner.DeleteTopic) planner
 // marker asks for a topic's deletion, by the znode or by the API, or takes that back
 // before anybody has seen to it.
 func (s *sim) marker() {
-	names := slices.DeleteFunc(sortedKeys(s.zk.topics), func(n string) bool { return n == "t0" })
+	names := slices.DeleteFunc(ordered.Keys(s.zk.topics), func(n string) bool { return n == "t0" })
 	if len(names) == 0 {
 		return
 	}
@@ -140,7 +141,7 @@ func (s *sim) checkGone(b *baton, id partition.ID) {
 // grow asks for more partitions of a topic.
 func (s *sim) grow() {
 	b := pick(&s.r, s.batons)
-	names := sortedKeys(s.zk.topics)
+	names := ordered.Keys(s.zk.topics)
 	name := pick(&s.r, names)
 	n := len(s.zk.topics[name].parts)
 	if !b.up || n > 4 {
@@ -156,7 +157,7 @@ func (s *sim) grow() {
 
 // addPartition adds one as kafka-topics --zookeeper of old did, without asking.
 func (s *sim) addPartition() {
-	name := pick(&s.r, sortedKeys(s.zk.topics))
+	name := pick(&s.r, ordered.Keys(s.zk.topics))
 	t := s.zk.topics[name]
 	if len(t.parts) > 4 {
 		return

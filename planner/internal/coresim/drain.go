@@ -3,7 +3,9 @@ package coresim
 import (
 	"slices"
 
+	"baton/internal/ordered"
 	"baton/isr"
+	"baton/partition"
 	"baton/planner"
 )
 
@@ -44,7 +46,7 @@ func (s *sim) checkDrained() {
 			s.failf("baton %d has drained brokers %v, ZooKeeper %v", b.id, b.mach.View().Image.DrainedBrokers(), s.zk.drained)
 		}
 	}
-	for _, id := range sortedIDs(s.zk.states) {
+	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		st := s.zk.states[id].state
 		if st.Leader == isr.NoLeader || !s.isDrained(st.Leader) {
 			continue

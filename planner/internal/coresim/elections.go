@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -18,7 +19,7 @@ func (s *sim) electLeaders(b *baton) {
 	if s.r.chance(30) {
 		body.Type = planner.Unclean
 	}
-	ids := sortedIDs(s.zk.states)
+	ids := ordered.KeysFunc(s.zk.states, partition.Compare)
 	if !body.All {
 		for range 1 + s.r.n(3) {
 			body.Partitions = append(body.Partitions, pick(&s.r, ids))
@@ -58,7 +59,7 @@ func (s *sim) electLeaders(b *baton) {
 // goes by in between.
 func (s *sim) nameLeader(b *baton, r *rng) {
 	im := b.mach.View().Image
-	for _, id := range sortedIDs(s.zk.states) {
+	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		p := im.Partition(id)
 		if p == nil || !p.Known || p.State.Leader != isr.NoLeader {
 			continue
@@ -120,7 +121,7 @@ func (s *sim) preferredZnode() {
 			s.watchPreferred()
 		})
 	} else {
-		for _, id := range sortedIDs(s.zk.states) {
+		for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 			if s.r.chance(60) {
 				s.zk.preferred.Partitions = append(s.zk.preferred.Partitions, id)
 			}
@@ -161,7 +162,7 @@ func (s *sim) toggleUnclean() {
 		s.watchers(func(b *baton) { b.later(b.reportDefaults) })
 		return
 	}
-	name := pick(&s.r, sortedKeys(z.topics))
+	name := pick(&s.r, ordered.Keys(z.topics))
 	if _, set := z.unclean[name]; set && s.r.chance(30) {
 		delete(z.unclean, name)
 	} else {
@@ -242,7 +243,7 @@ func (s *sim) checkElections() {
 		return
 	}
 	all, off := map[int32]int{}, map[int32]int{}
-	for _, id := range sortedIDs(s.zk.states) {
+	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		first := s.zk.replicas(id)[0]
 		if s.isDrained(first) {
 			continue
@@ -252,7 +253,7 @@ func (s *sim) checkElections() {
 			off[first]++
 		}
 	}
-	for _, b := range sortedKeys(off) {
+	for _, b := range ordered.Keys(off) {
 		if off[b]*100 > all[b]*s.p.settings.RebalancePercent {
 			s.failf("broker %d does not lead %d of its %d partitions", b, off[b], all[b])
 		}

@@ -2,6 +2,7 @@ package coresim
 
 import (
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner"
 )
@@ -112,7 +113,7 @@ var allFaults = []func(*sim){
 	func(s *sim) { pick(&s.r, s.brokers).sessionEnds() },
 	func(s *sim) { pick(&s.r, s.brokers).shutdown(3) },
 	func(s *sim) { // connections break
-		for _, id := range sortedKeys(pick(&s.r, s.batons).chans) {
+		for _, id := range ordered.Keys(pick(&s.r, s.batons).chans) {
 			for _, b := range s.batons {
 				if ch := b.chans[id]; ch != nil && s.r.chance(50) {
 					ch.cut("network")
@@ -136,7 +137,7 @@ var allFaults = []func(*sim){
 	func(s *sim) { s.grow() },
 	func(s *sim) { s.addPartition() },
 	func(s *sim) { // a topic is removed
-		if name := pick(&s.r, sortedKeys(s.zk.topics)); name[0] != 't' && !comesBack(name) {
+		if name := pick(&s.r, ordered.Keys(s.zk.topics)); name[0] != 't' && !comesBack(name) {
 			s.zk.remove(name)
 			s.mark("removed")
 		}
@@ -175,7 +176,7 @@ func (b *broker) die(back planner.Millis) {
 
 // externalWriter rewrites a state with the content it has: a new version.
 func (s *sim) externalWriter() {
-	id := pick(&s.r, sortedIDs(s.zk.states))
+	id := pick(&s.r, ordered.KeysFunc(s.zk.states, partition.Compare))
 	if n := s.zk.states[id]; n.bad == "" {
 		s.vouch(id)
 		s.trace("zk: %v rewritten from outside, version %d", id, n.version)
@@ -190,7 +191,7 @@ func (s *sim) vouch(id partition.ID) {
 }
 
 func (s *sim) badState() {
-	id := pick(&s.r, sortedIDs(s.zk.states))
+	id := pick(&s.r, ordered.KeysFunc(s.zk.states, partition.Compare))
 	n := s.zk.states[id]
 	n.version++
 	n.mzxid = s.zk.tick()
@@ -232,7 +233,7 @@ func (s *sim) rivalClaims() {
 	}
 	s.mark("rival")
 	if s.r.chance(60) {
-		id := pick(&s.r, sortedIDs(s.zk.states))
+		id := pick(&s.r, ordered.KeysFunc(s.zk.states, partition.Compare))
 		if n := s.zk.states[id]; n.bad == "" {
 			st := n.state
 			st.LeaderEpoch++

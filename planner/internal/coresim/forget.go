@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/internal/exemption"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -185,11 +186,11 @@ func (p *process) rejectsTopic(id partition.ID) bool {
 
 // checkForgotten: at the end all brokers have returned, and nothing is left of their absence.
 func (s *sim) checkForgotten() {
-	for _, id := range sortedKeys(s.zk.forgotten) {
+	for _, id := range ordered.Keys(s.zk.forgotten) {
 		s.failf("broker %d has returned, and ZooKeeper still has %+v", id, s.zk.forgotten[id])
 	}
 	for _, b := range s.brokers {
-		for _, id := range sortedIDs(b.logs) {
+		for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
 			if b.logs[id].obsolete && !exemption.RemovedByHand.If(s.zk.removed[id.Topic]) {
 				s.failf("broker %d was forgotten, and still has a log of the deleted partition %v", b.id, id)
 			}

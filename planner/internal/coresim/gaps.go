@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner"
 )
@@ -30,7 +31,7 @@ func (s *sim) loseOldest() {
 		return
 	}
 	b.stop(true)
-	for _, id := range sortedIDs(b.logs) {
+	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
 		if s.r.chance(50) {
 			b.logs[id].start += 1 + int64(s.r.n(100))
 			s.trace("broker %d: %v begins at %d", b.id, id, b.logs[id].start)
@@ -59,7 +60,7 @@ func (b *baton) watchStarts() {
 		return
 	}
 	var all []planner.AwaitedStart
-	for _, id := range sortedIDs(s.zk.states) {
+	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		for _, br := range s.brokers {
 			all = append(all, planner.AwaitedStart{ID: id, Broker: br.id})
 		}

@@ -8,6 +8,7 @@ import (
 	"baton/internal/exemption"
 	"baton/internal/job"
 	"baton/internal/jobrules"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -138,7 +139,7 @@ func (j *jobs) checkResult(r *job.Result) {
 
 // checkIdle checks that the job has left no throttle, and that only offline partitions keep a reassignment or the log of a dropped replica.
 func (j *jobs) checkIdle(when string) {
-	for _, entity := range sortedKeys(j.zk.throttles) {
+	for _, entity := range ordered.Keys(j.zk.throttles) {
 		if value := j.zk.throttles[entity]; value != "" && value != otherRate {
 			j.failf("the job %s, and %s has the throttle %s", when, entity, value)
 		}

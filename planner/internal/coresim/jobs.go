@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"baton/internal/job"
+	"baton/internal/ordered"
 	"baton/internal/units"
 	"baton/partition"
 	"baton/planner"
@@ -45,7 +46,7 @@ func (j *jobs) prepare() {
 	j.failures, j.patient, j.zk.throttles = j.r.n(4), j.r.chance(5), map[string]string{}
 	j.mark("min-isr-" + strconv.Itoa(int(p.settings.MinISR)))
 	j.after(0, func() {
-		for _, name := range sortedKeys(j.zk.topics) {
+		for _, name := range ordered.Keys(j.zk.topics) {
 			j.zk.topics[name].czxid = j.zk.tick() // a step names its topic by that
 		}
 	})
@@ -131,7 +132,7 @@ const otherRate = "12345678"
 
 // otherThrottle is another tool that sets the rate of a broker, or removes any throttle.
 func (j *jobs) otherThrottle() {
-	if entities := sortedKeys(j.zk.throttles); len(entities) > 0 && j.r.chance(50) {
+	if entities := ordered.Keys(j.zk.throttles); len(entities) > 0 && j.r.chance(50) {
 		j.zk.putThrottle(pick(&j.r, entities), "")
 		return
 	}
@@ -140,7 +141,7 @@ func (j *jobs) otherThrottle() {
 
 // otherRates returns the brokers' entities that have the other tool's rate.
 func (j *jobs) otherRates() []string {
-	return slices.DeleteFunc(sortedKeys(j.zk.throttles), func(entity string) bool { return j.zk.throttles[entity] != otherRate })
+	return slices.DeleteFunc(ordered.Keys(j.zk.throttles), func(entity string) bool { return j.zk.throttles[entity] != otherRate })
 }
 
 // failForGood ends a broker or one of its disks, or fills its disks.
@@ -217,7 +218,7 @@ func (j *jobs) startJob() {
 		h.Command, h.Leaving = "empty-broker", []int32{pick(&j.r, j.brokers).id}
 	}
 	var steps []job.Step
-	for _, id := range sortedIDs(j.zk.states) {
+	for _, id := range ordered.KeysFunc(j.zk.states, partition.Compare) {
 		t := j.zk.topics[id.Topic]
 		if id.Topic[0] != 't' || j.zk.deleting[id.Topic] || t.parts[id.Number].Reassigning() || !j.stateOf(id).HasLeader {
 			continue

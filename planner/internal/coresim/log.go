@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/exemption"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -114,7 +115,7 @@ func (b *broker) acceptRecords() {
 	if b.proc == nil || b.proc.isStalled() && !b.proc.stall.accepts {
 		return
 	}
-	for _, id := range sortedIDs(b.proc.parts) {
+	for _, id := range ordered.KeysFunc(b.proc.parts, partition.Compare) {
 		if h := b.proc.parts[id]; h.leading && s.r.chance(70) {
 			s.record++
 			l := b.logs[id]
@@ -151,7 +152,7 @@ func (p *process) askISR() {
 		return
 	}
 	call := planner.AlterPartition{Broker: p.b.id, BrokerEpoch: p.epoch, Version: p.b.version}
-	for _, id := range sortedIDs(p.parts) {
+	for _, id := range ordered.KeysFunc(p.parts, partition.Compare) {
 		h := p.parts[id]
 		if !h.leading || h.frozen {
 			continue

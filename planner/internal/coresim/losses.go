@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/internal/exemption"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"
@@ -44,7 +45,7 @@ func (b *broker) damage() {
 	if l == noLoss {
 		return
 	}
-	for _, id := range sortedIDs(b.logs) {
+	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
 		log := b.logs[id]
 		n := min(s.r.n(4), len(log.recs))
 		if l == wholeDisk {
@@ -104,7 +105,7 @@ func (s *sim) hasAll(broker int32, id partition.ID) bool {
 // sample notes the high watermarks of leaders, as a Baton does that leads.
 func (b *baton) sample() {
 	im := b.mach.View().Image
-	for _, id := range sortedIDs(b.s.zk.states) {
+	for _, id := range ordered.KeysFunc(b.s.zk.states, partition.Compare) {
 		p := im.Partition(id)
 		if p == nil || !p.Known || p.State.Leader == isr.NoLeader || p.State.Leader >= firstBaton {
 			continue

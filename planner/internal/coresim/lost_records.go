@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/exemption"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 )
@@ -153,7 +154,7 @@ func (s *sim) checkAnswered(broker int32, id partition.ID, e epoch.Leader) {
 		return
 	}
 	var silent isr.Set
-	for _, version := range sortedKeys(n.history) {
+	for _, version := range ordered.Keys(n.history) {
 		if st := n.history[version]; st.LeaderEpoch == e {
 			silent = st.ISR.Filter(func(b int32) bool { at, ok := s.received[bounce{id, b}]; return !ok || at < e })
 			if len(silent) == 0 {

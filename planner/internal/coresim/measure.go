@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -41,7 +42,7 @@ func (s *sim) loseISRs(r *rng) {
 		if s.healed || !s.p.lags {
 			return
 		}
-		for _, id := range sortedIDs(s.zk.states) {
+		for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 			if st := s.zk.states[id].state; len(st.ISR) == 1 && r.chance(50) {
 				s.broker(st.ISR[0]).die(r.between(2000, 9000))
 				break
@@ -199,7 +200,7 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 	for _, r := range logs[st.State.Leader] {
 		have[r.id] = true
 	}
-	for _, other := range sortedKeys(logs) {
+	for _, other := range ordered.Keys(logs) {
 		for _, r := range logs[other] {
 			if slices.Contains(s.acked[id], r.id) && !have[r.id] && s.excuses.records[r.id] == nil {
 				s.failf("%v: acknowledged record %d is in the log of %d, and not in that of %d, which is to lead", id, r.id, other, st.State.Leader)

@@ -3,6 +3,7 @@ package coresim
 import (
 	"maps"
 
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner"
 )
@@ -80,7 +81,7 @@ func (s *sim) restartSome() {
 func (s *sim) moveLeadersAround() {
 	var drained []int32
 	for range 1 + s.r.n(4) {
-		leader := s.restore.backup[pick(&s.r, sortedIDs(s.restore.backup))].state.Leader
+		leader := s.restore.backup[pick(&s.r, ordered.KeysFunc(s.restore.backup, partition.Compare))].state.Leader
 		s.sendDrain(planner.ChangeDrained{Undrain: drained})
 		s.runUntil(s.now + 500)
 		s.sendDrain(s.drainOf(leader))
@@ -115,7 +116,7 @@ func (b *baton) reportFenced() {
 	if s.restore == nil {
 		return
 	}
-	im, ids := b.mach.View().Image, sortedIDs(s.zk.states)
+	im, ids := b.mach.View().Image, ordered.KeysFunc(s.zk.states, partition.Compare)
 	for _, br := range s.brokers {
 		ev := planner.LeadersFenced{Broker: br.id}
 		for _, id := range ids {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -23,7 +24,7 @@ type isrNotification struct {
 // meanwhile: the real one holds the partition's lock.
 func (p *process) writeISR() {
 	s := p.b.s
-	for _, id := range sortedIDs(p.parts) {
+	for _, id := range ordered.KeysFunc(p.parts, partition.Compare) {
 		h := p.parts[id]
 		if !h.leading || h.writing {
 			continue
@@ -118,7 +119,7 @@ func (s *sim) freeStuck() {
 		if !b.old || b.proc == nil {
 			continue
 		}
-		for _, id := range sortedIDs(b.proc.parts) {
+		for _, id := range ordered.KeysFunc(b.proc.parts, partition.Compare) {
 			h, n := b.proc.parts[id], s.zk.states[id]
 			if h.leading && n != nil && n.state.LeaderEpoch == h.epoch && n.version != int32(h.version) {
 				b.stop(true)

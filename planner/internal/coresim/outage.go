@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"baton/internal/exemption"
+	"baton/internal/ordered"
 	"baton/internal/waits"
 	"baton/isr"
 	"baton/partition"
@@ -147,7 +148,7 @@ func (s *sim) crashBatons() {
 func (s *sim) empty(b *broker) {
 	s.mark("outage-with-empty-disks")
 	s.outage.cut = true
-	for _, id := range sortedIDs(b.logs) {
+	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
 		delete(b.logs, id)
 		for _, record := range s.acked[id] {
 			if len(s.copiesOf(id, record)) == 0 {
@@ -160,7 +161,7 @@ func (s *sim) empty(b *broker) {
 // shorten takes the last record from the logs of a broker that the late broker has too.
 func (s *sim) shorten(b *broker) {
 	o := s.outage
-	for _, id := range sortedIDs(b.logs) {
+	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
 		l, n := b.logs[id], s.zk.states[id]
 		if !o.shortened || n == nil || len(l.recs) < 2 || !n.state.ISR.Has(o.late) || !n.state.ISR.Has(b.id) ||
 			n.state.Recovery != isr.Recovered {
@@ -207,7 +208,7 @@ func (s *sim) startsIn(r planner.Request) planner.Millis {
 // watchWaits judges the waits of all partitions, and reports whether each has a leader.
 func (s *sim) watchWaits() (over bool) {
 	o, over := s.outage, true
-	for _, id := range sortedIDs(s.zk.states) {
+	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		st, offline := s.zk.states[id].state, o.offline[id]
 		if st.Leader == isr.NoLeader && (offline.ISR == nil || !o.cut) { // its ISR before damaged replicas are removed
 			o.offline[id], offline = st, st

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"baton/internal/ordered"
 	"baton/planner"
 )
 
@@ -39,7 +40,7 @@ func TestOutages(t *testing.T) {
 				if r.Fail != "" {
 					t.Fatalf("seed %d: %s", seed, r.Fail)
 				}
-				marks = append(marks, sortedKeys(r.Marks)...)
+				marks = append(marks, ordered.Keys(r.Marks)...)
 			}
 			if !slices.Contains(marks, c.mark) {
 				t.Errorf("no run had %q", c.mark)

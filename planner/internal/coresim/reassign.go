@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -42,7 +43,7 @@ func (z *zookeeper) shrinkLegacy(w planner.SetLegacyReassignments) (version int3
 
 // somePartition picks one of a topic that exists, for a reassignment that is no job's.
 func (s *sim) somePartition() (partition.ID, partition.Assignment) {
-	name := pick(&s.r, sortedKeys(s.zk.topics))
+	name := pick(&s.r, ordered.Keys(s.zk.topics))
 	n := s.r.n(len(s.zk.topics[name].parts))
 	id := partition.ID{Topic: name, Number: int32(n)}
 	if s.jobs != nil {
@@ -249,7 +250,7 @@ func (s *sim) checkEnds() {
 	if s.zk.legacy != nil && !slices.ContainsFunc(s.zk.legacy.items, func(r planner.Reassignment) bool { return s.mayRefuse(r.ID) }) {
 		s.failf("/admin/reassign_partitions is still there: %v", s.zk.legacy.items)
 	}
-	for _, name := range sortedKeys(s.zk.topics) {
+	for _, name := range ordered.Keys(s.zk.topics) {
 		for i, a := range s.zk.topics[name].parts {
 			id := partition.ID{Topic: name, Number: int32(i)}
 			if a.Reassigning() && !s.mayRefuse(id) {

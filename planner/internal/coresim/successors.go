@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -109,7 +110,7 @@ func (ch *channel) registration() epoch.Broker {
 // since it began to lead, it counts as restarted.
 func (b *baton) ledBefore(n *stateNode, broker int32, registration epoch.Broker) bool {
 	var last *partition.State
-	for _, v := range slices.Backward(sortedKeys(n.history)) {
+	for _, v := range slices.Backward(ordered.Keys(n.history)) {
 		switch st := n.history[v]; {
 		case last == nil && st.ControllerEpoch < b.fence.Epoch:
 			last = &st

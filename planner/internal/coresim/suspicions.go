@@ -2,6 +2,8 @@ package coresim
 
 import (
 	"baton/internal/brokerstate"
+	"baton/internal/ordered"
+	"baton/partition"
 	"baton/planner"
 )
 
@@ -74,7 +76,7 @@ func (s *sim) checkTrusted() {
 			s.failf("broker %d works, and baton %d has it as %v", br.id, b.id, state)
 		}
 	}
-	for _, id := range sortedIDs(s.zk.states) {
+	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		if p := im.Partition(id); p != nil && len(p.Gaps()) > 0 && im.HasLeader(p) {
 			s.failf("%v: all logs are complete, and baton %d has the gaps %+v", id, b.id, p.Gaps())
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -82,10 +83,10 @@ func (s *sim) heal() {
 	s.zk.pausedTo = s.now
 	s.releaseHeld()
 	s.held = nil
-	for _, id := range sortedIDs(s.zk.states) {
+	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
 		s.mend(id)
 	}
-	for _, id := range sortedKeys(s.zk.brokers) {
+	for _, id := range ordered.Keys(s.zk.brokers) {
 		s.zk.brokers[id].bad = false
 	}
 	for _, b := range s.brokers {
@@ -93,7 +94,7 @@ func (s *sim) heal() {
 			s.after(s.r.between(1, 3000), b.boot)
 			continue
 		}
-		for _, id := range sortedIDs(b.proc.parts) {
+		for _, id := range ordered.KeysFunc(b.proc.parts, partition.Compare) {
 			if b.proc.parts[id].offline { // a new disk
 				b.stop(true)
 				s.after(500, b.boot)
@@ -106,7 +107,7 @@ func (s *sim) heal() {
 	s.after(15_000, s.freeStuck)
 	s.after(5000, func() { // an operator deletes what is left of removed topics
 		for _, b := range s.brokers {
-			for _, id := range sortedIDs(s.zk.graves) {
+			for _, id := range ordered.KeysFunc(s.zk.graves, partition.Compare) {
 				if b.proc != nil && s.zk.topics[id.Topic] == nil {
 					delete(b.proc.parts, id)
 				}
@@ -147,7 +148,7 @@ func (s *sim) watchWork() {
 				b.later(report)
 				return
 			}
-			b.step(planner.WorkChanged{Deleting: sortedKeys(s.zk.deleting), Reassigning: s.zk.readLegacy()})
+			b.step(planner.WorkChanged{Deleting: ordered.Keys(s.zk.deleting), Reassigning: s.zk.readLegacy()})
 		}
 		b.later(report)
 	})

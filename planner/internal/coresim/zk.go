@@ -1,11 +1,11 @@
 package coresim
 
 import (
-	"cmp"
 	"slices"
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner"
 )
@@ -115,7 +115,7 @@ func (z *zookeeper) expire(session int64) {
 		z.s.watchController()
 	}
 	gone := false
-	for _, id := range sortedKeys(z.brokers) {
+	for _, id := range ordered.Keys(z.brokers) {
 		if z.brokers[id].owner == session {
 			delete(z.brokers, id)
 			gone = true
@@ -400,22 +400,4 @@ func (z *zookeeper) topicRead(name string) (planner.TopicRead, []planner.StateRe
 		}
 	}
 	return t, states
-}
-
-func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K {
-	out := make([]K, 0, len(m))
-	for k := range m {
-		out = append(out, k)
-	}
-	slices.Sort(out)
-	return out
-}
-
-func sortedIDs[V any](m map[partition.ID]V) []partition.ID {
-	out := make([]partition.ID, 0, len(m))
-	for k := range m {
-		out = append(out, k)
-	}
-	slices.SortFunc(out, partition.Compare)
-	return out
 }

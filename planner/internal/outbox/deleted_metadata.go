@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"baton/cluster"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 )
@@ -13,7 +14,7 @@ func (o *Outbox) metadataOfDeleted(b *cluster.Broker, q *brokerQueue) Request {
 	r.Body = 0
 	q.takeTurn(deletionsTurn)
 	q.inFlight.deletions = map[partition.ID]bool{}
-	for _, id := range limited(o, sorted(q.deletions)) {
+	for _, id := range limited(o, ordered.KeysFunc(q.deletions, partition.Compare)) {
 		delete(q.deletions, id)
 		q.inFlight.deletions[id] = true
 		topic, state := o.image.Topic(id.Topic), PartitionState{Number: id.Number, Assignment: &partition.Assignment{}}

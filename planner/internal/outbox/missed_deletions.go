@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"baton/internal/ordered"
 	"baton/partition"
 )
 
@@ -35,7 +36,7 @@ func (o *Outbox) keepMissedDeletions(broker int32, q *brokerQueue) {
 	q.requeue()
 	o.keepRejected(broker, q)
 	o.missedDeletions.confirmed[broker] = o.missedDeletions.last
-	for _, id := range append(sorted(q.deletions), q.toResend...) {
+	for _, id := range append(ordered.KeysFunc(q.deletions, partition.Compare), q.toResend...) {
 		if t := o.image.Topic(id.Topic); t == nil || t.Deleting || t.Partition(id.Number) == nil {
 			o.missedDeletions.add(id)
 		}

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/partition"
 )
 
@@ -23,13 +24,15 @@ type orphan struct{}
 
 // DeleteOrphansOn asks a broker that has registered to delete its orphaned logs.
 func (o *Outbox) DeleteOrphansOn(broker int32) {
-	for _, id := range sorted(o.orphanedLogs[broker]) {
+	for _, id := range ordered.KeysFunc(o.orphanedLogs[broker], partition.Compare) {
 		o.DeleteReplica(broker, id, epoch.LeaderDuringDelete, orphan{})
 	}
 }
 
 // OrphansOn returns the orphaned logs that a broker has not deleted yet, sorted.
-func (o *Outbox) OrphansOn(broker int32) []partition.ID { return sorted(o.orphanedLogs[broker]) }
+func (o *Outbox) OrphansOn(broker int32) []partition.ID {
+	return ordered.KeysFunc(o.orphanedLogs[broker], partition.Compare)
+}
 
 // HasOrphan reports whether a log is one of them.
 func (o *Outbox) HasOrphan(broker int32, id partition.ID) bool {

@@ -3,9 +3,6 @@
 package outbox
 
 import (
-	"maps"
-	"slices"
-
 	"baton/cluster"
 	"baton/epoch"
 	"baton/partition"
@@ -195,7 +192,3 @@ func (o *Outbox) LiveGeneration() uint64 { return o.liveGen }
 
 // DropBodies drops the contents of earlier UpdateMetadata requests, because they may be outdated.
 func (o *Outbox) DropBodies() { o.bodies = nil }
-
-func sorted[V any](set map[partition.ID]V) []partition.ID {
-	return slices.SortedFunc(maps.Keys(set), partition.Compare)
-}

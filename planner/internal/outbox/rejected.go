@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/clock"
@@ -202,7 +203,7 @@ func (o *Outbox) nextPart(broker int32, q *brokerQueue) (due []int32, unknownLea
 			return due, false
 		}
 	}
-	for _, id := range sorted(r.alone) {
+	for _, id := range ordered.KeysFunc(r.alone, partition.Compare) {
 		p := o.image.Partition(id)
 		if p == nil || !q.leaderAndISR.Has(p.Slot()) {
 			delete(r.alone, id)
@@ -243,7 +244,7 @@ func (o *Outbox) nextRejectedPart(b *cluster.Broker, q *brokerQueue) (Request, b
 func (o *Outbox) keepRejected(broker int32, q *brokerQueue) {
 	delete(o.rejected, broker)
 	if len(q.alone) > 0 {
-		o.rejected[broker] = sorted(q.alone)
+		o.rejected[broker] = ordered.KeysFunc(q.alone, partition.Compare)
 	}
 }
 
@@ -312,7 +313,7 @@ func (o *Outbox) Rejected() (out []Rejected) {
 		if q == nil {
 			continue
 		}
-		for _, id := range sorted(q.alone) {
+		for _, id := range ordered.KeysFunc(q.alone, partition.Compare) {
 			out = append(out, Rejected{Broker: b.ID, Partition: id, Error: kerr.TypedErrorForCode(q.alone[id]).Message})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/clock"
@@ -154,7 +155,7 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 		codes[p.ID] = p.Code
 	}
 	missing := 0
-	for _, id := range sorted(out.removals) {
+	for _, id := range ordered.KeysFunc(out.removals, partition.Compare) {
 		code, answered := codes[id]
 		if !answered {
 			r := out.removals[id]

@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/backoff"
+	"baton/internal/ordered"
 	"baton/partition"
 	"baton/planner/internal/clock"
 
@@ -35,7 +36,7 @@ func (o *Outbox) Disconnect(broker int32, conn uint64) {
 		if q.inFlight != nil && q.inFlight.kind == UpdateMetadata {
 			q.resendAt, q.toResend = o.now+resendAfter, o.partitionIDs(q.inFlight)
 			if len(q.inFlight.deletions) > 0 {
-				q.toResend = sorted(q.inFlight.deletions)
+				q.toResend = ordered.KeysFunc(q.inFlight.deletions, partition.Compare)
 			}
 		}
 		o.delayAfterLostRequest(q)
