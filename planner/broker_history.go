@@ -179,7 +179,8 @@ func (bh *brokerHistory) findUnknown(ids []int32) {
 		if _, checked := bh.unknown[id]; checked || bh.m.image.Broker(id) != nil || bh.everRegistered[id] {
 			continue
 		}
-		if bh.unknown[id] = bh.neverInSync(id); bh.unknown[id] {
+		bh.unknown[id] = bh.neverInSync(id)
+		if bh.unknown[id] {
 			bh.saveAt(bh.m.now + recordUnknownAfter)
 		}
 	}
@@ -276,7 +277,8 @@ func (bh *brokerHistory) tick() {
 		if h.LossFor > 0 { // also after a failure: a znode that cannot be written must not keep damaged replicas in the ISR
 			bh.comparisons.lossUnsaved = false
 		}
-		if bh.saving = false; r.Outcome != Applied {
+		bh.saving = false
+		if r.Outcome != Applied {
 			bh.saveAt(bh.m.now + retrySaveAfter)
 			return
 		}

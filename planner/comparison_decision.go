@@ -250,7 +250,8 @@ func (lc *logComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 		h.Log, h.Blank = found.Log, !lc.m.brokerHistory.progressOf(b).hasRecords
 		return h
 	}
-	if lc.m.brokerHistory.logsAwaited(b); found == nil || lc.m.now >= found.remeasureAt {
+	lc.m.brokerHistory.logsAwaited(b)
+	if found == nil || lc.m.now >= found.remeasureAt {
 		l.measure(p.Slot())
 	} else {
 		lc.compareAgain(c, found.remeasureAt)

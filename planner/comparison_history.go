@@ -148,7 +148,8 @@ func (bh *brokerHistory) logsMeasured(broker int32, logs []MeasuredLog) {
 // noteLoss notes that a log lacks committed records, and until when elections take the long wait because of it.
 func (bh *brokerHistory) noteLoss(until Millis) {
 	ch, first := &bh.comparisons, !bh.lossSeen()
-	if ch.lossUntil, ch.changed = until, true; first {
+	ch.lossUntil, ch.changed = until, true
+	if first {
 		ch.lossUnsaved = true
 		bh.saveAt(bh.m.now)
 		bh.tick()

@@ -305,7 +305,8 @@ func (td *topicDeletions) removeReplicas(d *deletion, t *cluster.Topic) {
 			case asked.epoch != td.m.image.Broker(b).Epoch || asked.code != 0 && asked.retryAt <= td.m.now:
 				td.requestRemoval(d, r, td.m.image.Broker(b).Epoch)
 			case asked.code != 0:
-				if refused++; refused == 1 {
+				refused++
+				if refused == 1 {
 					first = fmt.Sprintf("broker %d with %s for %v", b, kerr.TypedErrorForCode(asked.code).Message, id)
 				}
 			}

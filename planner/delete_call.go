@@ -73,7 +73,8 @@ func (td *topicDeletions) deleteTopics(token uint64, c DeleteTopics) {
 		}
 		t := td.m.image.Topic(want.Name)
 		if !want.ID.IsZero() {
-			if t = td.m.image.TopicByID(want.ID); t == nil {
+			t = td.m.image.TopicByID(want.ID)
+			if t == nil {
 				r.Err = kerr.UnknownTopicID
 				continue
 			}

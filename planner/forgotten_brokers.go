@@ -135,7 +135,8 @@ func (fb *forgottenBrokers) load(brokers []ForgottenBroker) {
 		r := fb.newRecord(b)
 		hosts := fb.m.image.HostedBy(b.ID).Len() > 0
 		r.doubted = hosts && b.ControllerEpoch+1 != fb.m.fence.Epoch
-		if fb.put(r); r.Returned || fb.m.image.Broker(b.ID) != nil {
+		fb.put(r)
+		if r.Returned || fb.m.image.Broker(b.ID) != nil {
 			continue
 		}
 		r.changed = hosts // with this controller epoch, so that the next claim has no doubt

@@ -62,7 +62,8 @@ func avoidFullDisks(im *cluster.Image, lists [][]int32) {
 				counts = leaders
 			}
 			list[i] = substitute(list, old, roomy, racks, counts)
-			if replicas[list[i]]++; i == 0 {
+			replicas[list[i]]++
+			if i == 0 {
 				leaders[list[i]]++
 			}
 		}

@@ -68,7 +68,8 @@ func (js *jobs) newActive(i int, s *job.Step) *activeStep {
 }
 
 func (r *jobRun) activate(a *activeStep) {
-	if r.active, r.byIndex[a.index] = append(r.active, a), a; a.Move == nil {
+	r.active, r.byIndex[a.index] = append(r.active, a), a
+	if a.Move == nil {
 		r.byID[a.ID()] = a
 	}
 }
@@ -86,10 +87,12 @@ func (js *jobs) adopt(i int) {
 func (js *jobs) release(a *activeStep) {
 	r := js.run
 	r.active = slices.DeleteFunc(r.active, func(other *activeStep) bool { return other == a })
-	if delete(r.byIndex, a.index); a.Move != nil {
+	delete(r.byIndex, a.index)
+	if a.Move != nil {
 		return
 	}
-	if delete(r.byID, a.ID()); a.endDelayed {
+	delete(r.byID, a.ID())
+	if a.endDelayed {
 		js.m.scheduler.recheck(a.ID())
 	}
 	if a.started {
@@ -116,7 +119,8 @@ func (js *jobs) advanceActive() {
 			continue
 		}
 		state, p := r.states[a.index], js.m.image.Partition(a.ID())
-		switch a.started = a.started || state == job.StepRunning || state == job.StepDone; {
+		a.started = a.started || state == job.StepRunning || state == job.StepDone
+		switch {
 		case r.final(a.index) || p == nil:
 			js.release(a)
 		case state == job.StepRunning && a.Rest(p.Assignment) != a.Step: // another tool has started another part of it
@@ -143,7 +147,8 @@ func (js *jobs) prepare(a *activeStep, p *cluster.Partition) {
 		return
 	}
 	for _, c := range a.copies {
-		if c.onlineAt = js.m.now; c.choosing || js.awaitsThrottle(a, c) {
+		c.onlineAt = js.m.now
+		if c.choosing || js.awaitsThrottle(a, c) {
 			return
 		}
 	}
@@ -164,7 +169,8 @@ func (js *jobs) request(a *activeStep, from *partition.Assignment, to []int32, e
 	}
 	a.requested = true
 	js.m.reassignments.reassign(a.ID(), from, to, ends, func(err *refusal) {
-		if a.requested, a.failure = false, ""; err != nil {
+		a.requested, a.failure = false, ""
+		if err != nil {
 			a.retryAt, a.failure = js.m.now+jobRetryAfter, err.text
 		} else if !a.started {
 			a.started, a.advancedAt = true, js.m.now

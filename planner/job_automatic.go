@@ -27,7 +27,8 @@ func (js *jobs) followOverruling() {
 	}
 	if a.overruled {
 		h.Decline()
-		if a.overruled = len(h.Declined) > len(js.job.Declined); a.overruled {
+		a.overruled = len(h.Declined) > len(js.job.Declined)
+		if a.overruled {
 			js.save(h)
 		}
 	}

@@ -54,7 +54,8 @@ func (js *jobs) throttlesRead(e ThrottlesRead) {
 		}
 	}
 	complete := f.reading && !e.More
-	if f.reading = e.More; complete && js.inherited && js.carriesOut() {
+	f.reading = e.More
+	if complete && js.inherited && js.carriesOut() {
 		js.inheritThrottles(true)
 	}
 }
@@ -70,7 +71,8 @@ func (f *foundThrottles) set(entity string, settings map[string]string, at Milli
 	case isTopic && !maps.Equal(last, settings) || len(settings) > len(last):
 		f.setAt[entity] = at
 	}
-	if f.Set(entity, settings); isTopic {
+	f.Set(entity, settings)
+	if isTopic {
 		f.listChanged(topic)
 	}
 }
@@ -94,7 +96,8 @@ func (js *jobs) findListed() {
 	}
 	for topic := range f.changed {
 		for _, l := range f.listed {
-			if delete(l.names, topic); l.first >= topic {
+			delete(l.names, topic)
+			if l.first >= topic {
 				l.first = ""
 			}
 		}

@@ -48,7 +48,8 @@ func (js *jobs) measure(a *activeStep, p *cluster.Partition, cond job.Condition)
 // measureCopy counts it as progress if a copy has come nearer to its leader. That it grows is not enough.
 func (js *jobs) measureCopy(a *activeStep, c *activeCopy, l job.Log) {
 	if now, lacks := js.m.now, a.size-l.Size; l.Size != c.bytes && !c.inSync {
-		if a.grownAt = now; lacks < c.lacked {
+		a.grownAt = now
+		if lacks < c.lacked {
 			a.advancedAt = now
 		}
 		if lacks < c.lacked || now-a.advancedAt >= stuckAfter && now-c.lackedAt >= compareEvery {

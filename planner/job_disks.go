@@ -135,7 +135,8 @@ func (js *jobs) logDirsRead(e LogDirsRead) {
 	if x == nil || x.asking != e.Seq {
 		return
 	}
-	if x.asking = 0; e.Load == nil {
+	x.asking = 0
+	if e.Load == nil {
 		if x.failure == "" {
 			x.failingSince = x.askedAt
 		}
@@ -285,7 +286,8 @@ func (js *jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) blocker {
 		return blocker{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true, ""}
 	}
 	refuses := js.m.now < x.refusedUntil
-	if c.choosing = l.HasChoice() && !refuses; wanted != "" && refuses {
+	c.choosing = l.HasChoice() && !refuses
+	if wanted != "" && refuses {
 		return blocker{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true, ""}
 	}
 	fits := func(reserved []job.Reserved) (ok bool) {
@@ -332,7 +334,8 @@ func (js *jobs) dirChosen(e DirChosen) {
 	if !js.carriesOut() {
 		return
 	}
-	if js.moveAnswered(e); js.run.byID[e.ID] == nil {
+	js.moveAnswered(e)
+	if js.run.byID[e.ID] == nil {
 		return
 	}
 	a := js.run.byID[e.ID]

@@ -40,7 +40,8 @@ func (js *jobs) supervise(a *activeStep, p *cluster.Partition) {
 	if a.ending == "" {
 		a.endingSince = js.m.now
 	}
-	if a.ending = why; why == "" || a.halted && !js.endsAllSteps() {
+	a.ending = why
+	if why == "" || a.halted && !js.endsAllSteps() {
 		js.reportCopies(a, c)
 	}
 	if why != "" && !js.delaysEnd(a, p, c) {

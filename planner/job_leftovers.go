@@ -56,7 +56,8 @@ func (js *jobs) deleteLeftovers() (pending bool) {
 // A new replica must not continue it: it may belong to an earlier topic of this name, and brokers without topic ids would not notice.
 func (js *jobs) deleteLeftover(i int, broker int32) (found bool) {
 	id := js.job.Steps[i].ID()
-	if _, found = js.logOn(broker, id, sizesEvery); !found {
+	_, found = js.logOn(broker, id, sizesEvery)
+	if !found {
 		return false
 	}
 	x := js.disks[broker]

@@ -58,7 +58,8 @@ func (js *jobs) observeMoves(broker int32, l *job.Load) {
 		case why != "":
 			r.moves.doubted[i] = true
 		case state == job.StepRunning && !js.endsAllSteps():
-			if js.setState(i, state); r.byIndex[i] == nil {
+			js.setState(i, state)
+			if r.byIndex[i] == nil {
 				js.adopt(i)
 			}
 			r.byIndex[i].started = true
@@ -94,7 +95,8 @@ func (js *jobs) tryMove(i int, s *job.Step, p *cluster.Partition) blocker {
 	case !js.run.copies.allowMove(m.Broker, a.size >= job.SmallReplica):
 		return blockedForNow
 	case !js.disks[m.Broker].load.Fits(m.To, a.size, js.reserved(m.Broker)):
-		if block = js.noSpace(a, m.Broker, false); block.why != "" {
+		block = js.noSpace(a, m.Broker, false)
+		if block.why != "" {
 			block.why = fmt.Sprintf("would pass %d %% in %s with %s more", job.StartBelow, m.To, units.Size(a.size))
 		}
 		return block
@@ -122,7 +124,8 @@ func (js *jobs) moveBlockedBy(a *activeStep, p *cluster.Partition, every Millis)
 		return blockedForNow
 	}
 	log := l.Logs[a.ID()]
-	switch a.size, a.traffic = log.Size, log.Traffic; {
+	a.size, a.traffic = log.Size, log.Traffic
+	switch {
 	case a.Move.State(log) != job.StepWaiting:
 		return blockedForNow
 	case !l.MovesLogs:
@@ -140,7 +143,8 @@ func (js *jobs) moveBlockedBy(a *activeStep, p *cluster.Partition, every Millis)
 // advanceMove starts, follows or ends an active move.
 func (js *jobs) advanceMove(a *activeStep) {
 	r, b, now := js.run, a.Move.Broker, js.m.now
-	if a.halted = js.m.image.Broker(b) == nil; !a.halted {
+	a.halted = js.m.image.Broker(b) == nil
+	if !a.halted {
 		a.move.onlineAt = now
 	}
 	switch {

@@ -164,7 +164,8 @@ func (js *jobs) waitsForBrokers() bool {
 			brokers = append(brokers, b.ID)
 		}
 	}
-	if brokers = slices.DeleteFunc(brokers, js.excused); len(brokers) == 0 {
+	brokers = slices.DeleteFunc(brokers, js.excused)
+	if len(brokers) == 0 {
 		return false
 	}
 	_, why := im.MayReceive(brokers[0], cluster.Automatic)
@@ -203,7 +204,8 @@ func (js *jobs) waitsForMinISR() bool {
 				partition.ID{Topic: t.Name, Number: p.Number}, advise("the job continues two minutes after it has enough"))
 			return true
 		}
-		if checked++; checked >= maxShrunkChecked {
+		checked++
+		if checked >= maxShrunkChecked {
 			break
 		}
 	}
@@ -220,7 +222,8 @@ func (js *jobs) waitsForLoad() (waits bool) {
 		if x.failure == "" || !js.awaitsLoad(b) {
 			continue
 		}
-		if js.loadOf(b, sizesRetry); x.failure != "" && js.m.now-x.failingSince >= loadMissingFor {
+		js.loadOf(b, sizesRetry)
+		if x.failure != "" && js.m.now-x.failingSince >= loadMissingFor {
 			js.waitFor(job.WaitLoad, js.m.now-x.failingSince >= stuckAfter, []int32{b},
 				"the sizes of the logs on broker %d are unknown: %s%s", b, x.failure,
 				advise("the job continues two minutes after it reports them"))

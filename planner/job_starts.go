@@ -67,7 +67,8 @@ func (js *jobs) countStep(a *activeStep) {
 	if a.halted && a.Move == nil { // a broker continues its moves when it returns
 		return
 	}
-	if js.run.copies.add(a); a.repair {
+	js.run.copies.add(a)
+	if a.repair {
 		js.run.repairs.add(a)
 		for _, c := range a.copies {
 			js.needsFullRate(c.broker)
@@ -92,7 +93,8 @@ func (n *copyCounts) add(a *activeStep) {
 	case len(a.copies) == 0:
 		n.empty++
 	case !a.large:
-		if n.small++; a.briefBelow > 0 {
+		n.small++
+		if a.briefBelow > 0 {
 			n.from[a.sender] += len(a.copies)
 		}
 	default:
@@ -210,13 +212,15 @@ func (js *jobs) tryCopies(a *activeStep, p *cluster.Partition) blocker {
 		block = js.blockedByLogs(a)
 	}
 	if block.kind == "" {
-		if block = js.blockedByBudget(a); block.kind != "" && a.repair {
+		block = js.blockedByBudget(a)
+		if block.kind != "" && a.repair {
 			js.needsFullRate(a.copies[0].broker)
 		}
 	}
 	for _, c := range a.copies {
 		if block.kind == "" {
-			if block = js.blockedByRate(a, c.broker); block.kind == notYet && a.repair {
+			block = js.blockedByRate(a, c.broker)
+			if block.kind == notYet && a.repair {
 				js.needsFullRate(c.broker) // it waits for the copies before it
 			}
 		}
@@ -386,7 +390,8 @@ func (js *jobs) payForSmallCopies(n *copyCounts) {
 	pace := &js.run.pace
 	for b := range pace.smallBytes {
 		rate := smallRate(js.paceOf(b).RateFor(0), n.to[b])
-		if pace.smallBytes[b] -= max(rate/1000, 1) * int64(js.m.now-pace.paidAt); pace.smallBytes[b] <= 0 {
+		pace.smallBytes[b] -= max(rate/1000, 1) * int64(js.m.now-pace.paidAt)
+		if pace.smallBytes[b] <= 0 {
 			delete(pace.smallBytes, b)
 		}
 	}

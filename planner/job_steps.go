@@ -59,13 +59,15 @@ func (js *jobs) loadSteps() {
 		s := &steps[i]
 		state, p := js.stateOf(s)
 		r.states[i] = state
-		if r.count(s, state, 1); js.job.State == job.Ended {
+		r.count(s, state, 1)
+		if js.job.State == job.Ended {
 			continue
 		}
 		r.byTopic[s.Topic] = append(r.byTopic[s.Topic], int32(i))
 		for _, b := range s.Before {
 			if !slices.Contains(s.After, b) {
-				if r.gives[b] = true; state == job.StepDone {
+				r.gives[b] = true
+				if state == job.StepDone {
 					js.deletedUnseen(b, s.Size)
 				}
 			}
@@ -149,7 +151,8 @@ func (js *jobs) replicasOf(p *cluster.Partition) job.Condition {
 }
 
 func (js *jobs) addMinISR(c *job.Condition, settings TopicConfigRead, p *cluster.Partition) {
-	if c.MinISRUnreadable = settings.Bad != ""; c.MinISRUnreadable {
+	c.MinISRUnreadable = settings.Bad != ""
+	if c.MinISRUnreadable {
 		c.MinISR = js.m.topicConfigs.minISR(settings, p)
 	} else {
 		c.MinISR = js.m.topicConfigs.configuredMinISR(settings)
@@ -235,7 +238,8 @@ func (js *jobs) setState(i int, state job.StepState) {
 	r, s := js.run, &js.job.Steps[i]
 	r.count(s, r.states[i], -1)
 	r.states[i] = state
-	if r.count(s, state, 1); r.final(i) && r.lanes != nil {
+	r.count(s, state, 1)
+	if r.final(i) && r.lanes != nil {
 		r.lanes.remove(i)
 	}
 }
@@ -252,7 +256,8 @@ func (r *jobRun) final(i int) bool {
 
 // count adds a step in a state to the counts if n is 1, and removes it if n is -1.
 func (r *jobRun) count(s *job.Step, state job.StepState, n int) {
-	if r.counts.Count(s, state, n); state == job.StepDone || state == job.StepSkipped || s.Size == 0 {
+	r.counts.Count(s, state, n)
+	if state == job.StepDone || state == job.StepSkipped || s.Size == 0 {
 		return
 	}
 	if s.Move != nil {

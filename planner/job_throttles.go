@@ -116,7 +116,8 @@ func withRates(rates []int64, more ...int64) []int64 {
 }
 
 func (ts *jobThrottles) compare(t *throttle) {
-	if t.outdated = true; !t.queued && ts.open[t.ID()] == nil {
+	t.outdated = true
+	if !t.queued && ts.open[t.ID()] == nil {
 		t.queued, ts.queue = true, append(ts.queue, t)
 	}
 }
@@ -213,7 +214,8 @@ func (js *jobs) wantThrottles() {
 		}
 		for _, c := range a.copies {
 			broker, list, r := need(job.Throttle{Broker: c.broker}), need(job.Throttle{Topic: a.Topic}), a.entry(c)
-			if broker.Rate = js.nextRate(broker); !slices.Contains(list.Own, r) {
+			broker.Rate = js.nextRate(broker)
+			if !slices.Contains(list.Own, r) {
 				if !js.isRecorded(c.broker) {
 					js.budget.planned++
 					continue
@@ -262,7 +264,8 @@ func (js *jobs) recordRates() {
 		if t.Moves {
 			moves[t.Broker] = withRates(t.OwnRates, t.Rate)
 		} else if t.Topic == "" {
-			if rates[t.Broker] = t.OwnRates; !js.hasForeignRate(t.Broker) {
+			rates[t.Broker] = t.OwnRates
+			if !js.hasForeignRate(t.Broker) {
 				rates[t.Broker] = withRates(t.OwnRates, t.Rate)
 			} else if js.job.IsUsualRate(js.configs().Quota(job.Follower, t.Broker)) && !t.writing {
 				rates[t.Broker], disowns = []int64{}, disowns || len(js.job.OwnRates[t.Broker]) > 0
@@ -281,7 +284,8 @@ func (js *jobs) recordRates() {
 	}
 	h, wasSaving := js.job.Head, js.saving
 	h.OwnRates, h.OwnMoveRates = rates, moves
-	if js.save(h); js.saving && !wasSaving {
+	js.save(h)
+	if js.saving && !wasSaving {
 		ts.sent, ts.sentMoves, ts.sentOver = rates, moves, js.version
 	}
 	if js.saveFailure != "" {
@@ -359,7 +363,8 @@ func (js *jobs) writeThrottle(t *throttle) {
 	t.writing, t.listing, t.outdated, t.missing, t.notify = true, w.Listed, false, false, false
 	js.m.write(w, func(r Result) {
 		now := js.m.now
-		if t.writing = false; r.Written || r.Outcome != Applied {
+		t.writing = false
+		if r.Written || r.Outcome != Applied {
 			t.writeAt = now + collectThrottles
 		}
 		if r.Outcome != Applied {

@@ -71,7 +71,8 @@ func (js *jobs) noteWaits() {
 		switch {
 		case w == nil:
 		case w.round != r.round && now-w.seenAt >= settles:
-			if delete(r.waits, kind); w.noted {
+			delete(r.waits, kind)
+			if w.noted {
 				js.note("job %s: after %d s, this is over: %s", js.job.Command, (w.seenAt-w.since)/1000, w.cause)
 			}
 		case w.round == r.round && !w.noted && now-w.since >= settles:

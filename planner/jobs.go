@@ -94,7 +94,8 @@ func (js *jobs) carriesOut() bool { return js.run != nil && js.job.State != job.
 
 func (js *jobs) jobChanged(e JobChanged) {
 	var bad []Bad
-	if js.unreadable = e.Bad; e.BadSteps {
+	js.unreadable = e.Bad
+	if e.BadSteps {
 		bad = []Bad{e.Bad}
 	}
 	js.m.setUnreadable(scopeJob, bad)
@@ -207,7 +208,8 @@ func (js *jobs) tick() {
 	if js.expected && js.m.now-js.m.claimedAt >= waits.StepEndMS {
 		js.expect(false)
 	}
-	if js.dropFinishedCopies(); js.carriesOut() {
+	js.dropFinishedCopies()
+	if js.carriesOut() {
 		js.recheckDelayedEnds()
 	}
 	if !js.m.scheduler.isSliced() || js.m.now-js.advancedAt >= jobYieldsFor {
@@ -230,7 +232,8 @@ func (js *jobs) advance() {
 	js.findListed()
 	js.advanceActive()
 	js.followOverruling()
-	if js.countCopies(); isOrdered {
+	js.countCopies()
+	if isOrdered {
 		js.startSteps()
 	}
 	js.reportThrottles()
@@ -254,7 +257,8 @@ func (js *jobs) endIfFinished() {
 		h.Decline()
 	}
 	h.Result = &job.Result{Cancelled: cancelled, Done: r.counts.Done, Skipped: r.counts.Skipped}
-	if h.State, h.TakeBack = job.Ended, false; cancelled {
+	h.State, h.TakeBack = job.Ended, false
+	if cancelled {
 		h.Leaving = nil
 	}
 	for _, b := range h.Leaving { // brokers create some topics themselves, and may have placed them there
@@ -264,7 +268,8 @@ func (js *jobs) endIfFinished() {
 			}
 		}
 	}
-	if js.save(h); js.saveFailure != "" {
+	js.save(h)
+	if js.saveFailure != "" {
 		js.waitFor(job.WaitWrite, true, nil, "the end of the job cannot be written: %s", js.saveFailure)
 	}
 }
@@ -290,7 +295,8 @@ func (js *jobs) save(h job.Head) {
 	js.m.write(SaveJob{Head: h, Version: js.version}, func(r Result) {
 		failure := ""
 		if r.Outcome == Failed {
-			if failure = r.Reason; failure != js.saveFailure {
+			failure = r.Reason
+			if failure != js.saveFailure {
 				js.m.writeFailed("", "cannot write the job", r)
 			}
 		}
@@ -329,7 +335,8 @@ func (js *jobs) forgetTopic(name string) {
 }
 
 func (js *jobs) forgetPartition(_ partition.ID, p *cluster.Partition) {
-	if js.withCopies.Remove(p.Slot()); js.run != nil {
+	js.withCopies.Remove(p.Slot())
+	if js.run != nil {
 		js.run.pace.shrunk.Remove(p.Slot())
 	}
 }

@@ -108,7 +108,8 @@ func (ls *logStarts) startRead(id partition.ID, p *cluster.Partition, broker int
 	if b == nil {
 		return
 	}
-	if b.unread.Remove(p.Slot()); b.awaited[p.Slot()].until != 0 {
+	b.unread.Remove(p.Slot())
+	if b.awaited[p.Slot()].until != 0 {
 		delete(b.awaited, p.Slot())
 		ls.m.scheduler.recheck(id)
 	}

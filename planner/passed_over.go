@@ -148,7 +148,8 @@ func (po *passedOver) report(broker int32, id partition.ID, text string, r Retur
 
 // remove forgets that a broker was passed over in the election of a partition's leader.
 func (po *passedOver) remove(broker int32, id partition.ID) {
-	if delete(po.byBroker[broker], id); len(po.byBroker[broker]) == 0 {
+	delete(po.byBroker[broker], id)
+	if len(po.byBroker[broker]) == 0 {
 		delete(po.byBroker, broker)
 	}
 }

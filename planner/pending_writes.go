@@ -31,7 +31,8 @@ func (ws *pendingWrites) add(seq uint64, w pendingWrite) {
 }
 
 func (ws *pendingWrites) index(seq uint64) (i int, found bool) {
-	if i = ws.guess; i < len(ws.list) && ws.list[i].seq == seq {
+	i = ws.guess
+	if i < len(ws.list) && ws.list[i].seq == seq {
 		return i, !ws.list[i].done
 	}
 	i, found = slices.BinarySearchFunc(ws.list, seq, func(w numberedWrite, seq uint64) int { return cmp.Compare(w.seq, seq) })

@@ -64,7 +64,8 @@ func (lc *logComparisons) runningReplica(p *cluster.Partition, in partition.Inpu
 				continue // it did not answer in time
 			}
 			lc.nextCheck = min(lc.nextCheck, until)
-			if known = false; b == p.State.Leader {
+			known = false
+			if b == p.State.Leader {
 				return isr.NoLeader, false // the leader stays if it can
 			}
 		case processEnded:
@@ -92,7 +93,8 @@ func (lc *logComparisons) askProcesses() {
 			if !p.State.ISR.Has(b.ID) {
 				continue
 			}
-			if awaited = true; lc.m.outbox.WasSentLeader(b.ID, slot) {
+			awaited = true
+			if lc.m.outbox.WasSentLeader(b.ID, slot) {
 				continue
 			}
 			switch ask := (AskedLog{ID: lc.m.image.ID(slot), Epoch: p.State.LeaderEpoch}); {

@@ -98,7 +98,8 @@ func (rs *reassignments) alterReassignments(token uint64, c AlterReassignments) 
 	for i, r := range c.Items {
 		call.reply.Items[i].ID = r.ID
 		it := &reassignmentItem{Reassignment: r, done: func(err *refusal) {
-			if delete(call.open, i); err != nil {
+			delete(call.open, i)
+			if err != nil {
 				call.reply.Items[i].Err, call.reply.Items[i].Message = err.code, err.text
 			}
 		}}
@@ -196,7 +197,8 @@ func (rs *reassignments) startReassignments(t *cluster.Topic, parts []PartitionR
 		if it.ends != nil && p != nil {
 			next, err = partition.Assignment{Replicas: it.Replicas}, nil
 		}
-		if err = cmp.Or(rs.unexpected(it, p), err); err != nil {
+		err = cmp.Or(rs.unexpected(it, p), err)
+		if err != nil {
 			it.answer(err)
 			continue
 		}
@@ -208,7 +210,8 @@ func (rs *reassignments) startReassignments(t *cluster.Topic, parts []PartitionR
 		parts[i].Assignment = next
 		written = append(written, it)
 	}
-	if rs.requests[t.Name] = wait; len(wait) == 0 {
+	rs.requests[t.Name] = wait
+	if len(wait) == 0 {
 		delete(rs.requests, t.Name)
 	}
 	return written

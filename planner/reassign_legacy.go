@@ -62,7 +62,8 @@ func (rs *reassignments) legacyRead(r LegacyReassignments) {
 	for _, it := range r.Items {
 		if rs.m.image.Topic(it.ID.Topic) == nil {
 			l.needsWrite = true
-			if missing++; missing <= maxInvalidNamed {
+			missing++
+			if missing <= maxInvalidNamed {
 				rs.m.note(Note{Kind: NoteAlarm, Broker: -1, Partition: it.ID, Text: fmt.Sprintf("%s: %v is not reassigned: the topic does not exist", pathReassign, it.ID)})
 			}
 			continue

@@ -46,7 +46,8 @@ func (rs *reassignments) pollISRs() {
 			due = append(due, id)
 		}
 	}
-	if rs.polls.queue = rs.polls.queue[n:]; len(rs.polls.queue) == 0 {
+	rs.polls.queue = rs.polls.queue[n:]
+	if len(rs.polls.queue) == 0 {
 		rs.polls = isrPolls{}
 	}
 	rs.m.stateReads.readStates(due)

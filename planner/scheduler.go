@@ -108,7 +108,8 @@ func (sc *scheduler) writeLast(w Write) { sc.shrinks = append(sc.shrinks, w) }
 func (sc *scheduler) appendShrinks(writes []Write) []Write {
 	writes = append(writes, sc.shrinks...)
 	clear(sc.shrinks)
-	if sc.shrinks = sc.shrinks[:0]; !sc.sliced { // a large change needs the memory again
+	sc.shrinks = sc.shrinks[:0]
+	if !sc.sliced { // a large change needs the memory again
 		sc.shrinks = nil
 	}
 	return writes
@@ -117,7 +118,8 @@ func (sc *scheduler) appendShrinks(writes []Write) []Write {
 // conflicted notes that a write was based on an outdated version. The partition is decided again at once, after maxConflicts with a pause.
 func (sc *scheduler) conflicted(id partition.ID) {
 	w := sc.m.work.add(id)
-	if w.conflicts++; w.conflicts >= maxConflicts {
+	w.conflicts++
+	if w.conflicts >= maxConflicts {
 		w.conflicts = 0
 		sc.retryLater(id)
 	}
@@ -314,7 +316,8 @@ func (sc *scheduler) takePending() []candidate {
 		slices.SortFunc(out, compareCandidates)
 		clear(sc.pendingRemoved)
 	}
-	if sc.sliced = sc.pending.Len() > 0; sc.sliced {
+	sc.sliced = sc.pending.Len() > 0
+	if sc.sliced {
 		sc.keepTriggers()
 	}
 	return out

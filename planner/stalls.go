@@ -121,7 +121,8 @@ func (st *stalls) advance() {
 			st.remove(s)
 			continue
 		}
-		if s.leaves = nil; st.replaceable(s) && st.m.now >= st.replaceAt {
+		s.leaves = nil
+		if st.replaceable(s) && st.m.now >= st.replaceAt {
 			st.demote(s)
 		}
 	}
@@ -170,7 +171,8 @@ func (st *stalls) save(demoted []DemotedBroker, done func(failure string)) {
 	demoted = slices.DeleteFunc(demoted, func(d DemotedBroker) bool { return !d.registeredIn(st.m.image) })
 	st.saving = true
 	st.m.write(SaveDemoted{demoted}, func(r Result) {
-		if st.saving = false; r.Outcome != Applied {
+		st.saving = false
+		if r.Outcome != Applied {
 			done("cannot write /baton/demoted: " + r.Reason)
 			return
 		}
@@ -225,7 +227,8 @@ func (st *stalls) involve(p *cluster.Partition) bool {
 
 // without returns the state of a partition without its stalled brokers. known is false while min.insync.replicas is being read.
 func (st *stalls) without(id partition.ID, p *cluster.Partition, in partition.Input) (out outcome, known bool) {
-	if in.MinISR, known = st.m.topicConfigs.keptMinISR(id.Topic, p); known {
+	in.MinISR, known = st.m.topicConfigs.keptMinISR(id.Topic, p)
+	if known {
 		out.next, out.why = partition.RemoveStalled(in, func(b int32) bool { return st.leaves(p, b) })
 	}
 	return out, known

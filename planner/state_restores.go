@@ -135,7 +135,8 @@ func (re *stateRestores) stateRestored(id partition.ID) {
 		return
 	}
 	delete(re.lastStates, id)
-	if re.lastStateCount[id.Topic]--; re.lastStateCount[id.Topic] == 0 {
+	re.lastStateCount[id.Topic]--
+	if re.lastStateCount[id.Topic] == 0 {
 		delete(re.lastStateCount, id.Topic)
 		re.m.saveRemoved(RemovedTopic{Name: id.Topic})
 	}

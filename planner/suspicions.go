@@ -155,7 +155,8 @@ func (su *suspicions) brokerRefused(e BrokerRefused) {
 	}
 	r.Silent = e.Silent
 	name, why := su.guard(e)
-	if r.Guard = why; why != "" {
+	r.Guard = why
+	if why != "" {
 		su.prevented(e, r, name)
 		return
 	}
@@ -309,7 +310,8 @@ func (su *suspicions) reportReplaced() {
 		if !su.confirmed(broker, r) {
 			continue
 		}
-		if delete(su.replacing, broker); r.moved > 0 {
+		delete(su.replacing, broker)
+		if r.moved > 0 {
 			took := su.m.now - su.refusals[broker].Since
 			su.m.note(Note{Kind: NoteSuspectReplaced, Broker: broker, Took: took, About: &news.About{MS: int64(took)},
 				Text: fmt.Sprintf("%d ms after broker %d closed its connection, the new leaders of its partitions have confirmed their leadership (partitions: %d)", took, broker, r.moved)})
@@ -344,7 +346,8 @@ func (su *suspicions) confirmed(broker int32, r *replacing) bool {
 // input completes the input of a decision about a partition with a suspect among its replicas. known is false if the topic's min.insync.replicas
 // has to be read first.
 func (su *suspicions) input(in *partition.Input, id partition.ID, p *cluster.Partition) (known bool) {
-	if in.Suspect = su.of(); in.Suspect == nil || !su.involve(p) {
+	in.Suspect = su.of()
+	if in.Suspect == nil || !su.involve(p) {
 		return true
 	}
 	c, known := su.m.topicConfigs.of(id.Topic)

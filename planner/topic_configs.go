@@ -226,7 +226,8 @@ func (cf *topicConfigs) strategyOf(topic string) (s recovery.Strategy, source st
 		source = fmt.Sprintf("unclean.recovery.strategy=%s", s)
 	} else {
 		var allowed bool
-		if allowed, source = cf.uncleanAllowed(c.TopicConfigRead); allowed {
+		allowed, source = cf.uncleanAllowed(c.TopicConfigRead)
+		if allowed {
 			s = recovery.TakeFirst
 		} else {
 			s = recovery.None

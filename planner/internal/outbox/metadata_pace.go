@@ -76,7 +76,8 @@ func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Reque
 				return o.leaderAndISR(b, q, due)
 			}
 		}
-		if q.leadersWentFirst = false; !more {
+		q.leadersWentFirst = false
+		if !more {
 			rest.Clear()
 		} else if rest.Len() == 0 {
 			rest.Copy(&q.metadata)
@@ -102,7 +103,8 @@ func (o *Outbox) sendableElections(broker int32, q *brokerQueue) (due []int32) {
 	}
 	for slot := range q.elected.AllExcept(o.undecided) {
 		if t, p := o.image.At(slot); o.canSend(broker, t, p) && !o.waitsForOther(broker, q, p) {
-			if due = append(due, slot); len(due) == o.maxPartitionsFor(q) {
+			due = append(due, slot)
+			if len(due) == o.maxPartitionsFor(q) {
 				break
 			}
 		}
@@ -115,7 +117,8 @@ func (o *Outbox) sendableElections(broker int32, q *brokerQueue) (due []int32) {
 // Clients count the partitions of a topic, so a new topic is divided only if it fits into no request.
 func (o *Outbox) metadataOf(q *brokerQueue, pending *cluster.Slots) (body *metadataBody, more bool) {
 	body = o.nextMetadata(pending, o.knowsUndecided(q))
-	if more = body.sent.Len() == o.maxPartitions(); !more || !q.knowsAll || len(body.topics) == 1 {
+	more = body.sent.Len() == o.maxPartitions()
+	if !more || !q.knowsAll || len(body.topics) == 1 {
 		return body, more
 	}
 	others, divided := body.sent.Clone(), false

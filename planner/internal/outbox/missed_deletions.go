@@ -25,7 +25,8 @@ type missedDeletions struct {
 
 func (d *missedDeletions) add(id partition.ID) {
 	d.last++
-	if d.numbers[id] = d.last; len(d.numbers) > maxMissedDeletions+maxMissedDeletions/4 {
+	d.numbers[id] = d.last
+	if len(d.numbers) > maxMissedDeletions+maxMissedDeletions/4 {
 		oldest := slices.Sorted(maps.Values(d.numbers))[len(d.numbers)-maxMissedDeletions]
 		maps.DeleteFunc(d.numbers, func(_ partition.ID, n uint64) bool { return n < oldest })
 	}

@@ -170,7 +170,8 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		}
 		return o.partOfMetadata(b, q, body, more), true
 	case q.stopReplica.Len() > 0 && o.now >= q.retryStopAt:
-		if o.dropStopReplicas(b.ID, q); q.stopReplica.Len() > 0 {
+		o.dropStopReplicas(b.ID, q)
+		if q.stopReplica.Len() > 0 {
 			return o.stopReplica(b, q, &cluster.Slots{}), true
 		}
 	}
@@ -255,7 +256,8 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 		}
 		leads = leads || p.State.Leader == broker || q.stopsLeading(broker, p)
 		unknownLeader = unknownLeader || unknown
-		if due = append(due, slot); len(due) == most {
+		due = append(due, slot)
+		if len(due) == most {
 			break
 		}
 	}

@@ -65,7 +65,8 @@ func (o *Outbox) leaderAndISRRejected(e Response, q *brokerQueue) {
 		return
 	}
 	r := &q.rejections
-	if r.inARow++; r.inARow > maxInARow {
+	r.inARow++
+	if r.inARow > maxInARow {
 		r.until = o.now + o.retryPause(r.inARow-maxInARow)
 	}
 	r.maybeStored.AddAll(&out.items)
@@ -108,7 +109,8 @@ func (o *Outbox) rejectedAlone(e Response, q *brokerQueue, slot int32) {
 // leaderAndISRAccepted processes the response to a LeaderAndIsr that was not rejected as a whole.
 func (o *Outbox) leaderAndISRAccepted(e Response, q *brokerQueue, out *outstanding) {
 	r := &q.rejections
-	if r.inARow, r.until = 0, 0; r.isolated.Len() == 0 {
+	r.inARow, r.until = 0, 0
+	if r.isolated.Len() == 0 {
 		return
 	}
 	r.isolated.RemoveAll(&out.items)
@@ -257,7 +259,8 @@ func (o *Outbox) requeueRejected(broker int32, q *brokerQueue) {
 			q.isolated.Add(p.Slot())
 		}
 	}
-	if delete(o.rejected, broker); len(part) > 0 {
+	delete(o.rejected, broker)
+	if len(part) > 0 {
 		q.parts, q.lastWasPart = append(q.parts, part), true // all other partitions are sent first
 	}
 }
@@ -268,7 +271,8 @@ func (o *Outbox) stopReplicaRejected(e Response, q *brokerQueue) {
 	out := q.inFlight
 	n := max(out.items.Len(), len(out.removals))
 	q.requeue()
-	if q.maxStopped = max(n/2, 1); n > 1 {
+	q.maxStopped = max(n/2, 1)
+	if n > 1 {
 		return
 	}
 	for id := range out.removals {
@@ -283,7 +287,8 @@ func (o *Outbox) stopReplicaRejected(e Response, q *brokerQueue) {
 
 // stopReplicaAccepted doubles the number of replicas in the next StopReplica.
 func (q *brokerQueue) stopReplicaAccepted() {
-	if q.maxStopped *= 2; q.maxStopped > maxReducedStops {
+	q.maxStopped *= 2
+	if q.maxStopped > maxReducedStops {
 		q.maxStopped = 0
 	}
 }

@@ -211,7 +211,8 @@ func (o *Outbox) stoppedLeading(broker int32, q *brokerQueue, out *outstanding, 
 		if !accepted.Has(slot) && !(answered && (code == 0 || code == kerr.StaleControllerEpoch.Code || code == kerr.KafkaStorageError.Code)) && p.IsVisibleOn(broker) {
 			continue
 		}
-		if q.leads.Remove(slot); !o.mayHaveReplaced(p) {
+		q.leads.Remove(slot)
+		if !o.mayHaveReplaced(p) {
 			o.noneReplaced(slot)
 		}
 		if o.image.ShuttingDown(broker) && p.IsVisibleOn(broker) && p.State.Leader != broker {

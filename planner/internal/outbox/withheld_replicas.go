@@ -29,7 +29,8 @@ func (o *Outbox) WithholdReplica(broker, slot int32) {
 		return
 	}
 	q.unopened.Add(slot)
-	if q.withheldReplicas[slot] = 0; q.up {
+	q.withheldReplicas[slot] = 0
+	if q.up {
 		q.withheldReplicas[slot] = o.now + o.settings.WithholdFor
 	}
 }
