@@ -52,8 +52,8 @@ type TopicIdentity struct {
 
 func identityOf(t *cluster.Topic) TopicIdentity { return TopicIdentity{t.ID, t.Created} }
 
-// replacedBy reports whether a topic of the same name is certainly another one.
-func (ti TopicIdentity) replacedBy(t *cluster.Topic) bool {
+// isReplacedBy reports whether a topic of the same name is certainly another one.
+func isReplacedBy(ti TopicIdentity, t *cluster.Topic) bool {
 	if !ti.ID.IsZero() && !t.ID.IsZero() {
 		return ti.ID != t.ID
 	}
@@ -124,7 +124,7 @@ func (r *forgottenRecord) stored() ForgottenBroker {
 // put makes a record count that ZooKeeper has. Topics may have been deleted since it was made.
 func (fb *forgottenBrokers) put(r *forgottenRecord) {
 	maps.DeleteFunc(r.atRisk, func(id partition.ID, s PartitionAtRisk) bool {
-		return fb.m.image.Partition(id) == nil || s.Of.replacedBy(fb.m.image.Topic(id.Topic))
+		return fb.m.image.Partition(id) == nil || isReplacedBy(s.Of, fb.m.image.Topic(id.Topic))
 	})
 	fb.records[r.ID] = r
 }
@@ -390,7 +390,7 @@ func (fb *forgottenBrokers) recordOf(broker int32) ForgottenBroker {
 // hasOlderLog reports whether a broker that was forgotten has a log of an earlier topic of the same name.
 func (fb *forgottenBrokers) hasOlderLog(broker int32, id partition.ID) bool {
 	of, ok := fb.logOf(broker, id)
-	return ok && of.replacedBy(fb.m.image.Topic(id.Topic))
+	return ok && isReplacedBy(of, fb.m.image.Topic(id.Topic))
 }
 
 // logOf returns the topic of a log that a broker had when it was forgotten, unless that log is dealt with.

@@ -12,8 +12,6 @@ type DisksMeasured struct{ Full []int32 }
 
 func (DisksMeasured) event() {}
 
-func (e DisksMeasured) mark(im *cluster.Image) { im.MarkOnly(e.Full, brokerstate.DiskFull) }
-
 // substitutes returns the brokers that get the new replicas of brokers that should not grow, or none if no broker needs that. Where those
 // are the majority, in the cluster or in a rack, the rest gets only its own share. It would otherwise fill more than twice as fast.
 func substitutes(im *cluster.Image) (ids []int32) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
+	"baton/internal/brokerstate"
 )
 
 func TestAvoidFullDisks(t *testing.T) {
@@ -23,14 +24,13 @@ func TestAvoidFullDisks(t *testing.T) {
 		"alone in its rack": {"abb", []int32{1}, lists{{1, 2}}, lists{{1, 2}}},
 		"a third rack":      {"abbc", []int32{1}, lists{{2, 1}}, lists{{2, 4}}},
 	} {
-		claim, m := Claimed{ID: 1000}, New()
+		im := cluster.NewImage(nil)
 		for i, rack := range c.racks {
-			claim.Brokers = append(claim.Brokers, cluster.Broker{ID: int32(i + 1), Epoch: 1, Rack: string(rack), HasRack: true})
+			im.PutBroker(cluster.Broker{ID: int32(i + 1), Epoch: 1, Rack: string(rack), HasRack: true})
 		}
-		m.Step(0, claim)
-		m.Step(0, DisksMeasured{Full: []int32{3, 4}})
-		m.Step(0, DisksMeasured{Full: c.full})
-		if avoidFullDisks(m.image, c.placed); !reflect.DeepEqual(c.placed, c.want) {
+		im.MarkOnly([]int32{3, 4}, brokerstate.DiskFull)
+		im.MarkOnly(c.full, brokerstate.DiskFull)
+		if avoidFullDisks(im, c.placed); !reflect.DeepEqual(c.placed, c.want) {
 			t.Errorf("%s: %v, want %v", name, c.placed, c.want)
 		}
 	}

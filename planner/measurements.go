@@ -57,8 +57,8 @@ type MeasuredLog struct {
 	CommittedAge Millis
 }
 
-// candidate returns the log as package recovery compares it. e is the broker epoch of the registration that was asked.
-func (l *MeasuredLog) candidate(e epoch.Broker) recovery.Candidate {
+// candidateOf returns the log as package recovery compares it. e is the broker epoch of the registration that was asked.
+func candidateOf(l *MeasuredLog, e epoch.Broker) recovery.Candidate {
 	c := recovery.Candidate{ID: l.Broker, Epoch: e, Silent: l.Silent}
 	if l.Log != nil {
 		log := *l.Log // a copy, so that it does not keep the whole measurement in memory

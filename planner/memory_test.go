@@ -75,7 +75,7 @@ func TestSnapshotAndResume(t *testing.T) {
 	if m.Live() == live {
 		t.Error("Live returns the same value after two broker failures")
 	}
-	if mem.Image.Broker(1) == nil || m.image.Broker(1) != nil {
+	if mem.Image.Broker(1) == nil || m.View().Image.Broker(1) != nil {
 		t.Error("the snapshot has changed with the machine")
 	}
 }
@@ -111,8 +111,8 @@ func TestRegistrationTimes(t *testing.T) {
 	}
 	plan = m.Step(50, BrokersChanged{Brokers: []cluster.Broker{b(1, 21), b(2, 12)}})
 	m.Step(60, Committed{Results: []Result{{Seq: plan.Writes[0].Seq, Version: 2}}})
-	if mem = snapshot(m); len(mem.Away) != 0 || mem.Registered[1] != 50 || len(mem.Topics[0].Lost) != 0 || len(m.leaderless.lastLeaders) != 0 {
-		t.Errorf("after their return: %+v, lost leaders %v", mem, m.leaderless.lastLeaders)
+	if mem = snapshot(m); len(mem.Away) != 0 || mem.Registered[1] != 50 || len(mem.Topics[0].Lost) != 0 || m.Verify() != nil {
+		t.Errorf("after their return: %+v, %v", mem, m.Verify())
 	}
 }
 

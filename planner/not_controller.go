@@ -5,6 +5,9 @@ import "github.com/twmb/franz-go/pkg/kerr"
 // These are the replies of a Baton that is not the active controller, or that loses the role while a call is open. CallBody demands the
 // method, so a call without such a reply does not compile.
 
+// notControllerReply returns that reply for a call.
+func notControllerReply(call CallBody) ReplyBody { return call.notController() }
+
 func (AlterPartition) notController() ReplyBody {
 	return AlterPartitionReply{Err: kerr.NotController}
 }

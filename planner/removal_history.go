@@ -48,7 +48,7 @@ func (rs *reassignments) isRemembered(id partition.ID, broker int32) bool {
 	if rs.m.image.Broker(broker) == nil && rs.m.now >= max(rs.m.claimedAt, rs.m.offlineBrokers[broker].At)+keepRemovalFor {
 		return false
 	}
-	d := rs.m.work.of(id).removals
+	d := rs.work.of(id).removals
 	return d != nil && d.brokers[broker] != nil && d.brokers[broker].remembered && !d.brokers[broker].done
 }
 
@@ -89,7 +89,7 @@ func (rs *reassignments) loadRemovals(h *BrokerHistory) {
 			continue
 		}
 		rs.deleteUnassignedReplica(r.ID, p, r.Broker)
-		if d := rs.m.work.of(r.ID).removals; d != nil && d.brokers[r.Broker] != nil {
+		if d := rs.work.of(r.ID).removals; d != nil && d.brokers[r.Broker] != nil {
 			d.brokers[r.Broker].remembered = true // also if the broker is offline by now
 		}
 	}

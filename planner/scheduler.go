@@ -14,6 +14,7 @@ import (
 // scheduler selects the partitions to decide next, and keeps the state writes in flight.
 type scheduler struct {
 	base
+	work *workTable[decisionWork]
 	// pending partitions are decided before the step ends, or in later steps if there are many. Those of pendingUrgent are decided first.
 	pending, pendingUrgent cluster.Slots
 	pendingRemoved         map[partition.ID]struct{} // partitions to decide that do not exist any more
@@ -26,12 +27,26 @@ type scheduler struct {
 	retries workIndex // partitions with a retryAt
 }
 
+// decisionWork is what is pending for the next decision of a partition. The write of its state is not part of it: after a broker failure
+// that is all that most partitions have, so it is kept by slot.
+type decisionWork struct {
+	trigger   *Trigger           // why it is decided, while the decision has to wait
+	retryAt   Millis             // when it is decided again, after a failed write
+	conflicts int                // version conflicts in a row, fewer than maxConflicts
+	newEpoch  partition.Strategy // why it needs a new leader epoch, although its leader stays
+	epochFor  *Asked             // the request that has moved its leader, if newEpoch is SecondEpoch
+}
+
+func (w decisionWork) empty() bool {
+	return w.trigger == nil && w.newEpoch == "" && w.retryAt == 0 && w.conflicts == 0
+}
+
 func (sc *scheduler) reset(m *Machine) {
-	*sc = scheduler{base: base{m}, pendingRemoved: map[partition.ID]struct{}{}}
+	*sc = scheduler{base: base{m}, work: newWorkTable[decisionWork](&m.work), pendingRemoved: map[partition.ID]struct{}{}}
 }
 
 func (sc *scheduler) tick() {
-	for id, w := range sc.m.work.each(&sc.retries, func(w *work) bool { return w.retryAt != 0 }) {
+	for id, w := range sc.work.each(&sc.retries, func(w *decisionWork) bool { return w.retryAt != 0 }) {
 		if w.retryAt <= sc.m.now {
 			w.retryAt = 0
 			sc.recheck(id)
@@ -49,25 +64,31 @@ func (sc *scheduler) forgetPartition(id partition.ID, p *cluster.Partition) {
 }
 
 // isPostponed reports whether a partition's decision waits for something.
-func (sc *scheduler) isPostponed(id partition.ID) bool { return sc.m.work.of(id).trigger != nil }
+func (sc *scheduler) isPostponed(id partition.ID) bool { return sc.work.of(id).trigger != nil }
+
+// isSettled reports whether a partition needs neither a postponed decision nor a new leader epoch.
+func (sc *scheduler) isSettled(id partition.ID) bool {
+	w := sc.work.of(id)
+	return w.trigger == nil && w.newEpoch == ""
+}
 
 // needEpoch notes that a partition needs a new leader epoch although its leader stays: its assignment was repaired or changed by a reassignment, or a
 // replica ignores the epoch that it has.
 func (sc *scheduler) needEpoch(id partition.ID, why partition.Strategy) {
-	sc.m.work.add(id).newEpoch = why
+	sc.work.add(id).newEpoch = why
 }
 
 // needSecondEpoch follows the write with which a job, a drain or the auto leader rebalance has moved a leader. The second epoch spares
 // producers the back-off of the replaced leader; see internal/outbox/two_epochs.go. They do not wait for one that has left the ISR.
 func (sc *scheduler) needSecondEpoch(c *change) {
 	if c.To.ISR.Has(c.From.Leader) {
-		w := sc.m.work.add(c.ID)
+		w := sc.work.add(c.ID)
 		w.newEpoch, w.epochFor = partition.SecondEpoch, c.Asked
 	}
 }
 
 // epochAsker returns the request that a partition's second epoch belongs to.
-func (sc *scheduler) epochAsker(id partition.ID) *Asked { return sc.m.work.of(id).epochFor }
+func (sc *scheduler) epochAsker(id partition.ID) *Asked { return sc.work.of(id).epochFor }
 
 // requestEpoch calls needEpoch unless the partition needs one already, and has it decided.
 func (sc *scheduler) requestEpoch(id partition.ID, why partition.Strategy) {
@@ -79,14 +100,14 @@ func (sc *scheduler) requestEpoch(id partition.ID, why partition.Strategy) {
 
 // neededEpoch returns why a partition needs a new leader epoch, empty if it does not.
 func (sc *scheduler) neededEpoch(id partition.ID) partition.Strategy {
-	return sc.m.work.of(id).newEpoch
+	return sc.work.of(id).newEpoch
 }
 
-func (sc *scheduler) epochRaised(id partition.ID) { sc.m.work.of(id).newEpoch = "" }
+func (sc *scheduler) epochRaised(id partition.ID) { sc.work.of(id).newEpoch = "" }
 
 // busy reports whether a partition's state is being written, or will be written again after a failure.
 func (sc *scheduler) busy(id partition.ID, p *cluster.Partition) bool {
-	return sc.inflight.of(p) != nil || sc.m.work.of(id).retryAt != 0
+	return sc.inflight.of(p) != nil || sc.work.of(id).retryAt != 0
 }
 
 // start notes that the write of a change is in flight.
@@ -117,7 +138,7 @@ func (sc *scheduler) appendShrinks(writes []Write) []Write {
 
 // conflicted notes that a write was based on an outdated version. The partition is decided again at once, after maxConflicts with a pause.
 func (sc *scheduler) conflicted(id partition.ID) {
-	w := sc.m.work.add(id)
+	w := sc.work.add(id)
 	w.conflicts++
 	if w.conflicts >= maxConflicts {
 		w.conflicts = 0
@@ -125,18 +146,18 @@ func (sc *scheduler) conflicted(id partition.ID) {
 	}
 }
 
-func (sc *scheduler) applied(id partition.ID) { sc.m.work.of(id).conflicts = 0 }
+func (sc *scheduler) applied(id partition.ID) { sc.work.of(id).conflicts = 0 }
 
 func (sc *scheduler) retryLater(id partition.ID) {
-	sc.m.work.add(id).retryAt = sc.m.now + sc.m.settings.RetryAfter
+	sc.work.add(id).retryAt = sc.m.now + sc.m.settings.RetryAfter
 	sc.retries.add(id)
 }
 
 // delayed reports whether a partition's state may not be written yet, because the last write has failed.
-func (sc *scheduler) delayed(id partition.ID) bool { return sc.m.work.of(id).retryAt > sc.m.now }
+func (sc *scheduler) delayed(id partition.ID) bool { return sc.work.of(id).retryAt > sc.m.now }
 
 func (sc *scheduler) forgetFailures(id partition.ID) {
-	w := sc.m.work.of(id)
+	w := sc.work.of(id)
 	w.retryAt, w.conflicts = 0, 0
 }
 
@@ -178,22 +199,22 @@ func (sc *scheduler) canDecideMore() bool {
 	return sc.pendingUrgent.Len() > 0 && sc.freeSlots(sc.inflight.losses) > 0 || sc.pending.Len() > 0 && sc.freeSlots(sc.inflight.slots.Len()) > 0
 }
 
-func (sc *scheduler) dropTrigger(id partition.ID) { sc.m.work.of(id).trigger = nil }
+func (sc *scheduler) dropTrigger(id partition.ID) { sc.work.of(id).trigger = nil }
 
 // keepTrigger keeps the trigger of a change that was not applied, for the next decision about the partition.
 func (sc *scheduler) keepTrigger(id partition.ID, t *Trigger) {
-	if sc.m.work.of(id).trigger == nil {
-		sc.m.work.add(id).trigger = t
+	if sc.work.of(id).trigger == nil {
+		sc.work.add(id).trigger = t
 	}
 }
 
 // takeTrigger returns why a partition is decided: the trigger that was kept for it, or that of the step.
 func (sc *scheduler) takeTrigger(id partition.ID, slot int32) *Trigger {
-	t := sc.m.work.of(id).trigger
+	t := sc.work.of(id).trigger
 	if t == nil {
 		return sc.triggerOf(slot)
 	}
-	sc.m.work.of(id).trigger = nil
+	sc.work.of(id).trigger = nil
 	return t
 }
 
@@ -364,7 +385,7 @@ func (sc *scheduler) forgetDeferred() {
 
 // postpone keeps the trigger of a partition that cannot be decided now.
 func (sc *scheduler) postpone(id partition.ID, p *cluster.Partition) {
-	sc.m.work.add(id).trigger = sc.triggerOf(p.Slot())
+	sc.work.add(id).trigger = sc.triggerOf(p.Slot())
 }
 
 // maxConflicts is how many conflicts in a row are followed by a new decision at once. After that the partition waits for RetryAfter, so that two

@@ -26,12 +26,12 @@ func TestScramErrorsEqualKafkas(t *testing.T) {
 		"many":    {kerr.UnacceptableCredential, "Too many iterations"},
 		"twice":   {kerr.DuplicateResource, "A user credential cannot be altered twice in the same request"},
 	}
-	if got := b.refusals(); !reflect.DeepEqual(got, want) {
+	if got := scramRefusals(b); !reflect.DeepEqual(got, want) {
 		for user, r := range got {
 			t.Errorf("%q: %+v", user, *r)
 		}
 	}
-	if got := b.writes()["both"]; !reflect.DeepEqual(got.Remove, []string{"SCRAM-SHA-256"}) || len(got.Set) != 1 || got.Set["SCRAM-SHA-512"] == "" {
+	if got := scramWrites(b)["both"]; !reflect.DeepEqual(got.Remove, []string{"SCRAM-SHA-256"}) || len(got.Set) != 1 || got.Set["SCRAM-SHA-512"] == "" {
 		t.Errorf("both: %+v", got)
 	}
 	if got := b.Users(); !reflect.DeepEqual(got, []string{"", "strange", "twice", "gone", "both", "few", "many", "least", "most", "zero"}) {

@@ -53,14 +53,15 @@ type stalled struct {
 
 func (st *stalls) reset(m *Machine) { *st = stalls{base: base{m}, current: map[int32]*stalled{}} }
 
-func (d DemotedBroker) registeredIn(im *cluster.Image) bool {
+// isStillRegistered reports whether a demoted broker has the registration under which it was demoted.
+func isStillRegistered(d DemotedBroker, im *cluster.Image) bool {
 	b := im.Broker(d.ID)
 	return b != nil && b.Epoch == d.Epoch
 }
 
 // Mark marks the broker in an image, if it still has this registration.
 func (d DemotedBroker) Mark(im *cluster.Image) {
-	if d.registeredIn(im) {
+	if isStillRegistered(d, im) {
 		im.Mark(d.ID, brokerstate.Demoted, true)
 	}
 }
@@ -168,7 +169,7 @@ func (st *stalls) save(demoted []DemotedBroker, done func(failure string)) {
 		done("another change of /baton/demoted is being written")
 		return
 	}
-	demoted = slices.DeleteFunc(demoted, func(d DemotedBroker) bool { return !d.registeredIn(st.m.image) })
+	demoted = slices.DeleteFunc(demoted, func(d DemotedBroker) bool { return !isStillRegistered(d, st.m.image) })
 	st.saving = true
 	st.m.write(SaveDemoted{demoted}, func(r Result) {
 		st.saving = false

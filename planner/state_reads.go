@@ -8,9 +8,16 @@ import (
 )
 
 // stateReads reads partition states from ZooKeeper again.
-type stateReads struct{ base }
+type stateReads struct {
+	base
+	work *workTable[stateRead]
+}
 
-func (sr *stateReads) reading(id partition.ID) bool { return sr.m.work.of(id).read.open > 0 }
+func (sr *stateReads) reset(m *Machine) {
+	*sr = stateReads{base: base{m}, work: newWorkTable[stateRead](&m.work)}
+}
+
+func (sr *stateReads) reading(id partition.ID) bool { return sr.work.of(id).open > 0 }
 
 // stateRead is the reads of one partition's state.
 type stateRead struct {
@@ -18,13 +25,15 @@ type stateRead struct {
 	since epoch.Partition // the known version when the first of them started
 }
 
+func (r stateRead) empty() bool { return r.open == 0 }
+
 // readStates reads states from ZooKeeper. All reads of one step are sent together.
 func (sr *stateReads) readStates(ids []partition.ID) {
 	if len(ids) == 0 {
 		return
 	}
 	for _, id := range ids {
-		r := &sr.m.work.add(id).read
+		r := sr.work.add(id)
 		if r.open == 0 {
 			r.since = sr.m.image.Partition(id).State.PartitionEpoch
 		}
@@ -62,7 +71,7 @@ func (sr *stateReads) replicaStops(broker int32, id partition.ID) {
 
 // readDone ends one of the reads, and reports whether its result is older than a state that this controller has written since the read started.
 func (sr *stateReads) readDone(p *cluster.Partition, s StateRead) (overtaken bool) {
-	r := &sr.m.work.of(s.ID).read
+	r := sr.work.of(s.ID)
 	if r.open == 0 {
 		return false
 	}
