@@ -12,37 +12,37 @@ var caseTests = map[string]string{
 	"Followers are larger than their leader": "" +
 		"internal/balance.TestEachReplicaHasItsOwnSize",
 	"One of two disks fills up during a long job": "" +
-		"planner.TestJobTakesBackWhenADiskFillsUp planner.TestJobChoosesTheEmptiestDisk",
+		"planner/internal/jobs.TestJobTakesBackWhenADiskFillsUp planner/internal/jobs.TestJobChoosesTheEmptiestDisk",
 	"A topic is deleted during the job": "" +
-		"planner.TestJobSkipsDeletedTopics",
+		"planner/internal/jobs.TestJobSkipsDeletedTopics",
 	"One copy ends while others run to the same broker": "" +
-		"planner.TestJobRateStaysUntilTheLastCopy",
+		"planner/internal/jobs.TestJobRateStaysUntilTheLastCopy",
 	"A broker's file sets a rate": "" +
-		"planner.TestJobThrottlesBeforeTheStartAndNotAtTheEnd",
+		"planner/internal/jobs.TestJobThrottlesBeforeTheStartAndNotAtTheEnd",
 	"A receiver dies": "" +
-		"planner.TestJobTakesBackWhenAReceiverDies",
+		"planner/internal/jobs.TestJobTakesBackWhenAReceiverDies",
 	"The new leader cannot be elected": "" +
-		"planner.TestJobReportsAnElectionThatFails",
+		"planner/internal/jobs.TestJobReportsAnElectionThatFails",
 	"All moves concern one broker": "" +
-		"planner.TestJobLimitsSendersAndReceivers",
+		"planner/internal/jobs.TestJobLimitsSendersAndReceivers",
 	"One disk is nearly full": "" +
-		"internal/balance.TestLimitRelievesFullDiskFirst planner.TestJobOrder",
+		"internal/balance.TestLimitRelievesFullDiskFirst planner/internal/jobs.TestJobOrder",
 	"A new broker leads only idle partitions": "" +
 		"internal/balance.TestLeadersAreEvenedOutByTraffic",
 	"Topics are created while a broker is emptied": "" +
-		"planner.TestJobKeepsNewPartitionsOffLeavingBrokers internal/balance.TestEmptiedBrokerIsNotFilledAgain",
+		"planner/internal/jobs.TestJobKeepsNewPartitionsOffLeavingBrokers internal/balance.TestEmptiedBrokerIsNotFilledAgain",
 	"The new factor is below `min.insync.replicas`": "" +
 		"internal/balance.TestRefusals internal/balance.TestReviewRefusals",
 	"A replica fits the broker, but none of its disks": "" +
-		"internal/balance.TestEachDiskNeedsRoom planner.TestJobWithoutThePermissionToChooseADisk",
+		"internal/balance.TestEachDiskNeedsRoom planner/internal/jobs.TestJobWithoutThePermissionToChooseADisk",
 	"A plan names a broker twice": "" +
 		"internal/balance.TestReviewRefusals internal/balance.TestPlansAreCheckedAgain",
 	"A broker is replaced": "" +
 		"internal/balance.TestReplacementGetsExactlyTheReplicas",
 	"Another tool changes the rate": "" +
-		"planner.TestJobComparesThrottlesWithZooKeeper",
+		"planner/internal/jobs.TestJobComparesThrottlesWithZooKeeper",
 	"A broker with a throttle does not answer": "" +
-		"planner.TestJobRemovesThrottlesThatItsPredecessorLeft planner.TestJobTakesBackWhenAReceiverDies",
+		"planner/internal/jobs.TestJobRemovesThrottlesThatItsPredecessorLeft planner/internal/jobs.TestJobTakesBackWhenAReceiverDies",
 	"A plan has unchanged partitions": "" +
 		"internal/balance.TestUnchangedPartitionsAreNoSteps",
 	"A broker with replicas is offline": "" +
@@ -50,17 +50,17 @@ var caseTests = map[string]string{
 	"A plan puts two replicas into one rack": "" +
 		"internal/balance.TestReviewRefusals internal/balance.TestSmallClusters",
 	"A dead broker has to be replaced": "" +
-		"internal/balance.TestReplacementGetsExactlyTheReplicas planner.TestJobReplacesADeadBroker",
+		"internal/balance.TestReplacementGetsExactlyTheReplicas planner/internal/jobs.TestJobReplacesADeadBroker",
 	"A broker that is alone in its rack is overloaded": "" +
 		"internal/balance.TestCausesAreNamed",
 	"Sizes are older than the running copies": "" +
-		"planner.TestJobCountsRunningCopiesWithTheirFullSize planner.TestJobCountsFreedSpaceLate",
+		"planner/internal/jobs.TestJobCountsRunningCopiesWithTheirFullSize planner/internal/jobs.TestJobCountsFreedSpaceLate",
 	"The repair of a rack would fill a disk": "" +
 		"internal/balance.TestRacksAreRepairedIfThereIsRoom",
 	"A broker is in maintenance": "" +
-		"internal/balance.TestWhatStays internal/balance.TestReviewRefusals planner.TestJobStartConditions",
+		"internal/balance.TestWhatStays internal/balance.TestReviewRefusals planner/internal/jobs.TestJobStartConditions",
 	"A move is cancelled while an old replica is offline": "" +
-		"planner.TestJobCancelKeepsCompleteCopies",
+		"planner/internal/jobs.TestJobCancelKeepsCompleteCopies",
 	"One plan moves a partition several times": "" +
 		"internal/balance.TestPlansAreCheckedAgain internal/balance.TestEachPartitionHasOneStep",
 	"One broker is too small for any partition": "" +

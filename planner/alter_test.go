@@ -23,7 +23,8 @@ func TestManyRejectedPartitionsAreOneNote(t *testing.T) {
 	call := manyUnknown(n)
 	call.Items[1].Request.ISR = make(isr.Set, 100_000)
 	p := w.m.Step(w.now, planner.Call{Token: 1, Body: call})
-	if len(p.Notes) != 1 || len(p.Notes[0].Text) > 20_000 || p.Notes[0].Refused["OPERATION_NOT_ATTEMPTED"] != n || !strings.HasSuffix(p.Notes[0].Text, "; and 9995 more") {
+	if len(p.Notes) != 1 || len(p.Notes[0].Text) > 20_000 || p.Notes[0].Refused["OPERATION_NOT_ATTEMPTED"] != n ||
+		!strings.HasSuffix(p.Notes[0].Text, "; and 9995 more") {
 		t.Errorf("%d notes, at first %.200v", len(p.Notes), p.Notes)
 	}
 	if r := p.Replies[0].Body.(planner.AlterPartitionReply); len(r.Items) != n {

@@ -30,8 +30,9 @@ func stateOf(leader int32, version epoch.Partition) planner.StateRead {
 
 func newSmall(t testing.TB) *small {
 	w := &small{t: t, m: planner.New()}
-	w.step(planner.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 5, Version: 5}, Settings: planner.Settings{RetryAfter: 500, DeleteTopics: true},
-		Brokers: []cluster.Broker{{ID: 1, Epoch: 10}, {ID: 2, Epoch: 11}},
+	w.step(planner.Claimed{ID: 2_000_001, Fence: epoch.Fence{Epoch: 5, Version: 5},
+		Settings: planner.Settings{RetryAfter: 500, DeleteTopics: true},
+		Brokers:  []cluster.Broker{{ID: 1, Epoch: 10}, {ID: 2, Epoch: 11}},
 		Topics: []planner.TopicRead{{Name: "t", Partitions: []planner.PartitionRead{
 			{Assignment: partition.Assignment{Replicas: []int32{1, 2}}}}}},
 		States: []planner.StateRead{stateOf(1, 0)}})

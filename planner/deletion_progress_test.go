@@ -15,9 +15,12 @@ func TestSnapshotHasDeletions(t *testing.T) {
 	m := New()
 	id := partition.ID{Topic: "t"}
 	b := cluster.Broker{ID: 1, Epoch: 11}
-	plan := m.Step(10, Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{b}, Settings: Settings{DeleteTopics: true}, Deleting: []string{"t"},
-		Topics: []TopicRead{{Name: "t", ID: cluster.TopicID{1}, Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2}}}}}},
-		States: []StateRead{{ID: id, Exists: true, Zxid: 50, State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 1, LeaderEpoch: 3, ISR: isr.Set{1, 2}}}}}})
+	plan := m.Step(10, Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{b}, Settings: Settings{DeleteTopics: true},
+		Deleting: []string{"t"},
+		Topics: []TopicRead{{Name: "t", ID: cluster.TopicID{1},
+			Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2}}}}}},
+		States: []StateRead{{ID: id, Exists: true, Zxid: 50,
+			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 1, LeaderEpoch: 3, ISR: isr.Set{1, 2}}}}}})
 	writes := plan.Writes
 	plan = m.Step(20, ChannelUp{Broker: 1, Epoch: b.Epoch, Conn: 1})
 	for range 10 {

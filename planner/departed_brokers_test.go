@@ -8,13 +8,15 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/departed"
+	"baton/internal/testkit/plannertest"
+	"baton/internal/testkit/scenario"
 	"baton/planner"
 )
 
 // Each broker registers with a new id, leads a topic and leaves. Then the topic is removed. Broker 2 stays offline, and keeps its replica.
 func TestNothingGrowsWithDepartedBrokers(t *testing.T) {
 	w := largeTopic(t, 1, 1)
-	stays := *w.m.View().Image.Broker(1)
+	stays := *w.M.View().Image.Broker(1)
 	answerAll(w, planner.ChannelUp{Broker: 1, Epoch: 11, Conn: 1})
 	var sizes [2]map[string]int
 	id := int32(100)
@@ -22,7 +24,7 @@ func TestNothingGrowsWithDepartedBrokers(t *testing.T) {
 		for range 2*departed.Max + 10 {
 			id++
 			b := cluster.Broker{ID: id, Epoch: epoch.Broker(id)}
-			topic := read(t, fmt.Sprintf("topic brief id=2 : %d,1 %[1]d 1,%d", id, id+10_000)).Topics
+			topic := scenario.Claimed(t, fmt.Sprintf("topic brief id=2 : %d,1 %[1]d 1,%d", id, id+10_000)).Topics
 			for _, ev := range []planner.Event{
 				planner.BrokersChanged{Brokers: []cluster.Broker{stays, b}},
 				planner.ChannelUp{Broker: id, Epoch: b.Epoch, Conn: 1},
@@ -34,19 +36,19 @@ func TestNothingGrowsWithDepartedBrokers(t *testing.T) {
 				planner.TopicsChanged{Gone: []string{"brief"}},
 				planner.Tick{},
 			} {
-				w.now += 10_000
+				w.Now += 10_000
 				answerAll(w, ev)
 			}
 		}
 		sizes[i] = map[string]int{}
-		countEntries("Machine", reflect.ValueOf(w.m), sizes[i], map[any]bool{})
+		countEntries("Machine", reflect.ValueOf(w.M), sizes[i], map[any]bool{})
 	}
 	for path, n := range sizes[1] {
 		if n > sizes[0][path] {
 			t.Errorf("%s has grown from %d to %d entries", path, sizes[0][path], n)
 		}
 	}
-	if away := w.m.Snapshot().Away; away[0].Broker != 2 || away[len(away)-1].Broker != id {
+	if away := w.M.Snapshot().Away; away[0].Broker != 2 || away[len(away)-1].Broker != id {
 		t.Errorf("the broker with a replica or the last one is not remembered: %v", away)
 	}
 }
@@ -74,18 +76,18 @@ func countEntries(path string, v reflect.Value, sizes map[string]int, seen map[a
 
 func TestDeletionsWaitOnlyForTheLastDepartedBrokers(t *testing.T) {
 	const last = departed.Max + 10
-	w := newJobWorld(t, last)
-	w.topic("orders", 1, mb, 1, 2)
-	w.claim()
+	w := plannertest.NewJobWorld(t, last)
+	w.Topic("orders", 1, plannertest.MB, 1, 2)
+	w.Claim()
 	for id := int32(2); id < last; id++ {
-		w.stopBroker(id)
-		w.start(w.moves("orders", 1, id+1))
-		w.expectDone(w.finish(nil), 1, 0)
+		w.StopBroker(id)
+		w.Start(w.Moves("orders", 1, id+1))
+		w.ExpectDone(w.Finish(nil), 1, 0)
 	}
-	w.startBroker(2)
-	w.startBroker(last - 1)
-	w.wait(10 * second)
-	if first, recent := w.brokers[2].logs[orders0], w.brokers[last-1].logs[orders0]; first == nil || recent != nil {
+	w.StartBroker(2)
+	w.StartBroker(last - 1)
+	w.Wait(10 * plannertest.Second)
+	if first, recent := w.Brokers[2].Logs[plannertest.Orders0], w.Brokers[last-1].Logs[plannertest.Orders0]; first == nil || recent != nil {
 		t.Errorf("the first broker has the log %v, and the last one %v", first, recent)
 	}
 }

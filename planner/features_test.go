@@ -15,10 +15,10 @@ func TestFeaturesAreEnabledWithTheClaimAndWithANewProtocol(t *testing.T) {
 	if got := requested(Claimed{ID: 9}); got != nil {
 		t.Errorf("below 2.7-IV0: %v", got)
 	}
-	if got := requested(SettingsChanged{Settings{FeatureVersion: 1}}); len(got) != 1 || got[0] != 1 {
+	if got := requested(SettingsChanged{Settings: Settings{FeatureVersion: 1}}); len(got) != 1 || got[0] != 1 {
 		t.Errorf("upgraded to 2.7: %v", got)
 	}
-	if got := requested(SettingsChanged{Settings{FeatureVersion: 1, Factor: 3}}); got != nil {
+	if got := requested(SettingsChanged{Settings: Settings{FeatureVersion: 1, Factor: 3}}); got != nil {
 		t.Errorf("another setting: %v", got)
 	}
 	if got := requested(Claimed{ID: 9, Settings: Settings{FeatureVersion: 2}}); len(got) != 1 || got[0] != 2 {

@@ -27,11 +27,13 @@ func TestReplicasOfABrokerAmongTheIDsOfBatons(t *testing.T) {
 	const self, baton, broker = 2000001, 2000002, 9
 	assigned := func(name string, leader int32, synced []int32, replicas ...int32) (TopicRead, StateRead) {
 		s := partition.State{ControllerEpoch: 4, LeaderAndISR: isr.LeaderAndISR{Leader: leader, ISR: synced}}
-		return TopicRead{Name: name, ID: cluster.TopicID{name[0]}, Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: replicas}}}},
+		return TopicRead{Name: name, ID: cluster.TopicID{name[0]},
+				Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: replicas}}}},
 			StateRead{ID: partition.ID{Topic: name}, Exists: true, State: s}
 	}
-	claimed := Claimed{ID: self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Batons: []int32{self, baton, broker}, Settings: Settings{RetryAfter: 500},
-		Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 12}}}
+	claimed := Claimed{ID: self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Batons: []int32{self, baton, broker},
+		Settings: Settings{RetryAfter: 500},
+		Brokers:  []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 12}}}
 	add := func(t TopicRead, s StateRead) {
 		claimed.Topics, claimed.States = append(claimed.Topics, t), append(claimed.States, s)
 	}
@@ -42,7 +44,8 @@ func TestReplicasOfABrokerAmongTheIDsOfBatons(t *testing.T) {
 	if got := rewritten(m.Step(0, claimed)); !slices.Equal(got, []string{"b"}) {
 		t.Errorf("topics rewritten after the claim: %v", got)
 	}
-	if p := m.Step(1, BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 12}, {ID: broker, Epoch: 13}}}); len(p.Channels) != 1 {
+	if p := m.Step(1,
+		BrokersChanged{Brokers: []cluster.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 12}, {ID: broker, Epoch: 13}}}); len(p.Channels) != 1 {
 		t.Errorf("no channel to the broker: %+v", p.Channels)
 	}
 

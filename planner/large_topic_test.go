@@ -8,14 +8,15 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/testkit/scenario"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 )
 
-// An operation on a topic with four times as many partitions may cost about four times as much. The cost is what is allocated, because each pass over a
-// topic allocates, and unlike a time it does not depend on the machine. The results of writes and the requests of leaders arrive in small batches, as in
-// a real cluster: a pass for each batch shows up as the square.
+// An operation on a topic with four times as many partitions may cost about four times as much. The cost is what is allocated, because each
+// pass over a topic allocates, and unlike a time it does not depend on the machine. The results of writes and the requests of leaders
+// arrive in small batches, as in a real cluster: a pass for each batch shows up as the square.
 func TestCostOfLargeTopics(t *testing.T) {
 	small, large := operate(t, 1000), operate(t, 4000)
 	for _, name := range small.names {
@@ -43,8 +44,9 @@ func operate(t *testing.T, n int) (out costs) {
 		runtime.ReadMemStats(&after)
 		out.names, out.cost[name] = append(out.names, name), after.TotalAlloc-before.TotalAlloc
 	}
-	c.step(planner.Claimed{ID: self, Fence: epoch.Fence{Epoch: 5}, Batons: []int32{self}, Settings: planner.Settings{RetryAfter: 1000, ToldWait: 5000, DeleteTopics: true,
-		TopicIDs: true, QuotaWindow: 11_000, MinISR: 1}})
+	c.step(planner.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5}, Batons: []int32{scenario.Self},
+		Settings: planner.Settings{RetryAfter: 1000, ToldWait: 5000, DeleteTopics: true,
+			TopicIDs: true, QuotaWindow: 11_000, MinISR: 1}})
 	c.register(1, 2, 3, 4)
 	// placed returns the partitions on brokers 1 to 3, the first one's preferred leader being the given one.
 	placed := func(first int) (items []planner.Reassignment) {
@@ -55,7 +57,8 @@ func operate(t *testing.T, n int) (out costs) {
 		return items
 	}
 	do("create", func() {
-		c.call(planner.CreateTopics{Timeout: 30_000, Topics: []planner.NewTopic{{Name: "t", Partitions: int32(n * 3 / 4), Factor: 2, ID: cluster.TopicID{9}}}})
+		c.call(planner.CreateTopics{Timeout: 30_000,
+			Topics: []planner.NewTopic{{Name: "t", Partitions: int32(n * 3 / 4), Factor: 2, ID: cluster.TopicID{9}}}})
 	})
 	do("add partitions", func() {
 		c.call(planner.CreatePartitions{Timeout: 30_000, Topics: []planner.CreatePartitionsTopic{{Name: "t", Count: int32(n)}}})
@@ -159,7 +162,7 @@ func (c *bulkCluster) commit() {
 	n := min(batch, len(c.writes))
 	results := make([]planner.Result, 0, n)
 	for _, w := range c.writes[:n] {
-		results = append(results, applied(w))
+		results = append(results, scenario.Applied(w))
 	}
 	c.writes = c.writes[n:]
 	c.step(planner.Committed{Results: results})

@@ -22,7 +22,8 @@ func large(n int) *Machine {
 	}
 	for i := range n {
 		if i%100 == 0 {
-			c.Topics = append(c.Topics, TopicRead{Name: fmt.Sprintf("topic-%06d", i/100), ID: cluster.TopicID{1, byte(i), byte(i >> 8), byte(i >> 16)}})
+			c.Topics = append(c.Topics,
+				TopicRead{Name: fmt.Sprintf("topic-%06d", i/100), ID: cluster.TopicID{1, byte(i), byte(i >> 8), byte(i >> 16)}})
 		}
 		t := &c.Topics[len(c.Topics)-1]
 		r := []int32{int32(i%12) + 1, int32((i+1)%12) + 1, int32((i+5)%12) + 1}
@@ -52,7 +53,8 @@ func TestSnapshotAndResume(t *testing.T) {
 	if len(mem.Topics) != 10 || !slices.IsSortedFunc(mem.Topics, func(a, b TopicMemory) int { return strings.Compare(a.Name, b.Name) }) {
 		t.Fatalf("%d topics", len(mem.Topics))
 	}
-	if topics, rest := m.SnapshotTopics([]string{"gone", "topic-000001", "topic-000002"}, 100); len(topics) != 1 || !slices.Equal(rest, []string{"topic-000002"}) {
+	if topics, rest := m.SnapshotTopics([]string{"gone", "topic-000001", "topic-000002"}, 100); len(topics) != 1 ||
+		!slices.Equal(rest, []string{"topic-000002"}) {
 		t.Errorf("a batch of %d topics, rest %q", len(topics), rest)
 	}
 	without := func(ids ...int32) (e BrokersChanged) {
@@ -94,8 +96,10 @@ func TestRegistrationTimes(t *testing.T) {
 	id := partition.ID{Topic: "t"}
 	b := func(id int32, e epoch.Broker) cluster.Broker { return cluster.Broker{ID: id, Epoch: e} }
 	m.Step(10, Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{b(1, 11), b(2, 12)},
-		Topics: []TopicRead{{Name: "t", ID: cluster.TopicID{1}, Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}}},
-		States: []StateRead{{ID: id, Exists: true, Zxid: 50, State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 1, ISR: isr.Set{1}}}}}})
+		Topics: []TopicRead{{Name: "t", ID: cluster.TopicID{1},
+			Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1}}}}}},
+		States: []StateRead{{ID: id, Exists: true, Zxid: 50,
+			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 1, ISR: isr.Set{1}}}}}})
 	if mem := snapshot(m); len(mem.Registered)+len(mem.Away)+len(mem.Topics[0].Lost) != 0 {
 		t.Errorf("the snapshot has events from before the claim: %+v", mem)
 	}
@@ -151,23 +155,28 @@ func TestSnapshotHasUncleanRecoveries(t *testing.T) {
 	id := partition.ID{Topic: "t"}
 	m.Step(10, Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}},
 		Settings: Settings{Recovery: recovery.Policy{Topics: []recovery.Rule{{Topic: "t", Strategy: recovery.TakeLongest}}}},
-		Topics:   []TopicRead{{Name: "t", ID: cluster.TopicID{1}, Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}}}}},
-		States:   []StateRead{{ID: id, Exists: true, Zxid: 50, State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: isr.NoLeader, ISR: isr.Set{1}}}}}})
+		Topics: []TopicRead{{Name: "t", ID: cluster.TopicID{1},
+			Partitions: []PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2, 3}}}}}},
+		States: []StateRead{{ID: id, Exists: true, Zxid: 50,
+			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: isr.NoLeader, ISR: isr.Set{1}}}}}})
 	var measures []Measure
 	for b := int32(2); b <= 3; b++ { // a broker is asked when it has opened the log
-		for plan := m.Step(10, ChannelUp{Broker: b, Epoch: epoch.Broker(10 + b), Conn: 1}); len(plan.Requests) > 0; measures = append(measures, plan.Measures...) {
+		for plan := m.Step(10, ChannelUp{Broker: b, Epoch: epoch.Broker(10 + b), Conn: 1}); len(plan.Requests) > 0; measures = append(measures,
+			plan.Measures...) {
 			r := plan.Requests[0]
 			plan = m.Step(10, BrokerReplied{Broker: b, Conn: 1, Seq: r.Seq, Kind: r.Kind, Whole: true})
 		}
 	}
-	if mem := snapshot(m); len(measures) != 2 || len(mem.Topics[0].Rescues) != 1 || mem.Topics[0].Rescues[0].Why != "" || m.Stats().Rescues.Measuring != 1 {
+	if mem := snapshot(m); len(measures) != 2 || len(mem.Topics[0].Rescues) != 1 || mem.Topics[0].Rescues[0].Why != "" ||
+		m.Stats().Rescues.Measuring != 1 {
 		t.Fatalf("%+v, %+v", measures, mem.Topics[0].Rescues)
 	}
 	log := &recovery.Log{End: 7, Last: recovery.KnownEpoch(0)}
 	m.Step(20, Measured{Token: measures[0].Token, Logs: []MeasuredLog{{Broker: 2, ID: id, Log: log}}})
 	m.Step(20, Measured{Token: measures[1].Token, Logs: []MeasuredLog{{Broker: 3, ID: id, Silent: "no answer"}}})
 	r := snapshot(m).Topics[0].Rescues[0]
-	if r.Why != "3 could not be measured: no answer" || r.At != 20 || len(r.Live) != 2 || *r.Live[0].Log != *log || r.Live[1].Silent != "no answer" {
+	if r.Why != "3 could not be measured: no answer" || r.At != 20 || len(r.Live) != 2 || *r.Live[0].Log != *log ||
+		r.Live[1].Silent != "no answer" {
 		t.Errorf("%+v", r)
 	}
 	if st := m.Stats().Rescues; st != (RecoveryStats{Doubtful: 1}) {

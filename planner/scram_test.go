@@ -5,12 +5,15 @@ import (
 	"reflect"
 	"testing"
 
+	"baton/planner/internal/kernel"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 func TestScramErrorsEqualKafkas(t *testing.T) {
 	b := AlterScram{
-		Deletions: []ScramDeletion{{"", 1}, {"strange", 9}, {"twice", 1}, {"gone", 2}, {"both", 1}},
+		Deletions: []ScramDeletion{{User: "", Mechanism: 1}, {User: "strange", Mechanism: 9}, {User: "twice", Mechanism: 1},
+			{User: "gone", Mechanism: 2}, {User: "both", Mechanism: 1}},
 		Upsertions: []ScramUpsertion{
 			{User: "few", Mechanism: 1, Iterations: 4095}, {User: "many", Mechanism: 2, Iterations: 16385},
 			{User: "least", Mechanism: 1, Iterations: 4096}, {User: "most", Mechanism: 2, Iterations: 16384},
@@ -18,20 +21,21 @@ func TestScramErrorsEqualKafkas(t *testing.T) {
 			{User: "strange", Mechanism: 1, Iterations: 1}, {User: "zero", Mechanism: 0, Iterations: 4096},
 		},
 	}
-	want := map[string]*refusal{
-		"":        {kerr.UnacceptableCredential, "Username must not be empty"},
-		"strange": {kerr.UnacceptableCredential, "Too few iterations"}, // the error of the upsertion takes precedence
-		"zero":    {kerr.UnsupportedSaslMechanism, "Unknown SCRAM mechanism"},
-		"few":     {kerr.UnacceptableCredential, "Too few iterations"},
-		"many":    {kerr.UnacceptableCredential, "Too many iterations"},
-		"twice":   {kerr.DuplicateResource, "A user credential cannot be altered twice in the same request"},
+	want := map[string]*kernel.Rejection{
+		"":        {Code: kerr.UnacceptableCredential, Text: "Username must not be empty"},
+		"strange": {Code: kerr.UnacceptableCredential, Text: "Too few iterations"}, // the error of the upsertion takes precedence
+		"zero":    {Code: kerr.UnsupportedSaslMechanism, Text: "Unknown SCRAM mechanism"},
+		"few":     {Code: kerr.UnacceptableCredential, Text: "Too few iterations"},
+		"many":    {Code: kerr.UnacceptableCredential, Text: "Too many iterations"},
+		"twice":   {Code: kerr.DuplicateResource, Text: "A user credential cannot be altered twice in the same request"},
 	}
 	if got := scramRefusals(b); !reflect.DeepEqual(got, want) {
 		for user, r := range got {
 			t.Errorf("%q: %+v", user, *r)
 		}
 	}
-	if got := scramWrites(b)["both"]; !reflect.DeepEqual(got.Remove, []string{"SCRAM-SHA-256"}) || len(got.Set) != 1 || got.Set["SCRAM-SHA-512"] == "" {
+	if got := scramWrites(b)["both"]; !reflect.DeepEqual(got.Remove, []string{"SCRAM-SHA-256"}) || len(got.Set) != 1 ||
+		got.Set["SCRAM-SHA-512"] == "" {
 		t.Errorf("both: %+v", got)
 	}
 	if got := b.Users(); !reflect.DeepEqual(got, []string{"", "strange", "twice", "gone", "both", "few", "many", "least", "most", "zero"}) {
@@ -59,7 +63,7 @@ func TestScramCredentialOfRFC7677(t *testing.T) {
 
 func TestScramUsersGetOneReply(t *testing.T) {
 	call := Call{Token: 7, Body: AlterScram{
-		Deletions:  []ScramDeletion{{"gone", 1}, {"", 1}, {"broken", 1}},
+		Deletions:  []ScramDeletion{{User: "gone", Mechanism: 1}, {User: "", Mechanism: 1}, {User: "broken", Mechanism: 1}},
 		Upsertions: []ScramUpsertion{{User: "fine", Mechanism: 2, Iterations: 4096}},
 	}}
 	begin := func() (*Machine, []Write) {
@@ -75,13 +79,15 @@ func TestScramUsersGetOneReply(t *testing.T) {
 	outcomes := map[string]Outcome{"gone": Conflict, "broken": Failed, "fine": Applied}
 	var plan Plan
 	for _, w := range writes {
-		if plan = m.Step(2, Committed{Results: []Result{{Seq: w.Seq, Outcome: outcomes[w.Body.(AlterUser).User], Reason: "why"}}}); w.Seq != writes[2].Seq && len(plan.Replies) > 0 {
+		if plan = m.Step(2, Committed{Results: []Result{{Seq: w.Seq, Outcome: outcomes[w.Body.(AlterUser).User],
+			Reason: "why"}}}); w.Seq != writes[2].Seq && len(plan.Replies) > 0 {
 			t.Error("reply before the last write")
 		}
 	}
 	want := []Reply{{Token: 7, Body: AlterScramReply{Users: []ScramUser{
-		{"gone", kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist"},
-		{"", kerr.UnacceptableCredential, "Username must not be empty"}, {"broken", kerr.UnknownServerError, ""}, {User: "fine"}}}}}
+		{User: "gone", Err: kerr.ResourceNotFound, Message: "Attempt to delete a user credential that does not exist"},
+		{User: "", Err: kerr.UnacceptableCredential, Message: "Username must not be empty"},
+		{User: "broken", Err: kerr.UnknownServerError, Message: ""}, {User: "fine"}}}}}
 	if !reflect.DeepEqual(plan.Replies, want) {
 		t.Errorf("%+v", plan.Replies)
 	}

@@ -16,7 +16,8 @@ func TestStatsOfFewReplicas(t *testing.T) {
 	for i, p := range []struct{ replicas, isr []int32 }{
 		{[]int32{1}, []int32{1}}, {[]int32{1, 2, 3}, []int32{1}}, {[]int32{1, 2, 3}, []int32{1, 2}},
 	} {
-		c.Topics[0].Partitions = append(c.Topics[0].Partitions, PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: p.replicas}})
+		c.Topics[0].Partitions = append(c.Topics[0].Partitions,
+			PartitionRead{Number: int32(i), Assignment: partition.Assignment{Replicas: p.replicas}})
 		c.States = append(c.States, StateRead{ID: partition.ID{Topic: "t", Number: int32(i)}, Exists: true, Zxid: 50,
 			State: partition.State{ControllerEpoch: 4, LeaderAndISR: isr.LeaderAndISR{Leader: 1, LeaderEpoch: 3, ISR: p.isr}}})
 	}

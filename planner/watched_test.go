@@ -3,39 +3,17 @@ package planner_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
-	"github.com/cockroachdb/datadriven"
-
 	"baton/epoch"
+	"baton/internal/testkit/scenario"
 	"baton/partition"
 	"baton/planner"
 )
 
-// play runs commands of the scenario files, and returns the output of the last one. The lines after the first are a command's input.
-func (w *world) play(t *testing.T, commands ...string) (out string) {
-	t.Helper()
-	for _, text := range commands {
-		line, input, _ := strings.Cut(text, "\n")
-		cmd, args, err := datadriven.ParseLine(line)
-		if err != nil {
-			t.Fatal(err)
-		}
-		out = w.run(t, &datadriven.TestData{Cmd: cmd, CmdArgs: args, Input: input})
-	}
-	return out
-}
-
-// read returns what a claim reads of a cluster, which is given in the form of the scenario files.
-func read(t *testing.T, lines ...string) planner.Claimed {
-	w := &world{t: t, input: lines, args: &arguments{&datadriven.TestData{}, map[string]bool{}}}
-	return w.claimed()
-}
-
 // A standby shows the cluster as it is in ZooKeeper.
 func TestWatched(t *testing.T) {
-	c := read(t, "broker 1@11", "bad-broker 2 garbage", "bad-topic bad garbage", "topic t id=1 : 1,2 1,2", "topic old id=2 : 1",
+	c := scenario.Claimed(t, "broker 1@11", "bad-broker 2 garbage", "bad-topic bad garbage", "topic t id=1 : 1,2 1,2", "topic old id=2 : 1",
 		"topic moving id=3 : 1,2+2 1", "state t-0 bad garbage", "state t-1 leader=1 epoch=4 isr=1 version=7")
 	c.Deleting = []string{"old", "moving"}
 	mem, bad := planner.Watched(&c)
@@ -57,13 +35,14 @@ func TestWatched(t *testing.T) {
 // A claim has to exceed each controller epoch in a state, except one that no claim can exceed.
 func TestHighestEpoch(t *testing.T) {
 	var states []planner.StateRead
-	for _, c := range []struct{ add, want epoch.Controller }{{7, 7}, {3, 7}, {epoch.MaxController + 1, 7}, {epoch.MaxController, epoch.MaxController}} {
+	for _, c := range []struct{ add, want epoch.Controller }{{7, 7}, {3, 7}, {epoch.MaxController + 1, 7},
+		{epoch.MaxController, epoch.MaxController}} {
 		states = append(states, planner.StateRead{Exists: true, State: partition.State{ControllerEpoch: c.add}})
 		if got := planner.HighestEpoch(states); got != c.want {
 			t.Errorf("with %d: %d, want %d", c.add, got, c.want)
 		}
 	}
-	c := read(t, "topic t id=1 : 1 1", "state t-0 leader=1 isr=1 by=9", "state t-1 leader=1 isr=1 by=8")
+	c := scenario.Claimed(t, "topic t id=1 : 1 1", "state t-0 leader=1 isr=1 by=9", "state t-1 leader=1 isr=1 by=8")
 	if p := planner.New().Step(0, c); !p.Reclaim || p.Above != 9 {
 		t.Errorf("claim again: %v, above %d", p.Reclaim, p.Above)
 	}

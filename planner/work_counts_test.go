@@ -12,18 +12,17 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/testkit/plannertest"
+	"baton/internal/testkit/scenario"
 	"baton/internal/tier"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 )
 
-// workload prepares a cluster of a size, and returns the operation whose work is counted.
-type workload func(t *testing.T, size int) (operation func())
-
 // jobs may cost growth times as much for a size that is four times as large.
 var jobs = map[string]struct {
-	prepare workload
+	prepare plannertest.Workload
 	size    int
 	growth  float64
 }{
@@ -31,8 +30,8 @@ var jobs = map[string]struct {
 	"creating topics":                       {createMany, 300, 5},
 	"steps with many brokers":               {stepWithBrokers, 40, 4.2},
 	"ticks while logs are compared":         {ticksAfter(restartTwoOfThree), 500, 1.5},
-	"ticks while a job copies":              {ticksOfAJob(100_000 * mb), 500, 1.5},
-	"ticks while a job has no space":        {ticksOfAJob(mb), 1000, 1.5},
+	"ticks while a job copies":              {plannertest.TicksOfAJob(100_000 * plannertest.MB), 500, 1.5},
+	"ticks while a job has no space":        {plannertest.TicksOfAJob(plannertest.MB), 1000, 1.5},
 	"ticks while deletions wait":            {ticksAfter(deleteWithOfflineBroker), 500, 1.5},
 	"ticks while removed replicas wait":     {ticksAfter(removeOfflineBroker), 500, 1.5},
 	"ticks while legacy reassignments wait": {ticksAfter(reassignToOfflineBroker), 500, 1.5},
@@ -44,7 +43,7 @@ func TestWorkGrowsWithTheJob(t *testing.T) {
 	tier.Need(t, tier.CI) // it compiles the planner again
 	binary := filepath.Join(t.TempDir(), "planner.test")
 	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-o", binary,
-		"-covermode=count", "-coverpkg=.,./internal/outbox")
+		"-covermode=count", "-coverpkg=./...")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -129,7 +128,7 @@ func TestTopicSettingsAreReadOnce(t *testing.T) {
 // withTopics returns a healthy cluster whose topics t0, t1 and so on have their replicas on brokers 1, 2 and 3.
 func withTopics(t *testing.T, brokers, topics, partitions int) *bulkCluster {
 	c := &bulkCluster{t: t, m: planner.New(), epochs: map[int32]epoch.Broker{}, newest: 1000}
-	claim := planner.Claimed{ID: self, Fence: epoch.Fence{Epoch: 5}, Batons: []int32{self}, Settings: planner.Settings{
+	claim := planner.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5}, Batons: []int32{scenario.Self}, Settings: planner.Settings{
 		RetryAfter: 1000, ToldWait: 5000, DeleteTopics: true, MinISR: 1, LogComparisonWait: 600_000, MinComparisonWait: 60_000}}
 	for id := int32(1); int(id) <= brokers; id++ {
 		c.epochs[id] = epoch.Broker(id)
@@ -194,7 +193,7 @@ func stepWithBrokers(t *testing.T, brokers int) func() {
 }
 
 // ticksAfter counts ticks while all partitions wait.
-func ticksAfter(wait func(*bulkCluster)) workload {
+func ticksAfter(wait func(*bulkCluster)) plannertest.Workload {
 	return func(t *testing.T, partitions int) func() {
 		c := withTopics(t, 3, partitions/10, 10)
 		wait(c)

@@ -86,8 +86,8 @@ func TestDeleteReplicaIsSentAgainUntilAnswered(t *testing.T) {
 	})
 }
 
-// A broker that still has to delete a topic's log must not be sent LeaderAndIsr for the next topic of that name: the deletion would remove the new
-// log.
+// A broker that still has to delete a topic's log must not be sent LeaderAndIsr for the next topic of that name: the deletion would remove
+// the new log.
 func TestDeleteReplicaComesBeforeTheNextTopicOfThatName(t *testing.T) {
 	w := newWorld(t)
 	w.remove(epoch.LeaderDuringDelete)

@@ -13,7 +13,8 @@ func TestAnErrorCountsInAResponseThatNamesNoOtherPartition(t *testing.T) {
 	w.step(nil)
 	r := w.last[2]
 	delete(w.last, 2)
-	w.step(w.o.Answered(Response{Broker: 2, Conn: r.Conn, Seq: r.Seq, Whole: true, Partitions: []PartitionCode{{ID: t0, Code: kerr.UnknownServerError.Code}}}))
+	w.step(w.o.Answered(Response{Broker: 2, Conn: r.Conn, Seq: r.Seq, Whole: true,
+		Partitions: []PartitionCode{{ID: t0, Code: kerr.UnknownServerError.Code}}}))
 	w.want(2, "nothing")
 	w.after(500)
 	w.want(2, "LeaderAndIsr t-0@3")

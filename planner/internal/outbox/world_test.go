@@ -41,8 +41,9 @@ func newWorld(t *testing.T) *world {
 
 // putTopic adds t-0 to the image. Its first replica leads.
 func (w *world) putTopic(e epoch.Leader, replicas ...int32) *cluster.Partition {
-	w.o.image.PutTopic(cluster.Topic{Name: "t", Partitions: []cluster.Partition{{Known: true, Decided: math.MaxInt64, Assignment: &partition.Assignment{Replicas: replicas},
-		State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: replicas[0], LeaderEpoch: e, ISR: replicas}}}}})
+	w.o.image.PutTopic(cluster.Topic{Name: "t",
+		Partitions: []cluster.Partition{{Known: true, Decided: math.MaxInt64, Assignment: &partition.Assignment{Replicas: replicas},
+			State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: replicas[0], LeaderEpoch: e, ISR: replicas}}}}})
 	return w.o.image.Partition(t0)
 }
 

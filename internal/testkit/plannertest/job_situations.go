@@ -1,0 +1,121 @@
+package plannertest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"baton/internal/job"
+	"baton/internal/stall"
+	"baton/partition"
+	"baton/planner"
+)
+
+// GapWorld has orders-0 on some replicas, of which the one on broker 2 lacks its oldest records.
+func GapWorld(t *testing.T, replicas ...int32) *JobWorld {
+	w := NewJobWorld(t, 4)
+	w.Topic("orders", 1, 100*MB, replicas...)
+	w.Claim()
+	w.ReadGap(2, 30)
+	return w
+}
+
+func (w *JobWorld) Gaps() partition.Gaps { return w.M.View().Image.Partition(ID("orders", 0)).Gaps() }
+
+func (w *JobWorld) ReadGap(broker int32, start int64) {
+	w.Step(planner.GapsRead{Replicas: []planner.GapRead{{ID: ID("orders", 0), Created: w.Topics["orders"].Created, Broker: broker,
+		Was: w.Gaps().Of(broker), Is: partition.Gap{Broker: broker, Epoch: w.Brokers[broker].Epoch, To: start}}}})
+}
+
+func (w *JobWorld) ExpectLedBy(broker int32) {
+	w.t.Helper()
+	if got := w.States[ID("orders", 0)].State; got.Leader != broker {
+		w.t.Fatalf("the state is %v, want leader %d", got, broker)
+	}
+}
+
+func (w *JobWorld) UntilInSync(id partition.ID, broker int32) {
+	w.t.Helper()
+	w.Until("in sync", func() bool { return w.States[id].State.ISR.Has(broker) })
+}
+
+func (w *JobWorld) Cancel() {
+	w.t.Helper()
+	begun := w.Now
+	w.SetState(job.Cancelling)
+	if w.Finish(nil); w.Now-begun > 10*Second {
+		w.t.Errorf("the cancellation took %d ms", w.Now-begun)
+	}
+}
+
+// ExpectHalt checks that the job names a wait, and promises no end.
+func (w *JobWorld) ExpectHalt(kind job.WaitKind, text string) {
+	w.t.Helper()
+	if x := w.WaitOf(kind); x == nil || !strings.Contains(x.Text, text) || w.M.Job().SecondsLeft != nil {
+		w.t.Errorf("expected the wait %q and no time left: %+v", text, w.M.Job())
+	}
+}
+
+func (w *JobWorld) EndMoves() {
+	for _, l := range w.Brokers[1].Logs {
+		if l.Future {
+			*l = job.Log{Dir: l.FutureDir, Size: l.Size}
+		}
+	}
+}
+
+var Orders0 = ID("orders", 0)
+
+func (w *JobWorld) UntilIdle() { w.Until("idle", func() bool { return w.M.Job().Idle() }) }
+
+func (w *JobWorld) Elect(kind planner.ElectionType) {
+	w.Call(planner.ElectLeaders{Type: kind, Partitions: []partition.ID{ID("orders", 0)}, Timeout: Minute})
+}
+
+func (w *JobWorld) SetMinISR(n int32) {
+	w.MinISR = n
+	w.Step(planner.TopicConfigRead{Topic: "orders", MinISR: &n})
+}
+
+func (w *JobWorld) ExpectNoCopy() {
+	if ids := w.Copying(); len(ids) > 0 {
+		w.t.Fatalf("%v are being copied", ids)
+	}
+}
+
+// Silent lets time pass, in which a broker answers no question about the start of a log.
+func (w *JobWorld) Silent(broker int32, d planner.Millis) {
+	w.Wait(d, func() { w.Step(planner.GapsRead{Silent: []int32{broker}}) })
+}
+
+func (w *JobWorld) Drain(broker int32) {
+	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: broker, PerSecond: 100}}})
+}
+
+func (w *JobWorld) UntilAwaited(broker int32) {
+	w.Until("an election waits", func() bool {
+		return slices.Contains(w.M.View().AwaitedStarts(), planner.AwaitedStart{ID: ID("orders", 0), Broker: broker})
+	})
+}
+
+func (w *JobWorld) Create(t planner.NewTopic) {
+	w.Call(planner.CreateTopics{Topics: []planner.NewTopic{t}})
+}
+
+// Share counts the partitions with a replica on a broker, and those whose preferred leader it is.
+func (w *JobWorld) Share(broker int32) (replicas, leaders int) {
+	for _, t := range w.Topics {
+		for _, p := range t.Partitions {
+			if i := slices.Index(p.Assignment.Replicas, broker); i == 0 {
+				replicas, leaders = replicas+1, leaders+1
+			} else if i > 0 {
+				replicas++
+			}
+		}
+	}
+	return replicas, leaders
+}
+
+func (w *JobWorld) StallOf(broker int32) planner.Event {
+	return planner.BrokersStalled{Brokers: []stall.Broker{{ID: broker, Epoch: w.Brokers[broker].Epoch}}}
+}

@@ -1,0 +1,102 @@
+package api
+
+import (
+	"baton/cluster"
+	"baton/epoch"
+	"baton/partition"
+	"baton/recovery"
+)
+
+// GapsRead has the replicas whose gaps are new, have changed or have ended, and those that were read for the first time.
+type GapsRead struct {
+	Replicas []GapRead
+	// Silent are the brokers that have not answered in time about a replica that an election waits for. A refusal is an answer.
+	Silent []int32
+}
+
+func (GapsRead) event() {}
+
+// GapRead is what the start of one replica's log has shown.
+type GapRead struct {
+	ID      partition.ID
+	Created int64 // the czxid of the topic's znode
+	Broker  int32
+	// BrokerEpoch is the registration under which the log was read; 0: the current one.
+	BrokerEpoch epoch.Broker
+	// Was is the gap in the image before the logs were read, and Is replaces it. The zero value is a complete log.
+	Was, Is partition.Gap
+}
+
+// AwaitedStart is a replica that an election waits for.
+type AwaitedStart struct {
+	ID     partition.ID
+	Broker int32
+}
+
+// Measured answers a Measure. A log that it leaves out counts as not answered.
+type Measured struct {
+	Token uint64
+	Logs  []MeasuredLog
+}
+
+func (Measured) event() {}
+
+// MeasuredLog is the result for one replica's log. If it could not be measured, Log is nil and Silent says why.
+type MeasuredLog struct {
+	Broker int32
+	ID     partition.ID
+	Log    *recovery.Log
+	Silent string
+	// Parted is the diverging offset: up to it, the log has the same records as that of AskedLog.Leader.
+	Parted int64
+	// WasSent: the broker's process was sent a leader of the partition, and Sent is that leader's epoch. A process that has just started was
+	// sent none.
+	WasSent bool
+	Sent    epoch.Leader
+	// Newer is the leader epoch of the last record, if it is above AskedLog.Epoch, as after ZooKeeper was restored from an older copy. Then
+	// Log is nil.
+	Newer epoch.Leader
+	// High is the replica's own high watermark. Records below it were committed.
+	High int64
+	// GrownTo is the last end of a log that has grown during the measurement, as on a busy partition. Then Log is nil.
+	GrownTo int64
+	// Leads: the log has grown, and the broker leads the partition in the epoch Sent. For other logs this is not known.
+	Leads bool
+	// LeastLost is how many committed records were lost, at least, when AskedLog.Leader was elected.
+	LeastLost int64
+	// Committed is the last known high watermark of the partition, nil if none is known. CommittedAge is how long before the measurement its
+	// leader was asked for it, 0 if that is not known.
+	Committed    *recovery.HighWatermark
+	CommittedAge Millis
+}
+
+// Measure asks online brokers what the logs of their replicas contain. Exactly one Measured with the same Token answers it. Logs that are
+// not measured Within that time count as not answered. Both the code that asks the brokers and the machine check the time.
+type Measure struct {
+	Token  uint64 // unique during the machine's life
+	Asks   []Ask  // one for each broker
+	Within Millis
+}
+
+// Ask is the question to one broker.
+type Ask struct {
+	Broker cluster.Broker // the registration that is asked
+	Logs   []AskedLog
+}
+
+// AskedLog is one replica's log. None of its records has a leader epoch above Epoch. If Leader is not nil, it leads in that epoch, and the
+// log is compared with the leader's.
+type AskedLog struct {
+	ID     partition.ID
+	Epoch  epoch.Leader
+	Leader *cluster.Broker
+}
+
+// Returned is the result of comparing the log of a replica that was in sync before an unclean election.
+type Returned struct {
+	Measured bool
+	Lost     int64 // if Measured: the number of offsets that the leader does not have
+	// Intact: nothing shows that its own log has lost records, so Lost is the whole loss.
+	Intact bool
+	Text   string
+}

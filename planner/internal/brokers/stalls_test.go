@@ -1,0 +1,70 @@
+package brokers_test
+
+import (
+	"slices"
+	"testing"
+
+	"baton/internal/testkit/plannertest"
+	"baton/partition"
+	"baton/planner"
+)
+
+func TestOnlyAnElectionOfNamedPartitionsEndsADemotion(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.Topic("orders", 1, plannertest.MB, 1, 2)
+	w.States[plannertest.Orders0].State.Leader = 2
+	w.Demoted, w.Rebalances = []planner.DemotedBroker{{ID: 1, Epoch: w.Brokers[1].Epoch}}, true
+	w.Claim()
+	w.Call(planner.ElectLeaders{Type: planner.Preferred, All: true, Timeout: plannertest.Second})
+	if w.Wait(plannertest.Minute); w.States[plannertest.Orders0].State.Leader != 2 {
+		t.Fatal("the demoted broker leads")
+	}
+	w.Call(planner.ElectLeaders{Type: planner.Preferred, Partitions: []partition.ID{plannertest.Orders0}, Timeout: plannertest.Second})
+	if w.States[plannertest.Orders0].State.Leader != 1 {
+		t.Error("the election has not given the leadership back")
+	}
+}
+
+func TestStalledLeaderIsReplacedInAMinimalISR(t *testing.T) {
+	w, id := plannertest.NewJobWorld(t, 3), plannertest.ID("orders", 0)
+	w.MinISR = 2
+	w.Topic("orders", 1, plannertest.MB, 1, 2, 3)
+	w.Claim()
+	w.SetISR(id, 1, 2)
+	expect := func(leader int32, members ...int32) {
+		t.Helper()
+		if got := w.States[id].State; got.Leader != leader || !slices.Equal(got.ISR, members) {
+			t.Fatalf("the state is %v, want leader %d and the ISR %v", got, leader, members)
+		}
+	}
+	// The drain alone would move no leader to broker 2.
+	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, Who: "ann", PerSecond: 1}, {ID: 2, PerSecond: 1}}})
+	w.Step(w.StallOf(1))
+	expect(2, 1, 2)
+	if d := w.Decisions[len(w.Decisions)-1]; d.Strategy != partition.Stalled || d.Asked.Who != "ann" {
+		t.Errorf("the journal gets %s, requested by %+v", d.Strategy, d.Asked)
+	}
+	w.SetISR(id, 1, 2, 3)
+	expect(2, 2, 3)
+}
+
+func TestStalledLeaderIsNotReplacedByAGap(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2)
+	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, PerSecond: 100}}})
+	w.Step(w.StallOf(1))
+	w.ExpectLedBy(1)
+	w.ReadGap(2, 0)
+	w.ExpectLedBy(2)
+}
+
+func TestStalledBrokerIsNotCalledDrained(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.Topic("orders", 1, plannertest.MB, 1, 2, 3)
+	w.Claim()
+	w.Step(w.StallOf(2))
+	w.StopBroker(1)
+	w.ExpectLedBy(3)
+	if got := w.Decisions[len(w.Decisions)-1].Replicas[1].Verdict; got != partition.HasStalled {
+		t.Errorf("replica 2 %v", got)
+	}
+}

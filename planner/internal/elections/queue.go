@@ -1,0 +1,229 @@
+package elections
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/internal/news"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+const (
+	// maxActive limits the partitions whose requested election is active at the same time. A few transactions can write them, so the writes
+	// after the failure of a broker do not wait for 50,000 preferred-leader elections.
+	maxActive = 2_000
+	// maxChecked limits the partitions in the queues of elections that one step checks.
+	maxChecked = 5_000
+	// electionTimeout is the time after which a requested election fails. A call with a shorter time-out is answered before.
+	electionTimeout api.Millis = 30_000
+)
+
+// election is a request to elect leaders for a set of partitions. At most maxActive partitions are active. When one has a result, the next
+// one of the queue follows.
+type election struct {
+	kind        api.ElectionType
+	named       *api.Candidate // the requested leader, nil: the kind determines it
+	cause       string
+	asker       api.Asked
+	queue       []partition.ID // partitions that are not active yet
+	active      int            // the number of active partitions
+	undelivered []partition.ID // partitions with a new leader that some brokers may not know yet
+	lastElected api.Millis     // when the last leader was elected
+	expires     api.Millis     // when the partitions without a result fail
+
+	token    uint64 // the token of the call that requested the election, 0 if no call did
+	asked    []partition.ID
+	all      bool
+	deadline api.Millis
+	answered bool
+	results  map[partition.ID]*kernel.Rejection // the results so far, nil for partitions with a new leader
+
+	reread map[partition.ID]bool // partitions whose state was read again for the election
+
+	elected, unneeded, failed int
+
+	restoring bool // it waits until ZooKeeper has the end of a demotion
+	automatic bool // it belongs to the auto leader rebalance, which has a pace
+	twoEpochs bool // each new leader gets a second leader epoch at once, so that producers do not wait for the replaced leader
+
+	strategy partition.Strategy // the strategy of the last change that the election made
+	reason   string             // the result of ChangeReason for this strategy
+
+	done func() // called when all partitions have a result; may be nil
+}
+
+// ChangeReason returns the reason for a change by the election. It keeps the last one, because nearly all changes have the same.
+func (e *election) ChangeReason(s partition.Strategy) string {
+	if e.strategy != s {
+		e.strategy, e.reason = s, fmt.Sprintf("%s (%s)", s, e.cause)
+	}
+	return e.reason
+}
+
+// electsPreferred reports whether the election is for preferred leaders. Then only the partition's present leader matters.
+func (e *election) electsPreferred() bool { return e.kind == api.Preferred && e.named == nil }
+
+func (e *election) open() bool { return len(e.queue)+e.active > 0 }
+
+func (le *LeaderElections) startElection(e *election) {
+	e.expires, e.asker.Cause = max(e.deadline, le.env.Now+electionTimeout), e.cause
+	le.elections = append(le.elections, e)
+}
+
+// ElectPreferred elects the preferred leaders of a job's partitions, and calls done when each has a result.
+func (le *LeaderElections) ElectPreferred(ids []partition.ID, asked api.Asked, done func()) {
+	le.startElection(&election{kind: api.Preferred, cause: asked.Cause, asker: asked, queue: ids, twoEpochs: true, done: done})
+}
+
+// ActivateElections activates partitions up to the limit, those of calls first.
+func (le *LeaderElections) ActivateElections() {
+	room, looks := maxActive-le.activeCount, maxChecked
+	for _, calls := range []bool{true, false} {
+		for _, e := range le.elections {
+			if (e.token != 0) != calls {
+				continue
+			}
+			for ; len(e.queue) > 0 && room > 0 && looks > 0 && le.mayGoOn(e); looks-- {
+				id := e.queue[0]
+				e.queue = e.queue[1:]
+				if e.automatic && !le.returns(id) || le.settleAtOnce(e, id) {
+					continue
+				}
+				room--
+				le.activate(id, e)
+				le.env.Scheduler.Recheck(id)
+			}
+		}
+	}
+}
+
+func (le *LeaderElections) mayGoOn(e *election) bool { return !e.restoring && le.paceAllows(e) }
+
+func (le *LeaderElections) activate(id partition.ID, e *election) {
+	w := le.work.Add(id)
+	w.elections = append(w.elections, e)
+	e.active++
+	le.activeCount++
+	if e.automatic {
+		le.balance.pace.Take()
+		e.expires = le.env.Now + electionTimeout // the time-out is for each partition, because the pace may be slow
+	}
+	if !e.electsPreferred() {
+		le.notPreferredCount++
+	}
+}
+
+// deactivate removes a partition from the active ones. It reports whether it was active.
+func (le *LeaderElections) deactivate(id partition.ID, e *election) bool {
+	w := le.work.Of(id)
+	i := slices.Index(w.elections, e)
+	if i < 0 {
+		return false
+	}
+	w.elections = slices.Delete(w.elections, i, i+1)
+	e.active--
+	le.activeCount--
+	if !e.electsPreferred() {
+		le.notPreferredCount--
+	}
+	return true
+}
+
+// RequestNextStep requests another step if more partitions can be activated, because an election without a write is not followed by an
+// event.
+func (le *LeaderElections) RequestNextStep() {
+	waits := slices.ContainsFunc(le.elections, func(e *election) bool { return len(e.queue) > 0 && le.mayGoOn(e) })
+	le.env.Plan.Again = le.env.Plan.Again || waits && le.activeCount < maxActive
+}
+
+// settleAtOnce settles a partition that has the right leader already, or for which no election is possible. It reports whether it did.
+func (le *LeaderElections) settleAtOnce(e *election, id partition.ID) bool {
+	p := le.env.Image.Partition(id)
+	if why := le.notElectable(e, id); why != nil {
+		le.settleElection(e, id, why)
+		return true
+	}
+	if le.env.Scheduler.ChangeOf(p) == nil && le.notNeeded(e, p) {
+		le.settleElection(e, id, &kernel.Rejection{Code: kerr.ElectionNotNeeded, Text: ""})
+		return true
+	}
+	return false
+}
+
+// Elected follows the write of a leader that an election has asked for.
+func (le *LeaderElections) Elected(c *kernel.Change) {
+	e := Of(c)
+	if e.twoEpochs {
+		le.env.Scheduler.NeedSecondEpoch(c)
+	}
+	le.settleActive(c.ID, e, nil)
+}
+
+// settleActive sets the result of an active partition; nil: it has a new leader.
+func (le *LeaderElections) settleActive(id partition.ID, e *election, why *kernel.Rejection) {
+	if le.deactivate(id, e) { // false after a time-out
+		le.settleElection(e, id, why)
+	}
+}
+
+func (le *LeaderElections) settleElection(e *election, id partition.ID, why *kernel.Rejection) {
+	if e.token != 0 {
+		e.results[id] = why
+	}
+	switch {
+	case why == nil:
+		e.elected++
+		e.undelivered, e.lastElected = append(e.undelivered, id), le.env.Now
+	case why.Code == kerr.ElectionNotNeeded:
+		e.unneeded++
+	default:
+		e.failed++
+		le.env.Note(api.Note{Kind: api.NoteNoElection, Partition: id, Broker: -1,
+			Text: fmt.Sprintf("%v: election failed (%s): %s", id, e.cause, why.Text)})
+	}
+}
+
+// timeOut ends an election. Its partitions without a result fail.
+func (le *LeaderElections) timeOut(e *election) {
+	le.env.Note(api.Note{Kind: api.NoteNoElection, Broker: -1,
+		Text: fmt.Sprintf("election of %d partitions timed out after %d s (%s)", len(e.queue)+e.active, electionTimeout/1000, e.cause)})
+	e.failed += len(e.queue) + e.active
+	e.queue = nil
+	for id := range le.work.All {
+		for le.deactivate(id, e) { //nolint:revive // there may be several
+		}
+	}
+}
+
+// noteResult notes the numbers of elected and other partitions.
+func (le *LeaderElections) noteResult(e *election) {
+	if e.elected+e.unneeded+e.failed == 0 {
+		return // a rebalance without anything to do
+	}
+	kind := "preferred"
+	switch {
+	case e.kind == api.Unclean:
+		kind = "unclean"
+	case e.named != nil:
+		kind = "chosen"
+	}
+	about := &news.About{}
+	if e.failed == 0 { // the decisions say the same
+		about.Cause = e.cause
+	}
+	le.env.Note(api.Note{Kind: api.NoteElections, Broker: -1, About: about,
+		Text: fmt.Sprintf("%s election (%s): %d partitions elected, %d not needed, %d failed",
+			kind, e.cause, e.elected, e.unneeded, e.failed)})
+}
+
+// The causes of requested elections, for messages and the journal. If the client or operator is known, " by " and its name follow.
+const (
+	causeCall    = "requested with ElectLeaders"
+	causeNamed   = "requested with controller elect"
+	causeZnode   = "requested in /admin/preferred_replica_election"
+	causeBalance = "auto leader rebalance"
+)

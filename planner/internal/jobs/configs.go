@@ -1,0 +1,158 @@
+package jobs
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"baton/internal/job"
+	"baton/planner/internal/api"
+)
+
+// This file follows the throttle settings of the whole cluster, and finds those of other tools that are in the job's way.
+
+// foundThrottles is what ZooKeeper has, whichever tool has set it.
+type foundThrottles struct {
+	job.Configs
+	reading bool
+	setAt   map[string]api.Millis // by entity: when a list has changed or a rate has appeared, plus the brokers' delay
+
+	changed map[string]bool         // topics whose lists have to be compared with their replicas
+	listed  map[int32]*listedTopics // by broker
+}
+
+// listedTopics are the topics in which another tool has listed a broker's replica as a follower.
+type listedTopics struct {
+	names map[string]bool
+	first string     // of the names; empty if it has to be found again
+	since api.Millis // when the job's rate began to concern them
+}
+
+// configs returns the settings with the rules of the brokers' release.
+func (js *Jobs) configs() *job.Configs {
+	js.found.DefaultsApply = job.DefaultsApplyIn(js.env.Settings.Inherited.Release)
+	return &js.found.Configs
+}
+
+func (js *Jobs) ThrottlesRead(e api.ThrottlesRead) {
+	f := &js.found
+	if e.Reset {
+		*f = foundThrottles{}
+	}
+	for entity, settings := range e.Settings {
+		f.set(entity, settings, js.env.Now+js.brokersDelay())
+		for _, t := range js.throttles.in(entity) {
+			t.checkAgainst(js.configs())
+		}
+	}
+	complete := f.reading && !e.More
+	f.reading = e.More
+	if complete && js.inherited && js.carriesOut() {
+		js.inheritThrottles(true)
+	}
+}
+
+func (f *foundThrottles) set(entity string, settings map[string]string, at api.Millis) {
+	topic, isTopic := strings.CutPrefix(entity, "topics/")
+	if f.setAt == nil {
+		f.setAt = map[string]api.Millis{}
+	}
+	switch last := f.Of(entity); {
+	case len(settings) == 0:
+		delete(f.setAt, entity)
+	case isTopic && !maps.Equal(last, settings) || len(settings) > len(last):
+		f.setAt[entity] = at
+	}
+	f.Set(entity, settings)
+	if isTopic {
+		f.listChanged(topic)
+	}
+}
+
+// listChanged is called when the list of a topic may have changed, or its replicas, or which of its entries are the job's.
+func (f *foundThrottles) listChanged(topic string) {
+	if topic == "" || len(f.listed) == 0 && f.Of(job.TopicEntity(topic)) == nil {
+		return
+	}
+	if f.changed == nil {
+		f.changed, f.listed = map[string]bool{}, map[int32]*listedTopics{}
+	}
+	f.changed[topic] = true
+}
+
+// findListed compares the lists that have changed with their topics.
+func (js *Jobs) findListed() {
+	f := &js.found
+	if f.reading || js.job.KeepThrottles {
+		return
+	}
+	for topic := range f.changed {
+		for _, l := range f.listed {
+			delete(l.names, topic)
+			if l.first >= topic {
+				l.first = ""
+			}
+		}
+		for _, b := range js.listedByOthers(topic) {
+			if f.listed[b] == nil {
+				f.listed[b] = &listedTopics{names: map[string]bool{}, since: js.env.Now}
+			}
+			f.listed[b].names[topic] = true
+		}
+	}
+	clear(f.changed)
+	for b, l := range f.listed {
+		switch {
+		case len(l.names) == 0:
+			delete(f.listed, b)
+		case l.first == "":
+			l.first = slices.Min(slices.Collect(maps.Keys(l.names)))
+		}
+		if js.hasForeignRate(b) {
+			l.since = js.env.Now
+		}
+	}
+}
+
+// listedByOthers returns the broker of each replica that a topic's list covers without the job. Leaders count, because they may become
+// followers.
+func (js *Jobs) listedByOthers(topic string) (brokers []int32) {
+	t, list := js.env.Image.Topic(topic), js.found.List(job.Follower, topic)
+	if t == nil {
+		return nil
+	}
+	if list.All {
+		for _, p := range t.Partitions {
+			brokers = append(brokers, p.Assignment.Replicas...)
+		}
+	}
+	for r := range list.Entries {
+		if p := t.Partition(r.Partition); p != nil && slices.Contains(p.Assignment.Replicas, r.Broker) && js.isForeignEntry(topic, r) {
+			brokers = append(brokers, r.Broker)
+		}
+	}
+	return brokers
+}
+
+// isForeignEntry reports whether a replica would stay listed if the job removed its entries.
+func (js *Jobs) isForeignEntry(topic string, r job.Replica) bool {
+	list, own := js.found.List(job.Follower, topic), js.throttles.all[job.TopicEntity(topic)]
+	return list.All || list.Entries[r] && (own == nil || !slices.Contains(own.Own, r))
+}
+
+// hasForeignRate reports whether another tool has set a broker's rate for followers.
+func (js *Jobs) hasForeignRate(broker int32) bool { return js.isForeign(&job.Throttle{Broker: broker}) }
+
+// isForeign reports whether another tool has set the rate that a throttle would change.
+func (js *Jobs) isForeign(t *job.Throttle) bool {
+	value, own := js.found.Of(t.Entity())[t.Key()], js.throttles.all[t.ID()]
+	return value != "" && (own == nil || own.IsForeign(value))
+}
+
+// slowedOn returns a topic with a replica that the job's rate on a broker would slow although the job has not listed it, or "".
+func (js *Jobs) slowedOn(broker int32) string {
+	if l := js.found.listed[broker]; l != nil {
+		return l.first
+	}
+	return ""
+}

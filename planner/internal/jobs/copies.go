@@ -1,0 +1,112 @@
+package jobs
+
+import (
+	"math"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/internal/phrase"
+	"baton/internal/units"
+	"baton/isr"
+	"baton/planner/internal/api"
+)
+
+// This file measures the copies of running steps, and reports those that do not advance.
+
+const (
+	// stuckAfter is how long a running step may go without progress before it is reported.
+	stuckAfter api.Millis = 10 * 60_000
+	// compareEvery is how often a copy that is reported gets a new distance to beat, so that the report ends when it catches up again.
+	compareEvery api.Millis = 60_000
+)
+
+// measure updates a running step from the image and from the last answers of its brokers.
+func (js *Jobs) measure(a *activeStep, p *cluster.Partition, cond job.Condition) {
+	js.measureSender(a, p, sizesEvery)
+	now, copying := js.env.Now, false
+	for _, c := range a.copies {
+		if inSync := cond.InSync.Has(c.broker); inSync != c.inSync {
+			c.inSync, c.unlisted, c.lacked, a.advancedAt = inSync, false, math.MaxInt64, now
+		}
+		if l, ok := js.logOn(c.broker, a.ID(), sizesEvery); ok {
+			js.measureCopy(a, c, l)
+		}
+		if cond.Offline.Has(c.broker) {
+			c.lacked = math.MaxInt64 // it may return without its log
+		} else {
+			c.onlineAt, copying = now, copying || !c.inSync
+		}
+		if c.inSync && !c.unlisted && js.throttles.lacks(a.Topic, a.entry(c)) {
+			c.unlisted, c.unlistedAt = true, now
+		}
+	}
+	a.repair, a.halted = a.Repairs(cond), cond.Leader == isr.NoLeader || !copying && !a.Copied(cond.InSync)
+	if a.halted { // it has a wait of its own
+		a.advancedAt = now
+	}
+}
+
+// measureCopy counts it as progress if a copy has come nearer to its leader. That it grows is not enough.
+func (js *Jobs) measureCopy(a *activeStep, c *activeCopy, l job.Log) {
+	if now, lacks := js.env.Now, a.size-l.Size; l.Size != c.bytes && !c.inSync {
+		a.grownAt = now
+		if lacks < c.lacked {
+			a.advancedAt = now
+		}
+		if lacks < c.lacked || now-a.advancedAt >= stuckAfter && now-c.lackedAt >= compareEvery {
+			c.lacked, c.lackedAt = lacks, now
+		}
+	}
+	c.dir, c.bytes = l.Dir, l.Size
+}
+
+func (js *Jobs) measureSender(a *activeStep, p *cluster.Partition, every api.Millis) {
+	a.sender = p.State.Leader
+	if l, ok := js.logOn(a.sender, a.ID(), every); ok {
+		a.size, a.traffic = l.Size, l.Traffic
+	}
+	// The last answer of the leader may be from a time when it was catching up itself.
+	a.large = a.large || len(a.copies) > 0 && max(a.size, a.Size) >= max(job.SmallReplica, a.briefBelow)
+}
+
+// stuck reports whether the copies of a step do not even grow.
+func (js *Jobs) stuck(a *activeStep) bool {
+	return a.started && js.env.Now-max(a.advancedAt, a.grownAt) >= stuckAfter
+}
+
+// reportCopies reports why a running step does not advance.
+func (js *Jobs) reportCopies(a *activeStep, cond job.Condition) {
+	if cond.Leader == isr.NoLeader {
+		js.waitFor(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader%s",
+			a.ID(), advise("`%s` says why", phrase.Explain(a.ID().String())))
+		return
+	}
+	if js.stuck(a) {
+		js.waitFor(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes%s", a.ID(),
+			(js.env.Now-a.advancedAt)/60_000,
+			advise("`%s` shows its replicas, and `controller job cancel` ends it", phrase.Explain(a.ID().String())))
+		return
+	}
+	lasts := js.env.Now-a.advancedAt >= stuckAfter
+	for _, c := range a.copies {
+		switch traffic := js.run.copies.traffic[c.broker]; {
+		case c.inSync:
+		case cond.Offline.Has(c.broker):
+			js.waitFor(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log directory is "+
+				"offline%s", a.ID(), c.broker,
+				advise("the step waits %d minutes for a broker, unless it is forgotten", receiverAbsence/60_000))
+		case lasts && a.grownAt-a.advancedAt > sizesEvery || js.throttled(a) && traffic >= js.job.Rate:
+			js.waitFor(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the partitions that "+
+				"broker %d copies get %s%s", a.ID(), units.Size(a.lacks(c)), c.broker, units.Rate(traffic),
+				advise("`controller job resume --rate` raises the rate"))
+		}
+	}
+}
+
+// lacks returns the bytes that a copy still needs.
+func (a *activeStep) lacks(c *activeCopy) int64 {
+	if c.inSync {
+		return 0
+	}
+	return max(a.size-c.bytes, 0)
+}

@@ -1,0 +1,328 @@
+package jobs
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/internal/job"
+	"baton/internal/ordered"
+	"baton/internal/units"
+	"baton/partition"
+	"baton/planner/internal/api"
+)
+
+const (
+	// sizesEvery is how often the brokers of running steps and the next receivers are asked for their logs, and idleSizesEvery how often the
+	// other brokers of the next steps are. After sizesValid an answer is not used any more.
+	sizesEvery     api.Millis = 10_000
+	idleSizesEvery api.Millis = 30_000
+	sizesValid     api.Millis = 60_000
+	// sizesRetry is the pause after a request that has failed.
+	sizesRetry api.Millis = 2_000
+	// freedAfter is how long the files of a deleted log count as used. Brokers keep them for a minute, and do not report them.
+	freedAfter api.Millis = 120_000
+	// chooseAgainAfter is how long a broker that has refused AlterReplicaLogDirs chooses the directories itself.
+	chooseAgainAfter api.Millis = 60_000
+)
+
+// brokerDisks is what a job knows about the disks of one broker.
+type brokerDisks struct {
+	epoch      epoch.Broker // the registration that was asked
+	asking     uint64       // the Seq of the open request, 0 if there is none
+	askedAt    api.Millis
+	load       *job.Load
+	loadAt     api.Millis // when it was requested
+	answeredAt api.Millis
+
+	failure      string // why the last request has failed
+	failingSince api.Millis
+
+	arrived []arrivedCopy         // the copies that have ended after load was requested
+	deleted []deletedLogs         // only if the broker does not report its free space
+	behind  []job.Reserved        // what the replicas in load still lack that are catching up, without the copies of the job
+	cleared map[partition.ID]bool // the leftover logs in load whose deletion was requested
+
+	refusal      string // why it has refused AlterReplicaLogDirs
+	refusedUntil api.Millis
+}
+
+type arrivedCopy struct {
+	id partition.ID
+	job.Reserved
+	at api.Millis
+}
+
+type deletedLogs struct {
+	job.Reserved
+	until api.Millis
+}
+
+// loadOf returns the last answer of a broker, or nil if there is no recent one. It asks again if that is older than every.
+func (js *Jobs) loadOf(id int32, every api.Millis) *job.Load {
+	b := js.env.Image.Broker(id)
+	if b == nil {
+		return nil
+	}
+	x, now := js.disks[id], js.env.Now
+	if x == nil {
+		x = &brokerDisks{}
+		js.disks[id] = x
+	}
+	if x.failure != "" {
+		every = sizesRetry
+	}
+	if restarted := x.epoch != b.Epoch; restarted || x.asking == 0 && now-x.askedAt >= every {
+		if restarted {
+			*x = brokerDisks{epoch: b.Epoch, deleted: x.deleted} // it may only have lost its session
+		}
+		js.env.Seq++
+		x.asking, x.askedAt = js.env.Seq, now
+		js.env.Plan.LogDirs = append(js.env.Plan.LogDirs, api.LogDirsRequest{Broker: *b, Seq: x.asking})
+	}
+	if now-x.loadAt >= sizesValid {
+		return nil
+	}
+	return x.load
+}
+
+// awaitsLoad reports whether steps wait for the answer of a broker. One that the job empties may be unable to give it.
+func (js *Jobs) awaitsLoad(id int32) bool {
+	x := js.disks[id]
+	return js.env.Image.Broker(id) != nil && x != nil && (x.failure == "" || !slices.Contains(js.job.Leaving, id))
+}
+
+// isAsked reports whether the answer of a broker can be expected soon.
+func (js *Jobs) isAsked(id int32) bool { return js.awaitsLoad(id) && js.disks[id].failure == "" }
+
+func (js *Jobs) logOn(broker int32, id partition.ID, every api.Millis) (l job.Log, ok bool) {
+	if load := js.loadOf(broker, every); load != nil {
+		l, ok = load.Logs[id]
+	}
+	return l, ok
+}
+
+func (js *Jobs) LogDirsRead(e api.LogDirsRead) {
+	x, now := js.disks[e.Broker], js.env.Now
+	if x == nil || x.asking != e.Seq {
+		return
+	}
+	x.asking = 0
+	if e.Load == nil {
+		if x.failure == "" {
+			x.failingSince = x.askedAt
+		}
+		x.failure, x.askedAt = e.Err, now
+		return
+	}
+	x.deleted = slices.DeleteFunc(x.deleted, func(d deletedLogs) bool { return d.until <= now })
+	if x.load != nil && !e.Load.ReportsFree {
+		byDir := map[string]int64{}
+		for id, l := range x.load.Logs {
+			if _, exists := e.Load.Logs[id]; !exists {
+				byDir[l.Dir] += l.Size
+			}
+		}
+		for _, dir := range ordered.Keys(byDir) {
+			x.deleted = append(x.deleted, deletedLogs{job.Reserved{Dir: dir, Bytes: byDir[dir]}, now + freedAfter})
+		}
+	}
+	x.load, x.loadAt, x.failure, x.cleared = e.Load, x.askedAt, "", nil
+	x.arrived = slices.DeleteFunc(x.arrived, func(c arrivedCopy) bool { return c.at < x.loadAt })
+	x.behind, x.answeredAt = js.catchingUp(e.Broker, e.Load), now
+	js.observeMoves(e.Broker, e.Load)
+}
+
+// LogDirFailed drops a broker's last answer, and the space that was found with it. The broker would put a copy for the failed directory
+// into another one, however full that is.
+func (js *Jobs) LogDirFailed(broker int32) {
+	x := js.disks[broker]
+	if x == nil || js.run == nil {
+		return
+	}
+	x.asking, x.askedAt, x.loadAt = 0, js.env.Now-sizesValid, js.env.Now-sizesValid
+	for _, a := range js.run.active {
+		a.lostSpace = a.lostSpace || slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return c.broker == broker })
+	}
+}
+
+// catchingUp returns by how much each directory of a broker grows until its replicas are in sync and its future logs complete,
+// without the copies of the job.
+func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
+	byDir := map[string]int64{}
+	for id, l := range load.Logs {
+		if l.Future {
+			byDir[l.FutureDir] += max(l.Size-l.FutureSize, 0)
+		}
+		if l.Size >= l.Largest || js.run != nil && js.run.byID[id] != nil && !slices.Contains(js.run.byID[id].Before, broker) {
+			continue
+		}
+		if p := js.env.Image.Partition(id); p != nil && slices.Contains(p.Assignment.Replicas, broker) && !p.State.ISR.Has(broker) {
+			byDir[l.Dir] += l.Largest - l.Size
+		}
+	}
+	for _, dir := range ordered.Keys(byDir) {
+		out = append(out, job.Reserved{Dir: dir, Bytes: byDir[dir]})
+	}
+	return out
+}
+
+// keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them, and the logs that it
+// has deleted, unless the next answer will show that they are missing.
+func (js *Jobs) keepSpace(a *activeStep) {
+	for _, c := range a.copies {
+		if x := js.disks[c.broker]; x != nil && a.size > 0 {
+			x.arrived = append(x.arrived, arrivedCopy{a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}, js.env.Now})
+		}
+	}
+	p := js.env.Image.Partition(a.ID())
+	for _, id := range a.Before {
+		if b := js.env.Image.Broker(id); b != nil && p != nil && !slices.Contains(p.Assignment.Replicas, id) && !js.hasShown(b, a.ID()) {
+			js.deletedUnseen(id, a.size)
+		}
+	}
+}
+
+// hasShown reports whether a log is in the last answer that a broker has given since it registered.
+func (js *Jobs) hasShown(b *cluster.Broker, id partition.ID) (shown bool) {
+	if x := js.disks[b.ID]; x != nil && x.epoch == b.Epoch && x.load != nil {
+		_, shown = x.load.Logs[id]
+	}
+	return shown
+}
+
+func (js *Jobs) deletedUnseen(broker int32, bytes int64) {
+	until := js.env.Now + freedAfter
+	logs := slices.DeleteFunc(js.run.unseen[broker], func(d deletedLogs) bool { return d.until <= js.env.Now })
+	if len(logs) == 0 || logs[len(logs)-1].until != until {
+		logs = append(logs, deletedLogs{until: until})
+	}
+	logs[len(logs)-1].Bytes += bytes
+	js.run.unseen[broker] = logs
+}
+
+// undeleted returns the files of deleted logs that may still exist.
+func (js *Jobs) undeleted(logs []deletedLogs) (out []job.Reserved) {
+	for _, d := range logs {
+		if js.env.Now < d.until {
+			out = append(out, d.Reserved)
+		}
+	}
+	return out
+}
+
+// reserved returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size.
+func (js *Jobs) reserved(broker int32) []job.Reserved {
+	x, r := js.disks[broker], js.run
+	out := append(js.undeleted(x.deleted), x.behind...)
+	rest := func(id partition.ID, whole job.Reserved) {
+		if l, ok := x.load.Logs[id]; ok {
+			whole = job.Reserved{Dir: l.Dir, Bytes: max(whole.Bytes-l.Size, 0)}
+		}
+		out = append(out, whole)
+	}
+	for _, c := range x.arrived {
+		rest(c.id, c.Reserved)
+	}
+	for _, a := range r.active {
+		if m := a.Move; m != nil && m.Broker == broker && r.states[a.index] == job.StepWaiting {
+			out = append(out, job.Reserved{Dir: m.To, Bytes: a.size})
+		}
+		for _, c := range a.copies {
+			if c.broker == broker {
+				rest(a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size})
+			}
+		}
+	}
+	if !x.load.ReportsFree {
+		out = append(out, js.undeleted(r.unseen[broker])...)
+	}
+	return out
+}
+
+// tooFull reports whether the disk of a running copy has passed the limit.
+func (js *Jobs) tooFull(c *activeCopy) bool {
+	l := js.loadOf(c.broker, sizesEvery)
+	return l != nil && c.dir != "" && l.TooFull(c.dir, js.undeleted(js.disks[c.broker].deleted))
+}
+
+// chooseDir finds the directory of a new replica, or returns why it fits nowhere. passed is what earlier steps need of the broker's space.
+// A broker would take the directory with the fewest logs, however full it is.
+func (js *Jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) blocker {
+	l := js.loadOf(c.broker, sizesEvery)
+	if l == nil {
+		return blockedForNow
+	}
+	x, wanted := js.disks[c.broker], a.LogDir(c.broker)
+	if wanted != "" && !l.HasDir(wanted) {
+		return blocker{job.WaitReceiver, c.broker, "has no working log directory " + wanted, true, ""}
+	}
+	refuses := js.env.Now < x.refusedUntil
+	c.choosing = l.HasChoice() && !refuses
+	if wanted != "" && refuses {
+		return blocker{job.WaitReceiver, c.broker, "refuses to use the log directory " + wanted + ": " + x.refusal, true, ""}
+	}
+	fits := func(reserved []job.Reserved) (ok bool) {
+		if c.choosing && wanted == "" {
+			c.dir, ok = l.Emptiest(a.size, reserved)
+			return ok
+		}
+		if c.choosing {
+			c.dir = wanted
+		}
+		return l.Fits(c.dir, a.size, reserved)
+	}
+	reserved := js.reserved(c.broker)
+	switch {
+	case !fits(reserved):
+		return js.noSpace(a, c.broker, refuses && l.HasChoice())
+	case passed > 0 && !fits(append(reserved, job.Reserved{Bytes: passed})):
+		return blockedForNow
+	}
+	return blocker{}
+}
+
+func (js *Jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
+	r := js.run
+	block := blocker{kind: job.WaitSpace, broker: broker, lasts: len(r.active) == 0 && js.env.Now-r.lanes.activeAt > freedAfter}
+	if r.waitsFor(block.kind) {
+		return block // another step gives the text
+	}
+	block.why = fmt.Sprintf("has no disk that stays below %d %% with %s more", job.StartBelow, units.Size(a.size))
+	if refuses {
+		block.why = fmt.Sprintf("has a disk that would pass %d %% with %s more, and lets Baton choose none (%s)", job.StartBelow,
+			units.Size(a.size),
+			js.disks[broker].refusal)
+	}
+	return block
+}
+
+func (js *Jobs) sendDir(a *activeStep, c *activeCopy) {
+	js.env.Plan.LogDirs = append(js.env.Plan.LogDirs, api.LogDirsRequest{Broker: *js.env.Image.Broker(c.broker), ID: a.ID(), Dir: c.dir})
+}
+
+// DirChosen lets a step go on. After an error it waits again, and then has to fit on each disk of the broker.
+func (js *Jobs) DirChosen(e api.DirChosen) {
+	if !js.carriesOut() {
+		return
+	}
+	js.moveAnswered(e)
+	if js.run.byID[e.ID] == nil {
+		return
+	}
+	a := js.run.byID[e.ID]
+	i := slices.IndexFunc(a.copies, func(c *activeCopy) bool { return c.choosing && c.broker == e.Broker && c.dir == e.Dir })
+	switch {
+	case i < 0:
+	case e.Err == "" || a.started:
+		a.copies[i].choosing = false
+	default:
+		x := js.disks[e.Broker]
+		if x.refusal != e.Err {
+			js.note("job %s: broker %d chooses the log directories of its new replicas itself: %s", js.job.Command, e.Broker, e.Err)
+		}
+		x.refusal, x.refusedUntil = e.Err, js.env.Now+chooseAgainAfter
+		js.release(a)
+	}
+}

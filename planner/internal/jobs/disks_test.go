@@ -1,0 +1,50 @@
+package jobs_test
+
+import (
+	"slices"
+	"testing"
+
+	"baton/internal/job"
+	"baton/internal/testkit/plannertest"
+	"baton/planner"
+)
+
+func TestJobLeavesRoomForReplicasThatCatchUp(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.SetDisks(3, 1000*plannertest.MB)
+	w.Topic("refills", 1, 700*plannertest.MB, 1, 3)
+	w.Topic("orders", 1, 300*plannertest.MB, 1, 2)
+	id := plannertest.ID("refills", 0)
+	w.States[id].State.ISR, w.Brokers[3].Logs[id].Size, w.Brokers[3].Frozen = []int32{1}, 0, true
+	w.Start(w.Moves("orders", 1, 3))
+	w.UntilWait(job.WaitSpace, "broker 3 has no disk")
+	w.ExpectReplicas(plannertest.Orders0, 1, 2)
+}
+
+func TestJobChecksTheSpaceAgainAfterADiskHasFailed(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.SetDisks(3, 310*plannertest.MB, 1000*plannertest.MB)
+	w.Topic("orders", 1, 300*plannertest.MB, 1, 2)
+	w.Start(w.Moves("orders", 1, 3))
+	w.Until("the throttle is set", func() bool { return w.Listed(plannertest.Orders0, 3) })
+	w.SetDisks(3, 310*plannertest.MB)
+	w.Step(planner.LogDirFailed{Brokers: []int32{3}})
+	w.Until("the step waits for space", func() bool { return w.WaitOf(job.WaitSpace) != nil },
+		func() { w.ExpectReplicas(plannertest.Orders0, 1, 2) })
+}
+
+func TestJobCountsADeletedLogThatNoAnswerHasShown(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.SetDisks(2, 1000*plannertest.MB)
+	w.Brokers[2].Old = true
+	w.Topic("out", 1, 600*plannertest.MB, 1, 2)
+	w.Topic("in", 1, 600*plannertest.MB, 1, 3)
+	w.Start(slices.Concat(w.Moves("out", 1, 3), w.Moves("in", 1, 2)), func(h *job.Head) { h.Rate = 100 * plannertest.MB })
+	w.UntilCopying(1)
+	w.Brokers[2].Silent = true
+	w.StartBroker(2)
+	w.Until("a step", func() bool { return w.M.Job().Done == 1 })
+	w.Brokers[2].Silent = false
+	w.SetState(job.Running)
+	w.ExpectDone(w.Finish(nil, w.Below(2, 85)), 2, 0)
+}

@@ -1,0 +1,74 @@
+package jobs
+
+import (
+	"maps"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/internal/ordered"
+	"baton/internal/waits"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/reassign"
+)
+
+// jobLeftovers is the logs of a job's partitions that belong to no replica. A step that ends early drops replicas from the topic's znode
+// before their logs are deleted. After that only the steps record where these may be, so the job does not end before they are deleted.
+type jobLeftovers struct {
+	unchecked map[int32][]int    // by broker: the steps of which the last controller may have left a log there
+	deleting  map[int]api.Millis // by step: since when its logs are being deleted
+}
+
+// suspect notes the brokers of an inherited step that have no replica of its partition.
+func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
+	for _, brokers := range [][]int32{s.Before, s.After} {
+		for _, b := range brokers {
+			if !slices.Contains(p.Assignment.Replicas, b) {
+				l.unchecked[b] = append(l.unchecked[b], i)
+			}
+		}
+	}
+}
+
+// deleteLeftovers looks for the suspected logs, and reports whether the job's end has to wait. It never waits for an offline broker.
+func (js *Jobs) deleteLeftovers() (pending bool) {
+	l := &js.run.leftovers
+	for _, b := range ordered.Keys(l.unchecked) {
+		if js.loadOf(b, idleSizesEvery) == nil {
+			pending = pending || js.isAsked(b) && js.env.Now-js.run.begun < waits.BrokerAnswerMS
+			continue
+		}
+		for _, i := range l.unchecked[b] {
+			js.deleteLeftover(i, b)
+		}
+		delete(l.unchecked, b)
+	}
+	maps.DeleteFunc(l.deleting, func(i int, since api.Millis) bool {
+		id := js.job.Steps[i].ID()
+		p := js.env.Image.Partition(id)
+		online := func(b int32) bool { return js.env.Image.Broker(b) != nil && !js.env.Image.Suspected(b) }
+		return p == nil || !js.env.Image.HasLeader(p) || js.env.Now-since >= reassign.RemovalWait ||
+			p.State.ISR.SubsetOf(p.Assignment.Replicas) && !slices.ContainsFunc(js.env.Reassignments.Removing(id), online)
+	})
+	return pending || len(l.deleting) > 0
+}
+
+// deleteLeftover reports whether the last answer of a broker has a log of a step's partition, and has it deleted unless it is a replica's.
+// A new replica must not continue it: it may belong to an earlier topic of this name, and brokers without topic ids would not notice.
+func (js *Jobs) deleteLeftover(i int, broker int32) (found bool) {
+	id := js.job.Steps[i].ID()
+	_, found = js.logOn(broker, id, sizesEvery)
+	if !found {
+		return false
+	}
+	x := js.disks[broker]
+	if state, p := js.stateOf(&js.job.Steps[i]); state != job.StepSkipped && p != nil && p.Known && !x.cleared[id] {
+		if x.cleared == nil {
+			x.cleared = map[partition.ID]bool{}
+		}
+		x.cleared[id], js.run.leftovers.deleting[i] = true, js.env.Now
+		js.env.Reassignments.DeleteLeftover(id, p, broker)
+	}
+	return true
+}

@@ -1,0 +1,230 @@
+package jobs
+
+import (
+	"cmp"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/internal/ordered"
+	"baton/planner/internal/api"
+)
+
+const (
+	// A round looks at the first laneFront waiting steps of each lane that has room. If none of these starts, it also looks at laneSearch of
+	// the others, in turns, so that steps that cannot start do not hold up the rest. Many lanes share maxTried steps for each of the two, but
+	// each lane gets at least one.
+	laneFront  = 32
+	laneSearch = 128
+	maxTried   = 320
+	// maxRanked limits the steps whose urgency a round finds again while replicas are offline.
+	maxRanked = 1_000
+	// settingsWait is how long no step starts while the order depends on a min.insync.replicas that is being read.
+	settingsWait api.Millis = 2_000
+)
+
+// lanes has the steps that are not final, by their urgency and by the limit that they count against. So a round skips all steps that wait
+// for a busy receiver.
+type lanes struct {
+	all             []*lane
+	byKey           map[laneKey]*lane
+	of              []*lane // by the index of the step; nil if it is final
+	repairs, others int     // steps
+
+	full    map[int32]*job.Load // the brokers that lose replicas and had a full disk at the beginning
+	cursor  int                 // the step that is ranked next
+	knownAt api.Millis          // when a round last had all settings for its ranking
+
+	// overtake: steps may take the space that an earlier one waits for, because nothing has run for as long as freed space takes.
+	overtake bool
+	activeAt api.Millis // when a step was last active
+}
+
+type laneKey struct {
+	urgency  job.Urgency
+	receiver int32 // the first one; -1 if the step copies nothing
+	large    bool
+	moves    bool // between the disks of the receiver
+}
+
+// internalLane has the steps of internal topics that are no repairs. They come last, one at a time.
+var internalLane = laneKey{urgency: job.Ordinary + 1}
+
+func (k laneKey) isRepair() bool { return k.urgency < job.RelievesDisk }
+
+type lane struct {
+	laneKey
+	steps    []int // their indexes; those that have left the lane are removed when they are found
+	unsorted bool
+	stalled  bool // none of the first steps has started in the last round
+	cursor   int  // where the search continues
+}
+
+// laneStep is a waiting step that a round looks at.
+type laneStep struct {
+	index int
+	lane  *lane
+	first bool // it is at the front of its lane
+}
+
+// orderSteps puts the steps into their lanes, and reports whether steps may start in that order. Each failure changes which partitions are
+// in danger, so the steps are ranked again and again while replicas are offline.
+func (js *Jobs) orderSteps() bool {
+	r, n := js.run, len(js.job.Steps)
+	switch {
+	case r.lanes == nil:
+		if js.job.State != job.Running || !js.makeLanes() {
+			return false
+		}
+	case r.lanes.repairs > 0 || js.hasOfflineReplicas():
+		n = min(n, maxRanked)
+	default:
+		n = 0
+	}
+	ls, known := r.lanes, true
+	for range n {
+		if !r.final(ls.cursor) {
+			known = js.rank(ls.cursor) && known
+		}
+		ls.cursor = (ls.cursor + 1) % len(js.job.Steps)
+	}
+	if known {
+		ls.knownAt = js.env.Now
+	}
+	return known || js.env.Now-ls.knownAt >= settingsWait
+}
+
+func (js *Jobs) hasOfflineReplicas() bool {
+	im := js.env.Image
+	return im.FailedDirs().Len() > 0 || len(im.OfflineHosts()) > 0 ||
+		slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return im.Suspected(b.ID) })
+}
+
+// makeLanes reports false while it waits for the sizes of the brokers that lose replicas.
+func (js *Jobs) makeLanes() bool {
+	r, full, known := js.run, map[int32]*job.Load{}, true
+	for _, b := range ordered.Keys(r.gives) {
+		if l := js.loadOf(b, idleSizesEvery); l == nil {
+			known = known && !js.isAsked(b)
+		} else if !l.Fits("", 0, nil) {
+			full[b] = l
+		}
+	}
+	if known {
+		r.lanes = &lanes{byKey: map[laneKey]*lane{}, of: make([]*lane, len(r.states)), full: full, knownAt: js.env.Now, activeAt: js.env.Now}
+	}
+	return known
+}
+
+// rank puts a step into its lane, and reports whether the settings of its topic were known.
+func (js *Jobs) rank(i int) (known bool) {
+	ls, key, known := js.run.lanes, laneKey{urgency: job.Ordinary, receiver: -1}, true
+	s, p := js.restOf(i)
+	if p != nil && slices.ContainsFunc(s.Before, func(b int32) bool { return js.isOffline(p, b) }) {
+		var c job.Condition
+		c, known = js.conditionOf(s, p)
+		key.urgency = s.Urgency(c)
+	}
+	for _, b := range s.Before {
+		if l := ls.full[b]; l != nil && !slices.Contains(s.After, b) && !l.Fits(l.Logs[s.ID()].Dir, 0, nil) {
+			key.urgency = min(key.urgency, job.RelievesDisk)
+		}
+	}
+	if n := slices.IndexFunc(s.After, func(b int32) bool { return !slices.Contains(s.Before, b) }); n >= 0 {
+		key.receiver, key.large = s.After[n], s.Size >= job.SmallReplica
+	}
+	if s.Internal() && !key.isRepair() {
+		key = internalLane
+	}
+	if s.Move != nil {
+		key = laneKey{urgency: job.Ordinary, receiver: s.Move.Broker, large: s.Size >= job.SmallReplica, moves: true}
+	}
+	if ls.of[i] == nil || ls.of[i].laneKey != key {
+		ls.remove(i)
+		ls.add(i, key)
+	}
+	return known
+}
+
+func (ls *lanes) add(i int, key laneKey) {
+	l := ls.byKey[key]
+	if l == nil {
+		l = &lane{laneKey: key}
+		ls.byKey[key], ls.all = l, append(ls.all, l)
+	}
+	l.unsorted = l.unsorted || len(l.steps) > 0 && i <= l.steps[len(l.steps)-1]
+	l.steps, ls.of[i] = append(l.steps, i), l
+	ls.count(l, 1)
+}
+
+func (ls *lanes) remove(i int) {
+	if l := ls.of[i]; l != nil {
+		ls.of[i] = nil
+		ls.count(l, -1)
+	}
+}
+
+func (ls *lanes) count(l *lane, n int) {
+	if l.isRepair() {
+		ls.repairs += n
+	} else {
+		ls.others += n
+	}
+}
+
+// next returns the steps that this round looks at in some lanes, in their order.
+func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
+	var open []*lane
+	for _, l := range ls.all {
+		if l.unsorted {
+			slices.Sort(l.steps)
+			l.steps, l.unsorted = slices.Compact(l.steps), false
+		}
+		if len(l.steps) > 0 && isOpen(l.laneKey) {
+			open = append(open, l)
+		}
+	}
+	for _, l := range open {
+		steps = l.next(r, steps, max(maxTried/len(open), 1))
+	}
+	slices.SortFunc(steps, func(a, b laneStep) int { return cmp.Or(cmp.Compare(a.lane.urgency, b.lane.urgency), a.index-b.index) })
+	return steps
+}
+
+// next appends the steps of the lane that this round looks at. share is its part of maxTried.
+func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
+	left := func(i int) bool { return r.lanes.of[i] != l }
+	end := 0
+	for found := 0; end < len(l.steps) && found < min(laneFront, share); end++ {
+		if i := l.steps[end]; !left(i) && r.waiting(i) {
+			steps, found = append(steps, laneStep{i, l, true}), found+1
+		}
+	}
+	front := slices.DeleteFunc(slices.Clone(l.steps[:end]), left)
+	l.steps = l.steps[end-len(front):]
+	copy(l.steps, front)
+	if l.stalled {
+		if l.cursor >= len(l.steps) {
+			l.steps, l.cursor = slices.DeleteFunc(l.steps, left), 0
+		}
+		from := max(l.cursor, len(front))
+		l.cursor = min(from+min(laneSearch, share), len(l.steps))
+		for _, i := range l.steps[from:l.cursor] {
+			if !left(i) && r.waiting(i) {
+				steps = append(steps, laneStep{i, l, false})
+			}
+		}
+	}
+	l.stalled = true
+	return steps
+}
+
+// waiting reports whether a step waits and is not active.
+func (r *jobRun) waiting(i int) bool { return r.states[i] == job.StepWaiting && r.byIndex[i] == nil }
+
+func (ls *lanes) endRound(now api.Millis, active, waitsForSpace bool) {
+	if active {
+		ls.activeAt = now
+	}
+	ls.overtake = waitsForSpace && (ls.overtake || now-ls.activeAt > freedAfter)
+}

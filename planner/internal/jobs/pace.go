@@ -1,0 +1,235 @@
+package jobs
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/internal/ordered"
+	"baton/internal/phrase"
+	"baton/internal/units"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/api"
+)
+
+const (
+	// calmFor is how long the cluster has to be without trouble before a job continues, or doubles its rate again.
+	calmFor api.Millis = 120_000
+	// halveEvery is the least time between two halvings of the rate. Followers that lag leave many ISRs at once.
+	halveEvery api.Millis = 10_000
+	// loadMissingFor is how long a broker may fail to report its logs before that counts as trouble.
+	loadMissingFor api.Millis = 30_000
+	// maxShrunkChecked limits the partitions whose ISR a round compares with min.insync.replicas.
+	maxShrunkChecked = 250
+)
+
+// jobPace is how fast the steps may go that are no repairs.
+type jobPace struct {
+	job.Pace
+	calmAt   api.Millis    // when the job continues after trouble
+	halvedAt api.Millis    // when the rate was last halved
+	doubleAt api.Millis    // when it is doubled again
+	slowedBy int32         // the broker that has last left an ISR
+	shrunk   cluster.Slots // partitions that may have fallen below min.insync.replicas under this claim
+	// smallBytes is by how much the small copies to each receiver were ahead of its rate at paidAt.
+	smallBytes map[int32]int64
+	paidAt     api.Millis
+	// repairsUntil has the receivers of repairs. A broker has one rate, so all of its copies get the full one.
+	repairsUntil map[int32]api.Millis
+}
+
+// paceFor returns the pace of a repair, or of another step. Only the operator slows down a repair.
+func (js *Jobs) paceFor(repair bool) job.Pace {
+	if repair && (js.mayStart(true) || js.job.FinishCopies) {
+		return job.Pace{Rate: js.job.Rate}
+	}
+	return js.run.pace.Pace
+}
+
+func (js *Jobs) paceOf(receiver int32) job.Pace {
+	return js.paceFor(js.env.Now < js.run.pace.repairsUntil[receiver])
+}
+
+// rateOf returns the rate that a receiver should have.
+func (js *Jobs) rateOf(receiver int32) int64 {
+	return js.paceOf(receiver).RateFor(js.run.copies.traffic[receiver])
+}
+
+// needsFullRate gives a receiver the job's rate, until the next round at least.
+func (js *Jobs) needsFullRate(receiver int32) {
+	js.run.pace.repairsUntil[receiver] = js.env.Now + jobYieldsFor
+}
+
+// waitForTrouble reports a wait that does not concern repairs, unless only these are left.
+func (js *Jobs) waitForTrouble(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
+	switch ls := js.run.lanes; {
+	case ls == nil || !js.mayStart(true):
+	case ls.others == 0:
+		return
+	case ls.repairs > 0:
+		format, args = format+"%s", append(args, advice(". Copies that restore redundancy go on"))
+	}
+	js.waitFor(kind, needsOperator, brokers, format, args...)
+}
+
+// resume follows an operator who wants the job to go on now. Trouble that still exists is found again.
+func (pace *jobPace) resume() { pace.calmAt, pace.Halvings = 0, 0 }
+
+// excused reports whether the job goes on without a broker. Otherwise a dead one could never be replaced.
+func (js *Jobs) excused(broker int32) bool {
+	return slices.Contains(js.job.Leaving, broker) || slices.Contains(js.job.Offline, broker) || js.env.Image.Forgotten(broker)
+}
+
+// ISRChanged is called with each new state of a partition. byLeader: the leader has changed the ISR, so a follower that left it lags.
+func (js *Jobs) ISRChanged(p *cluster.Partition, from isr.Set, byLeader bool) {
+	if js.run == nil || len(p.State.ISR) >= len(from) || js.job.State == job.Ended {
+		return
+	}
+	im := js.env.Image
+	for _, b := range from {
+		// A broker that is offline or shuts down is trouble by itself.
+		if p.State.ISR.Has(b) || im.Broker(b) == nil || im.ShuttingDown(b) || im.Suspected(b) || !p.IsVisibleOn(b) {
+			continue
+		}
+		if !slices.Contains(p.Assignment.Adding, b) && !slices.Contains(js.job.Leaving, b) {
+			js.run.pace.shrunk.Add(p.Slot())
+		}
+		if byLeader && slices.ContainsFunc(js.run.active, func(a *activeStep) bool { return a.copiesWith(b) }) {
+			js.slowDown(b)
+		}
+	}
+}
+
+// copiesWith reports whether a broker sends or receives a running copy of the step.
+func (a *activeStep) copiesWith(broker int32) bool {
+	return a.started && slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return c.broker == broker || a.sender == broker })
+}
+
+func (js *Jobs) slowDown(broker int32) {
+	pace, now := &js.run.pace, js.env.Now
+	if (pace.Halvings == 0 || now-pace.halvedAt >= halveEvery) && js.job.Rate>>pace.Halvings > job.LowestRate(0) {
+		pace.Halvings, pace.halvedAt = pace.Halvings+1, now
+	}
+	pace.doubleAt, pace.slowedBy = now+calmFor, broker
+}
+
+// setPace decides whether the job waits, and at which rate it copies.
+func (js *Jobs) setPace() {
+	pace, now := &js.run.pace, js.env.Now
+	if pace.Halvings > 0 && now >= pace.doubleAt {
+		pace.Halvings, pace.doubleAt = pace.Halvings-1, now+calmFor
+	}
+	pace.Rate, pace.Waits = js.job.Rate, true
+	brokers, minISR, load := js.waitsForBrokers(), js.waitsForMinISR(), js.waitsForLoad()
+	trouble := brokers || minISR || load
+	if trouble {
+		pace.calmAt = now + calmFor
+	}
+	switch {
+	case js.unreadable.Reason != "":
+		js.waitFor(job.WaitUnreadable, true, nil, "%s", unreadableJob(js.unreadable))
+	case js.job.State == job.Paused:
+		js.waitFor(job.WaitPaused, false, nil, "the job is paused%s%s", changedBy(js.job.Changed),
+			advise("`controller job resume` continues it"))
+		pace.Waits = !js.job.FinishCopies // the operator waits for these copies, maybe to restart the next broker
+	case trouble:
+	case now < pace.calmAt:
+		js.waitForTrouble(job.WaitCalm, false, nil,
+			"the cluster has just recovered%s",
+			advise("the job continues in %d s, or with `controller job resume`", (pace.calmAt-now+999)/1000))
+	default:
+		pace.Waits = false
+	}
+	if pace.Halvings > 0 && !pace.Waits {
+		js.waitForTrouble(job.WaitSlowed, false, []int32{pace.slowedBy}, "the rate is reduced to %s, because broker %d has left an ISR%s",
+			units.Rate(pace.RateFor(0)), pace.slowedBy, advise("it doubles after each two minutes without that"))
+	}
+}
+
+func unreadableJob(b api.Bad) string { return b.Path + " is unreadable: " + b.Reason }
+
+func changedBy(c *job.Change) string {
+	if c == nil {
+		return ""
+	}
+	return orderedBy(c.Who, c.Why)
+}
+
+// waitsForBrokers reports brokers with replicas that are offline or about to be.
+func (js *Jobs) waitsForBrokers() bool {
+	im := js.env.Image
+	brokers := im.OfflineHosts()
+	for _, b := range im.Brokers() {
+		if (im.ShuttingDown(b.ID) || im.Suspected(b.ID)) && im.HostedBy(b.ID).Len() > 0 {
+			brokers = append(brokers, b.ID)
+		}
+	}
+	brokers = slices.DeleteFunc(brokers, js.excused)
+	if len(brokers) == 0 {
+		return false
+	}
+	_, why := im.MayReceive(brokers[0], cluster.Automatic)
+	others := ""
+	if len(brokers) > 1 {
+		others = ", and " + phrase.Count(len(brokers)-1, "other broker") + " cannot serve either"
+	}
+	w := js.run.waits[job.WaitBroker]
+	js.waitForTrouble(job.WaitBroker, w != nil && js.env.Now-w.since >= receiverAbsence, brokers, "broker %d %s%s%s",
+		brokers[0], why, others, advise("the job continues two minutes after its return. "+
+			"If it will not return, run `controller repair`, which replaces this job"))
+	return true
+}
+
+// waitsForMinISR reports a partition that has fallen below min.insync.replicas, and forgets those that have enough in-sync replicas.
+func (js *Jobs) waitsForMinISR() bool {
+	shrunk, checked := &js.run.pace.shrunk, 0
+	var fine []int32
+	defer func() {
+		for _, slot := range fine {
+			shrunk.Remove(slot)
+		}
+	}()
+	for slot := range shrunk.All() {
+		t, p := js.env.Image.At(slot)
+		if t.Deleting || len(p.State.ISR) >= len(p.Assignment.Replicas)-len(p.Assignment.Adding) {
+			fine = append(fine, slot)
+			continue
+		}
+		switch minISR, known := js.env.TopicConfigs.KeptMinISR(t.Name, p); {
+		case !known:
+		case len(p.State.ISR) >= minISR:
+			fine = append(fine, slot)
+		default:
+			js.waitForTrouble(job.WaitMinISR, false, nil, "%v has fewer in-sync replicas than min.insync.replicas%s",
+				partition.ID{Topic: t.Name, Number: p.Number}, advise("the job continues two minutes after it has enough"))
+			return true
+		}
+		checked++
+		if checked >= maxShrunkChecked {
+			break
+		}
+	}
+	return false
+}
+
+// waitsForLoad reports the brokers that steps need, and that have not reported their logs for some time. It keeps asking them.
+func (js *Jobs) waitsForLoad() (waits bool) {
+	if js.job.State != job.Running {
+		return false
+	}
+	for _, b := range ordered.Keys(js.disks) {
+		x := js.disks[b]
+		if x.failure == "" || !js.awaitsLoad(b) {
+			continue
+		}
+		js.loadOf(b, sizesRetry)
+		if x.failure != "" && js.env.Now-x.failingSince >= loadMissingFor {
+			js.waitFor(job.WaitLoad, js.env.Now-x.failingSince >= stuckAfter, []int32{b},
+				"the sizes of the logs on broker %d are unknown: %s%s", b, x.failure,
+				advise("the job continues two minutes after it reports them"))
+			waits = true
+		}
+	}
+	return waits
+}

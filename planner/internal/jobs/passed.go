@@ -1,0 +1,53 @@
+package jobs
+
+import (
+	"slices"
+
+	"baton/internal/job"
+)
+
+// A repair may need room on several brokers at once. It would never get that if less urgent steps took each place that becomes free.
+
+// passedSteps is what a round keeps free for the steps that it has tried, and that have to wait.
+type passedSteps struct {
+	bytes   map[int32]int64 // by receiver
+	urgency job.Urgency     // of the steps that the round tries now
+	equals  []*activeStep   // the large repairs of that urgency
+	urgent  copyCounts      // of the more urgent ones, the first of each leader
+}
+
+func (p *passedSteps) add(a *activeStep) {
+	if a.repair && a.large {
+		p.equals = append(p.equals, a)
+	}
+}
+
+// reach is called before the round tries a step. Steps of equal urgency may overtake each other.
+func (p *passedSteps) reach(u job.Urgency) {
+	if u == p.urgency {
+		return
+	}
+	for _, a := range p.equals {
+		if p.urgent.from == nil {
+			p.urgent.reset()
+		}
+		if p.urgent.from[a.sender] == 0 {
+			p.urgent.add(a)
+		}
+	}
+	p.urgency, p.equals = u, nil
+}
+
+// leavesRoom reports whether the limits and the rate have room for a step beside the more urgent repairs that wait.
+func (js *Jobs) leavesRoom(a *activeStep) bool {
+	if !a.large {
+		return true
+	}
+	r, urgent := js.run, &js.run.passed.urgent
+	full := func(c *activeCopy) bool {
+		b := c.broker
+		return urgent.to[b] > 0 && (r.repairs.to[b]+urgent.to[b] >= maxCopies || r.copies.traffic[b]+urgent.traffic[b]+a.traffic > js.job.Rate/2)
+	}
+	kept := urgent.from[a.sender]
+	return (kept == 0 || r.repairs.from[a.sender]+kept+len(a.copies) <= maxCopies) && !slices.ContainsFunc(a.copies, full)
+}

@@ -1,0 +1,284 @@
+package jobs
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/job"
+	"baton/internal/ordered"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/api"
+)
+
+// jobRun is what the area knows about one job under this claim.
+type jobRun struct {
+	states  []job.StepState    // by the index of the step. Done and skipped are final
+	byTopic map[string][]int32 // the indexes of the steps
+	changed map[string]bool    // topics whose steps have to be compared with the image
+	counts  job.Progress       // of states, with the remarks
+	toCopy  map[int32]int64    // by receiver: the bytes of the steps that are not final
+	gives   map[int32]bool     // the brokers that lose a replica in some step
+	begun   api.Millis         // when the steps were read
+	// unseen has the logs that brokers have deleted for the job, perhaps a moment ago, and that no answer of theirs has shown.
+	unseen map[int32][]deletedLogs
+	// long is the number of steps that are not final, and need a throttle in any case because they have longFrom bytes.
+	long     int
+	longFrom int64
+
+	active  []*activeStep                // in the order of their start
+	byID    map[partition.ID]*activeStep // without the moves between disks
+	byIndex map[int]*activeStep
+	passed  passedSteps // in the current round
+	copies  copyCounts  // of the active steps, as of the last round
+	repairs copyCounts  // of those that restore redundancy
+	lanes   *lanes      // nil until the steps are ordered
+
+	settings  map[string]api.TopicConfigRead // of the topics whose min.insync.replicas a step has needed
+	leftovers jobLeftovers
+	moves     jobMoves
+	automatic automaticRun
+
+	pace    jobPace
+	speed   job.Speed
+	leaders jobLeaders
+	waits   map[job.WaitKind]*jobWait
+	round   int // counts the calls of advance
+}
+
+// loadSteps compares all steps with the image.
+func (js *Jobs) loadSteps() {
+	steps := js.job.Steps
+	r := &jobRun{states: make([]job.StepState, len(steps)), byTopic: map[string][]int32{}, changed: map[string]bool{}, begun: js.env.Now,
+		toCopy: map[int32]int64{}, gives: map[int32]bool{}, unseen: map[int32][]deletedLogs{}, byID: map[partition.ID]*activeStep{},
+		byIndex: map[int]*activeStep{}, waits: map[job.WaitKind]*jobWait{}, settings: map[string]api.TopicConfigRead{},
+		leftovers: jobLeftovers{map[int32][]int{}, map[int]api.Millis{}}, pace: jobPace{repairsUntil: map[int32]api.Millis{}}}
+	r.moves = jobMoves{map[int32][]int{}, map[int]bool{}}
+	js.run, r.longFrom = r, job.BriefBelow(js.job.Rate)
+	for i := range steps {
+		s := &steps[i]
+		state, p := js.stateOf(s)
+		r.states[i] = state
+		r.count(s, state, 1)
+		if js.job.State == job.Ended {
+			continue
+		}
+		r.byTopic[s.Topic] = append(r.byTopic[s.Topic], int32(i))
+		for _, b := range s.Before {
+			if !slices.Contains(s.After, b) {
+				r.gives[b] = true
+				if state == job.StepDone {
+					js.deletedUnseen(b, s.Size)
+				}
+			}
+		}
+		if s.Move != nil {
+			js.addMove(i, s.Move.Broker)
+		} else if js.inherited && p != nil {
+			r.leftovers.suspect(i, s, p)
+		}
+		switch {
+		case state == job.StepRunning:
+			js.adopt(i)
+		case state == job.StepSkipped:
+			js.remark(s, "is skipped, because %s", js.whySkipped(s))
+		case state == job.StepDone && js.whyNotElected(s, p) == "":
+			r.leaders.add(s, p) // the last controller may have stopped before the election
+		}
+	}
+}
+
+// stateOf returns the state that follows from the image, and the partition if it exists.
+func (js *Jobs) stateOf(s *job.Step) (job.StepState, *cluster.Partition) {
+	t := js.env.Image.Topic(s.Topic)
+	if p := t.Partition(s.Partition); p != nil && !t.Deleting {
+		return s.State(t.Created, p.Assignment), p
+	}
+	if t == nil && js.env.BadTopics[s.Topic] != "" { // its znode is unreadable, so the state is not known
+		return job.StepWaiting, nil
+	}
+	return job.StepSkipped, nil
+}
+
+// restOf returns what is left of a step that is not final, and its partition. That is nil if the topic's znode is unreadable.
+func (js *Jobs) restOf(i int) (*job.Step, *cluster.Partition) {
+	s := &js.job.Steps[i]
+	if p := js.env.Image.Partition(s.ID()); p != nil {
+		return s.Rest(p.Assignment), p
+	}
+	return s, nil
+}
+
+func (js *Jobs) isOffline(p *cluster.Partition, broker int32) bool {
+	return js.env.Image.ReplicaStatus(p, broker) == partition.Offline || js.env.Image.Suspected(broker)
+}
+
+// conditionOf describes the partition of a step. known is false until min.insync.replicas has been read once, if the order of the steps
+// or the removal of a replica depends on it. A copy waits for it only just before its start, so that the steps keep their order.
+func (js *Jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition, known bool) {
+	c = js.replicasOf(p)
+	c.Racks = js.job.Racks
+	lowers, forbids := len(s.After) < len(s.Before), minISRMayForbid(s, c)
+	if !forbids && len(c.Offline) == 0 {
+		return c, true
+	}
+	// For the order and a running copy, the last value is good enough, because a watch delivers changes. Each read has the whole topic
+	// decided again.
+	settings, known := js.run.settings[s.Topic]
+	if kept, ok := js.env.TopicConfigs.KeptSettings(s.Topic); ok {
+		settings, js.run.settings[s.Topic], known = kept, kept, true
+	} else if !known || lowers || forbids && !p.Assignment.Reassigning() {
+		js.env.TopicConfigs.ReadConfig(s.Topic)
+	}
+	if known { // the topic may override the brokers' default
+		js.addMinISR(&c, settings, p)
+	}
+	return c, known || !lowers && len(c.Offline) == 0
+}
+
+// replicasOf returns the part of a partition's condition that the image has.
+func (js *Jobs) replicasOf(p *cluster.Partition) job.Condition {
+	c := job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps(), StrictMinISR: js.strict[p.State.Leader]}
+	for _, b := range p.Assignment.Replicas {
+		if js.isOffline(p, b) {
+			c.Offline, c.InSync = append(c.Offline, b), c.InSync.Filter(func(other int32) bool { return other != b })
+		}
+	}
+	if !js.env.Image.HasLeader(p) || !c.InSync.Has(c.Leader) {
+		c.Leader = isr.NoLeader
+	}
+	return c
+}
+
+func (js *Jobs) addMinISR(c *job.Condition, settings api.TopicConfigRead, p *cluster.Partition) {
+	c.MinISRUnreadable = settings.Bad != ""
+	if c.MinISRUnreadable {
+		c.MinISR = js.env.TopicConfigs.MinISR(settings, p)
+	} else {
+		c.MinISR = js.env.TopicConfigs.ConfiguredMinISR(settings)
+	}
+}
+
+// CopyStopsWrites asks of a copy without a job what is asked of a step. proven is false while the topic's settings or the release of its
+// leader are not known.
+func (js *Jobs) CopyStopsWrites(topic string, p *cluster.Partition, receiver int32) (mayStop, proven bool) {
+	s, c := &job.Step{Before: p.Assignment.Replicas, After: append(slices.Clone(p.Assignment.Replicas), receiver)}, js.replicasOf(p)
+	if !minISRMayForbid(s, c) {
+		return false, false
+	}
+	settings, known := js.env.TopicConfigs.KeptSettings(topic)
+	if !known {
+		js.env.TopicConfigs.ReadConfig(topic)
+		return true, false
+	}
+	js.addMinISR(&c, settings, p)
+	mayStop = s.StopsWrites(c)
+	return mayStop, mayStop && !c.MinISRUnreadable && js.knowsRelease(c.Leader)
+}
+
+// minISRMayForbid reports whether some value of min.insync.replicas would be an obstacle to a step.
+func minISRMayForbid(s *job.Step, c job.Condition) bool {
+	c.MinISRUnreadable = true
+	return len(s.After) < len(s.Before) || !s.AcceptWriteStop && s.StopsWrites(c)
+}
+
+func (js *Jobs) whySkipped(s *job.Step) string {
+	switch t := js.env.Image.Topic(s.Topic); {
+	case t == nil || t.Deleting:
+		return "its topic was deleted"
+	case !s.SameTopic(t.Created):
+		return "its topic was deleted and created again"
+	case t.Partition(s.Partition) == nil:
+		return "the partition does not exist"
+	}
+	return "another tool has changed its replicas"
+}
+
+// TopicChanged is called when a topic's assignment in the image may have changed.
+func (js *Jobs) TopicChanged(name string) {
+	js.found.listChanged(name)
+	if js.carriesOut() && js.run.byTopic[name] != nil {
+		js.run.changed[name] = true
+	}
+}
+
+func (js *Jobs) refreshSteps() {
+	r := js.run
+	for _, name := range ordered.Keys(r.changed) {
+		for _, i := range r.byTopic[name] {
+			js.refreshStep(int(i))
+		}
+	}
+	clear(r.changed)
+}
+
+func (js *Jobs) refreshStep(i int) {
+	r, s := js.run, &js.job.Steps[i]
+	if r.final(i) {
+		return
+	}
+	state, p := js.stateOf(s)
+	if state == r.states[i] || s.Move != nil && state != job.StepSkipped {
+		return
+	}
+	js.setState(i, state)
+	switch state {
+	case job.StepRunning:
+		if r.byID[s.ID()] == nil {
+			js.adopt(i)
+		}
+	case job.StepDone:
+		r.leaders.add(s, p)
+	case job.StepSkipped:
+		js.remark(s, "is skipped, because %s", js.whySkipped(s))
+	}
+}
+
+func (js *Jobs) setState(i int, state job.StepState) {
+	r, s := js.run, &js.job.Steps[i]
+	r.count(s, r.states[i], -1)
+	r.states[i] = state
+	r.count(s, state, 1)
+	if r.final(i) && r.lanes != nil {
+		r.lanes.remove(i)
+	}
+}
+
+// skip gives up a step that the topic's znode would still allow.
+func (js *Jobs) skip(i int, why string) {
+	js.setState(i, job.StepSkipped)
+	js.remark(&js.job.Steps[i], "is skipped, because %s", why)
+}
+
+func (r *jobRun) final(i int) bool {
+	return r.states[i] == job.StepDone || r.states[i] == job.StepSkipped
+}
+
+// count adds a step in a state to the counts if n is 1, and removes it if n is -1.
+func (r *jobRun) count(s *job.Step, state job.StepState, n int) {
+	r.counts.Count(s, state, n)
+	if state == job.StepDone || state == job.StepSkipped || s.Size == 0 {
+		return
+	}
+	if s.Move != nil {
+		r.toCopy[s.Move.Broker] += int64(n) * s.Size
+	} else if s.Size >= r.longFrom && s.Bytes() > 0 {
+		r.long += n
+	}
+	for _, b := range s.After {
+		if !slices.Contains(s.Before, b) {
+			r.toCopy[b] += int64(n) * s.Size
+		}
+	}
+}
+
+// remark reports something about a step, as the rest of a sentence that begins with "the step". Only the first remarks are kept, because a
+// deleted topic may have thousands of steps.
+func (js *Jobs) remark(s *job.Step, format string, args ...any) {
+	if c := &js.run.counts; len(c.Remarks) < job.MaxListed {
+		text := "the step " + fmt.Sprintf(format, args...)
+		c.Remarks = append(c.Remarks, job.Remark{Topic: s.Topic, Partition: s.Partition, Text: text})
+		js.env.Note(api.Note{Kind: api.NoteJob, Broker: -1, Partition: s.ID(), Text: fmt.Sprintf("%v: job %s: %s", s.ID(), js.job.Command, text)})
+	}
+}

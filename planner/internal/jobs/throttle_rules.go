@@ -1,0 +1,227 @@
+package jobs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"baton/internal/job"
+	"baton/internal/waits"
+	"baton/planner/internal/api"
+)
+
+// This file says which steps get a throttle, when it is in force, and what a job does beside the throttles of other tools.
+
+const (
+	// throttleFirst is how long a throttle is in ZooKeeper before its copy starts, besides brokersDelay. Brokers read it within 0.6 s, and
+	// confirm nothing.
+	throttleFirst api.Millis = 1_000
+	// listSettles is how long the job keeps a rate beside another tool's list. Kafka's tool sets its lists first, and then its own rates.
+	listSettles api.Millis = 5_000
+	// budgetShown is how long the job reports that a step has waited for a notification.
+	budgetShown api.Millis = 60_000
+)
+
+// notificationBudget keeps /config/changes short. It outlives a job.
+type notificationBudget struct {
+	job.Notifications
+	planned   int // for the steps that are active and not listed yet
+	showUntil api.Millis
+}
+
+func (js *Jobs) NotificationsCounted(e api.NotificationsCounted) {
+	js.budget.Count(int64(js.env.Now), e.Count)
+}
+
+func (js *Jobs) mayNotify(need job.Need) bool {
+	return js.budget.Allow(int64(js.env.Now), js.budget.planned, need)
+}
+
+// brokersDelay returns how much longer than usual the brokers may need to apply a change.
+func (js *Jobs) brokersDelay() api.Millis { return api.Millis(js.budget.Delay()) }
+
+// endDelay returns how much of that the end of a step waits. A hand-back has no time for it.
+func (js *Jobs) endDelay() api.Millis {
+	if js.job.TakeBack {
+		return 0
+	}
+	return min(js.brokersDelay(), waits.NotificationsMS)
+}
+
+// blockedByBudget decides whether a large step is worth its notifications now. It may turn a brief one into a step without a throttle.
+func (js *Jobs) blockedByBudget(a *activeStep) blocker {
+	if !js.throttled(a) || js.mayNotify(job.Optional) {
+		return blocker{}
+	}
+	r, rate := js.run, js.paceFor(a.repair).RateFor(0)
+	busy := func(n *copyCounts) bool {
+		return slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return n.to[c.broker] > 0 })
+	}
+	ahead := func(c *activeCopy) bool { return r.pace.smallBytes[c.broker]/int64(smallAhead/1000) > rate }
+	switch brief := max(a.size, a.Size) < job.BriefBelow(rate); {
+	case brief && !busy(&r.copies):
+		a.large, a.briefBelow = false, job.BriefBelow(rate)
+	case slices.ContainsFunc(a.copies, ahead):
+		return blockedForNow
+	case busy(r.countsFor(a.repair)):
+		if brief || !js.mayNotify(job.Useful) {
+			return blockedForNow
+		}
+	case !js.mayNotify(job.Essential):
+		js.budget.showUntil = js.env.Now + budgetShown
+		return blockedForNow
+	}
+	return blocker{}
+}
+
+// blockedByThrottles returns why the copies of a step cannot have the throttle that the operator has approved. A repair accepts another
+// tool's rate. Beside another tool's list, it starts without a rate.
+func (js *Jobs) blockedByThrottles(a *activeStep) blocker {
+	if !a.large && (a.repair || js.job.KeepThrottles) {
+		return blocker{}
+	}
+	if js.found.reading {
+		return blockedForNow
+	}
+	for _, c := range a.copies {
+		why := ""
+		var remedy advice
+		switch b := c.broker; {
+		case js.job.KeepThrottles:
+			if js.copyRate(a, c) == 0 && js.job.OwnRates != nil { // an older release accepted a job without any throttle
+				why = "would not throttle it: " + js.configs().WhyUnthrottled(a.ID(), b)
+			}
+		case a.large && js.hasForeignRate(b):
+			if !a.repair {
+				why, remedy = foreignRateText(b)
+			}
+		case a.repair && js.slowedOn(b) != "":
+			if !js.withdrawsRate(b) {
+				return blockedForNow
+			}
+		case a.large && js.slowedOn(b) != "":
+			why, remedy = foreignListText(js.slowedOn(b))
+		case js.isForeignEntry(a.Topic, a.entry(c)): // also a small replica would be in the way of later copies
+			why, remedy = foreignListText(a.Topic)
+		}
+		if why != "" {
+			return blocker{job.WaitThrottle, c.broker, why, true, remedy}
+		}
+	}
+	return blocker{}
+}
+
+func removal(command string) advice { return advise("`%s` removes it", command) }
+
+func foreignRateText(broker int32) (string, advice) {
+	return "has a rate that the job has not set", removal(job.RemoveCommand(job.BrokerEntity(broker), job.RateKey))
+}
+
+func foreignListText(topic string) (string, advice) {
+	return fmt.Sprintf("is in another tool's list for topic %s, which the job's rate would slow", topic),
+		removal(job.RemoveCommand(job.TopicEntity(topic), job.ReplicasKey))
+}
+
+// awaitsThrottle reports whether a copy needs a throttle that its broker may not have applied yet.
+func (js *Jobs) awaitsThrottle(a *activeStep, c *activeCopy) bool {
+	since, topic, receiver := js.env.Now-throttleFirst, job.TopicEntity(a.Topic), job.BrokerEntity(c.broker)
+	setAt := js.found.setAt
+	if !js.throttled(a) {
+		return a.large && max(setAt[topic], setAt[receiver], setAt[job.BrokerEntity(a.sender)], setAt[job.AllBrokers]) > since
+	}
+	if a.repair && js.withdrawsRate(c.broker) && !js.hasForeignRate(c.broker) {
+		return false
+	}
+	list, broker := js.throttles.all[topic], js.throttles.all[receiver]
+	if list == nil || broker == nil {
+		return true
+	}
+	if at, listed := list.listed[a.entry(c)]; !listed || at > since || list.missing || !list.known {
+		return true
+	}
+	if js.hasForeignRate(c.broker) {
+		return setAt[receiver] > since
+	}
+	return !js.isInForce(broker)
+}
+
+// isInForce reports whether a broker has had the time to apply a rate of the job.
+func (js *Jobs) isInForce(t *throttle) bool {
+	return t.rate > 0 && t.rate <= js.job.Rate && t.rateSince <= js.env.Now-throttleFirst && !t.missing && t.known
+}
+
+// withdrawsRate reports whether a receiver must lose the job's rate although copies run, because it slows another topic.
+func (js *Jobs) withdrawsRate(broker int32) bool {
+	l := js.found.listed[broker]
+	return l != nil && js.env.Now-l.since >= listSettles
+}
+
+// copyRate returns the rate at which the brokers throttle a copy, or 0.
+func (js *Jobs) copyRate(a *activeStep, c *activeCopy) int64 {
+	return js.configs().CopyRate(a.ID(), a.sender, c.broker)
+}
+
+// ratesInForce returns the rate of each receiver that has copies left. That of the operator's throttles may be unknown, and is 0 then.
+func (js *Jobs) ratesInForce() map[int32]int64 {
+	rates, highest := map[int32]int64{}, int64(0)
+	for _, a := range js.run.active {
+		for _, c := range a.copies {
+			if rate := js.copyRate(a, c); !c.inSync && (js.job.KeepThrottles || !js.hasOwnRate(a, c)) {
+				rates[c.broker], highest = max(rates[c.broker], rate), max(highest, rate)
+			}
+		}
+	}
+	for b, bytes := range js.run.toCopy {
+		switch {
+		case rates[b] > 0 || bytes <= 0:
+		case js.run.copies.moves[b] > 0 && js.run.copies.to[b] == 0:
+			rates[b] = js.moveRate(b)
+		case js.job.KeepThrottles:
+			rates[b] = cmp.Or(js.configs().Quota(job.Follower, b), highest)
+		default:
+			rates[b] = js.rateOf(b)
+		}
+	}
+	return rates
+}
+
+// hasOwnRate reports whether no rate of another tool limits a copy.
+func (js *Jobs) hasOwnRate(a *activeStep, c *activeCopy) bool {
+	sent := js.configs().Rate(job.Leader, a.ID(), a.sender)
+	return !js.hasForeignRate(c.broker) && (sent == 0 || sent >= js.rateOf(c.broker))
+}
+
+// reportThrottles reports the running copies that do not have the throttle that the operator has approved, and the budget.
+func (js *Jobs) reportThrottles() {
+	if js.env.Now < js.budget.showUntil && js.mayStart(true) {
+		js.waitFor(job.WaitSlowed, false, nil, "a throttled step starts only about every three seconds, because brokers apply all settings "+
+			"late if /config/changes is long")
+	}
+	for _, a := range js.run.active {
+		for _, c := range a.copies {
+			if why, remedy := js.whyOtherRate(a, c); why != "" {
+				js.waitFor(job.WaitThrottle, true, []int32{c.broker}, "the copy of %v to broker %d %s%s", a.ID(), c.broker, why, remedy)
+			}
+		}
+	}
+}
+
+func (js *Jobs) whyOtherRate(a *activeStep, c *activeCopy) (string, advice) {
+	switch b := c.broker; {
+	case !a.started || !a.large || a.halted || c.inSync || js.found.reading:
+	case js.job.KeepThrottles:
+		if js.copyRate(a, c) == 0 {
+			return "has no throttle: " + js.configs().WhyUnthrottled(a.ID(), b), ""
+		}
+	case js.hasForeignRate(b):
+		why, remedy := foreignRateText(b)
+		return "ignores the job's rate, because the broker " + why, remedy
+	case js.withdrawsRate(b):
+		why, remedy := foreignListText(js.slowedOn(b))
+		return "has no throttle, because the broker " + why, remedy
+	case !js.hasOwnRate(a, c):
+		return "is slowed by another tool's throttle on its leader",
+			removal(job.RemoveCommand(job.TopicEntity(a.Topic), job.Leader.ListKey()))
+	}
+	return "", ""
+}

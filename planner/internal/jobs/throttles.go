@@ -1,0 +1,397 @@
+package jobs
+
+import (
+	"maps"
+	"slices"
+
+	"baton/internal/job"
+	"baton/internal/ordered"
+	"baton/planner/internal/api"
+)
+
+// This file writes the throttles that the active steps need, and removes them. throttle_rules.go says which steps get one.
+
+const (
+	// collectThrottles is the least time between two changes of one configuration, because all brokers read each of them.
+	collectThrottles api.Millis = 1_000
+	// maxThrottlesCompared limits the configurations that a tick begins to compare although no active step needs them.
+	maxThrottlesCompared = 100
+	// rateLingers is how long a receiver keeps its rate between two copies while notifications are scarce.
+	rateLingers api.Millis = 60_000
+	// A throttle is contested when another tool has removed it contestedAfter times, each within contestedFor of the last. It is then
+	// written only once in contestedRetry.
+	contestedAfter            = 3
+	contestedFor   api.Millis = 5 * 60_000
+	contestedRetry api.Millis = 10_000
+)
+
+// jobThrottles is the configurations that have a throttle of the job, or may have one. Brokers and tools overwrite them without checking
+// versions, so memory is never trusted: each notification leads to another comparison. A throttle that is removed is forgotten, because
+// the same setting may be another tool's from then on.
+type jobThrottles struct {
+	all   map[string]*throttle // by ID
+	open  map[string]*throttle // those that have or need a throttle, or are being compared
+	queue []*throttle          // those that wait for a comparison, and are not open
+
+	// sent is the job's OwnRates in the last write of its head, which may replace the version sentOver.
+	sent      job.Rates
+	sentMoves job.Rates // its OwnMoveRates
+	sentOver  int32
+}
+
+// throttle is the part of one configuration that belongs to a job.
+type throttle struct {
+	job.Throttle // what it should have
+
+	known     bool                       // listed and rate are what ZooKeeper had at some time under this claim
+	listed    map[job.Replica]api.Millis // since when the list has each entry, plus the brokers' delay
+	rate      int64
+	rateSince api.Millis // the same for any rate of the broker
+	needed    bool       // by an active step
+	neededAt  api.Millis
+
+	outdated, queued, notify bool
+	writing                  bool
+	listing                  []job.Replica // the entries of the write in flight
+	writeAt                  api.Millis    // when the next write may follow
+	failure                  string
+
+	missing    bool // a read has not found all of it
+	restored   int  // how often it had to be written again
+	restoredAt api.Millis
+}
+
+// of returns the throttle of an entity. One that is new to an inherited job was not set by it, because inherit has added all of those.
+func (ts *jobThrottles) of(entity job.Throttle) *throttle {
+	t := ts.all[entity.ID()]
+	if t == nil {
+		if ts.all == nil {
+			ts.all, ts.open = map[string]*throttle{}, map[string]*throttle{}
+		}
+		t = &throttle{Throttle: job.Throttle{Topic: entity.Topic, Broker: entity.Broker, Moves: entity.Moves, OwnRates: []int64{}},
+			known: true}
+		ts.all[t.ID()] = t
+	}
+	return t
+}
+
+// inheritThrottles has everything compared that the job may have set before the claim. That is done again when all settings are read,
+// because only these show what an older release has set.
+func (js *Jobs) inheritThrottles(again bool) {
+	for _, own := range js.job.WithOlderRates(js.configs()).Throttles() {
+		if value := js.configs().Of(own.Entity())[own.Key()]; !again || own.Apply(value) != value {
+			t := js.throttles.of(own)
+			t.Own, t.OwnRates, t.known = slices.Concat(t.Own, own.Own), withRates(t.OwnRates, own.OwnRates...), false
+			if t.Topic == "" { // it stays open, and so in the record, until all topics are compared
+				js.throttles.open[t.ID()] = t
+			}
+			js.throttles.compare(t)
+			js.found.listChanged(own.Topic)
+		}
+	}
+}
+
+// withRates returns a new list, because writes in flight share the old one. It is never nil.
+func withRates(rates []int64, more ...int64) []int64 {
+	out := append([]int64{}, rates...)
+	for _, rate := range more {
+		if rate > 0 && !slices.Contains(out, rate) {
+			out = append(out, rate)
+		}
+	}
+	return out
+}
+
+func (ts *jobThrottles) compare(t *throttle) {
+	t.outdated = true
+	if !t.queued && ts.open[t.ID()] == nil {
+		t.queued, ts.queue = true, append(ts.queue, t)
+	}
+}
+
+// in returns the throttles in the configuration of an entity.
+func (ts *jobThrottles) in(entity string) []*throttle {
+	return slices.DeleteFunc([]*throttle{ts.all[entity], ts.all[job.MovesID(entity)]}, func(t *throttle) bool { return t == nil })
+}
+
+func (js *Jobs) ConfigsChanged(e api.ConfigsChanged) {
+	for _, entity := range e.Entities {
+		for _, t := range js.throttles.in(entity) {
+			js.throttles.compare(t)
+		}
+	}
+}
+
+func (ts *jobThrottles) topicDeleted(name string) {
+	if t := ts.all[job.TopicEntity(name)]; t != nil {
+		t.notify = t.notify || len(t.listed) > 0 || t.writing || !t.known
+		ts.compare(t)
+	}
+}
+
+// checkAgainst notices that another tool has removed a throttle. A read that is older than the last write only costs a comparison.
+func (t *throttle) checkAgainst(c *job.Configs) {
+	t.missing = t.missing || t.rate > 0 && c.Of(t.Entity())[t.Key()] == ""
+	for r := range t.listed {
+		t.missing = t.missing || !c.List(job.Follower, t.Topic).Has(r)
+	}
+}
+
+// lacks reports whether a replica is certainly not listed.
+func (ts *jobThrottles) lacks(topic string, r job.Replica) bool {
+	t := ts.all[job.TopicEntity(topic)]
+	if t == nil {
+		return true
+	}
+	_, listed := t.listed[r]
+	return t.known && !listed && !slices.Contains(t.listing, r)
+}
+
+// removed reports whether ZooKeeper is known to have none of the throttles.
+func (ts *jobThrottles) removed() bool { return len(ts.all) == 0 }
+
+// countThrottles returns the number of configurations that have a throttle, or may have one.
+func (js *Jobs) countThrottles() int {
+	n := len(js.throttles.queue)
+	for _, t := range js.throttles.open {
+		if !t.known || !t.Removes() || len(t.listed)+len(t.listing) > 0 || t.rate > 0 || t.failure != "" {
+			n++
+		}
+	}
+	if js.job.TakeBack { // the next Baton would take the same settings for the job's
+		return max(n, len(js.job.OwnRates), len(js.job.OwnMoveRates))
+	}
+	return n
+}
+
+// differs reports whether the last write had other values than the throttle should have.
+func (t *throttle) differs() bool {
+	return t.Rate != t.rate || len(t.Listed) != len(t.listed) ||
+		slices.ContainsFunc(t.Listed, func(r job.Replica) bool { _, ok := t.listed[r]; return !ok })
+}
+
+func (t *throttle) isContested(now api.Millis) bool {
+	return t.restored >= contestedAfter && now-t.restoredAt < contestedFor
+}
+
+// wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, and a broker keeps its rate until
+// its last step has ended.
+func (js *Jobs) wantThrottles() {
+	ts, now := &js.throttles, js.env.Now
+	js.budget.planned = 0
+	lingers := js.carriesOut() && js.mayStart(true) && !js.mayNotify(job.Optional)
+	for _, t := range ts.open {
+		t.Listed, t.Rate, t.needed = nil, 0, false
+		if lingers && !t.Moves && t.rate > 0 && now-t.neededAt < rateLingers && js.run.toCopy[t.Broker] > 0 && js.slowedOn(t.Broker) == "" {
+			t.Rate = min(t.rate, js.job.Rate)
+		}
+	}
+	if js.run == nil {
+		return
+	}
+	need := func(entity job.Throttle) *throttle {
+		t := ts.of(entity)
+		t.needed, t.neededAt, ts.open[t.ID()] = true, now, t
+		return t
+	}
+	js.wantMoveRates(need)
+	for _, a := range js.run.active {
+		if !js.throttled(a) {
+			continue
+		}
+		for _, c := range a.copies {
+			broker, list, r := need(job.Throttle{Broker: c.broker}), need(job.Throttle{Topic: a.Topic}), a.entry(c)
+			broker.Rate = js.nextRate(broker)
+			if !slices.Contains(list.Own, r) {
+				if !js.isRecorded(c.broker) {
+					js.budget.planned++
+					continue
+				}
+				list.Own = append(list.Own, r)
+				js.found.listChanged(a.Topic)
+			}
+			if !c.inSync {
+				list.Listed = append(list.Listed, r)
+			}
+		}
+	}
+}
+
+// nextRate returns the rate that a receiver with running copies gets.
+func (js *Jobs) nextRate(t *throttle) int64 {
+	if js.withdrawsRate(t.Broker) {
+		return 0
+	}
+	return js.steadyRate(t, js.rateOf(t.Broker))
+}
+
+// steadyRate leaves out small changes while notifications are scarce, because the lowest rate follows each measurement of the traffic.
+func (js *Jobs) steadyRate(t *throttle, rate int64) int64 {
+	if low, high := min(rate, t.rate), max(rate, t.rate); high < js.job.Rate && high-low < low/3 && !js.mayNotify(job.Optional) {
+		return t.rate
+	}
+	return rate
+}
+
+// isRecorded reports whether the next Baton would know that the job has throttles for a broker, and these rates.
+func (js *Jobs) isRecorded(broker int32, rates ...int64) bool {
+	ts := &js.throttles
+	return js.job.OwnRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.version || ts.sent.Cover(broker, rates...))
+}
+
+// recordRates keeps the job's OwnRates up to date: it adds what is about to be written, and drops the brokers without throttles.
+func (js *Jobs) recordRates() {
+	ts, rates, moves, disowns := &js.throttles, job.Rates{}, job.Rates{}, false
+	for _, t := range ts.open {
+		for _, r := range t.Own {
+			if rates[r.Broker] == nil {
+				rates[r.Broker] = []int64{}
+			}
+		}
+		if t.Moves {
+			moves[t.Broker] = withRates(t.OwnRates, t.Rate)
+		} else if t.Topic == "" {
+			rates[t.Broker] = t.OwnRates
+			if !js.hasForeignRate(t.Broker) {
+				rates[t.Broker] = withRates(t.OwnRates, t.Rate)
+			} else if js.job.IsUsualRate(js.configs().Quota(job.Follower, t.Broker)) && !t.writing {
+				rates[t.Broker], disowns = []int64{}, disowns || len(js.job.OwnRates[t.Broker]) > 0
+			}
+		}
+	}
+	current := !disowns && js.job.OwnRates != nil && len(rates) == len(js.job.OwnRates) && len(moves) == len(js.job.OwnMoveRates)
+	for b := range moves {
+		current = current && js.isMoveRecorded(b, moves[b]...)
+	}
+	for b := range rates {
+		current = current && js.isRecorded(b, rates[b]...)
+	}
+	if current {
+		return
+	}
+	h, wasSaving := js.job.Head, js.saving
+	h.OwnRates, h.OwnMoveRates = rates, moves
+	js.save(h)
+	if js.saving && !wasSaving {
+		ts.sent, ts.sentMoves, ts.sentOver = rates, moves, js.version
+	}
+	if js.saveFailure != "" {
+		js.waitFor(job.WaitWrite, true, nil, "no throttle is set while the job cannot be written: %s", js.saveFailure)
+	}
+}
+
+// writeThrottles writes the configurations that differ from what the active steps need, or that may have been overwritten.
+func (js *Jobs) writeThrottles() {
+	ts := &js.throttles
+	if ts.removed() && !js.carriesOut() {
+		return
+	}
+	js.wantThrottles()
+	comparing := 0
+	for _, t := range ts.open {
+		if t.writing {
+			comparing++
+		}
+	}
+	for ; comparing < maxThrottlesCompared && len(ts.queue) > 0; comparing++ {
+		t := ts.queue[0]
+		t.queued, ts.open[t.ID()], ts.queue = false, t, ts.queue[1:]
+	}
+	for _, entity := range ordered.Keys(ts.open) {
+		t := ts.open[entity]
+		switch due := t.outdated || t.missing || t.differs(); {
+		case t.writing || js.env.Now < t.writeAt:
+		case due && js.mayWrite(t):
+			js.writeThrottle(t)
+		case !due && t.Removes() && !t.needed && !t.queued && (t.Topic != "" || len(ts.queue) == 0):
+			delete(ts.open, entity)
+			delete(ts.all, entity)
+			js.found.listChanged(t.Topic)
+		}
+		if js.carriesOut() {
+			js.reportWrites(t)
+		}
+	}
+	if js.carriesOut() && !js.job.KeepThrottles && !js.found.reading {
+		js.recordRates()
+	}
+}
+
+// mayWrite reports whether a throttle may be written now. A removal never waits.
+func (js *Jobs) mayWrite(t *throttle) bool {
+	if t.isContested(js.env.Now) && js.env.Now-t.restoredAt < contestedRetry && !t.differs() {
+		return t.Removes()
+	}
+	recorded := js.isRecorded
+	if t.Moves {
+		recorded = js.isMoveRecorded
+	}
+	return t.Rate == 0 || !js.found.reading && !js.isForeign(&t.Throttle) && recorded(t.Broker, t.Rate)
+}
+
+func (js *Jobs) reportWrites(t *throttle) {
+	if t.failure != "" {
+		js.waitFor(job.WaitWrite, true, nil, "a throttle cannot be written, and is tried again each second: %s", t.failure)
+	}
+	if t.needed && t.isContested(js.env.Now) {
+		js.waitFor(job.WaitThrottle, true, nil, "another tool has removed %s from /config/%s %d times%s", t.Key(), t.Entity(),
+			t.restored, advise("without it, no copy starts, and running ones are not throttled; let that tool ignore the setting"))
+	}
+}
+
+func (js *Jobs) writeThrottle(t *throttle) {
+	slices.SortFunc(t.Listed, job.CompareReplicas)
+	ownRates, restores := t.OwnRates, !t.Removes() && (t.missing || t.known && !t.differs())
+	t.OwnRates = withRates(t.OwnRates, t.Rate)
+	w := api.SetThrottle{Throttle: t.Throttle, Notify: t.notify}
+	if t.missing { // no copy starts before the result
+		t.known = false
+	}
+	t.writing, t.listing, t.outdated, t.missing, t.notify = true, w.Listed, false, false, false
+	js.env.Write(w, func(r api.Result) {
+		now := js.env.Now
+		t.writing = false
+		if r.Written || r.Outcome != api.Applied {
+			t.writeAt = now + collectThrottles
+		}
+		if r.Outcome != api.Applied {
+			if r.Reason != t.failure && !r.Gone {
+				js.env.WriteFailed(t.Topic, "cannot write a throttle of the job", r)
+			}
+			t.known, t.outdated, t.notify, t.failure = false, true, t.notify || w.Notify, r.Reason
+			t.OwnRates = slices.DeleteFunc(withRates(t.OwnRates), func(x int64) bool { return x == w.Rate && !slices.Contains(ownRates, x) })
+			return
+		}
+		if r.Written || w.Notify {
+			js.budget.Spend(int64(now), 1)
+		}
+		if r.Written && restores {
+			if now-t.restoredAt >= contestedFor {
+				t.restored = 0
+			}
+			t.restored, t.restoredAt, t.listed, t.rate = t.restored+1, now, nil, 0
+		}
+		js.throttleWritten(t, &w.Throttle)
+	})
+}
+
+// throttleWritten follows a write or a comparison. What it has replaced stays the job's until the next one, because a broker may write back
+// what it has read before.
+func (js *Jobs) throttleWritten(t *throttle, w *job.Throttle) {
+	since := js.env.Now + js.brokersDelay()
+	listed := make(map[job.Replica]api.Millis, len(w.Listed))
+	for _, r := range w.Listed {
+		listed[r] = since
+		if at, stays := t.listed[r]; stays {
+			listed[r] = at
+		}
+	}
+	if t.rate == 0 {
+		t.rateSince = since
+	}
+	t.Own = slices.Concat(w.Listed, slices.SortedFunc(maps.Keys(t.listed), job.CompareReplicas), t.Own[len(w.Own):])
+	t.OwnRates = withRates(t.OwnRates[len(w.OwnRates):], t.rate, w.Rate)
+	t.known, t.listed, t.rate, t.listing, t.failure = true, listed, w.Rate, nil, ""
+	js.found.Apply(w)
+	js.found.listChanged(t.Topic)
+}

@@ -1,0 +1,89 @@
+package jobs
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/isr"
+	"baton/partition"
+)
+
+// A copy that Baton has started, and that has never been in sync, has only the oldest records. If it won an unclean election, the former
+// leader would truncate its complete log, whereas the partition would have waited for that leader without the copy. So such a copy causes
+// no election, and ends no wait. It only takes the place of the winner of an election, if it has all of that one's records and more.
+//
+// /baton/brokers has the copies for the next Baton. That record may be a tick old or missing, so the running steps of a job, and the
+// topics that get their missing replicas, say which replicas are copies, too.
+
+// MarkNewCopies is called before Baton adds replicas to a partition.
+func (js *Jobs) MarkNewCopies(p *cluster.Partition, brokers []int32) {
+	js.markCopies(p, brokers)
+	if added := isr.Set(brokers).Filter(func(b int32) bool { return !slices.Contains(p.NeverInSync(), b) }); len(added) > 0 {
+		p.SetNeverInSync(slices.Concat(p.NeverInSync(), added))
+	}
+}
+
+// AdoptCopies is called for copies that another controller has started. They may have been in sync under it.
+func (js *Jobs) AdoptCopies(p *cluster.Partition, brokers []int32) {
+	if !hasMarkedCopies(p) {
+		js.markCopies(p, brokers)
+	}
+}
+
+// hasMarkedCopies reports whether the copies of a reassignment are marked. They are marked together, so the others have been in sync.
+func hasMarkedCopies(p *cluster.Partition) bool {
+	return isr.Set(p.Assignment.Adding).Any(func(b int32) bool { return slices.Contains(p.UnfinishedCopies(), b) })
+}
+
+func (js *Jobs) markCopies(p *cluster.Partition, brokers []int32) {
+	for _, b := range brokers {
+		if !p.State.ISR.Has(b) && !slices.Contains(p.UnfinishedCopies(), b) {
+			p.SetUnfinishedCopies(append(slices.Clone(p.UnfinishedCopies()), b))
+			js.withCopies.Add(p.Slot())
+			js.env.BrokerHistory.RecordReplicasOf(p)
+		}
+	}
+}
+
+// RemoveReplicas has the logs deleted that a partition does not need any more. Their replicas stay in the assignment until the reassignment
+// ends, and begin as new copies if they are needed again before that.
+func (js *Jobs) RemoveReplicas(id partition.ID, p *cluster.Partition) {
+	if len(p.Assignment.Removing) > 0 && !p.Assignment.TargetReached(p.State.LeaderAndISR) {
+		js.markCopies(p, isr.Set(p.Assignment.Removing).Filter(func(b int32) bool { return js.env.Reassignments.IsDeleting(id, b) }))
+	}
+	js.env.Reassignments.RemoveReplicas(id, p, js.Asker(id) != nil)
+}
+
+// LoadCopies follows the copies that the previous active Baton has recorded.
+func (js *Jobs) LoadCopies() { js.withCopies = js.env.BrokerHistory.RecordedPartitions() }
+
+// dropFinishedCopies forgets the copies that are in sync, or neither assigned nor about to be.
+func (js *Jobs) dropFinishedCopies() {
+	for _, slot := range js.withCopies.List() {
+		t, p := js.env.Image.At(slot)
+		mayBeAdded := js.run != nil && js.run.byID[js.env.Image.ID(slot)] != nil || js.env.TopicWrites.Writing(t.Name) ||
+			js.env.TopicWrites.Delayed(t)
+		left := isr.Set(p.UnfinishedCopies()).Filter(func(b int32) bool {
+			return !p.State.ISR.Has(b) && (mayBeAdded || slices.Contains(p.Assignment.Replicas, b))
+		})
+		if len(left) < len(p.UnfinishedCopies()) || js.env.BrokerHistory.LacksProof(p) {
+			p.SetUnfinishedCopies(left)
+			js.env.BrokerHistory.RecordReplicasOf(p)
+		}
+		if len(left) == 0 {
+			js.withCopies.Remove(slot)
+		}
+	}
+}
+
+// UnfinishedCopies returns the copies outside of the ISR. Until the steps of a job are read, any new replica may be one.
+func (js *Jobs) UnfinishedCopies(p *cluster.Partition) isr.Set {
+	copies := isr.Set(p.UnfinishedCopies())
+	if js.expected && !hasMarkedCopies(p) {
+		copies = slices.Concat(copies, p.Assignment.Adding)
+	}
+	if len(copies) == 0 {
+		return nil
+	}
+	return copies.Filter(func(b int32) bool { return !p.State.ISR.Has(b) })
+}

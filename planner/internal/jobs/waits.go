@@ -1,0 +1,84 @@
+package jobs
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/internal/job"
+	"baton/planner/internal/api"
+)
+
+// stepWaitSettles is how long a wait of single steps has to last, or to be over, before the journal gets a note. These waits come and go as
+// other steps are looked at.
+const stepWaitSettles api.Millis = 5_000
+
+// jobWait is one kind of wait. Each round finds the waits again.
+type jobWait struct {
+	job.Wait
+	cause         string // Text without the advice
+	since, seenAt api.Millis
+	round         int // the last one that has found it
+	noted         bool
+}
+
+// advice is the part of a wait's text that says how it ends. As an argument of waitFor, it is left out of the note about that end.
+type advice string
+
+func advise(format string, args ...any) advice { return advice("; " + fmt.Sprintf(format, args...)) }
+
+func withoutAdvice(args []any) []any {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if _, ok := arg.(advice); ok {
+			args[i] = ""
+		}
+	}
+	return args
+}
+
+// waitsFor reports whether this round has found a kind of wait.
+func (r *jobRun) waitsFor(kind job.WaitKind) bool {
+	w := r.waits[kind]
+	return w != nil && w.round == r.round
+}
+
+// waitFor reports a wait. The first call of a round gives the text, and the others add their brokers.
+func (js *Jobs) waitFor(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
+	r := js.run
+	if r.waits[kind] == nil {
+		r.waits[kind] = &jobWait{since: js.env.Now}
+	}
+	w := r.waits[kind]
+	if w.round != r.round {
+		w.Wait, w.round, w.seenAt = job.Wait{Kind: kind, Text: fmt.Sprintf(format, args...)}, r.round, js.env.Now
+		w.cause = fmt.Sprintf(format, withoutAdvice(args)...)
+	}
+	w.NeedsOperator = w.NeedsOperator || needsOperator || kind == job.WaitReceiver && js.env.Now-w.since >= receiverAbsence
+	for _, b := range brokers {
+		if !slices.Contains(w.Brokers, b) {
+			w.Brokers = append(w.Brokers, b)
+		}
+	}
+}
+
+// noteWaits gives the journal the beginning and the end of each wait.
+func (js *Jobs) noteWaits() {
+	r, now := js.run, js.env.Now
+	for _, kind := range job.WaitKinds {
+		w, settles := r.waits[kind], api.Millis(0)
+		if kind.ConcernsSteps() {
+			settles = stepWaitSettles
+		}
+		switch {
+		case w == nil:
+		case w.round != r.round && now-w.seenAt >= settles:
+			delete(r.waits, kind)
+			if w.noted {
+				js.note("job %s: after %d s, this is over: %s", js.job.Command, (w.seenAt-w.since)/1000, w.cause)
+			}
+		case w.round == r.round && !w.noted && now-w.since >= settles:
+			w.noted = true
+			js.note("job %s waits: %s", js.job.Command, w.Text)
+		}
+	}
+}

@@ -1,0 +1,351 @@
+package logs
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+	"baton/recovery"
+)
+
+// An in-sync replica whose broker has restarted may have lost records. If that is so for all in-sync replicas of a partition, the logs of
+// its replicas are compared before one of them becomes the leader (recovery.RestartedPartition chooses it):
+//
+//  1. The brokers are asked whether their process has really ended (process.go). A broker that only lost its ZooKeeper session still has
+//     its logs open. It stays the leader, or becomes the leader at once.
+//  2. The partition's state loses its leader. The brokers are sent this state, and open the log without truncating it.
+//  3. The logs are measured, with one request for many logs of a broker. The results are kept until there is a leader, because the logs
+//     cannot change before.
+//  4. The replica with the best log becomes the leader, unless an offline replica may have more records. Each wait has an end
+//     (comparison_waits.go). If no log can be measured, the partition gets the leader that Kafka's controller would elect.
+//
+// One case is not recognised: a broker loses the end of its log and registers again during the milliseconds of a state write that names it
+// as in-sync, and another controller takes over before this one has reacted.
+//
+// If all in-sync replicas have lost records, ZooKeeper says so (partition.State.LostRecords), so that no other controller elects one of
+// them either.
+
+// LogComparisons is the partitions whose logs are compared before an election.
+type LogComparisons struct {
+	base
+	work             *kernel.WorkTable[comparisonWork]
+	count            int                     // the number of partitions with a comparison
+	brokers          map[int32]*brokerLogs   // the logs of each broker that is registered in the outbox
+	restartedOffline map[int32]cluster.Slots // brokerLogs.restarted for the next registration of offline brokers
+	// checking are the partitions for which brokers are asked whether their process has ended. Brokers are sent nothing about these partitions
+	// meanwhile.
+	checking  cluster.Slots
+	nextCheck api.Millis                    // when the first of these brokers has had its time to answer
+	due       map[api.Millis]*cluster.Slots // the partitions by the second of their decideAt; some are not due then any more
+	// sameController: this process was the active controller before this claim, and no other controller has been since. knownRegistrations has
+	// the brokers' registrations of that time.
+	sameController     bool
+	knownRegistrations map[int32]epoch.Broker
+	awaiting           awaiting
+	gaveUp             gaveUp
+	// accepted has the leader epoch of a partition's last unclean election. Records that were committed before it may be lost, so a replica
+	// may lead without them.
+	accepted map[partition.ID]epoch.Leader
+	// disabled: the machine answers a question (Resume) and talks to no broker, so it compares no logs. It decides offline partitions that
+	// wait for a comparison without one.
+	disabled bool
+}
+
+// comparisonWork is what is known of the logs of an offline partition.
+type comparisonWork struct {
+	comparison *comparison
+	live       *liveLogs // the logs of its online replicas; set only during an unclean recovery
+}
+
+func (w comparisonWork) Empty() bool { return w.comparison == nil && w.live == nil }
+
+func (lc *LogComparisons) Reset(env *Env) {
+	*lc = LogComparisons{base: base{env: env}, work: kernel.NewWorkTable[comparisonWork](&env.Work),
+		nextCheck: kernel.Never, due: map[api.Millis]*cluster.Slots{}, accepted: map[partition.ID]epoch.Leader{},
+		brokers: map[int32]*brokerLogs{}, restartedOffline: map[int32]cluster.Slots{}}
+}
+
+// comparison is the comparison of one partition's logs.
+type comparison struct {
+	slot      int32
+	since     api.Millis // when the first in-sync replica was online again
+	paused    bool       // no in-sync replica is online any more
+	start     waitStart
+	waitUntil api.Millis // when the wait for replicas that may have more records ends; 0: there is no wait, or it has not begun
+	waitsFor  []int32
+	copies    isr.Set // the unfinished copies, which neither begin nor end a wait
+	// mayHaveMissing are the replicas without a known log that may have records which the known logs lack. lacks is how many committed
+	// records the best known log lacks.
+	mayHaveMissing []int32
+	lacks          int64
+	// acknowledged has the registrations that have opened their log of the partition.
+	acknowledged []acknowledgement
+	// uncompared are the replicas that may have more records than the elected one, and whose logs are unknown. accepted: the election has
+	// not waited for them, because unclean elections are allowed.
+	uncompared []int32
+	accepted   bool
+	decideAt   api.Millis // when the partition is decided again
+	measuredAt api.Millis // when a log was measured last
+	logs       comparedLogs
+	committed  *recovery.HighWatermark
+	// sampled is the leader's last high watermark, and sampledAt a time before it was read.
+	sampled   *recovery.HighWatermark
+	sampledAt api.Millis
+	reason    string // the reason of the last decision
+	// newest is the leader epoch of a replica's last record, if it is above the one in ZooKeeper. The next leader's has to be higher.
+	newest epoch.Leader
+}
+
+const (
+	// maxCompared is how many logs a broker is asked for at once, and comparisonTimeout is its time to answer.
+	maxCompared                  = 10_000
+	comparisonTimeout api.Millis = 15_000
+	// remeasurePause is the pause before a replica that did not answer is asked again.
+	remeasurePause api.Millis = 2_000
+)
+
+// ComparesLogs reports whether the pending election would choose a replica that may have lost records in a restart.
+func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input, next isr.LeaderAndISR, why partition.Strategy) bool {
+	if p.State.LostRecords {
+		return true
+	}
+	replicas := max(len(in.Replicas), len(p.Assignment.Replicas)) // those that a reassignment removes may still have their logs
+	if lc.disabled || replicas < 2 || lc.env.Settings.LogComparisonWait == 0 || why == partition.Keep || next.Leader == isr.NoLeader {
+		return false
+	}
+	// The leader stays, or the new one has not restarted; a leader that shuts down may stay although it has restarted.
+	if why != partition.OfflineElection {
+		return next.Leader == p.State.Leader && lc.env.Image.ShuttingDown(next.Leader) && lc.env.Image.Restarted(p, next.Leader)
+	}
+	return ElectsByLogs(replicas, p.State.Leader, next.Leader, why, lc.env.Image.Restarted(p, next.Leader))
+}
+
+// isOnline reports whether a replica can be measured and elected. A suspect counts as offline.
+func (lc *LogComparisons) isOnline(p *cluster.Partition, b int32) bool {
+	return lc.env.Image.EligibleForISR(p, b) && !lc.env.Image.Suspected(b)
+}
+
+// ReplacesForgotten reports whether an operator has forgotten all in-sync replicas of a partition, so that another one has to lead. The
+// operator has given up only the records that no other replica has, so this election waits for offline replicas, too.
+func (lc *LogComparisons) ReplacesForgotten(id partition.ID, p *cluster.Partition) bool {
+	return p.State.Leader == isr.NoLeader && lc.env.ForgottenBrokers.AllowsUnclean(id, p)
+}
+
+// ElectsByLogs reports whether the replicas' logs decide an election that would otherwise replace one leader by the next: the partition was
+// offline, or the next leader has restarted since the ISR was written.
+func ElectsByLogs(replicas int, leader, next int32, why partition.Strategy, restarted bool) bool {
+	return why == partition.OfflineElection && replicas > 1 && next != isr.NoLeader && (leader == isr.NoLeader || restarted)
+}
+
+// ElectByLogs decides who leads a partition whose in-sync replicas have all been offline. copies are its unfinished copies.
+func (lc *LogComparisons) ElectByLogs(id partition.ID, p *cluster.Partition, in partition.Input, copies isr.Set) kernel.NextState {
+	if in.Chosen != nil { // an operator has seen the logs, and accepts the loss
+		if slices.Contains(in.Replicas, *in.Chosen) && lc.isOnline(p, *in.Chosen) {
+			return lc.leadByLogs(in, *in.Chosen, partition.Unclean)
+		}
+		return kernel.NextState{}
+	}
+	if lc.disabled {
+		return lc.acceptLoss(p, in)
+	}
+	// If it was offline at the claim, its replicas may have restarted before.
+	if _, before := lc.env.Leaderless.offlineAtClaim(id); !p.State.LostRecords && !before {
+		b, known := lc.runningReplica(p, in)
+		if !known {
+			lc.checking.Add(p.Slot())
+			return kernel.NextState{}
+		}
+		lc.checking.Remove(p.Slot())
+		if b != isr.NoLeader {
+			lc.forgetComparison(id)
+			return lc.leadByLogs(in, b, partition.OfflineElection)
+		}
+		if p.State.Leader != isr.NoLeader {
+			next := in.Current
+			next.Leader, next.LeaderEpoch = isr.NoLeader, next.LeaderEpoch+1
+			return kernel.NextState{Next: next, Why: partition.Leaderless, Settled: true}
+		}
+	}
+	c := lc.work.Of(id).comparison
+	if c == nil {
+		c = &comparison{slot: p.Slot(), paused: true, decideAt: kernel.Never, logs: make([]comparedLog, 0, len(in.Replicas)),
+			acknowledged: make([]acknowledgement, 0, len(in.Replicas))}
+		lc.work.Add(id).comparison = c
+		lc.count++
+	}
+	if c.paused {
+		c.paused, c.since, c.start = false, lc.env.Now, notStarted
+	}
+	c.copies = copies
+	if in.AllowUnclean || lc.ReplacesForgotten(id, p) {
+		c.copies = nil // an operator has asked for this election
+	}
+	in.Current.LeaderEpoch = max(in.Current.LeaderEpoch, c.newest)
+	out := lc.decideByLogs(id, p, in, c)
+	out.Above = c.newest
+	return out
+}
+
+// PauseComparison keeps the measured logs while the partition is offline, because a replica that goes offline may be the one with the most
+// records.
+func (lc *LogComparisons) PauseComparison(id partition.ID, p *cluster.Partition) {
+	if p.State.Leader != isr.NoLeader {
+		lc.forgetComparison(id)
+	} else if c := lc.work.Of(id).comparison; c != nil {
+		lc.noteLapsedAcceptance(id, p, c)
+		c.paused, c.waitUntil, c.decideAt = true, 0, kernel.Never
+		lc.checking.Remove(p.Slot())
+	}
+}
+
+// acceptLoss elects the first online replica if an unclean election was requested. Replicas outside the ISR come first, because the in-sync
+// ones have lost records.
+func (lc *LogComparisons) acceptLoss(p *cluster.Partition, in partition.Input) kernel.NextState {
+	for _, inSync := range []bool{false, true} {
+		for _, b := range in.Replicas {
+			if in.AllowUnclean && in.Current.ISR.Has(b) == inSync && lc.isOnline(p, b) {
+				return lc.leadByLogs(in, b, partition.Unclean)
+			}
+		}
+	}
+	return kernel.NextState{}
+}
+
+// leadByLogs makes a replica the leader and the only member of the ISR.
+func (lc *LogComparisons) leadByLogs(in partition.Input, b int32, why partition.Strategy) kernel.NextState {
+	next := in.Current
+	next.Leader, next.LeaderEpoch, next.Recovery = b, next.LeaderEpoch+1, isr.Recovered
+	if in.MarkRecovering && !in.Current.ISR.Has(b) {
+		next.Recovery = isr.Recovering
+	}
+	next.ISR = isr.Set{b}
+	return kernel.NextState{Next: next, Why: why, Settled: true}
+}
+
+// compareAgain schedules the next decision on a comparison.
+func (lc *LogComparisons) compareAgain(c *comparison, at api.Millis) {
+	if at >= c.decideAt {
+		return
+	}
+	c.decideAt = at
+	if lc.due[at/1000] == nil {
+		lc.due[at/1000] = &cluster.Slots{}
+	}
+	lc.due[at/1000].Add(c.slot)
+}
+
+// Tick decides partitions again whose wait is over or whose replicas did not answer.
+func (lc *LogComparisons) Tick() {
+	if lc.env.Now >= lc.nextCheck {
+		lc.nextCheck = kernel.Never
+		lc.env.Scheduler.RecheckSlots(&lc.checking)
+	}
+	lc.reportGaveUp()
+	lc.env.BrokerHistory.SaveProgress(lc.count > 0)
+	for second, slots := range lc.due {
+		if second > lc.env.Now/1000 {
+			continue
+		}
+		for _, slot := range slots.List() {
+			switch c := lc.comparisonAt(slot); {
+			case c != nil && c.decideAt <= lc.env.Now:
+				c.decideAt = kernel.Never
+				lc.env.Scheduler.Recheck(lc.env.Image.ID(slot))
+			case c != nil && c.decideAt/1000 == second:
+				continue
+			}
+			slots.Remove(slot)
+		}
+		if slots.Len() == 0 {
+			delete(lc.due, second)
+		}
+	}
+}
+
+// comparisonAt returns the comparison of the partition in a slot, nil if there is none.
+func (lc *LogComparisons) comparisonAt(slot int32) *comparison {
+	if _, p := lc.env.Image.At(slot); p == nil {
+		return nil
+	}
+	return lc.work.Of(lc.env.Image.ID(slot)).comparison
+}
+
+// forgetComparison is called when the partition has a leader or does not exist any more.
+func (lc *LogComparisons) forgetComparison(id partition.ID) {
+	if lc.count == 0 && lc.checking.Len() == 0 {
+		return
+	}
+	if w := lc.work.Of(id); w.comparison != nil {
+		w.comparison = nil
+		lc.count--
+	}
+	if p := lc.env.Image.Partition(id); p != nil {
+		lc.checking.Remove(p.Slot())
+		for _, l := range lc.brokers {
+			l.toCompare.Remove(p.Slot())
+		}
+	}
+}
+
+func (lc *LogComparisons) ForgetPartition(id partition.ID, p *cluster.Partition) {
+	delete(lc.accepted, id)
+	lc.ForgetReplicas(p.Slot())
+	lc.forgetComparison(id)
+}
+
+// Involves reports whether a partition's logs are compared, or brokers are asked whether they have restarted.
+func (lc *LogComparisons) Involves(id partition.ID, p *cluster.Partition) bool {
+	return lc.work.Of(id).comparison != nil || lc.checking.Has(p.Slot())
+}
+
+// all iterates over the comparisons.
+func (lc *LogComparisons) all(yield func(partition.ID, *comparison) bool) {
+	for id, w := range lc.work.All {
+		if w.comparison != nil && !yield(id, w.comparison) {
+			return
+		}
+	}
+}
+
+// compares reports whether a partition's logs are compared.
+func (lc *LogComparisons) compares(id partition.ID) bool { return lc.work.Of(id).comparison != nil }
+
+// Claimed notes which registrations this process knew when it was the active controller before.
+func (lc *LogComparisons) Claimed(unbroken bool, served map[int32]epoch.Broker) {
+	lc.sameController, lc.knownRegistrations = unbroken, served
+}
+
+// LossAccepted notes that an operator has accepted the loss of records from before a leader epoch, perhaps under another Baton.
+func (lc *LogComparisons) LossAccepted(id partition.ID, before epoch.Leader) {
+	lc.accepted[id] = max(lc.accepted[id], before)
+}
+
+// Disable turns log comparisons off; see the field disabled.
+func (lc *LogComparisons) Disable() { lc.disabled = true }
+
+// BeingChecked returns the partitions for which brokers are asked whether they have restarted. The caller must not change the result.
+func (lc *LogComparisons) BeingChecked() *cluster.Slots { return &lc.checking }
+
+func (lc *LogComparisons) DropBroker(id int32) { delete(lc.restartedOffline, id) }
+
+func (lc *LogComparisons) Verify(v *kernel.Violations) {
+	count := 0
+	for _, c := range lc.all {
+		count++
+		due := lc.due[c.decideAt/1000]
+		v.Require(c.decideAt == kernel.Never || due != nil && due.Has(c.slot), "a comparison would not be decided again when it is due")
+	}
+	v.Require(count == lc.count, "the comparisons are miscounted")
+	v.Require(lc.env.Image.HasSlots(&lc.checking) && kernel.InImage(lc.env.Image, lc.accepted),
+		"log comparison has a partition that is not in the image")
+	for _, b := range lc.env.Image.Brokers() {
+		l := lc.brokers[b.ID]
+		v.Require((l != nil) == lc.env.Outbox.Registered(b.ID), "log comparison and the outbox have different brokers")
+		v.Require(l == nil || l.epoch == b.Epoch && !l.toCompare.Intersects(&l.comparing),
+			"logs belong to an old registration, or are both queued and being measured")
+	}
+}

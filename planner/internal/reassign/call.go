@@ -1,0 +1,245 @@
+package reassign
+
+import (
+	"cmp"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/phrase"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// reassignmentCall is an AlterReassignments request in progress. It is answered when each item is written or rejected, and at the deadline
+// at the latest.
+type reassignmentCall struct {
+	token    uint64
+	reply    api.AlterReassignmentsReply
+	open     map[int]*reassignmentItem // by the index in the request
+	deadline api.Millis
+}
+
+// reassignmentItem is a request to reassign one partition, of a client or of a job.
+type reassignmentItem struct {
+	api.Reassignment
+	// before is the assignment that the partition must have. Without it, the request replaces any reassignment in progress.
+	before *partition.Assignment
+	// With ends, Replicas are written as a plain assignment, which waits for no replica. It reports whether they are still the right ones.
+	ends func(*cluster.Partition) bool
+	done func(*kernel.Rejection) // gets the result, and is nil from then on
+}
+
+// Reassign requests a reassignment that never replaces the work of another tool; see reassignmentItem.
+func (rs *Reassignments) Reassign(id partition.ID, before *partition.Assignment, after []int32, ends func(*cluster.Partition) bool,
+	done func(*kernel.Rejection)) {
+	if ends != nil && rs.env.Settings.LeadersWriteISR { // the image's ISR may be a minute old, and the write does not check its version
+		rs.env.StateReads.ReadStates([]partition.ID{id})
+	}
+	rs.requests[id.Topic] = append(rs.requests[id.Topic], &reassignmentItem{api.Reassignment{ID: id, Replicas: after}, before, ends, done})
+	rs.env.Scheduler.Recheck(id)
+}
+
+// RequestedByZnode reports whether /admin/reassign_partitions names a partition.
+func (rs *Reassignments) RequestedByZnode(id partition.ID) bool {
+	_, requested := rs.legacy.topics[id.Topic][id.Number]
+	return requested
+}
+
+// unexpected returns an error if a partition is not as a request demands.
+func (rs *Reassignments) unexpected(it *reassignmentItem, p *cluster.Partition) *kernel.Rejection {
+	if it.before == nil || p == nil {
+		return nil
+	}
+	if rs.RequestedByZnode(it.ID) || !p.Assignment.Equal(it.before) {
+		return kernel.Refuse(kerr.ReassignmentInProgress, "its replicas have changed, or another tool has requested that")
+	}
+	if it.ends != nil && !it.ends(p) {
+		return kernel.Refuse(kerr.NotEnoughReplicas, "its in-sync replicas have changed")
+	}
+	return nil
+}
+
+func (rs *Reassignments) AlterReassignments(token uint64, c api.AlterReassignments) {
+	call := &reassignmentCall{token: token, open: map[int]*reassignmentItem{}, deadline: rs.env.Now + max(c.Timeout, rs.env.Settings.ToldWait)}
+	call.reply.Items = make([]api.AlterReassignmentsItem, len(c.Items))
+	rs.calls = append(rs.calls, call)
+	for i, r := range c.Items {
+		call.reply.Items[i].ID = r.ID
+		it := &reassignmentItem{Reassignment: r, done: func(err *kernel.Rejection) {
+			delete(call.open, i)
+			if err != nil {
+				call.reply.Items[i].Err, call.reply.Items[i].Message = err.Code, err.Text
+			}
+		}}
+		call.open[i] = it
+		if err := wellFormed(r); err != nil {
+			it.answer(err)
+			continue
+		}
+		rs.requests[r.ID.Topic] = append(rs.requests[r.ID.Topic], it)
+		rs.dropPace(r.ID.Topic)
+		rs.env.Scheduler.Recheck(r.ID)
+	}
+}
+
+func (it *reassignmentItem) answer(err *kernel.Rejection) {
+	if done := it.done; done != nil { // otherwise it was answered at the deadline
+		it.done = nil
+		done(err)
+	}
+}
+
+// wellFormed checks what does not depend on the cluster.
+func wellFormed(r api.Reassignment) *kernel.Rejection {
+	switch {
+	case r.Replicas == nil:
+		return nil // a cancellation
+	case len(r.Replicas) == 0:
+		return kernel.Refuse(kerr.InvalidReplicaAssignment, "Empty replica list specified in partition reassignment.")
+	case !isr.Set(r.Replicas).Distinct():
+		return kernel.Refuse(kerr.InvalidReplicaAssignment, "Duplicate replica ids in partition reassignment replica list: %s",
+			ScalaList("ArrayBuffer", r.Replicas))
+	case slices.Min(r.Replicas) < 0:
+		return kernel.Refuse(kerr.InvalidReplicaAssignment, "Invalid broker id in replica list: %s", ScalaList("ArrayBuffer", r.Replicas))
+	}
+	return nil
+}
+
+// ScalaList formats a list as Kafka's messages do.
+func ScalaList(kind string, ids []int32) string {
+	return kind + "(" + phrase.IDs(ids) + ")"
+}
+
+// nextAssignment returns the assignment that a request gives to a partition, or Kafka's error, checked in Kafka's order. p is nil if the
+// partition is unknown. If its topic is marked for deletion, a new target gets the same error as for an unknown partition, after its
+// replicas were checked. A reassignment in progress can be cancelled until the topic is deleted.
+func (rs *Reassignments) nextAssignment(p *cluster.Partition, deleting bool, r api.Reassignment) (partition.Assignment, *kernel.Rejection) {
+	var now partition.Assignment
+	if p != nil {
+		now = *p.Assignment
+	}
+	if r.Replicas == nil && !now.Reassigning() {
+		return now, kernel.Refuse(kerr.NoReassignmentInProgress, "%s", kerr.NoReassignmentInProgress.Description)
+	}
+	next := now.Cancel()
+	if r.Replicas != nil {
+		live := rs.env.Image.Receivers(cluster.Requested)
+		// Checked first, because the list may have a million ids.
+		origin := now.OriginReplicas()
+		adding := isr.Set(r.Replicas).Filter(func(b int32) bool { return !slices.Contains(origin, b) })
+		if !adding.SubsetOf(live) { // a Baton is in the brokers' list of live brokers, but it is no broker
+			return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
+				"Replica assignment has brokers that are not alive. Replica list: %s, live broker list: %s",
+				ScalaList("ArrayBuffer", adding), ScalaList("Set", live))
+		}
+		next = now.ReassignTo(r.Replicas)
+	}
+	switch {
+	case p == nil || deleting && r.Replicas != nil:
+		return now, kernel.Refuse(kerr.UnknownTopicOrPartition, "The partition does not exist.")
+	case !keepsRecords(p, next) && p.State.LostRecords:
+		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
+			"The in-sync replicas have lost records, and another replica may have them. Elect a leader before you remove replicas.")
+	case dropsUncompared(p, next):
+		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
+			"The partition has no leader, and its in-sync replicas may have lost records. Remove the other replicas when it has a leader.")
+	case !keepsRecords(p, next):
+		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
+			"None of the replicas %s is in sync, so the partition would lose records. Wait until one of them is, or choose a target that keeps "+
+				"one of %s.",
+			ScalaList("ArrayBuffer", next.Replicas), ScalaList("ArrayBuffer", p.State.ISR))
+	}
+	return next, nil
+}
+
+// startReassignments puts the requested changes that are possible now into parts, and returns their requests. It answers requests that are
+// rejected or change nothing.
+func (rs *Reassignments) startReassignments(t *cluster.Topic, parts []api.PartitionRead) (written []*reassignmentItem) {
+	var wait []*reassignmentItem
+	for _, it := range rs.requests[t.Name] {
+		i, p := kernel.IndexOf(parts, it.ID.Number), t.Partition(it.ID.Number)
+		switch {
+		case it.done == nil:
+			continue
+		case p != nil && (!rs.canReassign(p) || !parts[i].Assignment.Equal(p.Assignment) || it.ends != nil && rs.env.StateReads.Reading(it.ID)):
+			wait = append(wait, it)
+			continue
+		}
+		next, err := rs.nextAssignment(p, rs.env.TopicDeletions.Queued(t), it.Reassignment)
+		if it.ends != nil && p != nil {
+			next, err = partition.Assignment{Replicas: it.Replicas}, nil
+		}
+		err = cmp.Or(rs.unexpected(it, p), err)
+		if err != nil {
+			it.answer(err)
+			continue
+		}
+		rs.legacy.supersede(it.ID)
+		if next.Equal(p.Assignment) {
+			it.answer(nil)
+			continue
+		}
+		parts[i].Assignment = next
+		written = append(written, it)
+	}
+	rs.requests[t.Name] = wait
+	if len(wait) == 0 {
+		delete(rs.requests, t.Name)
+	}
+	return written
+}
+
+// reassignmentsWritten handles the result of writing a topic znode. After a conflict the requests are decided again, as soon as the new
+// version was read.
+func (rs *Reassignments) reassignmentsWritten(name string, version int32, items []*reassignmentItem, r api.Result) {
+	switch r.Outcome {
+	case api.Applied:
+		for _, it := range items {
+			it.answer(nil)
+		}
+		return
+	case api.Conflict:
+		rs.env.TopicWrites.Outdated(name, version)
+		rs.requests[name] = append(items, rs.requests[name]...)
+		if len(rs.requests[name]) == 0 {
+			delete(rs.requests, name)
+		}
+	case api.Failed:
+		rs.env.TopicWrites.RetryLater(name)
+		for _, it := range items {
+			it.answer(kernel.Refuse(kerr.UnknownServerError, "%s", r.Reason))
+		}
+	}
+}
+
+// refuseReassignments answers the requests for a topic that is unknown or marked for deletion.
+func (rs *Reassignments) refuseReassignments(name string) {
+	for _, it := range rs.requests[name] {
+		_, err := rs.nextAssignment(rs.env.Image.Partition(it.ID), true, it.Reassignment)
+		it.answer(err)
+	}
+	delete(rs.requests, name)
+	for number := range rs.legacy.topics[name] {
+		rs.legacy.drop(partition.ID{Topic: name, Number: number})
+	}
+}
+
+// AnswerCalls answers the calls that have no open items or have reached their deadline.
+func (rs *Reassignments) AnswerCalls() {
+	open := rs.calls[:0]
+	for _, c := range rs.calls {
+		if len(c.open) > 0 && rs.env.Now < c.deadline {
+			open = append(open, c)
+			continue
+		}
+		for _, it := range c.open {
+			it.answer(kernel.Refuse(kerr.RequestTimedOut, "The reassignment was not written to ZooKeeper in time."))
+		}
+		rs.env.Reply(c.token, c.reply)
+	}
+	rs.calls = open
+}

@@ -1,0 +1,166 @@
+package reassign
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/ordered"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+)
+
+// legacy is the content of /admin/reassign_partitions, by which tools before Kafka 2.5 request reassignments. An entry stays there until
+// its reassignment is complete, because the tools watch for that.
+type legacy struct {
+	zxid       int64 // the mzxid of the znode when it was last read
+	version    int32
+	topics     map[string]map[int32][]int32 // the target replicas, by topic and partition
+	needsWrite bool                         // entries were dropped that the znode still has
+	writing    bool
+	retryAt    api.Millis
+}
+
+// LegacyRead handles the znode's content, unless it is older than the last one. An entry that this controller has just removed must not
+// start again.
+func (rs *Reassignments) LegacyRead(r api.LegacyReassignments) {
+	l := &rs.legacy
+	if !r.Exists || r.Zxid <= l.zxid {
+		if !r.Exists && !l.writing {
+			l.topics, l.needsWrite = map[string]map[int32][]int32{}, false
+		}
+		return
+	}
+	l.zxid, l.version, l.needsWrite = r.Zxid, r.Version, len(r.Items) == 0 || len(r.Invalid) > 0
+	for _, why := range r.Invalid[:min(len(r.Invalid), maxInvalidNamed)] {
+		rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Text: pathReassign + ": ignored an invalid entry: " + why})
+	}
+	if more := len(r.Invalid) - maxInvalidNamed; more > 0 {
+		rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Text: fmt.Sprintf("%s: ignored %d more invalid entries", pathReassign, more)})
+	}
+	l.topics = map[string]map[int32][]int32{}
+	missing := 0
+	for _, it := range r.Items {
+		if rs.env.Image.Topic(it.ID.Topic) == nil {
+			l.needsWrite = true
+			missing++
+			if missing <= maxInvalidNamed {
+				rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Partition: it.ID,
+					Text: fmt.Sprintf("%s: %v is not reassigned: the topic does not exist", pathReassign, it.ID)})
+			}
+			continue
+		}
+		if l.topics[it.ID.Topic] == nil {
+			l.topics[it.ID.Topic] = map[int32][]int32{}
+			rs.dropPace(it.ID.Topic)
+		}
+		l.topics[it.ID.Topic][it.ID.Number] = it.Replicas
+		rs.env.Scheduler.Recheck(it.ID)
+	}
+	if more := missing - maxInvalidNamed; more > 0 {
+		rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1,
+			Text: fmt.Sprintf("%s: %d more partitions are not reassigned: their topics do not exist", pathReassign, more)})
+	}
+}
+
+// supersede drops an entry because the API has requested something else since.
+func (l *legacy) supersede(id partition.ID) {
+	if _, ok := l.topics[id.Topic][id.Number]; ok {
+		l.drop(id)
+	}
+}
+
+func (l *legacy) drop(id partition.ID) {
+	delete(l.topics[id.Topic], id.Number)
+	if len(l.topics[id.Topic]) == 0 {
+		delete(l.topics, id.Topic)
+	}
+	l.needsWrite = true
+}
+
+// startLegacy puts the changes that the znode requests and that are possible now into parts. It drops entries that are complete or
+// impossible. Like Kafka, it does not check whether the target brokers are online: the reassignment waits for them.
+func (rs *Reassignments) startLegacy(t *cluster.Topic, parts []api.PartitionRead) (changed bool) {
+	entries := rs.legacy.topics[t.Name]
+	for _, number := range slices.Sorted(maps.Keys(entries)) {
+		target, id := entries[number], partition.ID{Topic: t.Name, Number: number}
+		i := kernel.IndexOf(parts, number)
+		why := ""
+		switch {
+		case i < 0:
+			why = "the partition does not exist"
+		case len(target) == 0:
+			why = "the target has no replicas"
+		case rs.env.ContainsBaton(target):
+			why = fmt.Sprintf("the target %v names a Baton, which cannot host replicas", target)
+		}
+		if why == "" {
+			now, p := parts[i].Assignment, t.Partition(number)
+			if slices.Equal(now.TargetReplicas(), target) {
+				if !now.Reassigning() && now.Equal(p.Assignment) {
+					rs.legacy.drop(id)
+				}
+				continue
+			}
+			if !now.Equal(p.Assignment) || !rs.canReassign(p) {
+				rs.delayed[t.Name] = struct{}{}
+				continue
+			}
+			next := now.ReassignTo(target)
+			if !rs.env.TopicDeletions.Queued(t) && keepsRecords(p, next) {
+				parts[i].Assignment, changed = next, true
+				continue
+			}
+			why = fmt.Sprintf("none of the replicas %v is in sync", next.Replicas)
+			if dropsUncompared(p, next) {
+				why = "it has no leader, and its in-sync replicas may have lost records"
+			}
+			if p.State.LostRecords {
+				why = "its in-sync replicas have lost records, and another replica may have them"
+			}
+			if rs.env.TopicDeletions.Queued(t) {
+				why = "its topic is marked for deletion"
+			}
+		}
+		rs.legacy.drop(id)
+		rs.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Partition: id,
+			Text: fmt.Sprintf("%s: %v is not reassigned: %s", pathReassign, id, why)})
+	}
+	return changed
+}
+
+// maxInvalidNamed is how many invalid entries are listed.
+const maxInvalidNamed = 20
+
+const pathReassign = "/admin/reassign_partitions"
+
+// shrinkLegacy removes completed entries from the znode, and deletes it when it is empty.
+func (rs *Reassignments) shrinkLegacy() {
+	l := &rs.legacy
+	if !l.needsWrite || l.writing || l.retryAt > rs.env.Now {
+		return
+	}
+	w := api.SetLegacyReassignments{Version: l.version}
+	for _, topic := range ordered.Keys(l.topics) {
+		for _, number := range slices.Sorted(maps.Keys(l.topics[topic])) {
+			w.Left = append(w.Left, api.Reassignment{ID: partition.ID{Topic: topic, Number: number}, Replicas: l.topics[topic][number]})
+		}
+	}
+	l.writing, l.needsWrite = true, false
+	zxid := l.zxid
+	rs.env.Write(w, func(r api.Result) {
+		l.writing = false
+		switch r.Outcome {
+		case api.Applied:
+			if l.zxid == zxid { // otherwise a newer version was read meanwhile
+				l.version = r.Version
+			}
+		case api.Conflict: // the znode was replaced; its watch brings the new content
+		case api.Failed:
+			l.needsWrite, l.retryAt = true, rs.env.Now+rs.env.Settings.RetryAfter
+			rs.env.WriteFailed("", pathReassign, r)
+		}
+	})
+}

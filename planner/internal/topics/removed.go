@@ -1,0 +1,235 @@
+package topics
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/ordered"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+)
+
+// RemovedTopics is the topics whose znodes were removed without a topic deletion.
+type RemovedTopics struct {
+	base
+	removed map[string]*removedTopic
+	// superseded has the ids of topics that CreateTopics has created in place of removed ones, as saved for the next controller.
+	superseded map[string]cluster.TopicID
+}
+
+func (rt *RemovedTopics) Reset(env *Env) {
+	*rt = RemovedTopics{base: base{env: env}, removed: map[string]*removedTopic{}, superseded: map[string]cluster.TopicID{}}
+}
+
+func (rt *RemovedTopics) ForgetTopic(name string) {
+	if rt.env.Image.Topic(name) != nil {
+		delete(rt.superseded, name)
+	}
+}
+
+// DeleteSaved deletes what is saved of a topic for the next controller, because the topic was deleted.
+func (rt *RemovedTopics) DeleteSaved(name string) {
+	if rt.env.StateRestores.restoresTopic(name) || !rt.superseded[name].IsZero() {
+		rt.env.saveRemoved(api.RemovedTopic{Name: name})
+	}
+}
+
+// Of returns a removed topic, nil if there is none of that name.
+func (rt *RemovedTopics) Of(name string) *removedTopic { return rt.removed[name] }
+
+func (rt *RemovedTopics) names() []string { return ordered.Keys(rt.removed) }
+
+func (rt *RemovedTopics) forget(name string) { delete(rt.removed, name) }
+
+// successor returns the id of the topic that CreateTopics has created in place of a removed one, zero if there is none.
+func (rt *RemovedTopics) successor(name string) cluster.TopicID { return rt.superseded[name] }
+
+// A topic's znode can disappear without a topic deletion, if an operator or a tool removes it. Brokers do not notice this. They keep the
+// logs, and leaders continue to serve them. So this controller keeps the topic's id, assignment and states. They decide what happens when
+// the topic exists again:
+//
+//   - If CreateTopics creates it, the old logs are deleted before brokers host the new topic, as after a topic deletion.
+//   - Otherwise the old topic continues: the znode was restored, or a broker or a Baton has created the topic automatically. The topic
+//     gets its old id and assignment. Its partitions continue with a leader epoch and a znode version that brokers accept.
+
+// maxRemoved limits the number of partitions that are kept of removed topics.
+const maxRemoved = 100_000
+
+// removedTopic is a topic whose znode was removed without a topic deletion.
+type removedTopic struct {
+	id         cluster.TopicID
+	partitions []cluster.Partition // the partitions with their last known states, sorted by number
+	// removing are the brokers that still had to delete a replica after a reassignment.
+	removing map[partition.ID][]int32
+}
+
+// KeepRemoved keeps a topic whose znode was removed. A topic without any partition state has no logs, and is not kept.
+func (rt *RemovedTopics) KeepRemoved(t *cluster.Topic) {
+	if !slices.ContainsFunc(t.Partitions, func(p cluster.Partition) bool {
+		return p.Known || rt.env.StateRestores.HasLastState(partition.ID{Topic: t.Name, Number: p.Number})
+	}) {
+		return
+	}
+	kept := len(t.Partitions)
+	for _, r := range rt.removed {
+		kept += len(r.partitions)
+	}
+	if kept > maxRemoved {
+		rt.env.Note(kernel.TopicNote(t.Name,
+			"topic %s was removed from ZooKeeper without a deletion; its id is not kept, because removed topics have more than %d partitions",
+			t.Name, maxRemoved))
+		return
+	}
+	r := &removedTopic{id: t.ID, partitions: slices.Clone(t.Partitions), removing: map[partition.ID][]int32{}}
+	for i := range r.partitions {
+		p := &r.partitions[i]
+		id := partition.ID{Topic: t.Name, Number: p.Number}
+		if last := rt.env.StateRestores.lastState(id); last != nil && !p.Known { // the topic was removed again before the state was written
+			p.Known, p.State, p.Seen, p.Decided = true, last.State, last.Seen, last.Decided
+			p.SetRestartedMembers(last.RestartedMembers())
+		} else if last != nil {
+			p.State.PartitionEpoch = max(p.State.PartitionEpoch, last.State.PartitionEpoch)
+		}
+		if brokers := rt.env.Reassignments.Removing(id); len(brokers) > 0 {
+			r.removing[id] = brokers
+		}
+	}
+	rt.removed[t.Name] = r
+	rt.env.saveRemoved(rt.describeRemoved(t.Name, r))
+	rt.env.Note(api.Note{Kind: api.NoteAlarm, Broker: -1, Partition: partition.ID{Topic: t.Name, Number: -1},
+		Text: fmt.Sprintf("topic %s was removed from ZooKeeper without a deletion; brokers keep its logs", t.Name)})
+}
+
+func (r *removedTopic) topicID() cluster.TopicID { return r.id }
+
+// assignments returns the last known assignment.
+func (r *removedTopic) assignments() []api.PartitionRead {
+	return kernel.Assignments(&cluster.Topic{Partitions: r.partitions})
+}
+
+// restored returns the intended content of a topic znode that exists again: the old id and assignment, and partitions that were added
+// since.
+func (r *removedTopic) restored(t api.TopicRead) api.TopicRead {
+	if !r.id.IsZero() {
+		t.ID = r.id
+	}
+	t.Partitions = withMissing(r.assignments(), t.Partitions)
+	return t
+}
+
+// continueTopic starts to restore the last known states of a topic that exists again.
+func (rt *RemovedTopics) continueTopic(name string) {
+	r := rt.removed[name]
+	delete(rt.removed, name)
+	for i := range r.partitions {
+		if p := &r.partitions[i]; p.Known {
+			rt.env.StateRestores.KeepLastState(partition.ID{Topic: name, Number: p.Number}, p)
+		}
+	}
+	rt.env.Note(kernel.TopicNote(name, "topic %s exists in ZooKeeper again: it continues with its old id and logs", name))
+}
+
+// withMissing returns parts, and those of others whose numbers are not in parts.
+func withMissing(parts, others []api.PartitionRead) []api.PartitionRead {
+	out, have := slices.Clone(parts), make(map[int32]struct{}, len(parts))
+	for i := range parts {
+		have[parts[i].Number] = struct{}{}
+	}
+	for _, p := range others {
+		if _, ok := have[p.Number]; !ok {
+			out = append(out, p)
+		}
+	}
+	slices.SortFunc(out, func(a, b api.PartitionRead) int { return cmp.Compare(a.Number, b.Number) })
+	return out
+}
+
+// discardRemoved has brokers delete the logs of a removed topic, because CreateTopics has created a new one of that name. Offline brokers
+// delete them when they register.
+func (rt *RemovedTopics) discardRemoved(name string, topicID cluster.TopicID) {
+	r := rt.removed[name]
+	if r == nil {
+		return
+	}
+	delete(rt.removed, name)
+	saved := api.RemovedTopic{Name: name}
+	for i := range r.partitions {
+		p := &r.partitions[i]
+		id := partition.ID{Topic: name, Number: p.Number}
+		rt.env.Outbox.QueueDeletion(id) // the new topic may have fewer partitions
+		brokers := slices.Concat(p.Assignment.Replicas, p.State.ISR, r.removing[id])
+		slices.Sort(brokers)
+		for _, b := range slices.Compact(brokers) {
+			if !rt.env.Image.IsBaton(b) {
+				rt.env.Outbox.DeleteOrphan(b, id)
+				if !rt.env.Outbox.Registered(b) {
+					saved.SupersededBy = topicID // if the broker registers under the next Baton, that one has to know it
+				}
+			}
+		}
+	}
+	rt.superseded[name] = saved.SupersededBy
+	rt.env.saveRemoved(saved)
+	rt.env.Note(kernel.TopicNote(name,
+		"topic %s was removed from ZooKeeper without a deletion, and is created again: brokers delete its old logs", name))
+}
+
+// saveRemoved writes what the next Baton has to know about a removed topic. With nothing but a name, it deletes what was saved.
+func (env *Env) saveRemoved(t api.RemovedTopic) {
+	env.Write(api.SaveRemovedTopic{RemovedTopic: t}, func(r api.Result) {
+		if r.Outcome == api.Failed {
+			env.WriteFailed(t.Name, "cannot save removed topic "+t.Name, r)
+		}
+	})
+}
+
+// describeRemoved returns what the next Baton has to know about a removed topic.
+func (rt *RemovedTopics) describeRemoved(name string, r *removedTopic) api.RemovedTopic {
+	out := api.RemovedTopic{Name: name, ID: r.id, Partitions: make([]api.RemovedPartition, len(r.partitions))}
+	for i, read := range r.assignments() {
+		p := &r.partitions[i]
+		out.Partitions[i] = api.RemovedPartition{PartitionRead: read, Removed: r.removing[partition.ID{Topic: name, Number: p.Number}]}
+		if p.Known {
+			out.Partitions[i].State = &p.State
+			out.Partitions[i].Lapsed = p.State.ISR.Filter(func(b int32) bool { return rt.env.Image.ReplicaStatus(p, b) == partition.Restarted })
+		}
+	}
+	return out
+}
+
+// LoadRemoved loads, at a claim, the removed topics that earlier Batons have saved.
+func (rt *RemovedTopics) LoadRemoved(topics []api.RemovedTopic) {
+	for _, t := range topics {
+		if !t.SupersededBy.IsZero() {
+			rt.superseded[t.Name] = t.SupersededBy
+			continue
+		}
+		r := &removedTopic{id: t.ID, removing: map[partition.ID][]int32{}}
+		for _, pr := range t.Partitions {
+			p := cluster.Partition{Number: pr.Number, Assignment: rt.env.Image.InternAssignment(pr.Assignment)}
+			if pr.State != nil {
+				p.Known, p.State, p.Seen, p.Decided = true, *pr.State, t.Zxid, math.MaxInt64
+				p.SetRestartedMembers(pr.Lapsed)
+			}
+			r.partitions = append(r.partitions, p)
+			r.removing[partition.ID{Topic: t.Name, Number: pr.Number}] = pr.Removed
+		}
+		rt.removed[t.Name] = r
+	}
+}
+
+// continuedElsewhere reports whether a topic that a claim finds is not the removed one of that name: it has another id and partition
+// states, so another controller has created it.
+func (rt *RemovedTopics) continuedElsewhere(t api.TopicRead, r *removedTopic, states *stateIndex) bool {
+	if _, claims := rt.env.Event.(api.Claimed); !claims || t.ID.IsZero() || t.ID == r.id {
+		return false
+	}
+	return slices.ContainsFunc(t.Partitions, func(p api.PartitionRead) bool {
+		s := states.Of(partition.ID{Topic: t.Name, Number: p.Number})
+		return s != nil && s.Exists
+	})
+}

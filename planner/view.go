@@ -1,0 +1,30 @@
+package planner
+
+import (
+	"baton/cluster"
+	"baton/epoch"
+	"baton/planner/internal/kernel"
+)
+
+// View is the state that code outside the loop may read, on the loop's goroutine only.
+type View struct {
+	ControllerID int32
+	Fence        epoch.Fence
+	Self         cluster.Broker
+	Image        *cluster.Image
+
+	starts *kernel.LogStarts
+}
+
+// AwaitedStarts returns the replicas that elections wait for. GapsRead ends these waits.
+func (v View) AwaitedStarts() []AwaitedStart {
+	if v.starts == nil {
+		return nil
+	}
+	return v.starts.AllAwaited()
+}
+
+// IsStartUnread reports whether GapsRead has to name a replica even if it is complete.
+func (v View) IsStartUnread(p *cluster.Partition, broker int32) bool {
+	return v.starts != nil && v.starts.IsUnread(p, broker)
+}
