@@ -23,7 +23,7 @@ import (
 //  3. After a failure, it does not lead if the active Baton has had the time to find the gap, and another in-sync replica works and has
 //     these records. Such an election waits for nothing, so it costs them otherwise, as under Kafka's controller. A run counts those.
 //  4. If a complete in-sync replica works, and Baton has replaced the stalled ones, the partition has a leader that works. It accepts
-//     writes if enough of its replicas work.
+//     writes if enough of its replicas work. A copy that has never been in sync does not count, because it may need minutes.
 
 const (
 	lookEvery = time.Second
@@ -45,12 +45,14 @@ type watch struct {
 	visible   map[replicaOn]time.Time // since when the active Baton can read a gap beside a leader that has the records
 	found     map[replicaOn]time.Time // when it has had the time for that
 	writable  map[partition.ID]time.Time
+	wasInSync map[replicaOn]bool // since the replica was assigned
 	met       meetings
 	forced    int // elections after a failure that have cost the oldest records
 }
 
 func newWatch(c *combined) *watch {
-	return &watch{combined: c, visible: map[replicaOn]time.Time{}, found: map[replicaOn]time.Time{}, writable: map[partition.ID]time.Time{}}
+	return &watch{combined: c, visible: map[replicaOn]time.Time{}, found: map[replicaOn]time.Time{}, writable: map[partition.ID]time.Time{},
+		wasInSync: map[replicaOn]bool{}}
 }
 
 func (w *watch) run(ctx context.Context) {
@@ -138,13 +140,17 @@ func (w *watch) isReplaced(d *snapshot.Document, s *server) bool {
 
 // judgeWrites checks rule 4.
 func (w *watch) judgeWrites(p history.Partition, gaps, replaced []int32) {
+	for _, s := range w.servers {
+		r := replicaOn{p.ID, s.b.ID()}
+		w.wasInSync[r] = slices.Contains(p.State.ISR, r.broker) || w.wasInSync[r] && slices.Contains(p.Replicas, r.broker)
+	}
 	registered, working, successor, excused := w.history.Brokers(), 0, false, !p.Led()
 	for _, b := range p.Replicas {
 		_, online := registered[b]
 		switch inSync := slices.Contains(p.State.ISR, b); {
 		case !w.server(b).works():
 			excused = excused || online && !slices.Contains(replaced, b)
-		case inSync || !slices.Contains(p.Adding, b) && !slices.Contains(p.Removing, b):
+		case inSync || !slices.Contains(p.Adding, b) && !slices.Contains(p.Removing, b) && w.wasInSync[replicaOn{p.ID, b}]:
 			working, successor = working+1, successor || inSync && !slices.Contains(gaps, b)
 		}
 	}
