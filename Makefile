@@ -1,10 +1,10 @@
 # Every target works from a fresh clone. make test needs only Go; e2e/install.sh installs what the tests on real Kafka need.
-# internal/tier/run/steps.go has the steps of the three tiers of tests.
+# internal/testkit/tier/run/steps.go has the steps of the three tiers of tests.
 
 GO       ?= go
 LINT     := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 VERSION  ?= $(shell cmd/controller/packaging/version.sh)
-LDFLAGS   = -X baton/internal/version.number=$(VERSION)
+LDFLAGS   = -X baton/internal/base/version.number=$(VERSION)
 # Where make install puts the command, its man pages, completion and systemd unit. DESTDIR is for those who make packages.
 PREFIX   ?= /usr/local
 DESTDIR  ?=
@@ -27,15 +27,15 @@ FUZZTIME ?= 10000x
 BENCH    ?= -json bench.json -svg bench.svg
 # Which random weeks are played under both controllers: flags of e2e/week.
 WEEK     ?= -seeds 1-3
-# Flags of internal/bugs.
+# Flags of internal/testkit/bugs.
 BUGS     ?=
-# How many mutants are drawn, and more flags of internal/bugs/mutants.
+# How many mutants are drawn, and more flags of internal/testkit/mutants.
 N        ?= 40
 MUTANTS  ?=
 # Classes of Kafka's own tests for test-kafka, with commas between, with or without package; Class#method for one method.
 CLASSES  ?=
 
-RUN       = $(GO) run ./internal/tier/run -go '$(GO)' -kafkas '$(KAFKAS)' -java-client '$(JAVA_CLIENT)' $(if $(SEED),-seed $(SEED))
+RUN       = $(GO) run ./internal/testkit/tier/run -go '$(GO)' -kafkas '$(KAFKAS)' -java-client '$(JAVA_CLIENT)' $(if $(SEED),-seed $(SEED))
 # go test for a target that prints what its tests find. With BATON_SEED, stories have their long form.
 LONG      = CI=true BATON_TIER=release $(GO) test -vet=off -count=1 -timeout $(or $(TIMEOUT),6h)
 PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
@@ -139,13 +139,13 @@ week: tools ## random weeks of work and failures under both controllers; WEEK=-h
 	@$(GO) run ./e2e/week $(WEEK)
 
 bugs: ## plant known bugs, and show which kind of test finds which; BUGS=-first is many times faster
-	$(GO) run ./internal/bugs $(BUGS)
+	$(GO) run ./internal/testkit/bugs $(BUGS)
 
 mutants: ## draw N small changes of the packages that decide, and list those that the tests do not notice
-	$(GO) run ./internal/bugs/mutants -seed $(or $(SEED),$(strip $(shell od -An -N3 -tu4 /dev/urandom))) -n $(N) $(MUTANTS)
+	$(GO) run ./internal/testkit/mutants -seed $(or $(SEED),$(strip $(shell od -An -N3 -tu4 /dev/urandom))) -n $(N) $(MUTANTS)
 
 fingerprint: ## hashes of what the planner does, which stay the same if code is only renamed or moved
-	@$(GO) run ./planner/internal/coresim/fingerprint
+	@$(GO) run ./internal/testkit/coresim/fingerprint
 
 ## Write generated files
 

@@ -1,4 +1,4 @@
-# These targets of earlier releases keep working. Most run the steps of internal/tier/run/steps.go that contain their tests.
+# These targets of earlier releases keep working. Most run the steps of internal/testkit/tier/run/steps.go that contain their tests.
 
 test-full_steps       = tools vet lint long-simulations race more-race long-tests long-stories benchmarks e2e-benchmarks
 test-go_steps         = long-simulations race more-race no-race-marked benchmarks

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/config"
-	"baton/internal/secure"
-	"baton/internal/secure/securetest"
+	"baton/internal/connect/secure"
+	"baton/internal/testkit/securetest"
 )
 
 // authority issues the certificates of a test.

@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"baton/internal/balance"
+	"baton/internal/capacity/balance"
 )
 
 // Line is one line of the response to a command. All lines but the last have only Progress. The last one has the Result, or Error and

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"baton/internal/balance"
-	"baton/internal/job"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

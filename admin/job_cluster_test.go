@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/job"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 )
 
 // shrink is the plan that takes the replica of orders-0 away from broker 3.

@@ -3,8 +3,8 @@ package admin
 import (
 	"context"
 
-	"baton/internal/balance"
-	"baton/internal/job"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

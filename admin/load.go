@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"baton/internal/usage"
+	"baton/internal/capacity/usage"
 	"baton/snapshot"
 )
 

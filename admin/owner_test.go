@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 func TestFindOwner(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/causes"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/causes"
 )
 
 var (

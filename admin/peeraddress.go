@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"baton/internal/loopback"
+	"baton/internal/base/loopback"
 )
 
 // PeerAddress is what a Baton publishes about its admin.listener.

@@ -18,8 +18,8 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/bubble"
-	"baton/internal/testcluster"
+	"baton/internal/testkit/bubble"
+	"baton/internal/testkit/testcluster"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/metrics"

@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 func TestTooManyElementsAreRefusedWhileReading(t *testing.T) {

@@ -14,9 +14,9 @@ import (
 	"go.uber.org/zap"
 
 	"baton/explain/problems"
-	"baton/internal/cached"
-	"baton/internal/usage"
-	"baton/internal/version"
+	"baton/internal/base/cached"
+	"baton/internal/base/version"
+	"baton/internal/capacity/usage"
 )
 
 // Options configure a Server. An empty Listener or Socket is off.

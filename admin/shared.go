@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/cached"
+	"baton/internal/base/cached"
 )
 
 // A result serves for sharedFactor times as long as it took, within these limits.

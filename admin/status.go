@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"baton/explain/problems"
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

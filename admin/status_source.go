@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // ClusterReader is a Node that reads the cluster from ZooKeeper while it is not the active controller.

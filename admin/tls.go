@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/secure"
+	"baton/internal/connect/secure"
 )
 
 // TLS secures admin.listener.

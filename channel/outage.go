@@ -8,9 +8,9 @@ import (
 	"syscall"
 	"time"
 
-	"baton/internal/backoff"
-	"baton/internal/secure"
-	"baton/internal/secure/oauth"
+	"baton/internal/auth/oauth"
+	"baton/internal/base/backoff"
+	"baton/internal/connect/secure"
 
 	"go.uber.org/zap"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/planner"
 
 	"go.uber.org/zap"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/refusal"
+	"baton/internal/base/refusal"
 	"baton/planner"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/planner"
 )
 

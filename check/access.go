@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/parallel"
+	"baton/internal/auth/acl"
+	"baton/internal/base/parallel"
 	"baton/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/planner"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net"
 	"slices"
 
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure/sasl"
 	"baton/zkstore"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/config"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 )
 
 // askBrokers is the remedy for another authorizer.

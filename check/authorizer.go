@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/ordered"
+	"baton/internal/auth/acl"
+	"baton/internal/base/ordered"
 )
 
 // copySettings is the remedy if Baton lacks the settings of the brokers' authorizer.

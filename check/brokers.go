@@ -8,8 +8,8 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/ordered"
-	"baton/internal/phrase"
+	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
 )
 
 // API keys and versions of control requests.

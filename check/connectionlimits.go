@@ -15,10 +15,10 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/acl"
-	"baton/internal/ordered"
-	"baton/internal/parallel"
-	"baton/internal/phrase"
+	"baton/internal/auth/acl"
+	"baton/internal/base/ordered"
+	"baton/internal/base/parallel"
+	"baton/internal/base/phrase"
 	"baton/zkstore"
 )
 

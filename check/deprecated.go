@@ -3,7 +3,7 @@ package check
 import (
 	"fmt"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 )
 
 // What an authorizer meant for Baton before it evaluated ACLs.

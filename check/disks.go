@@ -5,8 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/disk"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/disk"
 	"baton/wire"
 )
 

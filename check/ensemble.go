@@ -11,8 +11,8 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/parallel"
-	"baton/internal/phrase"
+	"baton/internal/base/parallel"
+	"baton/internal/base/phrase"
 )
 
 const (

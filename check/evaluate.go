@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"baton/epoch"
-	"baton/internal/ordered"
-	"baton/internal/phrase"
+	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
 	"baton/planner"
 	"baton/zkstore"
 )

@@ -7,7 +7,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/epoch"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/planner"
 	"baton/zkstore"
 )

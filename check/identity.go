@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"baton/config"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 )
 
 // identity checks that node.id is not, was not and will not be the id of a broker.

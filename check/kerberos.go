@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/parallel"
-	"baton/internal/secure/kerberos"
-	"baton/internal/secure/sasl"
+	"baton/internal/auth/kerberos"
+	"baton/internal/base/parallel"
+	"baton/internal/connect/secure/sasl"
 )
 
 // KerberosService is the result of a login to one of Baton's own listeners with Kerberos.

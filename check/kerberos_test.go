@@ -12,9 +12,9 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/secure/kerberos"
-	"baton/internal/secure/kerberos/kdctest"
-	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/auth/kerberos"
+	"baton/internal/testkit/kdctest"
+	"baton/internal/testkit/localkdc"
 )
 
 func TestKerberos(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"baton/config"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/zkstore"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/isr"
 	"baton/planner"
 	"baton/zkstore"

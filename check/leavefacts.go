@@ -7,7 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/partition"
 	"baton/planner"
 	"baton/zkstore"

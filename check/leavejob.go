@@ -2,8 +2,8 @@ package check
 
 import (
 	"baton/explain/problems"
-	"baton/internal/job"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
+	"baton/internal/model/job"
 )
 
 // leaveJob reports a job that has not ended, and replication throttles. KRaft controllers copy these from ZooKeeper, and know no job that

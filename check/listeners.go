@@ -7,8 +7,8 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/explain/problems"
-	"baton/internal/ordered"
-	"baton/internal/phrase"
+	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
 )
 
 // listeners checks that brokers and clients can connect to Baton over the listeners that they use.

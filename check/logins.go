@@ -12,7 +12,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/explain/problems"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 )
 
 // service is how Baton serves the clients of one listener.

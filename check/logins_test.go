@@ -12,8 +12,8 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/secure/securetest"
+	"baton/internal/auth/acl"
+	"baton/internal/testkit/securetest"
 )
 
 const (

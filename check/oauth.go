@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/secure/oauth"
-	"baton/internal/secure/sasl"
+	"baton/internal/auth/oauth"
+	"baton/internal/connect/secure/sasl"
 	"baton/wire"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"baton/admin"
 	"baton/cluster"
-	"baton/internal/facts"
-	"baton/internal/phrase"
-	"baton/internal/status"
+	"baton/internal/base/phrase"
+	"baton/internal/report/facts"
+	"baton/internal/report/status"
 	"baton/partition"
 	"baton/planner"
 )

@@ -10,8 +10,8 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/parallel"
-	"baton/internal/secure"
+	"baton/internal/base/parallel"
+	"baton/internal/connect/secure"
 	"baton/zkstore"
 )
 

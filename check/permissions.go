@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/ordered"
-	"baton/internal/phrase"
+	"baton/internal/auth/acl"
+	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"baton/config"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 )
 
 const aclAuthorizer = "kafka.security.authorizer.AclAuthorizer"

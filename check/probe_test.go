@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/bubble"
+	"baton/internal/testkit/bubble"
 )
 
 func TestProbeOfAFrozenBrokerEndsWithItsContext(t *testing.T) {

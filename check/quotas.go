@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/measure"
 	"baton/zkstore"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/recovery"
 )
 

@@ -13,9 +13,9 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/explain/problems"
-	"baton/internal/parallel"
-	"baton/internal/secure"
-	"baton/internal/secure/sasl"
+	"baton/internal/base/parallel"
+	"baton/internal/connect/secure"
+	"baton/internal/connect/secure/sasl"
 )
 
 // Relay is the result of a connection to the address that a broker advertises for a listener. Nothing logs in on it.

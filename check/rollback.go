@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/zkstore"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/phrase"
-	"baton/internal/secure"
+	"baton/internal/base/phrase"
+	"baton/internal/connect/secure"
 )
 
 // Certificate is Baton's certificate for a listener, or for ZooKeeper.

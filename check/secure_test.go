@@ -14,8 +14,8 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/secure"
-	"baton/internal/secure/securetest"
+	"baton/internal/connect/secure"
+	"baton/internal/testkit/securetest"
 )
 
 // site has the certificates of a cluster: a CA, and stores that it issued.

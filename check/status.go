@@ -8,8 +8,8 @@ import (
 	"baton/admin"
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/facts"
-	"baton/internal/status"
+	"baton/internal/report/facts"
+	"baton/internal/report/status"
 	"baton/planner"
 	"baton/zkstore"
 )

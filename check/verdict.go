@@ -7,7 +7,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/explain/problems"
-	"baton/internal/facts"
+	"baton/internal/report/facts"
 	"baton/zkstore"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/brokerstate"
+	"baton/internal/model/brokerstate"
 )
 
 // brokerInfo is everything that the image knows about one broker id.

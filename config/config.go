@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/phrase"
-	"baton/internal/secure/kerberos"
+	"baton/internal/auth/kerberos"
+	"baton/internal/base/phrase"
 )
 
 // Mode says when this Baton claims the controller role.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/jaas"
-	"baton/internal/principal"
-	"baton/internal/secure/kerberos"
+	"baton/internal/auth/jaas"
+	"baton/internal/auth/kerberos"
+	"baton/internal/auth/principal"
 )
 
 const (

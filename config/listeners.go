@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // Kafka's security protocols.

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/principal"
-	"baton/internal/secure/kerberos"
-	"baton/internal/secure/oauth"
+	"baton/internal/auth/kerberos"
+	"baton/internal/auth/oauth"
+	"baton/internal/auth/principal"
 )
 
 // ListenerSecurity has the settings for TLS and SASL that apply to a listener: those with its prefix, listener.name.<name>., before those

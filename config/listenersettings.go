@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/jaas"
-	"baton/internal/principal"
+	"baton/internal/auth/jaas"
+	"baton/internal/auth/principal"
 )
 
 // listenerPrefix begins the keys of settings that apply to one listener: listener.name.<listener in lower case>.<key>.

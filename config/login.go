@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/jaas"
+	"baton/internal/auth/jaas"
 )
 
 // jaasKey has the name of the JVM option by which a broker gets its JAAS file.

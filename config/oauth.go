@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/secure/oauth"
+	"baton/internal/auth/oauth"
 )
 
 const oauthBearer = "OAUTHBEARER"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/secure/oauth"
+	"baton/internal/auth/oauth"
 )
 
 const (

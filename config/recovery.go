@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // strategies are the values of unclean.recovery.strategy.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unique"
 
-	"baton/internal/phrase"
-	"baton/internal/sensitive"
+	"baton/internal/base/phrase"
+	"baton/internal/base/sensitive"
 )
 
 // Hidden is shown instead of a secret value.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/sensitive"
-	"baton/internal/tier"
+	"baton/internal/base/sensitive"
+	"baton/internal/testkit/tier"
 )
 
 const marker = "MaRkEr-7531"

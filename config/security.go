@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/acl"
-	"baton/internal/phrase"
+	"baton/internal/auth/acl"
+	"baton/internal/base/phrase"
 )
 
 // AuthorizerKind says what authorizer.class.name means for Baton.

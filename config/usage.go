@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/units"
+	"baton/internal/base/units"
 )
 
 // Usage has the settings for measuring the load of the brokers.

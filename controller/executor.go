@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"baton/epoch"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/planner"
 )
 

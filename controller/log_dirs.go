@@ -3,7 +3,7 @@ package controller
 import (
 	"context"
 
-	"baton/internal/parallel"
+	"baton/internal/base/parallel"
 	"baton/planner"
 )
 

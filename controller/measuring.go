@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/parallel"
+	"baton/internal/base/parallel"
 	"baton/planner"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/planner"
 )
 

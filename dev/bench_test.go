@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/benchsize"
+	"baton/internal/testkit/benchsize"
 )
 
 // BenchmarkStart10000 runs the demo cluster with 10,000 partitions of three replicas. It reports the time until ZooKeeper, the brokers

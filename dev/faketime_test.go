@@ -8,7 +8,7 @@ import (
 
 	gometrics "github.com/rcrowley/go-metrics"
 
-	"baton/internal/bubble"
+	"baton/internal/testkit/bubble"
 	"baton/simbroker"
 )
 

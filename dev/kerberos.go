@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"baton/internal/secure/kerberos/localkdc"
-	"baton/internal/secure/securetest"
+	"baton/internal/testkit/localkdc"
+	"baton/internal/testkit/securetest"
 	"baton/zkserver"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestMakeRunWithoutJava runs `make run` without Java on the PATH, and compares its output with the recorded session.

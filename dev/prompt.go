@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/plaintext"
+	"baton/internal/base/plaintext"
 )
 
 const helpText = `  show [TOPIC[-N]]     show brokers, Batons and partitions, and why a partition is offline

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"baton/admin"
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
 	"baton/partition"
 	"baton/snapshot"
 )

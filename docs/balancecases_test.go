@@ -10,7 +10,7 @@ import (
 // caseTests has the tests of each case from other tools in testing.md.
 var caseTests = map[string]string{
 	"Followers are larger than their leader": "" +
-		"internal/balance.TestEachReplicaHasItsOwnSize",
+		"internal/capacity/balance.TestEachReplicaHasItsOwnSize",
 	"One of two disks fills up during a long job": "" +
 		"planner/internal/jobs.TestJobTakesBackWhenADiskFillsUp planner/internal/jobs.TestJobChoosesTheEmptiestDisk",
 	"A topic is deleted during the job": "" +
@@ -26,47 +26,47 @@ var caseTests = map[string]string{
 	"All moves concern one broker": "" +
 		"planner/internal/jobs.TestJobLimitsSendersAndReceivers",
 	"One disk is nearly full": "" +
-		"internal/balance.TestLimitRelievesFullDiskFirst planner/internal/jobs.TestJobOrder",
+		"internal/capacity/balance.TestLimitRelievesFullDiskFirst planner/internal/jobs.TestJobOrder",
 	"A new broker leads only idle partitions": "" +
-		"internal/balance.TestLeadersAreEvenedOutByTraffic",
+		"internal/capacity/balance.TestLeadersAreEvenedOutByTraffic",
 	"Topics are created while a broker is emptied": "" +
-		"planner/internal/jobs.TestJobKeepsNewPartitionsOffLeavingBrokers internal/balance.TestEmptiedBrokerIsNotFilledAgain",
+		"planner/internal/jobs.TestJobKeepsNewPartitionsOffLeavingBrokers internal/capacity/balance.TestEmptiedBrokerIsNotFilledAgain",
 	"The new factor is below `min.insync.replicas`": "" +
-		"internal/balance.TestRefusals internal/balance.TestReviewRefusals",
+		"internal/capacity/balance.TestRefusals internal/capacity/balance.TestReviewRefusals",
 	"A replica fits the broker, but none of its disks": "" +
-		"internal/balance.TestEachDiskNeedsRoom planner/internal/jobs.TestJobWithoutThePermissionToChooseADisk",
+		"internal/capacity/balance.TestEachDiskNeedsRoom planner/internal/jobs.TestJobWithoutThePermissionToChooseADisk",
 	"A plan names a broker twice": "" +
-		"internal/balance.TestReviewRefusals internal/balance.TestPlansAreCheckedAgain",
+		"internal/capacity/balance.TestReviewRefusals internal/capacity/balance.TestPlansAreCheckedAgain",
 	"A broker is replaced": "" +
-		"internal/balance.TestReplacementGetsExactlyTheReplicas",
+		"internal/capacity/balance.TestReplacementGetsExactlyTheReplicas",
 	"Another tool changes the rate": "" +
 		"planner/internal/jobs.TestJobComparesThrottlesWithZooKeeper",
 	"A broker with a throttle does not answer": "" +
 		"planner/internal/jobs.TestJobRemovesThrottlesThatItsPredecessorLeft planner/internal/jobs.TestJobTakesBackWhenAReceiverDies",
 	"A plan has unchanged partitions": "" +
-		"internal/balance.TestUnchangedPartitionsAreNoSteps",
+		"internal/capacity/balance.TestUnchangedPartitionsAreNoSteps",
 	"A broker with replicas is offline": "" +
-		"internal/balance.TestRefusals",
+		"internal/capacity/balance.TestRefusals",
 	"A plan puts two replicas into one rack": "" +
-		"internal/balance.TestReviewRefusals internal/balance.TestSmallClusters",
+		"internal/capacity/balance.TestReviewRefusals internal/capacity/balance.TestSmallClusters",
 	"A dead broker has to be replaced": "" +
-		"internal/balance.TestReplacementGetsExactlyTheReplicas planner/internal/jobs.TestJobReplacesADeadBroker",
+		"internal/capacity/balance.TestReplacementGetsExactlyTheReplicas planner/internal/jobs.TestJobReplacesADeadBroker",
 	"A broker that is alone in its rack is overloaded": "" +
-		"internal/balance.TestCausesAreNamed",
+		"internal/capacity/balance.TestCausesAreNamed",
 	"Sizes are older than the running copies": "" +
 		"planner/internal/jobs.TestJobCountsRunningCopiesWithTheirFullSize planner/internal/jobs.TestJobCountsFreedSpaceLate",
 	"The repair of a rack would fill a disk": "" +
-		"internal/balance.TestRacksAreRepairedIfThereIsRoom",
+		"internal/capacity/balance.TestRacksAreRepairedIfThereIsRoom",
 	"A broker is in maintenance": "" +
-		"internal/balance.TestWhatStays internal/balance.TestReviewRefusals planner/internal/jobs.TestJobStartConditions",
+		"internal/capacity/balance.TestWhatStays internal/capacity/balance.TestReviewRefusals planner/internal/jobs.TestJobStartConditions",
 	"A move is cancelled while an old replica is offline": "" +
 		"planner/internal/jobs.TestJobCancelKeepsCompleteCopies",
 	"One plan moves a partition several times": "" +
-		"internal/balance.TestPlansAreCheckedAgain internal/balance.TestEachPartitionHasOneStep",
+		"internal/capacity/balance.TestPlansAreCheckedAgain internal/capacity/balance.TestEachPartitionHasOneStep",
 	"One broker is too small for any partition": "" +
-		"internal/balance.TestSmallBrokerDoesNotStopTheOthers",
+		"internal/capacity/balance.TestSmallBrokerDoesNotStopTheOthers",
 	"Offline partitions or excluded topics are on a broker to empty": "" +
-		"internal/balance.TestEmptyBrokerMovesNothingElse cmd/controller.TestWhenAJobStarts",
+		"internal/capacity/balance.TestEmptyBrokerMovesNothingElse cmd/controller.TestWhenAJobStarts",
 }
 
 func TestCasesFromOtherToolsHaveTheirTests(t *testing.T) {

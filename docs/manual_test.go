@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"baton/docs"
-	"baton/internal/version"
+	"baton/internal/base/version"
 )
 
 var (

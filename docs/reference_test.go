@@ -19,8 +19,8 @@ import (
 
 	"baton/config"
 	"baton/docs"
-	"baton/internal/causes"
-	"baton/internal/waits"
+	"baton/internal/model/causes"
+	"baton/internal/model/waits"
 	"baton/metrics"
 	"baton/zkstore"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"baton/e2e/batonproc"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // machine is a PATH with stand-ins only: nothing is installed, and what this machine has is not seen.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/brokerstate"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/partition"
 	"baton/planner"
 	"baton/snapshot"

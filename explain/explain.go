@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/brokerstate"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"

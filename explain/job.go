@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

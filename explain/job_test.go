@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

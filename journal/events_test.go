@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/benchsize"
+	"baton/internal/testkit/benchsize"
 	"baton/isr"
 	"baton/journal/entry"
 	"baton/partition"

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/journal/entry"
 	"baton/planner"
 )

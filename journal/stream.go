@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 )
 
 // Copies wait while many partitions change, so that they take no time from that: until there was no write of manyRows for quietFor, and for

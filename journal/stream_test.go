@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/internal/bubble"
+	"baton/internal/testkit/bubble"
 	"baton/journal/entry"
 	"baton/planner"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/wire"
 )
 

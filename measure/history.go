@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"baton/internal/parallel"
+	"baton/internal/base/parallel"
 	"baton/partition"
 	"baton/recovery"
 )

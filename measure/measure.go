@@ -17,7 +17,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/parallel"
+	"baton/internal/base/parallel"
 	"baton/partition"
 	"baton/recovery"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 // jobMetrics exports the job of a verdict. It has no series while there is no job, or after its end.

@@ -3,7 +3,7 @@ package metrics
 import (
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 func TestJobMetrics(t *testing.T) {

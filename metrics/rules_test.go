@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"baton/docs"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 var (

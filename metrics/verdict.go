@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 // Verdict is what the web page and `baton status` say about the cluster.

@@ -7,8 +7,8 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
-	"baton/internal/balance"
-	"baton/internal/job"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 	"baton/journal/entry"
 	"baton/snapshot"
 	"baton/whatif"

@@ -11,7 +11,7 @@ import (
 	"baton/admin"
 	"baton/check"
 	"baton/cluster"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/zkstore"
 )
 

@@ -10,7 +10,7 @@ import (
 	"baton/check"
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure/sasl"
 	"baton/wire"
 	"baton/zkstore"
 )

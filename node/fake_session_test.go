@@ -11,7 +11,7 @@ import (
 	"baton/cluster"
 	"baton/controller"
 	"baton/epoch"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/node/internal/session"
 	"baton/partition"
 	"baton/planner"

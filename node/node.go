@@ -9,7 +9,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/boot"
+	"baton/internal/base/boot"
 	"baton/journal"
 	"baton/metrics"
 	"baton/node/internal/batons"

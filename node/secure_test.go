@@ -13,8 +13,8 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/secure"
-	"baton/internal/secure/securetest"
+	"baton/internal/connect/secure"
+	"baton/internal/testkit/securetest"
 	"baton/simbroker"
 )
 

@@ -19,7 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/internal/testcluster"
+	"baton/internal/testkit/testcluster"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/node/internal/process/processtest"

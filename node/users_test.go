@@ -9,7 +9,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/epoch"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/zkstore"
 )
 

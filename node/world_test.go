@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"baton/cluster"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/node/internal/liveness"
 	"baton/zkstore"
 )

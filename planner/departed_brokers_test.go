@@ -7,7 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/departed"
+	"baton/internal/base/departed"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/scenario"
 	"baton/planner"

@@ -3,7 +3,7 @@ package planner_test
 import (
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/planner"
 )

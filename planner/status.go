@@ -1,6 +1,6 @@
 package planner
 
-import "baton/internal/job"
+import "baton/internal/model/job"
 
 // Drained returns the drained brokers, sorted by id.
 func (m *Machine) Drained() []DrainStatus { return m.drains.Status() }

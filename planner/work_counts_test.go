@@ -14,7 +14,7 @@ import (
 	"baton/epoch"
 	"baton/internal/testkit/plannertest"
 	"baton/internal/testkit/scenario"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"

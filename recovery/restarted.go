@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // An ISR lists the replicas that had every committed record when it was written. It proves nothing about a replica

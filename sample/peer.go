@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/epoch"
-	"baton/internal/stall"
+	"baton/internal/model/stall"
 	"baton/partition"
 	"baton/planner"
 	"baton/wire"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/sleep"
-	"baton/internal/stall"
+	"baton/internal/base/sleep"
+	"baton/internal/model/stall"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"

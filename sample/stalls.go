@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/epoch"
-	"baton/internal/sleep"
-	"baton/internal/stall"
+	"baton/internal/base/sleep"
+	"baton/internal/model/stall"
 	"baton/isr"
 )
 

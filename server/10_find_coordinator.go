@@ -4,7 +4,7 @@ import (
 	"context"
 	"unicode/utf16"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/isr"
 	"baton/planner"
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"baton/internal/acl"
-	"baton/internal/sensitive"
+	"baton/internal/auth/acl"
+	"baton/internal/base/sensitive"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

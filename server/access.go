@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 
 	"go.uber.org/zap"
 )

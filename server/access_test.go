@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/planner"
 	"baton/quota"
 	"baton/server"

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/parallel"
+	"baton/internal/base/parallel"
 )
 
 const (

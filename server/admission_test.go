@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/planner"
 	"baton/server"
 	"baton/server/servertest"

@@ -7,7 +7,7 @@ import (
 	"net"
 
 	"baton/config"
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure/sasl"
 )
 
 // dialer connects to a broker. It can be used after the client's connection has ended.

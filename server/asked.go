@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"baton/epoch"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/server"
 	"baton/server/servertest"
 

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/gcpace"
-	"baton/internal/secure/sasl"
-	"baton/internal/sleep"
+	"baton/internal/base/gcpace"
+	"baton/internal/base/sleep"
+	"baton/internal/connect/secure/sasl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"

@@ -16,8 +16,8 @@ import (
 
 	"baton/config"
 	"baton/e2e/kafka"
-	"baton/internal/secure/sasl"
-	"baton/internal/tier"
+	"baton/internal/connect/secure/sasl"
+	"baton/internal/testkit/tier"
 	"baton/server"
 	"baton/wire"
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/secure/sasl"
+	"baton/internal/auth/acl"
+	"baton/internal/connect/secure/sasl"
 	"baton/planner"
 	"baton/server"
 	"baton/server/servertest"

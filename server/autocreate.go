@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"baton/cluster"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/planner"
 	"baton/topicconfig"
 

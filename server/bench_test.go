@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/planner"
 	"baton/server"
 	"baton/server/servertest"

@@ -11,8 +11,8 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/parallel"
-	"baton/internal/waits"
+	"baton/internal/base/parallel"
+	"baton/internal/model/waits"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

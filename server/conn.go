@@ -11,7 +11,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

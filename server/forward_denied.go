@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

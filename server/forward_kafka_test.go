@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/acl"
-	"baton/internal/tier"
+	"baton/internal/auth/acl"
+	"baton/internal/testkit/tier"
 	"baton/server"
 	"baton/server/servertest"
 

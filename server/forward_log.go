@@ -3,7 +3,7 @@ package server
 import (
 	"fmt"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/zap"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/server"
 	"baton/wire"
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/server"
 	"baton/wire"
 

@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"baton/config"
-	"baton/internal/principal"
-	"baton/internal/secure/kerberos"
-	"baton/internal/secure/kerberos/kdctest"
-	"baton/internal/secure/kerberos/localkdc"
-	"baton/internal/secure/securetest"
+	"baton/internal/auth/kerberos"
+	"baton/internal/auth/principal"
+	"baton/internal/testkit/kdctest"
+	"baton/internal/testkit/localkdc"
+	"baton/internal/testkit/securetest"
 	"baton/wire"
 
 	"github.com/IBM/sarama"

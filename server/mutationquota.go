@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/planner"
 	"baton/quota"
 

@@ -10,7 +10,7 @@ import (
 	"net"
 	"time"
 
-	"baton/internal/waits"
+	"baton/internal/model/waits"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/secure/sasl"
-	"baton/internal/waits"
+	"baton/internal/connect/secure/sasl"
+	"baton/internal/model/waits"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/secure/sasl"
+	"baton/internal/auth/acl"
+	"baton/internal/connect/secure/sasl"
 	"baton/server"
 	"baton/server/servertest"
 	"baton/wire"

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure/sasl"
 	"baton/server"
 	"baton/wire"
 

@@ -23,8 +23,8 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/acl"
-	"baton/internal/secure/sasl"
+	"baton/internal/auth/acl"
+	"baton/internal/connect/secure/sasl"
 	"baton/planner"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

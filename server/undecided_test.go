@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/server"
 	"baton/server/servertest"
 	"baton/wire"

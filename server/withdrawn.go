@@ -12,8 +12,8 @@ import (
 	"slices"
 
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/secure/sasl"
+	"baton/internal/auth/acl"
+	"baton/internal/connect/secure/sasl"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

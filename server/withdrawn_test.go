@@ -12,8 +12,8 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/epoch"
-	"baton/internal/acl"
-	"baton/internal/secure/sasl"
+	"baton/internal/auth/acl"
+	"baton/internal/connect/secure/sasl"
 	"baton/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"

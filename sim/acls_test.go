@@ -16,8 +16,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/acl"
-	"baton/internal/tier"
+	"baton/internal/auth/acl"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 	"baton/zkserver"
 	"baton/zkstore"

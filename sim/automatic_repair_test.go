@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/tier"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/testkit/tier"
 	"baton/partition"
 	"baton/simbroker"
 )

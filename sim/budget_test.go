@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // What one fixed change may cost: a broker with 3,000 of 4,000 partitions is lost, and a standby runs. None of this depends on the machine. Each

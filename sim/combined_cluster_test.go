@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/sleep"
-	"baton/internal/units"
+	"baton/internal/base/sleep"
+	"baton/internal/base/units"
 	"baton/partition"
 	"baton/simbroker"
 	"baton/wire"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/exemption"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
+	"baton/internal/capacity/balance"
+	"baton/internal/testkit/exemption"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/internal/brokerstate"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
+	"baton/internal/model/brokerstate"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"

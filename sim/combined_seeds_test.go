@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/exemption"
-	"baton/internal/tier"
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/tier"
 )
 
 // A combined seed lets Baton's own mechanisms meet: lost oldest records, stalls, jobs, automatic repair, drains, unclean topics and

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestConflicts: the controller finds unknown state changes in the middle of a batch, and brokers are only sent states that were

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 var points = flag.String("points", "", "TestCrashPoints: run only these points, as OPERATION/FAULT/STEP,…; a single one has a full trace")

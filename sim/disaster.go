@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"baton/e2e/load"
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 	"baton/sim/history"
 )
 

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 	"baton/partition"
 	"baton/simbroker"
 )

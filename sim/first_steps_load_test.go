@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/balance"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
 	"baton/partition"
 	"baton/simbroker"
 )

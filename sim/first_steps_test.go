@@ -17,10 +17,10 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
-	"baton/internal/causes"
-	"baton/internal/phrase"
-	"baton/internal/testcluster"
-	"baton/internal/tier"
+	"baton/internal/base/phrase"
+	"baton/internal/model/causes"
+	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 	"baton/whatif"
 )
@@ -75,7 +75,7 @@ func TestEachKindOfCauseHasAFirstStep(t *testing.T) {
 	}
 	listed := slices.Sorted(slices.Values(phrase.Each(causes.All, func(c causes.Row) string { return c.Kind })))
 	if inCode := slices.Sorted(maps.Keys(found)); !slices.Equal(listed, inCode) {
-		t.Errorf("internal/causes has the kinds\n%v, and the code of the verdict has\n%v", listed, inCode)
+		t.Errorf("internal/model/causes has the kinds\n%v, and the code of the verdict has\n%v", listed, inCode)
 	}
 	for _, k := range tested {
 		if !found[k] {

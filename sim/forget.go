@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/whatif"

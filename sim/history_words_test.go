@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/journal/entry"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // imageSeeds is the number of seeds in a full run. One in bulkEvery is a bulk run.

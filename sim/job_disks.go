@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/internal/exemption"
-	"baton/internal/jobrules"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/jobrules"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/exemption"
-	"baton/internal/job"
-	"baton/internal/jobrules"
+	"baton/internal/model/job"
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/jobrules"
 	"baton/sim/history"
 )
 

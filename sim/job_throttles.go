@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/sim/history"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/units"
+	"baton/internal/base/units"
 )
 
 // The checks of a job's disks and of its end can fail. Package history tests its own rules.

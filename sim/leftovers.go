@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 	"baton/sim/history"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"

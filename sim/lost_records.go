@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/e2e/load"
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"

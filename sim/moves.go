@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/exemption"
-	"baton/internal/waits"
+	"baton/internal/model/waits"
+	"baton/internal/testkit/exemption"
 	"baton/jute"
 	"baton/sim/history"
 	"baton/zkserver"

@@ -12,9 +12,9 @@ import (
 
 	"baton/config"
 	"baton/explain/problems"
-	"baton/internal/secure/oauth"
-	"baton/internal/secure/oauth/oauthtest"
-	"baton/internal/secure/sasl"
+	"baton/internal/auth/oauth"
+	"baton/internal/connect/secure/sasl"
+	"baton/internal/testkit/oauthtest"
 	"baton/simbroker"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 	"baton/partition"
 	"baton/sim/history"
 )

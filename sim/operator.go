@@ -10,7 +10,7 @@ import (
 	"baton/admin"
 	"baton/explain"
 	"baton/explain/problems"
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 )
 
 // The obeying operator reads the verdict, does the first step that is possible, and repeats that. The operator knows which hardware is

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/sim/history"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"

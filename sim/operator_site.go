@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/admin"
-	"baton/internal/units"
+	"baton/internal/base/units"
 	"baton/node"
 	"baton/partition"
 	"baton/sim/history"

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/admin"
-	"baton/internal/testcluster"
+	"baton/internal/testkit/testcluster"
 	"baton/simbroker"
 )
 

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/config"
-	"baton/internal/testcluster"
+	"baton/internal/testkit/testcluster"
 	"baton/journal"
 	"baton/metrics"
 	"baton/node"

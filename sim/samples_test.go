@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
-	"baton/internal/testcluster"
+	"baton/internal/testkit/testcluster"
 	"baton/measure"
 	"baton/partition"
 	"baton/simbroker"

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"baton/config"
-	"baton/internal/secure/sasl"
-	"baton/internal/secure/securetest"
+	"baton/internal/connect/secure/sasl"
+	"baton/internal/testkit/securetest"
 	"baton/simbroker"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestSecured restarts brokers and Batons of a cluster on which every process has to log in again and again. Half of the seeds use

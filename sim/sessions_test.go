@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/partition"
 )
 

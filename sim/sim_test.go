@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/bubble"
-	"baton/internal/exemption"
-	"baton/internal/tier"
+	"baton/internal/testkit/bubble"
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/tier"
 )
 
 var (

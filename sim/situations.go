@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/exemption"
-	"baton/internal/waits"
+	"baton/internal/model/waits"
+	"baton/internal/testkit/exemption"
 	"baton/partition"
 	"baton/sim/history"
 )

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"baton/internal/testcluster"
+	"baton/internal/testkit/testcluster"
 	"baton/partition"
 	"baton/simbroker"
 )

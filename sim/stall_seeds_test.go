@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"baton/internal/exemption"
-	"baton/internal/tier"
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/tier"
 	"baton/partition"
 	"baton/planner"
 	"baton/simbroker"

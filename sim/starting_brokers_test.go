@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/testcluster"
+	"baton/internal/testkit/testcluster"
 	"baton/simbroker"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/measure"
 	"baton/partition"
 	"baton/recovery"

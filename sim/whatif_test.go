@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/load"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/partition"
 	"baton/snapshot"
 	"baton/whatif"

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/config"
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure/sasl"
 	"baton/simbroker"
 	"baton/wire"
 )

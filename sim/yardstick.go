@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/internal/exemption"
-	"baton/internal/waits"
+	"baton/internal/model/waits"
+	"baton/internal/testkit/exemption"
 	"baton/partition"
 	"baton/sim/history"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/partition"
 )
 

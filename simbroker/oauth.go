@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure/sasl"
 	"baton/wire"
 )
 

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/config"
-	"baton/internal/secure"
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure"
+	"baton/internal/connect/secure/sasl"
 	"baton/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure/sasl"
 )
 
 // Znode is a persistent znode with its data.

@@ -16,7 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/config"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 )
 
 // persistentPaths are the znodes that a 3.9 broker creates at startup.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/bubble"
+	"baton/internal/testkit/bubble"
 	"baton/simbroker"
 	"baton/zkserver"
 )

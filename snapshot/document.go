@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/job"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/job"
 	"baton/partition"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	fastjson "github.com/segmentio/encoding/json"
 
-	"baton/internal/jsontext"
-	"baton/internal/plaintext"
+	"baton/internal/base/jsontext"
+	"baton/internal/base/plaintext"
 )
 
 // maxBytes limits the size of a document. One million partitions need a quarter of it.

@@ -3,7 +3,7 @@ package snapshot
 import (
 	"slices"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/partition"
 )
 

@@ -3,7 +3,7 @@ package snapshot
 import (
 	"slices"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 // StateOf returns the state of a step, and its partition if that exists.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 // moving has a job with a step in each state, and reassignments of another tool.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"baton/internal/disk"
+	"baton/internal/model/disk"
 )
 
 // UnknownSize stands in Partition.Sizes for a replica whose broker has not reported it.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/brokerstate"
-	"baton/internal/job"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
+	"baton/internal/model/job"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/isr"
 	"baton/partition"
 )

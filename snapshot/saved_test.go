@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/plaintext/plaintexttest"
+	"baton/internal/testkit/plaintexttest"
 )
 
 // PowerShell's > saves a snapshot in UTF-16.

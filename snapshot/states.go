@@ -3,8 +3,8 @@ package snapshot
 import (
 	"slices"
 
-	"baton/internal/brokerstate"
-	"baton/internal/job"
+	"baton/internal/model/brokerstate"
+	"baton/internal/model/job"
 )
 
 // BrokerState returns the state of a broker id.

@@ -3,8 +3,8 @@ package snapshot
 import (
 	"testing"
 
-	"baton/internal/brokerstate"
-	"baton/internal/job"
+	"baton/internal/model/brokerstate"
+	"baton/internal/model/job"
 )
 
 // So the planner, which answers `whatif` on that image, respects each state that a snapshot has.

@@ -1,6 +1,6 @@
 package snapshot
 
-import "baton/internal/job"
+import "baton/internal/model/job"
 
 // ThrottleConfigs returns the replication throttles of the topics and the registered brokers.
 func (d *Document) ThrottleConfigs() *job.Configs {

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"baton/internal/javastring"
+	"baton/internal/base/javastring"
 )
 
 // Kind is the kind of a config error.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/brokerstate"
+	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"baton/epoch"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/partition"
 	"baton/planner"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/job"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

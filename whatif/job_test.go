@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

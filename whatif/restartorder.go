@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/brokerstate"
+	"baton/internal/model/brokerstate"
 	"baton/partition"
 	"baton/snapshot"
 )

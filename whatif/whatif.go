@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/brokerstate"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/partition"
 	"baton/recovery"
 	"baton/snapshot"

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/jute"
 	"baton/zkstore/internal/client"
 

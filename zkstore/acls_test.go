@@ -11,7 +11,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/jute"
 	"baton/zkserver"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/benchsize"
+	"baton/internal/testkit/benchsize"
 	"baton/partition"
 	"baton/planner"
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/backoff"
-	"baton/internal/sleep"
+	"baton/internal/base/backoff"
+	"baton/internal/base/sleep"
 	"baton/jute"
 	"baton/partition"
 	"baton/whatif/observed"

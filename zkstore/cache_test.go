@@ -19,7 +19,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/benchsize"
+	"baton/internal/testkit/benchsize"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"

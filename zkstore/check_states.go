@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/partition"
 	"baton/planner"
 	"baton/zkstore/internal/client"

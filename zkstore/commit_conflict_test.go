@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/jute"
 	"baton/planner"
 	"baton/zkstore/internal/client"

@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"baton/internal/secure/kerberos"
+	"baton/internal/auth/kerberos"
 	"baton/zkstore/internal/client"
 
 	"go.uber.org/zap"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/partition"
 	"baton/planner"
 	"baton/zkstore/internal/client"

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/bubble"
-	"baton/internal/tier"
+	"baton/internal/testkit/bubble"
+	"baton/internal/testkit/tier"
 	"baton/zkserver"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/zkstore/internal/client"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 // Facts have the throttles that are set, and no other key of a configuration.

@@ -15,7 +15,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"

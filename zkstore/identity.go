@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/partition"
 	"baton/planner"
 	"baton/zkstore/internal/client"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"baton/cluster"
-	"baton/internal/plaintext"
+	"baton/internal/base/plaintext"
 	"baton/planner"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/jute"
 	"baton/partition"
 	"baton/zkstore/internal/client"

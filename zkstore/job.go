@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/jute"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/jute"
 	"baton/partition"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/jute"
 	"baton/zkstore/internal/client"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"baton/epoch"
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 func TestAutomaticRepairNeedsItsClaimAndTheLastJob(t *testing.T) {

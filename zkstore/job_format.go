@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"slices"
 
-	"baton/internal/job"
-	"baton/internal/jsontext"
+	"baton/internal/base/jsontext"
+	"baton/internal/model/job"
 )
 
 // The stored form of a job:

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 // Older releases read the head with decodeRecord.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/jute"
 )
 

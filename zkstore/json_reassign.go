@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/partition"
 	"baton/planner"
 )

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"baton/internal/plaintext/plaintexttest"
+	"baton/internal/testkit/plaintexttest"
 )
 
 // Some znodes are written from files. Kafka reads them in all encodings that editors use.

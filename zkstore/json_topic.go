@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"baton/cluster"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/partition"
 	"baton/planner"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/secure/kerberos/kdctest"
-	"baton/internal/secure/kerberos/localkdc"
-	"baton/internal/tier"
+	"baton/internal/testkit/kdctest"
+	"baton/internal/testkit/localkdc"
+	"baton/internal/testkit/tier"
 )
 
 // Real servers give a principal one of the identities that `controller check` expects, and those without Kerberos cause clear errors.

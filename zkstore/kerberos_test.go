@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/secure/kerberos"
-	"baton/internal/secure/kerberos/kdctest"
-	"baton/internal/secure/kerberos/localkdc"
-	"baton/internal/secure/securetest"
+	"baton/internal/auth/kerberos"
+	"baton/internal/testkit/kdctest"
+	"baton/internal/testkit/localkdc"
+	"baton/internal/testkit/securetest"
 	"baton/zkserver"
 	"baton/zkstore/internal/zktest"
 )

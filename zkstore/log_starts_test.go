@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/planner"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"baton/epoch"
-	"baton/internal/job"
-	"baton/internal/ordered"
-	"baton/internal/sensitive"
+	"baton/internal/base/ordered"
+	"baton/internal/base/sensitive"
+	"baton/internal/model/job"
 	"baton/jute"
 	"baton/planner"
 	"baton/zkstore/internal/client"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/secure/kerberos"
+	"baton/internal/auth/kerberos"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/partition"
 	"baton/planner"
 )

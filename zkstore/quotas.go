@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/planner"
 	"baton/quota"
 	"baton/zkstore/internal/client"

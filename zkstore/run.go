@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/job"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
+	"baton/internal/model/job"
 	"baton/jute"
 	"baton/planner"
 	"baton/zkstore/internal/client"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/jute"
 	"baton/planner"
 	"baton/zkstore/internal/client"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/jute"
 	"baton/zkstore/internal/client"
 

@@ -3,7 +3,7 @@ package zkstore
 import (
 	"context"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/planner"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"

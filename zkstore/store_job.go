@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"baton/internal/job"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
+	"baton/internal/model/job"
 	"baton/planner"
 	"baton/zkstore/internal/client"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/planner"
 	"baton/zkstore/internal/client"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"maps"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/planner"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"

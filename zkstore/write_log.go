@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/jute"
 	"baton/zkstore/internal/client"
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/isr"
 	"baton/jute"
 	"baton/partition"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/zkstore/internal/client"
 	"baton/zkstore/internal/parallel"
 )

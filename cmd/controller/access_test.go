@@ -15,7 +15,7 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/secure/securetest"
+	"baton/internal/testkit/securetest"
 	"baton/snapshot"
 	"baton/zkstore"
 )

@@ -11,8 +11,8 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/principal"
-	"baton/internal/secure"
+	"baton/internal/auth/principal"
+	"baton/internal/connect/secure"
 )
 
 // adminTLS secures admin.listener and the connections to other Batons.

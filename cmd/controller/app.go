@@ -19,7 +19,7 @@ import (
 	"baton/check"
 	"baton/config"
 	"baton/dev"
-	"baton/internal/secure"
+	"baton/internal/connect/secure"
 )
 
 // app is the state that all commands share. Everything outside of the process is a field, so that tests can replace it.

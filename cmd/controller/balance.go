@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
 )
 
 func (a *app) balanceCommand() *cobra.Command {

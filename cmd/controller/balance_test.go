@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"baton/docs"
-	"baton/internal/balance"
-	"baton/internal/balance/balancetest"
-	"baton/internal/job"
-	"baton/internal/tier"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
+	"baton/internal/testkit/balancetest"
+	"baton/internal/testkit/tier"
 	"baton/snapshot"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/phrase"
-	"baton/internal/sleep"
+	"baton/internal/base/phrase"
+	"baton/internal/base/sleep"
 	"baton/snapshot"
 	"baton/whatif"
 )

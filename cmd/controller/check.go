@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/check"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 func (a *app) checkCommand() *cobra.Command {

@@ -13,7 +13,7 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // outcome is the output of a command that changes the controller role.

@@ -13,7 +13,7 @@ import (
 
 	"baton/admin"
 	"baton/explain"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/whatif/compare"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 func (a *app) confirmLossCommand() *cobra.Command {

@@ -19,8 +19,8 @@ import (
 
 	"baton/admin"
 	"baton/dev"
-	"baton/internal/bubble"
-	"baton/internal/secure"
+	"baton/internal/connect/secure"
+	"baton/internal/testkit/bubble"
 	"baton/simbroker"
 )
 

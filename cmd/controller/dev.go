@@ -17,7 +17,7 @@ import (
 
 	"baton/admin"
 	"baton/dev"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // devFlags are the flags of `dev`.

@@ -13,8 +13,8 @@ import (
 
 	"baton/dev"
 	"baton/docs"
-	"baton/internal/secure/kerberos/kdctest"
-	"baton/internal/tier"
+	"baton/internal/testkit/kdctest"
+	"baton/internal/testkit/tier"
 )
 
 // TestDevSecure runs the commands that `dev --secure` prints. Baton refuses those of the restricted user.

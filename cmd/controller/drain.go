@@ -13,8 +13,8 @@ import (
 
 	"baton/admin"
 	"baton/explain"
-	"baton/internal/phrase"
-	"baton/internal/sleep"
+	"baton/internal/base/phrase"
+	"baton/internal/base/sleep"
 	"baton/snapshot"
 	"baton/whatif"
 )

@@ -16,11 +16,11 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/clientprops"
-	"baton/internal/phrase"
-	"baton/internal/secure"
-	"baton/internal/secure/oauth"
-	"baton/internal/secure/sasl"
+	"baton/internal/auth/oauth"
+	"baton/internal/base/phrase"
+	"baton/internal/connect/clientprops"
+	"baton/internal/connect/secure"
+	"baton/internal/connect/secure/sasl"
 	"baton/partition"
 )
 

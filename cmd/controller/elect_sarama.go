@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
-	"baton/internal/clientprops"
-	"baton/internal/secure"
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/clientprops"
+	"baton/internal/connect/secure"
+	"baton/internal/connect/secure/sasl"
 	"baton/partition"
 )
 

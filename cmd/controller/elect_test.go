@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/secure"
+	"baton/internal/connect/secure"
 	"baton/partition"
 )
 

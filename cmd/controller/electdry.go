@@ -6,8 +6,8 @@ import (
 	"io"
 	"slices"
 
-	"baton/internal/brokerstate"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"

@@ -6,8 +6,8 @@ import (
 	"os"
 	"slices"
 
-	"baton/internal/jsontext"
-	"baton/internal/plaintext"
+	"baton/internal/base/jsontext"
+	"baton/internal/base/plaintext"
 	"baton/partition"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"baton/admin"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/partition"
 	"baton/recovery"
 )

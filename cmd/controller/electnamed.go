@@ -13,7 +13,7 @@ import (
 
 	"baton/admin"
 	"baton/explain"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // namedFlags are the flags of elections that name the new leader.

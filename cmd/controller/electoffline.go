@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"baton/admin"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/partition"
 	"baton/snapshot"
 )

@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/config"
-	"baton/internal/secure/sasl"
-	"baton/internal/secure/securetest"
-	"baton/internal/testcluster"
+	"baton/internal/connect/secure/sasl"
+	"baton/internal/testkit/securetest"
+	"baton/internal/testkit/testcluster"
 	"baton/simbroker"
 	"baton/zkserver"
 )

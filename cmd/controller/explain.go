@@ -9,7 +9,7 @@ import (
 
 	"baton/admin"
 	"baton/explain"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/snapshot"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"baton/admin"
 	"baton/explain"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/sleep"
+	"baton/internal/base/phrase"
+	"baton/internal/base/sleep"
+	"baton/internal/model/job"
 	"baton/partition"
 	"baton/whatif"
 )

@@ -14,7 +14,7 @@ import (
 
 	"baton/admin"
 	"baton/explain"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/journal/entry"
 )
 

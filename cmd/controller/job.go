@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/job"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

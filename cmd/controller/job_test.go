@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 	"baton/snapshot"
 	"baton/zkstore"
 )

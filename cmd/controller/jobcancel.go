@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/sleep"
+	"baton/internal/base/phrase"
+	"baton/internal/base/sleep"
+	"baton/internal/model/job"
 	"baton/snapshot"
 	"baton/zkstore"
 )

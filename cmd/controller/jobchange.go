@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 	"baton/snapshot"
 	"baton/zkstore"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/job"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/job"
 	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/units"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"baton/admin"
 	"baton/check"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/zkstore"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/check"
-	"baton/internal/testcluster"
+	"baton/internal/testkit/testcluster"
 )
 
 // leaving is a cluster in an embedded ZooKeeper, with one simulated broker, that is ready for a migration to KRaft.

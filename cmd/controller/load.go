@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/phrase"
-	"baton/internal/units"
-	"baton/internal/usage"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/capacity/usage"
 	"baton/snapshot"
 )
 

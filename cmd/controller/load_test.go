@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/balance/balancetest"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/testkit/balancetest"
 	"baton/snapshot"
 )
 

@@ -6,10 +6,10 @@ import (
 	"io"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/phrase"
-	"baton/internal/units"
-	"baton/internal/usage"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/capacity/usage"
 )
 
 // printDirectories prints the largest replicas in each log directory of a broker.

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/bubble"
-	"baton/internal/exemption"
-	"baton/internal/tier"
+	"baton/internal/testkit/bubble"
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/tier"
 	"baton/sim"
 )
 

@@ -13,7 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/term"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 var outputs = []string{"table", "json", "yaml"}

@@ -20,8 +20,8 @@ import (
 	"baton/admin"
 	"baton/docs"
 	"baton/explain"
-	"baton/internal/testcluster"
-	"baton/internal/tier"
+	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 	"baton/zkserver"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/snapshot"
 )
 

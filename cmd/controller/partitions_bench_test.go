@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/benchsize"
+	"baton/internal/testkit/benchsize"
 	"baton/zkserver"
 )
 

@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/pflag"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/units"
-	"baton/internal/usage"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/capacity/usage"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/balance"
-	"baton/internal/phrase"
-	"baton/internal/units"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
 )
 
 // listedSteps is how many steps the text of a proposal lists.

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
 	"baton/snapshot"
 )
 

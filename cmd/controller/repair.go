@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/units"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

@@ -20,8 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"baton/internal/balance/balancetest"
-	"baton/internal/benchsize"
+	"baton/internal/testkit/balancetest"
+	"baton/internal/testkit/benchsize"
 	"baton/zkserver"
 )
 

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/balance/balancetest"
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
+	"baton/internal/testkit/balancetest"
 	"baton/snapshot"
 )
 

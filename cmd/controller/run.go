@@ -19,9 +19,9 @@ import (
 
 	"baton/admin"
 	"baton/config"
-	"baton/internal/boot"
-	"baton/internal/gcpace"
-	"baton/internal/version"
+	"baton/internal/base/boot"
+	"baton/internal/base/gcpace"
+	"baton/internal/base/version"
 	"baton/journal"
 	"baton/metrics"
 	"baton/statelog"

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/zkstore"
 )
 

@@ -25,9 +25,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"baton/admin"
-	"baton/internal/secure/securetest"
-	"baton/internal/testcluster"
-	"baton/internal/tier"
+	"baton/internal/testkit/securetest"
+	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 	"baton/zkserver"
 )

@@ -17,7 +17,7 @@ import (
 	"baton/check"
 	"baton/explain"
 	"baton/explain/problems"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 func (a *app) statusCommand() *cobra.Command {

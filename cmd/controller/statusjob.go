@@ -7,9 +7,9 @@ import (
 
 	"baton/admin"
 	"baton/explain"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/units"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
 )
 
 // endedJobShown is how long `status` names a job after its end.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 func TestStatusShowsTheJobAndOtherReassignments(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"baton/explain/problems"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 var severityColors = map[problems.Severity]string{problems.Critical: red, problems.Warning: yellow, problems.OK: green}

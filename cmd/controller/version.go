@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"baton/internal/version"
+	"baton/internal/base/version"
 )
 
 func (a *app) versionCommand() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/whatif"
 )
 

@@ -81,7 +81,7 @@ func goBuild(ctx context.Context) (string, error) {
 	}
 	name, args := "controller", []string(nil)
 	if os.Getenv("BATON_RACE") == "1" {
-		// The library of ZooKeeper has a race that does no harm; see internal/tier/run/steps.go.
+		// The library of ZooKeeper has a race that does no harm; see internal/testkit/tier/run/steps.go.
 		name, args = "controller-race", []string{"-race", "-gcflags=github.com/go-zookeeper/zk=-race=false"}
 	}
 	// Several checkouts may share the cache, and a Baton that restarts must find its own binary. Each has its own directory,

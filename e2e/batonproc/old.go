@@ -46,7 +46,9 @@ func BuildCommit(ctx context.Context, ref string) (path, version string, err err
 	if out, err := exec.CommandContext(ctx, "tar", "-x", "-f", tree+"/source.tar", "-C", tree).CombinedOutput(); err != nil {
 		return "", "", fmt.Errorf("tar: %w\n%s", err, out)
 	}
-	path, err = compile(ctx, tree, "controller-"+version, "-ldflags", "-X baton/internal/version.number="+version)
+	// Older commits have the variable in the second package. The linker ignores the one that does not exist.
+	flags := fmt.Sprintf("-X baton/internal/base/version.number=%[1]s -X baton/internal/version.number=%[1]s", version)
+	path, err = compile(ctx, tree, "controller-"+version, "-ldflags", flags)
 	return path, version, err
 }
 

@@ -10,7 +10,7 @@ import (
 
 	"baton/dev"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // `make run-kafka` works on a fresh clone: the same story as `make run`, told on real brokers.

@@ -12,7 +12,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // onlyInSync makes topics whose only in-sync replica is broker 2: 3 has the first 60 records, 1 has 30 more, and where min.insync.replicas is 1

@@ -20,7 +20,7 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 const (

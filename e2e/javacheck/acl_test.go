@@ -14,7 +14,7 @@ import (
 
 	"baton/e2e/javaprog"
 	"baton/e2e/kafka"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/zkserver"
 
 	"github.com/go-zookeeper/zk"

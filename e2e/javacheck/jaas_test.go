@@ -12,7 +12,7 @@ import (
 
 	"baton/e2e/javaprog"
 	"baton/e2e/kafka"
-	"baton/internal/jaas"
+	"baton/internal/auth/jaas"
 )
 
 //go:embed JaasFiles.java

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/principal"
+	"baton/internal/auth/principal"
 )
 
 var (

@@ -15,9 +15,9 @@ import (
 	"baton/config"
 	"baton/e2e/javaprog"
 	"baton/e2e/kafka"
-	"baton/internal/secure"
-	"baton/internal/secure/sasl"
-	"baton/internal/secure/securetest"
+	"baton/internal/connect/secure"
+	"baton/internal/connect/secure/sasl"
+	"baton/internal/testkit/securetest"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -13,8 +13,8 @@ import (
 
 	"baton/e2e/javaprog"
 	"baton/e2e/kafka"
-	"baton/internal/acl"
-	"baton/internal/principal"
+	"baton/internal/auth/acl"
+	"baton/internal/auth/principal"
 )
 
 //go:embed Names.java

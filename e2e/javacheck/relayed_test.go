@@ -6,7 +6,7 @@ import (
 
 	"baton/config"
 	"baton/e2e/javacheck"
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure/sasl"
 	"baton/wire"
 
 	"github.com/twmb/franz-go/pkg/kerr"

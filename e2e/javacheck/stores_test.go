@@ -20,9 +20,9 @@ import (
 	"baton/config"
 	"baton/e2e/javaprog"
 	"baton/e2e/kafka"
-	"baton/internal/secure"
-	"baton/internal/secure/securetest"
-	"baton/internal/tier"
+	"baton/internal/connect/secure"
+	"baton/internal/testkit/securetest"
+	"baton/internal/testkit/tier"
 )
 
 //go:embed Stores.java

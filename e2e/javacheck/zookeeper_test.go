@@ -12,8 +12,8 @@ import (
 
 	"baton/config"
 	"baton/e2e/kafka"
-	"baton/internal/secure"
-	"baton/internal/secure/securetest"
+	"baton/internal/connect/secure"
+	"baton/internal/testkit/securetest"
 	"baton/zkstore"
 
 	"github.com/go-zookeeper/zk"

@@ -6,7 +6,7 @@ import (
 	"crypto/x509/pkix"
 	"path/filepath"
 
-	"baton/internal/secure/securetest"
+	"baton/internal/testkit/securetest"
 )
 
 // Authority issues the certificates of a cluster. All of them are for the loopback address.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // Env is what a cluster needs from the test or program that starts it. A *testing.T is one, and so is a *Run.

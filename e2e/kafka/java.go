@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 )
 
 // javaFlags keep a JVM small and quick to start: on two cores a handful of them run side by side, so the optimising

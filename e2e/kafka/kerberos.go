@@ -5,8 +5,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"baton/internal/secure/kerberos/localkdc"
-	"baton/internal/secure/securetest"
+	"baton/internal/testkit/localkdc"
+	"baton/internal/testkit/securetest"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 )

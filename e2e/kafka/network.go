@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // Host is where a process runs. The zero value is the host of the test, on its loopback address.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/secure/oauth"
-	"baton/internal/secure/oauth/oauthtest"
+	"baton/internal/auth/oauth"
+	"baton/internal/testkit/oauthtest"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	kgooauth "github.com/twmb/franz-go/pkg/sasl/oauth"

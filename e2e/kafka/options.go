@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/testkit/localkdc"
 )
 
 // DefaultVersion is the Kafka that tests run on unless they, or BATON_KAFKA, say otherwise.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 const childOfDeath = "BATON_TEST_START_AND_WAIT"

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 )
 
 // properties is a Java properties file of plain keys and values.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	batonsasl "baton/internal/secure/sasl"
-	"baton/internal/secure/securetest"
+	batonsasl "baton/internal/connect/secure/sasl"
+	"baton/internal/testkit/securetest"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/sasl"

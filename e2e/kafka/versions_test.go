@@ -9,7 +9,7 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestVersions runs the harness on the Kafkas named in BATON_VERSIONS, separated by commas, or else on the oldest and the newest one.

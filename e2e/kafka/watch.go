@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 )
 
 // Watcher awaits what the cluster has in ZooKeeper, through watches on a session of its own. Paths are relative to the

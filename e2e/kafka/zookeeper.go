@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/testkit/localkdc"
 	"baton/zkserver"
 )
 

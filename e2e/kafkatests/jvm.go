@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 )
 
 // suite is what the classes of a run have in common.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // One of Kafka's tests counts with Baton, and does not with something that is no controller.

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/wire"
 )
 

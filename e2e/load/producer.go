@@ -16,7 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 )
 
 // Target is a partition that messages are written to.

@@ -12,7 +12,7 @@ import (
 
 	"baton/e2e/kafka"
 	"baton/explain/problems"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 const (

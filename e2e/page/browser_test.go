@@ -23,7 +23,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // browser is a headless Chromium. ChromeDriver controls it over HTTP (https://www.w3.org/TR/webdriver2).

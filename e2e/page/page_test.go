@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"baton/explain/problems"
-	"baton/internal/job"
-	"baton/internal/units"
-	"baton/internal/usage"
+	"baton/internal/base/units"
+	"baton/internal/capacity/usage"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

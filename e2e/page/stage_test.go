@@ -13,8 +13,8 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
 	"baton/journal/entry"
 	"baton/snapshot"
 	"baton/whatif/compare"

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/balance"
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/secure/securetest"
+	"baton/internal/testkit/securetest"
 )
 
 // options are what the scenarios are played on.

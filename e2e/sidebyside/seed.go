@@ -13,7 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/jute"
 
 	"github.com/go-zookeeper/zk"

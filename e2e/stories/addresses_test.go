@@ -11,7 +11,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // The servers of ZooKeeper get other addresses, as pods do in a rolling restart, and their names follow. One more name in

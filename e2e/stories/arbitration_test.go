@@ -9,7 +9,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/history"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // Which controller is active, and which may claim the role, while Batons start and stop.

@@ -10,8 +10,8 @@ import (
 	"baton/check"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
-	"baton/internal/usage"
+	"baton/internal/capacity/usage"
+	"baton/internal/testkit/tier"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"

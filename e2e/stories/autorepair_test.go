@@ -11,8 +11,8 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/sleep"
-	"baton/internal/tier"
+	"baton/internal/base/sleep"
+	"baton/internal/testkit/tier"
 )
 
 // repairDelay is longer than the restart of a broker on a busy machine.

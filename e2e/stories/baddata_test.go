@@ -14,7 +14,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // Garbage in any znode that Baton reads, before it claims and while it leads: what decides about the role keeps it from

@@ -6,7 +6,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // killed ends a broker with kill -9, and returns how long it took until other brokers led its partitions.

@@ -14,7 +14,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/javaclient"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"

@@ -10,7 +10,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/history"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/whatif/compare"
 )
 

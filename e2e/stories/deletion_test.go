@@ -11,7 +11,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"

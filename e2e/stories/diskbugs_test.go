@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/testkit/tier"
 )
 
 const moveRateKey = "replica.alter.log.dirs.io.max.bytes.per.second"

@@ -13,9 +13,9 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/job"
-	"baton/internal/tier"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
+	"baton/internal/testkit/tier"
 )
 
 // The disks of a broker are 90 and 0 % full. The first job is cancelled during a move, and the second one has a failover. Leaders change

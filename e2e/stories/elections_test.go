@@ -11,7 +11,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // What ElectLeaders answers and does under Baton, at every version, is what it answers and does under

@@ -5,7 +5,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // The active Baton is killed again and again beside a standby. The faster controller claims the role; if that is a broker, the

@@ -10,7 +10,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestFalseAlarms: brokers that are alive do not answer, or refuse connections. No acknowledged record is lost, and the history has what Baton

@@ -15,8 +15,8 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/javaprog"
 	"baton/e2e/kafka"
-	"baton/internal/sleep"
-	"baton/internal/tier"
+	"baton/internal/base/sleep"
+	"baton/internal/testkit/tier"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kerr"

@@ -9,8 +9,8 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/testkit/tier"
 )
 
 // measuresOften makes a Baton ask for the brokers' sizes so often that a story hardly waits for them.

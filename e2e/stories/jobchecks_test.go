@@ -12,8 +12,8 @@ import (
 
 	"baton/e2e/history"
 	"baton/e2e/kafka"
-	"baton/internal/sleep"
-	"baton/internal/units"
+	"baton/internal/base/sleep"
+	"baton/internal/base/units"
 )
 
 // What must hold while replicas move. The checks read ZooKeeper's transaction log and the brokers' disks, and ask no Baton.

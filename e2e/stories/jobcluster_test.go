@@ -21,9 +21,9 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/job"
-	"baton/internal/sleep"
-	"baton/internal/units"
+	"baton/internal/base/sleep"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

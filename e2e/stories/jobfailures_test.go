@@ -13,10 +13,10 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/history"
 	"baton/e2e/kafka"
-	"baton/internal/job"
-	"baton/internal/sleep"
-	"baton/internal/tier"
-	"baton/internal/units"
+	"baton/internal/base/sleep"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
+	"baton/internal/testkit/tier"
 )
 
 // replacing returns the moves that replace a broker in each partition of a topic.

@@ -6,9 +6,9 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/job"
-	"baton/internal/tier"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
+	"baton/internal/testkit/tier"
 )
 
 // Broker 3 is being replaced, and broker 2 dies for good, so that all partitions reject writes. The job goes on. The operator cancels it,

@@ -14,8 +14,8 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/tier"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/testkit/tier"
 )
 
 // The jobs of TestJobs with 1 GB, on the oldest and the newest Kafka. Each is undone, and kafka-reassign-partitions then makes the same

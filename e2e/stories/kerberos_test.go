@@ -14,9 +14,9 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/secure/kerberos/kdctest"
-	"baton/internal/secure/kerberos/localkdc"
-	"baton/internal/tier"
+	"baton/internal/testkit/kdctest"
+	"baton/internal/testkit/localkdc"
+	"baton/internal/testkit/tier"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"

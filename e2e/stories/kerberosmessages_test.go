@@ -12,8 +12,8 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/secure/kerberos/kdctest"
-	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/testkit/kdctest"
+	"baton/internal/testkit/localkdc"
 	"baton/wire"
 
 	"github.com/jcmturner/gokrb5/v8/asn1tools"

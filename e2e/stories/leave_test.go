@@ -8,7 +8,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // A cluster migrates to KRaft, is rolled back while KRaft's epoch is far above /controller_epoch, and migrates again: no topic and no record is lost.

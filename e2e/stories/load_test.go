@@ -17,8 +17,8 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/tier"
-	"baton/internal/usage"
+	"baton/internal/capacity/usage"
+	"baton/internal/testkit/tier"
 	"baton/snapshot"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // A log directory of a broker fails under a leader: another replica takes over, and the

@@ -13,7 +13,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // A leader's log directory fails while the record of one transaction and the commit marker of another one wait for the follower. Both

@@ -14,7 +14,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // Broker 1 leads, and never applies retention, so the logs of its followers begin later for good reasons. Baton names only the replica

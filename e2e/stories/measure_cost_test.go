@@ -13,7 +13,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/measure"
 	"baton/partition"
 	"baton/recovery"

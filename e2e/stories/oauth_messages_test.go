@@ -11,9 +11,9 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/secure/oauth"
-	"baton/internal/secure/oauth/oauthtest"
-	"baton/internal/tier"
+	"baton/internal/auth/oauth"
+	"baton/internal/testkit/oauthtest"
+	"baton/internal/testkit/tier"
 )
 
 // tokenEndpoint starts the endpoint of a cluster with OAUTHBEARER.

@@ -19,7 +19,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // storyTokenLife is the lifetime of all tokens. Brokers accept a token for 30 s more by default, so the story sets that to 0.

@@ -13,7 +13,7 @@ import (
 	"baton/admin"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestLongerLogIsTheWrongOne: of two live replicas the one with the longer log was a leader whose last records were never

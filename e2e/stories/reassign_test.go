@@ -16,7 +16,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )

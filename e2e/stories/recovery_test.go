@@ -14,7 +14,7 @@ import (
 	"baton/docs"
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestRecoveryPage is the incident on real brokers as docs/recovery.sh has it for its readers, with their shell and Kafka's own tools: the

@@ -8,7 +8,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestABrokerRejectsOnePartition: a topic has a configuration that brokers cannot read, so they reject each LeaderAndIsr that names it. Topics

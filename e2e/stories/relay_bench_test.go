@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // BenchmarkElectionDuringRelayedLogins is BenchmarkElectionDuringLogins for logins that Baton relays to a broker with a callback handler.

@@ -27,10 +27,10 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/javaprog"
 	"baton/e2e/kafka"
-	"baton/internal/secure/kerberos/kdctest"
-	"baton/internal/secure/kerberos/localkdc"
-	"baton/internal/secure/securetest"
-	"baton/internal/tier"
+	"baton/internal/testkit/kdctest"
+	"baton/internal/testkit/localkdc"
+	"baton/internal/testkit/securetest"
+	"baton/internal/testkit/tier"
 	"baton/wire"
 )
 

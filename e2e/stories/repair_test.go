@@ -7,9 +7,9 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/job"
-	"baton/internal/tier"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
+	"baton/internal/testkit/tier"
 	"baton/snapshot"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // The only in-sync replica dies while one topic is written to, and two others have not been for some time. What each of the two other replicas

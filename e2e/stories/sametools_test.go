@@ -20,7 +20,7 @@ import (
 	"baton/e2e/javatools"
 	"baton/e2e/kafka"
 	"baton/e2e/normal"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kmsg"

@@ -15,7 +15,7 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 
 	"github.com/go-zookeeper/zk"
 	"github.com/twmb/franz-go/pkg/kerr"

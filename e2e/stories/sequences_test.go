@@ -12,7 +12,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/sequence"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // The same operations end the same under Kafka's own controller and under Baton: every znode, and what every broker says. 8 seeds,

@@ -15,7 +15,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 )
 
 // The writes of broker 2 hang while it keeps its session. The verdict names it, and after a drain all partitions accept writes again.

@@ -19,7 +19,7 @@ import (
 	"baton/e2e/history"
 	"baton/e2e/kafka"
 	"baton/e2e/load"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // story is a cluster under load with what a test needs to lead it through.

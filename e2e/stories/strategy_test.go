@@ -8,7 +8,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestRecoveryStrategies is the incident of TestRecoveryPage four times over, each topic with another

@@ -6,7 +6,7 @@ import (
 
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // Takeovers and hand-backs in a row, under load: no error reaches a client, and epochs only grow.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // Another program answers at the address that Baton publishes, so Baton can connect to it, and brokers do not find a controller there. Replicas of a restarted

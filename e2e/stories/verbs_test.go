@@ -10,7 +10,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/verbs"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestEveryVerb plays the script of all verbs on real brokers: what they print is what they print of the cluster of `controller dev`.

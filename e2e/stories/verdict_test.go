@@ -17,7 +17,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/explain/problems"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // TestVerdictAgrees causes 30 random failures of brokers and ZooKeeper servers, several at a time. An operator does nothing but the first step, again and

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/jute"
 	"baton/zkserver"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/e2e/load"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 )
 
 // clients are those of ordinary applications: a producer with acks=all, one with acks=1, a consumer group, a transactional producer, and

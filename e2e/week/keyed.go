@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 )
 
 // keyedWriter writes one batch after the other with acks=all, and remembers the last acknowledged value of each key.

@@ -14,7 +14,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/e2e/sequence"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/zkstore"
 )
 

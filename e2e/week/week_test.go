@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 )
 
 // A short week: ordinary work, leaders that move, and a planned restart of a broker. The controllers take turns on one cluster.

@@ -3,7 +3,7 @@ package problems
 import (
 	"slices"
 
-	"baton/internal/autorepair"
+	"baton/internal/capacity/autorepair"
 )
 
 // announceRepair says when automatic repair will replace the replicas of a cause, or why it will not.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/brokerstate"
+	"baton/internal/model/brokerstate"
 	"baton/snapshot"
 	"baton/whatif"
 )

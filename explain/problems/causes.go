@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/explain"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"

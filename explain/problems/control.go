@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/explain"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // This file has the causes that are not about partitions: ZooKeeper, the controller role and the Batons.

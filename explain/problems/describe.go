@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"baton/explain"
-	"baton/internal/brokerstate"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/snapshot"
 )
 

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"baton/explain"
-	"baton/internal/balance"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/units"
-	"baton/internal/usage"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/capacity/usage"
+	"baton/internal/model/job"
 )
 
 // This file has the causes for disks that are nearly full or will soon be, and names those that have failed.

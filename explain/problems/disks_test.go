@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/balance/balancetest"
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
+	"baton/internal/testkit/balancetest"
 	"baton/snapshot"
 )
 

@@ -3,9 +3,9 @@ package problems
 import (
 	"time"
 
-	"baton/internal/autorepair"
-	"baton/internal/balance"
-	"baton/internal/stall"
+	"baton/internal/capacity/autorepair"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/stall"
 	"baton/partition"
 	"baton/snapshot"
 )

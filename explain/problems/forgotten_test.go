@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"baton/explain"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/snapshot"
 )
 

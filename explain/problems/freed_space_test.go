@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/job"
-	"baton/internal/usage"
+	"baton/internal/capacity/usage"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/partition"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"baton/explain"
-	"baton/internal/brokerstate"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/units"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/model/brokerstate"
+	"baton/internal/model/job"
 )
 
 // A job that runs, or waits for something that ends by itself, is no problem. It is one when it goes no further without an operator.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/balance"
-	"baton/internal/job"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 )
 
 // withJob is shop while a job moves orders-0 from broker 3 to broker 4.

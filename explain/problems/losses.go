@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/explain"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/partition"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"baton/explain"
-	"baton/internal/brokerstate"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
 	"baton/recovery"

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"baton/explain"
-	"baton/internal/balance"
-	"baton/internal/job"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"baton/explain"
-	"baton/internal/brokerstate"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/partition"
 )
 

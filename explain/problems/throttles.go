@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"baton/explain"
-	"baton/internal/job"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"baton/explain"
-	"baton/internal/job"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/job"
 )
 
 // Impact says what clients notice. JSON output and metrics have these values, so they do not change.

@@ -3,7 +3,7 @@ package problems
 import (
 	"slices"
 
-	"baton/internal/brokerstate"
+	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/snapshot"
 	"baton/whatif"

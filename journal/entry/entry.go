@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/news"
+	"baton/internal/model/news"
 	"baton/partition"
 	"baton/planner"
 )

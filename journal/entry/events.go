@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/news"
+	"baton/internal/model/news"
 	"baton/planner"
 )
 

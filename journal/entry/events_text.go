@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"baton/internal/news"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/news"
 )
 
 // What happens to a broker at the request of leaders.

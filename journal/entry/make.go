@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"baton/internal/news"
+	"baton/internal/model/news"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"baton/internal/news"
+	"baton/internal/model/news"
 	"baton/planner"
 )
 

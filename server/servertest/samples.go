@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"baton/cluster"
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/partition"
 	"baton/planner"
 	"baton/server"

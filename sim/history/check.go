@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 	"baton/jute"
 	"baton/partition"
 	"baton/zkserver"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/exemption"
-	"baton/internal/jobrules"
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/jobrules"
 	"baton/partition"
 	"baton/zkserver"
 )

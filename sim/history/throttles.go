@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/exemption"
+	"baton/internal/testkit/exemption"
 	"baton/jute"
 	"baton/zkserver"
 )

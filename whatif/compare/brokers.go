@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/departed"
+	"baton/internal/base/departed"
 	"baton/whatif/observed"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/departed"
+	"baton/internal/base/departed"
 )
 
 func TestDepartedBrokersAreDropped(t *testing.T) {

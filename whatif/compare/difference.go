@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/isr"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/whatif/observed"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/zkserver"
 	"baton/zkserver/conformance"
 )

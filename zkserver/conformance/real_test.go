@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/zkserver/conformance"
 )
 

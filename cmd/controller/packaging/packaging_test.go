@@ -17,9 +17,9 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"baton/config"
-	"baton/internal/secure/securetest"
-	"baton/internal/testcluster"
-	"baton/internal/tier"
+	"baton/internal/testkit/securetest"
+	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 	"baton/zkserver"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/tier"
-	"baton/internal/version"
+	"baton/internal/base/version"
+	"baton/internal/testkit/tier"
 )
 
 // TestVersionOfPackages: a package has the number of the release, and is an upgrade of the last one without a number.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/job"
-	"baton/internal/stall"
+	"baton/internal/model/job"
+	"baton/internal/model/stall"
 	"baton/partition"
 	"baton/planner"
 )

@@ -13,7 +13,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/internal/testkit/scenario"
 	"baton/isr"
 	"baton/partition"

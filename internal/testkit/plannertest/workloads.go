@@ -3,7 +3,7 @@ package plannertest
 import (
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/planner"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/planner"
 
 	"github.com/cockroachdb/datadriven"

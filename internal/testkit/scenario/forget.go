@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/planner"
 )
 

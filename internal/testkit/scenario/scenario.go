@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"baton/epoch"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"

@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/sleep"
+	"baton/internal/auth/acl"
+	"baton/internal/base/sleep"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/zkstore"

@@ -15,8 +15,8 @@ import (
 
 	"baton/check"
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/waits"
+	"baton/internal/auth/acl"
+	"baton/internal/model/waits"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/record"

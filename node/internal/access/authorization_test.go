@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"baton/config"
-	"baton/internal/acl"
-	"baton/internal/secure/securetest"
+	"baton/internal/auth/acl"
+	"baton/internal/testkit/securetest"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/security"
 )

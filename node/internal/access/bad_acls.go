@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/acl"
+	"baton/internal/auth/acl"
 	"baton/metrics"
 	"baton/node/internal/record"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/secure/sasl"
+	"baton/internal/connect/secure/sasl"
 	"baton/node/internal/brokers"
 	"baton/node/internal/session"
 )

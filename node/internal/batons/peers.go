@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/zkstore"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"baton/cluster"
-	"baton/internal/version"
+	"baton/internal/base/version"
 	"baton/zkstore"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/departed"
+	"baton/internal/base/departed"
 	"baton/node/internal/process/processtest"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

@@ -2,7 +2,7 @@ package brokers
 
 import (
 	"baton/config"
-	"baton/internal/waits"
+	"baton/internal/model/waits"
 	"baton/planner"
 	"baton/recovery"
 	"baton/topicconfig"

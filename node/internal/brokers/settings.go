@@ -10,7 +10,7 @@ import (
 
 	"baton/check"
 	"baton/config"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // This file decides what follows from the brokers' settings.

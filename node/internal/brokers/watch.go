@@ -11,8 +11,8 @@ import (
 
 	"baton/check"
 	"baton/cluster"
-	"baton/internal/backoff"
-	"baton/internal/sleep"
+	"baton/internal/base/backoff"
+	"baton/internal/base/sleep"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 	"baton/node/internal/session"

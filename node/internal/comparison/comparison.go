@@ -14,7 +14,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/cached"
+	"baton/internal/base/cached"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/node/internal/process"

@@ -10,8 +10,8 @@ import (
 
 	"baton/admin"
 	"baton/check"
-	"baton/internal/news"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
+	"baton/internal/model/news"
 	"baton/journal/entry"
 	"baton/node/internal/process"
 	"baton/node/internal/record"

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/node/internal/batons"

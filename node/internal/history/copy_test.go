@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/node/internal/batons"

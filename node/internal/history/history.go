@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/parallel"
+	"baton/internal/base/parallel"
 	"baton/journal"
 	"baton/journal/entry"
 	"baton/node/internal/batons"

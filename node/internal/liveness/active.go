@@ -10,11 +10,11 @@ import (
 	"go.uber.org/zap"
 
 	"baton/epoch"
-	"baton/internal/backoff"
-	"baton/internal/loopback"
-	"baton/internal/refusal"
-	"baton/internal/sleep"
-	"baton/internal/waits"
+	"baton/internal/base/backoff"
+	"baton/internal/base/loopback"
+	"baton/internal/base/refusal"
+	"baton/internal/base/sleep"
+	"baton/internal/model/waits"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/secure/oauth"
-	"baton/internal/waits"
+	"baton/internal/auth/oauth"
+	"baton/internal/model/waits"
 	"baton/zkstore"
 )
 

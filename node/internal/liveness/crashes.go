@@ -7,8 +7,8 @@ import (
 
 	"baton/channel"
 	"baton/cluster"
-	"baton/internal/loopback"
-	"baton/internal/refusal"
+	"baton/internal/base/loopback"
+	"baton/internal/base/refusal"
 	"baton/node/internal/session"
 	"baton/planner"
 	"baton/zkstore"

@@ -14,9 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/secure/oauth"
-	"baton/internal/secure/sasl"
-	"baton/internal/sleep"
+	"baton/internal/auth/oauth"
+	"baton/internal/base/sleep"
+	"baton/internal/connect/secure/sasl"
 	"baton/wire"
 )
 

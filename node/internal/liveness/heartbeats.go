@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/backoff"
-	"baton/internal/sleep"
+	"baton/internal/base/backoff"
+	"baton/internal/base/sleep"
 	"baton/node/internal/brokers"
 	"baton/whatif/observed"
 )

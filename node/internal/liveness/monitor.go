@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/refusal"
-	"baton/internal/sleep"
+	"baton/internal/base/refusal"
+	"baton/internal/base/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"

@@ -16,7 +16,7 @@ import (
 
 	"baton/channel"
 	"baton/cluster"
-	"baton/internal/secure/kerberos"
+	"baton/internal/auth/kerberos"
 	"baton/node/internal/process"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 )
 
 // When a pod or a virtual machine is removed, its process ends first, and then its address. So its connections are closed, but no host is

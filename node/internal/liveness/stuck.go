@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"baton/internal/waits"
+	"baton/internal/model/waits"
 	"baton/node/internal/record"
 	"baton/node/internal/session"
 	"baton/partition"

@@ -15,10 +15,10 @@ import (
 
 	"baton/check"
 	"baton/cluster"
-	"baton/internal/secure"
-	"baton/internal/secure/kerberos"
-	"baton/internal/secure/oauth"
-	"baton/internal/sleep"
+	"baton/internal/auth/kerberos"
+	"baton/internal/auth/oauth"
+	"baton/internal/base/sleep"
+	"baton/internal/connect/secure"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

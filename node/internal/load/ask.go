@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/usage"
+	"baton/internal/capacity/usage"
 	"baton/partition"
 	"baton/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"baton/cluster"
-	"baton/internal/usage"
+	"baton/internal/capacity/usage"
 )
 
 func TestMissingAnswerProvesNoFreeSpace(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/cluster"
-	"baton/internal/job"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
+	"baton/internal/model/job"
 	"baton/node/internal/brokers"
 	"baton/partition"
 )

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/internal/usage"
+	"baton/internal/capacity/usage"
 	"baton/partition"
 )
 

@@ -11,9 +11,9 @@ import (
 	"go.uber.org/zap"
 
 	"baton/cluster"
-	"baton/internal/parallel"
-	"baton/internal/sleep"
-	"baton/internal/usage"
+	"baton/internal/base/parallel"
+	"baton/internal/base/sleep"
+	"baton/internal/capacity/usage"
 	"baton/metrics"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"

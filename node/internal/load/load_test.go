@@ -20,7 +20,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/usage"
+	"baton/internal/capacity/usage"
 	"baton/metrics"
 	"baton/node/internal/process"
 	"baton/snapshot"

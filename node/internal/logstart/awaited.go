@@ -7,7 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/partition"
 	"baton/planner"
 )

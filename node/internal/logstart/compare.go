@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"baton/epoch"
-	"baton/internal/parallel"
+	"baton/internal/base/parallel"
 	"baton/partition"
 	"baton/planner"
 )

@@ -17,7 +17,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"

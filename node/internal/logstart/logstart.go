@@ -14,7 +14,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/node/internal/brokers"
 	"baton/partition"
 	"baton/planner"

@@ -11,7 +11,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/parallel"
+	"baton/internal/base/parallel"
 	"baton/planner"
 )
 

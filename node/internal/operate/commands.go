@@ -14,7 +14,7 @@ import (
 	"baton/admin"
 	"baton/config"
 	"baton/controller"
-	"baton/internal/loopback"
+	"baton/internal/base/loopback"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/liveness"

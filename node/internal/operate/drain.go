@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
-	"baton/internal/news"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/news"
 	"baton/planner"
 )
 

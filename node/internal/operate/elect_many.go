@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
-	"baton/internal/facts"
-	"baton/internal/parallel"
-	"baton/internal/phrase"
+	"baton/internal/base/parallel"
+	"baton/internal/base/phrase"
+	"baton/internal/report/facts"
 	"baton/node/internal/session"
 	"baton/partition"
 	"baton/planner"

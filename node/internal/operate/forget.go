@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/planner"
 	"baton/whatif"
 )

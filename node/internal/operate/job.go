@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/balance"
-	"baton/internal/job"
-	"baton/internal/news"
-	"baton/internal/phrase"
-	"baton/internal/units"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
+	"baton/internal/model/news"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

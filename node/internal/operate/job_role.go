@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/sleep"
+	"baton/internal/base/phrase"
+	"baton/internal/base/sleep"
+	"baton/internal/model/job"
 	"baton/node/internal/session"
 	"baton/zkstore"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 func TestAJobNeedsTheIdentityOfEachTopic(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 )
 
 // UnconfirmedLosses returns the losses of records that no operator has confirmed.

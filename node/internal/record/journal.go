@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"baton/admin"
-	"baton/internal/news"
+	"baton/internal/model/news"
 	"baton/journal"
 	"baton/journal/entry"
 )

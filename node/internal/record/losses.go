@@ -11,7 +11,7 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/node/internal/session"
 	"baton/partition"
 	"baton/planner"

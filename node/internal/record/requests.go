@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
-	"baton/internal/news"
+	"baton/internal/model/news"
 	"baton/journal/entry"
 	"baton/planner"
 )

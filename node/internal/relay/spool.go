@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"sync"
 
-	"baton/internal/units"
+	"baton/internal/base/units"
 	"baton/node/internal/process"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"baton/admin"
 	"baton/explain/problems"
-	"baton/internal/facts"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/report/facts"
 	"baton/metrics"
 	"baton/node/internal/liveness"
 	"baton/node/internal/session"

@@ -10,7 +10,7 @@ import (
 
 	"baton/check"
 	"baton/epoch"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/node/internal/access"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"

@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/epoch"
-	"baton/internal/job"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
+	"baton/internal/model/job"
 	"baton/node/internal/liveness"
 	"baton/node/internal/record"
 	"baton/node/internal/session"

@@ -5,8 +5,8 @@ import (
 
 	"baton/controller"
 	"baton/epoch"
-	"baton/internal/backoff"
-	"baton/internal/waits"
+	"baton/internal/base/backoff"
+	"baton/internal/model/waits"
 	"baton/zkstore"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/node/internal/batons"
 	"baton/node/internal/record"
 	"baton/node/internal/session"

@@ -8,9 +8,9 @@ import (
 
 	"baton/check"
 	"baton/config"
-	"baton/internal/secure"
-	"baton/internal/secure/sasl"
-	"baton/internal/zksettings"
+	"baton/internal/connect/secure"
+	"baton/internal/connect/secure/sasl"
+	"baton/internal/connect/zksettings"
 	"baton/zkstore"
 )
 

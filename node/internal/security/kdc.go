@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"baton/explain/problems"
-	"baton/internal/secure/kerberos"
-	"baton/internal/sleep"
+	"baton/internal/auth/kerberos"
+	"baton/internal/base/sleep"
 	"baton/journal/entry"
 	"baton/node/internal/record"
 )

@@ -12,8 +12,8 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/secure/kerberos"
-	"baton/internal/sleep"
+	"baton/internal/auth/kerberos"
+	"baton/internal/base/sleep"
 	"baton/node/internal/record"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"baton/cluster"
 	"baton/config"
-	"baton/internal/secure/kerberos/kdctest"
-	"baton/internal/secure/kerberos/localkdc"
+	"baton/internal/testkit/kdctest"
+	"baton/internal/testkit/localkdc"
 	"baton/node/internal/batons"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"

@@ -15,8 +15,8 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/parallel"
-	"baton/internal/secure/sasl"
+	"baton/internal/base/parallel"
+	"baton/internal/connect/secure/sasl"
 	"baton/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"baton/explain/problems"
-	"baton/internal/secure/oauth"
-	"baton/internal/sleep"
+	"baton/internal/auth/oauth"
+	"baton/internal/base/sleep"
 	"baton/journal/entry"
 	"baton/node/internal/record"
 )

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/cached"
-	"baton/internal/secure/sasl"
+	"baton/internal/base/cached"
+	"baton/internal/connect/secure/sasl"
 )
 
 const (

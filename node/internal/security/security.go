@@ -13,10 +13,10 @@ import (
 
 	"baton/config"
 	"baton/explain/problems"
-	"baton/internal/cached"
-	"baton/internal/secure"
-	"baton/internal/secure/kerberos"
-	"baton/internal/zksettings"
+	"baton/internal/auth/kerberos"
+	"baton/internal/base/cached"
+	"baton/internal/connect/secure"
+	"baton/internal/connect/zksettings"
 	"baton/node/internal/process"
 	"baton/node/internal/record"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"baton/config"
-	"baton/internal/secure/kerberos"
+	"baton/internal/auth/kerberos"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/record"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"baton/cluster"
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/partition"
 	"baton/planner"
 )

@@ -12,7 +12,7 @@ import (
 
 	"baton/controller"
 	"baton/epoch"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/node/internal/record"
 	"baton/partition"
 	"baton/planner"

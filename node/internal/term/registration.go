@@ -11,7 +11,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 	"baton/planner"
 	"baton/zkstore"
 )

@@ -6,8 +6,8 @@ import (
 	"go.uber.org/zap"
 
 	"baton/epoch"
-	"baton/internal/news"
-	"baton/internal/stall"
+	"baton/internal/model/news"
+	"baton/internal/model/stall"
 	"baton/isr"
 	"baton/journal/entry"
 	"baton/node/internal/record"

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/epoch"
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 )
 
 // tokenRetry is the pause after expired delegation tokens could not be removed.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"baton/internal/facts"
-	"baton/internal/job"
+	"baton/internal/model/job"
+	"baton/internal/report/facts"
 	"baton/node/internal/liveness"
 	"baton/node/internal/role"
 	"baton/node/internal/session"

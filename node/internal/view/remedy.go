@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"baton/internal/balance"
-	"baton/internal/cached"
-	"baton/internal/facts"
-	"baton/internal/usage"
+	"baton/internal/base/cached"
+	"baton/internal/capacity/balance"
+	"baton/internal/capacity/usage"
+	"baton/internal/report/facts"
 	"baton/snapshot"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"baton/cluster"
 	"baton/explain/problems"
-	"baton/internal/cached"
-	"baton/internal/job"
+	"baton/internal/base/cached"
+	"baton/internal/model/job"
 	"baton/node/internal/brokers"
 	"baton/node/internal/load"
 	"baton/node/internal/process"

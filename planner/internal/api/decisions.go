@@ -1,7 +1,7 @@
 package api
 
 import (
-	"baton/internal/news"
+	"baton/internal/model/news"
 	"baton/partition"
 	"baton/recovery"
 )

@@ -2,7 +2,7 @@ package deletion
 
 import (
 	"baton/cluster"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/planner/internal/api"
 )
 

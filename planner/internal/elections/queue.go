@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/news"
+	"baton/internal/model/news"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 // No operator attends to an automatic repair. So it skips the steps that have lost their reason, and those that would wait for hardware.

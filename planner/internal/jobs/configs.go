@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/planner/internal/api"
 )
 

@@ -4,9 +4,9 @@ import (
 	"math"
 
 	"baton/cluster"
-	"baton/internal/job"
-	"baton/internal/phrase"
-	"baton/internal/units"
+	"baton/internal/base/phrase"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
 	"baton/isr"
 	"baton/planner/internal/api"
 )

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/planner"
 )

@@ -6,9 +6,9 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/job"
-	"baton/internal/ordered"
-	"baton/internal/units"
+	"baton/internal/base/ordered"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
 	"baton/partition"
 	"baton/planner/internal/api"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/planner"
 )

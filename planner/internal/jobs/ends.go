@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/internal/job"
-	"baton/internal/waits"
+	"baton/internal/model/job"
+	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"

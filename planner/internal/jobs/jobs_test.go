@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/partition"
 	"baton/planner"
 )

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"baton/cluster"
-	"baton/internal/brokerstate"
-	"baton/internal/job"
-	"baton/internal/rate"
+	"baton/internal/base/rate"
+	"baton/internal/model/brokerstate"
+	"baton/internal/model/job"
 	"baton/partition"
 	"baton/planner/internal/api"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/internal/job"
-	"baton/internal/ordered"
-	"baton/internal/waits"
+	"baton/internal/base/ordered"
+	"baton/internal/model/job"
+	"baton/internal/model/waits"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/reassign"

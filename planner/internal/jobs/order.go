@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/internal/job"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
+	"baton/internal/model/job"
 	"baton/planner/internal/api"
 )
 

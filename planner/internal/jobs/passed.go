@@ -3,7 +3,7 @@ package jobs
 import (
 	"slices"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 )
 
 // A repair may need room on several brokers at once. It would never get that if less urgent steps took each place that becomes free.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/planner/internal/kernel"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/internal/job"
-	"baton/internal/units"
+	"baton/internal/base/units"
+	"baton/internal/model/job"
 	"baton/planner/internal/api"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/job"
-	"baton/internal/waits"
+	"baton/internal/model/job"
+	"baton/internal/model/waits"
 	"baton/planner/internal/api"
 )
 

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/job"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
+	"baton/internal/model/job"
 	"baton/planner/internal/api"
 )
 

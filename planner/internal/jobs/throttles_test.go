@@ -5,7 +5,7 @@ import (
 	"maps"
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/planner"
 )

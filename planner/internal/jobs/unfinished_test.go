@@ -3,7 +3,7 @@ package jobs_test
 import (
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/internal/testkit/plannertest"
 	"baton/isr"
 	"baton/planner"

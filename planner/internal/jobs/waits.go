@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
 	"baton/planner/internal/api"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/recovery"

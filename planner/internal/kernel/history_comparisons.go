@@ -3,7 +3,7 @@ package kernel
 import (
 	"slices"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/planner/internal/api"
 )
 

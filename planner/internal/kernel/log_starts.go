@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/internal/brokerstate"
-	"baton/internal/ordered"
-	"baton/internal/waits"
+	"baton/internal/base/ordered"
+	"baton/internal/model/brokerstate"
+	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"

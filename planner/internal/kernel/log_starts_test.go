@@ -3,9 +3,9 @@ package kernel_test
 import (
 	"testing"
 
-	"baton/internal/job"
+	"baton/internal/model/job"
+	"baton/internal/model/waits"
 	"baton/internal/testkit/plannertest"
-	"baton/internal/waits"
 	"baton/planner"
 )
 

@@ -2,7 +2,7 @@ package outbox
 
 import (
 	"baton/cluster"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
 )

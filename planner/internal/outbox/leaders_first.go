@@ -2,7 +2,7 @@ package outbox
 
 import (
 	"baton/cluster"
-	"baton/internal/waits"
+	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/planner/internal/clock"
 )

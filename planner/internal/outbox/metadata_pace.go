@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"baton/cluster"
-	"baton/internal/waits"
+	"baton/internal/model/waits"
 	"baton/planner/internal/clock"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/partition"
 )
 

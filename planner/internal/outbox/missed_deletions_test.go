@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/partition"
 )
 

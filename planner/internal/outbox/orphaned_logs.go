@@ -2,7 +2,7 @@ package outbox
 
 import (
 	"baton/epoch"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/partition"
 )
 

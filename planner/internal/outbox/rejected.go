@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/clock"

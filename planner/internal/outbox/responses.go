@@ -6,8 +6,8 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
-	"baton/internal/backoff"
-	"baton/internal/ordered"
+	"baton/internal/base/backoff"
+	"baton/internal/base/ordered"
 	"baton/partition"
 	"baton/planner/internal/clock"
 

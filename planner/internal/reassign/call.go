@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/internal/phrase"
+	"baton/internal/base/phrase"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"

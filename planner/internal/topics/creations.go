@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"baton/internal/brokerstate"
-	"baton/internal/ordered"
+	"baton/internal/base/ordered"
+	"baton/internal/model/brokerstate"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"baton/cluster"
-	"baton/internal/brokerstate"
+	"baton/internal/model/brokerstate"
 )
 
 func TestAvoidFullDisks(t *testing.T) {

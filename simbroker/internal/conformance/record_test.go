@@ -16,7 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"baton/e2e/kafka"
-	"baton/internal/tier"
+	"baton/internal/testkit/tier"
 	"baton/simbroker"
 )
 

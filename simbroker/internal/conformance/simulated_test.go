@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"baton/internal/bubble"
+	"baton/internal/testkit/bubble"
 	"baton/simbroker"
 	"baton/zkserver"
 )

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"baton/internal/sleep"
+	"baton/internal/base/sleep"
 )
 
 var processStart = time.Now()

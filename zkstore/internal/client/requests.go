@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"baton/internal/backoff"
-	"baton/internal/sleep"
+	"baton/internal/base/backoff"
+	"baton/internal/base/sleep"
 	"baton/jute"
 
 	"github.com/go-zookeeper/zk"

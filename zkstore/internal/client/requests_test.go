@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"baton/internal/bubble"
+	"baton/internal/testkit/bubble"
 	"baton/jute"
 	"baton/zkserver"
 	"baton/zkstore/internal/zktest"

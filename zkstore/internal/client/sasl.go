@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"baton/internal/backoff"
-	"baton/internal/secure/kerberos"
+	"baton/internal/auth/kerberos"
+	"baton/internal/base/backoff"
 	"baton/jute"
 	"baton/jute/digestmd5"
 

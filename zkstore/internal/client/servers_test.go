@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"baton/internal/bubble"
+	"baton/internal/testkit/bubble"
 	"baton/zkserver"
 )
 

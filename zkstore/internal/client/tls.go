@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"baton/internal/principal"
+	"baton/internal/auth/principal"
 )
 
 // tlsConn is a TLS connection to a ZooKeeper server. The first Write makes the handshake.

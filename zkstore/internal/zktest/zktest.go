@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"baton/internal/principal"
+	"baton/internal/auth/principal"
 	"baton/zkserver"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"baton/internal/secure/securetest"
+	"baton/internal/testkit/securetest"
 )
 
 // TLSSettings returns the settings of a TLS listener on baton.example, and its key store, whose certificate is for the hosts.

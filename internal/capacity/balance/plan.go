@@ -1,0 +1,205 @@
+package balance
+
+import (
+	"cmp"
+	"slices"
+
+	"baton/internal/base/phrase"
+	"baton/internal/model/job"
+	"baton/partition"
+	"baton/snapshot"
+)
+
+// Plan is a proposal that an operator has approved. The active Baton checks it again, and makes a job of it.
+type Plan struct {
+	Command string     `json:"command"`           // such as "empty-broker 3 --to 7"
+	Rate    int64      `json:"rate,omitempty"`    // bytes a second for each receiver; absent: 30 MB/s
+	Leaving []int32    `json:"leaving,omitempty"` // the brokers that the job empties
+	Offline []int32    `json:"offline,omitempty"` // the brokers that the operator has seen offline
+	Steps   []job.Step `json:"steps"`
+	// Replaces is the command of the job that was cancelled for this repair.
+	Replaces string `json:"replaces,omitempty"`
+
+	AcceptRacks   bool `json:"acceptRacks,omitempty"`
+	KeepThrottles bool `json:"keepThrottles,omitempty"`
+}
+
+// Plan returns the plan of a proposal that was made of d with the options o.
+func (p *Proposal) Plan(d *snapshot.Document, o Options, command string) Plan {
+	plan := Plan{Command: command, Rate: cmp.Or(o.Rate, DefaultRate), Leaving: o.Empty, Offline: offlineBrokers(d), AcceptRacks: o.AcceptRacks,
+		KeepThrottles: o.KeepThrottles}
+	hasDirs := false
+	for _, s := range p.Steps {
+		plan.Steps = append(plan.Steps, job.Step{Topic: s.Topic, Created: d.Topic(s.Topic).Created, Partition: s.Partition,
+			Before: s.Before, After: s.After, LogDirs: s.named, Move: s.Move, AcceptWriteStop: s.StopsWrites})
+		hasDirs = hasDirs || s.Move == nil && !slices.Equal(s.LogDirs, s.named)
+	}
+	// A job chooses each disk when its step starts, and knows more then. So it gets the proposal's choices only if it needs them.
+	if hasDirs {
+		if _, err := plan.Check(d); err != nil {
+			for i, s := range p.Steps {
+				plan.Steps[i].LogDirs = s.LogDirs
+			}
+		}
+	}
+	return plan
+}
+
+// offlineBrokers returns the brokers with replicas that are offline, or will be soon.
+func offlineBrokers(d *snapshot.Document) (ids []int32) {
+	for _, p := range d.AllPartitions() {
+		for _, id := range p.Replicas {
+			if i, found := slices.BinarySearch(ids, id); !found && isDown(d.Broker(id)) {
+				ids = slices.Insert(ids, i, id)
+			}
+		}
+	}
+	return ids
+}
+
+// Check applies the rules of a proposal to the plan and a newer snapshot. It returns the job without its id, operator and time, or an
+// *Error.
+func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
+	switch n := len(p.Steps); {
+	case n == 0 || p.Rate < 0:
+		return job.Job{}, misuse("expected at least one step and a positive rate, found %d and %d", n, p.Rate)
+	case n > job.MaxSteps:
+		return job.Job{}, TooManySteps(n)
+	}
+	if err := checkIdle(d); err != nil {
+		return job.Job{}, err
+	}
+	targets, err := p.targets(d)
+	if err != nil {
+		return job.Job{}, err
+	}
+	o := Options{Empty: p.Leaving, Rate: p.Rate, AcceptRacks: p.AcceptRacks, KeepThrottles: p.KeepThrottles, approved: true,
+		AcceptWriteStop: true} // the consent is for single steps, and is checked below
+	o.diskMoves = slices.DeleteFunc(slices.Clone(p.Steps), func(s job.Step) bool { return s.Move == nil })
+	checked, err := Review(d, targets, o, nil)
+	switch {
+	case err != nil:
+		return job.Job{}, err
+	case len(checked.Skipped) > 0:
+		s := checked.Skipped[0]
+		return job.Job{}, outdated("%s-%d cannot move any more, because %s", s.Topic, s.Partition, s.Why)
+	}
+	j := job.Job{Head: job.Head{Command: p.Command, Steps: len(checked.Steps), Rate: cmp.Or(p.Rate, DefaultRate),
+		Offline: offlineBrokers(d), KeepThrottles: p.KeepThrottles, Replaces: p.Replaces, State: job.Running}}
+	for _, id := range j.Offline {
+		if !slices.Contains(p.Offline, id) && !slices.Contains(p.Leaving, id) {
+			return job.Job{}, outdated("broker %d has gone offline, or is shutting down", id)
+		}
+	}
+	accepted := p.acceptedWriteStops()
+	for _, s := range checked.Steps {
+		t, id := d.Topic(s.Topic), partition.ID{Topic: s.Topic, Number: s.Partition}
+		_, consent := slices.BinarySearchFunc(accepted, id, partition.Compare)
+		if s.StopsWrites && !consent {
+			return job.Job{}, outdated("%v has fewer replicas than min.insync.replicas, so a copy would stop its writes", id)
+		}
+		size := max(copySize(t.Partition(s.Partition)), 0)
+		if s.Move != nil {
+			size = s.Bytes
+		}
+		j.Steps = append(j.Steps, job.Step{Topic: s.Topic, Created: t.Created, Partition: s.Partition, Before: s.Before, After: s.After,
+			Size: size, LogDirs: s.named, Move: s.Move, AcceptWriteStop: consent && s.Move == nil})
+	}
+	if j.DiskMoves = checked.DiskMoves; j.DiskMoves != len(o.diskMoves) {
+		return job.Job{}, outdated("a replica is in its new log directory already")
+	}
+	j.Leaving = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Leaving, stillEmpty(d, checked)))))
+	j.Repairs = repairedFailures(d, j.Steps)
+	if j.AcceptRacks = p.AcceptRacks; !p.AcceptRacks {
+		j.Racks = d.RacksOf(inDivisibleSteps(j.Steps))
+	}
+	return j, nil
+}
+
+// acceptedWriteStops returns the sorted partitions whose writes may stop.
+func (p *Plan) acceptedWriteStops() (ids []partition.ID) {
+	for i := range p.Steps {
+		if s := &p.Steps[i]; s.AcceptWriteStop {
+			ids = append(ids, s.ID())
+		}
+	}
+	slices.SortFunc(ids, partition.Compare)
+	return ids
+}
+
+// repairedFailures returns the failures whose replicas the steps remove.
+func repairedFailures(d *snapshot.Document, steps []job.Step) (out []job.Failure) {
+	for i := range steps {
+		s := &steps[i]
+		for _, id := range s.Removed() {
+			f, b := job.Failure{Broker: id}, d.Broker(id)
+			if b != nil {
+				f.Epoch = b.Epoch
+			}
+			if (b == nil || slices.Contains(d.Topic(s.Topic).Partition(s.Partition).FailedDirs, id)) && !f.In(out) {
+				out = append(out, f)
+			}
+		}
+	}
+	return out
+}
+
+// inDivisibleSteps returns the brokers of the steps that can end with some of their copies.
+func inDivisibleSteps(steps []job.Step) (ids []int32) {
+	for i := range steps {
+		if s := &steps[i]; len(s.Receivers()) > 1 {
+			ids = append(append(ids, s.Before...), s.After...)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// TooManySteps returns the *Error for more steps than a job can have.
+func TooManySteps(n int) error {
+	return refuse("a job has at most %s steps, and these are %s: change fewer topics at a time, with --exclude-topics",
+		phrase.Thousands(job.MaxSteps), phrase.Thousands(n))
+}
+
+// targets returns the targets of the steps, if their partitions are still as the operator has seen them.
+func (p *Plan) targets(d *snapshot.Document) ([]Target, error) {
+	targets := make([]Target, 0, len(p.Steps))
+	for i := range p.Steps {
+		s := &p.Steps[i]
+		t := Target{s.Topic, s.Partition, s.After, s.LogDirs}
+		switch state, now := d.StateOf(s); {
+		case s.Move != nil && state == job.StepWaiting:
+			continue
+		case s.Move != nil:
+			return nil, outdated("%s has left %q on broker %d, or is leaving it", t.name(), s.Move.From, s.Move.Broker)
+		case slices.Equal(s.Before, s.After):
+			return nil, misuse("the step of %s changes nothing: expected other replicas after it than before", t.name())
+		case now == nil:
+			return nil, outdated("%s does not exist any more, or its topic was recreated", t.name())
+		case state != job.StepWaiting || !slices.Equal(now.Replicas, s.Before):
+			return nil, outdated("%s has the replicas %s, and not %s any more", t.name(), phrase.IDs(now.Replicas), phrase.IDs(s.Before))
+		}
+		targets = append(targets, t)
+	}
+	return targets, nil
+}
+
+func outdated(format string, args ...any) error {
+	return refuse(format+": run the command again for a new proposal", args...)
+}
+
+// stillEmpty returns the brokers that the last job has emptied, and that get nothing from a proposal. They have not been stopped yet, so
+// the next job has to keep new partitions away from them, too.
+func stillEmpty(d *snapshot.Document, p *Proposal) (ids []int32) {
+	for _, b := range p.Brokers {
+		if wasEmptied(d, b.ID) && b.Then.Replicas == 0 {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
+// wasEmptied reports whether a job that has ended has emptied a broker, which has not been stopped since.
+func wasEmptied(d *snapshot.Document, id int32) bool {
+	return d.Job != nil && d.Job.State == job.Ended && slices.Contains(d.Job.Leaving, id)
+}

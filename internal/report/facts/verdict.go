@@ -1,0 +1,106 @@
+package facts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"baton/admin"
+	"baton/config"
+	"baton/explain/problems"
+	"baton/internal/model/brokerstate"
+	"baton/partition"
+	"baton/zkstore"
+)
+
+// This file turns what was collected into the input of problems.Judge.
+
+// ForVerdict begins the facts for a verdict with the controller role. The caller adds the Batons, see Baton.
+func ForVerdict(c *config.Config, v zkstore.RoleView) problems.Facts {
+	ctl := &problems.Control{Self: c.InstanceName, SelfID: int32(c.NodeID), Held: v.Hold != nil, Batons: []problems.Baton{}}
+	if h := v.Controller; h != nil {
+		ctl.Active, ctl.Since = fmt.Sprint("broker ", h.BrokerID), h.Claimed
+		if h.Baton != nil {
+			ctl.Active = h.Baton.Name
+		} else if v.Bad["/controller"] != "" {
+			ctl.Active = "/controller is invalid"
+		}
+	}
+	f := problems.Facts{ClusterName: c.ClusterName, Brokers: map[int32]problems.BrokerFacts{}, Control: ctl}
+	for _, path := range slices.Sorted(maps.Keys(v.Bad)) {
+		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: path, Reason: v.Bad[path]})
+	}
+	return f
+}
+
+// Baton describes a Baton by what it has published. takenOver is whether an operator has run `takeover` in this cluster.
+func Baton(v zkstore.RoleView, m zkstore.Member, takenOver bool) problems.Baton {
+	b := problems.Baton{ID: m.ID, Name: m.Name, Host: m.Host, Active: v.Controller != nil && v.Controller.BrokerID == m.ID,
+		Watches: config.Mode(m.Mode) == config.Observe && !takenOver}
+	if m.Admin != "" {
+		b.Page = cmp.Or(m.AdminProtocol, "http") + "://" + m.Admin + "/"
+	}
+	if reach := m.Reach; reach != nil {
+		b.Brokers, b.CannotLead = new(len(reach.Brokers)), reach.Unfit
+		if reach.Expires != 0 {
+			b.Expires = time.Unix(reach.Expires, 0).UTC()
+		}
+	}
+	return b
+}
+
+// AddRecords adds the losses and the brokers' last hosts. A running Baton also knows losses that it has not stored yet. zk may be nil.
+func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses func() (admin.Losses, error)) error {
+	lost, err := losses()
+	f.Losses, f.MoreLosses = lost.Losses, lost.Incomplete
+	if err = UnlessInvalid(f, err); err != nil || zk == nil {
+		return err
+	}
+	hosts, err := zk.ReadHosts(ctx)
+	for id, h := range hosts {
+		f.Brokers[id] = problems.BrokerFacts{Host: h.Name, Rack: h.Rack}
+	}
+	return UnlessInvalid(f, err)
+}
+
+// UnlessInvalid returns the error of a read, unless it is about an invalid znode. That is a fact, and is added.
+func UnlessInvalid(f *problems.Facts, err error) error {
+	if b, ok := zkstore.BadZnode(err); ok {
+		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: b.Path, Reason: b.Reason})
+		return nil
+	}
+	return err
+}
+
+// AddTo adds the cluster to the facts for a verdict.
+func (c *Cluster) AddTo(f *problems.Facts) {
+	f.Cluster, f.Healthy, f.Work, f.ClusterID = c.Document, c.Healthy, c.Work(), cmp.Or(f.ClusterID, c.ClusterID)
+	for _, b := range c.Bad {
+		f.BadZnodes = append(f.BadZnodes, problems.BadZnode{Path: b.Path, Reason: b.Reason})
+	}
+	for _, d := range c.Drains {
+		if b := f.Brokers[d.ID]; c.BrokerState(d.ID).Is(brokerstate.Drained) {
+			b.Drained = time.UnixMilli(d.Since).UTC()
+			f.Brokers[d.ID] = b
+		}
+	}
+	if c.Live == nil {
+		return
+	}
+	f.Stuck = make(map[partition.ID]problems.StuckReplica, len(c.Live.Stuck))
+	for _, s := range c.Live.Stuck {
+		f.Stuck[s.Partition] = problems.StuckReplica{Follower: s.Follower, Behind: s.Behind, Fetches: s.Fetches}
+	}
+	for _, text := range rejectedTexts(c.Live.Rejected) {
+		f.Alarms = append(f.Alarms, problems.Alarm{Text: text})
+	}
+	for id, l := range c.Live.Links {
+		b := f.Brokers[id]
+		b.Refuses, b.SessionEnds, b.Pending = l.RefusesSince, l.SessionEnds, l.Untold
+		b.Silent, b.Unconfirmed = cmp.Or(b.Silent, l.PendingSince), l.Unconfirmed
+		f.Brokers[id] = b
+	}
+}

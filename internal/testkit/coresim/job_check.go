@@ -1,0 +1,266 @@
+package coresim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"baton/internal/base/ordered"
+	"baton/internal/model/job"
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/jobrules"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner"
+)
+
+// This file applies the invariants of package jobrules. It uses the types of package job only as data.
+
+const (
+	// patience is longer than a job waits for an offline receiver.
+	patience planner.Millis = 16 * 60_000
+	// longestJob is more than all copies need at the lowest rate.
+	longestJob planner.Millis = 60 * 60_000
+)
+
+// steps yields the reassignments of the last job whose topics still exist, and are not marked for deletion.
+func (j *jobs) steps(yield func(partition.ID, jobrules.Step) bool) {
+	if j.zk.job == nil {
+		return
+	}
+	for _, s := range j.zk.job.Steps {
+		if t := j.zk.topics[s.Topic]; t != nil && t.czxid == s.Created && !j.zk.deleting[s.Topic] && s.Move == nil &&
+			!yield(partition.ID{Topic: s.Topic, Number: s.Partition}, jobrules.Step{Before: s.Before, After: s.After}) {
+			return
+		}
+	}
+}
+
+func (j *jobs) isForeign(id partition.ID) bool { return exemption.OtherToolReassigns.If(j.foreign[id]) }
+
+func (j *jobs) assignmentOf(id partition.ID) jobrules.Assignment {
+	return jobrules.Assignment(j.zk.topics[id.Topic].parts[id.Number])
+}
+
+func (j *jobs) stateOf(id partition.ID) jobrules.State { return ruleState(j.was(id)) }
+
+func ruleState(s partition.State) jobrules.State {
+	return jobrules.State{HasLeader: s.Leader != isr.NoLeader, ISR: s.ISR}
+}
+
+// checkAssignments judges a write of a topic's znode when it is decided.
+func (j *jobs) checkAssignments(b *baton, w planner.SetTopic) {
+	if t := j.zk.topics[w.Name]; t == nil || t.version != w.Version || int32(b.fence.Epoch) != j.zk.epoch {
+		return // it will not be applied
+	}
+	for id, step := range j.steps {
+		if id.Topic != w.Name {
+			continue
+		}
+		c := jobrules.Change{Step: step, From: j.assignmentOf(id), To: jobrules.Assignment(w.Partitions[id.Number].Assignment)}
+		target := c.To.Target()
+		if step.Covers(target) {
+			j.asked(id, target)
+		}
+		if c.From.Runs() == c.To.Runs() && slices.Equal(c.From.Target(), target) {
+			continue
+		}
+		state := j.decidedOn(b, id)
+		j.noteDropped(id, c, state)
+		if err := c.Check(state); err != nil && !j.isForeign(id) {
+			j.failf("%v: %v", id, err)
+		}
+		switch {
+		case c.To.Runs() || j.foreign[id]:
+		case slices.Equal(target, step.After):
+			j.mark("job-step-done")
+		case slices.Equal(target, step.Before):
+			j.mark("job-step-taken-back")
+		default:
+			j.mark("job-step-partly-done")
+		}
+	}
+	j.noteEndsWithoutDead(w)
+}
+
+// noteEndsWithoutDead accepts that another tool's reassignment ends without a dead broker of its target, and keeps old replicas for it.
+func (j *jobs) noteEndsWithoutDead(w planner.SetTopic) {
+	for _, p := range w.Partitions[:min(len(w.Partitions), len(j.zk.topics[w.Name].parts))] {
+		id := partition.ID{Topic: w.Name, Number: p.Number}
+		from, to := j.assignmentOf(id), jobrules.Assignment(p.Assignment)
+		lost := func(b int32) bool { return b < firstBaton && j.broker(b).hasLost(id) }
+		if target := isr.Set(from.Target()); from.Runs() && !to.Runs() && target.SubsetOf(to.Replicas) && target.Any(lost) && j.isForeign(id) {
+			j.asked(id, to.Replicas)
+			j.dropped[id] = []*process{}
+		}
+	}
+}
+
+// decidedOn returns the version of a state that a Baton has read, or the current one if it has had the time to read that.
+func (j *jobs) decidedOn(b *baton, id partition.ID) jobrules.State {
+	n := j.zk.states[id]
+	if j.healed && j.now-max(n.at, j.p.chaos) > 1_500 {
+		return ruleState(n.state)
+	}
+	return ruleState(n.history[int32(b.mach.View().Image.Partition(id).State.PartitionEpoch)])
+}
+
+// noteDropped remembers the running brokers that lose a replica when a step ends early.
+func (j *jobs) noteDropped(id partition.ID, c jobrules.Change, s jobrules.State) {
+	if delete(j.dropped, id); c.To.Runs() || isr.Set(c.From.Target()).SubsetOf(s.ISR) {
+		return
+	}
+	j.dropped[id] = []*process{}
+	for _, b := range j.brokers {
+		if b.proc != nil && slices.Contains(c.From.Replicas, b.id) && !slices.Contains(c.To.Replicas, b.id) {
+			j.dropped[id] = append(j.dropped[id], b.proc)
+		}
+	}
+}
+
+// checkContinued is called when a broker opens a log that it has already. A job's copy never continues that of a deleted topic.
+func (j *jobs) checkContinued(b *broker, opened partition.ID) {
+	for id := range j.steps {
+		if id == opened && j.isJoining(b.id, id) && b.logs[id].czxid != j.zk.topics[id.Topic].czxid && !j.isForeign(id) {
+			j.failf("%v: the copy to broker %d continues the log of a deleted topic", id, b.id)
+		}
+	}
+}
+
+// checkResult is called when the job ends.
+func (j *jobs) checkResult(r *job.Result) {
+	if r.Cancelled {
+		j.mark("job-cancelled")
+	} else {
+		j.mark("job-finished")
+	}
+	j.checkIdle("has ended")
+}
+
+// checkIdle checks that the job has left no throttle, and that only offline partitions keep a reassignment or the log of a dropped replica.
+func (j *jobs) checkIdle(when string) {
+	for _, entity := range ordered.Keys(j.zk.throttles) {
+		if value := j.zk.throttles[entity]; value != "" && value != otherRate {
+			j.failf("the job %s, and %s has the throttle %s", when, entity, value)
+		}
+	}
+	for id := range j.steps {
+		if j.assignmentOf(id).Runs() && !j.isForeign(id) && !exemption.OfflineStepStays.If(j.wasOffline(id)) {
+			j.failf("the job %s, and its step of %v runs: %+v", when, id, j.assignmentOf(id))
+		}
+		for _, p := range j.dropped[id] {
+			if j.healed && p.alive && p.b.logs[id] != nil && !slices.Contains(j.zk.replicas(id), p.b.id) && !j.isForeign(id) &&
+				!exemption.LogInFailedDir.If(p.b.failed[id]) && !exemption.OfflineStepStays.If(j.wasOffline(id)) {
+				j.failf("the job %s, and broker %d still has a log of %v", when, p.b.id, id)
+			}
+		}
+	}
+}
+
+// isLed reports whether a partition has a leader that works.
+func (j *jobs) isLed(id partition.ID) bool {
+	n := j.zk.states[id]
+	return n.state.Leader != isr.NoLeader && !j.broker(n.state.Leader).hasLost(id)
+}
+
+// wasOffline reports whether a partition has had no leader since the job has stopped running, or has had an unreadable state in the first
+// phase. Baton reads such a state again only now and then.
+func (j *jobs) wasOffline(id partition.ID) bool {
+	n := j.zk.states[id]
+	for v := n.version; v >= 0; v-- {
+		if st, readable := n.history[v]; readable && st.Leader == isr.NoLeader {
+			return true
+		}
+		if zxid, readable := n.zxids[v]; readable && zxid < j.stoppedAt {
+			break
+		}
+	}
+	return !j.isLed(id) || len(n.history) <= int(n.version) && j.now < j.p.chaos+60_000
+}
+
+// endsEarly reports whether a step ends without waiting for its target. Its replicas then leave the topic's znode before they are deleted.
+func (j *jobs) endsEarly(id partition.ID) bool { return j != nil && j.dropped[id] != nil }
+
+func (b *broker) hasLost(id partition.ID) bool { return b.staysOffline || b.failed[id] }
+
+// watch follows the job to its end. The operator ends a pause and the calm minutes after trouble, and cancels a job that stands still.
+func (j *jobs) watch() {
+	var w jobrules.Watch
+	for begun := j.now; j.fail == "" && j.zk.hasOpenJob(); j.runUntil(j.now + 1_000) {
+		if j.now-begun > longestJob {
+			j.failf("the job has no end")
+		}
+		b, head := j.leadingBaton(), j.zk.job.Head
+		if b == nil || b.mach.Job() == nil {
+			continue
+		}
+		j.checkFullDisks(begun)
+		p := b.mach.Job()
+		still, err := w.Check(jobrules.Sample{At: time.Duration(j.now) * time.Millisecond, Work: j.work(),
+			Cancelling: head.State == job.Cancelling, NamesWait: len(p.Waits) > 0, ShowsTimeLeft: p.SecondsLeft != nil})
+		calms := slices.ContainsFunc(p.Waits, func(w job.Wait) bool { return w.Kind == job.WaitCalm || w.Kind == job.WaitSlowed })
+		switch stalled := still >= jobrules.NoticeTime; {
+		case err != nil:
+			j.failf("%v: %s", err, show(p))
+		case head.TakeBack && stalled:
+			j.checkIdle("was handed back")
+			j.mark("job-handed-back")
+			j.resume()
+		case head.TakeBack, head.State == job.Cancelling:
+		case head.State == job.Paused, calms:
+			j.resume()
+		case stalled:
+			if j.checkStalled(p); !j.patient || j.now-begun > patience {
+				j.patient = false
+				j.mark("job-stalled")
+				j.command((*job.Head).Cancel)
+			}
+		}
+	}
+}
+
+// checkFullDisks checks that no copy goes on to a disk that has been more than 90 % full for some time.
+func (j *jobs) checkFullDisks(watchedSince planner.Millis) {
+	for id, step := range j.steps {
+		for _, receiver := range step.Receivers() {
+			d := j.broker(receiver).disks
+			known := time.Duration(j.now-max(d.filledAt, watchedSince, j.zk.states[id].at)) * time.Millisecond
+			if d.full && known > jobrules.NoticeTime && j.isJoining(receiver, id) && j.isLed(id) && !j.isForeign(id) {
+				j.failf("%v is still being copied to the full disks of broker %d", id, receiver)
+			}
+		}
+	}
+}
+
+// work describes how far the steps are. Commands, failovers and other rates count as progress, because a job needs time to follow them.
+func (j *jobs) work() string {
+	text := fmt.Append(nil, j.zk.job.Changed, j.zk.epoch, j.otherRates(), j.movesWork())
+	for id, step := range j.steps {
+		text = fmt.Append(text, j.assignmentOf(id), j.stateOf(id))
+		for _, b := range step.Receivers() {
+			if l := j.broker(b).logs[id]; l != nil {
+				text = fmt.Append(text, l.missing, len(l.recs))
+			}
+		}
+	}
+	return string(text)
+}
+
+// checkStalled checks that a job has a reason to stand still, and that no repair is among the steps that wait.
+func (j *jobs) checkStalled(p *job.Progress) {
+	hasReason := slices.ContainsFunc(j.brokers, (*broker).isBroken) || len(j.otherRates()) > 0
+	for id, step := range j.steps {
+		hasReason = hasReason || j.isForeign(id)
+		a := j.assignmentOf(id)
+		lost := func(b int32) bool { return j.broker(b).hasLost(id) }
+		wasForgotten := func(b int32) bool { return j.forgetting.under[b] != 0 }
+		unable := func(b int32) bool { return j.broker(b).isBroken() }
+		if j.isLed(id) && (a.Runs() || slices.Equal(a.Replicas, step.Before)) && step.Repairs(lost, unable) && !j.isForeign(id) &&
+			!exemption.ReceiverForgotten.If(slices.ContainsFunc(step.Receivers(), wasForgotten)) {
+			j.failf("%v: the repair from %v to %v does not advance: %s", id, step.Before, step.After, show(p))
+		}
+	}
+	if !hasReason {
+		j.failf("the job does not advance in a healthy cluster: %s", show(p))
+	}
+}

@@ -1,0 +1,168 @@
+package coresim
+
+import (
+	"slices"
+
+	"baton/epoch"
+	"baton/internal/base/ordered"
+	"baton/internal/testkit/exemption"
+	"baton/isr"
+	"baton/partition"
+)
+
+// A loss is judged record by record, from the brokers' logs and the limits in the manual. What Baton has believed plays no part.
+
+// excuses says which acknowledged records a leader may lack.
+type excuses struct {
+	unclean  map[partition.ID]epoch.Leader // the epoch of the last election that was allowed to be unclean
+	replaced map[partition.ID]epoch.Leader // the same, or of the last one after forget-broker that was unclean
+	records  map[int]*exemption.Row
+	used     map[partition.ID]bool // a leader has lacked such a record
+}
+
+func newExcuses() excuses {
+	return excuses{unclean: map[partition.ID]epoch.Leader{}, replaced: map[partition.ID]epoch.Leader{},
+		records: map[int]*exemption.Row{}, used: map[partition.ID]bool{}}
+}
+
+func (l *plog) has(record int) bool {
+	return l != nil && slices.ContainsFunc(l.recs, func(r rec) bool { return r.id == record })
+}
+
+// lacks returns the acknowledged records that a replica does not have.
+func (s *sim) lacks(broker int32, id partition.ID) (records []int) {
+	for _, record := range s.acked[id] {
+		if broker >= firstBaton || !s.broker(broker).logs[id].has(record) {
+			records = append(records, record)
+		}
+	}
+	return records
+}
+
+// hidesRestart allows the loss of the records that some replicas lack, because no Baton can see that they have restarted.
+func (s *sim) hidesRestart(id partition.ID, replicas ...int32) {
+	for _, b := range replicas {
+		for _, record := range s.lacks(b, id) {
+			s.excuses.records[record] = exemption.ForeignWrite
+		}
+	}
+}
+
+// judgeElection gives up the records that a new leader may lack. If it lacks others, checkLog fails when it begins to lead.
+func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
+	if next.Leader == isr.NoLeader || next.LeaderEpoch == prev.LeaderEpoch {
+		return
+	}
+	missing := s.lacks(next.Leader, id)
+	if s.mayBeUnclean(id) && (len(missing) > 0 || !prev.ISR.Has(next.Leader)) {
+		s.excuses.unclean[id], s.excuses.replaced[id] = next.LeaderEpoch, next.LeaderEpoch
+	}
+	isOrdinary := func(b int32) bool { return s.zk.brokers[b] != nil && !s.isUnfinishedCopy(b, id) }
+	if s.isUnfinishedCopy(next.Leader, id) && s.accepted[id] <= s.now && !s.isAnnounced(id) &&
+		!slices.ContainsFunc(s.zk.replicas(id), isOrdinary) {
+		return // without the job, the partition would have waited
+	}
+	for _, record := range missing {
+		copies := s.copiesOf(id, record)
+		if s.accepted[id] > s.now || s.mayBeUnclean(id) && !prev.ISR.Any(func(b int32) bool { return s.wasMeasurable(b, id) }) {
+			for i := range copies {
+				copies[i].Measurable = false // as under Kafka's controller, any online replica may lead
+			}
+		}
+		if row := exemption.ForLoss(copies, s.passOver(id)); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
+			if s.excuses.records[record] = row; row == exemption.OnlyForgotten {
+				s.excuses.replaced[id] = next.LeaderEpoch
+			}
+		}
+	}
+}
+
+// isUnfinishedCopy reports whether a job is adding a replica that has never been in sync.
+func (s *sim) isUnfinishedCopy(broker int32, id partition.ID) bool {
+	if s.jobs == nil || s.jobs.foreign[id] || !s.isJoining(broker, id) {
+		return false
+	}
+	for _, st := range s.zk.states[id].history {
+		if st.ISR.Has(broker) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *sim) isAnnounced(id partition.ID) bool {
+	_, announced := s.forgetting.announced[id]
+	return announced
+}
+
+// staysInSyncWith reports whether a replica with a record could lead without an unclean election: it is in the ISR, and its
+// registration is older than that state.
+func (s *sim) staysInSyncWith(id partition.ID, record int, leader int32) bool {
+	n := s.zk.states[id]
+	return !n.state.ISR.Has(leader) && n.state.ISR.Any(func(member int32) bool {
+		b, registered := s.broker(member), s.zk.brokers[member]
+		return b.logs[id].has(record) && !b.failed[id] && b.proc != nil && !b.proc.leaving && n.state.Leader != isr.NoLeader &&
+			registered != nil && registered.owner == b.session && registered.czxid < n.mzxid
+	})
+}
+
+// copiesOf returns the replicas that have a record.
+func (s *sim) copiesOf(id partition.ID, record int) (copies []exemption.Copy) {
+	for _, b := range s.brokers {
+		if b.logs[id].has(record) && (slices.Contains(s.zk.replicas(id), b.id) || s.was(id).ISR.Has(b.id)) {
+			copies = append(copies, exemption.Copy{Measurable: s.wasMeasurable(b.id, id), Forgotten: s.isWrittenOff(b.id, id),
+				NotAwaited: b.failed[id] || s.isUnfinishedCopy(b.id, id)})
+		}
+	}
+	return copies
+}
+
+// hasAllNeeded reports whether a replica has each acknowledged record whose loss is not allowed.
+func (s *sim) hasAllNeeded(broker int32, id partition.ID) bool {
+	isNeeded := func(record int) bool { return s.excuses.records[record] == nil }
+	return s.zk.doomed[id.Topic] || !slices.ContainsFunc(s.lacks(broker, id), isNeeded)
+}
+
+// checkNewLeader checks the log of a leader of the current epoch.
+func (s *sim) checkNewLeader(b *broker, id partition.ID, e epoch.Leader) {
+	if n := s.zk.states[id]; n != nil && n.bad == "" && n.state.LeaderEpoch == e && n.state.Leader == b.id {
+		s.checkLog(b, id)
+	}
+}
+
+// checkLog checks that a leader has each acknowledged record. Those that it may lack are not acknowledged any more.
+func (s *sim) checkLog(b *broker, id partition.ID) {
+	if s.zk.doomed[id.Topic] {
+		return
+	}
+	for _, record := range s.lacks(b.id, id) {
+		row := s.excuses.records[record]
+		if row == nil {
+			s.failf("%v: acknowledged record %d is not in the log of leader %d; its copies: %+v", id, record, b.id, s.copiesOf(id, record))
+			return
+		}
+		row.Use()
+		s.excuses.used[id] = true
+		s.acked[id] = slices.DeleteFunc(s.acked[id], func(r int) bool { return r == record })
+	}
+}
+
+// checkAnswered checks that a replica is deleted under a leader epoch only after the in-sync replicas of that epoch have received it.
+func (s *sim) checkAnswered(broker int32, id partition.ID, e epoch.Leader) {
+	n := s.zk.states[id]
+	if n == nil {
+		return
+	}
+	var silent isr.Set
+	for _, version := range ordered.Keys(n.history) {
+		if st := n.history[version]; st.LeaderEpoch == e {
+			silent = st.ISR.Filter(func(b int32) bool { at, ok := s.received[bounce{id, b}]; return !ok || at < e })
+			if len(silent) == 0 {
+				return
+			}
+		}
+	}
+	if len(silent) > 0 {
+		s.failf("broker %d has to delete %v before the replicas %v have answered for leader epoch %d", broker, id, silent, e)
+	}
+}

@@ -1,0 +1,306 @@
+package coresim
+
+import (
+	"slices"
+	"strings"
+
+	"baton/internal/base/ordered"
+	"baton/internal/model/waits"
+	"baton/internal/testkit/exemption"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner"
+	"baton/recovery"
+)
+
+// Some runs end with an outage of all brokers that lasts longer than the waits of a log comparison. It checks both ends of each wait, also
+// when other Batons take over in between: no partition waits longer than package waits allows, and no wait is cut short.
+
+// outage is how all brokers stop and start again. Broker ids are 0 where there is none.
+type outage struct {
+	clean        bool           // they shut down one after the other, instead of crashing together
+	late         int32          // this broker starts after lateBy
+	lateBy       planner.Millis // after the others
+	shortened    bool           // the others have lost a record that the late broker has, and the active Baton has sampled
+	emptied      bool           // they have lost their disks instead, and there are no samples
+	slow         []int32        // these brokers need slowBy for their first LeaderAndIsr
+	slowBy       planner.Millis
+	unmeasurable []int32          // these brokers refuse to have their logs read
+	failovers    []planner.Millis // after the brokers have started
+	newBatons    bool             // all Batons crash with the brokers, so there are no samples
+	short, long  planner.Millis   // log.comparison.min.wait.ms and log.comparison.wait.ms
+
+	startedAt    planner.Millis
+	acknowledged map[bounce]planner.Millis
+	offline      map[partition.ID]partition.State
+	cut          bool                  // a log was shortened
+	done         map[partition.ID]bool // it has a leader again, or its wait is not judged
+}
+
+const (
+	// outageEvery: one of this many runs has an outage.
+	outageEvery = 5
+	// outageSlack is what requests, writes and the checks of processes may add to a wait.
+	outageSlack planner.Millis = 4_000
+	watchEvery  planner.Millis = 250
+	// refusal is why the logs of some brokers cannot be measured.
+	refusal = "TOPIC_AUTHORIZATION_FAILED"
+)
+
+// chooseOutage returns nil for most seeds. Its chance is its own.
+func (s *sim) chooseOutage() *outage {
+	r := rng{s.seed * 0xa0761d6478bd642f}
+	if r.n(outageEvery) > 0 {
+		return nil
+	}
+	o := &outage{clean: r.chance(30), short: pick(&r, []planner.Millis{20_000, 60_000}), long: 130_000}
+	if r.chance(70) {
+		o.late, o.lateBy = pick(&r, s.brokers).id, r.between(5_000, 160_000)
+	}
+	o.shortened = o.late != 0 && !o.clean && r.chance(40)
+	o.newBatons, o.slowBy = !o.shortened && r.chance(50), r.between(10_000, 150_000)
+	slow, unmeasurable := some(&r, 100), some(&r, 100)
+	for _, b := range s.brokers {
+		if !o.shortened && r.chance(slow) {
+			o.slow = append(o.slow, b.id)
+		}
+		if !o.shortened && r.chance(unmeasurable) {
+			o.unmeasurable = append(o.unmeasurable, b.id)
+		}
+	}
+	for range r.n(3) {
+		o.failovers = append(o.failovers, r.between(10_000, 120_000))
+	}
+	if o.shortened && r.chance(40) {
+		o.emptied, o.newBatons = true, true
+	}
+	return o
+}
+
+// runOutage begins with a healthy cluster, and ends with one.
+func (s *sim) runOutage(o *outage) {
+	s.trace("outage: %+v", *o)
+	s.mark("outage")
+	o.acknowledged, o.done = map[bounce]planner.Millis{}, map[partition.ID]bool{}
+	o.offline = map[partition.ID]partition.State{}
+	s.p.settings.MinComparisonWait, s.p.settings.LogComparisonWait = o.short, o.long
+	s.watchers(func(b *baton) { b.step(planner.SettingsChanged{Settings: s.p.settings}) })
+	for _, b := range s.brokers {
+		if o.clean {
+			b.shutdown(3)
+			s.runUntil(s.now + 500)
+		}
+		b.stop(o.clean)
+		b.staysOffline = true
+	}
+	s.runUntil(s.now + s.p.session + 1_000)
+	if o.newBatons {
+		s.crashBatons()
+	}
+	s.runUntil(s.now + 10_000)
+	o.startedAt = s.now
+	for _, b := range s.brokers {
+		start := func() { b.staysOffline = false; b.boot() }
+		if b.id == o.late {
+			s.after(o.lateBy, start)
+			continue
+		}
+		if o.emptied {
+			s.empty(b)
+		}
+		s.shorten(b)
+		start()
+	}
+	for _, at := range o.failovers {
+		s.after(at, s.crashBatons)
+	}
+	for end := s.now + o.lateBy + o.slowBy + o.long + waits.UnmeasuredLogMS + outageSlack; s.fail == "" && !s.watchWaits(); {
+		if s.runUntil(s.now + watchEvery); s.now > end {
+			s.failf("the outage has no end")
+		}
+	}
+	o.unmeasurable = nil
+	s.runUntil(max(s.now, o.startedAt+max(o.lateBy, o.slowBy, slices.Max(append(o.failovers, 0)))) + 30_000)
+}
+
+// markAlarms counts the alarms at the end of a wait. That about logs which cannot be measured needs the brokers' reason.
+func (s *sim) markAlarms(notes []planner.Note) {
+	for _, n := range notes {
+		switch {
+		case n.Kind != planner.NoteAlarm:
+		case n.GaveUp == planner.GaveUpMeasuring && strings.Contains(n.Text, refusal):
+			s.mark("alarm-unmeasured")
+		case n.GaveUp == planner.GaveUpWaiting:
+			s.mark("alarm-stopped-waiting")
+		}
+	}
+}
+
+func (s *sim) crashBatons() {
+	for _, b := range s.batons {
+		if b.up {
+			b.crash()
+		}
+	}
+}
+
+// empty replaces the disks of a broker, and gives up the records of which it had the last copy.
+func (s *sim) empty(b *broker) {
+	s.mark("outage-with-empty-disks")
+	s.outage.cut = true
+	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
+		delete(b.logs, id)
+		for _, record := range s.acked[id] {
+			if len(s.copiesOf(id, record)) == 0 {
+				s.excuses.records[record] = exemption.AllCopiesLost
+			}
+		}
+	}
+}
+
+// shorten takes the last record from the logs of a broker that the late broker has too.
+func (s *sim) shorten(b *broker) {
+	o := s.outage
+	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
+		l, n := b.logs[id], s.zk.states[id]
+		if !o.shortened || n == nil || len(l.recs) < 2 || !n.state.ISR.Has(o.late) || !n.state.ISR.Has(b.id) ||
+			n.state.Recovery != isr.Recovered {
+			continue
+		}
+		l.recs, o.cut = l.recs[:len(l.recs)-1], true
+		s.mark("outage-with-loss")
+	}
+}
+
+// passOver returns the row that lets an election go on without offline replicas now, nil if it has to wait.
+func (s *sim) passOver(id partition.ID) *exemption.Row {
+	switch o := s.outage; {
+	case s.waitsForNobody(id):
+		return exemption.UncleanAllowed
+	case o != nil && o.startedAt > 0 && s.now >= o.startedAt+o.long:
+		return exemption.WaitEnded
+	}
+	return nil
+}
+
+// wasMeasurable reports whether Baton has had the time to measure a log during an outage. Before that, no wait ends.
+func (s *sim) wasMeasurable(broker int32, id partition.ID) bool {
+	if s.outage == nil {
+		return false
+	}
+	at, ok := s.outage.acknowledged[bounce{id, broker}]
+	return ok && at < s.now-outageSlack && !slices.Contains(s.outage.unmeasurable, broker)
+}
+
+// waitsForNobody reports whether a partition's settings accept a loss.
+func (s *sim) waitsForNobody(id partition.ID) bool {
+	return s.mayBeUnclean(id) || s.recovers(id.Topic) != recovery.None
+}
+
+// startsIn returns how long a broker needs before it processes a request.
+func (s *sim) startsIn(r planner.Request) planner.Millis {
+	if o := s.outage; o != nil && o.startedAt > 0 && r.Kind == planner.LeaderAndISR && slices.Contains(o.slow, r.Broker) {
+		return max(0, o.startedAt+o.slowBy-s.now)
+	}
+	return 0
+}
+
+// watchWaits judges the waits of all partitions, and reports whether each has a leader.
+func (s *sim) watchWaits() (over bool) {
+	o, over := s.outage, true
+	for _, id := range ordered.KeysFunc(s.zk.states, partition.Compare) {
+		st, offline := s.zk.states[id].state, o.offline[id]
+		if st.Leader == isr.NoLeader && (offline.ISR == nil || !o.cut) { // its ISR before damaged replicas are removed
+			o.offline[id], offline = st, st
+		}
+		for _, b := range s.zk.replicas(id) {
+			if _, seen := o.acknowledged[bounce{id, b}]; !seen && s.broker(b).proc != nil && s.broker(b).proc.parts[id] != nil {
+				o.acknowledged[bounce{id, b}] = s.now
+			}
+		}
+		earliest, latest, begun := s.waitOf(id, offline)
+		switch {
+		case o.done[id]:
+		case st.Leader != isr.NoLeader:
+			if o.done[id] = true; begun && s.now < earliest-2*watchEvery {
+				s.failf("%v has a leader %d ms before the end of its wait: %v", id, earliest-s.now, st)
+			}
+		case exemption.OperatorDecides.If(st.LostRecords && s.mayRefuse(id)):
+			o.done[id] = true
+		case begun && s.zk.holder != nil && s.now > max(latest, s.claimedAt)+outageSlack && !slices.ContainsFunc(s.batons, s.hasFailed):
+			s.failf("%v has no leader %d ms after the end of its wait: %v", id, s.now-latest, st)
+		default:
+			over = false
+		}
+	}
+	return over
+}
+
+// hasFailed reports whether a Baton has /controller, but is not the active controller.
+func (s *sim) hasFailed(b *baton) bool { return s.zk.holder.id == b.id && !b.leading }
+
+// waitOf returns between which times a partition has to get its leader. begun is false until an in-sync replica is acknowledged.
+func (s *sim) waitOf(id partition.ID, st partition.State) (earliest, latest planner.Millis, begun bool) {
+	o := s.outage
+	first, known, lastBlind := s.now, s.now, planner.Millis(0)
+	absent, starting, blind, measured := false, false, false, false
+	for _, b := range s.zk.replicas(id) {
+		at, acknowledged := o.acknowledged[bounce{id, b}]
+		switch {
+		case !acknowledged:
+			absent, starting = true, starting || s.broker(b).proc != nil
+			continue
+		case slices.Contains(o.unmeasurable, b):
+			blind, lastBlind = true, max(lastBlind, at)
+		case st.ISR.Has(b):
+			measured, known = true, min(known, at)
+		}
+		if latest = max(latest, at); st.ISR.Has(b) {
+			first, begun = min(first, at), true
+		}
+	}
+	if blind {
+		latest = max(latest, max(lastBlind, first)+waits.UnmeasuredLogMS)
+	}
+	if measured { // the wait for offline replicas counts from the first known log, if there is one
+		first = known
+	}
+	if absent || blind && measured {
+		latest = max(latest, first+s.waitForAbsent(id, starting))
+	}
+	if starting && o.late != 0 && s.broker(o.late).proc != nil {
+		latest = max(latest, o.startedAt+o.lateBy+waits.UnmeasuredLogMS)
+	}
+	switch {
+	case o.clean || s.waitsForNobody(id) || len(s.zk.replicas(id)) < 2: // a sample may show that an offline replica has nothing more
+	case absent && o.cut:
+		earliest = first + o.long
+	case absent:
+		earliest = first + o.short
+	case blind && !measured:
+		earliest = first + waits.UnmeasuredLogMS
+	}
+	return earliest, latest, begun
+}
+
+// waitForAbsent returns how long a partition may wait for replicas that are offline or still starting.
+func (s *sim) waitForAbsent(id partition.ID, starting bool) planner.Millis {
+	o := s.outage
+	blank := slices.ContainsFunc(s.zk.replicas(id), func(b int32) bool {
+		for other, l := range s.broker(b).logs { // only the logs that are compared count
+			if replicas := s.zk.replicas(other); len(l.recs) > 0 && len(replicas) > 1 && slices.Contains(replicas, b) {
+				return false
+			}
+		}
+		return true
+	})
+	if s.lossSeen() || starting || blank && len(s.acked[id]) == 0 {
+		return o.long
+	}
+	return max(o.short, waits.FewLogsMS)
+}
+
+// lossSeen reports whether a Baton has recorded a loss of records, and there has been one.
+func (s *sim) lossSeen() bool {
+	return s.outage.cut || s.zk.history != nil && s.zk.history.LossFor > 0 && len(s.lost)+len(s.excuses.used)+len(s.excuses.unclean) > 0
+}

@@ -1,0 +1,129 @@
+package search
+
+//tier:background The search has no goroutines and no clock.
+
+import (
+	"flag"
+	"os"
+	"runtime/debug"
+	"slices"
+	"testing"
+
+	"baton/internal/testkit/tier"
+	"baton/isr"
+)
+
+var (
+	faults = flag.Int("faults", 0, "the number of faults in a schedule; 0: that of the tier")
+	only   = flag.String("only", "", "the faults of the schedules to try, as in the name of a finding")
+)
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // a run leaves nothing but garbage
+	os.Exit(m.Run())
+}
+
+// situations has the actions. The first tier searches the variant deep with two faults, and the tier of a release with three.
+var situations = []struct {
+	name, deep string
+	Case
+}{
+	{"move", "plain", Case{Action: Step, Replicas: isr.Set{1}, Target: isr.Set{2}, Leader: 1}},
+	{"step", "", Case{Action: Step, Replicas: isr.Set{1, 2}, Target: isr.Set{2, 3}, Leader: 1}},
+	{"repair", "unclean", Case{Action: Repair, Replicas: isr.Set{1, 3}, Target: isr.Set{1, 2}, Leader: 1, Offline: isr.Set{3}}},
+	{"repair-of-two", "", Case{Action: Repair, Replicas: isr.Set{1, 4, 5}, Target: isr.Set{1, 2, 3}, Leader: 1, Offline: isr.Set{4, 5}}},
+	{"drain", "plain", Case{Action: Drain, Replicas: isr.Set{1, 2}, Leader: 1}},
+	{"preferred", "incomplete", Case{Action: PreferredElection, Replicas: isr.Set{2, 1}, Leader: 1}},
+	{"stall", "small-isr", Case{Action: ReplaceStalled, Replicas: isr.Set{1, 2, 3}, Leader: 1}},
+}
+
+// variants change the starting state or the topic's settings, and report whether that is possible in a situation.
+var variants = []struct {
+	name  string
+	apply func(*Case) bool
+}{
+	{"plain", func(*Case) bool { return true }},
+	{"unclean", func(c *Case) bool { c.Unclean = true; return true }},
+	{"min-isr", func(c *Case) bool { c.MinISR = 2; return len(c.Replicas) > 1 }},
+	{"incomplete", func(c *Case) bool { c.Incomplete = 2; return c.Replicas.Has(2) }},
+	{"small-isr", func(c *Case) bool {
+		c.MinISR, c.Lagging = 2, slices.Max(c.Replicas)
+		return c.Lagging > 1 && c.Offline == nil
+	}},
+}
+
+// openFinding is a finding that is not mended yet. It has to occur in the case that it names, if that is searched with enough faults.
+type openFinding struct {
+	name, occursIn string
+	faults         int
+}
+
+var openFindings = []openFinding{
+	// A step removes the old replicas from the ISR without asking those that stay, some seconds after the last copy has joined it.
+	{"a replica that stays dies, and the step ends", "move/plain", 1},
+	{"a replica that stays loses its newest records, and the step ends", "step/incomplete", 1},
+	{"a replica that stays hangs, and the step ends", "step/incomplete", 2},
+	// After a failover, Baton does not know that a removed replica gets no records any more, so it can win an unclean election.
+	{"the step ends, and a removed replica is elected", "move/unclean", 2},
+}
+
+func eachCase(t *testing.T, test func(t *testing.T, name string, c Case, deep bool)) {
+	t.Helper()
+	for _, s := range situations {
+		for _, v := range variants {
+			if c, name := s.Case, s.name+"/"+v.name; v.apply(&c) {
+				t.Run(name, func(t *testing.T) {
+					t.Parallel()
+					test(t, name, c, v.name == s.deep)
+				})
+			}
+		}
+	}
+}
+
+func TestSchedules(t *testing.T) {
+	eachCase(t, func(t *testing.T, name string, c Case, deep bool) {
+		o := Options{Faults: tier.Pick(1, 2, 2)}
+		if deep {
+			o.Faults = tier.Pick(2, 2, 3)
+		}
+		if *faults > 0 {
+			o.Faults = min(*faults, MaxFaults)
+		}
+		if *only != "" {
+			o = Options{Faults: MaxFaults, Only: *only}
+		}
+		check(t, name, c, o)
+	})
+}
+
+// The search merges states that the planner could tell apart. This test shows that no single fault is missed because of that.
+func TestEveryPoint(t *testing.T) {
+	tier.Need(t, tier.CI)
+	eachCase(t, func(t *testing.T, name string, c Case, _ bool) {
+		check(t, name, c, Options{Faults: 1, EveryPoint: true})
+	})
+}
+
+// check prints the shortest failing schedule in full, and names the others.
+func check(t *testing.T, name string, c Case, o Options) {
+	t.Helper()
+	result := Search(c, o)
+	t.Logf("up to %d faults: %d schedules, and %d without the action", o.Faults, result.Schedules, result.Baselines)
+	for _, f := range result.Findings {
+		switch {
+		case slices.ContainsFunc(openFindings, func(open openFinding) bool { return open.name == f.Name }):
+			t.Logf("open: %s (%d schedules): %s\n%s", f.Name, f.Schedules, f.Harm, f.Trace)
+		case t.Failed() && !testing.Verbose():
+			t.Errorf("%s (%d schedules): %s", f.Name, f.Schedules, f.Harm)
+		default:
+			t.Errorf("%s (%d schedules): %s\n%s", f.Name, f.Schedules, f.Harm, f.Trace)
+		}
+	}
+	for _, open := range openFindings {
+		found := slices.ContainsFunc(result.Findings, func(f *Finding) bool { return f.Name == open.name })
+		if open.occursIn == name && open.faults <= o.Faults && o.Only == "" && !found {
+			t.Errorf("%q does no harm any more: delete it from openFindings", open.name)
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package main
+
+// This file prints the end of a run.
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"text/tabwriter"
+	"time"
+
+	"baton/internal/testkit/tier"
+)
+
+// report prints a table of the steps and the tests that have failed. It returns whether the run has passed.
+func report(out io.Writer, steps []step, r *results) (ok bool) {
+	ok = true
+	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "\nstep\tresult\ttime\tpassed\tfailed\tskipped")
+	var failures []string
+	for _, s := range steps {
+		found, verdict := r.Steps[s.String()], "ok"
+		switch {
+		case found == nil:
+			found, verdict = &result{}, "not run"
+		case !found.Passed:
+			verdict = "FAIL"
+		}
+		ok = ok && found.Passed
+		counts := "-\t-\t-"
+		if s.make == "" {
+			counts = fmt.Sprintf("%d\t%d\t%d", found.count(passed), found.count(failed), found.count(left)+found.count(unable))
+		}
+		fmt.Fprintf(table, "%v\t%s\t%v\t%s\n", s, verdict, found.Took.Round(time.Second), counts)
+		failures = append(failures, failuresOf(s, found)...)
+	}
+	_ = table.Flush()
+	fmt.Fprintln(out)
+	for _, line := range failures {
+		fmt.Fprintln(out, line)
+	}
+	return ok
+}
+
+func failuresOf(s step, found *result) (lines []string) {
+	for _, dir := range slices.Sorted(maps.Keys(found.Packages)) {
+		tests := found.Packages[dir].Tests
+		for _, name := range slices.Sorted(maps.Keys(tests)) {
+			if tests[name] == failed {
+				lines = append(lines, fmt.Sprintf("FAIL in step %v: ./%s %s", s, dir, name))
+			}
+		}
+	}
+	return lines
+}
+
+// notPassed returns the tests that have passed in none of the steps.
+func notPassed(steps []step, packages []*testPackage, r *results) (names []string) {
+	for _, p := range packages {
+		for _, t := range p.tests {
+			if !slices.ContainsFunc(steps, func(s step) bool {
+				found := r.Steps[s.String()]
+				return found != nil && (found.outcomeOf(p.dir, t.name) == passed || found.Passed && s.make != "" && s.takes(p, t))
+			}) {
+				names = append(names, fmt.Sprintf("./%s %s", p.dir, t.name))
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// conclude prints the last line of a whole tier whose steps have passed. The last tier fails if a test has run in none of them.
+func conclude(out io.Writer, ran tier.Tier, rest []string) (ok bool) {
+	switch {
+	case ran == tier.First:
+		fmt.Fprintf(out, "make test has passed. It has left %d tests and benchmarks, real Kafka, more seeds, the linter and the race detector "+
+			"to make test-ci and make test-release.\n", len(rest))
+	case ran == tier.CI:
+		fmt.Fprintf(out, "make test-ci has passed. It has left %d tests, the other releases of Kafka, Kafka's own tests, packages, fuzzing "+
+			"and new seeds to make test-release.\n", len(rest))
+	case len(rest) > 0:
+		for _, name := range rest {
+			fmt.Fprintf(out, "FAIL: %s has run in no step\n", name)
+		}
+		return false
+	default:
+		fmt.Fprintln(out, "make test-release has passed, and has run every test.")
+	}
+	return true
+}
