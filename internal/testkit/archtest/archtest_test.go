@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -15,7 +16,7 @@ import (
 	"testing"
 )
 
-// rule forbids packages to import others. An entry of banned stands for everything below it, too. One without a reason is allowed.
+// rule forbids packages to import others. Each path stands for everything below it, too. An import without a reason is allowed.
 type rule struct {
 	packages []string
 	banned   map[string]string // import path to reason
@@ -57,7 +58,7 @@ func rules() []rule {
 		}
 		rs = append(rs, r)
 	}
-	rs = append(rs, asking(), simulated(), zooKeeperClient())
+	rs = append(rs, model(rs[0]), asking(), simulated(), zooKeeperClient())
 	rs = append(rs, records()...)
 	// Each core package may import those before it: the order is the order of ideas.
 	for i, p := range core {
@@ -70,13 +71,18 @@ func rules() []rule {
 	return append(append(rs, embedded()...), worlds()...)
 }
 
+// model is as pure as the core. It may use the type of durations, because the evidence of a stall has them.
+func model(pure rule) rule {
+	r := rule{[]string{"internal/model"}, maps.Clone(pure.banned)}
+	delete(r.banned, "time")
+	return r
+}
+
 // asking are the packages that answer people's questions with the core's decisions: as pure as it, but for the time of a
 // document, and the bytes of it.
 func asking() rule {
 	const io = "an answer is a function of a snapshot"
-	r := rule{[]string{"snapshot", "whatif", "whatif/compare", "whatif/observed", "explain", "internal/capacity/balance",
-		"internal/capacity/usage",
-		"internal/capacity/autorepair"},
+	r := rule{[]string{"snapshot", "whatif", "explain", "internal/capacity"},
 		map[string]string{"net/http": io, "os": io, "syscall": io, "context": io, "sync": io,
 			"math/rand": io, "log": io, "go.uber.org/zap": io, "baton/config": io, "baton/metrics": io, "baton/controller": io, "baton/node": io}}
 	for _, s := range shell {
@@ -109,7 +115,7 @@ func embedded() []rule {
 // worlds are built around the controller, never into it; and who judges it does not use its code.
 func worlds() []rule {
 	inside := rule{append(append([]string{"wire", "config", "metrics", "node", "controller", "check", "statelog"}, core...), shell...), map[string]string{}}
-	for _, p := range []string{"dev", "sim", "simbroker", "zkserver", "e2e", "internal/testkit/testcluster"} {
+	for _, p := range testWorlds {
 		inside.banned["baton/"+p] = "the controller knows nothing of the worlds it is tried in"
 	}
 	judge := rule{[]string{"sim/history", "internal/testkit/jobrules"}, map[string]string{}}
@@ -119,34 +125,17 @@ func worlds() []rule {
 	return []rule{inside, judge}
 }
 
-func TestImports(t *testing.T) {
-	root := filepath.Join("..", "..", "..")
-	if _, err := os.Stat(filepath.Join(root, "go.mod")); err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range rules() {
-		for _, p := range r.packages {
-			for file, imports := range importsOf(t, filepath.Join(root, p)) {
-				for _, imp := range imports {
-					if why := r.forbids(imp); why != "" {
-						t.Errorf("%s imports %s: %s", file, imp, why)
-					}
-				}
-			}
-		}
-	}
-}
+func TestImports(t *testing.T) { checkImports(t, rules()) }
 
 // In the product, only the ZooKeeper client imports the client library. Simulations and tests use it to read and write znodes beside
 // Baton.
 func TestOnlyTheClientImportsTheLibrary(t *testing.T) {
-	root := filepath.Join("..", "..", "..")
 	allowed := []string{"zkstore/internal/client", "simbroker", "sim", "e2e", "zkserver/conformance", "internal/testkit/testcluster", ".git"}
-	err := filepath.WalkDir(root, func(dir string, e fs.DirEntry, err error) error {
+	err := filepath.WalkDir(repository, func(dir string, e fs.DirEntry, err error) error {
 		if err != nil || !e.IsDir() {
 			return err
 		}
-		if slices.Contains(allowed, strings.TrimPrefix(filepath.ToSlash(dir), "../../../")) || e.Name() == "testdata" {
+		if slices.Contains(allowed, strings.TrimPrefix(filepath.ToSlash(dir), repository+"/")) || e.Name() == "testdata" {
 			return fs.SkipDir
 		}
 		for file, imports := range importsOf(t, dir) {
@@ -163,8 +152,12 @@ func TestOnlyTheClientImportsTheLibrary(t *testing.T) {
 
 // TestAskedWithoutAClock: what answers people's questions is told the time.
 func TestAskedWithoutAClock(t *testing.T) {
-	for _, p := range asking().packages {
-		files, err := filepath.Glob(filepath.Join("..", "..", "..", p, "*.go"))
+	var dirs []string
+	for _, top := range asking().packages {
+		dirs = append(dirs, packagesIn(t, top)...)
+	}
+	for _, p := range dirs {
+		files, err := filepath.Glob(filepath.Join(repository, p, "*.go"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -223,8 +216,7 @@ func (r rule) forbids(imp string) string {
 	return ""
 }
 
-// importsOf reads the imports of a directory's files, tests left out: those may use what they like. A package that does
-// not exist yet breaks no rule.
+// importsOf reads the imports of a directory's files, tests left out: those may use what they like.
 func importsOf(t *testing.T, dir string) map[string][]string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))

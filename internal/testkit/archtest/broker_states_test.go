@@ -42,7 +42,7 @@ func flagReads(t *testing.T, dir, planted string) (places []string) {
 	if planted != "" {
 		parse("planted.go", planted)
 	}
-	names, _ := filepath.Glob(filepath.Join("..", "..", "..", dir, "*.go"))
+	names, _ := filepath.Glob(filepath.Join(repository, dir, "*.go"))
 	for _, name := range names {
 		if !strings.HasSuffix(name, "_test.go") {
 			parse(name, nil)

@@ -12,7 +12,7 @@ import (
 // TestFileNames: Go clients download a module only if each of its files has a name that every system allows. On Windows, a file cannot be called
 // nul, for example, so a single one is enough to keep everybody from `go install` and `go get`.
 func TestFileNames(t *testing.T) {
-	root := filepath.Join("..", "..", "..")
+	root := repository
 	names := 0
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -21,7 +21,7 @@ const (
 	maxNodeLines  = 1000
 )
 
-var nodeDir = filepath.Join("..", "..", "..", "node")
+var nodeDir = filepath.Join(repository, "node")
 
 // productFiles parses the files of a directory, without its tests.
 func productFiles(t *testing.T, dir string) (*token.FileSet, []*ast.File) {

@@ -14,7 +14,7 @@ var linearSearch = regexp.MustCompile(`slices\.(Index|Contains)Func\([^\n]*func\
 // partitions, its cost would grow with the square of their number.
 func TestNoLinearPartitionSearch(t *testing.T) {
 	var files []string
-	for _, dir := range []string{"planner", "node", "server"} {
+	for _, dir := range []string{"planner", "planner/internal/*", "node", "server"} {
 		some, err := filepath.Glob("../../../" + dir + "/*.go")
 		if err != nil || len(some) == 0 {
 			t.Fatalf("no source files in %s: %v", dir, err)
