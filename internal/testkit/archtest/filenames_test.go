@@ -19,7 +19,7 @@ func TestFileNames(t *testing.T) {
 			return err
 		}
 		if d.IsDir() {
-			if path != root && (d.Name() == ".git" || d.Name() == ".cache" || d.Name() == "logs") {
+			if path != root && (d.Name() == ".git" || d.Name() == ".cache" || path == filepath.Join(root, "e2e", "logs")) {
 				return filepath.SkipDir
 			}
 			return nil

@@ -27,6 +27,7 @@ import (
 // them, and have new records then. So after another controller, the record is in doubt: it ends if an ISR shows that the broker was online,
 // and it covers only the partitions that have not changed, until nothing else is at stake.
 
+// IdentityOf returns what tells a topic from a later one with its name.
 func IdentityOf(t *cluster.Topic) api.TopicIdentity {
 	return api.TopicIdentity{ID: t.ID, Created: t.Created}
 }

@@ -26,6 +26,7 @@ func sixCopies(t *testing.T, options ...func(*plannertest.JobWorld)) *plannertes
 func broker2IsDead(w *plannertest.JobWorld) { w.Brokers[2].Epoch = 0 }
 
 func TestJobDeletesNoRateOfAnotherTool(t *testing.T) {
+	pause := func(w *plannertest.JobWorld) { w.SetState(job.Paused); w.UntilIdle(); w.Wait(3 * plannertest.Second) }
 	handBack := func(w *plannertest.JobWorld) {
 		w.Change(func(h *job.Head) { h.HandBack(job.Change{}) })
 		w.UntilIdle()
@@ -37,7 +38,7 @@ func TestJobDeletesNoRateOfAnotherTool(t *testing.T) {
 	}{
 		"during a copy":                  {func(*plannertest.JobWorld) {}, 7 * plannertest.MB},
 		"without a Baton":                {func(w *plannertest.JobWorld) { w.M = nil }, 7 * plannertest.MB},
-		"during a pause":                 {func(w *plannertest.JobWorld) { w.SetState(job.Paused); w.UntilIdle(); w.Wait(3 * plannertest.Second) }, 10 * plannertest.MB},
+		"during a pause":                 {pause, 10 * plannertest.MB},
 		"after a hand-back":              {handBack, 10 * plannertest.MB},
 		"after that of an older release": {func(w *plannertest.JobWorld) { handBack(w); w.Job.OwnRates = nil }, 10 * plannertest.MB},
 	} {

@@ -28,6 +28,7 @@ type ChangeRequest interface {
 	WriteClass() api.Class
 }
 
+// NewChange returns the change of a partition to a new state. It is not written yet.
 func (ctx *Context) NewChange(id partition.ID, p *cluster.Partition, why partition.Strategy, next isr.LeaderAndISR) *Change {
 	c := ctx.DecisionRecord.newChange()
 	c.Slot, c.RegistrationCount = p.Slot(), ctx.Image.RegistrationCount()
@@ -40,6 +41,7 @@ func (c *Change) MovesLeader() bool {
 	return c.To.Leader != c.From.Leader && c.To.Leader != isr.NoLeader
 }
 
+// Class returns the priority of the write.
 func (c *Change) Class() api.Class {
 	if c.Request != nil {
 		return c.Request.WriteClass()
@@ -52,6 +54,7 @@ func (c *Change) Class() api.Class {
 	return api.Bulk
 }
 
+// VersionSince is ChangedSince for the version of the state alone.
 func VersionSince(c *api.Candidate, p *cluster.Partition) string {
 	if p.State.PartitionEpoch == c.PartitionEpoch {
 		return ""
@@ -82,7 +85,7 @@ func (ctx *Context) ChangedSince(c *api.Candidate, p *cluster.Partition) string 
 // NextState is the state that a partition should have. If it is not settled, the decision has to wait.
 type NextState struct {
 	Next        isr.LeaderAndISR
-	Why         partition.Strategy // the strategy that leads to next; Keep if the state stays as it is
+	Why         partition.Strategy // the strategy that leads to Next; Keep if the state stays as it is
 	Lost        bool               // the ISR has lost records
 	Settled     bool
 	UncleanRule string        // whether a replica outside the ISR may lead, and which setting says so

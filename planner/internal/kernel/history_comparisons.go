@@ -17,6 +17,7 @@ type BrokerProgress struct {
 	Failed, HasRecords           bool
 }
 
+// NoProgress is that of a broker for which no comparison has waited.
 var NoProgress = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never}
 
 // comparisonHistory is the part of History that lets the next active Baton continue the log comparisons.
@@ -145,6 +146,7 @@ func (bh *History) NoteLoss(until api.Millis) {
 	}
 }
 
+// LossSeen reports whether a log in the cluster has lost records a short time ago.
 func (bh *History) LossSeen() bool { return bh.ctx.Now < bh.comparisons.lossUntil }
 
 func (bh *History) LossSeenUntil() api.Millis { return bh.comparisons.lossUntil }

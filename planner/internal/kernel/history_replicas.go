@@ -28,6 +28,7 @@ func (bh *History) LacksProof(p *cluster.Partition) bool {
 	return len(p.NeverInSync()) > 0 && (!recorded || upTo != p.State.PartitionEpoch)
 }
 
+// RecordedPartitions returns the partitions whose incomplete replicas are recorded.
 func (bh *History) RecordedPartitions() cluster.Slots { return bh.incomplete.Clone() }
 
 func (bh *History) addIncomplete(h *api.BrokerHistory) {

@@ -46,6 +46,7 @@ func (ls *LogStarts) Reset(ctx *Context) {
 	*ls = LogStarts{base: base{ctx: ctx}, brokers: map[int32]*brokerStarts{}}
 }
 
+// BrokerRegistered makes the starts of all of a broker's logs unknown.
 func (ls *LogStarts) BrokerRegistered(broker int32) {
 	ls.brokers[broker] = &brokerStarts{unread: ls.ctx.Image.HostedBy(broker).Clone(), awaited: map[int32]startWait{}}
 }
@@ -59,6 +60,7 @@ func (ls *LogStarts) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 	}
 }
 
+// IsUnread reports whether the start of a replica's log has not been compared under its broker's registration.
 func (ls *LogStarts) IsUnread(p *cluster.Partition, broker int32) bool {
 	b := ls.brokers[broker]
 	return b != nil && b.unread.Has(p.Slot())
@@ -162,6 +164,7 @@ func (ls *LogStarts) giveUp(broker int32, b *brokerStarts, slots []int32) {
 			ls.ctx.Image.ID(slots[0]), broker)})
 }
 
+// AllAwaited returns the replicas that elections wait for, sorted by broker.
 func (ls *LogStarts) AllAwaited() (out []api.AwaitedStart) {
 	for _, broker := range ordered.Keys(ls.brokers) {
 		for _, slot := range slices.Sorted(maps.Keys(ls.brokers[broker].awaited)) {

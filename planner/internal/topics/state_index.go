@@ -15,6 +15,7 @@ type stateIndex struct {
 	positions map[partition.ID]int // only if the states are not sorted
 }
 
+// IndexStates prepares the states that were read for ApplyTopicZnode.
 func IndexStates(states []api.StateRead) *stateIndex {
 	x := &stateIndex{states: states}
 	if !slices.IsSortedFunc(states, compareStates) {
