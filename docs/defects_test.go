@@ -17,7 +17,7 @@ import (
 var (
 	quoted   = regexp.MustCompile("`([^`]+)`")
 	goTest   = regexp.MustCompile(`^([a-z][a-z0-9/]*)\.(Test\w+)$`)
-	scenario = regexp.MustCompile(`^[a-z]+/testdata/\w+$`)
+	scenario = regexp.MustCompile(`^[a-z/]+/testdata/\w+$`)
 	// source ends a bug: a Kafka issue, a KIP, or a method of Kafka.
 	source = regexp.MustCompile(` \([^()]*(KAFKA-\d+|KIP-\d+|\w\.\w+\x60)[^()]*\)\.$`)
 )
