@@ -210,7 +210,8 @@ func (w *watch) judgeOldest(leader int32, id partition.ID, missing []simbroker.R
 // whyBetter returns why a replica with the oldest records should lead instead of one without them, "" if it need not.
 func (w *watch) whyBetter(complete, leader *server, id partition.ID, e election) string {
 	found, before := w.found[replicaOn{id, leader.b.ID()}], e.at.Add(-stallIsForgotten)
-	switch afterRestart := e.was.Leader == history.NoLeader || leader.changedAt.Load() > e.at.UnixNano(); {
+	startedSince := !leader.down.Load() && leader.changedAt.Load() > e.at.UnixNano()
+	switch afterRestart := e.was.Leader == history.NoLeader || startedSince; {
 	case e.was.Leader == complete.b.ID() && complete.worksSince(e.was.Led) && complete.stallsUntil.Load() < before.UnixNano():
 		return fmt.Sprintf("was a leader that worked, in controller epoch %d", e.is.ControllerEpoch)
 	case afterRestart:

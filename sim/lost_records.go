@@ -121,7 +121,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 	w.records.mu.Lock()
 	offline, e, requested := w.records.offline[id], w.records.elections[id], w.records.requested[id]
 	w.records.mu.Unlock()
-	if e.is.ElectsCopy && !requested && !w.forgetting.hasAllowedUnclean(id) && !w.beatsOrdinaryReplica(p, e) {
+	if e.is.ElectsCopy && !requested && !w.forgetting.hasAllowedUnclean(id) && !w.beatsOrdinaryReplica(p, e, missing) {
 		w.violate("%v: the unfinished copy on broker %d leads in epoch %d without %d acknowledged records", id, leader, epoch, len(missing))
 		return
 	}
@@ -152,13 +152,18 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 }
 
 // beatsOrdinaryReplica reports whether a job's copy has won a comparison of logs with a replica that would have led without the job.
-func (w *world) beatsOrdinaryReplica(p history.Partition, e election) bool {
+// That replica's log may be the longer one, if it ends with records that were given up earlier.
+func (w *world) beatsOrdinaryReplica(p history.Partition, e election, missing []simbroker.Record) bool {
 	online := w.history.Brokers()
 	return slices.ContainsFunc(p.Replicas, func(b int32) bool {
 		_, ok := online[b]
 		compared := p.ID.Topic != w.mix.uncleanTopic || slices.Contains(e.was.ISR, b)
-		return ok && compared && b != e.is.Leader && !w.history.IsUnfinishedCopy(p.ID, b) &&
-			w.brokers[b-1].b.LogEnd(p.ID) <= w.brokers[e.is.Leader-1].b.LogEnd(p.ID)
+		if !ok || !compared || b == e.is.Leader || w.history.IsUnfinishedCopy(p.ID, b) {
+			return false
+		}
+		other := w.brokers[b-1].b
+		return other.LogEnd(p.ID) <= w.brokers[e.is.Leader-1].b.LogEnd(p.ID) ||
+			!slices.ContainsFunc(missing, func(r simbroker.Record) bool { return other.Has(p.ID, r) })
 	})
 }
 
