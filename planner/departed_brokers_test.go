@@ -15,9 +15,9 @@ import (
 
 // Each broker registers with a new id, leads a topic and leaves. Then the topic is removed. Broker 2 stays offline, and keeps its replica.
 func TestNothingGrowsWithDepartedBrokers(t *testing.T) {
-	w := largeTopic(t, 1, 1)
+	w := plannertest.LargeTopic(t, 1, 1)
 	stays := *w.M.View().Image.Broker(1)
-	answerAll(w, planner.ChannelUp{Broker: 1, Epoch: 11, Conn: 1})
+	plannertest.AnswerAll(w, planner.ChannelUp{Broker: 1, Epoch: 11, Conn: 1})
 	var sizes [2]map[string]int
 	id := int32(100)
 	for i := range sizes {
@@ -37,7 +37,7 @@ func TestNothingGrowsWithDepartedBrokers(t *testing.T) {
 				planner.Tick{},
 			} {
 				w.Now += 10_000
-				answerAll(w, ev)
+				plannertest.AnswerAll(w, ev)
 			}
 		}
 		sizes[i] = map[string]int{}

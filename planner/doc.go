@@ -29,4 +29,5 @@
 //	kernel     the image, the plan, the scheduler, reads and writes in flight, and what the next Baton has to know
 //	api        the messages
 //	outbox     what each broker still has to be sent
+//	clock      the type of times
 package planner

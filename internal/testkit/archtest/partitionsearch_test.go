@@ -10,8 +10,8 @@ import (
 // linearSearch finds a partition by its number in a list, from the beginning.
 var linearSearch = regexp.MustCompile(`slices\.(Index|Contains)Func\([^\n]*func\(\w+ (planner\.Reassignment\) bool \{ return \w+\.ID|[\w.]+\) bool \{ return \w+\.Number) == `)
 
-// The controller looks up partitions by number with cluster.Topic.Partition, indexOf or a map. If an operation on a topic searched the list for each of its
-// partitions, its cost would grow with the square of their number.
+// The controller looks up partitions by number with cluster.Topic.Partition, kernel.IndexOf or a map. If an operation on a topic searched
+// the list for each of its partitions, its cost would grow with the square of their number.
 func TestNoLinearPartitionSearch(t *testing.T) {
 	var files []string
 	for _, dir := range []string{"planner", "planner/internal/*", "node", "server"} {

@@ -29,9 +29,14 @@ func (td *TopicDeletions) TakeChange() (c Change, ok bool) {
 }
 
 func (td *TopicDeletions) Reset(env *Env) {
-	*td = TopicDeletions{base: base{env: env}, deleting: map[string]bool{}, deletions: map[string]*deletion{},
-		toAdvance: map[string]struct{}{},
-		timed:     map[string]struct{}{}, recentlyDeleted: map[string]deletedTopic{}}
+	*td = TopicDeletions{
+		base:            base{env: env},
+		deleting:        map[string]bool{},
+		deletions:       map[string]*deletion{},
+		toAdvance:       map[string]struct{}{},
+		timed:           map[string]struct{}{},
+		recentlyDeleted: map[string]deletedTopic{},
+	}
 }
 
 func (td *TopicDeletions) Tick() {

@@ -161,7 +161,7 @@ func (js *Jobs) prepare(a *activeStep, p *cluster.Partition) {
 	js.request(a, &partition.Assignment{Replicas: a.Before}, a.After, nil)
 }
 
-// request changes the assignment of a step's partition, unless another tool does so first. For ends, see reassignmentItem.
+// request changes the assignment of a step's partition, unless another tool does so first. For ends, see reassign/call.go.
 func (js *Jobs) request(a *activeStep, from *partition.Assignment, to []int32, ends func(*cluster.Partition) bool) {
 	if a.failure != "" {
 		js.waitFor(job.WaitWrite, false, nil, "the reassignment of %v is refused, and is tried again each second: %s", a.ID(), a.failure)

@@ -292,8 +292,7 @@ func (js *Jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
 	block.why = fmt.Sprintf("has no disk that stays below %d %% with %s more", job.StartBelow, units.Size(a.size))
 	if refuses {
 		block.why = fmt.Sprintf("has a disk that would pass %d %% with %s more, and lets Baton choose none (%s)", job.StartBelow,
-			units.Size(a.size),
-			js.disks[broker].refusal)
+			units.Size(a.size), js.disks[broker].refusal)
 	}
 	return block
 }

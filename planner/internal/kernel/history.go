@@ -71,9 +71,16 @@ type History struct {
 }
 
 func (bh *History) Reset(ctx *Context) {
-	*bh = History{base: base{ctx: ctx}, absences: map[int32][]absence{}, outOfSync: map[int32]map[int32]int32{},
-		connected: map[int32]epoch.Broker{}, unknown: map[int32]bool{},
-		everRegistered: map[int32]bool{}, seenAt: ctx.Now - LongAgo, comparisons: comparisonHistory{brokers: map[int32]BrokerProgress{}}}
+	*bh = History{
+		base:           base{ctx: ctx},
+		absences:       map[int32][]absence{},
+		outOfSync:      map[int32]map[int32]int32{},
+		connected:      map[int32]epoch.Broker{},
+		unknown:        map[int32]bool{},
+		everRegistered: map[int32]bool{},
+		seenAt:         ctx.Now - LongAgo,
+		comparisons:    comparisonHistory{brokers: map[int32]BrokerProgress{}},
+	}
 }
 
 // Load handles what the previous active Baton has recorded, nil if there is nothing. The image has to be complete.

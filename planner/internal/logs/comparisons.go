@@ -64,9 +64,15 @@ type comparisonWork struct {
 func (w comparisonWork) Empty() bool { return w.comparison == nil && w.live == nil }
 
 func (lc *LogComparisons) Reset(env *Env) {
-	*lc = LogComparisons{base: base{env: env}, work: kernel.NewWorkTable[comparisonWork](&env.Work),
-		nextCheck: kernel.Never, due: map[api.Millis]*cluster.Slots{}, accepted: map[partition.ID]epoch.Leader{},
-		brokers: map[int32]*brokerLogs{}, restartedOffline: map[int32]cluster.Slots{}}
+	*lc = LogComparisons{
+		base:             base{env: env},
+		work:             kernel.NewWorkTable[comparisonWork](&env.Work),
+		nextCheck:        kernel.Never,
+		due:              map[api.Millis]*cluster.Slots{},
+		accepted:         map[partition.ID]epoch.Leader{},
+		brokers:          map[int32]*brokerLogs{},
+		restartedOffline: map[int32]cluster.Slots{},
+	}
 }
 
 // comparison is the comparison of one partition's logs.

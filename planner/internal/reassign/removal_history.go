@@ -17,7 +17,7 @@ import (
 // ZooKeeper that is restored when the broker has the only copy.
 
 const (
-	// maxRecordedRemovals keeps /baton/brokers below the size limit of a znode, together with maxRecordedReplicas.
+	// maxRecordedRemovals keeps /baton/brokers below the size limit of a znode, together with the limit in kernel/history_replicas.go.
 	maxRecordedRemovals = 1_000
 	// recordRemovalBefore is how long before a reassignment ends without a broker its replica is recorded.
 	recordRemovalBefore api.Millis = 2 * kernel.RetrySaveAfter

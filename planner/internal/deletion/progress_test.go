@@ -1,0 +1,58 @@
+package deletion_test
+
+import (
+	"slices"
+	"testing"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner"
+)
+
+// A snapshot has the brokers that have deleted their replicas of a topic, and what the deletion waits for.
+func TestSnapshotHasDeletions(t *testing.T) {
+	m := planner.New()
+	id := partition.ID{Topic: "t"}
+	b := cluster.Broker{ID: 1, Epoch: 11}
+	plan := m.Step(10,
+		planner.Claimed{ID: 2000001, Fence: epoch.Fence{Epoch: 5}, Brokers: []cluster.Broker{b}, Settings: planner.Settings{DeleteTopics: true},
+			Deleting: []string{"t"},
+			Topics: []planner.TopicRead{{Name: "t", ID: cluster.TopicID{1},
+				Partitions: []planner.PartitionRead{{Assignment: partition.Assignment{Replicas: []int32{1, 2}}}}}},
+			States: []planner.StateRead{{ID: id, Exists: true, Zxid: 50,
+				State: partition.State{LeaderAndISR: isr.LeaderAndISR{Leader: 1, LeaderEpoch: 3, ISR: isr.Set{1, 2}}}}}})
+	writes := plan.Writes
+	plan = m.Step(20, planner.ChannelUp{Broker: 1, Epoch: b.Epoch, Conn: 1})
+	for range 10 {
+		writes = append(writes, plan.Writes...)
+		switch {
+		case len(plan.Requests) > 0:
+			r := plan.Requests[0]
+			if r.Kind == planner.StopReplica && len(topicOf(m).DeletedBy) > 0 {
+				t.Fatalf("the broker has not deleted its replica yet: %+v, %+v", r, topicOf(m))
+			}
+			reply := planner.BrokerReplied{Broker: 1, Conn: 1, Seq: r.Seq}
+			for _, topic := range r.Topics {
+				for _, p := range topic.Partitions {
+					reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: partition.ID{Topic: topic.Name, Number: p.Number}})
+				}
+			}
+			plan = m.Step(30, reply)
+		case len(writes) > 0:
+			plan = m.Step(30, planner.Committed{Results: []planner.Result{{Seq: writes[0].Seq}}})
+			writes = writes[1:]
+		default:
+			plan = planner.Plan{}
+		}
+	}
+	if topic := topicOf(m); !slices.Equal(topic.DeletedBy, []int32{1}) || topic.DeletionWaitsFor != "brokers [2] are offline" {
+		t.Errorf("deleted by %v, waits for %q", topic.DeletedBy, topic.DeletionWaitsFor)
+	}
+}
+
+func topicOf(m *planner.Machine) planner.TopicMemory {
+	topics, _ := m.SnapshotTopics([]string{"t"}, 1)
+	return topics[0]
+}
