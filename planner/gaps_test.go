@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"baton/internal/model/job"
+	"baton/internal/model/waits"
 	"baton/internal/testkit/plannertest"
 	"baton/planner"
 )
@@ -18,7 +19,7 @@ func TestNoReassignmentMovesALeaderToAGap(t *testing.T) {
 			w := plannertest.GapWorld(t, 1, 2)
 			w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.ID("orders", 0), Replicas: []int32{2}}},
 				Timeout: plannertest.Minute})
-			w.Wait(plannertest.Minute)
+			w.Wait(waits.StayingReplicasMS - plannertest.Second)
 			w.ExpectLedBy(1)
 			then(w)
 			w.Wait(5 * plannertest.Second)
@@ -26,6 +27,15 @@ func TestNoReassignmentMovesALeaderToAGap(t *testing.T) {
 			w.ExpectReplicas(plannertest.ID("orders", 0), 2)
 		})
 	}
+}
+
+func TestReassignmentToAGapEndsWithTheOldReplicas(t *testing.T) {
+	w := plannertest.GapWorld(t, 1, 2, 3)
+	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{2}}},
+		Timeout: plannertest.Minute})
+	w.Wait(waits.StayingReplicasMS + 5*plannertest.Second)
+	w.ExpectLedBy(1)
+	w.ExpectReplicas(plannertest.Orders0, 2, 1, 3)
 }
 
 func TestReplicaWithAGapLeadsLast(t *testing.T) {

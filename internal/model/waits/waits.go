@@ -125,9 +125,9 @@ var All = []Group{
 		Then:  "The replica is elected. Alarm.",
 	}, {
 		For:   "A reassignment has a replica in its target that does not lack its oldest records.",
-		Limit: "none while the leader has these records: Kafka's controller would delete them. The partition stays online",
+		Limit: duration(StayingReplicasMS) + "; a job takes its step back at once",
 		From:  "when the target is in sync",
-		Then:  "A job takes its step back at once. Another reassignment can be cancelled or changed.",
+		Then:  "It ends with the old replicas in addition, whose records Kafka's controller would delete. Alarm.",
 	}}},
 	{"A replica's return to the ISR", []Wait{{
 		For:   "The log of a replica that an election has passed over is compared with the leader's.",
