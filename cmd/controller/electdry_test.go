@@ -25,3 +25,15 @@ func TestElectDryRunForeseesRefusals(t *testing.T) {
 		}
 	}
 }
+
+func TestElectLeaderPromisesNothingForAReplicaWithAGap(t *testing.T) {
+	t.Parallel()
+	both := []int32{1, 2}
+	n := &fakeNode{st: sample(), snapshot: func([]string) *snapshot.Document {
+		p := snapshot.Partition{Replicas: both, Leader: 2, ISR: both, Gaps: []partition.Gap{{Broker: 1, To: 30}}}
+		return &snapshot.Document{Format: snapshot.Format, Version: snapshot.Version,
+			Brokers: []snapshot.Broker{{ID: 1, Epoch: 11}, {ID: 2, Epoch: 12}},
+			Topics:  []snapshot.Topic{{Name: "t", Partitions: []snapshot.Partition{p}}}}
+	}}
+	command(t, nil, "elect", "leader", "t-0", "--replica", "1", "--dry-run", "--socket", serve(t, n)).want(t, 3, "lacks its oldest records")
+}
