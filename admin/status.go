@@ -109,6 +109,8 @@ type Status struct {
 	// whose offline replicas may have more records than the online ones.
 	LostRecords []string `json:"lostRecords,omitempty"`
 	Awaiting    int      `json:"awaitingReplicas,omitempty"`
+	// WithGaps names partitions in which a replica lacks its oldest records, at most 100.
+	WithGaps []string `json:"partitionsWithGaps,omitempty"`
 	// Compared sums up `baton compare`, while a broker is the controller.
 	Compared string `json:"compared,omitempty"`
 	// Drained are the drained brokers.

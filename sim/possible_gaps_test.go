@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +24,9 @@ func TestGapAfterAChangeOfSettingsIsOnlyPossible(t *testing.T) {
 		c.put("/config/topics/t", `{"version":1,"config":{"retention.ms":"-1"}}`)
 		c.run(2)
 		c.says(active, "move the directory of t-0")
+		if st, err := active.Status(context.Background()); !slices.Equal(st.WithGaps, []string{"t-0"}) {
+			c.t.Errorf("the status, and so the plan of handback, names the gaps %v: %v", st.WithGaps, err)
+		}
 		c.crash(1)
 		if text := active.verdict(); !strings.Contains(text, "t-0 may have lost records") || strings.Contains(text, "Records were lost") {
 			c.t.Error(text)

@@ -158,6 +158,11 @@ func unfinished(st admin.Status) (text string) {
 		text += "\n      Offline, because the in-sync replicas have lost records: " + names + ".\n" +
 			"      Kafka's own controller only elects a leader by an unclean election. Recover them first: " + phrase.Explain(st.LostRecords[0])
 	}
+	if n := len(st.WithGaps); n > 0 {
+		text += "\n      A replica lacks its oldest records in " + phrase.Some(phrase.Few(slices.Clone(st.WithGaps), maxNames), maxNames, n) +
+			".\n      Kafka's own controller may elect it within seconds, and then these records are lost. Refill it first: `controller status`" +
+			" says how."
+	}
 	if st.Awaiting > 0 {
 		wait := "wait"
 		if st.Awaiting == 1 {

@@ -119,6 +119,13 @@ func TestHandbackNamesUnfinishedPartitions(t *testing.T) {
 	command(t, nil, "handback", "--socket", serve(t, n)).want(t, 3, "orders-0, orders-3", "controller explain orders-0", "7 partitions wait for offline replicas")
 }
 
+func TestHandbackNamesReplicasWithGaps(t *testing.T) {
+	t.Parallel()
+	n := &fakeNode{st: sample()}
+	n.st.WithGaps = []string{"orders-1"}
+	command(t, nil, "handback", "--socket", serve(t, n)).want(t, 3, "lacks its oldest records in orders-1", "Refill it first")
+}
+
 // TestThinkingTakesNoTime: --timeout bounds what is asked of the Baton, and not how long somebody thinks about the plan.
 func TestThinkingTakesNoTime(t *testing.T) {
 	t.Parallel()

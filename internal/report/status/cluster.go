@@ -22,6 +22,7 @@ func AddCluster(out *admin.Status, c *facts.Cluster) {
 		out.Brokers = append(out.Brokers, row)
 	}
 	out.OfflineBrokers, out.OfflinePartitions = OfflineBrokers(c.Away, hosted), names(c.OfflinePartitions())
+	out.WithGaps = names(withGaps(c))
 	for _, b := range c.Bad {
 		out.BadZnodes = append(out.BadZnodes, admin.BadZnode{Path: b.Path, Reason: b.Reason})
 	}
@@ -40,6 +41,15 @@ func AddCluster(out *admin.Status, c *facts.Cluster) {
 	if j := c.OpenJob(); j != nil { // scripts that wait until no work is in progress also wait for it
 		out.InProgress = append(out.InProgress, j.Name())
 	}
+}
+
+func withGaps(c *facts.Cluster) (ids []partition.ID) {
+	for t, p := range c.AllPartitions() {
+		if len(p.Gaps) > 0 && !t.Deleting {
+			ids = append(ids, partition.ID{Topic: t.Name, Number: p.Number})
+		}
+	}
+	return ids
 }
 
 // addLive adds what only the active Baton knows.
