@@ -21,7 +21,7 @@ import (
 func TestEveryVerb(t *testing.T) { onDemo(t, dev.Options{NoSamples: true}, testEveryVerb) }
 
 func testEveryVerb(t *testing.T, w *demo) {
-	verbs.Play(t, devSite{t, w, []string{w.serve(w.Nodes()[0]), w.serve(w.Nodes()[1])}}, kgo.Dialer(w.network.dial))
+	verbs.PlayWith(t, devSite{t, w, []string{w.serve(w.Nodes()[0]), w.serve(w.Nodes()[1])}}, kgo.Dialer(w.network.dial))
 }
 
 // devSite is a cluster in this process; the verbs are told the sockets by their variable.

@@ -123,8 +123,11 @@ func (st *step) isFor(real bool) bool {
 	return !strings.HasPrefix(st.line, map[bool]string{true: "simulated ", false: "real "}[real])
 }
 
-// Play runs the script and compares. client has additional options for its Kafka clients.
-func Play(t *testing.T, site Site, client ...kgo.Opt) {
+// Play runs the script and compares.
+func Play(t *testing.T, site Site) { PlayWith(t, site) }
+
+// PlayWith is Play with additional options for its Kafka clients.
+func PlayWith(t *testing.T, site Site, client ...kgo.Opt) {
 	p := &player{T: t, site: site, client: slices.Clip(client), leads: 1}
 	var b strings.Builder
 	for _, st := range steps() {
