@@ -68,3 +68,19 @@ func TestStalledBrokerIsNotCalledDrained(t *testing.T) {
 		t.Errorf("replica 2 %v", got)
 	}
 }
+
+func TestStalledBrokerLeavesAnISRThatItsCopyJoinsLater(t *testing.T) {
+	w, id := plannertest.NewJobWorld(t, 4), plannertest.Orders0
+	w.Topic("orders", 1, 20_000*plannertest.MB, 2, 3)
+	w.Claim()
+	w.Start(w.Moves("orders", 2, 1, 4))
+	w.Until("the copies start", func() bool { return w.Assignment(id).Reassigning() })
+	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, PerSecond: 1}}})
+	w.Step(w.StallOf(1))
+	w.Step(w.StallOf(1))
+	w.SetISR(id, 2, 3, 1)
+	w.Wait(plannertest.Second)
+	if got := w.States[id].State; got.ISR.Has(1) {
+		t.Errorf("the stalled broker stays in the ISR: %v", got)
+	}
+}
