@@ -326,9 +326,7 @@ func (a *app) cleanChoice(ctx context.Context, f *namedFlags, topic string, numb
 		return admin.Choice{}, admin.Refused("broker %d has no replica of %s-%d", f.replica, topic, number)
 	case e.Replicas[i].State != explain.InSync && e.Replicas[i].State != explain.Leads:
 		return admin.Choice{}, admin.Refused("broker %d is not in sync: %s", f.replica, e.Replicas[i].Text)
-	case e.Leader != f.replica && slices.ContainsFunc(d.Topic(topic).Partition(number).Gaps, func(g partition.Gap) bool {
-		return g.Broker == f.replica
-	}):
+	case e.Leader != f.replica && partition.Gaps(d.Topic(topic).Partition(number).Gaps).Has(f.replica):
 		return admin.Choice{}, admin.Refused("replica %d lacks its oldest records, which all replicas would delete if it led", f.replica)
 	}
 	c := admin.Choice{Topic: topic, Partition: number, Leader: f.replica, PartitionEpoch: d.Topic(topic).Partition(number).PartitionEpoch}
