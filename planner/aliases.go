@@ -290,6 +290,8 @@ type (
 	ConfigsChanged       = api.ConfigsChanged
 	JobChanged           = api.JobChanged
 	SaveJob              = api.SaveJob
+	HoldJob              = api.HoldJob
+	HoldJobReply         = api.HoldJobReply
 )
 
 // These messages concern SCRAM credentials, producer ids and mutation quotas.

@@ -17,3 +17,6 @@ func (m *Machine) JobSteps() []job.StepStatus { return m.jobs.Steps() }
 
 // SkippedSteps returns the indexes of the steps that the job will not start. Their assignments may not show that.
 func (m *Machine) SkippedSteps() []int { return m.jobs.SkippedSteps() }
+
+// HeldUpSteps returns the steps that do not advance, by their indexes.
+func (m *Machine) HeldUpSteps() map[int]job.HeldUp { return m.jobs.HeldUpSteps() }

@@ -12,6 +12,8 @@ type PartitionStep struct {
 	State  job.StepState `json:"state"`  // waiting, running, done or skipped
 	Before []int32       `json:"before"` // the replicas when the job began
 	After  []int32       `json:"after"`  // the replicas when the step is done
+	// HeldUp is set if the step does not advance. Only the active Baton knows that.
+	HeldUp *job.HeldUp `json:"heldUp,omitempty"`
 }
 
 // Open reports whether the step runs or waits. s may be nil.

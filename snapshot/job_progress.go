@@ -17,7 +17,10 @@ func (d *Document) StateOf(s *job.Step) (job.StepState, *Partition) {
 		return job.StepSkipped, nil
 	}
 	state := s.State(t.Created, p.assignment())
-	if s.Move != nil && state == job.StepWaiting {
+	if state == job.StepSkipped && d.Job != nil {
+		state = d.Job.StateOf(s, t.Created, p.assignment())
+	}
+	if s.Kind() == job.MovesLog && state == job.StepWaiting {
 		state = d.stateOfMove(s, p)
 	}
 	return state, p
@@ -32,7 +35,7 @@ func (d *Document) AddSteps(j *job.Job) {
 	open := j.State != job.Ended
 	for i := range j.Steps {
 		s := &j.Steps[i]
-		if s.Move != nil {
+		if s.Kind() == job.MovesLog {
 			if f := d.futureOf(s); open && f != nil && f.Path == s.Move.To {
 				f.Job = true
 			}
@@ -45,13 +48,28 @@ func (d *Document) AddSteps(j *job.Job) {
 			}
 		}
 	}
+	for _, s := range j.TakeBacks() {
+		if state, p := d.StateOf(&s); open && state == job.StepRunning {
+			p.Step = &PartitionStep{State: state, Before: s.Before, After: s.After}
+		}
+	}
+}
+
+// HoldUpSteps marks the steps that do not advance. They are given by their indexes.
+func (d *Document) HoldUpSteps(j *job.Job, steps map[int]job.HeldUp) {
+	for i, heldUp := range steps {
+		s := &j.Steps[i]
+		if _, p := d.StateOf(s); p != nil && s.Kind() == job.Reassigns && p.Step.Open() {
+			p.Step.HeldUp = &heldUp
+		}
+	}
 }
 
 // SkipSteps corrects AddSteps for the steps that the active Baton has skipped, although their assignments would allow them.
 func (d *Document) SkipSteps(j *job.Job, indexes []int) {
 	for _, i := range indexes {
 		s := &j.Steps[i]
-		if state, p := d.StateOf(s); state == job.StepWaiting && s.Move == nil && p.Step != nil {
+		if state, p := d.StateOf(s); state == job.StepWaiting && s.Kind() == job.Reassigns && p.Step != nil {
 			p.Step.State = job.StepSkipped
 		}
 	}

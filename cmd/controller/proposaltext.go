@@ -10,6 +10,7 @@ import (
 	"baton/internal/base/phrase"
 	"baton/internal/base/units"
 	"baton/internal/capacity/balance"
+	"baton/internal/model/job"
 )
 
 // listedSteps is how many steps the text of a proposal lists.
@@ -130,7 +131,7 @@ func kafkaAdvice(p *balance.Proposal, keepThrottles bool) (lines []string) {
 			"can pass 85 %%. Keep only the first %s in the file, and run this command again when they have ended.",
 			phrase.Many(p.StepsAtOnce, "step")))
 	}
-	if slices.ContainsFunc(p.Steps, func(s balance.Step) bool { return s.LogDirs != nil && s.Move == nil }) {
+	if slices.ContainsFunc(p.Steps, func(s balance.Step) bool { return s.LogDirs != nil && s.Kind() == job.Reassigns }) {
 		lines = append(lines, "Note: The file names log directories, because the copies do not fit on every disk of their broker. "+
 			"That needs the permission Alter on the cluster.")
 	}

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"io"
 	"slices"
+
+	"baton/internal/model/job"
 )
 
 // WriteKafkaFile writes the steps as the input of `kafka-reassign-partitions --execute`, one on each line, in their order.
@@ -46,7 +48,7 @@ func (p *Proposal) byPartition() []Step {
 	slices.SortStableFunc(sorted, compare)
 	var first *Step
 	for _, s := range sorted {
-		if first == nil || s.Move == nil || compare(first, s) != 0 {
+		if first == nil || s.Kind() == job.Reassigns || compare(first, s) != 0 {
 			first = s
 			continue
 		}

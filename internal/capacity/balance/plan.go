@@ -32,7 +32,7 @@ func (p *Proposal) Plan(d *snapshot.Document, o Options, command string) Plan {
 	for _, s := range p.Steps {
 		plan.Steps = append(plan.Steps, job.Step{Topic: s.Topic, Created: d.Topic(s.Topic).Created, Partition: s.Partition,
 			Before: s.Before, After: s.After, LogDirs: s.named, Move: s.Move, AcceptWriteStop: s.StopsWrites})
-		hasDirs = hasDirs || s.Move == nil && !slices.Equal(s.LogDirs, s.named)
+		hasDirs = hasDirs || s.Kind() == job.Reassigns && !slices.Equal(s.LogDirs, s.named)
 	}
 	// A job chooses each disk when its step starts, and knows more then. So it gets the proposal's choices only if it needs them.
 	if hasDirs {
@@ -75,7 +75,7 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 	}
 	o := Options{Empty: p.Leaving, Rate: p.Rate, AcceptRacks: p.AcceptRacks, KeepThrottles: p.KeepThrottles, approved: true,
 		AcceptWriteStop: true} // the consent is for single steps, and is checked below
-	o.diskMoves = slices.DeleteFunc(slices.Clone(p.Steps), func(s job.Step) bool { return s.Move == nil })
+	o.diskMoves = slices.DeleteFunc(slices.Clone(p.Steps), func(s job.Step) bool { return s.Kind() == job.Reassigns })
 	checked, err := Review(d, targets, o, nil)
 	switch {
 	case err != nil:
@@ -99,11 +99,11 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 			return job.Job{}, outdated("%v has fewer replicas than min.insync.replicas, so a copy would stop its writes", id)
 		}
 		size := max(copySize(t.Partition(s.Partition)), 0)
-		if s.Move != nil {
+		if s.Kind() == job.MovesLog {
 			size = s.Bytes
 		}
 		j.Steps = append(j.Steps, job.Step{Topic: s.Topic, Created: t.Created, Partition: s.Partition, Before: s.Before, After: s.After,
-			Size: size, LogDirs: s.named, Move: s.Move, AcceptWriteStop: consent && s.Move == nil})
+			Size: size, LogDirs: s.named, Move: s.Move, AcceptWriteStop: consent && s.Kind() == job.Reassigns})
 	}
 	if j.DiskMoves = checked.DiskMoves; j.DiskMoves != len(o.diskMoves) {
 		return job.Job{}, outdated("a replica is in its new log directory already")
@@ -168,9 +168,9 @@ func (p *Plan) targets(d *snapshot.Document) ([]Target, error) {
 		s := &p.Steps[i]
 		t := Target{s.Topic, s.Partition, s.After, s.LogDirs}
 		switch state, now := d.StateOf(s); {
-		case s.Move != nil && state == job.StepWaiting:
+		case s.Kind() == job.MovesLog && state == job.StepWaiting:
 			continue
-		case s.Move != nil:
+		case s.Kind() == job.MovesLog:
 			return nil, outdated("%s has left %q on broker %d, or is leaving it", t.name(), s.Move.From, s.Move.Broker)
 		case slices.Equal(s.Before, s.After):
 			return nil, misuse("the step of %s changes nothing: expected other replicas after it than before", t.name())

@@ -75,6 +75,9 @@ type Step struct {
 	named []string // the part of LogDirs that the operator has chosen
 }
 
+// Kind returns the kind of the step.
+func (s *Step) Kind() job.Kind { return job.KindOf(s.Move) }
+
 // Skipped is a partition that stays as it is.
 type Skipped struct {
 	Topic     string `json:"topic"`

@@ -6,6 +6,7 @@ import (
 
 	"baton/internal/base/units"
 	"baton/internal/model/brokerstate"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 
@@ -127,7 +128,7 @@ func (r *Remedy) try(d, variant *snapshot.Document, o Options, way Way) {
 func (r *Remedy) add(d *snapshot.Document, proposal *Proposal, way Way) {
 	for _, s := range proposal.Steps {
 		p := d.Topic(s.Topic).Partition(s.Partition)
-		if s.Move != nil {
+		if s.Kind() == job.MovesLog {
 			r.Full = r.Full.with(s.Move.Broker, way)
 		}
 		for _, id := range s.Before {
@@ -140,7 +141,7 @@ func (r *Remedy) add(d *snapshot.Document, proposal *Proposal, way Way) {
 			}
 		}
 		for _, id := range slices.Concat(s.Before, s.After) {
-			changes := slices.Contains(s.Before, id) != slices.Contains(s.After, id) || s.Move != nil && s.Move.Broker == id
+			changes := slices.Contains(s.Before, id) != slices.Contains(s.After, id) || s.Kind() == job.MovesLog && s.Move.Broker == id
 			if changes && !slices.Contains(p.Offline, id) && !d.BrokerState(id).May(brokerstate.Lead|brokerstate.Keep) {
 				r.Withheld = id
 			}

@@ -49,7 +49,7 @@ func (p *Proposal) IsUnderWay(d *snapshot.Document) bool {
 	}
 	return !slices.ContainsFunc(p.Steps, func(s Step) bool {
 		now := d.Topic(s.Topic).Partition(s.Partition)
-		if s.Move != nil || !now.Step.Open() || len(now.Step.After) < len(s.After) {
+		if s.Kind() == job.MovesLog || !now.Step.Open() || len(now.Step.After) < len(s.After) {
 			return true
 		}
 		return slices.ContainsFunc(now.Step.After, func(id int32) bool {

@@ -244,11 +244,11 @@ func Undo(d *snapshot.Document, id string, steps []job.Step, o Options) (*Propos
 	for i := range slices.Backward(steps) {
 		s := &steps[i]
 		switch state, p := ended.StateOf(s); {
-		case s.Move != nil && (state == job.StepDone || state == job.StepRunning):
+		case s.Kind() == job.MovesLog && (state == job.StepDone || state == job.StepRunning):
 			back := &job.DiskMove{Broker: s.Move.Broker, From: s.Move.To, To: s.Move.From}
 			o.diskMoves = append(o.diskMoves, job.Step{Topic: s.Topic, Partition: s.Partition, Move: back})
 		// A step that has ended early waits with some of its new replicas.
-		case state == job.StepDone || state == job.StepWaiting && s.Move == nil && !slices.Equal(p.Replicas, s.Before):
+		case state == job.StepDone || state == job.StepWaiting && s.Kind() == job.Reassigns && !slices.Equal(p.Replicas, s.Before):
 			targets = append(targets, Target{Topic: s.Topic, Partition: s.Partition, Replicas: s.Before})
 		case state == job.StepSkipped:
 			changed++

@@ -27,7 +27,9 @@ func (h *History) JobLoad(a Answer, capacity int64) (*job.Load, error) {
 		for _, i := range d.Dirs {
 			disk.Dirs = append(disk.Dirs, job.Dir{Path: dirs[i].Path, Bytes: dirs[i].LogBytes})
 		}
-		if !d.Failed {
+		if d.Failed {
+			l.HasFailedDir = true
+		} else {
 			l.Disks = append(l.Disks, disk)
 		}
 	}

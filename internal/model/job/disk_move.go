@@ -49,7 +49,7 @@ func NameAllowsMove(id partition.ID) bool {
 // CountDiskMoves returns how many of the steps are moves between disks.
 func CountDiskMoves(steps []Step) (n int) {
 	for i := range steps {
-		if steps[i].Move != nil {
+		if steps[i].Kind() == MovesLog {
 			n++
 		}
 	}

@@ -33,6 +33,8 @@ type Head struct {
 
 	// Replaces is the command of the job that was cancelled for this repair.
 	Replaces string `json:"replaces,omitempty"`
+	// Inherited is what that job had begun; absent: it had ended.
+	Inherited *Inherited `json:"inherited,omitempty"`
 	// Failures are those for which automatic repair has started the job; absent: an operator has started it.
 	Failures []Failure `json:"automaticFor,omitempty"`
 	// Repairs are the failures whose lost replicas the job replaces.

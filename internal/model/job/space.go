@@ -21,6 +21,8 @@ type Load struct {
 	ReportsFree bool
 	// MovesLogs: the broker has Kafka 3.9, so replicas may move between its disks.
 	MovesLogs bool
+	// HasFailedDir: one of its log directories has failed. Until its restart, the broker then begins no move between its other disks.
+	HasFailedDir bool
 }
 
 // Disk is a file system with log directories.

@@ -36,7 +36,7 @@ func (s *Step) Removed() []int32 { return without(s.Before, s.After) }
 
 // Bytes returns the size of all copies of the step.
 func (s *Step) Bytes() (n int64) {
-	if s.Move != nil {
+	if s.Kind() == MovesLog {
 		return max(s.Size, 0)
 	}
 	for _, b := range s.After {
@@ -64,7 +64,7 @@ func (s *Step) State(created int64, a *partition.Assignment) StepState {
 	switch {
 	case a == nil || !s.SameTopic(created):
 		return StepSkipped
-	case s.Move != nil:
+	case s.Kind() == MovesLog:
 		if slices.Contains(a.Replicas, s.Move.Broker) {
 			return StepWaiting
 		}
@@ -93,7 +93,7 @@ func (s *Step) isPartial(replicas isr.Set) bool {
 
 // Rest returns what a waiting step still has to do, or what a running one is doing. That is s itself, unless it is done in parts.
 func (s *Step) Rest(a *partition.Assignment) *Step {
-	if s.Move != nil {
+	if s.Kind() == MovesLog {
 		return s
 	}
 	if !a.Reassigning() {

@@ -15,7 +15,10 @@ const (
 )
 
 // Replica is an entry in a topic's list of throttled replicas.
-type Replica struct{ Partition, Broker int32 }
+type Replica struct {
+	Partition int32 `json:"partition"`
+	Broker    int32 `json:"broker"`
+}
 
 // String returns the entry as Kafka writes it.
 func (r Replica) String() string {
@@ -121,18 +124,30 @@ func (t *Throttle) Apply(value string) string {
 }
 
 // Throttles returns all that the job may have set, in the form that removes it: the entries of its new replicas, by topic, and then the
-// rates of their brokers. Only the brokers in OwnRates count. A job that has ended has none.
+// rates of their brokers. Only the brokers in OwnRates count. The throttles of a replaced job count, too. A job that has ended has none.
 func (j *Job) Throttles() (out []Throttle) {
-	if j.KeepThrottles || j.State == Ended {
+	if j.State == Ended || j.KeepThrottles && j.Inherited == nil {
 		return nil
 	}
 	topics, brokers := map[string][]Replica{}, map[int32]bool{}
 	for i := range j.Steps {
 		s := &j.Steps[i]
 		for _, b := range s.After {
-			if _, recorded := j.OwnRates[b]; (recorded || j.OwnRates == nil) && !slices.Contains(s.Before, b) {
+			if _, recorded := j.OwnRates[b]; (recorded || j.OwnRates == nil) && !slices.Contains(s.Before, b) && !j.KeepThrottles {
 				topics[s.Topic], brokers[b] = append(topics[s.Topic], Replica{s.Partition, b}), true
 			}
+		}
+	}
+	if j.Inherited != nil {
+		for topic, entries := range j.Inherited.Listed {
+			for _, r := range entries {
+				if j.OwnRates.Cover(r.Broker) && !slices.Contains(topics[topic], r) {
+					topics[topic] = append(topics[topic], r)
+				}
+			}
+		}
+		for b := range j.OwnRates {
+			brokers[b] = true
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
@@ -168,6 +183,9 @@ func (h *Head) IsUsualRate(rate int64) bool { return rate == h.Rate || rate == L
 // WithOlderRates returns the job with the rates that an older release has set for it in OwnRates. Such a release records none, and may
 // have been the active controller before or during an upgrade.
 func (j *Job) WithOlderRates(c *Configs) *Job {
+	if j.KeepThrottles {
+		return j
+	}
 	listed := map[int32]bool{} // by each receiver
 	for i := range j.Steps {
 		s := &j.Steps[i]

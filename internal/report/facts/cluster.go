@@ -20,7 +20,8 @@ type Cluster struct {
 	Live *Live // nil unless the source is the active Baton
 
 	stored   *job.Job
-	skipped  []int // indexes of its steps, which only the active Baton knows
+	skipped  []int              // indexes of its steps, which only the active Baton knows
+	heldUp   map[int]job.HeldUp // likewise
 	progress *job.Progress
 }
 

@@ -75,6 +75,7 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	c.Job = c.progress
 	c.AddSteps(c.stored)
 	c.SkipSteps(c.stored, c.skipped)
+	c.HoldUpSteps(c.stored, c.heldUp)
 	return c, err
 }
 

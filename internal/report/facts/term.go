@@ -78,7 +78,7 @@ func (s *Source) termError(err error) error {
 
 // addMachine adds what the planner has besides its image. It runs on the goroutine of the event loop.
 func (s *Source) addMachine(c *Cluster, m *planner.Machine, live bool) {
-	c.stored, c.skipped, c.progress = m.StoredJob(), m.SkippedSteps(), m.Job()
+	c.stored, c.skipped, c.heldUp, c.progress = m.StoredJob(), m.SkippedSteps(), m.HeldUpSteps(), m.Job()
 	if !live {
 		return
 	}

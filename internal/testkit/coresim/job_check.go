@@ -29,7 +29,7 @@ func (j *jobs) steps(yield func(partition.ID, jobrules.Step) bool) {
 		return
 	}
 	for _, s := range j.zk.job.Steps {
-		if t := j.zk.topics[s.Topic]; t != nil && t.czxid == s.Created && !j.zk.deleting[s.Topic] && s.Move == nil &&
+		if t := j.zk.topics[s.Topic]; t != nil && t.czxid == s.Created && !j.zk.deleting[s.Topic] && s.Kind() == job.Reassigns &&
 			!yield(partition.ID{Topic: s.Topic, Number: s.Partition}, jobrules.Step{Before: s.Before, After: s.After}) {
 			return
 		}

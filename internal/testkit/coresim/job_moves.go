@@ -81,7 +81,7 @@ func (p *process) moveLogs() {
 // movesWork returns how far the moves of the job are.
 func (j *jobs) movesWork() (out []segments) {
 	for _, s := range j.zk.job.Steps {
-		if s.Move != nil && j.broker(s.Move.Broker).logs[s.ID()] != nil {
+		if s.Kind() == job.MovesLog && j.broker(s.Move.Broker).logs[s.ID()] != nil {
 			out = append(out, j.broker(s.Move.Broker).logs[s.ID()].segments)
 		}
 	}

@@ -109,7 +109,7 @@ type Call struct {
 func (Call) event() {}
 
 // CallBody is one of AlterPartition, ControlledShutdown, AllocateProducerIDs,
-// CreateTopics, DeleteTopics, CreatePartitions, ElectLeaders, AlterReassignments, AlterScram, ChangeDrained, ForgetBroker.
+// CreateTopics, DeleteTopics, CreatePartitions, ElectLeaders, AlterReassignments, AlterScram, ChangeDrained, ForgetBroker, HoldJob.
 type CallBody interface {
 	call()
 	notController() ReplyBody // the reply of a Baton that is not the active controller

@@ -61,6 +61,10 @@ func (ForgetBroker) notController() ReplyBody {
 	return ForgetBrokerReply{Err: kerr.NotController, Message: "this Baton is not the active controller"}
 }
 
+func (HoldJob) notController() ReplyBody {
+	return HoldJobReply{Err: kerr.NotController, Message: "this Baton is not the active controller"}
+}
+
 func (b AlterScram) notController() ReplyBody {
 	r := AlterScramReply{}
 	for _, user := range b.Users() {

@@ -1,0 +1,62 @@
+package job
+
+import (
+	"slices"
+
+	"baton/partition"
+)
+
+// Inherited is what a job had begun when a repair replaced it. The repair takes that over in the transaction that replaces the job, so no
+// copy and no throttle is ever without a job.
+type Inherited struct {
+	// Changes are the reassignments that were running. One goes on if the repair needs its copy, and is taken back otherwise.
+	Changes []Step `json:"changes,omitempty"`
+	// Listed has the replaced job's entries in the lists of throttled replicas, by topic.
+	Listed map[string][]Replica `json:"listed,omitempty"`
+}
+
+// MaxInherited limits the changes and entries together, because they have to fit into /baton/job.
+const MaxInherited = 5_000
+
+// AllChanges returns the changes. in may be nil.
+func (in *Inherited) AllChanges() []Step {
+	if in == nil {
+		return nil
+	}
+	return in.Changes
+}
+
+// StateOf is Step.State for a step of this job. A step counts as running while its partition has an inherited change.
+func (h *Head) StateOf(s *Step, created int64, a *partition.Assignment) StepState {
+	state := s.State(created, a)
+	if state != StepSkipped || s.Kind() != Reassigns || !s.SameTopic(created) {
+		return state
+	}
+	runs := func(change Step) bool { return change.ID() == s.ID() && change.State(created, a) == StepRunning }
+	if slices.ContainsFunc(h.Inherited.AllChanges(), runs) {
+		return StepRunning
+	}
+	return state
+}
+
+// TakeBacks returns a step for each inherited change of a partition that the job does not reassign. It leads back to the replicas before
+// that change, and does not count among the job's steps.
+func (j *Job) TakeBacks() (steps []Step) {
+	changes := j.Inherited.AllChanges()
+	if len(changes) == 0 {
+		return nil
+	}
+	reassigned := map[partition.ID]bool{}
+	for i := range j.Steps {
+		if s := &j.Steps[i]; s.Kind() == Reassigns {
+			reassigned[s.ID()] = true
+		}
+	}
+	for _, change := range changes {
+		if !reassigned[change.ID()] {
+			change.After, change.LogDirs = change.Before, nil
+			steps = append(steps, change)
+		}
+	}
+	return steps
+}
