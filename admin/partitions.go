@@ -47,7 +47,7 @@ func partitionQuery(q url.Values) (states []snapshot.PartitionState, limit int, 
 		states = append(states, s)
 	}
 	if len(states) == 0 {
-		states = snapshot.PartitionStates
+		states = snapshot.AllPartitionStates
 	}
 	if text := q.Get("limit"); text != "" {
 		if limit, err = strconv.Atoi(text); err != nil || limit < 0 {
@@ -57,7 +57,8 @@ func partitionQuery(q url.Values) (states []snapshot.PartitionState, limit int, 
 	return states, limit, nil
 }
 
-// Partitions lists the partitions in at least one of the states, at most limit of them; 0: all.
+// Partitions lists the partitions in at least one of the states, at most limit of them; 0: all. Without states, the Baton
+// takes all that it knows.
 func (c *Client) Partitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
 	var out snapshot.PartitionList
 	err := c.readPartitions(ctx, states, limit, func(r io.Reader) error { return json.NewDecoder(r).Decode(&out) })

@@ -24,19 +24,24 @@ const (
 	Offline PartitionState = "offline"
 	// UnderMinISR: the ISR is too small for writes with acks=all.
 	UnderMinISR PartitionState = "under-min-isr"
+	// UnderReplicated: a replica is not in sync. Replicas that a reassignment is adding do not count.
+	UnderReplicated PartitionState = "under-replicated"
 	// NotPreferred: the preferred leader does not lead the partition.
 	NotPreferred PartitionState = "not-preferred"
 )
 
-// PartitionStates are all states, the most urgent first.
+// AllPartitionStates are all states, the most urgent first. Later releases may add some.
+var AllPartitionStates = []PartitionState{Offline, UnderMinISR, UnderReplicated, NotPreferred}
+
+// PartitionStates are the states that every release of Baton accepts in a request, the most urgent first.
 var PartitionStates = []PartitionState{Offline, UnderMinISR, NotPreferred}
 
 // ParsePartitionState returns the state with this name.
 func ParsePartitionState(name string) (PartitionState, error) {
-	if s := PartitionState(name); slices.Contains(PartitionStates, s) {
+	if s := PartitionState(name); slices.Contains(AllPartitionStates, s) {
 		return s, nil
 	}
-	names := phrase.Each(PartitionStates, func(s PartitionState) string { return string(s) })
+	names := phrase.Each(AllPartitionStates, func(s PartitionState) string { return string(s) })
 	return "", fmt.Errorf("unknown partition state %q: expected one of %s", name, strings.Join(names, ", "))
 }
 
@@ -45,7 +50,8 @@ type PartitionList struct {
 	Taken time.Time `json:"taken"` // when the cluster state was copied
 	// Counts has the number of partitions in each of the requested states. A partition can be in several.
 	Counts map[PartitionState]int `json:"counts"`
-	// Total is the number of partitions in at least one of the states. Partitions may be limited to fewer.
+	// Total is the number of partitions in at least one of the states, with the healthy ones if they were requested. Partitions may be
+	// limited to fewer.
 	Total int `json:"total"`
 	// Unread is the error if the topics' min.insync.replicas could not be read. The default applies to all topics then.
 	Unread     string          `json:"configurationsUnread,omitempty"`
@@ -94,10 +100,14 @@ func (l *PartitionList) Encode(w io.Writer) error {
 	return out.Flush()
 }
 
+// stateCount is the length of AllPartitionStates.
+const stateCount = 4
+
 // combinations has every set of states, so that the rows of a long list share them.
-var combinations = func() (out [8][]PartitionState) {
+var combinations = func() (out [1 << stateCount][]PartitionState) {
 	for set := range out {
-		for i, s := range PartitionStates {
+		out[set] = []PartitionState{}
+		for i, s := range AllPartitionStates {
 			if set&(1<<i) != 0 {
 				out[set] = append(out[set], s)
 			}
@@ -106,30 +116,47 @@ var combinations = func() (out [8][]PartitionState) {
 	return out
 }()
 
-// ListPartitions lists the partitions in at least one of the states, at most limit of them; 0: all. Topics that are being deleted have none of the
-// states.
+// PartitionFilter selects partitions. Topics that are being deleted have none.
+type PartitionFilter struct {
+	States  []PartitionState // partitions in at least one of them
+	Healthy bool             // also the partitions in none of them
+	Topics  []string         // only partitions of these topics; empty: of all
+	Brokers []int32          // only partitions with a replica on one of these brokers; empty: on any
+	Limit   int              // at most this number; 0: all
+}
+
+func (f *PartitionFilter) includes(t *Topic, p *Partition) bool {
+	return !t.Deleting && (len(f.Topics) == 0 || slices.Contains(f.Topics, t.Name)) &&
+		(len(f.Brokers) == 0 || slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(f.Brokers, id) }))
+}
+
+// ListPartitions lists the partitions in at least one of the states, at most limit of them; 0: all.
 func (d *Document) ListPartitions(states []PartitionState, limit int) *PartitionList {
+	return d.FilterPartitions(PartitionFilter{States: states, Limit: limit})
+}
+
+// FilterPartitions lists the partitions that a filter selects.
+func (d *Document) FilterPartitions(f PartitionFilter) *PartitionList {
 	out := &PartitionList{Taken: d.Taken, Counts: map[PartitionState]int{}, Unread: d.Unread, Doubt: d.Doubt, Partitions: []ListPartition{}}
-	wanted, counts := 0, [3]int{}
-	for i, s := range PartitionStates {
-		if slices.Contains(states, s) {
+	wanted := 0
+	for i, s := range AllPartitionStates {
+		if slices.Contains(f.States, s) {
 			wanted |= 1 << i
+			out.Counts[s] = 0
 		}
 	}
-	var byUrgency [3][]ListPartition
+	var byUrgency [stateCount + 1][]ListPartition // the healthy ones are last
 	for t, p := range d.AllPartitions() {
 		set := wanted & statesOf(d.Health(t, p))
-		if set == 0 {
+		if set == 0 && !f.Healthy || !f.includes(t, p) {
 			continue
 		}
 		out.Total++
-		first := bits.TrailingZeros(uint(set)) // the most urgent state
-		for k := range PartitionStates {
-			if set&(1<<k) != 0 {
-				counts[k]++
-			}
+		for _, s := range combinations[set] {
+			out.Counts[s]++
 		}
-		if limit > 0 && len(byUrgency[first]) >= limit {
+		first := min(bits.TrailingZeros(uint(set)), stateCount) // the most urgent state
+		if f.Limit > 0 && len(byUrgency[first]) >= f.Limit {
 			continue
 		}
 		row := ListPartition{Topic: t.Name, Number: p.Number, States: combinations[set], Leader: p.Leader, Preferred: isr.NoLeader, ISR: p.ISR, Replicas: p.Replicas, NeededISR: d.NeededISR(t, p)}
@@ -138,21 +165,23 @@ func (d *Document) ListPartitions(states []PartitionState, limit int) *Partition
 		}
 		byUrgency[first] = append(byUrgency[first], row)
 	}
-	for i, s := range PartitionStates {
-		if wanted&(1<<i) != 0 {
-			out.Counts[s] = counts[i]
-		}
-		out.Partitions = append(out.Partitions, byUrgency[i]...)
+	for _, rows := range byUrgency {
+		out.Partitions = append(out.Partitions, rows...)
 	}
-	if limit > 0 && len(out.Partitions) > limit {
-		out.Partitions = out.Partitions[:limit]
+	if f.Limit > 0 && len(out.Partitions) > f.Limit {
+		out.Partitions = out.Partitions[:f.Limit]
 	}
 	return out
 }
 
-// statesOf returns the set of a partition's states, one bit for each in the order of PartitionStates.
+// StatesOf returns the states of a partition, the most urgent first. The caller must not change them.
+func (d *Document) StatesOf(t *Topic, p *Partition) []PartitionState {
+	return combinations[statesOf(d.Health(t, p))]
+}
+
+// statesOf returns the set of a partition's states, one bit for each in the order of AllPartitionStates.
 func statesOf(h partition.Health) (set int) {
-	for i, is := range [...]bool{h.Offline, h.UnderMinISR, h.NotPreferred} {
+	for i, is := range [stateCount]bool{h.Offline, h.UnderMinISR, h.UnderReplicated, h.NotPreferred} {
 		if is {
 			set |= 1 << i
 		}

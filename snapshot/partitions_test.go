@@ -58,12 +58,28 @@ func TestListPartitions(t *testing.T) {
 			t.Errorf("%v: counts %v", c.states, l.Counts)
 		}
 	}
-	for _, s := range PartitionStates {
+	for want, f := range map[string]PartitionFilter{
+		"3: 1[under-replicated] 3[under-replicated] 9[under-replicated]": {States: []PartitionState{UnderReplicated}},
+		"2: 3[offline] 7[offline]":                                       {States: []PartitionState{Offline}, Brokers: []int32{3, 4}},
+		"2: 10[offline] 6[]":                                             {States: AllPartitionStates, Healthy: true, Brokers: []int32{4, 5}},
+		"11: 0[] 1[]":                                                    {Healthy: true, Topics: []string{"a", "deleted"}, Limit: 2},
+		"0:":                                                             {States: AllPartitionStates, Topics: []string{"deleted"}},
+	} {
+		l := d.FilterPartitions(f)
+		got := fmt.Sprint(l.Total, ":")
+		for _, p := range l.Partitions {
+			got += fmt.Sprintf(" %d%v", p.Number, p.States)
+		}
+		if got != want {
+			t.Errorf("%+v:\ngot  %s\nwant %s", f, got, want)
+		}
+	}
+	for _, s := range AllPartitionStates {
 		if got, err := ParsePartitionState(string(s)); got != s || err != nil {
 			t.Error(s, got, err)
 		}
 	}
-	if _, err := ParsePartitionState("online"); err == nil || err.Error() != `unknown partition state "online": expected one of offline, under-min-isr, not-preferred` {
+	if _, err := ParsePartitionState("online"); err == nil || err.Error() != `unknown partition state "online": expected one of offline, under-min-isr, under-replicated, not-preferred` {
 		t.Error(err)
 	}
 }

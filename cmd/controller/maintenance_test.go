@@ -91,7 +91,8 @@ func TestRestartOrderAndPartitions(t *testing.T) {
 		many.Topics[0].Partitions = append(many.Topics[0].Partitions, p)
 	}
 	socket = serve(t, &fakeNode{snapshot: func([]string) *snapshot.Document { return many }})
-	run(0, "partitions").want(t, 0, "Partitions offline: 0, under min.insync.replicas: 0, not led by the preferred leader: 61", "and 11 more; use --limit 0 to show all")
+	run(0, "partitions").want(t, 0, "Partitions offline: 0, under min.insync.replicas: 0, under-replicated: 61, not led by the preferred leader: 61",
+		"and 11 more; use --limit 0 to show all")
 	if out := run(0, "partitions", "--limit", "0").out; strings.Count(out, "orders-") != 61 {
 		t.Errorf("--limit 0: %s", out)
 	}

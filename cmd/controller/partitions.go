@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,78 +13,120 @@ import (
 	"baton/admin"
 	"baton/internal/base/phrase"
 	"baton/snapshot"
+	"baton/whatif"
 )
 
 func (a *app) partitionsCommand() *cobra.Command {
 	var file string
-	var limit int
-	chosen := make([]bool, len(snapshot.PartitionStates))
+	var all bool
+	var f snapshot.PartitionFilter
+	chosen := map[snapshot.PartitionState]*bool{}
 	c := &cobra.Command{
-		Use: "partitions", Short: "List the partitions that need attention", Args: func(cmd *cobra.Command, args []string) error {
+		Use: "partitions", Short: "List the partitions that need attention, or all", Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return fmt.Errorf("unexpected %q: `%s` shows a topic", args[0], phrase.Explain(args[0]))
+				return fmt.Errorf("unexpected %q: `%s` shows a topic, and --topic selects its partitions", args[0], phrase.Explain(args[0]))
 			}
 			return nil
 		},
-		Long: "Lists the partitions that are offline, have fewer in-sync replicas than min.insync.replicas, or are not led by their\n" +
-			"preferred leader. With flags, lists only partitions in one of these states. A table has 50 partitions unless --limit is\n" +
-			"set; JSON and YAML have all. `controller explain PARTITION` shows the cause. Changes nothing.\n\n" + exitCodes,
-		Example: "  controller partitions\n  controller partitions --offline\n  controller partitions --under-min-isr --not-preferred --limit 1000\n" +
+		Long: "Lists the partitions that are offline, have fewer in-sync replicas than min.insync.replicas, are under-replicated, or are\n" +
+			"not led by their preferred leader. With the flags of some states, lists only partitions in one of these. --topic and\n" +
+			"--broker narrow the list. A table has 50 partitions unless --all or --limit is set; JSON and YAML have all.\n" +
+			"`controller explain PARTITION` shows the cause. Changes nothing.\n\n" + exitCodes,
+		Example: "  controller partitions\n  controller partitions --under-replicated --broker 2\n" +
+			"  controller partitions --topic orders --all\n  controller partitions --under-min-isr --not-preferred --limit 1000\n" +
 			"  controller partitions --offline -o json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if limit < 0 {
-				return admin.Usage("--limit %d: expected a number, 0 for all partitions", limit)
+			if f.Limit < 0 {
+				return admin.Usage("--limit %d: expected a number, 0 for all partitions", f.Limit)
 			}
-			if !cmd.Flags().Changed("limit") && a.flags.output == "table" {
-				limit = tableRows
+			if !cmd.Flags().Changed("limit") && a.flags.output == "table" && !all {
+				f.Limit = tableRows
 			}
-			var states []snapshot.PartitionState
-			for i, s := range snapshot.PartitionStates {
-				if chosen[i] {
-					states = append(states, s)
+			for _, s := range snapshot.AllPartitionStates {
+				if *chosen[s] {
+					f.States = append(f.States, s)
 				}
 			}
-			if states == nil {
-				states = snapshot.PartitionStates
-			}
+			f.Healthy = all && f.States == nil
 			a.noteVerdict(cmd.Context(), file)
-			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
-				if a.flags.output == "json" && file == "" {
-					cl, err := a.client()
-					if err != nil {
-						return err
-					}
-					return cl.CopyPartitions(ctx, w, states, limit)
-				}
-				l, err := a.listPartitions(ctx, file, states, limit)
-				if err != nil {
-					return err
-				}
-				if a.flags.output == "json" {
-					return l.Encode(w)
-				}
-				return a.printTo(w, l, func(w io.Writer) { partitionsTable(w, l, states) })
-			})
+			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error { return a.printPartitions(ctx, w, file, f) })
 		},
 	}
-	for i, text := range []string{"partitions without an online leader", "partitions that reject writes with acks=all", "partitions that their preferred leader does not lead"} {
-		c.Flags().BoolVar(&chosen[i], string(snapshot.PartitionStates[i]), false, text)
+	for s, text := range map[snapshot.PartitionState]string{
+		snapshot.Offline:         "partitions without an online leader",
+		snapshot.UnderMinISR:     "partitions that reject writes with acks=all",
+		snapshot.UnderReplicated: "partitions with a replica that is not in sync",
+		snapshot.NotPreferred:    "partitions that their preferred leader does not lead",
+	} {
+		chosen[s] = c.Flags().Bool(string(s), false, text)
 	}
-	c.Flags().IntVar(&limit, "limit", 0, "list at most this `number` of partitions; 0: all. Default for tables: 50")
+	c.Flags().BoolVar(&all, "all", false, "list more than 50 partitions, and without the flag of a state also the healthy ones")
+	c.Flags().StringSliceVar(&f.Topics, "topic", nil, "only partitions of these `topics`, comma-separated")
+	c.Flags().Int32SliceVar(&f.Brokers, "broker", nil, "only partitions with a replica on one of these `brokers`, comma-separated")
+	c.Flags().IntVar(&f.Limit, "limit", 0, "list at most this `number` of partitions; 0: all. Default for tables: 50")
 	a.snapshotFlag(c, &file)
 	a.clientFlags(c, snapshotTimeout)
 	a.watchFlags(c)
 	return c
 }
 
-func (a *app) listPartitions(ctx context.Context, file string, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
-	if file != "" {
-		d, err := a.readSnapshot(ctx, file)
+// printPartitions prints what a filter selects. A filter without states stands for all of them.
+func (a *app) printPartitions(ctx context.Context, w io.Writer, file string, f snapshot.PartitionFilter) (err error) {
+	var l *snapshot.PartitionList
+	switch {
+	case file != "" || !everyBatonLists(f):
+		l, err = a.filterPartitions(ctx, file, f)
+	case a.flags.output == "json":
+		cl, err := a.client()
 		if err != nil {
-			return nil, err
+			return err
 		}
-		return d.ListPartitions(states, limit), nil
+		return cl.CopyPartitions(ctx, w, f.States, f.Limit)
+	default:
+		l, err = a.askPartitions(ctx, f.States, f.Limit)
 	}
+	if err != nil {
+		return err
+	}
+	if a.flags.output == "json" {
+		return l.Encode(w)
+	}
+	return a.printTo(w, l, func(w io.Writer) { partitionsTable(w, l, f) })
+}
+
+// everyBatonLists reports whether a Baton of any release can make the list itself, which is faster than a snapshot.
+func everyBatonLists(f snapshot.PartitionFilter) bool {
+	return !f.Healthy && len(f.Topics)+len(f.Brokers) == 0 && !slices.Contains(f.States, snapshot.UnderReplicated)
+}
+
+// filterPartitions makes the list from a snapshot. A mistyped name is an error, because an empty list would say that all is well.
+func (a *app) filterPartitions(ctx context.Context, file string, f snapshot.PartitionFilter) (*snapshot.PartitionList, error) {
+	only := f.Topics
+	if len(f.Brokers) > 0 { // a snapshot of some topics lacks the offline brokers of the others
+		only = nil
+	}
+	d, err := a.readSnapshot(ctx, file, only...)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range f.Topics {
+		if d.Topic(name) == nil {
+			return nil, admin.Usage("--topic: unknown topic %q; `controller topics` lists them", name)
+		}
+	}
+	for _, id := range f.Brokers {
+		away := slices.ContainsFunc(d.Away, func(b snapshot.Away) bool { return b.ID == id })
+		if !away && d.Broker(id) == nil && !slices.Contains(d.Unreadable, id) {
+			return nil, admin.Usage("--broker: %w", &whatif.UnknownBrokerError{ID: id})
+		}
+	}
+	if f.States == nil {
+		f.States = snapshot.AllPartitionStates
+	}
+	return d.FilterPartitions(f), nil
+}
+
+func (a *app) askPartitions(ctx context.Context, states []snapshot.PartitionState, limit int) (*snapshot.PartitionList, error) {
 	l, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.PartitionList, error) {
 		return cl.Partitions(ctx, states, limit)
 	})
@@ -96,27 +140,34 @@ func (a *app) listPartitions(ctx context.Context, file string, states []snapshot
 
 // partitionStateText is what the table calls the states.
 var partitionStateText = map[snapshot.PartitionState]string{
-	snapshot.Offline: "offline", snapshot.UnderMinISR: "under min.insync.replicas", snapshot.NotPreferred: "not led by the preferred leader",
+	snapshot.Offline: "offline", snapshot.UnderMinISR: "under min.insync.replicas", snapshot.UnderReplicated: "under-replicated",
+	snapshot.NotPreferred: "not led by the preferred leader",
 }
 
-func partitionsTable(w io.Writer, l *snapshot.PartitionList, states []snapshot.PartitionState) {
-	counts := phrase.Each(states, func(s snapshot.PartitionState) string {
-		return fmt.Sprintf("%s: %d", partitionStateText[s], l.Counts[s])
-	})
+func partitionsTable(w io.Writer, l *snapshot.PartitionList, f snapshot.PartitionFilter) {
+	var counts []string
+	for _, s := range snapshot.AllPartitionStates {
+		if n, counted := l.Counts[s]; counted {
+			counts = append(counts, fmt.Sprintf("%s: %d", partitionStateText[s], n))
+		}
+	}
 	_, _ = fmt.Fprintf(w, "Partitions %s\n", strings.Join(counts, ", "))
 	if l.Total == 0 {
+		if f.States == nil && !f.Healthy && len(f.Topics)+len(f.Brokers) > 0 {
+			_, _ = fmt.Fprintln(w, "None of them needs attention; --all lists the healthy ones.")
+		}
 		return
 	}
 	nextTable(w, func(line func(...any)) {
 		line("PARTITION", "STATE", "LEADER", "PREFERRED", "ISR", "NEEDED", "REPLICAS")
 		for i := range l.Partitions {
 			p := &l.Partitions[i]
-			names := phrase.Each(p.States, func(s snapshot.PartitionState) string { return string(s) })
-			line(fmt.Sprintf("%s-%d", p.Topic, p.Number), strings.Join(names, ","), leader(p.Leader), leader(p.Preferred), fmt.Sprint(p.ISR), p.NeededISR, fmt.Sprint(p.Replicas))
+			states := cmp.Or(strings.Join(phrase.Each(p.States, func(s snapshot.PartitionState) string { return string(s) }), ","), "ok")
+			line(fmt.Sprintf("%s-%d", p.Topic, p.Number), states, leader(p.Leader), leader(p.Preferred), fmt.Sprint(p.ISR), p.NeededISR, fmt.Sprint(p.Replicas))
 		}
 	})
 	andMore(w, l.Total-len(l.Partitions), "use --limit 0 to show all")
-	if l.Partitions[0].States[0] == snapshot.Offline {
+	if slices.Contains(l.Partitions[0].States, snapshot.Offline) {
 		_, _ = fmt.Fprintf(w, "\nShow the cause and possible actions: %s\n",
 			phrase.Explain(fmt.Sprintf("%s-%d", l.Partitions[0].Topic, l.Partitions[0].Number)))
 	}
