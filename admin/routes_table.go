@@ -46,7 +46,7 @@ var routes = []Route{
 	getRoute(PathStatus, ForReaders, passable((*Server).status), "status", "takeover", "handback", "handover", "elect", "drain"),
 	getRoute(PathSnapshot, ForReaders, byActive((*Server).snapshot),
 		"snapshot", "explain", "whatif", "can-stop", "restart-order", "elect", "drain", "balance", "empty-broker", "replication-factor",
-		"repair", "reassign", "job undo", "partitions"),
+		"repair", "reassign", "job undo", "partitions", "topics"),
 	getRoute(PathProblems, ForReaders, passable(query((*Server).problems)), "status", "partitions", "explain"),
 	getRoute(PathLosses, ForReaders, query((*Server).losses), "confirm-loss"),
 	getRoute(PathBrokers, ForReaders, byActive(query((*Server).brokers))),

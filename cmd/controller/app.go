@@ -116,7 +116,8 @@ func (a *app) root() *cobra.Command {
 		id, title string
 		commands  []*cobra.Command
 	}{
-		{"look", "Look, and change nothing:", []*cobra.Command{a.statusCommand(), a.partitionsCommand(), a.explainCommand(), a.whyCommand(), a.historyCommand(), a.whatifCommand(), a.snapshotCommand()}},
+		{"look", "Look, and change nothing:", []*cobra.Command{a.statusCommand(), a.topicsCommand(), a.partitionsCommand(), a.explainCommand(),
+			a.whyCommand(), a.historyCommand(), a.whatifCommand(), a.snapshotCommand()}},
 		{"maintain", "Maintain brokers and partitions:", []*cobra.Command{a.canStopCommand(), a.restartOrderCommand(), a.drainCommand(), a.undrainCommand(),
 			a.forgetBrokerCommand(), a.electCommand(), a.confirmLossCommand()}},
 		{"place", "Show the load, and move replicas:", []*cobra.Command{a.loadCommand(), a.balanceCommand(), a.emptyBrokerCommand(),
