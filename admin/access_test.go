@@ -114,7 +114,7 @@ var access = map[string]Access{
 	"GET /livez": ForEveryone, "GET /readyz": ForEveryone, "GET /leader": ForEveryone, "GET /standby": ForEveryone, "GET /version": ForEveryone,
 	"GET /metrics": ForReaders, "GET /api/v1/status": ForReaders, "GET /api/v1/snapshot": ForReaders, "GET /api/v1/history": ForReaders, "GET /api/v1/events": ForReaders,
 	"GET /{$}": ForReaders, "GET /api/v1/problems": ForReaders, "GET /api/v1/brokers": ForReaders,
-	"GET /api/v1/load": ForReaders, "GET /api/v1/explain/{topic}": ForReaders,
+	"GET /api/v1/load": ForReaders, "GET /api/v1/topics": ForReaders, "GET /api/v1/explain/{topic}": ForReaders,
 	"GET /api/v1/partitions":                  ForReaders,
 	"GET /api/v1/explain/{topic}/{partition}": ForReaders, "GET /api/v1/can-stop/{broker}": ForReaders, "GET /api/v1/whatif": ForReaders,
 	"GET /api/v1/why/{topic}/{partition}": ForReaders,

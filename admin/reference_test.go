@@ -51,6 +51,10 @@ var examples = []example{
 	{route: "GET /api/v1/brokers", text: "All brokers, the offline ones first, and whether each can be stopped. As old as the list of problems.", send: "/api/v1/brokers", body: Brokers{}},
 	{route: "GET /api/v1/load", text: "Sizes and traffic of brokers, disks and the busiest partitions, like `baton load`.",
 		query: "limit: maximum number of partitions: 100 by default, 1000 at most\n", send: "/api/v1/load?limit=1", body: usage.Report{}},
+	{route: "GET /api/v1/topics", text: "Topics with their size, traffic and state, like `baton topics`. As old as the list of problems.",
+		query: "search: words that a name has to contain\nsort: name, size, traffic, partitions, replication-factor or state\n" +
+			"reverse: true reverses the order\nlimit: maximum number of topics: 100 by default, 1000 at most\n",
+		send: "/api/v1/topics?search=ord&sort=size", body: usage.TopicList{}},
 	{route: "GET /api/v1/explain/{topic}/{partition}", text: "Why a partition has its leader or is offline, and what each possible action would do, like `baton explain`.", send: "/api/v1/explain/ledger/0", body: explain.Explanation{}},
 	{route: "GET /api/v1/explain/{topic}", text: "The same for all partitions of a topic, without the actions.", query: limitQuery, send: "/api/v1/explain/ledger", body: []explain.Explanation{}},
 	{route: "GET /api/v1/can-stop/{broker}", text: "Whether a broker, or several at the same time (`3,4`), can be shut down safely, like `baton can-stop`.",
@@ -66,9 +70,9 @@ var examples = []example{
 	{route: "GET /api/v1/snapshot", text: "The cluster state, in the [snapshot format](snapshot.md).",
 		query: "topic: only this topic; repeatable\nmeasure: `true` asks the brokers for their sizes first, for 25 s at most\n",
 		send:  "/api/v1/snapshot?topic=ledger", body: snapshot.Document{}},
-	{route: "GET /api/v1/partitions", text: "Partitions that need attention, like `baton partitions`.", 
+	{route: "GET /api/v1/partitions", text: "Partitions that need attention, like `baton partitions`.",
 		query: "state: offline, under-min-isr, under-replicated or not-preferred; repeatable; without it, all four\n" + limitQuery,
-		send: "/api/v1/partitions?state=offline&state=under-min-isr&limit=2", body: snapshot.PartitionList{}, inPage: true},
+		send:  "/api/v1/partitions?state=offline&state=under-min-isr&limit=2", body: snapshot.PartitionList{}, inPage: true},
 	{route: "GET /api/v1/history", text: "Entries of the journals of all Batons, like `baton history --details`.", query: timesQuery + "tellings: true for the requests to brokers, too\n",
 		send: "/api/v1/history?topic=orders&limit=1", body: entry.Answer{}},
 	{route: "GET /api/v1/events", text: "What has happened, with one event for each cause, newest first, like `baton history`.", query: timesQuery, send: "/api/v1/events?limit=2", body: entry.EventList{}},
@@ -254,6 +258,7 @@ func TestQueryErrors(t *testing.T) {
 	for path, want := range map[string]string{
 		"/api/v1/problems?limit=x":               `400 limit="x": expected a number from 0 to 1000`,
 		"/api/v1/problems?limit=1001":            `400 limit="1001": expected a number from 0 to 1000`,
+		"/api/v1/topics?limit=-1":                `400 limit="-1": expected a number from 0 to 1000`,
 		"/api/v1/explain/nope":                   "404 unknown topic nope",
 		"/api/v1/explain/nope/0":                 "404 unknown topic nope",
 		"/api/v1/explain/orders/9":               "400 topic orders has no partition 9",
@@ -271,9 +276,13 @@ func TestQueryErrors(t *testing.T) {
 			t.Errorf("%s: %d %s, want %s", path, code, body, want)
 		}
 	}
+	if code, body := get(t, h, PathTopics+"?sort=x"); code != http.StatusBadRequest || !strings.Contains(body, "cannot sort by") {
+		t.Errorf("an unknown column: %d %s", code, body)
+	}
 	n.snapshot = nil
 	h = localHandler(n, Options{})
-	for _, path := range []string{PathProblems, PathBrokers, PathExplain + "/orders/0", PathCanStop + "/1", PathWhatIf + "?fail=1"} {
+	for _, path := range []string{PathProblems, PathBrokers, PathTopics,
+		PathExplain + "/orders/0", PathCanStop + "/1", PathWhatIf + "?fail=1"} {
 		if code, body := get(t, h, path); code != http.StatusServiceUnavailable || !strings.Contains(body, "not active") {
 			t.Errorf("%s without the cluster state: %d %s", path, code, body)
 		}

@@ -51,6 +51,7 @@ var routes = []Route{
 	getRoute(PathLosses, ForReaders, query((*Server).losses), "confirm-loss"),
 	getRoute(PathBrokers, ForReaders, byActive(query((*Server).brokers))),
 	getRoute(PathLoad, ForReaders, byActive(query((*Server).load)), "load"),
+	getRoute(PathTopics, ForReaders, byActive(query((*Server).topics))),
 	getRoute(PathJob, ForReaders, passable(query((*Server).job)), "job", "job cancel", "job undo", "repair"),
 	getRoute(PathJobSteps, ForReaders, query((*Server).jobSteps), "job undo"),
 	getRoute(PathReassignments, ForReaders, query((*Server).reassignments), "job"),

@@ -45,6 +45,7 @@ type Server struct {
 	reports                *cached.Value[problems.Report]
 	unasked                atomic.Value // a string for the next report: why the active Baton could not be asked
 	loads                  *cached.Value[usage.Report]
+	topicLists             *cached.Value[usage.TopicList]
 	brokerLists            *cached.Value[Brokers]
 	stopping               context.Context // cancelled when the server stops
 	stop                   context.CancelFunc
@@ -67,6 +68,7 @@ func NewServer(node Node, opts Options) *Server {
 		forwardSlots: make(chan struct{}, maxForwarding), listeners: map[string]net.Listener{},
 	}
 	s.reports, s.brokerLists, s.loads = shared(s, s.makeReport), shared(s, s.listBrokers), shared(s, s.summarizeLoad)
+	s.topicLists = shared(s, s.listTopics)
 	if opts.Gatherer != nil {
 		s.metrics = promhttp.HandlerFor(opts.Gatherer, promhttp.HandlerOpts{ErrorLog: zap.NewStdLog(s.log)})
 	}

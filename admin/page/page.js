@@ -3,7 +3,7 @@
 // Times in milliseconds.
 const POLL = 3000, POLL_SLOW = 60000, POLL_HIDDEN = 30000, LATE = 5000, LOST = 10000, TIMEOUT = 30000, MEASURING = 20000;
 const MAX_EVENTS = 50, MAX_PARTITIONS = 20, MAX_DIFFERENCES = 10, FEW_BROKERS = 24, WIDE_BARS = 5, BUSIEST = 5;
-const FORECAST_DAYS = 2, COPIES = 3;
+const FORECAST_DAYS = 2, COPIES = 3, FEW_TOPICS = 10, MAX_TOPICS = 1000;
 // The causes of the groups control and events. Baton fills them in.
 const GROUP = { /* causes */ };
 
@@ -102,7 +102,7 @@ class Source {
   }
 }
 
-const view = { broker: null, measure: 'disks', events: 10, copied: null };
+const view = { broker: null, measure: 'disks', events: 10, copied: null, sort: 'size', reverse: false, rows: FEW_TOPICS };
 
 // Questions that cost more in a large cluster are repeated less often, but at once when the cluster changes.
 const thrifty = took => Math.min(Math.max(POLL, 100 * took), 120000);
@@ -136,6 +136,10 @@ const serving = { ids: null, since: 0 };
 const load = new Source(() => !document.hidden && report.value && 'all', () => get('load?limit=' + BUSIEST),
   took => Date.now() - serving.since < MEASURING ? thrifty(took) : Math.max(POLL_SLOW, thrifty(took)));
 const loadOf = b => load.error ? undefined : load.value?.brokers.find(row => row.id === b.id);
+
+// Baton searches and sorts, so the page costs the same with any number of topics.
+const topicQuery = () => String(new URLSearchParams({ search: byId('search').value, sort: view.sort, reverse: view.reverse, limit: view.rows }));
+const topics = new Source(() => !document.hidden && report.value && topicQuery(), () => get('topics?' + topicQuery()), thrifty);
 
 const opened = Date.now();
 const silence = () => Date.now() - (report.answered || opened);
@@ -387,6 +391,30 @@ function drawBrokers(r) {
     el('div', { id: 'about' }, aboutBroker(selected(), r)), busiest())]);
 }
 
+const TOPIC_COLUMNS = { name: 'Topic', size: 'Size', traffic: 'Traffic', partitions: 'Partitions', 'replication-factor': 'Replicas', state: 'State' };
+
+function drawTopics() {
+  const l = topics.value;
+  byId('topic-table').classList.toggle('dim', !l);
+  if (topics.error) return draw('topic-table', el('p.bad', sentence(topics.error.message)));
+  if (!l) return; // the last answer stays, in grey, so that the page does not jump at each key
+  const order = (view.sort === 'name') === view.reverse ? 'descending' : 'ascending';
+  const head = ([key, text]) => el('th', key === view.sort ? { 'aria-sort': order } : {}, el('button', { 'data-sort': key }, text));
+  const row = t => {
+    const figure = (n, text) => el('td', n < 0 ? '?' : text(n) + (t.unmeasured ? '+' : ''));
+    return el('tr', el('td', link(t.name)), figure(t.bytes, bytes), figure(t.bytesIn, rate), el('td', number(t.partitions)),
+      el('td', t.replicationFactor, t.maxReplicationFactor > t.replicationFactor && '–' + t.maxReplicationFactor),
+      el('td', el(/^(offline|under|invalid)/.test(t.state) ? 'span.bad' : 'span.dim', t.state, t.affected && ` (${number(t.affected)})`)));
+  };
+  const isOld = batonTime() - Date.parse(l.taken) > LOST, hasMore = l.matching > l.topics.length && view.rows < MAX_TOPICS;
+  draw('topic-table', !l.matching ? el('p', l.total ? 'No topic has that in its name.' : 'There are no topics.') : [
+    el('table', el('thead', el('tr', Object.entries(TOPIC_COLUMNS).map(head))), el('tbody', l.topics.map(row))),
+    el('p.dim', `${number(l.topics.length)} of ${count(l.matching, l.matching < l.total ? 'matching topic' : 'topic')}`,
+      isOld && `, at ${clock(l.taken)} UTC`, '. Sizes count one replica. ',
+      l.topics.some(t => t.unmeasured) && 'With ? or +, some partitions have not been measured. ',
+      hasMore && el('button', { 'data-rows': 10 * view.rows }, 'more'))]);
+}
+
 function drawBatons({ control: c, kinds, counts }) {
   if (!c) return draw('batons');
   const state = b => {
@@ -434,7 +462,7 @@ function update() {
   clusterState = r ? JSON.stringify([r.counts, r.brokers]) : '';
   const ids = String(r?.brokers.filter(b => !isDown(b)).map(b => b.id));
   if (ids !== serving.ids || r?.job?.running) Object.assign(serving, { ids, since: Date.now() });
-  [report, explanation, failure, comparison, load].forEach(source => source.poll());
+  [report, explanation, failure, comparison, load, topics].forEach(source => source.poll());
   drawVerdict(r);
   if (document.hidden) return;
   const summary = r && JSON.stringify([r.kinds, r.counts.brokers, r.control?.active]);
@@ -443,6 +471,7 @@ function update() {
     lastSummary = summary;
   }
   if (r) [drawCauses, drawJob, drawWork, drawBrokers, drawBatons].forEach(part => part(r));
+  drawTopics();
   drawComparison();
   drawExplanation();
   drawEvents();
@@ -455,6 +484,8 @@ document.addEventListener('click', event => {
   if (data.broker) view.broker = Number(data.broker);
   if (data.measure) view.measure = data.measure;
   if ('more' in data) view.events = MAX_EVENTS;
+  if (data.sort) Object.assign(view, { sort: data.sort, reverse: data.sort === view.sort && !view.reverse });
+  if (data.rows) view.rows = Number(data.rows);
   if (data.copy) {
     getSelection().selectAllChildren(button.previousSibling);
     if (document.execCommand('copy')) view.copied = data.copy; // navigator.clipboard needs HTTPS
@@ -469,6 +500,8 @@ byId('brokers').addEventListener('keydown', event => {
   next.focus();
   next.click();
 });
+
+byId('search').addEventListener('input', update);
 
 byId('ask').addEventListener('submit', event => {
   event.preventDefault();

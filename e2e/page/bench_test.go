@@ -84,7 +84,8 @@ func BenchmarkQueries100000(b *testing.B) {
 		return fmt.Errorf("counted: %t, causes: %+v", r.Counted, r.Causes)
 	})
 	for _, path := range []string{"", "metrics", "api/v1/problems?limit=0&fresh=true", "api/v1/problems", "api/v1/brokers", "api/v1/status", "api/v1/explain/topic-7/7", "api/v1/explain/topic-7?limit=21",
-		"api/v1/why/topic-7/3", "api/v1/history?limit=50", "api/v1/events?limit=50", "api/v1/whatif?limit=0&fail=2", "api/v1/can-stop/2", "api/v1/partitions?limit=100"} {
+		"api/v1/why/topic-7/3", "api/v1/history?limit=50", "api/v1/events?limit=50", "api/v1/whatif?limit=0&fail=2", "api/v1/can-stop/2", "api/v1/partitions?limit=100",
+		"api/v1/topics?sort=size&search=7"} {
 		b.Run("/"+path, func(b *testing.B) {
 			for b.Loop() {
 				body, err := read(s.batons[0] + path)
