@@ -256,7 +256,8 @@ func TestUsage(t *testing.T) {
 func TestHabits(t *testing.T) {
 	noOutput := map[string]string{"controller run": "it logs", "controller dev": "it tells a story",
 		"controller completion bash": "a script", "controller completion zsh": "a script", "controller completion fish": "a script", "controller completion powershell": "a script"}
-	watched := []string{"controller status", "controller explain", "controller history", "controller partitions", "controller load",
+	watched := []string{"controller status", "controller explain", "controller history", "controller partitions",
+		"controller topics", "controller load",
 		"controller job"}
 	root := (&app{}).root()
 	visited := 0

@@ -21,22 +21,28 @@ import (
 )
 
 func (a *app) statusCommand() *cobra.Command {
+	var tellSeverity bool
 	c := &cobra.Command{
 		Use: "status", Short: "Show the active controller and the cluster's health", Args: cobra.NoArgs,
 		Long: "Begins with what is wrong, and the first step. If no Baton is running, and with --config, reads ZooKeeper.\n\n" +
 			"In the table of brokers, EPOCH is the broker epoch. CONFIRMED is the number of partitions whose current state the broker\n" +
 			"has acknowledged, PENDING the number of those that it has not acknowledged yet. In the table of ZooKeeper servers, EPOCH is\n" +
-			"higher after each election of their leader, and LATENCY is the time for a request since the server has started.\n\n" + exitCodes,
+			"higher after each election of their leader, and LATENCY is the time for a request since the server has started.\n\n" +
+			"The exit code is 0 whatever the verdict says. With --exit-code, it is 6 for a warning, and 7 for a critical verdict.\n\n" + exitCodes,
 		Example: "  controller status\n  controller status --socket /run/baton/admin.sock -o json\n  controller status --watch\n" +
+			"  controller status --exit-code > status.txt || mail -s Kafka oncall < status.txt\n" +
 			"  controller status --config baton.properties   # works without a running Baton\n" +
 			"  controller status --address https://baton1.example:9190 --config client.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if tellSeverity && a.flags.watch && !a.ignoreVariables(cmd, "exit-code") && !a.ignoreVariables(cmd, "watch") {
+				return admin.Usage("--exit-code cannot be used with --watch, which ends only when it is interrupted")
+			}
 			return a.watch(cmd.Context(), func(ctx context.Context, w io.Writer) error {
 				st, err := a.status(ctx)
 				if err != nil {
 					return err
 				}
-				return a.printTo(w, st, func(w io.Writer) {
+				err = a.printTo(w, st, func(w io.Writer) {
 					if st.Verdict != nil {
 						a.verdict(w, st.Verdict)
 						causes(w, st.Verdict)
@@ -44,9 +50,14 @@ func (a *app) statusCommand() *cobra.Command {
 					}
 					statusTable(w, st)
 				})
+				if err != nil || !tellSeverity {
+					return err
+				}
+				return severityCode(st.Verdict)
 			})
 		},
 	}
+	c.Flags().BoolVar(&tellSeverity, "exit-code", false, "exit with 6 if the verdict is a warning, and with 7 if it is critical")
 	a.clientFlags(c, 15*time.Second)
 	a.watchFlags(c)
 	return c

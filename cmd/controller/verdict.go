@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -11,6 +12,20 @@ import (
 )
 
 var severityColors = map[problems.Severity]string{problems.Critical: red, problems.Warning: yellow, problems.OK: green}
+
+// severityCode returns the exit code of `status --exit-code`. The codes follow those of all commands, so that a script can tell a verdict
+// from a Baton that is unreachable. Without a verdict, nothing says that all is well.
+func severityCode(r *problems.Report) error {
+	switch {
+	case r == nil:
+		return errors.New("there is no verdict, so its severity is unknown")
+	case r.Severity == problems.OK:
+		return nil
+	case r.Severity == problems.Warning:
+		return exitError(6)
+	}
+	return exitError(7)
+}
 
 // verdict prints the verdict and its first step, as the web page begins.
 func (a *app) verdict(w io.Writer, r *problems.Report) {
