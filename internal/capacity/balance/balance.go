@@ -9,9 +9,9 @@
 //  2. It moves and exchanges replicas as long as that pays for the bytes (moves.go, exchanges.go).
 //  3. It orders the steps so that no disk grows beyond 85 % (order.go).
 //  4. It chooses preferred leaders, which copies nothing (leaders.go).
-//  5. It evens out the disks of each broker (disk_moves.go).
+//  5. It evens out the disks of each broker, or only relieves the full ones (even_disks.go, disk_moves.go).
 //
-// search.go has the search that 2, 4 and 5 share. refusals.go says why there is no proposal, and leftout.go why a partition has no
+// search.go has the search that 2 and 4 share. refusals.go says why there is no proposal, and leftout.go why a partition has no
 // step. review.go applies the same rules to the steps of a file, and plan.go to an approved proposal, before it becomes a job.
 package balance
 
@@ -127,6 +127,6 @@ func (m *model) place() ([]*part, error) {
 		return nil, err
 	}
 	m.chooseLeaders(len(order) > 0)
-	m.diskMoves = m.evenOutDisks(m.budgetAfter(order))
+	m.diskMoves = m.moveBetweenDisks(m.budgetAfter(order))
 	return order, nil
 }

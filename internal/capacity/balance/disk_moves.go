@@ -12,17 +12,8 @@ import (
 	"baton/snapshot"
 )
 
-// This file moves replicas between the disks of a broker. These steps follow all others, and take only replicas that stay on their broker.
-
-const (
-	// Disks are evened out if their use differs by more than unevenDisks of their size, until it differs by evenDisks.
-	unevenDisks = 10 * percent
-	evenDisks   = 4 * percent
-	// One move has to take leastMove of its disk, and all moves of a broker leastMoves. Otherwise every small log would leave a disk that
-	// other files have filled.
-	leastMove  = percent / 1000
-	leastMoves = percent
-)
+// This file has the rules and the steps of moves between the disks of a broker. These steps follow all others, and take only replicas that
+// stay on their broker. even_disks.go chooses them.
 
 // diskMove is the move of a replica between two log directories, which are indexes in its broker's LogDirs.
 type diskMove struct {
@@ -113,103 +104,9 @@ func (m *model) whyLogStays(p *part, b *broker) string {
 	return ""
 }
 
-// needsMoves reports whether the options ask to even out the disks of a broker.
-func (m *model) needsMoves(b *broker) bool {
-	low, high, full := most, int64(0), false
-	for i := range b.disks {
-		if v := &b.disks[i]; v.Reported {
-			low, high, full = min(low, v.fullness()), max(high, v.fullness()), full || v.wasFull
-		}
-	}
-	return b.role == member && (full && high > low && m.options.relieves() || high-low > unevenDisks && m.options.evensOut())
-}
-
-// budgetAfter returns what some steps leave of Options.MaxBytes.
-func (m *model) budgetAfter(order []*part) int64 {
-	budget := cmp.Or(m.options.MaxBytes, most)
-	for _, p := range order {
-		budget -= p.bytes()
-	}
-	return budget
-}
-
-// evenOutDisks makes the moves between disks that the options ask for, with at most budget bytes.
-func (m *model) evenOutDisks(budget int64) (moves []diskMove) {
-	logs := make([][]diskMove, len(m.brokers))
-	for _, b := range m.members {
-		if m.needsMoves(b) && m.whyNoMoves(b) == "" {
-			logs[b.index] = []diskMove{}
-		}
-	}
-	for i := range m.parts {
-		p := &m.parts[i]
-		for _, r := range p.now {
-			if b := &m.brokers[r.broker]; logs[r.broker] != nil && p.mayChangeDisk() && r.inSync {
-				if c, ok := p.moveOn(b, 0); ok && m.whyLogStays(p, b) == "" && (m.options.evensOut() || c.source().wasFull) {
-					logs[r.broker] = append(logs[r.broker], c)
-				}
-			}
-		}
-	}
-	m.effort = baseEffort
-	for _, full := range []bool{true, false} { // the budget goes to full disks first
-		for _, b := range m.members {
-			if b.hadFullDisk() == full && len(logs[b.index]) > 0 {
-				moves = append(moves, m.moveLogs(logs[b.index], &budget)...)
-			}
-		}
-	}
-	return moves
-}
-
 // mayChangeDisk reports whether the partition's logs may move between disks. That does not depend on its other replicas.
 func (p *part) mayChangeDisk() bool {
 	return p.stays == free || p.stays == lagging || p.stays == silent || p.stays == writeStop
-}
-
-// moveLogs evens out the disks of one broker with some of its logs.
-func (m *model) moveLogs(logs []diskMove, budget *int64) (moves []diskMove) {
-	moved := int64(0)
-	s := search[*diskMove]{activity: "moving replicas between disks", items: len(logs),
-		best: func(item int) (*diskMove, int64) {
-			if c := &logs[item]; c.size <= *budget {
-				return c, c.aim()
-			}
-			return nil, 0
-		},
-		apply: func(c *diskMove) {
-			c.account(1)
-			moves, moved, *budget = append(moves, *c), moved+c.source().partOf(c.size), *budget-c.size
-			c.size = 0 // a log moves once
-		}}
-	for changed := true; changed; {
-		changed = descend(m, s)
-	}
-	if moved >= leastMoves {
-		return moves
-	}
-	for _, c := range moves {
-		c.account(-1)
-		*budget += c.size
-	}
-	return nil
-}
-
-// aim gives the move its best target, and returns its score. A move that turns half of the difference around does not pay.
-func (c *diskMove) aim() (score int64) {
-	from := c.source()
-	for i := range c.broker.disks {
-		to := &c.broker.disks[i]
-		gap, shift := from.fullness()-to.fullness(), from.partOf(c.size)+to.partOf(c.size)
-		pays := gap > evenDisks && 2*shift < 3*gap || from.wasFull && from.settled().OverLimit()
-		if !pays || to == from || !to.Reported || !from.Reported || c.size > to.Room() || from.partOf(c.size) < leastMove {
-			continue
-		}
-		if gain := 1 + mulDiv(shift, max(2*gap-shift, 0), whole); gain > score {
-			c.to, score = to.Dirs[0], gain
-		}
-	}
-	return score
 }
 
 // giveMove adds a move that an operator has named.

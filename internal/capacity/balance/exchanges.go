@@ -40,7 +40,7 @@ func (mv *mover) bestExchange(a *broker, sample func(*broker) []place) (best exc
 			continue
 		}
 		takes := mv.halves(sample(b), b, a)
-		mv.effort -= int64(len(gives) * len(takes))
+		mv.work += int64(len(gives) * len(takes))
 		for i := range gives {
 			old := mv.parts[gives[i].part].now[gives[i].index]
 			for j := range takes {
@@ -64,7 +64,7 @@ func (mv *mover) bestExchange(a *broker, sample func(*broker) []place) (best exc
 func (mv *mover) opposites(a *broker) []*broker {
 	l := slices.MaxFunc(replicaLoads, func(x, y load) int { return cmp.Compare(a.distance(x), a.distance(y)) })
 	sign := int64(cmp.Compare(a.load[l], a.bands[l].share))
-	mv.effort -= 10 * int64(len(mv.receivers))
+	mv.work += 10 * int64(len(mv.receivers))
 	return slices.SortedFunc(slices.Values(mv.receivers), func(x, y *broker) int {
 		return cmp.Or(cmp.Compare(sign*x.bands[l].deviation(x.load[l]), sign*y.bands[l].deviation(y.load[l])), cmp.Compare(x.id, y.id))
 	})
@@ -72,7 +72,7 @@ func (mv *mover) opposites(a *broker) []*broker {
 
 // halves returns the allowed moves of those replicas that are still on a broker.
 func (mv *mover) halves(places []place, from, to *broker) (out []half) {
-	mv.effort -= int64(len(places))
+	mv.work += int64(len(places))
 	for _, at := range places {
 		p := &mv.parts[at.part]
 		if old := p.now[at.index]; old.broker == from.index && mv.mayMove(p, int(at.index), to) {

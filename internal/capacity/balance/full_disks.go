@@ -1,7 +1,6 @@
 package balance
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 )
@@ -28,8 +27,8 @@ func (b *broker) hadFullDisk() bool {
 
 // relief is what can leave a full disk.
 type relief struct {
-	within int64   // the bytes that move to other disks of its broker
-	places []place // the replicas that may move to other brokers
+	within int64     // the bytes that move to other disks of its broker
+	logs   sizedLogs // the replicas that may move to other brokers
 }
 
 // relieveDisks moves replicas from full disks to other brokers.
@@ -38,7 +37,7 @@ func (m *model) relieveDisks() {
 		return
 	}
 	// The moves between disks are only tried here, because they follow all other steps. Their targets keep the room for them meanwhile.
-	planned, reliefs := m.evenOutDisks(most), make([][]relief, len(m.brokers))
+	planned, reliefs := m.moveBetweenDisks(most), make([][]relief, len(m.brokers))
 	slices.SortFunc(planned, byReplica)
 	for i := range reliefs {
 		reliefs[i] = make([]relief, len(m.brokers[i].disks))
@@ -51,17 +50,17 @@ func (m *model) relieveDisks() {
 		p := &m.parts[i]
 		for j, r := range p.now {
 			b, of := &m.brokers[r.broker], &reliefs[r.broker][r.disk]
-			if !b.disks[r.disk].wasFull || !m.mayRelieve(p, r) {
+			if v := &b.disks[r.disk]; !v.wasFull || v.settled().Room()+of.within >= 0 || !m.mayRelieve(p, r) {
 				continue
 			}
 			if _, moves := slices.BinarySearchFunc(planned, diskMove{part: p, broker: b}, byReplica); !moves {
-				of.places = append(of.places, place{int32(i), int32(j)})
+				of.logs = append(of.logs, sizedLog{place{int32(i), int32(j)}, r.size})
 			}
 		}
 	}
 	for _, b := range m.members {
 		for i, r := range reliefs[b.index] {
-			m.relieve(&b.disks[i], r.places, r.within)
+			m.relieve(&b.disks[i], r)
 		}
 	}
 	for _, c := range planned {
@@ -77,19 +76,45 @@ func (m *model) mayRelieve(p *part, r replica) bool {
 		!slices.ContainsFunc(p.info.Replicas, m.silent.Has)
 }
 
-// relieve takes the smallest replica that is enough from a disk, or else the largest, until the rest can move within the broker.
-func (m *model) relieve(v *volume, places []place, within int64) {
-	size := func(at place) int64 { return m.parts[at.part].now[at.index].size }
-	slices.SortStableFunc(places, func(a, b place) int { return cmp.Compare(size(a), size(b)) })
-	for len(places) > 0 && v.settled().Room()+within < 0 {
-		i, _ := slices.BinarySearchFunc(places, -v.settled().Room()-within, func(at place, n int64) int { return cmp.Compare(size(at), n) })
-		i = min(i, len(places)-1)
-		p, index := &m.parts[places[i].part], int(places[i].index)
-		if r, _, found := m.bestPlace(p, index); found && m.mayMove(p, index, &m.brokers[r.broker]) {
-			m.replace(p, index, r)
-		}
-		places = slices.Delete(places, i, i+1)
+// relieve takes replicas from a disk until the rest can move within the broker.
+func (m *model) relieve(v *volume, r relief) {
+	if len(r.logs) == 0 {
+		return
 	}
+	r.logs.sort()
+	roomy := m.receiversWithRoom()
+	for len(r.logs) > 0 && v.settled().Room()+r.within < 0 {
+		at := r.logs.take(r.logs.nextToLeave(-v.settled().Room() - r.within))
+		p, index := &m.parts[at.part], int(at.index)
+		// In a cluster that is full, most replicas have no place. That is cheaper to see than which place is the best.
+		if !slices.ContainsFunc(roomy, func(to roomyBroker) bool { return p.size <= to.room && m.mayMove(p, index, to.broker) }) {
+			continue
+		}
+		if to, _, found := m.bestPlace(p, index); found && m.mayMove(p, index, &m.brokers[to.broker]) {
+			m.replace(p, index, to)
+			roomy = m.receiversWithRoom()
+		}
+	}
+}
+
+// roomyBroker is a broker with the size of the largest replica that fits there.
+type roomyBroker struct {
+	*broker
+	room int64
+}
+
+func (m *model) receiversWithRoom() []roomyBroker {
+	out := make([]roomyBroker, 0, len(m.receivers))
+	for _, b := range m.receivers {
+		room := int64(0)
+		for i := range b.disks {
+			room = max(room, b.disks[i].Room())
+		}
+		if room > 0 {
+			out = append(out, roomyBroker{b, room})
+		}
+	}
+	return out
 }
 
 // diskNotes says why replicas do not move between the disks of brokers that need it.

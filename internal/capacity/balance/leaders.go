@@ -68,7 +68,7 @@ func (e *elector) changeLeaders() bool {
 			if int32(i) == p.leader || !e.mayLead(p, i) {
 				continue
 			}
-			e.effort--
+			e.work++
 			h := e.handoff(place{int32(item), int32(i)})
 			if gain := h.from.gain(-h.in, -piece) + h.to.gain(h.in, piece) - h.price; gain > bestGain {
 				best, bestGain = h.place, gain
@@ -104,7 +104,7 @@ func (e *elector) bestChain(b *broker, places []place) (best [2]place, bestGain 
 			}
 		}
 	}
-	e.effort -= int64(len(gets) * len(passes))
+	e.work += int64(len(gets) * len(passes))
 	for _, g := range gets {
 		relief := g.from.gain(-g.in, -piece)
 		for _, p := range passes {

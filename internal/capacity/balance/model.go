@@ -29,7 +29,8 @@ type model struct {
 	idleTraffic string // why traffic causes no copies; empty if it does
 	busiest     int64  // the most traffic that a member has before the proposal
 	searched    []load // what the current search improves
-	effort      int64  // how many more changes the search may evaluate
+	work        int64  // how many changes have been evaluated
+	workLimit   int64  // where the current search ends
 	exhausted   bool   // a search has ended because its effort was used up
 	moves       int32  // how many moves have been made
 	limited     bool   // Options.MaxBytes has cut the steps

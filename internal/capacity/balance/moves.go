@@ -132,7 +132,7 @@ func (mv *mover) bestMove(at place, tries int) (best move, bestScore int64) {
 	from := &mv.brokers[old.broker]
 	relief := from.cost - from.replicaCost(-old.size, -p.in, -piece)
 	try := func(to *broker) bool {
-		if mv.effort--; !mv.mayMove(p, int(at.index), to) {
+		if mv.work++; !mv.mayMove(p, int(at.index), to) {
 			return false
 		}
 		r := p.replicaOn(to)

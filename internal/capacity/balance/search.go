@@ -67,13 +67,14 @@ func descend[C any](m *model, s search[C]) (changed bool) {
 // come last. In a large cluster, a stage has to gain a thousandth of the cost, because a load that cannot reach its band allows tiny
 // gains for a long time.
 func (m *model) improve(loads []load, stages ...func() bool) (gain int64) {
-	m.searched, m.effort = loads, baseEffort
+	effort := int64(baseEffort)
 	for i := range m.brokers {
-		m.effort += m.brokers[i].load[replicaLoad] / piece * effortPerReplica
+		effort += m.brokers[i].load[replicaLoad] / piece * effortPerReplica
 	}
 	if m.options.brief {
-		m.effort /= briefShare
+		effort /= briefShare
 	}
+	m.searched, m.workLimit = loads, m.work+effort
 	start := m.unevenness(loads)
 	for i := 0; i < len(stages); i++ {
 		before := m.unevenness(loads)
@@ -89,9 +90,9 @@ func (m *model) spend(activity string, n int) bool {
 	if n%reportEvery == 0 {
 		m.report(activity)
 	}
-	m.effort--
-	m.exhausted = m.exhausted || m.effort < 0
-	return m.effort >= 0
+	m.work++
+	m.exhausted = m.exhausted || m.work > m.workLimit
+	return m.work <= m.workLimit
 }
 
 func (m *model) report(activity string) {
@@ -157,7 +158,7 @@ func (m *model) sampler(include func(p *part, i int) bool) func(*broker) []place
 				all[r.broker] = append(all[r.broker], place{int32(i), int32(j)})
 			}
 		}
-		m.effort -= int64(len(p.now))
+		m.work += int64(len(p.now))
 	}
 	return func(b *broker) []place {
 		if len(all[b.index]) > sampleSize {
@@ -169,7 +170,7 @@ func (m *model) sampler(include func(p *part, i int) bool) func(*broker) []place
 
 func (m *model) sample(places []place) (out []place) {
 	const third = sampleSize / 3
-	m.effort -= 20 * int64(len(places))
+	m.work += 20 * int64(len(places))
 	takeHeaviest := func(weight func(*part) int64) {
 		slices.SortFunc(places, func(a, b place) int {
 			return cmp.Or(cmp.Compare(weight(&m.parts[b.part]), weight(&m.parts[a.part])), cmp.Compare(a.part, b.part))
