@@ -72,6 +72,8 @@ func (m *model) whyNoMoves(b *broker) string {
 	switch {
 	case !b.info.MovesLogs:
 		return job.OldBroker
+	case slices.ContainsFunc(b.disks, func(v volume) bool { return v.Failed }):
+		return "has a failed log directory, and Kafka then moves no log between its other disks"
 	case m.options.KeepThrottles && !m.options.ForKafkasTool && m.keptMoveRate(b) == 0:
 		return "has no " + job.MoveRateKey + ", which --keep-throttles needs"
 	}
@@ -122,8 +124,6 @@ func (m *model) giveMove(p *part, b *broker, to int) error {
 		why = `the broker reports no log of it: write "any"`
 	case broker != "":
 		why = "the broker " + broker + `: write "any" for replicas that stay, or move the replica to another broker`
-	case b.info.LogDirs[to].Error != "":
-		why = "that directory has failed: name another one"
 	case !p.mayChangeDisk() && why == "":
 		why = m.skipped(p).Why
 	}

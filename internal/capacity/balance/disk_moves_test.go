@@ -2,6 +2,7 @@ package balance
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -113,4 +114,23 @@ func TestDamagedClustersWithNewDisks(t *testing.T) {
 	if moves == 0 {
 		t.Error("no replica moves between disks")
 	}
+}
+
+func TestBrokerWithAFailedDirectoryUsesOtherBrokers(t *testing.T) {
+	plan := propose(t, withNewDisks(true), Options{}).Plan(withNewDisks(true), Options{}, "balance")
+	d := withNewDisks(true)
+	d.Brokers[0].LogDirs = append(d.Brokers[0].LogDirs, snapshot.LogDir{Path: "/c", Error: "KAFKA_STORAGE_ERROR"})
+	for _, o := range []Options{{}, {Repair: true}} {
+		p := propose(t, d, o)
+		if slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Move != nil && s.Move.Broker == 1 }) || p.DiskMoves == 0 ||
+			p.broker(1).Then.FullestPercent > 85 {
+			t.Errorf("got %+v", p)
+		}
+		wantText(t, p, "Nothing moves between the disks of broker 1: such a broker has a failed log directory")
+		wantSameJob(t, "with a failed directory", d, o, p)
+	}
+	_, err := Review(d, []Target{{"t", 0, ids{1, 2}, []string{"/b", "any"}}}, Options{}, nil)
+	wantError(t, err, false, "the broker has a failed log directory")
+	_, err = plan.Check(d)
+	wantError(t, err, false, "the broker has a failed log directory")
 }
