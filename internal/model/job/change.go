@@ -67,7 +67,7 @@ func (h *Head) HandBack(by Change) {
 	}
 }
 
-// Complete reports whether the job has ended with all its steps done and its brokers empty.
+// Complete reports whether the job has ended with all its steps done, its brokers empty, and one replication factor in its topics.
 func (h *Head) Complete() bool {
-	return h.State == Ended && h.Result != nil && h.Result.Done == h.Steps && h.Result.Remaining == 0
+	return h.State == Ended && h.Result != nil && h.Result.Done == h.Steps && h.Result.Remaining == 0 && h.Result.OtherFactor == nil
 }

@@ -86,6 +86,8 @@ type Result struct {
 	Skipped   int   `json:"skipped"` // steps
 	// Remaining is the number of replicas that the leaving brokers still had.
 	Remaining int `json:"remaining,omitempty"`
+	// OtherFactor is set if partitions were added or left out while the job has changed the replication factor of their topics.
+	OtherFactor *OtherFactor `json:"otherFactor,omitempty"`
 }
 
 // Step is the reassignment of one partition, or the move of one replica between disks.

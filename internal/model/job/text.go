@@ -57,7 +57,7 @@ func (r *Result) summary(steps int) string {
 	if r.Remaining > 0 {
 		text += "; " + phrase.Many(r.Remaining, "replica") + " could not be moved"
 	}
-	return text
+	return text + r.OtherFactor.Clause()
 }
 
 func stepsDone(done, skipped, steps int) string {

@@ -7,6 +7,7 @@ import (
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/deletion"
+	"baton/planner/internal/jobs"
 	"baton/planner/internal/kernel"
 )
 
@@ -16,7 +17,7 @@ func TestPartitionsAreAddedUpToTheLimit(t *testing.T) {
 	im.PutTopic(cluster.Topic{Name: "t",
 		Partitions: []cluster.Partition{{Assignment: im.InternAssignment(partition.Assignment{Replicas: []int32{1}})}}})
 	var pa PartitionAdditions
-	pa.Reset(&Env{Context: &kernel.Context{Image: im}, TopicDeletions: &deletion.TopicDeletions{}})
+	pa.Reset(&Env{Context: &kernel.Context{Image: im}, Jobs: &jobs.Jobs{}, TopicDeletions: &deletion.TopicDeletions{}})
 	const room = 3
 	for count, allowed := range map[int32]bool{1 + room: true, 2 + room: false} {
 		if _, why := pa.validateAddition(api.CreatePartitionsTopic{Name: "t", Count: count}, room); (why == nil) != allowed {

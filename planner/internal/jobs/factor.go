@@ -1,0 +1,41 @@
+package jobs
+
+import (
+	"baton/cluster"
+	"baton/internal/base/ordered"
+	"baton/internal/model/job"
+	"baton/partition"
+)
+
+// The steps of a job never change, so it has none for partitions that are added while it changes the replication factor of their topic.
+// Those that Baton places get the new factor. Others, whose replicas a client or another controller has chosen, are named at the end.
+
+// NewFactor returns the replication factor that the job is giving to a topic, or 0.
+func (js *Jobs) NewFactor(t *cluster.Topic) int {
+	if !js.carriesOut() || js.job.State == job.Cancelling {
+		return 0
+	}
+	if steps := js.run.byTopic[t.Name]; len(steps) == 0 || !js.job.Steps[steps[0]].SameTopic(t.Created) {
+		return 0
+	}
+	return js.job.Factor()
+}
+
+// otherFactor returns the partitions that lack the new factor of their topic, or nil.
+func (js *Jobs) otherFactor() (others *job.OtherFactor) {
+	if js.job.Factor() == 0 {
+		return nil
+	}
+	for _, name := range ordered.Keys(js.run.byTopic) {
+		t := js.env.Image.Topic(name)
+		if t == nil || t.Deleting || js.NewFactor(t) == 0 {
+			continue
+		}
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; len(p.Assignment.TargetReplicas()) != js.job.Factor() {
+				others = others.With(partition.ID{Topic: name, Number: p.Number}.String())
+			}
+		}
+	}
+	return others
+}
