@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 type jobNode struct {
 	*fakeNode
 	cluster *snapshot.Document
+	later   *snapshot.Document // the cluster when a job starts, if it has changed
 
 	mu      sync.Mutex
 	job     *job.Job
@@ -65,7 +67,7 @@ func (n *jobNode) Reassignments(context.Context) ([]snapshot.Reassignment, error
 }
 
 func (n *jobNode) StartJob(_ context.Context, plan balance.Plan, req admin.Request) (job.Head, error) {
-	j, err := plan.Check(n.cluster)
+	j, err := plan.Check(cmp.Or(n.later, n.cluster))
 	if err != nil {
 		return job.Head{}, admin.Refused("%w", err)
 	}
@@ -147,6 +149,16 @@ func TestWhenAJobStarts(t *testing.T) {
 				t.Errorf("the job is %+v", n.job)
 			}
 		})
+	}
+}
+
+func TestTopicChangesBeforeTheAnswer(t *testing.T) {
+	for text, code := range map[string]int{"topic audit-1 was deleted": 0, "or its topic was recreated": 4} {
+		n := newJobNode()
+		n.later = grownCluster().Snapshot()
+		n.cluster.Topic("audit-1").Created = 7
+		n.later.Topic("audit-1").Created, n.later.Topic("audit-1").Marked = 8, code == 0
+		n.run(t, ">y\n", "empty-broker 3").want(t, code, "The job leaves out 1 step of the proposal", text, "Job j1 has started")
 	}
 }
 

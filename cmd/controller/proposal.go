@@ -196,7 +196,14 @@ func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapsho
 	} else if err == nil {
 		started, err = a.startJob(ctx, plan)
 	}
+	if started != nil && started.Dropped != nil && started.Dropped.Changed > 0 {
+		err = admin.Partly("the job leaves out %s of partitions that have changed since the proposal: run the command again after its end",
+			phrase.Many(started.Dropped.Changed, "step"))
+	}
 	return errors.Join(err, a.print(startedProposal{p, started}, func(w io.Writer) {
+		if started != nil && started.Dropped != nil {
+			_, _ = fmt.Fprintf(w, "%s.\n", printable(started.Dropped.String()))
+		}
 		if started != nil {
 			_, _ = fmt.Fprintf(w, "Job %s has started. `controller job --watch` shows how far it is.\n", started.ID)
 		}

@@ -2,6 +2,7 @@ package balance
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"baton/internal/base/phrase"
@@ -58,7 +59,7 @@ func offlineBrokers(d *snapshot.Document) (ids []int32) {
 }
 
 // Check applies the rules of a proposal to the plan and a newer snapshot. It returns the job without its id, operator and time, or an
-// *Error.
+// *Error. A change of one partition costs only its own steps, which Head.Dropped names.
 func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 	switch n := len(p.Steps); {
 	case n == 0 || p.Rate < 0:
@@ -69,23 +70,25 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 	if err := checkIdle(d); err != nil {
 		return job.Job{}, err
 	}
-	targets, err := p.targets(d)
-	if err != nil {
-		return job.Job{}, err
+	if i := slices.IndexFunc(p.Steps, changesNothing); i >= 0 {
+		return job.Job{}, misuse("the step of %v changes nothing: expected other replicas after it than before", p.Steps[i].ID())
 	}
+	p, dropped := p.withoutOutdated(d)
 	o := Options{Empty: p.Leaving, Rate: p.Rate, AcceptRacks: p.AcceptRacks, KeepThrottles: p.KeepThrottles, approved: true,
 		AcceptWriteStop: true} // the consent is for single steps, and is checked below
 	o.diskMoves = slices.DeleteFunc(slices.Clone(p.Steps), func(s job.Step) bool { return s.Kind() == job.Reassigns })
-	checked, err := Review(d, targets, o, nil)
-	switch {
-	case err != nil:
+	checked, err := Review(d, p.targets(), o, nil)
+	if err != nil {
 		return job.Job{}, err
-	case len(checked.Skipped) > 0:
-		s := checked.Skipped[0]
-		return job.Job{}, outdated("%s-%d cannot move any more, because %s", s.Topic, s.Partition, s.Why)
+	}
+	for _, s := range checked.Skipped {
+		dropped = dropped.WithChanged(fmt.Sprintf("%s-%d cannot move any more, because %s", s.Topic, s.Partition, s.Why))
+	}
+	if len(checked.Steps) == 0 && dropped != nil {
+		return job.Job{}, outdated("%s", dropped.Reasons[0])
 	}
 	j := job.Job{Head: job.Head{Command: p.Command, Steps: len(checked.Steps), Rate: cmp.Or(p.Rate, DefaultRate),
-		Offline: offlineBrokers(d), KeepThrottles: p.KeepThrottles, Replaces: p.Replaces, State: job.Running}}
+		Offline: offlineBrokers(d), KeepThrottles: p.KeepThrottles, Replaces: p.Replaces, Dropped: dropped, State: job.Running}}
 	for _, id := range j.Offline {
 		if !slices.Contains(p.Offline, id) && !slices.Contains(p.Leaving, id) {
 			return job.Job{}, outdated("broker %d has gone offline, or is shutting down", id)
@@ -161,27 +164,19 @@ func TooManySteps(n int) error {
 		phrase.Thousands(job.MaxSteps), phrase.Thousands(n))
 }
 
-// targets returns the targets of the steps, if their partitions are still as the operator has seen them.
-func (p *Plan) targets(d *snapshot.Document) ([]Target, error) {
+func changesNothing(s job.Step) bool {
+	return s.Kind() == job.Reassigns && slices.Equal(s.Before, s.After)
+}
+
+// targets returns the targets of the steps that reassign a partition.
+func (p *Plan) targets() []Target {
 	targets := make([]Target, 0, len(p.Steps))
 	for i := range p.Steps {
-		s := &p.Steps[i]
-		t := Target{s.Topic, s.Partition, s.After, s.LogDirs}
-		switch state, now := d.StateOf(s); {
-		case s.Kind() == job.MovesLog && state == job.StepWaiting:
-			continue
-		case s.Kind() == job.MovesLog:
-			return nil, outdated("%s has left %q on broker %d, or is leaving it", t.name(), s.Move.From, s.Move.Broker)
-		case slices.Equal(s.Before, s.After):
-			return nil, misuse("the step of %s changes nothing: expected other replicas after it than before", t.name())
-		case now == nil:
-			return nil, outdated("%s does not exist any more, or its topic was recreated", t.name())
-		case state != job.StepWaiting || !slices.Equal(now.Replicas, s.Before):
-			return nil, outdated("%s has the replicas %s, and not %s any more", t.name(), phrase.IDs(now.Replicas), phrase.IDs(s.Before))
+		if s := &p.Steps[i]; s.Kind() == job.Reassigns {
+			targets = append(targets, Target{s.Topic, s.Partition, s.After, s.LogDirs})
 		}
-		targets = append(targets, t)
 	}
-	return targets, nil
+	return targets
 }
 
 func outdated(format string, args ...any) error {

@@ -146,7 +146,6 @@ func wantSameJob(t testing.TB, name string, d *snapshot.Document, o Options, p *
 }
 
 func TestPlansAreCheckedAgain(t *testing.T) {
-	first := func(d *snapshot.Document) *snapshot.Partition { return &d.Topics[0].Partitions[0] }
 	snap := func() *snapshot.Document {
 		d := grown("", "", "", "", "").Add("other", gb, 0, ids{1, 5}).Snapshot()
 		d.Topics[0].Created = 7
@@ -160,16 +159,14 @@ func TestPlansAreCheckedAgain(t *testing.T) {
 		t.Fatalf("got %+v, %v", j, err)
 	}
 	for want, change := range map[string]func(*snapshot.Document){
-		"or its topic was recreated":      func(d *snapshot.Document) { d.Topics[0].Created = 8 },
-		"orders-0 does not exist":         func(d *snapshot.Document) { d.Topics = d.Topics[1:] },
-		"orders-0 has the replicas 2, 1,": func(d *snapshot.Document) { first(d).Replicas = ids{2, 1, 3} },
-		"orders-0 cannot move any more":   func(d *snapshot.Document) { first(d).Leader = -1 },
-		"broker 5 has gone offline":       func(d *snapshot.Document) { d.Brokers = d.Brokers[:4] },
-		"broker 4 is drained":             func(d *snapshot.Document) { d.Drained = ids{4} },
-		"find room below 85 %":            func(d *snapshot.Document) { d.Brokers[3].LogDirs[0].UsableBytes = 200 * gb },
-		"throttles that are set":          func(d *snapshot.Document) { d.Topics[0].Throttles = map[string]string{job.ReplicasKey: "*"} },
-		"migration to KRaft":              func(d *snapshot.Document) { d.Migration = "dual write" },
-		"is running: wait for its end":    func(d *snapshot.Document) { d.Job = &job.Progress{Head: job.Head{State: job.Running}} },
+		"or its topic was recreated":   func(d *snapshot.Document) { d.Topics[0].Created = 8 },
+		"topic orders was deleted":     func(d *snapshot.Document) { d.Topics = d.Topics[1:] },
+		"broker 5 has gone offline":    func(d *snapshot.Document) { d.Brokers = d.Brokers[:4] },
+		"broker 4 is drained":          func(d *snapshot.Document) { d.Drained = ids{4} },
+		"find room below 85 %":         func(d *snapshot.Document) { d.Brokers[3].LogDirs[0].UsableBytes = 200 * gb },
+		"throttles that are set":       func(d *snapshot.Document) { d.Topics[0].Throttles = map[string]string{job.ReplicasKey: "*"} },
+		"migration to KRaft":           func(d *snapshot.Document) { d.Migration = "dual write" },
+		"is running: wait for its end": func(d *snapshot.Document) { d.Job = &job.Progress{Head: job.Head{State: job.Running}} },
 	} {
 		d := snap()
 		change(d)

@@ -42,6 +42,9 @@ type Head struct {
 	// Declined are the failures whose repair an operator has cancelled. Each job inherits them, until they have ended.
 	Declined []Failure `json:"declinedRepairs,omitempty"`
 
+	// Dropped is set if partitions have changed between the proposal and the start.
+	Dropped *Dropped `json:"dropped,omitempty"`
+
 	// Leaving are the brokers that the job empties. They get no new partitions, until they are stopped or the job is cancelled.
 	Leaving []int32 `json:"leaving,omitempty"`
 	// Offline are the brokers that were offline when the operator approved the job. It does not wait for them.
