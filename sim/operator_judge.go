@@ -88,11 +88,12 @@ func (s *site) judgePartition(p history.Partition) error {
 		return fmt.Errorf("%v is being reassigned", p.ID)
 	case len(p.Replicas) < len(s.created[p.ID]):
 		return fmt.Errorf("%v has only the replicas %v", p.ID, p.Replicas)
+	case len(p.Replicas) > highestFactor && !exemption.OfflineStepStays.If(s.history.WasOffline(p.ID)):
+		return fmt.Errorf("%v has a surplus among the replicas %v", p.ID, p.Replicas)
 	}
-	exemption.SurplusReplica.If(len(p.Replicas) > highestFactor)
 	for i, from := range p.Replicas {
 		for _, m := range s.brokers {
-			if why := s.whyMove(p, i, m.b.ID()); why != "" && !s.isExcused(p, from, m.b.ID()) {
+			if why := s.whyMove(p, i, m.b.ID()); why != "" && !exemption.NoSecondLog.If(s.hardware[m.b.ID()].hasLost(p.ID)) {
 				return fmt.Errorf("%v on %v could move from broker %d to broker %d: %s", p.ID, p.Replicas, from, m.b.ID(), why)
 			}
 		}
@@ -116,12 +117,6 @@ func (s *site) whyMove(p history.Partition, i int, to int32) string {
 		return "its racks have become less even"
 	}
 	return ""
-}
-
-// isExcused reports whether a limit of the manual rules out a move that would repair something.
-func (s *site) isExcused(p history.Partition, from, to int32) bool {
-	return exemption.NoSecondLog.If(s.hardware[to].hasLost(p.ID)) ||
-		exemption.BesideLostReplica.If(from != to && !s.hardware[from].hasLost(p.ID) && len(s.survivors(p)) < len(p.Replicas))
 }
 
 // survivors returns the replicas on hardware that works, or can be made to.

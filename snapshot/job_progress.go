@@ -103,9 +103,12 @@ func (d *Document) ProgressOf(j *job.Job, batonLeads bool) *job.Progress {
 	return &out
 }
 
-// copies returns the new replicas of a running step.
+// copies returns the new replicas that a running step has begun.
 func (p *Partition) copies(s *job.Step) (out []job.Copy) {
 	for _, id := range s.Receivers() {
+		if !slices.Contains(p.Replicas, id) {
+			continue
+		}
 		c := job.Copy{Topic: s.Topic, Partition: s.Partition, From: p.Leader, To: id, Bytes: max(s.Size, 0)}
 		if c.CopiedBytes = min(max(p.SizeOn(id), 0), c.Bytes); slices.Contains(p.ISR, id) {
 			c.CopiedBytes = c.Bytes

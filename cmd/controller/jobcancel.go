@@ -35,8 +35,8 @@ type cancelledJob struct {
 func (a *app) jobCancelCommand() *cobra.Command {
 	return a.jobActionFlags(&cobra.Command{
 		Use: "cancel", Short: "End the running steps, remove the throttles, and end the job", Args: cobra.NoArgs,
-		Long: "Finished steps stay; `controller job undo` proposes the way back. A running step ends with what it has: unfinished\n" +
-			"copies are deleted, and complete ones stay if the partition needs them. The command shows what remains of each partition,\n" +
+		Long: "Finished steps stay; `controller job undo` proposes the way back. A running step ends with what it has: an unfinished\n" +
+			"copy is deleted, and a complete one stays if its broker answers. The command shows what remains of each partition,\n" +
 			"and returns when the next job can start, or with exit code 4 after --timeout. It waits for no offline broker.\n" +
 			"Brokers that the job empties, or has emptied, get new partitions again.\n" +
 			"If no Baton is running, the command uses the ZooKeeper of --config. Without an active Baton, it only removes the\n" +

@@ -37,7 +37,7 @@ func plannedRemains(d *snapshot.Document) (all []remains) {
 		s, replicas := job.Step{Before: p.Step.Before, After: p.Step.After}, p.Replicas
 		if p.Step.Runs() {
 			running := s.Rest(&partition.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing})
-			if end := running.End(d.ConditionOf(t, p)); end != nil {
+			if end := s.EndOf(running, d.ConditionOf(t, p)); end != nil {
 				replicas = end
 			}
 		}

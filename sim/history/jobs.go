@@ -221,6 +221,13 @@ func (h *History) stepOf(id partition.ID) *JobStep {
 	return nil
 }
 
+// WasOffline reports whether a partition has had no leader at some time, and has got one again.
+func (h *History) WasOffline(id partition.ID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !h.jobs.offlineAt[id].IsZero()
+}
+
 // checkJobAssignment checks a partition after a write of its topic's znode. was and moved are its assignment before.
 func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int32, moved reassignment) {
 	now, m, j := h.replicas[id], h.operations.reassignments[id], h.jobs.job

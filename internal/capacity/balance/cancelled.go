@@ -37,7 +37,7 @@ func afterCancel(d *snapshot.Document) (_ *snapshot.Document, deleted []deletedL
 				continue
 			}
 			running := s.Rest(&partition.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing})
-			if replicas := running.End(d.ConditionOf(t, p)); replicas != nil {
+			if replicas := s.EndOf(running, d.ConditionOf(t, p)); replicas != nil {
 				deleted = append(deleted, keepOnly(p, replicas)...)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 
 // Lagging returns a replica that stays and is not in sync. The reassignment could not end without it.
 //
-// Deprecated: A step can end without such a replica; see End.
+// Deprecated: A step can end without such a replica; see EndOf.
 func (s *Step) Lagging(inSync isr.Set) (broker int32, found bool) {
 	for _, b := range s.After {
 		if slices.Contains(s.Before, b) && !inSync.Has(b) {
@@ -24,11 +24,28 @@ func (s *Step) Lagging(inSync isr.Set) (broker int32, found bool) {
 // minISR are, the step finishes instead, because its new replicas are needed. A step that cannot finish returns as long as no in-sync
 // replica is lost by that.
 //
-// Deprecated: Use End.
+// Deprecated: Use EndOf.
 func (s *Step) MayTakeBack(inSync isr.Set, minISR int, canFinish bool) (needed int, ok bool) {
 	needed = max(min(minISR, len(s.Before)), 1)
 	if !canFinish {
 		needed = min(needed, len(inSync))
 	}
 	return needed, len(inSync)-len(without(inSync, s.Before)) >= needed
+}
+
+// End returns the replicas that the step leaves if it runs as one reassignment, and ends now.
+//
+// Deprecated: A step runs as single changes. Use EndOf.
+func (s *Step) End(c Condition) []int32 { return s.EndOf(s, c) }
+
+// Without returns the first change of a repair that does not need one of its receivers, or nil if there is none.
+//
+// Deprecated: Use Changes.
+func (s *Step) Without(receiver int32, c Condition) *Step {
+	for _, change := range s.Changes(s.Before, c) {
+		if s.Repairs(c) && slices.Contains(s.Receivers(), receiver) && !slices.Contains(change.After, receiver) {
+			return change
+		}
+	}
+	return nil
 }

@@ -70,3 +70,13 @@ func (h *Head) moveThrottles() (out []Throttle) {
 
 // MoveQuota returns the bytes a second that the moves between the disks of a broker share, or 0 if they have no limit.
 func (c *Configs) MoveQuota(broker int32) int64 { return c.quota(MoveRateKey, broker) }
+
+// Unmoved returns the bytes that the running moves of a broker have yet to copy. Each counts at least one.
+func (l *Load) Unmoved() (bytes int64) {
+	for _, log := range l.Logs {
+		if log.Future {
+			bytes += max(log.Size-log.FutureSize, 1)
+		}
+	}
+	return bytes
+}

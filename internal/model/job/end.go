@@ -12,75 +12,55 @@ func (s *Step) Copied(inSync isr.Set) bool {
 	return !slices.ContainsFunc(s.After, func(b int32) bool { return !inSync.Has(b) && !slices.Contains(s.Before, b) })
 }
 
-// End returns the replicas that a running step leaves if it ends now, for whatever reason. It waits for no broker.
+// Arrived reports whether all replicas of After are in sync, so that the reassignment can end.
+func (s *Step) Arrived(inSync isr.Set) bool { return isr.Set(s.After).SubsetOf(inSync) }
+
+// EndOf returns the replicas that a running change of the step leaves if it ends now, for whatever reason. It waits for no broker.
 //
-// They are After if all copies are in sync, and otherwise Before. While fewer of them are in sync than the replication factor, the other
-// in-sync replicas stay, too. Each of these replaces a replica that was to be removed and is out of sync, if the racks allow it.
+// They are those before the change or those after it, whichever has more in sync. If they have equally many, a complete copy stays, and an
+// unfinished one goes. A complete copy may also replace another replica than planned, if the step removes that one and it has failed since.
 //
-// A partition without a leader keeps all replicas, because a partial copy may be all that is left. Its reassignment goes on, and End
-// returns nil, unless it needs an offline replica: then it might never end, and would be in the way of the repair.
-func (s *Step) End(c Condition) []int32 {
-	all := isr.Set(slices.Concat(s.After, s.Removed()))
+// It returns nil if the change has to go on, because it would leave no replica in sync.
+func (s *Step) EndOf(change *Step, c Condition) []int32 {
 	if c.Leader == isr.NoLeader {
-		switch {
-		case !slices.ContainsFunc(s.After, c.Offline.Has):
-			return nil
-		case len(all) == len(s.Before):
-			return s.Before
+		return change.endWithoutLeader(c)
+	}
+	ends := []*Step{change.part(change.Before, change.Before)}
+	if s.canStartFrom(change.Before) {
+		for _, other := range s.Changes(change.Before, c) {
+			if len(other.Receivers()) > 0 && other.Copied(c.InSync) {
+				ends = append(ends, other)
+			}
 		}
-		return all
 	}
-	base := s.Before
-	if o, _ := s.Obstacle(c); s.Copied(c.InSync) && (o == NoObstacle || o == Lagging && len(all) > len(s.Before)) {
-		base = s.After
+	ends = append(ends, change)
+	if change.Copied(c.InSync) { // the first of equal ends wins
+		slices.Reverse(ends)
 	}
-	spare := isr.Set(without(all, base)).Filter(c.InSync.Has)
-	if i := slices.Index(spare, c.Leader); i > 0 {
-		spare[0], spare[i] = spare[i], spare[0]
+	var best []int32
+	most := 0
+	for _, end := range ends {
+		worth := min(c.countInSync(end.After), len(change.After))
+		if slices.ContainsFunc(end.After, func(b int32) bool { return c.InSync.Has(b) && !c.Gaps.Has(b) }) {
+			worth += len(change.After) // the oldest records count more than any number of replicas without them
+		}
+		if o, _ := end.Obstacle(c); worth > most && o != BelowMinISR && o != LastComplete {
+			best, most = end.After, worth
+		}
 	}
-	needed := max(len(base), len(s.After)) - c.countInSync(base)
-	if !slices.ContainsFunc(base, func(b int32) bool { return c.InSync.Has(b) && !c.Gaps.Has(b) }) {
-		needed = max(needed, 1) // the leader has the oldest records
-	}
-	spare = spare[:min(len(spare), needed)]
-	if len(spare) == 0 {
-		return base
-	}
-	kept := isr.Set(base)
-	for _, b := range spare {
-		kept = append(without(kept, s.replacedBy(b, kept, c)), b)
-	}
-	return all.Filter(kept.Has)
+	return best
 }
 
-// replacedBy returns the replica among kept that a new one replaces, or none. It prefers one in the same rack, then the one at the same
-// place in the list, and then an offline one. A lost replica that its rack needs stays, so that the verdict and the next repair find it.
-func (s *Step) replacedBy(receiver int32, kept isr.Set, c Condition) []int32 {
-	rackOf := func(a int32) func(int32) bool {
-		return func(b int32) bool { return c.Racks[a] != "" && c.Racks[a] == c.Racks[b] }
-	}
-	sameRack := rackOf(receiver)
-	old := isr.Set(without(s.Removed(), c.InSync)).Filter(kept.Has).Filter(func(b int32) bool {
-		return c.Racks[b] == "" || sameRack(b) || len(kept.Filter(sameRack)) < len(kept.Filter(rackOf(b)))
-	})
-	if slices.ContainsFunc(old, sameRack) {
-		old = old.Filter(sameRack)
-	}
-	samePlace := func(b int32) bool { return slices.Index(s.Before, b) == slices.Index(s.After, receiver) }
-	return slices.Concat(old.Filter(samePlace), old.Filter(c.Offline.Has), old)[:min(len(old), 1)]
-}
-
-// Without returns the part of a repair that does not need one of its receivers, or nil if there is none.
-func (s *Step) Without(receiver int32, c Condition) *Step {
-	others := without(s.Receivers(), []int32{receiver})
-	if len(others) == 0 || len(others) == len(s.Receivers()) || !s.Repairs(c) {
+// endWithoutLeader removes no replica, because a partial copy may be all that is left. The reassignment goes on, unless it needs an offline
+// replica: then it might never end, and would be in the way of the repair.
+func (s *Step) endWithoutLeader(c Condition) []int32 {
+	switch {
+	case !slices.ContainsFunc(s.After, c.Offline.Has):
 		return nil
+	case len(s.Receivers()) == 0:
+		return s.Before
 	}
-	c.InSync = slices.Concat(c.InSync, others)
-	if after := s.End(c); s.isPartial(after) {
-		return s.part(s.Before, after)
-	}
-	return nil
+	return slices.Concat(s.After, s.Removed())
 }
 
 // IsRepair reports whether `repair` has proposed the job.

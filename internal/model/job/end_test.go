@@ -1,9 +1,11 @@
 package job
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
+	"baton/internal/testkit/tier"
 	"baton/isr"
 	"baton/partition"
 )
@@ -22,68 +24,110 @@ func situation(before, after, inSync, offline string, minISR int) (*Step, Condit
 		Condition{Leader: append(digits(inSync), isr.NoLeader)[0], InSync: digits(inSync), Offline: digits(offline), MinISR: minISR}
 }
 
+var twoInEachRack = map[int32]string{1: "a", 2: "b", 3: "c", 4: "b", 5: "c", 6: "a"}
+
 func TestEnd(t *testing.T) {
-	for _, x := range []struct{ what, before, after, inSync, offline, want string }{
-		{"success", "123", "423", "1234", "", "423"},
-		{"no copy is complete", "321", "124", "123", "", "321"},
-		{"a healthy partition keeps its factor", "123", "145", "1234", "", "123"},
-		{"a second broker is dead", "123", "124", "14", "23", "124"},
-		{"one of two receivers is dead", "123", "145", "15", "234", "152"},
-		{"a higher factor is reached in part", "1", "123", "13", "", "13"},
-		{"the replica to remove is needed", "12", "42", "14", "2", "421"},
-		{"the leader is the one that stays", "123", "453", "2145", "3", "4532"},
-		{"a removal would cost an in-sync replica", "312", "12", "13", "2", "312"},
-		{"a dead replica is removed", "123", "12", "1", "23", "12"},
-		{"the only source is dead", "1", "2", "", "1", ""},
-		{"no leader, and a dead replica in the target", "12", "13", "", "12", "132"},
+	for _, x := range []struct{ what, before, after, change, inSync, offline, want string }{
+		{"success", "123", "423", "423", "1234", "", "423"},
+		{"the copy is unfinished", "321", "124", "124", "123", "", "321"},
+		{"a second broker is dead", "123", "124", "124", "14", "23", "124"},
+		{"no surplus stays beside a dead replica", "12", "42", "42", "14", "2", "42"},
+		{"the receiver is dead", "123", "145", "143", "1", "234", "123"},
+		{"the copy replaces a replica that has failed since", "123", "145", "143", "124", "3", "142"},
+		{"a higher factor is reached in part", "1", "123", "13", "13", "", "13"},
+		{"a removal would cost an in-sync replica", "312", "12", "12", "13", "2", "312"},
+		{"a dead replica is removed", "123", "12", "12", "1", "23", "12"},
+		{"the only source is dead", "1", "2", "2", "", "1", ""},
+		{"no leader, and a dead replica in the target", "12", "13", "13", "", "12", "132"},
+		{"two copies of an earlier release, beside healthy replicas", "123", "145", "145", "1234", "", "123"},
+		{"one of them has the only live copy", "12", "34", "34", "3", "12", "32"},
 	} {
-		if s, c := situation(x.before, x.after, x.inSync, x.offline, 1); !slices.Equal(s.End(c), digits(x.want)) {
-			t.Errorf("%s: %v, want %s", x.what, s.End(c), x.want)
+		s, c := situation(x.before, x.after, x.inSync, x.offline, 1)
+		if got := s.EndOf(s.part(s.Before, digits(x.change)), c); !slices.Equal(got, digits(x.want)) {
+			t.Errorf("%s: %v, want %s", x.what, got, x.want)
 		}
 	}
 }
 
 func TestEndKeepsRacks(t *testing.T) {
-	for _, x := range []struct{ what, inSync, offline, want string }{
-		{"the copy is in another rack than the lost replica", "135", "2", "1523"},
-		{"it is in the same rack", "125", "3", "152"},
-		{"the rack counts more than the place", "15", "23", "152"},
+	s, c := situation("123", "154", "135", "2", 1)
+	c.Racks = twoInEachRack
+	if got := s.EndOf(s.part(s.Before, digits("152")), c); !slices.Equal(got, digits("152")) {
+		t.Errorf("the copy in rack c has replaced the lost replica in rack b: %v", got)
+	}
+}
+
+func TestSingleChanges(t *testing.T) {
+	for _, x := range []struct {
+		what, before, after, inSync, offline string
+		racks                                map[int32]string
+		want                                 []string
+	}{
+		{"one copy", "123", "423", "123", "", nil, []string{"423"}},
+		{"the leader goes last", "123", "453", "123", "", nil, []string{"431", "531"}},
+		{"an offline replica goes first", "123", "453", "23", "1", nil, []string{"432", "532"}},
+		{"then one that lags", "123", "145", "12", "", nil, []string{"142", "152"}},
+		{"a higher factor comes before a replacement", "12", "345", "12", "", nil, []string{"312", "412", "512"}},
+		{"replicas without a replacement go together", "1234", "12", "1234", "", nil, []string{"12"}},
+		{"each copy replaces the replica in its rack, the lost one first", "123", "154", "13", "2", twoInEachRack, []string{"143", "152"}},
 	} {
-		s, c := situation("123", "154", x.inSync, x.offline, 1)
-		if c.Racks = (map[int32]string{1: "a", 2: "b", 3: "c", 4: "b", 5: "c"}); !slices.Equal(s.End(c), digits(x.want)) {
-			t.Errorf("%s: %v, want %s", x.what, s.End(c), x.want)
+		s, c := situation(x.before, x.after, x.inSync, x.offline, 1)
+		c.Racks = x.racks
+		got := s.Changes(s.Before, c)
+		if !slices.EqualFunc(got, x.want, func(change *Step, want string) bool { return slices.Equal(change.After, digits(want)) }) {
+			t.Errorf("%s: %+v, want %v", x.what, got, x.want)
 		}
 	}
 }
 
-// Each end keeps as many in-sync replicas as it can, and the next controller recognizes it as the job's work.
-func TestEndExhaustively(t *testing.T) {
-	subset := func(bits int) isr.Set {
-		return digits("31524").Filter(func(b int32) bool { return bits>>(b-1)&1 == 1 })
+func subsetOf(bits int) isr.Set {
+	return digits("315246").Filter(func(b int32) bool { return bits>>(b-1)&1 == 1 })
+}
+
+// eachChange calls visit for each change on each way of a step, with each set of in-sync replicas.
+func eachChange(s *Step, from []int32, visit func(change *Step, c Condition)) {
+	next := map[string][]int32{}
+	for bits := 1; bits < 1<<6; bits++ {
+		if inSync := subsetOf(bits); inSync.SubsetOf(from) {
+			c := Condition{Leader: inSync[0], InSync: inSync, Offline: without(from, inSync), Racks: twoInEachRack}
+			for _, change := range s.Changes(from, c) {
+				visit(change, c)
+				next[fmt.Sprint(change.After)] = change.After
+			}
+		}
 	}
-	for n := range 1 << 15 {
-		s := &Step{Before: subset(n), After: subset(n >> 5)}
+	for _, replicas := range next {
+		if !slices.Equal(replicas, s.After) {
+			eachChange(s, replicas, visit)
+		}
+	}
+}
+
+// Each change has one copy, keeps the racks, and ends without a surplus in a form that the next controller takes for the job's work.
+func TestEndExhaustively(t *testing.T) {
+	for n := 0; n < 1<<12; n += tier.Pick(13, 1, 1) {
+		s := &Step{Before: subsetOf(n), After: subsetOf(n >> 6)}
 		slices.Reverse(s.After)
-		running := (&partition.Assignment{Replicas: s.Before}).ReassignTo(s.After)
-		inSync := subset(n >> 10)
-		if len(s.Before)*len(s.After)*len(inSync) == 0 || !inSync.SubsetOf(running.Replicas) || !running.Reassigning() {
+		if len(s.Before)*len(s.After) == 0 || max(len(s.Before), len(s.After)) > 4 || sameSet(s.Before, s.After) {
 			continue
 		}
-		c := Condition{Leader: inSync[0], InSync: inSync, Offline: without(running.Replicas, inSync), MinISR: 2}
-		end := &partition.Assignment{Replicas: s.End(c)}
-		if c.countInSync(end.Replicas) < min(len(inSync), len(s.After)) || s.State(0, end) == StepSkipped {
-			t.Fatalf("%+v with %+v ends as %v, which is %s", s, c, end, s.State(0, end))
-		}
-		rest := s.Rest(end)
-		c.InSync = inSync.Filter(isr.Set(end.Replicas).Has)
-		for _, part := range []*Step{rest, rest.Without(4, c)} {
-			if part == nil || s.State(0, end) == StepDone {
-				continue
+		eachChange(s, s.Before, func(change *Step, c Condition) {
+			running := (&partition.Assignment{Replicas: change.Before}).ReassignTo(change.After)
+			if len(running.Adding) > 1 || s.State(0, &running) != StepRunning || !slices.Equal(s.Rest(&running).After, change.After) {
+				t.Fatalf("%+v runs as %+v, which is %s", s, running, s.State(0, &running))
 			}
-			if again := end.ReassignTo(part.After); s.State(0, &again) != StepRunning || !sameSet(s.Rest(&again).Before, end.Replicas) {
-				t.Fatalf("%+v with %+v continues as %v, which is %s", s, c, again, s.State(0, &again))
+			if len(s.After) >= len(s.Before) && !s.keepsRacks(change.After, c.Racks) {
+				t.Fatalf("%+v makes the racks less even with %v", s, change.After)
 			}
-		}
+			for _, inSync := range []isr.Set{c.InSync, slices.Concat(c.InSync, running.Adding)} {
+				c.InSync = inSync
+				end := &partition.Assignment{Replicas: s.EndOf(s.Rest(&running), c)}
+				if c.countInSync(end.Replicas) < min(c.countInSync(change.Before), len(change.After)) || s.State(0, end) == StepSkipped ||
+					len(end.Replicas) > max(len(s.Before), len(s.After)) {
+					t.Fatalf("%+v of %+v with %+v ends as %v, which is %s", change, s, c, end, s.State(0, end))
+				}
+			}
+		})
 	}
 }
 
@@ -96,8 +140,9 @@ func TestObstacleAndRepair(t *testing.T) {
 		{"healthy", "123", "124", "123", "", NoObstacle, false},
 		{"no leader", "12", "13", "", "12", NoLeader, true},
 		{"two dead brokers", "123", "124", "1", "23", NoObstacle, true},
-		{"a move beside a dead replica", "123", "124", "13", "2", Lagging, false},
-		{"the same while writes are rejected", "23", "24", "3", "2", NoObstacle, true},
+		{"a move beside a dead replica", "123", "124", "13", "2", NoObstacle, false},
+		{"a move beside a replica that lags", "123", "124", "13", "", Lagging, false},
+		{"a lower factor beside a dead replica", "123", "12", "13", "2", Lagging, false},
 		{"followers only lag", "123", "124", "1", "", NoObstacle, false},
 		{"a higher factor beside a dead replica", "123", "1234", "13", "2", NoObstacle, true},
 		{"too low a factor", "12", "1", "12", "", BelowMinISR, false},

@@ -51,7 +51,7 @@ type Head struct {
 	Offline []int32 `json:"offline,omitempty"`
 	// AcceptRacks: the operator has accepted that partitions get less even over their racks.
 	AcceptRacks bool `json:"acceptRacks,omitempty"`
-	// Racks has the racks of the brokers in steps that can end with a part of their changes. An offline broker keeps its rack.
+	// Racks has the racks of the brokers in steps with several copies. An offline broker keeps its rack.
 	Racks map[int32]string `json:"racks,omitempty"`
 	// KeepThrottles: Baton sets no throttles, and those of the operator apply.
 	KeepThrottles bool `json:"keepThrottles,omitempty"`

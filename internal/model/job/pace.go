@@ -1,7 +1,5 @@
 package job
 
-import "baton/isr"
-
 const (
 	// SmallReplica is the size below which a copy gets no throttle. With one, it would wait for seconds behind the large ones.
 	SmallReplica = 10_000_000
@@ -30,6 +28,3 @@ func (p Pace) RateFor(traffic int64) int64 {
 	}
 	return min(p.Rate, max(rate, LowestRate(traffic)))
 }
-
-// Arrived reports whether all replicas of After are in sync, so that the reassignment can end.
-func (s *Step) Arrived(inSync isr.Set) bool { return isr.Set(s.After).SubsetOf(inSync) }

@@ -59,7 +59,7 @@ func (s *Step) Obstacle(c Condition) (_ Obstacle, broker int32) {
 		return LastComplete, s.After[0]
 	}
 	for _, b := range s.After {
-		if !c.InSync.Has(b) && slices.Contains(s.Before, b) && !isr.Set(s.Removed()).SubsetOf(c.Offline) && !s.gains(c) && !s.Repairs(c) {
+		if !c.InSync.Has(b) && slices.Contains(s.Before, b) && s.needs(b, c) {
 			return Lagging, b
 		}
 	}
@@ -90,16 +90,25 @@ func (s *Step) RemovesLastComplete(gaps partition.Gaps) bool {
 	return len(s.After) > 0 && !slices.ContainsFunc(s.After, complete) && slices.ContainsFunc(s.Before, complete)
 }
 
-// gains reports whether the step adds more in-sync replicas than it removes.
-func (s *Step) gains(c Condition) bool { return len(s.Receivers()) > c.countInSync(s.Removed()) }
+// Gain returns how many more in-sync replicas the step adds than it removes.
+func (s *Step) Gain(c Condition) int { return len(s.Receivers()) - c.countInSync(s.Removed()) }
+
+// needs reports whether the step waits for a replica that stays and is not in sync. An offline one may never return, so the step waits for
+// it only if it would leave fewer in-sync replicas.
+func (s *Step) needs(broker int32, c Condition) bool {
+	if c.Offline.Has(broker) {
+		return s.Gain(c) < 0
+	}
+	return s.Gain(c) <= 0 && !isr.Set(s.Removed()).SubsetOf(c.Offline)
+}
 
 // rejectsWrites does not count the new replicas, so that a step keeps its urgency until its end.
 func (s *Step) rejectsWrites(c Condition) bool { return c.countInSync(s.Before) < c.MinISR }
 
 // Repairs reports whether the step restores redundancy: the partition has an offline replica, and the step leaves it with more in-sync
-// replicas, or gives it a copy while it rejects writes. A follower that only lags does not count, because the job may be the cause.
+// replicas. A follower that only lags does not count, because the job may be the cause.
 func (s *Step) Repairs(c Condition) bool {
-	return slices.ContainsFunc(s.Before, c.Offline.Has) && (s.gains(c) || s.rejectsWrites(c) && len(s.Receivers()) > 0)
+	return slices.ContainsFunc(s.Before, c.Offline.Has) && s.Gain(c) > 0
 }
 
 // Urgency orders steps. The lowest starts first, and equal ones keep the order of the job.

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"slices"
 
 	"baton/isr"
@@ -13,8 +12,8 @@ type StepState string
 
 // The states of a step.
 const (
-	StepWaiting StepState = "waiting" // the replicas equal Before, or are what the step has left when it ended early
-	StepRunning StepState = "running" // the partition is being reassigned from Before to After, or a part of that way
+	StepWaiting StepState = "waiting" // the replicas equal Before, or are between two changes of the step
+	StepRunning StepState = "running" // the partition is being reassigned by a change of the step
 	StepDone    StepState = "done"    // the replicas equal After
 	StepSkipped StepState = "skipped" // the topic was deleted or recreated, or another tool has changed the replicas
 )
@@ -34,18 +33,16 @@ func (s *Step) Receivers() []int32 { return without(s.After, s.Before) }
 // Removed returns the brokers that lose their replica.
 func (s *Step) Removed() []int32 { return without(s.Before, s.After) }
 
-// Bytes returns the size of all copies of the step.
-func (s *Step) Bytes() (n int64) {
+// Copiers returns the brokers that write a copy of the log.
+func (s *Step) Copiers() []int32 {
 	if s.Kind() == MovesLog {
-		return max(s.Size, 0)
+		return []int32{s.Move.Broker}
 	}
-	for _, b := range s.After {
-		if !slices.Contains(s.Before, b) {
-			n += max(s.Size, 0)
-		}
-	}
-	return n
+	return s.Receivers()
 }
+
+// Bytes returns the size of all copies of the step.
+func (s *Step) Bytes() int64 { return int64(len(s.Copiers())) * max(s.Size, 0) }
 
 // LogDir returns the directory that the operator has chosen for a broker's replica, or "" if Baton chooses it.
 func (s *Step) LogDir(broker int32) string {
@@ -71,50 +68,29 @@ func (s *Step) State(created int64, a *partition.Assignment) StepState {
 	case a.Reassigning():
 		// The order of the original replicas is lost while a reassignment runs.
 		origin, target := a.OriginReplicas(), a.TargetReplicas()
-		if (sameSet(origin, s.Before) || s.isPartial(origin)) && (slices.Equal(target, s.After) || s.isPartial(target) && !s.Copied(target)) {
+		if (sameSet(origin, s.Before) || s.isOnTheWay(origin)) && (slices.Equal(target, s.After) || s.isOnTheWay(target) && !s.Copied(target)) {
 			return StepRunning
 		}
 	case slices.Equal(a.Replicas, s.After):
 		return StepDone
-	case slices.Equal(a.Replicas, s.Before) || s.isPartial(a.Replicas):
+	case slices.Equal(a.Replicas, s.Before) || s.isOnTheWay(a.Replicas):
 		return StepWaiting
 	}
 	return StepSkipped
 }
 
-// isPartial reports whether End can leave these replicas, other than Before and After: all that stay and at least one new one, in the order
-// of After, and then some that were to be removed.
-func (s *Step) isPartial(replicas isr.Set) bool {
-	wanted, removed := isr.Set(s.After).Filter(replicas.Has), s.Removed()
-	return len(replicas) >= min(len(s.Before), len(s.After)) && !replicas.SubsetOf(s.Before) && !sameSet(replicas, s.After) &&
-		slices.Equal(replicas[:len(wanted)], wanted) && replicas[len(wanted):].SubsetOf(removed) &&
-		isr.Set(without(s.Before, removed)).SubsetOf(replicas)
-}
-
-// Rest returns what a waiting step still has to do, or what a running one is doing. That is s itself, unless it is done in parts.
+// Rest returns what a waiting step still has to do, or the change that a running one makes. That is s itself if it needs only one change.
 func (s *Step) Rest(a *partition.Assignment) *Step {
 	if s.Kind() == MovesLog {
 		return s
 	}
 	if !a.Reassigning() {
-		return s.part(a.Replicas, s.After)
+		return s.From(a.Replicas)
 	}
 	if origin := a.OriginReplicas(); !sameSet(origin, s.Before) {
 		return s.part(origin, a.TargetReplicas())
 	}
 	return s.part(s.Before, a.TargetReplicas())
-}
-
-func (s *Step) part(before, after []int32) *Step {
-	if slices.Equal(before, s.Before) && slices.Equal(after, s.After) {
-		return s
-	}
-	part := *s
-	part.Before, part.After, part.LogDirs = before, after, nil
-	for _, b := range after {
-		part.LogDirs = append(part.LogDirs, cmp.Or(s.LogDir(b), "any"))
-	}
-	return &part
 }
 
 func sameSet(a, b isr.Set) bool { return len(a) == len(b) && a.SubsetOf(b) }

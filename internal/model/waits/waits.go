@@ -24,6 +24,7 @@ const (
 	AnswerMS           = 3_000
 	ReplicaRemovalMS   = 30_000
 	StayingReplicasMS  = 60_000
+	EarlyEndMS         = 5_000
 	UnthrottledMS      = 2_000
 	StepEndMS          = 10_000
 	NotificationsMS    = 60_000
@@ -169,15 +170,20 @@ var All = []Group{
 		Then:  "The client gets its answer.",
 	}}},
 	{"The end of a reassignment, or the auto leader rebalance", []Wait{{
-		For:   "The in-sync replicas that stay have answered for the current leader epoch, before a removed replica is deleted.",
-		Limit: duration(StayingReplicasMS) + " if one of them has answered; otherwise the partition has no working leader either",
-		From:  "when the ISR equals the target",
-		Then:  "The reassignment ends. The removed logs are deleted when all in-sync replicas have answered.",
+		For:   "The replicas of the target answer a new request, before the others leave the ISR. Writes go on meanwhile.",
+		Limit: duration(StayingReplicasMS) + " for a follower; none for the next leader, without which no write would succeed",
+		From:  "when the target is in sync",
+		Then:  "The ISR shrinks to the target.",
 	}, {
-		For:   "A replica of the target returns that has gone offline instead of answering. The removed replicas follow the leader again.",
-		Limit: duration(StayingReplicasMS),
-		From:  "when it has left the ISR; after a failover, the reassignment waits like any other whose target is offline",
-		Then:  "The reassignment ends. If it would leave fewer online replicas than before, it keeps removed ones, with an alarm.",
+		For:   "The in-sync replicas answer a new request, before a job ends a step whose target is not in sync.",
+		Limit: duration(EarlyEndMS) + " and a tick",
+		From:  "the request",
+		Then:  "The silent replicas count as offline. The step goes on if all are silent.",
+	}, {
+		For:   "The in-sync replicas that stay have accepted the current leader epoch, before a removed replica is deleted.",
+		Limit: duration(StayingReplicasMS) + " if one of them has; otherwise the partition has no working leader either",
+		From:  "when the ISR equals the target",
+		Then:  "The reassignment ends. The removed logs are deleted when all in-sync replicas have accepted it.",
 	}, {
 		For:   "An online broker deletes a removed replica.",
 		Limit: duration(ReplicaRemovalMS),

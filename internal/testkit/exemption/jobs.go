@@ -36,7 +36,5 @@ var (
 	DeletionAwaitsDisk = row("deletion-awaits-disk", "limits.md", "waits for a running broker that has one of its logs in a failed directory")
 	MoveAwaitsRestart  = row("move-awaits-restart", "limits.md", "fails during such a move, the broker needs a restart")
 	NoSecondLog        = row("no-second-log", "limits.md", "gets no new replica of a partition whose log is in its failed directory")
-	BesideLostReplica  = row("beside-lost-replica", "limits.md", "A partition that keeps a lost replica moves no other replica")
-	SurplusReplica     = row("surplus-replica", "limits.md", "can leave a replica too many")
 	OutdatedVerdict    = row("outdated-verdict", "limits.md", "can be refused if the cluster has changed since the verdict")
 )

@@ -1,6 +1,7 @@
 // Package jobrules has the invariants of jobs that both simulations check. It shares no code with the product.
 //
-//  1. A job never leaves fewer in-sync replicas than it could have kept, up to the approved replication factor (Change.Check).
+//  1. A job adds one replica at a time, and ends that change without a surplus. It leaves as many in-sync replicas as the better one of
+//     the assignments before and after the change has, up to the approved replication factor (Change.Check).
 //  2. `job cancel` ends the job, whatever stays dead (Watch.Check).
 //  3. A job that cannot advance says so, and shows no time left (Watch.Check).
 //
@@ -54,7 +55,8 @@ type Change struct {
 // Check judges a change that was decided in a state.
 func (c Change) Check(s State) error {
 	target := c.To.Target()
-	kept, possible := len(s.ISR)-len(without(s.ISR, target)), min(len(s.ISR), len(c.After))
+	inSync := func(replicas []int32) int { return len(s.ISR) - len(without(s.ISR, replicas)) }
+	kept, possible := inSync(target), min(max(inSync(without(c.From.Replicas, c.From.Adding)), inSync(c.From.Target())), len(c.After))
 	if c.To.Runs() { // it removes replicas only when its whole target is in sync
 		kept = len(target)
 	}
@@ -64,6 +66,10 @@ func (c Change) Check(s State) error {
 		fault = "names another broker"
 	case len(target) < min(len(c.Before), len(c.After)):
 		fault = "lowers the replication factor"
+	case len(c.To.Adding) > 1:
+		fault = "adds several replicas at once"
+	case s.HasLeader && len(target) > max(len(c.Before), len(c.After)):
+		fault = "leaves a surplus replica"
 	case kept < possible:
 		fault = fmt.Sprintf("keeps %d in-sync replicas, and could keep %d", kept, possible)
 	case !s.HasLeader && len(without(c.From.Replicas, c.To.Replicas)) > 0:

@@ -21,6 +21,7 @@ func TestChange(t *testing.T) {
 		{State{false, ids{1}}, running.Replicas, "<nil>"},
 		{State{true, ids{1, 4}}, ids{1, 2, 3}, "keeps 1 in-sync replicas, and could keep 2"},
 		{State{true, ids{2, 4, 5}}, ids{1, 4, 5}, "keeps 2 in-sync replicas, and could keep 3"},
+		{State{true, ids{1, 4}}, running.Replicas, "surplus"},
 		{State{true, ids{1, 4}}, ids{1, 4}, "lowers the replication factor"},
 		{State{true, ids{1}}, ids{1, 4, 6}, "another broker"},
 		{State{true, ids{1}}, ids{1, 3, 2}, "order"},
@@ -29,6 +30,9 @@ func TestChange(t *testing.T) {
 		if err := (Change{step, running, Assignment{Replicas: c.to}}).Check(c.state); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%v in %v: %v, want %s", c.to, c.state, err, c.want)
 		}
+	}
+	if err := (Change{step, Assignment{Replicas: step.Before}, running}).Check(State{true, step.Before}); err == nil {
+		t.Error("two copies at once are accepted")
 	}
 }
 

@@ -119,3 +119,40 @@ func (w *JobWorld) Share(broker int32) (replicas, leaders int) {
 func (w *JobWorld) StallOf(broker int32) planner.Event {
 	return planner.BrokersStalled{Brokers: []stall.Broker{{ID: broker, Epoch: w.Brokers[broker].Epoch}}}
 }
+
+// StartAsOneReassignment starts a job whose steps run as earlier releases start them, with all their copies at once.
+func (w *JobWorld) StartAsOneReassignment(steps []job.Step) {
+	w.Claim()
+	for _, s := range steps {
+		w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: s.ID(), Replicas: s.After}}})
+	}
+	w.Start(steps)
+	w.Claim()
+}
+
+// Replace replaces the job by a repair, as the active Baton does it. The planner gets only the head, until ReadSteps or a claim.
+func (w *JobWorld) Replace(steps []job.Step) {
+	w.t.Helper()
+	w.Replies = nil
+	w.Call(planner.HoldJob{})
+	w.Until("the job is held", func() bool { return len(w.Replies) > 0 && isHoldReply(w.Replies[len(w.Replies)-1]) })
+	held, _ := w.Replies[len(w.Replies)-1].(planner.HoldJobReply)
+	if held.Err != nil {
+		w.t.Fatal(held.Message)
+	}
+	w.Wait(3 * Second)
+	last := w.Job.Head
+	w.Job, w.Version = &job.Job{Steps: steps, Head: job.Head{ID: last.ID + "r", Command: "repair", Steps: len(steps), Rate: last.Rate,
+		Replaces: last.Command, Inherited: held.Inherited, OwnRates: last.OwnRates, State: job.Running}}, w.Version+1
+	w.Step(planner.JobChanged{Job: &job.Job{Head: w.Job.Head}, Version: w.Version})
+}
+
+// ReadSteps delivers the steps of a job after Replace.
+func (w *JobWorld) ReadSteps() {
+	w.readingThrottles(func() { w.Step(planner.JobChanged{Job: w.Job, Version: w.Version}) })
+}
+
+func isHoldReply(body planner.ReplyBody) bool {
+	_, ok := body.(planner.HoldJobReply)
+	return ok
+}

@@ -65,6 +65,7 @@ type JobWorld struct {
 	Notes      []string
 	Decisions  []*planner.Decision
 	Writes     []planner.WriteBody
+	Replies    []planner.ReplyBody
 	Leadership []string // the entries of LeaderAndIsr requests
 }
 
@@ -82,6 +83,7 @@ type JobBroker struct {
 	Fences  bool  // StopReplica with any leader epoch
 	Frozen  bool  // its copies do not grow
 	Failed  bool  // the directory of its logs has failed
+	Damaged bool  // another of its directories has failed
 	Unused  int64 // the percentage of its throttle's rate that it does not use
 }
 
@@ -284,6 +286,9 @@ func (w *JobWorld) Take(p planner.Plan) {
 		w.t.Fatal(p.Resign)
 	}
 	w.Decisions = append(w.Decisions, p.Decisions...)
+	for _, r := range p.Replies {
+		w.Replies = append(w.Replies, r.Body)
+	}
 	for _, n := range p.Notes {
 		if n.Kind == planner.NoteJob || n.Kind == planner.NoteGapLost {
 			w.Notes = append(w.Notes, n.Text)
@@ -464,14 +469,14 @@ func (w *JobWorld) logDirs(q planner.LogDirsRequest) planner.Event {
 	case b.Silent:
 		return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Err: "it has not responded"}
 	}
-	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: !b.Old, MovesLogs: b.Moves}
+	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: !b.Old, MovesLogs: b.Moves, HasFailedDir: b.Damaged}
 	for i, d := range b.Disks {
 		d.Used = w.Used(q.Broker.ID, i, !b.Old)
 		d.Dirs = []job.Dir{{Path: d.Dirs[0].Path, Bytes: d.Used}}
 		load.Disks = append(load.Disks, d)
 	}
 	for id, l := range b.Logs {
-		load.Logs[id] = job.Log{Dir: l.Dir, Size: l.Size, Future: l.Future, FutureDir: l.FutureDir,
+		load.Logs[id] = job.Log{Dir: l.Dir, Size: l.Size, Future: l.Future, FutureDir: l.FutureDir, FutureSize: l.FutureSize,
 			Traffic: w.Traffic[id], Largest: w.Sizes[id]}
 	}
 	return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: load}

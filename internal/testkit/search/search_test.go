@@ -26,15 +26,21 @@ func TestMain(m *testing.M) {
 // situations has the actions. The first tier searches the variant deep with two faults, and the tier of a release with three.
 var situations = []struct {
 	name, deep string
+	rare       bool // the first tier has only its plain variant
 	Case
 }{
-	{"move", "plain", Case{Action: Step, Replicas: isr.Set{1}, Target: isr.Set{2}, Leader: 1}},
-	{"step", "", Case{Action: Step, Replicas: isr.Set{1, 2}, Target: isr.Set{2, 3}, Leader: 1}},
-	{"repair", "unclean", Case{Action: Repair, Replicas: isr.Set{1, 3}, Target: isr.Set{1, 2}, Leader: 1, Offline: isr.Set{3}}},
-	{"repair-of-two", "", Case{Action: Repair, Replicas: isr.Set{1, 4, 5}, Target: isr.Set{1, 2, 3}, Leader: 1, Offline: isr.Set{4, 5}}},
-	{"drain", "plain", Case{Action: Drain, Replicas: isr.Set{1, 2}, Leader: 1}},
-	{"preferred", "incomplete", Case{Action: PreferredElection, Replicas: isr.Set{2, 1}, Leader: 1}},
-	{"stall", "small-isr", Case{Action: ReplaceStalled, Replicas: isr.Set{1, 2, 3}, Leader: 1}},
+	{"move", "plain", false, Case{Action: Step, Replicas: isr.Set{1}, Target: isr.Set{2}, Leader: 1}},
+	{"step", "", false, Case{Action: Step, Replicas: isr.Set{1, 2}, Target: isr.Set{2, 3}, Leader: 1}},
+	{"step-of-two", "", true, Case{Action: Step, Replicas: isr.Set{1, 2}, Target: isr.Set{3, 4}, Leader: 1}},
+	{"higher-factor", "", true, Case{Action: Step, Replicas: isr.Set{1}, Target: isr.Set{1, 2}, Leader: 1}},
+	{"lower-factor", "", true, Case{Action: Step, Replicas: isr.Set{1, 2, 3}, Target: isr.Set{2, 3}, Leader: 1}},
+	{"beside-lost", "", true, Case{Action: Step, Replicas: isr.Set{1, 3}, Target: isr.Set{2, 3}, Leader: 1, Offline: isr.Set{3}}},
+	{"repair", "unclean", false, Case{Action: Repair, Replicas: isr.Set{1, 3}, Target: isr.Set{1, 2}, Leader: 1, Offline: isr.Set{3}}},
+	{"repair-of-two", "", false, Case{Action: Repair, Replicas: isr.Set{1, 4, 5}, Target: isr.Set{1, 2, 3}, Leader: 1,
+		Offline: isr.Set{4, 5}}},
+	{"drain", "plain", false, Case{Action: Drain, Replicas: isr.Set{1, 2}, Leader: 1}},
+	{"preferred", "incomplete", false, Case{Action: PreferredElection, Replicas: isr.Set{2, 1}, Leader: 1}},
+	{"stall", "small-isr", false, Case{Action: ReplaceStalled, Replicas: isr.Set{1, 2, 3}, Leader: 1}},
 }
 
 // variants change the starting state or the topic's settings, and report whether that is possible in a situation.
@@ -52,29 +58,14 @@ var variants = []struct {
 	}},
 }
 
-// openFinding is a finding that is not mended yet. It has to occur in the case that it names, if that is searched with enough faults.
-type openFinding struct {
-	name, occursIn string
-	faults         int
-}
-
-var openFindings = []openFinding{
-	// A step removes the old replicas from the ISR without asking those that stay, some seconds after the last copy has joined it.
-	{"a replica that stays dies, and the step ends", "move/plain", 1},
-	{"a replica that stays loses its newest records, and the step ends", "step/incomplete", 1},
-	{"a replica that stays hangs, and the step ends", "step/incomplete", 2},
-	// After a failover, Baton does not know that a removed replica gets no records any more, so it can win an unclean election.
-	{"the step ends, and a removed replica is elected", "move/unclean", 2},
-}
-
-func eachCase(t *testing.T, test func(t *testing.T, name string, c Case, deep bool)) {
+func eachCase(t *testing.T, test func(t *testing.T, c Case, deep bool)) {
 	t.Helper()
 	for _, s := range situations {
 		for _, v := range variants {
-			if c, name := s.Case, s.name+"/"+v.name; v.apply(&c) {
+			if c, name := s.Case, s.name+"/"+v.name; v.apply(&c) && (!s.rare || v.name == "plain" || tier.Pick(false, true, true)) {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
-					test(t, name, c, v.name == s.deep)
+					test(t, c, v.name == s.deep)
 				})
 			}
 		}
@@ -82,7 +73,7 @@ func eachCase(t *testing.T, test func(t *testing.T, name string, c Case, deep bo
 }
 
 func TestSchedules(t *testing.T) {
-	eachCase(t, func(t *testing.T, name string, c Case, deep bool) {
+	eachCase(t, func(t *testing.T, c Case, deep bool) {
 		o := Options{Faults: tier.Pick(1, 2, 2)}
 		if deep {
 			o.Faults = tier.Pick(2, 2, 3)
@@ -93,37 +84,28 @@ func TestSchedules(t *testing.T) {
 		if *only != "" {
 			o = Options{Faults: MaxFaults, Only: *only}
 		}
-		check(t, name, c, o)
+		check(t, c, o)
 	})
 }
 
 // The search merges states that the planner could tell apart. This test shows that no single fault is missed because of that.
 func TestEveryPoint(t *testing.T) {
 	tier.Need(t, tier.CI)
-	eachCase(t, func(t *testing.T, name string, c Case, _ bool) {
-		check(t, name, c, Options{Faults: 1, EveryPoint: true})
+	eachCase(t, func(t *testing.T, c Case, _ bool) {
+		check(t, c, Options{Faults: 1, EveryPoint: true})
 	})
 }
 
 // check prints the shortest failing schedule in full, and names the others.
-func check(t *testing.T, name string, c Case, o Options) {
+func check(t *testing.T, c Case, o Options) {
 	t.Helper()
 	result := Search(c, o)
 	t.Logf("up to %d faults: %d schedules, and %d without the action", o.Faults, result.Schedules, result.Baselines)
 	for _, f := range result.Findings {
-		switch {
-		case slices.ContainsFunc(openFindings, func(open openFinding) bool { return open.name == f.Name }):
-			t.Logf("open: %s (%d schedules): %s\n%s", f.Name, f.Schedules, f.Harm, f.Trace)
-		case t.Failed() && !testing.Verbose():
+		if t.Failed() && !testing.Verbose() {
 			t.Errorf("%s (%d schedules): %s", f.Name, f.Schedules, f.Harm)
-		default:
+		} else {
 			t.Errorf("%s (%d schedules): %s\n%s", f.Name, f.Schedules, f.Harm, f.Trace)
-		}
-	}
-	for _, open := range openFindings {
-		found := slices.ContainsFunc(result.Findings, func(f *Finding) bool { return f.Name == open.name })
-		if open.occursIn == name && open.faults <= o.Faults && o.Only == "" && !found {
-			t.Errorf("%q does no harm any more: delete it from openFindings", open.name)
 		}
 	}
 }

@@ -73,8 +73,8 @@ func TestStalledBrokerLeavesAnISRThatItsCopyJoinsLater(t *testing.T) {
 	w, id := plannertest.NewJobWorld(t, 4), plannertest.Orders0
 	w.Topic("orders", 1, 20_000*plannertest.MB, 2, 3)
 	w.Claim()
-	w.Start(w.Moves("orders", 2, 1, 4))
-	w.Until("the copies start", func() bool { return w.Assignment(id).Reassigning() })
+	w.Start(w.Moves("orders", 2, 3, 1))
+	w.Until("the copy starts", func() bool { return w.Assignment(id).Reassigning() })
 	w.Call(planner.ChangeDrained{Drain: []planner.DrainedBroker{{ID: 1, PerSecond: 1}}})
 	w.Step(w.StallOf(1))
 	w.Step(w.StallOf(1))

@@ -7,8 +7,7 @@ import (
 	"baton/internal/model/job"
 )
 
-// No operator attends to an automatic repair. So it skips the steps that have lost their reason, and those that would wait for hardware.
-// The job then ends, and the next proposal has what is still needed.
+// An automatic repair runs like any other job. But no operator has approved its steps, so those that have lost their reason are skipped.
 
 // automaticRun is what a run knows about an automatic repair.
 type automaticRun struct {
@@ -47,37 +46,23 @@ func (js *Jobs) skipReturned() {
 }
 
 func (js *Jobs) skipUnwanted() {
-	for i, state := range js.run.states {
-		if state == job.StepWaiting && js.run.byIndex[i] == nil {
-			js.skipsInstead(i, js.unwanted(&js.job.Steps[i]))
-		}
+	for i := range js.job.Steps {
+		js.skipIfUnwanted(i)
 	}
 }
 
-// unwanted returns why a step of an automatic repair has lost its reason.
-func (js *Jobs) unwanted(s *job.Step) blocker {
-	if js.run.automatic.declined {
-		return blocker{kind: job.WaitPartition, broker: -1, why: "belongs to an automatic repair that another tool has cancelled"}
+// skipIfUnwanted skips a step that has lost its reason, unless a broker may be copying for it.
+func (js *Jobs) skipIfUnwanted(i int) {
+	r := js.run
+	if a := r.active[i]; r.states[i] != job.StepWaiting || a != nil && r.runs(a) {
+		return
 	}
-	for _, b := range js.run.automatic.returned {
-		if slices.Contains(s.Removed(), b) {
-			return blocker{kind: job.WaitReceiver, broker: b, why: "has returned"}
-		}
-	}
-	return blocker{}
-}
-
-// skipsInstead skips a step of an automatic repair that must not wait for a blocker, and reports whether it has.
-func (js *Jobs) skipsInstead(i int, block blocker) bool {
+	rest, _ := js.restOf(i)
+	returned := slices.IndexFunc(r.automatic.returned, func(b int32) bool { return slices.Contains(rest.Removed(), b) })
 	switch {
-	case !js.job.Automatic():
-		return false
-	case block.kind == job.WaitReceiver || block.kind == job.WaitSpace:
-		js.skip(i, fmt.Sprintf("broker %d %s", block.broker, block.why))
-	case block.kind == job.WaitPartition && block.broker < 0:
-		js.skip(i, "the partition "+block.why)
-	default:
-		return false
+	case r.automatic.declined:
+		js.skip(i, "the partition belongs to an automatic repair that another tool has cancelled")
+	case returned >= 0:
+		js.skip(i, fmt.Sprintf("broker %d has returned", r.automatic.returned[returned]))
 	}
-	return true
 }

@@ -36,12 +36,31 @@ func TestAutomaticRepairStartsNoCopyForAReturnedBroker(t *testing.T) {
 	}
 }
 
-func TestAutomaticRepairEndsWithoutItsReceiver(t *testing.T) {
-	w := automaticWorld(t)
-	w.StopBroker(4)
-	w.Wait(15 * plannertest.Minute)
-	if w.ExpectDone(w.Finish(nil), 0, 10); len(w.M.Job().Declined) > 0 {
-		t.Error("the next repair would not begin")
+func TestAutomaticRepairIsHeldUpByItsReceiver(t *testing.T) {
+	for name, fail := range map[string]func(*plannertest.JobWorld){
+		"it is offline":          func(w *plannertest.JobWorld) { w.StopBroker(4) },
+		"its copies do not grow": func(w *plannertest.JobWorld) { w.Brokers[4].Frozen, w.Brokers[4].Hangs = true, true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := automaticWorld(t)
+			if w.Wait(20 * plannertest.Second); len(w.M.HeldUpSteps()) > 0 {
+				t.Errorf("steps that copy or wait for their turn are held up: %v", w.M.HeldUpSteps())
+			}
+			fail(w)
+			w.Wait(2 * plannertest.Minute)
+			if first := w.M.HeldUpSteps()[0]; first.Receiver != 4 || first.Seconds < 100 {
+				t.Errorf("the first step is held up by %+v", first)
+			}
+			w.Wait(14 * plannertest.Minute)
+			w.ExpectReplicas(plannertest.Orders0, 1, 2, 3)
+			w.ExpectNote("has not grown for 15 minutes")
+			if first := w.M.HeldUpSteps()[0]; first.Receiver != 4 || first.Seconds < 900 || len(w.M.Job().Declined) > 0 {
+				t.Errorf("the step that was taken back is held up by %+v, in %+v", first, w.M.Job().Head)
+			}
+			w.Brokers[4].Frozen, w.Brokers[4].Hangs = false, false
+			w.StartBroker(4)
+			w.ExpectDone(w.Finish(nil), 10, 0)
+		})
 	}
 }
 

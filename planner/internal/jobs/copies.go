@@ -20,34 +20,40 @@ const (
 	compareEvery api.Millis = 60_000
 )
 
-// measure updates a running step from the image and from the last answers of its brokers.
-func (js *Jobs) measure(a *activeStep, p *cluster.Partition, cond job.Condition) {
-	js.measureSender(a, p, sizesEvery)
-	now, copying := js.env.Now, false
+// measure updates a running change from the image and from the last answers of its brokers.
+func (js *Jobs) measure(x runningChange) {
+	a, now, copying := x.activeChange, js.env.Now, false
+	js.measureSender(a, x.p, sizesEvery)
+	js.noteCopied(a, x.p)
 	for _, c := range a.copies {
-		if inSync := cond.InSync.Has(c.broker); inSync != c.inSync {
-			c.inSync, c.unlisted, c.lacked, a.advancedAt = inSync, false, math.MaxInt64, now
+		if inSync := x.cond.InSync.Has(c.broker); inSync != c.inSync {
+			c.inSync, c.unlisted, c.lacked, a.advancedAt, a.grownAt = inSync, false, math.MaxInt64, now, now
 		}
 		if l, ok := js.logOn(c.broker, a.ID(), sizesEvery); ok {
 			js.measureCopy(a, c, l)
 		}
-		if cond.Offline.Has(c.broker) {
+		if x.cond.Offline.Has(c.broker) {
 			c.lacked = math.MaxInt64 // it may return without its log
 		} else {
-			c.onlineAt, copying = now, copying || !c.inSync
+			copying = copying || !c.inSync
 		}
 		if c.inSync && !c.unlisted && js.throttles.lacks(a.Topic, a.entry(c)) {
 			c.unlisted, c.unlistedAt = true, now
 		}
 	}
-	a.repair, a.halted = a.Repairs(cond), cond.Leader == isr.NoLeader || !copying && !a.Copied(cond.InSync)
+	_, awaitsReplica := js.awaitedReplica(x)
+	a.repair = x.step.From(a.Before).Repairs(x.cond)
+	a.halted = x.cond.Leader == isr.NoLeader || awaitsReplica || !copying && !a.Copied(x.cond.InSync)
 	if a.halted { // it has a wait of its own
 		a.advancedAt = now
+	}
+	if x.cond.Leader == isr.NoLeader { // the copy is not at fault, and gets its whole time when there is a leader again
+		a.grownAt = now
 	}
 }
 
 // measureCopy counts it as progress if a copy has come nearer to its leader. That it grows is not enough.
-func (js *Jobs) measureCopy(a *activeStep, c *activeCopy, l job.Log) {
+func (js *Jobs) measureCopy(a *activeChange, c *activeCopy, l job.Log) {
 	if now, lacks := js.env.Now, a.size-l.Size; l.Size != c.bytes && !c.inSync {
 		a.grownAt = now
 		if lacks < c.lacked {
@@ -60,7 +66,7 @@ func (js *Jobs) measureCopy(a *activeStep, c *activeCopy, l job.Log) {
 	c.dir, c.bytes = l.Dir, l.Size
 }
 
-func (js *Jobs) measureSender(a *activeStep, p *cluster.Partition, every api.Millis) {
+func (js *Jobs) measureSender(a *activeChange, p *cluster.Partition, every api.Millis) {
 	a.sender = p.State.Leader
 	if l, ok := js.logOn(a.sender, a.ID(), every); ok {
 		a.size, a.traffic = l.Size, l.Traffic
@@ -71,20 +77,27 @@ func (js *Jobs) measureSender(a *activeStep, p *cluster.Partition, every api.Mil
 
 // stuck reports whether the copies of a step do not even grow.
 func (js *Jobs) stuck(a *activeStep) bool {
-	return a.started && js.env.Now-max(a.advancedAt, a.grownAt) >= stuckAfter
+	return a.hasStarted() && js.env.Now-max(a.advancedAt, a.grownAt) >= stuckAfter
 }
 
-// reportCopies reports why a running step does not advance.
-func (js *Jobs) reportCopies(a *activeStep, cond job.Condition) {
+// reportCopies reports why a running change does not advance.
+func (js *Jobs) reportCopies(x runningChange) {
+	a, cond := x.activeChange, x.cond
 	if cond.Leader == isr.NoLeader {
 		js.waitFor(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader%s",
 			a.ID(), advise("`%s` says why", phrase.Explain(a.ID().String())))
 		return
 	}
-	if js.stuck(a) {
+	if b, waits := js.awaitedReplica(x); waits {
+		js.waitFor(job.WaitPartition, false, []int32{b}, "the step of %v keeps its old replica while broker %d is not in sync%s", a.ID(), b,
+			advise("it ends without that broker after %d minutes", giveUpAfter/60_000))
+		return
+	}
+	if js.stuck(&a.activeStep) {
 		js.waitFor(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes%s", a.ID(),
 			(js.env.Now-a.advancedAt)/60_000,
-			advise("`%s` shows its replicas, and `controller job cancel` ends it", phrase.Explain(a.ID().String())))
+			advise("`%s` shows its replicas. It ends after %d minutes, or with `controller job cancel`", phrase.Explain(a.ID().String()),
+				giveUpAfter/60_000))
 		return
 	}
 	lasts := js.env.Now-a.advancedAt >= stuckAfter
@@ -94,7 +107,7 @@ func (js *Jobs) reportCopies(a *activeStep, cond job.Condition) {
 		case cond.Offline.Has(c.broker):
 			js.waitFor(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log directory is "+
 				"offline%s", a.ID(), c.broker,
-				advise("the step waits %d minutes for a broker, unless it is forgotten", receiverAbsence/60_000))
+				advise("the step waits %d minutes for a broker, unless it is forgotten", giveUpAfter/60_000))
 		case lasts && a.grownAt-a.advancedAt > sizesEvery || js.throttled(a) && traffic >= js.job.Rate:
 			js.waitFor(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the partitions that "+
 				"broker %d copies get %s%s", a.ID(), units.Size(a.lacks(c)), c.broker, units.Rate(traffic),
@@ -104,9 +117,18 @@ func (js *Jobs) reportCopies(a *activeStep, cond job.Condition) {
 }
 
 // lacks returns the bytes that a copy still needs.
-func (a *activeStep) lacks(c *activeCopy) int64 {
+func (a *activeChange) lacks(c *activeCopy) int64 {
 	if c.inSync {
 		return 0
 	}
 	return max(a.size-c.bytes, 0)
+}
+
+func (k reassignments) copies() (out []runningCopy) {
+	for _, a := range k.run.changes {
+		for _, c := range a.copies {
+			out = append(out, runningCopy{job.Copy{From: a.sender, To: c.broker, CopiedBytes: c.bytes}, &a.activeStep, c.inSync})
+		}
+	}
+	return out
 }

@@ -35,6 +35,7 @@ type brokerDisks struct {
 	load       *job.Load
 	loadAt     api.Millis // when it was requested
 	answeredAt api.Millis
+	movedAt    api.Millis // when an answer last showed that the moves between its disks have come nearer to their end
 
 	failure      string // why the last request has failed
 	failingSince api.Millis
@@ -128,23 +129,30 @@ func (js *Jobs) LogDirsRead(e api.LogDirsRead) {
 			x.deleted = append(x.deleted, deletedLogs{job.Reserved{Dir: dir, Bytes: byDir[dir]}, now + freedAfter})
 		}
 	}
+	if x.load != nil && e.Load.Unmoved() < x.load.Unmoved() {
+		x.movedAt = now
+	}
 	x.load, x.loadAt, x.failure, x.cleared = e.Load, x.askedAt, "", nil
 	x.arrived = slices.DeleteFunc(x.arrived, func(c arrivedCopy) bool { return c.at < x.loadAt })
 	x.behind, x.answeredAt = js.catchingUp(e.Broker, e.Load), now
 	js.observeMoves(e.Broker, e.Load)
 }
 
-// LogDirFailed drops a broker's last answer, and the space that was found with it. The broker would put a copy for the failed directory
-// into another one, however full that is.
+// LogDirFailed drops a broker's last answer, so that no step starts with the space that was found in it.
 func (js *Jobs) LogDirFailed(broker int32) {
 	x := js.disks[broker]
-	if x == nil || js.run == nil {
+	if x == nil {
 		return
 	}
 	x.asking, x.askedAt, x.loadAt = 0, js.env.Now-sizesValid, js.env.Now-sizesValid
-	for _, a := range js.run.active {
-		a.lostSpace = a.lostSpace || slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return c.broker == broker })
-	}
+}
+
+// hasLostDir reports whether the directory that was chosen for a copy has failed since. The broker would take another one, however full.
+func (js *Jobs) hasLostDir(a *activeChange) bool {
+	return slices.ContainsFunc(a.copies, func(c *activeCopy) bool {
+		l := js.loadOf(c.broker, sizesEvery)
+		return l == nil || c.dir != "" && !l.HasDir(c.dir)
+	})
 }
 
 // catchingUp returns by how much each directory of a broker grows until its replicas are in sync and its future logs complete,
@@ -170,7 +178,7 @@ func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 
 // keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them, and the logs that it
 // has deleted, unless the next answer will show that they are missing.
-func (js *Jobs) keepSpace(a *activeStep) {
+func (js *Jobs) keepSpace(a *activeChange) {
 	for _, c := range a.copies {
 		if x := js.disks[c.broker]; x != nil && a.size > 0 {
 			x.arrived = append(x.arrived, arrivedCopy{a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}, js.env.Now})
@@ -216,27 +224,33 @@ func (js *Jobs) undeleted(logs []deletedLogs) (out []job.Reserved) {
 func (js *Jobs) reserved(broker int32) []job.Reserved {
 	x, r := js.disks[broker], js.run
 	out := append(js.undeleted(x.deleted), x.behind...)
-	rest := func(id partition.ID, whole job.Reserved) {
-		if l, ok := x.load.Logs[id]; ok {
-			whole = job.Reserved{Dir: l.Dir, Bytes: max(whole.Bytes-l.Size, 0)}
-		}
-		out = append(out, whole)
-	}
 	for _, c := range x.arrived {
-		rest(c.id, c.Reserved)
+		out = append(out, x.notShown(c.id, c.Reserved))
 	}
-	for _, a := range r.active {
-		if m := a.Move; m != nil && m.Broker == broker && r.states[a.index] == job.StepWaiting {
-			out = append(out, job.Reserved{Dir: m.To, Bytes: a.size})
-		}
-		for _, c := range a.copies {
-			if c.broker == broker {
-				rest(a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size})
-			}
-		}
+	for _, k := range js.kinds() {
+		out = append(out, k.reserved(broker)...)
 	}
 	if !x.load.ReportsFree {
 		out = append(out, js.undeleted(r.unseen[broker])...)
+	}
+	return out
+}
+
+// notShown returns the part of a whole copy that the last answer does not show.
+func (x *brokerDisks) notShown(id partition.ID, whole job.Reserved) job.Reserved {
+	if l, ok := x.load.Logs[id]; ok {
+		return job.Reserved{Dir: l.Dir, Bytes: max(whole.Bytes-l.Size, 0)}
+	}
+	return whole
+}
+
+func (k reassignments) reserved(broker int32) (out []job.Reserved) {
+	for _, a := range k.run.changes {
+		for _, c := range a.copies {
+			if c.broker == broker {
+				out = append(out, k.disks[broker].notShown(a.ID(), job.Reserved{Dir: c.dir, Bytes: a.size}))
+			}
+		}
 	}
 	return out
 }
@@ -249,7 +263,7 @@ func (js *Jobs) tooFull(c *activeCopy) bool {
 
 // chooseDir finds the directory of a new replica, or returns why it fits nowhere. passed is what earlier steps need of the broker's space.
 // A broker would take the directory with the fewest logs, however full it is.
-func (js *Jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) blocker {
+func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker {
 	l := js.loadOf(c.broker, sizesEvery)
 	if l == nil {
 		return blockedForNow
@@ -276,7 +290,7 @@ func (js *Jobs) chooseDir(a *activeStep, c *activeCopy, passed int64) blocker {
 	reserved := js.reserved(c.broker)
 	switch {
 	case !fits(reserved):
-		return js.noSpace(a, c.broker, refuses && l.HasChoice())
+		return js.noSpace(&a.activeStep, c.broker, refuses && l.HasChoice())
 	case passed > 0 && !fits(append(reserved, job.Reserved{Bytes: passed})):
 		return blockedForNow
 	}
@@ -297,7 +311,7 @@ func (js *Jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
 	return block
 }
 
-func (js *Jobs) sendDir(a *activeStep, c *activeCopy) {
+func (js *Jobs) sendDir(a *activeChange, c *activeCopy) {
 	js.env.Plan.LogDirs = append(js.env.Plan.LogDirs, api.LogDirsRequest{Broker: *js.env.Image.Broker(c.broker), ID: a.ID(), Dir: c.dir})
 }
 
@@ -314,7 +328,7 @@ func (js *Jobs) DirChosen(e api.DirChosen) {
 	i := slices.IndexFunc(a.copies, func(c *activeCopy) bool { return c.choosing && c.broker == e.Broker && c.dir == e.Dir })
 	switch {
 	case i < 0:
-	case e.Err == "" || a.started:
+	case e.Err == "" || a.phase != preparing:
 		a.copies[i].choosing = false
 	default:
 		x := js.disks[e.Broker]
@@ -322,6 +336,6 @@ func (js *Jobs) DirChosen(e api.DirChosen) {
 			js.note("job %s: broker %d chooses the log directories of its new replicas itself: %s", js.job.Command, e.Broker, e.Err)
 		}
 		x.refusal, x.refusedUntil = e.Err, js.env.Now+chooseAgainAfter
-		js.release(a)
+		js.releaseChange(a)
 	}
 }

@@ -15,7 +15,7 @@ func (js *Jobs) NewFactor(t *cluster.Topic) int {
 	if !js.carriesOut() || js.job.State == job.Cancelling {
 		return 0
 	}
-	if steps := js.run.byTopic[t.Name]; len(steps) == 0 || !js.job.Steps[steps[0]].SameTopic(t.Created) {
+	if steps := js.run.byTopic[t.Name]; len(steps) == 0 || !js.run.steps[steps[0]].SameTopic(t.Created) {
 		return 0
 	}
 	return js.job.Factor()

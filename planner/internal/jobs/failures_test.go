@@ -101,7 +101,7 @@ func TestJobCancelKeepsTheLastPartialCopy(t *testing.T) {
 	w := oneCopy(t, 500*plannertest.MB, 3, 4)
 	w.StopBroker(1)
 	w.StopBroker(2)
-	if w.Cancel(); len(w.Assignment(plannertest.Orders0).Adding) != 2 || w.Brokers[3].Logs[plannertest.Orders0] == nil {
+	if w.Cancel(); len(w.Assignment(plannertest.Orders0).Replicas) != 3 || w.Brokers[3].Logs[plannertest.Orders0] == nil {
 		t.Errorf("%+v, with the logs %v", *w.Assignment(plannertest.Orders0), w.Brokers[3].Logs)
 	}
 }
@@ -116,36 +116,43 @@ func TestJobCancelLeavesAStepThatAnotherToolWantsToo(t *testing.T) {
 }
 
 func TestJobEndReadsTheISROfOldLeaders(t *testing.T) {
-	w := oneCopy(t, 5*plannertest.MB, 1, 3, 4)
+	w := plannertest.NewJobWorld(t, 4)
 	w.OldLeaders = true
+	w.Topic("orders", 1, 20*plannertest.MB, 1, 2, 4)
+	w.Start(w.Moves("orders", 1, 3, 4))
+	w.UntilCopying(1)
 	w.StopBroker(4)
-	w.Claim()
+	w.UntilInSync(plannertest.Orders0, 3)
 	w.Wait(5 * plannertest.Second)
 	s := w.States[plannertest.Orders0] // the leader drops the complete copy, and has not notified the controller yet
 	s.State.ISR, s.Zxid, w.Brokers[3].Frozen = []int32{1, 2}, w.Next(), true
 	s.State.PartitionEpoch++
 	w.Cancel()
-	w.ExpectReplicas(plannertest.Orders0, 1, 2)
+	w.ExpectReplicas(plannertest.Orders0, 1, 2, 4)
 }
 
 func TestJobKeepsAGoodReplicaWhileAnotherIsDead(t *testing.T) {
-	for _, returns := range []bool{true, false} {
-		w := plannertest.NewJobWorld(t, 4)
-		w.Topic("orders", 4, 20*plannertest.MB, 1, 2)
-		w.Topic("other", 1, 20*plannertest.MB, 1, 3)
-		w.Start(slices.Concat(w.Moves("orders", 4, 2), w.Moves("other", 4, 3)))
-		w.UntilCopying(4)
-		w.StopBroker(2)
-		w.Wait(2 * plannertest.Minute)
-		w.ExpectReplicas(plannertest.Orders0, 4, 2, 1)
-		w.ExpectHalt(job.WaitBroker, "broker 2 is offline")
-		if w.ExpectNote("`controller replication-factor orders 2` restores the factor"); returns {
-			w.StartBroker(2)
-			w.ExpectDone(w.Finish(nil), 5, 0)
-		} else {
-			w.Call(planner.ForgetBroker{ID: 2})
-			w.ExpectDone(w.Finish(nil), 1, 4)
-		}
+	for name, then := range map[string]func(*plannertest.JobWorld){
+		"it returns":      func(w *plannertest.JobWorld) { w.StartBroker(2) },
+		"it is forgotten": func(w *plannertest.JobWorld) { w.Call(planner.ForgetBroker{ID: 2}) },
+		"it stays dead":   func(w *plannertest.JobWorld) { w.Wait(13 * plannertest.Minute) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := plannertest.NewJobWorld(t, 4)
+			w.Topic("orders", 4, 20*plannertest.MB, 1, 2)
+			w.Start(w.Moves("orders", 4, 2))
+			w.UntilCopying(4)
+			w.StopBroker(2)
+			w.Wait(3 * plannertest.Minute)
+			if s := w.States[plannertest.Orders0].State; len(s.ISR) != 2 {
+				t.Errorf("broker 1 has left the ISR: %v", s)
+			}
+			w.ExpectHalt(job.WaitPartition, "keeps its old replica while broker 2 is not in sync")
+			then(w)
+			w.Wait(plannertest.Minute)
+			w.ExpectReplicas(plannertest.Orders0, 4, 2)
+			w.ExpectDone(w.Finish(nil), 4, 0)
+		})
 	}
 }
 

@@ -65,12 +65,16 @@ func TestJobCancelEndsAlthoughTheNewLeaderNeverAnswers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := oneCopy(t, 50*plannertest.MB, 3)
 			w.Brokers[3].Hangs = true
-			w.Until("broker 3 leads", func() bool { return w.States[plannertest.Orders0].State.Leader == 3 })
-			w.Wait(plannertest.Minute)
+			w.UntilInSync(plannertest.Orders0, 3)
+			w.Wait(3 * plannertest.Minute)
+			w.ExpectLedBy(1)
 			fail(w)
-			if w.Cancel(); w.Brokers[1].Logs[plannertest.Orders0] == nil || len(w.Assignment(plannertest.Orders0).Replicas) != 3 {
-				t.Errorf("%+v, with the logs %v", *w.Assignment(plannertest.Orders0), w.Brokers[1].Logs)
+			w.SetState(job.Cancelling)
+			if took := w.Until("the job ends", func() bool { return w.Job.State == job.Ended }); took > 40*plannertest.Second {
+				t.Errorf("the cancellation took %d ms, of which the deletion of the copy may take 30 s", took)
 			}
+			w.ExpectReplicas(plannertest.Orders0, 1, 2)
+			w.ExpectLedBy(1)
 		})
 	}
 }
@@ -109,23 +113,6 @@ func TestPlanToForgetLeavesRunningStepsToTheJob(t *testing.T) {
 	}
 }
 
-func TestStepKeepsASuspectedBrokerThatItsISRNeeds(t *testing.T) {
-	w := plannertest.NewJobWorld(t, 4)
-	w.MinISR = 3
-	w.Topic("orders", 1, 100*plannertest.MB, 4, 1, 2)
-	w.Start(w.Moves("orders", 4, 3, 2))
-	w.UntilCopying(1)
-	w.StopBroker(2)
-	w.Until("broker 3 is in sync", func() bool { return w.States[plannertest.Orders0].State.ISR.Has(3) })
-	w.Step(planner.BrokerRefused{Broker: 1, Epoch: w.Brokers[1].Epoch, Served: true})
-	if w.Wait(10 * plannertest.Second); !w.States[plannertest.Orders0].State.ISR.Has(1) {
-		t.Errorf("the step has dropped broker 1: %+v", w.Assignment(plannertest.Orders0))
-	}
-	w.StopBroker(1)
-	w.Until("the step ends", func() bool { return len(w.Copying()) == 0 })
-	w.ExpectReplicas(plannertest.Orders0, 4, 3, 2)
-}
-
 func TestCopiesFinishAtTheRateWhileAnotherBrokerIsOffline(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 4)
 	w.Topic("orders", 1, 500*plannertest.MB, 1, 2)
@@ -158,16 +145,19 @@ func TestLessUrgentRepairsDoNotOvertake(t *testing.T) {
 	w.ExpectDone(w.Finish(nil), 49, 0)
 }
 
-func TestKeptReplicaOutlastsARestartOfItsBroker(t *testing.T) {
+func TestJobMovesAReplicaBesideALostOne(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 4)
 	w.MinISR = 2
-	w.Topic("orders", 1, 100*plannertest.MB, 1, 2)
+	w.Topic("orders", 1, 100*plannertest.MB, 1, 2, 3)
 	w.Claim()
 	w.StopBroker(2)
-	w.Start(w.Moves("orders", 4, 2), func(h *job.Head) { h.Leaving, h.Offline = []int32{1}, []int32{2} })
-	w.UntilWait(job.WaitPartition, "broker 2 keeps its replica")
-	w.StopBroker(1)
-	w.Wait(14 * plannertest.Minute)
-	w.ExpectReplicas(plannertest.Orders0, 4, 2, 1)
-	w.ExpectDone(w.Finish(nil), 1, 0)
+	w.Start(w.Moves("orders", 4, 2, 3), func(h *job.Head) { h.Leaving, h.Offline = []int32{1}, []int32{2} })
+	w.ExpectDone(w.Finish(nil, func() {
+		if s := w.States[plannertest.Orders0].State; len(s.ISR) < 2 {
+			t.Fatalf("the partition rejects writes: %v", s)
+		}
+	}), 1, 0)
+	if w.Now > plannertest.Minute {
+		t.Errorf("the step has waited for broker 2 until %d ms", w.Now)
+	}
 }

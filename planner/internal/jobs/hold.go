@@ -1,13 +1,94 @@
 package jobs
 
 import (
+	"slices"
+
 	"baton/internal/model/job"
 	"baton/planner/internal/api"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Hold answers HoldJob.
-func (js *Jobs) Hold(token uint64) {
-	js.env.Reply(token, api.HoldJobReply{Inherited: &job.Inherited{}})
+// A repair replaces a job in one transaction, and has to name all that the job has begun (job.Inherited). So the job is held before that:
+// it starts nothing more, and the reply has its running changes and its throttles.
+
+// holdWait is how long a HoldJob waits for the steps and throttles to be read, and for the starts that are being written.
+const holdWait api.Millis = 10_000
+
+// jobHold is the calls that wait for their reply, and how long the job starts nothing.
+type jobHold struct {
+	calls []holdCall
+	until api.Millis
 }
 
-func (js *Jobs) HeldUpSteps() map[int]job.HeldUp { return nil }
+type holdCall struct {
+	token    uint64
+	deadline api.Millis
+}
+
+// Hold begins a HoldJob.
+func (js *Jobs) Hold(token uint64) {
+	js.hold.calls = append(js.hold.calls, holdCall{token, js.env.Now + holdWait})
+}
+
+func (js *Jobs) isHeld() bool { return len(js.hold.calls) > 0 || js.env.Now < js.hold.until }
+
+// AnswerCalls answers each HoldJob as soon as all that the job has begun is known.
+func (js *Jobs) AnswerCalls() {
+	if len(js.hold.calls) == 0 {
+		return
+	}
+	inherited, known := js.begun()
+	js.hold.calls = slices.DeleteFunc(js.hold.calls, func(c holdCall) bool {
+		switch {
+		case known:
+			js.hold.until = js.env.Now + api.HoldJobFor
+			js.env.Reply(c.token, api.HoldJobReply{Inherited: inherited})
+		case js.env.Now >= c.deadline:
+			js.env.Reply(c.token, api.HoldJobReply{Err: kerr.RequestTimedOut,
+				Message: "the running steps and the throttles of the job are not known yet, or are too many to take over"})
+		default:
+			return false
+		}
+		return true
+	})
+}
+
+// begun returns what a job that replaces this one inherits. It is nil if no job is open.
+func (js *Jobs) begun() (_ *job.Inherited, known bool) {
+	switch {
+	case js.job == nil || js.job.State == job.Ended:
+		return nil, js.watched || !js.expected
+	case js.run == nil: // nothing more will be known about a job whose steps are unreadable
+		return &job.Inherited{}, js.unreadable.Reason != ""
+	case js.found.reading || len(js.throttles.queue) > 0:
+		return nil, false
+	}
+	in, entries := &job.Inherited{Listed: map[string][]job.Replica{}}, 0
+	list := func(topic string, r job.Replica) {
+		if !slices.Contains(in.Listed[topic], r) {
+			in.Listed[topic], entries = append(in.Listed[topic], r), entries+1
+		}
+	}
+	for _, t := range js.throttles.open {
+		for _, r := range t.Own {
+			list(t.Topic, r)
+		}
+	}
+	for _, a := range js.run.changes {
+		if a.phase == starting {
+			return nil, false
+		}
+		if !a.hasStarted() {
+			continue
+		}
+		in.Changes = append(in.Changes, job.Step{Topic: a.Topic, Created: a.Created, Partition: a.Partition, Before: a.Before, After: a.After,
+			Size: a.size, AcceptWriteStop: a.AcceptWriteStop})
+		for _, c := range a.copies {
+			if !js.job.KeepThrottles { // a small copy gets an entry if it grows
+				list(a.Topic, a.entry(c))
+			}
+		}
+	}
+	return in, len(in.Changes)+entries <= job.MaxInherited
+}

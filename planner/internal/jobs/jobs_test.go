@@ -133,7 +133,7 @@ func TestJobEndNeverDelaysElections(t *testing.T) {
 		}, 3, 1},
 		"a request": {func(w *plannertest.JobWorld) {
 			w.Call(planner.ElectLeaders{Type: planner.Preferred, All: true, Timeout: plannertest.Minute})
-		}, 3, 2},
+		}, 3, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := oneCopy(t, 50*plannertest.MB, 3, 1)
@@ -419,7 +419,7 @@ func TestJobStepsThatCannotStartDoNotHoldUpOthers(t *testing.T) {
 	w.Topic("lagging", 200, 0, 1, 4)
 	w.Topic("orders", 3, 0, 1, 2)
 	w.Brokers[4].Epoch = 0
-	w.Start(slices.Concat(w.Moves("lagging", 3, 4), w.Moves("orders", 1, 3)), func(h *job.Head) { h.Offline = []int32{4} })
+	w.Start(slices.Concat(w.Moves("lagging", 4), w.Moves("orders", 1, 3)), func(h *job.Head) { h.Offline = []int32{4} })
 	w.Wait(10 * plannertest.Second)
 	if x := w.UntilWait(job.WaitPartition, "lagging-0 does not start while broker 4 keeps its replica"); !x.NeedsOperator ||
 		w.M.Job().Done != 3 || len(w.Copying()) > 0 {

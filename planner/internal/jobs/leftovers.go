@@ -31,6 +31,18 @@ func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
 	}
 }
 
+// suspectInherited is suspect for the changes of a job that this one has replaced.
+func (js *Jobs) suspectInherited() {
+	r := js.run
+	for _, change := range js.job.Inherited.AllChanges() {
+		for _, i := range r.byTopic[change.Topic] {
+			if p := js.env.Image.Partition(change.ID()); js.inherited && p != nil && r.steps[i].ID() == change.ID() {
+				r.leftovers.suspect(int(i), &change, p)
+			}
+		}
+	}
+}
+
 // deleteLeftovers looks for the suspected logs, and reports whether the job's end has to wait. It never waits for an offline broker.
 func (js *Jobs) deleteLeftovers() (pending bool) {
 	l := &js.run.leftovers
@@ -45,7 +57,7 @@ func (js *Jobs) deleteLeftovers() (pending bool) {
 		delete(l.unchecked, b)
 	}
 	maps.DeleteFunc(l.deleting, func(i int, since api.Millis) bool {
-		id := js.job.Steps[i].ID()
+		id := js.run.steps[i].ID()
 		p := js.env.Image.Partition(id)
 		online := func(b int32) bool { return js.env.Image.Broker(b) != nil && !js.env.Image.Suspected(b) }
 		return p == nil || !js.env.Image.HasLeader(p) || js.env.Now-since >= reassign.RemovalWait ||
@@ -57,13 +69,13 @@ func (js *Jobs) deleteLeftovers() (pending bool) {
 // deleteLeftover reports whether the last answer of a broker has a log of a step's partition, and has it deleted unless it is a replica's.
 // A new replica must not continue it: it may belong to an earlier topic of this name, and brokers without topic ids would not notice.
 func (js *Jobs) deleteLeftover(i int, broker int32) (found bool) {
-	id := js.job.Steps[i].ID()
+	id := js.run.steps[i].ID()
 	_, found = js.logOn(broker, id, sizesEvery)
 	if !found {
 		return false
 	}
 	x := js.disks[broker]
-	if state, p := js.stateOf(&js.job.Steps[i]); state != job.StepSkipped && p != nil && p.Known && !x.cleared[id] {
+	if state, p := js.stateOf(&js.run.steps[i]); state != job.StepSkipped && p != nil && p.Known && !x.cleared[id] {
 		if x.cleared == nil {
 			x.cleared = map[partition.ID]bool{}
 		}

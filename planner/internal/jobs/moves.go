@@ -17,27 +17,104 @@ import (
 // movesEvery is how often a broker is asked for its logs while a move is about to start or to end.
 const movesEvery api.Millis = 2_000
 
+// diskMoves is the kind of these steps.
+type diskMoves struct{ *Jobs }
+
 // jobMoves is what a run knows about its moves between disks.
 type jobMoves struct {
-	of map[int32][]int // by broker: the steps that were not final at its last answer
+	active []*activeMove   // in the order of their start
+	of     map[int32][]int // by broker: the steps that were not final at its last answer
 	// doubted has the steps that the last answer of their broker would skip. An answer during the swap of the two logs may show anything.
 	doubted map[int]bool
 }
 
-// activeMove is the part of an active step that only a move has.
+// activeMove is a move that has been chosen to start, or that runs.
 type activeMove struct {
+	activeStep
 	bytes      int64      // of the future log
 	answeredAt api.Millis // when the broker last answered AlterReplicaLogDirs
 	onlineAt   api.Millis
 }
 
-// addMove registers a step. The last controller may have started it, so the job does not end before it has asked the broker.
-func (js *Jobs) addMove(i int, broker int32) {
-	r := js.run
+func (js *Jobs) newMove(i int) *activeMove {
+	return &activeMove{activeStep: js.newActive(i, &js.run.steps[i]), onlineAt: js.env.Now}
+}
+
+func (js *Jobs) activateMove(a *activeMove, first phase) {
+	js.run.moves.active = append(js.run.moves.active, a)
+	js.enter(&a.activeStep, first)
+}
+
+func (js *Jobs) releaseMove(a *activeMove) {
+	js.run.moves.active = slices.DeleteFunc(js.run.moves.active, func(other *activeMove) bool { return other == a })
+	js.enter(&a.activeStep, waiting)
+}
+
+func (k diskMoves) releaseAll() {
+	for _, a := range slices.Clone(k.run.moves.active) {
+		k.releaseMove(a)
+	}
+}
+
+// load registers a step. The last controller may have started it, so the job does not end before it has asked the broker.
+func (k diskMoves) load(i int, _ *cluster.Partition) {
+	r, broker := k.run, k.run.steps[i].Move.Broker
 	r.moves.of[broker] = append(r.moves.of[broker], i)
-	if _, listed := r.leftovers.unchecked[broker]; js.inherited && !listed {
+	if _, listed := r.leftovers.unchecked[broker]; k.inherited && !listed {
 		r.leftovers.unchecked[broker] = nil
 	}
+}
+
+// restartAdvice ends the text about a move that was interrupted. The broker pauses cleaning by the partition's name, so that outlasts even
+// the deletion of the topic.
+const restartAdvice = "; restart broker %d, because it may have stopped retention and compaction of %s"
+
+// refresh only skips a move whose replica is gone, because the topic's znode shows nothing else of it.
+func (k diskMoves) refresh(i int, state job.StepState, _ *cluster.Partition) {
+	if state != job.StepSkipped {
+		return
+	}
+	s := &k.run.steps[i]
+	why := k.whySkipped(s)
+	if a := k.run.active[i]; a != nil && k.run.runs(a) {
+		why += fmt.Sprintf(restartAdvice, s.Move.Broker, "any later log of this name")
+	}
+	k.skip(i, why)
+}
+
+func (k diskMoves) lanes(i int) (keys []laneKey, known bool) {
+	s := &k.run.steps[i]
+	return []laneKey{{urgency: job.Ordinary, receiver: s.Move.Broker, large: s.Size >= job.SmallReplica, moves: true}}, true
+}
+
+// count includes the moves of an offline broker, because it continues them when it returns.
+func (k diskMoves) count() {
+	for _, a := range k.run.moves.active {
+		k.run.copies.addMove(a)
+	}
+}
+
+func (n *copyCounts) addMove(a *activeMove) {
+	b := a.Move.Broker
+	n.moves[b]++
+	n.moveTraffic[b], n.movesLarge[b] = n.moveTraffic[b]+a.traffic, n.movesLarge[b] || a.size >= job.SmallReplica
+}
+
+func (k diskMoves) reserved(broker int32) (out []job.Reserved) {
+	for _, a := range k.run.moves.active {
+		if a.Move.Broker == broker && k.run.states[a.index] == job.StepWaiting {
+			out = append(out, job.Reserved{Dir: a.Move.To, Bytes: a.size})
+		}
+	}
+	return out
+}
+
+func (k diskMoves) copies() (out []runningCopy) {
+	for _, a := range k.run.moves.active {
+		m := a.Move
+		out = append(out, runningCopy{Copy: job.Copy{From: m.Broker, To: m.Broker, LogDir: m.To, CopiedBytes: a.bytes}, step: &a.activeStep})
+	}
+	return out
 }
 
 // observeMoves takes the states of a broker's moves from its answer.
@@ -60,10 +137,11 @@ func (js *Jobs) observeMoves(broker int32, l *job.Load) {
 			r.moves.doubted[i] = true
 		case state == job.StepRunning && !js.endsAllSteps():
 			js.setState(i, state)
-			if r.byIndex[i] == nil {
-				js.adopt(i)
+			if a := r.active[i]; a != nil {
+				js.enter(a, running)
+			} else {
+				js.activateMove(js.newMove(i), running)
 			}
-			r.byIndex[i].started = true
 		}
 	}
 }
@@ -78,32 +156,33 @@ func (js *Jobs) whyMoveFails(i int, l *job.Load) (why string) {
 		why = fmt.Sprintf("the log directory %s of broker %d has failed", m.To, m.Broker)
 	case state == job.StepSkipped || state == job.StepWaiting && ran:
 		why = fmt.Sprintf("another tool has changed the directory of its log on broker %d, or a disk was replaced", m.Broker)
+	case state == job.StepWaiting && l.HasFailedDir:
+		why = fmt.Sprintf("broker %d has a failed log directory, and begins no move between its other disks before its restart", m.Broker)
 	}
 	if why != "" && ran {
-		why += "; restart that broker, because it may have stopped retention and compaction of this log"
+		why += fmt.Sprintf(restartAdvice, s.Move.Broker, "this log")
 	}
 	return why
 }
 
-// tryMove activates a move, unless something blocks it.
-func (js *Jobs) tryMove(i int, s *job.Step, p *cluster.Partition) blocker {
-	a := js.newActive(i, s)
-	block := js.moveBlockedBy(a, p, sizesEvery)
-	if block.kind != "" {
+func (k diskMoves) try(i int) blocker {
+	js, a := k.Jobs, k.newMove(i)
+	block := js.moveBlockedBy(a, sizesEvery)
+	if block.blocks() {
 		return block
 	}
-	switch m := s.Move; {
+	switch m := a.Move; {
 	case !js.run.copies.allowMove(m.Broker, a.size >= job.SmallReplica):
 		return blockedForNow
 	case !js.disks[m.Broker].load.Fits(m.To, a.size, js.reserved(m.Broker)):
-		block = js.noSpace(a, m.Broker, false)
+		block = js.noSpace(&a.activeStep, m.Broker, false)
 		if block.why != "" {
 			block.why = fmt.Sprintf("would pass %d %% in %s with %s more", job.StartBelow, m.To, units.Size(a.size))
 		}
 		return block
 	}
-	js.run.activate(a)
-	js.countStep(a)
+	js.activateMove(a, preparing)
+	js.run.copies.addMove(a)
 	return block
 }
 
@@ -112,16 +191,16 @@ func (n *copyCounts) allowMove(broker int32, large bool) bool {
 }
 
 // moveBlockedBy measures the log of a move, and returns what keeps it from starting, apart from the limits and the space.
-func (js *Jobs) moveBlockedBy(a *activeStep, p *cluster.Partition, every api.Millis) blocker {
-	b := a.Move.Broker
-	if block := js.blockedByZnodes(a.Step, p); block.kind != "" {
+func (js *Jobs) moveBlockedBy(a *activeMove, every api.Millis) blocker {
+	b, p := a.Move.Broker, js.env.Image.Partition(a.ID())
+	if block := js.blockedByZnodes(a.Step, p); block.blocks() {
 		return block
 	}
 	if ok, why := js.env.Image.MayReceive(b, cluster.Automatic); !ok {
 		return blocker{kind: job.WaitReceiver, broker: b, why: why}
 	}
 	l := js.loadOf(b, every)
-	if l == nil || js.found.reading || !js.mayStart(false) || js.run.moves.doubted[a.index] {
+	if l == nil || js.found.reading || !js.mayStart(false) || js.isHeld() || js.run.moves.doubted[a.index] {
 		return blockedForNow
 	}
 	log := l.Logs[a.ID()]
@@ -141,32 +220,38 @@ func (js *Jobs) moveBlockedBy(a *activeStep, p *cluster.Partition, every api.Mil
 	return blocker{}
 }
 
+func (k diskMoves) advance() {
+	for _, a := range slices.Clone(k.run.moves.active) {
+		k.advanceMove(a)
+	}
+}
+
 // advanceMove starts, follows or ends an active move.
-func (js *Jobs) advanceMove(a *activeStep) {
+func (js *Jobs) advanceMove(a *activeMove) {
 	r, b, now := js.run, a.Move.Broker, js.env.Now
-	a.halted = js.env.Image.Broker(b) == nil
-	if !a.halted {
-		a.move.onlineAt = now
+	online := js.env.Image.Broker(b) != nil
+	if online {
+		a.onlineAt = now
 	}
 	switch {
 	case r.final(a.index):
-		js.release(a)
+		js.releaseMove(a)
 	case js.endsAllSteps():
-		if r.runs(a) {
+		if r.runs(&a.activeStep) {
 			js.remark(a.Step, "is finished by broker %d without the job's throttle, because cancelling it would stop retention", b)
 		}
 		js.setState(a.index, job.StepWaiting)
-		js.release(a)
-	case a.requested:
-	case !a.started:
+		js.releaseMove(a)
+	case a.phase == starting:
+	case a.phase == preparing:
 		js.prepareMove(a)
-	case js.neverReturns(b) || now-a.move.onlineAt >= receiverAbsence:
+	case js.neverReturns(b) || now-a.onlineAt >= giveUpAfter:
 		js.skip(a.index, fmt.Sprintf("broker %d stays offline; if it returns, it finishes the move between its disks by itself", b))
-		js.release(a)
-	case a.halted:
+		js.releaseMove(a)
+	case !online:
 		a.advancedAt = now
 		js.waitFor(job.WaitReceiver, false, []int32{b}, "the move of %v between disks does not advance while broker %d is offline%s", a.ID(),
-			b, advise("the step waits %d minutes for a broker, unless it is forgotten", receiverAbsence/60_000))
+			b, advise("the step waits %d minutes for a broker, unless it is forgotten", giveUpAfter/60_000))
 	default:
 		js.measureMove(a)
 	}
@@ -174,62 +259,70 @@ func (js *Jobs) advanceMove(a *activeStep) {
 
 // prepareMove sends AlterReplicaLogDirs when the throttle is in force. It needs a recent answer, because the request would cancel a move
 // that another tool has begun since.
-func (js *Jobs) prepareMove(a *activeStep) {
+func (js *Jobs) prepareMove(a *activeMove) {
 	b, now := a.Move.Broker, js.env.Now
 	if a.failure != "" {
 		js.stepWaits(a.index, blocker{kind: job.WaitReceiver, broker: b, why: "refuses the move to " + a.Move.To + ": " + a.failure})
 	}
 	switch {
 	case now < a.retryAt:
-	case js.moveBlockedBy(a, js.env.Image.Partition(a.ID()), movesEvery).kind != "":
-		js.release(a)
+	case js.moveBlockedBy(a, movesEvery).blocks():
+		js.releaseMove(a)
 	case !js.disks[b].load.Fits(a.Move.To, 0, js.reserved(b)): // the disk has filled since this move has reserved its space
-		js.release(a)
+		js.releaseMove(a)
 	case now-js.disks[b].answeredAt <= movesEvery && !js.awaitsMoveRate(b):
-		a.requested = true
+		js.enter(&a.activeStep, starting)
 		js.env.Plan.LogDirs = append(js.env.Plan.LogDirs, api.LogDirsRequest{Broker: *js.env.Image.Broker(b), ID: a.ID(), Dir: a.Move.To})
 	}
 }
 
 // moveAnswered follows an answer to AlterReplicaLogDirs. After an error the move may have begun all the same, so it keeps its throttle.
 func (js *Jobs) moveAnswered(e api.DirChosen) {
-	for _, a := range js.run.active {
-		if a.Move != nil && a.requested && a.Move.Broker == e.Broker && a.ID() == e.ID {
-			a.requested, a.started, a.failure = false, a.started || e.Err == "", e.Err
-			a.move.answeredAt, a.advancedAt, a.retryAt = js.env.Now, js.env.Now, js.env.Now+sizesEvery
+	for _, a := range js.run.moves.active {
+		if a.phase != starting || a.Move.Broker != e.Broker || a.ID() != e.ID {
+			continue
+		}
+		a.failure, a.answeredAt, a.retryAt = e.Err, js.env.Now, js.env.Now+sizesEvery
+		if e.Err == "" {
+			js.enter(&a.activeStep, running)
+		} else {
+			js.enter(&a.activeStep, preparing)
 		}
 	}
 }
 
 // measureMove updates a move that its broker has accepted.
-func (js *Jobs) measureMove(a *activeStep) {
+func (js *Jobs) measureMove(a *activeMove) {
 	b, every, seen := a.Move.Broker, sizesEvery, js.run.states[a.index] == job.StepRunning
-	if !seen || (a.size-a.move.bytes)/int64(sizesEvery/1000) < js.moveRate(b) && js.env.Now-a.advancedAt < sizesValid {
+	if !seen || (a.size-a.bytes)/int64(sizesEvery/1000) < js.moveRate(b) && js.env.Now-a.advancedAt < sizesValid {
 		every = movesEvery
 	}
 	switch l, ok := js.logOn(b, a.ID(), every); {
 	case ok && l.Future:
-		if l.Size-l.FutureSize < a.size-a.move.bytes {
+		if l.Size-l.FutureSize < a.size-a.bytes {
 			a.advancedAt = js.env.Now
 		}
-		a.size, a.traffic, a.move.bytes = l.Size, l.Traffic, l.FutureSize
-	case !seen && js.disks[b].loadAt > a.move.answeredAt: // a broker that has just started does not know the replica yet
-		a.started, a.failure = false, "it has created no future log"
+		a.size, a.traffic, a.bytes = l.Size, l.Traffic, l.FutureSize
+	case !seen && js.disks[b].loadAt > a.answeredAt: // a broker that has just started does not know the replica yet
+		a.failure = "it has created no future log"
+		js.enter(&a.activeStep, preparing)
 	}
+	// A broker's thread finishes one log before it begins the next, so a move may wait for another one.
+	a.grownAt = max(a.grownAt, js.disks[b].movedAt)
 	if js.movesToFullDisk(a) {
 		js.waitFor(job.WaitSpace, false, []int32{b}, "the move of %v cannot be stopped, and %s of broker %d is more than %d %% full%s", a.ID(),
 			a.Move.To, b, job.TakeBackAbove, advise("make room there; cancelling the job would speed the move up"))
 	}
-	if js.stuck(a) {
+	if js.stuck(&a.activeStep) {
 		js.waitFor(job.WaitStuck, true, []int32{b}, "the move of %v between the disks of broker %d has not advanced for %d minutes%s", a.ID(),
 			b, (js.env.Now-a.advancedAt)/60_000, advise("raise the rate with `controller job resume --rate`, or restart the broker"))
 	}
 }
 
 // movesToFullDisk reports whether the target of a running move has passed the limit at which a copy would be taken back.
-func (js *Jobs) movesToFullDisk(a *activeStep) bool {
+func (js *Jobs) movesToFullDisk(a *activeMove) bool {
 	x := js.disks[a.Move.Broker]
-	return a.started && x != nil && x.load != nil && x.load.TooFull(a.Move.To, nil)
+	return a.hasStarted() && x != nil && x.load != nil && x.load.TooFull(a.Move.To, nil)
 }
 
 // setsMoveRate reports whether the job throttles the moves of a broker. A rate of another tool applies instead, and stays.
@@ -243,8 +336,8 @@ func (js *Jobs) moveRate(broker int32) int64 {
 		return js.configs().MoveQuota(broker)
 	}
 	pace := js.paceFor(false)
-	pace.Waits = pace.Waits || slices.ContainsFunc(js.run.active, func(a *activeStep) bool {
-		return a.Move != nil && a.Move.Broker == broker && js.movesToFullDisk(a)
+	pace.Waits = pace.Waits || slices.ContainsFunc(js.run.moves.active, func(a *activeMove) bool {
+		return a.Move.Broker == broker && js.movesToFullDisk(a)
 	})
 	return pace.RateFor(js.run.copies.moveTraffic[broker])
 }
@@ -277,6 +370,3 @@ func (js *Jobs) isMoveRecorded(broker int32, rates ...int64) bool {
 	ts := &js.throttles
 	return js.job.OwnMoveRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.version || ts.sentMoves.Cover(broker, rates...))
 }
-
-// movedBytes returns how much of the step's approved size a move has copied.
-func (a *activeStep) movedBytes() int64 { return a.arrivedAt(&activeCopy{bytes: a.move.bytes}) }

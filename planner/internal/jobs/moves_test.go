@@ -86,7 +86,7 @@ func TestJobMoveHangsAndIsCancelledByAnotherTool(t *testing.T) {
 	}
 	w.Brokers[1].Logs[plannertest.Orders0].Future = false
 	w.ExpectDone(w.Finish(nil, w.EndMoves), 1, 1)
-	w.ExpectNote("restart that broker")
+	w.ExpectNote("restart broker 1")
 }
 
 func TestJobMoveOnADeadBroker(t *testing.T) {
@@ -107,4 +107,39 @@ func TestNewPartitionsAvoidAFullDisk(t *testing.T) {
 			t.Fatalf("%+v, %+v", w.Topics["two"], w.Topics["all"])
 		}
 	}
+}
+
+func TestJobAsksABrokerWithAFailedDirectoryForNoMove(t *testing.T) {
+	w, steps := newMoveWorld(t)
+	w.Brokers[1].Damaged = true
+	w.Start(steps)
+	w.ExpectDone(w.Finish(nil), 0, 2)
+	w.ExpectNote("broker 1 has a failed log directory")
+	if w.Brokers[1].Logs[plannertest.Orders0].Future {
+		t.Error("the broker was asked")
+	}
+}
+
+func TestJobAdvisesARestartIfATopicIsDeletedDuringAMove(t *testing.T) {
+	w, steps := newMoveWorld(t)
+	w.Start(steps[:1])
+	w.Until("the move runs", func() bool { return w.M.Job().Running == 1 })
+	w.DeleteTopic("orders")
+	w.Finish(nil)
+	w.ExpectNote("its topic was deleted; restart broker 1")
+}
+
+func TestJobMoveThatWaitsForALargerOneIsNotStuck(t *testing.T) {
+	w, steps := newMoveWorld(t)
+	w.Topic("small", 1, plannertest.MB, 1)
+	small := w.Moves("small", 1)
+	small[0].Move = steps[0].Move
+	w.Start(append(steps[:1], small...))
+	w.Until("both moves run", func() bool { return w.M.Job().Running == 2 })
+	w.Wait(12*plannertest.Minute, func() {
+		if w.Brokers[1].Logs[plannertest.Orders0].FutureSize += 10_000; w.WaitOf(job.WaitStuck) != nil {
+			t.Fatal(w.WaitOf(job.WaitStuck).Text)
+		}
+	})
+	w.UntilWait(job.WaitStuck, "between the disks of broker 1")
 }

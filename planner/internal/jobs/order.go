@@ -28,8 +28,8 @@ const (
 type lanes struct {
 	all             []*lane
 	byKey           map[laneKey]*lane
-	of              []*lane // by the index of the step; nil if it is final
-	repairs, others int     // steps
+	of              [][]*lane // by the index of the step: one for each receiver that is left; none if it is final
+	repairs, others int       // steps
 
 	full    map[int32]*job.Load // the brokers that lose replicas and had a full disk at the beginning
 	cursor  int                 // the step that is ranked next
@@ -42,7 +42,7 @@ type lanes struct {
 
 type laneKey struct {
 	urgency  job.Urgency
-	receiver int32 // the first one; -1 if the step copies nothing
+	receiver int32 // -1 if the step copies nothing
 	large    bool
 	moves    bool // between the disks of the receiver
 }
@@ -111,56 +111,67 @@ func (js *Jobs) makeLanes() bool {
 		}
 	}
 	if known {
-		r.lanes = &lanes{byKey: map[laneKey]*lane{}, of: make([]*lane, len(r.states)), full: full, knownAt: js.env.Now, activeAt: js.env.Now}
+		r.lanes = &lanes{byKey: map[laneKey]*lane{}, of: make([][]*lane, len(r.states)), full: full, knownAt: js.env.Now,
+			activeAt: js.env.Now}
 	}
 	return known
 }
 
-// rank puts a step into its lane, and reports whether the settings of its topic were known.
+// rank puts a step into its lanes, and reports whether the settings of its topic were known.
 func (js *Jobs) rank(i int) (known bool) {
-	ls, key, known := js.run.lanes, laneKey{urgency: job.Ordinary, receiver: -1}, true
-	s, p := js.restOf(i)
-	if p != nil && slices.ContainsFunc(s.Before, func(b int32) bool { return js.isOffline(p, b) }) {
+	ls := js.run.lanes
+	keys, known := js.kindOf(i).lanes(i)
+	if !slices.EqualFunc(ls.of[i], keys, func(l *lane, key laneKey) bool { return l.laneKey == key }) {
+		ls.remove(i)
+		ls.add(i, keys)
+	}
+	return known
+}
+
+// lanes puts a step into the lane of each receiver that is left, so that none of its copies waits for another receiver.
+func (k reassignments) lanes(i int) (keys []laneKey, known bool) {
+	key, known := laneKey{urgency: job.Ordinary, receiver: -1}, true
+	s, p := k.restOf(i)
+	s = k.run.steps[i].From(s.Before) // a running change may be taken back
+	if p != nil && slices.ContainsFunc(s.Before, func(b int32) bool { return k.isOffline(p, b) }) {
 		var c job.Condition
-		c, known = js.conditionOf(s, p)
+		c, known = k.conditionOf(s, p)
 		key.urgency = s.Urgency(c)
 	}
-	for _, b := range s.Before {
-		if l := ls.full[b]; l != nil && !slices.Contains(s.After, b) && !l.Fits(l.Logs[s.ID()].Dir, 0, nil) {
+	for _, b := range s.Removed() {
+		if l := k.run.lanes.full[b]; l != nil && !l.Fits(l.Logs[s.ID()].Dir, 0, nil) {
 			key.urgency = min(key.urgency, job.RelievesDisk)
 		}
 	}
-	if n := slices.IndexFunc(s.After, func(b int32) bool { return !slices.Contains(s.Before, b) }); n >= 0 {
-		key.receiver, key.large = s.After[n], s.Size >= job.SmallReplica
-	}
 	if s.Internal() && !key.isRepair() {
-		key = internalLane
+		return []laneKey{internalLane}, known
 	}
-	if s.Move != nil {
-		key = laneKey{urgency: job.Ordinary, receiver: s.Move.Broker, large: s.Size >= job.SmallReplica, moves: true}
+	for _, b := range s.Receivers() {
+		keys = append(keys, laneKey{urgency: key.urgency, receiver: b, large: s.Size >= job.SmallReplica})
 	}
-	if ls.of[i] == nil || ls.of[i].laneKey != key {
-		ls.remove(i)
-		ls.add(i, key)
+	if keys == nil {
+		keys = []laneKey{key}
 	}
-	return known
+	return keys, known
 }
 
-func (ls *lanes) add(i int, key laneKey) {
-	l := ls.byKey[key]
-	if l == nil {
-		l = &lane{laneKey: key}
-		ls.byKey[key], ls.all = l, append(ls.all, l)
+func (ls *lanes) add(i int, keys []laneKey) {
+	for _, key := range keys {
+		l := ls.byKey[key]
+		if l == nil {
+			l = &lane{laneKey: key}
+			ls.byKey[key], ls.all = l, append(ls.all, l)
+		}
+		l.unsorted = l.unsorted || len(l.steps) > 0 && i <= l.steps[len(l.steps)-1]
+		l.steps, ls.of[i] = append(l.steps, i), append(ls.of[i], l)
 	}
-	l.unsorted = l.unsorted || len(l.steps) > 0 && i <= l.steps[len(l.steps)-1]
-	l.steps, ls.of[i] = append(l.steps, i), l
-	ls.count(l, 1)
+	ls.count(ls.of[i][0], 1)
 }
 
 func (ls *lanes) remove(i int) {
-	if l := ls.of[i]; l != nil {
+	if len(ls.of[i]) > 0 {
+		ls.count(ls.of[i][0], -1)
 		ls.of[i] = nil
-		ls.count(l, -1)
 	}
 }
 
@@ -188,12 +199,12 @@ func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
 		steps = l.next(r, steps, max(maxTried/len(open), 1))
 	}
 	slices.SortFunc(steps, func(a, b laneStep) int { return cmp.Or(cmp.Compare(a.lane.urgency, b.lane.urgency), a.index-b.index) })
-	return steps
+	return slices.CompactFunc(steps, func(a, b laneStep) bool { return a.index == b.index })
 }
 
 // next appends the steps of the lane that this round looks at. share is its part of maxTried.
 func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
-	left := func(i int) bool { return r.lanes.of[i] != l }
+	left := func(i int) bool { return !slices.Contains(r.lanes.of[i], l) }
 	end := 0
 	for found := 0; end < len(l.steps) && found < min(laneFront, share); end++ {
 		if i := l.steps[end]; !left(i) && r.waiting(i) {
@@ -220,7 +231,7 @@ func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
 }
 
 // waiting reports whether a step waits and is not active.
-func (r *jobRun) waiting(i int) bool { return r.states[i] == job.StepWaiting && r.byIndex[i] == nil }
+func (r *jobRun) waiting(i int) bool { return r.states[i] == job.StepWaiting && r.active[i] == nil }
 
 func (ls *lanes) endRound(now api.Millis, active, waitsForSpace bool) {
 	if active {

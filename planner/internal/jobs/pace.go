@@ -95,15 +95,15 @@ func (js *Jobs) ISRChanged(p *cluster.Partition, from isr.Set, byLeader bool) {
 		if !slices.Contains(p.Assignment.Adding, b) && !slices.Contains(js.job.Leaving, b) {
 			js.run.pace.shrunk.Add(p.Slot())
 		}
-		if byLeader && slices.ContainsFunc(js.run.active, func(a *activeStep) bool { return a.copiesWith(b) }) {
+		if byLeader && slices.ContainsFunc(js.run.changes, func(a *activeChange) bool { return a.copiesWith(b) }) {
 			js.slowDown(b)
 		}
 	}
 }
 
 // copiesWith reports whether a broker sends or receives a running copy of the step.
-func (a *activeStep) copiesWith(broker int32) bool {
-	return a.started && slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return c.broker == broker || a.sender == broker })
+func (a *activeChange) copiesWith(broker int32) bool {
+	return a.hasStarted() && slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return c.broker == broker || a.sender == broker })
 }
 
 func (js *Jobs) slowDown(broker int32) {
@@ -175,7 +175,7 @@ func (js *Jobs) waitsForBrokers() bool {
 		others = ", and " + phrase.Count(len(brokers)-1, "other broker") + " cannot serve either"
 	}
 	w := js.run.waits[job.WaitBroker]
-	js.waitForTrouble(job.WaitBroker, w != nil && js.env.Now-w.since >= receiverAbsence, brokers, "broker %d %s%s%s",
+	js.waitForTrouble(job.WaitBroker, w != nil && js.env.Now-w.since >= giveUpAfter, brokers, "broker %d %s%s%s",
 		brokers[0], why, others, advise("the job continues two minutes after its return. "+
 			"If it will not return, run `controller repair`, which replaces this job"))
 	return true

@@ -12,11 +12,11 @@ import (
 type passedSteps struct {
 	bytes   map[int32]int64 // by receiver
 	urgency job.Urgency     // of the steps that the round tries now
-	equals  []*activeStep   // the large repairs of that urgency
+	equals  []*activeChange // the large repairs of that urgency
 	urgent  copyCounts      // of the more urgent ones, the first of each leader
 }
 
-func (p *passedSteps) add(a *activeStep) {
+func (p *passedSteps) add(a *activeChange) {
 	if a.repair && a.large {
 		p.equals = append(p.equals, a)
 	}
@@ -39,7 +39,7 @@ func (p *passedSteps) reach(u job.Urgency) {
 }
 
 // leavesRoom reports whether the limits and the rate have room for a step beside the more urgent repairs that wait.
-func (js *Jobs) leavesRoom(a *activeStep) bool {
+func (js *Jobs) leavesRoom(a *activeChange) bool {
 	if !a.large {
 		return true
 	}
@@ -49,5 +49,5 @@ func (js *Jobs) leavesRoom(a *activeStep) bool {
 		return urgent.to[b] > 0 && (r.repairs.to[b]+urgent.to[b] >= maxCopies || r.copies.traffic[b]+urgent.traffic[b]+a.traffic > js.job.Rate/2)
 	}
 	kept := urgent.from[a.sender]
-	return (kept == 0 || r.repairs.from[a.sender]+kept+len(a.copies) <= maxCopies) && !slices.ContainsFunc(a.copies, full)
+	return (kept == 0 || r.repairs.from[a.sender]+kept < maxCopies) && !slices.ContainsFunc(a.copies, full)
 }

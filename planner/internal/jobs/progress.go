@@ -14,7 +14,7 @@ func (js *Jobs) SkippedSteps() (indexes []int) {
 	if js.run == nil || js.run.counts.Skipped == 0 {
 		return nil
 	}
-	for i, state := range js.run.states {
+	for i, state := range js.run.states[:js.run.approved] {
 		if state == job.StepSkipped {
 			indexes = append(indexes, i)
 		}
@@ -29,7 +29,7 @@ func (js *Jobs) Steps() []job.StepStatus {
 	out := make([]job.StepStatus, len(js.job.Steps))
 	for i := range out {
 		out[i] = job.StepStatus{Step: js.job.Steps[i], State: js.run.states[i]}
-		if out[i].State != job.StepSkipped && out[i].Move == nil {
+		if out[i].State != job.StepSkipped && out[i].Kind() == job.Reassigns {
 			out[i].State, _ = js.stateOf(&js.job.Steps[i])
 		}
 	}
@@ -63,24 +63,19 @@ func (js *Jobs) Progress() *job.Progress {
 // addActive adds the running copies, the rate and the time that is left.
 func (js *Jobs) addActive(p *job.Progress) {
 	r := js.run
-	for _, a := range r.active {
-		if !r.runs(a) {
-			continue
-		}
-		if r.states[a.index] == job.StepWaiting { // ZooKeeper may have the reassignment already
+	for i, a := range r.active {
+		switch {
+		case !r.runs(a):
+		case !r.isApproved(i) && js.job.TakeBack: // a hand-back waits for it, too
+			p.Running++
+		case r.states[i] == job.StepWaiting: // ZooKeeper may have the reassignment already
 			p.Waiting, p.Running = p.Waiting-1, p.Running+1
 		}
-		if m := a.Move; m != nil {
-			p.CopiedBytes += a.movedBytes()
-			p.Copies = append(p.Copies, job.Copy{Topic: a.Topic, Partition: a.Partition, From: m.Broker, To: m.Broker, LogDir: m.To,
-				Bytes: max(a.size, a.move.bytes), CopiedBytes: a.move.bytes, Stuck: js.stuck(a)})
-		}
-		for _, c := range a.copies {
-			p.CopiedBytes += a.arrivedAt(c)
-			if !c.inSync {
-				p.Copies = append(p.Copies, job.Copy{Topic: a.Topic, Partition: a.Partition, From: a.sender, To: c.broker,
-					Bytes: max(a.size, c.bytes), CopiedBytes: c.bytes, Stuck: js.stuck(a)})
-			}
+	}
+	for _, c := range js.runningCopies() {
+		p.CopiedBytes += c.arrived()
+		if !c.complete {
+			p.Copies = append(p.Copies, c.Copy)
 		}
 	}
 	for i := range r.leftovers.deleting { // a hand-back waits for these, because Kafka's controller would not delete the logs
@@ -105,18 +100,30 @@ func (js *Jobs) addActive(p *job.Progress) {
 	}
 }
 
-// runs reports whether the reassignment of an active step may be in ZooKeeper, and has not ended.
-func (r *jobRun) runs(a *activeStep) bool { return !r.final(a.index) && (a.started || a.requested) }
+// runningCopies returns the copies of the job's own steps that brokers may have begun.
+func (js *Jobs) runningCopies() (out []runningCopy) {
+	r := js.run
+	for _, k := range js.kinds() {
+		for _, c := range k.copies() {
+			if a := c.step; r.runs(a) && r.isApproved(a.index) && slices.Contains(r.steps[a.index].Copiers(), c.To) && !r.placed[a.index].Has(c.To) {
+				c.Topic, c.Partition, c.Bytes, c.Stuck = a.Topic, a.Partition, max(a.size, c.CopiedBytes), js.stuck(a)
+				out = append(out, c)
+			}
+		}
+	}
+	return out
+}
 
-// arrivedAt returns how much of the step's approved size a copy has. The log may have grown since.
-func (a *activeStep) arrivedAt(c *activeCopy) int64 {
-	switch {
-	case c.inSync:
+// arrived returns how much of the step's approved size a copy has. The log may have grown since.
+func (c *runningCopy) arrived() int64 {
+	switch a := c.step; {
+	case c.complete:
 		return a.Size
 	case a.size > a.Size:
-		return int64(float64(a.Size) * min(float64(c.bytes)/float64(a.size), 1))
+		return int64(float64(a.Size) * min(float64(c.CopiedBytes)/float64(a.size), 1))
+	default:
+		return min(c.CopiedBytes, a.Size)
 	}
-	return min(c.bytes, a.Size)
 }
 
 // advances reports whether nothing is known that keeps the job from its end. Running steps may free the space that others wait for.
@@ -127,21 +134,20 @@ func (js *Jobs) advances() bool {
 			return false
 		}
 	}
-	moves := func(a *activeStep) bool { return js.env.Now-a.advancedAt < sizesValid }
-	return js.job.State == job.Running && (len(r.active) == 0 || slices.ContainsFunc(r.active, moves))
+	advances := len(r.active) == 0
+	for _, a := range r.active {
+		advances = advances || js.env.Now-a.advancedAt < sizesValid
+	}
+	return js.job.State == job.Running && advances
 }
 
 // leftAtFullRate returns the milliseconds that the busiest receiver still needs if it uses its whole rate.
 func (js *Jobs) leftAtFullRate() (left int64) {
 	r, arrived := js.run, map[int32]int64{}
-	for _, a := range r.active {
-		if a.Move != nil && r.runs(a) {
-			arrived[a.Move.Broker] += a.movedBytes()
-		}
-		for _, c := range a.copies {
-			if r.runs(a) {
-				arrived[c.broker] += a.Size - a.lacks(c)
-			}
+	for _, c := range js.runningCopies() {
+		arrived[c.To] += c.step.Size
+		if !c.complete {
+			arrived[c.To] -= c.Bytes - c.CopiedBytes
 		}
 	}
 	for b, rate := range js.ratesInForce() {
@@ -183,16 +189,18 @@ func (js *Jobs) Verify(v *kernel.Violations) {
 	if r == nil {
 		return
 	}
-	reassigning := slices.DeleteFunc(slices.Clone(r.active), func(a *activeStep) bool { return a.Move != nil })
-	v.Require(len(reassigning) == len(r.byID) && len(r.active) == len(r.byIndex), "the active steps are miscounted")
+	v.Require(len(r.changes) == len(r.byID) && len(r.changes)+len(r.moves.active) == len(r.active), "the active steps are miscounted")
+	v.Require(r.wrongTransition == "", r.wrongTransition)
 	v.Require(js.env.Image.HasSlots(&r.pace.shrunk), "a job waits for a partition that is not in the image")
 	var counts job.Progress
 	for i, state := range r.states {
-		counts.Count(&js.job.Steps[i], state, 1)
-		v.Require(state != job.StepRunning || r.byIndex[i] != nil || !js.carriesOut(), "a running step is not active")
-		if now, _ := js.stateOf(&js.job.Steps[i]); js.carriesOut() && !r.final(i) {
-			moves := js.job.Steps[i].Move != nil && now == job.StepWaiting
-			v.Require(now == state || moves || r.changed[js.job.Steps[i].Topic], "a step has changed unnoticed")
+		if r.isApproved(i) {
+			counts.Count(&r.steps[i], state, 1)
+		}
+		v.Require(state != job.StepRunning || r.active[i] != nil || !js.carriesOut(), "a running step is not active")
+		if now, _ := js.stateOf(&r.steps[i]); js.carriesOut() && !r.final(i) {
+			moves := r.steps[i].Kind() == job.MovesLog && now == job.StepWaiting
+			v.Require(now == state || moves || r.changed[r.steps[i].Topic], "a step has changed unnoticed")
 		}
 	}
 	c := &r.counts

@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"baton/cluster"
@@ -37,6 +38,8 @@ const notYet job.WaitKind = "not yet"
 
 var blockedForNow = blocker{kind: notYet}
 
+func (b blocker) blocks() bool { return b.kind != "" }
+
 // copyCounts is what the active steps use of the limits.
 type copyCounts struct {
 	to, from     map[int32]int   // large copies
@@ -58,14 +61,20 @@ func (js *Jobs) countCopies() {
 	r := js.run
 	r.copies.reset()
 	r.repairs.reset()
-	for _, a := range r.active {
-		js.countStep(a)
+	for _, k := range js.kinds() {
+		k.count()
 	}
 	js.payForSmallCopies(&r.copies)
 }
 
-func (js *Jobs) countStep(a *activeStep) {
-	if a.halted && a.Move == nil { // a broker continues its moves when it returns
+func (k reassignments) count() {
+	for _, a := range k.run.changes {
+		k.countChange(a)
+	}
+}
+
+func (js *Jobs) countChange(a *activeChange) {
+	if a.halted {
 		return
 	}
 	js.run.copies.add(a)
@@ -85,12 +94,8 @@ func (r *jobRun) countsFor(repair bool) *copyCounts {
 	return &r.copies
 }
 
-func (n *copyCounts) add(a *activeStep) {
+func (n *copyCounts) add(a *activeChange) {
 	switch {
-	case a.Move != nil:
-		b := a.Move.Broker
-		n.moves[b]++
-		n.moveTraffic[b], n.movesLarge[b] = n.moveTraffic[b]+a.traffic, n.movesLarge[b] || a.size >= job.SmallReplica
 	case len(a.copies) == 0:
 		n.empty++
 	case !a.large:
@@ -107,8 +112,8 @@ func (n *copyCounts) add(a *activeStep) {
 	}
 }
 
-// allow reports whether the limits leave room for a step. A step with more receivers than the limit runs alone on its leader.
-func (n *copyCounts) allow(a *activeStep) bool {
+// allow reports whether the limits leave room for a step.
+func (n *copyCounts) allow(a *activeChange) bool {
 	switch {
 	case len(a.copies) == 0:
 		return n.empty < maxEmptySteps
@@ -116,7 +121,7 @@ func (n *copyCounts) allow(a *activeStep) bool {
 		return n.small < maxSmallSteps
 	}
 	full := func(c *activeCopy) bool { return n.to[c.broker] >= maxCopies }
-	return (n.from[a.sender] == 0 || n.from[a.sender]+len(a.copies) <= maxCopies) && !slices.ContainsFunc(a.copies, full)
+	return n.from[a.sender] < maxCopies && !slices.ContainsFunc(a.copies, full)
 }
 
 // mayStart reports whether a repair, or another step, may start. Trouble does not stop repairs.
@@ -143,15 +148,15 @@ func (js *Jobs) hasRoom(l laneKey) bool {
 // startSteps activates the next steps that can start.
 func (js *Jobs) startSteps() {
 	r := js.run
-	if r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind {
+	if r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind || js.isHeld() {
 		return
 	}
 	r.passed = passedSteps{bytes: map[int32]int64{}}
 	soon := false
 	try := func(c laneStep) {
 		r.passed.reach(c.lane.urgency)
-		s, p := js.restOf(c.index)
-		block := js.tryStart(c.index, s, p)
+		block := js.kindOf(c.index).try(c.index)
+		js.noteBlocker(c.index, block)
 		switch block.kind {
 		case "":
 			c.lane.stalled = c.lane.stalled && !c.first
@@ -165,7 +170,9 @@ func (js *Jobs) startSteps() {
 		try(c)
 	}
 	idle := func() bool {
-		return !slices.ContainsFunc(r.active, func(a *activeStep) bool { return !a.halted || a.Internal() })
+		busy := func(a *activeChange) bool { return !a.halted || a.Internal() }
+		moves := func(a *activeMove) bool { return js.env.Image.Broker(a.Move.Broker) != nil || a.Internal() }
+		return !slices.ContainsFunc(r.changes, busy) && !slices.ContainsFunc(r.moves.active, moves)
 	}
 	if !soon && idle() && js.mayStart(false) {
 		for _, c := range r.lanes.next(r, func(l laneKey) bool { return l == internalLane }) {
@@ -177,61 +184,71 @@ func (js *Jobs) startSteps() {
 	r.lanes.endRound(js.env.Now, len(r.active) > 0, r.waitsFor(job.WaitSpace))
 }
 
-// tryStart activates what is left of a step, unless something blocks it. A repair starts without a receiver that cannot take its copy.
-func (js *Jobs) tryStart(i int, s *job.Step, p *cluster.Partition) blocker {
-	if s.Move != nil {
-		return js.tryMove(i, s, p)
+// try activates the first change of a step that can start. A less urgent one starts only if the more urgent ones wait for more than their
+// turn. If none starts, the blocker is that of the change which is nearest to its start.
+func (k reassignments) try(i int) blocker {
+	rest, p := k.restOf(i)
+	cond, block := k.blockedByPartition(rest, p)
+	if block.blocks() {
+		return block
 	}
-	c, block := js.blockedBy(s, p)
-	if block.kind == "" {
-		block = js.blockedByRestart(i, s, c)
-	}
-	if block.kind == "" {
-		a := js.newActive(i, s)
-		a.repair = s.Repairs(c)
-		block = js.tryCopies(a, p)
-	}
-	if block.kind == job.WaitReceiver || block.kind == job.WaitSpace || block.kind == job.WaitThrottle {
-		if part := s.Without(block.broker, c); part != nil {
-			// A forgotten receiver has the step skipped, so the step waits for the other one first.
-			if next := js.tryStart(i, part, p); next.kind != job.WaitReceiver || !js.neverReturns(next.broker) {
-				return next
-			}
+	turnOf := math.MinInt // the gain of a change that only waits for its turn
+	for _, change := range k.run.steps[i].Changes(rest.Before, cond) {
+		if change.Gain(cond) < turnOf {
+			break
+		}
+		a := k.newChange(i, change)
+		a.repair = rest.Repairs(cond)
+		next := k.blockedByReceiver(a, p)
+		if !next.blocks() {
+			next = k.tryCopies(a, p)
+		}
+		switch {
+		case !next.blocks():
+			return next
+		case next.kind == notYet:
+			block, turnOf = next, change.Gain(cond)
+		case !block.blocks() || k.needsForgottenBroker(block): // that would have the whole step skipped
+			block = next
 		}
 	}
 	return block
 }
 
-// tryCopies activates a step if the limits, the rates and the disks have room for its copies.
-func (js *Jobs) tryCopies(a *activeStep, p *cluster.Partition) blocker {
+func (js *Jobs) needsForgottenBroker(block blocker) bool {
+	return block.kind != notYet && block.broker >= 0 && js.neverReturns(block.broker)
+}
+
+// tryCopies activates a change if the limits, the rates and the disks have room for its copy.
+func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
 	js.measureSender(a, p, idleSizesEvery)
 	block := blockedForNow
 	if js.mayStart(a.repair) && js.run.countsFor(a.repair).allow(a) && js.leavesRoom(a) {
 		block = js.blockedByThrottles(a)
 	}
-	if block.kind == "" {
+	if !block.blocks() {
 		block = js.blockedByLogs(a)
 	}
-	if block.kind == "" {
+	if !block.blocks() {
 		block = js.blockedByBudget(a)
-		if block.kind != "" && a.repair {
+		if block.blocks() && a.repair {
 			js.needsFullRate(a.copies[0].broker)
 		}
 	}
 	for _, c := range a.copies {
-		if block.kind == "" {
+		if !block.blocks() {
 			block = js.blockedByRate(a, c.broker)
 			if block.kind == notYet && a.repair {
 				js.needsFullRate(c.broker) // it waits for the copies before it
 			}
 		}
-		if block.kind == "" {
+		if !block.blocks() {
 			block = js.chooseDir(a, c, js.run.passed.bytes[c.broker])
 		}
 	}
 	for _, c := range a.copies {
 		switch {
-		case block.kind == "":
+		case !block.blocks():
 			js.startCopy(a, c)
 		case (block.kind == notYet || block.kind == job.WaitSpace) && js.run.gives[c.broker] && !js.run.lanes.overtake:
 			// The order of the steps may be the only one that fits, so later steps leave room for this one.
@@ -240,8 +257,8 @@ func (js *Jobs) tryCopies(a *activeStep, p *cluster.Partition) blocker {
 	}
 	switch block.kind {
 	case "":
-		js.run.activate(a)
-		js.countStep(a)
+		js.activateChange(a, preparing)
+		js.countChange(a)
 		js.prepare(a, p)
 	case notYet:
 		js.run.passed.add(a)
@@ -260,15 +277,11 @@ func (js *Jobs) blockedByZnodes(s *job.Step, p *cluster.Partition) blocker {
 	return blocker{}
 }
 
-// blockedBy returns the condition of a step's partition, and what keeps the step from starting in the image.
-func (js *Jobs) blockedBy(s *job.Step, p *cluster.Partition) (job.Condition, blocker) {
-	if block := js.blockedByZnodes(s, p); block.kind != "" {
+// blockedByPartition returns the condition of a step's partition, and what keeps the rest of the step from starting there.
+func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condition, blocker) {
+	if block := js.blockedByZnodes(s, p); block.blocks() {
 		return job.Condition{}, block
 	}
-	if block := js.unwanted(s); block.kind != "" {
-		return job.Condition{}, block
-	}
-	im := js.env.Image
 	c, known := js.conditionOf(s, p)
 	switch obstacle, b := s.Obstacle(c); {
 	case obstacle == job.NoLeader:
@@ -292,36 +305,23 @@ func (js *Jobs) blockedBy(s *job.Step, p *cluster.Partition) (job.Condition, blo
 	case obstacle == job.Lagging:
 		return c, blocker{job.WaitPartition, b, "keeps its replica, which is not in sync", false, ""}
 	}
-	for _, b := range s.After {
-		if slices.Contains(s.Before, b) {
-			continue
-		}
-		if ok, why := im.MayReceive(b, cluster.Proposed); !ok {
-			return c, blocker{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b), ""}
-		}
-		if slices.Contains(p.FailedDirBrokers(), b) { // until its restart, it creates no other log for this partition
-			return c, blocker{job.WaitReceiver, b, "has a log of it in a failed log directory", true,
-				advise("repair the disk, and restart the broker")}
-		}
-		if slices.Contains(js.env.Reassignments.Removing(s.ID()), b) {
-			return c, blockedByLeftover(b)
-		}
-	}
 	return c, blocker{}
 }
 
-// blockedByRestart keeps the rest of a step from removing a replica whose broker may only be restarting. The step has kept that replica
-// because another one is offline.
-func (js *Jobs) blockedByRestart(i int, rest *job.Step, c job.Condition) blocker {
-	lost := slices.IndexFunc(rest.After, c.Offline.Has)
-	if lost < 0 || len(rest.Receivers()) > 0 || slices.Equal(rest.Before, js.job.Steps[i].Before) {
-		return blocker{}
-	}
-	for _, b := range rest.Removed() {
-		since := max(js.env.OfflineBrokers[b].At, js.env.ClaimedAt)
-		recent := js.env.Image.Suspected(b) || js.env.Image.Broker(b) == nil && js.env.Now-since < receiverAbsence
-		if recent && !js.neverReturns(b) && !slices.Contains(js.job.Offline, b) {
-			return blockedByOfflineReplica(rest.After[lost])
+// blockedByReceiver returns why the receiver of a change cannot take its copy, as far as the image shows that.
+func (js *Jobs) blockedByReceiver(a *activeChange, p *cluster.Partition) blocker {
+	im := js.env.Image
+	for _, b := range a.Receivers() {
+		switch ok, why := im.MayReceive(b, cluster.Proposed); {
+		case !ok:
+			return blocker{job.WaitReceiver, b, why, im.Drained(b) || im.IsBaton(b), ""}
+		case slices.Contains(p.FailedDirBrokers(), b): // until its restart, it creates no other log for this partition
+			return blocker{job.WaitReceiver, b, "has a log of it in a failed log directory", true, advise("repair the disk, and restart the broker")}
+		case js.isGivenUp(a.index, b):
+			return blocker{job.WaitReceiver, b, "has stopped copying it", true,
+				advise("the copy starts again after a restart of that broker, or after %d minutes", giveUpAfter/60_000)}
+		case slices.Contains(js.env.Reassignments.Removing(a.ID()), b):
+			return blockedByLeftover(b)
 		}
 	}
 	return blocker{}
@@ -337,14 +337,15 @@ func blockedByLeftover(broker int32) blocker {
 }
 
 // blockedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers.
-func (js *Jobs) blockedByLogs(a *activeStep) (block blocker) {
+func (js *Jobs) blockedByLogs(a *activeChange) (block blocker) {
 	for _, b := range slices.Concat(a.Before, a.Receivers()) {
 		receives := !slices.Contains(a.Before, b)
 		if receives && js.deleteLeftover(a.index, b) {
 			return blockedByLeftover(b)
 		}
 		switch l := js.loadOf(b, idleSizesEvery); {
-		case l != nil && l.Logs[a.ID()].Future && (!l.MovesLogs || !slices.Contains(a.After, b)): // see job.DiskMove
+		// A new leader epoch harms a move (see job.DiskMove). Before a repair, the failure has caused one already.
+		case l != nil && l.Logs[a.ID()].Future && (!l.MovesLogs || !slices.Contains(a.After, b)) && !a.repair:
 			return blocker{job.WaitPartition, b, "is moving its replica to another log directory", false, ""}
 		case l == nil && receives && a.repair && js.disks[b].failure != "" && js.env.Now-js.disks[b].failingSince >= loadMissingFor:
 			return blocker{job.WaitReceiver, b, "does not report the sizes of its logs", false, ""}
@@ -356,7 +357,7 @@ func (js *Jobs) blockedByLogs(a *activeStep) (block blocker) {
 }
 
 // blockedByRate returns why a receiver's rate has no room for a copy.
-func (js *Jobs) blockedByRate(a *activeStep, broker int32) blocker {
+func (js *Jobs) blockedByRate(a *activeChange, broker int32) blocker {
 	n, rate := &js.run.copies, js.paceFor(a.repair).RateFor(0)
 	switch {
 	case js.job.KeepThrottles && (a.large || js.configs().CopyRate(a.ID(), a.sender, broker) > 0):
@@ -400,7 +401,7 @@ func (js *Jobs) payForSmallCopies(n *copyCounts) {
 }
 
 // startCopy takes what a copy needs before its step starts.
-func (js *Jobs) startCopy(a *activeStep, c *activeCopy) {
+func (js *Jobs) startCopy(a *activeChange, c *activeCopy) {
 	if pace := &js.run.pace; !a.large {
 		if pace.smallBytes == nil {
 			pace.smallBytes = map[int32]int64{}
@@ -423,8 +424,7 @@ func (js *Jobs) stepWaits(i int, block blocker) {
 		brokers = []int32{block.broker}
 	}
 	switch {
-	case js.skipsInstead(i, block):
-	case block.broker >= 0 && js.neverReturns(block.broker):
+	case js.needsForgottenBroker(block):
 		js.skip(i, fmt.Sprintf("it needs broker %d, which is forgotten", block.broker))
 	case js.run.waitsFor(block.kind):
 		js.waitFor(block.kind, block.lasts, brokers, "")

@@ -14,6 +14,11 @@ import (
 
 // jobRun is what the area knows about one job under this claim.
 type jobRun struct {
+	// steps has the approved steps of the job, followed by those that take back the changes of a job that it has replaced.
+	steps    []job.Step
+	approved int
+	placed   map[int]isr.Set // by step: the receivers whose changes are done, if it has several
+
 	states  []job.StepState    // by the index of the step. Done and skipped are final
 	byTopic map[string][]int32 // the indexes of the steps
 	changed map[string]bool    // topics whose steps have to be compared with the image
@@ -23,13 +28,18 @@ type jobRun struct {
 	begun   api.Millis         // when the steps were read
 	// unseen has the logs that brokers have deleted for the job, perhaps a moment ago, and that no answer of theirs has shown.
 	unseen map[int32][]deletedLogs
-	// long is the number of steps that are not final, and need a throttle in any case because they have longFrom bytes.
+	// long is the number of copies that are left, and need a throttle in any case because they have longFrom bytes.
 	long     int
 	longFrom int64
 
-	active  []*activeStep                // in the order of their start
-	byID    map[partition.ID]*activeStep // without the moves between disks
-	byIndex map[int]*activeStep
+	active  map[int]*activeStep // of all kinds, by the index of the step
+	changes []*activeChange     // in the order of their start
+	byID    map[partition.ID]*activeChange
+	// wrongTransition describes a change of a phase that the table does not allow, for Verify.
+	wrongTransition string
+
+	blocked map[int]blockedStep
+	idle    map[stepCopy]idleCopy
 	passed  passedSteps // in the current round
 	copies  copyCounts  // of the active steps, as of the last round
 	repairs copyCounts  // of those that restore redundancy
@@ -50,50 +60,38 @@ type jobRun struct {
 // loadSteps compares all steps with the image.
 func (js *Jobs) loadSteps() {
 	steps := js.job.Steps
-	r := &jobRun{states: make([]job.StepState, len(steps)), byTopic: map[string][]int32{}, changed: map[string]bool{}, begun: js.env.Now,
-		toCopy: map[int32]int64{}, gives: map[int32]bool{}, unseen: map[int32][]deletedLogs{}, byID: map[partition.ID]*activeStep{},
-		byIndex: map[int]*activeStep{}, waits: map[job.WaitKind]*jobWait{}, settings: map[string]api.TopicConfigRead{},
-		leftovers: jobLeftovers{map[int32][]int{}, map[int]api.Millis{}}, pace: jobPace{repairsUntil: map[int32]api.Millis{}}}
-	r.moves = jobMoves{map[int32][]int{}, map[int]bool{}}
+	if takeBacks := js.job.TakeBacks(); len(takeBacks) > 0 {
+		steps = slices.Concat(steps, takeBacks)
+	}
+	r := &jobRun{steps: steps, approved: len(js.job.Steps), placed: map[int]isr.Set{}, states: make([]job.StepState, len(steps)),
+		byTopic: map[string][]int32{}, changed: map[string]bool{}, begun: js.env.Now, toCopy: map[int32]int64{}, gives: map[int32]bool{},
+		unseen: map[int32][]deletedLogs{}, active: map[int]*activeStep{}, byID: map[partition.ID]*activeChange{},
+		blocked: map[int]blockedStep{}, idle: map[stepCopy]idleCopy{}, waits: map[job.WaitKind]*jobWait{},
+		settings: map[string]api.TopicConfigRead{}, leftovers: jobLeftovers{map[int32][]int{}, map[int]api.Millis{}},
+		pace: jobPace{repairsUntil: map[int32]api.Millis{}}, moves: jobMoves{of: map[int32][]int{}, doubted: map[int]bool{}}}
 	js.run, r.longFrom = r, job.BriefBelow(js.job.Rate)
 	for i := range steps {
 		s := &steps[i]
 		state, p := js.stateOf(s)
 		r.states[i] = state
-		r.count(s, state, 1)
+		r.count(i, 1)
 		if js.job.State == job.Ended {
 			continue
 		}
 		r.byTopic[s.Topic] = append(r.byTopic[s.Topic], int32(i))
-		for _, b := range s.Before {
-			if !slices.Contains(s.After, b) {
-				r.gives[b] = true
-				if state == job.StepDone {
-					js.deletedUnseen(b, s.Size)
-				}
-			}
-		}
-		if s.Move != nil {
-			js.addMove(i, s.Move.Broker)
-		} else if js.inherited && p != nil {
-			r.leftovers.suspect(i, s, p)
-		}
-		switch {
-		case state == job.StepRunning:
-			js.adopt(i)
-		case state == job.StepSkipped:
-			js.remark(s, "is skipped, because %s", js.whySkipped(s))
-		case state == job.StepDone && js.whyNotElected(s, p) == "":
-			r.leaders.add(s, p) // the last controller may have stopped before the election
+		js.kindOf(i).load(i, p)
+		if state == job.StepSkipped {
+			js.skip(i, js.whySkipped(s))
 		}
 	}
+	js.suspectInherited()
 }
 
 // stateOf returns the state that follows from the image, and the partition if it exists.
 func (js *Jobs) stateOf(s *job.Step) (job.StepState, *cluster.Partition) {
 	t := js.env.Image.Topic(s.Topic)
 	if p := t.Partition(s.Partition); p != nil && !t.Deleting {
-		return s.State(t.Created, p.Assignment), p
+		return js.job.StateOf(s, t.Created, p.Assignment), p
 	}
 	if t == nil && js.env.BadTopics[s.Topic] != "" { // its znode is unreadable, so the state is not known
 		return job.StepWaiting, nil
@@ -103,7 +101,7 @@ func (js *Jobs) stateOf(s *job.Step) (job.StepState, *cluster.Partition) {
 
 // restOf returns what is left of a step that is not final, and its partition. That is nil if the topic's znode is unreadable.
 func (js *Jobs) restOf(i int) (*job.Step, *cluster.Partition) {
-	s := &js.job.Steps[i]
+	s := &js.run.steps[i]
 	if p := js.env.Image.Partition(s.ID()); p != nil {
 		return s.Rest(p.Assignment), p
 	}
@@ -207,68 +205,65 @@ func (js *Jobs) refreshSteps() {
 	r := js.run
 	for _, name := range ordered.Keys(r.changed) {
 		for _, i := range r.byTopic[name] {
-			js.refreshStep(int(i))
+			if i := int(i); !r.final(i) {
+				state, p := js.stateOf(&r.steps[i])
+				js.kindOf(i).refresh(i, state, p)
+			}
 		}
 	}
 	clear(r.changed)
 }
 
-func (js *Jobs) refreshStep(i int) {
-	r, s := js.run, &js.job.Steps[i]
-	if r.final(i) {
-		return
-	}
-	state, p := js.stateOf(s)
-	if state == r.states[i] || s.Move != nil && state != job.StepSkipped {
-		return
-	}
-	js.setState(i, state)
-	switch state {
-	case job.StepRunning:
-		if r.byID[s.ID()] == nil {
-			js.adopt(i)
-		}
-	case job.StepDone:
-		r.leaders.add(s, p)
-	case job.StepSkipped:
-		js.remark(s, "is skipped, because %s", js.whySkipped(s))
-	}
-}
-
 func (js *Jobs) setState(i int, state job.StepState) {
-	r, s := js.run, &js.job.Steps[i]
-	r.count(s, r.states[i], -1)
+	r := js.run
+	if state == r.states[i] {
+		return
+	}
+	r.count(i, -1)
 	r.states[i] = state
-	r.count(s, state, 1)
-	if r.final(i) && r.lanes != nil {
-		r.lanes.remove(i)
+	r.count(i, 1)
+	if r.final(i) {
+		delete(r.placed, i)
+		delete(r.blocked, i)
+		if r.lanes != nil {
+			r.lanes.remove(i)
+		}
 	}
 }
 
-// skip gives up a step that the topic's znode would still allow.
+// skip gives up a step, and says why.
 func (js *Jobs) skip(i int, why string) {
 	js.setState(i, job.StepSkipped)
-	js.remark(&js.job.Steps[i], "is skipped, because %s", why)
+	if js.run.isApproved(i) {
+		js.remark(&js.run.steps[i], "is skipped, because %s", why)
+	}
 }
 
 func (r *jobRun) final(i int) bool {
 	return r.states[i] == job.StepDone || r.states[i] == job.StepSkipped
 }
 
-// count adds a step in a state to the counts if n is 1, and removes it if n is -1.
-func (r *jobRun) count(s *job.Step, state job.StepState, n int) {
-	r.counts.Count(s, state, n)
-	if state == job.StepDone || state == job.StepSkipped || s.Size == 0 {
+// isApproved reports whether a step is one of the job's own, which are the only ones that are counted and started.
+func (r *jobRun) isApproved(i int) bool { return i < r.approved }
+
+// count adds a step in its current state to the counts if n is 1, and removes it if n is -1.
+func (r *jobRun) count(i, n int) {
+	if !r.isApproved(i) {
 		return
 	}
-	if s.Move != nil {
-		r.toCopy[s.Move.Broker] += int64(n) * s.Size
-	} else if s.Size >= r.longFrom && s.Bytes() > 0 {
-		r.long += n
+	s := &r.steps[i]
+	r.counts.Count(s, r.states[i], n)
+	if r.final(i) || s.Size <= 0 {
+		return
 	}
-	for _, b := range s.After {
-		if !slices.Contains(s.Before, b) {
-			r.toCopy[b] += int64(n) * s.Size
+	for _, b := range s.Copiers() {
+		if r.placed[i].Has(b) {
+			r.counts.CopiedBytes += int64(n) * s.Size
+			continue
+		}
+		r.toCopy[b] += int64(n) * s.Size
+		if s.Kind() == job.Reassigns && s.Size >= r.longFrom {
+			r.long += n
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (js *Jobs) endDelay() api.Millis {
 }
 
 // blockedByBudget decides whether a large step is worth its notifications now. It may turn a brief one into a step without a throttle.
-func (js *Jobs) blockedByBudget(a *activeStep) blocker {
+func (js *Jobs) blockedByBudget(a *activeChange) blocker {
 	if !js.throttled(a) || js.mayNotify(job.Optional) {
 		return blocker{}
 	}
@@ -76,7 +76,7 @@ func (js *Jobs) blockedByBudget(a *activeStep) blocker {
 
 // blockedByThrottles returns why the copies of a step cannot have the throttle that the operator has approved. A repair accepts another
 // tool's rate. Beside another tool's list, it starts without a rate.
-func (js *Jobs) blockedByThrottles(a *activeStep) blocker {
+func (js *Jobs) blockedByThrottles(a *activeChange) blocker {
 	if !a.large && (a.repair || js.job.KeepThrottles) {
 		return blocker{}
 	}
@@ -123,7 +123,7 @@ func foreignListText(topic string) (string, advice) {
 }
 
 // awaitsThrottle reports whether a copy needs a throttle that its broker may not have applied yet.
-func (js *Jobs) awaitsThrottle(a *activeStep, c *activeCopy) bool {
+func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 	since, topic, receiver := js.env.Now-throttleFirst, job.TopicEntity(a.Topic), job.BrokerEntity(c.broker)
 	setAt := js.found.setAt
 	if !js.throttled(a) {
@@ -157,14 +157,14 @@ func (js *Jobs) withdrawsRate(broker int32) bool {
 }
 
 // copyRate returns the rate at which the brokers throttle a copy, or 0.
-func (js *Jobs) copyRate(a *activeStep, c *activeCopy) int64 {
+func (js *Jobs) copyRate(a *activeChange, c *activeCopy) int64 {
 	return js.configs().CopyRate(a.ID(), a.sender, c.broker)
 }
 
 // ratesInForce returns the rate of each receiver that has copies left. That of the operator's throttles may be unknown, and is 0 then.
 func (js *Jobs) ratesInForce() map[int32]int64 {
 	rates, highest := map[int32]int64{}, int64(0)
-	for _, a := range js.run.active {
+	for _, a := range js.run.changes {
 		for _, c := range a.copies {
 			if rate := js.copyRate(a, c); !c.inSync && (js.job.KeepThrottles || !js.hasOwnRate(a, c)) {
 				rates[c.broker], highest = max(rates[c.broker], rate), max(highest, rate)
@@ -186,7 +186,7 @@ func (js *Jobs) ratesInForce() map[int32]int64 {
 }
 
 // hasOwnRate reports whether no rate of another tool limits a copy.
-func (js *Jobs) hasOwnRate(a *activeStep, c *activeCopy) bool {
+func (js *Jobs) hasOwnRate(a *activeChange, c *activeCopy) bool {
 	sent := js.configs().Rate(job.Leader, a.ID(), a.sender)
 	return !js.hasForeignRate(c.broker) && (sent == 0 || sent >= js.rateOf(c.broker))
 }
@@ -197,7 +197,7 @@ func (js *Jobs) reportThrottles() {
 		js.waitFor(job.WaitSlowed, false, nil, "a throttled step starts only about every three seconds, because brokers apply all settings "+
 			"late if /config/changes is long")
 	}
-	for _, a := range js.run.active {
+	for _, a := range js.run.changes {
 		for _, c := range a.copies {
 			if why, remedy := js.whyOtherRate(a, c); why != "" {
 				js.waitFor(job.WaitThrottle, true, []int32{c.broker}, "the copy of %v to broker %d %s%s", a.ID(), c.broker, why, remedy)
@@ -206,9 +206,9 @@ func (js *Jobs) reportThrottles() {
 	}
 }
 
-func (js *Jobs) whyOtherRate(a *activeStep, c *activeCopy) (string, advice) {
+func (js *Jobs) whyOtherRate(a *activeChange, c *activeCopy) (string, advice) {
 	switch b := c.broker; {
-	case !a.started || !a.large || a.halted || c.inSync || js.found.reading:
+	case !a.hasStarted() || !a.large || a.halted || c.inSync || js.found.reading:
 	case js.job.KeepThrottles:
 		if js.copyRate(a, c) == 0 {
 			return "has no throttle: " + js.configs().WhyUnthrottled(a.ID(), b), ""

@@ -195,7 +195,7 @@ func (js *Jobs) wantThrottles() {
 		return t
 	}
 	js.wantMoveRates(need)
-	for _, a := range js.run.active {
+	for _, a := range js.run.changes {
 		if !js.throttled(a) {
 			continue
 		}

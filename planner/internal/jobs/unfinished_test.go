@@ -61,7 +61,10 @@ func TestOperatorElectsAnUnfinishedCopy(t *testing.T) {
 
 func TestCopyThatWasInSyncIsElectedUncleanly(t *testing.T) {
 	for _, failover := range []bool{false, true} {
-		w := uncleanWorld(t, 1, 4, 3)
+		w := plannertest.NewJobWorld(t, 4)
+		w.Settings = func(s *planner.Settings) { s.Recovery.Default = recovery.TakeFirst }
+		w.Topic("orders", 1, 20_000*plannertest.MB, 1)
+		w.StartAsOneReassignment(w.Moves("orders", 1, 4, 3))
 		w.SetISR(plannertest.ID("orders", 0), 1, 3)
 		w.Wait(plannertest.Second)
 		w.StopBroker(3)

@@ -53,7 +53,7 @@ func (js *Jobs) waitFor(kind job.WaitKind, needsOperator bool, brokers []int32, 
 		w.Wait, w.round, w.seenAt = job.Wait{Kind: kind, Text: fmt.Sprintf(format, args...)}, r.round, js.env.Now
 		w.cause = fmt.Sprintf(format, withoutAdvice(args)...)
 	}
-	w.NeedsOperator = w.NeedsOperator || needsOperator || kind == job.WaitReceiver && js.env.Now-w.since >= receiverAbsence
+	w.NeedsOperator = w.NeedsOperator || needsOperator || kind == job.WaitReceiver && js.env.Now-w.since >= giveUpAfter
 	for _, b := range brokers {
 		if !slices.Contains(w.Brokers, b) {
 			w.Brokers = append(w.Brokers, b)

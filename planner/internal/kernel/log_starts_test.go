@@ -199,13 +199,12 @@ func TestBrokerGetsTheWholeWaitOnlyOnce(t *testing.T) {
 	}
 }
 
-// One of two copies has become the leader while the old replicas restarted without their oldest records.
+// One of two copies of an earlier release has become the leader while the old replicas restarted without their oldest records.
 func TestCancelledStepKeepsALeaderWhoseSuccessorIsUnread(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 4)
 	w.Settings = func(s *planner.Settings) { s.ReadLogStarts = true }
 	w.Topic("orders", 1, 20_000*plannertest.MB, 2, 4)
-	w.Start(w.Moves("orders", 1, 3))
-	w.Until("the copies start", func() bool { return w.Assignment(plannertest.ID("orders", 0)).Reassigning() })
+	w.StartAsOneReassignment(w.Moves("orders", 1, 3))
 	w.SetISR(plannertest.ID("orders", 0), 2, 4, 1)
 	for _, old := range []int32{2, 4} {
 		w.StopBroker(old)

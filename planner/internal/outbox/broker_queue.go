@@ -38,6 +38,7 @@ type brokerQueue struct {
 	pacing
 	rejections // see rejected.go
 	lostRequests
+	probes
 }
 
 // knowledge is what a broker knows from requests under its current registration.

@@ -98,8 +98,8 @@ func (o *Outbox) bulk() bool {
 
 // nextRequest chooses in this order: the list of live brokers, if the broker has none yet or lacks a leader that it is about to follow;
 // overdue requests (overdue.go); deletions; LeaderAndIsr; LeaderAndIsr that only opens logs; StopReplica with delete, where the metadata
-// was sent; UpdateMetadata; StopReplica. A follower ignores a leader that is not in its list of live brokers and still reports success,
-// so it would count as informed.
+// was sent; UpdateMetadata; StopReplica; a probe. A follower ignores a leader that is not in its list of live brokers and still reports
+// success, so it would count as informed.
 func (o *Outbox) nextRequest(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 	switch {
 	case q.justRegistered && (q.liveGeneration == 0 || !q.knowsAll && q.metadata.Len() > 0):
@@ -174,6 +174,9 @@ func (o *Outbox) nextUnrejected(b *cluster.Broker, q *brokerQueue) (Request, boo
 		if q.stopReplica.Len() > 0 {
 			return o.stopReplica(b, q, &cluster.Slots{}), true
 		}
+	}
+	if q.needsProbe() {
+		return o.updateMetadata(b, q, nil), true
 	}
 	return Request{}, false
 }

@@ -97,7 +97,7 @@ func (o *Outbox) Answered(e Response) []Fact {
 // requestAccepted ends the request in flight. What the broker has not confirmed of it is pending again afterwards.
 func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
 	out := q.inFlight
-	q.inFlight = nil
+	q.inFlight, q.lastAnswered = nil, out.seq
 	switch out.kind {
 	case UpdateMetadata:
 		q.liveGeneration, q.liveBrokers, q.failures = out.liveGeneration, out.liveBrokers, 0

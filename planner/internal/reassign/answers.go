@@ -1,10 +1,11 @@
 package reassign
 
 import (
-	"fmt"
 	"slices"
 
 	"baton/cluster"
+	"baton/epoch"
+	"baton/internal/model/brokerstate"
 	"baton/internal/model/waits"
 	"baton/isr"
 	"baton/partition"
@@ -12,101 +13,128 @@ import (
 )
 
 // A broker whose host has died stays registered and in sync until its session expires. So the ISR does not prove that the replicas which
-// stay are there, and no log is deleted before they have answered for the current leader epoch.
+// stay are there. Baton asks them first, and only then removes a replica from the ISR or the assignment. Until then nothing has changed,
+// so no write waits, and nothing has to be undone if one of them has failed.
 //
-// If one of them goes offline instead, the removed replicas are needed again, and return to the ISR. Kafka's controller would have ended
-// the reassignment by then. So it ends without that broker's return, but keeps a good copy whose replacement is offline. Likewise, it keeps
-// the old replicas if its whole target lacks the oldest records.
+// The removed log is deleted when they have also accepted the leader epoch of that change.
 
-// stayingWait is how long the end of a reassignment waits for an answer of the replicas that stay, and then for the return of one that has
-// gone offline.
-const stayingWait api.Millis = waits.StayingReplicasMS
+const (
+	// stayingWait is how long the end of a reassignment waits for the answer of a follower that stays.
+	stayingWait api.Millis = waits.StayingReplicasMS
+	// freshFor is how old the first answer of a round may be when the last one arrives.
+	freshFor api.Millis = 1_000
+)
 
-// HasAnswered reports whether a replica has accepted the current leader epoch.
-func (rs *Reassignments) HasAnswered(p *cluster.Partition, b int32) bool {
-	return rs.env.Image.EligibleForISR(p, b) && rs.env.Outbox.HasAccepted(b, p.Slot())
+// question asks some in-sync replicas whether they run. It takes rounds until one has all answers soon after each other, because a broker
+// may have died while another one was awaited.
+type question struct {
+	since, askedAt api.Millis // the start of the first round, and of the current one
+	round          int        // 0 before the first one
+	after          uint64     // answers count for requests with a higher number
+	awaited        isr.Set    // those that have not answered in this round
+	silent         isr.Set    // those that have let a round reach its limit; later rounds do not wait for them
 }
 
-func (rs *Reassignments) stayingHaveAnswered(p *cluster.Partition) bool {
-	return !p.State.ISR.Any(func(b int32) bool { return !rs.HasAnswered(p, b) })
+// ask continues a question. When it is over, silent has the brokers that have not answered within the limit.
+func (rs *Reassignments) ask(q *question, p *cluster.Partition, brokers isr.Set, limit api.Millis) (silent isr.Set, over bool) {
+	now := rs.env.Now
+	if q.round == 0 {
+		q.since, q.askedAt, q.round, q.after = now, now, 1, rs.env.Seq
+	}
+	silent = brokers.Filter(func(b int32) bool { return !rs.hasAnsweredRound(q, p, b) })
+	for _, b := range silent {
+		rs.env.Outbox.Probe(b, q.after)
+	}
+	q.awaited = silent.Filter(func(b int32) bool { return !q.silent.Has(b) })
+	switch age := now - q.askedAt; {
+	case len(q.awaited) > 0 && age < limit:
+		return nil, false
+	case len(q.awaited) == 0 && age <= max(freshFor, q.askedAt-q.since): // each round may take longer, so that slow brokers get through
+		return silent, true
+	}
+	q.silent, q.askedAt, q.round, q.after = slices.Concat(q.silent, q.awaited), now, q.round+1, rs.env.Seq
+	return rs.ask(q, p, brokers, limit)
 }
 
-// LacksAnswer reports whether a reassignment has reached its target, and cannot end because none of these replicas has answered in time.
-func (rs *Reassignments) LacksAnswer(id partition.ID, p *cluster.Partition) bool {
-	d := rs.work.Of(id).removals
-	return d != nil && d.settled && rs.env.Now >= d.deleteBy && !rs.removalsDone(id, p)
+// hasAnsweredRound does not count a broker that has restarted, because it may lack records until an election has compared its log.
+// Nor does it count one that is proven to be stalled, which may answer although it cannot replicate.
+func (rs *Reassignments) hasAnsweredRound(q *question, p *cluster.Partition, b int32) bool {
+	status := rs.env.Image.ReplicaStatus(p, b)
+	return (status == partition.Alive || status == partition.ShuttingDown) && rs.env.Outbox.HasAnsweredAfter(b, q.after) &&
+		!rs.env.Image.BrokerState(b).Is(brokerstate.Stalled)
 }
 
-// BrokerAnswered has the partitions decided again whose replicas can be deleted now.
-func (rs *Reassignments) BrokerAnswered() {
-	for id := range rs.work.Each(&rs.unanswered, func(w *removalWork) bool { return w.removals != nil && w.removals.unanswered }) {
-		if p := rs.env.Image.Partition(id); p != nil && rs.stayingHaveAnswered(p) {
+// hasAllAnswers reports whether the last awaited answer of a round has arrived.
+func (rs *Reassignments) hasAllAnswers(q *question, id partition.ID) bool {
+	p := rs.env.Image.Partition(id)
+	return p != nil && len(q.awaited) > 0 && !q.awaited.Any(func(b int32) bool { return !rs.hasAnsweredRound(q, p, b) })
+}
+
+// shrinkQuestion is the question before a reassignment shrinks an ISR. It holds for one state of the partition.
+type shrinkQuestion struct {
+	question
+	state epoch.Partition
+}
+
+// MayShrinkTo reports whether the replicas of a partition's next state have just answered. If not, they are asked, and the partition is
+// decided again. After the limit, only the next leader has to answer: without it, the partition would have no working leader.
+func (rs *Reassignments) MayShrinkTo(id partition.ID, p *cluster.Partition, next isr.LeaderAndISR) bool {
+	q := rs.shrinks[id]
+	if q == nil || q.state != p.State.PartitionEpoch {
+		q = &shrinkQuestion{state: p.State.PartitionEpoch}
+		rs.shrinks[id] = q
+	}
+	silent, over := rs.ask(&q.question, p, next.ISR, stayingWait)
+	if over && silent.Has(next.Leader) {
+		q.question = question{}
+		rs.ask(&q.question, p, next.ISR, stayingWait)
+		return false
+	}
+	if over {
+		delete(rs.shrinks, id)
+	}
+	return over
+}
+
+// recheckShrinks has the partitions decided again whose questions have reached their limit, and drops those that are outdated.
+func (rs *Reassignments) recheckShrinks() {
+	for id, q := range rs.shrinks {
+		switch p := rs.env.Image.Partition(id); {
+		case p == nil || p.State.PartitionEpoch != q.state || !p.Assignment.Reassigning():
+			delete(rs.shrinks, id)
+		case rs.env.Now-q.askedAt >= stayingWait:
 			rs.env.Scheduler.Recheck(id)
 		}
 	}
 }
 
-// offlineTarget returns the replicas of a reassignment's target that are offline.
-func (rs *Reassignments) offlineTarget(p *cluster.Partition) isr.Set {
-	return isr.Set(p.Assignment.TargetReplicas()).Filter(func(b int32) bool { return !rs.env.Image.EligibleForISR(p, b) })
-}
-
-// targetHasGaps reports whether a reassignment's target is in sync, and none of it may lead because it lacks the oldest records.
-func targetHasGaps(p *cluster.Partition) bool {
-	if len(p.Gaps()) == 0 || !slices.Contains(p.Assignment.Removing, p.State.Leader) {
-		return false
+// BrokerAnswered has the partitions decided again that have waited for this response.
+func (rs *Reassignments) BrokerAnswered(kind api.RequestKind) {
+	for id, q := range rs.shrinks {
+		if rs.hasAllAnswers(&q.question, id) {
+			rs.env.Scheduler.Recheck(id)
+		}
 	}
-	return !isr.Set(p.Assignment.TargetReplicas()).Any(func(b int32) bool { return !p.State.ISR.Has(b) || !p.Gaps().Has(b) })
-}
-
-// awaitTarget starts or ends the wait for a target that has gaps, or of which a broker has gone offline after the target was reached.
-func (rs *Reassignments) awaitTarget(id partition.ID, p *cluster.Partition, d *replicaRemovals, hasGaps bool) {
-	switch {
-	case !rs.env.Image.HasLeader(p), !hasGaps && (!d.reached || d.settled || len(rs.offlineTarget(p)) == 0):
-		d.endsAt = 0
-	case d.endsAt == 0:
-		d.endsAt = rs.env.Now + stayingWait
-		rs.timed.Add(id)
+	for it := range rs.earlyEnds {
+		if rs.hasAllAnswers(&it.end.question, it.ID) {
+			rs.env.Scheduler.Recheck(it.ID)
+		}
+	}
+	if kind != api.LeaderAndISR {
+		return
+	}
+	for id := range rs.work.Each(&rs.unanswered, func(w *removalWork) bool { return w.removals != nil && w.removals.unanswered }) {
+		if p := rs.env.Image.Partition(id); p != nil && rs.stayingHaveAccepted(p) {
+			rs.env.Scheduler.Recheck(id)
+		}
 	}
 }
 
-// EndsByItself reports whether a reassignment waits for such a target.
-func (rs *Reassignments) EndsByItself(id partition.ID) bool {
-	d := rs.work.Of(id).removals
-	return d != nil && d.endsAt != 0
+// hasAccepted reports whether a replica has accepted the current leader epoch.
+func (rs *Reassignments) hasAccepted(p *cluster.Partition, b int32) bool {
+	return rs.env.Image.EligibleForISR(p, b) && rs.env.Outbox.HasAccepted(b, p.Slot())
 }
 
-// endAfterWait returns the replicas with which such a reassignment ends, nil until that wait is over.
-func (rs *Reassignments) endAfterWait(id partition.ID, p *cluster.Partition) []int32 {
-	d := rs.work.Of(id).removals
-	if d == nil || d.endsAt == 0 || rs.env.Now < d.endsAt || !rs.canReassign(p) || !rs.env.Image.HasLeader(p) || !rs.stayingHaveAnswered(p) {
-		return nil
-	}
-	target := p.Assignment.TargetReplicas()
-	if targetHasGaps(p) {
-		rs.env.Note(api.Note{Kind: api.NoteAlarm, Partition: id, Broker: -1, Text: fmt.Sprintf("the reassignment of %v to %v ends with the "+
-			"replicas %v in addition, because its whole target lacks the oldest records. Refill a replica, and reassign the partition again",
-			id, target, p.Assignment.Removing)})
-		return slices.Concat(target, p.Assignment.Removing)
-	}
-	if !d.reached {
-		return nil // the gaps have ended
-	}
-	if len(p.State.ISR.Filter(isr.Set(target).Has))+len(rs.offlineTarget(p)) < len(target) {
-		return nil // an online replica of the target still catches up
-	}
-	online := func(replicas isr.Set) isr.Set {
-		return replicas.Filter(func(b int32) bool { return rs.env.Image.EligibleForISR(p, b) })
-	}
-	missing := min(len(target), len(online(p.Assignment.OriginReplicas()))) - len(online(target))
-	if missing <= 0 {
-		return target
-	}
-	removed := online(p.Assignment.Removing)
-	kept := slices.Concat(removed.Filter(p.State.ISR.Has), removed.Filter(func(b int32) bool { return !p.State.ISR.Has(b) }))[:missing]
-	rs.env.Note(api.Note{Kind: api.NoteAlarm, Partition: id, Broker: -1,
-		Text: fmt.Sprintf("the reassignment of %v to %v ends with the replicas %v "+
-			"in addition, because the replicas %v have gone offline at its end. Reassign the partition again",
-			id, target, kept, rs.offlineTarget(p))})
-	return slices.Concat(target, []int32(kept))
+func (rs *Reassignments) stayingHaveAccepted(p *cluster.Partition) bool {
+	return !p.State.ISR.Any(func(b int32) bool { return !rs.hasAccepted(p, b) })
 }

@@ -28,19 +28,19 @@ type reassignmentItem struct {
 	api.Reassignment
 	// before is the assignment that the partition must have. Without it, the request replaces any reassignment in progress.
 	before *partition.Assignment
-	// With ends, Replicas are written as a plain assignment, which waits for no replica. It reports whether they are still the right ones.
-	ends func(*cluster.Partition) bool
-	done func(*kernel.Rejection) // gets the result, and is nil from then on
+	end    *earlyEnd               // if it is set, it takes the place of Replicas
+	done   func(*kernel.Rejection) // gets the result, and is nil from then on
 }
 
-// Reassign requests a reassignment that never replaces the work of another tool; see reassignmentItem.
-func (rs *Reassignments) Reassign(id partition.ID, before *partition.Assignment, after []int32, ends func(*cluster.Partition) bool,
-	done func(*kernel.Rejection)) {
-	if ends != nil && rs.env.Settings.LeadersWriteISR { // the image's ISR may be a minute old, and the write does not check its version
-		rs.env.StateReads.ReadStates([]partition.ID{id})
-	}
-	rs.requests[id.Topic] = append(rs.requests[id.Topic], &reassignmentItem{api.Reassignment{ID: id, Replicas: after}, before, ends, done})
-	rs.env.Scheduler.Recheck(id)
+// Reassign starts a reassignment of a partition that has these replicas before. So it never replaces the work of another tool.
+func (rs *Reassignments) Reassign(id partition.ID, before, after []int32, done func(*kernel.Rejection)) {
+	rs.request(&reassignmentItem{Reassignment: api.Reassignment{ID: id, Replicas: after}, before: &partition.Assignment{Replicas: before},
+		done: done})
+}
+
+func (rs *Reassignments) request(it *reassignmentItem) {
+	rs.requests[it.ID.Topic] = append(rs.requests[it.ID.Topic], it)
+	rs.env.Scheduler.Recheck(it.ID)
 }
 
 // RequestedByZnode reports whether /admin/reassign_partitions names a partition.
@@ -56,9 +56,6 @@ func (rs *Reassignments) unexpected(it *reassignmentItem, p *cluster.Partition) 
 	}
 	if rs.RequestedByZnode(it.ID) || !p.Assignment.Equal(it.before) {
 		return kernel.Refuse(kerr.ReassignmentInProgress, "its replicas have changed, or another tool has requested that")
-	}
-	if it.ends != nil && !it.ends(p) {
-		return kernel.Refuse(kerr.NotEnoughReplicas, "its in-sync replicas have changed")
 	}
 	return nil
 }
@@ -80,9 +77,8 @@ func (rs *Reassignments) AlterReassignments(token uint64, c api.AlterReassignmen
 			it.answer(err)
 			continue
 		}
-		rs.requests[r.ID.Topic] = append(rs.requests[r.ID.Topic], it)
+		rs.request(it)
 		rs.dropPace(r.ID.Topic)
-		rs.env.Scheduler.Recheck(r.ID)
 	}
 }
 
@@ -162,16 +158,18 @@ func (rs *Reassignments) startReassignments(t *cluster.Topic, parts []api.Partit
 	var wait []*reassignmentItem
 	for _, it := range rs.requests[t.Name] {
 		i, p := kernel.IndexOf(parts, it.ID.Number), t.Partition(it.ID.Number)
-		switch {
-		case it.done == nil:
-			continue
-		case p != nil && (!rs.canReassign(p) || !parts[i].Assignment.Equal(p.Assignment) || it.ends != nil && rs.env.StateReads.Reading(it.ID)):
-			wait = append(wait, it)
+		if it.done == nil {
 			continue
 		}
 		next, err := rs.nextAssignment(p, rs.env.TopicDeletions.Queued(t), it.Reassignment)
-		if it.ends != nil && p != nil {
-			next, err = partition.Assignment{Replicas: it.Replicas}, nil
+		ready := p == nil || rs.canReassign(p)
+		if it.end != nil && p != nil {
+			next, ready = rs.earlyAssignment(it, p)
+			err = nil
+		}
+		if !ready || p != nil && !parts[i].Assignment.Equal(p.Assignment) {
+			wait = append(wait, it)
+			continue
 		}
 		err = cmp.Or(rs.unexpected(it, p), err)
 		if err != nil {

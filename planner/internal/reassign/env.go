@@ -1,7 +1,7 @@
 // Package reassign carries out reassignments, whether a client, /admin/reassign_partitions or a job has requested them. It decides when a
 // topic's znode is written, and when a removed replica is deleted.
 //
-// Begin with reassign.go. call.go answers AlterPartitionReassignments, and answers.go has the waits before a deletion.
+// Begin with reassign.go. call.go answers AlterPartitionReassignments, and answers.go asks the replicas that stay.
 package reassign
 
 import (

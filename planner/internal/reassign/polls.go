@@ -56,12 +56,8 @@ func (rs *Reassignments) pollISRs() {
 // endingPartitions returns the partitions whose reassignments a job is about to end. That waits for open reads, so they are not polled.
 func (rs *Reassignments) endingPartitions() map[partition.ID]bool {
 	ending := map[partition.ID]bool{}
-	for _, items := range rs.requests {
-		for _, it := range items {
-			if it.ends != nil {
-				ending[it.ID] = true
-			}
-		}
+	for it := range rs.earlyEnds {
+		ending[it.ID] = true
 	}
 	return ending
 }

@@ -1,0 +1,252 @@
+package jobs
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/model/job"
+	"baton/partition"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+)
+
+// A step that reassigns a partition runs as single changes (job.Step.Changes). One of them is active at a time, and between two the step
+// waits like any other. starts.go says when a change starts, and ends.go when it ends before its target is in sync.
+
+// reassignments is the kind of these steps.
+type reassignments struct{ *Jobs }
+
+// activeChange is a change that has been chosen to start, or that runs.
+type activeChange struct {
+	activeStep
+	// copies has at most one entry, unless an earlier release or another tool has started the reassignment.
+	copies []*activeCopy
+	sender int32 // the leader
+	large  bool  // it is no small replica; it never becomes one
+	repair bool  // its step restores redundancy
+	halted bool  // it waits for a broker, so it does not count against the limits
+	// briefBelow is set if it counts as small to save notifications: the size from which it is large after all.
+	briefBelow int64
+	inherited  bool // the job that this one has replaced has started it, and it is no change of this job's step
+
+	copiedAt    api.Millis // since when its copies are in the ISR; 0 if they are not
+	whyEnd      string     // in the phases ending and asking
+	endingSince api.Millis
+}
+
+// activeCopy is a new replica of an active change.
+type activeCopy struct {
+	broker     int32
+	dir        string // empty: the broker chooses, and has not reported the log yet
+	choosing   bool   // the broker has not answered AlterReplicaLogDirs yet
+	bytes      int64  // that have arrived
+	lacked     int64  // the distance to its leader that it has to beat, in bytes
+	lackedAt   api.Millis
+	inSync     bool
+	unlisted   bool // it is in sync, and its entry has left the topic's list
+	unlistedAt api.Millis
+}
+
+func (a *activeChange) entry(c *activeCopy) job.Replica {
+	return job.Replica{Partition: a.Partition, Broker: c.broker}
+}
+
+// newChange returns a change of a step as it would be active.
+func (js *Jobs) newChange(i int, change *job.Step) *activeChange {
+	a := &activeChange{activeStep: js.newActive(i, change)}
+	for _, b := range change.Receivers() {
+		a.copies = append(a.copies, &activeCopy{broker: b, lacked: math.MaxInt64})
+	}
+	return a
+}
+
+func (js *Jobs) activateChange(a *activeChange, first phase) {
+	r := js.run
+	r.changes, r.byID[a.ID()] = append(r.changes, a), a
+	js.enter(&a.activeStep, first)
+}
+
+// adoptChange follows a reassignment that this run has not started.
+func (js *Jobs) adoptChange(i int, p *cluster.Partition) {
+	s := &js.run.steps[i]
+	a := js.newChange(i, s.Rest(p.Assignment))
+	js.AdoptCopies(p, a.Receivers())
+	a.large = len(a.copies) > 0 && a.size >= job.SmallReplica
+	a.inherited = s.State(s.Created, p.Assignment) != job.StepRunning
+	js.activateChange(a, running)
+}
+
+func (js *Jobs) releaseChange(a *activeChange) {
+	r := js.run
+	r.changes = slices.DeleteFunc(r.changes, func(other *activeChange) bool { return other == a })
+	delete(r.byID, a.ID())
+	if a.copiedAt != 0 { // its end may wait for the removal of its throttle
+		js.env.Scheduler.Recheck(a.ID())
+	}
+	if a.hasStarted() {
+		js.keepSpace(a)
+	}
+	if a.whyEnd != "" {
+		r.leftovers.deleting[a.index] = js.env.Now
+	}
+	js.enter(&a.activeStep, waiting)
+}
+
+func (k reassignments) releaseAll() {
+	for _, a := range slices.Clone(k.run.changes) {
+		k.releaseChange(a)
+	}
+}
+
+func (k reassignments) load(i int, p *cluster.Partition) {
+	r := k.run
+	s := &r.steps[i]
+	for _, b := range s.Removed() {
+		r.gives[b] = true
+		if p != nil && r.states[i] != job.StepSkipped && !slices.Contains(p.Assignment.Replicas, b) {
+			k.deletedUnseen(b, s.Size)
+		}
+	}
+	if k.inherited && p != nil {
+		r.leftovers.suspect(i, s, p)
+	}
+	k.setPlaced(i, p)
+	switch r.states[i] {
+	case job.StepRunning:
+		k.adoptChange(i, p)
+	case job.StepDone:
+		if r.isApproved(i) && k.whyNotElected(s, p) == "" {
+			r.leaders.add(s, p) // the last controller may have stopped before the election
+		}
+	case job.StepWaiting, job.StepSkipped:
+	}
+}
+
+func (k reassignments) refresh(i int, state job.StepState, p *cluster.Partition) {
+	r := k.run
+	s, was := &r.steps[i], r.states[i]
+	k.setState(i, state)
+	k.setPlaced(i, p)
+	switch {
+	case state == was:
+	case state == job.StepRunning && r.active[i] == nil:
+		k.adoptChange(i, p)
+	case state == job.StepDone && r.isApproved(i):
+		r.leaders.add(s, p)
+	case state == job.StepSkipped:
+		k.skip(i, k.whySkipped(s))
+	}
+}
+
+// setPlaced notes the receivers whose changes are done. The step then waits for the limits of the others.
+func (js *Jobs) setPlaced(i int, p *cluster.Partition) {
+	r := js.run
+	receivers := r.steps[i].Receivers()
+	if p == nil || r.final(i) || len(receivers) < 2 {
+		return
+	}
+	origin := p.Assignment.OriginReplicas()
+	placed := slices.DeleteFunc(receivers, func(b int32) bool { return !slices.Contains(origin, b) })
+	if slices.Equal(placed, r.placed[i]) {
+		return
+	}
+	r.count(i, -1)
+	r.placed[i] = placed
+	r.count(i, 1)
+	if r.lanes != nil {
+		js.rank(i)
+	}
+}
+
+// throttled reports whether the copy of a change needs a throttle. After a hand-back, no Baton would remove that of one that cannot end.
+func (js *Jobs) throttled(a *activeChange) bool {
+	return a.large && !js.job.KeepThrottles && !(js.job.TakeBack && a.halted && a.whyEnd == "")
+}
+
+func (k reassignments) advance() {
+	r := k.run
+	for _, a := range slices.Clone(r.changes) {
+		p, runs := k.env.Image.Partition(a.ID()), r.states[a.index] == job.StepRunning
+		switch {
+		case a.phase == starting:
+		case p == nil:
+			k.releaseChange(a)
+		case runs && a.hasStarted() && slices.Equal(p.Assignment.TargetReplicas(), a.After):
+			k.supervise(a, p)
+		case runs: // another tool has started a change of the step, or a write that seemed to have failed
+			k.releaseChange(a)
+			k.adoptChange(a.index, p)
+		case a.hasStarted():
+			k.releaseChange(a)
+			k.changeEnded(a, p)
+		case r.final(a.index):
+			k.releaseChange(a)
+		default:
+			k.prepare(a, p)
+		}
+	}
+}
+
+// prepare starts the reassignment when the directory is chosen and the brokers have had time to read the throttle. If the change could not
+// be chosen any more, the step waits again.
+func (js *Jobs) prepare(a *activeChange, p *cluster.Partition) {
+	rest, _ := js.restOf(a.index)
+	cond, block := js.blockedByPartition(rest, p)
+	a.repair = rest.Repairs(cond)
+	if block.blocks() || !js.mayStart(a.repair) || js.isHeld() || !slices.Equal(p.Assignment.Replicas, a.Before) ||
+		js.blockedByReceiver(a, p).blocks() || js.blockedByLogs(a).blocks() || js.blockedByThrottles(a).blocks() || js.hasLostDir(a) {
+		js.releaseChange(a)
+		return
+	}
+	if slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return c.choosing || js.awaitsThrottle(a, c) }) {
+		return
+	}
+	if _, recent := js.env.TopicConfigs.KeptSettings(a.Topic); !recent && minISRMayForbid(rest, cond) {
+		return // min.insync.replicas is being read
+	}
+	js.MarkNewCopies(p, a.Receivers())
+	if js.mayRequest(a) {
+		js.enter(&a.activeStep, starting)
+		js.env.Reassignments.Reassign(a.ID(), a.Before, a.After, js.afterRequest(a, running, preparing))
+	}
+}
+
+// mayRequest reports whether the pause after a refused request is over, and reports the refusal as a wait.
+func (js *Jobs) mayRequest(a *activeChange) bool {
+	if a.failure != "" {
+		js.waitFor(job.WaitWrite, false, nil, "the reassignment of %v is refused, and is tried again each second: %s", a.ID(), a.failure)
+	}
+	return js.env.Now >= a.retryAt
+}
+
+// afterRequest returns the function that gets the result of a request, in a later step of the planner. It leads to one of two phases.
+func (js *Jobs) afterRequest(a *activeChange, accepted, refused phase) func(*kernel.Rejection) {
+	return func(err *kernel.Rejection) {
+		switch {
+		case a.phase == waiting: // it was released meanwhile
+		case err == nil:
+			a.failure = ""
+			js.enter(&a.activeStep, accepted)
+		default:
+			a.retryAt, a.failure = js.env.Now+jobRetryAfter, err.Text
+			js.enter(&a.activeStep, refused)
+		}
+	}
+}
+
+// Asker returns why a partition is reassigned, or nil if no job does that.
+func (js *Jobs) Asker(id partition.ID) *api.Asked {
+	if js.run == nil || js.run.byID[id] == nil {
+		return nil
+	}
+	asked := js.asked()
+	if a, p := js.run.byID[id], js.env.Image.Partition(id); a.whyEnd != "" && p != nil && !p.Assignment.Reassigning() {
+		asked.Cause += ", ended early because " + a.whyEnd
+		if c := js.job.Changed; c != nil && js.endsAllSteps() {
+			asked.Who, asked.Why = cmp.Or(c.Who, asked.Who), c.Why
+		}
+	}
+	return &asked
+}

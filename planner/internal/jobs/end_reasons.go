@@ -1,0 +1,190 @@
+package jobs
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/internal/model/job"
+	"baton/isr"
+	"baton/planner/internal/api"
+)
+
+// A reassignment ends by itself only when its whole target is in sync. This file says when a change does not wait for that, and ends.go
+// ends it.
+
+const (
+	// giveUpAfter is how long a change may go without any growth of its copy, whatever the cause.
+	giveUpAfter api.Millis = 15 * 60_000
+	// heldUpAfter is the time without growth after which a change counts as held up. A repair then turns to its other receiver.
+	heldUpAfter api.Millis = 60_000
+)
+
+// reasonsToEnd are the rules that end a running change early. The first one that returns a text applies. The text continues a sentence
+// after "because", and the order only decides which one the operator reads.
+var reasonsToEnd = [...]func(*Jobs, runningChange) string{
+	// The change is not wanted any more.
+	(*Jobs).endIfCancelled,
+	(*Jobs).endIfHandedBack,
+	(*Jobs).endIfReplaced,  // the job that started it was replaced by a repair, which does not need its copy
+	(*Jobs).endIfForbidden, // it could not start now, and its end or its copy would do harm
+	// Its copy is complete, but its target is not.
+	(*Jobs).endIfCopied,
+	// Its copy must not go on, or cannot.
+	(*Jobs).endIfDiskIsFull,
+	(*Jobs).endIfOthersAreSlowed,
+	(*Jobs).endIfReceiverIsLost,
+	(*Jobs).endIfIdle,
+}
+
+// runningChange is a change, with its partition as it is now.
+type runningChange struct {
+	*activeChange
+	step *job.Step // the job's step, of which it is a change
+	p    *cluster.Partition
+	cond job.Condition
+}
+
+func (js *Jobs) asRunning(a *activeChange, p *cluster.Partition) runningChange {
+	cond, _ := js.conditionOf(a.Step, p)
+	return runningChange{a, &js.run.steps[a.index], p, cond}
+}
+
+// unfinished returns the first copy that is not in sync and for which something holds, or nil.
+func (x runningChange) unfinished(holds func(*activeCopy) bool) *activeCopy {
+	if i := slices.IndexFunc(x.copies, func(c *activeCopy) bool { return !x.cond.InSync.Has(c.broker) && holds(c) }); i >= 0 {
+		return x.copies[i]
+	}
+	return nil
+}
+
+// reasonToEnd returns why a change has to end now, or "". A partition without a leader can lose no replica, so only a cancellation, which
+// must not wait for a broker, ends its change.
+func (js *Jobs) reasonToEnd(x runningChange) string {
+	if x.cond.Leader == isr.NoLeader {
+		return js.endIfCancelled(x)
+	}
+	for _, rule := range &reasonsToEnd {
+		if why := rule(js, x); why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+func (js *Jobs) endsAllSteps() bool { return js.job.State == job.Cancelling || js.job.TakeBack }
+
+func (js *Jobs) endIfCancelled(runningChange) string {
+	if js.job.State == job.Cancelling {
+		return "the job is cancelled"
+	}
+	return ""
+}
+
+func (js *Jobs) endIfHandedBack(runningChange) string {
+	if js.job.TakeBack {
+		return "the controller role is handed back"
+	}
+	return ""
+}
+
+func (js *Jobs) endIfReplaced(x runningChange) string {
+	if x.inherited && !isr.Set(x.Receivers()).Any(isr.Set(x.step.Receivers()).Has) {
+		return "a repair has replaced its job"
+	}
+	return ""
+}
+
+func (js *Jobs) endIfForbidden(x runningChange) string {
+	switch obstacle, _ := x.Obstacle(x.cond); {
+	case obstacle == job.BelowMinISR:
+		return fmt.Sprintf("min.insync.replicas is %d now", x.cond.MinISR)
+	case obstacle == job.WriteStop && !x.cond.MinISRUnreadable && js.knowsRelease(x.cond.Leader): // a copy is deleted only on proof
+		return fmt.Sprintf("its copy stops writes with acks=all, since min.insync.replicas is %d", x.cond.MinISR)
+	case obstacle == job.LastComplete:
+		return "the replicas that stay lack the oldest records"
+	}
+	return ""
+}
+
+func (js *Jobs) endIfCopied(x runningChange) string {
+	if _, waits := js.awaitedReplica(x); x.Copied(x.cond.InSync) && !x.Arrived(x.cond.InSync) && !waits {
+		return "a replica that stays is not in sync"
+	}
+	return ""
+}
+
+// awaitedReplica returns the replica for which a change with a complete copy waits. It does so if its end would cost an in-sync replica
+// while one is missing that the step keeps, and that may be back soon, as in a rolling restart. endIfIdle limits that wait.
+func (js *Jobs) awaitedReplica(x runningChange) (broker int32, waits bool) {
+	if !x.Copied(x.cond.InSync) || x.Arrived(x.cond.InSync) || x.cond.InSync.SubsetOf(x.step.EndOf(x.Step, x.cond)) {
+		return -1, false
+	}
+	for _, b := range x.After {
+		lost := x.cond.Offline.Has(b) && js.excused(b) || slices.Contains(x.p.FailedDirBrokers(), b)
+		if !x.cond.InSync.Has(b) && slices.Contains(x.step.After, b) && !lost {
+			return b, true
+		}
+	}
+	return -1, false
+}
+
+func (js *Jobs) endIfDiskIsFull(x runningChange) string {
+	if c := x.unfinished(js.tooFull); c != nil {
+		return fmt.Sprintf("a disk of broker %d is more than %d %% full", c.broker, job.TakeBackAbove)
+	}
+	return ""
+}
+
+// endIfOthersAreSlowed lets a repair go on, which loses its throttle instead.
+func (js *Jobs) endIfOthersAreSlowed(x runningChange) string {
+	c := x.unfinished(func(c *activeCopy) bool { return js.withdrawsRate(c.broker) })
+	if c != nil && !x.repair && js.throttled(x.activeChange) {
+		return fmt.Sprintf("its rate on broker %d slows topic %s, which another tool has listed", c.broker, js.slowedOn(c.broker))
+	}
+	return ""
+}
+
+func (js *Jobs) endIfReceiverIsLost(x runningChange) string {
+	if c := x.unfinished(func(c *activeCopy) bool { return slices.Contains(x.p.FailedDirBrokers(), c.broker) }); c != nil {
+		return fmt.Sprintf("the log directory of its copy on broker %d has failed", c.broker)
+	}
+	if c := x.unfinished(func(c *activeCopy) bool { return js.neverReturns(c.broker) }); c != nil {
+		return fmt.Sprintf("broker %d is forgotten", c.broker)
+	}
+	return ""
+}
+
+func (js *Jobs) endIfIdle(x runningChange) string {
+	limit, since := giveUpAfter, "15 minutes"
+	if x.repair && !x.Copied(x.cond.InSync) && js.hasOtherReceiver(x) {
+		limit, since = heldUpAfter, "a minute"
+	}
+	switch c := x.unfinished(func(*activeCopy) bool { return true }); {
+	case js.env.Now-x.grownAt < limit:
+		return ""
+	case c == nil:
+		return "it has waited " + since + " for a replica that stays"
+	case x.cond.Offline.Has(c.broker):
+		return fmt.Sprintf("broker %d is offline, and its copy has not grown for %s", c.broker, since)
+	default:
+		return fmt.Sprintf("its copy on broker %d has not grown for %s", c.broker, since)
+	}
+}
+
+// hasOtherReceiver reports whether the step could go on with another copy that restores redundancy.
+func (js *Jobs) hasOtherReceiver(x runningChange) bool {
+	return !x.inherited && slices.ContainsFunc(x.step.Changes(x.Before, x.cond), func(other *job.Step) bool {
+		return !slices.Equal(other.Receivers(), x.Receivers()) && other.Repairs(x.cond) &&
+			!js.blockedByReceiver(js.newChange(x.index, other), x.p).blocks()
+	})
+}
+
+func (js *Jobs) knowsRelease(broker int32) bool {
+	_, known := js.strict[broker]
+	return known
+}
+
+func (js *Jobs) neverReturns(broker int32) bool {
+	return js.env.Image.Forgotten(broker) && js.env.Image.Broker(broker) == nil
+}

@@ -1,0 +1,93 @@
+package jobs
+
+import (
+	"slices"
+
+	"baton/epoch"
+	"baton/internal/model/job"
+	"baton/planner/internal/api"
+)
+
+// This file says which steps do not advance. Automatic repair proposes others in their place.
+
+// blockedStep is a waiting step that something other than the limits has blocked when it was last tried.
+type blockedStep struct {
+	receiver int32 // -1 if the cause is not one of them
+	since    api.Millis
+}
+
+// stepCopy is the copy of one step to one receiver.
+type stepCopy struct {
+	step   int
+	broker int32
+}
+
+// idleCopy is a copy that was taken back because it did not grow. It starts again when its broker registers again, or after giveUpAfter.
+type idleCopy struct {
+	epoch epoch.Broker // 0 if the broker was offline
+	until api.Millis
+}
+
+func (js *Jobs) epochOf(broker int32) epoch.Broker {
+	if b := js.env.Image.Broker(broker); b != nil {
+		return b.Epoch
+	}
+	return 0
+}
+
+// giveUpIdleCopies is called for a change that was taken back. If its copy had stopped growing, the step does not repeat it at once.
+func (js *Jobs) giveUpIdleCopies(a *activeChange) {
+	for _, c := range a.copies {
+		if !c.inSync && js.env.Now-a.grownAt >= heldUpAfter {
+			js.run.idle[stepCopy{a.index, c.broker}] = idleCopy{js.epochOf(c.broker), js.env.Now + giveUpAfter}
+			js.run.blocked[a.index] = blockedStep{c.broker, a.grownAt}
+		}
+	}
+}
+
+func (js *Jobs) isGivenUp(i int, receiver int32) bool {
+	c, found := js.run.idle[stepCopy{i, receiver}]
+	return found && js.env.Now < c.until && c.epoch == js.epochOf(receiver)
+}
+
+// noteBlocker keeps the result of trying a step.
+func (js *Jobs) noteBlocker(i int, block blocker) {
+	r := js.run
+	if !block.blocks() || block.kind == notYet {
+		delete(r.blocked, i)
+		return
+	}
+	blocked := blockedStep{receiver: -1, since: js.env.Now}
+	if last, found := r.blocked[i]; found {
+		blocked.since = last.since
+	}
+	if slices.Contains(r.steps[i].Copiers(), block.broker) {
+		blocked.receiver = block.broker
+	}
+	r.blocked[i] = blocked
+}
+
+// HeldUpSteps returns the steps that do not advance, by their indexes.
+func (js *Jobs) HeldUpSteps() map[int]job.HeldUp {
+	if !js.carriesOut() {
+		return nil
+	}
+	r, out := js.run, map[int]job.HeldUp{}
+	seconds := func(since api.Millis) int64 { return int64((js.env.Now - since) / 1000) }
+	for i, blocked := range r.blocked {
+		if r.waiting(i) {
+			out[i] = job.HeldUp{Receiver: blocked.receiver, Seconds: seconds(blocked.since)}
+		}
+	}
+	for _, a := range r.changes {
+		if !r.isApproved(a.index) || js.env.Now-a.grownAt < heldUpAfter {
+			continue
+		}
+		heldUp := job.HeldUp{Receiver: -1, Seconds: seconds(a.grownAt)}
+		if i := slices.IndexFunc(a.copies, func(c *activeCopy) bool { return !c.inSync }); i >= 0 {
+			heldUp.Receiver = a.copies[i].broker
+		}
+		out[a.index] = heldUp
+	}
+	return out
+}

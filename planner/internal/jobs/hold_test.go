@@ -1,0 +1,54 @@
+package jobs_test
+
+import (
+	"slices"
+	"testing"
+
+	"baton/internal/testkit/plannertest"
+	"baton/planner"
+)
+
+// Broker 2 dies while three copies of a balance run. The repair needs the first one, has another receiver for the second partition, and
+// no step for the third.
+func TestRepairTakesOverTheJobThatItReplaces(t *testing.T) {
+	for name, then := range map[string]func(*plannertest.JobWorld){
+		"the steps are read late": func(w *plannertest.JobWorld) { w.Wait(5 * plannertest.Second); w.ReadSteps() },
+		"a failover":              (*plannertest.JobWorld).Claim,
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := plannertest.NewJobWorld(t, 6)
+			w.Topic("orders", 2, 500*plannertest.MB, 1, 2, 3)
+			w.Topic("other", 3, 5000*plannertest.MB, 1, 3)
+			repair := slices.Concat(w.Moves("orders", 1, 4, 3)[:1], w.Moves("orders", 1, 5, 3)[1:])
+			w.Start(slices.Concat(w.Moves("orders", 4, 2, 3), w.Moves("other", 3, 6)))
+			w.UntilCopying(4)
+			w.Wait(20 * plannertest.Second)
+			w.StopBroker(2)
+			needed := w.Brokers[4].Logs[plannertest.Orders0]
+			w.Replace(repair)
+			then(w)
+			w.ExpectDone(w.Finish(nil, func() {
+				if slices.Contains(w.Behind(4), plannertest.Orders0) && (!w.Listed(plannertest.Orders0, 4) || w.Rate(4) == 0) {
+					t.Fatalf("the copy has lost its throttle: %v", w.Configs)
+				}
+			}), 2, 0)
+			w.ExpectReplicas(plannertest.Orders0, 1, 4, 3)
+			w.ExpectReplicas(plannertest.ID("orders", 1), 1, 5, 3)
+			for n := range 3 {
+				w.ExpectReplicas(plannertest.ID("other", n), 1, 3)
+			}
+			if w.Brokers[4].Logs[plannertest.Orders0] != needed || len(w.Brokers[4].Logs) != 1 || len(w.Brokers[6].Logs) > 0 {
+				t.Errorf("broker 4 has the logs %v, and broker 6 has %v", w.Brokers[4].Logs, w.Brokers[6].Logs)
+			}
+		})
+	}
+}
+
+func TestHeldJobGoesOnIfNoRepairFollows(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.Topic("orders", 1, 50*plannertest.MB, 1, 2)
+	w.Start(w.Moves("orders", 1, 3))
+	w.Call(planner.HoldJob{})
+	w.Wait(29*plannertest.Second, w.ExpectNoCopy)
+	w.ExpectDone(w.Finish(nil), 1, 0)
+}

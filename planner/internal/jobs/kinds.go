@@ -1,0 +1,40 @@
+package jobs
+
+import (
+	"baton/cluster"
+	"baton/internal/model/job"
+)
+
+// kind is all that differs between the kinds of steps. changes.go has reassignments, and moves.go the moves between disks. Steps are given
+// by their indexes, and p is nil if the partition does not exist, or if its topic's znode is unreadable.
+type kind interface {
+	// load begins to follow a step, whose state is known.
+	load(i int, p *cluster.Partition)
+	// refresh follows a change of its topic. state is what the topic's znode says now.
+	refresh(i int, state job.StepState, p *cluster.Partition)
+	// lanes returns the limits that the step waits for, with its urgency, and whether the settings for that were known.
+	lanes(i int) (keys []laneKey, known bool)
+	// try activates a waiting step, unless something blocks it.
+	try(i int) blocker
+
+	// The other methods are about all active steps of the kind.
+
+	advance()                             // it takes each one to its next phase, if that is due
+	count()                               // it adds them to the counts of the limits
+	reserved(broker int32) []job.Reserved // the space that they take, and that the broker's last answer does not show
+	copies() []runningCopy
+	releaseAll()
+}
+
+// runningCopy is a copy of an active step, as the progress needs it.
+type runningCopy struct {
+	job.Copy
+	step     *activeStep
+	complete bool
+}
+
+func (js *Jobs) kinds() [2]kind {
+	return [...]kind{job.Reassigns: reassignments{js}, job.MovesLog: diskMoves{js}}
+}
+
+func (js *Jobs) kindOf(i int) kind { return js.kinds()[js.run.steps[i].Kind()] }

@@ -1,0 +1,46 @@
+package reassign
+
+import (
+	"fmt"
+	"slices"
+
+	"baton/cluster"
+	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/api"
+)
+
+// A reassignment whose whole target lacks the oldest records cannot move the leader without deleting them. Kafka's controller would end it
+// nevertheless. So it ends after a wait, and keeps the old replicas in addition. A job takes such a step back instead.
+
+// targetHasGaps reports whether a reassignment's target is in sync, and none of it may lead because it lacks the oldest records.
+func targetHasGaps(p *cluster.Partition) bool {
+	if len(p.Gaps()) == 0 || !slices.Contains(p.Assignment.Removing, p.State.Leader) {
+		return false
+	}
+	return !isr.Set(p.Assignment.TargetReplicas()).Any(func(b int32) bool { return !p.State.ISR.Has(b) || !p.Gaps().Has(b) })
+}
+
+// awaitRefill starts or ends that wait.
+func (rs *Reassignments) awaitRefill(id partition.ID, p *cluster.Partition, d *replicaRemovals, hasGaps bool) {
+	switch {
+	case !hasGaps || !rs.env.Image.HasLeader(p):
+		d.refillBy = 0
+	case d.refillBy == 0:
+		d.refillBy = rs.env.Now + stayingWait
+		rs.timed.Add(id)
+	}
+}
+
+// endWithGaps returns the replicas with which such a reassignment ends, nil until the wait is over.
+func (rs *Reassignments) endWithGaps(id partition.ID, p *cluster.Partition) []int32 {
+	d := rs.work.Of(id).removals
+	if d == nil || d.refillBy == 0 || rs.env.Now < d.refillBy || !rs.canReassign(p) || !rs.env.Image.HasLeader(p) || !targetHasGaps(p) {
+		return nil
+	}
+	target := p.Assignment.TargetReplicas()
+	rs.env.Note(api.Note{Kind: api.NoteAlarm, Partition: id, Broker: -1, Text: fmt.Sprintf("the reassignment of %v to %v ends with the "+
+		"replicas %v in addition, because its whole target lacks the oldest records. Refill a replica, and reassign the partition again",
+		id, target, p.Assignment.Removing)})
+	return slices.Concat(target, p.Assignment.Removing)
+}
