@@ -11,6 +11,7 @@ import (
 	"baton/cluster"
 	"baton/internal/base/sleep"
 	"baton/internal/model/job"
+	"baton/internal/report/logdirs"
 	"baton/node/internal/brokers"
 	"baton/partition"
 )
@@ -21,19 +22,19 @@ const highestAlterVersion = 2
 // Describe asks one broker for its logs now, for a job. The traffic comes from the rounds, which this request does not change.
 func (m *Monitor) Describe(ctx context.Context, b cluster.Broker) (*job.Load, error) {
 	c := m.Env.Config()
-	a := ask(ctx, m.Dial(c.InterBrokerListener), b.ID, brokers.Address(b, c.InterBrokerListener))
+	a := logdirs.Ask(ctx, m.Dial(c.InterBrokerListener), b.ID, brokers.Address(b, c.InterBrokerListener))
 	return m.history.Load().JobLoad(a, c.DiskCapacity(b.ID))
 }
 
 // ChooseDir makes a broker use a directory for a replica, and move its log there. The request is sent only if mayAct agrees just before.
 func (m *Monitor) ChooseDir(ctx context.Context, b cluster.Broker, id partition.ID, dir string, mayAct func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, logdirs.Timeout)
 	defer cancel()
 	listener := m.Env.Config().InterBrokerListener
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	req.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: dir,
 		Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: id.Topic, Partitions: []int32{id.Number}}}}}
-	c, err := connect(ctx, m.Dial(listener), brokers.Address(b, listener), req, highestAlterVersion)
+	c, err := logdirs.Connect(ctx, m.Dial(listener), brokers.Address(b, listener), req, highestAlterVersion)
 	if err != nil {
 		return err
 	}

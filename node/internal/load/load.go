@@ -14,6 +14,7 @@ import (
 	"baton/internal/base/parallel"
 	"baton/internal/base/sleep"
 	"baton/internal/capacity/usage"
+	"baton/internal/report/logdirs"
 	"baton/metrics"
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
@@ -23,14 +24,12 @@ import (
 const (
 	// asksAtOnce limits the concurrent requests, and with them the responses in memory.
 	asksAtOnce = 8
-	// askTimeout limits the connection, the login and the request together.
-	askTimeout = 20 * time.Second
 	// A round pauses during a large change, and looks this often whether it has ended. After longestPause it goes on, so that the load
 	// never gets too old for a proposal.
 	lookEvery    = time.Second
 	longestPause = 2 * time.Minute
 	// measureWait is how long Measure waits. It is enough for a round in which a broker does not respond.
-	measureWait = refreshAfter + askTimeout + 3*time.Second
+	measureWait = refreshAfter + logdirs.Timeout + 3*time.Second
 )
 
 // Registry has the registered brokers.
@@ -133,7 +132,7 @@ func (m *Monitor) round(ctx context.Context) (time.Time, []cluster.Broker) {
 	answers := make([]usage.Answer, len(registered))
 	parallel.For(len(registered), asksAtOnce, func(i int) {
 		pause()
-		answers[i] = ask(ctx, m.Dial(listener), registered[i].ID, brokers.Address(registered[i], listener))
+		answers[i] = logdirs.Ask(ctx, m.Dial(listener), registered[i].ID, brokers.Address(registered[i], listener))
 	})
 	taken := time.Now()
 	pause() // the arithmetic takes a tenth of a second for 100,000 partitions

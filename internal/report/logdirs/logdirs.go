@@ -1,4 +1,5 @@
-package load
+// Package logdirs asks a broker for its log directories and the sizes of its logs, for a running Baton and for a command without one.
+package logdirs
 
 import (
 	"context"
@@ -17,6 +18,8 @@ import (
 )
 
 const (
+	// Timeout limits the connection, the login and the request together.
+	Timeout = 20 * time.Second
 	// highestVersion of DescribeLogDirs has the size of each file system. Brokers support it from 3.3 on.
 	highestVersion = 4
 	// fetchSince39 is the version of Fetch that Kafka 3.9 has added.
@@ -25,9 +28,9 @@ const (
 	largestDisk = 1e18
 )
 
-// ask requests the directories of a broker. It uses a connection of its own, so that no request of the controller waits behind this one.
-func ask(ctx context.Context, dial func(context.Context, string) (net.Conn, error), broker int32, addr string) usage.Answer {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+// Ask requests the directories of a broker. It uses a connection of its own, so that no request of the controller waits behind this one.
+func Ask(ctx context.Context, dial func(context.Context, string) (net.Conn, error), broker int32, addr string) usage.Answer {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	resp, movesLogs, err := describeLogDirs(ctx, dial, addr)
 	a := usage.Answer{Broker: broker, At: time.Now(), MovesLogs: movesLogs}
@@ -37,7 +40,7 @@ func ask(ctx context.Context, dial func(context.Context, string) (net.Conn, erro
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		a.Err = usage.Denied
 	case ctx.Err() != nil:
-		a.Err = fmt.Sprintf("it has not responded within %v", askTimeout)
+		a.Err = fmt.Sprintf("it has not responded within %v", Timeout)
 	default:
 		a.Err = err.Error()
 	}
@@ -47,7 +50,7 @@ func ask(ctx context.Context, dial func(context.Context, string) (net.Conn, erro
 func describeLogDirs(ctx context.Context, dial func(context.Context, string) (net.Conn, error),
 	addr string) (_ *kmsg.DescribeLogDirsResponse, movesLogs bool, _ error) {
 	req := kmsg.NewPtrDescribeLogDirsRequest() // no list of topics means all
-	c, err := connect(ctx, dial, addr, req, highestVersion)
+	c, err := Connect(ctx, dial, addr, req, highestVersion)
 	if err != nil {
 		return nil, false, err
 	}
@@ -60,14 +63,15 @@ func describeLogDirs(ctx context.Context, dial func(context.Context, string) (ne
 	return dirs, c.since39, kerr.ErrorForCode(dirs.ErrorCode)
 }
 
-type connection struct {
+// Connection is a connection to a broker that supports a request.
+type Connection struct {
 	*wire.Conn
 	since39 bool // the broker has Kafka 3.9, whatever its inter-broker protocol is
 }
 
-// connect opens a connection for a request, and gives the request the highest version that the broker supports.
-func connect(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string, req kmsg.Request,
-	highest int16) (*connection, error) {
+// Connect opens a connection for a request, and gives the request the highest version that the broker supports.
+func Connect(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string, req kmsg.Request,
+	highest int16) (*Connection, error) {
 	if addr == "" {
 		return nil, errors.New("it does not have Baton's inter-broker listener")
 	}
@@ -88,7 +92,7 @@ func connect(ctx context.Context, dial func(context.Context, string) (net.Conn, 
 		return nil, errors.New("it does not support " + kmsg.NameForKey(req.Key()))
 	}
 	req.SetVersion(min(keys[i].MaxVersion, highest))
-	return &connection{c, slices.ContainsFunc(keys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+	return &Connection{c, slices.ContainsFunc(keys, func(k kmsg.ApiVersionsResponseApiKey) bool {
 		return k.ApiKey == kmsg.Fetch.Int16() && k.MaxVersion >= fetchSince39
 	})}, nil
 }
