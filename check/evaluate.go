@@ -26,6 +26,7 @@ func Evaluate(f *Facts) Report {
 	if f.Session.Err == "" && len(f.ReadErrs) == 0 {
 		e.activeController()
 		e.role()
+		e.mode()
 		e.detection()
 		e.epochs()
 		e.identity()
@@ -214,6 +215,13 @@ func (e *evaluation) role() {
 	}
 	if len(others) > 0 {
 		e.add(OK, "other Batons", "", "%s", strings.Join(others, ", "))
+	}
+}
+
+func (e *evaluation) mode() {
+	for _, w := range e.Config.ModeWarnings() {
+		risk, fix, _ := strings.Cut(w.Text, ". Set ")
+		e.add(Warn, w.Keys[0], "set "+fix, "%s", risk)
 	}
 }
 

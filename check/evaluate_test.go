@@ -18,6 +18,7 @@ zookeeper.connect=zk1:2181,zk2:2181/kafka
 zookeeper.session.timeout.ms=6000
 node.id=2000001
 instance.name=one
+controller.mode=observe
 listeners=INTERNAL://10.0.0.5:9290,CLIENT://10.0.0.5:9291
 listener.security.protocol.map=INTERNAL:PLAINTEXT,CLIENT:PLAINTEXT,SECURE:SSL
 inter.broker.listener.name=INTERNAL

@@ -53,6 +53,7 @@ func (a *app) configCheckCommand() *cobra.Command {
 				a.warn(warnings)
 				return fmt.Errorf("%s: invalid configuration:\n%w", a.flags.config, err)
 			}
+			warnings = append(warnings, cfg.ModeWarnings()...)
 			report := configReport{Settings: []setting{}, Warnings: []warning{}}
 			for _, e := range cfg.Effective() {
 				report.Settings = append(report.Settings, setting{e.Key, e.Value, string(e.Origin), e.Doc})

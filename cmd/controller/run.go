@@ -84,7 +84,7 @@ func (a *app) run(ctx context.Context) error {
 	defer gcpace.Start(a.lookup)()
 	log, level := newLogger(a.namedWriter(a.errs), cfg)
 	defer log.Sync() //nolint:errcheck // stderr cannot be synced
-	for _, w := range warnings {
+	for _, w := range append(warnings, cfg.ModeWarnings()...) {
 		logWarning(log, w)
 	}
 	states, err := statelog.Open(cfg.StateChangeLog)

@@ -57,7 +57,7 @@ func TestCheckSecuredCluster(t *testing.T) {
 			listeners = append(listeners, name+"://"+x.host+":"+id(ports[i]))
 		}
 		args := []string{"check", "--config", file, "--set", "node.id=2000001", "--set", "admin.listener=",
-			"--set", "listeners=" + strings.Join(listeners, ",")}
+			"--set", "controller.mode=observe", "--set", "listeners=" + strings.Join(listeners, ",")}
 		for key, value := range s.cluster.ControllerSettings() {
 			args = append(args, "--set", key+"="+value)
 		}
