@@ -159,7 +159,7 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 			return nil, Unreachable("only root and Baton's own user may connect to %s: %w", c.socket, err)
 		}
 		if errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, fs.ErrNotExist) {
-			return nil, Unreachable("no running Baton answers on %s: start it, or see its log (`systemctl status baton`)", c.socket)
+			return nil, Unreachable("no running Baton answers on %s: see its log (`systemctl status baton`)", c.socket)
 		}
 		return nil, Unreachable("no running Baton answers on %s: %w", c.socket, err)
 	case method == http.MethodGet:

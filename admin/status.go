@@ -77,6 +77,8 @@ type Status struct {
 	Source string `json:"source,omitempty"`
 	// SourceWhy says why the source is not the active Baton.
 	SourceWhy string `json:"sourceBecause,omitempty"`
+	// LogDirsWork: a command without a Baton has asked all brokers, and none has a failed log directory.
+	LogDirsWork bool `json:"logDirsWork,omitempty"`
 	// Verdict is what /api/v1/problems returns. Only `baton status` adds it.
 	Verdict *problems.Report `json:"verdict,omitempty"`
 	// Secured: clients of the brokers may need TLS, a login or permissions.

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -38,6 +39,9 @@ func (e *evaluation) brokers() {
 		item := fmt.Sprintf("broker %d", b.ID)
 		switch {
 		case b.Baton, b.TokenErr != "": // see token
+		case e.OnlyCluster && (b.Addr == "" || b.Err != ""):
+			e.add(Warn, item, "if its listeners use TLS or SASL, set --command-config; otherwise check the network", "not checked: %s",
+				cmp.Or(b.Err, "it has no listener with the command's security.protocol"))
 		case b.Addr == "":
 			e.add(Fail, item, "set inter.broker.listener.name or control.plane.listener.name to the brokers' value",
 				"has no endpoint on listener %s, only on %s", listener, joinFirst(phrase.Each(b.Endpoints, func(x cluster.Endpoint) string { return x.Listener })))
@@ -122,6 +126,10 @@ func (e *evaluation) settings() {
 	e.policy()
 	e.authorizers()
 	e.protection()
+	e.brokersPolicy()
+}
+
+func (e *evaluation) brokersPolicy() {
 	for class, ids := range e.brokersBy(func(b Broker) (string, bool) { return b.Configs[policyKey], isSet(b.Configs[policyKey]) }) {
 		e.add(Fail, policyKey, "remove the setting, or keep the controller role on the brokers", "%s on brokers %s: %s", class, ids, createPolicyIgnored)
 	}

@@ -117,8 +117,8 @@ func (p Prober) Ensemble(ctx context.Context, addrs []string) []admin.ZooKeeperS
 	return out
 }
 
-// ensemble is Ensemble for a command that has no running Baton.
-func ensemble(ctx context.Context, c *config.Config, r Reader) []admin.ZooKeeperServer {
+// AskEnsemble is Prober.Ensemble for a command that has no running Baton. r is nil if there is no session.
+func AskEnsemble(ctx context.Context, c *config.Config, r Reader) []admin.ZooKeeperServer {
 	p := Prober{Timeout: ensembleWait}.secured(c)
 	members, _ := r.(EnsembleReader)
 	return p.Ensemble(ctx, Members(ctx, c.ZooKeeperServers, members))

@@ -23,7 +23,11 @@ func Evaluate(f *Facts) Report {
 	e.token()
 	e.session()
 	// Without the facts, the other checks would wrongly succeed.
-	if f.Session.Err == "" && len(f.ReadErrs) == 0 {
+	switch {
+	case f.Session.Err != "" || len(f.ReadErrs) > 0:
+	case f.OnlyCluster:
+		e.onlyCluster()
+	default:
 		e.activeController()
 		e.role()
 		e.mode()
@@ -131,7 +135,7 @@ func (e *evaluation) session() {
 		e.add(Fail, item, fix, "cannot be opened: %s", s.Err)
 		return
 	}
-	if s.Timeout != c.ZooKeeperSessionTimeout {
+	if s.Timeout != c.ZooKeeperSessionTimeout && !e.OnlyCluster {
 		e.add(Warn, item, "set zookeeper.session.timeout.ms between ZooKeeper's minSessionTimeout and maxSessionTimeout",
 			"requested timeout %v, got %v", c.ZooKeeperSessionTimeout, s.Timeout)
 	} else {
@@ -141,7 +145,7 @@ func (e *evaluation) session() {
 		}
 		e.add(OK, item, "", "opened on %s, timeout %v%s", s.Server, s.Timeout, as)
 	}
-	if e.Role.Protection != "" {
+	if e.Role.Protection != "" && !e.OnlyCluster {
 		e.add(Fail, "ZooKeeper ACLs", e.Role.ProtectionRemedy(), "%s", e.Role.Protection)
 	}
 	for _, err := range e.ReadErrs {

@@ -17,6 +17,8 @@ type Facts struct {
 	Config  *config.Config
 	Servers []Server // one for each of zookeeper.connect
 	Session Session
+	// OnlyCluster: see Prober.
+	OnlyCluster bool
 	// BlindToICMP: this host cannot tell the refusal of a firewall from that of a broker's host.
 	BlindToICMP bool
 	// The following fields were read from ZooKeeper. They are empty if Session.Err is set.

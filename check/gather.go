@@ -43,8 +43,11 @@ type Prober struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// DialZooKeeper is Dial for ZooKeeper servers; nil is Dial.
 	DialZooKeeper func(ctx context.Context, addr string) (net.Conn, error)
-	leave         *LeaveFacts   // not nil: read these, too
-	tokens        *oauth.Client // with which Dial logs in; nil: it does not use OAUTHBEARER
+	// OnlyCluster: the configuration is from config.LoadWithoutNode, so nothing about a Baton is checked. Dial is for the brokers alone.
+	OnlyCluster bool
+
+	leave  *LeaveFacts   // not nil: read these, too
+	tokens *oauth.Client // with which Dial logs in; nil: it does not use OAUTHBEARER
 }
 
 // maxParallel limits the concurrent requests, because a cluster can have hundreds of slow brokers.
@@ -52,7 +55,7 @@ const maxParallel = 16
 
 // Gather collects the facts. It records errors as facts, too.
 func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *Facts {
-	f := &Facts{Config: c, Leave: p.leave, BlindToICMP: !refusal.SeesICMP()}
+	f := &Facts{Config: c, Leave: p.leave, OnlyCluster: p.OnlyCluster, BlindToICMP: !refusal.SeesICMP()}
 	f.readCertificates(ctx)
 	logins := kerberos.NewLogins()
 	f.readKerberos(ctx, p, logins)
@@ -68,9 +71,13 @@ func (p Prober) Gather(ctx context.Context, c *config.Config, connect Connect) *
 	defer r.Close()
 	f.Servers = p.otherMembers(ctx, f.Servers, r)
 	f.read(ctx, r)
+	listener := c.ControllerListener()
+	if p.OnlyCluster {
+		parallel.For(len(f.Brokers), maxParallel, func(i int) { p.broker(ctx, &f.Brokers[i], listener, c) })
+		return f
+	}
 	f.Address = p.address(ctx, f.Role.Members, int32(c.NodeID))
 	f.Peers = p.peers(ctx, c, f.Role.Members)
-	listener := c.ControllerListener()
 	parallel.For(len(f.Brokers), maxParallel, func(i int) {
 		b := &f.Brokers[i]
 		if p.broker(ctx, b, listener, c); b.hasAuthorizer() && !isKRaft(*b) {

@@ -34,7 +34,7 @@ const zooKeeperName = "ZooKeeper"
 
 // secured returns a Prober that connects to brokers and ZooKeeper servers by the settings for TLS and SASL.
 func (p Prober) secured(c *config.Config) Prober {
-	if p.Dial != nil {
+	if p.Dial != nil && !p.OnlyCluster {
 		return p
 	}
 	if s := c.ListenerSecurity(c.ControllerListener()); s.Protocol != "" && s.Protocol != config.Plaintext {

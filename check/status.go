@@ -17,12 +17,9 @@ import (
 // ReadStatus reads a status from ZooKeeper, for `status` without a running Baton. It lacks what only the active controller
 // knows, such as which requests the brokers have acknowledged.
 func ReadStatus(ctx context.Context, c *config.Config, r Reader) (admin.Status, error) {
-	st := admin.Status{
-		Instance: admin.Instance{ID: int32(c.NodeID), Name: c.InstanceName, Mode: string(c.Mode)},
-		Members:  []admin.Member{}, Brokers: []admin.Broker{}, BadZnodes: []admin.BadZnode{}, Alarms: []admin.Alarm{}, InProgress: []string{},
-	}
 	server, timeout := r.Session()
-	st.ZooKeeper = admin.ZooKeeper{Connected: true, Server: server, TimeoutMS: timeout.Milliseconds(), Servers: ensemble(ctx, c, r)}
+	st := status.WithoutBaton(server, timeout, AskEnsemble(ctx, c, r))
+	st.Instance = admin.Instance{ID: int32(c.NodeID), Name: c.InstanceName, Mode: string(c.Mode)}
 	role, err := r.ReadRole(ctx)
 	if err != nil {
 		return st, admin.Unreachable("cannot read ZooKeeper: %w", err)
@@ -55,7 +52,6 @@ func addCluster(ctx context.Context, c *config.Config, r Reader, role zkstore.Ro
 	published := func(string) string { return "" }
 	st.LimitedListeners = LimitedListeners(c, brokers, c.BrokerLogins, published)
 	st.ListenerAccess = ListenerAccess(c, brokers, c.BrokerLogins, published)
-	st.SourceWhy = "no Baton was asked"
 	st.Verdict, err = verdict(ctx, c, r, role, &found, st.ZooKeeper.Servers)
 	return err
 }

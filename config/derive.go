@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,13 @@ import (
 // derive sets fields that depend on several keys, and checks that keys are consistent with each other. It skips keys with
 // an error, so that each mistake is reported once.
 func (l *loader) derive() {
+	if _, ok := l.raw["zookeeper.connection.timeout.ms"]; !ok {
+		l.c.ZooKeeperConnectionTimeout = l.c.ZooKeeperSessionTimeout
+	}
+	if l.env.noNode {
+		l.deriveWithoutNode()
+		return
+	}
 	l.checkIdentity()
 	l.checkBrokersListeners()
 	l.advertise()
@@ -19,9 +27,6 @@ func (l *loader) derive() {
 		l.assignProtocols()
 		l.chooseInterBroker()
 		l.checkControlPlane()
-	}
-	if _, ok := l.raw["zookeeper.connection.timeout.ms"]; !ok {
-		l.c.ZooKeeperConnectionTimeout = l.c.ZooKeeperSessionTimeout
 	}
 	if key := "zookeeper.connect"; strings.Contains(l.c.ZooKeeperChroot, ",") {
 		l.warn(SeverityWarn, []string{key}, "%s: %s: everything after the first slash is the chroot, as in a broker: %s on %s", l.raw[key].where, key, l.c.ZooKeeperChroot,
@@ -50,6 +55,14 @@ func (l *loader) derive() {
 	l.warnKeyStores()
 	l.warnPrincipals()
 	l.warnRecovery()
+}
+
+// deriveWithoutNode finds what a connection to ZooKeeper needs. A command that only reads creates no znodes, so it protects none.
+func (l *loader) deriveWithoutNode() {
+	l.c.NodeID, l.c.Listeners, l.c.AdvertisedListeners, l.c.ControlPlaneListener = math.MaxInt32, nil, nil, ""
+	l.c.ZooKeeperSetACL = false
+	l.secureZooKeeper()
+	l.logIn()
 }
 
 func (l *loader) checkIdentity() {

@@ -67,6 +67,7 @@ type environment struct {
 	providers     bool     // config providers may read files and variables
 	variables     []string // K=V
 	exposed       bool     // every user can read the configuration file
+	noNode        bool     // see LoadWithoutNode
 }
 
 // Load reads the properties file at path. sets ("key=value", as given to --set) override the file, and a later one an
@@ -74,12 +75,31 @@ type environment struct {
 // together (errors.Join of *KeyError; for a file that cannot be read, a *SyntaxError or the file system's error), and
 // then the Config is nil. Warnings are returned in both cases.
 func Load(path string, sets []string, env []string) (*Config, []Warning, error) {
+	return parseFile(path, sets, hostEnvironment(env))
+}
+
+// LoadWithoutNode is Load for a command that reads a cluster without a Baton. No setting is required, and path may be empty. The result
+// has the settings for ZooKeeper and the cluster-wide ones, but no listeners, and a NodeID that no broker has.
+func LoadWithoutNode(path string, sets []string, env []string) (*Config, []Warning, error) {
+	e := hostEnvironment(env)
+	if e.noNode = true; path == "" {
+		return parse(strings.NewReader(""), "--set", sets, e)
+	}
+	return parseFile(path, sets, e)
+}
+
+func parseFile(path string, sets []string, e environment) (*Config, []Warning, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, nil, fmt.Errorf("configuration file: %w", err)
 	}
 	defer f.Close() //nolint:errcheck // opened for reading
-	e := environment{tempDir: "/tmp", host: "localhost", providers: true, variables: env, exposed: readableByAll(f)}
+	e.exposed = readableByAll(f)
+	return parse(f, path, sets, e)
+}
+
+func hostEnvironment(env []string) environment {
+	e := environment{tempDir: "/tmp", host: "localhost", providers: true, variables: env}
 	for _, kv := range env {
 		if dir, ok := strings.CutPrefix(kv, "TMPDIR="); ok && dir != "" {
 			e.tempDir = dir
@@ -88,7 +108,7 @@ func Load(path string, sets []string, env []string) (*Config, []Warning, error) 
 	if h, err := os.Hostname(); err == nil {
 		e.host = h
 	}
-	return parse(f, path, sets, e)
+	return e
 }
 
 // Parse is Load for an open reader; messages call it name. It uses only its arguments: the temporary directory is /tmp,
@@ -228,7 +248,7 @@ func (l *loader) dropBrokersAddress() {
 func (l *loader) read(s *spec) {
 	g, ok := l.raw[s.key]
 	if !ok {
-		if s.required {
+		if s.required && !l.env.noNode {
 			l.missing(s)
 		} else if s.def != "" {
 			// Cannot fail: defaults are constants, and a test parses each of them.

@@ -274,6 +274,9 @@ func lastLeader(doc *snapshot.Document, p *snapshot.Partition) *LastLeader {
 
 // unseen names the time of which this Baton knows nothing.
 func unseen(doc *snapshot.Document) string {
+	if doc.Controller.FromAddress {
+		return "before the cluster was read (" + Stamp(doc.Controller.Since) + ")"
+	}
 	if doc.Controller.Watching {
 		return "before this Baton started (" + Stamp(doc.Controller.Since) + ")"
 	}
@@ -288,7 +291,8 @@ func doubts(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) []
 		}
 	}
 	add(doc.Doubt != "", "%s", doc.Doubt)
-	add(doc.Controller.Watching && doc.Health(t, p).Offline,
+	add(doc.Controller.FromAddress && doc.Health(t, p).Offline, "--candidate needs a running Baton that is the controller")
+	add(doc.Controller.Watching && !doc.Controller.FromAddress && doc.Health(t, p).Offline,
 		"this Baton only watches: it may not know of a failed log directory, and --candidate needs `controller takeover` first")
 	add(doc.Torn, "brokers registered or went offline while the snapshot was taken: run the command again")
 	add(t.Held != "", "no leader is elected for this topic any more: %s", t.Held)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -87,6 +88,7 @@ func (p *process) ownConfigs() map[string]setting {
 		"inter.broker.protocol.version": p.ibp.protocolName(),
 		minISRKey:                       strconv.Itoa(p.opts.MinISR),
 		"replica.lag.time.max.ms":       strconv.FormatInt(p.opts.LagTime.Milliseconds(), 10),
+		"zookeeper.connect":             strings.Join(p.opts.ZooKeeper.Servers, ",") + p.opts.ZooKeeper.Chroot,
 	}
 	maps.Copy(static, p.opts.Configs)
 	all := map[string]setting{}

@@ -75,6 +75,8 @@ type Controller struct {
 	Since time.Time `json:"since"` // when it became active; it has no information about earlier events
 	// This Baton only watches, and `since` is its start. It does not know which brokers are shutting down, and infers failed log directories.
 	Watching bool `json:"watching,omitempty"`
+	// A command has read the cluster without a Baton. Then `watching` is set, `id` is -1, and `since` is the time of the read.
+	FromAddress bool `json:"fromAddress,omitempty"`
 }
 
 // Static has the settings from the Baton's configuration file that affect elections.
@@ -84,6 +86,8 @@ type Static struct {
 	// A broker older than 3.7 is online, which rejects acks=all for a partition with fewer replicas than min.insync.replicas.
 	// Later releases then need all replicas.
 	StrictMinISR bool `json:"strictMinIsr,omitempty"`
+	// Why min.insync.replicas is only Kafka's default: a command without a Baton could not read the brokers' settings.
+	Assumed string `json:"assumed,omitempty"`
 	// From Baton's configuration.
 	DeleteTopics bool `json:"delete.topic.enable"`
 	// The inter-broker protocol marks unclean leaders as recovering (3.2-IV0).

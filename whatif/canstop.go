@@ -276,6 +276,13 @@ func (v *Verdict) addOtherReasons(doc *snapshot.Document) {
 	if doc.Unread != "" {
 		v.Reasons = append(v.Reasons, Reason{Text: "cannot read the topics' min.insync.replicas: " + doc.Unread})
 	}
+	inherits := func(t snapshot.Topic) bool {
+		return t.MinISR.From != snapshot.FromTopic && t.MinISR.From != snapshot.FromDefault
+	}
+	if doc.Static.Assumed != "" && slices.ContainsFunc(doc.Topics, inherits) {
+		v.Reasons = append(v.Reasons, Reason{Text: "the brokers' min.insync.replicas is unknown: " + doc.Static.Assumed,
+			First: "let the command read it, or name it with --set min.insync.replicas=N"})
+	}
 	if doc.Doubt != "" {
 		v.Reasons = append(v.Reasons, Reason{Text: doc.Doubt})
 	}

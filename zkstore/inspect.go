@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"baton/cluster"
 	"baton/internal/base/plaintext"
 	"baton/planner"
+	"baton/zkstore/internal/client"
 )
 
 // The reads of this file need no claim. A standby's endpoint, `check` and `status` use them. Their results may be older than the
@@ -77,4 +79,28 @@ func (s *Session) ReadFeatures(ctx context.Context) (version int32, enabled bool
 func (s *Session) HasRoot(ctx context.Context) (bool, error) {
 	n, err := s.conn.Read(ctx, "/")
 	return n.Exists, err
+}
+
+// maxChroots is how many children of the root FindChroots looks at.
+const maxChroots = 100
+
+// FindChroots returns the paths directly below the root that have a Kafka cluster, for an operator who has left out the chroot.
+func (s *Session) FindChroots(ctx context.Context) (found []string) {
+	names, _ := s.children(ctx, "/") // without them, the operator gets no suggestion
+	slices.Sort(names)
+	for _, name := range names[:min(len(names), maxChroots)] {
+		if n, err := s.conn.Read(ctx, "/"+name+pathClusterID); err == nil && n.Exists {
+			found = append(found, s.abs("/"+name))
+		}
+	}
+	return found
+}
+
+// NeedsLogin reports whether ZooKeeper has refused a read because the session has no login, or another one than the ACL names.
+func NeedsLogin(err error) bool { return client.NeedsLogin(err) }
+
+// HidesBrokerConfigs reports whether this session may not read the brokers' dynamic configurations.
+func (s *Session) HidesBrokerConfigs(ctx context.Context) bool {
+	_, err := s.children(ctx, pathBrokerConfigs)
+	return NeedsLogin(err)
 }

@@ -17,6 +17,7 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/cmd/controller/internal/address"
 	"baton/config"
 	"baton/dev"
 	"baton/internal/connect/secure"
@@ -41,7 +42,9 @@ type app struct {
 	socketClient func(path string) *admin.Client // nil: admin.NewClient
 	adjustDemo   func(*dev.Options)              // nil: the demo has the options of its flags
 
-	demo      *dev.Files // not nil: the command is for this demo
+	demo      *dev.Files       // not nil: the command is for this demo
+	cluster   *address.Cluster // not nil: the command reads the cluster itself, and asks no Baton
+	lastNotes string           // what the command has last said about its look at that cluster
 	flags     flags
 	variables map[string]bool // flags that were set from the environment
 	started   bool            // the command line is valid: later errors are not usage errors
@@ -53,6 +56,8 @@ type flags struct {
 	timeout, interval              time.Duration
 	yes, watch                     bool
 	address, cert, key, ca         string // see remoteFlags
+
+	zooKeeper, bootstrap, commandConfig string // see addressFlags
 }
 
 // exitError ends a command with an exit code and no further message.
@@ -68,6 +73,9 @@ func (a *app) main(ctx context.Context, args []string) int {
 	if err == nil {
 		cmd, err = root.ExecuteContextC(ctx)
 	}
+	if a.cluster != nil {
+		a.cluster.Close()
+	}
 	var code exitError
 	switch {
 	case err == nil:
@@ -78,7 +86,7 @@ func (a *app) main(ctx context.Context, args []string) int {
 		a.stderrf("%s: %v\nTry '%s --help'.", a.name, err, cmd.CommandPath())
 		return admin.KindUsage.ExitCode()
 	}
-	a.stderrf("%s: %v", a.name, err)
+	a.stderrf("%s: %v%s", a.name, err, addressHint(cmd, err))
 	return admin.KindOf(err).ExitCode()
 }
 
@@ -95,7 +103,8 @@ func (a *app) root() *cobra.Command {
 		Use:   a.name,
 		Short: "Run Baton, a controller for Kafka clusters that use ZooKeeper",
 		Long: "Baton is a controller for Kafka clusters that use ZooKeeper. It replaces the controller inside the brokers.\n" +
-			"`controller run` starts a Baton. The other commands inspect or control a running one.\n\n" + exitCodes,
+			"Commands that only read need no Baton: try `controller status --zookeeper HOST:PORT`, or --bootstrap-server.\n" +
+			"`controller config init` prints the settings of a Baton that only watches, and `controller run` starts it.\n\n" + exitCodes,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if err := a.fromEnvironment(cmd); err != nil {
@@ -105,7 +114,7 @@ func (a *app) root() *cobra.Command {
 				return fmt.Errorf("-o %s: expected one of %s", a.flags.output, strings.Join(formats, ", "))
 			}
 			a.started = true
-			return nil
+			return a.chooseSource(cmd)
 		},
 	}
 	root.SetOut(a.out)

@@ -165,13 +165,11 @@ func (a *app) waitFor(ctx context.Context, wait time.Duration, check func(*snaps
 	var reported time.Time
 	for {
 		start := time.Now()
-		notYet, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (string, error) { // the Baton may be starting, and have no socket yet
-			d, err := cl.Snapshot(ctx)
-			if err != nil {
-				return "", err
-			}
-			return check(d)
-		})
+		var notYet string
+		d, err := a.takeSnapshot(ctx) // the Baton may be starting, and have no socket yet
+		if err == nil {
+			notYet, err = check(d)
+		}
 		left := wait - time.Since(begun)
 		if ctx.Err() != nil || left <= 0 || err == nil && notYet == "" || err != nil && admin.KindOf(err) != admin.KindUnreachable {
 			return notYet, err

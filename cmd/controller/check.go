@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"baton/admin"
 	"baton/check"
 	"baton/internal/base/phrase"
 )
@@ -16,32 +18,19 @@ func (a *app) checkCommand() *cobra.Command {
 	var leave bool
 	c := &cobra.Command{
 		Use: "check", Short: "Check whether Baton can take over this cluster", Args: cobra.NoArgs,
-		Long: "Reads ZooKeeper, connects to each broker and reports what prevents a takeover. Changes nothing.\n\n" +
+		Long: "Reads ZooKeeper, connects to each broker and reports what prevents a takeover. Changes nothing.\n" +
+			"With --zookeeper or --bootstrap-server, it checks only the cluster, and not the settings of a Baton.\n\n" +
 			"With --leave, it reports what prevents a migration from ZooKeeper to KRaft, or would cause damage in it. Run it before the KRaft\n" +
 			"controllers are started, and again before each restart of a broker. During a migration, it shows the phase.\n\n" +
 			"Exit codes: 0 success or warnings only, 1 invalid configuration, 2 usage error, 3 a check failed, 5 ZooKeeper unreachable.",
-		Example: "  controller check --config baton.properties\n" +
+		Example: "  controller check --zookeeper zk1:2181/kafka\n  controller check --config baton.properties\n" +
 			"  controller check --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
-			"      --set listeners=PLAINTEXT://10.0.0.5:9290 -o json\n" +
+			"      --set listeners=PLAINTEXT://10.0.0.5:9290 --set controller.mode=observe -o json\n" +
 			"  controller check --leave --config baton.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if a.flags.config == "" && len(a.sockets()) == 0 {
-				if demo, _ := a.runningDemo(); demo != nil { // with several demos, load asks for --config
-					a.flags.config = demo.Config
-				}
-			}
-			cfg, warnings, err := a.load()
+			report, err := callWithTimeout(cmd.Context(), a, func(ctx context.Context) (check.Report, error) { return a.check(ctx, leave) })
 			if err != nil {
 				return err
-			}
-			a.warn(warnings)
-			ctx, cancel := a.withTimeout(cmd.Context())
-			defer cancel()
-			var report check.Report
-			if leave {
-				report = check.EvaluateLeave(check.Prober{}.GatherLeave(ctx, cfg, a.connect))
-			} else {
-				report = check.Evaluate(check.Prober{}.Gather(ctx, cfg, a.connect))
 			}
 			if err := a.print(report, func(w io.Writer) { a.checkTable(w, report) }); err != nil {
 				return err
@@ -53,10 +42,35 @@ func (a *app) checkCommand() *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&leave, "leave", false, "check whether the cluster can migrate from ZooKeeper to KRaft")
+	a.addressFlags(c)
 	a.configFlags(c)
 	a.outputFlag(c)
 	a.timeoutFlag(c, time.Minute)
 	return c
+}
+
+func (a *app) check(ctx context.Context, leave bool) (check.Report, error) {
+	if a.cluster != nil {
+		r, notes, err := a.cluster.Check(ctx, leave)
+		a.warnings(notes)
+		return r, a.withTimeoutHint(ctx, err)
+	}
+	if a.flags.config == "" && len(a.sockets()) == 0 {
+		if demo, _ := a.runningDemo(); demo != nil { // with several demos, the operator has to choose
+			a.flags.config = demo.Config
+		}
+	}
+	if a.flags.config == "" {
+		return check.Report{}, admin.Usage("missing --config FILE (or $%s), or %s", variable("config"), anAddress)
+	}
+	cfg, warnings, err := a.load()
+	if err != nil {
+		return check.Report{}, err
+	}
+	if a.warn(warnings); leave {
+		return check.EvaluateLeave(check.Prober{}.GatherLeave(ctx, cfg, a.connect)), nil
+	}
+	return check.Evaluate(check.Prober{}.Gather(ctx, cfg, a.connect)), nil
 }
 
 // checkTable aligns the columns itself, because a tabwriter counts the bytes of colour codes.

@@ -255,6 +255,7 @@ func TestUsage(t *testing.T) {
 // three forms unless there is a reason not to.
 func TestHabits(t *testing.T) {
 	noOutput := map[string]string{"controller run": "it logs", "controller dev": "it tells a story",
+		"controller config init":     "a properties file",
 		"controller completion bash": "a script", "controller completion zsh": "a script", "controller completion fish": "a script", "controller completion powershell": "a script"}
 	watched := []string{"controller status", "controller explain", "controller history", "controller partitions",
 		"controller topics", "controller load",

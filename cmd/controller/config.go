@@ -15,8 +15,8 @@ import (
 )
 
 func (a *app) configCommand() *cobra.Command {
-	c := &cobra.Command{Use: "config", Short: "Check the configuration, or change that of a running Baton"}
-	c.AddCommand(a.configCheckCommand(), a.reloadCommand(), a.logLevelCommand())
+	c := &cobra.Command{Use: "config", Short: "Print or check the configuration, or change that of a running Baton"}
+	c.AddCommand(a.configInitCommand(), a.configCheckCommand(), a.reloadCommand(), a.logLevelCommand())
 	return c
 }
 

@@ -3,24 +3,17 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
-	"go.uber.org/zap"
 
 	"baton/admin"
-	"baton/config"
-	"baton/internal/auth/oauth"
+	"baton/cmd/controller/internal/address"
 	"baton/internal/base/phrase"
-	"baton/internal/connect/clientprops"
-	"baton/internal/connect/secure"
-	"baton/internal/connect/secure/sasl"
 	"baton/partition"
 )
 
@@ -189,45 +182,10 @@ func (f *electFlags) named(withPartition bool, warn func(prefix, text string)) (
 	return nil, nil
 }
 
-// security reads the client properties and the stores that they name. It returns nil for PLAINTEXT, which is the default.
-func (f *electFlags) security(environ []string) (*secure.Listeners, error) {
-	file := cmp.Or(f.commandConfig, f.properties)
-	if file == "" {
-		return nil, nil // see above
-	}
-	s, err := clientprops.Read(file, environ)
-	if err != nil || s.Protocol == config.Plaintext {
-		return nil, err
-	}
-	listeners, err := secure.New([]config.ListenerSecurity{s}, zap.NewNop())
-	if err != nil {
-		return nil, fmt.Errorf("%s: %s", file, secure.Why(err))
-	}
-	return listeners, nil
-}
-
-// connectError explains why no broker accepted a connection.
-func (f *electFlags) connectError(addrs []string, secured bool, err error) error {
-	file := cmp.Or(f.commandConfig, f.properties)
-	var rejected *sasl.LoginError
-	token, aboutToken := errors.AsType[*oauth.Error](err)
-	switch {
-	case aboutToken && token.Kind == oauth.Unreachable:
-		return admin.Unreachable("%s: %w", file, token)
-	case aboutToken:
-		return fmt.Errorf("%s: %w", file, token)
-	case errors.As(err, &rejected) && rejected.Rejected:
-		return fmt.Errorf("%s: %w", file, loginRejected(rejected))
-	case !secured && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)):
-		err = fmt.Errorf("%w. If the listener uses TLS or SASL, set --command-config to a client properties file with its security.protocol", err)
-	}
-	return admin.Unreachable("cannot connect to a broker at %s: %w", strings.Join(addrs, ","), err)
-}
-
 // connectElector connects to the given brokers, or to those that the running Baton knows. If these need client properties that are not given, the Baton
 // itself is asked for preferred elections.
 func (a *app) connectElector(ctx context.Context, f *electFlags, unclean bool) (elector, error) {
-	secured, err := f.security(a.environ)
+	client, err := address.ReadClient(cmp.Or(f.commandConfig, f.properties), a.environ)
 	if err != nil {
 		return nil, err
 	}
@@ -248,9 +206,9 @@ func (a *app) connectElector(ctx context.Context, f *electFlags, unclean bool) (
 			return nil, admin.Unreachable("the Baton at %s knows no broker; set --bootstrap-server", cl)
 		}
 	}
-	cluster, err := a.elector(addrs, secured)
+	cluster, err := a.elector(addrs, client.Secured)
 	if err != nil {
-		return nil, f.connectError(addrs, secured != nil, err)
+		return nil, client.ConnectError(addrs, err)
 	}
 	return cluster, nil
 }

@@ -97,17 +97,6 @@ func (d *secureDialer) Dial(network, addr string) (net.Conn, error) {
 	return nc, err
 }
 
-// loginRejected names the client properties to correct. The text of a LoginError names settings of Baton.
-func loginRejected(e *sasl.LoginError) error {
-	if errors.Is(e, kerr.UnsupportedSaslMechanism) {
-		return fmt.Errorf("sasl.mechanism=%s: the listener of broker %s does not support this mechanism", e.Mechanism, e.Broker)
-	}
-	if errors.Is(e, kerr.SaslAuthenticationFailed) && e.Mechanism != sasl.GSSAPI {
-		return fmt.Errorf("sasl.jaas.config: broker %s rejected user %q or the password, with sasl.mechanism=%s", e.Broker, e.User, e.Mechanism)
-	}
-	return fmt.Errorf("broker %s rejected the login of user %q with %s: %w", e.Broker, e.User, e.Mechanism, e.Cause)
-}
-
 // Close ends the connections.
 func (s *saramaElector) Close() { _ = s.admin.Close() }
 

@@ -156,6 +156,9 @@ func (a *app) explainTable(w io.Writer, e *explain.Explanation) {
 
 // source names the Baton whose view of the cluster is explained.
 func source(c snapshot.Controller) string {
+	if c.FromAddress {
+		return "ZooKeeper and the brokers, read without a Baton at " + explain.Stamp(c.Since)
+	}
 	if c.Watching {
 		return phrase.Baton(c.ID, c.Name) + ", which is not the active controller and shows what ZooKeeper has"
 	}

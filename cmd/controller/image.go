@@ -17,13 +17,14 @@ import (
 // snapshotTimeout is the default time-out for a snapshot. 200,000 partitions with their topics' configurations take some seconds.
 const snapshotTimeout = time.Minute
 
-// snapshotFlag adds a flag to use a saved snapshot instead of the running Baton.
+// snapshotFlag adds the flags to use a saved snapshot, or the address of the cluster, instead of the running Baton.
 func (a *app) snapshotFlag(c *cobra.Command, file *string) {
 	c.Flags().StringVar(file, "snapshot", "", "use this `file`, saved from 'controller snapshot', instead of the running Baton; - for standard input")
 	_ = c.MarkFlagFilename("snapshot", "json")
+	a.addressFlags(c)
 }
 
-// readSnapshot returns the snapshot in file. Without a file, it requests one of the given topics, or of all, from the running Baton.
+// readSnapshot returns the snapshot in file. Without a file, it takes one of the given topics, or of all.
 func (a *app) readSnapshot(ctx context.Context, file string, topics ...string) (*snapshot.Document, error) {
 	switch file {
 	case "":
@@ -37,9 +38,7 @@ func (a *app) readSnapshot(ctx context.Context, file string, topics ...string) (
 		defer f.Close() //nolint:errcheck // opened for reading
 		return decode(file, f)
 	}
-	d, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
-		return cl.Snapshot(ctx, topics...)
-	})
+	d, err := a.takeSnapshot(ctx, topics...)
 	if err != nil {
 		return nil, err
 	}
@@ -49,6 +48,20 @@ func (a *app) readSnapshot(ctx context.Context, file string, topics ...string) (
 		a.warning("", "brokers registered or went offline while the snapshot was taken")
 	}
 	return d, nil
+}
+
+// takeSnapshot returns a snapshot from the running Baton, or from the address of the cluster.
+func (a *app) takeSnapshot(ctx context.Context, topics ...string) (*snapshot.Document, error) {
+	if a.cluster == nil {
+		return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+			return cl.Snapshot(ctx, topics...)
+		})
+	}
+	l, err := a.look(ctx, topics...)
+	if err != nil {
+		return nil, err
+	}
+	return l.Document, nil
 }
 
 func decode(name string, r io.Reader) (*snapshot.Document, error) {
@@ -82,6 +95,7 @@ func (a *app) snapshotCommand() *cobra.Command {
 			return a.print(d, func(w io.Writer) { snapshotTable(w, d) })
 		},
 	}
+	a.addressFlags(c)
 	a.clientFlags(c, snapshotTimeout)
 	// The output is mainly for programs.
 	f := c.Flags().Lookup("output")
@@ -99,7 +113,11 @@ func snapshotTable(w io.Writer, d *snapshot.Document) {
 	}
 	absent := phrase.Each(d.Away, func(b snapshot.Away) string { return fmt.Sprint(b.ID) })
 	columns(w, func(line func(...any)) {
-		line("Baton:", fmt.Sprintf("%d (%s), controller epoch %d", d.Controller.ID, d.Controller.Name, d.Controller.Epoch))
+		if d.Controller.FromAddress {
+			line("Controller epoch:", d.Controller.Epoch)
+		} else {
+			line("Baton:", fmt.Sprintf("%d (%s), controller epoch %d", d.Controller.ID, d.Controller.Name, d.Controller.Epoch))
+		}
 		line("Brokers:", len(d.Brokers))
 		line("Offline brokers:", list(absent))
 		line("Topics:", fmt.Sprintf("%d, %d partitions", len(d.Topics), d.PartitionCount()))

@@ -62,7 +62,7 @@ func (a *app) loadCommand() *cobra.Command {
 }
 
 func (a *app) readLoad(ctx context.Context, file string, limit int) (usage.Report, error) {
-	if file == "" {
+	if a.asksBaton(file) {
 		return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (usage.Report, error) { return cl.Load(ctx, limit) })
 	}
 	d, err := a.readSnapshot(ctx, file)
@@ -212,7 +212,7 @@ func loadNotes(r *usage.Report) (notes []string) {
 			notes = append(notes, fmt.Sprintf(format, args...))
 		}
 	}
-	traffic := "Traffic is known after the next round."
+	traffic := "Traffic is unknown until the sizes are measured again: --watch shows it then."
 	if observed := r.Measured.Sub(r.Since); observed > 0 {
 		traffic = "Traffic was observed for " + roughly(observed) + "."
 	}

@@ -31,7 +31,7 @@ func TestLoadText(t *testing.T) {
 	proposing(t, d, "load", "--limit", "1001").want(t, 2, "expected 0 to 1000")
 
 	d.Load.Since = d.Load.Taken
-	proposing(t, d, "load").want(t, 0, "Traffic is known after the next round")
+	proposing(t, d, "load").want(t, 0, "Traffic is unknown until the sizes are measured again")
 	d.Only = []string{"orders"}
 	proposing(t, d, "load").want(t, 2, "has only some topics")
 }

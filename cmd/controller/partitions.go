@@ -74,7 +74,7 @@ func (a *app) partitionsCommand() *cobra.Command {
 func (a *app) printPartitions(ctx context.Context, w io.Writer, file string, f snapshot.PartitionFilter) (err error) {
 	var l *snapshot.PartitionList
 	switch {
-	case file != "" || !everyBatonLists(f):
+	case !a.asksBaton(file) || !everyBatonLists(f):
 		l, err = a.filterPartitions(ctx, file, f)
 	case a.flags.output == "json":
 		cl, err := a.client()

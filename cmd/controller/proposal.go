@@ -81,7 +81,7 @@ func (a *app) offer(cmd *cobra.Command, f *proposalFlags, o balance.Options, com
 		return err
 	}
 	o.ExcludeTopics, o.AcceptRacks, o.AcceptWriteStop, o.KeepThrottles = f.exclude, f.acceptRacks, f.acceptWriteStop, f.keepThrottles
-	o.Preview = f.dryRun || f.file != "" || a.flags.output == kafkaOutput
+	o.Preview = f.dryRun || !a.asksBaton(f.file) || a.flags.output == kafkaOutput
 	o.ForKafkasTool = a.flags.output == kafkaOutput
 	o.Progress = a.proposalProgress(time.Now)
 	d, err := a.readSizes(cmd.Context(), f.file, o)
@@ -120,7 +120,7 @@ func (a *app) readSizes(ctx context.Context, file string, o balance.Options) (*s
 		})
 	}
 	d, err := a.readSnapshot(ctx, file)
-	if err != nil || file != "" {
+	if err != nil || !a.asksBaton(file) {
 		return d, err
 	}
 	// What has filled one disk may have filled others since. A job with steps to these would only wait.
@@ -147,6 +147,8 @@ func (a *app) whyNoJob(d *snapshot.Document, f *proposalFlags, needsAnswer bool)
 		return "", true
 	case f.file != "":
 		return "Nothing was changed: a proposal from a saved snapshot starts no job.", true
+	case a.cluster != nil:
+		return "Nothing was changed: without a Baton, no job starts. -o kafka prints the file for kafka-reassign-partitions.", true
 	case a.flags.yes || needsAnswer:
 		return "", false
 	case d.Controller.Watching:

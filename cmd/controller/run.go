@@ -64,7 +64,7 @@ func (a *app) runCommand() *cobra.Command {
 			"2 usage error, 70 internal error.",
 		Example: "  controller run --config baton.properties\n" +
 			"  controller run --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
-			"      --set listeners=PLAINTEXT://10.0.0.5:9290 --set controller.mode=active",
+			"      --set listeners=PLAINTEXT://10.0.0.5:9290 --set controller.mode=observe",
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context()) },
 	}
 	a.configFlags(c)

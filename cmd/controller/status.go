@@ -32,6 +32,8 @@ func (a *app) statusCommand() *cobra.Command {
 		Example: "  controller status\n  controller status --socket /run/baton/admin.sock -o json\n  controller status --watch\n" +
 			"  controller status --exit-code > status.txt || mail -s Kafka oncall < status.txt\n" +
 			"  controller status --config baton.properties   # works without a running Baton\n" +
+			"  controller status --zookeeper zk1:2181/kafka  # needs no Baton and no file\n" +
+			"  controller status --bootstrap-server kafka1:9093 --command-config client.properties\n" +
 			"  controller status --address https://baton1.example:9190 --config client.properties",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if tellSeverity && a.flags.watch && !a.ignoreVariables(cmd, "exit-code") && !a.ignoreVariables(cmd, "watch") {
@@ -58,12 +60,20 @@ func (a *app) statusCommand() *cobra.Command {
 		},
 	}
 	c.Flags().BoolVar(&tellSeverity, "exit-code", false, "exit with 6 if the verdict is a warning, and with 7 if it is critical")
+	a.addressFlags(c)
 	a.clientFlags(c, 15*time.Second)
 	a.watchFlags(c)
 	return c
 }
 
 func (a *app) status(ctx context.Context) (admin.Status, error) {
+	if a.cluster != nil {
+		l, err := a.look(ctx)
+		if err != nil {
+			return admin.Status{}, err
+		}
+		return l.Status(), nil
+	}
 	cl, err := a.client()
 	if err != nil {
 		return admin.Status{}, err
@@ -169,7 +179,7 @@ func statusTable(w io.Writer, st admin.Status) {
 			line("Under-replicated:", c.UnderReplicated)
 			if failed := failedDirs(st); failed != "" {
 				line("Failed log dirs:", failed)
-			} else if !fromActive(st) {
+			} else if !fromActive(st) && !st.LogDirsWork {
 				line("Failed log dirs:", "unknown")
 			}
 			line("Under min ISR:", c.UnderMinISR)

@@ -55,7 +55,7 @@ func causes(w io.Writer, r *problems.Report) {
 
 // noteVerdict says on standard error what the running Baton finds critical, because that comes before single partitions. file is that of --snapshot.
 func (a *app) noteVerdict(ctx context.Context, file string) {
-	if file != "" || a.flags.output != "table" || a.flags.watch {
+	if !a.asksBaton(file) || a.flags.output != "table" || a.flags.watch {
 		return
 	}
 	cl, err := a.client()

@@ -77,6 +77,14 @@ func TestStepsForTheRole(t *testing.T) {
 	}{
 		{none, "no-controller", "Find out what keeps Baton from taking the role"},
 		{func(f *Facts) { none(f); f.Control.Batons, f.Control.Unasked = nil, "no Baton runs" }, "no-controller", "Start a Baton"},
+		{func(f *Facts) {
+			none(f)
+			f.Control.Batons, f.Control.Unasked, f.Control.NoTakeover = nil, "no Baton runs", true
+		}, "no-controller", "Read controller.log on the brokers"},
+		{func(f *Facts) {
+			none(f)
+			f.Control.Batons, f.Control.Unasked, f.Control.Held = nil, "no Baton runs", true
+		}, "no-controller", "Read controller.log on the brokers"},
 		{func(f *Facts) { none(f); f.Control.Batons = nil }, "no-controller", "Find out"}, // a Baton makes the report
 		{func(f *Facts) { none(f); f.Control.Held = true }, "no-controller", "Give the role to Baton"},
 		{func(f *Facts) { none(f); f.Control.Batons[1].Watches = true }, "no-controller", "Give the role to Baton"},

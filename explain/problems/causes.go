@@ -161,6 +161,9 @@ func comparing(p *snapshot.Partition) bool { return p.Rescue != nil && p.Rescue.
 
 func (s *scan) silentFor(id int32) time.Duration {
 	if since := s.f.Brokers[id].Silent; !since.IsZero() && !s.isDown(id) {
+		if c := s.f.Control; c != nil && c.FromAddress {
+			return changePatience // one look cannot wait and see, and the silence may have lasted for hours
+		}
 		return s.f.Now.Sub(since)
 	}
 	return 0

@@ -55,7 +55,7 @@ func (f *Facts) noControl() []Cause {
 		return []Cause{f.noController()}
 	case active != nil && active.CannotLead != "":
 		return []Cause{cannotLead(active, NoRepair)}
-	case active != nil && c.Unasked != "":
+	case active != nil && c.Unasked != "" && !c.FromAddress:
 		return []Cause{{Kind: unknownState, Impact: Unknown, Title: "The active controller, " + active.label() + ", cannot be asked",
 			Details: []string{sentence(c.Unasked), "This verdict has only what ZooKeeper shows. Only the active Baton knows whether the " +
 				"brokers have received its decisions."},
@@ -173,6 +173,8 @@ func (f *Facts) noController() Cause {
 	switch {
 	case f.Cluster != nil && len(f.Cluster.Brokers) == 0:
 		out.Steps = step("Start the brokers", "the first one becomes the controller", "")
+	case len(c.Batons) == 0 && (c.NoTakeover || c.Held) && c.Unasked != "": // a Baton that starts now could claim the role unasked
+		out.Steps = step("Read controller.log on the brokers", "one of them should take the role within seconds", "")
 	case len(c.Batons) == 0 && c.Unasked != "": // otherwise a running Baton makes this report
 		out.Steps = step("Start a Baton", "", "systemctl start baton")
 	case c.Held || slices.ContainsFunc(c.Batons, func(b Baton) bool { return b.Watches }):

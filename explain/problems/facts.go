@@ -143,6 +143,10 @@ type Control struct {
 	Waits            string  `json:"waits,omitempty"`   // why this Baton does not claim the role
 	Unasked          string  `json:"unasked,omitempty"` // why the report is not that of the active Baton
 	Batons           []Baton `json:"batons"`
+	// NoTakeover: a command without a Baton has found that no operator has given the role to Baton.
+	NoTakeover bool `json:"noTakeover,omitempty"`
+	// FromAddress: an operator has named the address of the cluster, so no Baton has failed to answer.
+	FromAddress bool `json:"fromAddress,omitempty"`
 	// NoSession is why this Baton cannot use ZooKeeper.
 	NoSession string            `json:"noSession,omitempty"`
 	ZooKeeper []ZooKeeperServer `json:"zookeeper"`

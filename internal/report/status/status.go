@@ -4,11 +4,21 @@ package status
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"baton/admin"
 	"baton/cluster"
 	"baton/zkstore"
 )
+
+// WithoutBaton begins the status of a command that has a ZooKeeper session of its own.
+func WithoutBaton(server string, timeout time.Duration, servers []admin.ZooKeeperServer) admin.Status {
+	return admin.Status{
+		ZooKeeper: admin.ZooKeeper{Connected: true, Server: server, TimeoutMS: timeout.Milliseconds(), Servers: servers},
+		Members:   []admin.Member{}, Brokers: []admin.Broker{}, BadZnodes: []admin.BadZnode{}, Alarms: []admin.Alarm{}, InProgress: []string{},
+		SourceWhy: "no Baton was asked",
+	}
+}
 
 // AddRole copies the role view.
 func AddRole(out *admin.Status, v zkstore.RoleView) {

@@ -129,3 +129,8 @@ func FailedOp(res []Result) (int, error) {
 	}
 	return -1, nil
 }
+
+// NeedsLogin reports whether the server has refused a request because of who the client is.
+func NeedsLogin(err error) bool {
+	return errors.Is(err, zk.ErrNoAuth) || errors.Is(err, errLoginRequired)
+}

@@ -1,0 +1,219 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"baton/admin"
+	"baton/cmd/controller/internal/address"
+	"baton/config"
+)
+
+const (
+	zooKeeperFlag, bootstrapFlag, commandConfigFlag = "zookeeper", "bootstrap-server", "command-config"
+
+	anAddress = "--zookeeper HOST:PORT[/CHROOT] or --bootstrap-server HOST:PORT"
+)
+
+// addressFlags adds the flags with which a command reads the cluster itself.
+func (a *app) addressFlags(c *cobra.Command) {
+	f := c.Flags()
+	f.StringVar(&a.flags.zooKeeper, zooKeeperFlag, "", "read the cluster at this `address`, host:port[/chroot], without a Baton. "+
+		"--config or --set can have a login for ZooKeeper")
+	f.StringVar(&a.flags.bootstrap, bootstrapFlag, "", "read the cluster of these brokers, `host:port`, comma-separated, without a Baton. "+
+		"They name its ZooKeeper, which this host has to reach")
+	f.StringVar(&a.flags.commandConfig, commandConfigFlag, "", "client properties `file` of Kafka's tools, with TLS and SASL for the "+
+		"brokers of --zookeeper or --bootstrap-server")
+	_ = c.MarkFlagFilename(commandConfigFlag, "properties")
+}
+
+// asksBaton reports whether the answer comes from a running Baton, and not from a snapshot in this process. file is that of --snapshot.
+func (a *app) asksBaton(file string) bool { return file == "" && a.cluster == nil }
+
+// chooseSource sets a.cluster if a command that only reads has the address of a cluster. It does not connect yet.
+func (a *app) chooseSource(cmd *cobra.Command) error {
+	if cmd.Flags().Lookup(zooKeeperFlag) == nil {
+		return nil
+	}
+	use, err := a.hasAddress(cmd)
+	switch {
+	case err != nil:
+		return err
+	case !use && a.flags.commandConfig != "" && !a.variables[commandConfigFlag]:
+		return admin.Usage("--command-config needs %s", anAddress)
+	case !use:
+		return nil
+	case cmd.Flags().Lookup("yes") != nil && a.flags.yes && !a.variables["yes"]:
+		return admin.Usage("--yes needs a running Baton; from an address, use --dry-run, or -o kafka for kafka-reassign-partitions")
+	}
+	o := address.Options{Config: a.addressConfig(), Connect: a.connect, Progress: a.lookProgress()}
+	if o.Bootstrap, err = bootstrapServers(a.flags.bootstrap); err != nil {
+		return err
+	}
+	if o.Client, err = address.ReadClient(a.flags.commandConfig, a.environ); err != nil {
+		return err
+	}
+	if !cmd.Flags().Changed("timeout") { // a Baton has the topics in memory, and this command has to read them
+		a.flags.timeout = max(a.flags.timeout, snapshotTimeout)
+	}
+	a.cluster = address.New(o)
+	return nil
+}
+
+// hasAddress decides between an address and the other sources. Flags take precedence over variables, and over what this host has.
+func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
+	var flags, variables []string // the other sources
+	for _, name := range []string{"snapshot", "socket", "address"} {
+		switch f := cmd.Flags().Lookup(name); {
+		case f == nil || f.Value.String() == "":
+		case a.variables[name]:
+			variables = append(variables, name)
+		default:
+			flags = append(flags, name)
+		}
+	}
+	given := slices.DeleteFunc([]string{zooKeeperFlag, bootstrapFlag}, func(name string) bool {
+		return !cmd.Flags().Changed(name) || a.variables[name]
+	})
+	for _, name := range given {
+		if cmd.Flags().Lookup(name).Value.String() == "" { // probably a variable of a script that is not set
+			return false, admin.Usage("--%s is empty: expected HOST:PORT", name)
+		}
+	}
+	switch {
+	case len(given) > 0 && len(flags) > 0:
+		return false, admin.Usage("set either --%s or --%s", given[0], flags[0])
+	case len(given) > 0:
+		// The variables and the configuration of this host may be those of another cluster.
+		a.ignoreVariables(cmd, slices.Concat(variables, []string{zooKeeperFlag, bootstrapFlag, "config"})...)
+		if a.variables["set"] {
+			a.flags.set = nil
+		}
+		return true, nil
+	case len(flags)+len(variables) > 0, a.demo != nil:
+		return false, nil
+	case a.flags.zooKeeper != "" && (a.flags.config == "" || a.variables["config"]):
+		return true, nil
+	case a.flags.config == "" && len(a.sockets()) > 0 && cmd.Name() != "init":
+		return false, nil
+	case a.flags.bootstrap != "" && a.flags.config == "": // scripts set this variable for `elect`, and expect other commands to ask Baton
+		return true, nil
+	}
+	return a.onlyNamesZooKeeper(cmd), nil
+}
+
+// onlyNamesZooKeeper reports whether --config and --set have zookeeper.connect, and are not those of a Baton. That is an address, too.
+func (a *app) onlyNamesZooKeeper(cmd *cobra.Command) bool {
+	a.ignoreVariables(cmd, zooKeeperFlag, bootstrapFlag)
+	c, _, err := config.LoadWithoutNode(a.flags.config, a.flags.set, a.environ)
+	ofBaton := []string{"node.id"}
+	switch cmd.Name() {
+	case "init":
+		ofBaton = nil
+	case "check": // it must not pass a Baton's file that lacks the id
+		ofBaton = append(ofBaton, "listeners", "broker.config", "controller.mode")
+	}
+	return err == nil && c.Given("zookeeper.connect") && !slices.ContainsFunc(ofBaton, c.Given)
+}
+
+func bootstrapServers(text string) ([]string, error) {
+	servers := strings.Fields(strings.ReplaceAll(text, ",", " "))
+	for i, s := range servers {
+		if _, rest, ok := strings.Cut(s, "://"); ok { // Kafka's tools accept a listener's name, and ignore it
+			servers[i] = rest
+		}
+		host, port, err := net.SplitHostPort(servers[i])
+		if n, _ := strconv.ParseUint(port, 10, 32); err != nil || host == "" || n == 0 || n > 65535 {
+			return nil, admin.Usage("--bootstrap-server %q: expected HOST:PORT, comma-separated", s)
+		}
+	}
+	if text != "" && len(servers) == 0 {
+		return nil, admin.Usage("--bootstrap-server %q: expected HOST:PORT, comma-separated", text)
+	}
+	return servers, nil
+}
+
+// addressConfig returns how to read the settings for an address. It prints their warnings once.
+func (a *app) addressConfig() func(zooKeeper string) (*config.Config, error) {
+	warned := false
+	return func(zooKeeper string) (*config.Config, error) {
+		sets := a.flags.set
+		if zooKeeper += a.flags.zooKeeper; zooKeeper != "" { // at most one of them is set
+			sets = append(slices.Clone(sets), "zookeeper.connect="+zooKeeper)
+		}
+		c, warnings, err := config.LoadWithoutNode(a.flags.config, sets, a.environ)
+		if !warned {
+			warned = true
+			a.warn(slices.DeleteFunc(warnings, func(w config.Warning) bool { return w.Severity == config.SeverityInfo }))
+		}
+		if bad, ok := errors.AsType[*config.KeyError](err); ok && bad.Key == "zookeeper.connect" && a.flags.zooKeeper != "" {
+			return nil, admin.Usage("--zookeeper %q: expected %s", a.flags.zooKeeper, bad.Expected)
+		}
+		return c, err
+	}
+}
+
+// lookProgress returns a function that shows on a terminal what the first look waits for, in one line that it clears at the end.
+func (a *app) lookProgress() func(string) {
+	shows := a.tty
+	if f, ok := a.errs.(*os.File); ok {
+		shows = isTerminal(f)
+	}
+	term, _ := a.lookup("TERM")
+	return func(text string) {
+		switch {
+		case !shows:
+		case term != "dumb":
+			_, _ = fmt.Fprint(a.errs, "\r\x1b[K"+printable(text))
+		case text != "":
+			a.progress(text)
+		}
+		shows = shows && text != ""
+	}
+}
+
+// look reads the cluster at its address, and says what that could not show.
+func (a *app) look(ctx context.Context, topics ...string) (*address.Look, error) {
+	ctx, cancel := a.withTimeout(ctx)
+	defer cancel()
+	l, err := a.cluster.Look(ctx, topics)
+	if err != nil {
+		return nil, a.withTimeoutHint(ctx, err)
+	}
+	if text := strings.Join(l.Notes, "\n"); text != a.lastNotes { // --watch and --wait look many times
+		a.lastNotes = text
+		last := len(l.Notes) - 1
+		a.warnings(l.Notes[:last])
+		a.stderrf("note: %s.", l.Notes[last])
+	}
+	return l, nil
+}
+
+func (a *app) warnings(texts []string) {
+	for _, text := range texts {
+		a.warning("", text)
+	}
+}
+
+func (a *app) withTimeoutHint(ctx context.Context, err error) error {
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("%w\nThe command has ended after --timeout %v", err, a.flags.timeout)
+	}
+	return err
+}
+
+// addressHint returns a line for the error of a command that has found no Baton, and can do without one.
+func addressHint(cmd *cobra.Command, err error) string {
+	if cmd.Flags().Lookup(zooKeeperFlag) == nil || !strings.HasPrefix(err.Error(), "no running Baton") {
+		return ""
+	}
+	return "\nTo read the cluster without a Baton, set " + anAddress + "."
+}

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"baton/admin"
+	"baton/internal/base/phrase"
+)
+
+func (a *app) configInitCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "init", Short: "Print the settings of a Baton that only watches a cluster", Args: cobra.NoArgs,
+		Long: "Reads a cluster from its address, and prints a properties file with controller.mode=observe, a free node.id, the brokers'\n" +
+			"listeners, and the settings that Baton has to share with them. It prints no secret. Each value that you have to supply\n" +
+			"has a comment FILL IN, and a text in angle brackets. Changes nothing.\n\n" + exitCodes,
+		Example: "  controller config init --zookeeper zk1:2181/kafka > baton.properties\n" +
+			"  controller config init --bootstrap-server kafka1:9093 --command-config client.properties",
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.cluster == nil {
+				return admin.Usage("missing %s", anAddress)
+			}
+			ctx, cancel := a.withTimeout(cmd.Context())
+			defer cancel()
+			l, err := a.cluster.Look(ctx, nil)
+			if err != nil {
+				return a.withTimeoutHint(ctx, err)
+			}
+			text, open, err := l.Settings(a.packaged.configuration() != "")
+			if err != nil {
+				return err
+			}
+			if _, err := io.WriteString(a.out, text); err != nil {
+				return fmt.Errorf("output: %w", err)
+			}
+			a.warning("the file needs broker.config, because the brokers' settings are unknown: ", l.NoSettings)
+			a.stderrf("Supply %s marked FILL IN, and then run `controller check --config FILE`.", phrase.Many(open, "value"))
+			return nil
+		},
+	}
+	a.addressFlags(c)
+	a.configFlags(c)
+	a.timeoutFlag(c, snapshotTimeout)
+	return c
+}

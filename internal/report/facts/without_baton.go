@@ -1,0 +1,50 @@
+package facts
+
+import (
+	"context"
+
+	"baton/admin"
+	"baton/config"
+	"baton/explain/problems"
+	"baton/zkstore"
+)
+
+// WithoutBaton is ForVerdict for a command that reads ZooKeeper itself. unasked is why it has not asked a Baton. s may be nil.
+func WithoutBaton(ctx context.Context, c *config.Config, role zkstore.RoleView, s *zkstore.Session,
+	unasked string) (_ problems.Facts, err error) {
+	f, takenOver := ForVerdict(c, role), false
+	if s != nil {
+		if takenOver, err = readRecords(ctx, s, &f); err != nil {
+			return f, err
+		}
+	}
+	ctl, h := f.Control, role.Controller
+	ctl.Unasked, ctl.NoTakeover = unasked, !takenOver
+	ctl.ReplacedByBroker = takenOver && h != nil && h.Baton == nil && role.Hold == nil && len(role.Bad) == 0 && role.MigrationText() == ""
+	for _, m := range role.Members {
+		ctl.Batons = append(ctl.Batons, Baton(role, m, takenOver))
+	}
+	return f, nil
+}
+
+// readRecords reads what a running Baton keeps in memory.
+func readRecords(ctx context.Context, s *zkstore.Session, f *problems.Facts) (takenOver bool, _ error) {
+	err := AddRecords(ctx, f, s, func() (admin.Losses, error) {
+		lost, err := s.ReadLosses(ctx)
+		out := admin.Losses{Incomplete: lost.Incomplete}
+		for _, l := range lost.List {
+			out.Losses = append(out.Losses, problems.Loss(l))
+		}
+		return out, err
+	})
+	if err != nil {
+		return false, err
+	}
+	throttled, err := s.ReadThrottled(ctx, false)
+	if err != nil && !zkstore.NeedsLogin(err) { // with zookeeper.set.acl, everybody may read the cluster, but not /config/brokers
+		return false, err
+	}
+	f.Throttles = problems.ThrottlesOf(throttled.Brokers, throttled.Topics)
+	takenOver, err = s.TakenOver(ctx)
+	return takenOver, UnlessInvalid(f, err)
+}
