@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 )
 
 // Origin identifies a journal by the Baton's id and the time at which its process started it. Each process starts a new
@@ -74,20 +75,37 @@ func (d *directory) file(s segment) string {
 }
 
 // prepare creates the directory. It returns an error if other users can write to it.
+//
+// Whenever Kubernetes mounts a volume for a pod with an fsGroup, it gives everything on it to that group of the process, with permission to
+// write. Baton takes that permission from its own directory. The top directory of the volume belongs to root, and stays as it is.
 func (d *directory) prepare() error {
 	if err := os.MkdirAll(d.path, 0o700); err != nil {
 		return err
 	}
 	info, err := os.Lstat(d.path)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	const byGroup, byAll = 0o020, 0o002
+	mode, owner := info.Mode(), info.Sys().(*syscall.Stat_t)
+	switch {
 	case !info.IsDir():
 		return fmt.Errorf("%s is not a directory", d.path)
-	case info.Mode().Perm()&0o022 != 0:
-		return fmt.Errorf("%s is writable for other users (mode %v)", d.path, info.Mode().Perm())
+	case mode&(byGroup|byAll) == 0:
+		return nil
+	case mode&byAll != 0 || !inGroup(int(owner.Gid)):
+	case int(owner.Uid) == os.Geteuid():
+		return os.Chmod(d.path, mode&^byGroup)
+	case owner.Uid == 0:
+		return nil
 	}
-	return nil
+	return fmt.Errorf("%s is writable for other users (mode %v): set journal.dir to a directory below it", d.path, mode.Perm())
+}
+
+// inGroup reports whether this process is a member of a group.
+func inGroup(id int) bool {
+	groups, _ := os.Getgroups() // without them, fewer directories are accepted
+	return id == os.Getegid() || slices.Contains(groups, id)
 }
 
 // origins returns the journals in the directory, oldest first.

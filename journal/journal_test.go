@@ -339,6 +339,20 @@ func TestOthersMayNotWriteToIt(t *testing.T) {
 	}
 }
 
+// Kubernetes gives the pod's group permission to write whenever it mounts the volume.
+func TestThePermissionOfTheGroupIsTakenBack(t *testing.T) {
+	dir := t.TempDir()
+	if err := errors.Join(os.Chown(dir, -1, os.Getegid()), os.Chmod(dir, 0o770|os.ModeSetgid)); err != nil {
+		t.Fatal(err)
+	}
+	if err := (&directory{path: dir}).prepare(); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != 0o750 {
+		t.Errorf("%+v, %v", info, err)
+	}
+}
+
 // What is too much is dropped, not waited for, and counted where it is missing.
 func TestOverflow(t *testing.T) {
 	var out bytes.Buffer
