@@ -5,12 +5,14 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"regexp"
 	"slices"
 	"sort"
 	"strconv"
 	"strings"
 
+	"baton/internal/base/loopback"
 	"baton/internal/base/phrase"
 )
 
@@ -156,6 +158,27 @@ func (c *Config) Publishable(bound map[string]int) []Listener {
 		}
 	}
 	return out
+}
+
+// Hosts returns the names and addresses of this Baton's host. The first one is the most likely to work for other hosts: they have to reach
+// the advertised listeners anyway, whereas only the host itself may know its own name, as in a pod of Kubernetes.
+func (c *Config) Hosts() []string {
+	var controller, others, local []string
+	for _, l := range c.Publishable(nil) {
+		switch {
+		case l.Host == "":
+		case loopback.Is(l.Host):
+			local = append(local, l.Host)
+		case l.Name == c.ControllerListener():
+			controller = append(controller, l.Host)
+		default:
+			others = append(others, l.Host)
+		}
+	}
+	if name, err := os.Hostname(); err == nil {
+		others = append(others, name)
+	}
+	return slices.Concat(controller, others, local)
 }
 
 // ControllerListener is the name of the listener for communication between brokers and controller:

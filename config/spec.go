@@ -250,7 +250,8 @@ func ownSpecs() []spec {
 			},
 			func(m Mode) string { return string(m) }, reload),
 		word("admin.listener", "127.0.0.1:9190", "Address of the web page, the HTTP API, the metrics and the health checks, host:port. "+
-			"Other Batons copy the journal and forward requests here, so they have to reach it. Empty: off.",
+			"Other Batons copy the journal and forward requests here, so they have to reach it. "+
+			"For 0.0.0.0, they use the host in advertised.listeners. Empty: off.",
 			func(c *Config) *string { return &c.AdminListener }, parseHostPort),
 		word("admin.socket", "", "Path of the Unix socket that the `baton` commands connect to. "+
 			"Default: $TMPDIR/baton-<node.id>.sock. Empty: off.",

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"os"
 	"sync/atomic"
 
 	"go.uber.org/zap"
@@ -77,11 +76,7 @@ func (t *adminTLS) address(bound string) string {
 		}
 		return bound
 	}
-	name, _ := os.Hostname()
-	hosts := []string{configured, host, name}
-	for _, l := range c.AdvertisedListeners {
-		hosts = append(hosts, l.Host)
-	}
+	hosts := append([]string{configured, host}, c.Hosts()...)
 	for _, h := range hosts {
 		if ip, err := netip.ParseAddr(h); h == "" || err == nil && ip.IsUnspecified() {
 			continue

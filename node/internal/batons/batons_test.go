@@ -1,7 +1,6 @@
 package batons
 
 import (
-	"os"
 	"testing"
 	"time"
 
@@ -25,10 +24,10 @@ func TestOfflineBatonsAreRemembered(t *testing.T) {
 
 // Other hosts cannot connect to an address that means "all interfaces".
 func TestThePublishedAdminAddress(t *testing.T) {
-	host, _ := os.Hostname()
+	const host = "baton-0.baton.kafka.svc"
 	for bound, want := range map[string]string{":1": host + ":1", "0.0.0.0:1": host + ":1", "[::]:1": host + ":1", "10.0.0.1:1": "10.0.0.1:1",
 		"h:1": "h:1", "": ""} {
-		if got := published(bound); got != want {
+		if got := published(bound, []string{host, "baton-0"}); got != want {
 			t.Errorf("%q: %q, want %q", bound, got, want)
 		}
 	}

@@ -3,7 +3,6 @@ package batons
 import (
 	"net"
 	"net/netip"
-	"os"
 	"time"
 
 	"baton/admin"
@@ -18,21 +17,22 @@ const peerTimeout = 10 * time.Second
 const https = "https"
 
 // ServedAt sets the address of the admin endpoints. It is called before the process runs. Other Batons copy our journal from this address.
-func (bs *Batons) ServedAt(addr string) { bs.adminAt = published(addr) }
+func (bs *Batons) ServedAt(addr string) { bs.adminAt = published(addr, bs.env.Config().Hosts()) }
 
 // ServedOverTLS says that the admin endpoints use TLS, and how to connect to those of other Batons. It is called before the process runs.
 func (bs *Batons) ServedOverTLS(secure admin.Secure) { bs.peerTLS = secure }
 
-// published returns the address that other hosts can connect to: the host's name if the listener is bound to all addresses.
-func published(addr string) string {
+// published returns the address that other hosts can connect to: the first of hosts if the listener is bound to all addresses.
+func published(addr string, hosts []string) string {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
 		return ""
 	}
 	if ip, err := netip.ParseAddr(host); host == "" || err == nil && ip.IsUnspecified() {
-		if host, err = os.Hostname(); err != nil {
+		if len(hosts) == 0 {
 			return ""
 		}
+		host = hosts[0]
 	}
 	return net.JoinHostPort(host, port)
 }
