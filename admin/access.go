@@ -20,7 +20,7 @@ type Access string
 
 // The kinds of access.
 const (
-	ForEveryone Access = "everyone" // also without a certificate
+	ForEveryone Access = "everyone" // also without a certificate, and without TLS
 	// ForReaders: the principals of admin.readers, or every client with a trusted certificate if it is empty; commanders; other Batons.
 	ForReaders    Access = "readers"
 	ForCommanders Access = "commanders" // the principals of admin.commanders
@@ -47,6 +47,9 @@ func (s *Server) authorized(over transport, rt Route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var denied error
 		switch {
+		case lacksTLS(r) && rt.Access != ForEveryone:
+			writeError(w, http.StatusBadRequest, Usage("this port of Baton uses TLS (admin.security.protocol=SSL): connect with https"))
+			return
 		case over == overTLS:
 			denied = s.deniedOverTLS(r, rt.Access)
 		case over == overZooKeeper:

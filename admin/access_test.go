@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/x509/pkix"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -229,7 +230,7 @@ func send(t *testing.T, cl *Client, rt Route) int {
 // startTLS runs a Server with TLS and returns its address.
 func startTLS(t *testing.T, a authority, n Node, known Principals) string {
 	t.Helper()
-	s := NewServer(n, Options{Listener: "127.0.0.1:0", TLS: a.options(known), Level: zap.NewAtomicLevel()})
+	s := NewServer(n, Options{Listener: "127.0.0.1:0", TLS: a.options(known), Gatherer: prometheus.NewRegistry()})
 	if err := s.Listen(); err != nil {
 		t.Fatal(err)
 	}
@@ -279,6 +280,31 @@ func TestWebPagesOverTLS(t *testing.T) {
 		closeBody(resp)
 		if resp.StatusCode != http.StatusForbidden || len(n.reqs) != 0 {
 			t.Errorf("%s: status %d, %d commands", name, resp.StatusCode, len(n.reqs))
+		}
+	}
+}
+
+// The probes of Kubernetes use no TLS unless their manifest says so. No other request may do without it, not even from this host.
+func TestRequestsWithoutTLS(t *testing.T) {
+	everybody := []string{"", config.Anonymous}
+	addr := startTLS(t, newAuthority(t), &fakeNode{st: Status{Instance: Instance{Role: RoleActive}}},
+		Principals{Readers: everybody, Commanders: everybody})
+	client := &http.Client{Transport: &http.Transport{}}
+	defer client.CloseIdleConnections()
+	allowed := map[string]int{"/livez": 200, "/readyz": 200, "/leader": 200, "/standby": 503, "/version": 200}
+	for _, rt := range Routes() {
+		path := strings.NewReplacer("{$}", "", "{", "", "}", "").Replace(rt.Path)
+		r, _ := http.NewRequestWithContext(t.Context(), rt.Method, "http://"+addr+path, nil)
+		r.Header.Set("Content-Type", "application/json")
+		resp, err := client.Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, _ := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		want := cmp.Or(allowed[path], http.StatusBadRequest)
+		if resp.StatusCode != want || want == http.StatusBadRequest && !strings.Contains(string(body), "connect with https") {
+			t.Errorf("%s %s: status %d, want %d: %s", rt.Method, path, resp.StatusCode, want, body)
 		}
 	}
 }

@@ -124,7 +124,7 @@ func (s *Server) Run(ctx context.Context) error {
 			l, over = listenTLS(l, s.opts.TLS.Accept, s.log), overTLS
 		}
 		srv := &http.Server{
-			Handler: s.handler(over), ConnContext: withPrincipal, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
+			Handler: s.handler(over), ConnContext: withClient, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 			ErrorLog: zap.NewStdLog(s.log),
 			// No WriteTimeout, because a response streams the progress for as long as its command runs.
 		}

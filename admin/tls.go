@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -8,7 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -30,7 +30,8 @@ type TLS struct {
 // handshakeTime is how long a client may take for the TLS handshake.
 const handshakeTime = 10 * time.Second
 
-// tlsListener returns connections after their TLS handshake.
+// tlsListener returns connections after their TLS handshake. It also returns those that begin with a request of HTTP instead, because the
+// probes of Kubernetes and of load balancers use no TLS by default.
 type tlsListener struct {
 	net.Listener
 	accept func(context.Context, net.Conn) (net.Conn, string, error)
@@ -49,6 +50,25 @@ type clientConn struct {
 
 // CloseWrite lets http.Server end a response before it has read the whole request.
 func (c clientConn) CloseWrite() error { return closeWrite(c.Conn) }
+
+// rawConn is a connection without TLS, whose first bytes can be looked at before they are read.
+type rawConn struct {
+	net.Conn
+	ahead *bufio.Reader
+}
+
+// Read implements net.Conn.
+func (c rawConn) Read(p []byte) (int, error) { return c.ahead.Read(p) }
+
+// CloseWrite is as for a clientConn.
+func (c rawConn) CloseWrite() error { return closeWrite(c.Conn) }
+
+// isHTTP waits for the first byte until ctx ends. That of HTTP is a capital letter, which is no type of a TLS record.
+func (c rawConn) isHTTP(ctx context.Context) bool {
+	defer context.AfterFunc(ctx, func() { _ = c.SetReadDeadline(time.Now()) })()
+	first, err := c.ahead.Peek(1)
+	return err == nil && 'A' <= first[0] && first[0] <= 'Z'
+}
 
 func closeWrite(nc net.Conn) error {
 	if c, ok := nc.(interface{ CloseWrite() error }); ok {
@@ -81,23 +101,32 @@ func (l *tlsListener) run() {
 }
 
 func (l *tlsListener) handshake(nc net.Conn) {
-	ctx, cancel := context.WithTimeout(l.closed, handshakeTime)
-	defer cancel()
-	c, principal, err := l.accept(ctx, nc)
+	c, err := l.open(rawConn{nc, bufio.NewReaderSize(nc, 16)})
 	if err != nil {
 		level := l.log.Info
 		if errors.Is(err, io.EOF) { // a check whether the port is open
 			level = l.log.Debug
 		}
 		level("TLS handshake failed", zap.Stringer("from", nc.RemoteAddr()), zap.Error(err))
-		reject(nc, err)
+		reject(nc)
 		return
 	}
 	select {
-	case l.ready <- clientConn{c, principal}:
+	case l.ready <- c:
 	case <-l.closed.Done():
 		_ = c.Close()
 	}
+}
+
+// open returns a clientConn, or the same connection if its client uses no TLS.
+func (l *tlsListener) open(raw rawConn) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(l.closed, handshakeTime)
+	defer cancel()
+	if raw.isHTTP(ctx) {
+		return raw, nil
+	}
+	c, principal, err := l.accept(ctx, raw)
+	return clientConn{c, principal}, err
 }
 
 // Accept implements net.Listener.
@@ -118,33 +147,30 @@ func (l *tlsListener) Close() error {
 	return l.Listener.Close()
 }
 
-// withPrincipal is the http.Server's ConnContext.
-func withPrincipal(ctx context.Context, c net.Conn) context.Context {
-	if c, ok := c.(clientConn); ok {
+// withClient is the http.Server's ConnContext.
+func withClient(ctx context.Context, c net.Conn) context.Context {
+	switch c := c.(type) {
+	case clientConn:
 		return context.WithValue(ctx, principalKey{}, c.principal)
+	case rawConn:
+		return context.WithValue(ctx, lacksTLSKey{}, true)
 	}
 	return ctx
 }
 
-const plainRequest = "this port of Baton uses TLS (admin.security.protocol=SSL): connect with https"
+type lacksTLSKey struct{}
 
-// reject ends a connection whose handshake has failed. A client that does not use TLS gets an answer that it can read.
-func reject(nc net.Conn, err error) {
+// lacksTLS reports whether a request came without TLS to a listener that has it.
+func lacksTLS(r *http.Request) bool { return r.Context().Value(lacksTLSKey{}) != nil }
+
+// reject ends a connection whose handshake has failed. Unread data would make TCP reset it, and the client could lose the TLS alert.
+func reject(nc net.Conn) {
 	defer nc.Close() //nolint:errcheck // it has failed already
 	_ = nc.SetDeadline(time.Now().Add(handshakeTime))
-	var plain tls.RecordHeaderError
-	if errors.As(err, &plain) && slices.Contains(httpStarts, string(plain.RecordHeader[:])) {
-		body := fmt.Sprintf("{\"error\": %q, \"kind\": %q}\n", plainRequest, KindUsage)
-		_, _ = fmt.Fprintf(nc, "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", len(body), body)
-	}
-	// Unread data would make TCP reset the connection, and the client could lose the TLS alert or the answer.
 	if closeWrite(nc) == nil {
 		_, _ = io.CopyN(io.Discard, nc, 64<<10)
 	}
 }
-
-// httpStarts are the first five bytes of HTTP requests, which TLS takes for the header of a record.
-var httpStarts = []string{"GET /", "HEAD ", "POST ", "PUT /", "OPTIO"}
 
 // HandshakeError is a TLS handshake with another Baton that has failed. Its text says what to do.
 type HandshakeError struct {
