@@ -50,6 +50,23 @@ func TestRulesNameExistingMetrics(t *testing.T) {
 	}
 }
 
+// A rule that keeps a label of pods takes each pod for a cluster of its own.
+func TestRulesLeaveOutTheSameLabels(t *testing.T) {
+	text, err := os.ReadFile("rules/alerts.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	lists := regexp.MustCompile(`(?m)^[^#\n]*without \((.*?)\)`).FindAllStringSubmatch(string(text), -1)
+	for _, list := range lists {
+		if first := lists[0][1]; !strings.HasPrefix(list[1], first) || !strings.Contains(first, "apps_kubernetes_io_pod_index") {
+			t.Errorf("a rule has without (%s): copy the list of the first one, with the labels of pods", list[1])
+		}
+	}
+	if len(lists) == 0 {
+		t.Error("no rule leaves out labels")
+	}
+}
+
 // TestCurrentValues: panels with a single value show the present. Over a time range, the previous active controller would still be there, too.
 func TestCurrentValues(t *testing.T) {
 	text, err := os.ReadFile("rules/dashboard.json")

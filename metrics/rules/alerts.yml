@@ -1,6 +1,10 @@
 # Alert rules for a Kafka cluster whose controller is Baton. docs/monitoring.md describes how to scrape Baton.
 #
-# Expressions leave out the labels instance and pod, and keep all others. So they work for several clusters, whichever label tells these apart.
+# Expressions leave out the labels that differ between the hosts or pods of one cluster, and keep all others. So they work for several
+# clusters, whichever label tells these apart. All rules have the same list. If your Prometheus adds another such label, such as rack:
+#
+#   sed -i 's/without (instance,/without (instance, rack,/' alerts.yml
+#
 # Tests: promtool test rules alerts_test.yml
 groups:
   - name: baton
@@ -27,9 +31,11 @@ groups:
 
       - alert: BatonNoActiveController
         expr: |
-          sum without (instance, pod) (
+          sum(
             kafka_controller_kafkacontroller_activecontrollercount_value or kafka_controller_kafkacontroller_activecontrollercount
-          ) == 0
+          )
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          == 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -38,7 +44,10 @@ groups:
             No partition gets a new leader if a broker fails. Check that a Baton runs and reaches ZooKeeper: `baton status`.
 
       - alert: BatonReplacedByBroker
-        expr: max without (instance, pod) (baton_replaced_by_broker) == 1
+        expr: |
+          max(baton_replaced_by_broker)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -48,9 +57,11 @@ groups:
 
       - alert: BatonSeveralActiveControllers
         expr: |
-          sum without (instance, pod) (
+          sum(
             kafka_controller_kafkacontroller_activecontrollercount_value or kafka_controller_kafkacontroller_activecontrollercount
-          ) > 1
+          )
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -60,7 +71,10 @@ groups:
             alert continues, two clusters may have the same labels.
 
       - alert: BatonOfflinePartitions
-        expr: max without (instance, pod) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
+        expr: |
+          max(kafka_controller_kafkacontroller_offlinepartitionscount)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -69,7 +83,10 @@ groups:
             Clients can neither read nor write them. `baton explain --offline` shows why, and what brings them online.
 
       - alert: BatonOfflinePartitionsWithLiveReplica
-        expr: max without (instance, pod) (baton_offline_with_live_replica_partitions) > 0
+        expr: |
+          max(baton_offline_with_live_replica_partitions)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -79,7 +96,10 @@ groups:
             records would be lost. Nothing is lost if an in-sync replica comes online instead.
 
       - alert: BatonRecordsLost
-        expr: sum without (instance, pod) (increase(baton_lost_records_total[1h])) > 0
+        expr: |
+          sum(increase(baton_lost_records_total[1h]))
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         labels: {severity: critical}
         annotations:
           summary: Acknowledged records were lost.
@@ -87,7 +107,10 @@ groups:
             The log of the active Baton names the partition and the offsets. `baton history --since 2h` shows the elections before that.
 
       - alert: BatonUncleanElection
-        expr: max without (instance, pod) (kafka_controller_controllerstats_uncleanleaderelectionspersec) > 0
+        expr: |
+          max(kafka_controller_controllerstats_uncleanleaderelectionspersec)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions have a leader that was not in sync."
@@ -95,7 +118,10 @@ groups:
             Records may be lost. `baton history --since 1h` names the partitions. This alert ends five minutes after the last such election.
 
       - alert: BatonBrokerOffline
-        expr: min without (instance, pod) (baton_broker_registered) == 0
+        expr: |
+          min(baton_broker_registered)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -106,9 +132,11 @@ groups:
       # The series begins with the first false alarm, which increase() would miss.
       - alert: BatonBrokerFalseAlarm
         expr: |
-          sum without (instance, pod) (
+          sum(
             baton_broker_false_alarms_total - (baton_broker_false_alarms_total offset 1h or baton_broker_false_alarms_total * 0)
-          ) > 0
+          )
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         labels: {severity: warning}
         annotations:
           summary: "Broker {{ $labels.broker }} accepted no connections for a time, although it was running."
@@ -117,7 +145,10 @@ groups:
             shows when.
 
       - alert: BatonUnderMinISR
-        expr: max without (instance, pod) (baton_under_min_isr_partitions) > 0
+        expr: |
+          max(baton_under_min_isr_partitions)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -125,7 +156,10 @@ groups:
           description: Brokers reject writes with acks=all to them. `baton status` shows offline and lagging brokers.
 
       - alert: BatonBrokerRejectsState
-        expr: max without (instance, pod) (baton_untold_partitions) > 0
+        expr: |
+          max(baton_untold_partitions)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -133,14 +167,20 @@ groups:
           description: It may not know which partitions it leads. `baton status` shows the reason.
 
       - alert: BatonBrokerStalled
-        expr: max without (instance, pod) (baton_broker_stalled_seconds) > 0
+        expr: |
+          max(baton_broker_stalled_seconds)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         labels: {severity: critical}
         annotations:
           summary: "Broker {{ $labels.broker }} is stalled."
           description: "It keeps its ZooKeeper session, but other brokers wait for it in vain. `baton status` says what to do."
 
       - alert: BatonBrokerStillDrained
-        expr: max without (instance, pod) (baton_broker_drained_seconds) > 6 * 3600
+        expr: |
+          max(baton_broker_drained_seconds)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 6 * 3600
         labels: {severity: warning}
         annotations:
           summary: "Broker {{ $labels.broker }} has been drained for more than six hours."
@@ -157,14 +197,20 @@ groups:
             certificate.
 
       - alert: BatonAlarm
-        expr: sum without (instance, pod, kind) (increase(baton_alarms_total[1h])) > 0
+        expr: |
+          sum(increase(baton_alarms_total[1h]))
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name, kind)
+          > 0
         labels: {severity: warning}
         annotations:
           summary: Baton has raised an alarm.
           description: "`baton status` shows the alarms, and the log of the active Baton has them with the level error."
 
       - alert: BatonNoWarmStandby
-        expr: max without (instance, pod) (baton_image_warm) == 0
+        expr: |
+          max(baton_image_warm)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          == 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -174,7 +220,10 @@ groups:
             later; remove this rule for older versions.
 
       - alert: BatonInvalidZnodes
-        expr: max without (instance, pod) (baton_bad_znodes) > 0
+        expr: |
+          max(baton_bad_znodes)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -194,9 +243,10 @@ groups:
       # These two end for five minutes with each topic or partition that is finished.
       - alert: BatonTopicDeletionStuck
         expr: |
-          max without (instance, pod) (
+          max(
             kafka_controller_kafkacontroller_topicstodeletecount > 0 and changes(kafka_controller_kafkacontroller_topicstodeletecount[5m]) == 0
           )
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -206,10 +256,11 @@ groups:
       - alert: BatonReassignmentStuck
         # A job starts a step whenever one ends, so the number stays the same. It has its own alerts.
         expr: |
-          max without (instance, pod) (
+          max(
             baton_reassigning_partitions > 0 and changes(baton_reassigning_partitions[5m]) == 0
             unless baton_reassigning_partitions <= ignoring (step_state) baton_job_steps{step_state="running"}
           )
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -218,14 +269,20 @@ groups:
             Large partitions take that long. Otherwise, the new replicas cannot keep up: check their brokers and the replication throttle.
 
       - alert: BatonJobWaits
-        expr: max without (instance, pod) (baton_job_wait_seconds{kind!~"paused|slowed|stuck"}) > 3600
+        expr: |
+          max(baton_job_wait_seconds{kind!~"paused|slowed|stuck"})
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 3600
         labels: {severity: warning}
         annotations:
           summary: "The job has been waiting for {{ $value | humanizeDuration }} ({{ $labels.kind }})."
           description: "`baton job` says for what, and how the wait ends."
 
       - alert: BatonJobCopyStuck
-        expr: max without (instance, pod) (baton_job_stuck_copies) > 0
+        expr: |
+          max(baton_job_stuck_copies)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -233,7 +290,9 @@ groups:
           description: "`baton job` names their brokers. Check the disk of the receiver, and its connection to the leader."
 
       - alert: BatonJobWithoutBaton
-        expr: max without (instance, pod) (baton_job_throttles > 0 and ignoring (kind) baton_job_wait_seconds{kind="no-baton"})
+        expr: |
+          max(baton_job_throttles > 0 and ignoring (kind) baton_job_wait_seconds{kind="no-baton"})
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -241,7 +300,10 @@ groups:
           description: "`baton takeover` continues the job. `baton job cancel --config FILE` ends it, and removes its throttles."
 
       - alert: BatonBrokerRequestsDenied
-        expr: sum without (instance, pod) (increase(baton_denied_broker_requests_total[5m])) > 0
+        expr: |
+          sum(increase(baton_denied_broker_requests_total[5m]))
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -266,7 +328,10 @@ groups:
           description: Replace the key store. Baton reads it again without a restart.
 
       - alert: BatonDiskNearlyFull
-        expr: max without (instance, pod) (baton_disk_used_bytes / baton_disk_size_bytes) >= 0.9
+        expr: |
+          max(baton_disk_used_bytes / baton_disk_size_bytes)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          >= 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -274,7 +339,10 @@ groups:
           description: "`baton status` has the first step, and `baton load --broker {{ $labels.broker }}` lists the partitions."
 
       - alert: BatonDiskFillsUp
-        expr: min without (instance, pod) (baton_disk_full_seconds) < 48 * 3600
+        expr: |
+          min(baton_disk_full_seconds)
+          without (instance, pod, node, pod_name, pod_ip, node_name, node_ip, kubernetes_pod_name, kubernetes_node, controller_revision_hash, pod_template_hash, statefulset_kubernetes_io_pod_name, apps_kubernetes_io_pod_index, topology_kubernetes_io_zone, strimzi_io_pod_name, strimzi_io_pool_name)
+          < 48 * 3600
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -218,3 +218,26 @@ tests:
         alertname: BatonVerdictWarning
         exp_alerts:
           - {exp_labels: {severity: warning, instance: baton1}, exp_annotations: {summary: Broker 3 is offline., description: Start broker 3.}}
+
+  - name: Prometheus's Helm chart adds the node and each label of a pod, here during a rollout
+    interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="kafka", app="baton", instance="10.1.0.7:9190", pod="baton-0", node="node-0", statefulset_kubernetes_io_pod_name="baton-0", apps_kubernetes_io_pod_index="0", controller_revision_hash="baton-0", topology_kubernetes_io_zone="z0"}', values: '1x30'}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="kafka", app="baton", instance="10.1.1.7:9190", pod="baton-1", node="node-1", statefulset_kubernetes_io_pod_name="baton-1", apps_kubernetes_io_pod_index="1", controller_revision_hash="baton-1", topology_kubernetes_io_zone="z1"}', values: '0x30'}
+      - {series: 'baton_image_warm{namespace="kafka", app="baton", instance="10.1.0.7:9190", pod="baton-0", node="node-0", statefulset_kubernetes_io_pod_name="baton-0", apps_kubernetes_io_pod_index="0", controller_revision_hash="baton-0", topology_kubernetes_io_zone="z0"}', values: '0x30'}
+      - {series: 'baton_image_warm{namespace="kafka", app="baton", instance="10.1.1.7:9190", pod="baton-1", node="node-1", statefulset_kubernetes_io_pod_name="baton-1", apps_kubernetes_io_pod_index="1", controller_revision_hash="baton-1", topology_kubernetes_io_zone="z1"}', values: '1x30'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS)', eval_time: 20m, exp_samples: []}
+
+  - name: Strimzi's pod monitor adds the pod and its node, and one of two clusters in a namespace has two controllers
+    interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="kafka", strimzi_io_cluster="a", instance="10.1.1.7:9404", kubernetes_pod_name="a-kafka-0", strimzi_io_pod_name="a-kafka-0", node_name="node-1", node_ip="10.0.0.1"}', values: '0x10'}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="kafka", strimzi_io_cluster="a", instance="10.1.2.7:9404", kubernetes_pod_name="a-baton-0", strimzi_io_pod_name="a-baton-0", node_name="node-2", node_ip="10.0.0.2"}', values: '1x10'}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="kafka", strimzi_io_cluster="b", instance="10.1.3.7:9404", kubernetes_pod_name="b-kafka-0", strimzi_io_pod_name="b-kafka-0", node_name="node-3", node_ip="10.0.0.3"}', values: '1x10'}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{namespace="kafka", strimzi_io_cluster="b", instance="10.1.4.7:9404", kubernetes_pod_name="b-baton-0", strimzi_io_pod_name="b-baton-0", node_name="node-4", node_ip="10.0.0.4"}', values: '1x10'}
+    promql_expr_test:
+      - expr: count by (alertname, strimzi_io_cluster) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="BatonSeveralActiveControllers", strimzi_io_cluster="b"}', value: 1}
