@@ -51,10 +51,14 @@ func (p *process) chooseDir(id partition.ID, name string) *kerr.Error {
 }
 
 // dirForNewLog returns the directory that AlterReplicaLogDirs has chosen, or else the one with the fewest logs. It is nil if none works.
+// Kafka tries no other one if the chosen one has failed since (LogManager.getOrCreateLog).
 func (p *process) dirForNewLog(id partition.ID) *logDir {
 	dir := p.chosenDirs[id]
-	if delete(p.chosenDirs, id); dir == nil || dir.failed {
+	switch delete(p.chosenDirs, id); {
+	case dir == nil:
 		return p.opts.Disk.usable()
+	case dir.failed:
+		return nil
 	}
 	return dir
 }

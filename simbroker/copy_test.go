@@ -56,7 +56,9 @@ func TestACopyTakesTime(t *testing.T) {
 		want             time.Duration
 	}{
 		{"no throttle", "", "", 3 * time.Second},
-		{"a listed replica", "10000000", "1:3, 0:3", 30 * time.Second},
+		{"a listed replica", "10000000", "1:3,0:3, 0:2", 30 * time.Second},
+		{"a space before an own entry", "10000000", "0:3, 1:3", 3 * time.Second},
+		{"a space behind any entry", "10000000", "0:2 ,0:3", 3 * time.Second},
 		{"all replicas", "20000000", "*", 15 * time.Second},
 		{"other replicas", "10000000", "0:2,1:3", 3 * time.Second},
 		{"a list without a rate", "", "0:3", 3 * time.Second},
@@ -178,5 +180,18 @@ func TestAlterReplicaLogDirs(t *testing.T) {
 		w.change(3, func(p *process) { p.opts.Allows = func(a Access) bool { return a.Operation != kmsg.ACLOperationAlter } })
 		alter("/data-1", kerr.ClusterAuthorizationFailed)
 		addIn("/data-0")
+	})
+}
+
+func TestAReplicaFailsWithItsChosenDirectory(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.removeThird(0)
+		w.change(3, func(p *process) {
+			p.chooseDir(t0, "/data-1")
+			p.opts.Disk.dirs[1].failed = true
+			if err := p.openLog(&replica{id: t0}, &kmsg.LeaderAndISRRequestTopicPartition{IsNew: true}, [16]byte{}); err != errStorage {
+				t.Errorf("got %v, want %v", err, errStorage)
+			}
+		})
 	})
 }

@@ -13,6 +13,7 @@ import (
 // The keys of followers' throttles: the first is a broker's, the second a topic's.
 const (
 	followerRateKey     = "follower.replication.throttled.rate"
+	leaderReplicasKey   = "leader.replication.throttled.replicas"
 	followerReplicasKey = "follower.replication.throttled.replicas"
 )
 
@@ -74,7 +75,11 @@ func (p *process) configure(entity string, config map[string]string) {
 	moveRate, _ := strconv.ParseInt(config[moveRateKey], 10, 64)
 	switch kind, name, _ := strings.Cut(entity, "/"); {
 	case kind == "topics":
-		t.listed[name] = listedPartitions(config[followerReplicasKey], own)
+		// The list for leaders is parsed first. After an exception, the broker keeps what it had.
+		_, first := listedPartitions(config[leaderReplicasKey], own)
+		if numbers, ok := listedPartitions(config[followerReplicasKey], own); first && ok {
+			t.listed[name] = numbers
+		}
 	case name == own:
 		t.own, p.mover.rate = rate, moveRate
 	case p.kafka >= v3_9: // 2.4.1 ignores the rate of the default entity
@@ -82,18 +87,26 @@ func (p *process) configure(entity string, config map[string]string) {
 	}
 }
 
-// listedPartitions returns the partitions that a list of PARTITION:BROKER names for a broker.
-func listedPartitions(list, broker string) (numbers []int32) {
-	if strings.TrimSpace(list) == "*" {
-		return []int32{allPartitions}
+// listedPartitions returns the partitions that a list of PARTITION:BROKER names for a broker. Like
+// TopicConfigHandler.parseThrottledPartitions, it fails for a space in the broker of any entry, or in the partition of an own entry.
+func listedPartitions(list, broker string) (numbers []int32, ok bool) {
+	switch list = strings.TrimRight(strings.TrimSpace(list), ","); list {
+	case "":
+		return nil, true
+	case "*":
+		return []int32{allPartitions}, true
 	}
 	for entry := range strings.SplitSeq(list, ",") {
-		number, of, _ := strings.Cut(strings.TrimSpace(entry), ":")
-		if n, err := strconv.ParseInt(number, 10, 32); err == nil && of == broker {
+		number, of, _ := strings.Cut(entry, ":")
+		n, err := strconv.ParseInt(number, 10, 32)
+		if _, badBroker := strconv.Atoi(of); badBroker != nil || of == broker && err != nil {
+			return nil, false
+		}
+		if of == broker {
 			numbers = append(numbers, int32(n))
 		}
 	}
-	return numbers
+	return numbers, true
 }
 
 // Throttle returns the rate at which the broker fetches a partition while its replica is not in sync, 0 if it has no limit.

@@ -103,6 +103,10 @@ func (m *model) throttlesInTheWay(configs *job.Configs, order []*part) (causes, 
 				slowed = p.topic
 				found(entity, job.ReplicasKey, "the job's rate would slow %s on broker %d", p.name(), id)
 			}
+			if p.topic != slowing && receives[r.broker] && p.copies() > 0 && configs.List(job.Leader, p.topic.Name).FailsOn(id) {
+				slowing = p.topic
+				found(entity, job.Leader.ListKey(), "broker %d cannot parse the list for leaders of %s, so it would not throttle", id, p.name())
+			}
 		}
 		if rate := configs.Rate(job.Leader, p.partitionID(), p.info.Leader); p.topic != slowing && p.copies() > 0 && rate > 0 {
 			slowing = p.topic

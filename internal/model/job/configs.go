@@ -59,28 +59,42 @@ type config struct {
 	lists    [2]List // by side
 }
 
-// List is a topic's list of throttled replicas.
+// List is a topic's list of throttled replicas, as the brokers parse it.
 type List struct {
 	All     bool // it is *
 	Entries map[Replica]bool
+
+	// Kafka accepts spaces around the commas, but brokers then fail to parse the list (TopicConfigHandler.parseThrottledPartitions). Each
+	// one parses the brokers of all entries, and the partitions of its own. So a space behind a comma only affects the next entry's broker.
+	failsAll bool
+	fails    map[int32]bool
 }
+
+// FailsOn reports whether a broker cannot parse the list.
+func (l List) FailsOn(broker int32) bool { return l.failsAll || l.fails[broker] }
 
 // Has reports whether the list covers a replica.
 func (l List) Has(r Replica) bool { return l.All || l.Entries[r] }
 
 func parseList(text string) List {
-	if text = strings.TrimSpace(text); text == "" || text == "*" {
+	if text = strings.TrimRight(strings.TrimSpace(text), ","); text == "" || text == "*" {
 		return List{All: text == "*"}
 	}
-	l := List{Entries: map[Replica]bool{}}
+	l := List{Entries: map[Replica]bool{}, fails: map[int32]bool{}}
 	for entry := range strings.SplitSeq(text, ",") {
-		first, second, _ := strings.Cut(strings.TrimSpace(entry), ":")
+		first, second, _ := strings.Cut(entry, ":")
 		number, badNumber := strconv.ParseInt(first, 10, 32)
 		broker, badBroker := strconv.ParseInt(second, 10, 32)
-		if badNumber == nil && badBroker == nil {
+		switch {
+		case badBroker != nil:
+			return List{failsAll: true}
+		case badNumber != nil:
+			l.fails[int32(broker)] = true
+		default:
 			l.Entries[Replica{int32(number), int32(broker)}] = true
 		}
 	}
+	maps.DeleteFunc(l.Entries, func(r Replica, _ bool) bool { return l.fails[r.Broker] })
 	return l
 }
 
@@ -129,7 +143,8 @@ func (c *Configs) quota(key string, broker int32) int64 {
 
 // Rate returns the rate at which a broker throttles its replica of a partition, or 0 if it does not. It takes both an entry and a rate.
 func (c *Configs) Rate(s Side, id partition.ID, broker int32) int64 {
-	if !c.List(s, id.Topic).Has(Replica{id.Number, broker}) {
+	// A broker parses the list for leaders first, and stops if that fails.
+	if !c.List(s, id.Topic).Has(Replica{id.Number, broker}) || c.List(Leader, id.Topic).FailsOn(broker) {
 		return 0
 	}
 	return c.Quota(s, broker)
@@ -147,7 +162,12 @@ func (c *Configs) CopyRate(id partition.ID, leader, receiver int32) int64 {
 // WhyUnthrottled says what a follower without a throttle lacks, as a clause.
 func (c *Configs) WhyUnthrottled(id partition.ID, broker int32) string {
 	var lacks []string
-	if r := (Replica{id.Number, broker}); !c.List(Follower, id.Topic).Has(r) {
+	for _, s := range []Side{Leader, Follower} {
+		if c.List(s, id.Topic).FailsOn(broker) {
+			lacks = append(lacks, "the broker cannot parse "+s.ListKey()+" of its topic (remove its spaces and empty entries)")
+		}
+	}
+	if r, l := (Replica{id.Number, broker}), c.List(Follower, id.Topic); !l.Has(r) && !l.FailsOn(broker) {
 		lacks = append(lacks, ReplicasKey+" of its topic lacks "+r.String())
 	}
 	if c.Quota(Follower, broker) == 0 {

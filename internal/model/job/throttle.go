@@ -117,7 +117,7 @@ func (t *Throttle) Apply(value string) string {
 			entries, changed = append(entries, r.String()), true
 		}
 	}
-	if !changed {
+	if list := parseList(value); !changed && !slices.ContainsFunc(t.Listed, func(r Replica) bool { return !list.Has(r) }) {
 		return value
 	}
 	return strings.Join(entries, ",")
