@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"baton/internal/base/phrase"
 	"baton/internal/capacity/balance"
 )
 
@@ -150,8 +151,8 @@ func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request, name strin
 		last.Result, err = json.Marshal(result)
 	}
 	if err != nil {
-		last.Error, last.Kind = err.Error(), KindOf(err)
-		log.Warn("command failed", zap.Error(err))
+		last.Error, last.Kind = phrase.Abridge(err.Error()), KindOf(err)
+		log.Warn("command failed", zap.String("error", last.Error))
 	}
 	switch {
 	case IsNotBegun(err) && isForwarded(r) && out.abandon():

@@ -53,6 +53,7 @@ func readBody(r io.Reader) (body, error) {
 	if err != nil {
 		return b, Usage("invalid request body: %w", err)
 	}
+	b.Who, b.Why = phrase.Abridge(b.Who), phrase.Abridge(b.Why) // the log and the journal repeat them
 	return b, nil
 }
 
@@ -61,7 +62,7 @@ func readBody(r io.Reader) (body, error) {
 func refuseBody(w http.ResponseWriter, r *http.Request, err error) {
 	c := http.NewResponseController(w)
 	hasConnection := c.EnableFullDuplex() == nil
-	text, _ := json.MarshalIndent(errorBody{err.Error(), KindOf(err)}, "", "  ") // two strings
+	text, _ := json.MarshalIndent(bodyOf(err), "", "  ") // two strings
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Content-Length", strconv.Itoa(len(text)+1))
 	w.Header().Set("Connection", "close")

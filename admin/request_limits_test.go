@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"baton/internal/model/job"
 )
@@ -87,5 +88,28 @@ func TestAClientThatSendsEverythingFirstGetsTheReason(t *testing.T) {
 	}
 	if answer, err := io.ReadAll(conn); !strings.Contains(string(answer), "at most 100,000 elements") {
 		t.Errorf("%s, %v", answer, err)
+	}
+}
+
+func TestNoMessageRepeatsALongRequest(t *testing.T) {
+	core, logged := observer.New(zap.DebugLevel)
+	n, long := exampleNode(), strings.Repeat("x", 20_000)
+	h := localHandler(n, Options{Log: zap.New(core)})
+	for _, r := range []*http.Request{
+		httptest.NewRequest(http.MethodGet, "http://localhost"+PathExplain+"/"+long, nil),
+		httptest.NewRequest(http.MethodGet, "http://localhost"+PathProblems+"?limit="+long, nil),
+		httptest.NewRequest(http.MethodPost, "http://localhost"+PathLogLevel,
+			strings.NewReader(`{"who": "`+long+`", "why": "`+long+`", "level": "`+long+`"}`)),
+	} {
+		w := httptest.NewRecorder()
+		r.RemoteAddr, r.Header = "127.0.0.1:999", http.Header{"Content-Type": {"application/json"}}
+		if h.ServeHTTP(w, r); w.Body.Len() > 2000 || !strings.Contains(w.Body.String(), "more bytes") {
+			t.Errorf("%.40s: %d bytes: %.200s", r.URL.Path, w.Body.Len(), w.Body)
+		}
+	}
+	for _, e := range logged.All() {
+		if fields := fmt.Sprint(e.ContextMap()); len(fields) > 4000 {
+			t.Errorf("the log has %d bytes for %q", len(fields), e.Message)
+		}
 	}
 }

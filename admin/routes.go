@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"net/netip"
 	"strings"
+
+	"baton/internal/base/phrase"
 )
 
 // Paths of the commands.
@@ -122,6 +124,8 @@ type errorBody struct {
 	Kind  Kind   `json:"kind"`
 }
 
+func bodyOf(err error) errorBody { return errorBody{phrase.Abridge(err.Error()), KindOf(err)} }
+
 func writeError(w http.ResponseWriter, code int, err error) {
 	if IsNotBegun(err) {
 		if a, ok := w.(*attempt); ok {
@@ -130,5 +134,5 @@ func writeError(w http.ResponseWriter, code int, err error) {
 		}
 		w.Header().Set(notBegunHeader, "1")
 	}
-	writeJSON(w, code, errorBody{err.Error(), KindOf(err)})
+	writeJSON(w, code, bodyOf(err))
 }

@@ -12,6 +12,7 @@ import (
 	fastjson "github.com/segmentio/encoding/json"
 
 	"baton/internal/base/jsontext"
+	"baton/internal/base/phrase"
 	"baton/internal/base/plaintext"
 )
 
@@ -52,7 +53,7 @@ func (d *Document) Encode(w io.Writer) error {
 // Decode reads and validates a document.
 func Decode(r io.Reader) (*Document, error) {
 	limited := &io.LimitedReader{R: r, N: maxBytes}
-	text, err := readText(plaintext.NewReader(limited))
+	text, err := readText(jsontext.Proportionate[Document](plaintext.NewReader(limited)))
 	switch {
 	case limited.N == 0:
 		return nil, fmt.Errorf("snapshot: larger than %d bytes", maxBytes)
@@ -64,7 +65,7 @@ func Decode(r io.Reader) (*Document, error) {
 		return nil, fmt.Errorf("snapshot: %w", err)
 	}
 	if err := d.valid(); err != nil {
-		return nil, fmt.Errorf("snapshot: %w", err)
+		return nil, errors.New("snapshot: " + phrase.Abridge(err.Error()))
 	}
 	return d, nil
 }
@@ -104,7 +105,10 @@ func unmarshalQuickly(text []byte) *Document {
 			return nil
 		}
 		shared, t.Partitions = t.Partitions, slices.Clone(t.Partitions)
-		clear(shared)
+		if cap(shared) > 4*len(shared)+16 { // each small topic after a large one would clear all of it
+			shared = nil
+		}
+		clear(shared[:cap(shared)]) // a repeated key may have had a longer list
 	}
 	return &d
 }

@@ -20,6 +20,7 @@ import (
 	"baton/cmd/controller/internal/address"
 	"baton/config"
 	"baton/dev"
+	"baton/internal/base/phrase"
 	"baton/internal/connect/secure"
 )
 
@@ -92,7 +93,7 @@ func (a *app) main(ctx context.Context, args []string) int {
 
 // stderrf writes a message to standard error. Results go to a.out.
 func (a *app) stderrf(format string, args ...any) {
-	_, _ = fmt.Fprintln(a.errs, a.text(fmt.Sprintf(format, args...)))
+	_, _ = fmt.Fprintln(a.errs, a.text(phrase.Abridge(fmt.Sprintf(format, args...))))
 }
 
 const exitCodes = `Exit codes: 0 success, 1 failure, 2 usage error, 3 refused as unsafe, 4 partly done, 5 ZooKeeper or Baton unreachable.`

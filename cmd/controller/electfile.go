@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"baton/internal/base/jsontext"
@@ -13,7 +12,7 @@ import (
 
 // readElections reads the JSON file of kafka-leader-election. It rejects a file without partitions.
 func readElections(path string, warn func(prefix, text string)) ([]partition.ID, error) {
-	data, err := os.ReadFile(path)
+	data, err := readFileAtMost(path, maxKafkaFile)
 	if err != nil {
 		return nil, fmt.Errorf("--path-to-json-file: %w", err)
 	}

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"fmt"
-	"io"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -57,10 +55,7 @@ func (a *app) readKafkaFile(path string) (*balance.KafkaFile, error) {
 		defer f.Close() //nolint:errcheck // opened for reading
 		name, in = path, f
 	}
-	data, err := io.ReadAll(io.LimitReader(in, maxKafkaFile+1))
-	if err == nil && int64(len(data)) > maxKafkaFile {
-		err = fmt.Errorf("expected at most %s", units.Size(maxKafkaFile))
-	}
+	data, err := readAtMost(in, maxKafkaFile)
 	if err != nil {
 		return nil, admin.Usage("cannot read %s: %w", name, err)
 	}

@@ -93,8 +93,9 @@ func (a *app) clientTLS() (config.TLS, error) {
 		out.KeyStore.Location = f.cert
 		return out, nil
 	}
-	certificate, err1 := os.ReadFile(f.cert)
-	key, err2 := os.ReadFile(f.key)
+	const maxPEM = 10_000_000
+	certificate, err1 := readFileAtMost(f.cert, maxPEM)
+	key, err2 := readFileAtMost(f.key, maxPEM)
 	out.KeyStore = config.Store{Key: "--cert " + f.cert + " --key " + f.key, Certificates: string(certificate), PrivateKey: config.NewSecret(string(key))}
 	return out, errors.Join(err1, err2)
 }

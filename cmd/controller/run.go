@@ -21,6 +21,7 @@ import (
 	"baton/config"
 	"baton/internal/base/boot"
 	"baton/internal/base/gcpace"
+	"baton/internal/base/phrase"
 	"baton/internal/base/version"
 	"baton/journal"
 	"baton/metrics"
@@ -177,7 +178,7 @@ func logWarning(log *zap.Logger, w config.Warning) {
 	case config.SeverityError:
 		level = zapcore.ErrorLevel
 	}
-	log.Log(level, "configuration", zap.String("warning", w.Text), zap.Strings("keys", w.Keys))
+	log.Log(level, "configuration", zap.String("warning", phrase.Abridge(w.Text)), zap.Strings("keys", w.Keys))
 }
 
 func newLogger(w io.Writer, cfg *config.Config) (*zap.Logger, zap.AtomicLevel) {

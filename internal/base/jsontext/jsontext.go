@@ -1,5 +1,6 @@
 // Package jsontext reads JSON that a user may have written. Its errors name the line, the column and what was expected there, in the terms
-// of JSON and not in those of Go. Valid text costs no more than with encoding/json, because the place is searched only after an error.
+// of JSON and not in those of Go. Valid text costs little more than with encoding/json, because the place is searched only after
+// an error.
 package jsontext
 
 import (
@@ -54,6 +55,9 @@ func Strict(data []byte, v any) error {
 }
 
 func explain(data []byte, v any, decode func([]byte, any) error) error {
+	if err := outOfProportion(data, reflect.TypeOf(v)); err != nil {
+		return err
+	}
 	err := decode(data, v)
 	if err == nil {
 		return nil

@@ -19,3 +19,14 @@ func ShortenBytes(text string, limit int) string {
 	}
 	return text
 }
+
+// Abridge leaves out the middle of a message that is longer than any that Baton writes by itself, because it repeats its input. The
+// beginning says what has failed, and the end why.
+func Abridge(message string) string {
+	const limit, head, tail = 8000, 600, 400
+	if len(message) <= limit {
+		return message
+	}
+	return ShortenBytes(message, head) + " (" + Many(len(message)-head-tail, "more byte") + ") …" +
+		strings.ToValidUTF8(message[len(message)-tail:], "")
+}

@@ -9,7 +9,6 @@
 package clientprops
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -42,11 +41,12 @@ type reader struct {
 // Read reads a file. env is the process's environment, for config providers. All errors are returned together. Each names the setting,
 // the cause and the fix, and none contains a secret.
 func Read(path string, env []string) (config.ListenerSecurity, error) {
-	data, err := os.ReadFile(path)
+	f, err := os.Open(path)
 	if err != nil {
 		return config.ListenerSecurity{}, err
 	}
-	props, err := config.ParseProperties(bytes.NewReader(data), path)
+	defer f.Close() //nolint:errcheck // opened for reading
+	props, err := config.ParseProperties(f, path)
 	if err != nil {
 		return config.ListenerSecurity{}, err
 	}
