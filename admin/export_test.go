@@ -13,3 +13,6 @@ func (s *Server) SocketOver(l net.Listener, dial func(context.Context) (net.Conn
 	return &Client{socket: "memory", base: "http://localhost",
 		http: &http.Client{Transport: &http.Transport{DialContext: connect, DisableKeepAlives: true}}}
 }
+
+// SocketHandler returns the endpoints with the rights of the Unix socket.
+func (s *Server) SocketHandler() http.Handler { return s.handler(overSocket) }

@@ -1,10 +1,13 @@
 package admin
 
 import (
+	"cmp"
+	"encoding"
 	"encoding/json"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"net/url"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -21,44 +24,42 @@ type apiDocument struct {
 	paths    object
 	schemas  object
 	names    map[reflect.Type]string
+	nullable map[string]bool              // schemas in whose place null can be
 	comments map[string]map[string]string // by package directory, then by type and field
 }
 
 func newOpenAPI() *apiDocument {
-	return &apiDocument{paths: object{}, schemas: object{}, names: map[reflect.Type]string{}, comments: map[string]map[string]string{}}
+	return &apiDocument{paths: object{}, schemas: object{}, names: map[reflect.Type]string{}, nullable: map[string]bool{},
+		comments: map[string]map[string]string{}}
 }
 
-// add describes a request. Its example response must have no other keys than the description.
-func (x *apiDocument) add(t *testing.T, e example, exchange string) {
+// add describes a request.
+func (x *apiDocument) add(t *testing.T, e example) {
 	t.Helper()
 	method, path, _ := strings.Cut(e.route, " ")
-	parameters := []object{}
-	for _, m := range regexp.MustCompile(`\{(\w+)\}`).FindAllStringSubmatch(path, -1) {
-		parameters = append(parameters, object{"name": m[1], "in": "path", "required": true, "schema": object{"type": "string"}})
-	}
-	for line := range strings.Lines(e.query) {
-		name, text, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		parameters = append(parameters, object{"name": name, "in": "query", "description": text, "schema": object{"type": "string"}})
-	}
-	response := object{"description": "Success"}
-	if e.body != nil {
-		schema := x.schema(t, reflect.TypeOf(e.body))
-		response["content"] = object{"application/json": object{"schema": schema}}
-		if _, body, ok := strings.Cut(exchange, "\nHTTP 200\n"); ok && method == "GET" {
-			var found any
-			if err := json.Unmarshal([]byte(body), &found); err != nil {
-				t.Fatalf("%s: %v", e.route, err)
-			}
-			x.conforms(t, e.route, schema, found)
-		}
-	}
-	operation := object{"summary": strings.ReplaceAll(e.text, "[snapshot format](snapshot.md)", "snapshot format"), "parameters": parameters, "responses": object{"200": response}}
-	if method == "POST" {
-		var body any
-		if err := json.Unmarshal([]byte(e.send), &body); err != nil {
+	operation := object{"summary": strings.ReplaceAll(e.text, "[snapshot format](snapshot.md)", "snapshot format"),
+		"parameters": parametersOf(t, path, e)}
+	responses := object{"default": response("Failure", "application/json", reference("Error"))}
+	operation["responses"] = responses
+	switch {
+	case method == "POST":
+		var sent any
+		if err := json.Unmarshal([]byte(e.send), &sent); err != nil {
 			t.Fatalf("%s: %v", e.route, err)
 		}
-		operation["requestBody"] = object{"content": object{"application/json": object{"schema": object{"type": "object"}, "example": body}}}
+		operation["requestBody"] = object{"required": true,
+			"content": object{"application/json": object{"schema": reference("Command"), "example": sent}}}
+		responses["200"] = response("One such object on each line: first the progress, then one with `done`. "+
+			"The command was refused or has failed if that one has `error`.", "application/x-ndjson", x.line(t, e.body))
+	case e.body != nil:
+		responses["200"] = response("Success", "application/json", x.value(t, reflect.TypeOf(e.body)))
+	case e.media != "":
+		responses["200"] = response("Success", e.media, object{"type": "string"})
+	default:
+		t.Errorf("the example for %s needs the type of its body, or a media type", e.route)
+	}
+	if e.isProbe {
+		responses["503"] = response("The reason", e.media, object{"type": "string"})
 	}
 	if x.paths[path] == nil {
 		x.paths[path] = object{}
@@ -66,43 +67,65 @@ func (x *apiDocument) add(t *testing.T, e example, exchange string) {
 	x.paths[path].(object)[strings.ToLower(method)] = operation
 }
 
-// conforms reports keys of a response that its schema does not have.
-func (x *apiDocument) conforms(t *testing.T, at string, schema object, found any) {
+// parametersOf describes the parameters of a request, with their values in its example.
+func parametersOf(t *testing.T, path string, e example) []object {
 	t.Helper()
-	if ref, ok := schema["$ref"].(string); ok {
-		schema = x.schemas[filepath.Base(ref)].(object)
+	parameters := []object{}
+	if e.query == "" && !strings.Contains(path, "{") {
+		return parameters
 	}
-	switch found := found.(type) {
-	case []any:
-		items, ok := schema["items"].(object)
-		if !ok {
-			t.Errorf("%s is a list: openapi.json has %v", at, schema)
-			return
-		}
-		for _, one := range found {
-			x.conforms(t, at+"[]", items, one)
-		}
-	case object:
-		properties, _ := schema["properties"].(object)
-		for key, value := range found {
-			described, _ := properties[key].(object)
-			switch more := schema["additionalProperties"]; {
-			case described != nil:
-				if all, ok := described["allOf"].([]object); ok {
-					described = all[0]
-				}
-				x.conforms(t, at+"."+key, described, value)
-			case more != nil:
-				x.conforms(t, at+"."+key, more.(object), value)
-			default:
-				t.Errorf("openapi.json lacks %s.%s", at, key)
-			}
+	sent, err := url.Parse(e.send)
+	if err != nil {
+		t.Fatalf("%s: %v", e.route, err)
+	}
+	for i, part := range strings.Split(path, "/") {
+		if name := strings.Trim(part, "{}"); name != part {
+			parameters = append(parameters, object{"name": name, "in": "path", "required": true, "schema": object{"type": "string"},
+				"example": strings.Split(sent.Path, "/")[i]})
 		}
 	}
+	for line := range strings.Lines(e.query) {
+		name, text, _ := strings.Cut(strings.TrimSpace(line), ": ")
+		p := object{"name": name, "in": "query", "description": text, "schema": object{"type": "string"}}
+		if sent.Query().Has(name) {
+			p["example"] = sent.Query().Get(name)
+		}
+		parameters = append(parameters, p)
+	}
+	return parameters
+}
+
+func response(text, media string, schema object) object {
+	return object{"description": text, "content": object{media: object{"schema": schema}}}
+}
+
+func reference(name string) object { return object{"$ref": "#/components/schemas/" + name} }
+
+// line describes a Line whose result has the type of a value. For nil, it has no result.
+func (x *apiDocument) line(t *testing.T, result any) object {
+	t.Helper()
+	name, properties := "Line", object{}
+	x.properties(t, reflect.TypeFor[Line](), properties)
+	if delete(properties, "result"); result != nil {
+		of := reflect.TypeOf(result)
+		properties["result"] = x.value(t, of)
+		if of.Kind() == reflect.Slice {
+			name, of = "List"+name, of.Elem()
+		}
+		name = x.names[of] + name
+	}
+	x.schemas[name] = object{"type": "object", "properties": properties}
+	return reference(name)
 }
 
 func (x *apiDocument) text(t *testing.T) string {
 	t.Helper()
+	// These come last, so that their parts take no name from a schema of an earlier release.
+	x.schema(t, reflect.TypeFor[errorBody]())
+	x.schema(t, reflect.TypeFor[body]())
+	for name := range x.nullable {
+		x.schemas[name].(object)["nullable"] = true
+	}
 	text, err := json.MarshalIndent(object{
 		"openapi": "3.0.3", "info": object{"title": "Baton", "version": "v1", "description": "The HTTP API of Baton, a controller for Kafka clusters that use ZooKeeper."},
 		"paths": x.paths, "components": object{"schemas": x.schemas},
@@ -113,22 +136,39 @@ func (x *apiDocument) text(t *testing.T) string {
 	return string(text) + "\n"
 }
 
+// value describes a type, and the null that encoding/json writes for nil.
+func (x *apiDocument) value(t *testing.T, of reflect.Type) object {
+	t.Helper()
+	schema := x.schema(t, of)
+	if k := of.Kind(); k != reflect.Pointer && k != reflect.Slice && k != reflect.Map {
+		return schema
+	}
+	// In OpenAPI 3.0.3, nullable counts only beside a type, and not beside a reference. Each part of an allOf has to allow null, too.
+	if ref, ok := schema["$ref"].(string); ok {
+		x.nullable[filepath.Base(ref)], schema = true, object{"type": "object", "allOf": []object{schema}}
+	}
+	schema["nullable"] = true
+	return schema
+}
+
 // schema describes a type. Structs have a name and are described once.
 func (x *apiDocument) schema(t *testing.T, of reflect.Type) object {
 	t.Helper()
-	switch {
+	switch pointer := reflect.PointerTo(of); {
 	case of == reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}
 	case of == reflect.TypeFor[json.RawMessage]():
-		return object{}
+		return object{"type": "object"}
+	case pointer.Implements(reflect.TypeFor[json.Marshaler]()), pointer.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
+		t.Fatalf("%v has its own JSON: describe it in admin/openapi_test.go", of)
 	}
 	switch of.Kind() {
 	case reflect.Pointer:
 		return x.schema(t, of.Elem())
 	case reflect.Slice, reflect.Array:
-		return object{"type": "array", "items": x.schema(t, of.Elem())}
+		return object{"type": "array", "items": x.value(t, of.Elem())}
 	case reflect.Map:
-		return object{"type": "object", "additionalProperties": x.schema(t, of.Elem())}
+		return object{"type": "object", "additionalProperties": x.value(t, of.Elem())}
 	case reflect.String:
 		return object{"type": "string"}
 	case reflect.Bool:
@@ -136,10 +176,12 @@ func (x *apiDocument) schema(t *testing.T, of reflect.Type) object {
 	case reflect.Interface:
 		return object{}
 	case reflect.Float32, reflect.Float64:
-		return object{"type": "number"}
+		return object{"type": "number", "format": "double"}
+	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Uint8, reflect.Uint16:
+		return object{"type": "integer", "format": "int32"}
 	case reflect.Struct:
-	default:
-		return object{"type": "integer"}
+	default: // without a format, generated clients have 32 bits
+		return object{"type": "integer", "format": "int64"}
 	}
 	name := x.names[of]
 	if name == "" {
@@ -150,17 +192,23 @@ func (x *apiDocument) schema(t *testing.T, of reflect.Type) object {
 		x.properties(t, of, properties)
 		x.schemas[name] = object{"type": "object", "properties": properties}
 	}
-	return object{"$ref": "#/components/schemas/" + name}
+	return reference(name)
 }
 
 // name returns the name of a type, with its package if another type has the same one.
 func (x *apiDocument) name(of reflect.Type) string {
+	switch of {
+	case reflect.TypeFor[errorBody]():
+		return "Error"
+	case reflect.TypeFor[body]():
+		return "Command"
+	}
 	name, parameter, generic := strings.Cut(of.Name(), "[")
 	if generic {
 		name += strings.ToUpper(parameter[:1]) + strings.TrimSuffix(parameter[1:], "]")
 	}
-	// Released schemas have some of the names of the job's types, and must keep them.
-	if pkg := filepath.Base(of.PkgPath()); x.schemas[name] != nil || pkg == "job" {
+	// Released schemas have some of the names of the job's types and of entry.Info, and must keep them.
+	if pkg := filepath.Base(of.PkgPath()); x.schemas[name] != nil || pkg == "job" || pkg+name == "entryInfo" {
 		name = strings.ToUpper(pkg[:1]) + pkg[1:] + name
 	}
 	return name
@@ -181,15 +229,19 @@ func (x *apiDocument) properties(t *testing.T, of reflect.Type, out object) {
 				embedded = embedded.Elem()
 			}
 			x.properties(t, embedded, out)
-		case f.IsExported() && key != "-" && key != "":
-			schema := x.schema(t, f.Type)
+		case f.IsExported() && key != "-":
+			describe := x.value
+			if strings.Contains(f.Tag.Get("json"), ",omit") { // nil is left out
+				describe = x.schema
+			}
+			schema := describe(t, f.Type)
 			if text := described(x.comment(t, of, f.Name), f.Name, keys); text != "" {
 				if schema["$ref"] != nil {
 					schema = object{"allOf": []object{schema}}
 				}
 				schema["description"] = text
 			}
-			out[key] = schema
+			out[cmp.Or(key, f.Name)] = schema
 		}
 	}
 }

@@ -35,8 +35,11 @@ type example struct {
 	text   string
 	query  string // the parameters in the URL: NAME: DESCRIPTION, one a line
 	send   string // path and query, or the body of a command; empty: no example
-	body   any    // the type of the response
+	body   any    // the type of the response, or of a command's result; a pointer if it can be null
+	media  string // the type of a response that is no JSON
 	inPage bool   // api.md shows the example
+	// isProbe: the request has status 503 and a text if the answer is no.
+	isProbe bool
 }
 
 const (
@@ -78,20 +81,24 @@ var examples = []example{
 	{route: "GET /api/v1/events", text: "What has happened, with one event for each cause, newest first, like `baton history`.", query: timesQuery, send: "/api/v1/events?limit=2", body: entry.EventList{}},
 	{route: "GET /api/v1/compare", text: "The decisions of Kafka's controller beside Baton's, like `baton compare`.", query: "since: a time as in RFC 3339\nall: true for each incident\n",
 		send: "/api/v1/compare?all=true", body: compare.Report{}},
-	{route: "GET /api/v1/journals", text: "The journals on this host.", send: "/api/v1/journals"},
+	{route: "GET /api/v1/journals", text: "The journals on this host.", send: "/api/v1/journals", body: []entry.Info{}},
 	{route: "GET /api/v1/journals/{origin}", text: "A journal, as other Batons copy it. Each line has the length of its JSON and the CRC-32C, both in hex, and the JSON.", query: "from: number of the first entry\n",
-		send: "/api/v1/journals/2000001-1764554696013?from=1"},
-	{route: "GET /api/v1/openapi.json", text: "All requests, parameters and keys, for tools that read OpenAPI 3."},
+		send: "/api/v1/journals/2000001-1764554696013?from=1", media: "text/plain"},
+	{route: "GET /api/v1/openapi.json", text: "All requests, parameters and keys, for tools that read OpenAPI 3.", body: json.RawMessage{}},
 	{route: "POST /api/v1/takeover", text: "Makes this Baton the active controller, like `baton takeover`.", send: `{"who": "anna", "why": "upgrade"}`, inPage: true},
-	{route: "POST /api/v1/handback", text: "Returns the controller role to the brokers, like `baton handback`.", send: `{"who": "anna", "why": "test"}`},
+	{route: "POST /api/v1/handback", text: "Returns the controller role to the brokers, like `baton handback`.", send: `{"who": "anna", "why": "test"}`,
+		body: HandbackResult{}},
 	{route: "POST /api/v1/handover", text: "Moves the controller role to the Baton `to`, or to any other, like `baton handover`.", send: `{"who": "anna", "to": 2000002}`},
-	{route: "POST /api/v1/reload", text: "Reads the configuration again, like `baton config reload`.", send: `{"who": "anna"}`},
-	{route: "POST /api/v1/log-level", text: "Changes the log level to `level`, like `baton config log-level`.", send: `{"who": "anna", "level": "debug"}`},
+	{route: "POST /api/v1/reload", text: "Reads the configuration again, like `baton config reload`.", send: `{"who": "anna"}`,
+		body: ReloadResult{}},
+	{route: "POST /api/v1/log-level", text: "Changes the log level to `level`, like `baton config log-level`.", send: `{"who": "anna", "level": "debug"}`,
+		body: LevelResult{}},
 	{route: "POST /api/v1/state", text: "Writes the status to Baton's log.", send: `{"who": "anna"}`},
 	{route: "POST /api/v1/measure", text: "Measures the logs of an offline partition's replicas, for the next request.",
 		send: `{"who": "anna", "question": {"topic": "ledger", "partition": 0, "candidate": "longest"}}`, body: Measurement{}},
 	{route: "POST /api/v1/elect", text: "Elects a given replica, if the partition is still as it was measured, like `baton elect unclean --candidate`.",
-		send: `{"who": "anna", "choice": {"topic": "ledger", "partition": 0, "unclean": true, "leader": 3, "partitionEpoch": 4, "live": {"3": 33}}}`},
+		send: `{"who": "anna", "choice": {"topic": "ledger", "partition": 0, "unclean": true, "leader": 3, "partitionEpoch": 4, "live": {"3": 33}}}`,
+		body: Elected{}},
 	{route: "POST /api/v1/measure-many", text: "Measures up to 1,000 partitions.", send: `{"questions": [{"topic": "ledger", "partition": 0, "candidate": "longest"}]}`, body: []Measurement{}},
 	{route: "POST /api/v1/elect-many", text: "Elects given replicas of up to 1,000 partitions.", body: []Outcome{},
 		send: `{"who": "anna", "choices": [{"topic": "ledger", "partition": 0, "unclean": true, "leader": 3, "partitionEpoch": 4, "live": {"3": 33}}]}`},
@@ -109,7 +116,7 @@ var examples = []example{
 			"If more is at stake, nothing is changed.",
 		send: `{"who": "anna", "forget": {"broker": 2, "acceptDataLoss": [{"topic": "ledger", "partition": 0, "leaderEpoch": 5, ` +
 			`"risk": "only-in-sync", "online": [3], "newestBrokerEpoch": 33}]}}`},
-	{route: "GET /api/v1/job", send: "/api/v1/job", body: job.Progress{},
+	{route: "GET /api/v1/job", send: "/api/v1/job", body: &job.Progress{},
 		text: "How far the last job is, and why it waits, like `baton job`. It is `null` if there has been none."},
 	{route: "GET /api/v1/job/steps", text: "The steps of the last job, with their states.", send: "/api/v1/job/steps",
 		body: []job.StepStatus{}},
@@ -126,10 +133,16 @@ var examples = []example{
 	{route: "POST /api/v1/job/cancel", text: "Cancels the job, like `baton job cancel`. With `id`, it cancels no other job.",
 		send: `{"who": "anna", "job": {"id": "20261123-020517-k3f7"}}`, body: JobChanged{}},
 	{route: "GET /version", text: "The version.", send: "/version", body: version.Info{}},
-	{route: "GET /livez", text: "Status 200 while the event loop makes progress, otherwise 503.", send: "/livez"},
-	{route: "GET /readyz", text: "Status 200 if this Baton is active and has loaded the cluster, or could become active, otherwise 503 and the reason.", send: "/readyz"},
-	{route: "GET /leader", text: "Status 200 on the active Baton, otherwise 503, for load balancers.", send: "/leader"},
-	{route: "GET /standby", text: "Status 200 on a standby, otherwise 503.", send: "/standby"},
+	{route: "GET /livez", text: "Status 200 while the event loop makes progress, otherwise 503.",
+		send: "/livez", media: "text/plain", isProbe: true},
+	{route: "GET /readyz", text: "Status 200 if this Baton is active and has loaded the cluster, or could become active, otherwise 503 and the reason.",
+		send: "/readyz", media: "text/plain", isProbe: true},
+	{route: "GET /leader", text: "Status 200 on the active Baton, otherwise 503, for load balancers.",
+		send: "/leader", media: "text/plain", isProbe: true},
+	{route: "GET /standby", text: "Status 200 on a standby, otherwise 503.",
+		send: "/standby", media: "text/plain", isProbe: true},
+	{route: "GET /metrics", text: "The [metrics](metrics.md), for Prometheus.", send: "/metrics", media: "text/plain"},
+	{route: "GET /", text: "The web page.", send: "/", media: "text/html"},
 }
 
 // TestReference sends each example, and compares docs/reference/api.md and openapi.json with the code.
@@ -145,7 +158,9 @@ func TestReference(t *testing.T) {
 		"and that of a job 48 MiB. A job may have 100,000 steps with 1,000,000 replicas, a list of losses 200,000 partitions, any other list " +
 		"1,000 elements, and a query 10,000 parameters.\n\n" +
 		"A command (`POST`) needs the header `Content-Type: application/json`. `who` and `why` are recorded. The response has one JSON object per line: first the progress, and in the last line `done`, " +
-		"with `result`, or with `error` and `kind`.\n\n| request | response or effect | parameters, or an example of the body |\n|---|---|---|\n")
+		"with `result`, or with `error` and `kind`. Its type is `application/x-ndjson`, and its status is 200 also if the command is refused. " +
+		"A generated client has to read it line by line: `openapi.json` has the schema of one line.\n\n" +
+		"| request | response or effect | parameters, or an example of the body |\n|---|---|---|\n")
 	api := newOpenAPI()
 	seen := map[string]bool{}
 	for _, x := range examples {
@@ -167,11 +182,11 @@ func TestReference(t *testing.T) {
 		if x.inPage {
 			fmt.Fprintf(&shown, "\n```\n%s\n```\n", response)
 		}
-		api.add(t, x, response)
+		api.add(t, x)
 	}
 	for _, rt := range Routes() {
-		name := strings.TrimSpace(rt.Method + " " + rt.Path)
-		if !seen[name] && !slices.Contains([]string{"GET /{$}", "GET /metrics"}, name) && !strings.HasPrefix(name, "/debug/") {
+		name := strings.TrimSpace(rt.Method + " " + strings.TrimSuffix(rt.Path, "{$}"))
+		if !seen[name] && !strings.HasPrefix(name, "/debug/") {
 			t.Errorf("%s has no example: add one to admin/reference_test.go, then run make docs", name)
 		}
 	}

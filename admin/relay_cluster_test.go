@@ -48,6 +48,7 @@ type baton struct {
 	c       *cluster
 	id      int32
 	host    string
+	server  *admin.Server
 	client  *admin.Client
 	metrics *prometheus.Registry
 }
@@ -103,10 +104,12 @@ func (c *cluster) start() *baton {
 	c.must(err)
 	host, log := c.net.Host(b.host), zap.NewNop()
 	b.Node = node.New(cfg, node.Options{Log: log, Metrics: set, Level: zap.NewAtomicLevel(), Network: host,
+		Load:    func() (*config.Config, error) { return cfg, nil },
 		Journal: journal.New(journal.Options{Dir: c.TempDir(), MaxBytes: 8 << 20, Baton: b.id, Log: log, Metrics: set.Journal()})})
 	l, err := host.Listen(":1")
 	c.must(err)
-	server := admin.NewServer(b, admin.Options{})
+	server := admin.NewServer(b, admin.Options{Gatherer: b.metrics})
+	b.server = server
 	b.client = server.SocketOver(l, func(ctx context.Context) (net.Conn, error) { return host.Dial(ctx, b.host+":1") })
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
