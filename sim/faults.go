@@ -164,6 +164,9 @@ func (w *world) restart(ctx context.Context, m *machine) {
 			if l != noLoss {
 				w.damage(ctx, m, l, int(m.b.ID()))
 			}
+			if m.b.Disk().HasFailedDir() {
+				m.startedBlind.Store(true)
+			}
 			for range 100 {
 				if err = m.b.Start(ctx); err == nil || ctx.Err() != nil {
 					break

@@ -18,7 +18,6 @@ func (j *jobs) failForGood(m *machine, onlyDisk bool) {
 	if onlyDisk && !m.paused.Load() && m.b.FailDir(j.rng.IntN(directories)) == nil {
 		j.trace.add("step: a disk of %s fails for good", m.host)
 		j.history.ElectionsAreDue()
-		m.dirFailed.Store(true)
 		j.deadDisk = m
 		return
 	}
@@ -54,7 +53,6 @@ func (j *jobs) repairAll() {
 		m.staysAway.Store(false)
 	}
 	if m := j.deadDisk; m != nil {
-		m.noteFailedLogs()
 		j.fail(m)
 		m.b.Disk().Repair()
 	}

@@ -69,8 +69,7 @@ func (s *site) judgeBroker(h *hardware) error {
 	}
 	for _, id := range known.Logs {
 		p, _ := s.history.Partition(id)
-		if !slices.Contains(p.Replicas, h.b.ID()) && !exemption.LogInFailedDir.If(slices.Contains(h.repairedLogs, id)) &&
-			!exemption.OrphanedLog.If(s.history.MayHaveOrphanedLog(id, h.b.ID())) {
+		if !slices.Contains(p.Replicas, h.b.ID()) && !s.mayKeepLog(h.machine, id) {
 			return fmt.Errorf("broker %d has a log of %v, and is no replica", h.b.ID(), id)
 		}
 	}

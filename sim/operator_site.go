@@ -45,10 +45,9 @@ type hardware struct {
 	other    [directories]int64 // bytes of other files
 	killedIn int32              // the controller epoch when the broker was last killed
 	// failedDir is -1 if both directories work. If dirIsDead, it cannot be repaired. failedLogs were in it.
-	failedDir    int
-	dirIsDead    bool
-	failedLogs   []partition.ID
-	repairedLogs []partition.ID // in directories that work again
+	failedDir  int
+	dirIsDead  bool
+	failedLogs []partition.ID
 }
 
 func (h *hardware) destroyed() bool { return h.staysAway.Load() }

@@ -97,7 +97,7 @@ func (o *obeyer) repairDisk(ctx context.Context, named []*hardware) stepResult {
 		return waited
 	}
 	h.b.Disk().Repair()
-	h.failedDir, h.failedLogs, h.repairedLogs = -1, nil, append(h.repairedLogs, h.failedLogs...)
+	h.failedDir, h.failedLogs = -1, nil
 	o.restart(ctx, h.machine)
 	return acted
 }

@@ -160,10 +160,7 @@ func (w *world) checkLogs(m *machine, mem simbroker.Knowledge, ps []history.Part
 	logs := make(map[partition.ID]bool, len(mem.Logs))
 	for _, id := range mem.Logs {
 		logs[id] = true
-		// A broker that has started with a failed directory does not know the logs in it, and confirms their deletion.
-		_, inFailedDir := m.failedLogs.Load(id)
-		inFailedDir = inFailedDir || m.dirFailed.Load() && (w.history.WasRemoved(id, m.b.ID()) || w.history.WasDeleted(id))
-		if !hosts[id] && !exemption.OrphanedLog.If(w.history.MayHaveOrphanedLog(id, m.b.ID())) && !exemption.LogInFailedDir.If(inFailedDir) {
+		if !hosts[id] && !w.mayKeepLog(m, id) {
 			return fmt.Errorf("has a log of %v", id)
 		}
 	}
@@ -215,4 +212,11 @@ func (w *world) readBack(ctx context.Context) error {
 	w.acked = report.Acked
 	w.trace.add("%v", report)
 	return report.Err()
+}
+
+// mayKeepLog reports whether a broker may have a log that belongs to no replica. One that has started with a failed directory confirms the
+// deletion of the logs in it. Baton knows better only if that broker has reported the failure when the replica was removed.
+func (w *world) mayKeepLog(m *machine, id partition.ID) bool {
+	return exemption.OrphanedLog.If(w.history.MayHaveOrphanedLog(id, m.b.ID())) ||
+		exemption.LogInFailedDir.If(m.startedBlind.Load() && (w.history.WasOfflineAtRemoval(id, m.b.ID()) || w.history.WasDeleted(id)))
 }

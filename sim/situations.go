@@ -196,23 +196,11 @@ func (w *world) failedDirectory(ctx context.Context, r *rand.Rand) {
 	if m.paused.Load() {
 		w.restart(ctx, m) // FailDir would wait for ever
 	}
-	m.dirFailed.Store(true)
 	w.trace.add("step: a log directory of %s fails: %s", m.host, errText(m.b.FailDir(r.IntN(directories))))
-	m.noteFailedLogs()
 	time.Sleep(longAgo)
 	w.outage(ctx, r, nil)
 	w.crash(m, noLoss)
 	m.b.Disk().Repair()
-}
-
-// noteFailedLogs remembers the logs that the broker cannot delete, because their directory has failed.
-func (m *machine) noteFailedLogs() {
-	_, failed, _ := m.b.Leads()
-	for id, is := range failed {
-		if is {
-			m.failedLogs.Store(id, true)
-		}
-	}
 }
 
 // unknownBroker: an assignment names a broker that never existed, and everything restarts. Then the partitions move to other brokers, because a

@@ -95,6 +95,9 @@ func (d *Disk) find(id partition.ID) (*plog, *logDir) {
 	return nil, nil
 }
 
+// HasFailedDir reports whether a directory has failed, and is not repaired. The broker must not be running.
+func (d *Disk) HasFailedDir() bool { return d.anyFailed() }
+
 func (d *Disk) anyFailed() bool {
 	return slices.ContainsFunc(d.dirs, func(dir *logDir) bool { return dir.failed })
 }

@@ -18,6 +18,7 @@ type brokerHistoryJSON struct {
 	Unknown         []int32              `json:"unknown,omitempty"`
 	Incomplete      []incompleteJSON     `json:"incomplete,omitempty"`
 	Removed         []removedReplicaJSON `json:"removed,omitempty"`
+	JobFromBackup   bool                 `json:"job_from_backup,omitempty"`
 	// The other keys exist only while partitions wait for a comparison of their logs. Earlier releases ignore them.
 	LossMS   int64                `json:"loss_ms,omitempty"`
 	Compared []comparedBrokerJSON `json:"compared,omitempty"`
@@ -39,6 +40,7 @@ type removedReplicaJSON struct {
 	Partition int32  `json:"partition"`
 	Created   int64  `json:"czxid"`
 	Broker    int32  `json:"id"`
+	FailedDir bool   `json:"failed_dir,omitempty"`
 }
 
 type gapJSON struct {
@@ -74,7 +76,7 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 		return out
 	}
 	out := brokerHistoryJSON{Version: 1, ControllerEpoch: int32(h.ControllerEpoch), SeenMS: int64(h.Seen), Offline: list(h.Offline),
-		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor)}
+		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), JobFromBackup: h.JobFromBackup}
 	for _, b := range h.Compared {
 		out.Compared = append(out.Compared, comparedBrokerJSON(b))
 	}
@@ -87,7 +89,7 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 		out.Incomplete = append(out.Incomplete, one)
 	}
 	for _, r := range h.Removed {
-		out.Removed = append(out.Removed, removedReplicaJSON{r.ID.Topic, r.ID.Number, r.Created, r.Broker})
+		out.Removed = append(out.Removed, removedReplicaJSON{r.ID.Topic, r.ID.Number, r.Created, r.Broker, r.InFailedDir})
 	}
 	return mustJSON(out)
 }
@@ -99,7 +101,7 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 		return nil, err
 	}
 	out := &planner.BrokerHistory{ControllerEpoch: epoch.Controller(in.ControllerEpoch), Seen: planner.Millis(in.SeenMS), Unknown: in.Unknown}
-	out.LossFor = planner.Millis(in.LossMS)
+	out.LossFor, out.JobFromBackup = planner.Millis(in.LossMS), in.JobFromBackup
 	bad := in.SeenMS < 0 || in.LossMS < 0
 	for _, b := range in.Compared {
 		bad = bad || b.ID < 0 || min(b.Awaited, b.Acknowledged, b.Known) < -1
@@ -117,7 +119,7 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 	for _, r := range in.Removed {
 		bad = bad || r.Broker < 0
 		id := partition.ID{Topic: r.Topic, Number: r.Partition}
-		out.Removed = append(out.Removed, planner.RemovedReplica{ID: id, Created: r.Created, Broker: r.Broker})
+		out.Removed = append(out.Removed, planner.RemovedReplica{ID: id, Created: r.Created, Broker: r.Broker, InFailedDir: r.FailedDir})
 	}
 	list := func(in []brokerSinceJSON) (out []planner.BrokerSince) {
 		for _, b := range in {

@@ -192,6 +192,13 @@ func (h *History) WasRemoved(id partition.ID, broker int32) bool {
 	return ok && p.epoch < h.role.Epoch
 }
 
+// WasOfflineAtRemoval reports whether a broker was offline when its replica was removed, or its reassignment was cancelled.
+func (h *History) WasOfflineAtRemoval(id partition.ID, broker int32) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.operations.removed[replicaOf{id, broker}].mayRemain
+}
+
 // WasDeleted reports whether a partition of that name has been deleted.
 func (h *History) WasDeleted(id partition.ID) bool {
 	h.mu.Lock()

@@ -150,7 +150,7 @@ func (j *jobs) checkIdle(when string) {
 		}
 		for _, p := range j.dropped[id] {
 			if j.healed && p.alive && p.b.logs[id] != nil && !slices.Contains(j.zk.replicas(id), p.b.id) && !j.isForeign(id) &&
-				!exemption.LogInFailedDir.If(p.b.failed[id]) && !exemption.OfflineStepStays.If(j.wasOffline(id)) {
+				!p.b.failed[id] && !exemption.OfflineStepStays.If(j.wasOffline(id)) {
 				j.failf("the job %s, and broker %d still has a log of %v", when, p.b.id, id)
 			}
 		}

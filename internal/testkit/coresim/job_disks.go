@@ -138,7 +138,7 @@ func (b *baton) askLogDirs(q planner.LogDirsRequest) {
 }
 
 func (b *broker) describeLogDirs() *job.Load {
-	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: true, MovesLogs: b.s.jobs.moves}
+	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: true, MovesLogs: b.s.jobs != nil && b.s.jobs.moves}
 	for _, dir := range b.workingDirs() {
 		var bytes int64
 		for id, l := range b.logs {

@@ -5,7 +5,7 @@ var (
 	OrphanedLog = row("orphaned-log", "how/differences.md",
 		"the log of a removed replica stays if its broker was offline, or if its reassignment was cancelled")
 	EmptyBrokerUnknown = row("empty-broker-unknown", "limits.md", "was offline already only while it has replicas")
-	LogInFailedDir     = row("log-in-failed-directory", "how/differences.md", "A log in a failed directory always stays")
+	LogInFailedDir     = row("log-in-failed-directory", "how/differences.md", "stays if its broker confirms the deletion without seeing it")
 	OldLogRejects      = row("old-log-rejects-topic", "how/differences.md",
 		"A broker with such a log can reject a later topic of the same name")
 	StaleMetadata = row("stale-metadata", "how/differences.md",

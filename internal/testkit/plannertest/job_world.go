@@ -84,6 +84,7 @@ type JobBroker struct {
 	Frozen  bool  // its copies do not grow
 	Failed  bool  // the directory of its logs has failed
 	Damaged bool  // another of its directories has failed
+	Blind   bool  // it has started while that directory was broken, so it does not see its logs
 	Unused  int64 // the percentage of its throttle's rate that it does not use
 }
 
@@ -425,7 +426,7 @@ func (w *JobWorld) serve(r planner.Request) planner.Event {
 			case r.Kind == planner.StopReplica && b.Fences && p.State.LeaderEpoch >= 0:
 				reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id, Code: 74}) // FENCED_LEADER_EPOCH
 			case r.Kind == planner.StopReplica:
-				if reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id}); l != nil && r.Delete {
+				if reply.Partitions = append(reply.Partitions, planner.PartitionCode{ID: id}); l != nil && r.Delete && !b.Blind {
 					b.deleted = append(b.deleted, deletedLog{*l, w.Now + Minute})
 					delete(b.Logs, id)
 				}
@@ -468,6 +469,8 @@ func (w *JobWorld) logDirs(q planner.LogDirsRequest) planner.Event {
 		return planner.DirChosen{Broker: q.Broker.ID, ID: q.ID, Dir: q.Dir}
 	case b.Silent:
 		return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Err: "it has not responded"}
+	case b.Blind:
+		return planner.LogDirsRead{Broker: q.Broker.ID, Seq: q.Seq, Load: &job.Load{HasFailedDir: true}}
 	}
 	load := &job.Load{Logs: map[partition.ID]job.Log{}, ReportsFree: !b.Old, MovesLogs: b.Moves, HasFailedDir: b.Damaged}
 	for i, d := range b.Disks {

@@ -344,6 +344,9 @@ func showHistory(h planner.BrokerHistory) string {
 	}
 	for _, r := range h.Removed {
 		out = append(out, fmt.Sprintf("%d has to delete %v", r.Broker, r.ID))
+		if r.InFailedDir {
+			out[len(out)-1] += " from a failed directory"
+		}
 	}
 	if h.LossFor > 0 {
 		out = append(out, fmt.Sprintf("long wait for %d ms", h.LossFor))

@@ -9,6 +9,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/base/phrase"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
@@ -101,16 +102,19 @@ func (fb *ForgottenBrokers) put(r *forgottenRecord) {
 }
 
 // Load handles the records at a claim. The image has to be complete.
-func (fb *ForgottenBrokers) Load(brokers []api.ForgottenBroker) {
+func (fb *ForgottenBrokers) Load(brokers []api.ForgottenBroker, mayBeFromBackup bool) {
 	for _, b := range brokers {
 		r := fb.newRecord(b)
 		hosts := fb.env.Image.HostedBy(b.ID).Len() > 0
 		r.doubted = hosts && b.ControllerEpoch+1 != fb.env.Fence.Epoch
 		fb.put(r)
+		if mayBeFromBackup {
+			fb.keepUnnamedLogs(r)
+		}
 		if r.Returned || fb.env.Image.Broker(b.ID) != nil {
 			continue
 		}
-		r.changed = hosts // with this controller epoch, so that the next claim has no doubt
+		r.changed = r.changed || hosts // with this controller epoch, so that the next claim has no doubt
 		if id, was := fb.wasInSyncSince(r); was {
 			r.Returned = true
 			clear(r.atRisk)
@@ -121,6 +125,29 @@ func (fb *ForgottenBrokers) Load(brokers []api.ForgottenBroker) {
 			fb.addHostedLogs(r)
 		}
 		fb.env.Image.SetForgotten(b.ID, true)
+	}
+}
+
+// keepUnnamedLogs drops the logs from a record that the image does not give to its broker, so that they are not deleted. The broker may
+// have got these partitions again after a backup was made (kernel/history_backups.go).
+func (fb *ForgottenBrokers) keepUnnamedLogs(r *forgottenRecord) {
+	before := len(r.logs)
+	maps.DeleteFunc(r.logs, func(id partition.ID, of api.TopicIdentity) bool {
+		p := fb.env.Image.Partition(id)
+		return p == nil || IsReplacedBy(of, fb.env.Image.Topic(id.Topic)) || !slices.Contains(p.Assignment.Replicas, r.ID)
+	})
+	if n := before - len(r.logs); n > 0 {
+		r.changed = true
+		fb.env.NoteBroker(r.ID, "keeps "+phrase.Many(n, "obsolete log")+", because ZooKeeper may have been restored from a backup")
+	}
+}
+
+// Tick keeps the logs in the records valid for the next claim.
+func (fb *ForgottenBrokers) Tick() {
+	for _, r := range fb.records {
+		if len(r.logs) > 0 {
+			fb.env.BrokerHistory.KeepFresh()
+		}
 	}
 }
 

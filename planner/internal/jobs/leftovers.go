@@ -20,6 +20,31 @@ type jobLeftovers struct {
 	deleting  map[int]api.Millis // by step: since when its logs are being deleted
 }
 
+// protectLeftovers lets the next claim tell the job from one in a backup of ZooKeeper (kernel/history_backups.go). Such a job may have got
+// further than its topics' znodes say, so a log that they do not name may be the only copy.
+func (js *Jobs) protectLeftovers() {
+	open := js.job != nil && js.job.State != job.Ended
+	if open {
+		js.env.BrokerHistory.KeepFresh()
+	}
+	if js.watched && !(open && js.inherited) {
+		js.env.BrokerHistory.EndJobDoubt()
+	}
+}
+
+// keepsLeftovers reports whether the job may have come from a backup.
+func (js *Jobs) keepsLeftovers() bool { return js.inherited && js.env.BrokerHistory.JobFromBackup() }
+
+// blockedByFoundLog returns the blocker of a step whose receiver has a log already.
+func (js *Jobs) blockedByFoundLog(broker int32) blocker {
+	if !js.keepsLeftovers() {
+		return blockedByLeftover(broker)
+	}
+	return blocker{kind: job.WaitPartition, broker: broker, lasts: true,
+		why: "has a log of this partition, which may be the only copy if ZooKeeper was restored from a backup. " +
+			"If it was not, cancel the job and run its command again"}
+}
+
 // suspect notes the brokers of an inherited step that have no replica of its partition.
 func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
 	for _, brokers := range [][]int32{s.Before, s.After} {
@@ -71,8 +96,8 @@ func (js *Jobs) deleteLeftovers() (pending bool) {
 func (js *Jobs) deleteLeftover(i int, broker int32) (found bool) {
 	id := js.run.steps[i].ID()
 	_, found = js.logOn(broker, id, sizesEvery)
-	if !found {
-		return false
+	if !found || js.keepsLeftovers() {
+		return found
 	}
 	x := js.disks[broker]
 	if state, p := js.stateOf(&js.run.steps[i]); state != job.StepSkipped && p != nil && p.Known && !x.cleared[id] {

@@ -341,7 +341,7 @@ func (js *Jobs) blockedByLogs(a *activeChange) (block blocker) {
 	for _, b := range slices.Concat(a.Before, a.Receivers()) {
 		receives := !slices.Contains(a.Before, b)
 		if receives && js.deleteLeftover(a.index, b) {
-			return blockedByLeftover(b)
+			return js.blockedByFoundLog(b)
 		}
 		switch l := js.loadOf(b, idleSizesEvery); {
 		// A new leader epoch harms a move (see job.DiskMove). Before a repair, the failure has caused one already.

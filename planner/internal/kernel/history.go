@@ -20,9 +20,10 @@ import (
 //     for that long;
 //   - while partitions wait for a comparison of their logs (history_comparisons.go);
 //   - when it finds replicas that elections should avoid (history_replicas.go);
-//   - when an online broker does not delete a removed replica (reassign/removal_history.go).
+//   - when an online broker does not delete a removed replica (reassign/removal_history.go);
+//   - every two minutes while a record in ZooKeeper could make the next Baton delete a log (history_backups.go).
 //
-// Nothing is recorded while all replicas are in sync and complete.
+// Nothing else is recorded while all replicas are in sync and complete.
 
 const (
 	// LongAgo stands for an unknown time.
@@ -66,8 +67,11 @@ type History struct {
 	removed     []api.RemovedReplica
 	provenUpTo  map[int32]epoch.Partition // IncompleteReplicas.UpTo of the last record, by slot
 
-	due    []api.Millis // the times at which the history is written, sorted and without duplicates
-	saving bool
+	jobFromBackup bool // see history_backups.go
+
+	savedAt api.Millis   // when the last write was sent
+	due     []api.Millis // the times at which the history is written, sorted and without duplicates
+	saving  bool
 }
 
 func (bh *History) Reset(ctx *Context) {
@@ -79,6 +83,7 @@ func (bh *History) Reset(ctx *Context) {
 		unknown:        map[int32]bool{},
 		everRegistered: map[int32]bool{},
 		seenAt:         ctx.Now - LongAgo,
+		savedAt:        ctx.Now - LongAgo,
 		comparisons:    comparisonHistory{brokers: map[int32]BrokerProgress{}},
 	}
 }
@@ -90,7 +95,10 @@ func (bh *History) Load(h *api.BrokerHistory) {
 		bh.recorded, bh.seenAt, bh.replaced = true, at-h.Seen, h.ControllerEpoch+1 != bh.ctx.Fence.Epoch
 		bh.loadComparisons(h, at)
 		bh.loadIncomplete(h)
-		bh.removed = h.Removed
+		bh.savedAt = at
+		if !MayBeFromBackup(h) {
+			bh.removed = h.Removed
+		}
 		for _, b := range h.Offline {
 			bh.absences[b.ID] = []absence{{at - b.For, Never}}
 		}
@@ -251,7 +259,7 @@ func (bh *History) Tick() {
 		return
 	}
 	bh.due = slices.DeleteFunc(bh.due, func(at api.Millis) bool { return at <= bh.ctx.Now })
-	bh.saving = true
+	bh.saving, bh.savedAt = true, bh.ctx.Now
 	h := bh.current()
 	bh.ctx.Write(api.SaveBrokerHistory{BrokerHistory: h}, func(r api.Result) {
 		if h.LossFor > 0 { // also after a failure: a znode that cannot be written must not keep damaged replicas in the ISR
@@ -268,7 +276,7 @@ func (bh *History) Tick() {
 
 // current returns what the next active Baton has to know.
 func (bh *History) current() api.BrokerHistory {
-	h := api.BrokerHistory{ControllerEpoch: bh.ctx.Fence.Epoch, Removed: bh.removed}
+	h := api.BrokerHistory{ControllerEpoch: bh.ctx.Fence.Epoch, Removed: bh.removed, JobFromBackup: bh.jobFromBackup}
 	if bh.ctx.Now < bh.ctx.ClaimedAt+recordAfter { // brokers may still be registered that have failed before the claim
 		h.Seen = bh.ctx.Now - bh.seenAt
 	}

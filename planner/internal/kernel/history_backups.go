@@ -1,0 +1,44 @@
+package kernel
+
+import "baton/planner/internal/api"
+
+// Three records in ZooKeeper make Baton delete a log that no assignment names: an unconfirmed removal, the logs of a forgotten broker, and
+// the steps of an open job. Each is true when it is written. But after ZooKeeper was restored from a backup, the partition may have moved
+// to that broker in between, and its log may be the only copy.
+//
+// Nothing in ZooKeeper says that it was restored, but its znodes keep their times. So the active Baton keeps /baton/brokers fresh while
+// such a record exists, and a claim that finds it old deletes nothing on the word of these records. The price is that these logs also stay
+// if no Baton has been active for that long.
+
+const (
+	// refreshEvery is how often the history is written while a record depends on its age.
+	refreshEvery api.Millis = 2 * 60_000
+	// freshFor leaves eight minutes for a failover, and for the difference between ZooKeeper's clock and Baton's.
+	freshFor = refreshEvery + 8*60_000
+)
+
+// MayBeFromBackup reports whether what a claim has read may be a backup. h may be nil.
+func MayBeFromBackup(h *api.BrokerHistory) bool { return h != nil && h.Age > freshFor }
+
+// KeepFresh is called with each tick by the areas that have such a record.
+func (bh *History) KeepFresh() {
+	if bh.ctx.Now-bh.savedAt >= refreshEvery {
+		bh.saveAt(bh.ctx.Now)
+	}
+}
+
+// DoubtJob is called at a claim that finds an open job. The doubt is stored, because the next claim finds the history fresh.
+func (bh *History) DoubtJob(h *api.BrokerHistory) {
+	bh.jobFromBackup = MayBeFromBackup(h) || h != nil && h.JobFromBackup
+}
+
+// JobFromBackup reports whether the job that was open at the claim may have come from a backup.
+func (bh *History) JobFromBackup() bool { return bh.jobFromBackup }
+
+// EndJobDoubt is called when that job has ended, or has been replaced.
+func (bh *History) EndJobDoubt() {
+	if bh.jobFromBackup {
+		bh.jobFromBackup = false
+		bh.saveAt(bh.ctx.Now)
+	}
+}

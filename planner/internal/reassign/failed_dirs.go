@@ -1,0 +1,89 @@
+package reassign
+
+import (
+	"baton/internal/base/ordered"
+	"baton/internal/model/job"
+	"baton/partition"
+	"baton/planner/internal/api"
+)
+
+// A broker cannot delete a log in a failed directory. Nothing waits for such a removal, but it is kept, and repeated when the disk works
+// again. That takes a restart, which alone proves nothing: a broker that starts while the directory is still broken does not see the log,
+// and would confirm its deletion. So each new registration is asked for its directories first.
+
+const (
+	describeAgainAfter api.Millis = 10_000
+	// maxDescribes is after how many failures the deletions are requested anyway. Baton may lack the permission to describe.
+	maxDescribes = 6
+)
+
+// dirWatch follows a broker that has removed replicas in a failed directory.
+type dirWatch struct {
+	known    int    // the registration whose directories are known
+	asked    int    // the registration that was asked last
+	seq      uint64 // of the request in flight; 0: none
+	failures int
+	retryAt  api.Millis
+}
+
+// isGone reports whether the broker has deleted the log.
+func (x *ReplicaRemoval) isGone() bool { return x.done && !x.inFailedDir }
+
+// awaitDir keeps a removal until its directory works. failedIn is the registration that has reported the failure, or 0.
+func (rs *Reassignments) awaitDir(id partition.ID, broker int32, x *ReplicaRemoval, failedIn int) {
+	x.done, x.inFailedDir = true, true
+	rs.rememberRemoval(id, broker, x)
+	if rs.dirs[broker] == nil {
+		rs.dirs[broker] = &dirWatch{known: failedIn}
+	}
+}
+
+// describeDirs asks the brokers that have registered again.
+func (rs *Reassignments) describeDirs() {
+	for _, b := range ordered.Keys(rs.dirs) {
+		w, registration := rs.dirs[b], rs.env.Outbox.Registration(b)
+		if registration == 0 || registration == w.known {
+			continue
+		}
+		if w.asked != registration {
+			*w = dirWatch{asked: registration}
+		}
+		if w.seq == 0 && rs.env.Now >= w.retryAt {
+			rs.env.Seq++
+			w.seq = rs.env.Seq
+			rs.env.Plan.LogDirs = append(rs.env.Plan.LogDirs, api.LogDirsRequest{Broker: *rs.env.Image.Broker(b), Seq: w.seq})
+		}
+	}
+}
+
+// LogDirsRead handles an answer to DescribeLogDirs, which may be a job's.
+func (rs *Reassignments) LogDirsRead(e api.LogDirsRead) {
+	w := rs.dirs[e.Broker]
+	if w == nil || w.seq != e.Seq || w.asked != rs.env.Outbox.Registration(e.Broker) {
+		return
+	}
+	if w.seq, w.failures = 0, w.failures+1; e.Load == nil && w.failures < maxDescribes {
+		w.retryAt = rs.env.Now + describeAgainAfter
+		return
+	}
+	if w.known = w.asked; rs.repeatRemovals(e.Broker, e.Load) == 0 {
+		delete(rs.dirs, e.Broker)
+	}
+}
+
+// repeatRemovals has the logs deleted that no failed directory can hide, and returns the number of the others. l is nil if it is unknown.
+func (rs *Reassignments) repeatRemovals(broker int32, l *job.Load) (hidden int) {
+	for id, d := range rs.allRemovals {
+		x := d.brokers[broker]
+		if x == nil || !x.inFailedDir {
+			continue
+		}
+		if l != nil && l.HasFailedDir && l.Logs[id].Dir == "" {
+			hidden++
+			continue
+		}
+		x.done, x.inFailedDir, x.askedOf = false, false, 0
+		rs.env.Scheduler.Recheck(id)
+	}
+	return hidden
+}
