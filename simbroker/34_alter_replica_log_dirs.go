@@ -40,8 +40,7 @@ func (p *process) chooseDir(id partition.ID, name string) *kerr.Error {
 	case disk.dirs[at].failed, r != nil && r.offline:
 		return kerr.KafkaStorageError
 	case r != nil && r.log != nil:
-		p.moveLog(r, disk.dirs[at])
-		return nil
+		return p.moveLog(r, disk.dirs[at])
 	}
 	p.chosenDirs[id] = disk.dirs[at]
 	if e := p.cache.check(id); e != nil {

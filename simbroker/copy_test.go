@@ -180,6 +180,13 @@ func TestAlterReplicaLogDirs(t *testing.T) {
 		w.change(3, func(p *process) { p.opts.Allows = func(a Access) bool { return a.Operation != kmsg.ACLOperationAlter } })
 		alter("/data-1", kerr.ClusterAuthorizationFailed)
 		addIn("/data-0")
+		w.change(3, func(p *process) {
+			p.opts.Allows, p.opts.Disk.dirs = nil, append(p.opts.Disk.dirs, &logDir{name: "/data-2", failed: true})
+		})
+		alter("/data-0", nil)
+		if alter("/data-1", kerr.KafkaStorageError); futures() != 0 {
+			t.Error("a broker with a failed directory has created a future replica")
+		}
 	})
 }
 

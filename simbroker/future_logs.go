@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"baton/partition"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 const (
@@ -32,18 +34,24 @@ type logMover struct {
 	epochs map[partition.ID]int32 // the leader epochs in which the moves have begun
 }
 
-// moveLog starts, redirects or cancels the move of a replica's log.
-func (p *process) moveLog(r *replica, to *logDir) {
+// moveLog starts, redirects or cancels the move of a replica's log. A broker creates no future log while any of its directories has
+// failed (LogManager.getOrCreateLog).
+func (p *process) moveLog(r *replica, to *logDir) *kerr.Error {
 	futures := p.opts.Disk.futures
 	if f := futures[r.id]; f != nil && f.dir == to {
-		return
+		return nil
 	}
 	delete(p.mover.epochs, r.id)
-	if delete(futures, r.id); r.dir != to {
+	switch delete(futures, r.id); {
+	case r.dir == to:
+	case p.opts.Disk.anyFailed():
+		return kerr.KafkaStorageError
+	default:
 		futures[r.id] = &futureLog{dir: to}
 		p.startMover()
 		p.canMove(r.id)
 	}
+	return nil
 }
 
 // startMover lets future logs grow. Most brokers never have any, and need no timer.
