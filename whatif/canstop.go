@@ -429,9 +429,7 @@ func (v *Verdict) addOfflineBrokers(doc *snapshot.Document) (ids []int32) {
 			v.Notes = append(v.Notes, r.Reason)
 			continue
 		}
-		if r.Accept = acceptTopics(AcceptOffline, r.topics); len(r.topics) > maxExamples {
-			r.Accept = fmt.Sprintf("%s %d", AcceptOfflineBroker, id)
-		}
+		r.Accept = fmt.Sprintf("%s %d", AcceptOfflineBroker, id) // the flag for its topics would also accept their outage
 		v.Reasons = append(v.Reasons, r.Reason)
 	}
 	return ids

@@ -37,6 +37,7 @@ func TestNamedFlagAcceptsTheReason(t *testing.T) {
 		}
 		accept := map[string]Accept{
 			AcceptSingleReplica: {SingleReplica: true}, AcceptOffline + " t": {Offline: []string{"t"}}, AcceptDelay + " t": {Delay: []string{"t"}},
+			AcceptOfflineBroker + " 3": {OfflineBrokers: []int32{3}},
 		}[v.Reasons[0].Accept]
 		if again, err := CanStopAccepting(d, 1, accept); err != nil || !again.OK {
 			t.Errorf("%s: with %q: %+v, %v", name, v.Reasons[0].Accept, again, err)
@@ -44,10 +45,10 @@ func TestNamedFlagAcceptsTheReason(t *testing.T) {
 	}
 }
 
-// With many topics, the refusal stays short, and names the one flag that accepts the offline broker.
+// The refusal stays short, and names the flag that accepts the offline broker and nothing else.
 func TestReasonsOfManyTopics(t *testing.T) {
 	for n, want := range map[int]string{
-		5: "5 partitions also have a replica on broker 3, which is offline (t0-0, t1-0, t2-0, t3-0, t4-0) --accept-offline t0",
+		5: "5 partitions also have a replica on broker 3, which is offline (t0-0, t1-0, t2-0, t3-0, t4-0) --accept-offline-broker 3",
 		6: "6 partitions also have a replica on broker 3, which is offline (t0-0, t1-0, t2-0, t3-0, t4-0, …) --accept-offline-broker 3",
 	} {
 		p := led([]int32{1, 2, 3, 4}, ids3(1, 2, 4))

@@ -302,7 +302,7 @@ func TestCanStop(t *testing.T) {
 		"the topic, accepted":                   {p: led([]int32{1}, []int32{1}), accept: Accept{Offline: []string{"t"}}, ok: true},
 		"more replicas are another matter":      {p: led(ids3(1, 2, 3), []int32{1}), accept: Accept{SingleReplica: true}, text: "no other replica is online and in sync (t-0)--accept-offline t"},
 		"another is away, accepted":             {p: func() snapshot.Partition { p := full(); p.Offline = []int32{3}; return p }(), accept: Accept{Offline: []string{"t"}}, ok: true},
-		"another is away":                       {p: func() snapshot.Partition { p := full(); p.Offline = []int32{3}; return p }(), text: "(t-0)--accept-offline t"},
+		"another is away":                       {p: func() snapshot.Partition { p := full(); p.Offline = []int32{3}; return p }(), text: "(t-0)--accept-offline-broker 3"},
 		"under min ISR, accepted":               {p: led(ids3(1, 2, 3), []int32{1, 2}), accept: Accept{Offline: []string{"t"}}, ok: true},
 		"a loss of records is never accepted":   {p: led(ids3(1, 2, 3), []int32{1}), unclean: true, accept: Accept{SingleReplica: true, Offline: []string{"t"}}, text: "lose records"},
 		"work that needs the broker is neither": {p: func() snapshot.Partition { p := full(); p.Adding = []int32{3}; return p }(), accept: Accept{Offline: []string{"t"}}, text: "is being reassigned"},

@@ -55,8 +55,8 @@ func testRestartWhileABrokerNeverReturns(t *testing.T, w *demo) {
 	})
 
 	command(t, w.attach, "can-stop", "1", "--socket", socket).
-		want(t, 1, "1 partition also has a replica on broker 3, which is offline (lost-0)", "to accept this: --accept-offline lost")
-	command(t, w.attach, "can-stop", "1", "--socket", socket, "--accept-offline", "lost", "--wait", "1m").
+		want(t, 1, "1 partition also has a replica on broker 3, which is offline (lost-0)", "to accept this: --accept-offline-broker 3")
+	command(t, w.attach, "can-stop", "1", "--socket", socket, "--accept-offline-broker", "3", "--wait", "1m").
 		want(t, 0, "OK: broker 1 can be stopped.")
 	command(t, w.attach, "drain", "1", "--socket", socket, "--yes").want(t, 0)
 	_, err = w.Stop(t.Context(), 1)
