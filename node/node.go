@@ -52,7 +52,7 @@ type Options struct {
 	Metrics *metrics.Set
 	States  *statelog.Writer
 	Journal *journal.Journal // the Node runs it
-	// Load reads the configuration again, for Reload.
+	// Load reads the configuration again, for Reload, which is refused without it.
 	Load  func() (*config.Config, error)
 	Level zap.AtomicLevel
 	// Network is TCP if not given.

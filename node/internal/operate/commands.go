@@ -42,7 +42,7 @@ type Options struct {
 	Liveness *liveness.Monitor
 	View     *view.View
 
-	// Load reads the configuration files again.
+	// Load reads the configuration files again. It is nil if there are none, as in the demo.
 	Load func() (*config.Config, error)
 	// Apply makes a configuration the one in force.
 	Apply func(*config.Config)

@@ -31,7 +31,7 @@ func (c *Commands) Drain(ctx context.Context, d admin.Drain, req admin.Request) 
 				planner.DrainedBroker{ID: id, Who: req.Who, Why: req.Why, Since: begun.UnixMilli(), PerSecond: d.PerSecond})
 		}
 	}
-	defer func() { c.Journal.CommandAbout(what, about, req, begun, err) }()
+	defer recordResult(&err, func() { c.Journal.CommandAbout(what, about, req, begun, err) })
 	t, err := c.active(ctx)
 	if err != nil {
 		return err

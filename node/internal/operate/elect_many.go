@@ -24,7 +24,7 @@ const electionsAtOnce = 200
 // ElectMany is Elect for many partitions.
 func (c *Commands) ElectMany(ctx context.Context, choices []admin.Choice, req admin.Request) (out []admin.Outcome, err error) {
 	begun := time.Now()
-	defer func() { c.recordElections("elect chosen replicas", len(choices), out, req, begun, err) }()
+	defer recordResult(&err, func() { c.recordElections("elect chosen replicas", len(choices), out, req, begun, err) })
 	t, err := c.active(ctx)
 	if err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (c *Commands) recordElections(what string, partitions int, out []admin.Outc
 // ElectPreferred elects the preferred replicas, through ZooKeeper if this Baton is not the active controller.
 func (c *Commands) ElectPreferred(ctx context.Context, partitions []admin.Question, req admin.Request) (out []admin.Outcome, err error) {
 	begun := time.Now()
-	defer func() { c.recordElections("elect preferred", len(partitions), out, req, begun, err) }()
+	defer recordResult(&err, func() { c.recordElections("elect preferred", len(partitions), out, req, begun, err) })
 	ids, topics := named(partitions)
 	var results []planner.ElectionResult
 	if c.Role.State().Current() == nil {

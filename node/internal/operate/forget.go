@@ -44,7 +44,7 @@ func (c *Commands) ForgetBroker(ctx context.Context, broker int32, accepted []wh
 	if len(accepted) > 0 {
 		what += ", accepting a loss of records in " + phrase.Many(len(accepted), "partition")
 	}
-	defer func() { c.Journal.Command(what, req, begun, err) }()
+	defer recordResult(&err, func() { c.Journal.Command(what, req, begun, err) })
 	call := planner.ForgetBroker{ID: broker, Who: req.Who, Why: req.Why, Since: begun.UnixMilli()}
 	if call.Accepted, err = whatif.Accepted(accepted); err != nil {
 		return admin.Usage("%w", err)

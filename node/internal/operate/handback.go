@@ -20,7 +20,7 @@ import (
 // UpdateMetadata.
 func (c *Commands) Handback(ctx context.Context, req admin.Request, progress func(string)) (_ admin.Handback, err error) {
 	start := time.Now()
-	defer func() { c.Journal.Command("handback", req, start, err) }()
+	defer recordResult(&err, func() { c.Journal.Command("handback", req, start, err) })
 	s, v, err := c.ready(ctx)
 	if err != nil {
 		return admin.Handback{}, err

@@ -15,7 +15,7 @@ import (
 // Handover moves the controller role to another Baton. If this one is not active, it requests the handover from the active one.
 func (c *Commands) Handover(ctx context.Context, to int32, req admin.Request, progress func(string)) (err error) {
 	begun := time.Now()
-	defer func() { c.Journal.Command(fmt.Sprintf("handover to %d", to), req, begun, err) }()
+	defer recordResult(&err, func() { c.Journal.Command(fmt.Sprintf("handover to %d", to), req, begun, err) })
 	s, v, err := c.ready(ctx)
 	if err != nil {
 		return err

@@ -40,7 +40,7 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	begun := time.Now()
 	plan.Command, plan.Replaces = shortened(cmp.Or(plan.Command, "reassign")), shortened(plan.Replaces)
 	what := fmt.Sprintf("%s, a job of %s", plan.Command, phrase.Many(len(plan.Steps), "step"))
-	defer func() { c.Journal.CommandAbout(what, news.About{What: news.Started}, req, begun, err) }()
+	defer recordResult(&err, func() { c.Journal.CommandAbout(what, news.About{What: news.Started}, req, begun, err) })
 	store, v, err := c.readyForJobs(ctx)
 	if err != nil {
 		return job.Head{}, err
@@ -119,7 +119,7 @@ func (c *Commands) ChangeJob(ctx context.Context, action admin.JobAction, change
 	if action == admin.CancelJob {
 		about.What = news.Started
 	}
-	defer func() { c.Journal.CommandAbout(what, about, req, begun, err) }()
+	defer recordResult(&err, func() { c.Journal.CommandAbout(what, about, req, begun, err) })
 	store, v, err := c.readyForJobs(ctx)
 	if err != nil {
 		return admin.JobChanged{}, err

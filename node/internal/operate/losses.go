@@ -28,13 +28,13 @@ func (c *Commands) ConfirmLosses(ctx context.Context, shown admin.Losses, req ad
 	if len(shown.Losses) == 1 {
 		what = shown.Losses[0].ID().String()
 	}
-	defer func() {
+	defer recordResult(&err, func() {
 		count := "an unknown number of records"
 		if records > 0 {
 			count = "at least " + phrase.Count(int(records), "record")
 		}
 		c.Journal.Command(fmt.Sprintf("confirm-loss for %s (%s)", what, count), req, begun, err)
-	}()
+	})
 	s, _, err := c.ready(ctx)
 	if err != nil {
 		return err

@@ -15,10 +15,13 @@ func (c *Commands) Reload(req admin.Request) (applied, needsRestart []string, er
 	c.reloading.Lock()
 	defer c.reloading.Unlock()
 	begun := time.Now()
-	defer func() {
+	defer recordResult(&err, func() {
 		what := fmt.Sprintf("config reload: applied %s; need a restart: %s", record.Some(applied), record.Some(needsRestart))
 		c.Journal.Command(what, req, begun, err)
-	}()
+	})
+	if c.Load == nil {
+		return nil, nil, admin.Refused("nothing was changed: this Baton was not started from a configuration file")
+	}
 	next, err := c.Load()
 	if err != nil {
 		return nil, nil, err

@@ -18,7 +18,7 @@ import (
 // Takeover deletes the hold and claims /controller, even from a broker.
 func (c *Commands) Takeover(ctx context.Context, req admin.Request, progress func(string)) (err error) {
 	begun := time.Now()
-	defer func() { c.Journal.Command("takeover", req, begun, err) }()
+	defer recordResult(&err, func() { c.Journal.Command("takeover", req, begun, err) })
 	s, v, err := c.ready(ctx)
 	if err != nil {
 		return err
