@@ -222,7 +222,8 @@ func entryLines(e entry.Entry) (out []string) {
 	case entry.Decided:
 		rows = len(e.Decisions)
 		for _, d := range e.Decisions {
-			add("%s %s: %s, because: %s", d.Partition, d.Strategy, stateChange(d.From, d.To, d.New), causeText(e.Trigger, e.Detail, e.Cause, e.Who, e.Why))
+			add("%s %s: %s, because: %s", d.Partition, d.Strategy, stateChange(d.From, d.To, d.New),
+				causeText(triggerOf(e.Trigger, d.New), e.Detail, e.Cause, e.Who, e.Why))
 		}
 	case entry.Learned:
 		return resultLines(e)
@@ -281,6 +282,15 @@ func stateChange(from, to entry.State, isNew bool) string {
 		return fmt.Sprintf("leader %s, ISR %s, leader epoch %d", leader(to.Leader), commaSeparated(to.ISR), to.Epoch)
 	}
 	return fmt.Sprintf("leader %s, ISR %s, leader epoch %d", arrow(leader(from.Leader), leader(to.Leader)), arrow(commaSeparated(from.ISR), commaSeparated(to.ISR)), to.Epoch)
+}
+
+// triggerOf returns the trigger to show for a decision. The first state of a partition follows the write of its topic, or of the states
+// before it, and these triggers say nothing to an operator.
+func triggerOf(trigger string, isNew bool) string {
+	if isNew && (trigger == "Committed" || trigger == "Continue") {
+		return "the topic was created, or this partition was added to it"
+	}
+	return trigger
 }
 
 // causeText describes the cause of a decision.

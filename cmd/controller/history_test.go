@@ -125,3 +125,14 @@ func TestLinesFitTheTerminal(t *testing.T) {
 		t.Errorf("not a terminal, but broken into lines:\n%s", out.String())
 	}
 }
+
+func TestCauseOfANewPartition(t *testing.T) {
+	for isNew, want := range map[bool]string{true: "the topic was created", false: "an earlier change of the partition"} {
+		var why strings.Builder
+		stepTable(&why, &entry.Step{Trigger: "Committed", New: isNew})
+		details := entryLines(entry.Entry{Kind: entry.Decided, Trigger: "Committed", Decisions: []entry.Decision{{New: isNew}}})
+		if !strings.Contains(why.String(), want) || !strings.Contains(details[0], want) {
+			t.Errorf("want %q in %s and in %s", want, &why, details)
+		}
+	}
+}

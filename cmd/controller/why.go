@@ -97,7 +97,7 @@ func stepTable(w io.Writer, s *entry.Step) {
 	columns(w, func(line func(...any)) {
 		line("  Decided:", fmt.Sprintf("%s by Baton %s, controller epoch %d", timestampMS(s.At), s.Origin, s.Epoch))
 		line("  Decision:", s.Strategy+": "+stateChange(s.From, s.To, s.New))
-		line("  Cause:", causeText(s.Trigger, s.Detail, "", "", ""))
+		line("  Cause:", causeText(triggerOf(s.Trigger, s.New), s.Detail, "", "", ""))
 		if s.Cause != "" {
 			line("  Request:", causeText("", "", s.Cause, s.Who, s.Why))
 		}
