@@ -69,6 +69,9 @@ func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 // main runs one command line and returns the process's exit code.
 func (a *app) main(ctx context.Context, args []string) int {
 	root := a.root()
+	if len(args) > 0 && args[0] == "--version" {
+		args = slices.Concat([]string{"version"}, args[1:])
+	}
 	root.SetArgs(args)
 	cmd, err := root, unknownCommand(root, args)
 	if err == nil {
@@ -118,6 +121,7 @@ func (a *app) root() *cobra.Command {
 			return a.chooseSource(cmd)
 		},
 	}
+	root.Flags().Bool("version", false, "show the version of this program") // see main
 	root.SetOut(a.out)
 	root.SetErr(a.errs)
 	root.SetIn(a.in)

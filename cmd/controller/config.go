@@ -49,6 +49,9 @@ func (a *app) configCheckCommand() *cobra.Command {
 			"  controller config check --config baton.properties -o yaml",
 		RunE: func(*cobra.Command, []string) error {
 			cfg, warnings, err := a.load()
+			if a.flags.config == "" {
+				return err
+			}
 			if err != nil {
 				a.warn(warnings)
 				return fmt.Errorf("%s: invalid configuration:\n%w", a.flags.config, err)

@@ -111,7 +111,13 @@ func snapshotTable(w io.Writer, d *snapshot.Document) {
 			held++
 		}
 	}
-	absent := phrase.Each(d.Away, func(b snapshot.Away) string { return fmt.Sprint(b.ID) })
+	absent, ids := "none", []int32{}
+	for _, b := range d.Away {
+		ids = append(ids, b.ID)
+	}
+	if len(ids) > 0 {
+		absent = phrase.BrokerList(ids, maxShown)
+	}
 	columns(w, func(line func(...any)) {
 		if d.Controller.FromAddress {
 			line("Controller epoch:", d.Controller.Epoch)
@@ -119,7 +125,7 @@ func snapshotTable(w io.Writer, d *snapshot.Document) {
 			line("Baton:", fmt.Sprintf("%d (%s), controller epoch %d", d.Controller.ID, d.Controller.Name, d.Controller.Epoch))
 		}
 		line("Brokers:", len(d.Brokers))
-		line("Offline brokers:", list(absent))
+		line("Offline brokers:", absent)
 		line("Topics:", fmt.Sprintf("%d, %d partitions", len(d.Topics), d.PartitionCount()))
 		line("Offline partitions:", counts.Offline)
 		line("Under min ISR:", counts.UnderMinISR)

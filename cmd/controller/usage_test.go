@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"baton/snapshot"
 )
 
 // TestWrongUse: each wrong use is an error, with exit code 2, and says what is right.
@@ -17,6 +19,7 @@ func TestWrongUse(t *testing.T) {
 		{[]string{"help", "config", "chekc"}, `unknown command "config chekc"`},
 		{[]string{"can-stop"}, "missing broker id: controller can-stop 3\nTry 'controller can-stop --help'."},
 		{[]string{"drain", "1", "2"}, "separate the ids of several brokers with commas: controller drain 1,2"},
+		{[]string{"config", "check"}, "controller: missing --config FILE"},
 		{[]string{"why"}, "missing partition: controller why orders-0"},
 		{[]string{"partitions", "orders"}, "`controller explain orders` shows a topic"},
 		{[]string{"elect", "best"}, "expected preferred, unclean or leader"},
@@ -38,5 +41,19 @@ func TestWaysToAskForHelp(t *testing.T) {
 		"completion --help": "completion", "completion help": "completion", "help completion bash": "completion bash",
 	} {
 		t.Run(line, func(t *testing.T) { command(t, nil, strings.Fields(line)...).want(t, 0, "Usage:\n  controller "+usage) })
+	}
+}
+
+func TestVersionFlag(t *testing.T) {
+	if flag, verb := command(t, nil, "--version"), command(t, nil, "version"); flag != verb || verb.out == "" {
+		t.Errorf("--version: %+v, version: %+v", flag, verb)
+	}
+}
+
+// Beside the counts of this table, an id alone would look like one.
+func TestSnapshotTableNamesOfflineBrokers(t *testing.T) {
+	var out strings.Builder
+	if snapshotTable(&out, &snapshot.Document{Away: []snapshot.Away{{ID: 2}}}); !strings.Contains(out.String(), "  broker 2\n") {
+		t.Error(&out)
 	}
 }
