@@ -256,9 +256,9 @@ func members(w io.Writer, st admin.Status) {
 		return
 	}
 	nextTable(w, func(line func(...any)) {
-		line("BATON", "NAME", "MODE", "VERSION", "HOST")
+		line("BATON", "NAME", "ROLE", "CONFIGURED MODE", "VERSION", "HOST")
 		for _, m := range st.Members {
-			line(m.ID, m.Name, m.Mode, m.Version, m.Host)
+			line(m.ID, m.Name, roleOf(st, m), m.Mode, m.Version, m.Host)
 		}
 	})
 	for _, m := range st.Members {
@@ -266,6 +266,17 @@ func members(w io.Writer, st admin.Status) {
 			_, _ = fmt.Fprintf(w, "Baton %d could not be the controller: %s\n", m.ID, m.CannotLead)
 		}
 	}
+}
+
+// roleOf returns what a Baton is now. Its mode only says when it claims the role.
+func roleOf(st admin.Status, m admin.Member) string {
+	switch h := st.Holder; {
+	case h != nil && h.Kind == admin.HolderBaton && h.ID == m.ID:
+		return admin.RoleActive
+	case !st.ZooKeeper.Connected:
+		return "unknown"
+	}
+	return admin.RoleStandby
 }
 
 func brokers(w io.Writer, st admin.Status) {
