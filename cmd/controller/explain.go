@@ -143,15 +143,24 @@ func (a *app) explainTable(w io.Writer, e *explain.Explanation) {
 	for _, d := range e.Doubts {
 		_, _ = fmt.Fprintf(w, "\nWarning: %s\n", d)
 	}
-	if len(e.Actions) == 0 {
-		return
+	actionList(w, e.Actions, a.width())
+}
+
+// actionList gives each command a line of its own, which is never wrapped, so that it can be copied. width is that of the terminal, or 0.
+func actionList(w io.Writer, actions []explain.Action, width int) {
+	const indent = "    "
+	if len(actions) > 0 {
+		_, _ = fmt.Fprintln(w, "\nActions and events, with their results:")
 	}
-	nextTable(w, func(line func(...any)) {
-		line("ACTION OR EVENT", "RESULT", "COMMAND")
-		for _, x := range e.Actions {
-			line(x.Do, x.Then, x.Command)
+	for _, x := range actions {
+		_, _ = fmt.Fprintf(w, "  %s\n", printable(x.Do))
+		lines := wrap(x.Then, room(width, len(indent)))
+		for _, text := range append(lines, printable(x.Command)) {
+			if text != "" {
+				_, _ = fmt.Fprintln(w, indent+text)
+			}
 		}
-	})
+	}
 }
 
 // source names the Baton whose view of the cluster is explained.
