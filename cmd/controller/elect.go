@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -272,7 +273,7 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 			out.NotNeeded = append(out.NotNeeded, r.ID.String())
 		}
 	}
-	if err := a.print(out, out.table); err != nil {
+	if err := a.print(out, func(w io.Writer) { out.table(w, a.color) }); err != nil {
 		return err
 	}
 	return out.result(len(results), len(ids), stopped)
@@ -347,18 +348,24 @@ func uncleanPlan(ids []partition.ID, current []partitionInfo) (_ string, offline
 	return strings.Join(append([]string{plan}, lines...), "\n"), offline
 }
 
-// table prints the results in the words of kafka-leader-election.
-func (o electOutput) table(w io.Writer) {
+// table prints the results in the words of kafka-leader-election. Scripts for that tool read each name, so the lists are cut only on a
+// terminal.
+func (o electOutput) table(w io.Writer, onTerminal bool) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
+	limit := math.MaxInt
+	if onTerminal {
+		limit = maxShown
+	}
 	if o.DryRun {
 		o.plan(w)
 	} else if len(o.Elected) > 0 {
-		line("Successfully completed leader election (%s) for partitions %s", o.Type, strings.Join(o.Elected, ", "))
+		line("Successfully completed leader election (%s) for partitions %s", o.Type, phrase.Some(o.Elected, limit, len(o.Elected)))
 	}
 	if len(o.NotNeeded) > 0 {
-		line("Valid replica already elected for partitions %s", strings.Join(o.NotNeeded, ", "))
+		line("Valid replica already elected for partitions %s", phrase.Some(o.NotNeeded, limit, len(o.NotNeeded)))
 	}
-	for _, f := range o.Failed {
+	for _, f := range o.Failed[:min(len(o.Failed), limit)] {
 		line("Error completing leader election (%s) for partition: %s: %s", o.Type, f.Partition, f.Error+prefixed(": ", f.Message))
 	}
+	andMore(w, len(o.Failed)-limit, "-o json has all")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -92,19 +93,36 @@ func (a *app) explainOffline(ctx context.Context, w io.Writer, file string) erro
 			_, _ = fmt.Fprintln(w, "No partition is offline.")
 			return
 		}
-		explainTopic(w, list[:min(len(list), tableRows)])
-		andMore(w, len(list)-tableRows, "use -o json to show all")
+		explainTopic(w, list)
 		_, _ = fmt.Fprintf(w, "\nShow possible actions: %s\n", phrase.Explain(fmt.Sprintf("%s-%d", list[0].Topic, list[0].Number)))
 	})
 }
 
+// explainTopic prints a row for each partition. If there are too many, those that need attention come first.
 func explainTopic(w io.Writer, list []*explain.Explanation) {
+	more := len(list) - tableRows
+	if more > 0 {
+		list = slices.SortedStableFunc(slices.Values(list), func(a, b *explain.Explanation) int { return urgency(b) - urgency(a) })[:tableRows]
+	}
 	columns(w, func(line func(...any)) {
 		line("PARTITION", "LEADER", "ISR", "WHY")
 		for _, e := range list {
 			line(fmt.Sprintf("%s-%d", e.Topic, e.Number), leader(e.Leader), fmt.Sprint(e.ISR), e.Summary+prefixed("; ", e.Job))
 		}
 	})
+	andMore(w, more, "use -o json to show all")
+}
+
+func urgency(e *explain.Explanation) int {
+	switch {
+	case !e.Served:
+		return 3
+	case e.UnderMinISR:
+		return 2
+	case len(e.ISR) < len(e.Replicas):
+		return 1
+	}
+	return 0
 }
 
 func (a *app) explainTable(w io.Writer, e *explain.Explanation) {

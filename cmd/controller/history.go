@@ -159,7 +159,7 @@ func parseTime(flag, text string, now time.Time) (time.Time, error) {
 // incompleteError returns an error if the answer is incomplete.
 func incompleteError(answer entry.Answer) error {
 	if n := len(answer.Unreached) + len(answer.Missing); n > 0 {
-		return admin.Partly("incomplete result: %s", strings.Join(slices.Concat(answer.Unreached, answer.Missing), "; "))
+		return admin.Partly("incomplete result: %s", strings.Join(firstOf(slices.Concat(answer.Unreached, answer.Missing)), "; "))
 	}
 	return nil
 }
@@ -196,13 +196,13 @@ func historyTable(w io.Writer, answer entry.Answer, width int) {
 
 // printIncomplete prints which Batons are offline or unreachable, and which entries are missing.
 func printIncomplete(w io.Writer, answer entry.Answer) {
-	for _, g := range answer.Gone {
+	for _, g := range firstOf(answer.Gone) {
 		_, _ = fmt.Fprintf(w, "Note: %s\n", g)
 	}
-	for _, u := range answer.Unreached {
+	for _, u := range firstOf(answer.Unreached) {
 		_, _ = fmt.Fprintf(w, "Unreachable: %s\n", u)
 	}
-	for _, m := range answer.Missing {
+	for _, m := range firstOf(answer.Missing) {
 		_, _ = fmt.Fprintf(w, "Missing: %s\n", m)
 	}
 }

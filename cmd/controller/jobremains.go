@@ -82,10 +82,11 @@ func remainsTable(w io.Writer, all []remains) {
 	nextTable(w, func(line func(...any)) {
 		line("PARTITION", "KEEPS", "IN SYNC", "DROPS", "NOTE")
 		ids := func(brokers []int32) string { return cmp.Or(phrase.IDs(brokers), "-") }
-		for _, r := range all {
+		for _, r := range all[:min(len(all), tableRows)] {
 			line(fmt.Sprintf("%s-%d", printable(r.Topic), r.Partition), ids(r.Replicas), ids(r.InSync), ids(r.Dropped), cmp.Or(r.Note, "-"))
 		}
 	})
+	andMore(w, len(all)-tableRows, "-o json has all")
 }
 
 // adviseRepair names the command for the offline brokers that the partitions keep.

@@ -96,6 +96,17 @@ func andMore(w io.Writer, more int, hint string) {
 	}
 }
 
+// maxListed limits a list that is one part of an output among others.
+const maxListed = 10
+
+// firstOf returns at most maxListed texts, and the number of the others as one more text.
+func firstOf(texts []string) []string {
+	if more := len(texts) - maxListed; more > 0 {
+		return append(texts[:maxListed:maxListed], fmt.Sprintf("and %d more; -o json has them", more))
+	}
+	return texts
+}
+
 // warning writes a warning to standard error, unless its text is empty.
 func (a *app) warning(prefix, text string) {
 	if text != "" {

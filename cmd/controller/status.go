@@ -187,12 +187,12 @@ func statusTable(w io.Writer, st admin.Status) {
 		drainedLines(line, st)
 		forgottenLines(line, st)
 		line("Invalid znodes:", orUnknown(st, len(st.BadZnodes)))
-		line("Work in progress:", orUnknown(st, list(st.InProgress)))
+		workLines(line, st)
 		jobLines(line, st.Job)
 		reassignmentLines(line, st.Operations)
 	})
-	for _, b := range st.BadZnodes {
-		_, _ = fmt.Fprintf(w, "  %s: %s\n", b.Path, b.Reason)
+	for _, text := range firstOf(phrase.Each(st.BadZnodes, func(b admin.BadZnode) string { return b.Path + ": " + b.Reason })) {
+		_, _ = fmt.Fprintf(w, "  %s\n", printable(text))
 	}
 	for _, x := range st.Alarms {
 		if x.Count > 1 {
@@ -211,6 +211,18 @@ func statusTable(w io.Writer, st admin.Status) {
 	members(w, st)
 	brokers(w, st)
 	refusingBrokers(w, st)
+}
+
+// workLines gives each operation in progress a line.
+func workLines(line func(...any), st admin.Status) {
+	label := "Work in progress:"
+	if len(st.InProgress) == 0 {
+		line(label, orUnknown(st, "none"))
+	}
+	for _, text := range firstOf(st.InProgress) {
+		line(label, text)
+		label = ""
+	}
 }
 
 // fromActive reports whether a status has what only the active Baton knows. Older releases do not name the source.

@@ -83,7 +83,11 @@ func whyTable(w io.Writer, x admin.Why, answer entry.Answer) {
 	}
 	if len(x.Logs) > 0 {
 		printLine("\nReplicas' logs:")
-		for _, r := range x.Logs {
+		older := max(len(x.Logs)-maxShown, 0)
+		if older > 0 {
+			printLine("  %d older notes are left out; -o json has them", older)
+		}
+		for _, r := range x.Logs[older:] {
 			printLine("  %s  %s", timestampMS(r.At), r.Text)
 		}
 	}
