@@ -184,6 +184,9 @@ func (l *loader) put(key string, g given) {
 	if _, seen := l.raw[key]; !seen {
 		l.order = append(l.order, key)
 	}
+	if s := specByKey[key]; s != nil && s.label && g.origin == OriginFile {
+		g.value = asUTF8(g.value)
+	}
 	l.raw[key] = g
 }
 

@@ -306,17 +306,30 @@ func TestFilesSavedInOtherWays(t *testing.T) {
 
 // Text beyond ASCII is read as brokers read it, which is hardly ever what was meant.
 func TestMisreadTextIsReported(t *testing.T) {
-	_, warnings, err := Parse(strings.NewReader(minimal+"instance.name=Zürich 🐟\n"), "a.properties", nil)
+	_, warnings, err := Parse(strings.NewReader(minimal+"broker.rack=Zürich 🐟\n"), "a.properties", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(warnings) != 1 || !strings.HasPrefix(warnings[0].Text, "a.properties:4: instance.name is read as ") ||
-		!strings.HasSuffix(warnings[0].Text, `; write instance.name=Z\u00fcrich \ud83d\udc1f`) {
+	if len(warnings) != 1 || !strings.HasPrefix(warnings[0].Text, "a.properties:4: broker.rack is read as ") ||
+		!strings.HasSuffix(warnings[0].Text, `; write broker.rack=Z\u00fcrich \ud83d\udc1f`) {
 		t.Errorf("%q", warnings)
 	}
 	for _, fine := range []string{"Z\xfcrich", `Z\u00fcrich \ud83d\udc1f`, "Basel"} {
-		if c, warnings, err := Parse(strings.NewReader(minimal+"instance.name="+fine+"\n"), "a.properties", nil); err != nil || len(warnings) != 0 {
+		if c, warnings, err := Parse(strings.NewReader(minimal+"broker.rack="+fine+"\n"), "a.properties", nil); err != nil || len(warnings) != 0 {
 			t.Errorf("%q: %q, %v, %+v", fine, warnings, err, c)
+		}
+	}
+}
+
+// No broker reads the names of the cluster and of a Baton, so they are kept in any encoding.
+func TestNamesKeepTheirLetters(t *testing.T) {
+	for written, want := range map[string]string{
+		"Zürich": "Zürich", "Z\xfcrich": "Zürich", `Z\u00fcrich`: "Zürich", "Київ 東京 🐟 à": "Київ 東京 🐟 à", `Zürich \u00e0 \u6771`: "Zürich à 東",
+		"shop #2": "shop #2",
+	} {
+		c, warnings, err := Parse(strings.NewReader(minimal+"instance.name="+written+"\ncluster.name="+written), "a.properties", nil)
+		if err != nil || len(warnings) > 0 || c.InstanceName != want || c.ClusterName != want {
+			t.Errorf("%q: %q, %v, %+v", written, warnings, err, c)
 		}
 	}
 }

@@ -216,6 +216,26 @@ func misread(value string) string {
 	return string(b)
 }
 
+// asUTF8 decodes the sequences of UTF-8 in a value that was read as ISO-8859-1. Other characters stay, such as those of escapes.
+func asUTF8(value string) string {
+	var out []rune
+	for rest := []rune(value); len(rest) > 0; {
+		var b []byte
+		for _, r := range rest[:min(len(rest), utf8.UTFMax)] {
+			if r > unicode.MaxLatin1 {
+				break
+			}
+			b = append(b, byte(r))
+		}
+		r, n := utf8.DecodeRune(b)
+		if n <= 1 {
+			r, n = rest[0], 1
+		}
+		out, rest = append(out, r), rest[n:]
+	}
+	return string(out)
+}
+
 // misreadHint says how to write a value that a file has in UTF-8. It is empty for any other value.
 func misreadHint(key, value string) string {
 	meant := misread(value)

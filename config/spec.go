@@ -22,6 +22,7 @@ type spec struct {
 	shared   bool // cluster-wide: compared with the brokers' own value
 	secret   bool // never shown, and not allowed in --set
 	scoped   bool // see scoped
+	label    bool // a name that only people read, so a file may have it in UTF-8
 	// mask removes the parts of a value that may be secret. It may be nil.
 	mask func(string) string
 }
@@ -31,6 +32,7 @@ type option func(*spec)
 func required(s *spec) { s.required = true }
 func reload(s *spec)   { s.reload = true }
 func shared(s *spec)   { s.shared = true }
+func label(s *spec)    { s.label = true }
 
 // show returns the value for output.
 func (s *spec) show(c *Config) string {
@@ -295,14 +297,14 @@ func ownSpecs() []spec {
 			func(c *Config) *int { return &c.StandbyImageReads }),
 		text(brokerConfigKey, "", "Path of a broker's server.properties. Its settings apply unless this file or --set has them, except for node.id and the listeners.",
 			func(c *Config) *string { return &c.BrokerConfig }),
-		text("cluster.name", "", "Name of the cluster on the web page and in its title. Default: the hosts of the brokers.",
-			func(c *Config) *string { return &c.ClusterName }),
+		text("cluster.name", "", "Name of the cluster on the web page and in its title, also in UTF-8. Default: the hosts of the brokers.",
+			func(c *Config) *string { return &c.ClusterName }, label),
 		build("verdict.ignored.listeners", "", "Listeners of the brokers whose clients need no controller, comma-separated. The verdict "+
 			"does not warn if they cannot reach it.", func(c *Config) *[]string { return &c.IgnoredListeners },
 			func(v string) ([]string, error) { return items(strings.ToUpper(v), ","), nil },
 			func(names []string) string { return strings.Join(names, ",") }, reload),
-		text("instance.name", "", "Name of this Baton in /controller, log lines and command output. Default: the host name.",
-			func(c *Config) *string { return &c.InstanceName }),
+		text("instance.name", "", "Name of this Baton in /controller, log lines and command output, also in UTF-8. Default: the host name.",
+			func(c *Config) *string { return &c.InstanceName }, label),
 		build("metrics.labels", "", "Labels to add to every metric, name=value, comma-separated.",
 			func(c *Config) *[]Label { return &c.MetricsLabels }, parseLabels, formatLabels),
 	}
