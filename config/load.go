@@ -281,19 +281,6 @@ func (l *loader) read(s *spec) {
 	}
 }
 
-// warnMisread warns about values in UTF-8 among the settings that Baton uses.
-func (l *loader) warnMisread() {
-	for _, key := range l.order {
-		g := l.raw[key]
-		if used := specOf(key) != nil || strings.HasPrefix(key, "config.providers."); !used || g.origin != OriginFile || IsSecret(key) {
-			continue
-		}
-		if hint := misreadHint(key, g.value); hint != "" {
-			l.warn(SeverityWarn, []string{key}, "%s: %s is read as %s, %s", g.where, key, quote(specOf(key).masked(g.value)), hint)
-		}
-	}
-}
-
 // onlyForACLs are settings that only Kafka's own authorizer reads. Other authorizers have formats of their own for them.
 var onlyForACLs = map[string]bool{"super.users": true, "allow.everyone.if.no.acl.found": true}
 

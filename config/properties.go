@@ -242,12 +242,17 @@ func misreadHint(key, value string) string {
 	if meant == "" {
 		return ""
 	}
-	for _, r := range meant {
-		if r >= utf8.RuneSelf && !unicode.IsPrint(r) { // such as a no-break space from a web page
+	return cmp.Or(invisibleHint(meant), fmt.Sprintf("because Kafka reads properties files as ISO-8859-1; write %s=%s", key, escape(meant)))
+}
+
+// invisibleHint names a character that an editor does not show, such as a no-break space from a web page. It is empty if there is none.
+func invisibleHint(text string) string {
+	for _, r := range text {
+		if r >= utf8.RuneSelf && !unicode.IsPrint(r) {
 			return fmt.Sprintf("because it has the invisible character %U; remove it, or type a plain space", r)
 		}
 	}
-	return fmt.Sprintf("because Kafka reads properties files as ISO-8859-1; write %s=%s", key, escape(meant))
+	return ""
 }
 
 // escape writes a value for a properties file: backslashes twice, and control characters and those outside of ASCII as \uXXXX.
