@@ -57,6 +57,10 @@ func (a *app) configCheckCommand() *cobra.Command {
 				return fmt.Errorf("%s: invalid configuration:\n%w", a.flags.config, err)
 			}
 			warnings = append(warnings, cfg.ModeWarnings()...)
+			for _, rule := range cfg.WideRules(cfg.OwnPrincipal()) { // `check` and a running Baton also know the principal of a certificate
+				warnings = append(warnings, config.Warning{Severity: config.SeverityWarn, Keys: []string{"controller.principal.map"},
+					Text: rule + ": " + config.WideRuleAdvice})
+			}
 			report := configReport{Settings: []setting{}, Warnings: []warning{}}
 			for _, e := range cfg.Effective() {
 				report.Settings = append(report.Settings, setting{e.Key, e.Value, string(e.Origin), e.Doc})

@@ -57,3 +57,10 @@ func TestSnapshotTableNamesOfflineBrokers(t *testing.T) {
 		t.Error(&out)
 	}
 }
+
+func TestConfigCheckWarnsOfAWideRule(t *testing.T) {
+	file := configFile(t, "authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:root",
+		"controller.principal.map=PLAINTEXT/*=User:root")
+	command(t, nil, "config", "check", "--config", file).want(t, 0, "gives every client of listener PLAINTEXT", "replace * by")
+	command(t, nil, "config", "check", "--config", file, "-o", "json").want(t, 0, "gives every client of listener PLAINTEXT")
+}
