@@ -68,7 +68,12 @@ func (s lossSum) acksAllText() string {
 	return fmt.Sprintf("up to %d", s.acksAll.Max)
 }
 
+// String does not promise a loss of 0, because only the log of the former leader can prove that, and the verdict waits for the proof.
 func (s lossSum) String() string {
+	if s.all.Max == 0 {
+		return "Lost records: none that Baton has seen, but the former leader may have accepted more. " +
+			"`controller status` reports a possible loss until its log is compared, or you confirm it."
+	}
 	return fmt.Sprintf("Lost records: %v. Of these, acknowledged with acks=all: %s.", s.all, s.acksAllText())
 }
 

@@ -15,3 +15,10 @@ func TestLossWithoutACandidateIsUnknown(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestNoLossIsNotPromised(t *testing.T) {
+	got := lossSum{partitions: 1}.String()
+	if !strings.Contains(got, "none that Baton has seen") || !strings.Contains(got, "possible loss") {
+		t.Error(got)
+	}
+}
