@@ -62,6 +62,7 @@ type damage struct {
 	internal  bool              // a coordinator of transactions or groups may use one of the partitions
 	// withoutReplica names the first offline partition whose replicas are all forgotten or in failed directories.
 	withoutReplica string
+	lastCopies     lastCopies
 }
 
 func (s *scan) damageOf(o origin) *damage {
@@ -100,6 +101,9 @@ func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Healt
 		dm.RejectWrites, worst = dm.RejectWrites+1, 2
 	default:
 		dm.UnderReplicated, worst = dm.UnderReplicated+1, 3
+	}
+	if !h.Offline && h.UnderReplicated {
+		dm.lastCopies.note(s, t, p)
 	}
 	if len(dm.examples[worst]) < maxExamples {
 		dm.examples[worst] = append(dm.examples[worst], partition.ID{Topic: t.Name, Number: p.Number})
@@ -275,6 +279,7 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 			"Baton cannot tell how long that takes: it depends on how many records they lack, and on throttles.")
 		c.Steps = step("Wait until the replicas have caught up", "if the number does not fall, read the logs of their brokers", "")
 	}
+	c.Details = append(c.Details, dm.lastCopies.details()...)
 	s.announceRepair(&c, o)
 	if c.Impact == ClientErrors && c.Title != worst && o.kind != brokerStalled {
 		worst = c.worst()
