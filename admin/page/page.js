@@ -344,7 +344,7 @@ function loadAdvice(r) {
   if (!l || r.job || r.brokers.some(isDown)) return;
   const unknown = l.brokers.find(b => b.unknown);
   if (unknown) return el('p.dim', `The load of broker ${unknown.id} is unknown: ${unknown.unknown}.`);
-  return l.uneven && el('div.advice', el('p', l.uneven, ' This command proposes moves:'), command('baton balance'));
+  return l.uneven && el('div.advice', el('p', l.uneven, ' If you want to change that, this command proposes moves:'), command('baton balance'));
 }
 
 function busiest() {

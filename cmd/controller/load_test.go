@@ -43,7 +43,8 @@ func TestLoadFromRunningBaton(t *testing.T) {
 	of := func(d *snapshot.Document) string {
 		return serve(t, &fakeNode{snapshot: func([]string) *snapshot.Document { return d }})
 	}
-	command(t, nil, "load", "--socket", of(uneven)).want(t, 0, "Brokers 1, 2, 3 and 4 are far from the fair share", "`controller balance`")
+	command(t, nil, "load", "--socket", of(uneven)).want(t, 0, "On broker 3, the traffic is 100 % above the fair share.",
+		"Brokers 1, 2 and 4 are far from a fair share, too. `controller balance`")
 	command(t, nil, "load", "--socket", of(unmeasured)).want(t, 3, "the load is unknown", "load.interval.ms")
 }
 

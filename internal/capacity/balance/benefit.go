@@ -8,11 +8,19 @@ import (
 
 // Benefit is what `balance` would improve.
 type Benefit struct {
-	Filled      []int32  // the empty brokers that get replicas
-	Evened      []int32  // the brokers with a load that is far outside of its band, and gets nearer
-	UnevenDisks []int32  // the brokers on which replicas move between disks
-	RackRepairs int      // partitions
-	Relieved    []DiskID // the disks that get emptier by at least a hundredth of their size
+	Filled      []int32   // the empty brokers that get replicas
+	Evened      []int32   // the brokers with a load that is far outside of its band, and gets nearer
+	UnevenDisks []int32   // the brokers on which replicas move between disks
+	RackRepairs int       // partitions
+	Relieved    []DiskID  // the disks that get emptier by at least a hundredth of their size
+	Furthest    Deviation // of the loads that put a broker into Evened
+}
+
+// Deviation says how far a load of a broker is from its fair share.
+type Deviation struct {
+	Broker  int32
+	Load    string // its name, such as "traffic"
+	Percent int64  // negative below the share
 }
 
 // DiskID names a disk by its first log directory.
@@ -36,6 +44,7 @@ func BenefitOf(d *snapshot.Document) (out Benefit) {
 	if err != nil {
 		return out
 	}
+	furthest := int64(0)
 	for _, b := range m.members {
 		old := &before[b.index]
 		for i, v := range b.disks {
@@ -49,7 +58,18 @@ func BenefitOf(d *snapshot.Document) (out Benefit) {
 		if old.load[replicaLoad] == 0 && b.load[replicaLoad] > 0 {
 			out.Filled = append(out.Filled, b.id)
 		}
-		if slices.ContainsFunc(allLoads, func(l load) bool { return old.distance(l) > max(startDistance, b.distance(l)) }) {
+		evened := false
+		for _, l := range allLoads {
+			if old.distance(l) <= max(startDistance, b.distance(l)) {
+				continue
+			}
+			deviation := old.bands[l].deviation(old.load[l])
+			if evened = true; max(deviation, -deviation) > furthest {
+				furthest = max(deviation, -deviation)
+				out.Furthest = Deviation{b.id, loadNames[l], deviation / furthest * ((furthest + percent/2) / percent)}
+			}
+		}
+		if evened {
 			out.Evened = append(out.Evened, b.id)
 		}
 	}

@@ -202,13 +202,26 @@ func whyUneven(d *snapshot.Document) string {
 	case len(b.Filled) > 0:
 		return brokersAre(b.Filled) + " empty."
 	case len(b.Evened) > 0:
-		return brokersAre(b.Evened) + " far from the fair share of size, traffic, replicas or leaders."
+		return farFromShare(b)
 	case len(b.UnevenDisks) > 0:
 		return brokersAre(b.UnevenDisks) + " much fuller on one disk than on another."
 	case b.RackRepairs > 0:
 		return phrase.Many(b.RackRepairs, "partition") + " could be spread more evenly over the racks."
 	}
 	return ""
+}
+
+// farFromShare names the load that is furthest from its share, and counts the other brokers.
+func farFromShare(b balance.Benefit) string {
+	f, side := b.Furthest, "above"
+	if f.Percent < 0 {
+		f.Percent, side = -f.Percent, "below"
+	}
+	text := fmt.Sprintf("On broker %d, the %s is %d %% %s the fair share.", f.Broker, f.Load, f.Percent, side)
+	if others := slices.DeleteFunc(slices.Clone(b.Evened), func(id int32) bool { return id == f.Broker }); len(others) > 0 {
+		text += " " + brokersAre(others) + " far from a fair share, too."
+	}
+	return text
 }
 
 func brokersAre(ids []int32) string {
