@@ -70,7 +70,7 @@ func newestEvents(entries []Entry, limit int) []Event {
 	}
 	out := make([]Event, 0, len(g.all))
 	for _, e := range slices.Backward(g.all) {
-		if (e.rows > 0 || e.always) && (limit <= 0 || len(out) < limit) {
+		if (e.rows > 0 || e.always) && !e.hidden && (limit <= 0 || len(out) < limit) {
 			out = append(out, e.finish())
 		}
 	}
@@ -84,6 +84,7 @@ type grouper struct {
 	// suspected has the latest suspicion of each broker.
 	suspected map[int32]*event
 	writes    map[string][]writeRef // decisions by journal and controller epoch, in the order of their writes
+	job       jobEvents
 }
 
 // change is what a decision does to a partition.
@@ -115,6 +116,7 @@ type event struct {
 	took     string // from the end of a broker until its partitions had new leaders
 	repeats  int    // notes that differ from the first one only in names and numbers
 	always   bool   // show the event even without rows
+	hidden   bool   // another event says enough
 }
 
 // newPartitions is the partitions of a topic that were created.
@@ -178,6 +180,7 @@ func (g *grouper) add(e *Entry) {
 			text = fmt.Sprintf("%s by %s (%s): %s", e.Text, e.Who, e.Why, e.Result())
 		}
 		g.repeated(e, "command "+text, EventCommand, text).ByClient = e.about().ByClient
+		g.job.command(e)
 	case Dropped:
 		ev := g.event(e, "dropped", string(Dropped), eventGap)
 		ev.rows += e.Count
@@ -216,13 +219,16 @@ func (g *grouper) decided(e *Entry) {
 			continue
 		}
 		c := changeOf(d)
+		if d.Strategy == reassign && c == otherChange && e.About != nil && e.About.What == news.Job {
+			continue // the step has only begun, or it has only added a replica, which has joined the ISR
+		}
 		if d.Strategy == reassign { // the replicas that it removes leave the ISR
 			head := "reassignments have ended"
 			if e.about().What == news.Job {
 				head = "steps of the " + e.Cause + " have ended"
 			}
 			ev := g.event(e, head, EventElection, eventGap)
-			ev.head, refs[i] = head, []writeRef{{event: ev, change: c}}
+			ev.head, ev.hidden, refs[i] = head, g.job.covers(e), []writeRef{{event: ev, change: c}}
 			continue
 		}
 		cause := &causes[c][boolByte(d.Strategy == unclean)]
@@ -240,9 +246,14 @@ func (g *grouper) decided(e *Entry) {
 		if index < 0 || index >= len(refs) {
 			return nil // damaged
 		}
+		id := maphash.String(nameSeed, name)
+		g.job.decided(e, &e.Decisions[index], id)
 		for _, r := range refs[index] {
+			if r.event.verb == joined && g.job.joins(id) {
+				continue
+			}
 			r.write, r.index = write, len(r.event.decided)
-			r.event.decided = append(r.event.decided, partitionChange{partition: maphash.String(nameSeed, name), change: r.change,
+			r.event.decided = append(r.event.decided, partitionChange{partition: id, change: r.change,
 				unclean: r.unclean, ms: int32(e.At.Sub(r.event.Time).Milliseconds())})
 			r.event.rows++
 			if r.change == created {
@@ -317,7 +328,7 @@ func (g *grouper) cause(e *Entry, c change) *event {
 			text += " (" + e.Why + ")"
 		}
 		ev := g.event(e, "cause "+text, EventElection, eventGap)
-		ev.head = text
+		ev.head, ev.hidden = text, g.job.covers(e)
 		return ev
 	}
 	if c == created {
@@ -483,6 +494,8 @@ func (g *grouper) noted(e *Entry, n *Note) {
 		if ev.rows++; len(n.Text) > len(ev.head) {
 			ev.head = n.Text
 		}
+	case planner.NoteJob:
+		g.noteOfJob(e, n, a)
 	case planner.NoteRefused:
 		g.rejected(e, a)
 	case LeaderLog:
@@ -490,6 +503,9 @@ func (g *grouper) noted(e *Entry, n *Note) {
 			g.repeated(e, "lost", n.Kind, n.Text)
 		}
 	case planner.NoteElections:
+		if a.Cause != "" && a.Cause == g.job.cause { // only a note without failures has a cause
+			break
+		}
 		if ev := g.open["cause "+a.Cause]; a.Cause == "" || ev == nil || e.At.Sub(ev.Until) > eventGap {
 			g.repeated(e, n.Kind+shape(n.Text), EventElection, n.Text)
 		}

@@ -10,16 +10,19 @@ const (
 	Registered      Kind = "registered"
 	RegisteredAgain Kind = "registered-again"
 	ShuttingDown    Kind = "shutting-down"
-	Claim           Kind = "claim"      // a Baton has claimed the role
-	Partitions      Kind = "partitions" // a topic has another number of partitions
-	Loss            Kind = "loss"       // records are lost
-	Job             Kind = "job"        // the job has requested the decisions
-	Started         Kind = "started"    // the work of a command goes on after it has returned
+	Claim           Kind = "claim"       // a Baton has claimed the role
+	Partitions      Kind = "partitions"  // a topic has another number of partitions
+	Loss            Kind = "loss"        // records are lost
+	Job             Kind = "job"         // the job has requested the decisions, or continues under another Baton
+	JobStarted      Kind = "job-started" // the active Baton has begun a job
+	JobEnded        Kind = "job-ended"
+	Started         Kind = "started" // the work of a command goes on after it has returned
 )
 
 // About is the meaning of a text.
 type About struct {
-	// What is offline, registered, registered-again, shutting-down, claim, partitions, loss, job or started; absent: something else.
+	// What is offline, registered, registered-again, shutting-down, claim, partitions, loss, job, job-started, job-ended or
+	// started; absent: something else.
 	What    Kind    `json:"what,omitempty"`
 	Brokers []int32 `json:"brokers,omitempty"` // that it is about
 	// Cause equals the cause or the detail of the decisions that a note belongs to.

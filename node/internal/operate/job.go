@@ -40,7 +40,8 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	begun := time.Now()
 	plan.Command, plan.Replaces = shortened(cmp.Or(plan.Command, "reassign")), shortened(plan.Replaces)
 	what := fmt.Sprintf("%s, a job of %s", plan.Command, phrase.Many(len(plan.Steps), "step"))
-	defer recordResult(&err, func() { c.Journal.CommandAbout(what, news.About{What: news.Started}, req, begun, err) })
+	about := news.About{What: news.Started, Cause: "job " + plan.Command}
+	defer recordResult(&err, func() { c.Journal.CommandAbout(what, about, req, begun, err) })
 	store, v, err := c.readyForJobs(ctx)
 	if err != nil {
 		return job.Head{}, err
