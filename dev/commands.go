@@ -154,7 +154,7 @@ func (w *World) runController(ctx context.Context, line string) error {
 	}
 	switch {
 	case w.runsCommands():
-		if w.o.Controller(ctx, filesIn(w.dir), args, &answers{ctx: ctx, lines: w.lines}, screenWriter{w.out}) {
+		if w.o.Controller(ctx, filesIn(w.dir), args, &answers{ctx: ctx, input: w.input}, screenWriter{w.out}) {
 			return nil
 		}
 	case named:
@@ -172,21 +172,20 @@ func isController(word string) bool { return filepath.Base(word) == "controller"
 // answers gives the next line of the prompt to a command that asks for confirmation.
 type answers struct {
 	ctx   context.Context
-	lines <-chan string
+	input input
 	rest  strings.Reader
 }
 
 func (a *answers) Read(p []byte) (int, error) {
+	if a.input == nil {
+		return 0, io.EOF
+	}
 	if a.rest.Len() == 0 {
-		select {
-		case line, ok := <-a.lines:
-			if !ok {
-				return 0, io.EOF
-			}
-			a.rest.Reset(line + "\n")
-		case <-a.ctx.Done():
-			return 0, a.ctx.Err()
+		line, err := a.input(a.ctx, "")
+		if err != nil {
+			return 0, err
 		}
+		a.rest.Reset(line + "\n")
 	}
 	return a.rest.Read(p)
 }

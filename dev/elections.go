@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
+	"baton/internal/base/phrase"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -24,6 +26,43 @@ type elections struct {
 	printed int
 	rest    int
 	unclean []partition.ID // their new leader was not in sync
+	sumsUp  bool
+	pending []planner.Note // not printed yet, if sumsUp
+}
+
+// sumUpAfter is how long elections are collected at the prompt. Those of one failure follow each other within it.
+const sumUpAfter = 200 * time.Millisecond
+
+// sumUp makes elections with the same reason share a line, so that they do not push the prompt off the screen.
+func (e *elections) sumUp() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.sumsUp = true
+}
+
+// printPending prints a line for each reason.
+func (e *elections) printPending() {
+	const named = 3
+	e.mu.Lock()
+	pending := e.pending
+	e.pending = nil
+	e.mu.Unlock()
+	var first []planner.Note
+	names := map[string][]string{}
+	for _, n := range pending {
+		why := reason(n)
+		if names[why] == nil {
+			first = append(first, n)
+		}
+		names[why] = append(names[why], n.Partition.String())
+	}
+	for _, n := range first {
+		if all := names[reason(n)]; len(all) > 1 {
+			e.out.Detail(colorOf(n), "%s: %s", phrase.Some(all, named, len(all)), reason(n))
+		} else {
+			e.print(n)
+		}
+	}
 }
 
 func newElections(out *Screen) *elections {
@@ -56,6 +95,10 @@ func (e *elections) election(n planner.Note) {
 	show := false
 	switch {
 	case n.Strategy == partition.SecondEpoch: // it would repeat the line of its election
+	case e.sumsUp:
+		if e.pending = append(e.pending, n); len(e.pending) == 1 {
+			time.AfterFunc(sumUpAfter, e.printPending)
+		}
 	case e.printed < maxPrinted:
 		e.printed++
 		show = true
@@ -63,21 +106,32 @@ func (e *elections) election(n planner.Note) {
 		e.rest++
 	}
 	e.mu.Unlock()
-	if !show {
-		return
+	if show {
+		e.print(n)
 	}
-	color, leader := green, fmt.Sprintf("leader %d", n.To.Leader)
+}
+
+func (e *elections) print(n planner.Note) {
+	leader := fmt.Sprintf("leader %d", n.To.Leader)
+	if n.To.Leader == isr.NoLeader {
+		leader = "no leader"
+	}
+	e.out.Detail(colorOf(n), "%v: %s, ISR %v, leader epoch %d: %s", n.Partition, leader, n.To.ISR, n.To.LeaderEpoch, reason(n))
+}
+
+func colorOf(n planner.Note) paint {
 	switch {
 	case n.To.Leader == isr.NoLeader:
-		color, leader = red, "no leader"
+		return red
 	case n.Strategy == partition.Shrink:
-		color = yellow
+		return yellow
 	}
-	e.out.Detail(color, "%v: %s, ISR %v, leader epoch %d: %s", n.Partition, leader, n.To.ISR, n.To.LeaderEpoch, reason(n))
+	return green
 }
 
 // chapter ends a chapter and prints how many elections were not printed.
 func (e *elections) chapter() {
+	e.printPending()
 	e.mu.Lock()
 	rest := e.rest
 	e.printed, e.rest = 0, 0

@@ -1,7 +1,6 @@
 package dev
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"baton/internal/base/plaintext"
 )
 
 const helpText = `  show [TOPIC[-N]]     show brokers, Batons and partitions, and why a partition is offline
@@ -50,31 +47,30 @@ func Prompt(ctx context.Context, o Options, out *Screen, in io.Reader) error {
 		out.Text("\n" + w.Guide() + "\nCommands of this prompt:")
 	}
 	out.Text(helpText)
-	lines := make(chan string)
-	w.lines = lines
-	go func() {
-		defer close(lines)
-		for s := bufio.NewScanner(plaintext.NewReader(in)); s.Scan(); {
-			lines <- s.Text()
-		}
-	}()
+	w.elections.sumUp()
+	if err := w.obeyAll(ctx, in); err != nil {
+		return err
+	}
+	return w.Finish(ctx)
+}
+
+// obeyAll runs the commands from in, until quit or its end.
+func (w *World) obeyAll(ctx context.Context, in io.Reader) error {
+	var end func()
+	w.input, end = openInput(in, w.out, func(before []string, prefix string) []string { return w.completions(ctx, before, prefix) })
+	defer end()
 	for {
 		w.elections.chapter()
-		out.Prompt("baton> ")
-		select {
-		case line, ok := <-lines:
-			if !ok {
-				return w.Finish(ctx)
-			}
-			err := w.Obey(ctx, line)
-			if errors.Is(err, errQuit) {
-				return w.Finish(ctx)
-			}
-			if err != nil {
-				out.Text("  " + err.Error())
-			}
-		case <-ctx.Done():
-			return ctx.Err()
+		line, err := w.input(ctx, "baton> ")
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if err := w.Obey(ctx, line); errors.Is(err, errQuit) {
+			return nil
+		} else if err != nil {
+			w.out.Text("  " + err.Error())
 		}
 	}
 }

@@ -76,6 +76,14 @@ func (s *Screen) Prompt(text string) {
 	_, _ = fmt.Fprint(s.out, s.paint(bold, text))
 }
 
+// redirect makes the screen write to another writer, and returns the one before.
+func (s *Screen) redirect(to io.Writer) (before io.Writer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before, s.out = s.out, to
+	return before
+}
+
 // screenWriter prints text unchanged.
 type screenWriter struct{ s *Screen }
 

@@ -87,8 +87,8 @@ type World struct {
 
 	dir       string // for journals and sockets; empty: none
 	commands  commandSocket
-	killed    sync.Map      // its keys are the ids of the Batons that were killed and have not been started again
-	lines     <-chan string // of the prompt
+	killed    sync.Map // its keys are the ids of the Batons that were killed and have not been started again
+	input     input    // of the prompt; nil if there is none
 	elections *elections
 	events    chan history.Event
 	stopped   chan struct{}

@@ -93,7 +93,8 @@ func (a *app) atPrompt(ctx context.Context, demo dev.Files, args []string, in io
 	inner := &app{in: in, out: out, errs: out, environ: environ, name: a.name, tty: true, color: a.color, demo: &demo,
 		connect: a.connect, elector: a.elector}
 	c, _, err := inner.root().Find(args)
-	if err != nil || c.Name() == "run" || c.Name() == "dev" {
+	completes := len(args) > 0 && args[0] == cobra.ShellCompNoDescRequestCmd // the library adds this command only when it runs
+	if !completes && (err != nil || c.Name() == "run" || c.Name() == "dev") {
 		return false
 	}
 	inner.main(ctx, append([]string{}, args...)) // it has printed its result; with nil, the library would take the arguments of the process
