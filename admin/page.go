@@ -27,19 +27,20 @@ var pageScript = strings.Replace(compact(pageCode), "/* causes */", strings.Join
 	return fmt.Sprintf("%q: %q", c.Kind, c.Group)
 }), ", "), 1)
 
-var pageSheet = compact(pageStyle)
+// pageSheet also has no spaces around punctuation. No string in the style has any.
+var pageSheet = strings.NewReplacer(" { ", "{", " }", "}", "; ", ";", ": ", ":", ", ", ",", "\n", "").Replace(compact(pageStyle))
 
-// layout matches indentation, and lines that have only a comment.
-var layout = regexp.MustCompile(`(?m)^ *(// .*\n|/\* .* \*/\n)|^ +`)
+// layout matches indentation, lines that have only a comment, and comments after a statement.
+var layout = regexp.MustCompile(`(?m)^ *(?:// .*|/\* .* \*/)?\n|^ +|(;) // .*`)
 
 // compact leaves out what only a reader of the source needs, because the page may be opened over a bad connection.
-func compact(source string) string { return layout.ReplaceAllString(source, "") }
+func compact(source string) string { return layout.ReplaceAllString(source, "$1") }
 
 // pageCauses are the causes of the two groups that the script asks for. The others would only make the page larger.
 var pageCauses = slices.DeleteFunc(slices.Clone(causes.All), func(c causes.Row) bool { return c.Group != "control" && c.Group != "events" })
 
 // pageHTML is one file, so that it arrives as a whole or not at all.
-var pageHTML = []byte(strings.NewReplacer("/* page.css */", pageSheet, "/* page.js */", pageScript).Replace(pageFrame))
+var pageHTML = []byte(strings.NewReplacer("/* page.css */", pageSheet, "/* page.js */", pageScript).Replace(compact(pageFrame)))
 
 // pagePolicy allows the page's own script and style, and requests to this Baton. So a text that the page shows can never run as a script.
 var pagePolicy = fmt.Sprintf("default-src 'none'; img-src data:; script-src %s; style-src %s; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",

@@ -10,3 +10,10 @@ func TestThePageHasTheGroupsOfCauses(t *testing.T) {
 		t.Error("the table was not filled in")
 	}
 }
+
+func TestThePageIsSmall(t *testing.T) {
+	if len(pageHTML) > 40_000 {
+		t.Errorf("the page has %d bytes", len(pageHTML))
+	}
+	t.Log(len(pageHTML))
+}
