@@ -25,6 +25,8 @@ type Source interface {
 // History is all changes below a chroot, in the order of their zxids.
 type History struct {
 	Changes []Change
+	// Writes counts the transactions other than the starts and ends of sessions, also refused ones and those outside of the chroot.
+	Writes int
 }
 
 // Read reads the logs of all servers. In an ensemble a transaction counts if a majority has it: a leader that was
@@ -48,6 +50,9 @@ func Read(src Source) (*History, error) {
 	for _, zxid := range slices.Sorted(maps.Keys(all)) {
 		if count[zxid] <= len(dirs)/2 {
 			continue
+		}
+		if kind := all[zxid].kind; kind != typeCreateSession && kind != typeCloseSession {
+			h.Writes++
 		}
 		for _, c := range expand(all[zxid], ephemerals) {
 			if path, ok := below(src.Chroot(), c.Path); ok {

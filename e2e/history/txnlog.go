@@ -31,6 +31,7 @@ const (
 	typeCreateContainer = 19
 	typeDeleteContainer = 20
 	typeCreateTTL       = 21
+	typeCreateSession   = -10
 	typeCloseSession    = -11
 	typeError           = -1
 )
