@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -93,7 +94,7 @@ func (c *Cluster) connect(ctx context.Context) (err error) {
 // zooKeeper returns zookeeper.connect.
 func (c *Cluster) zooKeeper() string { return c.config.Value("zookeeper.connect") }
 
-// offlineWait is how long a session may take although no server has answered srvr. The client would otherwise repeat its attempts for
+// offlineWait is how long a session may take although all servers have refused srvr. The client would otherwise repeat its attempts for
 // 18 s before it reports a mistyped address.
 const offlineWait = 2 * time.Second
 
@@ -101,7 +102,10 @@ func (c *Cluster) openSession(ctx context.Context) error {
 	settings := *c.config
 	servers := check.AskEnsemble(ctx, c.config, nil)
 	offline := !slices.ContainsFunc(servers, func(s admin.ZooKeeperServer) bool { return !s.Offline })
-	if offline && !settings.Given("zookeeper.connection.timeout.ms") {
+	slow := slices.ContainsFunc(servers, func(s admin.ZooKeeperServer) bool {
+		return strings.HasSuffix(s.Error, os.ErrDeadlineExceeded.Error()) || strings.HasSuffix(s.Error, context.DeadlineExceeded.Error())
+	})
+	if offline && !slow && !settings.Given("zookeeper.connection.timeout.ms") {
 		settings.ZooKeeperConnectionTimeout = offlineWait
 	}
 	r, err := c.Connect(ctx, &settings)
