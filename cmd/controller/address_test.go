@@ -228,6 +228,21 @@ func (s *addressSite) everyCommandAnswers() {
 	s.command("check --config", s.settings()).want(s.T, 0, " 0 failures", "Baton has the same cluster-wide settings as the brokers")
 }
 
+// watchShowsTraffic: the second look knows the sizes of the first one.
+func (s *addressSite) watchShowsTraffic() {
+	ctx, interrupt := context.WithCancel(s.Context())
+	defer interrupt()
+	out, code := &seen{grew: make(chan struct{})}, make(chan int, 1)
+	a := &app{out: out, errs: out, connect: realConnect}
+	go func() {
+		code <- a.main(ctx, []string{"load", "--zookeeper", s.zooKeeper, "--watch", "--interval", "50ms"})
+	}()
+	all := out.until(s.T, "Traffic was observed")
+	if interrupt(); <-code != 0 || strings.Count(all, "note: ") != 1 {
+		s.Errorf("expected one note, and a good end:\n%s", all)
+	}
+}
+
 func TestFromAddress(t *testing.T) {
 	t.Parallel()
 	s := newAddressSite(t, false)
@@ -238,6 +253,9 @@ func TestFromAddress(t *testing.T) {
 	}
 	s.ask("balance --yes").want(t, 2, "--yes needs a running Baton")
 	s.command("whatif --fail 0 --snapshot", s.file("saved.json", s.ask("snapshot").out)).want(t, 0, "skewed-8")
+	s.ask("reassign --dry-run "+s.file("moves.json", s.ask("balance -o kafka").out)).want(t, 0, "skewed-")
+	s.ask("empty-broker 0 --exclude-topics orders -o kafka").want(t, 4, `"topic":"skewed"`)
+	s.watchShowsTraffic()
 	onTerminal := func(a *app) { withConnections(a); a.tty = true }
 	command(t, onTerminal, "load", "--zookeeper", s.zooKeeper).want(t, 0, "\r\x1b[Kasking 3 brokers", "logs\r\x1b[Knote: ")
 	if r := s.ask("load"); strings.Contains(r.errs, "\r") {
