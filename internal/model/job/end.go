@@ -17,38 +17,55 @@ func (s *Step) Arrived(inSync isr.Set) bool { return isr.Set(s.After).SubsetOf(i
 
 // EndOf returns the replicas that a running change of the step leaves if it ends now, for whatever reason. It waits for no broker.
 //
-// They are those before the change or those after it, whichever has more in sync. If they have equally many, a complete copy stays, and an
-// unfinished one goes. A complete copy may also replace another replica than planned, if the step removes that one and it has failed since.
+// They are those before the change or those after it, whichever is worth more. If they are equal, the change keeps its copies if all are
+// complete, and is taken back otherwise. A complete copy may also replace another replica than planned, if the step removes that one and
+// it has failed since.
 //
 // It returns nil if the change has to go on, because it would leave no replica in sync.
 func (s *Step) EndOf(change *Step, c Condition) []int32 {
 	if c.Leader == isr.NoLeader {
 		return change.endWithoutLeader(c)
 	}
-	ends := []*Step{change.part(change.Before, change.Before)}
-	if s.canStartFrom(change.Before) {
-		for _, other := range s.Changes(change.Before, c) {
-			if len(other.Receivers()) > 0 && other.Copied(c.InSync) {
-				ends = append(ends, other)
-			}
-		}
-	}
-	ends = append(ends, change)
+	ends := slices.Concat([][]int32{change.Before}, s.withCompleteCopies(change.Before, c), [][]int32{change.After})
 	if change.Copied(c.InSync) { // the first of equal ends wins
 		slices.Reverse(ends)
 	}
-	var best []int32
-	most := 0
-	for _, end := range ends {
-		worth := min(c.countInSync(end.After), len(change.After))
-		if slices.ContainsFunc(end.After, func(b int32) bool { return c.InSync.Has(b) && !c.Gaps.Has(b) }) {
-			worth += len(change.After) // the oldest records count more than any number of replicas without them
-		}
-		if o, _ := end.Obstacle(c); worth > most && o != BelowMinISR && o != LastComplete {
-			best, most = end.After, worth
-		}
+	ends = slices.DeleteFunc(ends, func(end []int32) bool { return !change.mayEndWith(end, c) })
+	if len(ends) == 0 {
+		return nil
 	}
-	return best
+	return slices.MaxFunc(ends, func(a, b []int32) int { return slices.Compare(change.worthOf(a, c), change.worthOf(b, c)) })
+}
+
+// withCompleteCopies returns the replicas to which the step's most urgent changes lead, as far as their copies are in sync. Only a
+// reassignment of an earlier release has more than one.
+func (s *Step) withCompleteCopies(replicas []int32, c Condition) (ends [][]int32) {
+	for s.canStartFrom(replicas) {
+		changes := s.Changes(replicas, c)
+		i := slices.IndexFunc(changes, func(change *Step) bool { return len(change.Receivers()) > 0 && change.Copied(c.InSync) })
+		if i < 0 {
+			break
+		}
+		replicas = changes[i].After
+		ends = append(ends, replicas)
+	}
+	return ends
+}
+
+// mayEndWith reports whether a change can end with some replicas. A leader that answers never gives way to them if one of them is silent,
+// because that one might be elected.
+func (s *Step) mayEndWith(replicas isr.Set, c Condition) bool {
+	o, _ := s.part(s.Before, replicas).Obstacle(c)
+	risksLeader := c.InSync.Has(c.Leader) && !replicas.Has(c.Leader) && replicas.Any(c.Silent.Has)
+	return c.countInSync(replicas) > 0 && o != BelowMinISR && o != LastComplete && !risksLeader
+}
+
+// worthOf ranks the ends of a change: by whether they keep the oldest records, by their in-sync replicas up to the new factor, and then by
+// their silent ones, which may only be slow.
+func (s *Step) worthOf(replicas isr.Set, c Condition) []int {
+	complete := replicas.Filter(func(b int32) bool { return c.InSync.Has(b) && !c.Gaps.Has(b) })
+	inSync := c.countInSync(replicas)
+	return []int{min(len(complete), 1), min(inSync, len(s.After)), min(inSync+len(replicas.Filter(c.Silent.Has)), len(s.After))}
 }
 
 // endWithoutLeader removes no replica, because a partial copy may be all that is left. The reassignment goes on, unless it needs an offline

@@ -41,9 +41,25 @@ func TestEnd(t *testing.T) {
 		{"no leader, and a dead replica in the target", "12", "13", "13", "", "12", "132"},
 		{"two copies of an earlier release, beside healthy replicas", "123", "145", "145", "1234", "", "123"},
 		{"one of them has the only live copy", "12", "34", "34", "3", "12", "32"},
+		{"two of three replace dead replicas", "123", "456", "456", "145", "236", "451"},
 	} {
 		s, c := situation(x.before, x.after, x.inSync, x.offline, 1)
 		if got := s.EndOf(s.part(s.Before, digits(x.change)), c); !slices.Equal(got, digits(x.want)) {
+			t.Errorf("%s: %v, want %s", x.what, got, x.want)
+		}
+	}
+}
+
+func TestEndBesideSilentReplicas(t *testing.T) {
+	for _, x := range []struct{ what, before, after, inSync, silent, offline, want string }{
+		{"a silent copy does not replace a replica that answers", "123", "124", "123", "4", "", "123"},
+		{"it replaces a dead one", "123", "124", "12", "4", "3", "124"},
+		{"the leader does not give way to a silent replica", "123", "234", "134", "2", "", "123"},
+		{"a silent replica is replaced", "123", "124", "124", "3", "", "124"},
+	} {
+		s, c := situation(x.before, x.after, x.inSync, x.offline, 1)
+		c.Silent = digits(x.silent)
+		if got := s.EndOf(s, c); !slices.Equal(got, digits(x.want)) {
 			t.Errorf("%s: %v, want %s", x.what, got, x.want)
 		}
 	}

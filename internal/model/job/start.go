@@ -15,6 +15,7 @@ type Condition struct {
 	Leader  int32   // isr.NoLeader if no online broker leads
 	InSync  isr.Set // the ISR without the members of Offline
 	Offline isr.Set // the replicas whose broker is offline, or whose log directory has failed
+	Silent  isr.Set // members of the ISR that were asked, and have not answered; they are not in InSync
 	MinISR  int     // min.insync.replicas; 0 if it is unknown
 	// MinISRUnreadable: the setting cannot be read, so it may have any value.
 	MinISRUnreadable bool

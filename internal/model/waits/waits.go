@@ -173,12 +173,13 @@ var All = []Group{
 		For:   "The replicas of the target answer a new request, before the others leave the ISR. Writes go on meanwhile.",
 		Limit: duration(StayingReplicasMS) + " for a follower; none for the next leader, without which no write would succeed",
 		From:  "when the target is in sync",
-		Then:  "The ISR shrinks to the target.",
+		Then: "The ISR shrinks to the target. If a replica has left the ISR instead, the reassignment waits for it, " +
+			"as under Kafka's controller.",
 	}, {
 		For:   "The in-sync replicas answer a new request, before a job ends a step whose target is not in sync.",
 		Limit: duration(EarlyEndMS) + " and a tick",
 		From:  "the request",
-		Then:  "The silent replicas count as offline. The step goes on if all are silent.",
+		Then:  "Baton chooses by the replicas that have answered. The step goes on if all are silent.",
 	}, {
 		For:   "The in-sync replicas that stay have accepted the current leader epoch, before a removed replica is deleted.",
 		Limit: duration(StayingReplicasMS) + " if one of them has; otherwise the partition has no working leader either",

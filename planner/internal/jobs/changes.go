@@ -31,9 +31,8 @@ type activeChange struct {
 	briefBelow int64
 	inherited  bool // the job that this one has replaced has started it, and it is no change of this job's step
 
-	copiedAt    api.Millis // since when its copies are in the ISR; 0 if they are not
-	whyEnd      string     // in the phases ending and asking
-	endingSince api.Millis
+	copiedAt api.Millis // since when its copies are in the ISR; 0 if they are not
+	whyEnd   string     // in the phases ending and asking
 }
 
 // activeCopy is a new replica of an active change.
@@ -47,6 +46,7 @@ type activeCopy struct {
 	inSync     bool
 	unlisted   bool // it is in sync, and its entry has left the topic's list
 	unlistedAt api.Millis
+	offlineAt  api.Millis // when its broker was last seen offline
 }
 
 func (a *activeChange) entry(c *activeCopy) job.Replica {
@@ -100,6 +100,8 @@ func (k reassignments) releaseAll() {
 	}
 }
 
+// load also recovers what the last controller may have left undone: logs that it has not deleted, space that is not free yet, and the
+// election after a step. loadSteps calls it once for each step of an open job, and reports the skipped ones itself.
 func (k reassignments) load(i int, p *cluster.Partition) {
 	r := k.run
 	s := &r.steps[i]
@@ -124,6 +126,7 @@ func (k reassignments) load(i int, p *cluster.Partition) {
 	}
 }
 
+// refresh is called for a step that is not final. It leaves an active change alone, which advance compares with the new state.
 func (k reassignments) refresh(i int, state job.StepState, p *cluster.Partition) {
 	r := k.run
 	s, was := &r.steps[i], r.states[i]
@@ -165,6 +168,8 @@ func (js *Jobs) throttled(a *activeChange) bool {
 	return a.large && !js.job.KeepThrottles && !(js.job.TakeBack && a.halted && a.whyEnd == "")
 }
 
+// advance compares each active change with the state of its step, which refresh has just taken from the topic's znode. The step waits
+// again after each change that is not its last, so a change that has started and does not run any more is over.
 func (k reassignments) advance() {
 	r := k.run
 	for _, a := range slices.Clone(r.changes) {

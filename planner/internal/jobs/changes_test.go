@@ -169,3 +169,34 @@ func TestCancellationWithKafkasToolIsNoticedInAnyOrder(t *testing.T) {
 		t.Errorf("the repair would begin again: %+v", w.M.Job().Head)
 	}
 }
+
+func TestRepairKeepsACopyWhoseBrokerIsSlow(t *testing.T) {
+	w := repairWorld(t, 1, []int32{2, 3}, 1, 2, 4)
+	w.UntilInSync(plannertest.Orders0, 4)
+	w.Brokers[4].Hangs = true
+	w.Wait(plannertest.Minute)
+	w.Cancel()
+	w.ExpectReplicas(plannertest.Orders0, 1, 2, 4)
+}
+
+func TestPausedRepairKeepsItsCopyThroughARestart(t *testing.T) {
+	w := repairWorld(t, 1, []int32{2, 3}, 1, 4, 5)
+	begun := w.Brokers[4].Logs[plannertest.Orders0]
+	w.SetState(job.Paused)
+	w.StopBroker(4)
+	w.Wait(3 * plannertest.Minute)
+	w.StartBroker(4)
+	w.SetState(job.Running)
+	if w.ExpectDone(w.Finish(nil), 1, 0); w.Brokers[4].Logs[plannertest.Orders0] != begun {
+		t.Error("the copy has begun again")
+	}
+}
+
+func TestChangeThatCannotEndIsReported(t *testing.T) {
+	w := oneCopy(t, 500*plannertest.MB, 1, 3)
+	for _, b := range w.Brokers {
+		b.Hangs, b.Frozen = true, true
+	}
+	w.Wait(20 * plannertest.Minute)
+	w.ExpectHalt(job.WaitStuck, "has not advanced for")
+}

@@ -34,6 +34,8 @@ func (js *Jobs) configs() *job.Configs {
 	return &js.found.Configs
 }
 
+// ThrottlesRead takes over settings from ZooKeeper. They arrive in parts when a job begins, and no throttled step starts before the last
+// one. Later events have the settings that have changed, by the job's own writes, too.
 func (js *Jobs) ThrottlesRead(e api.ThrottlesRead) {
 	f := &js.found
 	if e.Reset {
@@ -52,6 +54,8 @@ func (js *Jobs) ThrottlesRead(e api.ThrottlesRead) {
 	}
 }
 
+// set replaces the throttle settings of an entity. at is when the brokers will have applied them; a copy that relies on another tool's
+// throttle starts only after that. A rate that merely changes its value delays no copy, because the old one is in force.
 func (f *foundThrottles) set(entity string, settings map[string]string, at api.Millis) {
 	topic, isTopic := strings.CutPrefix(entity, "topics/")
 	if f.setAt == nil {

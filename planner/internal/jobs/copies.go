@@ -33,7 +33,7 @@ func (js *Jobs) measure(x runningChange) {
 			js.measureCopy(a, c, l)
 		}
 		if x.cond.Offline.Has(c.broker) {
-			c.lacked = math.MaxInt64 // it may return without its log
+			c.lacked, c.offlineAt = math.MaxInt64, now // it may return without its log
 		} else {
 			copying = copying || !c.inSync
 		}

@@ -104,6 +104,8 @@ func (js *Jobs) logOn(broker int32, id partition.ID, every api.Millis) (l job.Lo
 	return l, ok
 }
 
+// LogDirsRead keeps a broker's answer, and what follows from comparing it with the last one. A failure is only kept here: when it has
+// lasted loadMissingFor, waitsForLoad reports it, and stops the steps that are no repairs.
 func (js *Jobs) LogDirsRead(e api.LogDirsRead) {
 	x, now := js.disks[e.Broker], js.env.Now
 	if x == nil || x.asking != e.Seq {

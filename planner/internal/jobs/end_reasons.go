@@ -155,9 +155,15 @@ func (js *Jobs) endIfReceiverIsLost(x runningChange) string {
 	return ""
 }
 
+// endIfIdle is the limit of all waits of a running change that has a leader. It covers receivers that are offline or hang alike.
 func (js *Jobs) endIfIdle(x runningChange) string {
+	if js.env.Now-x.grownAt < heldUpAfter {
+		return ""
+	}
 	limit, since := giveUpAfter, "15 minutes"
-	if x.repair && !x.Copied(x.cond.InSync) && js.hasOtherReceiver(x) {
+	// A broker that has just returned gets its minute again.
+	hadItsTime := func(c *activeCopy) bool { return x.cond.Offline.Has(c.broker) || js.env.Now-c.offlineAt >= heldUpAfter }
+	if x.repair && x.unfinished(hadItsTime) != nil && js.hasOtherReceiver(x) {
 		limit, since = heldUpAfter, "a minute"
 	}
 	switch c := x.unfinished(func(*activeCopy) bool { return true }); {
@@ -172,11 +178,15 @@ func (js *Jobs) endIfIdle(x runningChange) string {
 	}
 }
 
-// hasOtherReceiver reports whether the step could go on with another copy that restores redundancy.
+// hasOtherReceiver reports whether the step could start another copy that restores redundancy, apart from the limits.
 func (js *Jobs) hasOtherReceiver(x runningChange) bool {
-	return !x.inherited && slices.ContainsFunc(x.step.Changes(x.Before, x.cond), func(other *job.Step) bool {
-		return !slices.Equal(other.Receivers(), x.Receivers()) && other.Repairs(x.cond) &&
-			!js.blockedByReceiver(js.newChange(x.index, other), x.p).blocks()
+	if x.inherited || !js.mayStart(true) || js.run.lanes == nil {
+		return false
+	}
+	return slices.ContainsFunc(x.step.Changes(x.Before, x.cond), func(change *job.Step) bool {
+		other := js.newChange(x.index, change)
+		return !slices.Equal(change.Receivers(), x.Receivers()) && len(other.copies) > 0 && change.Repairs(x.cond) &&
+			!js.blockedByReceiver(other, x.p).blocks() && !js.chooseDir(other, other.copies[0], 0).blocks()
 	})
 }
 

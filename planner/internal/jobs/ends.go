@@ -12,7 +12,7 @@ import (
 // This file ends a change early if a rule of end_reasons.go says so. The in-sync replicas are asked first, and job.Step.EndOf then chooses
 // between the replicas before and after the change, by those that have answered.
 
-// supervise follows a running change.
+// supervise measures a running change, and takes it through the phases running, ending and asking. It is called in each tick.
 func (js *Jobs) supervise(a *activeChange, p *cluster.Partition) {
 	x := js.asRunning(a, p)
 	js.measure(x)
@@ -22,7 +22,7 @@ func (js *Jobs) supervise(a *activeChange, p *cluster.Partition) {
 	if a.phase != asking {
 		js.followReason(a, js.reasonToEnd(x))
 	}
-	if a.phase == running || a.halted && !js.endsAllSteps() {
+	if a.phase == running || (a.halted || js.stuck(&a.activeStep)) && !js.endsAllSteps() {
 		js.reportCopies(x)
 	}
 	if a.phase == running {
@@ -39,9 +39,6 @@ func (js *Jobs) supervise(a *activeChange, p *cluster.Partition) {
 }
 
 func (js *Jobs) followReason(a *activeChange, why string) {
-	if a.phase == running {
-		a.endingSince = js.env.Now
-	}
 	a.whyEnd = why
 	if why == "" {
 		js.enter(&a.activeStep, running)
@@ -53,7 +50,7 @@ func (js *Jobs) followReason(a *activeChange, why string) {
 // whyLeftRunning returns why the job gives up a change that should end, and leaves its reassignment alone, or "". A cancellation waits for
 // no broker, so it only gives an election and the answers their time.
 func (js *Jobs) whyLeftRunning(x runningChange) string {
-	switch waited := js.env.Now - x.endingSince; {
+	switch waited := js.env.Now - js.run.cancelledAt; {
 	case js.env.Reassignments.RequestedByZnode(x.ID()):
 		return "another tool has requested its reassignment, too"
 	case js.job.State != job.Cancelling || waited < waits.EarlyEndMS:
@@ -79,10 +76,11 @@ func (js *Jobs) replicasAtEnd(a *activeChange, p *cluster.Partition, silent isr.
 		return nil
 	}
 	x := js.asRunning(a, p)
+	x.cond.Silent = silent.Filter(x.cond.InSync.Has)
+	x.cond.InSync = x.cond.InSync.Filter(func(b int32) bool { return !silent.Has(b) })
 	if js.reasonToEnd(x) == "" {
 		return nil
 	}
-	x.cond.InSync = x.cond.InSync.Filter(func(b int32) bool { return !silent.Has(b) })
 	replicas := x.step.EndOf(a.Step, x.cond)
 	endsByItself := slices.Equal(replicas, a.After) && a.Arrived(x.cond.InSync)
 	if replicas == nil || endsByItself || js.awaitsSuccessor(p, replicas) {
@@ -106,16 +104,16 @@ func (js *Jobs) changeEnded(a *activeChange, p *cluster.Partition) {
 	sameTopic := whole.SameTopic(js.env.Image.Topic(a.Topic).Created)
 	undone := sameTopic && !p.Assignment.Reassigning() && len(replicas) == len(a.Before) && replicas.SubsetOf(a.Before)
 	switch {
-	case a.inherited || slices.Equal(replicas, a.After):
+	case a.inherited || slices.Equal(replicas, a.After): // it was another job's, or has reached its target
 	case undone && a.whyEnd == "": // starting it again would overrule an operator
 		js.run.automatic.overruled = true
 		if !js.run.final(a.index) {
 			js.skip(a.index, "another tool has cancelled it")
 		}
-	case js.run.final(a.index):
-	case undone && !js.endsAllSteps():
+	case js.run.final(a.index): // the step is done, or its skip has been reported
+	case undone && !js.endsAllSteps(): // the step need not be at fault: a repair also turns to its other receiver in this way
 		js.remark(whole, "was taken back, because %s; it starts again when it can", a.whyEnd)
-		js.giveUpIdleCopies(a)
+		js.postponeIdleCopies(a)
 	case len(replicas) > max(len(whole.Before), len(whole.After)):
 		js.remark(whole, "has kept the replicas %v, because the partition has no leader; `controller replication-factor %s %d` restores "+
 			"the factor", []int32(replicas), a.Topic, len(whole.After))

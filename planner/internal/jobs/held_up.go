@@ -35,8 +35,8 @@ func (js *Jobs) epochOf(broker int32) epoch.Broker {
 	return 0
 }
 
-// giveUpIdleCopies is called for a change that was taken back. If its copy had stopped growing, the step does not repeat it at once.
-func (js *Jobs) giveUpIdleCopies(a *activeChange) {
+// postponeIdleCopies is called for a change that was taken back. If its copy had stopped growing, the step does not repeat it at once.
+func (js *Jobs) postponeIdleCopies(a *activeChange) {
 	for _, c := range a.copies {
 		if !c.inSync && js.env.Now-a.grownAt >= heldUpAfter {
 			js.run.idle[stepCopy{a.index, c.broker}] = idleCopy{js.epochOf(c.broker), js.env.Now + giveUpAfter}
@@ -45,7 +45,7 @@ func (js *Jobs) giveUpIdleCopies(a *activeChange) {
 	}
 }
 
-func (js *Jobs) isGivenUp(i int, receiver int32) bool {
+func (js *Jobs) isPostponed(i int, receiver int32) bool {
 	c, found := js.run.idle[stepCopy{i, receiver}]
 	return found && js.env.Now < c.until && c.epoch == js.epochOf(receiver)
 }

@@ -60,10 +60,9 @@ func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
 func (js *Jobs) suspectInherited() {
 	r := js.run
 	for _, change := range js.job.Inherited.AllChanges() {
-		for _, i := range r.byTopic[change.Topic] {
-			if p := js.env.Image.Partition(change.ID()); js.inherited && p != nil && r.steps[i].ID() == change.ID() {
-				r.leftovers.suspect(int(i), &change, p)
-			}
+		p, steps := js.env.Image.Partition(change.ID()), r.byTopic[change.Topic]
+		if n := slices.IndexFunc(steps, func(i int32) bool { return r.steps[i].Partition == change.Partition }); n >= 0 && p != nil {
+			r.leftovers.suspect(int(steps[n]), &change, p)
 		}
 	}
 }

@@ -165,6 +165,7 @@ func (js *Jobs) whyMoveFails(i int, l *job.Load) (why string) {
 	return why
 }
 
+// try only reserves the place and the space of a move. prepareMove sends the request in a later round, and checks everything again.
 func (k diskMoves) try(i int) blocker {
 	js, a := k.Jobs, k.newMove(i)
 	block := js.moveBlockedBy(a, sizesEvery)

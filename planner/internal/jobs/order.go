@@ -47,7 +47,8 @@ type laneKey struct {
 	moves    bool // between the disks of the receiver
 }
 
-// internalLane has the steps of internal topics that are no repairs. They come last, one at a time.
+// internalLane has the steps of __consumer_offsets and __transaction_state that are no repairs. Their new leaders have to load groups
+// or transactions, so startSteps runs this lane last, one step at a time. In any other lane they would run together.
 var internalLane = laneKey{urgency: job.Ordinary + 1}
 
 func (k laneKey) isRepair() bool { return k.urgency < job.RelievesDisk }
@@ -128,7 +129,8 @@ func (js *Jobs) rank(i int) (known bool) {
 	return known
 }
 
-// lanes puts a step into the lane of each receiver that is left, so that none of its copies waits for another receiver.
+// lanes finds the urgency of a step, and puts it into the lane of each receiver that is left, so that none of its copies waits for another
+// receiver. The exception is internalLane.
 func (k reassignments) lanes(i int) (keys []laneKey, known bool) {
 	key, known := laneKey{urgency: job.Ordinary, receiver: -1}, true
 	s, p := k.restOf(i)

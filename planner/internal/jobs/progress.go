@@ -36,6 +36,7 @@ func (js *Jobs) Steps() []job.StepStatus {
 	return out
 }
 
+// Progress returns a copy for other goroutines, or nil without a job. It changes nothing, and reports the waits of the last round.
 func (js *Jobs) Progress() *job.Progress {
 	if js.job == nil {
 		return nil
@@ -184,6 +185,7 @@ func (js *Jobs) addWaits(p *job.Progress) {
 	}
 }
 
+// Verify checks what holds between any two steps of the planner. Only tests call it. A state may lag behind the image until the next round.
 func (js *Jobs) Verify(v *kernel.Violations) {
 	r := js.run
 	if r == nil {

@@ -19,13 +19,14 @@ type jobRun struct {
 	approved int
 	placed   map[int]isr.Set // by step: the receivers whose changes are done, if it has several
 
-	states  []job.StepState    // by the index of the step. Done and skipped are final
-	byTopic map[string][]int32 // the indexes of the steps
-	changed map[string]bool    // topics whose steps have to be compared with the image
-	counts  job.Progress       // of states, with the remarks
-	toCopy  map[int32]int64    // by receiver: the bytes of the steps that are not final
-	gives   map[int32]bool     // the brokers that lose a replica in some step
-	begun   api.Millis         // when the steps were read
+	states      []job.StepState    // by the index of the step. Done and skipped are final
+	byTopic     map[string][]int32 // the indexes of the steps
+	changed     map[string]bool    // topics whose steps have to be compared with the image
+	counts      job.Progress       // of states, with the remarks
+	toCopy      map[int32]int64    // by receiver: the bytes of the steps that are not final
+	gives       map[int32]bool     // the brokers that lose a replica in some step
+	cancelledAt api.Millis         // when the job was cancelled, or the steps were read if that was later
+	begun       api.Millis         // when the steps were read
 	// unseen has the logs that brokers have deleted for the job, perhaps a moment ago, and that no answer of theirs has shown.
 	unseen map[int32][]deletedLogs
 	// long is the number of copies that are left, and need a throttle in any case because they have longFrom bytes.
@@ -57,14 +58,15 @@ type jobRun struct {
 	round   int // counts the calls of advance
 }
 
-// loadSteps compares all steps with the image.
+// loadSteps creates the run, takes the state of each step from the image, and adopts the changes that are running.
 func (js *Jobs) loadSteps() {
 	steps := js.job.Steps
 	if takeBacks := js.job.TakeBacks(); len(takeBacks) > 0 {
 		steps = slices.Concat(steps, takeBacks)
 	}
 	r := &jobRun{steps: steps, approved: len(js.job.Steps), placed: map[int]isr.Set{}, states: make([]job.StepState, len(steps)),
-		byTopic: map[string][]int32{}, changed: map[string]bool{}, begun: js.env.Now, toCopy: map[int32]int64{}, gives: map[int32]bool{},
+		byTopic: map[string][]int32{}, changed: map[string]bool{}, begun: js.env.Now, cancelledAt: js.env.Now,
+		toCopy: map[int32]int64{}, gives: map[int32]bool{},
 		unseen: map[int32][]deletedLogs{}, active: map[int]*activeStep{}, byID: map[partition.ID]*activeChange{},
 		blocked: map[int]blockedStep{}, idle: map[stepCopy]idleCopy{}, waits: map[job.WaitKind]*jobWait{},
 		settings: map[string]api.TopicConfigRead{}, leftovers: jobLeftovers{map[int32][]int{}, map[int]api.Millis{}},
@@ -75,7 +77,7 @@ func (js *Jobs) loadSteps() {
 		state, p := js.stateOf(s)
 		r.states[i] = state
 		r.count(i, 1)
-		if js.job.State == job.Ended {
+		if js.job.State == job.Ended { // the partitions may have changed since, so these states are not its outcome; Head.Result is
 			continue
 		}
 		r.byTopic[s.Topic] = append(r.byTopic[s.Topic], int32(i))
@@ -84,7 +86,9 @@ func (js *Jobs) loadSteps() {
 			js.skip(i, js.whySkipped(s))
 		}
 	}
-	js.suspectInherited()
+	if js.inherited {
+		js.suspectInherited()
+	}
 }
 
 // stateOf returns the state that follows from the image, and the partition if it exists.
@@ -214,6 +218,8 @@ func (js *Jobs) refreshSteps() {
 	clear(r.changed)
 }
 
+// setState is the only function that changes the state of a step, because the counts and lanes have to follow. An active step stays
+// active: the next round of its kind releases it.
 func (js *Jobs) setState(i int, state job.StepState) {
 	r := js.run
 	if state == r.states[i] {

@@ -206,6 +206,8 @@ func (js *Jobs) reportThrottles() {
 	}
 }
 
+// whyOtherRate returns the rest of a sentence about a running copy that lacks the approved throttle, and the remedy, or "". It only
+// reports: blockedByThrottles keeps such copies from starting, and endIfOthersAreSlowed ends them.
 func (js *Jobs) whyOtherRate(a *activeChange, c *activeCopy) (string, advice) {
 	switch b := c.broker; {
 	case !a.hasStarted() || !a.large || a.halted || c.inSync || js.found.reading:

@@ -339,6 +339,8 @@ func (js *Jobs) reportWrites(t *throttle) {
 	}
 }
 
+// writeThrottle has ZooKeeper's configuration compared with the throttle, and written if they differ. The result arrives in a later step,
+// perhaps after the job's end. A write that only restores what another tool has removed counts towards contestedAfter.
 func (js *Jobs) writeThrottle(t *throttle) {
 	slices.SortFunc(t.Listed, job.CompareReplicas)
 	ownRates, restores := t.OwnRates, !t.Removes() && (t.missing || t.known && !t.differs())

@@ -23,4 +23,9 @@ func (o *Outbox) HasAnsweredAfter(broker int32, seq uint64) bool {
 	return q != nil && q.up && q.lastAnswered > seq
 }
 
+// IsProbed reports whether a broker has yet to answer such a request.
+func (o *Outbox) IsProbed(broker int32) bool {
+	return o.Registered(broker) && o.byBroker[broker].needsProbe()
+}
+
 func (p *probes) needsProbe() bool { return p.lastAnswered < p.wantedFrom }

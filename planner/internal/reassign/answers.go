@@ -108,8 +108,8 @@ func (rs *Reassignments) recheckShrinks() {
 	}
 }
 
-// BrokerAnswered has the partitions decided again that have waited for this response.
-func (rs *Reassignments) BrokerAnswered(kind api.RequestKind) {
+// ProbeAnswered has the partitions decided again whose questions have all answers.
+func (rs *Reassignments) ProbeAnswered() {
 	for id, q := range rs.shrinks {
 		if rs.hasAllAnswers(&q.question, id) {
 			rs.env.Scheduler.Recheck(id)
@@ -117,12 +117,14 @@ func (rs *Reassignments) BrokerAnswered(kind api.RequestKind) {
 	}
 	for it := range rs.earlyEnds {
 		if rs.hasAllAnswers(&it.end.question, it.ID) {
+			rs.dropPace(it.ID.Topic) // the answers would be outdated by the topic's next turn
 			rs.env.Scheduler.Recheck(it.ID)
 		}
 	}
-	if kind != api.LeaderAndISR {
-		return
-	}
+}
+
+// BrokerAnswered has the partitions decided again whose removed replicas can be deleted now.
+func (rs *Reassignments) BrokerAnswered() {
 	for id := range rs.work.Each(&rs.unanswered, func(w *removalWork) bool { return w.removals != nil && w.removals.unanswered }) {
 		if p := rs.env.Image.Partition(id); p != nil && rs.stayingHaveAccepted(p) {
 			rs.env.Scheduler.Recheck(id)
