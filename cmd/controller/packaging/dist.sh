@@ -28,8 +28,7 @@ for ARCH in amd64 arm64; do
 	for format in deb rpm; do
 		$GO run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0 package --config $packaging/nfpm.yaml --packager $format --target dist/
 	done
-	cp $packaging/Containerfile $TREE
-	mkdir -p $TREE/container/tmp $TREE/container/run/baton $TREE/container/var/lib/baton
+	$packaging/image.sh $TREE
 	tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --owner=0 --group=0 --numeric-owner -C $work -cf - "$name" | gzip -9n > dist/$name.tar.gz
 done
 $GO run github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0 bin -json -std -noserial -notimestamp -version "$VERSION" \

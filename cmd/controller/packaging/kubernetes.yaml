@@ -57,6 +57,8 @@ spec:
   replicas: 2
   # Otherwise, the second Baton would not start while the first one is not ready.
   podManagementPolicy: Parallel
+  # A rollout goes on only when a new Baton has stayed ready for this long.
+  minReadySeconds: 60
   serviceName: baton
   selector:
     matchLabels: {app: baton}
@@ -96,12 +98,16 @@ spec:
           ports:
             - {name: kafka, containerPort: 9290}
             - {name: metrics, containerPort: 9190}
+          # Both probes also work if admin.listener uses TLS.
           livenessProbe:
             httpGet: {path: /livez, port: metrics}
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
             httpGet: {path: /readyz, port: metrics}
+            # A new pod has a new address, but DNS and the brokers' Java each keep the old one for 30 s. The other Baton must not stop and
+            # hand over before that. minReadySeconds is not enough: drains ignore it, and so do rollouts of older releases with Parallel.
+            initialDelaySeconds: 60
             timeoutSeconds: 5
           resources:
             requests: {cpu: 500m, memory: 512Mi}

@@ -4,7 +4,6 @@ package packaging
 import (
 	"bytes"
 	"errors"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -43,20 +42,8 @@ func TestSettings(t *testing.T) {
 	if c.AdminSocket != "/run/baton/admin.sock" || c.JournalDir != "/var/lib/baton/journal" || c.Mode != config.Observe {
 		t.Errorf("%+v", c)
 	}
-	settings := ""
-	for d := yaml.NewDecoder(strings.NewReader(read(t, "kubernetes.yaml"))); ; {
-		var object struct {
-			Kind string
-			Data map[string]string
-		}
-		if err := d.Decode(&object); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		settings += object.Data["baton.properties"]
-	}
-	if c := load(settings, "BATON_INDEX=1", "BATON_POD=baton-1", "BATON_NAMESPACE=kafka"); c.NodeID != 2000001 || c.AdvertisedListeners[0].Host != "baton-1.baton.kafka.svc" || c.InstanceName != "baton-1" {
+	m := readManifest(t)
+	if c := load(m.settings, m.environment(t, 1)...); c.NodeID != 2000001 || c.AdvertisedListeners[0].Host != "baton-1.baton.kafka.svc" || c.InstanceName != "baton-1" {
 		t.Errorf("%+v", c)
 	}
 }
