@@ -2,6 +2,10 @@
 # internal/testkit/tier/run/steps.go has the steps of the three tiers of tests.
 
 GO       ?= go
+# A Go that can build Baton does so, and needs no network. Only an older one fetches the toolchain that go.mod names.
+ifeq ($(shell GOTOOLCHAIN=local $(GO) list -m 2> /dev/null),baton)
+export GOTOOLCHAIN ?= local
+endif
 LINT     := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 VERSION  ?= $(shell cmd/controller/packaging/version.sh)
 LDFLAGS   = -X baton/internal/base/version.number=$(VERSION)

@@ -2,7 +2,10 @@ module baton
 
 go 1.26.0
 
-// Java reads certificates with a negative serial number, and some CAs have one.
+// An older Go fetches this release, and not 1.26.0 with its known vulnerabilities.
+toolchain go1.26.8
+
+// Java reads certificates with a negative serial number, and some CAs have one. cmd/controller/main.go has the same setting.
 godebug x509negativeserial=1
 
 require (

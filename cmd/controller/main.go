@@ -1,3 +1,7 @@
+// Java reads certificates with a negative serial number, and some CAs have one. go.mod has the same setting for the tests, but a build in a
+// workspace or from another module ignores that.
+//go:debug x509negativeserial=1
+
 // Command controller runs a Baton, or inspects and controls a running one.
 package main
 
