@@ -90,21 +90,32 @@ func (s *Session) readJobSteps(ctx context.Context, h job.Head) ([]job.Step, err
 // StartJob stores a job in the place of one that has ended, and deletes the steps of earlier jobs and of interrupted starts. It returns
 // a *JobRunningError if another job has not ended. The id must be new; a job that is stored already counts as started.
 func (s *Session) StartJob(ctx context.Context, j job.Job) error {
-	return s.startJob(ctx, j, func(_ *job.Head, ops []jute.MultiOp) (bool, error) { return s.transact(ctx, "starting the job", ops) })
+	return s.startJob(ctx, j, afterItsEnd, func(ops []jute.MultiOp) (bool, error) { return s.transact(ctx, "starting the job", ops) })
 }
 
-// headWriter sends the transaction that replaces the head old, which may be nil. For again, see transact.
-type headWriter func(old *job.Head, ops []jute.MultiOp) (again bool, err error)
+// succession returns the head as it is written over the stored one, or why it may not be.
+type succession func(old, head job.Head) (job.Head, error)
 
-func (s *Session) startJob(ctx context.Context, j job.Job, write headWriter) error {
+func afterItsEnd(old, head job.Head) (job.Head, error) {
+	if old.State != job.Ended {
+		return head, &JobRunningError{old}
+	}
+	head.Declined, head.Inherited = old.Declined, nil
+	return head, nil
+}
+
+// headWriter sends the transaction that writes the head. For again, see transact.
+type headWriter func(ops []jute.MultiOp) (again bool, err error)
+
+func (s *Session) startJob(ctx context.Context, j job.Job, follows succession, write headWriter) error {
 	head := j.Head
 	head.Steps, head.DiskMoves = len(j.Steps), job.CountDiskMoves(j.Steps)
 	parts, err := encodeJobSteps(j.Steps)
 	if err = cmp.Or(checkJobHead(head), err); err != nil {
 		return fmt.Errorf("invalid job: %w", err)
 	}
-	err = s.storeJob(ctx, head, parts, write)
-	if _, lost := errors.AsType[*JobRunningError](err); err == nil || lost {
+	err = s.storeJob(ctx, head, parts, follows, write)
+	if _, lost := errors.AsType[*JobRunningError](err); err == nil || lost || errors.Is(err, ErrJobChanged) {
 		if err := s.deleteUnnamedSteps(ctx); err != nil {
 			s.log.Warn("cannot delete the steps of earlier jobs; the next start tries again", zap.Error(err))
 		}
@@ -112,20 +123,21 @@ func (s *Session) startJob(ctx context.Context, j job.Job, write headWriter) err
 	return err
 }
 
-func (s *Session) storeJob(ctx context.Context, head job.Head, parts [][]byte, write headWriter) error {
+func (s *Session) storeJob(ctx context.Context, head job.Head, parts [][]byte, follows succession, write headWriter) error {
 	paths := append([]string{jobDirectory(head.ID)}, jobParts(head.ID, len(parts))...)
 	contents := append([][]byte{mustJSON(jobStepsJSON[job.Step]{Version: 1, Parts: len(parts)})}, parts...)
 	for {
 		old, n, err := readOwn(ctx, s, pathJob, decodeJobHead)
+		next := head
 		switch {
 		case err != nil:
 			return err
 		case old != nil && old.ID == head.ID: // the reply to the last attempt was lost
 			return nil
-		case old != nil && old.State != job.Ended:
-			return &JobRunningError{*old}
 		case old != nil:
-			head.Declined = old.Declined
+			if next, err = follows(*old, head); err != nil {
+				return err
+			}
 		}
 		switch err := s.createSteps(ctx, paths, contents); {
 		case client.Classify(err) == client.NoNode: // another start has succeeded, and has deleted these steps
@@ -134,7 +146,7 @@ func (s *Session) storeJob(ctx context.Context, head job.Head, parts [][]byte, w
 			return err
 		}
 		checks := mapped(paths, func(path string) jute.MultiOp { return s.opCheck(path, -1) })
-		if again, err := write(old, append(checks, s.opPut(pathJob, n, encodeJobHead(head)))); !again {
+		if again, err := write(append(checks, s.opPut(pathJob, n, encodeJobHead(next)))); !again {
 			return err
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,10 +16,11 @@ import (
 	"baton/zkstore/internal/client"
 )
 
-// An automatic repair is the decision of a controller. So its writes need the claim, and the job on which the decision was based.
+// An automatic repair is the decision of a controller, and only a controller knows what a job has begun. So these writes need
+// the claim, and the job on which the decision was based.
 
-// ErrJobChanged says that /baton/job has another job than the caller has seen.
-var ErrJobChanged = errors.New("another job has been started meanwhile")
+// ErrJobChanged says that /baton/job has another job than the caller has seen, or that an operator has changed it.
+var ErrJobChanged = errors.New("the job has been changed or replaced meanwhile")
 
 // NewJobID returns an id for a job that starts at a time.
 func NewJobID(at time.Time) string {
@@ -26,10 +29,35 @@ func NewJobID(at time.Time) string {
 
 // StartJobAfter is StartJob under a claim. last is the id of the job that has ended, or "" if there is none.
 func (s *Session) StartJobAfter(ctx context.Context, fence epoch.Fence, last string, j job.Job) error {
-	return s.startJob(ctx, j, func(old *job.Head, ops []jute.MultiOp) (again bool, err error) {
-		if old != nil && old.ID != last {
-			return false, ErrJobChanged
+	return s.startJobFenced(ctx, fence, j, func(old, head job.Head) (job.Head, error) {
+		if old.State == job.Ended && old.ID != last {
+			return head, ErrJobChanged
 		}
+		return afterItsEnd(old, head)
+	})
+}
+
+// ReplaceJob writes a job over one that need not have ended, in one transaction. seen is that job as the caller has seen it, and
+// j.Inherited what it has begun. The new job takes over its throttles, and its declined failures in addition to j.Declined.
+func (s *Session) ReplaceJob(ctx context.Context, fence epoch.Fence, seen job.Head, j job.Job) error {
+	return s.startJobFenced(ctx, fence, j, func(old, head job.Head) (job.Head, error) {
+		switch {
+		case old.ID != seen.ID || !reflect.DeepEqual(old.Changed, seen.Changed) || !slices.Equal(old.Declined, seen.Declined):
+			return head, ErrJobChanged
+		case old.State == job.Ended || head.Inherited == nil:
+			return afterItsEnd(old, head)
+		}
+		if head.OwnRates, head.OwnMoveRates = old.OwnRates, old.OwnMoveRates; old.OwnRates == nil {
+			head.OwnRates = seen.OwnRates // an older release has written the head, and the planner has found its rates
+		}
+		isKnown := func(f job.Failure) bool { return f.In(old.Declined) }
+		head.Declined = slices.Concat(old.Declined, slices.DeleteFunc(slices.Clone(head.Declined), isKnown))
+		return head, checkJobHead(head)
+	})
+}
+
+func (s *Session) startJobFenced(ctx context.Context, fence epoch.Fence, j job.Job, follows succession) error {
+	return s.startJob(ctx, j, follows, func(ops []jute.MultiOp) (again bool, err error) {
 		err = s.fenced(ctx, "starting the job", fence, ops...)
 		return errors.Is(err, errOutcomeUnknown) || client.Classify(err).Changed(), err
 	})

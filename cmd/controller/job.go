@@ -10,6 +10,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/base/sleep"
+	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
 	"baton/snapshot"
 )
@@ -75,6 +76,8 @@ func (a *app) watchJob(ctx context.Context) error {
 			return err
 		}
 		switch {
+		case first.open() && r.Progress != nil && r.ID != first.ID && r.Replaces == balance.CommandToFinish(&first.Head):
+			return admin.Partly("a repair has replaced %s; %s", first.Name(), restOf(r.Replaces))
 		case first.open() && (r.Progress == nil || r.ID != first.ID):
 			return admin.Partly("%s is not the last job any more: `controller history` shows how it has ended", first.Name())
 		case first.open() && !r.open(), !first.open() && len(first.Reassignments) == 0:

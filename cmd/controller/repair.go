@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -10,7 +9,6 @@ import (
 
 	"baton/admin"
 	"baton/internal/base/phrase"
-	"baton/internal/base/units"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
 	"baton/snapshot"
@@ -29,15 +27,56 @@ func (a *app) repairCommand() *cobra.Command {
 	return c
 }
 
-// replaceJob cancels the job of a snapshot, and starts the repair of what it has left. p becomes the proposal of that repair.
-// It returns no job if nothing is left to repair.
+// replaceJob starts a repair in the place of the job of a snapshot. That job has gone on, so p becomes the proposal of what is left.
+// It returns no job if nothing is.
 func (a *app) replaceJob(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
 	command string) (*job.Head, error) {
-	old, req := seen.Job, a.request()
+	old := seen.Job
 	if old.OwnRates == nil { // only 0.3.0 reports none. It would also reject the plan, after the cancellation.
 		return nil, admin.Refused("nothing was changed: an older Baton runs %s, and may delete complete copies when it cancels it: "+
 			"make an upgraded Baton active with `baton handover`, or run `baton job cancel` first", old.Name())
 	}
+	plan, err := a.repairAgain(ctx, p, seen, o, command)
+	if plan == nil {
+		return nil, err
+	}
+	started, err := a.startJob(ctx, *plan)
+	if admin.KindOf(err) == admin.KindUsage && strings.Contains(err.Error(), "replacesJobId") { // 0.4.0 does not know that key
+		return a.cancelAndRepair(ctx, p, seen, o, command)
+	}
+	if err == nil && started.Replaces != "" {
+		a.progress(fmt.Sprintf("%s is replaced; %s", old.Name(), restOf(started.Replaces)))
+	}
+	return started, err
+}
+
+// repairAgain replaces p by the proposal for the cluster as it is now, and returns its plan, or nil if it has no steps.
+func (a *app) repairAgain(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
+	command string) (*balance.Plan, error) {
+	d, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+		return cl.MeasuredSnapshot(ctx)
+	})
+	if err != nil {
+		return nil, err
+	}
+	again, err := balance.RepairAgain(seen, d, o)
+	if err != nil {
+		return nil, admin.Refused("nothing was changed: %w", err)
+	}
+	if len(again.Steps) != len(p.Steps) {
+		a.progress("the cluster has changed meanwhile. " + proposalCost(again))
+	}
+	again.Notes = p.Notes
+	if *p = *again; len(p.Steps) == 0 {
+		return nil, nil
+	}
+	return new(p.Plan(d, o, command)), nil
+}
+
+// cancelAndRepair is replaceJob for an older Baton, which starts a job only when the last one has ended.
+func (a *app) cancelAndRepair(ctx context.Context, p *balance.Proposal, seen *snapshot.Document, o balance.Options,
+	command string) (started *job.Head, _ error) {
+	old, req := seen.Job, a.request()
 	req.Why = "a repair replaces it" + prefixed(": ", req.Why)
 	changed, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (admin.JobChanged, error) {
 		return cl.ChangeJob(ctx, admin.CancelJob, admin.JobChange{ID: old.ID}, req)
@@ -48,55 +87,18 @@ func (a *app) replaceJob(ctx context.Context, p *balance.Proposal, seen *snapsho
 	if err != nil {
 		return nil, err
 	}
-	replaces := cmp.Or(old.Replaces, withAllFlags(&old.Head)) // a second repair still names the job that the first one has replaced
+	replaces := balance.CommandToFinish(&old.Head)
 	a.progress(fmt.Sprintf("%s has ended; %s", old.Name(), restOf(replaces)))
-	failed := func(err error) (*job.Head, error) {
+	plan, err := a.repairAgain(ctx, p, seen, o, command)
+	if plan != nil {
+		plan.Replaces, plan.ReplacesJobID = replaces, ""
+		started, err = a.startJob(ctx, *plan)
+	}
+	if err != nil {
 		return nil, admin.Partly("%s is cancelled, but the start of the repair has failed: %s", old.Name(),
 			strings.TrimPrefix(err.Error(), "nothing was changed: "))
 	}
-	d, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
-		return cl.MeasuredSnapshot(ctx)
-	})
-	if err != nil {
-		return failed(err)
-	}
-	again, err := balance.RepairAfter(seen, d, o)
-	if err != nil {
-		return failed(err)
-	}
-	if len(again.Steps) != len(p.Steps) {
-		a.progress("the cluster has changed meanwhile. " + proposalCost(again))
-	}
-	again.Notes = p.Notes
-	if *p = *again; len(p.Steps) == 0 {
-		return nil, nil
-	}
-	plan := p.Plan(d, o, command)
-	plan.Replaces = replaces
-	started, err := a.startJob(ctx, plan)
-	if err != nil {
-		return failed(err)
-	}
 	return started, nil
-}
-
-// withAllFlags returns the command of a job with the flags that its name lacks. The rate may be that of `job resume`.
-func withAllFlags(h *job.Head) string {
-	line := h.Command
-	switch {
-	case h.Rate == 0 || h.Rate == balance.DefaultRate:
-	case h.Rate%units.MB == 0:
-		line += fmt.Sprintf(" --rate %dMB/s", h.Rate/units.MB)
-	default:
-		line += fmt.Sprintf(" --rate %dB/s", h.Rate)
-	}
-	if h.AcceptRacks {
-		line += " --accept-racks"
-	}
-	if h.KeepThrottles {
-		line += " --keep-throttles"
-	}
-	return line
 }
 
 // restOf says how to do the rest of a job that a repair has replaced.

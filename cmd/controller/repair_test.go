@@ -5,12 +5,18 @@ import (
 	"testing"
 
 	"baton/internal/base/units"
+	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
 	"baton/internal/testkit/balancetest"
 	"baton/snapshot"
 )
 
 func TestRepairReplacesAJob(t *testing.T) {
+	t.Run("in one transaction", func(t *testing.T) { testRepairReplacesAJob(t, false) })
+	t.Run("of an older Baton", func(t *testing.T) { testRepairReplacesAJob(t, true) })
+}
+
+func testRepairReplacesAJob(t *testing.T, older bool) {
 	const old = "balance --topics o*"
 	for _, c := range []struct {
 		input, line string
@@ -32,7 +38,12 @@ func TestRepairReplacesAJob(t *testing.T) {
 			d.Job, _ = n.Job(t.Context())
 			return &d
 		}
+		replaced := n.job
+		n.older = older
 		r := n.run(t, c.input, c.line)
+		if cancelled := replaced.State != job.Running; cancelled != (older && c.job != old) {
+			t.Errorf("%s: the old job is %s", c.line, replaced.State)
+		}
 		now, _ := n.Job(t.Context())
 		if r.code != c.code || !strings.Contains(r.out+r.errs, c.text) || now.Command != c.job || now.State != job.Running {
 			t.Errorf("%s: got %+v, and the job %+v", c.line, r, now)
@@ -69,7 +80,7 @@ func TestRestOfAJobCanBePasted(t *testing.T) {
 func TestRestOfAJobHasAllFlags(t *testing.T) {
 	for _, text := range []string{"5MB/s", "1048576B/s"} {
 		rate, err := units.ParseRate(text)
-		got := restOf(withAllFlags(&job.Head{Command: "balance", Rate: rate, AcceptRacks: true, KeepThrottles: true}))
+		got := restOf(balance.CommandToFinish(&job.Head{Command: "balance", Rate: rate, AcceptRacks: true, KeepThrottles: true}))
 		if err != nil || !strings.Contains(got, " balance --rate "+text+" --accept-racks --keep-throttles`") {
 			t.Errorf("got %q, %v", got, err)
 		}

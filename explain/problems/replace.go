@@ -188,15 +188,11 @@ func (f *Facts) repairStep(do, command string) []explain.Action {
 	return step(upper(do), then, command)
 }
 
-// releaseStep lets a drained, demoted or emptied broker get replicas again.
+// releaseStep lets a drained or emptied broker get replicas again.
 func (f *Facts) releaseStep(condition string) []explain.Action {
 	id, why := f.Remedy.Withheld, "then `"+repairCommand+"` can use its disks"
 	if f.Cluster.BrokerState(id).Is(brokerstate.Drained) {
 		return step(upper(fmt.Sprint(condition, "end the drain of broker ", id)), why, fmt.Sprint("controller undrain ", id))
-	}
-	if f.Cluster.BrokerState(id).Is(brokerstate.Demoted) {
-		do := fmt.Sprintf("%slet broker %d lead again, which was stalled", condition, id)
-		return step(upper(do), why, fmt.Sprint("controller undrain ", id))
 	}
 	return step(upper(fmt.Sprintf("%skeep broker %d, which the last job has emptied", condition, id)), why, cancelJob.Command)
 }

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -15,7 +16,8 @@ import (
 
 // After CheckJobs, these rules hold for jobs, and those in throttles.go:
 //
-//  1. The head of a job is written after all its steps, and a job is replaced only after it has ended. An ended job stays so.
+//  1. The head of a job is written after all its steps, and an ended job stays so. A job that replaces one before its end names all
+//     reassignments that are running. It may end these as the replaced job would have.
 //  2. A job never leaves fewer in-sync replicas than it could have kept (package jobrules). It changes no partition without a step, also
 //     none of a topic that was created again. Only another tool may do more (OtherToolReassigns).
 //  3. A step starts only while the job is running, and not again when it is done.
@@ -36,6 +38,8 @@ type Job struct {
 
 	// Failures are those for which automatic repair has started the job.
 	Failures []json.RawMessage `json:"automaticFor"`
+	// Inherited is set if it has replaced a job that had not ended.
+	Inherited *struct{ Changes []JobStep }
 
 	running time.Time // when the state was last running; zero while it is
 	fastest int64     // the highest rate that it has had
@@ -75,6 +79,7 @@ type jobs struct {
 	inSync    map[replicaOf]time.Time    // when replicas last joined the ISR
 	replaced  map[partition.ID][]replacedState
 	targets   map[partition.ID][][]int32 // those that jobs may have written
+	inherited map[partition.ID]*JobStep  // the steps of replaced jobs, while their reassignments run
 	offlineAt map[partition.ID]time.Time // when partitions were last without a leader
 	throttles throttles
 }
@@ -87,7 +92,7 @@ type replacedState struct {
 
 func newJobs() jobs {
 	return jobs{parts: map[string][]JobStep{}, batons: map[int64]bool{}, requested: map[partition.ID][][]int32{},
-		foreign: map[partition.ID]bool{}, inSync: map[replicaOf]time.Time{}, throttles: newThrottles(),
+		foreign: map[partition.ID]bool{}, inSync: map[replicaOf]time.Time{}, throttles: newThrottles(), inherited: map[partition.ID]*JobStep{},
 		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{}}
 }
 
@@ -170,15 +175,17 @@ func (h *History) jobHead(x *zkserver.Txn, c *zkserver.Change) {
 			j.Steps = append(j.Steps, h.jobs.parts[path]...)
 		}
 	}
-	if j.fastest = j.Rate; was != nil && was.ID == j.ID {
+	if j.fastest = j.Rate; was != nil && (was.ID == j.ID || j.Inherited != nil) {
 		j.fastest = max(j.Rate, was.fastest)
 	}
 	switch {
 	case len(j.Steps) != j.Count:
 		h.violate(x, "job %s has %d of its %d steps", j.ID, len(j.Steps), j.Count)
 	case was == nil:
-	case was.ID != j.ID && !was.Ended():
+	case was.ID != j.ID && !was.Ended() && j.Inherited == nil:
 		h.violate(x, "job %s has replaced job %s, which was %s", j.ID, was.ID, was.State)
+	case was.ID != j.ID && !was.Ended():
+		h.inherit(x, j)
 	case was.ID == j.ID && was.Ended() && !j.Ended():
 		h.violate(x, "job %s is %s after its end", j.ID, j.State)
 	case j.State != "running" && was.State == "running":
@@ -191,12 +198,34 @@ func (h *History) jobHead(x *zkserver.Txn, c *zkserver.Change) {
 	}
 }
 
+// inherit is called before a job replaces the current one.
+func (h *History) inherit(x *zkserver.Txn, next *Job) {
+	for _, id := range h.jobPartitions() {
+		s := cmp.Or(h.jobs.inherited[id], h.stepOf(id))
+		if s == nil || !h.operations.reassignments[id].runs() || h.jobs.foreign[id] {
+			continue
+		}
+		if h.jobs.inherited[id] = s; !slices.ContainsFunc(next.Inherited.Changes, func(c JobStep) bool { return c.ID() == id }) {
+			h.violate(x, "job %s has replaced job %s without its reassignment of %v", next.ID, h.jobs.job.ID, id)
+		}
+	}
+}
+
+// jobPartitions returns the partitions that the job has a step for, or whose reassignments it has inherited.
+func (h *History) jobPartitions() []partition.ID {
+	ids := slices.SortedFunc(maps.Keys(h.jobs.inherited), partition.Compare)
+	for i := range h.jobs.job.Steps {
+		ids = append(ids, h.jobs.job.Steps[i].ID())
+	}
+	return ids
+}
+
 func (h *History) checkJobEnd(x *zkserver.Txn) {
 	underBroker := h.role.Holder != NoLeader && !h.role.Baton
-	for i := range h.jobs.job.Steps {
-		id := h.jobs.job.Steps[i].ID()
+	for _, id := range h.jobPartitions() {
 		_, deleted := h.operations.markers[id.Topic]
-		if h.stepOf(id) != nil && h.operations.reassignments[id].runs() && !deleted && !exemption.EndedWithoutBaton.If(underBroker) &&
+		if cmp.Or(h.jobs.inherited[id], h.stepOf(id)) != nil && h.operations.reassignments[id].runs() && !deleted &&
+			!exemption.EndedWithoutBaton.If(underBroker) &&
 			!exemption.OtherToolReassigns.If(h.jobs.foreign[id]) &&
 			!exemption.OfflineStepStays.If(h.states[id].Leader == NoLeader || h.jobs.offlineAt[id].After(h.jobs.job.running)) {
 			h.violate(x, "the job has ended while its step of %v runs", id)
@@ -242,6 +271,17 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	s := h.stepOf(id)
 	c := jobrules.Change{From: jobrules.Assignment{Replicas: was, Adding: moved.adding, Removing: moved.removing},
 		To: jobrules.Assignment{Replicas: now, Adding: m.adding, Removing: m.removing}}
+	if old := h.jobs.inherited[id]; old != nil {
+		if s != nil {
+			c.Step = jobrules.Step{Before: s.Before, After: s.After}
+		}
+		if s == nil || !h.fitsRecentState(id, c) {
+			s = old
+		}
+		if !m.runs() {
+			delete(h.jobs.inherited, id)
+		}
+	}
 	if s != nil {
 		if c.Step = (jobrules.Step{Before: s.Before, After: s.After}); c.Covers(target) {
 			h.jobs.targets[id] = append(h.jobs.targets[id], target)

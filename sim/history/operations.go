@@ -149,7 +149,8 @@ func (h *History) deletePartitions(topic string) {
 // checkReassignment checks that a replica has left the ISR before it is removed from the assignment. A step of a job that ends
 // without its target is judged by the in-sync replicas that it keeps.
 func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int32, m reassignment) {
-	endsEarly := h.stepOf(id) != nil && len(without(without(was, m.removing), h.states[id].ISR)) > 0
+	ofJob := h.stepOf(id) != nil || h.jobs.inherited[id] != nil
+	endsEarly := ofJob && len(without(without(was, m.removing), h.states[id].ISR)) > 0
 	for _, b := range was {
 		if slices.Contains(h.replicas[id], b) {
 			continue

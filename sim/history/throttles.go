@@ -126,12 +126,17 @@ func (h *History) mayThrottle(s setting, text string) bool {
 	}
 	var rate int64
 	_, _ = fmt.Sscan(text, &rate)
-	return slices.ContainsFunc(j.Steps, func(step JobStep) bool {
+	steps := j.Steps
+	if j.Inherited != nil {
+		steps = slices.Concat(steps, j.Inherited.Changes)
+	}
+	return slices.ContainsFunc(steps, func(step JobStep) bool {
 		if step.Move != nil {
 			return s == setting{rateOf(step.Move.Broker).entity, moveRateKey, ""} && 0 < rate && rate <= j.fastest
 		}
 		return slices.ContainsFunc(without(step.After, step.Before), func(broker int32) bool {
-			return s == step.entryOf(broker) && h.stepOf(step.ID()) != nil || s == rateOf(broker) && 0 < rate && rate <= j.fastest
+			hasStep := h.stepOf(step.ID()) != nil || h.jobs.inherited[step.ID()] != nil
+			return s == step.entryOf(broker) && hasStep || s == rateOf(broker) && 0 < rate && rate <= j.fastest
 		})
 	})
 }

@@ -5,7 +5,7 @@
 // A proposal is made in this order:
 //
 //  1. It does what was asked: it empties brokers, changes a replication factor, or repairs racks (required.go, racks.go).
-//     It replaces lost replicas (repair.go), and relieves nearly full disks (full_disks.go).
+//     It replaces lost replicas (repair.go), and relieves nearly full disks (full_disks.go). receivers.go has their choice.
 //  2. It moves and exchanges replicas as long as that pays for the bytes (moves.go, exchanges.go).
 //  3. It orders the steps so that no disk grows beyond 85 % (order.go).
 //  4. It chooses preferred leaders, which copies nothing (leaders.go).
@@ -20,6 +20,7 @@ import (
 
 	"baton/internal/base/units"
 	"baton/internal/model/job"
+	"baton/partition"
 	"baton/snapshot"
 )
 
@@ -31,10 +32,15 @@ type Options struct {
 	Empty  []int32 // brokers that give away all their replicas
 	To     []int32 // with Empty, the brokers that receive them; nil: all others
 	Factor int     // the new replication factor of Topics
-	Repair bool    // replace lost replicas, and relieve full disks; an open job counts as cancelled
+	Repair bool    // replace lost replicas, and relieve full disks; an open job is replaced
 
-	// Due, if it is set, limits a repair to some of the lost replicas. No disk is relieved then.
-	Due func(broker int32, topic string, partition int32) bool
+	// Due, if it is set, limits a repair to some of the lost replicas, and to the disks for which DueDisk returns true.
+	Due     func(broker int32, topic string, partition int32) bool
+	DueDisk func(DiskID) bool
+	// Settled, if it is set, keeps the replicas in their places for which it returns true, however full their disks are.
+	Settled func(broker int32, dir string, id partition.ID) bool
+	// Doubted, if it is set, names further last choices for a repair, and says for how many seconds each has held up a step.
+	Doubted func(broker int32) (seconds int64, is bool)
 
 	Topics        []string // only these topics change; nil: all. A * stands for any text.
 	ExcludeTopics []string // these topics do not change
@@ -55,9 +61,9 @@ type Options struct {
 	brief    bool // the search gets a small part of its effort
 	reviews  bool // the steps are given
 	approved bool // and an operator has seen them in this order
+	ofRepair bool // and a repair has proposed them
 
 	diskMoves []job.Step // given besides the targets
-	avoided   []int32    // brokers that a replaced job was emptying
 }
 
 // evensOut reports whether replicas may be copied for the sake of the load.
@@ -69,7 +75,12 @@ func (o *Options) evensOut() bool {
 func (o *Options) mayStopWrites() bool { return o.AcceptWriteStop && !o.evensOut() }
 
 // relieves reports whether replicas may be copied for the sake of a nearly full disk.
-func (o *Options) relieves() bool { return o.evensOut() || o.Repair && o.Due == nil }
+func (o *Options) relieves() bool {
+	return o.evensOut() || o.Repair && (o.Due == nil || o.DueDisk != nil)
+}
+
+// repairs reports whether the steps are those of a repair, which no trouble of other partitions may stop.
+func (o *Options) repairs() bool { return o.Repair || o.ofRepair }
 
 // replaces reports whether one broker takes exactly the place of another.
 func (o *Options) replaces() bool { return len(o.Empty) == 1 && len(o.To) == 1 }
@@ -94,7 +105,7 @@ func Propose(d *snapshot.Document, o Options) (*Proposal, error) {
 		o.Rate = DefaultRate
 	}
 	if o.Repair {
-		return proposeRepair(d, o, d.OpenJob())
+		return proposeRepair(d, o)
 	}
 	return compute(d, o)
 }
@@ -120,6 +131,7 @@ func (m *model) place() ([]*part, error) {
 	if err := m.doRequired(); err != nil {
 		return nil, err
 	}
+	m.keepReliefs()
 	m.relieveDisks()
 	m.improveReplicas()
 	order, err := m.orderSteps()
@@ -127,6 +139,7 @@ func (m *model) place() ([]*part, error) {
 		return nil, err
 	}
 	m.chooseLeaders(len(order) > 0)
+	m.spareLastChoices(order)
 	m.diskMoves = m.moveBetweenDisks(m.budgetAfter(order))
 	return order, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/base/units"
+	"baton/internal/model/brokerstate"
 	"baton/internal/model/job"
 	"baton/snapshot"
 )
@@ -28,13 +29,14 @@ func newModel(d *snapshot.Document, o *Options) (*model, error) {
 
 func (m *model) addCluster() error {
 	var deleted []deletedLog
-	if j := m.doc.OpenJob(); j != nil && (m.options.Preview || m.options.Repair) {
+	m.given = m.doc
+	if j := m.doc.OpenJob(); j != nil && (m.options.Preview || m.options.repairs()) {
 		m.cancels = j
 		m.doc, deleted = afterCancel(m.doc)
 	}
 	m.addBrokers()
 	m.release(deleted)
-	if err := cmp.Or(m.checkOptions(), checkIdle(m.doc), m.checkFactor()); err != nil {
+	if err := cmp.Or(m.checkOptions(), checkIdle(m.doc, m.options.repairs()), m.checkFactor()); err != nil {
 		return err
 	}
 	return m.addPartitions()
@@ -79,11 +81,16 @@ func (m *model) addBrokers() {
 		*b = broker{id: id, index: int32(i), info: m.doc.Broker(id), rack: noRack, rackName: m.doc.RackOf(id)}
 		b.addDisks()
 		_, b.excluded = image.MayReceive(id, cluster.Proposed)
-		if b.excluded == "" && wasEmptied(m.doc, id) && !o.reviews && !slices.Contains(o.To, id) && !slices.Contains(o.Brokers, id) {
+		if o.evensOut() {
+			b.excluded = cmp.Or(b.excluded, b.info.State().WhyNot(brokerstate.Lead))
+		}
+		// Automatic repair has no operator who could name the broker, so that is only its last choice.
+		named := o.reviews || o.Due != nil || slices.Contains(o.To, id) || slices.Contains(o.Brokers, id)
+		if b.excluded == "" && wasEmptied(m.doc, id) && !named {
 			b.excluded = emptied
 		}
-		if slices.Contains(o.avoided, id) {
-			b.excluded = cmp.Or(b.excluded, "was being emptied")
+		if o.Repair && avoidsSilent && b.info != nil && !slices.ContainsFunc(b.info.LogDirs, works) {
+			b.excluded = cmp.Or(b.excluded, "does not report its sizes")
 		}
 		if b.info != nil && b.info.LoadError != "" && !slices.Contains(o.Empty, id) {
 			m.silent = append(m.silent, id)
@@ -103,7 +110,10 @@ func (m *model) addBrokers() {
 			}
 		}
 	}
+	m.addDoubts()
 }
+
+func works(dir snapshot.LogDir) bool { return dir.Error == "" }
 
 // broker returns the broker with an id, or nil.
 func (m *model) broker(id int32) *broker {

@@ -17,7 +17,7 @@ type deletedLog struct {
 	size   int64
 }
 
-// afterCancel returns a snapshot with an open job as `job cancel` would leave it, because no other job can start before that. It does not
+// afterCancel returns a snapshot with an open job as `job cancel` would leave it. The steps of the next job begin there. It does not
 // change d. The figures of the disks still include the logs that it returns.
 func afterCancel(d *snapshot.Document) (_ *snapshot.Document, deleted []deletedLog) {
 	out := *d
@@ -43,10 +43,9 @@ func afterCancel(d *snapshot.Document) (_ *snapshot.Document, deleted []deletedL
 		}
 	}
 	for _, own := range j.WithOlderRates(d.ThrottleConfigs()).Throttles() {
-		if own.Topic != "" {
-			t := out.Topic(own.Topic)
+		if t := out.Topic(own.Topic); t != nil {
 			t.Throttles = withoutThrottle(t.Throttles, own)
-		} else if b := out.Broker(own.Broker); b != nil {
+		} else if b := out.Broker(own.Broker); b != nil && own.Topic == "" {
 			b.Throttles = withoutThrottle(b.Throttles, own)
 		}
 	}
@@ -89,4 +88,12 @@ func (m *model) release(deleted []deletedLog) {
 			b.disks[b.diskWith(l.dir)].discount(l.size)
 		}
 	}
+}
+
+// withoutJob is afterCancel for any snapshot.
+func withoutJob(d *snapshot.Document) *snapshot.Document {
+	if d.OpenJob() != nil {
+		d, _ = afterCancel(d)
+	}
+	return d
 }

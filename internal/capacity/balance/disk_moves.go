@@ -98,6 +98,8 @@ func (m *model) whyLogStays(p *part, b *broker) string {
 	switch {
 	case b.info.FutureOf(p.partitionID()) != nil:
 		return "it is being moved already: wait for the end of that move"
+	case m.isSettled(p, b):
+		return "it has just been moved there"
 	case !job.NameAllowsMove(p.partitionID()):
 		return "the name of its topic is too long for that: move it to another broker"
 	case 2*p.peakIn() > m.moveRate(b):

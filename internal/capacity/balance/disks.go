@@ -73,3 +73,15 @@ func (b *broker) diskFor(size int64) (best int16) {
 
 // fits reports whether a replica's disk has room for it.
 func (m *model) fits(r replica) bool { return r.size <= m.brokers[r.broker].disks[r.disk].Room() }
+
+// NearlyFullDisks returns the disks of a broker that are nearly full, even when it has freed the space of its deleted logs.
+func NearlyFullDisks(info *snapshot.Broker) (out []DiskID) {
+	b := broker{info: info}
+	b.addDisks()
+	for i := range b.disks {
+		if v := &b.disks[i]; v.settled().IsNearlyFull() {
+			out = append(out, DiskID{info.ID, v.path})
+		}
+	}
+	return out
+}

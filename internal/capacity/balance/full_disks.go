@@ -16,7 +16,8 @@ func (m *model) findFullDisks() {
 		}
 		m.addRunningMoves(b)
 		for j := range b.disks {
-			b.disks[j].wasFull = b.role == member && b.disks[j].settled().IsNearlyFull() && (len(b.disks) > 1 || !m.options.evensOut())
+			b.disks[j].wasFull = b.role == member && b.disks[j].settled().IsNearlyFull() && (len(b.disks) > 1 || !m.options.evensOut()) &&
+				(m.options.DueDisk == nil || m.options.DueDisk(DiskID{b.id, b.disks[j].path}))
 		}
 	}
 }
@@ -73,7 +74,7 @@ func (m *model) mayRelieve(p *part, r replica) bool {
 	b := &m.brokers[r.broker]
 	return p.stays == free && !r.copied && b.disks[r.disk].partOf(r.size) >= leastMove && b.info.FutureOf(p.partitionID()) == nil &&
 		2*p.peakIn() <= m.options.Rate && !slices.ContainsFunc(p.now, func(r replica) bool { return !r.inSync }) &&
-		!slices.ContainsFunc(p.info.Replicas, m.silent.Has)
+		!slices.ContainsFunc(p.info.Replicas, m.silent.Has) && !m.isSettled(p, b)
 }
 
 // relieve takes replicas from a disk until the rest can move within the broker.

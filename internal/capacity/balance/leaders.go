@@ -35,7 +35,7 @@ func (m *model) mayLead(p *part, i int) bool {
 		return false
 	}
 	first, r := p.now[0], p.now[i]
-	return i == 0 || r.inSync && m.brokers[r.broker].role == member && m.brokers[first.broker].role == member
+	return i == 0 || r.inSync && m.brokers[r.broker].mayLead() && m.brokers[first.broker].role == member
 }
 
 func (e *elector) handoff(at place) handoff {

@@ -12,11 +12,13 @@ import (
 type model struct {
 	doc     *snapshot.Document
 	options *Options
-	cancels *job.Progress // the open job that doc shows as cancelled, or nil
+	cancels *job.Progress      // the open job that doc shows as cancelled, or nil
+	given   *snapshot.Document // doc before that cancellation
 
 	brokers   []broker  // sorted by id
 	members   []*broker // the brokers that share the load
 	receivers []*broker // the members that may get replicas
+	doubts    []int     // the distinct values of broker.doubt among them, in order
 	racks     []int     // how many registered brokers stay in each rack that has any; empty if racks do not count
 	allRacks  int       // with those that have only offline or leaving brokers
 	silent    isr.Set   // the ids of the brokers that stay, and have failed to report their sizes
@@ -55,6 +57,7 @@ type broker struct {
 	role     role
 	excluded string // why it may not receive replicas: "is drained"
 	receives bool
+	doubt    int // above 0, it gets only the replicas that no broker with less doubt can take
 	rack     int32
 	rackName string // of an offline broker: its last one
 	disks    []volume

@@ -56,7 +56,7 @@ func (m *model) improveReplicas() {
 // movable reports whether the replica with index i may move for the sake of the load.
 func (m *model) movable(p *part, i int) bool {
 	r := p.now[i]
-	return r.copied || m.options.evensOut() && p.stays == free && !p.topic.internal && m.brokers[r.broker].role == member
+	return r.copied && !m.isPlanned(p, r) || m.options.evensOut() && p.stays == free && !p.topic.internal && m.brokers[r.broker].role == member
 }
 
 // moveQuickly makes single moves with two shortcuts for large clusters: it tries few receivers, and takes the replicas in portions.
@@ -160,9 +160,10 @@ func (mv *mover) bestMove(at place, tries int) (best move, bestScore int64) {
 	return best, bestScore
 }
 
-// mayMove reports whether the replica with index i may move to a broker, if that has room. The partition must not get less even.
+// mayMove reports whether the replica with index i may move to a broker, if that has room. The partition must not get less even, and
+// a last choice gets nothing that could stay where it is.
 func (m *model) mayMove(p *part, i int, to *broker) bool {
-	return m.rackGain(p, m.brokers[p.now[i].broker].rack, to.rack) >= 0 && to.receives && p.mayGet(to)
+	return m.rackGain(p, m.brokers[p.now[i].broker].rack, to.rack) >= 0 && to.receives && to.doubt == 0 && p.mayGet(to)
 }
 
 // extraBytes returns what it adds to the bytes that are copied if a replica takes the place of another one.

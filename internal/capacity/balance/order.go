@@ -122,11 +122,7 @@ func (m *model) gainOf(s *step) (gain int64) {
 }
 
 func (m *model) urgencyOf(s *step) job.Urgency {
-	after := make([]int32, len(s.after))
-	for i, r := range s.after {
-		after[i] = m.brokers[r.broker].id
-	}
-	switch u := s.jobStep(after).Urgency(m.conditionOf(s.part)); {
+	switch u := s.jobStep(m.idsOf(s.after)).Urgency(m.conditionOf(s.part)); {
 	case u != job.Ordinary:
 		return u
 	case s.topic.internal:

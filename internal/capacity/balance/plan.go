@@ -20,6 +20,8 @@ type Plan struct {
 	Steps   []job.Step `json:"steps"`
 	// Replaces is the command of the job that was cancelled for this repair.
 	Replaces string `json:"replaces,omitempty"`
+	// ReplacesJobID is the id of the job that this repair replaces in one transaction, unless it has ended by then.
+	ReplacesJobID string `json:"replacesJobId,omitempty"`
 
 	AcceptRacks   bool `json:"acceptRacks,omitempty"`
 	KeepThrottles bool `json:"keepThrottles,omitempty"`
@@ -29,6 +31,9 @@ type Plan struct {
 func (p *Proposal) Plan(d *snapshot.Document, o Options, command string) Plan {
 	plan := Plan{Command: command, Rate: cmp.Or(o.Rate, DefaultRate), Leaving: o.Empty, Offline: offlineBrokers(d), AcceptRacks: o.AcceptRacks,
 		KeepThrottles: o.KeepThrottles}
+	if j := d.OpenJob(); j != nil && o.Repair {
+		plan.ReplacesJobID = j.ID
+	}
 	hasDirs := false
 	for _, s := range p.Steps {
 		plan.Steps = append(plan.Steps, job.Step{Topic: s.Topic, Created: d.Topic(s.Topic).Created, Partition: s.Partition,
@@ -67,17 +72,49 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 	case n > job.MaxSteps:
 		return job.Job{}, TooManySteps(n)
 	}
-	if err := checkIdle(d); err != nil {
+	if p.ReplacesJobID != "" {
+		return p.checkReplacement(d)
+	}
+	if err := checkIdle(d, p.isRepair()); err != nil {
 		return job.Job{}, err
 	}
+	return p.check(d, d)
+}
+
+func (p *Plan) isRepair() bool { return (&job.Head{Command: p.Command}).IsRepair() }
+
+// checkReplacement is Check for a repair that replaces a job. That job goes on until then, and may have done some of the steps.
+func (p *Plan) checkReplacement(d *snapshot.Document) (job.Job, error) {
+	switch {
+	case !p.isRepair():
+		return job.Job{}, misuse("only a repair replaces a job: expected the command repair, or no replacesJobId")
+	case d.Job == nil || d.Job.ID != p.ReplacesJobID:
+		return job.Job{}, outdated("job %q is not the last one any more", p.ReplacesJobID)
+	}
+	rest, ended := *p, withoutJob(d)
+	rest.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s job.Step) bool {
+		state, _ := ended.StateOf(&s)
+		return state == job.StepDone && !changesNothing(s)
+	})
+	if len(rest.Steps) == 0 {
+		return job.Job{}, outdated("%s has done all steps of the repair", d.Job.Name())
+	}
+	if !d.Job.Complete() {
+		rest.Replaces = CommandToFinish(&d.Job.Head)
+	}
+	return rest.check(d, ended)
+}
+
+// check is Check when no job is in the way. d is given without its open job.
+func (p *Plan) check(given, d *snapshot.Document) (job.Job, error) {
 	if i := slices.IndexFunc(p.Steps, changesNothing); i >= 0 {
 		return job.Job{}, misuse("the step of %v changes nothing: expected other replicas after it than before", p.Steps[i].ID())
 	}
 	p, dropped := p.withoutOutdated(d)
 	o := Options{Empty: p.Leaving, Rate: p.Rate, AcceptRacks: p.AcceptRacks, KeepThrottles: p.KeepThrottles, approved: true,
-		AcceptWriteStop: true} // the consent is for single steps, and is checked below
+		ofRepair: p.isRepair(), AcceptWriteStop: true} // the consent is for single steps, and is checked below
 	o.diskMoves = slices.DeleteFunc(slices.Clone(p.Steps), func(s job.Step) bool { return s.Kind() == job.Reassigns })
-	checked, err := Review(d, p.targets(), o, nil)
+	checked, err := Review(given, p.targets(), o, nil)
 	if err != nil {
 		return job.Job{}, err
 	}
@@ -111,8 +148,8 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 	if j.DiskMoves = checked.DiskMoves; j.DiskMoves != len(o.diskMoves) {
 		return job.Job{}, outdated("a replica is in its new log directory already")
 	}
-	j.Leaving = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Leaving, stillEmpty(d, checked)))))
-	j.Repairs = repairedFailures(d, j.Steps)
+	j.Leaving = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Leaving, stillEmpty(given, checked)))))
+	j.Repairs = repairedFailures(d, j.Steps, p.isRepair())
 	if j.AcceptRacks = p.AcceptRacks; !p.AcceptRacks {
 		j.Racks = d.RacksOf(inDivisibleSteps(j.Steps))
 	}
@@ -128,23 +165,6 @@ func (p *Plan) acceptedWriteStops() (ids []partition.ID) {
 	}
 	slices.SortFunc(ids, partition.Compare)
 	return ids
-}
-
-// repairedFailures returns the failures whose replicas the steps remove.
-func repairedFailures(d *snapshot.Document, steps []job.Step) (out []job.Failure) {
-	for i := range steps {
-		s := &steps[i]
-		for _, id := range s.Removed() {
-			f, b := job.Failure{Broker: id}, d.Broker(id)
-			if b != nil {
-				f.Epoch = b.Epoch
-			}
-			if (b == nil || slices.Contains(d.Topic(s.Topic).Partition(s.Partition).FailedDirs, id)) && !f.In(out) {
-				out = append(out, f)
-			}
-		}
-	}
-	return out
 }
 
 // inDivisibleSteps returns the brokers of the steps that can end with some of their copies.
@@ -184,10 +204,10 @@ func outdated(format string, args ...any) error {
 }
 
 // stillEmpty returns the brokers that the last job has emptied, and that get nothing from a proposal. They have not been stopped yet, so
-// the next job has to keep new partitions away from them, too.
+// the next job has to keep new partitions away from them, too. A broker that a replaced job has not finished is an ordinary one again.
 func stillEmpty(d *snapshot.Document, p *Proposal) (ids []int32) {
 	for _, b := range p.Brokers {
-		if wasEmptied(d, b.ID) && b.Then.Replicas == 0 {
+		if d.Job != nil && slices.Contains(d.Job.Leaving, b.ID) && d.Broker(b.ID) != nil && b.Then.Replicas == 0 {
 			ids = append(ids, b.ID)
 		}
 	}
@@ -197,4 +217,25 @@ func stillEmpty(d *snapshot.Document, p *Proposal) (ids []int32) {
 // wasEmptied reports whether a job that has ended has emptied a broker, which has not been stopped since.
 func wasEmptied(d *snapshot.Document, id int32) bool {
 	return d.Job != nil && d.Job.State == job.Ended && slices.Contains(d.Job.Leaving, id)
+}
+
+// repairedFailures returns the failures whose replicas the steps remove. A repair removes or moves a working one only from a full disk.
+func repairedFailures(d *snapshot.Document, steps []job.Step, isRepair bool) (out []job.Failure) {
+	for i := range steps {
+		s := &steps[i]
+		brokers := s.Removed()
+		if s.Kind() == job.MovesLog {
+			brokers = []int32{s.Move.Broker}
+		}
+		for _, id := range brokers {
+			f, b := job.Failure{Broker: id}, d.Broker(id)
+			if b != nil {
+				f.Epoch, f.Full = b.Epoch, !slices.Contains(d.Topic(s.Topic).Partition(s.Partition).FailedDirs, id)
+			}
+			if (isRepair || !f.Full) && !f.In(out) {
+				out = append(out, f)
+			}
+		}
+	}
+	return out
 }

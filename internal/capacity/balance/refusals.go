@@ -46,8 +46,8 @@ func (m *model) unknownBroker(id int32) error {
 	return misuse("unknown broker %d: name one of the %s", id, brokerList(m.ids(func(*broker) bool { return true })))
 }
 
-// checkIdle checks that nothing else changes where replicas are.
-func checkIdle(d *snapshot.Document) error {
+// checkIdle checks that nothing else changes where replicas are. A repair only leaves out the partitions of another tool.
+func checkIdle(d *snapshot.Document, repairs bool) error {
 	if d.Migration != "" {
 		return refuse("a migration to KRaft has begun (%s): finish it or roll it back first", d.Migration)
 	}
@@ -55,7 +55,7 @@ func checkIdle(d *snapshot.Document) error {
 		return AnotherJob(j.Head)
 	}
 	for t, p := range d.AllPartitions() {
-		if p.Reassigning() && canEnd(d, t, p) {
+		if !repairs && p.Reassigning() && canEnd(d, t, p) {
 			return refuse("a reassignment of %s-%d is running: wait until `controller job` shows none, or cancel it with "+
 				"kafka-reassign-partitions", t.Name, p.Number)
 		}
@@ -64,7 +64,7 @@ func checkIdle(d *snapshot.Document) error {
 }
 
 // canEnd reports whether a reassignment can end without the return of a replica. One that cannot must not keep other partitions from
-// their repair. In a topic that is being deleted, it ends only with the deletion, which a failed disk holds up.
+// moving. In a topic that is being deleted, it ends only with the deletion, which a failed disk holds up.
 func canEnd(d *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition) bool {
 	c := d.ConditionOf(t, p)
 	return !t.Deleting && c.Leader >= 0 && d.BrokerState(c.Leader).May(brokerstate.BeTrusted) && c.Offline.SubsetOf(p.Removing)
@@ -207,11 +207,11 @@ func (m *model) checkLoad() error {
 			return refuse("broker %d has not reported its sizes (%s): try again in a minute; %s", b.id, info.LoadError, check)
 		case len(info.LogDirs) == 0:
 			return refuse("broker %d has not reported its sizes: try again in a minute; %s", b.id, check)
-		case !slices.ContainsFunc(info.LogDirs, func(dir snapshot.LogDir) bool { return dir.Error == "" }):
+		case !slices.ContainsFunc(info.LogDirs, works):
 			return refuse("all log directories of broker %d have failed: repair them, and restart the broker", b.id)
 		}
 	}
-	if m.options.approved { // the sizes have chosen the steps; now only those of the steps count
+	if m.options.approved || m.options.Repair { // only the sizes of the steps count
 		return nil
 	}
 	all, missing := 0, 0

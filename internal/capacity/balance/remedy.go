@@ -53,7 +53,7 @@ func (w Ways) with(broker int32, way Way) Ways {
 type Remedy struct {
 	// Lost has the way for the offline replicas of each broker, and Full for its disks that are nearly full.
 	Lost, Full Ways
-	Withheld   int32  // a drained, demoted or emptied broker that would get replicas, or give some from a full disk
+	Withheld   int32  // a drained or emptied broker that would get replicas, or give some from a full disk
 	Missing    string // why `repair` leaves out a lost replica
 	Refusal    string // why it makes no proposal now
 	RateInMB   int64  // the rate that a busy partition needs; 0: the default is enough
@@ -74,7 +74,7 @@ func RemedyOf(d *snapshot.Document) *Remedy {
 		p, err = Propose(d, o)
 	}
 	if err != nil {
-		r.Refusal = err.Error()
+		r.Refusal = Brief(err)
 	} else {
 		r.add(d, p, Directly)
 		for _, s := range p.Skipped {
@@ -89,8 +89,7 @@ func RemedyOf(d *snapshot.Document) *Remedy {
 	released := *d
 	released.Drained = slices.DeleteFunc(slices.Clone(d.Drained), func(id int32) bool { return d.Broker(id) != nil })
 	released.Job = nil
-	demoted := released.EndDemotions()
-	withholds := demoted || len(released.Drained) < len(d.Drained) || d.Job != nil && len(d.Job.Leaving) > 0
+	withholds := len(released.Drained) < len(d.Drained) || d.Job != nil && len(d.Job.Leaving) > 0
 	for _, o.AcceptRacks = range []bool{false, true} {
 		if o.AcceptRacks && len(r.Lost) == 0 { // the flag would also apply to the replicas that a withheld broker can take
 			r.try(d, d, o, WithLessEvenRacks)
@@ -113,6 +112,12 @@ func JobReplaces(d *snapshot.Document, p *snapshot.Partition, broker int32) bool
 	})
 }
 
+// avoidsHoldUp reports whether s does without the receiver that holds up the open step of its partition.
+func (s *Step) avoidsHoldUp(open *snapshot.PartitionStep) bool {
+	return open.HeldUp != nil && holdsUp(open, open.HeldUp.Receiver) && open.Adds(open.HeldUp.Receiver) &&
+		!slices.Contains(s.After, open.HeldUp.Receiver)
+}
+
 // try adds the proposal for a variant of the snapshot d, if there is one.
 func (r *Remedy) try(d, variant *snapshot.Document, o Options, way Way) {
 	p, err := Propose(variant, o)
@@ -133,7 +138,7 @@ func (r *Remedy) add(d *snapshot.Document, proposal *Proposal, way Way) {
 		}
 		for _, id := range s.Before {
 			switch {
-			case slices.Contains(s.After, id) || JobReplaces(d, p, id):
+			case slices.Contains(s.After, id) || JobReplaces(d, p, id) && !s.avoidsHoldUp(p.Step):
 			case slices.Contains(p.Offline, id):
 				r.Lost = r.Lost.with(id, way)
 			default:
@@ -142,7 +147,7 @@ func (r *Remedy) add(d *snapshot.Document, proposal *Proposal, way Way) {
 		}
 		for _, id := range slices.Concat(s.Before, s.After) {
 			changes := slices.Contains(s.Before, id) != slices.Contains(s.After, id) || s.Kind() == job.MovesLog && s.Move.Broker == id
-			if changes && !slices.Contains(p.Offline, id) && !d.BrokerState(id).May(brokerstate.Lead|brokerstate.Keep) {
+			if changes && !slices.Contains(p.Offline, id) && !d.BrokerState(id).May(brokerstate.Fill|brokerstate.Keep) {
 				r.Withheld = id
 			}
 		}

@@ -1,10 +1,11 @@
 package balance
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
+	"baton/internal/base/units"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/disk"
 	"baton/internal/model/job"
@@ -13,35 +14,45 @@ import (
 
 // This file replaces lost replicas, for Options.Repair. Unlike the other proposals, it does what fits, and says what the rest lacks.
 
-// proposeRepair copies to the brokers that a replaced job was emptying only if that repairs more. replaced may be nil.
-func proposeRepair(d *snapshot.Document, o Options, replaced *job.Progress) (*Proposal, error) {
-	all, err := compute(d, o)
-	if err != nil || replaced == nil || !slices.ContainsFunc(replaced.Leaving, func(id int32) bool { return d.Broker(id) != nil }) {
-		return all, err
+// proposeRepair leaves out the full disks if their steps are refused, so that they never stop the replacement of a lost replica.
+func proposeRepair(d *snapshot.Document, o Options) (*Proposal, error) {
+	p, refusal := compute(d, o)
+	if refusal == nil || !o.relieves() {
+		return p, refusal
 	}
-	o.avoided = replaced.Leaving
-	if p, err := compute(d, o); err == nil && p.Copies >= all.Copies && p.DiskMoves >= all.DiskMoves && len(p.Skipped) <= len(all.Skipped) {
-		return p, nil
+	o.DueDisk = func(DiskID) bool { return false }
+	p, err := compute(d, o)
+	if err != nil || len(p.Steps) == 0 {
+		return nil, refusal
 	}
-	return all, nil
+	p.Notes = append(p.Notes, "No full disk is relieved, because "+Brief(refusal)+".")
+	return p, nil
 }
 
-// RepairAfter proposes a repair again when the job that it replaces has ended, because steps of that job may have ended meanwhile. seen
-// is the snapshot of the proposal that the operator has approved.
-func RepairAfter(seen, d *snapshot.Document, o Options) (*Proposal, error) {
-	if err := checkIdle(d); err != nil {
-		return nil, err
+// Brief returns the refusal of a repair as a clause. One with commands has several lines, and the operator has to see them whole.
+func Brief(refusal error) string {
+	if first, _, hasMore := strings.Cut(refusal.Error(), "\n"); hasMore {
+		first, _, _ = strings.Cut(first, "): ")
+		return first + "); `controller repair --dry-run` prints the commands that remove them"
+	}
+	return refusal.Error()
+}
+
+// RepairAgain proposes a repair again when the operator has answered, because the job that it replaces has gone on meanwhile. seen is the
+// snapshot of the proposal that the operator has approved.
+func RepairAgain(seen, d *snapshot.Document, o Options) (*Proposal, error) {
+	if j := d.OpenJob(); j != nil && j.ID != seen.Job.ID {
+		return nil, outdated("%s has started meanwhile", j.Name())
 	}
 	for _, id := range offlineBrokers(d) {
 		if seen.Broker(id) != nil && d.Broker(id) == nil {
 			return nil, outdated("broker %d has gone offline", id)
 		}
 	}
-	o.Rate = cmp.Or(o.Rate, DefaultRate)
-	return proposeRepair(d, o, seen.Job)
+	return Propose(d, o)
 }
 
-// IsUnderWay reports whether the running job achieves all that a repair would. Replacing it would only delete its unfinished copies.
+// IsUnderWay reports whether the running job achieves all that a repair would. Replacing it would gain nothing.
 func (p *Proposal) IsUnderWay(d *snapshot.Document) bool {
 	j := d.OpenJob()
 	if j == nil || j.State != job.Running || slices.ContainsFunc(j.Waits, func(w job.Wait) bool { return w.NeedsOperator }) {
@@ -56,9 +67,48 @@ func (p *Proposal) IsUnderWay(d *snapshot.Document) bool {
 			if slices.Contains(s.Before, id) {
 				return !slices.Contains(s.After, id)
 			}
-			return !d.BrokerState(id).May(brokerstate.GetCopies|brokerstate.BeTrusted) || slices.Contains(now.FailedDirs, id)
+			return !d.BrokerState(id).May(brokerstate.GetCopies|brokerstate.BeTrusted) || slices.Contains(now.FailedDirs, id) ||
+				holdsUp(now.Step, id) && !slices.Contains(s.After, id)
 		})
 	})
+}
+
+// Repeats reports whether the open step of a partition adds and removes all the replicas that s does.
+func (s *Step) Repeats(open *snapshot.PartitionStep) bool {
+	change := job.Step{Before: s.Before, After: s.After}
+	return s.Kind() == job.Reassigns && open.Open() &&
+		!slices.ContainsFunc(change.Receivers(), func(id int32) bool { return !open.Adds(id) }) &&
+		!slices.ContainsFunc(change.Removed(), func(id int32) bool { return !open.Removes(id) })
+}
+
+// CommandToFinish returns the command that does the rest of a job which a repair replaces, with the flags that the job's name lacks. The
+// rate may be that of `job resume`. A second repair still names the job that the first one has replaced.
+func CommandToFinish(h *job.Head) string {
+	if h.Replaces != "" {
+		return h.Replaces
+	}
+	line := h.Command
+	switch {
+	case h.Rate == 0 || h.Rate == DefaultRate:
+	case h.Rate%units.MB == 0:
+		line += fmt.Sprintf(" --rate %dMB/s", h.Rate/units.MB)
+	default:
+		line += fmt.Sprintf(" --rate %dB/s", h.Rate)
+	}
+	if h.AcceptRacks {
+		line += " --accept-racks"
+	}
+	if h.KeepThrottles {
+		line += " --keep-throttles"
+	}
+	return line
+}
+
+// isSettled reports whether the options keep the replica on a broker in its place.
+func (m *model) isSettled(p *part, b *broker) bool {
+	i := on(p.before, b.index)
+	return m.options.Settled != nil && i >= 0 && p.info.Dir(i) < len(b.info.LogDirs) &&
+		m.options.Settled(b.id, b.info.LogDirs[p.info.Dir(i)].Path, p.partitionID())
 }
 
 // isInMaintenance reports whether an offline broker is drained, and expected to return.
@@ -103,10 +153,14 @@ func (m *model) replaceLost(p *part) {
 	}
 }
 
-// keepsRacks reports whether a partition is as even as before if r replaces the replica with index i.
+// keepsRacks reports whether a partition is as even as before if r replaces the replica with index i, or is added if that is negative.
 func (m *model) keepsRacks(p *part, i int, r replica) bool {
 	after := slices.Clone(p.now)
-	after[i] = r
+	if i < 0 {
+		after = append(after, r)
+	} else {
+		after[i] = r
+	}
 	return !m.lessEven(p.before, after)
 }
 
@@ -156,7 +210,7 @@ func (m *model) repairNotes(hasSteps bool) []string {
 		return notes
 	}
 	if m.cancels != nil && hasSteps && !m.options.ForKafkasTool {
-		notes = append(notes, fmt.Sprintf("The repair replaces %s. Complete copies are kept, and unfinished ones are deleted. "+
+		notes = append(notes, fmt.Sprintf("The repair replaces %s. Copies that it needs go on, and other unfinished ones are deleted. "+
 			"Steps that end meanwhile can change the receivers.", m.cancels.Name()))
 	}
 	for _, a := range m.doc.OfflineBrokers() {

@@ -73,7 +73,7 @@ func TestRepairDuringAJob(t *testing.T) {
 	d.Drained = ids{3}
 	wantSteps(t, propose(t, d, Options{Repair: true}), ids{1, 2}, ids{1, 3, 2})
 
-	_, err := RepairAfter(d, balancetest.WithRacks(tb, "", "").Add("orders", gb, 0, ids{1, 3}).Snapshot(), Options{Repair: true})
+	_, err := RepairAgain(d, balancetest.WithRacks(tb, "", "").Add("orders", gb, 0, ids{1, 3}).Snapshot(), Options{Repair: true})
 	wantError(t, err, false, "broker 3 has gone offline")
 }
 
@@ -194,10 +194,65 @@ func TestRemedyRaisesTheRateForABusyPartition(t *testing.T) {
 	}
 }
 
-func TestRemedyEndsADemotionBeforeItGivesUpRacks(t *testing.T) {
-	d := balancetest.WithRacks(tb, "a", "a", "b", "c").Add("orders", gb, 0, ids{1, 4, 8}).Snapshot()
+func TestDemotedBrokerIsTheLastChoice(t *testing.T) {
+	d := balancetest.WithRacks(tb, "a", "a", "b", "c", "b").Add("orders", gb, 0, ids{8, 1, 4}).Add("other", 100*gb, 0, ids{5}).Snapshot()
 	d.Away, d.Broker(3).Demoted = []snapshot.Away{{ID: 8, Rack: "b"}}, true
-	if r := RemedyOf(d); r.Lost.Of(8) != WithWithheld || r.Withheld != 3 || !d.Broker(3).Demoted {
-		t.Errorf("got %+v", r)
+	for _, o := range []Options{{Repair: true}, {Empty: ids{8}}} {
+		d.Drained = nil
+		if after := propose(t, d, o).Steps[0].After; !slices.Contains(after, 5) {
+			t.Errorf("beside another broker: %v", after)
+		}
+		d.Drained = ids{5}
+		p := propose(t, d, o)
+		if after := p.Steps[0].After; slices.Index(after, 3) < 1 {
+			t.Errorf("it should get the replica, and not lead: %v", after)
+		}
+		wantSameJob(t, "repair", d, o, p)
 	}
+}
+
+// The job copies orders-0 to broker 2, which has the most load.
+func TestRepairKeepsACopyThatAdvances(t *testing.T) {
+	for _, heldUp := range []*job.HeldUp{nil, {Receiver: 2, Seconds: 60}} {
+		d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 2, 9}).Add("other", 99*gb, 0, ids{2}).Snapshot()
+		j := job.Job{Head: job.Head{ID: "j", Command: "empty-broker 9", State: job.Running, Rate: 5 * mb},
+			Steps: []job.Step{{Topic: "orders", Before: ids{1, 9}, After: ids{1, 2}}}}
+		first := &d.Topics[0].Partitions[0]
+		first.Adding, first.Removing, first.ISR, d.Job = ids{2}, ids{9}, ids{1}, &job.Progress{Head: j.Head}
+		d.AddSteps(&j)
+		first.Step.HeldUp = heldUp
+		o, want := Options{Repair: true}, ids{1, 2 + int32(oneIf(heldUp != nil))}
+		p := propose(t, d, o)
+		wantSteps(t, p, want)
+		if p.IsUnderWay(d) != (heldUp == nil) || (RemedyOf(d).Lost.Of(9) == NoWay) != (heldUp == nil) {
+			t.Errorf("held up by %v: under way: %t, %+v", heldUp, p.IsUnderWay(d), RemedyOf(d))
+		}
+
+		plan := p.Plan(d, o, "repair")
+		plan.Steps = append(plan.Steps, job.Step{Topic: "other", Before: ids{3}, After: ids{1}}) // the job has overtaken it
+		if next, err := plan.Check(d); err != nil || len(next.Steps) != 1 || next.Replaces != "empty-broker 9 --rate 5MB/s" {
+			t.Errorf("got %+v, %v", next, err)
+		}
+		for id, text := range map[string]string{"": "is running", "i": "not the last one"} {
+			plan.ReplacesJobID = id
+			_, err := plan.Check(d)
+			wantError(t, err, false, text)
+		}
+		plan.ReplacesJobID, plan.Command = "j", "balance"
+		_, err := plan.Check(d)
+		wantError(t, err, true, "only a repair")
+	}
+}
+
+func TestThrottlesStopNoRepairOfALostReplica(t *testing.T) {
+	d := balancetest.WithRacks(tb, "", "", "").Add("orders", gb, 0, ids{1, 9}).
+		Add("other", 23*gb, 0, slices.Repeat([]ids{{1}}, 40)...).Snapshot()
+	for i := range d.Brokers {
+		d.Brokers[i].Throttles = map[string]string{job.RateKey: "50000000"}
+	}
+	p := propose(t, d, Options{Repair: true})
+	wantSteps(t, p, ids{1, 2})
+	wantText(t, p, "can change the rate of the copies (broker 2 has a rate)")
+	wantText(t, p, "No full disk is relieved, because throttles")
+	wantSameJob(t, "repair", d, Options{Repair: true}, p)
 }

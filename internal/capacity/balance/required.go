@@ -84,13 +84,13 @@ func (m *model) changeFactor(p *part) error {
 	return nil
 }
 
-// bestPlace returns the best new replica for a partition that gives up the one with index skip. The rack counts more than any load.
-func (m *model) bestPlace(p *part, skip int) (best replica, bestGain int64, found bool) {
+// bestPlaceUpTo is bestPlace among the brokers with at most some doubt. The rack counts more than any load.
+func (m *model) bestPlaceUpTo(doubt int, p *part, skip int) (best replica, bestGain int64, found bool) {
 	fewest := 0
 	m.work += int64(len(m.receivers))
 	for _, b := range m.receivers {
 		n := m.neighbours(p, skip, b.rack)
-		if found && n > fewest || !p.mayGet(b) {
+		if found && n > fewest || b.doubt > doubt || !p.mayGet(b) {
 			continue
 		}
 		r := p.replicaOn(b)

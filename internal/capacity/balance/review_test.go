@@ -131,6 +131,9 @@ func wantSameJob(t testing.TB, name string, d *snapshot.Document, o Options, p *
 		return
 	}
 	plan := p.Plan(d, o, "test")
+	if o.Repair {
+		plan.Command = "repair"
+	}
 	j, err := plan.Check(d)
 	if err != nil || !slices.EqualFunc(j.Steps, p.Steps, func(a job.Step, b Step) bool {
 		return a.Topic == b.Topic && a.Partition == b.Partition && slices.Equal(a.After, b.After) && a.Bytes() == b.Bytes

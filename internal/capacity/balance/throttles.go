@@ -63,7 +63,7 @@ func (m *model) checkCopies(order []*part) error {
 		return refuse("%s gets %s, which is more than half of the rate of %s, so its copy might never end: use --rate %dMB/s or more",
 			busiest.name(), units.Rate(in), units.Rate(m.options.Rate), busiest.leastRateInMB())
 	}
-	causes, commands := m.throttlesInTheWay(configs, order)
+	causes, commands := m.throttlesInTheWay(configs, order, m.ignoresThrottles)
 	if len(commands) == 0 {
 		return nil
 	}
@@ -78,13 +78,26 @@ func (m *model) checkCopies(order []*part) error {
 		strings.Join(commands, "\n  "))
 }
 
+// ignoresThrottles reports whether a step of a repair restores redundancy. A job starts such a step whatever another tool has set.
+func (m *model) ignoresThrottles(p *part) bool {
+	return m.options.repairs() && p.jobStep(m.idsOf(p.now)).Repairs(m.conditionOf(p))
+}
+
+func (m *model) idsOf(replicas []replica) []int32 {
+	ids := make([]int32, len(replicas))
+	for i, r := range replicas {
+		ids[i] = m.brokers[r.broker].id
+	}
+	return ids
+}
+
 // throttlesInTheWay returns the settings beside which a job cannot set its own, and the commands that remove them.
-func (m *model) throttlesInTheWay(configs *job.Configs, order []*part) (causes, commands []string) {
+func (m *model) throttlesInTheWay(configs *job.Configs, order []*part, ignored func(*part) bool) (causes, commands []string) {
 	found := func(entity, key, format string, args ...any) {
 		causes, commands = append(causes, fmt.Sprintf(format, args...)), append(commands, job.RemoveCommand(entity, key))
 	}
 	receives := make([]bool, len(m.brokers))
-	for _, b := range m.copiesOf(order) {
+	for _, b := range m.copiesOf(slices.DeleteFunc(slices.Clone(order), ignored)) {
 		if entity := job.BrokerEntity(b.id); !receives[b.index] && configs.Of(entity)[job.RateKey] != "" {
 			found(entity, job.RateKey, "broker %d has a rate", b.id)
 		}
@@ -108,7 +121,8 @@ func (m *model) throttlesInTheWay(configs *job.Configs, order []*part) (causes, 
 				found(entity, job.Leader.ListKey(), "broker %d cannot parse the list for leaders of %s, so it would not throttle", id, p.name())
 			}
 		}
-		if rate := configs.Rate(job.Leader, p.partitionID(), p.info.Leader); p.topic != slowing && p.copies() > 0 && rate > 0 {
+		rate := configs.Rate(job.Leader, p.partitionID(), p.info.Leader)
+		if p.topic != slowing && p.copies() > 0 && rate > 0 && !ignored(p) {
 			slowing = p.topic
 			found(entity, job.Leader.ListKey(), "broker %d sends %s at %s", p.info.Leader, p.name(), units.Rate(rate))
 		}
@@ -173,8 +187,14 @@ func (m *model) checkKeptThrottles(configs *job.Configs, order []*part) error {
 	return nil
 }
 
-// throttleNotes warns of what a job would be refused for, if the proposal becomes a file.
+// throttleNotes warns of what a job would be refused for, if the proposal becomes a file, and of the throttles that a repair ignores.
 func (m *model) throttleNotes(order []*part) []string {
+	if m.options.Repair && !m.options.KeepThrottles {
+		if causes, commands := m.throttlesInTheWay(m.doc.ThrottleConfigs(), order, func(*part) bool { return false }); len(causes) > 0 {
+			return []string{fmt.Sprintf("Throttles that are set already can change the rate of the copies (%s). `%s` removes the first one.",
+				some(causes, len(causes)), commands[0])}
+		}
+	}
 	if m.options.KeepThrottles && m.options.ForKafkasTool {
 		if err := m.checkKeptThrottles(m.doc.ThrottleConfigs(), order); err != nil {
 			return []string{"The duration does not hold: " + err.Error() + "."}

@@ -41,11 +41,12 @@ const (
 	Return                        // it is expected back when it is offline
 	Grow                          // it gets new partitions although another broker could
 	Start                         // it is in the first ISR of a partition although another replica is online
+	Fill                          // a job may copy replicas to it, at least if no other broker can take them
 
-	GetLeaders  = Work | Lead       // leaders are moved to it
-	GetRepairs  = Work | Receive    // it gets replicas that Baton adds by itself, and that can wait for a better broker
-	GetCopies   = GetRepairs | Lead // it gets replicas from a proposal or a job
-	GetBalanced = GetCopies | Keep  // and an operator need not name it for that
+	GetLeaders  = Work | Lead             // leaders are moved to it
+	GetRepairs  = Work | Receive          // it gets replicas that Baton adds by itself, and that can wait for a better broker
+	GetCopies   = GetRepairs | Fill       // it gets replicas from a proposal or a job
+	GetBalanced = GetCopies | Lead | Keep // also for the sake of the load, and although another broker could
 )
 
 // table has what each state forbids. The first row that applies gives the reason.
@@ -60,9 +61,9 @@ var table = [...]struct {
 	{ShuttingDown, "is shutting down", Work | Receive},
 	{Suspected, "accepts no connections", Serve | Work | BeTrusted | Start},
 	{Forgotten, "is forgotten", Return},
-	{Stalled, "is stalled", BeTrusted | Lead | Start},
+	{Stalled, "is stalled", BeTrusted | Lead | Start | Fill},
 	{Unresponsive, "does not answer Baton", BeTrusted},
-	{Drained, "is drained", Lead},
+	{Drained, "is drained", Lead | Fill},
 	{Demoted, "was stalled", Lead | Grow | Start},
 	{BeingEmptied, "is being emptied", Keep},
 	{DiskFull, "has a nearly full disk", Grow},

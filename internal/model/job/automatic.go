@@ -5,11 +5,13 @@ import (
 	"slices"
 )
 
-// Failure is a broker that is offline, or that has a failed log directory.
+// Failure is a broker that is offline, or that has a failed log directory or a nearly full disk.
 type Failure struct {
 	Broker int32 `json:"broker"`
-	// Epoch is the broker epoch under which a log directory has failed; absent: the broker is offline.
+	// Epoch is the broker epoch under which its disk has failed or is full; absent: the broker is offline.
 	Epoch int64 `json:"brokerEpoch,omitempty"`
+	// Full: a disk is nearly full, and its replicas work.
+	Full bool `json:"fullDisk,omitempty"`
 }
 
 // OfDisk reports whether the broker is online.
@@ -17,10 +19,15 @@ func (f Failure) OfDisk() bool { return f.Epoch != 0 }
 
 // In reports whether a list has the failure. A directory that still fails after a restart is the same failure.
 func (f Failure) In(list []Failure) bool {
-	return slices.ContainsFunc(list, func(other Failure) bool { return other.Broker == f.Broker && other.OfDisk() == f.OfDisk() })
+	return slices.ContainsFunc(list, func(other Failure) bool {
+		return other.Broker == f.Broker && other.OfDisk() == f.OfDisk() && other.Full == f.Full
+	})
 }
 
 func (f Failure) String() string {
+	if f.Full {
+		return fmt.Sprint("the full disk of broker ", f.Broker)
+	}
 	if f.OfDisk() {
 		return fmt.Sprint("the failed log directory of broker ", f.Broker)
 	}
@@ -37,6 +44,26 @@ func (h *Head) Decline() {
 			h.Declined = append(slices.Clip(h.Declined), f)
 		}
 	}
+}
+
+// IsFor reports whether the job repairs a failure, whoever has started it.
+func (h *Head) IsFor(f Failure) bool { return f.In(h.Failures) || f.In(h.Repairs) }
+
+// KeepMoves adds the running moves between disks of the job that this one replaces. A broker cannot cancel a move, so it would go on
+// without a throttle. A replica that this job moves or removes itself is left out.
+func (j *Job) KeepMoves(replaced []StepStatus) {
+	for _, old := range replaced {
+		if old.Kind() != MovesLog || old.State != StepRunning || len(j.Steps) == MaxSteps {
+			continue
+		}
+		changes := func(s Step) bool {
+			return s.ID() == old.ID() && (!slices.Contains(s.After, old.Move.Broker) || s.Kind() == MovesLog && s.Move.Broker == old.Move.Broker)
+		}
+		if !slices.ContainsFunc(j.Steps, changes) {
+			j.Steps = append(j.Steps, old.Step)
+		}
+	}
+	j.Head.Steps, j.DiskMoves = len(j.Steps), CountDiskMoves(j.Steps)
 }
 
 // Withdraw cancels a running automatic repair, so that another one can follow.

@@ -31,13 +31,13 @@ type Head struct {
 	Steps   int    `json:"steps"`
 	Rate    int64  `json:"rate"` // the most bytes a second at which each broker receives its copies
 
-	// Replaces is the command of the job that was cancelled for this repair.
+	// Replaces is the command of the job that this repair has replaced.
 	Replaces string `json:"replaces,omitempty"`
 	// Inherited is what that job had begun; absent: it had ended.
 	Inherited *Inherited `json:"inherited,omitempty"`
 	// Failures are those for which automatic repair has started the job; absent: an operator has started it.
 	Failures []Failure `json:"automaticFor,omitempty"`
-	// Repairs are the failures whose lost replicas the job replaces.
+	// Repairs are the failures whose lost replicas the job replaces, or whose disks it relieves.
 	Repairs []Failure `json:"repairs,omitempty"`
 	// Declined are the failures whose repair an operator has cancelled. Each job inherits them, until they have ended.
 	Declined []Failure `json:"declinedRepairs,omitempty"`

@@ -13,7 +13,9 @@ import (
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
 	"baton/internal/model/news"
+	"baton/node/internal/repair"
 	"baton/node/internal/session"
+	"baton/snapshot"
 	"baton/zkstore"
 )
 
@@ -46,7 +48,8 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	if err != nil {
 		return job.Head{}, err
 	}
-	if _, err := c.active(ctx); err != nil {
+	t, err := c.active(ctx)
+	if err != nil {
 		if brokerIsActive(v) && !admin.IsNotBegun(err) {
 			err = admin.Refused("nothing was changed: %s", admin.OnlyWatches)
 		}
@@ -56,21 +59,32 @@ func (c *Commands) StartJob(ctx context.Context, plan balance.Plan, req admin.Re
 	if err != nil {
 		return job.Head{}, err
 	}
-	j, err := plan.Check(d)
-	if e, ok := errors.AsType[*balance.Error](err); ok && e.Usage {
-		return job.Head{}, admin.Usage("%w", err)
-	} else if err != nil {
-		return job.Head{}, admin.Refused("nothing was changed: %w", err)
-	}
-	if err := checkIdentities(j.Steps); err != nil {
+	check := func(d *snapshot.Document) (job.Job, error) { return approvedJob(&plan, d, req, begun) }
+	j, err := check(d)
+	if err != nil {
 		return job.Head{}, err
 	}
-	j.ID = zkstore.NewJobID(begun)
-	j.Who, j.Why, j.Since = shortened(req.Who), shortened(req.Why), begun.UnixMilli()
-	j.OwnRates = job.Rates{} // without it, the job would count as that of an older release
+	if d.OpenJob() != nil { // the plan may replace it, so it is worth holding that job
+		h, err := repair.Replace(ctx, t, store, c.View, check)
+		return h, jobError(err)
+	}
 	ctx, cancel := context.WithTimeout(ctx, storeJobWait)
 	defer cancel()
 	return j.Head, jobError(store.StartJob(ctx, j))
+}
+
+// approvedJob makes a job of an operator's plan, if the cluster still allows it.
+func approvedJob(plan *balance.Plan, d *snapshot.Document, req admin.Request, at time.Time) (job.Job, error) {
+	j, err := plan.Check(d)
+	if e, ok := errors.AsType[*balance.Error](err); ok && e.Usage {
+		return j, admin.Usage("%w", err)
+	} else if err != nil {
+		return j, admin.Refused("nothing was changed: %w", err)
+	}
+	j.ID = zkstore.NewJobID(at)
+	j.Who, j.Why, j.Since = shortened(req.Who), shortened(req.Why), at.UnixMilli()
+	j.OwnRates = job.Rates{} // without it, the job would count as that of an older release
+	return j, checkIdentities(j.Steps)
 }
 
 // checkIdentities refuses steps whose topic this Baton has created and not read back yet. Without its czxid, the job would also move a
@@ -92,10 +106,12 @@ func shortened(text string) string { return phrase.Shorten(text, maxJobText) }
 func jobError(err error) error {
 	running, isRunning := errors.AsType[*zkstore.JobRunningError](err)
 	switch {
-	case err == nil || admin.KindOf(err) == admin.KindRefused:
+	case err == nil || admin.KindOf(err) == admin.KindRefused || admin.KindOf(err) == admin.KindUsage:
 		return err
 	case isRunning:
 		return admin.Refused("nothing was changed: %w", balance.AnotherJob(running.Other))
+	case errors.Is(err, zkstore.ErrJobChanged), errors.Is(err, repair.ErrNotHeld):
+		return admin.Refused("nothing was changed: %w: run the command again", err)
 	case errors.Is(err, zkstore.ErrNoJob), errors.Is(err, zkstore.ErrInvalid):
 		return admin.Refused("nothing was changed: %w", err)
 	}

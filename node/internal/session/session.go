@@ -88,6 +88,7 @@ type Records interface {
 type Jobs interface {
 	ReadJobHead(ctx context.Context) (*job.Head, error)
 	StartJob(ctx context.Context, j job.Job) error
+	ReplaceJob(ctx context.Context, fence epoch.Fence, seen job.Head, j job.Job) error
 	ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error)
 	EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJob, error)
 }

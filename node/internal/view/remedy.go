@@ -109,11 +109,6 @@ func damageOf(d *snapshot.Document) string {
 		return ""
 	}
 	text := fmt.Sprint(lost, leaderless, len(d.Brokers), d.Drained, d.Forgotten, usage.NeedsRoom(d))
-	for i := range d.Brokers {
-		if d.Brokers[i].Demoted {
-			text += fmt.Sprint(" demoted ", d.Brokers[i].ID)
-		}
-	}
 	if j := d.Job; j != nil {
 		text += fmt.Sprint(j.ID, j.State, j.Leaving)
 	}
