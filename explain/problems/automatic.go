@@ -18,8 +18,23 @@ func (s *scan) announceRepair(c *Cause, o origin) {
 }
 
 func (s *scan) isAbout(outlook autorepair.Outlook, o origin) bool {
+	if outlook.Full {
+		return false
+	}
 	if outlook.OfDisk() {
 		return o.kind == logDirectory && o.broker == outlook.Broker
 	}
 	return o.kind == brokerForgotten && o.broker == outlook.Broker || o.kind == brokersOffline && slices.Contains(s.down, outlook.Broker)
+}
+
+// announceRelief is announceRepair for a cause about nearly full disks.
+func (f *Facts) announceRelief(c Cause, disks []brokerDisk) Cause {
+	var texts []string
+	for _, outlook := range f.AutoRepair {
+		if outlook.Full && slices.ContainsFunc(disks, func(d brokerDisk) bool { return d.broker == outlook.Broker && d.NearlyFull }) {
+			texts = append(texts, outlook.String())
+		}
+	}
+	c.Details = append(c.Details, some(texts)...)
+	return c
 }

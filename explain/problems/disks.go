@@ -44,10 +44,10 @@ func (f *Facts) fillingDisks() (out []Cause) {
 		relieved = balance.BenefitOf(f.Cluster).Relieved
 	}
 	if len(filling) > 0 {
-		out = append(out, f.fillingCause(filling, relieved))
+		out = append(out, f.announceRelief(f.fillingCause(filling, relieved), filling))
 	}
 	if len(full) > 0 {
-		out = append(out, f.fullCause(full, relieved))
+		out = append(out, f.announceRelief(f.fullCause(full, relieved), full))
 	}
 	return out
 }

@@ -1,4 +1,7 @@
-// Package autorepair decides when lost replicas are replaced without a command. The proposal is that of `baton repair`.
+// Package autorepair decides when `baton repair --yes` runs without a command. There is one rule: when a lost replica or a full disk is
+// due, and no advancing step covers it, the proposal of `repair` replaces the job, unless it would only repeat what that job is trying.
+//
+// This file says what is due, covered.go what the open job covers, proposal.go what replaces it, and memory.go what it avoids.
 //
 // The package does no I/O and reads no clock: the time is that of the snapshot. Package node/internal/repair acts on its decisions.
 package autorepair
@@ -10,9 +13,9 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/capacity/balance"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/job"
-	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -20,13 +23,24 @@ import (
 // Pause returns the time between two attempts. After `job cancel`, it also lets the operator start the next job first.
 func Pause(delay time.Duration) time.Duration { return min(delay, time.Minute) }
 
+// Settings are those of the configuration.
+type Settings struct {
+	Delay        time.Duration
+	FullDisks    bool
+	LoadInterval time.Duration
+}
+
+// secondMeasurement is the longest time between the two measurements that have to find a disk nearly full.
+const secondMeasurement = 30 * time.Second
+
 // Outlook says what automatic repair does about a failure.
 type Outlook struct {
 	job.Failure
-	Since   time.Time // its first replica has been offline at least since then
-	Begins  time.Time
-	Running bool
-	WhyNot  string // the rest of a sentence after "because"; empty if it begins or runs
+	Since    time.Time // its first replica has been offline at least since then, or its disk full
+	Begins   time.Time
+	Replaces string // the name of the open job
+	Running  bool
+	WhyNot   string // the rest of a sentence after "because"; empty if it begins or runs
 }
 
 func (o Outlook) String() string {
@@ -35,6 +49,8 @@ func (o Outlook) String() string {
 		return fmt.Sprintf("Automatic repair will not begin for %v, because %s.", o.Failure, o.WhyNot)
 	case o.Running:
 		return fmt.Sprintf("Automatic repair has begun for %v.", o.Failure)
+	case o.Replaces != "":
+		return fmt.Sprintf("Automatic repair will begin for %v at %s, and replace %s.", o.Failure, moment(o.Begins), o.Replaces)
 	}
 	return fmt.Sprintf("Automatic repair will begin for %v at %s.", o.Failure, moment(o.Begins))
 }
@@ -47,66 +63,92 @@ type replica struct {
 	id partition.ID
 }
 
-// Watch follows the lost replicas during one claim.
+// Watch follows the lost replicas and the full disks during one claim.
 type Watch struct {
 	// Connected is when the ZooKeeper session began. Before that, a broker may have returned unnoticed.
 	Connected time.Time
 	since     map[replica]time.Time
+	fullSince map[balance.DiskID]time.Time // the first of the measurements that have all found a disk nearly full
+	memory
 }
 
-// Decision is what follows from one snapshot.
+// Decision is what follows from one snapshot. It is valid until the next one.
 type Decision struct {
 	Outlooks []Outlook     // by broker
-	Due      []job.Failure // a job for these should start now
+	Due      []job.Failure // the open job may not be enough for these, so they need a proposal now
 	Over     []job.Failure // the declined failures that have ended
-	Withdraw string        // why the running automatic repair has to make way for another one; empty: it does not
 
+	Settings
+	*Watch
 	doc   *snapshot.Document
-	delay time.Duration
-	since map[replica]time.Time
+	stuck map[int32]bool // the receivers that have held up a step for too long
 }
 
 // Decide needs at least the unhealthy partitions of a snapshot.
-func (w *Watch) Decide(d *snapshot.Document, delay time.Duration) *Decision {
+func (w *Watch) Decide(d *snapshot.Document, s Settings) *Decision {
+	c := &Decision{Over: endedFailures(d), Settings: s, Watch: w, doc: d}
 	first := w.findLost(d)
-	out := &Decision{Over: endedFailures(d), doc: d, delay: delay, since: w.since}
-	earliest, obstacle := earliestStart(d, delay)
-	for _, f := range slices.SortedFunc(maps.Keys(first), func(a, b job.Failure) int { return cmp.Compare(a.Broker, b.Broker) }) {
-		o := Outlook{Failure: f, Since: first[f], Begins: later(first[f].Add(delay), earliest), WhyNot: cmp.Or(whyLeftOut(d, f), obstacle)}
-		due := !o.Begins.After(d.Taken)
-		switch j := d.OpenJob(); {
-		case j != nil && j.State != job.Cancelling && f.In(j.Failures):
-			o.Running, o.WhyNot = true, ""
-		case o.WhyNot != "":
-		case j != nil && j.Automatic() && j.State == job.Running && jobNeeds(d, f):
-			if due {
-				out.Withdraw = fmt.Sprintf("it needs %v, whose replicas have to be replaced, too", f)
-			}
-		case j != nil:
-			o.WhyNot = j.Name() + " has not ended"
-		case due:
-			out.Due = append(out.Due, f)
+	maps.Copy(first, w.findFull(d, s))
+	w.noteReceivers(d, s.Delay)
+	c.findStuck()
+	open := c.uncovered()
+	for _, f := range slices.SortedFunc(maps.Keys(first), compareFailures) {
+		wait, calm := s.Delay, s.Delay
+		if f.Full {
+			wait, calm = min(s.LoadInterval, secondMeasurement), 0
 		}
-		out.Outlooks = append(out.Outlooks, o)
+		earliest, obstacle := earliestStart(d, calm, Pause(s.Delay))
+		o := Outlook{Failure: f, Since: first[f], Begins: later(first[f].Add(wait), earliest), WhyNot: cmp.Or(whyLeftOut(d, f), obstacle)}
+		isDue, isOpen := open[f]
+		if f.Full { // only a proposal has all steps that may cover it
+			isDue, isOpen = !o.Begins.After(d.Taken), true
+		}
+		if o.WhyNot == "" && isDue && !earliest.After(d.Taken) {
+			c.Due = append(c.Due, f)
+		}
+		switch j := d.OpenJob(); {
+		case j == nil:
+		case j.State == job.Running && f.In(j.Failures) && !f.In(j.Declined):
+			o.Running, o.WhyNot = true, ""
+		case !isOpen:
+			o.WhyNot = j.Name() + " replaces its replicas"
+		default:
+			o.Replaces = j.Name()
+		}
+		c.Outlooks = append(c.Outlooks, o)
 	}
-	if j := d.OpenJob(); j != nil && j.Automatic() && j.State == job.Running && obstacle == "" && !earliest.After(d.Taken) {
-		out.Withdraw = cmp.Or(out.Withdraw, w.whyStuck(d, delay))
-	}
-	return out
+	return c
 }
 
-// whyStuck names a running step that has had no leader for the whole delay. It would keep all later repairs from starting. Its cause need
-// not be a new failure that is due: it can be a further disk of the same broker, or a drained broker.
-func (w *Watch) whyStuck(d *snapshot.Document, delay time.Duration) string {
-	for t, p := range d.AllPartitions() {
-		isRecent := func(id int32) bool {
-			return cmp.Or(w.since[replicaOf(d, id, t.Name, p.Number)], d.Taken).Add(delay).After(d.Taken)
-		}
-		if p.Step.Runs() && !d.LeaderOnline(p) && isr.Set(p.ISR).SubsetOf(p.Offline) && !slices.ContainsFunc(p.Offline, isRecent) {
-			return fmt.Sprintf("%s-%d has no leader to copy from", t.Name, p.Number)
+func compareFailures(a, b job.Failure) int {
+	return cmp.Or(cmp.Compare(a.Broker, b.Broker), cmp.Compare(a.String(), b.String()))
+}
+
+// hasWaited reports whether the delay of a lost replica is over. A failover begins it again, but not for a step of an automatic repair.
+func (c *Decision) hasWaited(r replica, p *snapshot.Partition) bool {
+	since, lost := c.since[r]
+	j := c.doc.OpenJob()
+	return lost && (c.doc.Taken.Sub(since) >= c.Delay || j != nil && r.In(j.Failures) && p.Step.Removes(r.Broker))
+}
+
+// findFull notes since when each disk is nearly full, and returns the earliest of these times for each broker.
+func (w *Watch) findFull(d *snapshot.Document, s Settings) map[job.Failure]time.Time {
+	since, first := map[balance.DiskID]time.Time{}, map[job.Failure]time.Time{}
+	for i := 0; s.FullDisks && d.Load != nil && i < len(d.Brokers); i++ {
+		b := &d.Brokers[i]
+		for _, id := range balance.NearlyFullDisks(b) {
+			since[id] = cmp.Or(w.fullSince[id], d.Load.Taken)
+			if f := fullDiskOf(b); first[f].IsZero() || since[id].Before(first[f]) {
+				first[f] = since[id]
+			}
 		}
 	}
-	return ""
+	w.fullSince = since
+	return first
+}
+
+func fullDiskOf(b *snapshot.Broker) job.Failure {
+	return job.Failure{Broker: b.ID, Epoch: b.Epoch, Full: true}
 }
 
 // findLost notes since when each lost replica is offline, and returns the earliest of these times for each failure. Brokers do not say when
@@ -145,8 +187,8 @@ func replicaOf(d *snapshot.Document, broker int32, topic string, number int32) r
 }
 
 // earliestStart returns when the cluster as a whole allows a repair, or why it does not. Two thirds of the brokers have to be online for
-// the whole delay. Otherwise the last brokers to start after a long outage would be replaced.
-func earliestStart(d *snapshot.Document, delay time.Duration) (at time.Time, obstacle string) {
+// the time calm. Otherwise the last brokers to start after a long outage would be replaced.
+func earliestStart(d *snapshot.Document, calm, pause time.Duration) (at time.Time, obstacle string) {
 	var registered []time.Time
 	for i := range d.Brokers {
 		if b := &d.Brokers[i]; b.State().May(brokerstate.Work) {
@@ -160,33 +202,32 @@ func earliestStart(d *snapshot.Document, delay time.Duration) (at time.Time, obs
 		return at, "Baton's view of the cluster may be outdated"
 	case len(registered) < needed:
 		return at, "more than a third of the brokers are offline"
-	case anyPartition(d, func(p *snapshot.Partition) bool { return p.Rescue != nil && p.Rescue.Comparing }):
-		return at, "partitions wait for a comparison of logs"
 	}
 	slices.SortFunc(registered, time.Time.Compare)
-	at = registered[needed-1].Add(delay)
-	if j := d.Job; j != nil && j.Result != nil && !j.Complete() {
-		at = later(at, time.UnixMilli(j.Result.Ended).Add(Pause(delay)))
+	at = registered[needed-1].Add(calm)
+	switch j := d.Job; {
+	case j == nil:
+	case j.Result != nil && !j.Complete():
+		at = later(at, time.UnixMilli(j.Result.Ended).Add(pause))
+	case j.State == job.Cancelling && j.Changed != nil:
+		at = later(at, time.UnixMilli(j.Changed.Since).Add(pause))
 	}
 	return at, ""
 }
 
 // whyLeftOut returns what an operator has done to keep a failure from being repaired.
 func whyLeftOut(d *snapshot.Document, f job.Failure) string {
-	switch s := d.BrokerState(f.Broker); {
-	case d.Job != nil && f.In(d.Job.Declined):
+	switch s, j := d.BrokerState(f.Broker), d.Job; {
+	case j != nil && j.State == job.Paused && j.IsFor(f):
+		return "an operator has paused " + j.Name()
+	case j != nil && f.In(j.Declined) && j.Automatic() && j.Replaces != "":
+		return "an operator has cancelled it, or had paused it"
+	case j != nil && f.In(j.Declined):
 		return "an operator has cancelled it"
 	case !f.OfDisk() && s.Is(brokerstate.Drained) && !s.Is(brokerstate.Forgotten):
 		return "the broker is drained"
 	}
 	return ""
-}
-
-// jobNeeds reports whether a failure holds up a running step: it has hit the step's copy, or has left the partition without a leader.
-func jobNeeds(d *snapshot.Document, f job.Failure) bool {
-	return anyPartition(d, func(p *snapshot.Partition) bool {
-		return p.Step.Runs() && slices.Contains(p.Offline, f.Broker) && (p.Step.Adds(f.Broker) || !d.LeaderOnline(p))
-	})
 }
 
 // endedFailures returns the declined failures that are over. A new controller does not know at once which directories have failed, so only
@@ -196,6 +237,9 @@ func endedFailures(d *snapshot.Document) []job.Failure {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(d.Job.Declined), func(f job.Failure) bool {
+		if b := d.Broker(f.Broker); f.Full {
+			return b == nil || len(b.LogDirs) == 0 || len(balance.NearlyFullDisks(b)) > 0
+		}
 		return (f.OfDisk() || d.Broker(f.Broker) == nil) && anyPartition(d, func(p *snapshot.Partition) bool {
 			return slices.Contains(p.Replicas, f.Broker) && (!slices.Contains(p.ISR, f.Broker) || slices.Contains(p.Offline, f.Broker))
 		})

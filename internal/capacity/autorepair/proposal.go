@@ -1,7 +1,6 @@
 package autorepair
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +8,8 @@ import (
 
 	"baton/internal/base/phrase"
 	"baton/internal/capacity/balance"
+	"baton/internal/model/brokerstate"
+	"baton/internal/model/disk"
 	"baton/internal/model/job"
 	"baton/snapshot"
 )
@@ -22,50 +23,94 @@ const (
 	maxNamed = 5
 )
 
-// Pending returns the failures whose repair is due or announced.
+// Pending returns the failures that are due, and the lost replicas whose repair is announced.
 func (c *Decision) Pending() (out []job.Failure) {
 	for _, o := range c.Outlooks {
-		if o.WhyNot == "" && !o.Running {
+		if o.In(c.Due) || o.WhyNot == "" && !o.Running && !o.Full {
 			out = append(out, o.Failure)
 		}
 	}
 	return out
 }
 
-func (c *Decision) isDue(broker int32, topic string, number int32) bool {
-	r := replicaOf(c.doc, broker, topic, number)
-	since, lost := c.since[r]
-	return lost && slices.Contains(c.Due, r.Failure) && c.doc.Taken.Sub(since) >= c.delay
+// NeedsSteps reports whether Propose needs the steps of the last job. A snapshot does not show its waiting moves between disks.
+func (c *Decision) NeedsSteps() bool {
+	return slices.ContainsFunc(c.Due, func(f job.Failure) bool { return f.Full })
 }
 
-// Propose needs a decision on a complete snapshot. It returns the plan for the replicas that are due, if there is one, and the reason for
-// each failure that gets no step. If nothing is due yet, the reasons foretell what will happen.
-func (c *Decision) Propose() (plan *balance.Plan, whyNot map[job.Failure]string) {
+// isDue reports whether a lost replica has to be replaced now.
+func (c *Decision) isDue(broker int32, topic string, p *snapshot.Partition) bool {
+	r := replicaOf(c.doc, broker, topic, p.Number)
+	return r.In(c.Due) && c.hasWaited(r, p)
+}
+
+// isWanted is isDue, or reports that the running job is replacing the lost replica. The next one must not do less.
+func (c *Decision) isWanted(broker int32, topic string, p *snapshot.Partition) bool {
+	j := c.doc.OpenJob()
+	return c.isDue(broker, topic, p) && !lacksRack(c.doc, broker) ||
+		j != nil && j.State == job.Running && p.Step.Removes(broker) && slices.Contains(p.Offline, broker)
+}
+
+// isDiskDue reports whether two measurements have found a disk nearly full, and nothing forbids its relief.
+func (c *Decision) isDiskDue(id balance.DiskID) bool {
+	since, full := c.fullSince[id]
+	return full && c.doc.Load.Taken.After(since) && fullDiskOf(c.doc.Broker(id.Broker)).In(c.Due)
+}
+
+// Propose needs a decision on a complete snapshot, and the steps of its job if NeedsSteps says so. It returns the plan if that does more
+// than the open job, and the reason for each failure for which it does not. If nothing is due yet, the reasons foretell what will happen.
+func (c *Decision) Propose(steps []job.StepStatus) (plan *balance.Plan, whyNot map[job.Failure]string) {
 	d, failures, foretells := c.doc, c.Due, len(c.Due) == 0
 	if foretells {
 		failures = c.Pending()
 	}
-	whyNot, covered := map[job.Failure]string{}, map[int32]bool{}
-	for _, f := range failures {
-		if covered[f.Broker] = !lacksRack(d, f.Broker); !covered[f.Broker] {
-			whyNot[f] = "its rack is unknown"
+	c.noteReliefs(d.Job, steps, d.Taken)
+	o := c.options()
+	if foretells {
+		o.Due = func(broker int32, topic string, number int32) bool {
+			return replicaOf(d, broker, topic, number).In(failures)
 		}
 	}
-	o := balance.Options{Repair: true, Due: func(broker int32, topic string, number int32) bool {
-		return covered[broker] && (foretells || c.isDue(broker, topic, number))
-	}}
 	p, err := c.propose(o)
+	gains, whyNot := map[job.Failure]bool{}, map[job.Failure]string{}
+	if err == nil && !foretells {
+		gains = c.gains(p, steps)
+	}
 	for _, f := range failures {
-		if err != nil {
-			whyNot[f] = err.Error()
-		} else if why := cmp.Or(whyNot[f], whyNoStep(d, p, f.Broker)); why != "" {
-			whyNot[f] = why
+		switch {
+		case gains[f]:
+		case err != nil:
+			whyNot[f] = balance.Brief(err)
+		case lacksRack(d, f.Broker):
+			whyNot[f] = "its rack is unknown"
+		case !slices.ContainsFunc(p.Steps, func(s balance.Step) bool { return slices.Contains(c.failuresOf(&s), f) }):
+			whyNot[f] = c.whyNoStep(p, f)
+		case !foretells && d.OpenJob() != nil:
+			whyNot[f] = d.Job.Name() + " does all that is possible"
 		}
 	}
-	if err != nil || foretells || len(p.Steps) == 0 {
+	if len(gains) == 0 {
 		return nil, whyNot
 	}
-	return new(p.Plan(d, o, "repair")), whyNot
+	plan = new(p.Plan(d, o, "repair"))
+	// An operator who has slept through two repairs still has to learn of the job that the first one has replaced.
+	if j := d.Job; j != nil && j.Automatic() && j.Result != nil && d.Taken.Sub(time.UnixMilli(j.Result.Ended)) < day {
+		plan.Replaces = j.Replaces
+	}
+	return plan, whyNot
+}
+
+func (c *Decision) options() balance.Options {
+	o := balance.Options{Repair: true, Doubted: c.isDoubted, Due: func(broker int32, topic string, number int32) bool {
+		return c.isWanted(broker, topic, c.doc.Topic(topic).Partition(number))
+	}}
+	if c.NeedsSteps() {
+		o.DueDisk, o.Settled = c.isDiskDue, c.isSettled
+	}
+	if j := c.doc.OpenJob(); j != nil && j.State == job.Running && j.IsRepair() {
+		o.Rate = j.Rate // an operator may have chosen it
+	}
+	return o
 }
 
 func (c *Decision) propose(o balance.Options) (*balance.Proposal, error) {
@@ -80,15 +125,28 @@ func (c *Decision) propose(o balance.Options) (*balance.Proposal, error) {
 		return nil, err
 	}
 	// Steps that only change a preferred leader balance, and that is never automatic.
-	p.Steps = slices.DeleteFunc(p.Steps, func(s balance.Step) bool {
-		return !slices.ContainsFunc(s.Before, func(b int32) bool { return removes(s, b) })
-	})
+	p.Steps = slices.DeleteFunc(p.Steps, func(s balance.Step) bool { return len(givers(s.Before, s.After, s.Move)) == 0 })
 	p.Steps = p.Steps[:min(len(p.Steps), job.MaxSteps)]
 	return p, nil
 }
 
-func removes(s balance.Step, broker int32) bool {
-	return slices.Contains(s.Before, broker) && !slices.Contains(s.After, broker)
+// givers returns the brokers from whose disks a step takes a replica.
+func givers(before, after []int32, move *job.DiskMove) []int32 {
+	if job.KindOf(move) == job.MovesLog {
+		return []int32{move.Broker}
+	}
+	return (&job.Step{Before: before, After: after}).Removed()
+}
+
+// failuresOf returns the failures that a step of a proposal repairs.
+func (c *Decision) failuresOf(s *balance.Step) (out []job.Failure) {
+	for _, id := range givers(s.Before, s.After, s.Move) {
+		r := replicaOf(c.doc, id, s.Topic, s.Partition)
+		_, lost := c.since[r]
+		r.Full = !lost
+		out = append(out, r.Failure)
+	}
+	return out
 }
 
 // lacksRack reports whether the cluster has racks, and no Baton has seen that of an offline broker. Any step might make them less even.
@@ -97,14 +155,23 @@ func lacksRack(d *snapshot.Document, id int32) bool {
 		slices.ContainsFunc(d.Brokers, func(b snapshot.Broker) bool { return b.Rack != nil && *b.Rack != "" })
 }
 
-// whyNoStep returns why a proposal replaces no replica of a broker, or "" if it does.
-func whyNoStep(d *snapshot.Document, p *balance.Proposal, broker int32) string {
-	if slices.ContainsFunc(p.Steps, func(s balance.Step) bool { return removes(s, broker) }) {
-		return ""
-	}
+// whyNoStep returns why a proposal has no step for a failure.
+func (c *Decision) whyNoStep(p *balance.Proposal, f job.Failure) string {
 	const none = "none of its replicas can be replaced"
+	if why := c.doc.BrokerState(f.Broker).WhyNot(brokerstate.GetCopies); f.Full && why != "" {
+		return "the broker " + why
+	}
+	if j := c.doc.OpenJob(); f.Full && j != nil && j.State == job.Running && j.IsFor(f) {
+		return j.Name() + " does all that is possible"
+	}
+	if f.Full && !c.doc.Load.Taken.After(c.Outlooks[slices.IndexFunc(c.Outlooks, func(o Outlook) bool { return o.Failure == f })].Since) {
+		return "a second measurement is missing"
+	}
+	if f.Full {
+		return fmt.Sprintf("none of its replicas that may move fits on another disk below %d %%", disk.CopyLimit)
+	}
 	for _, s := range p.Skipped {
-		if slices.Contains(d.Topic(s.Topic).Partition(s.Partition).Offline, broker) {
+		if slices.Contains(c.doc.Topic(s.Topic).Partition(s.Partition).Offline, f.Broker) {
 			return fmt.Sprintf("%s (%s-%d: %s)", none, s.Topic, s.Partition, s.Why)
 		}
 	}
@@ -114,28 +181,51 @@ func whyNoStep(d *snapshot.Document, p *balance.Proposal, broker int32) string {
 // ErrOutdated says that the cluster has changed during the search for a proposal.
 var ErrOutdated = errors.New("the cluster has changed during the proposal")
 
-// Job checks a plan against this decision, which is newer. It returns the job without its id and time.
+// Job checks a plan against this decision, which is newer. It returns the job without its id and time, and without the steps that are
+// outdated by now.
 func (c *Decision) Job(plan *balance.Plan) (job.Job, error) {
-	replaced := map[int32]bool{}
-	for i := range plan.Steps {
-		s := &plan.Steps[i]
-		for _, b := range s.Removed() {
-			if replaced[b] = true; !c.isDue(b, s.Topic, s.Partition) || s.Created == 0 {
-				return job.Job{}, ErrOutdated
-			}
-		}
+	d, rest := c.doc, *plan
+	rest.Steps = slices.DeleteFunc(slices.Clone(plan.Steps), func(s job.Step) bool {
+		_, p := d.StateOf(&s)
+		return p == nil || s.Created == 0 || slices.ContainsFunc(givers(s.Before, s.After, s.Move), func(id int32) bool {
+			return !c.isWanted(id, s.Topic, p) && !c.isDiskDue(diskOf(d, p, id))
+		})
+	})
+	if len(rest.Steps) == 0 {
+		return job.Job{}, ErrOutdated
 	}
-	j, err := plan.Check(c.doc)
+	j, err := rest.Check(d)
 	if err != nil {
 		return job.Job{}, err
 	}
+	j.Dropped = nil // no operator has approved these steps, and the next proposal covers their partitions
+	if !slices.ContainsFunc(c.Due, j.IsFor) {
+		return job.Job{}, ErrOutdated
+	}
+	c.addReasons(&j.Head)
+	if old := d.OpenJob(); old != nil && old.State == job.Paused { // its failures must not be repaired when it is gone
+		paused := old.Head
+		paused.Decline()
+		j.Declined = paused.Declined
+	}
+	for i := range j.Steps {
+		c.noteRelief(&j.Head, &j.Steps[i], d.Taken)
+	}
+	return j, nil
+}
+
+// addReasons makes a job an automatic one.
+func (c *Decision) addReasons(h *job.Head) {
 	var reasons []string
 	for _, o := range c.Outlooks {
-		if replaced[o.Broker] {
-			j.Failures = append(j.Failures, o.Failure)
-			reasons = append(reasons, fmt.Sprintf("%v has been offline since %s", o.Failure, moment(o.Since)))
+		if !h.IsFor(o.Failure) || !o.Running && !o.In(c.Due) {
+			continue
 		}
+		reason := fmt.Sprintf("%v has been offline since %s, longer than repair.auto.delay.ms", o.Failure, moment(o.Since))
+		if o.Full {
+			reason = fmt.Sprintf("a disk of broker %d has been at least %d %% full since %s", o.Broker, disk.NearlyFull, moment(o.Since))
+		}
+		h.Failures, reasons = append(h.Failures, o.Failure), append(reasons, reason)
 	}
-	j.Who, j.Why = Who, phrase.Some(reasons, maxNamed, len(reasons))+", longer than repair.auto.delay.ms"
-	return j, nil
+	h.Who, h.Why = Who, phrase.Some(reasons, maxNamed, len(reasons))
 }

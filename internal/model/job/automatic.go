@@ -65,10 +65,3 @@ func (j *Job) KeepMoves(replaced []StepStatus) {
 	}
 	j.Head.Steps, j.DiskMoves = len(j.Steps), CountDiskMoves(j.Steps)
 }
-
-// Withdraw cancels a running automatic repair, so that another one can follow.
-func (h *Head) Withdraw(by Change) {
-	if h.Automatic() && h.State == Running {
-		h.State, h.Changed = Cancelling, &by
-	}
-}

@@ -1,5 +1,5 @@
 // Package repair starts automatic repairs while this Baton is active. It works on copies of the cluster in a goroutine of its own, so the
-// term loop never waits for a proposal. Package autorepair decides.
+// term loop never waits for a proposal. Package autorepair decides. replace.go also serves the operator's `repair`.
 package repair
 
 import (
@@ -48,6 +48,7 @@ type Options struct {
 
 // store is a session that keeps the job. Simplified sessions of tests do not.
 type store interface {
+	session.Jobs
 	StartJobAfter(ctx context.Context, fence epoch.Fence, last string, j job.Job) error
 	ChangeJobFenced(ctx context.Context, fence epoch.Fence, id string, change func(*job.Head)) error
 }
@@ -111,7 +112,13 @@ func (c *claim) decide(ctx context.Context, complete bool) (*autorepair.Decision
 	if err != nil {
 		return nil, nil, err
 	}
-	return c.watch.Decide(copied.Document, c.Env.Config().AutoRepairDelay), copied.Document, nil
+	return c.decideOn(copied.Document), copied.Document, nil
+}
+
+func (c *claim) decideOn(d *snapshot.Document) *autorepair.Decision {
+	cfg := c.Env.Config()
+	return c.watch.Decide(d,
+		autorepair.Settings{Delay: cfg.AutoRepairDelay, FullDisks: cfg.AutoRepairFullDisks, LoadInterval: cfg.LoadInterval})
 }
 
 func (c *claim) look(ctx context.Context) error {
@@ -122,10 +129,15 @@ func (c *claim) look(ctx context.Context) error {
 		return err
 	}
 	situation := fmt.Sprint(found.Due, found.Pending(), len(d.Brokers))
+	if j := d.Job; j != nil {
+		situation += fmt.Sprint(j.ID, j.State)
+	}
 	switch {
-	case len(found.Over) > 0 || found.Withdraw != "":
-		err = c.changeJob(ctx, d.Job.ID, found)
-	case len(found.Pending()) == 0 || d.OpenJob() != nil:
+	case len(found.Over) > 0:
+		err = c.store.ChangeJobFenced(ctx, c.term.Fence(), d.Job.ID, func(h *job.Head) {
+			h.Declined = slices.DeleteFunc(h.Declined, func(f job.Failure) bool { return f.In(found.Over) })
+		})
+	case len(found.Pending()) == 0:
 		c.proposedFor, c.whyNot = "", nil
 	case c.Role.State().Busy(): // elections get the processor first
 	case situation != c.proposedFor || time.Since(c.proposedAt) >= autorepair.Pause(c.Env.Config().AutoRepairDelay):
@@ -137,28 +149,19 @@ func (c *claim) look(ctx context.Context) error {
 	return err
 }
 
-func (c *claim) changeJob(ctx context.Context, id string, found *autorepair.Decision) error {
-	err := c.store.ChangeJobFenced(ctx, c.term.Fence(), id, func(h *job.Head) {
-		h.Declined = slices.DeleteFunc(h.Declined, func(f job.Failure) bool { return f.In(found.Over) })
-		if found.Withdraw != "" {
-			h.Withdraw(job.Change{Who: autorepair.Who, Why: found.Withdraw, Since: time.Now().UnixMilli()})
-		}
-	})
-	if err == nil && found.Withdraw != "" {
-		c.note("Automatic repair cancels its job, because " + found.Withdraw + ".")
-	}
-	return err
-}
-
 // propose makes a proposal on new sizes, and starts it if it is due.
 func (c *claim) propose(ctx context.Context) error {
 	c.Load.Measure(ctx)
 	found, _, err := c.decide(ctx, true)
+	var steps []job.StepStatus
+	if err == nil && found.NeedsSteps() {
+		steps, err = c.term.JobSteps(ctx)
+	}
 	if err != nil {
 		return err
 	}
 	var plan *balance.Plan
-	if plan, c.whyNot = found.Propose(); plan == nil {
+	if plan, c.whyNot = found.Propose(steps); plan == nil {
 		return nil
 	}
 	err = c.start(ctx, plan)
@@ -166,31 +169,45 @@ func (c *claim) propose(ctx context.Context) error {
 		return err
 	}
 	for _, f := range found.Due {
-		c.whyNot[f] = "its job could not be started: " + err.Error()
+		c.whyNot[f] = "its job could not be started: " + balance.Brief(err)
 	}
 	return nil
 }
 
-// start decides again, because a search may take seconds, and stores the job.
+// start stores the job of a plan.
 func (c *claim) start(ctx context.Context, plan *balance.Plan) error {
-	found, d, err := c.decide(ctx, true)
+	check := func(d *snapshot.Document) (job.Job, error) { return c.jobOf(plan, d) }
+	if plan.ReplacesJobID != "" {
+		h, err := Replace(ctx, c.term, c.store, c.View, check)
+		if err == nil && h.Replaces != "" {
+			c.note(fmt.Sprintf("Automatic repair has replaced job %s. `controller job` says how to do the rest.", plan.ReplacesJobID))
+		}
+		return err
+	}
+	d, err := c.View.Snapshot(ctx, nil)
 	if err != nil {
 		return err
 	}
-	j, err := found.Job(plan)
+	j, err := check(d)
 	if err != nil {
 		return err
-	}
-	if !c.Env.Config().AutoRepair || c.Role.State().View.Hold != nil {
-		return autorepair.ErrOutdated
 	}
 	last := ""
 	if d.Job != nil {
 		last = d.Job.ID
 	}
+	return c.store.StartJobAfter(ctx, c.term.Fence(), last, j)
+}
+
+// jobOf decides again on a newer snapshot, because a search may take seconds.
+func (c *claim) jobOf(plan *balance.Plan, d *snapshot.Document) (job.Job, error) {
+	if !c.Env.Config().AutoRepair || c.Role.State().View.Hold != nil {
+		return job.Job{}, autorepair.ErrOutdated
+	}
+	j, err := c.decideOn(d).Job(plan)
 	now := time.Now()
 	j.ID, j.Since, j.OwnRates = zkstore.NewJobID(now), now.UnixMilli(), job.Rates{}
-	return c.store.StartJobAfter(ctx, c.term.Fence(), last, j)
+	return j, err
 }
 
 // publish passes the outlooks to the verdict, and notes those that are new. The planner notes the start of a job with its reason.
