@@ -40,7 +40,8 @@ type combined struct {
 	created   map[partition.ID][]int32 // the first replicas
 	focus     partition.ID             // most events hit its replicas
 	logBytes  int64
-	automatic bool // repair.auto.enable
+	automatic bool                     // repair.auto.enable
+	equip     func(*simbroker.Options) // changes the options of each broker; it may be nil
 
 	disks waitingLock // held to read or change the logs of brokers that may not run
 	watch *watch
@@ -170,6 +171,9 @@ func (c *combined) brokerOptions(id int32) simbroker.Options {
 		Leading:      func(p partition.ID, epoch int32, has func(simbroker.Record) bool) { c.leads(id, p, epoch, has) }}
 	if c.cfg.Full {
 		o.Logf = c.trace.add
+	}
+	if c.equip != nil {
+		c.equip(&o)
 	}
 	return o
 }

@@ -49,7 +49,7 @@ func TestCombinedSeeds(t *testing.T) {
 		fmt.Println(reportLine + string(report))
 		return
 	}
-	all := combineInChildren(t, n)
+	all := seedsInChildren(t, n, (*combinedFigures).add, func(why string) *combinedFigures { return &combinedFigures{Failed: []string{why}} })
 	for _, what := range all.Failed {
 		t.Error(what)
 	}
@@ -61,8 +61,9 @@ func TestCombinedSeeds(t *testing.T) {
 	}
 }
 
-func combineInChildren(t *testing.T, n int) *combinedFigures {
-	var all combinedFigures
+// seedsInChildren runs n seeds of the test in other processes, and adds up their figures. failure returns those of a process without any.
+func seedsInChildren[F any](t *testing.T, n int, add func(all, f *F), failure func(text string) *F) *F {
+	var all F
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	turns := make(chan struct{}, runtime.GOMAXPROCS(0))
@@ -70,16 +71,15 @@ func combineInChildren(t *testing.T, n int) *combinedFigures {
 		turns <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-turns }()
-			var f combinedFigures
-			from := *first + uint64(at)
-			out, err := inChild(t, "TestCombinedSeeds", fmt.Sprint("-seed=", from), fmt.Sprint("-seeds=", min(chunk, n-at)))
-			if found, bad := reported(out, &f); !found || bad != nil {
+			f, from := new(F), *first+uint64(at)
+			out, err := inChild(t, t.Name(), fmt.Sprint("-seed=", from), fmt.Sprint("-seeds=", min(chunk, n-at)))
+			if found, bad := reported(out, f); !found || bad != nil {
 				last := lastSeed(out, from)
-				f.Failed = append(f.Failed, fmt.Sprintf("seed %d: %v\n  again: %s\n%s", last, err, againCombined(last), out))
+				f = failure(fmt.Sprintf("seed %d: %v\n  again: %s\n%s", last, err, repeatSeed(t, last), out))
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			all.add(&f)
+			add(&all, f)
 		})
 	}
 	wg.Wait()
@@ -93,7 +93,7 @@ func combineHere(t *testing.T, from uint64, n int) *combinedFigures {
 		r := runSeed(t, Config{Seed: seed, Full: n == 1}, func(cfg Config) Result { c = newCombined(cfg); return c.run() })
 		f := combinedFigures{Seeds: 1, Forced: c.watch.forced, Met: c.watch.met, Exemptions: exemption.Take()}
 		if r.Err != nil {
-			f.Failed = []string{fmt.Sprintf("seed %d: %v\n  trace: %s\n  again: %s", seed, r.Err, traceFile(seed), againCombined(seed))}
+			f.Failed = []string{fmt.Sprintf("seed %d: %v\n  trace: %s\n  again: %s", seed, r.Err, traceFile(seed), repeatSeed(t, seed))}
 		}
 		if all.add(&f); r.Err != nil && failFast() {
 			break
@@ -102,8 +102,8 @@ func combineHere(t *testing.T, from uint64, n int) *combinedFigures {
 	return &all
 }
 
-func againCombined(seed uint64) string {
-	return fmt.Sprintf("go test ./sim -run TestCombinedSeeds -seed %d -seeds 1", seed)
+func repeatSeed(t *testing.T, seed uint64) string {
+	return fmt.Sprintf("go test ./sim -run %s -seed %d -seeds 1", t.Name(), seed)
 }
 
 // run must be called in a testing/synctest bubble.

@@ -21,6 +21,7 @@
 // cmd/controller runs these seeds, with the real command line.
 //
 // TestCombinedSeeds lets Baton's own mechanisms meet, such as jobs, stalls and the loss of oldest records (combined_seeds_test.go).
+// TestUnattendedSeeds leaves failures to automatic repair, without any operator (unattended_seeds_test.go).
 //
 // conflicts.go tests batches of writes in which some states were changed by others.
 //

@@ -87,6 +87,7 @@ type world struct {
 	crashPoint *stepper // nil unless the run is one
 
 	onRecursiveWatch func(zkserver.Request) bool // if set, ZooKeeper calls it for each recursive watch
+	onTxn            func(*zkserver.Txn)         // likewise for each transaction
 
 	mu         sync.Mutex
 	refused    sync.Map // ids of Batons that were killed, or cut off from another Baton
@@ -239,6 +240,9 @@ func (w *world) open() error {
 		before := w.history.Role()
 		w.history.Apply(x)
 		w.moves.check(x, before, w.history.Role())
+		if w.onTxn != nil {
+			w.onTxn(x)
+		}
 	}})
 	if err != nil {
 		return err

@@ -1,0 +1,157 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"baton/sim/history"
+	"baton/simbroker"
+)
+
+// This file has what an unattended seed has to reach, by ZooKeeper's history and the brokers' disks. It uses no code of the proposals.
+//
+//  1. While a receiver still hangs, each lost replica is replaced that has a working leader and a working broker to go to.
+//  2. Then that broker works again, and so does the hardware with the only copy of a partition. Rule 1 holds again, and all other replicas
+//     are in sync. No reassignment runs, no throttle is left, and each partition has a number of replicas that the operator has asked for.
+//  3. A nearly full disk has no log that the other disk of its broker could take.
+//  4. No acknowledged record is lost, and the jobs do not replace each other without an end.
+
+const (
+	// repairsWithin is enough for a copy that is tried on two receivers that hang, with a failover in between.
+	repairsWithin = 10 * time.Minute
+	// tidiesWithin also lets a job end a copy that no other broker can take, or skip a move between the disks of a dead broker.
+	tidiesWithin = 20 * time.Minute
+	// mostJobs is two for each event, and more.
+	mostJobs = 12
+)
+
+// morning returns how long rule 1 has taken.
+func (u *unattended) morning(ctx context.Context) (time.Duration, error) {
+	began := time.Now()
+	u.trace.add("step: the events end")
+	if err := u.await(ctx, repairsWithin, u.unrepaired); err != nil {
+		return 0, err
+	}
+	took := time.Since(began)
+	if s := u.hanging; s != nil {
+		u.trace.add("step: %s works again", s.host)
+		_ = s.b.SetStall(simbroker.Stall{}) // it fails only if the process has ended, and the stall with it
+		s.stallsUntil.Store(time.Now().UnixNano())
+	}
+	err := u.await(ctx, tidiesWithin, func() error {
+		u.reviveOnlyCopies(ctx)
+		return errors.Join(u.unrepaired(), u.untidy(), u.unrelieved())
+	})
+	if err != nil {
+		return 0, err
+	}
+	u.disks.Lock()
+	defer u.disks.Unlock()
+	u.checkLeadersLogs()
+	return took, u.broken()
+}
+
+// await waits until a judge has been content twice in a row.
+func (u *unattended) await(ctx context.Context, limit time.Duration, judge func() error) (why error) {
+	for began, content := time.Now(), false; time.Since(began) < limit || content; time.Sleep(3 * time.Second) {
+		if err := u.broken(); err != nil {
+			return err
+		}
+		if why = judge(); why == nil && content {
+			return nil
+		}
+		content = why == nil
+	}
+	return fmt.Errorf("after %v: %w; the job: %+v", limit, why, u.operator.progress(ctx))
+}
+
+// reviveOnlyCopies brings back the hardware without which a partition has no leader.
+func (u *unattended) reviveOnlyCopies(ctx context.Context) {
+	for _, p := range u.history.Partitions() {
+		for _, id := range p.State.ISR {
+			if s := u.server(id); !p.Led() && u.isLost(s, p.ID) {
+				u.revive(ctx, s)
+				return
+			}
+		}
+	}
+}
+
+// unrepaired checks rule 1.
+func (u *unattended) unrepaired() error {
+	if slices.ContainsFunc(u.servers, func(s *server) bool { return s.down.Load() && !u.dead[s] }) {
+		return errors.New("a broker is restarting")
+	}
+	for _, p := range u.history.Partitions() {
+		if !p.Led() || u.server(p.State.Leader).isStalled() {
+			continue
+		}
+		for _, id := range p.Replicas {
+			if to := u.placeFor(p, id); to != nil && u.isLost(u.server(id), p.ID) && !slices.Contains(p.Adding, id) {
+				return fmt.Errorf("%v on %v keeps its lost replica on broker %d, and %s could take it", p.ID, p.Replicas, id, to.host)
+			}
+		}
+	}
+	return nil
+}
+
+// placeFor returns a broker that can replace a replica without making the racks less even, or nil. It may be getting a copy already.
+func (u *unattended) placeFor(p history.Partition, lost int32) *server {
+	others := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id == lost || slices.Contains(p.Adding, id) })
+	neighbours := func(id int32) int {
+		return len(slices.DeleteFunc(slices.Clone(others), func(other int32) bool { return u.rackOf(other) != u.rackOf(id) }))
+	}
+	for _, s := range u.servers {
+		id := s.b.ID()
+		if s.works() && id != lost && !slices.Contains(others, id) && !u.isLost(s, p.ID) && neighbours(id) <= neighbours(lost) && u.hasRoom(s) {
+			return s
+		}
+	}
+	return nil
+}
+
+// hasRoom reports whether a broker has a disk that works, and that other files have not filled.
+func (u *unattended) hasRoom(s *server) bool {
+	dir, failed := u.failedDir[s]
+	return s != u.filled || !failed || dir == 0
+}
+
+// untidy checks rule 2.
+func (u *unattended) untidy() error {
+	for _, p := range u.history.Partitions() {
+		lags := func(id int32) bool { return slices.Contains(p.State.ISR, id) == u.isLost(u.server(id), p.ID) }
+		switch f := u.factors[p.ID]; {
+		case !p.Led(), slices.ContainsFunc(p.Replicas, lags):
+			return fmt.Errorf("%v on %v has the leader %d and the ISR %v", p.ID, p.Replicas, p.State.Leader, p.State.ISR)
+		case len(p.Adding)+len(p.Removing) > 0:
+			return fmt.Errorf("%v is being reassigned: %v, adding %v, removing %v", p.ID, p.Replicas, p.Adding, p.Removing)
+		case len(p.Replicas) < f[0] || len(p.Replicas) > f[1]:
+			return fmt.Errorf("%v has the replicas %v, and should have %d to %d", p.ID, p.Replicas, f[0], f[1])
+		}
+	}
+	if left := u.history.JobThrottles(); len(left) > 0 {
+		return fmt.Errorf("these throttles are left: %v", left)
+	}
+	return nil
+}
+
+// unrelieved checks rule 3.
+func (u *unattended) unrelieved() error {
+	s := u.filled
+	if _, failed := u.failedDir[s]; s == nil || failed || !s.works() {
+		return nil
+	}
+	space := s.b.Space()
+	if space == nil || space[0].Used-space[0].Deleted < nightDirBytes/100*fullPercent {
+		return nil
+	}
+	for _, p := range u.history.Partitions() {
+		if slices.Contains(p.Replicas, s.b.ID()) && s.b.DirOf(p.ID.Topic, p.ID.Number) == 0 {
+			return fmt.Errorf("%v stays on the full disk of %s: %+v", p.ID, s.host, space)
+		}
+	}
+	return nil
+}
