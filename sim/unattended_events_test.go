@@ -148,7 +148,6 @@ func (u *unattended) loseForAWhile(ctx context.Context, r *rand.Rand) {
 // revive starts a broker again with all its disks.
 func (u *unattended) revive(ctx context.Context, s *server) {
 	u.trace.add("step: the hardware of %s is repaired", s.host)
-	s.noteFailedLogs()
 	s.setDown(true)
 	u.crash(s.machine, noLoss)
 	s.b.Disk().Repair()
@@ -168,7 +167,6 @@ func (u *unattended) loseDisk(_ context.Context, r *rand.Rand) {
 	u.history.ElectionsAreDue()
 	if s.b.FailDir(dir) == nil {
 		u.trace.add("step: disk %d of %s fails", dir, s.host)
-		s.dirFailed.Store(true)
 		u.failedDir[s] = dir
 	}
 }
