@@ -51,7 +51,7 @@ func TestBalanceBesideAFailedDisk(t *testing.T) {
 	}
 	p := propose(t, d, Options{})
 	wantSameJob(t, "balance", d, Options{}, p)
-	wantText(t, p, "orders-5 will not change, because a log directory of broker 3 has failed. Repair it and restart the broker, or run "+
+	wantText(t, p, "will keep an offline replica, because a log directory of broker 3 has failed. Repair it and restart the broker, or run "+
 		"`controller repair`.")
 	if repair := propose(t, d, Options{Repair: true}); p.Copies == 0 || repair.Copies != 6 {
 		t.Errorf("balance has %d copies, and the advised command %d", p.Copies, repair.Copies)
@@ -72,11 +72,12 @@ func TestStepsThatCannotStartAreLeftOut(t *testing.T) {
 	d.Load.Leftovers = []snapshot.Leftover{{Broker: 2, Topic: "orders", Partition: 4, Future: true}}
 	o := Options{Empty: ids{1}, To: ids{3}}
 	p := propose(t, d, o)
-	wantSteps(t, p, ids{3, 2})
-	wantSkipped(t, p, "orders-1: broker 9 is offline. If it will not return, run `controller empty-broker 1,9`.",
-		"orders-2: the replica on broker 2 is not in sync", "orders-3: a reassignment waits", "orders-4: a move to another log directory")
+	wantSteps(t, p, ids{3, 2}, ids{3, 9})
+	wantText(t, p, "orders-1 will keep an offline replica, because broker 9 is offline. If it will not return, run "+
+		"`controller empty-broker 1,9`.")
+	wantSkipped(t, p, "orders-2: the replica on broker 2 is not in sync", "orders-3: a reassignment waits", "orders-4: a move to another log directory")
 	wantSkipped(t, propose(t, d, Options{Empty: ids{1, 9}}), "orders-2", "orders-3", "orders-4")
-	wantSkipped(t, reviewed(t, d, orders(1, 3, 9), orders(2, 1, 3)),
+	wantSkipped(t, reviewed(t, d, orders(1, 9), orders(2, 1, 3)),
 		"orders-1: broker 9 is offline. If it will not return, run `controller repair`")
 
 	plan := p.Plan(d, o, "empty-broker 1")
@@ -84,9 +85,9 @@ func TestStepsThatCannotStartAreLeftOut(t *testing.T) {
 	if _, err := plan.Check(d); err != nil {
 		t.Errorf("a follower that lags for a moment prevents the job: %v", err)
 	}
-	fail(&parts[0], 2)
+	parts[0].Leader = -1
 	j, err := plan.Check(d)
-	want := "orders-0 cannot move any more, because a log directory of broker 2 has failed"
+	want := "orders-0 cannot move any more, because there is no leader"
 	if !strings.Contains(fmt.Sprint(j.Dropped, err), want) {
 		t.Errorf("got %v, %v", j.Dropped, err)
 	}

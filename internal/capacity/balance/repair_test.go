@@ -68,10 +68,10 @@ func TestRepairDuringAJob(t *testing.T) {
 	first.Adding, first.Removing, d.Job = ids{3}, ids{2}, &job.Progress{Head: j.Head}
 	d.AddSteps(&j)
 	p := propose(t, d, Options{Repair: true})
-	wantSteps(t, p, ids{1, 3}, ids{1, 3, 2})
+	wantSteps(t, p, ids{1, 3}, ids{1, 2, 3})
 	wantText(t, p, `replaces the job "empty-broker 2"`)
 	d.Drained = ids{3}
-	wantSteps(t, propose(t, d, Options{Repair: true}), ids{1, 2}, ids{1, 3, 2})
+	wantSteps(t, propose(t, d, Options{Repair: true}), ids{1, 2}, ids{1, 2, 3})
 
 	_, err := RepairAgain(d, balancetest.WithRacks(tb, "", "").Add("orders", gb, 0, ids{1, 3}).Snapshot(), Options{Repair: true})
 	wantError(t, err, false, "broker 3 has gone offline")
