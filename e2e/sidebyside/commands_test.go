@@ -26,7 +26,7 @@ func TestRemovedScenarios(t *testing.T) {
 	if _, err := parse(strings.Fields("-storm 200 -watcher old")); err != nil {
 		t.Error(err)
 	}
-	const want = `no scenario "rolling"; expected some of failover, warm, lost, shutdown, restart, outage`
+	const want = `no scenario "rolling"; expected some of failover, warm, lost, shutdown, restart, outage, memory`
 	if _, err := parse(strings.Fields("-scenarios lost,rolling")); err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("the error is %v, expected: %s", err, want)
 	}

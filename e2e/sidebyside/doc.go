@@ -29,6 +29,10 @@ package main
 //	                            all sessions have expired, stubs never         had none, and the longest time of one
 //	                            stopped and register within a second
 //
+// The scenario "memory" is for Batons with a standby, and has no clock. It reports the processor time and the peak resident memory of the
+// active Baton in parts that follow each other: two idle times (-idle), three failovers to the standby, three pages on which each broker is
+// selected, the loss of a broker, and these pages again. The part "all" is the highest peak of either Baton.
+//
 // "First told" is the arrival of the first byte of the first LeaderAndIsr with a new state. It includes ZooKeeper's share: ending the session and
 // sending the event. Baton's own phases (baton_phase_seconds) begin when Baton has the event. CPU seconds are counted for each process until
 // the scenario's end, so without what a standby reads afterwards. Requests are those that ZooKeeper counted. Live heap during a scenario is the maximum after Go's own collections

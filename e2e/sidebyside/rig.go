@@ -24,6 +24,8 @@ type options struct {
 	zooKeepers int
 	scenarios  []string
 	repeat     int // how often each is played
+	// idleTime is how long the scenario memory measures an idle Baton.
+	idleTime time.Duration
 	// alone leaves out the idle broker beside Baton: ZooKeeper is the only JVM.
 	alone bool
 	// damaged says in every how many-th partition the preferred replica loses records when all brokers crash; 0: in none.

@@ -27,6 +27,7 @@ var scenarios = []scenario{
 	{"shutdown", "a broker asks to be shut down", (*rig).controlledShutdown},
 	{"restart", "all brokers restart: they crash, and start again when the controller has dealt with that", (*rig).clusterRestart},
 	{"outage", "ZooKeeper stops answering until all sessions have expired; no broker stops", (*rig).zooKeeperOutage},
+	{memoryScenario, "Baton's memory and processor time: idle, in three failovers, without a broker, with open pages", (*rig).memoryOfBaton},
 }
 
 // play runs the chosen scenarios, one after the other.
@@ -58,6 +59,9 @@ func (r *rig) play(ctx context.Context) error {
 // warmUp has ZooKeeper write, and the loss of a broker dealt with, before it counts: ZooKeeper is a JVM, as Kafka's controller is, and is many
 // times slower at what it does for the first time. With one controller it has done it a hundred thousand times by then, with the other one hardly ever.
 func (r *rig) warmUp(ctx context.Context) error {
+	if slices.Equal(r.scenarios, []string{memoryScenario}) { // it measures nothing that depends on ZooKeeper's speed
+		return nil
+	}
 	report, compared := r.report, r.compared
 	r.report, r.compared = func(result) {}, false // reading all states takes longer than the scenario
 	defer func() { r.report, r.compared = report, compared }()
@@ -82,7 +86,7 @@ const warmUpRounds = 2
 
 // limited bounds a scenario.
 func (r *rig) limited(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, 5*time.Minute+time.Duration(r.partitions)*time.Millisecond)
+	return context.WithTimeout(ctx, 5*time.Minute+2*r.idleTime+time.Duration(r.partitions)*10*time.Millisecond)
 }
 
 func (r *rig) inOrder(i int) state { return r.layout.initial(i, r.begun) }

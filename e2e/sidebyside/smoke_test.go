@@ -22,7 +22,7 @@ import (
 func TestBothArriveAtTheSame(t *testing.T) {
 	tier.Need(t, tier.Release)
 	kafka.RequireJava(t)
-	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "kafka,baton")
+	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "kafka,baton", "-idle", "5s")
 	var tables, picture bytes.Buffer
 	if err := text(&tables, report(all)); err != nil {
 		t.Fatal(err)
@@ -34,7 +34,8 @@ func TestBothArriveAtTheSame(t *testing.T) {
 	known := func(r result) float64 { return seconds(r) + liveHeap(r) }
 	for _, k := range rows(all) {
 		for _, n := range names(all) {
-			ofBaton := strings.HasPrefix(k.scenario, "failover, warm") || strings.Contains(k.scenario, "Baton's own")
+			ofBaton := strings.HasPrefix(k.scenario, "failover, warm") || strings.Contains(k.scenario, "Baton's own") ||
+				strings.HasPrefix(k.scenario, memoryScenario)
 			if _, _, ok := median(all, k, n, known); !ok && (n == "baton" || !ofBaton) {
 				t.Errorf("%s has no figure for %s", n, k.scenario)
 			}
