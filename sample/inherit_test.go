@@ -143,8 +143,8 @@ func TestLateResponses(t *testing.T) {
 			s := claim(sampledTerm(t, 100).book, c.created, c.found)
 			s.book.see("t", c.created, 1, 1)
 			l := leader{id: one, created: created, broker: 1, epoch: 7}
-			s.book.sampled(l, 100, time.Now())
-			s.book.high(l, 100, time.Now())
+			s.book.take([]leader{l}, []offset{{value: 100}}, time.Now(), (*mark).sampled)
+			s.book.take([]leader{l}, []offset{{value: 100}}, time.Now(), (*mark).high)
 			if got := s.Committed(one); got != nil {
 				t.Errorf("%s: %+v", name, got)
 			}

@@ -95,8 +95,10 @@ func (t *marks) find(number int32) *mark {
 }
 
 // asked returns the mark of a partition in a request, nil if its topic was deleted or recreated since.
-func (b *Book) asked(l leader) *mark {
-	if t := b.topics[l.id.Topic]; t != nil && t.created == l.created {
+func (b *Book) asked(l leader) *mark { return b.topics[l.id.Topic].asked(&l) }
+
+func (t *marks) asked(l *leader) *mark {
+	if t != nil && t.created == l.created {
 		return t.find(l.id.Number)
 	}
 	return nil
@@ -136,12 +138,31 @@ func (m *mark) next(leader, epoch int32) (before int32, ok bool) {
 	return m.epochs[last] - 1, m.starts[last] == recovery.Unbounded && m.epochs[last] > 0 && !m.noStart
 }
 
-// sampled stores the end of a leader's log, and when it was read.
-func (b *Book) sampled(l leader, end int64, asked time.Time) {
+// take stores the offsets of a response in the marks of their partitions, and returns their number. asked is the time of the request.
+func (b *Book) take(logs []leader, answers []offset, asked time.Time, store func(*mark, *leader, int64, time.Duration)) (n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	m, at := b.asked(l), b.since(asked)
-	if m == nil || m.leader == l.broker && m.epoch > l.epoch || m.lost != 0 && at > m.lost {
+	var t *marks
+	topic, at := "", b.since(asked)
+	for _, o := range answers {
+		if !o.known() {
+			continue
+		}
+		n++
+		l := &logs[o.log]
+		if l.id.Topic != topic {
+			topic, t = l.id.Topic, b.topics[l.id.Topic]
+		}
+		if m := t.asked(l); m != nil {
+			store(m, l, o.value, at)
+		}
+	}
+	return n
+}
+
+// sampled stores the end of a leader's log, and when it was read.
+func (m *mark) sampled(l *leader, end int64, at time.Duration) {
+	if m.leader == l.broker && m.epoch > l.epoch || m.lost != 0 && at > m.lost {
 		return // the sample is older than the last leader change
 	}
 	if m.leader == l.broker && m.epoch == l.epoch && m.at != 0 && at > m.at {
@@ -157,11 +178,8 @@ func (b *Book) sampled(l leader, end int64, asked time.Time) {
 }
 
 // high stores the high watermark of a leader, and when the leader was asked for it.
-func (b *Book) high(l leader, offset int64, asked time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	m := b.asked(l)
-	if m == nil || m.leader != l.broker || m.epoch != l.epoch || m.lost != 0 {
+func (m *mark) high(l *leader, offset int64, at time.Duration) {
+	if m.leader != l.broker || m.epoch != l.epoch || m.lost != 0 {
 		return
 	}
 	if l.epoch < int32(m.last.LeaderEpoch) {
@@ -171,7 +189,7 @@ func (b *Book) high(l leader, offset int64, asked time.Time) {
 		return // first check whether the leader's log reaches the previous high watermark
 	}
 	if offset+1 >= m.committed || m.committedIn == l.epoch { // also the same offset, which the leader then had later
-		m.committed, m.committedIn, m.committedAt, m.reelected = offset+1, l.epoch, b.since(asked), false
+		m.committed, m.committedIn, m.committedAt, m.reelected = offset+1, l.epoch, at, false
 	}
 }
 

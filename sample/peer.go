@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// brokerTimeout is how long a broker may take for one step.
+	// brokerTimeout is how long a broker may take for the requests about up to perRequest partitions.
 	brokerTimeout = 5 * time.Second
 	// perRequest is the maximum number of partitions in a request.
 	perRequest = 1000
@@ -43,9 +43,12 @@ type peer struct {
 	busy  bool // a goroutine processes the queue
 
 	// Only that goroutine uses these.
-	addr   string
-	conn   *wire.Conn
-	before []stall.Sample // the previous samples of the partitions in the current request
+	addr string
+	conn *wire.Conn
+	// These are about the partitions of the current request, and keep their memory for the next one.
+	request     offsetsRequest
+	ends, highs []offset
+	before      []stall.Sample // the previous samples
 }
 
 var errNoListener = errors.New("the broker does not have this listener")
@@ -86,6 +89,7 @@ func (s *Sampler) work(ctx context.Context, p *peer) {
 		p.queue = slices.Delete(p.queue, 0, 1)
 		p.mu.Unlock()
 		s.askBroker(ctx, p, b)
+		spareBatches.Put(b)
 	}
 }
 
@@ -103,57 +107,76 @@ func (s *Sampler) dropPeers(round uint64) {
 }
 
 func (s *Sampler) askBroker(ctx context.Context, p *peer, b *batch) {
-	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
-	defer cancel()
 	answered := 0
 	for logs := range slices.Chunk(b.logs, perRequest) {
-		when := time.Now()
-		ends, err := s.listOffsets(ctx, p, b, logs, debugging)
-		if err != nil {
+		n, err := s.sampleLogs(ctx, p, b, logs)
+		if answered += n; err != nil {
 			break
 		}
-		if s.o.Stalls != nil {
-			p.before = s.book.before(p.before, logs)
-		}
-		answered += s.takeEnds(logs, ends, func(l leader, end int64) { s.book.sampled(l, end, when) })
-		// The high watermark of a new leader epoch counts only after its beginning is known; see book.high.
-		if slices.ContainsFunc(logs, func(l leader) bool { return l.asks }) {
-			asking := slices.DeleteFunc(slices.Clone(logs), func(l leader) bool { return !l.asks })
-			resp, err := p.ask(ctx, s.o.Dial, b.addr, epochsOf(asking))
-			if err != nil {
-				break
-			}
-			s.takeEpochs(asking, resp.(*kmsg.OffsetForLeaderEpochResponse), when)
-		}
-		highs, err := s.listOffsets(ctx, p, b, logs, consumer)
-		if err != nil {
-			break
-		}
-		s.takeEnds(logs, highs, func(l leader, offset int64) { s.book.high(l, offset, when) })
-		s.noteSamples(logs, p.before, ends, highs)
 	}
 	s.o.Metrics.Sampled(answered, len(b.logs)-answered)
 }
 
-// ask sends a request over the existing connection, or over a new one if that has failed.
-func (p *peer) ask(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string, req kmsg.Request) (kmsg.Response, error) {
+// sampleLogs reads the ends and the high watermarks of some logs in a batch, and returns how many ends it has got.
+func (s *Sampler) sampleLogs(ctx context.Context, p *peer, b *batch, logs []leader) (answered int, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	when := time.Now()
+	if err := s.listOffsets(ctx, p, b, logs, debugging, &p.ends); err != nil {
+		return 0, err
+	}
+	if s.o.Stalls != nil {
+		p.before = s.book.before(p.before, logs)
+	}
+	answered = s.book.take(logs, p.ends, when, (*mark).sampled)
+	s.reportFenced(logs, p.ends)
+	// The high watermark of a new leader epoch counts only after its beginning is known; see mark.high.
+	if slices.ContainsFunc(logs, func(l leader) bool { return l.asks }) {
+		if err := s.askEpochs(ctx, p, b, logs, when); err != nil {
+			return answered, err
+		}
+	}
+	if err := s.listOffsets(ctx, p, b, logs, consumer, &p.highs); err != nil {
+		return answered, err
+	}
+	s.book.take(logs, p.highs, when, (*mark).high)
+	s.reportFenced(logs, p.highs)
+	s.noteSamples(logs, p.before, p.ends, p.highs)
+	return answered, nil
+}
+
+// askEpochs asks where the leader epochs end that the marks of some logs need. when is the time of the request for the logs' ends.
+func (s *Sampler) askEpochs(ctx context.Context, p *peer, b *batch, logs []leader, when time.Time) error {
+	asking := slices.DeleteFunc(slices.Clone(logs), func(l leader) bool { return !l.asks })
+	return p.ask(ctx, s.o.Dial, b.addr, epochsOf(asking), func(body []byte) error {
+		resp, err := wire.DecodeResponse(kmsg.OffsetForLeaderEpoch.Int16(), epochEndVersion, body)
+		if err == nil {
+			s.takeEpochs(asking, resp.(*kmsg.OffsetForLeaderEpochResponse), when)
+		}
+		return err
+	})
+}
+
+// ask sends a request over the existing connection, or over a new one if that has failed. It passes the body of the response to read.
+func (p *peer) ask(ctx context.Context, dial func(context.Context, string) (net.Conn, error), addr string, req kmsg.Request,
+	read func(body []byte) error) error {
 	if p.addr != addr {
 		p.close()
 	}
 	if p.conn != nil && p.conn.Open() {
-		if resp, err := p.conn.Ask(ctx, req); err == nil || ctx.Err() != nil {
-			return resp, err
+		if err := p.conn.AskAndRead(ctx, req, read); err == nil || ctx.Err() != nil {
+			return err
 		}
 	}
 	if addr == "" {
-		return nil, errNoListener
+		return errNoListener
 	}
 	conn, err := dial(ctx, addr)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	p.addr, p.conn = addr, wire.NewConn(conn)
-	return p.conn.Ask(ctx, req)
+	return p.conn.AskAndRead(ctx, req, read)
 }
 
 func (p *peer) close() {
@@ -175,27 +198,12 @@ func byTopic(logs []leader, do func(topic string, logs []leader)) {
 	}
 }
 
-// offsetsOf is the request for the ends of logs, or with the id of a consumer for the high watermarks.
-func offsetsOf(logs []leader, replica int32) kmsg.Request {
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.Version, req.ReplicaID = listOffsetsVersion, replica
-	byTopic(logs, func(topic string, logs []leader) {
-		t := kmsg.ListOffsetsRequestTopic{Topic: topic}
-		for _, l := range logs {
-			p := kmsg.NewListOffsetsRequestTopicPartition()
-			p.Partition, p.CurrentLeaderEpoch, p.Timestamp = l.id.Number, l.epoch, latest
-			t.Partitions = append(t.Partitions, p)
-		}
-		req.Topics = append(req.Topics, t)
-	})
-	return req
-}
-
 func epochsOf(logs []leader) kmsg.Request {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.Version, req.ReplicaID = epochEndVersion, debugging
 	byTopic(logs, func(topic string, logs []leader) {
 		t := kmsg.OffsetForLeaderEpochRequestTopic{Topic: topic}
+		t.Partitions = slices.Grow(t.Partitions, len(logs))
 		for _, l := range logs {
 			p := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 			p.Partition, p.CurrentLeaderEpoch, p.LeaderEpoch = l.id.Number, l.epoch, l.before
@@ -240,26 +248,18 @@ func (a *asked) seek(topic string, number int32) bool {
 	return ok
 }
 
-func (s *Sampler) takeEnds(logs []leader, resp *kmsg.ListOffsetsResponse, take func(leader, int64)) (answered int) {
-	all := asked{logs: logs}
+// reportFenced passes on the partitions for which the leader has another leader epoch than the controller.
+func (s *Sampler) reportFenced(logs []leader, answers []offset) {
 	var fenced []planner.FencedLeader
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			l, ok := all.find(t.Topic, p.Partition)
-			switch {
-			case ok && p.ErrorCode == 0 && p.Offset >= 0:
-				take(l, p.Offset)
-				answered++
-			case ok && (p.ErrorCode == kerr.FencedLeaderEpoch.Code || p.ErrorCode == kerr.UnknownLeaderEpoch.Code || p.ErrorCode == kerr.NotLeaderForPartition.Code):
-				fenced = append(fenced, planner.FencedLeader{ID: l.id, Epoch: epoch.Leader(l.epoch),
-					Unknown: p.ErrorCode == kerr.UnknownLeaderEpoch.Code, Follows: p.ErrorCode == kerr.NotLeaderForPartition.Code})
-			}
+	for _, o := range answers {
+		unknown, follows := o.code == kerr.UnknownLeaderEpoch.Code, o.code == kerr.NotLeaderForPartition.Code
+		if l := &logs[o.log]; unknown || follows || o.code == kerr.FencedLeaderEpoch.Code {
+			fenced = append(fenced, planner.FencedLeader{ID: l.id, Epoch: epoch.Leader(l.epoch), Unknown: unknown, Follows: follows})
 		}
 	}
 	if len(fenced) > 0 && s.o.Fenced != nil {
 		s.o.Fenced(planner.LeadersFenced{Broker: logs[0].broker, Partitions: fenced})
 	}
-	return answered
 }
 
 // takeEpochs follows the request for the ends of the same logs, which was sent at the given time.

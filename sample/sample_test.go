@@ -674,30 +674,6 @@ func BenchmarkChoose(b *testing.B) {
 	}
 }
 
-// BenchmarkAnswers encodes a request for the log ends of 1000 partitions, and parses the response.
-func BenchmarkAnswers(b *testing.B) {
-	s := New(Options{})
-	var logs []leader
-	var resp kmsg.ListOffsetsResponse
-	for n := range int32(perRequest) {
-		id := partition.ID{Topic: fmt.Sprintf("topic-%04d", n/50), Number: n % 50}
-		s.book.see(id.Topic, 0, 50, 1)
-		logs = append(logs, leader{id: id, broker: 1, epoch: 3})
-		if n%50 == 0 {
-			resp.Topics = append(resp.Topics, kmsg.ListOffsetsResponseTopic{Topic: id.Topic})
-		}
-		t := &resp.Topics[n/50]
-		t.Partitions = append(t.Partitions, kmsg.ListOffsetsResponseTopicPartition{Partition: id.Number, Offset: 7})
-	}
-	b.ReportAllocs()
-	for b.Loop() {
-		offsetsOf(logs, debugging)
-		if n := s.takeEnds(logs, &resp, func(l leader, end int64) { s.book.sampled(l, end, time.Now()) }); n != len(logs) {
-			b.Fatal(n)
-		}
-	}
-}
-
 // TestAnswersInAnyOrder: only the partitions of the request are found, in any order.
 func TestAnswersInAnyOrder(t *testing.T) {
 	id := func(n int32) partition.ID { return partition.ID{Topic: "t", Number: n} }

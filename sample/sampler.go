@@ -74,8 +74,10 @@ func New(o Options) *Sampler {
 }
 
 const (
-	// step is the pause between the requests of a round.
-	step = 200 * time.Millisecond
+	// step is the pause between the requests of a round. A request costs Baton and the broker as much as hundreds of its partitions.
+	step = 500 * time.Millisecond
+	// lookEvery is how often a round that waits for a busy controller looks whether it may go on.
+	lookEvery = 200 * time.Millisecond
 	// slice is how many partitions are selected in one view, which blocks the controller's event loop.
 	slice = 2000
 	// offPause is how often the settings are read while sampling is disabled, and how often a standby without a cache looks for one.
@@ -186,18 +188,17 @@ func (s *Sampler) goRound(ctx context.Context) bool {
 	slices.Sort(r.topics) // the same order in each round, so that the interval between the samples of a partition is constant
 	for {
 		for r.waited < giveWay && s.o.Busy() {
-			if r.waited += step; !sleep.For(ctx, step) {
+			if r.waited += lookEvery; !sleep.For(ctx, lookEvery) {
 				return false
 			}
 		}
-		begun, set := time.Now(), s.o.Settings()
+		begun, set, some := time.Now(), s.o.Settings(), batches{}
 		for n := max(set.PerSecond/int(time.Second/step), 1); n > 0 && len(r.topics) > 0; n -= slice {
-			some := batches{}
 			if !s.view(ctx, func(from source) { s.choose(from, &r, some, min(n, slice), set.Listener) }) {
 				return false
 			}
-			s.ask(ctx, some)
 		}
+		s.ask(ctx, some)
 		if len(r.topics) == 0 {
 			if s.o.Standby == nil {
 				s.o.Metrics.Oldest(r.oldest)
@@ -235,10 +236,14 @@ type batch struct {
 	logs   []leader
 }
 
+// spareBatches has those that were answered, for the memory of their lists.
+var spareBatches = sync.Pool{New: func() any { return new(batch) }}
+
 func (all batches) to(b *cluster.Broker, listener string) *batch {
 	to := all[b.ID]
 	if to == nil {
-		to = &batch{broker: b.ID}
+		to = spareBatches.Get().(*batch)
+		*to = batch{broker: b.ID, logs: to.logs[:0]}
 		if e, ok := b.Endpoint(listener); ok {
 			to.addr = e.Address()
 		}

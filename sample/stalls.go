@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/epoch"
 	"baton/internal/base/sleep"
@@ -66,31 +65,31 @@ func (x *Stalls) with(use func(w *stall.Watch, now time.Time)) {
 
 func (l leader) key() stall.Key { return stall.Key{ID: l.id, Created: l.created, Leader: l.broker} }
 
-// listOffsets sends one request, and notes whether the broker answers.
-func (s *Sampler) listOffsets(ctx context.Context, p *peer, b *batch, logs []leader, replica int32) (*kmsg.ListOffsetsResponse, error) {
-	late := time.AfterFunc(lateAfter, func() { s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Late(b.broker) }) })
-	resp, err := p.ask(ctx, s.o.Dial, b.addr, offsetsOf(logs, replica))
+// listOffsets sends one request, and notes whether the broker answers. The answers replace those in out.
+func (s *Sampler) listOffsets(ctx context.Context, p *peer, b *batch, logs []leader, replica int32, out *[]offset) error {
+	broker := b.broker // the timer may fire after the batch has been used again
+	late := time.AfterFunc(lateAfter, func() { s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Late(broker) }) })
+	err := p.ask(ctx, s.o.Dial, b.addr, p.request.fill(logs, replica), func(body []byte) (err error) {
+		*out, err = readOffsets((*out)[:0], body, logs)
+		return err
+	})
 	late.Stop()
 	if err != nil {
-		s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Failed(b.broker) })
-		return nil, err
+		s.o.Stalls.with(func(w *stall.Watch, _ time.Time) { w.Failed(broker) })
+		return err
 	}
-	s.o.Stalls.with(func(w *stall.Watch, now time.Time) { w.Answered(b.broker, now) })
-	return resp.(*kmsg.ListOffsetsResponse), nil
+	s.o.Stalls.with(func(w *stall.Watch, now time.Time) { w.Answered(broker, now) })
+	return nil
 }
 
-// eachOffset calls take with the index in logs of each partition that has an offset in a response.
-func eachOffset(logs []leader, resp *kmsg.ListOffsetsResponse, take func(i int, offset int64)) {
-	all := asked{logs: logs}
-	for _, t := range resp.Topics {
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
-			switch ok := all.seek(t.Topic, p.Partition); {
-			case ok && p.ErrorCode == 0 && p.Offset >= 0:
-				take(all.next-1, p.Offset)
-			case ok && p.ErrorCode == kerr.OffsetNotAvailable.Code:
-				take(all.next-1, stall.Withheld)
-			}
+// eachOffset calls take with the index in the request of each partition that has an offset in a response.
+func eachOffset(answers []offset, take func(i int, offset int64)) {
+	for _, o := range answers {
+		switch {
+		case o.known():
+			take(int(o.log), o.value)
+		case o.code == kerr.OffsetNotAvailable.Code:
+			take(int(o.log), stall.Withheld)
 		}
 	}
 }
@@ -120,12 +119,12 @@ func (b *Book) before(out []stall.Sample, logs []leader) []stall.Sample {
 }
 
 // noteSamples passes the responses of a round to the watch.
-func (s *Sampler) noteSamples(logs []leader, before []stall.Sample, ends, highs *kmsg.ListOffsetsResponse) {
+func (s *Sampler) noteSamples(logs []leader, before []stall.Sample, ends, highs []offset) {
 	s.o.Stalls.with(func(w *stall.Watch, now time.Time) {
 		var end [perRequest]int64
-		eachOffset(logs, ends, func(i int, offset int64) { end[i] = offset })
+		eachOffset(ends, func(i int, offset int64) { end[i] = offset })
 		next := stall.Sample{At: now}
-		eachOffset(logs, highs, func(i int, high int64) {
+		eachOffset(highs, func(i int, high int64) {
 			next.End, next.High = end[i], high
 			w.Sampled(logs[i].key(), &before[i], &next)
 		})
@@ -229,10 +228,9 @@ func (s *Sampler) readReplicas(ctx context.Context, p *peer, b *batch) {
 	limited, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
 	led := slices.DeleteFunc(slices.Clone(b.logs), func(l leader) bool { return l.broker != b.broker })
-	var highs *kmsg.ListOffsetsResponse
-	ends, err := s.listOffsets(limited, p, b, b.logs, debugging)
+	err := s.listOffsets(limited, p, b, b.logs, debugging, &p.ends)
 	if err == nil {
-		highs, err = s.listOffsets(limited, p, b, led, consumer)
+		err = s.listOffsets(limited, p, b, led, consumer, &p.highs)
 	}
 	if err != nil {
 		hangs := time.Since(begun) >= brokerTimeout && x.accepts(ctx, b.addr)
@@ -241,8 +239,8 @@ func (s *Sampler) readReplicas(ctx context.Context, p *peer, b *batch) {
 		return
 	}
 	x.with(func(w *stall.Watch, now time.Time) {
-		eachOffset(b.logs, ends, func(i int, end int64) { w.End(b.logs[i].key(), b.broker, end, now) })
-		eachOffset(led, highs, func(i int, high int64) { w.High(led[i].key(), high, now) })
+		eachOffset(p.ends, func(i int, end int64) { w.End(b.logs[i].key(), b.broker, end, now) })
+		eachOffset(p.highs, func(i int, high int64) { w.High(led[i].key(), high, now) })
 	})
 }
 

@@ -37,31 +37,41 @@ func (e *RequestError) Unwrap() error { return e.Cause }
 // Ask sends one request and reads its response. The connection must have no other requests in progress. in reads from
 // the same connection as out writes to. The caller sets the deadline. Conn does all that for its caller.
 func Ask(out io.Writer, in *bufio.Reader, clientID string, correlationID int32, req kmsg.Request) (kmsg.Response, error) {
-	resp, _, err := exchange(out, in, clientID, correlationID, req, MaxFrame)
+	var resp kmsg.Response
+	_, err := new(frames).exchange(out, in, clientID, correlationID, req, MaxFrame, decodeInto(&resp, req))
 	return resp, err
 }
 
-// exchange is Ask with a limit for the size of the response. The Failure has a meaning only with an error.
-func exchange(out io.Writer, in *bufio.Reader, clientID string, id int32, req kmsg.Request, bound int) (kmsg.Response, Failure, error) {
-	frame, err := AppendRequest(nil, &clientID, id, req)
-	if err == nil {
-		_, err = out.Write(frame)
+func decodeInto(resp *kmsg.Response, req kmsg.Request) func([]byte) error {
+	return func(body []byte) (err error) {
+		*resp, err = DecodeResponse(req.Key(), req.GetVersion(), body)
+		return err
+	}
+}
+
+// frames is the memory for a request, and then for its response.
+type frames struct{ buf []byte }
+
+// exchange is Ask with a limit for the size of the response, whose body it passes to read. The Failure has a meaning only with an error.
+func (f *frames) exchange(out io.Writer, in *bufio.Reader, clientID string, id int32, req kmsg.Request, bound int,
+	read func(body []byte) error) (_ Failure, err error) {
+	if f.buf, err = AppendRequest(f.buf[:0], &clientID, id, req); err == nil {
+		_, err = out.Write(f.buf)
 	}
 	if err != nil {
-		return nil, NotSent, err
+		return NotSent, err
 	}
 	if failure, err := peekResponse(in, id, bound); err != nil {
-		return nil, failure, err
+		return failure, err
 	}
-	if frame, err = ReadFrame(in, nil, bound); err != nil {
-		return nil, Incomplete, err
+	if f.buf, err = ReadFrame(in, f.buf, bound); err != nil {
+		return Incomplete, err
 	}
-	_, body, err := ParseResponseHeader(frame, req.Key(), req.GetVersion())
+	_, body, err := ParseResponseHeader(f.buf, req.Key(), req.GetVersion())
 	if err != nil {
-		return nil, Invalid, err
+		return Invalid, err
 	}
-	resp, err := DecodeResponse(req.Key(), req.GetVersion(), body)
-	return resp, Invalid, err
+	return Invalid, read(body)
 }
 
 // peekResponse checks the size and the correlation id of the next response, so that no request waits for the rest of something that

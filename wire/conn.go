@@ -19,8 +19,9 @@ type Conn struct {
 
 	nc   net.Conn
 	in   *bufio.Reader
-	sent int32 // the correlation id of the last request
-	err  error // why the connection is closed; nil while it is open
+	sent int32  // the correlation id of the last request
+	err  error  // why the connection is closed; nil while it is open
+	kept frames // see AskAndRead
 }
 
 // NewConn takes over a connection on which TLS and the login are complete. Its deadline stays in force.
@@ -31,20 +32,31 @@ func NewConn(nc net.Conn) *Conn {
 // Ask sends a request and returns its response, or a *RequestError. If ctx ends meanwhile, the connection is closed, which ends a read
 // from a broker that hangs. An error closes it too, because a late response must not be taken for that of the next request. All later
 // requests then fail with the same error.
-func (c *Conn) Ask(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+func (c *Conn) Ask(ctx context.Context, req kmsg.Request) (resp kmsg.Response, err error) {
+	err = c.ask(ctx, new(frames), req, decodeInto(&resp, req)) // a response may share memory with its frame
+	return resp, err
+}
+
+// AskAndRead is Ask for requests that are sent all the time. It passes the body of the response to read, which must not keep it: the
+// connection uses that memory for the next call. An error of read counts as an invalid response.
+func (c *Conn) AskAndRead(ctx context.Context, req kmsg.Request, read func(body []byte) error) error {
+	return c.ask(ctx, &c.kept, req, read)
+}
+
+func (c *Conn) ask(ctx context.Context, f *frames, req kmsg.Request, read func(body []byte) error) error {
 	if c.err != nil {
-		return nil, c.err
+		return c.err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = c.nc.Close() })
 	c.sent++
-	resp, failure, err := exchange(c.nc, c.in, c.ClientID, c.sent, req, c.MaxResponse)
+	failure, err := f.exchange(c.nc, c.in, c.ClientID, c.sent, req, c.MaxResponse, read)
 	if interrupted := !stop(); err != nil {
 		c.closeWith(&RequestError{failure, err})
-		return nil, c.err
+		return c.err
 	} else if interrupted {
 		c.Close()
 	}
-	return resp, nil
+	return nil
 }
 
 // Open reports whether the connection can take another request, as far as this side knows.
