@@ -125,9 +125,8 @@ type found struct {
 	replica
 }
 
-// collect returns the replicas by topic: those in the answers, and the earlier ones of the brokers that have not answered.
-func (h *History) collect(before *History, answers []Answer) map[string][]found {
-	byTopic := make(map[string][]found, len(before.topics))
+// eachReplica visits the replicas in the answers, and the earlier ones of the brokers that have not answered.
+func (h *History) eachReplica(before *History, answers []Answer, visit func(topic string, r found)) {
 	for _, a := range answers {
 		if !h.brokers[a.Broker].current {
 			continue
@@ -135,32 +134,74 @@ func (h *History) collect(before *History, answers []Answer) map[string][]found 
 		for i, dir := range a.Dirs {
 			for _, l := range dir.Logs {
 				if !l.Future {
-					byTopic[l.ID.Topic] = append(byTopic[l.ID.Topic], found{l.ID.Number, newReplica(a.Broker, i, l.Size)})
+					visit(l.ID.Topic, found{l.ID.Number, newReplica(a.Broker, i, l.Size)})
 				}
 			}
 		}
 	}
+	silent := map[int32]bool{}
+	for id, b := range h.brokers {
+		if !b.current {
+			silent[id] = true
+		}
+	}
+	if len(silent) == 0 {
+		return
+	}
 	for id, p := range before.all {
 		for _, r := range before.replicasOf(p) {
-			if b := h.brokers[r.broker]; b != nil && !b.current {
-				byTopic[id.Topic] = append(byTopic[id.Topic], found{id.Number, r})
+			if silent[r.broker] {
+				visit(id.Topic, found{id.Number, r})
 			}
 		}
 	}
+}
+
+// foundTopic has the replicas of a topic.
+type foundTopic struct {
+	count    int
+	replicas []found
+}
+
+// collect returns the replicas by topic. It counts them first, because lists that grow would leave several times their size as garbage.
+func (h *History) collect(before *History, answers []Answer) map[string]*foundTopic {
+	byTopic := make(map[string]*foundTopic, len(before.topics))
+	var last *foundTopic
+	var lastName string
+	topicOf := func(name string) *foundTopic {
+		if last == nil || name != lastName {
+			if last, lastName = byTopic[name], name; last == nil {
+				last = &foundTopic{}
+				byTopic[name] = last
+			}
+		}
+		return last
+	}
+	h.eachReplica(before, answers, func(topic string, _ found) { topicOf(topic).count++ })
+	h.eachReplica(before, answers, func(topic string, r found) {
+		t := topicOf(topic)
+		t.replicas = append(slices.Grow(t.replicas, t.count-len(t.replicas)), r)
+	})
 	return byTopic
 }
 
 // addPartitions fills the tables.
-func (h *History) addPartitions(before *History, byTopic map[string][]found) {
-	replicas := 0
-	for _, all := range byTopic {
-		replicas += len(all)
+func (h *History) addPartitions(before *History, byTopic map[string]*foundTopic) {
+	parts, replicas := 0, 0
+	for _, t := range byTopic {
+		slices.SortFunc(t.replicas, byNumberAndBroker)
+		for i, r := range t.replicas {
+			if i == 0 || r.number != t.replicas[i-1].number {
+				parts++
+			}
+		}
+		replicas += t.count
 	}
 	names, nameEnd := slices.Sorted(maps.Keys(byTopic)), 0
-	h.names, h.topics, h.replicas = strings.Join(names, ""), make([]topic, 0, len(names)), make([]replica, 0, replicas)
+	h.names, h.topics = strings.Join(names, ""), make([]topic, 0, len(names))
+	h.parts, h.replicas = make([]part, 0, parts), make([]replica, 0, replicas)
 	for _, name := range names {
-		all, earlier := byTopic[name], before.partsOf(name)
-		slices.SortFunc(all, func(a, b found) int { return cmp.Or(cmp.Compare(a.number, b.number), cmp.Compare(a.broker, b.broker)) })
+		all, earlier := byTopic[name].replicas, before.partsOf(name)
 		for len(all) > 0 {
 			p, first := part{number: all[0].number}, len(h.replicas)
 			for ; len(all) > 0 && all[0].number == p.number; all = all[1:] {
@@ -176,7 +217,13 @@ func (h *History) addPartitions(before *History, byTopic map[string][]found) {
 		nameEnd += len(name)
 		h.topics = append(h.topics, topic{int32(nameEnd), int32(len(h.parts))})
 	}
-	h.parts = slices.Clone(h.parts) // without the spare capacity
+}
+
+func byNumberAndBroker(a, b found) int {
+	if a.number != b.number {
+		return cmp.Compare(a.number, b.number)
+	}
+	return cmp.Compare(a.broker, b.broker)
 }
 
 func (h *History) addToBrokers(t traffic, replicas []replica) {
@@ -205,6 +252,9 @@ func (h *History) partsOf(name string) span {
 
 // find returns the index in parts of a topic's partition, -1 if there is none.
 func (h *History) find(in span, number int32) int {
+	if at := in.first + int(number); number >= 0 && at < in.end && h.parts[at].number == number { // unless a partition has no log
+		return at
+	}
 	i, ok := slices.BinarySearchFunc(h.parts[in.first:in.end], number, func(p part, n int32) int { return cmp.Compare(p.number, n) })
 	if !ok {
 		return -1

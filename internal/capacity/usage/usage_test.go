@@ -355,3 +355,14 @@ func TestDirectoriesThatHaveDifferedStayApart(t *testing.T) {
 		}
 	}
 }
+
+// A round allocates its tables and one list of the replicas, and nothing that grows.
+func TestGarbageOfARound(t *testing.T) {
+	h, answers := (*History)(nil).Next(start, largeRound(start, 50)), largeRound(start.Add(time.Minute), 50)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	h.Next(start.Add(time.Minute), answers)
+	if runtime.ReadMemStats(&after); int64(after.TotalAlloc-before.TotalAlloc) > 13*units.MB {
+		t.Errorf("a round with 100,000 partitions allocates %d bytes", after.TotalAlloc-before.TotalAlloc)
+	}
+}

@@ -105,6 +105,11 @@ func dirsOf(resp *kmsg.DescribeLogDirsResponse) (dirs []usage.Dir) {
 		} else if from.TotalBytes > 0 && from.TotalBytes <= largestDisk {
 			d.TotalBytes, d.UsableBytes = from.TotalBytes, from.UsableBytes
 		}
+		logs := 0
+		for i := range from.Topics {
+			logs += len(from.Topics[i].Partitions)
+		}
+		d.Logs = slices.Grow(d.Logs, logs)
 		for _, t := range from.Topics {
 			for _, p := range t.Partitions {
 				if p.Size >= 0 && p.Size <= usage.MaxLogSize {
