@@ -82,7 +82,7 @@ type Term struct {
 	measuring *measuring
 	logDirs   *askingLogDirs
 	phases    *phases
-	nextStats time.Time
+	stats     statsRun
 	open      atomic.Bool // the gate: false from the first sign of the end, and never true again
 	ready     chan struct{}
 	awaited   chan struct{} // see StartsAwaited
@@ -107,7 +107,7 @@ func NewTerm(fence epoch.Fence, store Store, observer Observer) *Term {
 	t.stopping, t.stop = context.WithCancelCause(context.Background())
 	t.open.Store(true)
 	t.progress.Store(new(time.Now()))
-	t.nextStats = t.started
+	t.stats = statsRun{due: t.started}
 	t.exec, t.measuring, t.logDirs = newExecutor(t), newMeasuring(t), newAskingLogDirs(t)
 	t.phases = newPhases(t.started, func(p Phases) { observer.Timed(t.Fence(), p) })
 	return t
@@ -232,20 +232,6 @@ func (t *Term) loop(ctx context.Context) error {
 	}
 }
 
-// statsWait is how long the statistics wait for an operation that is being timed. They take as long as several of its steps.
-const statsWait = 5 * time.Second
-
-// publish updates the statistics, at most every second, and with at most 5 % of the event loop's time for a cluster of any size. It waits for
-// operations that are being timed.
-func (t *Term) publish() {
-	start := time.Now()
-	if start.Before(t.nextStats) || !t.machine.Active() || t.phases.underWay(start.Add(-statsWait)) && start.Before(t.nextStats.Add(statsWait)) {
-		return
-	}
-	t.observer.Stats(t.machine.Stats())
-	t.nextStats = start.Add(max(time.Second, 20*time.Since(start)))
-}
-
 func (t *Term) now() planner.Millis { return planner.Millis(time.Since(t.started).Milliseconds()) }
 
 // handle runs a view, or steps the machine and starts the plan's effects. An error ends the term.
@@ -256,6 +242,7 @@ func (t *Term) handle(e entry) error {
 		return nil
 	}
 	plan := t.machine.Step(t.now(), e.event)
+	t.stats.stepped(start, e.event, &plan)
 	if a, ok := e.event.(planner.BrokerReplied); ok {
 		t.observer.Answered(t.Fence(), a)
 	}
