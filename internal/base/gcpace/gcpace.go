@@ -1,27 +1,33 @@
 // Package gcpace adapts Go's garbage collection to the size of the live heap. With a small heap, memory is cheaper
 // than processor time, so garbage is collected less often and many events at once are handled faster. With a large
 // heap, garbage is collected more often to keep the process small. The same goes for a heap that a crowd of clients fills, see Hold.
+// In a container, garbage also stays below the memory limit.
 package gcpace
 
 import (
+	"io/fs"
+	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const (
 	// maxPercent is the GC percentage while the heap is within the budget. Go's default is 100.
 	maxPercent = 400
 	// minPercent limits the work for a live heap close to the budget or above it.
-	minPercent = 50
+	minPercent = 60
 	// heapBudget is the heap size, including garbage, from which on garbage is collected more often, in bytes.
-	heapBudget = 1200 << 20
+	heapBudget = 240 << 20
 	// heldPercent is the GC percentage if the whole live heap is held.
 	heldPercent = 20
 	// heldStep is the unit in which held memory counts, because each change of the percentage stops all goroutines for a moment.
 	heldStep = 2 << 20
+	// limitEvery is how often the limit of the container is read, because a running one can be resized.
+	limitEvery = 30 * time.Second
 )
 
 var (
@@ -51,22 +57,53 @@ func withoutHeld(percent int, live uint64, held int64) int {
 	return max(heldPercent, int(float64(percent)*(1-float64(held)/float64(max(live, 1)))))
 }
 
-// goVariables are Go's environment variables for garbage collection. If either is set, it takes precedence.
-var goVariables = [...]string{"GOGC", "GOMEMLIMIT"}
-
-// Start adapts the garbage collection of this process until stop is called, which restores the original percentage.
-// It does nothing if lookup, which reads an environment variable, finds one of Go's own.
+// Start adapts the garbage collection of this process until stop is called, which restores the original settings. lookup reads an
+// environment variable, because Go's own take precedence: GOGC replaces the percentages, and GOMEMLIMIT the container's limit as well.
 func Start(lookup func(variable string) (string, bool)) (stop func()) {
-	for _, v := range goVariables {
-		if value, ok := lookup(v); ok && value != "" {
-			return func() {}
-		}
+	isSet := func(variable string) bool {
+		value, ok := lookup(variable)
+		return ok && value != ""
+	}
+	if isSet("GOMEMLIMIT") {
+		return func() {}
+	}
+	stopLimit := followLimit(os.DirFS("/"))
+	if isSet("GOGC") {
+		return stopLimit
 	}
 	p := &pacer{current: percent(live())}
 	p.original = debug.SetGCPercent(p.current)
 	p.adjustAfterNextGC()
 	running.Store(p)
-	return p.stop
+	return func() {
+		p.stop()
+		stopLimit()
+	}
+}
+
+// followLimit keeps the memory of the Go runtime below the limit of the container, until stop is called.
+func followLimit(root fs.FS) (stop func()) {
+	current := memoryLimit(root)
+	original, stopped := debug.SetMemoryLimit(current), make(chan struct{})
+	var following sync.WaitGroup
+	following.Go(func() {
+		for tick := time.Tick(limitEvery); ; {
+			select {
+			case <-stopped:
+				return
+			case <-tick:
+			}
+			if limit := memoryLimit(root); limit != current {
+				debug.SetMemoryLimit(limit)
+				current = limit
+			}
+		}
+	})
+	return sync.OnceFunc(func() {
+		close(stopped)
+		following.Wait()
+		debug.SetMemoryLimit(original)
+	})
 }
 
 // percent returns the GC percentage for a live heap: how much garbage may accumulate before a collection.

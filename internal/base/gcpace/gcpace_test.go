@@ -10,7 +10,7 @@ import (
 
 func TestPercent(t *testing.T) {
 	const mb = 1 << 20
-	for live, want := range map[uint64]int{0: 400, 10 * mb: 400, 240 * mb: 400, 300 * mb: 300, 365 * mb: 228, 600 * mb: 100, 800 * mb: 50, 1107 * mb: 50, 1 << 40: 50} {
+	for live, want := range map[uint64]int{0: 400, 10 * mb: 400, 48 * mb: 400, 60 * mb: 300, 120 * mb: 100, 150 * mb: 60, 1 << 40: 60} {
 		if got := percent(live); got != want {
 			t.Errorf("%d MB live: %d, want %d", live/mb, got, want)
 		}
@@ -50,8 +50,8 @@ func TestPaceFollowsLiveHeap(t *testing.T) {
 			}
 		}
 	}
-	big := make([]byte, 400<<20) // never accessed, so it takes no memory
-	await("400 MB live", func(p int) bool { return p < 210 && p > 150 })
+	big := make([]byte, 80<<20) // never accessed, so it takes no memory
+	await("80 MB live", func(p int) bool { return p < 210 && p > 150 })
 	runtime.KeepAlive(big)
 	await("little live again", func(p int) bool { return p == maxPercent })
 	stop()
@@ -86,7 +86,7 @@ func TestHeldMemoryEarnsNoGarbage(t *testing.T) {
 // TestGoSettingsTakePrecedence: if GOGC or GOMEMLIMIT is set, the percentage is not changed.
 func TestGoSettingsTakePrecedence(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
-	for _, variable := range goVariables {
+	for _, variable := range []string{"GOGC", "GOMEMLIMIT"} {
 		stop := Start(func(v string) (string, bool) { return "50", v == variable })
 		if got := gogc(); got != 100 {
 			t.Errorf("%s is set, and the percentage is %d", variable, got)
