@@ -45,6 +45,8 @@ type Session struct {
 	cache   *standbyCache // nil if this session has none
 	changes changeQueue
 
+	questions openQuestions
+
 	ids       reviewedIDs
 	answering sync.Once // it starts answering other processes that check the id of this Baton
 	// Only Enroll uses these fields. They describe the last process that was found running with the id of this Baton.

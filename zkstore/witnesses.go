@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"baton/epoch"
+	"baton/internal/base/sleep"
 
 	"go.uber.org/zap"
 )
@@ -66,19 +68,22 @@ func parseRefusalName(name string) (r Refusal, word string, baton int32, ok bool
 
 // AskWitnesses asks all other Batons. It returns the answers by Baton as soon as enough returns true for them, or ctx ends.
 func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[int32]ProbeResult) bool) (map[int32]ProbeResult, error) {
-	path := childPath(pathWitnesses, r.name(questionWord, r.Asker))
-	if err := s.createEphemeral(ctx, path, nil); err != nil {
+	q, err := s.joinQuestion(ctx, childPath(pathWitnesses, r.name(questionWord, r.Asker)))
+	if err != nil {
 		return nil, err
 	}
-	defer func() { // the caller does not wait for it
-		go func() {
-			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-			defer cancel()
-			_ = s.remove(ctx, path) // it ends with the session otherwise
-		}()
-	}()
+	defer s.leaveQuestion(q)
+	select {
+	case <-q.created:
+		err = q.err
+	case <-ctx.Done():
+		err = fmt.Errorf("create %s: %w", q.path, ctx.Err())
+	}
+	if err != nil {
+		return nil, err
+	}
 	answers := map[int32]ProbeResult{}
-	err := s.watchChildren(ctx, pathWitnesses, func(names []string) error {
+	err = s.watchChildren(ctx, pathWitnesses, func(names []string) error {
 		for _, name := range names {
 			about, word, baton, ok := parseRefusalName(name)
 			if about.Asker = r.Asker; ok && about == r && word != questionWord && baton != r.Asker {
@@ -94,6 +99,75 @@ func (s *Session) AskWitnesses(ctx context.Context, r Refusal, enough func(map[i
 		err = nil
 	}
 	return answers, err
+}
+
+// openQuestions has the questions whose znodes this session is creating, keeping or removing.
+type openQuestions struct {
+	mu     sync.Mutex
+	byPath map[string]*openQuestion
+}
+
+// openQuestion outlives its callers, who wait only for a moment. Its znode is removed however long ZooKeeper takes, because the other
+// Batons keep their answers while it exists, and these would count for the next question.
+type openQuestion struct {
+	path                    string
+	callers                 int
+	created, ended, removed chan struct{}
+	err                     error // of the creation
+}
+
+// joinQuestion begins a question, or shares it with the callers that are asking it now. It waits for the removal of one that has ended.
+func (s *Session) joinQuestion(ctx context.Context, path string) (*openQuestion, error) {
+	for {
+		q, joined := s.tryQuestion(path)
+		if joined {
+			return q, nil
+		}
+		select {
+		case <-q.removed:
+		case <-ctx.Done():
+			return nil, fmt.Errorf("delete the earlier %s: %w", path, ctx.Err())
+		}
+	}
+}
+
+func (s *Session) tryQuestion(path string) (q *openQuestion, joined bool) {
+	s.questions.mu.Lock()
+	defer s.questions.mu.Unlock()
+	if q = s.questions.byPath[path]; q == nil {
+		q = &openQuestion{path: path, created: make(chan struct{}), ended: make(chan struct{}), removed: make(chan struct{})}
+		if s.questions.byPath == nil {
+			s.questions.byPath = map[string]*openQuestion{}
+		}
+		s.questions.byPath[path] = q
+		go s.keepQuestion(q)
+	} else if q.callers == 0 {
+		return q, false
+	}
+	q.callers++
+	return q, true
+}
+
+func (s *Session) leaveQuestion(q *openQuestion) {
+	s.questions.mu.Lock()
+	defer s.questions.mu.Unlock()
+	if q.callers--; q.callers == 0 {
+		close(q.ended)
+	}
+}
+
+// keepQuestion creates the znode, and removes it after the last caller has left.
+func (s *Session) keepQuestion(q *openQuestion) {
+	life := s.conn.Life()
+	q.err = s.createEphemeral(life, q.path, nil)
+	close(q.created)
+	<-q.ended
+	for q.err == nil && s.remove(life, q.path) != nil && sleep.For(life, time.Second) {
+	}
+	s.questions.mu.Lock()
+	defer s.questions.mu.Unlock()
+	delete(s.questions.byPath, q.path)
+	close(q.removed)
 }
 
 // Testify answers the questions of other Batons.
@@ -123,10 +197,14 @@ func (s *Session) AnswerProbes(baton int32, connect func(context.Context, Refusa
 			}
 		}
 		for r, path := range answers {
-			if !open[r] && s.remove(s.conn.Life(), path) == nil {
-				delete(answers, r)
+			if open[r] {
+				continue
 			}
+			if err := s.remove(s.conn.Life(), path); err != nil {
+				return err // so that it is tried again without another question
+			}
+			delete(answers, r)
 		}
 		return nil
-	}, func(err error) { s.log.Debug("cannot read the questions of other Batons", zap.Error(err)) })
+	}, func(err error) { s.log.Debug("cannot follow the questions of other Batons", zap.Error(err)) })
 }

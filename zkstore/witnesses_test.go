@@ -9,6 +9,9 @@ import (
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"baton/jute"
+	"baton/zkserver"
 )
 
 // answering starts a Baton that answers questions.
@@ -97,4 +100,34 @@ func TestEachQuestionIsProbedOnce(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A caller waits for a moment only. Its question and the answers are removed also if ZooKeeper takes much longer.
+func TestQuestionsAreRemovedAfterAFailure(t *testing.T) {
+	for name, fault := range map[string]zkserver.Fault{
+		"a slow creation":   {Do: zkserver.DelayRequest, Delay: 2 * time.Second},
+		"a slow reply":      {Do: zkserver.DelayReply, Delay: 2 * time.Second},
+		"a lost reply":      {Do: zkserver.CutAfter},
+		"removals are lost": {Do: zkserver.CutBefore, Skip: 1, Times: 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFakeTime(t, func(t *testing.T) {
+				z, cfg := ownServer(t, nil)
+				cfg.SessionTimeout = 20 * time.Second
+				asker, witness := open(t, cfg), open(t, cfg)
+				answering(witness, 2, Refused)
+				fault.Session, fault.Op, fault.Times = asker.ID(), jute.OpMulti, max(fault.Times, 1)
+				z.Inject(fault)
+				for range 2 { // the second question finds the first one unfinished
+					ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+					asker.AskWitnesses(ctx, Refusal{Broker: 7, Asker: 1}, func(map[int32]ProbeResult) bool { return false })
+					cancel()
+				}
+				time.Sleep(15 * time.Second)
+				if left, err := asker.children(t.Context(), pathWitnesses); len(left) > 0 || err != nil {
+					t.Errorf("%v are left, %v", left, err)
+				}
+			})
+		})
+	}
 }
