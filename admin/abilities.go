@@ -17,8 +17,10 @@ type CompleteNode interface {
 	LossKeeper
 	Relay
 	loadMeasurer
+	partCopier
 	partitionLister
 	roleKnower
+	turnGiver
 }
 
 // roleKnower is a Node that knows its role without a request to ZooKeeper.

@@ -76,7 +76,7 @@ const defaultEvents = 50
 func (s *Server) events(w http.ResponseWriter, r *http.Request) {
 	s.readJournals(w, r, func(f entry.Filter, local bool) (any, error) {
 		f.Limit = cmp.Or(f.Limit, defaultEvents)
-		return s.readEvents(r.Context(), f, local)
+		return sharedAnswer(r.Context(), s, r, func(ctx context.Context) (entry.EventList, error) { return s.readEvents(ctx, f, local) })
 	})
 }
 

@@ -57,14 +57,19 @@ type Brokers struct {
 }
 
 // withSnapshot returns what do makes of the cluster state. Only a few requests have one at a time, because it is large.
-func withSnapshot[T any](ctx context.Context, s *Server, topics []string, do func(*snapshot.Document) (T, error)) (zero T, _ error) {
+func withSnapshot[T any](ctx context.Context, s *Server, topics []string, do func(*snapshot.Document) (T, error)) (T, error) {
+	return withCopy(ctx, s, func() (*snapshot.Document, error) { return s.node.Snapshot(ctx, topics) }, do)
+}
+
+func withCopy[T any](ctx context.Context, s *Server, read func() (*snapshot.Document, error),
+	do func(*snapshot.Document) (T, error)) (zero T, _ error) {
 	select {
 	case s.snapshotSlots <- struct{}{}:
 		defer func() { <-s.snapshotSlots }()
 	case <-ctx.Done():
 		return zero, Unreachable("timed out waiting for other queries: %w", ctx.Err())
 	}
-	d, err := s.node.Snapshot(ctx, topics)
+	d, err := read()
 	if err != nil {
 		return zero, err
 	}
@@ -144,7 +149,7 @@ func (s *Server) canStop(ctx context.Context, r *http.Request) (*whatif.Verdict,
 			return nil, Usage("accept-offline-broker=%q: expected broker ids, comma-separated", list)
 		}
 	}
-	return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (*whatif.Verdict, error) { return problems.CanStop(d, ids, accept) })
+	return simulation(ctx, s, r, ids, func(d *snapshot.Document) (*whatif.Verdict, error) { return whatif.CanStopTogether(d, ids, accept) })
 }
 
 func (s *Server) whatIf(ctx context.Context, r *http.Request) (out WhatIf, _ error) {
@@ -157,13 +162,12 @@ func (s *Server) whatIf(ctx context.Context, r *http.Request) (out WhatIf, _ err
 	if err != nil {
 		return out, Usage("fail=%q: expected broker ids, comma-separated", q.Get("fail"))
 	}
-	return withSnapshot(ctx, s, nil, func(d *snapshot.Document) (out WhatIf, err error) {
-		if out.Result, err = problems.WhatIf(d, ids, whatif.Options{Unclean: q.Get("unclean") == "true"}); err != nil {
-			return out, err
+	return simulation(ctx, s, r, ids, func(d *snapshot.Document) (WhatIf, error) {
+		r, err := whatif.Fail(d, ids, whatif.Options{Unclean: q.Get("unclean") == "true", MaxChanges: &limit})
+		if err != nil {
+			return WhatIf{}, err
 		}
-		out.Omitted = max(0, len(out.Changes)-limit)
-		out.Changes = out.Changes[:len(out.Changes)-out.Omitted]
-		return out, nil
+		return WhatIf{Result: r, Omitted: r.Unlisted}, nil
 	})
 }
 

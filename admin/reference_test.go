@@ -63,22 +63,26 @@ var examples = []example{
 	{route: "GET /api/v1/can-stop/{broker}", text: "Whether a broker, or several at the same time (`3,4`), can be shut down safely, like `baton can-stop`.",
 		query: "accept-single-replica: true accepts that partitions whose only replica is on the broker go offline\naccept-offline: accepts that partitions of this topic go offline; repeatable\n" +
 			"accept-possible-loss: accepts that this topic loses old records that may have been deleted on purpose; repeatable\n" +
-			"accept-delay: accepts that a reassignment or deletion of this topic waits; repeatable\naccept-offline-broker: accepts that these other brokers are offline; repeatable\n",
+			"accept-delay: accepts that a reassignment or deletion of this topic waits; repeatable\naccept-offline-broker: accepts that these other brokers are offline; repeatable\n" +
+			shareParameter,
 		send: "/api/v1/can-stop/1", body: whatif.Verdict{}, inPage: true},
 	{route: "GET /api/v1/whatif", text: "The result of a failure of brokers, like `baton whatif`.",
-		query: "fail: the ids of the brokers, with commas\nunclean: true assumes unclean.leader.election.enable=true for all topics\nlimit: maximum number of changes: 100 by default, 1000 at most\n",
-		send:  "/api/v1/whatif?fail=1,3&limit=1", body: WhatIf{}},
+		query: "fail: the ids of the brokers, with commas\nunclean: true assumes unclean.leader.election.enable=true for all topics\nlimit: maximum number of changes: 100 by default, 1000 at most\n" +
+			shareParameter,
+		send: "/api/v1/whatif?fail=1,3&limit=1", body: WhatIf{}},
 	{route: "GET /api/v1/why/{topic}/{partition}", text: "The decision behind a partition's leader and ISR, from the journals, like `baton why`.", query: "at: RFC 3339; without it, the newest decision\n", send: "/api/v1/why/orders/0", body: Why{}},
 	{route: "GET /api/v1/status", text: "The status of this Baton, like `baton status`.", query: "active: true for the status of the active Baton\n", send: "/api/v1/status", body: Status{}},
 	{route: "GET /api/v1/snapshot", text: "The cluster state, in the [snapshot format](snapshot.md).",
-		query: "topic: only this topic; repeatable\nmeasure: `true` asks the brokers for their sizes first, for 25 s at most\n",
-		send:  "/api/v1/snapshot?topic=ledger", body: snapshot.Document{}},
+		query: "topic: only this topic; repeatable\nmeasure: `true` asks the brokers for their sizes first, for 25 s at most\n" +
+			"stop: the ids of brokers, with commas; leaves out the partitions that cannot change when these stop\n",
+		send: "/api/v1/snapshot?topic=ledger", body: snapshot.Document{}},
 	{route: "GET /api/v1/partitions", text: "Partitions that need attention, like `baton partitions`.",
 		query: "state: offline, under-min-isr, under-replicated or not-preferred; repeatable; without it, all four\n" + limitQuery,
 		send:  "/api/v1/partitions?state=offline&state=under-min-isr&limit=2", body: snapshot.PartitionList{}, inPage: true},
 	{route: "GET /api/v1/history", text: "Entries of the journals of all Batons, like `baton history --details`.", query: timesQuery + "tellings: true for the requests to brokers, too\n",
 		send: "/api/v1/history?topic=orders&limit=1", body: entry.Answer{}},
-	{route: "GET /api/v1/events", text: "What has happened, with one event for each cause, newest first, like `baton history`.", query: timesQuery, send: "/api/v1/events?limit=2", body: entry.EventList{}},
+	{route: "GET /api/v1/events", text: "What has happened, with one event for each cause, newest first, like `baton history`.",
+		query: timesQuery + shareParameter, send: "/api/v1/events?limit=2", body: entry.EventList{}},
 	{route: "GET /api/v1/compare", text: "The decisions of Kafka's controller beside Baton's, like `baton compare`.", query: "since: a time as in RFC 3339\nall: true for each incident\n",
 		send: "/api/v1/compare?all=true", body: compare.Report{}},
 	{route: "GET /api/v1/journals", text: "The journals on this host.", send: "/api/v1/journals", body: []entry.Info{}},
@@ -310,3 +314,5 @@ func localHandler(n Node, o Options) http.Handler {
 	s.foreign = func(*http.Request) string { return "" }
 	return s.Handler()
 }
+
+const shareParameter = "share: for the page: requests with the same text may get the same answer for up to 5 s\n"

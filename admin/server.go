@@ -47,6 +47,7 @@ type Server struct {
 	loads                  *cached.Value[usage.Report]
 	topicLists             *cached.Value[usage.TopicList]
 	brokerLists            *cached.Value[Brokers]
+	answers                sharedAnswers
 	stopping               context.Context // cancelled when the server stops
 	stop                   context.CancelFunc
 	foreign                func(*http.Request) string // whyNotOwner
@@ -67,8 +68,8 @@ func NewServer(node Node, opts Options) *Server {
 		snapshotSlots: make(chan struct{}, 4), readSlots: make(chan struct{}, maxReading), streamSlots: make(chan struct{}, maxStreaming),
 		forwardSlots: make(chan struct{}, maxForwarding), listeners: map[string]net.Listener{},
 	}
-	s.reports, s.brokerLists, s.loads = shared(s, s.makeReport), shared(s, s.listBrokers), shared(s, s.summarizeLoad)
-	s.topicLists = shared(s, s.listTopics)
+	s.reports, s.brokerLists, s.loads = shared(s, s.makeReport), shared(s, s.listBrokers), shared(s, inTurn(s, s.summarizeLoad))
+	s.topicLists = shared(s, inTurn(s, s.listTopics))
 	if opts.Gatherer != nil {
 		s.metrics = promhttp.HandlerFor(opts.Gatherer, promhttp.HandlerOpts{ErrorLog: zap.NewStdLog(s.log)})
 	}

@@ -2,9 +2,14 @@ package admin
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"sync"
 	"time"
 
 	"baton/internal/base/cached"
+	"baton/snapshot"
 )
 
 // A result serves for sharedFactor times as long as it took, within these limits.
@@ -20,6 +25,25 @@ func shared[T any](s *Server, compute func(context.Context) (T, error)) *cached.
 	return &cached.Value[T]{Read: compute, Timeout: queryTime, Life: s.stopping, ValidFor: validFor}
 }
 
+// turnGiver is a Node that has one turn for all work on large copies of the cluster which is repeated on a timer.
+type turnGiver interface {
+	TakeTurn(context.Context) (end func(), err error)
+}
+
+// inTurn lets the computations for pages run one at a time, because each has a copy of most of the cluster.
+func inTurn[T any](s *Server, compute func(context.Context) (T, error)) func(context.Context) (T, error) {
+	return func(ctx context.Context) (zero T, _ error) {
+		if n, ok := s.node.(turnGiver); ok {
+			end, err := n.TakeTurn(ctx)
+			if err != nil {
+				return zero, Unreachable("timed out waiting for other queries: %w", err)
+			}
+			defer end()
+		}
+		return compute(ctx)
+	}
+}
+
 // awaitShared returns a current result for a request.
 func awaitShared[T any](ctx context.Context, result *cached.Value[T]) (T, error) {
 	v, err := result.Get(ctx)
@@ -27,4 +51,56 @@ func awaitShared[T any](ctx context.Context, result *cached.Value[T]) (T, error)
 		err = Unreachable("timed out waiting for the cluster state: %w", err)
 	}
 	return v, err
+}
+
+// maxSharedAnswers limits the answers that are kept for pages.
+const maxSharedAnswers = 32
+
+// sharedAnswers has the answers to the last questions of pages, by the hash of their address.
+type sharedAnswers struct {
+	mu         sync.Mutex
+	byQuestion map[[sha256.Size]byte]*cached.Value[any]
+}
+
+// isShared reports whether a request accepts the answer to an earlier one with the same address, by ?share=TEXT. A page derives that text
+// from what it shows of the cluster, so it gets no answer from before a change that it has seen. All other requests get an answer of their
+// own: a script stops a broker because of it.
+func isShared(r *http.Request) bool { return r.URL.Query().Get("share") != "" }
+
+// sharedAnswer returns the result of compute, or that for an earlier request if isShared allows it.
+func sharedAnswer[T any](ctx context.Context, s *Server, r *http.Request, compute func(context.Context) (T, error)) (T, error) {
+	if !isShared(r) {
+		return compute(ctx)
+	}
+	question := fmt.Sprint(isRemotePlaintext(r), r.URL.RequestURI()) // a remote client is not told what other Batons have
+	v, err := awaitShared(ctx, s.answers.keep(question, shared(s, func(ctx context.Context) (any, error) { return compute(ctx) })))
+	result, _ := v.(T) // there is none after a time-out
+	return result, err
+}
+
+// simulation returns what do makes of the cluster state that it needs to let some brokers stop.
+func simulation[T any](ctx context.Context, s *Server, r *http.Request, brokers []int32,
+	do func(*snapshot.Document) (T, error)) (T, error) {
+	compute := func(ctx context.Context) (T, error) {
+		return withCopy(ctx, s, func() (*snapshot.Document, error) { return s.snapshotFor(ctx, brokers) }, do)
+	}
+	if isShared(r) {
+		compute = inTurn(s, compute)
+	}
+	return sharedAnswer(ctx, s, r, compute)
+}
+
+// keep returns the answer to a question, which is the given one if the question is new.
+func (a *sharedAnswers) keep(question string, answer *cached.Value[any]) *cached.Value[any] {
+	key := sha256.Sum256([]byte(question))
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if known := a.byQuestion[key]; known != nil {
+		return known
+	}
+	if a.byQuestion == nil || len(a.byQuestion) == maxSharedAnswers { // most are about states that have passed
+		a.byQuestion = map[[sha256.Size]byte]*cached.Value[any]{}
+	}
+	a.byQuestion[key] = answer
+	return answer
 }

@@ -5,10 +5,14 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
+	"baton/internal/base/phrase"
 	"baton/snapshot"
 )
 
@@ -20,12 +24,35 @@ type loadMeasurer interface {
 	MeasureLoad(ctx context.Context)
 }
 
-// snapshot returns the cluster state, with ?topic=NAME (repeatable) for these topics only, and with ?measure=true after a new measurement.
+// partCopier is a Node that can leave the partitions out of a snapshot which cannot change when some brokers stop.
+type partCopier interface {
+	SnapshotFor(ctx context.Context, brokers []int32) (*snapshot.Document, error)
+}
+
+func (s *Server) snapshotFor(ctx context.Context, brokers []int32) (*snapshot.Document, error) {
+	if n, ok := s.node.(partCopier); ok {
+		return n.SnapshotFor(ctx, brokers)
+	}
+	return s.node.Snapshot(ctx, nil)
+}
+
+// snapshot returns the cluster state, with ?topic=NAME (repeatable) for these topics only, with ?stop=IDS for a simulation in which these
+// brokers stop, and with ?measure=true after a new measurement.
 func (s *Server) snapshot(w http.ResponseWriter, r *http.Request) {
-	if n, ok := s.node.(loadMeasurer); ok && r.URL.Query().Get("measure") == "true" {
+	q := r.URL.Query()
+	read := func() (document, error) { return s.node.Snapshot(r.Context(), q["topic"]) }
+	if q.Has("stop") {
+		ids, err := brokerIDs(q.Get("stop"))
+		if err != nil || q.Has("topic") {
+			writeError(w, http.StatusBadRequest, Usage("stop=%q: expected broker ids, comma-separated, and no topic", q.Get("stop")))
+			return
+		}
+		read = func() (document, error) { return s.snapshotFor(r.Context(), ids) }
+	}
+	if n, ok := s.node.(loadMeasurer); ok && q.Get("measure") == "true" {
 		n.MeasureLoad(r.Context())
 	}
-	err := s.writeLarge(w, r, func() (document, error) { return s.node.Snapshot(r.Context(), r.URL.Query()["topic"]) })
+	err := s.writeLarge(w, r, read)
 	if err != nil {
 		s.log.Info("the client disconnected before the end of a snapshot", zap.Error(err))
 	}
@@ -66,6 +93,15 @@ func (c *Client) Snapshot(ctx context.Context, topics ...string) (*snapshot.Docu
 		path += "?" + url.Values{"topic": topics}.Encode()
 	}
 	return c.snapshotAt(ctx, path)
+}
+
+// SnapshotFor returns as much of the cluster state as package whatif needs to simulate that some brokers stop.
+func (c *Client) SnapshotFor(ctx context.Context, brokers []int32) (*snapshot.Document, error) {
+	if len(brokers) == 0 || len(brokers) > maxElements || slices.Min(brokers) < 0 { // the simulation rejects a negative id
+		return c.Snapshot(ctx)
+	}
+	ids := phrase.Each(brokers, func(id int32) string { return strconv.Itoa(int(id)) })
+	return c.snapshotAt(ctx, PathSnapshot+"?stop="+strings.Join(ids, ","))
 }
 
 // MeasuredSnapshot returns the cluster state with all topics, after the Baton has asked the brokers for their sizes again.

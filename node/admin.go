@@ -52,6 +52,14 @@ func (n *Node) Snapshot(ctx context.Context, only []string) (*snapshot.Document,
 	return n.report.Snapshot(ctx, only)
 }
 
+// SnapshotFor returns the state without the partitions that cannot change when some brokers stop.
+func (n *Node) SnapshotFor(ctx context.Context, brokers []int32) (*snapshot.Document, error) {
+	return n.report.SnapshotFor(ctx, brokers)
+}
+
+// TakeTurn waits until no other repeated computation has a large copy of the cluster. Call end when this one has finished.
+func (n *Node) TakeTurn(ctx context.Context) (end func(), err error) { return n.view.TakeTurn(ctx) }
+
 // MeasureLoad asks the brokers for their sizes now, and waits a limited time for their answers.
 func (n *Node) MeasureLoad(ctx context.Context) { n.view.Load.Measure(ctx) }
 

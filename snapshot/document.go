@@ -34,7 +34,9 @@ type Document struct {
 	Doubt     string `json:"doubt,omitempty"`
 	ClusterID string `json:"clusterId,omitempty"` // as in /cluster/id
 	// The requested topics, if not all were requested.
-	Only       []string   `json:"only,omitempty"`
+	Only []string `json:"only,omitempty"`
+	// The partitions that were left out, if the snapshot was requested for `can-stop` or `whatif`.
+	Omitted    *Omitted   `json:"omitted,omitempty"`
 	Controller Controller `json:"controller"`      // the active controller
 	Static     Static     `json:"static"`          // settings from Baton's configuration file that affect elections
 	Defaults   Defaults   `json:"dynamicDefaults"` // the same settings from /config/brokers/<default>
@@ -65,6 +67,13 @@ type Document struct {
 	// The brokers use `defaultThrottles`, because their inter-broker protocol is 3.9. Older releases ignore them.
 	ThrottlesApply bool    `json:"defaultThrottlesApply,omitempty"`
 	Topics         []Topic `json:"topics"` // sorted by name
+}
+
+// Omitted counts the healthy partitions that cannot change when some brokers stop.
+type Omitted struct {
+	Stopping   []int32       `json:"stopping"`   // these brokers
+	Partitions int           `json:"partitions"` // how many were left out
+	Leaders    map[int32]int `json:"leaders"`    // how many of them each broker leads, by its id
 }
 
 // Controller is the active Baton.

@@ -121,19 +121,20 @@ func CanStopTogether(doc *snapshot.Document, ids []int32, accept Accept) (*Verdi
 		v.OK, v.Gone = true, true
 		return v, nil
 	}
-	w, err := Open(doc, Options{})
+	unsafe := func(worst Effect, _ int) bool {
+		return worst == Loss || worst == Offline || worst == UnderMinISR || worst == Thinner
+	}
+	r, err := simulate(doc, Options{}, unsafe, func(w *World) error {
+		for _, id := range online {
+			if err := w.ControlledShutdown(id); err != nil {
+				return err
+			}
+		}
+		return w.Fail(online...)
+	})
 	if err != nil {
 		return nil, err
 	}
-	for _, id := range online {
-		if err := w.ControlledShutdown(id); err != nil {
-			return nil, err
-		}
-	}
-	if err := w.Fail(online...); err != nil {
-		return nil, err
-	}
-	r := w.compare()
 	v.Leaders = slices.DeleteFunc(r.Leaders, func(g Gain) bool { return v.stops(g.Broker) })
 	v.addLastComplete(doc)
 	v.addEffects(r)

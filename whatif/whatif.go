@@ -1,7 +1,6 @@
 package whatif
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,7 +35,7 @@ const (
 	Changes Effect = "changes"
 )
 
-var severity = []Effect{Loss, Offline, UnderMinISR, Thinner, Moves, Led, Shrinks, Changes}
+var severity = [...]Effect{Loss, Offline, UnderMinISR, Thinner, Moves, Led, Shrinks, Changes}
 
 // Leadership is a partition's leader and ISR.
 type Leadership struct {
@@ -83,6 +82,11 @@ type Totals struct {
 	StillUnder   int `json:"stillUnderMinIsr"`
 }
 
+// of returns the number for an effect, nil if it has none.
+func (t *Totals) of(e Effect) *int {
+	return [...]*int{&t.Loss, &t.Offline, &t.Under, &t.Thinner, &t.Moves, &t.Led, &t.Shrinks, nil}[slices.Index(severity[:], e)]
+}
+
 // Result is the result of a simulation.
 type Result struct {
 	Failed     []int32  `json:"failed"`
@@ -92,6 +96,7 @@ type Result struct {
 	Leaders    []Gain   `json:"leaders"`       // brokers whose number of leaders changes, by id
 	Changes    []Change `json:"changes"`       // worst first, then by topic and number
 	Job        string   `json:"job,omitempty"` // what the failure means for the job
+	Unlisted   int      `json:"-"`             // changes beyond Options.MaxChanges
 }
 
 // Fail simulates the simultaneous failure of brokers.
@@ -99,14 +104,14 @@ func Fail(doc *snapshot.Document, failed []int32, opts Options) (*Result, error)
 	if err := checkBrokerIDs(doc, failed); err != nil {
 		return nil, err
 	}
-	w, err := Open(doc, opts)
+	listed := func(_ Effect, before int) bool { return opts.MaxChanges == nil || before < *opts.MaxChanges }
+	r, err := simulate(doc, opts, listed, func(w *World) error { return w.Fail(failed...) })
 	if err != nil {
 		return nil, err
 	}
-	if err := w.Fail(failed...); err != nil {
-		return nil, err
+	if most := opts.MaxChanges; most != nil && len(r.Changes) > *most {
+		r.Changes, r.Unlisted = r.Changes[:*most], r.Unlisted+len(r.Changes)-*most
 	}
-	r := w.compare()
 	r.Failed, r.Unclean, r.Job = failed, opts.Unclean, jobWithout(doc, failed)
 	return r, nil
 }
@@ -120,6 +125,9 @@ func (e *UnknownBrokerError) Error() string {
 
 func checkBrokerIDs(doc *snapshot.Document, ids []int32) error {
 	for _, id := range ids {
+		if o := doc.Omitted; o != nil && !slices.Contains(o.Stopping, id) {
+			return fmt.Errorf("the snapshot lacks partitions of broker %d, because it was made for %s", id, phrase.Brokers(o.Stopping))
+		}
 		if !isRegistered(doc, id) && !slices.ContainsFunc(doc.Away, func(a snapshot.Away) bool { return a.ID == id }) {
 			return &UnknownBrokerError{id}
 		}
@@ -129,29 +137,6 @@ func checkBrokerIDs(doc *snapshot.Document, ids []int32) error {
 
 func isRegistered(doc *snapshot.Document, id int32) bool {
 	return doc.Broker(id) != nil || doc.BrokerState(id).Is(brokerstate.Unreadable)
-}
-
-// compare returns the differences between the snapshot and the simulated cluster.
-func (w *World) compare() *Result {
-	r := &Result{Partitions: w.doc.PartitionCount(), Changes: []Change{}}
-	before, gains := map[int32]int{}, map[int32]int{}
-	for t, p := range w.doc.AllPartitions() {
-		if t.Deleting {
-			continue
-		}
-		c := w.change(t, p)
-		before[c.Before.Leader]++
-		gains[c.Before.Leader]--
-		gains[c.After.Leader]++
-		r.count(w, t, p, &c)
-		if len(c.Effects) > 0 {
-			r.Changes = append(r.Changes, c)
-		}
-	}
-	r.Leaders = leaderChanges(before, gains)
-	rank := func(c Change) int { return slices.Index(severity, c.Effects[0]) }
-	slices.SortStableFunc(r.Changes, func(a, b Change) int { return cmp.Compare(rank(a), rank(b)) })
-	return r
 }
 
 // leaderChanges lists the brokers whose number of leaders changes, by id. A gain can be negative.
@@ -185,16 +170,12 @@ func (w *World) change(t *snapshot.Topic, p *snapshot.Partition) Change {
 	add(Led, !wasLed && led)
 	add(Shrinks, len(c.Effects) == 0 && len(c.After.ISR) < len(p.ISR))
 	add(Changes, len(c.Effects) == 0 && c.After.Epoch != p.LeaderEpoch)
-	if len(c.Effects) > 0 {
-		c.Why = w.reason(t, p, &c)
-	}
 	return c
 }
 
 func (r *Result) count(w *World, t *snapshot.Topic, p *snapshot.Partition, c *Change) {
-	for e, n := range map[Effect]*int{Loss: &r.Totals.Loss, Offline: &r.Totals.Offline, UnderMinISR: &r.Totals.Under, Thinner: &r.Totals.Thinner,
-		Moves: &r.Totals.Moves, Led: &r.Totals.Led, Shrinks: &r.Totals.Shrinks} {
-		if c.Has(e) {
+	for _, e := range c.Effects {
+		if n := r.Totals.of(e); n != nil {
 			*n++
 		}
 	}

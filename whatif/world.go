@@ -25,6 +25,8 @@ import (
 type Options struct {
 	// Unclean: unclean elections are on for all topics.
 	Unclean bool
+	// MaxChanges limits the changes that Fail lists to the worst ones. nil: all.
+	MaxChanges *int
 }
 
 // World is a simulated cluster. It starts from a snapshot, which it does not change.

@@ -108,6 +108,9 @@ const view = { broker: null, measure: 'disks', events: 10, copied: null, sort: '
 const thrifty = took => Math.min(Math.max(POLL, 100 * took), 120000);
 let clusterState = '';
 const about = what => !document.hidden && what && what + ' ' + clusterState;
+// Pages that see the same state share an answer.
+const share = () => 'share=' + [...clusterState + JSON.stringify([report.value?.kinds, report.value?.control?.active])]
+  .reduce((sum, c) => Math.imul(sum ^ c.charCodeAt(0), 16777619) >>> 0, 2166136261);
 
 function explained() {
   try { return decodeURIComponent(location.hash.slice(1)); } catch { return location.hash.slice(1); }
@@ -124,10 +127,10 @@ const isDown = b => b.state === 'offline' || b.state === 'suspected';
 const selected = () => report.value?.brokers.find(b => b.id === view.broker);
 
 const report = new Source(() => 'all', () => get('problems?limit=0'), () => document.hidden ? POLL_HIDDEN : POLL);
-const events = new Source(() => 'all', () => get('events?limit=' + MAX_EVENTS), thrifty);
+const events = new Source(() => 'all', () => get(`events?limit=${MAX_EVENTS}&${share()}`), thrifty);
 const explanation = new Source(() => about(explained()), () => explain(explained()), thrifty);
 const failure = new Source(() => about(selected() && !isDown(selected()) && 'broker ' + view.broker),
-  () => Promise.all([get('can-stop/' + view.broker), get('whatif?limit=0&fail=' + view.broker)]), thrifty);
+  () => Promise.all([get(`can-stop/${view.broker}?${share()}`), get(`whatif?limit=0&fail=${view.broker}&${share()}`)]), thrifty);
 
 const comparison = new Source(() => !document.hidden && report.value?.controller.watching && 'all', () => get('compare'), () => POLL_SLOW);
 

@@ -107,7 +107,7 @@ func brokerIDs(text string) ([]int32, error) {
 }
 
 func (a *app) canStopNow(ctx context.Context, file string, ids []int32, accept whatif.Accept) (*whatif.Verdict, error) {
-	d, err := a.readSnapshot(ctx, file)
+	d, err := a.readSnapshotFor(ctx, file, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +133,7 @@ func canStop(d *snapshot.Document, ids []int32, accept whatif.Accept) (*whatif.V
 
 // waitUntilStoppable repeats the check until the answer is yes, or until the time is over. Then it returns the last result.
 func (a *app) waitUntilStoppable(ctx context.Context, wait time.Duration, ids []int32, accept whatif.Accept) (v *whatif.Verdict, err error) {
-	_, err = a.waitFor(ctx, wait, func(d *snapshot.Document) (notYet string, err error) {
+	_, err = a.waitFor(ctx, wait, ids, func(d *snapshot.Document) (notYet string, err error) {
 		if v != nil { // an accepted topic may have been deleted since the first check
 			accept = accept.Known(d)
 		}
@@ -158,15 +158,16 @@ func acceptable(r whatif.Reason) string {
 }
 
 // waitFor repeats a check of the cluster state until it returns nothing to wait for, or until the time is over, and reports what it waits for. It returns
-// the last result. It also waits while the active Baton is unreachable.
-func (a *app) waitFor(ctx context.Context, wait time.Duration, check func(*snapshot.Document) (notYet string, err error)) (string, error) {
+// the last result. It also waits while the active Baton is unreachable. For stopping, see takeSnapshotFor.
+func (a *app) waitFor(ctx context.Context, wait time.Duration, stopping []int32,
+	check func(*snapshot.Document) (notYet string, err error)) (string, error) {
 	begun := time.Now()
 	var last string
 	var reported time.Time
 	for {
 		start := time.Now()
 		var notYet string
-		d, err := a.takeSnapshot(ctx) // the Baton may be starting, and have no socket yet
+		d, err := a.takeSnapshotFor(ctx, stopping) // the Baton may be starting, and have no socket yet
 		if err == nil {
 			notYet, err = check(d)
 		}

@@ -198,7 +198,7 @@ func (a *app) undrainCommand() *cobra.Command {
 					return err
 				}
 				if wait > 0 {
-					notYet, err := a.waitFor(cmd.Context(), wait, func(d *snapshot.Document) (string, error) {
+					notYet, err := a.waitFor(cmd.Context(), wait, nil, func(d *snapshot.Document) (string, error) {
 						if r := whatif.WhyNotInSync(d, ids, accept); r != nil {
 							return acceptable(*r), nil
 						}

@@ -26,6 +26,15 @@ func (a *app) snapshotFlag(c *cobra.Command, file *string) {
 
 // readSnapshot returns the snapshot in file. Without a file, it takes one of the given topics, or of all.
 func (a *app) readSnapshot(ctx context.Context, file string, topics ...string) (*snapshot.Document, error) {
+	return a.readSnapshotWith(file, func() (*snapshot.Document, error) { return a.takeSnapshot(ctx, topics...) })
+}
+
+// readSnapshotFor is readSnapshot for a simulation in which some brokers stop.
+func (a *app) readSnapshotFor(ctx context.Context, file string, stopping []int32) (*snapshot.Document, error) {
+	return a.readSnapshotWith(file, func() (*snapshot.Document, error) { return a.takeSnapshotFor(ctx, stopping) })
+}
+
+func (a *app) readSnapshotWith(file string, take func() (*snapshot.Document, error)) (*snapshot.Document, error) {
 	switch file {
 	case "":
 	case "-":
@@ -38,7 +47,7 @@ func (a *app) readSnapshot(ctx context.Context, file string, topics ...string) (
 		defer f.Close() //nolint:errcheck // opened for reading
 		return decode(file, f)
 	}
-	d, err := a.takeSnapshot(ctx, topics...)
+	d, err := take()
 	if err != nil {
 		return nil, err
 	}
@@ -64,10 +73,23 @@ func (a *app) takeSnapshot(ctx context.Context, topics ...string) (*snapshot.Doc
 	return l.Document, nil
 }
 
+// takeSnapshotFor is takeSnapshot of all topics, of which a Baton leaves out what cannot change when some brokers stop.
+func (a *app) takeSnapshotFor(ctx context.Context, stopping []int32) (*snapshot.Document, error) {
+	if a.cluster != nil {
+		return a.takeSnapshot(ctx)
+	}
+	return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+		return cl.SnapshotFor(ctx, stopping)
+	})
+}
+
 func decode(name string, r io.Reader) (*snapshot.Document, error) {
 	d, err := snapshot.Decode(r)
 	if err != nil {
 		return nil, admin.Usage("%s: %w", name, err)
+	}
+	if d.Omitted != nil {
+		return nil, admin.Usage("%s lacks partitions, because it was requested with ?stop: save one with `controller snapshot`", name)
 	}
 	return d, nil
 }

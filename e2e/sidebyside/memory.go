@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -113,8 +114,9 @@ func (r *rig) quietLoss(ctx context.Context, s *stub) error {
 // selectBrokers sends the requests of pages on which the brokers are selected one after the other.
 func (r *rig) selectBrokers(ctx context.Context, brokers []*stub) error {
 	for _, s := range brokers {
-		paths := []string{"problems?limit=0", "events?limit=50", "load?limit=5", fmt.Sprint("can-stop/", s.id),
-			fmt.Sprint("whatif?limit=0&fail=", s.id)}
+		share := fmt.Sprint("share=", len(brokers))
+		paths := []string{"problems?limit=0", "events?limit=50&" + share, "load?limit=5", "topics?limit=10",
+			fmt.Sprintf("can-stop/%d?%s", s.id, share), fmt.Sprintf("whatif?limit=0&fail=%d&%s", s.id, share)}
 		errs := make([]error, viewers*len(paths))
 		var requests sync.WaitGroup
 		for i := range errs {
@@ -128,7 +130,7 @@ func (r *rig) selectBrokers(ctx context.Context, brokers []*stub) error {
 	return nil
 }
 
-// fetchAll reads a response, which has to be a success.
+// fetchAll reads a response. Like a page, it asks again after a time-out. An older Baton may not have the path.
 func fetchAll(ctx context.Context, url string) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -141,8 +143,11 @@ func fetchAll(ctx context.Context, url string) error {
 	}
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s: %s", url, resp.Status, body)
+	switch {
+	case err != nil, resp.StatusCode == http.StatusOK, resp.StatusCode == http.StatusNotFound && !json.Valid(body):
+		return err
+	case resp.StatusCode == http.StatusServiceUnavailable && sleep.For(ctx, time.Second):
+		return fetchAll(ctx, url)
 	}
-	return err
+	return fmt.Errorf("%s: %s: %s", url, resp.Status, body)
 }

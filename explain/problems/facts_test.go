@@ -1,6 +1,7 @@
 package problems
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -331,5 +332,14 @@ func TestStandbys(t *testing.T) {
 	f.Control.Batons = []Baton{f.Control.Batons[0], {Name: "b", Offline: at}, {Name: "c", CannotLead: "no login"}}
 	if r := Judge(f, 0); len(r.Causes) != 1 || r.Causes[0].Kind != "cannot-lead" {
 		t.Errorf("%+v", r.Causes)
+	}
+}
+
+func same(t *testing.T, seed uint64, a, b any, errA, errB error) {
+	t.Helper()
+	x, _ := json.Marshal(a)
+	y, _ := json.Marshal(b)
+	if errA != nil || errB != nil || string(x) != string(y) {
+		t.Fatalf("seed %d: all partitions: %s, %v\nsome: %s, %v", seed, x, errA, y, errB)
 	}
 }

@@ -25,6 +25,8 @@ type Selection struct {
 	Only      []string // the topics; nil: all
 	Unhealthy bool     // only the partitions that may need attention are copied
 	Live      bool     // with Cluster.Live and the records of the active Baton, which cost its event loop a look at each partition
+	// Stopping is for a simulation, together with Unhealthy: all that can change when these brokers stop is copied, too.
+	Stopping []int32
 	// Quick is for a status, together with Unhealthy and Live. The event loop is asked once, and the configurations are read
 	// only if a count depends on them.
 	Quick     bool
@@ -40,7 +42,7 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	filter, trim := &healthFilter{}, func(*cluster.Image, *planner.TopicMemory) {}
 	if sel.Unhealthy {
 		filter = s.newHealthFilter(ctx, f.Doubt == "")
-		trim = filter.trim
+		trim, filter.stopping = filter.trim, sel.Stopping
 	}
 	var mem planner.Memory
 	start := time.Now()
@@ -62,6 +64,7 @@ func (s *Source) Collect(ctx context.Context, sel Selection) (c Cluster, err err
 	f.Taken, f.Took = time.Now(), time.Since(start)
 	s.addSettings(ctx, sel, mem, &f)
 	c.Document, c.Healthy, c.Registered = snapshot.Make(mem, f), filter.left, mem.Image.Brokers()
+	c.Omitted = filter.omitted()
 	if sel.Only == nil && !sel.Unhealthy {
 		s.addLastRacks(ctx, c.Document)
 	}

@@ -6,13 +6,17 @@ import (
 
 	"baton/cluster"
 	"baton/explain/problems"
+	"baton/internal/model/brokerstate"
+	"baton/partition"
 	"baton/planner"
+	"baton/snapshot"
 )
 
 // healthFilter leaves healthy partitions out of a copy of the cluster, and counts them. Monitoring asks every few seconds what is wrong,
 // and a complete copy with all topics' configurations would cost too much memory, and too many requests to ZooKeeper.
 type healthFilter struct {
-	replicas int // a partition with fewer may be under min ISR although all are in sync
+	replicas int     // a partition with fewer may be under min ISR although all are in sync
+	stopping []int32 // see Selection
 	image    *cluster.Image
 	left     problems.Healthy
 }
@@ -35,13 +39,14 @@ func (f *healthFilter) trim(im *cluster.Image, t *planner.TopicMemory) {
 	if f.image != im { // the copy has begun, or begun again
 		f.image, f.left = im, problems.Healthy{Leaders: map[int32]int{}, Replicas: map[int32]int{}}
 	}
-	var kept []cluster.Partition
+	kept := t.Partitions[:0]
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		r := p.Assignment.Replicas
 		if t.Marked || t.Deleting || !p.Known || len(r) < f.replicas || p.State.Leader != r[0] || len(p.State.ISR) < len(r) ||
 			len(p.FailedDirBrokers()) > 0 || len(p.Gaps()) > 0 || p.Assignment.Reassigning() ||
-			slices.ContainsFunc(r, func(id int32) bool { return im.Broker(id) == nil || im.Suspected(id) }) {
+			slices.ContainsFunc(r, func(id int32) bool { return im.Broker(id) == nil || im.Suspected(id) }) ||
+			f.stopping != nil && f.mayChange(im, t, p) {
 			kept = append(kept, *p)
 			continue
 		}
@@ -51,5 +56,24 @@ func (f *healthFilter) trim(im *cluster.Image, t *planner.TopicMemory) {
 			f.left.Replicas[id]++
 		}
 	}
-	t.Partitions = kept
+	if len(kept) < len(t.Partitions) {
+		t.Partitions = append([]cluster.Partition(nil), kept...) // so that the memory of the others is free
+	}
+}
+
+// mayChange reports whether a simulation needs a healthy partition: one of the brokers has it, or the controller has a decision to make.
+func (f *healthFilter) mayChange(im *cluster.Image, t *planner.TopicMemory, p *cluster.Partition) bool {
+	return t.Held != "" || p.StateError() != "" || p.State.LostRecords || !p.State.ISR.SubsetOf(p.Assignment.Replicas) ||
+		slices.ContainsFunc(p.Assignment.Replicas, func(id int32) bool {
+			return slices.Contains(f.stopping, id) || !im.BrokerState(id).May(brokerstate.GetLeaders) ||
+				im.ReplicaStatus(p, id) != partition.Alive
+		})
+}
+
+// omitted returns what a simulation has to know of the partitions that were left out, nil if the copy is not for one.
+func (f *healthFilter) omitted() *snapshot.Omitted {
+	if f.stopping == nil {
+		return nil
+	}
+	return &snapshot.Omitted{Stopping: f.stopping, Partitions: f.left.Partitions, Leaders: f.left.Leaders}
 }

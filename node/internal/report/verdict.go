@@ -52,12 +52,21 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 
 // Snapshot returns the state of some topics, or of all if only is nil, with what the verdict knows of brokers and their surroundings.
 func (r *Reporter) Snapshot(ctx context.Context, only []string) (*snapshot.Document, error) {
+	return r.annotated(ctx, facts.Selection{Only: only, Live: true, Wait: facts.Wait})
+}
+
+// SnapshotFor is Snapshot without the partitions that cannot change when some brokers stop.
+func (r *Reporter) SnapshotFor(ctx context.Context, brokers []int32) (*snapshot.Document, error) {
+	return r.annotated(ctx, facts.Selection{Unhealthy: true, Stopping: brokers, Live: true, Wait: facts.Wait})
+}
+
+func (r *Reporter) annotated(ctx context.Context, sel facts.Selection) (*snapshot.Document, error) {
 	f := r.newFacts()
 	var servers sync.WaitGroup
-	if only == nil { // an election asks for single topics, and must not wait for a ZooKeeper server that is silent
+	if sel.Only == nil { // an election asks for single topics, and must not wait for a ZooKeeper server that is silent
 		servers.Go(func() { f.Control.ZooKeeper = admin.Ensemble(r.Ensemble.Servers(ctx, r.Role.State().Session)) })
 	}
-	c, err := r.View.Copy(ctx, facts.Selection{Only: only, Live: true, Wait: facts.Wait})
+	c, err := r.View.Copy(ctx, sel)
 	if servers.Wait(); err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package view
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"baton/internal/model/job"
@@ -60,6 +61,17 @@ func (vw *View) Copy(ctx context.Context, sel facts.Selection) (facts.Cluster, e
 		return facts.Cluster{}, st.NotActive(vw.Env.ID())
 	}
 	return vw.source(st).Collect(ctx, sel)
+}
+
+// TakeTurn waits until no other repeated computation has a large copy of the cluster, so that pages and the search for remedies do not
+// need their memory at the same time. Commands take no turn. end may be called again, and is never nil.
+func (vw *View) TakeTurn(ctx context.Context) (end func(), err error) {
+	select {
+	case vw.turn <- struct{}{}:
+		return sync.OnceFunc(func() { <-vw.turn }), nil
+	case <-ctx.Done():
+		return func() {}, ctx.Err()
+	}
 }
 
 // Snapshot returns the state of some topics, or of all if only is nil.

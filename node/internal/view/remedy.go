@@ -39,7 +39,12 @@ func (vw *View) newRemedies() *cached.Value[remedies] {
 
 // findRemedies measures the sizes that are missing, like the commands.
 func (vw *View) findRemedies(ctx context.Context) (r remedies, _ error) {
-	read := func() (*snapshot.Document, error) {
+	endTurn := func() {}
+	defer func() { endTurn() }()
+	read := func() (_ *snapshot.Document, err error) {
+		if endTurn, err = vw.TakeTurn(ctx); err != nil {
+			return nil, err
+		}
 		r.began = time.Now()
 		c, err := vw.Copy(ctx, facts.Selection{Wait: facts.Wait, AnyRole: true})
 		if err != nil {
@@ -50,6 +55,7 @@ func (vw *View) findRemedies(ctx context.Context) (r remedies, _ error) {
 	d, err := read()
 	if err == nil && damageOf(d) != vw.remedies.Last().damage {
 		d, err = balance.WithSizes(d, nil, func() (*snapshot.Document, error) {
+			endTurn() // a broker may take long
 			vw.Load.Measure(ctx)
 			return read()
 		})

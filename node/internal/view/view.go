@@ -55,12 +55,13 @@ type View struct {
 	throttles     *cached.Value[problems.Throttles]
 	badZnodes     *cached.Value[struct{}] // its read sets metrics
 	remedies      *cached.Value[remedies]
+	turn          chan struct{}           // see TakeTurn
 	lastJob       atomic.Pointer[job.Job] // as it was last read from ZooKeeper
 }
 
 // New returns a view that has read nothing yet.
 func New(o Options) *View {
-	vw := &View{Options: o, started: time.Now()}
+	vw := &View{Options: o, started: time.Now(), turn: make(chan struct{}, 1)}
 	vw.online = fromSession(vw, listAge, vw.readBrokers)
 	vw.clusterID = fromSession(vw, math.MaxInt64, vw.readClusterID) // it never changes
 	vw.features = fromSession(vw, listAge, vw.readFeatures)

@@ -1,0 +1,37 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Only pages share an answer, and only while they see the same cluster: a script must never be told to stop a broker by an old answer.
+func TestPagesShareAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, runs := NewServer(nil, Options{}), 0
+		run := func(context.Context) (int, error) { runs++; return runs, nil }
+		ask := func(uri string) int {
+			n, err := sharedAnswer(t.Context(), s, httptest.NewRequest(http.MethodGet, uri, nil), run)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return n
+		}
+		got := []int{ask("/1?share=a"), ask("/1?share=a"), ask("/1"), ask("/1"), ask("/2?share=a"), ask("/1?share=b"), ask("/1?share=a")}
+		time.Sleep(sharedMax)
+		if got = append(got, ask("/1?share=a")); fmt.Sprint(got) != "[1 1 2 3 4 5 1 6]" {
+			t.Errorf("the answers are those of the runs %v", got)
+		}
+		for i := range 3 * maxSharedAnswers {
+			ask(fmt.Sprint("/1?share=", i))
+		}
+		if n := len(s.answers.byQuestion); n > maxSharedAnswers {
+			t.Errorf("%d answers are kept", n)
+		}
+	})
+}
