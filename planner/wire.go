@@ -34,7 +34,6 @@ func (m *Machine) wire() {
 		TopicDeletions:   &m.topicDeletions,
 		RemovedTopics:    &m.removedTopics,
 		StateRestores:    &m.stateRestores,
-		TopicCreations:   &m.topicCreations,
 		TopicIDConflicts: &m.topicIDConflicts,
 		TopicZnodes:      &m.topicZnodes,
 		ForgetTopic:      m.forgetTopic,

@@ -22,6 +22,7 @@ const (
 	MetadataMS         = 500
 	ShutdownMS         = 500
 	AnswerMS           = 3_000
+	SlowJoinMS         = 120_000
 	ReplicaRemovalMS   = 30_000
 	StayingReplicasMS  = 60_000
 	EarlyEndMS         = 5_000
@@ -164,7 +165,18 @@ var All = []Group{
 		From:  "the write of the states",
 		Then:  "The broker gets its answer.",
 	}, {
-		For:   "All brokers know a new topic or leader before the client that asked for it gets its answer.",
+		For: "All connected brokers know new partitions before the client that asked for them gets its answer.",
+		Limit: duration(AnswerMS) + ", or half as long as brokers have needed until then; the client's time-out while no broker knows them, " +
+			"or two of their leaders do not",
+		From: "the last confirmation of one of them by a broker",
+		Then: "The client gets its answer. At its time-out, that is REQUEST_TIMED_OUT in these two cases.",
+	}, {
+		For:   "A replica that has caught up joins the ISR, while its broker joins others, or while it or the leader is slow to answer Baton.",
+		Limit: duration(SlowJoinMS),
+		From:  "when Baton has first found the replica late",
+		Then:  "The partition gets a new leader epoch, with an alarm.",
+	}, {
+		For:   "All brokers know a new leader or a deletion before the client that asked for it gets its answer.",
 		Limit: duration(AnswerMS),
 		From:  "the write of the states",
 		Then:  "The client gets its answer.",

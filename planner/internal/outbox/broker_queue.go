@@ -73,6 +73,7 @@ type pacing struct {
 	overdueRest          cluster.Slots // the overdue metadata that did not fit into the last request
 	leadersWentFirst     bool          // new leaders were sent since that request, so the rest is next
 	answeredAt           clock.Millis  // when it last answered a request
+	slowUntil            clock.Millis  // see IsSlow
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
 	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never
 	retryStopAt          clock.Millis  // when replicas that the broker did not stop are sent again
@@ -105,6 +106,7 @@ type wait struct {
 // outstanding is the request that a broker has not answered yet.
 type outstanding struct {
 	seq            uint64
+	sentAt         clock.Millis
 	kind           RequestKind
 	turn           turn
 	items          cluster.Slots

@@ -1,7 +1,10 @@
 package outbox
 
 import (
+	"slices"
+
 	"baton/cluster"
+	"baton/planner/internal/clock"
 )
 
 // Registration returns a number that is another one for each registration of a broker, 0 if the broker is not registered.
@@ -122,4 +125,44 @@ func (o *Outbox) AllUpToDate(p *cluster.Partition) bool {
 		}
 	}
 	return true
+}
+
+// Reach is how far the registered brokers know the partitions of a topic at all. Later states of these partitions do not change it.
+type Reach struct {
+	Missing        int // the replicas without a confirmed LeaderAndIsr, and for each broker the partitions that its metadata lacks
+	Complete       int // the brokers whose metadata has all partitions
+	UnawareLeaders int // the brokers that lead a partition for which they have not answered a LeaderAndIsr
+}
+
+// ReachOf counts what brokers have confirmed of a topic.
+func (o *Outbox) ReachOf(t *cluster.Topic) (r Reach) {
+	for id, q := range o.byBroker {
+		complete, unaware := true, false
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			if !q.inMetadata.Has(p.Slot()) {
+				r.Missing, complete = r.Missing+1, false
+			}
+			if !q.opened.Has(p.Slot()) && slices.Contains(p.Assignment.Replicas, id) {
+				r.Missing, unaware = r.Missing+1, unaware || p.State.Leader == id && q.lacksLeaderAndISR(p.Slot())
+			}
+		}
+		if complete {
+			r.Complete++
+		}
+		if unaware {
+			r.UnawareLeaders++
+		}
+	}
+	return r
+}
+
+// slowAnswer is from when on a request without a response shows that its broker is busy.
+const slowAnswer clock.Millis = 1_000
+
+// IsSlow reports whether a broker takes long for its current request, or has just done so for another one. The work that a request causes,
+// such as fetching for thousands of replicas, goes on after the response, so a broker stays slow for twice as long as it has needed.
+func (o *Outbox) IsSlow(broker int32) bool {
+	q := o.byBroker[broker]
+	return q != nil && (o.now < q.slowUntil || q.inFlight != nil && o.now >= q.inFlight.sentAt+slowAnswer)
 }

@@ -82,7 +82,7 @@ func (o *Outbox) Answered(e Response) []Fact {
 	if q == nil || q.inFlight == nil || q.conn != e.Conn || q.inFlight.seq != e.Seq {
 		return o.takeFacts()
 	}
-	q.answeredAt = o.now
+	q.answeredAt, q.slowUntil = o.now, max(q.slowUntil, o.now+2*(o.now-q.inFlight.sentAt))
 	if q.inFlight.kind == LeaderAndISR {
 		o.restartTimeLimits(q)
 	}

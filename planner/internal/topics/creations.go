@@ -24,20 +24,20 @@ type TopicCreations struct {
 	creates []*createCall
 }
 
-// createCall is a CreateTopics call that is not answered yet. It is answered when each topic either has failed, or has leaders that all
-// brokers know. At the deadline, the other topics get REQUEST_TIMED_OUT.
+// createCall is a CreateTopics call that is not answered yet. It is answered when each topic either has failed, or is ready; see
+// readiness.go. At the deadline, the other topics get REQUEST_TIMED_OUT unless they can be used.
 type createCall struct {
 	kernel.ItemsCall
 	kernel.Mutations
 	body    api.CreateTopics
 	reply   api.CreateTopicsReply
 	waiting map[int][]string // by topic of the call: topics whose creation or deletion decides whether the name is free
-	written map[int]api.Millis
+	written map[int]*readiness
 }
 
 func (tc *TopicCreations) CreateTopics(token uint64, c api.CreateTopics) {
 	call := &createCall{ItemsCall: tc.env.ItemsCall(token, c.Timeout), Mutations: kernel.Mutations{Caller: c.Caller}, body: c,
-		waiting: map[int][]string{}, written: map[int]api.Millis{}}
+		waiting: map[int][]string{}, written: map[int]*readiness{}}
 	call.reply.Topics = make([]api.NewTopicReply, len(c.Topics))
 	room := int32(maxNewPartitions)
 	names := &topicNames{env: tc.env}
@@ -285,7 +285,7 @@ func (tc *TopicCreations) topicCreated(call *createCall, i int, parts []api.Part
 	defer tc.env.TopicZnodes.applyEarlyRead(r.Name)
 	switch w.Outcome {
 	case api.Applied:
-		call.written[i] = tc.env.Now
+		call.written[i] = tc.env.newReadiness()
 		if !wanted {
 			return // the topic was deleted before this result arrived
 		}
@@ -315,10 +315,7 @@ func (tc *TopicCreations) AnswerCalls() {
 				tc.create(c, i, maxNewPartitions, names)
 			}
 		}
-		if !c.Finished(tc.env.Now, func(i int) bool {
-			at, ok := c.written[i]
-			return ok && tc.topicReady(c.reply.Topics[i].Name, at)
-		}) {
+		if !c.Finished(tc.env.Now, func(i int) bool { return tc.env.isReady(c.reply.Topics[i].Name, c.written[i]) }) {
 			return false
 		}
 		for i := range c.Pending {
@@ -326,7 +323,7 @@ func (tc *TopicCreations) AnswerCalls() {
 			if c.waiting[i] != nil {
 				continue // it already has its error
 			}
-			if _, ok := c.written[i]; !ok || c.body.Timeout <= 0 || !tc.hasLeaders(r.Name) {
+			if c.written[i] == nil || c.body.Timeout <= 0 || !tc.env.isUsable(r.Name) {
 				r.Err = kerr.RequestTimedOut // without a message, as in Kafka
 			}
 		}
@@ -334,36 +331,4 @@ func (tc *TopicCreations) AnswerCalls() {
 		tc.env.Reply(c.Token, c.reply)
 		return true
 	})
-}
-
-// hasLeaders reports whether all partitions of a topic have leaders. It is called after each step, and the last partition gets its leader
-// last, so it looks at that one first.
-func (tc *TopicCreations) hasLeaders(name string) bool {
-	t := tc.env.Image.Topic(name)
-	if t == nil {
-		return false
-	}
-	for i := len(t.Partitions) - 1; i >= 0; i-- {
-		if !tc.env.Image.HasLeader(&t.Partitions[i]) {
-			return false
-		}
-	}
-	return true
-}
-
-// topicReady reports whether a topic has leaders that all connected brokers know. After ToldWait it no longer waits for slow brokers.
-func (tc *TopicCreations) topicReady(name string, written api.Millis) bool {
-	if !tc.hasLeaders(name) {
-		return false
-	}
-	if tc.env.Now-written >= tc.env.Settings.ToldWait {
-		return true
-	}
-	t := tc.env.Image.Topic(name)
-	for i := len(t.Partitions) - 1; i >= 0; i-- {
-		if !tc.env.Outbox.AllUpToDate(&t.Partitions[i]) {
-			return false
-		}
-	}
-	return true
 }

@@ -1,0 +1,75 @@
+package topics
+
+import (
+	"baton/cluster"
+	"baton/planner/internal/api"
+	"baton/planner/internal/outbox"
+)
+
+// CreateTopics and CreatePartitions succeed when clients can use the new partitions. Kafka's controller waits for its own broker, however
+// long that needs for its logs. Baton has no broker, so it waits for all of them. A broker that is silent looks like one that creates
+// logs, so the others show how long that takes.
+
+// countEvery is how often the confirmations of a topic are counted while a connected broker lacks some.
+const countEvery api.Millis = 500
+
+// readiness follows the brokers' confirmations of a topic whose znode a call has written.
+type readiness struct {
+	written  api.Millis
+	advanced api.Millis // the last time after which a broker has confirmed something of the topic
+	counted  api.Millis
+	last     *outbox.Reach // nil before the first count
+}
+
+func (env *Env) newReadiness() *readiness { return &readiness{written: env.Now} }
+
+// isReady reports whether all connected brokers know the leaders of a topic, or the others have not confirmed anything for too long.
+func (env *Env) isReady(name string, r *readiness) bool {
+	t := env.Image.Topic(name)
+	if r == nil || t == nil || !env.hasLeaders(t) {
+		return false
+	}
+	if env.allUpToDate(t) {
+		return env.isUsable(name)
+	}
+	if r.last == nil || env.Now >= r.counted+countEvery {
+		reach := env.Outbox.ReachOf(t)
+		switch {
+		case r.last == nil:
+			r.advanced = env.Now
+		case reach.Missing < r.last.Missing:
+			r.advanced = r.counted
+		}
+		r.last, r.counted = &reach, env.Now
+	}
+	return suffices(*r.last) && env.Now >= r.advanced+max(env.Settings.ToldWait, (r.advanced-r.written)/2)
+}
+
+// isUsable reports whether a topic counts as created at the client's time-out, although some brokers may not know it.
+func (env *Env) isUsable(name string) bool {
+	t := env.Image.Topic(name)
+	return t != nil && env.hasLeaders(t) && suffices(env.Outbox.ReachOf(t))
+}
+
+// suffices is the least for a success. One silent leader is no error under Kafka's controller either: it is about to be replaced.
+func suffices(r outbox.Reach) bool { return r.Complete > 0 && r.UnawareLeaders <= 1 }
+
+// hasLeaders reports whether all partitions of a topic have leaders. It is called after each step, and the last partition gets its leader
+// last, so it looks at that one first.
+func (env *Env) hasLeaders(t *cluster.Topic) bool {
+	for i := len(t.Partitions) - 1; i >= 0; i-- {
+		if !env.Image.HasLeader(&t.Partitions[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+func (env *Env) allUpToDate(t *cluster.Topic) bool {
+	for i := len(t.Partitions) - 1; i >= 0; i-- {
+		if !env.Outbox.AllUpToDate(&t.Partitions[i]) {
+			return false
+		}
+	}
+	return true
+}
