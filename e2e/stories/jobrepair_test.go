@@ -74,3 +74,35 @@ func TestJobOfAnOlderBaton(t *testing.T) {
 	}
 	s.neverLeaderless(s.finishJobs())
 }
+
+// lastWithWholeSteps is the last Baton that changes all replicas of a step in one reassignment.
+const lastWithWholeSteps = "9d7d9d70b444ded840d80a46f97e4cbe71bbed33"
+
+// That Baton and this one hand a step over to each other in the middle of its copies. The step changes two replicas.
+func TestStepOfTwoReplicasAcrossReleases(t *testing.T) {
+	tier.Need(t, tier.Release, tier.Jobs)
+	orders := filledTopic{"orders", [][]int32{{1, 2}}, 60}
+	s := beginFilled(t, kafka.Options{Brokers: 4}, orders)
+	binary, _, err := batonproc.BuildCommit(s.ctx, lastWithWholeSteps)
+	s.must(err)
+	s.startClients(orders)
+	starts := s.baton(batonproc.Options{Binary: binary, Sets: measuresOften()})
+	s.leads(starts)
+	finishes := s.baton(batonproc.Options{ID: secondID, Sets: measuresOften()})
+	s.stands(finishes)
+	for _, after := range [][]int32{{3, 4}, {2, 1}} {
+		s.startJob(starts, units.MB, "reassign", s.fileOf(move{Topic: "orders", Replicas: after}))
+		s.copying(starts, "orders")
+		s.cli(starts, 0, "handover", id(finishes.ID()), "--yes")
+		s.leads(finishes)
+		s.copying(finishes, "orders")
+		s.cliOut(finishes, "job", "resume", "--rate", "50MB/s")
+		s.jobEnds(finishes, 0)
+		s.until("the replicas of the step", func(replicas []int, state kafka.PartitionState) bool {
+			return slices.Equal(replicas, []int{int(after[0]), int(after[1])}) && len(state.ISR) == 2
+		}, "orders")
+		s.stands(starts)
+		starts, finishes = finishes, starts
+	}
+	s.neverLeaderless(s.finishJobs())
+}
