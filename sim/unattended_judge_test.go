@@ -90,6 +90,9 @@ func (u *unattended) unrepaired() error {
 			continue
 		}
 		for _, id := range p.Replicas {
+			if u.server(id).isStalled() {
+				continue // it tells no new controller that its disk has failed
+			}
 			if to := u.placeFor(p, id); to != nil && u.isLost(u.server(id), p.ID) && !slices.Contains(p.Adding, id) {
 				return fmt.Errorf("%v on %v keeps its lost replica on broker %d, and %s could take it", p.ID, p.Replicas, id, to.host)
 			}

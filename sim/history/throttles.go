@@ -126,16 +126,16 @@ func (h *History) mayThrottle(s setting, text string) bool {
 	}
 	var rate int64
 	_, _ = fmt.Sscan(text, &rate)
-	steps := j.Steps
+	var inherited []JobStep
 	if j.Inherited != nil {
-		steps = slices.Concat(steps, j.Inherited.Changes)
+		inherited = j.Inherited.Changes
 	}
-	return slices.ContainsFunc(steps, func(step JobStep) bool {
+	return slices.ContainsFunc(slices.Concat(j.Steps, inherited), func(step JobStep) bool {
 		if step.Move != nil {
 			return s == setting{rateOf(step.Move.Broker).entity, moveRateKey, ""} && 0 < rate && rate <= j.fastest
 		}
 		return slices.ContainsFunc(without(step.After, step.Before), func(broker int32) bool {
-			hasStep := h.stepOf(step.ID()) != nil || h.jobs.inherited[step.ID()] != nil
+			hasStep := h.stepOf(step.ID()) != nil || slices.ContainsFunc(inherited, func(c JobStep) bool { return c.ID() == step.ID() })
 			return s == step.entryOf(broker) && hasStep || s == rateOf(broker) && 0 < rate && rate <= j.fastest
 		})
 	})
