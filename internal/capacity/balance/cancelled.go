@@ -36,7 +36,7 @@ func afterCancel(d *snapshot.Document) (_ *snapshot.Document, deleted []deletedL
 			if !p.Step.Runs() {
 				continue
 			}
-			running := s.Rest(&partition.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing})
+			running := j.ChangeOf(&s, &partition.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing})
 			if replicas := s.EndOf(running, d.ConditionOf(t, p)); replicas != nil {
 				deleted = append(deleted, keepOnly(p, replicas)...)
 			}

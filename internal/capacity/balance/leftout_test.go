@@ -75,7 +75,8 @@ func TestStepsThatCannotStartAreLeftOut(t *testing.T) {
 	wantSteps(t, p, ids{3, 2}, ids{3, 9})
 	wantText(t, p, "orders-1 will keep an offline replica, because broker 9 is offline. If it will not return, run "+
 		"`controller empty-broker 1,9`.")
-	wantSkipped(t, p, "orders-2: the replica on broker 2 is not in sync", "orders-3: a reassignment waits", "orders-4: a move to another log directory")
+	wantSkipped(t, p, "orders-2: the replica on broker 2 is not in sync",
+		"orders-3: a reassignment waits", "orders-4: a move to another log directory")
 	wantSkipped(t, propose(t, d, Options{Empty: ids{1, 9}}), "orders-2", "orders-3", "orders-4")
 	wantSkipped(t, reviewed(t, d, orders(1, 9), orders(2, 1, 3)),
 		"orders-1: broker 9 is offline. If it will not return, run `controller repair`")

@@ -39,6 +39,18 @@ func (h *Head) StateOf(s *Step, created int64, a *partition.Assignment) StepStat
 	return state
 }
 
+// ChangeOf is Step.Rest for a running step of this job. Only an inherited change still knows the order of the replicas before it.
+func (h *Head) ChangeOf(s *Step, a *partition.Assignment) *Step {
+	rest := s.Rest(a)
+	for _, change := range h.Inherited.AllChanges() {
+		if change.ID() == s.ID() && slices.Equal(change.After, rest.After) && sameSet(change.Before, rest.Before) &&
+			!sameSet(s.Before, rest.Before) {
+			return s.part(change.Before, change.After)
+		}
+	}
+	return rest
+}
+
 // TakeBacks returns a step for each inherited change of a partition that the job does not reassign. It leads back to the replicas before
 // that change, and does not count among the job's steps.
 func (j *Job) TakeBacks() (steps []Step) {

@@ -71,7 +71,7 @@ func (js *Jobs) activateChange(a *activeChange, first phase) {
 // adoptChange follows a reassignment that this run has not started.
 func (js *Jobs) adoptChange(i int, p *cluster.Partition) {
 	s := &js.run.steps[i]
-	a := js.newChange(i, s.Rest(p.Assignment))
+	a := js.newChange(i, js.job.ChangeOf(s, p.Assignment))
 	js.AdoptCopies(p, a.Receivers())
 	a.large = len(a.copies) > 0 && a.size >= job.SmallReplica
 	a.inherited = s.State(s.Created, p.Assignment) != job.StepRunning
