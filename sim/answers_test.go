@@ -16,7 +16,6 @@ import (
 	"baton/check"
 	"baton/config"
 	"baton/docs"
-	"baton/explain/problems"
 	"baton/internal/base/phrase"
 	"baton/internal/capacity/balance"
 	"baton/internal/capacity/usage"
@@ -186,7 +185,7 @@ func (c advised) advice(p *process) string {
 	c.must(err)
 	stop, err := whatif.CanStop(d, 1)
 	c.must(err)
-	failure, err := problems.WhatIf(d, []int32{2}, whatif.Options{})
+	failure, err := whatif.Fail(d, []int32{2}, whatif.Options{})
 	c.must(err)
 	load, err := usage.Summarize(d, 0)
 	c.must(err)
