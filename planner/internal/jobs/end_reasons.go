@@ -89,10 +89,15 @@ func (js *Jobs) endIfHandedBack(runningChange) string {
 }
 
 func (js *Jobs) endIfReplaced(x runningChange) string {
-	if x.inherited && !isr.Set(x.Receivers()).Any(isr.Set(x.step.Receivers()).Has) {
+	if x.isUnneeded(x.step) {
 		return "a repair has replaced its job"
 	}
 	return ""
+}
+
+// isUnneeded reports whether a change belongs to a replaced job, and has no copy that the step of the new one wants.
+func (a *activeChange) isUnneeded(step *job.Step) bool {
+	return a.inherited && !isr.Set(a.Receivers()).Any(isr.Set(step.Receivers()).Has)
 }
 
 func (js *Jobs) endIfForbidden(x runningChange) string {

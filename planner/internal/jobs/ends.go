@@ -104,7 +104,7 @@ func (js *Jobs) changeEnded(a *activeChange, p *cluster.Partition) {
 	sameTopic := whole.SameTopic(js.env.Image.Topic(a.Topic).Created)
 	undone := sameTopic && !p.Assignment.Reassigning() && len(replicas) == len(a.Before) && replicas.SubsetOf(a.Before)
 	switch {
-	case a.inherited || slices.Equal(replicas, a.After): // it was another job's, or has reached its target
+	case a.isUnneeded(whole) || slices.Equal(replicas, a.After): // the step has nothing to do with it, or it has reached its target
 	case undone && a.whyEnd == "": // starting it again would overrule an operator
 		js.run.automatic.overruled = true
 		if !js.run.final(a.index) {

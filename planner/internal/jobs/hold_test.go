@@ -52,3 +52,16 @@ func TestHeldJobGoesOnIfNoRepairFollows(t *testing.T) {
 	w.Wait(29*plannertest.Second, w.ExpectNoCopy)
 	w.ExpectDone(w.Finish(nil), 1, 0)
 }
+
+func TestCancellationOfAnInheritedCopyIsRespected(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 4)
+	w.Topic("orders", 1, 500*plannertest.MB, 1, 2, 3)
+	repair := w.Moves("orders", 1, 4, 3)
+	w.Start(w.Moves("orders", 1, 2, 4))
+	w.UntilCopying(1)
+	w.StopBroker(2)
+	w.Replace(repair)
+	w.ReadSteps()
+	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0}}})
+	w.ExpectDone(w.Finish(nil), 0, 1)
+}

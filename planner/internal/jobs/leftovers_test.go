@@ -106,6 +106,9 @@ func TestJobInABackupDeletesNoLog(t *testing.T) {
 		w.Wait(plannertest.Minute)
 		w.Claim()
 	}
+	w.Replace(w.Job.Steps) // no operator has looked at the log yet
+	w.ReadSteps()
+	w.Wait(plannertest.Minute)
 	w.SetState(job.Cancelling)
 	if w.Finish(nil); w.Brokers[2].Logs[plannertest.Orders0] != only {
 		t.Fatal("broker 2 has deleted its log")
