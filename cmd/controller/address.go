@@ -104,10 +104,8 @@ func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
 		return true, nil
 	case a.flags.config == "" && len(a.sockets()) > 0 && cmd.Name() != "init":
 		return false, nil
-	case a.flags.bootstrap != "" && a.flags.config == "": // scripts set this variable for `elect`, and expect other commands to ask Baton
-		return true, nil
 	}
-	return a.onlyNamesZooKeeper(cmd), nil
+	return a.onlyNamesZooKeeper(cmd), nil // scripts set BATON_BOOTSTRAP_SERVER for `elect`, and expect other commands to ask Baton
 }
 
 // onlyNamesZooKeeper reports whether --config and --set have zookeeper.connect, and are not those of a Baton. That is an address, too.

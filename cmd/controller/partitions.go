@@ -39,6 +39,14 @@ func (a *app) partitionsCommand() *cobra.Command {
 			if f.Limit < 0 {
 				return admin.Usage("--limit %d: expected a number, 0 for all partitions", f.Limit)
 			}
+			// Scripts set these variables for other commands. Here they would hide partitions that need attention.
+			if a.variables["topic"] {
+				f.Topics = nil
+			}
+			if a.variables["broker"] {
+				f.Brokers = nil
+			}
+			a.ignoreVariables(cmd, "all")
 			if !cmd.Flags().Changed("limit") && a.flags.output == "table" && !all {
 				f.Limit = tableRows
 			}
@@ -60,9 +68,11 @@ func (a *app) partitionsCommand() *cobra.Command {
 	} {
 		chosen[s] = c.Flags().Bool(string(s), false, text)
 	}
-	c.Flags().BoolVar(&all, "all", false, "list more than 50 partitions, and without the flag of a state also the healthy ones")
-	c.Flags().StringSliceVar(&f.Topics, "topic", nil, "only partitions of these `topics`, comma-separated")
-	c.Flags().Int32SliceVar(&f.Brokers, "broker", nil, "only partitions with a replica on one of these `brokers`, comma-separated")
+	c.Flags().BoolVar(&all, "all", false,
+		"list more than 50 partitions, and without the flag of a state also the healthy ones [$BATON_ALL is ignored]")
+	c.Flags().StringSliceVar(&f.Topics, "topic", nil, "only partitions of these `topics`, comma-separated [$BATON_TOPIC is ignored]")
+	c.Flags().Int32SliceVar(&f.Brokers, "broker", nil,
+		"only partitions with a replica on one of these `brokers`, comma-separated [$BATON_BROKER is ignored]")
 	c.Flags().IntVar(&f.Limit, "limit", 0, "list at most this `number` of partitions; 0: all. Default for tables: 50")
 	a.snapshotFlag(c, &file)
 	a.clientFlags(c, snapshotTimeout)
