@@ -96,8 +96,11 @@ func (a *app) main(ctx context.Context, args []string) int {
 
 // stderrf writes a message to standard error. Results go to a.out.
 func (a *app) stderrf(format string, args ...any) {
-	_, _ = fmt.Fprintln(a.errs, a.text(phrase.Abridge(fmt.Sprintf(format, args...))))
+	a.showWhole(phrase.Abridge(fmt.Sprintf(format, args...)))
 }
+
+// showWhole writes a text to standard error that the operator has to see in full, such as a plan.
+func (a *app) showWhole(text string) { _, _ = fmt.Fprintln(a.errs, a.text(text)) }
 
 const exitCodes = `Exit codes: 0 success, 1 failure, 2 usage error, 3 refused as unsafe, 4 partly done, 5 ZooKeeper or Baton unreachable.`
 

@@ -149,7 +149,7 @@ var errNoTerminal = admin.Refused("nothing was changed: no terminal to ask for c
 
 // confirm shows the plan and asks for confirmation. Without a terminal, --yes is required.
 func (a *app) confirm(plan string) error {
-	a.stderrf("%s", plan)
+	a.showWhole(plan)
 	if a.flags.yes {
 		return nil
 	}

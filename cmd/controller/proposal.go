@@ -162,7 +162,7 @@ func (a *app) whyNoJob(d *snapshot.Document, f *proposalFlags, needsAnswer bool)
 // printProposal prints the proposal in the format of --output. With a format for programs, the text for readers goes to standard error.
 func (a *app) printProposal(p *balance.Proposal, f *proposalFlags, why string) error {
 	if a.flags.output == kafkaOutput {
-		a.stderrf("%s", strings.Join(slices.Concat(proposalSummary(p), kafkaAdvice(p, f.keepThrottles)), "\n"))
+		a.showWhole(strings.Join(slices.Concat(proposalSummary(p), kafkaAdvice(p, f.keepThrottles)), "\n"))
 		return p.WriteKafkaFile(a.out)
 	}
 	var end []string
