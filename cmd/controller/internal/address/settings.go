@@ -139,7 +139,7 @@ func (f *settingsFile) likeBroker(b *check.Broker, own *config.Config) {
 		case !f.applies(key, b) || shown && f.isDefault(key, value):
 		case strings.HasSuffix(key, "store.location"):
 			f.ask(key, "<path>", storeOf(key)+" The broker has "+value+".")
-		case !shown || config.IsSecret(key) || strings.HasSuffix(key, oauth.URLKey) && oauth.ShowURL(value) != value:
+		case !shown || config.IsSecret(key) || strings.HasSuffix(key, ".url") && oauth.ShowURL(value) != value:
 			f.ask(key, "<value>", unshown(key))
 		default:
 			f.set(key, value)
