@@ -210,7 +210,7 @@ func (a *app) withTimeoutHint(ctx context.Context, err error) error {
 
 // addressHint returns a line for the error of a command that has found no Baton, and can do without one.
 func addressHint(cmd *cobra.Command, err error) string {
-	if cmd.Flags().Lookup(zooKeeperFlag) == nil || !strings.HasPrefix(err.Error(), "no running Baton") {
+	if cmd.Flags().Lookup(zooKeeperFlag) == nil || cmd.Name() == "undo" || !strings.HasPrefix(err.Error(), "no running Baton") {
 		return ""
 	}
 	return "\nTo read the cluster without a Baton, set " + anAddress + "."

@@ -90,6 +90,9 @@ func (a *app) jobUndoCommand() *cobra.Command {
 			startsJob + exitCodes,
 		Example: "  controller job undo\n  controller job undo -o kafka > back.json",
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.cluster != nil {
+				return admin.Usage("the steps of the last job come from a running Baton, and not from an address")
+			}
 			id, steps, err := a.readSteps(cmd.Context())
 			if err != nil {
 				return err
