@@ -54,6 +54,10 @@ func TestPartitionFilters(t *testing.T) {
 				t.Errorf("partitions %s %s: want %q, got %+v", line, source[0], want, r)
 			}
 		}
+		ofElect := func(a *app) { a.environ = append(a.environ, "BATON_TOPIC=views", "BATON_BROKER=4", "BATON_ALL=true") }
+		if out := command(t, ofElect, append([]string{"partitions"}, source...)...).out; out != run("").out {
+			t.Errorf("with the variables of other commands: %s", out)
+		}
 		if out := run("--all").out; len(row.FindAllString(out, -1)) != 62 {
 			t.Errorf("--all: %s", out)
 		}
