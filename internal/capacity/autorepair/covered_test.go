@@ -85,7 +85,8 @@ func TestWhatTheNextJobKeeps(t *testing.T) {
 func TestPausedRepairStaysSoForItsFailure(t *testing.T) {
 	d := repairing(ids{1, 2, 8})
 	d.Job.State = job.Paused
-	if j, text := decide(t, new(Watch).Decide(d, settings), nil); text != "starts orders-1 [1 2 3]." || !slices.Equal(j.Declined, nine) {
+	j, text := decide(t, new(Watch).Decide(d, settings), nil)
+	if j.KeepPause(d.Job.Head); text != "starts orders-1 [1 2 3]." || !slices.Equal(j.Declined, nine) {
 		t.Errorf("%s %+v", text, j.Head)
 	}
 }

@@ -203,11 +203,6 @@ func (c *Decision) Job(plan *balance.Plan) (job.Job, error) {
 		return job.Job{}, ErrOutdated
 	}
 	c.addReasons(&j.Head)
-	if old := d.OpenJob(); old != nil && old.State == job.Paused { // its failures must not be repaired when it is gone
-		paused := old.Head
-		paused.Decline()
-		j.Declined = paused.Declined
-	}
 	for i := range j.Steps {
 		c.noteRelief(&j.Head, &j.Steps[i], d.Taken)
 	}

@@ -46,6 +46,14 @@ func (h *Head) Decline() {
 	}
 }
 
+// KeepPause declines the failures of a paused job that this one replaces. They must not be repaired when that job is gone.
+func (h *Head) KeepPause(replaced Head) {
+	if replaced.State == Paused {
+		replaced.Decline()
+		h.Declined = replaced.Declined
+	}
+}
+
 // IsFor reports whether the job repairs a failure, whoever has started it.
 func (h *Head) IsFor(f Failure) bool { return f.In(h.Failures) || f.In(h.Repairs) }
 

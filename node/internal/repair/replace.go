@@ -42,6 +42,7 @@ func Replace(ctx context.Context, t *term.Term, jobs session.Jobs, vw *view.View
 		return job.Head{}, ErrNotHeld
 	}
 	j.Inherited = inherited
+	j.KeepPause(d.Job.Head)
 	j.KeepMoves(steps)
 	return j.Head, jobs.ReplaceJob(ctx, t.Fence(), d.Job.Head, j)
 }
