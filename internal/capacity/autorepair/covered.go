@@ -144,5 +144,6 @@ func (c *Decision) repeats(s *balance.Step, steps []job.StepStatus) bool {
 	}
 	p := t.Partition(s.Partition)
 	// The step of an operator may be held up by its other changes, or by the options of its job.
-	return s.Repeats(p.Step) && c.mayGoOn(t, p) && (j.Automatic() || p.Step.HeldUp == nil || slices.Contains(s.After, p.Step.HeldUp.Receiver))
+	return s.Repeats(p.Step) && c.mayGoOn(t, p) &&
+		(j.Automatic() || p.Step.HeldUp == nil || p.Step.Runs() && slices.Contains(s.After, p.Step.HeldUp.Receiver))
 }

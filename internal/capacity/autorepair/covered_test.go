@@ -53,6 +53,11 @@ func TestWhenAJobIsReplaced(t *testing.T) {
 		"no other receiver":     {nil, func(d *doc) { holdUp(d, 5, time.Hour); d.Drained = ids{3, 4} }, goesOn},
 		"none for an operator's": {nil, func(d *doc) { byOperator(d); holdUp(d, 5, time.Hour); d.Drained = ids{3, 4} },
 			"all that is possible"},
+		"an operator's step cannot start": {[]ids{{1, 2, 9}}, func(d *doc) {
+			byOperator(d)
+			wait(d, 1, 1, 2, 5)
+			d.Topics[0].Partitions[1].Step.HeldUp, d.Drained = &job.HeldUp{Receiver: 5, Seconds: 3600}, ids{3, 4}
+		}, "orders-1 [1 2 5]"},
 		"no receiver is at fault":   {nil, func(d *doc) { holdUp(d, -1, time.Hour) }, goesOn},
 		"a second failure":          {[]ids{{1, 2, 8}}, func(*doc) {}, "orders-0 [1 2 5]"},
 		"one without a leader":      {[]ids{{8}}, func(*doc) {}, goesOn},
