@@ -87,6 +87,19 @@ func TestWhatTheNextJobKeeps(t *testing.T) {
 	}
 }
 
+// Broker 9 was the only one in its rack, and the operator has accepted that.
+func TestNextJobKeepsWhatAnOperatorHasAllowed(t *testing.T) {
+	d := repairing(ids{1, 2, 8})
+	for i, rack := range []string{"a", "b", "a", "a", "b"} {
+		d.Brokers[i].Rack = &rack
+	}
+	d.Away[0].Rack, d.Away[1].Rack = "a", "c"
+	d.Job.Command, d.Job.Failures, d.Job.AcceptRacks = "repair --accept-racks", nil, true
+	if text := outcome(t, &Watch{}, d); !strings.Contains(text, "orders-0 [1 2 5]") || !strings.Contains(text, "orders-1") {
+		t.Error(text)
+	}
+}
+
 func TestPausedRepairStaysSoForItsFailure(t *testing.T) {
 	d := repairing(ids{1, 2, 8})
 	d.Job.State = job.Paused

@@ -11,6 +11,7 @@ import (
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/disk"
 	"baton/internal/model/job"
+	"baton/partition"
 	"baton/snapshot"
 )
 
@@ -92,12 +93,39 @@ func (c *Decision) Propose(steps []job.StepStatus) (plan *balance.Plan, whyNot m
 	if len(gains) == 0 {
 		return nil, whyNot
 	}
-	plan = new(p.Plan(d, o, "repair"))
+	plan = c.withApprovedSteps(p.Plan(d, o, "repair"))
 	// An operator who has slept through two repairs still has to learn of the job that the first one has replaced.
 	if j := d.Job; j != nil && j.Automatic() && j.Result != nil && d.Taken.Sub(time.UnixMilli(j.Result.Ended)) < day {
 		plan.Replaces = j.Replaces
 	}
 	return plan, whyNot
+}
+
+// withApprovedSteps adds the advancing steps of the open job that replace only lost replicas, and for which the plan has none. An operator
+// has allowed what automatic repair would not do, such as uneven racks. They are left out if they would have the whole plan refused.
+func (c *Decision) withApprovedSteps(plan balance.Plan) *balance.Plan {
+	planned, more := map[partition.ID]bool{}, plan
+	for i := range plan.Steps {
+		planned[plan.Steps[i].ID()] = true
+	}
+	for t, p := range c.doc.AllPartitions() {
+		if !p.Step.Open() || planned[partition.ID{Topic: t.Name, Number: p.Number}] {
+			continue
+		}
+		s := &job.Step{Topic: t.Name, Created: t.Created, Partition: p.Number, Before: p.Step.Before, After: p.Step.After}
+		s = s.From(s.Rest(&partition.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing}).Before)
+		needless := func(id int32) bool { return !slices.Contains(p.Offline, id) || !c.covers(t, p, id) }
+		if len(s.Receivers()) > 0 && len(s.Removed()) > 0 && !slices.ContainsFunc(s.Removed(), needless) && len(more.Steps) < job.MaxSteps {
+			s.LogDirs = nil
+			more.Steps, more.AcceptRacks = append(more.Steps, *s), c.doc.Job.AcceptRacks
+		}
+	}
+	if len(more.Steps) > len(plan.Steps) {
+		if _, err := more.Check(c.doc); err == nil {
+			return &more
+		}
+	}
+	return &plan
 }
 
 func (c *Decision) options() balance.Options {
@@ -107,8 +135,8 @@ func (c *Decision) options() balance.Options {
 	if c.NeedsSteps() {
 		o.DueDisk, o.Settled = c.isDiskDue, c.isSettled
 	}
-	if j := c.doc.OpenJob(); j != nil && j.State == job.Running && j.IsRepair() {
-		o.Rate = j.Rate // an operator may have chosen it
+	if j := c.doc.OpenJob(); j != nil && j.State == job.Running && (j.IsRepair() || len(j.Repairs) > 0 && j.Rate > balance.DefaultRate) {
+		o.Rate = j.Rate // an operator has chosen it for lost replicas
 	}
 	return o
 }
