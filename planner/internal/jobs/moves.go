@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/base/ordered"
 	"baton/internal/base/units"
 	"baton/internal/model/job"
 	"baton/planner/internal/api"
@@ -33,11 +34,10 @@ type activeMove struct {
 	activeStep
 	bytes      int64      // of the future log
 	answeredAt api.Millis // when the broker last answered AlterReplicaLogDirs
-	onlineAt   api.Millis
 }
 
 func (js *Jobs) newMove(i int) *activeMove {
-	return &activeMove{activeStep: js.newActive(i, &js.run.steps[i]), onlineAt: js.env.Now}
+	return &activeMove{activeStep: js.newActive(i, &js.run.steps[i])}
 }
 
 func (js *Jobs) activateMove(a *activeMove, first phase) {
@@ -222,18 +222,32 @@ func (js *Jobs) moveBlockedBy(a *activeMove, every api.Millis) blocker {
 }
 
 func (k diskMoves) advance() {
+	for _, b := range ordered.Keys(k.run.moves.of) {
+		k.skipIfLost(b)
+	}
 	for _, a := range slices.Clone(k.run.moves.active) {
 		k.advanceMove(a)
 	}
 }
 
+// skipIfLost skips all moves of a broker that stays offline, whether they have begun or not, so that the job can end without it.
+func (js *Jobs) skipIfLost(broker int32) {
+	r := js.run
+	offlineFor := js.env.Now - max(js.env.OfflineBrokers[broker].At, r.begun)
+	if js.env.Image.Broker(broker) != nil || js.endsAllSteps() || offlineFor < giveUpAfter && !js.neverReturns(broker) {
+		return
+	}
+	for _, i := range r.moves.of[broker] {
+		if !r.final(i) {
+			js.skip(i, fmt.Sprintf("broker %d stays offline; if it returns, it finishes by itself any move that it has begun", broker))
+		}
+	}
+	delete(r.moves.of, broker)
+}
+
 // advanceMove starts, follows or ends an active move.
 func (js *Jobs) advanceMove(a *activeMove) {
 	r, b, now := js.run, a.Move.Broker, js.env.Now
-	online := js.env.Image.Broker(b) != nil
-	if online {
-		a.onlineAt = now
-	}
 	switch {
 	case r.final(a.index):
 		js.releaseMove(a)
@@ -246,10 +260,7 @@ func (js *Jobs) advanceMove(a *activeMove) {
 	case a.phase == starting:
 	case a.phase == preparing:
 		js.prepareMove(a)
-	case js.neverReturns(b) || now-a.onlineAt >= giveUpAfter:
-		js.skip(a.index, fmt.Sprintf("broker %d stays offline; if it returns, it finishes the move between its disks by itself", b))
-		js.releaseMove(a)
-	case !online:
+	case js.env.Image.Broker(b) == nil:
 		a.advancedAt = now
 		js.waitFor(job.WaitReceiver, false, []int32{b}, "the move of %v between disks does not advance while broker %d is offline%s", a.ID(),
 			b, advise("the step waits %d minutes for a broker, unless it is forgotten", giveUpAfter/60_000))

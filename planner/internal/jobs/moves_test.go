@@ -91,10 +91,12 @@ func TestJobMoveHangsAndIsCancelledByAnotherTool(t *testing.T) {
 
 func TestJobMoveOnADeadBroker(t *testing.T) {
 	w, steps := newMoveWorld(t)
-	w.Start(steps[:1])
-	w.Until("the move runs", func() bool { return w.M.Job().Running == 1 })
+	w.Start(steps)
+	w.Until("the first move runs", func() bool { return w.M.Job().Running == 1 })
 	w.StopBroker(1)
-	w.ExpectDone(w.Finish(nil), 0, 1)
+	w.Wait(plannertest.Minute)
+	w.Claim()
+	w.ExpectDone(w.Finish(nil), 0, 2)
 }
 
 func TestNewPartitionsAvoidAFullDisk(t *testing.T) {
