@@ -285,7 +285,8 @@ func TestHabits(t *testing.T) {
 			t.Errorf("%s: --watch is there: %v", path, c.Flags().Lookup("watch") != nil)
 		}
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if f.Name != "help" && !strings.HasSuffix(f.Usage, " [$"+variable(f.Name)+"]") {
+			usage := strings.Replace(f.Usage, " is ignored]", "]", 1)
+			if f.Name != "help" && !strings.HasSuffix(usage, " [$"+variable(f.Name)+"]") {
 				t.Errorf("%s: no variable in the help of --%s: %q", path, f.Name, f.Usage)
 			}
 		})
