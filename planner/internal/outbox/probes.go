@@ -17,10 +17,11 @@ func (o *Outbox) Probe(broker int32, seq uint64) {
 	}
 }
 
-// HasAnsweredAfter reports whether a broker is connected, and has accepted such a request.
+// HasAnsweredAfter reports whether a broker is connected, and has accepted such a request. In a machine that only answers questions,
+// brokers have no queue, and count as answering.
 func (o *Outbox) HasAnsweredAfter(broker int32, seq uint64) bool {
 	q := o.byBroker[broker]
-	return q != nil && q.up && q.lastAnswered > seq
+	return q == nil || q.up && q.lastAnswered > seq
 }
 
 // IsProbed reports whether a broker has yet to answer such a request.
