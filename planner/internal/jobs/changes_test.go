@@ -136,6 +136,18 @@ func TestHandBackDropsACompleteCopyThatIsSilent(t *testing.T) {
 	w.ExpectReplicas(plannertest.Orders0, 1, 2)
 }
 
+// After a failover, the start of the log on the silent broker cannot be read. It does not matter for the way back.
+func TestCancelDoesNotWaitForTheLogOfASilentSuccessor(t *testing.T) {
+	w := oneCopy(t, 50*plannertest.MB, 3, 2)
+	w.Settings = func(s *planner.Settings) { s.ReadLogStarts = true }
+	w.UntilInSync(plannertest.Orders0, 3)
+	w.Brokers[3].Hangs = true
+	w.Claim()
+	w.SetState(job.Cancelling)
+	w.Silent(3, 9*plannertest.Second)
+	w.ExpectReplicas(plannertest.Orders0, 1, 2)
+}
+
 func TestCancelEndsAlthoughNoReplicaAnswers(t *testing.T) {
 	w := oneCopy(t, 5000*plannertest.MB, 1, 3)
 	for _, b := range w.Brokers {

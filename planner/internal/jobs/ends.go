@@ -64,9 +64,8 @@ func (js *Jobs) whyLeftRunning(x runningChange) string {
 
 // mayEndNow reports whether it is worth asking the replicas of a change. One that has reached its target only waits for its deletions.
 func (js *Jobs) mayEndNow(x runningChange) bool {
-	replicas := x.step.EndOf(x.Step, x.cond)
-	return replicas != nil && !x.p.Assignment.TargetReached(x.p.State.LeaderAndISR) && !js.blockedByZnodes(x.Step, x.p).blocks() &&
-		!js.awaitsUnthrottling(x.activeChange) && !js.awaitsSuccessor(x.p, replicas)
+	return x.step.EndOf(x.Step, x.cond) != nil && !x.p.Assignment.TargetReached(x.p.State.LeaderAndISR) &&
+		!js.blockedByZnodes(x.Step, x.p).blocks() && !js.awaitsUnthrottling(x.activeChange)
 }
 
 // replicasAtEnd returns the replicas with which a change ends, or nil if it goes on. It is called when the in-sync replicas have answered
