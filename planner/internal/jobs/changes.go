@@ -163,9 +163,10 @@ func (js *Jobs) setPlaced(i int, p *cluster.Partition) {
 	}
 }
 
-// throttled reports whether the copy of a change needs a throttle. After a hand-back, no Baton would remove that of one that cannot end.
+// throttled reports whether the copy of a change needs a throttle. A hand-back does not wait long for a change to end, and no Baton would
+// remove its throttle afterwards. So one that is complete or cannot end loses it at once.
 func (js *Jobs) throttled(a *activeChange) bool {
-	return a.large && !js.job.KeepThrottles && !(js.job.TakeBack && a.halted && a.whyEnd == "")
+	return a.large && !js.job.KeepThrottles && !(js.job.TakeBack && (a.copiedAt != 0 || a.halted && a.whyEnd == ""))
 }
 
 // advance compares each active change with the state of its step, which refresh has just taken from the topic's znode. The step waits

@@ -148,6 +148,16 @@ func TestCancelDoesNotWaitForTheLogOfASilentSuccessor(t *testing.T) {
 	w.ExpectReplicas(plannertest.Orders0, 1, 2)
 }
 
+func TestHandBackLeavesNoRateIfTheRemovedBrokerHangs(t *testing.T) {
+	w := oneCopy(t, 50*plannertest.MB, 1, 3)
+	w.UntilInSync(plannertest.Orders0, 3)
+	w.Brokers[2].Hangs = true
+	w.Change(func(h *job.Head) { h.HandBack(job.Change{}) })
+	if w.Wait(9 * plannertest.Second); len(w.Configs) > 0 || w.M.Job().Throttles > 0 {
+		t.Errorf("the throttles %v are left: %+v", w.Configs, w.M.Job())
+	}
+}
+
 func TestCancelEndsAlthoughNoReplicaAnswers(t *testing.T) {
 	w := oneCopy(t, 5000*plannertest.MB, 1, 3)
 	for _, b := range w.Brokers {
