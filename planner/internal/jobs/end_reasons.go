@@ -185,7 +185,7 @@ func (js *Jobs) endIfIdle(x runningChange) string {
 
 // hasOtherReceiver reports whether the step could start another copy that restores redundancy, apart from the limits.
 func (js *Jobs) hasOtherReceiver(x runningChange) bool {
-	if x.inherited || !js.mayStart(true) || js.run.lanes == nil {
+	if !js.mayStart(true) || js.run.lanes == nil {
 		return false
 	}
 	return slices.ContainsFunc(x.step.Changes(x.Before, x.cond), func(change *job.Step) bool {

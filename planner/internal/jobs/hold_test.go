@@ -65,3 +65,19 @@ func TestCancellationOfAnInheritedCopyIsRespected(t *testing.T) {
 	w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0}}})
 	w.ExpectDone(w.Finish(nil), 0, 1)
 }
+
+func TestInheritedCopyThatHangsGivesWayToTheOtherReceiver(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 5)
+	w.Topic("orders", 1, 100*plannertest.MB, 1, 2, 3)
+	repair := w.Moves("orders", 4, 1, 5)
+	w.Start(w.Moves("orders", 1, 2, 4))
+	w.UntilCopying(1)
+	w.Brokers[4].Frozen = true
+	w.StopBroker(2)
+	w.StopBroker(3)
+	w.Replace(repair)
+	w.ReadSteps()
+	if w.Wait(2 * plannertest.Minute); !w.States[plannertest.Orders0].State.ISR.Has(5) {
+		t.Errorf("%+v in %v", *w.Assignment(plannertest.Orders0), w.States[plannertest.Orders0].State)
+	}
+}
