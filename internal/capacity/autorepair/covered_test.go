@@ -223,3 +223,13 @@ func TestCancelledReliefEndsWithTheFullDisk(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestMoveOfAReplacedJobIsNoRelief(t *testing.T) {
+	move := job.StepStatus{State: job.StepRunning, Step: job.Step{Topic: "orders", Move: &job.DiskMove{Broker: 1, From: "/1", To: "/0"}}}
+	j := job.Job{Head: job.Head{Failures: []job.Failure{{Broker: 1, Epoch: 1, Full: true}}}}
+	j.KeepMoves([]job.StepStatus{move})
+	var m memory
+	if m.noteReliefs(&job.Progress{Head: j.Head}, []job.StepStatus{move}, time.Now()); m.isSettled(1, "/0", move.ID()) {
+		t.Error("the log has to stay on the full disk")
+	}
+}

@@ -70,7 +70,7 @@ func (m *memory) isDoubted(broker int32) (seconds int64, is bool) {
 
 // noteReliefs notes where the last job puts the replicas of full disks. j may be nil.
 func (m *memory) noteReliefs(j *job.Progress, steps []job.StepStatus, now time.Time) {
-	for i := 0; j != nil && i < len(steps); i++ {
+	for i := 0; j != nil && i < len(steps)-j.KeptMoves; i++ { // a kept move may even lead to the full disk
 		at := now
 		if j.Result != nil {
 			at = time.UnixMilli(j.Result.Ended)

@@ -196,7 +196,7 @@ func (c *Decision) whyNoStep(p *balance.Proposal, f job.Failure) string {
 		return "a second measurement is missing"
 	}
 	if f.Full {
-		return fmt.Sprintf("none of its replicas that may move fits on another disk below %d %%", disk.CopyLimit)
+		return fmt.Sprintf("none of its replicas that may move and are worth it fits on another disk below %d %%", disk.CopyLimit)
 	}
 	for _, s := range p.Skipped {
 		if slices.Contains(c.doc.Topic(s.Topic).Partition(s.Partition).Offline, f.Broker) {

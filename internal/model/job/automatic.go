@@ -68,7 +68,7 @@ func (j *Job) KeepMoves(replaced []StepStatus) {
 			return s.ID() == old.ID() && (!slices.Contains(s.After, old.Move.Broker) || s.Kind() == MovesLog && s.Move.Broker == old.Move.Broker)
 		}
 		if !slices.ContainsFunc(j.Steps, changes) {
-			j.Steps = append(j.Steps, old.Step)
+			j.Steps, j.KeptMoves = append(j.Steps, old.Step), j.KeptMoves+1
 		}
 	}
 	j.Head.Steps, j.DiskMoves = len(j.Steps), CountDiskMoves(j.Steps)

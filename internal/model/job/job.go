@@ -60,6 +60,8 @@ type Head struct {
 	OwnRates Rates `json:"ownRates,omitzero"`
 	// DiskMoves is how many of the steps move a replica between the disks of its broker.
 	DiskMoves int `json:"diskMoves,omitempty"`
+	// KeptMoves is how many of the last steps are moves that a replaced job had begun.
+	KeptMoves int `json:"keptMoves,omitempty"`
 	// OwnMoveRates is OwnRates for the throttles of these moves.
 	OwnMoveRates Rates `json:"ownMoveRates,omitempty"`
 
