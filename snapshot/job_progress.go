@@ -79,6 +79,7 @@ func (d *Document) SkipSteps(j *job.Job, indexes []int) {
 // rate, the time left, or whether a copy is stuck. batonLeads is whether a Baton is the active controller.
 func (d *Document) ProgressOf(j *job.Job, batonLeads bool) *job.Progress {
 	var copies []job.Copy
+	placed := int64(0) // by the changes of steps that wait for their next one
 	out := j.Progress(func(s *job.Step) job.StepState {
 		state, p := d.StateOf(s)
 		if m := s.Move; state == job.StepRunning && m != nil {
@@ -86,12 +87,15 @@ func (d *Document) ProgressOf(j *job.Job, batonLeads bool) *job.Progress {
 				Bytes: s.Size, CopiedBytes: min(d.futureOf(s).Bytes, s.Size)})
 		} else if state == job.StepRunning {
 			copies = append(copies, p.copies(s)...)
+		} else if state == job.StepWaiting && s.Kind() == job.Reassigns {
+			placed += s.Bytes() - s.From(p.Replicas).Bytes()
 		}
 		return state
 	})
 	if j.State == job.Ended {
 		return &out
 	}
+	out.CopiedBytes += placed
 	for _, c := range copies {
 		out.CopiedBytes += c.CopiedBytes
 	}
