@@ -223,5 +223,5 @@ func (u *unattended) isLost(s *server, id partition.ID) bool {
 		return u.dead[s]
 	}
 	_, failed, _ := s.b.Leads()
-	return failed[id]
+	return failed[id] && !s.b.HasWorkingLog(id) // after a restart, it may have got a new replica on its other disk
 }

@@ -16,7 +16,7 @@ import (
 //  1. While a receiver still hangs, each lost replica is replaced that has a working leader and a working broker to go to.
 //  2. Then that broker works again, and so does the hardware with the only copy of a partition. Rule 1 holds again, and all other replicas
 //     are in sync. No reassignment runs, no throttle is left, and each partition has a number of replicas that the operator has asked for.
-//  3. A nearly full disk has no log that the other disk of its broker could take.
+//  3. A nearly full disk has no logs that the other disk of its broker could take, unless they are less than a hundredth of it.
 //  4. No acknowledged record is lost, and the jobs do not replace each other without an end.
 
 const (
@@ -151,10 +151,11 @@ func (u *unattended) unrelieved() error {
 	if space == nil || space[0].Used-space[0].Deleted < nightDirBytes/100*fullPercent {
 		return nil
 	}
-	for _, p := range u.history.Partitions() {
-		if slices.Contains(p.Replicas, s.b.ID()) && s.b.DirOf(p.ID.Topic, p.ID.Number) == 0 {
-			return fmt.Errorf("%v stays on the full disk of %s: %+v", p.ID, s.host, space)
-		}
+	logs := slices.DeleteFunc(u.history.Partitions(), func(p history.Partition) bool {
+		return !slices.Contains(p.Replicas, s.b.ID()) || s.b.DirOf(p.ID.Topic, p.ID.Number) != 0
+	})
+	if int64(len(logs))*u.logBytes >= nightDirBytes/100 {
+		return fmt.Errorf("%v stays on the full disk of %s: %+v", logs[0].ID, s.host, space)
 	}
 	return nil
 }

@@ -53,6 +53,13 @@ func (b *Broker) Knowledge() (k Knowledge, ok bool) {
 	})
 }
 
+// HasWorkingLog reports whether a directory that works has a log of the partition. One that has failed may have another.
+func (b *Broker) HasWorkingLog(id partition.ID) bool {
+	return readDisk(b, func(d *Disk) bool {
+		return slices.ContainsFunc(d.dirs, func(dir *logDir) bool { return !dir.failed && dir.logs[id] != nil })
+	})
+}
+
 // Leads returns the partitions that the broker leads, with the leader epochs, and those whose log is in a failed directory. ok is false if it
 // is not running.
 func (b *Broker) Leads() (epochs map[partition.ID]int32, failed map[partition.ID]bool, ok bool) {

@@ -128,7 +128,7 @@ func TestManyElections(t *testing.T) {
 	const elect = "elect unclean --offline --candidate longest"
 	electable := fmt.Sprintf("%d of %d offline partitions can get a leader", n-1, n)
 	t.Log(s.cli(0, 0, elect+" --dry-run", electable))
-	s.cli(0, 0, elect+" --dry-run --topic orders", "1 of 1 offline partition", "acknowledged with acks=all: none")
+	s.cli(0, 0, elect+" --dry-run --topic orders", "1 of 1 offline partition", "Lost records: none that Baton has seen")
 	s.cli(0, 3, elect+" --yes", electable, "--yes requires --accept-data-loss")
 	if out := s.cli(0, 4, elect+" --yes --accept-data-loss", fmt.Sprintf("Leaders were elected for %d partitions", n-1), "Not for single-0"); strings.Count(out, "\n") > 20 {
 		t.Errorf("more than one screen:\n%s", out)

@@ -112,12 +112,18 @@ func TestRulesOfJobs(t *testing.T) {
 		"a way back that deletes a needed copy": {
 			func(s *jobStory) {
 				s.copied()
-				s.isr("1,3")
+				s.isr("3,2")
 				time.Sleep(decisionAge)
 				s.assign(jute.OpSetData, "1,2", "", "")
 			}, "could keep 2"},
-		"a step that ends with what it has": {func(s *jobStory) { s.copied(); s.isr("1,3"); s.assign(jute.OpSetData, "3,2,1", "", "") }, ""},
-		"an end before the step":            {func(s *jobStory) { s.copied(); s.list("0:2"); s.rate(""); s.head("ended") }, "while its step"},
+		"a step that ends with what it has": {func(s *jobStory) {
+			s.copied()
+			s.isr("1,3")
+			time.Sleep(10 * time.Second)
+			s.assign(jute.OpSetData, "3,2", "", "")
+		}, ""},
+		"a surplus":              {func(s *jobStory) { s.copied(); s.isr("1,3"); s.assign(jute.OpSetData, "3,2,1", "", "") }, "surplus"},
+		"an end before the step": {func(s *jobStory) { s.copied(); s.list("0:2"); s.rate(""); s.head("ended") }, "while its step"},
 		"no notification": {func(s *jobStory) {
 			s.approved()
 			s.write(batonSession, set("/config/brokers/3", `{"config":{%q:"100"}}`, rateKey))

@@ -150,7 +150,8 @@ func (h *History) deletePartitions(topic string) {
 // without its target is judged by the in-sync replicas that it keeps.
 func (h *History) checkReassignment(x *zkserver.Txn, id partition.ID, was []int32, m reassignment) {
 	ofJob := h.stepOf(id) != nil || h.jobs.inherited[id] != nil
-	endsEarly := ofJob && len(without(without(was, m.removing), h.states[id].ISR)) > 0
+	unwanted := ofJob && (h.jobs.job.State != "running" || h.jobs.inherited[id] != nil) // a member of the target may be in sync, and silent
+	endsEarly := unwanted || ofJob && len(without(without(was, m.removing), h.states[id].ISR)) > 0
 	for _, b := range was {
 		if slices.Contains(h.replicas[id], b) {
 			continue
