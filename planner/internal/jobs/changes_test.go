@@ -158,6 +158,19 @@ func TestHandBackLeavesNoRateIfTheRemovedBrokerHangs(t *testing.T) {
 	}
 }
 
+func TestCopyThatJoinsDuringTheQuestionLosesItsThrottleFirst(t *testing.T) {
+	w := repairWorld(t, 1, []int32{3}, 1, 2, 4)
+	w.Brokers[2].Hangs = true
+	w.SetState(job.Cancelling)
+	w.Wait(4750)
+	w.SetISR(plannertest.Orders0, 1, 2, 4)
+	joined := w.Now
+	w.Until("the change ends", func() bool { return len(w.Copying()) == 0 })
+	if w.ExpectReplicas(plannertest.Orders0, 1, 2, 4); w.Now-joined < 2*plannertest.Second {
+		t.Errorf("the copy has joined at %d, and the change has ended at %d", joined, w.Now)
+	}
+}
+
 func TestCancelEndsAlthoughNoReplicaAnswers(t *testing.T) {
 	w := oneCopy(t, 5000*plannertest.MB, 1, 3)
 	for _, b := range w.Brokers {

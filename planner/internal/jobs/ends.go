@@ -77,7 +77,8 @@ func (js *Jobs) replicasAtEnd(a *activeChange, p *cluster.Partition, silent isr.
 	x := js.asRunning(a, p)
 	x.cond.Silent = silent.Filter(x.cond.InSync.Has)
 	x.cond.InSync = x.cond.InSync.Filter(func(b int32) bool { return !silent.Has(b) })
-	if js.reasonToEnd(x) == "" {
+	js.noteCopied(a, p) // the copy may have joined the ISR meanwhile
+	if js.reasonToEnd(x) == "" || js.awaitsUnthrottling(a) {
 		return nil
 	}
 	replicas := x.step.EndOf(a.Step, x.cond)

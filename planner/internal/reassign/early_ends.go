@@ -13,7 +13,7 @@ import (
 // new replicas, and lose the order of the old ones.
 
 // ChooseReplicas returns the replicas with which a reassignment ends, or nil if it goes on. silent has the members of the ISR that have not
-// answered. It is called in the step that writes the result, and must not change anything.
+// answered. It is called in the step that writes the result, and must not request a reassignment itself.
 type ChooseReplicas func(p *cluster.Partition, silent isr.Set) []int32
 
 // earlyEnd is the part of a request that ends a reassignment.
