@@ -359,8 +359,8 @@ func (js *Jobs) awaitsMoveRate(broker int32) bool {
 	return js.setsMoveRate(broker) && (t == nil || !js.isInForce(t))
 }
 
-// wantMoveRates gives a rate to the brokers with active moves. A broker keeps it between two moves, which saves notifications, and after
-// a failover until it has said whether a move runs.
+// wantMoveRates gives a rate to the brokers with active moves. A broker keeps it while another move can follow, which saves notifications,
+// and after a failover until it has said whether a move runs.
 func (js *Jobs) wantMoveRates(need func(job.Throttle) *throttle) {
 	r := js.run
 	if !js.carriesOut() || js.endsAllSteps() {
@@ -369,7 +369,7 @@ func (js *Jobs) wantMoveRates(need func(job.Throttle) *throttle) {
 	for b, steps := range r.moves.of {
 		_, unchecked := r.leftovers.unchecked[b]
 		keeps := js.job.OwnMoveRates.Cover(b) && (unchecked || js.mayStart(false)) &&
-			slices.ContainsFunc(steps, func(i int) bool { return !r.final(i) })
+			slices.ContainsFunc(steps, func(i int) bool { _, blocked := r.blocked[i]; return !r.final(i) && !blocked })
 		if (keeps || r.copies.moves[b] > 0) && js.setsMoveRate(b) {
 			t := need(job.Throttle{Broker: b, Moves: true})
 			t.Rate = js.steadyRate(t, js.moveRate(b))

@@ -55,6 +55,9 @@ func TestJobMoveThatWasRefusedNeedsSpaceAgain(t *testing.T) {
 		t.Fatal("300 MB move to a disk with 200 MB of free space")
 	}
 	w.UntilWait(job.WaitSpace, "would pass 85 % in /1")
+	if w.Configs[moveRate] != "" {
+		t.Error("the rate stays although no move can start")
+	}
 	b.Disks[1].Used = 0
 	w.ExpectDone(w.Finish(nil, w.EndMoves), 1, 0)
 }
