@@ -86,13 +86,14 @@ func (d *Disk) Has(id partition.ID, r Record) bool {
 }
 
 // find returns a partition's log and its directory, nil if there is none.
-func (d *Disk) find(id partition.ID) (*plog, *logDir) {
+// After a restart beside a failed directory, a broker can have a second log, and uses that one.
+func (d *Disk) find(id partition.ID) (found *plog, in *logDir) {
 	for _, dir := range d.dirs {
-		if l := dir.logs[id]; l != nil {
-			return l, dir
+		if l := dir.logs[id]; l != nil && (in == nil || in.failed && !dir.failed) {
+			found, in = l, dir
 		}
 	}
-	return nil, nil
+	return found, in
 }
 
 // HasFailedDir reports whether a directory has failed, and is not repaired. The broker must not be running.
