@@ -23,9 +23,13 @@ func (l *lastCopies) note(s *scan, t *snapshot.Topic, p *snapshot.Partition) {
 	}
 }
 
+// details names only a few. With more, their number is what matters, and the cause has examples already.
 func (l *lastCopies) details() []string {
-	if l.count == 0 {
+	switch {
+	case l.count == 0:
 		return nil
+	case l.count > maxNames:
+		return []string{phrase.Many(l.count, "partition") + " have one copy left."}
 	}
 	return []string{phrase.Some(l.examples, maxNames, l.count) + verb(l.count, " is down to its", " are down to their") +
 		" last copy: only the leader is in sync."}
