@@ -2,6 +2,7 @@ package page
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -128,7 +129,11 @@ func TestManyElections(t *testing.T) {
 	const elect = "elect unclean --offline --candidate longest"
 	electable := fmt.Sprintf("%d of %d offline partitions can get a leader", n-1, n)
 	t.Log(s.cli(0, 0, elect+" --dry-run", electable))
-	s.cli(0, 0, elect+" --dry-run --topic orders", "1 of 1 offline partition", "Lost records: none that Baton has seen")
+	// The last column is about acks=all. The summary below it depends on whether the last sample has bounded the whole loss.
+	plan := s.cli(0, 0, elect+" --dry-run --topic orders", "1 of 1 offline partition")
+	if !regexp.MustCompile(`orders-0 .* none *\n`).MatchString(plan) {
+		t.Errorf("records with acks=all may be lost:\n%s", plan)
+	}
 	s.cli(0, 3, elect+" --yes", electable, "--yes requires --accept-data-loss")
 	if out := s.cli(0, 4, elect+" --yes --accept-data-loss", fmt.Sprintf("Leaders were elected for %d partitions", n-1), "Not for single-0"); strings.Count(out, "\n") > 20 {
 		t.Errorf("more than one screen:\n%s", out)
