@@ -29,6 +29,8 @@ SEEDS    ?= 20000
 FUZZTIME ?= 10000x
 # How the controllers are compared: flags of e2e/sidebyside; '-against PATH' for this Baton against another binary.
 BENCH    ?= -json bench.json -svg bench.svg
+# Flags of e2e/internal/realbrokers. make bench leaves it out if only BENCH is given.
+BROKERS  ?= -json bench-brokers.json
 # Which random weeks are played under both controllers: flags of e2e/week.
 WEEK     ?= -seeds 1-3
 # Flags of internal/testkit/bugs.
@@ -45,7 +47,7 @@ LONG      = CI=true BATON_TIER=release $(GO) test -vet=off -count=1 -timeout $(o
 PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
-.PHONY: test-packages fuzz soak disks jobs week bench failover bugs mutants fingerprint docs screenshots record-brokers
+.PHONY: test-packages fuzz soak disks jobs week bench bench-brokers failover bugs mutants fingerprint docs screenshots record-brokers
 .PHONY: after-test tools release-tools vet compile bench-go bench-e2e
 
 help:
@@ -133,8 +135,14 @@ jobs: tools ## the long stories of jobs, and how long producers wait; JOBS=TestN
 
 ## Measure
 
-bench: $(if $(findstring -against,$(BENCH)),,bench-go) ## both controllers at the same work; BENCH='-partitions 10000 -runs 1' for less
+given = $(filter-out file,$(origin $(1)))
+bench_first = $(if $(call given,BENCH),$(if $(call given,BROKERS),bench-brokers),bench-brokers)
+
+bench: $(bench_first) $(if $(findstring -against,$(BENCH)),,bench-go) ## both controllers, on real brokers and on stubs; BENCH='-partitions 10000 -runs 1' for less
 	$(GO) run ./e2e/sidebyside $(BENCH)
+
+bench-brokers: tools ## how long producers wait on real brokers with 4,000 replicas each; BROKERS=-help lists the flags
+	@$(GO) run ./e2e/internal/realbrokers $(BROKERS)
 
 failover: tools ## how long writes wait after kill -9 of a broker; FAILOVER='-kills 3 -settings 1' for less
 	@$(GO) run ./e2e/failover $(FAILOVER)

@@ -110,7 +110,7 @@ func (c *Cluster) newBroker(env Env, id int, classpath string) (*Broker, error) 
 
 func (b *Broker) command(classpath string) []string {
 	o := b.cluster.opts
-	flags := jvm(o.BrokerHeapMB, o.Shipped, classpath)
+	flags := append(jvm(o.BrokerHeapMB, o.Shipped, classpath), o.BrokerFlags...)
 	if o.archive != "" {
 		flags = append(flags, "-XX:ArchiveClassesAtExit="+o.archive, "-Xlog:disable")
 	}

@@ -101,8 +101,10 @@ type Options struct {
 	// that of the state-change log.
 	ControllerLog, StateChangeLog string
 	// Shipped runs brokers with the JVM flags of Kafka's own start scripts, instead of those that save memory and start fast.
-	Shipped   bool
-	ZooKeeper ZooKeeperOptions // Servers and Version come from the fields above
+	Shipped bool
+	// BrokerFlags are further flags for the brokers' JVMs. They win over the harness's.
+	BrokerFlags []string
+	ZooKeeper   ZooKeeperOptions // Servers and Version come from the fields above
 	// ExternalZooKeeper is used instead of starting one. It has no process: it cannot be stopped or restarted here.
 	ExternalZooKeeper *External
 	archive           string // where the brokers' JVMs write a class-data archive when they end
