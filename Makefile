@@ -99,7 +99,7 @@ lint: ## golangci-lint, and the length of new lines
 	sh .ci/long-lines
 	$(LINT) run --allow-parallel-runners --timeout 30m ./...
 
-tools: ## install Java, Maven, kcat, a KDC and Chromium with apt-get, if they are missing
+tools: ## install Java, Maven, kcat, a KDC, Chromium and gcc with apt-get, if they are missing; as root
 	@e2e/install.sh
 
 ## Long tests alone
@@ -110,7 +110,7 @@ test-matrix: ## the stories on each Kafka in KAFKAS, a Java client 4.x, and upgr
 test-kafka: tools ## Kafka's own integration tests with Baton as the controller; CLASSES=A,B chooses others
 	$(GO) run ./e2e/kafkatests -classes '$(CLASSES)'
 
-test-packages: dist ## the packages on a fresh Debian, a boot with systemd, and make install; as root
+test-packages: dist ## the packages on a fresh Debian and over the last release, a boot with systemd, and make install; as root
 	@GO='$(GO)' cmd/controller/packaging/test.sh
 
 # The other targets run only the stored inputs of the fuzz targets, so that their result does not depend on luck.
@@ -163,7 +163,7 @@ fingerprint: ## hashes of what the planner does, which stay the same if code is 
 
 docs: ## the reference pages, and the recorded session of make run
 	$(GO) test -count=1 ./docs ./admin ./cmd/controller -run '^TestReference$$' -rewrite
-	NO_COLOR=1 $(MAKE) -s run < /dev/null | docs/session.sh
+	NO_COLOR=1 $(MAKE) -s run < /dev/null | dev/testdata/session.sh
 
 screenshots: tools ## docs/page: each state of the web page, on a phone and a laptop, light and dark
 	$(GO) test -count=1 ./e2e/page -run '^TestStates$$' -pictures '$(CURDIR)/docs/page'

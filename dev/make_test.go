@@ -51,27 +51,27 @@ func TestMakeRunWithoutJava(t *testing.T) {
 	checkSession(t, out)
 }
 
-// checkSession checks that docs/session.sh replaces only the recorded session in its page, and that the committed session has the
+// checkSession checks that testdata/session.sh replaces only the recorded session in its page, and that the committed session has the
 // same kinds of lines as the new one.
 func checkSession(t *testing.T, recording []byte) {
 	t.Helper()
-	committed, err := os.ReadFile(filepath.Join("..", "docs", "development", "session.md"))
+	committed, err := os.ReadFile(filepath.Join("testdata", "session.md"))
 	must(t, err)
 	page := filepath.Join(t.TempDir(), "demo.md")
 	must(t, os.WriteFile(page, committed, 0o600))
-	cmd := exec.CommandContext(t.Context(), filepath.Join("..", "docs", "session.sh"), page)
+	cmd := exec.CommandContext(t.Context(), filepath.Join("testdata", "session.sh"), page)
 	cmd.Stdin = bytes.NewReader(recording)
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("docs/session.sh: %v\n%s", err, out)
+		t.Fatalf("testdata/session.sh: %v\n%s", err, out)
 	}
 	renewed, err := os.ReadFile(page)
 	must(t, err)
 	was, now := strings.Split(string(committed), sessionMark), strings.Split(string(renewed), sessionMark)
 	if len(was) != 3 || len(now) != 3 || was[0] != now[0] || was[2] != now[2] {
-		t.Fatalf("docs/session.sh changed more than the session:\n%s", renewed)
+		t.Fatalf("testdata/session.sh changed more than the session:\n%s", renewed)
 	}
 	if a, b := kinds(was[1]), kinds(now[1]); !slices.Equal(a, b) {
-		t.Errorf("the recorded session is old: run docs/session.sh\n%s\nnow:\n%s", strings.Join(a, "\n"), strings.Join(b, "\n"))
+		t.Errorf("the recorded session is old: make docs\n%s\nnow:\n%s", strings.Join(a, "\n"), strings.Join(b, "\n"))
 	}
 }
 

@@ -30,7 +30,7 @@ var rewrite = flag.Bool("rewrite", false, "write the generated pages")
 // TestReference: the pages in reference/ say what the code has. cmd/controller has the test of commands.md.
 func TestReference(t *testing.T) {
 	for name, text := range map[string]string{"settings.md": settingsPage(), "metrics.md": metricsPage(t), "snapshot.md": snapshotPage(t),
-		"waits.md": waitsPage(), "znodes.md": znodesPage(), "causes.md": causesPage()} {
+		"waits.md": waitsPage(), "znodes.md": znodesPage(), "causes.md": causesPage(), "rare-cases.md": rareCasesPage()} {
 		path := filepath.Join("reference", name)
 		if err := docs.Generated(path, text, *rewrite); err != nil {
 			t.Error(err)

@@ -2,23 +2,61 @@ package exemption
 
 // These allow a partition to wait longer than under Kafka's controller. Most uses are one look at one partition, of four a second.
 var (
-	ShortWait       = row("short-wait", "how/log-comparison.md", "So Baton waits a minute even if the logs look intact")
-	LongWait        = row("long-wait", "how/log-comparison.md", "one short log makes the wait ten minutes for the whole cluster")
-	LongerLog       = row("longer-log-seen", "reference/waits.md", "the offline replica was measured with more records")
-	BlankBrokers    = row("brokers-without-records", "how/log-comparison.md", "on brokers without any record, which may have new disks")
-	OperatorDecides = row("operator-decides", "how/log-comparison.md", "A partition waits without a limit if all of this is true")
-	NoCompleteLog   = row("no-complete-in-sync-log", "how/log-comparison.md", "You decide, or a broker returns with the records")
-	NoProof         = row("no-proof-for-a-move", "how/role.md", "A doubt causes a warning, and the role stays")
-	MovePaused      = row("pause-between-moves", "reference/waits.md", "The role may move again, or be taken back from a broker")
-	LostRequest     = row("lost-isr-request", "reference/waits.md", "has given up its last request to the previous controller")
+	ShortWait = leaderless.row("short-wait", Price,
+		"After an outage of all in-sync replicas, a partition waits a minute for one that stays offline, even if the other logs look "+
+			"intact.",
+		"If all online replicas have lost the same records, their logs cannot show it.")
+	LongWait = leaderless.row("long-wait", Price,
+		"That wait is ten minutes if any log in the cluster has lost records.",
+		"The power has failed then, and brokers need minutes to recover their logs before they register.")
+	LongerLog = leaderless.row("longer-log-seen", Price,
+		"It is also ten minutes if Baton has measured the offline replica with more records than the online ones.",
+		"An election would lose these records.")
+	BlankBrokers = leaderless.row("brokers-without-records", Price,
+		"It is also ten minutes if the online in-sync replicas are on brokers without any record.",
+		"These brokers may have new disks.")
+	OperatorDecides = leaderless.row("operator-decides", Price,
+		"A partition waits without a limit if the logs [prove that disks were "+
+			"lost](../how/log-comparison.md#when-only-an-operator-can-decide).",
+		"Electing an empty log would delete the records on all other replicas.")
+	NoCompleteLog = leaderless.row("no-complete-in-sync-log", Price,
+		"Such a partition stays offline while no online in-sync replica has all records, until an operator accepts the loss.",
+		"An old disk may still have the records.")
+)
+
+// These allow a wait because the role does not move at once.
+var (
+	NoProof = role.row("no-proof-for-a-move", Price,
+		"The role stays with a Baton that cannot work with some brokers, unless there is proof that another controller can.",
+		"Moves on a doubt could go back and forth, and a broker as the controller compares no logs.")
+	MovePaused = role.row("pause-between-moves", Price,
+		"After the role has moved because of connections, the next such move [is delayed](../how/role.md#delays).",
+		"Otherwise the role could move all the time.")
+	LostRequest = role.row("lost-isr-request", Physics,
+		"After a failover, a follower can need 35 s longer to join the ISR.",
+		"Its leader first waits for the time-out of its last request to the previous controller.")
 )
 
 // These allow the role to move although the active Baton could do all that its successor can. Each use is one move.
 var (
-	OrderedMove   = row("command-or-zookeeper-fault", "how/role.md", "moves at an operator's command, and when ZooKeeper does not answer")
-	GuessedMove   = row("one-guessed-move", "how/role.md", "The role moves only once for this")
-	SilentBrokers = row("silent-brokers", "how/role.md", "More than half of the brokers do not answer the active Baton but stay registered")
+	OrderedMove = role.row("command-or-zookeeper-fault", Price,
+		"The role moves at an operator's command, and when ZooKeeper does not answer the active Baton, even if the successor can do "+
+			"no better.",
+		"Without ZooKeeper, a Baton can neither elect a leader nor find out whether another one could.")
+	GuessedMove = role.row("one-guessed-move", Price,
+		"If a follower that has caught up does not return to the ISR, the role moves once, even if that does not help.",
+		"Only a move shows whether the leader can reach another controller.")
+	SilentBrokers = role.row("silent-brokers", Price,
+		"If more than half of the brokers stay registered and answer no Baton, a broker gets the role, even if they only hang.",
+		"From outside, that looks like a firewall in front of the Batons.")
 )
 
-// LoneLeader allows that writes wait for the repair of a stalled broker that an operator has killed or drained.
-var LoneLeader = row("cut-off-leader-shrinks", "limits.md", "but not from Baton, can shrink an ISR to itself")
+// This allows that writes wait for the repair of a stalled broker that an operator has killed or drained.
+var (
+	LoneLeader = leaderless.row("cut-off-leader-shrinks", Price,
+		"A leader that is cut off from the other brokers, but not from Baton, can shrink an ISR to itself. If it is then killed, the "+
+			"partition is offline until it returns. With inter-broker protocol 2.7 or later, Kafka's controller on another broker would "+
+			"not get the request, and would keep the ISR.",
+		"The same request is right if the followers have failed. So Baton refuses it only [for a proven "+
+			"stall](../how/stalls.md#what-baton-does), and with `min.insync.replicas` above 1.")
+)

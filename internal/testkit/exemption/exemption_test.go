@@ -1,20 +1,25 @@
 package exemption
 
 import (
-	"os"
+	"slices"
 	"strings"
 	"testing"
 )
 
-func TestManualHasEachLimit(t *testing.T) {
-	names := map[string]bool{}
-	for _, r := range table {
-		page, err := os.ReadFile("../../../docs/" + r.page)
-		if err != nil {
-			t.Fatal(err)
+// TestEachRowHasItsCase: each exemption has a name of its own, and a case on the manual's page, which docs.TestReference compares.
+func TestEachRowHasItsCase(t *testing.T) {
+	onPage, names := map[Case]bool{}, map[string]bool{}
+	for _, g := range Groups() {
+		for _, c := range g.Cases {
+			if !strings.HasSuffix(c.What, ".") || !strings.HasSuffix(c.Why, ".") || !slices.Contains([]Kind{Physics, Price, Defect}, c.Kind) {
+				t.Errorf("a case needs its kind, and sentences that say what happens and why: %+v", c)
+			}
+			onPage[c] = true
 		}
-		if r.limit == "" || !strings.Contains(strings.Join(strings.Fields(string(page)), " "), r.limit) {
-			t.Errorf("%s: docs/%s does not say %q", r, r.page, r.limit)
+	}
+	for _, r := range table {
+		if !onPage[r.limit] {
+			t.Errorf("%s is in no group of the page", r)
 		}
 		if names[r.name] {
 			t.Errorf("two rows have the name %s", r)
@@ -31,7 +36,7 @@ func TestCounts(t *testing.T) {
 	all.Add(Take())
 	all.Add(Take())
 	all.Add(Counts{"wait-ended": 2})
-	if want := "| wait-ended | 3 | limits.md"; !strings.Contains(all.String(), want) {
+	if want := "| wait-ended | 3 | price |"; !strings.Contains(all.String(), want) {
 		t.Errorf("want %q in\n%v", want, all)
 	}
 }

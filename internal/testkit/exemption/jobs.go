@@ -2,39 +2,89 @@ package exemption
 
 // These allow a broker to keep what belongs to no replica.
 var (
-	OrphanedLog = row("orphaned-log", "how/differences.md",
-		"the log of a removed replica stays if its broker was offline, or if its reassignment was cancelled")
-	EmptyBrokerUnknown = row("empty-broker-unknown", "limits.md", "was offline already only while it has replicas")
-	LogInFailedDir     = row("log-in-failed-directory", "how/differences.md", "stays if its broker confirms the deletion without seeing it")
-	OldLogRejects      = row("old-log-rejects-topic", "how/differences.md",
-		"A broker with such a log can reject a later topic of the same name")
-	StaleMetadata = row("stale-metadata", "how/differences.md",
-		"A broker that has missed a topic's deletion lists the topic until it restarts")
-	ForgottenLog = row("log-on-forgotten-broker", "recovery.md", "Topic deletions complete without it")
+	OrphanedLog = leftovers.row("orphaned-log", Price,
+		"After a failover, the log of a removed replica stays if its broker was offline, or if its reassignment was cancelled, as "+
+			"under Kafka's controller. So does one whose removal was recorded, if its topic was deleted or no Baton was active for eight "+
+			"minutes. `baton load` lists these leftovers.",
+		"Baton deletes no log merely because ZooKeeper does not name it. After [a restore of "+
+			"ZooKeeper](../troubleshooting.md#zookeeper-was-restored), it may be the only copy.")
+	LogInFailedDir = leftovers.row("log-in-failed-directory", Price,
+		"A log stays if its broker confirms the deletion without seeing it. That happens if the directory was taken out of "+
+			"`log.dirs`, or if the broker was offline at the removal or at the topic's deletion, and starts while the directory is "+
+			"broken.",
+		"Baton has no record of that log afterwards, and it may be the only copy after a restore of ZooKeeper.")
+	OldLogRejects = leftovers.row("old-log-rejects-topic", Price,
+		"A broker with a leftover log can reject a later topic of the same name. Remove the log, or delete that topic. A job deletes "+
+			"the log before it copies the partition there.",
+		"Baton keeps a leftover because it may be the only copy.")
+	StaleMetadata = leftovers.row("stale-metadata", Defect,
+		"A broker that has lost only its ZooKeeper session, and has missed a topic's deletion, lists the topic until it restarts. "+
+			"This happens if the controller has changed meanwhile, or if more than 100,000 partitions were deleted.",
+		"Only the active Baton knows which deletions a broker has missed.")
+	ForgottenLog = leftovers.row("log-on-forgotten-broker", Price,
+		"A topic is deleted without a forgotten broker, whose logs stay until it returns.",
+		"Otherwise a broker that never returns would block the deletion.")
 )
 
 // These concern the steps and throttles of jobs.
 var (
-	OtherToolReassigns = row("other-tool-reassigns", "how/jobs.md", "if another tool has changed its replicas")
-	OfflineStepStays   = row("offline-step-stays", "how/jobs.md", "A partition without a leader keeps all replicas")
-	ReceiverForgotten  = row("receiver-forgotten", "how/jobs.md", "if it needs a forgotten broker")
-	EndedWithoutBaton  = row("job-ended-without-baton", "how/jobs.md", "copies that still run then finish without a throttle")
-	ThrottleRemoved    = row("other-tool-removes-throttle", "how/jobs.md", "keeps removing the job's setting | writes it again")
-	ThrottledElection  = row("election-ends-throttled-step", "reference/waits.md", "Elections and the removal of failed replicas do not wait")
-	ThrottledTooLong   = row("time-limit-ends-throttled-step", "reference/waits.md", "10 s and a tick")
+	OtherToolReassigns = jobs.row("other-tool-reassigns", Price,
+		"A job skips a partition whose replicas another tool has changed, and leaves that reassignment alone.",
+		"Baton does not overrule another operator.")
+	OfflineStepStays = jobs.row("offline-step-stays", Price,
+		"After `job cancel`, a partition without a leader keeps all replicas. Its reassignment continues without a throttle when it "+
+			"has a leader again. If the target has an offline replica, the old and the new replicas all stay instead: `baton repair` or "+
+			"`baton replication-factor` restores the factor.",
+		"A partial copy may be all that is left of the partition.")
+	ReceiverForgotten = jobs.row("receiver-forgotten", Price,
+		"A job skips a step whose receiver is forgotten.",
+		"It chooses no receiver that the operator has not approved.")
+	EndedWithoutBaton = jobs.row("job-ended-without-baton", Physics,
+		"If a job is cancelled while no Baton is active, its running copies finish without a throttle.",
+		"Only the controller can end a reassignment early.")
+	ThrottleRemoved = jobs.row("other-tool-removes-throttle", Physics,
+		"If another tool removes a job's throttle, a copy can run without it until Baton has written it again.",
+		"Kafka has no owner of a setting.")
+	ThrottledElection = jobs.row("election-ends-throttled-step", Price,
+		"If a leader or a replica fails just as a copy has caught up, the new replica may still be throttled, and producers with "+
+			"`acks=all` can wait for seconds.",
+		"An election must not wait for the removal of a throttle.")
+	ThrottledTooLong = jobs.row("time-limit-ends-throttled-step", Price,
+		"The same can happen if Baton cannot remove that throttle [within 10 "+
+			"s](waits.md#the-end-of-a-reassignment-or-the-auto-leader-rebalance).",
+		"Otherwise the reassignment might never end.")
 )
 
 // These allow a job's copy to be on a disk that is more than 85 % full.
 var (
-	BrokerChoosesDisk = row("broker-chooses-disk", "how/jobs.md", "A receiver that returns without its copy chooses the disk itself")
-	UnreportedFiles   = row("unreported-files", "how/jobs.md", "keep deleted logs for a minute without reporting them")
-	OtherReplicas     = row("other-replicas-fill-disk", "how/jobs.md", "reserves no space for new partitions or for other tools' copies")
+	BrokerChoosesDisk = jobs.row("broker-chooses-disk", Physics,
+		"A receiver that restarts without its copy can fill a disk beyond 85 %. The job ends the copy at 90 %.",
+		"The broker has forgotten which disk Baton chose, and chooses one itself.")
+	UnreportedFiles = jobs.row("unreported-files", Physics,
+		"On brokers before Kafka 3.3, a copy can fill a disk beyond 85 % for a minute after a log was deleted there, unless the job "+
+			"has seen that deletion.",
+		"These brokers keep the files of a deleted log for a minute, and report neither them nor the free space.")
+	OtherReplicas = jobs.row("other-replicas-fill-disk", Physics,
+		"New partitions and the copies of other tools can take the space that a job has counted on. The job ends its copy at 90 %.",
+		"Kafka cannot reserve space.")
 )
 
 // These allow the obeying operator an end that better brokers, or more commands, could improve.
 var (
-	DeletionAwaitsDisk = row("deletion-awaits-disk", "limits.md", "waits for a running broker that has one of its logs in a failed directory")
-	MoveAwaitsRestart  = row("move-awaits-restart", "limits.md", "fails during such a move, the broker needs a restart")
-	NoSecondLog        = row("no-second-log", "limits.md", "gets no new replica of a partition whose log is in its failed directory")
-	OutdatedVerdict    = row("outdated-verdict", "limits.md", "can be refused if the cluster has changed since the verdict")
+	DeletionAwaitsDisk = leftovers.row("deletion-awaits-disk", Defect,
+		"The deletion of a topic waits for a running broker that has one of its logs in a failed directory, as under Kafka's "+
+			"controller. Repair the disk, or restart the broker without it.",
+		"Baton does not count that log as deleted, as it does in a reassignment.")
+	MoveAwaitsRestart = jobs.row("move-awaits-restart", Physics,
+		"If one of the two disks fails during a move between them, the broker needs a restart.",
+		"Until then, it keeps the partial copy, and pauses retention and compaction of that log.")
+	NoSecondLog = jobs.row("no-second-log", Physics,
+		"A broker gets no new replica of a partition whose log is in its failed directory, until it restarts without that directory.",
+		"The broker creates no second log.")
+	OutdatedVerdict = verdict.row("outdated-verdict", Physics,
+		"An advised command can be refused. Run `baton status` again.",
+		"The cluster can change between the verdict and the command.")
+	EmptyBrokerUnknown = verdict.row("empty-broker-unknown", Price,
+		"After a failover of Baton, the verdict names a broker that was offline already only if it has replicas.",
+		"Otherwise it would name each broker that was ever removed.")
 )

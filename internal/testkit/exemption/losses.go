@@ -2,29 +2,63 @@ package exemption
 
 // These allow a leader to lack an acknowledged record. Each use is one record.
 var (
-	AllCopiesLost  = row("all-copies-lost", "limits.md", "Records that every replica has lost")
-	WaitEnded      = row("wait-ended", "limits.md", "that only a replica has which returns after the wait")
-	OnlyForgotten  = row("only-on-forgotten-broker", "recovery.md", "of which only this broker may have acknowledged records")
-	UncleanAllowed = row("unclean-election-allowed", "how/log-comparison.md",
-		"A topic that allows unclean elections waits for no offline replica")
-	ForeignWrite = row("state-written-by-another", "limits.md", "A restart is also hidden if something else writes the state first")
+	AllCopiesLost = losses.row("all-copies-lost", Physics,
+		"Records are lost if every replica has lost them.",
+		"No copy is left.")
+	WaitEnded = losses.row("wait-ended", Price,
+		"Records are lost if only a replica has them that returns after [the "+
+			"wait](../how/log-comparison.md#after-an-outage-of-all-in-sync-replicas).",
+		"Otherwise a broker that never returns would keep the partition offline.")
+	OnlyForgotten = losses.row("only-on-forgotten-broker", Price,
+		"Records are lost if only a forgotten broker has them.",
+		"The operator has accepted that, to get leaders at once.")
+	UncleanAllowed = losses.row("unclean-election-allowed", Price,
+		"A topic that allows unclean elections waits for no offline replica, and loses the records that only these have.",
+		"Its setting puts availability first.")
+	ForeignWrite = losses.row("state-written-by-another", Physics,
+		"A replica that has restarted with a shorter log can be elected without a comparison, if its partition's state was written "+
+			"after the restart by an operator, by another controller, or by a leader with an inter-broker protocol below 2.7-IV2.",
+		"Baton recognizes a restart by a registration that is newer than the state.")
 )
 
 // These keep a fault from destroying records. Each use is one log, or one restore.
 var (
-	LastCopySpared = row("last-copies-spared", "limits.md", "Records that every replica has lost")
-	WriteInFlight  = row("no-loss-during-a-write", "limits.md", "One rare order of events hides a restart")
-	NoRestore      = row("no-restore-after-a-loss", "limits.md", "A restart is also hidden if something else writes the state first")
+	LastCopySpared = AllCopiesLost.alias("last-copies-spared")
+	NoRestore      = ForeignWrite.alias("no-restore-after-a-loss")
+	WriteInFlight  = losses.row("no-loss-during-a-write", Defect,
+		"A replica can also be elected without a comparison if its broker restarts with a shorter log while Baton's write of the "+
+			"state is on its way to ZooKeeper, and that Baton is replaced before it can write the state again.",
+		"The state does not say which registrations its writer knew.")
 )
 
-// OldLogUsed lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.
-var OldLogUsed = row("old-log-without-topic-ids", "how/log-comparison.md", "use the old log for a new topic of the same name")
+// This lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.
+var (
+	OldLogUsed = leftovers.row("old-log-without-topic-ids", Physics,
+		"Below inter-broker protocol 2.8, a forgotten broker that returns under Kafka's controller can use its old log for a new "+
+			"topic of the same name. Start it with empty disks.",
+		"There are no topic ids that tell the two apart.")
+)
 
-// RemovedByHand lets a forgotten broker keep an obsolete log if the znode of a later topic with that name was removed by hand.
-var RemovedByHand = row("topic-removed-by-hand", "troubleshooting.md", "Baton deletes no log for this reason")
+// This lets a forgotten broker keep an obsolete log if the znode of a later topic with that name was removed by hand.
+var (
+	RemovedByHand = leftovers.row("topic-removed-by-hand", Price,
+		"The logs of a topic stay if its znode was removed by hand.",
+		"The removal may be a mistake, and the topic continues if the znode is restored.")
+)
 
-// RestoredState lets a replica lead that is not in the ISR of a state from an older backup.
-var RestoredState = row("restored-state", "troubleshooting.md", "Baton continues above those, with the replica that has the most records")
+// This lets a replica lead that is not in the ISR of a state from an older backup.
+var (
+	RestoredState = losses.row("restored-state", Price,
+		"After ZooKeeper was restored from a backup, a replica outside the restored ISR can lead.",
+		"That ISR is outdated, so Baton elects the replica with the most records.")
+)
+
+// This keeps a consumer from reading back a partition with an allowed loss. Its leader's log is checked record by record instead.
+var (
+	OffsetsReused = losses.row("offsets-used-again", Physics,
+		"After a reported loss, offsets are used again, and producers get errors.",
+		"The new leader continues at the end of its own log.")
+)
 
 // Copy is a replica that has an acknowledged record which the new leader lacks.
 type Copy struct {
@@ -57,6 +91,3 @@ func ForLoss(copies []Copy, passOver *Row) (allowed *Row) {
 	}
 	return allowed
 }
-
-// OffsetsReused keeps a consumer from reading back a partition with an allowed loss. Its leader's log is checked record by record instead.
-var OffsetsReused = row("offsets-used-again", "limits.md", "After a reported loss, offsets are used again and producers get errors")

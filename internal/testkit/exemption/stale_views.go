@@ -2,9 +2,23 @@ package exemption
 
 // These allow what a process does because it cannot know better yet.
 var (
-	SessionEndedEarly = row("session-ended-early", "limits.md", "If ZooKeeper ends a session before its time-out")
-	LeaderWritesISR   = row("leader-adds-removed-replica", "limits.md", "a leader can add a replica to the ISR that a reassignment has just")
-	FormerLeader      = row("former-leader-rejects-sequence", "limits.md", "can also get OUT_OF_ORDER_SEQUENCE_NUMBER")
-	UnrecordedReturn  = row("return-not-recorded", "limits.md", "a returned broker may have to copy a replica again that is not in sync")
-	NeverInSync       = row("broker-never-in-sync", "limits.md", "does not wait for an offline broker that has never been in an ISR")
+	SessionEndedEarly = role.row("session-ended-early", Physics,
+		"If ZooKeeper ends the active Baton's session before its time-out, that Baton sends requests until it notices. Brokers reject "+
+			"them once they know its successor.",
+		"The news of the end needs time to arrive.")
+	LeaderWritesISR = jobs.row("leader-adds-removed-replica", Physics,
+		"Below inter-broker protocol 2.7-IV2, a leader can add a replica to the ISR that a reassignment has just removed.",
+		"Such leaders write the ISR to ZooKeeper themselves.")
+	FormerLeader = losses.row("former-leader-rejects-sequence", Physics,
+		"An idempotent producer can get OUT_OF_ORDER_SEQUENCE_NUMBER from a former leader that the controller cannot reach, as under "+
+			"Kafka's controller.",
+		"That broker has not learned of the election.")
+	UnrecordedReturn = leftovers.row("return-not-recorded", Price,
+		"If the controller has changed since `forget-broker`, the returned broker may have to copy a replica again that is not in "+
+			"sync yet.",
+		"Its log may belong to an earlier topic of that name, and the leader has all records.")
+	NeverInSync = leftovers.row("broker-never-in-sync", Defect,
+		"After a failover, the deletion of a topic does not wait for an offline broker that has never been in its ISR. Its logs then "+
+			"stay.",
+		"The new Baton assumes that this broker has never created them.")
 )

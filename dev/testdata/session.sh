@@ -1,12 +1,12 @@
 #!/bin/sh
-# Puts a recorded session between the markers of a page, development/session.md unless another is named:
+# Puts a recorded session between the markers of a page, session.md unless another is named:
 #
-#	NO_COLOR=1 make -s run < /dev/null | docs/session.sh
+#	NO_COLOR=1 make -s run < /dev/null | dev/testdata/session.sh
 #
 # It keeps one election for each reason, and drops lines that only say that all is well, and the proposal and the progress of its job, which
 # depend on the random placement of the topics. Run it when the output of `make run` has changed.
 set -eu
-page=${1:-$(dirname "$0")/development/session.md}
+page=${1:-$(dirname "$0")/session.md}
 short=$(mktemp) && new=$(mktemp)
 trap 'rm -f "$short" "$new"' EXIT
 awk '

@@ -1,0 +1,60 @@
+package exemption
+
+// These rare cases need no exemption, because no invariant forbids them, or no simulation causes them.
+var (
+	_ = losses.note(Price,
+		"An election does not wait for a replica whose log directory has failed, or for a copy that Baton has started and that has "+
+			"never been in sync. Records that only these have are lost.",
+		"A failed disk seldom returns within the wait, and such a copy is incomplete.")
+	_ = losses.note(Physics,
+		"Broker 1 leads, then broker 2, and then broker 1 again, which commits records from its first turn. If all replicas fail "+
+			"before the next write, and broker 2 still has a longer log with records that were never committed, Baton can elect broker 2. "+
+			"The committed records that it lacks are lost.",
+		"That log looks as if it had records which the in-sync replicas have lost.")
+	_ = losses.note(Price,
+		"An election after a failure, or for a controlled shutdown, can choose a replica that has returned [without its oldest "+
+			"records](../how/log-comparison.md#the-start-of-logs) seconds before.",
+		"Such an election must not wait until Baton has read where the logs start.")
+	_ = losses.note(Price,
+		"After an outage of all in-sync replicas, a longer log leads even if it lacks the oldest records.",
+		"One of the two ends has to be given up. Baton can prove a gap only beside a leader that has the records.")
+	_ = losses.note(Physics,
+		"If only one replica has carried out a DeleteRecords request before a failure, the deleted records can be read again, and "+
+			"Baton reports that this replica lacks its oldest records.",
+		"Its log looks like one that has lost segments.")
+	_ = leaderless.note(Price,
+		"If brokers crash within a moment of each other, Baton may remove the first one from an ISR before the others fail. If these "+
+			"lose their disks, the partition needs `baton elect unclean`, and Baton reports a possible loss, even if the first broker has "+
+			"all records.",
+		"Baton reacts to a crash at once, and does not wait for the broker's session.")
+	_ = leaderless.note(Price,
+		"While all brokers restart, clients get LEADER_NOT_AVAILABLE and COORDINATOR_NOT_AVAILABLE, and retry. Brokers 2.4.1 answer "+
+			"LISTENER_NOT_FOUND instead.",
+		"Baton waits for the brokers that are still starting, and compares the logs before it elects.")
+	_ = leaderless.note(Physics,
+		"A broker that asks for a controlled shutdown and then keeps running leads no partition and joins no ISR until it registers "+
+			"again, as under Kafka's controller.",
+		"Kafka has no request that cancels a shutdown.")
+	_ = jobs.note(Price,
+		"Baton misses a cancellation with Kafka's tool in the last second before a failover, or while a broker is the controller. An "+
+			"automatic repair then starts that step again. `baton job cancel` always lasts.",
+		"Baton does not store the progress of each step, so a cancelled one looks like one that has not begun.")
+	_ = jobs.note(Price,
+		"A reassignment outlasts `job cancel` if none of its in-sync replicas answers for a minute.",
+		"Baton removes no replica before those that stay have answered.")
+	_ = jobs.note(Physics,
+		"If other data fills the target of a move between disks, Baton can only slow the move down. It can still fill that disk, and "+
+			"`job cancel` and `handback` remove its throttle.",
+		"Cancelling a move would stop the retention of that log (KAFKA-19458).")
+	_ = jobs.note(Physics,
+		"If a topic is deleted during a move between disks, a later topic of that name has no retention and compaction on that broker "+
+			"until it restarts.",
+		"The broker has paused them by the partition's name.")
+	_ = verdict.note(Price,
+		"Until its search for a repair has ended, the verdict advises `repair` without knowing whether anything fits. After the loss "+
+			"of a rack in a large cluster, that takes [many seconds](../performance.md#proposals).",
+		"Neither the verdict nor elections wait for the search.")
+	_ = verdict.note(Price,
+		"Of the offline brokers without replicas, Baton remembers only the last 100 drained ones, 100 forgotten ones and 100 others.",
+		"That limits the size of its znodes.")
+)
