@@ -3,7 +3,7 @@ module baton
 go 1.26.0
 
 // An older Go fetches this release, and not 1.26.0 with its known vulnerabilities.
-toolchain go1.26.8
+toolchain go1.26.12
 
 // Java reads certificates with a negative serial number, and some CAs have one. cmd/controller/main.go has the same setting.
 godebug x509negativeserial=1
@@ -28,7 +28,7 @@ require (
 	github.com/youmark/pkcs8 v0.0.0-20240726163527-a2c0da244d78
 	go.uber.org/zap v1.28.0
 	go.yaml.in/yaml/v3 v3.0.5
-	golang.org/x/crypto/x509roots/fallback v0.0.0-20261030153154-30a33513ff6d
+	golang.org/x/crypto/x509roots/fallback v0.0.0-20261202032733-168022f7de66
 	golang.org/x/mod v0.44.0
 	golang.org/x/sync v0.25.0
 	golang.org/x/sys v0.48.0
