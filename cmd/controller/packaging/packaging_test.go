@@ -90,28 +90,14 @@ func TestDebian(t *testing.T) {
 	if root == "" || deb == "" {
 		tier.Unable(t, "make test-packages prepares its Debian")
 	}
-	run := func(args ...string) string {
-		t.Helper()
-		out, err := exec.CommandContext(t.Context(), "chroot", append([]string{root}, args...)...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%q: %v\n%s", args, err, out)
-		}
-		t.Logf("%q\n%s", args, out)
-		return string(out)
-	}
-	text, err := os.ReadFile(deb)
-	must(t, err)
-	write(t, filepath.Join(root, "tmp", "baton.deb"), string(text))
-	run("dpkg", "--install", "/tmp/baton.deb")
+	d := debian{t, root}
+	run := d.run
+	d.install(deb)
 	contains(t, run("baton", "--help"), "baton [command]")
 	contains(t, run("controller", "--help"), "controller [command]")
 	contains(t, run("id", "baton"), "(baton)")
 
-	zk := cluster(t)
-	must(t, os.MkdirAll(filepath.Join(root, "etc", "kafka"), 0o755))
-	write(t, filepath.Join(root, "etc", "kafka", "server.properties"), "broker.id=1\nzookeeper.connect="+zk+"\nlisteners=PLAINTEXT://127.0.0.1:9092\n")
-	own := filepath.Join(root, "etc", "baton", "baton.properties")
-	write(t, own, strings.Replace(read(t, own), "#listeners=PLAINTEXT://10.0.0.5:9290", "listeners=PLAINTEXT://127.0.0.1:0", 1))
+	own := d.configure(cluster(t))
 	contains(t, run("baton", "config", "check"), "/run/baton/admin.sock")
 	contains(t, run("baton", "check"), "broker")
 	contains(t, run("baton", "dev"), "finished in")
