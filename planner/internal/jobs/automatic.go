@@ -8,6 +8,7 @@ import (
 )
 
 // An automatic repair runs like any other job. But no operator has approved its steps, so those that have lost their reason are skipped.
+// Only such a job has Head.Failures. A round calls skipReturned before it orders the steps, and followOverruling before it starts any.
 
 // automaticRun is what a run knows about an automatic repair.
 type automaticRun struct {
@@ -17,6 +18,8 @@ type automaticRun struct {
 }
 
 // followOverruling stores at once that an operator has cancelled a step with another tool, so that the next Baton knows it, too.
+// changeEnded finds that, in any job. Head.Declined then keeps automatic repair from starting again for these failures. Only an automatic
+// repair also skips its other steps. endIfFinished stores it, too, in case the job ends first.
 func (js *Jobs) followOverruling() {
 	a, h := &js.run.automatic, js.job.Head
 	stored := slices.ContainsFunc(h.Failures, func(f job.Failure) bool { return f.In(h.Declined) })
@@ -28,12 +31,13 @@ func (js *Jobs) followOverruling() {
 		h.Decline()
 		a.overruled = len(h.Declined) > len(js.job.Declined)
 		if a.overruled {
-			js.save(h)
+			js.saveHead(h)
 		}
 	}
 }
 
-// skipReturned skips the waiting steps of brokers that have returned. It looks at all steps once for each such broker.
+// skipReturned skips the waiting steps of brokers that have returned. It looks at all steps once for each such broker. A failure has the
+// epoch 0 if its broker was offline, so any registration counts then. After a failed or full disk, only a new one does.
 func (js *Jobs) skipReturned() {
 	r := js.run
 	for _, f := range js.job.Failures {
@@ -51,7 +55,8 @@ func (js *Jobs) skipUnwanted() {
 	}
 }
 
-// skipIfUnwanted skips a step that has lost its reason, unless a broker may be copying for it.
+// skipIfUnwanted skips a step that has lost its reason, unless a broker may be copying for it. A running change finishes, and changeEnded
+// calls this again for the rest of its step, in any job. A step that is being prepared is released by its kind's next advance.
 func (js *Jobs) skipIfUnwanted(i int) {
 	r := js.run
 	if a := r.active[i]; r.states[i] != job.StepWaiting || a != nil && r.runs(a) {

@@ -8,15 +8,17 @@ import (
 	"baton/internal/model/job"
 )
 
-// This file says why a step cannot start. Each blockedBy function returns the first cause that it finds, and is asked both when a step is
-// chosen and until its start. stepWaits reports the cause, and automatic repair sees the step as held up, unless the kind is notYet.
+// This file says why a waiting step cannot start. Each blockedBy function returns the first cause that it finds. It is asked when a step is
+// tried (starts.go), and again in each round until the start (prepare in changes.go), which releases a blocked change without a report.
+// Unless the kind is notYet, a tried step is reported, and automatic repair sees it as held up. No blocker ends a running change:
+// end_reasons.go has those rules, and relies on the blockers to keep a change that was taken back from starting again.
 
 // blocker is why a step does not start now. Without a kind, nothing blocks it.
 type blocker struct {
 	kind   job.WaitKind
-	broker int32  // -1 if it is about none
+	broker int32  // it has to be -1 if it is about none, because 0 is a broker id
 	why    string // the rest of a sentence about the broker, or else about the partition
-	lasts  bool   // only an operator can end it
+	lasts  bool   // only an operator can end it; it becomes Wait.NeedsOperator
 	advice advice
 }
 
@@ -27,7 +29,8 @@ var blockedForNow = blocker{kind: notYet}
 
 func (b blocker) blocks() bool { return b.kind != "" }
 
-// blockedByZnodes returns why the assignment of a step's partition must not change. p is nil if the topic's znode is unreadable.
+// blockedByZnodes returns why the assignment of a step's partition must not change. p is nil if the topic's znode is unreadable. It also
+// keeps moves between disks from starting, and changes from ending early (ends.go).
 func (js *Jobs) blockedByZnodes(s *job.Step, p *cluster.Partition) blocker {
 	if p == nil || p.StateError() != "" || js.env.BadTopics[s.Topic] != "" {
 		return blocker{job.WaitPartition, -1, "has an unreadable znode", true, ""}
@@ -38,7 +41,8 @@ func (js *Jobs) blockedByZnodes(s *job.Step, p *cluster.Partition) blocker {
 	return blocker{}
 }
 
-// blockedByPartition returns the condition of a step's partition, and what keeps the rest of the step from starting there.
+// blockedByPartition returns the condition of a step's partition, and what keeps the rest of the step from starting there. The rules are in
+// job.Step.Obstacle, which proposals share. endIfForbidden applies some of them to a running change.
 func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condition, blocker) {
 	if block := js.blockedByZnodes(s, p); block.blocks() {
 		return job.Condition{}, block
@@ -69,7 +73,8 @@ func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condi
 	return c, blocker{}
 }
 
-// blockedByReceiver returns why the receiver of a change cannot take its copy, as far as the image shows that.
+// blockedByReceiver returns why the receiver of a change cannot take its copy, as far as the image shows that. chooseDir checks the space.
+// hasOtherReceiver also asks this of changes that are only considered, so it must have no effect.
 func (js *Jobs) blockedByReceiver(a *activeChange, p *cluster.Partition) blocker {
 	im := js.env.Image
 	for _, b := range a.Receivers() {
@@ -93,18 +98,20 @@ func blockedByOfflineReplica(broker int32) blocker {
 		advise("if it will not return, run `controller repair`, which replaces this job")}
 }
 
+// blockedByLeftover is for a log whose deletion has been requested. It deletes nothing itself.
 func blockedByLeftover(broker int32) blocker {
 	return blocker{job.WaitPartition, broker, "has an old log of this partition, which Baton deletes first", false, ""}
 }
 
-// blockedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers.
+// blockedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers. It also has a
+// receiver's old log of the partition deleted. A repair does not wait for a broker that fails to answer, unless that is its receiver.
 func (js *Jobs) blockedByLogs(a *activeChange) (block blocker) {
 	for _, b := range slices.Concat(a.Before, a.Receivers()) {
 		receives := !slices.Contains(a.Before, b)
 		if receives && js.deleteLeftover(a.index, b) {
 			return js.blockedByFoundLog(b)
 		}
-		switch l := js.loadOf(b, idleSizesEvery); {
+		switch l := js.pollLoad(b, idleSizesEvery); {
 		// A new leader epoch harms a move (see job.DiskMove). Before a repair, the failure has caused one already.
 		case l != nil && l.Logs[a.ID()].Future && (!l.MovesLogs || !slices.Contains(a.After, b)) && !a.repair:
 			return blocker{job.WaitPartition, b, "is moving its replica to another log directory", false, ""}
@@ -117,8 +124,15 @@ func (js *Jobs) blockedByLogs(a *activeChange) (block blocker) {
 	return block
 }
 
-// stepWaits reports a blocker. Of each kind, the first step gives the text. No step waits for a forgotten broker.
-func (js *Jobs) stepWaits(i int, block blocker) {
+// needsForgottenBroker reports whether a blocker has the whole step skipped. reassignments.try therefore prefers the blocker of another
+// change.
+func (js *Jobs) needsForgottenBroker(block blocker) bool {
+	return block.kind != notYet && block.broker >= 0 && js.neverReturns(block.broker)
+}
+
+// reportOrSkip reports the blocker of a step that was tried, or of a move that its broker refuses; never one of the kind notYet. Of each
+// kind, the first step of a round gives the text. No step waits for a forgotten broker.
+func (js *Jobs) reportOrSkip(i int, block blocker) {
 	s := &js.job.Steps[i]
 	var brokers []int32
 	if block.broker >= 0 {
@@ -127,12 +141,12 @@ func (js *Jobs) stepWaits(i int, block blocker) {
 	switch {
 	case js.needsForgottenBroker(block):
 		js.skip(i, fmt.Sprintf("it needs broker %d, which is forgotten", block.broker))
-	case js.run.waitsFor(block.kind):
-		js.waitFor(block.kind, block.lasts, brokers, "")
+	case js.run.hasReported(block.kind):
+		js.reportWait(block.kind, block.lasts, brokers, "")
 	case block.broker >= 0:
-		js.waitFor(block.kind, block.lasts, brokers, "the step of %v does not start while broker %d %s%s", s.ID(), block.broker, block.why,
+		js.reportWait(block.kind, block.lasts, brokers, "the step of %v does not start while broker %d %s%s", s.ID(), block.broker, block.why,
 			block.advice)
 	default:
-		js.waitFor(block.kind, block.lasts, nil, "the step of %v does not start while the partition %s%s", s.ID(), block.why, block.advice)
+		js.reportWait(block.kind, block.lasts, nil, "the step of %v does not start while the partition %s%s", s.ID(), block.why, block.advice)
 	}
 }

@@ -14,6 +14,10 @@ import (
 
 // A step that reassigns a partition runs as single changes (job.Step.Changes). One of them is active at a time, and between two the step
 // waits like any other. starts.go says when a change starts, and ends.go when it ends before its target is in sync.
+// Otherwise the planner's rules end it like any reassignment, and this file only sees that in the topic's znode.
+//
+// A round calls refresh for the steps of changed topics, and then advance. Later in the round, wantThrottles gives each active change its
+// throttle, and removes that of a released one.
 
 // reassignments is the kind of these steps.
 type reassignments struct{ *Jobs }
@@ -24,7 +28,7 @@ type activeChange struct {
 	// copies has at most one entry, unless an earlier release or another tool has started the reassignment.
 	copies []*activeCopy
 	sender int32 // the leader
-	large  bool  // it is no small replica; it never becomes one
+	large  bool  // it is no small replica, and so needs a throttle; an active change never becomes small
 	repair bool  // its step restores redundancy
 	halted bool  // it waits for a broker, so it does not count against the limits
 	// briefBelow is set if it counts as small to save notifications: the size from which it is large after all.
@@ -53,7 +57,8 @@ func (a *activeChange) entry(c *activeCopy) job.Replica {
 	return job.Replica{Partition: a.Partition, Broker: c.broker}
 }
 
-// newChange returns a change of a step as it would be active.
+// newChange returns a change of a step as it would be active. It registers nothing, because most are only tried. measureSender fills in the
+// sender and the present size.
 func (js *Jobs) newChange(i int, change *job.Step) *activeChange {
 	a := &activeChange{activeStep: js.newActive(i, change)}
 	for _, b := range change.Receivers() {
@@ -62,13 +67,15 @@ func (js *Jobs) newChange(i int, change *job.Step) *activeChange {
 	return a
 }
 
+// activateChange does not count the change against the limits. countCopies does that in each round, and tryCopies for those that it starts.
 func (js *Jobs) activateChange(a *activeChange, first phase) {
 	r := js.run
 	r.changes, r.byID[a.ID()] = append(r.changes, a), a
 	js.enter(&a.activeStep, first)
 }
 
-// adoptChange follows a reassignment that this run has not started.
+// adoptChange follows a reassignment that this run has not started: at load, or when the topic's znode shows one. No blocker or limit
+// applies to it. supervise finds its sender and whether it repairs.
 func (js *Jobs) adoptChange(i int, p *cluster.Partition) {
 	s := &js.run.steps[i]
 	a := js.newChange(i, js.job.ChangeOf(s, p.Assignment))
@@ -78,6 +85,8 @@ func (js *Jobs) adoptChange(i int, p *cluster.Partition) {
 	js.activateChange(a, running)
 }
 
+// releaseChange forgets a change, whether it has started or not. It cancels no reassignment, and leaves the step's state alone, so a
+// waiting step is tried again. If the change had a reason to end early, the job's end waits for the deletion of its logs.
 func (js *Jobs) releaseChange(a *activeChange) {
 	r := js.run
 	r.changes = slices.DeleteFunc(r.changes, func(other *activeChange) bool { return other == a })
@@ -94,6 +103,7 @@ func (js *Jobs) releaseChange(a *activeChange) {
 	js.enter(&a.activeStep, waiting)
 }
 
+// releaseAll is called when the job has ended, or was replaced or deleted.
 func (k reassignments) releaseAll() {
 	for _, a := range slices.Clone(k.run.changes) {
 		k.releaseChange(a)
@@ -126,7 +136,8 @@ func (k reassignments) load(i int, p *cluster.Partition) {
 	}
 }
 
-// refresh is called for a step that is not final. It leaves an active change alone, which advance compares with the new state.
+// refresh is called after the topic of a step has changed, unless the step is final. It is never called at load, so load has the same
+// cases. It leaves an active change alone, which advance compares with the new state.
 func (k reassignments) refresh(i int, state job.StepState, p *cluster.Partition) {
 	r := k.run
 	s, was := &r.steps[i], r.states[i]
@@ -143,7 +154,7 @@ func (k reassignments) refresh(i int, state job.StepState, p *cluster.Partition)
 	}
 }
 
-// setPlaced notes the receivers whose changes are done. The step then waits for the limits of the others.
+// setPlaced notes the receivers whose changes are done. The step then waits for the limits of the others. Their bytes count as copied.
 func (js *Jobs) setPlaced(i int, p *cluster.Partition) {
 	r := js.run
 	receivers := r.steps[i].Receivers()
@@ -161,12 +172,6 @@ func (js *Jobs) setPlaced(i int, p *cluster.Partition) {
 	if r.lanes != nil {
 		js.rank(i)
 	}
-}
-
-// throttled reports whether the copy of a change needs a throttle. A hand-back does not wait long for a change to end, and no Baton would
-// remove its throttle afterwards. So one that is complete or cannot end loses it at once.
-func (js *Jobs) throttled(a *activeChange) bool {
-	return a.large && !js.job.KeepThrottles && !(js.job.TakeBack && (a.copiedAt != 0 || a.halted && a.whyEnd == ""))
 }
 
 // advance compares each active change with the state of its step, which refresh has just taken from the topic's znode. The step waits
@@ -196,7 +201,9 @@ func (k reassignments) advance() {
 }
 
 // prepare starts the reassignment when the directory is chosen and the brokers have had time to read the throttle. If the change could not
-// be chosen any more, the step waits again.
+// be chosen any more, the step waits again. tryCopies calls it at once, and advance in each later round. It repeats the checks of
+// tryCopies, except for the limits, the budget, the rate and the space, of which the change has its share already. The next try reports the
+// blocker.
 func (js *Jobs) prepare(a *activeChange, p *cluster.Partition) {
 	rest, _ := js.restOf(a.index)
 	cond, block := js.blockedByPartition(rest, p)
@@ -219,15 +226,17 @@ func (js *Jobs) prepare(a *activeChange, p *cluster.Partition) {
 	}
 }
 
-// mayRequest reports whether the pause after a refused request is over, and reports the refusal as a wait.
+// mayRequest reports whether the pause after a refused request is over, and reports the refusal as a wait. It applies to the start of a
+// change and to its early end.
 func (js *Jobs) mayRequest(a *activeChange) bool {
 	if a.failure != "" {
-		js.waitFor(job.WaitWrite, false, nil, "the reassignment of %v is refused, and is tried again each second: %s", a.ID(), a.failure)
+		js.reportWait(job.WaitWrite, false, nil, "the reassignment of %v is refused, and is tried again each second: %s", a.ID(), a.failure)
 	}
 	return js.env.Now >= a.retryAt
 }
 
-// afterRequest returns the function that gets the result of a request, in a later step of the planner. It leads to one of two phases.
+// afterRequest returns the function that gets the result of a start or an early end, after the round. It leads to one of two phases. An
+// early end is also accepted if it has changed nothing, so only advance decides that a change is over.
 func (js *Jobs) afterRequest(a *activeChange, accepted, refused phase) func(*kernel.Rejection) {
 	return func(err *kernel.Rejection) {
 		switch {
@@ -242,7 +251,8 @@ func (js *Jobs) afterRequest(a *activeChange, accepted, refused phase) func(*ker
 	}
 }
 
-// Asker returns why a partition is reassigned, or nil if no job does that.
+// Asker returns why a partition is reassigned, for the journal, or nil if no job does that. Decisions rely on nil, too: `forget` and
+// Reassignments.RemoveReplicas leave it to a job how its changes end.
 func (js *Jobs) Asker(id partition.ID) *api.Asked {
 	if js.run == nil || js.run.byID[id] == nil {
 		return nil

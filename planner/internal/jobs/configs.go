@@ -9,7 +9,9 @@ import (
 	"baton/planner/internal/api"
 )
 
-// This file follows the throttle settings of the whole cluster, and finds those of other tools that are in the job's way.
+// This file follows the throttle settings of the whole cluster while a job is open, and finds those of other tools that are in the job's
+// way. They arrive between rounds, and each round calls findListed before it advances or starts a step. throttle_rules.go draws the
+// consequences. All listed replicas of a broker share its rate, which is why the job's rate would slow those that another tool has listed.
 
 // foundThrottles is what ZooKeeper has, whichever tool has set it.
 type foundThrottles struct {
@@ -28,14 +30,16 @@ type listedTopics struct {
 	since api.Millis // when the job's rate began to concern them
 }
 
-// configs returns the settings with the rules of the brokers' release.
+// configs returns the settings with the rules of the brokers' release. Rates have to be read through it. js.found is enough for lists and
+// plain values.
 func (js *Jobs) configs() *job.Configs {
 	js.found.DefaultsApply = job.DefaultsApplyIn(js.env.Settings.Inherited.Release)
 	return &js.found.Configs
 }
 
 // ThrottlesRead takes over settings from ZooKeeper. They arrive in parts when a job begins, and no throttled step starts before the last
-// one. Later events have the settings that have changed, by the job's own writes, too.
+// one. Later events have the settings that have changed, by the job's own writes, too. It writes nothing: the next round restores a
+// throttle that is missing.
 func (js *Jobs) ThrottlesRead(e api.ThrottlesRead) {
 	f := &js.found
 	if e.Reset {
@@ -55,7 +59,8 @@ func (js *Jobs) ThrottlesRead(e api.ThrottlesRead) {
 }
 
 // set replaces the throttle settings of an entity. at is when the brokers will have applied them; a copy that relies on another tool's
-// throttle starts only after that. A rate that merely changes its value delays no copy, because the old one is in force.
+// throttle starts only after that. A rate that merely changes its value delays no copy, because the old one is in force. awaitsThrottle
+// reads these times. Without settings, as for a deleted topic, the entity is dropped.
 func (f *foundThrottles) set(entity string, settings map[string]string, at api.Millis) {
 	topic, isTopic := strings.CutPrefix(entity, "topics/")
 	if f.setAt == nil {
@@ -73,7 +78,8 @@ func (f *foundThrottles) set(entity string, settings map[string]string, at api.M
 	}
 }
 
-// listChanged is called when the list of a topic may have changed, or its replicas, or which of its entries are the job's.
+// listChanged is called when the list of a topic may have changed, or its replicas, or which of its entries are the job's. It only marks
+// the topic for findListed. The name is empty for a broker's throttle.
 func (f *foundThrottles) listChanged(topic string) {
 	if topic == "" || len(f.listed) == 0 && f.Of(job.TopicEntity(topic)) == nil {
 		return
@@ -84,7 +90,8 @@ func (f *foundThrottles) listChanged(topic string) {
 	f.changed[topic] = true
 }
 
-// findListed compares the lists that have changed with their topics.
+// findListed compares the lists that have changed with their topics. slowedOn and withdrawsRate use the result. The time of withdrawsRate
+// does not run while a broker has another tool's rate, because the job's is not in force then.
 func (js *Jobs) findListed() {
 	f := &js.found
 	if f.reading || js.job.KeepThrottles {
@@ -138,22 +145,25 @@ func (js *Jobs) listedByOthers(topic string) (brokers []int32) {
 	return brokers
 }
 
-// isForeignEntry reports whether a replica would stay listed if the job removed its entries.
+// isForeignEntry reports whether a replica would stay listed if the job removed its entries. No copy starts under such an entry, except for
+// a repair or with KeepThrottles.
 func (js *Jobs) isForeignEntry(topic string, r job.Replica) bool {
 	list, own := js.found.List(job.Follower, topic), js.throttles.all[job.TopicEntity(topic)]
 	return list.All || list.Entries[r] && (own == nil || !slices.Contains(own.Own, r))
 }
 
-// hasForeignRate reports whether another tool has set a broker's rate for followers.
+// hasForeignRate reports whether another tool has set a broker's rate for followers. The default of all brokers does not count. Repairs and
+// running copies accept such a rate, and other large copies wait (blockedByThrottles).
 func (js *Jobs) hasForeignRate(broker int32) bool { return js.isForeign(&job.Throttle{Broker: broker}) }
 
-// isForeign reports whether another tool has set the rate that a throttle would change.
+// isForeign reports whether another tool has set the rate that a throttle would change. The job never overwrites or removes such a rate.
 func (js *Jobs) isForeign(t *job.Throttle) bool {
 	value, own := js.found.Of(t.Entity())[t.Key()], js.throttles.all[t.ID()]
 	return value != "" && (own == nil || own.IsForeign(value))
 }
 
-// slowedOn returns a topic with a replica that the job's rate on a broker would slow although the job has not listed it, or "".
+// slowedOn returns a topic with a replica that the job's rate on a broker would slow although the job has not listed it, or "". It applies
+// at once to starts. Running copies lose the rate only when withdrawsRate says so.
 func (js *Jobs) slowedOn(broker int32) string {
 	if l := js.found.listed[broker]; l != nil {
 		return l.first

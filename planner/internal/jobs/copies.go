@@ -11,7 +11,9 @@ import (
 	"baton/planner/internal/api"
 )
 
-// This file measures the copies of running steps, and reports those that do not advance.
+// This file measures the copies of running changes, and reports those that do not advance; moves.go does that for moves between disks. Of a
+// step's two times, advancedAt only serves reports and the progress. grownAt decides: endIfIdle takes a change back by it, and automatic
+// repair replaces the step (held_up.go).
 
 const (
 	// stuckAfter is how long a running step may go without progress before it is reported.
@@ -20,7 +22,9 @@ const (
 	compareEvery api.Millis = 60_000
 )
 
-// measure updates a running change from the image and from the last answers of its brokers.
+// measure updates a running change from the image and from the last answers of its brokers. supervise calls it in each round, before it
+// looks for a reason to end. The rest of the round relies on it: a halted change leaves its place in the limits to others, wantThrottles
+// unlists a copy that is in sync, and awaitsUnthrottling counts from unlistedAt.
 func (js *Jobs) measure(x runningChange) {
 	a, now, copying := x.activeChange, js.env.Now, false
 	js.measureSender(a, x.p, sizesEvery)
@@ -29,7 +33,7 @@ func (js *Jobs) measure(x runningChange) {
 		if inSync := x.cond.InSync.Has(c.broker); inSync != c.inSync {
 			c.inSync, c.unlisted, c.lacked, a.advancedAt, a.grownAt = inSync, false, math.MaxInt64, now, now
 		}
-		if l, ok := js.logOn(c.broker, a.ID(), sizesEvery); ok {
+		if l, ok := js.pollLog(c.broker, a.ID(), sizesEvery); ok {
 			js.measureCopy(a, c, l)
 		}
 		if x.cond.Offline.Has(c.broker) {
@@ -52,7 +56,8 @@ func (js *Jobs) measure(x runningChange) {
 	}
 }
 
-// measureCopy counts it as progress if a copy has come nearer to its leader. That it grows is not enough.
+// measureCopy counts it as progress if a copy has come nearer to its leader. That it grows is not enough. Most rounds pass the same answer
+// again, so only another size counts. The directory is kept for the checks of the space.
 func (js *Jobs) measureCopy(a *activeChange, c *activeCopy, l job.Log) {
 	if now, lacks := js.env.Now, a.size-l.Size; l.Size != c.bytes && !c.inSync {
 		a.grownAt = now
@@ -66,35 +71,39 @@ func (js *Jobs) measureCopy(a *activeChange, c *activeCopy, l job.Log) {
 	c.dir, c.bytes = l.Dir, l.Size
 }
 
+// measureSender takes the size and the traffic from the leader's last answer, and asks it again if that is older than every. tryCopies
+// calls it before the start, too, because large decides about the limits and the throttle.
 func (js *Jobs) measureSender(a *activeChange, p *cluster.Partition, every api.Millis) {
 	a.sender = p.State.Leader
-	if l, ok := js.logOn(a.sender, a.ID(), every); ok {
+	if l, ok := js.pollLog(a.sender, a.ID(), every); ok {
 		a.size, a.traffic = l.Size, l.Traffic
 	}
 	// The last answer of the leader may be from a time when it was catching up itself.
 	a.large = a.large || len(a.copies) > 0 && max(a.size, a.Size) >= max(job.SmallReplica, a.briefBelow)
 }
 
-// stuck reports whether the copies of a step do not even grow.
+// stuck reports whether the copies of a step do not even grow. It applies to both kinds, and ends nothing. Copy.Stuck shows it in the
+// verdict and in a metric.
 func (js *Jobs) stuck(a *activeStep) bool {
 	return a.hasStarted() && js.env.Now-max(a.advancedAt, a.grownAt) >= stuckAfter
 }
 
-// reportCopies reports why a running change does not advance.
+// reportCopies reports why a running change does not advance. It only reports: endIfIdle enforces the times that the texts name. While a
+// change waits for its early end, it is called only if that is halted or stuck, and the job is not being cancelled or handed back.
 func (js *Jobs) reportCopies(x runningChange) {
 	a, cond := x.activeChange, x.cond
 	if cond.Leader == isr.NoLeader {
-		js.waitFor(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader%s",
+		js.reportWait(job.WaitPartition, false, nil, "the step of %v does not advance while the partition has no leader%s",
 			a.ID(), advise("`%s` says why", phrase.Explain(a.ID().String())))
 		return
 	}
 	if b, waits := js.awaitedReplica(x); waits {
-		js.waitFor(job.WaitPartition, false, []int32{b}, "the step of %v keeps its old replica while broker %d is not in sync%s", a.ID(), b,
+		js.reportWait(job.WaitPartition, false, []int32{b}, "the step of %v keeps its old replica while broker %d is not in sync%s", a.ID(), b,
 			advise("it ends without that broker after %d minutes", giveUpAfter/60_000))
 		return
 	}
 	if js.stuck(&a.activeStep) {
-		js.waitFor(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes%s", a.ID(),
+		js.reportWait(job.WaitStuck, true, a.Receivers(), "the step of %v has not advanced for %d minutes%s", a.ID(),
 			(js.env.Now-a.advancedAt)/60_000,
 			advise("`%s` shows its replicas. It ends after %d minutes, or with `controller job cancel`", phrase.Explain(a.ID().String()),
 				giveUpAfter/60_000))
@@ -105,18 +114,17 @@ func (js *Jobs) reportCopies(x runningChange) {
 		switch traffic := js.run.copies.traffic[c.broker]; {
 		case c.inSync:
 		case cond.Offline.Has(c.broker):
-			js.waitFor(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log directory is "+
+			js.reportWait(job.WaitReceiver, false, []int32{c.broker}, "the copy of %v does not advance while broker %d or its log directory is "+
 				"offline%s", a.ID(), c.broker,
 				advise("the step waits %d minutes for a broker, unless it is forgotten", giveUpAfter/60_000))
 		case lasts && a.grownAt-a.advancedAt > sizesEvery || js.throttled(a) && traffic >= js.job.Rate:
-			js.waitFor(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the partitions that "+
+			js.reportWait(job.WaitTraffic, lasts, []int32{c.broker}, "the copy of %v falls behind its leader: it lacks %s, and the partitions that "+
 				"broker %d copies get %s%s", a.ID(), units.Size(a.lacks(c)), c.broker, units.Rate(traffic),
 				advise("`controller job resume --rate` raises the rate"))
 		}
 	}
 }
 
-// lacks returns the bytes that a copy still needs.
 func (a *activeChange) lacks(c *activeCopy) int64 {
 	if c.inSync {
 		return 0
@@ -124,6 +132,7 @@ func (a *activeChange) lacks(c *activeCopy) int64 {
 	return max(a.size-c.bytes, 0)
 }
 
+// copies includes the changes that have not started, and inherited ones. runningCopies filters them, and fills in the other fields.
 func (k reassignments) copies() (out []runningCopy) {
 	for _, a := range k.run.changes {
 		for _, c := range a.copies {

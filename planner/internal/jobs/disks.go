@@ -13,6 +13,10 @@ import (
 	"baton/planner/internal/api"
 )
 
+// This file asks brokers for their logs, and decides whether a copy fits. A broker is asked only through pollLoad, and its answer arrives
+// between rounds. An answer is always somewhat old, so reservedOn adds what it does not show. A copy starts if its disk stays below
+// job.StartBelow, and is taken back above job.TakeBackAbove.
+
 const (
 	// sizesEvery is how often the brokers of running steps and the next receivers are asked for their logs, and idleSizesEvery how often the
 	// other brokers of the next steps are. After sizesValid an answer is not used any more.
@@ -60,8 +64,9 @@ type deletedLogs struct {
 	until api.Millis
 }
 
-// loadOf returns the last answer of a broker, or nil if there is no recent one. It asks again if that is older than every.
-func (js *Jobs) loadOf(id int32, every api.Millis) *job.Load {
+// pollLoad returns the last answer of a broker, or nil if there is no recent one or the broker is offline. It asks again if that is older
+// than every. Callers rely on js.disks[id] and its load after a result other than nil.
+func (js *Jobs) pollLoad(id int32, every api.Millis) *job.Load {
 	b := js.env.Image.Broker(id)
 	if b == nil {
 		return nil
@@ -88,24 +93,28 @@ func (js *Jobs) loadOf(id int32, every api.Millis) *job.Load {
 	return x.load
 }
 
-// awaitsLoad reports whether steps wait for the answer of a broker. One that the job empties may be unable to give it.
+// awaitsLoad reports whether steps wait for the answer of a broker. One that the job empties may be unable to give it. It is false until
+// pollLoad has asked. If a broker that is awaited keeps failing, waitsForLoad stops the steps that are no repairs.
 func (js *Jobs) awaitsLoad(id int32) bool {
 	x := js.disks[id]
 	return js.env.Image.Broker(id) != nil && x != nil && (x.failure == "" || !slices.Contains(js.job.Leaving, id))
 }
 
-// isAsked reports whether the answer of a broker can be expected soon.
+// isAsked reports whether the answer of a broker can be expected soon. makeLanes and deleteLeftovers wait for no other broker, and a repair
+// only for its receiver besides.
 func (js *Jobs) isAsked(id int32) bool { return js.awaitsLoad(id) && js.disks[id].failure == "" }
 
-func (js *Jobs) logOn(broker int32, id partition.ID, every api.Millis) (l job.Log, ok bool) {
-	if load := js.loadOf(broker, every); load != nil {
+// pollLog is pollLoad for one log. ok is false without a recent answer, too.
+func (js *Jobs) pollLog(broker int32, id partition.ID, every api.Millis) (l job.Log, ok bool) {
+	if load := js.pollLoad(broker, every); load != nil {
 		l, ok = load.Logs[id]
 	}
 	return l, ok
 }
 
 // LogDirsRead keeps a broker's answer, and what follows from comparing it with the last one. A failure is only kept here: when it has
-// lasted loadMissingFor, waitsForLoad reports it, and stops the steps that are no repairs.
+// lasted loadMissingFor, waitsForLoad reports it, and stops the steps that are no repairs. The answers to other areas' requests arrive
+// here, too, and have another Seq.
 func (js *Jobs) LogDirsRead(e api.LogDirsRead) {
 	x, now := js.disks[e.Broker], js.env.Now
 	if x == nil || x.asking != e.Seq {
@@ -140,7 +149,8 @@ func (js *Jobs) LogDirsRead(e api.LogDirsRead) {
 	js.observeMoves(e.Broker, e.Load)
 }
 
-// LogDirFailed drops a broker's last answer, so that no step starts with the space that was found in it.
+// LogDirFailed drops a broker's last answer, so that no step starts with the space that was found in it. The answer to an open request is
+// ignored, and the next pollLoad asks again. The load stays only for comparisons with the next one.
 func (js *Jobs) LogDirFailed(broker int32) {
 	x := js.disks[broker]
 	if x == nil {
@@ -150,15 +160,16 @@ func (js *Jobs) LogDirFailed(broker int32) {
 }
 
 // hasLostDir reports whether the directory that was chosen for a copy has failed since. The broker would take another one, however full.
+// Without a recent answer, it counts as failed. Only prepare asks; for a running copy, endIfReceiverIsLost does.
 func (js *Jobs) hasLostDir(a *activeChange) bool {
 	return slices.ContainsFunc(a.copies, func(c *activeCopy) bool {
-		l := js.loadOf(c.broker, sizesEvery)
+		l := js.pollLoad(c.broker, sizesEvery)
 		return l == nil || c.dir != "" && !l.HasDir(c.dir)
 	})
 }
 
-// catchingUp returns by how much each directory of a broker grows until its replicas are in sync and its future logs complete,
-// without the copies of the job.
+// catchingUp returns by how much each directory of a broker grows until its replicas are in sync and its future logs complete, without the
+// copies of the job. It is computed once for each answer, and reservedOn adds it.
 func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 	byDir := map[string]int64{}
 	for id, l := range load.Logs {
@@ -178,8 +189,9 @@ func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 	return out
 }
 
-// keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them, and the logs that it
-// has deleted, unless the next answer will show that they are missing.
+// keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them, and the logs that it has
+// deleted, unless the next answer will show that they are missing. releaseChange calls it for each change that had started, also if that
+// was taken back.
 func (js *Jobs) keepSpace(a *activeChange) {
 	for _, c := range a.copies {
 		if x := js.disks[c.broker]; x != nil && a.size > 0 {
@@ -194,7 +206,8 @@ func (js *Jobs) keepSpace(a *activeChange) {
 	}
 }
 
-// hasShown reports whether a log is in the last answer that a broker has given since it registered.
+// hasShown reports whether a log is in the last answer that a broker has given since it registered. If so, LogDirsRead will notice its
+// deletion.
 func (js *Jobs) hasShown(b *cluster.Broker, id partition.ID) (shown bool) {
 	if x := js.disks[b.ID]; x != nil && x.epoch == b.Epoch && x.load != nil {
 		_, shown = x.load.Logs[id]
@@ -202,6 +215,7 @@ func (js *Jobs) hasShown(b *cluster.Broker, id partition.ID) (shown bool) {
 	return shown
 }
 
+// deletedUnseen counts a deleted log that no answer has shown. Its directory is unknown, so it counts on each disk.
 func (js *Jobs) deletedUnseen(broker int32, bytes int64) {
 	until := js.env.Now + freedAfter
 	logs := slices.DeleteFunc(js.run.unseen[broker], func(d deletedLogs) bool { return d.until <= js.env.Now })
@@ -222,8 +236,9 @@ func (js *Jobs) undeleted(logs []deletedLogs) (out []job.Reserved) {
 	return out
 }
 
-// reserved returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size.
-func (js *Jobs) reserved(broker int32) []job.Reserved {
+// reservedOn returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size, from
+// the phase preparing on. It needs an answer from pollLoad. Only starts use it; tooFull does not.
+func (js *Jobs) reservedOn(broker int32) []job.Reserved {
 	x, r := js.disks[broker], js.run
 	out := append(js.undeleted(x.deleted), x.behind...)
 	for _, c := range x.arrived {
@@ -257,16 +272,18 @@ func (k reassignments) reserved(broker int32) (out []job.Reserved) {
 	return out
 }
 
-// tooFull reports whether the disk of a running copy has passed the limit.
+// tooFull reports whether the disk of a running copy has passed the limit. endIfDiskIsFull then takes the copy back. Reserved space does
+// not count, and nothing is taken back without a recent answer.
 func (js *Jobs) tooFull(c *activeCopy) bool {
-	l := js.loadOf(c.broker, sizesEvery)
+	l := js.pollLoad(c.broker, sizesEvery)
 	return l != nil && c.dir != "" && l.TooFull(c.dir, js.undeleted(js.disks[c.broker].deleted))
 }
 
 // chooseDir finds the directory of a new replica, or returns why it fits nowhere. passed is what earlier steps need of the broker's space.
-// A broker would take the directory with the fewest logs, however full it is.
+// A broker would take the directory with the fewest logs, however full it is. It only sets c.dir and c.choosing, because hasOtherReceiver
+// also calls it for a change that does not start. startCopy sends the request.
 func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker {
-	l := js.loadOf(c.broker, sizesEvery)
+	l := js.pollLoad(c.broker, sizesEvery)
 	if l == nil {
 		return blockedForNow
 	}
@@ -289,7 +306,7 @@ func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker 
 		}
 		return l.Fits(c.dir, a.size, reserved)
 	}
-	reserved := js.reserved(c.broker)
+	reserved := js.reservedOn(c.broker)
 	switch {
 	case !fits(reserved):
 		return js.noSpace(&a.activeStep, c.broker, refuses && l.HasChoice())
@@ -299,10 +316,12 @@ func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker 
 	return blocker{}
 }
 
+// noSpace returns the blocker of a copy or move that does not fit. It needs an operator only when nothing has run for as long as freed
+// space takes. why is empty if another step has reported that in this round, and diskMoves.try relies on it.
 func (js *Jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
 	r := js.run
 	block := blocker{kind: job.WaitSpace, broker: broker, lasts: len(r.active) == 0 && js.env.Now-r.lanes.activeAt > freedAfter}
-	if r.waitsFor(block.kind) {
+	if r.hasReported(block.kind) {
 		return block // another step gives the text
 	}
 	block.why = fmt.Sprintf("has no disk that stays below %d %% with %s more", job.StartBelow, units.Size(a.size))
@@ -313,11 +332,13 @@ func (js *Jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
 	return block
 }
 
+// sendDir sends AlterReplicaLogDirs before the replica exists. The broker remembers the directory, and prepare waits for DirChosen.
 func (js *Jobs) sendDir(a *activeChange, c *activeCopy) {
 	js.env.Plan.LogDirs = append(js.env.Plan.LogDirs, api.LogDirsRequest{Broker: *js.env.Image.Broker(c.broker), ID: a.ID(), Dir: c.dir})
 }
 
-// DirChosen lets a step go on. After an error it waits again, and then has to fit on each disk of the broker.
+// DirChosen follows an answer to AlterReplicaLogDirs, for a move or for a new replica. It lets a change go on. After an error the step
+// waits again, and for chooseAgainAfter new replicas have to fit on each disk of the broker.
 func (js *Jobs) DirChosen(e api.DirChosen) {
 	if !js.carriesOut() {
 		return

@@ -12,9 +12,17 @@ import (
 
 // A reassignment ends by itself only when its whole target is in sync. This file says when a change does not wait for that, and ends.go
 // ends it.
+//
+// The rules are asked in each round for each change that has started, and again when its in-sync replicas have answered. So they must not
+// change a step, and a change goes on if its reason ceases. They do not choose the replicas that it ends with; job.Step.EndOf does. Moves
+// between disks have no such rules.
+//
+// An early end does not skip the step, which is tried again. So a rule that takes a change back needs a blocker that keeps it from starting
+// again (blockers.go, mayStart).
 
 const (
-	// giveUpAfter is how long a change may go without any growth of its copy, whatever the cause.
+	// giveUpAfter is how long a change may go without any growth of its copy, whatever the cause. It also limits other waits for a
+	// broker, and endIfIdle has both times in words.
 	giveUpAfter api.Millis = 15 * 60_000
 	// heldUpAfter is the time without growth after which a change counts as held up. A repair then turns to its other receiver.
 	heldUpAfter api.Millis = 60_000
@@ -45,12 +53,12 @@ type runningChange struct {
 	cond job.Condition
 }
 
+// asRunning does not wait for min.insync.replicas, which is 0 in the condition while it is unknown.
 func (js *Jobs) asRunning(a *activeChange, p *cluster.Partition) runningChange {
 	cond, _ := js.conditionOf(a.Step, p)
 	return runningChange{a, &js.run.steps[a.index], p, cond}
 }
 
-// unfinished returns the first copy that is not in sync and for which something holds, or nil.
 func (x runningChange) unfinished(holds func(*activeCopy) bool) *activeCopy {
 	if i := slices.IndexFunc(x.copies, func(c *activeCopy) bool { return !x.cond.InSync.Has(c.broker) && holds(c) }); i >= 0 {
 		return x.copies[i]
@@ -72,8 +80,10 @@ func (js *Jobs) reasonToEnd(x runningChange) string {
 	return ""
 }
 
+// endsAllSteps reports whether the job is being cancelled or handed back. mayStart is false then, and moves between disks are given up.
 func (js *Jobs) endsAllSteps() bool { return js.job.State == job.Cancelling || js.job.TakeBack }
 
+// endIfCancelled is the only rule that also applies without a leader. whyLeftRunning limits how long the cancellation waits for this end.
 func (js *Jobs) endIfCancelled(runningChange) string {
 	if js.job.State == job.Cancelling {
 		return "the job is cancelled"
@@ -81,6 +91,7 @@ func (js *Jobs) endIfCancelled(runningChange) string {
 	return ""
 }
 
+// endIfHandedBack leaves the job paused, so its steps start again when an operator resumes it under a Baton.
 func (js *Jobs) endIfHandedBack(runningChange) string {
 	if js.job.TakeBack {
 		return "the controller role is handed back"
@@ -95,11 +106,13 @@ func (js *Jobs) endIfReplaced(x runningChange) string {
 	return ""
 }
 
-// isUnneeded reports whether a change belongs to a replaced job, and has no copy that the step of the new one wants.
+// isUnneeded reports whether a change belongs to a replaced job, and has no copy that the step of the new one wants. changeEnded asks, too,
+// so that the end of such a change is not held against the step.
 func (a *activeChange) isUnneeded(step *job.Step) bool {
 	return a.inherited && !isr.Set(a.Receivers()).Any(isr.Set(step.Receivers()).Has)
 }
 
+// endIfForbidden has the obstacles of blockedByPartition that do harm while a change runs. A replica that lags is left to endIfCopied.
 func (js *Jobs) endIfForbidden(x runningChange) string {
 	switch obstacle, _ := x.Obstacle(x.cond); {
 	case obstacle == job.BelowMinISR:
@@ -112,6 +125,8 @@ func (js *Jobs) endIfForbidden(x runningChange) string {
 	return ""
 }
 
+// endIfCopied ends a change that would otherwise wait for a replica that stays, although its copy is complete. That replica may never
+// return.
 func (js *Jobs) endIfCopied(x runningChange) string {
 	if _, waits := js.awaitedReplica(x); x.Copied(x.cond.InSync) && !x.Arrived(x.cond.InSync) && !waits {
 		return "a replica that stays is not in sync"
@@ -120,7 +135,8 @@ func (js *Jobs) endIfCopied(x runningChange) string {
 }
 
 // awaitedReplica returns the replica for which a change with a complete copy waits. It does so if its end would cost an in-sync replica
-// while one is missing that the step keeps, and that may be back soon, as in a rolling restart. endIfIdle limits that wait.
+// while one is missing that the step keeps, and that may be back soon, as in a rolling restart. endIfIdle limits that wait. Meanwhile
+// measure counts the change as halted, and reportCopies names the replica.
 func (js *Jobs) awaitedReplica(x runningChange) (broker int32, waits bool) {
 	if !x.Copied(x.cond.InSync) || x.Arrived(x.cond.InSync) || x.cond.InSync.SubsetOf(x.step.EndOf(x.Step, x.cond)) {
 		return -1, false
@@ -134,6 +150,7 @@ func (js *Jobs) awaitedReplica(x runningChange) (broker int32, waits bool) {
 	return -1, false
 }
 
+// endIfDiskIsFull relies on chooseDir, whose limit for a start is lower.
 func (js *Jobs) endIfDiskIsFull(x runningChange) string {
 	if c := x.unfinished(js.tooFull); c != nil {
 		return fmt.Sprintf("a disk of broker %d is more than %d %% full", c.broker, job.TakeBackAbove)
@@ -141,7 +158,8 @@ func (js *Jobs) endIfDiskIsFull(x runningChange) string {
 	return ""
 }
 
-// endIfOthersAreSlowed lets a repair go on, which loses its throttle instead.
+// endIfOthersAreSlowed lets a repair go on, which loses its throttle instead (nextRate). blockedByThrottles keeps other copies from
+// starting.
 func (js *Jobs) endIfOthersAreSlowed(x runningChange) string {
 	c := x.unfinished(func(c *activeCopy) bool { return js.withdrawsRate(c.broker) })
 	if c != nil && !x.repair && js.throttled(x.activeChange) {
@@ -150,6 +168,8 @@ func (js *Jobs) endIfOthersAreSlowed(x runningChange) string {
 	return ""
 }
 
+// endIfReceiverIsLost leaves a receiver that is only offline to endIfIdle. blockedByReceiver blocks both cases, and a step that needs a
+// forgotten broker is then skipped.
 func (js *Jobs) endIfReceiverIsLost(x runningChange) string {
 	if c := x.unfinished(func(c *activeCopy) bool { return slices.Contains(x.p.FailedDirBrokers(), c.broker) }); c != nil {
 		return fmt.Sprintf("the log directory of its copy on broker %d has failed", c.broker)
@@ -160,7 +180,8 @@ func (js *Jobs) endIfReceiverIsLost(x runningChange) string {
 	return ""
 }
 
-// endIfIdle is the limit of all waits of a running change that has a leader. It covers receivers that are offline or hang alike.
+// endIfIdle is the limit of all waits of a running change that has a leader. It covers receivers that are offline or hang alike. measure
+// keeps grownAt, and postponeIdleCopies blocks the next start, but only of a copy that has been idle for heldUpAfter.
 func (js *Jobs) endIfIdle(x runningChange) string {
 	if js.env.Now-x.grownAt < heldUpAfter {
 		return ""
@@ -183,9 +204,10 @@ func (js *Jobs) endIfIdle(x runningChange) string {
 	}
 }
 
-// hasOtherReceiver reports whether the step could start another copy that restores redundancy, apart from the limits.
+// hasOtherReceiver reports whether the step could start another copy that restores redundancy, apart from the limits. It starts and
+// reserves nothing.
 func (js *Jobs) hasOtherReceiver(x runningChange) bool {
-	if !js.mayStart(true) || js.run.lanes == nil {
+	if !js.mayStart(aRepair) || js.run.lanes == nil {
 		return false
 	}
 	return slices.ContainsFunc(x.step.Changes(x.Before, x.cond), func(change *job.Step) bool {
@@ -195,11 +217,14 @@ func (js *Jobs) hasOtherReceiver(x runningChange) bool {
 	})
 }
 
+// knowsRelease reports whether a channel to a broker has been up under this claim. Until then, StrictMinISR of its partitions is a guess.
 func (js *Jobs) knowsRelease(broker int32) bool {
 	_, known := js.strict[broker]
 	return known
 }
 
+// neverReturns reports whether an operator has forgotten a broker that is offline. The waiting steps and the moves that need it are
+// skipped.
 func (js *Jobs) neverReturns(broker int32) bool {
 	return js.env.Image.Forgotten(broker) && js.env.Image.Broker(broker) == nil
 }

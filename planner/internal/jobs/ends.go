@@ -11,8 +11,13 @@ import (
 
 // This file ends a change early if a rule of end_reasons.go says so. The in-sync replicas are asked first, and job.Step.EndOf then chooses
 // between the replicas before and after the change, by those that have answered.
+//
+// An end raises the leader epoch, and producers would then wait for a new replica that is still throttled. So an early end waits for
+// awaitsUnthrottling, in mayEndNow and again in replicasAtEnd. The ordinary end of a change, which the planner's rules write, has the same
+// wait in EndAwaitsUnthrottling. unthrottled.go has both functions, and a change of that wait for all ends belongs there.
 
-// supervise measures a running change, and takes it through the phases running, ending and asking. It is called in each tick.
+// supervise measures a running change, and takes it through the phases running, ending and asking. reassignments.advance calls it in each
+// round from the start of the change until the topic's znode shows its end, also while the job is paused.
 func (js *Jobs) supervise(a *activeChange, p *cluster.Partition) {
 	x := js.asRunning(a, p)
 	js.measure(x)
@@ -38,6 +43,7 @@ func (js *Jobs) supervise(a *activeChange, p *cluster.Partition) {
 	}
 }
 
+// followReason keeps whyEnd beyond the end of the change: changeEnded tells the job's own end from another tool's cancellation by it.
 func (js *Jobs) followReason(a *activeChange, why string) {
 	a.whyEnd = why
 	if why == "" {
@@ -48,7 +54,8 @@ func (js *Jobs) followReason(a *activeChange, why string) {
 }
 
 // whyLeftRunning returns why the job gives up a change that should end, and leaves its reassignment alone, or "". A cancellation waits for
-// no broker, so it only gives an election and the answers their time.
+// no broker, so it only gives an election and the answers their time. It is asked only of a change with a reason to end. The step is
+// skipped then, and the copy loses its throttle.
 func (js *Jobs) whyLeftRunning(x runningChange) string {
 	switch waited := js.env.Now - js.run.cancelledAt; {
 	case js.env.Reassignments.RequestedByZnode(x.ID()):
@@ -62,14 +69,17 @@ func (js *Jobs) whyLeftRunning(x runningChange) string {
 	return ""
 }
 
-// mayEndNow reports whether it is worth asking the replicas of a change. One that has reached its target only waits for its deletions.
+// mayEndNow reports whether it is worth asking the replicas of a change. One that has reached its target only waits for its deletions. The
+// choice is made in replicasAtEnd, which repeats EndOf and awaitsUnthrottling. That wait protects producers, and ordinary ends have it, too
+// (EndAwaitsUnthrottling).
 func (js *Jobs) mayEndNow(x runningChange) bool {
 	return x.step.EndOf(x.Step, x.cond) != nil && !x.p.Assignment.TargetReached(x.p.State.LeaderAndISR) &&
 		!js.blockedByZnodes(x.Step, x.p).blocks() && !js.awaitsUnthrottling(x.activeChange)
 }
 
 // replicasAtEnd returns the replicas with which a change ends, or nil if it goes on. It is called when the in-sync replicas have answered
-// or stayed silent, which may be seconds after the request, so it checks everything again.
+// or stayed silent, which may be seconds after the request, so it checks everything again. Reassignments.EndEarly writes the result, and
+// calls it only if the assignment is unchanged and has not reached its target. After nil, a later round asks again.
 func (js *Jobs) replicasAtEnd(a *activeChange, p *cluster.Partition, silent isr.Set) []int32 {
 	if a.phase != asking {
 		return nil
@@ -90,7 +100,8 @@ func (js *Jobs) replicasAtEnd(a *activeChange, p *cluster.Partition, silent isr.
 }
 
 // awaitsSuccessor reports whether an assignment lacks the leader, while it is unknown whether the replicas that may follow it are complete.
-// Their logs are read then.
+// Their logs are read then. EndOf needs that to keep a replica with the oldest records. LogStarts limits the wait, and supervise shortens
+// it for a hand-back.
 func (js *Jobs) awaitsSuccessor(p *cluster.Partition, replicas isr.Set) bool {
 	if !js.env.Image.HasLeader(p) || replicas.Has(p.State.Leader) {
 		return false
@@ -98,7 +109,9 @@ func (js *Jobs) awaitsSuccessor(p *cluster.Partition, replicas isr.Set) bool {
 	return len(replicas.Filter(func(b int32) bool { return p.State.ISR.Has(b) && js.env.LogStarts.Awaits(p, b) })) > 0
 }
 
-// changeEnded follows a change whose reassignment is over, and decides whether its step may go on.
+// changeEnded follows a change whose reassignment is over, and decides whether its step may go on. The change is released already, and
+// refresh has set the step's state: it is done, skipped because of other replicas, or waiting. A waiting step may be tried again in this
+// round. An early end may have chosen the target, too.
 func (js *Jobs) changeEnded(a *activeChange, p *cluster.Partition) {
 	replicas, whole := isr.Set(p.Assignment.Replicas), &js.run.steps[a.index]
 	sameTopic := whole.SameTopic(js.env.Image.Topic(a.Topic).Created)

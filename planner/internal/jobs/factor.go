@@ -10,7 +10,8 @@ import (
 // The steps of a job never change, so it has none for partitions that are added while it changes the replication factor of their topic.
 // Those that Baton places get the new factor. Others, whose replicas a client or another controller has chosen, are named at the end.
 
-// NewFactor returns the replication factor that the job is giving to a topic, or 0.
+// NewFactor returns the replication factor that the job is giving to a topic, or 0. CreatePartitions gives it to new partitions.
+// otherFactor uses it to choose the topics, so a cancelled job names no partitions.
 func (js *Jobs) NewFactor(t *cluster.Topic) int {
 	if !js.carriesOut() || js.job.State == job.Cancelling {
 		return 0
@@ -21,7 +22,8 @@ func (js *Jobs) NewFactor(t *cluster.Topic) int {
 	return js.job.Factor()
 }
 
-// otherFactor returns the partitions that lack the new factor of their topic, or nil.
+// otherFactor returns the partitions that lack the new factor of their topic, or nil. endIfFinished stores them in the result, and the job
+// then does not count as complete.
 func (js *Jobs) otherFactor() (others *job.OtherFactor) {
 	if js.job.Factor() == 0 {
 		return nil

@@ -8,7 +8,8 @@ import (
 	"baton/planner/internal/api"
 )
 
-// This file says which steps do not advance. Automatic repair proposes others in their place.
+// This file says which steps do not advance. Automatic repair proposes others in their place, and proposals for a repair avoid their
+// receivers. Both get that from the snapshot, and have their own thresholds for how long a step may be held up.
 
 // blockedStep is a waiting step that something other than the limits has blocked when it was last tried.
 type blockedStep struct {
@@ -28,6 +29,7 @@ type idleCopy struct {
 	until api.Millis
 }
 
+// epochOf returns 0 for a broker that is offline, so that its return ends a postponement, too.
 func (js *Jobs) epochOf(broker int32) epoch.Broker {
 	if b := js.env.Image.Broker(broker); b != nil {
 		return b.Epoch
@@ -35,7 +37,8 @@ func (js *Jobs) epochOf(broker int32) epoch.Broker {
 	return 0
 }
 
-// postponeIdleCopies is called for a change that was taken back. If its copy had stopped growing, the step does not repeat it at once.
+// postponeIdleCopies is called for a change that the job has taken back, unless it ends all its steps. If the copy had stopped growing, the
+// step does not repeat it at once, and stays held up since then.
 func (js *Jobs) postponeIdleCopies(a *activeChange) {
 	for _, c := range a.copies {
 		if !c.inSync && js.env.Now-a.grownAt >= heldUpAfter {
@@ -45,12 +48,14 @@ func (js *Jobs) postponeIdleCopies(a *activeChange) {
 	}
 }
 
+// isPostponed makes blockedByReceiver block the copy, so that the step turns to its other receivers.
 func (js *Jobs) isPostponed(i int, receiver int32) bool {
 	c, found := js.run.idle[stepCopy{i, receiver}]
 	return found && js.env.Now < c.until && c.epoch == js.epochOf(receiver)
 }
 
-// noteBlocker keeps the result of trying a step.
+// noteBlocker keeps the result of trying a step. A round tries only some steps, so an entry stays until the next try, or until the step is
+// final. wantMoveRates reads it, too: a broker keeps no rate for a blocked move.
 func (js *Jobs) noteBlocker(i int, block blocker) {
 	r := js.run
 	if !block.blocks() || block.kind == notYet {
@@ -67,7 +72,7 @@ func (js *Jobs) noteBlocker(i int, block blocker) {
 	r.blocked[i] = blocked
 }
 
-// HeldUpSteps returns the steps that do not advance, by their indexes.
+// HeldUpSteps returns the steps that do not advance, by their indexes in Stored().Steps. The snapshot uses only those that reassign.
 func (js *Jobs) HeldUpSteps() map[int]job.HeldUp {
 	if !js.carriesOut() {
 		return nil

@@ -10,7 +10,7 @@ import (
 )
 
 // A repair replaces a job in one transaction, and has to name all that the job has begun (job.Inherited). So the job is held before that:
-// it starts nothing more, and the reply has its running changes and its throttles.
+// it starts nothing more, and the reply has its running changes and its throttles. The caller is node/internal/repair.
 
 // holdWait is how long a HoldJob waits for the steps and throttles to be read, and for the starts that are being written.
 const holdWait api.Millis = 10_000
@@ -26,14 +26,17 @@ type holdCall struct {
 	deadline api.Millis
 }
 
-// Hold begins a HoldJob.
+// Hold begins a HoldJob, with or without a job. AnswerCalls replies. Nothing releases a hold: it expires, or replace ends it for the next
+// job.
 func (js *Jobs) Hold(token uint64) {
 	js.hold.calls = append(js.hold.calls, holdCall{token, js.env.Now + holdWait})
 }
 
+// isHeld keeps steps of both kinds from being chosen, and releases those that are being prepared. Running steps go on, and may end.
 func (js *Jobs) isHeld() bool { return len(js.hold.calls) > 0 || js.env.Now < js.hold.until }
 
-// AnswerCalls answers each HoldJob as soon as all that the job has begun is known.
+// AnswerCalls answers each HoldJob as soon as all that the job has begun is known. It is called at the end of each step of the planner, and
+// not only in rounds.
 func (js *Jobs) AnswerCalls() {
 	if len(js.hold.calls) == 0 {
 		return
@@ -54,7 +57,9 @@ func (js *Jobs) AnswerCalls() {
 	})
 }
 
-// begun returns what a job that replaces this one inherits. It is nil if no job is open.
+// begun returns what a job that replaces this one inherits. It is nil if no job is open. The next job adopts the changes, and removes the
+// entries that it does not need. Moves between disks are not part of it: the caller takes them from Steps (job.Job.KeepMoves). While known
+// is false, the call waits.
 func (js *Jobs) begun() (_ *job.Inherited, known bool) {
 	switch {
 	case js.job == nil || js.job.State == job.Ended:

@@ -11,6 +11,9 @@ import (
 	"baton/planner/internal/api"
 )
 
+// This file elects the preferred leaders of finished steps, in each round after the starts. The job does not end while elections are
+// pending, and startSteps starts nothing while too many are.
+
 const (
 	// jobLeadersPerSecond is the default pace of `baton drain`. Clients need some milliseconds to find each new leader.
 	jobLeadersPerSecond = 100
@@ -28,13 +31,15 @@ type jobLeaders struct {
 
 func (l *jobLeaders) pending() int { return len(l.queue) + l.electing }
 
+// add is called when a reassignment's step becomes done, and at load for those that are. electLeaders checks everything again.
 func (l *jobLeaders) add(s *job.Step, p *cluster.Partition) {
 	if p.State.Leader != s.After[0] {
 		l.queue = append(l.queue, s)
 	}
 }
 
-// electLeaders starts the next elections. One that is impossible or fails is reported, and the job goes on.
+// electLeaders starts the next elections. One that is impossible or fails is reported, and the job goes on. Neither is tried again. Only a
+// hand-back stops them; a pause, trouble or a cancellation does not.
 func (js *Jobs) electLeaders() {
 	r := js.run
 	var steps []*job.Step
@@ -64,7 +69,8 @@ func (js *Jobs) electLeaders() {
 	})
 }
 
-// ledByOther returns the partition of a finished step if it still has these replicas, and the first one does not lead it.
+// ledByOther returns the partition of a finished step if it still has these replicas, and the first one does not lead it. It is asked
+// before an election, and afterwards to see whether that has failed.
 func (js *Jobs) ledByOther(s *job.Step) *cluster.Partition {
 	if state, p := js.stateOf(s); state == job.StepDone && p.State.Leader != s.After[0] {
 		return p
@@ -72,6 +78,7 @@ func (js *Jobs) ledByOther(s *job.Step) *cluster.Partition {
 	return nil
 }
 
+// whyNotElected returns why the preferred leader cannot be elected, or "". At load, such a step is not queued, and so gets no remark.
 func (js *Jobs) whyNotElected(s *job.Step, p *cluster.Partition) string {
 	b := s.After[0]
 	if why := js.env.Image.BrokerState(b).WhyNot(brokerstate.GetLeaders); why != "" {

@@ -16,12 +16,13 @@ import (
 // jobLeftovers is the logs of a job's partitions that belong to no replica. A step that ends early drops replicas from the topic's znode
 // before their logs are deleted. After that only the steps record where these may be, so the job does not end before they are deleted.
 type jobLeftovers struct {
-	unchecked map[int32][]int    // by broker: the steps of which the last controller may have left a log there
-	deleting  map[int]api.Millis // by step: since when its logs are being deleted
+	unchecked map[int32][]int    // by broker: the steps of which the last controller may have left a log there; see also diskMoves.load
+	deleting  map[int]api.Millis // by step: since when its logs are being deleted; a hand-back waits for these, too
 }
 
 // protectLeftovers lets the next claim tell the job from one in a backup of ZooKeeper (kernel/history_backups.go). Such a job may have got
-// further than its topics' znodes say, so a log that they do not name may be the only copy.
+// further than its topics' znodes say, so a log that they do not name may be the only copy. It is called in each tick, also without a job,
+// which ends the doubt.
 func (js *Jobs) protectLeftovers() {
 	open := js.job != nil && js.job.State != job.Ended
 	if open {
@@ -32,10 +33,11 @@ func (js *Jobs) protectLeftovers() {
 	}
 }
 
-// keepsLeftovers reports whether the job may have come from a backup.
+// keepsLeftovers reports whether the job may have come from a backup. It then deletes no log that it finds, and a step whose receiver has
+// one waits for an operator.
 func (js *Jobs) keepsLeftovers() bool { return js.inherited && js.env.BrokerHistory.JobFromBackup() }
 
-// blockedByFoundLog returns the blocker of a step whose receiver has a log already.
+// blockedByFoundLog returns the blocker of a step whose receiver has a log already. deleteLeftover has just been called for that log.
 func (js *Jobs) blockedByFoundLog(broker int32) blocker {
 	if !js.keepsLeftovers() {
 		return blockedByLeftover(broker)
@@ -45,7 +47,8 @@ func (js *Jobs) blockedByFoundLog(broker int32) blocker {
 			"If it was not, cancel the job and run its command again"}
 }
 
-// suspect notes the brokers of an inherited step that have no replica of its partition.
+// suspect notes the brokers of an inherited step that have no replica of its partition. It is called only at load, and deleteLeftovers asks
+// these brokers.
 func (l *jobLeftovers) suspect(i int, s *job.Step, p *cluster.Partition) {
 	for _, brokers := range [][]int32{s.Before, s.After} {
 		for _, b := range brokers {
@@ -67,11 +70,12 @@ func (js *Jobs) suspectInherited() {
 	}
 }
 
-// deleteLeftovers looks for the suspected logs, and reports whether the job's end has to wait. It never waits for an offline broker.
+// deleteLeftovers looks for the suspected logs, and reports whether the job's end has to wait. It never waits for an offline broker. It is
+// called in each round. A broker stays unchecked until it answers; until then, wantMoveRates keeps its rate for moves.
 func (js *Jobs) deleteLeftovers() (pending bool) {
 	l := &js.run.leftovers
 	for _, b := range ordered.Keys(l.unchecked) {
-		if js.loadOf(b, idleSizesEvery) == nil {
+		if js.pollLoad(b, idleSizesEvery) == nil {
 			pending = pending || js.isAsked(b) && js.env.Now-js.run.begun < waits.BrokerAnswerMS
 			continue
 		}
@@ -92,9 +96,11 @@ func (js *Jobs) deleteLeftovers() (pending bool) {
 
 // deleteLeftover reports whether the last answer of a broker has a log of a step's partition, and has it deleted unless it is a replica's.
 // A new replica must not continue it: it may belong to an earlier topic of this name, and brokers without topic ids would not notice.
+// Reassignments.DeleteLeftover spares a replica's log, and any log while the partition has no leader. The deletion is requested once for
+// each answer. Without a recent answer, nothing is found.
 func (js *Jobs) deleteLeftover(i int, broker int32) (found bool) {
 	id := js.run.steps[i].ID()
-	_, found = js.logOn(broker, id, sizesEvery)
+	_, found = js.pollLog(broker, id, sizesEvery)
 	if !found || js.keepsLeftovers() {
 		return found
 	}

@@ -9,8 +9,10 @@ import (
 	"baton/planner/internal/api"
 )
 
-// This file limits how many steps run at a time, and keeps the starts of small copies to the rate.
-// Each round counts the active steps again.
+// This file limits how many steps run at a time, and keeps the starts of small copies to the rate. Each round counts the active steps again
+// before it starts any, and each start is added at once. The limits apply only when a step is chosen: they end nothing, and adopted changes
+// may exceed them. A limit is checked twice: hasRoom picks the lanes, and allow or allowMove decides about a step. leavesRoom (passed.go)
+// repeats those of large copies for the repairs that wait.
 
 const (
 	// maxCopies limits the large copies to each receiver, and those from each leader. Repairs count only each other, for this limit
@@ -42,6 +44,7 @@ func (n *copyCounts) reset() {
 		moves: map[int32]int{}, moveTraffic: map[int32]int64{}, movesLarge: map[int32]bool{}}
 }
 
+// countCopies also gives the traffic from which the lowest rates follow (rateOf, moveRate).
 func (js *Jobs) countCopies() {
 	r := js.run
 	r.copies.reset()
@@ -58,6 +61,8 @@ func (k reassignments) count() {
 	}
 }
 
+// countChange leaves out a halted change, so that an offline broker holds up no other step. A repair counts in both counts, and gives its
+// receiver the full rate.
 func (js *Jobs) countChange(a *activeChange) {
 	if a.halted {
 		return
@@ -66,7 +71,7 @@ func (js *Jobs) countChange(a *activeChange) {
 	if a.repair {
 		js.run.repairs.add(a)
 		for _, c := range a.copies {
-			js.needsFullRate(c.broker)
+			js.giveFullRate(c.broker)
 		}
 	}
 }
@@ -98,7 +103,7 @@ func (n *copyCounts) add(a *activeChange) {
 	}
 }
 
-// allow reports whether the limits leave room for a step.
+// allow reports whether the limits leave room for a change, by its measured size.
 func (n *copyCounts) allow(a *activeChange) bool {
 	switch {
 	case len(a.copies) == 0:
@@ -110,7 +115,19 @@ func (n *copyCounts) allow(a *activeChange) bool {
 	return n.from[a.sender] < maxCopies && !slices.ContainsFunc(a.copies, full)
 }
 
-// hasRoom reports whether a step of a lane may start beside the active ones.
+func (n *copyCounts) addMove(a *activeMove) {
+	b := a.Move.Broker
+	n.moves[b]++
+	n.moveTraffic[b], n.movesLarge[b] = n.moveTraffic[b]+a.traffic, n.movesLarge[b] || a.size >= job.SmallReplica
+}
+
+// allowMove permits one large move to a broker, because a move cannot be cancelled, and loses its throttle if the job has to end it.
+func (n *copyCounts) allowMove(broker int32, large bool) bool {
+	return n.moves[broker] < maxSmallSteps && (!large || !n.movesLarge[broker])
+}
+
+// hasRoom reports whether a step of a lane may start beside the active ones. The steps of other lanes are not tried, and so not reported. A
+// lane knows neither the leader nor the present size. startSteps runs internalLane by itself.
 func (js *Jobs) hasRoom(l laneKey) bool {
 	switch n := js.run.countsFor(l.isRepair()); {
 	case l == internalLane || !js.mayStart(l.isRepair()):
@@ -126,7 +143,9 @@ func (js *Jobs) hasRoom(l laneKey) bool {
 	}
 }
 
-// blockedByRate returns why a receiver's rate has no room for a copy.
+// blockedByRate returns why a receiver's rate has no room for a copy. A copy has to catch up with the traffic of its partition, so traffic
+// may take only half of the rate. Only tryCopies asks, before the start. Proposals have a rule of their own for that half
+// (internal/capacity/balance/leftout.go).
 func (js *Jobs) blockedByRate(a *activeChange, broker int32) blocker {
 	n, rate := &js.run.copies, js.paceFor(a.repair).RateFor(0)
 	switch {
@@ -145,6 +164,7 @@ func (js *Jobs) blockedByRate(a *activeChange, broker int32) blocker {
 	return blocker{}
 }
 
+// blockedByTraffic is also the blocker of a move between disks (moveBlockedBy).
 func (a *activeStep) blockedByTraffic() blocker {
 	return blocker{kind: job.WaitTraffic, broker: -1, lasts: true, why: fmt.Sprintf("gets %s, which is more than half of the rate",
 		units.Rate(a.traffic)), advice: advise("`controller job resume --rate` raises it")}
@@ -157,7 +177,8 @@ func smallRate(rate int64, largeCopies int) int64 {
 	return rate
 }
 
-// payForSmallCopies subtracts from the small copies of each receiver what its rate has allowed since the last call.
+// payForSmallCopies subtracts from the small copies of each receiver what its rate has allowed since the last call. startCopy adds their
+// sizes. blockedByRate and blockedByBudget hold back a receiver that is ahead.
 func (js *Jobs) payForSmallCopies(n *copyCounts) {
 	pace := &js.run.pace
 	for b := range pace.smallBytes {

@@ -14,6 +14,10 @@ import (
 // This file has what is special about a step that moves a replica between the disks of its broker. ZooKeeper does not show such a move, so
 // its state follows from the broker's answers to DescribeLogDirs. It is never cancelled (see job.DiskMove): when a job has to end it, the
 // job only removes the throttle. So each broker has one large move at a time.
+//
+// A round calls refresh for the steps of changed topics, then advance, count and try, and at last wantMoveRates. The answers of brokers
+// arrive between rounds, in observeMoves and moveAnswered. The step's state stays waiting until an answer shows the future log, whatever
+// its phase.
 
 // movesEvery is how often a broker is asked for its logs while a move is about to start or to end.
 const movesEvery api.Millis = 2_000
@@ -45,6 +49,7 @@ func (js *Jobs) activateMove(a *activeMove, first phase) {
 	js.enter(&a.activeStep, first)
 }
 
+// releaseMove forgets a move. It sends nothing, and leaves the step's state alone, so a waiting step is tried again.
 func (js *Jobs) releaseMove(a *activeMove) {
 	js.run.moves.active = slices.DeleteFunc(js.run.moves.active, func(other *activeMove) bool { return other == a })
 	js.enter(&a.activeStep, waiting)
@@ -56,7 +61,8 @@ func (k diskMoves) releaseAll() {
 	}
 }
 
-// load registers a step. The last controller may have started it, so the job does not end before it has asked the broker.
+// load registers a step, once, when the steps are read. In an inherited job it may have begun, so the job does not end before
+// deleteLeftovers has asked the broker. loadSteps itself skips a step whose replica is gone by then.
 func (k diskMoves) load(i int, _ *cluster.Partition) {
 	r, broker := k.run, k.run.steps[i].Move.Broker
 	r.moves.of[broker] = append(r.moves.of[broker], i)
@@ -69,7 +75,9 @@ func (k diskMoves) load(i int, _ *cluster.Partition) {
 // the deletion of the topic.
 const restartAdvice = "; restart broker %d, because it may have stopped retention and compaction of %s"
 
-// refresh only skips a move whose replica is gone, because the topic's znode shows nothing else of it.
+// refresh only skips a move whose replica is gone, because the topic's znode shows nothing else of it. It is called after the topic of a
+// step has changed, unless the step is final. It is never called at load: loadSteps skips such a step itself, with whySkipped and no
+// advice.
 func (k diskMoves) refresh(i int, state job.StepState, _ *cluster.Partition) {
 	if state != job.StepSkipped {
 		return
@@ -82,6 +90,7 @@ func (k diskMoves) refresh(i int, state job.StepState, _ *cluster.Partition) {
 	k.skip(i, why)
 }
 
+// lanes never ranks a move as urgent, and uses its approved size. try decides by the measured one.
 func (k diskMoves) lanes(i int) (keys []laneKey, known bool) {
 	s := &k.run.steps[i]
 	return []laneKey{{urgency: job.Ordinary, receiver: s.Move.Broker, large: s.Size >= job.SmallReplica, moves: true}}, true
@@ -94,12 +103,7 @@ func (k diskMoves) count() {
 	}
 }
 
-func (n *copyCounts) addMove(a *activeMove) {
-	b := a.Move.Broker
-	n.moves[b]++
-	n.moveTraffic[b], n.movesLarge[b] = n.moveTraffic[b]+a.traffic, n.movesLarge[b] || a.size >= job.SmallReplica
-}
-
+// reserved leaves out the moves whose future logs an answer has shown, because catchingUp counts those.
 func (k diskMoves) reserved(broker int32) (out []job.Reserved) {
 	for _, a := range k.run.moves.active {
 		if a.Move.Broker == broker && k.run.states[a.index] == job.StepWaiting {
@@ -109,6 +113,7 @@ func (k diskMoves) reserved(broker int32) (out []job.Reserved) {
 	return out
 }
 
+// copies includes the moves that have not started. runningCopies filters them, and fills in the other fields.
 func (k diskMoves) copies() (out []runningCopy) {
 	for _, a := range k.run.moves.active {
 		m := a.Move
@@ -117,7 +122,9 @@ func (k diskMoves) copies() (out []runningCopy) {
 	return out
 }
 
-// observeMoves takes the states of a broker's moves from its answer.
+// observeMoves takes the states of a broker's moves from its answer. LogDirsRead calls it unless the request has failed. Only here does a
+// step become running or done, also one that another controller has begun. A repair that replaces the job keeps only the moves in the state
+// running (job.Job.KeepMoves).
 func (js *Jobs) observeMoves(broker int32, l *job.Load) {
 	r := js.run
 	if !js.carriesOut() || len(r.moves.of[broker]) == 0 {
@@ -146,7 +153,8 @@ func (js *Jobs) observeMoves(broker int32, l *job.Load) {
 	}
 }
 
-// whyMoveFails returns why a move that is not done has to be skipped, or "".
+// whyMoveFails returns why a move that is not done has to be skipped, or "". observeMoves skips it only if two answers in a row give a
+// reason.
 func (js *Jobs) whyMoveFails(i int, l *job.Load) (why string) {
 	s, ran := &js.job.Steps[i], js.run.states[i] == job.StepRunning
 	switch m, state := s.Move, s.Move.State(l.Logs[s.ID()]); {
@@ -166,6 +174,7 @@ func (js *Jobs) whyMoveFails(i int, l *job.Load) (why string) {
 }
 
 // try only reserves the place and the space of a move. prepareMove sends the request in a later round, and checks everything again.
+// startSteps reports the blocker.
 func (k diskMoves) try(i int) blocker {
 	js, a := k.Jobs, k.newMove(i)
 	block := js.moveBlockedBy(a, sizesEvery)
@@ -175,7 +184,7 @@ func (k diskMoves) try(i int) blocker {
 	switch m := a.Move; {
 	case !js.run.copies.allowMove(m.Broker, a.size >= job.SmallReplica):
 		return blockedForNow
-	case !js.disks[m.Broker].load.Fits(m.To, a.size, js.reserved(m.Broker)):
+	case !js.disks[m.Broker].load.Fits(m.To, a.size, js.reservedOn(m.Broker)):
 		block = js.noSpace(&a.activeStep, m.Broker, false)
 		if block.why != "" {
 			block.why = fmt.Sprintf("would pass %d %% in %s with %s more", job.StartBelow, m.To, units.Size(a.size))
@@ -187,11 +196,9 @@ func (k diskMoves) try(i int) blocker {
 	return block
 }
 
-func (n *copyCounts) allowMove(broker int32, large bool) bool {
-	return n.moves[broker] < maxSmallSteps && (!large || !n.movesLarge[broker])
-}
-
-// moveBlockedBy measures the log of a move, and returns what keeps it from starting, apart from the limits and the space.
+// moveBlockedBy measures the log of a move, and returns what keeps it from starting, apart from the limits and the space. try asks it, and
+// prepareMove again, which releases the move without a report. It is never asked of a running move. If nothing blocks, js.disks has a
+// recent answer of the broker.
 func (js *Jobs) moveBlockedBy(a *activeMove, every api.Millis) blocker {
 	b, p := a.Move.Broker, js.env.Image.Partition(a.ID())
 	if block := js.blockedByZnodes(a.Step, p); block.blocks() {
@@ -200,8 +207,8 @@ func (js *Jobs) moveBlockedBy(a *activeMove, every api.Millis) blocker {
 	if ok, why := js.env.Image.MayReceive(b, cluster.Automatic); !ok {
 		return blocker{kind: job.WaitReceiver, broker: b, why: why}
 	}
-	l := js.loadOf(b, every)
-	if l == nil || js.found.reading || !js.mayStart(false) || js.isHeld() || js.run.moves.doubted[a.index] {
+	l := js.pollLoad(b, every)
+	if l == nil || js.found.reading || !js.mayStart(noRepair) || js.isHeld() || js.run.moves.doubted[a.index] {
 		return blockedForNow
 	}
 	log := l.Logs[a.ID()]
@@ -245,7 +252,8 @@ func (js *Jobs) skipIfLost(broker int32) {
 	delete(r.moves.of, broker)
 }
 
-// advanceMove starts, follows or ends an active move.
+// advanceMove starts, follows or ends an active move. A cancellation or hand-back makes the step wait again, because neither waits for the
+// broker to finish.
 func (js *Jobs) advanceMove(a *activeMove) {
 	r, b, now := js.run, a.Move.Broker, js.env.Now
 	switch {
@@ -262,7 +270,7 @@ func (js *Jobs) advanceMove(a *activeMove) {
 		js.prepareMove(a)
 	case js.env.Image.Broker(b) == nil:
 		a.advancedAt = now
-		js.waitFor(job.WaitReceiver, false, []int32{b}, "the move of %v between disks does not advance while broker %d is offline%s", a.ID(),
+		js.reportWait(job.WaitReceiver, false, []int32{b}, "the move of %v between disks does not advance while broker %d is offline%s", a.ID(),
 			b, advise("the step waits %d minutes for a broker, unless it is forgotten", giveUpAfter/60_000))
 	default:
 		js.measureMove(a)
@@ -274,13 +282,13 @@ func (js *Jobs) advanceMove(a *activeMove) {
 func (js *Jobs) prepareMove(a *activeMove) {
 	b, now := a.Move.Broker, js.env.Now
 	if a.failure != "" {
-		js.stepWaits(a.index, blocker{kind: job.WaitReceiver, broker: b, why: "refuses the move to " + a.Move.To + ": " + a.failure})
+		js.reportOrSkip(a.index, blocker{kind: job.WaitReceiver, broker: b, why: "refuses the move to " + a.Move.To + ": " + a.failure})
 	}
 	switch {
 	case now < a.retryAt:
 	case js.moveBlockedBy(a, movesEvery).blocks():
 		js.releaseMove(a)
-	case !js.disks[b].load.Fits(a.Move.To, 0, js.reserved(b)): // the disk has filled since this move has reserved its space
+	case !js.disks[b].load.Fits(a.Move.To, 0, js.reservedOn(b)): // the disk has filled since this move has reserved its space
 		js.releaseMove(a)
 	case now-js.disks[b].answeredAt <= movesEvery && !js.awaitsMoveRate(b):
 		js.enter(&a.activeStep, starting)
@@ -289,6 +297,7 @@ func (js *Jobs) prepareMove(a *activeMove) {
 }
 
 // moveAnswered follows an answer to AlterReplicaLogDirs. After an error the move may have begun all the same, so it keeps its throttle.
+// DirChosen also passes the answers for new replicas, which match no move.
 func (js *Jobs) moveAnswered(e api.DirChosen) {
 	for _, a := range js.run.moves.active {
 		if a.phase != starting || a.Move.Broker != e.Broker || a.ID() != e.ID {
@@ -303,13 +312,14 @@ func (js *Jobs) moveAnswered(e api.DirChosen) {
 	}
 }
 
-// measureMove updates a move that its broker has accepted.
+// measureMove updates a move that its broker has accepted. The broker is online. It only reports a full disk or a move that is stuck,
+// because the job never cancels one.
 func (js *Jobs) measureMove(a *activeMove) {
 	b, every, seen := a.Move.Broker, sizesEvery, js.run.states[a.index] == job.StepRunning
 	if !seen || (a.size-a.bytes)/int64(sizesEvery/1000) < js.moveRate(b) && js.env.Now-a.advancedAt < sizesValid {
 		every = movesEvery
 	}
-	switch l, ok := js.logOn(b, a.ID(), every); {
+	switch l, ok := js.pollLog(b, a.ID(), every); {
 	case ok && l.Future:
 		if l.Size-l.FutureSize < a.size-a.bytes {
 			a.advancedAt = js.env.Now
@@ -322,16 +332,17 @@ func (js *Jobs) measureMove(a *activeMove) {
 	// A broker's thread finishes one log before it begins the next, so a move may wait for another one.
 	a.grownAt = max(a.grownAt, js.disks[b].movedAt)
 	if js.movesToFullDisk(a) {
-		js.waitFor(job.WaitSpace, false, []int32{b}, "the move of %v cannot be stopped, and %s of broker %d is more than %d %% full%s", a.ID(),
+		js.reportWait(job.WaitSpace, false, []int32{b}, "the move of %v cannot be stopped, and %s of broker %d is more than %d %% full%s", a.ID(),
 			a.Move.To, b, job.TakeBackAbove, advise("make room there; cancelling the job would speed the move up"))
 	}
 	if js.stuck(&a.activeStep) {
-		js.waitFor(job.WaitStuck, true, []int32{b}, "the move of %v between the disks of broker %d has not advanced for %d minutes%s", a.ID(),
+		js.reportWait(job.WaitStuck, true, []int32{b}, "the move of %v between the disks of broker %d has not advanced for %d minutes%s", a.ID(),
 			b, (js.env.Now-a.advancedAt)/60_000, advise("raise the rate with `controller job resume --rate`, or restart the broker"))
 	}
 }
 
-// movesToFullDisk reports whether the target of a running move has passed the limit at which a copy would be taken back.
+// movesToFullDisk reports whether the target of a running move has passed the limit at which a copy would be taken back. measureMove
+// reports it, and moveRate gives the broker the lowest rate.
 func (js *Jobs) movesToFullDisk(a *activeMove) bool {
 	x := js.disks[a.Move.Broker]
 	return a.hasStarted() && x != nil && x.load != nil && x.load.TooFull(a.Move.To, nil)
@@ -342,25 +353,27 @@ func (js *Jobs) setsMoveRate(broker int32) bool {
 	return !js.job.KeepThrottles && !js.isForeign(&job.Throttle{Broker: broker, Moves: true})
 }
 
-// moveRate returns the rate that the moves of a broker should have.
+// moveRate returns the rate that the moves of a broker should have. wantMoveRates has it written, and the progress shows it.
 func (js *Jobs) moveRate(broker int32) int64 {
 	if !js.setsMoveRate(broker) {
 		return js.configs().MoveQuota(broker)
 	}
-	pace := js.paceFor(false)
+	pace := js.paceFor(noRepair)
 	pace.Waits = pace.Waits || slices.ContainsFunc(js.run.moves.active, func(a *activeMove) bool {
 		return a.Move.Broker == broker && js.movesToFullDisk(a)
 	})
 	return pace.RateFor(js.run.copies.moveTraffic[broker])
 }
 
+// awaitsMoveRate is awaitsThrottle for moves. wantMoveRates asks for the rate from the phase preparing on.
 func (js *Jobs) awaitsMoveRate(broker int32) bool {
 	t := js.throttles.all[job.MovesID(job.BrokerEntity(broker))]
 	return js.setsMoveRate(broker) && (t == nil || !js.isInForce(t))
 }
 
 // wantMoveRates gives a rate to the brokers with active moves. A broker keeps it while another move can follow, which saves notifications,
-// and after a failover until it has said whether a move runs.
+// and after a failover until it has said whether a move runs. wantThrottles calls it in each round, and a rate that it does not ask for is
+// removed.
 func (js *Jobs) wantMoveRates(need func(job.Throttle) *throttle) {
 	r := js.run
 	if !js.carriesOut() || js.endsAllSteps() {
@@ -368,17 +381,11 @@ func (js *Jobs) wantMoveRates(need func(job.Throttle) *throttle) {
 	}
 	for b, steps := range r.moves.of {
 		_, unchecked := r.leftovers.unchecked[b]
-		keeps := js.job.OwnMoveRates.Cover(b) && (unchecked || js.mayStart(false)) &&
+		keeps := js.job.OwnMoveRates.Cover(b) && (unchecked || js.mayStart(noRepair)) &&
 			slices.ContainsFunc(steps, func(i int) bool { _, blocked := r.blocked[i]; return !r.final(i) && !blocked })
 		if (keeps || r.copies.moves[b] > 0) && js.setsMoveRate(b) {
 			t := need(job.Throttle{Broker: b, Moves: true})
 			t.Rate = js.steadyRate(t, js.moveRate(b))
 		}
 	}
-}
-
-// isMoveRecorded is isRecorded for the rates of moves.
-func (js *Jobs) isMoveRecorded(broker int32, rates ...int64) bool {
-	ts := &js.throttles
-	return js.job.OwnMoveRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.version || ts.sentMoves.Cover(broker, rates...))
 }

@@ -10,6 +10,10 @@ import (
 	"baton/planner/internal/api"
 )
 
+// This file decides which waiting steps a round tries, and in which order. orderSteps runs early in the round. startSteps later takes the
+// steps from lanes.next, and checks each one itself, so a lane never permits a start. The lanes are nil until the job first runs under this
+// claim.
+
 const (
 	// A round looks at the first laneFront waiting steps of each lane that has room. If none of these starts, it also looks at laneSearch of
 	// the others, in turns, so that steps that cannot start do not hold up the rest. Many lanes share maxTried steps for each of the two, but
@@ -51,6 +55,7 @@ type laneKey struct {
 // or transactions, so startSteps runs this lane last, one step at a time. In any other lane they would run together.
 var internalLane = laneKey{urgency: job.Ordinary + 1}
 
+// isRepair is as of the last ranking, and chooses the limits for hasRoom. A change that is tried finds out for itself whether it repairs.
 func (k laneKey) isRepair() bool { return k.urgency < job.RelievesDisk }
 
 type lane struct {
@@ -69,7 +74,8 @@ type laneStep struct {
 }
 
 // orderSteps puts the steps into their lanes, and reports whether steps may start in that order. Each failure changes which partitions are
-// in danger, so the steps are ranked again and again while replicas are offline.
+// in danger, so the steps are ranked again and again while replicas are offline. If it reports false, the round starts nothing, not even a
+// repair, but active steps go on.
 func (js *Jobs) orderSteps() bool {
 	r, n := js.run, len(js.job.Steps)
 	switch {
@@ -95,17 +101,19 @@ func (js *Jobs) orderSteps() bool {
 	return known || js.env.Now-ls.knownAt >= settingsWait
 }
 
+// hasOfflineReplicas only decides whether steps are ranked again. It has to cover each case of isOffline, by which they are ranked.
 func (js *Jobs) hasOfflineReplicas() bool {
 	im := js.env.Image
 	return im.FailedDirs().Len() > 0 || len(im.OfflineHosts()) > 0 ||
 		slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return im.Suspected(b.ID) })
 }
 
-// makeLanes reports false while it waits for the sizes of the brokers that lose replicas.
+// makeLanes reports false while it waits for the sizes of the brokers that lose replicas. It succeeds once for each run, so a disk that
+// fills later makes no step more urgent.
 func (js *Jobs) makeLanes() bool {
 	r, full, known := js.run, map[int32]*job.Load{}, true
 	for _, b := range ordered.Keys(r.gives) {
-		if l := js.loadOf(b, idleSizesEvery); l == nil {
+		if l := js.pollLoad(b, idleSizesEvery); l == nil {
 			known = known && !js.isAsked(b)
 		} else if !l.Fits("", 0, nil) {
 			full[b] = l
@@ -118,7 +126,8 @@ func (js *Jobs) makeLanes() bool {
 	return known
 }
 
-// rank puts a step into its lanes, and reports whether the settings of its topic were known.
+// rank puts a step into its lanes, and reports whether the settings of its topic were known. The step must not be final. setPlaced calls
+// it, too, when one of its receivers is done.
 func (js *Jobs) rank(i int) (known bool) {
 	ls := js.run.lanes
 	keys, known := js.kindOf(i).lanes(i)
@@ -130,7 +139,8 @@ func (js *Jobs) rank(i int) (known bool) {
 }
 
 // lanes finds the urgency of a step, and puts it into the lane of each receiver that is left, so that none of its copies waits for another
-// receiver. The exception is internalLane.
+// receiver. The exception is internalLane. It returns at least one key, and all have the same urgency. job.Step.Urgency has the order of
+// repairs.
 func (k reassignments) lanes(i int) (keys []laneKey, known bool) {
 	key, known := laneKey{urgency: job.Ordinary, receiver: -1}, true
 	s, p := k.restOf(i)
@@ -170,6 +180,7 @@ func (ls *lanes) add(i int, keys []laneKey) {
 	ls.count(ls.of[i][0], 1)
 }
 
+// remove is called for a step that is ranked anew, and by setState for a final one. lane.next drops the index from the lane later.
 func (ls *lanes) remove(i int) {
 	if len(ls.of[i]) > 0 {
 		ls.count(ls.of[i][0], -1)
@@ -177,6 +188,7 @@ func (ls *lanes) remove(i int) {
 	}
 }
 
+// count counts each step once. orderSteps, reportTrouble and observeSpeed ask whether repairs or other steps are left.
 func (ls *lanes) count(l *lane, n int) {
 	if l.isRepair() {
 		ls.repairs += n
@@ -185,7 +197,8 @@ func (ls *lanes) count(l *lane, n int) {
 	}
 }
 
-// next returns the steps that this round looks at in some lanes, in their order.
+// next returns the steps that this round looks at in some lanes, in their order. startSteps calls it for the lanes that have room, and
+// perhaps again for internalLane. passedSteps relies on the order by urgency.
 func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
 	var open []*lane
 	for _, l := range ls.all {
@@ -204,7 +217,8 @@ func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
 	return slices.CompactFunc(steps, func(a, b laneStep) bool { return a.index == b.index })
 }
 
-// next appends the steps of the lane that this round looks at. share is its part of maxTried.
+// next appends the steps of the lane that this round looks at. share is its part of maxTried. It marks the lane as stalled, and startSteps
+// takes that back if a step at the front starts.
 func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
 	left := func(i int) bool { return !slices.Contains(r.lanes.of[i], l) }
 	end := 0
@@ -232,9 +246,12 @@ func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
 	return steps
 }
 
-// waiting reports whether a step waits and is not active.
+// waiting reports whether a step waits and is not active. An active step keeps the state waiting until its start shows, and stays in its
+// lanes.
 func (r *jobRun) waiting(i int) bool { return r.states[i] == job.StepWaiting && r.active[i] == nil }
 
+// endRound is called at the end of startSteps, unless that has returned at once. With overtake, tryCopies keeps no space free for earlier
+// steps. noSpace asks for an operator after the same time.
 func (ls *lanes) endRound(now api.Millis, active, waitsForSpace bool) {
 	if active {
 		ls.activeAt = now

@@ -7,15 +7,18 @@ import (
 )
 
 // A repair may need room on several brokers at once. It would never get that if less urgent steps took each place that becomes free.
+// startSteps begins each round with no passed steps, and tries the most urgent ones first. So this file only holds back later steps of the
+// same round, and only changes: moves between disks do not ask it.
 
 // passedSteps is what a round keeps free for the steps that it has tried, and that have to wait.
 type passedSteps struct {
-	bytes   map[int32]int64 // by receiver
+	bytes   map[int32]int64 // by receiver: the space that tryCopies keeps free
 	urgency job.Urgency     // of the steps that the round tries now
 	equals  []*activeChange // the large repairs of that urgency
 	urgent  copyCounts      // of the more urgent ones, the first of each leader
 }
 
+// add is called for a change that only waits for its turn (notYet). It holds back others when reach comes to a lower urgency.
 func (p *passedSteps) add(a *activeChange) {
 	if a.repair && a.large {
 		p.equals = append(p.equals, a)
@@ -38,7 +41,8 @@ func (p *passedSteps) reach(u job.Urgency) {
 	p.urgency, p.equals = u, nil
 }
 
-// leavesRoom reports whether the limits and the rate have room for a step beside the more urgent repairs that wait.
+// leavesRoom reports whether the limits and the rate have room for a step beside the more urgent repairs that wait. tryCopies asks it after
+// copyCounts.allow. It repeats the limits of allow, and the half of the rate that blockedByRate leaves to traffic.
 func (js *Jobs) leavesRoom(a *activeChange) bool {
 	if !a.large {
 		return true

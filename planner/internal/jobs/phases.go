@@ -8,7 +8,9 @@ import (
 	"baton/planner/internal/api"
 )
 
-// phase is how far an active step is. ZooKeeper does not have it: after a claim, a step that is found running begins in that phase.
+// phase is how far an active step is. ZooKeeper does not have it: after a claim, a step that is found running begins in that phase. It
+// differs from the step's job.StepState, which follows only when the topic's znode or the broker shows the copy. The order of the phases
+// matters to hasStarted and runs. A move between disks never gets beyond running.
 type phase int
 
 const (
@@ -48,11 +50,13 @@ type activeStep struct {
 	grownAt    api.Millis // when it started, or its copy last changed its size
 }
 
+// newActive registers nothing, so it also serves for steps that are only tried. The timers begin again when the copy starts.
 func (js *Jobs) newActive(i int, s *job.Step) activeStep {
 	return activeStep{Step: s, index: i, size: s.Size, advancedAt: js.env.Now, grownAt: js.env.Now}
 }
 
-// enter is the only function that changes a phase.
+// enter is the only function that changes a phase, and it keeps jobRun.active. The lists of each kind have to follow, so a step leaves or
+// enters waiting only through the activate and release functions of its kind. A wrong transition is made all the same; only tests see it.
 func (js *Jobs) enter(a *activeStep, next phase) {
 	r := js.run
 	if next != a.phase && next != waiting && !slices.Contains(transitions[a.phase], next) {
@@ -69,8 +73,9 @@ func (js *Jobs) enter(a *activeStep, next phase) {
 	a.phase = next
 }
 
-// hasStarted reports whether a broker is known to copy.
+// hasStarted reports whether a broker is known to copy. Only such a step is supervised, can be stuck, and is inherited by a repair.
 func (a *activeStep) hasStarted() bool { return a.phase >= running }
 
-// runs reports whether a broker may have begun a step, which has not ended.
+// runs reports whether a broker may have begun a step, which has not ended. Unlike hasStarted, it includes a request without a result. Such
+// a step counts as running in the progress, and skipIfUnwanted leaves it alone.
 func (r *jobRun) runs(a *activeStep) bool { return a.phase >= starting && !r.final(a.index) }

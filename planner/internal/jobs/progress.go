@@ -8,8 +8,16 @@ import (
 	"baton/planner/internal/kernel"
 )
 
+// This file shows the job to the rest of Baton. The exported functions are called between two steps of the planner, and change nothing.
+// Their results are not only displayed: hand-backs, repairs and automatic repair decide by them. The rate and the time left are only
+// displayed.
+
+// Stored returns the job as ZooKeeper has it, or nil. Its steps are missing until they are read. Other goroutines share it, so it never
+// changes.
 func (js *Jobs) Stored() *job.Job { return js.job }
 
+// SkippedSteps returns indexes in Stored().Steps. The snapshot derives the states of steps from the topics, which do not show all skips.
+// Without these, automatic repair would rely on a step that never starts.
 func (js *Jobs) SkippedSteps() (indexes []int) {
 	if js.run == nil || js.run.counts.Skipped == 0 {
 		return nil
@@ -22,6 +30,10 @@ func (js *Jobs) SkippedSteps() (indexes []int) {
 	return indexes
 }
 
+// Steps returns the steps with their states, or nil until they are read. The admin API shows them, and decisions rely on the states: a
+// repair that replaces the job keeps the moves that are running (job.Job.KeepMoves), and automatic repair tells by running and waiting
+// steps whether a full disk is being relieved. A reassignment that is not skipped gets its state from the image, even if it was done. A
+// move is waiting until its broker's answer shows it.
 func (js *Jobs) Steps() []job.StepStatus {
 	if js.run == nil {
 		return nil
@@ -36,7 +48,9 @@ func (js *Jobs) Steps() []job.StepStatus {
 	return out
 }
 
-// Progress returns a copy for other goroutines, or nil without a job. It changes nothing, and reports the waits of the last round.
+// Progress returns a copy for other goroutines, or nil without a job. It changes nothing, and reports the waits of the last round. Once the
+// steps are read, setPace reports an unreadable znode as one of these. A hand-back waits until Running and Throttles are 0, and the first
+// wait is not WaitLoading (job.Progress.Idle). Automatic repair and the verdict decide by the waits.
 func (js *Jobs) Progress() *job.Progress {
 	if js.job == nil {
 		return nil
@@ -61,7 +75,8 @@ func (js *Jobs) Progress() *job.Progress {
 	return p
 }
 
-// addActive adds the running copies, the rate and the time that is left.
+// addActive adds the running copies, the rate and the time that is left. p has the counts by the states of the steps, and the bytes of
+// finished copies. It counts as running all that a hand-back has to wait for.
 func (js *Jobs) addActive(p *job.Progress) {
 	r := js.run
 	for i, a := range r.active {
@@ -101,7 +116,8 @@ func (js *Jobs) addActive(p *job.Progress) {
 	}
 }
 
-// runningCopies returns the copies of the job's own steps that brokers may have begun.
+// runningCopies returns the copies of the job's own steps that brokers may have begun. It leaves out those that jobRun.count has counted as
+// copied already.
 func (js *Jobs) runningCopies() (out []runningCopy) {
 	r := js.run
 	for _, k := range js.kinds() {
@@ -115,7 +131,8 @@ func (js *Jobs) runningCopies() (out []runningCopy) {
 	return out
 }
 
-// arrived returns how much of the step's approved size a copy has. The log may have grown since.
+// arrived returns how much of the step's approved size a copy has. The log may have grown since. The totals of the progress are in approved
+// sizes.
 func (c *runningCopy) arrived() int64 {
 	switch a := c.step; {
 	case c.complete:
@@ -127,11 +144,12 @@ func (c *runningCopy) arrived() int64 {
 	}
 }
 
-// advances reports whether nothing is known that keeps the job from its end. Running steps may free the space that others wait for.
+// advances reports whether nothing is known that keeps the job from its end. Running steps may free the space that others wait for. It only
+// decides whether a time left is shown, and whether the speed is observed.
 func (js *Jobs) advances() bool {
 	r := js.run
 	for kind := range r.waits {
-		if r.waitsFor(kind) && kind != job.WaitSlowed && (kind != job.WaitSpace || len(r.active) == 0) {
+		if r.hasReported(kind) && kind != job.WaitSlowed && (kind != job.WaitSpace || len(r.active) == 0) {
 			return false
 		}
 	}
@@ -142,7 +160,8 @@ func (js *Jobs) advances() bool {
 	return js.job.State == job.Running && advances
 }
 
-// leftAtFullRate returns the milliseconds that the busiest receiver still needs if it uses its whole rate.
+// leftAtFullRate returns the milliseconds that the busiest receiver still needs if it uses its whole rate. job.Speed corrects that by the
+// speed that it has observed.
 func (js *Jobs) leftAtFullRate() (left int64) {
 	r, arrived := js.run, map[int32]int64{}
 	for _, c := range js.runningCopies() {
@@ -159,7 +178,8 @@ func (js *Jobs) leftAtFullRate() (left int64) {
 	return left
 }
 
-// observeSpeed lets the time left follow the speed that the brokers really reach.
+// observeSpeed lets the time left follow the speed that the brokers really reach. Each round calls it after the starts. A rate of 0, or
+// another one than before, begins a new observation.
 func (js *Jobs) observeSpeed() {
 	r, rate := js.run, int64(0)
 	if js.advances() && len(r.active) > 0 {
@@ -175,9 +195,10 @@ func stuckFirst(c job.Copy) int {
 	return 1
 }
 
+// addWaits adds the waits of the last round. reportWait has set their texts, and whether they need an operator.
 func (js *Jobs) addWaits(p *job.Progress) {
 	for _, kind := range job.WaitKinds {
-		if w := js.run.waits[kind]; js.run.waitsFor(kind) {
+		if w := js.run.waits[kind]; js.run.hasReported(kind) {
 			wait := w.Wait
 			wait.Seconds = int64((js.env.Now - w.since) / 1000)
 			p.Waits = append(p.Waits, wait)

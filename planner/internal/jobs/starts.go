@@ -8,15 +8,23 @@ import (
 	"baton/internal/model/job"
 )
 
-// This file chooses the steps that start in a round. order.go has their order, limits.go how many run at a time, and blockers.go what else
-// keeps one from starting. A step that is chosen enters the phase preparing.
+// This file chooses the steps that start in a round, after the active ones have advanced and been counted. order.go has their order,
+// limits.go how many run at a time, and blockers.go what else keeps one from starting. A step that is chosen enters the phase preparing.
+// prepare (changes.go) requests its reassignment when the throttle is in force, and repeats the blockers until then. A check that is only
+// made here does not apply to a change that is being prepared, runs, or was adopted.
 
-// mayStart reports whether a repair, or another step, may start. Trouble does not stop repairs.
+// These name the argument of mayStart and paceFor.
+const aRepair, noRepair = true, false
+
+// mayStart reports whether a repair, or another step, may start. Trouble does not stop repairs. setPace has decided about trouble in this
+// round, and a hold is checked apart (isHeld). Steps that are being prepared are released when it turns false. The pace and the throttles
+// also use it to tell whether the job goes on.
 func (js *Jobs) mayStart(repair bool) bool {
 	return js.job.State == job.Running && js.unreadable.Reason == "" && (repair || !js.run.pace.Waits)
 }
 
-// startSteps activates the next steps that can start.
+// startSteps activates the next steps that can start. It tries steps of both kinds. A step of internalLane starts only if no other one runs
+// or waits for its turn, apart from steps of other topics that wait for a broker.
 func (js *Jobs) startSteps() {
 	r := js.run
 	if r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind || js.isHeld() {
@@ -34,7 +42,7 @@ func (js *Jobs) startSteps() {
 		case notYet:
 			soon = true
 		default:
-			js.stepWaits(c.index, block)
+			js.reportOrSkip(c.index, block)
 		}
 	}
 	for _, c := range r.lanes.next(r, js.hasRoom) {
@@ -45,18 +53,19 @@ func (js *Jobs) startSteps() {
 		moves := func(a *activeMove) bool { return js.env.Image.Broker(a.Move.Broker) != nil || a.Internal() }
 		return !slices.ContainsFunc(r.changes, busy) && !slices.ContainsFunc(r.moves.active, moves)
 	}
-	if !soon && idle() && js.mayStart(false) {
+	if !soon && idle() && js.mayStart(noRepair) {
 		for _, c := range r.lanes.next(r, func(l laneKey) bool { return l == internalLane }) {
 			if idle() {
 				try(c)
 			}
 		}
 	}
-	r.lanes.endRound(js.env.Now, len(r.active) > 0, r.waitsFor(job.WaitSpace))
+	r.lanes.endRound(js.env.Now, len(r.active) > 0, r.hasReported(job.WaitSpace))
 }
 
 // try activates the first change of a step that can start. A less urgent one starts only if the more urgent ones wait for more than their
-// turn. If none starts, the blocker is that of the change which is nearest to its start.
+// turn. If none starts, the blocker is that of the change which is nearest to its start. job.Step.Changes gives their order. startSteps
+// reports the blocker, or skips the step if that is about a forgotten broker.
 func (k reassignments) try(i int) blocker {
 	rest, p := k.restOf(i)
 	cond, block := k.blockedByPartition(rest, p)
@@ -86,11 +95,9 @@ func (k reassignments) try(i int) blocker {
 	return block
 }
 
-func (js *Jobs) needsForgottenBroker(block blocker) bool {
-	return block.kind != notYet && block.broker >= 0 && js.neverReturns(block.broker)
-}
-
-// tryCopies activates a change if the limits, the rates and the disks have room for its copy.
+// tryCopies activates a change if the limits, the rates and the disks have room for its copy. Some checks have effects: blockedByLogs has
+// old logs deleted, blockedByBudget may make the change small, which blockedByRate then sees, and chooseDir sets the directory. A change
+// that only removes or reorders replicas has no copies.
 func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
 	js.measureSender(a, p, idleSizesEvery)
 	block := blockedForNow
@@ -103,14 +110,14 @@ func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
 	if !block.blocks() {
 		block = js.blockedByBudget(a)
 		if block.blocks() && a.repair {
-			js.needsFullRate(a.copies[0].broker)
+			js.giveFullRate(a.copies[0].broker)
 		}
 	}
 	for _, c := range a.copies {
 		if !block.blocks() {
 			block = js.blockedByRate(a, c.broker)
 			if block.kind == notYet && a.repair {
-				js.needsFullRate(c.broker) // it waits for the copies before it
+				js.giveFullRate(c.broker) // it waits for the copies before it
 			}
 		}
 		if !block.blocks() {
@@ -137,7 +144,8 @@ func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
 	return block
 }
 
-// startCopy takes what a copy needs before its step starts.
+// startCopy takes what a copy needs before its step starts. Nothing is given back if the change is released: payForSmallCopies pays off the
+// bytes over time, and wantThrottles counts the planned notifications again in each round.
 func (js *Jobs) startCopy(a *activeChange, c *activeCopy) {
 	if pace := &js.run.pace; !a.large {
 		if pace.smallBytes == nil {

@@ -12,6 +12,10 @@ import (
 	"baton/planner/internal/api"
 )
 
+// This file keeps the state of each step. loadSteps takes it from the image once. After that, TopicChanged marks topics, and refreshSteps
+// compares their steps at the beginning of the next round. ZooKeeper has no states, so a skip that the topics do not show is forgotten at
+// the next claim. A move between disks gets its other states from its broker (moves.go).
+
 // jobRun is what the area knows about one job under this claim.
 type jobRun struct {
 	// steps has the approved steps of the job, followed by those that take back the changes of a job that it has replaced.
@@ -55,10 +59,11 @@ type jobRun struct {
 	speed   job.Speed
 	leaders jobLeaders
 	waits   map[job.WaitKind]*jobWait
-	round   int // counts the calls of advance
+	round   int // counts the calls of runRound
 }
 
-// loadSteps creates the run, takes the state of each step from the image, and adopts the changes that are running.
+// loadSteps creates the run, takes the state of each step from the image, and adopts the changes that are running. It is called once for
+// each job and claim. It does not call refresh, so a reason to skip a step that a kind adds there does not apply here.
 func (js *Jobs) loadSteps() {
 	steps := js.job.Steps
 	if takeBacks := js.job.TakeBacks(); len(takeBacks) > 0 {
@@ -91,7 +96,8 @@ func (js *Jobs) loadSteps() {
 	}
 }
 
-// stateOf returns the state that follows from the image, and the partition if it exists.
+// stateOf returns the state that follows from the image, and the partition if it exists. It knows nothing of the run's skips, and a move is
+// only ever waiting or skipped in it. It has no effect, and also serves Steps and the elections.
 func (js *Jobs) stateOf(s *job.Step) (job.StepState, *cluster.Partition) {
 	t := js.env.Image.Topic(s.Topic)
 	if p := t.Partition(s.Partition); p != nil && !t.Deleting {
@@ -103,7 +109,8 @@ func (js *Jobs) stateOf(s *job.Step) (job.StepState, *cluster.Partition) {
 	return job.StepSkipped, nil
 }
 
-// restOf returns what is left of a step that is not final, and its partition. That is nil if the topic's znode is unreadable.
+// restOf returns what is left of a step that is not final, and its partition. That is nil if the topic's znode is unreadable. For a running
+// step, it returns only the change that runs.
 func (js *Jobs) restOf(i int) (*job.Step, *cluster.Partition) {
 	s := &js.run.steps[i]
 	if p := js.env.Image.Partition(s.ID()); p != nil {
@@ -112,12 +119,15 @@ func (js *Jobs) restOf(i int) (*job.Step, *cluster.Partition) {
 	return s, nil
 }
 
+// isOffline includes a failed log directory and a suspected broker. It decides which steps are repairs, and their order.
 func (js *Jobs) isOffline(p *cluster.Partition, broker int32) bool {
 	return js.env.Image.ReplicaStatus(p, broker) == partition.Offline || js.env.Image.Suspected(broker)
 }
 
-// conditionOf describes the partition of a step. known is false until min.insync.replicas has been read once, if the order of the steps
-// or the removal of a replica depends on it. A copy waits for it only just before its start, so that the steps keep their order.
+// conditionOf describes the partition of a step. known is false until min.insync.replicas has been read once, if the order of the steps or
+// the removal of a replica depends on it. A copy waits for it only just before its start, so that the steps keep their order. It requests
+// that read itself. MinISR is 0 while it is unknown or not needed. blockedByPartition waits for known, and the rules that end a change do
+// not.
 func (js *Jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition, known bool) {
 	c = js.replicasOf(p)
 	c.Racks = js.job.Racks
@@ -139,7 +149,8 @@ func (js *Jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 	return c, known || !lowers && len(c.Offline) == 0
 }
 
-// replicasOf returns the part of a partition's condition that the image has.
+// replicasOf returns the part of a partition's condition that the image has. Offline replicas are not in InSync, even while the ISR has
+// them.
 func (js *Jobs) replicasOf(p *cluster.Partition) job.Condition {
 	c := job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps(), StrictMinISR: js.strict[p.State.Leader]}
 	for _, b := range p.Assignment.Replicas {
@@ -153,6 +164,7 @@ func (js *Jobs) replicasOf(p *cluster.Partition) job.Condition {
 	return c
 }
 
+// addMinISR does not limit a readable setting to the number of replicas, because the rules of steps compare the two.
 func (js *Jobs) addMinISR(c *job.Condition, settings api.TopicConfigRead, p *cluster.Partition) {
 	c.MinISRUnreadable = settings.Bad != ""
 	if c.MinISRUnreadable {
@@ -163,7 +175,8 @@ func (js *Jobs) addMinISR(c *job.Condition, settings api.TopicConfigRead, p *clu
 }
 
 // CopyStopsWrites asks of a copy without a job what is asked of a step. proven is false while the topic's settings or the release of its
-// leader are not known.
+// leader are not known. A topic that gets its missing replicas does not start the copy while mayStop is set, and raises an alarm if that is
+// proven.
 func (js *Jobs) CopyStopsWrites(topic string, p *cluster.Partition, receiver int32) (mayStop, proven bool) {
 	s, c := &job.Step{Before: p.Assignment.Replicas, After: append(slices.Clone(p.Assignment.Replicas), receiver)}, js.replicasOf(p)
 	if !minISRMayForbid(s, c) {
@@ -179,12 +192,14 @@ func (js *Jobs) CopyStopsWrites(topic string, p *cluster.Partition, receiver int
 	return mayStop, mayStop && !c.MinISRUnreadable && js.knowsRelease(c.Leader)
 }
 
-// minISRMayForbid reports whether some value of min.insync.replicas would be an obstacle to a step.
+// minISRMayForbid reports whether some value of min.insync.replicas would be an obstacle to a step. It has to cover each use of MinISR in
+// job.Step.Obstacle, because conditionOf and prepare do not wait for the setting otherwise.
 func minISRMayForbid(s *job.Step, c job.Condition) bool {
 	c.MinISRUnreadable = true
 	return len(s.After) < len(s.Before) || !s.AcceptWriteStop && s.StopsWrites(c)
 }
 
+// whySkipped explains why stateOf has returned StepSkipped, at load and later, for both kinds. It continues a sentence after "because".
 func (js *Jobs) whySkipped(s *job.Step) string {
 	switch t := js.env.Image.Topic(s.Topic); {
 	case t == nil || t.Deleting:
@@ -197,7 +212,8 @@ func (js *Jobs) whySkipped(s *job.Step) string {
 	return "another tool has changed its replicas"
 }
 
-// TopicChanged is called when a topic's assignment in the image may have changed.
+// TopicChanged is called when a topic's assignment in the image may have changed. That includes the start of its deletion. The image may
+// not have the change yet, so it only marks the topic.
 func (js *Jobs) TopicChanged(name string) {
 	js.found.listChanged(name)
 	if js.carriesOut() && js.run.byTopic[name] != nil {
@@ -205,6 +221,7 @@ func (js *Jobs) TopicChanged(name string) {
 	}
 }
 
+// refreshSteps is also called by observeMoves, between rounds. A final step never changes again, even if its replicas return.
 func (js *Jobs) refreshSteps() {
 	r := js.run
 	for _, name := range ordered.Keys(r.changed) {
@@ -237,7 +254,7 @@ func (js *Jobs) setState(i int, state job.StepState) {
 	}
 }
 
-// skip gives up a step, and says why.
+// skip gives up a step for this run, and says why. It cancels no reassignment, and does not release an active step.
 func (js *Jobs) skip(i int, why string) {
 	js.setState(i, job.StepSkipped)
 	if js.run.isApproved(i) {
@@ -249,10 +266,12 @@ func (r *jobRun) final(i int) bool {
 	return r.states[i] == job.StepDone || r.states[i] == job.StepSkipped
 }
 
-// isApproved reports whether a step is one of the job's own, which are the only ones that are counted and started.
+// isApproved reports whether a step is one of the job's own, which are the only ones that are counted and started. The others take back
+// inherited changes, and their indexes are not valid in js.job.Steps.
 func (r *jobRun) isApproved(i int) bool { return i < r.approved }
 
-// count adds a step in its current state to the counts if n is 1, and removes it if n is -1.
+// count adds a step in its current state to the counts if n is 1, and removes it if n is -1. So a caller removes the step before it changes
+// its state or placed, and adds it again. The job's end depends on the counts, and the time left and lingering rates on toCopy.
 func (r *jobRun) count(i, n int) {
 	if !r.isApproved(i) {
 		return
@@ -275,7 +294,7 @@ func (r *jobRun) count(i, n int) {
 }
 
 // remark reports something about a step, as the rest of a sentence that begins with "the step". Only the first remarks are kept, because a
-// deleted topic may have thousands of steps.
+// deleted topic may have thousands of steps. The others do not reach the journal either.
 func (js *Jobs) remark(s *job.Step, format string, args ...any) {
 	if c := &js.run.counts; len(c.Remarks) < job.MaxListed {
 		text := "the step " + fmt.Sprintf(format, args...)

@@ -11,6 +11,10 @@ import (
 )
 
 // This file says which steps get a throttle, when it is in force, and what a job does beside the throttles of other tools.
+//
+// The blockedBy functions apply before a start, and the others also to running copies. wantThrottles (throttles.go) turns the answers into
+// writes at the end of each round, and configs.go finds what other tools have set. With KeepThrottles the job writes none, and relies on
+// the operator's. Moves between disks have their rules in moves.go.
 
 const (
 	// throttleFirst is how long a throttle is in ZooKeeper before its copy starts, besides brokersDelay. Brokers read it within 0.6 s, and
@@ -29,18 +33,31 @@ type notificationBudget struct {
 	showUntil api.Millis
 }
 
+// throttled reports whether the copy of a change needs a throttle. A hand-back does not wait long for a change to end, and no Baton would
+// remove its throttle afterwards. So one that is complete or cannot end loses it at once. wantThrottles gives it one from the phase
+// preparing on.
+func (js *Jobs) throttled(a *activeChange) bool {
+	return a.large && !js.job.KeepThrottles && !(js.job.TakeBack && (a.copiedAt != 0 || a.halted && a.whyEnd == ""))
+}
+
+// NotificationsCounted follows the length of /config/changes, which includes the notifications of other tools. brokersDelay follows from
+// it.
 func (js *Jobs) NotificationsCounted(e api.NotificationsCounted) {
 	js.budget.Count(int64(js.env.Now), e.Count)
 }
 
+// mayNotify spends nothing. writeThrottle does that for each write, and does not ask: the budget only delays starts, and leaves out
+// optional changes.
 func (js *Jobs) mayNotify(need job.Need) bool {
 	return js.budget.Allow(int64(js.env.Now), js.budget.planned, need)
 }
 
-// brokersDelay returns how much longer than usual the brokers may need to apply a change.
+// brokersDelay returns how much longer than usual the brokers may need to apply a change. It is added to the time of a write when that is
+// noted, so starts wait for it.
 func (js *Jobs) brokersDelay() api.Millis { return api.Millis(js.budget.Delay()) }
 
-// endDelay returns how much of that the end of a step waits. A hand-back has no time for it.
+// endDelay returns how much of that the end of a step waits. A hand-back has no time for it. awaitsUnthrottling adds it to both of its
+// times, and whyLeftRunning to the limit of a cancellation.
 func (js *Jobs) endDelay() api.Millis {
 	if js.job.TakeBack {
 		return 0
@@ -48,7 +65,9 @@ func (js *Jobs) endDelay() api.Millis {
 	return min(js.brokersDelay(), waits.NotificationsMS)
 }
 
-// blockedByBudget decides whether a large step is worth its notifications now. It may turn a brief one into a step without a throttle.
+// blockedByBudget decides whether a large step is worth its notifications now. It may turn a brief one into a step without a throttle. Only
+// tryCopies asks, once before the start. Such a step then counts as small in the limits, until measureSender finds that it has reached
+// briefBelow.
 func (js *Jobs) blockedByBudget(a *activeChange) blocker {
 	if !js.throttled(a) || js.mayNotify(job.Optional) {
 		return blocker{}
@@ -75,7 +94,8 @@ func (js *Jobs) blockedByBudget(a *activeChange) blocker {
 }
 
 // blockedByThrottles returns why the copies of a step cannot have the throttle that the operator has approved. A repair accepts another
-// tool's rate. Beside another tool's list, it starts without a rate.
+// tool's rate. Beside another tool's list, it starts without a rate. tryCopies asks, and prepare again until the start. For running copies,
+// whyOtherRate reports such cases.
 func (js *Jobs) blockedByThrottles(a *activeChange) blocker {
 	if !a.large && (a.repair || js.job.KeepThrottles) {
 		return blocker{}
@@ -122,7 +142,9 @@ func foreignListText(topic string) (string, advice) {
 		removal(job.RemoveCommand(job.TopicEntity(topic), job.ReplicasKey))
 }
 
-// awaitsThrottle reports whether a copy needs a throttle that its broker may not have applied yet.
+// awaitsThrottle reports whether a copy needs a throttle that its broker may not have applied yet. prepare asks in each round, and starts
+// the reassignment when it is false. This wait has no limit and no report of its own: reportWrites and recordRates report the writes that
+// fail.
 func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 	since, topic, receiver := js.env.Now-throttleFirst, job.TopicEntity(a.Topic), job.BrokerEntity(c.broker)
 	setAt := js.found.setAt
@@ -145,23 +167,27 @@ func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 	return !js.isInForce(broker)
 }
 
-// isInForce reports whether a broker has had the time to apply a rate of the job.
+// isInForce reports whether a broker has had the time to apply a rate of the job. Any rate up to the job's counts, not only the latest one.
+// Copies and moves between disks wait for it.
 func (js *Jobs) isInForce(t *throttle) bool {
 	return t.rate > 0 && t.rate <= js.job.Rate && t.rateSince <= js.env.Now-throttleFirst && !t.missing && t.known
 }
 
-// withdrawsRate reports whether a receiver must lose the job's rate although copies run, because it slows another topic.
+// withdrawsRate reports whether a receiver must lose the job's rate although copies run, because it slows another topic. nextRate then
+// removes the rate. endIfOthersAreSlowed takes back the copies that are no repairs, and blockedByRate starts repairs one at a time.
 func (js *Jobs) withdrawsRate(broker int32) bool {
 	l := js.found.listed[broker]
 	return l != nil && js.env.Now-l.since >= listSettles
 }
 
-// copyRate returns the rate at which the brokers throttle a copy, or 0.
+// copyRate returns the rate at which the brokers throttle a copy, or 0. It follows from ZooKeeper's settings for both the leader and the
+// receiver, whichever tool has set them.
 func (js *Jobs) copyRate(a *activeChange, c *activeCopy) int64 {
 	return js.configs().CopyRate(a.ID(), a.sender, c.broker)
 }
 
-// ratesInForce returns the rate of each receiver that has copies left. That of the operator's throttles may be unknown, and is 0 then.
+// ratesInForce returns the rate of each receiver that has copies left. That of the operator's throttles may be unknown, and is 0 then. Only
+// the progress uses it; rateOf has the rates that are written.
 func (js *Jobs) ratesInForce() map[int32]int64 {
 	rates, highest := map[int32]int64{}, int64(0)
 	for _, a := range js.run.changes {
@@ -185,22 +211,23 @@ func (js *Jobs) ratesInForce() map[int32]int64 {
 	return rates
 }
 
-// hasOwnRate reports whether no rate of another tool limits a copy.
+// hasOwnRate reports whether no rate of another tool limits a copy. Only reports and the progress use it.
 func (js *Jobs) hasOwnRate(a *activeChange, c *activeCopy) bool {
 	sent := js.configs().Rate(job.Leader, a.ID(), a.sender)
 	return !js.hasForeignRate(c.broker) && (sent == 0 || sent >= js.rateOf(c.broker))
 }
 
-// reportThrottles reports the running copies that do not have the throttle that the operator has approved, and the budget.
+// reportThrottles reports the running copies that do not have the throttle that the operator has approved, and the budget. Each round calls
+// it after the starts. blockedByBudget sets showUntil.
 func (js *Jobs) reportThrottles() {
-	if js.env.Now < js.budget.showUntil && js.mayStart(true) {
-		js.waitFor(job.WaitSlowed, false, nil, "a throttled step starts only about every three seconds, because brokers apply all settings "+
+	if js.env.Now < js.budget.showUntil && js.mayStart(aRepair) {
+		js.reportWait(job.WaitSlowed, false, nil, "a throttled step starts only about every three seconds, because brokers apply all settings "+
 			"late if /config/changes is long")
 	}
 	for _, a := range js.run.changes {
 		for _, c := range a.copies {
 			if why, remedy := js.whyOtherRate(a, c); why != "" {
-				js.waitFor(job.WaitThrottle, true, []int32{c.broker}, "the copy of %v to broker %d %s%s", a.ID(), c.broker, why, remedy)
+				js.reportWait(job.WaitThrottle, true, []int32{c.broker}, "the copy of %v to broker %d %s%s", a.ID(), c.broker, why, remedy)
 			}
 		}
 	}

@@ -9,12 +9,15 @@ import (
 	"baton/planner/internal/api"
 )
 
-// This file writes the throttles that the active steps need, and removes them. throttle_rules.go says which steps get one.
+// This file writes the throttles that the active steps need, and removes them. throttle_rules.go says which steps get one. Near the end of
+// each round, writeThrottles finds what is needed now, and writes the differences; events only mark throttles for that. A throttle is first
+// recorded in the job's head (own_rates.go), and then written. Its copy starts when awaitsThrottle finds it in force, and the job ends only
+// when all throttles are removed.
 
 const (
 	// collectThrottles is the least time between two changes of one configuration, because all brokers read each of them.
 	collectThrottles api.Millis = 1_000
-	// maxThrottlesCompared limits the configurations that a tick begins to compare although no active step needs them.
+	// maxThrottlesCompared limits the configurations that a round begins to compare although no active step needs them.
 	maxThrottlesCompared = 100
 	// rateLingers is how long a receiver keeps its rate between two copies while notifications are scarce.
 	rateLingers api.Millis = 60_000
@@ -61,7 +64,8 @@ type throttle struct {
 	restoredAt api.Millis
 }
 
-// of returns the throttle of an entity. One that is new to an inherited job was not set by it, because inherit has added all of those.
+// of returns the throttle of an entity, and adds it if it is new. Such a one was not set by an inherited job, because inheritThrottles has
+// added all of those.
 func (ts *jobThrottles) of(entity job.Throttle) *throttle {
 	t := ts.all[entity.ID()]
 	if t == nil {
@@ -76,7 +80,8 @@ func (ts *jobThrottles) of(entity job.Throttle) *throttle {
 }
 
 // inheritThrottles has everything compared that the job may have set before the claim. That is done again when all settings are read,
-// because only these show what an older release has set.
+// because only these show what an older release has set. It is called only for an inherited job: by begin, and with again by ThrottlesRead.
+// What no active step needs is then removed.
 func (js *Jobs) inheritThrottles(again bool) {
 	for _, own := range js.job.WithOlderRates(js.configs()).Throttles() {
 		if value := js.configs().Of(own.Entity())[own.Key()]; !again || own.Apply(value) != value {
@@ -102,6 +107,7 @@ func withRates(rates []int64, more ...int64) []int64 {
 	return out
 }
 
+// compare only marks a throttle. writeThrottles has it compared with ZooKeeper, which writes nothing if they agree.
 func (ts *jobThrottles) compare(t *throttle) {
 	t.outdated = true
 	if !t.queued && ts.open[t.ID()] == nil {
@@ -109,11 +115,12 @@ func (ts *jobThrottles) compare(t *throttle) {
 	}
 }
 
-// in returns the throttles in the configuration of an entity.
+// in returns up to two throttles, because a broker has one rate for copies and one for moves between disks.
 func (ts *jobThrottles) in(entity string) []*throttle {
 	return slices.DeleteFunc([]*throttle{ts.all[entity], ts.all[job.MovesID(entity)]}, func(t *throttle) bool { return t == nil })
 }
 
+// ConfigsChanged is called for each new notification in /config/changes, also for the job's own.
 func (js *Jobs) ConfigsChanged(e api.ConfigsChanged) {
 	for _, entity := range e.Entities {
 		for _, t := range js.throttles.in(entity) {
@@ -122,6 +129,8 @@ func (js *Jobs) ConfigsChanged(e api.ConfigsChanged) {
 	}
 }
 
+// topicDeleted has the brokers notified even if nothing is left to write. They keep the list of a deleted topic, and apply it to the next
+// of that name.
 func (ts *jobThrottles) topicDeleted(name string) {
 	if t := ts.all[job.TopicEntity(name)]; t != nil {
 		t.notify = t.notify || len(t.listed) > 0 || t.writing || !t.known
@@ -130,6 +139,7 @@ func (ts *jobThrottles) topicDeleted(name string) {
 }
 
 // checkAgainst notices that another tool has removed a throttle. A read that is older than the last write only costs a comparison.
+// ThrottlesRead calls it. No copy that needs a missing throttle starts, and the next round writes it again.
 func (t *throttle) checkAgainst(c *job.Configs) {
 	t.missing = t.missing || t.rate > 0 && c.Of(t.Entity())[t.Key()] == ""
 	for r := range t.listed {
@@ -137,7 +147,8 @@ func (t *throttle) checkAgainst(c *job.Configs) {
 	}
 }
 
-// lacks reports whether a replica is certainly not listed.
+// lacks reports whether a replica is certainly not listed. The end of a change waits for that, so that producers do not wait for a
+// throttled replica (unthrottled.go).
 func (ts *jobThrottles) lacks(topic string, r job.Replica) bool {
 	t := ts.all[job.TopicEntity(topic)]
 	if t == nil {
@@ -147,10 +158,11 @@ func (ts *jobThrottles) lacks(topic string, r job.Replica) bool {
 	return t.known && !listed && !slices.Contains(t.listing, r)
 }
 
-// removed reports whether ZooKeeper is known to have none of the throttles.
+// removed reports whether ZooKeeper is known to have none of the throttles. The job does not end before that.
 func (ts *jobThrottles) removed() bool { return len(ts.all) == 0 }
 
-// countThrottles returns the number of configurations that have a throttle, or may have one.
+// countThrottles returns the number of configurations that have a throttle, or may have one. It is Progress.Throttles, and a hand-back
+// waits until it is 0. It needs a job.
 func (js *Jobs) countThrottles() int {
 	n := len(js.throttles.queue)
 	for _, t := range js.throttles.open {
@@ -174,12 +186,13 @@ func (t *throttle) isContested(now api.Millis) bool {
 	return t.restored >= contestedAfter && now-t.restoredAt < contestedFor
 }
 
-// wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, and a broker keeps its rate until
-// its last step has ended.
+// wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, and a broker keeps its rate until its
+// last step has ended. It begins from nothing in each round, also without a job, so what it does not ask for is removed. measure has found
+// which copies are in sync.
 func (js *Jobs) wantThrottles() {
 	ts, now := &js.throttles, js.env.Now
 	js.budget.planned = 0
-	lingers := js.carriesOut() && js.mayStart(true) && !js.mayNotify(job.Optional)
+	lingers := js.carriesOut() && js.mayStart(aRepair) && !js.mayNotify(job.Optional)
 	for _, t := range ts.open {
 		t.Listed, t.Rate, t.needed = nil, 0, false
 		if lingers && !t.Moves && t.rate > 0 && now-t.neededAt < rateLingers && js.run.toCopy[t.Broker] > 0 && js.slowedOn(t.Broker) == "" {
@@ -217,7 +230,7 @@ func (js *Jobs) wantThrottles() {
 	}
 }
 
-// nextRate returns the rate that a receiver with running copies gets.
+// nextRate returns the rate that a receiver with running copies gets. 0 removes it.
 func (js *Jobs) nextRate(t *throttle) int64 {
 	if js.withdrawsRate(t.Broker) {
 		return 0
@@ -231,53 +244,6 @@ func (js *Jobs) steadyRate(t *throttle, rate int64) int64 {
 		return t.rate
 	}
 	return rate
-}
-
-// isRecorded reports whether the next Baton would know that the job has throttles for a broker, and these rates.
-func (js *Jobs) isRecorded(broker int32, rates ...int64) bool {
-	ts := &js.throttles
-	return js.job.OwnRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.version || ts.sent.Cover(broker, rates...))
-}
-
-// recordRates keeps the job's OwnRates up to date: it adds what is about to be written, and drops the brokers without throttles.
-func (js *Jobs) recordRates() {
-	ts, rates, moves, disowns := &js.throttles, job.Rates{}, job.Rates{}, false
-	for _, t := range ts.open {
-		for _, r := range t.Own {
-			if rates[r.Broker] == nil {
-				rates[r.Broker] = []int64{}
-			}
-		}
-		if t.Moves {
-			moves[t.Broker] = withRates(t.OwnRates, t.Rate)
-		} else if t.Topic == "" {
-			rates[t.Broker] = t.OwnRates
-			if !js.hasForeignRate(t.Broker) {
-				rates[t.Broker] = withRates(t.OwnRates, t.Rate)
-			} else if js.job.IsUsualRate(js.configs().Quota(job.Follower, t.Broker)) && !t.writing {
-				rates[t.Broker], disowns = []int64{}, disowns || len(js.job.OwnRates[t.Broker]) > 0
-			}
-		}
-	}
-	current := !disowns && js.job.OwnRates != nil && len(rates) == len(js.job.OwnRates) && len(moves) == len(js.job.OwnMoveRates)
-	for b := range moves {
-		current = current && js.isMoveRecorded(b, moves[b]...)
-	}
-	for b := range rates {
-		current = current && js.isRecorded(b, rates[b]...)
-	}
-	if current {
-		return
-	}
-	h, wasSaving := js.job.Head, js.saving
-	h.OwnRates, h.OwnMoveRates = rates, moves
-	js.save(h)
-	if js.saving && !wasSaving {
-		ts.sent, ts.sentMoves, ts.sentOver = rates, moves, js.version
-	}
-	if js.saveFailure != "" {
-		js.waitFor(job.WaitWrite, true, nil, "no throttle is set while the job cannot be written: %s", js.saveFailure)
-	}
 }
 
 // writeThrottles writes the configurations that differ from what the active steps need, or that may have been overwritten.
@@ -317,7 +283,8 @@ func (js *Jobs) writeThrottles() {
 	}
 }
 
-// mayWrite reports whether a throttle may be written now. A removal never waits.
+// mayWrite reports whether a throttle may be written now. A removal never waits. A rate waits until the head has it, and never replaces
+// another tool's. wantThrottles holds back the entries of lists in the same way.
 func (js *Jobs) mayWrite(t *throttle) bool {
 	if t.isContested(js.env.Now) && js.env.Now-t.restoredAt < contestedRetry && !t.differs() {
 		return t.Removes()
@@ -329,12 +296,13 @@ func (js *Jobs) mayWrite(t *throttle) bool {
 	return t.Rate == 0 || !js.found.reading && !js.isForeign(&t.Throttle) && recorded(t.Broker, t.Rate)
 }
 
+// reportWrites is called in each round for each open throttle of an open job. A failed write is repeated after collectThrottles.
 func (js *Jobs) reportWrites(t *throttle) {
 	if t.failure != "" {
-		js.waitFor(job.WaitWrite, true, nil, "a throttle cannot be written, and is tried again each second: %s", t.failure)
+		js.reportWait(job.WaitWrite, true, nil, "a throttle cannot be written, and is tried again each second: %s", t.failure)
 	}
 	if t.needed && t.isContested(js.env.Now) {
-		js.waitFor(job.WaitThrottle, true, nil, "another tool has removed %s from /config/%s %d times%s", t.Key(), t.Entity(),
+		js.reportWait(job.WaitThrottle, true, nil, "another tool has removed %s from /config/%s %d times%s", t.Key(), t.Entity(),
 			t.restored, advise("without it, no copy starts, and running ones are not throttled; let that tool ignore the setting"))
 	}
 }
@@ -378,7 +346,7 @@ func (js *Jobs) writeThrottle(t *throttle) {
 }
 
 // throttleWritten follows a write or a comparison. What it has replaced stays the job's until the next one, because a broker may write back
-// what it has read before.
+// what it has read before. It is called only after a success. The times that it keeps are those from which starts wait.
 func (js *Jobs) throttleWritten(t *throttle, w *job.Throttle) {
 	since := js.env.Now + js.brokersDelay()
 	listed := make(map[job.Replica]api.Millis, len(w.Listed))

@@ -15,7 +15,9 @@ import (
 // /baton/brokers has the copies for the next Baton. That record may be a tick old or missing, so the running steps of a job, and the
 // topics that get their missing replicas, say which replicas are copies, too.
 
-// MarkNewCopies is called before Baton adds replicas to a partition.
+// MarkNewCopies is called before Baton adds replicas to a partition, for a job or for a topic's missing or repaired replicas. It may be
+// repeated, and dropFinishedCopies removes the marks if the replicas are not added. Unlike AdoptCopies, it also marks them as never in
+// sync, on which the comparison of logs relies.
 func (js *Jobs) MarkNewCopies(p *cluster.Partition, brokers []int32) {
 	js.markCopies(p, brokers)
 	if added := isr.Set(brokers).Filter(func(b int32) bool { return !slices.Contains(p.NeverInSync(), b) }); len(added) > 0 {
@@ -23,7 +25,8 @@ func (js *Jobs) MarkNewCopies(p *cluster.Partition, brokers []int32) {
 	}
 }
 
-// AdoptCopies is called for copies that another controller has started. They may have been in sync under it.
+// AdoptCopies is called for copies that another controller has started. They may have been in sync under it. It is called when a job adopts
+// a change, and at a claim for the topics that get their missing replicas.
 func (js *Jobs) AdoptCopies(p *cluster.Partition, brokers []int32) {
 	if !hasMarkedCopies(p) {
 		js.markCopies(p, brokers)
@@ -35,6 +38,7 @@ func hasMarkedCopies(p *cluster.Partition) bool {
 	return isr.Set(p.Assignment.Adding).Any(func(b int32) bool { return slices.Contains(p.UnfinishedCopies(), b) })
 }
 
+// markCopies leaves out brokers in the ISR, and has the marks written to /baton/brokers with the next tick.
 func (js *Jobs) markCopies(p *cluster.Partition, brokers []int32) {
 	for _, b := range brokers {
 		if !p.State.ISR.Has(b) && !slices.Contains(p.UnfinishedCopies(), b) {
@@ -46,7 +50,9 @@ func (js *Jobs) markCopies(p *cluster.Partition, brokers []int32) {
 }
 
 // RemoveReplicas has the logs deleted that a partition does not need any more. Their replicas stay in the assignment until the reassignment
-// ends, and begin as new copies if they are needed again before that.
+// ends, and begin as new copies if they are needed again before that. It is called for any partition, with or without a job: when a
+// decision keeps its state, and after Baton has changed the state of one that is removing replicas. Reassignments.RemoveReplicas decides
+// what is deleted, and when.
 func (js *Jobs) RemoveReplicas(id partition.ID, p *cluster.Partition) {
 	if len(p.Assignment.Removing) > 0 && !p.Assignment.TargetReached(p.State.LeaderAndISR) {
 		js.markCopies(p, isr.Set(p.Assignment.Removing).Filter(func(b int32) bool { return js.env.Reassignments.IsDeleting(id, b) }))
@@ -54,10 +60,12 @@ func (js *Jobs) RemoveReplicas(id partition.ID, p *cluster.Partition) {
 	js.env.Reassignments.RemoveReplicas(id, p, js.Asker(id) != nil)
 }
 
-// LoadCopies follows the copies that the previous active Baton has recorded.
+// LoadCopies follows the copies that the previous active Baton has recorded. A claim calls it after BrokerHistory has put their marks into
+// the image.
 func (js *Jobs) LoadCopies() { js.withCopies = js.env.BrokerHistory.RecordedPartitions() }
 
-// dropFinishedCopies forgets the copies that are in sync, or neither assigned nor about to be.
+// dropFinishedCopies forgets the copies that are in sync, or neither assigned nor about to be. It is called in each tick, also without a
+// job. It also renews a record that is older than the partition's state.
 func (js *Jobs) dropFinishedCopies() {
 	for _, slot := range js.withCopies.List() {
 		t, p := js.env.Image.At(slot)
@@ -76,7 +84,9 @@ func (js *Jobs) dropFinishedCopies() {
 	}
 }
 
-// UnfinishedCopies returns the copies outside of the ISR. Until the steps of a job are read, any new replica may be one.
+// UnfinishedCopies returns the copies outside of the ISR. Until the steps of a job are read, any new replica may be one. The planner's
+// rules electByLogs and electUnclean use it to decide which replicas may lead. Expect has offline partitions decided again when the steps
+// are read.
 func (js *Jobs) UnfinishedCopies(p *cluster.Partition) isr.Set {
 	copies := isr.Set(p.UnfinishedCopies())
 	if js.expected && !hasMarkedCopies(p) {

@@ -11,11 +11,15 @@ import (
 
 // The end of a change raises the leader epoch. A follower then does not know that it is in sync until it has fetched again. If it were
 // still throttled, the other copies would delay that, and producers would wait for it. So the end waits until the throttle is removed.
+//
+// awaitsUnthrottling is that wait, for both ways in which a change ends: the ordinary end asks through EndAwaitsUnthrottling, and an early
+// end in mayEndNow and replicasAtEnd (ends.go). The table in package waits describes it for the manual.
 
 // EndAwaitsUnthrottling reports whether the end of a reassignment whose target is in sync has to wait. The partition is decided again then.
+// The rule awaitUnthrottled asks for any reassignment, and does not wait if the partition needs an election or a smaller ISR anyway.
 func (js *Jobs) EndAwaitsUnthrottling(id partition.ID, p *cluster.Partition) bool {
 	if js.expected && len(p.Assignment.Adding) > 0 && isr.Set(p.Assignment.TargetReplicas()).SubsetOf(p.State.ISR) {
-		js.unknown = append(js.unknown, id)
+		js.delayedEnds = append(js.delayedEnds, id)
 		return true
 	}
 	if js.run == nil {
@@ -29,7 +33,8 @@ func (js *Jobs) EndAwaitsUnthrottling(id partition.ID, p *cluster.Partition) boo
 	return js.awaitsUnthrottling(a)
 }
 
-// noteCopied keeps the time from which the limit of that wait counts.
+// noteCopied keeps the time from which the limit of that wait counts. measure calls it in each round, and the ends do before they ask,
+// because the copy may have joined the ISR since. While copiedAt is 0, no end waits.
 func (js *Jobs) noteCopied(a *activeChange, p *cluster.Partition) {
 	switch {
 	case !a.large || !a.Copied(p.State.ISR):
@@ -39,6 +44,8 @@ func (js *Jobs) noteCopied(a *activeChange, p *cluster.Partition) {
 	}
 }
 
+// awaitsUnthrottling reports whether a broker may still throttle a complete copy, up to a limit. It removes nothing: wantThrottles unlists
+// a copy that is in sync, and measure sets unlisted when that is written.
 func (js *Jobs) awaitsUnthrottling(a *activeChange) bool {
 	mayBeListed := func(c *activeCopy) bool {
 		return !c.unlisted || js.env.Now-c.unlistedAt < waits.UnthrottledMS+js.endDelay()
@@ -47,7 +54,8 @@ func (js *Jobs) awaitsUnthrottling(a *activeChange) bool {
 		slices.ContainsFunc(a.copies, mayBeListed)
 }
 
-// recheckDelayedEnds requeues the partitions whose ends have waited long enough.
+// recheckDelayedEnds requeues the partitions whose ends have waited long enough. It is called in each tick, because no event marks that
+// time. Early ends need no such call: each round tries them again.
 func (js *Jobs) recheckDelayedEnds() {
 	for _, a := range js.run.changes {
 		if p := js.env.Image.Partition(a.ID()); a.copiedAt != 0 && p != nil && a.Arrived(p.State.ISR) && !js.awaitsUnthrottling(a) {
@@ -57,10 +65,12 @@ func (js *Jobs) recheckDelayedEnds() {
 }
 
 // Expect begins or ends the time in which a job may have running changes, and its steps are not read yet. Any reassignment may be one of
-// them, so the ends of all wait, and that time counts towards their limit.
+// them, so the ends of all wait, and that time counts towards their limit. A claim that finds an open job and a reassignment begins it, and
+// so does a repair that replaces a job. JobChanged ends it, or else Tick after waits.StepEndMS. UnfinishedCopies depends on it, too, so
+// offline partitions are decided again.
 func (js *Jobs) Expect(steps bool) {
 	if js.expected && !steps {
-		for _, id := range js.unknown {
+		for _, id := range js.delayedEnds {
 			if p := js.env.Image.Partition(id); p != nil && js.run != nil && js.run.byID[id] != nil {
 				a := js.run.byID[id]
 				a.copiedAt = max(js.expectedAt, 1)
@@ -68,7 +78,7 @@ func (js *Jobs) Expect(steps bool) {
 			}
 			js.env.Scheduler.Recheck(id)
 		}
-		js.unknown = nil
+		js.delayedEnds = nil
 		js.env.Scheduler.RecheckLeaderless()
 	}
 	js.expected, js.expectedAt = steps, js.env.Now

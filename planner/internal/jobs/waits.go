@@ -8,6 +8,11 @@ import (
 	"baton/planner/internal/api"
 )
 
+// This file collects why a job waits. A report stops nothing: the caller does that, and has to report again in each round. Yet others
+// decide by the waits of the last round. Most kinds hide the time left (advances), and WaitSpace lets steps overtake (lanes.endRound).
+// Automatic repair replaces a job by their kinds, brokers and ages. NeedsOperator makes a wait a problem in the verdict, and lets `repair`
+// replace a job that would do the same. A kind is shown only if job.WaitKinds has it.
+
 // stepWaitSettles is how long a wait of single steps has to last, or to be over, before the journal gets a note. These waits come and go as
 // other steps are looked at.
 const stepWaitSettles api.Millis = 5_000
@@ -21,9 +26,10 @@ type jobWait struct {
 	noted         bool
 }
 
-// advice is the part of a wait's text that says how it ends. As an argument of waitFor, it is left out of the note about that end.
+// advice is the part of a wait's text that says how it ends. As an argument of reportWait, it is left out of the note about that end.
 type advice string
 
+// advise returns an advice that follows the cause directly, so the format needs a bare %s for it.
 func advise(format string, args ...any) advice { return advice("; " + fmt.Sprintf(format, args...)) }
 
 func withoutAdvice(args []any) []any {
@@ -36,14 +42,15 @@ func withoutAdvice(args []any) []any {
 	return args
 }
 
-// waitsFor reports whether this round has found a kind of wait.
-func (r *jobRun) waitsFor(kind job.WaitKind) bool {
+// hasReported reports whether this round has found a kind of wait so far. Between rounds, it answers for the last one.
+func (r *jobRun) hasReported(kind job.WaitKind) bool {
 	w := r.waits[kind]
 	return w != nil && w.round == r.round
 }
 
-// waitFor reports a wait. The first call of a round gives the text, and the others add their brokers.
-func (js *Jobs) waitFor(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
+// reportWait reports a wait. The first call of a round gives the text, and the others add their brokers. It may only be called in a round
+// of a job that has not ended.
+func (js *Jobs) reportWait(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
 	r := js.run
 	if r.waits[kind] == nil {
 		r.waits[kind] = &jobWait{since: js.env.Now}
@@ -61,7 +68,8 @@ func (js *Jobs) waitFor(kind job.WaitKind, needsOperator bool, brokers []int32, 
 	}
 }
 
-// noteWaits gives the journal the beginning and the end of each wait.
+// noteWaits gives the journal the beginning and the end of each wait. It is the last part of a round. Progress shows a wait at once, with
+// an age that begins again only when this function has deleted it.
 func (js *Jobs) noteWaits() {
 	r, now := js.run, js.env.Now
 	for _, kind := range job.WaitKinds {

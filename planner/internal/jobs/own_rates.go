@@ -1,0 +1,63 @@
+package jobs
+
+import "baton/internal/model/job"
+
+// Nothing in a configuration shows which tool has set it. So the job's head records the brokers and rates (OwnRates, OwnMoveRates) before
+// throttles.go writes them, and drops them after their removal. The next Baton, or a cancellation without one, tells the job's throttles
+// from those of other tools by this record.
+
+// isRecorded reports whether the next Baton would know that the job has throttles for a broker, and these rates. A head that is being
+// written has to have them, too. No rate or entry is written before that.
+func (js *Jobs) isRecorded(broker int32, rates ...int64) bool {
+	ts := &js.throttles
+	return js.job.OwnRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.version || ts.sent.Cover(broker, rates...))
+}
+
+// isMoveRecorded is isRecorded for the rates of moves.
+func (js *Jobs) isMoveRecorded(broker int32, rates ...int64) bool {
+	ts := &js.throttles
+	return js.job.OwnMoveRates.Cover(broker, rates...) && (ts.sent == nil || ts.sentOver != js.version || ts.sentMoves.Cover(broker, rates...))
+}
+
+// recordRates keeps the job's OwnRates up to date: it adds what is about to be written, and drops the brokers without throttles.
+// writeThrottles calls it in each round of an open job, once the settings are read, unless the job keeps the operator's throttles. saveHead
+// may do nothing, so a later round repeats it.
+func (js *Jobs) recordRates() {
+	ts, rates, moves, disowns := &js.throttles, job.Rates{}, job.Rates{}, false
+	for _, t := range ts.open {
+		for _, r := range t.Own {
+			if rates[r.Broker] == nil {
+				rates[r.Broker] = []int64{}
+			}
+		}
+		if t.Moves {
+			moves[t.Broker] = withRates(t.OwnRates, t.Rate)
+		} else if t.Topic == "" {
+			rates[t.Broker] = t.OwnRates
+			if !js.hasForeignRate(t.Broker) {
+				rates[t.Broker] = withRates(t.OwnRates, t.Rate)
+			} else if js.job.IsUsualRate(js.configs().Quota(job.Follower, t.Broker)) && !t.writing {
+				rates[t.Broker], disowns = []int64{}, disowns || len(js.job.OwnRates[t.Broker]) > 0
+			}
+		}
+	}
+	current := !disowns && js.job.OwnRates != nil && len(rates) == len(js.job.OwnRates) && len(moves) == len(js.job.OwnMoveRates)
+	for b := range moves {
+		current = current && js.isMoveRecorded(b, moves[b]...)
+	}
+	for b := range rates {
+		current = current && js.isRecorded(b, rates[b]...)
+	}
+	if current {
+		return
+	}
+	h, wasSaving := js.job.Head, js.saving
+	h.OwnRates, h.OwnMoveRates = rates, moves
+	js.saveHead(h)
+	if js.saving && !wasSaving {
+		ts.sent, ts.sentMoves, ts.sentOver = rates, moves, js.version
+	}
+	if js.saveFailure != "" {
+		js.reportWait(job.WaitWrite, true, nil, "no throttle is set while the job cannot be written: %s", js.saveFailure)
+	}
+}
