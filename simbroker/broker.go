@@ -45,6 +45,8 @@ type Options struct {
 	// as 2.8: that of the release. In a cluster with several releases, all brokers need the protocol of the oldest one.
 	Release, Protocol string
 
+	// Costs are the times that each LeaderAndIsr takes: none.
+	Costs Costs
 	// FirstLeaderAndISR returns how long the broker needs for the first LeaderAndIsr after a start; nil: no time. It must not block.
 	FirstLeaderAndISR func() time.Duration
 	// FirstConnection returns how long after a start it accepts no connections; nil: no time. A real broker registers first, and then

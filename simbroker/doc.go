@@ -10,6 +10,8 @@
 // NN_name.go implements the API with key NN. The checks of control requests are in 04_leader_and_isr.go, 05_stop_replica.go,
 // 06_update_metadata.go and accept.go. internal/conformance compares the answers with those of real brokers, and lists the differences.
 //
+// LeaderAndIsr can take the time that its states and new logs cost a real broker (costs.go, control_queue.go).
+//
 // Listeners can use TLS and SASL (security.go), and the broker can log in to a protected ZooKeeper. Permissions and quotas come from its
 // Options, not from ZooKeeper.
 //

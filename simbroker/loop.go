@@ -42,7 +42,7 @@ type process struct {
 	waiting         map[partition.ID]map[*fetchWait]struct{}
 	isr             alterQueue
 	written         isrWrites
-	loading         loading
+	control         controlQueue
 	pids            producerIDs
 	minISR          map[string]int            // of topics that set it
 	ownMinISR       int                       // of this broker's dynamic configuration; 0: not set

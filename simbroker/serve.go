@@ -177,7 +177,7 @@ func (p *process) serve(nc net.Conn, listener string) {
 				return
 			}
 			resp, ok = await(p, func(reply func(kmsg.Response)) {
-				p.inTurn(h.Key, func() { a.handle(p, &request{h, listener}, req, reply) })
+				p.inTurn(req, func() { a.handle(p, &request{h, listener}, req, reply) })
 			})
 			if !ok {
 				return
