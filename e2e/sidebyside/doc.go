@@ -33,6 +33,9 @@ package main
 // active Baton in parts that follow each other: two idle times (-idle), three failovers to the standby, three pages on which each broker is
 // selected, the loss of a broker, and these pages again. The part "all" is the highest peak of either Baton.
 //
+// With -real-costs, a stub sleeps for the time that a real broker needs for a LeaderAndIsr (simbroker.RealCosts), and has its states only
+// afterwards.
+//
 // "First told" is the arrival of the first byte of the first LeaderAndIsr with a new state. It includes ZooKeeper's share: ending the session and
 // sending the event. Baton's own phases (baton_phase_seconds) begin when Baton has the event. CPU seconds are counted for each process until
 // the scenario's end, so without what a standby reads afterwards. Requests are those that ZooKeeper counted. Live heap during a scenario is the maximum after Go's own collections

@@ -10,6 +10,7 @@ import (
 	"baton/measure"
 	"baton/partition"
 	"baton/recovery"
+	"baton/simbroker"
 	"baton/wire"
 )
 
@@ -31,7 +32,7 @@ func leaderAndISR(l *layout, s *stub, partitions int32, brokerEpoch int64) []byt
 // What Baton asks before an election is answered as brokers answer it: for the replicas that the process was sent.
 func TestLogsAreMeasured(t *testing.T) {
 	l := newLayout(perTopic, 3)
-	s, err := newStub(firstStub, nil, l, nil)
+	s, err := newStub(firstStub, nil, l, nil, simbroker.Costs{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +109,7 @@ func TestBatchesAreLimited(t *testing.T) {
 
 func TestSizesAreReported(t *testing.T) {
 	l := newLayout(perTopic, 3)
-	s, err := newStub(firstStub, nil, l, nil)
+	s, err := newStub(firstStub, nil, l, nil, simbroker.Costs{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,5 +129,29 @@ func TestSizesAreReported(t *testing.T) {
 	topics := resp.(*kmsg.DescribeLogDirsResponse).Dirs[0].Topics
 	if len(topics) != 1 || len(topics[0].Partitions) != 2 || topics[0].Partitions[1].Size == 0 {
 		t.Errorf("the stub reports %+v", topics)
+	}
+}
+
+func TestStubChargesNewStatesAndNewLogs(t *testing.T) {
+	l := newLayout(perTopic, 3)
+	s, err := newStub(firstStub, nil, l, nil, simbroker.Costs{Request: 1, State: 10, NewLog: 100})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = s.close() }()
+	h := wire.RequestHeader{Key: wire.LeaderAndIsr, Version: leaderAndISRVersion}
+	if _, _, err := s.answerTo(h, leaderAndISR(l, s, 2, -1)); err != nil {
+		t.Fatal(err)
+	}
+	req := kmsg.LeaderAndISRRequest{Version: leaderAndISRVersion}
+	if err := req.ReadFrom(leaderAndISR(l, s, 4, -1)); err != nil {
+		t.Fatal(err)
+	}
+	// The stub knows state 0, has an older state 1 and its log, finds log 2 on its disk, and creates log 3.
+	states := req.TopicStates[0].PartitionStates
+	states[1].LeaderEpoch++
+	states[1].IsNew, states[3].IsNew = true, true
+	if got := s.costOf(h, req.AppendTo(nil)); got != 131 {
+		t.Errorf("the request costs %d, want 131", got)
 	}
 }

@@ -63,6 +63,7 @@ func parse(args []string) (f flags, err error) {
 	set.StringVar(&f.options.second, "standby", "",
 		"`path` of another Baton that begins as the standby of the contender baton; the two change places in warm")
 	set.IntVar(&f.options.damaged, "damaged", 0, "restart: in every how many-th partition the preferred replica has lost its newest records; 0: none")
+	set.BoolVar(&f.options.realCosts, "real-costs", false, "stubs need as long for each state and each new log as real brokers do")
 	from := set.String("from", "", "`files` with figures of earlier runs, which are reported with those of this one")
 	set.StringVar(&f.json, "json", "", "`file` for all figures")
 	set.StringVar(&f.svg, "svg", "", "`file` for a plot")

@@ -18,6 +18,7 @@ type sentState struct {
 	epoch      int32
 	isr        [4]int32
 	n          int8
+	isNew      bool
 }
 
 func (h *sentState) inSync(broker int32) bool { return slices.Contains(h.isr[:h.n], broker) }

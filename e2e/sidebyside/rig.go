@@ -15,6 +15,7 @@ import (
 	"baton/e2e/batonproc"
 	"baton/e2e/kafka"
 	"baton/internal/testkit/securetest"
+	"baton/simbroker"
 )
 
 // options are what the scenarios are played on.
@@ -34,6 +35,8 @@ type options struct {
 	second string
 	// compared says whether somebody else plays the same, so that the outcomes have to be kept.
 	compared bool
+	// realCosts makes the stubs take as long for LeaderAndIsr as real brokers do.
+	realCosts bool
 }
 
 func (o *options) size() string {
@@ -43,6 +46,9 @@ func (o *options) size() string {
 		size += ", zkserver"
 	case o.zooKeepers > 1:
 		size += fmt.Sprintf(", %d ZooKeepers", o.zooKeepers)
+	}
+	if o.realCosts {
+		size += ", real costs"
 	}
 	return size
 }
@@ -92,8 +98,12 @@ func newRig(ctx context.Context, env *kafka.Run, who *controller, o options, rep
 			return nil, err
 		}
 	}
+	var costs simbroker.Costs
+	if o.realCosts {
+		costs = simbroker.RealCosts()
+	}
 	for _, id := range l.brokers {
-		s, err := newStub(id, r.zooKeeper.addrs, l, r.authority)
+		s, err := newStub(id, r.zooKeeper.addrs, l, r.authority, costs)
 		if err != nil {
 			return nil, err
 		}

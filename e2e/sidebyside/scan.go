@@ -97,8 +97,8 @@ func walk(key int16, body []byte, v visitor) error {
 			s.next(4 * s.count()) // replicas
 			s.next(4 * s.count()) // adding, or offline
 			if key == wire.LeaderAndIsr {
-				s.next(4 * s.count()) // removing
-				s.next(2)             // is new, recovery state
+				s.next(4 * s.count())       // removing
+				h.isNew = s.next(2)[0] != 0 // the recovery state follows
 			}
 			s.tags()
 			if s.err != nil {

@@ -16,11 +16,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/e2e/kafka"
+	"baton/simbroker"
 	"baton/wire"
 )
 
 // stub is a broker that does nothing but what a controller sees: it is registered, and answers what it is told with success, at
-// once. When the first and the last byte of a request came is noted; what it says is looked into later, when nobody is being timed.
+// once unless it has costs. When the first and the last byte of a request came is noted; what it says is looked into later, when nobody
+// is being timed.
 type stub struct {
 	id       int32
 	servers  []string
@@ -30,6 +32,7 @@ type stub struct {
 	session  *zk.Conn
 	epoch    atomic.Int64 // broker epoch: the czxid of the registration
 	logs     replicaLogs
+	costs    simbroker.Costs
 
 	mu     sync.Mutex
 	conns  map[net.Conn]struct{} // nil while the broker is stopped
@@ -38,20 +41,23 @@ type stub struct {
 	bytes  int64
 	last   time.Time
 	err    error // the first request that it could not answer
+	// busyUntil is when the stub will have processed the requests that it has received.
+	busyUntil time.Time
 }
 
 // frame is a request of a controller: the newest version that it may have, or it would have been refused.
 type frame struct {
 	begun time.Time // when its first bytes came
-	at    time.Time // when its last one came
+	at    time.Time // when its last one came, or when a stub with costs had processed it
 	key   int16
 	raw   []byte
 	body  []byte // of raw, without its header
 }
 
 // newStub starts a stub that uses TLS, if there is an authority.
-func newStub(id int32, servers []string, l *layout, authority *kafka.Authority) (*stub, error) {
+func newStub(id int32, servers []string, l *layout, authority *kafka.Authority, costs simbroker.Costs) (*stub, error) {
 	s := &stub{id: id, servers: servers, conns: map[net.Conn]struct{}{}, logs: replicaLogs{layout: l, id: id}, protocol: kafka.Plaintext}
+	s.costs = costs
 	var err error
 	if s.listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		return nil, err
@@ -111,7 +117,7 @@ func (s *stub) crash() {
 	for c := range s.conns {
 		_ = c.Close()
 	}
-	s.conns = nil
+	s.conns, s.busyUntil = nil, time.Time{}
 	s.mu.Unlock()
 	s.leave()
 }
@@ -176,6 +182,12 @@ func (s *stub) serve(c net.Conn) error {
 		h, body, err := wire.ParseRequestHeader(raw)
 		if err != nil {
 			return err
+		}
+		if cost := s.costOf(h, body); cost > 0 {
+			if !s.work(c, cost) {
+				return nil
+			}
+			at = time.Now()
 		}
 		answer, current, err := s.answerTo(h, body)
 		if err != nil {
