@@ -35,6 +35,7 @@ const (
 // combined is a cluster in which all of Baton's mechanisms are at work.
 type combined struct {
 	*world
+	costs     simbroker.Costs
 	operator  *jobs
 	servers   []*server
 	created   map[partition.ID][]int32 // the first replicas
@@ -77,6 +78,10 @@ func (c *combined) server(id int32) *server { return c.servers[id-1] }
 
 func oneOf[T any](rng *rand.Rand, all ...T) T { return all[rng.IntN(len(all))] }
 
+// slowCosts are those of the brokers in every fourth seed. A seed has few partitions, so each costs far more than on a real
+// broker. No number is drawn for this, so that the seed keeps its faults.
+var slowCosts = simbroker.Costs{Request: 20 * time.Millisecond, State: 100 * time.Millisecond, NewLog: 500 * time.Millisecond}
+
 func newCombined(cfg Config) *combined {
 	rng := rand.New(rand.NewPCG(cfg.Seed, 21))
 	w := &world{cfg: cfg, rng: rng, variety: newVariety(cfg.Seed),
@@ -100,14 +105,17 @@ func newCombined(cfg Config) *combined {
 	c.created[partition.ID{Topic: jobTopic}] = []int32{first + 1, (first+2)%n + 1}
 	c.created[partition.ID{Topic: pairTopic}] = []int32{(first+1)%n + 1, first + 1}
 	c.focus = partition.ID{Topic: oneOf(rng, topicName, jobTopic, pairTopic)}
+	if cfg.Seed%4 == 0 {
+		c.costs = slowCosts
+	}
 	c.watch = newWatch(c)
 	return c
 }
 
 // build starts the cluster and its producers.
 func (c *combined) build(ctx context.Context) (err error) {
-	c.trace.add("step: the focus is %v on %v, logs have %d bytes, unclean: %q %q, settings: %q", c.focus, c.created[c.focus], c.logBytes,
-		c.mix.uncleanTopic, c.mix.recoveryTopics, c.settings)
+	c.trace.add("step: the focus is %v on %v, logs have %d bytes, unclean: %q %q, settings: %q, costs: %+v", c.focus, c.created[c.focus],
+		c.logBytes, c.mix.uncleanTopic, c.mix.recoveryTopics, c.settings, c.costs)
 	c.history.Crashed = func(id int32) bool { return c.server(id).ended.Load() }
 	c.history.CheckJobs()
 	c.history.AllowUnclean(partition.ID{Topic: jobTopic}, true)
@@ -151,7 +159,14 @@ func (c *combined) createTopics(ctx context.Context) error {
 		}
 		c.create(ctx, topic, lists)
 	}
-	if time.Sleep(decideTime); c.mix.uncleanTopic == "" {
+	// The requests share a connection, so each waits until slow brokers have created the logs of the one before it.
+	began := time.Now()
+	for time.Sleep(decideTime); len(c.history.Partitions()) < len(c.created); time.Sleep(decideTime) {
+		if time.Since(began) > time.Minute {
+			return fmt.Errorf("%d of %d partitions were created", len(c.history.Partitions()), len(c.created))
+		}
+	}
+	if c.mix.uncleanTopic == "" {
 		return nil
 	}
 	return c.configure(ctx, "topics/"+c.mix.uncleanTopic, func(set map[string]string) { set["unclean.leader.election.enable"] = "true" })
@@ -165,7 +180,7 @@ func (c *combined) brokerOptions(id int32) simbroker.Options {
 		Configs:   map[string]string{"zookeeper.session.timeout.ms": fmt.Sprint(brokerSession.Milliseconds())},
 		Release:   c.varies().release(int(id)), Protocol: c.varies().protocol(),
 		LagTime: 3 * brokerSession, FetchWait: 2 * time.Second, RequestTimeout: 8 * time.Second, ShutdownTries: 1, ShutdownPause: time.Second,
-		FlushEvery: s.flushEvery, CopyRate: s.copyRate,
+		FlushEvery: s.flushEvery, CopyRate: s.copyRate, Costs: c.costs,
 		LogSize:      func(_ partition.ID, bytes int64) int64 { return c.logBytes + bytes },
 		Acknowledged: c.records.acknowledged,
 		Leading:      func(p partition.ID, epoch int32, has func(simbroker.Record) bool) { c.leads(id, p, epoch, has) }}

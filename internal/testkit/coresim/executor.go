@@ -275,7 +275,7 @@ func (b *baton) send(r planner.Request) {
 		fate = 999
 	}
 	blind := s.bugs.ToldBlindly
-	s.after(s.p.net(s)+s.startsIn(r), func() {
+	s.after(s.p.net(s)+s.startsIn(r)+s.costOf(r), func() {
 		p := ch.proc
 		switch {
 		case !ch.up || ch.closed || ch.conn != r.Conn: // lost with its connection

@@ -61,10 +61,11 @@ type sim struct {
 	claimedAt planner.Millis // when the last claim was complete
 
 	// situations are the parts of the world that only some runs have. Each is called when the parameters have been chosen.
-	situations []func(*sim)
-	suspects   bool     // Batons notice brokers that refuse connections
-	stalls     bool     // Batons notice brokers that replicate nothing
-	restore    *restore // at the end of the run, nil if it has none
+	situations  []func(*sim)
+	suspects    bool     // Batons notice brokers that refuse connections
+	stalls      bool     // Batons notice brokers that replicate nothing
+	slowBrokers bool     // LeaderAndIsr takes time
+	restore     *restore // at the end of the run, nil if it has none
 
 	calls    map[uint64]*openCall
 	token    uint64

@@ -15,15 +15,24 @@ import (
 )
 
 var seedFlag = flag.Uint64("seed", 0, "replay this seed with its trace")
+var slowFlag = flag.Bool("slow", false, "TestSeed: replay the seed with slow brokers")
 var firstFlag = flag.Uint64("first", max(1, tier.FirstSeed()), "TestSeeds: the first seed")
 
 // TestSeed replays one seed: go test ./internal/testkit/coresim -run TestSeed -seed=N -v
 func TestSeed(t *testing.T) {
-	r := Run(cmp.Or(*seedFlag, 1), Bugs{}, *seedFlag != 0)
+	r := runSeed(cmp.Or(*seedFlag, 1), *slowFlag, *seedFlag != 0)
 	t.Logf("seed %d: %d steps, %d acknowledged, hash %x, marks %v\n%s", r.Seed, r.Steps, r.Acked, r.Hash, r.Marks, r.Trace)
 	if r.Fail != "" {
 		t.Fatal(r.Fail)
 	}
+}
+
+func runSeed(seed uint64, slow, trace bool) Result {
+	s := newSim(seed, Bugs{}, trace)
+	if slow {
+		s.with(withSlowBrokers)
+	}
+	return s.run(nil)
 }
 
 func seeds(t *testing.T, normal int) int {
@@ -39,7 +48,8 @@ func seeds(t *testing.T, normal int) int {
 	return n
 }
 
-// TestSeeds runs many seeds; BATON_SIM_SEEDS says how many.
+// TestSeeds runs many seeds; BATON_SIM_SEEDS says how many. Every third seed runs again with slow brokers, which makes a quarter of the
+// runs. That is a run of its own, because other times lead to other faults.
 func TestSeeds(t *testing.T) {
 	const shards = 8
 	total := seeds(t, 2000)
@@ -49,15 +59,25 @@ func TestSeeds(t *testing.T) {
 		t.Run(strconv.Itoa(shard), func(t *testing.T) {
 			t.Parallel()
 			for n := *firstFlag + uint64(shard); n < *firstFlag+uint64(total); n += shards {
-				if r := Run(n, Bugs{}, false); r.Fail != "" {
-					t.Errorf("seed %d: %s\nreplay: go test ./internal/testkit/coresim -run TestSeed -seed=%d -v", n, r.Fail, n)
-					if flag.Lookup("test.failfast").Value.String() == "true" {
-						return
-					}
+				passed := check(t, n, false)
+				if n%3 == 0 {
+					passed = check(t, n, true) && passed
+				}
+				if !passed && flag.Lookup("test.failfast").Value.String() == "true" {
+					return
 				}
 			}
 		})
 	}
+}
+
+func check(t *testing.T, seed uint64, slow bool) (passed bool) {
+	t.Helper()
+	r := runSeed(seed, slow, false)
+	if r.Fail != "" {
+		t.Errorf("seed %d: %s\nreplay: go test ./internal/testkit/coresim -run 'TestSeed$' -seed=%d -slow=%t -v", seed, r.Fail, seed, slow)
+	}
+	return r.Fail == ""
 }
 
 // TestSameSeedSameTrace: two runs of one seed do not differ in one byte.
