@@ -6,9 +6,10 @@
 //
 // # The probe
 //
-// The probe writes one record with acks=all to each of 24 busy partitions, four times a second. After an error it waits 100 ms, as Kafka's
+// The probe writes one record with acks=all to each of 24 busy partitions, twice a second. After an error it waits 100 ms, as Kafka's
 // producer does, reads the metadata and tries again. The wait of a partition is its longest write in a scenario, with all retries. An
-// interruption can begin between two writes, so a wait can be short of it by up to -interval.
+// interruption can begin between two writes, so a wait can be short of it by up to -interval. A shorter interval has a price: each write
+// makes the followers fetch all their partitions, and at 250 ms that takes most of two cores. The scenario calm reports this load.
 //
 // # The scenarios
 //
@@ -28,6 +29,8 @@
 // follower fetches with the new leader epoch. So both remaining brokers need one state for each partition. To measure what that takes,
 // this program becomes the controller. It writes the new states to ZooKeeper in advance, kills broker 3, and sends one LeaderAndIsr
 // request to each of the others while the probe runs. The floor is the time until both have responded, plus the time that one write to
-// every partition takes on the healthy cluster. It contains no detection, no ZooKeeper, no metadata and no back-off. For comparison, the
-// program goes on to send the metadata and to write to every partition, and reports that time as well.
+// every partition takes on these two brokers when they are idle again. It contains no detection, no ZooKeeper, no metadata and no back-off.
+//
+// Two more times are for comparison. One is that of states, metadata and writes in a row. The other is that of the same writes before the
+// crash, which is longer, because a third broker copies the records on the same cores.
 package main

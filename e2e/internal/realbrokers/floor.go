@@ -64,7 +64,7 @@ func (t *trial) playFloor(ctx context.Context, plan *crashPlan) error {
 	if err := t.client.writeAll(ctx, t.all, t.known); err != nil {
 		return err
 	}
-	writes := time.Since(t.zero)
+	healthy := time.Since(t.zero)
 	// The probe restarts, because its waits behind the writes to all partitions have nothing to do with the crash.
 	t.probe.stop()
 	t.probe = t.client.startProbe(ctx, t.busy, t.known, t.interval)
@@ -77,16 +77,29 @@ func (t *trial) playFloor(ctx context.Context, plan *crashPlan) error {
 		return err
 	}
 	states := time.Since(t.zero)
-	t.record(floorStates, states.Seconds())
-	t.record(floorWrites, writes.Seconds())
-	t.record(floorSum, (states + writes).Seconds())
 	if err := t.sendToSurvivors(ctx, plan.updateMetadata); err != nil {
 		return err
 	}
 	if err := t.client.writeAll(ctx, t.all, plan.after); err != nil {
 		return err
 	}
-	t.reached(floorPlayed)
+	played := time.Since(t.zero)
+	if err := t.waitQuiet(ctx); err != nil {
+		return err
+	}
+	// The waits behind these writes do not count either.
+	t.probe.stop()
+	defer t.client.startProbe(ctx, t.busy, plan.after, t.interval).stop()
+	idle := time.Now()
+	if err := t.client.writeAll(ctx, t.all, plan.after); err != nil {
+		return err
+	}
+	writes := time.Since(idle)
+	t.record(floorStates, states.Seconds())
+	t.record(floorWrites, writes.Seconds())
+	t.record(floorSum, (states + writes).Seconds())
+	t.record(floorPlayed, played.Seconds())
+	t.record(healthyWrites, healthy.Seconds())
 	return nil
 }
 

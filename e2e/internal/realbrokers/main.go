@@ -77,7 +77,7 @@ func parse(args []string, usage io.Writer) (options, error) {
 		o.sets[key] = value
 		return nil
 	})
-	f.DurationVar(&o.interval, "interval", 250*time.Millisecond, "time between two writes to a busy partition")
+	f.DurationVar(&o.interval, "interval", 500*time.Millisecond, "time between two writes to a busy partition")
 	f.DurationVar(&o.session, "session", 18*time.Second, "the brokers' ZooKeeper session time-out, under all controllers")
 	f.BoolVar(&o.verbose, "v", false, "print the controller's requests and the long waits of each scenario")
 	f.BoolVar(&o.keep, "keep", false, "keep the logs in e2e/logs")

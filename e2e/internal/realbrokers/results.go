@@ -24,7 +24,8 @@ const (
 	leadersUnnamed  = "partitions for which a broker then names no leader"
 	machineCores    = "busy cores of the machine"
 	floorStates     = "the necessary states"
-	floorWrites     = "one write to each partition of the healthy cluster"
+	floorWrites     = "one write to each partition of the two idle brokers"
+	healthyWrites   = "the same writes to three healthy brokers"
 	floorSum        = "the floor: their sum"
 	floorPlayed     = "states, metadata and writes in a row"
 )
