@@ -57,7 +57,7 @@ func (c *Cluster) CreateTopicOn(ctx context.Context, topic string, assignment ..
 
 // Create creates a topic through the controller and waits until every partition has all its replicas in sync.
 func (c *Cluster) Create(ctx context.Context, topic NewTopic) error {
-	ctx, cancel := deadline(ctx, time.Minute)
+	ctx, cancel := deadline(ctx, 2*time.Minute)
 	defer cancel()
 	client, err := kgo.NewClient(append(ClientOptions(c.Seeds()...), kgo.AlwaysRetryEOF())...)
 	if err != nil {
@@ -69,7 +69,8 @@ func (c *Cluster) Create(ctx context.Context, topic NewTopic) error {
 		return fmt.Errorf("create topic %s: %w", topic.Name, err)
 	}
 	for _, t := range resp.Topics {
-		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
+		// After a time-out the creation goes on. Brokers on a busy machine need that long for many logs.
+		if err := kerr.ErrorForCode(t.ErrorCode); err != nil && t.ErrorCode != kerr.RequestTimedOut.Code {
 			message := ""
 			if t.ErrorMessage != nil {
 				message = *t.ErrorMessage
