@@ -16,8 +16,9 @@ const longestSettled = time.Minute
 
 func rebalanceSpecs() []spec {
 	return []spec{
-		integer("leader.rebalance.partitions.per.second", "0", 0, math.MaxInt32, "How many preferred leaders Baton elects automatically per second. 0: no limit. "+
-			"Elections that clients or operators request have no limit.",
+		integer("leader.rebalance.partitions.per.second", "0", 0, math.MaxInt32,
+			"How many preferred leaders Baton elects automatically per second. "+
+				"0: as many as the brokers bear, as in elections that clients or operators request.",
 			func(c *Config) *int { return &c.RebalancePerSecond }, reload),
 		build("leader.rebalance.settled.ms", "", "How long a broker must have been registered before Baton returns leaders to it automatically, in ms. Its replicas must also be in sync again, "+
 			"but after ten times this long Baton ignores those that are not. 0: leaders return at the next check. Default: leader.imbalance.check.interval.seconds, at most 60000.",

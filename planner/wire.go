@@ -77,6 +77,7 @@ func (m *Machine) wire() {
 		prepared(&m.jobs, jobsEnv),
 		prepared(&m.stalls, brokersEnv),
 		prepared(&ctx.LogStarts, ctx),
+		prepared(&ctx.Pace, ctx),
 	}
 }
 

@@ -20,6 +20,10 @@ const (
 	LastLogStartMS     = 3_000
 	LeaderFirstMS      = 200
 	MetadataMS         = 500
+	RequestMS          = 400
+	SilentBrokerMS     = 2_000
+	PortionMS          = 200
+	PlannedChangesMS   = 15_000
 	ShutdownMS         = 500
 	AnswerMS           = 3_000
 	SlowJoinMS         = 120_000
@@ -151,14 +155,20 @@ var All = []Group{
 	{"A request to a broker, or an answer", []Wait{{
 		For:   "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",
 		Limit: duration(2*LeaderFirstMS) + " and a tick",
-		From:  "the write of the state; for followers, the request to a new leader that has waited itself",
-		Then:  "The request is sent.",
+		From: "the write of the state; for followers, the request to a new leader that has waited itself; while the awaited broker works " +
+			"through long requests, at most " + duration(SilentBrokerMS) + " after the start of the last one",
+		Then: "The request is sent.",
 	}, {
 		For:   "Other kinds of requests go first, or more partitions change, so that one UpdateMetadata is enough.",
 		Limit: duration(MetadataMS) + ", a tick, the request in flight, and the kinds that have waited longer",
 		From:  "the change, or the response to the last request of that kind",
-		Then: "The request is sent. New leaders may go between the parts of an UpdateMetadata, and a StopReplica deletes at most 250 " +
-			"replicas before them.",
+		Then:  "The request is sent. New leaders may go between the parts of an UpdateMetadata.",
+	}, {
+		For: "Brokers confirm one portion of a controlled shutdown, a drain or a large election before the next one is written. " +
+			"The old leaders serve meanwhile. A partition waits only while all of its in-sync replicas answer.",
+		Limit: duration(SilentBrokerMS) + " for one portion; " + duration(PlannedChangesMS) + " for all",
+		From:  "the start of the portion, and of the first one",
+		Then:  "The next portion is written, and at the second limit all that wait.",
 	}, {
 		For:   "The new leaders answer before a broker that shuts down gets its answer.",
 		Limit: duration(ShutdownMS) + " and a tick",

@@ -48,6 +48,7 @@ type election struct {
 
 	restoring bool // it waits until ZooKeeper has the end of a demotion
 	automatic bool // it belongs to the auto leader rebalance, which has a pace
+	large     bool // it elects more preferred leaders than a first portion has
 	twoEpochs bool // each new leader gets a second leader epoch at once, so that producers do not wait for the replaced leader
 
 	strategy partition.Strategy // the strategy of the last change that the election made
@@ -71,7 +72,14 @@ func (e *election) open() bool { return len(e.queue)+e.active > 0 }
 
 func (le *LeaderElections) startElection(e *election) {
 	e.expires, e.asker.Cause = max(e.deadline, le.env.Now+electionTimeout), e.cause
+	e.large = e.electsPreferred() && len(e.queue) > kernel.FirstPortion
 	le.elections = append(le.elections, e)
+}
+
+// IsSmall reports whether a request is an election that need not wait for a portion (kernel.Pace), nor behind a large one.
+func IsSmall(r kernel.ChangeRequest) bool {
+	e, _ := r.(*election)
+	return e != nil && !e.large && !e.automatic
 }
 
 // ElectPreferred elects the preferred leaders of a job's partitions, and calls done when each has a result.
@@ -110,8 +118,8 @@ func (le *LeaderElections) activate(id partition.ID, e *election) {
 	le.activeCount++
 	if e.automatic {
 		le.balance.pace.Take()
-		e.expires = le.env.Now + electionTimeout // the time-out is for each partition, because the pace may be slow
 	}
+	e.expires = max(e.expires, le.env.Now+electionTimeout) // the time-out is for each partition, because the pace may be slow
 	if !e.electsPreferred() {
 		le.notPreferredCount++
 	}
@@ -154,10 +162,11 @@ func (le *LeaderElections) settleAtOnce(e *election, id partition.ID) bool {
 	return false
 }
 
-// Elected follows the write of a leader that an election has asked for.
+// Elected follows the write of a leader that an election has asked for. A small election that a client requests raises the leader epoch
+// once, as Kafka's controller does. In a large one, the replaced leaders would nearly always fetch before their successors are ready.
 func (le *LeaderElections) Elected(c *kernel.Change) {
 	e := Of(c)
-	if e.twoEpochs {
+	if e.twoEpochs || e.large {
 		le.env.Scheduler.NeedSecondEpoch(c)
 	}
 	le.settleActive(c.ID, e, nil)

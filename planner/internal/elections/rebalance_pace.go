@@ -11,8 +11,8 @@ import (
 )
 
 // A broker that has just started is slow: its caches are empty, and it still copies what it has missed. If it led all its partitions at
-// once, producers would wait. So the auto leader rebalance elects it only when it has settled, and elects a limited number of leaders per
-// second. Elections that clients and operators request are not delayed.
+// once, producers would wait. So the auto leader rebalance elects it only when it has settled, and can be limited to a number of
+// leaders per second. Neither holds for elections that clients and operators request.
 
 // outOfSyncFactor limits how long replicas outside of the ISR keep a broker from settling, as a multiple of SettledAfter: one replica that
 // never joins must not keep all leaders away.

@@ -159,7 +159,7 @@ func TestWritesInFlightAreLimited(t *testing.T) {
 // TestABrokerFailureDoesNotWaitForElections: preferred-leader elections do not use up the limit for offline partitions.
 func TestABrokerFailureDoesNotWaitForElections(t *testing.T) {
 	w, c := &plannertest.InstantCluster{M: planner.New()}, plannertest.LargeClaim()
-	c.Settings.MaxUnderWay = 500 // fewer than an election batch
+	c.Settings.MaxUnderWay = 50 // fewer than the first portion of an election
 	for i := range c.States {
 		if s := &c.States[i]; i%2 == 0 {
 			s.State.Leader = s.State.ISR[1]
@@ -168,10 +168,10 @@ func TestABrokerFailureDoesNotWaitForElections(t *testing.T) {
 	w.Step(c)
 	s := &bulk{t: t, m: w.M, now: 1000}
 	s.step(planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 60_000}})
-	for s.again && len(s.writes) < 500 {
+	for s.again && len(s.writes) < 50 {
 		s.step(planner.Continue{})
 	}
-	if len(s.writes) != 500 {
+	if len(s.writes) != 50 {
 		t.Fatalf("%d elections in flight", len(s.writes))
 	}
 	s.writes = nil // these writes get no result

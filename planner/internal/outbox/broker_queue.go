@@ -36,6 +36,7 @@ type brokerQueue struct {
 
 	knowledge
 	pacing
+	costs      // see costs.go
 	rejections // see rejected.go
 	lostRequests
 	probes
@@ -56,7 +57,10 @@ type knowledge struct {
 	sent               cluster.Slots // the partitions of which it was sent a leader
 	ignored            cluster.Slots // the partitions for which it has answered that it already knows a leader epoch that this controller has written
 	unsent             cluster.Slots // the partitions whose leader epoch this controller has written, and has never sent to it
-	elected            cluster.Slots // those of them that have got another leader
+	stopped            cluster.Slots // the partitions for which it was sent a StopReplica without delete
+	// changed are the partitions whose leader epoch this controller has written, until the broker has answered for that. elected are those of
+	// them that have got another leader.
+	changed, elected cluster.Slots
 	// stopsWithoutEpoch: it has rejected the leader epoch of a StopReplica without delete; see stopReplicaReplied.
 	stopsWithoutEpoch bool
 }
@@ -109,6 +113,7 @@ type outstanding struct {
 	sentAt         clock.Millis
 	kind           RequestKind
 	turn           turn
+	load           workload
 	items          cluster.Slots
 	isNew          cluster.Slots
 	stops          cluster.Slots // LeaderAndIsr: the items that the broker may lead, and should stop leading
@@ -137,7 +142,7 @@ func newBrokerQueue(e epoch.Broker, registration int) *brokerQueue {
 // in flight.
 func (q *brokerQueue) sets() []*cluster.Slots {
 	all := []*cluster.Slots{&q.leaderAndISR, &q.isNew, &q.metadata, &q.stopReplica, &q.leads, &q.opened, &q.inMetadata, &q.sent, &q.ignored, &q.isolated, &q.maybeStored, &q.alreadyStored,
-		&q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.elected, &q.overdueRest}
+		&q.unopened, &q.parked, &q.parkedLogs, &q.unsent, &q.stopped, &q.changed, &q.elected, &q.overdueRest}
 	if q.inFlight != nil {
 		all = append(all, &q.inFlight.items, &q.inFlight.isNew, &q.inFlight.stops)
 	}
@@ -166,6 +171,8 @@ func (q *brokerQueue) endDelay(id partition.ID) {
 func (q *brokerQueue) dropLeaderAndISR(slot int32) {
 	q.leaderAndISR.Remove(slot)
 	q.isNew.Remove(slot)
+	q.changed.Remove(slot)
+	q.elected.Remove(slot)
 }
 
 // forget drops the pending updates of a partition, but not its deletion from the metadata and from the disk. A broker must be sent these before

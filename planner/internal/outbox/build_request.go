@@ -29,13 +29,14 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 	q.takeTurn(leaderAndISRTurn)
 	var leaders []int32
 	var notCurrent cluster.Slots // they remain queued
+	var load workload
 	offline := o.offlineLists()
 	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *PartitionState {
 		q.inFlight.items.Add(slot)
+		load[q.workOf(slot)]++
 		row := o.stateToStopLeading(b.ID, q, p)
 		if row == nil && q.unsent.Has(slot) {
 			q.unsent.Remove(slot)
-			q.elected.Remove(slot)
 			q.inFlight.first.Add(slot)
 		}
 		if withoutLeader.Has(slot) {
@@ -69,6 +70,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		}
 		return o.rows.of(LeaderAndISR, slot, p, q.isNew.Has(slot), offline)
 	})
+	q.beginWork(load)
 	q.inFlight.named, q.inFlight.isNew = r.Topics, q.isNew.Clone()
 	q.inFlight.isNew.RetainAll(&q.inFlight.items)
 	q.leaderAndISR.RemoveAll(&q.inFlight.items)
@@ -283,6 +285,7 @@ func (o *Outbox) stopReplica(b *cluster.Broker, q *brokerQueue, except *cluster.
 		q.stopReplica.Remove(slot)
 		if _, p := o.image.At(slot); p.Known {
 			q.inFlight.items.Add(slot)
+			q.stopped.Add(slot)
 			due = append(due, slot)
 		}
 	}

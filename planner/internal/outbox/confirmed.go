@@ -109,12 +109,25 @@ func (o *Outbox) ConfirmedByLeaders(slots *cluster.Slots) bool {
 
 // KnownToAll reports whether all connected brokers have confirmed the metadata of some partitions, and their replicas LeaderAndIsr.
 func (o *Outbox) KnownToAll(slots *cluster.Slots) bool {
-	for _, q := range o.byBroker {
-		if q.up && (q.metadata.Intersects(slots) || q.leaderAndISR.Intersects(slots) || q.inFlight != nil && q.inFlight.kind != StopReplica && q.inFlight.items.Intersects(slots)) {
+	for b, q := range o.byBroker {
+		if q.up && o.LacksAny(b, slots) {
 			return false
 		}
 	}
 	return true
+}
+
+// LacksAny reports whether a registered broker has not confirmed the metadata of one of some partitions, or its LeaderAndIsr.
+func (o *Outbox) LacksAny(broker int32, slots *cluster.Slots) bool {
+	q := o.byBroker[broker]
+	return q.metadata.Intersects(slots) || q.leaderAndISR.Intersects(slots) ||
+		q.inFlight != nil && q.inFlight.kind != StopReplica && q.inFlight.items.Intersects(slots)
+}
+
+// Serves reports whether a broker answers, has its log of a partition open, and has not been told to stop it for its shutdown.
+func (o *Outbox) Serves(broker, slot int32) bool {
+	q := o.byBroker[broker]
+	return o.Answers(broker) && q.opened.Has(slot) && !(o.image.ShuttingDown(broker) && (q.stopReplica.Has(slot) || q.stopped.Has(slot)))
 }
 
 // AllUpToDate reports whether no connected broker has pending updates for a partition.

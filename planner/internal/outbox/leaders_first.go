@@ -28,16 +28,43 @@ type newEpochs struct {
 
 func (n *newEpochs) add(slot int32) { n.young.Add(slot) }
 
-// age drops the partitions whose followers have waited for long enough.
-func (n *newEpochs) age(now clock.Millis) {
+// age drops the partitions that have waited for long enough, except those for which awaitsBusy, if there is one, is true.
+func (n *newEpochs) age(now clock.Millis, awaitsBusy func(slot int32) bool) {
 	if now-n.began < leaderDelay {
 		return
 	}
 	n.began = now
+	if awaitsBusy != nil {
+		for slot := range n.old.AllExcept(&n.young) {
+			if awaitsBusy(slot) {
+				n.young.Add(slot)
+			}
+		}
+	}
 	if n.young.Len()+n.old.Len() > 0 {
 		n.old, n.young = n.young, n.old
 		n.young.Clear()
 	}
+}
+
+// ageEpochs ends the waits of brokers for each other at their time limit. The time of long requests does not count, nor that in which a
+// portion is held back.
+func (o *Outbox) ageEpochs() {
+	extends := o.progress.Portion != nil
+	for _, q := range o.byBroker {
+		extends = extends || o.now < q.busyUntil && (q.inFlight != nil || q.leaderAndISR.Len() > 0)
+	}
+	if !extends {
+		o.replaced.age(o.now, nil)
+		o.epochs.age(o.now, nil)
+		return
+	}
+	o.replaced.age(o.now, o.awaitsBusyPredecessor)
+	o.epochs.age(o.now, o.awaitsBusyLeader)
+}
+
+func (o *Outbox) isHeldBack(slot int32) bool {
+	return o.progress.Portion != nil && o.progress.Portion.Has(slot)
 }
 
 func (n *newEpochs) has(slot int32) bool { return n.young.Has(slot) || n.old.Has(slot) }
@@ -45,6 +72,12 @@ func (n *newEpochs) has(slot int32) bool { return n.young.Has(slot) || n.old.Has
 func (n *newEpochs) remove(slot int32) {
 	n.young.Remove(slot)
 	n.old.Remove(slot)
+}
+
+// awaitsBusyLeader reports whether a partition's followers go on waiting: its leader works through long requests, or waits itself.
+func (o *Outbox) awaitsBusyLeader(slot int32) bool {
+	_, p := o.image.At(slot)
+	return o.isHeldBack(slot) || o.replaced.has(slot) || o.isBusyBefore(p.State.Leader, slot)
 }
 
 // waitsForOther reports whether a partition's LeaderAndIsr to a broker has to wait for another broker: for the leader that it will follow, or if the

@@ -45,7 +45,7 @@ func (o *Outbox) newLeaders(b *cluster.Broker, q *brokerQueue) (Request, bool) {
 // metadataBeforeFollowing reports whether a broker is sent its metadata now, before the partitions that it will follow. During a controlled shutdown the
 // old leader rejects its clients. They have to find the new one before its connections close, so they hear of it as soon as it leads.
 func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
-	if !o.progress.ShutdownWaits || !q.knowsAll || q.leaderAndISR.Len() == 0 || q.metadata.Len() > manyPartitions ||
+	if !o.progress.ShutdownWaits || !q.knowsAll || !q.elected.Intersects(&q.leaderAndISR) || q.metadata.Len() > manyPartitions ||
 		!q.metadata.SubsetOf(&q.inMetadata) || q.metadata.Intersects(o.undecided) {
 		return false
 	}
@@ -97,20 +97,18 @@ func (o *Outbox) partOfMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 }
 
 // sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now.
-func (o *Outbox) sendableElections(broker int32, q *brokerQueue) (due []int32) {
+func (o *Outbox) sendableElections(broker int32, q *brokerQueue) []int32 {
 	if q.justRegistered {
 		return nil
 	}
+	var all sendable
 	for slot := range q.elected.AllExcept(o.undecided) {
 		if t, p := o.image.At(slot); o.canSend(broker, t, p) && !o.waitsForOther(broker, q, p) {
-			due = append(due, slot)
-			if len(due) == o.maxPartitionsFor(q) {
-				break
-			}
+			u := q.urgencyOf(broker, p)
+			all.slots[u] = append(all.slots[u], slot)
 		}
 	}
-	o.image.SortByName(due)
-	return due
+	return o.fillRequest(q, &all)
 }
 
 // metadataOf returns the next UpdateMetadata for some of a broker's pending partitions. more reports that it has no room for all of them.

@@ -2,9 +2,6 @@ package outbox
 
 import (
 	"testing"
-
-	"baton/epoch"
-	"baton/partition"
 )
 
 // electAfterFailure makes broker 1 the leader of t-0 in place of a broker that is offline.
@@ -31,21 +28,5 @@ func TestNewLeadersGoBetweenThePartsOfOverdueMetadata(t *testing.T) {
 		w.electAfterFailure()
 		w.answer(1)
 		w.want(1, want)
-	}
-}
-
-func TestAnOverdueRemovalIsSmallWhileNewLeadersArePending(t *testing.T) {
-	w := newWorld(t)
-	w.electAfterFailure()
-	for n := range int32(4 * manyPartitions) {
-		w.o.DeleteReplica(1, partition.ID{Topic: "x", Number: n}, epoch.LeaderDuringDelete, w)
-	}
-	for i := 0; i < 6 && len(w.codes) == 0; i++ {
-		w.electAfterFailure()
-		w.after(2 * metadataInterval)
-		w.answer(1)
-	}
-	if len(w.codes) != manyPartitions {
-		t.Errorf("the first StopReplica has %d replicas, want %d", len(w.codes), manyPartitions)
 	}
 }

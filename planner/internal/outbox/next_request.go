@@ -17,6 +17,7 @@ type Progress struct {
 	Pending       *cluster.Slots    // partitions that have to be decided
 	Sliced        bool              // too many partitions were pending to decide them in one step
 	Checking      *cluster.Slots    // partitions for which brokers are asked whether they have restarted
+	Portion       *cluster.Slots    // planned changes that are sent together, when the last one is written; nil: none
 	WritingTopics map[string]uint64 // not 0 for topics whose znodes are being written
 	ElectsLeaders bool              // partitions that have lost their leader are pending, or new leaders are being written
 	ShutdownWaits bool              // a broker waits for the answer to its ControlledShutdown
@@ -43,14 +44,16 @@ const manyPartitions = 250
 func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
 	o.progress, o.seq, o.requests, o.undecided = pr, pr.LastSeq, nil, pr.Writing
 	o.Flush()
-	o.epochs.age(o.now)
-	o.replaced.age(o.now)
-	if !o.bulk() && o.elected.Len() > 0 {
+	o.ageEpochs()
+	if o.elected.Len() > 0 && !o.bulk() && !o.anyBacklog() {
 		o.elected.Clear()
 	}
-	if pr.Sliced || pr.Checking.Len() > 0 {
+	if pr.Sliced || pr.Checking.Len() > 0 || pr.Portion != nil {
 		o.both.Copy(pr.Writing)
 		o.both.AddAll(pr.Checking)
+		if pr.Portion != nil {
+			o.both.AddAll(pr.Portion)
+		}
 		if pr.Sliced {
 			o.both.AddAll(pr.Pending)
 		}
@@ -94,6 +97,16 @@ func (o *Outbox) hasLastLeaders(q *brokerQueue) bool {
 // bulk reports whether there is more to decide than one step does, or many writes are in flight.
 func (o *Outbox) bulk() bool {
 	return o.progress.Sliced || o.progress.Writing.Len() > manyPartitions
+}
+
+// anyBacklog reports whether a broker that answers still has to be sent many new leader epochs.
+func (o *Outbox) anyBacklog() bool {
+	for id, q := range o.byBroker {
+		if min(q.changed.Len(), q.leaderAndISR.Len()-q.parked.Len()) > manyPartitions && o.Answers(id) {
+			return true
+		}
+	}
+	return false
 }
 
 // nextRequest chooses in this order: the list of live brokers, if the broker has none yet or lacks a leader that it is about to follow;
@@ -221,7 +234,7 @@ func (o *Outbox) finalStates(pending *cluster.Slots, whole bool) []int32 {
 	return limited(o, out)
 }
 
-// sendableLeaderAndISR returns the LeaderAndIsr entries that can be sent now, and whether one of them names a leader that is not in the broker's
+// sendableLeaderAndISR returns the entries of the next LeaderAndIsr, and whether one that can be sent now names a leader that is not in the broker's
 // list of live brokers. Entries that no longer apply are dropped. Those whose leader is offline wait for the election. Those with a write in
 // flight wait, too: ZooKeeper may already have more ISR members than the image, and a restarted leader that is sent the older ISR would
 // acknowledge records without them. They are sent after the write's result, or after the election that the leader's restart causes.
@@ -235,8 +248,8 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 	if o.stillAwaitsLeaders(broker, q) {
 		return nil, false, true
 	}
+	all := sendable{writesWait: o.progress.ShutdownWaits}
 	most, knowsAll := o.maxPartitionsFor(q), q.liveGeneration == o.liveGen
-	due = make([]int32, 0, min(max(q.leaderAndISR.Len()-q.parked.Len(), 0), most))
 	leads, waits := false, false
 	skipped := o.undecided
 	if q.parked.Len() > 0 {
@@ -253,15 +266,16 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 		if !ready {
 			continue
 		}
+		u := q.urgencyOf(broker, p)
 		if o.waitsForOther(broker, q, p) {
 			waits, q.lastWaiting = true, slot
+			all.writesWait = all.writesWait || u < noWriteWaits
 			continue
 		}
 		leads = leads || p.State.Leader == broker || q.stopsLeading(broker, p)
 		unknownLeader = unknownLeader || unknown
-		due = append(due, slot)
-		if len(due) == most {
-			break
+		if len(all.slots[u]) < most {
+			all.slots[u] = append(all.slots[u], slot)
 		}
 	}
 	if waits && !leads && o.awaitsLeaders(q) {
@@ -270,8 +284,7 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 	if !waits {
 		q.waitsForLeadersSince = 0
 	}
-	o.image.SortByName(due)
-	return due, unknownLeader, false
+	return o.fillRequest(q, &all), unknownLeader, false
 }
 
 // isSendable reports whether a LeaderAndIsr entry can be sent now, and whether its leader is missing in the broker's list of live brokers. An entry

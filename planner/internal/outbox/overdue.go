@@ -134,8 +134,7 @@ func (o *Outbox) nextLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, b
 	return Request{}, false
 }
 
-// removalsBeforeLeaderAndISR returns the due removals, except those of a replaced leader that has to be sent its successor. While new
-// leaders are pending, it returns only a few: a broker needs long for many.
+// removalsBeforeLeaderAndISR returns the due removals, except those of a replaced leader that has to be sent its successor.
 func (o *Outbox) removalsBeforeLeaderAndISR(broker int32, q *brokerQueue) []partition.ID {
 	checkedAt := q.removalsCheckedAt
 	due := slices.DeleteFunc(o.dueRemovals(broker, q), func(id partition.ID) bool {
@@ -144,9 +143,6 @@ func (o *Outbox) removalsBeforeLeaderAndISR(broker int32, q *brokerQueue) []part
 	})
 	if len(due) > 0 {
 		q.removalsCheckedAt = checkedAt // they are found again if isLeaderAndISRNext has only asked
-	}
-	if o.progress.ElectsLeaders || q.elected.Intersects(&q.leaderAndISR) {
-		return due[:min(len(due), manyPartitions)]
 	}
 	return due
 }

@@ -52,6 +52,7 @@ func (o *Outbox) QueueDecision(id partition.ID, p *cluster.Partition, from parti
 			continue
 		}
 		q.unsent.Add(p.Slot())
+		q.changed.Add(p.Slot())
 		if elected {
 			q.elected.Add(p.Slot())
 		}
@@ -112,12 +113,28 @@ func (o *Outbox) QueueReplicasOf(broker int32) {
 	}
 }
 
-// StopFollowers queues a StopReplica for the followers on a broker that is shutting down, so that they do not join the ISR again.
-func (o *Outbox) StopFollowers(broker int32) {
+// QueueShutdown queues what a broker's controlled shutdown changes without a decision: its followers that are not in sync stop, so that
+// they do not join the ISR again, and the metadata lists its replicas as offline. The other partitions follow their decisions.
+func (o *Outbox) QueueShutdown(broker int32) {
 	q := o.byBroker[broker]
 	for slot := range o.image.HostedBy(broker).All() {
-		if _, p := o.image.At(slot); q != nil && p.Known && p.State.Leader != broker && len(p.VisibleAssignment().Replicas) > 1 {
+		_, p := o.image.At(slot)
+		if !p.Known || p.State.ISR.Has(broker) && len(p.State.ISR) > 1 {
+			continue
+		}
+		o.QueueMetadata(p)
+		if q != nil && p.State.Leader != broker && len(p.VisibleAssignment().Replicas) > 1 {
 			q.stopReplica.Add(slot)
+		}
+	}
+}
+
+// StopFollowers queues a StopReplica for a partition's followers on brokers that are shutting down, while its next state is being written;
+// see stopsFirst.
+func (o *Outbox) StopFollowers(p *cluster.Partition) {
+	for _, b := range p.State.ISR {
+		if q := o.byBroker[b]; q != nil && b != p.State.Leader && o.image.ShuttingDown(b) {
+			q.stopReplica.Add(p.Slot())
 		}
 	}
 }

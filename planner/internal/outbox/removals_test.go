@@ -6,6 +6,8 @@ import (
 
 	"baton/epoch"
 	"baton/isr"
+	"baton/partition"
+	"baton/planner/internal/clock"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -126,4 +128,21 @@ func TestDeleteReplicaWaitsForALostLeaderAndISR(t *testing.T) {
 	w.want(2, "StopReplica delete t-0@-2")
 	w.answer(2, 0)
 	w.wantCodes(0)
+}
+
+func TestARemovalHasWhatTheBrokerDeletesInTime(t *testing.T) {
+	w := newWorld(t)
+	for n := range int32(2000) {
+		w.o.DeleteReplica(1, partition.ID{Topic: "x", Number: n}, epoch.LeaderDuringDelete, w)
+	}
+	w.step(nil)
+	var sizes []int
+	for range 3 { // the broker needs 1 ms for each log, half of what is assumed at first
+		sizes = append(sizes, len(w.last[1].Topics[0].Partitions))
+		w.after(clock.Millis(sizes[len(sizes)-1]))
+		w.answer(1)
+	}
+	if want := []int{200, 267, 320}; !slices.Equal(sizes, want) {
+		t.Errorf("the requests have %v replicas, want %v", sizes, want)
+	}
 }

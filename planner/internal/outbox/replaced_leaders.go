@@ -23,8 +23,9 @@ import (
 //     and writes with acks=all would wait for it; see leaders_first.go. It goes on leading until both connections are free. The race
 //     that remains can be avoided with a second leader epoch; see two_epochs.go.
 //
-// This delays the new leader for a limited time: like a new leader for its followers, a replaced one counts for leaderDelay to twice that, and until
-// the next tick. A broker that is not connected, or backs off after an error, does not count.
+// This delays the new leader for a limited time: like a new leader for its followers, a replaced one counts for leaderDelay to twice that,
+// and until the next tick, unless it is busy with long requests (costs.go). A broker that is not connected, or backs off after an error,
+// does not count.
 
 // noteLeader notes who leads a partition by a state that was read from ZooKeeper. Another controller has sent that to the broker. A broker that has
 // restarted since leads nothing yet.
@@ -119,13 +120,27 @@ func (o *Outbox) followsReplaced(p *cluster.Partition) bool {
 	return false
 }
 
+// awaitsBusyPredecessor is asked at the time limit, and reports whether a new leader goes on waiting because its predecessor works through
+// long requests. The predecessor then waits no longer for it, because two busy connections may never be free at the same time.
+func (o *Outbox) awaitsBusyPredecessor(slot int32) bool {
+	if o.isHeldBack(slot) {
+		return true
+	}
+	busy := slices.ContainsFunc(o.predecessors[slot], func(b int32) bool { return o.isBusyBefore(b, slot) })
+	if busy {
+		o.stayInSync.Remove(slot)
+	}
+	return busy
+}
+
 // staysUntilReplaced reports whether a replaced leader goes on leading until its successor can be sent a request in the same step.
 func (o *Outbox) staysUntilReplaced(broker int32, p *cluster.Partition) bool {
 	if o.hasEarlierEpoch(p.Slot()) {
 		return false
 	}
 	q := o.byBroker[p.State.Leader]
-	return o.replaced.has(p.Slot()) && !o.together.Has(p.Slot()) && p.State.ISR.Has(broker) && q != nil && q.up && o.now >= q.retryAt && q.leaderAndISR.Has(p.Slot())
+	return o.replaced.has(p.Slot()) && o.stayInSync.Has(p.Slot()) && !o.together.Has(p.Slot()) && p.State.ISR.Has(broker) &&
+		q != nil && q.up && o.now >= q.retryAt && q.leaderAndISR.Has(p.Slot())
 }
 
 // sendReplaced sends LeaderAndIsr to the replaced leaders that stay in the ISR and to their successors in one step, if the connections of both are free.
@@ -153,7 +168,8 @@ func (o *Outbox) sendReplaced() {
 			}
 		}
 		if len(brokers) == 1 || slices.ContainsFunc(brokers, func(b int32) bool {
-			return !free[b] || len(due[b]) == o.maxPartitionsFor(o.byBroker[b]) || !o.canSend(b, t, p)
+			q := o.byBroker[b]
+			return !free[b] || len(due[b]) == min(o.maxPartitionsFor(q), q.roomFor(changeState, requestTime)) || !o.canSend(b, t, p)
 		}) {
 			continue
 		}

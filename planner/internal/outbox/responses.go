@@ -98,6 +98,7 @@ func (o *Outbox) Answered(e Response) []Fact {
 func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
 	out := q.inFlight
 	q.inFlight, q.lastAnswered = nil, out.seq
+	q.measure(out.load, o.now-out.sentAt)
 	switch out.kind {
 	case UpdateMetadata:
 		q.liveGeneration, q.liveBrokers, q.failures = out.liveGeneration, out.liveBrokers, 0
@@ -182,6 +183,10 @@ func (o *Outbox) stopReplicaReplied(e Response, q *brokerQueue, out *outstanding
 func (o *Outbox) leaderAndISRReplied(e Response, q *brokerQueue, out *outstanding) {
 	o.leaderAndISRAccepted(e, q, out)
 	q.justRegistered = false
+	current := out.items.Clone()
+	current.RemoveAll(&q.leaderAndISR)
+	q.changed.RemoveAll(&current)
+	q.elected.RemoveAll(&current)
 	codes, accepted := map[int32]int16{}, cluster.Slots{}
 	for _, a := range e.Partitions {
 		p := o.image.Partition(a.ID)

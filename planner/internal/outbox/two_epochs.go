@@ -16,7 +16,8 @@ import (
 //  2. When it has answered, the successor is sent the current epoch.
 //  3. When the successor has answered, all followers are sent the current epoch. That ends the back-off.
 //
-// The time limits are those of replaced_leaders.go and leaders_first.go. Jobs, drains and the auto leader rebalance write two epochs.
+// The time limits are those of replaced_leaders.go and leaders_first.go. Jobs, drains, the auto leader rebalance and
+// elections of several portions write two epochs.
 
 // keepEarlierEpoch keeps the state that a new leader epoch has replaced, if it can serve as that earlier epoch.
 func (o *Outbox) keepEarlierEpoch(p *cluster.Partition, from partition.State) {

@@ -1,0 +1,248 @@
+package planner_test
+
+import (
+	"testing"
+
+	"baton/internal/model/waits"
+	"baton/isr"
+	"baton/planner"
+)
+
+// expectLeadersFirst checks that no follower was sent a new leader epoch before its leader had answered.
+func (c *slowCluster) expectLeadersFirst(replaced int32) {
+	c.Helper()
+	for n, d := range c.deliveries() {
+		for b, r := range d.to {
+			if b != d.leader && b != replaced && r.at < d.to[d.leader].answeredAt {
+				c.Fatalf("partition %d: follower %d was sent its state at %d, and its leader has answered at %d", n, b, r.at, d.to[d.leader].answeredAt)
+			}
+		}
+	}
+}
+
+func TestAfterACrashNewLeadersAndTheirMetadataGoFirst(t *testing.T) {
+	c := newSlowCluster(t, 0)
+	began := c.now
+	c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2)})
+	c.run(10_000)
+	c.expectLeadersFirst(0)
+	var moved, all planner.Millis
+	for n, d := range c.deliveries() {
+		all = max(all, d.last-began)
+		if n%3 == 2 {
+			moved = max(moved, d.last-began, d.metadata-began)
+		}
+	}
+	// Each broker needs 700 ms for the partitions with a new leader, and 2,100 ms for all.
+	if moved > 1400 || all > 2500 || c.longestRequest(0) > 500 {
+		t.Errorf("new leaders work after %d ms, all partitions after %d ms, and a request takes %d ms", moved, all, c.longestRequest(0))
+	}
+}
+
+func TestRequestsFollowTheSpeedOfTheirBroker(t *testing.T) {
+	for _, perLog := range []float64{4, 15, 60} {
+		c := newSlowCluster(t, 0)
+		c.perLog = perLog
+		c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("new", 1000)}})
+		c.run(planner.Millis(2000 + 1100*perLog))
+		logs := 0
+		for _, r := range c.sent {
+			if r.Kind == planner.LeaderAndISR {
+				logs += len(r.Topics[0].Partitions)
+			}
+		}
+		if longest := c.longestRequest(12); logs != 3000 || longest < 300 || longest > 500 {
+			t.Errorf("%v ms for a log: %d logs, and the longest request takes %d ms", perLog, logs, longest)
+		}
+	}
+}
+
+func TestACrashDoesNotWaitForACreation(t *testing.T) {
+	afterCrash := func(creates bool) planner.Millis {
+		c := newSlowCluster(t, 0)
+		if creates {
+			c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("new", 1000)}})
+		}
+		c.run(3000)
+		began := c.now
+		c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2)})
+		c.run(30_000)
+		c.expectLeadersFirst(0)
+		return c.lastDelivery(began)
+	}
+	if alone, beside := afterCrash(false), afterCrash(true); beside > alone+800 {
+		t.Errorf("writes return after %d ms, and after %d ms during a creation", alone, beside)
+	}
+}
+
+func TestAControlledShutdownGoesInPortions(t *testing.T) {
+	for _, factor := range []float64{1, 2} {
+		c := newSlowCluster(t, 0)
+		c.factor = factor
+		c.shutDown(3)
+		c.run(waits.PlannedChangesMS)
+		c.expectLeadersFirst(3)
+		for n, d := range c.deliveries() {
+			if n%3 == 2 && d.to[3].at > d.to[d.leader].at || d.to[d.leader].answeredAt > c.replied {
+				t.Fatalf("partition %d: its leader has changed before the old one knew, or after the shutdown was answered", n)
+			}
+		}
+		if longest := c.longestOutage(slowPartitions); longest > 900 || c.led(3) > 0 {
+			t.Errorf("factor %v: a partition takes no writes for %d ms, and broker 3 leads %d", factor, longest, c.led(3))
+		}
+	}
+}
+
+func TestPreferredLeadersReturnInPortions(t *testing.T) {
+	for _, automatic := range []bool{false, true} {
+		c := newSlowCluster(t, 3)
+		if automatic {
+			c.after(0, planner.SettingsChanged{Settings: planner.Settings{RetryAfter: 1000, AutoRebalance: true, RebalanceEvery: 300_000}})
+		} else {
+			c.after(0, planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 60_000}})
+		}
+		c.run(waits.PlannedChangesMS)
+		for n, d := range c.deliveries() {
+			if stops := d.to[(n+1+n/3%2)%3+1]; stops.at < d.to[3].answeredAt {
+				t.Fatalf("partition %d: the replaced leader follows before its successor leads, and would wait for a second", n)
+			}
+		}
+		if longest := c.longestOutage(slowPartitions / 3); longest > 800 || c.led(3) != slowPartitions/3 {
+			t.Errorf("automatic %v: a partition takes no writes for %d ms, and broker 3 leads %d", automatic, longest, c.led(3))
+		}
+	}
+}
+
+// The pace protects only partitions that work. Whatever goes wrong, the rest is written at once, as by Kafka's controller.
+func TestPortionsEnd(t *testing.T) {
+	for name, tc := range map[string]struct {
+		trouble func(*slowCluster)
+		within  planner.Millis
+	}{
+		"the stopping broker is killed": {func(c *slowCluster) { c.after(0, planner.ChannelDown{Broker: 3, Conn: 3}) }, 700},
+		"the stopping broker hangs":     {func(c *slowCluster) { c.silent = 3 }, 2*waits.SilentBrokerMS + 500},
+		"another broker hangs":          {func(c *slowCluster) { c.silent = 1 }, 2*waits.SilentBrokerMS + 500},
+		"another broker is offline":     {func(c *slowCluster) { c.after(0, planner.BrokersChanged{Brokers: slowBrokers(2, 3)}) }, 300},
+		"ZooKeeper is very slow":        {func(c *slowCluster) { c.commit = 2100 }, waits.PlannedChangesMS + 4*2100},
+		"all brokers are very slow":     {func(c *slowCluster) { c.factor = 25 }, waits.PlannedChangesMS + waits.SilentBrokerMS},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newSlowCluster(t, 0)
+			c.shutDown(3)
+			if c.run(50); c.led(3) < slowPartitions/6 {
+				t.Fatalf("broker 3 leads only %d partitions after the first portion", c.led(3))
+			}
+			tc.trouble(c)
+			if c.run(tc.within); c.led(3) > 0 {
+				t.Errorf("broker 3 still leads %d partitions", c.led(3))
+			}
+			if c.run(waits.ShutdownMS + 500 + 3*c.commit); c.replied == 0 {
+				t.Error("the shutdown has no answer")
+			}
+		})
+	}
+}
+
+// The time that an overloaded broker needs for any request says nothing about how large requests should be.
+func TestRequestsDoNotShrinkInVain(t *testing.T) {
+	for _, fixed := range []float64{100, 200, 400} {
+		c := newSlowCluster(t, 0)
+		c.fixed = fixed
+		began := c.now
+		c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2)})
+		c.run(60_000)
+		crash := c.lastDelivery(began)
+		c = newSlowCluster(t, 0)
+		c.fixed = fixed
+		c.shutDown(3)
+		c.run(60_000)
+		if crash > 2500+10*planner.Millis(fixed) || c.replied-began > 3000+25*planner.Millis(fixed) {
+			t.Errorf("%v ms for each request: a crash takes %d ms, and a shutdown %d ms", fixed, crash, c.replied-began)
+		}
+	}
+}
+
+func TestAShutdownIsNotHeldUpByOtherWork(t *testing.T) {
+	for name, work := range map[string]func(*slowCluster){
+		"a broker without replicas hangs": func(c *slowCluster) { c.silent = 4 },
+		"a large topic is being created": func(c *slowCluster) {
+			c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("new", 1000)}})
+		},
+	} {
+		c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
+		work(c)
+		c.run(500)
+		c.shutDown(3)
+		if c.run(5500); c.replied == 0 {
+			t.Errorf("%s: the shutdown has no answer, and broker 3 leads %d partitions", name, c.led(3))
+		}
+	}
+}
+
+func TestAFollowerThatIsStoppedLeavesTheISRAtOnce(t *testing.T) {
+	const n = slowPartitions - 3
+	c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.States[n].State.ISR = isr.Set{1, 2} })
+	began := c.now
+	c.after(0, planner.Call{Token: 7, Body: planner.AlterPartition{Broker: 1, BrokerEpoch: 101, Version: 1, Items: []planner.AlterItem{
+		{Topic: "busy", Number: n, Request: isr.AlterRequest{LeaderEpoch: 1, PartitionEpoch: 1, ISR: isr.Set{1, 2, 3}}}}}})
+	c.shutDown(3)
+	c.run(10_000)
+	if took := c.deliveries()[n].last - began; took > 400 {
+		t.Errorf("writes wait for the stopped follower for %d ms", took)
+	}
+}
+
+func TestASmallElectionDoesNotWaitForOtherWork(t *testing.T) {
+	const n = slowPartitions - 1
+	for name, work := range map[string]func(*slowCluster){
+		"a deletion": func(c *slowCluster) { c.after(0, planner.WorkChanged{Deleting: []string{"old"}}) },
+		"a large election": func(c *slowCluster) {
+			var others []int32
+			for other := int32(2); other < n; other += 3 {
+				others = append(others, other)
+			}
+			c.elect(others...)
+		},
+	} {
+		for _, after := range []planner.Millis{50, 700, 1000, 1700} {
+			c := newSlowCluster(t, 3, withOldTopic)
+			work(c)
+			c.run(after)
+			began := c.now
+			c.elect(n)
+			c.run(30_000)
+			if d := c.deliveries()[n]; d.last-began > 2000 || d.to[2].at > d.to[3].at {
+				t.Errorf("%d ms after %s: it takes %d ms; the old leader is told at %d, and the new one at %d",
+					after, name, d.last-began, d.to[2].at, d.to[3].at)
+			}
+		}
+	}
+}
+
+func TestFollowersWaitWhileTheReplacedLeaderIsBusy(t *testing.T) {
+	c := newSlowCluster(t, 0)
+	topic := slowTopic("new", 100)
+	for i := range topic.Partitions {
+		topic.Partitions[i].Assignment.Replicas = []int32{3}
+	}
+	c.perLog = 60
+	c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{topic}})
+	c.run(50)
+	c.shutDown(3)
+	c.run(30_000)
+	c.expectLeadersFirst(3)
+}
+
+func TestNewLeadersStayUrgentAfterALostConnection(t *testing.T) {
+	c := newSlowCluster(t, 0)
+	began := c.now
+	c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2)})
+	c.after(250, planner.ChannelDown{Broker: 1, Conn: 1})
+	c.after(251, planner.ChannelUp{Broker: 1, Epoch: 101, Conn: 11})
+	c.run(10_000)
+	for n, d := range c.deliveries() {
+		if took := d.to[d.leader].answeredAt - began; n%3 == 2 && took > 800 {
+			t.Fatalf("partition %d has its new leader after %d ms", n, took)
+		}
+	}
+}
