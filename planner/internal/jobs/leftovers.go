@@ -17,7 +17,7 @@ import (
 // before their logs are deleted. After that only the steps record where these may be, so the job does not end before they are deleted.
 type jobLeftovers struct {
 	unchecked map[int32][]int    // by broker: the steps of which the last controller may have left a log there; see also diskMoves.load
-	deleting  map[int]api.Millis // by step: since when its logs are being deleted; a hand-back waits for these, too
+	deleting  map[int]api.Millis // by step, also from releaseChange: since when its logs are being deleted; a hand-back waits for them
 }
 
 // protectLeftovers lets the next claim tell the job from one in a backup of ZooKeeper (kernel/history_backups.go). Such a job may have got

@@ -51,8 +51,8 @@ type laneKey struct {
 	moves    bool // between the disks of the receiver
 }
 
-// internalLane has the steps of __consumer_offsets and __transaction_state that are no repairs. Their new leaders have to load groups
-// or transactions, so startSteps runs this lane last, one step at a time. In any other lane they would run together.
+// internalLane has the reassignments of __consumer_offsets and __transaction_state that are no repairs. Their new leaders have to load
+// groups or transactions, so startSteps runs this lane last, one step at a time. In any other lane they would run together.
 var internalLane = laneKey{urgency: job.Ordinary + 1}
 
 // isRepair is as of the last ranking, and chooses the limits for hasRoom. A change that is tried finds out for itself whether it repairs.
@@ -198,7 +198,8 @@ func (ls *lanes) count(l *lane, n int) {
 }
 
 // next returns the steps that this round looks at in some lanes, in their order. startSteps calls it for the lanes that have room, and
-// perhaps again for internalLane. passedSteps relies on the order by urgency.
+// perhaps again for internalLane. passedSteps relies on the order by urgency. Within one urgency the steps keep the job's order, which may
+// be the only one that fits the disks: tryCopies keeps space free only for steps that it has already tried.
 func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
 	var open []*lane
 	for _, l := range ls.all {
