@@ -31,6 +31,8 @@ const (
 	findsGap = 70 * time.Second
 	// stallIsForgotten is how long after its end a stall may still be the reason for an election.
 	stallIsForgotten = 10 * time.Second
+	// stallIsNoticed is from when on Baton knows that a stall began before a drain: the next sample has been sent, and has timed out.
+	stallIsNoticed = 15 * time.Second
 	// writesResume is enough for an election, for a follower to join the ISR, and for the producer's time-out.
 	writesResume = 25 * time.Second
 )
@@ -134,7 +136,7 @@ func (w *watch) replacedBrokers(ctx context.Context) (ids []int32) {
 
 func (w *watch) isReplaced(d *snapshot.Document, s *server) bool {
 	state := d.BrokerState(s.b.ID())
-	drainedMeanwhile := s.drainedAt.Load() > s.stalledAt.Load()+int64(stallIsForgotten)
+	drainedMeanwhile := s.drainedAt.Load() > s.stalledAt.Load()+int64(stallIsNoticed)
 	return s.isStalled() && state.Is(brokerstate.Stalled) && (state.Is(brokerstate.Demoted) || drainedMeanwhile)
 }
 
