@@ -56,7 +56,8 @@ func (js *Jobs) skipUnwanted() {
 }
 
 // skipIfUnwanted skips a step that has lost its reason, unless a broker may be copying for it. A running change finishes, and changeEnded
-// calls this again for the rest of its step, in any job. A step that is being prepared is released by its kind's next advance.
+// calls this again for the rest of its step, in any job. A step that is being prepared is released by its kind's next advance. i may be a
+// move between disks, or a step that js.job.Steps lacks (isApproved).
 func (js *Jobs) skipIfUnwanted(i int) {
 	r := js.run
 	if a := r.active[i]; r.states[i] != job.StepWaiting || a != nil && r.runs(a) {

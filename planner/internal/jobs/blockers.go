@@ -15,14 +15,17 @@ import (
 
 // blocker is why a step does not start now. Without a kind, nothing blocks it.
 type blocker struct {
-	kind   job.WaitKind
-	broker int32  // it has to be -1 if it is about none, because 0 is a broker id
+	kind job.WaitKind
+	// broker has to be -1 if it is about none, because 0 is a broker id. If it is a receiver, repairs come to avoid it (noteBlocker).
+	broker int32
 	why    string // the rest of a sentence about the broker, or else about the partition
-	lasts  bool   // only an operator can end it; it becomes Wait.NeedsOperator
+	// lasts: only an operator can end it, so the verdict has a problem. reportWait assumes that of any WaitReceiver after giveUpAfter.
+	lasts  bool
 	advice advice
 }
 
-// notYet is the kind of a blocker that ends by itself as the job goes on, such as a limit. It is not reported.
+// notYet is the kind of a blocker that ends by itself as the job goes on, such as a limit. It is not reported. Later steps leave room for
+// such a step, and internalLane waits for it, so a cause that may last needs another kind.
 const notYet job.WaitKind = "not yet"
 
 var blockedForNow = blocker{kind: notYet}
@@ -42,7 +45,8 @@ func (js *Jobs) blockedByZnodes(s *job.Step, p *cluster.Partition) blocker {
 }
 
 // blockedByPartition returns the condition of a step's partition, and what keeps the rest of the step from starting there. The rules are in
-// job.Step.Obstacle, which proposals share. endIfForbidden applies some of them to a running change.
+// job.Step.Obstacle, which proposals share. endIfForbidden applies some of them to a running change. Its blocker holds up all changes of
+// the step, so a cause that concerns one receiver belongs in blockedByReceiver.
 func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condition, blocker) {
 	if block := js.blockedByZnodes(s, p); block.blocks() {
 		return job.Condition{}, block
@@ -74,7 +78,8 @@ func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condi
 }
 
 // blockedByReceiver returns why the receiver of a change cannot take its copy, as far as the image shows that. chooseDir checks the space.
-// hasOtherReceiver also asks this of changes that are only considered, so it must have no effect.
+// hasOtherReceiver also asks this of changes that are only considered, so it must have no effect. It has to block what endIfReceiverIsLost
+// takes back, and offline brokers, which blockedByLogs does not expect.
 func (js *Jobs) blockedByReceiver(a *activeChange, p *cluster.Partition) blocker {
 	im := js.env.Image
 	for _, b := range a.Receivers() {
@@ -105,6 +110,7 @@ func blockedByLeftover(broker int32) blocker {
 
 // blockedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers. It also has a
 // receiver's old log of the partition deleted. A repair does not wait for a broker that fails to answer, unless that is its receiver.
+// chooseDir and hasLostDir need the receiver's answer, too, so no exception here starts a copy without it.
 func (js *Jobs) blockedByLogs(a *activeChange) (block blocker) {
 	for _, b := range slices.Concat(a.Before, a.Receivers()) {
 		receives := !slices.Contains(a.Before, b)
@@ -131,7 +137,8 @@ func (js *Jobs) needsForgottenBroker(block blocker) bool {
 }
 
 // reportOrSkip reports the blocker of a step that was tried, or of a move that its broker refuses; never one of the kind notYet. Of each
-// kind, the first step of a round gives the text. No step waits for a forgotten broker.
+// kind, the first step of a round gives the text. No step waits for a forgotten broker. noSpace leaves why empty if its kind has been
+// reported.
 func (js *Jobs) reportOrSkip(i int, block blocker) {
 	s := &js.job.Steps[i]
 	var brokers []int32

@@ -27,16 +27,16 @@ type activeChange struct {
 	activeStep
 	// copies has at most one entry, unless an earlier release or another tool has started the reassignment.
 	copies []*activeCopy
-	sender int32 // the leader
+	sender int32 // the leader, or isr.NoLeader; unset before measureSender
 	large  bool  // it is no small replica, and so needs a throttle; an active change never becomes small
-	repair bool  // its step restores redundancy
-	halted bool  // it waits for a broker, so it does not count against the limits
+	repair bool  // its step restores redundancy; each round finds that again
+	halted bool  // it waits for a broker, so it does not count against the limits, and a hand-back may take its throttle
 	// briefBelow is set if it counts as small to save notifications: the size from which it is large after all.
 	briefBelow int64
 	inherited  bool // the job that this one has replaced has started it, and it is no change of this job's step
 
-	copiedAt api.Millis // since when its copies are in the ISR; 0 if they are not
-	whyEnd   string     // in the phases ending and asking
+	copiedAt api.Millis // since when its copies are in the ISR; 0 if they are not, or if it is small
+	whyEnd   string     // in the phases ending and asking, and after its release; empty without a reason to end
 }
 
 // activeCopy is a new replica of an active change.
@@ -48,9 +48,9 @@ type activeCopy struct {
 	lacked     int64  // the distance to its leader that it has to beat, in bytes
 	lackedAt   api.Millis
 	inSync     bool
-	unlisted   bool // it is in sync, and its entry has left the topic's list
+	unlisted   bool // it is in sync, and the topic's list has no entry of the job for it
 	unlistedAt api.Millis
-	offlineAt  api.Millis // when its broker was last seen offline
+	offlineAt  api.Millis // when it was last seen offline; endIfIdle gives it time after that
 }
 
 func (a *activeChange) entry(c *activeCopy) job.Replica {
@@ -75,7 +75,8 @@ func (js *Jobs) activateChange(a *activeChange, first phase) {
 }
 
 // adoptChange follows a reassignment that this run has not started: at load, or when the topic's znode shows one. No blocker or limit
-// applies to it. supervise finds its sender and whether it repairs.
+// applies to it. supervise finds its sender and whether it repairs. measureSender can only make it large, never small, and a large change
+// gets a throttle although it runs already.
 func (js *Jobs) adoptChange(i int, p *cluster.Partition) {
 	s := &js.run.steps[i]
 	a := js.newChange(i, js.job.ChangeOf(s, p.Assignment))
@@ -86,7 +87,8 @@ func (js *Jobs) adoptChange(i int, p *cluster.Partition) {
 }
 
 // releaseChange forgets a change, whether it has started or not. It cancels no reassignment, and leaves the step's state alone, so a
-// waiting step is tried again. If the change had a reason to end early, the job's end waits for the deletion of its logs.
+// waiting step is tried again. If the change had a reason to end early, the job's end waits for the deletion of its logs. It must not clear
+// whyEnd or the copies, which changeEnded reads afterwards.
 func (js *Jobs) releaseChange(a *activeChange) {
 	r := js.run
 	r.changes = slices.DeleteFunc(r.changes, func(other *activeChange) bool { return other == a })
@@ -174,8 +176,9 @@ func (js *Jobs) setPlaced(i int, p *cluster.Partition) {
 	}
 }
 
-// advance compares each active change with the state of its step, which refresh has just taken from the topic's znode. The step waits
-// again after each change that is not its last, so a change that has started and does not run any more is over.
+// advance compares each active change with the state of its step, which refresh has just taken from the topic's znode. The step waits again
+// after each change that is not its last, so a change that has started and does not run any more is over. It is released before
+// changeEnded, because skipIfUnwanted spares a change that is still active.
 func (k reassignments) advance() {
 	r := k.run
 	for _, a := range slices.Clone(r.changes) {
@@ -203,7 +206,7 @@ func (k reassignments) advance() {
 // prepare starts the reassignment when the directory is chosen and the brokers have had time to read the throttle. If the change could not
 // be chosen any more, the step waits again. tryCopies calls it at once, and advance in each later round. It repeats the checks of
 // tryCopies, except for the limits, the budget, the rate and the space, of which the change has its share already. The next try reports the
-// blocker.
+// blocker. So a check that the try lacks would have the change chosen and released in each round, without a report.
 func (js *Jobs) prepare(a *activeChange, p *cluster.Partition) {
 	rest, _ := js.restOf(a.index)
 	cond, block := js.blockedByPartition(rest, p)
@@ -236,7 +239,8 @@ func (js *Jobs) mayRequest(a *activeChange) bool {
 }
 
 // afterRequest returns the function that gets the result of a start or an early end, after the round. It leads to one of two phases. An
-// early end is also accepted if it has changed nothing, so only advance decides that a change is over.
+// early end is also accepted if it has changed nothing, so only advance decides that a change is over. It cannot report a wait outside of a
+// round, so mayRequest does.
 func (js *Jobs) afterRequest(a *activeChange, accepted, refused phase) func(*kernel.Rejection) {
 	return func(err *kernel.Rejection) {
 		switch {

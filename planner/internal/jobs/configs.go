@@ -13,10 +13,10 @@ import (
 // way. They arrive between rounds, and each round calls findListed before it advances or starts a step. throttle_rules.go draws the
 // consequences. All listed replicas of a broker share its rate, which is why the job's rate would slow those that another tool has listed.
 
-// foundThrottles is what ZooKeeper has, whichever tool has set it.
+// foundThrottles is what ZooKeeper has, whichever tool has set it. throttleWritten adds the job's own writes at once.
 type foundThrottles struct {
 	job.Configs
-	reading bool
+	reading bool                  // more parts follow; until then no rate is written, a hold waits, and the job does not end
 	setAt   map[string]api.Millis // by entity: when a list has changed or a rate has appeared, plus the brokers' delay
 
 	changed map[string]bool         // topics whose lists have to be compared with their replicas
@@ -126,7 +126,7 @@ func (js *Jobs) findListed() {
 }
 
 // listedByOthers returns the broker of each replica that a topic's list covers without the job. Leaders count, because they may become
-// followers.
+// followers. It is asked again only after listChanged, so neither it nor isForeignEntry can depend on leaders, ISRs or rates.
 func (js *Jobs) listedByOthers(topic string) (brokers []int32) {
 	t, list := js.env.Image.Topic(topic), js.found.List(job.Follower, topic)
 	if t == nil {
@@ -157,6 +157,7 @@ func (js *Jobs) isForeignEntry(topic string, r job.Replica) bool {
 func (js *Jobs) hasForeignRate(broker int32) bool { return js.isForeign(&job.Throttle{Broker: broker}) }
 
 // isForeign reports whether another tool has set the rate that a throttle would change. The job never overwrites or removes such a rate.
+// The write checks that again in job.Throttle.Apply, so an exception that is only made here overwrites nothing.
 func (js *Jobs) isForeign(t *job.Throttle) bool {
 	value, own := js.found.Of(t.Entity())[t.Key()], js.throttles.all[t.ID()]
 	return value != "" && (own == nil || own.IsForeign(value))

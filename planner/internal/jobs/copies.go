@@ -16,7 +16,8 @@ import (
 // repair replaces the step (held_up.go).
 
 const (
-	// stuckAfter is how long a running step may go without progress before it is reported.
+	// stuckAfter is how long a running step may go without progress before it is reported. It has to be below giveUpAfter, or the change is
+	// taken back first. waitsForLoad uses it, too. The verdict and a metric's help have it in words.
 	stuckAfter api.Millis = 10 * 60_000
 	// compareEvery is how often a copy that is reported gets a new distance to beat, so that the report ends when it catches up again.
 	compareEvery api.Millis = 60_000
@@ -24,7 +25,8 @@ const (
 
 // measure updates a running change from the image and from the last answers of its brokers. supervise calls it in each round, before it
 // looks for a reason to end. The rest of the round relies on it: a halted change leaves its place in the limits to others, wantThrottles
-// unlists a copy that is in sync, and awaitsUnthrottling counts from unlistedAt.
+// unlists a copy that is in sync, and awaitsUnthrottling counts from unlistedAt. A halted change with a leader must keep its grownAt,
+// because endIfIdle is the only limit of its wait.
 func (js *Jobs) measure(x runningChange) {
 	a, now, copying := x.activeChange, js.env.Now, false
 	js.measureSender(a, x.p, sizesEvery)
@@ -72,7 +74,8 @@ func (js *Jobs) measureCopy(a *activeChange, c *activeCopy, l job.Log) {
 }
 
 // measureSender takes the size and the traffic from the leader's last answer, and asks it again if that is older than every. tryCopies
-// calls it before the start, too, because large decides about the limits and the throttle.
+// calls it before the start, too, because large decides about the limits and the throttle. large must stay set, or a running copy would
+// lose its throttle, and its end would not wait for that.
 func (js *Jobs) measureSender(a *activeChange, p *cluster.Partition, every api.Millis) {
 	a.sender = p.State.Leader
 	if l, ok := js.pollLog(a.sender, a.ID(), every); ok {
@@ -89,7 +92,8 @@ func (js *Jobs) stuck(a *activeStep) bool {
 }
 
 // reportCopies reports why a running change does not advance. It only reports: endIfIdle enforces the times that the texts name. While a
-// change waits for its early end, it is called only if that is halted or stuck, and the job is not being cancelled or handed back.
+// change waits for its early end, it is called only if that is halted or stuck, and the job is not being cancelled or handed back. Each of
+// these waits hides the time left, and one that needs an operator is a problem in the verdict.
 func (js *Jobs) reportCopies(x runningChange) {
 	a, cond := x.activeChange, x.cond
 	if cond.Leader == isr.NoLeader {

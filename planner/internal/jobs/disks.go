@@ -18,14 +18,17 @@ import (
 // job.StartBelow, and is taken back above job.TakeBackAbove.
 
 const (
-	// sizesEvery is how often the brokers of running steps and the next receivers are asked for their logs, and idleSizesEvery how often the
-	// other brokers of the next steps are. After sizesValid an answer is not used any more.
+	// sizesEvery is how often the brokers of running steps and the next receivers are asked for their logs, and idleSizesEvery how often
+	// the other brokers of the next steps are. After sizesValid an answer is not used any more. Only answers show that a copy grows, so
+	// sizesEvery has to stay well below heldUpAfter. advances and measureMove also take sizesValid for the time in which a copy has to
+	// advance.
 	sizesEvery     api.Millis = 10_000
 	idleSizesEvery api.Millis = 30_000
 	sizesValid     api.Millis = 60_000
 	// sizesRetry is the pause after a request that has failed.
 	sizesRetry api.Millis = 2_000
-	// freedAfter is how long the files of a deleted log count as used. Brokers keep them for a minute, and do not report them.
+	// freedAfter is how long the files of a deleted log count as used. Brokers keep them for a minute, and do not report them. Steps wait
+	// as long for space before they overtake each other (lanes.endRound).
 	freedAfter api.Millis = 120_000
 	// chooseAgainAfter is how long a broker that has refused AlterReplicaLogDirs chooses the directories itself.
 	chooseAgainAfter api.Millis = 60_000
@@ -37,8 +40,8 @@ type brokerDisks struct {
 	asking     uint64       // the Seq of the open request, 0 if there is none
 	askedAt    api.Millis
 	load       *job.Load
-	loadAt     api.Millis // when it was requested
-	answeredAt api.Millis
+	loadAt     api.Millis // when it was requested, so it shows all that the broker has done before; measureMove relies on that
+	answeredAt api.Millis // prepareMove needs an answer that has just arrived
 	movedAt    api.Millis // when an answer last showed that the moves between its disks have come nearer to their end
 
 	failure      string // why the last request has failed
@@ -65,7 +68,8 @@ type deletedLogs struct {
 }
 
 // pollLoad returns the last answer of a broker, or nil if there is no recent one or the broker is offline. It asks again if that is older
-// than every. Callers rely on js.disks[id] and its load after a result other than nil.
+// than every. Callers rely on js.disks[id] and its load after a result other than nil. Asking has a price: if the broker keeps failing,
+// waitsForLoad may slow the whole job.
 func (js *Jobs) pollLoad(id int32, every api.Millis) *job.Load {
 	b := js.env.Image.Broker(id)
 	if b == nil {
@@ -160,7 +164,8 @@ func (js *Jobs) LogDirFailed(broker int32) {
 }
 
 // hasLostDir reports whether the directory that was chosen for a copy has failed since. The broker would take another one, however full.
-// Without a recent answer, it counts as failed. Only prepare asks; for a running copy, endIfReceiverIsLost does.
+// Without a recent answer, it counts as failed. Only prepare asks; for a running copy, endIfReceiverIsLost does. chooseDir has to refuse
+// the same, or the change is chosen and released in each round.
 func (js *Jobs) hasLostDir(a *activeChange) bool {
 	return slices.ContainsFunc(a.copies, func(c *activeCopy) bool {
 		l := js.pollLoad(c.broker, sizesEvery)
@@ -169,7 +174,8 @@ func (js *Jobs) hasLostDir(a *activeChange) bool {
 }
 
 // catchingUp returns by how much each directory of a broker grows until its replicas are in sync and its future logs complete, without the
-// copies of the job. It is computed once for each answer, and reservedOn adds it.
+// copies of the job. It is computed once for each answer, and reservedOn adds it. The future logs of the job's own moves have to count,
+// because diskMoves.reserved leaves them out.
 func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 	byDir := map[string]int64{}
 	for id, l := range load.Logs {
@@ -215,7 +221,8 @@ func (js *Jobs) hasShown(b *cluster.Broker, id partition.ID) (shown bool) {
 	return shown
 }
 
-// deletedUnseen counts a deleted log that no answer has shown. Its directory is unknown, so it counts on each disk.
+// deletedUnseen counts a deleted log that no answer has shown. Its directory is unknown, so it counts on each disk. At load, it is called
+// for each replica that the job has ever removed.
 func (js *Jobs) deletedUnseen(broker int32, bytes int64) {
 	until := js.env.Now + freedAfter
 	logs := slices.DeleteFunc(js.run.unseen[broker], func(d deletedLogs) bool { return d.until <= js.env.Now })
@@ -237,7 +244,8 @@ func (js *Jobs) undeleted(logs []deletedLogs) (out []job.Reserved) {
 }
 
 // reservedOn returns the space on a broker that is taken, and that its last answer does not show. Copies count with their full size, from
-// the phase preparing on. It needs an answer from pollLoad. Only starts use it; tooFull does not.
+// the phase preparing on. It needs an answer from pollLoad. Only starts use it; tooFull does not. prepareMove relies on it to include the
+// move that asks.
 func (js *Jobs) reservedOn(broker int32) []job.Reserved {
 	x, r := js.disks[broker], js.run
 	out := append(js.undeleted(x.deleted), x.behind...)
@@ -261,6 +269,7 @@ func (x *brokerDisks) notShown(id partition.ID, whole job.Reserved) job.Reserved
 	return whole
 }
 
+// reserved includes halted changes, unlike countChange, because they continue without another check of the space.
 func (k reassignments) reserved(broker int32) (out []job.Reserved) {
 	for _, a := range k.run.changes {
 		for _, c := range a.copies {
@@ -273,7 +282,8 @@ func (k reassignments) reserved(broker int32) (out []job.Reserved) {
 }
 
 // tooFull reports whether the disk of a running copy has passed the limit. endIfDiskIsFull then takes the copy back. Reserved space does
-// not count, and nothing is taken back without a recent answer.
+// not count, and nothing is taken back without a recent answer. run.unseen must not count either, because after a failover it has all logs
+// that the job has ever deleted. What counts here has to count in reservedOn, or the copy starts again at once.
 func (js *Jobs) tooFull(c *activeCopy) bool {
 	l := js.pollLoad(c.broker, sizesEvery)
 	return l != nil && c.dir != "" && l.TooFull(c.dir, js.undeleted(js.disks[c.broker].deleted))
@@ -317,7 +327,8 @@ func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker 
 }
 
 // noSpace returns the blocker of a copy or move that does not fit. It needs an operator only when nothing has run for as long as freed
-// space takes. why is empty if another step has reported that in this round, and diskMoves.try relies on it.
+// space takes. why is empty if another step has reported that in this round, and diskMoves.try relies on it. Steps overtake only after a
+// wait of the kind WaitSpace.
 func (js *Jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
 	r := js.run
 	block := blocker{kind: job.WaitSpace, broker: broker, lasts: len(r.active) == 0 && js.env.Now-r.lanes.activeAt > freedAfter}
@@ -338,7 +349,8 @@ func (js *Jobs) sendDir(a *activeChange, c *activeCopy) {
 }
 
 // DirChosen follows an answer to AlterReplicaLogDirs, for a move or for a new replica. It lets a change go on. After an error the step
-// waits again, and for chooseAgainAfter new replicas have to fit on each disk of the broker.
+// waits again, and for chooseAgainAfter new replicas have to fit on each disk of the broker. prepare waits without a limit, so each answer
+// that matches has to clear choosing or release the change.
 func (js *Jobs) DirChosen(e api.DirChosen) {
 	if !js.carriesOut() {
 		return

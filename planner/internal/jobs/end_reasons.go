@@ -21,10 +21,11 @@ import (
 // again (blockers.go, mayStart).
 
 const (
-	// giveUpAfter is how long a change may go without any growth of its copy, whatever the cause. It also limits other waits for a
-	// broker, and endIfIdle has both times in words.
+	// giveUpAfter is how long a change may go without any growth of its copy, whatever the cause. It also limits other waits for a broker,
+	// and endIfIdle has both times in words. Automatic repair repeats it as longestStandstill.
 	giveUpAfter api.Millis = 15 * 60_000
-	// heldUpAfter is the time without growth after which a change counts as held up. A repair then turns to its other receiver.
+	// heldUpAfter is the time without growth after which a change counts as held up. A repair then turns to its other receiver. Growth
+	// shows only once in sizesEvery, so it has to be several times that.
 	heldUpAfter api.Millis = 60_000
 )
 
@@ -59,6 +60,8 @@ func (js *Jobs) asRunning(a *activeChange, p *cluster.Partition) runningChange {
 	return runningChange{a, &js.run.steps[a.index], p, cond}
 }
 
+// unfinished returns a copy that is not in sync, and for which something holds. It goes by x.cond and not by c.inSync, because
+// replicasAtEnd asks between rounds, and leaves out the replicas that are silent.
 func (x runningChange) unfinished(holds func(*activeCopy) bool) *activeCopy {
 	if i := slices.IndexFunc(x.copies, func(c *activeCopy) bool { return !x.cond.InSync.Has(c.broker) && holds(c) }); i >= 0 {
 		return x.copies[i]
@@ -84,6 +87,7 @@ func (js *Jobs) reasonToEnd(x runningChange) string {
 func (js *Jobs) endsAllSteps() bool { return js.job.State == job.Cancelling || js.job.TakeBack }
 
 // endIfCancelled is the only rule that also applies without a leader. whyLeftRunning limits how long the cancellation waits for this end.
+// The job would wait for any change that it spares, at the pace of its throttle.
 func (js *Jobs) endIfCancelled(runningChange) string {
 	if js.job.State == job.Cancelling {
 		return "the job is cancelled"
@@ -91,7 +95,8 @@ func (js *Jobs) endIfCancelled(runningChange) string {
 	return ""
 }
 
-// endIfHandedBack leaves the job paused, so its steps start again when an operator resumes it under a Baton.
+// endIfHandedBack leaves the job paused, so its steps start again when an operator resumes it under a Baton. It must spare no change,
+// because the hand-back waits until none runs.
 func (js *Jobs) endIfHandedBack(runningChange) string {
 	if js.job.TakeBack {
 		return "the controller role is handed back"
@@ -159,7 +164,7 @@ func (js *Jobs) endIfDiskIsFull(x runningChange) string {
 }
 
 // endIfOthersAreSlowed lets a repair go on, which loses its throttle instead (nextRate). blockedByThrottles keeps other copies from
-// starting.
+// starting. Any other copy that it spared would go on without a rate, too.
 func (js *Jobs) endIfOthersAreSlowed(x runningChange) string {
 	c := x.unfinished(func(c *activeCopy) bool { return js.withdrawsRate(c.broker) })
 	if c != nil && !x.repair && js.throttled(x.activeChange) {
@@ -205,7 +210,7 @@ func (js *Jobs) endIfIdle(x runningChange) string {
 }
 
 // hasOtherReceiver reports whether the step could start another copy that restores redundancy, apart from the limits. It starts and
-// reserves nothing.
+// reserves nothing. The other change is not measured, and its repair is unset. Without lanes, chooseDir must not be called (noSpace).
 func (js *Jobs) hasOtherReceiver(x runningChange) bool {
 	if !js.mayStart(aRepair) || js.run.lanes == nil {
 		return false

@@ -55,7 +55,8 @@ func (js *Jobs) followReason(a *activeChange, why string) {
 
 // whyLeftRunning returns why the job gives up a change that should end, and leaves its reassignment alone, or "". A cancellation waits for
 // no broker, so it only gives an election and the answers their time. It is asked only of a change with a reason to end. The step is
-// skipped then, and the copy loses its throttle.
+// skipped then, and the copy loses its throttle. Reassignments.EndEarly waits for answers for waits.EarlyEndMS, so the last limit has to be
+// longer.
 func (js *Jobs) whyLeftRunning(x runningChange) string {
 	switch waited := js.env.Now - js.run.cancelledAt; {
 	case js.env.Reassignments.RequestedByZnode(x.ID()):
@@ -71,7 +72,7 @@ func (js *Jobs) whyLeftRunning(x runningChange) string {
 
 // mayEndNow reports whether it is worth asking the replicas of a change. One that has reached its target only waits for its deletions. The
 // choice is made in replicasAtEnd, which repeats EndOf and awaitsUnthrottling. That wait protects producers, and ordinary ends have it, too
-// (EndAwaitsUnthrottling).
+// (EndAwaitsUnthrottling). Only a cancellation limits how long it may be false, so a new condition needs a limit of its own.
 func (js *Jobs) mayEndNow(x runningChange) bool {
 	return x.step.EndOf(x.Step, x.cond) != nil && !x.p.Assignment.TargetReached(x.p.State.LeaderAndISR) &&
 		!js.blockedByZnodes(x.Step, x.p).blocks() && !js.awaitsUnthrottling(x.activeChange)
@@ -79,7 +80,8 @@ func (js *Jobs) mayEndNow(x runningChange) bool {
 
 // replicasAtEnd returns the replicas with which a change ends, or nil if it goes on. It is called when the in-sync replicas have answered
 // or stayed silent, which may be seconds after the request, so it checks everything again. Reassignments.EndEarly writes the result, and
-// calls it only if the assignment is unchanged and has not reached its target. After nil, a later round asks again.
+// calls it only if the assignment is unchanged and has not reached its target. After nil, a later round asks again. It runs outside of
+// rounds, so it cannot report a wait.
 func (js *Jobs) replicasAtEnd(a *activeChange, p *cluster.Partition, silent isr.Set) []int32 {
 	if a.phase != asking {
 		return nil
@@ -111,7 +113,8 @@ func (js *Jobs) awaitsSuccessor(p *cluster.Partition, replicas isr.Set) bool {
 
 // changeEnded follows a change whose reassignment is over, and decides whether its step may go on. The change is released already, and
 // refresh has set the step's state: it is done, skipped because of other replicas, or waiting. A waiting step may be tried again in this
-// round. An early end may have chosen the target, too.
+// round. An early end may have chosen the target, too. The next claim forgets a skip, and only overruled reaches the head
+// (followOverruling).
 func (js *Jobs) changeEnded(a *activeChange, p *cluster.Partition) {
 	replicas, whole := isr.Set(p.Assignment.Replicas), &js.run.steps[a.index]
 	sameTopic := whole.SameTopic(js.env.Image.Topic(a.Topic).Created)

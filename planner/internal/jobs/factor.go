@@ -10,8 +10,8 @@ import (
 // The steps of a job never change, so it has none for partitions that are added while it changes the replication factor of their topic.
 // Those that Baton places get the new factor. Others, whose replicas a client or another controller has chosen, are named at the end.
 
-// NewFactor returns the replication factor that the job is giving to a topic, or 0. CreatePartitions gives it to new partitions.
-// otherFactor uses it to choose the topics, so a cancelled job names no partitions.
+// NewFactor returns the replication factor that the job is giving to a topic, or 0. CreatePartitions gives it to new partitions, and itself
+// checks that enough brokers are online. otherFactor uses it to choose the topics, so a cancelled job names no partitions.
 func (js *Jobs) NewFactor(t *cluster.Topic) int {
 	if !js.carriesOut() || js.job.State == job.Cancelling {
 		return 0

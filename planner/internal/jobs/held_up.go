@@ -38,7 +38,8 @@ func (js *Jobs) epochOf(broker int32) epoch.Broker {
 }
 
 // postponeIdleCopies is called for a change that the job has taken back, unless it ends all its steps. If the copy had stopped growing, the
-// step does not repeat it at once, and stays held up since then.
+// step does not repeat it at once, and stays held up since then. The threshold must not exceed the shortest limit of endIfIdle, or a repair
+// would choose the same receiver again.
 func (js *Jobs) postponeIdleCopies(a *activeChange) {
 	for _, c := range a.copies {
 		if !c.inSync && js.env.Now-a.grownAt >= heldUpAfter {
@@ -48,7 +49,8 @@ func (js *Jobs) postponeIdleCopies(a *activeChange) {
 	}
 }
 
-// isPostponed makes blockedByReceiver block the copy, so that the step turns to its other receivers.
+// isPostponed makes blockedByReceiver block the copy, so that the step turns to its other receivers. That blocker's advice names both ways
+// in which this ends.
 func (js *Jobs) isPostponed(i int, receiver int32) bool {
 	c, found := js.run.idle[stepCopy{i, receiver}]
 	return found && js.env.Now < c.until && c.epoch == js.epochOf(receiver)

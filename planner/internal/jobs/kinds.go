@@ -6,7 +6,8 @@ import (
 )
 
 // kind is all that differs between the kinds of steps. changes.go has reassignments, and moves.go the moves between disks. Steps are given
-// by their indexes, and p is nil if the partition does not exist, or if its topic's znode is unreadable.
+// by their indexes, and p is nil if the partition does not exist, or if its topic's znode is unreadable. The indexes are those of
+// run.steps, which may be longer than js.job.Steps.
 type kind interface {
 	// load begins to follow a step, in whichever state it is. loadSteps calls it once for each step of an open job.
 	load(i int, p *cluster.Partition)

@@ -79,6 +79,7 @@ func (js *Jobs) ledByOther(s *job.Step) *cluster.Partition {
 }
 
 // whyNotElected returns why the preferred leader cannot be elected, or "". At load, such a step is not queued, and so gets no remark.
+// electLeaders does not try again, so even a reason that passes in a moment costs the election.
 func (js *Jobs) whyNotElected(s *job.Step, p *cluster.Partition) string {
 	b := s.After[0]
 	if why := js.env.Image.BrokerState(b).WhyNot(brokerstate.GetLeaders); why != "" {

@@ -16,7 +16,9 @@ import (
 // jobLeftovers is the logs of a job's partitions that belong to no replica. A step that ends early drops replicas from the topic's znode
 // before their logs are deleted. After that only the steps record where these may be, so the job does not end before they are deleted.
 type jobLeftovers struct {
-	unchecked map[int32][]int    // by broker: the steps of which the last controller may have left a log there; see also diskMoves.load
+	// unchecked has, by broker, the steps of which the last controller may have left a log there. diskMoves.load adds brokers without
+	// steps, which have to be asked all the same.
+	unchecked map[int32][]int
 	deleting  map[int]api.Millis // by step, also from releaseChange: since when its logs are being deleted; a hand-back waits for them
 }
 
@@ -97,7 +99,8 @@ func (js *Jobs) deleteLeftovers() (pending bool) {
 // deleteLeftover reports whether the last answer of a broker has a log of a step's partition, and has it deleted unless it is a replica's.
 // A new replica must not continue it: it may belong to an earlier topic of this name, and brokers without topic ids would not notice.
 // Reassignments.DeleteLeftover spares a replica's log, and any log while the partition has no leader. The deletion is requested once for
-// each answer. Without a recent answer, nothing is found.
+// each answer. Without a recent answer, nothing is found. It has to report a log that it does not delete, too, because blockedByLogs would
+// start the copy otherwise.
 func (js *Jobs) deleteLeftover(i int, broker int32) (found bool) {
 	id := js.run.steps[i].ID()
 	_, found = js.pollLog(broker, id, sizesEvery)

@@ -29,7 +29,7 @@ const (
 
 // copyCounts is what the active steps use of the limits.
 type copyCounts struct {
-	to, from     map[int32]int   // large copies
+	to, from     map[int32]int   // large copies; to blockedByBudget and smallRate, a receiver with any uses its whole rate
 	traffic      map[int32]int64 // of these, by receiver
 	small, empty int             // steps
 
@@ -62,7 +62,7 @@ func (k reassignments) count() {
 }
 
 // countChange leaves out a halted change, so that an offline broker holds up no other step. A repair counts in both counts, and gives its
-// receiver the full rate.
+// receiver the full rate. The traffic of a change that is left out does not raise its receiver's lowest rate (rateOf).
 func (js *Jobs) countChange(a *activeChange) {
 	if a.halted {
 		return
@@ -115,6 +115,7 @@ func (n *copyCounts) allow(a *activeChange) bool {
 	return n.from[a.sender] < maxCopies && !slices.ContainsFunc(a.copies, full)
 }
 
+// addMove has to count small moves, too, because wantMoveRates gives a rate to the brokers that have any.
 func (n *copyCounts) addMove(a *activeMove) {
 	b := a.Move.Broker
 	n.moves[b]++
@@ -127,7 +128,8 @@ func (n *copyCounts) allowMove(broker int32, large bool) bool {
 }
 
 // hasRoom reports whether a step of a lane may start beside the active ones. The steps of other lanes are not tried, and so not reported. A
-// lane knows neither the leader nor the present size. startSteps runs internalLane by itself.
+// lane knows neither the leader nor the present size. startSteps runs internalLane by itself. It must not be stricter than allow, and a
+// limit that is only raised here starts nothing more.
 func (js *Jobs) hasRoom(l laneKey) bool {
 	switch n := js.run.countsFor(l.isRepair()); {
 	case l == internalLane || !js.mayStart(l.isRepair()):
@@ -144,8 +146,8 @@ func (js *Jobs) hasRoom(l laneKey) bool {
 }
 
 // blockedByRate returns why a receiver's rate has no room for a copy. A copy has to catch up with the traffic of its partition, so traffic
-// may take only half of the rate. Only tryCopies asks, before the start. Proposals have a rule of their own for that half
-// (internal/capacity/balance/leftout.go).
+// may take only half of the rate. Only tryCopies asks, before the start. leavesRoom and moveBlockedBy repeat that half, and proposals have
+// a rule of their own for it (internal/capacity/balance/leftout.go).
 func (js *Jobs) blockedByRate(a *activeChange, broker int32) blocker {
 	n, rate := &js.run.copies, js.paceFor(a.repair).RateFor(0)
 	switch {

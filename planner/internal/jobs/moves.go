@@ -103,7 +103,8 @@ func (k diskMoves) count() {
 	}
 }
 
-// reserved leaves out the moves whose future logs an answer has shown, because catchingUp counts those.
+// reserved leaves out the moves whose future logs an answer has shown, because catchingUp counts those. It has to include a move that is
+// being prepared, because prepareMove adds no size of its own.
 func (k diskMoves) reserved(broker int32) (out []job.Reserved) {
 	for _, a := range k.run.moves.active {
 		if a.Move.Broker == broker && k.run.states[a.index] == job.StepWaiting {
@@ -198,7 +199,7 @@ func (k diskMoves) try(i int) blocker {
 
 // moveBlockedBy measures the log of a move, and returns what keeps it from starting, apart from the limits and the space. try asks it, and
 // prepareMove again, which releases the move without a report. It is never asked of a running move. If nothing blocks, js.disks has a
-// recent answer of the broker.
+// recent answer of the broker. blockedForNow is not reported, and holds back internalLane, so it is only for causes that pass.
 func (js *Jobs) moveBlockedBy(a *activeMove, every api.Millis) blocker {
 	b, p := a.Move.Broker, js.env.Image.Partition(a.ID())
 	if block := js.blockedByZnodes(a.Step, p); block.blocks() {
@@ -313,7 +314,7 @@ func (js *Jobs) moveAnswered(e api.DirChosen) {
 }
 
 // measureMove updates a move that its broker has accepted. The broker is online. It only reports a full disk or a move that is stuck,
-// because the job never cancels one.
+// because the job never cancels one. stuck goes by the later of advancedAt and grownAt.
 func (js *Jobs) measureMove(a *activeMove) {
 	b, every, seen := a.Move.Broker, sizesEvery, js.run.states[a.index] == job.StepRunning
 	if !seen || (a.size-a.bytes)/int64(sizesEvery/1000) < js.moveRate(b) && js.env.Now-a.advancedAt < sizesValid {
@@ -353,7 +354,8 @@ func (js *Jobs) setsMoveRate(broker int32) bool {
 	return !js.job.KeepThrottles && !js.isForeign(&job.Throttle{Broker: broker, Moves: true})
 }
 
-// moveRate returns the rate that the moves of a broker should have. wantMoveRates has it written, and the progress shows it.
+// moveRate returns the rate that the moves of a broker should have. wantMoveRates has it written, and the progress shows it. A rate of the
+// job has to be above 0 and at most js.job.Rate, or no move starts (isInForce).
 func (js *Jobs) moveRate(broker int32) int64 {
 	if !js.setsMoveRate(broker) {
 		return js.configs().MoveQuota(broker)
@@ -373,7 +375,7 @@ func (js *Jobs) awaitsMoveRate(broker int32) bool {
 
 // wantMoveRates gives a rate to the brokers with active moves. A broker keeps it while another move can follow, which saves notifications,
 // and after a failover until it has said whether a move runs. wantThrottles calls it in each round, and a rate that it does not ask for is
-// removed.
+// removed. The job's end and a hand-back wait for that.
 func (js *Jobs) wantMoveRates(need func(job.Throttle) *throttle) {
 	r := js.run
 	if !js.carriesOut() || js.endsAllSteps() {

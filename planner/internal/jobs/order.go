@@ -60,7 +60,7 @@ func (k laneKey) isRepair() bool { return k.urgency < job.RelievesDisk }
 
 type lane struct {
 	laneKey
-	steps    []int // their indexes; those that have left the lane are removed when they are found
+	steps    []int // their indexes, in the job's order (see lanes.next); those that have left are removed when they are found
 	unsorted bool
 	stalled  bool // none of the first steps has started in the last round
 	cursor   int  // where the search continues
@@ -140,7 +140,8 @@ func (js *Jobs) rank(i int) (known bool) {
 
 // lanes finds the urgency of a step, and puts it into the lane of each receiver that is left, so that none of its copies waits for another
 // receiver. The exception is internalLane. It returns at least one key, and all have the same urgency. job.Step.Urgency has the order of
-// repairs.
+// repairs. Any urgency below job.RelievesDisk counts as a repair. Steps of different urgencies lose the job's order, which may be the only
+// one that fits the disks.
 func (k reassignments) lanes(i int) (keys []laneKey, known bool) {
 	key, known := laneKey{urgency: job.Ordinary, receiver: -1}, true
 	s, p := k.restOf(i)
@@ -199,7 +200,8 @@ func (ls *lanes) count(l *lane, n int) {
 
 // next returns the steps that this round looks at in some lanes, in their order. startSteps calls it for the lanes that have room, and
 // perhaps again for internalLane. passedSteps relies on the order by urgency. Within one urgency the steps keep the job's order, which may
-// be the only one that fits the disks: tryCopies keeps space free only for steps that it has already tried.
+// be the only one that fits the disks: tryCopies keeps space free only for steps that it has already tried. A step has to appear only once,
+// because try does not check whether it is active.
 func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
 	var open []*lane
 	for _, l := range ls.all {
@@ -219,7 +221,7 @@ func (ls *lanes) next(r *jobRun, isOpen func(laneKey) bool) (steps []laneStep) {
 }
 
 // next appends the steps of the lane that this round looks at. share is its part of maxTried. It marks the lane as stalled, and startSteps
-// takes that back if a step at the front starts.
+// takes that back if a step at the front starts. It must keep the job's order for tryCopies, and return only waiting steps.
 func (l *lane) next(r *jobRun, steps []laneStep, share int) []laneStep {
 	left := func(i int) bool { return !slices.Contains(r.lanes.of[i], l) }
 	end := 0

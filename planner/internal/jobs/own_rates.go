@@ -21,7 +21,9 @@ func (js *Jobs) isMoveRecorded(broker int32, rates ...int64) bool {
 
 // recordRates keeps the job's OwnRates up to date: it adds what is about to be written, and drops the brokers without throttles.
 // writeThrottles calls it in each round of an open job, once the settings are read, unless the job keeps the operator's throttles. saveHead
-// may do nothing, so a later round repeats it.
+// may do nothing, so a later round repeats it. A broker without rates has to stay while it has entries, because job.Job.Throttles finds
+// those only for recorded brokers. OwnRates must not become nil, which stands for an older release. A hand-back waits until the record is
+// empty.
 func (js *Jobs) recordRates() {
 	ts, rates, moves, disowns := &js.throttles, job.Rates{}, job.Rates{}, false
 	for _, t := range ts.open {

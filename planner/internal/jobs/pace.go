@@ -19,11 +19,12 @@ import (
 
 const (
 	// calmFor is how long the cluster has to be without trouble before a job continues, or doubles its rate again. The texts of the waits
-	// have it in words.
+	// and whatif/job.go have it in words.
 	calmFor api.Millis = 120_000
 	// halveEvery is the least time between two halvings of the rate. Followers that lag leave many ISRs at once.
 	halveEvery api.Millis = 10_000
-	// loadMissingFor is how long a broker may fail to report its logs before that counts as trouble.
+	// loadMissingFor is how long a broker may fail to report its logs before that counts as trouble. blockedByLogs reports the receiver of
+	// a repair after the same time.
 	loadMissingFor api.Millis = 30_000
 	// maxShrunkChecked limits the partitions whose ISR a round compares with min.insync.replicas.
 	maxShrunkChecked = 250
@@ -58,7 +59,7 @@ func (js *Jobs) paceOf(receiver int32) job.Pace {
 }
 
 // rateOf returns the rate that a receiver should have. wantThrottles has it written, and the progress shows it. It is never 0, so that
-// copies end even if no Baton is left.
+// copies end even if no Baton is left. Above the job's rate, no throttled copy would start (isInForce).
 func (js *Jobs) rateOf(receiver int32) int64 {
 	return js.paceOf(receiver).RateFor(js.run.copies.traffic[receiver])
 }
@@ -70,7 +71,7 @@ func (js *Jobs) giveFullRate(receiver int32) {
 }
 
 // reportTrouble reports a wait that does not concern repairs, unless only these are left. It only reports, and setPace decides all the
-// same.
+// same. Automatic repair sees only the waits that are reported.
 func (js *Jobs) reportTrouble(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
 	switch ls := js.run.lanes; {
 	case ls == nil || !js.mayStart(aRepair):
@@ -129,7 +130,8 @@ func (js *Jobs) slowDown(broker int32) {
 }
 
 // setPace decides whether the job waits, and at which rate it copies. It needs the steps. Until they are read, Progress reports an
-// unreadable znode itself, with the same text.
+// unreadable znode itself, with the same text. All three waitsFor functions have to run in each round, because a wait that is not reported
+// is over, and automatic repair decides by them.
 func (js *Jobs) setPace() {
 	pace, now := &js.run.pace, js.env.Now
 	if pace.Halvings > 0 && now >= pace.doubleAt {

@@ -18,7 +18,8 @@ type passedSteps struct {
 	urgent  copyCounts      // of the more urgent ones, the first of each leader
 }
 
-// add is called for a change that only waits for its turn (notYet). It holds back others when reach comes to a lower urgency.
+// add is called for a change that only waits for its turn (notYet). It holds back others when reach comes to a lower urgency. Steps whose
+// lanes have no room are not tried, and never arrive here.
 func (p *passedSteps) add(a *activeChange) {
 	if a.repair && a.large {
 		p.equals = append(p.equals, a)

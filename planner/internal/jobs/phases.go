@@ -38,16 +38,19 @@ var transitions = [...][]phase{
 
 // activeStep is what the active steps of each kind have in common.
 type activeStep struct {
-	*job.Step // what is being done, which may be one change of the job's step
-	index     int
+	*job.Step     // what is being done, which may be one change of the job's step
+	index     int // in run.steps
 	phase     phase
-	size      int64 // of the log to copy, as it was measured last
+	size      int64 // of the log to copy, as it was measured last; until then Step.Size, which is the approved one
 	traffic   int64
 
-	retryAt    api.Millis // when the next request may follow
-	failure    string     // why the last one has failed
-	advancedAt api.Millis // when it started, or its copy last came nearer to its end
-	grownAt    api.Millis // when it started, or its copy last changed its size
+	retryAt api.Millis // when the next request may follow
+	failure string     // why the last one has failed
+	// advancedAt is when it started, came nearer to its end, or last had a wait of its own. Only reports and the progress use it.
+	advancedAt api.Millis
+	// grownAt is when it started, its copy changed its size or its place in the ISR, or it last had no leader. For a move, the progress of
+	// any move on its broker counts. endIfIdle takes a change back by it, and automatic repair replaces the step.
+	grownAt api.Millis
 }
 
 // newActive registers nothing, so it also serves for steps that are only tried. The timers begin again when the copy starts.

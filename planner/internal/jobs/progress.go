@@ -76,7 +76,8 @@ func (js *Jobs) Progress() *job.Progress {
 }
 
 // addActive adds the running copies, the rate and the time that is left. p has the counts by the states of the steps, and the bytes of
-// finished copies. It counts as running all that a hand-back has to wait for.
+// finished copies. It counts as running all that a hand-back has to wait for. Stuck copies have to come first, because the verdict and a
+// metric find them only in the shortened list.
 func (js *Jobs) addActive(p *job.Progress) {
 	r := js.run
 	for i, a := range r.active {
@@ -195,7 +196,8 @@ func stuckFirst(c job.Copy) int {
 	return 1
 }
 
-// addWaits adds the waits of the last round. reportWait has set their texts, and whether they need an operator.
+// addWaits adds the waits of the last round. reportWait has set their texts, and whether they need an operator. They have to keep the order
+// of job.WaitKinds, because some readers look only at the first.
 func (js *Jobs) addWaits(p *job.Progress) {
 	for _, kind := range job.WaitKinds {
 		if w := js.run.waits[kind]; js.run.hasReported(kind) {

@@ -24,7 +24,8 @@ func (js *Jobs) mayStart(repair bool) bool {
 }
 
 // startSteps activates the next steps that can start. It tries steps of both kinds. A step of internalLane starts only if no other one runs
-// or waits for its turn, apart from steps of other topics that wait for a broker.
+// or waits for its turn, apart from steps of other topics that wait for a broker. Only a step that is tried reports its wait and updates
+// run.blocked, so an early return also ends these waits.
 func (js *Jobs) startSteps() {
 	r := js.run
 	if r.counts.Waiting == 0 || r.leaders.pending() >= maxLeadersBehind || js.isHeld() {
@@ -97,7 +98,8 @@ func (k reassignments) try(i int) blocker {
 
 // tryCopies activates a change if the limits, the rates and the disks have room for its copy. Some checks have effects: blockedByLogs has
 // old logs deleted, blockedByBudget may make the change small, which blockedByRate then sees, and chooseDir sets the directory. A change
-// that only removes or reorders replicas has no copies.
+// that only removes or reorders replicas has no copies. It counts a start at once, because the next try of the round checks the same
+// limits. A check that it drops still applies if prepare has it.
 func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
 	js.measureSender(a, p, idleSizesEvery)
 	block := blockedForNow

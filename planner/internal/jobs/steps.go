@@ -28,27 +28,29 @@ type jobRun struct {
 	changed     map[string]bool    // topics whose steps have to be compared with the image
 	counts      job.Progress       // of states, with the remarks
 	toCopy      map[int32]int64    // by receiver: the bytes of the steps that are not final
-	gives       map[int32]bool     // the brokers that lose a replica in some step
+	gives       map[int32]bool     // the brokers that lose a replica in some step, even a final one; only they keep space for a step
 	cancelledAt api.Millis         // when the job was cancelled, or the steps were read if that was later
-	begun       api.Millis         // when the steps were read
+	begun       api.Millis         // when the steps were read; the waits of skipIfLost and deleteLeftovers begin no earlier
 	// unseen has the logs that brokers have deleted for the job, perhaps a moment ago, and that no answer of theirs has shown.
+	// After a claim these are all that the job has ever deleted, so they may delay a start, but must not end a copy.
 	unseen map[int32][]deletedLogs
-	// long is the number of copies that are left, and need a throttle in any case because they have longFrom bytes.
+	// long is the number of copies that are left, and need a throttle in any case because they have longFrom bytes. Only the
+	// time left uses it.
 	long     int
 	longFrom int64
 
-	active  map[int]*activeStep // of all kinds, by the index of the step
-	changes []*activeChange     // in the order of their start
-	byID    map[partition.ID]*activeChange
+	active  map[int]*activeStep            // of all kinds, by the index of the step
+	changes []*activeChange                // in the order of their start
+	byID    map[partition.ID]*activeChange // the same, also before their start
 	// wrongTransition describes a change of a phase that the table does not allow, for Verify.
 	wrongTransition string
 
 	blocked map[int]blockedStep
 	idle    map[stepCopy]idleCopy
 	passed  passedSteps // in the current round
-	copies  copyCounts  // of the active steps, as of the last round
+	copies  copyCounts  // of the active steps that are not halted, as of countCopies and the starts since
 	repairs copyCounts  // of those that restore redundancy
-	lanes   *lanes      // nil until the steps are ordered
+	lanes   *lanes      // nil until the steps are ordered, and after the end
 
 	settings  map[string]api.TopicConfigRead // of the topics whose min.insync.replicas a step has needed
 	leftovers jobLeftovers
@@ -97,7 +99,8 @@ func (js *Jobs) loadSteps() {
 }
 
 // stateOf returns the state that follows from the image, and the partition if it exists. It knows nothing of the run's skips, and a move is
-// only ever waiting or skipped in it. It has no effect, and also serves Steps and the elections.
+// only ever waiting or skipped in it. It has no effect, and also serves Steps and the elections. Callers rely on a partition if the step is
+// running or done.
 func (js *Jobs) stateOf(s *job.Step) (job.StepState, *cluster.Partition) {
 	t := js.env.Image.Topic(s.Topic)
 	if p := t.Partition(s.Partition); p != nil && !t.Deleting {
@@ -119,7 +122,8 @@ func (js *Jobs) restOf(i int) (*job.Step, *cluster.Partition) {
 	return s, nil
 }
 
-// isOffline includes a failed log directory and a suspected broker. It decides which steps are repairs, and their order.
+// isOffline includes a failed log directory and a suspected broker. It decides which steps are repairs, and their order. It also takes a
+// replica out of the ISR for the rules that end a change. hasOfflineReplicas has to cover each case, or steps are not ranked again.
 func (js *Jobs) isOffline(p *cluster.Partition, broker int32) bool {
 	return js.env.Image.ReplicaStatus(p, broker) == partition.Offline || js.env.Image.Suspected(broker)
 }
@@ -150,7 +154,7 @@ func (js *Jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 }
 
 // replicasOf returns the part of a partition's condition that the image has. Offline replicas are not in InSync, even while the ISR has
-// them.
+// them. With isr.NoLeader, a running change is halted, and only a cancellation ends it.
 func (js *Jobs) replicasOf(p *cluster.Partition) job.Condition {
 	c := job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps(), StrictMinISR: js.strict[p.State.Leader]}
 	for _, b := range p.Assignment.Replicas {
@@ -235,8 +239,8 @@ func (js *Jobs) refreshSteps() {
 	clear(r.changed)
 }
 
-// setState is the only function that changes the state of a step, because the counts and lanes have to follow. An active step stays
-// active: the next round of its kind releases it.
+// setState is the only function that changes the state of a step, because the counts and lanes have to follow. An active step stays active:
+// the next round of its kind releases it. A final step must stay final, because it has left its lanes.
 func (js *Jobs) setState(i int, state job.StepState) {
 	r := js.run
 	if state == r.states[i] {
@@ -254,7 +258,9 @@ func (js *Jobs) setState(i int, state job.StepState) {
 	}
 }
 
-// skip gives up a step for this run, and says why. It cancels no reassignment, and does not release an active step.
+// skip gives up a step for this run, and says why. It cancels no reassignment, and leaves it to the next advance to release an active step,
+// whose copy then goes on without a throttle. It has to remark even if the state is skipped already, because loadSteps and refresh set that
+// first.
 func (js *Jobs) skip(i int, why string) {
 	js.setState(i, job.StepSkipped)
 	if js.run.isApproved(i) {

@@ -35,7 +35,7 @@ type notificationBudget struct {
 
 // throttled reports whether the copy of a change needs a throttle. A hand-back does not wait long for a change to end, and no Baton would
 // remove its throttle afterwards. So one that is complete or cannot end loses it at once. wantThrottles gives it one from the phase
-// preparing on.
+// preparing on. A large copy that it exempts keeps to no rate of the job, because only small ones are paced by their starts.
 func (js *Jobs) throttled(a *activeChange) bool {
 	return a.large && !js.job.KeepThrottles && !(js.job.TakeBack && (a.copiedAt != 0 || a.halted && a.whyEnd == ""))
 }
@@ -67,7 +67,8 @@ func (js *Jobs) endDelay() api.Millis {
 
 // blockedByBudget decides whether a large step is worth its notifications now. It may turn a brief one into a step without a throttle. Only
 // tryCopies asks, once before the start. Such a step then counts as small in the limits, until measureSender finds that it has reached
-// briefBelow.
+// briefBelow. A change without copies has to pass, because tryCopies takes the first copy of a repair that waits. Proposals count the
+// throttled steps by job.BriefBelow, too.
 func (js *Jobs) blockedByBudget(a *activeChange) blocker {
 	if !js.throttled(a) || js.mayNotify(job.Optional) {
 		return blocker{}
@@ -95,7 +96,7 @@ func (js *Jobs) blockedByBudget(a *activeChange) blocker {
 
 // blockedByThrottles returns why the copies of a step cannot have the throttle that the operator has approved. A repair accepts another
 // tool's rate. Beside another tool's list, it starts without a rate. tryCopies asks, and prepare again until the start. For running copies,
-// whyOtherRate reports such cases.
+// whyOtherRate reports such cases. It has to block what endIfOthersAreSlowed takes back, or that copy starts again at once.
 func (js *Jobs) blockedByThrottles(a *activeChange) blocker {
 	if !a.large && (a.repair || js.job.KeepThrottles) {
 		return blocker{}
@@ -144,7 +145,7 @@ func foreignListText(topic string) (string, advice) {
 
 // awaitsThrottle reports whether a copy needs a throttle that its broker may not have applied yet. prepare asks in each round, and starts
 // the reassignment when it is false. This wait has no limit and no report of its own: reportWrites and recordRates report the writes that
-// fail.
+// fail. So it must wait only for what wantThrottles asks for.
 func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 	since, topic, receiver := js.env.Now-throttleFirst, job.TopicEntity(a.Topic), job.BrokerEntity(c.broker)
 	setAt := js.found.setAt
@@ -168,13 +169,14 @@ func (js *Jobs) awaitsThrottle(a *activeChange, c *activeCopy) bool {
 }
 
 // isInForce reports whether a broker has had the time to apply a rate of the job. Any rate up to the job's counts, not only the latest one.
-// Copies and moves between disks wait for it.
+// Copies and moves between disks wait for it. It must not ask for the rate of rateOf, because steadyRate may never write that.
 func (js *Jobs) isInForce(t *throttle) bool {
 	return t.rate > 0 && t.rate <= js.job.Rate && t.rateSince <= js.env.Now-throttleFirst && !t.missing && t.known
 }
 
 // withdrawsRate reports whether a receiver must lose the job's rate although copies run, because it slows another topic. nextRate then
-// removes the rate. endIfOthersAreSlowed takes back the copies that are no repairs, and blockedByRate starts repairs one at a time.
+// removes the rate. endIfOthersAreSlowed takes back the copies that are no repairs, and blockedByRate starts repairs one at a time. It is
+// already false while the broker has another tool's rate, because findListed restarts the time.
 func (js *Jobs) withdrawsRate(broker int32) bool {
 	l := js.found.listed[broker]
 	return l != nil && js.env.Now-l.since >= listSettles

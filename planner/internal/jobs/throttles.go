@@ -48,9 +48,9 @@ type throttle struct {
 
 	known     bool                       // listed and rate are what ZooKeeper had at some time under this claim
 	listed    map[job.Replica]api.Millis // since when the list has each entry, plus the brokers' delay
-	rate      int64
-	rateSince api.Millis // the same for any rate of the broker
-	needed    bool       // by an active step
+	rate      int64                      // of the last write that has succeeded
+	rateSince api.Millis                 // the same for any rate of the broker; a new value does not renew it, so it delays no start
+	needed    bool                       // by an active step
 	neededAt  api.Millis
 
 	outdated, queued, notify bool
@@ -65,7 +65,7 @@ type throttle struct {
 }
 
 // of returns the throttle of an entity, and adds it if it is new. Such a one was not set by an inherited job, because inheritThrottles has
-// added all of those.
+// added all of those. The caller has to open or queue it, or it is never forgotten, and the job does not end.
 func (ts *jobThrottles) of(entity job.Throttle) *throttle {
 	t := ts.all[entity.ID()]
 	if t == nil {
@@ -96,7 +96,7 @@ func (js *Jobs) inheritThrottles(again bool) {
 	}
 }
 
-// withRates returns a new list, because writes in flight share the old one. It is never nil.
+// withRates returns a new list, because writes in flight share the old one. It is never nil, which would make any rate count as the job's.
 func withRates(rates []int64, more ...int64) []int64 {
 	out := append([]int64{}, rates...)
 	for _, rate := range more {
@@ -139,7 +139,8 @@ func (ts *jobThrottles) topicDeleted(name string) {
 }
 
 // checkAgainst notices that another tool has removed a throttle. A read that is older than the last write only costs a comparison.
-// ThrottlesRead calls it. No copy that needs a missing throttle starts, and the next round writes it again.
+// ThrottlesRead calls it. No copy that needs a missing throttle starts, and the next round writes it again. A rate with another value is
+// not missing: it is the other tool's, and mayWrite would refuse to replace it.
 func (t *throttle) checkAgainst(c *job.Configs) {
 	t.missing = t.missing || t.rate > 0 && c.Of(t.Entity())[t.Key()] == ""
 	for r := range t.listed {
@@ -176,7 +177,8 @@ func (js *Jobs) countThrottles() int {
 	return n
 }
 
-// differs reports whether the last write had other values than the throttle should have.
+// differs reports whether the last write had other values than the throttle should have. It has to be exact, because no copy starts while
+// the written rate is above the job's (isInForce). steadyRate leaves out small changes.
 func (t *throttle) differs() bool {
 	return t.Rate != t.rate || len(t.Listed) != len(t.listed) ||
 		slices.ContainsFunc(t.Listed, func(r job.Replica) bool { _, ok := t.listed[r]; return !ok })
@@ -186,9 +188,9 @@ func (t *throttle) isContested(now api.Millis) bool {
 	return t.restored >= contestedAfter && now-t.restoredAt < contestedFor
 }
 
-// wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, and a broker keeps its rate until its
-// last step has ended. It begins from nothing in each round, also without a job, so what it does not ask for is removed. measure has found
-// which copies are in sync.
+// wantThrottles sets what the active steps need. A replica leaves the list as soon as it is in sync, because the end of its change waits
+// for that. A broker keeps its rate until its last step has ended. It begins from nothing in each round, also without a job, so what it
+// does not ask for is removed. measure has found which copies are in sync.
 func (js *Jobs) wantThrottles() {
 	ts, now := &js.throttles, js.env.Now
 	js.budget.planned = 0
@@ -230,7 +232,8 @@ func (js *Jobs) wantThrottles() {
 	}
 }
 
-// nextRate returns the rate that a receiver with running copies gets. 0 removes it.
+// nextRate returns the rate that a receiver with running copies gets. 0 removes it. awaitsThrottle expects that only with withdrawsRate,
+// and waits without a limit otherwise.
 func (js *Jobs) nextRate(t *throttle) int64 {
 	if js.withdrawsRate(t.Broker) {
 		return 0
@@ -238,7 +241,8 @@ func (js *Jobs) nextRate(t *throttle) int64 {
 	return js.steadyRate(t, js.rateOf(t.Broker))
 }
 
-// steadyRate leaves out small changes while notifications are scarce, because the lowest rate follows each measurement of the traffic.
+// steadyRate leaves out small changes while notifications are scarce, because the lowest rate follows each measurement of the traffic. It
+// must not keep a rate of 0, or one above the job's, because no copy or move starts under these (isInForce).
 func (js *Jobs) steadyRate(t *throttle, rate int64) int64 {
 	if low, high := min(rate, t.rate), max(rate, t.rate); high < js.job.Rate && high-low < low/3 && !js.mayNotify(job.Optional) {
 		return t.rate
@@ -246,7 +250,8 @@ func (js *Jobs) steadyRate(t *throttle, rate int64) int64 {
 	return rate
 }
 
-// writeThrottles writes the configurations that differ from what the active steps need, or that may have been overwritten.
+// writeThrottles writes the configurations that differ from what the active steps need, or that may have been overwritten. A broker has to
+// stay in ts.open until the queued topics are compared, or recordRates drops it, and the next Baton does not find its entries.
 func (js *Jobs) writeThrottles() {
 	ts := &js.throttles
 	if ts.removed() && !js.carriesOut() {
@@ -346,7 +351,8 @@ func (js *Jobs) writeThrottle(t *throttle) {
 }
 
 // throttleWritten follows a write or a comparison. What it has replaced stays the job's until the next one, because a broker may write back
-// what it has read before. It is called only after a success. The times that it keeps are those from which starts wait.
+// what it has read before. It is called only after a success. The times that it keeps are those from which starts wait. It relies on Own
+// and OwnRates having only grown at their ends since the write.
 func (js *Jobs) throttleWritten(t *throttle, w *job.Throttle) {
 	since := js.env.Now + js.brokersDelay()
 	listed := make(map[job.Replica]api.Millis, len(w.Listed))

@@ -17,7 +17,7 @@ import (
 
 // MarkNewCopies is called before Baton adds replicas to a partition, for a job or for a topic's missing or repaired replicas. It may be
 // repeated, and dropFinishedCopies removes the marks if the replicas are not added. Unlike AdoptCopies, it also marks them as never in
-// sync, on which the comparison of logs relies.
+// sync, on which the comparison of logs relies. The assignment in p does not have the brokers yet.
 func (js *Jobs) MarkNewCopies(p *cluster.Partition, brokers []int32) {
 	js.markCopies(p, brokers)
 	if added := isr.Set(brokers).Filter(func(b int32) bool { return !slices.Contains(p.NeverInSync(), b) }); len(added) > 0 {
@@ -26,10 +26,10 @@ func (js *Jobs) MarkNewCopies(p *cluster.Partition, brokers []int32) {
 }
 
 // AdoptCopies is called for copies that another controller has started. They may have been in sync under it. It is called when a job adopts
-// a change, and at a claim for the topics that get their missing replicas.
-func (js *Jobs) AdoptCopies(p *cluster.Partition, brokers []int32) {
+// a change, and at a claim for the topics that get their missing replicas. Callers pass only replicas that the reassignment is adding.
+func (js *Jobs) AdoptCopies(p *cluster.Partition, adding []int32) {
 	if !hasMarkedCopies(p) {
-		js.markCopies(p, brokers)
+		js.markCopies(p, adding)
 	}
 }
 
@@ -38,7 +38,8 @@ func hasMarkedCopies(p *cluster.Partition) bool {
 	return isr.Set(p.Assignment.Adding).Any(func(b int32) bool { return slices.Contains(p.UnfinishedCopies(), b) })
 }
 
-// markCopies leaves out brokers in the ISR, and has the marks written to /baton/brokers with the next tick.
+// markCopies leaves out brokers in the ISR, and has the marks written to /baton/brokers with the next tick. The brokers may be outside of
+// the assignment, or among the replicas that are being removed.
 func (js *Jobs) markCopies(p *cluster.Partition, brokers []int32) {
 	for _, b := range brokers {
 		if !p.State.ISR.Has(b) && !slices.Contains(p.UnfinishedCopies(), b) {
@@ -65,7 +66,8 @@ func (js *Jobs) RemoveReplicas(id partition.ID, p *cluster.Partition) {
 func (js *Jobs) LoadCopies() { js.withCopies = js.env.BrokerHistory.RecordedPartitions() }
 
 // dropFinishedCopies forgets the copies that are in sync, or neither assigned nor about to be. It is called in each tick, also without a
-// job. It also renews a record that is older than the partition's state.
+// job. It also renews a record that is older than the partition's state. mayBeAdded has to cover the time from each call of MarkNewCopies
+// until its write shows in the image.
 func (js *Jobs) dropFinishedCopies() {
 	for _, slot := range js.withCopies.List() {
 		t, p := js.env.Image.At(slot)

@@ -16,7 +16,8 @@ import (
 // end in mayEndNow and replicasAtEnd (ends.go). The table in package waits describes it for the manual.
 
 // EndAwaitsUnthrottling reports whether the end of a reassignment whose target is in sync has to wait. The partition is decided again then.
-// The rule awaitUnthrottled asks for any reassignment, and does not wait if the partition needs an election or a smaller ISR anyway.
+// The rule awaitUnthrottled asks for any reassignment, and does not wait if the partition needs an election or a smaller ISR anyway. Only
+// recheckDelayedEnds, Expect and releaseChange requeue the partition for this wait, so a new reason needs that, too.
 func (js *Jobs) EndAwaitsUnthrottling(id partition.ID, p *cluster.Partition) bool {
 	if js.expected && len(p.Assignment.Adding) > 0 && isr.Set(p.Assignment.TargetReplicas()).SubsetOf(p.State.ISR) {
 		js.delayedEnds = append(js.delayedEnds, id)
@@ -34,7 +35,8 @@ func (js *Jobs) EndAwaitsUnthrottling(id partition.ID, p *cluster.Partition) boo
 }
 
 // noteCopied keeps the time from which the limit of that wait counts. measure calls it in each round, and the ends do before they ask,
-// because the copy may have joined the ISR since. While copiedAt is 0, no end waits.
+// because the copy may have joined the ISR since. While copiedAt is 0, no end waits. It also lets a hand-back remove the throttle
+// (throttled), and releaseChange requeue the partition.
 func (js *Jobs) noteCopied(a *activeChange, p *cluster.Partition) {
 	switch {
 	case !a.large || !a.Copied(p.State.ISR):

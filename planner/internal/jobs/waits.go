@@ -49,7 +49,7 @@ func (r *jobRun) hasReported(kind job.WaitKind) bool {
 }
 
 // reportWait reports a wait. The first call of a round gives the text, and the others add their brokers. It may only be called in a round
-// of a job that has not ended.
+// of a job that has not ended. Later calls must not replace the text, because reportOrSkip passes none then.
 func (js *Jobs) reportWait(kind job.WaitKind, needsOperator bool, brokers []int32, format string, args ...any) {
 	r := js.run
 	if r.waits[kind] == nil {
@@ -69,7 +69,8 @@ func (js *Jobs) reportWait(kind job.WaitKind, needsOperator bool, brokers []int3
 }
 
 // noteWaits gives the journal the beginning and the end of each wait. It is the last part of a round. Progress shows a wait at once, with
-// an age that begins again only when this function has deleted it.
+// an age that begins again only when this function has deleted it. So the settling time also keeps the age of a wait whose step is not
+// tried in each round, by which it comes to need an operator.
 func (js *Jobs) noteWaits() {
 	r, now := js.run, js.env.Now
 	for _, kind := range job.WaitKinds {
