@@ -30,9 +30,38 @@ type evidence struct {
 	// They are 0 until then.
 	joinedAt    [maxBrokers + 1]planner.Millis
 	movedAt     planner.Millis
-	movedLeader bool     // a leader was replaced by choice after the first failure of a broker
-	cause       string   // see causes.go
-	layouts     []layout // all that the partition has had
+	places      [maxBrokers + 1]place // by new replica; a step of several replicas exchanges them one by one
+	movedLeader bool                  // a leader was replaced by choice after the first failure of a broker
+	cause       string                // see causes.go
+	layouts     []layout              // all that the partition has had
+}
+
+// place is the old replica that a new one replaces, and when it has taken its place in the ISR; 0 until then.
+type place struct {
+	of int32
+	at planner.Millis
+}
+
+// notePlaces follows the single changes of a step.
+func (r *run) notePlaces() {
+	if a := &r.zk.assignment; len(a.Adding) > 0 && len(a.Removing) > 0 && r.added().Has(a.Adding[0]) && r.places[a.Adding[0]].at == 0 {
+		r.places[a.Adding[0]].of = a.Removing[0]
+	}
+	for b, p := range r.places {
+		if p.of != 0 && p.at == 0 && r.zk.state.ISR.Has(int32(b)) && !r.zk.state.ISR.Has(p.of) {
+			r.places[b].at = r.now
+		}
+	}
+}
+
+// leftAt returns when an old replica had been replaced in the ISR, or 0.
+func (r *run) leftAt(old int32) planner.Millis {
+	for _, p := range r.places {
+		if p.of == old && p.at > 0 {
+			return p.at
+		}
+	}
+	return r.movedAt
 }
 
 // layout is a partition without the copies that are unfinished.
@@ -48,6 +77,7 @@ func (r *run) noteLayout() {
 	for _, b := range s.ISR {
 		r.joinedAt[b] = cmp.Or(r.joinedAt[b], r.now)
 	}
+	r.notePlaces()
 	if r.movedAt == 0 && r.isJob() && r.added().SubsetOf(s.ISR) && !r.removed().Any(s.ISR.Has) {
 		r.movedAt = r.now
 		r.noteEndOfStep()
@@ -80,8 +110,10 @@ func (r *run) reachedAt(l layout) planner.Millis {
 	for _, b := range l.isr {
 		times = append(times, r.joinedAt[b])
 	}
-	if r.isJob() && !r.layouts[0].isr.SubsetOf(l.isr) {
-		times = append(times, r.movedAt)
+	for _, b := range r.layouts[0].isr {
+		if r.isJob() && !l.isr.Has(b) {
+			times = append(times, r.leftAt(b))
+		}
 	}
 	if slices.Contains(times, 0) {
 		return 0
@@ -217,12 +249,12 @@ func everyTiming(same baseline, schedule []event, holds func(baseline) bool) boo
 	return true
 }
 
-// inOldPlaces returns a schedule in which the faults after the end of a step hit the replicas that the step has replaced.
+// inOldPlaces returns a schedule in which the faults after the end of a change hit the replica that it has replaced.
 func (r *run) inOldPlaces(schedule []event) []event {
-	out, added, removed := slices.Clone(schedule), r.added(), r.removed()
+	out := slices.Clone(schedule)
 	for i, e := range out {
-		if n := slices.Index(added, e.broker); n >= 0 && n < len(removed) && r.movedAt > 0 && e.at >= r.movedAt {
-			out[i].broker = removed[n]
+		if p := r.places[e.broker]; p.at > 0 && e.at >= p.at {
+			out[i].broker = p.of
 		}
 	}
 	return out
