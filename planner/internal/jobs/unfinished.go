@@ -50,6 +50,16 @@ func (js *Jobs) markCopies(p *cluster.Partition, brokers []int32) {
 	}
 }
 
+// MarkReturned is called after each state that Baton has written. was is the assignment that brokers knew before. A replica that the end of
+// a reassignment had removed, and that is needed again, lacks the records written since. So it counts as a copy until it is in sync.
+func (js *Jobs) MarkReturned(was *partition.Assignment, p *cluster.Partition) {
+	if len(p.Assignment.Removing) > 0 {
+		js.markCopies(p, isr.Set(p.Assignment.Removing).Filter(func(b int32) bool {
+			return p.IsVisibleOn(b) && !slices.Contains(was.Replicas, b)
+		}))
+	}
+}
+
 // RemoveReplicas has the logs deleted that a partition does not need any more. Their replicas stay in the assignment until the reassignment
 // ends, and begin as new copies if they are needed again before that. It is called for any partition, with or without a job: when a
 // decision keeps its state, and after Baton has changed the state of one that is removing replicas. Reassignments.RemoveReplicas decides
