@@ -241,6 +241,7 @@ func (js *Jobs) refreshSteps() {
 
 // setState is the only function that changes the state of a step, because the counts and lanes have to follow. An active step stays active:
 // the next round of its kind releases it. A final step must stay final, because it has left its lanes.
+// After a claim, moves that had finished become done here again, whereas loadSteps sets finished reassignments without it.
 func (js *Jobs) setState(i int, state job.StepState) {
 	r := js.run
 	if state == r.states[i] {

@@ -82,6 +82,7 @@ func (ts *jobThrottles) of(entity job.Throttle) *throttle {
 // inheritThrottles has everything compared that the job may have set before the claim. That is done again when all settings are read,
 // because only these show what an older release has set. It is called only for an inherited job: by begin, and with again by ThrottlesRead.
 // What no active step needs is then removed.
+// That includes the throttles of a job that it has replaced, which it removes even with KeepThrottles.
 func (js *Jobs) inheritThrottles(again bool) {
 	for _, own := range js.job.WithOlderRates(js.configs()).Throttles() {
 		if value := js.configs().Of(own.Entity())[own.Key()]; !again || own.Apply(value) != value {
