@@ -18,6 +18,7 @@ import (
 
 // supervise measures a running change, and takes it through the phases running, ending and asking. reassignments.advance calls it in each
 // round from the start of the change until the topic's znode shows its end, also while the job is paused.
+// Waits are reported with reportWait, anew in each round, and the first report of a kind gives the text.
 func (js *Jobs) supervise(a *activeChange, p *cluster.Partition) {
 	x := js.asRunning(a, p)
 	js.measure(x)

@@ -156,6 +156,7 @@ func (js *Jobs) observeMoves(broker int32, l *job.Load) {
 
 // whyMoveFails returns why a move that is not done has to be skipped, or "". observeMoves skips it only if two answers in a row give a
 // reason.
+// DiskMove.State skips a move if the log is missing, is in neither From nor To, or is moving to a directory other than To.
 func (js *Jobs) whyMoveFails(i int, l *job.Load) (why string) {
 	s, ran := &js.job.Steps[i], js.run.states[i] == job.StepRunning
 	switch m, state := s.Move, s.Move.State(l.Logs[s.ID()]); {
@@ -368,6 +369,7 @@ func (js *Jobs) moveRate(broker int32) int64 {
 }
 
 // awaitsMoveRate is awaitsThrottle for moves. wantMoveRates asks for the rate from the phase preparing on.
+// Unlike awaitsThrottle, it does not wait for an operator's rate, whose time js.found.setAt has.
 func (js *Jobs) awaitsMoveRate(broker int32) bool {
 	t := js.throttles.all[job.MovesID(job.BrokerEntity(broker))]
 	return js.setsMoveRate(broker) && (t == nil || !js.isInForce(t))

@@ -78,6 +78,7 @@ func (js *Jobs) Progress() *job.Progress {
 // addActive adds the running copies, the rate and the time that is left. p has the counts by the states of the steps, and the bytes of
 // finished copies. It counts as running all that a hand-back has to wait for. Stuck copies have to come first, because the verdict and a
 // metric find them only in the shortened list.
+// job.Progress.Copies documents the order, and snapshot.Document.ProgressOf builds the same list without the active Baton.
 func (js *Jobs) addActive(p *job.Progress) {
 	r := js.run
 	for i, a := range r.active {
