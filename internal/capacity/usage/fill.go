@@ -30,9 +30,12 @@ func (h *History) FillBrokers(d *snapshot.Document, capacity func(broker int32) 
 		if len(b.LogDirs) > 0 {
 			b.MovesLogs, b.FutureLogs = h.brokers[b.ID].movesLogs, h.futureLogs(b.ID)
 		}
-		for _, disk := range b.Disks() { // the broker has read the figures of one file system at different moments
+		// The broker has read the figures of one file system at different moments. The fullest counts, as it does for a job.
+		for _, disk := range b.Disks() {
 			for _, dir := range disk.Dirs {
-				b.LogDirs[dir].UsableBytes = b.LogDirs[disk.Dirs[0]].UsableBytes
+				if disk.Reported {
+					b.LogDirs[dir].UsableBytes = disk.Total - disk.Used
+				}
 			}
 		}
 	}

@@ -233,7 +233,7 @@ func TestDisks(t *testing.T) {
 	}
 	d.Brokers[1].CapacityBytes = 300
 	for id, want := range map[int32][]Disk{
-		1: {{Paths: []string{"/a", "/b"}, TotalBytes: units.TB, UsedBytes: 600 * units.GB},
+		1: {{Paths: []string{"/a", "/b"}, TotalBytes: units.TB, UsedBytes: 600*units.GB + 4096}, // the fuller reading counts
 			{Paths: []string{"/c"}, TotalBytes: units.TB, UsedBytes: 700 * units.GB}, {Paths: []string{"/d"}, Error: "failed"}},
 		2: {{Paths: []string{"/a", "/b"}, TotalBytes: 200, UsedBytes: 11}, {Paths: []string{"/c"}, Error: "failed"}},
 		3: nil,
