@@ -15,6 +15,7 @@ type ZooKeeperServer struct {
 	Offline      bool    `json:"offline,omitempty"`    // it does not respond
 	NotServing   bool    `json:"notServing,omitempty"` // it runs, but is not part of a quorum
 	NoName       bool    `json:"noName,omitempty"`     // its name cannot be resolved
+	Silent       bool    `json:"silent,omitempty"`     // it is offline, and its host does not answer either
 }
 
 // Ensemble returns the servers as a report has them.
@@ -22,7 +23,7 @@ func Ensemble(servers []ZooKeeperServer) []problems.ZooKeeperServer {
 	out := make([]problems.ZooKeeperServer, len(servers))
 	for i, s := range servers {
 		out[i] = problems.ZooKeeperServer{Address: s.Address, Role: s.Role, Offline: s.Offline, NotServing: s.NotServing,
-			NoName: s.NoName}
+			NoName: s.NoName, Silent: s.Silent}
 	}
 	return out
 }

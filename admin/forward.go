@@ -9,6 +9,8 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"time"
+
+	"baton/explain/problems"
 )
 
 // Forwarder is a Node that knows the other Batons.
@@ -132,7 +134,7 @@ func fetchOther[T any](ctx context.Context, s *Server, r *http.Request, uri stri
 		return err
 	})
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = Unreachable("the active Baton has not answered within %v", wait)
+		err = Unreachable("%s within %v", problems.NoAnswer, wait)
 	}
 	return v, other, err
 }

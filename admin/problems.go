@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -48,6 +49,8 @@ func (s *Server) report(ctx context.Context, r *http.Request, limit int, fresh b
 	switch {
 	case other && isForwarded(r):
 		return theirs, unasked
+	case other && unasked == nil && theirs.Control != nil && theirs.Control.NoSession != "":
+		return s.secondOpinion(ctx, theirs, limit), nil
 	case other && unasked == nil && theirs.Impact != "":
 		return theirs, nil
 	case other && unasked == nil:
@@ -61,6 +64,16 @@ func (s *Server) report(ctx context.Context, r *http.Request, limit int, fresh b
 	}
 	own, err := s.ownReport(ctx, unasked)
 	return own.First(limit), err
+}
+
+// secondOpinion returns the report of this Baton instead of that of an active one without a session, if this one still has its own.
+func (s *Server) secondOpinion(ctx context.Context, theirs problems.Report, limit int) problems.Report {
+	s.reports.Outdate()
+	own, err := s.ownReport(ctx, errors.New(problems.ActiveNoSession))
+	if err != nil || own.Control == nil || own.Control.NoSession != "" {
+		return theirs
+	}
+	return own.First(limit)
 }
 
 func (s *Server) ownReport(ctx context.Context, unasked error) (problems.Report, error) {

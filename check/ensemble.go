@@ -109,7 +109,7 @@ func (p Prober) Ensemble(ctx context.Context, addrs []string) []admin.ZooKeeperS
 	parallel.For(len(addrs), maxParallel, func(i int) {
 		s := p.zooKeeper(ctx, addrs[i])
 		out[i] = admin.ZooKeeperServer{Address: s.Addr, Role: s.Mode, Version: s.Version, Epoch: s.Epoch, LatencyMS: s.Latency, MaxLatencyMS: s.MaxLatency, Error: s.Err,
-			Offline: s.Err != "" && s.Err != noQuorum, NotServing: s.Err == noQuorum, NoName: s.NoName}
+			Offline: s.Err != "" && s.Err != noQuorum, NotServing: s.Err == noQuorum, NoName: s.NoName, Silent: s.Silent}
 		if s.Mode == "" && s.Err == "" {
 			out[i].Error = "reachable, but it does not answer srvr: see 4lw.commands.whitelist in its configuration"
 		}

@@ -63,6 +63,7 @@ type Server struct {
 	Addr    string
 	Err     string
 	NoName  bool   // its name cannot be resolved
+	Silent  bool   // its host has not answered
 	Mode    string // leader, follower, standalone, observer; empty if it did not respond to srvr
 	Version string
 	// Epoch is that of the ensemble's leader. Latency and MaxLatency are the average and the longest time for a request since the server has started, in ms.

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -55,7 +56,7 @@ func (p Prober) zooKeeper(ctx context.Context, addr string) Server {
 	c, err := p.open(ctx, addr, dial)
 	if err != nil {
 		_, out.NoName = errors.AsType[*net.DNSError](err)
-		out.Err = err.Error()
+		out.Err, out.Silent = err.Error(), isSilence(err)
 		return out
 	}
 	defer closeQuietly(c)
@@ -72,11 +73,17 @@ func (p Prober) zooKeeper(ctx context.Context, addr string) Server {
 	switch err := lines.Err(); {
 	case out.Mode != "" || out.Err != "":
 	case err != nil:
-		out.Err = err.Error()
+		out.Err, out.Silent = err.Error(), isSilence(err)
 	case !responded:
 		out.Err = noResponse
 	}
 	return out
+}
+
+// isSilence reports whether an error says nothing about the process at the other end, because its host has not answered.
+func isSilence(err error) bool {
+	timeout, ok := errors.AsType[net.Error](err)
+	return ok && timeout.Timeout() || errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
 }
 
 func closeQuietly(c io.Closer) { _ = c.Close() } // nothing to flush

@@ -20,6 +20,8 @@ type Action struct {
 	Then string `json:"then"`
 	// Loses: acknowledged records may be lost.
 	Loses bool `json:"loses"`
+	// Stops is the running broker that the action stops or restarts, or nil. JSON has its `can-stop` as the command instead.
+	Stops *int32 `json:"-"`
 }
 
 // asker simulates actions on a copy of the cluster that has only this partition.
@@ -41,7 +43,14 @@ func actions(doc *snapshot.Document, t *snapshot.Topic, p *snapshot.Partition, e
 	if e.Served {
 		return a.whenLed()
 	}
-	return a.whenNot()
+	out, err := a.whenNot()
+	for i := range out { // only all topics show what a stop costs
+		if id := out[i].Stops; id != nil {
+			out[i].Command = fmt.Sprint("controller can-stop ", *id)
+		}
+	}
+	harmless := slices.DeleteFunc(slices.Clone(out), func(x Action) bool { return x.Loses })
+	return append(harmless, slices.DeleteFunc(out, func(x Action) bool { return !x.Loses })...), err
 }
 
 // try simulates an action and describes the partition afterwards.
@@ -169,11 +178,11 @@ func (a asker) lostDisks() (out []int32) {
 func (a asker) bringBack(disks []int32) []Action {
 	out := []Action{}
 	for _, id := range disks {
-		start := "restart"
+		start, stops := "restart", &id
 		if a.doc.Broker(id) == nil {
-			start = "start"
+			start, stops = "start", nil
 		}
-		out = append(out, Action{Do: fmt.Sprintf("bring back the old disk of broker %d and %s the broker", id, start),
+		out = append(out, Action{Do: fmt.Sprintf("bring back the old disk of broker %d and %s the broker", id, start), Stops: stops,
 			Then: fmt.Sprintf("leader %d, ISR [%d]; all records on that disk are kept", id, id)})
 	}
 	return out
@@ -183,7 +192,7 @@ func (a asker) bringBack(disks []int32) []Action {
 func (a asker) wait(r Replica) (Action, error) {
 	act := Action{Do: fmt.Sprintf("wait for broker %d", r.Broker)}
 	if r.State == FailedDir {
-		act.Do = fmt.Sprintf("repair the log directory of broker %d and restart the broker", r.Broker)
+		act.Do, act.Stops = fmt.Sprintf("repair the log directory of broker %d and restart the broker", r.Broker), &r.Broker
 	}
 	if !r.InISR {
 		act.Do += " (not in the ISR)"

@@ -37,7 +37,8 @@ type firstStep struct {
 }
 
 func firstSteps() []firstStep {
-	return slices.Concat(brokerSteps, stallSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, gapSteps, jobSteps)
+	return slices.Concat(brokerSteps, stallSteps, roleSteps, outsideSteps, tokenSteps, loadSteps, accessSteps, gapSteps, jobSteps,
+		networkSteps)
 }
 
 // inRealTime has the kinds that need a real KDC. TestFirstStepsWithAKDC has them.

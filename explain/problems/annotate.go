@@ -4,19 +4,25 @@ import (
 	"slices"
 
 	"baton/isr"
+	"baton/snapshot"
 )
 
 // Annotate adds to f.Cluster what the verdict knows and ZooKeeper does not show. So `can-stop` and `restart-order` judge a snapshot by the
 // same facts, also one that was saved or has come from another Baton.
 func Annotate(f *Facts) {
-	d := f.Cluster
+	f.inferFailedDirs()
+	f.annotate(f.Cluster)
+}
+
+// annotate adds the facts about brokers and their surroundings to f.Cluster, or to a copy of it.
+func (f *Facts) annotate(d *snapshot.Document) {
 	for i := range d.Brokers {
 		b, facts := &d.Brokers[i], f.Brokers[d.Brokers[i].ID]
 		if f.Stalls.Of(b.ID) != nil {
 			b.Stalled = true
 		}
 		switch {
-		case !facts.Refuses.IsZero():
+		case !f.refusesSince(b.ID).IsZero():
 			b.Unresponsive = "accepts no connections, so its process has probably ended"
 		case facts.Silent.IsZero() || facts.New.Since.IsZero() && f.Now.Sub(facts.Silent) < leaderPatience:
 			b.NoNewConnection = shorten(facts.New.Why, maxText)
@@ -26,12 +32,12 @@ func Annotate(f *Facts) {
 			b.Unresponsive = "does not answer Baton"
 		}
 	}
-	f.inferFailedDirs()
 	if f.Control == nil {
 		return
 	}
 	blockers := f.blockers()
 	for _, c := range slices.Concat(blockers, f.risks(blockers)) {
+		f.doubtSilence(&c)
 		switch text := c.verdict() + " " + sentence(c.Steps[0].Do); {
 		case c.blocks:
 			d.Obstacles = append(d.Obstacles, text)

@@ -8,13 +8,19 @@ import (
 
 // announceRepair says when automatic repair will replace the replicas of a cause, or why it will not.
 func (s *scan) announceRepair(c *Cause, o origin) {
-	var texts []string
+	var outlooks []autorepair.Outlook
 	for _, outlook := range s.f.AutoRepair {
-		if s.isAbout(outlook, o) {
-			texts = append(texts, outlook.String())
+		if s.isAbout(outlook, o) && s.stillHolds(outlook) {
+			outlooks = append(outlooks, outlook)
 		}
 	}
-	c.Details = append(c.Details, some(texts)...)
+	c.Details = append(c.Details, some(autorepair.Describe(outlooks))...)
+}
+
+// stillHolds reports whether the replicas and the job of an outlook are still there. It is some seconds older than the cluster.
+func (s *scan) stillHolds(outlook autorepair.Outlook) bool {
+	hasLost := s.failedDir[outlook.Broker] || !outlook.OfDisk() && s.load[outlook.Broker].Replicas > 0
+	return hasLost && (s.f.openJob() != nil || !outlook.NeedsJob())
 }
 
 func (s *scan) isAbout(outlook autorepair.Outlook, o origin) bool {

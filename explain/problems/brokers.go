@@ -98,19 +98,7 @@ func countReplicas(d *snapshot.Document, offline []snapshot.Away) map[int32]*Bro
 // Brokers returns all brokers, the offline ones first.
 func Brokers(d *snapshot.Document) []Broker {
 	rows := countReplicas(d, d.OfflineBrokers())
-	doubted := map[int32]bool{}
-	for _, b := range d.Brokers {
-		doubted[b.ID] = !b.State().May(brokerstate.BeTrusted)
-	}
-	suspected := func(id int32) bool { return doubted[id] }
-	risky := map[int32][]place{}
-	for t, p := range d.AllPartitions() {
-		if !canLoseAny(d, t, p) || slices.ContainsFunc(p.Replicas, suspected) {
-			for _, id := range p.Replicas {
-				risky[id] = append(risky[id], place{t, p})
-			}
-		}
-	}
+	risky := riskyPartitions(d, func(*snapshot.Partition) bool { return true })
 	out := make([]Broker, 0, len(rows))
 	for _, row := range rows {
 		if row.State != Away {
@@ -123,6 +111,37 @@ func Brokers(d *snapshot.Document) []Broker {
 		return cmp.Or(cmp.Compare(rank(a.State), rank(b.State)), cmp.Compare(a.ID, b.ID))
 	})
 	return out
+}
+
+// Objections returns, by broker, the first reason of `can-stop` in the partitions whose replicas are all online and in sync. A verdict
+// does not get those, and their reasons change only with the topics.
+func Objections(d *snapshot.Document) map[int32]string {
+	healthy := func(p *snapshot.Partition) bool {
+		return len(p.Offline) == 0 && !p.Reassigning() && len(p.ISR) == len(p.Replicas)
+	}
+	out := map[int32]string{}
+	for id, risky := range riskyPartitions(d, healthy) {
+		out[id] = whyNotStop(d, id, risky)
+	}
+	return out
+}
+
+// riskyPartitions returns, by broker, the selected partitions that may be a reason not to stop it.
+func riskyPartitions(d *snapshot.Document, selected func(*snapshot.Partition) bool) map[int32][]place {
+	doubted := map[int32]bool{}
+	for _, b := range d.Brokers {
+		doubted[b.ID] = !b.State().May(brokerstate.BeTrusted)
+	}
+	suspected := func(id int32) bool { return doubted[id] }
+	risky := map[int32][]place{}
+	for t, p := range d.AllPartitions() {
+		if selected(p) && (!canLoseAny(d, t, p) || slices.ContainsFunc(p.Replicas, suspected)) {
+			for _, id := range p.Replicas {
+				risky[id] = append(risky[id], place{t, p})
+			}
+		}
+	}
+	return risky
 }
 
 func rank(s State) int {

@@ -20,6 +20,8 @@ const (
 	// A broker may take leaderPatience to confirm that it leads, and changePatience to confirm other changes, before that is a problem.
 	leaderPatience = 3 * time.Second
 	changePatience = 10 * time.Second
+	// testPatience is how long it may leave the tests of its connection unanswered.
+	testPatience = 4 * time.Second
 	// maxNamed is the length of a partition's name that a title has room for.
 	maxNamed = 40
 )
@@ -137,7 +139,7 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 		return s.silence(p.Replicas[i])
 	}
 	for _, id := range p.Replicas {
-		if s.silentFor(id) >= changePatience {
+		if s.isSilent(id) {
 			return s.silence(id)
 		}
 	}
@@ -173,6 +175,12 @@ func (s *scan) silentFor(id int32) time.Duration {
 	return 0
 }
 
+// isSilent reports whether a broker has not answered for longer than its work explains. A test is no work.
+func (s *scan) isSilent(id int32) bool {
+	waited := s.silentFor(id)
+	return waited >= changePatience || waited >= testPatience && s.f.Brokers[id].FailsTests
+}
+
 // silence is the origin for a broker that does not work with Baton. One that refuses a login does not hang, and a restart would not help.
 func (s *scan) silence(id int32) origin {
 	if s.isStalled(id) {
@@ -191,7 +199,7 @@ func (s *scan) causes() (out []Cause) {
 	}
 	for _, b := range s.d.Brokers {
 		ids := s.f.Brokers[b.ID].Unconfirmed
-		if waited := s.silentFor(b.ID); waited >= changePatience || waited >= leaderPatience && len(ids) > 0 || s.isStalled(b.ID) {
+		if waited := s.silentFor(b.ID); s.isSilent(b.ID) || waited >= leaderPatience && len(ids) > 0 || s.isStalled(b.ID) {
 			dm := s.damageOf(s.silence(b.ID))
 			ids = slices.SortedStableFunc(slices.Values(ids), func(a, b partition.ID) int { return phrase.UsersFirst(a.Topic, b.Topic) })
 			dm.Unconfirmed, dm.examples[1] = len(ids), ids[:min(len(ids), maxExamples)]
@@ -277,7 +285,8 @@ func (s *scan) cause(o origin, dm *damage) Cause {
 		}
 		c.Details = append(c.Details, online, s.followers(ids[0]),
 			"Baton cannot tell how long that takes: it depends on how many records they lack, and on throttles.")
-		c.Steps = step("Wait until the replicas have caught up", "if the number does not fall, read the logs of their brokers", "")
+		c.Steps = step("Wait until the replicas have caught up",
+			"if the number does not fall, read the logs of their brokers, and check the connections between them", "")
 	}
 	c.Details = append(c.Details, dm.lastCopies.details()...)
 	s.announceRepair(&c, o)
@@ -332,7 +341,7 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 	if b.Why != "" {
 		c.Details = append(c.Details, lastError(b.Why))
 	}
-	c.Steps = step("Check "+s.place(id)+", and Baton's connection to it", "if Kafka hangs there, restart it", checkCommand)
+	c.Steps = step("Check "+s.place(id)+", and Baton's connection to it", restartIfHung(fmt.Sprint(id)), checkCommand)
 	c.restarts = true
 	if !b.StartsUntil.IsZero() {
 		c.Details = append(c.Details, "It has not answered since it registered, so it may still be starting. Baton keeps the role until "+
@@ -341,7 +350,12 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 			step("Wait until "+s.place(id)+" has started", "if its log says that it has, check Baton's connection to it", checkCommand),
 			step("Give the role to the brokers, if Baton cannot reach them", "a replica that has lost records may then lead",
 				"controller handback"))
+		c.Steps[1].Loses = true
 	}
+}
+
+func restartIfHung(broker string) string {
+	return "if Kafka hangs there, ask `controller can-stop " + broker + "`, and restart it"
 }
 
 func (s *scan) refusingBroker(c *Cause, id int32) {
@@ -356,20 +370,6 @@ func (s *scan) refusingBroker(c *Cause, id int32) {
 	}
 	c.Steps = step("Read in the log of "+s.place(id)+" why it refuses, and correct the password, the certificate or the keytab",
 		"do not restart the broker: it does not hang", checkCommand)
-}
-
-func (s *scan) failedDirectory(c *Cause, id int32, dm *damage) {
-	c.Title, c.restarts = fmt.Sprintf("A log directory of broker %d has failed", id), true
-	c.Steps = step("Repair the disk of "+s.place(id)+", and restart Kafka there", s.whichDirectory(id), "")
-	if !dm.internal {
-		return
-	}
-	c.Details = append(c.Details, "The directory has partitions of __transaction_state or __consumer_offsets. The broker may still act "+
-		"as their coordinator although it cannot write. Then transactions or consumer groups hang until it is stopped.")
-	c.Steps[0].Do = "Stop " + s.place(id) + " now, repair its disk, and start it again"
-	if c.Impact == Unnoticed {
-		c.Impact, c.summary = Unknown, c.Title+". Transactions and groups may hang."
-	}
 }
 
 // followers names the replicas of a partition that are not in sync, and their leader.

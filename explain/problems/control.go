@@ -55,6 +55,8 @@ func (f *Facts) noControl() []Cause {
 		return []Cause{f.noController()}
 	case active != nil && active.CannotLead != "":
 		return []Cause{cannotLead(active, NoRepair)}
+	case active != nil && f.activeIsSilent():
+		return []Cause{f.silentActive(active)}
 	case active != nil && c.Unasked != "" && !c.FromAddress:
 		return []Cause{{Kind: unknownState, Impact: Unknown, Title: "The active controller, " + active.label() + ", cannot be asked",
 			Details: []string{sentence(c.Unasked), "This verdict has only what ZooKeeper shows. Only the active Baton knows whether the " +
@@ -88,6 +90,14 @@ func (b *Baton) label() string { return phrase.Baton(b.ID, b.Name) }
 // self names the Baton that makes the report.
 func (c *Control) self() string { return phrase.Baton(c.SelfID, c.Self) }
 
+// observer names the process whose connections the report describes.
+func (c *Control) observer() string {
+	if c.FromAddress {
+		return "This command"
+	}
+	return "This Baton"
+}
+
 func (c *Control) active() *Baton {
 	if i := slices.IndexFunc(c.Batons, func(b Baton) bool { return b.Active }); i >= 0 {
 		return &c.Batons[i]
@@ -107,6 +117,10 @@ func (c *Control) servers(selected func(ZooKeeperServer) bool) (addresses []stri
 
 func (c *Control) offlineServers() []string {
 	return c.servers(func(s ZooKeeperServer) bool { return s.Offline })
+}
+
+func (c *Control) silentServers() []string {
+	return c.servers(func(s ZooKeeperServer) bool { return s.Offline && s.Silent })
 }
 
 // missingServers returns how many more ZooKeeper servers have to run for a quorum.
@@ -139,6 +153,11 @@ func (c *Control) noZooKeeper() Cause {
 	default:
 		out.Steps = step(fmt.Sprintf("Start ZooKeeper on %d of these servers: %s", missing, strings.Join(offline, ", ")), "", "")
 	}
+	if missing := c.missingServers(); missing > 0 && len(c.silentServers()) >= missing { // these may have a quorum
+		out.unreached = "ZooKeeper"
+		out.Details[1] = "No answer comes from " + shorten(strings.Join(c.silentServers(), ", "), maxText) + ". If only this host is cut " +
+			"off, another controller can work. Otherwise no leader can be elected, and brokers cannot start: do not restart them."
+	}
 	return out
 }
 
@@ -152,7 +171,11 @@ func (c *Control) weakEnsemble() (out []Cause) {
 	}
 	add := func(servers []string, one, many, do, then string) {
 		if n := len(servers); n > 0 && len(offline) < len(c.ZooKeeper) {
-			out = append(out, Cause{Kind: zooKeeperServer, Impact: Unnoticed, Details: []string{spare},
+			unreached := ""
+			if slices.Equal(servers, c.silentServers()) {
+				unreached = "ZooKeeper on " + strings.Join(servers, ", ")
+			}
+			out = append(out, Cause{Kind: zooKeeperServer, Impact: Unnoticed, Details: []string{spare}, unreached: unreached,
 				Title: fmt.Sprintf("%d of %d ZooKeeper servers %s", n, len(c.ZooKeeper), verb(n, one, many)),
 				Steps: step(do+strings.Join(servers, ", "), then, "")})
 		}
@@ -256,9 +279,7 @@ func (c *Control) risks(now time.Time, outside bool) (out []Cause) {
 		case b.CannotLead != "" && outside:
 			standbys++ // that cause says what to do
 		case b.Unreachable:
-			out = append(out, Cause{Kind: "baton-unreachable", Impact: Unnoticed, Title: b.label() + " accepts no connections",
-				Details: []string{sentence(b.CannotLead), "Its process has probably ended. It stays registered until its ZooKeeper session expires."},
-				Steps:   step("Start Baton on "+b.Host, "if it runs, open its port in the firewall", "systemctl start baton")})
+			out = append(out, unreachable(b))
 			standbys++ // this cause says what to do
 		case b.CannotLead != "":
 			out = append(out, cannotLead(b, Unnoticed))
@@ -283,6 +304,16 @@ func (c *Control) risks(now time.Time, outside bool) (out []Cause) {
 			Details: []string{"If it fails, there is no controller until its ZooKeeper session has expired. Then a broker takes the role."}})
 	}
 	return append(out, c.weakEnsemble()...)
+}
+
+func unreachable(b *Baton) Cause {
+	c := Cause{Kind: "baton-unreachable", Impact: Unnoticed, Title: b.label() + " accepts no connections",
+		Details: []string{sentence(b.CannotLead), "Its process has probably ended. It stays registered until its ZooKeeper session expires."},
+		Steps:   step("Start Baton on "+b.Host, "if it runs, open its port in the firewall", "systemctl start baton")}
+	if b.Silent {
+		c.unreached, c.Details = b.label(), c.Details[:1]
+	}
+	return c
 }
 
 func certificate(b *Baton, now time.Time) Cause {

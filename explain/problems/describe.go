@@ -88,7 +88,7 @@ func (s *scan) withoutElection(g *Problem) []explain.Action {
 	out := []explain.Action{}
 	for _, id := range brokers {
 		if !s.isForgotten(id) {
-			out = append(out, explain.Action{Do: s.repair(p, id), Then: then})
+			out = append(out, s.repair(p, id, then))
 		}
 	}
 	return out
@@ -118,14 +118,14 @@ func (s *scan) whyOffline(p *snapshot.Partition, ids []int32) string {
 }
 
 // repair is what brings the replica on a broker online again.
-func (s *scan) repair(p *snapshot.Partition, id int32) string {
+func (s *scan) repair(p *snapshot.Partition, id int32, then string) explain.Action {
 	switch {
 	case s.registered(id) && slices.Contains(p.FailedDirs, id):
-		return fmt.Sprintf("Repair the log directory of broker %d and restart it", id)
-	case s.registered(id):
-		return fmt.Sprintf("Restart broker %d", id)
+		return stopping(id, explain.Action{Do: fmt.Sprintf("Repair the log directory of broker %d and restart it", id), Then: then})
+	case s.registered(id): // its process has ended
+		return explain.Action{Do: fmt.Sprintf("Restart broker %d", id), Then: then}
 	}
-	return fmt.Sprintf("Start broker %d", id)
+	return explain.Action{Do: fmt.Sprintf("Start broker %d", id), Then: then}
 }
 
 // describeSpecial describes partitions with a more complicated cause by the explanation of the first one.
@@ -157,7 +157,7 @@ func (s *scan) describeLagging(g *Problem, then string) {
 			if s.isForgotten(id) || s.replaces(id) {
 				g.Solutions = append(g.Solutions, s.replaceSteps("", id)...)
 			} else {
-				g.Solutions = append(g.Solutions, explain.Action{Do: s.repair(p, id), Then: then + " when it has caught up"})
+				g.Solutions = append(g.Solutions, s.repair(p, id, then+" when it has caught up"))
 			}
 		}
 	case len(p.ISR) == len(p.Replicas):
@@ -180,6 +180,9 @@ func sentence(text string) string {
 	}
 	return upper(text) + "."
 }
+
+// lower makes a sentence that begins with a verb part of another one.
+func lower(text string) string { return strings.ToLower(text[:1]) + text[1:] }
 
 func upper(text string) string {
 	if text == "" {

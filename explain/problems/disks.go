@@ -15,7 +15,7 @@ import (
 	"baton/internal/model/job"
 )
 
-// This file has the causes for disks that are nearly full or will soon be, and names those that have failed.
+// This file has the causes for disks that are nearly full or will soon be.
 
 // brokerDisk is a disk of a broker.
 type brokerDisk struct {
@@ -146,30 +146,4 @@ func (d brokerDisk) describe() string {
 		text += fmt.Sprintf(", and the logs grow by %s a day, so it is full %s", units.Size(d.GrowthPerDay), d.when())
 	}
 	return text + "."
-}
-
-// failedPaths returns the log directories that a broker has reported as failed since its start.
-func (s *scan) failedPaths(id int32) (paths []string) {
-	b := s.d.Broker(id)
-	if b == nil || s.d.Load != nil && b.Since.After(s.d.Load.Taken) {
-		return nil
-	}
-	for _, dir := range b.LogDirs {
-		if dir.Error != "" {
-			paths = append(paths, dir.Path)
-		}
-	}
-	return paths
-}
-
-// whichDirectory names the failed log directories of a broker, or says where to find them.
-func (s *scan) whichDirectory(id int32) string {
-	switch paths := s.failedPaths(id); len(paths) {
-	case 0:
-		return "its log names the directory"
-	case 1:
-		return "the directory is " + paths[0]
-	default:
-		return "the directories are " + strings.Join(some(paths), ", ")
-	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"baton/internal/capacity/autorepair"
 	"baton/internal/capacity/balance"
+	"baton/internal/capacity/usage"
 	"baton/internal/model/stall"
 	"baton/partition"
 	"baton/snapshot"
@@ -25,6 +26,14 @@ type Facts struct {
 	Relieved []balance.DiskID
 	// Remedy is what `repair` could do now; nil: unknown.
 	Remedy *balance.Remedy
+	// Searching is set if Remedy is nil because a running Baton has not found it yet.
+	Searching bool
+	// Objections is the result of that function for all topics; nil: unknown. It is needed only if Report.AdvisesStop.
+	Objections map[int32]string
+	// ActiveHeard is when the active Baton has last answered the heartbeat of this standby; zero: unknown.
+	ActiveHeard time.Time
+	// SessionTimeout is that of the Batons; 0: unknown.
+	SessionTimeout time.Duration
 	// Control is nil if only the cluster is known, as from a saved snapshot.
 	Control *Control
 	Losses  []Loss // that no operator has confirmed
@@ -93,6 +102,7 @@ type Failure struct {
 	Why     string
 	Refused bool // the broker runs, and refuses Baton's login or certificate
 	NoName  bool // the broker's name cannot be resolved
+	NoPort  bool // its host answers that no process has the port
 }
 
 // StuckReplica is a replica that is online and does not return to the ISR.
@@ -106,6 +116,7 @@ type StuckReplica struct {
 type Healthy struct {
 	Partitions        int
 	Leaders, Replicas map[int32]int
+	Crowded           int // those that could be spread more evenly over the racks
 }
 
 // BrokerFacts is what a snapshot does not say about a broker.
@@ -116,6 +127,8 @@ type BrokerFacts struct {
 	// Silent is since when it has not confirmed requests, or answered tests of the connection. Why is the last error.
 	Silent time.Time
 	Why    string
+	// FailsTests: its silence includes those tests.
+	FailsTests bool
 	// StartsUntil is until when Baton takes its silence for a slow start, and keeps the role to compare logs; zero: it does not.
 	StartsUntil time.Time
 	// Pending counts the partitions whose state it has not confirmed. It should lead those in Unconfirmed.
@@ -126,6 +139,8 @@ type BrokerFacts struct {
 	// FailedDir: it has reported a failed log directory to Kafka's controller. Which replicas that has is not known.
 	FailedDir bool
 	Drained   time.Time // since when; zero: it is not drained, or that is not known
+	// WasFull has the disks that were nearly full when they were last measured. They or their broker may have failed since.
+	WasFull []usage.Disk
 }
 
 // Control describes the controllers and ZooKeeper.
@@ -165,6 +180,7 @@ type Baton struct {
 	CannotLead string    `json:"cannotLead,omitempty"`  // why it cannot work with the brokers
 	// Unreachable: it is registered, but its address accepts no connections. Its process has probably ended.
 	Unreachable bool      `json:"unreachable,omitempty"`
+	Silent      bool      `json:"silent,omitempty"`            // and its host does not answer either, so the network may be the cause
 	Expires     time.Time `json:"certificateExpires,omitzero"` // the first of its certificates
 }
 
@@ -175,6 +191,7 @@ type ZooKeeperServer struct {
 	Offline    bool   `json:"offline,omitempty"`    // it does not respond
 	NotServing bool   `json:"notServing,omitempty"` // it runs, but is not part of a quorum
 	NoName     bool   `json:"noName,omitempty"`     // its name cannot be resolved
+	Silent     bool   `json:"silent,omitempty"`     // it is offline, and its host does not answer either: the network may be the cause
 }
 
 // Loss is a loss of a partition's records.

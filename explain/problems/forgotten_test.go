@@ -21,7 +21,7 @@ func TestStepsForABrokerThatDoesNotReturn(t *testing.T) {
 		topic         snapshot.Topic
 		before, after []string // the commands of the first cause's steps; nil: there is no cause
 	}{
-		"without replicas":     {topic("t", 1, led(1, []int32{1, 2}, 1, 2)), []string{"", forget}, nil},
+		"without replicas":     {topic("t", 1, led(1, []int32{1, 2}, 1, 2)), []string{forget, ""}, nil},
 		"a deletion waits":     {deleted, []string{"", forget}, nil},
 		"nothing waits for it": {topic("t", 1, led(1, []int32{1, 3}, 1, 3)), []string{"", repairCommand}, []string{repairCommand}},
 		"logs are compared":    {topic("t", 1, compared), []string{"", forget, unclean}, []string{forget, unclean}},

@@ -40,8 +40,8 @@ func (f *Facts) incompleteReplicas() (out []Cause) {
 			c.Details = append(c.Details, "`controller snapshot` lists all of them under \"gaps\".")
 		}
 		c.Steps = step(fmt.Sprintf("Stop broker %d, move the %s of %s out of its log.dirs, and start it", b,
-			verb(n, "directory", "directories"), subject(n, names[b])), "it copies all records from the leader",
-			fmt.Sprint("controller can-stop ", b))
+			verb(n, "directory", "directories"), subject(n, names[b])), "it copies all records from the leader", "")
+		c.Steps[0].Stops = &b
 		out = append(out, c)
 	}
 	return out

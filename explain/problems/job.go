@@ -157,7 +157,7 @@ func (f *Facts) awaitedByJob(brokers []int32, otherwise explain.Action) explain.
 		case d.BrokerState(id).Is(brokerstate.Forgotten):
 			return explain.Action{Do: fmt.Sprint("Cancel the job, because it needs the forgotten broker ", id), Command: cancelJob.Command}
 		case d.Broker(id) == nil:
-			return explain.Action{Do: "Start " + f.place(id), Then: otherwise.Then}
+			return explain.Action{Do: f.makeRoomAndStart(id), Then: otherwise.Then}
 		case d.BrokerState(id).Is(brokerstate.Drained):
 			return explain.Action{Do: fmt.Sprint("End the drain of broker ", id), Then: otherwise.Then,
 				Command: fmt.Sprint("controller undrain ", id)}

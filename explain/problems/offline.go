@@ -64,14 +64,24 @@ func (s *scan) findBrokers() {
 			continue
 		case b.State == Away:
 			l.Since, l.Forgotten = b.Since, s.isForgotten(id)
-		case !facts.Refuses.IsZero():
-			l.State, l.Since = Suspected, facts.Refuses
+		case !s.f.refusesSince(id).IsZero():
+			l.State, l.Since = Suspected, s.f.refusesSince(id)
 		}
 		if s.load[id] = l; s.mayStart(id) {
 			s.down = append(s.down, id)
 		}
 	}
 	slices.Sort(s.down)
+}
+
+// refusesSince returns since when a registered broker has had no process at its port, or zero. The controller's requests show that first.
+// Without a session it sends none, and then the tests of the connections count. They also refute that a broker is only stalled.
+func (f *Facts) refusesSince(id int32) time.Time {
+	b := f.Brokers[id]
+	if b.Refuses.IsZero() && b.New.NoPort && !b.Silent.IsZero() && (f.Control != nil && f.Control.NoSession != "" || f.Stalls.Of(id) != nil) {
+		return b.New.Since
+	}
+	return b.Refuses
 }
 
 func (s *scan) isDown(id int32) bool {
@@ -196,6 +206,9 @@ func (s *scan) offlineBrokers(c *Cause) {
 	default:
 		c.Title = fmt.Sprintf("%d of %d brokers are offline", n, len(s.load))
 	}
+	if len(c.Details) == 0 && slices.ContainsFunc(s.down, s.onlySessionEnded) {
+		c.Details = append(c.Details, "A broker that still runs is offline because it cannot reach ZooKeeper.")
+	}
 	switch {
 	case stuck > 0:
 		c.Impact = ClientErrors
@@ -206,12 +219,32 @@ func (s *scan) offlineBrokers(c *Cause) {
 	case c.Impact == Unnoticed && s.allConfirmed():
 		c.summary = c.Title + ". All partitions accept writes."
 	}
+	c.Details = append(c.Details, s.wereFull(s.down...)...)
 	if len(s.down) == 1 && first.Replicas == 0 {
 		s.emptyBroker(c, first)
 	}
 	if c.Effects.Offline == 0 && s.replaces(s.down...) && advances(s.d.Job) {
 		c.Steps, c.restarts = []explain.Action{s.awaitJob(s.down...)}, false
 	}
+}
+
+// notNeeded returns the step that comes before the start of the offline brokers, if no partition will need them: the repair of all their
+// replicas goes on, or it has ended.
+func (s *scan) notNeeded(c *Cause) (_ explain.Action, ok bool) {
+	switch {
+	case c.Kind != brokersOffline || !c.restarts || c.Impact != Unnoticed:
+	case slices.ContainsFunc(s.down, func(id int32) bool { return !s.mayForget(id) || s.notInJob[id] }):
+	case s.repairing && slices.ContainsFunc(s.down, func(id int32) bool { return s.replaceable[id] }):
+		return awaitEnd, true
+	case !s.d.Controller.Watching && !slices.ContainsFunc(s.down, func(id int32) bool { return s.load[id].Replicas > 0 }):
+		return s.forgetStep(s.down[0], false), true
+	}
+	return explain.Action{}, false
+}
+
+// onlySessionEnded reports whether a broker with replicas has left ZooKeeper without a controlled shutdown.
+func (s *scan) onlySessionEnded(id int32) bool {
+	return s.load[id].Replicas > 0 && slices.ContainsFunc(s.d.Away, func(a snapshot.Away) bool { return a.ID == id && !a.InOrder })
 }
 
 // emptyBroker says when the warning about an offline broker without replicas ends.
@@ -241,7 +274,7 @@ func (s *scan) allConfirmed() bool {
 
 // start is the step that starts a broker.
 func (s *scan) start(g Gain) explain.Action {
-	a := explain.Action{Do: "Start " + s.place(g.Broker)}
+	a := explain.Action{Do: s.f.makeRoomAndStart(g.Broker)}
 	switch ends := s.f.Brokers[g.Broker].SessionEnds; {
 	case s.load[g.Broker].State == ShuttingDown:
 		a.Do += " when it has stopped"

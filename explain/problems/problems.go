@@ -73,6 +73,8 @@ type Report struct {
 	Problems      []Problem               `json:"problems"`          // the partitions by state and by their offline replicas, worst first
 	Omitted       int                     `json:"omitted,omitempty"` // problems beyond the limit
 	Doubts        []string                `json:"doubts"`            // why the report may be incomplete or outdated
+
+	advisesStop bool
 }
 
 // Counts has the numbers of partitions and brokers, and of those with problems.
@@ -125,9 +127,13 @@ func (r *Report) scan(f *Facts, limit int) *scan {
 	r.Counts = Counts{Partitions: f.Healthy.Partitions + d.PartitionCount(), Offline: c.Offline, UnderMinISR: c.UnderMinISR, RejectWrites: c.RejectWrites, UnderReplicated: c.UnderReplicated, NotPreferred: c.NotPreferred}
 	s := &scan{f: f, d: d, online: map[int32]bool{}, groups: map[string]*Problem{}, load: map[int32]*Load{}, damage: map[origin]*damage{}, demands: map[string]*demand{}}
 	s.failedDir, s.replaceable, s.notInJob = map[int32]bool{}, map[int32]bool{}, map[int32]bool{}
+	s.unplaced, s.placed = map[int32]int{}, map[int32]bool{}
 	s.findBrokers()
 	for _, b := range d.Brokers {
 		s.online[b.ID] = b.State().May(brokerstate.Serve)
+		if d.BrokerState(b.ID).May(brokerstate.GetCopies) {
+			s.receivers = append(s.receivers, b.ID)
+		}
 	}
 	r.Counts.Brokers, r.Counts.Topics = len(d.Brokers), len(d.Topics)
 	r.Counts.KnownBrokers = len(d.Brokers) + len(d.Unreadable) + len(d.OfflineBrokers())
@@ -174,7 +180,11 @@ type scan struct {
 	// By broker: it has a replica in a failed directory; a partition with a leader has lost a replica on it; no job replaces that one.
 	failedDir, replaceable, notInJob map[int32]bool
 	repairing                        bool // the job is replacing a lost replica
-	stepLacksLeader                  bool // the job has a step for an offline partition
+	// By broker: how many of its lost replicas have no other broker to go to, and whether any has one.
+	unplaced        map[int32]int
+	placed          map[int32]bool
+	receivers       []int32 // the brokers that may get copies
+	stepLacksLeader bool    // the job has a step for an offline partition
 }
 
 func (s *scan) partition(t *snapshot.Topic, p *snapshot.Partition) {

@@ -17,7 +17,8 @@ import (
 )
 
 // Baton cannot know whether a broker or a disk will return. So the steps of such a cause lead through both cases: first those that bring
-// hardware back, then those that give partitions a leader, then those that replace replicas. An operator takes the first that is possible.
+// hardware back, then those that replace replicas or give partitions a leader. An operator takes the first that is possible. rules.go
+// moves those that lose records to the end.
 
 const (
 	repairCommand   = "controller repair"
@@ -40,14 +41,21 @@ func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
 	case brokerForgotten:
 		c.addSteps(s.replaceSteps("", o.broker))
 	case logDirectory:
-		const condition = "If the disk is lost, "
-		if c.addSteps(s.replaceSteps(condition, o.broker)); dm.withoutReplica != "" {
-			a := deleteTopics(condition, "that disk", dm.withoutReplica)
+		replace := s.replaceSteps(diskIsLost, o.broker)
+		if s.repairing || s.placed[o.broker] && s.wayToReplace(o.broker) == balance.Directly { // a job needs no restart, and has a throttle
+			c.addSteps(replace)
+		}
+		c.addSteps(s.restartWithoutDisk(o.broker))
+		if c.addSteps(replace); dm.withoutReplica != "" {
+			a := deleteTopics(diskIsLost, "that disk", dm.withoutReplica)
 			a.Then += ". The deletion ends when the broker has restarted without that directory in log.dirs"
-			c.Steps = append(c.Steps, explain.Action{Loses: true,
+			c.Steps = append(c.Steps, explain.Action{Loses: true, Stops: &o.broker,
 				Do:   fmt.Sprintf("Add an empty disk to broker %d in place of the lost one, and restart Kafka there", o.broker),
 				Then: "then the offline partitions can start again without their records, and their topics keep the other partitions"}, a)
 		}
+	}
+	if slices.ContainsFunc(c.Steps, func(a explain.Action) bool { return a.Loses }) && c.Effects.Offline > 0 {
+		c.keepToLeaders()
 	}
 	switch {
 	case len(c.Steps) > 0:
@@ -57,41 +65,64 @@ func (s *scan) addLaterSteps(c *Cause, o origin, dm *damage) {
 		c.Steps = step("See what the partition waits for", "", phrase.Explain(c.Examples[0]))
 	}
 	s.addOtherHardware(c, o)
+	if first, ok := s.notNeeded(c); ok {
+		later := slices.DeleteFunc(c.Steps, func(a explain.Action) bool { return a.Command == first.Command })
+		c.Steps, c.restarts = slices.Insert(later, 0, first), false
+	}
 }
 
 // addSteps adds the steps that the cause does not have yet.
 func (c *Cause) addSteps(steps []explain.Action) {
 	for _, a := range steps {
-		if a.Command == "" || !slices.ContainsFunc(c.Steps, func(other explain.Action) bool { return other.Command == a.Command }) {
+		same := func(other explain.Action) bool {
+			return other.Do == a.Do || a.Command != "" && other.Command == a.Command
+		}
+		if !slices.ContainsFunc(c.Steps, same) {
 			c.Steps = append(c.Steps, a)
 		}
 	}
 }
 
-// addOtherHardware names the other brokers and disks that may return, before a step gives up records or racks that they could save.
+// keepToLeaders keeps the steps that only wait for a job or for new hardware from coming before those that give partitions a leader.
+func (c *Cause) keepToLeaders() {
+	c.Steps = slices.DeleteFunc(c.Steps, func(a explain.Action) bool {
+		return a.Command == awaitEnd.Command || a.Do == awaitFreedSpace.Do || strings.HasPrefix(a.Do, "Add a broker")
+	})
+	for i := range c.Steps {
+		if strings.HasPrefix(c.Steps[i].Command, repairCommand) {
+			c.Steps[i].Then = "that gives no offline partition a leader. " + upper(c.Steps[i].Then)
+		}
+	}
+}
+
+// addOtherHardware names the other brokers and disks that may return.
 func (s *scan) addOtherHardware(c *Cause, o origin) {
 	const why = "that may make the next steps unnecessary"
-	var steps []explain.Action
 	switch {
 	case o.kind != brokersOffline && len(s.down) > 0:
-		steps = step("Start "+someBrokers(s.down), why, "")
+		c.otherHardware = step(s.startSome(s.down), why, "")
 	case len(s.down) > 1 && c.restarts:
 		others := slices.DeleteFunc(slices.Clone(s.down), func(id int32) bool { return id == c.Start[0].Broker })
-		c.Steps = slices.Insert(c.Steps, 1, explain.Action{Do: "Start " + someBrokers(others) + ", too"})
+		c.Steps = slices.Insert(c.Steps, 1, explain.Action{Do: s.startSome(others) + ", too"})
 	}
-	if ids := slices.DeleteFunc(s.withFailedDir(), func(id int32) bool { return o.kind == logDirectory && id == o.broker }); len(ids) > 0 {
-		steps = append(steps, step("Repair the "+verb(len(ids), "disk", "disks")+" of "+someBrokers(ids)+", and restart Kafka there", why, "")...)
+	ids := slices.DeleteFunc(s.withFailedDir(), func(id int32) bool { return o.kind == logDirectory && id == o.broker })
+	for _, id := range ids[:min(len(ids), maxNames)] {
+		c.otherHardware = append(c.otherHardware, s.repairDisk(id, why))
 	}
-	givesUp := func(a explain.Action) bool { return a.Loses || strings.HasPrefix(a.Command, lessEvenCommand) }
-	if i := slices.IndexFunc(c.Steps, givesUp); i >= 0 {
-		c.Steps, c.restarts = slices.Insert(c.Steps, i, steps...), c.restarts || i == 0 && len(steps) > 0
+}
+
+// startSome says to start some brokers.
+func (s *scan) startSome(ids []int32) string {
+	if slices.ContainsFunc(ids, func(id int32) bool { return s.f.fullPaths(id) != "" }) {
+		return "Make room on the full disks, and start " + someBrokers(ids)
 	}
+	return "Start " + someBrokers(ids)
 }
 
 // withFailedDir returns the online brokers with a failed log directory.
 func (s *scan) withFailedDir() []int32 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.load)), func(id int32) bool {
-		return s.isDown(id) || !s.failedDir[id] && !s.f.Brokers[id].FailedDir && len(s.failedPaths(id)) == 0
+		return s.isDown(id) || !s.failedDir[id] && !s.f.Brokers[id].FailedDir && len(s.f.failedPaths(id)) == 0
 	})
 }
 
@@ -119,9 +150,11 @@ func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
 		}
 		way = max(way, s.wayToReplace(id))
 	}
-	switch {
-	case way == balance.Directly && s.f.Remedy == nil && !s.hasReceiver(): // the command would be refused
-		return nil
+	switch somePlaced := slices.ContainsFunc(lost, func(id int32) bool { return s.placed[id] }); {
+	case way == balance.Directly && s.f.Remedy == nil && !somePlaced:
+		return s.missingBroker(lost) // the command would propose nothing
+	case way == balance.Directly && somePlaced && s.missingBroker(lost) != nil:
+		return append(s.f.repairStep(condition+"replace the lost replicas that other brokers can take", repairCommand), s.missingBroker(lost)...)
 	case way == balance.Directly:
 		return s.f.repairStep(condition+"replace the lost replicas on other brokers", repairCommand)
 	case s.repairing && len(lost) > 0:
@@ -156,8 +189,21 @@ func (s *scan) hasNeighbour(id int32) bool {
 	return slices.ContainsFunc(s.loads(), func(l Load) bool { return l.ID != id && l.Rack == s.load[id].Rack && !s.isDown(l.ID) })
 }
 
-func (s *scan) hasReceiver() bool {
-	return slices.ContainsFunc(s.d.Brokers, func(b snapshot.Broker) bool { return s.d.BrokerState(b.ID).May(brokerstate.GetCopies) })
+// missingBroker returns the step for the lost replicas of some brokers that no online broker can take, if there are any.
+func (s *scan) missingBroker(ids []int32) []explain.Action {
+	n := 0
+	for _, id := range ids {
+		n += s.unplaced[id]
+	}
+	if n == 0 {
+		return nil
+	}
+	return step("Add a broker, because no other one can take "+phrase.Many(n, "lost replica"), "then run `"+repairCommand+"`", "")
+}
+
+// hasReceiver reports whether a broker without a replica of a partition may get one.
+func (s *scan) hasReceiver(p *snapshot.Partition) bool {
+	return slices.ContainsFunc(s.receivers, func(id int32) bool { return !slices.Contains(p.Replicas, id) || p.Step.Adds(id) })
 }
 
 // wayToReplace returns how `repair` can replace more lost replicas of a broker. If that is unknown, the command itself will say it.
@@ -174,6 +220,8 @@ func (s *scan) wayToReplace(id int32) balance.Way {
 func (f *Facts) repairStep(do, command string) []explain.Action {
 	then := "this command proposes a job, and asks"
 	switch {
+	case f.Searching:
+		return step("See whether the lost replicas can be replaced", "Baton has not finished its own proposal yet", command+" --dry-run")
 	case f.Cluster.Controller.Watching:
 		then = "this command only prints its proposal while no Baton is active"
 	case f.openJob() != nil:
@@ -242,6 +290,11 @@ func (s *scan) noteLostReplicas(p *snapshot.Partition, h partition.Health) {
 		if !h.Offline && (failed || s.mayForget(id)) {
 			inJob := balance.JobReplaces(s.d, p, id)
 			s.replaceable[id], s.notInJob[id] = true, s.notInJob[id] || !inJob
+			if s.hasReceiver(p) {
+				s.placed[id] = true
+			} else {
+				s.unplaced[id]++
+			}
 			s.repairing = s.repairing || inJob && goesOn(s.d.Job, p)
 		}
 	}

@@ -36,12 +36,12 @@ func (s *scan) stalledBroker(c *Cause, id int32) {
 	}
 	repair := explain.Action{Do: "Repair the disks or the network of " + s.place(id), Then: "that loses no records"}
 	if alone := s.onlyInSync(id); alone > 0 {
-		repair.Then = "if Kafka hangs there, restart it. It is the only complete in-sync replica of " + phrase.Many(alone, "partition") +
+		repair.Then = restartIfHung(fmt.Sprint(id)) + ". It is the only complete in-sync replica of " + phrase.Many(alone, "partition") +
 			", which no other broker can take over"
 		c.Steps = []explain.Action{repair}
 		return
 	}
-	kill := explain.Action{Do: "Kill Kafka (kill -9) of " + s.place(id), Loses: b.MayAccept && leads > 0,
+	kill := explain.Action{Do: "Kill Kafka (kill -9) of " + s.place(id), Loses: b.MayAccept && leads > 0, Stops: &id,
 		Then: "start it again when its disks and its network work"}
 	if leads > 0 {
 		kill.Then = "other in-sync replicas take over, and lack only records with acks=1 that they have not copied. " + upper(kill.Then)
@@ -94,11 +94,11 @@ func (s *scan) unexplainedStop(others []Cause) []Cause {
 		c.Details = []string{"No log grows there any more, although other leaders have records to copy."}
 	}
 	c.Steps = step("Check the disks of "+brokerNames(brokers)+", and the connections between brokers",
-		"if Kafka hangs on a broker, restart it", "")
+		restartIfHung("ID"), "")
 	// A broker that has ended holds the high watermarks until its session expires, and has a better step.
 	ended := slices.IndexFunc(others, func(c Cause) bool { return c.Kind == brokersOffline })
 	if ended >= 0 && slices.ContainsFunc(brokers, s.isDown) {
-		c.Steps, c.restarts = slices.Clone(others[ended].Steps), others[ended].restarts
+		c.Steps, c.restarts, c.otherHardware = slices.Clone(others[ended].Steps), others[ended].restarts, others[ended].otherHardware
 	}
 	return []Cause{c}
 }

@@ -71,6 +71,10 @@ type Cause struct {
 	noStartBefore string
 	// restarts is set if the first step starts or restarts a broker.
 	restarts bool
+	// unreached names what does not answer this Baton, if nothing else shows that it has failed.
+	unreached string
+	// otherHardware has the steps that bring back the brokers and disks of other causes.
+	otherHardware []explain.Action
 }
 
 // Effects counts partitions, each by its worst state.
@@ -105,10 +109,11 @@ func Judge(f *Facts, limit int) Report {
 		causes = append(causes, s.causes()...)
 	}
 	causes = slices.Concat(causes, f.lostRecords(), f.riskyElections(), f.limitedListeners(), f.fillingDisks(), f.accessRisks(),
-		f.incompleteReplicas(), f.risks(causes), f.jobCauses(), f.leftThrottles())
+		f.incompleteReplicas(), f.risks(causes), f.jobCauses(), f.leftThrottles(), f.unevenRacks())
 	r.Impact, r.Summary = NoImpact, r.wellSummary()
 	if len(causes) > 0 {
 		r.Impact = rankCauses(causes)
+		f.review(&r, causes)
 		r.keepImpact(f, &causes[0])
 		r.Summary, r.Step = causes[0].verdict(), &causes[0].Steps[0]
 		r.Advice = strings.TrimSpace(sentence(r.Step.Do) + " " + sentence(r.Step.Then))
@@ -146,13 +151,6 @@ func rankCauses(causes []Cause) Impact {
 		}
 		return compareImpacts(a.Impact, b.Impact)
 	})
-	if i := slices.IndexFunc(causes, func(c Cause) bool { return c.noStartBefore != "" }); i >= 0 {
-		for k := range causes {
-			if causes[k].restarts {
-				causes[k].Steps[0].Then = "do not start or restart a broker before " + causes[i].noStartBefore
-			}
-		}
-	}
 	worst := slices.MinFunc(causes, func(a, b Cause) int { return compareImpacts(a.Impact, b.Impact) }).Impact
 	if worst == RecordsLost && slices.ContainsFunc(causes, func(c Cause) bool { return c.Impact == NoRepair }) {
 		return NoRepair

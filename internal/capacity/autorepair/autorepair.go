@@ -11,8 +11,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"baton/internal/base/phrase"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/job"
@@ -43,16 +45,42 @@ type Outlook struct {
 	WhyNot   string // the rest of a sentence after "because"; empty if it begins or runs
 }
 
-func (o Outlook) String() string {
+func (o Outlook) String() string { return o.about(o.Failure.String()) }
+
+func (o Outlook) about(failures string) string {
 	switch {
 	case o.WhyNot != "":
-		return fmt.Sprintf("Automatic repair will not begin for %v, because %s.", o.Failure, o.WhyNot)
+		return fmt.Sprintf("Automatic repair will not begin for %s, because %s.", failures, o.WhyNot)
 	case o.Running:
-		return fmt.Sprintf("Automatic repair has begun for %v.", o.Failure)
+		return fmt.Sprintf("Automatic repair has begun for %s.", failures)
 	case o.Replaces != "":
-		return fmt.Sprintf("Automatic repair will begin for %v at %s, and replace %s.", o.Failure, moment(o.Begins), o.Replaces)
+		return fmt.Sprintf("Automatic repair will begin for %s at %s, and replace %s.", failures, moment(o.Begins), o.Replaces)
 	}
-	return fmt.Sprintf("Automatic repair will begin for %v at %s.", o.Failure, moment(o.Begins))
+	return fmt.Sprintf("Automatic repair will begin for %s at %s.", failures, moment(o.Begins))
+}
+
+const coveredByJob = " replaces its replicas"
+
+// NeedsJob reports whether the outlook speaks of the open job.
+func (o Outlook) NeedsJob() bool {
+	return o.Running || o.Replaces != "" || strings.HasSuffix(o.WhyNot, coveredByJob)
+}
+
+// Describe returns the sentences for some outlooks. Those that differ only in their failure share one.
+func Describe(outlooks []Outlook) (sentences []string) {
+	const named = 3
+	for len(outlooks) > 0 {
+		first, failures, rest := outlooks[0], []string{}, []Outlook{}
+		for _, o := range outlooks {
+			if o.about("") == first.about("") {
+				failures = append(failures, o.Failure.String())
+			} else {
+				rest = append(rest, o)
+			}
+		}
+		sentences, outlooks = append(sentences, first.about(phrase.Some(failures, named, len(failures)))), rest
+	}
+	return sentences
 }
 
 // moment has the date, because the delay may be days.
@@ -111,7 +139,7 @@ func (w *Watch) Decide(d *snapshot.Document, s Settings) *Decision {
 		case j.State == job.Running && f.In(j.Failures) && !f.In(j.Declined):
 			o.Running, o.WhyNot = true, ""
 		case !isOpen:
-			o.WhyNot = j.Name() + " replaces its replicas"
+			o.WhyNot = j.Name() + coveredByJob
 		default:
 			o.Replaces = j.Name()
 		}

@@ -49,7 +49,7 @@ func (w Ways) with(broker int32, way Way) Ways {
 	return append(w, BrokerWay{broker, way})
 }
 
-// Remedy is what `repair` could do beyond the steps of an open job.
+// Remedy is what `repair` could do beyond the steps of an open job, and `balance` for the racks.
 type Remedy struct {
 	// Lost has the way for the offline replicas of each broker, and Full for its disks that are nearly full.
 	Lost, Full Ways
@@ -57,11 +57,12 @@ type Remedy struct {
 	Missing    string // why `repair` leaves out a lost replica
 	Refusal    string // why it makes no proposal now
 	RateInMB   int64  // the rate that a busy partition needs; 0: the default is enough
+	Racks      RackRemedy
 }
 
 // RemedyOf returns the remedy for a snapshot of all topics.
 func RemedyOf(d *snapshot.Document) *Remedy {
-	r := &Remedy{}
+	r := &Remedy{Racks: RackRemedyOf(d)}
 	o := Options{Repair: true, Preview: true, brief: true}
 	p, err := Propose(d, o)
 	if err == nil {

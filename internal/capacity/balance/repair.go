@@ -190,6 +190,9 @@ func (m *model) whatIsMissing(p *part) (why, remedy string) {
 		return "the copy does not fit into --max-bytes", "Run this command again after the job, or raise that limit."
 	case fits:
 		return "other steps need the room first", "Run this command again after the job."
+	case found && m.brokers[p.now[i].broker].info != nil: // only its log directory has failed
+		return "no other broker" + where + " has room", fmt.Sprintf("If the disk is lost, restart broker %d without it in log.dirs. "+
+			"Otherwise add a broker, or accept less even racks with --accept-racks.", m.brokers[p.now[i].broker].id)
 	case found && where != "":
 		return "a broker with room" + where + " is missing", "Add one, or accept less even racks with --accept-racks."
 	case found:

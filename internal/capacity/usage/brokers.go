@@ -36,6 +36,8 @@ type directory struct {
 	curve curve
 
 	deletedAt time.Time // when DeletedBytes last rose
+	// working has its last figures without an error. The path is empty if there were none.
+	working snapshot.LogDir
 }
 
 // deletedWithin is twice the time for which brokers keep the files of a deleted log by default.
@@ -107,6 +109,11 @@ func (b *broker) next(a Answer) *broker {
 			out.futures[l.ID] = f
 		}
 		d.followDeletions(b.dir(dir.Path), a.At)
+		if old := b.dir(dir.Path); dir.Err == "" {
+			d.working = d.LogDir
+		} else if old != nil {
+			d.working = old.working
+		}
 		out.dirs = append(out.dirs, d)
 	}
 	return out
@@ -152,4 +159,27 @@ func (b *broker) endRound() {
 		d.curve = d.curve.add(b.at, d.grown)
 		d.GrowthPerDay = d.curve.perDay(b.at, d.grown)
 	}
+}
+
+// WereFull returns, by broker, the disks that were nearly full at their last measurement, also if they or their broker have failed since.
+// h may be nil.
+func (h *History) WereFull(capacity func(broker int32) int64) map[int32][]Disk {
+	if h == nil {
+		return nil
+	}
+	out := map[int32][]Disk{}
+	for id, b := range h.brokers {
+		before := snapshot.Broker{CapacityBytes: capacity(id)}
+		for i := range b.dirs {
+			if dir := b.dirs[i].working; dir.Path != "" {
+				before.LogDirs = append(before.LogDirs, dir)
+			}
+		}
+		for _, d := range Disks(&before) {
+			if d.NearlyFull {
+				out[id] = append(out[id], d)
+			}
+		}
+	}
+	return out
 }

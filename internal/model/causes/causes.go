@@ -33,6 +33,7 @@ var All = []Row{
 	{"zookeeper-server", Control, "A ZooKeeper server does not respond, closes each connection, is read-only or is outside of the quorum."},
 	{"no-controller", Control, "There is no active controller."},
 	{"cannot-lead", Control, "A Baton cannot work with the brokers."},
+	{"active-silent", Control, "The active Baton does not answer a standby or has lost ZooKeeper, so the role will probably move."},
 	{"controller-idle", Control, "A broker has the role, and has not reacted for 35 s to a new partition or to another broker."},
 	{"unknown-state", Control, "The active Baton cannot be asked, or what this Baton knows may be incomplete or outdated."},
 	{"replaced-by-broker", Control, "A broker is the controller, although an operator has given the role to Baton."},
@@ -57,6 +58,7 @@ var All = []Row{
 	{"catching-up", Brokers, "Replicas are online, and not in sync yet."},
 	{"disk-fills", Brokers, "A disk is full within 48 hours."},
 	{"disk-full", Brokers, "A disk is at least 90 % full."},
+	{"uneven-racks", Brokers, "Online brokers would let partitions be spread more evenly over the racks."},
 	{"risky-election", Brokers, "Kafka's controller has elected a leader that may lack records, in the last hour."},
 
 	{"job-paused", Jobs, "An operator or `handback` has paused the job."},

@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/explain/problems"
+	"baton/internal/capacity/balance"
 	"baton/internal/model/brokerstate"
 	"baton/partition"
 	"baton/planner"
@@ -19,6 +20,7 @@ type healthFilter struct {
 	stopping []int32 // see Selection
 	image    *cluster.Image
 	left     problems.Healthy
+	racks    balance.RackMap
 }
 
 // usualMinISR is assumed for topics that were created after the highest value was read.
@@ -38,6 +40,10 @@ func (s *Source) newHealthFilter(ctx context.Context, readZooKeeper bool) *healt
 func (f *healthFilter) trim(im *cluster.Image, t *planner.TopicMemory) {
 	if f.image != im { // the copy has begun, or begun again
 		f.image, f.left = im, problems.Healthy{Leaders: map[int32]int{}, Replicas: map[int32]int{}}
+		f.racks = balance.RackMap{}
+		for _, b := range im.Brokers() {
+			f.racks.Add(b.ID, b.Rack, im.BrokerState(b.ID))
+		}
 	}
 	kept := t.Partitions[:0]
 	for i := range t.Partitions {
@@ -50,7 +56,9 @@ func (f *healthFilter) trim(im *cluster.Image, t *planner.TopicMemory) {
 			kept = append(kept, *p)
 			continue
 		}
-		f.left.Partitions++
+		if f.left.Partitions++; f.racks.IsCrowded(r) {
+			f.left.Crowded++
+		}
 		f.left.Leaders[r[0]]++
 		for _, id := range r {
 			f.left.Replicas[id]++

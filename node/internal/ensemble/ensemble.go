@@ -38,14 +38,15 @@ type Ensemble struct {
 	epoch   int64 // the highest epoch of a ZooKeeper leader that a session has shown
 	known   bool  // a session has shown an epoch
 
-	mu      sync.Mutex // held while the servers are asked, so that it happens once at a time
+	// turn has one slot, which is taken while the servers are asked. Simulated time would stand still while a caller waits for a mutex.
+	turn    chan struct{}
 	servers []admin.ZooKeeperServer
 	asked   time.Time
 }
 
 // New returns an ensemble of which nothing is known yet.
 func New(env process.Env, j record.Journal, s *security.Security) *Ensemble {
-	return &Ensemble{env: env, journal: j, prober: s.ZooKeeperProber(serverTimeout)}
+	return &Ensemble{env: env, journal: j, prober: s.ZooKeeperProber(serverTimeout), turn: make(chan struct{}, 1)}
 }
 
 // SawEpoch records an election in the ensemble. ZooKeeper's replies show it, so it is noticed before anything that has happened in
@@ -88,8 +89,8 @@ func (e *Ensemble) recordLeader(at time.Time, before, epoch int64) {
 
 // Servers asks the members of the ensemble for their role, unless that was done a moment ago. s may be nil.
 func (e *Ensemble) Servers(ctx context.Context, s session.Session) []admin.ZooKeeperServer {
-	e.mu.Lock()
-	defer e.mu.Unlock()
+	e.turn <- struct{}{}
+	defer func() { <-e.turn }()
 	if time.Since(e.asked) > serversValid {
 		var members check.EnsembleReader
 		if s != nil && s.Connected() {

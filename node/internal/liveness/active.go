@@ -236,10 +236,28 @@ func (m *Monitor) whileActive(ctx context.Context, w *activeWatch, c net.Conn) S
 		})
 	}(w.claim)
 	if !w.plain {
-		return newHeartbeat(c).run(ctx, m.Env.ID())
+		beat := newHeartbeat(c)
+		m.mu.Lock()
+		m.activeBeat, m.beatOf = beat, w.claim
+		m.mu.Unlock()
+		return beat.run(ctx, m.Env.ID())
 	}
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
 	_, _ = c.Read(make([]byte, 1))
 	_ = c.Close()
 	return Unclear
+}
+
+// ActiveHeard returns when the active Baton has last answered this one's heartbeat, or zero if that is unknown.
+func (m *Monitor) ActiveHeard() time.Time {
+	watched, _ := m.watched()
+	m.mu.Lock()
+	beat, of := m.activeBeat, m.beatOf
+	m.mu.Unlock()
+	if beat == nil || of != watched {
+		return time.Time{}
+	}
+	beat.mu.Lock()
+	defer beat.mu.Unlock()
+	return beat.last
 }

@@ -67,6 +67,7 @@ type brokerLink struct {
 	blockedSince time.Time
 	blockedSign  Sign
 	noName       bool // the last new connection has failed because the broker's name could not be resolved
+	noPort       bool // or because it was refused
 	// connected is when the broker last had a connection to this Baton although it reported no ISR change; see cannotConnect.
 	connected time.Time
 	logins    loginWait // it may be without a ticket or a token

@@ -11,6 +11,7 @@ package liveness
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -52,6 +53,9 @@ type Monitor struct {
 	links    connections
 	ended    claim             // the claim of the active Baton, if its process has ended
 	refusals []observed.Change // for TakeRefusals
+	// activeBeat is the last heartbeat to the Baton with the claim beatOf.
+	activeBeat *heartbeat
+	beatOf     claim
 }
 
 // New returns a monitor that has observed nothing yet.
@@ -153,6 +157,7 @@ type Findings struct {
 	Blocked  map[int32]Failure   // the brokers to which new connections fail, while the open ones work
 	Waiting  map[int32]time.Time // since when each running test has waited for its result
 	Batons   []int32             // the other Batons whose address for brokers accepts no connections of this one
+	Silent   []int32             // those of them whose host does not answer at all
 	Doubts   []string            // what fails without keeping this Baton from its work, as far as is known
 }
 
@@ -162,6 +167,7 @@ type Failure struct {
 	Sign   Sign
 	Why    string
 	NoName bool // the broker's name cannot be resolved
+	NoPort bool // the connection was refused
 	// StartsUntil is until when the broker counts as starting; zero: it does not.
 	StartsUntil time.Time
 }
@@ -174,14 +180,19 @@ func (m *Monitor) Findings() Findings {
 	c := &m.links
 	f := Findings{Transfer: c.transfer(now, id, members), Failing: map[int32]Failure{}, Batons: c.batons,
 		Blocked: map[int32]Failure{}, Waiting: map[int32]time.Time{}, Doubts: c.doubts(now, id, members)}
+	for _, other := range members {
+		if _, silent := c.silent[other.Endpoint]; silent && slices.Contains(c.batons, other.ID) {
+			f.Silent = append(f.Silent, other.ID)
+		}
+	}
 	for broker, l := range c.brokers {
 		if !l.testing.IsZero() {
 			f.Waiting[broker] = l.testing
 		}
 		if l.failures > 0 {
-			f.Failing[broker] = Failure{l.failed, l.sign, l.why, l.noName, c.startsUntil(l, now)}
+			f.Failing[broker] = Failure{l.failed, l.sign, l.why, l.noName, l.noPort, c.startsUntil(l, now)}
 		} else if l.blocked != "" {
-			f.Blocked[broker] = Failure{l.blockedSince, l.blockedSign, l.blocked, l.noName, time.Time{}}
+			f.Blocked[broker] = Failure{l.blockedSince, l.blockedSign, l.blocked, l.noName, l.noPort, time.Time{}}
 		}
 	}
 	return f

@@ -236,6 +236,7 @@ func (c *connections) finish(b cluster.Broker, t test, interrupted bool) (change
 			l.blockedSince = t.began
 		}
 		_, l.noName = errors.AsType[*net.DNSError](t.err)
+		l.noPort = errors.Is(t.err, syscall.ECONNREFUSED)
 		l.loggedIn, l.blocked = t.began, ""
 	}
 	why := ""

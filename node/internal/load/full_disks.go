@@ -1,6 +1,10 @@
 package load
 
-import "slices"
+import (
+	"slices"
+
+	"baton/internal/capacity/usage"
+)
 
 // fullDisks has the brokers that new partitions avoid.
 type fullDisks struct {
@@ -40,4 +44,9 @@ func avoided(before []int32, isFull map[int32]bool) (out []int32) {
 	}
 	slices.Sort(out)
 	return out
+}
+
+// WereFull returns, by broker, the disks that were nearly full at their last measurement.
+func (m *Monitor) WereFull() map[int32][]usage.Disk {
+	return m.history.Load().WereFull(m.Env.Config().DiskCapacity)
 }

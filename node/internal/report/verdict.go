@@ -36,7 +36,8 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 		copied.AddTo(&f)
 		if c.NoSession == "" {
 			f.Throttles = r.View.LeftThrottles(ctx, f.Cluster)
-			f.Remedy, f.Relieved = r.View.Remedies(ctx, f.Cluster)
+			f.Remedy, f.Relieved = r.View.Remedies(ctx, f.Cluster, f.Healthy)
+			f.Searching = f.Remedy == nil
 		}
 	}
 	if f.ClusterID = r.View.KnownClusterID(); c.NoSession == "" {
@@ -46,6 +47,10 @@ func (r *Reporter) Problems(ctx context.Context, limit int, unasked string) prob
 	f.Now = time.Now()
 	f.Before = r.seen.get(f.Now)
 	found := problems.Judge(&f, limit)
+	if found.AdvisesStop() && c.NoSession == "" {
+		f.Objections = r.View.Objections(ctx)
+		found = problems.Judge(&f, limit)
+	}
 	r.seen.put(&found)
 	return found
 }
@@ -162,6 +167,10 @@ func (r *Reporter) newFacts() problems.Facts {
 	f := facts.ForVerdict(r.Env.Config(), st.View)
 	c := f.Control
 	f.Started, c.ReplacedByBroker, c.Waits = r.started, st.ReplacedByBroker(), st.Reason
+	f.ActiveHeard, f.SessionTimeout = r.Liveness.ActiveHeard(), r.Env.Config().ZooKeeperSessionTimeout
+	if st.Session != nil {
+		f.SessionTimeout = st.Session.Timeout()
+	}
 	if st.View.Controller == nil {
 		c.Since, c.Starting = st.Vacant, !st.Seen && !st.Active
 	}
@@ -174,7 +183,7 @@ func (r *Reporter) newFacts() problems.Facts {
 		case m.ID == r.Env.ID():
 			b.CannotLead = found.Transfer.Why
 		case b.CannotLead == "" && !b.Active && slices.Contains(found.Batons, m.ID):
-			b.Unreachable = true
+			b.Unreachable, b.Silent = true, slices.Contains(found.Silent, m.ID)
 			b.CannotLead = fmt.Sprintf("%s cannot connect to its address for brokers, %s", phrase.Baton(c.SelfID, c.Self), m.Endpoint)
 		}
 		c.Batons = append(c.Batons, b)
@@ -186,6 +195,11 @@ func (r *Reporter) newFacts() problems.Facts {
 func (r *Reporter) addOwnFacts(ctx context.Context, f *problems.Facts) {
 	for id, b := range r.Brokers.Hosts() {
 		f.Brokers[id] = problems.BrokerFacts{Host: b.Name, Rack: b.Rack}
+	}
+	for id, disks := range r.View.Load.WereFull() {
+		b := f.Brokers[id]
+		b.WasFull = disks
+		f.Brokers[id] = b
 	}
 	now, found := r.Role.State(), r.Liveness.Findings()
 	f.Alarms, f.Tickets = r.Alarms.ForVerdict(now.Active), r.Security.Tickets()
@@ -209,8 +223,9 @@ const slowTest = 3 * time.Second
 func addFailures(f *problems.Facts, found liveness.Findings) {
 	add := func(id int32, x liveness.Failure, silent bool) {
 		b := f.Brokers[id]
-		if b.New = (problems.Failure{Since: x.Since, Why: x.Why, Refused: x.Sign == liveness.Rejected, NoName: x.NoName}); silent {
-			b.Silent, b.Why, b.StartsUntil = x.Since, x.Why, x.StartsUntil
+		b.New = problems.Failure{Since: x.Since, Why: x.Why, Refused: x.Sign == liveness.Rejected, NoName: x.NoName, NoPort: x.NoPort}
+		if silent {
+			b.Silent, b.Why, b.StartsUntil, b.FailsTests = x.Since, x.Why, x.StartsUntil, x.Sign == liveness.Silent
 		}
 		f.Brokers[id] = b
 	}
@@ -224,7 +239,7 @@ func addFailures(f *problems.Facts, found liveness.Findings) {
 	}
 	for id, since := range found.Waiting {
 		if b := f.Brokers[id]; b.Silent.IsZero() && !noTicket && time.Since(since) >= slowTest {
-			b.Silent = since
+			b.Silent, b.FailsTests = since, true
 			f.Brokers[id] = b
 		}
 	}

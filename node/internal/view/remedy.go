@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"baton/explain/problems"
 	"baton/internal/base/cached"
 	"baton/internal/capacity/balance"
 	"baton/internal/capacity/usage"
@@ -53,17 +54,19 @@ func (vw *View) findRemedies(ctx context.Context) (r remedies, _ error) {
 		return c.Document, nil
 	}
 	d, err := read()
-	if err == nil && damageOf(d) != vw.remedies.Last().damage {
+	if err == nil && damageOf(d, problems.Healthy{}) != vw.remedies.Last().damage {
 		d, err = balance.WithSizes(d, nil, func() (*snapshot.Document, error) {
 			endTurn() // a broker may take long
-			vw.Load.Measure(ctx)
+			measuring, cancel := context.WithTimeout(ctx, facts.Wait/2) // one that is silent must leave time for the search
+			defer cancel()
+			vw.Load.Measure(measuring)
 			return read()
 		})
 	}
 	if err != nil {
 		return r, err
 	}
-	if r.repair, r.damage = balance.RemedyOf(d), damageOf(d); usage.NeedsRoom(d) {
+	if r.repair, r.damage = balance.RemedyOf(d), damageOf(d, problems.Healthy{}); usage.NeedsRoom(d) {
 		r.relieved = balance.BenefitOf(d).Relieved
 	}
 	r.took = time.Since(r.began)
@@ -80,9 +83,9 @@ func (r remedies) areDue(damage string) bool {
 }
 
 // Remedies returns what `repair` could do, and the disks that `balance` would make emptier. Both are nil if that is unknown, or nothing is
-// damaged. d needs only the unhealthy partitions.
-func (vw *View) Remedies(ctx context.Context, d *snapshot.Document) (*balance.Remedy, []balance.DiskID) {
-	damage := damageOf(d)
+// damaged. d needs only the partitions that are not healthy.
+func (vw *View) Remedies(ctx context.Context, d *snapshot.Document, healthy problems.Healthy) (*balance.Remedy, []balance.DiskID) {
+	damage := damageOf(d, healthy)
 	if damage == "" {
 		return nil, nil
 	}
@@ -98,7 +101,7 @@ func (vw *View) Remedies(ctx context.Context, d *snapshot.Document) (*balance.Re
 }
 
 // damageOf returns a text that changes with the brokers, their failures and the job. It is empty if there is nothing to repair.
-func damageOf(d *snapshot.Document) string {
+func damageOf(d *snapshot.Document, healthy problems.Healthy) string {
 	lost, leaderless := map[int32]bool{}, 0
 	for t, p := range d.AllPartitions() {
 		if t.Deleting {
@@ -111,10 +114,11 @@ func damageOf(d *snapshot.Document) string {
 			leaderless++
 		}
 	}
-	if len(lost) == 0 && !usage.NeedsRoom(d) {
+	crowded := problems.HasCrowded(d, healthy)
+	if len(lost) == 0 && !usage.NeedsRoom(d) && !crowded {
 		return ""
 	}
-	text := fmt.Sprint(lost, leaderless, len(d.Brokers), d.Drained, d.Forgotten, usage.NeedsRoom(d))
+	text := fmt.Sprint(lost, leaderless, len(d.Brokers), d.Drained, d.Forgotten, usage.NeedsRoom(d), crowded)
 	if j := d.Job; j != nil {
 		text += fmt.Sprint(j.ID, j.State, j.Leaving)
 	}

@@ -55,6 +55,7 @@ type View struct {
 	throttles     *cached.Value[problems.Throttles]
 	badZnodes     *cached.Value[struct{}] // its read sets metrics
 	remedies      *cached.Value[remedies]
+	objections    *cached.Value[map[int32]string]
 	turn          chan struct{}           // see TakeTurn
 	lastJob       atomic.Pointer[job.Job] // as it was last read from ZooKeeper
 }
@@ -71,7 +72,7 @@ func New(o Options) *View {
 	})
 	vw.badZnodes = fromSession(vw, badZnodesAge, vw.readBadZnodes)
 	vw.throttles = fromSession(vw, throttlesAge, readThrottles)
-	vw.remedies = vw.newRemedies()
+	vw.remedies, vw.objections = vw.newRemedies(), vw.newObjections()
 	return vw
 }
 

@@ -181,7 +181,7 @@ func (l *Look) needsRepair() bool {
 			return true
 		}
 	}
-	return usage.NeedsRoom(l.Document)
+	return usage.NeedsRoom(l.Document) || problems.HasCrowded(l.Document, l.Healthy)
 }
 
 // Check checks the cluster for a takeover, or with leave for a migration to KRaft. gaps are as in Look.Notes.
