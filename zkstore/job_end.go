@@ -46,13 +46,13 @@ func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob,
 		if out.Throttles += removed; err != nil {
 			return out, fmt.Errorf("cannot remove all throttles of the job: %w", err)
 		}
-		p, err := s.countSteps(ctx, j)
+		p, half, err := s.countSteps(ctx, j)
 		if err != nil {
 			return out, err
 		}
 		out.Head, out.Running = j.Head, p.Running
 		out.Head.State, out.Head.Leaving, out.Head.OwnRates, out.Head.OwnMoveRates = job.Ended, nil, nil, nil
-		out.Head.Result = &job.Result{Ended: s.conn.Now().UnixMilli(), Cancelled: true, Done: p.Done, Skipped: p.Skipped}
+		out.Head.Result = &job.Result{Ended: s.conn.Now().UnixMilli(), Cancelled: true, Done: p.Done, Skipped: p.Skipped, HalfDone: half}
 		ops := []jute.MultiOp{s.opSet(pathJob, encodeJobHead(out.Head), n.Stat.Version)}
 		if role.EpochVersion >= 0 {
 			ops = append(ops, s.opCheck(pathControllerEpoch, role.EpochVersion))
@@ -64,7 +64,7 @@ func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob,
 }
 
 // countSteps reads the topics of a job, and counts its steps by their states.
-func (s *Session) countSteps(ctx context.Context, j *job.Job) (job.Progress, error) {
+func (s *Session) countSteps(ctx context.Context, j *job.Job) (_ job.Progress, half *job.HalfDone, _ error) {
 	created := map[string]int64{}
 	for i := range j.Steps {
 		created[j.Steps[i].Topic] = 0
@@ -77,5 +77,8 @@ func (s *Session) countSteps(ctx context.Context, j *job.Job) (job.Progress, err
 			assignments[partition.ID{Topic: t.Name, Number: p.Number}] = &t.Partitions[i].Assignment
 		}
 	}
-	return j.Progress(func(step *job.Step) job.StepState { return step.State(created[step.Topic], assignments[step.ID()]) }), err
+	for i := range j.Steps {
+		half = half.With(&j.Steps[i], created[j.Steps[i].Topic], assignments[j.Steps[i].ID()])
+	}
+	return j.Progress(func(step *job.Step) job.StepState { return step.State(created[step.Topic], assignments[step.ID()]) }), half, err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/explain/problems"
 	"baton/internal/base/sleep"
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
@@ -22,6 +23,8 @@ const watchPatience = 10 * time.Minute
 type jobReport struct {
 	*job.Progress
 	Reassignments []snapshot.Reassignment `json:"reassignments"` // of other tools
+
+	verdict *problems.Report // only while the job waits
 }
 
 func (r jobReport) open() bool { return r.Progress != nil && r.State != job.Ended }
@@ -56,6 +59,11 @@ func (a *app) readJob(ctx context.Context) (jobReport, error) {
 	return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (r jobReport, err error) {
 		if r.Progress, err = cl.Job(ctx); err == nil {
 			r.Reassignments, err = cl.Reassignments(ctx)
+		}
+		if err == nil && r.open() && len(r.Waits) > 0 && a.flags.output == "table" {
+			if verdict, err := cl.Problems(ctx, !a.flags.watch); err == nil && verdict.Step != nil { // the job is shown without it, too
+				r.verdict = &verdict
+			}
 		}
 		return r, err
 	})

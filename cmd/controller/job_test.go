@@ -214,6 +214,9 @@ func TestCancelShowsWhatRemains(t *testing.T) {
 
 	n.job.State, n.reports = job.Running, []*job.Progress{runningJob()}
 	n.run(t, "", "job cancel -y --timeout 5s").want(t, 4, "has not ended")
+
+	n.job.State, n.reports = job.Running, []*job.Progress{runningJob(), nil}
+	n.run(t, "", "job cancel -y --timeout 2s").want(t, 4, "Baton has stopped answering, so it is unknown whether the job has ended")
 }
 
 func runningJob() *job.Progress {

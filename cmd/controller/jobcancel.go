@@ -120,11 +120,14 @@ func (a *app) confirmCancel(h job.Head, batonLeads bool, planned []remains) erro
 func (a *app) awaitCancelled(ctx context.Context, h job.Head) (admin.JobChanged, error) {
 	return ask(ctx, a, func(ctx context.Context, cl *admin.Client) (admin.JobChanged, error) {
 		why := "its running steps are still ending"
+		var lost error // of the last request, if it has got no answer
 		for more := true; more; more = sleep.For(ctx, cancelPoll) {
-			switch p, err := cl.Job(ctx); {
-			case err != nil && ctx.Err() != nil:
+			p, err := cl.Job(ctx)
+			if ctx.Err() == nil {
+				lost = err
+			}
+			switch {
 			case err != nil:
-				why = err.Error()
 			case p == nil: // a Baton that has just claimed the role has not read it yet
 			case p.ID != h.ID:
 				h.State = job.Ended
@@ -134,6 +137,11 @@ func (a *app) awaitCancelled(ctx context.Context, h job.Head) (admin.JobChanged,
 			case len(p.Waits) > 0:
 				why = p.Waits[len(p.Waits)-1].Text
 			}
+		}
+		if lost != nil {
+			return admin.JobChanged{}, admin.Partly("the job is cancelled, but Baton has stopped answering, so it is unknown whether the "+
+				"job has ended. The next active Baton ends it: see `controller job` on the host of a Baton that runs. If none does, "+
+				"run `controller job cancel --config FILE`. The last error was: %s", printable(lost.Error()))
 		}
 		return admin.JobChanged{}, admin.JobNotEnded(errors.New(printable(why)))
 	})

@@ -26,7 +26,11 @@ func jobTable(w io.Writer, r jobReport, bar bool) {
 	if r.Progress == nil {
 		_, _ = fmt.Fprintln(w, "There is no job. `controller balance`, `empty-broker`, `replication-factor` and `reassign` start one.")
 	} else {
-		columns(w, func(line func(...any)) { jobFacts(line, r.Progress, bar) })
+		columns(w, func(line func(...any)) {
+			if jobFacts(line, r.Progress, bar); r.verdict != nil {
+				line("First step:", firstStep(r.verdict))
+			}
+		})
 		copiesTable(w, r.Copies)
 	}
 	reassignmentsTable(w, r.Reassignments)
@@ -184,6 +188,9 @@ func (s *jobScreen) news(w io.Writer, r jobReport) {
 		}
 		for _, wait := range p.Waits {
 			tell(fmt.Sprint(wait.Kind, wait.Brokers, wait.NeedsOperator), "waits: "+printable(wait.Text))
+		}
+		if v := r.verdict; v != nil && v.Step.Command != "controller job --watch" { // which is this command
+			tell(v.Step.Do, "first step: "+firstStep(v))
 		}
 		for _, remark := range p.Remarks {
 			tell(remarkText(remark), remarkText(remark))

@@ -115,8 +115,19 @@ func restOf(command string) string {
 			}
 		}
 		return "after the repair, `controller " + strings.Join(words, " ") + "` does the rest"
+	case "reassign":
+		file, flags, hasFlags := strings.Cut(printable(strings.TrimPrefix(command, "reassign ")), " --")
+		if hasFlags {
+			flags = " --" + flags
+		}
+		switch {
+		case file == "-":
+			return "after the repair, `controller reassign -" + flags + "` does the rest, with the same input but no lost replica"
+		case !strings.Contains(command, "…"):
+			return "after the repair, `controller reassign " + phrase.Quote(file) + flags + "` does the rest, if the file names no lost replica"
+		}
 	case "repair":
 		return "after this repair, `controller repair` shows whether anything is left"
 	}
-	return "after the repair, `controller reassign` does the rest, with a file that names no lost replica"
+	return "after the repair, the same command does the rest, if it names no lost replica"
 }

@@ -67,9 +67,11 @@ func TestRepairLeavesTheJobOfAnOlderBaton(t *testing.T) {
 
 func TestRestOfAJobCanBePasted(t *testing.T) {
 	for line, want := range map[string]string{
-		"empty-broker 2,3 --to 7":        " empty-broker 2,3 --to 7`",
-		"balance --topics a;b --$x it's": ` --topics 'a;b' '--$x' 'it'\''s'`,
-		"balance --exclude-topics a,b…":  "the same command",
+		"empty-broker 2,3 --to 7":             " empty-broker 2,3 --to 7`",
+		"balance --topics a;b --$x it's":      ` --topics 'a;b' '--$x' 'it'\''s'`,
+		"balance --exclude-topics a,b…":       "the same command",
+		"reassign my moves.json --rate 5MB/s": " reassign 'my moves.json' --rate 5MB/s`",
+		"reassign -":                          " reassign -` does the rest, with the same input",
 	} {
 		if got := restOf(line); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", line, got, want)

@@ -31,8 +31,12 @@ func severityCode(r *problems.Report) error {
 func (a *app) verdict(w io.Writer, r *problems.Report) {
 	_, _ = fmt.Fprintf(w, "%s %s\n", a.paint(severityColors[r.Severity], r.Headline+"."), printable(r.Summary))
 	if r.Step != nil {
-		_, _ = fmt.Fprintf(w, "First step: %s\n", printable(r.Advice+prefixed(" -> ", r.Step.Command)))
+		_, _ = fmt.Fprintf(w, "First step: %s\n", firstStep(r))
 	}
+}
+
+func firstStep(r *problems.Report) string {
+	return printable(r.Advice + prefixed(" -> ", r.Step.Command))
 }
 
 // causes prints what the verdict leaves out.

@@ -93,6 +93,8 @@ type Result struct {
 	Remaining int `json:"remaining,omitempty"`
 	// OtherFactor is set if partitions were added or left out while the job has changed the replication factor of their topics.
 	OtherFactor *OtherFactor `json:"otherFactor,omitempty"`
+	// HalfDone is set if steps with several changes have ended between two of them.
+	HalfDone *HalfDone `json:"halfDone,omitempty"`
 }
 
 // Step is the reassignment of one partition, or the move of one replica between disks.

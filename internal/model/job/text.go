@@ -50,7 +50,7 @@ func (p *Progress) Summary() string {
 }
 
 func (r *Result) summary(steps int) string {
-	text := stepsDone(r.Done, r.Skipped, steps)
+	text := stepsDone(r.Done, r.Skipped, steps) + r.HalfDone.clause()
 	if r.Cancelled {
 		text = "cancelled with " + text
 	}

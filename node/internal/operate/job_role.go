@@ -81,7 +81,7 @@ func describeRest(p *job.Progress) string {
 }
 
 // reportJob tells the operator of a takeover what becomes of a job that has not ended.
-func reportJob(ctx context.Context, s session.Session, progress func(string)) {
+func (c *Commands) reportJob(ctx context.Context, s session.Session, progress func(string)) {
 	store, ok := s.(session.Jobs)
 	if !ok {
 		return
@@ -91,8 +91,37 @@ func reportJob(ctx context.Context, s session.Session, progress func(string)) {
 	switch h, _ := store.ReadJobHead(ctx); { // the verdict reports an unreadable job
 	case h == nil || h.State == job.Ended:
 	case h.State == job.Paused:
-		progress(h.Name() + " stays paused until `controller job resume`")
+		progress(h.Name() + c.fateOfPaused(ctx, h))
 	default:
 		progress(h.Name() + " is continued: see `controller job`")
 	}
+}
+
+// fateOfPaused continues a sentence about a paused job. Kafka's controller may have finished its last steps.
+func (c *Commands) fateOfPaused(ctx context.Context, h *job.Head) string {
+	for {
+		p, err := c.View.Job(ctx)
+		if err == nil && p != nil && (len(p.Waits) == 0 || p.Waits[0].Kind != job.WaitLoading) {
+			return describePaused(p, h, c.Env.Config().AutoRepair)
+		}
+		if !sleep.For(ctx, takeBackPoll) {
+			return " was paused: see `controller job`"
+		}
+	}
+}
+
+func describePaused(p *job.Progress, h *job.Head, repairsAutomatically bool) string {
+	switch {
+	case p.ID != h.ID:
+		return " was paused, and " + p.Name() + " has replaced it"
+	case p.State == job.Ended || p.Waiting+p.Running == 0:
+		return " was paused, and ends now, because it has no steps left: see `controller job`"
+	case p.State != job.Paused:
+		return " is continued: see `controller job`"
+	case p.Waiting == 0:
+		return " is paused, and ends when its running steps are done: see `controller job`"
+	case repairsAutomatically:
+		return " stays paused until `controller job resume`, or until an automatic repair replaces it"
+	}
+	return " stays paused until `controller job resume`"
 }

@@ -95,7 +95,7 @@ func (c *Commands) finishTakeover(ctx context.Context, s session.Session, t *ter
 	})
 	if err == nil {
 		progress(text) // outside of the view: the event loop must not wait for an operator's terminal
-		reportJob(ctx, s, progress)
+		c.reportJob(ctx, s, progress)
 	}
 	return err
 }

@@ -100,7 +100,7 @@ func (js *Jobs) blockedByReceiver(a *activeChange, p *cluster.Partition) blocker
 
 func blockedByOfflineReplica(broker int32) blocker {
 	return blocker{job.WaitPartition, broker, "keeps its replica, which is offline", true,
-		advise("if it will not return, run `controller repair`, which replaces this job")}
+		advise("`controller status` says what to do if it will not return")}
 }
 
 // blockedByLeftover is for a log whose deletion has been requested. It deletes nothing itself.

@@ -196,7 +196,7 @@ func (js *Jobs) waitsForBrokers() bool {
 	w := js.run.waits[job.WaitBroker]
 	js.reportTrouble(job.WaitBroker, w != nil && js.env.Now-w.since >= giveUpAfter, brokers, "broker %d %s%s%s",
 		brokers[0], why, others, advise("the job continues two minutes after its return. "+
-			"If it will not return, run `controller repair`, which replaces this job"))
+			"`controller status` says what to do if it will not return"))
 	return true
 }
 
