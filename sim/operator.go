@@ -38,6 +38,12 @@ type obeyer struct {
 	events   []event         // that have not happened yet
 	commands []string        // the advised ones that change something, in order
 	tried    map[string]bool // each step with the state in which it was done, since the last event
+	links    []link
+	outage   outage
+	ordered  []string // the racks of the new brokers that have not arrived yet
+
+	compared                   string // the last first step that all views have named
+	differences, disagreements int    // how often in a row the views have differed, and `can-stop` has refused an advised stop
 }
 
 // Obey runs one seed with the obeying operator, and returns the commands that it has needed. Odd seeds have automatic repair. It must be
@@ -73,6 +79,11 @@ func (o *obeyer) work(ctx context.Context) error {
 			}
 		}
 	}
+	if err := o.finish(ctx); err != nil || len(o.ordered) == 0 {
+		return err
+	}
+	o.deliver(ctx)
+	clear(o.tried)
 	return o.finish(ctx)
 }
 
@@ -88,6 +99,9 @@ func (o *obeyer) finish(ctx context.Context) error {
 			state, changed = now, time.Now()
 		}
 		objection := o.judge()
+		if o.hasNoQuorum() {
+			objection = errors.Join(errors.New("ZooKeeper could be started"), objection)
+		}
 		if step != "" {
 			objection = errors.Join(fmt.Errorf("the step is still %q", step), objection)
 		}
@@ -95,12 +109,20 @@ func (o *obeyer) finish(ctx context.Context) error {
 		case objection == nil && time.Since(busy) >= quietTime:
 			return nil
 		case objection == nil:
-		case time.Since(changed) > standstill || ctx.Err() != nil:
+		case time.Since(changed) > o.patience() || ctx.Err() != nil:
 			return fmt.Errorf("the advice leads no further: %w", objection)
 		default:
 			busy = time.Now()
 		}
 	}
+}
+
+// patience returns how long nothing may change. A copy over a cut link counts as stuck only after ten minutes.
+func (o *obeyer) patience() time.Duration {
+	if len(o.links) > 0 {
+		return standstill + 10*time.Minute
+	}
+	return standstill
 }
 
 // turn reads the verdict once, and returns the step that it has done, "" if none is possible.
@@ -111,13 +133,16 @@ func (o *obeyer) turn(ctx context.Context) (step string, _ error) {
 	}
 	cl, state := o.client(), o.state()
 	if cl == nil {
-		return "Wait for an active Baton", nil
+		return "Wait for a Baton", nil
 	}
 	verdict, err := cl.Problems(ctx, true)
 	if err != nil {
 		return "", fmt.Errorf("cannot read the verdict: %w", err)
 	}
 	o.trace.add("verdict: %s", describeVerdict(&verdict))
+	if err := errors.Join(checkOrder(&verdict), o.compareViews(ctx, cl, &verdict)); err != nil {
+		return "", err
+	}
 	for _, c := range verdict.Causes {
 		for _, a := range c.Steps {
 			if done, err := o.try(ctx, a, state, &verdict); done || err != nil {
@@ -153,7 +178,7 @@ func (o *obeyer) try(ctx context.Context, a explain.Action, state string, verdic
 func (o *obeyer) enter(ctx context.Context, line string) (stdout, stderr string, exitCode int) {
 	cl := o.client()
 	if cl == nil {
-		return "", "no Baton is active", admin.KindUnreachable.ExitCode()
+		return "", "no Baton runs", admin.KindUnreachable.ExitCode()
 	}
 	o.trace.add("step: $ %s, in the state %s", line, o.state())
 	stdout, stderr, exitCode = o.terminal(ctx, cl, strings.Fields(line)[1:])

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"baton/internal/base/sleep"
 	"baton/sim/history"
+	"baton/simbroker"
 )
 
 // This file has what happens to the obeying operator's cluster: up to three lasting failures, and the work of a colleague.
@@ -18,7 +20,8 @@ type event func(o *obeyer, ctx context.Context, h *hardware)
 // lastingFailures has each failure as often as it should be chosen.
 var lastingFailures = []event{
 	(*obeyer).destroyBroker, (*obeyer).destroyBroker, (*obeyer).destroyBroker, (*obeyer).killBroker,
-	(*obeyer).failDisk, (*obeyer).failDisk, (*obeyer).fillDisk, (*obeyer).fillDisk,
+	(*obeyer).failDisk, (*obeyer).failDisk, (*obeyer).fillDisk, (*obeyer).fillDisk, (*obeyer).overflowDisk,
+	(*obeyer).cutLink, (*obeyer).cutLink, (*obeyer).vanishZone, (*obeyer).loseQuorum, (*obeyer).destroyRack,
 }
 
 // chooseEvents returns the events of a run in their order.
@@ -70,7 +73,7 @@ func (o *obeyer) killBroker(_ context.Context, h *hardware) {
 }
 
 func (o *obeyer) failDisk(ctx context.Context, h *hardware) {
-	if h.failedDir >= 0 { // a broker halts with its last directory
+	if h.failedDir >= 0 || len(h.other) == 1 { // a broker halts with its last directory
 		o.destroyBroker(ctx, h)
 		return
 	}
@@ -89,7 +92,7 @@ func (o *obeyer) failDisk(ctx context.Context, h *hardware) {
 
 // fillDisk lets other files take a disk above 90 %. Where brokers cannot report that, the disk fails instead.
 func (o *obeyer) fillDisk(ctx context.Context, h *hardware) {
-	dir := o.rng.IntN(directories)
+	dir := o.rng.IntN(len(h.other))
 	if !o.reportsSpace() || dir == h.failedDir {
 		o.failDisk(ctx, h)
 		return
@@ -98,6 +101,55 @@ func (o *obeyer) fillDisk(ctx context.Context, h *hardware) {
 	o.trace.add("step: directory %d of %s is %d %% full", dir, h.host, percent)
 	h.other[dir] += siteDirBytes/100*percent - h.b.Space()[dir].Used
 	h.b.Occupy(dir, h.other[dir])
+}
+
+// overflowDisk fills the first disk of a broker, gives the Batons time to measure that, and lets the broker die of it.
+func (o *obeyer) overflowDisk(ctx context.Context, h *hardware) {
+	if !o.reportsSpace() || h.failedDir >= 0 || len(o.links) > 0 || o.hasNoQuorum() {
+		o.killBroker(ctx, h)
+		return
+	}
+	o.trace.add("step: directory 0 of %s runs full", h.host)
+	h.measuredBy = nil
+	for i := 0; i < 8 && h.measuredBy == nil; i++ { // replicas that are moved away make no room for long
+		if space := h.b.Space(); space != nil {
+			h.overflow += max(siteDirBytes/100*97-space[0].Used, 1)
+			h.b.Occupy(0, h.other[0]+h.overflow)
+		}
+		time.Sleep(readEvery)
+		if cl := o.client(); cl != nil {
+			if r, err := cl.Problems(ctx, true); err == nil && strings.Contains(fmt.Sprint(r.Causes), fmt.Sprintf("Broker %d, /data-", h.b.ID())) {
+				h.measuredBy = o.used()
+			}
+		}
+	}
+	o.killBroker(ctx, h)
+}
+
+// destroyRack destroys the brokers of a rack. As many new ones arrive later.
+func (o *obeyer) destroyRack(ctx context.Context, h *hardware) {
+	for _, x := range o.zoneOf(h) {
+		o.destroyBroker(ctx, x)
+		o.ordered = append(o.ordered, x.rack)
+	}
+	if o.rng.IntN(2) == 0 { // otherwise they arrive when the operator has done all that was possible without them
+		o.events = append(o.events, func(o *obeyer, ctx context.Context, _ *hardware) { o.deliver(ctx) })
+	}
+}
+
+// deliver starts the brokers that were ordered, with new ids and empty disks.
+func (o *obeyer) deliver(ctx context.Context) {
+	for _, rack := range o.ordered {
+		id := int32(len(o.brokers) + 1)
+		if h := o.hardware[id]; h != nil {
+			o.trace.add("step: the new broker %d arrives in rack %q", id, rack)
+			h.rack = rack
+			h.b = simbroker.New(o.brokerOptions(id))
+			o.brokers = append(o.brokers, h.machine)
+			o.restart(ctx, h.machine)
+		}
+	}
+	o.ordered = nil
 }
 
 func (o *obeyer) replaceBaton(context.Context, *hardware) {
@@ -112,6 +164,7 @@ func (o *obeyer) replaceBaton(context.Context, *hardware) {
 
 func (o *obeyer) drain(ctx context.Context, h *hardware) {
 	o.history.ElectionsAreDue()
+	h.drained = true
 	o.enter(ctx, fmt.Sprintf("baton drain %d --no-wait", h.b.ID()))
 	leads := func(p history.Partition) bool { return p.State.Leader == h.b.ID() }
 	o.wg.Go(func() { // a drain requests an election as soon as another replica is in sync

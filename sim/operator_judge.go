@@ -64,6 +64,8 @@ func (s *site) judgeBroker(h *hardware) error {
 		return fmt.Errorf("broker %d could be started", h.b.ID())
 	case h.failedDir >= 0 && !h.dirIsDead:
 		return fmt.Errorf("the disk of broker %d could be repaired", h.b.ID())
+	case h.dirIsDead && s.couldCopyLost(h):
+		return fmt.Errorf("broker %d could be restarted without its lost disk", h.b.ID())
 	case len(known.Futures) > 0 && !exemption.MoveAwaitsRestart.If(h.failedDir >= 0):
 		return fmt.Errorf("broker %d still moves %v between its disks", h.b.ID(), known.Futures)
 	}
@@ -74,6 +76,19 @@ func (s *site) judgeBroker(h *hardware) error {
 		}
 	}
 	return nil
+}
+
+// couldCopyLost reports whether a broker has lost replicas, and its other disk could take all of them from their leaders.
+func (s *site) couldCopyLost(h *hardware) bool {
+	needed, space := int64(0), h.b.Space()
+	for _, p := range s.history.Partitions() {
+		if slices.Contains(p.Replicas, h.b.ID()) && h.hasLost(p.ID) && !s.deleted[p.ID.Topic] {
+			if needed += s.sizes[p.ID] + growth; !p.Led() {
+				return false
+			}
+		}
+	}
+	return needed > 0 && space != nil && space[1-h.failedDir].Used+needed <= siteDirBytes/100*limitPercent
 }
 
 func (s *site) judgePartition(p history.Partition) error {
@@ -112,10 +127,16 @@ func (s *site) whyMove(p history.Partition, i int, to int32) string {
 		return "the replica is lost"
 	case from.isFull(p.ID) && s.sameRack(after) <= s.sameRack(p.Replicas):
 		return "its disk is nearly full"
-	case len(after) == len(s.created[p.ID]) && s.sameRack(p.Replicas) > max(s.sameRack(after), s.sameRack(s.created[p.ID])):
-		return "its racks have become less even"
+	case s.sameRack(after) < s.sameRack(p.Replicas) && !s.isWithheld(to):
+		return "its racks could be more even"
 	}
 	return ""
+}
+
+// isWithheld reports whether a colleague has drained or emptied a broker. Racks are no reason to overrule that.
+func (s *site) isWithheld(id int32) bool {
+	j := s.history.Job()
+	return s.hardware[id].drained || j != nil && slices.Contains(j.Leaving, id)
 }
 
 // survivors returns the replicas on hardware that works, or can be made to.

@@ -24,6 +24,8 @@ const (
 	siteDirBytes = units.GB
 	// repairDelay is repair.auto.delay.ms.
 	repairDelay = 20 * time.Second
+	// spareBrokers is how many new brokers can arrive.
+	spareBrokers = 3
 )
 
 // site is a cluster with the truth about its hardware, which Baton does not know.
@@ -42,8 +44,13 @@ type site struct {
 type hardware struct {
 	*machine
 	rack     string
-	other    [directories]int64 // bytes of other files
-	killedIn int32              // the controller epoch when the broker was last killed
+	other    []int64 // bytes of other files, by directory
+	vanished bool    // nothing reaches its host
+	drained  bool    // a colleague has tried to drain it
+	// overflow is what has filled its first disk up to the last byte, so that Kafka cannot start. measuredBy has seen it nearly full.
+	overflow   int64
+	measuredBy *node.Node
+	killedIn   int32 // the controller epoch when the broker was last killed
 	// failedDir is -1 if both directories work. If dirIsDead, it cannot be repaired. failedLogs were in it.
 	failedDir  int
 	dirIsDead  bool
@@ -74,8 +81,9 @@ func newSite(cfg Config) *site {
 	w.settings = fmt.Sprintf("log.comparison.min.wait.ms=20000\nlog.comparison.wait.ms=60000\nload.interval.ms=10000\n"+
 		"repair.auto.enable=%t\nrepair.auto.delay.ms=%d\n", s.automatic, repairDelay.Milliseconds())
 	racks, tight := []int{0, 2, 3}[rng.IntN(3)], rng.IntN(4) == 0
-	for i := range w.mix.brokers {
-		h := &hardware{machine: &machine{host: brokerHost(i + 1), up: true, mu: newWaitingLock()}, failedDir: -1}
+	for i := range w.mix.brokers + spareBrokers {
+		h := &hardware{machine: &machine{host: brokerHost(i + 1), up: i < w.mix.brokers, mu: newWaitingLock()}, failedDir: -1,
+			other: make([]int64, directories)}
 		if racks > 0 {
 			h.rack = string(rune('a' + i%racks))
 		}
@@ -111,7 +119,7 @@ func (s *site) place(topic string, count int32, factor int) {
 func (s *site) build(ctx context.Context) (err error) {
 	s.history.Crashed = func(id int32) bool { return s.hardware[id].ended.Load() }
 	s.history.CheckJobs()
-	for _, id := range slices.Sorted(maps.Keys(s.hardware)) {
+	for _, id := range slices.Sorted(maps.Keys(s.hardware))[:s.mix.brokers] {
 		h := s.hardware[id]
 		h.b = simbroker.New(s.brokerOptions(id))
 		s.brokers = append(s.brokers, h.machine)
@@ -186,16 +194,25 @@ func (s *site) write(ctx context.Context) {
 	_ = cl.Flush(ctx) // only what brokers acknowledge counts
 }
 
-// client returns a client of the active Baton, nil if there is none.
+// client returns a client of the Baton that the operator uses, nil if none runs.
 func (s *site) client() *admin.Client {
-	b := s.active()
-	if b == nil {
-		return nil
+	for _, b := range s.batons { // each one has to answer what the others pass on
+		if b.node != nil && s.clients[b.node] == nil {
+			s.clients[b.node] = admin.NewServer(b.node, admin.Options{}).Client()
+		}
 	}
-	if s.clients[b.node] == nil {
-		s.clients[b.node] = admin.NewServer(b.node, admin.Options{}).Client()
+	return s.clients[s.used()]
+}
+
+// used returns the active Baton, or else any that runs. It is nil if there is none.
+func (s *site) used() *node.Node {
+	if b := s.active(); b != nil {
+		return b.node
 	}
-	return s.clients[b.node]
+	if i := slices.IndexFunc(s.batons, func(b *baton) bool { return b.node != nil }); i >= 0 {
+		return s.batons[i].node
+	}
+	return nil
 }
 
 // state describes brokers, partitions, log directories and the job, without epochs and ids. It is the same after a circle.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"baton/admin"
 	"baton/explain"
@@ -35,54 +36,105 @@ var (
 
 // follow does what the words of a step say. A step without a command fails the run until it has a case here.
 func (o *obeyer) follow(ctx context.Context, a explain.Action) (stepResult, error) {
+	do := strings.ToLower(strings.TrimPrefix(a.Do, refusedStop))
 	begins := func(words ...string) bool {
-		return slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(a.Do, w) })
+		return slices.ContainsFunc(words, func(w string) bool { return strings.HasPrefix(do, w) })
 	}
-	var named []*hardware
-	for _, number := range brokerNumber.FindAllString(namedBrokers.FindString(a.Do), -1) {
-		id, _ := strconv.ParseInt(number, 10, 32) // it has only digits
-		named = append(named, o.hardware[int32(id)])
-	}
+	named := o.namedIn(do)
+	condition, _, isForLost := strings.Cut(do, "will not return")
 	switch {
-	case begins("Wait ", "Look again"):
+	case begins("wait ", "look again"):
 		return waited, nil
-	case begins("Start broker"):
-		return o.startBrokers(ctx, named), nil
-	case begins("Repair the disk"):
-		return o.repairDisk(ctx, named), nil
-	case begins("Add ", "Make room", "Lower the retention", "Bring back the old disks"): // there is no spare hardware, and all data is needed
+	case begins("start zookeeper", "if no host can reach it, start zookeeper"):
+		return o.mayStartZooKeeper(begins("if "))
+	case begins("start broker", "make room") && strings.Contains(do, "start broker"):
+		return o.startBrokers(ctx, named, begins("make room"))
+	case begins("start baton", "if no host can reach it, start baton"):
+		return o.startBatons(), nil
+	case begins("check ", "repair the disks or the network"):
+		return o.repairLinks(linksOf(o.hostsIn(a.Do, named)...)), nil
+	case begins("repair the disk", "make room") && strings.HasSuffix(do, "restart kafka there"):
+		return o.stopAnd(ctx, a, named[0], !named[0].dirIsDead, named[0].repairDisk)
+	case begins("if the disk is lost, remove it from log.dirs"):
+		return o.stopAnd(ctx, a, named[0], named[0].dirIsDead, named[0].removeDisk)
+	case begins("kill kafka"):
+		return o.kill(ctx, a, named[0])
+	case begins("add ", "make room", "lower the retention", "bring back the old disks"): // there is no spare hardware, and all data is needed
 		return passed, nil
-	case begins("Start a second Baton", "Start Baton", "Check ", "See ", "Read ", "Find out "): // these repair no partition
+	case begins("start a second baton", "see ", "read ", "find out ", "if you cannot reach its host"): // these repair no partition
 		return passed, nil
-	case strings.Contains(a.Do, "will not return") && slices.ContainsFunc(named, func(h *hardware) bool { return !h.destroyed() }):
+	case isForLost && slices.ContainsFunc(o.namedIn(condition), func(h *hardware) bool { return !h.destroyed() }):
 		return passed, nil
-	case strings.Contains(a.Do, "elete the topics"):
+	case strings.Contains(do, "delete the topics"):
 		return acted, o.deleteTopicOf(ctx, a)
-	case a.Command == "":
-		return passed, errors.New("the operator does not understand this step")
+	case a.Command == "", begins("run this command on"):
+		return passed, errors.New("the operator does not understand this step, or cannot get to its host")
+	case begins("end the drain"), strings.Contains(do, ", end the drain"):
+		named[len(named)-1].drained = false
 	}
 	return acted, o.command(ctx, a)
 }
 
-// startBrokers starts the first one that is not destroyed.
-func (o *obeyer) startBrokers(ctx context.Context, named []*hardware) stepResult {
-	for _, h := range named {
-		if !h.destroyed() {
-			o.restart(ctx, h.machine)
+// namedIn returns the brokers that a text names.
+func (o *obeyer) namedIn(text string) (named []*hardware) {
+	for _, number := range brokerNumber.FindAllString(strings.Join(namedBrokers.FindAllString(text, -1), " "), -1) {
+		id, _ := strconv.ParseInt(number, 10, 32) // it has only digits
+		named = append(named, o.hardware[int32(id)])
+	}
+	return named
+}
+
+func (o *obeyer) mayStartZooKeeper(conditional bool) (stepResult, error) {
+	switch {
+	case o.hasNoQuorum():
+		return o.startZooKeeper(), nil
+	case conditional || time.Since(o.outage.ended) < serversCached:
+		return waited, nil
+	}
+	return passed, errors.New("ZooKeeper runs")
+}
+
+func (o *obeyer) startBatons() stepResult {
+	for _, b := range o.batons {
+		if b.node == nil {
+			o.restartBaton(b)
 			return waited
 		}
 	}
 	return passed
 }
 
-// repairDisk repairs the first one that is not dead, and restarts its broker.
-func (o *obeyer) repairDisk(ctx context.Context, named []*hardware) stepResult {
-	i := slices.IndexFunc(named, func(h *hardware) bool { return !h.dirIsDead && !h.destroyed() })
-	if i < 0 {
-		return passed
+// startBrokers starts the first one that is not destroyed. If it runs, the verdict says that it cannot reach ZooKeeper.
+func (o *obeyer) startBrokers(ctx context.Context, named []*hardware, makesRoom bool) (stepResult, error) {
+	for _, h := range named {
+		if h.destroyed() {
+			continue
+		}
+		if h.overflow != 0 {
+			if !makesRoom && h.measuredBy == o.used() {
+				return passed, fmt.Errorf("the disk of broker %d is full, and this Baton has measured that", h.b.ID())
+			}
+			h.overflow = 0 // otherwise the broker's log says so
+			h.b.Disk().Occupy(0, h.other[0])
+		}
+		o.reappear(h)
+		o.repairLinks(linksOf(h.host))
+		o.restart(ctx, h.machine)
+		return waited, nil
 	}
-	h := named[i]
+	return passed, nil
+}
+
+// stopAnd stops a broker, changes its disks and starts it again, if that change is possible.
+func (o *obeyer) stopAnd(ctx context.Context, a explain.Action, h *hardware, possible bool, change func()) (stepResult, error) {
+	if !possible || h.destroyed() {
+		return passed, nil
+	}
 	if h.runs() {
+		if agrees, err := o.checkStop(ctx, a, h); !agrees {
+			return waited, err
+		}
+		o.disagreements = 0
 		known, _ := h.b.Knowledge()
 		for id := range o.created { // a directory also fails without an event, when it runs out of space
 			if h.b.DirOf(id.Topic, id.Number) >= 0 && !slices.Contains(known.Logs, id) {
@@ -94,12 +146,35 @@ func (o *obeyer) repairDisk(ctx context.Context, named []*hardware) stepResult {
 		o.crash(h.machine, noLoss)
 	}
 	if !h.ended.Load() { // it is starting
-		return waited
+		return waited, nil
 	}
-	h.b.Disk().Repair()
-	h.failedDir, h.failedLogs = -1, nil
+	change()
+	h.failedDir, h.failedLogs, h.dirIsDead = -1, nil, false
+	o.reappear(h)
 	o.restart(ctx, h.machine)
-	return acted
+	return acted, nil
+}
+
+func (h *hardware) repairDisk() { h.b.Disk().Repair() }
+
+func (h *hardware) removeDisk() {
+	h.b.Disk().Remove(h.failedDir)
+	h.other = slices.Delete(h.other, h.failedDir, h.failedDir+1)
+}
+
+// kill ends a broker that the verdict calls stalled.
+func (o *obeyer) kill(ctx context.Context, a explain.Action, h *hardware) (stepResult, error) {
+	if !h.runs() {
+		return passed, nil
+	}
+	if agrees, err := o.checkStop(ctx, a, h); !agrees {
+		return waited, err
+	}
+	if o.repairLinks(linksOf(h.host)) == passed { // it has been repaired a moment ago
+		return waited, nil
+	}
+	o.killBroker(ctx, h)
+	return waited, nil
 }
 
 // deleteTopicOf deletes the topic of the partition that a step names.

@@ -70,6 +70,12 @@ func (d *Disk) Replace(dirs ...int) {
 	}
 }
 
+// Remove takes a directory out of log.dirs, so that those after it get a lower index. No broker may run on the disk.
+func (d *Disk) Remove(dir int) {
+	d.Replace(dir)
+	d.dirs = slices.Delete(d.dirs, dir, dir+1)
+}
+
 // Logs returns the partitions that have a log, by directory and sorted.
 func (d *Disk) Logs() [][]partition.ID {
 	out := make([][]partition.ID, len(d.dirs))

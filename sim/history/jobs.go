@@ -29,6 +29,7 @@ type Job struct {
 	State         string // running, paused, cancelling or ended
 	Rate          int64
 	KeepThrottles bool
+	Leaving       []int32   // the brokers that it empties
 	Count         int       `json:"steps"`
 	Steps         []JobStep `json:"-"`
 	Result        struct {
