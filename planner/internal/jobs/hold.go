@@ -58,15 +58,16 @@ func (js *Jobs) AnswerCalls() {
 }
 
 // begun returns what a job that replaces this one inherits. It is nil if no job is open. The next job adopts the changes, and removes the
-// entries that it does not need. Moves between disks are not part of it: the caller takes them from Steps (job.Job.KeepMoves). While known
-// is false, the call waits.
+// entries that it does not need. Moves between disks are not part of it: the caller takes them from Steps (job.Job.KeepMoves). The call
+// waits while known is false: until the head, the steps and the throttles are read, while a start is being written, and if the job has
+// begun more than job.MaxInherited.
 func (js *Jobs) begun() (_ *job.Inherited, known bool) {
 	switch {
 	case js.job == nil || js.job.State == job.Ended:
 		return nil, js.watched || !js.expected
 	case js.run == nil: // nothing more will be known about a job whose steps are unreadable
 		return &job.Inherited{}, js.unreadable.Reason != ""
-	case js.found.reading || len(js.throttles.queue) > 0:
+	case js.found.reading || len(js.throttles.queue) > 0: // queued throttles are not in open yet
 		return nil, false
 	}
 	in, entries := &job.Inherited{Listed: map[string][]job.Replica{}}, 0

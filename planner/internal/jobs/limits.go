@@ -85,6 +85,7 @@ func (r *jobRun) countsFor(repair bool) *copyCounts {
 }
 
 // add counts a change; allow has the same three cases. A copy that counts as small only to save notifications still loads its leader.
+// passedSteps.reach also counts waiting repairs with it, and relies on from to count one for each leader.
 func (n *copyCounts) add(a *activeChange) {
 	switch {
 	case len(a.copies) == 0:

@@ -145,10 +145,10 @@ func (js *Jobs) rank(i int) (known bool) {
 func (k reassignments) lanes(i int) (keys []laneKey, known bool) {
 	key, known := laneKey{urgency: job.Ordinary, receiver: -1}, true
 	s, p := k.restOf(i)
-	s = k.run.steps[i].From(s.Before) // a running change may be taken back
+	s = k.run.steps[i].From(s.Before) // restOf has only the running change, which may be taken back, so all that is left is ranked
 	if p != nil && slices.ContainsFunc(s.Before, func(b int32) bool { return k.isOffline(p, b) }) {
 		var c job.Condition
-		c, known = k.conditionOf(s, p)
+		c, known = k.conditionOf(s, p) // it may request the topic's settings
 		key.urgency = s.Urgency(c)
 	}
 	for _, b := range s.Removed() {
