@@ -104,8 +104,21 @@ func (js *Jobs) UnfinishedCopies(p *cluster.Partition) isr.Set {
 	if js.expected && !hasMarkedCopies(p) {
 		copies = slices.Concat(copies, p.Assignment.Adding)
 	}
+	if mayHaveEnded(p) {
+		copies = slices.Concat(copies, p.Assignment.Removing)
+	}
 	if len(copies) == 0 {
 		return nil
 	}
 	return copies.Filter(func(b int32) bool { return !p.State.ISR.Has(b) })
+}
+
+// mayHaveEnded reports whether the ISR of an offline partition is the target of its reassignment. The logs of the removed replicas may then
+// have been deleted, and the previous active Baton may have stopped before it could record what MarkReturned had marked.
+func mayHaveEnded(p *cluster.Partition) bool {
+	last := p.State.LeaderAndISR
+	return len(p.Assignment.Removing) > 0 && last.ISR.Any(func(b int32) bool {
+		last.Leader = b
+		return p.Assignment.TargetReached(last)
+	})
 }
