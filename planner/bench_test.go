@@ -109,7 +109,7 @@ func BenchmarkShutdown100000(b *testing.B) {
 }
 
 // The CPU time of a preferred leader election of 50,000 partitions until it is answered. The other 50,000 already have their preferred
-// leaders.
+// leaders. An election of this size writes two leader epochs for each partition.
 func BenchmarkPreferred50000(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
@@ -126,7 +126,7 @@ func BenchmarkPreferred50000(b *testing.B) {
 		w.Steps, w.Written = 0, 0
 		b.StartTimer()
 		w.Step(planner.Call{Token: 1, Body: planner.ElectLeaders{Type: planner.Preferred, Partitions: ids, Timeout: 60_000}})
-		if w.Written != 50_000 || len(w.Replies) != 1 {
+		if w.Written != 2*50_000 || len(w.Replies) != 1 {
 			b.Fatal(w.Written, "states were written,", len(w.Replies), "replies")
 		}
 		b.ReportMetric(float64(w.Steps), "steps")
