@@ -1,7 +1,9 @@
 package gcpace
 
 import (
+	"io/fs"
 	"runtime/debug"
+	"sync/atomic"
 	"testing"
 	"testing/fstest"
 	"testing/synctest"
@@ -43,16 +45,26 @@ func TestMemoryLimit(t *testing.T) {
 	}
 }
 
+// resized has the files of a container whose limit changes while they are read.
+type resized struct{ now atomic.Pointer[fstest.MapFS] }
+
+func (r *resized) Open(name string) (fs.File, error) { return r.now.Load().Open(name) }
+
+func (r *resized) to(limit string) {
+	root := files(self, "0::/", top+"memory.max", limit)
+	r.now.Store(&root)
+}
+
 // The runtime gets the limit of the container, also after that was resized.
 func TestLimitFollowsTheContainer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limit := func() int64 { return debug.SetMemoryLimit(-1) }
-		root, before := files(self, "0::/", top+"memory.max", "4000000000"), limit()
+		root, before := &resized{}, limit()
+		root.to("4000000000")
 		stop := followLimit(root)
 		first := limit()
 		synctest.Wait()
-		root[top+"memory.max"].Data = []byte("8000000000")
-		synctest.Wait()
+		root.to("8000000000")
 		time.Sleep(limitEvery)
 		synctest.Wait()
 		second := limit()
