@@ -27,6 +27,7 @@ type elections struct {
 	rest    int
 	unclean []partition.ID // their new leader was not in sync
 	sumsUp  bool
+	ended   bool
 	pending []planner.Note // not printed yet, if sumsUp
 }
 
@@ -40,13 +41,22 @@ func (e *elections) sumUp() {
 	e.sumsUp = true
 }
 
+// end keeps the timer of the pending elections from printing after the demo's last line.
+func (e *elections) end() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ended = true
+}
+
 // printPending prints a line for each reason.
 func (e *elections) printPending() {
 	const named = 3
 	e.mu.Lock()
+	defer e.mu.Unlock()
 	pending := e.pending
-	e.pending = nil
-	e.mu.Unlock()
+	if e.pending = nil; e.ended {
+		return
+	}
 	var first []planner.Note
 	names := map[string][]string{}
 	for _, n := range pending {

@@ -179,6 +179,7 @@ func (w *World) printEvents() {
 
 // Close stops the cluster.
 func (w *World) Close() {
+	w.elections.end()
 	if w.load != nil {
 		ended, cancel := context.WithCancel(context.Background())
 		cancel()
