@@ -207,7 +207,7 @@ func (s *scan) offlineBrokers(c *Cause) {
 		c.Title = fmt.Sprintf("%d of %d brokers are offline", n, len(s.load))
 	}
 	if len(c.Details) == 0 && slices.ContainsFunc(s.down, s.onlySessionEnded) {
-		c.Details = append(c.Details, "A broker that still runs is offline because it cannot reach ZooKeeper.")
+		c.Details = append(c.Details, "If Kafka still runs there, it cannot reach ZooKeeper.")
 	}
 	switch {
 	case stuck > 0:
@@ -242,9 +242,10 @@ func (s *scan) notNeeded(c *Cause) (_ explain.Action, ok bool) {
 	return explain.Action{}, false
 }
 
-// onlySessionEnded reports whether a broker with replicas has left ZooKeeper without a controlled shutdown.
+// onlySessionEnded reports whether a broker with replicas has left ZooKeeper for no known reason.
 func (s *scan) onlySessionEnded(id int32) bool {
-	return s.load[id].Replicas > 0 && slices.ContainsFunc(s.d.Away, func(a snapshot.Away) bool { return a.ID == id && !a.InOrder })
+	return s.load[id].Replicas > 0 && s.f.fullPaths(id) == "" &&
+		slices.ContainsFunc(s.d.Away, func(a snapshot.Away) bool { return a.ID == id && !a.InOrder })
 }
 
 // emptyBroker says when the warning about an offline broker without replicas ends.
