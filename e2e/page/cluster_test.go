@@ -78,7 +78,7 @@ func TestOwnProblems(t *testing.T) {
 	s.server.Freeze()
 	defer s.server.Thaw()
 	for i := range s.batons {
-		s.says(i, "ZooKeeper is offline. If a broker fails now")
+		s.says(i, "This Baton cannot reach ZooKeeper", "Check from another host") // silence does not show who is cut off
 	}
 }
 
