@@ -72,8 +72,28 @@ func (js *Jobs) RemoveReplicas(id partition.ID, p *cluster.Partition) {
 }
 
 // LoadCopies follows the copies that the previous active Baton has recorded. A claim calls it after BrokerHistory has put their marks into
-// the image.
-func (js *Jobs) LoadCopies() { js.withCopies = js.env.BrokerHistory.RecordedPartitions() }
+// the image. That Baton may have stopped before it could record what MarkReturned had marked, so the states are asked for that, too.
+func (js *Jobs) LoadCopies() {
+	js.withCopies = js.env.BrokerHistory.RecordedPartitions()
+	for _, t := range js.env.Image.Topics() {
+		for i := range t.Partitions {
+			if p := &t.Partitions[i]; wentOfflineAtItsTarget(p) {
+				js.markCopies(p, p.Assignment.Removing)
+			}
+		}
+	}
+}
+
+// wentOfflineAtItsTarget reports whether the ISR of a partition without a leader is the target of its reassignment. The logs of the removed
+// replicas may then have been deleted.
+func wentOfflineAtItsTarget(p *cluster.Partition) bool {
+	if len(p.Assignment.Removing) == 0 || p.State.Leader != isr.NoLeader || len(p.State.ISR) == 0 {
+		return false
+	}
+	before := p.State.LeaderAndISR
+	before.Leader = before.ISR[0]
+	return p.Assignment.TargetReached(before)
+}
 
 // dropFinishedCopies forgets the copies that are in sync, or neither assigned nor about to be. It is called in each tick, also without a
 // job. It also renews a record that is older than the partition's state. mayBeAdded has to cover the time from each call of MarkNewCopies
@@ -104,21 +124,8 @@ func (js *Jobs) UnfinishedCopies(p *cluster.Partition) isr.Set {
 	if js.expected && !hasMarkedCopies(p) {
 		copies = slices.Concat(copies, p.Assignment.Adding)
 	}
-	if mayHaveEnded(p) {
-		copies = slices.Concat(copies, p.Assignment.Removing)
-	}
 	if len(copies) == 0 {
 		return nil
 	}
 	return copies.Filter(func(b int32) bool { return !p.State.ISR.Has(b) })
-}
-
-// mayHaveEnded reports whether the ISR of an offline partition is the target of its reassignment. The logs of the removed replicas may then
-// have been deleted, and the previous active Baton may have stopped before it could record what MarkReturned had marked.
-func mayHaveEnded(p *cluster.Partition) bool {
-	last := p.State.LeaderAndISR
-	return len(p.Assignment.Removing) > 0 && last.ISR.Any(func(b int32) bool {
-		last.Leader = b
-		return p.Assignment.TargetReached(last)
-	})
 }
