@@ -141,8 +141,8 @@ func (m *Memory) Reaches(from, to string) bool {
 	return !m.refusing[[2]string{from, to}] && !m.cut[pairOf(from, to)] && m.frozen[pairOf(from, to)] == nil
 }
 
-// thawed waits while two hosts are frozen. It returns false if done is closed first.
-func (m *Memory) thawed(p pair, done <-chan struct{}) bool {
+// thawed waits while two hosts are frozen. It returns false if done is closed first, or if the deadline passes, which may be nil.
+func (m *Memory) thawed(p pair, done <-chan struct{}, deadline *time.Time) bool {
 	for {
 		m.mu.Lock()
 		healed := m.frozen[p]
@@ -150,8 +150,14 @@ func (m *Memory) thawed(p pair, done <-chan struct{}) bool {
 		if healed == nil {
 			return true
 		}
+		var late <-chan time.Time
+		if deadline != nil && !deadline.IsZero() {
+			late = time.After(time.Until(*deadline))
+		}
 		select {
 		case <-healed:
+		case <-late:
+			return false
 		case <-done:
 			return false
 		}
@@ -191,7 +197,7 @@ func (h memHost) Listen(addr string) (net.Listener, error) {
 func (h memHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	to, _, _ := strings.Cut(addr, ":")
 	p := pairOf(h.name, to)
-	if !h.m.thawed(p, ctx.Done()) {
+	if !h.m.thawed(p, ctx.Done(), nil) {
 		return nil, ctx.Err()
 	}
 	out, back := h.m.delays(h.name, addr)
@@ -303,7 +309,8 @@ type memConn struct {
 	host   string      // of this end
 	reset  atomic.Bool // the connection was not closed by the other end
 
-	delay *delay
+	delay   *delay
+	writeBy atomic.Pointer[time.Time] // the deadline of writes, which also holds while the hosts are frozen
 }
 
 func newMemConn(m *Memory, c net.Conn, p pair, host, remote string, d *delay) *memConn {
@@ -332,9 +339,24 @@ func reset(op string, err error) error {
 
 func (c *memConn) RemoteAddr() net.Addr { return c.remote }
 
+func (c *memConn) SetDeadline(t time.Time) error {
+	c.writeBy.Store(&t)
+	return c.Conn.SetDeadline(t)
+}
+
+func (c *memConn) SetWriteDeadline(t time.Time) error {
+	c.writeBy.Store(&t)
+	return c.Conn.SetWriteDeadline(t)
+}
+
 func (c *memConn) Write(b []byte) (int, error) {
-	if !c.delay.wait(c.done) || !c.m.thawed(c.pair, c.done) {
-		return 0, net.ErrClosed
+	if !c.delay.wait(c.done) || !c.m.thawed(c.pair, c.done, c.writeBy.Load()) {
+		select {
+		case <-c.done:
+			return 0, net.ErrClosed
+		default:
+			return 0, os.ErrDeadlineExceeded
+		}
 	}
 	n, err := c.Conn.Write(b)
 	return n, reset("write", err)
