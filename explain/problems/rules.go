@@ -8,6 +8,7 @@ import (
 
 	"baton/explain"
 	"baton/internal/base/phrase"
+	"baton/internal/model/job"
 	"baton/snapshot"
 )
 
@@ -27,6 +28,7 @@ func (f *Facts) review(r *Report, causes []Cause) {
 		c := &causes[i]
 		f.doubtSilence(c)
 		f.dropImpossible(c)
+		f.awaitNoStuckJob(c)
 		if i < maxCauses { // the report leaves out the others
 			c.Details = append(c.Details, check.review(c)...)
 		}
@@ -71,6 +73,17 @@ func (f *Facts) dropImpossible(c *Cause) {
 	})
 	if len(c.Steps) == 0 {
 		c.Steps = step("Look again when "+f.Control.self()+" has a ZooKeeper session", "", "")
+	}
+}
+
+// awaitNoStuckJob replaces a wait for the job with the step that lets its stuck copies grow again.
+func (f *Facts) awaitNoStuckJob(c *Cause) {
+	for i := range c.Steps {
+		if j := f.openJob(); j != nil && c.Steps[i].Command == awaitEnd.Command && j.State == job.Running {
+			if stuck, ok := f.stuckCopies(j); ok {
+				c.Steps[i] = stuck.Steps[0]
+			}
+		}
 	}
 }
 

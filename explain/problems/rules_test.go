@@ -226,3 +226,11 @@ func TestRepairComesBeforeTheStartThatItMakesUnnecessary(t *testing.T) {
 		t.Errorf("the outlook is outdated: %s", details)
 	}
 }
+
+func TestNobodyWaitsForAStuckJob(t *testing.T) {
+	f := withJob(true)
+	stop(f.Cluster, 3)
+	checkSteps(t, f, "Wait until the job has moved")
+	f.Cluster.Job.Copies[0].Stuck = true
+	checkSteps(t, f, "Check the disk of broker 4")
+}
