@@ -126,10 +126,11 @@ func (w *world) lists(rng *rand.Rand, n, least int) (out [][]int32) {
 // call sends a request to the active controller once. Without a response, the result is unknown.
 func (w *world) call(ctx context.Context, what string, req kmsg.Request, answered func(kmsg.Response) int16) {
 	w.trace.add("step: %s", what)
+	admin := w.admin // the obeying operator replaces it
 	w.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
-		resp, err := w.admin.Request(ctx, req)
+		resp, err := admin.Request(ctx, req)
 		if err == nil {
 			err = kerr.ErrorForCode(answered(resp))
 		}

@@ -95,7 +95,7 @@ func (o *obeyer) finish(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if now := o.state(); now != state {
+		if now := fmt.Sprint(o.state(), len(o.links)); now != state {
 			state, changed = now, time.Now()
 		}
 		objection := o.judge()

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"baton/admin"
 	"baton/explain"
 	"baton/partition"
@@ -188,10 +190,27 @@ func (o *obeyer) deleteTopicOf(ctx context.Context, a explain.Action) error {
 		}
 		o.commands = append(o.commands, "kafka-topics --delete --topic "+p.ID.Topic)
 		o.deleted[p.ID.Topic] = true
+		err := o.startTool()
 		o.delete(ctx, p.ID.Topic)
-		return nil
+		return err
 	}
 	return errors.New("the step names no partition")
+}
+
+// startTool replaces the admin client, which may wait for hosts that have vanished. Kafka's tools start anew, from a broker that runs.
+func (o *obeyer) startTool() error {
+	var seeds []string
+	for _, m := range o.brokers {
+		if m.runs() {
+			seeds = append(seeds, m.host+":9092")
+		}
+	}
+	tool, err := kgo.NewClient(append(o.clientOptions(), kgo.SeedBrokers(seeds...))...)
+	if err == nil {
+		o.admin.Close()
+		o.admin = tool
+	}
+	return err
 }
 
 // command enters the command of a step. The operator accepts a loss only if the step has warned of one.

@@ -82,6 +82,7 @@ type jobs struct {
 	targets   map[partition.ID][][]int32 // those that jobs may have written
 	inherited map[partition.ID]*JobStep  // the steps of replaced jobs, while their reassignments run
 	offlineAt map[partition.ID]time.Time // when partitions were last without a leader
+	unreached map[int32]bool             // the brokers that the active Baton cannot reach
 	throttles throttles
 }
 
@@ -94,7 +95,8 @@ type replacedState struct {
 func newJobs() jobs {
 	return jobs{parts: map[string][]JobStep{}, batons: map[int64]bool{}, requested: map[partition.ID][][]int32{},
 		foreign: map[partition.ID]bool{}, inSync: map[replicaOf]time.Time{}, throttles: newThrottles(), inherited: map[partition.ID]*JobStep{},
-		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{}}
+		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{},
+		unreached: map[int32]bool{}}
 }
 
 // CheckJobs enables the rules for jobs. Call it before the first transaction.
@@ -228,7 +230,7 @@ func (h *History) checkJobEnd(x *zkserver.Txn) {
 		if cmp.Or(h.jobs.inherited[id], h.stepOf(id)) != nil && h.operations.reassignments[id].runs() && !deleted &&
 			!exemption.EndedWithoutBaton.If(underBroker) &&
 			!exemption.OtherToolReassigns.If(h.jobs.foreign[id]) &&
-			!exemption.OfflineStepStays.If(h.states[id].Leader == NoLeader || h.jobs.offlineAt[id].After(h.jobs.job.running)) {
+			!exemption.OfflineStepStays.If(h.lacksLeader(id) || h.jobs.offlineAt[id].After(h.jobs.job.running)) {
 			h.violate(x, "the job has ended while its step of %v runs", id)
 		}
 	}
@@ -249,6 +251,18 @@ func (h *History) stepOf(id partition.ID) *JobStep {
 		}
 	}
 	return nil
+}
+
+// lacksLeader reports whether a partition has no leader that could answer Baton.
+func (h *History) lacksLeader(id partition.ID) bool {
+	return h.states[id].Leader == NoLeader || h.jobs.unreached[h.states[id].Leader]
+}
+
+// SetUnreached says whether the link between a broker and the active Baton is cut.
+func (h *History) SetUnreached(broker int32, is bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.jobs.unreached[broker] = is
 }
 
 // WasOffline reports whether a partition has had no leader at some time, and has got one again.

@@ -32,9 +32,9 @@ var (
 		"A job skips a partition whose replicas another tool has changed, and leaves that reassignment alone.",
 		"Baton does not overrule another operator.")
 	OfflineStepStays = jobs.row("offline-step-stays", Price,
-		"After `job cancel`, a partition without a leader keeps all replicas. Its reassignment continues without a throttle when it "+
-			"has a leader again. If the target has an offline replica, the old and the new replicas all stay instead: `baton repair` or "+
-			"`baton replication-factor` restores the factor.",
+		"After `job cancel`, a partition without a leader that answers Baton keeps all replicas. Its reassignment continues without a "+
+			"throttle when it has one again. If the target has an offline replica, the old and the new replicas all stay "+
+			"instead: `baton repair` or `baton replication-factor` restores the factor.",
 		"A partial copy may be all that is left of the partition.")
 	ReceiverForgotten = jobs.row("receiver-forgotten", Price,
 		"A job skips a step whose receiver is forgotten.",
