@@ -23,7 +23,7 @@ func testPrompt(t *testing.T, network simbroker.Network) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	var out bytes.Buffer
-	lines := "add\nadd broker\n" +
+	lines := "add\nadd broker\nexplain nothing-0\n" +
 		"load\nhandover\nkill 9\nfly\nelect\nelect preferred nothing\nelect unclean payments\nelect preferred payments\nelect unclean ledger-0\nshrink payments\nshrink ledger-0\nshow ledger\nkill baton\nstart baton\nstart baton\ncontroller status\nrestart 2\nrestart 3\nquit\n"
 	err := Prompt(ctx, Options{Partitions: 2, Network: network}, NewScreen(&out, false), strings.NewReader(lines))
 	text := out.String()
@@ -34,6 +34,7 @@ func testPrompt(t *testing.T, network simbroker.Network) {
 	for _, want := range []string{"Kafka clients can connect", "Baton 2000002 is the active controller",
 		"unknown broker 9: expected 1 to 4", "expected add broker", "broker 4 runs, and is empty", "unknown command fly; try help", "expected TOPIC-N",
 		"ledger-0: OFFLINE, ISR [", "is online but not in sync", "kill -9 Baton 2000002", "starting Baton 2000002",
+		"unknown topic or partition nothing-0",
 		"both Batons are running", "run this command in another terminal", "elect preferred TOPIC[-N]|all, or", "nothing: expected TOPIC-N",
 		"payments: expected one partition, TOPIC-N", "5 partitions: 5 with a leader, 0 offline", "exactly once and in order"} {
 		if !strings.Contains(text, want) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"baton/internal/base/phrase"
 	"baton/sim/history"
 )
 
@@ -27,22 +28,32 @@ func (w *World) Show(filter string) string {
 		}
 		fmt.Fprintf(&b, "\n  broker %d (%s) %s, %s", br.ID(), br.Addr(), br.stateText(), reg)
 	}
-	const maxLines = 40
-	shown, rest := 0, 0
-	for _, p := range w.history.Partitions() {
-		if !strings.HasPrefix(p.ID.String(), filter) {
-			continue
-		}
-		if shown++; shown > maxLines && w.hasLeader(p) {
-			rest++
-			continue
-		}
-		b.WriteString("\n  " + w.partitionText(p))
-	}
-	if rest > 0 {
-		fmt.Fprintf(&b, "\n  and %d more, all with a leader", rest)
+	if found := w.partitionsWith(filter); len(found) > 0 {
+		b.WriteString("\n" + w.partitionLines(found))
 	}
 	return b.String()
+}
+
+// partitionsWith returns the partitions whose names begin with a prefix.
+func (w *World) partitionsWith(prefix string) []history.Partition {
+	return slices.DeleteFunc(w.history.Partitions(), func(p history.Partition) bool { return !strings.HasPrefix(p.ID.String(), prefix) })
+}
+
+// maxLines limits a list of partitions.
+const maxLines = 40
+
+// partitionLines describes some partitions. If there are too many, the offline ones come first.
+func (w *World) partitionLines(list []history.Partition) string {
+	if len(list) <= maxLines {
+		return "  " + strings.Join(phrase.Each(list, w.partitionText), "\n  ")
+	}
+	offline := slices.DeleteFunc(slices.Clone(list), w.hasLeader)
+	shown := slices.Concat(offline, slices.DeleteFunc(slices.Clone(list), func(p history.Partition) bool { return !w.hasLeader(p) }))
+	rest := "all with a leader"
+	if len(offline) > maxLines {
+		rest = fmt.Sprintf("%d of them offline", len(offline)-maxLines)
+	}
+	return fmt.Sprintf("%s\n  and %d more, %s", w.partitionLines(shown[:min(len(shown), maxLines)]), len(list)-maxLines, rest)
 }
 
 func (w *World) batonState(n *baton, role history.Role) string {

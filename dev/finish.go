@@ -21,10 +21,10 @@ func (w *World) Finish(ctx context.Context) error {
 		errs = append(errs, err)
 	}
 	unled, wrong := w.Unled()
-	for _, p := range unled {
-		w.out.Text("  " + w.partitionText(p))
+	if len(unled) > 0 {
+		w.out.Text(w.partitionLines(unled))
 	}
-	for _, p := range wrong {
+	for _, p := range wrong[:min(len(wrong), maxLines)] {
 		errs = append(errs, fmt.Errorf("%v is offline, but could have a leader", p.ID))
 	}
 	w.out.Say("%d partitions: %d with a leader, %d offline, %d of these could have a leader", len(w.history.Partitions()),
@@ -68,13 +68,32 @@ func (w *World) readBack(ctx context.Context, all bool) error {
 	}
 	read, cancelRead := context.WithTimeout(ctx, w.o.Patience)
 	defer cancelRead()
-	client := append(w.clientOptions(adminUser), kgo.SeedBrokers(w.Seeds()...), kgo.MetadataMinAge(100*time.Millisecond))
+	client := append(w.clientOptions(adminUser), kgo.SeedBrokers(w.leaderSeeds()...), kgo.MetadataMinAge(100*time.Millisecond))
 	report, err := load.VerifyWith(read, client, written)
 	if err != nil {
 		return fmt.Errorf("cannot read the records: %w", err)
 	}
 	w.out.Say("%v", report)
 	return report.Err()
+}
+
+// leaderSeeds returns the addresses of the brokers that lead a partition. Another broker may be cut off. It would name itself as a leader,
+// and its old logs would look like a loss of records.
+func (w *World) leaderSeeds() (out []string) {
+	leads := map[int32]bool{}
+	for _, p := range w.history.Partitions() {
+		leads[p.State.Leader] = true
+	}
+	registered := w.history.Brokers()
+	for _, b := range w.brokers {
+		if _, online := registered[b.ID()]; online && leads[b.ID()] {
+			out = append(out, b.Addr())
+		}
+	}
+	if out == nil {
+		return w.Seeds()
+	}
+	return out
 }
 
 // comparable keeps the records of partitions that have a leader and had no unclean election, which may lose records. It ignores the

@@ -97,3 +97,37 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+// A broker that is cut off still names itself as the leader, and has an old log. That is no loss of records.
+func TestFinishWhileABrokerIsCutOff(t *testing.T) {
+	for id := int32(1); id <= 3; id++ {
+		inFakeTime(t, func(t *testing.T, network simbroker.Network) {
+			w, out := beginWith(t, Options{Topics: 1, Partitions: 3, Network: network})
+			must(t, w.Cut(id))
+			must(t, w.awaitExpired(t.Context(), id))
+			must(t, w.Progress(t.Context()))
+			if err := w.Finish(t.Context()); err != nil {
+				t.Errorf("without broker %d: %v\n%s", id, err, out)
+			}
+		})
+	}
+}
+
+func TestListsOfPartitionsHaveABound(t *testing.T) {
+	inFakeTime(t, func(t *testing.T, network simbroker.Network) {
+		w, err := Start(t.Context(), Options{Topics: 1, Partitions: maxLines + 4, Network: network}, NewScreen(&transcript{}, false))
+		must(t, err)
+		defer w.Close()
+		must(t, w.CreateTopics(t.Context()))
+		if text := w.Show(""); !strings.HasSuffix(text, "and 5 more, all with a leader") {
+			t.Error(text)
+		}
+		for id := int32(1); id <= 3; id++ {
+			must(t, w.Kill(id))
+		}
+		must(t, w.await(t.Context(), "the sessions to expire", func() bool { return len(w.history.Brokers()) == 0 }))
+		if text := w.Show(""); strings.Count(text, "OFFLINE") != maxLines || !strings.HasSuffix(text, "and 5 more, 5 of them offline") {
+			t.Error(text)
+		}
+	})
+}

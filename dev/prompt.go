@@ -95,7 +95,7 @@ func (w *World) Obey(ctx context.Context, line string) error {
 	case "help", "?":
 		w.out.Text(helpText)
 	case "show", "list", "explain":
-		w.out.Text(w.Show(arg))
+		return w.show(ctx, line, verb, arg)
 	case "load":
 		return w.showLoad(ctx, line)
 	case "add":
@@ -126,6 +126,18 @@ func (w *World) Obey(ctx context.Context, line string) error {
 	default:
 		return w.runBrokerCommand(ctx, line, verb, arg)
 	}
+	return nil
+}
+
+// show leaves `explain` with an argument to the program, if its commands work here.
+func (w *World) show(ctx context.Context, line, verb, arg string) error {
+	switch {
+	case verb == "explain" && arg != "" && w.runsCommands():
+		return w.runController(ctx, line)
+	case arg != "" && len(w.partitionsWith(arg)) == 0:
+		return fmt.Errorf("unknown topic or partition %s", arg)
+	}
+	w.out.Text(w.Show(arg))
 	return nil
 }
 

@@ -45,7 +45,7 @@ func TestCommandsWithTheDemo(t *testing.T) {
 	}()
 	// The prompt reads one line ahead, so it has run all commands when it reads the second empty line.
 	for _, line := range []string{"controller explain 'ledger-0'", "controller drain 3 --reason 'new disk'", "y", "history", "run",
-		"kill baton", "", ""} {
+		"explain nothing-0", "kill baton", "", ""} {
 		fmt.Fprintln(typed, line)
 	}
 	command(t, beside, "status").want(t, 0, "This is the demo cluster", "2000002")
@@ -53,6 +53,6 @@ func TestCommandsWithTheDemo(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	typed.Close()
-	(<-ended).want(t, 0, "ledger-0", "Continue? [y/N]", "Broker 3 is drained", "unknown command run")
+	(<-ended).want(t, 0, "ledger-0", "Continue? [y/N]", "Broker 3 is drained", "unknown command run", "unknown topic nothing-0")
 	command(t, beside, "explain", "ledger-0").want(t, 5, "no running Baton found")
 }
