@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 
+	"baton/explain"
 	"baton/explain/problems"
 	"baton/internal/base/phrase"
 )
@@ -43,18 +44,26 @@ func firstStep(r *problems.Report) string {
 func causes(w io.Writer, r *problems.Report) {
 	for i, c := range r.Causes {
 		if i > 0 {
-			_, _ = fmt.Fprintf(w, "Also: %s\n", printable(c.Title+". "+c.Steps[0].Do+prefixed(" -> ", c.Steps[0].Command)))
+			_, _ = fmt.Fprintf(w, "Also: %s\n", printable(c.Title+". "+briefStep(c.Steps[0])))
 		}
 		for _, text := range c.Details {
 			_, _ = fmt.Fprintf(w, "  %s\n", printable(text))
 		}
 		for _, s := range c.Steps[1:] {
-			_, _ = fmt.Fprintf(w, "  %s\n", printable(s.Do+prefixed(" -> ", s.Command)))
+			_, _ = fmt.Fprintf(w, "  %s\n", printable(briefStep(s)))
 		}
 	}
 	if r.OmittedCauses > 0 {
 		_, _ = fmt.Fprintf(w, "Also: %s.\n", phrase.Count(r.OmittedCauses, "more problem"))
 	}
+}
+
+// briefStep leaves out the result of a step, but not that it can lose records.
+func briefStep(s explain.Action) string {
+	if s.Loses {
+		s.Do += " (can lose records)"
+	}
+	return s.Do + prefixed(" -> ", s.Command)
 }
 
 // noteVerdict says on standard error what the running Baton finds critical, because that comes before single partitions. file is that of --snapshot.
@@ -66,6 +75,8 @@ func (a *app) noteVerdict(ctx context.Context, file string) {
 	if err != nil {
 		return // the command itself reports it
 	}
+	ctx, cancel := a.withTimeout(ctx)
+	defer cancel()
 	if r, err := cl.Problems(ctx, true); err == nil && r.Severity == problems.Critical && r.Headline != "" {
 		var text strings.Builder
 		a.verdict(&text, &r)

@@ -1,8 +1,13 @@
 package main
 
 import (
+	"strings"
 	"testing"
+	"time"
 
+	"baton/admin"
+	"baton/explain"
+	"baton/explain/problems"
 	"baton/snapshot"
 )
 
@@ -17,4 +22,31 @@ func TestExitCodeOfTheVerdict(t *testing.T) {
 	command(t, nil, "status", "--socket", serve(t, &fakeNode{st: sample()}), "--exit-code").want(t, 1, "there is no verdict")
 	command(t, nil, "status", "--socket", "/none", "--exit-code").want(t, 5)
 	command(t, nil, "status", "--socket", "/none", "--exit-code", "--watch").want(t, 2, "--exit-code cannot be used with --watch")
+}
+
+// The terminal warns of the same steps as the web page.
+func TestStepsThatLoseRecordsAreMarked(t *testing.T) {
+	t.Parallel()
+	loses := explain.Action{Do: "Add an empty disk", Command: "controller can-stop 2", Loses: true}
+	var out strings.Builder
+	causes(&out, &problems.Report{Causes: []problems.Cause{
+		{Steps: []explain.Action{{Do: "Repair the disk"}, {Do: "Start broker 3"}, loses}},
+		{Title: "A disk has failed", Steps: []explain.Action{loses}}}})
+	const marked = "Add an empty disk (can lose records) -> controller can-stop 2\n"
+	if want := "  Start broker 3\n  " + marked + "Also: A disk has failed. " + marked; out.String() != want {
+		t.Errorf("got\n%swant\n%s", &out, want)
+	}
+}
+
+// The verdict before the answer must not outlast --timeout if Baton hangs.
+func TestNoteOfTheVerdictObeysTheTimeout(t *testing.T) {
+	inFakeTime(t, func(t *testing.T, _ loopback) {
+		hangs := &fakeNode{snapshot: func([]string) *snapshot.Document { time.Sleep(time.Minute); return rackedCluster(3) }}
+		a := &app{errs: t.Output(), simulated: admin.NewServer(hangs, admin.Options{}).Client()}
+		a.flags.output, a.flags.timeout = "table", time.Second
+		begun := time.Now()
+		if a.noteVerdict(t.Context(), ""); time.Since(begun) != a.flags.timeout {
+			t.Errorf("it has waited for %v of fake time", time.Since(begun))
+		}
+	})
 }
