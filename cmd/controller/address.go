@@ -102,8 +102,8 @@ func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
 		return false, nil
 	case a.flags.zooKeeper != "" && (a.flags.config == "" || a.variables["config"]):
 		return true, nil
-	case a.flags.config == "" && len(a.sockets()) > 0 && cmd.Name() != "init":
-		return false, nil
+	case (a.flags.config == "" || a.flags.config == a.packaged.config) && len(a.sockets()) > 0 && cmd.Name() != "init":
+		return false, nil // the packages' file may lack node.id, which the service then gets from a variable
 	}
 	return a.onlyNamesZooKeeper(cmd), nil // scripts set BATON_BOOTSTRAP_SERVER for `elect`, and expect other commands to ask Baton
 }

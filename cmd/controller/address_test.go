@@ -491,3 +491,34 @@ func TestUnsetModeIsAWarning(t *testing.T) {
 		}
 	}
 }
+
+// Hosts may share one file, and give each service its node.id in a variable. Commands ask the running Baton there.
+func TestPackagedFileWithoutAnIDIsNoAddress(t *testing.T) {
+	t.Parallel()
+	socket := serve(t, &fakeNode{st: sample()})
+	file := filepath.Join(t.TempDir(), "baton.properties")
+	if err := os.WriteFile(file, []byte("zookeeper.connect=z:1\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	a := &app{environ: []string{"TMPDIR=" + t.TempDir()}, packaged: packages{config: file, sockets: socket}}
+	cmd, _, _ := a.root().Find([]string{"balance"})
+	if err := firstError(cmd.ParseFlags([]string{"--yes"}), a.fromEnvironment(cmd), a.chooseSource(cmd)); err != nil || a.cluster != nil {
+		t.Errorf("the file is an address: %v", err)
+	}
+}
+
+// A reference in a broker's answer would be resolved with this host's secrets, which messages and DNS queries would then have.
+func TestReferenceInTheBrokersZooKeeperAddress(t *testing.T) {
+	t.Parallel()
+	zooKeeper, file := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{}), filepath.Join(t.TempDir(), "zk.properties")
+	const providers = "config.providers=env\nconfig.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
+	if err := os.WriteFile(file, []byte(providers), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	broker := scriptedBroker(t, zooKeeperBrokerKeys, describing("zookeeper.connect", zooKeeper+"/${env:PASSWORD}"))
+	withSecret := func(a *app) { withConnections(a); a.environ = append(a.environ, "PASSWORD=hunter2") }
+	r := command(t, withSecret, "status", "--bootstrap-server", broker.String(), "--config", file)
+	if r.want(t, 5, "Add --zookeeper"); strings.Contains(r.out+r.errs, "hunter2") {
+		t.Errorf("%+v", r)
+	}
+}

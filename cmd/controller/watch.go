@@ -12,9 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"baton/admin"
+	"baton/internal/base/sleep"
 )
 
 const clearScreen = "\x1b[H\x1b[2J"
+
+// longestRest limits the pause after a slow look at an address, because that may only have waited for a silent broker.
+const longestRest = 15 * time.Second
 
 func (a *app) watchFlags(c *cobra.Command) {
 	c.Flags().BoolVarP(&a.flags.watch, "watch", "w", false, "repeat until interrupted, and print each change")
@@ -42,6 +46,7 @@ func (a *app) watch(ctx context.Context, look func(ctx context.Context, w io.Wri
 	last := ""
 	for {
 		var out bytes.Buffer
+		begun := time.Now()
 		if err := once(ctx, &out); err != nil {
 			switch {
 			case admin.KindOf(err) == admin.KindUsage:
@@ -60,6 +65,12 @@ func (a *app) watch(ctx context.Context, look func(ctx context.Context, w io.Wri
 			if _, err := io.WriteString(a.out, text); err != nil {
 				return fmt.Errorf("output: %w", err)
 			}
+		}
+		if a.cluster != nil { // each look reads all topics from ZooKeeper, and asks all brokers
+			sleep.For(ctx, min(4*time.Since(begun), longestRest))
+		}
+		if ctx.Err() != nil {
+			return nil
 		}
 		select {
 		case <-ctx.Done():

@@ -3,12 +3,14 @@ package main
 import (
 	"bytes"
 	"context"
+	"io"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"baton/admin"
+	"baton/cmd/controller/internal/address"
 )
 
 // seen is an output that tests wait on.
@@ -91,4 +93,19 @@ func TestWatch(t *testing.T) {
 		t.Errorf("exit code %d", c)
 	}
 	command(t, nil, "status", "--watch", "--interval", "0s", "--socket", socket).want(t, 2, "--interval 0s: expected more than 0")
+}
+
+// Each look from an address reads all of ZooKeeper, and asks all brokers. --watch must not keep them busy.
+func TestWatchOfAnAddressRestsBetweenSlowLooks(t *testing.T) {
+	inFakeTime(t, func(t *testing.T, _ loopback) {
+		a := &app{out: io.Discard, cluster: address.New(address.Options{})}
+		a.flags.watch, a.flags.interval, a.flags.timeout = true, 2*time.Second, time.Minute
+		ctx, cancel := context.WithTimeout(t.Context(), 59*time.Second)
+		defer cancel()
+		looks := 0
+		err := a.watch(ctx, func(context.Context, io.Writer) error { looks++; time.Sleep(3 * time.Second); return nil })
+		if err != nil || looks != 4 {
+			t.Errorf("%d looks, %v", looks, err)
+		}
+	})
 }

@@ -114,6 +114,8 @@ func (c *Cluster) findZooKeeper(ctx context.Context, brokers []cluster.Broker) (
 		switch connect := b.Configs["zookeeper.connect"]; {
 		case b.Configs["process.roles"] != "", b.Err == "" && !controlled && b.ID < config.MinRecommendedID:
 			return "", kraftError(strings.Join(c.Bootstrap, ","))
+		case strings.Contains(connect, "${"): // this host's config providers would replace it, perhaps with a secret
+			why = fmt.Sprintf("broker %d at %s: its zookeeper.connect has a reference ${…}", b.ID, b.Addr)
 		case connect != "" && controlled:
 			return onHost(connect, b.Endpoints[0].Host), nil
 		case b.Denied:
