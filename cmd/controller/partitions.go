@@ -46,6 +46,9 @@ func (a *app) partitionsCommand() *cobra.Command {
 			if a.variables["broker"] {
 				f.Brokers = nil
 			}
+			if cmd.Flags().Changed("topic") && !a.variables["topic"] && len(f.Topics) == 0 { // probably an unset variable of a script
+				return admin.Usage("--topic is empty: expected topics, comma-separated")
+			}
 			a.ignoreVariables(cmd, "all")
 			if !cmd.Flags().Changed("limit") && a.flags.output == "table" && !all {
 				f.Limit = tableRows

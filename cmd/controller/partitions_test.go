@@ -64,6 +64,7 @@ func TestPartitionFilters(t *testing.T) {
 		run("--topic views").want(t, 0, "--all lists the healthy ones")
 		run("--topic views --all -o json").want(t, 0, `"total": 60`, `"partition":59,"states":[]`)
 		run("--topic view").want(t, 2, `unknown topic "view"`)
+		run("--topic=").want(t, 2, "--topic is empty")
 		run("--broker 9").want(t, 2, "unknown broker 9")
 		run("--broker x").want(t, 2, "expected numbers")
 	}
