@@ -32,7 +32,7 @@ func (a *app) devCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "dev", Short: "Run a demo cluster in one process", Args: cobra.NoArgs,
 		Long: "Starts an embedded ZooKeeper, simulated brokers, two Batons and a producer in one process, without Java. On a terminal,\n" +
-			"it prompts for failures to cause (type help). Otherwise, or with --script, it runs a demo of about half a minute. It\n" +
+			"it prompts for failures to cause (type help). Otherwise, or with --script, it runs a demo of about a minute. It\n" +
 			"keeps no data. The other commands work at its prompt, and in another terminal if no other Baton runs on the host.\n" +
 			"With --secure, it shows a cluster with TLS, logins and ACLs, and the client properties for Kafka's tools.\n" +
 			"--kerberos is the same with Kerberos instead of passwords; this needs MIT's KDC.\n" +

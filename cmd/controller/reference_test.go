@@ -95,12 +95,13 @@ func commandsPage() string {
 	return b.String()
 }
 
-// sharedFlags returns the flags that five or more commands have, by name.
+// sharedFlags returns the flags that five or more commands have, by name, each with its most common text.
 func sharedFlags(commands map[string]*cobra.Command) map[string]*pflag.Flag {
 	count, out := map[string]int{}, map[string]*pflag.Flag{}
 	for _, path := range slices.Sorted(maps.Keys(commands)) {
 		commands[path].Flags().VisitAll(func(f *pflag.Flag) {
-			if count[f.Usage]++; count[f.Usage] == 5 && f.Name != "help" {
+			if count[f.Usage]++; count[f.Usage] >= 5 && f.Name != "help" &&
+				(out[f.Name] == nil || count[f.Usage] > count[out[f.Name].Usage]) {
 				out[f.Name] = f
 			}
 		})

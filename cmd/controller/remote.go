@@ -20,7 +20,8 @@ import (
 // remoteFlags adds the flags for a Baton on another host. There is none for a password, which other users of this host could see.
 func (a *app) remoteFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&a.flags.address, "address", "", "`URL` of another host's Baton, https://host:port, instead of the socket. Needs a client certificate: ssl.* in --config, or --cert")
+	f.StringVar(&a.flags.address, "address", "", "`URL` of a Baton's admin.listener, instead of the socket. http://host:port only reads, "+
+		"unless it is on loopback. https://host:port uses the client certificate of ssl.* in --config, or --cert")
 	f.StringVar(&a.flags.cert, "cert", "", "PEM `file` with the client certificate for --address")
 	f.StringVar(&a.flags.key, "key", "", "PEM `file` with the private key of --cert; default: the same file")
 	f.StringVar(&a.flags.ca, "ca", "", "PEM `file` with the CA of the Baton at --address; default: the CAs that this host trusts")
@@ -50,7 +51,7 @@ func (a *app) remoteClient() (*admin.Client, error) {
 		return admin.NewRemoteClient(a.flags.address, nil)
 	}
 	if !strings.HasPrefix(a.flags.address, "https://") {
-		return nil, admin.Usage("--address %s: expected https://host:port", a.flags.address)
+		return nil, admin.Usage("--address %s: expected https://host:port, or http://host:port", a.flags.address)
 	}
 	settings, err := a.clientTLS()
 	if err != nil {
