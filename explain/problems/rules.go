@@ -8,6 +8,7 @@ import (
 
 	"baton/explain"
 	"baton/internal/base/phrase"
+	"baton/internal/model/brokerstate"
 	"baton/internal/model/job"
 	"baton/snapshot"
 )
@@ -154,11 +155,25 @@ func (k *stopCheck) objection(id int32) string {
 		k.risky = riskyPartitions(k.cluster, func(*snapshot.Partition) bool { return true })
 	}
 	why := cmp.Or(whyNotStop(k.cluster, id, k.risky[id]), f.Objections[id])
-	if why == "" && f.Healthy.Replicas[id] > 0 && f.Objections == nil {
-		why = "this verdict has not checked its healthy partitions"
+	if why == "" && f.Healthy.Replicas[id] > 0 {
+		why = k.doubtHealthy(id)
 	}
 	k.objections[id] = strings.TrimSuffix(phrase.Shorten(why, maxText), ".")
 	return k.objections[id]
+}
+
+// doubtHealthy returns why Facts.Objections do not prove that the healthy partitions of a broker bear its stop, or "". They know nothing of
+// brokers that are silent or stalled.
+func (k *stopCheck) doubtHealthy(id int32) string {
+	if k.f.Objections == nil {
+		return "this verdict has not checked its healthy partitions"
+	}
+	for _, b := range k.cluster.Brokers {
+		if b.ID != id && k.f.Healthy.Replicas[b.ID] > 0 && !b.State().May(brokerstate.BeTrusted) {
+			return fmt.Sprintf("its partitions may need broker %d, which is not known to work", b.ID)
+		}
+	}
+	return ""
 }
 
 // stopping marks a step as one that stops or restarts a running broker.

@@ -234,3 +234,15 @@ func TestNobodyWaitsForAStuckJob(t *testing.T) {
 	f.Cluster.Job.Copies[0].Stuck = true
 	checkSteps(t, f, "Check the disk of broker 4")
 }
+
+// The partitions of a silent broker look healthy, and `can-stop` does not count on it.
+func TestSilentBrokerCountsForAStop(t *testing.T) {
+	d := document(3)
+	d.Topics = []snapshot.Topic{topic("t", 1, led(1, []int32{1, 2}, 1, 2))}
+	failDir(&d.Topics[0].Partitions[0], 2)
+	r := Judge(&Facts{Now: d.Taken, Cluster: d, Healthy: Healthy{Partitions: 1, Replicas: map[int32]int{2: 1, 3: 1}},
+		Objections: map[int32]string{}, Brokers: map[int32]BrokerFacts{3: {Silent: d.Taken.Add(-time.Minute)}}}, 0)
+	if want := "Do not stop broker 2 yet: its partitions may need broker 3"; !strings.Contains(fmt.Sprint(r.Causes), want) {
+		t.Errorf("want %q in %+v", want, r.Causes)
+	}
+}
