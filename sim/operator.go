@@ -156,7 +156,7 @@ func (o *obeyer) turn(ctx context.Context) (step string, _ error) {
 // try does a step if it is possible. state is that of the verdict.
 func (o *obeyer) try(ctx context.Context, a explain.Action, state string, verdict *problems.Report) (done bool, _ error) {
 	result, err := o.follow(ctx, a)
-	key := a.Command + a.Do + state
+	key := fmt.Sprint(a.Command, a.Do, state, len(o.links))
 	for _, b := range verdict.Brokers {
 		key += fmt.Sprint(b.Drained, b.Forgotten)
 	}
