@@ -161,27 +161,27 @@ func (p *process) serve(nc net.Conn, listener string) {
 			p.logf("unsupported request %d on listener %s", h.Key, listener)
 			return
 		}
-		if !p.awaitHandler(kmsg.Key(h.Key)) {
-			return
-		}
 		resp, highest := kmsg.Response(nil), a.max.in(p.kafka)
-		switch {
-		case h.Key == wire.ApiVersions && h.Version > highest:
-			resp = p.unsupportedApiVersions()
-		case err != nil || h.Version < a.min || h.Version > highest:
-			return
-		default:
+		handle := func() (ok bool) {
+			switch {
+			case h.Key == wire.ApiVersions && h.Version > highest:
+				resp = p.unsupportedApiVersions()
+				return true
+			case err != nil || h.Version < a.min || h.Version > highest:
+				return false
+			}
 			req, err := decode(h, body)
 			if err != nil {
 				p.logf("%v", err)
-				return
+				return false
 			}
 			resp, ok = await(p, func(reply func(kmsg.Response)) {
 				p.inTurn(req, func() { a.handle(p, &request{h, listener}, req, reply) })
 			})
-			if !ok {
-				return
-			}
+			return ok
+		}
+		if !p.inHandler(kmsg.Key(h.Key), handle) {
+			return
 		}
 		if resp == nil {
 			continue

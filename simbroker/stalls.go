@@ -26,6 +26,10 @@ type stalls struct {
 	disk, handlers Gate
 	writeTakes     atomic.Int64
 	taken          atomic.Int32 // request handlers that wait for the disk
+
+	// The first request that changes states hangs inside replicaStateChangeLock. Later ones wait for that lock, and get it in any order.
+	locked       atomic.Bool
+	stateChanges Gate
 }
 
 // SetStall replaces the stall of the running process. A restart ends it.
@@ -46,6 +50,21 @@ func (g *Gate) set(closed bool) {
 	} else {
 		g.Open()
 	}
+}
+
+// inHandler calls handle when a request can be handled. It returns false if the process ends first, and otherwise what handle returns.
+func (p *process) inHandler(key kmsg.Key, handle func() bool) bool {
+	s := &p.stalls
+	if key != kmsg.LeaderAndISR && key != kmsg.StopReplica {
+		return p.awaitHandler(key) && handle()
+	}
+	if !s.disk.Closed() || s.handlers.Closed() || s.taken.Load() >= ioThreads || !s.locked.CompareAndSwap(false, true) {
+		return p.awaitHandler(key) && s.stateChanges.Wait(p.ctx.Done()) && handle()
+	}
+	s.stateChanges.Close()
+	defer s.locked.Store(false)
+	defer s.stateChanges.Open()
+	return p.awaitHandler(key) && handle()
 }
 
 // awaitHandler waits until a request can be handled. It returns false if the process ends first.
