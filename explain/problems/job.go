@@ -134,7 +134,10 @@ func (f *Facts) endWait(w job.Wait) explain.Action {
 	}
 	a := explain.Action{Do: "See why the job waits, and remove the cause", Then: "then the job continues by itself", Command: "controller job"}
 	switch w.Kind {
-	case job.WaitBroker, job.WaitReceiver:
+	case job.WaitBroker:
+		return f.awaitedByJob(w.Brokers, a)
+	case job.WaitReceiver:
+		a.Do = "Check the disks of " + who + ", and its connections to the other brokers"
 		return f.awaitedByJob(w.Brokers, a)
 	case job.WaitLoad:
 		a.Do, a.Command = "Let Baton measure the logs of "+who, "controller load"

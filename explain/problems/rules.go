@@ -77,14 +77,18 @@ func (f *Facts) dropImpossible(c *Cause) {
 	}
 }
 
-// awaitNoStuckJob replaces a wait for the job with the step that lets its stuck copies grow again.
+// awaitNoStuckJob replaces a wait for the job with the step that the job needs, if it goes no further by itself.
 func (f *Facts) awaitNoStuckJob(c *Cause) {
-	for i := range c.Steps {
-		if j := f.openJob(); j != nil && c.Steps[i].Command == awaitEnd.Command && j.State == job.Running {
-			if stuck, ok := f.stuckCopies(j); ok {
-				c.Steps[i] = stuck.Steps[0]
-			}
-		}
+	j, i := f.openJob(), slices.IndexFunc(c.Steps, func(a explain.Action) bool { return a.Command == awaitEnd.Command })
+	if j == nil || j.State != job.Running || i < 0 {
+		return
+	}
+	needs, stuck := f.stuckCopies(j)
+	if !stuck && j.Running == 0 {
+		needs, stuck = f.waitingJob(j)
+	}
+	if stuck {
+		c.Steps[i] = needs.Steps[0]
 	}
 }
 

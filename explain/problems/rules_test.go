@@ -233,6 +233,11 @@ func TestNobodyWaitsForAStuckJob(t *testing.T) {
 	checkSteps(t, f, "Wait until the job has moved")
 	f.Cluster.Job.Copies[0].Stuck = true
 	checkSteps(t, f, "Check the disk of broker 4")
+	j, c := f.Cluster.Job, &Cause{Steps: []explain.Action{awaitEnd}}
+	j.Copies, j.Running, j.Waits = nil, 0, []job.Wait{{Kind: job.WaitReceiver, NeedsOperator: true, Brokers: []int32{4}}}
+	if f.awaitNoStuckJob(c); !strings.HasPrefix(c.Steps[0].Do, "Check the disks of broker 4") {
+		t.Errorf("the job waits for an operator, and the steps are %+v", c.Steps)
+	}
 }
 
 // The partitions of a silent broker look healthy, and `can-stop` does not count on it.
