@@ -116,6 +116,8 @@ func newCombined(cfg Config) *combined {
 func (c *combined) build(ctx context.Context) (err error) {
 	c.trace.add("step: the focus is %v on %v, logs have %d bytes, unclean: %q %q, settings: %q, costs: %+v", c.focus, c.created[c.focus],
 		c.logBytes, c.mix.uncleanTopic, c.mix.recoveryTopics, c.settings, c.costs)
+	// The stall may have ended while the end of a job was being written.
+	c.history.Stalled = func(id int32) bool { return c.server(id).stallsUntil.Load() > time.Now().Add(-decideTime).UnixNano() }
 	c.history.Crashed = func(id int32) bool { return c.server(id).ended.Load() }
 	c.history.CheckJobs()
 	c.history.AllowUnclean(partition.ID{Topic: jobTopic}, true)

@@ -159,6 +159,7 @@ func (w *world) restart(ctx context.Context, m *machine) {
 		w.choosesDisks(m.b.ID(), l)
 		m.up, m.changing, m.loss = true, true, noLoss
 		m.ended.Store(false)
+		m.startedAt.Store(time.Now().UnixNano())
 		w.wg.Go(func() {
 			var err error
 			if l != noLoss {

@@ -180,6 +180,7 @@ func (w *world) comparesLogs(id partition.ID, e election) bool {
 func (w *world) wasMeasurable(m *machine, at time.Time) bool {
 	at = at.Add(-decideTime)
 	b, online := w.history.Brokers()[m.b.ID()]
+	online = online && b.Since.UnixNano() >= m.startedAt.Load() // otherwise the registration is that of the process before
 	return online && b.Since.Before(at) && max(m.loadsUntil.Load(), m.silentUntil.Load(), m.stallsUntil.Load()) < at.UnixNano() &&
 		!m.paused.Load() && !m.ended.Load() && !w.apart(w.history.Role().Holder, m.b.ID())
 }

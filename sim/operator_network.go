@@ -43,15 +43,6 @@ func (o *obeyer) cutLink(_ context.Context, h *hardware) {
 	o.trace.add("step: the link between %s and %s is cut", l.ends[0], l.ends[1])
 	o.links = append(o.links, l)
 	o.separate(l.ends[0], l.ends[1], true)
-	o.noteUnreached()
-}
-
-func (o *obeyer) noteUnreached() {
-	for _, m := range o.brokers {
-		o.history.SetUnreached(m.b.ID(), slices.ContainsFunc(o.links, func(l link) bool {
-			return l.ends[1] == m.host && slices.ContainsFunc(o.batons, func(b *baton) bool { return b.host() == l.ends[0] })
-		}))
-	}
 }
 
 // repairLinks repairs the cut links that a step leads to. The operator waits if one cannot be repaired yet.
@@ -69,7 +60,6 @@ func (o *obeyer) repairLinks(leadsTo func(link) bool) stepResult {
 		o.history.ElectionsAreDue()
 		return true
 	})
-	o.noteUnreached()
 	return result
 }
 

@@ -132,6 +132,7 @@ type machine struct {
 	loadsUntil  atomic.Int64 // when the broker can have processed its first LeaderAndIsr, in Unix nanoseconds
 	silentUntil atomic.Int64 // when it begins to accept connections, likewise
 	stallsUntil atomic.Int64 // when its last stall ends, likewise
+	startedAt   atomic.Int64 // when its process was last started again, likewise
 	blank       atomic.Bool  // a disaster has emptied all its disks
 }
 

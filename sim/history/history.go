@@ -108,6 +108,8 @@ type History struct {
 	OnState func(partition.ID, State)
 	// Apart reports whether a controller cannot send requests to a broker. Set it before the first transaction.
 	Apart func(controller, broker int32) bool
+	// Stalled reports whether a broker answers no request that changes a state. It may be nil.
+	Stalled func(broker int32) bool
 	// Refused reports whether the host of a Baton has refused connections of another one. Set it before the first transaction.
 	Refused func(baton int32) bool
 

@@ -82,7 +82,6 @@ type jobs struct {
 	targets   map[partition.ID][][]int32 // those that jobs may have written
 	inherited map[partition.ID]*JobStep  // the steps of replaced jobs, while their reassignments run
 	offlineAt map[partition.ID]time.Time // when partitions were last without a leader
-	unreached map[int32]bool             // the brokers that the active Baton cannot reach
 	throttles throttles
 }
 
@@ -95,8 +94,7 @@ type replacedState struct {
 func newJobs() jobs {
 	return jobs{parts: map[string][]JobStep{}, batons: map[int64]bool{}, requested: map[partition.ID][][]int32{},
 		foreign: map[partition.ID]bool{}, inSync: map[replicaOf]time.Time{}, throttles: newThrottles(), inherited: map[partition.ID]*JobStep{},
-		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{},
-		unreached: map[int32]bool{}}
+		replaced: map[partition.ID][]replacedState{}, offlineAt: map[partition.ID]time.Time{}, targets: map[partition.ID][][]int32{}}
 }
 
 // CheckJobs enables the rules for jobs. Call it before the first transaction.
@@ -255,14 +253,8 @@ func (h *History) stepOf(id partition.ID) *JobStep {
 
 // lacksLeader reports whether a partition has no leader that could answer Baton.
 func (h *History) lacksLeader(id partition.ID) bool {
-	return h.states[id].Leader == NoLeader || h.jobs.unreached[h.states[id].Leader]
-}
-
-// SetUnreached says whether the link between a broker and the active Baton is cut.
-func (h *History) SetUnreached(broker int32, is bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.jobs.unreached[broker] = is
+	leader := h.states[id].Leader
+	return leader == NoLeader || h.Apart != nil && h.Apart(h.role.Holder, leader) || h.Stalled != nil && h.Stalled(leader)
 }
 
 // WasOffline reports whether a partition has had no leader at some time, and has got one again.
