@@ -90,7 +90,9 @@ func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Healt
 		if dm.withoutReplica == "" && s.allLost(p) {
 			dm.withoutReplica = partition.ID{Topic: t.Name, Number: p.Number}.String()
 		}
-		if p.Leader == isr.NoLeader && !p.New && t.Held == "" && (s.candidates(p) || s.anyInSync(p)) {
+		// `elect unclean` measures the logs first, so it fails if no candidate answers.
+		answers := func(id int32) bool { return s.accepts(p, id) && s.f.Brokers[id].Silent.IsZero() }
+		if p.Leader == isr.NoLeader && !p.New && t.Held == "" && slices.ContainsFunc(p.Replicas, answers) {
 			dm.electable++
 		}
 		if l := p.LastLeader; l != nil && (dm.since.IsZero() || l.Lost.Before(dm.since)) {

@@ -251,3 +251,15 @@ func TestSilentBrokerCountsForAStop(t *testing.T) {
 		t.Errorf("want %q in %+v", want, r.Causes)
 	}
 }
+
+func TestNoElectionIsAdvisedOfASilentBroker(t *testing.T) {
+	d := document(2)
+	d.Topics = []snapshot.Topic{topic("t", 1, led(1, []int32{1}, 1, 2))}
+	failDir(&d.Topics[0].Partitions[0], 1)
+	for silent, want := range map[time.Time]bool{{}: true, d.Taken: false} {
+		r := Judge(&Facts{Now: d.Taken, Cluster: d, Brokers: map[int32]BrokerFacts{2: {Silent: silent}}}, 0)
+		if strings.Contains(fmt.Sprint(r.Causes), "elect unclean") != want {
+			t.Errorf("broker 2 is silent since %v: %+v", silent, r.Causes)
+		}
+	}
+}
