@@ -136,11 +136,10 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 		var copies []exemption.Copy
 		for _, m := range w.brokers {
 			if b := m.b.ID(); b != leader && slices.Contains(p.Replicas, b) && (m.paused.Load() || m.b.Has(id, r)) {
-				unfinished := w.history.IsUnfinishedCopy(id, b)
 				// An unfinished copy must not lead if that costs the oldest records, which the leader keeps without the job.
-				mayLead := !unfinished || m.b.LogStart(id) <= w.brokers[leader-1].b.LogStart(id)
+				mayLead := !w.history.NeverJoined(id, b) || m.b.LogStart(id) <= w.brokers[leader-1].b.LogStart(id)
 				copies = append(copies, exemption.Copy{Measurable: mayLead && w.comparesLogs(id, e) && w.wasMeasurable(m, e.at),
-					Forgotten: w.forgetting.hasWrittenOff(b, id), NotAwaited: unfinished})
+					Forgotten: w.forgetting.hasWrittenOff(b, id), NotAwaited: w.history.IsUnfinishedCopy(id, b)})
 			}
 		}
 		row := exemption.ForLoss(copies, passOver)

@@ -19,7 +19,20 @@ func (h *History) isUnfinishedCopy(id partition.ID, broker int32) bool {
 		h.stepOf(id) != nil && !h.jobs.foreign[id]
 }
 
+// NeverJoined reports whether a replica is an unfinished copy, or was one when its job ended, and has not been in the ISR since.
+func (h *History) NeverJoined(id partition.ID, broker int32) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.operations.neverJoined[replicaOf{id, broker}]
+}
+
 func (h *History) noteInSync(id partition.ID, isr []int32) {
+	for _, broker := range h.operations.reassignments[id].adding {
+		h.operations.neverJoined[replicaOf{id, broker}] = h.isUnfinishedCopy(id, broker)
+	}
+	for _, broker := range isr {
+		delete(h.operations.neverJoined, replicaOf{id, broker})
+	}
 	if len(h.operations.reassignments[id].adding) == 0 {
 		return
 	}

@@ -206,7 +206,11 @@ func (h *History) inherit(x *zkserver.Txn, next *Job) {
 		if s == nil || !h.operations.reassignments[id].runs() || h.jobs.foreign[id] {
 			continue
 		}
-		if h.jobs.inherited[id] = s; !slices.ContainsFunc(next.Inherited.Changes, func(c JobStep) bool { return c.ID() == id }) {
+		inherits := slices.ContainsFunc(next.Inherited.Changes, func(c JobStep) bool { return c.ID() == id })
+		if !inherits && h.jobs.job.State == "cancelling" && h.cancellationLeaves(id) {
+			continue
+		}
+		if h.jobs.inherited[id] = s; !inherits {
 			h.violate(x, "job %s has replaced job %s without its reassignment of %v", next.ID, h.jobs.job.ID, id)
 		}
 	}
@@ -228,7 +232,7 @@ func (h *History) checkJobEnd(x *zkserver.Txn) {
 		if cmp.Or(h.jobs.inherited[id], h.stepOf(id)) != nil && h.operations.reassignments[id].runs() && !deleted &&
 			!exemption.EndedWithoutBaton.If(underBroker) &&
 			!exemption.OtherToolReassigns.If(h.jobs.foreign[id]) &&
-			!exemption.OfflineStepStays.If(h.lacksLeader(id) || h.jobs.offlineAt[id].After(h.jobs.job.running)) {
+			!h.cancellationLeaves(id) {
 			h.violate(x, "the job has ended while its step of %v runs", id)
 		}
 	}
@@ -251,10 +255,11 @@ func (h *History) stepOf(id partition.ID) *JobStep {
 	return nil
 }
 
-// lacksLeader reports whether a partition has no leader that could answer Baton.
-func (h *History) lacksLeader(id partition.ID) bool {
+// cancellationLeaves reports whether a cancellation may leave a reassignment alone, because no leader could answer Baton.
+func (h *History) cancellationLeaves(id partition.ID) bool {
 	leader := h.states[id].Leader
-	return leader == NoLeader || h.Apart != nil && h.Apart(h.role.Holder, leader) || h.Stalled != nil && h.Stalled(leader)
+	silent := leader == NoLeader || h.Apart != nil && h.Apart(h.role.Holder, leader) || h.Stalled != nil && h.Stalled(leader)
+	return exemption.OfflineStepStays.If(silent || h.jobs.offlineAt[id].After(h.jobs.job.running))
 }
 
 // WasOffline reports whether a partition has had no leader at some time, and has got one again.
@@ -294,7 +299,8 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 			h.jobs.targets[id] = append(h.jobs.targets[id], target)
 		}
 	}
-	completes := moved.runs() && !m.runs() && slices.Equal(target, c.From.Target())
+	// A reassignment that a cancellation has left alone ends like any other: with all replicas, if its target lacks the oldest records.
+	completes := moved.runs() && !m.runs() && (slices.Equal(target, c.From.Target()) || slices.Equal(now, was))
 	switch {
 	case j == nil, completes && (s == nil || j.Ended()), exemption.OtherToolReassigns.If(h.jobs.foreign[id]):
 	case s == nil || j.Ended() && !moved.runs():

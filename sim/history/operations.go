@@ -25,6 +25,7 @@ type operations struct {
 	removed        map[replicaOf]removal // replicas that are no longer in the assignment
 	deletions      map[partition.ID]deletion
 	wasInSync      map[replicaOf]bool // since the replica was assigned
+	neverJoined    map[replicaOf]bool // see NeverJoined
 }
 
 // deletion is the last deletion of a partition. A topic that is created again may have fewer partitions.
@@ -64,7 +65,7 @@ type reassignment struct{ adding, removing []int32 }
 func newOperations() operations {
 	return operations{reassignments: map[partition.ID]reassignment{}, created: map[string]int64{}, configs: map[string]bool{}, markers: map[string]int64{},
 		legacy: map[string]bool{}, removed: map[replicaOf]removal{}, deletions: map[partition.ID]deletion{},
-		wasInSync: map[replicaOf]bool{}}
+		wasInSync: map[replicaOf]bool{}, neverJoined: map[replicaOf]bool{}}
 }
 
 func (w *operations) change(c *zkserver.Change, removed bool) {
