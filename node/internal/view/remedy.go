@@ -56,7 +56,7 @@ func (vw *View) findRemedies(ctx context.Context) (r remedies, _ error) {
 	d, err := read()
 	if err == nil && damageOf(d, problems.Healthy{}) != vw.remedies.Last().damage {
 		d, err = balance.WithSizes(d, nil, func() (*snapshot.Document, error) {
-			endTurn() // a broker may take long
+			endTurn()                                                   // a broker may take long
 			measuring, cancel := context.WithTimeout(ctx, facts.Wait/2) // one that is silent must leave time for the search
 			defer cancel()
 			vw.Load.Measure(measuring)
