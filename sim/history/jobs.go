@@ -299,8 +299,12 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 			h.jobs.targets[id] = append(h.jobs.targets[id], target)
 		}
 	}
+	completes := moved.runs() && !m.runs() && slices.Equal(target, c.From.Target())
 	// A reassignment that a cancellation has left alone ends like any other: with all replicas, if its target lacks the oldest records.
-	completes := moved.runs() && !m.runs() && (slices.Equal(target, c.From.Target()) || slices.Equal(now, was))
+	if j != nil && (s == nil || j.Ended()) && moved.runs() && !m.runs() && slices.Equal(now, was) && !completes &&
+		exemption.OfflineStepStays.If(!h.jobs.offlineAt[id].IsZero()) {
+		completes, h.jobs.targets[id] = true, append(h.jobs.targets[id], now)
+	}
 	switch {
 	case j == nil, completes && (s == nil || j.Ended()), exemption.OtherToolReassigns.If(h.jobs.foreign[id]):
 	case s == nil || j.Ended() && !moved.runs():
