@@ -69,6 +69,8 @@ func (o *obeyer) follow(ctx context.Context, a explain.Action) (stepResult, erro
 		return passed, nil
 	case strings.Contains(do, "delete the topics"):
 		return acted, o.deleteTopicOf(ctx, a)
+	case strings.Contains(do, "cancel the reassignment of"):
+		return acted, o.cancelReassignmentOf(ctx, a)
 	case a.Command == "", begins("run this command on"):
 		return passed, errors.New("the operator does not understand this step, or cannot get to its host")
 	case begins("end the drain"), strings.Contains(do, ", end the drain"):
@@ -193,6 +195,19 @@ func (o *obeyer) deleteTopicOf(ctx context.Context, a explain.Action) error {
 		err := o.startTool()
 		o.delete(ctx, p.ID.Topic)
 		return err
+	}
+	return errors.New("the step names no partition")
+}
+
+// cancelReassignmentOf cancels the reassignment of the partition that a step names.
+func (o *obeyer) cancelReassignmentOf(ctx context.Context, a explain.Action) error {
+	for _, p := range o.history.Partitions() {
+		if strings.HasSuffix(a.Command, " "+p.ID.String()) {
+			o.commands = append(o.commands, "kafka-reassign-partitions --cancel "+p.ID.String())
+			err := o.startTool()
+			o.reassign(ctx, p, nil)
+			return err
+		}
 	}
 	return errors.New("the step names no partition")
 }

@@ -167,6 +167,9 @@ func (s *scan) replaceSteps(condition string, ids ...int32) []explain.Action {
 		return s.f.jobStep(j)
 	case way == balance.WithWithheld:
 		return s.f.releaseStep(condition)
+	case s.f.Remedy.Reassigned != "":
+		return step(upper(condition+"cancel the reassignment of "+s.f.Remedy.Reassigned+" with `kafka-reassign-partitions --cancel`"),
+			"it waits for an offline replica. Then `"+repairCommand+"` can replace that replica", phrase.Explain(s.f.Remedy.Reassigned))
 	}
 	steps := step("Add a broker or a disk for the lost replicas", shorten(s.f.Remedy.Missing, maxText), repairCommand+" --dry-run")
 	switch r := s.f.Remedy; {

@@ -185,7 +185,7 @@ func (m *model) skipped(p *part) Skipped {
 	case remote:
 		s.Why, s.Remedy = "the topic has remote storage", "`controller reassign` moves such partitions."
 	case reassigning:
-		s.Why, s.Remedy = "a reassignment waits for an offline replica", "End it with `kafka-reassign-partitions --cancel`."+again
+		s.Why, s.Remedy = awaitsOfflineReplica, "End it with `kafka-reassign-partitions --cancel`."+again
 		if canEnd(m.doc, p.topic.Topic, p.info) {
 			s.Why, s.Remedy = "another tool is reassigning it", "Wait until `controller job` shows no reassignment."+again
 		}

@@ -2,6 +2,7 @@ package balance
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"baton/internal/base/units"
@@ -56,9 +57,13 @@ type Remedy struct {
 	Withheld   int32  // a drained or emptied broker that would get replicas, or give some from a full disk
 	Missing    string // why `repair` leaves out a lost replica
 	Refusal    string // why it makes no proposal now
+	Reassigned string // a partition that it leaves out, because its reassignment waits for an offline replica
 	RateInMB   int64  // the rate that a busy partition needs; 0: the default is enough
 	Racks      RackRemedy
 }
+
+// awaitsOfflineReplica is why `repair` leaves out a partition whose reassignment belongs to no job and cannot end.
+const awaitsOfflineReplica = "a reassignment waits for an offline replica"
 
 // RemedyOf returns the remedy for a snapshot of all topics.
 func RemedyOf(d *snapshot.Document) *Remedy {
@@ -81,6 +86,9 @@ func RemedyOf(d *snapshot.Document) *Remedy {
 		for _, s := range p.Skipped {
 			if d.Topic(s.Topic).Partition(s.Partition).Leader >= 0 {
 				r.Missing = cmp.Or(r.Missing, s.Why)
+				if s.Why == awaitsOfflineReplica && r.Reassigned == "" {
+					r.Reassigned = fmt.Sprintf("%s-%d", s.Topic, s.Partition)
+				}
 			}
 		}
 	}
