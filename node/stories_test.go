@@ -356,7 +356,7 @@ func TestOldBrokersShutDownCleanly(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		s.shows(a.status(), `"shutDown":true`)
-		s.logs(a, "registered in /brokers/ids", "setting differs from a broker's")
+		s.logs(a, "registered in /brokers/ids", "!inter.broker.protocol.version")
 		s.shows(s.ask(a.host, &kmsg.MetadataRequest{Version: 9}), `"Leader":2`)
 	})
 }

@@ -132,10 +132,15 @@ func (r *Registry) learn(reply check.Broker) (current bool) {
 	return current
 }
 
+const protocolKey = "inter.broker.protocol.version"
+
 // compareSettings logs each difference between a broker's settings and Baton's once.
 func (r *Registry) compareSettings(b check.Broker) {
 	users := r.Env.Config().CompareKerberos(b.Configs)
 	for _, d := range append(r.Env.Config().CompareWithBroker(b.Configs), users...) {
+		if d.Key == protocolKey && !r.Env.Config().Given(protocolKey) {
+			continue // Baton then takes the lowest version of the brokers
+		}
 		r.mu.Lock()
 		_, known := r.compared[d.Key+"="+d.Theirs]
 		r.compared[d.Key+"="+d.Theirs] = b.ID
