@@ -31,7 +31,7 @@ const (
 var reconnectPauses = backoff.Doubling[time.Duration]{First: time.Second, Max: 30 * time.Second}
 
 var (
-	errNoAddWatch = errors.New("the server does not support addWatch (ZooKeeper 3.6)")
+	errNoAddWatch = errors.New("the server does not support addWatch, which needs ZooKeeper 3.6")
 	// The server reports an exception as MARSHALLINGERROR, and that watch manager throws one for each persistent watch.
 	errWatchManager = errors.New("the server cannot add persistent watches, as with zookeeper.watchManagerName=WatchManagerOptimized")
 )

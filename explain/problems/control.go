@@ -301,7 +301,8 @@ func (c *Control) risks(now time.Time, outside bool) (out []Cause) {
 	}
 	if active := c.active(); active != nil && standbys == 0 {
 		out = append(out, Cause{Kind: "no-standby", Impact: Unnoticed, Title: "No other Baton can take over from " + active.label(), Steps: start,
-			Details: []string{"If it fails, there is no controller until its ZooKeeper session has expired. Then a broker takes the role."}})
+			Details: []string{"If the active Baton fails, there is no controller until its ZooKeeper session has expired. " +
+				"Then a broker takes the role."}})
 	}
 	return append(out, c.weakEnsemble()...)
 }

@@ -207,7 +207,7 @@ func (s *scan) offlineBrokers(c *Cause) {
 		c.Title = fmt.Sprintf("%d of %d brokers are offline", n, len(s.load))
 	}
 	if len(c.Details) == 0 && slices.ContainsFunc(s.down, s.onlySessionEnded) {
-		c.Details = append(c.Details, "If Kafka still runs there, it cannot reach ZooKeeper.")
+		c.Details = append(c.Details, "A broker whose process still runs is offline because it cannot reach ZooKeeper.")
 	}
 	switch {
 	case stuck > 0:
