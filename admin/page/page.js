@@ -167,9 +167,9 @@ function command(text) {
   return text && el('div.command', el('code', text), el('button', { 'data-copy': text, 'aria-label': 'copy ' + text }, view.copied === text ? 'copied' : 'copy'));
 }
 
-// A command that loses records is folded below the words that say when it is needed.
-function step(s) {
-  if (s.loses && s.command) return el('details.loses', { 'data-key': s.do }, el('summary', sentence(s.do)), el('div.step', el('b.bad', 'This can lose records. '), sentence(s.then), command(s.command)));
+// A command that loses records is folded below the words that say when it is needed. So are the other commands for lost hardware beside it.
+function step(s, _, all) {
+  if (s.command && (s.loses || s.do.startsWith('If ') && all?.some(x => x.loses))) return el(s.loses ? 'details.loses' : 'details', { 'data-key': s.do }, el('summary', sentence(s.do)), el('div.step', s.loses && el('b.bad', 'This can lose records. '), sentence(s.then), command(s.command)));
   return el('div.step', el('b', sentence(s.do)), el(s.loses ? 'span.bad' : 'span', sentence(s.then)), command(s.command));
 }
 
