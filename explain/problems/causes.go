@@ -126,6 +126,10 @@ func (s *scan) origin(t *snapshot.Topic, p *snapshot.Partition, h partition.Heal
 		return origin{kind: fewReplicas}
 	}
 	needed := s.helpers(p, h)
+	// An offline broker has its cause anyway, and must not hide that a follower which runs does not get in sync.
+	if r, ok := s.stuck(t, p); ok && !h.Offline && slices.ContainsFunc(needed, s.isDown) && !s.isDown(r.Follower) {
+		return origin{kind: replicaStuck, broker: r.Follower, leader: p.Leader}
+	}
 	if slices.ContainsFunc(needed, s.mayStart) {
 		return origin{kind: brokersOffline}
 	}

@@ -16,6 +16,7 @@ import (
 	"baton/internal/model/job"
 	"baton/internal/model/stall"
 	"baton/internal/testkit/balancetest"
+	"baton/partition"
 	"baton/snapshot"
 	"baton/whatif"
 )
@@ -260,6 +261,18 @@ func TestNoElectionIsAdvisedOfASilentBroker(t *testing.T) {
 		r := Judge(&Facts{Now: d.Taken, Cluster: d, Brokers: map[int32]BrokerFacts{2: {Silent: silent}}}, 0)
 		if strings.Contains(fmt.Sprint(r.Causes), "elect unclean") != want {
 			t.Errorf("broker 2 is silent since %v: %+v", silent, r.Causes)
+		}
+	}
+}
+
+func TestOfflineBrokerHidesNoStuckFollower(t *testing.T) {
+	d := document(3)
+	d.Topics = []snapshot.Topic{topic("t", 1, led(1, []int32{1, 3}, 1, 2, 3))}
+	stop(d, 3)
+	r := Judge(&Facts{Now: d.Taken, Cluster: d, Stuck: map[partition.ID]StuckReplica{{Topic: "t"}: {Follower: 2}}}, 0)
+	for _, kind := range []string{brokersOffline, replicaStuck} {
+		if !slices.ContainsFunc(r.Causes, func(c Cause) bool { return c.Kind == kind }) {
+			t.Errorf("no cause %s in %+v", kind, r.Causes)
 		}
 	}
 }
