@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -155,13 +156,14 @@ func (o *obeyer) turn(ctx context.Context) (step string, _ error) {
 
 // try does a step if it is possible. state is that of the verdict.
 func (o *obeyer) try(ctx context.Context, a explain.Action, state string, verdict *problems.Report) (done bool, _ error) {
+	justCut := slices.ContainsFunc(o.links, func(l link) bool { return time.Since(l.since) < unnoticed })
 	result, err := o.follow(ctx, a)
 	key := fmt.Sprint(a.Command, a.Do, state, len(o.links))
 	for _, b := range verdict.Brokers {
 		key += fmt.Sprint(b.Drained, b.Forgotten)
 	}
 	switch {
-	case errors.Is(err, errRefused) && exemption.OutdatedVerdict.If(o.state() != state):
+	case errors.Is(err, errRefused) && exemption.OutdatedVerdict.If(o.state() != state || justCut):
 		return true, nil
 	case err != nil:
 		return false, fmt.Errorf("%q: %w", a.Do, err)

@@ -54,6 +54,7 @@ func (s *site) hasDeadDirWith(topic string) bool {
 
 func (s *site) judgeBroker(h *hardware) error {
 	known, runs := h.b.Knowledge()
+	_, registered := s.history.Brokers()[h.b.ID()]
 	hosts := slices.ContainsFunc(s.history.Partitions(), func(p history.Partition) bool { return slices.Contains(p.Replicas, h.b.ID()) })
 	switch {
 	case h.destroyed():
@@ -62,6 +63,8 @@ func (s *site) judgeBroker(h *hardware) error {
 		return nil
 	case !runs:
 		return fmt.Errorf("broker %d could be started", h.b.ID())
+	case exemption.EmptyBrokerUnknown.If(!hosts && !registered): // it is cut off from ZooKeeper, so no controller can have its logs deleted
+		return nil
 	case h.failedDir >= 0 && !h.dirIsDead:
 		return fmt.Errorf("the disk of broker %d could be repaired", h.b.ID())
 	case h.dirIsDead && s.couldCopyLost(h):

@@ -12,8 +12,12 @@ import (
 // link is a way between two hosts on which all packets are dropped.
 type link struct {
 	ends   [2]string
+	since  time.Time
 	repair time.Time // it cannot be repaired sooner
 }
+
+// unnoticed is how long Baton may need to find that a link is cut: the time between two samples.
+const unnoticed = 5 * time.Second
 
 // outage is ZooKeeper's loss of its quorum. Its servers refuse connections, and no session ends.
 type outage struct {
@@ -39,7 +43,7 @@ func (o *obeyer) cutLink(_ context.Context, h *hardware) {
 	if b != nil {
 		choices = append(choices, [2]string{b.host(), zooKeeper}, [2]string{b.host(), h.host})
 	}
-	l := link{choices[o.rng.IntN(len(choices))], o.repairTime()}
+	l := link{choices[o.rng.IntN(len(choices))], time.Now(), o.repairTime()}
 	o.trace.add("step: the link between %s and %s is cut", l.ends[0], l.ends[1])
 	o.links = append(o.links, l)
 	o.separate(l.ends[0], l.ends[1], true)
