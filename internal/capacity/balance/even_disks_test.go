@@ -156,7 +156,8 @@ func TestNextToLeave(t *testing.T) {
 
 // BenchmarkRelieveDisks reads a snapshot of 30 brokers with 3,000 logs on each full disk, proposes a repair, and makes a job of it.
 func BenchmarkRelieveDisks(b *testing.B) {
-	for _, site := range diskSites(30, max(benchsize.Of(120_000)/40, 50)) {
+	// With fewer logs, their random sizes could add up to more than a disk holds.
+	for _, site := range diskSites(30, max(benchsize.Of(120_000)/40, 1000)) {
 		b.Run(site.name, func(b *testing.B) {
 			var text bytes.Buffer
 			if err := site.snapshot().Encode(&text); err != nil {
