@@ -314,6 +314,7 @@ func TestFromAddressOfASecuredCluster(t *testing.T) {
 		t.Errorf("with all logins: %+v", r)
 	}
 	s.command("status --zookeeper", s.zooKeeper).want(t, 0, "0 of 3 brokers", "only INTERNAL with SASL_PLAINTEXT; set --command-config")
+	s.command("status --exit-code --zookeeper", s.zooKeeper).want(t, 6, "ZooKeeper shows no problem, but no broker could be asked")
 	s.command("check --zookeeper", s.zooKeeper).want(t, 0, "WARN  broker 0", "--command-config")
 	s.command("balance -o kafka --zookeeper", s.zooKeeper).want(t, 3, "set --command-config")
 	s.command("can-stop 1 --zookeeper", s.zooKeeper).want(t, 1, "min.insync.replicas is unknown", "--set min.insync.replicas=N")

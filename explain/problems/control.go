@@ -72,6 +72,17 @@ func (f *Facts) noControl() []Cause {
 	return f.doubts()
 }
 
+// unaskedBrokers keeps a verdict from ZooKeeper alone from saying that all is well: brokers stay registered for a while after they have
+// ended. Any problem that ZooKeeper does show says more.
+func (f *Facts) unaskedBrokers(known []Cause) []Cause {
+	if f.NoBrokerAnswers == "" || len(known) > 0 {
+		return known
+	}
+	return []Cause{{Kind: unknownState, Impact: Unknown, Title: "ZooKeeper shows no problem, but no broker could be asked",
+		Details: []string{sentence(shorten(f.NoBrokerAnswers, maxText))},
+		Steps:   step("Run this command from a host and with a login that the brokers accept", "", "")}}
+}
+
 func (c *Control) lookAgain() []explain.Action {
 	return step("Look again in ten seconds", "if nothing has changed by then, read the log of "+c.self(), "")
 }

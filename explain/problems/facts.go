@@ -19,6 +19,8 @@ type Facts struct {
 	// Cluster is nil if its state is unknown. NoCluster says why.
 	Cluster   *snapshot.Document
 	NoCluster string
+	// NoBrokerAnswers is why a command without a Baton could ask none of the registered brokers.
+	NoBrokerAnswers string
 	// Healthy counts the partitions that Cluster leaves out, because nothing is wrong with them.
 	Healthy Healthy
 	Brokers map[int32]BrokerFacts

@@ -35,7 +35,7 @@ var All = []Row{
 	{"cannot-lead", Control, "A Baton cannot work with the brokers."},
 	{"active-silent", Control, "The active Baton does not answer a standby or has lost ZooKeeper, so the role will probably move."},
 	{"controller-idle", Control, "A broker has the role, and has not reacted for 35 s to a new partition or to another broker."},
-	{"unknown-state", Control, "The active Baton cannot be asked, or what this Baton knows may be incomplete or outdated."},
+	{"unknown-state", Control, "The active Baton or the brokers cannot be asked, or what Baton knows may be incomplete or outdated."},
 	{"replaced-by-broker", Control, "A broker is the controller, although an operator has given the role to Baton."},
 	{"baton-unreachable", Control, "A standby is registered, but accepts no connections."},
 	{"no-standby", Control, "No other Baton can take over."},

@@ -108,6 +108,9 @@ func (l *Look) complete() {
 	f.Control.FromAddress, f.Control.Self, f.Control.SelfID = true, "", 0
 	f.Control.ZooKeeper = admin.Ensemble(l.status.ZooKeeper.Servers)
 	someAnswer := l.brokers.answered() > 0 // otherwise the cause is probably this host or its login
+	if !someAnswer && len(l.brokers) > 0 {
+		f.NoBrokerAnswers = l.NoSettings
+	}
 	for _, b := range l.brokers {
 		known := problems.BrokerFacts{Rack: b.Rack}
 		if len(b.Endpoints) > 0 {
