@@ -2,7 +2,7 @@
 // Baton control the same cluster in turns. It prints a table of medians, and which of Baton's goals hold.
 //
 // Every partition has three replicas and min.insync.replicas=2. All time-outs are Kafka's defaults. Broker 3 is the one that fails, and it
-// is never the controller. The files are in memory.
+// is never the controller. Each Baton has a standby. The files are in memory.
 //
 // # The probe
 //

@@ -31,9 +31,10 @@ type site struct {
 	all, busy []partition
 	results   *results
 
-	column string           // of the current controller
-	baton  *batonproc.Baton // nil under Kafka's controller
-	serial int              // of the last large topic
+	column  string           // of the current controller
+	baton   *batonproc.Baton // nil under Kafka's controller
+	standby *batonproc.Baton // the second witness of a crash, without which a reset connection proves nothing
+	serial  int              // of the last large topic
 }
 
 func startSite(ctx context.Context, env kafka.Env, o options, r *results) (*site, error) {
@@ -114,7 +115,10 @@ func (s *site) changeController(ctx context.Context, column string) error {
 	if previous != nil && previous.ID() == o.ID {
 		o.ID++
 	}
-	var err error
+	err := s.stopStandby(ctx)
+	if err != nil {
+		return err
+	}
 	if s.baton, err = batonproc.New(ctx, s.env, o); err != nil {
 		return err
 	}
@@ -123,11 +127,31 @@ func (s *site) changeController(ctx context.Context, column string) error {
 			return err
 		}
 	}
-	return errors.Join(s.baton.WaitActive(ctx), s.baton.WaitReady(ctx))
+	if err := errors.Join(s.baton.WaitActive(ctx), s.baton.WaitReady(ctx)); err != nil {
+		return err
+	}
+	o.ID, o.Sets = batonproc.FirstID+2, maps.Clone(o.Sets)
+	o.Sets["journal.dir"] = s.env.TempDir()
+	if s.standby, err = batonproc.New(ctx, s.env, o); err != nil {
+		return err
+	}
+	return errors.Join(s.standby.WaitStandby(ctx), s.standby.WaitReady(ctx))
+}
+
+// stopStandby ends the standby, which would otherwise get the role when the active Baton stops.
+func (s *site) stopStandby(ctx context.Context) error {
+	standby := s.standby
+	if s.standby = nil; standby == nil {
+		return nil
+	}
+	return standby.Terminate(ctx)
 }
 
 // electBroker makes broker 1 or 2 the controller. The victim is paused during the election, so that it cannot win.
 func (s *site) electBroker(ctx context.Context) (err error) {
+	if err := s.stopStandby(ctx); err != nil {
+		return err
+	}
 	if b := s.Broker(victim); b.Running() {
 		if err := b.Pause(); err != nil {
 			return err
