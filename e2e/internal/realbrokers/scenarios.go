@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -296,14 +297,25 @@ func (s *site) playCreation(ctx context.Context) error {
 		return err
 	}
 	t.record(leadersUnnamed, float64(unnamed))
-	if err := s.client.writeAll(ctx, partitionsOf(topic), nil); err != nil {
+	if err := t.writeToNew(ctx, topic); err != nil {
 		return err
 	}
-	t.reached(newWritable)
 	if err := t.end(ctx, nil); err != nil {
 		return err
 	}
 	return s.remove(ctx, topic.Name)
+}
+
+// writeToNew writes to the last three partitions of a new topic, which have different leaders and whose logs are created last, and to
+// every 50th. The first write to each of 1,000 logs would hold up the probe for longer than anything that a controller does.
+func (t *trial) writeToNew(ctx context.Context, topic kafka.NewTopic) error {
+	all := partitionsOf(topic)
+	sample := slices.DeleteFunc(slices.Clone(all), func(p partition) bool { return p.number%50 != 0 && int(p.number) < len(all)-3 })
+	if err := t.client.writeAll(ctx, sample, nil); err != nil {
+		return err
+	}
+	t.reached(newWritable)
+	return nil
 }
 
 // unnamedLeaders asks all brokers at once, and returns the largest number of partitions for which one of them names no leader.
@@ -359,10 +371,9 @@ func (s *site) playCrashInCreation(ctx context.Context) error {
 	if err := t.crash(ctx); err != nil {
 		return err
 	}
-	if err := s.client.writeAll(ctx, partitionsOf(topic), nil); err != nil {
+	if err := t.writeToNew(ctx, topic); err != nil {
 		return err
 	}
-	t.reached(newWritable)
 	if err := t.end(ctx, nil); err != nil {
 		return err
 	}
