@@ -486,7 +486,7 @@ func firstStep(doc *snapshot.Document, id int32) string {
 func (v *Verdict) addOfflineNote(doc *snapshot.Document, shared []int32) {
 	var list []int32
 	for _, a := range doc.Away {
-		if !v.stops(a.ID) && !slices.Contains(shared, a.ID) {
+		if !v.stops(a.ID) && !slices.Contains(shared, a.ID) && !doc.BrokerState(a.ID).Is(brokerstate.Forgotten) {
 			list = append(list, a.ID)
 		}
 	}

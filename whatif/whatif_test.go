@@ -252,6 +252,10 @@ func TestCanStop(t *testing.T) {
 			texts: []string{"which does not prevent this: 4"}},
 		{name: "one that shares nothing is away", p: full(), ok: true, change: func(d *snapshot.Document) { d.Brokers, d.Away = d.Brokers[:3], []snapshot.Away{{ID: 4}} },
 			texts: []string{"which does not prevent this: 4"}},
+		{name: "a forgotten one is not mentioned", p: full(), ok: true, texts: []string{"which does not prevent this: 5"},
+			change: func(d *snapshot.Document) {
+				d.Brokers, d.Away, d.Forgotten = d.Brokers[:3], []snapshot.Away{{ID: 4}, {ID: 5}}, []int32{4}
+			}},
 		{name: "reassigned", p: func() snapshot.Partition { p := full(); p.Adding = []int32{3}; return p }(), texts: []string{"is being reassigned"}},
 		{name: "to be deleted", p: full(), change: func(d *snapshot.Document) { d.Topics[0].Marked = true }, texts: []string{"is marked for deletion"}},
 		{name: "to be deleted, by others only", p: full(), ok: true, change: func(d *snapshot.Document) { d.Topics[0].Deleting, d.Topics[0].DeletedBy = true, []int32{1} }},
