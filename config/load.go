@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -30,8 +31,14 @@ func (e *KeyError) Error() string {
 	if e.hidden {
 		value = e.Value
 	}
+	if mark := placeholder.FindString(e.Value); mark != "" {
+		return fmt.Sprintf("%s: %s=%s: replace %s with a value: expected %s", e.Where, e.Key, value, mark, e.Expected)
+	}
 	return fmt.Sprintf("%s: %s=%s: expected %s", e.Where, e.Key, value, e.Expected)
 }
+
+// placeholder is what `config init` prints for a value that the operator has to supply.
+var placeholder = regexp.MustCompile(`<(listener|host|path|value)>`)
 
 // quote shortens a long value, so that the message stays readable.
 func quote(s string) string {

@@ -251,6 +251,7 @@ func TestFromAddress(t *testing.T) {
 	if !s.status().LogDirsWork {
 		t.Error("the log directories count as unknown")
 	}
+	s.command("config check --config", s.file("unfilled.properties", s.ask("config init").out)).want(t, 1, "replace <host> with a value")
 	s.ask("balance --yes").want(t, 2, "--yes needs a running Baton")
 	s.command("whatif --fail 0 --snapshot", s.file("saved.json", s.ask("snapshot").out)).want(t, 0, "skewed-8")
 	s.ask("reassign --dry-run "+s.file("moves.json", s.ask("balance -o kafka").out)).want(t, 0, "skewed-")
