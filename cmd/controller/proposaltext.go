@@ -95,7 +95,10 @@ func proposalSummary(p *balance.Proposal) []string {
 }
 
 func proposalCost(p *balance.Proposal) string {
-	if len(p.Steps) == 0 {
+	switch {
+	case len(p.Steps) == 0 && len(p.Skipped) > 0:
+		return "Nothing can be changed now."
+	case len(p.Steps) == 0:
 		return "There is nothing to change."
 	}
 	text := "The proposal has " + phrase.Many(len(p.Steps), "step") + "."

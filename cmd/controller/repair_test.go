@@ -27,6 +27,7 @@ func testRepairReplacesAJob(t *testing.T, older bool) {
 		{"", "repair --yes --dry-run", 0, "1, 9 -> 1, 2", old},
 		{">n\n", "repair", 3, "not confirmed", old},
 		{"", "repair --yes --brokers 1", 4, "Left out: orders-0, orders-1", old},
+		{"", "repair --dry-run --brokers 1", 4, "Nothing can be changed now.", old},
 		{">y\n", "repair", 0, "Job j1 has started", "repair"},
 		{"", "repair --yes --max-bytes 1GB", 4, "leaves out 1 partition", "repair --max-bytes 1GB"},
 	} {
