@@ -11,6 +11,7 @@ import (
 	"baton/internal/base/units"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/job"
+	"baton/snapshot"
 )
 
 // A job that runs, or waits for something that ends by itself, is no problem. It is one when it goes no further without an operator.
@@ -112,7 +113,8 @@ func (f *Facts) waitingJob(j *job.Progress) (c Cause, ok bool) {
 	}
 	hasStuckCopy := slices.ContainsFunc(j.Copies, func(c job.Copy) bool { return c.Stuck })
 	waits := slices.DeleteFunc(slices.Clone(j.Waits), func(w job.Wait) bool {
-		return !w.NeedsOperator || w.Kind == job.WaitUnreadable || w.Kind == job.WaitStuck && hasStuckCopy // these have their own causes
+		hasOwnCause := w.Kind == job.WaitUnreadable || w.Kind == job.WaitStuck && hasStuckCopy
+		return hasOwnCause || !w.NeedsOperator && !slices.ContainsFunc(w.Brokers, f.isOfflineUnseen)
 	})
 	if len(waits) == 0 {
 		return c, false
@@ -124,6 +126,12 @@ func (f *Facts) waitingJob(j *job.Progress) (c Cause, ok bool) {
 		c.Steps = append(c.Steps, cancelJob)
 	}
 	return c, true
+}
+
+// isOfflineUnseen reports whether a broker is offline, and no other cause names it: it has no replicas, and no Baton has seen it leave.
+func (f *Facts) isOfflineUnseen(id int32) bool {
+	d := f.Cluster
+	return d.BrokerState(id).Is(brokerstate.Offline) && !slices.ContainsFunc(d.Away, func(a snapshot.Away) bool { return a.ID == id })
 }
 
 // endWait is the step that ends a wait.

@@ -57,6 +57,7 @@ func TestCausesOfAJob(t *testing.T) {
 		{true, func(f *Facts) {
 			f.Cluster.Job.Waits, f.Cluster.Forgotten = []job.Wait{{Kind: job.WaitReceiver, NeedsOperator: true, Brokers: []int32{9}}}, []int32{9}
 		}, jobWaits, "controller job cancel"},
+		{true, func(f *Facts) { f.Cluster.Job.Waits = []job.Wait{{Kind: job.WaitReceiver, Brokers: []int32{9}}} }, jobWaits, "Start broker 9"},
 		{true, func(f *Facts) { waits(job.WaitStuck)(f); f.Cluster.Job.Copies[0].Stuck = true }, copyStuck, "broker 4 on kafka4, and its"},
 		{true, func(f *Facts) { waits(job.WaitUnreadable)(f); f.Invalid = []string{"/baton/jobs/1: no JSON"} }, jobUnreadable, "/baton/job"},
 		{true, waits(job.WaitStuck), jobWaits, "controller job"},
