@@ -60,6 +60,13 @@ func (m *machine) runs() bool {
 	return m.up && !m.changing
 }
 
+// cannotBeKilled reports whether a broker starts or stops, which the simulation does not interrupt.
+func (h *hardware) cannotBeKilled() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.changing
+}
+
 func (o *obeyer) destroyBroker(ctx context.Context, h *hardware) {
 	o.trace.add("step: %s is destroyed", h.host)
 	h.staysAway.Store(true)

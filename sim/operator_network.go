@@ -87,7 +87,8 @@ func (o *obeyer) hostsIn(text string, named []*hardware) (hosts []string) {
 	return hosts
 }
 
-// zoneOf returns the brokers in the rack of h. It is h alone if there are no racks, or if the rest would be a single broker.
+// zoneOf returns the brokers in the rack of h. It is h alone if there are no racks, if the rest would be a single broker, or if one of
+// them cannot be killed now.
 func (o *obeyer) zoneOf(h *hardware) []*hardware {
 	var zone []*hardware
 	others := 0
@@ -98,7 +99,7 @@ func (o *obeyer) zoneOf(h *hardware) []*hardware {
 			others++
 		}
 	}
-	if len(zone) == 0 || others < 2 {
+	if len(zone) == 0 || others < 2 || slices.ContainsFunc(zone, (*hardware).cannotBeKilled) {
 		return []*hardware{h}
 	}
 	return zone
