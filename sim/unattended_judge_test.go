@@ -38,6 +38,8 @@ func (u *unattended) morning(ctx context.Context) (time.Duration, error) {
 	took := time.Since(began)
 	if s := u.hanging; s != nil {
 		u.trace.add("step: %s works again", s.host)
+		// It counts as stalled for a moment longer, so the first follower that catches up replaces it.
+		u.history.ElectionsAreDue()
 		_ = s.b.SetStall(simbroker.Stall{}) // it fails only if the process has ended, and the stall with it
 		s.stallsUntil.Store(time.Now().UnixNano())
 	}
