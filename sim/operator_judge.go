@@ -130,10 +130,16 @@ func (s *site) whyMove(p history.Partition, i int, to int32) string {
 		return "the replica is lost"
 	case from.isFull(p.ID) && s.sameRack(after) <= s.sameRack(p.Replicas):
 		return "its disk is nearly full"
-	case s.sameRack(after) < s.sameRack(p.Replicas) && !s.isWithheld(to):
+	case s.sameRack(after) < s.sameRack(p.Replicas) && !s.isWithheld(to) && !exemption.RacksAwaitRepair.If(s.deadBrokerHasReplicas()):
 		return "its racks could be more even"
 	}
 	return ""
+}
+
+func (s *site) deadBrokerHasReplicas() bool {
+	return slices.ContainsFunc(s.history.Partitions(), func(p history.Partition) bool {
+		return !s.deleted[p.ID.Topic] && slices.ContainsFunc(p.Replicas, func(id int32) bool { return s.hardware[id].destroyed() })
+	})
 }
 
 // isWithheld reports whether a colleague has drained or emptied a broker. Racks are no reason to overrule that.

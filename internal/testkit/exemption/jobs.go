@@ -85,6 +85,9 @@ var (
 		"An advised command can be refused. Run `baton status` again.",
 		"The cluster can change between the verdict and the command.")
 	EmptyBrokerUnknown = verdict.row("empty-broker-unknown", Price,
-		"After a failover of Baton, the verdict names a broker that was offline already only if it has replicas.",
+		"After a failover of Baton, the verdict names a broker that was offline already only if it has replicas, or the job needs it.",
 		"Otherwise it would name each broker that was ever removed.")
+	RacksAwaitRepair = verdict.row("racks-await-repair", Price,
+		"While no broker has room for the replicas of a dead broker, the verdict asks for one, and leaves uneven racks for later.",
+		"Repair comes before balance, and `balance` makes no proposal while an offline broker has replicas.")
 )
