@@ -187,6 +187,8 @@ func (h *History) jobHead(x *zkserver.Txn, c *zkserver.Change) {
 		h.violate(x, "job %s has replaced job %s, which was %s", j.ID, was.ID, was.State)
 	case was.ID != j.ID && !was.Ended():
 		h.inherit(x, j)
+	case was.ID != j.ID:
+		clear(h.jobs.inherited) // what a cancellation has left alone belongs to no job
 	case was.ID == j.ID && was.Ended() && !j.Ended():
 		h.violate(x, "job %s is %s after its end", j.ID, j.State)
 	case j.State != "running" && was.State == "running":
