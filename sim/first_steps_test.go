@@ -107,7 +107,8 @@ func (c advised) awaitCause(p *process, present bool, limit time.Duration) (caus
 	for end := time.Now().Add(limit); ; time.Sleep(500 * time.Millisecond) {
 		cause, all = c.find(p)
 		// A Baton that is starting can know a cause before it has read the cluster.
-		starting := present && cause != nil && all.Causes[0].Kind != c.kind && strings.Contains(all.Causes[0].Title, "not read the cluster yet")
+		starting := present && cause != nil && all.Causes[0].Kind != c.kind &&
+			slices.ContainsFunc(all.Causes, func(x problems.Cause) bool { return strings.Contains(x.Title, "not read the cluster yet") })
 		if cause != nil == present && !starting {
 			return cause, all
 		}
