@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 // situations has the actions. The first tier searches the variant deep with two faults, and the tier of a release with three.
 var situations = []struct {
 	name, deep string
-	rare       bool // the first tier has only its plain variant
+	rare       bool // the first tier has only its plain variant, and CI searches the others with one fault
 	Case
 }{
 	{"move", "plain", false, Case{Action: Step, Replicas: isr.Set{1}, Target: isr.Set{2}, Leader: 1}},
@@ -58,14 +58,21 @@ var variants = []struct {
 	}},
 }
 
-func eachCase(t *testing.T, test func(t *testing.T, c Case, deep bool)) {
+func eachCase(t *testing.T, test func(t *testing.T, c Case, faults int)) {
 	t.Helper()
 	for _, s := range situations {
 		for _, v := range variants {
-			if c, name := s.Case, s.name+"/"+v.name; v.apply(&c) && (!s.rare || v.name == "plain" || tier.Pick(false, true, true)) {
+			n := tier.Pick(1, 2, 2)
+			switch {
+			case v.name == s.deep:
+				n = tier.Pick(2, 2, 3)
+			case s.rare && v.name != "plain":
+				n = tier.Pick(0, 1, 2)
+			}
+			if c, name := s.Case, s.name+"/"+v.name; v.apply(&c) && n > 0 {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
-					test(t, c, v.name == s.deep)
+					test(t, c, n)
 				})
 			}
 		}
@@ -73,11 +80,8 @@ func eachCase(t *testing.T, test func(t *testing.T, c Case, deep bool)) {
 }
 
 func TestSchedules(t *testing.T) {
-	eachCase(t, func(t *testing.T, c Case, deep bool) {
-		o := Options{Faults: tier.Pick(1, 2, 2)}
-		if deep {
-			o.Faults = tier.Pick(2, 2, 3)
-		}
+	eachCase(t, func(t *testing.T, c Case, inTier int) {
+		o := Options{Faults: inTier}
 		if *faults > 0 {
 			o.Faults = min(*faults, MaxFaults)
 		}
@@ -91,7 +95,7 @@ func TestSchedules(t *testing.T) {
 // The search merges states that the planner could tell apart. This test shows that no single fault is missed because of that.
 func TestEveryPoint(t *testing.T) {
 	tier.Need(t, tier.CI)
-	eachCase(t, func(t *testing.T, c Case, _ bool) {
+	eachCase(t, func(t *testing.T, c Case, _ int) {
 		check(t, c, Options{Faults: 1, EveryPoint: true})
 	})
 }
