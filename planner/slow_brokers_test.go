@@ -5,6 +5,7 @@ import (
 
 	"baton/internal/model/waits"
 	"baton/isr"
+	"baton/partition"
 	"baton/planner"
 )
 
@@ -202,6 +203,13 @@ func TestASmallElectionDoesNotWaitForOtherWork(t *testing.T) {
 				others = append(others, other)
 			}
 			c.elect(others...)
+		},
+		"an election of more partitions than may be active": func(c *slowCluster) {
+			call := planner.ElectLeaders{Timeout: 60_000}
+			for _, p := range slowTopic("old", oldPartitions).Partitions {
+				call.Partitions = append(call.Partitions, partition.ID{Topic: "old", Number: p.Number})
+			}
+			c.after(0, planner.Call{Token: 5, Body: call})
 		},
 	} {
 		for _, after := range []planner.Millis{50, 700, 1000, 1700} {

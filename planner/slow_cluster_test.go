@@ -38,7 +38,7 @@ type sentRequest struct {
 	at, answeredAt planner.Millis
 }
 
-const slowPartitions = 4200
+const slowPartitions, oldPartitions = 4200, 6000
 
 func slowBrokers(ids ...int32) (out []cluster.Broker) {
 	for _, id := range ids {
@@ -245,12 +245,12 @@ func (c *slowCluster) elect(numbers ...int32) {
 	c.after(0, planner.Call{Token: uint64(c.now), Body: call})
 }
 
-// withOldTopic adds a topic with full ISRs.
+// withOldTopic adds a topic with full ISRs, whose second replicas lead.
 func withOldTopic(claim *planner.Claimed) {
-	topic := slowTopic("old", 6000)
+	topic := slowTopic("old", oldPartitions)
 	claim.Topics, claim.Settings.DeleteTopics = append(claim.Topics, topic), true
 	for _, p := range topic.Partitions {
-		state := isr.LeaderAndISR{Leader: p.Assignment.Replicas[0], LeaderEpoch: 1, ISR: p.Assignment.Replicas, PartitionEpoch: 1}
+		state := isr.LeaderAndISR{Leader: p.Assignment.Replicas[1], LeaderEpoch: 1, ISR: p.Assignment.Replicas, PartitionEpoch: 1}
 		claim.States = append(claim.States, planner.StateRead{ID: partition.ID{Topic: "old", Number: p.Number}, Exists: true, Zxid: 1000,
 			State: partition.State{ControllerEpoch: 4, LeaderAndISR: state}})
 	}

@@ -14,7 +14,7 @@ import (
 
 const (
 	// maxActive limits the partitions whose requested election is active at the same time. A few transactions can write them, so the writes
-	// after the failure of a broker do not wait for 50,000 preferred-leader elections.
+	// after the failure of a broker do not wait for 50,000 preferred-leader elections. See roomFor.
 	maxActive = 2_000
 	// maxChecked limits the partitions in the queues of elections that one step checks.
 	maxChecked = 5_000
@@ -22,7 +22,7 @@ const (
 	electionTimeout api.Millis = 30_000
 )
 
-// election is a request to elect leaders for a set of partitions. At most maxActive partitions are active. When one has a result, the next
+// election is a request to elect leaders for a set of partitions. Only some are active (roomFor). When one has a result, the next
 // one of the queue follows.
 type election struct {
 	kind        api.ElectionType
@@ -89,19 +89,18 @@ func (le *LeaderElections) ElectPreferred(ids []partition.ID, asked api.Asked, d
 
 // ActivateElections activates partitions up to the limit, those of calls first.
 func (le *LeaderElections) ActivateElections() {
-	room, looks := maxActive-le.activeCount, maxChecked
+	looks := maxChecked
 	for _, calls := range []bool{true, false} {
 		for _, e := range le.elections {
 			if (e.token != 0) != calls {
 				continue
 			}
-			for ; len(e.queue) > 0 && room > 0 && looks > 0 && le.mayGoOn(e); looks-- {
+			for ; looks > 0 && le.mayGoOn(e); looks-- {
 				id := e.queue[0]
 				e.queue = e.queue[1:]
 				if e.automatic && !le.returns(id) || le.settleAtOnce(e, id) {
 					continue
 				}
-				room--
 				le.activate(id, e)
 				le.env.Scheduler.Recheck(id)
 			}
@@ -109,20 +108,46 @@ func (le *LeaderElections) ActivateElections() {
 	}
 }
 
-func (le *LeaderElections) mayGoOn(e *election) bool { return !e.restoring && le.paceAllows(e) }
+// mayGoOn reports whether an election has a next partition that may become active now.
+func (le *LeaderElections) mayGoOn(e *election) bool {
+	return len(e.queue) > 0 && le.roomFor(e) > 0 && !e.restoring && le.paceAllows(e)
+}
+
+// roomFor returns how many more partitions may be active. Large elections have a limit of their own, because their partitions stay active
+// while they wait for a portion (kernel.Pace), and other elections must not wait behind them.
+func (le *LeaderElections) roomFor(e *election) int {
+	if e.large {
+		return maxActive - le.active.large
+	}
+	return maxActive - le.active.others
+}
+
+// activeCounts has the sums of the active partitions of elections.
+type activeCounts struct {
+	large, others int
+	notPreferred  int // those of the others that are not for preferred leaders
+}
+
+func (c *activeCounts) add(e *election, n int) {
+	if e.large {
+		c.large += n
+	} else {
+		c.others += n
+	}
+	if !e.electsPreferred() {
+		c.notPreferred += n
+	}
+}
 
 func (le *LeaderElections) activate(id partition.ID, e *election) {
 	w := le.work.Add(id)
 	w.elections = append(w.elections, e)
 	e.active++
-	le.activeCount++
+	le.active.add(e, 1)
 	if e.automatic {
 		le.balance.pace.Take()
 	}
 	e.expires = max(e.expires, le.env.Now+electionTimeout) // the time-out is for each partition, because the pace may be slow
-	if !e.electsPreferred() {
-		le.notPreferredCount++
-	}
 }
 
 // deactivate removes a partition from the active ones. It reports whether it was active.
@@ -134,18 +159,14 @@ func (le *LeaderElections) deactivate(id partition.ID, e *election) bool {
 	}
 	w.elections = slices.Delete(w.elections, i, i+1)
 	e.active--
-	le.activeCount--
-	if !e.electsPreferred() {
-		le.notPreferredCount--
-	}
+	le.active.add(e, -1)
 	return true
 }
 
 // RequestNextStep requests another step if more partitions can be activated, because an election without a write is not followed by an
 // event.
 func (le *LeaderElections) RequestNextStep() {
-	waits := slices.ContainsFunc(le.elections, func(e *election) bool { return len(e.queue) > 0 && le.mayGoOn(e) })
-	le.env.Plan.Again = le.env.Plan.Again || waits && le.activeCount < maxActive
+	le.env.Plan.Again = le.env.Plan.Again || slices.ContainsFunc(le.elections, le.mayGoOn)
 }
 
 // settleAtOnce settles a partition that has the right leader already, or for which no election is possible. It reports whether it did.

@@ -67,7 +67,7 @@ func (le *LeaderElections) outdated(e *election, p *cluster.Partition) string {
 
 // DropOutdated rejects the elections of a partition whose candidates were chosen by outdated facts.
 func (le *LeaderElections) DropOutdated(id partition.ID, p *cluster.Partition) {
-	if le.notPreferredCount == 0 {
+	if le.active.notPreferred == 0 {
 		return
 	}
 	for _, e := range slices.Clone(le.work.Of(id).elections) {
@@ -79,7 +79,7 @@ func (le *LeaderElections) DropOutdated(id partition.ID, p *cluster.Partition) {
 
 // FirstUnclean returns the first active unclean election of a partition, nil if there is none.
 func (le *LeaderElections) FirstUnclean(id partition.ID) *election {
-	if le.notPreferredCount == 0 {
+	if le.active.notPreferred == 0 {
 		return nil
 	}
 	for _, e := range le.work.Of(id).elections {
