@@ -254,3 +254,18 @@ func TestNewLeadersStayUrgentAfterALostConnection(t *testing.T) {
 		}
 	}
 }
+
+// Metadata and StopReplica take their turns between the parts of LeaderAndIsr, and a very slow broker needs a second for each.
+func TestAReplacedLeaderThatAnswersLearnsNoLaterThanItsSuccessor(t *testing.T) {
+	for _, factor := range []float64{12, 25} {
+		c := newSlowCluster(t, 0)
+		c.factor = factor
+		c.shutDown(3)
+		c.run(120_000)
+		for n, d := range c.deliveries() {
+			if n%3 == 2 && d.to[3].at > d.to[d.leader].at {
+				t.Fatalf("factor %v, partition %d: the old leader is told at %d, and the new one at %d", factor, n, d.to[3].at, d.to[d.leader].at)
+			}
+		}
+	}
+}

@@ -156,7 +156,7 @@ var All = []Group{
 		For:   "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",
 		Limit: duration(2*LeaderFirstMS) + " and a tick",
 		From: "the write of the state; for followers, the request to a new leader that has waited itself; while the awaited broker works " +
-			"through long requests, at most " + duration(SilentBrokerMS) + " after the start of the last one",
+			"through long requests and those between them, at most " + duration(SilentBrokerMS) + " after the start of the last one",
 		Then: "The request is sent.",
 	}, {
 		For:   "Other kinds of requests go first, or more partitions change, so that one UpdateMetadata is enough.",

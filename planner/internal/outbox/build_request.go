@@ -13,6 +13,9 @@ import (
 // request starts a request, which is in flight from now on.
 func (o *Outbox) request(kind RequestKind, b *cluster.Broker, q *brokerQueue) Request {
 	o.seq++
+	if kind != LeaderAndISR {
+		q.staysBusy(o.now)
+	}
 	q.inFlight = &outstanding{seq: o.seq, kind: kind, sentAt: o.now}
 	return Request{Kind: kind, Broker: b.ID, BrokerEpoch: b.Epoch, Conn: q.conn, Seq: o.seq, ControllerID: o.self.ID, ControllerEpoch: o.controllerEpoch}
 }

@@ -57,6 +57,8 @@ type costs struct {
 	lastTook float64
 	// busyUntil is until when the broker's last long request explains that it lacks a state.
 	busyUntil clock.Millis
+	// turnsLeft is how many more requests of other kinds do that, too. Each kind may get a turn before the next LeaderAndIsr (overdue.go).
+	turnsLeft turn
 }
 
 // workOf returns what a queued LeaderAndIsr entry makes the broker do.
@@ -100,6 +102,15 @@ func (q *brokerQueue) beginWork(load workload) {
 	q.inFlight.load = load
 	if ms := q.expected(load); ms >= longRequest {
 		q.busyUntil = max(q.busyUntil, q.inFlight.sentAt+min(clock.Millis(patienceFactor*(q.fixed+ms)), silentAfter))
+		q.turnsLeft = turns
+	}
+}
+
+// staysBusy follows the start of a request other than LeaderAndIsr. A broker that works through long requests also needs time for those between them.
+func (q *brokerQueue) staysBusy(now clock.Millis) {
+	if q.turnsLeft > 0 && now < q.busyUntil && q.changed.Intersects(&q.leaderAndISR) {
+		q.busyUntil = now + silentAfter
+		q.turnsLeft--
 	}
 }
 
