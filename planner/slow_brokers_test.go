@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"baton/internal/model/waits"
+	"baton/internal/testkit/plannertest"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -267,5 +268,33 @@ func TestAReplacedLeaderThatAnswersLearnsNoLaterThanItsSuccessor(t *testing.T) {
 				t.Fatalf("factor %v, partition %d: the old leader is told at %d, and the new one at %d", factor, n, d.to[3].at, d.to[d.leader].at)
 			}
 		}
+	}
+}
+
+func TestATopicThatIsCreatedDuringAShutdownHasItsLogs(t *testing.T) {
+	const partitions = 20
+	c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
+	first := slowTopic("first", 1) // the first request to a broker has no limit
+	first.Partitions[0].Assignment.Replicas = []int32{4}
+	c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{first}})
+	c.run(2000)
+	c.factor, c.sent = 2, nil
+	c.shutDown(3)
+	topic := planner.NewTopic{Name: "new", Partitions: -1, Factor: -1, Assignment: map[int32][]int32{}}
+	for n := range int32(partitions) {
+		topic.Assignment[n] = []int32{4}
+	}
+	c.after(100, planner.Call{Token: 9, Body: planner.CreateTopics{Timeout: 30_000, Topics: []planner.NewTopic{topic}}})
+	for began := c.now; c.replied == 0 && c.now-began < 30_000; {
+		c.run(10)
+	}
+	logs := 0
+	for _, r := range c.sent {
+		if r.Broker == 4 && r.Kind == planner.LeaderAndISR && r.answeredAt <= c.replied {
+			logs += len(plannertest.Named(r.Request))
+		}
+	}
+	if logs != partitions {
+		t.Errorf("at the first answer to a call, the leader has %d of %d logs", logs, partitions)
 	}
 }

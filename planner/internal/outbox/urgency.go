@@ -49,9 +49,9 @@ type sendable struct {
 }
 
 // fillRequest returns the most urgent states that one request has room for, sorted by name. A broker answers only when it has done all of a
-// request, so many new logs neither join more urgent states, nor begin while those are about to follow. One log joins each request, so
-// that they never wait for ever. The first request to a broker is not limited by time: the broker may have just started, and then keeps
-// only the high watermarks of the replicas that it names.
+// request, so many new logs neither join more urgent states, nor begin while those are about to follow. One log joins each request, or
+// goes alone when it is overdue, so that they never wait for ever. The first request to a broker is not limited by time: the broker may
+// have just started, and then keeps only the high watermarks of the replicas that it names.
 func (o *Outbox) fillRequest(q *brokerQueue, s *sendable) (due []int32) {
 	var load workload
 	most := o.maxPartitionsFor(q)
@@ -60,7 +60,10 @@ func (o *Outbox) fillRequest(q *brokerQueue, s *sendable) (due []int32) {
 			all := load
 			all[createLog] += len(slots) + len(s.slots[followsNewLog])
 			if q.expected(all) > requestTime/2 {
-				most = min(most, len(due)+min(len(due), 1))
+				if len(due) == 0 && !o.hasWaited(q.waitingSince[leaderAndISRTurn]) {
+					return nil
+				}
+				most = min(most, len(due)+1)
 			}
 		}
 		for _, slot := range slots {
