@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"baton/internal/base/cached"
@@ -53,13 +54,14 @@ func awaitShared[T any](ctx context.Context, result *cached.Value[T]) (T, error)
 	return v, err
 }
 
-// maxSharedAnswers limits the answers that are kept for pages.
+// maxSharedAnswers limits the answers that are kept for pages, and those that are being computed.
 const maxSharedAnswers = 32
 
 // sharedAnswers has the answers to the last questions of pages, by the hash of their address.
 type sharedAnswers struct {
 	mu         sync.Mutex
 	byQuestion map[[sha256.Size]byte]*cached.Value[any]
+	computing  atomic.Int32 // a computation outlives the request that has started it
 }
 
 // isShared reports whether a request accepts the answer to an earlier one with the same address, by ?share=TEXT. A page derives that text
@@ -73,7 +75,14 @@ func sharedAnswer[T any](ctx context.Context, s *Server, r *http.Request, comput
 		return compute(ctx)
 	}
 	question := fmt.Sprint(isRemotePlaintext(r), r.URL.RequestURI()) // a remote client is not told what other Batons have
-	v, err := awaitShared(ctx, s.answers.keep(question, shared(s, func(ctx context.Context) (any, error) { return compute(ctx) })))
+	answer := shared(s, func(ctx context.Context) (any, error) {
+		defer s.answers.computing.Add(-1)
+		if s.answers.computing.Add(1) > maxSharedAnswers {
+			return nil, kindf(KindBusy, "%d queries of pages are waiting; try again", maxSharedAnswers)
+		}
+		return compute(ctx)
+	})
+	v, err := awaitShared(ctx, s.answers.keep(question, answer))
 	result, _ := v.(T) // there is none after a time-out
 	return result, err
 }

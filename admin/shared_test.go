@@ -35,3 +35,26 @@ func TestPagesShareAnswers(t *testing.T) {
 		}
 	})
 }
+
+func TestAbandonedQueriesOfPagesAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, release := NewServer(nil, Options{}), make(chan struct{})
+		ask := func(text int) error {
+			ctx, leave := context.WithTimeout(t.Context(), time.Millisecond)
+			defer leave()
+			r := httptest.NewRequest(http.MethodGet, fmt.Sprint("/1?share=", text), nil)
+			_, err := sharedAnswer(ctx, s, r, func(context.Context) (int, error) { <-release; return 1, nil })
+			return err
+		}
+		for text := range maxSharedAnswers + 1 {
+			if err := ask(text); (KindOf(err) == KindBusy) != (text == maxSharedAnswers) {
+				t.Errorf("query %d: %v", text, err)
+			}
+		}
+		close(release)
+		synctest.Wait()
+		if err := ask(maxSharedAnswers); err != nil {
+			t.Errorf("after the others have ended: %v", err)
+		}
+	})
+}
