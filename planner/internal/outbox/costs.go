@@ -106,7 +106,8 @@ func (q *brokerQueue) beginWork(load workload) {
 	}
 }
 
-// staysBusy follows the start of a request other than LeaderAndIsr. A broker that works through long requests also needs time for those between them.
+// staysBusy follows the start of a request other than LeaderAndIsr. A broker that works through long requests also needs time for those
+// between them.
 func (q *brokerQueue) staysBusy(now clock.Millis) {
 	if q.turnsLeft > 0 && now < q.busyUntil && q.changed.Intersects(&q.leaderAndISR) {
 		q.busyUntil = now + silentAfter
