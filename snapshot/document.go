@@ -312,6 +312,16 @@ func (d *Document) Broker(id int32) *Broker {
 	return nil
 }
 
+// OfflineBroker returns a broker of Away, nil if it is not among them.
+func (d *Document) OfflineBroker(id int32) *Away {
+	for i := range d.Away {
+		if d.Away[i].ID == id {
+			return &d.Away[i]
+		}
+	}
+	return nil
+}
+
 // OfflineBrokers returns the offline brokers with replicas. Away also has those that were stopped after their replicas had moved to other brokers.
 func (d *Document) OfflineBrokers() []Away {
 	return slices.DeleteFunc(slices.Clone(d.Away), func(a Away) bool {

@@ -67,8 +67,8 @@ func (d *Document) RackOf(id int32) string {
 	if b := d.Broker(id); b != nil && b.Rack != nil {
 		return *b.Rack
 	}
-	if i := slices.IndexFunc(d.Away, func(a Away) bool { return a.ID == id }); i >= 0 {
-		return d.Away[i].Rack
+	if a := d.OfflineBroker(id); a != nil {
+		return a.Rack
 	}
 	return ""
 }

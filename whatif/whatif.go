@@ -128,7 +128,7 @@ func checkBrokerIDs(doc *snapshot.Document, ids []int32) error {
 		if o := doc.Omitted; o != nil && !slices.Contains(o.Stopping, id) {
 			return fmt.Errorf("the snapshot lacks partitions of broker %d, because it was made for %s", id, phrase.Brokers(o.Stopping))
 		}
-		if !isRegistered(doc, id) && !slices.ContainsFunc(doc.Away, func(a snapshot.Away) bool { return a.ID == id }) {
+		if !isRegistered(doc, id) && doc.OfflineBroker(id) == nil {
 			return &UnknownBrokerError{id}
 		}
 	}

@@ -128,8 +128,7 @@ func (a *app) filterPartitions(ctx context.Context, file string, f snapshot.Part
 		}
 	}
 	for _, id := range f.Brokers {
-		away := slices.ContainsFunc(d.Away, func(b snapshot.Away) bool { return b.ID == id })
-		if !away && d.Broker(id) == nil && !slices.Contains(d.Unreadable, id) {
+		if d.OfflineBroker(id) == nil && d.Broker(id) == nil && !slices.Contains(d.Unreadable, id) {
 			return nil, admin.Usage("--broker: %w", &whatif.UnknownBrokerError{ID: id})
 		}
 	}

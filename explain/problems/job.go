@@ -11,7 +11,6 @@ import (
 	"baton/internal/base/units"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/job"
-	"baton/snapshot"
 )
 
 // A job that runs, or waits for something that ends by itself, is no problem. It is one when it goes no further without an operator.
@@ -131,7 +130,7 @@ func (f *Facts) waitingJob(j *job.Progress) (c Cause, ok bool) {
 // isOfflineUnseen reports whether a broker is offline, and no other cause names it: it has no replicas, and no Baton has seen it leave.
 func (f *Facts) isOfflineUnseen(id int32) bool {
 	d := f.Cluster
-	return d.BrokerState(id).Is(brokerstate.Offline) && !slices.ContainsFunc(d.Away, func(a snapshot.Away) bool { return a.ID == id })
+	return d.BrokerState(id).Is(brokerstate.Offline) && d.OfflineBroker(id) == nil
 }
 
 // endWait is the step that ends a wait.

@@ -244,19 +244,19 @@ func (s *scan) notNeeded(c *Cause) (_ explain.Action, ok bool) {
 
 // onlySessionEnded reports whether a broker with replicas has left ZooKeeper for no known reason.
 func (s *scan) onlySessionEnded(id int32) bool {
-	return s.load[id].Replicas > 0 && s.f.fullPaths(id) == "" &&
-		slices.ContainsFunc(s.d.Away, func(a snapshot.Away) bool { return a.ID == id && !a.InOrder })
+	a := s.d.OfflineBroker(id)
+	return s.load[id].Replicas > 0 && s.f.fullPaths(id) == "" && a != nil && !a.InOrder
 }
 
 // emptyBroker says when the warning about an offline broker without replicas ends.
 func (s *scan) emptyBroker(c *Cause, l *Load) {
-	i := slices.IndexFunc(s.d.Away, func(a snapshot.Away) bool { return a.ID == l.ID })
-	if i < 0 || l.Since.IsZero() {
+	a := s.d.OfflineBroker(l.ID)
+	if a == nil || l.Since.IsZero() {
 		c.Details = append(c.Details, "It has no replicas.")
 		return
 	}
 	why := "a day after its failure"
-	if c.Until = l.Since.Add(emptyFailed); s.d.Away[i].InOrder {
+	if c.Until = l.Since.Add(emptyFailed); a.InOrder {
 		c.Until, why = l.Since.Add(emptyStopped), "an hour after its controlled shutdown"
 	}
 	c.Details = append(c.Details, fmt.Sprintf("It has no replicas. If it was removed on purpose, run `controller forget-broker %d`. "+

@@ -179,7 +179,8 @@ func (c *Decision) failuresOf(s *balance.Step) (out []job.Failure) {
 
 // lacksRack reports whether the cluster has racks, and no Baton has seen that of an offline broker. Any step might make them less even.
 func lacksRack(d *snapshot.Document, id int32) bool {
-	return slices.ContainsFunc(d.Away, func(a snapshot.Away) bool { return a.ID == id && a.Rack == "" }) &&
+	a := d.OfflineBroker(id)
+	return a != nil && a.Rack == "" &&
 		slices.ContainsFunc(d.Brokers, func(b snapshot.Broker) bool { return b.Rack != nil && *b.Rack != "" })
 }
 
