@@ -2,6 +2,10 @@ package main
 
 import (
 	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -134,5 +138,27 @@ func TestCauseOfANewPartition(t *testing.T) {
 		if !strings.Contains(why.String(), want) || !strings.Contains(details[0], want) {
 			t.Errorf("want %q in %s and in %s", want, &why, details)
 		}
+	}
+}
+
+// Any event can end the wait of a decision, and the name of its type says nothing to an operator.
+func TestEachEventHasACauseInWords(t *testing.T) {
+	withDetail := []string{"Claimed", "TopicsChanged", "TopicConfigRead", "DefaultsChanged", "BrokerReplied", "Call"}
+	files, _ := filepath.Glob("../../planner/internal/api/*.go")
+	events := 0
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, found := range regexp.MustCompile(`func \((\w+)\) event\(\)`).FindAllStringSubmatch(string(source), -1) {
+			events++
+			if name := found[1]; triggerTexts[name] == "" && !slices.Contains(withDetail, name) && name != "RoleLost" {
+				t.Errorf("triggerTexts lacks %s", name)
+			}
+		}
+	}
+	if events < len(triggerTexts) {
+		t.Errorf("only %d events were found", events)
 	}
 }
