@@ -260,7 +260,8 @@ func (h *History) stepOf(id partition.ID) *JobStep {
 // cancellationLeaves reports whether a cancellation may leave a reassignment alone, because no leader could answer Baton.
 func (h *History) cancellationLeaves(id partition.ID) bool {
 	leader := h.states[id].Leader
-	silent := leader == NoLeader || h.Apart != nil && h.Apart(h.role.Holder, leader) || h.Stalled != nil && h.Stalled(leader)
+	silent := leader == NoLeader || h.Apart != nil && h.Apart(h.role.Holder, leader) || h.Stalled != nil && h.Stalled(leader) ||
+		h.Crashed != nil && h.Crashed(leader)
 	return exemption.OfflineStepStays.If(silent || h.jobs.offlineAt[id].After(h.jobs.job.running))
 }
 
