@@ -20,7 +20,6 @@ type mark struct {
 	end    int64
 	at     time.Duration // when the end was read; 0: it is unknown
 	lost   time.Duration // when the partition went offline; 0: it is online
-	pace   pace          // how fast the log grows, measured across changes of the leader
 	leader int32
 	epoch  int32 // the current or last epoch of the leader
 	// The history is that of recovery.Sample: n epochs. The start of the last one is Unbounded if it is unknown.
@@ -39,6 +38,9 @@ type mark struct {
 	// doubted: another controller may have accepted a loss since committed was read. It only serves to report that loss now.
 	doubted bool
 	last    lastState
+	// pace is how fast the log grows, measured across changes of the leader. It is the last field, because a sample uses only its beginning,
+	// and a round over many marks mostly waits for memory.
+	pace pace
 }
 
 // fresh returns the mark without the data of its leader.
