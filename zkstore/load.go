@@ -153,7 +153,7 @@ func (st *Store) readTopics(ctx context.Context, names []string) (planner.Topics
 	sortNames(names)
 	topics, err := parallel.Collect(ctx, st.s.cfg.reads(), names, func(ctx context.Context, name string) (foundTopic, error) {
 		n, err := client.OrRefused(st.s.conn.WatchExisting(ctx, topicPath(name)))
-		if !st.delivered.neverRead(name) && st.delivered.topics[name].stamp == (stamp{n.Stat.Czxid, n.Stat.Mzxid}) {
+		if !st.delivered.neverRead(name) && st.delivered.topics[name].stamp == stampOf(n) {
 			// The reconciliation reads each topic once a minute, and compare ignores the content of a version that was delivered.
 			return foundTopic{TopicRead: planner.TopicRead{Name: name, Created: n.Stat.Czxid, Zxid: n.Stat.Mzxid}, exists: true}, err
 		}
