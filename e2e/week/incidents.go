@@ -256,7 +256,9 @@ func (r *run) startEverything(ctx context.Context, away *kafka.Broker) error {
 	return r.countAwaited()
 }
 
-// countAwaited notes the time in which some brokers had registered after an outage of all, and others had not.
+// countAwaited notes the time in which some brokers had registered after an outage of all, and others did not accept connections yet. The
+// last one has just opened its port. That can be seconds after its registration, in which Kafka's controller names it as a leader, so that
+// clients get failed connections instead of error codes.
 func (r *run) countAwaited() error {
 	var registered []int64
 	for _, b := range r.cluster.Brokers {
@@ -266,7 +268,7 @@ func (r *run) countAwaited() error {
 		}
 		registered = append(registered, stat.Ctime)
 	}
-	r.watch.awaited(time.UnixMilli(slices.Min(registered)), time.UnixMilli(slices.Max(registered)))
+	r.watch.awaited(time.UnixMilli(slices.Min(registered)), time.Now())
 	return nil
 }
 

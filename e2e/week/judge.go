@@ -7,7 +7,7 @@ const comparisonWait = 60
 
 // allowedWait returns how much of a figure of Baton is the price of its caution, in one step or, if step is empty, in all. After an outage
 // of all brokers it waits up to a minute for an in-sync replica that is still offline, and clients get error codes that say so. The time
-// that it needs to compare the logs once all brokers have registered is held against it.
+// that it needs to compare the logs once all brokers accept connections is held against it.
 func (p pair) allowedWait(step, what string) float64 {
 	switch what {
 	case pauseAll, pauseOne, pauseGroup, pauseTxn, pauseQuiet:

@@ -166,7 +166,7 @@ func (w *watch) fault(f load.Fault) {
 	}
 }
 
-// awaited counts the responses without a leader between the first and the last registration of a broker.
+// awaited counts the responses without a leader between the first registration of a broker and the start of the last one.
 func (w *watch) awaited(first, last time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
