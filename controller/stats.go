@@ -11,8 +11,6 @@ const (
 	statsWait = 5 * time.Second
 	// The statistics take at most these parts of the event loop's time: after an event, and while only time passes.
 	statsShare, idleStatsShare = 20, 2000
-	// idleStatsAge is the age at which the statistics are updated at the latest while only time passes.
-	idleStatsAge = 15 * time.Second
 )
 
 // statsRun says when the statistics are updated next.
@@ -25,7 +23,7 @@ type statsRun struct {
 func statsAfter(start time.Time, took time.Duration, st *planner.Stats) statsRun {
 	next := statsRun{due: start.Add(max(time.Second, statsShare*took))}
 	if len(st.Stuck) == 0 {
-		next.idleDue = start.Add(min(idleStatsShare*took, idleStatsAge))
+		next.idleDue = start.Add(min(idleStatsShare*took, statsWait))
 	}
 	return next
 }

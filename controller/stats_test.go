@@ -19,8 +19,8 @@ func TestWhenStatisticsAreDue(t *testing.T) {
 		want  time.Duration
 	}{
 		"small and idle":     {took: ms / 10, event: planner.Tick{}, want: time.Second},
-		"large and idle":     {took: 5 * ms, event: planner.Tick{}, want: 10 * time.Second},
-		"huge and idle":      {took: 400 * ms, event: planner.Tick{}, want: 15 * time.Second},
+		"large and idle":     {took: 5 * ms, event: planner.Tick{}, want: 5 * time.Second},
+		"huge and idle":      {took: 400 * ms, event: planner.Tick{}, want: 8 * time.Second},
 		"after an event":     {took: 5 * ms, event: planner.BrokersChanged{}, want: time.Second},
 		"a wait has ended":   {took: 5 * ms, event: planner.Tick{}, plan: planner.Plan{Notes: make([]planner.Note, 1)}, want: time.Second},
 		"a replica is stuck": {took: 5 * ms, event: planner.Tick{}, stats: stuck, want: time.Second},
