@@ -83,6 +83,8 @@ type connections struct {
 	session time.Duration // the longest session time-out of the brokers
 	// startTime is how long a broker may need from its registration to its first answer.
 	startTime time.Duration
+	// awaitsLogs is the last value of AwaitLogs while this Baton is active. It also applies to the registrations that follow.
+	awaitsLogs bool
 
 	// expired is why brokers certainly cannot connect to this Baton: its certificate is not valid now, or they get no ticket for it.
 	expired    string
@@ -114,7 +116,7 @@ type batonReaches struct{ baton, broker int32 }
 func (c *connections) register(now time.Time, registered []cluster.Broker) (over []*brokerLink) {
 	next := map[int32]*brokerLink{}
 	for _, b := range registered {
-		next[b.ID] = cmp.Or(c.link(b), &brokerLink{seen: now})
+		next[b.ID] = cmp.Or(c.link(b), &brokerLink{seen: now, awaited: c.awaitsLogs})
 		next[b.ID].broker = b
 	}
 	for id, l := range c.brokers {

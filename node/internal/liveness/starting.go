@@ -38,6 +38,7 @@ func (c *connections) followAwaited(v zkstore.RoleView) {
 	if v.Controller == nil {
 		return
 	}
+	c.awaitsLogs = false
 	var starting []int32
 	if session.BatonIsActive(v) {
 		active := session.Member(v, v.Controller.BrokerID)
@@ -55,6 +56,7 @@ func (c *connections) followAwaited(v zkstore.RoleView) {
 func (m *Monitor) AwaitLogs(yes bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.links.awaitsLogs = yes
 	for _, l := range m.links.brokers {
 		if l.awaited != yes && l.failures > 0 {
 			m.notify()

@@ -342,3 +342,14 @@ func TestRepeatedOutagesDoNotRenewTheWaitForLogins(t *testing.T) {
 		}
 	}
 }
+
+// The monitor has its own watch on the brokers, which may deliver a registration after the statistics that it has caused.
+func TestALateRegistrationCountsAsStarting(t *testing.T) {
+	m := &Monitor{links: connections{session: 6 * time.Second, startTime: 10 * time.Minute, steady: now0.Add(-time.Hour)}}
+	m.AwaitLogs(true)
+	m.links.register(now0, []cluster.Broker{{ID: 1, Epoch: 7}})
+	m.links.brokers[1].tested(now0, Silent, "timeout")
+	if why := m.links.whyCutOff(now0.Add(time.Minute)); why != "" {
+		t.Errorf("a starting broker is taken as proof: %s", why)
+	}
+}
