@@ -45,13 +45,15 @@ const (
 	maxStreaming = 16
 )
 
+var errTooManyReaders = kindf(KindBusy, "too many readers of the journal; try again")
+
 // tryAcquire takes a slot. Without a free slot, it sends an error and returns false.
 func tryAcquire(w http.ResponseWriter, slots chan struct{}) bool {
 	select {
 	case slots <- struct{}{}:
 		return true
 	default:
-		writeError(w, http.StatusServiceUnavailable, kindf(KindBusy, "too many readers of the journal; try again"))
+		writeError(w, http.StatusServiceUnavailable, errTooManyReaders)
 		return false
 	}
 }
@@ -67,30 +69,35 @@ func reading(serve handler) handler {
 }
 
 func (s *Server) history(w http.ResponseWriter, r *http.Request) {
-	s.readJournals(w, r, func(f entry.Filter, local bool) (any, error) { return s.node.History(r.Context(), f, local) })
+	readJournals(w, r, func(f entry.Filter, local bool) (any, error) { return s.node.History(r.Context(), f, local) })
 }
 
 // defaultEvents is the number of events in a response if the request has no limit.
 const defaultEvents = 50
 
+// events counts among the readers of the journals for as long as it reads them, because a shared answer outlives its request.
 func (s *Server) events(w http.ResponseWriter, r *http.Request) {
-	s.readJournals(w, r, func(f entry.Filter, local bool) (any, error) {
+	readJournals(w, r, func(f entry.Filter, local bool) (any, error) {
 		f.Limit = cmp.Or(f.Limit, defaultEvents)
-		return sharedAnswer(r.Context(), s, r, func(ctx context.Context) (entry.EventList, error) { return s.readEvents(ctx, f, local) })
+		return sharedAnswer(r.Context(), s, r, func(ctx context.Context) (entry.EventList, error) {
+			select {
+			case s.readSlots <- struct{}{}:
+				defer func() { <-s.readSlots }()
+				return s.readEvents(ctx, f, local)
+			default:
+				return entry.EventList{}, errTooManyReaders
+			}
+		})
 	})
 }
 
 // readJournals sends what read finds for the filter in the request's query.
-func (s *Server) readJournals(w http.ResponseWriter, r *http.Request, read func(f entry.Filter, local bool) (any, error)) {
+func readJournals(w http.ResponseWriter, r *http.Request, read func(f entry.Filter, local bool) (any, error)) {
 	f, local, err := filterOf(r.URL.Query())
 	if err != nil {
 		writeError(w, http.StatusBadRequest, err)
 		return
 	}
-	if !tryAcquire(w, s.readSlots) {
-		return
-	}
-	defer func() { <-s.readSlots }()
 	// A remote client can send requests to the other Batons itself.
 	found, err := read(f, local || isRemotePlaintext(r))
 	writeResult(w, found, err)

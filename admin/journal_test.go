@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -12,7 +13,9 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"baton/journal/entry"
@@ -141,4 +144,33 @@ func TestStreamsEndWithTheServer(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
+}
+
+// slowJournals counts the reads of events, which last as long as they may.
+type slowJournals struct {
+	Node
+	running atomic.Int32
+}
+
+func (n *slowJournals) Events(ctx context.Context, _ entry.Filter, _ bool) (entry.EventList, error) {
+	n.running.Add(1)
+	defer n.running.Add(-1)
+	<-ctx.Done()
+	return entry.EventList{}, ctx.Err()
+}
+
+func TestSharedReadsCountAfterTheirClientsHaveLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &slowJournals{}
+		s := NewServer(n, Options{})
+		for i := range 2 * maxSharedAnswers {
+			ctx, leave := context.WithTimeout(t.Context(), time.Millisecond)
+			s.events(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprint(PathEvents, "?share=", i), nil))
+			leave()
+		}
+		if got := n.running.Load(); got != maxReading {
+			t.Errorf("%d reads of the journals run, expected %d", got, maxReading)
+		}
+		time.Sleep(queryTime)
+	})
 }

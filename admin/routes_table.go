@@ -62,7 +62,7 @@ var routes = []Route{
 	getRoute(PathWhatIf, ForReaders, byActive(query((*Server).whatIf))),
 	getRoute(PathWhy+"/{topic}/{partition}", ForReaders, reading(query((*Server).why))),
 	getRoute(PathPartitions, ForReaders, byActive((*Server).partitions), "partitions"),
-	getRoute(PathHistory, ForReaders, (*Server).history, "history", "why"),
+	getRoute(PathHistory, ForReaders, reading((*Server).history), "history", "why"),
 	getRoute(PathCompare, ForReaders, reading(query((*Server).compare)), "compare"),
 	getRoute(PathEvents, ForReaders, (*Server).events, "history"),
 	getRoute(PathJournals, ForReaders, reading((*Server).journals)),
