@@ -137,8 +137,11 @@ func (s *saramaElector) Elect(unclean bool, ids []partition.ID) ([]electionResul
 		if errors.Is(err, sarama.ErrClusterAuthorizationFailed) {
 			return nil, errors.New("CLUSTER_AUTHORIZATION_FAILED: elections need the permission Alter on the cluster")
 		}
-		if err != nil {
+		if code := sarama.ErrNoError; errors.As(err, &code) {
 			return nil, fmt.Errorf("ElectLeaders: %w", err)
+		}
+		if err != nil { // sarama tries again after a lost connection, so even a refused one may follow a request that was begun
+			return nil, admin.Unreachable("the outcome is unknown, see `controller partitions`: ElectLeaders: %w", err)
 		}
 		out, moved := outcomes(ids, found)
 		if !moved || try == 5 {
