@@ -25,7 +25,7 @@ func TestListsAreBounded(t *testing.T) {
 		"and 4990 more":     func(w io.Writer) { statusTable(w, st) },
 		"offline-0":         func(w io.Writer) { explainTopic(w, append(partitions, &explain.Explanation{Topic: "offline"})) },
 		"and 4,980 more":    func(w io.Writer) { elected.table(w, true) },
-		"4980 older notes":  func(w io.Writer) { whyTable(w, why, entry.Answer{Missing: texts, Gone: texts, Unreached: texts}) },
+		"4980 older notes":  func(w io.Writer) { whyTable(w, why, entry.Answer{Missing: texts, Gone: texts, Unreached: texts}, nil) },
 		"and 4950 more":     func(w io.Writer) { remainsTable(w, make([]remains, many)) },
 		"Missing: and 4990": func(w io.Writer) { printIncomplete(w, entry.Answer{Missing: texts}) },
 	} {

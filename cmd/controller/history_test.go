@@ -12,6 +12,7 @@ import (
 
 	"baton/admin"
 	"baton/journal/entry"
+	"baton/snapshot"
 )
 
 // recorded is what two Batons have on record of the death of broker 1, and of what came of it.
@@ -83,6 +84,20 @@ func TestHistory(t *testing.T) {
 	n.err = admin.Unreachable("no disk")
 	command(t, nil, "history", "--socket", socket).want(t, 5, "no disk")
 	command(t, nil, "history", "--socket", "/none").want(t, 5, "no running Baton answers")
+}
+
+func TestWhySaysThatAnotherControllerHasDecidedSince(t *testing.T) {
+	for leaderEpoch, outdated := range map[int32]bool{5: false, 6: true} {
+		n := &fakeNode{answer: recorded(), snapshot: func([]string) *snapshot.Document {
+			partitions := []snapshot.Partition{{Number: 3, Leader: 3, LeaderEpoch: leaderEpoch, ISR: []int32{3}}}
+			topics := []snapshot.Topic{{Name: "orders", Partitions: partitions}}
+			return &snapshot.Document{Format: snapshot.Format, Version: snapshot.Version, Topics: topics}
+		}}
+		r := command(t, nil, "why", "orders-3", "--socket", serve(t, n))
+		if r.want(t, 0); strings.Contains(r.out, "now has leader 3, ISR 3 and leader epoch") != outdated {
+			t.Errorf("with leader epoch %d: %s", leaderEpoch, r.out)
+		}
+	}
 }
 
 func TestWhy(t *testing.T) {

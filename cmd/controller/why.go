@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"slices"
@@ -11,10 +12,15 @@ import (
 
 	"baton/admin"
 	"baton/journal/entry"
+	"baton/partition"
+	"baton/snapshot"
 )
 
 // maxResultDelay is how long after --at the entries about the write to ZooKeeper and the requests to brokers may follow.
 const maxResultDelay = 10 * time.Minute
+
+// currentStateWait is how long why waits for the partition's current state.
+const currentStateWait = 3 * time.Second
 
 func (a *app) whyCommand() *cobra.Command {
 	var at string
@@ -46,7 +52,7 @@ func (a *app) whyCommand() *cobra.Command {
 			if !when.IsZero() {
 				x.At = &when
 			}
-			if err := a.print(x, func(w io.Writer) { whyTable(w, x, answer) }); err != nil {
+			if err := a.print(x, func(w io.Writer) { whyTable(w, x, answer, a.laterState(cmd.Context(), id, x)) }); err != nil {
 				return err
 			}
 			if x.Leader == nil && x.ISR == nil {
@@ -60,7 +66,27 @@ func (a *app) whyCommand() *cobra.Command {
 	return c
 }
 
-func whyTable(w io.Writer, x admin.Why, answer entry.Answer) {
+// laterState returns the partition's current state if it has a later leader epoch than the last decision in the journals. It returns nil
+// if Baton cannot say that, because the journals are needed most when ZooKeeper is unreachable.
+func (a *app) laterState(ctx context.Context, id partition.ID, x admin.Why) *snapshot.Partition {
+	if x.At != nil || x.ISR == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, currentStateWait)
+	defer cancel()
+	d, err := ask(ctx, a, func(ctx context.Context, cl *admin.Client) (*snapshot.Document, error) {
+		return cl.Snapshot(ctx, id.Topic)
+	})
+	if err != nil || d.Topic(id.Topic) == nil {
+		return nil
+	}
+	if p := d.Topic(id.Topic).Partition(id.Number); p != nil && p.LeaderEpoch > x.ISR.To.Epoch {
+		return p
+	}
+	return nil
+}
+
+func whyTable(w io.Writer, x admin.Why, answer entry.Answer, later *snapshot.Partition) {
 	printLine := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
 	switch {
 	case x.ISR == nil:
@@ -69,6 +95,11 @@ func whyTable(w io.Writer, x admin.Why, answer entry.Answer) {
 		printLine("%s: leader %s, ISR %s. The leader was elected before the first journal entry.", x.Partition, leader(x.ISR.To.Leader), commaSeparated(x.ISR.To.ISR))
 	default:
 		printLine("%s: leader %s, ISR %s, leader epoch %d.", x.Partition, leader(x.ISR.To.Leader), commaSeparated(x.ISR.To.ISR), x.ISR.To.Epoch)
+	}
+	if later != nil {
+		printLine("That state is outdated: the partition now has leader %s, ISR %s and leader epoch %d.",
+			leader(later.Leader), commaSeparated(later.ISR), later.LeaderEpoch)
+		printLine("No available journal has that decision. Kafka's controller may have made it.")
 	}
 	if x.Others > 0 {
 		printLine("Since then, the state has been written %d times by others: by the partition leader (with inter.broker.protocol.version below 2.7-IV2) or by another controller.", x.Others)
@@ -117,7 +148,11 @@ func stepTable(w io.Writer, s *entry.Step) {
 	nextTable(w, func(line func(...any)) {
 		line("  REPLICA", "IN ISR", "STATE", "RESULT")
 		for _, r := range s.Considered {
-			line(fmt.Sprintf("  %d", r.ID), fmt.Sprintf("%s -> %s", yesNo(r.InISR), yesNo(slices.Contains(s.To.ISR, r.ID))), r.Stood, r.Verdict)
+			inISR, result := slices.Contains(s.To.ISR, r.ID), r.Verdict
+			if inISR && result == partition.OutsideISR.String() {
+				result = "joins the ISR"
+			}
+			line(fmt.Sprintf("  %d", r.ID), fmt.Sprintf("%s -> %s", yesNo(r.InISR), yesNo(inISR)), r.Stood, result)
 		}
 	})
 	if len(s.Measured) > 0 {
