@@ -188,8 +188,9 @@ func (h *History) collect(before *History, answers []Answer) map[string]*foundTo
 // addPartitions fills the tables.
 func (h *History) addPartitions(before *History, byTopic map[string]*foundTopic) {
 	parts, replicas := 0, 0
+	var s sorter
 	for _, t := range byTopic {
-		slices.SortFunc(t.replicas, byNumberAndBroker)
+		s.sort(t.replicas)
 		for i, r := range t.replicas {
 			if i == 0 || r.number != t.replicas[i-1].number {
 				parts++
@@ -217,13 +218,6 @@ func (h *History) addPartitions(before *History, byTopic map[string]*foundTopic)
 		nameEnd += len(name)
 		h.topics = append(h.topics, topic{int32(nameEnd), int32(len(h.parts))})
 	}
-}
-
-func byNumberAndBroker(a, b found) int {
-	if a.number != b.number {
-		return cmp.Compare(a.number, b.number)
-	}
-	return cmp.Compare(a.broker, b.broker)
 }
 
 func (h *History) addToBrokers(t traffic, replicas []replica) {
