@@ -76,10 +76,10 @@ func (le *LeaderElections) startElection(e *election) {
 	le.elections = append(le.elections, e)
 }
 
-// IsSmall reports whether a request is an election that need not wait for a portion (kernel.Pace), nor behind a large one.
-func IsSmall(r kernel.ChangeRequest) bool {
-	e, _ := r.(*election)
-	return e != nil && !e.large && !e.automatic
+// HasSmall reports whether a small election is active for a partition. Its changes then wait for no portion (kernel.Pace), whichever
+// request comes first.
+func (le *LeaderElections) HasSmall(id partition.ID) bool {
+	return slices.ContainsFunc(le.work.Of(id).elections, func(e *election) bool { return !e.large && !e.automatic })
 }
 
 // ElectPreferred elects the preferred leaders of a job's partitions, and calls done when each has a result.
