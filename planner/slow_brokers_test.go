@@ -205,13 +205,7 @@ func TestASmallElectionDoesNotWaitForOtherWork(t *testing.T) {
 			}
 			c.elect(others...)
 		},
-		"an election of more partitions than may be active": func(c *slowCluster) {
-			call := planner.ElectLeaders{Timeout: 60_000}
-			for _, p := range slowTopic("old", oldPartitions).Partitions {
-				call.Partitions = append(call.Partitions, partition.ID{Topic: "old", Number: p.Number})
-			}
-			c.after(0, planner.Call{Token: 5, Body: call})
-		},
+		"an election of more partitions than may be active": (*slowCluster).electOldTopic,
 	} {
 		for _, after := range []planner.Millis{50, 700, 1000, 1700} {
 			c := newSlowCluster(t, 3, withOldTopic)
@@ -272,29 +266,60 @@ func TestAReplacedLeaderThatAnswersLearnsNoLaterThanItsSuccessor(t *testing.T) {
 }
 
 func TestATopicThatIsCreatedDuringAShutdownHasItsLogs(t *testing.T) {
-	const partitions = 20
-	c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
-	first := slowTopic("first", 1) // the first request to a broker has no limit
-	first.Partitions[0].Assignment.Replicas = []int32{4}
-	c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{first}})
-	c.run(2000)
-	c.factor, c.sent = 2, nil
-	c.shutDown(3)
-	topic := planner.NewTopic{Name: "new", Partitions: -1, Factor: -1, Assignment: map[int32][]int32{}}
-	for n := range int32(partitions) {
-		topic.Assignment[n] = []int32{4}
+	onBroker4 := func(name string, partitions int) planner.TopicsChanged {
+		topic := slowTopic(name, int32(partitions))
+		for i := range topic.Partitions {
+			topic.Partitions[i].Assignment.Replicas = []int32{4}
+		}
+		return planner.TopicsChanged{Topics: []planner.TopicRead{topic}}
 	}
-	c.after(100, planner.Call{Token: 9, Body: planner.CreateTopics{Timeout: 30_000, Topics: []planner.NewTopic{topic}}})
-	for began := c.now; c.replied == 0 && c.now-began < 30_000; {
-		c.run(10)
-	}
-	logs := 0
-	for _, r := range c.sent {
-		if r.Broker == 4 && r.Kind == planner.LeaderAndISR && r.answeredAt <= c.replied {
-			logs += len(plannertest.Named(r.Request))
+	for _, size := range []struct{ ahead, partitions int }{{0, 20}, {20, 1}, {500, 1}} {
+		c := newSlowCluster(t, 0, func(claim *planner.Claimed) { claim.Brokers = slowBrokers(1, 2, 3, 4) })
+		c.after(0, onBroker4("first", 1)) // the first request to a broker has no limit
+		c.run(2000)
+		c.factor, c.sent = 2, nil
+		c.shutDown(3)
+		if size.ahead > 0 {
+			c.after(50, onBroker4("ahead", size.ahead))
+		}
+		topic := planner.NewTopic{Name: "new", Partitions: -1, Factor: -1, Assignment: map[int32][]int32{}}
+		for n := range int32(size.partitions) {
+			topic.Assignment[n] = []int32{4}
+		}
+		c.after(100, planner.Call{Token: creationToken, Body: planner.CreateTopics{Timeout: 60_000, Topics: []planner.NewTopic{topic}}})
+		c.run(60_000)
+		logs := 0
+		for _, r := range c.sent {
+			if r.Broker == 4 && r.Kind == planner.LeaderAndISR && r.answeredAt <= c.created {
+				logs += len(plannertest.Named(r.Request))
+			}
+		}
+		if logs != size.ahead+size.partitions {
+			t.Errorf("%+v: at the answer, the leader has %d logs", size, logs)
 		}
 	}
-	if logs != partitions {
-		t.Errorf("at the first answer to a call, the leader has %d of %d logs", logs, partitions)
+}
+
+func TestASmallElectionDoesNotWaitForALargeOneOfTheSamePartition(t *testing.T) {
+	for _, n := range []int32{1990, oldPartitions - 10} { // one is active in the large election, and one is in its queue
+		c := newSlowCluster(t, 3, withOldTopic)
+		c.factor = 2
+		c.electOldTopic()
+		c.run(50)
+		id := partition.ID{Topic: "old", Number: n}
+		c.after(0, planner.Call{Token: 6, Body: planner.ElectLeaders{Timeout: 60_000, Partitions: []partition.ID{id}}})
+		c.run(200)
+		if p := c.m.View().Image.Partition(id); p.State.Leader != p.Assignment.Replicas[0] {
+			t.Errorf("%v still has leader %d", id, p.State.Leader)
+		}
 	}
+}
+
+// electOldTopic requests the preferred leaders of all partitions that withOldTopic adds.
+func (c *slowCluster) electOldTopic() {
+	call := planner.ElectLeaders{Timeout: 60_000}
+	for n := range int32(oldPartitions) {
+		call.Partitions = append(call.Partitions, partition.ID{Topic: "old", Number: n})
+	}
+	c.after(0, planner.Call{Token: 5, Body: call})
 }

@@ -26,6 +26,7 @@ type slowCluster struct {
 	silent  int32          // a broker that answers nothing, 0: none
 	sent    []sentRequest
 	replied planner.Millis // when the last call was answered, 0: none was
+	created planner.Millis // when CreateTopics was answered
 }
 
 type timedEvent struct {
@@ -39,6 +40,8 @@ type sentRequest struct {
 }
 
 const slowPartitions, oldPartitions = 4200, 6000
+
+const creationToken = 9
 
 func slowBrokers(ids ...int32) (out []cluster.Broker) {
 	for _, id := range ids {
@@ -132,6 +135,11 @@ func (c *slowCluster) take(p planner.Plan) {
 	}
 	if len(p.Replies) > 0 {
 		c.replied = c.now
+	}
+	for _, r := range p.Replies {
+		if r.Token == creationToken {
+			c.created = c.now
+		}
 	}
 	if p.Again {
 		c.after(0, planner.Continue{})

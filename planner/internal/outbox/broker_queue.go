@@ -77,6 +77,7 @@ type pacing struct {
 	overdueRest          cluster.Slots // the overdue metadata that did not fit into the last request
 	leadersWentFirst     bool          // new leaders were sent since that request, so the rest is next
 	answeredAt           clock.Millis  // when it last answered a request
+	createdLogAt         clock.Millis  // when it last confirmed a new log
 	slowUntil            clock.Millis  // see IsSlow
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
 	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never

@@ -145,6 +145,8 @@ type Reach struct {
 	Missing        int // the replicas without a confirmed LeaderAndIsr, and for each broker the partitions that its metadata lacks
 	Complete       int // the brokers whose metadata has all partitions
 	UnawareLeaders int // the brokers that lead a partition for which they have not answered a LeaderAndIsr
+	// LastNewLog is when a broker that lacks a replica has last created a log of any topic. New logs wait in one queue.
+	LastNewLog clock.Millis
 }
 
 // ReachOf counts what brokers have confirmed of a topic.
@@ -158,6 +160,7 @@ func (o *Outbox) ReachOf(t *cluster.Topic) (r Reach) {
 			}
 			if !q.opened.Has(p.Slot()) && slices.Contains(p.Assignment.Replicas, id) {
 				r.Missing, unaware = r.Missing+1, unaware || p.State.Leader == id && q.lacksLeaderAndISR(p.Slot())
+				r.LastNewLog = max(r.LastNewLog, q.createdLogAt)
 			}
 		}
 		if complete {

@@ -201,6 +201,9 @@ func (o *Outbox) leaderAndISRReplied(e Response, q *brokerQueue, out *outstandin
 	if e.Whole {
 		accepted = o.withoutErrors(out, codes)
 	}
+	if accepted.Intersects(&out.isNew) {
+		q.createdLogAt = o.now
+	}
 	q.opened.AddAll(&accepted)
 	o.stoppedLeading(e.Broker, q, out, &accepted, codes)
 	if out.withoutLeader.Len() > 0 {

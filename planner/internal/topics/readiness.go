@@ -16,7 +16,7 @@ const countEvery api.Millis = 500
 // readiness follows the brokers' confirmations of a topic whose znode a call has written.
 type readiness struct {
 	written  api.Millis
-	advanced api.Millis // the last time after which a broker has confirmed something of the topic
+	advanced api.Millis // the last time after which a broker has confirmed something of the topic, or a new log that was before it
 	counted  api.Millis
 	last     *outbox.Reach // nil before the first count
 }
@@ -40,7 +40,7 @@ func (env *Env) isReady(name string, r *readiness) bool {
 		case reach.Missing < r.last.Missing:
 			r.advanced = r.counted
 		}
-		r.last, r.counted = &reach, env.Now
+		r.last, r.counted, r.advanced = &reach, env.Now, max(r.advanced, reach.LastNewLog)
 	}
 	return suffices(*r.last) && env.Now >= r.advanced+max(env.Settings.ToldWait, (r.advanced-r.written)/2)
 }
