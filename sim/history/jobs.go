@@ -335,7 +335,8 @@ func (h *History) fitsRecentState(id partition.ID, c jobrules.Change) bool {
 	running := ruleState(h.states[id])
 	if h.Crashed != nil {
 		running.ISR = slices.DeleteFunc(slices.Clone(running.ISR), h.Crashed)
-		running.HasLeader = running.HasLeader && !h.Crashed(h.states[id].Leader)
+		_, registered := h.brokers[h.states[id].Leader] // the state names a stopped leader while all that could follow it are suspected
+		running.HasLeader = registered && !h.Crashed(h.states[id].Leader)
 	}
 	return c.Check(ruleState(h.states[id])) == nil || c.Check(running) == nil ||
 		slices.ContainsFunc(h.jobs.replaced[id], func(s replacedState) bool { return time.Since(s.at) < decisionAge && c.Check(s.State) == nil })
