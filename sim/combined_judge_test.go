@@ -153,7 +153,9 @@ func (w *watch) judgeWrites(p history.Partition, gaps, replaced []int32) {
 		case !w.server(b).works():
 			excused = excused || online && !slices.Contains(replaced, b)
 		case inSync || !slices.Contains(p.Adding, b) && !slices.Contains(p.Removing, b) && w.wasInSync[replicaOn{p.ID, b}]:
-			working, successor = working+1, successor || inSync && !slices.Contains(gaps, b)
+			// An unclean election can bring back oldest records that the judge has counted as lost.
+			lacksOldest := slices.Contains(gaps, b) || p.Led() && w.server(b).b.LogStart(p.ID) > w.server(p.State.Leader).b.LogStart(p.ID)
+			working, successor = working+1, successor || inSync && !lacksOldest
 		}
 	}
 	w.records.mu.Lock()
