@@ -178,7 +178,7 @@ var All = []Group{
 		For: "All connected brokers know new partitions before the client that asked for them gets its answer.",
 		Limit: duration(AnswerMS) + ", or half as long as brokers have needed until then; the client's time-out while no broker knows them, " +
 			"or two of their leaders do not",
-		From: "the last confirmation by a broker of one of them, or of a new log before them",
+		From: "the last confirmation by a broker of one of them, or of any new log while it lacks one of them",
 		Then: "The client gets its answer. At its time-out, that is REQUEST_TIMED_OUT in these two cases.",
 	}, {
 		For:   "A replica that has caught up joins the ISR, while its broker joins others, or while it or the leader is slow to answer Baton.",

@@ -16,7 +16,7 @@ const countEvery api.Millis = 500
 // readiness follows the brokers' confirmations of a topic whose znode a call has written.
 type readiness struct {
 	written  api.Millis
-	advanced api.Millis // the last time after which a broker has confirmed something of the topic, or a new log that was before it
+	advanced api.Millis // the last time after which a broker has confirmed something of the topic; see also Reach.LastNewLog
 	counted  api.Millis
 	last     *outbox.Reach // nil before the first count
 }
