@@ -380,6 +380,11 @@ func (b *baton) listBrokers(then func([]cluster.Broker, []planner.Bad, []int32))
 	var next func(i int)
 	next = func(i int) {
 		if i == len(ids) {
+			for _, br := range good {
+				if n := b.s.zk.brokers[br.ID]; n != nil && n.czxid == int64(br.Epoch) && n.listedAt == 0 {
+					n.listedAt = b.s.zk.zxid
+				}
+			}
 			then(good, bad, badIDs)
 			return
 		}

@@ -96,13 +96,13 @@ func (s *sim) isAnnounced(id partition.ID) bool {
 }
 
 // staysInSyncWith reports whether a replica with a record could lead without an unclean election: it is in the ISR, and its
-// registration is older than that state.
+// registration was read before that state was written. A controller that has not read it yet sees the broker go offline.
 func (s *sim) staysInSyncWith(id partition.ID, record int, leader int32) bool {
 	n := s.zk.states[id]
 	return !n.state.ISR.Has(leader) && n.state.ISR.Any(func(member int32) bool {
 		b, registered := s.broker(member), s.zk.brokers[member]
 		return b.logs[id].has(record) && !b.failed[id] && b.proc != nil && !b.proc.leaving && n.state.Leader != isr.NoLeader &&
-			registered != nil && registered.owner == b.session && registered.czxid < n.mzxid
+			registered != nil && registered.owner == b.session && registered.listedAt > 0 && registered.listedAt < n.mzxid
 	})
 }
 

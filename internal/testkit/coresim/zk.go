@@ -59,6 +59,8 @@ type brokerNode struct {
 	owner int64
 	port  int32
 	bad   bool
+	// listedAt is the zxid at which the first list of brokers with this registration has reached a Baton, 0 before.
+	listedAt int64
 }
 
 type topicNode struct {
