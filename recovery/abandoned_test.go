@@ -5,15 +5,19 @@ import "testing"
 // Broker 2 has led in epoch 5, and has appended one record that no follower has fetched. Broker 1 has led before and after it.
 func TestAbandonedTail(t *testing.T) {
 	for name, c := range map[string]struct {
-		committed HighWatermark
+		committed *HighWatermark
+		epoch     int32 // of the state
 		end       int64 // of broker 2
 		want      int32
 	}{
-		"broker 1 has committed its own record at that offset": {HighWatermark{End: 19, Epoch: 6}, 19, 1},
-		"the high watermark is that of broker 2":               {HighWatermark{End: 19, Epoch: 5}, 19, 2},
-		"broker 1 may have lost the records of epoch 5":        {HighWatermark{End: 19, Epoch: 6}, 25, 2},
+		"broker 1 has committed its own record at that offset": {&HighWatermark{End: 19, Epoch: 6}, 7, 19, 1},
+		"the last sample is older than that":                   {&HighWatermark{End: 18, Epoch: 5}, 7, 19, 1},
+		"there is no sample":                                   {nil, 7, 19, 1},
+		"the high watermark is that of broker 2":               {&HighWatermark{End: 19, Epoch: 5}, 7, 19, 2},
+		"broker 1 may have lost the records of epoch 5":        {&HighWatermark{End: 19, Epoch: 6}, 7, 25, 2},
+		"the ISR is from a backup of ZooKeeper":                {nil, 5, 19, 2},
 	} {
-		r := RestartedPartition{Committed: &c.committed, MinISR: 1, Holders: []Replica{
+		r := RestartedPartition{Committed: c.committed, LeaderEpoch: c.epoch, MinISR: 1, Holders: []Replica{
 			{ID: 2, Log: &Log{End: c.end, Last: KnownEpoch(5)}}, {ID: 1, InSync: true, Log: &Log{End: 19, Last: KnownEpoch(4)}}}}
 		if d := r.Decide(); d.Leader != c.want {
 			t.Errorf("%s: %+v, want leader %d", name, d, c.want)

@@ -56,6 +56,8 @@ type HighWatermark struct {
 type RestartedPartition struct {
 	Holders   []Replica // in preference order
 	Committed *HighWatermark
+	// LeaderEpoch is that of the state with the ISR. Logs have later ones only if ZooKeeper was restored from a backup.
+	LeaderEpoch int32
 	// MinISR is min.insync.replicas: a record that was acknowledged with acks=all was on at least this many replicas.
 	// It is 0 or less if that does not hold for the existing records.
 	MinISR int
@@ -263,11 +265,16 @@ func endsLike(l, best Log) bool {
 	return Compare(l, best) == Equal || l.End == best.End && best.Start == best.End
 }
 
-// hasAbandonedTail reports whether a replica outside of the ISR ends with records that a later leader has not taken over. That leader has
-// committed records of an older epoch at their offsets, so the newer last epoch does not make this log the better one.
+// hasAbandonedTail reports whether a replica outside of the ISR ends with records that a later leader has not taken over. An in-sync
+// replica has records of an older epoch at their offsets, and may have committed them. So the newer last epoch does not make this log the
+// better one, unless the high watermark shows that its records were committed.
 func (r RestartedPartition) hasAbandonedTail(h Replica) bool {
-	c := r.Committed
-	return c != nil && !h.InSync && h.Log.Last.Max < c.Epoch && slices.ContainsFunc(r.Holders, func(o Replica) bool {
+	var c HighWatermark
+	if r.Committed != nil {
+		c = *r.Committed
+	}
+	isReplaced := h.Log.Last.Max < c.Epoch || h.Log.Last.Max < r.LeaderEpoch && c.End < h.Log.End
+	return !h.InSync && isReplaced && slices.ContainsFunc(r.Holders, func(o Replica) bool {
 		return o.InSync && o.Log != nil && o.Log.End >= max(c.End, h.Log.End) && Compare(*o.Log, *h.Log) == Behind
 	})
 }
