@@ -118,7 +118,7 @@ func (c *combined) build(ctx context.Context) (err error) {
 		c.logBytes, c.mix.uncleanTopic, c.mix.recoveryTopics, c.settings, c.costs)
 	// The stall may have ended while the end of a job was being written.
 	c.history.Stalled = func(id int32) bool { return c.server(id).stallsUntil.Load() > time.Now().Add(-decideTime).UnixNano() }
-	c.history.Crashed = func(id int32) bool { return c.server(id).ended.Load() }
+	c.history.Crashed = func(id int32) bool { return c.server(id).isDown() }
 	c.history.CheckJobs()
 	c.history.AllowUnclean(partition.ID{Topic: jobTopic}, true)
 	for i, s := range c.servers {

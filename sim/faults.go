@@ -158,6 +158,7 @@ func (w *world) restart(ctx context.Context, m *machine) {
 		l := m.loss
 		w.choosesDisks(m.b.ID(), l)
 		m.up, m.changing, m.loss = true, true, noLoss
+		m.starting.Store(true)
 		m.ended.Store(false)
 		m.startedAt.Store(time.Now().UnixNano())
 		w.wg.Go(func() {
@@ -174,6 +175,7 @@ func (w *world) restart(ctx context.Context, m *machine) {
 				}
 				time.Sleep(time.Second)
 			}
+			m.starting.Store(false)
 			w.trace.add("%s has started: %v", m.host, err)
 			m.mu.Lock()
 			defer m.mu.Unlock()

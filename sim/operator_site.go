@@ -117,7 +117,7 @@ func (s *site) place(topic string, count int32, factor int) {
 
 // build starts the cluster, and writes to each partition.
 func (s *site) build(ctx context.Context) (err error) {
-	s.history.Crashed = func(id int32) bool { return s.hardware[id].ended.Load() }
+	s.history.Crashed = func(id int32) bool { return s.hardware[id].isDown() }
 	s.history.CheckJobs()
 	for _, id := range slices.Sorted(maps.Keys(s.hardware))[:s.mix.brokers] {
 		h := s.hardware[id]

@@ -133,8 +133,12 @@ type machine struct {
 	silentUntil atomic.Int64 // when it begins to accept connections, likewise
 	stallsUntil atomic.Int64 // when its last stall ends, likewise
 	startedAt   atomic.Int64 // when its process was last started again, likewise
+	starting    atomic.Bool  // that process has not registered yet
 	blank       atomic.Bool  // a disaster has emptied all its disks
 }
+
+// isDown reports whether the broker has no process that could answer. ZooKeeper may still have the registration of an earlier one.
+func (m *machine) isDown() bool { return m.ended.Load() || m.starting.Load() }
 
 // waitingLock is a mutex that can be held while simulated time passes. The clock of a synctest bubble stands still while a goroutine waits for a
 // sync.Mutex.

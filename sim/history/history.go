@@ -101,7 +101,8 @@ const (
 type History struct {
 	// OnEvent is called for each Event. Set it before the first transaction. It must not block.
 	OnEvent func(Event)
-	// Crashed reports whether the process of a broker has ended. It is not in sync then, although the ISR may still have it. It may be nil.
+	// Crashed reports whether the process of a broker has ended, and the next one has not registered yet. It is not in sync then, although
+	// the ISR may still have it. It may be nil.
 	Crashed func(broker int32) bool
 	// OnState is called for each state that is written while a Baton is active. Set it before the first transaction. It must not call
 	// methods of History.
