@@ -139,7 +139,7 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 				// An unfinished copy must not lead if that costs the oldest records, which the leader keeps without the job.
 				mayLead := !w.history.NeverJoined(id, b) || m.b.LogStart(id) <= w.brokers[leader-1].b.LogStart(id)
 				copies = append(copies, exemption.Copy{Measurable: mayLead && w.comparesLogs(id, e) && w.wasMeasurable(m, e.at),
-					Forgotten: w.forgetting.hasWrittenOff(b, id), NotAwaited: w.history.IsUnfinishedCopy(id, b)})
+					Forgotten: w.forgetting.hasWrittenOff(b, id), NotAwaited: w.history.IsUnfinishedCopy(id, b) || w.history.NeverJoined(id, b)})
 			}
 		}
 		row := exemption.ForLoss(copies, passOver)
