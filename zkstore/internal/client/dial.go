@@ -63,6 +63,8 @@ func openSession(c net.Conn, server string, connect *jute.ConnectRequest, login 
 //     made during the disconnect are silently not reported. The zxid that the library sent when it connected is
 //     the right one. Replies are also held back until SetWatches is sent, because the library builds it without a lock against them.
 //   - It sends the multis for which the library has create requests (multi.go).
+//   - It closes the connection after a failed write, and does not report the error. The library would fail that request twice, and block
+//     for ever if it is closed at that moment. It fails all requests once when it cannot read any more.
 //
 // It relies on what TestClientLibrary checks.
 type libraryConn struct {
@@ -100,6 +102,13 @@ func (c *libraryConn) Write(b []byte) (int, error) {
 	if c.in == nil {
 		return len(b), c.connect(b)
 	}
+	if c.writeRequest(b) != nil {
+		c.Close()
+	}
+	return len(b), nil
+}
+
+func (c *libraryConn) writeRequest(b []byte) error {
 	if len(b) >= requestAt+8 {
 		switch jute.Op(binary.BigEndian.Uint32(b[8:])) {
 		case jute.OpSetWatches:
@@ -109,11 +118,12 @@ func (c *libraryConn) Write(b []byte) (int, error) {
 			}
 		case jute.OpCreate:
 			if m := c.multis.of(b); m != nil {
-				return len(b), c.writeMulti(m, b[xidAt:requestAt])
+				return c.writeMulti(m, b[xidAt:requestAt])
 			}
 		}
 	}
-	return c.Conn.Write(b)
+	_, err := c.Conn.Write(b)
+	return err
 }
 
 // writeMulti sends a multi with the xid of its create request.

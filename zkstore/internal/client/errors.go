@@ -69,7 +69,7 @@ func Classify(err error) Class {
 		// its outcome is known.
 		return Refused
 	}
-	// ErrConnectionClosed, ErrClosing, and raw network errors of a failed write.
+	// ErrConnectionClosed, ErrClosing, and the network errors of a SideConn.
 	return Unknown
 }
 

@@ -1,8 +1,10 @@
 package client
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -147,6 +149,23 @@ func TestSetWatchesIsRepaired(t *testing.T) {
 	case <-c.watches:
 	default:
 		t.Error("replies are still held back")
+	}
+}
+
+// The library fails a request twice if its write fails, and has room for two results only. A third one, from Close, would block it.
+func TestAFailedWriteOnlyClosesTheConnection(t *testing.T) {
+	client, server := net.Pipe()
+	defer server.Close()
+	c := &libraryConn{Conn: client, in: bufio.NewReader(client)}
+	if err := client.SetWriteDeadline(time.Now()); err != nil {
+		t.Fatal(err)
+	}
+	frame := jute.AppendFrame(nil, &jute.RequestHeader{Xid: 1, Op: jute.OpSync})
+	if n, err := c.Write(frame); n != len(frame) || err != nil {
+		t.Fatalf("the library is told of the failed write: %d, %v", n, err)
+	}
+	if _, err := c.Read(frame); !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("the connection is not closed: %v", err)
 	}
 }
 
