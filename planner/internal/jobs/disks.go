@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/base/units"
@@ -85,7 +84,8 @@ func (js *Jobs) pollLoad(id int32, every api.Millis) *job.Load {
 	}
 	if restarted := x.epoch != b.Epoch; restarted || x.asking == 0 && now-x.askedAt >= every {
 		if restarted {
-			*x = brokerDisks{epoch: b.Epoch, deleted: x.deleted} // it may only have lost its session
+			// It may only have lost its session. The load stays only for the comparison with the next one.
+			*x = brokerDisks{epoch: b.Epoch, deleted: x.deleted, load: x.load, loadAt: now - sizesValid}
 		}
 		js.env.Seq++
 		x.asking, x.askedAt = js.env.Seq, now
@@ -136,7 +136,7 @@ func (js *Jobs) LogDirsRead(e api.LogDirsRead) {
 	if x.load != nil && !e.Load.ReportsFree {
 		byDir := map[string]int64{}
 		for id, l := range x.load.Logs {
-			if _, exists := e.Load.Logs[id]; !exists {
+			if _, exists := e.Load.Logs[id]; !exists && !js.isReplica(e.Broker, id) { // a replica's log is lost, and leaves no files
 				byDir[l.Dir] += l.Size
 			}
 		}
@@ -185,7 +185,7 @@ func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 		if l.Size >= l.Largest || js.run != nil && js.run.byID[id] != nil && !slices.Contains(js.run.byID[id].Before, broker) {
 			continue
 		}
-		if p := js.env.Image.Partition(id); p != nil && slices.Contains(p.Assignment.Replicas, broker) && !p.State.ISR.Has(broker) {
+		if js.isReplica(broker, id) && !js.env.Image.Partition(id).State.ISR.Has(broker) {
 			byDir[l.Dir] += l.Largest - l.Size
 		}
 	}
@@ -193,6 +193,11 @@ func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 		out = append(out, job.Reserved{Dir: dir, Bytes: byDir[dir]})
 	}
 	return out
+}
+
+func (js *Jobs) isReplica(broker int32, id partition.ID) bool {
+	p := js.env.Image.Partition(id)
+	return p != nil && slices.Contains(p.Assignment.Replicas, broker)
 }
 
 // keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them, and the logs that it has
@@ -206,16 +211,15 @@ func (js *Jobs) keepSpace(a *activeChange) {
 	}
 	p := js.env.Image.Partition(a.ID())
 	for _, id := range a.Before {
-		if b := js.env.Image.Broker(id); b != nil && p != nil && !slices.Contains(p.Assignment.Replicas, id) && !js.hasShown(b, a.ID()) {
+		if js.env.Image.Broker(id) != nil && p != nil && !slices.Contains(p.Assignment.Replicas, id) && !js.hasShown(id, a.ID()) {
 			js.deletedUnseen(id, a.size)
 		}
 	}
 }
 
-// hasShown reports whether a log is in the last answer that a broker has given since it registered. If so, LogDirsRead will notice its
-// deletion.
-func (js *Jobs) hasShown(b *cluster.Broker, id partition.ID) (shown bool) {
-	if x := js.disks[b.ID]; x != nil && x.epoch == b.Epoch && x.load != nil {
+// hasShown reports whether a log is in the last answer of a broker. If so, LogDirsRead will notice its deletion.
+func (js *Jobs) hasShown(broker int32, id partition.ID) (shown bool) {
+	if x := js.disks[broker]; x != nil && x.load != nil {
 		_, shown = x.load.Logs[id]
 	}
 	return shown

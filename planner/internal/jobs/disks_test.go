@@ -48,3 +48,16 @@ func TestJobCountsADeletedLogThatNoAnswerHasShown(t *testing.T) {
 	w.SetState(job.Running)
 	w.ExpectDone(w.Finish(nil, w.Below(2, 85)), 2, 0)
 }
+
+func TestJobCountsALogThatWasDeletedBeforeItsBrokerRegisteredAgain(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 3)
+	w.SetDisks(2, 1000*plannertest.MB)
+	w.Brokers[2].Old = true
+	w.Topic("out", 1, 600*plannertest.MB, 1, 2)
+	w.Topic("in", 1, 600*plannertest.MB, 1, 3)
+	w.Start(slices.Concat(w.Moves("out", 1, 3), w.Moves("in", 1, 2)), func(h *job.Head) { h.Rate = 100 * plannertest.MB })
+	w.Until("a step", func() bool { return w.M.Job().Done == 1 })
+	w.StartBroker(2)
+	w.SetState(job.Running)
+	w.ExpectDone(w.Finish(nil, w.Below(2, 85)), 2, 0)
+}
