@@ -103,7 +103,10 @@ func (bh *History) Load(h *api.BrokerHistory) {
 			bh.absences[b.ID] = []absence{{at - b.For, Never}}
 		}
 		for _, b := range h.Registered {
-			bh.absences[b.ID] = []absence{{at - b.For, at - b.For}}
+			if !bh.isAbsent(b.ID) {
+				bh.absences[b.ID] = []absence{{from: at - b.For}}
+			}
+			bh.absences[b.ID][0].until = at - b.For
 		}
 		if !bh.replaced {
 			bh.saveAt(bh.ctx.Now) // with this controller epoch, so that the next claim can use it, too
@@ -288,10 +291,11 @@ func (bh *History) current() api.BrokerHistory {
 		if bh.replaced {
 			last.from = max(last.from, bh.ctx.ClaimedAt)
 		}
-		switch {
-		case last.until == Never && bh.ctx.Image.HostedBy(id).Len() > 0:
+		justRegistered := last.until != Never && bh.ctx.Now-last.until < recordAfter
+		if (last.until == Never || justRegistered && last.from < last.until) && bh.ctx.Image.HostedBy(id).Len() > 0 {
 			h.Offline = append(h.Offline, api.BrokerSince{ID: id, For: bh.ctx.Now - last.from})
-		case last.until != Never && bh.ctx.Now-last.until < recordAfter:
+		}
+		if justRegistered {
 			h.Registered = append(h.Registered, api.BrokerSince{ID: id, For: bh.ctx.Now - last.until})
 		}
 		if bh.unknown[id] {
