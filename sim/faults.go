@@ -3,10 +3,12 @@ package sim
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"baton/admin"
 	"baton/jute"
+	"baton/partition"
 	"baton/simbroker"
 	"baton/zkserver"
 )
@@ -167,7 +169,7 @@ func (w *world) restart(ctx context.Context, m *machine) {
 				w.damage(ctx, m, l, int(m.b.ID()))
 			}
 			if m.b.Disk().HasFailedDir() {
-				m.startedBlind.Store(true)
+				m.missedLogs.Store(true)
 			}
 			for range 100 {
 				if err = m.b.Start(ctx); err == nil || ctx.Err() != nil {
@@ -176,12 +178,22 @@ func (w *world) restart(ctx context.Context, m *machine) {
 				time.Sleep(time.Second)
 			}
 			m.starting.Store(false)
+			w.choosesDisks(m.b.ID(), noLoss) // a copy may have begun before Baton knew of the crash
 			w.trace.add("%s has started: %v", m.host, err)
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			m.changing, m.up = false, err == nil
 		})
 	}
+}
+
+// failDir lets a log directory fail. The broker forgets the logs in it for which it has had no LeaderAndIsr yet.
+func (m *machine) failDir(dir int) error {
+	k, _ := m.b.Knowledge()
+	if slices.ContainsFunc(k.Logs, func(id partition.ID) bool { _, told := k.Replicas[id]; return !told }) {
+		m.missedLogs.Store(true)
+	}
+	return m.b.FailDir(dir)
 }
 
 func (w *world) pause(m *machine) {

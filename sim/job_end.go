@@ -129,7 +129,7 @@ func waitsFor(p *job.Progress, kinds ...job.WaitKind) bool {
 	return p != nil && slices.ContainsFunc(p.Waits, func(w job.Wait) bool { return slices.Contains(kinds, w.Kind) })
 }
 
-// hasCause reports whether a running job has a reason to stand still. A dead broker or disk is none for a step that repairs.
+// hasCause reports whether a running job has a reason to stand still. A dead broker or disk is none for a step that has yet to repair.
 func (j *jobs) hasCause(stored *history.Job, progress *job.Progress) bool {
 	switch {
 	case progress == nil || progress.State != job.Running || waitsFor(progress, job.WaitCalm):
@@ -141,8 +141,9 @@ func (j *jobs) hasCause(stored *history.Job, progress *job.Progress) bool {
 		p, _ := j.history.Partition(s.ID())
 		lost := func(broker int32) bool { return j.hasLost(j.brokers[broker-1], p.ID) }
 		unable := func(broker int32) bool { return j.isBroken(j.brokers[broker-1]) }
+		has := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int32) bool { return slices.Contains(p.Adding, b) })
 		return p.Led() && (len(p.Adding) > 0 || slices.Equal(p.Replicas, s.Before)) &&
-			jobrules.Step{Before: s.Before, After: s.After}.Repairs(lost, unable) && !j.maySkip(s)
+			jobrules.Step{Before: has, After: s.After}.Repairs(lost, unable) && !j.maySkip(s)
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 
 // failForGood ends a broker, or one of its disks.
 func (j *jobs) failForGood(m *machine, onlyDisk bool) {
-	if onlyDisk && !m.paused.Load() && m.b.FailDir(j.rng.IntN(directories)) == nil {
+	if onlyDisk && !m.paused.Load() && m.failDir(j.rng.IntN(directories)) == nil {
 		j.trace.add("step: a disk of %s fails for good", m.host)
 		j.history.ElectionsAreDue()
 		j.deadDisk = m

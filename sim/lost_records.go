@@ -140,6 +140,8 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 				mayLead := !w.history.NeverJoined(id, b) || m.b.LogStart(id) <= w.brokers[leader-1].b.LogStart(id)
 				copies = append(copies, exemption.Copy{Measurable: mayLead && w.comparesLogs(id, e) && w.wasMeasurable(m, e.at),
 					Forgotten: w.forgetting.hasWrittenOff(b, id), NotAwaited: w.history.IsUnfinishedCopy(id, b) || w.history.NeverJoined(id, b)})
+			} else if slices.Contains(p.Replicas, b) && b != leader && m.b.HasInFailedDir(id, r) {
+				copies = append(copies, exemption.Copy{NotAwaited: true})
 			}
 		}
 		row := exemption.ForLoss(copies, passOver)

@@ -141,6 +141,9 @@ func (o *obeyer) turn(ctx context.Context) (step string, _ error) {
 		return "", fmt.Errorf("cannot read the verdict: %w", err)
 	}
 	o.trace.add("verdict: %s", describeVerdict(&verdict))
+	if o.hasNoQuorum() {
+		clear(o.tried) // the last command may have failed for that reason
+	}
 	if err := errors.Join(checkOrder(&verdict), o.compareViews(ctx, cl, &verdict)); err != nil {
 		return "", err
 	}

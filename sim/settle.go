@@ -218,5 +218,5 @@ func (w *world) readBack(ctx context.Context) error {
 // deletion of the logs in it. Baton knows better only if that broker has reported the failure when the replica was removed.
 func (w *world) mayKeepLog(m *machine, id partition.ID) bool {
 	return exemption.OrphanedLog.If(w.history.MayHaveOrphanedLog(id, m.b.ID())) ||
-		exemption.LogInFailedDir.If(m.startedBlind.Load() && (w.history.WasOfflineAtRemoval(id, m.b.ID()) || w.history.WasDeleted(id)))
+		exemption.LogInFailedDir.If(m.missedLogs.Load() && (w.history.WasOfflineAtRemoval(id, m.b.ID()) || w.history.WasDeleted(id)))
 }

@@ -196,7 +196,7 @@ func (w *world) failedDirectory(ctx context.Context, r *rand.Rand) {
 	if m.paused.Load() {
 		w.restart(ctx, m) // FailDir would wait for ever
 	}
-	w.trace.add("step: a log directory of %s fails: %s", m.host, errText(m.b.FailDir(r.IntN(directories))))
+	w.trace.add("step: a log directory of %s fails: %s", m.host, errText(m.failDir(r.IntN(directories))))
 	time.Sleep(longAgo)
 	w.outage(ctx, r, nil)
 	w.crash(m, noLoss)

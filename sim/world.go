@@ -118,16 +118,16 @@ func (w *world) violate(format string, args ...any) {
 
 // machine is a broker with the state of its process.
 type machine struct {
-	b            *simbroker.Broker
-	host         string
-	up           bool
-	paused       atomic.Bool // atomic, because mu is held during a crash and some readers must not wait
-	ended        atomic.Bool // the process was killed, and has not been started again
-	startedBlind atomic.Bool // it has started with a failed directory, and has not seen the logs in it
-	staysAway    atomic.Bool // it is not started again
-	changing     bool        // the broker is starting or stopping
-	loss         loss        // data that is lost before the next start
-	mu           waitingLock
+	b          *simbroker.Broker
+	host       string
+	up         bool
+	paused     atomic.Bool // atomic, because mu is held during a crash and some readers must not wait
+	ended      atomic.Bool // the process was killed, and has not been started again
+	missedLogs atomic.Bool // a directory has failed before its start or just after it, so it does not know the logs in it
+	staysAway  atomic.Bool // it is not started again
+	changing   bool        // the broker is starting or stopping
+	loss       loss        // data that is lost before the next start
+	mu         waitingLock
 
 	loadsUntil  atomic.Int64 // when the broker can have processed its first LeaderAndIsr, in Unix nanoseconds
 	silentUntil atomic.Int64 // when it begins to accept connections, likewise

@@ -155,6 +155,8 @@ func (y *yardstick) sample() {
 		since, waits := y.waiting[p.ID]
 		if !waits || since.lacks != lacks {
 			y.waiting[p.ID] = want{lacks, now}
+		} else if lacks == awaitsOffline && exemption.LateBroker.If(now.Sub(since.since) > within && y.hasJustRegistered(p, registered)) {
+			continue
 		} else if now.Sub(since.since) > within+allowance+more && now.Sub(y.controlled) > decideTime+allowance+more {
 			y.waiting[p.ID] = want{lacks, now.Add(time.Hour)} // report it once
 			y.violate("%v has had no %s since %v, unlike under Kafka's controller: leader %d, ISR %v of %v", p.ID, lacks,
@@ -311,6 +313,14 @@ func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, regis
 
 // awaitsOffline is what a partition lacks while Baton may wait for an offline replica.
 const awaitsOffline = "working leader, with an offline replica that may have more records"
+
+// hasJustRegistered reports whether the broker of a replica has registered less than a minute ago, and accepts no connections yet.
+func (y *yardstick) hasJustRegistered(p history.Partition, registered map[int32]history.Broker) bool {
+	return slices.ContainsFunc(p.Replicas, func(id int32) bool {
+		b, online := registered[id]
+		return online && time.Since(b.Since) < waits.UnmeasuredLogMS*time.Millisecond && y.brokers[id-1].firstConnection() > -decideTime
+	})
+}
 
 // isBlank reports whether a broker has no acknowledged record in the partitions whose logs are compared, as if it had new disks.
 func (y *yardstick) isBlank(broker int32, brokers map[int32]replicas) bool {

@@ -305,6 +305,14 @@ func (b *Broker) Has(id partition.ID, r Record) bool {
 	return readDisk(b, func(d *Disk) bool { return d.Has(id, r) })
 }
 
+// HasInFailedDir reports whether the broker's log has a record, but is in a failed directory. The broker need not be running.
+func (b *Broker) HasInFailedDir(id partition.ID, r Record) bool {
+	return readDisk(b, func(d *Disk) bool {
+		l, dir := d.find(id)
+		return l != nil && dir.failed && l.has(r)
+	})
+}
+
 // LogStart returns the log start offset of a replica, 0 without a log. The broker need not be running.
 func (b *Broker) LogStart(id partition.ID) int64 {
 	return readDisk(b, func(d *Disk) int64 {

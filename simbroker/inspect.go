@@ -78,8 +78,8 @@ func (b *Broker) Leads() (epochs map[partition.ID]int32, failed map[partition.ID
 			}
 		}
 		for _, dir := range p.opts.Disk.dirs {
-			if dir.failed {
-				for id := range dir.logs {
+			for id := range dir.logs {
+				if _, used := p.opts.Disk.find(id); used.failed {
 					failed[id] = true
 				}
 			}

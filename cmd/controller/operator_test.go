@@ -28,7 +28,8 @@ var (
 // a deletion that a failed disk holds up, a step without a leader, a step that ends between racks, disks that fill in turn,
 // a last broker that is drained, a step that only has a dead replica left to remove, a repair over a cut link, a
 // reassignment to a dead broker that has outlived its job, and an empty receiver that dies with the active Baton.
-var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161, 560945676, 560946820, 158778406, 625159669, 15416686, 6150282, 8405073}
+var usualSeeds = []uint64{23, 1108, 598708243, 5656, 598708161, 560945676, 560946820, 158778406, 625159669, 15416686, 6150282, 8405073,
+	7455651}
 
 // maxFailedSeeds ends a batch.
 const maxFailedSeeds = 5

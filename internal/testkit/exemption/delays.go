@@ -9,6 +9,9 @@ var (
 	LongWait = leaderless.row("long-wait", Price,
 		"That wait is ten minutes if any log in the cluster has lost records.",
 		"The power has failed then, and brokers need minutes to recover their logs before they register.")
+	LateBroker = leaderless.row("broker-returns-late", Price,
+		"If that broker registers during the wait, it has a minute from then to answer.",
+		"It is starting, and may have records that the others have lost.")
 	LongerLog = leaderless.row("longer-log-seen", Price,
 		"It is also ten minutes if Baton has measured the offline replica with more records than the online ones.",
 		"An election would lose these records.")

@@ -10,8 +10,8 @@ var (
 			"ZooKeeper](../troubleshooting.md#zookeeper-was-restored), it may be the only copy.")
 	LogInFailedDir = leftovers.row("log-in-failed-directory", Price,
 		"A log stays if its broker confirms the deletion without seeing it. That happens if the directory was taken out of "+
-			"`log.dirs`, or if the broker was offline at the removal or at the topic's deletion, and starts while the directory is "+
-			"broken.",
+			"`log.dirs`, or if the broker was offline at the removal or at the topic's deletion, and the directory breaks before its "+
+			"start or just after it.",
 		"Baton has no record of that log afterwards, and it may be the only copy after a restore of ZooKeeper.")
 	OldLogRejects = leftovers.row("old-log-rejects-topic", Price,
 		"A broker with a leftover log can reject a later topic of the same name. Remove the log, or delete that topic. A job deletes "+
