@@ -42,7 +42,9 @@ func TestFalseAlarms(t *testing.T) {
 			s.stands(batons[i])
 		}
 	}
-	active, standby := hosts[3], hosts[4]
+	// The active Baton hands the role over if the standby reaches more brokers.
+	active := 0
+	activeHost, batonHosts := func() kafka.Host { return hosts[3+active] }, hosts[3:]
 	const (
 		suspected = "broker 3 is suspected to have ended"
 		refuses   = "broker 3 refuses connections"
@@ -64,21 +66,31 @@ func TestFalseAlarms(t *testing.T) {
 		stopped(5 * time.Second),
 		stopped(30 * time.Second),
 		{name: "one broker and the active Baton cut off from each other", lasts: 10 * time.Second,
-			begin: func() error { return n.Drop(brokers[2], active) }, end: restore(brokers[2])},
+			begin: func() error { return n.Drop(brokers[2], activeHost()) }, end: restore(brokers[2])},
 		{name: "one broker and the others cut off from each other", lasts: 15 * time.Second,
 			begin: func() error { return n.Drop(brokers[2], brokers[:2]...) }, end: restore(brokers[2])},
 		{name: "all brokers and all Batons cut off from each other", lasts: 10 * time.Second,
 			begin: func() error {
-				return errors.Join(n.Drop(brokers[0], active, standby), n.Drop(brokers[1], active, standby), n.Drop(brokers[2], active, standby))
+				return errors.Join(n.Drop(brokers[0], batonHosts...), n.Drop(brokers[1], batonHosts...), n.Drop(brokers[2], batonHosts...))
 			}, end: restore(brokers...)},
 		{name: "a firewall refuses the active Baton at one broker", lasts: 5 * time.Second, history: []string{refuses},
-			begin: func() error { return n.Refuse(brokers[2], active) }, end: restore(brokers[2])},
+			begin: func() error { return n.Refuse(brokers[2], activeHost()) }, end: restore(brokers[2])},
 		{name: "a firewall refuses all Batons at one broker", lasts: 5 * time.Second, history: []string{suspected, mistaken},
-			begin: func() error { return n.Refuse(brokers[2], active, standby) }, end: restore(brokers[2])},
+			begin: func() error { return n.Refuse(brokers[2], batonHosts...) }, end: restore(brokers[2])},
 	} {
-		s.play(f, batons[0], suspected, refuses)
+		active = s.activeOf(batons)
+		s.play(f, batons[active], suspected, refuses)
 	}
 	s.finish()
+}
+
+// activeOf waits until one of the Batons is the controller, and returns its index.
+func (s *story) activeOf(batons []*batonproc.Baton) int {
+	s.Helper()
+	c, err := s.cluster.WaitController(s.ctx, func(id int) bool { return id >= batonproc.FirstID })
+	s.must(err)
+	s.leads(batons[c.BrokerID-batonproc.FirstID])
+	return c.BrokerID - batonproc.FirstID
 }
 
 // fault is something that happens to a broker that is alive.
@@ -100,10 +112,10 @@ func (s *story) play(f fault, b *batonproc.Baton, alarms ...string) {
 	}
 	has := func(text string) {
 		s.Helper()
-		s.must(kafka.Eventually(s.ctx, fmt.Sprintf("%q in the history", text), func(context.Context) (bool, error) {
+		s.eventually(fmt.Sprintf("%q in the history", text), func(context.Context) (bool, error) {
 			all := history()
 			return strings.Contains(all, text), errors.New(all)
-		}))
+		})
 	}
 	s.must(f.begin())
 	if len(f.history) > 0 { // Baton notices it with its next request

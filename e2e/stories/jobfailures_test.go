@@ -87,12 +87,16 @@ func TestFailuresDuringAJob(t *testing.T) {
 	waiting := s.jobOf(b, "the calm minutes", waitsFor(job.WaitCalm)).Waiting
 	s.jobOf(b, "further steps at the full rate", func(p *job.Progress) bool { return p.Waiting < waiting && p.RateNow == rate })
 
-	s.Log("ZooKeeper does not answer for 30 s, so all sessions expire")
+	s.Log("ZooKeeper does not answer for 30 s, so sessions expire")
 	s.copying(b, "orders")
 	epoch := s.tenure().epoch
+	// ZooKeeper keeps a session whose request it reads before it looks for expired ones. So the active Baton must not send any.
+	s.must(b.Pause())
 	s.must(s.cluster.ZooKeeper.Servers[0].Pause())
 	sleep.For(s.ctx, 30*time.Second)
 	s.must(s.cluster.ZooKeeper.Servers[0].Resume())
+	s.gone(fmt.Sprint("/baton/members/", secondID))
+	s.must(b.Resume())
 	s.must(s.cluster.Until(s.ctx, "a Baton to claim the role again", func(r *kafka.Reads) (string, error) {
 		c, _, err := r.Controller()
 		if now, _ := r.Get("/controller_epoch"); c.BrokerID < batonproc.FirstID || string(now) == epoch {

@@ -69,7 +69,7 @@ func twoSides(t *testing.T, o kafka.Options) (kafkas, batons *toolSide) {
 	}
 	o.Overrides = map[string]string{"controlled.shutdown.retry.backoff.ms": "100", "replica.fetch.max.bytes": "100000"}
 	kafkas, batons = &toolSide{who: "Kafka"}, &toolSide{who: "Baton"}
-	kafkas.story, batons.story, batons.baton = twoStories(t, 10*time.Minute, o)
+	kafkas.story, batons.story, batons.baton = twoStories(t, 10*time.Minute, o, nil)
 	for _, side := range []*toolSide{kafkas, batons} {
 		side.jvm, side.dir = javatools.New(t, kafka.DefaultVersion), t.TempDir()
 		side.names()

@@ -28,7 +28,9 @@ func TestSequences(t *testing.T) {
 			"replica.fetch.wait.max.ms": "100", "replica.fetch.backoff.ms": "100",
 		},
 	}
-	kafkas, batons, b := twoStories(t, 4*time.Hour, o)
+	// After a restart of all in-sync replicas, Baton waits for offline ones. It then has to elect what Kafka's controller has elected.
+	shortWaits := map[string]string{"log.comparison.min.wait.ms": "1000", "log.comparison.wait.ms": "3000"}
+	kafkas, batons, b := twoStories(t, 4*time.Hour, o, shortWaits)
 	pair := sequence.Pair{
 		Kafka: &sequence.Site{Name: "Kafka", Cluster: kafkas.cluster},
 		Baton: &sequence.Site{Name: "Baton", Cluster: batons.cluster, Batons: []*batonproc.Baton{b}},

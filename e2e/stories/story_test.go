@@ -285,7 +285,7 @@ func (s *story) gone(path string) {
 const awhile = time.Minute
 
 // twoStories starts two clusters of the same shape at once. A Baton leads the second one.
-func twoStories(t *testing.T, limit time.Duration, o kafka.Options) (kafkas, batons *story, b *batonproc.Baton) {
+func twoStories(t *testing.T, limit time.Duration, o kafka.Options, sets map[string]string) (kafkas, batons *story, b *batonproc.Baton) {
 	t.Helper()
 	kafka.RequireSmallJava(t)
 	kafka.Room(t, 2)
@@ -298,7 +298,7 @@ func twoStories(t *testing.T, limit time.Duration, o kafka.Options) (kafkas, bat
 	wg.Go(func() { batons.cluster, errs[1] = kafka.New(ctx, named{t, "Baton"}, o) })
 	wg.Wait()
 	kafkas.must(errors.Join(errs[:]...))
-	b = batons.baton(batonproc.Options{})
+	b = batons.baton(batonproc.Options{Sets: sets})
 	batons.must(b.WaitReady(ctx))
 	batons.must(batons.knownAsController(b))
 	return kafkas, batons, b
