@@ -44,6 +44,7 @@ func TestNightWithoutAnOperator(t *testing.T) {
 	// The stalled broker has got other replicas before, and only a restart lets it follow them again.
 	s.must(stalled.Kill())
 	unblock()
+	s.must(stalled.WaitGone(s.ctx))
 	s.startAgain(stalled.ID())
 	s.jobOf(b, "the end of the repair", func(p *job.Progress) bool { return p.State == job.Ended })
 	s.until("all replicas to be restored", func(replicas []int, state kafka.PartitionState) bool {
