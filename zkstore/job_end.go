@@ -80,5 +80,6 @@ func (s *Session) countSteps(ctx context.Context, j *job.Job) (_ job.Progress, h
 	for i := range j.Steps {
 		half = half.With(&j.Steps[i], created[j.Steps[i].Topic], assignments[j.Steps[i].ID()])
 	}
-	return j.Progress(func(step *job.Step) job.StepState { return step.State(created[step.Topic], assignments[step.ID()]) }), half, err
+	stateOf := func(step *job.Step) job.StepState { return j.StateOf(step, created[step.Topic], assignments[step.ID()]) }
+	return j.Progress(stateOf), half, err
 }

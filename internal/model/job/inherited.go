@@ -26,15 +26,23 @@ func (in *Inherited) AllChanges() []Step {
 	return in.Changes
 }
 
-// StateOf is Step.State for a step of this job. A step counts as running while its partition has an inherited change.
+// StateOf is Step.State for a step of this job. A step counts as running while its partition has an inherited change. If that change has
+// brought the step nearer to its end, the step goes on from there, although the replicas are in the order of the replaced job.
 func (h *Head) StateOf(s *Step, created int64, a *partition.Assignment) StepState {
 	state := s.State(created, a)
 	if state != StepSkipped || s.Kind() != Reassigns || !s.SameTopic(created) {
 		return state
 	}
-	runs := func(change Step) bool { return change.ID() == s.ID() && change.State(created, a) == StepRunning }
-	if slices.ContainsFunc(h.Inherited.AllChanges(), runs) {
-		return StepRunning
+	for _, change := range h.Inherited.AllChanges() {
+		if change.ID() != s.ID() {
+			continue
+		}
+		switch is := change.State(created, a); {
+		case is == StepRunning:
+			return StepRunning
+		case is == StepDone && (s.canStartFrom(change.After) || sameSet(change.After, s.After)):
+			return StepWaiting
+		}
 	}
 	return state
 }

@@ -81,3 +81,23 @@ func TestInheritedCopyThatHangsGivesWayToTheOtherReceiver(t *testing.T) {
 		t.Errorf("%+v in %v", *w.Assignment(plannertest.Orders0), w.States[plannertest.Orders0].State)
 	}
 }
+
+// The inherited change ends with the replicas in the order of the replaced job. No other tool has changed them.
+func TestRepairGoesOnAfterAnInheritedChange(t *testing.T) {
+	for _, test := range []struct{ balance, repair []int32 }{
+		{balance: []int32{4, 5, 1}, repair: []int32{1, 4, 5}},
+		{balance: []int32{4, 2, 1}, repair: []int32{1, 4, 5}},
+		{balance: []int32{4, 2, 1}, repair: []int32{2, 1, 4}},
+	} {
+		w := plannertest.NewJobWorld(t, 5)
+		w.Topic("orders", 1, 500*plannertest.MB, 2, 3, 1)
+		repair := w.Moves("orders", test.repair...)
+		w.Start(w.Moves("orders", test.balance...))
+		w.UntilCopying(1)
+		w.StopBroker(3)
+		w.Replace(repair)
+		w.ReadSteps()
+		w.ExpectDone(w.Finish(nil), 1, 0)
+		w.ExpectReplicas(plannertest.Orders0, test.repair...)
+	}
+}
