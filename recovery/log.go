@@ -3,8 +3,8 @@
 //
 // Logs are compared by the leader epoch of their last record, then by their log end offset, as Kafka's followers and
 // KIP-966 compare them. If the last records have the same epoch, they come from the same leader, so the longer log
-// has all records of the shorter one. If the epochs differ, the log with the later epoch has all committed records.
-// The other log can be longer, but only with records that were never committed, so an offset alone proves nothing.
+// has all records of the shorter one. If the epochs differ, the log with the later epoch has all records that were
+// committed before that epoch. The other log can be longer with records that were not, so an offset alone proves nothing.
 //
 // For some logs only a range is known for the last epoch. Then one log is ahead of another only if it is so for every
 // epoch in the range.

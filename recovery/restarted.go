@@ -14,8 +14,8 @@ import (
 //
 // Among the available logs, the best one is always a safe choice. Logs that end in the same leader epoch come from
 // one leader, so the longer log has all records of the shorter one. A log that ends in a later epoch comes from a
-// leader that had every committed record. So the only question is whether any replica may lead yet, because an
-// offline replica or a replaced disk may have more records.
+// leader that had every record that was committed until then; hasAbandonedTail has the exception. So the only question
+// is whether any replica may lead yet, because an offline replica or a replaced disk may have more records.
 
 // Replica is one replica of a partition whose in-sync replicas have all restarted.
 type Replica struct {
@@ -56,7 +56,7 @@ type HighWatermark struct {
 type RestartedPartition struct {
 	Holders   []Replica // in preference order
 	Committed *HighWatermark
-	// LeaderEpoch is that of the state with the ISR. Logs have later ones only if ZooKeeper was restored from a backup.
+	// LeaderEpoch is that of the state without a leader. Logs have this or a later one only if ZooKeeper was restored from a backup.
 	LeaderEpoch int32
 	// MinISR is min.insync.replicas: a record that was acknowledged with acks=all was on at least this many replicas.
 	// It is 0 or less if that does not hold for the existing records.
@@ -273,7 +273,8 @@ func (r RestartedPartition) hasAbandonedTail(h Replica) bool {
 	if r.Committed != nil {
 		c = *r.Committed
 	}
-	isReplaced := h.Log.Last.Max < c.Epoch || h.Log.Last.Max < r.LeaderEpoch && c.End < h.Log.End
+	wasCommitted := c.End >= h.Log.End && c.Epoch >= h.Log.Last.Min
+	isReplaced := h.Log.Last.Max < c.Epoch || h.Log.Last.Max < r.LeaderEpoch && !wasCommitted
 	return !h.InSync && isReplaced && slices.ContainsFunc(r.Holders, func(o Replica) bool {
 		return o.InSync && o.Log != nil && o.Log.End >= max(c.End, h.Log.End) && Compare(*o.Log, *h.Log) == Behind
 	})
