@@ -103,7 +103,8 @@ func (bh *History) Load(h *api.BrokerHistory) {
 			bh.absences[b.ID] = []absence{{at - b.For, Never}}
 		}
 		for _, b := range h.Registered {
-			if !bh.isAbsent(b.ID) {
+			// A leader may have failed at any time after seenAt. That must not look like a time at which this broker was offline.
+			if !bh.isAbsent(b.ID) || b.For < h.Seen {
 				bh.absences[b.ID] = []absence{{from: at - b.For}}
 			}
 			bh.absences[b.ID][0].until = at - b.For
