@@ -84,7 +84,7 @@ func (js *Jobs) pollLoad(id int32, every api.Millis) *job.Load {
 	}
 	if restarted := x.epoch != b.Epoch; restarted || x.asking == 0 && now-x.askedAt >= every {
 		if restarted {
-			// It may only have lost its session. The load stays only for the comparison with the next one.
+			// It may only have lost its session. The load is too old to start a step, but is compared with the next one.
 			*x = brokerDisks{epoch: b.Epoch, deleted: x.deleted, load: x.load, loadAt: now - sizesValid}
 		}
 		js.env.Seq++
@@ -136,7 +136,7 @@ func (js *Jobs) LogDirsRead(e api.LogDirsRead) {
 	if x.load != nil && !e.Load.ReportsFree {
 		byDir := map[string]int64{}
 		for id, l := range x.load.Logs {
-			if _, exists := e.Load.Logs[id]; !exists && !js.isReplica(e.Broker, id) { // a replica's log is lost, and leaves no files
+			if _, exists := e.Load.Logs[id]; !exists && !js.shouldKeep(e.Broker, id) { // otherwise the log is lost, and has left no files
 				byDir[l.Dir] += l.Size
 			}
 		}
@@ -185,7 +185,7 @@ func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 		if l.Size >= l.Largest || js.run != nil && js.run.byID[id] != nil && !slices.Contains(js.run.byID[id].Before, broker) {
 			continue
 		}
-		if js.isReplica(broker, id) && !js.env.Image.Partition(id).State.ISR.Has(broker) {
+		if p := js.env.Image.Partition(id); p != nil && slices.Contains(p.Assignment.Replicas, broker) && !p.State.ISR.Has(broker) {
 			byDir[l.Dir] += l.Largest - l.Size
 		}
 	}
@@ -195,9 +195,10 @@ func (js *Jobs) catchingUp(broker int32, load *job.Load) (out []job.Reserved) {
 	return out
 }
 
-func (js *Jobs) isReplica(broker int32, id partition.ID) bool {
+// shouldKeep reports whether no controller would have a broker delete its log of a partition.
+func (js *Jobs) shouldKeep(broker int32, id partition.ID) bool {
 	p := js.env.Image.Partition(id)
-	return p != nil && slices.Contains(p.Assignment.Replicas, broker)
+	return p != nil && !js.env.Image.Topic(id.Topic).Deleting && slices.Contains(p.Assignment.TargetReplicas(), broker)
 }
 
 // keepSpace counts the copies of a step that is no longer active, until an answer of their brokers shows them, and the logs that it has

@@ -61,3 +61,18 @@ func TestJobCountsALogThatWasDeletedBeforeItsBrokerRegisteredAgain(t *testing.T)
 	w.SetState(job.Running)
 	w.ExpectDone(w.Finish(nil, w.Below(2, 85)), 2, 0)
 }
+
+// The deletion of the topic waits for broker 4, so broker 2 is still among its replicas.
+func TestJobCountsTheLogOfATopicThatIsBeingDeleted(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 4)
+	w.SetDisks(2, 1000*plannertest.MB)
+	w.Brokers[2].Old = true
+	w.Topic("out", 1, 600*plannertest.MB, 2, 4)
+	w.Topic("in", 1, 600*plannertest.MB, 1, 3)
+	w.Start(w.Moves("in", 1, 2), func(h *job.Head) { h.Rate, h.Offline = 100*plannertest.MB, []int32{4} })
+	w.StopBroker(4)
+	w.Wait(20 * plannertest.Second)
+	w.Step(planner.WorkChanged{Deleting: []string{"out"}})
+	w.SetState(job.Running)
+	w.ExpectDone(w.Finish(nil, w.Below(2, 85)), 1, 0)
+}
