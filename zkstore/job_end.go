@@ -77,9 +77,11 @@ func (s *Session) countSteps(ctx context.Context, j *job.Job) (_ job.Progress, h
 			assignments[partition.ID{Topic: t.Name, Number: p.Number}] = &t.Partitions[i].Assignment
 		}
 	}
-	for i := range j.Steps {
-		half = half.With(&j.Steps[i], created[j.Steps[i].Topic], assignments[j.Steps[i].ID()])
+	stateOf := func(step *job.Step) job.StepState {
+		return j.StateOf(step, created[step.Topic], assignments[step.ID()])
 	}
-	stateOf := func(step *job.Step) job.StepState { return j.StateOf(step, created[step.Topic], assignments[step.ID()]) }
+	for i := range j.Steps {
+		half = half.With(&j.Steps[i], stateOf(&j.Steps[i]), assignments[j.Steps[i].ID()])
+	}
 	return j.Progress(stateOf), half, err
 }

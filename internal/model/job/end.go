@@ -18,8 +18,8 @@ func (s *Step) Arrived(inSync isr.Set) bool { return isr.Set(s.After).SubsetOf(i
 // EndOf returns the replicas that a running change of the step leaves if it ends now, for whatever reason. It waits for no broker.
 //
 // They are those before the change or those after it, whichever is worth more. If they are equal, the change keeps its copies if all are
-// complete, and is taken back otherwise. A complete copy may also replace another replica than planned, if the step removes that one and
-// it has failed since.
+// complete and the step wants one of them, and is taken back otherwise. A complete copy may also replace another replica than planned, if
+// the step removes that one and it has failed since.
 //
 // It returns nil if the change has to go on, because it would leave no replica in sync.
 func (s *Step) EndOf(change *Step, c Condition) []int32 {
@@ -27,7 +27,7 @@ func (s *Step) EndOf(change *Step, c Condition) []int32 {
 		return change.endWithoutLeader(c)
 	}
 	ends := slices.Concat([][]int32{change.Before}, s.withCompleteCopies(change.Before, c), [][]int32{change.After})
-	if change.Copied(c.InSync) { // the first of equal ends wins
+	if change.Copied(c.InSync) && !s.needsOthersThan(change) { // the first of equal ends wins
 		slices.Reverse(ends)
 	}
 	ends = slices.DeleteFunc(ends, func(end []int32) bool { return !change.mayEndWith(end, c) })
@@ -35,6 +35,12 @@ func (s *Step) EndOf(change *Step, c Condition) []int32 {
 		return nil
 	}
 	return slices.MaxFunc(ends, func(a, b []int32) int { return slices.Compare(change.worthOf(a, c), change.worthOf(b, c)) })
+}
+
+// needsOthersThan reports whether the step has receivers, and a change has only others. A repair can inherit such a change.
+func (s *Step) needsOthersThan(change *Step) bool {
+	wanted, copies := isr.Set(s.Receivers()), isr.Set(change.Receivers())
+	return len(wanted) > 0 && len(copies) > 0 && !copies.Any(wanted.Has)
 }
 
 // withCompleteCopies returns the replicas to which the step's most urgent changes lead, as far as their copies are in sync. Only a

@@ -13,9 +13,9 @@ type HalfDone struct {
 
 const halfDoneExamples = 3
 
-// With adds a step if it is half done. h may be nil, and the arguments are those of Step.State.
-func (h *HalfDone) With(s *Step, created int64, a *partition.Assignment) *HalfDone {
-	if s.Kind() != Reassigns || s.State(created, a) != StepWaiting || !s.isOnTheWay(a.Replicas) {
+// With adds a step if it is half done. h may be nil.
+func (h *HalfDone) With(s *Step, state StepState, a *partition.Assignment) *HalfDone {
+	if s.Kind() != Reassigns || state != StepWaiting || !s.isOnTheWay(s.inOrder(a.Replicas)) {
 		return h
 	}
 	if h == nil {

@@ -26,6 +26,11 @@ func (in *Inherited) AllChanges() []Step {
 	return in.Changes
 }
 
+// HasDone reports whether a partition has the replicas to which an inherited change leads. in may be nil.
+func (in *Inherited) HasDone(id partition.ID, created int64, a *partition.Assignment) bool {
+	return slices.ContainsFunc(in.AllChanges(), func(change Step) bool { return change.ID() == id && change.State(created, a) == StepDone })
+}
+
 // StateOf is Step.State for a step of this job. A step counts as running while its partition has an inherited change. If that change has
 // brought the step nearer to its end, the step goes on from there, although the replicas are in the order of the replaced job.
 func (h *Head) StateOf(s *Step, created int64, a *partition.Assignment) StepState {
@@ -33,16 +38,12 @@ func (h *Head) StateOf(s *Step, created int64, a *partition.Assignment) StepStat
 	if state != StepSkipped || s.Kind() != Reassigns || !s.SameTopic(created) {
 		return state
 	}
-	for _, change := range h.Inherited.AllChanges() {
-		if change.ID() != s.ID() {
-			continue
-		}
-		switch is := change.State(created, a); {
-		case is == StepRunning:
-			return StepRunning
-		case is == StepDone && (s.canStartFrom(change.After) || sameSet(change.After, s.After)):
-			return StepWaiting
-		}
+	runs := func(change Step) bool { return change.ID() == s.ID() && change.State(created, a) == StepRunning }
+	switch {
+	case slices.ContainsFunc(h.Inherited.AllChanges(), runs):
+		return StepRunning
+	case h.Inherited.HasDone(s.ID(), created, a) && (s.canStartFrom(a.Replicas) || sameSet(a.Replicas, s.After)):
+		return StepWaiting
 	}
 	return state
 }

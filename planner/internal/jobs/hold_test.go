@@ -101,3 +101,34 @@ func TestRepairGoesOnAfterAnInheritedChange(t *testing.T) {
 		w.ExpectReplicas(plannertest.Orders0, test.repair...)
 	}
 }
+
+// The copy on broker 4 is complete before the repair has read its steps. It would replace broker 2, and leave the offline broker 3.
+func TestRepairTakesBackACompleteCopyThatItDoesNotNeed(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 5)
+	w.Topic("orders", 1, 200*plannertest.MB, 2, 3, 1)
+	repair := w.Moves("orders", 2, 5, 1)
+	w.Start(w.Moves("orders", 4, 3, 1))
+	w.UntilCopying(1)
+	w.StopBroker(3)
+	w.Replace(repair)
+	w.UntilInSync(plannertest.Orders0, 4)
+	w.ReadSteps()
+	w.ExpectDone(w.Finish(nil), 1, 0)
+	w.ExpectReplicas(plannertest.Orders0, 2, 5, 1)
+}
+
+func TestStepIsHalfDoneAfterAnInheritedChange(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 5)
+	w.Topic("orders", 1, 500*plannertest.MB, 2, 3, 1)
+	repair := w.Moves("orders", 1, 4, 5)
+	w.Start(w.Moves("orders", 4, 2, 1))
+	w.UntilCopying(1)
+	w.StopBroker(3)
+	w.Replace(repair)
+	w.ReadSteps()
+	w.Until("the second change", func() bool { return slices.Contains(w.Assignment(plannertest.Orders0).Adding, 5) })
+	w.Cancel()
+	if r := w.Finish(nil); r.HalfDone == nil {
+		t.Errorf("the result is %+v, and the partition has %+v", *r, *w.Assignment(plannertest.Orders0))
+	}
+}

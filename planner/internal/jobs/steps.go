@@ -212,6 +212,8 @@ func (js *Jobs) whySkipped(s *job.Step) string {
 		return "its topic was deleted and created again"
 	case t.Partition(s.Partition) == nil:
 		return "the partition does not exist"
+	case js.job.Inherited.HasDone(s.ID(), t.Created, t.Partition(s.Partition).Assignment):
+		return "the replaced job has just given the partition other replicas"
 	}
 	return "another tool has changed its replicas"
 }
