@@ -190,10 +190,15 @@ func (w *world) restart(ctx context.Context, m *machine) {
 // failDir lets a log directory fail. The broker forgets the logs in it for which it has had no LeaderAndIsr yet.
 func (m *machine) failDir(dir int) error {
 	k, _ := m.b.Knowledge()
-	if slices.ContainsFunc(k.Logs, func(id partition.ID) bool { _, told := k.Replicas[id]; return !told }) {
+	misses := slices.ContainsFunc(k.Logs, func(id partition.ID) bool {
+		_, told := k.Replicas[id]
+		return !told && m.b.DirOf(id.Topic, id.Number) == dir
+	})
+	err := m.b.FailDir(dir)
+	if misses && err == nil {
 		m.missedLogs.Store(true)
 	}
-	return m.b.FailDir(dir)
+	return err
 }
 
 func (w *world) pause(m *machine) {

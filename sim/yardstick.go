@@ -314,11 +314,13 @@ func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, regis
 // awaitsOffline is what a partition lacks while Baton may wait for an offline replica.
 const awaitsOffline = "working leader, with an offline replica that may have more records"
 
-// hasJustRegistered reports whether the broker of a replica has registered less than a minute ago, and accepts no connections yet.
+// hasJustRegistered reports whether a replica may have more records whose broker has registered less than a minute ago, and accepts no
+// connections yet.
 func (y *yardstick) hasJustRegistered(p history.Partition, registered map[int32]history.Broker) bool {
 	return slices.ContainsFunc(p.Replicas, func(id int32) bool {
 		b, online := registered[id]
-		return online && time.Since(b.Since) < waits.UnmeasuredLogMS*time.Millisecond && y.brokers[id-1].firstConnection() > -decideTime
+		return online && time.Since(b.Since) < waits.UnmeasuredLogMS*time.Millisecond &&
+			y.brokers[id-1].firstConnection() > -decideTime && y.wasInSyncLately(p, id)
 	})
 }
 
@@ -390,6 +392,14 @@ func (y *yardstick) sawLongerLog(p history.Partition, registered map[int32]histo
 
 // mayHaveMore reports whether an offline replica may have records that the online ones lack.
 func (y *yardstick) mayHaveMore(p history.Partition, brokers map[int32]replicas) bool {
+	return slices.ContainsFunc(slices.Concat(p.Replicas, p.State.ISR), func(id int32) bool {
+		_, online := brokers[id]
+		return (!online || y.brokers[id-1].firstConnection() > 0) && y.wasInSyncLately(p, id)
+	})
+}
+
+// wasInSyncLately reports whether a replica is in the ISR, or may have been until just before the leader failed.
+func (y *yardstick) wasInSyncLately(p history.Partition, broker int32) bool {
 	y.mu.Lock()
 	defer y.mu.Unlock()
 	failed := time.Now() // the leader, or the first other in-sync replica
@@ -400,12 +410,7 @@ func (y *yardstick) mayHaveMore(p history.Partition, brokers map[int32]replicas)
 			}
 		}
 	}
-	return slices.ContainsFunc(slices.Concat(p.Replicas, p.State.ISR), func(id int32) bool {
-		if _, online := brokers[id]; online && y.brokers[id-1].firstConnection() <= 0 {
-			return false
-		}
-		// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
-		isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+sessionTime+allowance }
-		return slices.Contains(p.State.ISR, id) || slices.ContainsFunc(y.offline[id], isLate)
-	})
+	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
+	isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+sessionTime+allowance }
+	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(y.offline[broker], isLate)
 }

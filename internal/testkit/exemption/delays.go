@@ -10,7 +10,7 @@ var (
 		"That wait is ten minutes if any log in the cluster has lost records.",
 		"The power has failed then, and brokers need minutes to recover their logs before they register.")
 	LateBroker = leaderless.row("broker-returns-late", Price,
-		"If that broker registers during the wait, it has a minute from then to answer.",
+		"If the awaited broker registers during the wait, it has a minute to start, and another one to report its log.",
 		"It is starting, and may have records that the others have lost.")
 	LongerLog = leaderless.row("longer-log-seen", Price,
 		"It is also ten minutes if Baton has measured the offline replica with more records than the online ones.",
