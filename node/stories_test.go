@@ -425,3 +425,25 @@ func TestInvalidZnodesAreReported(t *testing.T) {
 		s.shows(a.status(), `"path":"/controller"`, `"ready":true`)
 	})
 }
+
+// A repair may have moved all replicas of a broker that the active Baton has never seen online.
+func TestABrokerThatOnlyAnEarlierBatonHasSeenCanBeForgotten(t *testing.T) {
+	onSite(t, nil, func(t *testing.T, s *site) {
+		a := s.join()
+		s.within(time.Minute, "/baton/hosts has broker 3", func() bool {
+			hosts, _ := a.campaign.Published.State().Session.ReadHosts(t.Context())
+			return hosts[3].Name != ""
+		})
+		s.crash(3)
+		time.Sleep(2 * siteSession)
+		b := s.join()
+		a.stop()
+		s.within(time.Minute, "broker 3 can be forgotten", func() bool {
+			_, err := b.Node.ForgetPlan(t.Context(), 3)
+			return err == nil
+		})
+		if _, err := b.Node.ForgetPlan(t.Context(), 9); err == nil {
+			t.Error("a broker that has never existed can be forgotten")
+		}
+	})
+}

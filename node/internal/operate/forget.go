@@ -26,16 +26,27 @@ func (c *Commands) ForgetPlan(ctx context.Context, broker int32) (*whatif.Forget
 	var plan planner.ForgetPlan
 	var refused string
 	err = t.ViewMachine(ctx, func(m *planner.Machine) { plan, refused = m.PlanToForget(broker) })
-	_, seen := c.Brokers.Hosts()[broker]
 	switch {
 	case err != nil:
 		return nil, admin.Unreachable("the controller's event loop does not respond: %w", err)
 	case refused != "":
 		return nil, admin.Refused("nothing was changed: %s", refused)
-	case !plan.Known && !seen:
+	case !plan.Known && !c.wasSeen(ctx, broker):
 		return nil, admin.Usage("unknown broker %d: it has no replicas, and Baton has never seen it", broker)
 	}
 	return whatif.Forget(plan), nil
+}
+
+// wasSeen reports whether this or an earlier Baton has seen the registration of a broker.
+func (c *Commands) wasSeen(ctx context.Context, broker int32) bool {
+	_, seen := c.Brokers.Hosts()[broker]
+	if s := c.Role.State().Session; !seen && s != nil {
+		ctx, cancel := context.WithTimeout(ctx, zooKeeperWait)
+		defer cancel()
+		stored, _ := s.ReadHosts(ctx) // the verdict reports an unreadable znode
+		_, seen = stored[broker]
+	}
+	return seen
 }
 
 // ForgetBroker ends the waits for an offline broker, unless more is at stake than was accepted.
