@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -114,7 +115,11 @@ func restOf(command string) string {
 				words[i] = phrase.Quote(word)
 			}
 		}
-		return "after the repair, `controller " + strings.Join(words, " ") + "` does the rest"
+		text := "after the repair, `controller " + strings.Join(words, " ") + "` does the rest"
+		if slices.Contains(words, "--to") {
+			text += ", unless the repair has put the same partitions on these brokers"
+		}
+		return text
 	case "reassign":
 		file, flags, hasFlags := strings.Cut(printable(strings.TrimPrefix(command, "reassign ")), " --")
 		if hasFlags {

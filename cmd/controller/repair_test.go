@@ -72,6 +72,7 @@ func TestRestOfAJobCanBePasted(t *testing.T) {
 		"balance --topics a;b --$x it's":      ` --topics 'a;b' '--$x' 'it'\''s'`,
 		"balance --exclude-topics a,b…":       "the same command",
 		"reassign my moves.json --rate 5MB/s": " reassign 'my moves.json' --rate 5MB/s`",
+		"empty-broker 4 --to 5":               " does the rest, unless the repair has put",
 		"reassign -":                          " reassign -` does the rest, with the same input",
 	} {
 		if got := restOf(line); !strings.Contains(got, want) {
