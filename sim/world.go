@@ -237,6 +237,7 @@ func (w *world) open() error {
 		w.records.onEvent(e)
 	}
 	w.history.Apart = w.apart
+	w.history.Stalled = func(id int32) bool { return int(id) <= len(w.brokers) && w.brokers[id-1].firstLeaderAndISR() > 0 }
 	w.history.Refused = func(id int32) bool { _, refused := w.refused.Load(id); return refused }
 	w.net.Delay(w.cfg.Seed, w.mix.latency)
 	w.trace.add("seed %d: %v; %v; %v", w.cfg.Seed, w.mix, w.varies(), w.jobs)
