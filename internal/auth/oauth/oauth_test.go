@@ -221,6 +221,7 @@ func TestTokenFile(t *testing.T) {
 		expect := func(content []byte, want string) {
 			t.Helper()
 			if content != nil {
+				synctest.Wait() // Renew may be reading the file, and a part of the content could be a valid token
 				os.WriteFile(path, content, 0o600)
 			}
 			time.Sleep(filePause + 2*renewTick)
