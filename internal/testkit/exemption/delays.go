@@ -9,15 +9,15 @@ var (
 	LongWait = leaderless.row("long-wait", Price,
 		"That wait is ten minutes if any log in the cluster has lost records.",
 		"The power has failed then, and brokers need minutes to recover their logs before they register.")
-	LateBroker = leaderless.row("broker-returns-late", Price,
-		"If the awaited broker registers during the wait, it has a minute to start, and another one to report its log.",
-		"It is starting, and may have records that the others have lost.")
 	LongerLog = leaderless.row("longer-log-seen", Price,
 		"It is also ten minutes if Baton has measured the offline replica with more records than the online ones.",
 		"An election would lose these records.")
 	BlankBrokers = leaderless.row("brokers-without-records", Price,
 		"It is also ten minutes if the online in-sync replicas are on brokers without any record.",
 		"These brokers may have new disks.")
+	LateBroker = leaderless.row("broker-returns-late", Price,
+		"If the awaited broker registers during the wait, it has a minute to start, and another one to report its log.",
+		"It is starting, and may have records that the others have lost.")
 	OperatorDecides = leaderless.row("operator-decides", Price,
 		"A partition waits without a limit if the logs [prove that disks were "+
 			"lost](../how/log-comparison.md#when-only-an-operator-can-decide).",
