@@ -78,6 +78,9 @@ func (b *Broker) Leads() (epochs map[partition.ID]int32, failed map[partition.ID
 			}
 		}
 		for _, dir := range p.opts.Disk.dirs {
+			if !dir.failed {
+				continue
+			}
 			for id := range dir.logs {
 				if _, used := p.opts.Disk.find(id); used.failed {
 					failed[id] = true
