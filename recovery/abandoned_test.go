@@ -13,6 +13,8 @@ func TestAbandonedTail(t *testing.T) {
 		"broker 1 has committed its own record at that offset": {&HighWatermark{End: 19, Epoch: 6}, 7, 19, 1},
 		"the last sample is older than that":                   {&HighWatermark{End: 18, Epoch: 5}, 7, 19, 1},
 		"the high watermark is that of broker 1":               {&HighWatermark{End: 19, Epoch: 4}, 7, 18, 1},
+		"broker 1 has lost its last record":                    {&HighWatermark{End: 20, Epoch: 4}, 7, 18, 1},
+		"broker 1 has lost its only record of epoch 6":         {&HighWatermark{End: 20, Epoch: 6}, 7, 18, 1},
 		"there is no sample":                                   {nil, 7, 19, 1},
 		"the high watermark is that of broker 2":               {&HighWatermark{End: 19, Epoch: 5}, 7, 19, 2},
 		"broker 1 may have lost the records of epoch 5":        {&HighWatermark{End: 19, Epoch: 6}, 7, 25, 2},

@@ -276,7 +276,7 @@ func (r RestartedPartition) hasAbandonedTail(h Replica) bool {
 	wasCommitted := c.End >= h.Log.End && c.Epoch >= h.Log.Last.Min
 	isReplaced := h.Log.Last.Max < c.Epoch || h.Log.Last.Max < r.LeaderEpoch && !wasCommitted
 	return !h.InSync && isReplaced && slices.ContainsFunc(r.Holders, func(o Replica) bool {
-		return o.InSync && o.Log != nil && o.Log.End >= max(c.End, h.Log.End) && Compare(*o.Log, *h.Log) == Behind
+		return o.InSync && o.Log != nil && o.Log.End >= h.Log.End && Compare(*o.Log, *h.Log) == Behind
 	})
 }
 
