@@ -103,8 +103,7 @@ func (bh *History) Load(h *api.BrokerHistory) {
 			bh.absences[b.ID] = []absence{{at - b.For, Never}}
 		}
 		for _, b := range h.Registered {
-			// A leader may have failed at any time after seenAt. That must not look like a time at which this broker was offline.
-			if !bh.isAbsent(b.ID) || b.For < h.Seen {
+			if !bh.isAbsent(b.ID) {
 				bh.absences[b.ID] = []absence{{from: at - b.For}}
 			}
 			bh.absences[b.ID][0].until = at - b.For
@@ -324,6 +323,9 @@ func (bh *History) CaughtUpUntil(p *cluster.Partition, broker int32, offlineSinc
 	}
 	until := api.Millis(changed+1) * 1000
 	all := bh.absences[broker]
+	if len(all) > 0 && offlineSince == bh.seenAt && bh.seenAt < all[0].until && all[0].until < bh.ctx.ClaimedAt {
+		return max(until, all[0].until) // the leader may have failed at any time before the claim, also after this registration
+	}
 	for len(all) > 0 && all[len(all)-1].from > offlineSince {
 		all = all[:len(all)-1]
 	}
