@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"baton/admin"
+	"baton/jute"
 	"baton/node/internal/process/processtest"
 	"baton/node/internal/role"
 	"baton/simbroker"
@@ -442,8 +443,12 @@ func TestABrokerThatOnlyAnEarlierBatonHasSeenCanBeForgotten(t *testing.T) {
 			_, err := b.Node.ForgetPlan(t.Context(), 3)
 			return err == nil
 		})
-		if _, err := b.Node.ForgetPlan(t.Context(), 9); err == nil {
-			t.Error("a broker that has never existed can be forgotten")
+		if _, err := b.Node.ForgetPlan(t.Context(), 9); admin.KindOf(err) != admin.KindUsage {
+			t.Errorf("a broker that has never existed: %v", err)
+		}
+		defer s.zk.Inject(zkserver.Fault{Op: jute.OpGetData, Do: zkserver.CutBefore}).Remove()
+		if _, err := b.Node.ForgetPlan(t.Context(), 3); admin.KindOf(err) != admin.KindUnreachable {
+			t.Errorf("while ZooKeeper does not answer: %v", err)
 		}
 	})
 }

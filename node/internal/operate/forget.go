@@ -12,6 +12,7 @@ import (
 	"baton/internal/base/phrase"
 	"baton/planner"
 	"baton/whatif"
+	"baton/zkstore"
 )
 
 // forgetWait is how long ZooKeeper may take to record that a broker is forgotten.
@@ -31,22 +32,30 @@ func (c *Commands) ForgetPlan(ctx context.Context, broker int32) (*whatif.Forget
 		return nil, admin.Unreachable("the controller's event loop does not respond: %w", err)
 	case refused != "":
 		return nil, admin.Refused("nothing was changed: %s", refused)
-	case !plan.Known && !c.wasSeen(ctx, broker):
-		return nil, admin.Usage("unknown broker %d: it has no replicas, and Baton has never seen it", broker)
+	case !plan.Known:
+		if err := c.requireSeen(ctx, broker); err != nil {
+			return nil, err
+		}
 	}
 	return whatif.Forget(plan), nil
 }
 
-// wasSeen reports whether this or an earlier Baton has seen the registration of a broker.
-func (c *Commands) wasSeen(ctx context.Context, broker int32) bool {
+// requireSeen returns an error unless this or an earlier Baton has seen the registration of a broker.
+func (c *Commands) requireSeen(ctx context.Context, broker int32) error {
 	_, seen := c.Brokers.Hosts()[broker]
 	if s := c.Role.State().Session; !seen && s != nil {
 		ctx, cancel := context.WithTimeout(ctx, zooKeeperWait)
 		defer cancel()
-		stored, _ := s.ReadHosts(ctx) // the verdict reports an unreadable znode
+		stored, err := s.ReadHosts(ctx)
+		if err != nil && !errors.Is(err, zkstore.ErrInvalid) { // the verdict reports an unreadable znode
+			return admin.Unreachable("nothing was changed: Baton cannot read from ZooKeeper whether broker %d has ever existed: %w", broker, err)
+		}
 		_, seen = stored[broker]
 	}
-	return seen
+	if !seen {
+		return admin.Usage("unknown broker %d: it has no replicas, and Baton has never seen it", broker)
+	}
+	return nil
 }
 
 // ForgetBroker ends the waits for an offline broker, unless more is at stake than was accepted.
