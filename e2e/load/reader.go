@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -46,8 +47,7 @@ func (r *Reader) take(fetches kgo.Fetches) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fetches.EachError(func(topic string, partition int32, err error) {
-		// A member that is joining when the group's coordinator moves is unknown to the new one, and joins again.
-		if !errors.Is(err, context.Canceled) && !errors.Is(err, kerr.UnknownMemberID) && len(r.errs) < 5 {
+		if !errors.Is(err, context.Canceled) && !joinsAgain(err) && len(r.errs) < 5 {
 			r.errs = append(r.errs, fmt.Errorf("reading %s-%d: %w", topic, partition, err))
 		}
 	})
@@ -58,6 +58,12 @@ func (r *Reader) take(fetches kgo.Fetches) {
 		}
 		r.next[t] = max(r.next[t], rec.Offset+1)
 	})
+}
+
+// joinsAgain reports whether an error only says that the group's coordinator has stopped or moved while the member was joining.
+func joinsAgain(err error) bool {
+	_, inGroup := errors.AsType[*kgo.ErrGroupSession](err)
+	return errors.Is(err, kerr.UnknownMemberID) || inGroup && errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // Stop waits until everything that a producer got acknowledged has been read, and ends. The error has those of the whole time.
