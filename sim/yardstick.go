@@ -207,6 +207,7 @@ func (y *yardstick) controllerWorks(role history.Role, brokers map[int32]replica
 	}
 	able := slices.ContainsFunc(y.batons, func(b *baton) bool { return y.canLead(b, brokers) })
 	if !able {
+		y.unable = time.Time{} // a standby that fails during the move may need a new session, so the time begins again
 		return false
 	}
 	active := slices.IndexFunc(y.batons, func(b *baton) bool { return b.id == role.Holder })
