@@ -160,7 +160,8 @@ func (b *broker) measured(l planner.AskedLog) planner.MeasuredLog {
 }
 
 // checkRescue judges a leader from outside the ISR that nobody but a strategy has asked for: all that are live were measured, as
-// what they are, and none of them has an acknowledged record that the leader lacks.
+// what they are, and none of them has an acknowledged record that the leader lacks. If an in-sync replica is online and no suspect,
+// Kafka's controller would have elected at once, so only such replicas have to be measured.
 func (s *sim) checkRescue(b *baton, st planner.SetState) {
 	im := b.mach.View().Image
 	id, p := st.ID, im.Partition(st.ID)
@@ -174,13 +175,14 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 		return // anyone may lead
 	}
 	logs := map[int32][]rec{}
+	onlineInSync := p.State.ISR.Filter(func(r int32) bool { return im.EligibleForISR(p, r) && !im.Suspected(r) })
 	for _, r := range p.VisibleAssignment().Replicas {
 		if !im.EligibleForISR(p, r) {
 			continue
 		}
 		e, ok := b.evidence[bounce{id, r}]
 		known := ok && e.epoch == im.Broker(r).Epoch && !s.ledSince(id, e.version)
-		if !known && !p.State.ISR.Has(r) && p.State.ISR.Any(func(m int32) bool { return im.EligibleForISR(p, m) }) {
+		if !known && len(onlineInSync) > 0 && !onlineInSync.Has(r) {
 			continue // the new leader has more than an online in-sync replica, and that comparison does not wait for all others
 		}
 		if !known {
