@@ -113,11 +113,16 @@ func (o *Outbox) followsReplaced(p *cluster.Partition) bool {
 		return false
 	}
 	for b, q := range o.replacedLeaders(p) {
-		if !p.State.ISR.Has(b) && !o.image.ShuttingDown(b) || q.inFlight == nil || !q.inFlight.stops.Has(p.Slot()) {
+		if o.delaysSuccessor(b, q, p) {
 			return true
 		}
 	}
 	return false
+}
+
+// delaysSuccessor reports whether a replaced leader still has to be sent the new state, or has to answer it first.
+func (o *Outbox) delaysSuccessor(broker int32, q *brokerQueue, p *cluster.Partition) bool {
+	return !p.State.ISR.Has(broker) && !o.image.ShuttingDown(broker) || q.inFlight == nil || !q.inFlight.stops.Has(p.Slot())
 }
 
 // awaitsBusyPredecessor is asked at the time limit, and reports whether a new leader goes on waiting because its predecessor works through
@@ -161,13 +166,15 @@ func (o *Outbox) sendReplaced() {
 	due, leads := map[int32][]int32{}, map[int32]int{}
 	for slot := range o.stayInSync.AllExcept(o.undecided) {
 		t, p := o.image.At(slot)
-		brokers := []int32{p.State.Leader}
-		for b := range o.replacedLeaders(p) {
+		brokers, waits := []int32{p.State.Leader}, false
+		for b, q := range o.replacedLeaders(p) {
 			if p.State.ISR.Has(b) {
 				brokers = append(brokers, b)
+			} else if o.delaysSuccessor(b, q, p) {
+				waits = true // an earlier leader, which has left the ISR, goes first
 			}
 		}
-		if len(brokers) == 1 || slices.ContainsFunc(brokers, func(b int32) bool {
+		if waits || len(brokers) == 1 || slices.ContainsFunc(brokers, func(b int32) bool {
 			q := o.byBroker[b]
 			return !free[b] || len(due[b]) == min(o.maxPartitionsFor(q), q.roomFor(changeState, requestTime)) || !o.canSend(b, t, p)
 		}) {
