@@ -1,6 +1,7 @@
 package coresim
 
 import (
+	"cmp"
 	"slices"
 
 	"baton/internal/base/ordered"
@@ -20,6 +21,7 @@ type forgetting struct {
 	sent      map[int32]int                            // commands without an answer, by broker
 	announced map[partition.ID]planner.PartitionAtRisk // until the partition gets a leader
 	under     map[int32]int32                          // the controller epoch in which a broker was forgotten
+	inherited map[int32]map[partition.ID]int32         // that of an earlier time, for the logs that have stayed in its record since
 	named     map[partition.ID]isr.Set                 // the brokers whose plans have announced a partition, until they are in sync again
 }
 
@@ -98,11 +100,27 @@ func (s *sim) leadingBaton() *baton {
 func (z *zookeeper) saveForgotten(w planner.SaveForgotten) {
 	if was, ok := z.forgotten[w.ID]; !w.Returned && (!ok || was.Returned) {
 		z.s.mark("forgotten")
-		z.s.forgetting.under[w.ID] = z.epoch
+		z.s.forgetting.begin(was, w.ForgottenBroker, z.epoch)
 	}
 	if z.forgotten[w.ID] = w.ForgottenBroker; w.Done() {
 		delete(z.forgotten, w.ID)
 	}
+}
+
+// begin notes that a broker is forgotten in a controller epoch. was is what is left of its last record.
+func (f *forgetting) begin(was, is planner.ForgottenBroker, controllerEpoch int32) {
+	kept := map[partition.ID]int32{}
+	for _, l := range was.Logs {
+		if slices.ContainsFunc(is.Logs, func(o planner.HostedLog) bool { return o.Partition == l.Partition && o.Of == l.Of }) {
+			kept[l.Partition] = f.recordedUnder(is.ID, l.Partition)
+		}
+	}
+	f.under[is.ID], f.inherited[is.ID] = controllerEpoch, kept
+}
+
+// recordedUnder returns the controller epoch of the command that has put a log into a broker's record.
+func (f *forgetting) recordedUnder(broker int32, id partition.ID) int32 {
+	return cmp.Or(f.inherited[broker][id], f.under[broker])
 }
 
 // isForgotten reports whether no election has to wait for a broker's replica, although the operator has not been warned of a loss.
@@ -143,7 +161,7 @@ func (s *sim) isOnRecord(broker int32, id partition.ID) bool {
 // mayCopyAgain reports whether a Baton may take a replica's log for that of an earlier topic, because it cannot know what its
 // predecessor has deleted. The leader has all records.
 func (s *sim) mayCopyAgain(broker int32, id partition.ID) bool {
-	st, under := s.was(id), s.forgetting.under[broker]
+	st, under := s.was(id), s.forgetting.recordedUnder(broker, id)
 	return exemption.UnrecordedReturn.If(s.isOnRecord(broker, id) && under < s.zk.epoch && !st.ISR.Has(broker) &&
 		st.Leader != isr.NoLeader && s.hasAllNeeded(st.Leader, id))
 }
@@ -175,7 +193,7 @@ func (p *process) rejectsTopic(id partition.ID) bool {
 	case s.p.settings.TopicIDs:
 		s.mark("obsolete-log-rejected")
 		return true
-	case s.forgetting.under[p.b.id] == s.zk.epoch:
+	case s.forgetting.recordedUnder(p.b.id, id) == s.zk.epoch:
 		s.failf("broker %d uses its log of an earlier topic for %v", p.b.id, id)
 	default:
 		exemption.OldLogUsed.Use()

@@ -119,7 +119,8 @@ func newSim(seed uint64, bugs Bugs, trace bool) *sim {
 		seed: seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
 		calls: map[uint64]*openCall{}, acked: map[partition.ID][]int{}, excuses: newExcuses(), received: map[bounce]epoch.Leader{},
 		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce]bool{}, writing: map[bounce]int{},
-		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.PartitionAtRisk{}, map[int32]int32{}, map[partition.ID]isr.Set{}},
+		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.PartitionAtRisk{}, map[int32]int32{},
+			map[int32]map[partition.ID]int32{}, map[partition.ID]isr.Set{}},
 	}
 }
 
