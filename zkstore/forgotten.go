@@ -30,6 +30,8 @@ type forgottenTopicJSON struct {
 	ID    string  `json:"topic_id,omitempty"`
 	Czxid int64   `json:"czxid,omitempty"`
 	Logs  []int32 `json:"logs,omitempty"`
+	// MayBeReplaced has those of Logs in whose place the broker may have the log of a later topic.
+	MayBeReplaced []int32 `json:"may_be_replaced,omitempty"`
 	// LastRecords has the leader epochs of the partitions with that risk, which are all of them after a power failure.
 	// AtStake has the others.
 	LastRecords map[int32]epoch.Leader `json:"last_records,omitempty"`
@@ -83,6 +85,9 @@ func forgottenTopics(b planner.ForgottenBroker) (out []forgottenTopicJSON) {
 	for _, l := range b.Logs {
 		t := topic(l.Partition.Topic, l.Of)
 		t.Logs = append(t.Logs, l.Partition.Number)
+		if l.MayBeReplaced {
+			t.MayBeReplaced = append(t.MayBeReplaced, l.Partition.Number)
+		}
 	}
 	return out
 }
@@ -117,7 +122,7 @@ func (t *forgottenTopicJSON) addTo(b *planner.ForgottenBroker) (err error) {
 	}
 	id := func(n int32) partition.ID { return partition.ID{Topic: t.Name, Number: n} }
 	for _, n := range t.Logs {
-		b.Logs = append(b.Logs, planner.HostedLog{Partition: id(n), Of: of})
+		b.Logs = append(b.Logs, planner.HostedLog{Partition: id(n), Of: of, MayBeReplaced: slices.Contains(t.MayBeReplaced, n)})
 	}
 	for n, e := range t.LastRecords {
 		b.Stakes = append(b.Stakes, planner.PartitionAtRisk{Partition: id(n), Of: of, LeaderEpoch: e, Risk: planner.LastRecords})

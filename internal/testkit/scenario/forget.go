@@ -25,7 +25,12 @@ func showForgotten(b planner.SaveForgotten) string {
 	if b.Done() {
 		return fmt.Sprintf("forgotten-%d: deleted", b.ID)
 	}
-	logs := phrase.Each(b.Logs, func(l planner.HostedLog) string { return l.Partition.String() })
+	logs := phrase.Each(b.Logs, func(l planner.HostedLog) string {
+		if l.MayBeReplaced {
+			return l.Partition.String() + "?"
+		}
+		return l.Partition.String()
+	})
 	stakes := phrase.Each(b.Stakes, func(s planner.PartitionAtRisk) string {
 		return fmt.Sprintf("%v@%d %v", s.Partition, s.LeaderEpoch, s.Risk)
 	})

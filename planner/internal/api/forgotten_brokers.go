@@ -91,6 +91,8 @@ type ForgottenBroker struct {
 type HostedLog struct {
 	Partition partition.ID
 	Of        TopicIdentity
+	// MayBeReplaced: the broker may have been online since, and may have the log of a later topic of that name instead.
+	MayBeReplaced bool
 }
 
 // TopicIdentity tells a topic from earlier and later ones of the same name.

@@ -58,7 +58,7 @@ type ForgottenBrokers struct {
 
 type forgottenRecord struct {
 	api.ForgottenBroker // without Logs and Stakes
-	logs                map[partition.ID]api.TopicIdentity
+	logs                map[partition.ID]api.HostedLog
 	atRisk              map[partition.ID]api.PartitionAtRisk
 	doubted             bool // the broker may have been online under another controller
 	changed             bool // since the last write
@@ -70,10 +70,10 @@ func (fb *ForgottenBrokers) Reset(env *Env) {
 }
 
 func (fb *ForgottenBrokers) newRecord(b api.ForgottenBroker) *forgottenRecord {
-	r := &forgottenRecord{ForgottenBroker: b, logs: map[partition.ID]api.TopicIdentity{}, atRisk: map[partition.ID]api.PartitionAtRisk{}}
+	r := &forgottenRecord{ForgottenBroker: b, logs: map[partition.ID]api.HostedLog{}, atRisk: map[partition.ID]api.PartitionAtRisk{}}
 	r.Logs, r.Stakes = nil, nil
 	for _, l := range b.Logs {
-		r.logs[l.Partition] = l.Of
+		r.logs[l.Partition] = l
 	}
 	for _, s := range b.Stakes {
 		r.atRisk[s.Partition] = s
@@ -85,7 +85,7 @@ func (fb *ForgottenBrokers) newRecord(b api.ForgottenBroker) *forgottenRecord {
 func (r *forgottenRecord) stored() api.ForgottenBroker {
 	out := r.ForgottenBroker
 	for _, id := range slices.SortedFunc(maps.Keys(r.logs), partition.Compare) {
-		out.Logs = append(out.Logs, api.HostedLog{Partition: id, Of: r.logs[id]})
+		out.Logs = append(out.Logs, r.logs[id])
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(r.atRisk), partition.Compare) {
 		out.Stakes = append(out.Stakes, r.atRisk[id])
@@ -122,7 +122,7 @@ func (fb *ForgottenBrokers) Load(brokers []api.ForgottenBroker, mayBeFromBackup 
 			continue
 		}
 		if r.doubted {
-			fb.addHostedLogs(r)
+			fb.addHostedLogs(r, true)
 		}
 		fb.env.Image.SetForgotten(b.ID, true)
 	}
@@ -132,9 +132,9 @@ func (fb *ForgottenBrokers) Load(brokers []api.ForgottenBroker, mayBeFromBackup 
 // have got these partitions again after a backup was made (kernel/history_backups.go).
 func (fb *ForgottenBrokers) keepUnnamedLogs(r *forgottenRecord) {
 	before := len(r.logs)
-	maps.DeleteFunc(r.logs, func(id partition.ID, of api.TopicIdentity) bool {
+	maps.DeleteFunc(r.logs, func(id partition.ID, l api.HostedLog) bool {
 		p := fb.env.Image.Partition(id)
-		return p == nil || IsReplacedBy(of, fb.env.Image.Topic(id.Topic)) || !slices.Contains(p.Assignment.Replicas, r.ID)
+		return p == nil || IsReplacedBy(l.Of, fb.env.Image.Topic(id.Topic)) || !slices.Contains(p.Assignment.Replicas, r.ID)
 	})
 	if n := before - len(r.logs); n > 0 {
 		r.changed = true
@@ -167,13 +167,18 @@ func (fb *ForgottenBrokers) wasInSyncSince(r *forgottenRecord) (partition.ID, bo
 	return partition.ID{}, false
 }
 
-// addHostedLogs adds the broker's replicas to its logs. An older log of the same name stays, because the broker still has that one.
-// But a broker that has returned in between and is in sync has the present log, which must not be deleted in its place.
-func (fb *ForgottenBrokers) addHostedLogs(r *forgottenRecord) {
+// addHostedLogs adds the broker's replicas to its logs. An older log of the same name stays, because the broker may still have that one.
+// But a broker that was online in between may have the present log, which must not be deleted in its place. If it is in sync, it has.
+func (fb *ForgottenBrokers) addHostedLogs(r *forgottenRecord, mayHaveBeenOnline bool) {
 	for slot := range fb.env.Image.HostedBy(r.ID).All() {
 		t, p := fb.env.Image.At(slot)
-		if _, known := r.logs[fb.env.Image.ID(slot)]; !known || p.Known && p.State.ISR.Has(r.ID) {
-			r.logs[fb.env.Image.ID(slot)] = IdentityOf(t)
+		id := fb.env.Image.ID(slot)
+		switch l, known := r.logs[id]; {
+		case !known || p.Known && p.State.ISR.Has(r.ID):
+			r.logs[id] = api.HostedLog{Partition: id, Of: IdentityOf(t)}
+		case mayHaveBeenOnline && IsReplacedBy(l.Of, t) && !fb.env.Outbox.HasOrphan(r.ID, id):
+			l.MayBeReplaced = true
+			r.logs[id] = l
 		}
 	}
 }
@@ -185,7 +190,8 @@ func (fb *ForgottenBrokers) Busy() bool { return fb.saving }
 // has registered meanwhile.
 func (fb *ForgottenBrokers) Forget(b api.ForgottenBroker, then func(r api.Result, registered bool)) {
 	next, registrations := fb.newRecord(b), fb.env.Image.RegistrationCount()
-	if old := fb.records[b.ID]; old != nil {
+	old := fb.records[b.ID]
+	if old != nil {
 		maps.Copy(next.logs, old.logs)
 		for id, s := range old.atRisk {
 			if _, again := next.atRisk[id]; !again {
@@ -193,7 +199,7 @@ func (fb *ForgottenBrokers) Forget(b api.ForgottenBroker, then func(r api.Result
 			}
 		}
 	}
-	fb.addHostedLogs(next)
+	fb.addHostedLogs(next, old != nil && old.Returned)
 	fb.write(next, func(r api.Result) {
 		registered := fb.env.Image.RegisteredAfter(registrations, b.ID)
 		switch {
@@ -394,9 +400,10 @@ func (fb *ForgottenBrokers) HasOlderLog(broker int32, id partition.ID) bool {
 // LogOf returns the topic of a log that a broker had when it was forgotten, unless that log is dealt with.
 func (fb *ForgottenBrokers) LogOf(broker int32, id partition.ID) (of api.TopicIdentity, ok bool) {
 	if r := fb.records[broker]; r != nil {
-		of, ok = r.logs[id]
+		l, has := r.logs[id]
+		return l.Of, has
 	}
-	return of, ok
+	return of, false
 }
 
 // DropLog is called when a log of a returned broker is deleted, or is in use again.
