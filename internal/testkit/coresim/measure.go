@@ -177,8 +177,8 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 	logs := map[int32][]rec{}
 	onlineInSync := p.State.ISR.Filter(func(r int32) bool { return im.EligibleForISR(p, r) && !im.Suspected(r) })
 	for _, r := range p.VisibleAssignment().Replicas {
-		if !im.EligibleForISR(p, r) {
-			continue
+		if !im.EligibleForISR(p, r) || im.Suspected(r) && len(onlineInSync) > 0 {
+			continue // it counts as offline, and judgeElection decides whether the election had to wait for it
 		}
 		e, ok := b.evidence[bounce{id, r}]
 		known := ok && e.epoch == im.Broker(r).Epoch && !s.ledSince(id, e.version)
