@@ -25,27 +25,36 @@ type Heard struct {
 // Depth is how many epochs of a log are searched for.
 const Depth = 8
 
+// connsForHistories is how many connections to one broker read histories at a time.
+const connsForHistories = 4
+
 // Histories finds the start offsets of each log's newest epochs. From 2.7 on, that takes one request without records for each epoch. On
 // older brokers it is a binary search over batches, because epochs grow with offsets: about 30 reads for an epoch in a log of a billion
-// records.
+// records. Logs that are finished before the time is over keep their results.
 func (m Measurer) Histories(ctx context.Context, asked []Asked) []Heard {
+	var shares [][]int // the indexes of the logs that share a connection
+	byAddr := map[string][]int{}
+	for i, a := range asked {
+		if !a.Log.IsEmpty() && a.Log.Last.Known() {
+			byAddr[a.Addr] = append(byAddr[a.Addr], i)
+		}
+	}
+	for _, logs := range byAddr {
+		shares = slices.AppendSeq(shares, slices.Chunk(logs, (len(logs)+connsForHistories-1)/connsForHistories))
+	}
 	out := make([]Heard, len(asked))
-	parallel.For(len(asked), atOnce, func(i int) { out[i] = m.history(ctx, asked[i]) })
-	return out
-}
-
-func (m Measurer) history(ctx context.Context, a Asked) (out Heard) {
-	if a.Log.Start >= a.Log.End || !a.Log.Last.Known() {
-		return Heard{}
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeoutsForAll*m.timeout())
-	defer cancel()
-	c := m.connTo(ctx, a.Addr)
-	defer c.close()
-	var err error
-	if out.History, err = c.newestEpochs(a); err != nil {
-		out.Silent = err.Error()
-	}
+	parallel.For(len(shares), atOnce, func(share int) {
+		ctx, cancel := context.WithTimeout(ctx, timeoutsForAll*m.timeout())
+		defer cancel()
+		c := m.connTo(ctx, asked[shares[share][0]].Addr)
+		defer c.close()
+		for _, i := range shares[share] {
+			var err error
+			if out[i].History, err = c.newestEpochs(asked[i]); err != nil {
+				out[i].Silent = err.Error()
+			}
+		}
+	})
 	return out
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"baton/epoch"
+	"baton/internal/model/election"
 )
 
 // Candidate is a live replica with its measured log.
@@ -20,7 +21,25 @@ type Candidate struct {
 	// History is empty unless the last epochs of the candidates' logs differ.
 	History History
 	Unread  string // why History could not be read
+	High    int64  // the replica's own high watermark
+	InSync  bool   // it is in the ISR, and that is not from a backup of ZooKeeper
+	// Outdated: an unclean election may have given up what this replica takes for committed.
+	Outdated bool
 }
+
+// logsOf returns the measured logs for the ranking.
+func logsOf(live []Candidate) (logs election.Logs) {
+	for _, c := range live {
+		if c.Log != nil {
+			logs.All = append(logs.All,
+				election.Measured{ID: c.ID, Log: *c.Log, History: c.History, High: c.High, InSync: c.InSync, Outdated: c.Outdated})
+		}
+	}
+	return logs
+}
+
+// NeedsHistories reports whether the choice among these replicas depends on the histories of their logs.
+func NeedsHistories(live []Candidate) bool { return logsOf(live).NeedsHistories() }
 
 // Selection says which candidate to elect.
 type Selection struct {
@@ -88,31 +107,13 @@ func Choose(live []Candidate, which Selection) Choice {
 	return out
 }
 
-// longest returns the first candidate that no other log is certainly ahead of. If the order is unknown, the later
-// epoch and then the higher end offset decide. Of equal logs, it takes the one that starts first. It returns nil if no log was measured.
+// longest returns the candidate with the best log, nil if no log was measured.
 func longest(live []Candidate) *Candidate {
-	var best *Candidate
-	for i := range live {
-		c := &live[i]
-		if c.Log == nil || best != nil && !better(*c.Log, *best.Log) {
-			continue
-		}
-		best = c
+	best, _ := logsOf(live).Best()
+	if best == nil {
+		return nil
 	}
-	return best
-}
-
-// better is a strict weak ordering that is consistent with Compare wherever that is not Unknown.
-func better(a, b Log) bool {
-	switch {
-	case a.Last.Max != b.Last.Max:
-		return a.Last.Max > b.Last.Max
-	case a.Last.Min != b.Last.Min:
-		return a.Last.Min > b.Last.Min
-	case a.End != b.End:
-		return a.End > b.End
-	}
-	return a.Start < b.Start
+	return &live[slices.IndexFunc(live, func(c Candidate) bool { return c.ID == best.ID })]
 }
 
 func doubts(live []Candidate, chosen *Candidate) []string {
@@ -120,11 +121,12 @@ func doubts(live []Candidate, chosen *Candidate) []string {
 	if chosen.Log == nil {
 		return out // without a log there is nothing to compare
 	}
+	logs := logsWith(*chosen, live)
 	for _, c := range live {
 		if c.Log == nil || c.ID == chosen.ID {
 			continue
 		}
-		switch Compare(*chosen.Log, *c.Log) {
+		switch logs.Order(chosen.ID, c.ID) {
 		case Behind:
 			out = append(out, fmt.Sprintf("%d has more: %s, and %d has %s", c.ID, describeLog(*c.Log), chosen.ID, describeLog(*chosen.Log)))
 		case Unknown:
@@ -132,6 +134,12 @@ func doubts(live []Candidate, chosen *Candidate) []string {
 		}
 	}
 	return out
+}
+
+// logsWith is logsOf for a measured candidate that need not be among the live ones.
+func logsWith(c Candidate, live []Candidate) election.Logs {
+	others := slices.DeleteFunc(slices.Clone(live), func(o Candidate) bool { return o.ID == c.ID })
+	return logsOf(append(others, c))
 }
 
 func unmeasured(live []Candidate) []string {

@@ -1,15 +1,5 @@
 package recovery
 
-// EpochEntry is the start offset of a leader epoch in a log, as in Kafka's leader epoch cache.
-type EpochEntry struct {
-	Epoch  int32
-	Offset int64
-}
-
-// History is the newest part of a log's leader epoch history, oldest epoch first. Each epoch ends where the next one
-// starts, and the last one at the log end offset.
-type History []EpochEntry
-
 // DivergesAt returns the offset up to which two logs have the same records, as far as their histories show. known is
 // false if the histories have no epoch in common. The rule is that of Kafka's followers (KIP-101): in the newest
 // epoch that both logs have, the records come from the same leader, so the log with fewer of them has a prefix of the

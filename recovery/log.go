@@ -1,84 +1,46 @@
 // Package recovery compares the logs of an offline partition's replicas. It decides which replica loses the fewest
 // records as leader, and estimates how many are lost. The caller measures the logs.
 //
-// Logs are compared by the leader epoch of their last record, then by their log end offset, as Kafka's followers and
-// KIP-966 compare them. If the last records have the same epoch, they come from the same leader, so the longer log
-// has all records of the shorter one. If the epochs differ, the log with the later epoch has all records that were
-// committed before that epoch. The other log can be longer with records that were not, so an offset alone proves nothing.
-//
-// For some logs only a range is known for the last epoch. Then one log is ahead of another only if it is so for every
-// epoch in the range.
+// The ranking of logs, and the rules of the election after an outage, are those of the controller: see internal/model/election.
 package recovery
 
-import (
-	"cmp"
-	"fmt"
-)
+import "baton/internal/model/election"
 
 // NoEpoch is the last epoch of a log that never had a record.
-const NoEpoch int32 = -1
+const NoEpoch = election.NoEpoch
 
 // SameCauseMS is how long before its leader a replica may have gone offline from the same cause, such as a power loss. An election waits for such a replica.
 const SameCauseMS = 60_000
 
-// Epochs is a range of possible leader epochs, from Min to Max inclusive.
-type Epochs struct{ Min, Max int32 }
-
-// KnownEpoch returns the range with one epoch.
-func KnownEpoch(e int32) Epochs { return Epochs{e, e} }
-
-// Known reports whether the range has only one epoch.
-func (e Epochs) Known() bool { return e.Min == e.Max }
-
-// String returns the epoch or the range.
-func (e Epochs) String() string {
-	if e.Known() {
-		return fmt.Sprint(e.Min)
-	}
-	return fmt.Sprintf("%d…%d", e.Min, e.Max)
-}
-
-// Log describes the log of a replica.
-type Log struct {
-	Start, End int64  // log start offset and log end offset
-	Last       Epochs // leader epoch of the last record
-}
-
-// Order is the result of comparing two logs.
-type Order int
-
-const (
-	// Unknown: the epoch ranges allow more than one result.
-	Unknown Order = iota
-	// Behind: the log lacks records of the other one, or ends in an older leader epoch.
-	Behind
-	// Equal: the last records are the same.
-	Equal
-	// Ahead: the other log is behind.
-	Ahead
+type (
+	// Epochs is a range of possible leader epochs, from Min to Max inclusive.
+	Epochs = election.Epochs
+	// Log describes the log of a replica: its start, its end, and the leader epoch of its last record.
+	Log = election.Log
+	// HighWatermark is the last known high watermark of a partition and its leader epoch.
+	HighWatermark = election.HighWatermark
+	// EpochEntry is the start offset of a leader epoch in a log, as in Kafka's leader epoch cache.
+	EpochEntry = election.EpochEntry
+	// History is the newest part of a log's leader epoch history, oldest epoch first.
+	History = election.History
+	// Order is the result of comparing two logs.
+	Order = election.Order
 )
 
-// Compare returns how log a compares to log b.
-func Compare(a, b Log) Order {
-	if a.Last.Known() && a.Last == b.Last {
-		return [...]Order{Behind, Equal, Ahead}[cmp.Compare(a.End, b.End)+1]
-	}
-	switch aNeverAhead, bNeverAhead := neverAhead(a, b), neverAhead(b, a); {
-	case aNeverAhead && !bNeverAhead:
-		return Behind
-	case bNeverAhead && !aNeverAhead:
-		return Ahead
-	}
-	return Unknown
-}
+// The results of comparing two logs.
+const (
+	Unknown = election.Unknown // the epoch ranges allow more than one result
+	Behind  = election.Behind  // the log lacks records of the other one, or ends in an older leader epoch
+	Equal   = election.Equal   // the last records are the same
+	Ahead   = election.Ahead   // the other log is behind
+)
 
-// SameRecords reports whether two logs certainly end with the same record. Brokers delete only committed records, so that is also true of
-// logs that end at the same offset and whose records are all deleted.
-func SameRecords(a, b Log) bool {
-	return Compare(a, b) == Equal || a.End == b.End && a.Start == a.End && b.Start == b.End
-}
+// KnownEpoch returns the range with one epoch.
+func KnownEpoch(e int32) Epochs { return Epochs{Min: e, Max: e} }
 
-// neverAhead reports whether a is not ahead of b for any epochs in their ranges.
-func neverAhead(a, b Log) bool {
-	return a.Last.Max < b.Last.Min || a.Last.Max == b.Last.Min && a.End <= b.End
-}
+// Compare returns how log a compares to log b: by the leader epoch of the last record, and then by the end. Its end alone orders a log
+// whose records are all deleted.
+func Compare(a, b Log) Order { return election.Compare(a, b) }
+
+// SameRecords reports whether two logs certainly end with the same record, or end at the same offset and have no record left.
+func SameRecords(a, b Log) bool { return Compare(a, b) == Equal && a.IsEmpty() == b.IsEmpty() }

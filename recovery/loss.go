@@ -67,8 +67,9 @@ func EstimateLoss(c Candidate, live []Candidate, leader *Sample) Loss {
 			out.Max = max(out.Min, leader.Most-lo)
 		}
 	}
+	logs := logsWith(c, live)
 	for _, other := range live {
-		if other.Log == nil || other.ID == c.ID || Compare(*c.Log, *other.Log) != Behind {
+		if other.Log == nil || other.ID == c.ID || logs.Order(c.ID, other.ID) != Behind {
 			continue
 		}
 		missing := max(0, other.Log.End-c.Log.End)
@@ -132,5 +133,5 @@ func KeepsAcksAll(c Candidate, live []Candidate, inSync []int32, replicas, copie
 			missing--
 		}
 	}
-	return c.Log != nil && missing < copies && len(doubts(live, &c)) == 0
+	return c.Log != nil && missing < copies && len(doubts(live, &c)) == 0 && !logsWith(c, live).Contested(c.ID)
 }

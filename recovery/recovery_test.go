@@ -60,8 +60,9 @@ func TestCompareForAllPossibleEpochs(t *testing.T) {
 			if got := Compare(a, b); got != want {
 				t.Fatalf("%+v with %+v: %d, want %d", a, b, got, want)
 			}
-			if got := Compare(a, b); got == Ahead && !better(a, b) || got == Behind && !better(b, a) {
-				t.Fatalf("%+v with %+v: better does not agree with %d", a, b, got)
+			chosen := Choose([]Candidate{{ID: 0, Log: &a}, {ID: 1, Log: &b}}, Selection{By: Longest}).Leader
+			if want == Ahead && chosen != 0 || want == Behind && chosen != 1 {
+				t.Fatalf("%+v with %+v: the choice of %d does not agree with %d", a, b, chosen, want)
 			}
 		}
 	}
@@ -94,7 +95,8 @@ func TestBestReplicaDoesNotDependOnTheOrder(t *testing.T) {
 					for id, at := range order {
 						r.Holders = append(r.Holders, Replica{ID: int32(id), Log: set[at].log, InSync: set[at].inSync})
 					}
-					chosen := set[order[r.bestReplica().ID]]
+					best, _ := r.logs().Best()
+					chosen := set[order[best.ID]]
 					for _, o := range set {
 						if Compare(*chosen.log, *o.log) == Behind {
 							t.Fatalf("%+v is chosen among %+v: it is behind %+v", chosen.log, r.Holders, o.log)

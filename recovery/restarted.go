@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"baton/internal/base/phrase"
+	"baton/internal/model/election"
 )
 
 // An ISR lists the replicas that had every committed record when it was written. It proves nothing about a replica
@@ -12,10 +13,8 @@ import (
 // the log. If all in-sync replicas have restarted, the logs of all replicas are compared before one of them leads,
 // because the others truncate their logs to the leader's.
 //
-// Among the available logs, the best one is always a safe choice. Logs that end in the same leader epoch come from
-// one leader, so the longer log has all records of the shorter one. A log that ends in a later epoch comes from a
-// leader that had every record that was committed until then; hasAbandonedTail has the exception. So the only question
-// is whether any replica may lead yet, because an offline replica or a replaced disk may have more records.
+// The ranking says which of the available logs is the best. So the only question is whether any replica may lead yet, because an offline
+// replica or a replaced disk may have more records.
 
 // Replica is one replica of a partition whose in-sync replicas have all restarted.
 type Replica struct {
@@ -45,13 +44,6 @@ type Replica struct {
 	Forgotten, WrittenOff bool
 }
 
-// HighWatermark is the last known high watermark of a partition and its leader epoch. If the log of an in-sync
-// replica ends before it, in the same or an older epoch, the replica has lost records.
-type HighWatermark struct {
-	End   int64
-	Epoch int32
-}
-
 // RestartedPartition is a partition whose in-sync replicas have all restarted since the ISR was written.
 type RestartedPartition struct {
 	Holders   []Replica // in preference order
@@ -71,6 +63,8 @@ type RestartedPartition struct {
 	// Unmeasured is the replica that Kafka's controller would elect among the online in-sync replicas without a known log, nil if there
 	// is none. It leads only if no in-sync replica has an intact log, and only when the election waits for nothing else.
 	Unmeasured *int32
+	// Logs has all that is known of the logs of Holders. If it is empty, only their last records are.
+	Logs election.Logs
 }
 
 // Decision is the result of comparing the logs.
@@ -92,29 +86,36 @@ type Decision struct {
 
 // Decide returns which replica leads, or why none may lead yet. The log of an unfinished copy plays no part in whether one leads.
 func (r RestartedPartition) Decide() Decision {
-	isCopy := func(h Replica) bool { return h.Copy != NoCopy && h.Log != nil }
-	all := r.Holders
-	if !slices.ContainsFunc(all, isCopy) {
-		return r.decide()
+	best, withoutCopies := r.logs().Best()
+	r.Holders = slices.DeleteFunc(slices.Clone(r.Holders), func(h Replica) bool { return h.Copy != NoCopy && h.Log != nil })
+	if best == nil {
+		return r.decide(nil)
 	}
-	r.Holders = slices.DeleteFunc(slices.Clone(all), isCopy)
-	out := r.decide()
-	i := slices.IndexFunc(all, func(h Replica) bool { return h.ID == out.Leader && h.Log != nil })
-	if i < 0 {
-		return out
-	}
-	best := all[i].Log
-	for _, h := range all {
-		if !isCopy(h) || r.hasAbandonedTail(h) || endsLike(*h.Log, *best) && r.hasMissedDeletion(h) || !h.Copy.replaces(*h.Log, *best) {
-			continue
-		}
-		best, out.Leader = h.Log, h.ID
-		out.Why = fmt.Sprintf("%d would lead, and the unfinished copy on %d has more records", all[i].ID, h.ID)
+	out := r.decide(&r.Holders[slices.IndexFunc(r.Holders, func(h Replica) bool { return h.ID == withoutCopies.ID })])
+	if out.Leader == withoutCopies.ID && best.ID != out.Leader {
+		out.Leader, out.Why = best.ID, fmt.Sprintf("%d would lead, and the unfinished copy on %d has more records", out.Leader, best.ID)
 	}
 	return out
 }
 
-func (r RestartedPartition) decide() Decision {
+// logs returns the known logs for the ranking. A log whose last record was committed in its own epoch prevails over the ISR.
+func (r RestartedPartition) logs() (logs election.Logs) {
+	if len(r.Logs.All) > 0 {
+		return r.Logs
+	}
+	for _, h := range r.Holders {
+		if h.Log == nil {
+			continue
+		}
+		logs.All = append(logs.All, election.Measured{ID: h.ID, Log: *h.Log, InSync: h.InSync, Joining: h.Joining, Copy: h.Copy})
+		isCommitted := r.Committed != nil && r.Committed.End >= h.Log.End && KnownEpoch(r.Committed.Epoch) == h.Log.Last
+		logs.Restored = logs.Restored || isCommitted && !h.InSync
+	}
+	logs.Restored = logs.Restored || logs.ShowRestore(r.LeaderEpoch)
+	return logs
+}
+
+func (r RestartedPartition) decide(best *Replica) Decision {
 	out := Decision{Leader: -1}
 	if out.Waits = r.replicaIDs(func(h Replica) bool { return h.Pending }); len(out.Waits) > 0 {
 		out.Why = "its replicas' logs are being measured"
@@ -130,7 +131,6 @@ func (r RestartedPartition) decide() Decision {
 			intact = intact || !r.mayHaveNewDisk(h)
 		}
 	}
-	best := r.bestReplica()
 	retried := r.replicaIDs(func(h Replica) bool { return h.Retried })
 	r.findMissing(&out, best, intact)
 	forgotten := r.replicaIDs(func(h Replica) bool { return h.WrittenOff || h.Forgotten && !slices.Contains(out.MayHaveMissing, h.ID) })
@@ -218,68 +218,6 @@ func (r RestartedPartition) hasLostDisks(damaged []int32) bool {
 	return len(empty) > 0 && (len(damaged) == len(inSync) || len(empty) == len(known))
 }
 
-// bestReplica returns the replica with the best log, or nil if no log is known. No other log is certainly ahead of it. Among the logs of which this is
-// true, the highest log end offset decides, then the earliest start, then an in-sync replica comes first, then a more preferred one.
-//
-// Comparing each log with the best one so far would not do: a log with an unknown last epoch can be taken for better than one log and worse than another,
-// although these two are in the opposite order. Then the result depends on the order of the replicas.
-func (r RestartedPartition) bestReplica() *Replica {
-	var best *Replica
-	counts := func(h Replica) bool { return h.Log != nil && !r.hasAbandonedTail(h) }
-	for i := range r.Holders {
-		h := &r.Holders[i]
-		if !counts(*h) || slices.ContainsFunc(r.Holders, func(o Replica) bool { return counts(o) && Compare(*h.Log, *o.Log) == Behind }) {
-			continue
-		}
-		if best == nil || h.Log.End > best.Log.End || h.Log.End == best.Log.End && h.InSync && !best.InSync {
-			best = h
-		}
-	}
-	// The followers delete the records before their leader's start.
-	for i := range r.Holders {
-		h := &r.Holders[i]
-		if best == nil || !counts(*h) || !endsLike(*h.Log, *best.Log) || r.hasMissedDeletion(*h) {
-			continue
-		}
-		if h.Log.Start < best.Log.Start || h.Log.Start == best.Log.Start && h.InSync && !best.InSync {
-			best = h
-		}
-	}
-	return best
-}
-
-// hasMissedDeletion reports whether a replica outside of the ISR starts before an offset at which an in-sync replica and another one both
-// start. Followers take their start from the leader, so these records were deleted on purpose, as by DeleteRecords. A new copy
-// proves nothing, because it starts where its leader does in any case.
-func (r RestartedPartition) hasMissedDeletion(h Replica) bool {
-	return !h.InSync && slices.ContainsFunc(r.Holders, func(a Replica) bool {
-		return a.InSync && a.Log != nil && a.Log.Start > h.Log.Start && slices.ContainsFunc(r.Holders, func(b Replica) bool {
-			return b.ID != a.ID && !b.Joining && b.Log != nil && b.Log.Start == a.Log.Start
-		})
-	})
-}
-
-// endsLike reports whether a log can replace the best one. If all records of that are deleted, its last epoch is unknown, and only its end
-// has to be kept.
-func endsLike(l, best Log) bool {
-	return Compare(l, best) == Equal || l.End == best.End && best.Start == best.End
-}
-
-// hasAbandonedTail reports whether a replica outside of the ISR ends with records that a later leader has not taken over. An in-sync
-// replica has records of an older epoch at their offsets, and may have committed them. So the newer last epoch does not make this log the
-// better one, unless the high watermark shows that its records were committed.
-func (r RestartedPartition) hasAbandonedTail(h Replica) bool {
-	var c HighWatermark
-	if r.Committed != nil {
-		c = *r.Committed
-	}
-	wasCommitted := c.End >= h.Log.End && c.Epoch >= h.Log.Last.Min
-	isReplaced := h.Log.Last.Max < c.Epoch || h.Log.Last.Max < r.LeaderEpoch && !wasCommitted
-	return !h.InSync && isReplaced && slices.ContainsFunc(r.Holders, func(o Replica) bool {
-		return o.InSync && o.Log != nil && o.Log.End >= h.Log.End && Compare(*o.Log, *h.Log) == Behind
-	})
-}
-
 // hasLostRecords reports whether an in-sync replica has certainly lost committed records. A longer log on another
 // replica is no proof, because its last records may never have been committed.
 func (r RestartedPartition) hasLostRecords(h Replica) bool {
@@ -295,8 +233,7 @@ func (r RestartedPartition) mayHaveNewDisk(h Replica) bool {
 		slices.ContainsFunc(r.Holders, func(o Replica) bool { return o.Log == nil && (o.InSync || !o.Joining) })
 }
 
-// behind reports whether a probably lacks records of b. The last epoch is unknown if all records of a log were
-// deleted.
+// behind reports whether a probably lacks records of b. The last epoch is unknown in a message format before 0.11.
 func behind(a, b Log) bool {
 	o := Compare(a, b)
 	return o == Behind || o == Unknown && a.End < b.End
@@ -322,9 +259,6 @@ func (r RestartedPartition) hasAllCommitted(h *Replica) bool {
 	return r.Committed != nil && h.Log.Reaches(r.Committed)
 }
 
-// Reaches reports whether a log has all records up to a high watermark.
-func (l *Log) Reaches(c *HighWatermark) bool { return l.End >= c.End || l.Last.Min > c.Epoch }
-
 func (r RestartedPartition) awaited(best *Replica) []int32 {
 	if r.TimeUp {
 		return nil
@@ -342,7 +276,7 @@ func (r RestartedPartition) awaited(best *Replica) []int32 {
 
 // hadMoreThan reports whether an offline replica was measured with records that a log lacks. Those of an in-sync one may be the oldest.
 func (h Replica) hadMoreThan(l Log) bool {
-	return h.Had != nil && (behind(l, *h.Had) || h.InSync && endsLike(*h.Had, l) && h.Had.Start < l.Start)
+	return h.Had != nil && (behind(l, *h.Had) || h.InSync && Compare(*h.Had, l) == Equal && h.Had.Start < l.Start)
 }
 
 func (r RestartedPartition) replicaIDs(is func(Replica) bool) (out []int32) {

@@ -122,7 +122,8 @@ func worlds() []rule {
 	for _, p := range append([]string{"planner", "cluster", "isr", "internal/model/job", "controller", "node"}, shell...) {
 		judge.banned["baton/"+p] = "what judges the controller reads the znodes by itself"
 	}
-	return []rule{inside, judge}
+	kafka := rule{[]string{"internal/testkit/replication"}, map[string]string{"baton": "a model that shares Baton's code shares its mistakes"}}
+	return []rule{inside, judge, kafka}
 }
 
 func TestImports(t *testing.T) { checkImports(t, rules()) }

@@ -153,6 +153,11 @@ func (b *broker) measured(l planner.AskedLog) planner.MeasuredLog {
 		log.Last = recovery.KnownEpoch(int32(b.logs[l.ID].recs[log.End-1].epoch))
 	}
 	out.Log, out.Silent = &log, ""
+	for offset, r := range b.logs[l.ID].recs {
+		if l.Epochs && (offset == 0 || int32(r.epoch) != out.History[len(out.History)-1].Epoch) {
+			out.History = append(out.History, recovery.EpochEntry{Epoch: int32(r.epoch), Offset: int64(offset)})
+		}
+	}
 	if h := b.proc.parts[l.ID]; h.epoch >= 0 {
 		out.WasSent, out.Sent = true, h.epoch
 	}

@@ -346,6 +346,13 @@ func measured(w *World) {
 				l.High = w.parseNum(v)
 				return true
 			}
+			if v, ok := strings.CutPrefix(x, "epochs="); ok { // EPOCH@OFFSET,EPOCH@OFFSET
+				for entry := range strings.SplitSeq(v, ",") {
+					e, offset, _ := strings.Cut(entry, "@")
+					l.History = append(l.History, recovery.EpochEntry{Epoch: int32(w.parseNum(e)), Offset: w.parseNum(offset)})
+				}
+				return true
+			}
 			if v, ok := strings.CutPrefix(x, "grown="); ok { // the last end of a log that has grown during the measurement
 				l.GrownTo = w.parseNum(v)
 				return true

@@ -363,6 +363,9 @@ func showAsks(asks []planner.Ask) string {
 		var logs []string
 		for _, l := range a.Logs {
 			text := fmt.Sprintf("%v up to epoch %d", l.ID, l.Epoch)
+			if l.Epochs {
+				text += ", with its epochs"
+			}
 			if l.Leader != nil {
 				text += fmt.Sprintf(", compared with leader %d", l.Leader.ID)
 			}

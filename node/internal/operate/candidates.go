@@ -36,7 +36,7 @@ func (c *Commands) Measure(ctx context.Context, q admin.Question) (admin.Measure
 	if err != nil {
 		return admin.Measurement{}, err
 	}
-	c.histories(ctx, all[0])
+	c.histories(ctx, all, lastEpochsDiffer) // the operator has to see where the logs diverge
 	return c.measurement(all[0], begun), all[0].err
 }
 
@@ -44,6 +44,7 @@ func (c *Commands) Measure(ctx context.Context, q admin.Question) (admin.Measure
 func (c *Commands) MeasureMany(ctx context.Context, questions []admin.Question) (out []admin.Measurement, _ error) {
 	begun := time.Now()
 	all, err := c.measureOffline(ctx, questions)
+	c.histories(ctx, all, recovery.NeedsHistories)
 	for _, b := range all {
 		out = append(out, c.measurement(b, begun))
 	}
@@ -93,10 +94,23 @@ func (c *Commands) measureOffline(ctx context.Context, questions []admin.Questio
 	}
 	for i, logs := range term.LogReader(c.Env, c.Security).Measure(ctx, wanted) {
 		for j, one := range asked[wanted[i].Broker] {
-			one.Log, one.Silent = logs[j].Log, logs[j].Silent
+			one.Log, one.Silent, one.High = logs[j].Log, logs[j].Silent, logs[j].High
 		}
 	}
+	for _, b := range all {
+		b.markInSync()
+	}
 	return all, nil
+}
+
+// markInSync tells the ranking whose logs vouch for their records. No log has the epoch of a state without a leader, unless that state is
+// from a backup of ZooKeeper.
+func (b *offlineLogs) markInSync() {
+	restored := slices.ContainsFunc(b.live, func(c recovery.Candidate) bool { return c.Log != nil && c.Log.Last.Min >= b.p.LeaderEpoch })
+	for i := range b.live {
+		inSync := slices.Contains(b.p.ISR, b.live[i].ID)
+		b.live[i].InSync, b.live[i].Outdated = inSync && !restored, !inSync && b.p.Recovering
+	}
 }
 
 func (b *offlineLogs) findReplicas(doc *snapshot.Document, listener string) {
@@ -200,22 +214,23 @@ func measuredLog(live []recovery.Candidate, c recovery.Candidate, leader *recove
 	return l
 }
 
-// histories reads the leader epochs of the measured logs, if their last epochs differ. Then the end offsets cannot be compared, and the
-// operator has to see where the logs diverge.
-func (c *Commands) histories(ctx context.Context, b *offlineLogs) {
-	live := b.live
-	measured := func(c recovery.Candidate) bool { return c.Log != nil }
-	first := slices.IndexFunc(live, measured)
-	differs := func(c recovery.Candidate) bool { return measured(c) && c.Log.Last != live[first].Log.Last }
-	if first < 0 || !slices.ContainsFunc(live, differs) {
-		return
-	}
+func lastEpochsDiffer(live []recovery.Candidate) bool {
+	first := slices.IndexFunc(live, func(c recovery.Candidate) bool { return c.Log != nil })
+	return slices.ContainsFunc(live, func(c recovery.Candidate) bool { return c.Log != nil && c.Log.Last != live[first].Log.Last })
+}
+
+// histories reads the leader epochs of the measured logs, for the partitions that need them.
+func (c *Commands) histories(ctx context.Context, all []*offlineLogs, needs func([]recovery.Candidate) bool) {
 	var asked []measure.Asked
 	var of []*recovery.Candidate
-	for i := range live {
-		if c := &live[i]; c.Log != nil {
-			asked = append(asked, measure.Asked{Addr: b.addrs[i], ID: b.id, Log: *c.Log})
-			of = append(of, c)
+	for _, b := range all {
+		if !needs(b.live) {
+			continue
+		}
+		for i := range b.live {
+			if one := &b.live[i]; one.Log != nil {
+				asked, of = append(asked, measure.Asked{Addr: b.addrs[i], ID: b.id, Log: *one.Log}), append(of, one)
+			}
 		}
 	}
 	for i, got := range term.LogReader(c.Env, c.Security).Histories(ctx, asked) {

@@ -9,6 +9,7 @@ import (
 	"baton/node/internal/brokers"
 	"baton/node/internal/process"
 	"baton/node/internal/security"
+	"baton/partition"
 	"baton/planner"
 	"baton/sample"
 )
@@ -30,6 +31,7 @@ func LogReader(env process.Env, s *security.Security) measure.Measurer {
 // Measure reads what the machine has to know about the logs of replicas.
 func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.MeasuredLog {
 	var wanted []measure.Wanted
+	withEpochs := map[partition.ID]bool{}
 	var out []planner.MeasuredLog
 	reader := LogReader(x.with.Env, x.with.Security)
 	listener := x.with.Env.Config().InterBrokerListener
@@ -40,7 +42,9 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 		for _, l := range a.Logs {
 			log := measure.Partition{ID: l.ID, Epoch: int32(l.Epoch)}
 			if l.Leader == nil {
-				w.Logs = append(w.Logs, log)
+				if w.Logs = append(w.Logs, log); l.Epochs {
+					withEpochs[l.ID] = true
+				}
 				continue
 			}
 			compared.Logs = append(compared.Logs, log)
@@ -54,12 +58,23 @@ func (x measurer) Measure(ctx context.Context, q planner.Measure) []planner.Meas
 				LeastLost: x.samples.LeastLost(id)})
 		}
 	}
+	var histories []measure.Asked
+	var places []int // of these logs in out
 	for i, logs := range reader.Measure(ctx, wanted) {
 		for j, got := range logs {
+			if id := wanted[i].Logs[j].ID; withEpochs[id] && got.Log != nil {
+				histories, places = append(histories, measure.Asked{Addr: wanted[i].Addr, ID: id, Log: *got.Log}), append(places, len(out))
+			}
 			committed, age := x.samples.LastCommitted(wanted[i].Logs[j].ID)
 			out = append(out, planner.MeasuredLog{Broker: wanted[i].Broker, ID: wanted[i].Logs[j].ID, Log: got.Log, Silent: got.Silent,
 				WasSent: got.WasSent, Sent: epoch.Leader(got.Sent), Newer: epoch.Leader(got.Newer), High: got.High, GrownTo: got.GrownTo,
 				Leads: got.Leads, Committed: committed, CommittedAge: planner.Millis(age.Milliseconds()) + 1})
+		}
+	}
+	for i, got := range reader.Histories(ctx, histories) {
+		l := &out[places[i]]
+		if l.History = got.History; got.Silent != "" {
+			l.Log, l.Silent = nil, "its leader epochs cannot be read: "+got.Silent
 		}
 	}
 	return out

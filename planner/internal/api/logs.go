@@ -58,6 +58,8 @@ type MeasuredLog struct {
 	Newer epoch.Leader
 	// High is the replica's own high watermark. Records below it were committed.
 	High int64
+	// History has the newest leader epochs of the log, if AskedLog.Epochs has asked for them. If they cannot be read, Log is nil.
+	History recovery.History
 	// GrownTo is the last end of a log that has grown during the measurement, as on a busy partition. Then Log is nil.
 	GrownTo int64
 	// Leads: the log has grown, and the broker leads the partition in the epoch Sent. For other logs this is not known.
@@ -90,6 +92,7 @@ type AskedLog struct {
 	ID     partition.ID
 	Epoch  epoch.Leader
 	Leader *cluster.Broker
+	Epochs bool // also read where the log's leader epochs begin, which takes further requests
 }
 
 // Returned is the result of comparing the log of a replica that was in sync before an unclean election.

@@ -103,7 +103,10 @@ type comparison struct {
 	sampledAt api.Millis
 	reason    string // the reason of the last decision
 	// newest is the leader epoch of a replica's last record, if it is above the one in ZooKeeper. The next leader's has to be higher.
-	newest epoch.Leader
+	newest   epoch.Leader
+	restored bool // a log has shown that the ISR is from a backup of ZooKeeper
+	// historiesSince is since when the ranking needs the histories of the logs; never if it does not.
+	historiesSince api.Millis
 }
 
 const (
@@ -178,8 +181,8 @@ func (lc *LogComparisons) ElectByLogs(id partition.ID, p *cluster.Partition, in 
 	}
 	c := lc.work.Of(id).comparison
 	if c == nil {
-		c = &comparison{slot: p.Slot(), paused: true, decideAt: kernel.Never, logs: make([]comparedLog, 0, len(in.Replicas)),
-			acknowledged: make([]acknowledgement, 0, len(in.Replicas))}
+		c = &comparison{slot: p.Slot(), paused: true, decideAt: kernel.Never, historiesSince: kernel.Never,
+			logs: make([]comparedLog, 0, len(in.Replicas)), acknowledged: make([]acknowledgement, 0, len(in.Replicas))}
 		lc.work.Add(id).comparison = c
 		lc.count++
 	}

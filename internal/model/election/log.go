@@ -1,0 +1,86 @@
+package election
+
+import (
+	"cmp"
+	"fmt"
+)
+
+// NoEpoch is the last epoch of a log that never had a record.
+const NoEpoch int32 = -1
+
+// Epochs is a range of possible leader epochs, from Min to Max inclusive.
+type Epochs struct{ Min, Max int32 }
+
+// Known reports whether the range has only one epoch.
+func (e Epochs) Known() bool { return e.Min == e.Max }
+
+// String returns the epoch or the range.
+func (e Epochs) String() string {
+	if e.Known() {
+		return fmt.Sprint(e.Min)
+	}
+	return fmt.Sprintf("%d…%d", e.Min, e.Max)
+}
+
+// Log describes the log of a replica.
+type Log struct {
+	Start, End int64  // log start offset and log end offset
+	Last       Epochs // leader epoch of the last record
+}
+
+// IsEmpty reports whether the log has no record, because it never had one or because all are deleted.
+func (l Log) IsEmpty() bool { return l.Start >= l.End }
+
+// HighWatermark is the last known high watermark of a partition and its leader epoch. If the log of an in-sync
+// replica ends before it, in the same or an older epoch, the replica has lost records.
+type HighWatermark struct {
+	End   int64
+	Epoch int32
+}
+
+// Reaches reports whether a log has all records up to a high watermark.
+func (l *Log) Reaches(c *HighWatermark) bool { return l.End >= c.End || l.Last.Min > c.Epoch }
+
+// EpochEntry is the start offset of a leader epoch in a log, as in Kafka's leader epoch cache.
+type EpochEntry struct {
+	Epoch  int32
+	Offset int64
+}
+
+// History is the newest part of a log's leader epoch history, oldest epoch first. Each epoch ends where the next one
+// starts, and the last one at the log end offset.
+type History []EpochEntry
+
+// Order is the result of comparing two logs.
+type Order int
+
+const (
+	// Unknown: the epoch ranges allow more than one result.
+	Unknown Order = iota
+	// Behind: the log lacks records of the other one, or ends in an older leader epoch.
+	Behind
+	// Equal: the last records are the same.
+	Equal
+	// Ahead: the other log is behind.
+	Ahead
+)
+
+// Compare returns how log a compares to log b in Kafka's order (KIP-966): by the leader epoch of the last record, and then by the end.
+// Brokers delete only committed records, so its end alone orders a log whose records are all deleted.
+func Compare(a, b Log) Order {
+	if a.Last.Known() && a.Last == b.Last || a.IsEmpty() || b.IsEmpty() {
+		return [...]Order{Behind, Equal, Ahead}[cmp.Compare(a.End, b.End)+1]
+	}
+	switch aNeverAhead, bNeverAhead := neverAhead(a, b), neverAhead(b, a); {
+	case aNeverAhead && !bNeverAhead:
+		return Behind
+	case bNeverAhead && !aNeverAhead:
+		return Ahead
+	}
+	return Unknown
+}
+
+// neverAhead reports whether a is not ahead of b for any epochs in their ranges.
+func neverAhead(a, b Log) bool {
+	return a.Last.Max < b.Last.Min || a.Last.Max == b.Last.Min && a.End <= b.End
+}
