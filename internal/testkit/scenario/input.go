@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 
@@ -147,6 +148,8 @@ func (w *World) parseState(f []string) planner.StateRead {
 		case "bad":
 			s.Bad = strings.Join(f[i+2:], " ")
 			return s
+		case "recovering":
+			s.State.Recovery = isr.Recovering
 		case "lost":
 			s.State.LostRecords = true
 		case "leader":
