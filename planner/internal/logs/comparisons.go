@@ -161,25 +161,29 @@ func (lc *LogComparisons) ElectByLogs(id partition.ID, p *cluster.Partition, in 
 	if lc.disabled {
 		return lc.acceptLoss(p, in)
 	}
-	// If it was offline at the claim, its replicas may have restarted before.
-	if _, before := lc.env.Leaderless.offlineAtClaim(id); !p.State.LostRecords && !before {
-		b, known := lc.runningReplica(p, in)
-		if !known {
-			lc.checking.Add(p.Slot())
-			return kernel.NextState{}
-		}
-		lc.checking.Remove(p.Slot())
-		if b != isr.NoLeader {
-			lc.forgetComparison(id)
-			return lc.leadByLogs(in, b, partition.OfflineElection)
-		}
-		if p.State.Leader != isr.NoLeader {
-			next := in.Current
-			next.Leader, next.LeaderEpoch = isr.NoLeader, next.LeaderEpoch+1
-			return kernel.NextState{Next: next, Why: partition.Leaderless, Settled: true}
-		}
-	}
 	c := lc.work.Of(id).comparison
+	if c != nil {
+		in.Current.LeaderEpoch = max(in.Current.LeaderEpoch, c.newest)
+	}
+	running, askedUntil := lc.runningReplica(id, p, in)
+	if running == isr.NoLeader && askedUntil != kernel.Never {
+		lc.checking.Add(p.Slot())
+		lc.nextCheck = min(lc.nextCheck, askedUntil)
+		return kernel.NextState{}
+	}
+	lc.checking.Remove(p.Slot())
+	if running != isr.NoLeader {
+		out := lc.leadWithEqualLogs(id, p, in, c, running)
+		if c != nil {
+			c.decideAt, c.uncompared, c.accepted, c.reason, out.Above = kernel.Never, nil, false, "its process has not ended", c.newest
+		}
+		return out
+	}
+	if p.State.Leader != isr.NoLeader {
+		next := p.State.LeaderAndISR
+		next.Leader, next.LeaderEpoch = isr.NoLeader, next.LeaderEpoch+1
+		return kernel.NextState{Next: next, Why: partition.Leaderless, Settled: true}
+	}
 	if c == nil {
 		c = &comparison{slot: p.Slot(), paused: true, decideAt: kernel.Never, historiesSince: kernel.Never,
 			logs: make([]comparedLog, 0, len(in.Replicas)), acknowledged: make([]acknowledgement, 0, len(in.Replicas))}
@@ -193,7 +197,6 @@ func (lc *LogComparisons) ElectByLogs(id partition.ID, p *cluster.Partition, in 
 	if in.AllowUnclean || lc.ReplacesForgotten(id, p) {
 		c.copies = nil // an operator has asked for this election
 	}
-	in.Current.LeaderEpoch = max(in.Current.LeaderEpoch, c.newest)
 	out := lc.decideByLogs(id, p, in, c)
 	out.Above = c.newest
 	return out
