@@ -114,7 +114,7 @@ An [invalid znode](../troubleshooting.md#invalid-znodes) of Kafka has this effec
 | ~/controller~, ~/controller_epoch~, ~/migration~ | no Baton claims the role. `+
 		`An active one continues, unless ~/controller_epoch~ is unreadable |
 | ~/brokers/ids/*~ | the broker stays as it was. `+
-		`If Baton has never read it, the broker keeps its leaders and ISRs and gets nothing new |
+		`If Baton has never read it, the broker keeps its leaders, leaves an ISR at the next election, and gets nothing new |
 | ~/brokers/topics/*~ | the topic stays as it was, and is not deleted. If Baton has never read it, it gets no leaders |
 | a partition's ~state~ | Baton does not change the partition, and elects no leader. The topic can be deleted |
 | ~/config/topics/*~ | no unclean election for the topic, and no new topic with this name |

@@ -22,7 +22,7 @@ const (
 	// Offline: the broker is not registered, or the replica is on a failed log directory.
 	Offline
 	// Unreadable: the broker is registered, but its registration has never been readable. It keeps its leaderships
-	// and ISR memberships because it is online, and gets no new ones because its state is unknown.
+	// and ISR memberships because it is online, and gets no new ones because it may have restarted.
 	Unreadable
 )
 
@@ -92,17 +92,17 @@ type Input struct {
 //
 // Elect never returns an empty ISR. If no in-sync replica is available, the ISR stays as it is.
 func Elect(in Input) (isr.LeaderAndISR, Strategy) {
-	suspect := in.Suspect
 	in, keepsSuspects := in.resolveSuspects()
 	cur := in.Current
 	leader := Offline
 	if cur.Leader != isr.NoLeader && cur.ISR.Has(cur.Leader) {
 		leader = in.Standing(cur.Leader)
 	}
-	if keepsSuspects && leader == Unreadable && suspect(cur.Leader) {
+	if leader == Unreadable {
+		// It cannot be sent a new state, and it may have restarted. A new state would hide that, and could leave it alone in the ISR.
 		return cur, Keep
 	}
-	if leader == Alive || leader == Unreadable {
+	if leader == Alive {
 		return changeOrKeep(cur, cur.Leader, cur.ISR.Filter(remainsInISR(in, cur.Leader)), Shrink)
 	}
 	if id, ok := firstInISR(in, Alive); ok {

@@ -105,7 +105,10 @@ func brokenElectRules(w *testCase, cur, got isr.LeaderAndISR, why Strategy) (bro
 	must(got.PartitionEpoch == cur.PartitionEpoch, "the partition epoch changed")
 	must(why == Unclean || got.ISR.SubsetOf(cur.ISR), "a clean election adds to the ISR")
 	must(!has || w.statuses[cur.Leader] != Alive || got.Leader == cur.Leader, "a live leader lost leadership")
-	must(!has || w.statuses[cur.Leader] != Unreadable || got.Leader == cur.Leader, "a leader with an unreadable registration lost leadership")
+	if has && w.statuses[cur.Leader] == Unreadable {
+		must(why == Keep, "a new state hides that a leader with an unreadable registration may have restarted")
+		return broken
+	}
 	must(got.Leader == isr.NoLeader || w.statuses[got.Leader] != Offline, "the leader is offline")
 	must(got.Leader == isr.NoLeader || got.Leader == cur.Leader || w.statuses[got.Leader] != Unreadable, "the new leader has an unreadable registration")
 	for _, id := range cur.ISR {
