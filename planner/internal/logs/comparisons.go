@@ -123,12 +123,8 @@ func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input,
 		return true
 	}
 	replicas := max(len(in.Replicas), len(p.Assignment.Replicas)) // those that a reassignment removes may still have their logs
-	if lc.disabled || replicas < 2 || lc.env.Settings.LogComparisonWait == 0 || why == partition.Keep || next.Leader == isr.NoLeader {
+	if lc.disabled || replicas < 2 || lc.env.Settings.LogComparisonWait == 0 {
 		return false
-	}
-	// The leader stays, or the new one has not restarted; a leader that shuts down may stay although it has restarted.
-	if why != partition.OfflineElection {
-		return next.Leader == p.State.Leader && lc.env.Image.ShuttingDown(next.Leader) && lc.env.Image.Restarted(p, next.Leader)
 	}
 	return ElectsByLogs(replicas, p.State.Leader, next.Leader, why, lc.env.Image.Restarted(p, next.Leader))
 }
