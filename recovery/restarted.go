@@ -65,6 +65,8 @@ type RestartedPartition struct {
 	Unmeasured *int32
 	// Logs has all that is known of the logs of Holders. If it is empty, only their last records are.
 	Logs election.Logs
+	// SettingsUnread: MinISR and Accepted are not known yet.
+	SettingsUnread bool
 }
 
 // Decision is the result of comparing the logs.
@@ -82,6 +84,9 @@ type Decision struct {
 	// LossAccepted: one of these replicas is written off.
 	LossAccepted bool
 	Why          string
+	// NeedsSettings: the topic's settings decide. Long: the wait does not end with NothingLost. Accepted: Accepted has ended a wait.
+	// NeedsOperator: no end of a wait leads to an election.
+	NeedsSettings, Long, Accepted, NeedsOperator bool
 }
 
 // Decide returns which replica leads, or why none may lead yet. The log of an unfinished copy plays no part in whether one leads.
@@ -133,39 +138,53 @@ func (r RestartedPartition) decide(best *Replica) Decision {
 	}
 	retried := r.replicaIDs(func(h Replica) bool { return h.Retried })
 	r.findMissing(&out, best, intact)
-	forgotten := r.replicaIDs(func(h Replica) bool { return h.WrittenOff || h.Forgotten && !slices.Contains(out.MayHaveMissing, h.ID) })
 	missing := r.replicaIDs(func(h Replica) bool { return h.Log == nil && !h.WrittenOff })
-	mayReturn := r.replicaIDs(func(h Replica) bool { return h.Log == nil && !h.Failed && !h.WrittenOff })
-	switch awaited := slices.DeleteFunc(r.awaited(best), func(id int32) bool { return slices.Contains(forgotten, id) }); {
-	case !intact && r.Unmeasured != nil && (r.Accepted || len(awaited)+len(retried) == 0):
-		out.Leader, out.Why = *r.Unmeasured, "its log cannot be measured, so it leads as under Kafka's controller"
-	case r.Accepted && best != nil:
-		out.Leader, out.Why = best.ID, "unclean elections are allowed, and no live replica has more records"
-	case len(retried) > 0:
-		out.Waits, out.Why = slices.Concat(retried, awaited), fmt.Sprintf("no log of %s could be measured yet", phrase.IDs(retried))
-	case best == nil:
-		out.Waits, out.Why = awaited, "no replica's log is known"
-	case len(awaited) > 0:
-		out.Waits, out.Why = awaited, fmt.Sprintf("%s may come back with more records", phrase.IDs(awaited))
-	case intact:
+	doubt := best != nil && !intact && r.Unmeasured == nil && !r.isrIsWrittenOff()
+	long := r.replicaIDs(func(h Replica) bool {
+		return h.Log == nil && !h.WrittenOff && best != nil && (doubt && (!h.Failed || len(out.Damaged) == 0) ||
+			h.hadMoreThan(*best.Log) && (!h.Forgotten || slices.Contains(out.MayHaveMissing, h.ID)))
+	})
+	awaited := r.replicaIDs(func(h Replica) bool {
+		short := h.Log == nil && !h.WrittenOff && !h.Forgotten && !r.NothingLost &&
+			(best == nil && (h.Awaited || h.Had != nil) || best != nil && h.Awaited && (h.Limit == nil || !best.Log.Reaches(h.Limit)))
+		return !h.Retried && !r.TimeUp && (short || slices.Contains(long, h.ID))
+	})
+	waits := slices.Concat(retried, awaited)
+	enoughCopies := doubt && len(r.mayHaveLostRecords(best)) < r.MinISR
+	out.Long = len(long) > 0
+	out.NeedsOperator = doubt && !enoughCopies && len(out.Damaged) > 0 && r.hasLostDisks(out.Damaged) &&
+		(!best.InSync && !out.LossAccepted || len(missing) > 0)
+	switch {
+	case intact && len(waits) == 0:
 		out.Leader, out.Why = best.ID, "no other replica has more records"
-	case r.isrIsWrittenOff():
+	case r.SettingsUnread && (len(waits) > 0 || doubt && len(out.Damaged) > 0):
+		out.NeedsSettings = true
+	case !intact && r.Unmeasured != nil && (r.Accepted || len(waits) == 0):
+		out.Leader, out.Why, out.Accepted = *r.Unmeasured, "its log cannot be measured, so it leads as under Kafka's controller", len(waits) > 0
+	case r.Accepted && best != nil && (len(waits) > 0 || out.NeedsOperator):
+		out.Leader, out.Why, out.Accepted = best.ID, "unclean elections are allowed, and no live replica has more records", true
+	case len(retried) > 0:
+		out.Waits, out.Why = waits, fmt.Sprintf("no log of %s could be measured yet", phrase.IDs(retried))
+	case best == nil:
+		out.Waits, out.Why = waits, "no replica's log is known"
+	case len(waits) > 0 && doubt && len(out.Damaged) > 0:
+		out.Waits, out.Why = waits, fmt.Sprintf("in-sync replicas have lost records, and %s may have them", phrase.IDs(waits))
+	case len(waits) > 0 && doubt && slices.ContainsFunc(r.Holders, func(h Replica) bool { return h.InSync && h.Log != nil }):
+		out.Waits, out.Why = waits, fmt.Sprintf("the in-sync replicas may be on new disks, and %s may have their records", phrase.IDs(waits))
+	case len(waits) > 0:
+		out.Waits, out.Why = waits, fmt.Sprintf("%s may come back with more records", phrase.IDs(waits))
+	case out.NeedsOperator:
+		out.Why = r.whyNoLeader(best, missing, out.Damaged)
+	case !doubt:
 		out.Leader, out.Why = best.ID, "controller forget-broker"
-	case len(missing) > 0 && !r.TimeUp && len(out.Damaged) == 0:
-		out.Waits = missing
-		out.Why = fmt.Sprintf("the in-sync replicas may be on new disks, and %s may have their records", phrase.IDs(missing))
-	case len(mayReturn) > 0 && !r.TimeUp:
-		out.Waits, out.Why = mayReturn, fmt.Sprintf("in-sync replicas have lost records, and %s may have them", phrase.IDs(mayReturn))
-	case len(r.mayHaveLostRecords(best)) < r.MinISR:
+	case enoughCopies:
 		out.Leader = best.ID
-		out.Why = fmt.Sprintf("%s lost records or cannot be compared, but each acknowledged record was on at least %d replicas", phrase.IDs(r.mayHaveLostRecords(best)), r.MinISR)
+		out.Why = fmt.Sprintf("%s lost records or cannot be compared, but each acknowledged record was on at least %d replicas",
+			phrase.IDs(r.mayHaveLostRecords(best)), r.MinISR)
 	case len(out.Damaged) == 0:
 		out.Leader, out.Why = best.ID, "no log proves a loss, and no live replica has more records"
-	case !r.hasLostDisks(out.Damaged), (best.InSync || out.LossAccepted) && len(missing) == 0:
-		// A power failure has destroyed the records, so waiting for another disk is no use.
+	default: // a power failure has destroyed the records, so waiting for another disk is no use
 		out.Leader, out.Why = best.ID, "records are lost, but no live replica has more"
-	default:
-		out.Why = r.whyNoLeader(best, missing, out.Damaged)
 	}
 	return out
 }
@@ -257,21 +276,6 @@ func (r RestartedPartition) mayHaveLostRecords(best *Replica) []int32 {
 // hasAllCommitted reports whether a replica has all records up to the last known high watermark.
 func (r RestartedPartition) hasAllCommitted(h *Replica) bool {
 	return r.Committed != nil && h.Log.Reaches(r.Committed)
-}
-
-func (r RestartedPartition) awaited(best *Replica) []int32 {
-	if r.TimeUp {
-		return nil
-	}
-	return r.replicaIDs(func(h Replica) bool {
-		switch {
-		case h.Log != nil:
-			return false
-		case best == nil:
-			return (h.Awaited || h.Had != nil) && !r.NothingLost
-		}
-		return h.Awaited && !r.NothingLost && (h.Limit == nil || !best.Log.Reaches(h.Limit)) || h.hadMoreThan(*best.Log)
-	})
 }
 
 // hadMoreThan reports whether an offline replica was measured with records that a log lacks. Those of an in-sync one may be the oldest.
