@@ -45,9 +45,26 @@ type State struct {
 	// LostRecords: the partition is offline and every in-sync replica has lost records, so none of them may lead. The
 	// state znode then has an empty ISR, from which Kafka's own controller elects no leader either.
 	LostRecords bool
+	// Damaged is nil unless the partition is offline and some of its in-sync replicas have lost a part of their records. Most of them have
+	// left the ISR, so that Kafka's own controller elects an intact one. They can still lead if no such replica returns.
+	Damaged *isr.Set
+}
+
+// DamagedReplicas returns the members of Damaged.
+func (s *State) DamagedReplicas() isr.Set {
+	if s.Damaged == nil {
+		return nil
+	}
+	return *s.Damaged
+}
+
+// WasInSync reports whether a replica is in the ISR, or has left it only because it has lost records while the partition was offline.
+func (s *State) WasInSync(broker int32) bool {
+	return s.ISR.Has(broker) || s.DamagedReplicas().Has(broker)
 }
 
 // SameZnode compares everything in the znode. The PartitionEpoch is the znode's version and is not compared.
 func (s State) SameZnode(o State) bool {
-	return s.ControllerEpoch == o.ControllerEpoch && s.LostRecords == o.LostRecords && s.SameContent(o.LeaderAndISR)
+	return s.ControllerEpoch == o.ControllerEpoch && s.LostRecords == o.LostRecords && s.SameContent(o.LeaderAndISR) &&
+		s.DamagedReplicas().Equal(o.DamagedReplicas())
 }

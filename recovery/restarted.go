@@ -21,6 +21,8 @@ type Replica struct {
 	ID     int32
 	InSync bool // in the last ISR that a leader wrote
 	Log    *Log // nil if not measured
+	// Damaged: an earlier comparison has proved that this log has lost records.
+	Damaged bool
 	// Had is the last measured log of a replica that is offline now.
 	Had *Log
 	// Joining: a reassignment is adding the replica, so it may never have had all records.
@@ -241,7 +243,7 @@ func (r RestartedPartition) hasLostDisks(damaged []int32) bool {
 // replica is no proof, because its last records may never have been committed.
 func (r RestartedPartition) hasLostRecords(h Replica) bool {
 	c := r.Committed
-	return c != nil && !h.Log.Reaches(c) || r.LostRecords && h.Log.End == 0
+	return c != nil && !h.Log.Reaches(c) || r.LostRecords && h.Log.End == 0 || h.Damaged
 }
 
 // mayHaveNewDisk reports whether an in-sync replica may have a new disk and neither a high watermark nor the other

@@ -14,7 +14,7 @@ import (
 // encodeState returns the content of a state znode; the PartitionEpoch is not part of it.
 func encodeState(state partition.State) []byte { return appendState(make([]byte, 0, 96), state) }
 
-// appendState writes the layout that parseStateFast reads, unless records are lost: see lastISR.
+// appendState writes the layout that parseStateFast reads, unless records are lost: see ownReplicas.
 func appendState(b []byte, state partition.State) []byte {
 	b = append(b, `{"controller_epoch":`...)
 	b = strconv.AppendInt(b, int64(state.ControllerEpoch), 10)
@@ -22,16 +22,23 @@ func appendState(b []byte, state partition.State) []byte {
 	b = strconv.AppendInt(b, int64(state.Leader), 10)
 	b = append(b, `,"version":1,"leader_epoch":`...)
 	b = strconv.AppendInt(b, int64(state.LeaderEpoch), 10)
+	inSync := state.ISR
 	if state.LostRecords {
-		b = appendIDs(append(b, `,"isr":[],"baton":{"isr":`...), state.ISR)
-		return append(b, "}}"...)
+		inSync = nil
 	}
-	b = appendIDs(append(b, `,"isr":`...), state.ISR)
+	b = appendIDs(append(b, `,"isr":`...), inSync)
 	// Brokers before 3.2 do not know the key, so it is written only if it is not the default.
 	if state.Recovery == isr.Recovering {
 		b = append(b, `,"leader_recovery_state":1`...)
 	}
-	return append(b, '}')
+	if !state.LostRecords && state.Damaged == nil {
+		return append(b, '}')
+	}
+	b = appendIDs(append(b, `,"baton":{"isr":`...), state.ISR)
+	if state.Damaged != nil {
+		b = appendIDs(append(b, `,"damaged":`...), *state.Damaged)
+	}
+	return append(b, "}}"...)
 }
 
 func appendIDs(b []byte, ids []int32) []byte {
@@ -45,9 +52,9 @@ func appendIDs(b []byte, ids []int32) []byte {
 	return append(b, ']')
 }
 
-// lastISR returns the in-sync replicas of a partition whose ISR is empty because all of them have lost records. Kafka's own
-// controller ignores the key and elects no replica. Nil if the state does not have the key.
-func lastISR(d *decoder) isr.Set {
+// ownReplicas returns a list below Baton's own key, which Kafka's controller ignores; nil if the state does not have it. "isr" has the
+// in-sync replicas of a partition whose ISR is empty because all of them have lost records. "damaged" is partition.State.Damaged.
+func ownReplicas(d *decoder, key string) isr.Set {
 	raw, ok := d.object["baton"]
 	if !ok {
 		return nil
@@ -56,10 +63,10 @@ func lastISR(d *decoder) isr.Set {
 	if own.err != nil {
 		d.fail(fmt.Errorf("key \"baton\": %w", own.err))
 	}
-	if raw, ok = own.object["isr"]; !ok {
+	if raw, ok = own.object[key]; !ok {
 		return nil
 	}
-	return d.ids(raw, `"isr" of "baton"`)
+	return d.ids(raw, fmt.Sprintf(`%q of "baton"`, key))
 }
 
 // decodeState decodes a state znode. It has a fast path for the format that Kafka and Baton write.
@@ -80,7 +87,13 @@ func parseState(data []byte, version int32) (partition.State, error) {
 	recovery := isr.Recovery(optional[int8](d, "leader_recovery_state", "0 or 1", 0))
 	lost := len(set) == 0 && leader == isr.NoLeader
 	if lost {
-		set = lastISR(d)
+		set = ownReplicas(d, "isr")
+	}
+	var damaged *isr.Set
+	if leader == isr.NoLeader {
+		if ids := ownReplicas(d, "damaged"); len(ids) > 0 {
+			damaged = &ids
+		}
 	}
 	d.expect(len(set) > 0, "an ISR with at least one id, found %s", excerpt(raw))
 	d.expect(leader >= isr.NoLeader, "a leader of -1 and more, found %d", leader)
@@ -92,7 +105,7 @@ func parseState(data []byte, version int32) (partition.State, error) {
 	return decoded(d, partition.State{
 		LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: epoch.Leader(leaderEpoch), ISR: set, Recovery: recovery,
 			PartitionEpoch: epoch.Partition(version)},
-		ControllerEpoch: epoch.Controller(controllerEpoch), LostRecords: lost,
+		ControllerEpoch: epoch.Controller(controllerEpoch), LostRecords: lost, Damaged: damaged,
 	})
 }
 

@@ -79,7 +79,7 @@ func (s *Session) encodeEntry(ops []jute.MultiOp) []byte {
 
 // isOrdinary reports whether an entry can say all about a state.
 func isOrdinary(s *partition.State) bool {
-	return !s.LostRecords && s.Recovery == isr.Recovered && len(s.ISR) > 0 && s.ISR.Distinct() &&
+	return !s.LostRecords && s.Damaged == nil && s.Recovery == isr.Recovered && len(s.ISR) > 0 && s.ISR.Distinct() &&
 		(s.Leader == isr.NoLeader || s.ISR.Has(s.Leader)) && s.LeaderEpoch < math.MaxInt32 && s.PartitionEpoch >= 0
 }
 

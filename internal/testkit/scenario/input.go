@@ -148,6 +148,8 @@ func (w *World) parseState(f []string) planner.StateRead {
 		case "bad":
 			s.Bad = strings.Join(f[i+2:], " ")
 			return s
+		case "damaged":
+			s.State.Damaged = new(isr.Set(w.list(v)))
 		case "recovering":
 			s.State.Recovery = isr.Recovering
 		case "lost":

@@ -403,6 +403,9 @@ func showState(s partition.State, version bool) string {
 	if s.LostRecords {
 		text += " lost records"
 	}
+	if s.Damaged != nil {
+		text += fmt.Sprintf(" damaged %v", []int32(*s.Damaged))
+	}
 	if version {
 		text += fmt.Sprintf(" version %d by %d", s.PartitionEpoch, s.ControllerEpoch)
 	}

@@ -33,6 +33,9 @@ func (ctx *Context) NewChange(id partition.ID, p *cluster.Partition, why partiti
 	c := ctx.DecisionRecord.newChange()
 	c.Slot, c.RegistrationCount = p.Slot(), ctx.Image.RegistrationCount()
 	c.ID, c.Strategy, c.From, c.To = id, why, p.State, partition.State{LeaderAndISR: next, ControllerEpoch: ctx.Fence.Epoch}
+	if next.Leader == isr.NoLeader {
+		c.To.Damaged = p.State.Damaged
+	}
 	return c
 }
 
@@ -87,6 +90,7 @@ type NextState struct {
 	Next        isr.LeaderAndISR
 	Why         partition.Strategy // the strategy that leads to Next; Keep if the state stays as it is
 	Lost        bool               // the ISR has lost records
+	Damaged     isr.Set            // if it is not empty, it replaces partition.State.Damaged
 	Settled     bool
 	UncleanRule string        // whether a replica outside the ISR may lead, and which setting says so
 	Request     ChangeRequest // the requested election that it belongs to, or nil

@@ -119,7 +119,7 @@ const (
 
 // ComparesLogs reports whether the pending election would choose a replica that may have lost records in a restart.
 func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input, next isr.LeaderAndISR, why partition.Strategy) bool {
-	if p.State.LostRecords {
+	if p.State.LostRecords || lc.HasDamagedOnline(p) {
 		return true
 	}
 	replicas := max(len(in.Replicas), len(p.Assignment.Replicas)) // those that a reassignment removes may still have their logs
@@ -127,6 +127,11 @@ func (lc *LogComparisons) ComparesLogs(p *cluster.Partition, in partition.Input,
 		return false
 	}
 	return ElectsByLogs(replicas, p.State.Leader, next.Leader, why, lc.env.Image.Restarted(p, next.Leader))
+}
+
+// HasDamagedOnline reports whether a replica is online that was in sync, and has lost a part of its records.
+func (lc *LogComparisons) HasDamagedOnline(p *cluster.Partition) bool {
+	return !lc.disabled && p.State.DamagedReplicas().Any(func(b int32) bool { return p.IsVisibleOn(b) && lc.isOnline(p, b) })
 }
 
 // isOnline reports whether a replica can be measured and elected. A suspect counts as offline.

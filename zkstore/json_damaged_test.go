@@ -1,0 +1,28 @@
+package zkstore
+
+import (
+	"testing"
+
+	"baton/isr"
+	"baton/partition"
+)
+
+// Kafka's controller reads only "isr", which has neither the damaged replicas nor, after a loss on all of them, any other.
+func TestStatesWithLostRecords(t *testing.T) {
+	offline := isr.LeaderAndISR{Leader: isr.NoLeader, LeaderEpoch: 6, ISR: isr.Set{2, 3}}
+	recovering := offline
+	recovering.Recovery = isr.Recovering
+	const head = `{"controller_epoch":0,"leader":-1,"version":1,"leader_epoch":6,`
+	for want, state := range map[string]partition.State{
+		head + `"isr":[],"baton":{"isr":[2,3]}}`:                           {LeaderAndISR: offline, LostRecords: true},
+		head + `"isr":[],"leader_recovery_state":1,"baton":{"isr":[2,3]}}`: {LeaderAndISR: recovering, LostRecords: true},
+		head + `"isr":[2,3],"baton":{"isr":[2,3],"damaged":[1]}}`:          {LeaderAndISR: offline, Damaged: &isr.Set{1}},
+	} {
+		if got := string(encodeState(state)); got != want {
+			t.Errorf("wrote %s, want %s", got, want)
+		}
+		if got, err := decodeState([]byte(want), 0); err != nil || !got.SameZnode(state) {
+			t.Errorf("%s: read %+v, %v", want, got, err)
+		}
+	}
+}
