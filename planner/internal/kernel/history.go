@@ -72,6 +72,10 @@ type History struct {
 	savedAt api.Millis   // when the last write was sent
 	due     []api.Millis // the times at which the history is written, sorted and without duplicates
 	saving  bool
+	urgent  bool // the next write does not wait for a tick
+
+	// FirstFailure returns the earliest time at which a replicated partition that is offline may have lost its leader, never if there is none.
+	FirstFailure func() api.Millis
 }
 
 func (bh *History) Reset(ctx *Context) {
@@ -82,6 +86,7 @@ func (bh *History) Reset(ctx *Context) {
 		connected:      map[int32]epoch.Broker{},
 		unknown:        map[int32]bool{},
 		everRegistered: map[int32]bool{},
+		FirstFailure:   func() api.Millis { return Never },
 		seenAt:         ctx.Now - LongAgo,
 		savedAt:        ctx.Now - LongAgo,
 		comparisons:    comparisonHistory{brokers: map[int32]BrokerProgress{}},
@@ -225,9 +230,8 @@ func (bh *History) BrokerRegistered(broker int32) {
 		bh.addAbsence(broker, absence{bh.ctx.Now, bh.ctx.Now})
 	}
 	if bh.recorded {
-		bh.saveAt(bh.ctx.Now)
 		bh.saveAt(bh.ctx.Now + recordAfter)
-		bh.Tick()
+		bh.saveNow()
 	}
 }
 
@@ -256,13 +260,20 @@ func (bh *History) saveAt(at api.Millis) {
 	}
 }
 
+// saveNow has the history written in this step, or as soon as the write in flight has ended.
+func (bh *History) saveNow() {
+	bh.saveAt(bh.ctx.Now)
+	bh.urgent = true
+	bh.Tick()
+}
+
 // Tick writes the history when it is due.
 func (bh *History) Tick() {
 	if bh.saving || len(bh.due) == 0 || bh.ctx.Now < bh.due[0] {
 		return
 	}
 	bh.due = slices.DeleteFunc(bh.due, func(at api.Millis) bool { return at <= bh.ctx.Now })
-	bh.saving, bh.savedAt = true, bh.ctx.Now
+	bh.saving, bh.urgent, bh.savedAt = true, false, bh.ctx.Now
 	h := bh.current()
 	bh.ctx.Write(api.SaveBrokerHistory{BrokerHistory: h}, func(r api.Result) {
 		if h.LossFor > 0 { // also after a failure: a znode that cannot be written must not keep damaged replicas in the ISR
@@ -273,7 +284,9 @@ func (bh *History) Tick() {
 			bh.saveAt(bh.ctx.Now + RetrySaveAfter)
 			return
 		}
-		bh.recorded = true
+		if bh.recorded = true; bh.urgent {
+			bh.Tick()
+		}
 	})
 }
 
@@ -283,6 +296,7 @@ func (bh *History) current() api.BrokerHistory {
 	if bh.ctx.Now < bh.ctx.ClaimedAt+recordAfter { // brokers may still be registered that have failed before the claim
 		h.Seen = bh.ctx.Now - bh.seenAt
 	}
+	h.Seen = max(h.Seen, bh.ctx.Now-min(bh.FirstFailure(), bh.ctx.Now))
 	bh.addComparisons(&h)
 	bh.addIncomplete(&h)
 	bh.addOfflineHosts()
@@ -305,6 +319,9 @@ func (bh *History) current() api.BrokerHistory {
 	return h
 }
 
+// SeenAt returns when the previous active Baton saw the cluster last. No partition that was offline at the claim lost its leader earlier.
+func (bh *History) SeenAt() api.Millis { return bh.seenAt }
+
 // FailedAt returns the earliest time at which the leader may have failed that a partition loses now. Unless the leader was seen alive under
 // this claim, that can be long ago: the power may have been off, and registrations from before may still exist.
 func (bh *History) FailedAt(p *cluster.Partition, leader int32) api.Millis {
@@ -315,15 +332,16 @@ func (bh *History) FailedAt(p *cluster.Partition, leader int32) api.Millis {
 }
 
 // CaughtUpUntil returns the latest time at which a replica outside of the ISR may have had all records, if its partition has been offline
-// since a time. A replica may have been about to join the ISR if its broker had registered after the last ISR change.
-func (bh *History) CaughtUpUntil(p *cluster.Partition, broker int32, offlineSince api.Millis) api.Millis {
+// since a time between offlineSince and latest. A replica may have been about to join the ISR if its broker had registered after the last
+// ISR change.
+func (bh *History) CaughtUpUntil(p *cluster.Partition, broker int32, offlineSince, latest api.Millis) api.Millis {
 	changed := p.ISRSince
 	if at, ok := bh.outOfSync[broker][p.Slot()]; ok {
 		changed = at
 	}
 	until := api.Millis(changed+1) * 1000
 	all := bh.absences[broker]
-	if len(all) > 0 && offlineSince == bh.seenAt && bh.seenAt < all[0].until && all[0].until < bh.ctx.ClaimedAt {
+	if len(all) > 0 && offlineSince == bh.seenAt && bh.seenAt < all[0].until && all[0].until < min(bh.ctx.ClaimedAt, latest) {
 		return max(until, all[0].until) // the leader may have failed at any time before the claim, also after this registration
 	}
 	for len(all) > 0 && all[len(all)-1].from > offlineSince {

@@ -9,7 +9,11 @@ import (
 
 // A failover must neither begin the waits of log comparisons again nor cut them short. So while partitions wait, /baton/brokers also has
 // whether a log has lost records, and how far each broker has come. A broker opens all its logs at once, so its times are good enough for
-// each of its partitions.
+// each of its partitions. They are the latest ones of any of these, so the next Baton may wait longer, but never less.
+//
+// The record has neither the samples of high watermarks nor the measured logs. With those, the predecessor could have found a loss in the
+// log of a broker that returns later, or could have known that a broker which has failed again has more records. So if either happens, a
+// Baton that has inherited a wait doubts it: the inherited partitions wait as long as after a loss.
 
 // BrokerProgress is a ComparedBroker as the machine keeps it. A time is never if it has not come.
 type BrokerProgress struct {
@@ -27,6 +31,8 @@ type comparisonHistory struct {
 	changed     bool                     // something has changed since the history was last written
 	lossUntil   api.Millis               // until when elections take the long wait
 	lossUnsaved bool                     // ZooKeeper does not have any loss yet
+	inherited   bool                     // partitions were waiting when the previous active Baton ended
+	doubtUntil  api.Millis               // until when an inherited wait is in doubt, here or for the next Baton; 0: there is no doubt
 }
 
 // loadComparisons handles what was recorded at a time.
@@ -35,6 +41,10 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 	if h.LossFor > 0 {
 		ch.lossUntil = at + min(h.LossFor, bh.ctx.Settings.LogComparisonWait)
 	}
+	if h.DoubtFor > 0 {
+		ch.doubtUntil = at + min(h.DoubtFor, bh.ctx.Settings.LogComparisonWait)
+	}
+	ch.inherited = bh.ctx.Now < max(ch.lossUntil, ch.doubtUntil)
 	since := func(ago api.Millis) api.Millis {
 		if ago < 0 {
 			return Never
@@ -43,17 +53,37 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 	}
 	ch.beforeClaim = map[int32]BrokerProgress{}
 	for _, c := range h.Compared {
+		p := BrokerProgress{since(c.Awaited), since(c.Acknowledged), since(c.Known), c.Failed, c.HasRecords}
+		begun := p.Known
+		if begun == Never {
+			begun = p.Acknowledged
+		}
+		mayGoOn := begun != Never && bh.ctx.Now < begun+bh.ctx.Settings.LogComparisonWait
+		ch.inherited = ch.inherited || mayGoOn
 		if b := bh.ctx.Image.Broker(c.ID); b != nil && b.Epoch == c.Epoch {
-			p := BrokerProgress{since(c.Awaited), since(c.Acknowledged), since(c.Known), c.Failed, c.HasRecords}
 			ch.beforeClaim[c.ID], ch.brokers[c.ID] = p, p
+		} else if mayGoOn && p.Known != Never {
+			bh.doubt()
 		}
 	}
+}
+
+func (bh *History) doubt() {
+	bh.comparisons.doubtUntil, bh.comparisons.changed = bh.ctx.Now+bh.ctx.Settings.LogComparisonWait, true
+}
+
+// DoubtsInheritedUntil returns until when the partitions that were offline at the claim take the long wait.
+func (bh *History) DoubtsInheritedUntil() api.Millis {
+	if ch := &bh.comparisons; ch.inherited {
+		return max(ch.doubtUntil, ch.lossUntil)
+	}
+	return 0
 }
 
 // addComparisons adds them to what is recorded now.
 func (bh *History) addComparisons(h *api.BrokerHistory) {
 	ch := &bh.comparisons
-	ch.changed, h.LossFor = false, max(0, ch.lossUntil-bh.ctx.Now)
+	ch.changed, h.LossFor, h.DoubtFor = false, max(0, ch.lossUntil-bh.ctx.Now), max(0, ch.doubtUntil-bh.ctx.Now)
 	ago := func(at api.Millis) api.Millis {
 		if at == Never {
 			return -1
@@ -74,7 +104,9 @@ func (bh *History) addComparisons(h *api.BrokerHistory) {
 func (bh *History) SaveProgress(waiting bool) {
 	switch ch := &bh.comparisons; {
 	case !waiting:
-		clear(ch.beforeClaim)
+		if clear(ch.beforeClaim); ch.doubtUntil <= bh.ctx.Now {
+			ch.doubtUntil = 0
+		}
 		for id, p := range ch.brokers {
 			ch.brokers[id] = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never, HasRecords: p.HasRecords}
 		}
@@ -85,6 +117,9 @@ func (bh *History) SaveProgress(waiting bool) {
 
 // forgetProgress is called when a registration begins or ends.
 func (bh *History) forgetProgress(broker int32) {
+	if bh.ProgressOf(broker).Known != Never {
+		bh.doubt()
+	}
 	delete(bh.comparisons.brokers, broker)
 	delete(bh.comparisons.beforeClaim, broker)
 }
@@ -117,17 +152,35 @@ func (bh *History) LogsAwaited(broker int32) {
 	bh.setProgress(broker, p)
 }
 
-// ReplicasAcknowledged is called when a broker can be asked for logs.
-func (bh *History) ReplicasAcknowledged(broker int32) {
+// WaitBegins is called with the times from which a partition's wait would count if a broker had been the first to return.
+func (bh *History) WaitBegins(broker int32, acknowledged, known api.Millis) {
 	p := bh.ProgressOf(broker)
-	p.Acknowledged = min(p.Acknowledged, bh.ctx.Now)
+	if p.Acknowledged != Never && acknowledged != Never {
+		p.Acknowledged = max(p.Acknowledged, acknowledged)
+	}
+	if p.Known != Never && known != Never {
+		p.Known = max(p.Known, known)
+	}
 	bh.setProgress(broker, p)
+}
+
+// ReplicasAcknowledged is called when a broker can be asked for logs. Its answer may begin a wait, so this is recorded at once.
+func (bh *History) ReplicasAcknowledged(broker int32) {
+	if p := bh.ProgressOf(broker); p.Acknowledged == Never {
+		p.Acknowledged = bh.ctx.Now
+		if bh.setProgress(broker, p); p.Awaited != Never {
+			bh.saveNow()
+		}
+	}
 }
 
 // LogsMeasured is called with the result.
 func (bh *History) LogsMeasured(broker int32, logs []api.MeasuredLog) {
 	p := bh.ProgressOf(broker)
 	if slices.ContainsFunc(logs, func(l api.MeasuredLog) bool { return l.Log != nil }) {
+		if ch := &bh.comparisons; p.Known == Never && (ch.inherited || ch.doubtUntil != 0) {
+			bh.doubt()
+		}
 		p.Known = min(p.Known, bh.ctx.Now)
 	}
 	p.Failed = slices.ContainsFunc(logs, func(l api.MeasuredLog) bool { return l.Log == nil })
@@ -141,8 +194,7 @@ func (bh *History) NoteLoss(until api.Millis) {
 	ch.lossUntil, ch.changed = until, true
 	if first {
 		ch.lossUnsaved = true
-		bh.saveAt(bh.ctx.Now)
-		bh.Tick()
+		bh.saveNow()
 	}
 }
 
