@@ -40,6 +40,8 @@ var bodyLimits = jsontext.Limits{
 		"after":          {Each: maxElements, Together: maxReplicas},
 		"logDirs":        {Each: maxElements, Together: maxReplicas},
 		"online":         {Each: maxElements, Together: maxReplicas},
+		"uncompared":     {Each: maxElements, Together: maxReplicas},
+		"unmeasured":     {Each: maxElements, Together: maxReplicas},
 		"waitsFor":       {Each: maxElements, Together: maxReplicas},
 	},
 }

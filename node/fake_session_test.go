@@ -364,7 +364,7 @@ func (s *fakeSession) ReadLosses(ctx context.Context) (l zkstore.Losses, err err
 
 func (s *fakeSession) ChangeLosses(ctx context.Context, change func(*zkstore.Losses)) error {
 	return s.record(ctx, func() {
-		l := zkstore.Losses{List: slices.Clone(s.w.losses.List), Incomplete: s.w.losses.Incomplete}
+		l := s.w.losses.With()
 		change(&l)
 		change(&l) // as after a lost reply
 		s.w.losses = l

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"baton/admin"
+	"baton/epoch"
+	"baton/internal/model/loss"
 	"baton/partition"
 	"baton/planner"
 )
@@ -30,15 +32,24 @@ func TestLosses(t *testing.T) {
 			}
 			return all
 		}
-		elect := func() { a.parts.losses.Elected(&planner.Decision{ID: id, Asked: &planner.Asked{Who: "ann"}}, nil) }
+		elections := int32(0)
+		elect := func() {
+			elections++
+			risked := &planner.ElectionLoss{ID: id, Unclean: true,
+				Election: loss.Election{LeaderEpoch: elections, Uncompared: []int32{1}, Doubt: true}}
+			a.parts.losses.Elected(&planner.Decision{ID: id, Asked: &planner.Asked{Who: "ann"}, Loss: risked}, nil)
+		}
+		compare := func(lost int64, intact bool) {
+			a.parts.losses.Compared(id, 1, &planner.Returned{Measured: true, Lost: lost, Intact: intact, SinceEpoch: epoch.Leader(elections)})
+		}
 		w.setDown(true)
 		elect()
 		time.Sleep(2 * time.Second)
 		w.setDown(false)
 		early := expect("after an election, and an outage of ZooKeeper", "[0 false ann]")
-		a.parts.losses.Measured(id, 0, false)
+		compare(0, false)
 		expect("the old leader has an empty disk", "[0 false ann]")
-		a.parts.losses.Measured(id, 40, false)
+		a.parts.losses.Measured(id, 40)
 		late := expect("a log shows more", "[40 false ann]")
 		if err := b.ConfirmLosses(t.Context(), early, admin.Request{}); admin.KindOf(err) != admin.KindPartly {
 			t.Errorf("confirming less than is lost: %v", err)
@@ -47,19 +58,19 @@ func TestLosses(t *testing.T) {
 		if err := b.ConfirmLosses(t.Context(), late, admin.Request{}); err != nil {
 			t.Error(err)
 		}
-		a.parts.losses.Measured(id, 40, true)
+		compare(40, true)
 		expect("the confirmed number was right", "")
-		a.parts.losses.Measured(id, 50, true)
-		expect("another replica had more", "[50 true ann]")
+		compare(50, true)
+		expect("another replica had more", "[50 true ]")
 		elect()
-		expect("after a second election", "[50 true ann][0 false ann]")
-		a.parts.losses.Measured(id, 0, true)
-		expect("that one has lost nothing", "[50 true ann]")
+		expect("after a second election", "[50 true ][0 false ann]")
+		compare(0, true)
+		expect("that one has lost nothing", "[50 true ]")
 		a.parts.losses.WentOffline(id)
-		a.parts.losses.Measured(id, 7, false)
+		a.parts.losses.Measured(id, 7)
 		a.stop()
 		<-a.over
-		expect("a loss just before the Baton stops", "[50 true ann][7 false ]")
+		expect("a loss just before the Baton stops", "[50 true ][7 false ]")
 	})
 }
 

@@ -106,6 +106,7 @@ const (
 	NoteElections   = api.NoteElections
 	NoteRescue      = api.NoteRescue
 	NoteReturned    = api.NoteReturned
+	NoteAllCompared = api.NoteAllCompared
 	NoteJob         = api.NoteJob
 	GaveUpMeasuring = api.GaveUpMeasuring
 	GaveUpWaiting   = api.GaveUpWaiting
@@ -222,15 +223,17 @@ const (
 
 // These messages concern the ends and starts of replicas' logs.
 type (
-	GapsRead     = api.GapsRead
-	GapRead      = api.GapRead
-	AwaitedStart = api.AwaitedStart
-	Measured     = api.Measured
-	MeasuredLog  = api.MeasuredLog
-	Measure      = api.Measure
-	Ask          = api.Ask
-	AskedLog     = api.AskedLog
-	Returned     = api.Returned
+	GapsRead          = api.GapsRead
+	GapRead           = api.GapRead
+	AwaitedStart      = api.AwaitedStart
+	Measured          = api.Measured
+	MeasuredLog       = api.MeasuredLog
+	Measure           = api.Measure
+	Ask               = api.Ask
+	AskedLog          = api.AskedLog
+	Returned          = api.Returned
+	ElectionLoss      = api.ElectionLoss
+	PassedOverReplica = api.PassedOverReplica
 )
 
 // These messages concern topics: their creation, znodes and settings.

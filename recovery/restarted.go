@@ -89,6 +89,8 @@ type Decision struct {
 	// NeedsSettings: the topic's settings decide. Long: the wait does not end with NothingLost. Accepted: Accepted has ended a wait.
 	// NeedsOperator: no end of a wait leads to an election.
 	NeedsSettings, Long, Accepted, NeedsOperator bool
+	// Intact: an in-sync log is. Doubt: in-sync replicas have lost records, and nothing shows that the leader has them.
+	Intact, Doubt bool
 }
 
 // Decide returns which replica leads, or why none may lead yet. The log of an unfinished copy plays no part in whether one leads.
@@ -153,7 +155,7 @@ func (r RestartedPartition) decide(best *Replica) Decision {
 	})
 	waits := slices.Concat(retried, awaited)
 	enoughCopies := doubt && len(r.mayHaveLostRecords(best)) < r.MinISR
-	out.Long = len(long) > 0
+	out.Long, out.Intact, out.Doubt = len(long) > 0, intact, doubt && len(out.Damaged) > 0 && !enoughCopies
 	out.NeedsOperator = doubt && !enoughCopies && len(out.Damaged) > 0 && r.hasLostDisks(out.Damaged) &&
 		(!best.InSync && !out.LossAccepted || len(missing) > 0)
 	switch {

@@ -27,6 +27,7 @@ const (
 // from any goroutine, with the results as they are known. A write whose outcome is unknown is read back over the same session. An
 // error (epoch.ErrFenced, ErrSession or ctx's) means that some writes get no result.
 func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error {
+	st.recordLosses(ctx, writes)
 	c := &commit{st: st, s: st.s, done: done, reads: st.s.newBulkReader(2)}
 	tasks := c.plan(writes)
 	ctx, cancel := context.WithCancelCause(ctx)

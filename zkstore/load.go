@@ -87,6 +87,9 @@ func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
 		return fail(err)
 	}
 	c.Topics, c.States = read.Topics, read.States
+	if c.PassedOver, err = st.loadLosses(ctx, c); err != nil {
+		return fail(err)
+	}
 	if c.JobOpen, err = st.hasOpenJob(ctx, c.Topics); err != nil {
 		return fail(err)
 	}

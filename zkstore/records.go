@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"time"
+
+	"baton/internal/model/loss"
 )
 
 // The znodes of this file have what operators must still know after all Batons have restarted. No decision about a partition depends on
@@ -11,23 +13,10 @@ import (
 // have cost.
 
 // Losses is the content of /baton/losses.
-type Losses struct {
-	List []Loss `json:"losses"`
-	// Incomplete: there were more losses than a znode has room for. The journal has the others.
-	Incomplete bool `json:"incomplete,omitempty"`
-}
+type Losses = loss.Record
 
 // Loss is one loss of a partition's records. Topic, Partition and When identify it.
-type Loss struct {
-	Topic     string    `json:"topic"`
-	Partition int32     `json:"partition"`
-	When      time.Time `json:"when"`
-	Records   int64     `json:"records"` // at least, unless Exact
-	Exact     bool      `json:"exact,omitempty"`
-	Unclean   bool      `json:"unclean,omitempty"` // by an unclean election; otherwise no replica had the records any more
-	Who       string    `json:"who,omitempty"`
-	Why       string    `json:"why,omitempty"`
-}
+type Loss = loss.Entry
 
 // ReadLosses reads /baton/losses.
 func (s *Session) ReadLosses(ctx context.Context) (Losses, error) {
@@ -39,7 +28,7 @@ func (s *Session) ReadLosses(ctx context.Context) (Losses, error) {
 func (s *Session) ChangeLosses(ctx context.Context, change func(*Losses)) error {
 	return changeRecord(ctx, s, PathLosses, func(l *Losses) {
 		change(l)
-		size := 100 // around the list
+		size := 100 + len(mustJSON(l.Unlisted)) // around the list
 		for i := range l.List {
 			if size += len(mustJSON(l.List[i])) + 1; size > maxZnode {
 				l.List, l.Incomplete = l.List[:i], true

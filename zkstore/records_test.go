@@ -13,7 +13,9 @@ func TestRecordFormats(t *testing.T) {
 	a, b := pair(t)
 	at := time.Date(2026, 12, 25, 2, 31, 2, 0, time.UTC)
 	if err := errors.Join(
-		a.ChangeLosses(t.Context(), func(l *Losses) { l.List = []Loss{{"ledger", 0, at, 50, true, true, "ann", "disk"}} }),
+		a.ChangeLosses(t.Context(), func(l *Losses) {
+			l.List = []Loss{{Topic: "ledger", When: at, Records: 50, Exact: true, Unclean: true, Who: "ann", Why: "disk"}}
+		}),
 		a.AddHosts(t.Context(), map[int32]Host{1: {"old", ""}, 2: {"kafka2", "b"}}), b.AddHosts(t.Context(), map[int32]Host{1: {"kafka1", ""}}),
 		a.PutReturns(t.Context(), Returns{2, at}), a.PutLogStarts(t.Context(), []LogStart{{"ledger", 7, 0, 2, 5}}),
 	); err != nil {

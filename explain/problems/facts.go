@@ -6,6 +6,7 @@ import (
 	"baton/internal/capacity/autorepair"
 	"baton/internal/capacity/balance"
 	"baton/internal/capacity/usage"
+	"baton/internal/model/loss"
 	"baton/internal/model/stall"
 	"baton/partition"
 	"baton/snapshot"
@@ -206,6 +207,8 @@ type Loss struct {
 	Unclean   bool      `json:"unclean,omitempty"` // by an unclean election; otherwise the log of the elected replica had lost them
 	Who       string    `json:"who,omitempty"`     // the operator or client who requested the election
 	Why       string    `json:"why,omitempty"`
+	// Election says which logs could show more about the loss. It is nil if the loss was found after the election.
+	Election *loss.Election `json:"election,omitempty"`
 }
 
 // Alarm is an event that an operator should look at.

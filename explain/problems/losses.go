@@ -17,7 +17,13 @@ func (l Loss) ID() partition.ID { return partition.ID{Topic: l.Topic, Number: l.
 // String describes the loss in a sentence without a full stop.
 func (l Loss) String() string {
 	text := fmt.Sprintf("%v %s at %s", l.ID(), lost(1, l.Records, l.Exact), explain.Stamp(l.When))
-	if !l.Unclean {
+	switch {
+	case l.Unclean:
+	case len(l.passedOver()) > 0:
+		return text + ": the leader was elected without the log of " + brokerNames(l.passedOver())
+	case l.Records == 0 && l.Election != nil:
+		return text + ": all in-sync replicas have lost records, and the leader may lack some, too"
+	default:
 		return text + ": the replica that became the leader did not have them"
 	}
 	if text += " in an unclean election"; l.Who != "" {
@@ -27,6 +33,53 @@ func (l Loss) String() string {
 		text += " (" + l.Why + ")"
 	}
 	return text
+}
+
+// passedOver returns the brokers that alone may have lost records, if no log has shown a loss.
+func (l Loss) passedOver() []int32 {
+	if l.Records > 0 || l.Unclean || l.Election == nil {
+		return nil
+	}
+	return slices.Sorted(slices.Values(slices.Concat(l.Election.Uncompared, l.Election.Unmeasured)))
+}
+
+// describeLosses returns a sentence for each loss. The partitions that were elected without the same brokers share one.
+func describeLosses(losses []Loss) (texts []string) {
+	var order []string
+	byBrokers := map[string][]Loss{}
+	for _, l := range losses {
+		if len(l.passedOver()) == 0 {
+			texts = append(texts, l.String()+".")
+			continue
+		}
+		brokers := brokerNames(l.passedOver())
+		if byBrokers[brokers] = append(byBrokers[brokers], l); len(byBrokers[brokers]) == 1 {
+			order = append(order, brokers)
+		}
+	}
+	for _, brokers := range order {
+		same := byBrokers[brokers]
+		first := same[len(same)-1]
+		if len(same) == 1 {
+			texts = append(texts, first.String()+".")
+			continue
+		}
+		texts = append(texts, fmt.Sprintf("%v and %s may have lost records at %s: their leaders were elected without the logs of %s.",
+			first.ID(), phrase.Many(len(same)-1, "other partition"), explain.Stamp(first.When), brokers))
+	}
+	return texts
+}
+
+// awaitedLogs returns the brokers whose logs could show that nothing is lost. There are none if a loss is proven, or if no log can tell.
+func awaitedLogs(losses []Loss) (brokers []int32) {
+	for _, l := range losses {
+		if len(l.passedOver()) == 0 || l.Election.Doubt || len(l.Election.Unmeasured) > 0 {
+			return nil
+		}
+		brokers = append(brokers, l.Election.Uncompared...)
+	}
+	slices.Sort(brokers)
+	return slices.Compact(brokers)
 }
 
 func lost(partitions int, records int64, exact bool) string {
@@ -50,7 +103,6 @@ func (f *Facts) lostRecords() []Cause {
 	losses := slices.Clone(f.Losses) // the largest first, then the newest
 	slices.Reverse(losses)
 	slices.SortStableFunc(losses, func(a, b Loss) int { return cmp.Compare(b.Records, a.Records) })
-	var texts []string
 	records, certain, exact, ids := int64(0), 0, !f.MoreLosses, map[partition.ID]bool{}
 	for _, l := range losses {
 		if !ids[l.ID()] {
@@ -58,14 +110,19 @@ func (f *Facts) lostRecords() []Cause {
 				certain++
 			}
 		}
-		texts, records, exact, ids[l.ID()] = append(texts, l.String()+"."), records+l.Records, exact && l.Exact, true
+		records, exact, ids[l.ID()] = records+l.Records, exact && l.Exact, true
 	}
-	if c.Details = some(texts); len(ids) > 0 {
+	if c.Details = some(describeLosses(losses)); len(ids) > 0 {
 		n := cmp.Or(certain, len(ids))
 		c.Title, c.Since = subject(n, c.Examples)+" "+lost(n, records, exact), f.Losses[0].When
 		if n < len(ids) {
 			c.Title += ", and " + phrase.Many(len(ids)-n, "other") + " may have lost some"
 		}
+	}
+	if brokers := awaitedLogs(losses); len(brokers) > 0 {
+		c.Details = append(c.Details, "No log shows a loss. This ends by itself if "+brokerNames(brokers)+
+			verb(len(brokers), " returns", " return")+" while Baton is the controller, and the leaders have all records.")
+		c.Steps[0].Do = "Start " + brokerNames(brokers) + " if you can. Otherwise tell the owners of the data, then confirm the possible loss"
 	}
 	c.Examples = phrase.Few(c.Examples, maxExamples)
 	if f.MoreLosses {

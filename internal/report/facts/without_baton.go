@@ -31,7 +31,7 @@ func WithoutBaton(ctx context.Context, c *config.Config, role zkstore.RoleView, 
 func readRecords(ctx context.Context, s *zkstore.Session, f *problems.Facts) (takenOver bool, _ error) {
 	err := AddRecords(ctx, f, s, func() (admin.Losses, error) {
 		lost, err := s.ReadLosses(ctx)
-		out := admin.Losses{Incomplete: lost.Incomplete}
+		out := admin.Losses{Incomplete: lost.HasMore()}
 		for _, l := range lost.List {
 			out.Losses = append(out.Losses, problems.Loss(l))
 		}

@@ -49,7 +49,7 @@ func TestAllHistories(t *testing.T) {
 				got := decide(m, truth.View, b.MinISR)
 				if fault, example := judge(b.Bound, truth, got); fault != "" {
 					if wrong[fault]++; wrong[fault] == 1 {
-						t.Errorf("%s: %+v in the view %v\n%v", fault, got, truth.View, example)
+						t.Errorf("%s: %+v with the report %+v in the view %v\n%v", fault, got, got.report, truth.View, example)
 					}
 				} else if got.leader >= 0 && truth.Safe() < 0 {
 					if ambiguous++; ambiguous == 1 {
@@ -89,6 +89,26 @@ func judge(b replication.Bound, truth *replication.Truth, got outcome) (fault st
 	}
 	if _, worse := truth.Ambiguous(got.leader); worse != nil && safe >= 0 {
 		return "it risks records although another replica is safe", worse
+	}
+	return judgeReport(b, truth, got)
+}
+
+// judgeReport compares what an election has reported with what its leader lacks.
+func judgeReport(b replication.Bound, truth *replication.Truth, got outcome) (fault string, example *replication.History) {
+	leader, lacks, least := truth.Replicas()[got.leader], truth.Lacks[got.leader], int64(truth.LeastLost[got.leader])
+	awaited := slices.ContainsFunc(truth.Replicas(), func(r replication.Replica) bool { return r.Offline && r.InSync })
+	switch {
+	case got.report == nil && (least > 0 || awaited):
+		return "it reports nothing although a loss is proven, or an offline in-sync replica may have more", lacks
+	case got.report == nil:
+	case got.report.Records > least:
+		return "it reports more lost records than some history has", nil
+	case got.report.Records == 0 && least > 0 && truth.Sample.End > leader.End:
+		return "it reports a proven loss only as possible", lacks
+	case slices.ContainsFunc(got.report.Uncompared, func(r int32) bool { return truth.Replicas()[r].Offline }):
+		// An election that stops waiting for a replica is a possible loss.
+	case lacks == nil && leader.End < b.Records && b.Faults >= b.Replicas: // else only the bound says so
+		return "it has all logs, and reports a possible loss that no history has", nil
 	}
 	return "", nil
 }

@@ -16,6 +16,7 @@ type outcome struct {
 	leader     int  // an index of the view's replicas; -1: the partition waits for an operator
 	seesLoss   bool // it takes it as proven that an in-sync replica has lost records
 	asksEpochs bool // it has asked a broker where the leader epochs of its log begin
+	report     *planner.ElectionLoss
 }
 
 func hasInSyncOnline(v replication.View) bool {
@@ -71,6 +72,7 @@ func (o *outcome) answer(v replication.View, plan planner.Plan, events []planner
 		switch body := w.Body.(type) {
 		case planner.SetState:
 			o.leader, result.Version = int(body.State.Leader), int32(body.State.PartitionEpoch)+1
+			o.report = w.Loss
 		case planner.SaveBrokerHistory:
 			o.seesLoss = o.seesLoss || body.LossFor > 0
 		}

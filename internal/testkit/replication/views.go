@@ -86,7 +86,7 @@ func (t *Truth) add(h *History, order []int8) {
 		if t.replicas[a].Offline {
 			continue
 		}
-		lost := h.past.committed.End - h.kept(r)
+		lost := h.past.committed.End - max(h.kept(r), min(deleted, t.replicas[a].End))
 		if t.LeastLost[a] = min(t.LeastLost[a], lost); lost > 0 {
 			keep(&t.Lacks[a])
 		}

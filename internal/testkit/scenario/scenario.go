@@ -171,7 +171,7 @@ func (w *World) Step(ev planner.Event) {
 	}
 	for _, x := range p.Writes {
 		w.writes = append(w.writes, x)
-		w.printf("write %s", showWrite(x.Body))
+		w.printf("write %s%s", showWrite(x.Body), showLoss(x.Loss))
 	}
 	for _, r := range p.Reads {
 		w.reads = append(w.reads, r)
@@ -394,6 +394,20 @@ func showAssignment(a *partition.Assignment) string {
 	}
 	if len(a.Removing) > 0 {
 		text += fmt.Sprintf(" removing %v", a.Removing)
+	}
+	return text
+}
+
+func showLoss(l *planner.ElectionLoss) string {
+	if l == nil {
+		return ""
+	}
+	text := "; may lose records"
+	if l.Records > 0 {
+		text = fmt.Sprintf("; loses %d records", l.Records)
+	}
+	if len(l.Uncompared) > 0 {
+		text += fmt.Sprintf(", without %v", l.Uncompared)
 	}
 	return text
 }

@@ -26,7 +26,11 @@ func (r *run) claim() {
 		r.brokers[i].asking, r.brokers[i].backlog = false, nil
 	}
 	r.zk.controller++
-	r.step(r.readCluster())
+	claimed := r.readCluster()
+	if r.claims != nil {
+		r.claims(&claimed)
+	}
+	r.step(claimed)
 	r.send(planner.JobChanged{Job: r.zk.job, Version: r.zk.jobVersion})
 }
 
@@ -55,6 +59,9 @@ func (r *run) step(e planner.Event) {
 	plan := r.machine.Step(r.now, e)
 	if plan.Resign != "" {
 		panic("Baton resigns: " + plan.Resign)
+	}
+	if r.plans != nil {
+		r.plans(&plan)
 	}
 	for i := range plan.Notes {
 		if n := &plan.Notes[i]; r.trace != nil && n.Text != "" {

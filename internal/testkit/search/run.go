@@ -68,7 +68,10 @@ type run struct {
 
 	schedule []event     // the faults that have yet to happen
 	visit    func(point) // if set, it is called at each point after the last fault
-	trace    *[]string
+	// If these are set, they see what a Baton reads at its claim, and each plan before any part of it is on its way.
+	claims func(*planner.Claimed)
+	plans  func(*planner.Plan)
+	trace  *[]string
 	evidence
 }
 

@@ -12,6 +12,7 @@ import (
 	"baton/admin"
 	"baton/explain/problems"
 	"baton/internal/base/sleep"
+	"baton/internal/model/loss"
 	"baton/node/internal/session"
 	"baton/partition"
 	"baton/planner"
@@ -37,9 +38,9 @@ type Losses struct {
 	mu sync.Mutex
 	// unsaved are the updates that the znode may not have, oldest first. Only save removes some, from the start, after ZooKeeper has
 	// acknowledged them. So each loss is in the znode or here, up to maxUnsaved.
-	unsaved []lossUpdate
+	unsaved []loss.Update
 	stored  zkstore.Losses // the znode, as it was last read or written
-	// latest is the loss by each partition's last unclean election. Replicas that return show its real size.
+	// latest is the loss by each partition's last election. What is found later belongs to it.
 	latest map[partition.ID]zkstore.Loss
 }
 
@@ -48,54 +49,14 @@ func NewLosses(log *zap.Logger) *Losses {
 	return &Losses{log: log, wake: make(chan struct{}, 1), saving: make(chan struct{}, 1), latest: map[partition.ID]zkstore.Loss{}}
 }
 
-// lossUpdate is a new loss, or better knowledge about one.
-type lossUpdate struct {
-	zkstore.Loss
-	noWorse bool // the loss is no larger than was known, so it stays confirmed if an operator has confirmed it
-	// after is set for a loss that several Batons may find. An entry of the partition from after that time is the same loss.
-	after time.Time
-}
+func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 
-type lossKey struct {
-	id   partition.ID
-	when int64
-}
-
-func keyOf(l zkstore.Loss) lossKey { return lossKey{problems.Loss(l).ID(), l.When.UnixMilli()} }
-
-// withUpdates returns the losses after the updates. The same updates again change nothing.
-func withUpdates(list []zkstore.Loss, updates []lossUpdate) []zkstore.Loss {
-	list = slices.Clone(list)
-	at := make(map[lossKey]int, len(list))
-	newest := make(map[partition.ID]int, len(list))
-	for i, l := range list {
-		at[keyOf(l)], newest[keyOf(l).id] = i, i
-	}
-	for _, n := range updates {
-		key := keyOf(n.Loss)
-		if i, ok := newest[key.id]; ok && !n.after.IsZero() && list[i].When.After(n.after) {
-			if n.Records > list[i].Records {
-				list[i].Records, list[i].Exact = n.Records, false
-			}
-		} else if i, ok := at[key]; ok {
-			list[i] = n.Loss
-		} else if !n.noWorse {
-			at[key], newest[key.id], list = len(list), len(list), append(list, n.Loss)
-		}
-	}
-	return slices.DeleteFunc(list, func(l zkstore.Loss) bool { return l.Exact && l.Records == 0 })
-}
-
-func newLoss(id partition.ID) zkstore.Loss {
-	return zkstore.Loss{Topic: id.Topic, Partition: id.Number, When: time.Now().UTC().Truncate(time.Millisecond)}
-}
-
-// Elected records an unclean election. leader is the last sample of the former leader's log, nil if there is none.
+// Elected records an election that has lost records, or may have. leader is the last sample of the former leader's log, nil if there is none.
 func (ls *Losses) Elected(d *planner.Decision, leader *recovery.Sample) {
-	l := newLoss(d.ID)
-	l.Unclean = true
-	if i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader }); i >= 0 {
-		l.Records = recovery.EstimateLoss(d.Measured[i], d.Measured, leader).Min
+	l := d.Loss.Entry()
+	l.When = now()
+	if i := slices.IndexFunc(d.Measured, func(c recovery.Candidate) bool { return c.ID == d.To.Leader }); i >= 0 && l.Unclean {
+		l.Records = max(l.Records, recovery.EstimateLoss(d.Measured[i], d.Measured, leader).Min)
 	}
 	if a := d.Asked; a != nil {
 		cut := func(text string) string { return strings.ToValidUTF8(text[:min(len(text), maxReason)], "") }
@@ -106,34 +67,51 @@ func (ls *Losses) Elected(d *planner.Decision, leader *recovery.Sample) {
 	if len(ls.latest) < maxUnsaved {
 		ls.latest[d.ID] = l
 	}
-	ls.add(lossUpdate{Loss: l})
+	ls.add(loss.Elected(l))
 }
 
-// Measured records what logs have shown. records is the number that is lost; it is a lower bound unless exact.
-func (ls *Losses) Measured(id partition.ID, records int64, exact bool) {
+// Compared records what the log of a replica has shown that an election had passed over.
+func (ls *Losses) Compared(id partition.ID, broker int32, r *planner.Returned) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	l, known := ls.latest[id]
+	u := r.Compared(id, broker)
+	u.When, u.Known = now(), l.Records
+	ls.add(u)
+	if l.Records = max(l.Records, r.Lost); known {
+		ls.latest[id] = l
+	}
+}
+
+// AllCompared records that no log of a broker awaits a comparison any more.
+func (ls *Losses) AllCompared(broker int32) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.add(loss.AllCompared{Broker: broker})
+}
+
+// Measured records that a leader lacks at least some records. It returns how many of them its election has not reported.
+func (ls *Losses) Measured(id partition.ID, records int64) (more int64) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	l, known := ls.latest[id]
 	if !known {
-		l = newLoss(id)
+		l = loss.Entry{Topic: id.Topic, Partition: id.Number, When: now()}
 	}
-	noWorse := records <= l.Records
-	if records >= l.Records {
-		l.Records, l.Exact = records, exact || noWorse && l.Exact
+	if more = max(0, records-l.Records); more > 0 {
+		if l.Records = records; known {
+			ls.latest[id] = l
+		}
+		ls.add(loss.Found{Entry: l})
 	}
-	if known {
-		ls.latest[id] = l
-	}
-	ls.add(lossUpdate{Loss: l, noWorse: noWorse})
+	return more
 }
 
 // Found records that a partition has lost at least some records under another controller, after a time.
 func (ls *Losses) Found(id partition.ID, records int64, after time.Time) {
-	l := newLoss(id)
-	l.Records = records
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	ls.add(lossUpdate{Loss: l, after: after})
+	ls.add(loss.Found{Entry: loss.Entry{Topic: id.Topic, Partition: id.Number, When: now(), Records: records}, After: after})
 }
 
 // WentOffline notes that what a partition loses from now on is another loss.
@@ -151,9 +129,11 @@ func (ls *Losses) EndTerm() {
 }
 
 // add queues an update; ls.mu is held.
-func (ls *Losses) add(n lossUpdate) {
+func (ls *Losses) add(u loss.Update) {
 	if len(ls.unsaved) < maxUnsaved {
-		ls.unsaved = append(ls.unsaved, n)
+		ls.unsaved = append(ls.unsaved, u)
+	} else if len(ls.unsaved) == maxUnsaved {
+		ls.unsaved = append(ls.unsaved, loss.Overflow{})
 	}
 	sleep.Wake(ls.wake)
 }
@@ -173,7 +153,7 @@ func (ls *Losses) save(ctx context.Context, s session.Records) error {
 		return nil
 	}
 	var written *zkstore.Losses
-	if err := s.ChangeLosses(ctx, func(l *zkstore.Losses) { l.List, written = withUpdates(l.List, updates), l }); err != nil {
+	if err := s.ChangeLosses(ctx, func(l *zkstore.Losses) { *l, written = l.With(updates...), l }); err != nil {
 		return err
 	}
 	ls.mu.Lock()
@@ -189,15 +169,16 @@ func (ls *Losses) Read(ctx context.Context, s session.Records) (out admin.Losses
 	ls.mu.Unlock()
 	if s == nil {
 		err = session.ErrNone
-	} else if now, failed := s.ReadLosses(ctx); failed != nil {
+	} else if read, failed := s.ReadLosses(ctx); failed != nil {
 		err = failed
 	} else {
 		ls.mu.Lock()
-		ls.stored, stored = now, now
+		ls.stored, stored = read, read
 		ls.mu.Unlock()
 	}
-	out = admin.Losses{Losses: []problems.Loss{}, Incomplete: stored.Incomplete}
-	for _, l := range withUpdates(stored.List, updates) {
+	stored = stored.With(updates...)
+	out = admin.Losses{Losses: []problems.Loss{}, Incomplete: stored.HasMore()}
+	for _, l := range stored.List {
 		out.Losses = append(out.Losses, problems.Loss(l))
 	}
 	return out, err
@@ -225,22 +206,13 @@ func (ls *Losses) Keep(ctx context.Context, s session.Session) {
 
 // Confirm removes the losses that an operator was shown. It keeps those that have grown since, and returns their number.
 func (ls *Losses) Confirm(ctx context.Context, s session.Records, shown admin.Losses) (larger int, _ error) {
-	seen := map[lossKey]int64{}
+	seen := loss.Record{Incomplete: shown.Incomplete}
 	for _, l := range shown.Losses {
-		seen[keyOf(zkstore.Loss(l))] = l.Records
+		seen.List = append(seen.List, loss.Entry(l))
 	}
 	if err := ls.save(ctx, s); err != nil {
 		return 0, err
 	}
-	err := s.ChangeLosses(ctx, func(stored *zkstore.Losses) {
-		larger, stored.Incomplete = 0, stored.Incomplete && !shown.Incomplete
-		stored.List = slices.DeleteFunc(stored.List, func(l zkstore.Loss) bool {
-			records, ok := seen[keyOf(l)]
-			if ok && l.Records > records {
-				larger++
-			}
-			return ok && l.Records <= records
-		})
-	})
+	err := s.ChangeLosses(ctx, func(stored *zkstore.Losses) { *stored, larger = stored.Confirmed(seen) })
 	return larger, err
 }

@@ -118,9 +118,11 @@ func (o *observer) Note(f epoch.Fence, n planner.Note) {
 		o.Alarms.Raise(record.OfNote(n))
 	case planner.NoteReturned:
 		m.ReturnedLog(n.Returned.Measured, n.Returned.Lost)
-		o.Losses.Measured(n.Partition, n.Returned.Lost, n.Returned.Intact)
+		o.Losses.Compared(n.Partition, n.Broker, n.Returned)
 		log.Warn("replica is online again", zap.String("text", n.Text))
 		o.term.logNote(n.Partition, logNoteNow(n.Returned.Text))
+	case planner.NoteAllCompared:
+		o.Losses.AllCompared(n.Broker)
 	case planner.NoteSuspected, planner.NoteSuspicionWithdrawn, planner.NoteSuspicionPrevented, planner.NoteSuspectReplaced:
 		o.suspicion(n)
 	case planner.NoteGapLost:

@@ -45,10 +45,16 @@ func (t *Term) LostLeader(id partition.ID) *recovery.Sample { return t.samples.L
 
 // lostRecords reports that the log of an elected leader ended before the high watermark. No other replica had the missing records.
 func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64) {
+	if more := t.with.Losses.Measured(id, records); more > 0 {
+		t.announceShortLog(id, leader, offset, records, more)
+	}
+}
+
+// announceShortLog tells operators of such a loss. more is how many of its records have not been counted yet.
+func (t *Term) announceShortLog(id partition.ID, leader int32, offset, records, more int64) {
 	text := fmt.Sprintf("records are lost: the log of replica %d ended at offset %d when it became the leader, "+
 		"and at least %d later records had been acknowledged", leader, offset, records)
-	l := sample.Loss{Partition: id, Leader: leader, Offset: offset, Records: records}
-	t.with.Losses.Measured(id, records, false)
+	l := sample.Loss{Partition: id, Leader: leader, Offset: offset, Records: more}
 	t.with.announceLoss(l, text)
 	t.noteLoss(l, text)
 }
@@ -79,8 +85,11 @@ func (t *Term) noteLoss(l sample.Loss, text string) {
 // moved passes a state change to the sampler. If the partition is offline now, the last sample of its leader's log is written to the log
 // and the journal, so that it is available after this process has ended.
 func (o *observer) moved(f epoch.Fence, note planner.Note) {
-	if note.Strategy == partition.Unclean && note.Decision != nil {
-		o.Losses.Elected(note.Decision, o.term.samples.Lost(note.Partition))
+	if d := note.Decision; d != nil && d.Loss != nil {
+		o.Losses.Elected(d, o.term.samples.Lost(note.Partition))
+		if l := d.Loss; l.Records > 0 && !l.Unclean {
+			o.term.announceShortLog(d.ID, d.To.Leader, l.End, l.Records, l.Records)
+		}
 	}
 	o.term.samples.Moved(note.Partition, note.From, note.To)
 	if note.To.Leader != isr.NoLeader {

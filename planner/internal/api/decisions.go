@@ -22,6 +22,7 @@ type Decision struct {
 	Unclean  string // whether a replica outside the ISR may lead, and by which setting or request; empty if the question did not arise
 	// Measured are the live replicas whose logs were compared to choose the leader, in preference order. It is nil if none were compared.
 	Measured []recovery.Candidate
+	Loss     *ElectionLoss // what the election has lost or risks, nil if it is neither
 }
 
 // ISRChange is the strategy of a Decision that a leader asked for by AlterPartition.

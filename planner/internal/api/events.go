@@ -147,6 +147,8 @@ type Claimed struct {
 	JobOpen bool
 	// JobThrottles means the same as JobOpen, which has replaced it.
 	JobThrottles bool
+	// PassedOver are the replicas in /baton/losses whose logs have yet to be compared with their leaders'.
+	PassedOver []PassedOverReplica
 }
 
 func (Claimed) event() {}

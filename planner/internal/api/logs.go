@@ -3,6 +3,7 @@ package api
 import (
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/loss"
 	"baton/partition"
 	"baton/recovery"
 )
@@ -66,6 +67,8 @@ type MeasuredLog struct {
 	Leads bool
 	// LeastLost is how many committed records were lost, at least, when AskedLog.Leader was elected.
 	LeastLost int64
+	// LeaderWasEmpty: the log of AskedLog.Leader had no record when its epoch began.
+	LeaderWasEmpty bool
 	// Committed is the last known high watermark of the partition, nil if none is known. CommittedAge is how long before the measurement its
 	// leader was asked for it, 0 if that is not known.
 	Committed    *recovery.HighWatermark
@@ -95,11 +98,35 @@ type AskedLog struct {
 	Epochs bool // also read where the log's leader epochs begin, which takes further requests
 }
 
-// Returned is the result of comparing the log of a replica that was in sync before an unclean election.
+// ElectionLoss is what an election has proved, and what it has risked.
+type ElectionLoss struct {
+	ID partition.ID
+	loss.Election
+	Unclean bool
+	// Records is how many committed records the leader lacks, at least. Its log ends at End then.
+	Records, End int64
+}
+
+// Entry returns the loss as it is recorded.
+func (l *ElectionLoss) Entry() loss.Entry {
+	return loss.Entry{Topic: l.ID.Topic, Partition: l.ID.Number, Records: l.Records, Unclean: l.Unclean, Election: new(l.Election)}
+}
+
+// PassedOverReplica is a replica that an earlier active Baton has not waited for.
+type PassedOverReplica = loss.PassedOver
+
+// Returned is the result of comparing the log of a replica that an election has passed over.
 type Returned struct {
 	Measured bool
 	Lost     int64 // if Measured: the number of offsets that the leader does not have
 	// Intact: nothing shows that its own log has lost records, so Lost is the whole loss.
 	Intact bool
 	Text   string
+	// SinceEpoch is the leader epoch before the first election that has passed it over.
+	SinceEpoch epoch.Leader
+}
+
+// Compared returns the result as it is recorded, except for its time.
+func (r *Returned) Compared(id partition.ID, broker int32) loss.Compared {
+	return loss.Compared{ID: id, Broker: broker, SinceEpoch: int32(r.SinceEpoch), Measured: r.Measured, Intact: r.Intact, Lost: r.Lost}
 }

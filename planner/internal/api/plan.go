@@ -43,6 +43,8 @@ type Write struct {
 	Seq   uint64
 	Class Class
 	Body  WriteBody
+	// Loss is what an election has lost or risks, nil for other writes. It is recorded before the state is written.
+	Loss *ElectionLoss
 }
 
 // Class is the priority of a write.

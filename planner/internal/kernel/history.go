@@ -319,6 +319,18 @@ func (bh *History) current() api.BrokerHistory {
 	return h
 }
 
+// OfflineSince returns since when a broker is known to have been offline without a break, never if it is not offline.
+func (bh *History) OfflineSince(broker int32) api.Millis {
+	switch all := bh.absences[broker]; {
+	case !bh.isAbsent(broker):
+		return Never
+	case bh.replaced: // it may have been online under the other controller
+		return max(all[len(all)-1].from, bh.ctx.ClaimedAt)
+	default:
+		return all[len(all)-1].from
+	}
+}
+
 // SeenAt returns when the previous active Baton saw the cluster last. No partition that was offline at the claim lost its leader earlier.
 func (bh *History) SeenAt() api.Millis { return bh.seenAt }
 

@@ -9,7 +9,6 @@ import (
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
-	"baton/recovery"
 )
 
 // An in-sync replica whose broker has restarted may have lost records. If that is so for all in-sync replicas of a partition, the logs of
@@ -90,18 +89,15 @@ type comparison struct {
 	lacks          int64
 	// acknowledged has the registrations that have opened their log of the partition.
 	acknowledged []acknowledgement
-	// uncompared are the replicas that may have more records than the elected one, and whose logs are unknown. accepted: the election has
-	// not waited for them, because unclean elections are allowed.
-	uncompared []int32
-	accepted   bool
-	decideAt   api.Millis // when the partition is decided again
-	measuredAt api.Millis // when a log was measured last
-	logs       comparedLogs
-	committed  *recovery.HighWatermark
-	// sampled is the leader's last high watermark, and sampledAt a time before it was read.
-	sampled   *recovery.HighWatermark
-	sampledAt api.Millis
-	reason    string // the reason of the last decision
+	// risked is what the elected replica lacks or may lack. accepted: the election has not waited, because unclean elections are allowed.
+	risked        api.ElectionLoss
+	accepted      bool
+	leaderUnknown bool       // the log of the elected replica could not be measured
+	decideAt      api.Millis // when the partition is decided again
+	measuredAt    api.Millis // when a log was measured last
+	logs          comparedLogs
+	highWatermarks
+	reason string // the reason of the last decision
 	// newest is the leader epoch of a replica's last record, if it is above the one in ZooKeeper. The next leader's has to be higher.
 	newest   epoch.Leader
 	restored bool // a log has shown that the ISR is from a backup of ZooKeeper
@@ -153,6 +149,9 @@ func ElectsByLogs(replicas int, leader, next int32, why partition.Strategy, rest
 
 // ElectByLogs decides who leads a partition whose in-sync replicas have all been offline. copies are its unfinished copies.
 func (lc *LogComparisons) ElectByLogs(id partition.ID, p *cluster.Partition, in partition.Input, copies isr.Set) kernel.NextState {
+	if c := lc.work.Of(id).comparison; c != nil {
+		c.risked, c.accepted, c.leaderUnknown = api.ElectionLoss{}, false, false
+	}
 	if in.Chosen != nil { // an operator has seen the logs, and accepts the loss
 		if slices.Contains(in.Replicas, *in.Chosen) && lc.isOnline(p, *in.Chosen) {
 			return lc.leadByLogs(in, *in.Chosen, partition.Unclean)
@@ -176,7 +175,7 @@ func (lc *LogComparisons) ElectByLogs(id partition.ID, p *cluster.Partition, in 
 	if running != isr.NoLeader {
 		out := lc.leadWithEqualLogs(id, p, in, c, running)
 		if c != nil {
-			c.decideAt, c.uncompared, c.accepted, c.reason, out.Above = kernel.Never, nil, false, "its process has not ended", c.newest
+			c.decideAt, c.reason, out.Above = kernel.Never, "its process has not ended", c.newest
 		}
 		return out
 	}
@@ -210,7 +209,7 @@ func (lc *LogComparisons) PauseComparison(id partition.ID, p *cluster.Partition)
 		lc.forgetComparison(id)
 	} else if c := lc.work.Of(id).comparison; c != nil {
 		lc.noteLapsedAcceptance(id, p, c)
-		c.paused, c.waitUntil, c.decideAt = true, 0, kernel.Never
+		c.paused, c.waitUntil, c.decideAt, c.risked, c.leaderUnknown = true, 0, kernel.Never, api.ElectionLoss{}, false
 		lc.checking.Remove(p.Slot())
 	}
 }

@@ -1,0 +1,125 @@
+// Package loss has the record of lost records that stays until an operator confirms them, and the rules by which it changes.
+//
+// An election is recorded before its state is written, so no failover can come between the two. It says what it has proved, and which
+// replicas it has not waited for. Such a possible loss ends when the logs of all these replicas have been compared with the leader's.
+package loss
+
+import (
+	"slices"
+	"time"
+
+	"baton/partition"
+)
+
+// MaxUncompared is how many partitions are listed that only wait for a comparison. A broker that returns late can concern all partitions
+// of a cluster, and they must leave room for the proven losses.
+const MaxUncompared = 1_000
+
+// Record is the content of /baton/losses.
+type Record struct {
+	List []Entry `json:"losses"`
+	// Incomplete: there were more losses than a znode has room for. The journal has the others.
+	Incomplete bool `json:"incomplete,omitempty"`
+	// Unlisted has the brokers that elections have passed over in more partitions than the list has.
+	Unlisted []Unlisted `json:"unlisted,omitempty"`
+}
+
+// HasMore reports whether partitions that are not in the list may have lost records.
+func (r Record) HasMore() bool { return r.Incomplete || len(r.Unlisted) > 0 }
+
+// Entry is one loss of a partition's records. Topic, Partition and When identify it.
+type Entry struct {
+	Topic     string    `json:"topic"`
+	Partition int32     `json:"partition"`
+	When      time.Time `json:"when"`
+	Records   int64     `json:"records"` // at least, unless Exact
+	Exact     bool      `json:"exact,omitempty"`
+	Unclean   bool      `json:"unclean,omitempty"` // by an unclean election; otherwise no replica had the records any more
+	Who       string    `json:"who,omitempty"`
+	Why       string    `json:"why,omitempty"`
+	Election  *Election `json:"election,omitempty"` // nil if the loss was found later; it is replaced, and never changed
+}
+
+// ID returns the partition.
+func (e Entry) ID() partition.ID { return partition.ID{Topic: e.Topic, Number: e.Partition} }
+
+// Election is what is still open of the election that has caused a loss.
+type Election struct {
+	// The czxid of the topic's znode, and the leader epoch of the state that the election replaces, identify it.
+	Created     int64 `json:"czxid"`
+	LeaderEpoch int32 `json:"leaderEpoch"`
+	// Uncompared are the replicas that may have records which the leader lacks. One whose comparison has failed moves to Unmeasured.
+	Uncompared []int32 `json:"uncompared,omitempty"`
+	Unmeasured []int32 `json:"unmeasured,omitempty"`
+	// Vouched is the end of the leader's log if that was in sync. Records that contradict it there were never committed.
+	Vouched int64 `json:"vouched,omitempty"`
+	// Doubt: no log that was compared is known to be intact, so all of them may lack the same records.
+	Doubt bool `json:"doubt,omitempty"`
+}
+
+func (e *Election) is(other *Election) bool {
+	return e != nil && other != nil && e.Created == other.Created && e.LeaderEpoch == other.LeaderEpoch
+}
+
+// onlyAwaitsComparison reports whether nothing speaks for a loss, except that some logs are unknown.
+func (e Entry) onlyAwaitsComparison() bool {
+	return e.Records == 0 && e.Election != nil && !e.Election.Doubt && len(e.Election.Unmeasured) == 0
+}
+
+// Unlisted is a broker whose logs have to be compared, and the first election that is not in the list.
+type Unlisted struct {
+	Broker int32     `json:"broker"`
+	When   time.Time `json:"when"`
+}
+
+// WithoutUnmade returns the record without the elections whose states were never written, because their Baton ended before. isCurrent
+// reports whether a partition still has the state that an election was to replace.
+func (r Record) WithoutUnmade(isCurrent func(partition.ID, Election) bool) Record {
+	r.List = slices.DeleteFunc(slices.Clone(r.List), func(e Entry) bool { return e.Election != nil && isCurrent(e.ID(), *e.Election) })
+	return r
+}
+
+// PassedOver is a replica whose log has yet to be compared. Without a topic in ID, it stands for any replica of the broker.
+type PassedOver struct {
+	ID       partition.ID
+	Broker   int32
+	Election Election
+	AgeMS    int64 // the time since the election
+}
+
+// PassedOver returns these replicas.
+func (r Record) PassedOver(now time.Time) (out []PassedOver) {
+	age := func(when time.Time) int64 { return max(0, now.Sub(when).Milliseconds()) }
+	for _, e := range r.List {
+		for i := 0; e.Election != nil && i < len(e.Election.Uncompared); i++ {
+			out = append(out, PassedOver{e.ID(), e.Election.Uncompared[i], *e.Election, age(e.When)})
+		}
+	}
+	for _, u := range r.Unlisted {
+		out = append(out, PassedOver{Broker: u.Broker, AgeMS: age(u.When)})
+	}
+	return out
+}
+
+// Confirmed returns the record without the losses that an operator was shown. It keeps those that have grown since, and counts them.
+func (r Record) Confirmed(shown Record) (_ Record, larger int) {
+	type key struct {
+		id   partition.ID
+		when int64
+	}
+	seen := map[key]int64{}
+	for _, e := range shown.List {
+		seen[key{e.ID(), e.When.UnixMilli()}] = e.Records
+	}
+	if shown.HasMore() {
+		r.Incomplete, r.Unlisted = false, nil
+	}
+	r.List = slices.DeleteFunc(slices.Clone(r.List), func(e Entry) bool {
+		records, ok := seen[key{e.ID(), e.When.UnixMilli()}]
+		if ok && e.Records > records {
+			larger++
+		}
+		return ok && e.Records <= records
+	})
+	return r, larger
+}

@@ -1,0 +1,162 @@
+package loss
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"baton/partition"
+)
+
+// Update is a new loss, or better knowledge about one. After a lost reply of ZooKeeper, the same updates are applied again, which changes
+// nothing.
+type Update interface{ apply(*editor) }
+
+// With returns the record after some updates.
+func (r Record) With(updates ...Update) Record {
+	ed := editor{Record: Record{Incomplete: r.Incomplete, Unlisted: slices.Clone(r.Unlisted)}, places: map[partition.ID][]int{}}
+	for _, e := range r.List {
+		ed.add(e)
+	}
+	for _, u := range updates {
+		u.apply(&ed)
+	}
+	ed.List = slices.DeleteFunc(ed.List, func(e Entry) bool { return e.Exact && e.Records == 0 })
+	return ed.Record
+}
+
+// editor is a record with an index.
+type editor struct {
+	Record
+	places     map[partition.ID][]int // of each partition's entries, oldest first
+	uncompared int                    // how many entries only await a comparison
+}
+
+func (ed *editor) add(e Entry) {
+	if e.onlyAwaitsComparison() {
+		ed.uncompared++
+	}
+	ed.places[e.ID()], ed.List = append(ed.places[e.ID()], len(ed.List)), append(ed.List, e)
+}
+
+// newest returns the last entry of a partition that has a property, nil if there is none.
+func (ed *editor) newest(id partition.ID, has func(*Entry) bool) *Entry {
+	for _, i := range slices.Backward(ed.places[id]) {
+		if has(&ed.List[i]) {
+			return &ed.List[i]
+		}
+	}
+	return nil
+}
+
+// same returns the entry of the same loss, nil if there is none.
+func (ed *editor) same(e Entry) *Entry {
+	return ed.newest(e.ID(), func(o *Entry) bool { return o.Election.is(e.Election) || o.When.Equal(e.When) })
+}
+
+func (ed *editor) isUnlisted(broker int32) bool {
+	return slices.ContainsFunc(ed.Unlisted, func(u Unlisted) bool { return u.Broker == broker })
+}
+
+// Elected is an election that has lost records, or may have. It is recorded before its state is written, and once more afterwards, when
+// more is known of it and in case the first time has failed.
+type Elected Entry
+
+func (u Elected) apply(ed *editor) {
+	switch e, old := Entry(u), ed.same(Entry(u)); {
+	case old != nil:
+		old.Records, old.Exact, old.Unclean, old.Election = max(old.Records, e.Records), false, e.Unclean, e.Election
+		old.Who, old.Why = cmp.Or(e.Who, old.Who), cmp.Or(e.Why, old.Why)
+	case !e.onlyAwaitsComparison() || ed.uncompared < MaxUncompared:
+		ed.add(e)
+	default:
+		for _, b := range e.Election.Uncompared {
+			if !ed.isUnlisted(b) {
+				ed.Unlisted = append(ed.Unlisted, Unlisted{b, e.When})
+			}
+		}
+	}
+}
+
+// Compared is the result for a replica that elections have passed over, from a leader epoch on.
+type Compared struct {
+	ID         partition.ID
+	Broker     int32
+	SinceEpoch int32
+	When       time.Time
+	// Measured: its log was compared with the leader's, which lacks Lost records of it. Intact: nothing shows that it has lost records itself.
+	Measured, Intact bool
+	Lost             int64
+	// Known is how many lost records were known before. If an operator has confirmed these, only a larger loss is reported again.
+	Known int64
+}
+
+func (u Compared) apply(ed *editor) {
+	listed := false
+	for _, i := range slices.Backward(ed.places[u.ID]) {
+		e := &ed.List[i]
+		if e.Election == nil || e.Election.LeaderEpoch < u.SinceEpoch {
+			continue
+		}
+		lost := u.Lost
+		if listed { // the records count once, for the last election
+			lost = 0
+		}
+		if listed = true; slices.Contains(e.Election.Uncompared, u.Broker) || lost > e.Records {
+			u.update(e, lost)
+		}
+	}
+	e := Entry{Topic: u.ID.Topic, Partition: u.ID.Number, When: u.When, Election: &Election{LeaderEpoch: u.SinceEpoch, Doubt: true}}
+	if !listed && (u.Lost > u.Known || !u.Measured && ed.isUnlisted(u.Broker)) {
+		u.update(&e, u.Lost)
+		ed.add(e)
+	}
+}
+
+func (u Compared) update(e *Entry, lost int64) {
+	open := *e.Election
+	open.Uncompared = slices.DeleteFunc(slices.Clone(open.Uncompared), func(b int32) bool { return b == u.Broker })
+	if !u.Measured {
+		open.Unmeasured = append(slices.Clone(open.Unmeasured), u.Broker)
+	} else if lost >= e.Records {
+		open.Doubt = (open.Doubt || lost > e.Records) && !u.Intact
+	}
+	e.Election, e.Records = &open, max(e.Records, lost)
+	e.Exact = len(open.Uncompared)+len(open.Unmeasured) == 0 && !open.Doubt
+}
+
+// AllCompared says that each log of a broker that elections have passed over has had its Compared.
+type AllCompared struct{ Broker int32 }
+
+func (u AllCompared) apply(ed *editor) {
+	ed.Unlisted = slices.DeleteFunc(ed.Unlisted, func(o Unlisted) bool { return o.Broker == u.Broker })
+}
+
+// Found is a loss that a leader's log shows, with a lower bound of its size. It belongs to an entry of the same election, or else to one
+// from after a time, because several Batons may find it.
+type Found struct {
+	Entry
+	After time.Time // zero: no other Baton finds it
+}
+
+func (u Found) apply(ed *editor) {
+	old := ed.same(u.Entry)
+	if old == nil && !u.After.IsZero() {
+		old = ed.newest(u.ID(), func(e *Entry) bool { return e.When.After(u.After) })
+	}
+	if old == nil {
+		ed.add(u.Entry)
+		old = &ed.List[len(ed.List)-1]
+	} else if u.Records <= old.Records && (u.Records > 0 || old.Exact) {
+		return
+	}
+	if old.Records, old.Exact = max(old.Records, u.Records), false; old.Election != nil {
+		open := *old.Election
+		open.Doubt, old.Election = true, &open
+	}
+}
+
+// Overflow says that some updates were dropped.
+type Overflow struct{}
+
+func (Overflow) apply(ed *editor) { ed.Incomplete = true }
