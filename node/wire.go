@@ -178,6 +178,7 @@ func (p *parts) connect(ctx context.Context, maxBatch int) (session.Session, err
 	cfg := p.security.ZooKeeper()
 	cfg.Log, cfg.Metrics = p.env.Log.Named("zookeeper"), p.env.Metrics.ZooKeeper()
 	cfg.LeaderEpoch, cfg.Observe, cfg.MaxBatch = p.ensemble.SawEpoch, true, maxBatch
+	cfg.LastCommitted = p.terms.Samples.Committed
 	if _, plain := p.env.Network.(process.TCP); !plain {
 		cfg.Dialer = func(_, addr string, timeout time.Duration) (net.Conn, error) { // the library passes no context
 			return p.env.DialWithin(context.Background(), addr, timeout)

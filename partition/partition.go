@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 )
 
@@ -48,6 +49,17 @@ type State struct {
 	// Damaged is nil unless the partition is offline and some of its in-sync replicas have lost a part of their records. Most of them have
 	// left the ISR, so that Kafka's own controller elects an intact one. They can still lead if no such replica returns.
 	Damaged *isr.Set
+	// Committed is the last high watermark that a Baton has read before the partition went offline, nil if it is online or if none is known.
+	// With it, a Baton that has just started finds the same losses as its predecessor.
+	Committed *election.HighWatermark
+}
+
+// WithCommitted returns the state as it is stored, given the writer's last sample of the high watermark, which may be nil.
+func (s State) WithCommitted(sampled *election.HighWatermark) State {
+	if s.Leader == isr.NoLeader && sampled != nil && (s.Committed == nil || s.Committed.End < sampled.End) {
+		s.Committed = sampled
+	}
+	return s
 }
 
 // DamagedReplicas returns the members of Damaged.
@@ -63,7 +75,7 @@ func (s *State) WasInSync(broker int32) bool {
 	return s.ISR.Has(broker) || s.DamagedReplicas().Has(broker)
 }
 
-// SameZnode compares everything in the znode. The PartitionEpoch is the znode's version and is not compared.
+// SameZnode compares everything in the znode that the planner decides. The PartitionEpoch is the znode's version and is not compared.
 func (s State) SameZnode(o State) bool {
 	return s.ControllerEpoch == o.ControllerEpoch && s.LostRecords == o.LostRecords && s.SameContent(o.LeaderAndISR) &&
 		s.DamagedReplicas().Equal(o.DamagedReplicas())

@@ -278,6 +278,12 @@ func (b *Book) lastCommitted(id partition.ID) (*recovery.HighWatermark, time.Dur
 	return &recovery.HighWatermark{End: m.committed - 1, Epoch: m.committedIn}, b.since(time.Now()) - m.committedAt
 }
 
+// Committed returns the last known high watermark of a partition, nil if there is none.
+func (b *Book) Committed(id partition.ID) *recovery.HighWatermark {
+	committed, _ := b.lastCommitted(id)
+	return committed
+}
+
 // leastLost returns the minimum number of committed records that the last unclean election has lost.
 func (b *Book) leastLost(id partition.ID) int64 {
 	b.mu.Lock()

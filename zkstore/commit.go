@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"baton/epoch"
+	"baton/isr"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"
@@ -79,6 +80,9 @@ func (c *commit) plan(writes []planner.Write) []func(context.Context) error {
 	sets, creates := make([]*stateItem, 0, len(writes)), []*stateItem(nil)
 	items := make([]stateItem, 0, len(writes)) // allocated once; tasks keep pointers to its elements
 	item := func(seq uint64, id partition.ID, state partition.State) *stateItem {
+		if state.Leader == isr.NoLeader && c.s.cfg.LastCommitted != nil {
+			state = state.WithCommitted(c.s.cfg.LastCommitted(id))
+		}
 		items = append(items, stateItem{seq: seq, id: id, state: state, parent: true})
 		return &items[len(items)-1]
 	}

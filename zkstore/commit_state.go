@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"baton/isr"
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"
@@ -24,7 +25,13 @@ type stateItem struct {
 
 // size is the largest size of one operation of the item in a multi, without the chroot. Paths and contents are encoded batch by
 // batch, so that the first batch is sent at once.
-func (it *stateItem) size() int { return 256 + len(it.id.Topic) + 11*len(it.state.ISR) }
+func (it *stateItem) size() int {
+	size := 256 + len(it.id.Topic) + 11*len(it.state.ISR)
+	if it.state.Leader == isr.NoLeader {
+		size += 100 + 11*len(it.state.DamagedReplicas()) // Baton's own key
+	}
+	return size
+}
 
 // report reports the results of a batch.
 func (c *commit) report(items []*stateItem, result func(i int) planner.Result) {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"baton/internal/auth/kerberos"
+	"baton/internal/model/election"
+	"baton/partition"
 	"baton/zkstore/internal/client"
 
 	"go.uber.org/zap"
@@ -64,6 +66,9 @@ type Config struct {
 	TLS func(host string) *tls.Config
 	// ProtectACLs is zookeeper.set.acl: whether new znodes can be changed only by the identity that created them.
 	ProtectACLs bool
+
+	// LastCommitted returns the last sample of a partition's high watermark, nil if there is none. It is optional, and must not block.
+	LastCommitted func(partition.ID) *election.HighWatermark
 
 	// Observe: the standby cache reports what it sees while a broker is the controller, see Session.TakeChanges.
 	Observe bool

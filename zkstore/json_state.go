@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 )
@@ -14,7 +15,7 @@ import (
 // encodeState returns the content of a state znode; the PartitionEpoch is not part of it.
 func encodeState(state partition.State) []byte { return appendState(make([]byte, 0, 96), state) }
 
-// appendState writes the layout that parseStateFast reads, unless records are lost: see ownReplicas.
+// appendState writes the layout that parseStateFast reads, unless it needs ownStateJSON.
 func appendState(b []byte, state partition.State) []byte {
 	b = append(b, `{"controller_epoch":`...)
 	b = strconv.AppendInt(b, int64(state.ControllerEpoch), 10)
@@ -31,14 +32,25 @@ func appendState(b []byte, state partition.State) []byte {
 	if state.Recovery == isr.Recovering {
 		b = append(b, `,"leader_recovery_state":1`...)
 	}
-	if !state.LostRecords && state.Damaged == nil {
+	if !state.LostRecords && state.Damaged == nil && state.Committed == nil {
 		return append(b, '}')
 	}
-	b = appendIDs(append(b, `,"baton":{"isr":`...), state.ISR)
-	if state.Damaged != nil {
-		b = appendIDs(append(b, `,"damaged":`...), *state.Damaged)
+	own := ownStateJSON{Damaged: state.DamagedReplicas()}
+	if state.LostRecords {
+		own.ISR = state.ISR
 	}
-	return append(b, "}}"...)
+	if c := state.Committed; c != nil {
+		own.HighWatermark, own.Epoch = &c.End, &c.Epoch
+	}
+	return append(append(append(b, `,"baton":`...), mustJSON(own)...), '}')
+}
+
+// ownStateJSON is Baton's own key in the state of an offline partition. Kafka's controller ignores it.
+type ownStateJSON struct {
+	ISR           []int32 `json:"isr,omitempty"` // the in-sync replicas, if the ISR is empty because all of them have lost records
+	Damaged       []int32 `json:"damaged,omitempty"`
+	HighWatermark *int64  `json:"high_watermark,omitempty"`
+	Epoch         *int32  `json:"high_watermark_epoch,omitempty"`
 }
 
 func appendIDs(b []byte, ids []int32) []byte {
@@ -52,21 +64,27 @@ func appendIDs(b []byte, ids []int32) []byte {
 	return append(b, ']')
 }
 
-// ownReplicas returns a list below Baton's own key, which Kafka's controller ignores; nil if the state does not have it. "isr" has the
-// in-sync replicas of a partition whose ISR is empty because all of them have lost records. "damaged" is partition.State.Damaged.
-func ownReplicas(d *decoder, key string) isr.Set {
+// parseOwnState adds what ownStateJSON says of an offline partition.
+func parseOwnState(d *decoder, state *partition.State) {
 	raw, ok := d.object["baton"]
 	if !ok {
-		return nil
+		return
 	}
 	own := newDecoder(raw)
+	if raw, ok = own.object["isr"]; ok && len(state.ISR) == 0 {
+		state.ISR, state.LostRecords = d.ids(raw, `"isr" of "baton"`), true
+	}
+	if raw, ok = own.object["damaged"]; ok {
+		if ids := isr.Set(d.ids(raw, `"damaged" of "baton"`)); len(ids) > 0 {
+			state.Damaged = &ids
+		}
+	}
+	if end := optional[int64](own, "high_watermark", "an offset", -1); end >= 0 {
+		state.Committed = &election.HighWatermark{End: end, Epoch: own.number("high_watermark_epoch")}
+	}
 	if own.err != nil {
 		d.fail(fmt.Errorf("key \"baton\": %w", own.err))
 	}
-	if raw, ok = own.object[key]; !ok {
-		return nil
-	}
-	return d.ids(raw, fmt.Sprintf(`%q of "baton"`, key))
 }
 
 // decodeState decodes a state znode. It has a fast path for the format that Kafka and Baton write.
@@ -83,18 +101,13 @@ func parseState(data []byte, version int32) (partition.State, error) {
 	leader, leaderEpoch, controllerEpoch := d.number("leader"), d.number("leader_epoch"), d.number("controller_epoch")
 	raw, ok := d.object["isr"]
 	d.expect(ok, "a key %q with %s, found none", "isr", kindInts)
-	set := d.ids(raw, `"isr"`)
-	recovery := isr.Recovery(optional[int8](d, "leader_recovery_state", "0 or 1", 0))
-	lost := len(set) == 0 && leader == isr.NoLeader
-	if lost {
-		set = ownReplicas(d, "isr")
-	}
-	var damaged *isr.Set
+	state := partition.State{ControllerEpoch: epoch.Controller(controllerEpoch), LeaderAndISR: isr.LeaderAndISR{Leader: leader,
+		LeaderEpoch: epoch.Leader(leaderEpoch), ISR: d.ids(raw, `"isr"`), PartitionEpoch: epoch.Partition(version),
+		Recovery: isr.Recovery(optional[int8](d, "leader_recovery_state", "0 or 1", 0))}}
 	if leader == isr.NoLeader {
-		if ids := ownReplicas(d, "damaged"); len(ids) > 0 {
-			damaged = &ids
-		}
+		parseOwnState(d, &state)
 	}
+	set, recovery := state.ISR, state.Recovery
 	d.expect(len(set) > 0, "an ISR with at least one id, found %s", excerpt(raw))
 	d.expect(leader >= isr.NoLeader, "a leader of -1 and more, found %d", leader)
 	d.expect(leader == isr.NoLeader || slices.Contains(set, leader), "the leader to be in the ISR, found leader %d and ISR %v", leader, set)
@@ -102,11 +115,7 @@ func parseState(data []byte, version int32) (partition.State, error) {
 	d.expect(leaderEpoch < math.MaxInt32, "a leader_epoch below %d, found %d", math.MaxInt32, leaderEpoch)
 	d.expect(leaderEpoch >= 0 && controllerEpoch >= 0, "epochs of 0 and more, found leader_epoch %d and controller_epoch %d", leaderEpoch, controllerEpoch)
 	d.expect(recovery == isr.Recovered || recovery == isr.Recovering, "\"leader_recovery_state\" to be 0 or 1, found %d", recovery)
-	return decoded(d, partition.State{
-		LeaderAndISR: isr.LeaderAndISR{Leader: leader, LeaderEpoch: epoch.Leader(leaderEpoch), ISR: set, Recovery: recovery,
-			PartitionEpoch: epoch.Partition(version)},
-		ControllerEpoch: epoch.Controller(controllerEpoch), LostRecords: lost, Damaged: damaged,
-	})
+	return decoded(d, state)
 }
 
 // parseStateFast parses the format of encodeState and Kafka, character by character. If it returns false, parseState decides, which

@@ -77,7 +77,7 @@ func (s *Session) encodeEntry(ops []jute.MultiOp) []byte {
 	return b
 }
 
-// isOrdinary reports whether an entry can say all about a state.
+// isOrdinary reports whether an entry can say all about a state. A standby that reads entries has its own samples of high watermarks.
 func isOrdinary(s *partition.State) bool {
 	return !s.LostRecords && s.Damaged == nil && s.Recovery == isr.Recovered && len(s.ISR) > 0 && s.ISR.Distinct() &&
 		(s.Leader == isr.NoLeader || s.ISR.Has(s.Leader)) && s.LeaderEpoch < math.MaxInt32 && s.PartitionEpoch >= 0

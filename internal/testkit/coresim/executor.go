@@ -25,6 +25,10 @@ func (b *baton) write(w planner.Write) {
 			b.checkBounced(st)
 			s.checkRescue(b, st)
 			members = st.State.ISR
+			if c, ok := b.committed[id]; ok && b.sampledIn[id] == s.zk.topics[id.Topic] {
+				st.State = st.State.WithCommitted(&c)
+				w.Body = st
+			}
 		}
 		s.onItsWay(id, members, 1)
 		s.breakWrite(&w)

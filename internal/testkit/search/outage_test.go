@@ -93,7 +93,7 @@ func checkFailovers(t *testing.T, o outage) {
 		schedules = append(schedules, []change{c})
 	}
 	for _, changes := range schedules {
-		if harm := judgeFailover(o.play(false, changes...), without, changes); len(changes) > 0 && harm != "" {
+		if harm := judgeFailover(o.play(false, changes...), without); len(changes) > 0 && harm != "" {
 			t.Fatalf("%+v: %s\n%s\n\nwithout a failover:\n%s", o, harm, traceOf(o.play(true, changes...)), traceOf(o.play(true)))
 		}
 	}
@@ -120,7 +120,7 @@ func judgeReports(r *outageRun) string {
 	return ""
 }
 
-func judgeFailover(with, without *outageRun, changes []change) string {
+func judgeFailover(with, without *outageRun) string {
 	const slack planner.Millis = 30_000
 	provenWithout := len(without.losses.List) > 0 && without.losses.List[0].Records > 0
 	switch {
@@ -130,7 +130,7 @@ func judgeFailover(with, without *outageRun, changes []change) string {
 		return "the wait is shorter than without the failover"
 	case without.ledAt > 0 && without.brokers[without.first].status == working && (with.ledAt == 0 || with.ledAt > without.ledAt+longWait+slack):
 		return "the wait has no end"
-	case provenWithout && len(changes) > 0 && changes[0].samples && with.ledAt > 0 && len(with.losses.List) == 0:
+	case provenWithout && with.ledAt > 0 && len(with.losses.List) == 0:
 		return "a proven loss is not reported"
 	}
 	return judgeReports(with)

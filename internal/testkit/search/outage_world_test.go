@@ -45,7 +45,6 @@ type outageRun struct {
 	onDisks recordSet      // the acknowledged records that some disk has kept
 	givenUp recordSet      // those that an elected leader has lacked
 	offline bool           // the state has had no leader
-	begun   bool           // a log has been measured for the election, which begins its wait
 	ledAt   planner.Millis // when the partition first had a leader again; 0: it has not
 	first   int32          // that leader
 	points  []change       // at which the run could have had a failover
@@ -131,11 +130,6 @@ func (r *outageRun) record(plan *planner.Plan) {
 			write(n.Returned.Compared(n.Partition, n.Broker))
 		}
 	}
-	for _, m := range plan.Measures {
-		if b := &r.brokers[m.Asks[0].Broker.ID]; b.opened && b.status == working && r.zk.state.ISR.Has(b.id) && r.now > powerFailsAt {
-			r.later(func() { r.later(func() { r.begun = true }) }) // after the measurement, which this plan puts on its way
-		}
-	}
 }
 
 // play runs the outage with some failovers. Without any, it notes the points at which there could be one.
@@ -182,10 +176,7 @@ func (r *outageRun) notePoint(deliveries int) {
 	if r.offline = r.offline || r.zk.state.Leader == isr.NoLeader; !r.offline || !eventful && (r.zk.state.Leader != isr.NoLeader || deliveries > 0 || r.now%60_000 >= outageTick) {
 		return
 	}
-	r.points = append(r.points, change{point{r.now, deliveries}, true})
-	if r.begun { // before the wait, a Baton without samples is one that has shared the power failure
-		r.points = append(r.points, change{point{r.now, deliveries}, false})
-	}
+	r.points = append(r.points, change{point{r.now, deliveries}, true}, change{point{r.now, deliveries}, false})
 }
 
 func (r *outageRun) nextOutageTick(end planner.Millis, changes []change) planner.Millis {

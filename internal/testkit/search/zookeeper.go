@@ -97,7 +97,7 @@ func (r *run) write(w planner.Write) {
 		}
 		r.noteElection(b.State.Leader)
 		r.movedLeader = r.movedLeader || r.failedAt > 0 && b.State.Leader != z.state.Leader && b.State.ISR.Has(z.state.Leader)
-		z.state, z.stateZxid, z.stateAt = b.State, z.zxid, r.now
+		z.state, z.stateZxid, z.stateAt = b.State.WithCommitted(r.sampled), z.zxid, r.now
 		z.state.PartitionEpoch++
 		result.Version = int32(z.state.PartitionEpoch)
 		r.say("state: %v", z.state.LeaderAndISR)

@@ -34,7 +34,7 @@ func (ctx *Context) NewChange(id partition.ID, p *cluster.Partition, why partiti
 	c.Slot, c.RegistrationCount = p.Slot(), ctx.Image.RegistrationCount()
 	c.ID, c.Strategy, c.From, c.To = id, why, p.State, partition.State{LeaderAndISR: next, ControllerEpoch: ctx.Fence.Epoch}
 	if next.Leader == isr.NoLeader {
-		c.To.Damaged = p.State.Damaged
+		c.To.Damaged, c.To.Committed = p.State.Damaged, p.State.Committed
 	}
 	return c
 }

@@ -11,9 +11,8 @@ import (
 // whether a log has lost records, and how far each broker has come. A broker opens all its logs at once, so its times are good enough for
 // each of its partitions. They are the latest ones of any of these, so the next Baton may wait longer, but never less.
 //
-// The record has neither the samples of high watermarks nor the measured logs. With those, the predecessor could have found a loss in the
-// log of a broker that returns later, or could have known that a broker which has failed again has more records. So if either happens, a
-// Baton that has inherited a wait doubts it: the inherited partitions wait as long as after a loss.
+// The record does not have the measured logs. If a broker fails again after its logs were measured, the active Baton knows where it has
+// more records, and waits for it there. The next Baton does not, so it doubts the waits that it inherits, and takes the long one.
 
 // BrokerProgress is a ComparedBroker as the machine keeps it. A time is never if it has not come.
 type BrokerProgress struct {
@@ -178,8 +177,8 @@ func (bh *History) ReplicasAcknowledged(broker int32) {
 func (bh *History) LogsMeasured(broker int32, logs []api.MeasuredLog) {
 	p := bh.ProgressOf(broker)
 	if slices.ContainsFunc(logs, func(l api.MeasuredLog) bool { return l.Log != nil }) {
-		if ch := &bh.comparisons; p.Known == Never && (ch.inherited || ch.doubtUntil != 0) {
-			bh.doubt()
+		if ch := &bh.comparisons; p.Known == Never && ch.doubtUntil != 0 {
+			bh.doubt() // the waits that begin now are in doubt, too
 		}
 		p.Known = min(p.Known, bh.ctx.Now)
 	}

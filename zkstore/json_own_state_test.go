@@ -1,10 +1,12 @@
 package zkstore
 
 import (
+	"reflect"
 	"testing"
 
 	"baton/isr"
 	"baton/partition"
+	"baton/recovery"
 )
 
 // Kafka's controller reads only "isr", which has neither the damaged replicas nor, after a loss on all of them, any other.
@@ -16,12 +18,14 @@ func TestStatesWithLostRecords(t *testing.T) {
 	for want, state := range map[string]partition.State{
 		head + `"isr":[],"baton":{"isr":[2,3]}}`:                           {LeaderAndISR: offline, LostRecords: true},
 		head + `"isr":[],"leader_recovery_state":1,"baton":{"isr":[2,3]}}`: {LeaderAndISR: recovering, LostRecords: true},
-		head + `"isr":[2,3],"baton":{"isr":[2,3],"damaged":[1]}}`:          {LeaderAndISR: offline, Damaged: &isr.Set{1}},
+		head + `"isr":[2,3],"baton":{"damaged":[1]}}`:                      {LeaderAndISR: offline, Damaged: &isr.Set{1}},
+		head + `"isr":[2,3],"baton":{"high_watermark":0,"high_watermark_epoch":4}}`: {LeaderAndISR: offline,
+			Committed: &recovery.HighWatermark{Epoch: 4}},
 	} {
 		if got := string(encodeState(state)); got != want {
 			t.Errorf("wrote %s, want %s", got, want)
 		}
-		if got, err := decodeState([]byte(want), 0); err != nil || !got.SameZnode(state) {
+		if got, err := decodeState([]byte(want), 0); err != nil || !reflect.DeepEqual(got, state) {
 			t.Errorf("%s: read %+v, %v", want, got, err)
 		}
 	}
