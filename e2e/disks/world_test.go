@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -206,38 +205,16 @@ func (w *world) damaged(topics ...string) {
 // empty deletes what is in log directories of a broker that is offline, as if the disk was replaced; all of them if none is named.
 func (w *world) empty(broker int, dirs ...string) {
 	w.Helper()
-	if len(dirs) == 0 {
-		dirs = w.cluster.Broker(broker).DataDirs()
-	}
-	for _, dir := range dirs {
-		entries, err := os.ReadDir(dir)
-		w.must(err)
-		for _, e := range entries {
-			w.must(os.RemoveAll(filepath.Join(dir, e.Name())))
-		}
-	}
+	w.must(w.cluster.Broker(broker).EmptyDisks(dirs...))
 }
 
 // cut takes at least n records off the end of a log of a broker that is offline, with its indexes and checkpoints, as a power loss does.
 func (w *world) cut(broker, n int, topic string) {
 	w.Helper()
-	file, all := w.log(broker, topic)
-	if len(all) == 0 {
+	if _, all := w.log(broker, topic); len(all) == 0 {
 		w.Fatalf("broker %d has no record of %s", broker, topic)
 	}
-	end, i := all[len(all)-1].Next, len(all)-1
-	for i > 0 && end-all[i].Base < int64(n) {
-		i--
-	}
-	w.must(os.Truncate(file, all[i].At))
-	stem := strings.TrimSuffix(file, ".log")
-	for _, x := range []string{".index", ".timeindex", ".txnindex"} {
-		_ = os.Remove(stem + x)
-	}
-	dir := filepath.Dir(filepath.Dir(file))
-	for _, x := range []string{"recovery-point-offset-checkpoint", ".kafka_cleanshutdown"} {
-		_ = os.Remove(filepath.Join(dir, x))
-	}
+	w.must(w.cluster.Broker(broker).CutLog(topic, 0, n))
 }
 
 // verify waits until the topics have a leader and a full ISR again, and fails if an acknowledged record is lost that a replica had.
