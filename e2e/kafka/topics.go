@@ -80,3 +80,21 @@ func (c *Cluster) Create(ctx context.Context, topic NewTopic) error {
 	}
 	return c.WaitISRFull(ctx, topic.Name)
 }
+
+// The topics of the coordinators.
+const (
+	OffsetsTopic      = "__consumer_offsets"
+	TransactionsTopic = "__transaction_state"
+)
+
+// CreateInternalTopics gives the clients the same coordinators in each cluster. Brokers would place these topics at random, and the same
+// incident would then hit a coordinator under one controller only.
+func (c *Cluster) CreateInternalTopics(ctx context.Context, replicas [][]int32) error {
+	compact := "compact"
+	for _, name := range []string{OffsetsTopic, TransactionsTopic} {
+		if err := c.Create(ctx, NewTopic{Name: name, Replicas: replicas, Configs: map[string]*string{"cleanup.policy": &compact}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -36,6 +36,14 @@ type Message struct {
 	Number uint64 // in the partition
 }
 
+// MessageOf returns the message in a record of a Producer. ok is false if the record is too short for one.
+func MessageOf(rec *kgo.Record) (m Message, ok bool) {
+	if len(rec.Value) < valueHead {
+		return m, false
+	}
+	return Message{binary.BigEndian.Uint64(rec.Value), Target{rec.Topic, rec.Partition}, binary.BigEndian.Uint64(rec.Value[8:])}, true
+}
+
 // OK reports whether nothing is wrong.
 func (r Report) OK() bool {
 	return r.Lost+r.Duplicated+r.Misplaced+r.Disordered+r.Errors == 0
@@ -123,12 +131,11 @@ type verifier struct {
 }
 
 func (v *verifier) record(rec *kgo.Record) {
-	if len(rec.Value) < valueHead {
+	m, ok := MessageOf(rec)
+	if !ok {
 		return // of another producer
 	}
-	t := Target{rec.Topic, rec.Partition}
-	key := seenKey{binary.BigEndian.Uint64(rec.Value), t}
-	seq := binary.BigEndian.Uint64(rec.Value[8:])
+	t, seq, key := m.Target, m.Number, seenKey{m.Producer, m.Target}
 	seen := v.seen[key]
 	if seen == nil {
 		return

@@ -16,11 +16,11 @@ import (
 	"os"
 	"os/signal"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"baton/e2e/internal/seedlist"
 	"baton/e2e/kafka"
 )
 
@@ -40,7 +40,7 @@ func main() {
 	if err != nil {
 		fail(err)
 	}
-	numbers, err := parseSeeds(*seeds)
+	numbers, err := seedlist.Parse(*seeds)
 	if err != nil {
 		fail(err)
 	}
@@ -177,25 +177,6 @@ func repeated(only string, count int) (steps []step, err error) {
 		steps = append(steps, step{incident: kind, broker: 1 + i%brokers})
 	}
 	return steps, nil
-}
-
-// parseSeeds reads numbers and ranges such as 7,21-40.
-func parseSeeds(text string) (out []uint64, err error) {
-	for _, some := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {
-		from, to, isRange := strings.Cut(some, "-")
-		if !isRange {
-			to = from
-		}
-		first, err := strconv.ParseUint(from, 10, 32)
-		last, err2 := strconv.ParseUint(to, 10, 32)
-		if err := errors.Join(err, err2); err != nil || last < first {
-			return nil, fmt.Errorf("seeds %q: want numbers or ranges such as 7,21-40", text)
-		}
-		for seed := first; seed <= last; seed++ {
-			out = append(out, seed)
-		}
-	}
-	return out, nil
 }
 
 // read returns the weeks of earlier runs.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -65,19 +64,6 @@ func replicas(n int) (out []int32) {
 		out = append(out, int32((n+i)%brokers)+1)
 	}
 	return out
-}
-
-// createInternalTopics gives the clients the same coordinators in each cluster. Brokers would place these topics at random, and the same
-// incident would then hit a coordinator under one controller only.
-func createInternalTopics(ctx context.Context, c *kafka.Cluster) error {
-	compact := "compact"
-	for _, name := range []string{"__consumer_offsets", "__transaction_state"} {
-		topic := kafka.NewTopic{Name: name, Replicas: spread(4), Configs: map[string]*string{"cleanup.policy": &compact}}
-		if err := c.Create(ctx, topic); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 const (

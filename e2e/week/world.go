@@ -29,7 +29,7 @@ func open(ctx context.Context, env kafka.Env, zooKeeper string) (*world, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &world{env: env, cluster: c, leftovers: map[string]bool{}}, errors.Join(setQuotas(c), createInternalTopics(ctx, c))
+	return &world{env: env, cluster: c, leftovers: map[string]bool{}}, errors.Join(setQuotas(c), c.CreateInternalTopics(ctx, spread(4)))
 }
 
 // handBack ends the Batons, so that a broker becomes the controller.
