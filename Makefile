@@ -33,6 +33,8 @@ BENCH    ?= -json bench.json -svg bench.svg
 BROKERS  ?= -json bench-brokers.json
 # Which random weeks are played under both controllers: flags of e2e/week.
 WEEK     ?= -seeds 1-3
+# Which power failures are played under both controllers: flags of e2e/internal/powerfailures.
+POWER    ?= -seeds 1-3
 # Flags of internal/testkit/bugs.
 BUGS     ?=
 # How many mutants are drawn, and more flags of internal/testkit/mutants.
@@ -48,7 +50,7 @@ PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
 .PHONY: help build install dist run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
 .PHONY: test-packages fuzz soak disks jobs week bench bench-brokers failover bugs mutants fingerprint docs screenshots record-brokers
-.PHONY: after-test tools release-tools vet compile bench-go bench-e2e
+.PHONY: power-failures after-test tools release-tools vet compile bench-go bench-e2e
 
 help:
 	@awk -F ':.*## ' '/^## / { print "\n" substr($$0, 4) } /^[a-z0-9-]+:.*## / { printf "  %-15s %s\n", $$1, $$2 }' Makefile
@@ -149,6 +151,9 @@ failover: tools ## how long writes wait after kill -9 of a broker; FAILOVER='-ki
 
 week: tools ## random weeks of work and failures under both controllers; WEEK=-help lists the flags
 	@$(GO) run ./e2e/week $(WEEK)
+
+power-failures: tools ## what random power failures cost under both controllers; POWER=-help lists the flags
+	@$(GO) run ./e2e/internal/powerfailures $(POWER)
 
 bugs: ## plant known bugs, and show which kind of test finds which; BUGS=-first is many times faster
 	$(GO) run ./internal/testkit/bugs $(BUGS)

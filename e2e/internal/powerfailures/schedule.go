@@ -1,0 +1,115 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"baton/e2e/kafka"
+	"baton/e2e/load"
+)
+
+const (
+	brokers = 3
+	// partitions is the number in each topic, so that each broker is the preferred leader of one.
+	partitions = brokers
+	// longestCut is the most records that a log loses, apart from the rest of a batch.
+	longestCut = 80
+)
+
+// The topics of the clients.
+const (
+	orders   = "orders"   // The idempotent producer writes them, and the groups read them.
+	clicks   = "clicks"   // The same with two replicas and min.insync.replicas=1, so a failure of two brokers can hit all replicas.
+	payments = "payments" // Each transaction writes one record to each partition.
+)
+
+var topics = []string{orders, clicks, payments, kafka.OffsetsTopic, kafka.TransactionsTopic}
+
+func targets(topics ...string) (out []load.Target) {
+	for _, topic := range topics {
+		out = append(out, load.Partitions(topic, partitions)...)
+	}
+	return out
+}
+
+// failure is one power failure.
+type failure struct {
+	brokers []damage // in the order in which they return
+	batons  bool     // They lose power, too.
+	late    bool     // The last broker returns after Baton's wait has ended.
+}
+
+// damage is what a broker loses.
+type damage struct {
+	broker int
+	empty  bool
+	cuts   map[load.Target]int // records at the end of logs
+}
+
+// schedule returns the first n failures of a seed. Each four in a row have every kind of failure, in random combinations.
+func schedule(seed uint64, n int) (out []failure) {
+	random := rand.New(rand.NewPCG(seed, 0))
+	for len(out) < n {
+		const block = 4
+		some := func(count int) (chosen [block]bool) {
+			for _, i := range random.Perm(block)[:count] {
+				chosen[i] = true
+			}
+			return chosen
+		}
+		onlyTwo, batons, late, empty, intact := some(1), some(2), some(1), some(1), some(2)
+		for i := range block {
+			f := failure{batons: batons[i], late: late[i]}
+			order := random.Perm(brokers)
+			if onlyTwo[i] {
+				order = order[:2]
+			}
+			for _, index := range order {
+				f.brokers = append(f.brokers, damage{broker: index + 1, cuts: drawCuts(random)})
+			}
+			chosen := random.Perm(len(order))
+			if d := &f.brokers[chosen[0]]; empty[i] {
+				d.empty, d.cuts = true, nil
+			}
+			if intact[i] {
+				f.brokers[chosen[1]].cuts = nil
+			}
+			out = append(out, f)
+		}
+	}
+	return out[:n]
+}
+
+// drawCuts damages half of the logs. The kernel writes each file on its own, so one broker can have the best log of one partition and the
+// worst of another.
+func drawCuts(random *rand.Rand) map[load.Target]int {
+	cuts := map[load.Target]int{}
+	for _, t := range targets(topics...) {
+		if random.IntN(2) == 0 {
+			cuts[t] = 1 + random.IntN(longestCut)
+		}
+	}
+	return cuts
+}
+
+func (f failure) String() string {
+	var parts []string
+	for _, d := range f.brokers {
+		what := "is intact"
+		if d.empty {
+			what = "is empty"
+		} else if len(d.cuts) > 0 {
+			what = "loses ends of logs"
+		}
+		parts = append(parts, fmt.Sprintf("broker %d %s", d.broker, what))
+	}
+	if f.late {
+		parts[len(parts)-1] += " and is late"
+	}
+	if f.batons {
+		parts = slices.Insert(parts, 0, "Batons fail too")
+	}
+	return strings.Join(parts, ", ")
+}

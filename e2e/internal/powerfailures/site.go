@@ -1,0 +1,350 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/admin"
+	"baton/e2e/batonproc"
+	"baton/e2e/kafka"
+	"baton/e2e/load"
+	"baton/internal/base/sleep"
+)
+
+// The controllers.
+const (
+	underKafka = "Kafka"
+	underBaton = "Baton"
+)
+
+const (
+	// session is that of brokers and Batons in ZooKeeper, and so about the time without power.
+	session = 9 * time.Second
+	// margin is the time that Baton gets to measure logs, to elect and to report, before the schedule goes on. It covers one sample.
+	margin = 7 * time.Second
+)
+
+// site is one cluster under one controller.
+type site struct {
+	env     kafka.Env
+	cluster *kafka.Cluster
+	batons  []*batonproc.Baton // none under Kafka's controller
+	wait    time.Duration      // of Baton for offline replicas
+	judge   judge
+	played  int
+}
+
+func open(ctx context.Context, env kafka.Env, controller string, wait time.Duration) (*site, error) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Minute) // The first run downloads Kafka and builds Baton.
+	defer cancel()
+	c, err := kafka.New(ctx, env, kafka.Options{Brokers: brokers, BrokerHeapMB: 256, BrokerSession: session, Overrides: map[string]string{
+		"min.insync.replicas":                  "2",
+		"offsets.topic.num.partitions":         strconv.Itoa(partitions),
+		"transaction.state.log.num.partitions": strconv.Itoa(partitions),
+	}})
+	if err != nil {
+		return nil, err
+	}
+	s := &site{env: env, cluster: c, wait: wait}
+	if controller == underBaton {
+		ms := func(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
+		sets := map[string]string{"log.comparison.min.wait.ms": ms(wait), "log.comparison.wait.ms": ms(wait)}
+		for i := range 2 {
+			b, err := batonproc.New(ctx, env, batonproc.Options{Cluster: c, ID: batonproc.FirstID + i, Sets: sets})
+			if err != nil {
+				return nil, err
+			}
+			s.batons = append(s.batons, b)
+		}
+		if _, err := s.activeBaton(ctx); err != nil {
+			return nil, err
+		}
+	}
+	oneInSync := map[string]*string{"min.insync.replicas": kmsg.StringPtr("1")}
+	return s, errors.Join(c.CreateInternalTopics(ctx, assignment(brokers)), c.CreateTopicOn(ctx, orders, assignment(brokers)...),
+		c.CreateTopicOn(ctx, payments, assignment(brokers)...),
+		c.Create(ctx, kafka.NewTopic{Name: clicks, Replicas: assignment(2), Configs: oneInSync}))
+}
+
+func assignment(factor int) [][]int32 {
+	replicas := make([][]int32, partitions)
+	for p := range replicas {
+		for i := range factor {
+			replicas[p] = append(replicas[p], int32((p+i)%brokers+1))
+		}
+	}
+	return replicas
+}
+
+// activeBaton waits until a Baton has the role and both are ready.
+func (s *site) activeBaton(ctx context.Context) (*batonproc.Baton, error) {
+	for _, b := range s.batons {
+		if err := b.WaitReady(ctx); err != nil {
+			return nil, err
+		}
+	}
+	held, err := s.cluster.WaitController(ctx, func(id int) bool { return id >= batonproc.FirstID })
+	if err != nil {
+		return nil, err
+	}
+	active := s.batons[held.BrokerID-batonproc.FirstID]
+	return active, active.WaitReady(ctx)
+}
+
+// play lets one failure happen under load, and leaves all replicas in sync.
+func (s *site) play(ctx context.Context, f failure) (r result, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute+2*s.wait)
+	defer cancel()
+	s.played++
+	c, err := startClients(ctx, s.cluster.Seeds(), fmt.Sprint("payer-", s.played))
+	if err != nil {
+		return r, err
+	}
+	defer c.close()
+	if err := errors.Join(c.waitWritten(ctx), s.cluster.WaitISRFull(ctx, topics...)); err != nil {
+		return r, err
+	}
+	p := startProbe(ctx, s.cluster.Seeds())
+	defer p.stop()
+	if err := s.cutPower(ctx, f); err != nil {
+		return r, err
+	}
+	c.stopConsumers()
+	before, after, err := s.damage(f)
+	if err != nil {
+		return r, err
+	}
+	late, err := s.restorePower(ctx, f)
+	if err != nil {
+		return r, err
+	}
+	if r.elections, err = s.waitInSync(ctx); err != nil {
+		return r, err
+	}
+	o, err := c.stop(ctx)
+	if err != nil {
+		return r, err
+	}
+	p.stop()
+	r.failure, r.offline = f, p.times(time.Now())
+	o.before, o.after, o.late = before, after, late
+	if o.final, err = s.leadersLogs(); err != nil {
+		return r, err
+	}
+	r.verdict = s.judge.judge(o)
+	if len(s.batons) > 0 {
+		r.reported, err = s.takeReports(ctx, r.partitions)
+	}
+	return r, err
+}
+
+// cutPower stops all processes before it kills the first one, so that none reacts to the end of another.
+func (s *site) cutPower(ctx context.Context, f failure) (err error) {
+	var processes []*kafka.Process
+	for _, b := range s.failedBatons(f) {
+		processes = append(processes, b.Process)
+	}
+	for _, d := range f.brokers {
+		processes = append(processes, s.cluster.Broker(d.broker).Process)
+	}
+	for _, signal := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGKILL} {
+		for _, p := range processes {
+			err = errors.Join(err, p.Signal(signal))
+		}
+	}
+	for _, p := range processes {
+		err = errors.Join(err, p.Wait(ctx))
+	}
+	return err
+}
+
+func (s *site) failedBatons(f failure) []*batonproc.Baton {
+	if !f.batons {
+		return nil
+	}
+	return s.batons
+}
+
+func (s *site) damage(f failure) (before, after disks, err error) {
+	if before, err = readDisks(s.cluster); err != nil {
+		return nil, nil, err
+	}
+	for _, d := range f.brokers {
+		b := s.cluster.Broker(d.broker)
+		if d.empty {
+			err = errors.Join(err, b.EmptyDisks())
+		}
+		for t, n := range d.cuts {
+			err = errors.Join(err, b.CutLog(t.Topic, t.Partition, n))
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	after, err = readDisks(s.cluster)
+	return before, after, err
+}
+
+// restorePower starts the processes when their sessions have expired. It returns the brokers that have registered too late, which on a
+// busy machine can be more than the schedule has.
+func (s *site) restorePower(ctx context.Context, f failure) (late []int, err error) {
+	for _, d := range f.brokers {
+		if err := s.cluster.Broker(d.broker).WaitGone(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.restartBatons(ctx, s.failedBatons(f)); err != nil {
+		return nil, err
+	}
+	var first time.Time
+	for i, d := range f.brokers {
+		planned := f.late && i == len(f.brokers)-1
+		if planned {
+			sleep.For(ctx, s.wait+margin) // the same time under both controllers
+		}
+		registered, err := s.startBroker(ctx, s.cluster.Broker(d.broker))
+		if err != nil {
+			return nil, err
+		}
+		if i == 0 {
+			first = registered
+		}
+		if delay := registered.Sub(first); delay >= s.wait {
+			late = append(late, d.broker)
+			if !planned {
+				s.env.Logf("broker %d counts as late: it has registered %.0f s after the first one", d.broker, delay.Seconds())
+			}
+		}
+	}
+	return late, nil
+}
+
+// restartBatons comes before the start of the brokers, as on hosts that get power at the same time: a broker needs longer.
+func (s *site) restartBatons(ctx context.Context, batons []*batonproc.Baton) error {
+	if len(batons) == 0 {
+		return nil
+	}
+	err := s.cluster.Until(ctx, "the end of the Batons' sessions", func(r *kafka.Reads) (string, error) {
+		members, err := r.Children("/baton/members")
+		if len(members) > 0 {
+			return fmt.Sprint("the members are ", members), err
+		}
+		return "", err
+	})
+	for _, b := range batons {
+		err = errors.Join(err, b.Start())
+	}
+	if err != nil {
+		return err
+	}
+	_, err = s.activeBaton(ctx)
+	return err
+}
+
+// startBroker returns the time of the broker's registration.
+func (s *site) startBroker(ctx context.Context, b *kafka.Broker) (time.Time, error) {
+	if err := b.Restart(ctx); err != nil {
+		return time.Time{}, err
+	}
+	_, stat, err := s.cluster.Conn.Get(fmt.Sprint("/brokers/ids/", b.ID()))
+	if err != nil {
+		return time.Time{}, fmt.Errorf("read the registration of broker %d: %w", b.ID(), err)
+	}
+	return time.UnixMilli(stat.Ctime), nil
+}
+
+// waitInSync waits until all replicas are in sync, and returns how many elections by an operator that has needed.
+func (s *site) waitInSync(ctx context.Context) (elections int, err error) {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, margin)
+		err := s.cluster.WaitISRFull(attempt, topics...)
+		cancel()
+		if err == nil || ctx.Err() != nil {
+			return elections, err
+		}
+		for _, t := range targets(topics...) {
+			state, err := s.state(t)
+			if err != nil {
+				return elections, err
+			}
+			if len(state.ISR) > 0 { // Only Baton empties an ISR, when it waits for an operator.
+				continue
+			}
+			if err := s.electLongest(ctx, t); err != nil {
+				return elections, err
+			}
+			elections++
+		}
+	}
+}
+
+func (s *site) state(t load.Target) (kafka.PartitionState, error) {
+	return s.cluster.State(t.Topic, fmt.Sprint(t.Partition))
+}
+
+func (s *site) electLongest(ctx context.Context, t load.Target) error {
+	active, err := s.activeBaton(ctx)
+	if err != nil {
+		return err
+	}
+	name := fmt.Sprintf("%s-%d", t.Topic, t.Partition)
+	s.env.Logf("%s waits for an operator", name)
+	r, err := active.CLI(ctx, "elect", "unclean", name, "--candidate", "longest", "--yes")
+	if err == nil && r.ExitCode != 0 {
+		err = fmt.Errorf("elect a leader of %s: exit code %d\n%s%s", name, r.ExitCode, r.Stdout, r.Stderr)
+	}
+	return err
+}
+
+func (s *site) leadersLogs() (logs, error) {
+	all, err := readDisks(s.cluster)
+	if err != nil {
+		return nil, err
+	}
+	leaders := logs{}
+	for _, t := range targets(topics...) {
+		state, err := s.state(t)
+		if err != nil {
+			return nil, err
+		}
+		if state.Leader < 0 {
+			return nil, fmt.Errorf("%s-%d is offline again", t.Topic, t.Partition)
+		}
+		leaders[t] = all[state.Leader][t]
+	}
+	return leaders, nil
+}
+
+// takeReports returns the partitions in /api/v1/losses, and confirms these losses, so that they do not count for the next failure.
+func (s *site) takeReports(ctx context.Context, lost map[load.Target]losses) (map[load.Target]bool, error) {
+	active, err := s.activeBaton(ctx)
+	if err != nil {
+		return nil, err
+	}
+	client, limit := admin.NewClient(active.AdminSocket()), time.Now().Add(margin)
+	reported := map[load.Target]bool{}
+	unreported := func(t load.Target) bool { return lost[t] != losses{} && !reported[t] }
+	return reported, kafka.Eventually(ctx, "the reports of losses", func(ctx context.Context) (bool, error) {
+		shown, err := client.Losses(ctx)
+		if err != nil {
+			return false, err
+		}
+		for _, l := range shown.Losses {
+			reported[load.Target{Topic: l.Topic, Partition: l.Partition}] = true
+		}
+		if slices.ContainsFunc(targets(topics...), unreported) && time.Now().Before(limit) {
+			return false, nil
+		}
+		if len(shown.Losses) > 0 {
+			err = client.ConfirmLosses(ctx, shown, admin.Request{Who: "benchmark"})
+		}
+		return err == nil, err
+	})
+}

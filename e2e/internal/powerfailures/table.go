@@ -1,0 +1,143 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"baton/e2e/load"
+	"baton/internal/base/phrase"
+)
+
+// result has the figures of one failure under one controller.
+type result struct {
+	verdict
+	name      string
+	failure   failure
+	reported  map[load.Target]bool // partitions for which Baton has reported a loss, or a possible one
+	elections int                  // by an operator
+	offline   []time.Duration      // of each partition that was
+}
+
+func (r result) String() string {
+	return fmt.Sprintf("records lost: %d of timely brokers, %d of late ones, %d of no disk; broken transactions: %d; offsets set back: %d",
+		r.records[timelyBroker], r.records[lateBroker], r.records[noDisk], r.broken.all, r.wentBack.all)
+}
+
+// unreported names the partitions that have lost records which a broker had, without a report by Baton.
+func (r result) unreported(controller string) (out []string) {
+	for _, t := range targets(topics...) {
+		if controller == underBaton && r.partitions[t].onADisk() && !r.reported[t] {
+			out = append(out, fmt.Sprintf("%s-%d", t.Topic, t.Partition))
+		}
+	}
+	return out
+}
+
+// column has the failures of all seeds under one controller.
+type column struct {
+	controller string
+	results    []result
+}
+
+// faults describes what Baton has lost although a timely broker had it. Such losses are expected of Kafka's controller.
+func (c column) faults() (out []string) {
+	if c.controller != underBaton {
+		return nil
+	}
+	for _, r := range c.results {
+		for _, text := range slices.Sorted(slices.Values(r.evidence)) {
+			out = append(out, r.name+": "+text)
+		}
+	}
+	return out
+}
+
+type row struct {
+	name string
+	cell func(column) string
+}
+
+var rows = []row{
+	{"acknowledged records", sum(func(r result) int { return r.acknowledged })},
+	{"lost, although a timely broker had them", sum(func(r result) int { return r.records[timelyBroker] })},
+	{"lost, and only a late broker had them", sum(func(r result) int { return r.records[lateBroker] })},
+	{"lost, and no disk had them", sum(func(r result) int { return r.records[noDisk] })},
+	{"internal records lost, although a timely broker had them", sum(func(r result) int { return r.internal[timelyBroker] })},
+	{"transactions", sum(func(r result) int { return r.transactions })},
+	{"broken transactions", sum(func(r result) int { return r.broken.all })},
+	{"of these, although timely brokers had complete logs", sum(func(r result) int { return r.broken.avoidable })},
+	{"offsets that went back", sum(func(r result) int { return r.wentBack.all })},
+	{"of these, although timely brokers had all commits", sum(func(r result) int { return r.wentBack.avoidable })},
+	{"partitions that lost records which a broker had", reports(true)},
+	{"partitions that lost only records which no disk had", reports(false)},
+	{"elections by an operator", sum(func(r result) int { return r.elections })},
+	{"seconds offline without a late broker: median (longest)", offline(false)},
+	{"seconds offline with a late broker", offline(true)},
+}
+
+func sum(figure func(result) int) func(column) string {
+	return func(c column) string {
+		n := 0
+		for _, r := range c.results {
+			n += figure(r)
+		}
+		return phrase.Thousands(n)
+	}
+}
+
+// reports counts the partitions with a loss, once for each failure. Kafka's controller has no reports.
+func reports(onADisk bool) func(column) string {
+	return func(c column) string {
+		all, reported := 0, 0
+		for _, r := range c.results {
+			for t, lost := range r.partitions {
+				if lost.onADisk() != onADisk {
+					continue
+				}
+				if all++; r.reported[t] {
+					reported++
+				}
+			}
+		}
+		if c.controller != underBaton || all == 0 {
+			return fmt.Sprint(all)
+		}
+		return fmt.Sprintf("%d, reported %d", all, reported)
+	}
+}
+
+func offline(late bool) func(column) string {
+	return func(c column) string {
+		var all []time.Duration
+		for _, r := range c.results {
+			if r.failure.late == late {
+				all = append(all, r.offline...)
+			}
+		}
+		if len(all) == 0 {
+			return "none"
+		}
+		slices.Sort(all)
+		return fmt.Sprintf("%.0f (%.0f)", all[len(all)/2].Seconds(), all[len(all)-1].Seconds())
+	}
+}
+
+// table returns the figures as docs/performance.md has them. All columns have the same failures.
+func table(seeds string, columns []column) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "| %s, seeds %s |", phrase.Count(len(columns[0].results), "failure"), seeds)
+	for _, c := range columns {
+		fmt.Fprintf(&b, " %s |", c.controller)
+	}
+	fmt.Fprintf(&b, "\n|---|%s\n", strings.Repeat("--:|", len(columns)))
+	for _, r := range rows {
+		fmt.Fprintf(&b, "| %s |", r.name)
+		for _, c := range columns {
+			fmt.Fprintf(&b, " %s |", r.cell(c))
+		}
+		b.WriteString("\n")
+	}
+	return b.String()
+}
