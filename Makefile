@@ -161,8 +161,8 @@ bugs: ## plant known bugs, and show which kind of test finds which; BUGS=-first 
 mutants: ## draw N small changes of the packages that decide, and list those that the tests do not notice
 	$(GO) run ./internal/testkit/mutants -seed $(or $(SEED),$(strip $(shell od -An -N3 -tu4 /dev/urandom))) -n $(N) $(MUTANTS)
 
-fingerprint: ## hashes of what the planner does, which stay the same if code is only renamed or moved
-	@$(GO) run ./internal/testkit/coresim/fingerprint
+fingerprint: ## hashes of what the planner does, which stay the same if code is only renamed or moved; SEEDS=20000 for more than 300
+	@$(GO) run ./internal/testkit/coresim/fingerprint $(if $(call given,SEEDS),-seeds $(SEEDS))
 
 ## Write generated files
 

@@ -2,6 +2,7 @@ package coresim
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash"
 	"hash/fnv"
@@ -51,7 +52,8 @@ func runPrinted(seed uint64) Result {
 	return r
 }
 
-// Fingerprint simulates the seeds from 1 to last and returns the hashes of everything that the planner has done and reported.
+// Fingerprint simulates the seeds from 1 to last and returns the hashes of everything that the planner has done and reported. The error
+// names the seeds that have failed. The hashes cover them up to their failures.
 func Fingerprint(last uint64) (Fingerprints, error) {
 	results := make([]Result, last)
 	var wg sync.WaitGroup
@@ -65,14 +67,15 @@ func Fingerprint(last uint64) (Fingerprints, error) {
 	}
 	wg.Wait()
 	actions, reports := newFingerprint(), newFingerprint()
+	var failures []error
 	for _, r := range results {
 		if r.Fail != "" {
-			return Fingerprints{}, fmt.Errorf("seed %d: %s", r.Seed, r.Fail)
+			failures = append(failures, fmt.Errorf("seed %d: %s", r.Seed, r.Fail))
 		}
 		actions.number(r.Fingerprints.Actions)
 		reports.number(r.Fingerprints.Reports)
 	}
-	return Fingerprints{actions.hash.Sum64(), reports.hash.Sum64()}, nil
+	return Fingerprints{actions.hash.Sum64(), reports.hash.Sum64()}, errors.Join(failures...)
 }
 
 // fingerprint hashes plans.
@@ -111,6 +114,7 @@ func (f *fingerprint) plan(now planner.Millis, baton int32, p planner.Plan) {
 		f.number(writeKind(w.Body))
 		f.number(uint64(w.Class))
 		f.value(reflect.ValueOf(w.Body), true)
+		f.value(reflect.ValueOf(w.Loss), true)
 	}
 	for _, r := range p.Reads {
 		f.number(partRead)
