@@ -77,10 +77,11 @@ func (s *Session) encodeEntry(ops []jute.MultiOp) []byte {
 	return b
 }
 
-// isOrdinary reports whether an entry can say all about a state. A standby that reads entries has its own samples of high watermarks.
+// isOrdinary reports whether an entry can say all about a state.
 func isOrdinary(s *partition.State) bool {
-	return !s.LostRecords && s.Damaged == nil && s.Recovery == isr.Recovered && len(s.ISR) > 0 && s.ISR.Distinct() &&
-		(s.Leader == isr.NoLeader || s.ISR.Has(s.Leader)) && s.LeaderEpoch < math.MaxInt32 && s.PartitionEpoch >= 0
+	return !s.LostRecords && s.Damaged == nil && s.Committed == nil && s.Recovery == isr.Recovered &&
+		len(s.ISR) > 0 && s.ISR.Distinct() && (s.Leader == isr.NoLeader || s.ISR.Has(s.Leader)) &&
+		s.LeaderEpoch < math.MaxInt32 && s.PartitionEpoch >= 0
 }
 
 // decodeEntry calls written for each state of an entry, with nil if the znode has to be read. The state and its ISR are valid until written returns.

@@ -17,6 +17,7 @@ import (
 	"baton/jute"
 	"baton/partition"
 	"baton/planner"
+	"baton/recovery"
 	"baton/zkstore/internal/client"
 
 	"github.com/go-zookeeper/zk"
@@ -254,7 +255,7 @@ func TestNoPromiseBeforeEarlierTransactionsHaveEnded(t *testing.T) {
 
 // An entry says of a state what a read of its znode says, or that it has to be read.
 func TestEntriesAreWhatIsRead(t *testing.T) {
-	if n := reflect.TypeFor[partition.State]().NumField() + reflect.TypeFor[isr.LeaderAndISR]().NumField(); n != 8 {
+	if n := reflect.TypeFor[partition.State]().NumField() + reflect.TypeFor[isr.LeaderAndISR]().NumField(); n != 10 {
 		t.Fatal("a state has a new field: add it to entries, or to isOrdinary")
 	}
 	s := &Session{cfg: Config{Chroot: "/kafka"}}
@@ -265,6 +266,11 @@ func TestEntriesAreWhatIsRead(t *testing.T) {
 		state := stateOf(rng.Int32N(3)-1, rng.Int32N(1<<rng.IntN(30)+1), 1, 0, rng.Int32N(1<<30)+2)
 		state.LeaderEpoch, state.Recovery = epoch.Leader(rng.Int32N(1<<30)), isr.Recovery(rng.IntN(5)/4)
 		state.LostRecords = state.Leader == isr.NoLeader && rng.IntN(2) == 0
+		if state.Leader == isr.NoLeader && n%3 == 0 {
+			state.Damaged = &isr.Set{7}
+		} else if n%3 == 1 {
+			state = state.WithCommitted(&recovery.HighWatermark{End: 5})
+		}
 		read, err := decodeState(encodeState(state), int32(state.PartitionEpoch)+1)
 		if err != nil {
 			t.Fatal(err)
@@ -274,7 +280,7 @@ func TestEntriesAreWhatIsRead(t *testing.T) {
 		if n%10 == 0 {
 			op = []jute.MultiOp{s.opDelete(statePath(id), -1), s.opCreate(statePath(id), nil, 0), s.opSet(statePath(id), nil, 1)}[n%3]
 		}
-		if n%10 == 0 || state.LostRecords || state.Recovery == isr.Recovering {
+		if n%10 == 0 || state.LostRecords || state.Damaged != nil || state.Committed != nil || state.Recovery == isr.Recovering {
 			known = nil
 		}
 		ops, want = append(ops, op, s.opDelete(partitionPath(id), -1), s.opSet(topicPath(id.Topic), nil, 1)), append(want, known)
