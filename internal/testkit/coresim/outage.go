@@ -22,12 +22,12 @@ type outage struct {
 	late         int32          // this broker starts after lateBy
 	lateBy       planner.Millis // after the others
 	shortened    bool           // the others have lost a record that the late broker has, and the active Baton has sampled
-	emptied      bool           // they have lost their disks instead, and there are no samples
+	emptied      bool           // they have lost their disks instead, and only the states have samples
 	slow         []int32        // these brokers need slowBy for their first LeaderAndIsr
 	slowBy       planner.Millis
 	unmeasurable []int32          // these brokers refuse to have their logs read
 	failovers    []planner.Millis // after the brokers have started
-	newBatons    bool             // all Batons crash with the brokers, so there are no samples
+	newBatons    bool             // all Batons crash after the brokers, so only the states have samples
 	short, long  planner.Millis   // log.comparison.min.wait.ms and log.comparison.wait.ms
 
 	startedAt    planner.Millis
@@ -225,7 +225,7 @@ func (s *sim) watchWaits() (over bool) {
 			if o.done[id] = true; begun && s.now < earliest-2*watchEvery {
 				s.failf("%v has a leader %d ms before the end of its wait: %v", id, earliest-s.now, st)
 			}
-		case exemption.OperatorDecides.If(st.LostRecords && s.mayRefuse(id)):
+		case exemption.OperatorDecides.If(st.LostRecords && s.mayRefuse(id) || s.hasOnlyEmptyDisks(id, st)):
 			o.done[id] = true
 		case begun && s.zk.holder != nil && s.now > max(latest, s.claimedAt)+outageSlack && !slices.ContainsFunc(s.batons, s.hasFailed):
 			s.failf("%v has no leader %d ms after the end of its wait: %v", id, s.now-latest, st)
@@ -234,6 +234,14 @@ func (s *sim) watchWaits() (over bool) {
 		}
 	}
 	return over
+}
+
+// hasOnlyEmptyDisks reports whether a stored high watermark proves that all online replicas have lost their disks. The late broker would
+// delete its whole log.
+func (s *sim) hasOnlyEmptyDisks(id partition.ID, st partition.State) bool {
+	o := s.outage
+	return o.emptied && st.Committed != nil && st.Committed.End > 0 && slices.Contains(s.zk.replicas(id), o.late) &&
+		s.broker(o.late).proc == nil && s.now >= o.startedAt+o.long
 }
 
 // hasFailed reports whether a Baton has /controller, but is not the active controller.

@@ -30,6 +30,7 @@ type comparisonHistory struct {
 	changed     bool                     // something has changed since the history was last written
 	lossUntil   api.Millis               // until when elections take the long wait
 	lossUnsaved bool                     // ZooKeeper does not have any loss yet
+	recorded    bool                     // the last write has said that partitions wait
 	inherited   bool                     // partitions were waiting when the previous active Baton ended
 	doubtUntil  api.Millis               // until when an inherited wait is in doubt, here or for the next Baton; 0: there is no doubt
 }
@@ -61,7 +62,7 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 		ch.inherited = ch.inherited || mayGoOn
 		if b := bh.ctx.Image.Broker(c.ID); b != nil && b.Epoch == c.Epoch {
 			ch.beforeClaim[c.ID], ch.brokers[c.ID] = p, p
-		} else if mayGoOn && p.Known != Never {
+		} else if mayGoOn {
 			bh.doubt()
 		}
 	}
@@ -97,26 +98,31 @@ func (bh *History) addComparisons(h *api.BrokerHistory) {
 		h.Compared = append(h.Compared, api.ComparedBroker{ID: id, Epoch: bh.ctx.Image.Broker(id).Epoch,
 			Awaited: ago(p.Awaited), Acknowledged: ago(p.Acknowledged), Known: ago(p.Known), Failed: p.Failed, HasRecords: p.HasRecords})
 	}
+	ch.recorded = len(h.Compared) > 0 || h.DoubtFor > 0
 }
 
-// SaveProgress is called at each tick. It has the history written if partitions still wait, and otherwise forgets their times.
-func (bh *History) SaveProgress(waiting bool) {
-	switch ch := &bh.comparisons; {
-	case !waiting:
-		if clear(ch.beforeClaim); ch.doubtUntil <= bh.ctx.Now {
-			ch.doubtUntil = 0
-		}
+// SaveProgress is called at each tick. It has the history written if partitions still wait, and otherwise forgets their times. inherited:
+// some partitions have been offline since before the claim, so their waits may have yet to begin.
+func (bh *History) SaveProgress(waiting, inherited bool) {
+	ch := &bh.comparisons
+	if !waiting {
+		clear(ch.beforeClaim)
 		for id, p := range ch.brokers {
 			ch.brokers[id] = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never, HasRecords: p.HasRecords}
 		}
-	case ch.changed:
+		if !inherited || ch.doubtUntil <= bh.ctx.Now {
+			ch.doubtUntil = 0
+		}
+		ch.changed = ch.recorded && ch.doubtUntil == 0 // or the next Baton would take another outage for an inherited wait
+	}
+	if ch.changed {
 		bh.saveAt(bh.ctx.Now)
 	}
 }
 
 // forgetProgress is called when a registration begins or ends.
 func (bh *History) forgetProgress(broker int32) {
-	if bh.ProgressOf(broker).Known != Never {
+	if bh.ProgressOf(broker).Acknowledged != Never {
 		bh.doubt()
 	}
 	delete(bh.comparisons.brokers, broker)
