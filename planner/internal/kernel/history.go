@@ -128,6 +128,7 @@ func (bh *History) Load(h *api.BrokerHistory) {
 	}
 	for _, id := range bh.ctx.Image.UnreadableBrokers() {
 		bh.endAbsence(id)
+		bh.everRegistered[id] = true
 	}
 	bh.addOfflineHosts()
 	bh.findUnknown(bh.ctx.Image.OfflineHosts())
