@@ -281,7 +281,7 @@ func (s *sim) waitOf(id partition.ID, st partition.State) (earliest, latest plan
 	}
 	switch {
 	case o.clean || s.waitsForNobody(id) || len(s.zk.replicas(id)) < 2: // a sample may show that an offline replica has nothing more
-	case absent && o.cut:
+	case absent && o.cut && !(o.emptied && st.Committed != nil && st.Committed.End == 0): // else the partition was empty anyway
 		earliest = first + o.long
 	case absent:
 		earliest = first + o.short
