@@ -21,7 +21,7 @@ type brokerHistoryJSON struct {
 	JobFromBackup   bool                 `json:"job_from_backup,omitempty"`
 	// The other keys exist only while partitions wait for a comparison of their logs. Earlier releases ignore them.
 	LossMS   int64                `json:"loss_ms,omitempty"`
-	DoubtMS  int64                `json:"doubt_ms,omitempty"`
+	InDoubt  bool                 `json:"in_doubt,omitempty"`
 	Compared []comparedBrokerJSON `json:"compared,omitempty"`
 }
 
@@ -77,7 +77,7 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 		return out
 	}
 	out := brokerHistoryJSON{Version: 1, ControllerEpoch: int32(h.ControllerEpoch), SeenMS: int64(h.Seen), Offline: list(h.Offline),
-		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), DoubtMS: int64(h.DoubtFor), JobFromBackup: h.JobFromBackup}
+		Registered: list(h.Registered), Unknown: h.Unknown, LossMS: int64(h.LossFor), InDoubt: h.InDoubt, JobFromBackup: h.JobFromBackup}
 	for _, b := range h.Compared {
 		out.Compared = append(out.Compared, comparedBrokerJSON(b))
 	}
@@ -102,8 +102,8 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 		return nil, err
 	}
 	out := &planner.BrokerHistory{ControllerEpoch: epoch.Controller(in.ControllerEpoch), Seen: planner.Millis(in.SeenMS), Unknown: in.Unknown}
-	out.LossFor, out.DoubtFor, out.JobFromBackup = planner.Millis(in.LossMS), planner.Millis(in.DoubtMS), in.JobFromBackup
-	bad := in.SeenMS < 0 || in.LossMS < 0 || in.DoubtMS < 0
+	out.LossFor, out.InDoubt, out.JobFromBackup = planner.Millis(in.LossMS), in.InDoubt, in.JobFromBackup
+	bad := in.SeenMS < 0 || in.LossMS < 0
 	for _, b := range in.Compared {
 		bad = bad || b.ID < 0 || min(b.Awaited, b.Acknowledged, b.Known) < -1
 		out.Compared = append(out.Compared, planner.ComparedBroker(b))

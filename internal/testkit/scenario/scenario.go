@@ -351,8 +351,8 @@ func showHistory(h planner.BrokerHistory) string {
 	if h.LossFor > 0 {
 		out = append(out, fmt.Sprintf("long wait for %d ms", h.LossFor))
 	}
-	if h.DoubtFor > 0 {
-		out = append(out, fmt.Sprintf("in doubt for %d ms", h.DoubtFor))
+	if h.InDoubt {
+		out = append(out, "in doubt")
 	}
 	for _, b := range h.Compared {
 		out = append(out, fmt.Sprintf("%d@%d awaited/acknowledged/known %d/%d/%d ms ago", b.ID, b.Epoch, b.Awaited, b.Acknowledged, b.Known))

@@ -84,6 +84,7 @@ func randomOutage(seed uint64) outage {
 
 func checkFailovers(t *testing.T, o outage) {
 	t.Helper()
+	o.calmFrom = o.play(false).ledAt
 	without := o.play(false)
 	if harm := judgeReports(without); harm != "" {
 		t.Fatalf("%+v: %s\n%s", o, harm, traceOf(o.play(true)))
@@ -121,12 +122,12 @@ func judgeReports(r *outageRun) string {
 }
 
 func judgeFailover(with, without *outageRun) string {
-	const slack planner.Millis = 30_000
+	const slack planner.Millis = 20_000 // for a tick, and for a measurement that times out
 	provenWithout := len(without.losses.List) > 0 && without.losses.List[0].Records > 0
 	switch {
 	case without.kept()&^with.kept() != 0:
 		return "records are lost that the run without the failover keeps"
-	case with.ledAt > 0 && (without.ledAt == 0 && with.givenUp != 0 || with.ledAt+outageTick < without.ledAt):
+	case with.ledAt > 0 && (without.ledAt == 0 && with.givenUp != 0 || with.ledAt+slack < without.ledAt):
 		return "the wait is shorter than without the failover"
 	case without.ledAt > 0 && without.brokers[without.first].status == working && (with.ledAt == 0 || with.ledAt > without.ledAt+longWait+slack):
 		return "the wait has no end"

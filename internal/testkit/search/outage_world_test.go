@@ -30,6 +30,9 @@ type outage struct {
 	lastWrite  int  // the producer writes this many seconds before the power fails, perhaps after the last sample
 	batonFails bool // Baton shares the power failure, and loses its samples
 	darkFor    int  // how long the power is off
+	// calmFrom is when the wait ends without a failover, 0 if it does not. No broker fails after that: it would hit a partition that works in
+	// one run, and one that still waits in another.
+	calmFrom planner.Millis
 }
 
 // change is a failover. A standby has the samples of its predecessor, and a process that has just started has none.
@@ -85,8 +88,8 @@ func (o outage) start(traced bool) *outageRun {
 		if f.returns >= 0 {
 			at(back+seconds(f.returns), func() { r.run.start(b) })
 		}
-		if f.returns >= 0 && f.failsAgain > 0 {
-			at(back+seconds(f.returns+f.failsAgain), func() { r.say("broker %d fails again", b.id); r.end(b, dead, sessionTimeout) })
+		if again := back + seconds(f.returns+f.failsAgain); f.returns >= 0 && f.failsAgain > 0 && (o.calmFrom == 0 || again < o.calmFrom) {
+			at(again, func() { r.say("broker %d fails again", b.id); r.end(b, dead, sessionTimeout) })
 		}
 	}
 	at(powerFailsAt, func() {
@@ -161,10 +164,10 @@ func (o outage) play(traced bool, changes ...change) *outageRun {
 	return r
 }
 
-// noteLeader follows the leaders that work after the power has failed.
+// noteLeader follows the elections after the partition has been offline.
 func (r *outageRun) noteLeader() {
-	if l := r.zk.state.Leader; l != isr.NoLeader && r.now > powerFailsAt && r.brokers[l].status == working &&
-		int64(r.brokers[l].epoch) < r.zk.stateZxid {
+	l := r.zk.state.Leader
+	if r.offline = r.offline || l == isr.NoLeader; r.offline && l != isr.NoLeader {
 		r.givenUp |= r.onDisks &^ r.brokers[l].log.all()
 		r.ledAt, r.first = cmp.Or(r.ledAt, r.now), cmp.Or(r.first, l)
 	}
@@ -173,7 +176,7 @@ func (r *outageRun) noteLeader() {
 // notePoint takes each point of a moment in which something has happened, and one of each minute in between, once the partition is offline.
 func (r *outageRun) notePoint(deliveries int) {
 	eventful := r.now-r.changedAt <= tick
-	if r.offline = r.offline || r.zk.state.Leader == isr.NoLeader; !r.offline || !eventful && (r.zk.state.Leader != isr.NoLeader || deliveries > 0 || r.now%60_000 >= outageTick) {
+	if !r.offline || !eventful && (r.zk.state.Leader != isr.NoLeader || deliveries > 0 || r.now%60_000 >= outageTick) {
 		return
 	}
 	r.points = append(r.points, change{point{r.now, deliveries}, true}, change{point{r.now, deliveries}, false})
@@ -195,8 +198,15 @@ func (r *outageRun) nextOutageTick(end planner.Millis, changes []change) planner
 	return next
 }
 
-// kept returns the acknowledged records that no election since the outage has given up.
-func (r *outageRun) kept() recordSet { return r.onDisks &^ r.givenUp }
+// kept returns the acknowledged records that a working broker has, and that no election has given up.
+func (r *outageRun) kept() (kept recordSet) {
+	for i := range r.brokers {
+		if r.brokers[i].status == working {
+			kept |= r.brokers[i].log.all()
+		}
+	}
+	return kept & r.onDisks &^ r.givenUp
+}
 
 func (r *outageRun) String() string {
 	return fmt.Sprintf("%d of %d acknowledged records are kept, disks had %d; losses: %s", r.kept().count(), r.acknowledged.count(),

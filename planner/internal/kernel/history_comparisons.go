@@ -32,7 +32,7 @@ type comparisonHistory struct {
 	lossUnsaved bool                     // ZooKeeper does not have any loss yet
 	recorded    bool                     // the last write has said that partitions wait
 	inherited   bool                     // partitions were waiting when the previous active Baton ended
-	doubtUntil  api.Millis               // until when an inherited wait is in doubt, here or for the next Baton; 0: there is no doubt
+	inDoubt     bool                     // a broker has failed again whose logs may have been measured, under this claim or before it
 }
 
 // loadComparisons handles what was recorded at a time.
@@ -41,49 +41,36 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 	if h.LossFor > 0 {
 		ch.lossUntil = at + min(h.LossFor, bh.ctx.Settings.LogComparisonWait)
 	}
-	if h.DoubtFor > 0 {
-		ch.doubtUntil = at + min(h.DoubtFor, bh.ctx.Settings.LogComparisonWait)
-	}
-	ch.inherited = bh.ctx.Now < max(ch.lossUntil, ch.doubtUntil)
+	ch.inDoubt, ch.inherited = h.InDoubt, h.InDoubt || bh.LossSeen()
 	since := func(ago api.Millis) api.Millis {
 		if ago < 0 {
 			return Never
 		}
 		return at - ago
 	}
-	ch.beforeClaim = map[int32]BrokerProgress{}
+	ch.recorded, ch.beforeClaim = len(h.Compared) > 0 || h.InDoubt, map[int32]BrokerProgress{}
 	for _, c := range h.Compared {
 		p := BrokerProgress{since(c.Awaited), since(c.Acknowledged), since(c.Known), c.Failed, c.HasRecords}
-		begun := p.Known
-		if begun == Never {
-			begun = p.Acknowledged
-		}
-		mayGoOn := begun != Never && bh.ctx.Now < begun+bh.ctx.Settings.LogComparisonWait
-		ch.inherited = ch.inherited || mayGoOn
+		ch.inherited = ch.inherited || p.Acknowledged != Never
 		if b := bh.ctx.Image.Broker(c.ID); b != nil && b.Epoch == c.Epoch {
 			ch.beforeClaim[c.ID], ch.brokers[c.ID] = p, p
-		} else if mayGoOn {
+		} else if p.Acknowledged != Never {
 			bh.doubt()
 		}
 	}
 }
 
-func (bh *History) doubt() {
-	bh.comparisons.doubtUntil, bh.comparisons.changed = bh.ctx.Now+bh.ctx.Settings.LogComparisonWait, true
-}
+func (bh *History) doubt() { bh.comparisons.inDoubt, bh.comparisons.changed = true, true }
 
-// DoubtsInheritedUntil returns until when the partitions that were offline at the claim take the long wait.
-func (bh *History) DoubtsInheritedUntil() api.Millis {
-	if ch := &bh.comparisons; ch.inherited {
-		return max(ch.doubtUntil, ch.lossUntil)
-	}
-	return 0
+// DoubtsInherited reports whether the previous active Baton may have known more about the partitions that were offline at the claim.
+func (bh *History) DoubtsInherited() bool {
+	return bh.comparisons.inherited && (bh.comparisons.inDoubt || bh.LossSeen())
 }
 
 // addComparisons adds them to what is recorded now.
 func (bh *History) addComparisons(h *api.BrokerHistory) {
 	ch := &bh.comparisons
-	ch.changed, h.LossFor, h.DoubtFor = false, max(0, ch.lossUntil-bh.ctx.Now), max(0, ch.doubtUntil-bh.ctx.Now)
+	ch.changed, h.LossFor, h.InDoubt = false, max(0, ch.lossUntil-bh.ctx.Now), ch.inDoubt
 	ago := func(at api.Millis) api.Millis {
 		if at == Never {
 			return -1
@@ -98,22 +85,19 @@ func (bh *History) addComparisons(h *api.BrokerHistory) {
 		h.Compared = append(h.Compared, api.ComparedBroker{ID: id, Epoch: bh.ctx.Image.Broker(id).Epoch,
 			Awaited: ago(p.Awaited), Acknowledged: ago(p.Acknowledged), Known: ago(p.Known), Failed: p.Failed, HasRecords: p.HasRecords})
 	}
-	ch.recorded = len(h.Compared) > 0 || h.DoubtFor > 0
+	ch.recorded = len(h.Compared) > 0 || h.InDoubt
 }
 
-// SaveProgress is called at each tick. It has the history written if partitions still wait, and otherwise forgets their times. inherited:
-// some partitions have been offline since before the claim, so their waits may have yet to begin.
-func (bh *History) SaveProgress(waiting, inherited bool) {
+// SaveProgress is called at each tick. It has the history written if partitions still wait, and otherwise forgets their times.
+func (bh *History) SaveProgress(waiting bool) {
 	ch := &bh.comparisons
 	if !waiting {
 		clear(ch.beforeClaim)
 		for id, p := range ch.brokers {
 			ch.brokers[id] = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never, HasRecords: p.HasRecords}
 		}
-		if !inherited || ch.doubtUntil <= bh.ctx.Now {
-			ch.doubtUntil = 0
-		}
-		ch.changed = ch.recorded && ch.doubtUntil == 0 // or the next Baton would take another outage for an inherited wait
+		ch.inDoubt = ch.inDoubt && bh.FirstFailure() != Never // inherited partitions may wait again when a replica returns
+		ch.changed = ch.recorded && !ch.inDoubt               // or the next Baton would take another outage for an inherited wait
 	}
 	if ch.changed {
 		bh.saveAt(bh.ctx.Now)
@@ -183,9 +167,6 @@ func (bh *History) ReplicasAcknowledged(broker int32) {
 func (bh *History) LogsMeasured(broker int32, logs []api.MeasuredLog) {
 	p := bh.ProgressOf(broker)
 	if slices.ContainsFunc(logs, func(l api.MeasuredLog) bool { return l.Log != nil }) {
-		if ch := &bh.comparisons; p.Known == Never && ch.doubtUntil != 0 {
-			bh.doubt() // the waits that begin now are in doubt, too
-		}
 		p.Known = min(p.Known, bh.ctx.Now)
 	}
 	p.Failed = slices.ContainsFunc(logs, func(l api.MeasuredLog) bool { return l.Log == nil })

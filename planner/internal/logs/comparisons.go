@@ -257,7 +257,7 @@ func (lc *LogComparisons) Tick() {
 		lc.env.Scheduler.RecheckSlots(&lc.checking)
 	}
 	lc.reportGaveUp()
-	lc.env.BrokerHistory.SaveProgress(lc.count > 0, len(lc.env.Leaderless.offlineSince) > 0)
+	lc.env.BrokerHistory.SaveProgress(lc.count > 0)
 	for second, slots := range lc.due {
 		if second > lc.env.Now/1000 {
 			continue
