@@ -156,7 +156,8 @@ func (r RestartedPartition) decide(best *Replica) Decision {
 	waits := slices.Concat(retried, awaited)
 	enoughCopies := doubt && len(r.mayHaveLostRecords(best)) < r.MinISR
 	out.Long, out.Intact, out.Doubt = len(long) > 0, intact, doubt && len(out.Damaged) > 0 && !enoughCopies
-	out.NeedsOperator = doubt && !enoughCopies && len(out.Damaged) > 0 && r.hasLostDisks(out.Damaged) &&
+	offlineAgain := doubt && r.LostRecords && !r.hasAllCommitted(best) && !slices.ContainsFunc(r.Holders, func(h Replica) bool { return h.InSync && h.Log != nil })
+	out.NeedsOperator = doubt && !enoughCopies && (len(out.Damaged) > 0 && r.hasLostDisks(out.Damaged) || offlineAgain) &&
 		(!best.InSync && !out.LossAccepted || len(missing) > 0)
 	switch {
 	case intact && len(waits) == 0:
