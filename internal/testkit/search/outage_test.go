@@ -39,6 +39,8 @@ func TestFailoversInChosenOutages(t *testing.T) {
 			{keeps: 24, expires: 18}, {keeps: all, expires: 18, returns: 1500}}, batonFails: true, darkFor: 60}, 24, 6},
 		"that broker never returns": {outage{fates: []fate{
 			{keeps: 24, expires: 18}, {keeps: all, expires: 18, returns: never}}, batonFails: true, darkFor: 60}, 24, 0},
+		"the only in-sync replica has lost old records, and no sample shows it": {outage{fates: []fate{
+			{keeps: 12, expires: 25}, {stopsBefore: 120, keeps: all, returns: 47}}, batonFails: true, darkFor: 30}, 12, 6},
 		"a broker returns too late, and nothing is lost": {outage{fates: []fate{
 			{keeps: all, expires: 18}, {keeps: all, expires: 18, returns: 317}}, lastWrite: 40, darkFor: 60}, 30, -1},
 	} {
@@ -69,7 +71,7 @@ func TestFailoversInRandomOutages(t *testing.T) {
 func randomOutage(seed uint64) outage {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	pick := func(values ...int) int { return values[rng.IntN(len(values))] }
-	o := outage{minISR: int32(pick(1, 2)), unclean: rng.IntN(10) == 0, lastWrite: pick(0, 10, 40), batonFails: rng.IntN(3) == 0,
+	o := outage{minISR: int32(pick(1, 2)), unclean: rng.IntN(3) == 0, lastWrite: pick(0, 10, 40), batonFails: rng.IntN(3) == 0,
 		darkFor: pick(30, 180)}
 	for i := range pick(2, 3, 3, 4) {
 		f := fate{keeps: pick(all, all, all, 24, 18, 12, 0), expires: pick(17, 18, 19, 25),
@@ -79,6 +81,8 @@ func randomOutage(seed uint64) outage {
 		}
 		o.fates = append(o.fates, f)
 	}
+	// Such a topic does not wait, and gets the first replica that returns, unmeasured. What a third one then truncates is seen by nobody.
+	o.unclean = o.unclean && len(o.fates) == 2
 	return o
 }
 
@@ -131,7 +135,7 @@ func judgeFailover(with, without *outageRun) string {
 		return "the wait is shorter than without the failover"
 	case without.ledAt > 0 && without.brokers[without.first].status == working && (with.ledAt == 0 || with.ledAt > without.ledAt+longWait+slack):
 		return "the wait has no end"
-	case provenWithout && with.ledAt > 0 && len(with.losses.List) == 0:
+	case provenWithout && with.ledAt > 0 && with.kept() == without.kept() && len(with.losses.List) == 0:
 		return "a proven loss is not reported"
 	}
 	return judgeReports(with)

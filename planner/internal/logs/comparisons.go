@@ -92,6 +92,7 @@ type comparison struct {
 	// risked is what the elected replica lacks or may lack. accepted: the election has not waited, because unclean elections are allowed.
 	risked        api.ElectionLoss
 	accepted      bool
+	notAwaited    isr.Set    // those of risked that the election has never waited for
 	leaderUnknown bool       // the log of the elected replica could not be measured
 	decideAt      api.Millis // when the partition is decided again
 	measuredAt    api.Millis // when a log was measured last
