@@ -32,7 +32,7 @@ func logsOf(live []Candidate) (logs election.Logs) {
 	for _, c := range live {
 		if c.Log != nil {
 			logs.All = append(logs.All,
-				election.Measured{ID: c.ID, Log: *c.Log, History: c.History, High: c.High, InSync: c.InSync, Outdated: c.Outdated})
+				election.ReplicaLog{ID: c.ID, Log: *c.Log, History: c.History, High: c.High, InSync: c.InSync, Outdated: c.Outdated})
 		}
 	}
 	return logs

@@ -43,4 +43,4 @@ func KnownEpoch(e int32) Epochs { return Epochs{Min: e, Max: e} }
 func Compare(a, b Log) Order { return election.Compare(a, b) }
 
 // SameRecords reports whether two logs certainly end with the same record, or end at the same offset and have no record left.
-func SameRecords(a, b Log) bool { return Compare(a, b) == Equal && a.IsEmpty() == b.IsEmpty() }
+func SameRecords(a, b Log) bool { return election.SameRecords(a, b) }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"baton/internal/model/election"
 )
 
 // knownLog is a log whose last epoch is known.
@@ -91,15 +93,17 @@ func TestBestReplicaDoesNotDependOnTheOrder(t *testing.T) {
 				}
 				var first replica
 				for n, order := range orders {
+					logs := election.Logs{Restored: true}
 					var r RestartedPartition
 					for id, at := range order {
 						r.Holders = append(r.Holders, Replica{ID: int32(id), Log: set[at].log, InSync: set[at].inSync})
+						logs.All = append(logs.All, election.ReplicaLog{ID: int32(id), Log: *set[at].log, InSync: set[at].inSync})
 					}
-					best, _ := r.logs().Best()
+					best, _ := logs.Best()
 					chosen := set[order[best.ID]]
 					for _, o := range set {
 						if Compare(*chosen.log, *o.log) == Behind {
-							t.Fatalf("%+v is chosen among %+v: it is behind %+v", chosen.log, r.Holders, o.log)
+							t.Fatalf("%+v is chosen among %+v: it is behind %+v", chosen.log, logs.All, o.log)
 						}
 					}
 					if n == 0 {
@@ -109,7 +113,7 @@ func TestBestReplicaDoesNotDependOnTheOrder(t *testing.T) {
 						t.Fatalf("%+v is chosen in one order, %+v in another", first.log, chosen.log)
 					}
 					if d := r.Decide(); d.Leader >= 0 && set[order[d.Leader]] != chosen {
-						t.Fatalf("%+v: replica %d leads, and %+v is the best log", r.Holders, d.Leader, chosen.log)
+						t.Fatalf("%+v: replica %d leads, and %+v is the best log", logs.All, d.Leader, chosen.log)
 					}
 				}
 			}

@@ -1,4 +1,6 @@
-// Package election decides which replica leads a partition after an outage, from what is known of the replicas' logs.
+// Package election decides which replica leads a partition after an outage, from what is known of the replicas' logs. It does no I/O and
+// reads no clock.
 //
-// log.go compares two logs, and ranking.go ranks all online ones.
+// Begin with rules.go, which has the rules in their order. partition.go has what they are given, and decision.go what they return.
+// log.go compares two logs, and ranking.go ranks all online ones, also for unclean elections.
 package election

@@ -84,3 +84,6 @@ func Compare(a, b Log) Order {
 func neverAhead(a, b Log) bool {
 	return a.Last.Max < b.Last.Min || a.Last.Max == b.Last.Min && a.End <= b.End
 }
+
+// SameRecords reports whether two logs certainly end with the same record, or end at the same offset and have no record left.
+func SameRecords(a, b Log) bool { return Compare(a, b) == Equal && a.IsEmpty() == b.IsEmpty() }

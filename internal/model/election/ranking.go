@@ -12,8 +12,8 @@ import (
 // contradicts such a log, even if it has lost its end. It is also vouched for if it is below a replica's own high watermark or log start,
 // because it was committed then. Among the logs that may lead, Kafka's order decides.
 
-// Measured is the log of an online replica.
-type Measured struct {
+// ReplicaLog is the log of an online replica.
+type ReplicaLog struct {
 	ID int32
 	Log
 	History History // empty unless it was read; see NeedsHistories
@@ -41,7 +41,7 @@ const (
 
 // Logs are the logs of a partition's online replicas, in preference order.
 type Logs struct {
-	All []Measured
+	All []ReplicaLog
 	// Restored: the ISR is from a backup of ZooKeeper, so it vouches for nothing.
 	Restored bool
 }
@@ -49,7 +49,7 @@ type Logs struct {
 // ShowRestore reports whether a log has records of a partition state's leader epoch, although that state has no leader, or of a later one.
 // That is only possible if ZooKeeper was restored from a backup.
 func (ls Logs) ShowRestore(leaderEpoch int32) bool {
-	return slices.ContainsFunc(ls.All, func(l Measured) bool { return !l.IsEmpty() && l.Last.Min >= leaderEpoch })
+	return slices.ContainsFunc(ls.All, func(l ReplicaLog) bool { return !l.IsEmpty() && l.Last.Min >= leaderEpoch })
 }
 
 // NeedsHistories reports whether the ranking depends on where the leader epochs of the logs begin. It does not if all logs end in the
@@ -70,12 +70,12 @@ func (ls Logs) NeedsHistories() bool {
 	return oldest != newest && inSync != newest
 }
 
-func (ls Logs) vouchesAsInSync(l *Measured) bool { return l.InSync && !ls.Restored }
+func (ls Logs) vouchesAsInSync(l *ReplicaLog) bool { return l.InSync && !ls.Restored }
 
 // Best returns the log that should lead, nil if there is none. withoutCopies is the best one that is no unfinished copy.
-func (ls Logs) Best() (best, withoutCopies *Measured) {
+func (ls Logs) Best() (best, withoutCopies *ReplicaLog) {
 	ordinary := ls
-	isCopy := func(l Measured) bool { return l.Copy != NoCopy }
+	isCopy := func(l ReplicaLog) bool { return l.Copy != NoCopy }
 	hasCopies := slices.ContainsFunc(ls.All, isCopy)
 	if hasCopies {
 		ordinary.All = slices.DeleteFunc(slices.Clone(ls.All), isCopy)
@@ -96,7 +96,7 @@ func (ls Logs) Best() (best, withoutCopies *Measured) {
 func (ls Logs) Order(a, b int32) Order {
 	candidates := ls.mayLead()
 	mayLead := func(id int32) bool {
-		return slices.ContainsFunc(candidates, func(l *Measured) bool { return l.ID == id })
+		return slices.ContainsFunc(candidates, func(l *ReplicaLog) bool { return l.ID == id })
 	}
 	switch {
 	case mayLead(a) == mayLead(b):
@@ -111,12 +111,12 @@ func (ls Logs) Order(a, b int32) Order {
 // committed records.
 func (ls Logs) Contested(id int32) bool {
 	own := ls.Of(id)
-	return slices.ContainsFunc(ls.mayLead(), func(l *Measured) bool { return l.divergesBefore(own, max(l.End, own.End)) })
+	return slices.ContainsFunc(ls.mayLead(), func(l *ReplicaLog) bool { return l.divergesBefore(own, max(l.End, own.End)) })
 }
 
 // Of returns the log of a replica, nil if it is not known.
-func (ls Logs) Of(id int32) *Measured {
-	if i := slices.IndexFunc(ls.All, func(l Measured) bool { return l.ID == id }); i >= 0 {
+func (ls Logs) Of(id int32) *ReplicaLog {
+	if i := slices.IndexFunc(ls.All, func(l ReplicaLog) bool { return l.ID == id }); i >= 0 {
 		return &ls.All[i]
 	}
 	return nil
@@ -124,7 +124,7 @@ func (ls Logs) Of(id int32) *Measured {
 
 // vouched is the records of a log below an offset, for which an in-sync replica or a high watermark vouches.
 type vouched struct {
-	log    *Measured
+	log    *ReplicaLog
 	end    int64
 	inSync bool
 }
@@ -133,8 +133,8 @@ type vouched struct {
 //
 // Two vouched records can contradict each other. In-sync logs differ in their uncommitted records if a follower has not truncated its log
 // after an election, and a high watermark may be from before an unclean election. Then an in-sync log prevails, and then the newer record.
-func (ls Logs) mayLead() []*Measured {
-	candidates, all, deleted := make([]*Measured, 0, len(ls.All)), make([]vouched, 0, len(ls.All)), int64(0)
+func (ls Logs) mayLead() []*ReplicaLog {
+	candidates, all, deleted := make([]*ReplicaLog, 0, len(ls.All)), make([]vouched, 0, len(ls.All)), int64(0)
 	for i := range ls.All {
 		l := &ls.All[i]
 		switch candidates = append(candidates, l); {
@@ -151,10 +151,10 @@ func (ls Logs) mayLead() []*Measured {
 		return cmp.Or(cmp.Compare(b.log.epochBefore(b.end), a.log.epochBefore(a.end)), cmp.Compare(b.end, a.end))
 	})
 	for _, v := range all {
-		candidates = narrow(candidates, func(l *Measured) bool { return l.End >= v.end && !l.divergesBefore(v.log, v.end) })
+		candidates = narrow(candidates, func(l *ReplicaLog) bool { return l.End >= v.end && !l.divergesBefore(v.log, v.end) })
 	}
 	// The epoch of a log says nothing if all its records are among those that another replica has deleted.
-	return narrow(candidates, func(l *Measured) bool { return l.End > max(deleted, l.Start) })
+	return narrow(candidates, func(l *ReplicaLog) bool { return l.End > max(deleted, l.Start) })
 }
 
 // prefer is the result of a comparison that puts the first of two values first, or else the second.
@@ -166,11 +166,11 @@ func prefer(first bool) int {
 }
 
 // narrow keeps the logs with a property, or all of them if none has it.
-func narrow(logs []*Measured, has func(*Measured) bool) []*Measured {
+func narrow(logs []*ReplicaLog, has func(*ReplicaLog) bool) []*ReplicaLog {
 	if !slices.ContainsFunc(logs, has) {
 		return logs
 	}
-	return slices.DeleteFunc(logs, func(l *Measured) bool { return !has(l) })
+	return slices.DeleteFunc(logs, func(l *ReplicaLog) bool { return !has(l) })
 }
 
 // first returns the best of the logs that may lead. No other one is certainly ahead of it. Among such logs, the highest end decides. Then the
@@ -178,9 +178,9 @@ func narrow(logs []*Measured, has func(*Measured) bool) []*Measured {
 //
 // Comparing each log with the best one so far would not do: a log with an unknown last epoch can be taken for better than one log and worse
 // than another, although these two are in the opposite order.
-func (ls Logs) first(candidates []*Measured) (best *Measured) {
+func (ls Logs) first(candidates []*ReplicaLog) (best *ReplicaLog) {
 	for _, l := range candidates {
-		isBehind := slices.ContainsFunc(candidates, func(o *Measured) bool { return Compare(l.Log, o.Log) == Behind })
+		isBehind := slices.ContainsFunc(candidates, func(o *ReplicaLog) bool { return Compare(l.Log, o.Log) == Behind })
 		if !isBehind && (best == nil || l.End > best.End || l.End == best.End && l.InSync && !best.InSync) {
 			best = l
 		}
@@ -200,16 +200,16 @@ func (ls Logs) first(candidates []*Measured) (best *Measured) {
 // hasMissedDeletion reports whether a replica outside of the ISR starts before an offset at which an in-sync replica and another one both
 // start. Followers take their start from the leader, so these records were deleted on purpose, as by DeleteRecords. A new copy
 // proves nothing, because it starts where its leader does in any case.
-func (ls Logs) hasMissedDeletion(l *Measured) bool {
-	return !l.InSync && slices.ContainsFunc(ls.All, func(a Measured) bool {
+func (ls Logs) hasMissedDeletion(l *ReplicaLog) bool {
+	return !l.InSync && slices.ContainsFunc(ls.All, func(a ReplicaLog) bool {
 		return a.InSync && a.Start > l.Start &&
-			slices.ContainsFunc(ls.All, func(b Measured) bool { return b.ID != a.ID && !b.Joining && b.Start == a.Start })
+			slices.ContainsFunc(ls.All, func(b ReplicaLog) bool { return b.ID != a.ID && !b.Joining && b.Start == a.Start })
 	})
 }
 
 // copyReplaces reports whether an unfinished copy has all records of the winner that may have been acknowledged, and more. If it may have
 // been in sync, records may have been acknowledged because it had them. Then it may start later, like any longer log.
-func (ls Logs) copyReplaces(l, winner *Measured) bool {
+func (ls Logs) copyReplaces(l, winner *ReplicaLog) bool {
 	switch Compare(l.Log, winner.Log) {
 	case Equal:
 		return l.Start < winner.Start && !ls.hasMissedDeletion(l)
@@ -221,7 +221,7 @@ func (ls Logs) copyReplaces(l, winner *Measured) bool {
 }
 
 // epochs yields the known leader epochs of a log with the offsets of their records. Without a history, only the last record is known.
-func (l *Measured) epochs(yield func(EpochEntry, int64) bool) {
+func (l *ReplicaLog) epochs(yield func(EpochEntry, int64) bool) {
 	if len(l.History) == 0 && !l.IsEmpty() && l.Last.Known() {
 		yield(EpochEntry{l.Last.Max, l.End - 1}, l.End)
 	}
@@ -237,7 +237,7 @@ func (l *Measured) epochs(yield func(EpochEntry, int64) bool) {
 }
 
 // epochBefore returns the leader epoch of the record before an offset, or the next known epoch after it.
-func (l *Measured) epochBefore(offset int64) int32 {
+func (l *ReplicaLog) epochBefore(offset int64) int32 {
 	for e, end := range l.epochs {
 		if end >= offset {
 			return e.Epoch
@@ -248,7 +248,7 @@ func (l *Measured) epochBefore(offset int64) int32 {
 
 // divergesBefore reports whether two logs certainly have different records somewhere before an offset. Epochs never fall within a log. So
 // they differ where one has a higher epoch than the other has there or later.
-func (l *Measured) divergesBefore(other *Measured, offset int64) bool {
+func (l *ReplicaLog) divergesBefore(other *ReplicaLog, offset int64) bool {
 	for a, aEnd := range l.epochs {
 		for b, bEnd := range other.epochs {
 			if a.Epoch > b.Epoch && a.Offset < min(bEnd, offset) || b.Epoch > a.Epoch && b.Offset < min(aEnd, offset) {

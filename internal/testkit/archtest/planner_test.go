@@ -16,7 +16,7 @@ import (
 )
 
 // plannerLayers are the packages in planner/internal. Each one may import only those after it.
-var plannerLayers = []string{"topics", "jobs", "elections", "reassign", "deletion", "logs", "brokers", "kernel", "api", "outbox", "clock"}
+var plannerLayers = []string{"topics", "jobs", "elections", "reassign", "deletion", "logs", "brokers", "kernel", "api", "outbox"}
 
 func plannerRules() (rs []rule) {
 	for i, layer := range plannerLayers {

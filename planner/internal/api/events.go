@@ -6,8 +6,8 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/base/clock"
 	"baton/partition"
-	"baton/planner/internal/clock"
 )
 
 // Millis is a point in time or a duration in milliseconds. Points in time come from the monotonic clock of the caller.

@@ -1,10 +1,9 @@
 package logs
 
 import (
-	"slices"
-
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
@@ -12,7 +11,7 @@ import (
 )
 
 // An in-sync replica whose broker has restarted may have lost records. If that is so for all in-sync replicas of a partition, the logs of
-// its replicas are compared before one of them becomes the leader (recovery.RestartedPartition chooses it):
+// its replicas are compared before one of them becomes the leader (election.Decide has the rules):
 //
 //  1. The brokers are asked whether their process has really ended (process.go). A broker that only lost its ZooKeeper session still has
 //     its logs open. It stays the leader, or becomes the leader at once.
@@ -21,6 +20,8 @@ import (
 //     cannot change before.
 //  4. The replica with the best log becomes the leader, unless an offline replica may have more records. Each wait has an end
 //     (comparison_waits.go). If no log can be measured, the partition gets the leader that Kafka's controller would elect.
+//
+// Each decision has three steps: comparison_facts.go gathers what is known, election.Decide decides, and comparison_decision.go acts.
 //
 // One case is not recognised: a broker loses the end of its log and registers again during the milliseconds of a state write that names it
 // as in-sync, and another controller takes over before this one has reacted.
@@ -89,14 +90,10 @@ type comparison struct {
 	lacks          int64
 	// acknowledged has the registrations that have opened their log of the partition.
 	acknowledged []acknowledgement
-	// risked is what the elected replica lacks or may lack. accepted: the election has not waited, because unclean elections are allowed.
-	risked        api.ElectionLoss
-	accepted      bool
-	notAwaited    isr.Set    // those of risked that the election has never waited for
-	leaderUnknown bool       // the log of the elected replica could not be measured
-	decideAt      api.Millis // when the partition is decided again
-	measuredAt    api.Millis // when a log was measured last
-	logs          comparedLogs
+	risked       election.Risk // what the elected replica lacks or may lack
+	decideAt     api.Millis    // when the partition is decided again
+	measuredAt   api.Millis    // when a log was measured last
+	logs         comparedLogs
 	highWatermarks
 	reason string // the reason of the last decision
 	// newest is the leader epoch of a replica's last record, if it is above the one in ZooKeeper. The next leader's has to be higher.
@@ -148,61 +145,6 @@ func ElectsByLogs(replicas int, leader, next int32, why partition.Strategy, rest
 	return why == partition.OfflineElection && replicas > 1 && next != isr.NoLeader && (leader == isr.NoLeader || restarted)
 }
 
-// ElectByLogs decides who leads a partition whose in-sync replicas have all been offline. copies are its unfinished copies.
-func (lc *LogComparisons) ElectByLogs(id partition.ID, p *cluster.Partition, in partition.Input, copies isr.Set) kernel.NextState {
-	if c := lc.work.Of(id).comparison; c != nil {
-		c.risked, c.accepted, c.leaderUnknown = api.ElectionLoss{}, false, false
-	}
-	if in.Chosen != nil { // an operator has seen the logs, and accepts the loss
-		if slices.Contains(in.Replicas, *in.Chosen) && lc.isOnline(p, *in.Chosen) {
-			return lc.leadByLogs(in, *in.Chosen, partition.Unclean)
-		}
-		return kernel.NextState{}
-	}
-	if lc.disabled {
-		return lc.acceptLoss(p, in)
-	}
-	c := lc.work.Of(id).comparison
-	if c != nil {
-		in.Current.LeaderEpoch = max(in.Current.LeaderEpoch, c.newest)
-	}
-	running, askedUntil := lc.runningReplica(id, p, in)
-	if running == isr.NoLeader && askedUntil != kernel.Never {
-		lc.checking.Add(p.Slot())
-		lc.nextCheck = min(lc.nextCheck, askedUntil)
-		return kernel.NextState{}
-	}
-	lc.checking.Remove(p.Slot())
-	if running != isr.NoLeader {
-		out := lc.leadWithEqualLogs(id, p, in, c, running)
-		if c != nil {
-			c.decideAt, c.reason, out.Above = kernel.Never, "its process has not ended", c.newest
-		}
-		return out
-	}
-	if p.State.Leader != isr.NoLeader {
-		next := p.State.LeaderAndISR
-		next.Leader, next.LeaderEpoch = isr.NoLeader, next.LeaderEpoch+1
-		return kernel.NextState{Next: next, Why: partition.Leaderless, Settled: true}
-	}
-	if c == nil {
-		c = &comparison{slot: p.Slot(), paused: true, decideAt: kernel.Never, historiesSince: kernel.Never,
-			logs: make([]comparedLog, 0, len(in.Replicas)), acknowledged: make([]acknowledgement, 0, len(in.Replicas))}
-		lc.work.Add(id).comparison = c
-		lc.count++
-	}
-	if c.paused {
-		c.paused, c.since, c.start = false, lc.env.Now, notStarted
-	}
-	c.copies = copies
-	if in.AllowUnclean || lc.ReplacesForgotten(id, p) {
-		c.copies = nil // an operator has asked for this election
-	}
-	out := lc.decideByLogs(id, p, in, c)
-	out.Above = c.newest
-	return out
-}
-
 // PauseComparison keeps the measured logs while the partition is offline, because a replica that goes offline may be the one with the most
 // records.
 func (lc *LogComparisons) PauseComparison(id partition.ID, p *cluster.Partition) {
@@ -210,33 +152,9 @@ func (lc *LogComparisons) PauseComparison(id partition.ID, p *cluster.Partition)
 		lc.forgetComparison(id)
 	} else if c := lc.work.Of(id).comparison; c != nil {
 		lc.noteLapsedAcceptance(id, p, c)
-		c.paused, c.waitUntil, c.decideAt, c.risked, c.leaderUnknown = true, 0, kernel.Never, api.ElectionLoss{}, false
+		c.paused, c.waitUntil, c.decideAt, c.risked = true, 0, kernel.Never, election.Risk{}
 		lc.checking.Remove(p.Slot())
 	}
-}
-
-// acceptLoss elects the first online replica if an unclean election was requested. Replicas outside the ISR come first, because the in-sync
-// ones have lost records.
-func (lc *LogComparisons) acceptLoss(p *cluster.Partition, in partition.Input) kernel.NextState {
-	for _, inSync := range []bool{false, true} {
-		for _, b := range in.Replicas {
-			if in.AllowUnclean && in.Current.ISR.Has(b) == inSync && lc.isOnline(p, b) {
-				return lc.leadByLogs(in, b, partition.Unclean)
-			}
-		}
-	}
-	return kernel.NextState{}
-}
-
-// leadByLogs makes a replica the leader and the only member of the ISR.
-func (lc *LogComparisons) leadByLogs(in partition.Input, b int32, why partition.Strategy) kernel.NextState {
-	next := in.Current
-	next.Leader, next.LeaderEpoch, next.Recovery = b, next.LeaderEpoch+1, isr.Recovered
-	if in.MarkRecovering && !in.Current.ISR.Has(b) {
-		next.Recovery = isr.Recovering
-	}
-	next.ISR = isr.Set{b}
-	return kernel.NextState{Next: next, Why: why, Settled: true}
 }
 
 // compareAgain schedules the next decision on a comparison.

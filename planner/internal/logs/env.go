@@ -1,8 +1,8 @@
 // Package logs decides who leads a partition whose ISR proves nothing, by measuring its replicas' logs: after all in-sync replicas have
 // restarted, and when unclean.recovery.strategy allows a replica outside the ISR. It also decides how long such an election waits, and
-// measures what it has cost when a replica returns. Package recovery has the rules for comparing two logs.
+// measures what it has cost when a replica returns. Package election has the rules and the ranking of logs.
 //
-// Begin with comparisons.go, then read comparison_decision.go and unclean_recovery.go.
+// Begin with comparisons.go, then read comparison_facts.go, comparison_decision.go and unclean_recovery.go.
 package logs
 
 import (

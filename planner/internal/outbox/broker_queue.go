@@ -3,8 +3,8 @@ package outbox
 import (
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/base/clock"
 	"baton/partition"
-	"baton/planner/internal/clock"
 )
 
 // brokerQueue is what a broker still has to be sent under its current registration. It has confirmed everything else. The queue only says which

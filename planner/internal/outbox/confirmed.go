@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/planner/internal/clock"
+	"baton/internal/base/clock"
 )
 
 // Registration returns a number that is another one for each registration of a broker, 0 if the broker is not registered.

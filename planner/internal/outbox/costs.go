@@ -1,8 +1,8 @@
 package outbox
 
 import (
+	"baton/internal/base/clock"
 	"baton/internal/model/waits"
-	"baton/planner/internal/clock"
 )
 
 // A broker processes one request of the controller after the other, so an election waits for whatever was sent before it. A request

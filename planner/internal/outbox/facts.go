@@ -1,8 +1,8 @@
 package outbox
 
 import (
+	"baton/internal/base/clock"
 	"baton/partition"
-	"baton/planner/internal/clock"
 )
 
 // Fact is something that a broker has said, or that follows from it, and that concerns decisions or operators. It is one of the types in this file.

@@ -2,9 +2,9 @@ package outbox
 
 import (
 	"baton/cluster"
+	"baton/internal/base/clock"
 	"baton/internal/model/waits"
 	"baton/isr"
-	"baton/planner/internal/clock"
 )
 
 // A leader rejects fetches with a leader epoch that it does not know yet. The follower then waits for replica.fetch.backoff.ms, one second by

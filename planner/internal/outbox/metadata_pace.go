@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"baton/cluster"
+	"baton/internal/base/clock"
 	"baton/internal/model/waits"
-	"baton/planner/internal/clock"
 )
 
 // Clients find a new leader through UpdateMetadata, but brokers copy all their metadata for each such request. So while many partitions change, it is

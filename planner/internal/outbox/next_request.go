@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/base/clock"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/clock"
 )
 
 // Progress is how far the decisions have come. Requests leave out states that are about to change, and wait for more while there is much to decide. The

@@ -5,8 +5,8 @@ package outbox
 import (
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/base/clock"
 	"baton/partition"
-	"baton/planner/internal/clock"
 )
 
 // Outbox is what brokers still have to be sent, and what is shared between their requests.

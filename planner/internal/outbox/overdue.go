@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/base/clock"
 	"baton/partition"
-	"baton/planner/internal/clock"
 )
 
 // Any kind of request can keep coming without an end, so the usual order (nextRequest) alone would let the later kinds wait for ever.

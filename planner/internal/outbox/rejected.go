@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"baton/cluster"
+	"baton/internal/base/clock"
 	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/clock"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

@@ -6,10 +6,10 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/base/clock"
 	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/clock"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"baton/epoch"
+	"baton/internal/base/clock"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/clock"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

@@ -7,9 +7,9 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/backoff"
+	"baton/internal/base/clock"
 	"baton/internal/base/ordered"
 	"baton/partition"
-	"baton/planner/internal/clock"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )

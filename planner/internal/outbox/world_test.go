@@ -7,9 +7,9 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/base/clock"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner/internal/clock"
 )
 
 // world is an outbox with t-0 on brokers 1 and 2, which have the current state.
