@@ -8,9 +8,9 @@ import (
 // Kafka's order of logs is not enough to choose a leader. If broker 1 leads, then broker 2, and then broker 1 again, broker 2 can keep
 // records that were never committed, and that have a later epoch than any committed one.
 //
-// So only a log with the newest record that is vouched for may lead. A record is vouched for if it is in an in-sync log: no committed record
-// contradicts such a log, even if it has lost its end. It is also vouched for if it is below a replica's own high watermark or log start,
-// because it was committed then. Among the logs that may lead, Kafka's order decides.
+// So only a log with the newest record that is vouched for may lead. A record is vouched for if it is in an in-sync log: no committed
+// record contradicts such a log, even if it has lost its end. It is also vouched for if it is below a replica's own high watermark or log
+// start, because it was committed then. Among the logs that may lead, Kafka's order decides.
 
 // ReplicaLog is the log of an online replica.
 type ReplicaLog struct {
@@ -173,8 +173,8 @@ func narrow(logs []*ReplicaLog, has func(*ReplicaLog) bool) []*ReplicaLog {
 	return slices.DeleteFunc(logs, func(l *ReplicaLog) bool { return !has(l) })
 }
 
-// first returns the best of the logs that may lead. No other one is certainly ahead of it. Among such logs, the highest end decides. Then the
-// earliest start does, because followers delete the records before their leader's start. Then an in-sync replica comes first.
+// first returns the best of the logs that may lead. No other one is certainly ahead of it. Among such logs, the highest end decides. Then
+// the earliest start does, because followers delete the records before their leader's start. Then an in-sync replica comes first.
 //
 // Comparing each log with the best one so far would not do: a log with an unknown last epoch can be taken for better than one log and worse
 // than another, although these two are in the opposite order.

@@ -170,7 +170,7 @@ func (q *question) compareLogs() {
 	isrIsWrittenOff := q.any(isInSync) && !q.any(func(r *Replica) bool { return r.InSync && r.Status != WrittenOff })
 	q.doubt = q.best != nil && !q.intact && q.KafkasLeader == isr.NoLeader && !isrIsWrittenOff
 	q.MayHaveMissing = q.ids(func(r *Replica) bool {
-		return q.best != nil && r.Status != Measured && (!q.intact && q.KafkasLeader == isr.NoLeader || r.Had != nil && behind(q.best.Log, *r.Had))
+		return q.best != nil && r.Status != Measured && (!q.intact && q.KafkasLeader == isr.NoLeader || q.hadMore(r))
 	})
 	q.LossAccepted = q.any(func(r *Replica) bool { return r.Status == WrittenOff && slices.Contains(q.MayHaveMissing, r.ID) })
 	q.retried = q.ids(q.isRetried)
@@ -225,10 +225,9 @@ func (q *question) takesLongWait(r *Replica) bool {
 	if !isMissing(r) || q.best == nil {
 		return false
 	}
-	hadMore := r.Had != nil && behind(q.best.Log, *r.Had)
 	hadOlder := r.Had != nil && r.InSync && Compare(*r.Had, q.best.Log) == Equal && r.Had.Start < q.best.Start
 	return q.doubt && (r.Status != Failed || len(q.Short) == 0) ||
-		(hadMore || hadOlder) && (!r.Forgotten || slices.Contains(q.MayHaveMissing, r.ID))
+		(q.hadMore(r) || hadOlder) && (!r.Forgotten || slices.Contains(q.MayHaveMissing, r.ID))
 }
 
 // needsOperator reports whether acknowledged records may only be on a disk that was replaced, or on a replica that is still missing.
@@ -267,10 +266,14 @@ func (q *question) mayHaveLostRecords(r *Replica) bool {
 	return r.End == 0 && q.best.End > 0 && !q.bestHasAllCommitted()
 }
 
-// behind reports whether a probably lacks records of b. The last epoch is unknown in a message format before 0.11.
-func behind(a, b Log) bool {
-	o := Compare(a, b)
-	return o == Behind || o == Unknown && a.End < b.End
+// hadMore reports whether an offline replica was measured with records that the best log probably lacks. The last epoch is unknown in a
+// message format before 0.11.
+func (q *question) hadMore(r *Replica) bool {
+	if r.Had == nil {
+		return false
+	}
+	order := Compare(q.best.Log, *r.Had)
+	return order == Behind || order == Unknown && q.best.End < r.Had.End
 }
 
 // counts reports whether a replica plays a part in whether one leads. A measured unfinished copy does not.

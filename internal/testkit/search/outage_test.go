@@ -25,8 +25,8 @@ func TestFailoversInChosenOutages(t *testing.T) {
 		"the only in-sync replica has lost records, and one that was stopped just before has them": {
 			outage{fates: []fate{{keeps: 12, expires: 18}, {stopsBefore: 12, keeps: all, returns: 317}}, lastWrite: 40, darkFor: 180}, 30, 0},
 		"a follower restarts while the state still names the failed leader": {outage{fates: []fate{
-			{keeps: 24, expires: 18}, {keeps: 12, expires: 40, returns: 21}, {stopsBefore: 12, keeps: all, returns: 47}}, lastWrite: 40, darkFor: 30},
-			30, 0},
+			{keeps: 24, expires: 18}, {keeps: 12, expires: 40, returns: 21}, {stopsBefore: 12, keeps: all, returns: 47}},
+			lastWrite: 40, darkFor: 30}, 30, 0},
 		"a replica outside of the ISR has the best log, which lacks records": {outage{fates: []fate{
 			{keeps: 12, expires: 18}, {keeps: 12, expires: 18}, {stopsBefore: 120, keeps: all}}, minISR: 2, lastWrite: 40, darkFor: 60}, 18, 12},
 		"the intact replica fails for good, and the damaged one leads": {outage{fates: []fate{
@@ -128,12 +128,13 @@ func judgeReports(r *outageRun) string {
 func judgeFailover(with, without *outageRun) string {
 	const slack planner.Millis = 20_000 // for a tick, and for a measurement that times out
 	provenWithout := len(without.losses.List) > 0 && without.losses.List[0].Records > 0
+	hasLeader := without.ledAt > 0 && without.brokers[without.first].status == working
 	switch {
 	case without.kept()&^with.kept() != 0:
 		return "records are lost that the run without the failover keeps"
 	case with.ledAt > 0 && (without.ledAt == 0 && with.givenUp != 0 || with.ledAt+slack < without.ledAt):
 		return "the wait is shorter than without the failover"
-	case without.ledAt > 0 && without.brokers[without.first].status == working && (with.ledAt == 0 || with.ledAt > without.ledAt+longWait+slack):
+	case hasLeader && (with.ledAt == 0 || with.ledAt > without.ledAt+longWait+slack):
 		return "the wait has no end"
 	case provenWithout && with.ledAt > 0 && with.kept() == without.kept() && len(with.losses.List) == 0:
 		return "a proven loss is not reported"

@@ -51,7 +51,7 @@ func NewLosses(log *zap.Logger) *Losses {
 
 func now() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 
-// Elected records an election that has lost records, or may have. leader is the last sample of the former leader's log, nil if there is none.
+// Elected records an election that has lost records, or may have. leader is the last sample of the former leader's log, or nil.
 func (ls *Losses) Elected(d *planner.Decision, leader *recovery.Sample) {
 	l := d.Loss.Entry()
 	l.When = now()
