@@ -150,8 +150,10 @@ func (ls Logs) mayLead() []*ReplicaLog {
 		}
 		return cmp.Or(cmp.Compare(b.log.epochBefore(b.end), a.log.epochBefore(a.end)), cmp.Compare(b.end, a.end))
 	})
-	for _, v := range all {
-		candidates = narrow(candidates, func(l *ReplicaLog) bool { return l.End >= v.end && !l.divergesBefore(v.log, v.end) })
+	for i, v := range all {
+		if !slices.ContainsFunc(all[:i], func(o vouched) bool { return o.log.divergesBefore(v.log, min(o.end, v.end)) }) {
+			candidates = narrow(candidates, func(l *ReplicaLog) bool { return l.End >= v.end && !l.divergesBefore(v.log, v.end) })
+		}
 	}
 	// The epoch of a log says nothing if all its records are among those that another replica has deleted.
 	return narrow(candidates, func(l *ReplicaLog) bool { return l.End > max(deleted, l.Start) })
