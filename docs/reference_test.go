@@ -48,7 +48,7 @@ func cell(text string) string {
 func waitsPage() string {
 	var b strings.Builder
 	b.WriteString("# Where Baton waits\n\n" + generated + `These are the places where Baton waits and Kafka's controller does not. A tick is a
-quarter of a second. The waits of an election continue when another Baton takes over, which only needs the time to measure the logs again.
+quarter of a second. The waits of an election continue when another Baton takes over, and never get shorter.
 [Log comparison](../how/log-comparison.md) explains them.
 `)
 	for _, g := range waits.All {

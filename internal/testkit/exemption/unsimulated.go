@@ -7,10 +7,9 @@ var (
 			"never been in sync. Records that only these have are lost.",
 		"A failed disk seldom returns within the wait, and such a copy is incomplete.")
 	_ = losses.note(Physics,
-		"Broker 1 leads, then broker 2, and then broker 1 again, which commits records from its first turn. If all replicas fail "+
-			"before the next write, and broker 2 still has a longer log with records that were never committed, Baton can elect broker 2. "+
-			"The committed records that it lacks are lost.",
-		"That log looks as if it had records which the in-sync replicas have lost.")
+		"Two logs have diverged, the in-sync replicas have lost the records at that offset, and no high watermark on disk covers them. "+
+			"Baton elects the log with the later leader epoch, and the other one may have had the committed records.",
+		"Two histories leave the same logs, with the committed records in the one and in the other.")
 	_ = losses.note(Price,
 		"An election after a failure, or for a controlled shutdown, can choose a replica that has returned [without its oldest "+
 			"records](../how/log-comparison.md#the-start-of-logs) seconds before.",
