@@ -81,15 +81,15 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comparison, b int32) election.Replica {
 	r := election.Replica{Process: lc.hasRun(id, p, b), MayHaveMore: lc.MayHaveMore(id, p, b), ReplicaLog: election.ReplicaLog{ID: b,
 		InSync: p.State.WasInSync(b), Joining: slices.Contains(p.Assignment.Adding, b), Copy: copyOf(p, c.copies, b)}}
-	switch found := lc.usableAnswer(p, c, b); {
+	switch found := lc.lastAnswer(p, c, b); {
 	case !lc.isOnline(p, b) || lc.brokers[b] == nil:
 		lc.describeOffline(id, p, c, &r)
-	case found != nil && found.Log != nil:
+	case found != nil && found.Log != nil && !lc.awaitsHistory(id, p, c, found):
 		r.Status, r.Log, r.History, r.High, r.Outdated = election.Measured, *found.Log, found.History, found.High, found.Outdated
 		r.Damaged = p.State.DamagedReplicas().Has(b) || p.State.LostRecords && r.InSync && !lc.env.Image.Restarted(p, b)
 		r.Blank = !lc.env.BrokerHistory.ProgressOf(b).HasRecords
 	default:
-		if r.Status, r.Until = election.Unmeasurable, lc.measuredBy(id, p, c, b); found != nil {
+		if r.Status, r.Until = election.Unmeasurable, lc.measuredBy(id, p, c, b); found != nil && found.Log == nil {
 			r.GrownTo = found.grownTo
 		} else if lc.env.Now < r.Until {
 			r.Status = election.BeingMeasured
@@ -136,12 +136,10 @@ func (lc *LogComparisons) lastAnswer(p *cluster.Partition, c *comparison, b int3
 	return nil
 }
 
-// usableAnswer is lastAnswer, but nil if the log has to be measured once more with its history.
-func (lc *LogComparisons) usableAnswer(p *cluster.Partition, c *comparison, b int32) *comparedLog {
-	if found := lc.lastAnswer(p, c, b); found != nil && !(c.needsHistoryOf(p, b) && found.lacksHistory()) {
-		return found
-	}
-	return nil
+// awaitsHistory reports whether a known log is measured once more with its history. If that fails until its time is over, the log is ranked
+// by its last record.
+func (lc *LogComparisons) awaitsHistory(id partition.ID, p *cluster.Partition, c *comparison, l *comparedLog) bool {
+	return c.needsHistoryOf(p, l.ID) && l.lacksHistory() && lc.env.Now < lc.measuredBy(id, p, c, l.ID)
 }
 
 // unmeasuredLeader returns the replica that Kafka's controller would elect among the online in-sync replicas whose logs are unknown, or -1.
