@@ -158,7 +158,8 @@ func (o *Outbox) logsOpened(e Response, q *brokerQueue, out *outstanding) {
 	o.report(f)
 }
 
-// releaseOverdue ends the delay of partitions whose time limit has passed.
+// releaseOverdue ends the delay of partitions whose time limit has passed. The time does not run while there is no leader to compare
+// the log with, and none to withhold.
 func (o *Outbox) releaseOverdue() {
 	for _, b := range o.image.Brokers() {
 		q := o.byBroker[b.ID]
@@ -167,7 +168,9 @@ func (o *Outbox) releaseOverdue() {
 		}
 		var overdue []int32
 		for slot, until := range q.withheldReplicas {
-			if until != 0 && o.now >= until {
+			if _, p := o.image.At(slot); until != 0 && p.State.Leader == isr.NoLeader {
+				q.withheldReplicas[slot] = o.now + o.settings.WithholdFor
+			} else if until != 0 && o.now >= until {
 				overdue = append(overdue, slot)
 			}
 		}
