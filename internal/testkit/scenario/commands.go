@@ -223,6 +223,9 @@ func (w *World) claimed() planner.Claimed {
 		Topics: in.topics, States: in.states, Batons: []int32{Self}, Defaults: w.defaults("default", false), Reassigning: in.legacy,
 		History: in.history,
 	}
+	if b := w.num("unlisted", -1); b >= 0 {
+		c.PassedOver = []planner.PassedOverReplica{{Broker: int32(b)}}
+	}
 	if d := w.args.text("deleting", ""); d != "" {
 		c.Deleting = strings.Split(d, ",")
 	}
