@@ -106,6 +106,7 @@ const (
 	NoteElections   = api.NoteElections
 	NoteRescue      = api.NoteRescue
 	NoteReturned    = api.NoteReturned
+	NoteUnmade      = api.NoteUnmade
 	NoteAllCompared = api.NoteAllCompared
 	NoteJob         = api.NoteJob
 	GaveUpMeasuring = api.GaveUpMeasuring

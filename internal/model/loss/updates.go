@@ -78,6 +78,18 @@ func (u Elected) apply(ed *editor) {
 	}
 }
 
+// Unmade is an election that was recorded, but not written: another state has replaced the one with its leader epoch.
+type Unmade struct {
+	ID          partition.ID
+	LeaderEpoch int32
+}
+
+func (u Unmade) apply(ed *editor) {
+	if e := ed.newest(u.ID, func(e *Entry) bool { return e.Election != nil && e.Election.LeaderEpoch == u.LeaderEpoch }); e != nil {
+		e.Records, e.Exact = 0, true
+	}
+}
+
 // Compared is the result for a replica that elections have passed over, from a leader epoch on.
 type Compared struct {
 	ID         partition.ID

@@ -70,6 +70,13 @@ func (ls *Losses) Elected(d *planner.Decision, leader *recovery.Sample) {
 	ls.add(loss.Elected(l))
 }
 
+// Unmade removes the election that was to replace the state with a leader epoch. Its write has failed.
+func (ls *Losses) Unmade(id partition.ID, leaderEpoch int32) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	ls.add(loss.Unmade{ID: id, LeaderEpoch: leaderEpoch})
+}
+
 // Compared records what the log of a replica has shown that an election had passed over.
 func (ls *Losses) Compared(id partition.ID, broker int32, r *planner.Returned) {
 	ls.mu.Lock()
