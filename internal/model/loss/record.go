@@ -70,6 +70,8 @@ func (e Entry) onlyAwaitsComparison() bool {
 type Unlisted struct {
 	Broker int32     `json:"broker"`
 	When   time.Time `json:"when"`
+	// Unmeasured: the comparison of such a log has failed, so only an operator can end the possible loss.
+	Unmeasured bool `json:"unmeasured,omitempty"`
 }
 
 // WithoutUnmade returns the record without the elections whose states were never written, because their Baton ended before. isCurrent

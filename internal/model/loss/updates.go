@@ -72,7 +72,7 @@ func (u Elected) apply(ed *editor) {
 	default:
 		for _, b := range e.Election.Uncompared {
 			if !ed.isUnlisted(b) {
-				ed.Unlisted = append(ed.Unlisted, Unlisted{b, e.When})
+				ed.Unlisted = append(ed.Unlisted, Unlisted{Broker: b, When: e.When})
 			}
 		}
 	}
@@ -119,9 +119,14 @@ func (u Compared) apply(ed *editor) {
 		}
 	}
 	e := Entry{Topic: u.ID.Topic, Partition: u.ID.Number, When: u.When, Election: &Election{LeaderEpoch: u.SinceEpoch, Doubt: true}}
-	if !listed && (u.Lost > u.Known || !u.Measured && ed.isUnlisted(u.Broker)) {
+	if !listed && u.Lost > u.Known {
 		u.update(&e, u.Lost)
 		ed.add(e)
+	}
+	for i := range ed.Unlisted {
+		if o := &ed.Unlisted[i]; o.Broker == u.Broker && !listed && !u.Measured {
+			o.Unmeasured = true
+		}
 	}
 }
 
@@ -141,7 +146,7 @@ func (u Compared) update(e *Entry, lost int64) {
 type AllCompared struct{ Broker int32 }
 
 func (u AllCompared) apply(ed *editor) {
-	ed.Unlisted = slices.DeleteFunc(ed.Unlisted, func(o Unlisted) bool { return o.Broker == u.Broker })
+	ed.Unlisted = slices.DeleteFunc(ed.Unlisted, func(o Unlisted) bool { return o.Broker == u.Broker && !o.Unmeasured })
 }
 
 // Found is a loss that a leader's log shows, with a lower bound of its size. It belongs to an entry of the same election, or else to one
