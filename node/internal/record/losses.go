@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	// maxUnsaved limits the losses in memory. The znode has room for fewer.
-	maxUnsaved = 50_000
+	// maxUnsaved limits the updates in memory. After a restart, each partition of a large cluster can have an election and a comparison that
+	// leave no trace in the znode.
+	maxUnsaved = 500_000
 	// maxReason limits what is stored of an operator's name and reason, in bytes.
 	maxReason = 200
 	// saveAgain is the pause after a failed write.
