@@ -65,6 +65,10 @@ type Elected Entry
 func (u Elected) apply(ed *editor) {
 	switch e, old := Entry(u), ed.same(Entry(u)); {
 	case old != nil:
+		if old.Records > e.Records && old.Election != nil && old.Election.Doubt { // later updates have made Records a lower bound
+			open := *e.Election
+			open.Doubt, e.Election = true, &open
+		}
 		old.Records, old.Exact, old.Unclean, old.Election = max(old.Records, e.Records), false, e.Unclean, e.Election
 		old.Who, old.Why = cmp.Or(e.Who, old.Who), cmp.Or(e.Why, old.Why)
 	case !e.onlyAwaitsComparison() || ed.uncompared < MaxUncompared:
