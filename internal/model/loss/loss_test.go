@@ -171,7 +171,7 @@ func TestListOfUncomparedPartitionsIsLimited(t *testing.T) {
 		"a proven loss":     {other(elected(4, 1).with(func(e *Elected) { e.Records = 3 })), "u-0@4 3 uncompared[1]; unlisted 1@1000"},
 		"an equal log":      {in(2000, intact(1, 0)), "unlisted 1@1000"},
 		"a longer log":      {in(2000, intact(1, 3)), "t-2000@60 3 exact; unlisted 1@1000"},
-		"an unmeasured log": {in(2000, unmeasured(1)), "t-2000@60 0 unmeasured[1] doubt; unlisted 1@1000"},
+		"an unmeasured log": {in(2000, unmeasured(1)), "unlisted 1@1000"},
 		"its last log":      {AllCompared{1}, ""},
 		"another last log":  {AllCompared{2}, "unlisted 1@1000"},
 	} {
@@ -184,13 +184,16 @@ func TestListOfUncomparedPartitionsIsLimited(t *testing.T) {
 	if got := describe(compared); got != "unlisted 1@1000" {
 		t.Errorf("after all comparisons: %.200q", got)
 	}
+	if got := describe(compared.With(in(2000, unmeasured(1)), AllCompared{1})); got != "unlisted 1@1000" {
+		t.Errorf("after a comparison has failed: %.200q, want the broker to stay", got)
+	}
 	if end := compared.With(AllCompared{1}); describe(end) != "" || end.HasMore() {
 		t.Errorf("in the end: %.200q", describe(end))
 	}
 }
 
 func TestWithoutUnmade(t *testing.T) {
-	r := Record{Unlisted: []Unlisted{{3, noon}}}.With(elected(4, 1), elected(6, 2), found(30, 5, time.Time{}))
+	r := Record{Unlisted: []Unlisted{{Broker: 3, When: noon}}}.With(elected(4, 1), elected(6, 2), found(30, 5, time.Time{}))
 	before := describe(r)
 	got := describe(r.WithoutUnmade(func(id partition.ID, e Election) bool { return id == t0 && e.Created == 7 && e.LeaderEpoch == 6 }))
 	if want := "t-0@4 0 uncompared[1]; t-0@30 5; unlisted 3@0"; got != want || describe(r) != before {
@@ -199,7 +202,7 @@ func TestWithoutUnmade(t *testing.T) {
 }
 
 func TestPassedOver(t *testing.T) {
-	r := Record{Unlisted: []Unlisted{{5, at(20)}}}.With(elected(4, 1, 2, 3), unmeasured(2), found(30, 5, time.Time{}))
+	r := Record{Unlisted: []Unlisted{{Broker: 5, When: at(20)}}}.With(elected(4, 1, 2, 3), unmeasured(2), found(30, 5, time.Time{}))
 	open := Election{Created: 7, LeaderEpoch: 4, Uncompared: []int32{1, 3}, Unmeasured: []int32{2}}
 	want := []PassedOver{{t0, 1, open, 6000}, {t0, 3, open, 6000}, {Broker: 5}} // the clock of another Baton was ahead
 	if got := r.PassedOver(at(10)); !reflect.DeepEqual(got, want) {
@@ -209,7 +212,7 @@ func TestPassedOver(t *testing.T) {
 
 func TestConfirmed(t *testing.T) {
 	shown := Record{}.With(elected(4, 1))
-	more := Record{List: shown.List, Incomplete: true, Unlisted: []Unlisted{{2, noon}}}
+	more := Record{List: shown.List, Incomplete: true, Unlisted: []Unlisted{{Broker: 2, When: noon}}}
 	for name, c := range map[string]struct {
 		stored, shown Record
 		want          string
@@ -246,5 +249,15 @@ func TestReleasedRecordOpensUnchanged(t *testing.T) {
 	r = r.WithoutUnmade(func(partition.ID, Election) bool { return true })
 	if written, err := json.Marshal(r); err != nil || string(written) != released || len(r.PassedOver(noon)) > 0 {
 		t.Errorf("written as %s, %v; passed over: %v", written, err, r.PassedOver(noon))
+	}
+}
+
+func TestUnmadeElectionIsRemoved(t *testing.T) {
+	r := Record{}.With(elected(4, 1))
+	if got := r.With(Unmade{r.List[0].ID(), 3}); len(got.List) != 1 {
+		t.Errorf("another leader epoch has removed it")
+	}
+	if got := r.With(Unmade{r.List[0].ID(), 4}); len(got.List) != 0 {
+		t.Errorf("it stays: %s", describe(got))
 	}
 }
