@@ -8,6 +8,7 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/model/loss"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -225,6 +226,13 @@ func (w *World) claimed() planner.Claimed {
 	}
 	if b := w.num("unlisted", -1); b >= 0 {
 		c.PassedOver = []planner.PassedOverReplica{{Broker: int32(b)}}
+	}
+	if b := w.num("passed-over", -1); b >= 0 { // in each partition, by the election before its state, an hour ago
+		for _, s := range in.states {
+			t := in.topics[slices.IndexFunc(in.topics, func(t planner.TopicRead) bool { return t.Name == s.ID.Topic })]
+			c.PassedOver = append(c.PassedOver, planner.PassedOverReplica{ID: s.ID, Broker: int32(b), AgeMS: 3_600_000,
+				Election: loss.Election{Created: t.Created, LeaderEpoch: int32(s.State.LeaderEpoch) - 1}})
+		}
 	}
 	if d := w.args.text("deleting", ""); d != "" {
 		c.Deleting = strings.Split(d, ",")
