@@ -17,6 +17,8 @@ type Sample struct {
 	// History has the newest leader epochs of the log, newest first, as far as they are known. It can be older than
 	// the sample, but it includes the epoch in which this leader was elected.
 	History []Span
+	// Committed: End is only the last known high watermark, because this Baton has not seen the leader fail.
+	Committed bool
 }
 
 // Span is the start of one leader epoch. The epoch ends where the next one starts.
@@ -113,6 +115,9 @@ func (s *Sample) divergesWithin(c Log) (lo, hi int64) {
 
 // String names the log and the assumption about its growth.
 func (s *Sample) String() string {
+	if s.Committed {
+		return "the last known high watermark"
+	}
 	if s.AgeMS == 0 && s.Most == s.End {
 		return "the leader's log"
 	}

@@ -369,3 +369,26 @@ func TestLargeIncidentIsBoundedAndEndsByItself(t *testing.T) {
 		})
 	}
 }
+
+// The only in-sync replica does not return. The next Baton has not seen it fail, and still knows how many records the others lack.
+func TestUncleanElectionAfterAHandoverReportsItsLoss(t *testing.T) {
+	inOutage(t, 3, nil, func(c powerFailure) {
+		c.shutDown(2, 3)
+		c.awaitISR(1)
+		c.appendTo(1, kgo.LeaderAck(), 9)
+		c.awaitSamples(c.first)
+		c.awaitSamples(c.second)
+		c.powerOff(1)
+		c.awaitOutage()
+		c.powerOn(2, 3)
+		c.newTerm(secondBaton, func() { c.must(c.first.Handover(c.t.Context(), secondBaton, operator, func(string) {})) })
+		c.first = c.second
+		m := c.longest()
+		if l := m.Replicas[1].Log.Loss(); !l.Known || l.Min != 9 {
+			c.t.Errorf("the loss with broker 2 is %v, want at least 9", l)
+		}
+		_, err := c.second.Elect(c.t.Context(), m.Choice(), operator)
+		c.must(err)
+		c.awaitReport(c.second, "t-0 has lost at least 9 records")
+	})
+}

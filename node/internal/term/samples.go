@@ -40,8 +40,17 @@ func samplerOptions(o *Options, share int) sample.Options {
 	}
 }
 
-// LostLeader returns the last sample of the log of a partition's offline leader, nil if there is none.
-func (t *Term) LostLeader(id partition.ID) *recovery.Sample { return t.samples.Lost(id) }
+// LostLeader returns what is known of the log of a partition's offline leader, nil if nothing is. If that has failed before the claim, the
+// high watermark is left that this Baton has sampled as a standby.
+func (t *Term) LostLeader(id partition.ID) *recovery.Sample {
+	if s := t.samples.Lost(id); s != nil {
+		return s
+	}
+	if c := t.samples.Committed(id); c != nil {
+		return &recovery.Sample{End: c.End, Most: recovery.Unbounded, Epoch: c.Epoch, Committed: true}
+	}
+	return nil
+}
 
 // lostRecords reports that the log of an elected leader ended before the high watermark. No other replica had the missing records.
 func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64) {
@@ -86,7 +95,7 @@ func (t *Term) noteLoss(l sample.Loss, text string) {
 // and the journal, so that it is available after this process has ended.
 func (o *observer) moved(f epoch.Fence, note planner.Note) {
 	if d := note.Decision; d != nil && d.Loss != nil {
-		o.Losses.Elected(d, o.term.samples.Lost(note.Partition))
+		o.Losses.Elected(d, o.term.LostLeader(note.Partition))
 		if l := d.Loss; l.Records > 0 && !l.Unclean {
 			o.term.announceShortLog(d.ID, d.To.Leader, l.End, l.Records, l.Records)
 		}
