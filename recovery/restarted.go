@@ -96,7 +96,7 @@ func (r RestartedPartition) Decide() Decision {
 	}
 	p.Restored = p.Restored || p.Logs().ShowRestore(r.LeaderEpoch)
 	d := election.Decide(&p)
-	return Decision{Leader: d.Elected, Waits: d.Awaited, Damaged: d.Short, MayHaveMissing: d.MayHaveMissing, Lacks: d.Lacks,
+	return Decision{Leader: d.Elected, Waits: d.Awaited, Damaged: d.Lacking, MayHaveMissing: d.MayHaveMissing, Lacks: d.Lacks,
 		LossAccepted: d.LossAccepted, Why: d.Why}
 }
 

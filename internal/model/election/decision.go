@@ -30,8 +30,8 @@ type Decision struct {
 	// Again is the next deadline of the partition as a whole, or of the answers about processes.
 	Again Millis
 
-	// Short are the in-sync replicas that have lost records, as far as the logs show.
-	Short []int32
+	// Lacking are the in-sync replicas that have lost records, as far as the logs show.
+	Lacking []int32
 	// MayHaveMissing are the replicas without a known log that may have records which the known logs lack, as far as these show. Lacks is how
 	// many committed records the best log lacks, at least. LossAccepted: one of these replicas is written off.
 	MayHaveMissing []int32
@@ -92,7 +92,7 @@ func (q *question) elect(id int32, unclean bool, why string) bool {
 	}
 	q.Action, q.Elected, q.Why, q.NextISR, q.Lacks = Elect, id, why, isr.Set{id}, q.lacks(q.best)
 	q.Risk = q.risk(unclean)
-	mayLackRecords := q.LostRecords || slices.Contains(q.Short, id) || len(q.MayHaveMissing) > 0
+	mayLackRecords := q.LostRecords || slices.Contains(q.Lacking, id) || len(q.MayHaveMissing) > 0
 	switch {
 	case q.ISR.Has(id) && !(unclean && q.Requested && mayLackRecords):
 		q.Basis, q.NextISR = InISR, q.equalLogs(id)
@@ -190,7 +190,7 @@ func (q *question) wait(why string) bool {
 	for i := range q.Replicas {
 		if r := &q.Replicas[i]; r.Status == BeingMeasured || q.isRetried(r) {
 			q.End = max(q.End, r.Until)
-		} else if q.isAwaitable(r) || slices.Contains(q.awaited, r.ID) {
+		} else if q.isAbsentWithMore(r) || slices.Contains(q.awaited, r.ID) {
 			q.End = max(q.End, min(shortWait, q.Ends.LongWait))
 		}
 	}
@@ -199,7 +199,7 @@ func (q *question) wait(why string) bool {
 			q.Again = min(q.Again, at)
 		}
 	}
-	if !q.LostRecords && len(q.Short) > 0 {
+	if !q.LostRecords && len(q.Lacking) > 0 {
 		q.removeDamaged()
 	}
 	return true
@@ -208,23 +208,23 @@ func (q *question) wait(why string) bool {
 // removeDamaged marks the in-sync replicas that have lost records, and takes them out of the ISR, because the next controller may be
 // Kafka's and would elect one of them.
 func (q *question) removeDamaged() {
-	isShort := func(id int32) bool { return slices.Contains(q.Short, id) }
+	isLacking := func(id int32) bool { return slices.Contains(q.Lacking, id) }
 	isOnline := func(id int32) bool { r := q.Replica(id); return r != nil && r.Status.IsOnline() }
-	next := q.ISR.Filter(func(id int32) bool { return !isShort(id) })
+	next := q.ISR.Filter(func(id int32) bool { return !isLacking(id) })
 	if len(next) == 0 {
 		q.NextISR, q.NextLostRecords = q.ISR, true
 		return
 	}
 	if !q.needsOperator() && !next.Any(isOnline) {
 		// Without an online in-sync replica, the wait would have no end under Kafka's controller. So the best of the damaged ones stays.
-		short := Logs{All: slices.DeleteFunc(slices.Clone(q.logs.All), func(l ReplicaLog) bool { return !isShort(l.ID) }), Restored: q.Restored}
-		best, _ := short.Best()
+		lacking := Logs{All: slices.DeleteFunc(slices.Clone(q.logs.All), func(l ReplicaLog) bool { return !isLacking(l.ID) }), Restored: q.Restored}
+		best, _ := lacking.Best()
 		if next = append(next, best.ID); q.ISR.Has(best.ID) {
 			next = q.ISR.Filter(next.Has)
 		}
 	}
 	damaged := slices.Clone(q.Damaged)
-	for _, id := range q.Short {
+	for _, id := range q.Lacking {
 		if !damaged.Has(id) && q.Replica(id).End > 0 {
 			damaged = append(damaged, id)
 		}

@@ -24,7 +24,7 @@ func (q *question) whyAwaited() string {
 }
 
 func (q *question) whyOperator() string {
-	damaged := q.Short
+	damaged := q.Lacking
 	if len(damaged) == 0 { // they are offline again
 		damaged = q.ids(isInSync)
 	}

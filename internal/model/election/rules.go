@@ -153,19 +153,20 @@ func (q *question) electWhatIsLeft() bool {
 	case q.enoughCopiesRemain():
 		why = fmt.Sprintf("%s lost records or cannot be compared, but each acknowledged record was on at least %d replicas",
 			phrase.IDs(q.ids(q.mayHaveLostRecords)), q.MinISR)
-	case len(q.Short) == 0:
+	case len(q.Lacking) == 0:
 		why = "no log proves a loss, and no live replica has more records"
 	}
 	return q.elect(q.best.ID, false, why)
 }
 
-// The terms that the rules use follow.
+// The terms that the rules use follow. ids and any go through the replicas, except for the measured unfinished copies. elect and wait fill
+// in the decision, and return true.
 
 // compareLogs ranks the logs, and finds the in-sync replicas that have lost records and the replicas to wait for.
 func (q *question) compareLogs() {
 	q.logs = q.Logs()
 	q.winner, q.best = q.logs.Best()
-	q.Short = q.ids(func(r *Replica) bool { return isMeasuredInSync(r) && q.hasLostRecords(r) })
+	q.Lacking = q.ids(func(r *Replica) bool { return isMeasuredInSync(r) && q.hasLostRecords(r) })
 	q.intact = q.any(func(r *Replica) bool { return isMeasuredInSync(r) && !q.hasLostRecords(r) && !q.mayHaveNewDisk(r) })
 	isrIsWrittenOff := q.any(isInSync) && !q.any(func(r *Replica) bool { return r.InSync && r.Status != WrittenOff })
 	q.doubt = q.best != nil && !q.intact && q.KafkasLeader == isr.NoLeader && !isrIsWrittenOff
@@ -187,7 +188,7 @@ func isMissing(r *Replica) bool { return r.Status != Measured && r.Status != Wri
 
 func (q *question) isRetried(r *Replica) bool { return r.Status == Unmeasurable && q.Now < r.Until }
 func (q *question) uncleanIsAllowed() bool    { return q.Now >= q.Ends.CleanOnly }
-func (q *question) lossIsProven() bool        { return q.doubt && len(q.Short) > 0 }
+func (q *question) lossIsProven() bool        { return q.doubt && len(q.Lacking) > 0 }
 
 // hasLostRecords reports whether a measured in-sync replica has certainly lost committed records. A longer log on another replica is no
 // proof, because its last records may never have been committed.
@@ -209,13 +210,13 @@ func (q *question) takesShortWait(r *Replica) bool {
 	case !isMissing(r) || r.Forgotten:
 		return false
 	case q.best == nil:
-		return q.isAwaitable(r) || r.Had != nil
+		return q.isAbsentWithMore(r) || r.Had != nil
 	}
-	return q.isAwaitable(r) && (r.Limit == nil || !q.best.Reaches(r.Limit))
+	return q.isAbsentWithMore(r) && (r.Limit == nil || !q.best.Reaches(r.Limit))
 }
 
-// isAwaitable reports whether a replica may have more records, and is offline or counts as that.
-func (q *question) isAwaitable(r *Replica) bool {
+// isAbsentWithMore reports whether a replica may have more records, and is offline or counts as that.
+func (q *question) isAbsentWithMore(r *Replica) bool {
 	return r.MayHaveMore && (!r.Status.IsOnline() || r.Status == Unmeasurable && r.LikeOffline && !q.isRetried(r))
 }
 
@@ -226,11 +227,12 @@ func (q *question) takesLongWait(r *Replica) bool {
 		return false
 	}
 	hadOlder := r.Had != nil && r.InSync && Compare(*r.Had, q.best.Log) == Equal && r.Had.Start < q.best.Start
-	return q.doubt && (r.Status != Failed || len(q.Short) == 0) ||
+	return q.doubt && (r.Status != Failed || len(q.Lacking) == 0) ||
 		(q.hadMore(r) || hadOlder) && (!r.Forgotten || slices.Contains(q.MayHaveMissing, r.ID))
 }
 
-// needsOperator reports whether acknowledged records may only be on a disk that was replaced, or on a replica that is still missing.
+// needsOperator reports whether acknowledged records may only be on a disk that was replaced, or on a replica that is still missing. If
+// none is missing, an operator still has to allow a leader from outside of the ISR.
 func (q *question) needsOperator() bool {
 	return q.doubt && q.disksAreLost() && !q.enoughCopiesRemain() && (q.any(isMissing) || !q.best.InSync && !q.LossAccepted)
 }
@@ -244,7 +246,7 @@ func (q *question) disksAreLost() bool {
 		return q.LostRecords && !q.bestHasAllCommitted()
 	}
 	empty := len(q.ids(func(r *Replica) bool { return isMeasuredInSync(r) && r.End == 0 }))
-	return len(q.Short) > 0 && empty > 0 && (len(q.Short) == inSync || empty == measured)
+	return len(q.Lacking) > 0 && empty > 0 && (len(q.Lacking) == inSync || empty == measured)
 }
 
 func (q *question) bestHasAllCommitted() bool {

@@ -6,6 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/epoch"
+	"baton/internal/base/phrase"
 	"baton/internal/model/news"
 	"baton/internal/model/stall"
 	"baton/isr"
@@ -98,6 +99,9 @@ func (o *observer) moved(f epoch.Fence, note planner.Note) {
 		o.Losses.Elected(d, o.term.LostLeader(note.Partition))
 		if l := d.Loss; l.Records > 0 && !l.Unclean {
 			o.term.announceShortLog(d.ID, d.To.Leader, l.End, l.Records, l.Records)
+		} else if len(l.Uncompared) > 0 && !l.Unclean {
+			o.term.logNote(d.ID, logNoteNow(fmt.Sprintf("records may be lost: replica %d was elected without the log of %s", d.To.Leader,
+				phrase.IDs(l.Uncompared))))
 		}
 	}
 	o.term.samples.Moved(note.Partition, note.From, note.To)
