@@ -217,7 +217,8 @@ func (q *question) removeDamaged() {
 	}
 	if !q.needsOperator() && !next.Any(isOnline) {
 		// Without an online in-sync replica, the wait would have no end under Kafka's controller. So the best of the damaged ones stays.
-		lacking := Logs{All: slices.DeleteFunc(slices.Clone(q.logs.All), func(l ReplicaLog) bool { return !isLacking(l.ID) }), Restored: q.Restored}
+		lacking := q.logs
+		lacking.All = slices.DeleteFunc(slices.Clone(lacking.All), func(l ReplicaLog) bool { return !isLacking(l.ID) })
 		best, _ := lacking.Best()
 		if next = append(next, best.ID); q.ISR.Has(best.ID) {
 			next = q.ISR.Filter(next.Has)
