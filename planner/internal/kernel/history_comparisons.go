@@ -67,6 +67,9 @@ func (bh *History) DoubtsInherited() bool {
 	return bh.comparisons.inherited && (bh.comparisons.inDoubt || bh.LossSeen())
 }
 
+// InDoubt reports whether a broker has failed again whose logs may have been measured.
+func (bh *History) InDoubt() bool { return bh.comparisons.inDoubt }
+
 // addComparisons adds them to what is recorded now.
 func (bh *History) addComparisons(h *api.BrokerHistory) {
 	ch := &bh.comparisons
