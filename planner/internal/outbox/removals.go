@@ -116,6 +116,9 @@ func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partiti
 		x := q.removals[id]
 		delete(q.removals, id)
 		q.inFlight.removals[id] = x
+		if p := o.image.Partition(id); p != nil {
+			q.opened.Remove(p.Slot()) // if the partition needs this replica again, a measurement must not overtake the deletion
+		}
 		topic := o.image.Topic(id.Topic)
 		if topic == nil {
 			topic = &cluster.Topic{Name: id.Topic} // its znodes were deleted before the broker was sent the request
