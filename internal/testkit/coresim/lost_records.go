@@ -77,9 +77,11 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 	}
 }
 
-// isUnfinishedCopy reports whether a job is adding a replica that has never been in sync.
+// isUnfinishedCopy reports whether a job or the repair of a topic has added a replica that has never been in sync.
 func (s *sim) isUnfinishedCopy(broker int32, id partition.ID) bool {
-	if s.jobs == nil || s.jobs.foreign[id] || !s.isJoining(broker, id) {
+	t := s.zk.topics[id.Topic]
+	isSubstitute := t != nil && slices.Contains(t.substitutes, bounce{id, broker})
+	if !isSubstitute && (s.jobs == nil || s.jobs.foreign[id] || !s.isJoining(broker, id)) {
 		return false
 	}
 	for _, st := range s.zk.states[id].history {

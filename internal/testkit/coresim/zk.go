@@ -6,6 +6,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 )
@@ -70,6 +71,8 @@ type topicNode struct {
 	id      cluster.TopicID
 	parts   []partition.Assignment
 	wanted  int
+	// substitutes are the replicas that Baton has put in the place of a Baton.
+	substitutes []bounce
 }
 
 type stateNode struct {
@@ -247,6 +250,13 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 		n.version++
 		for _, p := range b.Partitions[min(len(n.parts), len(b.Partitions)):] {
 			z.s.asked(partition.ID{Topic: b.Name, Number: p.Number}, p.Assignment.Replicas)
+		}
+		for i, p := range b.Partitions[:min(len(n.parts), len(b.Partitions))] {
+			if old := isr.Set(n.parts[i].Replicas); old.Any(func(id int32) bool { return id >= firstBaton }) {
+				for _, id := range isr.Set(p.Assignment.Replicas).Filter(func(id int32) bool { return !old.Has(id) }) {
+					n.substitutes = append(n.substitutes, bounce{partition.ID{Topic: b.Name, Number: p.Number}, id})
+				}
+			}
 		}
 		n.id, n.parts, n.wanted = b.ID, assignments(b.Partitions), b.Wanted
 		r.Version, n.mzxid = n.version, z.tick()
