@@ -77,13 +77,18 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 	}
 }
 
-// isUnfinishedCopy reports whether a job or the repair of a topic has added a replica that has never been in sync.
+// isUnfinishedCopy reports whether a job is adding a replica that has never been in sync.
 func (s *sim) isUnfinishedCopy(broker int32, id partition.ID) bool {
+	return s.jobs != nil && !s.jobs.foreign[id] && s.isJoining(broker, id) && s.wasNeverInSync(broker, id)
+}
+
+// isUnfinishedSubstitute is the same for a replica that has taken the place of a Baton in the assignment of an existing partition.
+func (s *sim) isUnfinishedSubstitute(broker int32, id partition.ID) bool {
 	t := s.zk.topics[id.Topic]
-	isSubstitute := t != nil && slices.Contains(t.substitutes, bounce{id, broker})
-	if !isSubstitute && (s.jobs == nil || s.jobs.foreign[id] || !s.isJoining(broker, id)) {
-		return false
-	}
+	return t != nil && slices.Contains(t.substitutes, bounce{id, broker}) && s.wasNeverInSync(broker, id)
+}
+
+func (s *sim) wasNeverInSync(broker int32, id partition.ID) bool {
 	for _, st := range s.zk.states[id].history {
 		if st.ISR.Has(broker) {
 			return false
@@ -113,7 +118,7 @@ func (s *sim) copiesOf(id partition.ID, record int) (copies []exemption.Copy) {
 	for _, b := range s.brokers {
 		if b.logs[id].has(record) && (slices.Contains(s.zk.replicas(id), b.id) || s.was(id).ISR.Has(b.id)) {
 			copies = append(copies, exemption.Copy{Measurable: s.wasMeasurable(b.id, id), Forgotten: s.isWrittenOff(b.id, id),
-				NotAwaited: b.failed[id] || s.isUnfinishedCopy(b.id, id)})
+				NotAwaited: b.failed[id] || s.isUnfinishedCopy(b.id, id) || s.isUnfinishedSubstitute(b.id, id)})
 		}
 	}
 	return copies

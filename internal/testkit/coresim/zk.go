@@ -252,9 +252,10 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 			z.s.asked(partition.ID{Topic: b.Name, Number: p.Number}, p.Assignment.Replicas)
 		}
 		for i, p := range b.Partitions[:min(len(n.parts), len(b.Partitions))] {
-			if old := isr.Set(n.parts[i].Replicas); old.Any(func(id int32) bool { return id >= firstBaton }) {
-				for _, id := range isr.Set(p.Assignment.Replicas).Filter(func(id int32) bool { return !old.Has(id) }) {
-					n.substitutes = append(n.substitutes, bounce{partition.ID{Topic: b.Name, Number: p.Number}, id})
+			id, old := partition.ID{Topic: b.Name, Number: p.Number}, isr.Set(n.parts[i].Replicas)
+			for _, r := range p.Assignment.Replicas {
+				if !old.Has(r) && z.states[id] != nil && old.Any(func(r int32) bool { return r >= firstBaton }) {
+					n.substitutes = append(n.substitutes, bounce{id, r})
 				}
 			}
 		}
