@@ -17,7 +17,8 @@ func TestUnfinishedCopyOnlyReplacesTheWinner(t *testing.T) {
 		"it has older records, too":   {[]Replica{inSync(from(20, 70)), copied(from(0, 70))}, RestartedPartition{}, 3},
 		"it lacks the oldest records": {[]Replica{inSync(from(0, 70)), copied(from(20, 90))}, RestartedPartition{}, 1},
 		"the winner has no records":   {[]Replica{inSync(empty), copied(from(20, 90))}, RestartedPartition{Committed: committed}, 3},
-		"its last epoch may be older": {[]Replica{inSync(from(0, 70)), copied(&Log{End: 90, Last: Epochs{1, 3}})}, RestartedPartition{}, 1},
+		"its last epoch may be older": {[]Replica{inSync(from(0, 70)), copied(&Log{End: 90, Last: Epochs{Min: 1, Max: 3}})},
+			RestartedPartition{}, 1},
 		"no other log is known":       {[]Replica{{ID: 1, InSync: true}, copied(from(0, 9))}, RestartedPartition{Accepted: true}, -1},
 		"the same after all waits":    {[]Replica{{ID: 1, InSync: true}, copied(from(0, 9))}, RestartedPartition{TimeUp: true}, -1},
 		"it may have been in sync": {[]Replica{inSync(from(0, 70)), {ID: 3, Copy: NotSeenInSync, Log: from(20, 90)}},
@@ -42,8 +43,8 @@ func TestChooseAutomatically(t *testing.T) {
 		"the copy has more":             {[3]Log{*logTo(5, 3), *logTo(7, 3), *logTo(9, 4)}, 2},
 		"the copy has as much":          {[3]Log{*logTo(5, 3), *logTo(7, 3), *logTo(7, 3)}, 1},
 		"the copy starts later":         {[3]Log{*logTo(5, 3), *logTo(7, 3), {Start: 2, End: 9, Last: KnownEpoch(3)}}, 1},
-		"the copy cannot be compared":   {[3]Log{*logTo(5, 3), *logTo(7, 3), {End: 9, Last: Epochs{1, 4}}}, 1},
-		"the others cannot be compared": {[3]Log{*logTo(5, 3), {End: 7, Last: Epochs{1, 4}}, *logTo(9, 5)}, -1},
+		"the copy cannot be compared":   {[3]Log{*logTo(5, 3), *logTo(7, 3), {End: 9, Last: Epochs{Min: 1, Max: 4}}}, 1},
+		"the others cannot be compared": {[3]Log{*logTo(5, 3), {End: 7, Last: Epochs{Min: 1, Max: 4}}, *logTo(9, 5)}, -1},
 	} {
 		live := []Candidate{{ID: 0, Log: &c.logs[0]}, {ID: 1, Log: &c.logs[1]}, {ID: 2, Log: &c.logs[2]}}
 		got := ChooseAutomatically(live, func(id int32) Copy { return map[int32]Copy{2: NeverInSync}[id] })

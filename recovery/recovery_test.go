@@ -33,7 +33,7 @@ func logs(epochs int32, ends int64) (out []Log) {
 	for lo := range epochs {
 		for hi := lo; hi < epochs; hi++ {
 			for end := range ends {
-				out = append(out, Log{End: end + 1, Last: Epochs{lo, hi}})
+				out = append(out, Log{End: end + 1, Last: Epochs{Min: lo, Max: hi}})
 			}
 		}
 	}
@@ -183,7 +183,7 @@ func log(epoch int32, end int64) *Log { return &Log{End: end, Last: KnownEpoch(e
 
 func TestChoose(t *testing.T) {
 	longerButOlder := []Candidate{{ID: 1, Log: log(4, 2000)}, {ID: 2, Log: log(5, 900)}}
-	unknownEpoch := []Candidate{{ID: 1, Log: &Log{End: 2000, Last: Epochs{4, 6}}}, {ID: 2, Log: log(5, 900)}}
+	unknownEpoch := []Candidate{{ID: 1, Log: &Log{End: 2000, Last: Epochs{Min: 4, Max: 6}}}, {ID: 2, Log: log(5, 900)}}
 	notMeasured := []Candidate{{ID: 1, Silent: "timed out"}, {ID: 2, Log: log(5, 900)}}
 	for _, c := range []struct {
 		name, which string
@@ -229,13 +229,13 @@ func TestDivergesAt(t *testing.T) {
 		a, b Candidate
 		want int64 // -1: not known
 	}{
-		{"a later leader, elected without the other log's last records", c(90, EpochEntry{0, 0}), c(65, EpochEntry{0, 0}, EpochEntry{2, 60}), 60},
-		{"one log is a prefix of the other", c(40, EpochEntry{0, 0}), c(65, EpochEntry{0, 0}, EpochEntry{2, 60}), 40},
-		{"later epochs in both logs", c(90, EpochEntry{1, 0}, EpochEntry{4, 70}), c(80, EpochEntry{1, 0}, EpochEntry{3, 50}, EpochEntry{5, 60}), 50},
-		{"equal logs", c(9, EpochEntry{1, 3}), c(9, EpochEntry{1, 3}), 9},
-		{"no epoch in common", c(9, EpochEntry{1, 3}), c(9, EpochEntry{2, 3}), -1},
-		{"no history", c(9), c(9, EpochEntry{2, 3}), -1},
-		{"not measured", Candidate{}, c(9, EpochEntry{2, 3}), -1},
+		{"a later leader, elected without the other log's last records", c(90, began(0, 0)), c(65, began(0, 0), began(2, 60)), 60},
+		{"one log is a prefix of the other", c(40, began(0, 0)), c(65, began(0, 0), began(2, 60)), 40},
+		{"later epochs in both logs", c(90, began(1, 0), began(4, 70)), c(80, began(1, 0), began(3, 50), began(5, 60)), 50},
+		{"equal logs", c(9, began(1, 3)), c(9, began(1, 3)), 9},
+		{"no epoch in common", c(9, began(1, 3)), c(9, began(2, 3)), -1},
+		{"no history", c(9), c(9, began(2, 3)), -1},
+		{"not measured", Candidate{}, c(9, began(2, 3)), -1},
 	} {
 		for _, x := range [][2]Candidate{{tc.a, tc.b}, {tc.b, tc.a}} {
 			got, known := DivergesAt(x[0], x[1])
@@ -250,8 +250,8 @@ func TestLoss(t *testing.T) {
 	c := Candidate{ID: 2, Log: &Log{Start: 100, End: 1000, Last: KnownEpoch(5)}}
 	longer := Candidate{ID: 3, Log: &Log{Start: 100, End: 1200, Last: KnownEpoch(5)}}
 	stale := Candidate{ID: 4, Log: &Log{End: 3000, Last: KnownEpoch(4)}}
-	wrong := Candidate{ID: 5, Log: &Log{End: 1300, Last: KnownEpoch(4)}, History: History{{2, 0}, {4, 800}}}
-	right := Candidate{ID: 6, Log: &Log{End: 1000, Last: KnownEpoch(5)}, History: History{{2, 0}, {4, 800}, {5, 930}}}
+	wrong := Candidate{ID: 5, Log: &Log{End: 1300, Last: KnownEpoch(4)}, History: History{began(2, 0), began(4, 800)}}
+	right := Candidate{ID: 6, Log: &Log{End: 1000, Last: KnownEpoch(5)}, History: History{began(2, 0), began(4, 800), began(5, 930)}}
 	kept := func(end int64, epoch int32) *Sample {
 		return &Sample{End: end, Most: end, Epoch: epoch, History: []Span{{epoch, Unbounded}}}
 	}
@@ -382,3 +382,5 @@ func TestLossIsWithinEstimate(t *testing.T) {
 		t.Errorf("only %d of 40000 are exact", exact)
 	}
 }
+
+func began(epoch int32, at int64) EpochEntry { return EpochEntry{Epoch: epoch, Offset: at} }

@@ -11,7 +11,7 @@ func TestWhatDecidesAfterARestart(t *testing.T) {
 	empty, committed := &Log{Last: KnownEpoch(NoEpoch)}, &HighWatermark{End: 80, Epoch: 3}
 	inSync := func(id int32, l *Log) Replica { return Replica{ID: id, InSync: true, Log: l} }
 	newDisk := Replica{ID: 1, InSync: true, Log: empty, Blank: true}
-	purged := func(end int64) *Log { return &Log{Start: end, End: end, Last: Epochs{1, 4}} }
+	purged := func(end int64) *Log { return &Log{Start: end, End: end, Last: Epochs{Min: 1, Max: 4}} }
 	for name, c := range map[string]struct {
 		holders []Replica
 		r       RestartedPartition
@@ -89,7 +89,8 @@ func TestReasonForAnOperator(t *testing.T) {
 }
 
 func TestOperatorChoosesAReplicaByID(t *testing.T) {
-	live := []Candidate{{ID: 1, Log: logTo(90, 3)}, {ID: 0, Log: logTo(80, 3)}, {ID: 2, Log: &Log{Start: 7, End: 7, Last: Epochs{1, 4}}}}
+	live := []Candidate{{ID: 1, Log: logTo(90, 3)}, {ID: 0, Log: logTo(80, 3)},
+		{ID: 2, Log: &Log{Start: 7, End: 7, Last: Epochs{Min: 1, Max: 4}}}}
 	which, err := ParseSelection("0")
 	if choice := Choose(live, which); err != nil || choice.Leader != 0 || len(choice.Doubts) == 0 {
 		t.Errorf("%+v, %v: want broker 0, with a doubt because broker 1 has more", choice, err)

@@ -36,15 +36,15 @@ func TestRestartedPartition(t *testing.T) {
 			2, nil, nil},
 		"a longer log of an older epoch": {RestartedPartition{Holders: []Replica{{ID: 1, InSync: true, Log: logTo(580, 0)}, {ID: 2, InSync: true, Log: logTo(523, 1)}}}, 2, nil, nil},
 		"only in-sync replica, and records that were never committed": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: logTo(100, 4)}, {ID: 1, Log: logTo(103, 4)}},
-			Committed: &HighWatermark{100, 4}, MinISR: 1}, 1, nil, nil},
-		"the high watermark is known": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: logTo(20, 4)}, {ID: 1}}, Committed: &HighWatermark{100, 4}, MinISR: 1}, -1, []int32{1}, []int32{2}},
-		"all lost the end, and no replica has more": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: logTo(80, 4)}, {ID: 1, Log: logTo(60, 4)}}, Committed: &HighWatermark{100, 4}, MinISR: 1},
+			Committed: &HighWatermark{End: 100, Epoch: 4}, MinISR: 1}, 1, nil, nil},
+		"the high watermark is known": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: logTo(20, 4)}, {ID: 1}}, Committed: &HighWatermark{End: 100, Epoch: 4}, MinISR: 1}, -1, []int32{1}, []int32{2}},
+		"all lost the end, and no replica has more": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: logTo(80, 4)}, {ID: 1, Log: logTo(60, 4)}}, Committed: &HighWatermark{End: 100, Epoch: 4}, MinISR: 1},
 			2, nil, []int32{2}},
 		"a replica outside the ISR has records that were not committed yet": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: logTo(100, 4)}, {ID: 1, Log: logTo(105, 4)}},
-			Committed: &HighWatermark{100, 4}, MinISR: 1}, 1, nil, nil},
+			Committed: &HighWatermark{End: 100, Epoch: 4}, MinISR: 1}, 1, nil, nil},
 		"no log has a record": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: blank}, {ID: 1, InSync: true, Log: blank}}}, 2, nil, nil},
-		"retention has deleted all records": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: &Log{Start: 50, End: 50, Last: Epochs{1, 4}}}, {ID: 1, InSync: true,
-			Log: &Log{Start: 50, End: 50, Last: Epochs{2, 4}}}}}, 2, nil, nil},
+		"retention has deleted all records": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: &Log{Start: 50, End: 50, Last: Epochs{Min: 1, Max: 4}}}, {ID: 1, InSync: true,
+			Log: &Log{Start: 50, End: 50, Last: Epochs{Min: 2, Max: 4}}}}}, 2, nil, nil},
 		"a new disk, and no other log": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: blank, Blank: true}, {ID: 1}}, MinISR: 1, TimeUp: true}, 2, nil, nil},
 		"an empty topic among others":  {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: blank}, {ID: 1}}, MinISR: 1, TimeUp: true}, 2, nil, nil},
 		"a new disk, while it may wait": {RestartedPartition{Holders: []Replica{{ID: 2, InSync: true, Log: blank, Blank: true}, {ID: 1}},
@@ -181,7 +181,7 @@ func TestRestartedPartitionKeepsRecords(t *testing.T) {
 }
 
 func TestSameRecords(t *testing.T) {
-	deleted := func(end int64) Log { return Log{Start: end, End: end, Last: Epochs{1, 4}} }
+	deleted := func(end int64) Log { return Log{Start: end, End: end, Last: Epochs{Min: 1, Max: 4}} }
 	for _, c := range []struct {
 		a, b Log
 		same bool

@@ -5,7 +5,7 @@ import "testing"
 func TestOfEqualLogsTheEarliestStartLeads(t *testing.T) {
 	from := func(start, end int64, epoch int32) *Log { return &Log{Start: start, End: end, Last: KnownEpoch(epoch)} }
 	inSync := func(id int32, l *Log) Replica { return Replica{ID: id, InSync: true, Log: l} }
-	incomplete, purged := inSync(1, from(80, 100, 3)), inSync(1, &Log{Start: 100, End: 100, Last: Epochs{3, 5}})
+	incomplete, purged := inSync(1, from(80, 100, 3)), inSync(1, &Log{Start: 100, End: 100, Last: Epochs{Min: 3, Max: 5}})
 	for name, c := range map[string]struct {
 		holders []Replica
 		leader  int32

@@ -57,8 +57,9 @@ const (
 	powerFailsAt = firstClaim + 200_000
 	// outageTick is short enough that no broker returns between the end of a wait and the next tick.
 	outageTick planner.Millis = 5_000
-	outageEnds                = 2_400 // seconds after the power is back
 )
+
+const outageEnds = 2_400 // seconds after the power is back
 
 func seconds(n int) planner.Millis { return planner.Millis(n) * 1000 }
 
