@@ -19,8 +19,8 @@ func TestUnfinishedCopyOnlyReplacesTheWinner(t *testing.T) {
 		"the winner has no records":   {[]Replica{inSync(empty), copied(from(20, 90))}, RestartedPartition{Committed: committed}, 3},
 		"its last epoch may be older": {[]Replica{inSync(from(0, 70)), copied(&Log{End: 90, Last: Epochs{Min: 1, Max: 3}})},
 			RestartedPartition{}, 1},
-		"no other log is known":       {[]Replica{{ID: 1, InSync: true}, copied(from(0, 9))}, RestartedPartition{Accepted: true}, -1},
-		"the same after all waits":    {[]Replica{{ID: 1, InSync: true}, copied(from(0, 9))}, RestartedPartition{TimeUp: true}, -1},
+		"no other log is known":    {[]Replica{{ID: 1, InSync: true}, copied(from(0, 9))}, RestartedPartition{Accepted: true}, -1},
+		"the same after all waits": {[]Replica{{ID: 1, InSync: true}, copied(from(0, 9))}, RestartedPartition{TimeUp: true}, -1},
 		"it may have been in sync": {[]Replica{inSync(from(0, 70)), {ID: 3, Copy: NotSeenInSync, Log: from(20, 90)}},
 			RestartedPartition{}, 3},
 		"only it has what an offline replica may have": {
