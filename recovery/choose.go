@@ -24,15 +24,30 @@ type Candidate struct {
 	High    int64  // the replica's own high watermark
 	InSync  bool   // it is in the ISR, and that is not from a backup of ZooKeeper
 	// Outdated: an unclean election may have given up what this replica takes for committed.
-	Outdated bool
+	Outdated   bool
+	StaleBelow int32 // records of earlier leader epochs that contradict this log were never committed; see WithSample
+}
+
+// WithSample adds what follows from a high watermark that was read from a leader, which may be nil. A log that ends in that leader's epoch
+// is a part of its log. And a replica with a higher high watermark has followed that leader, or a later one.
+func (c Candidate) WithSample(s *HighWatermark) Candidate {
+	if s != nil && c.Log != nil && c.High > s.End {
+		if c.StaleBelow = s.Epoch + 1; c.Log.Last.Max < s.Epoch {
+			c.StaleBelow++ // the sampled leader had no older record above its high watermark, so it was a later one
+		}
+	}
+	if s != nil && c.Log != nil && c.Log.Last == KnownEpoch(s.Epoch) {
+		c.High = max(c.High, min(s.End, c.Log.End))
+	}
+	return c
 }
 
 // logsOf returns the measured logs for the ranking.
 func logsOf(live []Candidate) (logs election.Logs) {
 	for _, c := range live {
 		if c.Log != nil {
-			logs.All = append(logs.All,
-				election.ReplicaLog{ID: c.ID, Log: *c.Log, History: c.History, High: c.High, InSync: c.InSync, Outdated: c.Outdated})
+			logs.All = append(logs.All, election.ReplicaLog{ID: c.ID, Log: *c.Log, History: c.History, High: c.High, StaleBelow: c.StaleBelow,
+				InSync: c.InSync, Outdated: c.Outdated})
 		}
 	}
 	return logs

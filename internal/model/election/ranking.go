@@ -18,7 +18,9 @@ type ReplicaLog struct {
 	Log
 	History History // empty unless it was read; see NeedsHistories
 	High    int64   // the replica's own high watermark
-	InSync  bool
+	// StaleBelow is a leader epoch: records of earlier ones that contradict this log were never committed. It is 0 if none is known.
+	StaleBelow int32
+	InSync     bool
 	// Outdated: an unclean election may have given up what this replica takes for committed.
 	Outdated bool
 	// Joining: a reassignment is adding the replica. Copy says more if it is one of Baton's jobs.
@@ -154,6 +156,10 @@ func (ls Logs) mayLead() []*ReplicaLog {
 		if !slices.ContainsFunc(all[:i], func(o vouched) bool { return o.log.divergesBefore(v.log, min(o.end, v.end)) }) {
 			candidates = narrow(candidates, func(l *ReplicaLog) bool { return l.End >= v.end && !l.divergesBefore(v.log, v.end) })
 		}
+	}
+	for _, v := range all {
+		// A leader has committed records beside this log. All in-sync replicas had then truncated the older records that contradict it.
+		candidates = narrow(candidates, func(l *ReplicaLog) bool { return l.Last.Max >= v.log.StaleBelow || !l.divergesBefore(v.log, l.End) })
 	}
 	// The epoch of a log says nothing if all its records are among those that another replica has deleted.
 	return narrow(candidates, func(l *ReplicaLog) bool { return l.End > max(deleted, l.Start) })

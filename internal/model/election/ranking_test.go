@@ -12,12 +12,13 @@ func logOf(id int32, end int64, epochs ...int) ReplicaLog {
 	return l
 }
 
-func (l ReplicaLog) inSync() ReplicaLog         { l.InSync = true; return l }
-func (l ReplicaLog) from(at int64) ReplicaLog   { l.Start = at; return l }
-func (l ReplicaLog) high(end int64) ReplicaLog  { l.High = end; return l }
-func (l ReplicaLog) outdated() ReplicaLog       { l.Outdated = true; return l }
-func (l ReplicaLog) as(kind Copy) ReplicaLog    { l.Copy, l.Joining = kind, true; return l }
-func (l ReplicaLog) ending(e Epochs) ReplicaLog { l.Last, l.History = e, nil; return l }
+func (l ReplicaLog) inSync() ReplicaLog            { l.InSync = true; return l }
+func (l ReplicaLog) from(at int64) ReplicaLog      { l.Start = at; return l }
+func (l ReplicaLog) high(end int64) ReplicaLog     { l.High = end; return l }
+func (l ReplicaLog) staleBelow(e int32) ReplicaLog { l.StaleBelow = e; return l }
+func (l ReplicaLog) outdated() ReplicaLog          { l.Outdated = true; return l }
+func (l ReplicaLog) as(kind Copy) ReplicaLog       { l.Copy, l.Joining = kind, true; return l }
+func (l ReplicaLog) ending(e Epochs) ReplicaLog    { l.Last, l.History = e, nil; return l }
 
 func TestBest(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -36,6 +37,8 @@ func TestBest(t *testing.T) {
 			logs: []ReplicaLog{logOf(1, 100, 0, 0, 1, 50), logOf(2, 80, 0, 0).high(80)}, best: 2},
 		"unless an unclean election has given it up": {
 			logs: []ReplicaLog{logOf(1, 100, 0, 0, 1, 50), logOf(2, 80, 0, 0).high(80).outdated()}, best: 1},
+		"not older records beside a log that has followed a later leader": {
+			logs: []ReplicaLog{logOf(1, 100, 0, 0, 1, 50), logOf(2, 80, 0, 0).high(40).staleBelow(2)}, best: 2},
 		"not an emptied log of a later epoch": {
 			logs: []ReplicaLog{logOf(1, 50).from(50).ending(Epochs{3, 3}), logOf(2, 80, 2, 0)}, best: 2},
 		"the earlier start of equal ends": {logs: []ReplicaLog{logOf(1, 80, 0, 0).from(30).inSync(), logOf(2, 80, 0, 0)}, best: 2},

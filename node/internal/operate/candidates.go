@@ -97,8 +97,12 @@ func (c *Commands) measureOffline(ctx context.Context, questions []admin.Questio
 			one.Log, one.Silent, one.High = logs[j].Log, logs[j].Silent, logs[j].High
 		}
 	}
+	active := c.Role.State().Term
 	for _, b := range all {
 		b.markInSync()
+		for i := 0; active != nil && i < len(b.live); i++ {
+			b.live[i] = b.live[i].WithSample(active.Committed(b.id))
+		}
 	}
 	return all, nil
 }

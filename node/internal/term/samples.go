@@ -53,6 +53,9 @@ func (t *Term) LostLeader(id partition.ID) *recovery.Sample {
 	return nil
 }
 
+// Committed returns the last sample of a partition's high watermark, nil if there is none.
+func (t *Term) Committed(id partition.ID) *recovery.HighWatermark { return t.samples.Committed(id) }
+
 // lostRecords reports that the log of an elected leader ended before the high watermark. No other replica had the missing records.
 func (t *Term) lostRecords(id partition.ID, leader int32, offset, records int64) {
 	if more := t.with.Losses.Measured(id, records); more > 0 {

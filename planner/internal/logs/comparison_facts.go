@@ -85,7 +85,8 @@ func (lc *LogComparisons) replica(id partition.ID, p *cluster.Partition, c *comp
 	case !lc.isOnline(p, b) || lc.brokers[b] == nil:
 		lc.describeOffline(id, p, c, &r)
 	case found != nil && found.Log != nil && !lc.awaitsHistory(id, p, c, found):
-		r.Status, r.Log, r.History, r.High, r.Outdated = election.Measured, *found.Log, found.History, found.High, found.Outdated
+		r.Status, r.Log, r.History = election.Measured, *found.Log, found.History
+		r.High, r.StaleBelow, r.Outdated = found.High, found.StaleBelow, found.Outdated
 		r.Damaged = p.State.DamagedReplicas().Has(b) || p.State.LostRecords && r.InSync && !lc.env.Image.Restarted(p, b)
 		r.Blank = !lc.env.BrokerHistory.ProgressOf(b).HasRecords
 	default:
