@@ -137,13 +137,13 @@ func (rs *Reassignments) nextAssignment(p *cluster.Partition, deleting bool, r a
 	switch {
 	case p == nil || deleting && r.Replicas != nil:
 		return now, kernel.Refuse(kerr.UnknownTopicOrPartition, "The partition does not exist.")
-	case !keepsRecords(p, next) && p.State.LostRecords:
+	case !rs.keepsRecords(p, next) && p.State.LostRecords:
 		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
 			"The in-sync replicas have lost records, and another replica may have them. Elect a leader before you remove replicas.")
-	case dropsUncompared(p, next):
+	case rs.dropsUncompared(p, next):
 		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
 			"The partition has no leader, and its in-sync replicas may have lost records. Remove the other replicas when it has a leader.")
-	case !keepsRecords(p, next):
+	case !rs.keepsRecords(p, next):
 		return now, kernel.Refuse(kerr.InvalidReplicaAssignment,
 			"None of the replicas %s is in sync, so the partition would lose records. Wait until one of them is, or choose a target that keeps "+
 				"one of %s.",

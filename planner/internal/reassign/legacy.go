@@ -109,12 +109,12 @@ func (rs *Reassignments) startLegacy(t *cluster.Topic, parts []api.PartitionRead
 				continue
 			}
 			next := now.ReassignTo(target)
-			if !rs.env.TopicDeletions.Queued(t) && keepsRecords(p, next) {
+			if !rs.env.TopicDeletions.Queued(t) && rs.keepsRecords(p, next) {
 				parts[i].Assignment, changed = next, true
 				continue
 			}
 			why = fmt.Sprintf("none of the replicas %v is in sync", next.Replicas)
-			if dropsUncompared(p, next) {
+			if rs.dropsUncompared(p, next) {
 				why = "it has no leader, and its in-sync replicas may have lost records"
 			}
 			if p.State.LostRecords {
