@@ -47,8 +47,8 @@ type LogComparisons struct {
 	knownRegistrations map[int32]epoch.Broker
 	awaiting           awaiting
 	gaveUp             gaveUp
-	// accepted has the leader epoch of a partition's last unclean election. Records that were committed before it may be lost, so a replica
-	// may lead without them.
+	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
+	// it may be lost, so a replica may lead without them.
 	accepted map[partition.ID]epoch.Leader
 	// disabled: the machine answers a question (Resume) and talks to no broker, so it compares no logs. It decides offline partitions that
 	// wait for a comparison without one.
