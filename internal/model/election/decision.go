@@ -108,10 +108,10 @@ func (q *question) elect(id int32, unclean bool, why string) bool {
 
 // lacks returns how many committed records a log lacks, at least.
 func (q *question) lacks(l *ReplicaLog) int64 {
-	if l == nil || q.Committed == nil || l.Reaches(q.Committed) {
+	if l == nil {
 		return 0
 	}
-	return q.Committed.End - l.End
+	return l.Lacks(q.Committed)
 }
 
 // longestRunning returns the running replica with the longest log, nil if none is running.

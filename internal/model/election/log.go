@@ -31,6 +31,10 @@ type Log struct {
 // IsEmpty reports whether the log has no record, because it never had one or because all are deleted.
 func (l Log) IsEmpty() bool { return l.Start >= l.End }
 
+// ShowsRestore reports whether the log has records of a partition state's leader epoch, although that state has no leader, or of a later
+// one. That is only possible if ZooKeeper was restored from a backup.
+func (l Log) ShowsRestore(leaderEpoch int32) bool { return !l.IsEmpty() && l.Last.Min >= leaderEpoch }
+
 // HighWatermark is the last known high watermark of a partition and its leader epoch. If the log of an in-sync
 // replica ends before it, in the same or an older epoch, the replica has lost records.
 type HighWatermark struct {
@@ -40,6 +44,14 @@ type HighWatermark struct {
 
 // Reaches reports whether a log has all records up to a high watermark.
 func (l *Log) Reaches(c *HighWatermark) bool { return l.End >= c.End || l.Last.Min > c.Epoch }
+
+// Lacks returns how many records up to a high watermark a log lacks, at least. That is 0 if the high watermark is nil.
+func (l *Log) Lacks(c *HighWatermark) int64 {
+	if c == nil || l.Reaches(c) {
+		return 0
+	}
+	return c.End - l.End
+}
 
 // EpochEntry is the start offset of a leader epoch in a log, as in Kafka's leader epoch cache.
 type EpochEntry struct {

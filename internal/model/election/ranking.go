@@ -48,10 +48,9 @@ type Logs struct {
 	Restored bool
 }
 
-// ShowRestore reports whether a log has records of a partition state's leader epoch, although that state has no leader, or of a later one.
-// That is only possible if ZooKeeper was restored from a backup.
+// ShowRestore reports whether one of the logs shows that ZooKeeper was restored from a backup.
 func (ls Logs) ShowRestore(leaderEpoch int32) bool {
-	return slices.ContainsFunc(ls.All, func(l ReplicaLog) bool { return !l.IsEmpty() && l.Last.Min >= leaderEpoch })
+	return slices.ContainsFunc(ls.All, func(l ReplicaLog) bool { return l.ShowsRestore(leaderEpoch) })
 }
 
 // NeedsHistories reports whether the ranking depends on where the leader epochs of the logs begin. It does not if all logs end in the

@@ -193,7 +193,7 @@ func (q *question) lossIsProven() bool        { return q.doubt && len(q.Lacking)
 // hasLostRecords reports whether a measured in-sync replica has certainly lost committed records. A longer log on another replica is no
 // proof, because its last records may never have been committed.
 func (q *question) hasLostRecords(r *Replica) bool {
-	return q.Committed != nil && !r.Reaches(q.Committed) || q.LostRecords && r.End == 0 || r.Damaged
+	return r.Lacks(q.Committed) > 0 || q.LostRecords && r.End == 0 || r.Damaged
 }
 
 // mayHaveNewDisk reports whether a measured in-sync replica may have a new disk, and neither a high watermark nor the other logs can prove

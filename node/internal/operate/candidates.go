@@ -107,10 +107,9 @@ func (c *Commands) measureOffline(ctx context.Context, questions []admin.Questio
 	return all, nil
 }
 
-// markInSync tells the ranking whose logs vouch for their records. No log has the epoch of a state without a leader, unless that state is
-// from a backup of ZooKeeper.
+// markInSync tells the ranking whose logs vouch for their records.
 func (b *offlineLogs) markInSync() {
-	restored := slices.ContainsFunc(b.live, func(c recovery.Candidate) bool { return c.Log != nil && c.Log.Last.Min >= b.p.LeaderEpoch })
+	restored := slices.ContainsFunc(b.live, func(c recovery.Candidate) bool { return c.Log != nil && c.Log.ShowsRestore(b.p.LeaderEpoch) })
 	for i := range b.live {
 		inSync := slices.Contains(b.p.ISR, b.live[i].ID)
 		b.live[i].InSync, b.live[i].Outdated = inSync && !restored, !inSync && b.p.Recovering
