@@ -29,17 +29,35 @@ type Candidate struct {
 }
 
 // WithSample adds what follows from a high watermark that was read from a leader, which may be nil. A log that ends in that leader's epoch
-// is a part of its log. And a replica with a higher high watermark has followed that leader, or a later one.
+// is a part of its log. A replica with a higher high watermark has followed that leader, or a later one. And a record of a later leader
+// below the high watermark shows that an election has given up the sampled records. That loss is final, so the newer record prevails.
 func (c Candidate) WithSample(s *HighWatermark) Candidate {
-	if s != nil && c.Log != nil && c.High > s.End {
+	if s == nil || c.Log == nil {
+		return c
+	}
+	if c.High > s.End {
 		if c.StaleBelow = s.Epoch + 1; c.Log.Last.Max < s.Epoch {
 			c.StaleBelow++ // the sampled leader had no older record above its high watermark, so it was a later one
 		}
 	}
-	if s != nil && c.Log != nil && c.Log.Last == KnownEpoch(s.Epoch) {
+	if c.Log.Last == KnownEpoch(s.Epoch) {
 		c.High = max(c.High, min(s.End, c.Log.End))
 	}
+	if at, found := c.firstRecordAfter(s.Epoch); found && at < s.End {
+		c.High = max(c.High, at+1)
+	}
 	return c
+}
+
+// firstRecordAfter returns the lowest offset at which the log is known to have a record of a later leader epoch than the given one.
+func (c Candidate) firstRecordAfter(leaderEpoch int32) (offset int64, found bool) {
+	if c.Log.IsEmpty() || c.Log.Last.Min <= leaderEpoch {
+		return 0, false
+	}
+	if i := slices.IndexFunc(c.History, func(e EpochEntry) bool { return e.Epoch > leaderEpoch }); i >= 0 {
+		return c.History[i].Offset, true
+	}
+	return c.Log.End - 1, true
 }
 
 // logsOf returns the measured logs for the ranking.

@@ -97,12 +97,8 @@ func (c *Commands) measureOffline(ctx context.Context, questions []admin.Questio
 			one.Log, one.Silent, one.High = logs[j].Log, logs[j].Silent, logs[j].High
 		}
 	}
-	active := c.Role.State().Term
 	for _, b := range all {
 		b.markInSync()
-		for i := 0; active != nil && i < len(b.live); i++ {
-			b.live[i] = b.live[i].WithSample(active.Committed(b.id))
-		}
 	}
 	return all, nil
 }
@@ -138,6 +134,11 @@ func (c *Commands) measurement(b *offlineLogs, begun time.Time) admin.Measuremen
 	if b.err != nil {
 		m.Doubts = []string{b.err.Error()}
 		return m
+	}
+	if active := c.Role.State().Term; active != nil {
+		for i := range b.live {
+			b.live[i] = b.live[i].WithSample(active.Committed(b.id))
+		}
 	}
 	p, choice, leader := b.p, recovery.Choose(b.live, b.which), c.lostLeader(b.id)
 	m.LeaderEpoch, m.PartitionEpoch, m.ISR = p.LeaderEpoch, p.PartitionEpoch, p.ISR

@@ -1,0 +1,29 @@
+package recovery
+
+import "testing"
+
+// Broker 1 has the records that were committed in epoch 1. Broker 2 has records of epoch 5, and neither is in sync.
+func TestSampleFromBeforeAnUncleanElection(t *testing.T) {
+	sample := &HighWatermark{End: 6, Epoch: 1}
+	for name, c := range map[string]struct {
+		end     int64
+		history History
+		leader  int32
+	}{
+		"epoch 5 has replaced sampled records":     {9, History{{Epoch: 0}, {Epoch: 5, Offset: 3}}, 2},
+		"its last record shows that":               {5, nil, 2},
+		"epoch 5 has begun at the high watermark":  {7, History{{Epoch: 0}, {Epoch: 1, Offset: 5}, {Epoch: 5, Offset: 6}}, 1},
+		"nothing shows where that epoch has begun": {7, nil, 1},
+	} {
+		live := []Candidate{
+			{ID: 1, Log: log(1, 8), High: 8, History: History{{Epoch: 0}, {Epoch: 1, Offset: 5}}},
+			{ID: 2, Log: log(5, c.end), History: c.history},
+		}
+		for i := range live {
+			live[i] = live[i].WithSample(sample)
+		}
+		if got := Choose(live, Selection{By: Longest}); got.Leader != c.leader {
+			t.Errorf("%s: %+v, expected leader %d", name, got, c.leader)
+		}
+	}
+}
