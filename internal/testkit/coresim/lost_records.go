@@ -48,6 +48,15 @@ func (s *sim) hidesRestart(id partition.ID, replicas ...int32) {
 	}
 }
 
+// giveUpRecordsWithoutCopy is called by a fault that may have destroyed the last copy of a record.
+func (s *sim) giveUpRecordsWithoutCopy(id partition.ID) {
+	for _, record := range s.acked[id] {
+		if len(s.copiesOf(id, record)) == 0 {
+			s.excuses.records[record] = exemption.AllCopiesLost
+		}
+	}
+}
+
 // judgeElection gives up the records that a new leader may lack. If it lacks others, checkLog fails when it begins to lead.
 func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 	if next.Leader == isr.NoLeader || next.LeaderEpoch == prev.LeaderEpoch {

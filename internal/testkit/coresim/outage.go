@@ -150,11 +150,7 @@ func (s *sim) empty(b *broker) {
 	s.outage.cut = true
 	for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
 		delete(b.logs, id)
-		for _, record := range s.acked[id] {
-			if len(s.copiesOf(id, record)) == 0 {
-				s.excuses.records[record] = exemption.AllCopiesLost
-			}
-		}
+		s.giveUpRecordsWithoutCopy(id)
 	}
 }
 

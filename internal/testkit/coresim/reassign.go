@@ -148,6 +148,7 @@ func (s *sim) rivalReassigns(f epoch.Fence) {
 		t.version++
 		t.mzxid = s.zk.tick()
 		s.trace("zk: %v assigned by a rival: %v", id, next)
+		s.giveUpRecordsWithoutCopy(id) // Kafka's controller also cancels the reassignment of an offline partition
 		s.watchTopics()
 	}
 	put := func(change func(*partition.State)) {
