@@ -118,7 +118,7 @@ func worlds() []rule {
 	for _, p := range testWorlds {
 		inside.banned["baton/"+p] = "the controller knows nothing of the worlds it is tried in"
 	}
-	judge := rule{[]string{"sim/history", "internal/testkit/jobrules"}, map[string]string{}}
+	judge := rule{[]string{"sim/history", "internal/testkit/jobrules", "internal/testkit/judge"}, map[string]string{}}
 	for _, p := range append([]string{"planner", "cluster", "isr", "internal/model/job", "controller", "node"}, shell...) {
 		judge.banned["baton/"+p] = "what judges the controller reads the znodes by itself"
 	}

@@ -42,7 +42,8 @@ type baton struct {
 	handovers handovers
 	// followsJob is the id of the job for which it reads the throttles.
 	followsJob string
-	sawStalls  bool // its last report has had a stalled broker
+	notifiedAt planner.Millis // when it gets the last change of a configuration
+	sawStalls  bool           // its last report has had a stalled broker
 }
 
 // watcher keeps at most one reader under way; news during a read starts another one.

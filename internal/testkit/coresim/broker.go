@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -18,11 +19,12 @@ type broker struct {
 	proc         *process
 	session      int64
 	logs         map[partition.ID]*plog
-	version      int16                 // of AlterPartition
-	old          bool                  // writes the ISR itself
-	loss         loss                  // until it registers again
-	failed       map[partition.ID]bool // the replicas in a failed directory, until it registers again
-	staysOffline bool                  // during an outage, or until the jobs have ended
+	version      int16                           // of AlterPartition
+	old          bool                            // writes the ISR itself
+	loss         loss                            // until it registers again
+	failed       map[partition.ID]bool           // the replicas in a failed directory, until it registers again
+	repairedAt   map[partition.ID]planner.Millis // when it has last registered after such a failure
+	staysOffline bool                            // during an outage, or until the jobs have ended
 	disks        disks
 	refusesUntil planner.Millis // a firewall rejects the Batons until then
 	hidesStarts  bool           // the Batons may not read where its logs begin
@@ -84,6 +86,7 @@ func (b *broker) boot() {
 	b.proc = p
 	b.session = s.zk.open()
 	s.trace("broker %d starts", b.id)
+	s.conditions.Set(b.id, judge.Down, judge.Starting)
 	p.register()
 }
 
@@ -101,6 +104,10 @@ func (p *process) register() {
 		}
 		first := p.epoch == 0
 		if first {
+			s.conditions.Set(p.b.id, judge.Starting, 0)
+			for id := range p.b.failed {
+				p.b.repairedAt[id] = s.now
+			}
 			p.b.failed = map[partition.ID]bool{}
 			p.b.damage()
 		}
@@ -118,6 +125,7 @@ func (b *broker) stop(graceful bool) {
 		return
 	}
 	s.trace("broker %d stops, gracefully: %v", b.id, graceful)
+	s.conditions.Set(b.id, judge.Down|judge.OpensLogs, judge.Ended)
 	p.alive = false
 	b.proc = nil
 	for _, t := range s.batons {
@@ -176,6 +184,7 @@ func (p *process) handle(r planner.Request) planner.BrokerReplied {
 		switch r.Kind {
 		case planner.LeaderAndISR:
 			if p.rejects(r) {
+				s.conditions.Drop(r.Broker)
 				reply.Code = -1
 				return reply
 			}

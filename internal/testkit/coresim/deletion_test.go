@@ -21,16 +21,6 @@ func TestDeletionsAcrossRoles(t *testing.T) {
 		},
 		func(s *sim) { pick(&s.r, s.brokers).die(s.r.between(200, 5000)) },
 	}
-	deleted := 0
-	for n := uint64(1); n <= uint64(seeds(t, 300)); n++ {
-		r := run(n, Bugs{}, false, kinds)
-		if r.Fail != "" {
-			t.Fatalf("seed %d: %s\n%s", n, r.Fail, run(n, Bugs{}, true, kinds).Trace)
-		}
-		deleted += r.Marks["deleted"]
-	}
-	if deleted == 0 {
-		t.Error("nothing was ever deleted")
-	}
-	t.Logf("%d topics deleted", deleted)
+	deleting := func(seed uint64, trace bool) Result { return run(seed, Bugs{}, trace, kinds) }
+	family{deleting, sized(300), 3}.search(t).Expect(t, 100, "deleted")
 }

@@ -159,7 +159,7 @@ func (s *sim) toggleUnclean() {
 		}
 		s.trace("zk: the default of unclean elections changes")
 		z.noteChange(was)
-		s.watchers(func(b *baton) { b.later(b.reportDefaults) })
+		s.watchers(func(b *baton) { b.notifyConfig(b.reportDefaults) })
 		return
 	}
 	name := pick(&s.r, ordered.Keys(z.topics))
@@ -172,7 +172,18 @@ func (s *sim) toggleUnclean() {
 	z.noteChange(was)
 	s.watchers(func(b *baton) {
 		if b.configs[name] {
-			b.later(func() { b.step(z.topicConfig(name)) })
+			b.notifyConfig(func() { b.step(z.topicConfig(name)) })
+		}
+	})
+}
+
+// notifyConfig is later for a change of a configuration. Their notifications are sequential znodes, so none overtakes another one.
+func (b *baton) notifyConfig(do func()) {
+	s, gen := b.s, b.gen
+	b.notifiedAt = max(b.notifiedAt, s.now+s.p.zk(s))
+	s.after(b.notifiedAt-s.now, func() {
+		if b.gen == gen {
+			do()
 		}
 	})
 }

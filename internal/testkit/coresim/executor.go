@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"baton/epoch"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -20,7 +21,7 @@ func (b *baton) write(w planner.Write) {
 		if other, busy := b.writing[id]; busy {
 			s.failf("baton %d has writes %d and %d in flight for %v", b.id, other, w.Seq, id)
 		}
-		b.writing[id] = w.Seq
+		b.writing[id], s.decidedAt[id] = w.Seq, s.now
 		if st, ok := w.Body.(planner.SetState); ok {
 			b.checkBounced(st)
 			s.checkRescue(b, st)
@@ -236,6 +237,7 @@ func (ch *channel) connect() {
 		}
 		p := s.broker(ch.broker).proc
 		if p == nil || p.epoch == 0 || p.b.refusesBatons() {
+			s.conditions.Drop(ch.broker)
 			ch.refused()
 			s.after(200, ch.connect)
 			return
@@ -252,6 +254,7 @@ func (ch *channel) cut(reason string) {
 		return
 	}
 	s, conn := ch.b.s, ch.conn
+	s.conditions.Drop(ch.broker)
 	ch.up = false
 	s.after(s.p.net(s), func() {
 		if !ch.closed {
@@ -278,8 +281,12 @@ func (b *baton) send(r planner.Request) {
 	if s.healed {
 		fate = 999
 	}
-	blind := s.bugs.ToldBlindly
-	s.after(s.p.net(s)+s.startsIn(r)+s.costOf(r), func() {
+	blind, opening := s.bugs.ToldBlindly, s.startsIn(r)
+	if opening > 0 {
+		s.conditions.Set(r.Broker, judge.OpensLogs, judge.OpensLogs)
+		s.after(opening, func() { s.conditions.Set(r.Broker, judge.OpensLogs, 0) })
+	}
+	s.after(s.p.net(s)+opening+s.costOf(r), func() {
 		p := ch.proc
 		switch {
 		case !ch.up || ch.closed || ch.conn != r.Conn: // lost with its connection

@@ -210,7 +210,7 @@ func (s *sim) mend(id partition.ID) {
 func (s *sim) badBroker() {
 	id := pick(&s.r, s.brokers).id
 	if n := s.zk.brokers[id]; n != nil {
-		n.bad = !n.bad
+		s.zk.setReadable(id, n.bad)
 		s.trace("zk: /brokers/ids/%d garbage: %v", id, n.bad)
 		s.watchBrokers()
 	}

@@ -9,23 +9,8 @@ import (
 // brokers delete their obsolete logs.
 func TestForget(t *testing.T) {
 	t.Parallel()
-	marks, total := map[string]int{}, uint64(seeds(t, 200))
-	for n := *firstFlag; n < *firstFlag+total; n++ {
-		r := runForgetting(n, total == 1)
-		if r.Fail != "" {
-			t.Errorf("seed %d: %s\nreplay: BATON_SIM_SEEDS=1 go test ./internal/testkit/coresim -run TestForget -first=%d\n%s",
-				n, r.Fail, n, r.Trace)
-		}
-		for k, v := range r.Marks {
-			marks[k] += v
-		}
-	}
-	for _, k := range []string{"forgotten", "forget-outdated", "lost-only-in-sync", "deleted-without-forgotten", "returned-log-compared"} {
-		if marks[k] == 0 && total >= 200 {
-			t.Errorf("never seen in %d seeds: %s", total, k)
-		}
-	}
-	t.Log(marks)
+	family{runForgetting, sized(200), 9}.search(t).Expect(t, 200, "forgotten", "forget-outdated", "lost-only-in-sync",
+		"deleted-without-forgotten", "returned-log-compared")
 }
 
 func runForgetting(seed uint64, trace bool) Result {

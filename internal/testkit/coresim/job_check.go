@@ -68,7 +68,7 @@ func (j *jobs) checkAssignments(b *baton, w planner.SetTopic) {
 		state := j.decidedOn(b, id)
 		j.noteDropped(id, c, state)
 		if err := c.Check(state); err != nil && !j.isForeign(id) {
-			j.failf("%v: %v", id, err)
+			j.objectf("%v: %v", id, err)
 		}
 		switch {
 		case c.To.Runs() || j.foreign[id]:

@@ -6,11 +6,12 @@ import (
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 )
 
-// A loss is judged record by record, from the brokers' logs and the limits in the manual. What Baton has believed plays no part.
+// This file tells package judge about each record that a leader lacks.
 
 // excuses says which acknowledged records a leader may lack.
 type excuses struct {
@@ -71,14 +72,10 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 		!slices.ContainsFunc(s.zk.replicas(id), isOrdinary) {
 		return // without the job, the partition would have waited
 	}
+	e := judge.Election{At: timeOf(s.decidedAt[id]), Notice: durationOf(outageSlack), ISR: prev.ISR, LikeKafka: s.mayBeUnclean(id),
+		AnyMayLead: s.accepted[id] > s.now, PassOver: s.passOver(id)}
 	for _, record := range missing {
-		copies := s.copiesOf(id, record)
-		if s.accepted[id] > s.now || s.mayBeUnclean(id) && !prev.ISR.Any(func(b int32) bool { return s.wasMeasurable(b, id) }) {
-			for i := range copies {
-				copies[i].Measurable = false // as under Kafka's controller, any online replica may lead
-			}
-		}
-		if row := exemption.ForLoss(copies, s.passOver(id)); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
+		if row := s.conditions.AllowsLoss(e, s.copiesOf(id, record)); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
 			if s.excuses.records[record] = row; row == exemption.OnlyForgotten {
 				s.excuses.replaced[id] = next.LeaderEpoch
 			}
@@ -123,11 +120,12 @@ func (s *sim) staysInSyncWith(id partition.ID, record int, leader int32) bool {
 }
 
 // copiesOf returns the replicas that have a record.
-func (s *sim) copiesOf(id partition.ID, record int) (copies []exemption.Copy) {
+func (s *sim) copiesOf(id partition.ID, record int) (copies []judge.Copy) {
 	for _, b := range s.brokers {
 		if b.logs[id].has(record) && (slices.Contains(s.zk.replicas(id), b.id) || s.was(id).ISR.Has(b.id)) {
-			copies = append(copies, exemption.Copy{Measurable: s.wasMeasurable(b.id, id), Forgotten: s.isWrittenOff(b.id, id),
-				NotAwaited: b.failed[id] || s.isUnfinishedCopy(b.id, id) || s.isUnfinishedSubstitute(b.id, id)})
+			hadFailed := b.failed[id] || b.repairedAt[id] > s.decidedAt[id]
+			copies = append(copies, judge.Copy{Broker: b.id, Forgotten: s.isWrittenOff(b.id, id), CannotLead: hadFailed || b.deniesReads(),
+				NotAwaited: hadFailed || s.isUnfinishedCopy(b.id, id) || s.isUnfinishedSubstitute(b.id, id)})
 		}
 	}
 	return copies

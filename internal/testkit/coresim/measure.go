@@ -79,6 +79,9 @@ func (b *baton) measure(q planner.Measure) {
 	s := b.s
 	if !s.healed && s.r.n(1000) < s.p.replyLost {
 		s.mark("measurement-lost")
+		for _, a := range q.Asks {
+			s.conditions.Drop(a.Broker.ID)
+		}
 		return
 	}
 	found := map[bounce]evidence{}
@@ -144,7 +147,7 @@ func (b *broker) measured(l planner.AskedLog) planner.MeasuredLog {
 	if h := b.proc.parts[l.ID]; h == nil || h.offline || b.logs[l.ID] == nil {
 		return out
 	}
-	if o := b.s.outage; o != nil && o.startedAt > 0 && slices.Contains(o.unmeasurable, b.id) {
+	if b.deniesReads() {
 		out.Silent = refusal
 		return out
 	}

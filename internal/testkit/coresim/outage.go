@@ -7,6 +7,7 @@ import (
 	"baton/internal/base/ordered"
 	"baton/internal/model/waits"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -14,7 +15,7 @@ import (
 )
 
 // Some runs end with an outage of all brokers that lasts longer than the waits of a log comparison. It checks both ends of each wait, also
-// when other Batons take over in between: no partition waits longer than package waits allows, and no wait is cut short.
+// when other Batons take over in between: no partition waits longer than package judge allows, and no wait is cut short.
 
 // outage is how all brokers stop and start again. Broker ids are 0 where there is none.
 type outage struct {
@@ -168,24 +169,24 @@ func (s *sim) shorten(b *broker) {
 	}
 }
 
-// passOver returns the row that lets an election go on without offline replicas now, nil if it has to wait.
+// passOver returns the row that lets an election go on without offline replicas now, nil if it has to wait. Before an outage, no wait ends.
 func (s *sim) passOver(id partition.ID) *exemption.Row {
-	switch o := s.outage; {
-	case s.waitsForNobody(id):
-		return exemption.UncleanAllowed
-	case o != nil && o.startedAt > 0 && s.now >= o.startedAt+o.long:
-		return exemption.WaitEnded
+	o := s.outage
+	if o == nil || o.startedAt == 0 {
+		o = &outage{}
 	}
-	return nil
+	truth := judge.Outage{Unclean: s.waitsForNobody(id), MayHaveMore: true, ClusterHasLoss: o.cut, LossIsVisible: true}
+	return o.limits().PassOver(truth, durationOf(s.now-o.startedAt))
 }
 
-// wasMeasurable reports whether Baton has had the time to measure a log during an outage. Before that, no wait ends.
-func (s *sim) wasMeasurable(broker int32, id partition.ID) bool {
-	if s.outage == nil {
-		return false
-	}
-	at, ok := s.outage.acknowledged[bounce{id, broker}]
-	return ok && at < s.now-outageSlack && !slices.Contains(s.outage.unmeasurable, broker)
+func (o *outage) limits() judge.Limits {
+	return judge.Limits{Short: durationOf(o.short), Long: durationOf(o.long)}
+}
+
+// deniesReads reports whether a broker refuses to have its logs measured.
+func (b *broker) deniesReads() bool {
+	o := b.s.outage
+	return o != nil && o.startedAt > 0 && slices.Contains(o.unmeasurable, b.id)
 }
 
 // waitsForNobody reports whether a partition's settings accept a loss.
@@ -269,39 +270,36 @@ func (s *sim) waitOf(id partition.ID, st partition.State) (earliest, latest plan
 	if measured { // the wait for offline replicas counts from the first known log, if there is one
 		first = known
 	}
-	if absent || blind && measured {
-		latest = max(latest, first+s.waitForAbsent(id, starting))
+	wasEmpty := o.emptied && st.Committed != nil && st.Committed.End == 0
+	truth := judge.Outage{Offline: absent || blind && measured, Starting: starting, Blank: len(s.acked[id]) == 0 && s.hasBlankBroker(id),
+		ClusterHasLoss: s.lossSeen(), LossIsVisible: o.cut && !wasEmpty, Unclean: s.waitsForNobody(id)}
+	truth.MayHaveMore = truth.Offline
+	if longest, row := o.limits().Longest(truth); row != nil {
+		latest = max(latest, first+millisOf(longest))
 	}
 	if starting && o.late != 0 && s.broker(o.late).proc != nil {
 		latest = max(latest, o.startedAt+o.lateBy+waits.UnmeasuredLogMS)
 	}
 	switch {
-	case o.clean || s.waitsForNobody(id) || len(s.zk.replicas(id)) < 2: // a sample may show that an offline replica has nothing more
-	case absent && o.cut && !(o.emptied && st.Committed != nil && st.Committed.End == 0): // else the partition was empty anyway
-		earliest = first + o.long
+	case o.clean || truth.Unclean || len(s.zk.replicas(id)) < 2: // a sample may show that an offline replica has nothing more
 	case absent:
-		earliest = first + o.short
+		earliest = first + millisOf(o.limits().Shortest(truth))
 	case blind && !measured:
 		earliest = first + waits.UnmeasuredLogMS
 	}
 	return earliest, latest, begun
 }
 
-// waitForAbsent returns how long a partition may wait for replicas that are offline or still starting.
-func (s *sim) waitForAbsent(id partition.ID, starting bool) planner.Millis {
-	o := s.outage
-	blank := slices.ContainsFunc(s.zk.replicas(id), func(b int32) bool {
-		for other, l := range s.broker(b).logs { // only the logs that are compared count
+// hasBlankBroker reports whether a replica is on a broker without a record in the logs that are compared.
+func (s *sim) hasBlankBroker(id partition.ID) bool {
+	return slices.ContainsFunc(s.zk.replicas(id), func(b int32) bool {
+		for other, l := range s.broker(b).logs {
 			if replicas := s.zk.replicas(other); len(l.recs) > 0 && len(replicas) > 1 && slices.Contains(replicas, b) {
 				return false
 			}
 		}
 		return true
 	})
-	if s.lossSeen() || starting || blank && len(s.acked[id]) == 0 {
-		return o.long
-	}
-	return max(o.short, waits.FewLogsMS)
 }
 
 // lossSeen reports whether a Baton has recorded a loss of records, and there has been one.

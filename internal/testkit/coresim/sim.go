@@ -7,9 +7,11 @@ import (
 	"hash/fnv"
 	"slices"
 	"strings"
+	"time"
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -32,7 +34,8 @@ type Bugs struct {
 // Result is what a run was like.
 type Result struct {
 	Seed  uint64
-	Fail  string // empty: every invariant held
+	Fail  string   // empty: every invariant held
+	Open  []string // broken invariants that are open faults, and after which the run has gone on
 	Steps int
 	Hash  uint64
 	Trace string
@@ -43,22 +46,24 @@ type Result struct {
 }
 
 type sim struct {
-	seed      uint64
-	r         rng
-	now       planner.Millis
-	seq       uint64
-	q         queue
-	p         params
-	zk        *zookeeper
-	batons    []*baton
-	brokers   []*broker
-	bugs      Bugs
-	fail      string
-	steps     int
-	healed    bool
-	outage    *outage        // at the end of the run, nil if it has none
-	jobs      *jobs          // nil if the run has none
-	claimedAt planner.Millis // when the last claim was complete
+	seed       uint64
+	r          rng
+	now        planner.Millis
+	seq        uint64
+	q          queue
+	p          params
+	zk         *zookeeper
+	batons     []*baton
+	brokers    []*broker
+	bugs       Bugs
+	fail       string
+	open       []string
+	conditions *judge.Record
+	steps      int
+	healed     bool
+	outage     *outage        // at the end of the run, nil if it has none
+	jobs       *jobs          // nil if the run has none
+	claimedAt  planner.Millis // when the last claim was complete
 
 	// situations are the parts of the world that only some runs have. Each is called when the parameters have been chosen.
 	situations  []func(*sim)
@@ -67,13 +72,14 @@ type sim struct {
 	slowBrokers bool     // LeaderAndIsr takes time
 	restore     *restore // at the end of the run, nil if it has none
 
-	calls    map[uint64]*openCall
-	token    uint64
-	conns    uint64
-	held     []heldFrame
-	acked    map[partition.ID][]int
-	excuses  excuses
-	received map[bounce]epoch.Leader // the newest leader epoch that each replica has got in a LeaderAndIsr
+	calls     map[uint64]*openCall
+	token     uint64
+	conns     uint64
+	held      []heldFrame
+	acked     map[partition.ID][]int
+	excuses   excuses
+	decidedAt map[partition.ID]planner.Millis // when a Baton has last sent a state to ZooKeeper
+	received  map[bounce]epoch.Leader         // the newest leader epoch that each replica has got in a LeaderAndIsr
 	// accepted: partitions for which somebody has asked for an unclean election, until when.
 	accepted map[partition.ID]planner.Millis
 	lost     map[bounce]bool // replicas that have lost records
@@ -115,14 +121,21 @@ func (s *sim) addFaults(kinds ...func(*sim)) {
 }
 
 func newSim(seed uint64, bugs Bugs, trace bool) *sim {
-	return &sim{
-		seed: seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
+	s := &sim{
+		decidedAt: map[partition.ID]planner.Millis{},
+		seed:      seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
 		calls: map[uint64]*openCall{}, acked: map[partition.ID][]int{}, excuses: newExcuses(), received: map[bounce]epoch.Leader{},
 		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce]bool{}, writing: map[bounce]int{},
 		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.PartitionAtRisk{}, map[int32]int32{},
 			map[int32]map[partition.ID]int32{}, map[partition.ID]isr.Set{}},
 	}
+	s.conditions = judge.NewRecord(func() time.Time { return timeOf(s.now) })
+	return s
 }
+
+func timeOf(t planner.Millis) time.Time         { return time.UnixMilli(int64(t)) }
+func durationOf(d planner.Millis) time.Duration { return time.Duration(d) * time.Millisecond }
+func millisOf(d time.Duration) planner.Millis   { return planner.Millis(d.Milliseconds()) }
 
 func (s *sim) run(kinds []func(*sim)) Result {
 	s.zk = newZooKeeper(s)
@@ -169,7 +182,8 @@ func (s *sim) run(kinds []func(*sim)) Result {
 	for _, a := range s.acked {
 		acked += len(a)
 	}
-	return Result{Seed: s.seed, Fail: s.fail, Steps: s.steps, Hash: s.hash.Sum64(), Trace: s.log.String(), Acked: acked, Marks: s.marks}
+	return Result{Seed: s.seed, Fail: s.fail, Open: s.open, Steps: s.steps, Hash: s.hash.Sum64(), Trace: s.log.String(), Acked: acked,
+		Marks: s.marks}
 }
 
 // runUntil executes what is due, in order of time and then of planning.
@@ -194,6 +208,15 @@ func (s *sim) failf(format string, args ...any) {
 	if s.fail == "" {
 		s.fail = fmt.Sprintf("at %d ms: ", s.now) + fmt.Sprintf(format, args...)
 		s.trace("FAIL: %s", s.fail)
+	}
+}
+
+// objectf is failf for an invariant that later ones do not depend on. The run goes on if it is an open fault.
+func (s *sim) objectf(format string, args ...any) {
+	if message := fmt.Sprintf(format, args...); judge.OpenFaultOf(message) != nil {
+		s.open = append(s.open, fmt.Sprintf("at %d ms: %s", s.now, message))
+	} else {
+		s.failf("%s", message)
 	}
 }
 

@@ -5,18 +5,19 @@ package coresim
 import (
 	"cmp"
 	"flag"
-	"os"
+	"fmt"
+	"runtime/debug"
 	"slices"
-	"strconv"
 	"testing"
+	"time"
 
-	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/seeds"
 	"baton/internal/testkit/tier"
 )
 
 var seedFlag = flag.Uint64("seed", 0, "replay this seed with its trace")
 var slowFlag = flag.Bool("slow", false, "TestSeed: replay the seed with slow brokers")
-var firstFlag = flag.Uint64("first", max(1, tier.FirstSeed()), "TestSeeds: the first seed")
+var firstFlag = flag.Uint64("first", max(1, tier.FirstSeed()), "the first seed of each family")
 
 // TestSeed replays one seed: go test ./internal/testkit/coresim -run TestSeed -seed=N -v
 func TestSeed(t *testing.T) {
@@ -35,49 +36,51 @@ func runSeed(seed uint64, slow, trace bool) Result {
 	return s.run(nil)
 }
 
-func seeds(t *testing.T, normal int) int {
-	t.Helper()
-	v := os.Getenv("BATON_SIM_SEEDS")
-	if v == "" {
-		return min(normal, defaultSeeds, tier.Pick(min(normal/2, 200), 500, normal))
-	}
-	n, err := strconv.Atoi(v)
-	if err != nil {
-		t.Fatalf("BATON_SIM_SEEDS: %v", err)
-	}
-	return n
+// releaseTime is what all families together get in a search for new failures.
+const releaseTime = 15 * time.Minute
+
+// family is one kind of seeds.
+type family struct {
+	run     func(seed uint64, trace bool) Result
+	usual   int // how many seeds it has in the running tier
+	percent int // its share of releaseTime
 }
 
-// TestSeeds runs many seeds; BATON_SIM_SEEDS says how many. Every third seed runs again with slow brokers, which makes a quarter of the
-// runs. That is a run of its own, because other times lead to other faults.
-func TestSeeds(t *testing.T) {
-	const shards = 8
-	total := seeds(t, 2000)
-	exemption.Take()
-	t.Cleanup(func() { t.Logf("exemptions in %d seeds:\n%v", total, exemption.Take()) })
-	for shard := range shards {
-		t.Run(strconv.Itoa(shard), func(t *testing.T) {
-			t.Parallel()
-			for n := *firstFlag + uint64(shard); n < *firstFlag+uint64(total); n += shards {
-				passed := check(t, n, false)
-				if n%3 == 0 {
-					passed = check(t, n, true) && passed
+// sized returns the number of seeds in the running tier, for a family that has some number in the last one.
+func sized(most int) int { return min(most, defaultSeeds, tier.Pick(min(most/2, 200), 500, most)) }
+
+func (f family) search(t *testing.T) *seeds.Summary {
+	t.Helper()
+	return seeds.Search(t, seeds.Family{First: *firstFlag, Usual: f.usual, Time: releaseTime / 100 * time.Duration(f.percent),
+		Again: func(seed uint64) string {
+			return fmt.Sprintf("BATON_SIM_SEEDS=1 go test ./internal/testkit/coresim -run '%s$' -first=%d", t.Name(), seed)
+		},
+		Run: func(seed uint64, alone bool) (o seeds.Outcome) {
+			defer func() {
+				if r := recover(); r != nil {
+					o.Failures, o.Details = []string{fmt.Sprint("panic: ", r)}, string(debug.Stack())
 				}
-				if !passed && flag.Lookup("test.failfast").Value.String() == "true" {
-					return
-				}
+			}()
+			r := f.run(seed, alone)
+			if r.Fail != "" {
+				r.Open = append(r.Open, r.Fail)
 			}
-		})
-	}
+			return seeds.Outcome{Failures: r.Open, Details: r.Trace, Length: r.Steps, Counts: r.Marks}
+		}})
 }
 
-func check(t *testing.T, seed uint64, slow bool) (passed bool) {
-	t.Helper()
-	r := runSeed(seed, slow, false)
-	if r.Fail != "" {
-		t.Errorf("seed %d: %s\nreplay: go test ./internal/testkit/coresim -run 'TestSeed$' -seed=%d -slow=%t -v", seed, r.Fail, seed, slow)
-	}
-	return r.Fail == ""
+// TestSeeds has the ordinary faults. Every third seed runs again with slow brokers, which makes a quarter of the runs. That is a run of its
+// own, because other times lead to other faults.
+func TestSeeds(t *testing.T) {
+	family{usual: sized(2000), percent: 36, run: func(seed uint64, trace bool) Result {
+		r := runSeed(seed, false, trace)
+		if r.Fail == "" && seed%3 == 0 {
+			if r = runSeed(seed, true, trace); r.Fail != "" {
+				r.Fail += "\n  that is with slow brokers"
+			}
+		}
+		return r
+	}}.search(t)
 }
 
 // TestSameSeedSameTrace: two runs of one seed do not differ in one byte.

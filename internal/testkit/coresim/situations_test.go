@@ -1,69 +1,50 @@
 package coresim
 
 import (
-	"os"
 	"regexp"
 	"testing"
 
 	"baton/internal/testkit/tier"
 )
 
-// runSituation runs seeds of one kind, and checks that each mark has occurred. BATON_SIM_SEEDS says how many.
-func runSituation(t *testing.T, first int, kind func(*sim) *sim, marks ...string) {
+// runSituation runs seeds of one kind, and checks that each mark has occurred. first is their number in the first tier.
+func runSituation(t *testing.T, first, percent int, kind func(*sim) *sim, marks ...string) {
 	t.Helper()
-	total, seen := tier.Pick(first, 5*first, 25*first), map[string]int{}
-	if os.Getenv("BATON_SIM_SEEDS") != "" {
-		total = seeds(t, total)
-	}
-	for i := range total {
-		n := *firstFlag + uint64(i)
-		r := kind(newSim(n, Bugs{}, total == 1)).run(nil)
-		if r.Fail != "" {
-			t.Errorf("seed %d: %s\nreplay: BATON_SIM_SEEDS=1 go test ./internal/testkit/coresim -run '%s$' -first=%d\n%s",
-				n, r.Fail, t.Name(), n, r.Trace)
-		}
-		for mark := range r.Marks {
-			seen[mark]++
-		}
-	}
-	for _, mark := range marks {
-		if t.Logf("%s: %d of %d seeds", mark, seen[mark], total); total >= first && seen[mark] == 0 {
-			t.Errorf("never seen: %s", mark)
-		}
-	}
+	run := func(seed uint64, trace bool) Result { return kind(newSim(seed, Bugs{}, trace)).run(nil) }
+	family{run, tier.Pick(first, 5*first, 25*first), percent}.search(t).Expect(t, first, marks...)
 }
 
 func TestSuspicions(t *testing.T) {
 	t.Parallel()
-	runSituation(t, 30, func(s *sim) *sim { return s.with((*sim).withSuspicions) }, "broker suspected", "suspect replaced",
+	runSituation(t, 30, 10, func(s *sim) *sim { return s.with((*sim).withSuspicions) }, "broker suspected", "suspect replaced",
 		"suspicion withdrawn", "guard-unconfirmed", "guard-false-alarm", "guard-too-many", "guard-off")
 }
 
 func TestStalls(t *testing.T) {
 	t.Parallel()
-	runSituation(t, 30, func(s *sim) *sim { return s.with((*sim).withStalls) }, "stalled-removed", "stalled-leader-replaced", "demoted",
+	runSituation(t, 30, 10, func(s *sim) *sim { return s.with((*sim).withStalls) }, "stalled-removed", "stalled-leader-replaced", "demoted",
 		"demotion-ended")
 }
 
 func TestGaps(t *testing.T) {
 	t.Parallel()
-	runSituation(t, 20, func(s *sim) *sim { return s.with((*sim).withGaps, (*sim).withDrains) }, "log-start", "log-start-lost",
+	runSituation(t, 20, 6, func(s *sim) *sim { return s.with((*sim).withGaps, (*sim).withDrains) }, "log-start", "log-start-lost",
 		"start-awaited", "moved-to-read-replica", "leader-drained")
 }
 
 func TestJobsWithGaps(t *testing.T) {
 	t.Parallel()
-	runSituation(t, 5, func(s *sim) *sim { return s.withJobs().with((*sim).withGaps) }, "start-awaited", "job-step-done")
+	runSituation(t, 5, 4, func(s *sim) *sim { return s.withJobs().with((*sim).withGaps) }, "start-awaited", "job-step-done")
 }
 
 func TestMovesBetweenDisks(t *testing.T) {
 	t.Parallel()
-	runSituation(t, 6, func(s *sim) *sim { return s.withJobs().with((*sim).withMoves) }, "move-started", "move-throttled", "move-done")
+	runSituation(t, 6, 5, func(s *sim) *sim { return s.withJobs().with((*sim).withMoves) }, "move-started", "move-throttled", "move-done")
 }
 
 func TestNewerEpochs(t *testing.T) {
 	t.Parallel()
-	runSituation(t, 20, func(s *sim) *sim { return s.with((*sim).withRestore) }, "zookeeper-restored", "backup-leader-behind",
+	runSituation(t, 20, 4, func(s *sim) *sim { return s.with((*sim).withRestore) }, "zookeeper-restored", "backup-leader-behind",
 		"state-restored")
 }
 
@@ -95,5 +76,5 @@ func TestOpenFindingsAfterRestore(t *testing.T) {
 
 func TestUsers(t *testing.T) {
 	t.Parallel()
-	runSituation(t, 8, func(s *sim) *sim { return s.with((*sim).withUsers) }, "credential-written", "credential-missing")
+	runSituation(t, 8, 1, func(s *sim) *sim { return s.with((*sim).withUsers) }, "credential-written", "credential-missing")
 }

@@ -19,7 +19,8 @@ const (
 // start sets the stage: everything runs, some topics exist, none has a state yet.
 func (s *sim) start() {
 	for i := range s.p.brokers {
-		b := &broker{s: s, id: int32(i + 1), port: int32(9001 + i), logs: map[partition.ID]*plog{}, version: int16(s.r.n(4))}
+		b := &broker{s: s, id: int32(i + 1), port: int32(9001 + i), logs: map[partition.ID]*plog{}, version: int16(s.r.n(4)),
+			repairedAt: map[partition.ID]planner.Millis{}}
 		if !s.p.settings.TopicIDs {
 			b.version %= 2
 		}
@@ -87,7 +88,7 @@ func (s *sim) heal() {
 		s.mend(id)
 	}
 	for _, id := range ordered.Keys(s.zk.brokers) {
-		s.zk.brokers[id].bad = false
+		s.zk.setReadable(id, true)
 	}
 	for _, b := range s.brokers {
 		if b.proc == nil {

@@ -6,6 +6,7 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -123,6 +124,7 @@ func (z *zookeeper) expire(session int64) {
 	for _, id := range ordered.Keys(z.brokers) {
 		if z.brokers[id].owner == session {
 			delete(z.brokers, id)
+			z.s.conditions.Set(id, judge.Unregistered, judge.Unregistered)
 			gone = true
 			z.s.trace("zk: /brokers/ids/%d is gone", id)
 		}
@@ -139,9 +141,19 @@ func (z *zookeeper) register(id int32, session int64, port int32) (int64, bool) 
 	}
 	n := &brokerNode{czxid: z.tick(), owner: session, port: port}
 	z.brokers[id] = n
+	z.setReadable(id, true)
 	z.s.trace("zk: /brokers/ids/%d czxid %d", id, n.czxid)
 	z.s.watchBrokers()
 	return n.czxid, true
+}
+
+// setReadable makes a registration garbage, or mends it. A Baton cannot connect to a broker whose registration it cannot read.
+func (z *zookeeper) setReadable(id int32, readable bool) {
+	if z.brokers[id].bad = !readable; readable {
+		z.s.conditions.Set(id, judge.Unregistered, 0)
+	} else {
+		z.s.conditions.Set(id, judge.Unregistered, judge.Unregistered)
+	}
 }
 
 // claim is the multi of a claim: epoch + 1 and /controller replaced, if it still is what

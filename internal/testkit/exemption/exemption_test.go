@@ -40,21 +40,3 @@ func TestCounts(t *testing.T) {
 		t.Errorf("want %q in\n%v", want, all)
 	}
 }
-
-func TestForLoss(t *testing.T) {
-	forgotten, offline, online := Copy{Forgotten: true}, Copy{}, Copy{Measurable: true}
-	for name, c := range map[string]struct {
-		copies         []Copy
-		passOver, want *Row
-	}{
-		"a controller has deleted the last copy": {nil, WaitEnded, nil},
-		"only the forgotten broker has it":       {[]Copy{forgotten}, nil, OnlyForgotten},
-		"an offline broker has it, too":          {[]Copy{forgotten, offline}, nil, nil},
-		"the wait for that one has ended":        {[]Copy{forgotten, offline}, WaitEnded, WaitEnded},
-		"an online broker has it":                {[]Copy{offline, online}, WaitEnded, nil},
-	} {
-		if got := ForLoss(c.copies, c.passOver); got != c.want {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
-		}
-	}
-}

@@ -59,35 +59,3 @@ var (
 		"After a reported loss, offsets are used again, and producers get errors.",
 		"The new leader continues at the end of its own log.")
 )
-
-// Copy is a replica that has an acknowledged record which the new leader lacks.
-type Copy struct {
-	Measurable bool // its broker was online and answered when the leader was elected
-	Forgotten  bool // an operator has forgotten its broker, after a plan that named the partition
-	NotAwaited bool // its log directory has failed, or it is a job's copy that has never been in sync
-}
-
-// ForLoss returns the row that allows the loss of a record with these copies, nil if there is none. passOver is the row that lets the
-// election go on without offline replicas, nil while it has to wait. A record without a copy is not excused here: the fault that
-// destroys the last copy says so itself, so this one was deleted or truncated.
-func ForLoss(copies []Copy, passOver *Row) (allowed *Row) {
-	for _, c := range copies {
-		var r *Row
-		switch {
-		case c.Measurable:
-		case c.Forgotten:
-			r = OnlyForgotten
-		case c.NotAwaited:
-			r = AllCopiesLost
-		default:
-			r = passOver
-		}
-		if r == nil {
-			return nil
-		}
-		if allowed == nil || r == passOver {
-			allowed = r
-		}
-	}
-	return allowed
-}

@@ -1,0 +1,62 @@
+package judge
+
+import (
+	"slices"
+	"time"
+
+	"baton/internal/testkit/exemption"
+)
+
+// A loss is judged record by record, from the brokers' logs and the limits in the manual. What Baton has believed plays no part.
+
+// Election is one whose leader lacks an acknowledged record.
+type Election struct {
+	// Baton has decided at the time At, and needs Notice to learn of a broker and to measure its log.
+	At     time.Time
+	Notice time.Duration
+	ISR    []int32 // before the election
+	// LikeKafka: the topic has unclean.leader.election.enable. If no in-sync replica answers, any other one may lead.
+	LikeKafka bool
+	// AnyMayLead: an operator has asked for an unclean election, whatever the logs have.
+	AnyMayLead bool
+	// PassOver is the result of Limits.PassOver.
+	PassOver *exemption.Row
+}
+
+// Copy is a replica that has the record.
+type Copy struct {
+	Broker     int32
+	Forgotten  bool // an operator has forgotten its broker, after a plan that named the partition
+	NotAwaited bool // its log directory has failed, or it is a job's copy that has never been in sync
+	CannotLead bool // Baton cannot read its log, or it is a job's copy that lacks older records of the leader
+}
+
+// Compared reports whether an election had to take the log of a broker into account.
+func (r *Record) Compared(e Election, broker int32) bool {
+	answered := func(b int32) bool { return r.CouldAnswer(b, e.At.Add(-e.Notice), e.At) }
+	return !e.AnyMayLead && answered(broker) && (!e.LikeKafka || slices.ContainsFunc(e.ISR, answered))
+}
+
+// AllowsLoss returns the row that allows the loss of a record with these copies, nil if there is none. A record without a copy is not
+// excused here: the fault that destroys the last copy says so itself, so this one was deleted or truncated.
+func (r *Record) AllowsLoss(e Election, copies []Copy) (allowed *exemption.Row) {
+	for _, c := range copies {
+		var row *exemption.Row
+		switch {
+		case !c.CannotLead && r.Compared(e, c.Broker):
+		case c.Forgotten:
+			row = exemption.OnlyForgotten
+		case c.NotAwaited:
+			row = exemption.AllCopiesLost
+		default:
+			row = e.PassOver
+		}
+		if row == nil {
+			return nil
+		}
+		if allowed == nil || row == e.PassOver {
+			allowed = row
+		}
+	}
+	return allowed
+}

@@ -1,0 +1,149 @@
+// Package seeds runs the seeds of a simulation on all cores, and reports their failures in groups.
+//
+// In a search for new failures, a family of seeds gets a time. Otherwise it gets a number of seeds, which BATON_SIM_SEEDS can set.
+package seeds
+
+import (
+	"flag"
+	"os"
+	"runtime"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/tier"
+)
+
+// Family is one kind of seeds.
+type Family struct {
+	// Run simulates a seed. alone: it is the only one, so it should leave a full trace.
+	Run func(seed uint64, alone bool) Outcome
+	// Again returns the command that repeats a seed.
+	Again func(seed uint64) string
+
+	First uint64
+	Asked int           // the number of seeds on the command line; 0 if there is none
+	Usual int           // the number in the running tier
+	Time  time.Duration // what it gets in a search for new failures
+
+	// OneThread: runs are easier to repeat with one thread, so other processes of the test run them. These also get Args.
+	OneThread bool
+	Args      []string
+}
+
+// Outcome is the result of a seed.
+type Outcome struct {
+	Seed     uint64
+	Failures []string // what the judges have said
+	Details  string   // printed below a failure, such as where the trace is
+	Length   int      // how much a person has to read to understand the failure, in any unit
+	Counts   Counts
+
+	Exemptions exemption.Counts // Search sets them
+}
+
+// Counts says how often something has happened, by its name.
+type Counts map[string]int
+
+// searching is held by the family whose time is running, because it uses all cores.
+var searching sync.Mutex
+
+// Search runs the seeds of a family. It fails the test for each group of failures that is no open fault.
+func Search(t *testing.T, f Family) *Summary {
+	t.Helper()
+	sum := newSummary(f)
+	if first, n, isChild := seedsOfChild(); isChild {
+		runAsChild(t, f, first, n)
+		return sum
+	}
+	left := budget{next: f.First, seeds: f.number(t)}
+	if left.seeds == 0 {
+		searching.Lock()
+		defer searching.Unlock()
+		left.until = time.Now().Add(f.Time)
+	}
+	began, alone, workers := time.Now(), left.seeds == 1, runtime.GOMAXPROCS(0)
+	add := func(o Outcome) {
+		if sum.add(o) && failFast() {
+			left.end()
+		}
+	}
+	size := 1
+	if f.OneThread {
+		if size = seedsPerChild; left.seeds > 0 {
+			size = min(size, (left.seeds+workers-1)/workers)
+		}
+	}
+	var wg sync.WaitGroup
+	for range workers {
+		wg.Go(func() {
+			for first, n := left.take(size); n > 0; first, n = left.take(size) {
+				if f.OneThread && !alone {
+					runInChildren(t, f, first, n, add)
+				} else {
+					add(f.run(first, alone))
+				}
+			}
+		})
+	}
+	wg.Wait()
+	sum.report(t, time.Since(began))
+	return sum
+}
+
+func (f Family) run(seed uint64, alone bool) Outcome {
+	if f.OneThread {
+		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	}
+	o := f.Run(seed, alone)
+	o.Seed, o.Exemptions = seed, exemption.Take()
+	return o
+}
+
+// number returns how many seeds run, or 0 if the family gets its time.
+func (f Family) number(t *testing.T) int {
+	text := os.Getenv("BATON_SIM_SEEDS")
+	switch {
+	case f.Asked > 0:
+		return f.Asked
+	case text == "" && tier.Soaking():
+		return 0
+	case text == "":
+		return f.Usual
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		t.Fatalf("BATON_SIM_SEEDS is %q; expected a number above 0", text)
+	}
+	return n
+}
+
+func failFast() bool { return flag.Lookup("test.failfast").Value.String() == "true" }
+
+// budget hands out consecutive seeds, up to a number or until a time.
+type budget struct {
+	mu    sync.Mutex
+	next  uint64
+	seeds int
+	until time.Time
+}
+
+// take returns up to n seeds.
+func (b *budget) take(n int) (first uint64, taken int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !time.Now().Before(b.until) {
+		n = min(n, b.seeds)
+		b.seeds -= n
+	}
+	b.next += uint64(n)
+	return b.next - uint64(n), n
+}
+
+func (b *budget) end() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.seeds, b.until = 0, time.Time{}
+}
