@@ -1,11 +1,12 @@
 package sim
 
 import (
-	"fmt"
+	"context"
 	"slices"
-	"strings"
 	"time"
 
+	"baton/internal/base/sleep"
+	"baton/internal/testkit/judge"
 	"baton/sim/history"
 )
 
@@ -14,7 +15,7 @@ import (
 // The mechanisms.
 const (
 	lostOldest      = iota // a replica lacks oldest records that another one has
-	stalls                 // a broker is stalled
+	stalledBrokers         // a broker is stalled
 	operatorJobs           // a job of the operator has not ended
 	automaticRepair        // a replica is due for it, or its job has not ended
 	drains                 // a drained broker has a replica
@@ -25,72 +26,51 @@ const (
 
 var mechanismNames = [mechanisms]string{"lost oldest records", "stall", "job", "automatic repair", "drain", "unclean topic", "failover"}
 
-// meetings counts the seeds in which each pair has met. The diagonal has those in which a mechanism was at work.
-type meetings [mechanisms][mechanisms]int
-
-func (m *meetings) note(active [mechanisms]bool) {
-	for a := range mechanisms {
-		for b := range mechanisms {
-			if active[a] && active[b] {
-				m[a][b] = 1
-			}
-		}
-	}
-}
-
-func (m *meetings) add(other *meetings) {
-	for a := range mechanisms {
-		for b := range mechanisms {
-			m[a][b] += other[a][b]
-		}
-	}
-}
-
-// missing returns the pairs that have never met.
-func (m *meetings) missing() (pairs []string) {
+// meetingsOf returns the names of the pairs among some mechanisms.
+func meetingsOf(active [mechanisms]bool) (pairs []string) {
 	for a := range mechanisms {
 		for b := range a {
-			if m[a][b] == 0 {
-				pairs = append(pairs, mechanismNames[b]+" and "+mechanismNames[a])
+			if active[a] && active[b] {
+				pairs = append(pairs, "seconds with "+mechanismNames[b]+" and "+mechanismNames[a])
 			}
 		}
 	}
 	return pairs
 }
 
-// String returns the table in Markdown.
-func (m *meetings) String() string {
-	text := "| | " + strings.Join(mechanismNames[:], " | ") + " |\n|---|" + strings.Repeat("--:|", mechanisms) + "\n"
-	for a, name := range mechanismNames {
-		text += "| " + name + " |"
-		for b := range a + 1 {
-			text += fmt.Sprintf(" %d |", m[a][b])
+func meetings() []string {
+	return meetingsOf([mechanisms]bool(slices.Repeat([]bool{true}, mechanisms)))
+}
+
+func (c *combined) countMeetings(ctx context.Context) {
+	epoch, claimedAt := c.history.Role().Epoch, time.Time{}
+	for sleep.For(ctx, time.Second) {
+		if role := c.history.Role(); role.Epoch != epoch || c.activeNode() == nil {
+			epoch, claimedAt = role.Epoch, time.Now()
 		}
-		text += strings.Repeat(" |", mechanisms-a-1) + "\n"
+		var active [mechanisms]bool
+		active[stalledBrokers], active[failovers] = slices.ContainsFunc(c.machines, c.isStalled), time.Since(claimedAt) < 10*time.Second
+		if j := c.history.Job(); j != nil && !j.Ended() {
+			active[automaticRepair], active[operatorJobs] = len(j.Failures) > 0, len(j.Failures) == 0
+		}
+		for _, p := range c.history.Partitions() {
+			c.notePartition(&active, p)
+		}
+		for _, pair := range meetingsOf(active) {
+			c.count(pair, 1)
+		}
 	}
-	return text
 }
 
-func (w *watch) notePartition(active *[mechanisms]bool, p history.Partition) {
-	if p.ID.Topic == jobTopic && p.Known && len(w.running(p.State.ISR)) == 0 {
-		active[uncleanTopics] = true
-	}
+func (c *combined) notePartition(active *[mechanisms]bool, p history.Partition) {
+	c.logs.Lock()
+	defer c.logs.Unlock()
+	runs := func(b int32) bool { return !c.conditions.Is(b, judge.Down) }
+	active[lostOldest] = active[lostOldest] || len(c.withGaps(p)) > 0
+	active[uncleanTopics] = active[uncleanTopics] || p.ID.Topic == jobTopic && p.Known && !slices.ContainsFunc(p.State.ISR, runs)
 	for _, b := range p.Replicas {
-		s := w.server(b)
-		isDue := w.automatic && s.down.Load() && time.Since(time.Unix(0, s.changedAt.Load())) > brokerSession+repairDelay
+		isDue := c.automatic && !runs(b) && time.Since(judge.Last(c.conditions.Began(b, judge.Down))) > c.timing.session+repairDelay
 		active[automaticRepair] = active[automaticRepair] || isDue
-		active[drains] = active[drains] || s.drainedAt.Load() != 0
-	}
-}
-
-func (w *watch) noteCluster(active *[mechanisms]bool) {
-	active[stalls] = slices.ContainsFunc(w.servers, (*server).isStalled)
-	active[failovers] = time.Since(w.claimedAt) < 10*time.Second
-	switch j := w.history.Job(); {
-	case j == nil || j.Ended():
-	case len(j.Failures) > 0:
-		active[automaticRepair] = true
-	default:
-		active[operatorJobs] = true
+		active[drains] = active[drains] || c.machine(b).drainedAt.Load() != 0
 	}
 }

@@ -3,141 +3,143 @@ package sim
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"runtime"
+	"math/rand/v2"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"baton/admin"
-	"baton/internal/testkit/exemption"
+	"baton/internal/base/units"
+	"baton/internal/testkit/judge"
 	"baton/internal/testkit/tier"
+	"baton/partition"
+	"baton/simbroker"
 )
 
 // A combined seed lets Baton's own mechanisms meet: lost oldest records, stalls, jobs, automatic repair, drains, unclean topics and
-// failovers. The other files with this prefix have its cluster, its events, its rules, and the table of the pairs that have met.
+// failovers. The other files with this prefix have its events, and the table of the pairs that have met.
 
-// healsWithin is enough for the longest absence after a loss of records, a cancellation, and a copy to the slowest disk.
-const healsWithin = 5 * time.Minute
+const (
+	// healsWithin is enough for the longest absence after a loss of records, a cancellation, and a copy to the slowest disk.
+	healsWithin = 5 * time.Minute
+	// pairTopic has one partition with two replicas. So has jobTopic, which allows unclean elections here.
+	pairTopic = "p"
+)
 
-// combinedFigures sums up combined seeds.
-type combinedFigures struct {
-	Seeds, Forced int
-	Met           meetings
-	Exemptions    exemption.Counts
-	Failed        []string
-}
-
-func (f *combinedFigures) add(o *combinedFigures) {
-	f.Seeds, f.Forced, f.Failed = f.Seeds+o.Seeds, f.Forced+o.Forced, append(f.Failed, o.Failed...)
-	f.Met.add(&o.Met)
-	f.Exemptions.Add(o.Exemptions)
-}
-
-// TestCombinedSeeds runs seeds in processes with one thread each, like TestSeeds.
 func TestCombinedSeeds(t *testing.T) {
-	n := cmp.Or(*count, tier.Pick(12, 100, tier.NewSeeds(300, 2000)))
-	if os.Getenv(childEnv) != "" {
-		report, err := json.Marshal(combineHere(t, *first, n))
-		if err != nil {
-			t.Fatal(err)
-		}
-		fmt.Println(reportLine + string(report))
-		return
-	}
-	all := seedsInChildren(t, n, (*combinedFigures).add, func(why string) *combinedFigures { return &combinedFigures{Failed: []string{why}} })
-	for _, what := range all.Failed {
-		t.Error(what)
-	}
-	t.Logf("%d seeds, %d failed; seeds in which two mechanisms were at work at the same time:\n%v", all.Seeds, len(all.Failed), &all.Met)
-	t.Logf("%d elections after a failure had to choose a replica without its oldest records, or could not know of that", all.Forced)
-	t.Logf("exemptions:\n%v", all.Exemptions)
-	if missing := all.Met.missing(); all.Seeds >= 100 && len(missing) > 0 {
-		t.Errorf("these have never met: %q", missing)
+	family{runCombined, tier.Pick(12, 100, 300), 24}.search(t).Expect(t, 100, meetings()...)
+}
+
+// combined is a cluster in which all of Baton's mechanisms are at work.
+type combined struct {
+	*world
+	operator  *jobs
+	focus     partition.ID // most events hit its replicas
+	automatic bool         // repair.auto.enable
+	healed    atomic.Bool  // the faults have ended
+
+	logBytes   int64
+	costs      simbroker.Costs
+	copyRate   map[int32]int64
+	flushEvery map[int32]time.Duration
+}
+
+// slowCosts are those of the brokers in every fourth seed. A seed has few partitions, so each costs far more than on a real
+// broker. No number is drawn for this, so that the seed keeps its faults.
+var slowCosts = simbroker.Costs{Request: 20 * time.Millisecond, State: 100 * time.Millisecond, NewLog: 500 * time.Millisecond}
+
+// withSteadyWriters returns a cluster with two Batons, and without topics. It draws its number of brokers, from some on.
+func withSteadyWriters(cfg Config, stream uint64, fewestBrokers int) *combined {
+	rng := rand.New(rand.NewPCG(cfg.Seed, stream))
+	w := &world{cfg: cfg, rng: rng, variety: newVariety(cfg.Seed), mix: mix{brokers: fewestBrokers + rng.IntN(2), batons: 2,
+		minISR: 1 + rng.IntN(2), latency: oneOf(rng, 300*time.Microsecond, 3*time.Millisecond)}}
+	c := &combined{world: w, focus: partition.ID{Topic: topicName}, copyRate: map[int32]int64{}, flushEvery: map[int32]time.Duration{},
+		operator: &jobs{disks: &disks{world: w}, rng: rand.New(rand.NewPCG(cfg.Seed, stream+1)), rate: 20 * units.MB}}
+	w.layout = layout{timing: calmBrokers, waits: judge.Limits{Short: minWait, Long: longWait}, clients: steadyWriters,
+		created: map[partition.ID][]int32{}, equip: c.equipBroker}
+	w.timing.lag, w.timing.request, w.timing.flushEvery = 3*w.timing.session, 8*time.Second, 20*time.Second
+	return c
+}
+
+func (c *combined) equipBroker(o *simbroker.Options) {
+	reportSession(o)
+	o.Disk, o.Costs, o.CopyRate = simbroker.NewDisk(1), c.costs, c.copyRate[o.ID]
+	o.FlushEvery = cmp.Or(c.flushEvery[o.ID], o.FlushEvery)
+	o.LogSize = func(_ partition.ID, bytes int64) int64 { return c.logBytes + bytes }
+}
+
+// addRing gives a topic partitions with three replicas, each of which begins on the next broker.
+func (w *world) addRing(topic string, partitions int) {
+	n := int32(w.mix.brokers)
+	for i := range int32(partitions) {
+		w.created[partition.ID{Topic: topic, Number: i}] = []int32{i%n + 1, (i+1)%n + 1, (i+2)%n + 1}
 	}
 }
 
-// seedsInChildren runs n seeds of the test in other processes, and adds up their figures. failure returns those of a process without any.
-func seedsInChildren[F any](t *testing.T, n int, add func(all, f *F), failure func(text string) *F) *F {
-	var all F
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	turns := make(chan struct{}, runtime.GOMAXPROCS(0))
-	for at := 0; at < n; at += chunk {
-		turns <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-turns }()
-			f, from := new(F), *first+uint64(at)
-			out, err := inChild(t, t.Name(), fmt.Sprint("-seed=", from), fmt.Sprint("-seeds=", min(chunk, n-at)))
-			if found, bad := reported(out, f); !found || bad != nil {
-				last := lastSeed(out, from)
-				f = failure(fmt.Sprintf("seed %d: %v\n  again: %s\n%s", last, err, repeatSeed(t, last), out))
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			add(&all, f)
-		})
+func runCombined(cfg Config) Result {
+	c := withSteadyWriters(cfg, 21, 4)
+	rng, n := c.rng, int32(c.mix.brokers)
+	c.automatic, c.logBytes = rng.IntN(3) > 0, oneOf[int64](rng, 20, 60, 120)*units.MB
+	c.settings = fmt.Sprintf("load.interval.ms=10000\nrepair.auto.enable=%t\nrepair.auto.delay.ms=%d\nbroker.stall.replace.enable=%t\n"+
+		"leader.imbalance.check.interval.seconds=%d\nleader.rebalance.settled.ms=%d\n",
+		c.automatic, repairDelay.Milliseconds(), rng.IntN(4) > 0, oneOf(rng, 10, 300), oneOf(rng, 0, 10_000))
+	if c.mix.uncleanTopic = jobTopic; rng.IntN(3) == 0 {
+		c.mix.uncleanTopic, c.mix.recoveryTopics = "", jobTopic+"=longest"
 	}
-	wg.Wait()
-	return &all
+	for id := int32(1); id <= n; id++ {
+		c.copyRate[id], c.flushEvery[id] = oneOf[int64](rng, 1, 100)*units.MB, oneOf[time.Duration](rng, 5, 20)*time.Second
+	}
+	c.addRing(topicName, c.mix.brokers)
+	first := rng.Int32N(n)
+	c.created[partition.ID{Topic: jobTopic}] = []int32{first + 1, (first+2)%n + 1}
+	c.created[partition.ID{Topic: pairTopic}] = []int32{(first+1)%n + 1, first + 1}
+	c.focus = partition.ID{Topic: oneOf(rng, topicName, jobTopic, pairTopic)}
+	if cfg.Seed%4 == 0 {
+		c.costs = slowCosts
+	}
+	return c.play(c.schedule)
 }
 
-func combineHere(t *testing.T, from uint64, n int) *combinedFigures {
-	var all combinedFigures
-	for seed := from; seed < from+uint64(n); seed++ {
-		var c *combined
-		r := runSeed(t, Config{Seed: seed, Full: n == 1}, func(cfg Config) Result { c = newCombined(cfg); return c.run() })
-		f := combinedFigures{Seeds: 1, Forced: c.watch.forced, Met: c.watch.met, Exemptions: exemption.Take()}
-		if r.Err != nil {
-			f.Failed = []string{fmt.Sprintf("seed %d: %v\n  trace: %s\n  again: %s", seed, r.Err, traceFile(seed), repeatSeed(t, seed))}
-		}
-		if all.add(&f); r.Err != nil && failFast() {
-			break
-		}
+// schedule leaves some kinds of events out, so that the others meet more often.
+func (c *combined) schedule(ctx context.Context) error {
+	c.trace.add("step: the focus is %v on %v, logs have %d bytes, unclean: %q %q, settings: %q, costs: %+v", c.focus, c.created[c.focus],
+		c.logBytes, c.mix.uncleanTopic, c.mix.recoveryTopics, c.settings, c.costs)
+	c.wg.Go(func() { c.countMeetings(ctx) })
+	all, some := c.events().tickets(), events(nil)
+	for _, i := range c.rng.Perm(len(all))[:5+c.rng.IntN(5)] {
+		some = append(some, all[i])
 	}
-	return &all
+	if r := rand.New(rand.NewPCG(c.cfg.Seed, 23)); r.IntN(2) == 0 { // Baton refuses most jobs once brokers have failed
+		c.startJob(ctx, r)
+		c.awaitNext(r)
+	}
+	c.happen(ctx, some, 8+c.rng.IntN(5))
+	time.Sleep(upTo(c.rng, 30*time.Second))
+	return c.end(ctx)
 }
 
-func repeatSeed(t *testing.T, seed uint64) string {
-	return fmt.Sprintf("go test ./sim -run %s -seed %d -seeds 1", t.Name(), seed)
-}
-
-// run must be called in a testing/synctest bubble.
-func (c *combined) run() (r Result) {
-	if err := c.open(); err != nil {
-		return Result{Err: err}
+// happen draws a number of events, unless a rule is broken before.
+func (c *combined) happen(ctx context.Context, all events, n int) {
+	for ; n > 0 && c.broken() == nil; n-- {
+		r := ownNumbers(c.rng)
+		all.draw(c.rng).happen(ctx, r)
+		c.awaitNext(r)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	if r.Err = c.build(ctx); r.Err == nil {
-		c.wg.Go(func() { c.watch.run(ctx) })
-		r.Err = c.play(ctx)
-	}
-	if r.Err == nil {
-		r.Err = c.end(ctx)
-	}
-	c.trace.add("step: the end: %s", errText(r.Err))
-	cancel()
-	c.close()
-	r.Trace = c.trace.text()
-	return r
 }
 
 // end repairs everything, and waits until the cluster is healthy and each partition has accepted another write.
 func (c *combined) end(ctx context.Context) error {
 	c.trace.add("step: the faults end")
-	c.watch.healed.Store(true)
+	c.healed.Store(true)
 	var why error
 	for began := time.Now(); time.Since(began) < healsWithin; time.Sleep(2 * time.Second) {
 		if err := c.broken(); err != nil {
 			return err
 		}
 		if why = c.tidyUp(ctx); why == nil {
-			c.disks.Lock()
-			defer c.disks.Unlock()
 			c.checkLeadersLogs()
 			return c.broken()
 		}
@@ -147,7 +149,7 @@ func (c *combined) end(ctx context.Context) error {
 
 // tidyUp does what an operator does after the faults, and returns why the cluster is not healthy yet.
 func (c *combined) tidyUp(ctx context.Context) error {
-	if slices.ContainsFunc(c.servers, func(s *server) bool { return !s.works() }) {
+	if slices.ContainsFunc(c.brokers, func(m *machine) bool { return !c.works(m) }) {
 		return errors.New("a broker does not work")
 	}
 	if j := c.history.Job(); j != nil && !j.Ended() {
@@ -157,7 +159,7 @@ func (c *combined) tidyUp(ctx context.Context) error {
 		return fmt.Errorf("the job is %s", j.State)
 	}
 	for _, p := range c.history.Partitions() {
-		if c.acceptLoss(ctx, p); c.records.idle(p.ID) {
+		if c.acceptLoss(ctx, p); c.hasWriter(p.ID) && c.records.idle(p.ID) {
 			return fmt.Errorf("%v accepts no writes: %+v", p.ID, p)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"baton/e2e/load"
-	"baton/internal/testkit/exemption"
 	"baton/sim/history"
 )
 
@@ -33,19 +32,19 @@ type fate struct {
 }
 
 func (w *world) drawFates(r *rand.Rand) (fates []fate) {
-	upTo := func(seconds int) time.Duration { return time.Duration(r.IntN(seconds*1000)) * time.Millisecond }
+	seconds := func(most int) time.Duration { return time.Duration(r.IntN(most*1000)) * time.Millisecond }
 	// The hosts of a cluster are alike, so they tend to have the same trouble.
 	usualLoss, slow := []loss{noLoss, logEnds, wholeDisk}[r.IntN(3)], r.IntN(3) == 0
 	for _, i := range r.Perm(len(w.brokers)) {
-		f := fate{machine: w.brokers[i], returns: []time.Duration{upTo(5), upTo(5), upTo(50), minWait + upTo(60), -1}[r.IntN(5)]}
+		f := fate{machine: w.brokers[i], returns: []time.Duration{seconds(5), seconds(5), seconds(50), minWait + seconds(60), -1}[r.IntN(5)]}
 		if r.IntN(3) > 0 && w.mix.losesRecords() {
 			f.loses = usualLoss
 		}
 		if f.loses == wholeDisk && r.IntN(4) > 0 {
-			f.returns = upTo(5) // it has no logs to recover
+			f.returns = seconds(5) // it has no logs to recover
 		}
 		if r.IntN(4) > 0 && slow {
-			f.silent = upTo(50)
+			f.silent = seconds(50)
 		}
 		if f.staysAway.Load() {
 			f.returns = -1
@@ -123,7 +122,7 @@ func (w *world) stopAll(ctx context.Context, r *rand.Rand, fates []fate) error {
 			w.killBaton(b)
 		}
 	}
-	for slices.ContainsFunc(fates, func(f fate) bool { f.mu.Lock(); defer f.mu.Unlock(); return f.up }) && ctx.Err() == nil {
+	for slices.ContainsFunc(fates, func(f fate) bool { return !f.has(false) }) && ctx.Err() == nil {
 		time.Sleep(time.Second)
 	}
 	ended, cancel := context.WithCancel(ctx)
@@ -149,11 +148,7 @@ func (w *world) destroy(fates []fate) {
 		}
 	}
 	for _, p := range w.history.Partitions() {
-		for _, r := range w.records.needed(p.ID) {
-			if !slices.ContainsFunc(p.Replicas, func(b int32) bool { return w.has(b, p.ID, r) }) {
-				w.records.giveUp(p.ID, r, exemption.AllCopiesLost)
-			}
-		}
+		w.giveUpDestroyed(p, w.records.needed(p.ID))
 	}
 }
 

@@ -3,13 +3,10 @@ package sim
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"baton/admin"
 	"baton/jute"
-	"baton/partition"
-	"baton/simbroker"
 	"baton/zkserver"
 )
 
@@ -54,18 +51,13 @@ var kindNames = [kinds]string{"crash", "restart", "bounce", "pause", "stop", "cu
 	"blind", "zombie", "power-off", "blackout", "expire-all",
 	"create", "add-partitions", "delete", "reassign", "cancel", "elect-preferred", "elect-unclean"}
 
+// step lets one event of an ordinary seed happen.
 func (w *world) step(ctx context.Context) {
-	total := 0
-	for _, n := range w.mix.weights {
-		total += n
+	var all events
+	for k, weight := range w.mix.weights {
+		all = append(all, event{weight, func(ctx context.Context, _ *rand.Rand) { w.do(ctx, kind(k)) }})
 	}
-	at := w.rng.IntN(total)
-	for k, n := range w.mix.weights {
-		if at -= n; at < 0 {
-			w.do(ctx, kind(k))
-			return
-		}
-	}
+	all.draw(w.rng).happen(ctx, w.rng)
 }
 
 func (w *world) do(ctx context.Context, k kind) {
@@ -127,106 +119,6 @@ func (w *world) do(ctx context.Context, k kind) {
 	default:
 		w.operate(ctx, k, a, b, n)
 	}
-}
-
-// crash is kill -9 of a broker. It loses the data when it starts again.
-func (w *world) crash(m *machine, l loss) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !m.up || m.changing {
-		return
-	}
-	w.trace.add("step: kill -9 of %s, which loses %v", m.host, l)
-	w.history.ElectionsAreDue()
-	_ = m.b.Resume()
-	_ = m.b.Crash(simbroker.CrashOptions{})
-	m.up, m.loss = false, max(m.loss, l)
-	m.ended.Store(true)
-	m.paused.Store(false)
-}
-
-// restart starts a broker in the background, because it has to wait until its old session has expired. It resumes a paused broker.
-func (w *world) restart(ctx context.Context, m *machine) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	switch {
-	case m.changing, m.staysAway.Load():
-	case m.paused.Load():
-		w.trace.add("step: %s resumes", m.host)
-		_ = m.b.Resume()
-		m.paused.Store(false)
-	case !m.up:
-		w.trace.add("step: %s starts", m.host)
-		l := m.loss
-		w.choosesDisks(m.b.ID(), l)
-		m.up, m.changing, m.loss = true, true, noLoss
-		m.starting.Store(true)
-		m.ended.Store(false)
-		m.startedAt.Store(time.Now().UnixNano())
-		w.wg.Go(func() {
-			var err error
-			if l != noLoss {
-				w.damage(ctx, m, l, int(m.b.ID()))
-			}
-			if m.b.Disk().HasFailedDir() {
-				m.missedLogs.Store(true)
-			}
-			for range 100 {
-				if err = m.b.Start(ctx); err == nil || ctx.Err() != nil {
-					break
-				}
-				time.Sleep(time.Second)
-			}
-			m.starting.Store(false)
-			w.choosesDisks(m.b.ID(), noLoss) // a copy may have begun before Baton knew of the crash
-			w.trace.add("%s has started: %v", m.host, err)
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			m.changing, m.up = false, err == nil
-		})
-	}
-}
-
-// failDir lets a log directory fail. The broker forgets the logs in it for which it has had no LeaderAndIsr yet.
-func (m *machine) failDir(dir int) error {
-	k, _ := m.b.Knowledge()
-	misses := slices.ContainsFunc(k.Logs, func(id partition.ID) bool {
-		_, told := k.Replicas[id]
-		return !told && m.b.DirOf(id.Topic, id.Number) == dir
-	})
-	err := m.b.FailDir(dir)
-	if misses && err == nil {
-		m.missedLogs.Store(true)
-	}
-	return err
-}
-
-func (w *world) pause(m *machine) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.up && !m.paused.Load() && !m.changing {
-		w.trace.add("step: SIGSTOP of %s", m.host)
-		_ = m.b.Pause()
-		m.paused.Store(true)
-	}
-}
-
-func (w *world) stop(ctx context.Context, m *machine) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !m.up || m.paused.Load() || m.changing {
-		return
-	}
-	w.trace.add("step: SIGTERM of %s", m.host)
-	w.history.ElectionsAreDue()
-	m.changing = true
-	w.wg.Go(func() {
-		clean, err := m.b.Stop(ctx)
-		w.trace.add("%s has stopped, controlled shutdown: %v %v", m.host, clean, errText(err))
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.up, m.changing = false, false
-	})
 }
 
 // hosts returns the hosts of brokers, ZooKeeper and running Batons.

@@ -26,8 +26,7 @@ type forgetting struct {
 	// named has the brokers whose plans have announced a partition, until they are in its ISR again.
 	named   map[partition.ID][]int32
 	unclean map[partition.ID]bool // only a plan allows its unclean election
-	count   forgetCounts
-	ever    []int32 // the brokers for which the command was sent
+	ever    []int32               // the brokers for which the command was sent
 }
 
 func (f *forgetting) wasForgotten(broker int32) (was bool) {
@@ -35,31 +34,23 @@ func (f *forgetting) wasForgotten(broker int32) (was bool) {
 	return was
 }
 
-// forgetCounts shows that the runs have reached what they are for.
-type forgetCounts struct {
-	Forgotten, Outdated int // commands that were carried out, and those that were refused because more was at stake
-	Elected             int // partitions that a command has given a leader
-}
-
-func (c *forgetCounts) add(o forgetCounts) {
-	c.Forgotten, c.Outdated, c.Elected = c.Forgotten+o.Forgotten, c.Outdated+o.Outdated, c.Elected+o.Elected
-}
-
 func newForgetting() *forgetting {
 	return &forgetting{brokers: map[int32]bool{}, announced: map[partition.ID]int32{}, named: map[partition.ID][]int32{},
 		unclean: map[partition.ID]bool{}}
 }
 
-func (f *forgetting) onState(id partition.ID, s history.State) {
+// onState reports whether a state has the leader that a plan has announced.
+func (f *forgetting) onState(id partition.ID, s history.State) (elected bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if epoch, ok := f.announced[id]; ok && s.Leader != history.NoLeader && s.LeaderEpoch > epoch {
 		delete(f.announced, id)
-		f.count.Elected++
+		elected = true
 	}
 	if s.Leader != history.NoLeader {
 		f.named[id] = slices.DeleteFunc(f.named[id], func(b int32) bool { return slices.Contains(s.ISR, b) })
 	}
+	return elected
 }
 
 func (f *forgetting) onEvent(e history.Event) {
@@ -195,13 +186,14 @@ func (w *world) forget(ctx context.Context, r *rand.Rand, broker int32) *whatif.
 		for _, id := range unclean {
 			w.history.AllowUnclean(id, false)
 		}
-		f.locked(func() { clear(f.announced); f.count.Outdated++ })
+		f.locked(func() { clear(f.announced) })
+		w.count("outdated plan to forget", 1)
 		return nil
 	}
 	if err != nil {
 		return nil
 	}
-	f.locked(func() { f.count.Forgotten++ })
+	w.count("forgotten broker", 1)
 	return plan
 }
 
@@ -264,9 +256,7 @@ func (w *world) acceptLoss(ctx context.Context, p history.Partition) {
 
 // allStarted reports whether all brokers but one have been working for a while.
 func (w *world) allStarted(except int32) bool {
-	registered := w.history.Brokers()
 	return !slices.ContainsFunc(w.brokers, func(m *machine) bool {
-		b, ok := registered[m.b.ID()]
-		return m.b.ID() != except && (!ok || time.Since(b.Since) < reaction || m.b.Loading())
+		return m.id != except && !w.conditions.CouldAnswer(m.id, time.Now().Add(-reaction), time.Now())
 	})
 }

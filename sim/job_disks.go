@@ -169,7 +169,7 @@ func (d *disks) mayEndStep(p history.Partition, broker int32) bool {
 // check judges the disk of a copy by the limit, and reports whether it is nearly full as far as Baton can know.
 func (d *disks) check(r replicaOn) (full bool) {
 	m := d.brokers[r.broker-1]
-	if m.paused.Load() {
+	if d.isPaused(m.id) {
 		return false
 	}
 	dir, all := m.b.DirOf(r.id.Topic, r.id.Number), m.b.Space()

@@ -27,20 +27,14 @@ const (
 	namedTime = 6 * time.Second
 )
 
-// jobCounts shows that the runs have reached what they are for.
-type jobCounts struct {
-	Started                                       [jobCommands]int
-	Finished, Cancelled, Named, HandedBack, Steps int // Named: with a named wait. Steps: those that were done
-	WithDead                                      int // runs in which a broker or disk failed during a job, and stayed dead
-}
-
-func (c *jobCounts) add(o jobCounts) {
-	for command, n := range o.Started {
-		c.Started[command] += n
-	}
-	c.Finished, c.Cancelled, c.Named = c.Finished+o.Finished, c.Cancelled+o.Cancelled, c.Named+o.Named
-	c.HandedBack, c.Steps, c.WithDead = c.HandedBack+o.HandedBack, c.Steps+o.Steps, c.WithDead+o.WithDead
-}
+// The names of some counts. The name of a job's command is one, too.
+const (
+	seenJobEnd       = "job that has finished"
+	seenCancellation = "job that was cancelled"
+	seenNamedWait    = "job that had to name a wait"
+	seenHandBack     = "job with a hand-back"
+	seenDeath        = "broker or disk that has failed for good during a job"
+)
 
 // finish waits for the end of the jobs, and checks their results.
 func (j *jobs) finish(ctx context.Context) error {
@@ -84,7 +78,7 @@ func (j *jobs) watch(ctx context.Context) error {
 			return fmt.Errorf("%w: %+v", err, p)
 		case s.Cancelling:
 		case (still >= namedTime || s.At > limit) && s.NamesWait && !s.ShowsTimeLeft && j.hasCause(stored, p):
-			j.count.Named++
+			j.count(seenNamedWait, 1)
 			j.change(ctx, admin.CancelJob, 0)
 		case s.At > limit:
 			return fmt.Errorf("the job has not ended %v after the faults: %+v", limit, p)
@@ -154,14 +148,14 @@ func (j *jobs) maySkip(s history.JobStep) bool {
 }
 
 func (j *jobs) checkResult(stored *history.Job) (err error) {
-	if j.count.Started[j.command]++; j.handedBack.Load() {
-		j.count.HandedBack = 1
+	if j.count(jobNames[j.command], 1); j.handedBack.Load() {
+		j.count(seenHandBack, 1)
 	}
-	if j.count.Steps += stored.Result.Done; stored.Result.Cancelled {
-		j.count.Cancelled++
+	if j.count("step of a job", stored.Result.Done); stored.Result.Cancelled {
+		j.count(seenCancellation, 1)
 		return nil
 	}
-	j.count.Finished++
+	j.count(seenJobEnd, 1)
 	for _, s := range stored.Steps {
 		p, _ := j.history.Partition(s.ID())
 		if !slices.Equal(p.Replicas, s.After) && !j.maySkip(s) &&

@@ -15,7 +15,7 @@ import (
 
 // failForGood ends a broker, or one of its disks.
 func (j *jobs) failForGood(m *machine, onlyDisk bool) {
-	if onlyDisk && !m.paused.Load() && m.failDir(j.rng.IntN(directories)) == nil {
+	if onlyDisk && !j.isPaused(m.id) && m.failDir(j.rng.IntN(directories)) == nil {
 		j.trace.add("step: a disk of %s fails for good", m.host)
 		j.history.ElectionsAreDue()
 		j.deadDisk = m
@@ -67,13 +67,9 @@ func (j *jobs) failDuringJob(ctx context.Context) error {
 	for end := time.Now().Add(j.pause(5 * time.Second)); time.Now().Before(end) && j.hasStepsLeft(); {
 		time.Sleep(sampleEvery / 5)
 	}
-	running := slices.DeleteFunc(slices.Clone(j.brokers), func(m *machine) bool {
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		return !m.up || m.changing
-	})
+	running := j.running(nil)
 	if j.isOpen() && len(running) > 0 {
-		j.count.WithDead++
+		j.count(seenDeath, 1)
 		j.failForGood(running[j.rng.IntN(len(running))], j.rng.IntN(4) == 0)
 	}
 	if j.rng.IntN(3) == 0 {

@@ -61,7 +61,6 @@ type jobs struct {
 	done       chan struct{}      // closed after them
 	turn       atomic.Int32
 	handedBack atomic.Bool
-	count      jobCounts
 }
 
 // chooseJob returns nil if the run has no job.
@@ -119,23 +118,13 @@ func (j *jobs) begin(ctx context.Context) error {
 }
 
 func (j *jobs) pause(longest time.Duration) time.Duration {
-	return time.Duration(j.rng.Int64N(int64(longest)))
+	return upTo(j.rng, longest)
 }
 
 // anyNode returns the running Batons in turns, nil if there is none. Unlike active, it may be called from any goroutine.
 func (j *jobs) anyNode() *node.Node {
 	for range j.batons {
 		if n := j.batons[int(j.turn.Add(1))%len(j.batons)].running.Load(); n != nil {
-			return n.node
-		}
-	}
-	return nil
-}
-
-// activeNode is anyNode for the active Baton.
-func (j *jobs) activeNode() *node.Node {
-	if role := j.history.Role(); role.Baton {
-		if n := j.batons[role.Holder-firstBaton].running.Load(); n != nil {
 			return n.node
 		}
 	}

@@ -16,7 +16,7 @@ func TestLargeChanges(t *testing.T) {
 		return r, imageFigures{Injected: boolCount(l.injected), DuringPause: boolCount(l.duringPause)}
 	}
 	short := len(largeChanges) * len(Faults()) // each fault in each change
-	all, summed := imageTest{name: "TestLargeChanges", seeds: largeSeeds, short: short, chunk: chunk, run: run}.runAll(t)
+	all, summed := imageTest{name: "TestLargeChanges", seeds: largeSeeds, short: short, chunk: 25, run: run}.runAll(t)
 	if !summed {
 		return
 	}

@@ -14,10 +14,10 @@ import (
 // rejectsForOldLog reports whether a running broker does not serve its replica of a partition, and may have such a log.
 func (w *world) rejectsForOldLog(p history.Partition) bool {
 	return slices.ContainsFunc(p.Replicas, func(broker int32) bool {
-		if int(broker) > len(w.brokers) || !w.history.MayHaveOlderLog(p.ID, broker) || w.brokers[broker-1].paused.Load() {
+		if w.machine(broker) == nil || !w.history.MayHaveOlderLog(p.ID, broker) || w.isPaused(broker) {
 			return false
 		}
-		k, runs := w.brokers[broker-1].b.Knowledge()
+		k, runs := w.machine(broker).b.Knowledge()
 		return exemption.OldLogRejects.If(runs && slices.Contains(k.Logs, p.ID) && k.Replicas[p.ID].Role == "")
 	})
 }

@@ -43,24 +43,23 @@ type records struct {
 	last map[partition.ID]simbroker.Record
 	at   map[partition.ID]time.Time // when it was acknowledged
 
-	all        map[partition.ID][]simbroker.Record // the last one of each acknowledged batch, until it is given up
-	givenUp    map[partition.ID]bool               // it has lost records within a limit of the manual
-	sampled    map[partition.ID]simbroker.Record   // the newest one that the active Baton has certainly seen committed
-	offline    map[partition.ID]offlineTime
-	registered map[int32][]time.Time
-	states     map[partition.ID]history.State
-	elections  map[partition.ID]election // the last one
-	misled     map[partition.ID]bool     // a former leader has rejected a batch for its sequence number
-	requested  map[partition.ID]bool     // an operator has asked for an unclean election
+	all       map[partition.ID][]simbroker.Record // the last one of each acknowledged batch, until it is given up
+	givenUp   map[partition.ID]bool               // it has lost records within a limit of the manual
+	sampled   map[partition.ID]simbroker.Record   // the newest one that the active Baton has certainly seen committed
+	offline   map[partition.ID]offlineTime
+	states    map[partition.ID]history.State
+	elections map[partition.ID]election // the last one
+	misled    map[partition.ID]bool     // a former leader has rejected a batch for its sequence number
+	requested map[partition.ID]bool     // an operator has asked for an unclean election
 
-	damaging chan struct{} // held by the broker whose damage is being chosen
-	damaged  atomic.Bool   // a broker may have lost records
+	damaged   atomic.Bool // a broker may have lost its newest records
+	truncated atomic.Bool // likewise for its oldest ones
 }
 
 func newRecords() *records {
 	return &records{last: map[partition.ID]simbroker.Record{}, at: map[partition.ID]time.Time{},
-		damaging: make(chan struct{}, 1), all: map[partition.ID][]simbroker.Record{},
-		givenUp: map[partition.ID]bool{}, offline: map[partition.ID]offlineTime{}, registered: map[int32][]time.Time{},
+		all:     map[partition.ID][]simbroker.Record{},
+		givenUp: map[partition.ID]bool{}, offline: map[partition.ID]offlineTime{},
 		states: map[partition.ID]history.State{}, elections: map[partition.ID]election{}, requested: map[partition.ID]bool{},
 		misled: map[partition.ID]bool{}}
 }
@@ -81,11 +80,16 @@ func (r *records) newest(id partition.ID) (last simbroker.Record, ok bool) {
 	return last, ok
 }
 
-// idle reports whether a partition gets no records. The producer also pauses while another partition is offline.
-func (r *records) idle(id partition.ID) bool {
+// lastWrite returns when a partition has last acknowledged a record.
+func (r *records) lastWrite(id partition.ID) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return time.Since(r.at[id]) > joinTime
+	return r.at[id]
+}
+
+// idle reports whether a partition gets no records. The producer also pauses while another partition is offline.
+func (r *records) idle(id partition.ID) bool {
+	return time.Since(r.lastWrite(id)) > writeEvery+time.Second
 }
 
 // forgetSamples is called when the Baton ends that has sampled the leaders.
@@ -112,12 +116,8 @@ func (w *world) damage(ctx context.Context, m *machine, l loss, dir int) {
 	case <-ctx.Done():
 		return
 	}
-	select {
-	case w.records.damaging <- struct{}{}:
-		defer func() { <-w.records.damaging }()
-	case <-ctx.Done():
-		return
-	}
+	w.logs.Lock()
+	defer w.logs.Unlock()
 	w.records.damaged.Store(true)
 	disk := m.b.Disk()
 	logs := disk.Logs()
@@ -145,14 +145,14 @@ func (w *world) mayLose(broker int32, id partition.ID) bool {
 		return true
 	}
 	return slices.ContainsFunc(slices.Concat(p.Replicas, p.State.ISR), func(other int32) bool {
-		return other != broker && int(other) <= len(w.brokers) && w.has(other, id, last) && !w.forgetting.isNoCopy(other, id)
+		return other != broker && w.has(other, id, last) && !w.forgetting.isNoCopy(other, id)
 	})
 }
 
 // has reports whether a replica has a record. It is unknown, so false, for a paused broker.
 func (w *world) has(broker int32, id partition.ID, r simbroker.Record) bool {
-	m := w.brokers[broker-1]
-	return !m.paused.Load() && m.b.Has(id, r)
+	m := w.machine(broker)
+	return m != nil && !w.isPaused(broker) && m.b.Has(id, r)
 }
 
 // blackout makes several brokers lose power, at once or one after another. Some lose unflushed records, and one may get a new disk.

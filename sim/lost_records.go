@@ -9,12 +9,13 @@ import (
 
 	"baton/e2e/load"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"
 )
 
-// A loss is judged record by record, from the brokers' logs and the limits in the manual. What Baton has believed plays no part.
+// This file tells package judge about each record that a leader lacks.
 
 // offlineTime is the last time that a partition had no leader.
 type offlineTime struct {
@@ -42,14 +43,6 @@ func (r *records) onState(id partition.ID, s history.State) {
 	case s.Leader != history.NoLeader && was && o.until.IsZero():
 		o.until = time.Now()
 		r.offline[id] = o
-	}
-}
-
-func (r *records) onEvent(e history.Event) {
-	if e.Kind == history.Registered {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.registered[e.Broker] = append(r.registered[e.Broker], time.Now())
 	}
 }
 
@@ -110,10 +103,31 @@ func (r *records) lacking(id partition.ID, epoch int32, has func(simbroker.Recor
 // leads is called when a broker starts to lead a partition. All other replicas then truncate to its log, so it must have all
 // acknowledged records.
 func (w *world) leads(broker int32, id partition.ID, epoch int32, has func(simbroker.Record) bool) {
-	if missing := w.records.lacking(id, epoch, has); len(missing) > 0 {
-		// The caller must not wait for other brokers. No time passes meanwhile, so none of them truncates its log.
-		w.wg.Go(func() { w.judgeLoss(broker, id, epoch, missing) })
+	missing := w.records.lacking(id, epoch, has)
+	if len(missing) == 0 {
+		return
 	}
+	// The caller must not wait for other brokers. No time passes meanwhile, so none of them truncates its log.
+	w.wg.Go(func() {
+		w.logs.Lock()
+		defer w.logs.Unlock()
+		start := w.logStart(broker, id)
+		isOld := func(r simbroker.Record) bool { return r.Offset < start && w.records.truncated.Load() }
+		if newest := slices.DeleteFunc(slices.Clone(missing), isOld); len(newest) > 0 {
+			w.judgeLoss(broker, id, epoch, newest)
+		}
+		if oldest := slices.DeleteFunc(missing, func(r simbroker.Record) bool { return !isOld(r) }); len(oldest) > 0 {
+			w.oldest.judgeElection(broker, id, oldest)
+		}
+	})
+}
+
+// logStart returns 0 for a paused broker, which cannot be asked.
+func (w *world) logStart(broker int32, id partition.ID) int64 {
+	if w.machine(broker) == nil || w.isPaused(broker) {
+		return 0
+	}
+	return w.machine(broker).b.LogStart(id)
 }
 
 func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []simbroker.Record) {
@@ -125,26 +139,13 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 		w.violate("%v: the unfinished copy on broker %d leads in epoch %d without %d acknowledged records", id, leader, epoch, len(missing))
 		return
 	}
-	waited, due := offline.until.Sub(w.waitBegan(p, offline)), w.dueWait(id, offline, missing[0])
-	var passOver *exemption.Row
-	if w.history.Unclean(id) && !w.forgetting.hasAllowedUnclean(id) {
-		passOver = exemption.UncleanAllowed
-	} else if waited >= due-decideTime {
-		passOver = exemption.WaitEnded
-	}
+	truth := judge.Outage{Unclean: w.history.Unclean(id) && !w.forgetting.hasAllowedUnclean(id), MayHaveMore: true,
+		ClusterHasLoss: w.records.damaged.Load(), LossIsVisible: w.lossIsVisible(id, offline, missing[0])}
+	waited, due, facts := offline.until.Sub(w.waitBegan(p, offline)), w.limits().Shortest(truth), w.factsOf(id, e)
+	facts.PassOver = w.limits().PassOver(truth, waited+decideTime)
 	for _, r := range missing {
-		var copies []exemption.Copy
-		for _, m := range w.brokers {
-			if b := m.b.ID(); b != leader && slices.Contains(p.Replicas, b) && (m.paused.Load() || m.b.Has(id, r)) {
-				// An unfinished copy must not lead if that costs the oldest records, which the leader keeps without the job.
-				mayLead := !w.history.NeverJoined(id, b) || m.b.LogStart(id) <= w.brokers[leader-1].b.LogStart(id)
-				copies = append(copies, exemption.Copy{Measurable: mayLead && w.comparesLogs(id, e) && w.wasMeasurable(m, e.at),
-					Forgotten: w.forgetting.hasWrittenOff(b, id), NotAwaited: w.history.IsUnfinishedCopy(id, b) || w.history.NeverJoined(id, b)})
-			} else if slices.Contains(p.Replicas, b) && b != leader && m.b.HasInFailedDir(id, r) {
-				copies = append(copies, exemption.Copy{NotAwaited: true})
-			}
-		}
-		row := exemption.ForLoss(copies, passOver)
+		copies := w.copiesOf(p, r, leader)
+		row := w.conditions.AllowsLoss(facts, copies)
 		if row == nil {
 			w.violate("%v: broker %d leads in epoch %d without the acknowledged record %d of epoch %d, after a wait of %v of %v; copies: %+v",
 				id, leader, epoch, r.Offset, r.Epoch, waited, due, copies)
@@ -153,6 +154,46 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 		w.records.giveUp(id, r, row)
 	}
 	w.trace.add("%v has lost %d acknowledged records, after a wait of %v of %v", id, len(missing), waited, due)
+}
+
+func (w *world) factsOf(id partition.ID, e election) judge.Election {
+	return judge.Election{At: e.at, Notice: decideTime, ISR: e.was.ISR, LikeKafka: id.Topic == w.mix.uncleanTopic}
+}
+
+// copiesOf returns the replicas that have a record which the leader lacks. One on a paused broker may have it.
+func (w *world) copiesOf(p history.Partition, r simbroker.Record, leader int32) (copies []judge.Copy) {
+	for _, b := range p.Replicas {
+		switch m := w.machine(b); {
+		case m == nil || b == leader:
+		case w.isPaused(b) || m.b.Has(p.ID, r):
+			// An unfinished copy must not lead if that costs the oldest records, which the leader keeps without the job.
+			neverJoined := w.history.NeverJoined(p.ID, b)
+			copies = append(copies, judge.Copy{Broker: b, Forgotten: w.forgetting.hasWrittenOff(b, p.ID),
+				NotAwaited: neverJoined || w.history.IsUnfinishedCopy(p.ID, b),
+				CannotLead: w.isPaused(b) || neverJoined && w.logStart(b, p.ID) > w.logStart(leader, p.ID)})
+		case m.b.HasInFailedDir(p.ID, r):
+			copies = append(copies, judge.Copy{Broker: b, NotAwaited: true, CannotLead: true})
+		}
+	}
+	return copies
+}
+
+// giveUpDestroyed gives up the records of a partition that a fault has taken from their last replica. had are those that a broker had.
+func (w *world) giveUpDestroyed(p history.Partition, had []simbroker.Record) {
+	for _, r := range had {
+		if len(w.holders(p, r)) == 0 {
+			w.records.giveUp(p.ID, r, exemption.AllCopiesLost)
+		}
+	}
+}
+
+// holders returns the replicas that have a record. A reassignment whose target alone is in sync has given up the others.
+func (w *world) holders(p history.Partition, r simbroker.Record) []int32 {
+	all := slices.DeleteFunc(slices.Clone(p.Replicas), func(b int32) bool { return slices.Contains(p.Removing, b) })
+	if !sameSet(all, p.State.ISR) {
+		all = slices.Clone(p.Replicas)
+	}
+	return slices.DeleteFunc(all, func(b int32) bool { return !w.has(b, p.ID, r) })
 }
 
 // beatsOrdinaryReplica reports whether a job's copy has won a comparison of logs with a replica that would have led without the job.
@@ -165,37 +206,20 @@ func (w *world) beatsOrdinaryReplica(p history.Partition, e election, missing []
 		if !ok || !compared || b == e.is.Leader || w.history.IsUnfinishedCopy(p.ID, b) {
 			return false
 		}
-		other := w.brokers[b-1].b
-		return other.LogEnd(p.ID) <= w.brokers[e.is.Leader-1].b.LogEnd(p.ID) ||
+		other := w.machine(b).b
+		return other.LogEnd(p.ID) <= w.machine(e.is.Leader).b.LogEnd(p.ID) ||
 			!slices.ContainsFunc(missing, func(r simbroker.Record) bool { return other.Has(p.ID, r) })
 	})
-}
-
-// comparesLogs is false for an unclean election like that of Kafka's controller: no in-sync replica is online, so any other one leads.
-func (w *world) comparesLogs(id partition.ID, e election) bool {
-	return id.Topic != w.mix.uncleanTopic ||
-		slices.ContainsFunc(e.was.ISR, func(b int32) bool { return w.wasMeasurable(w.brokers[b-1], e.at) })
-}
-
-// wasMeasurable reports whether the active Baton could have measured the logs of a broker for an election at a time.
-func (w *world) wasMeasurable(m *machine, at time.Time) bool {
-	at = at.Add(-decideTime)
-	b, online := w.history.Brokers()[m.b.ID()]
-	online = online && b.Since.UnixNano() >= m.startedAt.Load() // otherwise the registration is that of the process before
-	return online && b.Since.Before(at) && max(m.loadsUntil.Load(), m.silentUntil.Load(), m.stallsUntil.Load()) < at.UnixNano() &&
-		!m.paused.Load() && !m.ended.Load() && !w.apart(w.history.Role().Holder, m.b.ID())
 }
 
 // waitBegan returns when the first replica of an offline partition was online. Baton's wait cannot have begun earlier.
 func (w *world) waitBegan(p history.Partition, offline offlineTime) time.Time {
 	began, online := offline.until, w.history.Brokers()
-	w.records.mu.Lock()
-	defer w.records.mu.Unlock()
 	for _, id := range p.Replicas {
 		if b, ok := online[id]; ok && !b.Since.After(offline.from) {
 			return offline.from
 		}
-		for _, at := range w.records.registered[id] {
+		for _, at := range w.conditions.Left(id, judge.Unregistered) {
 			if at.After(offline.from) && at.Before(began) {
 				began = at
 			}
@@ -204,22 +228,22 @@ func (w *world) waitBegan(p history.Partition, offline offlineTime) time.Time {
 	return began
 }
 
-// dueWait returns how long the manual promises to wait for an offline replica that has a record which the leader lacks.
-func (w *world) dueWait(id partition.ID, offline offlineTime, oldest simbroker.Record) time.Duration {
-	mayBeIntact := slices.ContainsFunc(w.brokers, func(m *machine) bool {
-		b, online := w.history.Brokers()[m.b.ID()]
-		return online && b.Since.Before(offline.until) && slices.Contains(offline.isr, m.b.ID()) && !m.blank.Load()
+// lossIsVisible reports whether Baton can see that the online in-sync replicas lack a record: they have new disks, or it has a sample.
+func (w *world) lossIsVisible(id partition.ID, offline offlineTime, oldest simbroker.Record) bool {
+	mayBeIntact := slices.ContainsFunc(offline.isr, func(broker int32) bool {
+		b, online := w.history.Brokers()[broker]
+		return online && b.Since.Before(offline.until) && !w.machine(broker).blank.Load()
 	})
 	w.records.mu.Lock()
 	defer w.records.mu.Unlock()
-	if sampled, ok := w.records.sampled[id]; !mayBeIntact || ok && !oldest.After(sampled) {
-		return longWait
-	}
-	return minWait
+	sampled, ok := w.records.sampled[id]
+	return !mayBeIntact || ok && !oldest.After(sampled)
 }
 
 // checkLeadersLogs checks that the current leaders have all acknowledged records that were not given up.
 func (w *world) checkLeadersLogs() {
+	w.logs.Lock()
+	defer w.logs.Unlock()
 	for _, p := range w.history.Partitions() {
 		for _, r := range w.records.needed(p.ID) {
 			if p.Led() && !w.has(p.State.Leader, p.ID, r) {

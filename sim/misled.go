@@ -118,20 +118,21 @@ func (w *world) vanish() {
 	})
 }
 
-// suspicions are how often Batons have suspected brokers, were wrong, and were prevented by a guard. Silent are those of the suspects that did not
-// refuse connections.
-type suspicions struct{ Suspected, FalseAlarms, Prevented, Silent int }
-
-func (s *suspicions) add(o suspicions) {
-	s.Suspected, s.FalseAlarms, s.Prevented = s.Suspected+o.Suspected, s.FalseAlarms+o.FalseAlarms, s.Prevented+o.Prevented
-	s.Silent += o.Silent
-}
+// The names of some counts.
+const (
+	seenSuspicion  = "suspicion"
+	seenSilent     = "suspicion of a silent broker"
+	seenFalseAlarm = "false suspicion"
+	seenPrevented  = "suspicion that a guard has prevented"
+)
 
 // countSuspicions adds up the metrics of all Batons.
-func (w *world) countSuspicions() suspicions {
+func (w *world) countSuspicions() {
 	all, _ := w.counters()
-	return suspicions{all["baton_broker_suspicions_total"], all["baton_broker_false_alarms_total"], all["baton_broker_suspicions_prevented_total"],
-		all["baton_broker_silence_suspicions_total"]}
+	w.count(seenSuspicion, all["baton_broker_suspicions_total"])
+	w.count(seenSilent, all["baton_broker_silence_suspicions_total"])
+	w.count(seenFalseAlarm, all["baton_broker_false_alarms_total"])
+	w.count(seenPrevented, all["baton_broker_suspicions_prevented_total"])
 }
 
 // counters adds up the counters of all Batons: by name, and by name and the value of the first label.

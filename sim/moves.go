@@ -9,6 +9,7 @@ import (
 
 	"baton/internal/model/waits"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/jute"
 	"baton/sim/history"
 	"baton/zkserver"
@@ -88,17 +89,16 @@ func (m *roleMoves) run(ctx context.Context) {
 		m.recent = append(slices.DeleteFunc(m.recent, func(h handicaps) bool { return time.Since(h.when) > handicapCounts }), now)
 		m.guessed = m.guessed && slices.ContainsFunc(m.recent, func(h handicaps) bool { return h.blocked })
 		m.mu.Unlock()
-		time.Sleep(sampleEvery)
+		time.Sleep(m.lookEvery())
 	}
 }
 
 func (m *roleMoves) look() handicaps {
 	out := handicaps{when: time.Now(), of: map[int32][]handicap{}}
-	registered := m.history.Brokers()
 	var running []int32
-	for _, machine := range m.brokers {
-		if _, ok := registered[machine.b.ID()]; ok && !machine.ended.Load() {
-			running = append(running, machine.b.ID())
+	for _, machine := range m.machines {
+		if !m.conditions.Is(machine.id, judge.Ended|judge.Starting|judge.Unregistered) {
+			running = append(running, machine.id)
 		}
 	}
 	for _, b := range m.batons {
@@ -117,10 +117,11 @@ func (m *roleMoves) look() handicaps {
 			}
 		}
 	}
-	answering := slices.DeleteFunc(slices.Clone(running), func(id int32) bool { return m.brokers[id-1].firstConnection() > 0 })
+	answering := slices.DeleteFunc(slices.Clone(running), func(id int32) bool { return m.conditions.Is(id, judge.Loading|judge.Stalled) })
+	all := m.history.Partitions()
 	out.silent = 2*len(answering) < len(running) &&
-		!slices.ContainsFunc(m.history.Partitions(), func(p history.Partition) bool { return !p.Led() && len(p.Replicas) > 1 })
-	out.blocked = slices.ContainsFunc(m.history.Partitions(), func(p history.Partition) bool {
+		!slices.ContainsFunc(all, func(p history.Partition) bool { return !p.Led() && len(p.Replicas) > 1 })
+	out.blocked = slices.ContainsFunc(all, func(p history.Partition) bool {
 		return p.Led() && len(p.State.ISR) < m.mix.minISR &&
 			slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(running, id) && !slices.Contains(p.State.ISR, id) })
 	})

@@ -24,9 +24,8 @@ const (
 	standstill = 4 * time.Minute
 	// quietTime is how long the verdict has to have no possible step at the end. Baton measures the disks meanwhile.
 	quietTime = 12 * time.Second
-	// maxCommands and obeyTime end the circles in which no state repeats.
+	// maxCommands and runLimit end the circles in which no state repeats.
 	maxCommands = 25
-	obeyTime    = time.Hour
 )
 
 // Terminal runs the program with some arguments against a Baton, and answers its questions with yes.
@@ -36,7 +35,7 @@ type Terminal func(ctx context.Context, cl *admin.Client, args []string) (stdout
 type obeyer struct {
 	*site
 	terminal Terminal
-	events   []event         // that have not happened yet
+	events   events          // that have not happened yet
 	commands []string        // the advised ones that change something, in order
 	tried    map[string]bool // each step with the state in which it was done, since the last event
 	links    []link
@@ -52,17 +51,14 @@ type obeyer struct {
 func Obey(cfg Config, terminal Terminal) (commands []string, r Result) {
 	o := &obeyer{site: newSite(cfg), terminal: terminal, tried: map[string]bool{}}
 	o.events = o.chooseEvents()
-	if err := o.open(); err != nil {
-		return nil, Result{Err: err}
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), obeyTime)
-	if r.Err = o.build(ctx); r.Err == nil {
-		r.Err = o.work(ctx)
-	}
-	o.trace.add("step: the end: %s: %s", o.state(), errText(r.Err))
-	cancel()
-	o.close()
-	r.Trace = o.trace.text()
+	r = o.play(func(ctx context.Context) error {
+		err := o.fill(ctx)
+		if err == nil {
+			err = o.work(ctx)
+		}
+		o.trace.add("step: the end: %s", o.state())
+		return err
+	})
 	return o.commands, r
 }
 

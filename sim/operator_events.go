@@ -3,68 +3,57 @@ package sim
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
 	"baton/internal/base/sleep"
 	"baton/sim/history"
-	"baton/simbroker"
 )
 
 // This file has what happens to the obeying operator's cluster: up to three lasting failures, and the work of a colleague.
 
-// event is a failure, a failover or a colleague's command. h is the broker that it concerns, which is running.
-type event func(o *obeyer, ctx context.Context, h *hardware)
+// onBroker returns an event that concerns a running broker. One broker always survives.
+func (o *obeyer) onBroker(weight int, happen func(context.Context, *hardware)) event {
+	return event{weight, func(ctx context.Context, r *rand.Rand) {
+		if running := o.running(nil); len(running) > 1 {
+			happen(ctx, o.hardware[oneOf(r, running...).id])
+		}
+	}}
+}
 
-// lastingFailures has each failure as often as it should be chosen.
-var lastingFailures = []event{
-	(*obeyer).destroyBroker, (*obeyer).destroyBroker, (*obeyer).destroyBroker, (*obeyer).killBroker,
-	(*obeyer).failDisk, (*obeyer).failDisk, (*obeyer).fillDisk, (*obeyer).fillDisk, (*obeyer).overflowDisk,
-	(*obeyer).cutLink, (*obeyer).cutLink, (*obeyer).vanishZone, (*obeyer).loseQuorum, (*obeyer).destroyRack,
+func (o *obeyer) lastingFailures() events {
+	on := o.onBroker
+	return events{on(3, o.destroyBroker), on(1, o.killBroker), on(2, o.failDisk), on(2, o.fillDisk), on(1, o.overflowDisk), on(2, o.cutLink),
+		on(1, o.vanishZone), on(1, o.loseQuorum), on(1, o.destroyRack)}
 }
 
 // chooseEvents returns the events of a run in their order.
-func (o *obeyer) chooseEvents() (events []event) {
+func (o *obeyer) chooseEvents() (chosen events) {
 	for range 1 + o.rng.IntN(3) {
-		events = append(events, lastingFailures[o.rng.IntN(len(lastingFailures))])
+		chosen = append(chosen, o.lastingFailures().draw(o.rng))
 	}
-	for _, e := range []event{(*obeyer).drain, (*obeyer).replaceBaton, (*obeyer).interruptJob, (*obeyer).startJob} {
+	for _, e := range []func(context.Context, *hardware){o.drain, o.replaceBaton, o.interruptJob, o.startJob} {
 		if o.rng.IntN(3) == 0 {
-			events = slices.Insert(events, o.rng.IntN(len(events)+1), e)
+			chosen = slices.Insert(chosen, o.rng.IntN(len(chosen)+1), o.onBroker(1, e))
 		}
 	}
 	if o.rng.IntN(2) == 0 {
-		events = slices.Insert(events, 0, (*obeyer).startJob)
+		chosen = slices.Insert(chosen, 0, o.onBroker(1, o.startJob))
 	}
-	return events
+	return chosen
 }
 
-// happen lets the next events happen, at least one. The others follow while the operator is at work. One broker always survives.
+// happen lets the next events happen, at least one. The others follow while the operator is at work.
 func (o *obeyer) happen(ctx context.Context) {
 	for more := true; more && len(o.events) > 0; more = o.rng.IntN(3) > 0 {
-		running := slices.DeleteFunc(slices.Clone(o.brokers), func(m *machine) bool { return !m.runs() })
-		if len(running) > 1 {
-			o.events[0](o, ctx, o.hardware[running[o.rng.IntN(len(running))].b.ID()])
-		}
+		o.events[0].happen(ctx, o.rng)
 		if o.events = o.events[1:]; o.rng.IntN(3) > 0 {
 			time.Sleep(time.Duration(o.rng.IntN(6000)) * time.Millisecond)
 			o.write(ctx)
 		}
 	}
-}
-
-func (m *machine) runs() bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.up && !m.changing
-}
-
-// cannotBeKilled reports whether a broker starts or stops, which the simulation does not interrupt.
-func (h *hardware) cannotBeKilled() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.changing
 }
 
 func (o *obeyer) destroyBroker(ctx context.Context, h *hardware) {
@@ -76,7 +65,7 @@ func (o *obeyer) destroyBroker(ctx context.Context, h *hardware) {
 // killBroker ends a broker, which stays offline until the operator starts it.
 func (o *obeyer) killBroker(_ context.Context, h *hardware) {
 	h.killedIn = o.history.Role().Epoch
-	o.crash(h.machine, noLoss)
+	o.switchOff(h.machine)
 }
 
 func (o *obeyer) failDisk(ctx context.Context, h *hardware) {
@@ -135,12 +124,12 @@ func (o *obeyer) overflowDisk(ctx context.Context, h *hardware) {
 
 // destroyRack destroys the brokers of a rack. As many new ones arrive later.
 func (o *obeyer) destroyRack(ctx context.Context, h *hardware) {
-	for _, x := range o.zoneOf(h) {
+	for _, x := range o.zoneOf(ctx, h) {
 		o.destroyBroker(ctx, x)
 		o.ordered = append(o.ordered, x.rack)
 	}
 	if o.rng.IntN(2) == 0 { // otherwise they arrive when the operator has done all that was possible without them
-		o.events = append(o.events, func(o *obeyer, ctx context.Context, _ *hardware) { o.deliver(ctx) })
+		o.events = append(o.events, o.onBroker(1, func(ctx context.Context, _ *hardware) { o.deliver(ctx) }))
 	}
 }
 
@@ -151,8 +140,7 @@ func (o *obeyer) deliver(ctx context.Context) {
 		if h := o.hardware[id]; h != nil {
 			o.trace.add("step: the new broker %d arrives in rack %q", id, rack)
 			h.rack = rack
-			h.b = simbroker.New(o.brokerOptions(id))
-			o.brokers = append(o.brokers, h.machine)
+			o.install(h.machine)
 			o.restart(ctx, h.machine)
 		}
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -87,9 +88,12 @@ func (o *obeyer) hostsIn(text string, named []*hardware) (hosts []string) {
 	return hosts
 }
 
-// zoneOf returns the brokers in the rack of h. It is h alone if there are no racks, if the rest would be a single broker, or if one of
-// them cannot be killed now.
-func (o *obeyer) zoneOf(h *hardware) []*hardware {
+// seenInterruption is the name of a count.
+const seenInterruption = "broker that has failed while it started or stopped"
+
+// zoneOf returns the brokers in the rack of h, which is about to fail. It is h alone if there are no racks, or if the rest would be a
+// single broker. In every third seed, a colleague is just restarting h.
+func (o *obeyer) zoneOf(ctx context.Context, h *hardware) []*hardware {
 	var zone []*hardware
 	others := 0
 	for _, m := range o.brokers {
@@ -99,7 +103,14 @@ func (o *obeyer) zoneOf(h *hardware) []*hardware {
 			others++
 		}
 	}
-	if len(zone) == 0 || others < 2 || slices.ContainsFunc(zone, (*hardware).cannotBeKilled) {
+	if r := rand.New(rand.NewPCG(o.cfg.Seed, 13)); r.IntN(3) == 0 {
+		if o.stop(ctx, h.machine); r.IntN(2) == 0 {
+			h.await(ctx, false)
+			o.restart(ctx, h.machine)
+		}
+		time.Sleep(upTo(r, 20*o.mix.latency))
+	}
+	if len(zone) == 0 || others < 2 {
 		return []*hardware{h}
 	}
 	return zone
@@ -114,7 +125,7 @@ func (o *obeyer) vanishZone(ctx context.Context, h *hardware) {
 		o.isolate(b.host())
 		o.endBaton(b)
 	}
-	for _, x := range o.zoneOf(h) {
+	for _, x := range o.zoneOf(ctx, h) {
 		o.isolate(x.host)
 		x.vanished = true
 		x.staysAway.Store(forGood || x.destroyed())
@@ -174,6 +185,8 @@ func (o *obeyer) startZooKeeper() stepResult {
 	for _, host := range o.hosts() {
 		o.net.Heal(host, zooKeeper)
 	}
+	o.yardstick.disturb(0)
+	o.moves.excuse(0)
 	o.zk.Thaw()
 	return waited
 }

@@ -12,13 +12,14 @@ import (
 
 	"baton/admin"
 	"baton/internal/base/units"
+	"baton/internal/testkit/judge"
 	"baton/node"
 	"baton/partition"
 	"baton/sim/history"
 	"baton/simbroker"
 )
 
-// This file builds the cluster of a run with the obeying operator. Brokers and Batons ask each other seldom, so that waits are cheap.
+// This file has the layout of a run with the obeying operator.
 
 const (
 	siteDirBytes = units.GB
@@ -33,9 +34,8 @@ type site struct {
 	*world
 	hardware  map[int32]*hardware
 	sizes     map[partition.ID]int64
-	created   map[partition.ID][]int32 // the first replicas
-	automatic bool                     // repair.auto.enable
-	clients   map[*node.Node]*admin.Client
+	automatic bool // repair.auto.enable
+	terminals map[*node.Node]*admin.Client
 	announced map[partition.ID][]simbroker.Record // the records that may be lost
 	deleted   map[string]bool                     // the topics that the operator has deleted
 }
@@ -75,15 +75,16 @@ func newSite(cfg Config) *site {
 	if rng.IntN(3) == 0 { // only these brokers move replicas between their disks
 		w.variety.releases = []string{"3.9.1"}
 	}
-	s := &site{world: w, hardware: map[int32]*hardware{}, sizes: map[partition.ID]int64{}, created: map[partition.ID][]int32{},
-		automatic: cfg.Seed%2 == 1, clients: map[*node.Node]*admin.Client{}, announced: map[partition.ID][]simbroker.Record{},
+	s := &site{world: w, hardware: map[int32]*hardware{}, sizes: map[partition.ID]int64{},
+		automatic: cfg.Seed%2 == 1, terminals: map[*node.Node]*admin.Client{}, announced: map[partition.ID][]simbroker.Record{},
 		deleted: map[string]bool{}}
-	w.settings = fmt.Sprintf("log.comparison.min.wait.ms=20000\nlog.comparison.wait.ms=60000\nload.interval.ms=10000\n"+
-		"repair.auto.enable=%t\nrepair.auto.delay.ms=%d\n", s.automatic, repairDelay.Milliseconds())
+	w.layout = layout{timing: calmBrokers, waits: judge.Limits{Short: 20 * time.Second, Long: time.Minute}, clients: noProducer,
+		created: map[partition.ID][]int32{}, equip: s.equipBroker,
+		settings: fmt.Sprintf("load.interval.ms=10000\nrepair.auto.enable=%t\nrepair.auto.delay.ms=%d\n", s.automatic, repairDelay.Milliseconds())}
+	w.machines = newMachines(w.mix.brokers + spareBrokers)
 	racks, tight := []int{0, 2, 3}[rng.IntN(3)], rng.IntN(4) == 0
-	for i := range w.mix.brokers + spareBrokers {
-		h := &hardware{machine: &machine{host: brokerHost(i + 1), up: i < w.mix.brokers, mu: newWaitingLock()}, failedDir: -1,
-			other: make([]int64, directories)}
+	for i, m := range w.machines {
+		h := &hardware{machine: m, failedDir: -1, other: make([]int64, directories)}
 		if racks > 0 {
 			h.rack = string(rune('a' + i%racks))
 		}
@@ -115,37 +116,10 @@ func (s *site) place(topic string, count int32, factor int) {
 	}
 }
 
-// build starts the cluster, and writes to each partition.
-func (s *site) build(ctx context.Context) (err error) {
-	s.history.Crashed = func(id int32) bool { return s.hardware[id].isDown() }
-	s.history.CheckJobs()
-	for _, id := range slices.Sorted(maps.Keys(s.hardware))[:s.mix.brokers] {
-		h := s.hardware[id]
-		h.b = simbroker.New(s.brokerOptions(id))
-		s.brokers = append(s.brokers, h.machine)
-		s.trace.add("step: broker %d in rack %q has other files of %v bytes", id, h.rack, h.other)
-		if err := h.b.Start(ctx); err != nil {
-			return err
-		}
-	}
-	for i := range int32(s.mix.batons) {
-		s.batons = append(s.batons, &baton{id: firstBaton + i})
-		if err := s.startBaton(s.batons[i]); err != nil {
-			return err
-		}
-		time.Sleep(time.Second)
-	}
-	if s.admin, err = kgo.NewClient(append(s.clientOptions(), kgo.MetadataMaxAge(time.Hour))...); err != nil {
-		return err
-	}
-	for _, topic := range []string{"t", "u", "v"} {
-		var lists [][]int32
-		for id := (partition.ID{Topic: topic}); s.created[id] != nil; id.Number++ {
-			lists = append(lists, s.created[id])
-		}
-		if lists != nil {
-			s.create(ctx, topic, lists)
-		}
+// fill writes to each partition of the new cluster.
+func (s *site) fill(ctx context.Context) error {
+	for _, m := range s.brokers {
+		s.trace.add("step: broker %d in rack %q has other files of %v bytes", m.id, s.hardware[m.id].rack, s.hardware[m.id].other)
 	}
 	time.Sleep(2 * time.Second)
 	s.write(ctx)
@@ -157,22 +131,13 @@ func (s *site) build(ctx context.Context) (err error) {
 	return nil
 }
 
-func (s *site) brokerOptions(id int32) simbroker.Options {
-	h, disk := s.hardware[id], simbroker.NewDisk(directories)
+func (s *site) equipBroker(o *simbroker.Options) {
+	h := s.hardware[o.ID]
 	for dir, bytes := range h.other {
-		disk.Occupy(dir, bytes)
+		o.Disk.Occupy(dir, bytes)
 	}
-	o := simbroker.Options{ID: id, Rack: h.rack, Network: s.net.Host(h.host), MinISR: s.mix.minISR, Disk: disk, DirBytes: siteDirBytes,
-		Listeners: []simbroker.Listener{{Name: "PLAINTEXT", Addr: h.host + ":9092"}},
-		ZooKeeper: simbroker.ZooKeeper{Servers: []string{zooKeeper + ":2181"}, SessionTimeout: 6 * time.Second},
-		Release:   s.varies().release(int(id)), Protocol: s.varies().protocol(),
-		FetchWait: 2 * time.Second, FlushEvery: time.Minute, ShutdownTries: 1, ShutdownPause: time.Second,
-		LogSize:      func(p partition.ID, bytes int64) int64 { return s.sizes[p] + bytes },
-		Acknowledged: s.records.acknowledged}
-	if s.cfg.Full {
-		o.Logf = s.trace.add
-	}
-	return o
+	o.Rack, o.DirBytes = h.rack, siteDirBytes
+	o.LogSize = func(p partition.ID, bytes int64) int64 { return s.sizes[p] + bytes }
 }
 
 // write offers a record to each partition that can accept one, so that replicas which are not in sync lack some.
@@ -197,11 +162,11 @@ func (s *site) write(ctx context.Context) {
 // client returns a client of the Baton that the operator uses, nil if none runs.
 func (s *site) client() *admin.Client {
 	for _, b := range s.batons { // each one has to answer what the others pass on
-		if b.node != nil && s.clients[b.node] == nil {
-			s.clients[b.node] = admin.NewServer(b.node, admin.Options{}).Client()
+		if b.node != nil && s.terminals[b.node] == nil {
+			s.terminals[b.node] = admin.NewServer(b.node, admin.Options{}).Client()
 		}
 	}
-	return s.clients[s.used()]
+	return s.terminals[s.used()]
 }
 
 // used returns the active Baton, or else any that runs. It is nil if there is none.

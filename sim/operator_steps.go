@@ -58,7 +58,7 @@ func (o *obeyer) follow(ctx context.Context, a explain.Action) (stepResult, erro
 	case begins("repair the disk", "make room") && strings.HasSuffix(do, "restart kafka there"):
 		return o.stopAnd(ctx, a, named[0], !named[0].dirIsDead, named[0].repairDisk)
 	case begins("if the disk is lost, remove it from log.dirs"):
-		return o.stopAnd(ctx, a, named[0], named[0].dirIsDead, named[0].removeDisk)
+		return o.stopAnd(ctx, a, named[0], named[0].dirIsDead, func() { o.removeDisk(named[0]) })
 	case begins("kill kafka"):
 		return o.kill(ctx, a, named[0])
 	case begins("add ", "make room", "lower the retention", "bring back the old disks"): // there is no spare hardware, and all data is needed
@@ -149,7 +149,7 @@ func (o *obeyer) stopAnd(ctx context.Context, a explain.Action, h *hardware, pos
 		_, _ = h.b.Stop(ctx) // it stops even if its controlled shutdown fails
 		o.crash(h.machine, noLoss)
 	}
-	if !h.ended.Load() { // it is starting
+	if !h.has(false) { // it is starting
 		return waited, nil
 	}
 	change()
@@ -161,9 +161,16 @@ func (o *obeyer) stopAnd(ctx context.Context, a explain.Action, h *hardware, pos
 
 func (h *hardware) repairDisk() { h.b.Disk().Repair() }
 
-func (h *hardware) removeDisk() {
+func (o *obeyer) removeDisk(h *hardware) {
+	o.logs.Lock()
+	defer o.logs.Unlock()
 	h.b.Disk().Remove(h.failedDir)
 	h.other = slices.Delete(h.other, h.failedDir, h.failedDir+1)
+	o.records.damaged.Store(true)
+	for _, id := range h.failedLogs {
+		p, _ := o.history.Partition(id)
+		o.giveUpDestroyed(p, o.records.needed(id))
+	}
 }
 
 // kill ends a broker that the verdict calls stalled.

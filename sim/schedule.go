@@ -6,8 +6,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"time"
-
-	"baton/e2e/load"
 )
 
 // mix has the parameters of a run. A run has only some kinds of faults, so that more of each kind coincide.
@@ -66,73 +64,15 @@ func newMix(rng *rand.Rand) mix {
 	return m
 }
 
-// Result is the result of a run.
-type Result struct {
-	Err    error
-	Trace  string
-	Acked  int
-	Writes int // number of partition states written
-	Epochs int32
-	Well   time.Duration // from the end of the faults until the cluster was healthy
-
-	suspicions suspicions
-	forgotten  forgetCounts
-	jobs       jobCounts
-}
-
 // Run runs one seed. It must be called in a testing/synctest bubble.
 func Run(cfg Config) Result {
 	w := newWorld(cfg)
 	w.variety = newVariety(cfg.Seed)
 	w.jobs = chooseJob(w)
-	return w.run(w.runSchedule)
-}
-
-// run starts a world with a producer, runs a scenario and stops the world.
-func (w *world) run(scenario func(context.Context) error) (r Result) {
-	if err := w.open(); err != nil {
-		return Result{Err: err}
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute+longWait+disasterTime+patientTime)
-	err := w.start(ctx)
-	if err == nil {
-		err = w.fillIdle(ctx)
-	}
-	if err == nil {
-		err = w.produce(ctx, load.Partitions(topicName, w.varies().busy()))
-	}
-	if err == nil {
-		err = scenario(ctx)
-	}
-	if w.load != nil {
-		w.acked = w.load.Acked()
-		stop, cancelStop := context.WithCancel(ctx)
-		cancelStop()
-		_, _ = w.load.Stop(stop)
-	}
-	if err != nil {
-		w.trace.add("FAILED: %v", err)
-	}
-	cancel() // also ends the start of brokers
-	w.close()
-	r.Acked = w.acked
-	if err == nil {
-		err = w.broken() // while the processes stopped
-	}
-	if err == nil {
-		err = w.checkJournals()
-	}
-	r.Well, r.suspicions, r.forgotten = w.recoveryTime, w.countSuspicions(), w.forgetting.count
-	if w.jobs != nil {
-		r.jobs = w.jobs.count
-	}
-	r.Err, r.Trace, r.Writes, r.Epochs = err, w.trace.text(), w.history.Writes(), w.history.Role().Epoch
-	return r
+	return w.play(w.runSchedule)
 }
 
 func (w *world) runSchedule(ctx context.Context) error {
-	w.wg.Go(func() { w.yardstick.run(ctx) })
-	w.wg.Go(func() { w.moves.run(ctx) })
 	if w.jobs != nil {
 		if err := w.jobs.begin(ctx); err != nil {
 			return err
@@ -158,15 +98,4 @@ func (w *world) runSchedule(ctx context.Context) error {
 		return err
 	}
 	return w.disaster(ctx)
-}
-
-// broken returns the broken rules so far.
-func (w *world) broken() error {
-	w.mu.Lock()
-	v := append(w.history.Violations(), w.violations...)
-	w.mu.Unlock()
-	if len(v) > 0 {
-		return fmt.Errorf("broken invariants:\n  %s", strings.Join(v, "\n  "))
-	}
-	return nil
 }

@@ -74,7 +74,7 @@ func (w *world) unhealthy() error {
 		return fmt.Errorf("unfinished: %s", strings.Join(left, ", "))
 	}
 	ps := w.history.Partitions()
-	if len(ps) < partitions {
+	if len(ps) < len(w.created) {
 		return fmt.Errorf("%d partitions", len(ps))
 	}
 	if err := w.checkRequested(ps); err != nil {
@@ -89,10 +89,7 @@ func (w *world) unhealthy() error {
 		}
 	}
 	for _, m := range w.brokers {
-		m.mu.Lock()
-		settled := m.up && !m.changing
-		m.mu.Unlock()
-		if !settled {
+		if !m.runs() {
 			return fmt.Errorf("%s is starting or stopping", m.host)
 		}
 		if err := w.checkMetadata(m, role.Holder); err != nil {

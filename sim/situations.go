@@ -33,7 +33,7 @@ var situations = []situation{
 	{name: "failed-directory", run: (*world).failedDirectory},
 	{name: "unknown-broker", run: (*world).unknownBroker},
 	{name: "offline-target", run: (*world).offlineTarget},
-	{name: "active-baton-apart", run: (*world).activeBatonApart, join: lostRequest},
+	{name: "active-baton-apart", run: (*world).activeBatonApart},
 	{name: "active-baton-unreachable", run: (*world).activeBatonUnreachable, join: waits.LostRequestMS * time.Millisecond},
 	{name: "batons-apart", run: (*world).batonsApart},
 	{name: "broker-refuses", run: (*world).brokerRefuses},
@@ -42,7 +42,7 @@ var situations = []situation{
 	{name: "no-new-connections", run: (*world).noNewConnections},
 	{name: "slow-start", run: (*world).slowStart},
 	{name: "failover-in-a-wait", run: (*world).failoverInAWait},
-	{name: "forgotten-broker", run: (*world).brokerIsForgotten, join: lostRequest},
+	{name: "forgotten-broker", run: (*world).brokerIsForgotten},
 }
 
 // chosen is the situation of a run.
@@ -79,8 +79,6 @@ const (
 
 	// unheardTime is how long Baton takes to find that brokers cannot connect to it: a replica has not returned to the ISR, and a new leader epoch did not help.
 	unheardTime = 25 * time.Second
-	// lostRequest is how long a leader waits for the answer to an ISR change whose controller it cannot reach any more.
-	lostRequest = 30 * time.Second
 	// sampleTime is how long Baton takes to find that leaders have newer epochs than ZooKeeper: two rounds of samples.
 	sampleTime = 10 * time.Second
 
@@ -193,7 +191,7 @@ func (w *world) failoverInAWait(ctx context.Context, r *rand.Rand) {
 // failedDirectory: everything restarts after a log directory had failed. It stays offline until the situation ends.
 func (w *world) failedDirectory(ctx context.Context, r *rand.Rand) {
 	m := w.pick(r)
-	if m.paused.Load() {
+	if w.isPaused(m.id) {
 		w.restart(ctx, m) // FailDir would wait for ever
 	}
 	w.trace.add("step: a log directory of %s fails: %s", m.host, errText(m.failDir(r.IntN(directories))))

@@ -10,11 +10,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/internal/testkit/testcluster"
+	"baton/internal/testkit/tier"
 	"baton/partition"
 	"baton/simbroker"
 )
@@ -199,4 +201,29 @@ func (c *busyCluster) repair(id int32, p *process) {
 	c.each(heal)
 	heal(client)
 	heal(p.host)
+}
+
+// A round of samples takes 10 s here, so the disk stalls at several points of one. The times are simulated.
+func TestStallAmong100000Partitions(t *testing.T) {
+	tier.Need(t, tier.Release)
+	inBusyCluster(t, busyOptions{}, func(c *busyCluster) {
+		var lists []string
+		for n := range 1000 {
+			lists = append(lists, fmt.Sprintf(`"%d":[%d]`, n, n%3+1))
+		}
+		for n := range 100 {
+			c.put(fmt.Sprint("/brokers/topics/idle", n), `{"version":1,"partitions":{`+strings.Join(lists, ",")+`}}`)
+		}
+		p, begun := c.begin(), time.Now()
+		for i := range time.Duration(5) {
+			time.Sleep(time.Until(begun.Add(10*time.Second + i*52*time.Second)))
+			c.stallDisks(2)
+			stalled := time.Now()
+			time.Sleep(c.session)
+			_, all := c.awaitCause(p, true, 30*time.Second-c.session)
+			c.t.Logf("among %d partitions, the stall is named after %v", all.Counts.Partitions, time.Since(stalled))
+			c.repair(2, p)
+			c.ends(p)
+		}
+	})
 }

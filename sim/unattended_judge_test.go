@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/testkit/judge"
 	"baton/sim/history"
-	"baton/simbroker"
 )
 
 // This file has what an unattended seed has to reach, by ZooKeeper's history and the brokers' disks. It uses no code of the proposals.
@@ -28,41 +28,32 @@ const (
 	mostJobs = 12
 )
 
-// morning returns how long rule 1 has taken.
-func (u *unattended) morning(ctx context.Context) (time.Duration, error) {
-	began := time.Now()
+func (u *unattended) morning(ctx context.Context) error {
 	u.trace.add("step: the events end")
 	if err := u.await(ctx, repairsWithin, u.unrepaired); err != nil {
-		return 0, err
+		return err
 	}
-	took := time.Since(began)
-	if s := u.hanging; s != nil {
-		u.trace.add("step: %s works again", s.host)
-		// It counts as stalled for a moment longer, so the first follower that catches up replaces it.
-		u.history.ElectionsAreDue()
-		_ = s.b.SetStall(simbroker.Stall{}) // it fails only if the process has ended, and the stall with it
-		s.stallsUntil.Store(time.Now().UnixNano())
+	if u.hanging != nil {
+		u.endStall(u.hanging)
 	}
 	err := u.await(ctx, tidiesWithin, func() error {
 		u.reviveOnlyCopies(ctx)
 		return errors.Join(u.unrepaired(), u.untidy(), u.unrelieved())
 	})
 	if err != nil {
-		return 0, err
+		return err
 	}
-	u.disks.Lock()
-	defer u.disks.Unlock()
 	u.checkLeadersLogs()
-	return took, u.broken()
+	return u.broken()
 }
 
-// await waits until a judge has been content twice in a row.
-func (u *unattended) await(ctx context.Context, limit time.Duration, judge func() error) (why error) {
+// await waits until a check has passed twice in a row.
+func (u *unattended) await(ctx context.Context, limit time.Duration, check func() error) (why error) {
 	for began, content := time.Now(), false; time.Since(began) < limit || content; time.Sleep(3 * time.Second) {
 		if err := u.broken(); err != nil {
 			return err
 		}
-		if why = judge(); why == nil && content {
+		if why = check(); why == nil && content {
 			return nil
 		}
 		content = why == nil
@@ -74,8 +65,8 @@ func (u *unattended) await(ctx context.Context, limit time.Duration, judge func(
 func (u *unattended) reviveOnlyCopies(ctx context.Context) {
 	for _, p := range u.history.Partitions() {
 		for _, id := range p.State.ISR {
-			if s := u.server(id); !p.Led() && u.isLost(s, p.ID) {
-				u.revive(ctx, s)
+			if m := u.machine(id); !p.Led() && u.isLost(m, p.ID) {
+				u.revive(ctx, m)
 				return
 			}
 		}
@@ -84,19 +75,23 @@ func (u *unattended) reviveOnlyCopies(ctx context.Context) {
 
 // unrepaired checks rule 1.
 func (u *unattended) unrepaired() error {
-	if slices.ContainsFunc(u.servers, func(s *server) bool { return s.down.Load() && !u.dead[s] }) {
+	if slices.ContainsFunc(u.brokers, func(m *machine) bool { return u.conditions.Is(m.id, judge.Down) && !u.dead[m] }) {
 		return errors.New("a broker is restarting")
 	}
 	for _, p := range u.history.Partitions() {
-		if !p.Led() || u.server(p.State.Leader).isStalled() {
+		if !p.Led() || u.isStalled(u.machine(p.State.Leader)) {
 			continue
 		}
 		for _, id := range p.Replicas {
-			if u.server(id).isStalled() {
+			if u.isStalled(u.machine(id)) {
 				continue // it tells no new controller that its disk has failed
 			}
-			if to := u.placeFor(p, id); to != nil && u.isLost(u.server(id), p.ID) && !slices.Contains(p.Adding, id) {
-				return fmt.Errorf("%v on %v keeps its lost replica on broker %d, and %s could take it", p.ID, p.Replicas, id, to.host)
+			if to := u.placeFor(p, id); to != nil && u.isLost(u.machine(id), p.ID) && !slices.Contains(p.Adding, id) {
+				how := ""
+				if u.looping[u.machine(id)] != nil {
+					how = ", which keeps crashing"
+				}
+				return fmt.Errorf("%v on %v keeps its lost replica on broker %d%s, and %s could take it", p.ID, p.Replicas, id, how, to.host)
 			}
 		}
 	}
@@ -104,30 +99,30 @@ func (u *unattended) unrepaired() error {
 }
 
 // placeFor returns a broker that can replace a replica without making the racks less even, or nil. It may be getting a copy already.
-func (u *unattended) placeFor(p history.Partition, lost int32) *server {
+func (u *unattended) placeFor(p history.Partition, lost int32) *machine {
 	others := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return id == lost || slices.Contains(p.Adding, id) })
 	neighbours := func(id int32) int {
 		return len(slices.DeleteFunc(slices.Clone(others), func(other int32) bool { return u.rackOf(other) != u.rackOf(id) }))
 	}
-	for _, s := range u.servers {
-		id := s.b.ID()
-		if s.works() && id != lost && !slices.Contains(others, id) && !u.isLost(s, p.ID) && neighbours(id) <= neighbours(lost) && u.hasRoom(s) {
-			return s
+	for _, m := range u.brokers {
+		id := m.id
+		if u.works(m) && id != lost && !slices.Contains(others, id) && !u.isLost(m, p.ID) && neighbours(id) <= neighbours(lost) && u.hasRoom(m) {
+			return m
 		}
 	}
 	return nil
 }
 
 // hasRoom reports whether a broker has a disk that works, and that other files have not filled.
-func (u *unattended) hasRoom(s *server) bool {
-	dir, failed := u.failedDir[s]
-	return s != u.filled || !failed || dir == 0
+func (u *unattended) hasRoom(m *machine) bool {
+	dir, failed := u.failedDir[m]
+	return m != u.filled || !failed || dir == 0
 }
 
 // untidy checks rule 2.
 func (u *unattended) untidy() error {
 	for _, p := range u.history.Partitions() {
-		lags := func(id int32) bool { return slices.Contains(p.State.ISR, id) == u.isLost(u.server(id), p.ID) }
+		lags := func(id int32) bool { return slices.Contains(p.State.ISR, id) == u.isLost(u.machine(id), p.ID) }
 		switch f := u.factors[p.ID]; {
 		case !p.Led(), slices.ContainsFunc(p.Replicas, lags):
 			return fmt.Errorf("%v on %v has the leader %d and the ISR %v", p.ID, p.Replicas, p.State.Leader, p.State.ISR)
@@ -145,19 +140,19 @@ func (u *unattended) untidy() error {
 
 // unrelieved checks rule 3.
 func (u *unattended) unrelieved() error {
-	s := u.filled
-	if _, failed := u.failedDir[s]; s == nil || failed || !s.works() {
+	m := u.filled
+	if _, failed := u.failedDir[m]; m == nil || failed || !u.works(m) {
 		return nil
 	}
-	space := s.b.Space()
+	space := m.b.Space()
 	if space == nil || space[0].Used-space[0].Deleted < nightDirBytes/100*fullPercent {
 		return nil
 	}
 	logs := slices.DeleteFunc(u.history.Partitions(), func(p history.Partition) bool {
-		return !slices.Contains(p.Replicas, s.b.ID()) || s.b.DirOf(p.ID.Topic, p.ID.Number) != 0
+		return !slices.Contains(p.Replicas, m.id) || m.b.DirOf(p.ID.Topic, p.ID.Number) != 0
 	})
 	if int64(len(logs))*u.logBytes >= nightDirBytes/100 {
-		return fmt.Errorf("%v stays on the full disk of %s: %+v", logs[0].ID, s.host, space)
+		return fmt.Errorf("%v stays on the full disk of %s: %+v", logs[0].ID, m.host, space)
 	}
 	return nil
 }

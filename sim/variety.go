@@ -102,13 +102,3 @@ func (w *world) slowStart(ctx context.Context, r *rand.Rand) {
 	}
 	time.Sleep(sessionTime + takes + reaction)
 }
-
-// firstLeaderAndISR returns how long the broker needs for its first LeaderAndIsr now.
-func (m *machine) firstLeaderAndISR() time.Duration {
-	return time.Until(time.Unix(0, m.loadsUntil.Load()))
-}
-
-// firstConnection returns how long the broker needs now until it accepts connections.
-func (m *machine) firstConnection() time.Duration {
-	return time.Until(time.Unix(0, m.silentUntil.Load()))
-}

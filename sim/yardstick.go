@@ -11,8 +11,10 @@ import (
 
 	"baton/internal/model/waits"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/sim/history"
+	"baton/simbroker"
 )
 
 // The yardstick: no partition waits longer for a leader than under Kafka's own controller.
@@ -25,17 +27,15 @@ import (
 //
 // A Baton that fails is like a controller that fails: it has sessionTime more. That includes a Baton that reaches ZooKeeper but not the brokers,
 // or not the other way round, if another Baton can lead. Nothing else excuses Baton, except that its choice must not lose an acknowledged
-// record. So if no online in-sync replica has all of them, it may wait for an offline replica, and for an operator if it has marked the
-// state. It may also wait if none of these has stayed online and an offline replica may have more: one of the ISR, or one that was online
-// less than a minute before the leader failed. These waits end as package waits says, and a failover does not begin them again.
+// record. Package judge says how long it may wait for that (outages.go), and a failover does not begin such a wait again.
 //
-// A partition has a leader if the broker knows it and accepts writes, and no other broker does. For writes it may need more in-sync replicas. Under
-// Kafka's controller, a replica that is online joins the ISR within joinTime.
+// A partition has a leader if the broker knows it, its in-sync replicas follow it, and no other broker leads. For writes it may need more
+// in-sync replicas. Under Kafka's controller, a replica that is online joins the ISR within two fetches. A slow broker costs the time of
+// a few requests.
 
 const (
-	sessionTime = 5 * time.Second // the session time-out of all processes, and a tick of ZooKeeper
+	sessionTime = 5 * time.Second // the session time-out of Batons and quickBrokers, and a tick of ZooKeeper
 	decideTime  = time.Second
-	joinTime    = 3 * time.Second // two fetches, a back-off after an error, and the controller's answer
 	allowance   = 5 * time.Second // that Baton may be slower
 	lateFailure = time.Minute     // brokers that failed this long before the leader cannot have more records
 	// minWait is how long Baton waits for offline replicas if no log shows a loss, and longWait if one may.
@@ -45,17 +45,31 @@ const (
 	sampleEvery = 250 * time.Millisecond
 )
 
-// want is what a partition lacks, and since when it need not under Kafka's controller.
+// joinTime is enough for two fetches, a back-off after an error, and the controller's answer.
+func (w *world) joinTime() time.Duration { return 2*w.times().fetchWait + 2*time.Second }
+
+// lookEvery is the time between two looks at the cluster. Little changes between two fetches.
+func (w *world) lookEvery() time.Duration { return w.times().fetchWait / 2 }
+
+// want is what a partition lacks, although Kafka's controller could give it this within some time.
 type want struct {
-	lacks string
-	since time.Time
+	what   string // "": nothing
+	within time.Duration
+	since  time.Time
 }
+
+// These are the most frequent wants.
+const (
+	workingLeader = "working leader"
+	awaitsOffline = "working leader, with an offline replica that may have more records"
+)
 
 type yardstick struct {
 	*world
-	waiting map[partition.ID]want
-	unable  time.Time // since when the active Baton cannot lead; zero if it can
-	sampled time.Time
+	waiting  map[partition.ID]want
+	reported map[string]bool
+	unable   time.Time // since when the active Baton cannot lead; zero if it can
+	sampled  time.Time
 	// controlled is since when a Baton has to be as good as Kafka's controller; zero if none has to.
 	controlled time.Time
 
@@ -66,12 +80,11 @@ type yardstick struct {
 	isr       map[partition.ID][]int32             // the last one with a leader
 	synced    map[partition.ID]map[int32]time.Time // when replicas were last in the ISR, as far as states were written
 	named     map[partition.ID]map[int32]time.Time // when they were last in an ISR that was written
-	offline   map[int32][]time.Time                // when brokers were unregistered
 }
 
 func newYardstick(w *world) *yardstick {
-	return &yardstick{world: w, waiting: map[partition.ID]want{}, isr: map[partition.ID][]int32{}, synced: map[partition.ID]map[int32]time.Time{},
-		named: map[partition.ID]map[int32]time.Time{}, offline: map[int32][]time.Time{}}
+	return &yardstick{world: w, waiting: map[partition.ID]want{}, reported: map[string]bool{}, isr: map[partition.ID][]int32{},
+		synced: map[partition.ID]map[int32]time.Time{}, named: map[partition.ID]map[int32]time.Time{}}
 }
 
 // run checks all partitions until the context ends.
@@ -79,15 +92,15 @@ func (y *yardstick) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		y.sample()
 		y.inControl.Store(!y.controlled.IsZero())
-		time.Sleep(sampleEvery)
+		time.Sleep(y.lookEvery())
 	}
 }
 
-// disturb records that ZooKeeper does not work for some time. Clients then need another sessionTime to connect again.
+// disturb records that ZooKeeper does not work for some time. Clients then need another session time-out to connect again.
 func (y *yardstick) disturb(d time.Duration) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	if until := time.Now().Add(d + sessionTime); until.After(y.disturbed) {
+	if until := time.Now().Add(d + y.times().session + time.Second); until.After(y.disturbed) {
 		y.disturbed = until
 	}
 }
@@ -111,25 +124,16 @@ func (y *yardstick) onState(id partition.ID, s history.State) {
 	y.isr[id] = s.ISR
 }
 
-func (y *yardstick) onEvent(e history.Event) {
-	if e.Kind == history.Unregistered {
-		y.mu.Lock()
-		defer y.mu.Unlock()
-		y.offline[e.Broker] = append(y.offline[e.Broker], time.Now())
-	}
-}
-
-// replicas is what a working broker knows about its replicas.
+// replicas is what a registered broker has.
 type replicas struct {
-	leads   map[partition.ID]int32 // leader epochs
-	failed  map[partition.ID]bool  // in a failed log directory
-	reaches bool                   // all other brokers and ZooKeeper, and it is not loading
+	hosted map[partition.ID]simbroker.Hosted
+	works  bool
 }
 
 func (y *yardstick) sample() {
 	now, role := time.Now(), y.history.Role()
 	brokers, ok := y.working()
-	if !ok || now.Sub(y.sampled) > 4*sampleEvery { // a process that was paused has blocked the check
+	if !ok || now.Sub(y.sampled) > 4*y.lookEvery() { // a process that was paused has blocked the check
 		clear(y.waiting)
 		y.sampled, y.controlled = time.Now(), time.Time{}
 		return
@@ -137,35 +141,66 @@ func (y *yardstick) sample() {
 	if y.sampled = now; !y.controllerWorks(role, brokers) {
 		y.controlled = time.Time{}
 		maps.DeleteFunc(y.waiting, func(_ partition.ID, w want) bool {
-			return w.lacks != awaitsOffline || !role.Baton && role.Holder != history.NoLeader
+			return w.what != awaitsOffline || !role.Baton && role.Holder != history.NoLeader
 		})
 		return
 	}
 	if y.controlled.IsZero() {
 		y.controlled = now
 	}
-	registered := y.history.Brokers()
-	more, _ := y.chosen.slack()
-	for _, p := range y.history.Partitions() {
-		lacks, within := y.lacks(p, brokers, registered)
-		if lacks == "" || y.rejectsForOldLog(p) {
+	look := &look{yardstick: y, brokers: brokers, registered: y.history.Brokers(), partitions: y.history.Partitions()}
+	for _, p := range look.partitions {
+		switch w, was := look.want(p), y.waiting[p.ID]; {
+		case w.what == "" || y.rejectsForOldLog(p):
 			delete(y.waiting, p.ID)
-			continue
-		}
-		since, waits := y.waiting[p.ID]
-		if !waits || since.lacks != lacks {
-			y.waiting[p.ID] = want{lacks, now}
-		} else if lacks == awaitsOffline && exemption.LateBroker.If(now.Sub(since.since) > within && y.hasJustRegistered(p, registered)) {
-			continue
-		} else if now.Sub(since.since) > within+allowance+more && now.Sub(y.controlled) > decideTime+allowance+more {
-			y.waiting[p.ID] = want{lacks, now.Add(time.Hour)} // report it once
-			y.violate("%v has had no %s since %v, unlike under Kafka's controller: leader %d, ISR %v of %v", p.ID, lacks,
-				since.since.Sub(y.trace.start).Round(time.Millisecond), p.State.Leader, p.State.ISR, p.Replicas)
+		case w.what != was.what:
+			w.since = now
+			y.waiting[p.ID] = w
+		default:
+			w.since = was.since
+			look.judge(p, w)
 		}
 	}
 }
 
-// working returns the registered brokers. ok is false if one of them does not work, or ZooKeeper does not.
+// look is the cluster at one moment.
+type look struct {
+	*yardstick
+	brokers    map[int32]replicas
+	registered map[int32]history.Broker
+	partitions []history.Partition
+	blank      map[int32]bool // the results of isBlank
+}
+
+func (l *look) judge(p history.Partition, w want) {
+	more, _ := l.chosen.slack()
+	waited, slowness := time.Since(w.since), time.Duration(0)
+	if waited <= w.within || w.what == awaitsOffline && exemption.LateBroker.If(l.hasJustRegistered(p)) {
+		return
+	}
+	for _, id := range p.Replicas {
+		slowness = max(slowness, l.conditions.Slowness(id, w.since))
+	}
+	if more += allowance + slowness; waited <= w.within+more || time.Since(l.controlled) <= decideTime+more {
+		return
+	}
+	beside := besideSlow(slowness)
+	if kind := fmt.Sprint(w.what, beside == ","); !l.reported[kind] { // hundreds of partitions may wait for the same reason
+		l.reported[kind] = true
+		l.violate("%v has had no %s for %v%s unlike under Kafka's controller: leader %d, ISR %v of %v, since %v", p.ID, w.what,
+			waited.Round(time.Millisecond), beside, p.State.Leader, p.State.ISR, p.Replicas, w.since.Sub(l.trace.start).Round(time.Millisecond))
+	}
+}
+
+// besideSlow ends a clause about a wait. It names the time that was allowed for a slow broker.
+func besideSlow(slowness time.Duration) string {
+	if slowness <= decideTime {
+		return ","
+	}
+	return fmt.Sprintf(" beside a slow broker, whose first requests have taken %v,", slowness.Round(time.Millisecond))
+}
+
+// working returns the registered brokers. ok is false if one of them has no process that runs, or ZooKeeper does not work.
 func (y *yardstick) working() (brokers map[int32]replicas, ok bool) {
 	y.mu.Lock()
 	disturbed := time.Now().Before(y.disturbed)
@@ -174,28 +209,18 @@ func (y *yardstick) working() (brokers map[int32]replicas, ok bool) {
 		return nil, false
 	}
 	brokers = map[int32]replicas{}
-	registered := y.history.Brokers()
-	for id := range registered {
-		if int(id) > len(y.brokers) {
-			continue // a Baton
+	for _, m := range y.machines {
+		if y.conditions.Is(m.id, judge.Unregistered) {
+			continue
 		}
-		m := y.brokers[id-1]
-		if !m.mu.TryLock() {
+		if y.conditions.Is(m.id, judge.Down|judge.Paused) {
 			return nil, false
 		}
-		works := m.up && !m.changing && !m.paused.Load()
-		m.mu.Unlock()
-		if !works {
+		r := replicas{works: y.works(m) && !y.conditions.Was(m.id, judge.Stalled, time.Now().Add(-stallIsForgotten))}
+		if r.hosted, ok = m.b.Replicas(); !ok {
 			return nil, false
 		}
-		r := replicas{reaches: !y.net.Apart(m.host, zooKeeper) && !m.b.Loading() && m.firstConnection() <= 0}
-		for other := range registered {
-			r.reaches = r.reaches && (other == id || !y.net.Apart(m.host, brokerHost(int(other))))
-		}
-		if r.leads, r.failed, ok = m.b.Leads(); !ok {
-			return nil, false
-		}
-		brokers[id] = r
+		brokers[m.id] = r
 	}
 	return brokers, true
 }
@@ -247,91 +272,66 @@ func (y *yardstick) canLead(b *baton, brokers map[int32]replicas) bool {
 	return true
 }
 
-// lacks returns what a partition does not have, although Kafka's controller could give it this within some time. "": nothing.
-func (y *yardstick) lacks(p history.Partition, brokers map[int32]replicas, registered map[int32]history.Broker) (what string, within time.Duration) {
-	if y.history.MarkedForDeletion(p.ID.Topic) {
-		return "", 0
+// want returns what a partition lacks.
+func (l *look) want(p history.Partition) want {
+	if l.history.MarkedForDeletion(p.ID.Topic) {
+		return want{}
 	}
-	members := p.State.ISR
+	members, online := p.State.ISR, []int32(nil)
 	if !p.Known {
 		members = p.Replicas
 	}
-	last, acknowledged := y.records.newest(p.ID)
-	online, complete, stayed, blank := 0, !acknowledged, !p.Known, true
 	for _, id := range members {
-		r, ok := brokers[id]
-		if !ok || r.failed[p.ID] {
-			continue
+		r, ok := l.brokers[id]
+		switch h := r.hosted[p.ID]; {
+		case !ok || h.Failed:
+		case !r.works:
+			return want{}
+		case h.Leads && id == p.State.Leader && h.LeaderEpoch == p.State.LeaderEpoch:
+			return l.wantBesideLeader(p)
+		default:
+			online = append(online, id)
 		}
-		if !r.reaches {
-			return "", 0
-		}
-		if epoch, leads := r.leads[p.ID]; leads && id == p.State.Leader && epoch == p.State.LeaderEpoch {
-			for other, r := range brokers {
-				if _, leads := r.leads[p.ID]; leads && r.reaches && other != id && y.isTold(p, other) {
-					return fmt.Sprintf("end of the leadership of broker %d", other), decideTime
-				}
-			}
-			if exemption.NoProof.If(y.unprovable(p)) {
-				return "", 0
-			}
-			_, join := y.chosen.slack()
-			what = y.lacksReplica(p, brokers)
-			exemption.LostRequest.If(what != "" && join > 0)
-			return what, joinTime + join
-		}
-		online, blank = online+1, blank && !acknowledged && y.isBlank(id, brokers)
-		complete = complete || y.has(id, p.ID, last)
-		stayed = stayed || y.stayed(p.ID, id, registered[id].Since)
 	}
-	isOffline := func(id int32) bool {
-		r, ok := brokers[id]
-		return !ok || r.failed[p.ID] || y.brokers[id-1].firstConnection() > 0
+	if len(online) == 0 {
+		return want{}
 	}
-	switch {
-	case online == 0, exemption.NoCompleteLog.If(!complete && p.State.LostRecords):
-	case !complete && slices.ContainsFunc(p.Replicas, func(id int32) bool { return isOffline(id) || !brokers[id].reaches }):
-		exemption.LongWait.Use()
-		return awaitsOffline, longWait
-	case !stayed && blank && slices.ContainsFunc(p.Replicas, isOffline): // any offline replica may have more than a new disk
-		exemption.BlankBrokers.Use()
-		return awaitsOffline, longWait
-	case !stayed && exemption.LongerLog.If(y.sawLongerLog(p, registered)):
-		return awaitsOffline, longWait
-	case stayed, !y.mayHaveMore(p, brokers):
-		return "working leader", decideTime
-	case y.records.damaged.Load(): // an offline replica may have what these have lost
-		exemption.LongWait.Use()
-		return awaitsOffline, longWait
-	case online >= max(2, y.mix.minISR) && !y.mix.losesRecords():
-		return "working leader", decideTime
-	default:
-		exemption.ShortWait.Use()
-		return awaitsOffline, minWait
+	longest, row := l.limits().Longest(l.outageOf(p, online))
+	if row == nil {
+		return want{what: workingLeader, within: decideTime}
 	}
-	return "", 0
+	if row.Use(); longest == judge.Endless {
+		return want{}
+	}
+	return want{what: awaitsOffline, within: longest}
 }
 
-// awaitsOffline is what a partition lacks while Baton may wait for an offline replica.
-const awaitsOffline = "working leader, with an offline replica that may have more records"
-
-// hasJustRegistered reports whether a replica may have more records whose broker has registered less than a minute ago, and accepts no
-// connections yet.
-func (y *yardstick) hasJustRegistered(p history.Partition, registered map[int32]history.Broker) bool {
-	return slices.ContainsFunc(p.Replicas, func(id int32) bool {
-		b, online := registered[id]
-		return online && time.Since(b.Since) < waits.UnmeasuredLogMS*time.Millisecond &&
-			y.brokers[id-1].firstConnection() > -decideTime && y.wasInSyncLately(p, id)
-	})
+// wantBesideLeader returns what a partition lacks whose leader knows its state.
+func (l *look) wantBesideLeader(p history.Partition) want {
+	for id, r := range l.brokers {
+		switch h := r.hosted[p.ID]; {
+		case id == p.State.Leader || !r.works || h.Failed:
+		case h.Leads && l.isTold(p, id):
+			return want{what: fmt.Sprintf("end of the leadership of broker %d", id), within: decideTime}
+		case slices.Contains(p.State.ISR, id) && slices.Contains(p.Replicas, id) && h.LeaderEpoch < p.State.LeaderEpoch:
+			return want{what: workingLeader, within: decideTime} // no write is acknowledged before this replica follows
+		}
+	}
+	i := slices.IndexFunc(p.Replicas, func(id int32) bool { return l.couldJoin(p, id) })
+	if i < 0 || exemption.NoProof.If(l.unprovable(p)) || exemption.LostRequest.If(l.asksFormerController(p.State.Leader)) {
+		return want{}
+	}
+	_, join := l.chosen.slack()
+	exemption.LostRequest.If(join > 0)
+	return want{what: fmt.Sprintf("in-sync replica %d", p.Replicas[i]), within: l.joinTime() + join}
 }
 
-// isBlank reports whether a broker has no acknowledged record in the partitions whose logs are compared, as if it had new disks.
-func (y *yardstick) isBlank(broker int32, brokers map[int32]replicas) bool {
-	answers := func(id int32) bool { return brokers[id].reaches }
-	return !slices.ContainsFunc(y.history.Partitions(), func(p history.Partition) bool {
-		last, acknowledged := y.records.newest(p.ID)
-		return acknowledged && p.State.Leader == history.NoLeader && slices.ContainsFunc(p.State.ISR, answers) && y.has(broker, p.ID, last)
-	})
+// asksFormerController reports whether a leader waits for the time-out of an ISR change, because that controller does not answer any more.
+func (w *world) asksFormerController(leader int32) bool {
+	asked := w.machine(leader).b.AskedController()
+	w.linksMu.Lock()
+	defer w.linksMu.Unlock()
+	return asked != "" && asked != w.activeHost && w.net.Apart(brokerHost(int(leader)), asked)
 }
 
 // isTold reports whether Kafka's controller would send a broker the state of a partition. One that takes over does not know former
@@ -342,76 +342,17 @@ func (y *yardstick) isTold(p history.Partition, broker int32) bool {
 	return slices.Contains(p.Replicas, broker) || y.synced[p.ID][broker].After(y.controlled)
 }
 
-// lacksReplica names an online replica that is not in the ISR.
-func (y *yardstick) lacksReplica(p history.Partition, brokers map[int32]replicas) string {
-	for _, id := range p.Replicas {
-		if r, ok := brokers[id]; ok && r.reaches && !r.failed[p.ID] && !slices.Contains(p.State.ISR, id) &&
-			!slices.Contains(p.Removing, id) && !y.isThrottled(p, id) {
-			return fmt.Sprintf("in-sync replica %d", id)
-		}
-	}
-	return ""
+// couldJoin reports whether an online replica is not in the ISR, although nothing but the controller holds it back.
+func (l *look) couldJoin(p history.Partition, broker int32) bool {
+	r, ok := l.brokers[broker]
+	h := r.hosted[p.ID]
+	isCopying := h.Copies && h.Follows && h.LeaderEpoch == p.State.LeaderEpoch
+	return ok && r.works && !h.Failed && !slices.Contains(p.State.ISR, broker) && !slices.Contains(p.Removing, broker) && !isCopying &&
+		!l.isThrottled(p, broker)
 }
 
 // isThrottled reports whether a throttle slows a replica, as it would under Kafka's controller. Package history checks that a job
 // throttles only its new replicas.
 func (y *yardstick) isThrottled(p history.Partition, broker int32) bool {
-	return y.jobs != nil && slices.Contains(p.Adding, broker) && y.brokers[broker-1].b.Throttle(p.ID) > 0
-}
-
-// stayed reports whether a broker has stayed online since it was in sync. While a Baton does not know that it has restarted, it may write an ISR
-// that names it. A broker that a write only removes from the ISR may have restarted long before, while there was no controller.
-func (y *yardstick) stayed(id partition.ID, broker int32, since time.Time) bool {
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	return since.Before(y.synced[id][broker].Add(-startsAfter)) && since.Before(y.named[id][broker])
-}
-
-// sawLongerLog reports whether the longest log is on a broker that is offline now, and was online after an in-sync replica had returned.
-func (y *yardstick) sawLongerLog(p history.Partition, registered map[int32]history.Broker) bool {
-	returned, online, seen := time.Now(), int64(0), int64(0)
-	for _, id := range p.State.ISR {
-		if b, ok := registered[id]; ok && b.Since.Before(returned) {
-			returned = b.Since
-		}
-	}
-	for _, id := range p.Replicas {
-		if int(id) > len(y.brokers) || y.brokers[id-1].paused.Load() {
-			continue
-		}
-		y.mu.Lock()
-		wasOnline := slices.ContainsFunc(y.offline[id], returned.Before)
-		y.mu.Unlock()
-		if _, ok := registered[id]; ok {
-			online = max(online, y.brokers[id-1].b.LogEnd(p.ID))
-		} else if wasOnline {
-			seen = max(seen, y.brokers[id-1].b.LogEnd(p.ID))
-		}
-	}
-	return seen > online
-}
-
-// mayHaveMore reports whether an offline replica may have records that the online ones lack.
-func (y *yardstick) mayHaveMore(p history.Partition, brokers map[int32]replicas) bool {
-	return slices.ContainsFunc(slices.Concat(p.Replicas, p.State.ISR), func(id int32) bool {
-		_, online := brokers[id]
-		return (!online || y.brokers[id-1].firstConnection() > 0) && y.wasInSyncLately(p, id)
-	})
-}
-
-// wasInSyncLately reports whether a replica is in the ISR, or may have been until just before the leader failed.
-func (y *yardstick) wasInSyncLately(p history.Partition, broker int32) bool {
-	y.mu.Lock()
-	defer y.mu.Unlock()
-	failed := time.Now() // the leader, or the first other in-sync replica
-	for _, id := range p.State.ISR {
-		for _, at := range y.offline[id] {
-			if at.After(p.State.Led) && at.Before(failed) {
-				failed = at
-			}
-		}
-	}
-	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
-	isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+sessionTime+allowance }
-	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(y.offline[broker], isLate)
+	return slices.Contains(p.Adding, broker) && y.machine(broker).b.Throttle(p.ID) > 0
 }

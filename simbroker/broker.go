@@ -47,6 +47,8 @@ type Options struct {
 
 	// Costs are the times that each LeaderAndIsr takes: none.
 	Costs Costs
+	// LeaderAndISRDelay returns how long the next LeaderAndIsr takes in addition, whatever its size; nil: no time. It must not block.
+	LeaderAndISRDelay func() time.Duration
 	// FirstLeaderAndISR returns how long the broker needs for the first LeaderAndIsr after a start; nil: no time. It must not block.
 	FirstLeaderAndISR func() time.Duration
 	// FirstConnection returns how long after a start it accepts no connections; nil: no time. A real broker registers first, and then
@@ -78,6 +80,10 @@ type Options struct {
 	Leading      func(id partition.ID, epoch int32, has func(Record) bool)
 	// OutOfSequence is called when the leader of a leader epoch rejects a batch for its sequence number. It must not block.
 	OutOfSequence func(id partition.ID, epoch int32)
+	// Changed is called with each new condition of the broker. Delayed is called when it begins a LeaderAndIsr that takes time because of
+	// Costs or LeaderAndISRDelay. Neither hook may block.
+	Changed func(Condition)
+	Delayed func(takes time.Duration)
 
 	Logf func(format string, args ...any)
 }
@@ -210,6 +216,7 @@ func (b *Broker) Stop(ctx context.Context) (clean bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	p.note(func(c *Condition) { c.Stopping = true })
 	clean = p.controlledShutdown(ctx)
 	p.flushAll()
 	p.closeZooKeeper()
@@ -253,6 +260,7 @@ func (b *Broker) Pause() error {
 	p, err := b.running()
 	if err == nil {
 		p.gate.Close()
+		p.note(func(c *Condition) { c.Paused = true })
 	}
 	return err
 }
@@ -262,6 +270,7 @@ func (b *Broker) Resume() error {
 	p, err := b.running()
 	if err == nil {
 		p.gate.Open()
+		p.note(func(c *Condition) { c.Paused = false })
 	}
 	return err
 }

@@ -46,6 +46,7 @@ func (p *process) workOnControl() {
 			if p.sleep(takes) {
 				p.post(func() {
 					q.finish()
+					p.note(func(c *Condition) { c.OpensLogs = false })
 					p.workOnControl()
 				})
 			}
@@ -65,7 +66,15 @@ func (p *process) beginControl(req kmsg.Request) time.Duration {
 		first = max(0, p.opts.FirstLeaderAndISR())
 	}
 	q.begun, q.loading = true, first > 0
-	return first + p.costOf(states)
+	p.note(func(c *Condition) { c.OpensLogs = first > 0 })
+	takes := p.costOf(states)
+	if p.opts.LeaderAndISRDelay != nil {
+		takes += p.opts.LeaderAndISRDelay()
+	}
+	if takes > 0 && p.opts.Delayed != nil {
+		p.opts.Delayed(takes)
+	}
+	return first + takes
 }
 
 func (q *controlQueue) finish() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"baton/wire"
@@ -41,6 +42,8 @@ type controllerChannel struct {
 	link
 	calls    chan controllerCall
 	versions map[int16]kmsg.ApiVersionsResponseApiKey // that the controller of the link supports
+	addr     atomic.Pointer[string]                   // of that controller
+	busy     atomic.Bool                              // a request waits for its answer
 }
 
 func newControllerChannel(p *process) *controllerChannel {
@@ -67,6 +70,8 @@ func (c *controllerChannel) run() {
 
 // deliver returns false when the process has ended.
 func (c *controllerChannel) deliver(call controllerCall) bool {
+	c.busy.Store(true)
+	defer c.busy.Store(false)
 	for {
 		if c.conn == nil && !c.find() {
 			return false
@@ -107,6 +112,14 @@ func (c *controllerChannel) find() bool {
 	}
 }
 
+// AskedController returns the host of the controller whose answer to AlterPartition the broker waits for, "" if it waits for none.
+func (b *Broker) AskedController() (host string) {
+	if p, err := b.running(); err == nil && p.alters.busy.Load() && p.alters.addr.Load() != nil {
+		host, _ = hostPort(*p.alters.addr.Load())
+	}
+	return host
+}
+
 // controllerAddr returns the controller's address on the inter-broker listener, "" if it is unknown.
 func (p *process) controllerAddr() string {
 	return p.cache.address(p.cache.controller, p.opts.InterBroker)
@@ -114,6 +127,7 @@ func (p *process) controllerAddr() string {
 
 // connect first sends ApiVersions v4, and v3 if the controller does not support v4 [observed 3.9.1].
 func (c *controllerChannel) connect(addr string) (err error) {
+	c.addr.Store(&addr)
 	if c.conn, err = c.p.dial(addr); err != nil {
 		return err
 	}

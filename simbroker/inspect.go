@@ -60,22 +60,22 @@ func (b *Broker) HasWorkingLog(id partition.ID) bool {
 	})
 }
 
-// Leads returns the partitions that the broker leads, with the leader epochs, and those whose log is in a failed directory. ok is false if it
-// is not running.
-func (b *Broker) Leads() (epochs map[partition.ID]int32, failed map[partition.ID]bool, ok bool) {
-	type result struct {
-		epochs map[partition.ID]int32
-		failed map[partition.ID]bool
-	}
-	got, ok := inspect(b, func(p *process) result {
-		epochs, failed := map[partition.ID]int32{}, map[partition.ID]bool{}
+// Hosted is the state of one replica.
+type Hosted struct {
+	LeaderEpoch    int32
+	Leads, Follows bool
+	Copies         bool // it lacks old records that it has to copy; see Options.LogSize
+	Failed         bool // its log is in a failed directory
+}
+
+// Replicas returns the replicas that the broker has been sent, and those whose log is in a failed directory. ok is false if it is not
+// running.
+func (b *Broker) Replicas() (all map[partition.ID]Hosted, ok bool) {
+	return inspect(b, func(p *process) map[partition.ID]Hosted {
+		all := make(map[partition.ID]Hosted, len(p.parts))
 		for id, r := range p.parts {
-			if r.role == leading {
-				epochs[id] = r.leaderEpoch
-			}
-			if r.offline {
-				failed[id] = true // its log would have to be in the failed directory
-			}
+			all[id] = Hosted{LeaderEpoch: r.leaderEpoch, Leads: r.role == leading, Follows: r.role == following,
+				Copies: r.log != nil && r.log.missing > 0, Failed: r.offline} // its log would have to be in the failed directory
 		}
 		for _, dir := range p.opts.Disk.dirs {
 			if !dir.failed {
@@ -83,11 +83,31 @@ func (b *Broker) Leads() (epochs map[partition.ID]int32, failed map[partition.ID
 			}
 			for id := range dir.logs {
 				if _, used := p.opts.Disk.find(id); used.failed {
-					failed[id] = true
+					h := all[id]
+					h.Failed = true
+					all[id] = h
 				}
 			}
 		}
-		return result{epochs, failed}
+		return all
 	})
-	return got.epochs, got.failed, ok
+}
+
+// Leads returns the partitions that the broker leads, with the leader epochs, and those whose log is in a failed directory. ok is false if it
+// is not running.
+func (b *Broker) Leads() (epochs map[partition.ID]int32, failed map[partition.ID]bool, ok bool) {
+	all, ok := b.Replicas()
+	if !ok {
+		return nil, nil, false
+	}
+	epochs, failed = map[partition.ID]int32{}, map[partition.ID]bool{}
+	for id, h := range all {
+		if h.Leads {
+			epochs[id] = h.LeaderEpoch
+		}
+		if h.Failed {
+			failed[id] = true
+		}
+	}
+	return epochs, failed, true
 }

@@ -19,12 +19,13 @@ type process struct {
 	// kafka is the release of the broker, and ibp its inter-broker protocol.
 	kafka, ibp release
 
-	gate   Gate
-	stalls stalls
-	ctx    context.Context // ends with the process
-	end    context.CancelFunc
-	wg     sync.WaitGroup
-	halt   func() // ends the process from within its loop
+	gate       Gate
+	stalls     stalls
+	conditions conditions
+	ctx        context.Context // ends with the process
+	end        context.CancelFunc
+	wg         sync.WaitGroup
+	halt       func() // ends the process from within its loop
 
 	tasks    chan func()
 	zk       *session
@@ -76,6 +77,7 @@ func (p *process) start(ctx context.Context) error {
 	if err := p.checkRelease(); err != nil {
 		return err
 	}
+	p.note(func(c *Condition) { c.Runs = true })
 	p.spawn(p.loop)
 	if err := p.openSecurity(); err != nil {
 		return err
@@ -93,6 +95,7 @@ func (p *process) start(ctx context.Context) error {
 	if err := p.join(ctx); err != nil {
 		return err
 	}
+	p.note(func(c *Condition) { c.Joined = true })
 	accept()
 	return nil
 }
@@ -176,6 +179,7 @@ func (p *process) sleep(d time.Duration) bool { return sleep.For(p.ctx, d) }
 
 // kill ends the process and waits for its goroutines.
 func (p *process) kill() {
+	p.note(func(c *Condition) { *c = Condition{} })
 	p.end()
 	p.abandonZooKeeper()
 	p.wg.Wait()

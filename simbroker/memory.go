@@ -32,6 +32,7 @@ type Memory struct {
 	seed      uint64
 	maxDelay  time.Duration        // the maximum delay of a write, 0: no delays
 	dialled   map[[2]string]uint64 // number of connections so far from a host to an address
+	changed   func()
 }
 
 type pair struct{ a, b string }
@@ -58,6 +59,15 @@ func (m *Memory) Delay(seed uint64, most time.Duration) {
 	m.seed, m.maxDelay = seed, most
 }
 
+// OnChange has a function called after each call that changes which hosts reach each other. Set it before the first one.
+func (m *Memory) OnChange(changed func()) { m.changed = changed }
+
+func (m *Memory) noteChange() {
+	if m.changed != nil {
+		m.changed()
+	}
+}
+
 // Host returns the network of one host.
 func (m *Memory) Host(name string) Network { return memHost{m, name} }
 
@@ -74,6 +84,7 @@ func (m *Memory) Cut(a, b string) {
 
 // Refuse refuses new connections from one host to another until Heal. Those that exist continue.
 func (m *Memory) Refuse(from, to string) {
+	defer m.noteChange()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.refusing[[2]string{from, to}] = true
@@ -91,6 +102,7 @@ func (m *Memory) End(ended, other string) {
 
 // separate refuses new connections between two hosts until Heal, and returns both ends of the open ones.
 func (m *Memory) separate(a, b string) (open []*memConn) {
+	defer m.noteChange()
 	p := pairOf(a, b)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -105,6 +117,7 @@ func (m *Memory) separate(a, b string) (open []*memConn) {
 
 // Freeze blocks all data between two hosts until Heal.
 func (m *Memory) Freeze(a, b string) {
+	defer m.noteChange()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.frozen[pairOf(a, b)] == nil {
@@ -114,6 +127,7 @@ func (m *Memory) Freeze(a, b string) {
 
 // Heal undoes Cut, End, Refuse and Freeze.
 func (m *Memory) Heal(a, b string) {
+	defer m.noteChange()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := pairOf(a, b)

@@ -123,6 +123,7 @@ func (p *process) accept(ln net.Listener, listener string) {
 	if first := p.opts.FirstConnection; first != nil && !p.sleep(first()) {
 		return
 	}
+	p.note(func(c *Condition) { c.Accepts = true })
 	for {
 		c, err := ln.Accept()
 		if err != nil {

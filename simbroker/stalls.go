@@ -41,6 +41,7 @@ func (b *Broker) SetStall(s Stall) error {
 	p.stalls.writeTakes.Store(int64(s.WriteTakes))
 	p.stalls.disk.set(s.Disk)
 	p.stalls.handlers.set(s.Handlers)
+	p.note(func(c *Condition) { c.Stalled = s != Stall{} })
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"baton/internal/testkit/judge"
 	"baton/jute"
 	"baton/partition"
 	"baton/zkserver"
@@ -101,15 +102,17 @@ const (
 type History struct {
 	// OnEvent is called for each Event. Set it before the first transaction. It must not block.
 	OnEvent func(Event)
+	// Record says what has happened to the brokers. It may be nil. Set it before the first transaction.
+	Record *judge.Record
 	// Crashed reports whether the process of a broker has ended, and the next one has not registered yet. It is not in sync then, although
-	// the ISR may still have it. It may be nil.
+	// the ISR may still have it. Crashed, Apart and Stalled are for worlds without a Record, and may be nil.
 	Crashed func(broker int32) bool
 	// OnState is called for each state that is written while a Baton is active. Set it before the first transaction. It must not call
 	// methods of History.
 	OnState func(partition.ID, State)
-	// Apart reports whether a controller cannot send requests to a broker. Set it before the first transaction.
+	// Apart reports whether a controller cannot send requests to a broker.
 	Apart func(controller, broker int32) bool
-	// Stalled reports whether a broker answers no request that changes a state. It may be nil.
+	// Stalled reports whether a broker answers no request that changes a state.
 	Stalled func(broker int32) bool
 	// Refused reports whether the host of a Baton has refused connections of another one. Set it before the first transaction.
 	Refused func(baton int32) bool
@@ -426,7 +429,7 @@ func (h *History) Violations() []string {
 }
 
 func (h *History) violate(x *zkserver.Txn, format string, args ...any) {
-	if len(h.violations) < 20 {
+	if len(h.violations) < 20 && !h.restoring {
 		h.violations = append(h.violations, fmt.Sprintf("zxid %d: ", x.Zxid)+fmt.Sprintf(format, args...))
 	}
 }

@@ -81,7 +81,7 @@ type jobs struct {
 	replaced  map[partition.ID][]replacedState
 	targets   map[partition.ID][][]int32 // those that jobs may have written
 	inherited map[partition.ID]*JobStep  // the steps of replaced jobs, while their reassignments run
-	offlineAt map[partition.ID]time.Time // when partitions were last without a leader
+	offlineAt map[partition.ID]time.Time // when partitions were last without a leader that could answer
 	throttles throttles
 }
 
@@ -260,12 +260,11 @@ func (h *History) stepOf(id partition.ID) *JobStep {
 // cancellationLeaves reports whether a cancellation may leave a reassignment alone, because no leader could answer Baton.
 func (h *History) cancellationLeaves(id partition.ID) bool {
 	leader := h.states[id].Leader
-	silent := leader == NoLeader || h.Apart != nil && h.Apart(h.role.Holder, leader) || h.Stalled != nil && h.Stalled(leader) ||
-		h.Crashed != nil && h.Crashed(leader)
+	silent := leader == NoLeader || !h.couldAnswer(leader)
 	return exemption.OfflineStepStays.If(silent || h.jobs.offlineAt[id].After(h.jobs.job.running))
 }
 
-// WasOffline reports whether a partition has had no leader at some time, and has got one again.
+// WasOffline reports whether a partition has had no leader at some time, or none that could answer when its replicas changed.
 func (h *History) WasOffline(id partition.ID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -278,6 +277,9 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	if was == nil || slices.Equal(was, now) && slices.Equal(m.removing, moved.removing) && m.runs() == moved.runs() {
 		return
 	}
+	if !h.couldAnswer(h.states[id].Leader) {
+		h.jobs.offlineAt[id] = time.Now()
+	}
 	target := without(now, m.removing)
 	asked := func(t []int32) bool { return slices.Equal(t, target) || t == nil && moved.runs() }
 	if slices.ContainsFunc(h.jobs.requested[id], asked) {
@@ -286,7 +288,9 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	s := h.stepOf(id)
 	c := jobrules.Change{From: jobrules.Assignment{Replicas: was, Adding: moved.adding, Removing: moved.removing},
 		To: jobrules.Assignment{Replicas: now, Adding: m.adding, Removing: m.removing}}
+	who := ""
 	if old := h.jobs.inherited[id]; old != nil {
+		who = ", which a repair has taken over"
 		if s != nil {
 			c.Step = jobrules.Step{Before: s.Before, After: s.After}
 		}
@@ -313,7 +317,7 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	case s == nil || j.Ended() && !moved.runs():
 		h.violate(x, "%v: the replicas have changed from %v to %v, and no job that runs has a step for it", id, was, now)
 	case !h.fitsRecentState(id, c):
-		h.violate(x, "%v: %v", id, c.Check(ruleState(h.states[id])))
+		h.violate(x, "%v%s: %v", id, who, c.Check(ruleState(h.states[id])))
 	case !moved.runs() && (!c.Covers(was) || slices.Equal(was, s.After)):
 		h.violate(x, "%v: the job has changed the replicas %v, which are not those before its step, %v", id, was, s.Before)
 	case !moved.runs():
@@ -333,10 +337,10 @@ func ruleState(s State) jobrules.State {
 // fitsRecentState reports whether a change is right in a partition's state, or in an earlier one on which it may have been decided.
 func (h *History) fitsRecentState(id partition.ID, c jobrules.Change) bool {
 	running := ruleState(h.states[id])
-	if h.Crashed != nil {
-		running.ISR = slices.DeleteFunc(slices.Clone(running.ISR), h.Crashed)
+	if h.Record != nil || h.Crashed != nil {
+		running.ISR = slices.DeleteFunc(slices.Clone(running.ISR), h.hasCrashed)
 		_, registered := h.brokers[h.states[id].Leader] // the state names a stopped leader while all that could follow it are suspected
-		running.HasLeader = registered && !h.Crashed(h.states[id].Leader)
+		running.HasLeader = registered && !h.hasCrashed(h.states[id].Leader)
 	}
 	return c.Check(ruleState(h.states[id])) == nil || c.Check(running) == nil ||
 		slices.ContainsFunc(h.jobs.replaced[id], func(s replacedState) bool { return time.Since(s.at) < decisionAge && c.Check(s.State) == nil })

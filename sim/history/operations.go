@@ -136,7 +136,7 @@ func (h *History) assign(x *zkserver.Txn, c *zkserver.Change, topic string, remo
 func (h *History) deletePartitions(topic string) {
 	d := deletion{h.role.Epoch, map[int32]int64{}}
 	for id, b := range h.brokers {
-		if h.Apart == nil || !h.Apart(h.role.Holder, id) {
+		if !h.isCutOff(id) {
 			d.brokers[id] = b.Epoch
 		}
 	}

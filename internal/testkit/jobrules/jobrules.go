@@ -1,7 +1,8 @@
 // Package jobrules has the invariants of jobs that both simulations check. It shares no code with the product.
 //
 //  1. A job adds one replica at a time, and ends that change without a surplus. It leaves as many in-sync replicas as the better one of
-//     the assignments before and after the change has, up to the approved replication factor (Change.Check).
+//     the assignments before and after the change has, up to the approved replication factor. No in-sync replica leaves while the
+//     partition would have fewer than its factor (Change.Check).
 //  2. `job cancel` ends the job, whatever stays dead (Watch.Check).
 //  3. A job that cannot advance says so, and shows no time left (Watch.Check).
 //
@@ -72,6 +73,8 @@ func (c Change) Check(s State) error {
 		fault = "leaves a surplus replica"
 	case kept < possible:
 		fault = fmt.Sprintf("keeps %d in-sync replicas, and could keep %d", kept, possible)
+	case inSync(c.To.Replicas) < min(inSync(c.From.Replicas), len(target)):
+		fault = fmt.Sprintf("removes an in-sync replica, although only %d of %d stay", inSync(c.To.Replicas), len(target))
 	case !s.HasLeader && len(without(c.From.Replicas, c.To.Replicas)) > 0:
 		fault = "removes a replica of an offline partition"
 	case len(target) == len(c.Before) && len(without(target, c.Before)) == 0 && !slices.Equal(target, c.Before) &&

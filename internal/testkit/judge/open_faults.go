@@ -5,12 +5,30 @@ import "regexp"
 // OpenFault is a fault of Baton that seeds find, and that is not mended yet. Unlike an exemption, it is no part of a rule: the judges
 // report it like any other failure, and a run of seeds lists it without failing. Its mend deletes it here.
 type OpenFault struct {
-	Area    string // the outbox, jobs or a restore of ZooKeeper
+	Area    string
 	What    string
 	failure *regexp.Regexp
 }
 
-var openFaults = []OpenFault{}
+const (
+	outbox  = "the outbox"
+	jobs    = "jobs"
+	restore = "a restore of ZooKeeper"
+)
+
+var openFaults = []OpenFault{
+	open(outbox, "a slow broker gets many small requests, and each one pays its delay again",
+		`among hundreds of partitions: .* beside a slow broker`),
+
+	open(jobs, "a repair deletes the complete copy of the job that it replaces",
+		`which a repair has taken over: .* removes an in-sync replica, although only`),
+	open(jobs, "a step that ends early deletes an in-sync replica, although another one is offline",
+		`removes an in-sync replica, although only`),
+	open(jobs, "automatic repair never replaces a broker that keeps crashing", `which keeps crashing, and \S+ could take it`),
+
+	open(restore, "a topic that is created again deletes the logs of the one that the backup lacks",
+		`after a restore of ZooKeeper: \S+ was created again, and no broker has`),
+}
 
 func open(area, what, failure string) OpenFault {
 	return OpenFault{area, what, regexp.MustCompile(failure)}

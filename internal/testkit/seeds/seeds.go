@@ -23,10 +23,11 @@ type Family struct {
 	// Again returns the command that repeats a seed.
 	Again func(seed uint64) string
 
-	First uint64
-	Asked int           // the number of seeds on the command line; 0 if there is none
-	Usual int           // the number in the running tier
-	Time  time.Duration // what it gets in a search for new failures
+	First  uint64
+	Asked  int           // the number of seeds on the command line; 0 if there is none
+	Usual  int           // the number in the running tier
+	Chosen []uint64      // these run instead of Usual seeds from First
+	Time   time.Duration // what it gets in a search for new failures
 
 	// OneThread: runs are easier to repeat with one thread, so other processes of the test run them. These also get Args.
 	OneThread bool
@@ -59,6 +60,14 @@ func Search(t *testing.T, f Family) *Summary {
 		return sum
 	}
 	left := budget{next: f.First, seeds: f.number(t)}
+	if left.seeds == 0 && !tier.Soaking() {
+		began := time.Now()
+		for _, seed := range f.Chosen {
+			sum.add(f.run(seed, false))
+		}
+		sum.report(t, time.Since(began))
+		return sum
+	}
 	if left.seeds == 0 {
 		searching.Lock()
 		defer searching.Unlock()
@@ -102,7 +111,7 @@ func (f Family) run(seed uint64, alone bool) Outcome {
 	return o
 }
 
-// number returns how many seeds run, or 0 if the family gets its time.
+// number returns how many seeds run, or 0 if the family gets its time or has chosen seeds.
 func (f Family) number(t *testing.T) int {
 	text := os.Getenv("BATON_SIM_SEEDS")
 	switch {

@@ -1,0 +1,208 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/go-zookeeper/zk"
+
+	"baton/internal/testkit/tier"
+	"baton/partition"
+	"baton/sim/history"
+	"baton/simbroker"
+)
+
+// In these seeds, an operator copies ZooKeeper's tree, and puts that copy back some events later. Running brokers would refuse such a
+// ZooKeeper, so all processes restart for it. The brokers' logs are intact, and so no acknowledged record may be lost.
+
+const (
+	// laterTopic may be created after the backup. Its application creates it again after the restore.
+	laterTopic = "later"
+
+	seenLostTopic = "topic that the backup lacks"
+	seenOldList   = "assignment that the backup has otherwise"
+)
+
+func TestRestoreSeeds(t *testing.T) {
+	family{runRestore, tier.Pick(4, 40, 200), 7}.search(t).Expect(t, 40, seenLostTopic, seenOldList)
+}
+
+// restored is a cluster whose ZooKeeper goes back in time.
+type restored struct {
+	*combined
+	later []int32 // the replicas of laterTopic, nil before its creation
+}
+
+// tree is the content of persistent znodes, by their paths.
+type tree map[string][]byte
+
+func runRestore(cfg Config) Result {
+	c := &restored{combined: withSteadyWriters(cfg, 51, 4)}
+	c.addRing(topicName, partitions)
+	return c.play(c.schedule)
+}
+
+func (c *restored) schedule(ctx context.Context) error {
+	all := events{{3, c.bounce}, {1, c.drain}, {1, c.replaceBaton}, {1, c.command}, {1, c.moveReplica}, {1, c.createLater}}
+	c.happen(ctx, all, c.rng.IntN(3))
+	backup, err := c.readTree(ctx)
+	if err != nil {
+		return err
+	}
+	c.trace.add("step: ZooKeeper's tree is copied")
+	before := c.history.Partitions()
+	c.happen(ctx, all, 1+c.rng.IntN(5))
+	if err := c.end(ctx); err != nil {
+		return err
+	}
+	for _, was := range before {
+		if is, _ := c.history.Partition(was.ID); !slices.Equal(was.Replicas, is.Replicas) {
+			c.count(seenOldList, 1)
+		}
+	}
+	c.nameFailures("after a restore of ZooKeeper")
+	if err := c.restore(ctx, backup); err != nil {
+		return err
+	}
+	if c.later != nil && c.history.Topic(laterTopic) == 0 {
+		c.recreateLater(ctx)
+	}
+	return c.end(ctx)
+}
+
+// moveReplica replaces one replica with Kafka's tool.
+func (c *restored) moveReplica(ctx context.Context, r *rand.Rand) {
+	p, _ := c.history.Partition(partition.ID{Topic: topicName, Number: r.Int32N(partitions)})
+	others := slices.DeleteFunc(c.running(nil), func(m *machine) bool { return slices.Contains(p.Replicas, m.id) })
+	if len(others) > 0 && len(p.Adding) == 0 {
+		target := slices.Clone(p.Replicas)
+		target[r.IntN(len(target))] = oneOf(r, others...).id
+		c.reassign(ctx, p, target)
+	}
+}
+
+// createLater creates a topic, and writes a record to it.
+func (c *restored) createLater(ctx context.Context, r *rand.Rand) {
+	if c.later != nil {
+		return
+	}
+	c.later = c.lists(r, 1, 3)[0]
+	c.create(ctx, laterTopic, [][]int32{c.later})
+	writing, stop := context.WithTimeout(ctx, 3*writeEvery)
+	defer stop()
+	c.keepWriting(writing, partition.ID{Topic: laterTopic}, acksAll)
+}
+
+// recreateLater is an application that misses its topic. Only the topic's deletion may then delete the old records.
+func (c *restored) recreateLater(ctx context.Context) {
+	id := partition.ID{Topic: laterTopic}
+	old := c.records.forget(id)
+	c.count(seenLostTopic, 1)
+	c.create(ctx, laterTopic, [][]int32{c.later})
+	time.Sleep(reaction)
+	for _, r := range old {
+		if !slices.ContainsFunc(c.later, func(b int32) bool { return c.has(b, id, r) }) {
+			c.violate("%v was created again, and no broker has its acknowledged record %d any more", id, r.Offset)
+			break
+		}
+	}
+	c.delete(ctx, laterTopic)
+	time.Sleep(reaction)
+}
+
+// forget returns the records of a partition, which no leader has to have any more.
+func (r *records) forget(id partition.ID) []simbroker.Record {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	defer delete(r.all, id)
+	delete(r.last, id)
+	return r.all[id]
+}
+
+// restore ends all processes, puts a backup back, and starts them again.
+func (c *restored) restore(ctx context.Context, backup tree) error {
+	for _, m := range c.brokers {
+		c.crash(m, noLoss)
+	}
+	for _, b := range c.batons {
+		c.killBaton(b)
+	}
+	for (len(c.history.Brokers()) > 0 || c.history.Role().Holder != history.NoLeader) && ctx.Err() == nil {
+		time.Sleep(time.Second)
+	}
+	time.Sleep(sessionTime)
+	c.trace.add("step: the copy of ZooKeeper's tree is put back")
+	c.history.Restoring(true)
+	err := c.writeTree(ctx, backup)
+	c.history.Restoring(false)
+	c.requested.deleted = map[string]int64{}
+	for _, b := range c.batons {
+		c.restartBaton(b)
+	}
+	for _, i := range c.rng.Perm(len(c.brokers)) {
+		c.restart(ctx, c.brokers[i])
+		time.Sleep(upTo(c.rng, 3*time.Second))
+	}
+	time.Sleep(reaction)
+	return err
+}
+
+func (w *world) readTree(ctx context.Context) (tree, error) {
+	conn, err := w.connectZooKeeper(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	all := tree{}
+	for queue := []string{"/"}; len(queue) > 0; queue = queue[1:] {
+		data, stat, err := conn.Get(queue[0])
+		children, _, listErr := conn.Children(queue[0])
+		switch err = errors.Join(err, listErr); {
+		case errors.Is(err, zk.ErrNoNode):
+		case err != nil:
+			return nil, fmt.Errorf("copying %s: %w", queue[0], err)
+		case stat.EphemeralOwner == 0 && queue[0] != "/zookeeper":
+			all[queue[0]] = data
+			for _, name := range children {
+				queue = append(queue, path.Join(queue[0], name))
+			}
+		}
+	}
+	return all, nil
+}
+
+// writeTree changes the tree into a copy, as tools do that copy znodes.
+func (w *world) writeTree(ctx context.Context, backup tree) error {
+	now, err := w.readTree(ctx)
+	if err != nil {
+		return err
+	}
+	conn, err := w.connectZooKeeper(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = conn.Set("/controller_epoch", backup["/controller_epoch"], -1) // first, because the history dates each change by it
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(now))) {
+		if _, stays := backup[name]; !stays && err == nil {
+			err = conn.Delete(name, -1)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(backup)) {
+		switch data, exists := now[name]; {
+		case err != nil:
+		case !exists:
+			_, err = conn.Create(name, backup[name], 0, zk.WorldACL(zk.PermAll))
+		case !slices.Equal(data, backup[name]):
+			_, err = conn.Set(name, backup[name], -1)
+		}
+	}
+	return err
+}
