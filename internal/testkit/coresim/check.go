@@ -124,11 +124,16 @@ func (s *sim) opens(r planner.Request, id partition.ID, told partition.State) bo
 	})
 }
 
-// repeatsRemovedState reports whether an UpdateMetadata has the last state of a znode that was removed by hand. Its version is -1 until
-// it is written again. Brokers use the version only in LeaderAndIsr.
+// repeatsRemovedState reports whether a request has the last state of a znode that was removed by hand. Its version is -1 until it is
+// written again. Brokers use the version only in a LeaderAndIsr that names a leader.
 func (s *sim) repeatsRemovedState(r planner.Request, id partition.ID, told partition.State) bool {
-	return r.Kind == planner.UpdateMetadata && told.PartitionEpoch == -1 &&
-		slices.ContainsFunc(s.zk.graves[id], func(n *stateNode) bool { return n != nil && n.state.SameContent(told.LeaderAndISR) })
+	opens := r.Kind == planner.LeaderAndISR && told.Leader == isr.NoLeader
+	return (r.Kind != planner.LeaderAndISR || opens) && told.PartitionEpoch == -1 && slices.ContainsFunc(s.zk.graves[id], func(n *stateNode) bool {
+		if n != nil && opens {
+			told.Leader = n.state.Leader
+		}
+		return n != nil && n.state.SameContent(told.LeaderAndISR)
+	})
 }
 
 // checkRemoval: a log is only deleted where its partition has no replica any more, or where

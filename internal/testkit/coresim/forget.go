@@ -107,12 +107,18 @@ func (z *zookeeper) saveForgotten(w planner.SaveForgotten) {
 	}
 }
 
+// returnedSince stands for the controller epoch of a log whose broker has been online in between. As after a failover, no Baton knows
+// which topic it belongs to.
+const returnedSince = -1
+
 // begin notes that a broker is forgotten in a controller epoch. was is what is left of its last record.
 func (f *forgetting) begin(was, is planner.ForgottenBroker, controllerEpoch int32) {
 	kept := map[partition.ID]int32{}
 	for _, l := range was.Logs {
 		if slices.ContainsFunc(is.Logs, func(o planner.HostedLog) bool { return o.Partition == l.Partition && o.Of == l.Of }) {
-			kept[l.Partition] = f.recordedUnder(is.ID, l.Partition)
+			if kept[l.Partition] = f.recordedUnder(is.ID, l.Partition); was.Returned {
+				kept[l.Partition] = returnedSince
+			}
 		}
 	}
 	f.under[is.ID], f.inherited[is.ID] = controllerEpoch, kept
@@ -193,13 +199,19 @@ func (p *process) rejectsTopic(id partition.ID) bool {
 	case s.p.settings.TopicIDs:
 		s.mark("obsolete-log-rejected")
 		return true
-	case s.forgetting.recordedUnder(p.b.id, id) == s.zk.epoch:
+	case s.forgetting.recordedUnder(p.b.id, id) == s.zk.epoch && !s.beganInSync(p.b.id, id):
 		s.failf("broker %d uses its log of an earlier topic for %v", p.b.id, id)
 	default:
 		exemption.OldLogUsed.Use()
 		l.obsolete, l.czxid = false, t.czxid
 	}
 	return false
+}
+
+// beganInSync reports whether another controller has created a partition with a broker in its ISR, and so may have sent it to that broker.
+func (s *sim) beganInSync(broker int32, id partition.ID) bool {
+	n := s.zk.states[id]
+	return n != nil && n.history[0].ISR.Has(broker) && int32(n.history[0].ControllerEpoch) != s.zk.epoch
 }
 
 // checkForgotten: at the end all brokers have returned, and nothing is left of their absence.

@@ -87,14 +87,15 @@ func (s *sim) isJoining(broker int32, id partition.ID) bool {
 }
 
 // mayRefuse reports whether an operator has to choose a partition's leader: all in-sync replicas lack records, and so many logs are empty
-// or damaged that a record may be on none of the others.
+// or damaged that a record may be on none of the others. After an unclean election, a leader also commits records that no producer waits
+// for any more.
 func (s *sim) mayRefuse(id partition.ID) bool {
 	n := s.zk.states[id]
 	doubtful := isr.Set(s.zk.replicas(id)).Filter(func(b int32) bool {
 		return b < firstBaton && (s.lost[bounce{id, b}] || s.broker(b).logs[id] == nil || len(s.broker(b).logs[id].recs) == 0)
 	})
 	return max(len(doubtful), 1) >= int(s.p.settings.MinISR) && n != nil && n.state.Leader == isr.NoLeader && n.state.LostRecords &&
-		(s.excuses.used[id] || !n.state.ISR.Any(func(member int32) bool { return s.hasAll(member, id) }))
+		(s.excuses.used[id] || s.excuses.replaced[id] > 0 || !n.state.ISR.Any(func(member int32) bool { return s.hasAll(member, id) }))
 }
 
 // hasAll reports whether a replica has every acknowledged record.

@@ -112,16 +112,17 @@ func (b *baton) kickISR() {
 	})
 }
 
-// freeStuck restarts brokers that lead with a version somebody has written over: they
-// fail to write until the next leader epoch, as real ones do.
+// freeStuck restarts the brokers that lead with a version which an operator has written over. Until the next leader epoch, an old one fails
+// to write the ISR, and none learns of other replicas. The newer version hides from each controller that this epoch is due.
 func (s *sim) freeStuck() {
 	for _, b := range s.brokers {
-		if !b.old || b.proc == nil {
+		if b.proc == nil {
 			continue
 		}
 		for _, id := range ordered.KeysFunc(b.proc.parts, partition.Compare) {
 			h, n := b.proc.parts[id], s.zk.states[id]
-			if h.leading && n != nil && n.state.LeaderEpoch == h.epoch && n.version != int32(h.version) {
+			if h.leading && n != nil && n.state.LeaderEpoch == h.epoch && n.version != int32(h.version) &&
+				(b.old || !isr.Set(s.zk.replicas(id)).SubsetOf(h.replicas)) {
 				b.stop(true)
 				b.boot()
 				break

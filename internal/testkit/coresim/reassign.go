@@ -215,7 +215,7 @@ func (s *sim) rivalReassigns(f epoch.Fence) {
 func (s *sim) checkEnd(b *baton, w planner.SetTopic) {
 	t := s.zk.topics[w.Name]
 	im := b.mach.View().Image
-	if t == nil || t.version != w.Version {
+	if t == nil || t.version != w.Version || int32(b.fence.Epoch) != s.zk.epoch {
 		return // it will not be applied
 	}
 	for i, p := range w.Partitions[:min(len(w.Partitions), len(t.parts))] { // others are new

@@ -14,8 +14,8 @@ var (
 			"Kafka's controller.",
 		"That broker has not learned of the election.")
 	UnrecordedReturn = leftovers.row("return-not-recorded", Price,
-		"If the controller has changed since `forget-broker`, the returned broker may have to copy a replica again that is not in "+
-			"sync yet.",
+		"If the controller has changed since `forget-broker`, or the broker was forgotten twice, the returned broker may have to copy a "+
+			"replica again that is not in sync yet.",
 		"Its log may belong to an earlier topic of that name, and the leader has all records.")
 	NeverInSync = leftovers.row("broker-never-in-sync", Defect,
 		"After a failover, the deletion of a topic does not wait for an offline broker that has never been in its ISR. Its logs then "+

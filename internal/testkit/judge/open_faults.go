@@ -24,6 +24,8 @@ var openFaults = []OpenFault{
 		`which a repair has taken over: .* removes an in-sync replica, although only`),
 	open(jobs, "a step that ends early deletes an in-sync replica, although another one is offline",
 		`removes an in-sync replica, although only`),
+	open(jobs, "a cancellation gives up a step whose leader does not answer, and the move is carried out later",
+		`the job has ended, and its step of \S+ runs`),
 	open(jobs, "automatic repair never replaces a broker that keeps crashing", `which keeps crashing, and \S+ could take it`),
 
 	open(restore, "a topic that is created again deletes the logs of the one that the backup lacks",
