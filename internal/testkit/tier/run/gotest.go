@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -87,6 +89,28 @@ type reader struct {
 	log    io.Writer // gets all output
 	out    io.Writer
 	output map[string]map[string][]event // by package and by test that is running, with its subtests; "" is the package itself
+	clocks map[[2]string]clock           // by package and test
+}
+
+// clock has what go test's own figure for a test gets wrong, in seconds. That figure leaves out parallel subtests, and it includes the
+// wait for room for a cluster, by which the last story would be the slowest.
+type clock struct{ subtests, waited float64 }
+
+// waitedForRoom matches the line that kafka.Room logs.
+var waitedForRoom = regexp.MustCompile(`room for \d+ clusters: waited (\d+) s`)
+
+func (c *clock) add(e event) {
+	if m := waitedForRoom.FindStringSubmatch(e.Output); m != nil {
+		seconds, _ := strconv.ParseFloat(m[1], 64)
+		c.waited += seconds
+	}
+	if strings.Count(e.Test, "/") == 1 {
+		c.subtests += e.Elapsed
+	}
+}
+
+func (c *clock) took(end event) time.Duration {
+	return time.Duration(max(0, max(end.Elapsed, c.subtests)-c.waited) * float64(time.Second)).Round(time.Second)
 }
 
 func textOf(events []event) string {
@@ -129,6 +153,9 @@ func (r *reader) handle(e event) (ended bool) {
 	if r.output[dir] == nil {
 		r.output[dir] = map[string][]event{}
 	}
+	c := r.clocks[[2]string{dir, name}]
+	c.add(e)
+	r.clocks[[2]string{dir, name}] = c
 	switch e.Action {
 	case "output", "run":
 		if used, ok := processorTime(e.Output); ok {
@@ -153,7 +180,8 @@ func (r *reader) handle(e event) (ended bool) {
 func (r *reader) testEnded(dir, name string, e event) {
 	output := textOf(r.output[dir][name])
 	delete(r.output[dir], name)
-	o, took := passed, time.Duration(e.Elapsed*float64(time.Second)).Round(time.Second)
+	c := r.clocks[[2]string{dir, name}]
+	o, took := passed, c.took(e)
 	switch {
 	case e.Action == "fail":
 		o = failed
@@ -167,7 +195,7 @@ func (r *reader) testEnded(dir, name string, e event) {
 	case took >= reportedAfter:
 		fmt.Fprintf(r.out, "%v: ok   %s %s (%v)\n", r.step, dir, name, took)
 	}
-	r.result.of(dir).Tests[name] = o
+	r.result.of(dir).Tests[name], r.result.of(dir).Took[name] = o, took
 }
 
 // lastMessage returns the last line that a test has logged.

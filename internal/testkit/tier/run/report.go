@@ -3,6 +3,7 @@ package main
 // This file prints the end of a run.
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -13,8 +14,40 @@ import (
 	"baton/internal/testkit/tier"
 )
 
-// report prints a table of the steps and the tests that have failed. It returns whether the run has passed.
+// The report names at most this number of tests of a step, and none that is faster than slowFrom.
+const (
+	slowestTests = 10
+	slowFrom     = 5 * time.Second
+)
+
+// reportSlowest prints the slowest tests of each step, which are the first to move if a tier takes too long.
+func reportSlowest(out io.Writer, steps []step, r *results) {
+	type entry struct {
+		name string
+		took time.Duration
+	}
+	for _, s := range steps {
+		var slow []entry
+		for dir, p := range cmp.Or(r.Steps[s.String()], &result{}).Packages {
+			for name, took := range p.Took {
+				if took >= slowFrom {
+					slow = append(slow, entry{fmt.Sprintf("./%s %s", dir, name), took})
+				}
+			}
+		}
+		slices.SortFunc(slow, func(a, b entry) int { return cmp.Or(cmp.Compare(b.took, a.took), cmp.Compare(a.name, b.name)) })
+		if len(slow) > 0 {
+			fmt.Fprintf(out, "\nThe slowest tests of step %v:\n", s)
+		}
+		for _, e := range slow[:min(len(slow), slowestTests)] {
+			fmt.Fprintf(out, "%9v  %s\n", e.took, e.name)
+		}
+	}
+}
+
+// report prints the slowest tests, a table of the steps, and the tests that have failed. It returns whether the run has passed.
 func report(out io.Writer, steps []step, r *results) (ok bool) {
+	reportSlowest(out, steps, r)
 	ok = true
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nstep\tresult\ttime\tpassed\tfailed\tskipped")

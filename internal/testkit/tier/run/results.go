@@ -39,6 +39,7 @@ type packageResult struct {
 	Passed    bool
 	Processor time.Duration
 	Tests     map[string]outcome // without subtests
+	Took      map[string]time.Duration
 }
 
 func (r *result) of(dir string) *packageResult {
@@ -47,6 +48,9 @@ func (r *result) of(dir string) *packageResult {
 	}
 	if r.Packages[dir] == nil {
 		r.Packages[dir] = &packageResult{Tests: map[string]outcome{}}
+	}
+	if r.Packages[dir].Took == nil {
+		r.Packages[dir].Took = map[string]time.Duration{}
 	}
 	return r.Packages[dir]
 }

@@ -142,7 +142,8 @@ func (r *runner) goTest(ctx context.Context, s step, found *result) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	read := reader{step: s, module: r.module, result: found, log: log, out: r.out, output: map[string]map[string][]event{}}
+	read := reader{step: s, module: r.module, result: found, log: log, out: r.out, output: map[string]map[string][]event{},
+		clocks: map[[2]string]clock{}}
 	readErr := read.readAll(events, r.update)
 	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("go test: %w; %s has the full output", err, name)
