@@ -12,7 +12,7 @@ LDFLAGS   = -X baton/internal/base/version.number=$(VERSION)
 # Where make install puts the command, its man pages, completion and systemd unit. DESTDIR is for those who make packages.
 PREFIX   ?= /usr/local
 DESTDIR  ?=
-# The Kafkas of the matrix, and its Java client, which is newer than every broker with ZooKeeper.
+# The Kafkas of the matrix from the oldest one on, and its Java client, which is newer than every broker with ZooKeeper.
 KAFKAS   ?= 2.4.1 2.8.2 3.3.2 3.9.1 3.9.2
 JAVA_CLIENT ?= 4.1.1
 # The Baton that the rolling upgrade begins with: a tag or a commit. Empty is the last tag, or the oldest one that has to work.
@@ -94,8 +94,9 @@ test: ## every package, with simulated brokers and few seeds; needs only Go
 test-ci: test ## also the linter, the race detector, more seeds and real Kafka; runs make tools
 	@$(MAKE) --no-print-directory after-test
 
-test-release: release-tools ## every test; takes hours, as root; goes on after a failure, and resumes when it is run again
-	@$(RUN) -resume first ci release
+# Of the matrix it runs only the oldest Kafka, unless KAFKAS is given.
+test-release: release-tools ## what .ci/run leaves out, in at most 150 minutes on two cores; as root; resumes when it is run again
+	@$(RUN) $(if $(call given,KAFKAS),,-kafkas $(firstword $(KAFKAS))) -resume tools compile release
 
 lint: ## golangci-lint, and the length of new lines
 	sh .ci/long-lines
@@ -123,8 +124,8 @@ fuzz: ## try FUZZTIME new inputs on every fuzz target; an input that fails is st
 	done; \
 	if [ -n "$$failed" ]; then echo "fuzz: failed:$$failed"; exit 1; fi
 
-soak: ## search for new failures for hours, with SEEDS seeds from SEED or from a random one
-	@BATON_SIM_SEEDS=$(SEEDS) $(RUN) tools long-simulations long-tests long-stories fuzz
+soak: ## every test in its longest form, and more of the race detector; hours, with SEEDS seeds from SEED or from a random one
+	@BATON_SIM_SEEDS=$(SEEDS) $(RUN) soak
 
 disks: tools ## incidents with damaged disks under both controllers, and a table of what was lost; half an hour
 	@out=$$(mktemp); $(LONG) -v ./e2e/disks > $$out 2>&1; code=$$?; \

@@ -104,7 +104,7 @@ func Unavailable(t testing.TB, format string, args ...any) {
 	tier.Missing(t, format, args...)
 }
 
-// Soaking reports whether stories repeat more and last longer, as they do in `make test-release` but not in its matrix.
+// Soaking reports whether stories repeat more and last longer, as they do in `make soak` and `make jobs`.
 func Soaking() bool { return tier.Soaking() }
 
 // Sized returns long during a soak, and otherwise short.

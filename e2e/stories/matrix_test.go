@@ -33,7 +33,7 @@ func needsRelease(t *testing.T) {
 	t.Helper()
 	for _, l := range lacks {
 		if strings.HasPrefix(t.Name(), l.test) && !kafka.AtLeast(kafka.SelectedVersion(), l.major, l.minor) {
-			tier.Unable(t, "Kafka %s: %s", kafka.SelectedVersion(), l.why)
+			tier.KafkaTooOld(t, "Kafka %s: %s", kafka.SelectedVersion(), l.why)
 		}
 	}
 }

@@ -20,7 +20,7 @@ import (
 func tokenEndpoint(t *testing.T, lifetime time.Duration) *kafka.TokenEndpoint {
 	t.Helper()
 	if !kafka.AtLeast(kafka.SelectedVersion(), 3, 1) {
-		tier.Unable(t, "Kafka verifies signed tokens since 3.1")
+		tier.KafkaTooOld(t, "Kafka verifies signed tokens since 3.1")
 	}
 	tokens, err := kafka.StartTokenEndpoint(t, lifetime)
 	must(t, err)

@@ -8,7 +8,8 @@
 //	//tier:norace      only its tests with the mark Race run with the race detector
 //	//tier:background  the same, and it runs at a low priority beside tests with a real clock, because it has fake time or none
 //
-// The command in internal/testkit/tier/run has the steps of each tier.
+// The command in internal/testkit/tier/run has the steps of each tier. make test-release leaves out the tests that CI has run in the same
+// form. That command finds the others by the functions of this package that they call, also through helpers.
 package tier
 
 import (
@@ -25,7 +26,7 @@ type Tier int
 const (
 	First   Tier = iota // make test: needs only Go, takes minutes, and passes on a busy machine
 	CI                  // make test-ci: also real Kafka, other programs, and more seeds
-	Release             // make test-release: everything
+	Release             // make test-release and make soak: the other tests, the largest sizes, and new seeds
 )
 
 // String returns the tier's value of BATON_TIER.
@@ -34,8 +35,8 @@ func (t Tier) String() string { return [...]string{"first", "ci", "release"}[t] 
 // Target returns the target of make that runs the tier.
 func (t Tier) Target() string { return [...]string{"test", "test-ci", "test-release"}[t] }
 
-// Mark asks for another run of a test, beside the one in its tier. The command in internal/testkit/tier/run reads marks from the source, so
-// they belong into the test function itself and not into a helper.
+// Mark asks for another run of a test, beside the one in its tier, or moves a run. The command in internal/testkit/tier/run reads marks
+// from the source, so they belong into the test function itself and not into a helper.
 type Mark string
 
 const (
@@ -43,11 +44,12 @@ const (
 	NoRace       Mark = "NoRace"       // also without the race detector, which has time for only a part of the test
 	RealClock    Mark = "RealClock"    // with the race detector and at the normal priority, instead of in the background with its package
 	OlderKafka   Mark = "OlderKafka"   // also on Kafka 2.8.2, in make test-ci
-	EachKafka    Mark = "EachKafka"    // also on each release of Kafka, in make test-matrix
+	EachKafka    Mark = "EachKafka"    // also on each release of Kafka in make test-matrix, and on the oldest in make test-release
 	NewestClient Mark = "NewestClient" // also with a Java client that is newer than every broker, in make test-matrix
 	Upgrades     Mark = "Upgrades"     // also in make test-matrix, once
 	Jobs         Mark = "Jobs"         // also in make jobs
 	Packages     Mark = "Packages"     // by the scripts of make test-packages, which prepare its machine
+	Soak         Mark = "Soak"         // in make soak instead of make test-release, which has no time for it; its other marks still count
 )
 
 // Current returns the tier that is running.
@@ -101,11 +103,22 @@ func Missing(t testing.TB, format string, args ...any) {
 	}
 }
 
-// Unable skips a test that this machine or the selected release of Kafka cannot run. make test-release fails if that is so in all of
-// its steps.
+// Unable skips a test that this machine or the selected release of Kafka cannot run. CI may have skipped such a test, so
+// make test-release runs it again, and fails if it passes in none of its steps.
 func Unable(t testing.TB, format string, args ...any) {
 	t.Helper()
 	t.Skipf(format, args...)
+}
+
+// KafkaTooOld skips a test on a release that BATON_KAFKA has selected. It fails the test on the default release, so unlike Unable it
+// cannot hide a test from CI, and make test-release need not run the test again.
+func KafkaTooOld(t testing.TB, format string, args ...any) {
+	t.Helper()
+	if os.Getenv("BATON_KAFKA") == "" {
+		t.Fatalf(format, args...)
+	} else {
+		t.Skipf(format, args...)
+	}
 }
 
 // FirstSeed returns BATON_SEED, at which a search for new failures begins. Without it, tests run fixed seeds, and it returns 0.
@@ -121,8 +134,14 @@ func FirstSeed() uint64 {
 	return seed
 }
 
-// Soaking reports whether tests repeat more and last longer. They do while the last tier searches for new failures.
-func Soaking() bool { return Has(Release) && (FirstSeed() != 0 || os.Getenv("BATON_SOAK") == "1") }
+// Limited reports whether the last tier runs within the time limit of make test-release, which sets BATON_LIMITED=1. A test whose
+// largest size does not fit takes a smaller one then, and keeps the largest for make soak.
+func Limited() bool { return Has(Release) && os.Getenv("BATON_LIMITED") == "1" }
+
+// Soaking reports whether tests repeat more and last longer. They do while the last tier searches for new failures without a time limit.
+func Soaking() bool {
+	return Has(Release) && !Limited() && (FirstSeed() != 0 || os.Getenv("BATON_SOAK") == "1")
+}
 
 // NewSeeds returns many in a search for new failures, and otherwise usual.
 func NewSeeds(usual, many int) int {

@@ -54,3 +54,27 @@ func TestAMissingToolFailsInCI(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyASelectedKafkaIsTooOld(t *testing.T) {
+	for version, want := range map[string]string{"": "fail: no topic ids", "2.4.1": "skip: no topic ids"} {
+		t.Setenv("BATON_KAFKA", version)
+		var r recorder
+		if KafkaTooOld(&r, "no %s", "topic ids"); r.end != want {
+			t.Errorf("BATON_KAFKA=%s: got %q, want %q", version, r.end, want)
+		}
+	}
+}
+
+func TestALimitedRunHasNewSeedsAndNoLongForms(t *testing.T) {
+	short := flag.Lookup("test.short").Value
+	defer short.Set(short.String())
+	short.Set("false")
+	t.Setenv("BATON_TIER", "release")
+	t.Setenv("BATON_SEED", "7")
+	for value, limited := range map[string]bool{"": false, "1": true} {
+		t.Setenv("BATON_LIMITED", value)
+		if Limited() != limited || Soaking() == limited || FirstSeed() != 7 {
+			t.Errorf("BATON_LIMITED=%s: limited %v, soaking %v, first seed %d", value, Limited(), Soaking(), FirstSeed())
+		}
+	}
+}

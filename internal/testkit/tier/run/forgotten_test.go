@@ -19,7 +19,7 @@ import (
 )
 
 // TestEveryTestRunsInATier fails for a test function of the repository that no step would run. What only shows while a test runs, such as
-// a machine that cannot run it, is checked at the end of make test-release.
+// a machine that cannot run it, is checked at the end of make test-release or make soak.
 func TestEveryTestRunsInATier(t *testing.T) {
 	for _, complaint := range forgotten(t, filepath.Join("..", "..", "..", "..")) {
 		t.Error(complaint)
@@ -30,13 +30,17 @@ func TestForgottenTestsAreFound(t *testing.T) {
 	const head = "package p\nimport (\"os\"; \"testing\"; \"baton/internal/testkit/tier\")\n"
 	for want, files := range map[string]map[string]string{
 		"": {"p/p_test.go": head + `func TestA(t *testing.T) { tier.Need(t, tier.Release, tier.Jobs); if old() { tier.Unable(t, "old") } }
-			func BenchmarkA(b *testing.B) { tier.Need(b, tier.Release) }`},
-		"calls Skip;":         {"p/p_test.go": head + `func TestA(t *testing.T) { t.Skip("later") }`},
-		"calls SkipNow;":      {"p/help.go": head + `func need(w *world) { w.t.SkipNow() }`},
-		"calls Short;":        {"p/p_test.go": head + `func TestA(t *testing.T) { if testing.Short() { return } }`},
-		"needs a condition":   {"p/p_test.go": head + `func TestA(t *testing.T) { tier.Unable(t, "later") }`},
-		"a switch of its own": {"p/p_test.go": head + `func TestA(t *testing.T) { if os.Getenv("X") == "" { tier.Unable(t, "x") } }`},
-		"returns unless":      {"p/p_test.go": head + `func TestA(t *testing.T) { if os.Getenv("X") == "" { return }; work() }`},
+			func BenchmarkA(b *testing.B) { tier.Need(b, tier.Release) }
+			func TestB(t *testing.T) { tier.Need(t, tier.Release, tier.Soak) }`},
+		"which test uses .String":     {"p/p_test.go": head + `func (w world) String() string { return tier.Pick("a", "b", "c") }`},
+		"the mark Soak moves nothing": {"p/p_test.go": head + `func TestA(t *testing.T) { tier.Need(t, tier.CI, tier.Soak) }`},
+		"KafkaTooOld needs":           {"p/p_test.go": head + `func TestA(t *testing.T) { tier.KafkaTooOld(t, "later") }`},
+		"calls Skip;":                 {"p/p_test.go": head + `func TestA(t *testing.T) { t.Skip("later") }`},
+		"calls SkipNow;":              {"p/help.go": head + `func need(w *world) { w.t.SkipNow() }`},
+		"calls Short;":                {"p/p_test.go": head + `func TestA(t *testing.T) { if testing.Short() { return } }`},
+		"needs a condition":           {"p/p_test.go": head + `func TestA(t *testing.T) { tier.Unable(t, "later") }`},
+		"a switch of its own":         {"p/p_test.go": head + `func TestA(t *testing.T) { if os.Getenv("X") == "" { tier.Unable(t, "x") } }`},
+		"returns unless":              {"p/p_test.go": head + `func TestA(t *testing.T) { if os.Getenv("X") == "" { return }; work() }`},
 		"TestB returns unless": {"p/p_test.go": head + `func TestB(t *testing.T) {
 			if v := os.Getenv("X"); v == "" { t.Log("x"); return } }`},
 		"has a switch": {"p/p_test.go": head + `func TestA(t *testing.T) {
@@ -77,17 +81,35 @@ func forgotten(t *testing.T, root string) (complaints []string) {
 			checkSkips(f, complain)
 		}
 	}
+	used := usesOf(files)
+	for s, at := range used.direct {
+		// A function that a package of helpers exports may have no user.
+		if (s.inTest || !ast.IsExported(s.name)) && !reachesATest(used, s, map[symbol]bool{}) {
+			complaints = append(complaints, fmt.Sprintf("%v: the runner does not see which test uses %s; ask package tier in the test", at, s.name))
+		}
+	}
 	// Each test has to run in the tier that it names, and not only in a later one.
+	steps := allSteps(options{})
 	for _, p := range packagesOf(files) {
 		for _, x := range p.tests {
 			in := x.tier
 			if x.isBenchmark() {
 				in = max(in, tier.CI)
 			}
-			if !slices.ContainsFunc(allSteps(options{}), func(s step) bool {
-				return !s.extra && s.in <= in && s.takes(p, x) && s.size >= x.tier
-			}) {
-				complaints = append(complaints, fmt.Sprintf("%s: %s: no step of make %s runs it", p.dir, x.name, in.Target()))
+			needStep := func(target string, is func(step) bool) {
+				if !slices.ContainsFunc(steps, func(s step) bool { return is(s) && s.takes(p, x) }) {
+					complaints = append(complaints, fmt.Sprintf("%s: %s: no step of make %s runs it", p.dir, x.name, target))
+				}
+			}
+			if in < tier.Release {
+				needStep(in.Target(), func(s step) bool { return !s.extra && s.in <= in && s.size >= x.tier })
+			}
+			if !x.isLeftToSoak() && (in == tier.Release || x.hasAny(needsRelease|mayBeUnable|timed)) {
+				needStep(tier.Release.Target(), func(s step) bool { return !s.extra && s.size == tier.Release })
+			}
+			needStep(soakName, func(s step) bool { return s.soak && s.size == tier.Release })
+			if x.has(tier.Soak) && x.traits == 0 {
+				complaints = append(complaints, fmt.Sprintf("%s: %s: the mark Soak moves nothing, because CI runs all of it", p.dir, x.name))
 			}
 			for _, mark := range []tier.Mark{tier.Race, tier.NoRace, tier.RealClock, tier.OlderKafka} {
 				if x.has(mark) && x.tier > tier.CI {
@@ -100,6 +122,14 @@ func forgotten(t *testing.T, root string) (complaints []string) {
 		}
 	}
 	return complaints
+}
+
+// reachesATest reports whether a test uses a declaration, in a way that the runner can follow. A method that only the standard library
+// calls is an example of another way.
+func reachesATest(used *uses, s symbol, seen map[symbol]bool) bool {
+	seen[s] = true
+	return s.inTest && testName.MatchString(s.name) ||
+		slices.ContainsFunc(used.users[s], func(user symbol) bool { return !seen[user] && reachesATest(used, user, seen) })
 }
 
 func isInAScript(dir, name string) bool {
@@ -221,10 +251,10 @@ func checkSkips(f sourceFile, complain complainer) {
 			if call != nil && len(call.Args) > 2 && !slices.Contains(own, call) {
 				complain(n, "marks only count among the statements of the test function itself")
 			}
-		case owner == "tier" && name == "Unable":
+		case owner == "tier" && (name == "Unable" || name == "KafkaTooOld"):
 			fn, _ := around[1].(*ast.FuncDecl)
 			if condition := innermostCondition(around); condition == nil {
-				complain(n, "tier.Unable needs a condition, or the test never runs")
+				complain(n, "tier.%s needs a condition, or the test never runs", name)
 			} else if fn != nil && !readTest(fn).has(tier.Packages) && readsSwitch(condition, fn) {
 				complain(n, "the test has a switch of its own; call tier.Need")
 			}

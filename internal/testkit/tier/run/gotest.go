@@ -44,9 +44,37 @@ func selection(s step, packages []*testPackage, before *result) (dirs []string, 
 
 func pattern(names []string) string { return "^(" + strings.Join(names, "|") + ")$" }
 
+// batches returns the packages of a step, grouped for one go test each. Its one pattern would also start a test that only has the name of
+// a selected one in another package. The last tier has no time for that, so such packages get into different groups there.
+func batches(s step, packages []*testPackage) (groups [][]*testPackage) {
+	if s.in < tier.Release {
+		return [][]*testPackage{packages}
+	}
+	var taken []map[string]bool // whether each group runs the tests with a name
+	for _, p := range packages {
+		if !slices.ContainsFunc(p.tests, func(t test) bool { return s.takes(p, t) }) {
+			continue
+		}
+		i := slices.IndexFunc(taken, func(names map[string]bool) bool {
+			return !slices.ContainsFunc(p.tests, func(t test) bool {
+				runs, known := names[t.name]
+				return known && runs != s.takes(p, t)
+			})
+		})
+		if i < 0 {
+			i, groups, taken = len(groups), append(groups, nil), append(taken, map[string]bool{})
+		}
+		groups[i] = append(groups[i], p)
+		for _, t := range p.tests {
+			taken[i][t.name] = s.takes(p, t)
+		}
+	}
+	return groups
+}
+
 // testArgs returns the arguments of go test, or nil if the step has nothing to run. -count=1 keeps every result out of Go's cache.
-func (r *runner) testArgs(s step, before *result) []string {
-	dirs, run, skip := selection(s, r.packages, before)
+func (r *runner) testArgs(s step, packages []*testPackage, before *result) []string {
+	dirs, run, skip := selection(s, packages, before)
 	if s.compilesAll {
 		dirs = append(dirs, r.untested...)
 	}

@@ -20,13 +20,18 @@ import (
 
 // test is a function that go test runs: a test, a fuzz target, an example or a benchmark.
 type test struct {
-	name  string
-	tier  tier.Tier // the one that it names itself; a helper may need a later one
-	marks []tier.Mark
+	name   string
+	tier   tier.Tier // the one that it names itself; a helper may need a later one
+	marks  []tier.Mark
+	traits traits
 }
 
 func (t test) isBenchmark() bool       { return strings.HasPrefix(t.name, "Benchmark") }
 func (t test) has(mark tier.Mark) bool { return slices.Contains(t.marks, mark) }
+func (t test) hasAny(some traits) bool { return t.traits&some != 0 }
+
+// isLeftToSoak reports whether make soak has the run in the last tier for which make test-release has no time.
+func (t test) isLeftToSoak() bool { return t.has(tier.Soak) || t.isBenchmark() }
 
 // testPackage is a package with tests.
 type testPackage struct {
@@ -76,7 +81,7 @@ func readSources(root string) (files []sourceFile, err error) {
 
 // packagesOf returns the packages with tests. Those with the most test code come first, because they tend to run longest.
 func packagesOf(files []sourceFile) (all []*testPackage) {
-	byDir := map[string]*testPackage{}
+	byDir, used := map[string]*testPackage{}, usesOf(files)
 	for _, f := range files {
 		if !f.isTest() {
 			continue
@@ -95,7 +100,9 @@ func packagesOf(files []sourceFile) (all []*testPackage) {
 		}
 		for _, decl := range f.Decls {
 			if fn, ok := decl.(*ast.FuncDecl); ok && isTestFunction(fn) {
-				p.tests = append(p.tests, readTest(fn))
+				t := readTest(fn)
+				t.traits = used.traits[symbol{p.dir, t.name, true}]
+				p.tests = append(p.tests, t)
 			}
 		}
 	}

@@ -2,7 +2,8 @@
 //
 //	go run ./internal/testkit/tier/run [flags] NAME...
 //
-// A name is a step of steps.go, or one of the tiers first, ci and release, which stands for the steps that this tier adds.
+// A name is a step of steps.go, or one of the tiers first, ci and release, which stands for the steps that this tier adds. The
+// name soak stands for the steps of make soak.
 package main
 
 import (
@@ -20,6 +21,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"baton/internal/testkit/tier"
 )
@@ -92,14 +94,28 @@ func run(ctx context.Context, root string, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	last := steps[len(steps)-1].in
+	last, start := steps[len(steps)-1].in, time.Now()
+	isRelease := slices.Contains(q.names, tier.Release.String())
+	if isRelease {
+		fmt.Fprintln(out, needsCI)
+	}
 	if last == tier.Release && q.seed != 0 {
 		fmt.Fprintf(out, "The first seed is %d; SEED=%d runs the same seeds again.\n", q.seed, q.seed)
 	}
 	r.runAll(ctx, steps)
 	ok := report(out, steps, r.results)
+	if isRelease {
+		fmt.Fprintf(out, "This run has taken %v. The limit on two cores is %.0f minutes.\n", time.Since(start).Round(time.Second),
+			releaseLimit.Minutes())
+	}
+	if ok && q.only == "" && slices.Contains(q.names, soakName) {
+		ok = allHaveRun(out, notPassed(steps, packages, r.results, test.isLeftToSoak))
+	}
 	if ok && q.only == "" && slices.Contains(q.names, last.String()) {
-		ok = conclude(out, last, notPassed(steps, packages, r.results))
+		ok = conclude(out, last, steps, packages, r.results)
+	}
+	if isRelease {
+		fmt.Fprintln(out, needsCI)
 	}
 	switch {
 	case !ok && q.resume:

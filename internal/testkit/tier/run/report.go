@@ -88,11 +88,11 @@ func failuresOf(s step, found *result) (lines []string) {
 	return lines
 }
 
-// notPassed returns the tests that have passed in none of the steps.
-func notPassed(steps []step, packages []*testPackage, r *results) (names []string) {
+// notPassed returns those among some tests that have passed in none of the steps.
+func notPassed(steps []step, packages []*testPackage, r *results, among func(test) bool) (names []string) {
 	for _, p := range packages {
 		for _, t := range p.tests {
-			if !slices.ContainsFunc(steps, func(s step) bool {
+			if among(t) && !slices.ContainsFunc(steps, func(s step) bool {
 				found := r.Steps[s.String()]
 				return found != nil && (found.outcomeOf(p.dir, t.name) == passed || found.Passed && s.make != "" && s.takes(p, t))
 			}) {
@@ -104,22 +104,35 @@ func notPassed(steps []step, packages []*testPackage, r *results) (names []strin
 	return names
 }
 
-// conclude prints the last line of a whole tier whose steps have passed. The last tier fails if a test has run in none of them.
-func conclude(out io.Writer, ran tier.Tier, rest []string) (ok bool) {
-	switch {
-	case ran == tier.First:
+// needsCI is the first and the last line of make test-release.
+const needsCI = "make test-release runs only what .ci/run leaves out. A release also needs .ci/run to pass on the same commit."
+
+// allHaveRun fails the tests that have passed in none of the steps.
+func allHaveRun(out io.Writer, rest []string) bool {
+	for _, name := range rest {
+		fmt.Fprintf(out, "FAIL: %s has run in no step\n", name)
+	}
+	return len(rest) == 0
+}
+
+// conclude prints the result of a whole tier whose steps have passed. The last tier fails if a test that CI may have skipped has run in
+// none of them.
+func conclude(out io.Writer, ran tier.Tier, steps []step, packages []*testPackage, r *results) (ok bool) {
+	rest := func(among func(test) bool) []string { return notPassed(steps, packages, r, among) }
+	all := func(test) bool { return true }
+	switch ran {
+	case tier.First:
 		fmt.Fprintf(out, "make test has passed. It has left %d tests and benchmarks, real Kafka, more seeds, the linter and the race detector "+
-			"to make test-ci and make test-release.\n", len(rest))
-	case ran == tier.CI:
-		fmt.Fprintf(out, "make test-ci has passed. It has left %d tests, the other releases of Kafka, Kafka's own tests, packages, fuzzing "+
-			"and new seeds to make test-release.\n", len(rest))
-	case len(rest) > 0:
-		for _, name := range rest {
-			fmt.Fprintf(out, "FAIL: %s has run in no step\n", name)
-		}
-		return false
+			"to make test-ci and make test-release.\n", len(rest(all)))
+	case tier.CI:
+		fmt.Fprintf(out, "make test-ci has passed. It has left %d tests, the oldest Kafka, packages, fuzzing and new seeds "+
+			"to make test-release and make soak.\n", len(rest(all)))
 	default:
-		fmt.Fprintln(out, "make test-release has passed, and has run every test.")
+		if !allHaveRun(out, rest(func(t test) bool { return t.hasAny(needsRelease|mayBeUnable) && !t.isLeftToSoak() })) {
+			return false
+		}
+		fmt.Fprintf(out, "make test-release has passed. It has left %d tests and the long forms to make soak, the other releases of Kafka "+
+			"to make test-matrix, and Kafka's own tests to make test-kafka.\n", len(rest(func(t test) bool { return t.has(tier.Soak) })))
 	}
 	return true
 }

@@ -46,9 +46,10 @@ func newModule(t *testing.T, tests map[string]string) module {
 	m := module{T: t, notes: t.TempDir()}
 	source, err := os.ReadFile(filepath.Join("..", "tier.go"))
 	m.must(err)
+	makefile := fmt.Sprintf("%%:\n\t@echo make $@ $(BUGS) >> %[1]s/ran\n\t@test ! -e %[1]s/broken-$@\n\nMakefile: ;\n", m.notes)
 	files := map[string]string{"go.mod": "module baton\n\ngo 1.26\n", ".gitignore": "/.cache/\n",
 		"internal/testkit/tier/tier.go": string(source),
-		"Makefile":                      fmt.Sprintf("%%:\n\t@echo make $@ >> %[1]s/ran\n\t@test ! -e %[1]s/broken-$@\n\nMakefile: ;\n", m.notes)}
+		"Makefile":                      makefile}
 	for key, body := range tests {
 		dir, name, _ := strings.Cut(key, " ")
 		kind := map[byte]string{'T': "T", 'B': "B"}[name[0]]
@@ -57,14 +58,16 @@ import ("fmt"; "os"; "testing"; "baton/internal/testkit/tier")
 func %[1]s(t *testing.%[2]s) {
 	%[3]s
 	f, _ := os.OpenFile(%[4]q+"/ran", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	fmt.Fprintln(f, t.Name(), tier.Current(), "kafka="+os.Getenv("BATON_KAFKA"), "seed="+os.Getenv("BATON_SEED"))
+	// The runner would take tier.Current, or the whole name of the variable, for a reason to run the test again in a release.
+	fmt.Fprintln(f, t.Name(), os.Getenv("BATON_TIER"), "kafka="+os.Getenv("BATON_KAFKA"), "seed="+os.Getenv("BATON_"+"SEED"))
+	_ = tier.First
 	if _, err := os.Stat(%[4]q+"/broken-%[1]s"); err == nil { t.Error("%[1]s is broken") }
 }
 `, name, kind, body, m.notes)
 	}
 	m.root = writeFiles(t, files)
 	m.must(exec.CommandContext(t.Context(), "git", "init", "-q", m.root).Run())
-	for _, name := range []string{"BATON_KAFKA", "BATON_SEED"} {
+	for _, name := range []string{"BATON_KAFKA", "BATON_SEED", "BATON_LIMITED", "BUGS", "MAKEFLAGS"} {
 		t.Setenv(name, "")
 	}
 	return m
@@ -122,25 +125,28 @@ func TestFirstTier(t *testing.T) {
 func TestReleaseGoesOnAndResumes(t *testing.T) {
 	tier.Need(t, tier.CI) // it links a dozen programs
 	m := newModule(t, map[string]string{"a TestQuick": "", "a TestLong": "tier.Need(t, tier.Release)", "a BenchmarkA": "",
-		"e2e/s TestStory": "tier.Need(t, tier.CI, tier.EachKafka)", "e2e/s TestOther": "tier.Need(t, tier.Release)"})
+		"a TestSized": "_ = tier.Pick(1, 2, 3)", "b TestQuick": "_ = tier.Pick(1, 2, 3)",
+		"e2e/s TestStory": "tier.Need(t, tier.CI, tier.EachKafka)", "e2e/s TestSlow": "tier.Need(t, tier.Release, tier.Soak)",
+		"e2e/s TestOther": `tier.Need(t, tier.Release); if tier.Soaking() { t.Error("the long form runs") }`})
 	args := []string{"-resume", "-kafkas", "2.4.1 3.9.2", "release"}
 	m.breaks("TestLong")
-	m.breaks("test-kafka")
+	m.breaks("bugs")
 	out, ran := m.run(errFailed, args...)
 	seed := regexp.MustCompile(`The first seed is (\d+)`).FindStringSubmatch(out)[1]
-	m.matches(out, `long-tests +FAIL +\S+ +1 +1 +0`, `long-stories +ok +\S+ +2 `, `long-benchmarks +ok +\S+ +1 `, `matrix-3.9.2 +ok +\S+ +1 `,
-		`kafkas-own-tests +FAIL`, `fuzz +ok`)
+	// TestQuick of package a does not run, although it has the name of a test that does.
+	m.matches(out, `release-tests +FAIL +\S+ +2 +1 +0`, `release-stories +ok +\S+ +1 `, `matrix-3.9.2 +ok +\S+ +1 `, `planted-bugs +FAIL`,
+		`fuzz +ok`, `^make test-release runs only what .ci/run leaves out`, `The limit on two cores is 150 minutes`)
 	m.matches(strings.Join(ran, ""), "TestStory release kafka=2.4.1", "TestOther release kafka= seed="+seed, "make fuzz")
 
 	m.mends("TestLong")
 	_, ran = m.run(errFailed, args...)
-	m.matches(strings.Join(ran, ""), "^TestLong release kafka= seed="+seed+"\nmake test-kafka\n$")
+	m.matches(strings.Join(ran, ""), "^TestLong release kafka= seed="+seed+"\nmake bugs -seeds -check\n$")
 
-	m.mends("test-kafka")
+	m.mends("bugs")
 	m.must(os.WriteFile(filepath.Join(m.root, "README.md"), []byte("a change"), 0o644))
 	out, ran = m.run(nil, args...)
-	m.matches(strings.Join(ran, ""), "TestQuick", "TestStory", "make fuzz")
-	m.matches(out, "has run every test.\n$")
+	m.matches(strings.Join(ran, ""), "^TestLong", "TestSized", "TestStory", "make fuzz")
+	m.matches(out, `has passed. It has left 1 tests .*make soak.*\n.*needs .ci/run to pass on the same commit.\n$`)
 	if _, err := os.Stat(filepath.Join(m.root, logDir, "results.json")); err == nil {
 		t.Error("the next run would take its results from this one")
 	}
@@ -153,26 +159,36 @@ func TestReleaseFailsForATestThatNeverRan(t *testing.T) {
 		"a TestNever":     fmt.Sprintf(`if _, err := os.Stat(%q); err != nil { tier.Unable(t, "no tool") }`, tool),
 		"a TestInstalled": `tier.Need(t, tier.Release, tier.Packages); if os.Getpid() > 0 { tier.Unable(t, "a script runs it") }`})
 	out, _ := m.run(errFailed, "-resume", "release")
-	m.matches(out, "skipped a TestNever: .*no tool", "\n\nFAIL: ./a TestNever has run in no step\n$")
+	m.matches(out, "skipped a TestNever: .*no tool", "\nFAIL: ./a TestNever has run in no step\nmake test-release runs only.*\n$")
 	m.must(os.WriteFile(tool, nil, 0o644))
 	_, ran := m.run(nil, "-resume", "release")
 	m.matches(strings.Join(ran, ""), "^TestNever .*\n$")
 	m.run(errFailed, "-run", "TestTypo", "long-tests")
 }
 
+func TestSoakRunsWhatAReleaseLeavesToIt(t *testing.T) {
+	tier.Need(t, tier.CI)
+	m := newModule(t, map[string]string{"a BenchmarkA": "", "a TestLong": `tier.Need(t, tier.Release, tier.Soak)`,
+		"a TestNever": `tier.Need(t, tier.Release, tier.Soak); if os.Getpid() > 0 { tier.Unable(t, "no tool") }`})
+	out, ran := m.run(errFailed, "-seed", "7", "soak")
+	m.matches(strings.Join(ran, ""), "^BenchmarkA release .*\nTestLong release kafka= seed=7\nmake fuzz\nmake tools\n$")
+	m.matches(out, "\n\nFAIL: ./a TestNever has run in no step\n$")
+}
+
 func TestPackagesThatEndBadly(t *testing.T) {
 	tier.Need(t, tier.CI)
-	m := newModule(t, map[string]string{"a TestExits": `t.Log("last words"); os.Exit(3)`, "b TestSyntax": "undefined()", "c TestGood": "",
-		"d TestPanics": `go panic("in another goroutine"); select {}`})
+	m := newModule(t, map[string]string{"a TestExits": `t.Log("last words"); os.Exit(3)`, "c TestGood": "",
+		"e2e/b TestSyntax": "tier.Need(t, tier.Release, tier.Soak); undefined()", // it is compiled, although it does not run
+		"d TestPanics":     `go panic("in another goroutine"); select {}`})
 	m.must(os.WriteFile(filepath.Join(m.root, "untested.go"), []byte(`package baton; var _ int = "text"`), 0o644))
 	out, ran := m.run(errFailed, "-resume", "first")
 	m.matches(out, "untested.go:1")
-	m.matches(out, "last words", "FAIL in step go: ./a TestExits", "undefined: undefined", "go: FAIL b", "in another goroutine")
+	m.matches(out, "last words", "FAIL in step go: ./a TestExits", "undefined: undefined", "go: FAIL e2e/b", "in another goroutine")
 	m.matches(strings.Join(ran, ""), "^TestGood")
 	if out, ran = m.run(errFailed, "-resume", "first"); len(ran) > 0 {
 		t.Errorf("the resumed run has repeated %v", ran)
 	}
-	m.matches(out, "go: FAIL a", "go: FAIL b", "go: FAIL d")
+	m.matches(out, "go: FAIL a", "go: FAIL e2e/b", "go: FAIL d")
 }
 
 // In CI, each test outside of e2e runs with the race detector or has a package that says why not, and a mark adds a run.

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -89,7 +90,7 @@ func (r *runner) runStep(ctx context.Context, s step) {
 	start := time.Now()
 	var err error
 	if s.make != "" {
-		cmd := r.command(ctx, s, "make", "--no-print-directory", s.make)
+		cmd := r.command(ctx, s, append([]string{"make", "--no-print-directory", s.make}, s.flags...)...)
 		cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, r, r // make tools may ask for sudo
 		err = cmd.Run()
 	} else {
@@ -114,11 +115,20 @@ func (r *runner) command(ctx context.Context, s step, argv ...string) *exec.Cmd 
 	return cmd
 }
 
-func (r *runner) goTest(ctx context.Context, s step, found *result) error {
-	args := r.testArgs(s, found)
-	if args == nil {
-		return nil
+func (r *runner) goTest(ctx context.Context, s step, found *result) (err error) {
+	ran := false
+	for _, packages := range batches(s, r.packages) {
+		if args := r.testArgs(s, packages, found); args != nil {
+			ran, err = true, errors.Join(err, r.goTestOnce(ctx, s, args, found))
+		}
 	}
+	if ran && err == nil && r.only != "" && found.count(passed)+found.count(unable) == 0 {
+		return fmt.Errorf("no test matches %s", r.only)
+	}
+	return err
+}
+
+func (r *runner) goTestOnce(ctx context.Context, s step, args []string, found *result) error {
 	name := filepath.Join(logDir, s.String()+".log")
 	mode := os.O_TRUNC
 	if len(found.Packages) > 0 {
@@ -147,9 +157,6 @@ func (r *runner) goTest(ctx context.Context, s step, found *result) error {
 	readErr := read.readAll(events, r.update)
 	if err := cmd.Wait(); err != nil {
 		return fmt.Errorf("go test: %w; %s has the full output", err, name)
-	}
-	if r.only != "" && found.count(passed)+found.count(unable) == 0 {
-		return fmt.Errorf("no test matches %s", r.only)
 	}
 	return readErr
 }

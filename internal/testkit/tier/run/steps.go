@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"time"
 
 	"baton/internal/testkit/tier"
 )
@@ -15,9 +16,10 @@ type step struct {
 	name    string
 	variant string    // tells steps with the same name apart
 	in      tier.Tier // the first tier that has the step
-	extra   bool      // the step only runs if it is asked for by name, because other steps of its tier contain it
+	extra   bool      // its tier leaves it out, so it only runs by its name or in make soak
+	soak    bool      // make soak has the step
 
-	make   string    // a target of make; the other fields are for go test
+	make   string    // a target of make, which gets the flags; the other fields are for go test
 	covers tier.Mark // the target runs the tests with this mark
 
 	size        tier.Tier // BATON_TIER of its tests
@@ -34,6 +36,12 @@ func (s step) String() string {
 	}
 	return s.name + "-" + s.variant
 }
+
+// soakName stands for the steps of make soak.
+const soakName = "soak"
+
+// releaseLimit is the time that make test-release may take on two cores. A run only reports it, because machines differ.
+const releaseLimit = 150 * time.Minute
 
 // options are what a person can choose for the steps.
 type options struct {
@@ -69,20 +77,41 @@ func partlyWithRace(p *testPackage, _ test) bool {
 	return p.noRace || slices.ContainsFunc(p.tests, func(t test) bool { return markedForRace(p, t) })
 }
 
+// addedByRelease selects the tests to which make test-release adds something. A story has no larger size there, because each one starts
+// clusters: CI has run it, and make soak has that size.
+func addedByRelease(among func(*testPackage, test) bool) func(*testPackage, test) bool {
+	return func(p *testPackage, t test) bool {
+		adds := t.hasAny(needsRelease|newSeeds|mayBeUnable) || t.hasAny(larger) && !p.isE2E()
+		return adds && among(p, t) && !t.hasAny(timed) && !t.isLeftToSoak()
+	}
+}
+
+func withTimedSeeds(_ *testPackage, t test) bool { return t.hasAny(timed) && !t.isLeftToSoak() }
+
+// seedsFrom returns the variables that let tests begin at a seed, with this number of seeds for TestSequences.
+func seedsFrom(seed, sequences uint64) []string {
+	if seed == 0 {
+		return nil
+	}
+	return []string{fmt.Sprint("BATON_SEED=", seed), fmt.Sprintf("BATON_SEQUENCE_SEED=%d-%d", seed, seed+sequences-1),
+		fmt.Sprint("BATON_WALKS_SEED=", seed), fmt.Sprint("BATON_NAMES_SEED=", seed), fmt.Sprint("BATON_ACL_SEED=", seed)}
+}
+
 // allSteps returns the steps of all tiers, in the order in which they run.
 func allSteps(o options) []step {
 	const first, ci, release = tier.First, tier.CI, tier.Release
 	// More packages and tests run than there are cores, because many of them mostly wait.
 	many := []string{fmt.Sprint("-p=", runtime.GOMAXPROCS(0)+2), "-parallel=8"}
-	seeds := []string{fmt.Sprint("BATON_SEED=", o.seed), fmt.Sprintf("BATON_SEQUENCE_SEED=%d-%d", o.seed, o.seed+299),
-		fmt.Sprint("BATON_WALKS_SEED=", o.seed), fmt.Sprint("BATON_NAMES_SEED=", o.seed), fmt.Sprint("BATON_ACL_SEED=", o.seed)}
-	if o.seed == 0 {
-		seeds = nil
+	limited, seeds := append(seedsFrom(o.seed, 8), "BATON_LIMITED=1"), seedsFrom(o.seed, 300)
+	// With a first seed, seeded tests get a time, and a package beside them would take half of their seeds.
+	var alone []string
+	if o.seed != 0 {
+		alone = []string{"-p=1"}
 	}
 	steps := []step{
 		{name: "go", in: first, size: first, selects: everything, flags: many, compilesAll: true},
 
-		{name: "tools", in: ci, make: "tools"},
+		{name: "tools", in: ci, soak: true, make: "tools"},
 		{name: "vet", in: ci, make: "vet"},
 		{name: "lint", in: ci, make: "lint"},
 		{name: "simulations", in: ci, size: ci, selects: inBackground, background: true, flags: []string{"-p=1"}},
@@ -97,12 +126,21 @@ func allSteps(o options) []step {
 		{name: "benchmarks", in: ci, size: first, selects: outsideE2E, benchmarks: true},
 		{name: "e2e-benchmarks", in: ci, size: ci, selects: inE2E, benchmarks: true},
 
-		{name: "long-simulations", in: release, size: release, selects: inBackground, env: seeds},
-		{name: "long-tests", in: release, size: release, selects: withRealClock, env: seeds},
-		{name: "long-stories", in: release, size: release, selects: inE2E, env: seeds, flags: clusters},
-		{name: "more-race", in: release, size: ci, selects: partlyWithRace, env: []string{"BATON_SIM_SEEDS=25"},
+		// The first two steps have times of their own, so they come before the one that runs in the background.
+		{name: "seeds", in: release, size: release, selects: withTimedSeeds, env: limited, flags: []string{"-p=1"}},
+		{name: "planted-bugs", in: release, make: "bugs", flags: []string{"BUGS=-seeds -check"}},
+		{name: "release-simulations", in: release, size: release, selects: addedByRelease(inBackground), env: limited, background: true,
+			flags: []string{"-p=1"}},
+		{name: "release-tests", in: release, size: release, selects: addedByRelease(withRealClock), env: limited},
+		{name: "release-stories", in: release, size: release, selects: addedByRelease(inE2E), env: limited, flags: clusters},
+
+		{name: "long-simulations", in: release, extra: true, soak: true, size: release, selects: inBackground, env: seeds, flags: alone},
+		{name: "long-tests", in: release, extra: true, soak: true, size: release, selects: withRealClock, env: seeds, flags: alone},
+		{name: "long-stories", in: release, extra: true, soak: true, size: release, selects: inE2E, env: seeds, flags: clusters},
+		{name: "more-race", in: release, extra: true, soak: true, size: ci, selects: partlyWithRace, env: []string{"BATON_SIM_SEEDS=25"},
 			flags: append([]string{"-p=1"}, race...)},
-		{name: "long-benchmarks", in: release, size: release, selects: everything, benchmarks: true, flags: []string{"-p=1"}},
+		{name: "long-benchmarks", in: release, extra: true, soak: true, size: release, selects: everything, benchmarks: true,
+			flags: []string{"-p=1"}},
 	}
 	for _, version := range o.kafkas {
 		steps = append(steps, step{name: "matrix", variant: version, in: release, size: release, selects: marked(tier.EachKafka),
@@ -112,9 +150,9 @@ func allSteps(o options) []step {
 		step{name: "java-client", in: release, size: release, selects: marked(tier.NewestClient),
 			env: []string{"BATON_JAVA_CLIENT=" + o.javaClient}, flags: clusters},
 		step{name: "upgrades", in: release, extra: true, size: release, selects: marked(tier.Upgrades), flags: clusters},
-		step{name: "kafkas-own-tests", in: release, make: "test-kafka"},
+		step{name: "kafkas-own-tests", in: release, extra: true, make: "test-kafka"},
 		step{name: "packages", in: release, make: "test-packages", covers: tier.Packages},
-		step{name: "fuzz", in: release, make: "fuzz"},
+		step{name: "fuzz", in: release, soak: true, make: "fuzz"},
 	)
 }
 
@@ -129,11 +167,12 @@ func (s step) takes(p *testPackage, t test) bool {
 // choose returns the steps with these names. The name of a tier stands for the steps that it adds to the tier before it.
 func choose(steps []step, names []string) ([]step, error) {
 	is := func(s step, name string) bool {
-		return name == s.name || name == s.String() || name == s.in.String() && !s.extra
+		return name == s.name || name == s.String() || name == s.in.String() && !s.extra || name == soakName && s.soak
 	}
 	for _, name := range names {
 		if !slices.ContainsFunc(steps, func(s step) bool { return is(s, name) }) {
-			return nil, fmt.Errorf("unknown step %q; expected %v, %v, %v or one of %v", name, tier.First, tier.CI, tier.Release, steps)
+			return nil, fmt.Errorf("unknown step %q; expected %v, %v, %v, %s or one of %v", name, tier.First, tier.CI, tier.Release,
+				soakName, steps)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(steps), func(s step) bool {
