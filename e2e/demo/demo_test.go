@@ -34,7 +34,7 @@ func TestMakeRunKafka(t *testing.T) {
 
 // The prompt breaks real brokers too, and gives the role back and takes it again.
 func TestPromptOnRealBrokers(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // a release has TestMakeRunKafka
 	kafka.RequireJava(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()

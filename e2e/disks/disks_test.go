@@ -67,7 +67,7 @@ func (w *world) acceptLoss(topic string) {
 
 // TestOneLogDirectoryReturnsEmpty: the topics in the other directory are led at once.
 func TestOneLogDirectoryReturnsEmpty(t *testing.T) {
-	tier.Need(t, tier.Release) // TestOnlyInSyncReplicaReturnsEmpty has the same rule
+	tier.Need(t, tier.Release, tier.Soak) // TestOnlyInSyncReplicaReturnsEmpty has the same rule
 	play(t, kafka.Options{LogDirs: 2}, nil, func(w *world) {
 		one, two := w.onlyInSync("directory")
 		w.start(1, 3)
@@ -124,6 +124,7 @@ func TestPowerLoss(t *testing.T) {
 
 // TestPowerLossWithoutBaton: Baton loses power, too, and one broker never returns: the others lead when the wait is over.
 func TestPowerLossWithoutBaton(t *testing.T) {
+	tier.Need(t, tier.CI, tier.Soak) // CI runs it under Baton, which is the only controller that can play it
 	play(t, kafka.Options{}, map[string]string{"log.comparison.wait.ms": "20000"}, func(w *world) {
 		if w.baton == nil {
 			tier.Unable(w, "the incident needs a Baton")
@@ -186,6 +187,7 @@ func (w *world) replaceLog(broker int, topic, by string) {
 
 // TestHandbackDoesNotLoseRecords: Kafka's own controller respects that no in-sync replica may lead, and another Baton ends that state.
 func TestHandbackDoesNotLoseRecords(t *testing.T) {
+	tier.Need(t, tier.CI, tier.Soak) // CI runs it under Baton, which is the only controller that can play it
 	play(t, kafka.Options{}, nil, func(w *world) {
 		if w.baton == nil {
 			tier.Unable(w, "the incident needs a Baton")

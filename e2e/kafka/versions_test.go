@@ -14,6 +14,7 @@ import (
 
 // TestVersions runs the harness on the Kafkas named in BATON_VERSIONS, separated by commas, or else on the oldest and the newest one.
 func TestVersions(t *testing.T) {
+	tier.Need(t, tier.CI, tier.Soak) // it tests the harness
 	versions := os.Getenv("BATON_VERSIONS")
 	if versions == "" {
 		tier.Need(t, tier.Release)

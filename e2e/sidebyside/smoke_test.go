@@ -20,7 +20,7 @@ import (
 
 // Both controllers play all scenarios on a small cluster, and end with the same states. How long they take is not judged.
 func TestBothArriveAtTheSame(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // it tests a benchmark
 	kafka.RequireJava(t)
 	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "kafka,baton", "-idle", "5s")
 	var tables, picture bytes.Buffer
@@ -54,7 +54,7 @@ func TestBothArriveAtTheSame(t *testing.T) {
 
 // Two Batons need neither brokers nor Java to be compared, and end with the same states, too.
 func TestTwoBatons(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // it tests a benchmark
 	binary, err := batonproc.Build(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -73,7 +73,7 @@ func TestTwoBatons(t *testing.T) {
 
 // A job runs on the stubs while Batons fail over and a broker is lost, and the partitions end as they do without one.
 func TestDuringAJob(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // it tests a benchmark
 	all := played(t, "-partitions", "1000", "-runs", "1", "-contenders", "job,baton", "-alone", "-zookeepers", "0", "-scenarios", "warm,lost")
 	for _, scenario := range []string{"failover", "failover, warm standby", "broker lost"} {
 		if _, _, ok := median(all, row{all[0].Size, scenario}, withJob, seconds); !ok {

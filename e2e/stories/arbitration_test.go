@@ -14,7 +14,7 @@ import (
 
 // Which controller is active, and which may claim the role, while Batons start and stop.
 func TestArbitration(t *testing.T) {
-	tier.Need(t, tier.Release, tier.EachKafka)
+	tier.Need(t, tier.Release, tier.EachKafka, tier.Soak) // a release runs it on the oldest Kafka
 	s := begin(t, kafka.Options{}, "orders")
 	s.step("all Batons killed", (*story).allKilled)
 	s.step("two active", (*story).twoActive)

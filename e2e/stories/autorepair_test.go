@@ -21,7 +21,7 @@ const repairDelay = 70 * time.Second
 // Each partition has a replica in each of three racks, and rack a has a spare broker. Restarts and the outage of rack c copy nothing.
 // A dead broker in rack a is replaced, although the active Baton is killed during the delay.
 func TestAutomaticRepair(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs)
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // a release has TestNightWithoutAnOperator
 	orders := filledTopic{"orders", inTurns(3, 3, 3), 12}
 	s := beginFilled(t, kafka.Options{Brokers: 4, Racks: []string{"a", "b", "c", "a"}}, orders)
 	s.startClients(orders)

@@ -26,7 +26,7 @@ import (
 // The broker is killed because a controller of Kafka's that is caught here and lives on is of no use any more: the requests
 // that it had collected stay, and each further one fails ("state change requests batch is not empty") should it be elected again.
 func TestCrashPoints(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // sim has every point
 	s := begin(t, kafka.Options{ZooKeeperProxies: true, Proxies: []string{kafka.Internal}, BrokerSession: 4 * time.Second,
 		Overrides: map[string]string{"log.segment.delete.delay.ms": "200"}}, "busy")
 	proxy, err := kafka.NewZooKeeperProxy(s, s.cluster.ZooKeeper.Servers[0].Addr())

@@ -27,7 +27,7 @@ func cleansOften() map[string]string {
 
 // What brokers do with a move between their log directories, without any Baton. The rules of a job and simbroker rest on this.
 func TestBrokersMoveLogs(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs)
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it has no Baton
 	s := beginFilled(t, kafka.Options{Brokers: 2, LogDirs: 2, Overrides: cleansOften()})
 	b, mended := s.cluster.Broker(1), kafka.AtLeast(s.cluster.Version(), 3, 9)
 	first, second := b.DataDirs()[0], b.DataDirs()[1]

@@ -123,7 +123,7 @@ func (s *story) electsDuringMove(b *batonproc.Baton) {
 // The first release with jobs becomes active during a move between disks, and leaves the job alone. This release continues it, through a
 // hand-back and a crash of the broker.
 func TestDiskMovesUnderOtherControllers(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs)
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it builds an older Baton
 	orders := filledTopic{"orders", slices.Repeat([][]int32{{1, 2, 3}}, 4), 30}
 	s := beginFilled(t, kafka.Options{Version: "3.9.1", IBP: "3.9", LogDirs: 2}, orders)
 	binary, _, err := batonproc.BuildCommit(s.ctx, firstWithJobs)

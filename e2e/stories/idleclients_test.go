@@ -19,7 +19,7 @@ import (
 // Every starting client may ask Baton for the metadata, and then stays connected for minutes. 5,000 of them keep neither
 // brokers nor new clients from it: by default there is no limit, and with one, brokers get through all the same.
 func TestIdleClients(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // its 5,000 clients slow down the stories beside it
 	const clients = 5_000
 	s := begin(t, kafka.Options{}, "orders")
 	for _, limited := range []bool{false, true} {

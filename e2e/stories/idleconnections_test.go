@@ -36,8 +36,8 @@ type waitingAdmin struct {
 // Java producers and consumers lose their idle connection to Baton, on which they would wait for a vanished host, and open no other one.
 // Brokers, and admin clients that wait two minutes between their requests, get no error.
 func TestIdleConnections(t *testing.T) {
-	tier.Need(t, tier.Release)
-	kafka.RequireKcat(t) // for librdkafka
+	tier.Need(t, tier.Release, tier.Soak) // it waits for minutes
+	kafka.RequireKcat(t)                  // for librdkafka
 	s := begin(t, kafka.Options{Brokers: 2})
 	s.must(s.cluster.CreateTopic(s.ctx, "orders", 2, 2))
 	b := s.baton(batonproc.Options{})

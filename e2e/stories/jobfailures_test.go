@@ -177,7 +177,7 @@ func (s *story) reassigning(topics ...string) (moving []history.TopicPartition) 
 // A receiver stands still until it has left an ISR, but keeps its session. The job halves its rate, and doubles it two minutes later. It is
 // then cancelled.
 func TestJobSlowsDown(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs)
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it waits for minutes
 	const rate = 3 * units.MB
 	s := beginFilled(t, kafka.Options{BrokerSession: 18 * time.Second, DataBytes: 1500 * units.MB,
 		Overrides: map[string]string{"replica.lag.time.max.ms": "4000"}})
@@ -230,7 +230,7 @@ const beforeJobs = "6123294aa7865bcb9090bba2bd4bf250e972824a"
 
 // A controller that knows no jobs finishes the running steps, and leaves the rest: first an older Baton, then Kafka's own controller.
 func TestJobUnderOtherControllers(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs)
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it builds an older Baton
 	const rate = 2 * units.MB
 	orders := filledTopic{"orders", slices.Repeat([][]int32{{1, 2}}, 8), 20}
 	s := beginFilled(t, kafka.Options{}, orders)

@@ -80,7 +80,7 @@ const lastWithWholeSteps = "9d7d9d70b444ded840d80a46f97e4cbe71bbed33"
 
 // That Baton and this one hand a step over to each other in the middle of its copies. The step changes two replicas.
 func TestStepOfTwoReplicasAcrossReleases(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs)
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it builds an older Baton
 	orders := filledTopic{"orders", [][]int32{{1, 2}}, 60}
 	s := beginFilled(t, kafka.Options{Brokers: 4}, orders)
 	binary, _, err := batonproc.BuildCommit(s.ctx, lastWithWholeSteps)

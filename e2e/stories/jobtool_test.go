@@ -21,7 +21,7 @@ import (
 // The jobs of TestJobs with 1 GB, on the oldest and the newest Kafka. Each is undone, and kafka-reassign-partitions then makes the same
 // moves with the same throttle. The test prints how long the producer has waited; no time fails it.
 func TestJobsAndKafkasTool(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs)
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it mainly measures
 	for _, version := range []string{oldest, newest} {
 		t.Run(version, func(t *testing.T) {
 			orders, clicks := filledTopic{"orders", inTurns(12, 3, 3), 55}, filledTopic{"clicks", inTurns(12, 2, 3), 30}

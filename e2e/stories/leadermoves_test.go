@@ -22,7 +22,7 @@ var steady = filledTopic{name: "steady", replicas: inTurns(3, 3, 3)[1:]}
 // Broker 1 loses its leaders and gets them back, twenty times under each controller. The test prints how long a producer with acks=all
 // has waited, and fails if a record is lost. BATON_OTHER names the binary of another Baton to compare with.
 func TestWaitsWhileLeadersMove(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Jobs)
+	tier.Need(t, tier.Release, tier.Jobs, tier.Soak) // it mainly measures
 	topic := filledTopic{name: "moved", replicas: inTurns(6, 3, 3)}
 	s := beginFilled(t, kafka.Options{Brokers: 3,
 		Overrides: map[string]string{"auto.leader.rebalance.enable": "false", "replica.fetch.backoff.ms": "1000"}}, topic, steady)

@@ -25,7 +25,7 @@ import (
 // A Baton that only watches measures three brokers with uneven data and steady producers. Kafka's own tool and controller carry out its
 // proposals. TestObserveUntilTakeover has the short form.
 func TestLoadAndProposals(t *testing.T) {
-	tier.Need(t, tier.Release, tier.EachKafka)
+	tier.Need(t, tier.Release, tier.EachKafka, tier.Soak) // a release runs it on the oldest Kafka
 	s := begin(t, kafka.Options{DataBytes: 1e9, Overrides: map[string]string{"min.insync.replicas": "1"}})
 	s.must(s.cluster.CreateTopicOn(s.ctx, "clicks", slices.Repeat([][]int32{{1}}, 6)...))
 	s.must(s.cluster.CreateTopicOn(s.ctx, "orders", slices.Repeat([][]int32{{1, 2}}, 6)...))

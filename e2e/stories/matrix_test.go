@@ -72,7 +72,7 @@ func (s *story) killStopHandBack() {
 // As long as a broker of 2.8 is there, Baton is in /brokers/ids. On the way brokers of either release are killed while
 // the other is there, and each mixture has topics made and deleted.
 func TestRollingUpgrade(t *testing.T) {
-	tier.Need(t, tier.Release, tier.Upgrades)
+	tier.Need(t, tier.Release, tier.Upgrades, tier.Soak) // it restarts each broker several times
 	const from, ibp = "2.8.2", "2.8"
 	s := begin(t, kafka.Options{Version: from, IBP: ibp, Overrides: map[string]string{"log.segment.delete.delay.ms": "200"}}, "orders", "payments")
 	old := s.baton(batonproc.Options{Mode: batonproc.Active})

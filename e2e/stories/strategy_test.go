@@ -15,7 +15,7 @@ import (
 // unclean.recovery.strategy, which is switched on while Baton runs: `longest` has the live replica lead that loses less, `first`
 // the first one, `wait` gives the last in-sync replica its time, and so it does not lose anything; `none` does nothing.
 func TestRecoveryStrategies(t *testing.T) {
-	tier.Need(t, tier.Release, tier.EachKafka) // sim has the same on simulated brokers
+	tier.Need(t, tier.Release, tier.EachKafka, tier.Soak) // sim has the same on simulated brokers
 	s := begin(t, kafka.Options{Overrides: map[string]string{"min.insync.replicas": "1"}})
 	config := s.ownConfig()
 	own, err := os.ReadFile(config)

@@ -16,7 +16,7 @@ import (
 // On a cluster with ACLs, Kafka's own tools tell a super user and a user with few permissions the same under Baton as under Kafka's own controller:
 // the scripts in testdata/users.
 func TestSameToolsForTwoUsers(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // it needs two clusters, and a release has TestSameTools
 	kafkas, batons := twoSides(t, kafka.Options{Authorizer: true, Users: []string{alice}})
 	playTools(t, &toolPlay{T: t, sides: []*toolSide{kafkas, batons}, turns: 3}, "testdata/users/*.txt")
 	batons.wasAsked("ApiVersions", "Metadata", "CreateTopics", "DeleteTopics", "CreatePartitions", "AlterPartitionAssignments", "ListPartitionReassignments",

@@ -23,7 +23,7 @@ import (
 // TestVerdictAgrees causes 30 random failures of brokers and ZooKeeper servers, several at a time. An operator does nothing but the first step, again and
 // again. Before each step, the page, status, the metrics and kafka-topics have the same numbers. After it, what it promised has happened.
 func TestVerdictAgrees(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // it takes about ten minutes
 	s := begin(t, kafka.Options{ZooKeepers: 3, Overrides: map[string]string{"auto.leader.rebalance.enable": "false"}})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()

@@ -18,7 +18,7 @@ import (
 // Three real brokers on the embedded ZooKeeper cannot tell it from a real one: their own controller leads them over
 // the death of a broker, a Baton takes the role under load, leads them over another death, and hands the role back.
 func TestBrokersOnZkserver(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // it tests the embedded ZooKeeper
 	s := begin(t, kafka.Options{ExternalZooKeeper: embeddedZooKeeper(t)}, "orders")
 	own := s.embedded()
 	s.killed(own) // the controller itself: another broker becomes it

@@ -12,7 +12,7 @@ import (
 
 // A short week: ordinary work, leaders that move, and a planned restart of a broker. The controllers take turns on one cluster.
 func TestWeek(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // it tests make week
 	t.Parallel()
 	kafka.RequireJava(t)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Minute)

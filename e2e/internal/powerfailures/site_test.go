@@ -12,7 +12,7 @@ import (
 // Everything loses power. The empty disk returns first, and each partition of three replicas has its only complete log on one of the other
 // two brokers. Only clicks-0 loses records, because both its replicas do.
 func TestOnePowerFailure(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // it tests make power-failures
 	kafka.RequireJava(t)
 	s, err := open(t.Context(), t, underBaton, 5*time.Minute) // No broker is late on a busy machine.
 	if err != nil {

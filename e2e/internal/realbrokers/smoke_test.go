@@ -10,7 +10,7 @@ import (
 
 // Both controllers play all scenarios on a tiny cluster, and every goal gets a verdict. How long they take is not judged.
 func TestEveryScenarioIsMeasured(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.Release, tier.Soak) // it tests a benchmark
 	kafka.RequireJava(t)
 	o, err := parse([]string{"-replicas", "60", "-rounds", "1", "-session", "6s"}, io.Discard)
 	if err != nil {
