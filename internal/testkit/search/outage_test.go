@@ -59,8 +59,11 @@ func TestFailoversInChosenOutages(t *testing.T) {
 }
 
 func TestFailoversInRandomOutages(t *testing.T) {
-	first := max(1, tier.FirstSeed())
-	for seed := first; seed < first+tier.Pick[uint64](12, 60, 1500); seed++ {
+	first, seeds := max(1, tier.FirstSeed()), tier.Pick[uint64](12, 60, 1500)
+	if tier.Limited() {
+		seeds = 200
+	}
+	for seed := first; seed < first+seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			checkFailovers(t, randomOutage(seed))

@@ -58,17 +58,24 @@ var variants = []struct {
 	}},
 }
 
-func eachCase(t *testing.T, test func(t *testing.T, c Case, faults int)) {
+// faultsInTier returns the number of faults in a case, or 0 if the tier leaves the case out.
+func faultsInTier(deep, rare bool) int {
+	switch {
+	case deep:
+		return tier.Pick(2, 2, 3)
+	case rare:
+		return tier.Pick(0, 1, 2)
+	case tier.Limited(): // CI has searched the case with two faults
+		return 0
+	}
+	return tier.Pick(1, 2, 2)
+}
+
+func eachCase(t *testing.T, faultsOf func(deep, rare bool) int, test func(t *testing.T, c Case, faults int)) {
 	t.Helper()
 	for _, s := range situations {
 		for _, v := range variants {
-			n := tier.Pick(1, 2, 2)
-			switch {
-			case v.name == s.deep:
-				n = tier.Pick(2, 2, 3)
-			case s.rare && v.name != "plain":
-				n = tier.Pick(0, 1, 2)
-			}
+			n := faultsOf(v.name == s.deep, s.rare && v.name != "plain")
 			if c, name := s.Case, s.name+"/"+v.name; v.apply(&c) && n > 0 {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
@@ -80,7 +87,7 @@ func eachCase(t *testing.T, test func(t *testing.T, c Case, faults int)) {
 }
 
 func TestSchedules(t *testing.T) {
-	eachCase(t, func(t *testing.T, c Case, inTier int) {
+	eachCase(t, faultsInTier, func(t *testing.T, c Case, inTier int) {
 		o := Options{Faults: inTier}
 		if *faults > 0 {
 			o.Faults = min(*faults, MaxFaults)
@@ -95,8 +102,8 @@ func TestSchedules(t *testing.T) {
 // The search merges states that the planner could tell apart. This test shows that no single fault is missed because of that.
 func TestEveryPoint(t *testing.T) {
 	tier.Need(t, tier.CI)
-	eachCase(t, func(t *testing.T, c Case, _ int) {
-		check(t, c, Options{Faults: 1, EveryPoint: true})
+	eachCase(t, func(_, _ bool) int { return 1 }, func(t *testing.T, c Case, n int) {
+		check(t, c, Options{Faults: n, EveryPoint: true})
 	})
 }
 
