@@ -12,7 +12,7 @@ import (
 
 // One of Kafka's tests counts with Baton, and does not with something that is no controller.
 func TestOneTestOfKafka(t *testing.T) {
-	tier.Need(t, tier.Release)
+	tier.Need(t, tier.CI, tier.Soak) // it tests make test-kafka
 	kafka.RequireJava(t)
 	const test = "kafka.admin.AddPartitionsTest#testMissingPartitionsInCreateTopics"
 	for name, c := range map[string]struct {
@@ -37,6 +37,7 @@ func TestOneTestOfKafka(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			tier.Need(t, tier.Release) // CI only compiles the agent
 			verdicts, err := s.verdicts(ctx, chosen[0])
 			if err != nil {
 				t.Fatal(err)
