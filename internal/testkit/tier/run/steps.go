@@ -126,8 +126,9 @@ func allSteps(o options) []step {
 		{name: "benchmarks", in: ci, size: first, selects: outsideE2E, benchmarks: true},
 		{name: "e2e-benchmarks", in: ci, size: ci, selects: inE2E, benchmarks: true},
 
-		// The first two steps have times of their own, so they come before the one that runs in the background.
-		{name: "seeds", in: release, size: release, selects: withTimedSeeds, env: limited, flags: []string{"-p=1"}},
+		// The first two steps have times of their own, so they come before the one that runs in the background. The seeds are
+		// not limited, because they only get their time while tier.Soaking is true.
+		{name: "seeds", in: release, size: release, selects: withTimedSeeds, env: seeds, flags: []string{"-p=1"}},
 		{name: "planted-bugs", in: release, make: "bugs", flags: []string{"BUGS=-seeds -check"}},
 		{name: "release-simulations", in: release, size: release, selects: addedByRelease(inBackground), env: limited, background: true,
 			flags: []string{"-p=1"}},

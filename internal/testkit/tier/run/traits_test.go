@@ -79,6 +79,9 @@ func TestSeedsRunAlone(t *testing.T) {
 			if !slices.Contains(s.flags, "-p=1") || inBackground && !s.extra {
 				t.Errorf("in step %v, another package runs beside the seeds", s)
 			}
+			if slices.Contains(s.env, "BATON_LIMITED=1") {
+				t.Errorf("in step %v, tier.Soaking is false, so the seeds get no time", s)
+			}
 		}
 	}
 }
