@@ -42,6 +42,9 @@ func TestCrashPoints(t *testing.T) {
 	start := time.Now()
 	all := everyPoint(t)
 	n, times := len(all), tier.NewSeeds(1, 10)
+	if tier.Limited() {
+		times = 1
+	}
 	some, err := strconv.Atoi(os.Getenv("BATON_SIM_POINTS"))
 	if err != nil {
 		some = min(tier.Pick(15, 220, n), n/slower)

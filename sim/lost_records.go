@@ -157,7 +157,10 @@ func (w *world) judgeLoss(leader int32, id partition.ID, epoch int32, missing []
 }
 
 func (w *world) factsOf(id partition.ID, e election) judge.Election {
-	return judge.Election{At: e.at, Notice: decideTime, ISR: e.was.ISR, LikeKafka: id.Topic == w.mix.uncleanTopic}
+	usable := slices.DeleteFunc(slices.Clone(e.was.ISR), func(b int32) bool {
+		return w.machine(b) == nil || !w.isPaused(b) && !w.machine(b).b.HasWorkingLog(id)
+	})
+	return judge.Election{At: e.at, Notice: decideTime, ISR: usable, LikeKafka: id.Topic == w.mix.uncleanTopic}
 }
 
 // copiesOf returns the replicas that have a record which the leader lacks. One on a paused broker may have it.

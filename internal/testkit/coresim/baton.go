@@ -16,25 +16,26 @@ import (
 
 // baton is one process: a session, a machine, and a model of the shell around it.
 type baton struct {
-	s        *sim
-	id       int32
-	active   bool // controller.mode
-	up       bool
-	session  int64
-	mach     *planner.Machine
-	life     int // grows with every crash
-	gen      int // grows with every change of role
-	leading  bool
-	loading  bool
-	fence    epoch.Fence
-	chans    map[int32]*channel
-	writing  map[partition.ID]uint64
-	brokers  watcher
-	topics   watcher
-	bounced  map[bounce]bool
-	configs  map[string]bool // topics whose configuration is watched
-	idle     bool            // the last step had no effects
-	evidence map[bounce]evidence
+	s         *sim
+	id        int32
+	active    bool // controller.mode
+	up        bool
+	session   int64
+	mach      *planner.Machine
+	life      int // grows with every crash
+	gen       int // grows with every change of role
+	leading   bool
+	loading   bool
+	fence     epoch.Fence
+	chans     map[int32]*channel
+	writing   map[partition.ID]uint64
+	restoring map[uint64]bool // the writes that restore a state
+	brokers   watcher
+	topics    watcher
+	bounced   map[bounce]bool
+	configs   map[string]bool // topics whose configuration is watched
+	idle      bool            // the last step had no effects
+	evidence  map[bounce]evidence
 	// committed is the last high watermark that was seen of each partition.
 	committed map[partition.ID]recovery.HighWatermark
 	sampledAt map[partition.ID]planner.Millis // when it was read
@@ -270,6 +271,7 @@ func (b *baton) drop() {
 		b.chans[id].closed = true
 	}
 	b.chans, b.writing = map[int32]*channel{}, map[partition.ID]uint64{}
+	b.restoring = map[uint64]bool{}
 	b.brokers, b.topics, b.bounced = watcher{}, watcher{}, map[bounce]bool{}
 	b.configs, b.evidence = map[string]bool{}, map[bounce]evidence{}
 }

@@ -99,7 +99,11 @@ func (s *sim) checkRequest(b *baton, r planner.Request) {
 			if unfenced && !b.mach.View().Image.ShuttingDown(r.Broker) {
 				s.failf("baton %d stops %v on %d without a leader epoch, although it is not shutting down", b.id, id, r.Broker)
 			}
-			if !unfenced && !s.zk.had(id, p.State) && !s.opens(r, id, p.State) && !s.repeatsRemovedState(r, id, p.State) {
+			switch {
+			case unfenced || s.zk.had(id, p.State) || s.opens(r, id, p.State) || s.repeatsRemovedState(r, id, p.State):
+			case b.restoring[b.writing[id]] || s.zk.hadWithLowerEpoch(id, p.State):
+				s.objectf("baton %d tells %d of %v: %v, before ZooKeeper has the restored state", b.id, r.Broker, id, p.State)
+			default:
 				s.failf("baton %d tells %d of %v: %v, which ZooKeeper never had", b.id, r.Broker, id, p.State)
 			}
 			if r.Kind != planner.UpdateMetadata && !slices.Contains(p.Assignment.Replicas, r.Broker) {
@@ -170,6 +174,15 @@ func (z *zookeeper) had(id partition.ID, st partition.State) bool {
 		was, ok := n.history[int32(st.PartitionEpoch)]
 		return ok && was.SameContent(st.LeaderAndISR) && was.ControllerEpoch == st.ControllerEpoch
 	})
+}
+
+func (z *zookeeper) hadWithLowerEpoch(id partition.ID, st partition.State) bool {
+	n := z.states[id]
+	if n == nil {
+		return false
+	}
+	was, ok := n.history[int32(st.PartitionEpoch)]
+	return ok && was.LeaderEpoch < st.LeaderEpoch
 }
 
 // checkLeft: a broker that was told it may go leads nothing that others could lead.

@@ -22,6 +22,9 @@ func (b *baton) write(w planner.Write) {
 			s.failf("baton %d has writes %d and %d in flight for %v", b.id, other, w.Seq, id)
 		}
 		b.writing[id], s.decidedAt[id] = w.Seq, s.now
+		if _, ok := w.Body.(planner.RestoreState); ok {
+			b.restoring[w.Seq] = true
+		}
 		if st, ok := w.Body.(planner.SetState); ok {
 			b.checkBounced(st)
 			s.checkRescue(b, st)

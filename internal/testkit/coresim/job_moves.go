@@ -78,11 +78,13 @@ func (p *process) moveLogs() {
 	}
 }
 
-// movesWork returns how far the moves of the job are.
+// movesWork returns how far the moves of the job are, and those of an earlier job that its steps have to wait for.
 func (j *jobs) movesWork() (out []segments) {
 	for _, s := range j.zk.job.Steps {
-		if s.Kind() == job.MovesLog && j.broker(s.Move.Broker).logs[s.ID()] != nil {
-			out = append(out, j.broker(s.Move.Broker).logs[s.ID()].segments)
+		for _, b := range j.brokers {
+			if l := b.logs[s.ID()]; l != nil && (l.future != "" || s.Kind() == job.MovesLog && s.Move.Broker == b.id) {
+				out = append(out, l.segments)
+			}
 		}
 	}
 	return out

@@ -72,7 +72,8 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 		!slices.ContainsFunc(s.zk.replicas(id), isOrdinary) {
 		return // without the job, the partition would have waited
 	}
-	e := judge.Election{At: timeOf(s.decidedAt[id]), Notice: durationOf(outageSlack), ISR: prev.ISR, LikeKafka: s.mayBeUnclean(id),
+	usable := prev.ISR.Filter(func(b int32) bool { return b < firstBaton && !s.broker(b).hadFailed(id) })
+	e := judge.Election{At: timeOf(s.decidedAt[id]), Notice: durationOf(outageSlack), ISR: usable, LikeKafka: s.mayBeUnclean(id),
 		AnyMayLead: s.accepted[id] > s.now, PassOver: s.passOver(id)}
 	for _, record := range missing {
 		if row := s.conditions.AllowsLoss(e, s.copiesOf(id, record)); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
@@ -123,12 +124,17 @@ func (s *sim) staysInSyncWith(id partition.ID, record int, leader int32) bool {
 func (s *sim) copiesOf(id partition.ID, record int) (copies []judge.Copy) {
 	for _, b := range s.brokers {
 		if b.logs[id].has(record) && (slices.Contains(s.zk.replicas(id), b.id) || s.was(id).ISR.Has(b.id)) {
-			hadFailed := b.failed[id] || b.repairedAt[id] > s.decidedAt[id]
+			hadFailed := b.hadFailed(id)
 			copies = append(copies, judge.Copy{Broker: b.id, Forgotten: s.isWrittenOff(b.id, id), CannotLead: hadFailed || b.deniesReads(),
 				NotAwaited: hadFailed || s.isUnfinishedCopy(b.id, id) || s.isUnfinishedSubstitute(b.id, id)})
 		}
 	}
 	return copies
+}
+
+// hadFailed reports whether a replica was in a failed directory when Baton last decided about its partition, or is now.
+func (b *broker) hadFailed(id partition.ID) bool {
+	return b.failed[id] || b.repairedAt[id] > b.s.decidedAt[id]
 }
 
 // hasAllNeeded reports whether a replica has each acknowledged record whose loss is not allowed.

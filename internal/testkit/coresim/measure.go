@@ -81,6 +81,7 @@ func (b *baton) measure(q planner.Measure) {
 		s.mark("measurement-lost")
 		for _, a := range q.Asks {
 			s.conditions.Drop(a.Broker.ID)
+			s.after(q.Within, func() { s.conditions.Drop(a.Broker.ID) }) // Baton waits for the answer until then
 		}
 		return
 	}

@@ -19,10 +19,7 @@ type restore struct {
 	// behind has the replicas that do not fetch around the restore, although the backup has them in sync.
 	behind map[bounce]bool
 
-	// quick: logs are measured before all brokers have been sent their first metadata. That lets a run meet a fault that the planner still
-	// has; see TestOpenFindingsAfterRestore.
-	quick bool
-
+	quick      bool // logs are measured before all brokers have been sent their first metadata
 	anyVersion bool // the brokers are older than 3.3, and accept a new leader epoch with a lower version
 }
 
@@ -30,7 +27,7 @@ type restore struct {
 const growthWait planner.Millis = 1_000
 
 // withRestore also has the Batons report the leaders that reject their epoch, during the whole run.
-func (s *sim) withRestore() { s.restore = &restore{} }
+func (s *sim) withRestore() { s.restore = &restore{quick: s.seed%4 == 0} }
 
 // runRestore begins with a healthy cluster, and ends with one.
 func (s *sim) runRestore() {

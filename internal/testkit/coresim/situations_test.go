@@ -1,7 +1,6 @@
 package coresim
 
 import (
-	"regexp"
 	"testing"
 
 	"baton/internal/testkit/tier"
@@ -48,30 +47,19 @@ func TestNewerEpochs(t *testing.T) {
 		"state-restored")
 }
 
-// TestOpenFindingsAfterRestore shows the faults that the planner still has, and that TestNewerEpochs therefore keeps away from. It fails
-// when one no longer occurs. Then delete its field of restore, so that all runs can meet it.
+// TestOpenFindingsAfterRestore fails when the open fault of these seeds no longer occurs. Then delete it from the list, and this test.
 func TestOpenFindingsAfterRestore(t *testing.T) {
 	tier.Need(t, tier.CI)
 	t.Parallel()
-	for name, c := range map[string]struct {
-		restore
-		failure string
-	}{
-		"metadata has the state from which a raised epoch is decided": {restore{quick: true}, "which ZooKeeper never had"},
-	} {
-		found := false
-		for seed := uint64(1); seed <= 300 && !found; seed++ {
-			s, r := newSim(seed, Bugs{}, false), c.restore
-			s.restore = &r
-			fail := s.run(nil).Fail
-			if found = regexp.MustCompile(c.failure).MatchString(fail); found {
-				t.Logf("%s: seed %d: %s", name, seed, fail)
-			}
-		}
-		if !found {
-			t.Errorf("no longer occurs: %s", name)
+	for seed := uint64(1); seed <= 300; seed++ {
+		s := newSim(seed, Bugs{}, false)
+		s.restore = &restore{quick: true}
+		if open := s.run(nil).Open; len(open) > 0 {
+			t.Logf("seed %d, %s", seed, open[0])
+			return
 		}
 	}
+	t.Error("brokers are no longer sent the state from which a restored one is decided")
 }
 
 func TestUsers(t *testing.T) {

@@ -14,7 +14,7 @@ type Election struct {
 	// Baton has decided at the time At, and needs Notice to learn of a broker and to measure its log.
 	At     time.Time
 	Notice time.Duration
-	ISR    []int32 // before the election
+	ISR    []int32 // before the election, without the replicas in failed directories
 	// LikeKafka: the topic has unclean.leader.election.enable. If no in-sync replica answers, any other one may lead.
 	LikeKafka bool
 	// AnyMayLead: an operator has asked for an unclean election, whatever the logs have.

@@ -28,6 +28,8 @@ var openFaults = []OpenFault{
 		`the job has ended, and its step of \S+ runs`),
 	open(jobs, "automatic repair never replaces a broker that keeps crashing", `which keeps crashing, and \S+ could take it`),
 
+	open(restore, "brokers are sent the state from which a restored one is decided",
+		`before ZooKeeper has the restored state`),
 	open(restore, "a topic that is created again deletes the logs of the one that the backup lacks",
 		`after a restore of ZooKeeper: \S+ was created again, and no broker has`),
 }
