@@ -35,7 +35,7 @@ func allLevels() []*testLevel {
 	shell := []string{"controller", "node", "channel", "internal/base/refusal"}
 	sim := []string{"sim"}
 	return []*testLevel{
-		{name: "exhaustive", targets: []string{"isr/...", "partition/...", "recovery/..."}, limit: time.Minute},
+		{name: "exhaustive", targets: []string{"isr/...", "partition/...", "recovery/...", "internal/model/election"}, limit: time.Minute},
 		{name: "scenarios", targets: []string{"planner/..."}, limit: time.Minute},
 		{name: "answers", targets: []string{"whatif", "explain"}, covers: []string{"whatif", "snapshot", "explain"}, limit: time.Minute},
 		{name: "recordings", targets: []string{"whatif/compare"}, tests: "^TestRecordings$", covers: []string{"partition", "planner"},
