@@ -39,6 +39,18 @@ func TestPatchesApply(t *testing.T) {
 	}
 }
 
+// TestPatchesMerge checks that each patch changes only what -seeds can turn on and off.
+func TestPatchesMerge(t *testing.T) {
+	root := repository(t)
+	patches, err := readPatches(filepath.Join(root, patchDir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := (&tree{root: root, temp: t.TempDir()}).plantAll(t.Context(), patches); err != nil {
+		t.Error(err)
+	}
+}
+
 // repository returns the root directory. It skips the test without git or without a repository, as in a source
 // archive.
 func repository(t *testing.T) string {

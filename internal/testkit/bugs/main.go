@@ -1,7 +1,7 @@
 // Command bugs checks that the tests find bugs. It builds the tests of each level with a known bug, and runs them. The checkout stays as
 // it is.
 //
-// Each bug is a patch of product code under internal/testkit/bugs/patches, and loses records or admits a client wrongly. The patch starts
+// Each bug is a patch of product code under internal/testkit/bugs/patches, and changes only function bodies and imports. The patch starts
 // with comment lines that describe the bug. Create one with
 //
 //	git diff -U2 -- planner > internal/testkit/bugs/patches/NAME.patch
@@ -10,6 +10,15 @@
 // The exit code is 0 if at least one test level finds each bug and the unchanged tree passes.
 //
 //	go run ./internal/testkit/bugs [-only NAME,…] [-rung NAME] [-first] [-store-hints]
+//
+// With -seeds, it measures how many seeds coresim and sim need to find each bug. -store-hints then writes the result as a line
+// "# Seeds: SIMULATION TEST SEED" or "# Seeds: SIMULATION none". A line "# Replay: SIMULATION TEST SEED" names a further seed that finds
+// the bug; -store-hints removes it if that is no longer so.
+//
+// A judge that was loosened fails no test, so -seeds -check guards against that. Its exit code is 0 if each simulation finds the same bugs
+// within twice the stored seeds, and each "Replay" seed still finds its bug.
+//
+//	go run ./internal/testkit/bugs -seeds [-only NAME,…] [-rung coresim|sim] [-store-hints | -check]
 package main
 
 import (
@@ -34,6 +43,7 @@ const noBug = "(no bug)"
 type options struct {
 	only, level       string
 	first, storeHints bool
+	seeds, check      bool
 }
 
 func main() {
@@ -41,7 +51,9 @@ func main() {
 	flag.StringVar(&o.only, "only", "", "test only the bugs with these comma-separated `names`")
 	flag.StringVar(&o.level, "rung", "", "run only the test level with this `name`")
 	flag.BoolVar(&o.first, "first", false, "stop at the first test that finds a bug, and repeat no seed: many times faster")
-	flag.BoolVar(&o.storeHints, "store-hints", false, "write into each patch which test has found it, so that -first runs that test first")
+	flag.BoolVar(&o.storeHints, "store-hints", false, "write into each patch which test has found it, for -first; with -seeds, which seed")
+	flag.BoolVar(&o.seeds, "seeds", false, "measure how many seeds each simulation needs to find each bug")
+	flag.BoolVar(&o.check, "check", false, "with -seeds: fail unless each simulation finds its bugs within twice the stored seeds")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -64,25 +76,25 @@ type search struct {
 }
 
 func run(ctx context.Context, o options) (ok bool, err error) {
+	if o.check && (!o.seeds || o.storeHints) || o.seeds && o.first {
+		return false, errors.New("-check needs -seeds and excludes -store-hints, and -seeds excludes -first")
+	}
 	start := time.Now()
 	s := search{first: o.first}
 	if s.root, err = findRoot(ctx); err != nil {
 		return false, err
 	}
-	patches, err := readPatches(filepath.Join(s.root, patchDir))
+	all, err := readPatches(filepath.Join(s.root, patchDir))
 	if err != nil {
 		return false, err
 	}
+	patches := slices.Clone(all)
 	if o.only != "" {
 		names := strings.Split(o.only, ",")
 		patches = slices.DeleteFunc(patches, func(p patch) bool { return !slices.Contains(names, p.name) })
 		if len(patches) != len(names) {
 			return false, fmt.Errorf("found %d patches with the names %q in %s", len(patches), o.only, patchDir)
 		}
-	}
-	s.levels = slices.DeleteFunc(allLevels(), func(g *testLevel) bool { return o.level != "" && g.name != o.level })
-	if len(s.levels) == 0 {
-		return false, fmt.Errorf("no test level with the name %q", o.level)
 	}
 	if s.imports, err = listImports(ctx, s.root); err != nil {
 		return false, err
@@ -91,6 +103,13 @@ func run(ctx context.Context, o options) (ok bool, err error) {
 		return false, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(s.temp)) }()
+	if o.seeds {
+		return s.runSeedSearch(ctx, o, all, patches)
+	}
+	s.levels = slices.DeleteFunc(allLevels(), func(g *testLevel) bool { return o.level != "" && g.name != o.level })
+	if len(s.levels) == 0 {
+		return false, fmt.Errorf("no test level with the name %q", o.level)
+	}
 	rows := s.testAll(ctx, patches)
 	unchanged := s.testUnchanged(ctx, rows)
 	if ctx.Err() != nil {

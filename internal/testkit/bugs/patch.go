@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -23,6 +21,8 @@ type patch struct {
 	targets  []string // the files it changes
 	packages []string // their directories
 	hint     hint
+	seeds    []figure // the lowest seed that finds it, for each simulation
+	replays  []figure // other seeds that find it
 }
 
 // hint says which test has found a bug before. It only decides which test runs first, so an outdated one costs nothing but time.
@@ -33,15 +33,20 @@ const hintPrefix = "# Found by: "
 
 func (h hint) String() string { return strings.TrimSpace(h.level + " " + h.dir + " " + h.test) }
 
-// storeHint writes a hint into the file of a patch, after the description.
-func (p patch) storeHint(h hint) error {
+// storeHint writes a hint into the file of a patch.
+func (p patch) storeHint(h hint) error { return p.storeHeader(hintPrefix, hintPrefix+h.String()) }
+
+// storeHeader replaces the lines with a prefix in the header of a patch. If it has none, the new lines follow all others.
+func (p patch) storeHeader(prefix string, with ...string) error {
 	text, err := os.ReadFile(p.file)
 	if err != nil {
 		return err
 	}
-	lines := slices.DeleteFunc(strings.SplitAfter(string(text), "\n"), func(line string) bool { return strings.HasPrefix(line, hintPrefix) })
-	diff := slices.IndexFunc(lines, func(line string) bool { return !strings.HasPrefix(line, "#") })
-	return os.WriteFile(p.file, []byte(strings.Join(slices.Insert(lines, diff, hintPrefix+h.String()+"\n"), "")), 0o600)
+	lines := strings.Split(string(text), "\n")
+	isOld := func(line string) bool { return strings.HasPrefix(line, prefix) }
+	at := slices.IndexFunc(lines, func(line string) bool { return isOld(line) || !strings.HasPrefix(line, "#") })
+	lines = slices.Insert(slices.DeleteFunc(lines, isOld), at, with...)
+	return os.WriteFile(p.file, []byte(strings.Join(lines, "\n")), 0o600)
 }
 
 func readPatches(dir string) ([]patch, error) {
@@ -59,7 +64,9 @@ func readPatches(dir string) ([]patch, error) {
 			return nil, err
 		}
 		p := patch{name: strings.TrimSuffix(filepath.Base(f), ".patch"), file: f}
-		p.parse(string(text))
+		if err := p.parse(string(text)); err != nil {
+			return nil, fmt.Errorf("%s: %w", f, err)
+		}
 		if p.comment == "" || len(p.packages) == 0 {
 			return nil, fmt.Errorf("%s: want comment lines (# …), then a unified diff with the prefixes a/ and b/", f)
 		}
@@ -68,29 +75,45 @@ func readPatches(dir string) ([]patch, error) {
 	return patches, nil
 }
 
-func (p *patch) parse(text string) {
-	var comment []string
+func (p *patch) parse(text string) error {
 	begun := false
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\r\n")
-		if h, ok := strings.CutPrefix(line, hintPrefix); ok && !begun {
-			words := append(strings.Fields(h), "", "", "")
-			p.hint = hint{words[0], words[1], words[2]}
-			continue
-		}
-		if c, ok := strings.CutPrefix(line, "#"); ok && !begun {
-			comment = append(comment, strings.TrimSpace(c))
-			continue
-		}
-		begun = true
-		if file, ok := strings.CutPrefix(line, "+++ b/"); ok {
+		if begun = begun || !strings.HasPrefix(line, "#"); !begun {
+			if err := p.parseHeader(line); err != nil {
+				return err
+			}
+		} else if file, ok := strings.CutPrefix(line, "+++ b/"); ok {
 			p.targets = append(p.targets, file)
 			if d := path.Dir(file); !slices.Contains(p.packages, d) {
 				p.packages = append(p.packages, d)
 			}
 		}
 	}
-	p.comment = strings.Join(comment, " ")
+	return nil
+}
+
+// parseHeader reads one comment line before the diff.
+func (p *patch) parseHeader(line string) error {
+	if text, ok := strings.CutPrefix(line, hintPrefix); ok {
+		words := append(strings.Fields(text), "", "", "")
+		p.hint = hint{words[0], words[1], words[2]}
+		return nil
+	}
+	if text, ok := strings.CutPrefix(line, seedsPrefix); ok {
+		f, err := parseFigure(text)
+		p.seeds = append(p.seeds, f)
+		return err
+	}
+	if text, ok := strings.CutPrefix(line, replayPrefix); ok {
+		f, err := parseFigure(text)
+		if p.replays = append(p.replays, f); err == nil && !f.isFound() {
+			return fmt.Errorf("%q names no seed", line)
+		}
+		return err
+	}
+	p.comment = strings.TrimSpace(p.comment + " " + strings.TrimSpace(line[1:]))
+	return nil
 }
 
 // findRoot returns the root directory of the repository.
@@ -100,40 +123,4 @@ func findRoot(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("git and the repository are needed to apply the bugs: %w", err)
 	}
 	return strings.TrimSpace(string(out)), nil
-}
-
-// plant applies a patch to copies of the files that it changes, and makes them the overlay of a tree.
-func (w *tree) plant(ctx context.Context, p patch) error {
-	dir := filepath.Join(w.temp, "patched")
-	replace := map[string]string{}
-	for _, file := range p.targets {
-		from, to := filepath.Join(w.root, file), filepath.Join(dir, file)
-		text, err := os.ReadFile(from)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o700), os.WriteFile(to, text, 0o600)); err != nil {
-			return err
-		}
-		replace[from] = to
-	}
-	if out, err := apply(ctx, dir, p.file); err != nil {
-		return fmt.Errorf("%w: %s", err, strings.TrimSpace(out))
-	}
-	overlay, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		return err
-	}
-	w.overlay = filepath.Join(w.temp, "overlay.json")
-	return os.WriteFile(w.overlay, overlay, 0o600)
-}
-
-// apply applies a patch to a directory that is not a repository. more are additional options of git apply.
-func apply(ctx context.Context, dir, file string, more ...string) (string, error) {
-	cmd := exec.CommandContext(ctx, "git", append(append([]string{"apply"}, more...), file)...)
-	cmd.Dir = dir
-	// Inside another repository, git would silently ignore files outside the current directory.
-	cmd.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir))
-	out, err := cmd.CombinedOutput()
-	return string(out), err
 }
