@@ -3,6 +3,7 @@ package coresim
 import (
 	"testing"
 
+	"baton/internal/testkit/judge"
 	"baton/internal/testkit/tier"
 )
 
@@ -54,8 +55,8 @@ func TestOpenFindingsAfterRestore(t *testing.T) {
 	for seed := uint64(1); seed <= 300; seed++ {
 		s := newSim(seed, Bugs{}, false)
 		s.restore = &restore{quick: true}
-		if open := s.run(nil).Open; len(open) > 0 {
-			t.Logf("seed %d, %s", seed, open[0])
+		if failure := s.run(nil).Fail; judge.OpenFaultOf(failure) != nil {
+			t.Logf("seed %d, %s", seed, failure)
 			return
 		}
 	}
