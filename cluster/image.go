@@ -443,7 +443,7 @@ func (im *Image) Restarted(p *Partition, id int32) bool {
 func (im *Image) ApplyReadState(p *Partition, s partition.State, zxid int64) {
 	var restarted []int32
 	if p.Known && (s.LeaderEpoch == p.State.LeaderEpoch || p.StateError() != "") {
-		restarted = p.State.ISR.Filter(func(id int32) bool { return s.ISR.Has(id) && im.ReplicaStatus(p, id) == partition.Restarted })
+		restarted = p.State.ISR.Filter(func(id int32) bool { return s.ISR.Has(id) && im.Restarted(p, id) })
 	}
 	if slices.Equal(s.ISR, p.Assignment.Replicas) {
 		s.ISR = p.Assignment.Replicas // true for nearly all partitions; saves a list

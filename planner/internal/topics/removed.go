@@ -195,7 +195,7 @@ func (rt *RemovedTopics) describeRemoved(name string, r *removedTopic) api.Remov
 		out.Partitions[i] = api.RemovedPartition{PartitionRead: read, Removed: r.removing[partition.ID{Topic: name, Number: p.Number}]}
 		if p.Known {
 			out.Partitions[i].State = &p.State
-			out.Partitions[i].Lapsed = p.State.ISR.Filter(func(b int32) bool { return rt.env.Image.ReplicaStatus(p, b) == partition.Restarted })
+			out.Partitions[i].Lapsed = p.State.ISR.Filter(func(b int32) bool { return rt.env.Image.Restarted(p, b) })
 		}
 	}
 	return out
