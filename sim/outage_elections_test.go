@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -105,10 +106,10 @@ func (c powerFailure) expectRecords(records []simbroker.Record, isr ...int32) {
 	}
 }
 
-// longest waits until brokers 2 and 3 can be measured, and returns what `elect unclean --candidate longest` proposes.
+// longest waits until two brokers can be measured, and returns what `elect unclean --candidate longest` proposes.
 func (c powerFailure) longest() (m admin.Measurement) {
 	c.t.Helper()
-	c.await("the logs of brokers 2 and 3", func() bool {
+	c.await("the logs of two brokers", func() bool {
 		var err error
 		m, err = c.first.Measure(c.t.Context(), admin.Question{Topic: "t", Candidate: "longest"})
 		return err == nil && len(slices.DeleteFunc(slices.Clone(m.Replicas), func(r admin.Measured) bool { return r.Log == nil })) == 2
@@ -228,6 +229,35 @@ func TestUncleanElectionsPreferCommittedRecordsToANewerEpoch(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An unclean election has given up records of broker 1. Broker 2 has the ones that were committed since, but no high watermark on disk that
+// says so. No running Baton has a sample either. Only the state has one.
+func TestLongestCandidateAfterARestartOfBaton(t *testing.T) {
+	inOutage(t, 3, nil, func(c powerFailure) {
+		c.shutDown(2, 3)
+		c.appendTo(1, kgo.AllISRAcks(), 9)
+		c.shutDown(1)
+		c.awaitOutage()
+		c.powerOn(2, 3)
+		unclean := c.longest()
+		_, err := c.first.Elect(c.t.Context(), unclean.Choice(), operator)
+		c.must(err)
+		c.awaitISR(2)
+		c.lead(3)
+		c.appendTo(3, kgo.AllISRAcks(), 2)
+		c.awaitSamples(c.first)
+		c.must(c.brokers[2].Crash(simbroker.CrashOptions{}))
+		c.awaitISR(1)
+		c.powerOff(3)
+		c.awaitOutage()
+		c.must(errors.Join(c.second.stop(), c.first.stop()))
+		c.first = c.start()
+		c.powerOn(1, 2)
+		if m := c.longest(); m.Leader != 2 {
+			c.t.Errorf("the candidate is broker %d, want 2", m.Leader)
+		}
+	})
 }
 
 // Broker 3 is not in sync, and returns long before the damaged in-sync replica. Its log is measured for another topic then.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"baton/internal/base/phrase"
+	"baton/internal/model/election"
 	"baton/internal/model/job"
 	"baton/partition"
 )
@@ -217,9 +218,11 @@ type Partition struct {
 	ControllerEpoch int32   `json:"controllerEpoch"`      // the epoch of the controller that wrote the state
 	Recovering      bool    `json:"recovering,omitempty"` // its leader was elected uncleanly and is still recovering (KIP-704)
 	// All replicas of the last ISR have lost records, so none of them can be elected.
-	LostRecords bool   `json:"lostRecords,omitempty"`
-	New         bool   `json:"new,omitempty"`        // it has no state yet
-	Unreadable  string `json:"unreadable,omitempty"` // why the state znode is invalid; its last valid content applies
+	LostRecords bool `json:"lostRecords,omitempty"`
+	// Committed is the high watermark in the state of an offline partition. A stored snapshot does not have it.
+	Committed  *election.HighWatermark `json:"-"`
+	New        bool                    `json:"new,omitempty"`        // it has no state yet
+	Unreadable string                  `json:"unreadable,omitempty"` // why the state znode is invalid; its last valid content applies
 	// Offline replicas: their broker is offline or shutting down, or their log directory has failed.
 	Offline []int32 `json:"offline,omitempty"`
 	// Replicas with a failed log directory.

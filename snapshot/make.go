@@ -202,6 +202,7 @@ func makePartition(im *cluster.Image, p *cluster.Partition) Partition {
 	s := p.State
 	out.Leader, out.LeaderEpoch, out.ISR, out.PartitionEpoch = s.Leader, int32(s.LeaderEpoch), s.ISR, int32(s.PartitionEpoch)
 	out.ControllerEpoch, out.Recovering, out.LostRecords = int32(s.ControllerEpoch), s.Recovery == isr.Recovering, s.LostRecords
+	out.Committed = s.Committed
 	for _, id := range s.ISR {
 		if im.ReplicaStatus(p, id) == partition.Restarted {
 			out.Lapsed = append(out.Lapsed, id)

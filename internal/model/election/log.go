@@ -42,6 +42,14 @@ type HighWatermark struct {
 	Epoch int32
 }
 
+// Higher returns the higher one of a sample and the high watermark in a state. Each may be nil.
+func Higher(sampled, stored *HighWatermark) *HighWatermark {
+	if stored != nil && (sampled == nil || sampled.End < stored.End) {
+		return stored
+	}
+	return sampled
+}
+
 // Reaches reports whether a log has all records up to a high watermark.
 func (l *Log) Reaches(c *HighWatermark) bool { return l.End >= c.End || l.Last.Min > c.Epoch }
 

@@ -9,6 +9,7 @@ import (
 
 	"baton/admin"
 	"baton/epoch"
+	"baton/internal/model/election"
 	"baton/isr"
 	"baton/measure"
 	"baton/node/internal/term"
@@ -135,10 +136,12 @@ func (c *Commands) measurement(b *offlineLogs, begun time.Time) admin.Measuremen
 		m.Doubts = []string{b.err.Error()}
 		return m
 	}
+	sample := b.p.Committed
 	if active := c.Role.State().Term; active != nil {
-		for i := range b.live {
-			b.live[i] = b.live[i].WithSample(active.Committed(b.id))
-		}
+		sample = election.Higher(active.Committed(b.id), sample)
+	}
+	for i := range b.live {
+		b.live[i] = b.live[i].WithSample(sample)
 	}
 	p, choice, leader := b.p, recovery.Choose(b.live, b.which), c.lostLeader(b.id)
 	m.LeaderEpoch, m.PartitionEpoch, m.ISR = p.LeaderEpoch, p.PartitionEpoch, p.ISR
