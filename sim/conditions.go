@@ -32,7 +32,7 @@ func (w *world) noteZnode(e history.Event) {
 		w.linksMu.Lock()
 		w.activeHost = ""
 		if host, isBaton := w.batonHosts.Load(e.Broker); isBaton && e.Kind == history.Claimed {
-			w.activeHost = host.(string)
+			w.activeHost, w.claimedAt = host.(string), time.Now()
 		}
 		w.linksMu.Unlock()
 	}

@@ -117,7 +117,7 @@ func (m *roleMoves) look() handicaps {
 			}
 		}
 	}
-	answering := slices.DeleteFunc(slices.Clone(running), func(id int32) bool { return m.conditions.Is(id, judge.Loading|judge.Stalled) })
+	answering := slices.DeleteFunc(slices.Clone(running), func(id int32) bool { return m.conditions.Is(id, judge.Hangs) })
 	all := m.history.Partitions()
 	out.silent = 2*len(answering) < len(running) &&
 		!slices.ContainsFunc(all, func(p history.Partition) bool { return !p.Led() && len(p.Replicas) > 1 })

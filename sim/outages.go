@@ -107,7 +107,32 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 			}
 		}
 	}
+	if first := l.firstOutageAtClaim(p.ID); !first.IsZero() && first.Before(failed) {
+		failed = first
+	}
 	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
 	isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+l.times().session+time.Second+allowance }
 	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(l.conditions.Began(broker, judge.Unregistered), isLate)
+}
+
+// firstOutageAtClaim returns when the first of the partitions lost its leader that were offline at the last claim, if a partition is one
+// of them. The next Baton knows only that time, and may wait for more replicas than its predecessor.
+func (l *look) firstOutageAtClaim(id partition.ID) (first time.Time) {
+	l.linksMu.Lock()
+	claimed := l.claimedAt
+	l.linksMu.Unlock()
+	l.records.mu.Lock()
+	defer l.records.mu.Unlock()
+	wasOffline := func(o offlineTime) bool {
+		return !o.from.IsZero() && o.from.Before(claimed) && (o.until.IsZero() || o.until.After(claimed))
+	}
+	if !wasOffline(l.records.offline[id]) {
+		return first
+	}
+	for _, o := range l.records.offline {
+		if wasOffline(o) && (first.IsZero() || o.from.Before(first)) {
+			first = o.from
+		}
+	}
+	return first
 }

@@ -20,6 +20,11 @@ type Result struct {
 	Epochs int32
 	Well   time.Duration // from the end of the faults until the cluster was healthy
 
+	*Findings // set by Run and Obey
+}
+
+// Findings are what a search among seeds needs of a run.
+type Findings struct {
 	// Failures are the broken rules that are open faults, after which the run has gone on, and then the text of Err.
 	Failures []string
 	Counts   map[string]int // how often something has happened that the seeds are for
@@ -42,7 +47,7 @@ func (w *world) play(schedule func(context.Context) error) Result {
 // run starts a world with its clients, runs a scenario and stops the world. It must be called in a testing/synctest bubble.
 func (w *world) run(scenario func(context.Context) error) (r Result) {
 	if err := w.open(); err != nil {
-		return Result{Err: err, Failures: []string{err.Error()}}
+		return Result{Err: err, Findings: &Findings{Failures: []string{err.Error()}}}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), runLimit)
 	err := w.start(ctx)
@@ -69,11 +74,12 @@ func (w *world) run(scenario func(context.Context) error) (r Result) {
 	if err == nil {
 		err = w.checkJournals()
 	}
+	r.Findings = &Findings{Counts: w.counts}
 	if r.Failures = slices.DeleteFunc(w.allViolations(), func(v string) bool { return !isOpenFault(v) }); err != nil {
 		r.Failures = append(r.Failures, w.phase+strings.TrimPrefix(err.Error(), w.phase))
 	}
 	w.countSuspicions()
-	r.Err, r.Trace, r.Acked, r.Well, r.Counts = err, w.trace.text(), w.acked, w.recoveryTime, w.counts
+	r.Err, r.Trace, r.Acked, r.Well = err, w.trace.text(), w.acked, w.recoveryTime
 	r.Writes, r.Epochs = w.history.Writes(), w.history.Role().Epoch
 	return r
 }
@@ -82,7 +88,7 @@ func (w *world) allViolations() []string {
 	all := w.history.Violations()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return phrase.Each(append(all, w.violations...), func(v string) string { return w.phase + v })
+	return append(phrase.Each(all, func(v string) string { return w.phase + v }), w.violations...)
 }
 
 func isOpenFault(violation string) bool { return judge.OpenFaultOf(violation) != nil }

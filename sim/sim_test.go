@@ -77,7 +77,7 @@ func TestSeedsThatHaveMisledAJudge(t *testing.T) {
 		run   func(Config) Result
 		seeds []uint64
 	}{
-		{Run, []uint64{7454802, 7453976, 7454937, 7455562, 7454581, 7455006, 7454281, 7454232}},
+		{Run, []uint64{7454802, 7453976, 7454937, 7455562, 7454581, 7455006, 7454281, 7454232, 7454090}},
 		{runCombined, []uint64{34, 6935933, 7453816, 7455521, 7455716, 13100575, 13101593}},
 		{runUnattended, []uint64{7455202}},
 	} {
@@ -158,7 +158,7 @@ func runSeed(t *testing.T, cfg Config, run func(Config) Result) (r Result) {
 	if took := time.Since(start); took > 5*time.Second*slower {
 		t.Logf("seed %d took %v", cfg.Seed, took) // some goroutine uses much CPU time
 	}
-	if len(r.Failures) > 0 || r.Err != nil || cfg.Full {
+	if r.Findings != nil && len(r.Failures) > 0 || r.Err != nil || cfg.Full {
 		if err := os.WriteFile(traceFile(cfg.Seed), []byte(r.Trace), 0o600); err != nil {
 			t.Error(err)
 		}

@@ -22,6 +22,8 @@ import (
 const (
 	// repairsWithin is enough for a copy that is tried on two receivers that hang, with a failover in between.
 	repairsWithin = 10 * time.Minute
+	// loopsWithin is how much longer the replicas of a broker may take that keeps crashing.
+	loopsWithin = 3 * time.Minute
 	// tidiesWithin also lets a job end a copy that no other broker can take, or skip a move between the disks of a dead broker.
 	tidiesWithin = 20 * time.Minute
 	// mostJobs is two for each event, and more.
@@ -30,15 +32,24 @@ const (
 
 func (u *unattended) morning(ctx context.Context) error {
 	u.trace.add("step: the events end")
-	if err := u.await(ctx, repairsWithin, u.unrepaired); err != nil {
+	if err := u.await(ctx, repairsWithin, func() error { return u.unrepaired(false) }); err != nil {
 		return err
+	}
+	if len(u.looping) > 0 {
+		if err := u.await(ctx, loopsWithin, func() error { return u.unrepaired(true) }); err != nil {
+			u.violate("%v", err)
+		}
+	}
+	for m, end := range u.looping { // the other rules hold if these brokers stay offline
+		end()
+		delete(u.looping, m)
 	}
 	if u.hanging != nil {
 		u.endStall(u.hanging)
 	}
 	err := u.await(ctx, tidiesWithin, func() error {
 		u.reviveOnlyCopies(ctx)
-		return errors.Join(u.unrepaired(), u.untidy(), u.unrelieved())
+		return errors.Join(u.unrepaired(false), u.untidy(), u.unrelieved())
 	})
 	if err != nil {
 		return err
@@ -73,8 +84,8 @@ func (u *unattended) reviveOnlyCopies(ctx context.Context) {
 	}
 }
 
-// unrepaired checks rule 1.
-func (u *unattended) unrepaired() error {
+// unrepaired checks rule 1, for the brokers that keep crashing, or else for the others.
+func (u *unattended) unrepaired(looping bool) error {
 	if slices.ContainsFunc(u.brokers, func(m *machine) bool { return u.conditions.Is(m.id, judge.Down) && !u.dead[m] }) {
 		return errors.New("a broker is restarting")
 	}
@@ -83,12 +94,12 @@ func (u *unattended) unrepaired() error {
 			continue
 		}
 		for _, id := range p.Replicas {
-			if u.isStalled(u.machine(id)) {
-				continue // it tells no new controller that its disk has failed
+			if u.isStalled(u.machine(id)) || looping != (u.looping[u.machine(id)] != nil) {
+				continue // a stalled broker tells no new controller that its disk has failed
 			}
 			if to := u.placeFor(p, id); to != nil && u.isLost(u.machine(id), p.ID) && !slices.Contains(p.Adding, id) {
 				how := ""
-				if u.looping[u.machine(id)] != nil {
+				if looping {
 					how = ", which keeps crashing"
 				}
 				return fmt.Errorf("%v on %v keeps its lost replica on broker %d%s, and %s could take it", p.ID, p.Replicas, id, how, to.host)

@@ -86,7 +86,8 @@ type world struct {
 
 	batonHosts sync.Map // by id, the host of each Baton's last process
 	linksMu    sync.Mutex
-	activeHost string // of the Baton that has /controller, "" if none has
+	claimedAt  time.Time // when a Baton has last got /controller
+	activeHost string    // of the Baton that has /controller, "" if none has
 
 	mu         sync.Mutex
 	refused    sync.Map // ids of Batons that were killed, or cut off from another Baton
@@ -112,9 +113,7 @@ func (w *world) expireSession(session int64) {
 func (w *world) violate(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.violations) < 20 {
-		w.violations = append(w.violations, fmt.Sprintf(format, args...))
-	}
+	w.violations = judge.Keep(w.violations, w.phase+fmt.Sprintf(format, args...))
 }
 
 // nameFailures has the text of each failure begin with some words, which tell it from a similar one in another family.

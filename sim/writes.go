@@ -85,9 +85,8 @@ func (w *writes) judge(p history.Partition, replaced []int32) {
 		r := replicaOn{p.ID, m.id}
 		w.wasInSync[r] = slices.Contains(p.State.ISR, m.id) || w.wasInSync[r] && slices.Contains(p.Replicas, m.id)
 	}
-	gaps, working, successor, excused, slowness := w.withGaps(p), 0, false, !p.Led(), time.Duration(0)
+	gaps, working, successor, excused := w.withGaps(p), 0, false, !p.Led()
 	for _, b := range p.Replicas {
-		slowness = max(slowness, w.conditions.Slowness(b, w.writable[p.ID]))
 		switch inSync := slices.Contains(p.State.ISR, b); {
 		case !w.works(w.machine(b)):
 			excused = excused || !w.conditions.Is(b, judge.Unregistered) && !slices.Contains(replaced, b)
@@ -99,7 +98,8 @@ func (w *writes) judge(p history.Partition, replaced []int32) {
 			working, successor = working+1, successor || inSync && !lacksOldest
 		}
 	}
-	switch since := w.writable[p.ID]; {
+	since := w.writable[p.ID]
+	switch slowness, busy := w.conditions.Slowness(p.Replicas, since); {
 	case excused || !successor || working < w.mix.minISR && w.works(w.machine(p.State.Leader)):
 		delete(w.writable, p.ID)
 	case since.IsZero() || w.records.lastWrite(p.ID).After(since):
@@ -107,7 +107,7 @@ func (w *writes) judge(p history.Partition, replaced []int32) {
 	case time.Since(since) > writesResume+slowness:
 		delete(w.writable, p.ID)
 		w.violate("%v has accepted no write for %v%s and %d replicas work: leader %d, ISR %v of %v, stalled and replaced: %v, since %v", p.ID,
-			time.Since(since), besideSlow(slowness), working, p.State.Leader, p.State.ISR, p.Replicas, replaced,
+			time.Since(since), besideSlow(time.Since(since), slowness, busy), working, p.State.Leader, p.State.ISR, p.Replicas, replaced,
 			since.Sub(w.trace.start).Round(time.Second))
 	}
 }

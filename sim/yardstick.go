@@ -174,17 +174,15 @@ type look struct {
 
 func (l *look) judge(p history.Partition, w want) {
 	more, _ := l.chosen.slack()
-	waited, slowness := time.Since(w.since), time.Duration(0)
+	waited := time.Since(w.since)
 	if waited <= w.within || w.what == awaitsOffline && exemption.LateBroker.If(l.hasJustRegistered(p)) {
 		return
 	}
-	for _, id := range p.Replicas {
-		slowness = max(slowness, l.conditions.Slowness(id, w.since))
-	}
+	slowness, busy := l.conditions.Slowness(p.Replicas, w.since)
 	if more += allowance + slowness; waited <= w.within+more || time.Since(l.controlled) <= decideTime+more {
 		return
 	}
-	beside := besideSlow(slowness)
+	beside := besideSlow(waited, slowness, busy)
 	if kind := fmt.Sprint(w.what, beside == ","); !l.reported[kind] { // hundreds of partitions may wait for the same reason
 		l.reported[kind] = true
 		l.violate("%v has had no %s for %v%s unlike under Kafka's controller: leader %d, ISR %v of %v, since %v", p.ID, w.what,
@@ -192,12 +190,12 @@ func (l *look) judge(p history.Partition, w want) {
 	}
 }
 
-// besideSlow ends a clause about a wait. It names the time that was allowed for a slow broker.
-func besideSlow(slowness time.Duration) string {
-	if slowness <= decideTime {
+// besideSlow ends a clause about a wait. It names the time that was allowed for a slow broker, if that was busy for most of the wait.
+func besideSlow(waited, allowed, busy time.Duration) string {
+	if busy < waited/4*3 {
 		return ","
 	}
-	return fmt.Sprintf(" beside a slow broker, whose first requests have taken %v,", slowness.Round(time.Millisecond))
+	return fmt.Sprintf(" beside a slow broker, whose first requests have taken %v,", allowed.Round(time.Millisecond))
 }
 
 // working returns the registered brokers. ok is false if one of them has no process that runs, or ZooKeeper does not work.
@@ -308,7 +306,8 @@ func (l *look) want(p history.Partition) want {
 
 // wantBesideLeader returns what a partition lacks whose leader knows its state.
 func (l *look) wantBesideLeader(p history.Partition) want {
-	for id, r := range l.brokers {
+	for _, m := range l.machines {
+		id, r := m.id, l.brokers[m.id]
 		switch h := r.hosted[p.ID]; {
 		case id == p.State.Leader || !r.works || h.Failed:
 		case h.Leads && l.isTold(p, id):

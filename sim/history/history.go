@@ -429,7 +429,7 @@ func (h *History) Violations() []string {
 }
 
 func (h *History) violate(x *zkserver.Txn, format string, args ...any) {
-	if len(h.violations) < 20 && !h.restoring {
-		h.violations = append(h.violations, fmt.Sprintf("zxid %d: ", x.Zxid)+fmt.Sprintf(format, args...))
+	if !h.restoring {
+		h.violations = judge.Keep(h.violations, fmt.Sprintf("zxid %d: ", x.Zxid)+fmt.Sprintf(format, args...))
 	}
 }

@@ -264,7 +264,8 @@ func (h *History) cancellationLeaves(id partition.ID) bool {
 	return exemption.OfflineStepStays.If(silent || h.jobs.offlineAt[id].After(h.jobs.job.running))
 }
 
-// WasOffline reports whether a partition has had no leader at some time, or none that could answer when its replicas changed.
+// WasOffline reports whether a partition has had no leader at some time, and has got one again. With a Record, a leader that could
+// not answer when the replicas changed counts as none.
 func (h *History) WasOffline(id partition.ID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -277,7 +278,7 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	if was == nil || slices.Equal(was, now) && slices.Equal(m.removing, moved.removing) && m.runs() == moved.runs() {
 		return
 	}
-	if !h.couldAnswer(h.states[id].Leader) {
+	if h.Record != nil && !h.couldAnswer(h.states[id].Leader) {
 		h.jobs.offlineAt[id] = time.Now()
 	}
 	target := without(now, m.removing)

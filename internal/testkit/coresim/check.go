@@ -101,7 +101,7 @@ func (s *sim) checkRequest(b *baton, r planner.Request) {
 			}
 			switch {
 			case unfenced || s.zk.had(id, p.State) || s.opens(r, id, p.State) || s.repeatsRemovedState(r, id, p.State):
-			case b.restoring[b.writing[id]] || s.zk.hadWithLowerEpoch(id, p.State):
+			case b.restoring[b.writing[id]] || s.restore != nil && s.zk.hadWithLowerEpoch(id, p.State):
 				s.failf("baton %d tells %d of %v: %v, before ZooKeeper has the restored state", b.id, r.Broker, id, p.State)
 			default:
 				s.failf("baton %d tells %d of %v: %v, which ZooKeeper never had", b.id, r.Broker, id, p.State)

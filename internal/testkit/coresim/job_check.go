@@ -134,11 +134,12 @@ func (j *jobs) checkResult(r *job.Result) {
 	} else {
 		j.mark("job-finished")
 	}
-	j.checkIdle("has ended")
+	j.checkIdle("has ended", r.Cancelled)
 }
 
 // checkIdle checks that the job has left no throttle, and that only offline partitions keep a reassignment or the log of a dropped replica.
-func (j *jobs) checkIdle(when string) {
+// unwanted: the job had to take its steps back.
+func (j *jobs) checkIdle(when string, unwanted bool) {
 	for _, entity := range ordered.Keys(j.zk.throttles) {
 		if value := j.zk.throttles[entity]; value != "" && value != otherRate {
 			j.failf("the job %s, and %s has the throttle %s", when, entity, value)
@@ -146,7 +147,11 @@ func (j *jobs) checkIdle(when string) {
 	}
 	for id := range j.steps {
 		if j.assignmentOf(id).Runs() && !j.isForeign(id) && !exemption.OfflineStepStays.If(j.wasOffline(id)) {
-			j.failf("the job %s, and its step of %v runs: %+v", when, id, j.assignmentOf(id))
+			why := ""
+			if now := timeOf(j.now); unwanted && !j.conditions.CouldAnswer(j.was(id).Leader, now.Add(-jobrules.CancelTime), now) {
+				why = " without an answer of its leader"
+			}
+			j.objectf("the job %s%s, and its step of %v runs: %+v", when, why, id, j.assignmentOf(id))
 		}
 		for _, p := range j.dropped[id] {
 			if j.healed && p.alive && p.b.logs[id] != nil && !slices.Contains(j.zk.replicas(id), p.b.id) && !j.isForeign(id) &&
@@ -203,7 +208,7 @@ func (j *jobs) watch() {
 		case err != nil:
 			j.failf("%v: %s", err, show(p))
 		case head.TakeBack && stalled:
-			j.checkIdle("was handed back")
+			j.checkIdle("was handed back", true)
 			j.mark("job-handed-back")
 			j.resume()
 		case head.TakeBack, head.State == job.Cancelling:

@@ -73,13 +73,13 @@ func (c Change) Check(s State) error {
 		fault = "leaves a surplus replica"
 	case kept < possible:
 		fault = fmt.Sprintf("keeps %d in-sync replicas, and could keep %d", kept, possible)
-	case inSync(c.To.Replicas) < min(inSync(c.From.Replicas), len(target)):
-		fault = fmt.Sprintf("removes an in-sync replica, although only %d of %d stay", inSync(c.To.Replicas), len(target))
 	case !s.HasLeader && len(without(c.From.Replicas, c.To.Replicas)) > 0:
 		fault = "removes a replica of an offline partition"
 	case len(target) == len(c.Before) && len(without(target, c.Before)) == 0 && !slices.Equal(target, c.Before) &&
 		!slices.Equal(target, c.After):
 		fault = "loses the order of the old replicas"
+	case inSync(c.To.Replicas) < min(inSync(c.From.Replicas), len(target)):
+		fault = fmt.Sprintf("removes an in-sync replica, although only %d of %d stay", inSync(c.To.Replicas), len(target))
 	default:
 		return nil
 	}

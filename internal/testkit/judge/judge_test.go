@@ -63,8 +63,8 @@ func TestSlowness(t *testing.T) {
 	for ; *now < 100; *now += 5 {
 		r.Delay(1, 5*time.Second)
 	}
-	if got := r.Slowness(1, at(12)); got != 18*time.Second {
-		t.Errorf("writes may stop for %v, expected the rest of one request and three more", got)
+	if got, busy := r.Slowness([]int32{1, 2}, at(12)); got != 18*time.Second || busy != 88*time.Second {
+		t.Errorf("writes may stop for %v of %v, expected the rest of one request and three more", got, busy)
 	}
 }
 
@@ -120,5 +120,17 @@ func TestAllowsLoss(t *testing.T) {
 		if got := r.AllowsLoss(c.Election, c.copies); got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
+	}
+}
+
+func TestOpenFaultsCrowdOutNoFailure(t *testing.T) {
+	defer func(all []OpenFault) { openFaults = all }(openFaults)
+	openFaults = []OpenFault{open(jobs, "a job is slow", `is slow`)}
+	var kept []string
+	for range 2 * mostViolations {
+		kept = Keep(kept, "the job is slow")
+	}
+	if kept = Keep(kept, "a record is lost"); !slices.Equal(kept, []string{"the job is slow", "a record is lost"}) {
+		t.Errorf("the run keeps %q", kept)
 	}
 }

@@ -1,6 +1,9 @@
 package judge
 
-import "regexp"
+import (
+	"regexp"
+	"slices"
+)
 
 // OpenFault is a fault of Baton that seeds find, and that is not mended yet. Unlike an exemption, it is no part of a rule: the judges
 // report it like any other failure, and a run of seeds lists it without failing. Its mend deletes it here.
@@ -25,7 +28,7 @@ var openFaults = []OpenFault{
 	open(jobs, "a step that ends early deletes an in-sync replica, although another one is offline",
 		`removes an in-sync replica, although only`),
 	open(jobs, "a cancellation gives up a step whose leader does not answer, and the move is carried out later",
-		`the job has ended, and its step of \S+ runs`),
+		`without an answer of its leader, and its step of \S+ runs`),
 	open(jobs, "automatic repair never replaces a broker that keeps crashing", `which keeps crashing, and \S+ could take it`),
 
 	open(restore, "brokers are sent the state from which a restored one is decided",
@@ -49,3 +52,16 @@ func OpenFaultOf(message string) *OpenFault {
 }
 
 func (f *OpenFault) String() string { return f.Area + ": " + f.What }
+
+// mostViolations limits what a run keeps.
+const mostViolations = 20
+
+// Keep adds the message of a judge to those of a run. It keeps each open fault once, so that these cannot crowd out another message.
+func Keep(all []string, message string) []string {
+	fault := OpenFaultOf(message)
+	isSame := func(other string) bool { return OpenFaultOf(other) == fault }
+	if len(all) >= mostViolations || fault != nil && slices.ContainsFunc(all, isSame) {
+		return all
+	}
+	return append(all, message)
+}

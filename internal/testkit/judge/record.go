@@ -29,8 +29,10 @@ const (
 const (
 	// Down lasts from the beginning of a shutdown until the next process has registered.
 	Down = Ended | Starting | Stopping
+	// Hangs is a broker that keeps its session, and may answer no request of anybody. From outside, that looks like a firewall.
+	Hangs = Loading | Stalled
 	// silent is what keeps a broker from answering the active Baton.
-	silent = Ended | Starting | Paused | Loading | OpensLogs | Stalled | Unregistered | CutOff
+	silent = Hangs | Ended | Starting | Paused | OpensLogs | Unregistered | CutOff
 )
 
 // Record has the history of each broker. It is safe for concurrent use, and calls nothing but its clock.

@@ -91,17 +91,23 @@ func (l Limits) PassOver(o Outage, waited time.Duration) *exemption.Row {
 // new leaders and one for the smaller ISRs. A third one is for a second failure, and the broker may be busy with an earlier one.
 const requestsAfterAFailure = 4
 
-// Slowness returns how long writes may stop because a broker is slow, after a failure at a time. That is the time of a few requests,
-// however many partitions the broker has.
-func (r *Record) Slowness(broker int32, since time.Time) (total time.Duration) {
+// Slowness returns how long writes may stop because one of some brokers is slow, after a failure at a time. That is the time of a few
+// requests, however many partitions the broker has. busy is the time of all requests since then.
+func (r *Record) Slowness(brokers []int32, since time.Time) (allowed, busy time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	requests := 0
-	for _, d := range r.delays[broker] {
-		if d.until.After(since) && requests < requestsAfterAFailure {
+	for _, broker := range brokers {
+		requests, total := 0, time.Duration(0)
+		for _, d := range r.delays[broker] {
+			if !d.until.After(since) {
+				continue
+			}
 			total += min(d.until.Sub(d.from), d.until.Sub(since))
-			requests++
+			if requests++; requests <= requestsAfterAFailure {
+				allowed = max(allowed, total)
+			}
 		}
+		busy = max(busy, total)
 	}
-	return total
+	return allowed, busy
 }

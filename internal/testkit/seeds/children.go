@@ -65,7 +65,7 @@ func runInChildren(t *testing.T, f Family, first uint64, n int, add func(Outcome
 				other = append(other, line...)
 			}
 		}
-		if err == nil {
+		if err == nil && (first == end || failFast()) {
 			return
 		}
 		// The race detector fails a process only at its end.
