@@ -49,6 +49,8 @@ func TestJobCountsADeletedLogThatNoAnswerHasShown(t *testing.T) {
 	w.ExpectDone(w.Finish(nil, w.Below(2, 85)), 2, 0)
 }
 
+// Broker 2 fails DescribeLogDirs from before the deletion until it has registered again. Otherwise the job could notice the deletion under
+// the old registration, and would not need the answer that it has kept.
 func TestJobCountsALogThatWasDeletedBeforeItsBrokerRegisteredAgain(t *testing.T) {
 	w := plannertest.NewJobWorld(t, 3)
 	w.SetDisks(2, 1000*plannertest.MB)
@@ -56,8 +58,11 @@ func TestJobCountsALogThatWasDeletedBeforeItsBrokerRegisteredAgain(t *testing.T)
 	w.Topic("out", 1, 600*plannertest.MB, 1, 2)
 	w.Topic("in", 1, 600*plannertest.MB, 1, 3)
 	w.Start(slices.Concat(w.Moves("out", 1, 3), w.Moves("in", 1, 2)), func(h *job.Head) { h.Rate = 100 * plannertest.MB })
+	w.UntilCopying(1)
+	w.Brokers[2].Silent = true
 	w.Until("a step", func() bool { return w.M.Job().Done == 1 })
 	w.StartBroker(2)
+	w.Brokers[2].Silent = false
 	w.SetState(job.Running)
 	w.ExpectDone(w.Finish(nil, w.Below(2, 85)), 2, 0)
 }
