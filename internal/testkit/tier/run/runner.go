@@ -86,6 +86,10 @@ func (r *runner) runStep(ctx context.Context, s step) {
 		fmt.Fprintf(r, "=== %v has passed in an earlier run\n", s)
 		return
 	}
+	if s.timed && found.count(failed) > 0 {
+		fmt.Fprintf(r, "=== %v has failed in an earlier run of the same source, and stays failed\n", s)
+		return
+	}
 	fmt.Fprintf(r, "=== %v\n", s)
 	start := time.Now()
 	var err error
