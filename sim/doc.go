@@ -1,9 +1,12 @@
 // Package sim runs real Batons (node.Node) with the embedded ZooKeeper and simulated brokers, with in-memory connections and the fake
 // time of testing/synctest: a minute of faults takes milliseconds.
 //
-// A run consists of a world (world.go) and a schedule derived from a seed (schedule.go, faults.go). Brokers and Batons crash, stop,
-// pause and restart. Connections are cut, freeze or are slow. ZooKeeper loses responses, delays them, lags or expires sessions. A Baton
-// misses changes of a broker, or is still connected to brokers after its session has expired.
+// All families of seeds share one world (world.go, cluster.go) and its judges (run.go). A family has a layout, and events with weights
+// (events.go). Brokers, the network and ZooKeeper record the condition of each broker (conditions.go), and the judges read that record.
+//
+// In the ordinary seeds (schedule.go, faults.go), brokers and Batons crash, stop, pause and restart. Connections are cut, freeze or are
+// slow. ZooKeeper loses responses, delays them, lags or expires sessions. A Baton misses changes of a broker, or is still connected to
+// brokers after its session has expired.
 //
 // In half of the seeds, an operator creates, expands and deletes topics, starts and cancels reassignments, and elects leaders
 // (operations.go).
@@ -20,8 +23,8 @@
 // drains and failovers (operator_events.go). The end has to be as good as the hardware allows (operator_judge.go). TestObeyingOperator in
 // cmd/controller runs these seeds, with the real command line.
 //
-// TestCombinedSeeds lets Baton's own mechanisms meet, such as jobs, stalls and the loss of oldest records (combined_seeds_test.go).
-// TestUnattendedSeeds leaves failures to automatic repair, without any operator (unattended_seeds_test.go).
+// The files *_seeds_test.go have the other families: Baton's own mechanisms meet, automatic repair works without an operator, a broker
+// stalls, brokers with hundreds of partitions are slow, and ZooKeeper is restored from a backup.
 //
 // conflicts.go tests batches of writes in which some states were changed by others.
 //
@@ -37,7 +40,7 @@
 // In some seeds there is a situation (situations.go), a combination of faults that lasts: everything restarts while a broker had been dead for
 // long, the active Baton reaches ZooKeeper but no broker, and others. The yardstick (yardstick.go) checks all the time that no partition waits
 // longer for a leader, or for an in-sync replica, than under Kafka's own controller. moves.go checks that the role
-// does not move while the active Baton can do all that its successor could.
+// does not move while the active Baton can do all that its successor could. writes.go and oldest_records.go have the other judges.
 //
 // Package history checks each ZooKeeper transaction. network.go checks each control request when it is sent: the session that claimed
 // its controller epoch must still exist, and no state in it may have been replaced before that claim (sent_states.go). After the faults
