@@ -2,6 +2,7 @@ package coresim
 
 import (
 	"baton/epoch"
+	"baton/internal/testkit/judge"
 	"baton/planner"
 )
 
@@ -60,6 +61,7 @@ func (b *broker) shutdown(attempts int) {
 		return
 	}
 	p.leaving = true
+	s.conditions.Set(b.id, judge.Stopping, judge.Stopping)
 	body := planner.ControlledShutdown{Broker: b.id, BrokerEpoch: p.epoch}
 	if s.r.chance(20) {
 		body.BrokerEpoch = epoch.UnknownBroker

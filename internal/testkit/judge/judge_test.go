@@ -99,8 +99,9 @@ func TestWaits(t *testing.T) {
 }
 
 func TestAllowsLoss(t *testing.T) {
-	r, _ := started(1)
-	online, offline, forgotten := Copy{Broker: 1}, Copy{Broker: 2}, Copy{Broker: 3, Forgotten: true}
+	r, _ := started(1, 4)
+	r.Set(4, Stopping, Stopping)
+	online, offline, forgotten, stopping := Copy{Broker: 1}, Copy{Broker: 2}, Copy{Broker: 3, Forgotten: true}, Copy{Broker: 4}
 	ended, unclean := exemption.WaitEnded, exemption.UncleanAllowed
 	for name, c := range map[string]struct {
 		Election
@@ -112,6 +113,8 @@ func TestAllowsLoss(t *testing.T) {
 		"an offline broker has it, too":          {Election{}, []Copy{forgotten, offline}, nil},
 		"the wait for that one has ended":        {Election{PassOver: ended}, []Copy{forgotten, offline}, ended},
 		"an online broker has it":                {Election{PassOver: ended}, []Copy{offline, online}, nil},
+		"a broker that shuts down is awaited":    {Election{}, []Copy{stopping}, nil},
+		"but only like an offline one":           {Election{PassOver: ended}, []Copy{stopping}, ended},
 		"it has only just registered":            {Election{PassOver: ended, Notice: time.Minute}, []Copy{online}, ended},
 		"no in-sync replica is online":           {Election{PassOver: unclean, LikeKafka: true, ISR: []int32{2}}, []Copy{online}, unclean},
 		"an in-sync replica is online":           {Election{PassOver: unclean, LikeKafka: true, ISR: []int32{1}}, []Copy{online}, nil},

@@ -31,9 +31,10 @@ type Copy struct {
 	CannotLead bool // Baton cannot read its log, or it is a job's copy that lacks older records of the leader
 }
 
-// Compared reports whether an election had to take the log of a broker into account.
+// Compared reports whether an election had to take the log of a broker into account. A broker in a controlled shutdown still answers, but
+// it counts as offline, because no controller elects it.
 func (r *Record) Compared(e Election, broker int32) bool {
-	answered := func(b int32) bool { return r.CouldAnswer(b, e.At.Add(-e.Notice), e.At) }
+	answered := func(b int32) bool { return r.during(b, e.At.Add(-e.Notice), e.At)&(silent|Stopping) == 0 }
 	return !e.AnyMayLead && answered(broker) && (!e.LikeKafka || slices.ContainsFunc(e.ISR, answered))
 }
 
