@@ -268,6 +268,7 @@ func (p *process) take(id partition.ID, ps *planner.PartitionState) int16 {
 		h.leader, h.isr, h.leading, h.following, h.since = me, ps.State.ISR, true, false, s.now
 		h.ends, h.fetched, h.high, h.began = map[int32]int{}, map[int32]planner.Millis{}, 0, len(p.b.logs[id].recs)
 		p.b.logs[id].missing = 0 // after an unclean election, the partition is what this replica has
+		s.led[id] = max(s.led[id], h.epoch)
 		s.checkNewLeader(p.b, id, h.epoch)
 	case !slices.Contains(p.live, ps.State.Leader):
 		// The state is not changed; the epoch is remembered all the same (10.2).

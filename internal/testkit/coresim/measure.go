@@ -221,14 +221,14 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 	}
 }
 
-// ledSince reports whether a partition has had a leader in a version or after it.
+// ledSince reports whether a partition has had a leader in a version or after it. One that was never told so has changed no log.
 func (s *sim) ledSince(id partition.ID, version epoch.Partition) bool {
 	n := s.zk.states[id]
 	if n == nil {
 		return true
 	}
 	for v := int32(version); v <= n.version; v++ {
-		if st, ok := n.history[v]; ok && st.Leader != isr.NoLeader {
+		if st, ok := n.history[v]; ok && st.Leader != isr.NoLeader && st.LeaderEpoch <= s.led[id] {
 			return true
 		}
 	}

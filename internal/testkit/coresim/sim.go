@@ -80,6 +80,7 @@ type sim struct {
 	excuses   excuses
 	decidedAt map[partition.ID]planner.Millis // when a Baton has last sent a state to ZooKeeper
 	received  map[bounce]epoch.Leader         // the newest leader epoch that each replica has got in a LeaderAndIsr
+	led       map[partition.ID]epoch.Leader   // the newest leader epoch in which a broker has begun to lead
 	// accepted: partitions for which somebody has asked for an unclean election, until when.
 	accepted map[partition.ID]planner.Millis
 	lost     map[bounce]bool // replicas that have lost records
@@ -125,6 +126,7 @@ func newSim(seed uint64, bugs Bugs, trace bool) *sim {
 		decidedAt: map[partition.ID]planner.Millis{},
 		seed:      seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
 		calls: map[uint64]*openCall{}, acked: map[partition.ID][]int{}, excuses: newExcuses(), received: map[bounce]epoch.Leader{},
+		led:      map[partition.ID]epoch.Leader{},
 		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce]bool{}, writing: map[bounce]int{},
 		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.PartitionAtRisk{}, map[int32]int32{},
 			map[int32]map[partition.ID]int32{}, map[partition.ID]isr.Set{}},
