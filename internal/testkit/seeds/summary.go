@@ -79,7 +79,9 @@ func (s *Summary) add(o Outcome) bool {
 // particulars are the parts of a message that differ between the seeds of one cause: lists, values, numbers, and names with a number.
 var particulars = regexp.MustCompile(`(?s)[{\n].*|\[[^\]]*\]|[\w.-]*\d[\w.]*`)
 
-func kindOf(message string) string { return particulars.ReplaceAllString(message, "…") }
+func kindOf(message string) string {
+	return strings.TrimRight(particulars.ReplaceAllString(message, "…"), "…[ ")
+}
 
 func (s *Summary) report(t *testing.T, took time.Duration) {
 	t.Helper()
