@@ -80,7 +80,8 @@ func (w *world) withGaps(p history.Partition) []int32 {
 		return nil
 	}
 	needed := w.records.needed(p.ID)
-	return slices.DeleteFunc(slices.Clone(p.Replicas), func(b int32) bool { return len(needed) == 0 || w.logStart(b, p.ID) <= needed[0].Offset })
+	isComplete := func(b int32) bool { return len(needed) == 0 || w.logStart(b, p.ID) <= needed[0].Offset }
+	return slices.DeleteFunc(slices.Clone(p.Replicas), isComplete)
 }
 
 func (o *oldestRecords) judgeElection(leader int32, id partition.ID, missing []simbroker.Record) {

@@ -80,7 +80,8 @@ func newSite(cfg Config) *site {
 		deleted: map[string]bool{}}
 	w.layout = layout{timing: calmBrokers, waits: judge.Limits{Short: 20 * time.Second, Long: time.Minute}, clients: noProducer,
 		created: map[partition.ID][]int32{}, equip: s.equipBroker,
-		settings: fmt.Sprintf("load.interval.ms=10000\nrepair.auto.enable=%t\nrepair.auto.delay.ms=%d\n", s.automatic, repairDelay.Milliseconds())}
+		settings: fmt.Sprintf("load.interval.ms=10000\nrepair.auto.enable=%t\nrepair.auto.delay.ms=%d\n",
+			s.automatic, repairDelay.Milliseconds())}
 	w.machines = newMachines(w.mix.brokers + spareBrokers)
 	racks, tight := []int{0, 2, 3}[rng.IntN(3)], rng.IntN(4) == 0
 	for i, m := range w.machines {

@@ -72,8 +72,8 @@ func (l *look) isBlank(broker int32) bool {
 	return l.blank[broker]
 }
 
-// sawLongerLog reports whether a broker that is offline now has newer or older records than the online ones, and was online after an in-sync
-// replica had returned.
+// sawLongerLog reports whether a broker that is offline now has newer or older records than the online ones, and was online after an
+// in-sync replica had returned.
 func (l *look) sawLongerLog(p history.Partition) bool {
 	type span struct{ start, end int64 }
 	returned, online, seen := time.Now(), span{start: math.MaxInt64}, span{start: math.MaxInt64}

@@ -132,7 +132,10 @@ func (s *sim) opens(r planner.Request, id partition.ID, told partition.State) bo
 // written again. Brokers use the version only in a LeaderAndIsr that names a leader.
 func (s *sim) repeatsRemovedState(r planner.Request, id partition.ID, told partition.State) bool {
 	opens := r.Kind == planner.LeaderAndISR && told.Leader == isr.NoLeader
-	return (r.Kind != planner.LeaderAndISR || opens) && told.PartitionEpoch == -1 && slices.ContainsFunc(s.zk.graves[id], func(n *stateNode) bool {
+	if r.Kind == planner.LeaderAndISR && !opens || told.PartitionEpoch != -1 {
+		return false
+	}
+	return slices.ContainsFunc(s.zk.graves[id], func(n *stateNode) bool {
 		if n != nil && opens {
 			told.Leader = n.state.Leader
 		}
