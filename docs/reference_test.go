@@ -265,6 +265,9 @@ func snapshotPage(t *testing.T) string {
 				t.Fatal(err)
 			}
 			key, _, _ := strings.Cut(reflect.StructTag(tag).Get("json"), ",")
+			if key == "-" {
+				continue
+			}
 			text := strings.TrimSpace(plain(f.Doc) + " " + plain(f.Comment))
 			if text == "" {
 				t.Errorf("snapshot.%s.%s has no comment for the page", spec.Name.Name, f.Names[0].Name)
