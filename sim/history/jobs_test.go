@@ -121,7 +121,7 @@ func TestRulesOfJobs(t *testing.T) {
 			s.isr("1,3")
 			time.Sleep(10 * time.Second)
 			s.assign(jute.OpSetData, "3,2", "", "")
-		}, ""},
+		}, "removes an in-sync replica"},
 		"a surplus":              {func(s *jobStory) { s.copied(); s.isr("1,3"); s.assign(jute.OpSetData, "3,2,1", "", "") }, "surplus"},
 		"an end before the step": {func(s *jobStory) { s.copied(); s.list("0:2"); s.rate(""); s.head("ended") }, "while its step"},
 		"no notification": {func(s *jobStory) {
