@@ -211,12 +211,15 @@ func (z *zookeeper) permits(topic string) bool {
 }
 
 // permission is whether unclean elections are allowed, by ZooKeeper alone and with the Batons' configuration.
-type permission struct{ allowed, permitted bool }
+type permission struct {
+	allowed, permitted bool
+	strategy           recovery.Strategy
+}
 
 func (z *zookeeper) allows() map[string]permission {
 	out := map[string]permission{}
 	for name := range z.topics {
-		out[name] = permission{z.allowed(name), z.permits(name)}
+		out[name] = permission{z.allowed(name), z.permits(name), z.s.recovers(name)}
 	}
 	return out
 }
@@ -225,7 +228,7 @@ func (z *zookeeper) allows() map[string]permission {
 // said before.
 func (z *zookeeper) noteChange(was map[string]permission) {
 	for name, on := range was {
-		if on.allowed && !z.allowed(name) || on.permitted && !z.permits(name) {
+		if on.allowed && (!z.allowed(name) || on.strategy != z.s.recovers(name)) || on.permitted && !z.permits(name) {
 			z.revoked[name] = z.s.now + 5_000
 		}
 	}
