@@ -54,9 +54,15 @@ func (b *broker) damage() {
 		if n == 0 || !s.mayLose(b.id, id) {
 			continue
 		}
+		lost := log.recs[len(log.recs)-n:]
 		log.recs = log.recs[:len(log.recs)-n]
 		if l == wholeDisk {
 			delete(b.logs, id)
+		}
+		for _, r := range lost { // mayLose spares no copy on a broker that a client has removed from the assignment
+			if !slices.ContainsFunc(s.brokers, func(other *broker) bool { return other.logs[id].has(r.id) }) {
+				s.excuses.records[r.id] = exemption.AllCopiesLost
+			}
 		}
 		s.lost[bounce{id, b.id}] = true
 		s.trace("broker %d has lost %d records of %v", b.id, n, id)
