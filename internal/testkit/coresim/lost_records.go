@@ -76,12 +76,28 @@ func (s *sim) judgeElection(id partition.ID, prev, next partition.State) {
 	e := judge.Election{At: timeOf(s.decidedAt[id]), Notice: durationOf(outageSlack), ISR: usable, LikeKafka: s.mayBeUnclean(id),
 		AnyMayLead: s.accepted[id] > s.now, PassOver: s.passOver(id)}
 	for _, record := range missing {
-		if row := s.conditions.AllowsLoss(e, s.copiesOf(id, record)); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
+		copies := s.copiesOf(id, record)
+		for i, c := range copies {
+			copies[i].Diverged = !prev.WasInSync(c.Broker) && endsLater(s.recordsOf(next.Leader, id), s.recordsOf(c.Broker, id))
+		}
+		if row := s.conditions.AllowsLoss(e, copies); row != nil && !s.staysInSyncWith(id, record, next.Leader) {
 			if s.excuses.records[record] = row; row == exemption.OnlyForgotten {
 				s.excuses.replaced[id] = next.LeaderEpoch
 			}
 		}
 	}
+}
+
+func (s *sim) recordsOf(broker int32, id partition.ID) []rec {
+	if broker >= firstBaton || s.broker(broker).logs[id] == nil {
+		return nil
+	}
+	return s.broker(broker).logs[id].recs
+}
+
+// endsLater reports whether the last record of a log has a later leader epoch than that of another one.
+func endsLater(log, other []rec) bool {
+	return len(log) > 0 && len(other) > 0 && log[len(log)-1].epoch > other[len(other)-1].epoch
 }
 
 // isUnfinishedCopy reports whether a job is adding a replica that has never been in sync.

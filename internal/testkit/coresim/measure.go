@@ -5,6 +5,7 @@ import (
 
 	"baton/epoch"
 	"baton/internal/base/ordered"
+	"baton/internal/testkit/exemption"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -212,8 +213,9 @@ func (s *sim) checkRescue(b *baton, st planner.SetState) {
 		have[r.id] = true
 	}
 	for _, other := range ordered.Keys(logs) {
+		diverged := !p.State.WasInSync(other) && endsLater(logs[st.State.Leader], logs[other])
 		for _, r := range logs[other] {
-			if slices.Contains(s.acked[id], r.id) && !have[r.id] && s.excuses.records[r.id] == nil {
+			if slices.Contains(s.acked[id], r.id) && !have[r.id] && s.excuses.records[r.id] == nil && !exemption.Diverged.If(diverged) {
 				s.failf("%v: acknowledged record %d is in the log of %d, and not in that of %d, which is to lead", id, r.id, other, st.State.Leader)
 				return
 			}

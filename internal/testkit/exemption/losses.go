@@ -15,6 +15,10 @@ var (
 	UncleanAllowed = losses.row("unclean-election-allowed", Price,
 		"A topic that allows unclean elections waits for no offline replica, and loses the records that only these have.",
 		"Its setting puts availability first.")
+	Diverged = losses.row("logs-have-diverged", Physics,
+		"Two logs have diverged, no online in-sync replica has the records at that offset, and no high watermark on disk covers them. "+
+			"Baton elects the log with the later leader epoch, and the other one may have had the committed records.",
+		"Two histories leave the same logs, with the committed records in the one and in the other.")
 	ForeignWrite = losses.row("state-written-by-another", Physics,
 		"A replica that has restarted with a shorter log can be elected without a comparison, if its partition's state was written "+
 			"after the restart by an operator, by another controller, or by a leader with an inter-broker protocol below 2.7-IV2.",

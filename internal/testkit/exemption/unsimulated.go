@@ -6,10 +6,6 @@ var (
 		"An election does not wait for a replica whose log directory has failed, or for a copy that Baton has started and that has "+
 			"never been in sync. Records that only these have are lost.",
 		"A failed disk seldom returns within the wait, and such a copy is incomplete.")
-	_ = losses.note(Physics,
-		"Two logs have diverged, the in-sync replicas have lost the records at that offset, and no high watermark on disk covers them. "+
-			"Baton elects the log with the later leader epoch, and the other one may have had the committed records.",
-		"Two histories leave the same logs, with the committed records in the one and in the other.")
 	_ = losses.note(Price,
 		"An election after a failure, or for a controlled shutdown, can choose a replica that has returned [without its oldest "+
 			"records](../how/log-comparison.md#the-start-of-logs) seconds before.",

@@ -116,6 +116,7 @@ func TestAllowsLoss(t *testing.T) {
 		"an online broker has it":                {Election{PassOver: ended}, []Copy{offline, online}, nil},
 		"a broker that shuts down is awaited":    {Election{}, []Copy{stopping}, nil},
 		"but only like an offline one":           {Election{PassOver: ended}, []Copy{stopping}, ended},
+		"its log has diverged from the leader's": {Election{}, []Copy{{Broker: 1, Diverged: true}}, exemption.Diverged},
 		"it has only just registered":            {Election{PassOver: ended, Notice: time.Minute}, []Copy{online}, ended},
 		"no in-sync replica is online":           {Election{PassOver: unclean, LikeKafka: true, ISR: []int32{2}}, []Copy{online}, unclean},
 		"an in-sync replica is online":           {Election{PassOver: unclean, LikeKafka: true, ISR: []int32{1}}, []Copy{online}, nil},

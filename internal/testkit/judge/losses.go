@@ -29,6 +29,7 @@ type Copy struct {
 	Forgotten  bool // an operator has forgotten its broker, after a plan that named the partition
 	NotAwaited bool // its log directory has failed, or it is a job's copy that has never been in sync
 	CannotLead bool // Baton cannot read its log, or it is a job's copy that lacks older records of the leader
+	Diverged   bool // it is outside the ISR, and the leader's log ends with a later leader epoch
 }
 
 // Compared reports whether an election had to take the log of a broker into account. A broker in a controlled shutdown still answers, but
@@ -44,6 +45,8 @@ func (r *Record) AllowsLoss(e Election, copies []Copy) (allowed *exemption.Row) 
 	for _, c := range copies {
 		var row *exemption.Row
 		switch {
+		case c.Diverged && r.Compared(e, c.Broker):
+			row = exemption.Diverged
 		case !c.CannotLead && r.Compared(e, c.Broker):
 		case c.Forgotten:
 			row = exemption.OnlyForgotten
