@@ -6,6 +6,7 @@ import (
 
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
+	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -179,8 +180,8 @@ func (s *sim) leavesLog(broker int32, id partition.ID) bool {
 		if graves := s.zk.graves[id]; n == nil && len(graves) > 0 { // a deletion takes several writes
 			n = graves[len(graves)-1]
 		}
-		neverInSync := n != nil && n.version == 0 && !n.state.ISR.Has(broker) && s.zk.brokers[broker] == nil &&
-			int32(n.state.ControllerEpoch) != s.zk.epoch
+		neverInSync := n != nil && n.version == 0 && !n.state.ISR.Has(broker) &&
+			s.conditions.Was(broker, judge.Unregistered, timeOf(s.zk.claimedAt)) && int32(n.state.ControllerEpoch) != s.zk.epoch
 		s.zk.removed[id.Topic] = s.zk.removed[id.Topic] || neverInSync // nothing says any more that it has a log there
 		return exemption.NeverInSync.If(neverInSync)
 	}

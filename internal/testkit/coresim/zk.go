@@ -15,20 +15,21 @@ import (
 // zookeeper is the model of the ensemble: linearizable, with versions, zxids,
 // ephemeral nodes and sessions. Its calls are instantaneous; the caller models time.
 type zookeeper struct {
-	s        *sim
-	zxid     int64
-	sessions map[int64]bool
-	holder   *holderNode
-	epoch    int32
-	epochVer int32
-	brokers  map[int32]*brokerNode
-	topics   map[string]*topicNode
-	states   map[partition.ID]*stateNode
-	graves   map[partition.ID][]*stateNode // of topics that are gone; only those that were deleted as Kafka does come back
-	unclean  map[string]bool               // topic configurations that set unclean.leader.election.enable
-	deleting map[string]bool
-	removed  map[string]bool // topics that somebody removed with ZooKeeper's shell, or that left a log behind
-	doomed   map[string]bool // whose marker was confirmed
+	s         *sim
+	zxid      int64
+	sessions  map[int64]bool
+	holder    *holderNode
+	epoch     int32
+	epochVer  int32
+	claimedAt planner.Millis
+	brokers   map[int32]*brokerNode
+	topics    map[string]*topicNode
+	states    map[partition.ID]*stateNode
+	graves    map[partition.ID][]*stateNode // of topics that are gone; only those that were deleted as Kafka does come back
+	unclean   map[string]bool               // topic configurations that set unclean.leader.election.enable
+	deleting  map[string]bool
+	removed   map[string]bool // topics that somebody removed with ZooKeeper's shell, or that left a log behind
+	doomed    map[string]bool // whose marker was confirmed
 	// defaultUnclean is the cluster's dynamic default; revoked are topics whose permission has
 	// just ended, until when decisions made before may come in.
 	defaultUnclean *bool
@@ -169,6 +170,7 @@ func (z *zookeeper) claim(id int32, session int64, baton bool, sawVersion int32,
 	z.epoch++
 	z.epochVer++
 	z.holder = &holderNode{id: id, owner: session, baton: baton, czxid: z.tick()}
+	z.claimedAt = z.s.now
 	z.s.trace("zk: %d claims epoch %d", id, z.epoch)
 	z.s.watchController()
 	return epoch.Fence{Epoch: epoch.Controller(z.epoch), Version: z.epochVer}, true
