@@ -28,6 +28,7 @@ func (b *baton) write(w planner.Write) {
 		if st, ok := w.Body.(planner.SetState); ok {
 			b.checkBounced(st)
 			s.checkRescue(b, st)
+			b.noteUnseenRestarts(st)
 			members = st.State.ISR
 			if c, ok := b.committed[id]; ok && b.sampledIn[id] == s.zk.topics[id.Topic] {
 				st.State = st.State.WithCommitted(&c)

@@ -171,6 +171,7 @@ func (z *zookeeper) claim(id int32, session int64, baton bool, sawVersion int32,
 	z.epochVer++
 	z.holder = &holderNode{id: id, owner: session, baton: baton, czxid: z.tick()}
 	z.claimedAt = z.s.now
+	z.s.forgetUnseenRestarts()
 	z.s.trace("zk: %d claims epoch %d", id, z.epoch)
 	z.s.watchController()
 	return epoch.Fence{Epoch: epoch.Controller(z.epoch), Version: z.epochVer}, true
