@@ -1,6 +1,7 @@
 package coresim
 
 import (
+	"maps"
 	"slices"
 
 	"baton/epoch"
@@ -342,7 +343,13 @@ func (s *sim) releaseHeld() {
 			continue
 		}
 		if p := s.broker(h.broker).proc; p != nil && p.epoch != 0 {
+			had := maps.Clone(p.parts)
 			reply := p.handle(h.r)
+			for id, now := range p.parts {
+				if had[id] == nil && !slices.Contains(s.zk.replicas(id), h.broker) {
+					s.excuses.revived[bounce{id, h.broker}] = now.epoch
+				}
+			}
 			s.trace("net: held %v of epoch %d reaches %d: code %d", h.r.Kind, h.r.ControllerEpoch, h.broker, reply.Code)
 			s.mark("zombie-frame")
 		}

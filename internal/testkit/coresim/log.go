@@ -84,6 +84,9 @@ func (p *process) advance(id partition.ID, h *hosted) {
 		if unclean := p.b.s.excuses.replaced[id]; r.epoch >= unclean || h.epoch < unclean {
 			p.b.s.acknowledge(id, r.id, h.epoch)
 		}
+		if e, revived := p.b.s.excuses.revived[bounce{id, p.b.id}]; revived && e == h.epoch {
+			p.b.s.excuses.records[r.id] = exemption.LateRequest
+		}
 		h.high++
 	}
 }

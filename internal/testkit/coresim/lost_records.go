@@ -20,12 +20,14 @@ type excuses struct {
 	replaced map[partition.ID]epoch.Leader // the same, or of the last one after forget-broker that was unclean
 	records  map[int]*exemption.Row
 	used     map[partition.ID]bool   // a leader has lacked such a record
+	revived  map[bounce]epoch.Leader // the epoch in which a held request has created a deleted replica again
 	unseen   map[bounce]epoch.Leader // the last state that was decided without knowing the current registration of a member of its ISR
 }
 
 func newExcuses() excuses {
 	return excuses{unclean: map[partition.ID]epoch.Leader{}, replaced: map[partition.ID]epoch.Leader{},
-		records: map[int]*exemption.Row{}, used: map[partition.ID]bool{}, unseen: map[bounce]epoch.Leader{}}
+		records: map[int]*exemption.Row{}, used: map[partition.ID]bool{}, unseen: map[bounce]epoch.Leader{},
+		revived: map[bounce]epoch.Leader{}}
 }
 
 func (l *plog) has(record int) bool {

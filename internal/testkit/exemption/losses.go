@@ -19,6 +19,10 @@ var (
 		"Two logs have diverged, no online in-sync replica has the records at that offset, and no high watermark on disk covers them. "+
 			"Baton elects the log with the later leader epoch, and the other one may have had the committed records.",
 		"Two histories leave the same logs, with the committed records in the one and in the other.")
+	LateRequest = losses.row("request-overtaken", Physics,
+		"A request that a proxy delivers after later ones can make a broker lead a replica that it has deleted, as under Kafka's "+
+			"controller. What a producer writes there is lost.",
+		"A broker forgets the leader epoch of a deleted replica, and the requests of one controller have no numbers.")
 	ForeignWrite = losses.row("state-written-by-another", Physics,
 		"A replica that has restarted with a shorter log can be elected without a comparison, if its partition's state was written "+
 			"after the restart by an operator, by another controller, or by a leader with an inter-broker protocol below 2.7-IV2.",
