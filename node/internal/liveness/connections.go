@@ -62,6 +62,8 @@ type brokerLink struct {
 	failures int    // how many tests have failed in a row
 	sign     Sign   // what the last failed test has shown
 	why      string // the error of the first test with that sign
+	// refused is when the first of these tests began whose connection was refused. A broker that hung until then may only just have ended.
+	refused time.Time
 	// blocked is why new connections fail, while the test succeeds over the open ones.
 	blocked      string
 	blockedSince time.Time
@@ -140,8 +142,11 @@ func (c *connections) link(b cluster.Broker) *brokerLink {
 func (l *brokerLink) tested(began time.Time, s Sign, why string) {
 	l.began, l.answered = began, l.answered || why == "" || s == Rejected
 	if why == "" {
-		l.failed, l.failures, l.why = time.Time{}, 0, ""
+		l.failed, l.refused, l.failures, l.why = time.Time{}, time.Time{}, 0, ""
 		return
+	}
+	if l.noPort && l.refused.IsZero() {
+		l.refused = began
 	}
 	if l.failures++; l.failed.IsZero() {
 		l.failed = began
@@ -153,7 +158,7 @@ func (l *brokerLink) tested(began time.Time, s Sign, why string) {
 
 // lives reports whether a broker that this Baton does not reach is certainly alive.
 func (c *connections) lives(l *brokerLink, now time.Time) bool {
-	expiring := min(now.Sub(l.failed), now.Sub(c.steady)) // how long ZooKeeper has had to expire its session
+	expiring := min(now.Sub(l.failed), now.Sub(l.refused), now.Sub(c.steady)) // how long ZooKeeper has had to expire its session
 	return judge(&evidence{of: testedBroker, new: l.sign, failing: now.Sub(l.failed), starting: !c.startsUntil(l, now).IsZero(),
 		outlivedSession: !c.steady.IsZero() && expiring >= cmp.Or(c.session, defaultSession)+SessionSlack}).outcome == alive
 }

@@ -353,3 +353,19 @@ func TestALateRegistrationCountsAsStarting(t *testing.T) {
 		t.Errorf("a starting broker is taken as proof: %s", why)
 	}
 }
+
+func TestABrokerThatHungAndThenEndedGetsAWholeSession(t *testing.T) {
+	c := connections{session: 6 * time.Second, steady: now0.Add(-time.Hour)}
+	c.register(now0, []cluster.Broker{{ID: 1, Epoch: 7}})
+	l, ended := c.brokers[1], now0.Add(5*time.Second)
+	l.tested(now0, Unclear, "timeout")
+	l.noPort = true
+	l.tested(ended, Unclear, "connection refused")
+	expired := ended.Add(c.session + SessionSlack)
+	if why := c.whyCutOff(expired.Add(-time.Second)); why != "" {
+		t.Errorf("a registration that may still expire is taken as proof: %s", why)
+	}
+	if l.tested(expired, Unclear, "connection refused"); c.whyCutOff(expired) == "" {
+		t.Error("a registration that has outlived the refusal is no proof")
+	}
+}
