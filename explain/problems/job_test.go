@@ -3,6 +3,7 @@ package problems
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"baton/internal/capacity/balance"
 	"baton/internal/model/job"
@@ -94,6 +95,20 @@ func TestLeftThrottles(t *testing.T) {
 		if r := Judge(f, 0); (r.Step != nil && strings.Contains(r.Step.Command, "--entity-name orders")) != c.want {
 			t.Errorf("%s: got %+v", name, r.Causes)
 		}
+	}
+}
+
+func TestJobThatCannotMeasureASilentBrokerNamesTheConnection(t *testing.T) {
+	f := withJob(true)
+	wait := job.Wait{Kind: job.WaitLoad, Brokers: []int32{3}, NeedsOperator: true}
+	if a := f.endWait(wait); a.Command != "controller load" {
+		t.Errorf("for a broker that answers: got %+v", a)
+	}
+	facts := f.Brokers[3]
+	facts.Silent = f.Now.Add(-time.Minute)
+	f.Brokers[3] = facts
+	if a := f.endWait(wait); !strings.HasSuffix(a.Do, "and Baton's connection to it") {
+		t.Errorf("for a silent one: got %+v", a)
 	}
 }
 
