@@ -165,10 +165,17 @@ func (s *site) sameRack(replicas []int32) (pairs int) {
 	return pairs
 }
 
-// hasRoom reports whether a broker has a working disk with room for a replica.
+// hasRoom reports whether a broker has a working disk with room for a replica. Two directories whose use differs by at most 1 % may be on
+// one file system, so the fuller one counts for both.
 func (s *site) hasRoom(h *hardware, id partition.ID) bool {
 	for dir, space := range h.b.Space() {
-		if dir != h.failedDir && !h.destroyed() && space.Used+s.sizes[id]+growth <= space.Total/100*limitPercent {
+		used := space.Used
+		for _, other := range h.b.Space() {
+			if other.Used-space.Used <= space.Total/100 {
+				used = max(used, other.Used)
+			}
+		}
+		if dir != h.failedDir && !h.destroyed() && used+s.sizes[id]+growth <= space.Total/100*limitPercent {
 			return true
 		}
 	}
