@@ -33,7 +33,7 @@ func (l *look) outageOf(p history.Partition, online []int32) judge.Outage {
 	}
 	if !o.Stayed {
 		o.Blank = !acknowledged && !slices.ContainsFunc(online, func(id int32) bool { return !l.isBlank(id) })
-		o.LongerLogSeen = l.sawLongerLog(p)
+		o.LongerLogSeen = l.sawLongerLog(p) || o.MayHaveMore && l.inheritsDoubt(p)
 	}
 	return o
 }
@@ -72,18 +72,37 @@ func (l *look) isBlank(broker int32) bool {
 	return l.blank[broker]
 }
 
-// sawLongerLog reports whether a broker that is offline now has newer or older records than the online ones, and was online after an
-// in-sync replica had returned.
-func (l *look) sawLongerLog(p history.Partition) bool {
-	type span struct{ start, end int64 }
-	returned, online, seen := time.Now(), span{start: math.MaxInt64}, span{start: math.MaxInt64}
-	add := func(s *span, id int32) {
-		*s = span{min(s.start, l.logStart(id, p.ID)), max(s.end, l.machine(id).b.LogEnd(p.ID))}
-	}
+// firstReturn returns when the first in-sync replica of an offline partition has registered.
+func (l *look) firstReturn(p history.Partition) time.Time {
+	returned := time.Now()
 	for _, id := range p.State.ISR {
 		if b, ok := l.registered[id]; ok && b.Since.Before(returned) {
 			returned = b.Since
 		}
+		for _, at := range l.conditions.Left(id, judge.Unregistered) { // Baton keeps the logs of a comparison that was interrupted
+			if at.After(p.State.Led) && at.Before(returned) {
+				returned = at
+			}
+		}
+	}
+	return returned
+}
+
+// inheritsDoubt reports whether a Baton has taken over a partition's wait, and a broker has failed again during that wait.
+func (l *look) inheritsDoubt(p history.Partition) bool {
+	returned := l.firstReturn(p)
+	return !l.firstOutageAtClaim(p.ID).IsZero() && slices.ContainsFunc(l.machines, func(m *machine) bool {
+		return judge.Last(l.conditions.Began(m.id, judge.Unregistered)).After(returned)
+	})
+}
+
+// sawLongerLog reports whether a broker that is offline now has newer or older records than the online ones, and was online after an
+// in-sync replica had returned.
+func (l *look) sawLongerLog(p history.Partition) bool {
+	type span struct{ start, end int64 }
+	returned, online, seen := l.firstReturn(p), span{start: math.MaxInt64}, span{start: math.MaxInt64}
+	add := func(s *span, id int32) {
+		*s = span{min(s.start, l.logStart(id, p.ID)), max(s.end, l.machine(id).b.LogEnd(p.ID))}
 	}
 	for _, id := range p.Replicas {
 		switch _, ok := l.registered[id]; {
@@ -112,7 +131,16 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 	}
 	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
 	isLate := func(at time.Time) bool { return failed.Sub(at) < lateFailure+l.times().session+time.Second+allowance }
+	if _, online := l.registered[broker]; online && (isLate(l.lastInSync(p.ID, broker)) || isLate(l.registered[broker].Since)) {
+		return true // it has left the ISR without a restart, or may have been about to join it
+	}
 	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(l.conditions.Began(broker, judge.Unregistered), isLate)
+}
+
+func (l *look) lastInSync(id partition.ID, broker int32) time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.synced[id][broker]
 }
 
 // firstOutageAtClaim returns when the first of the partitions lost its leader that were offline at the last claim, if a partition is one

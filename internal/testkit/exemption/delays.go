@@ -10,8 +10,9 @@ var (
 		"That wait is ten minutes if any log in the cluster has lost records.",
 		"The power has failed then, and brokers need minutes to recover their logs before they register.")
 	LongerLog = leaderless.row("longer-log-seen", Price,
-		"It is also ten minutes if Baton has measured the offline replica with more records than the online ones.",
-		"An election would lose these records.")
+		"It is also ten minutes if Baton has measured the offline replica with more records than the online ones, or if a "+
+			"broker has failed again during a wait that another Baton has taken over.",
+		"An election would lose these records, and the next Baton does not know the measured logs.")
 	BlankBrokers = leaderless.row("brokers-without-records", Price,
 		"It is also ten minutes if the online in-sync replicas are on brokers without any record.",
 		"These brokers may have new disks.")
