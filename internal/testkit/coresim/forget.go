@@ -218,13 +218,16 @@ func (s *sim) beganInSync(broker int32, id partition.ID) bool {
 // checkForgotten: at the end all brokers have returned, and nothing is left of their absence.
 func (s *sim) checkForgotten() {
 	for _, id := range ordered.Keys(s.zk.forgotten) {
-		// A log is compared only when its partition has a leader.
+		// A log is compared or deleted only when its partition has a leader.
 		record := s.zk.forgotten[id]
-		isOffline := func(r planner.PartitionAtRisk) bool {
-			n := s.zk.states[r.Partition]
+		isOffline := func(p partition.ID) bool {
+			n := s.zk.states[p]
 			return n != nil && n.state.Leader == isr.NoLeader
 		}
-		if !record.Returned || len(record.Logs) > 0 || !slices.ContainsFunc(record.Stakes, isOffline) {
+		awaitsLeader := len(record.Logs) > 0 ||
+			slices.ContainsFunc(record.Stakes, func(r planner.PartitionAtRisk) bool { return isOffline(r.Partition) })
+		if !record.Returned || !awaitsLeader ||
+			slices.ContainsFunc(record.Logs, func(l planner.HostedLog) bool { return !isOffline(l.Partition) }) {
 			s.failf("broker %d has returned, and ZooKeeper still has %+v", id, record)
 		}
 	}
