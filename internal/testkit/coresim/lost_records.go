@@ -166,8 +166,9 @@ func (s *sim) staysInSyncWith(id partition.ID, record int, leader int32) bool {
 func (s *sim) copiesOf(id partition.ID, record int) (copies []judge.Copy) {
 	for _, b := range s.brokers {
 		if b.logs[id].has(record) && (slices.Contains(s.zk.replicas(id), b.id) || s.was(id).ISR.Has(b.id)) {
-			hadFailed := b.hadFailed(id)
-			copies = append(copies, judge.Copy{Broker: b.id, Forgotten: s.isWrittenOff(b.id, id), CannotLead: hadFailed || b.deniesReads(),
+			hadFailed, unknown := b.hadFailed(id), s.zk.brokers[b.id] != nil && s.zk.brokers[b.id].listedAt == 0
+			copies = append(copies, judge.Copy{Broker: b.id, Forgotten: s.isWrittenOff(b.id, id),
+				CannotLead: hadFailed || unknown || b.deniesReads(),
 				NotAwaited: hadFailed || s.isUnfinishedCopy(b.id, id) || s.isUnfinishedSubstitute(b.id, id)})
 		}
 	}
