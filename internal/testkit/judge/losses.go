@@ -35,7 +35,8 @@ type Copy struct {
 // Compared reports whether an election had to take the log of a broker into account. A broker in a controlled shutdown still answers, but
 // it counts as offline, because no controller elects it.
 func (r *Record) Compared(e Election, broker int32) bool {
-	answered := func(b int32) bool { return r.during(b, e.At.Add(-e.Notice), e.At)&(silent|Stopping) == 0 }
+	from := e.At.Add(-e.Notice)
+	answered := func(b int32) bool { return r.CouldAnswer(b, from, e.At) && r.during(b, from, e.At)&Stopping == 0 }
 	return !e.AnyMayLead && answered(broker) && (!e.LikeKafka || slices.ContainsFunc(e.ISR, answered))
 }
 
