@@ -335,6 +335,8 @@ func subject(n int, examples []string) string {
 	return phrase.Many(n, "partition")
 }
 
+func checkConnection(broker string) string { return "Check " + broker + ", and Baton's connection to it" }
+
 func (s *scan) silentBroker(c *Cause, id int32) {
 	b := s.f.Brokers[id]
 	c.Title, c.Since = fmt.Sprintf("Broker %d does not answer Baton", id), b.Silent
@@ -347,7 +349,7 @@ func (s *scan) silentBroker(c *Cause, id int32) {
 	if b.Why != "" {
 		c.Details = append(c.Details, lastError(b.Why))
 	}
-	c.Steps = step("Check "+s.place(id)+", and Baton's connection to it", restartIfHung(fmt.Sprint(id)), checkCommand)
+	c.Steps = step(checkConnection(s.place(id)), restartIfHung(fmt.Sprint(id)), checkCommand)
 	c.restarts = true
 	if !b.StartsUntil.IsZero() {
 		c.Details = append(c.Details, "It has not answered since it registered, so it may still be starting. Baton keeps the role until "+
