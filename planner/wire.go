@@ -73,6 +73,7 @@ func (m *Machine) wire() {
 		prepared(&m.rules, m),
 		prepared(&m.returnedBrokers, m),
 		prepared(&m.forgetCommands, m),
+		prepared(&m.scramChanges, m),
 		prepared(&m.forgottenBrokers, brokersEnv),
 		prepared(&m.jobs, jobsEnv),
 		prepared(&m.stalls, brokersEnv),

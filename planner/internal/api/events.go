@@ -56,8 +56,12 @@ type StateRead struct {
 }
 
 // RoleLost says that this Baton is no longer the active controller: it has lost its session or /controller, or there is a higher controller
-// epoch. All open calls are answered with NOT_CONTROLLER, and the machine forgets its state.
-type RoleLost struct{ Reason string }
+// epoch. All open calls are answered, and the machine forgets its state.
+type RoleLost struct {
+	Reason string
+	// Unwritten: ZooKeeper has certainly applied none of the writes that have no result. Otherwise their outcome is unknown.
+	Unwritten bool
+}
 
 func (RoleLost) event() {}
 
