@@ -16,6 +16,12 @@ func (t *Term) Call(ctx context.Context, body planner.CallBody) (planner.ReplyBo
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+	if !servedToTheEnd(body) {
+		if err := t.admin.begin(ctx, t.done); err != nil {
+			return nil, err
+		}
+		defer t.admin.end()
+	}
 	ch := make(chan planner.ReplyBody, 1)
 	t.mu.Lock()
 	t.token++

@@ -83,6 +83,7 @@ type Term struct {
 	logDirs   *askingLogDirs
 	phases    *phases
 	stats     statsRun
+	admin     adminCalls
 	open      atomic.Bool // the gate: false from the first sign of the end, and never true again
 	ready     chan struct{}
 	awaited   chan struct{} // see StartsAwaited

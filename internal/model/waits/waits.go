@@ -38,6 +38,8 @@ const (
 	ConfirmationMS     = 6_000
 	BrokerAnswerMS     = 10_000
 	FreeRoleMS         = 5_000
+	OpenCallsMS        = 3_000
+	NewCallsMS         = 8_000
 	DeadBatonMS        = 1_000
 	FailingMS          = 5_000
 	SessionSlackMS     = 3_000
@@ -229,6 +231,16 @@ var All = []Group{
 		Limit: duration(FreeRoleMS) + "; " + duration(DeadBatonMS) + " if it could replace a Baton that has ended",
 		From:  "when the role is free, or that Baton has ended",
 		Then:  "This Baton claims the role.",
+	}, {
+		For:   "The open requests of admin clients end, before a hand-back, a handover or a stop. Brokers are served meanwhile.",
+		Limit: duration(OpenCallsMS),
+		From:  "when Baton begins to resign",
+		Then:  "The role moves. A written change gets its result, and one with an unknown outcome REQUEST_TIMED_OUT.",
+	}, {
+		For:   "The role has moved, before a new request of an admin client gets NOT_CONTROLLER.",
+		Limit: duration(NewCallsMS),
+		From:  "when Baton begins to resign",
+		Then:  "This Baton executes the request.",
 	}, {
 		For:   "Brokers that reject the active Baton, or that it does not reach, work with it again.",
 		Limit: duration(FailingMS) + "; for silent brokers, their session time-out and " + duration(SessionSlackMS),
