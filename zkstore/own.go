@@ -25,6 +25,7 @@ const (
 	pathBatonIDs     = "/baton/ids"
 	pathTakeover     = "/baton/takeover"
 	pathReturns      = "/baton/returns"
+	pathInterrupted  = "/baton/interrupted"
 	pathDrained      = "/baton/drained"
 	pathDemoted      = "/baton/demoted"
 	pathForgotten    = "/baton/forgotten"
@@ -78,6 +79,9 @@ var ownZnodes = []OwnZnode{
 	{Path: pathReturns, check: checkBy(decodeRecord[Returns]),
 		Content: "how often in a row Batons have taken the role back from a broker",
 		Effect:  "no Baton takes the role back from a broker by itself"},
+	{Path: pathInterrupted, check: checkBy(decodeRecord[Interruptions]),
+		Content: "the brokers that a Baton has fenced as controllers, without proof that they had resigned",
+		Effect:  "the plan of `handback` does not name these brokers"},
 	{Path: pathDrained, check: checkBy(decodeDrained),
 		Content: "the drained brokers",
 		Effect:  "`drain` and `undrain` fail, and no broker is drained after a failover"},

@@ -38,6 +38,7 @@ const (
 	ConfirmationMS     = 6_000
 	BrokerAnswerMS     = 10_000
 	FreeRoleMS         = 5_000
+	ResignationMS      = 5_000
 	OpenCallsMS        = 3_000
 	NewCallsMS         = 8_000
 	DeadBatonMS        = 1_000
@@ -231,6 +232,11 @@ var All = []Group{
 		Limit: duration(FreeRoleMS) + "; " + duration(DeadBatonMS) + " if it could replace a Baton that has ended",
 		From:  "when the role is free, or that Baton has ended",
 		Then:  "This Baton claims the role.",
+	}, {
+		For:   "A broker resigns between two events of its controller, in a planned takeover.",
+		Limit: duration(ResignationMS),
+		From:  "when Baton has replaced `/controller`",
+		Then:  "Baton raises the controller epoch, and the plan of `handback` names the broker.",
 	}, {
 		For:   "The open requests of admin clients end, before a hand-back, a handover or a stop. Brokers are served meanwhile.",
 		Limit: duration(OpenCallsMS),
