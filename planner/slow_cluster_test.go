@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -18,12 +19,12 @@ type slowCluster struct {
 	*testing.T
 	m       *planner.Machine
 	now     planner.Millis
-	events  []timedEvent   // sorted by time
-	perLog  float64        // milliseconds
-	factor  float64        // how many times slower than usual the brokers are
-	fixed   float64        // the milliseconds of each LeaderAndIsr
-	commit  planner.Millis // how long ZooKeeper needs
-	silent  int32          // a broker that answers nothing, 0: none
+	events  []timedEvent             // sorted by time
+	perLog  float64                  // milliseconds
+	factor  float64                  // how many times slower than usual the brokers are
+	delays  map[int32]func() float64 // by broker, the milliseconds that any request takes in addition
+	commit  planner.Millis           // how long ZooKeeper needs
+	silent  int32                    // a broker that answers nothing, 0: none
 	sent    []sentRequest
 	replied planner.Millis // when the last call was answered, 0: none was
 	created planner.Millis // when CreateTopics was answered
@@ -158,8 +159,8 @@ func answerTo(r planner.Request) planner.BrokerReplied {
 
 func (c *slowCluster) timeFor(r planner.Request) planner.Millis {
 	ms := 10.0
-	if r.Kind == planner.LeaderAndISR {
-		ms += c.fixed
+	if delay := c.delays[r.Broker]; delay != nil {
+		ms += delay()
 	}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
@@ -229,12 +230,20 @@ func (c *slowCluster) longestOutage(changed int) (longest planner.Millis) {
 	return longest
 }
 
-// longestRequest returns how long a broker has needed at most, without the first requests, from which Baton learns its speed.
-func (c *slowCluster) longestRequest(skipped int) (longest planner.Millis) {
-	for _, r := range c.sent[skipped:] {
-		longest = max(longest, r.answeredAt-r.at)
+// slowDown gives all requests to one broker uneven delays.
+func (c *slowCluster) slowDown(broker int32, shortest, longest float64) {
+	r := rand.New(rand.NewPCG(1, 1))
+	c.delays = map[int32]func() float64{broker: func() float64 { return shortest + r.Float64()*(longest-shortest) }}
+}
+
+// sizes returns the number of partitions in each LeaderAndIsr to a broker.
+func (c *slowCluster) sizes(broker int32) (all []int) {
+	for _, r := range c.sent {
+		if r.Broker == broker && r.Kind == planner.LeaderAndISR {
+			all = append(all, len(plannertest.Named(r.Request)))
+		}
 	}
-	return longest
+	return all
 }
 
 // lastDelivery returns how long after a time the last replica has confirmed its state.

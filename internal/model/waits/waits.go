@@ -20,9 +20,7 @@ const (
 	LastLogStartMS     = 3_000
 	LeaderFirstMS      = 200
 	MetadataMS         = 500
-	RequestMS          = 400
 	SilentBrokerMS     = 2_000
-	PortionMS          = 200
 	PlannedChangesMS   = 15_000
 	ShutdownMS         = 500
 	AnswerMS           = 3_000
@@ -156,22 +154,28 @@ var All = []Group{
 		Then:  "The leader's next request is accepted.",
 	}}},
 	{"A request to a broker, or an answer", []Wait{{
-		For:   "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",
-		Limit: duration(2*LeaderFirstMS) + " and a tick",
-		From: "the write of the state; for followers, the request to a new leader that has waited itself; while the awaited broker works " +
-			"through long requests and those between them, at most " + duration(SilentBrokerMS) + " after the start of the last one",
+		For: "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",
+		Limit: duration(SilentBrokerMS) + " and a tick, and after a slow response twice its time more; " + duration(2*LeaderFirstMS) +
+			" and a tick if the awaited broker is stalled, or has rejected or lost a request",
+		From: "the start of the awaited broker's current request; the shorter limit from the write of the state",
 		Then: "The request is sent.",
 	}, {
 		For:   "Other kinds of requests go first, or more partitions change, so that one UpdateMetadata is enough.",
 		Limit: duration(MetadataMS) + ", a tick, the request in flight, and the kinds that have waited longer",
 		From:  "the change, or the response to the last request of that kind",
-		Then:  "The request is sent. New leaders may go between the parts of an UpdateMetadata.",
+		Then:  "The request is sent. One LeaderAndIsr with new leaders may go before each part of an UpdateMetadata.",
+	}, {
+		For:   "A broker creates 25 logs, or a fortieth of those that wait, before it is sent the next ones. Elections go in between.",
+		Limit: duration(PlannedChangesMS),
+		From:  "when more than 25 logs began to wait",
+		Then:  "Each request has at least 125 logs.",
 	}, {
 		For: "Brokers confirm one portion of a controlled shutdown, a drain or a large election before the next one is written. " +
-			"The old leaders serve meanwhile. A partition waits only while all of its in-sync replicas answer.",
-		Limit: duration(SilentBrokerMS) + " for one portion; " + duration(PlannedChangesMS) + " for all",
-		From:  "the start of the portion, and of the first one",
-		Then:  "The next portion is written, and at the second limit all that wait.",
+			"The old leaders serve meanwhile. A partition waits only while its leader answers, and in a shutdown its whole ISR.",
+		Limit: duration(SilentBrokerMS) + " for a silent leader, and for any silent broker in a shutdown; " +
+			duration(PlannedChangesMS) + " for all",
+		From: "the start of its request, and of the first portion",
+		Then: "The next portion is written, and at the second limit all that wait.",
 	}, {
 		For:   "The new leaders answer before a broker that shuts down gets its answer.",
 		Limit: duration(ShutdownMS) + " and a tick",

@@ -14,15 +14,11 @@ type OpenFault struct {
 }
 
 const (
-	outbox  = "the outbox"
 	jobs    = "jobs"
 	restore = "a restore of ZooKeeper"
 )
 
 var openFaults = []OpenFault{
-	open(outbox, "a slow broker gets many small requests, and each one pays its delay again",
-		`among hundreds of partitions: .* beside a slow broker`),
-
 	open(jobs, "a repair deletes the complete copy of the job that it replaces",
 		`which a repair has taken over: .* removes an in-sync replica, although only`),
 	open(jobs, "a step that ends early deletes an in-sync replica, although another one is offline",

@@ -55,7 +55,8 @@ func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 
 // overdueMetadata is overdueRequest for metadata. Until a broker has it, its clients are sent to outdated leaders, and it rejects the
 // followers of new topics with UNKNOWN_TOPIC_ID. What does not fit into the request stays overdue, without the partitions that change
-// later. One LeaderAndIsr with new leaders may go before each further part.
+// later. One LeaderAndIsr with new leaders may go before each part: the metadata is of no use to producers until the replicas
+// have the state, and a slow broker would need its whole delay for it.
 func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Request {
 	rest, pending := &q.overdueRest, &q.overdueRest
 	if rest.Len() == 0 {
@@ -70,7 +71,7 @@ func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Reque
 		return nil // all of it is being decided
 	}
 	return func() Request {
-		if rest.Len() > 0 && !q.leadersWentFirst {
+		if !q.leadersWentFirst {
 			if due := o.sendableElections(b.ID, q); len(due) > 0 {
 				q.leadersWentFirst = true
 				return o.leaderAndISR(b, q, due)

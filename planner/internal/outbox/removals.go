@@ -102,7 +102,7 @@ func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 		}
 	}
 	slices.SortFunc(ids, partition.Compare) // after the selection, because many may wait
-	return ids[:min(len(ids), o.stopReplicaLimit(q), q.roomFor(deleteLog, requestTime))]
+	return ids[:min(len(ids), o.stopReplicaLimit(q), q.deletionsPerRequest())]
 }
 
 // deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
@@ -110,7 +110,6 @@ func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partiti
 	r := o.request(StopReplica, b, q)
 	r.Delete = true
 	q.takeTurn(removalsTurn)
-	q.beginWork(workload{deleteLog: len(ids)})
 	q.inFlight.removals = make(map[partition.ID]*removal, len(ids))
 	for _, id := range ids {
 		x := q.removals[id]
