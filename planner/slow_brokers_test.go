@@ -93,7 +93,7 @@ func TestPreferredLeadersReturnInPortions(t *testing.T) {
 	for _, automatic := range []bool{false, true} {
 		c := newSlowCluster(t, 3)
 		if automatic {
-			c.after(0, planner.SettingsChanged{Settings: planner.Settings{RetryAfter: 1000, AutoRebalance: true, RebalanceEvery: 300_000}})
+			c.rebalance()
 		} else {
 			c.after(0, planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 60_000}})
 		}

@@ -64,7 +64,7 @@ func slowTopic(name string, partitions int32) planner.TopicRead {
 // newSlowCluster returns a cluster at rest. The broker withoutLeaders, if there is one, is in sync and leads nothing.
 func newSlowCluster(t *testing.T, withoutLeaders int32, changes ...func(*planner.Claimed)) *slowCluster {
 	claim := planner.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Batons: []int32{scenario.Self},
-		Settings: planner.Settings{RetryAfter: 1000, ToldWait: 3000, RebalanceEvery: 300_000}, Brokers: slowBrokers(1, 2, 3),
+		Settings: planner.Settings{RetryAfter: 1000, ToldWait: 3000, RebalanceEvery: 300_000, AskSuccessors: true}, Brokers: slowBrokers(1, 2, 3),
 		Topics: []planner.TopicRead{slowTopic("busy", slowPartitions)}}
 	for _, p := range claim.Topics[0].Partitions {
 		replicas := p.Assignment.Replicas

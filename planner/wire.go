@@ -78,6 +78,7 @@ func (m *Machine) wire() {
 		prepared(&m.jobs, jobsEnv),
 		prepared(&m.stalls, brokersEnv),
 		prepared(&ctx.LogStarts, ctx),
+		prepared(&ctx.Successors, ctx),
 		prepared(&ctx.Pace, ctx),
 	}
 }

@@ -22,6 +22,7 @@ const (
 	MetadataMS         = 500
 	SilentBrokerMS     = 2_000
 	PlannedChangesMS   = 15_000
+	SuccessorMS        = 15_000
 	ShutdownMS         = 500
 	AnswerMS           = 3_000
 	SlowJoinMS         = 120_000
@@ -130,6 +131,11 @@ var All = []Group{
 		Limit: duration(SilentLogStartMS) + " and a tick",
 		From:  "when the election is due",
 		Then:  "The replica is elected. Alarm.",
+	}, {
+		For:   "The new leader answers a new request. The old one serves meanwhile. A reassignment asks as described below.",
+		Limit: duration(SuccessorMS) + " and a tick for an election; " + duration(SilentBrokerMS) + " for a stalled leader; none for a drain",
+		From:  "when the move is due, or the broker's last answer",
+		Then:  "The election fails with PREFERRED_LEADER_NOT_AVAILABLE. For a stalled leader, the next in-sync replica is asked.",
 	}, {
 		For:   "A reassignment has a replica in its target that does not lack its oldest records.",
 		Limit: duration(StayingReplicasMS) + "; a job takes its step back at once",

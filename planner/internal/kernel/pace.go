@@ -114,7 +114,8 @@ func (pc *Pace) hasEnded() bool {
 		return true
 	}
 	for b := range pc.states {
-		if pc.ctx.Outbox.WorksOn(b, &pc.portion) && (pc.ctx.Outbox.Answers(b) || pc.followers[b] && !pc.delaysShutdown()) {
+		awaited := pc.ctx.Outbox.WorksOn(b, &pc.portion) || pc.ctx.Successors.awaitsAny(b, &pc.portion)
+		if awaited && (pc.ctx.Outbox.Answers(b) || pc.followers[b] && !pc.delaysShutdown()) {
 			return false
 		}
 	}
