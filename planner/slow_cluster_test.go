@@ -26,8 +26,9 @@ type slowCluster struct {
 	commit  planner.Millis           // how long ZooKeeper needs
 	silent  int32                    // a broker that answers nothing, 0: none
 	sent    []sentRequest
-	replied planner.Millis // when the last call was answered, 0: none was
-	created planner.Millis // when CreateTopics was answered
+	replied planner.Millis    // when the last call was answered, 0: none was
+	reply   planner.ReplyBody // that answer
+	created planner.Millis    // when CreateTopics was answered
 }
 
 type timedEvent struct {
@@ -135,7 +136,7 @@ func (c *slowCluster) take(p planner.Plan) {
 		}
 	}
 	if len(p.Replies) > 0 {
-		c.replied = c.now
+		c.replied, c.reply = c.now, p.Replies[0].Body
 	}
 	for _, r := range p.Replies {
 		if r.Token == creationToken {

@@ -179,7 +179,7 @@ var All = []Group{
 		For: "Brokers confirm one portion of a controlled shutdown, a drain or a large election before the next one is written. " +
 			"The old leaders serve meanwhile. A partition waits only while its leader answers, and in a shutdown its whole ISR.",
 		Limit: duration(SilentBrokerMS) + " for a silent leader, and for any silent broker in a shutdown; " +
-			duration(PlannedChangesMS) + " for all",
+			duration(PlannedChangesMS) + " for all, and at most half of the time-out of ElectLeaders",
 		From: "the start of its request, and of the first portion",
 		Then: "The next portion is written, and at the second limit all that wait.",
 	}, {
@@ -189,8 +189,8 @@ var All = []Group{
 		Then:  "The broker gets its answer.",
 	}, {
 		For: "All connected brokers know new partitions before the client that asked for them gets its answer.",
-		Limit: duration(AnswerMS) + ", or half as long as brokers have needed until then; the client's time-out while no broker knows them, " +
-			"or two of their leaders do not",
+		Limit: duration(AnswerMS) + ", or half as long as brokers have needed until then, and at most half of the client's time-out; " +
+			"all of that while no broker knows them, or two of their leaders do not",
 		From: "the last confirmation by a broker of one of them, or of any new log while it lacks one of them",
 		Then: "The client gets its answer. At its time-out, that is REQUEST_TIMED_OUT in these two cases.",
 	}, {
@@ -200,7 +200,7 @@ var All = []Group{
 		Then:  "The partition gets a new leader epoch, with an alarm.",
 	}, {
 		For:   "All brokers know a new leader or a deletion before the client that asked for it gets its answer.",
-		Limit: duration(AnswerMS),
+		Limit: duration(AnswerMS) + ", and at most half of the client's time-out",
 		From:  "the write of the states",
 		Then:  "The client gets its answer.",
 	}}},
