@@ -151,7 +151,7 @@ func TestASlowBrokerGetsFewRequestsAfterACrash(t *testing.T) {
 		c.run(30_000)
 		took := c.lastDelivery(began)
 		t.Logf("%v: %d ms, requests of %v and %v", delay, took, c.sizes(1), c.sizes(2))
-		if n := len(c.sizes(2)); n > min(4, len(c.sizes(1))) || took > planner.Millis(3000+4*delay[1]) {
+		if n := len(c.sizes(2)); n > min(3, len(c.sizes(1))) || took > planner.Millis(3000+4*delay[1]) {
 			t.Errorf("%v: too many requests, or too late", delay)
 		}
 	}
@@ -166,7 +166,7 @@ func TestAShutdownBesideASlowBrokerLeavesNothingHalfMoved(t *testing.T) {
 		c.run(40_000)
 		outage := c.longestOutage(slowPartitions)
 		t.Logf("%v: answered after %d ms, a partition waits %d ms, requests of %v and %v", delay, c.replied-began, outage, c.sizes(1), c.sizes(2))
-		if c.replied == 0 || c.replied-began > waits.PlannedChangesMS+1500 || outage > planner.Millis(2500+5*delay[1]) {
+		if c.replied == 0 || c.replied-began > waits.PlannedChangesMS+1500 || outage > planner.Millis(2500+3*delay[1]) {
 			t.Errorf("%v: too late", delay)
 		}
 		if len(c.sizes(2)) > len(c.sizes(1)) {

@@ -124,6 +124,9 @@ func (c *slowCluster) take(p planner.Plan) {
 			if s, ok := w.Body.(planner.SetState); ok {
 				r.Version = int32(s.State.PartitionEpoch) + 1
 			}
+			if s, ok := w.Body.(planner.SetTopic); ok {
+				r.Version = s.Version + 1
+			}
 			done.Results = append(done.Results, r)
 		}
 		c.after(c.commit, done)

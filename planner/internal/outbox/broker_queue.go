@@ -79,6 +79,7 @@ type pacing struct {
 	createdLogAt         clock.Millis  // when it last confirmed a new log
 	manyNewLogsSince     clock.Millis  // see timeNewLogs
 	repeats              bool          // its last request was lost or rejected
+	wasSilent            bool          // its last answer came after silentAfter
 	slowUntil            clock.Millis  // see IsSlow
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
 	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never

@@ -97,13 +97,18 @@ func (o *Outbox) partOfMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 	return r
 }
 
-// sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now.
+// sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now. For a broker that was silent, it returns all
+// new leader epochs; see roomForStates.
 func (o *Outbox) sendableElections(broker int32, q *brokerQueue) []int32 {
 	if q.justRegistered {
 		return nil
 	}
 	var all sendable
-	for slot := range q.elected.AllExcept(o.undecided) {
+	urgent := &q.elected
+	if q.wasSilent {
+		urgent = &q.changed
+	}
+	for slot := range urgent.AllExcept(o.undecided) {
 		if t, p := o.image.At(slot); o.canSend(broker, t, p) && !o.waitsForOther(broker, q, p) {
 			u := q.urgencyOf(broker, p)
 			all.slots[u] = append(all.slots[u], slot)

@@ -283,7 +283,7 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 	if waits && !leads && o.awaitsLeaders(q) {
 		return nil, false, true
 	}
-	if !waits {
+	if all.othersWait = waits; !waits {
 		q.waitsForLeadersSince = 0
 	}
 	return o.fillRequest(q, &all), unknownLeader, false

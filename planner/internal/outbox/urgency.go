@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"math"
 	"slices"
 
 	"baton/cluster"
@@ -50,24 +51,34 @@ type sendable struct {
 	slots [urgencies][]int32
 	// writesWait: more urgent states are about to follow, after another broker's answer or in the next portion of a controlled shutdown.
 	writesWait bool
-	// leadersWait: new leaders are about to follow.
-	leadersWait bool
+	// leadersWait: new leaders are about to follow. othersWait: any states are, so the broker needs another request anyway.
+	leadersWait, othersWait bool
 }
 
 // fillRequest returns the states of the next request, sorted by name. The first request to a broker has all of them: the broker may have
 // just started, and then keeps only the high watermarks of the replicas that it names.
 func (o *Outbox) fillRequest(q *brokerQueue, s *sendable) []int32 {
-	leaders := len(s.slots[changesLeader]) + len(s.slots[followsNewLeader])
 	due, logs := slices.Concat(s.slots[:leadsNewLog]...), slices.Concat(s.slots[leadsNewLog:]...)
 	if q.started {
-		if leaders > 0 || s.leadersWait {
-			due = firstOf(due, max(leaders, fewStates))
-		}
+		due = firstOf(due, q.roomForStates(s))
 		logs = firstOf(logs, o.roomForLogs(q, len(logs), len(due) > 0, s.writesWait))
 	}
 	due = firstOf(append(due, logs...), o.maxPartitionsFor(q))
 	o.image.SortByName(due)
 	return due
+}
+
+// roomForStates returns how many states a request may have. It keeps many states from delaying an answer that other brokers wait for. But
+// a broker that was silent for its last request would lose more by another one, so it gets all at once.
+func (q *brokerQueue) roomForStates(s *sendable) int {
+	switch leaders := len(s.slots[changesLeader]) + len(s.slots[followsNewLeader]); {
+	case q.wasSilent:
+	case leaders > 0 || s.leadersWait:
+		return max(leaders, fewStates)
+	case s.othersWait && len(s.slots[keepsLeading]) > 0:
+		return max(len(s.slots[keepsLeading]), fewStates)
+	}
+	return math.MaxInt
 }
 
 // roomForLogs returns how many new logs a request may have. Many neither join other states, nor begin while writes wait for such states.
