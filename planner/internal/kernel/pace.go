@@ -152,17 +152,40 @@ func (pc *Pace) NextPortion() {
 
 // fillPortion takes the leaders of brokers that are shutting down first, because these may be killed if they take too long.
 func (pc *Pace) fillPortion() {
-	stops := pc.ctx.Image.ShuttingDown
+	im := pc.ctx.Image
+	// Any other reason for which a partition cannot wait has it decided at once.
+	inTrouble := slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool {
+		return !pc.ctx.Outbox.Answers(b.ID) || im.BrokerState(b.ID).Is(brokerstate.Stalled)
+	})
+	var due, passed cluster.Slots
 	for _, goesNow := range []func(*cluster.Partition) bool{
-		func(p *cluster.Partition) bool { return stops(p.State.Leader) },
-		func(p *cluster.Partition) bool { return p.State.ISR.Any(stops) },
+		func(p *cluster.Partition) bool { return im.ShuttingDown(p.State.Leader) },
+		func(p *cluster.Partition) bool { return p.State.ISR.Any(im.ShuttingDown) },
 		func(*cluster.Partition) bool { return true },
 	} {
-		for _, slot := range pc.waiting.List() {
-			if _, p := pc.ctx.Image.At(slot); goesNow(p) && (!pc.canWait(p) || pc.admit(p)) {
-				pc.waiting.Remove(slot)
-				pc.ctx.Scheduler.Recheck(pc.ctx.Image.ID(slot))
+		for slot := range pc.waiting.All() {
+			if passed.Has(slot) {
+				continue
 			}
+			if _, p := im.At(slot); goesNow(p) {
+				passed.Add(slot)
+				if inTrouble && !pc.canWait(p) || pc.admit(p) {
+					due.Add(slot)
+				} else if !inTrouble {
+					pc.passFullBrokers(p, &passed)
+				}
+			}
+		}
+	}
+	pc.waiting.RemoveAll(&due)
+	pc.ctx.Scheduler.RecheckSlots(&due)
+}
+
+// passFullBrokers adds all partitions of those brokers of a partition that have no room left, because tens of thousands may wait.
+func (pc *Pace) passFullBrokers(p *cluster.Partition, passed *cluster.Slots) {
+	for _, b := range p.State.ISR {
+		if !pc.ctx.Image.ShuttingDown(b) && pc.states[b] >= pc.roomOn(b) {
+			passed.AddAll(pc.ctx.Image.HostedBy(b))
 		}
 	}
 }
