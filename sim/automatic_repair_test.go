@@ -52,6 +52,9 @@ func TestAutomaticRepair(t *testing.T) {
 		third := c.start(settings...)
 		c.run(2)
 		c.well(second)
+		if !c.within(2*time.Minute, func() bool { time.Sleep(time.Second); return !strings.Contains(c.get("/baton/job"), "declined") }) {
+			t.Fatalf("the cancellation outlasts its failure: %s", c.get("/baton/job"))
+		}
 		c.crash(2)
 		c.announces(second, "will begin for broker 2 at")
 		c.kill(second)

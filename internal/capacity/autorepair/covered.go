@@ -62,7 +62,7 @@ func (c *Decision) uncovered() map[job.Failure]bool {
 	open := map[job.Failure]bool{}
 	for t, p := range c.doc.AllPartitions() {
 		for _, id := range p.Offline {
-			r := replicaOf(c.doc, id, t.Name, p.Number)
+			r := replicaOf(c.doc, id, t.Name, p)
 			if _, lost := c.since[r]; lost && !c.covers(t, p, id) {
 				open[r.Failure] = open[r.Failure] || c.hasWaited(r, p)
 			}

@@ -41,15 +41,16 @@ func (c *Decision) NeedsSteps() bool {
 
 // isDue reports whether a lost replica has to be replaced now.
 func (c *Decision) isDue(broker int32, topic string, p *snapshot.Partition) bool {
-	r := replicaOf(c.doc, broker, topic, p.Number)
+	r := replicaOf(c.doc, broker, topic, p)
 	return r.In(c.Due) && c.hasWaited(r, p)
 }
 
 // isWanted is isDue, or reports that the running job is replacing the lost replica. The next one must not do less.
 func (c *Decision) isWanted(broker int32, topic string, p *snapshot.Partition) bool {
 	j := c.doc.OpenJob()
+	_, lost := c.since[replicaOf(c.doc, broker, topic, p)]
 	return c.isDue(broker, topic, p) && !lacksRack(c.doc, broker) ||
-		j != nil && j.State == job.Running && p.Step.Removes(broker) && slices.Contains(p.Offline, broker)
+		j != nil && j.State == job.Running && p.Step.Removes(broker) && lost
 }
 
 // isDiskDue reports whether two measurements have found a disk nearly full, and nothing forbids its relief.
@@ -69,7 +70,7 @@ func (c *Decision) Propose(steps []job.StepStatus) (plan *balance.Plan, whyNot m
 	o := c.options()
 	if foretells {
 		o.Due = func(broker int32, topic string, number int32) bool {
-			return replicaOf(d, broker, topic, number).In(failures)
+			return replicaOf(d, broker, topic, d.Topic(topic).Partition(number)).In(failures)
 		}
 	}
 	p, err := c.propose(o)
@@ -129,7 +130,7 @@ func (c *Decision) withApprovedSteps(plan balance.Plan) *balance.Plan {
 }
 
 func (c *Decision) options() balance.Options {
-	o := balance.Options{Repair: true, Doubted: c.isDoubted, Due: func(broker int32, topic string, number int32) bool {
+	o := balance.Options{Repair: true, Doubted: c.isDoubted, Failing: c.failing, Due: func(broker int32, topic string, number int32) bool {
 		return c.isWanted(broker, topic, c.doc.Topic(topic).Partition(number))
 	}}
 	if c.NeedsSteps() {
@@ -169,9 +170,10 @@ func givers(before, after []int32, move *job.DiskMove) []int32 {
 // failuresOf returns the failures that a step of a proposal repairs.
 func (c *Decision) failuresOf(s *balance.Step) (out []job.Failure) {
 	for _, id := range givers(s.Before, s.After, s.Move) {
-		r := replicaOf(c.doc, id, s.Topic, s.Partition)
-		_, lost := c.since[r]
-		r.Full = !lost
+		r := replicaOf(c.doc, id, s.Topic, c.doc.Topic(s.Topic).Partition(s.Partition))
+		if _, lost := c.since[r]; !lost && c.doc.Broker(id) != nil {
+			r.Failure = fullDiskOf(c.doc.Broker(id))
+		}
 		out = append(out, r.Failure)
 	}
 	return out
@@ -246,10 +248,15 @@ func (c *Decision) addReasons(h *job.Head) {
 			continue
 		}
 		reason := fmt.Sprintf("%v has been offline since %s, longer than repair.auto.delay.ms", o.Failure, moment(o.Since))
+		if !o.OfDisk() && slices.Contains(c.failing, o.Broker) {
+			reason = fmt.Sprintf("%v has not stayed in sync since %s, longer than repair.auto.delay.ms", o.Failure, moment(o.Since))
+			o.Registration = c.doc.Broker(o.Broker).Epoch
+		}
 		if o.Full {
 			reason = fmt.Sprintf("a disk of broker %d has been at least %d %% full since %s", o.Broker, disk.NearlyFull, moment(o.Since))
 		}
 		h.Failures, reasons = append(h.Failures, o.Failure), append(reasons, reason)
 	}
+	h.Offline = slices.Compact(slices.Sorted(slices.Values(slices.Concat(h.Offline, c.failing)))) // the job must not wait for them
 	h.Who, h.Why = Who, phrase.Some(reasons, maxNamed, len(reasons))
 }

@@ -84,6 +84,9 @@ func (m *model) addBrokers() {
 		if o.evensOut() {
 			b.excluded = cmp.Or(b.excluded, b.info.State().WhyNot(brokerstate.Lead))
 		}
+		if slices.Contains(o.Failing, id) {
+			b.excluded = cmp.Or(b.excluded, "does not stay in sync")
+		}
 		// Automatic repair has no operator who could name the broker, so that is only its last choice.
 		named := o.reviews || o.Due != nil || slices.Contains(o.To, id) || slices.Contains(o.Brokers, id)
 		if b.excluded == "" && wasEmptied(m.doc, id) && !named {

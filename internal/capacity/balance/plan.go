@@ -228,9 +228,10 @@ func repairedFailures(d *snapshot.Document, steps []job.Step, isRepair bool) (ou
 			brokers = []int32{s.Move.Broker}
 		}
 		for _, id := range brokers {
-			f, b := job.Failure{Broker: id}, d.Broker(id)
-			if b != nil {
-				f.Epoch, f.Full = b.Epoch, !slices.Contains(d.Topic(s.Topic).Partition(s.Partition).FailedDirs, id)
+			f, b, p := job.Failure{Broker: id}, d.Broker(id), d.Topic(s.Topic).Partition(s.Partition)
+			inFailedDir := slices.Contains(p.FailedDirs, id)
+			if isFailing := isRepair && !inFailedDir && slices.Contains(p.Offline, id); b != nil && !isFailing {
+				f.Epoch, f.Full = b.Epoch, !inFailedDir
 			}
 			if (isRepair || !f.Full) && !f.In(out) {
 				out = append(out, f)

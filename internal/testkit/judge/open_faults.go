@@ -25,7 +25,6 @@ var openFaults = []OpenFault{
 		`removes an in-sync replica, although only`),
 	open(jobs, "a cancellation gives up a step whose leader does not answer, and the move is carried out later",
 		`without an answer of its leader, and its step of \S+ runs`),
-	open(jobs, "automatic repair never replaces a broker that keeps crashing", `which keeps crashing, and \S+ could take it`),
 
 	open(restore, "brokers are sent the state from which a restored one is decided",
 		`before ZooKeeper has the restored state`),

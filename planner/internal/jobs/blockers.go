@@ -67,7 +67,7 @@ func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condi
 	case obstacle == job.WriteStop:
 		return c, blocker{job.WaitPartition, -1, "has fewer replicas than min.insync.replicas, so a copy would stop its writes", true,
 			advise("lower that setting of topic %s to %d, or run `controller job cancel`", s.Topic, len(s.Before))}
-	case !known:
+	case !known, js.awaitsSkip(s, p):
 		return c, blockedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):
 		return c, blockedByOfflineReplica(b)

@@ -122,10 +122,10 @@ func (js *Jobs) restOf(i int) (*job.Step, *cluster.Partition) {
 	return s, nil
 }
 
-// isOffline includes a failed log directory and a suspected broker. It decides which steps are repairs, and their order. It also takes a
+// isOffline includes a failed directory, a suspected broker and isLost. It decides which steps are repairs, and their order. It takes a
 // replica out of the ISR for the rules that end a change. hasOfflineReplicas has to cover each case, or steps are not ranked again.
 func (js *Jobs) isOffline(p *cluster.Partition, broker int32) bool {
-	return js.env.Image.ReplicaStatus(p, broker) == partition.Offline || js.env.Image.Suspected(broker)
+	return js.env.Image.ReplicaStatus(p, broker) == partition.Offline || js.env.Image.Suspected(broker) || js.isLost(p, broker)
 }
 
 // conditionOf describes the partition of a step. known is false until min.insync.replicas has been read once, if the order of the steps or
