@@ -2,7 +2,7 @@
 // due, and no advancing step covers it, the proposal of `repair` replaces the job, unless it would only repeat what that job is trying.
 //
 // lost.go and hung.go say which replicas are lost, and this file what is due. covered.go says what the open job covers, proposal.go what
-// replaces it, and memory.go what it avoids.
+// replaces it, rate.go how fast that copies, and memory.go what it avoids.
 //
 // The package does no I/O and reads no clock: the time is that of the snapshot. Package node/internal/repair acts on its decisions.
 package autorepair
@@ -30,6 +30,7 @@ func Pause(delay time.Duration) time.Duration { return min(delay, time.Minute) }
 type Settings struct {
 	Delay        time.Duration
 	FullDisks    bool
+	MaxRate      int64 // bytes a second for each receiver; 0: the default rate of a job
 	LoadInterval time.Duration
 }
 
@@ -44,11 +45,16 @@ type Outlook struct {
 	Replaces string // the name of the open job
 	Running  bool
 	WhyNot   string // the rest of a sentence after "because"; empty if it begins or runs
+	TooBusy  string // a sentence about the partitions that are left out for their traffic
 }
 
 func (o Outlook) String() string { return o.about(o.Failure.String()) }
 
 func (o Outlook) about(failures string) string {
+	return strings.TrimSpace(o.whenItBegins(failures) + " " + o.TooBusy)
+}
+
+func (o Outlook) whenItBegins(failures string) string {
 	switch {
 	case o.WhyNot != "":
 		return fmt.Sprintf("Automatic repair will not begin for %s, because %s.", failures, o.WhyNot)
@@ -127,7 +133,7 @@ func (w *Watch) Decide(d *snapshot.Document, s Settings) *Decision {
 	maps.Copy(first, w.findFull(d, s))
 	w.noteReceivers(d, s.Delay)
 	c.findStuck()
-	open := c.uncovered()
+	open, tooBusy := c.uncovered(), c.describeTooBusy()
 	for _, f := range slices.SortedFunc(maps.Keys(first), compareFailures) {
 		wait, calm := s.Delay, s.Delay
 		if f.Full {
@@ -135,6 +141,7 @@ func (w *Watch) Decide(d *snapshot.Document, s Settings) *Decision {
 		}
 		earliest, obstacle := c.earliestStart(calm)
 		o := Outlook{Failure: f, Since: first[f], Begins: later(first[f].Add(wait), earliest), WhyNot: cmp.Or(whyLeftOut(d, f), obstacle)}
+		o.TooBusy = tooBusy[f]
 		isDue, isOpen := open[f]
 		if f.Full { // only a proposal has all steps that may cover it
 			isDue, isOpen = !o.Begins.After(d.Taken), true

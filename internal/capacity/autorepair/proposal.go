@@ -94,6 +94,7 @@ func (c *Decision) Propose(steps []job.StepStatus) (plan *balance.Plan, whyNot m
 	if len(gains) == 0 {
 		return nil, whyNot
 	}
+	o.Rate = c.rateFor(p.Steps)
 	plan = c.withApprovedSteps(p.Plan(d, o, "repair"))
 	// An operator who has slept through two repairs still has to learn of the job that the first one has replaced.
 	if j := d.Job; j != nil && j.Automatic() && j.Result != nil && d.Taken.Sub(time.UnixMilli(j.Result.Ended)) < day {
@@ -136,9 +137,7 @@ func (c *Decision) options() balance.Options {
 	if c.NeedsSteps() {
 		o.DueDisk, o.Settled = c.isDiskDue, c.isSettled
 	}
-	if j := c.doc.OpenJob(); j != nil && j.State == job.Running && (j.IsRepair() || len(j.Repairs) > 0 && j.Rate > balance.DefaultRate) {
-		o.Rate = j.Rate // an operator has chosen it for lost replicas
-	}
+	_, o.Rate = c.rates()
 	return o
 }
 

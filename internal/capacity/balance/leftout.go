@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"baton/internal/base/phrase"
+	"baton/internal/base/units"
 	"baton/internal/model/job"
 	"baton/partition"
 	"baton/snapshot"
@@ -168,8 +169,8 @@ func (m *model) skipped(p *part) Skipped {
 			s.Remedy = "This command covers it without --topics."
 		}
 	case busy:
-		s.Why, s.rateInMB = "its traffic is more than half of the rate", p.leastRateInMB()
-		s.Remedy = fmt.Sprintf("Use --rate %dMB/s or more.", s.rateInMB)
+		s.Why, s.rateInMB = "its traffic is more than half of the rate", AdvisedRate(p.info)/units.MB
+		s.Remedy = fmt.Sprintf("Use --rate %dMB/s or more.", p.leastRateInMB())
 	case writeStop:
 		s.Why, s.Remedy = m.whyWritesStop(p)
 	case beingDeleted:

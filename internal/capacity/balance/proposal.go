@@ -85,7 +85,7 @@ type Skipped struct {
 	Why       string `json:"why"`
 	Remedy    string `json:"remedy,omitempty"` // the command that covers it, in sentences
 
-	rateInMB int64 // the rate that it needs, if that is the reason
+	rateInMB int64 // the rate to advise, if its traffic is the reason
 }
 
 // loads returns the current loads of all brokers.
