@@ -181,6 +181,7 @@ type (
 	BrokerSince        = api.BrokerSince
 	SaveBrokerHistory  = api.SaveBrokerHistory
 	ComparedBroker     = api.ComparedBroker
+	PendingDeletion    = api.PendingDeletion
 	RemovedReplica     = api.RemovedReplica
 	IncompleteReplicas = api.IncompleteReplicas
 )

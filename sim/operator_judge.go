@@ -32,7 +32,7 @@ func (s *site) judge() error {
 	for id := range s.created {
 		switch p, exists := s.history.Partition(id); {
 		case s.deleted[id.Topic]:
-			if exists && !exemption.DeletionAwaitsDisk.If(s.hasDeadDirWith(id.Topic)) {
+			if exists {
 				all = append(all, fmt.Errorf("the deletion of %v has not ended", id))
 			}
 		case !exists:
@@ -42,14 +42,6 @@ func (s *site) judge() error {
 		}
 	}
 	return errors.Join(all...)
-}
-
-// hasDeadDirWith reports whether a running broker cannot delete a log of a topic. As under Kafka's controller, the deletion then waits.
-func (s *site) hasDeadDirWith(topic string) bool {
-	return slices.ContainsFunc(s.brokers, func(m *machine) bool {
-		h := s.hardware[m.b.ID()]
-		return !h.destroyed() && slices.ContainsFunc(h.failedLogs, func(id partition.ID) bool { return id.Topic == topic })
-	})
 }
 
 func (s *site) judgeBroker(h *hardware) error {

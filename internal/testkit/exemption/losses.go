@@ -43,7 +43,7 @@ var (
 var (
 	OldLogUsed = leftovers.row("old-log-without-topic-ids", Physics,
 		"Below inter-broker protocol 2.8, a forgotten broker that returns under Kafka's controller can use its old log for a new "+
-			"topic of the same name. Start it with empty disks.",
+			"topic of the same name. So can a broker that returns with a repaired disk. Start it with empty disks.",
 		"There are no topic ids that tell the two apart.")
 )
 

@@ -54,7 +54,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 			q.sent.Add(slot)
 		}
 		if len(o.orphanedLogs) > 0 {
-			o.forgetOrphan(b.ID, o.image.ID(slot))
+			o.doubtOrphan(b.ID, o.image.ID(slot))
 		}
 		if !slices.Contains(leaders, p.State.Leader) {
 			leaders = append(leaders, p.State.Leader)

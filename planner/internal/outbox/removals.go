@@ -10,8 +10,6 @@ import (
 	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // removal is the removal of one replica: its broker stops it and deletes its log.
@@ -22,8 +20,7 @@ type removal struct {
 	again clock.Millis
 }
 
-// RemovalRetry is the time until a rejected deletion of a replica is repeated. After a restart the broker is sent the request at once, as its log
-// directory may be online again.
+// RemovalRetry is the time until a rejected deletion of a replica is repeated. After a restart the broker is asked at once.
 const RemovalRetry clock.Millis = 30_000
 
 // cancellable reports whether the removal is dropped if the replica belongs to its partition again. That is not so for topics that are being deleted.
@@ -173,9 +170,8 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 		if tag := out.removals[id].tag; tag != (orphan{}) {
 			o.report(ReplicaDeleted{e.Broker, id, code, tag})
 		}
-		// A log in a failed directory may be readable again after the next restart.
-		if !out.removals[id].cancellable() && code != kerr.KafkaStorageError.Code {
-			o.forgetOrphan(e.Broker, id)
+		if !out.removals[id].cancellable() {
+			o.orphanAnswered(e.Broker, id, code)
 		}
 	}
 	if missing > 0 {
