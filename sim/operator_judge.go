@@ -97,7 +97,7 @@ func (s *site) judgePartition(p history.Partition) error {
 		return fmt.Errorf("%v is being reassigned", p.ID)
 	case len(p.Replicas) < len(s.created[p.ID]):
 		return fmt.Errorf("%v has only the replicas %v", p.ID, p.Replicas)
-	case len(p.Replicas) > highestFactor && !exemption.OfflineStepStays.If(s.history.WasOffline(p.ID)):
+	case len(p.Replicas) > highestFactor:
 		return fmt.Errorf("%v has a surplus among the replicas %v", p.ID, p.Replicas)
 	}
 	for i, from := range p.Replicas {
@@ -120,18 +120,14 @@ func (s *site) whyMove(p history.Partition, i int, to int32) string {
 		return ""
 	case from.hasLost(p.ID):
 		return "the replica is lost"
+	case !sameSet(p.State.ISR, p.Replicas) && !betweenDisks: // no in-sync replica may leave
+		return ""
 	case from.isFull(p.ID) && s.sameRack(after) <= s.sameRack(p.Replicas):
 		return "its disk is nearly full"
-	case s.sameRack(after) < s.sameRack(p.Replicas) && !s.isWithheld(to) && !exemption.RacksAwaitRepair.If(s.deadBrokerHasReplicas()):
+	case s.sameRack(after) < s.sameRack(p.Replicas) && !s.isWithheld(to):
 		return "its racks could be more even"
 	}
 	return ""
-}
-
-func (s *site) deadBrokerHasReplicas() bool {
-	return slices.ContainsFunc(s.history.Partitions(), func(p history.Partition) bool {
-		return !s.deleted[p.ID.Topic] && slices.ContainsFunc(p.Replicas, func(id int32) bool { return s.hardware[id].destroyed() })
-	})
 }
 
 // isWithheld reports whether a colleague has drained or emptied a broker. Racks are no reason to overrule that.

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/testkit/jobrules"
 	"baton/internal/testkit/judge"
+	"baton/isr"
 	"baton/sim/history"
 )
 
@@ -17,6 +19,7 @@ import (
 //     those of the hung broker that are outside the ISR, and those of brokers that keep crashing. Two thirds of the brokers have to work.
 //  2. Then that broker works again, and so does the hardware with the only copy of a partition. Rule 1 holds again, and all other replicas
 //     are in sync. No reassignment runs, no throttle is left, and each partition has a number of replicas that the operator has asked for.
+//     Only a lost replica that no broker can take keeps an old one from leaving.
 //  3. A nearly full disk has no logs that the other disk of its broker could take, unless they are less than a hundredth of it.
 //  4. No acknowledged record is lost, and the jobs do not replace each other without an end.
 
@@ -143,12 +146,13 @@ func (u *unattended) hasRoom(m *machine) bool {
 func (u *unattended) untidy() error {
 	for _, p := range u.history.Partitions() {
 		lags := func(id int32) bool { return slices.Contains(p.State.ISR, id) == u.isLost(u.machine(id), p.ID) }
+		target := jobrules.Assignment{Replicas: p.Replicas, Removing: p.Removing}.Target()
 		switch f := u.factors[p.ID]; {
 		case !p.Led(), slices.ContainsFunc(p.Replicas, lags):
 			return fmt.Errorf("%v on %v has the leader %d and the ISR %v", p.ID, p.Replicas, p.State.Leader, p.State.ISR)
-		case len(p.Adding)+len(p.Removing) > 0:
+		case len(p.Adding)+len(p.Removing) > 0 && !keepsOldReplica(p, target):
 			return fmt.Errorf("%v is being reassigned: %v, adding %v, removing %v", p.ID, p.Replicas, p.Adding, p.Removing)
-		case len(p.Replicas) < f[0] || len(p.Replicas) > f[1]:
+		case len(target) < f[0] || len(target) > f[1]:
 			return fmt.Errorf("%v has the replicas %v, and should have %d to %d", p.ID, p.Replicas, f[0], f[1])
 		}
 	}
@@ -156,6 +160,12 @@ func (u *unattended) untidy() error {
 		return fmt.Errorf("these throttles are left: %v", left)
 	}
 	return nil
+}
+
+// keepsOldReplica reports whether a reassignment has all its copies, and its end would cost an in-sync replica beside a lost one.
+func keepsOldReplica(p history.Partition, target isr.Set) bool {
+	inSync := isr.Set(p.State.ISR)
+	return isr.Set(p.Adding).SubsetOf(inSync) && !target.SubsetOf(inSync) && !inSync.SubsetOf(target)
 }
 
 // unrelieved checks rule 3.

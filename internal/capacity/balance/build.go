@@ -32,7 +32,9 @@ func (m *model) addCluster() error {
 	m.given = m.doc
 	if j := m.doc.OpenJob(); j != nil && (m.options.Preview || m.options.repairs()) {
 		m.cancels = j
-		m.doc, deleted = afterCancel(m.doc)
+	}
+	if m.cancels != nil || m.doc.OpenJob() == nil {
+		m.doc, deleted = existing(m.doc, m.options.Empty)
 	}
 	m.addBrokers()
 	m.release(deleted)
@@ -64,7 +66,7 @@ func (m *model) addBrokers() {
 	}
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
-	for _, p := range m.doc.AllPartitions() {
+	for _, p := range m.given.AllPartitions() {
 		for _, id := range p.Replicas {
 			if i, found := slices.BinarySearch(ids, id); !found {
 				ids = slices.Insert(ids, i, id)

@@ -43,7 +43,7 @@ func (m *model) copiesOf(order []*part) iter.Seq2[*part, *broker] {
 	return func(yield func(*part, *broker) bool) {
 		for _, p := range order {
 			for _, r := range p.now {
-				if r.copied && !yield(p, &m.brokers[r.broker]) {
+				if r.copied && !r.spare && !yield(p, &m.brokers[r.broker]) {
 					return
 				}
 			}

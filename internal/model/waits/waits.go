@@ -214,7 +214,12 @@ var All = []Group{
 		For:   "The in-sync replicas answer a new request, before a job ends a step whose target is not in sync.",
 		Limit: duration(EarlyEndMS) + " and a tick",
 		From:  "the request",
-		Then:  "Baton chooses by the replicas that have answered. The step goes on if all are silent.",
+		Then:  "Baton chooses by the replicas that have answered. The step goes on if all are silent, and a cancellation is stored.",
+	}, {
+		For:   "Baton carries out a stored cancellation, although the copy has caught up since its leader's return.",
+		Limit: duration(StepEndMS) + " and a tick, and up to " + duration(NotificationsMS) + " more if `/config/changes` is long",
+		From:  "when the copy has joined the ISR",
+		Then:  "The reassignment ends with its target.",
 	}, {
 		For:   "The in-sync replicas that stay have accepted the current leader epoch, before a removed replica is deleted.",
 		Limit: duration(StayingReplicasMS) + " if one of them has; otherwise the partition has no working leader either",

@@ -28,16 +28,12 @@ var (
 	OtherToolReassigns = jobs.row("other-tool-reassigns", Price,
 		"A job skips a partition whose replicas another tool has changed, and leaves that reassignment alone.",
 		"Baton does not overrule another operator.")
-	OfflineStepStays = jobs.row("offline-step-stays", Price,
-		"After `job cancel`, a partition without a leader that answers Baton keeps all replicas. Its reassignment continues without a "+
-			"throttle when it has one again. If the target has an offline replica, the old and the new replicas all stay "+
-			"instead: `baton repair` or `baton replication-factor` restores the factor.",
-		"A partial copy may be all that is left of the partition.")
 	ReceiverForgotten = jobs.row("receiver-forgotten", Price,
 		"A job skips a step whose receiver is forgotten.",
 		"It chooses no receiver that the operator has not approved.")
 	EndedWithoutBaton = jobs.row("job-ended-without-baton", Physics,
-		"If a job is cancelled while no Baton is active, its running copies finish without a throttle.",
+		"If a job is cancelled while no Baton is active, its running copies finish without a throttle. So does a "+
+			"cancelled copy whose leader returns only after a `handback`.",
 		"Only the controller can end a reassignment early.")
 	ThrottleRemoved = jobs.row("other-tool-removes-throttle", Physics,
 		"If another tool removes a job's throttle, a copy can run without it until Baton has written it again.",
@@ -80,7 +76,4 @@ var (
 	EmptyBrokerUnknown = verdict.row("empty-broker-unknown", Price,
 		"After a failover of Baton, the verdict names a broker that was offline already only if it has replicas, or the job needs it.",
 		"Otherwise it would name each broker that was ever removed.")
-	RacksAwaitRepair = verdict.row("racks-await-repair", Price,
-		"While no broker has room for the replicas of a dead broker, the verdict asks for one, and leaves uneven racks for later.",
-		"Repair comes before balance, and `balance` makes no proposal while an offline broker has replicas.")
 )

@@ -111,8 +111,8 @@ func blockedByLeftover(broker int32) blocker {
 // blockedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers. It also has a
 // receiver's old log of the partition deleted. A repair does not wait for a broker that fails to answer, unless that is its receiver.
 // chooseDir and hasLostDir need the receiver's answer, too, so no exception here starts a copy without it.
-func (js *Jobs) blockedByLogs(a *activeChange) (block blocker) {
-	for _, b := range slices.Concat(a.Before, a.Receivers()) {
+func (js *Jobs) blockedByLogs(a *activeChange, p *cluster.Partition) (block blocker) {
+	for _, b := range slices.Concat(a.Before, copiesOf(a.Step, p)) {
 		receives := !slices.Contains(a.Before, b)
 		if receives && js.deleteLeftover(a.index, b) {
 			return js.blockedByFoundLog(b)

@@ -2,6 +2,7 @@ package balance
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 
 	"baton/internal/model/job"
@@ -35,4 +36,30 @@ func TestPreviewDuringAJob(t *testing.T) {
 	d.Topics[0].Throttles[job.ReplicasKey] = "*"
 	_, err := Propose(d, o)
 	wantError(t, err, false, "--entity-name orders")
+}
+
+// A job has replaced replica 1 by 4, and broker 9 is dead. Broker 1 is a spare, whether that job is still open or not.
+func TestRepairStartsFromTheReplicasThatExist(t *testing.T) {
+	for _, open := range []bool{true, false} {
+		d := balancetest.WithRacks(tb, "", "", "", "").Add("orders", 100*gb, 0, ids{3, 9, 4, 1}).Snapshot()
+		p := &d.Topics[0].Partitions[0]
+		if p.Removing = (ids{1}); open {
+			j := job.Job{Head: job.Head{ID: "a", State: job.Running},
+				Steps: []job.Step{{Topic: "orders", Before: ids{3, 9, 1}, After: ids{3, 9, 4}}}}
+			p.Adding, d.Job = ids{4}, &job.Progress{Head: j.Head}
+			d.AddSteps(&j)
+		}
+		o := Options{Repair: true}
+		got, err := Propose(d, o)
+		if err != nil || len(got.Steps) != 1 || !slices.Equal(got.Steps[0].After, ids{3, 1, 4}) || got.Bytes+int64(got.Copies) != 0 {
+			t.Fatalf("got %+v, %v", got, err)
+		}
+		plan := got.Plan(d, o, "repair")
+		if j, err := plan.Check(d); err != nil || len(j.Steps) != 1 {
+			t.Errorf("the job is %+v, %v", j, err)
+		}
+		if got, err = Propose(d, Options{Empty: ids{1}, Preview: true}); err != nil || len(got.Skipped) != 1 {
+			t.Errorf("the broker of the spare counts as empty: %+v, %v", got, err)
+		}
+	}
 }
