@@ -63,3 +63,12 @@ func TestRepairStartsFromTheReplicasThatExist(t *testing.T) {
 		}
 	}
 }
+
+func TestBalanceLeavesOutThePartitionsOfADeadBroker(t *testing.T) {
+	c := balancetest.WithRacks(tb, "", "", "", "").Add("lost", 50*gb, 0, ids{1, 9}, ids{9, 2})
+	p := propose(t, c.Add("whole", 50*gb, 0, ids{1, 2}, ids{2, 1}, ids{1, 2}).Snapshot(), Options{})
+	wantText(t, p, "lost-0, lost-1 will not change, because broker 9 is offline")
+	if p.Copies == 0 || slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Topic == "lost" }) {
+		t.Errorf("got %+v", p.Steps)
+	}
+}
