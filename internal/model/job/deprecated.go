@@ -59,3 +59,12 @@ func (s *Step) EndOf(change *Step, c Condition) []int32 {
 	}
 	return nil
 }
+
+// Withdraw cancels a running automatic repair, so that another one can follow.
+//
+// Deprecated: A repair replaces the open job without a cancellation.
+func (h *Head) Withdraw(by Change) {
+	if h.Automatic() && h.State == Running {
+		h.State, h.Changed = Cancelling, &by
+	}
+}

@@ -19,3 +19,12 @@ func TestReleasedMethodsOfAStep(t *testing.T) {
 		t.Errorf("MayTakeBack returns %d, %t", needed, ok)
 	}
 }
+
+func TestWithdrawCancelsOnlyAnAutomaticRepair(t *testing.T) {
+	for want, failures := range map[State][]Failure{Cancelling: {{Broker: 2}}, Running: nil} {
+		p := Progress{Head: Head{State: Running, Failures: failures}}
+		if p.Withdraw(Change{}); p.State != want || len(p.Declined) > 0 {
+			t.Errorf("got %+v, want the state %s", p.Head, want)
+		}
+	}
+}
