@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/epoch"
+	"baton/planner"
 )
 
 func TestAClaimFencesAfterTheResignation(t *testing.T) {
@@ -57,5 +58,24 @@ func TestAClaimAwaitsTheResignationAfterALostReply(t *testing.T) {
 			t.Fatalf("%v, %v; has waited: %v", fence, err, awaited)
 		}
 		within(t, "the loss of the reply", p.lost)
+	})
+}
+
+func TestAFencedCommitSaysWhetherAReplyWasLost(t *testing.T) {
+	inFakeTimeIfShort(t, func(t *testing.T) {
+		addr, chroot := testServer(t)
+		p := newProxy(t, addr)
+		s := open(t, Config{Servers: []string{p.addr()}, Chroot: chroot, SessionTimeout: 10 * time.Second})
+		st := s.Store(claim(t, s, 2000001))
+		claim(t, s, 2000002)
+		for _, lost := range []bool{false, true} {
+			if lost {
+				p.loseReply(14)
+			}
+			err := st.Commit(t.Context(), []planner.Write{{Body: planner.SaveBrokerHistory{}}}, func([]planner.Result) {})
+			if !errors.Is(err, epoch.ErrFenced) || errors.Is(err, planner.ErrUnanswered) != lost {
+				t.Errorf("lost: %v; %v", lost, err)
+			}
+		}
 	})
 }
