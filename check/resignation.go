@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"baton/internal/base/refusal"
 	"baton/internal/base/sleep"
 )
 
@@ -19,15 +20,16 @@ const (
 )
 
 // AwaitResignation returns nil when a broker has answered ListPartitionReassignments with NOT_CONTROLLER. That request waits in the queue
-// of the broker's controller, so the answer proves that its last event has ended. A broker that cannot be asked gets the whole time-out.
+// of the broker's controller, so the answer proves that its last event has ended. A broker that cannot be asked gets the whole time-out,
+// unless its host refuses the connection, as after a crash.
 func (p Prober) AwaitResignation(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout())
 	defer cancel()
 	var first error
 	for {
 		err := p.askUntilResigned(ctx, addr)
-		if err == nil {
-			return nil
+		if err == nil || refusal.ByHost(ctx, addr, err) {
+			return err
 		}
 		if first = cmp.Or(first, err); !sleep.For(ctx, failedPause) {
 			return first

@@ -6,10 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"baton/admin"
 	"baton/internal/model/waits"
 	"baton/internal/testkit/testcluster"
 	"baton/simbroker"
+	"baton/wire"
 )
 
 const resignTime = waits.ResignationMS * time.Millisecond
@@ -119,4 +122,52 @@ func TestResignationOutlastsTheBaton(t *testing.T) {
 		c.net.End(first.host, brokerHost(4))
 		c.wantFenceAfter(second, 0, 4)
 	})
+}
+
+func TestResignationIsNotAwaitedFromACrashedBroker(t *testing.T) {
+	withBusyController(t, 0, func(c *cluster) {
+		p := c.start("controller.mode=standby")
+		time.Sleep(2 * time.Second)
+		c.must(c.brokers[4].Crash(simbroker.CrashOptions{}))
+		c.must(p.Takeover(c.t.Context(), admin.Request{}, func(string) {}))
+		c.wantFenceAfter(p, 0, 4)
+	})
+}
+
+// A paused broker keeps CreateTopics open. The role stays until the client has its answer.
+func TestResignationOfBatonLetsACreationEnd(t *testing.T) {
+	quiet := func(string) {}
+	for name, end := range map[string]func(c *cluster, active, standby *process){
+		"handover":              func(c *cluster, p, _ *process) { p.Handover(c.t.Context(), admin.AnyMember, admin.Request{}, quiet) },
+		"handover by a standby": func(c *cluster, _, p *process) { p.Handover(c.t.Context(), admin.AnyMember, admin.Request{}, quiet) },
+		"hand-back":             func(c *cluster, p, _ *process) { p.Handback(c.t.Context(), admin.Request{}, quiet) },
+		"stop":                  func(_ *cluster, p, _ *process) { p.stop() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withBusyController(t, 0, func(c *cluster) {
+				active := c.start()
+				c.awaitRole("the claim", c.active)
+				standby := c.start("node.id=2000002")
+				time.Sleep(5 * time.Second)
+				nc, err := c.net.Host(client).Dial(c.t.Context(), active.host+":9092")
+				c.must(err)
+				defer nc.Close()
+				c.must(c.brokers[3].Pause())
+				time.AfterFunc(100*time.Millisecond, func() { end(c, active, standby) })
+				time.AfterFunc(300*time.Millisecond, func() {
+					if c.get("/controller_epoch") != "2" {
+						c.t.Error("the role has moved during the call")
+					}
+					c.brokers[3].Resume()
+				})
+				resp, err := wire.NewConn(nc).Ask(c.t.Context(), &kmsg.CreateTopicsRequest{Version: 5, TimeoutMillis: 30_000,
+					Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "new", NumPartitions: 4, ReplicationFactor: 3}}})
+				c.must(err)
+				if code := resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode; code != 0 {
+					c.t.Errorf("error code %d", code)
+				}
+				c.awaitRole("the next controller", func() bool { return c.get("/controller_epoch") == "3" })
+			})
+		})
+	}
 }
