@@ -87,6 +87,9 @@ func TestWhenAReplicaIsLost(t *testing.T) {
 				if !strings.HasPrefix(got, "starts orders-0 [1 2 4].") || !slices.Equal(j.Repairs, []job.Failure{{Broker: 3}}) {
 					t.Errorf("%s: %s, for %v", name, got, j.Repairs)
 				}
+				if !strings.Contains(j.Why, "broker 3 has not stayed in sync since") {
+					t.Errorf("%s: the reason is %q", name, j.Why)
+				}
 				break
 			}
 		}

@@ -248,8 +248,10 @@ func (c *Decision) addReasons(h *job.Head) {
 		}
 		reason := fmt.Sprintf("%v has been offline since %s, longer than repair.auto.delay.ms", o.Failure, moment(o.Since))
 		if !o.OfDisk() && slices.Contains(c.failing, o.Broker) {
-			reason = fmt.Sprintf("%v has not stayed in sync since %s, longer than repair.auto.delay.ms", o.Failure, moment(o.Since))
 			o.Registration = c.doc.Broker(o.Broker).Epoch
+		}
+		if away := c.doc.OfflineBroker(o.Broker); o.Registration != 0 || away != nil && away.Since.After(o.Since) {
+			reason = fmt.Sprintf("%v has not stayed in sync since %s, longer than repair.auto.delay.ms", o.Failure, moment(o.Since))
 		}
 		if o.Full {
 			reason = fmt.Sprintf("a disk of broker %d has been at least %d %% full since %s", o.Broker, disk.NearlyFull, moment(o.Since))
