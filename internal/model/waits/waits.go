@@ -169,7 +169,7 @@ var All = []Group{
 		For:   "Other kinds of requests go first, or more partitions change, so that one UpdateMetadata is enough.",
 		Limit: duration(MetadataMS) + ", a tick, the request in flight, and the kinds that have waited longer",
 		From:  "the change, or the response to the last request of that kind",
-		Then:  "The request is sent. One LeaderAndIsr with new leaders may go before each part of an UpdateMetadata.",
+		Then:  "The request is sent. One LeaderAndIsr with new leader epochs may go before each part of an UpdateMetadata.",
 	}, {
 		For:   "A broker creates 25 logs, or a fortieth of those that wait, before it is sent the next ones. Elections go in between.",
 		Limit: duration(PlannedChangesMS),

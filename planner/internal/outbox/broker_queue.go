@@ -80,6 +80,7 @@ type pacing struct {
 	manyNewLogsSince     clock.Millis  // see timeNewLogs
 	repeats              bool          // its last request was lost or rejected
 	wasSilent            bool          // its last answer came after silentAfter
+	lags                 bool          // see noteLateness
 	slowUntil            clock.Millis  // see IsSlow
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
 	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never

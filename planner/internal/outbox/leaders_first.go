@@ -78,7 +78,8 @@ func (o *Outbox) waitsForOther(broker int32, q *brokerQueue, p *cluster.Partitio
 	case q.stopsLeading(broker, p):
 		return o.staysUntilReplaced(broker, p)
 	}
-	return o.afterLeader(p.State.Leader, p.Slot())
+	// During a shutdown, a follower that lags would pay its delay twice for each portion, and learns later than its leader anyway.
+	return o.afterLeader(p.State.Leader, p.Slot()) && !(o.progress.ShutdownWaits && q.lags && !o.byBroker[p.State.Leader].lags)
 }
 
 // afterLeader reports whether a follower has to wait until the leader has answered.

@@ -97,15 +97,15 @@ func (o *Outbox) partOfMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 	return r
 }
 
-// sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now. For a broker that was silent, it returns all
-// new leader epochs; see roomForStates.
+// sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now. It adds all other new leader epochs if they are
+// few, or the broker was silent; see roomForStates.
 func (o *Outbox) sendableElections(broker int32, q *brokerQueue) []int32 {
 	if q.justRegistered {
 		return nil
 	}
 	var all sendable
 	urgent := &q.elected
-	if q.wasSilent {
+	if q.wasSilent || q.changed.Len() <= fewStates {
 		urgent = &q.changed
 	}
 	for slot := range urgent.AllExcept(o.undecided) {

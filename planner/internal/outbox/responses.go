@@ -83,7 +83,7 @@ func (o *Outbox) Answered(e Response) []Fact {
 		return o.takeFacts()
 	}
 	q.answeredAt, q.slowUntil = o.now, max(q.slowUntil, o.now+2*(o.now-q.inFlight.sentAt))
-	q.wasSilent = o.now >= q.inFlight.sentAt+silentAfter
+	q.noteLateness(o.now - q.inFlight.sentAt)
 	if q.inFlight.kind == LeaderAndISR {
 		o.restartTimeLimits(q)
 	}

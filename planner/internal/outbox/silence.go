@@ -19,6 +19,13 @@ func (o *Outbox) Answers(broker int32) bool {
 	return q != nil && q.up && o.now >= q.retryAt && (q.inFlight == nil || o.now < q.inFlight.sentAt+silentAfter)
 }
 
+// noteLateness follows a response. A broker lags if it is late even for a small UpdateMetadata, which is next to no work. Either kind of
+// lateness only spares the broker a request, and holds until its next response.
+func (q *brokerQueue) noteLateness(took clock.Millis) {
+	q.wasSilent = took >= silentAfter
+	q.lags = took >= 2*leaderDelay && q.inFlight.kind == UpdateMetadata && q.inFlight.items.Len() <= fewStates
+}
+
 // getsOn reports whether nothing but time keeps a broker from confirming its requests.
 func (o *Outbox) getsOn(broker int32) bool {
 	q := o.byBroker[broker]
