@@ -264,6 +264,7 @@ func TestARemovedTopicContinuesWhenAClientAsksForIt(t *testing.T) {
 		"created by a Baton":  func(s *topics) { s.askBaton(true) },
 		"created by a broker": (*topics).autoCreate,
 		"another Baton takes over": func(s *topics) {
+			s.await("the record for the next Baton", func() bool { return s.get("/baton/removed/t") != "" })
 			s.must(s.baton.stop())
 			s.put(topicPath, autoCreated)
 			s.startBaton(firstBaton + 1)
