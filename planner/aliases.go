@@ -152,6 +152,8 @@ type (
 	ControlledShutdownReply = api.ControlledShutdownReply
 	BrokersStalled          = api.BrokersStalled
 	DemotedBroker           = api.DemotedBroker
+	Registrations           = api.Registrations
+	SaveRegistrations       = api.SaveRegistrations
 	SaveDemoted             = api.SaveDemoted
 	BrokerRefused           = api.BrokerRefused
 	Guard                   = api.Guard

@@ -67,6 +67,7 @@ func (m *Machine) wire() {
 		prepared(&m.leaderless, logsEnv),
 		prepared(&ctx.BrokerHistory, ctx),
 		prepared(&m.passedOver, logsEnv),
+		prepared(&m.registrations, logsEnv),
 		prepared(&m.suspicions, brokersEnv),
 		prepared(&m.drains, electionsEnv),
 		prepared(&ctx.DecisionRecord, ctx),

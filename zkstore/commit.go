@@ -175,6 +175,8 @@ func (c *commit) write(ctx context.Context, body planner.WriteBody) (planner.Res
 		return c.saveForgotten(ctx, w)
 	case planner.SaveBrokerHistory:
 		return c.saveOwn(ctx, pathBrokers, encodeBrokerHistory(w.BrokerHistory))
+	case planner.SaveRegistrations:
+		return c.saveOwn(ctx, pathRegistrations, encodeRegistrations(w.Registrations))
 	case planner.RestoreState:
 		return c.restoreState(ctx, w)
 	case planner.SetTopic:

@@ -40,6 +40,8 @@ const (
 	pathJob          = "/baton/job"
 	pathJobs         = "/baton/jobs"
 
+	pathRegistrations = "/baton/registrations"
+
 	// PathLosses has the losses of records that no operator has confirmed.
 	PathLosses = "/baton/losses"
 )
@@ -96,6 +98,9 @@ var ownZnodes = []OwnZnode{
 			"and which removed ones are not deleted yet",
 		Effect: "after a failure of all brokers, partitions may wait for brokers that have been offline for long; " +
 			"logs of removed replicas may stay"},
+	{Path: pathRegistrations, check: checkBy(decodeRegistrations),
+		Content: "the broker epochs that Baton knew when it decided the partition states",
+		Effect:  "a replica whose broker restarts in the moment before a failover may lead without a comparison of its log"},
 	{Path: pathRemoved, Directory: true, check: checkBy(decodeRemoved),
 		Content: "the last state of each topic whose znode was removed by hand",
 		Effect:  "the saved state of the removed topic is ignored after a failover"},

@@ -74,7 +74,8 @@ var ownUses = map[string]ownUse{
 	pathDrained: {"", saving(planner.SaveDrained{Brokers: []planner.DrainedBroker{{ID: 4, PerSecond: 1}}}, planner.SaveDrained{})},
 	pathForgotten: {"/3", saving(planner.SaveForgotten{ForgottenBroker: planner.ForgottenBroker{ID: 3}},
 		planner.SaveForgotten{ForgottenBroker: planner.ForgottenBroker{ID: 3, Returned: true}})},
-	pathBrokers: {"", saving(planner.SaveBrokerHistory{})},
+	pathBrokers:       {"", saving(planner.SaveBrokerHistory{})},
+	pathRegistrations: {"", saving(planner.SaveRegistrations{})},
 	pathRemoved: {"/orders", saving(planner.SaveRemovedTopic{RemovedTopic: planner.RemovedTopic{Name: "orders", SupersededBy: freshTopicID()}},
 		planner.SaveRemovedTopic{RemovedTopic: planner.RemovedTopic{Name: "orders"}})},
 	PathLosses: {"", func(t *testing.T, s *Session, _ *Store) []error {

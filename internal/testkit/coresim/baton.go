@@ -346,6 +346,7 @@ func (b *baton) load() {
 					c.History = &h
 				}
 				c.JobThrottles, b.followsJob = z.jobNeedsController(), ""
+				b.renewRegistrations(&c)
 				b.step(c)
 				b.reportJob()
 				b.reportPreferred()

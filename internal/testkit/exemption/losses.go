@@ -33,10 +33,6 @@ var (
 var (
 	LastCopySpared = AllCopiesLost.alias("last-copies-spared")
 	NoRestore      = ForeignWrite.alias("no-restore-after-a-loss")
-	WriteInFlight  = losses.row("no-loss-during-a-write", Defect,
-		"A replica can also be elected without a comparison if its broker registers with a shorter log just before ZooKeeper applies "+
-			"a state that Baton has decided without knowing that, and that Baton is replaced before it has written the state again.",
-		"The state does not say which registrations its writer knew.")
 )
 
 // This lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.

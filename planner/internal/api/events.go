@@ -153,6 +153,8 @@ type Claimed struct {
 	JobThrottles bool
 	// PassedOver are the replicas in /baton/losses whose logs have yet to be compared with their leaders'.
 	PassedOver []PassedOverReplica
+	// Registrations is what /baton/registrations had before the claim replaced it by AfterClaim. With nil, no record is kept.
+	Registrations *Registrations
 }
 
 func (Claimed) event() {}
