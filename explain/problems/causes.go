@@ -335,7 +335,9 @@ func subject(n int, examples []string) string {
 	return phrase.Many(n, "partition")
 }
 
-func checkConnection(broker string) string { return "Check " + broker + ", and Baton's connection to it" }
+func checkConnection(broker string) string {
+	return "Check " + broker + ", and Baton's connection to it"
+}
 
 func (s *scan) silentBroker(c *Cause, id int32) {
 	b := s.f.Brokers[id]
