@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 
 	"baton/epoch"
 	"baton/internal/base/sleep"
@@ -15,14 +14,9 @@ import (
 // writers is how many commits of one class run concurrently. A batch with a conflict must not delay the next ones.
 const writers = 4
 
-// errResigning ends a term whose machine must not continue.
-var errResigning = errors.New("resigning")
-
 // executor performs plans. It does not decide anything: the result of a write, a read or a request returns to the queue as an event.
 type executor struct {
 	term *Term
-	// unanswered: ZooKeeper may have applied a write that has no result.
-	unanswered atomic.Bool
 
 	mu sync.Mutex
 	// waiting has what is not started yet, in the order of the plans, by the class of the writes. Reads have the class Offline.
@@ -53,7 +47,7 @@ func (x *executor) carryOut(p planner.Plan) error {
 	}
 	x.deliver(p.Replies)
 	if p.Resign != "" {
-		return fmt.Errorf("%w: %s", errResigning, p.Resign)
+		return fmt.Errorf("resigning: %s", p.Resign)
 	}
 	if len(p.Channels) > 0 {
 		x.term.channels.Apply(p.Channels)
@@ -212,12 +206,9 @@ func (x *executor) do(ctx context.Context, w work, outcomes class) error {
 	}
 	if len(w.writes) > 0 {
 		err := t.store.Commit(ctx, w.writes, func(rs []planner.Result) {
-			_ = t.queue.add(entry{event: planner.Committed{Results: rs}, class: outcomes}) // the queue is closed after all commits
+			_ = t.queue.add(entry{event: planner.Committed{Results: rs}, class: outcomes}) // dropped after close, because the term has ended
 		})
 		if err != nil {
-			if !errors.Is(err, epoch.ErrFenced) || errors.Is(err, planner.ErrUnanswered) {
-				x.unanswered.Store(true)
-			}
 			return fmt.Errorf("writing to ZooKeeper: %w", err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"baton/admin"
 	"baton/internal/base/sleep"
 	"baton/internal/capacity/balance"
+	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/simbroker"
@@ -74,6 +75,7 @@ func (c *combined) takeDown(ctx context.Context, m *machine, a absence) {
 		m.await(ctx, false)
 		if a.tails || a.oldest {
 			c.harm(m, a)
+			exemption.WriteInFlight.Use()
 			time.Sleep(startsAfter)
 		}
 		c.last(ctx, a.lasting, sampleEvery)

@@ -101,10 +101,6 @@ func afterItsEnd(old, head job.Head) (job.Head, error) {
 		return head, &JobRunningError{old}
 	}
 	head.Declined, head.Inherited = old.Declined, nil
-	if old.StoresCancellations() {
-		head.Inherited, head.OwnRates = old.Inherited, old.OwnRates
-		return head, checkJobHead(head)
-	}
 	return head, nil
 }
 

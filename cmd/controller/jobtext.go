@@ -33,11 +33,7 @@ func jobTable(w io.Writer, r jobReport, bar bool) {
 		})
 		copiesTable(w, r.Copies)
 	}
-	owners := "other tools"
-	if p := r.Progress; p != nil && (p.Inherited != nil || p.Replaces != "" || p.Result != nil && p.Result.Cancelled) {
-		owners += ", or left by a job"
-	}
-	reassignmentsTable(w, owners, r.Reassignments)
+	reassignmentsTable(w, r.Reassignments)
 }
 
 func jobFacts(line func(...any), p *job.Progress, bar bool) {
@@ -125,11 +121,11 @@ func copiesTable(w io.Writer, copies []job.Copy) {
 	andMore(w, len(copies)-listedCopies, "-o json lists them")
 }
 
-func reassignmentsTable(w io.Writer, owners string, all []snapshot.Reassignment) {
+func reassignmentsTable(w io.Writer, all []snapshot.Reassignment) {
 	if len(all) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w, "\nReassignments of "+owners+":")
+	_, _ = fmt.Fprintln(w, "\nReassignments of other tools:")
 	columns(w, func(line func(...any)) {
 		line("TOPIC", "PARTITIONS", "PROGRESS")
 		for _, r := range all[:min(len(all), listedCopies)] {

@@ -345,8 +345,7 @@ func (b *baton) load() {
 					h.Age = s.now - z.historyAt
 					c.History = &h
 				}
-				c.JobThrottles, b.followsJob = z.jobNeedsController(), ""
-				b.renewRegistrations(&c)
+				c.JobThrottles, b.followsJob = z.hasOpenJob(), ""
 				b.step(c)
 				b.reportJob()
 				b.reportPreferred()

@@ -19,8 +19,7 @@ func (c *Campaign) mayTakeFromBroker(ctx context.Context, s session.Session, v z
 		c.leaveToBroker(v, why)
 		return false
 	}
-	outage, err := s.SurveyOutage(ctx)
-	c.outage = outage
+	err := s.Survey(ctx)
 	if err != nil && ctx.Err() == nil {
 		c.failures.nextSurvey = time.Now().Add(surveyAgain)
 		c.leaveToBroker(v, err.Error())

@@ -43,7 +43,6 @@ type Context struct {
 	Measurements   Measurements
 	TopicConfigs   TopicConfigs
 	LogStarts      LogStarts
-	Successors     Successors
 	Pace           Pace
 	MutationQuotas MutationQuotas
 	DecisionRecord DecisionRecord

@@ -10,6 +10,8 @@ import (
 	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // removal is the removal of one replica: its broker stops it and deletes its log.
@@ -20,7 +22,8 @@ type removal struct {
 	again clock.Millis
 }
 
-// RemovalRetry is the time until a rejected deletion of a replica is repeated. After a restart the broker is asked at once.
+// RemovalRetry is the time until a rejected deletion of a replica is repeated. After a restart the broker is sent the request at once, as its log
+// directory may be online again.
 const RemovalRetry clock.Millis = 30_000
 
 // cancellable reports whether the removal is dropped if the replica belongs to its partition again. That is not so for topics that are being deleted.
@@ -99,7 +102,7 @@ func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 		}
 	}
 	slices.SortFunc(ids, partition.Compare) // after the selection, because many may wait
-	return ids[:min(len(ids), o.stopReplicaLimit(q), q.deletionsPerRequest())]
+	return ids[:min(len(ids), o.stopReplicaLimit(q), q.roomFor(deleteLog, requestTime))]
 }
 
 // deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
@@ -107,6 +110,7 @@ func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partiti
 	r := o.request(StopReplica, b, q)
 	r.Delete = true
 	q.takeTurn(removalsTurn)
+	q.beginWork(workload{deleteLog: len(ids)})
 	q.inFlight.removals = make(map[partition.ID]*removal, len(ids))
 	for _, id := range ids {
 		x := q.removals[id]
@@ -170,8 +174,9 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 		if tag := out.removals[id].tag; tag != (orphan{}) {
 			o.report(ReplicaDeleted{e.Broker, id, code, tag})
 		}
-		if !out.removals[id].cancellable() {
-			o.orphanAnswered(e.Broker, id, code)
+		// A log in a failed directory may be readable again after the next restart.
+		if !out.removals[id].cancellable() && code != kerr.KafkaStorageError.Code {
+			o.forgetOrphan(e.Broker, id)
 		}
 	}
 	if missing > 0 {
