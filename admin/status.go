@@ -113,6 +113,8 @@ type Status struct {
 	Awaiting    int      `json:"awaitingReplicas,omitempty"`
 	// WithGaps names partitions in which a replica lacks its oldest records, at most 100.
 	WithGaps []string `json:"partitionsWithGaps,omitempty"`
+	// Interrupted are the brokers that a Baton has fenced while their controllers may have worked, and that have not registered again.
+	Interrupted []int32 `json:"interruptedControllers,omitempty"`
 	// Compared sums up `baton compare`, while a broker is the controller.
 	Compared string `json:"compared,omitempty"`
 	// Drained are the drained brokers.

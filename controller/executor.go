@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"baton/epoch"
 	"baton/internal/base/sleep"
@@ -14,9 +15,14 @@ import (
 // writers is how many commits of one class run concurrently. A batch with a conflict must not delay the next ones.
 const writers = 4
 
+// errResigning ends a term whose machine must not continue.
+var errResigning = errors.New("resigning")
+
 // executor performs plans. It does not decide anything: the result of a write, a read or a request returns to the queue as an event.
 type executor struct {
 	term *Term
+	// unanswered: ZooKeeper may have applied a write that has no result.
+	unanswered atomic.Bool
 
 	mu sync.Mutex
 	// waiting has what is not started yet, in the order of the plans, by the class of the writes. Reads have the class Offline.
@@ -47,7 +53,7 @@ func (x *executor) carryOut(p planner.Plan) error {
 	}
 	x.deliver(p.Replies)
 	if p.Resign != "" {
-		return fmt.Errorf("resigning: %s", p.Resign)
+		return fmt.Errorf("%w: %s", errResigning, p.Resign)
 	}
 	if len(p.Channels) > 0 {
 		x.term.channels.Apply(p.Channels)
@@ -206,9 +212,12 @@ func (x *executor) do(ctx context.Context, w work, outcomes class) error {
 	}
 	if len(w.writes) > 0 {
 		err := t.store.Commit(ctx, w.writes, func(rs []planner.Result) {
-			_ = t.queue.add(entry{event: planner.Committed{Results: rs}, class: outcomes}) // dropped after close, because the term has ended
+			_ = t.queue.add(entry{event: planner.Committed{Results: rs}, class: outcomes}) // the queue is closed after all commits
 		})
 		if err != nil {
+			if !errors.Is(err, epoch.ErrFenced) || errors.Is(err, planner.ErrUnanswered) {
+				x.unanswered.Store(true)
+			}
 			return fmt.Errorf("writing to ZooKeeper: %w", err)
 		}
 	}

@@ -83,6 +83,7 @@ type Term struct {
 	logDirs   *askingLogDirs
 	phases    *phases
 	stats     statsRun
+	admin     adminCalls
 	open      atomic.Bool // the gate: false from the first sign of the end, and never true again
 	ready     chan struct{}
 	awaited   chan struct{} // see StartsAwaited
@@ -175,7 +176,8 @@ func (t *Term) Run(ctx context.Context, prepare func(*planner.Claimed)) error {
 			err = context.Cause(ctx) // the cause is more specific than "context canceled"
 		}
 		err = fmt.Errorf("loading the cluster: %w", err)
-		t.end(err)
+		t.closeChannels()
+		t.endCalls(err)
 		return err
 	}
 	prepare(loaded)
@@ -188,8 +190,9 @@ func (t *Term) Run(ctx context.Context, prepare func(*planner.Claimed)) error {
 	wg.Go(func() { t.logDirs.run(ctx) })
 	cancel(t.loop(ctx))
 	err = context.Cause(ctx)
-	t.end(err)
-	wg.Wait()
+	t.closeChannels()
+	wg.Wait() // the last results of writes decide the replies
+	t.endCalls(err)
 	return err
 }
 
@@ -215,13 +218,10 @@ func (t *Term) loop(ctx context.Context) error {
 		case <-t.queue.signal:
 		}
 		t.observer.QueueSize(t.queue.size())
-		for {
+		for ctx.Err() == nil { // an entry that is not handled has to stay in the queue, because it may be the result of a write
 			e, ok := t.queue.take()
 			if !ok {
 				break
-			}
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
 			}
 			if err := t.handle(e); err != nil {
 				return err
@@ -255,64 +255,12 @@ func (t *Term) handle(e entry) error {
 	return err
 }
 
-// end closes the gate and the channels, and replies to all waiting calls. reason is never nil.
-func (t *Term) end(reason error) {
+// closeChannels closes the gate and the channels.
+func (t *Term) closeChannels() {
 	t.open.Store(false)
 	if t.channels != nil {
 		t.channels.Close()
 	}
-	rest := t.queue.close()
-	plan := t.machine.Step(t.now(), planner.RoleLost{Reason: reason.Error()})
-	t.exec.deliver(plan.Replies)
-	for _, e := range rest {
-		if c, ok := e.event.(planner.Call); ok {
-			t.exec.deliver(t.machine.Step(t.now(), c).Replies)
-		}
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for token, ch := range t.calls {
-		close(ch) // calls that were not in the queue any more
-		delete(t.calls, token)
-	}
-}
-
-// Call passes a call to the machine and waits for the reply.
-func (t *Term) Call(ctx context.Context, body planner.CallBody) (planner.ReplyBody, error) {
-	select {
-	case <-t.ready:
-	case <-t.done:
-		return nil, ErrNotActive
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	ch := make(chan planner.ReplyBody, 1)
-	t.mu.Lock()
-	t.token++
-	token := t.token
-	t.calls[token] = ch
-	t.mu.Unlock()
-	call := planner.Call{Token: token, Body: body}
-	if err := t.queue.add(entry{event: call, class: classOf(call)}); err != nil {
-		t.forget(token)
-		return nil, err
-	}
-	select {
-	case r, ok := <-ch:
-		if !ok {
-			return nil, ErrNotActive
-		}
-		return r, nil
-	case <-ctx.Done():
-		t.forget(token)
-		return nil, ctx.Err()
-	}
-}
-
-func (t *Term) forget(token uint64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.calls, token)
 }
 
 // View runs f on the goroutine of the event loop and waits for it. f should only copy data, because it blocks the loop. After an error, f has

@@ -99,7 +99,7 @@ and so does the log of the active Baton. Correct or delete it with 'zookeeper-sh
 		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", z.Path, cell(z.Content), cell(z.Effect))
 	}
 	b.WriteString(strings.ReplaceAll(`
-The active Baton loads '/baton/drained', '/baton/demoted',
+The active Baton loads '/baton/drained', '/baton/demoted', '/baton/registrations',
 '/baton/brokers', '/baton/removed/*' and '/baton/forgotten/*' when it claims the role. So after a
 correction of their content, run 'baton handover'. A Baton cannot register, and logs why, if it may not list '/baton/ids' or if the
 znode with its own id below '/baton/members' is unreadable.

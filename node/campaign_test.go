@@ -120,7 +120,7 @@ func TestASessionThatEndsWhileAWriteWaits(t *testing.T) {
 		}()
 		synctest.Wait()
 		a.session().expire()
-		if b, ok := (<-answered).(planner.AlterScramReply); !ok || b.Users[0].Err != kerr.NotController {
+		if b, ok := (<-answered).(planner.AlterScramReply); !ok || b.Users[0].Err != kerr.RequestTimedOut {
 			t.Errorf("answered %+v", b)
 		}
 		<-first.Done()

@@ -155,12 +155,24 @@ func (s *fakeSession) Enroll(ctx context.Context, e zkstore.Enrollment) (replace
 	return replaced, err
 }
 
-// Survey implements session.Session.
-func (s *fakeSession) Survey(ctx context.Context) error {
+func (s *fakeSession) ReadInterruptions(ctx context.Context) (zkstore.Interruptions, error) {
+	return nil, s.w.reach(ctx, s)
+}
+
+func (s *fakeSession) AddInterruption(ctx context.Context, _ cluster.Broker, _ epoch.Fence, _ []cluster.Broker) error {
+	return s.w.reach(ctx, s)
+}
+
+func (s *fakeSession) DropInterruption(ctx context.Context, _ epoch.Controller) error {
+	return s.w.reach(ctx, s)
+}
+
+// SurveyOutage implements session.Session.
+func (s *fakeSession) SurveyOutage(ctx context.Context) (bool, error) {
 	s.w.mu.Lock()
 	err := s.w.unfit
 	s.w.mu.Unlock()
-	return errors.Join(err, s.w.reach(ctx, s))
+	return false, errors.Join(err, s.w.reach(ctx, s))
 }
 
 // WatchBrokers implements session.Session.

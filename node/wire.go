@@ -109,6 +109,9 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,
 		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: with.connect, Duties: p.sessionDuties(),
+		AwaitResignation: func(ctx context.Context, b cluster.Broker) error {
+			return p.security.Prober(role.ResignTime).AwaitResignation(ctx, brokers.Address(b, env.Config().ControllerListener()))
+		},
 		NewTerm: func(c term.Claim) *term.Term { return term.New(p.terms, c) }})
 	return p
 }

@@ -152,6 +152,8 @@ type (
 	ControlledShutdownReply = api.ControlledShutdownReply
 	BrokersStalled          = api.BrokersStalled
 	DemotedBroker           = api.DemotedBroker
+	Registrations           = api.Registrations
+	SaveRegistrations       = api.SaveRegistrations
 	SaveDemoted             = api.SaveDemoted
 	BrokerRefused           = api.BrokerRefused
 	Guard                   = api.Guard
@@ -181,6 +183,7 @@ type (
 	BrokerSince        = api.BrokerSince
 	SaveBrokerHistory  = api.SaveBrokerHistory
 	ComparedBroker     = api.ComparedBroker
+	PendingDeletion    = api.PendingDeletion
 	RemovedReplica     = api.RemovedReplica
 	IncompleteReplicas = api.IncompleteReplicas
 )

@@ -93,7 +93,7 @@ func TestScramUsersGetOneReply(t *testing.T) {
 	}
 	m, _ = begin()
 	plan = m.Step(2, RoleLost{})
-	if re, ok := plan.Replies[0].Body.(AlterScramReply); !ok || len(re.Users) != 4 || re.Users[3].Err != kerr.NotController {
+	if re, ok := plan.Replies[0].Body.(AlterScramReply); !ok || len(re.Users) != 4 || re.Users[3].Err != kerr.RequestTimedOut {
 		t.Errorf("%+v", plan.Replies)
 	}
 }

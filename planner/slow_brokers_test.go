@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"slices"
 	"testing"
 
 	"baton/internal/model/waits"
@@ -36,25 +37,18 @@ func TestAfterACrashNewLeadersAndTheirMetadataGoFirst(t *testing.T) {
 		}
 	}
 	// Each broker needs 700 ms for the partitions with a new leader, and 2,100 ms for all.
-	if moved > 1400 || all > 2500 || c.longestRequest(0) > 500 {
-		t.Errorf("new leaders work after %d ms, all partitions after %d ms, and a request takes %d ms", moved, all, c.longestRequest(0))
+	if moved > 1400 || all > 2500 {
+		t.Errorf("new leaders work after %d ms, and all partitions after %d ms: requests of %v and %v", moved, all, c.sizes(1), c.sizes(2))
 	}
 }
 
-func TestRequestsFollowTheSpeedOfTheirBroker(t *testing.T) {
-	for _, perLog := range []float64{4, 15, 60} {
+func TestASlowBrokerCreatesLogsInNoMoreRequests(t *testing.T) {
+	for delay, want := range map[float64][]int{0: slices.Repeat([]int{25}, 12), 5000: {25, 25, 125, 125}} {
 		c := newSlowCluster(t, 0)
-		c.perLog = perLog
-		c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("new", 1000)}})
-		c.run(planner.Millis(2000 + 1100*perLog))
-		logs := 0
-		for _, r := range c.sent {
-			if r.Kind == planner.LeaderAndISR {
-				logs += len(r.Topics[0].Partitions)
-			}
-		}
-		if longest := c.longestRequest(12); logs != 3000 || longest < 300 || longest > 500 {
-			t.Errorf("%v ms for a log: %d logs, and the longest request takes %d ms", perLog, logs, longest)
+		c.slowDown(2, delay, delay)
+		c.after(0, planner.TopicsChanged{Topics: []planner.TopicRead{slowTopic("new", 300)}})
+		if c.run(30_000); !slices.Equal(c.sizes(2), want) {
+			t.Errorf("a delay of %v ms: the requests have %v logs, want %v", delay, c.sizes(2), want)
 		}
 	}
 }
@@ -99,7 +93,7 @@ func TestPreferredLeadersReturnInPortions(t *testing.T) {
 	for _, automatic := range []bool{false, true} {
 		c := newSlowCluster(t, 3)
 		if automatic {
-			c.after(0, planner.SettingsChanged{Settings: planner.Settings{RetryAfter: 1000, AutoRebalance: true, RebalanceEvery: 300_000}})
+			c.rebalance()
 		} else {
 			c.after(0, planner.Call{Token: 1, Body: planner.ElectLeaders{All: true, Timeout: 60_000}})
 		}
@@ -145,22 +139,49 @@ func TestPortionsEnd(t *testing.T) {
 	}
 }
 
-// The time that an overloaded broker needs for any request says nothing about how large requests should be.
-func TestRequestsDoNotShrinkInVain(t *testing.T) {
-	for _, fixed := range []float64{100, 200, 400} {
+// unevenDelays are the shortest and the longest time that an overloaded broker needs for any request, whatever its size.
+var unevenDelays = [][2]float64{{300, 900}, {500, 2500}, {5000, 5000}}
+
+func TestASlowBrokerGetsFewRequestsAfterACrash(t *testing.T) {
+	for _, delay := range unevenDelays {
 		c := newSlowCluster(t, 0)
-		c.fixed = fixed
+		c.slowDown(2, delay[0], delay[1])
 		began := c.now
 		c.after(0, planner.BrokersChanged{Brokers: slowBrokers(1, 2)})
-		c.run(60_000)
-		crash := c.lastDelivery(began)
-		c = newSlowCluster(t, 0)
-		c.fixed = fixed
-		c.shutDown(3)
-		c.run(60_000)
-		if crash > 2500+10*planner.Millis(fixed) || c.replied-began > 3000+25*planner.Millis(fixed) {
-			t.Errorf("%v ms for each request: a crash takes %d ms, and a shutdown %d ms", fixed, crash, c.replied-began)
+		c.run(30_000)
+		took := c.lastDelivery(began)
+		t.Logf("%v: %d ms, requests of %v and %v", delay, took, c.sizes(1), c.sizes(2))
+		if n := len(c.sizes(2)); n > min(3, len(c.sizes(1))) || took > planner.Millis(3000+4*delay[1]) {
+			t.Errorf("%v: too many requests, or too late", delay)
 		}
+	}
+}
+
+func TestAShutdownBesideASlowBrokerLeavesNothingHalfMoved(t *testing.T) {
+	for _, delay := range unevenDelays {
+		c := newSlowCluster(t, 0)
+		c.slowDown(2, delay[0], delay[1])
+		began := c.now
+		c.shutDown(3)
+		c.run(40_000)
+		outage := c.longestOutage(slowPartitions)
+		t.Logf("%v: answered after %d ms, a partition waits %d ms, requests of %v and %v", delay, c.replied-began, outage, c.sizes(1), c.sizes(2))
+		if c.replied == 0 || c.replied-began > waits.PlannedChangesMS+1500 || outage > planner.Millis(2500+3*delay[1]) {
+			t.Errorf("%v: too late", delay)
+		}
+		if len(c.sizes(2)) > len(c.sizes(1)) {
+			t.Errorf("%v: the slow broker has got more requests than the fast one", delay)
+		}
+	}
+}
+
+func TestALaggingBrokerGetsAPortionInOneRequest(t *testing.T) {
+	c := newSlowCluster(t, 0)
+	c.slowDown(2, 1000, 1000)
+	c.shutDown(3)
+	c.run(10_000)
+	if got, want := c.sizes(2)[:5], []int{26, 26, 104, 208, 416}; !slices.Equal(got, want) {
+		t.Errorf("the requests have %v states, want %v", got, want)
 	}
 }
 

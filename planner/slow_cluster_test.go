@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 
@@ -18,15 +19,16 @@ type slowCluster struct {
 	*testing.T
 	m       *planner.Machine
 	now     planner.Millis
-	events  []timedEvent   // sorted by time
-	perLog  float64        // milliseconds
-	factor  float64        // how many times slower than usual the brokers are
-	fixed   float64        // the milliseconds of each LeaderAndIsr
-	commit  planner.Millis // how long ZooKeeper needs
-	silent  int32          // a broker that answers nothing, 0: none
+	events  []timedEvent             // sorted by time
+	perLog  float64                  // milliseconds
+	factor  float64                  // how many times slower than usual the brokers are
+	delays  map[int32]func() float64 // by broker, the milliseconds that any request takes in addition
+	commit  planner.Millis           // how long ZooKeeper needs
+	silent  int32                    // a broker that answers nothing, 0: none
 	sent    []sentRequest
-	replied planner.Millis // when the last call was answered, 0: none was
-	created planner.Millis // when CreateTopics was answered
+	replied planner.Millis    // when the last call was answered, 0: none was
+	reply   planner.ReplyBody // that answer
+	created planner.Millis    // when CreateTopics was answered
 }
 
 type timedEvent struct {
@@ -63,7 +65,7 @@ func slowTopic(name string, partitions int32) planner.TopicRead {
 // newSlowCluster returns a cluster at rest. The broker withoutLeaders, if there is one, is in sync and leads nothing.
 func newSlowCluster(t *testing.T, withoutLeaders int32, changes ...func(*planner.Claimed)) *slowCluster {
 	claim := planner.Claimed{ID: scenario.Self, Fence: epoch.Fence{Epoch: 5, Version: 5}, Batons: []int32{scenario.Self},
-		Settings: planner.Settings{RetryAfter: 1000, ToldWait: 3000, RebalanceEvery: 300_000}, Brokers: slowBrokers(1, 2, 3),
+		Settings: planner.Settings{RetryAfter: 1000, ToldWait: 3000, RebalanceEvery: 300_000, AskSuccessors: true}, Brokers: slowBrokers(1, 2, 3),
 		Topics: []planner.TopicRead{slowTopic("busy", slowPartitions)}}
 	for _, p := range claim.Topics[0].Partitions {
 		replicas := p.Assignment.Replicas
@@ -122,6 +124,9 @@ func (c *slowCluster) take(p planner.Plan) {
 			if s, ok := w.Body.(planner.SetState); ok {
 				r.Version = int32(s.State.PartitionEpoch) + 1
 			}
+			if s, ok := w.Body.(planner.SetTopic); ok {
+				r.Version = s.Version + 1
+			}
 			done.Results = append(done.Results, r)
 		}
 		c.after(c.commit, done)
@@ -134,7 +139,7 @@ func (c *slowCluster) take(p planner.Plan) {
 		}
 	}
 	if len(p.Replies) > 0 {
-		c.replied = c.now
+		c.replied, c.reply = c.now, p.Replies[0].Body
 	}
 	for _, r := range p.Replies {
 		if r.Token == creationToken {
@@ -158,8 +163,8 @@ func answerTo(r planner.Request) planner.BrokerReplied {
 
 func (c *slowCluster) timeFor(r planner.Request) planner.Millis {
 	ms := 10.0
-	if r.Kind == planner.LeaderAndISR {
-		ms += c.fixed
+	if delay := c.delays[r.Broker]; delay != nil {
+		ms += delay()
 	}
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
@@ -229,12 +234,20 @@ func (c *slowCluster) longestOutage(changed int) (longest planner.Millis) {
 	return longest
 }
 
-// longestRequest returns how long a broker has needed at most, without the first requests, from which Baton learns its speed.
-func (c *slowCluster) longestRequest(skipped int) (longest planner.Millis) {
-	for _, r := range c.sent[skipped:] {
-		longest = max(longest, r.answeredAt-r.at)
+// slowDown gives all requests to one broker uneven delays.
+func (c *slowCluster) slowDown(broker int32, shortest, longest float64) {
+	r := rand.New(rand.NewPCG(1, 1))
+	c.delays = map[int32]func() float64{broker: func() float64 { return shortest + r.Float64()*(longest-shortest) }}
+}
+
+// sizes returns the number of partitions in each LeaderAndIsr to a broker.
+func (c *slowCluster) sizes(broker int32) (all []int) {
+	for _, r := range c.sent {
+		if r.Broker == broker && r.Kind == planner.LeaderAndISR {
+			all = append(all, len(plannertest.Named(r.Request)))
+		}
 	}
-	return longest
+	return all
 }
 
 // lastDelivery returns how long after a time the last replica has confirmed its state.

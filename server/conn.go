@@ -201,6 +201,10 @@ func (c *conn) serveNext(ctx context.Context, r *timeoutReader, br *bufio.Reader
 	if err != nil {
 		return frame, err
 	}
+	if a := c.apis[key]; a != nil && a.standby == rejects {
+		c.changing.Add(1)
+		defer c.changing.Add(-1)
+	}
 	return frame, c.serve(ctx, frame)
 }
 

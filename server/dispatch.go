@@ -136,10 +136,15 @@ func (s *Server) answer(ctx context.Context, who access, frame []byte) (header, 
 
 // checkForward returns errForward, or the reason why the request cannot be forwarded.
 func (s *Server) checkForward(h header) error {
-	if r, ok := s.brokerVersions.forwarded()[h.key]; !ok || h.version < r[0] || h.version > r[1] {
-		return fmt.Errorf("%w: API key %d version %d is not supported", errMalformed, h.key, h.version)
+	if r, ok := s.brokerVersions.forwarded()[h.key]; ok && h.version >= r[0] && h.version <= r[1] {
+		return errForward
 	}
-	return errForward
+	// A client keeps the versions that it was offered, also when the brokers that had them are offline.
+	if a, ok := forwardedAPIs[h.key]; ok && h.version >= 0 && h.version <= a.newest {
+		return fmt.Errorf("%w: cannot forward %s version %d: no broker is online, or not all of them support it", errBackend,
+			h.key.Name(), h.version)
+	}
+	return fmt.Errorf("%w: API key %d version %d is not supported", errMalformed, h.key, h.version)
 }
 
 // handle decodes a request and answers it. It occupies the memory for decoding until then.

@@ -21,6 +21,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"baton/internal/auth/acl"
@@ -167,6 +168,7 @@ type Server struct {
 	denialLog      logLimiter        // separate, so that it is not suppressed by other warnings
 	apis           map[kmsg.Key]*api // apiTable, to which a handler cannot refer
 	brokerVersions supportedVersions
+	changing       atomic.Int32 // requests for the controller whose responses are not written yet
 	fileLimits     fileLimits
 	brokerAddrs    brokerAddrs
 	// brokerChecks limits how many connections beyond the limit are checked at a time for whether a broker opened
@@ -351,9 +353,20 @@ func (s *Server) Serve(ctx context.Context) error {
 		})
 	}
 	<-ctx.Done()
+	s.awaitResponses()
 	s.closeAll()
 	s.wg.Wait()
 	return nil
+}
+
+// lastResponses limits how long a server that stops writes the controller's last replies.
+const lastResponses = time.Second
+
+// awaitResponses waits until these are written. A client whose connection is closed instead repeats a change that has succeeded.
+func (s *Server) awaitResponses() {
+	for end := time.Now().Add(lastResponses); s.changing.Load() > 0 && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+	}
 }
 
 // closeListeners needs s.mu.

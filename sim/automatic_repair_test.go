@@ -52,6 +52,9 @@ func TestAutomaticRepair(t *testing.T) {
 		third := c.start(settings...)
 		c.run(2)
 		c.well(second)
+		if !c.within(2*time.Minute, func() bool { time.Sleep(time.Second); return !strings.Contains(c.get("/baton/job"), "declined") }) {
+			t.Fatalf("the cancellation outlasts its failure: %s", c.get("/baton/job"))
+		}
 		c.crash(2)
 		c.announces(second, "will begin for broker 2 at")
 		c.kill(second)
@@ -120,6 +123,36 @@ func TestAutomaticRepairRelievesAFullDisk(t *testing.T) {
 		})
 		if head := c.get("/baton/job"); !ended || b.DirOf("t", 0) != 1-dir || !strings.Contains(head, "at least 90 % full") {
 			t.Errorf("the log should have moved within its broker: %s", head)
+		}
+	})
+}
+
+// Broker 2 is in sync for some seconds after each start.
+func TestAutomaticRepairReplacesABrokerThatKeepsCrashing(t *testing.T) {
+	night(t, func(c *cluster) { c.topic("t", 1, 1, 2) }, nil, func(c advised, _ *process) {
+		if !c.within(5*time.Minute, func() bool {
+			c.crash(2)
+			c.run(2)
+			time.Sleep(23 * time.Second)
+			return strings.Contains(c.get("/brokers/topics/t"), `"0":[1,3]`)
+		}) {
+			t.Errorf("the replica was not replaced: %s", c.get("/baton/job"))
+		}
+	})
+}
+
+func TestAutomaticRepairReplacesAHungBroker(t *testing.T) {
+	inCluster(t, func(c *cluster) { c.topic("t", 1, 1, 2, 3) }, false, func(in *cluster) {
+		c := advised{cluster: in}
+		c.startBroker(4, false, nil)
+		c.settled("repair.auto.enable=true", "repair.auto.delay.ms=30000", "load.interval.ms=10000")
+		c.keepWriting()
+		c.must(c.brokers[3].SetStall(simbroker.Stall{Disk: true}))
+		if !c.within(5*time.Minute, func() bool {
+			time.Sleep(time.Second)
+			return strings.Contains(c.get("/brokers/topics/t"), `"0":[1,2,4]`)
+		}) {
+			t.Errorf("the replica was not replaced: %s", c.get("/baton/job"))
 		}
 	})
 }

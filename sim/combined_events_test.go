@@ -9,7 +9,6 @@ import (
 	"baton/admin"
 	"baton/internal/base/sleep"
 	"baton/internal/capacity/balance"
-	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/judge"
 	"baton/partition"
 	"baton/simbroker"
@@ -75,7 +74,6 @@ func (c *combined) takeDown(ctx context.Context, m *machine, a absence) {
 		m.await(ctx, false)
 		if a.tails || a.oldest {
 			c.harm(m, a)
-			exemption.WriteInFlight.Use()
 			time.Sleep(startsAfter)
 		}
 		c.last(ctx, a.lasting, sampleEvery)

@@ -33,6 +33,13 @@ func TestCombinedSeeds(t *testing.T) {
 	family{runCombined, tier.Pick(12, 100, 300), 24}.search(t).Expect(t, 100, meetings()...)
 }
 
+// In this seed, the only registered broker stalls while partitions are offline. It has answered before, so it may get the role.
+func TestRoleMovesToAStalledBroker(t *testing.T) {
+	if r := runSeed(t, Config{Seed: 206783403}, runCombined); len(r.Failures) > 0 {
+		t.Error(r.Failures)
+	}
+}
+
 // combined is a cluster in which all of Baton's mechanisms are at work.
 type combined struct {
 	*world

@@ -65,7 +65,7 @@ func (r *moveRun) play(ctx context.Context, seed uint64) error {
 		switch p := r.progress(ctx); {
 		case time.Since(begun) > jobTime:
 			return fmt.Errorf("the job has not ended: %+v", p)
-		case r.had[moveDeadBroker] && waitsFor(p, job.WaitBroker), r.had[moveDeadDisk] && waitsFor(p, job.WaitPartition) && p.Running == 0:
+		case r.had[moveDeadBroker] && waitsFor(p, job.WaitBroker), r.had[moveDeadDisk] && waitsFor(p, job.WaitPartition):
 			r.disturb(ctx, moveCancel)
 		case waitsFor(p, job.WaitPaused, job.WaitCalm, job.WaitSlowed):
 			r.change(ctx, admin.ResumeJob, 0)

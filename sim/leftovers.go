@@ -8,7 +8,7 @@ import (
 	"baton/sim/history"
 )
 
-// A broker that was offline when it lost a replica keeps the log if the controller changes before its return. A job deletes such a log
+// A broker that was offline when it lost a replica keeps the log if no Baton has stored that deletion. A job deletes such a log
 // before it copies the partition there. Any other new replica finds the log, and is rejected if the topic has been recreated.
 
 // rejectsForOldLog reports whether a running broker does not serve its replica of a partition, and may have such a log.

@@ -31,7 +31,8 @@ var lossNames = [...]string{"nothing", "the ends of its logs", "a log directory"
 
 func (l loss) String() string { return lossNames[l] }
 
-// startsAfter is longer than the session time-out of a Baton plus the longest pause of ZooKeeper.
+// startsAfter is how long a host needs to start after a power failure.
+// It is longer than the session time-out of a Baton plus the longest pause of ZooKeeper.
 const startsAfter = 10 * time.Second
 
 // directories is the number of log directories of a broker.
@@ -108,9 +109,6 @@ func (w *world) damage(ctx context.Context, m *machine, l loss, dir int) {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	// A host restarts later after a power loss than a write of a Baton can be in flight. Such a write could still have the broker in
-	// the ISR, and the ISR would then be newer than the damage.
-	exemption.WriteInFlight.Use()
 	select {
 	case <-time.After(startsAfter):
 	case <-ctx.Done():

@@ -42,7 +42,8 @@ type handicaps struct {
 	of   map[int32][]handicap
 	// blocked: a partition rejects writes, although it has enough online replicas.
 	blocked bool
-	// silent: most registered brokers do not answer yet, and no partition is offline whose logs could be compared.
+	// silent: most registered brokers do not answer. Those that are starting do not count while a partition is offline whose logs could be
+	// compared.
 	silent bool
 }
 
@@ -117,10 +118,12 @@ func (m *roleMoves) look() handicaps {
 			}
 		}
 	}
-	answering := slices.DeleteFunc(slices.Clone(running), func(id int32) bool { return m.conditions.Is(id, judge.Hangs) })
-	all := m.history.Partitions()
-	out.silent = 2*len(answering) < len(running) &&
-		!slices.ContainsFunc(all, func(p history.Partition) bool { return !p.Led() && len(p.Replicas) > 1 })
+	all, silent := m.history.Partitions(), judge.Hangs
+	if slices.ContainsFunc(all, func(p history.Partition) bool { return !p.Led() && len(p.Replicas) > 1 }) {
+		silent = judge.Stalled
+	}
+	answering := slices.DeleteFunc(slices.Clone(running), func(id int32) bool { return m.conditions.Is(id, silent) })
+	out.silent = 2*len(answering) < len(running)
 	out.blocked = slices.ContainsFunc(all, func(p history.Partition) bool {
 		return p.Led() && len(p.State.ISR) < m.mix.minISR &&
 			slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(running, id) && !slices.Contains(p.State.ISR, id) })

@@ -16,7 +16,7 @@ import (
 // These rules hold for a replica without its oldest records:
 //
 //  1. It never takes the place of a leader that works.
-//  2. After a comparison of logs, it does not lead if another measured log ends at the same offset, and has these records. The
+//  2. After a comparison of logs, it does not lead if another measured log ends with the same record, and has these records. The
 //     exception is logs that DeleteRecords would have left just so: the in-sync replica then leads, as under Kafka's controller.
 //  3. After a failure, it does not lead if the active Baton has had the time to find the gap, and another in-sync replica works and has
 //     these records. Such an election waits for nothing, so it costs them otherwise, as under Kafka's controller. A run counts those.
@@ -34,10 +34,13 @@ type oldestRecords struct {
 	epoch   int32                   // the controller epoch
 	visible map[replicaOn]time.Time // since when the active Baton can read a gap beside a leader that has the records
 	found   map[replicaOn]time.Time // when it has had the time for that
+	// behind has the replicas that lacked the newest acknowledged record while their partition had no leader, with that leader epoch.
+	// Such a log may have diverged from the leader's, although it ends at the same offset.
+	behind map[replicaOn]int32
 }
 
 func newOldestRecords(w *world) *oldestRecords {
-	return &oldestRecords{world: w, visible: map[replicaOn]time.Time{}, found: map[replicaOn]time.Time{}}
+	return &oldestRecords{world: w, visible: map[replicaOn]time.Time{}, found: map[replicaOn]time.Time{}, behind: map[replicaOn]int32{}}
 }
 
 func (o *oldestRecords) run(ctx context.Context) {
@@ -57,6 +60,7 @@ func (o *oldestRecords) look() {
 		clear(o.found)
 	}
 	for _, p := range o.history.Partitions() {
+		o.noteBehind(p)
 		gaps := o.withGaps(p)
 		for _, m := range o.machines {
 			switch r := (replicaOn{p.ID, m.id}); {
@@ -72,6 +76,23 @@ func (o *oldestRecords) look() {
 			}
 		}
 	}
+}
+
+func (o *oldestRecords) noteBehind(p history.Partition) {
+	last, written := o.records.newest(p.ID)
+	if !written || p.Led() {
+		return
+	}
+	for _, b := range p.Replicas {
+		if !o.isPaused(b) && !o.has(b, p.ID, last) {
+			o.behind[replicaOn{p.ID, b}] = p.State.LeaderEpoch
+		}
+	}
+}
+
+func (o *oldestRecords) wasBehind(b int32, id partition.ID, e election) bool {
+	in, noted := o.behind[replicaOn{id, b}]
+	return noted && in == e.was.LeaderEpoch
 }
 
 // withGaps returns the replicas whose logs begin after a record that is still needed; world.logs is held.
@@ -108,6 +129,7 @@ func (o *oldestRecords) whyBetter(complete, leader int32, p history.Partition, e
 	switch afterRestart := e.was.Leader == history.NoLeader || startedSince; {
 	case e.was.Leader == complete && o.conditions.Works(complete, e.was.Led) && !o.conditions.Was(complete, judge.Stalled, before):
 		return fmt.Sprintf("was a leader that worked, in controller epoch %d", e.is.ControllerEpoch)
+	case o.wasBehind(complete, p.ID, e) && !o.wasBehind(leader, p.ID, e):
 	case afterRestart:
 		if o.conditions.Compared(o.factsOf(p.ID, e), complete) && o.machine(complete).b.LogEnd(p.ID) == o.machine(leader).b.LogEnd(p.ID) &&
 			!o.seemsToHaveMissedDeletion(complete, p, e) {

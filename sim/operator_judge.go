@@ -32,7 +32,7 @@ func (s *site) judge() error {
 	for id := range s.created {
 		switch p, exists := s.history.Partition(id); {
 		case s.deleted[id.Topic]:
-			if exists && !exemption.DeletionAwaitsDisk.If(s.hasDeadDirWith(id.Topic)) {
+			if exists {
 				all = append(all, fmt.Errorf("the deletion of %v has not ended", id))
 			}
 		case !exists:
@@ -42,14 +42,6 @@ func (s *site) judge() error {
 		}
 	}
 	return errors.Join(all...)
-}
-
-// hasDeadDirWith reports whether a running broker cannot delete a log of a topic. As under Kafka's controller, the deletion then waits.
-func (s *site) hasDeadDirWith(topic string) bool {
-	return slices.ContainsFunc(s.brokers, func(m *machine) bool {
-		h := s.hardware[m.b.ID()]
-		return !h.destroyed() && slices.ContainsFunc(h.failedLogs, func(id partition.ID) bool { return id.Topic == topic })
-	})
 }
 
 func (s *site) judgeBroker(h *hardware) error {
@@ -105,7 +97,7 @@ func (s *site) judgePartition(p history.Partition) error {
 		return fmt.Errorf("%v is being reassigned", p.ID)
 	case len(p.Replicas) < len(s.created[p.ID]):
 		return fmt.Errorf("%v has only the replicas %v", p.ID, p.Replicas)
-	case len(p.Replicas) > highestFactor && !exemption.OfflineStepStays.If(s.history.WasOffline(p.ID)):
+	case len(p.Replicas) > highestFactor:
 		return fmt.Errorf("%v has a surplus among the replicas %v", p.ID, p.Replicas)
 	}
 	for i, from := range p.Replicas {
@@ -128,18 +120,14 @@ func (s *site) whyMove(p history.Partition, i int, to int32) string {
 		return ""
 	case from.hasLost(p.ID):
 		return "the replica is lost"
+	case !sameSet(p.State.ISR, p.Replicas) && !betweenDisks: // no in-sync replica may leave
+		return ""
 	case from.isFull(p.ID) && s.sameRack(after) <= s.sameRack(p.Replicas):
 		return "its disk is nearly full"
-	case s.sameRack(after) < s.sameRack(p.Replicas) && !s.isWithheld(to) && !exemption.RacksAwaitRepair.If(s.deadBrokerHasReplicas()):
+	case s.sameRack(after) < s.sameRack(p.Replicas) && !s.isWithheld(to):
 		return "its racks could be more even"
 	}
 	return ""
-}
-
-func (s *site) deadBrokerHasReplicas() bool {
-	return slices.ContainsFunc(s.history.Partitions(), func(p history.Partition) bool {
-		return !s.deleted[p.ID.Topic] && slices.ContainsFunc(p.Replicas, func(id int32) bool { return s.hardware[id].destroyed() })
-	})
 }
 
 // isWithheld reports whether a colleague has drained or emptied a broker. Racks are no reason to overrule that.

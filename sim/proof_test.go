@@ -162,9 +162,13 @@ func TestABrokerIsNoBetterForAReplica(t *testing.T) {
 		if !c.within(time.Minute, func() bool { id := c.controller(); return id > 0 && id < firstBaton }) {
 			t.Fatalf("/controller has %d", c.controller())
 		}
+		ofBroker := c.get("/controller_epoch")
 		isBack := func() bool { return c.controller() == firstBaton }
 		if c.within(50*time.Second, isBack) || !c.within(20*time.Second, isBack) {
 			t.Fatalf("the Baton has not taken the role back after a minute; /controller has %d", c.controller())
+		}
+		if !c.within(10*time.Second, func() bool { return c.get("/controller_epoch") != ofBroker }) {
+			t.Fatal("the Baton has not fenced the broker")
 		}
 		if n := c.moves(3 * time.Minute); n != 0 || !strings.HasPrefix(only.verdict(), "replica-stuck") {
 			t.Errorf("the role has moved %d more times:\n%s", n, only.verdict())

@@ -7,23 +7,25 @@ import (
 	"slices"
 	"time"
 
+	"baton/internal/testkit/jobrules"
 	"baton/internal/testkit/judge"
+	"baton/isr"
 	"baton/sim/history"
 )
 
 // This file has what an unattended seed has to reach, by ZooKeeper's history and the brokers' disks. It uses no code of the proposals.
 //
-//  1. While a receiver still hangs, each lost replica is replaced that has a working leader and a working broker to go to.
+//  1. While a receiver still hangs, each lost replica is replaced that has a working leader and a working broker to go to. That includes
+//     those of the hung broker that are outside the ISR, and those of brokers that keep crashing. Two thirds of the brokers have to work.
 //  2. Then that broker works again, and so does the hardware with the only copy of a partition. Rule 1 holds again, and all other replicas
 //     are in sync. No reassignment runs, no throttle is left, and each partition has a number of replicas that the operator has asked for.
+//     Only a lost replica that no broker can take keeps an old one from leaving.
 //  3. A nearly full disk has no logs that the other disk of its broker could take, unless they are less than a hundredth of it.
 //  4. No acknowledged record is lost, and the jobs do not replace each other without an end.
 
 const (
 	// repairsWithin is enough for a copy that is tried on two receivers that hang, with a failover in between.
 	repairsWithin = 10 * time.Minute
-	// loopsWithin is how much longer the replicas of a broker may take that keeps crashing.
-	loopsWithin = 3 * time.Minute
 	// tidiesWithin also lets a job end a copy that no other broker can take, or skip a move between the disks of a dead broker.
 	tidiesWithin = 20 * time.Minute
 	// mostJobs is two for each event, and more.
@@ -32,13 +34,8 @@ const (
 
 func (u *unattended) morning(ctx context.Context) error {
 	u.trace.add("step: the events end")
-	if err := u.await(ctx, repairsWithin, func() error { return u.unrepaired(false) }); err != nil {
+	if err := u.await(ctx, repairsWithin, u.unrepaired); err != nil {
 		return err
-	}
-	if len(u.looping) > 0 {
-		if err := u.await(ctx, loopsWithin, func() error { return u.unrepaired(true) }); err != nil {
-			u.violate("%v", err)
-		}
 	}
 	for m, end := range u.looping { // the other rules hold if these brokers stay offline
 		end()
@@ -49,7 +46,7 @@ func (u *unattended) morning(ctx context.Context) error {
 	}
 	err := u.await(ctx, tidiesWithin, func() error {
 		u.reviveOnlyCopies(ctx)
-		return errors.Join(u.unrepaired(false), u.untidy(), u.unrelieved())
+		return errors.Join(u.unrepaired(), u.untidy(), u.unrelieved())
 	})
 	if err != nil {
 		return err
@@ -84,29 +81,44 @@ func (u *unattended) reviveOnlyCopies(ctx context.Context) {
 	}
 }
 
-// unrepaired checks rule 1, for the brokers that keep crashing, or else for the others.
-func (u *unattended) unrepaired(looping bool) error {
+// unrepaired checks rule 1.
+func (u *unattended) unrepaired() error {
 	if slices.ContainsFunc(u.brokers, func(m *machine) bool { return u.conditions.Is(m.id, judge.Down) && !u.dead[m] }) {
 		return errors.New("a broker is restarting")
+	}
+	if u.hanging != nil && u.isStalled(u.hanging) && u.hasTooManyFailures() {
+		return nil
 	}
 	for _, p := range u.history.Partitions() {
 		if !p.Led() || u.isStalled(u.machine(p.State.Leader)) {
 			continue
 		}
 		for _, id := range p.Replicas {
-			if u.isStalled(u.machine(id)) || looping != (u.looping[u.machine(id)] != nil) {
-				continue // a stalled broker tells no new controller that its disk has failed
+			m := u.machine(id)
+			lost := u.isLost(m, p.ID)
+			if u.isStalled(m) { // it tells no new controller that its disk has failed
+				lost = !slices.Contains(p.State.ISR, id)
 			}
-			if to := u.placeFor(p, id); to != nil && u.isLost(u.machine(id), p.ID) && !slices.Contains(p.Adding, id) {
-				how := ""
-				if looping {
-					how = ", which keeps crashing"
-				}
-				return fmt.Errorf("%v on %v keeps its lost replica on broker %d%s, and %s could take it", p.ID, p.Replicas, id, how, to.host)
+			if to := u.placeFor(p, id); to != nil && lost && !slices.Contains(p.Adding, id) {
+				return fmt.Errorf("%v on %v keeps its lost replica on broker %d, and %s could take it", p.ID, p.Replicas, id, to.host)
 			}
 		}
 	}
 	return nil
+}
+
+// hasTooManyFailures reports whether more than a third of the brokers are dead with replicas, or hang.
+func (u *unattended) hasTooManyFailures() bool {
+	working, failed := 0, 0
+	for _, m := range u.brokers {
+		hosts := func(p history.Partition) bool { return slices.Contains(p.Replicas, m.id) }
+		if !u.dead[m] && !u.isStalled(m) {
+			working++
+		} else if slices.ContainsFunc(u.history.Partitions(), hosts) {
+			failed++
+		}
+	}
+	return failed > (working+failed)/3
 }
 
 // placeFor returns a broker that can replace a replica without making the racks less even, or nil. It may be getting a copy already.
@@ -134,12 +146,13 @@ func (u *unattended) hasRoom(m *machine) bool {
 func (u *unattended) untidy() error {
 	for _, p := range u.history.Partitions() {
 		lags := func(id int32) bool { return slices.Contains(p.State.ISR, id) == u.isLost(u.machine(id), p.ID) }
+		target := jobrules.Assignment{Replicas: p.Replicas, Removing: p.Removing}.Target()
 		switch f := u.factors[p.ID]; {
 		case !p.Led(), slices.ContainsFunc(p.Replicas, lags):
 			return fmt.Errorf("%v on %v has the leader %d and the ISR %v", p.ID, p.Replicas, p.State.Leader, p.State.ISR)
-		case len(p.Adding)+len(p.Removing) > 0:
+		case len(p.Adding)+len(p.Removing) > 0 && !keepsOldReplica(p, target):
 			return fmt.Errorf("%v is being reassigned: %v, adding %v, removing %v", p.ID, p.Replicas, p.Adding, p.Removing)
-		case len(p.Replicas) < f[0] || len(p.Replicas) > f[1]:
+		case len(target) < f[0] || len(target) > f[1]:
 			return fmt.Errorf("%v has the replicas %v, and should have %d to %d", p.ID, p.Replicas, f[0], f[1])
 		}
 	}
@@ -147,6 +160,12 @@ func (u *unattended) untidy() error {
 		return fmt.Errorf("these throttles are left: %v", left)
 	}
 	return nil
+}
+
+// keepsOldReplica reports whether a reassignment has all its copies, and its end would cost an in-sync replica beside a lost one.
+func keepsOldReplica(p history.Partition, target isr.Set) bool {
+	inSync := isr.Set(p.State.ISR)
+	return isr.Set(p.Adding).SubsetOf(inSync) && !target.SubsetOf(inSync) && !inSync.SubsetOf(target)
 }
 
 // unrelieved checks rule 3.

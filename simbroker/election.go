@@ -19,19 +19,20 @@ type Elected struct {
 // runElections takes part in the controller election like a broker's own controller: it watches /controller, claims it if it does not
 // exist, and resigns if another controller has it. It only compares ids and does not check whether the holder is registered.
 func (s *session) runElections() {
-	active, round := false, int64(0)
+	active, round := &s.p.elected, int64(0)
 	for s.p.ctx.Err() == nil {
 		holder, changed, err := s.holder()
 		mine := err == nil && holder == s.p.opts.ID && s.conn.SessionID() == round
-		if active && (err == nil && !mine) {
-			active = false
+		if active.Load() && (err == nil && !mine) {
 			s.p.opts.Election(Elected{})
+			active.Store(false)
 		}
 		if err == nil && holder < 0 {
 			session := s.conn.SessionID()
 			epoch, claimErr := s.claim()
 			if claimErr == nil {
-				active, round = true, session
+				round = session
+				active.Store(true)
 				s.p.opts.Election(Elected{Active: true, Epoch: epoch})
 			} else if !errors.Is(claimErr, errClaimed) && !s.p.sleep(registerPause) {
 				return

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"baton/internal/base/sleep"
@@ -20,6 +21,7 @@ type process struct {
 	kafka, ibp release
 
 	gate       Gate
+	elected    atomic.Bool // it has won the controller election, and has not resigned
 	stalls     stalls
 	conditions conditions
 	ctx        context.Context // ends with the process

@@ -70,6 +70,7 @@ func apis() []api {
 		now(kmsg.AlterReplicaLogDirs, 0, growth{v2_4: 1, v2_8: 2}, alterReplicaLogDirs),
 		now(kmsg.DescribeLogDirs, 0, growth{v2_4: 1, v2_6: 2, v3_2: 3, v3_3: 4}, describeLogDirs),
 		now(kmsg.SASLAuthenticate, 0, growth{v2_4: 1, v2_5: 2}, saslAuthenticate),
+		now(kmsg.ListPartitionReassignments, 0, growth{v2_4: 0}, listReassignments),
 		now(kmsg.AlterPartition, 0, alterVersions, alterPartition),
 		now(kmsg.DescribeCluster, 0, growth{v2_8: 0, v3_7: 1}, describeCluster),
 		now(kmsg.AllocateProducerIDs, 0, growth{v3_0: 0}, allocateProducerIDs),

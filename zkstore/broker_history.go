@@ -3,6 +3,7 @@ package zkstore
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"baton/epoch"
 	"baton/partition"
@@ -10,15 +11,16 @@ import (
 )
 
 type brokerHistoryJSON struct {
-	Version         int                  `json:"version"`
-	ControllerEpoch int32                `json:"controller_epoch"`
-	SeenMS          int64                `json:"seen_ms"`
-	Offline         []brokerSinceJSON    `json:"offline"`
-	Registered      []brokerSinceJSON    `json:"registered"`
-	Unknown         []int32              `json:"unknown,omitempty"`
-	Incomplete      []incompleteJSON     `json:"incomplete,omitempty"`
-	Removed         []removedReplicaJSON `json:"removed,omitempty"`
-	JobFromBackup   bool                 `json:"job_from_backup,omitempty"`
+	Version         int                   `json:"version"`
+	ControllerEpoch int32                 `json:"controller_epoch"`
+	SeenMS          int64                 `json:"seen_ms"`
+	Offline         []brokerSinceJSON     `json:"offline"`
+	Registered      []brokerSinceJSON     `json:"registered"`
+	Unknown         []int32               `json:"unknown,omitempty"`
+	Incomplete      []incompleteJSON      `json:"incomplete,omitempty"`
+	Removed         []removedReplicaJSON  `json:"removed,omitempty"`
+	Deletions       []pendingDeletionJSON `json:"deletions,omitempty"`
+	JobFromBackup   bool                  `json:"job_from_backup,omitempty"`
 	// The other keys exist only while partitions wait for a comparison of their logs. Earlier releases ignore them.
 	LossMS   int64                `json:"loss_ms,omitempty"`
 	InDoubt  bool                 `json:"in_doubt,omitempty"`
@@ -42,6 +44,14 @@ type removedReplicaJSON struct {
 	Created   int64  `json:"czxid"`
 	Broker    int32  `json:"id"`
 	FailedDir bool   `json:"failed_dir,omitempty"`
+}
+
+type pendingDeletionJSON struct {
+	Broker     int32        `json:"id"`
+	Topic      string       `json:"topic"`
+	Partitions []int32      `json:"partitions"`
+	FailedIn   epoch.Broker `json:"failed_dir_epoch,omitempty"`
+	Metadata   bool         `json:"metadata,omitempty"`
 }
 
 type gapJSON struct {
@@ -92,6 +102,9 @@ func encodeBrokerHistory(h planner.BrokerHistory) []byte {
 	for _, r := range h.Removed {
 		out.Removed = append(out.Removed, removedReplicaJSON{r.ID.Topic, r.ID.Number, r.Created, r.Broker, r.InFailedDir})
 	}
+	for _, d := range h.Deletions {
+		out.Deletions = append(out.Deletions, pendingDeletionJSON(d))
+	}
 	return mustJSON(out)
 }
 
@@ -121,6 +134,10 @@ func decodeBrokerHistory(data []byte) (*planner.BrokerHistory, error) {
 		bad = bad || r.Broker < 0
 		id := partition.ID{Topic: r.Topic, Number: r.Partition}
 		out.Removed = append(out.Removed, planner.RemovedReplica{ID: id, Created: r.Created, Broker: r.Broker, InFailedDir: r.FailedDir})
+	}
+	for _, d := range in.Deletions {
+		bad = bad || d.Broker < 0 || slices.ContainsFunc(d.Partitions, func(n int32) bool { return n < 0 })
+		out.Deletions = append(out.Deletions, planner.PendingDeletion(d))
 	}
 	list := func(in []brokerSinceJSON) (out []planner.BrokerSince) {
 		for _, b := range in {

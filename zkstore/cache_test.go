@@ -90,6 +90,7 @@ func sameLoad(t *testing.T, s *Session, fence epoch.Fence) {
 		t.Fatal(err)
 	}
 	for _, c := range []*planner.Claimed{got, want} {
+		c.Registrations = nil // the second load finds what the first one has written
 		for i := range c.Topics {
 			c.Topics[i].FreshID = cluster.TopicID{}
 		}

@@ -29,9 +29,12 @@ type Claim struct {
 	// ClearHold deletes /baton/hold with the same transaction, so that no other Baton claims
 	// in between.
 	ClearHold bool
+	// AwaitResignation lets the controller in Replace finish its work. If it is set, the claim first replaces only /controller, then calls
+	// it, and raises the controller epoch when it has returned.
+	AwaitResignation func(context.Context)
 }
 
-// Claim takes the role in one transaction. ErrTaken: another controller claimed first, or there is a hold
+// Claim takes the role in one transaction, or two with AwaitResignation. ErrTaken: another controller claimed first, or there is a hold
 // that ClearHold does not clear.
 func (s *Session) Claim(ctx context.Context, c Claim) (epoch.Fence, error) {
 	if c.EpochValue == math.MaxInt32 {
@@ -55,36 +58,57 @@ func (s *Session) Claim(ctx context.Context, c Claim) (epoch.Fence, error) {
 		c.EpochValue, c.EpochVersion = 0, 0
 	}
 	next := max(epoch.Controller(c.EpochValue), c.Above) + 1
-	// A multi cannot check that a znode does not exist. So it creates the hold and deletes it: the create fails if there is a hold, also
-	// one that is newer than the RoleView.
-	ops := []jute.MultiOp{s.opCreate(pathHold, nil, 0), s.opDelete(pathHold, 0)}
+	ops := s.opsWithoutHold()
 	if c.ClearHold {
 		ops = []jute.MultiOp{s.opDelete(pathHold, -1)}
+	}
+	if c.Handover {
+		ops = append(ops, s.opDelete(pathHandover, -1))
 	}
 	if c.Replace != nil {
 		ops = append(ops, s.opDelete(pathController, c.Replace.Version))
 	}
-	ops = append(ops,
-		s.opCreate(pathController, encodeController(c.ID, c.Info, time.Now()), jute.FlagEphemeral),
-		s.opSet(pathControllerEpoch, strconv.AppendInt(nil, int64(next), 10), c.EpochVersion))
-	setAt := len(ops) - 1
-	if c.Handover {
-		ops = append(ops, s.opDelete(pathHandover, -1))
+	data := encodeController(c.ID, c.Info, time.Now())
+	ops = append(ops, s.opCreate(pathController, data, jute.FlagEphemeral))
+	if c.Replace != nil && c.AwaitResignation != nil {
+		// The epoch stays, so it does not stop another Baton that has read the same view. The version of /controller has to differ instead.
+		version := int32(0)
+		if c.Replace.Version == 0 {
+			ops, version = append(ops, s.opSet(pathController, data, 0)), 1
+		}
+		ops = append(ops, s.opCheck(pathControllerEpoch, c.EpochVersion))
+		if _, err := s.sendClaim(ctx, c.ID, epoch.Controller(c.EpochValue), ops); err != nil {
+			return epoch.Fence{}, err
+		}
+		c.AwaitResignation(ctx)
+		ops = append(s.opsWithoutHold(), s.opCheck(pathController, version))
 	}
+	return s.sendClaim(ctx, c.ID, next, append(ops, s.opSet(pathControllerEpoch, strconv.AppendInt(nil, int64(next), 10), c.EpochVersion)))
+}
+
+// opsWithoutHold fail if there is a hold, also one that is newer than the RoleView. A multi cannot check that a znode does not exist, so
+// they create the hold and delete it.
+func (s *Session) opsWithoutHold() []jute.MultiOp {
+	return []jute.MultiOp{s.opCreate(pathHold, nil, 0), s.opDelete(pathHold, 0)}
+}
+
+// sendClaim sends a transaction after which this session owns /controller, and the controller epoch is next. The result is a fence if the
+// last operation writes that epoch.
+func (s *Session) sendClaim(ctx context.Context, id int32, next epoch.Controller, ops []jute.MultiOp) (epoch.Fence, error) {
 	for {
 		res, err := s.conn.Transact(ctx, "claim", ops)
 		if err == nil {
-			return epoch.Fence{Epoch: next, Version: res[setAt].Version}, nil
+			return epoch.Fence{Epoch: next, Version: res[len(ops)-1].Version}, nil
 		}
 		switch client.Classify(err) {
 		case client.NoNode, client.BadVersion, client.NodeExists:
 			// The claim came too late, or it was applied and repeated because its first answer was lost.
-			return s.verifyClaim(ctx, c.ID, next)
+			return s.verifyClaim(ctx, id, next)
 		case client.Unknown:
 			if ctx.Err() != nil {
 				return epoch.Fence{}, err
 			}
-			return s.verifyClaim(ctx, c.ID, next)
+			return s.verifyClaim(ctx, id, next)
 		case client.NotSent:
 			if err := s.conn.WaitConnected(ctx); err != nil {
 				return epoch.Fence{}, fmt.Errorf("claim: %w", err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"baton/epoch"
 	"baton/isr"
@@ -26,7 +27,8 @@ const (
 
 // Commit applies writes, in any order and several at once. Each is conditional on the controller epoch of the claim. It calls done,
 // from any goroutine, with the results as they are known. A write whose outcome is unknown is read back over the same session. An
-// error (epoch.ErrFenced, ErrSession or ctx's) means that some writes get no result.
+// error (epoch.ErrFenced, ErrSession or ctx's) means that some writes get no result. After epoch.ErrFenced without
+// planner.ErrUnanswered, these were not applied.
 func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([]planner.Result)) error {
 	st.recordLosses(ctx, writes)
 	c := &commit{st: st, s: st.s, done: done, reads: st.s.newBulkReader(2)}
@@ -59,8 +61,11 @@ func (st *Store) Commit(ctx context.Context, writes []planner.Write, done func([
 		})
 	}
 	wg.Wait()
-	if ctx.Err() != nil {
-		return fmt.Errorf("committing: %w", context.Cause(ctx))
+	switch err := context.Cause(ctx); {
+	case err != nil && c.unanswered.Load():
+		return fmt.Errorf("committing: %w; %w", err, planner.ErrUnanswered)
+	case err != nil:
+		return fmt.Errorf("committing: %w", err)
 	}
 	return nil
 }
@@ -73,6 +78,8 @@ type commit struct {
 	// reads reads the znodes of batches with conflicts or unknown outcomes, over one connection for the whole commit. So a batch with conflicts costs
 	// one more multi, sync and read, however many conflicts it has.
 	reads *bulkReader
+	// unanswered: a multi has failed, and ZooKeeper has not said that it rejects it.
+	unanswered atomic.Bool
 }
 
 // plan groups the writes into tasks, each of which is one multi if all goes well.
@@ -168,6 +175,8 @@ func (c *commit) write(ctx context.Context, body planner.WriteBody) (planner.Res
 		return c.saveForgotten(ctx, w)
 	case planner.SaveBrokerHistory:
 		return c.saveOwn(ctx, pathBrokers, encodeBrokerHistory(w.BrokerHistory))
+	case planner.SaveRegistrations:
+		return c.saveOwn(ctx, pathRegistrations, encodeRegistrations(w.Registrations))
 	case planner.RestoreState:
 		return c.restoreState(ctx, w)
 	case planner.SetTopic:
@@ -237,10 +246,13 @@ func (c *commit) transact(ctx context.Context, what string, ops []jute.MultiOp) 
 		if err == nil {
 			return attempt{ok: true, failed: -1, results: res[1:]}, nil
 		}
+		at, opErr := client.FailedOp(res)
+		if at < 0 {
+			c.unanswered.Store(true)
+		}
 		if ctx.Err() != nil {
 			return attempt{}, context.Cause(ctx)
 		}
-		at, opErr := client.FailedOp(res)
 		switch {
 		case at == 0 && (client.Classify(opErr) == client.BadVersion || client.Classify(opErr) == client.NoNode):
 			return attempt{}, fmt.Errorf("%s: %w", what, epoch.ErrFenced)

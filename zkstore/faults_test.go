@@ -84,7 +84,8 @@ func describeClaimed(c *planner.Claimed, err error) (string, error) {
 
 var readOperations = map[string]operation{
 	"Load": {result: "brokers 1 topics 1 states 1 Batons [2000001] deleting [t] min 2 reassigning 1 drained 1 history true bad []",
-		run: func(ctx context.Context, st *Store) (string, error) { return describeClaimed(st.Load(ctx)) }},
+		changes: "+/baton/registrations",
+		run:     func(ctx context.Context, st *Store) (string, error) { return describeClaimed(st.Load(ctx)) }},
 	"ReadCluster": {result: "brokers 1 topics 1 states 1 Batons [2000001] deleting [t] min 2 reassigning 0 drained 1 history false " +
 		"bad [/baton/losses]",
 		run: func(ctx context.Context, st *Store) (string, error) {

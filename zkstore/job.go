@@ -101,6 +101,10 @@ func afterItsEnd(old, head job.Head) (job.Head, error) {
 		return head, &JobRunningError{old}
 	}
 	head.Declined, head.Inherited = old.Declined, nil
+	if old.StoresCancellations() {
+		head.Inherited, head.OwnRates = old.Inherited, old.OwnRates
+		return head, checkJobHead(head)
+	}
 	return head, nil
 }
 

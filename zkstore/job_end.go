@@ -23,7 +23,8 @@ type EndedJob struct {
 }
 
 // EndCancelledJob removes the throttles of a job that is being cancelled, and ends it. It takes no step back: only a controller can. The
-// last write checks the controller epoch, because a Baton that claims the role meanwhile may set throttles again.
+// last write checks the controller epoch, because a Baton that claims the role meanwhile may set throttles again. It also gives up the
+// stored cancellations of a job that has ended.
 func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob, _ error) {
 	for {
 		role, err := s.ReadRole(ctx)
@@ -31,15 +32,16 @@ func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob,
 			return out, err
 		}
 		j, n, err := s.readJob(ctx)
+		batonIsActive := role.Controller != nil && role.Controller.Baton != nil
 		switch {
 		case err != nil:
 			return out, err
 		case j == nil || j.ID != id || j.State != job.Cancelling && j.State != job.Ended:
 			return out, fmt.Errorf("%w: job %s is not being cancelled", ErrChanged, id)
-		case j.State == job.Ended:
+		case !j.NeedsController() || j.State == job.Ended && batonIsActive:
 			out.Head = j.Head
 			return out, nil
-		case role.Controller != nil && role.Controller.Baton != nil:
+		case batonIsActive:
 			return out, ErrBatonActive
 		}
 		removed, err := s.RemoveThrottles(ctx, j)
@@ -50,9 +52,13 @@ func (s *Session) EndCancelledJob(ctx context.Context, id string) (out EndedJob,
 		if err != nil {
 			return out, err
 		}
-		out.Head, out.Running = j.Head, p.Running
-		out.Head.State, out.Head.Leaving, out.Head.OwnRates, out.Head.OwnMoveRates = job.Ended, nil, nil, nil
-		out.Head.Result = &job.Result{Ended: s.conn.Now().UnixMilli(), Cancelled: true, Done: p.Done, Skipped: p.Skipped, HalfDone: half}
+		out.Head, out.Running = j.Head, len(j.Inherited.AllChanges())
+		h := &out.Head
+		if h.State != job.Ended {
+			out.Running = p.Running
+			h.Result = &job.Result{Ended: s.conn.Now().UnixMilli(), Cancelled: true, Done: p.Done, Skipped: p.Skipped, HalfDone: half}
+		}
+		h.State, h.TakeBack, h.Inherited, h.Leaving, h.OwnRates, h.OwnMoveRates = job.Ended, false, nil, nil, nil, nil
 		ops := []jute.MultiOp{s.opSet(pathJob, encodeJobHead(out.Head), n.Stat.Version)}
 		if role.EpochVersion >= 0 {
 			ops = append(ops, s.opCheck(pathControllerEpoch, role.EpochVersion))

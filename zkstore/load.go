@@ -81,12 +81,15 @@ func (st *Store) Load(ctx context.Context) (*planner.Claimed, error) {
 	if c.History, err = st.readBrokerHistory(ctx); err != nil {
 		return fail(err)
 	}
-	c.Alarms, st.alarms = st.alarms, nil
 	read, err := st.loadTopics(ctx)
 	if err != nil {
 		return fail(err)
 	}
 	c.Topics, c.States = read.Topics, read.States
+	if c.Registrations, err = st.renewRegistrations(ctx, c); err != nil {
+		return fail(err)
+	}
+	c.Alarms, st.alarms = st.alarms, nil
 	if c.PassedOver, err = st.loadLosses(ctx, c); err != nil {
 		return fail(err)
 	}

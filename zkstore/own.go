@@ -25,6 +25,7 @@ const (
 	pathBatonIDs     = "/baton/ids"
 	pathTakeover     = "/baton/takeover"
 	pathReturns      = "/baton/returns"
+	pathInterrupted  = "/baton/interrupted"
 	pathDrained      = "/baton/drained"
 	pathDemoted      = "/baton/demoted"
 	pathForgotten    = "/baton/forgotten"
@@ -38,6 +39,8 @@ const (
 	pathRequests     = "/baton/requests"
 	pathJob          = "/baton/job"
 	pathJobs         = "/baton/jobs"
+
+	pathRegistrations = "/baton/registrations"
 
 	// PathLosses has the losses of records that no operator has confirmed.
 	PathLosses = "/baton/losses"
@@ -78,6 +81,9 @@ var ownZnodes = []OwnZnode{
 	{Path: pathReturns, check: checkBy(decodeRecord[Returns]),
 		Content: "how often in a row Batons have taken the role back from a broker",
 		Effect:  "no Baton takes the role back from a broker by itself"},
+	{Path: pathInterrupted, check: checkBy(decodeRecord[Interruptions]),
+		Content: "the brokers that a Baton has fenced as controllers, without proof that they had resigned",
+		Effect:  "the plan of `handback` does not name these brokers"},
 	{Path: pathDrained, check: checkBy(decodeDrained),
 		Content: "the drained brokers",
 		Effect:  "`drain` and `undrain` fail, and no broker is drained after a failover"},
@@ -92,6 +98,9 @@ var ownZnodes = []OwnZnode{
 			"and which removed ones are not deleted yet",
 		Effect: "after a failure of all brokers, partitions may wait for brokers that have been offline for long; " +
 			"logs of removed replicas may stay"},
+	{Path: pathRegistrations, check: checkBy(decodeRegistrations),
+		Content: "the broker epochs that Baton knew when it decided the partition states",
+		Effect:  "a replica whose broker restarts in the moment before a failover may lead without a comparison of its log"},
 	{Path: pathRemoved, Directory: true, check: checkBy(decodeRemoved),
 		Content: "the last state of each topic whose znode was removed by hand",
 		Effect:  "the saved state of the removed topic is ignored after a failover"},

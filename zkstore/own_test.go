@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"baton/cluster"
 	"baton/jute"
 	"baton/planner"
 
@@ -66,11 +67,15 @@ var ownUses = map[string]ownUse{
 	pathReturns: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.PutReturns(t.Context(), Returns{Count: 1})}
 	}},
+	pathInterrupted: {"", func(t *testing.T, s *Session, st *Store) []error {
+		return []error{s.AddInterruption(t.Context(), cluster.Broker{ID: 1}, st.fence, nil), s.DropInterruption(t.Context(), 1)}
+	}},
 	pathDemoted: {"", saving(planner.SaveDemoted{Brokers: []planner.DemotedBroker{{ID: 4, Epoch: 1}}}, planner.SaveDemoted{})},
 	pathDrained: {"", saving(planner.SaveDrained{Brokers: []planner.DrainedBroker{{ID: 4, PerSecond: 1}}}, planner.SaveDrained{})},
 	pathForgotten: {"/3", saving(planner.SaveForgotten{ForgottenBroker: planner.ForgottenBroker{ID: 3}},
 		planner.SaveForgotten{ForgottenBroker: planner.ForgottenBroker{ID: 3, Returned: true}})},
-	pathBrokers: {"", saving(planner.SaveBrokerHistory{})},
+	pathBrokers:       {"", saving(planner.SaveBrokerHistory{})},
+	pathRegistrations: {"", saving(planner.SaveRegistrations{})},
 	pathRemoved: {"/orders", saving(planner.SaveRemovedTopic{RemovedTopic: planner.RemovedTopic{Name: "orders", SupersededBy: freshTopicID()}},
 		planner.SaveRemovedTopic{RemovedTopic: planner.RemovedTopic{Name: "orders"}})},
 	PathLosses: {"", func(t *testing.T, s *Session, _ *Store) []error {

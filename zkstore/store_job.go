@@ -31,7 +31,7 @@ func (st *Store) hasOpenJob(ctx context.Context, topics []planner.TopicRead) (bo
 			if errors.Is(err, ErrInvalid) {
 				return false, nil
 			}
-			return h != nil && h.State != job.Ended, err
+			return h != nil && h.NeedsController(), err
 		}
 	}
 	return false, nil

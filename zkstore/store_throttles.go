@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 
-	"baton/internal/model/job"
 	"baton/planner"
 	"baton/zkstore/internal/client"
 )
@@ -29,7 +28,7 @@ func (t *throttleReads) add(entity string) {
 // followThrottles begins or ends with a new head of the job. The planner learns that before it gets the head.
 func (r *runner) followThrottles(head znode, inherits bool) {
 	h, err := decodeOwnZnode(pathJob, head, decodeJobHead)
-	if open := h != nil && h.State != job.Ended; err == nil && open != r.throttles.followed {
+	if open := h != nil && h.NeedsController(); err == nil && open != r.throttles.followed {
 		r.throttles = throttleReads{followed: open, unlisted: open, inherits: inherits, queued: map[string]bool{}}
 		r.sink(planner.ThrottlesRead{Reset: true, More: open})
 		r.sink(planner.NotificationsCounted{Count: len(r.st.delivered.changes)})

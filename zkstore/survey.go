@@ -4,28 +4,61 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
+	"baton/cluster"
 	"baton/epoch"
+	"baton/partition"
+	"baton/planner"
 )
 
 // Survey reads what a claim would load, without a claim, and returns an error if the cluster could not be led. It uses the standby
 // cache if there is one.
 func (s *Session) Survey(ctx context.Context) error {
+	_, err := s.SurveyOutage(ctx)
+	return err
+}
+
+// SurveyOutage is Survey, and also reports whether all in-sync replicas of a partition with several replicas have failed.
+func (s *Session) SurveyOutage(ctx context.Context) (bool, error) {
 	st := s.unclaimed()
-	if _, _, err := st.readBrokers(ctx); err != nil {
-		return fmt.Errorf("%s cannot be read: %w", pathBrokerIDs, err)
+	brokers, _, err := st.readBrokers(ctx)
+	if err != nil {
+		return false, fmt.Errorf("%s cannot be read: %w", pathBrokerIDs, err)
 	}
-	if _, err := st.readWork(ctx); err != nil {
-		return fmt.Errorf("%s cannot be read: %w", pathDeleteTopics, err)
+	work, err := st.readWork(ctx)
+	if err != nil {
+		return false, fmt.Errorf("%s cannot be read: %w", pathDeleteTopics, err)
 	}
 	read, err := s.readAllTopics(ctx, nil, math.MaxInt64) // the cache, however far it is behind
 	if err != nil {
-		return fmt.Errorf("%s cannot be read: %w", pathTopics, err)
+		return false, fmt.Errorf("%s cannot be read: %w", pathTopics, err)
 	}
 	for _, r := range read.States {
 		if e := r.State.ControllerEpoch; e > epoch.MaxController {
-			return fmt.Errorf("%s has controller epoch %d, which is too close to the largest value (%d) to claim above it", statePath(r.ID), e, math.MaxInt32)
+			return false, fmt.Errorf("%s has controller epoch %d, which is too close to the largest value (%d) to claim above it",
+				statePath(r.ID), e, math.MaxInt32)
 		}
 	}
-	return nil
+	return hasOutage(brokers.Brokers, read, work.Deleting), nil
+}
+
+// hasOutage looks for a partition of which no in-sync replica has been registered since its state was written.
+func hasOutage(brokers []cluster.Broker, read planner.TopicsChanged, deleting []string) bool {
+	since := map[int32]int64{}
+	for _, b := range brokers {
+		since[b.ID] = int64(b.Epoch)
+	}
+	failed := map[partition.ID]bool{}
+	for _, r := range read.States {
+		stayed := func(id int32) bool { return since[id] != 0 && since[id] < r.Zxid }
+		if r.Exists && r.Bad == "" && !slices.ContainsFunc(r.State.ISR, stayed) {
+			failed[r.ID] = true
+		}
+	}
+	return slices.ContainsFunc(read.Topics, func(t planner.TopicRead) bool {
+		return slices.ContainsFunc(t.Partitions, func(p planner.PartitionRead) bool {
+			return len(p.Assignment.Replicas) > 1 && failed[partition.ID{Topic: t.Name, Number: p.Number}]
+		}) && !slices.Contains(deleting, t.Name)
+	})
 }

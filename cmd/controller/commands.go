@@ -133,10 +133,10 @@ func (a *app) handbackCommand() *cobra.Command {
 		plan: func(st admin.Status, _ []string) (string, error) {
 			const hold = "\n      /baton/hold is set: no Baton claims the controller role until `controller takeover`."
 			if st.Holder != nil && st.Holder.Kind == admin.HolderBroker {
-				return fmt.Sprintf("Plan: %s stays the active controller.", activeController(st)) + hold, nil
+				return fmt.Sprintf("Plan: %s stays the active controller.", activeController(st)) + hold + interrupted(st), nil
 			}
 			return fmt.Sprintf("Plan: a broker becomes the active controller. Active controller now: %s.", activeController(st)) + hold + unfinished(st) +
-				drainedAtHandback(st) + forgottenAtHandback(st) + jobAtHandback(st), nil
+				drainedAtHandback(st) + forgottenAtHandback(st) + jobAtHandback(st) + interrupted(st), nil
 		},
 		do: func(ctx context.Context, cl *admin.Client, req admin.Request) (outcome, error) {
 			h, err := cl.Handback(ctx, req, a.progress)
@@ -144,6 +144,18 @@ func (a *app) handbackCommand() *cobra.Command {
 			return outcome{Done: fmt.Sprintf("Broker %d is the active controller with controller epoch %d, after %v.", h.Broker, h.Epoch, took), Detail: &h}, err
 		},
 	})
+}
+
+// interrupted names the brokers whose own controllers may be broken.
+func interrupted(st admin.Status) (text string) {
+	for _, id := range st.Interrupted {
+		text += fmt.Sprintf("\n      Baton has fenced broker %d while it may have been working as controller. Restart broker %[1]d first.", id)
+	}
+	if text == "" {
+		return ""
+	}
+	return text + "\n      Until its restart, such a broker can fail as controller (KAFKA-12315): its log says \"batch is not empty\",\n" +
+		"      restarted brokers do not get in sync, and topic deletions do not end."
 }
 
 // unfinished lists the partitions that Baton is still recovering. Kafka's own controller does not wait for their offline replicas, so it can lose

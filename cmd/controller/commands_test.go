@@ -119,6 +119,13 @@ func TestHandbackNamesUnfinishedPartitions(t *testing.T) {
 	command(t, nil, "handback", "--socket", serve(t, n)).want(t, 3, "orders-0, orders-3", "controller explain orders-0", "7 partitions wait for offline replicas")
 }
 
+func TestHandbackNamesInterruptedControllers(t *testing.T) {
+	t.Parallel()
+	n := &fakeNode{st: sample()}
+	n.st.Interrupted = []int32{3}
+	command(t, nil, "handback", "--socket", serve(t, n)).want(t, 3, "Restart broker 3 first", "KAFKA-12315", "batch is not empty")
+}
+
 func TestHandbackNamesReplicasWithGaps(t *testing.T) {
 	t.Parallel()
 	n := &fakeNode{st: sample()}

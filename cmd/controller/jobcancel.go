@@ -38,6 +38,7 @@ func (a *app) jobCancelCommand() *cobra.Command {
 		Long: "Finished steps stay; `controller job undo` proposes the way back. A running step ends with what it has: an unfinished\n" +
 			"copy is deleted, and a complete one stays if its broker answers. The command shows what remains of each partition,\n" +
 			"and returns when the next job can start, or with exit code 4 after --timeout. It waits for no offline broker.\n" +
+			"No in-sync replica leaves a partition that needs it. Without a leader, the cancellation is stored until one returns.\n" +
 			"Brokers that the job empties, or has emptied, get new partitions again.\n" +
 			"If no Baton is running, the command uses the ZooKeeper of --config. Without an active Baton, it only removes the\n" +
 			"throttles and ends the job, and Kafka's controller finishes the running steps at full speed.\n" +
@@ -99,6 +100,7 @@ func (a *app) cancelAndWait(ctx context.Context, id string, planned []remains) e
 // confirmCancel shows the plan of `job cancel`, unless that changes nothing.
 func (a *app) confirmCancel(h job.Head, batonLeads bool, planned []remains) error {
 	switch {
+	case h.StoresCancellations() && !batonLeads:
 	case h.State == job.Ended && len(h.Leaving) == 0:
 		return nil
 	case h.State == job.Ended:
@@ -205,7 +207,7 @@ func (a *app) cancelInZooKeeper(ctx context.Context) error {
 func (a *app) endJob(ctx context.Context, w jobCanceller, id string) (admin.JobChanged, error) {
 	by := job.Change{Who: a.who(), Why: a.flags.reason, Since: time.Now().UnixMilli()}
 	h, err := w.ChangeJob(ctx, func(h *job.Head) error { return admin.CancelJob.Apply(h, admin.JobChange{ID: id}, by) })
-	if err != nil || h.State == job.Ended {
+	if err != nil || !h.NeedsController() {
 		return admin.JobChanged{Job: h, Done: admin.JobHasEnded}, err
 	}
 	ended, err := w.EndCancelledJob(ctx, id)

@@ -37,8 +37,8 @@ func plannedRemains(d *snapshot.Document) (all []remains) {
 		s, replicas := job.Step{Before: p.Step.Before, After: p.Step.After}, p.Replicas
 		if p.Step.Runs() {
 			running := s.Rest(&partition.Assignment{Replicas: p.Replicas, Adding: p.Adding, Removing: p.Removing})
-			if end := s.EndOf(running, d.ConditionOf(t, p)); end != nil {
-				replicas = end
+			if end := s.Ending(running, p.Replicas, d.ConditionOf(t, p)); end != nil {
+				replicas = end.Replicas
 			}
 		}
 		r := remains{Topic: t.Name, Partition: p.Number, had: p.Replicas, factor: max(len(s.Before), len(s.After))}
@@ -66,9 +66,11 @@ func (r remains) with(replicas isr.Set, d *snapshot.Document, t *snapshot.Topic,
 	r.Dropped = r.had.Filter(func(b int32) bool { return !replicas.Has(b) })
 	switch {
 	case c.Leader == isr.NoLeader:
-		r.Note = "no leader, so partial copies stay"
+		r.Note = "no leader; the step is taken back when one returns"
 	case len(r.InSync) < min(c.MinISR, len(replicas)):
 		r.Note = "rejects writes with acks=all"
+	case len(replicas) > r.factor && p.Reassigning():
+		r.Note = "an old replica stays until the others are in sync, or repaired"
 	case len(replicas) > r.factor:
 		r.Note = fmt.Sprintf("more than %s; see `controller replication-factor`", phrase.Many(r.factor, "replica"))
 	}

@@ -33,7 +33,11 @@ func jobTable(w io.Writer, r jobReport, bar bool) {
 		})
 		copiesTable(w, r.Copies)
 	}
-	reassignmentsTable(w, r.Reassignments)
+	owners := "other tools"
+	if p := r.Progress; p != nil && (p.Inherited != nil || p.Replaces != "" || p.Result != nil && p.Result.Cancelled) {
+		owners += ", or left by a job"
+	}
+	reassignmentsTable(w, owners, r.Reassignments)
 }
 
 func jobFacts(line func(...any), p *job.Progress, bar bool) {
@@ -121,11 +125,11 @@ func copiesTable(w io.Writer, copies []job.Copy) {
 	andMore(w, len(copies)-listedCopies, "-o json lists them")
 }
 
-func reassignmentsTable(w io.Writer, all []snapshot.Reassignment) {
+func reassignmentsTable(w io.Writer, owners string, all []snapshot.Reassignment) {
 	if len(all) == 0 {
 		return
 	}
-	_, _ = fmt.Fprintln(w, "\nReassignments of other tools:")
+	_, _ = fmt.Fprintln(w, "\nReassignments of "+owners+":")
 	columns(w, func(line func(...any)) {
 		line("TOPIC", "PARTITIONS", "PROGRESS")
 		for _, r := range all[:min(len(all), listedCopies)] {

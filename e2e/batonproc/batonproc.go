@@ -265,12 +265,23 @@ func (b *Baton) WaitReady(ctx context.Context) error {
 	})
 }
 
-// WaitActive waits until /controller names this Baton.
+// WaitActive waits until /controller names this Baton, and its predecessor is fenced.
 func (b *Baton) WaitActive(ctx context.Context) error {
 	ctx, cancel := b.whileRunning(ctx)
 	defer cancel()
 	_, err := b.o.Cluster.WaitController(ctx, func(id int) bool { return id == b.o.ID })
-	return b.explain(err)
+	if err != nil {
+		return b.explain(err)
+	}
+	c := b.o.Cluster
+	return b.explain(kafka.Eventually(ctx, b.name()+" to raise the controller epoch", func(context.Context) (bool, error) {
+		_, claim, err := c.Conn.Get(c.Chroot() + "/controller")
+		if err != nil {
+			return false, err
+		}
+		_, raised, err := c.Conn.Get(c.Chroot() + "/controller_epoch")
+		return err == nil && raised.Mzxid >= claim.Czxid, err
+	}))
 }
 
 // WaitStandby waits until this Baton is a member and not the controller.

@@ -43,7 +43,8 @@ func (h *History) CheckEpochs() error {
 // for brokers below inter-broker protocol 2.7-IV2, a leader may change the ISR of what it leads, and nothing else.
 func (h *History) CheckWriters(leadersToo bool) error {
 	var errs []error
-	var holder int64
+	var holder, owner, replaced int64 // the sessions that may write, that owns /controller, and that has lost it last
+	var replacedAt, raisedAt int64
 	epoch := -1
 	brokers := map[string]int64{} // the sessions that registered them last
 	before := map[TopicPartition]StateChange{}
@@ -52,11 +53,14 @@ func (h *History) CheckWriters(leadersToo bool) error {
 		case isBroker && c.Op == Create:
 			brokers[id] = c.Session
 		case c.Path == "/controller" && c.Op == Delete:
-			holder = 0
+			replaced, replacedAt, holder, owner = holder, c.Zxid, 0, 0
 		case c.Path == "/controller":
-			holder = c.Session
+			if holder, owner = c.Session, c.Session; c.Zxid == replacedAt && c.Zxid != raisedAt {
+				holder = replaced // it finishes its work until the epoch is raised, and its successor may not write yet
+			}
 		case c.Path == "/controller_epoch":
 			epoch, _ = strconv.Atoi(string(c.Data))
+			holder, raisedAt = owner, c.Zxid
 		}
 		p, ok := statePath(c.Path)
 		if !ok || c.Op == Delete {

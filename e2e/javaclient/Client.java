@@ -39,6 +39,8 @@ import org.apache.kafka.common.utils.Utils;
  * arguments. An answer begins with ok, or with FAIL, the exception's class and its message.
  */
 public final class Client {
+    private static Churn churn;
+
     private Client() {}
 
     public static void main(String[] args) throws Exception {
@@ -49,8 +51,17 @@ public final class Client {
         try {
             String bootstrap = words[1];
             String[] rest = Arrays.copyOfRange(words, 2, words.length);
-            if (words[0].equals("transactions")) {
-                return "ok " + Transactions.run(bootstrap, rest[0], rest[1], rest[2]);
+            switch (words[0]) {
+                case "transactions":
+                    return "ok " + Transactions.run(bootstrap, rest[0], rest[1], rest[2]);
+                case "startChurn":
+                    churn = new Churn(bootstrap, rest[0]);
+                    return "ok";
+                case "churned":
+                    return "ok " + churn.progress();
+                case "stopChurn":
+                    return "ok " + churn.stop();
+                default:
             }
             try (Admin admin = Admin.create(config(bootstrap, Map.of("default.api.timeout.ms", "20000", "request.timeout.ms", "10000")))) {
                 return "ok " + ask(admin, words[0], rest);

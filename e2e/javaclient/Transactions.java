@@ -74,7 +74,7 @@ final class Transactions {
         c.commitSync();
     }
 
-    private static KafkaProducer<String, String> producer(String bootstrap, String transaction) throws IOException {
+    static KafkaProducer<String, String> producer(String bootstrap, String transaction) throws IOException {
         Map<String, Object> config = Client.config(bootstrap, Map.of("linger.ms", "0"));
         if (transaction != null) {
             config.put("transactional.id", transaction);
@@ -82,7 +82,7 @@ final class Transactions {
         return new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
     }
 
-    private static KafkaConsumer<String, String> consumer(String bootstrap, String group) throws IOException {
+    static KafkaConsumer<String, String> consumer(String bootstrap, String group) throws IOException {
         return new KafkaConsumer<>(Client.config(bootstrap, Map.of("group.id", group,
             "auto.offset.reset", "earliest", "enable.auto.commit", "false", "isolation.level", "read_committed",
             // A topic that a subscription has to wait for is looked for again soon.

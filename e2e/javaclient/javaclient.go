@@ -18,6 +18,9 @@ var clientSource []byte
 //go:embed Transactions.java
 var transactionsSource []byte
 
+//go:embed Churn.java
+var churnSource []byte
+
 // Client is a running JVM; every question makes a Java client of its own.
 type Client struct{ *javaprog.Program }
 
@@ -25,7 +28,7 @@ type Client struct{ *javaprog.Program }
 func New(t testing.TB) *Client {
 	t.Helper()
 	return &Client{javaprog.Start(t, cmp.Or(os.Getenv("BATON_JAVA_CLIENT"), kafka.DefaultVersion), "Client", map[string][]byte{
-		"Client.java": clientSource, "Transactions.java": transactionsSource,
+		"Client.java": clientSource, "Transactions.java": transactionsSource, "Churn.java": churnSource,
 	})}
 }
 

@@ -200,6 +200,22 @@ func (b *Broker) BindAddr(listener ...string) string {
 // Proxy is the proxy before a listener, nil if none was asked for.
 func (b *Broker) Proxy(listener ...string) *TCPProxy { return b.endpoint(listener).proxy }
 
+// RestartBehindProxy restarts the broker with a new proxy before one of its listeners.
+func (b *Broker) RestartBehindProxy(ctx context.Context, env Env, listener string) (err error) {
+	i := slices.IndexFunc(b.listeners, func(e endpoint) bool { return e.name == listener })
+	if i < 0 {
+		return fmt.Errorf("no listener %q to put a proxy before", listener)
+	}
+	if b.listeners[i].proxy, err = NewTCPProxy(env, b.BindAddr(listener)); err != nil {
+		return err
+	}
+	b.cluster.Reach(env, listener, b.Addr(listener))
+	if err := b.cluster.brokerProperties(b).write(b.properties); err != nil {
+		return err
+	}
+	return b.Restart(ctx)
+}
+
 // ZooKeeperProxy is the one between the broker and ZooKeeper, nil if there is none.
 func (b *Broker) ZooKeeperProxy() *TCPProxy { return b.zooKeeper }
 

@@ -21,6 +21,7 @@ type TCPProxy struct {
 	mu      sync.Mutex
 	gate    chan struct{} // closed while frames may pass
 	refuse  bool
+	delay   func() time.Duration // see DelayController
 	conns   map[*proxyConn]bool
 	armed   []*Held // not yet caught
 	holds   []*Held // every one there has been
@@ -204,7 +205,7 @@ func (c *proxyConn) requests() {
 			c.clientGone()
 			return
 		}
-		c.p.note(frame)
+		time.Sleep(c.p.note(frame))
 		if h := c.p.catch(frame); h != nil {
 			if !h.hold(frame) {
 				c.close()

@@ -19,13 +19,25 @@ func (p *TCPProxy) ControlFrames() []ControlFrame {
 	return slices.Clone(p.seen)
 }
 
-func (p *TCPProxy) note(frame []byte) {
+// DelayController makes each request of a controller wait for the time that delay returns, as on an overloaded broker. nil ends that.
+func (p *TCPProxy) DelayController(delay func() time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.delay = delay
+}
+
+// note records a request of a controller, and returns how long it has to wait.
+func (p *TCPProxy) note(frame []byte) time.Duration {
 	id, epoch, ok := ControllerOf(frame[4:])
 	if p.idAt != 8 || !ok {
-		return
+		return 0
 	}
 	key, _ := frameHead(frame[4:])
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.seen = append(p.seen, ControlFrame{time.Now(), key, id, epoch})
+	if p.delay == nil {
+		return 0
+	}
+	return p.delay()
 }

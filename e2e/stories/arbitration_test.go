@@ -49,8 +49,7 @@ func (s *story) twoActive() {
 	second := s.baton(batonproc.Options{ID: secondID, Mode: batonproc.Active})
 	s.must(first.WaitReady(s.ctx))
 	s.must(second.WaitReady(s.ctx))
-	_, err := s.cluster.WaitController(s.ctx, func(id int) bool { return id >= batonproc.FirstID })
-	s.must(err)
+	s.activeOf([]*batonproc.Baton{first, second})
 	before := s.tenure()
 	for end := time.Now().Add(kafka.Sized(20*time.Second, time.Minute)); time.Now().Before(end); {
 		s.more(20)

@@ -30,7 +30,15 @@ func (s *scan) isAbout(outlook autorepair.Outlook, o origin) bool {
 	if outlook.OfDisk() {
 		return o.kind == logDirectory && o.broker == outlook.Broker
 	}
-	return o.kind == brokerForgotten && o.broker == outlook.Broker || o.kind == brokersOffline && slices.Contains(s.down, outlook.Broker)
+	switch o.kind {
+	case brokersOffline:
+		return slices.Contains(s.down, outlook.Broker)
+	case catchingUp:
+		return s.f.Cluster.Broker(outlook.Broker) != nil
+	case brokerForgotten, brokerStalled, brokerSilent, loginRefused, replicaStuck:
+		return o.broker == outlook.Broker
+	}
+	return false
 }
 
 // announceRelief is announceRepair for a cause about nearly full disks.

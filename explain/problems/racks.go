@@ -17,11 +17,11 @@ func HasCrowded(d *snapshot.Document, healthy Healthy) bool {
 	return n+healthy.Crowded > 0
 }
 
-// unevenRacks returns the cause for partitions that the failure of a rack would harm more than it has to. It waits for the repair of
-// offline brokers, because `balance` does, and it ends when `balance` has nothing to offer.
+// unevenRacks returns the cause for partitions that the failure of a rack would harm more than it has to. It ends when `balance` has
+// nothing to offer.
 func (f *Facts) unevenRacks() []Cause {
 	d := f.Cluster
-	if d == nil || f.Control != nil && f.Control.NoSession != "" || f.hasReplicasOnDownBroker() {
+	if d == nil || f.Control != nil && f.Control.NoSession != "" || f.hasUnusableBroker() {
 		return nil
 	}
 	n, examples := balance.CrowdedIn(d, maxExamples)
@@ -55,11 +55,8 @@ func (f *Facts) unevenRacks() []Cause {
 	return []Cause{c}
 }
 
-func (f *Facts) hasReplicasOnDownBroker() bool {
-	for t, p := range f.Cluster.AllPartitions() {
-		if !t.Deleting && slices.ContainsFunc(p.Replicas, func(id int32) bool { return !f.Cluster.BrokerState(id).May(brokerstate.Work) }) {
-			return true
-		}
-	}
-	return false
+// hasUnusableBroker reports whether a broker is registered, and does not work. `balance` makes no proposal then.
+func (f *Facts) hasUnusableBroker() bool {
+	return len(f.Cluster.Unreadable) > 0 ||
+		slices.ContainsFunc(f.Cluster.Brokers, func(b snapshot.Broker) bool { return !b.State().May(brokerstate.Work) })
 }

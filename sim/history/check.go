@@ -13,7 +13,8 @@ import (
 
 // These rules must always hold:
 //
-//  1. The controller epoch increases by one with each claim, in the transaction that creates /controller.
+//  1. The controller epoch increases by one with each claim, in the transaction that creates /controller. Only a Baton that replaces a
+//     broker may raise it later, while it has /controller.
 //  2. A state is written only by the session that claimed last, while it has /controller, with the epoch of that claim, except after
 //     LeadersWriteISR.
 //  3. The leader is in the ISR. The ISR has no duplicates, and only assigned replicas and members from before the assignment changed.
@@ -39,7 +40,9 @@ func (h *History) checkRole(x *zkserver.Txn, before Role) {
 	if now.Epoch < before.Epoch {
 		h.violate(x, "the controller epoch decreased from %d to %d", before.Epoch, now.Epoch)
 	}
-	if now.Session != 0 && now.Session != before.Session {
+	awaitsBroker := now.Baton && !before.Baton && before.Session != 0 && now.Version == before.Version
+	fencesBroker := before.Baton && before.Claimer != before.Session && x.Session == before.Session && now.Version != before.Version
+	if now.Session != 0 && now.Session != before.Session && !awaitsBroker || fencesBroker {
 		if now.Epoch != before.Epoch+1 {
 			h.violate(x, "%d claimed with epoch %d after %d", now.Holder, now.Epoch, before.Epoch)
 		}

@@ -172,7 +172,7 @@ func (h *History) Apply(x *zkserver.Txn) {
 	if h.role.Holder != before.Holder || h.role.Epoch != before.Epoch {
 		if h.role.Holder == NoLeader {
 			events = append(events, Event{Kind: Released, Broker: before.Holder, Epoch: before.Epoch})
-		} else {
+		} else if !h.role.Baton || h.role.Epoch != before.Epoch { // otherwise the Baton waits for a broker to resign
 			events = append(events, Event{Kind: Claimed, Broker: h.role.Holder, Epoch: h.role.Epoch})
 		}
 	}

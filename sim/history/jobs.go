@@ -18,10 +18,11 @@ import (
 //
 //  1. The head of a job is written after all its steps, and an ended job stays so. A job that replaces one before its end names all
 //     reassignments that are running. It may end these as the replaced job would have.
-//  2. A job never leaves fewer in-sync replicas than it could have kept (package jobrules). It changes no partition without a step, also
+//  2. A job removes no in-sync replica that its partition needs (package jobrules). It changes no partition without a step, also
 //     none of a topic that was created again. Only another tool may do more (OtherToolReassigns).
 //  3. A step starts only while the job is running, and not again when it is done.
-//  4. When the job ends under a Baton, only steps of offline partitions still run, and none starts later.
+//  4. When the job ends under a Baton, a copy still runs only if its cancellation is stored, and none starts later. The next job inherits
+//     these.
 
 // Job is the job in ZooKeeper.
 type Job struct {
@@ -39,7 +40,7 @@ type Job struct {
 
 	// Failures are those for which automatic repair has started the job.
 	Failures []json.RawMessage `json:"automaticFor"`
-	// Inherited is set if it has replaced a job that had not ended.
+	// Inherited is set if it has replaced a job that had not ended, or if cancellations are stored.
 	Inherited *struct{ Changes []JobStep }
 
 	running time.Time // when the state was last running; zero while it is
@@ -48,6 +49,11 @@ type Job struct {
 
 // Ended reports whether the job has ended.
 func (j *Job) Ended() bool { return j.State == "ended" }
+
+// inherits reports whether the head names a running change of a partition.
+func (j *Job) inherits(id partition.ID) bool {
+	return j.Inherited != nil && slices.ContainsFunc(j.Inherited.Changes, func(c JobStep) bool { return c.ID() == id })
+}
 
 // JobStep is the reassignment of one partition.
 type JobStep struct {
@@ -185,10 +191,10 @@ func (h *History) jobHead(x *zkserver.Txn, c *zkserver.Change) {
 	case was == nil:
 	case was.ID != j.ID && !was.Ended() && j.Inherited == nil:
 		h.violate(x, "job %s has replaced job %s, which was %s", j.ID, was.ID, was.State)
-	case was.ID != j.ID && !was.Ended():
+	case was.ID != j.ID && (!was.Ended() || was.Inherited != nil):
 		h.inherit(x, j)
 	case was.ID != j.ID:
-		clear(h.jobs.inherited) // what a cancellation has left alone belongs to no job
+		clear(h.jobs.inherited) // what a cancellation without a Baton has left belongs to no job
 	case was.ID == j.ID && was.Ended() && !j.Ended():
 		h.violate(x, "job %s is %s after its end", j.ID, j.State)
 	case j.State != "running" && was.State == "running":
@@ -196,7 +202,7 @@ func (h *History) jobHead(x *zkserver.Txn, c *zkserver.Change) {
 	case j.State != "running":
 		j.running = was.running
 	}
-	if h.jobs.job = j; j.Ended() && (was == nil || !was.Ended()) {
+	if h.jobs.job = j; j.Ended() && (was == nil || !was.Ended() || was.Inherited != nil && j.Inherited == nil) {
 		h.checkJobEnd(x)
 	}
 }
@@ -208,11 +214,9 @@ func (h *History) inherit(x *zkserver.Txn, next *Job) {
 		if s == nil || !h.operations.reassignments[id].runs() || h.jobs.foreign[id] {
 			continue
 		}
-		inherits := slices.ContainsFunc(next.Inherited.Changes, func(c JobStep) bool { return c.ID() == id })
-		if !inherits && h.jobs.job.State == "cancelling" && h.cancellationLeaves(id) {
-			continue
-		}
-		if h.jobs.inherited[id] = s; !inherits {
+		if next.inherits(id) {
+			h.jobs.inherited[id] = s
+		} else if h.operations.reassignments[id].copies() {
 			h.violate(x, "job %s has replaced job %s without its reassignment of %v", next.ID, h.jobs.job.ID, id)
 		}
 	}
@@ -231,19 +235,20 @@ func (h *History) checkJobEnd(x *zkserver.Txn) {
 	underBroker := h.role.Holder != NoLeader && !h.role.Baton
 	for _, id := range h.jobPartitions() {
 		_, deleted := h.operations.markers[id.Topic]
-		if cmp.Or(h.jobs.inherited[id], h.stepOf(id)) != nil && h.operations.reassignments[id].runs() && !deleted &&
+		if cmp.Or(h.jobs.inherited[id], h.stepOf(id)) != nil && h.operations.reassignments[id].copies() && !deleted &&
 			!exemption.EndedWithoutBaton.If(underBroker) &&
-			!exemption.OtherToolReassigns.If(h.jobs.foreign[id]) &&
-			!h.cancellationLeaves(id) {
+			!exemption.OtherToolReassigns.If(h.jobs.foreign[id]) && !h.jobs.job.inherits(id) {
 			h.violate(x, "the job has ended while its step of %v runs", id)
 		}
 	}
-	if left := h.jobThrottles(); len(left) > 0 {
+	if left := h.needlessThrottles(); len(left) > 0 {
 		h.violate(x, "the job has ended, and left these throttles: %v", left)
 	}
 }
 
 func (m reassignment) runs() bool { return len(m.adding)+len(m.removing) > 0 }
+
+func (m reassignment) copies() bool { return len(m.adding) > 0 }
 
 // stepOf returns the job's step for a partition of the topic that exists now, nil if there is none.
 func (h *History) stepOf(id partition.ID) *JobStep {
@@ -257,15 +262,10 @@ func (h *History) stepOf(id partition.ID) *JobStep {
 	return nil
 }
 
-// cancellationLeaves reports whether a cancellation may leave a reassignment alone, because no leader could answer Baton.
-func (h *History) cancellationLeaves(id partition.ID) bool {
-	leader := h.states[id].Leader
-	silent := leader == NoLeader || !h.couldAnswer(leader)
-	return exemption.OfflineStepStays.If(silent || h.jobs.offlineAt[id].After(h.jobs.job.running))
-}
-
 // WasOffline reports whether a partition has had no leader at some time, and has got one again. With a Record, a leader that could
 // not answer when the replicas changed counts as none.
+//
+// Deprecated: No rule of jobs depends on that.
 func (h *History) WasOffline(id partition.ID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -275,7 +275,7 @@ func (h *History) WasOffline(id partition.ID) bool {
 // checkJobAssignment checks a partition after a write of its topic's znode. was and moved are its assignment before.
 func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int32, moved reassignment) {
 	now, m, j := h.replicas[id], h.operations.reassignments[id], h.jobs.job
-	if was == nil || slices.Equal(was, now) && slices.Equal(m.removing, moved.removing) && m.runs() == moved.runs() {
+	if was == nil || slices.Equal(was, now) && slices.Equal(m.removing, moved.removing) && slices.Equal(m.adding, moved.adding) {
 		return
 	}
 	if h.Record != nil && !h.couldAnswer(h.states[id].Leader) {
@@ -298,7 +298,7 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 		if s == nil || !h.fitsRecentState(id, c) {
 			s = old
 		}
-		if !m.runs() {
+		if !m.copies() {
 			delete(h.jobs.inherited, id)
 		}
 	}
@@ -308,24 +308,20 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 		}
 	}
 	completes := moved.runs() && !m.runs() && slices.Equal(target, c.From.Target())
-	// A reassignment that a cancellation has left alone ends like any other: with all replicas, if its target lacks the oldest records.
-	if j != nil && (s == nil || j.Ended()) && moved.runs() && !m.runs() && slices.Equal(now, was) && !completes &&
-		exemption.OfflineStepStays.If(!h.jobs.offlineAt[id].IsZero()) {
-		completes, h.jobs.targets[id] = true, append(h.jobs.targets[id], now)
-	}
+	starts := !moved.runs() || !moved.copies() && m.copies()
 	switch {
 	case j == nil, completes && (s == nil || j.Ended()), exemption.OtherToolReassigns.If(h.jobs.foreign[id]):
-	case s == nil || j.Ended() && !moved.runs():
+	case s == nil || j.Ended() && starts:
 		h.violate(x, "%v: the replicas have changed from %v to %v, and no job that runs has a step for it", id, was, now)
 	case !h.fitsRecentState(id, c):
 		h.violate(x, "%v%s: %v", id, who, c.Check(ruleState(h.states[id])))
-	case !moved.runs() && (!c.Covers(was) || slices.Equal(was, s.After)):
+	case starts && (!c.Covers(c.From.Target()) || slices.Equal(was, s.After)):
 		h.violate(x, "%v: the job has changed the replicas %v, which are not those before its step, %v", id, was, s.Before)
-	case !moved.runs():
+	case starts:
 		if !j.running.IsZero() && time.Since(j.running) > decisionAge {
 			h.violate(x, "%v: a step has started while the job is %s", id, j.State)
 		}
-		h.checkThrottledStart(x, s, m.adding)
+		h.checkThrottledStart(x, s, without(m.adding, was))
 	case completes:
 		h.checkUnthrottledEnd(x, s, moved.adding)
 	}

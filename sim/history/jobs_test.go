@@ -115,7 +115,7 @@ func TestRulesOfJobs(t *testing.T) {
 				s.isr("3,2")
 				time.Sleep(decisionAge)
 				s.assign(jute.OpSetData, "1,2", "", "")
-			}, "could keep 2"},
+			}, "only 1 of 2 stay"},
 		"a step that ends with what it has": {func(s *jobStory) {
 			s.copied()
 			s.isr("1,3")

@@ -32,6 +32,7 @@ type operations struct {
 type deletion struct {
 	epoch   int32           // controller epoch
 	brokers map[int32]int64 // brokers that the controller could reach, with their broker epochs
+	stored  map[int32]bool  // brokers that a Baton had to store the deletion for, if they have missed it
 }
 
 // replicaOf is a replica of a partition.
@@ -134,13 +135,17 @@ func (h *History) assign(x *zkserver.Txn, c *zkserver.Change, topic string, remo
 
 // deletePartitions records the deletion of a topic's partitions.
 func (h *History) deletePartitions(topic string) {
-	d := deletion{h.role.Epoch, map[int32]int64{}}
+	d := deletion{h.role.Epoch, map[int32]int64{}, map[int32]bool{}}
 	for id, b := range h.brokers {
+		d.stored[id] = h.role.Baton
 		if !h.isCutOff(id) {
 			d.brokers[id] = b.Epoch
 		}
 	}
-	for id := range h.replicas {
+	for id, replicas := range h.replicas {
+		for _, b := range replicas {
+			d.stored[b] = h.role.Baton
+		}
 		if id.Topic == topic {
 			h.operations.deletions[id] = d
 		}
@@ -222,12 +227,12 @@ func (h *History) MayHaveOlderLog(id partition.ID, broker int32) bool {
 
 // MayHaveMetadata reports whether a broker may still have metadata of a deleted partition. This is allowed if the broker was offline or
 // unreachable at the deletion, or has registered again since, and the controller has changed since. Kafka's own controller never sends a
-// broker the deletions that it has missed.
+// broker the deletions that it has missed. A Baton stores them for the brokers that are registered or have replicas.
 func (h *History) MayHaveMetadata(id partition.ID, broker int32) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	d, ok := h.operations.deletions[id]
-	return ok && d.epoch < h.role.Epoch && (d.brokers[broker] == 0 || d.brokers[broker] != h.brokers[broker].Epoch)
+	return ok && !d.stored[broker] && d.epoch < h.role.Epoch && (d.brokers[broker] == 0 || d.brokers[broker] != h.brokers[broker].Epoch)
 }
 
 // Topic returns the czxid of a topic, 0 if it does not exist.

@@ -121,7 +121,7 @@ func (h *History) configChange(x *zkserver.Txn, c *zkserver.Change, removed bool
 // mayThrottle reports whether a setting is a throttle of a new replica of the job.
 func (h *History) mayThrottle(s setting, text string) bool {
 	j := h.jobs.job
-	if j == nil || j.Ended() || j.KeepThrottles {
+	if j == nil {
 		return false
 	}
 	var rate int64
@@ -130,7 +130,11 @@ func (h *History) mayThrottle(s setting, text string) bool {
 	if j.Inherited != nil {
 		inherited = j.Inherited.Changes
 	}
-	return slices.ContainsFunc(slices.Concat(j.Steps, inherited), func(step JobStep) bool {
+	steps := inherited
+	if !j.Ended() && !j.KeepThrottles {
+		steps = slices.Concat(j.Steps, inherited)
+	}
+	return slices.ContainsFunc(steps, func(step JobStep) bool {
 		if step.Move != nil {
 			return s == setting{rateOf(step.Move.Broker).entity, moveRateKey, ""} && 0 < rate && rate <= j.fastest
 		}
@@ -187,12 +191,14 @@ func (h *History) checkUnthrottledEnd(x *zkserver.Txn, step *JobStep, receivers 
 func (h *History) JobThrottles() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.jobThrottles()
+	return h.throttlesWithout(func(setting, string) bool { return false })
 }
 
-func (h *History) jobThrottles() (out []string) {
+func (h *History) needlessThrottles() []string { return h.throttlesWithout(h.mayThrottle) }
+
+func (h *History) throttlesWithout(needed func(setting, string) bool) (out []string) {
 	for s, v := range h.jobs.throttles.values {
-		if v.byBaton {
+		if v.byBaton && !needed(s, v.text) {
 			out = append(out, s.String())
 		}
 	}

@@ -22,6 +22,8 @@
 //	shutdown           SIGTERM
 //	crash-in-creation  the same as crash, when broker 1 has created a quarter of the logs of a large topic
 //	floor              see below; once in a round
+//	slow-crash         the same as crash, while a proxy delays each request of the controller to broker 2 by 0.5 to 2.5 s (-delay)
+//	slow-shutdown      the same as shutdown, with these delays; both have their rounds after all others
 //
 // # The floor
 //

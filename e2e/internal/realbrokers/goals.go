@@ -39,7 +39,7 @@ func goalsOf(r *results, column string) (all []verdict) {
 		}
 	}
 	events := []string{crash, returnAfterCrash, returnAfterShutdown, rebalance, autoRebalance, shutdown, creation, crashInCreation}
-	for _, scenario := range events {
+	for _, scenario := range append(events, slowScenarios...) {
 		for _, figure := range []string{longestWait(true), medianWait(true), longestWait(false), medianWait(false)} {
 			compare(fmt.Sprintf("%s, %s: within or below Kafka's spread", scenario, figure),
 				r.get(scenario, figure, column), r.get(scenario, figure, kafkaColumn), series.most)

@@ -29,9 +29,15 @@ const (
 	shutdown        = "shutdown"
 	crashInCreation = "crash-in-creation"
 	floor           = "floor"
+	slowCrash       = "slow-crash"
+	slowShutdown    = "slow-shutdown"
 )
 
-var allScenarios = []string{autoRebalance, calm, creation, crash, brokerReturn, rebalance, shutdown, crashInCreation, floor}
+var (
+	usualScenarios = []string{autoRebalance, calm, creation, crash, brokerReturn, rebalance, shutdown, crashInCreation, floor}
+	slowScenarios  = []string{slowCrash, slowShutdown}
+	allScenarios   = slices.Concat(usualScenarios, slowScenarios)
+)
 
 // Names of columns. A Baton of -against has the path of its binary.
 const (
@@ -44,7 +50,7 @@ type options struct {
 	replicas, created, rounds int
 	scenarios, controllers    []string
 	sets                      map[string]string
-	interval, session         time.Duration
+	interval, session, delay  time.Duration
 	verbose, keep             bool
 	json                      string
 }
@@ -79,6 +85,7 @@ func parse(args []string, usage io.Writer) (options, error) {
 	})
 	f.DurationVar(&o.interval, "interval", 500*time.Millisecond, "time between two writes to a busy partition")
 	f.DurationVar(&o.session, "session", 18*time.Second, "the brokers' ZooKeeper session time-out, under all controllers")
+	f.DurationVar(&o.delay, "delay", 2500*time.Millisecond, "the longest delay of a request to the slow broker; the shortest is a fifth")
 	f.BoolVar(&o.verbose, "v", false, "print the controller's requests and the long waits of each scenario")
 	f.BoolVar(&o.keep, "keep", false, "keep the logs in e2e/logs")
 	f.StringVar(&o.json, "json", "", "also write all figures to this `file`")
@@ -95,8 +102,8 @@ func parse(args []string, usage io.Writer) (options, error) {
 	if o.created == 0 {
 		o.created = o.replicas / 4
 	}
-	if o.replicas < 6 || o.created < 1 || o.rounds < 1 || o.interval <= 0 || o.session < time.Second {
-		return o, errors.New("want at least 6 replicas, 1 new partition, 1 round, a positive interval and a session of 1s")
+	if o.replicas < 6 || o.created < 1 || o.rounds < 1 || o.interval <= 0 || o.delay <= 0 || o.session < time.Second {
+		return o, errors.New("want at least 6 replicas, 1 new partition, 1 round, a positive interval and delay, and a session of 1s")
 	}
 	return o, errors.Join(errScenarios, errControllers)
 }
@@ -163,23 +170,37 @@ func measure(ctx context.Context, env kafka.Env, o options) (*results, error) {
 	if err != nil {
 		return r, err
 	}
-	for round := 1; round <= o.rounds; round++ {
+	for round := 1; round <= o.rounds && slices.ContainsFunc(usualScenarios, o.wants); round++ {
 		if o.wants(floor) {
 			if err := s.measureFloor(ctx); err != nil {
 				return r, fmt.Errorf("round %d, floor: %w", round, err)
 			}
 		}
-		// The order alternates, so that no controller always has the older cluster.
-		order := slices.Clone(o.controllers)
-		if round%2 == 0 {
-			slices.Reverse(order)
-		}
-		for _, column := range order {
-			env.Logf("round %d of %d: %s", round, o.rounds, column)
-			if err := s.playTurn(ctx, column); err != nil {
-				return r, fmt.Errorf("round %d, %s: %w", round, column, err)
-			}
+		if err := s.playRound(round, func(column string) error { return s.playTurn(ctx, column) }); err != nil {
+			return r, err
 		}
 	}
-	return r, nil
+	if !slices.ContainsFunc(slowScenarios, o.wants) {
+		return r, nil
+	}
+	err = s.addProxy(ctx)
+	for round := 1; round <= o.rounds && err == nil; round++ {
+		err = s.playRound(round, func(column string) error { return s.playSlowTurn(ctx, column, round) })
+	}
+	return r, err
+}
+
+// playRound gives each controller a turn. The order alternates, so that no controller always has the older cluster.
+func (s *site) playRound(round int, turn func(column string) error) error {
+	order := slices.Clone(s.controllers)
+	if round%2 == 0 {
+		slices.Reverse(order)
+	}
+	for _, column := range order {
+		s.env.Logf("round %d of %d: %s", round, s.rounds, column)
+		if err := turn(column); err != nil {
+			return fmt.Errorf("round %d, %s: %w", round, column, err)
+		}
+	}
+	return nil
 }

@@ -22,11 +22,7 @@ const (
 
 // playTurn plays the scenarios under one controller. In this order, most of them leave the cluster as the next one needs it.
 func (s *site) playTurn(ctx context.Context, column string) error {
-	steps := []struct {
-		name   string
-		wanted bool
-		play   func(context.Context) error
-	}{
+	return playSteps(ctx, []step{
 		{"change of the controller", true, func(ctx context.Context) error { return s.beginTurn(ctx, column) }},
 		{calm, s.wants(calm), s.playCalm},
 		{creation, s.wants(creation), s.playCreation},
@@ -41,7 +37,16 @@ func (s *site) playTurn(ctx context.Context, column string) error {
 		}},
 		{rebalance, s.wants(rebalance) && !s.wants(crash), s.playRebalance},
 		{crashInCreation, s.wants(crashInCreation), s.playCrashInCreation},
-	}
+	})
+}
+
+type step struct {
+	name   string
+	wanted bool
+	play   func(context.Context) error
+}
+
+func playSteps(ctx context.Context, steps []step) error {
 	for _, step := range steps {
 		if !step.wanted {
 			continue
@@ -227,14 +232,19 @@ func (s *site) playShutdown(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.Broker(victim).Terminate(ctx); err != nil {
-		return err
-	}
-	t.reached(processEnded)
-	if err := s.stopVictim(ctx); err != nil {
+	if err := t.shutDown(ctx); err != nil {
 		return err
 	}
 	return t.end(ctx, nil)
+}
+
+// shutDown ends the victim with a controlled shutdown.
+func (t *trial) shutDown(ctx context.Context) error {
+	if err := t.Broker(victim).Terminate(ctx); err != nil {
+		return err
+	}
+	t.reached(processEnded)
+	return t.stopVictim(ctx)
 }
 
 func (s *site) playReturn(ctx context.Context, scenario string) error {

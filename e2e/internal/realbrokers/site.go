@@ -31,10 +31,11 @@ type site struct {
 	all, busy []partition
 	results   *results
 
-	column  string           // of the current controller
-	baton   *batonproc.Baton // nil under Kafka's controller
-	standby *batonproc.Baton // the second witness of a crash, without which a reset connection proves nothing
-	serial  int              // of the last large topic
+	column   string           // of the current controller
+	baton    *batonproc.Baton // nil under Kafka's controller
+	standby  *batonproc.Baton // the second witness of a crash, without which a reset connection proves nothing
+	heldBack time.Duration    // how long the proxy may now keep a request, of which no log shows anything
+	serial   int              // of the last large topic
 }
 
 func startSite(ctx context.Context, env kafka.Env, o options, r *results) (*site, error) {
@@ -273,7 +274,7 @@ func (s *site) waitMetadata(ctx context.Context, what string, holds func(state) 
 // waitQuiet waits until no broker handles a LeaderAndIsr request, and none has logged anything for longer than a fetcher backs off.
 func (s *site) waitQuiet(ctx context.Context) error {
 	const quiet = 1200 * time.Millisecond
-	for last := time.Now(); time.Since(last) < quiet; {
+	for last := time.Now(); time.Since(last) < quiet+s.heldBack; {
 		if !sleep(ctx, 100*time.Millisecond) {
 			return fmt.Errorf("waiting for the brokers to become idle: %w", ctx.Err())
 		}

@@ -24,7 +24,7 @@ func TestEveryScenarioIsMeasured(t *testing.T) {
 	t.Log(r.markdown())
 	leadersMove := map[string]bool{
 		autoRebalance: true, calm: false, creation: false, crash: true, returnAfterCrash: false, rebalance: true, shutdown: true,
-		returnAfterShutdown: false, crashInCreation: true,
+		returnAfterShutdown: false, crashInCreation: true, slowCrash: true, slowShutdown: true,
 	}
 	for _, column := range o.controllers {
 		for scenario, moves := range leadersMove {
@@ -34,7 +34,7 @@ func TestEveryScenarioIsMeasured(t *testing.T) {
 			}
 		}
 	}
-	if want := 5*4 + 3*2 + 7; len(r.Goals) != want { // scenarios in which leaders move, the others, and the goals with a limit of their own
+	if want := 7*4 + 3*2 + 7; len(r.Goals) != want { // scenarios in which leaders move, the others, and the goals with a limit of their own
 		t.Errorf("%d verdicts, want %d", len(r.Goals), want)
 	}
 }

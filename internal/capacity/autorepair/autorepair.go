@@ -1,7 +1,8 @@
 // Package autorepair decides when `baton repair --yes` runs without a command. There is one rule: when a lost replica or a full disk is
 // due, and no advancing step covers it, the proposal of `repair` replaces the job, unless it would only repeat what that job is trying.
 //
-// This file says what is due, covered.go what the open job covers, proposal.go what replaces it, and memory.go what it avoids.
+// lost.go and hung.go say which replicas are lost, and this file what is due. covered.go says what the open job covers, proposal.go what
+// replaces it, rate.go how fast that copies, and memory.go what it avoids.
 //
 // The package does no I/O and reads no clock: the time is that of the snapshot. Package node/internal/repair acts on its decisions.
 package autorepair
@@ -29,6 +30,7 @@ func Pause(delay time.Duration) time.Duration { return min(delay, time.Minute) }
 type Settings struct {
 	Delay        time.Duration
 	FullDisks    bool
+	MaxRate      int64 // bytes a second for each receiver; 0: the default rate of a job
 	LoadInterval time.Duration
 }
 
@@ -38,16 +40,21 @@ const secondMeasurement = 30 * time.Second
 // Outlook says what automatic repair does about a failure.
 type Outlook struct {
 	job.Failure
-	Since    time.Time // its first replica has been offline at least since then, or its disk full
+	Since    time.Time // its first replica has been lost at least since then, or its disk full
 	Begins   time.Time
 	Replaces string // the name of the open job
 	Running  bool
 	WhyNot   string // the rest of a sentence after "because"; empty if it begins or runs
+	TooBusy  string // a sentence about the partitions that are left out for their traffic
 }
 
 func (o Outlook) String() string { return o.about(o.Failure.String()) }
 
 func (o Outlook) about(failures string) string {
+	return strings.TrimSpace(o.whenItBegins(failures) + " " + o.TooBusy)
+}
+
+func (o Outlook) whenItBegins(failures string) string {
 	switch {
 	case o.WhyNot != "":
 		return fmt.Sprintf("Automatic repair will not begin for %s, because %s.", failures, o.WhyNot)
@@ -95,7 +102,8 @@ type replica struct {
 type Watch struct {
 	// Connected is when the ZooKeeper session began. Before that, a broker may have returned unnoticed.
 	Connected time.Time
-	since     map[replica]time.Time
+	absences  map[location]*absence
+	since     map[replica]time.Time        // when the delay began, for the replicas that are lost now
 	fullSince map[balance.DiskID]time.Time // the first of the measurements that have all found a disk nearly full
 	memory
 }
@@ -108,25 +116,32 @@ type Decision struct {
 
 	Settings
 	*Watch
-	doc   *snapshot.Document
-	stuck map[int32]bool // the receivers that have held up a step for too long
+	doc     *snapshot.Document
+	failing []int32        // the registered brokers that keep crashing or hang
+	stuck   map[int32]bool // the receivers that have held up a step for too long
 }
 
 // Decide needs at least the unhealthy partitions of a snapshot.
 func (w *Watch) Decide(d *snapshot.Document, s Settings) *Decision {
-	c := &Decision{Over: endedFailures(d), Settings: s, Watch: w, doc: d}
-	first := w.findLost(d)
+	first := w.findLost(d, s.Delay)
+	c := &Decision{Over: w.endedFailures(d), Settings: s, Watch: w, doc: w.withLostOffline(d)}
+	for _, b := range d.Brokers {
+		if _, fails := first[job.Failure{Broker: b.ID}]; fails {
+			c.failing = append(c.failing, b.ID)
+		}
+	}
 	maps.Copy(first, w.findFull(d, s))
 	w.noteReceivers(d, s.Delay)
 	c.findStuck()
-	open := c.uncovered()
+	open, tooBusy := c.uncovered(), c.describeTooBusy()
 	for _, f := range slices.SortedFunc(maps.Keys(first), compareFailures) {
 		wait, calm := s.Delay, s.Delay
 		if f.Full {
 			wait, calm = min(s.LoadInterval, secondMeasurement), 0
 		}
-		earliest, obstacle := earliestStart(d, calm, Pause(s.Delay))
+		earliest, obstacle := c.earliestStart(calm)
 		o := Outlook{Failure: f, Since: first[f], Begins: later(first[f].Add(wait), earliest), WhyNot: cmp.Or(whyLeftOut(d, f), obstacle)}
+		o.TooBusy = tooBusy[f]
 		isDue, isOpen := open[f]
 		if f.Full { // only a proposal has all steps that may cover it
 			isDue, isOpen = !o.Begins.After(d.Taken), true
@@ -179,47 +194,13 @@ func fullDiskOf(b *snapshot.Broker) job.Failure {
 	return job.Failure{Broker: b.ID, Epoch: b.Epoch, Full: true}
 }
 
-// findLost notes since when each lost replica is offline, and returns the earliest of these times for each failure. Brokers do not say when
-// a log directory has failed, so its replicas count from the first snapshot that shows them.
-func (w *Watch) findLost(d *snapshot.Document) map[job.Failure]time.Time {
-	offline := map[int32]time.Time{}
-	for _, a := range d.Away {
-		offline[a.ID] = later(cmp.Or(a.Since, d.Controller.Since), w.Connected)
-	}
-	since, first := map[replica]time.Time{}, map[job.Failure]time.Time{}
-	for t, p := range d.AllPartitions() {
-		for _, id := range p.Offline {
-			at, isOffline := offline[id]
-			if t.Marked || t.Deleting || !isOffline && !slices.Contains(p.FailedDirs, id) {
-				continue
-			}
-			r := replicaOf(d, id, t.Name, p.Number)
-			if !isOffline {
-				at = cmp.Or(w.since[r], d.Taken)
-			}
-			if since[r] = at; first[r.Failure].IsZero() || at.Before(first[r.Failure]) {
-				first[r.Failure] = at
-			}
-		}
-	}
-	w.since = since
-	return first
-}
-
-func replicaOf(d *snapshot.Document, broker int32, topic string, number int32) replica {
-	r := replica{job.Failure{Broker: broker}, partition.ID{Topic: topic, Number: number}}
-	if b := d.Broker(broker); b != nil {
-		r.Epoch = b.Epoch
-	}
-	return r
-}
-
 // earliestStart returns when the cluster as a whole allows a repair, or why it does not. Two thirds of the brokers have to be online for
 // the time calm. Otherwise the last brokers to start after a long outage would be replaced.
-func earliestStart(d *snapshot.Document, calm, pause time.Duration) (at time.Time, obstacle string) {
+func (c *Decision) earliestStart(calm time.Duration) (at time.Time, obstacle string) {
+	d, pause := c.doc, Pause(c.Delay)
 	var registered []time.Time
 	for i := range d.Brokers {
-		if b := &d.Brokers[i]; b.State().May(brokerstate.Work) {
+		if b := &d.Brokers[i]; b.State().May(brokerstate.Work) && !slices.Contains(c.failing, b.ID) {
 			registered = append(registered, cmp.Or(b.Since, d.Taken))
 		}
 	}
@@ -228,6 +209,8 @@ func earliestStart(d *snapshot.Document, calm, pause time.Duration) (at time.Tim
 	switch {
 	case d.Doubt != "" || d.Unread != "" || d.Torn:
 		return at, "Baton's view of the cluster may be outdated"
+	case len(registered) < needed && len(c.failing) > 0:
+		return at, "more than a third of the brokers are offline, keep crashing or hang"
 	case len(registered) < needed:
 		return at, "more than a third of the brokers are offline"
 	}
@@ -258,29 +241,19 @@ func whyLeftOut(d *snapshot.Document, f job.Failure) string {
 	return ""
 }
 
-// endedFailures returns the declined failures that are over. A new controller does not know at once which directories have failed, so only
-// the ISRs prove that one works again.
-func endedFailures(d *snapshot.Document) []job.Failure {
+// endedFailures returns the declined failures that are over. A new controller does not know at once which replicas are lost, so only
+// those that are in sync or catch up prove that.
+func (w *Watch) endedFailures(d *snapshot.Document) []job.Failure {
 	if d.Job == nil || d.Torn {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(d.Job.Declined), func(f job.Failure) bool {
-		if b := d.Broker(f.Broker); f.Full {
+		b := d.Broker(f.Broker)
+		if f.Full {
 			return b == nil || len(b.LogDirs) == 0 || len(balance.NearlyFullDisks(b)) > 0
 		}
-		return (f.OfDisk() || d.Broker(f.Broker) == nil) && anyPartition(d, func(p *snapshot.Partition) bool {
-			return slices.Contains(p.Replicas, f.Broker) && (!slices.Contains(p.ISR, f.Broker) || slices.Contains(p.Offline, f.Broker))
-		})
+		return hasJustStarted(d, b) || w.mayBeLost(f.Broker)
 	})
-}
-
-func anyPartition(d *snapshot.Document, is func(*snapshot.Partition) bool) bool {
-	for _, p := range d.AllPartitions() {
-		if is(p) {
-			return true
-		}
-	}
-	return false
 }
 
 func later(a, b time.Time) time.Time {

@@ -43,7 +43,7 @@ func isHalted(j *job.Progress) bool {
 // mayGoOn reports whether the job as a whole lets the open step of a partition go on.
 func (c *Decision) mayGoOn(t *snapshot.Topic, p *snapshot.Partition) bool {
 	j := c.doc.OpenJob()
-	if j == nil || j.State != job.Running || !p.Step.Open() {
+	if j == nil || j.State != job.Running || !p.Step.Open() || c.outrunsJob(p) {
 		return false
 	}
 	return !isHalted(j) || (&job.Step{Before: p.Step.Before, After: p.Step.After}).Repairs(c.doc.ConditionOf(t, p))
@@ -62,7 +62,7 @@ func (c *Decision) uncovered() map[job.Failure]bool {
 	open := map[job.Failure]bool{}
 	for t, p := range c.doc.AllPartitions() {
 		for _, id := range p.Offline {
-			r := replicaOf(c.doc, id, t.Name, p.Number)
+			r := replicaOf(c.doc, id, t.Name, p)
 			if _, lost := c.since[r]; lost && !c.covers(t, p, id) {
 				open[r.Failure] = open[r.Failure] || c.hasWaited(r, p)
 			}

@@ -63,9 +63,10 @@ func (m *memory) noteReceivers(d *snapshot.Document, delay time.Duration) {
 	}
 }
 
-func (m *memory) isDoubted(broker int32) (seconds int64, is bool) {
-	x, is := m.doubts[broker]
-	return x.seconds, is
+// isDoubted also doubts a broker that has just started. One that keeps crashing has the most room once its replicas are replaced.
+func (c *Decision) isDoubted(broker int32) (seconds int64, is bool) {
+	x, is := c.doubts[broker]
+	return x.seconds, is || hasJustStarted(c.doc, c.doc.Broker(broker))
 }
 
 // noteReliefs notes where the last job puts the replicas of full disks. j may be nil.

@@ -41,15 +41,16 @@ func (c *Decision) NeedsSteps() bool {
 
 // isDue reports whether a lost replica has to be replaced now.
 func (c *Decision) isDue(broker int32, topic string, p *snapshot.Partition) bool {
-	r := replicaOf(c.doc, broker, topic, p.Number)
+	r := replicaOf(c.doc, broker, topic, p)
 	return r.In(c.Due) && c.hasWaited(r, p)
 }
 
 // isWanted is isDue, or reports that the running job is replacing the lost replica. The next one must not do less.
 func (c *Decision) isWanted(broker int32, topic string, p *snapshot.Partition) bool {
 	j := c.doc.OpenJob()
+	_, lost := c.since[replicaOf(c.doc, broker, topic, p)]
 	return c.isDue(broker, topic, p) && !lacksRack(c.doc, broker) ||
-		j != nil && j.State == job.Running && p.Step.Removes(broker) && slices.Contains(p.Offline, broker)
+		j != nil && j.State == job.Running && p.Step.Removes(broker) && lost
 }
 
 // isDiskDue reports whether two measurements have found a disk nearly full, and nothing forbids its relief.
@@ -69,7 +70,7 @@ func (c *Decision) Propose(steps []job.StepStatus) (plan *balance.Plan, whyNot m
 	o := c.options()
 	if foretells {
 		o.Due = func(broker int32, topic string, number int32) bool {
-			return replicaOf(d, broker, topic, number).In(failures)
+			return replicaOf(d, broker, topic, d.Topic(topic).Partition(number)).In(failures)
 		}
 	}
 	p, err := c.propose(o)
@@ -93,6 +94,7 @@ func (c *Decision) Propose(steps []job.StepStatus) (plan *balance.Plan, whyNot m
 	if len(gains) == 0 {
 		return nil, whyNot
 	}
+	o.Rate = c.rateFor(p.Steps)
 	plan = c.withApprovedSteps(p.Plan(d, o, "repair"))
 	// An operator who has slept through two repairs still has to learn of the job that the first one has replaced.
 	if j := d.Job; j != nil && j.Automatic() && j.Result != nil && d.Taken.Sub(time.UnixMilli(j.Result.Ended)) < day {
@@ -129,15 +131,13 @@ func (c *Decision) withApprovedSteps(plan balance.Plan) *balance.Plan {
 }
 
 func (c *Decision) options() balance.Options {
-	o := balance.Options{Repair: true, Doubted: c.isDoubted, Due: func(broker int32, topic string, number int32) bool {
+	o := balance.Options{Repair: true, Doubted: c.isDoubted, Failing: c.failing, Due: func(broker int32, topic string, number int32) bool {
 		return c.isWanted(broker, topic, c.doc.Topic(topic).Partition(number))
 	}}
 	if c.NeedsSteps() {
 		o.DueDisk, o.Settled = c.isDiskDue, c.isSettled
 	}
-	if j := c.doc.OpenJob(); j != nil && j.State == job.Running && (j.IsRepair() || len(j.Repairs) > 0 && j.Rate > balance.DefaultRate) {
-		o.Rate = j.Rate // an operator has chosen it for lost replicas
-	}
+	_, o.Rate = c.rates()
 	return o
 }
 
@@ -169,9 +169,10 @@ func givers(before, after []int32, move *job.DiskMove) []int32 {
 // failuresOf returns the failures that a step of a proposal repairs.
 func (c *Decision) failuresOf(s *balance.Step) (out []job.Failure) {
 	for _, id := range givers(s.Before, s.After, s.Move) {
-		r := replicaOf(c.doc, id, s.Topic, s.Partition)
-		_, lost := c.since[r]
-		r.Full = !lost
+		r := replicaOf(c.doc, id, s.Topic, c.doc.Topic(s.Topic).Partition(s.Partition))
+		if _, lost := c.since[r]; !lost && c.doc.Broker(id) != nil {
+			r.Failure = fullDiskOf(c.doc.Broker(id))
+		}
 		out = append(out, r.Failure)
 	}
 	return out
@@ -246,10 +247,17 @@ func (c *Decision) addReasons(h *job.Head) {
 			continue
 		}
 		reason := fmt.Sprintf("%v has been offline since %s, longer than repair.auto.delay.ms", o.Failure, moment(o.Since))
+		if !o.OfDisk() && slices.Contains(c.failing, o.Broker) {
+			o.Registration = c.doc.Broker(o.Broker).Epoch
+		}
+		if away := c.doc.OfflineBroker(o.Broker); o.Registration != 0 || away != nil && away.Since.After(o.Since) {
+			reason = fmt.Sprintf("%v has not stayed in sync since %s, longer than repair.auto.delay.ms", o.Failure, moment(o.Since))
+		}
 		if o.Full {
 			reason = fmt.Sprintf("a disk of broker %d has been at least %d %% full since %s", o.Broker, disk.NearlyFull, moment(o.Since))
 		}
 		h.Failures, reasons = append(h.Failures, o.Failure), append(reasons, reason)
 	}
+	h.Offline = slices.Compact(slices.Sorted(slices.Values(slices.Concat(h.Offline, c.failing)))) // the job must not wait for them
 	h.Who, h.Why = Who, phrase.Some(reasons, maxNamed, len(reasons))
 }

@@ -41,6 +41,8 @@ type Options struct {
 	Settled func(broker int32, dir string, id partition.ID) bool
 	// Doubted, if it is set, names further last choices for a repair, and says for how many seconds each has held up a step.
 	Doubted func(broker int32) (seconds int64, is bool)
+	// Failing are registered brokers that keep crashing or hang. They get nothing, and a repair replaces their offline replicas.
+	Failing []int32
 
 	Topics        []string // only these topics change; nil: all. A * stands for any text.
 	ExcludeTopics []string // these topics do not change

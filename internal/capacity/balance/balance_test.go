@@ -121,7 +121,7 @@ func TestRefusals(t *testing.T) {
 		{want: "4 is offline", options: to4,
 			change: func(d *snapshot.Document) { d.Brokers, d.Away = d.Brokers[:3], []snapshot.Away{{ID: 4}} }},
 		{want: "no broker can receive", change: func(d *snapshot.Document) { d.Drained = ids{1, 2, 3, 4} }},
-		{want: "`controller empty-broker 1`", change: func(d *snapshot.Document) { d.Brokers = d.Brokers[1:] },
+		{want: "or has stopped", change: func(d *snapshot.Document) { d.Brokers[0].Leaving = true },
 			accept: func(o *Options) { o.Empty = ids{1} }},
 		{want: "use --rate 32MB/s", options: empty3, change: func(d *snapshot.Document) { first(d).BytesIn = 16 * mb },
 			accept: func(o *Options) { o.Rate = 32 * mb }},

@@ -32,7 +32,9 @@ func (m *model) addCluster() error {
 	m.given = m.doc
 	if j := m.doc.OpenJob(); j != nil && (m.options.Preview || m.options.repairs()) {
 		m.cancels = j
-		m.doc, deleted = afterCancel(m.doc)
+	}
+	if m.cancels != nil || m.doc.OpenJob() == nil {
+		m.doc, deleted = existing(m.doc, m.options.Empty)
 	}
 	m.addBrokers()
 	m.release(deleted)
@@ -64,7 +66,7 @@ func (m *model) addBrokers() {
 	}
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
-	for _, p := range m.doc.AllPartitions() {
+	for _, p := range m.given.AllPartitions() {
 		for _, id := range p.Replicas {
 			if i, found := slices.BinarySearch(ids, id); !found {
 				ids = slices.Insert(ids, i, id)
@@ -83,6 +85,9 @@ func (m *model) addBrokers() {
 		_, b.excluded = image.MayReceive(id, cluster.Proposed)
 		if o.evensOut() {
 			b.excluded = cmp.Or(b.excluded, b.info.State().WhyNot(brokerstate.Lead))
+		}
+		if slices.Contains(o.Failing, id) {
+			b.excluded = cmp.Or(b.excluded, "does not stay in sync")
 		}
 		// Automatic repair has no operator who could name the broker, so that is only its last choice.
 		named := o.reviews || o.Due != nil || slices.Contains(o.To, id) || slices.Contains(o.Brokers, id)

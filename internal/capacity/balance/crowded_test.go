@@ -1,7 +1,6 @@
 package balance
 
 import (
-	"strings"
 	"testing"
 
 	"baton/internal/base/units"
@@ -22,14 +21,12 @@ func TestCrowdedAgreesWithTheProposal(t *testing.T) {
 }
 
 func TestBalanceAdvisesNoCommandThatIsRefused(t *testing.T) {
-	for want, replicas := range map[string][]int32{"add a broker": {1, 2, 3}, "empty-broker 3": {1, 3}} {
+	for want, replicas := range map[string][]int32{"add a broker": {1, 2, 3}, "not return, run `controller repair`": {1, 3}} {
 		c := balancetest.WithRacks(units.TB, "", "", "")
 		c.Add("t", units.GB, 0, replicas)
 		d := c.Snapshot()
 		p := &d.Topics[0].Partitions[0]
 		d.Brokers, p.ISR, p.Offline = d.Brokers[:2], replicas[:len(replicas)-1], []int32{3}
-		if _, err := Propose(d, Options{}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v: got %v, want %q", replicas, err, want)
-		}
+		wantText(t, propose(t, d, Options{}), want)
 	}
 }

@@ -130,7 +130,7 @@ func notPortable(t *testing.T, name string, source any) (found []string) {
 				found = append(found, s.Sel.Name+"(), which returns a floating-point number")
 			}
 		case *ast.MapType:
-			if name != "cancelled.go" { // it has the snapshot's throttles, whose order it ignores
+			if name != "existing.go" { // it has the snapshot's throttles, whose order it ignores
 				found = append(found, "a map")
 			}
 		case *ast.GoStmt:

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"baton/internal/base/phrase"
+	"baton/internal/base/units"
 	"baton/internal/model/job"
+	"baton/isr"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -66,7 +68,10 @@ func (m *model) whyPartitionStays(p *part) reason {
 	case m.options.Repair && !m.options.KeepThrottles && 2*p.peakIn() > m.options.Rate:
 		return busy
 	case m.options.reviews:
-	case len(c.InSync) < len(p.before) || len(m.silent) > 0:
+	case m.options.evensOut() && len(c.Offline) > 0: // its step could not end
+		p.awaited = c.Offline[0]
+		return lagging
+	case !isr.Set(p.info.Replicas).SubsetOf(c.InSync) || len(m.silent) > 0:
 		return cmp.Or(m.whyStepWaits(p, m.outline(p)), m.whyNoCopy(p, c))
 	default:
 		return m.whyNoCopy(p, c)
@@ -168,8 +173,8 @@ func (m *model) skipped(p *part) Skipped {
 			s.Remedy = "This command covers it without --topics."
 		}
 	case busy:
-		s.Why, s.rateInMB = "its traffic is more than half of the rate", p.leastRateInMB()
-		s.Remedy = fmt.Sprintf("Use --rate %dMB/s or more.", s.rateInMB)
+		s.Why, s.rateInMB = "its traffic is more than half of the rate", AdvisedRate(p.info)/units.MB
+		s.Remedy = fmt.Sprintf("Use --rate %dMB/s or more.", p.leastRateInMB())
 	case writeStop:
 		s.Why, s.Remedy = m.whyWritesStop(p)
 	case beingDeleted:
@@ -186,7 +191,9 @@ func (m *model) skipped(p *part) Skipped {
 		s.Why, s.Remedy = "the topic has remote storage", "`controller reassign` moves such partitions."
 	case reassigning:
 		s.Why, s.Remedy = awaitsOfflineReplica, "End it with `kafka-reassign-partitions --cancel`."+again
-		if canEnd(m.doc, p.topic.Topic, p.info) {
+		if job.KeepsSpares(assignmentOf(p.info), m.conditionOf(p).InSync) {
+			s.Why, s.Remedy = "the old replica stays until the others are in sync", "`controller repair` replaces those that are lost."+again
+		} else if canEnd(m.doc, p.topic.Topic, p.info) {
 			s.Why, s.Remedy = "another tool is reassigning it", "Wait until `controller job` shows no reassignment."+again
 		}
 	case changesDir:
@@ -255,7 +262,7 @@ func (m *model) lostReplica(p *part, id int32) (why, remedy string) {
 // leftOutNotes names the partitions that `balance` cannot change or that stay on a full disk for the sake of their writes, those whose
 // steps stop their writes, and those that keep an offline replica after their step.
 func (m *model) leftOutNotes() []string {
-	var staying, stopping, degraded []Skipped
+	var staying, stopping, degraded, waiting []Skipped
 	for i := range m.parts {
 		switch p := &m.parts[i]; {
 		case p.stays > notSelected && m.options.evensOut(), p.stays == writeStop && m.onFullDisk(p):
@@ -267,12 +274,17 @@ func (m *model) leftOutNotes() []string {
 			if kept := m.conditionOf(p).Offline.Filter(func(id int32) bool { return on(p.now, m.broker(id).index) >= 0 }); len(kept) > 0 {
 				why, remedy := m.lostReplica(p, kept[0])
 				degraded = append(degraded, Skipped{Topic: p.topic.Name, Partition: p.info.Number, Why: why, Remedy: remedy})
+				if slices.ContainsFunc(p.before, func(r replica) bool { return r.inSync && on(p.now, r.broker) < 0 }) {
+					waiting = append(waiting, Skipped{Topic: p.topic.Name, Partition: p.info.Number, Why: why,
+						Remedy: "The job waits until that replica is back, or `controller repair` replaces it."})
+				}
 			}
 		}
 	}
 	return slices.Concat(DescribeSkipped(staying, "%s will not change, because %s."),
 		DescribeSkipped(stopping, "%s will reject writes until the new replicas are in sync, because %s."),
-		DescribeSkipped(degraded, "%s will keep an offline replica, because %s."))
+		DescribeSkipped(degraded, "%s will keep an offline replica, because %s."),
+		DescribeSkipped(waiting, "%s will keep the old replica after the copy, because %s."))
 }
 
 // DescribeSkipped returns a line for each of the first reasons, with its remedy. format gets the names of the partitions, and the reason.

@@ -51,7 +51,7 @@ func TestBalanceBesideAFailedDisk(t *testing.T) {
 	}
 	p := propose(t, d, Options{})
 	wantSameJob(t, "balance", d, Options{}, p)
-	wantText(t, p, "will keep an offline replica, because a log directory of broker 3 has failed. Repair it and restart the broker, or run "+
+	wantText(t, p, "will not change, because a log directory of broker 3 has failed. Repair it and restart the broker, or run "+
 		"`controller repair`.")
 	if repair := propose(t, d, Options{Repair: true}); p.Copies == 0 || repair.Copies != 6 {
 		t.Errorf("balance has %d copies, and the advised command %d", p.Copies, repair.Copies)

@@ -12,8 +12,8 @@ import (
 type model struct {
 	doc     *snapshot.Document
 	options *Options
-	cancels *job.Progress      // the open job that doc shows as cancelled, or nil
-	given   *snapshot.Document // doc before that cancellation
+	cancels *job.Progress      // the open job that doc leaves out, or nil
+	given   *snapshot.Document // doc with that job, and with the spares
 
 	brokers   []broker  // sorted by id
 	members   []*broker // the brokers that share the load
@@ -96,6 +96,7 @@ type replica struct {
 	broker int32 // the index in model.brokers
 	disk   int16
 	copied bool // it does not exist yet
+	spare  bool // it counts as copied, but its broker has the log already
 	inSync bool // it is in the ISR, or will be after its copy
 }
 
@@ -120,7 +121,15 @@ func (p *part) copies() (n int) {
 }
 
 // bytes returns what the partition's step copies.
-func (p *part) bytes() int64 { return int64(p.copies()) * p.size }
+func (p *part) bytes() int64 { return int64(p.copies()-p.spares()) * p.size }
+
+// spares returns how many of the new replicas need no copy.
+func (p *part) spares() (n int) {
+	for _, r := range p.now {
+		n += int(oneIf(r.spare))
+	}
+	return n
+}
 
 // reassigned reports whether the partition has other replicas than before, whatever their order.
 func (p *part) reassigned() bool { return len(p.now) != len(p.before) || p.copies() > 0 }
@@ -129,6 +138,9 @@ func (p *part) reassigned() bool { return len(p.now) != len(p.before) || p.copie
 func (p *part) replicaOn(b *broker) replica {
 	if i := on(p.before, b.index); i >= 0 {
 		return p.before[i]
+	}
+	if p.hasSpareOn(b.id) {
+		return replica{broker: b.index, disk: b.diskFor(0), copied: true, spare: true, inSync: true}
 	}
 	return replica{size: p.size, broker: b.index, disk: b.diskFor(p.size), copied: true, inSync: true}
 }

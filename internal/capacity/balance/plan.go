@@ -75,10 +75,14 @@ func (p *Plan) Check(d *snapshot.Document) (job.Job, error) {
 	if p.ReplacesJobID != "" {
 		return p.checkReplacement(d)
 	}
-	if err := checkIdle(d, p.isRepair()); err != nil {
+	if d.OpenJob() != nil {
+		return job.Job{}, checkIdle(d, p.isRepair())
+	}
+	now, _ := existing(d, nil)
+	if err := checkIdle(now, p.isRepair()); err != nil {
 		return job.Job{}, err
 	}
-	return p.check(d, d)
+	return p.check(d, now)
 }
 
 func (p *Plan) isRepair() bool { return (&job.Head{Command: p.Command}).IsRepair() }
@@ -91,7 +95,8 @@ func (p *Plan) checkReplacement(d *snapshot.Document) (job.Job, error) {
 	case d.Job == nil || d.Job.ID != p.ReplacesJobID:
 		return job.Job{}, outdated("job %q is not the last one any more", p.ReplacesJobID)
 	}
-	rest, ended := *p, withoutJob(d)
+	rest := *p
+	ended, _ := existing(d, nil)
 	rest.Steps = slices.DeleteFunc(slices.Clone(p.Steps), func(s job.Step) bool {
 		state, _ := ended.StateOf(&s)
 		return state == job.StepDone && !changesNothing(s)
@@ -105,7 +110,7 @@ func (p *Plan) checkReplacement(d *snapshot.Document) (job.Job, error) {
 	return rest.check(d, ended)
 }
 
-// check is Check when no job is in the way. d is given without its open job.
+// check is Check when no job is in the way. d has the existing replicas of given.
 func (p *Plan) check(given, d *snapshot.Document) (job.Job, error) {
 	if i := slices.IndexFunc(p.Steps, changesNothing); i >= 0 {
 		return job.Job{}, misuse("the step of %v changes nothing: expected other replicas after it than before", p.Steps[i].ID())
@@ -228,9 +233,10 @@ func repairedFailures(d *snapshot.Document, steps []job.Step, isRepair bool) (ou
 			brokers = []int32{s.Move.Broker}
 		}
 		for _, id := range brokers {
-			f, b := job.Failure{Broker: id}, d.Broker(id)
-			if b != nil {
-				f.Epoch, f.Full = b.Epoch, !slices.Contains(d.Topic(s.Topic).Partition(s.Partition).FailedDirs, id)
+			f, b, p := job.Failure{Broker: id}, d.Broker(id), d.Topic(s.Topic).Partition(s.Partition)
+			inFailedDir := slices.Contains(p.FailedDirs, id)
+			if isFailing := isRepair && !inFailedDir && slices.Contains(p.Offline, id); b != nil && !isFailing {
+				f.Epoch, f.Full = b.Epoch, !inFailedDir
 			}
 			if (isRepair || !f.Full) && !f.In(out) {
 				out = append(out, f)

@@ -85,7 +85,7 @@ type Skipped struct {
 	Why       string `json:"why"`
 	Remedy    string `json:"remedy,omitempty"` // the command that covers it, in sentences
 
-	rateInMB int64 // the rate that it needs, if that is the reason
+	rateInMB int64 // the rate to advise, if its traffic is the reason
 }
 
 // loads returns the current loads of all brokers.
@@ -131,7 +131,7 @@ func (m *model) proposal(now []Loads, order []*part) *Proposal {
 	out.StepsAtOnce = atOnce
 	for _, p := range order {
 		s := m.step(p, needsDir)
-		out.Steps, out.Bytes, out.Copies = append(out.Steps, s), out.Bytes+s.Bytes, out.Copies+p.copies()
+		out.Steps, out.Bytes, out.Copies = append(out.Steps, s), out.Bytes+s.Bytes, out.Copies+p.copies()-p.spares()
 		out.Removals += len(p.before) + p.copies() - len(p.now)
 		out.LeaderChanges += int(oneIf(s.After[0] != s.Before[0]))
 		out.RackRepairs += int(oneIf(p.repaired && p.reassigned()))
@@ -164,7 +164,7 @@ func (m *model) step(p *part, needsDir []bool) Step {
 	for i, r := range replicas {
 		b := &m.brokers[r.broker]
 		s.After = append(s.After, b.id)
-		if r.copied && needsDir[r.broker] && !p.hasNamedDir(i) {
+		if r.copied && !r.spare && needsDir[r.broker] && !p.hasNamedDir(i) {
 			if s.LogDirs == nil {
 				s.LogDirs = slices.Repeat([]string{anyDir}, len(replicas))
 			}

@@ -8,8 +8,8 @@ import (
 	"baton/snapshot"
 )
 
-// This file chooses the receiver of a replica that has to be placed. The racks count most. Then come a copy that is running already, the
-// doubts about the brokers, the receiver of the job that a repair replaces, and last the load.
+// This file chooses the receiver of a replica that has to be placed. The racks count most. Then come a spare, a copy that is running
+// already, the doubts about the brokers, the receiver of the job that a repair replaces, and last the load.
 
 // heldUpAfter is how many seconds a step may wait for its receiver before that counts. It is enough to delete an old log.
 const heldUpAfter = 10
@@ -59,6 +59,13 @@ func (b *broker) mayLead() bool { return b.role == member && b.info.State().May(
 
 // bestPlace returns the best new replica for a partition that gives up the one with index skip, or none if that is negative.
 func (m *model) bestPlace(p *part, skip int) (best replica, gain int64, found bool) {
+	for _, id := range p.info.ISR {
+		if b := m.broker(id); p.hasSpareOn(id) && b != nil && b.receives && p.mayGet(b) {
+			if r := p.replicaOn(b); m.fits(r) && m.keepsRacks(p, skip, r) {
+				return r, 0, true
+			}
+		}
+	}
 	if r, ok := m.runningCopy(p, skip); ok {
 		return r, 0, true
 	}
@@ -92,9 +99,9 @@ func (m *model) plannedPlace(p *part, skip int, may func(*broker) bool) (replica
 	return replica{}, false
 }
 
-// isPlanned reports whether a new replica is one that the replaced job has chosen. The search leaves it there.
+// isPlanned reports whether a new replica is a spare, or one that the replaced job has chosen. The search leaves it there.
 func (m *model) isPlanned(p *part, r replica) bool {
-	return m.options.Repair && p.info.Step.Adds(m.brokers[r.broker].id)
+	return r.spare || m.options.Repair && p.info.Step.Adds(m.brokers[r.broker].id)
 }
 
 // runningCopy is plannedPlace for a copy that has begun, and that its receiver does not hold up.

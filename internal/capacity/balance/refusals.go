@@ -149,9 +149,11 @@ func (m *model) checkBrokers() error {
 		}
 	}
 	for i := range m.brokers {
-		if b := &m.brokers[i]; o.evensOut() && b.down() && b.load[replicaLoad] > 0 {
-			return refuse("broker %d %s, and has %s: %s, or %s", b.id, b.excluded,
-				phrase.Many(int(b.load[replicaLoad]/piece), "replica"), b.remedy(), m.howToEmpty(b))
+		// The partitions of an offline broker are left out. Those of one that is still registered may look healthy.
+		b := &m.brokers[i]
+		if o.evensOut() && b.down() && !m.doc.BrokerState(b.id).Is(brokerstate.Offline) && b.load[replicaLoad] > 0 {
+			return refuse("broker %d %s, and has %s: %s, or has stopped", b.id, b.excluded,
+				phrase.Many(int(b.load[replicaLoad]/piece), "replica"), b.remedy())
 		}
 	}
 	if len(m.members) == 0 && o.reviews { // there are no shares to compute
@@ -161,17 +163,6 @@ func (m *model) checkBrokers() error {
 		return refuse("no broker can receive replicas%s: start another broker", m.exclusions())
 	}
 	return nil
-}
-
-// howToEmpty says how the replicas of an offline broker get to others.
-func (m *model) howToEmpty(b *broker) string {
-	for i := range m.parts {
-		if p := &m.parts[i]; on(p.before, b.index) >= 0 && !slices.ContainsFunc(m.receivers, p.mayGet) {
-			return fmt.Sprintf("add a broker, because no other one can take its replica of %v. Then `controller repair` replaces "+
-				"all lost replicas", p.partitionID())
-		}
-	}
-	return fmt.Sprintf("move them with `controller empty-broker %d`. `controller repair` replaces all lost replicas", b.id)
 }
 
 func (b *broker) down() bool { return isDown(b.info) }

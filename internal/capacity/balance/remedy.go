@@ -72,7 +72,7 @@ func RemedyOf(d *snapshot.Document) *Remedy {
 	p, err := Propose(d, o)
 	if err == nil {
 		for _, s := range p.Skipped {
-			r.RateInMB = max(r.RateInMB, s.rateInMB+s.rateInMB/10) // the traffic may grow until the operator runs the command
+			r.RateInMB = max(r.RateInMB, s.rateInMB)
 		}
 	}
 	if r.RateInMB > 0 {

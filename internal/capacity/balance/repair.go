@@ -123,7 +123,7 @@ func (m *model) isLost(p *part, id int32) bool {
 		return false
 	}
 	if m.broker(id).info != nil {
-		return slices.Contains(p.info.FailedDirs, id)
+		return slices.Contains(p.info.FailedDirs, id) || slices.Contains(m.options.Failing, id)
 	}
 	return m.doc.BrokerState(id).Is(brokerstate.Offline) && !m.isInMaintenance(id)
 }
@@ -190,7 +190,7 @@ func (m *model) whatIsMissing(p *part) (why, remedy string) {
 		return "the copy does not fit into --max-bytes", "Run this command again after the job, or raise that limit."
 	case fits:
 		return "other steps need the room first", "Run this command again after the job."
-	case found && m.brokers[p.now[i].broker].info != nil: // only its log directory has failed
+	case found && m.brokers[p.now[i].broker].info != nil && slices.Contains(p.info.FailedDirs, m.brokers[p.now[i].broker].id):
 		return "no other broker" + where + " has room", fmt.Sprintf("If the disk is lost, restart broker %d without it in log.dirs. "+
 			"Otherwise add a broker, or accept less even racks with --accept-racks.", m.brokers[p.now[i].broker].id)
 	case found && where != "":

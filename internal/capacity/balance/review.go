@@ -238,8 +238,8 @@ func Undo(d *snapshot.Document, id string, steps []job.Step, o Options) (*Propos
 	}
 	var targets []Target
 	changed, ended := 0, d
-	if d.OpenJob() != nil && o.Preview {
-		ended, _ = afterCancel(d)
+	if d.OpenJob() == nil || o.Preview {
+		ended, _ = existing(d, nil)
 	}
 	for i := range slices.Backward(steps) {
 		s := &steps[i]

@@ -11,6 +11,7 @@ import (
 	"baton/internal/base/units"
 	"baton/internal/model/job"
 	"baton/partition"
+	"baton/snapshot"
 )
 
 // This file says at which rates the copies of a proposal run, and refuses those that would have another rate than the proposal says.
@@ -23,9 +24,18 @@ func (p *part) partitionID() partition.ID {
 }
 
 // peakIn returns the higher of the traffic of a day, and of the last five minutes, which a job asks before it starts a step.
-func (p *part) peakIn() int64 { return max(p.in, min(p.info.RecentBytesIn, most/2)) }
+func (p *part) peakIn() int64 { return NeededRate(p.info) / 2 }
 
-// leastRateInMB returns the lowest rate at which a proposal copies the partition.
+// NeededRate returns the lowest rate at which a proposal copies a partition: twice its traffic.
+func NeededRate(p *snapshot.Partition) int64 { return 2 * min(max(p.BytesIn, p.RecentBytesIn), most/2) }
+
+// AdvisedRate returns that in whole MB/s, and a tenth more, because the traffic may grow until the copy starts.
+func AdvisedRate(p *snapshot.Partition) int64 {
+	inMB := (NeededRate(p) + units.MB - 1) / units.MB
+	return (inMB + inMB/10) * units.MB
+}
+
+// leastRateInMB returns NeededRate in whole MB/s.
 func (p *part) leastRateInMB() int64 { return (2*p.peakIn() + units.MB - 1) / units.MB }
 
 // copiesOf yields each new replica with its receiver.
@@ -33,7 +43,7 @@ func (m *model) copiesOf(order []*part) iter.Seq2[*part, *broker] {
 	return func(yield func(*part, *broker) bool) {
 		for _, p := range order {
 			for _, r := range p.now {
-				if r.copied && !yield(p, &m.brokers[r.broker]) {
+				if r.copied && !r.spare && !yield(p, &m.brokers[r.broker]) {
 					return
 				}
 			}

@@ -37,10 +37,17 @@ var inOrder = [...]struct {
 }
 
 // Decide returns which replica leads, or why none may lead yet.
-func Decide(p *Partition) Decision {
-	q := question{Partition: p, Decision: Decision{Elected: isr.NoLeader, Again: Never}}
+func Decide(p *Partition) Decision { return new(Decider).Decide(p) }
+
+// Decider has the memory for one decision after the other. No decision depends on an earlier one.
+type Decider struct{ current question }
+
+// Decide is the function Decide with that memory.
+func (d *Decider) Decide(p *Partition) Decision {
+	q := &d.current
+	*q = question{Partition: p, Decision: Decision{Elected: isr.NoLeader, Again: Never}}
 	for _, rule := range &inOrder {
-		if rule.applies(&q) {
+		if rule.applies(q) {
 			q.Rule = rule.name
 			break
 		}

@@ -5,16 +5,21 @@ import (
 	"slices"
 )
 
-// Failure is a broker that is offline, or that has a failed log directory or a nearly full disk.
+// SteadyAfterMS is how long a broker or a replica has to work before automatic repair counts its failure as over.
+const SteadyAfterMS = 60_000
+
+// Failure is a broker that is offline, keeps crashing or hangs, or that has a failed log directory or a nearly full disk.
 type Failure struct {
 	Broker int32 `json:"broker"`
-	// Epoch is the broker epoch under which its disk has failed or is full; absent: the broker is offline.
+	// Epoch is the broker epoch under which its disk has failed or is full; absent: the broker itself has failed.
 	Epoch int64 `json:"brokerEpoch,omitempty"`
 	// Full: a disk is nearly full, and its replicas work.
 	Full bool `json:"fullDisk,omitempty"`
+	// Registration is the broker epoch of a broker that has failed itself, and was registered when the job began.
+	Registration int64 `json:"registration,omitempty"`
 }
 
-// OfDisk reports whether the broker is online.
+// OfDisk reports whether only a disk of the broker is affected.
 func (f Failure) OfDisk() bool { return f.Epoch != 0 }
 
 // In reports whether a list has the failure. A directory that still fails after a restart is the same failure.

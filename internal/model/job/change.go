@@ -60,11 +60,13 @@ func (h *Head) Cancel(by Change) {
 	}
 }
 
-// HandBack pauses the job and ends its running steps, because the role returns to Kafka's controller.
+// HandBack pauses the job and ends its running steps, because the role returns to Kafka's controller. A cancellation that has to
+// wait loses its throttle, which no Baton would remove.
 func (h *Head) HandBack(by Change) {
 	if h.checkOpen() == nil && !h.TakeBack {
 		h.State, h.TakeBack, h.FinishCopies, h.Changed = Paused, true, false, &by
 	}
+	h.TakeBack = h.NeedsController()
 }
 
 // Complete reports whether the job has ended with all its steps done, its brokers empty, and one replication factor in its topics.

@@ -33,7 +33,7 @@ func TestChanges(t *testing.T) {
 		{handedBack, "cancel", Head{State: Cancelling, Changed: &by}, nil},
 		{Head{State: Ended, Leaving: []int32{3}}, "cancel", Head{State: Ended}, nil},
 		{Head{State: Paused}, "handback", Head{State: Paused, TakeBack: true, Changed: &by}, nil},
-		{Head{State: Cancelling}, "handback", Head{State: Cancelling}, nil},
+		{Head{State: Cancelling}, "handback", Head{State: Cancelling, TakeBack: true}, nil},
 		{Head{State: Ended}, "handback", Head{State: Ended}, nil},
 	} {
 		h := c.from

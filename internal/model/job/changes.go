@@ -14,7 +14,7 @@ import (
 // so either can finish the job of the other.
 
 // Changes returns the changes with which a waiting step can go on from some replicas: one for each receiver, the most urgent first. A
-// receiver has none while it would make the racks less even than Before and After are.
+// receiver has none while it would make the racks less even than these replicas, Before and After are.
 func (s *Step) Changes(replicas []int32, c Condition) []*Step {
 	rest := s.From(replicas)
 	if len(rest.Receivers()) <= 1 {
@@ -28,37 +28,36 @@ func (s *Step) Changes(replicas []int32, c Condition) []*Step {
 	}
 	for _, change := range all {
 		sameCopy := func(other *Step) bool { return slices.Equal(other.Receivers(), change.Receivers()) }
-		if !slices.ContainsFunc(even, sameCopy) && s.keepsRacks(change.After, c.Racks) {
+		if !slices.ContainsFunc(even, sameCopy) && (s.keepsRacks(change.After, c.Racks) || rest.keepsRacks(change.After, c.Racks)) {
 			even = append(even, change)
 		}
 	}
-	if len(even) == 0 { // a step that lowers the factor may have no such way
-		return all[:len(rest.Receivers())]
+	if len(even) == 0 { // a step that changes the factor may have no such way
+		even = all[:len(rest.Receivers())]
+		slices.SortStableFunc(even, func(a, b *Step) int { return inFullestRacks(1, a.After, c.Racks) - inFullestRacks(1, b.After, c.Racks) })
 	}
 	return even
 }
 
-// replaceable returns what the next copy can replace, in the order of urgency: an offline replica, one that lags, none if the factor rises,
-// a follower, and at last the leader, so that the leadership moves only once.
+// replaceable returns what the next copy can replace, in the order of urgency: an offline replica, one that lags, a follower, and at last
+// the leader, so that the leadership moves only once. It replaces none while the partition has fewer replicas than its new factor.
 func (s *Step) replaceable(c Condition) (olds [][]int32) {
+	if len(s.Before) < len(s.After) {
+		return [][]int32{nil}
+	}
 	for _, b := range s.Removed() {
 		olds = append(olds, []int32{b})
 	}
-	if len(s.Before) < len(s.After) {
-		olds = append(olds, nil)
-	}
 	rank := func(old []int32) int {
 		switch {
-		case old == nil:
-			return 2
 		case c.Offline.Has(old[0]):
 			return 0
 		case !c.InSync.Has(old[0]):
 			return 1
 		case old[0] != c.Leader:
-			return 3
+			return 2
 		}
-		return 4
+		return 3
 	}
 	slices.SortStableFunc(olds, func(a, b []int32) int { return cmp.Compare(rank(a), rank(b)) })
 	return olds

@@ -6,11 +6,11 @@ import (
 	"baton/isr"
 )
 
-// Other programs get a Step from admin.Client.JobSteps, so its released methods stay.
+// Other programs get a Step from admin.Client.JobSteps, and a Head from admin.Client.Job, so their released methods stay.
 
 // Lagging returns a replica that stays and is not in sync. The reassignment could not end without it.
 //
-// Deprecated: A step can end without such a replica; see EndOf.
+// Deprecated: A step can end without such a replica; see Ending.
 func (s *Step) Lagging(inSync isr.Set) (broker int32, found bool) {
 	for _, b := range s.After {
 		if slices.Contains(s.Before, b) && !inSync.Has(b) {
@@ -24,7 +24,7 @@ func (s *Step) Lagging(inSync isr.Set) (broker int32, found bool) {
 // minISR are, the step finishes instead, because its new replicas are needed. A step that cannot finish returns as long as no in-sync
 // replica is lost by that.
 //
-// Deprecated: Use EndOf.
+// Deprecated: Use Ending.
 func (s *Step) MayTakeBack(inSync isr.Set, minISR int, canFinish bool) (needed int, ok bool) {
 	needed = max(min(minISR, len(s.Before)), 1)
 	if !canFinish {
@@ -35,7 +35,7 @@ func (s *Step) MayTakeBack(inSync isr.Set, minISR int, canFinish bool) (needed i
 
 // End returns the replicas that the step leaves if it runs as one reassignment, and ends now.
 //
-// Deprecated: A step runs as single changes. Use EndOf.
+// Deprecated: A step runs as single changes. Use Ending.
 func (s *Step) End(c Condition) []int32 { return s.EndOf(s, c) }
 
 // Without returns the first change of a repair that does not need one of its receivers, or nil if there is none.
@@ -48,4 +48,23 @@ func (s *Step) Without(receiver int32, c Condition) *Step {
 		}
 	}
 	return nil
+}
+
+// EndOf returns the replicas that a running change of the step leaves if it ends now, or nil if it has to go on.
+//
+// Deprecated: Use Ending, which also has the in-sync replicas that cannot leave yet.
+func (s *Step) EndOf(change *Step, c Condition) []int32 {
+	if end := s.Ending(change, slices.Concat(change.After, change.Removed()), c); end != nil {
+		return end.TargetReplicas()
+	}
+	return nil
+}
+
+// Withdraw cancels a running automatic repair, so that another one can follow.
+//
+// Deprecated: A repair replaces the open job without a cancellation.
+func (h *Head) Withdraw(by Change) {
+	if h.Automatic() && h.State == Running {
+		h.State, h.Changed = Cancelling, &by
+	}
 }

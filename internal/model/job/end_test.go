@@ -3,6 +3,7 @@ package job
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"baton/internal/testkit/tier"
@@ -26,25 +27,38 @@ func situation(before, after, inSync, offline string, minISR int) (*Step, Condit
 
 var twoInEachRack = map[int32]string{1: "a", 2: "b", 3: "c", 4: "b", 5: "c", 6: "a"}
 
+// endOf returns the replicas with which a change ends, and its spares after a plus.
+func endOf(s *Step, after string, c Condition) string {
+	change := s.part(s.Before, digits(after))
+	end := s.Ending(change, slices.Concat(change.After, change.Removed()), c)
+	if end == nil {
+		return ""
+	}
+	text := fmt.Sprint(end.TargetReplicas(), "+", end.Removing)
+	return strings.TrimSuffix(strings.NewReplacer("[", "", "]", "", " ", "").Replace(text), "+")
+}
+
 func TestEnd(t *testing.T) {
 	for _, x := range []struct{ what, before, after, change, inSync, offline, want string }{
 		{"success", "123", "423", "423", "1234", "", "423"},
 		{"the copy is unfinished", "321", "124", "124", "123", "", "321"},
 		{"a second broker is dead", "123", "124", "124", "14", "23", "124"},
-		{"no surplus stays beside a dead replica", "12", "42", "42", "14", "2", "42"},
+		{"the old replica stays beside a dead one", "12", "42", "42", "14", "2", "42+1"},
+		{"and beside one that lags", "12", "42", "42", "14", "", "42+1"},
+		{"only the complete one of two copies stays", "123", "145", "145", "234", "1", "123+4"},
 		{"the receiver is dead", "123", "145", "143", "1", "234", "123"},
 		{"the copy replaces a replica that has failed since", "123", "145", "143", "124", "3", "142"},
 		{"a higher factor is reached in part", "1", "123", "13", "13", "", "13"},
 		{"a removal would cost an in-sync replica", "312", "12", "12", "13", "2", "312"},
 		{"a dead replica is removed", "123", "12", "12", "1", "23", "12"},
 		{"the only source is dead", "1", "2", "2", "", "1", ""},
-		{"no leader, and a dead replica in the target", "12", "13", "13", "", "12", "132"},
+		{"no leader, and a dead replica in the target", "12", "13", "13", "", "12", ""},
 		{"two copies of an earlier release, beside healthy replicas", "123", "145", "145", "1234", "", "123"},
 		{"one of them has the only live copy", "12", "34", "34", "3", "12", "32"},
 		{"two of three replace dead replicas", "123", "456", "456", "145", "236", "451"},
 	} {
 		s, c := situation(x.before, x.after, x.inSync, x.offline, 1)
-		if got := s.EndOf(s.part(s.Before, digits(x.change)), c); !slices.Equal(got, digits(x.want)) {
+		if got := endOf(s, x.change, c); got != x.want {
 			t.Errorf("%s: %v, want %s", x.what, got, x.want)
 		}
 	}
@@ -54,12 +68,12 @@ func TestEndBesideSilentReplicas(t *testing.T) {
 	for _, x := range []struct{ what, before, after, inSync, silent, offline, want string }{
 		{"a silent copy does not replace a replica that answers", "123", "124", "123", "4", "", "123"},
 		{"it replaces a dead one", "123", "124", "12", "4", "3", "124"},
-		{"the leader does not give way to a silent replica", "123", "234", "134", "2", "", "123"},
+		{"the leader does not give way to a silent replica", "123", "234", "134", "2", "", "234+1"},
 		{"a silent replica is replaced", "123", "124", "124", "3", "", "124"},
 	} {
 		s, c := situation(x.before, x.after, x.inSync, x.offline, 1)
 		c.Silent = digits(x.silent)
-		if got := s.EndOf(s, c); !slices.Equal(got, digits(x.want)) {
+		if got := endOf(s, x.after, c); got != x.want {
 			t.Errorf("%s: %v, want %s", x.what, got, x.want)
 		}
 	}
@@ -68,7 +82,7 @@ func TestEndBesideSilentReplicas(t *testing.T) {
 func TestEndKeepsRacks(t *testing.T) {
 	s, c := situation("123", "154", "135", "2", 1)
 	c.Racks = twoInEachRack
-	if got := s.EndOf(s.part(s.Before, digits("152")), c); !slices.Equal(got, digits("152")) {
+	if got := endOf(s, "152", c); got != "152+3" {
 		t.Errorf("the copy in rack c has replaced the lost replica in rack b: %v", got)
 	}
 }
@@ -132,15 +146,25 @@ func TestEndExhaustively(t *testing.T) {
 			if len(running.Adding) > 1 || s.State(0, &running) != StepRunning || !slices.Equal(s.Rest(&running).After, change.After) {
 				t.Fatalf("%+v runs as %+v, which is %s", s, running, s.State(0, &running))
 			}
-			if len(s.After) >= len(s.Before) && !s.keepsRacks(change.After, c.Racks) {
+			// A change that only adds a replica leaves no fewer after the loss of any rack.
+			if len(s.After) >= len(s.Before) && len(change.Removed()) > 0 && !s.keepsRacks(change.After, c.Racks) &&
+				!s.From(change.Before).keepsRacks(change.After, c.Racks) {
 				t.Fatalf("%+v makes the racks less even with %v", s, change.After)
 			}
 			for _, inSync := range []isr.Set{c.InSync, slices.Concat(c.InSync, running.Adding)} {
 				c.InSync = inSync
-				end := &partition.Assignment{Replicas: s.EndOf(s.Rest(&running), c)}
-				if c.countInSync(end.Replicas) < min(c.countInSync(change.Before), len(change.After)) || s.State(0, end) == StepSkipped ||
-					len(end.Replicas) > max(len(s.Before), len(s.After)) {
+				end := s.Ending(s.Rest(&running), running.Replicas, c)
+				if c.countInSync(end.Replicas) < min(len(inSync), len(s.After)) || s.State(0, end) == StepSkipped ||
+					len(end.TargetReplicas()) > max(len(s.Before), len(s.After)) {
 					t.Fatalf("%+v of %+v with %+v ends as %v, which is %s", change, s, c, end, s.State(0, end))
+				}
+				if s.State(0, end) != StepWaiting {
+					continue
+				}
+				for _, next := range s.Changes(s.Rest(end).Before, c) {
+					if a := next.Start(end); s.State(0, a) != StepRunning || !sameSet(s.Rest(a).Before, next.Before) {
+						t.Fatalf("%+v goes on from %v with %v, which is taken for %+v", s, end, a, s.Rest(a))
+					}
 				}
 			}
 		})

@@ -15,7 +15,7 @@ const halfDoneExamples = 3
 
 // With adds a step if it is half done. h may be nil.
 func (h *HalfDone) With(s *Step, state StepState, a *partition.Assignment) *HalfDone {
-	if s.Kind() != Reassigns || state != StepWaiting || !s.isOnTheWay(s.inOrder(a.Replicas)) {
+	if s.Kind() != Reassigns || state != StepWaiting || !s.isOnTheWay(s.inOrder(a.TargetReplicas())) {
 		return h
 	}
 	if h == nil {

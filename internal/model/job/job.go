@@ -18,7 +18,7 @@ const (
 	Running    State = "running"
 	Paused     State = "paused"     // no step starts, and running copies get the lowest rate, unless FinishCopies is set
 	Cancelling State = "cancelling" // no step starts, and running steps end with what they have
-	Ended      State = "ended"      // no step runs, and the job's throttles are removed
+	Ended      State = "ended"      // no step runs, and the job's throttles are removed, apart from stored cancellations
 )
 
 // Head is the part of a job that changes, in /baton/job.
@@ -33,7 +33,7 @@ type Head struct {
 
 	// Replaces is the command of the job that this repair has replaced.
 	Replaces string `json:"replaces,omitempty"`
-	// Inherited is what that job had begun; absent: it had ended.
+	// Inherited is what that job had begun, and the cancellations that wait for a leader. These outlast the end of a job.
 	Inherited *Inherited `json:"inherited,omitempty"`
 	// Failures are those for which automatic repair has started the job; absent: an operator has started it.
 	Failures []Failure `json:"automaticFor,omitempty"`
@@ -66,7 +66,7 @@ type Head struct {
 	OwnMoveRates Rates `json:"ownMoveRates,omitempty"`
 
 	State State `json:"state"`
-	// TakeBack: the job is paused, and its running steps are taken back, because the role returns to Kafka's controller.
+	// TakeBack: running steps are taken back, and no throttle stays, because the role returns to Kafka's controller.
 	TakeBack bool `json:"takeBack,omitempty"`
 	// FinishCopies: the job is paused, and its running copies keep their rate.
 	FinishCopies bool `json:"finishCopies,omitempty"`
@@ -111,6 +111,8 @@ type Step struct {
 	Move *DiskMove `json:"move,omitempty"`
 	// AcceptWriteStop: the operator has accepted that the partition rejects writes with acks=all while it is copied.
 	AcceptWriteStop bool `json:"acceptWriteStop,omitempty"`
+	// Cancelled is set for an inherited change that is taken back even if its copy catches up first.
+	Cancelled bool `json:"cancelled,omitempty"`
 }
 
 // MaxSteps limits the steps of a job.

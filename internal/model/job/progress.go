@@ -9,6 +9,8 @@ type Progress struct {
 	Running int `json:"running"` // steps on the way there, or back
 	Waiting int `json:"waiting"` // steps whose replicas equal "before"
 	Skipped int `json:"skipped"` // steps whose topic was deleted, or whose replicas somebody else has changed
+	// LeftRunning is how many of the running steps a hand-back leaves to Kafka's controller, because they wait for a broker.
+	LeftRunning int `json:"leftRunning,omitempty"`
 
 	Bytes       int64 `json:"bytes"`       // of all copies
 	CopiedBytes int64 `json:"copiedBytes"` // with the part of running copies that has arrived
@@ -61,10 +63,10 @@ func (p *Progress) UseResult() {
 	}
 }
 
-// Idle reports whether it is known that no step runs, and that the job has no throttles.
+// Idle reports whether it is known that no step runs that a hand-back could end, and that the job has no throttles.
 func (p *Progress) Idle() bool {
 	loads := len(p.Waits) > 0 && p.Waits[0].Kind == WaitLoading
-	return !loads && p.Running == 0 && p.Throttles == 0
+	return !loads && p.Running == p.LeftRunning && p.Throttles == 0
 }
 
 // MaxListed limits the lists of a Progress.

@@ -58,6 +58,17 @@ func (s *Step) SameTopic(created int64) bool { return s.Created == 0 || s.Create
 // State returns the state of the step. created is the czxid of the topic's znode. a is the partition's assignment in that znode, and nil if
 // the partition does not exist or is being deleted. For a move between disks that can still happen, DiskMove.State says more.
 func (s *Step) State(created int64, a *partition.Assignment) StepState {
+	state := s.stateWithoutSpares(created, a)
+	if state == StepDone && a.Reassigning() && !s.isTakeBack() { // an old replica is still there
+		return StepRunning
+	}
+	return state
+}
+
+func (s *Step) stateWithoutSpares(created int64, a *partition.Assignment) StepState {
+	if s.Kind() == Reassigns {
+		a = s.withoutSpares(a)
+	}
 	switch {
 	case a == nil || !s.SameTopic(created):
 		return StepSkipped
@@ -84,7 +95,7 @@ func (s *Step) Rest(a *partition.Assignment) *Step {
 	if s.Kind() == MovesLog {
 		return s
 	}
-	if !a.Reassigning() {
+	if a = s.withoutSpares(a); !a.Reassigning() {
 		return s.From(a.Replicas)
 	}
 	if origin := a.OriginReplicas(); !sameSet(origin, s.Before) {

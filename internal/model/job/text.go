@@ -37,7 +37,7 @@ func (p *Progress) Percent() int {
 // Summary says how far the job is, or how it has ended, without a full stop.
 func (p *Progress) Summary() string {
 	if r := p.Result; r != nil {
-		return r.summary(p.Steps)
+		return r.summary(p.Steps) + p.storedClause()
 	}
 	text := stepsDone(p.Done, p.Skipped, p.Steps)
 	if p.Bytes > 0 {

@@ -124,10 +124,14 @@ func (t *Throttle) Apply(value string) string {
 }
 
 // Throttles returns all that the job may have set, in the form that removes it: the entries of its new replicas, by topic, and then the
-// rates of their brokers. Only the brokers in OwnRates count. The throttles of a replaced job count, too. A job that has ended has none.
+// rates of their brokers. Only the brokers in OwnRates count. The throttles of a replaced job count, too. A job that has ended has only
+// those of its stored cancellations.
 func (j *Job) Throttles() (out []Throttle) {
-	if j.State == Ended || j.KeepThrottles && j.Inherited == nil {
+	if !j.NeedsController() || j.KeepThrottles && j.Inherited == nil {
 		return nil
+	}
+	if j.State == Ended {
+		j = &Job{Head: j.Head}
 	}
 	topics, brokers := map[string][]Replica{}, map[int32]bool{}
 	for i := range j.Steps {
@@ -183,7 +187,7 @@ func (h *Head) IsUsualRate(rate int64) bool { return rate == h.Rate || rate == L
 // WithOlderRates returns the job with the rates that an older release has set for it in OwnRates. Such a release records none, and may
 // have been the active controller before or during an upgrade.
 func (j *Job) WithOlderRates(c *Configs) *Job {
-	if j.KeepThrottles {
+	if j.KeepThrottles || j.State == Ended {
 		return j
 	}
 	listed := map[int32]bool{} // by each receiver

@@ -20,10 +20,9 @@ const (
 	LastLogStartMS     = 3_000
 	LeaderFirstMS      = 200
 	MetadataMS         = 500
-	RequestMS          = 400
 	SilentBrokerMS     = 2_000
-	PortionMS          = 200
 	PlannedChangesMS   = 15_000
+	SuccessorMS        = 15_000
 	ShutdownMS         = 500
 	AnswerMS           = 3_000
 	SlowJoinMS         = 120_000
@@ -38,6 +37,9 @@ const (
 	ConfirmationMS     = 6_000
 	BrokerAnswerMS     = 10_000
 	FreeRoleMS         = 5_000
+	ResignationMS      = 5_000
+	OpenCallsMS        = 3_000
+	NewCallsMS         = 8_000
 	DeadBatonMS        = 1_000
 	FailingMS          = 5_000
 	SessionSlackMS     = 3_000
@@ -130,6 +132,11 @@ var All = []Group{
 		From:  "when the election is due",
 		Then:  "The replica is elected. Alarm.",
 	}, {
+		For:   "The new leader answers a new request. The old one serves meanwhile. A reassignment asks as described below.",
+		Limit: duration(SuccessorMS) + " and a tick for an election; " + duration(SilentBrokerMS) + " for a stalled leader; none for a drain",
+		From:  "when the move is due, or the broker's last answer",
+		Then:  "The election fails with PREFERRED_LEADER_NOT_AVAILABLE. For a stalled leader, the next in-sync replica is asked.",
+	}, {
 		For:   "A reassignment has a replica in its target that does not lack its oldest records.",
 		Limit: duration(StayingReplicasMS) + "; a job takes its step back at once",
 		From:  "when the target is in sync",
@@ -153,22 +160,28 @@ var All = []Group{
 		Then:  "The leader's next request is accepted.",
 	}}},
 	{"A request to a broker, or an answer", []Wait{{
-		For:   "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",
-		Limit: duration(2*LeaderFirstMS) + " and a tick",
-		From: "the write of the state; for followers, the request to a new leader that has waited itself; while the awaited broker works " +
-			"through long requests and those between them, at most " + duration(SilentBrokerMS) + " after the start of the last one",
+		For: "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",
+		Limit: duration(SilentBrokerMS) + " and a tick, and after a slow response twice its time more; " + duration(2*LeaderFirstMS) +
+			" and a tick if the awaited broker is stalled, or has rejected or lost a request",
+		From: "the start of the awaited broker's current request; the shorter limit from the write of the state",
 		Then: "The request is sent.",
 	}, {
 		For:   "Other kinds of requests go first, or more partitions change, so that one UpdateMetadata is enough.",
 		Limit: duration(MetadataMS) + ", a tick, the request in flight, and the kinds that have waited longer",
 		From:  "the change, or the response to the last request of that kind",
-		Then:  "The request is sent. New leaders may go between the parts of an UpdateMetadata.",
+		Then:  "The request is sent. One LeaderAndIsr with new leader epochs may go before each part of an UpdateMetadata.",
+	}, {
+		For:   "A broker creates 25 logs, or a fortieth of those that wait, before it is sent the next ones. Elections go in between.",
+		Limit: duration(PlannedChangesMS),
+		From:  "when more than 25 logs began to wait",
+		Then:  "Each request has at least 125 logs.",
 	}, {
 		For: "Brokers confirm one portion of a controlled shutdown, a drain or a large election before the next one is written. " +
-			"The old leaders serve meanwhile. A partition waits only while all of its in-sync replicas answer.",
-		Limit: duration(SilentBrokerMS) + " for one portion; " + duration(PlannedChangesMS) + " for all",
-		From:  "the start of the portion, and of the first one",
-		Then:  "The next portion is written, and at the second limit all that wait.",
+			"The old leaders serve meanwhile. A partition waits only while its leader answers, and in a shutdown its whole ISR.",
+		Limit: duration(SilentBrokerMS) + " for a silent leader, and for any silent broker in a shutdown; " +
+			duration(PlannedChangesMS) + " for all, and at most half of the time-out of ElectLeaders",
+		From: "the start of its request, and of the first portion",
+		Then: "The next portion is written, and at the second limit all that wait.",
 	}, {
 		For:   "The new leaders answer before a broker that shuts down gets its answer.",
 		Limit: duration(ShutdownMS) + " and a tick",
@@ -176,8 +189,8 @@ var All = []Group{
 		Then:  "The broker gets its answer.",
 	}, {
 		For: "All connected brokers know new partitions before the client that asked for them gets its answer.",
-		Limit: duration(AnswerMS) + ", or half as long as brokers have needed until then; the client's time-out while no broker knows them, " +
-			"or two of their leaders do not",
+		Limit: duration(AnswerMS) + ", or half as long as brokers have needed until then, and at most half of the client's time-out; " +
+			"all of that while no broker knows them, or two of their leaders do not",
 		From: "the last confirmation by a broker of one of them, or of any new log while it lacks one of them",
 		Then: "The client gets its answer. At its time-out, that is REQUEST_TIMED_OUT in these two cases.",
 	}, {
@@ -187,7 +200,7 @@ var All = []Group{
 		Then:  "The partition gets a new leader epoch, with an alarm.",
 	}, {
 		For:   "All brokers know a new leader or a deletion before the client that asked for it gets its answer.",
-		Limit: duration(AnswerMS),
+		Limit: duration(AnswerMS) + ", and at most half of the client's time-out",
 		From:  "the write of the states",
 		Then:  "The client gets its answer.",
 	}}},
@@ -201,7 +214,12 @@ var All = []Group{
 		For:   "The in-sync replicas answer a new request, before a job ends a step whose target is not in sync.",
 		Limit: duration(EarlyEndMS) + " and a tick",
 		From:  "the request",
-		Then:  "Baton chooses by the replicas that have answered. The step goes on if all are silent.",
+		Then:  "Baton chooses by the replicas that have answered. The step goes on if all are silent, and a cancellation is stored.",
+	}, {
+		For:   "Baton carries out a stored cancellation, although the copy has caught up since its leader's return.",
+		Limit: duration(StepEndMS) + " and a tick, and up to " + duration(NotificationsMS) + " more if `/config/changes` is long",
+		From:  "when the copy has joined the ISR",
+		Then:  "The reassignment ends with its target.",
 	}, {
 		For:   "The in-sync replicas that stay have accepted the current leader epoch, before a removed replica is deleted.",
 		Limit: duration(StayingReplicasMS) + " if one of them has; otherwise the partition has no working leader either",
@@ -229,6 +247,21 @@ var All = []Group{
 		Limit: duration(FreeRoleMS) + "; " + duration(DeadBatonMS) + " if it could replace a Baton that has ended",
 		From:  "when the role is free, or that Baton has ended",
 		Then:  "This Baton claims the role.",
+	}, {
+		For:   "A broker resigns between two events of its controller, in a planned takeover.",
+		Limit: duration(ResignationMS),
+		From:  "when Baton has replaced `/controller`",
+		Then:  "Baton raises the controller epoch, and the plan of `handback` names the broker.",
+	}, {
+		For:   "The open requests of admin clients end, before a hand-back, a handover or a stop. Brokers are served meanwhile.",
+		Limit: duration(OpenCallsMS),
+		From:  "when Baton begins to resign",
+		Then:  "The role moves. A written change gets its result, and one with an unknown outcome REQUEST_TIMED_OUT.",
+	}, {
+		For:   "The role has moved, before a new request of an admin client gets NOT_CONTROLLER.",
+		Limit: duration(NewCallsMS),
+		From:  "when Baton begins to resign",
+		Then:  "This Baton executes the request.",
 	}, {
 		For:   "Brokers that reject the active Baton, or that it does not reach, work with it again.",
 		Limit: duration(FailingMS) + "; for silent brokers, their session time-out and " + duration(SessionSlackMS),

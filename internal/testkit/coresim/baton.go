@@ -345,7 +345,8 @@ func (b *baton) load() {
 					h.Age = s.now - z.historyAt
 					c.History = &h
 				}
-				c.JobThrottles, b.followsJob = z.hasOpenJob(), ""
+				c.JobThrottles, b.followsJob = z.jobNeedsController(), ""
+				b.renewRegistrations(&c)
 				b.step(c)
 				b.reportJob()
 				b.reportPreferred()

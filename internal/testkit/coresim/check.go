@@ -234,6 +234,7 @@ func (s *sim) checkWell() {
 	s.checkDrained()
 	s.checkForgotten()
 	s.checkTrusted()
+	s.checkRegistrations()
 	if len(s.zk.isrs) > 0 {
 		s.failf("ISR notifications are left: %v", s.zk.isrs)
 	}

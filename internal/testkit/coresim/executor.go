@@ -6,7 +6,6 @@ import (
 
 	"baton/epoch"
 	"baton/internal/testkit/judge"
-	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 )
@@ -17,7 +16,6 @@ import (
 func (b *baton) write(w planner.Write) {
 	s, life, gen := b.s, b.life, b.gen
 	id, isState := stateOf(w)
-	var members isr.Set
 	if isState {
 		if other, busy := b.writing[id]; busy {
 			s.failf("baton %d has writes %d and %d in flight for %v", b.id, other, w.Seq, id)
@@ -29,14 +27,11 @@ func (b *baton) write(w planner.Write) {
 		if st, ok := w.Body.(planner.SetState); ok {
 			b.checkBounced(st)
 			s.checkRescue(b, st)
-			b.noteUnseenRestarts(st)
-			members = st.State.ISR
 			if c, ok := b.committed[id]; ok && b.sampledIn[id] == s.zk.topics[id.Topic] {
 				st.State = st.State.WithCommitted(&c)
 				w.Body = st
 			}
 		}
-		s.onItsWay(id, members, 1)
 		s.breakWrite(&w)
 	}
 	if s.bugs.TellEarly {
@@ -60,7 +55,6 @@ func (b *baton) write(w planner.Write) {
 	}
 	fate := s.r.n(100)
 	s.after(s.p.zk(s), func() {
-		s.onItsWay(id, members, -1)
 		if fate < s.p.lostWrites && !s.healed {
 			s.after(s.p.zk(s), func() { done(planner.Result{Seq: w.Seq, Outcome: planner.Failed, Reason: "never sent"}) })
 			return
@@ -97,13 +91,6 @@ func (b *baton) write(w planner.Write) {
 			}
 		})
 	})
-}
-
-// onItsWay counts the members of ISRs that are on their way to ZooKeeper.
-func (s *sim) onItsWay(id partition.ID, members isr.Set, by int) {
-	for _, m := range members {
-		s.writing[bounce{id, m}] += by
-	}
 }
 
 // renew replaces a session that turned out to be dead.

@@ -51,7 +51,7 @@ func chooseParams(r *rng) params {
 	p.settings = planner.Settings{
 		UncleanElection: r.chance(15), Partitions: 1, Factor: 2, TopicIDs: r.chance(80), LeaderRecovery: r.chance(70),
 		MaxPerRequest: some(r, 3), MaxDecided: some(r, 3), MaxUnderWay: some(r, 3), RetryAfter: 200, ToldWait: 500, DeleteTopics: true, MeasureReturned: 1000,
-		AutoRebalance: r.chance(50), RebalanceEvery: r.between(1000, 8000), RebalancePercent: 10 * r.n(4),
+		AutoRebalance: r.chance(50), RebalanceEvery: r.between(1000, 8000), RebalancePercent: 10 * r.n(4), AskSuccessors: true,
 	}
 	// No numbers are drawn for these, so that each seed keeps its other parameters.
 	p.settings.RebalancePerSecond, p.settings.SettledAfter = int(p.settings.RebalanceEvery%6), p.settings.RebalanceEvery%1500

@@ -235,6 +235,8 @@ func writeKind(body planner.WriteBody) uint64 {
 		return 20
 	case planner.SaveDemoted:
 		return 21
+	case planner.SaveRegistrations:
+		return 22
 	}
 	panic(fmt.Sprintf("no number for writes of type %T", body))
 }

@@ -6,7 +6,6 @@ import (
 
 	"baton/internal/base/ordered"
 	"baton/internal/testkit/exemption"
-	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
 	"baton/planner"
@@ -175,18 +174,18 @@ func (s *sim) mayCopyAgain(broker int32, id partition.ID) bool {
 
 // leavesLog reports whether the deletion of a topic may leave a log on a broker: ZooKeeper says that it has to be deleted later.
 func (s *sim) leavesLog(broker int32, id partition.ID) bool {
-	if !s.isOnRecord(broker, id) {
-		n := s.zk.states[id]
-		if graves := s.zk.graves[id]; n == nil && len(graves) > 0 { // a deletion takes several writes
-			n = graves[len(graves)-1]
-		}
-		neverInSync := n != nil && n.version == 0 && !n.state.ISR.Has(broker) &&
-			s.conditions.Was(broker, judge.Unregistered, timeOf(s.zk.claimedAt)) && int32(n.state.ControllerEpoch) != s.zk.epoch
-		s.zk.removed[id.Topic] = s.zk.removed[id.Topic] || neverInSync // nothing says any more that it has a log there
-		return exemption.NeverInSync.If(neverInSync)
+	isOrder := func(d planner.PendingDeletion) bool {
+		return d.Broker == broker && d.Topic == id.Topic && !d.Metadata && slices.Contains(d.Partitions, id.Number)
 	}
-	s.mark("deleted-without-forgotten")
-	exemption.ForgottenLog.Use()
+	switch {
+	case s.isOnRecord(broker, id):
+		s.mark("deleted-without-forgotten")
+		exemption.ForgottenLog.Use()
+	case s.zk.history != nil && slices.ContainsFunc(s.zk.history.Deletions, isOrder):
+		s.mark("deletion-stored")
+	default:
+		return false
+	}
 	s.broker(broker).logs[id].obsolete = true
 	return true
 }
@@ -234,7 +233,7 @@ func (s *sim) checkForgotten() {
 	for _, b := range s.brokers {
 		for _, id := range ordered.KeysFunc(b.logs, partition.Compare) {
 			if b.logs[id].obsolete && !exemption.RemovedByHand.If(s.zk.removed[id.Topic]) {
-				s.failf("broker %d was forgotten, and still has a log of the deleted partition %v", b.id, id)
+				s.failf("broker %d still has a log of the deleted partition %v", b.id, id)
 			}
 		}
 	}

@@ -23,17 +23,27 @@ const (
 	longestJob planner.Millis = 60 * 60_000
 )
 
-// steps yields the reassignments of the last job whose topics still exist, and are not marked for deletion.
+// steps yields the reassignments of the last job, also inherited ones, whose topics still exist, and are not marked for deletion.
 func (j *jobs) steps(yield func(partition.ID, jobrules.Step) bool) {
 	if j.zk.job == nil {
 		return
 	}
-	for _, s := range j.zk.job.Steps {
+	steps := slices.Clip(j.zk.job.Steps)
+	for _, change := range j.zk.job.Inherited.AllChanges() {
+		if !slices.ContainsFunc(steps, func(s job.Step) bool { return s.ID() == change.ID() && s.Kind() == job.Reassigns }) {
+			steps = append(steps, change)
+		}
+	}
+	for _, s := range steps {
 		if t := j.zk.topics[s.Topic]; t != nil && t.czxid == s.Created && !j.zk.deleting[s.Topic] && s.Kind() == job.Reassigns &&
 			!yield(partition.ID{Topic: s.Topic, Number: s.Partition}, jobrules.Step{Before: s.Before, After: s.After}) {
 			return
 		}
 	}
+}
+
+func (j *jobs) isApproved(id partition.ID) bool {
+	return slices.ContainsFunc(j.zk.job.Steps, func(s job.Step) bool { return s.ID() == id && s.Kind() == job.Reassigns })
 }
 
 func (j *jobs) isForeign(id partition.ID) bool { return exemption.OtherToolReassigns.If(j.foreign[id]) }
@@ -62,7 +72,7 @@ func (j *jobs) checkAssignments(b *baton, w planner.SetTopic) {
 		if step.Covers(target) {
 			j.asked(id, target)
 		}
-		if c.From.Runs() == c.To.Runs() && slices.Equal(c.From.Target(), target) {
+		if slices.Equal(c.From.Replicas, c.To.Replicas) && slices.Equal(c.From.Adding, c.To.Adding) && slices.Equal(c.From.Target(), target) {
 			continue
 		}
 		state := j.decidedOn(b, id)
@@ -71,6 +81,8 @@ func (j *jobs) checkAssignments(b *baton, w planner.SetTopic) {
 			j.objectf("%v: %v", id, err)
 		}
 		switch {
+		case c.To.KeepsSpares(state.ISR):
+			j.mark("job-keeps-spares")
 		case c.To.Runs() || j.foreign[id]:
 		case slices.Equal(target, step.After):
 			j.mark("job-step-done")
@@ -107,7 +119,8 @@ func (j *jobs) decidedOn(b *baton, id partition.ID) jobrules.State {
 
 // noteDropped remembers the running brokers that lose a replica when a step ends early.
 func (j *jobs) noteDropped(id partition.ID, c jobrules.Change, s jobrules.State) {
-	if delete(j.dropped, id); c.To.Runs() || isr.Set(c.From.Target()).SubsetOf(s.ISR) {
+	if delete(j.dropped, id); isr.Set(c.From.Replicas).SubsetOf(c.To.Replicas) ||
+		slices.Equal(c.From.Target(), c.To.Replicas) && isr.Set(c.To.Replicas).SubsetOf(s.ISR) {
 		return
 	}
 	j.dropped[id] = []*process{}
@@ -128,34 +141,35 @@ func (j *jobs) checkContinued(b *broker, opened partition.ID) {
 }
 
 // checkResult is called when the job ends.
-func (j *jobs) checkResult(r *job.Result) {
-	if r.Cancelled {
+func (j *jobs) checkResult(h *job.Head) {
+	if h.Result.Cancelled {
 		j.mark("job-cancelled")
 	} else {
 		j.mark("job-finished")
 	}
-	j.checkIdle("has ended", r.Cancelled)
+	j.checkIdle("has ended", h)
 }
 
-// checkIdle checks that the job has left no throttle, and that only offline partitions keep a reassignment or the log of a dropped replica.
-// unwanted: the job had to take its steps back.
-func (j *jobs) checkIdle(when string, unwanted bool) {
+// checkIdle checks that the job has left no throttle, copy or dropped log. Only a change without a leader that answers goes on: as a stored
+// cancellation with its throttle, or without one after a hand-back.
+func (j *jobs) checkIdle(when string, h *job.Head) {
 	for _, entity := range ordered.Keys(j.zk.throttles) {
-		if value := j.zk.throttles[entity]; value != "" && value != otherRate {
+		needs := func(s job.Step) bool {
+			receives := func(b int32) bool { return entity == job.BrokerEntity(b) }
+			return !h.TakeBack && (entity == job.TopicEntity(s.Topic) || slices.ContainsFunc(s.After, receives))
+		}
+		if value := j.zk.throttles[entity]; value != "" && value != otherRate && !slices.ContainsFunc(h.Inherited.AllChanges(), needs) {
 			j.failf("the job %s, and %s has the throttle %s", when, entity, value)
 		}
 	}
 	for id := range j.steps {
-		if j.assignmentOf(id).Runs() && !j.isForeign(id) && !exemption.OfflineStepStays.If(j.wasOffline(id)) {
-			why := ""
-			if now := timeOf(j.now); unwanted && !j.conditions.CouldAnswer(j.was(id).Leader, now.Add(-jobrules.CancelTime), now) {
-				why = " without an answer of its leader"
-			}
-			j.objectf("the job %s%s, and its step of %v runs: %+v", when, why, id, j.assignmentOf(id))
+		isKept := h.State == job.Paused || slices.ContainsFunc(h.Inherited.AllChanges(), func(s job.Step) bool { return s.ID() == id })
+		if a := j.assignmentOf(id); len(a.Adding) > 0 && !j.isForeign(id) && (!isKept || j.wasAnswered(id)) {
+			j.objectf("the job %s, and its step of %v runs: %+v", when, id, a)
 		}
 		for _, p := range j.dropped[id] {
 			if j.healed && p.alive && p.b.logs[id] != nil && !slices.Contains(j.zk.replicas(id), p.b.id) && !j.isForeign(id) &&
-				!p.b.failed[id] && !exemption.OfflineStepStays.If(j.wasOffline(id)) {
+				!p.b.failed[id] && j.wasAnswered(id) {
 				j.failf("the job %s, and broker %d still has a log of %v", when, p.b.id, id)
 			}
 		}
@@ -166,6 +180,12 @@ func (j *jobs) checkIdle(when string, unwanted bool) {
 func (j *jobs) isLed(id partition.ID) bool {
 	n := j.zk.states[id]
 	return n.state.Leader != isr.NoLeader && !j.broker(n.state.Leader).hasLost(id)
+}
+
+// wasAnswered reports whether a partition has had a leader that could answer for as long as a cancellation may take.
+func (j *jobs) wasAnswered(id partition.ID) bool {
+	now := timeOf(j.now)
+	return !j.wasOffline(id) && j.conditions.CouldAnswer(j.was(id).Leader, now.Add(-jobrules.CancelTime), now)
 }
 
 // wasOffline reports whether a partition has had no leader since the job has stopped running, or has had an unreadable state in the first
@@ -208,7 +228,7 @@ func (j *jobs) watch() {
 		case err != nil:
 			j.failf("%v: %s", err, show(p))
 		case head.TakeBack && stalled:
-			j.checkIdle("was handed back", true)
+			j.checkIdle("was handed back", &head)
 			j.mark("job-handed-back")
 			j.resume()
 		case head.TakeBack, head.State == job.Cancelling:
@@ -260,7 +280,8 @@ func (j *jobs) checkStalled(p *job.Progress) {
 		lost := func(b int32) bool { return j.broker(b).hasLost(id) }
 		wasForgotten := func(b int32) bool { return j.forgetting.under[b] != 0 }
 		unable := func(b int32) bool { return j.broker(b).isBroken() }
-		if j.isLed(id) && (a.Runs() || slices.Equal(a.Replicas, step.Before)) && step.Repairs(lost, unable) && !j.isForeign(id) &&
+		rest := jobrules.Step{Before: a.Base(), After: step.After}
+		if j.isLed(id) && j.isApproved(id) && step.Covers(a.Target()) && rest.Repairs(lost, unable) && !j.isForeign(id) &&
 			!exemption.ReceiverForgotten.If(slices.ContainsFunc(step.Receivers(), wasForgotten)) {
 			j.failf("%v: the repair from %v to %v does not advance: %s", id, step.Before, step.After, show(p))
 		}

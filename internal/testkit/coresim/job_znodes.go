@@ -19,6 +19,8 @@ type jobZnodes struct {
 
 func (z *zookeeper) hasOpenJob() bool { return z.job != nil && z.job.State != job.Ended }
 
+func (z *zookeeper) jobNeedsController() bool { return z.job != nil && z.job.NeedsController() }
+
 func (z *zookeeper) putJob(h job.Head, steps []job.Step) {
 	z.tick()
 	z.job, z.jobVersion = &job.Job{Head: h, Steps: steps}, z.jobVersion+1
@@ -42,7 +44,7 @@ func (b *baton) reportJob() {
 // followThrottles begins to read all throttles when a job starts, and stops when it has ended.
 func (b *baton) followThrottles() {
 	z, id := b.s.zk, ""
-	if z.hasOpenJob() {
+	if z.jobNeedsController() {
 		id = z.job.ID
 	}
 	if id != b.followsJob {
@@ -87,7 +89,10 @@ func (z *zookeeper) saveJob(r planner.Result, w planner.SaveJob) planner.Result 
 		return r
 	}
 	if z.hasOpenJob() && w.Head.State == job.Ended {
-		z.s.jobs.checkResult(w.Head.Result)
+		z.s.jobs.checkResult(&w.Head)
+	} else if z.jobNeedsController() && !w.Head.NeedsController() {
+		z.s.jobs.mark("job-stored-cancellation")
+		z.s.jobs.checkIdle("has carried out its cancellations", &w.Head)
 	}
 	z.putJob(w.Head, z.job.Steps)
 	r.Version = z.jobVersion

@@ -206,6 +206,9 @@ func (j *jobs) startJob() {
 	}
 	h := job.Head{ID: strconv.FormatInt(j.zk.tick(), 10), Command: "reassign", Rate: int64(8+j.r.n(8)) * units.MB, State: job.Running,
 		OwnRates: job.Rates{}}
+	if last := j.zk.job; last != nil && last.StoresCancellations() {
+		h.Inherited, h.OwnRates = last.Inherited, last.OwnRates
+	}
 	for _, b := range j.brokers {
 		if j.zk.brokers[b.id] == nil {
 			h.Offline = append(h.Offline, b.id)
@@ -220,16 +223,20 @@ func (j *jobs) startJob() {
 	var steps []job.Step
 	for _, id := range ordered.KeysFunc(j.zk.states, partition.Compare) {
 		t := j.zk.topics[id.Topic]
-		if id.Topic[0] != 't' || j.zk.deleting[id.Topic] || t.parts[id.Number].Reassigning() || !j.stateOf(id).HasLeader {
+		if id.Topic[0] != 't' || j.zk.deleting[id.Topic] || !j.stateOf(id).HasLeader {
 			continue
 		}
-		s := job.Step{Topic: id.Topic, Created: t.czxid, Partition: id.Number, Before: j.zk.replicas(id), Size: j.sizeOf(id)}
+		a := j.assignmentOf(id)
+		if a.Runs() && (j.foreign[id] || !a.KeepsSpares(j.stateOf(id).ISR)) {
+			continue
+		}
+		s := job.Step{Topic: id.Topic, Created: t.czxid, Partition: id.Number, Before: a.Target(), Size: j.sizeOf(id)}
 		if s.After = j.targetOf(s.Before, &h); !slices.Equal(s.Before, s.After) {
 			s.AcceptWriteStop = len(s.Before) < int(j.p.settings.MinISR)
 			steps = append(steps, s)
 			j.asked(id, s.Before)
 			j.foreign[id] = j.foreign[id] && (!j.healed || j.zk.legacy != nil)
-		} else if s.Move = j.moveOf(id); s.Move != nil {
+		} else if s.Move = j.moveOf(id); s.Move != nil && !a.Runs() {
 			steps = append(steps, s)
 			h.DiskMoves++
 		}

@@ -14,5 +14,6 @@ func TestJobs(t *testing.T) {
 		t.Error("expected two jobs for each seed, and in a quarter of the seeds a broker or disk that fails during a job and stays dead")
 	}
 	all.Expect(t, 100, "min-isr-1", "min-isr-2", "job-loses-broker", "job-loses-disk", "job-loses-space", "job-throttled-fetch",
-		"job-step-done", "job-step-taken-back", "job-step-partly-done", "job-finished", "job-cancelled", "job-stalled", "job-handed-back")
+		"job-step-done", "job-step-taken-back", "job-step-partly-done", "job-finished", "job-cancelled", "job-stalled", "job-handed-back",
+		"job-keeps-spares", "job-stored-cancellation")
 }

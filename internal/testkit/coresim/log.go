@@ -15,7 +15,7 @@ import (
 type plog struct {
 	recs  []rec
 	czxid int64 // of the topic that it was made for
-	// obsolete: its topic was deleted while its broker was forgotten.
+	// obsolete: its topic was deleted without waiting for its broker.
 	obsolete bool
 	start    int64 // how many of the oldest records it lacks; they lie before recs
 	segments

@@ -76,9 +76,6 @@ func (s *sim) mayLose(broker int32, id partition.ID) bool {
 	if n == nil || !slices.Contains(replicas, broker) && !n.state.ISR.Has(broker) {
 		return true
 	}
-	if exemption.WriteInFlight.If(s.writing[bounce{id, broker}] > 0) {
-		return false // a host needs longer to start after a power failure than a write is on its way to ZooKeeper
-	}
 	if t := s.zk.topics[id.Topic]; t != nil && int(id.Number) < len(t.parts) {
 		replicas = t.parts[id.Number].VisibleAssignment(n.state.LeaderAndISR).Replicas // without those that are being deleted
 	}

@@ -9,7 +9,6 @@ import (
 	"baton/internal/testkit/judge"
 	"baton/isr"
 	"baton/partition"
-	"baton/planner"
 )
 
 // This file tells package judge about each record that a leader lacks.
@@ -21,13 +20,11 @@ type excuses struct {
 	records  map[int]*exemption.Row
 	used     map[partition.ID]bool   // a leader has lacked such a record
 	revived  map[bounce]epoch.Leader // the epoch in which a held request has created a deleted replica again
-	unseen   map[bounce]epoch.Leader // the last state that was decided without knowing the current registration of a member of its ISR
 }
 
 func newExcuses() excuses {
 	return excuses{unclean: map[partition.ID]epoch.Leader{}, replaced: map[partition.ID]epoch.Leader{},
-		records: map[int]*exemption.Row{}, used: map[partition.ID]bool{}, unseen: map[bounce]epoch.Leader{},
-		revived: map[bounce]epoch.Leader{}}
+		records: map[int]*exemption.Row{}, used: map[partition.ID]bool{}, revived: map[bounce]epoch.Leader{}}
 }
 
 func (l *plog) has(record int) bool {
@@ -51,28 +48,6 @@ func (s *sim) hidesRestart(id partition.ID, replicas ...int32) {
 			s.excuses.records[record] = exemption.ForeignWrite
 		}
 	}
-}
-
-// noteUnseenRestarts keeps the members of a new ISR that have registered again, although the Baton that writes it has not heard so yet.
-func (b *baton) noteUnseenRestarts(st planner.SetState) {
-	for _, m := range st.State.ISR {
-		known, registered := b.mach.View().Image.Broker(m), b.s.zk.brokers[m]
-		if known != nil && registered != nil && int64(known.Epoch) != registered.czxid {
-			b.s.excuses.unseen[bounce{st.ID, m}] = st.State.LeaderEpoch
-		}
-	}
-}
-
-// forgetUnseenRestarts is called at a claim. Only the previous controller could know that such a state is older than a registration.
-func (s *sim) forgetUnseenRestarts() {
-	for of, e := range s.excuses.unseen {
-		if n := s.zk.states[of.id]; n != nil && n.state.LeaderEpoch == e && n.state.Leader != isr.NoLeader {
-			for _, record := range s.lacks(of.broker, of.id) {
-				s.excuses.records[record] = exemption.WriteInFlight
-			}
-		}
-	}
-	clear(s.excuses.unseen)
 }
 
 // giveUpRecordsWithoutCopy is called by a fault that may have destroyed the last copy of a record.

@@ -87,8 +87,7 @@ type sim struct {
 	record   int
 	marks    map[string]int
 	// ends: what partitions may be assigned to at the end.
-	ends    map[partition.ID][][]int32
-	writing map[bounce]int // members of ISRs on their way to ZooKeeper, of whatever Baton
+	ends map[partition.ID][][]int32
 
 	forgetting forgetting
 
@@ -127,7 +126,7 @@ func newSim(seed uint64, bugs Bugs, trace bool) *sim {
 		seed:      seed, r: rng{seed * 0x2545f4914f6cdd1d}, bugs: bugs, tracing: trace, hash: fnv.New64a(),
 		calls: map[uint64]*openCall{}, acked: map[partition.ID][]int{}, excuses: newExcuses(), received: map[bounce]epoch.Leader{},
 		led:      map[partition.ID]epoch.Leader{},
-		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce]bool{}, writing: map[bounce]int{},
+		accepted: map[partition.ID]planner.Millis{}, ends: map[partition.ID][][]int32{}, marks: map[string]int{}, lost: map[bounce]bool{},
 		forgetting: forgetting{map[int32]int{}, map[partition.ID]planner.PartitionAtRisk{}, map[int32]int32{},
 			map[int32]map[partition.ID]int32{}, map[partition.ID]isr.Set{}},
 	}

@@ -37,6 +37,7 @@ type zookeeper struct {
 	preferred      *planner.PreferredRequested
 	drained        []planner.DrainedBroker
 	demoted        []planner.DemotedBroker
+	registrations  planner.Registrations
 	users          map[string]map[string]string
 	forgotten      map[int32]planner.ForgottenBroker
 	history        *planner.BrokerHistory
@@ -171,7 +172,6 @@ func (z *zookeeper) claim(id int32, session int64, baton bool, sawVersion int32,
 	z.epochVer++
 	z.holder = &holderNode{id: id, owner: session, baton: baton, czxid: z.tick()}
 	z.claimedAt = z.s.now
-	z.s.forgetUnseenRestarts()
 	z.s.trace("zk: %d claims epoch %d", id, z.epoch)
 	z.s.watchController()
 	return epoch.Fence{Epoch: epoch.Controller(z.epoch), Version: z.epochVer}, true
@@ -296,6 +296,9 @@ func (z *zookeeper) commit(session int64, fence epoch.Fence, w planner.Write) (r
 		z.tick()
 	case planner.SaveBrokerHistory:
 		z.history, z.historyAt = &b.BrokerHistory, z.s.now
+		z.tick()
+	case planner.SaveRegistrations:
+		z.registrations = b.Registrations
 		z.tick()
 	case planner.SaveJob:
 		return z.saveJob(r, b), false

@@ -3,9 +3,9 @@ package exemption
 // These allow a broker to keep what belongs to no replica.
 var (
 	OrphanedLog = leftovers.row("orphaned-log", Price,
-		"After a failover, the log of a removed replica stays if its broker was offline, or if its reassignment was cancelled, as "+
-			"under Kafka's controller. So does one whose removal was recorded, if its topic was deleted or no Baton was active for eight "+
-			"minutes. `baton load` lists these leftovers.",
+		"A broker that has missed a deletion keeps the log, or lists the topic until it restarts, if the active Baton has no "+
+			"[stored order](../how/differences.md#stored-deletions) for it. That happens if Kafka's controller has made the deletion, "+
+			"if no Baton was active for eight minutes, or beyond the limits of that record. `baton load` lists these leftovers.",
 		"Baton deletes no log merely because ZooKeeper does not name it. After [a restore of "+
 			"ZooKeeper](../troubleshooting.md#zookeeper-was-restored), it may be the only copy.")
 	LogInFailedDir = leftovers.row("log-in-failed-directory", Price,
@@ -17,11 +17,8 @@ var (
 		"A broker with a leftover log can reject a later topic of the same name. Remove the log, or delete that topic. A job deletes "+
 			"the log before it copies the partition there.",
 		"Baton keeps a leftover because it may be the only copy.")
-	StaleMetadata = leftovers.row("stale-metadata", Defect,
-		"A broker that has lost only its ZooKeeper session, and has missed a topic's deletion, lists the topic until it restarts. "+
-			"This happens if the controller has changed meanwhile, or if more than 100,000 partitions were deleted.",
-		"Only the active Baton knows which deletions a broker has missed.")
-	ForgottenLog = leftovers.row("log-on-forgotten-broker", Price,
+	StaleMetadata = OrphanedLog.alias("stale-metadata")
+	ForgottenLog  = leftovers.row("log-on-forgotten-broker", Price,
 		"A topic is deleted without a forgotten broker, whose logs stay until it returns.",
 		"Otherwise a broker that never returns would block the deletion.")
 )
@@ -31,16 +28,12 @@ var (
 	OtherToolReassigns = jobs.row("other-tool-reassigns", Price,
 		"A job skips a partition whose replicas another tool has changed, and leaves that reassignment alone.",
 		"Baton does not overrule another operator.")
-	OfflineStepStays = jobs.row("offline-step-stays", Price,
-		"After `job cancel`, a partition without a leader that answers Baton keeps all replicas. Its reassignment continues without a "+
-			"throttle when it has one again. If the target has an offline replica, the old and the new replicas all stay "+
-			"instead: `baton repair` or `baton replication-factor` restores the factor.",
-		"A partial copy may be all that is left of the partition.")
 	ReceiverForgotten = jobs.row("receiver-forgotten", Price,
 		"A job skips a step whose receiver is forgotten.",
 		"It chooses no receiver that the operator has not approved.")
 	EndedWithoutBaton = jobs.row("job-ended-without-baton", Physics,
-		"If a job is cancelled while no Baton is active, its running copies finish without a throttle.",
+		"If a job is cancelled while no Baton is active, its running copies finish without a throttle. So does a "+
+			"cancelled copy whose leader returns only after a `handback`.",
 		"Only the controller can end a reassignment early.")
 	ThrottleRemoved = jobs.row("other-tool-removes-throttle", Physics,
 		"If another tool removes a job's throttle, a copy can run without it until Baton has written it again.",
@@ -71,10 +64,6 @@ var (
 
 // These allow the obeying operator an end that better brokers, or more commands, could improve.
 var (
-	DeletionAwaitsDisk = leftovers.row("deletion-awaits-disk", Defect,
-		"The deletion of a topic waits for a running broker that has one of its logs in a failed directory, as under Kafka's "+
-			"controller. Repair the disk, or restart the broker without it.",
-		"Baton does not count that log as deleted, as it does in a reassignment.")
 	MoveAwaitsRestart = jobs.row("move-awaits-restart", Physics,
 		"If one of the two disks fails during a move between them, the broker needs a restart.",
 		"Until then, it keeps the partial copy, and pauses retention and compaction of that log.")
@@ -87,7 +76,4 @@ var (
 	EmptyBrokerUnknown = verdict.row("empty-broker-unknown", Price,
 		"After a failover of Baton, the verdict names a broker that was offline already only if it has replicas, or the job needs it.",
 		"Otherwise it would name each broker that was ever removed.")
-	RacksAwaitRepair = verdict.row("racks-await-repair", Price,
-		"While no broker has room for the replicas of a dead broker, the verdict asks for one, and leaves uneven racks for later.",
-		"Repair comes before balance, and `balance` makes no proposal while an offline broker has replicas.")
 )

@@ -33,17 +33,13 @@ var (
 var (
 	LastCopySpared = AllCopiesLost.alias("last-copies-spared")
 	NoRestore      = ForeignWrite.alias("no-restore-after-a-loss")
-	WriteInFlight  = losses.row("no-loss-during-a-write", Defect,
-		"A replica can also be elected without a comparison if its broker registers with a shorter log just before ZooKeeper applies "+
-			"a state that Baton has decided without knowing that, and that Baton is replaced before it has written the state again.",
-		"The state does not say which registrations its writer knew.")
 )
 
 // This lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.
 var (
 	OldLogUsed = leftovers.row("old-log-without-topic-ids", Physics,
 		"Below inter-broker protocol 2.8, a forgotten broker that returns under Kafka's controller can use its old log for a new "+
-			"topic of the same name. Start it with empty disks.",
+			"topic of the same name. So can a broker that returns with a repaired disk. Start it with empty disks.",
 		"There are no topic ids that tell the two apart.")
 )
 

@@ -17,8 +17,4 @@ var (
 		"If the controller has changed since `forget-broker`, or the broker was forgotten twice, the returned broker may have to copy a "+
 			"replica again that is not in sync yet.",
 		"Its log may belong to an earlier topic of that name, and the leader has all records.")
-	NeverInSync = leftovers.row("broker-never-in-sync", Defect,
-		"After a failover, the deletion of a topic does not wait for an offline broker that has never been in its ISR. Its logs then "+
-			"stay.",
-		"The new Baton assumes that this broker has never created them.")
 )

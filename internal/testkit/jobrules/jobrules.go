@@ -1,9 +1,8 @@
 // Package jobrules has the invariants of jobs that both simulations check. It shares no code with the product.
 //
-//  1. A job adds one replica at a time, and ends that change without a surplus. It leaves as many in-sync replicas as the better one of
-//     the assignments before and after the change has, up to the approved replication factor. No in-sync replica leaves while the
-//     partition would have fewer than its factor (Change.Check).
-//  2. `job cancel` ends the job, whatever stays dead (Watch.Check).
+//  1. A job adds one replica at a time, and ends that change without a surplus. No in-sync replica leaves while the partition would have
+//     fewer than its factor (Change.Check).
+//  2. `job cancel` ends the job, whatever stays dead (Watch.Check). It leaves no copy running, unless that cancellation is stored.
 //  3. A job that cannot advance says so, and shows no time left (Watch.Check).
 //
 // Besides, no failure elsewhere stops a step that replaces a lost replica (Step.Repairs).
@@ -41,6 +40,19 @@ func (a Assignment) Runs() bool { return len(a.Adding)+len(a.Removing) > 0 }
 // Target returns the replicas that remain after the reassignment.
 func (a Assignment) Target() []int32 { return without(a.Replicas, a.Removing) }
 
+// KeepsSpares reports whether a reassignment copies nothing, and only keeps old replicas because one of its target is not in sync.
+func (a Assignment) KeepsSpares(isr []int32) bool {
+	return a.Runs() && len(a.Adding) == 0 && len(without(a.Target(), isr)) > 0
+}
+
+// Base returns the replicas from which a step goes on.
+func (a Assignment) Base() []int32 {
+	if len(a.Adding) == 0 {
+		return a.Target()
+	}
+	return without(a.Replicas, a.Adding)
+}
+
 // State is a partition's state znode.
 type State struct {
 	HasLeader bool
@@ -57,29 +69,24 @@ type Change struct {
 func (c Change) Check(s State) error {
 	target := c.To.Target()
 	inSync := func(replicas []int32) int { return len(s.ISR) - len(without(s.ISR, replicas)) }
-	kept, possible := inSync(target), min(max(inSync(without(c.From.Replicas, c.From.Adding)), inSync(c.From.Target())), len(c.After))
-	if c.To.Runs() { // it removes replicas only when its whole target is in sync
-		kept = len(target)
-	}
+	kept, factor := inSync(c.To.Replicas), max(len(target), len(c.After))
 	var fault string
 	switch {
-	case !c.Covers(c.To.Replicas):
+	case !c.Covers(target) || !c.Covers(without(c.To.Replicas, c.From.Replicas)):
 		fault = "names another broker"
 	case len(target) < min(len(c.Before), len(c.After)):
 		fault = "lowers the replication factor"
 	case len(c.To.Adding) > 1:
 		fault = "adds several replicas at once"
-	case s.HasLeader && len(target) > max(len(c.Before), len(c.After)):
+	case len(target) > max(len(c.Before), len(c.After)):
 		fault = "leaves a surplus replica"
-	case kept < possible:
-		fault = fmt.Sprintf("keeps %d in-sync replicas, and could keep %d", kept, possible)
 	case !s.HasLeader && len(without(c.From.Replicas, c.To.Replicas)) > 0:
 		fault = "removes a replica of an offline partition"
 	case len(target) == len(c.Before) && len(without(target, c.Before)) == 0 && !slices.Equal(target, c.Before) &&
 		!slices.Equal(target, c.After):
 		fault = "loses the order of the old replicas"
-	case inSync(c.To.Replicas) < min(inSync(c.From.Replicas), len(target)):
-		fault = fmt.Sprintf("removes an in-sync replica, although only %d of %d stay", inSync(c.To.Replicas), len(target))
+	case kept < min(inSync(c.From.Replicas), factor):
+		fault = fmt.Sprintf("removes an in-sync replica, although only %d of %d stay", kept, factor)
 	default:
 		return nil
 	}

@@ -18,9 +18,9 @@ func TestChange(t *testing.T) {
 	}{
 		{State{true, ids{1, 2, 3, 4}}, ids{1, 2, 3}, "<nil>"},
 		{State{true, ids{1, 4}}, ids{1, 4, 3}, "<nil>"},
-		{State{false, ids{1}}, running.Replicas, "<nil>"},
-		{State{true, ids{1, 4}}, ids{1, 2, 3}, "keeps 1 in-sync replicas, and could keep 2"},
-		{State{true, ids{1, 2, 3, 4}}, ids{1, 4, 5}, "keeps 2 in-sync replicas, and could keep 3"},
+		{State{false, ids{1}}, running.Replicas, "surplus"},
+		{State{true, ids{1, 4}}, ids{1, 2, 3}, "only 1 of 3 stay"},
+		{State{true, ids{1, 2, 3, 4}}, ids{1, 4, 5}, "only 2 of 3 stay"},
 		{State{true, ids{1, 2, 4}}, ids{1, 2, 3}, "removes an in-sync replica, although only 2 of 3 stay"},
 		{State{true, ids{1, 4}}, running.Replicas, "surplus"},
 		{State{true, ids{1, 4}}, ids{1, 4}, "lowers the replication factor"},

@@ -14,22 +14,10 @@ type OpenFault struct {
 }
 
 const (
-	outbox  = "the outbox"
-	jobs    = "jobs"
 	restore = "a restore of ZooKeeper"
 )
 
 var openFaults = []OpenFault{
-	open(outbox, "a slow broker gets many small requests, and each one pays its delay again",
-		`among hundreds of partitions: .* beside a slow broker`),
-
-	open(jobs, "a repair deletes the complete copy of the job that it replaces",
-		`which a repair has taken over: .* removes an in-sync replica, although only`),
-	open(jobs, "a step that ends early deletes an in-sync replica, although another one is offline",
-		`removes an in-sync replica, although only`),
-	open(jobs, "a cancellation gives up a step whose leader does not answer, and the move is carried out later",
-		`without an answer of its leader, and its step of \S+ runs`),
-	open(jobs, "automatic repair never replaces a broker that keeps crashing", `which keeps crashing, and \S+ could take it`),
 
 	open(restore, "brokers are sent the state from which a restored one is decided",
 		`before ZooKeeper has the restored state`),

@@ -185,7 +185,7 @@ func (w *JobWorld) ClaimBeforeTheJobIsRead() {
 		c.States = append(c.States, *w.States[id])
 	}
 	w.M = planner.New()
-	c.JobOpen, c.Settings.AutoRebalance = w.Job != nil && w.Job.State != job.Ended, w.Rebalances
+	c.JobOpen, c.Settings.AutoRebalance = w.Job != nil && w.Job.NeedsController(), w.Rebalances
 	c.Settings.RebalanceEvery, c.Settings.LeadersWriteISR = Second, w.OldLeaders
 	c.Settings.MaxSuspectsPercent, c.Demoted = 34, w.Demoted
 	if c.History = w.History; w.Settings != nil {
@@ -562,11 +562,11 @@ func (w *JobWorld) UntilCopying(n int) {
 	w.Until("copies start", func() bool { return len(w.Copying()) >= n })
 }
 
-// Finish waits for the end of the job, and checks that only these throttles are left.
+// Finish waits for the end of the job, and checks that only these throttles are left, unless it has stored a cancellation.
 func (w *JobWorld) Finish(left map[string]string, always ...func()) *job.Result {
 	w.t.Helper()
 	w.Until("the job ends", func() bool { return w.Job.State == job.Ended }, always...)
-	if !maps.Equal(w.Configs, left) {
+	if !maps.Equal(w.Configs, left) && !w.Job.StoresCancellations() {
 		w.t.Errorf("the job has ended with the throttles %v, expected %v", w.Configs, left)
 	}
 	return w.Job.Result

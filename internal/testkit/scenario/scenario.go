@@ -348,6 +348,15 @@ func showHistory(h planner.BrokerHistory) string {
 			out[len(out)-1] += " from a failed directory"
 		}
 	}
+	for _, d := range h.Deletions {
+		text := fmt.Sprintf("%d has to delete %s %v", d.Broker, d.Topic, d.Partitions)
+		if d.Metadata {
+			text += " from its metadata"
+		} else if d.FailedIn != 0 {
+			text += " from a failed directory"
+		}
+		out = append(out, text)
+	}
 	if h.LossFor > 0 {
 		out = append(out, fmt.Sprintf("long wait for %d ms", h.LossFor))
 	}

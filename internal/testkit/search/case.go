@@ -74,8 +74,10 @@ func (c *Case) settings(enabled bool) planner.Settings {
 		AutoRebalance: enabled && c.Action == PreferredElection, RebalanceEvery: 30_000, RebalancePercent: 10,
 		ReplaceStalled: enabled && c.Action == ReplaceStalled,
 	}
-	if f := reflect.ValueOf(&s).Elem().FieldByName("ReadLogStarts"); f.IsValid() { // older planners do not have it
-		f.SetBool(true)
+	for _, name := range []string{"ReadLogStarts", "AskSuccessors"} {
+		if f := reflect.ValueOf(&s).Elem().FieldByName(name); f.IsValid() { // older planners do not have it
+			f.SetBool(true)
+		}
 	}
 	return s
 }

@@ -7,6 +7,8 @@ import (
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/model/job"
+	"baton/internal/testkit/jobrules"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner"
 )
@@ -38,7 +40,7 @@ type zookeeper struct {
 	historyAt    planner.Millis
 }
 
-func (z *zookeeper) hasOpenJob() bool { return z.job != nil && z.job.State != job.Ended }
+func (z *zookeeper) hasOpenJob() bool { return z.job != nil && z.job.NeedsController() }
 
 func (r *run) readState() planner.StateRead {
 	s := r.zk.state
@@ -103,6 +105,7 @@ func (r *run) write(w planner.Write) {
 		r.say("state: %v", z.state.LeaderAndISR)
 		r.noteLayout()
 	case planner.SetTopic:
+		r.checkChange(b.Partitions[0].Assignment)
 		z.assignment, z.topicZxid, z.topicVersion = b.Partitions[0].Assignment, z.zxid, z.topicVersion+1
 		result.Version = z.topicVersion
 		r.say("assignment: %+v", z.assignment)
@@ -131,5 +134,14 @@ func (r *run) write(w planner.Write) {
 		z.history, z.historyAt = &b.BrokerHistory, r.now
 	default:
 		panic(fmt.Sprintf("the search does not know the write %T", b))
+	}
+}
+
+// checkChange applies the rules of jobs to a new assignment. A broken one fails the schedule, whatever the same faults cost without a job.
+func (r *run) checkChange(next partition.Assignment) {
+	c := jobrules.Change{Step: jobrules.Step{Before: r.Replicas, After: r.Target}, From: jobrules.Assignment(r.zk.assignment),
+		To: jobrules.Assignment(next)}
+	if err := c.Check(jobrules.State{HasLeader: r.zk.state.Leader != isr.NoLeader, ISR: r.zk.state.ISR}); err != nil {
+		panic(err)
 	}
 }

@@ -53,6 +53,7 @@ func (p Protocols) PlannerSettings(c *config.Config) planner.Settings {
 		AutoRebalance: c.AutoLeaderRebalance, RebalanceEvery: planner.Millis(c.ImbalanceCheckInterval.Milliseconds()),
 		RebalancePercent: c.ImbalancePercentage, RebalancePerSecond: c.RebalancePerSecond,
 		ReadLogStarts: c.LeaderLogSampleInterval > 0,
+		AskSuccessors: true,
 		SettledAfter:  planner.Millis(c.RebalanceSettled.Milliseconds()),
 	}
 }

@@ -94,6 +94,8 @@ func (c *Commands) active(ctx context.Context) (*term.Term, error) {
 		return nil, st.NotActive(c.Env.ID())
 	case st.HandsOver(): // the successor's claim would interrupt the command, and leave its outcome unknown
 		return nil, admin.NotBegun(admin.Unreachable("the controller role is being handed over to Baton %d", st.View.Handover.To))
+	case t.Finishing():
+		return nil, admin.NotBegun(admin.Unreachable("this Baton is resigning the controller role"))
 	}
 	// A call that waits in the queue of the event loop cannot be withdrawn. So none is added to a loop that does not respond.
 	ctx, cancel := context.WithTimeout(ctx, loopWait)

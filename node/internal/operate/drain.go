@@ -48,6 +48,8 @@ func (c *Commands) Drain(ctx context.Context, d admin.Drain, req admin.Request) 
 	case r.Err == kerr.BrokerNotAvailable: // the planner returns these values
 		return admin.Usage("%s", r.Message)
 	case r.Err == kerr.NotController: // likewise
+		return admin.Unreachable("nothing was changed: %s", r.Message)
+	case r.Err == kerr.RequestTimedOut:
 		return admin.Unreachable("%s; the outcome is unknown, see `controller status`", r.Message)
 	case r.Err != nil:
 		return fmt.Errorf("%s", r.Message)

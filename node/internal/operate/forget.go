@@ -92,6 +92,8 @@ func (c *Commands) ForgetBroker(ctx context.Context, broker int32, accepted []wh
 	case errors.Is(r.Err, kerr.InvalidUpdateVersion):
 		return admin.Refused("nothing was changed: %s. Run the command again to see the new plan", r.Message)
 	case errors.Is(r.Err, kerr.NotController):
+		return admin.Unreachable("nothing was changed: %s", r.Message)
+	case errors.Is(r.Err, kerr.RequestTimedOut):
 		return admin.Unreachable("%s; the outcome is unknown, see `controller status`", r.Message)
 	default:
 		return errors.New(r.Message)

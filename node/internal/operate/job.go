@@ -148,7 +148,7 @@ func (c *Commands) ChangeJob(ctx context.Context, action admin.JobAction, change
 		return admin.JobChanged{}, jobError(err)
 	}
 	// Without any controller, a Baton is about to claim the role, and ends the running steps.
-	if h.State == job.Cancelling && brokerIsActive(v) {
+	if action == admin.CancelJob && h.NeedsController() && brokerIsActive(v) {
 		switch ended, err := store.EndCancelledJob(ctx, h.ID); {
 		case err == nil:
 			return admin.CancelledWithoutBaton(ended.Head, ended.Throttles, ended.Running), nil

@@ -38,7 +38,7 @@ func (c *Commands) handBackJob(ctx context.Context, s session.Session, req admin
 		return nil
 	})
 	switch {
-	case errors.Is(err, zkstore.ErrNoJob) || err == nil && h.State == job.Ended:
+	case errors.Is(err, zkstore.ErrNoJob) || err == nil && !h.NeedsController():
 		return ""
 	case err != nil:
 		return fmt.Sprintf("if there is a job, it could not be paused: %v; `controller load` shows whether throttles remain", err)
@@ -54,7 +54,7 @@ func (c *Commands) handBackJob(ctx context.Context, s session.Session, req admin
 		p, err := t.Job(ctx)
 		if err == nil && p != nil && p.ID == h.ID {
 			last = p
-			if hasSeenChange := p.TakeBack || p.State == job.Ended; hasSeenChange && p.Idle() {
+			if hasSeenChange := p.TakeBack || !p.NeedsController(); hasSeenChange && p.Idle() {
 				break
 			}
 		}
@@ -70,6 +70,12 @@ func describeRest(p *job.Progress) string {
 	switch {
 	case p == nil || !p.Idle() && p.Running+p.Throttles == 0:
 		return "it is unknown whether steps of the job still run: see `controller job`; `controller job cancel` removes its throttles"
+	case p.StoresCancellations():
+		return fmt.Sprintf("Kafka's controller finishes %s when a leader returns, unless `controller takeover` comes first; "+
+			"throttles remain in %s", phrase.Many(len(p.Inherited.Changes), "cancelled step"), phrase.Many(p.Throttles, "configuration"))
+	case p.Idle() && p.LeftRunning > 0:
+		return fmt.Sprintf("Kafka's controller finishes %s of the job when the replicas that stay are in sync, and keeps the old ones "+
+			"until then; no throttle remains", phrase.Many(p.LeftRunning, "running step"))
 	case p.State == job.Ended:
 		return "the job has ended: " + p.Summary()
 	case p.Idle() && p.State == job.Paused:

@@ -65,7 +65,7 @@ func (c *Commands) mayTakeOver(ctx context.Context, s session.Session, v zkstore
 	}
 	why := c.Liveness.WhyNoTakeover()
 	if why == "" {
-		err := s.Survey(ctx)
+		_, err := s.SurveyOutage(ctx)
 		if err == nil {
 			return nil
 		}

@@ -117,8 +117,8 @@ func (c *claim) decide(ctx context.Context, complete bool) (*autorepair.Decision
 
 func (c *claim) decideOn(d *snapshot.Document) *autorepair.Decision {
 	cfg := c.Env.Config()
-	return c.watch.Decide(d,
-		autorepair.Settings{Delay: cfg.AutoRepairDelay, FullDisks: cfg.AutoRepairFullDisks, LoadInterval: cfg.LoadInterval})
+	return c.watch.Decide(d, autorepair.Settings{Delay: cfg.AutoRepairDelay, FullDisks: cfg.AutoRepairFullDisks,
+		LoadInterval: cfg.LoadInterval, MaxRate: int64(cfg.AutoRepairMaxRate)})
 }
 
 func (c *claim) look(ctx context.Context) error {

@@ -88,6 +88,8 @@ func (r *Reporter) whyNotReady(st role.State) string {
 		return "ZooKeeper has not confirmed the session recently"
 	case !st.Active && !st.Seen:
 		return "the role has not been read yet"
+	case !st.Active && st.Claiming:
+		return "taking the role from a broker"
 	}
 	if why := r.WhyNoClaim(st.View); !st.Active && why != "" {
 		return why
@@ -132,7 +134,9 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 			TimeoutMS: s.Timeout().Milliseconds()}
 	}
 	out.ZooKeeper.Servers = r.Ensemble.Servers(ctx, s)
-	st.View = roleNow(ctx, s, st.View)
+	read, cancel := context.WithTimeout(ctx, statusWait)
+	defer cancel()
+	st.View, out.Interrupted = roleNow(read, s, st.View), r.interrupted(read, s)
 	status.AddRole(&out, st.View)
 	out.ReplacedByBroker = st.ReplacedByBroker()
 	if st.Active {
@@ -141,6 +145,15 @@ func (r *Reporter) Status(ctx context.Context) admin.Status {
 		r.fillStandby(&out, st)
 	}
 	return out
+}
+
+// interrupted returns the brokers whose controllers a claim may have broken, as far as ZooKeeper answers.
+func (r *Reporter) interrupted(ctx context.Context, s session.Session) []int32 {
+	if s == nil || !s.Connected() || !s.LeaseValid() {
+		return nil
+	}
+	all, _ := s.ReadInterruptions(ctx) // an unreadable znode is reported with the others
+	return all.Among(r.Brokers.Registered())
 }
 
 // fillStandby adds what a standby knows.

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"baton/check"
+	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/base/sleep"
 	"baton/node/internal/access"
@@ -34,6 +35,8 @@ type Options struct {
 	Liveness  *liveness.Monitor
 	// Connect opens a ZooKeeper session.
 	Connect func(context.Context) (session.Session, error)
+	// AwaitResignation returns nil when a broker has answered that it is not the controller.
+	AwaitResignation func(context.Context, cluster.Broker) error
 	// Duties start and end with each session. Each returns when its context ends.
 	Duties []Duty
 	// NewTerm returns the term of a claim.
@@ -53,6 +56,7 @@ type Campaign struct {
 	forced   context.Context // an operator's `takeover` is running until this ends; nil: none was run
 	failures failures
 	moves    roleMoves
+	outage   bool      // the last survey has found a partition whose in-sync replicas have all failed
 	approval time.Time // when /baton/takeover was last read
 
 	sessions    []int64 // the newest sessions of this process
@@ -183,7 +187,7 @@ func (c *Campaign) ownState(s session.Session, st State) ownState {
 	awaitsACLs, _ := c.Access.AwaitsACLs()
 	own := ownState{
 		id: c.Env.ID(), session: s.ID(), former: append([]int64{c.predecessor}, c.sessions...), mode: c.Env.Mode(),
-		seen: st.Seen, taken: st.TakenOver, force: c.forced != nil && c.forced.Err() == nil,
+		seen: st.Seen, taken: st.TakenOver, force: c.isForced(),
 		whyNotLead: [obstacles]string{
 			brokerSettings: c.whyBrokersForbid(st, registered), failedTerm: c.failures.why,
 			connections: links.WhyCutOff, stuckReplica: links.WhyLeftToBrokers,
@@ -198,6 +202,9 @@ func (c *Campaign) ownState(s session.Session, st State) ownState {
 	}
 	return own
 }
+
+// isForced reports whether an operator's `takeover` is running.
+func (c *Campaign) isForced() bool { return c.forced != nil && c.forced.Err() == nil }
 
 // WhyNoClaim returns why this Baton may not claim in a role view, "" if it may. Any goroutine may call it.
 func (c *Campaign) WhyNoClaim(v zkstore.RoleView) string {

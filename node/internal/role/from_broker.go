@@ -19,7 +19,8 @@ func (c *Campaign) mayTakeFromBroker(ctx context.Context, s session.Session, v z
 		c.leaveToBroker(v, why)
 		return false
 	}
-	err := s.Survey(ctx)
+	outage, err := s.SurveyOutage(ctx)
+	c.outage = outage
 	if err != nil && ctx.Err() == nil {
 		c.failures.nextSurvey = time.Now().Add(surveyAgain)
 		c.leaveToBroker(v, err.Error())

@@ -39,10 +39,12 @@ func (c *Campaign) consent(ctx context.Context, s session.Session, v zkstore.Rol
 	h := *v.Handover
 	h.From, h.Consent = c.Env.ID(), v.Epoch
 	c.Env.Log.Info("consenting to a handover", zap.String("reason", why))
+	c.term.Finish(ctx)
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
 	if err := s.PutHandoverConsent(ctx, c.term.Fence(), h); err != nil {
 		c.Env.Log.Warn("cannot write the consent to a handover", zap.Error(err))
+		c.term.ResumeCalls()
 		return
 	}
 	c.handedOver = handover{c.term.Fence().Epoch, h.To}
@@ -57,7 +59,14 @@ func (c *Campaign) withdraw(ctx context.Context, s session.Session, why string) 
 		c.Env.Log.Warn("cannot withdraw the consent to a handover", zap.Error(err))
 		return
 	}
-	c.handedOver = handover{}
+	c.keepRole()
+}
+
+// keepRole continues the term after a handover has failed.
+func (c *Campaign) keepRole() {
+	if c.handedOver = (handover{}); c.term != nil {
+		c.term.ResumeCalls()
+	}
 }
 
 // offer writes a handover together with the consent. This Baton stays the active controller until the other one has claimed.
@@ -65,9 +74,13 @@ func (c *Campaign) offer(ctx context.Context, s session.Session, h zkstore.Hando
 	if c.term == nil {
 		return errors.New("not the active controller")
 	}
+	if !c.term.Finishing() {
+		c.term.Finish(ctx)
+	}
 	fence := c.term.Fence()
 	h.From, h.When, h.Consent = c.Env.ID(), time.Now(), int32(fence.Epoch)
 	if err := s.OfferHandover(ctx, fence, h); err != nil {
+		c.term.ResumeCalls()
 		return err
 	}
 	c.handedOver = handover{fence.Epoch, h.To}
@@ -112,6 +125,7 @@ func (c *Campaign) clearLateRequest(ctx context.Context, s session.Session, to i
 
 // handOver gives the role to another Baton, and ends the term when that has claimed it.
 func (c *Campaign) handOver(ctx context.Context, s session.Session, h zkstore.Handover) error {
+	c.term.Finish(ctx) // this does not count as the successor's time
 	ctx, cancel := context.WithTimeout(ctx, handoverTime)
 	defer cancel()
 	before := c.Published.State().View
@@ -119,7 +133,7 @@ func (c *Campaign) handOver(ctx context.Context, s session.Session, h zkstore.Ha
 		return err
 	}
 	if err := c.awaitSuccessor(ctx, s, h.To, before); err != nil {
-		c.handedOver = handover{}
+		c.keepRole()
 		return err
 	}
 	c.endTerm(ctx, s, fmt.Errorf("handed over to %d", h.To), false)

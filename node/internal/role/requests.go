@@ -97,7 +97,7 @@ type Handback struct {
 	Released bool             // /controller of that term is deleted
 }
 
-// Handback writes a hold, completes the writes in flight, and deletes /controller under the fence.
+// Handback writes a hold, completes the open calls and the writes in flight, and deletes /controller under the fence.
 func (c *Campaign) Handback(ctx context.Context, s session.Session, h zkstore.Hold) (done Handback, _ error) {
 	err := c.ask(ctx, s, func(ctx context.Context) error {
 		if err := s.PutHold(ctx, h); err != nil {
@@ -147,7 +147,7 @@ func (c *Campaign) HandOver(ctx context.Context, s session.Session, from, to int
 	if err := c.awaitSuccessor(ctx, s, to, before); err != nil {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), clearTime)
 		defer cancel()
-		_ = c.ask(ctx, s, func(context.Context) error { c.handedOver = handover{}; return nil })
+		_ = c.ask(ctx, s, func(context.Context) error { c.keepRole(); return nil })
 		return err
 	}
 	_, _ = c.Published.Await(ctx, func(st State) bool { return st.Term != ending }) // the role has moved, even if the caller cannot wait

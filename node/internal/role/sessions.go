@@ -87,7 +87,10 @@ func (c *Campaign) setView(v zkstore.RoleView) {
 	c.Batons.Saw(v.Members, time.Now())
 	c.Published.update(func(st *State) {
 		st.View, st.Seen, st.viewErr, st.Vacant = v, true, nil, cmp.Or(st.Vacant, time.Now())
-		if v.Controller != nil {
+		if st.epoch != 0 && st.epoch != v.Epoch {
+			st.movedAt = time.Now()
+		}
+		if st.epoch = v.Epoch; v.Controller != nil {
 			st.Vacant = time.Time{}
 		}
 	})

@@ -21,8 +21,12 @@ type State struct {
 	Reason string
 	// Vacant is since when there is no active controller. It is zero while there is one.
 	Vacant time.Time
+	// Claiming is true while this Baton takes the role from a broker. It may own /controller then, and has no term yet.
+	Claiming bool
 
-	viewErr error // why the role view cannot be watched; nil if it can
+	epoch   int32     // the controller epoch of the last view, also of an earlier session
+	movedAt time.Time // when this process has last seen that epoch change
+	viewErr error     // why the role view cannot be watched; nil if it can
 }
 
 // Current returns the term. It returns nil on a standby, and while the lease has expired, because the image may then be outdated. The lease

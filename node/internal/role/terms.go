@@ -21,12 +21,14 @@ import (
 // claim writes /controller if the role is still as in v, and starts a term. If it fails, the campaign decides again.
 func (c *Campaign) claim(ctx, inner context.Context, s session.Session, v zkstore.RoleView, why string) {
 	start, id, log := time.Now(), c.Env.ID(), c.Env.Log
-	// Without a connection, the outcome of a claim stays unknown. The campaign must not wait for it, because it also handles a stop and the
-	// metrics. If the claim succeeded, the role view shows it.
-	try, cancel := context.WithTimeout(ctx, s.Timeout())
-	defer cancel()
 	toUs := v.Handover != nil && v.Handover.To == id
-	fence, err := s.Claim(try, zkstore.Claim{ID: id, Info: c.Batons.Info(), Replace: v.Controller,
+	write := writeClaim
+	if v.Controller != nil && v.Controller.Baton == nil {
+		write = c.replaceBroker
+		c.Published.update(func(st *State) { st.Claiming = true })
+		defer c.Published.update(func(st *State) { st.Claiming = false })
+	}
+	fence, err := write(ctx, s, zkstore.Claim{ID: id, Info: c.Batons.Info(), Replace: v.Controller,
 		EpochValue: v.Epoch, EpochVersion: v.EpochVersion, Above: c.failures.above(v), Handover: toUs, ClearHold: v.Hold != nil})
 	switch {
 	case errors.Is(err, zkstore.ErrTaken):
@@ -53,6 +55,18 @@ func (c *Campaign) claim(ctx, inner context.Context, s session.Session, v zkstor
 	c.term = c.NewTerm(term.Claim{Session: s, Fence: fence, Cleared: v.Hold, Unbroken: unbroken})
 	c.Published.update(func(st *State) { st.Term, st.Reason = c.term, "" })
 	c.term.Start(inner)
+}
+
+// writeClaim limits the time of a claim. Without a connection, its outcome stays unknown. The campaign must not wait for it, because it
+// also handles a stop and the metrics. If the claim succeeded, the role view shows it.
+func writeClaim(ctx context.Context, s session.Session, claim zkstore.Claim) (epoch.Fence, error) {
+	limit := s.Timeout()
+	if claim.AwaitResignation != nil {
+		limit += ResignTime
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return s.Claim(ctx, claim)
 }
 
 // termOver returns a channel that is closed when the term has ended by itself. On a standby it blocks for ever.

@@ -34,8 +34,8 @@ type Session interface {
 	Close()
 	EnsurePaths(ctx context.Context) error
 	Enroll(ctx context.Context, e zkstore.Enrollment) (replaced int64, err error)
-	// Survey returns why Baton could not be the controller of this cluster.
-	Survey(ctx context.Context) error
+	// SurveyOutage returns why Baton could not be the controller of this cluster, and whether an election would have to compare logs.
+	SurveyOutage(ctx context.Context) (bool, error)
 	WatchBrokers(ctx context.Context, callback func([]cluster.Broker)) error
 	WatchACLs(ctx context.Context, changed func(all bool, znodes []acl.Znode), reading func(bool)) error
 	// StartCache starts the standby cache for the next claim, if it is not running.
@@ -68,6 +68,9 @@ type roleSession interface {
 	RecordTakeover(ctx context.Context, t zkstore.Takeover) error
 	ReadReturns(ctx context.Context) (zkstore.Returns, error)
 	PutReturns(ctx context.Context, r zkstore.Returns) error
+	ReadInterruptions(ctx context.Context) (zkstore.Interruptions, error)
+	AddInterruption(ctx context.Context, b cluster.Broker, its epoch.Fence, registered []cluster.Broker) error
+	DropInterruption(ctx context.Context, e epoch.Controller) error
 	PutHandover(ctx context.Context, h zkstore.Handover) error
 	ClearHandover(ctx context.Context) error
 	PutHandoverConsent(ctx context.Context, fence epoch.Fence, h zkstore.Handover) error

@@ -14,6 +14,7 @@ import (
 	"baton/channel"
 	"baton/controller"
 	"baton/epoch"
+	"baton/internal/model/waits"
 	"baton/metrics"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
@@ -127,8 +128,18 @@ func (t *Term) Start(ctx context.Context) {
 // drainTime is how long the writes in flight may take when a term is ended cleanly.
 const drainTime = 5 * time.Second
 
-// End ends the term. With drain, the writes in flight complete first. When it returns, no more frames are written.
+// Finish prepares a planned end: the open calls of admin clients end, and new ones wait. If the term continues, so do they.
+func (t *Term) Finish(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, waits.OpenCallsMS*time.Millisecond)
+	defer cancel()
+	t.FinishCalls(ctx, waits.NewCallsMS*time.Millisecond)
+}
+
+// End ends the term. With drain, the open calls and the writes in flight complete first. When it returns, no more frames are written.
 func (t *Term) End(reason error, drain bool) {
+	if drain {
+		t.Finish(context.Background())
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), drainTime)
 	defer cancel()
 	t.Stop(ctx, reason, drain)

@@ -56,8 +56,12 @@ type StateRead struct {
 }
 
 // RoleLost says that this Baton is no longer the active controller: it has lost its session or /controller, or there is a higher controller
-// epoch. All open calls are answered with NOT_CONTROLLER, and the machine forgets its state.
-type RoleLost struct{ Reason string }
+// epoch. All open calls are answered, and the machine forgets its state.
+type RoleLost struct {
+	Reason string
+	// Unwritten: ZooKeeper has certainly applied none of the writes that have no result. Otherwise their outcome is unknown.
+	Unwritten bool
+}
 
 func (RoleLost) event() {}
 
@@ -149,6 +153,8 @@ type Claimed struct {
 	JobThrottles bool
 	// PassedOver are the replicas in /baton/losses whose logs have yet to be compared with their leaders'.
 	PassedOver []PassedOverReplica
+	// Registrations is what /baton/registrations had before the claim replaced it by AfterClaim. With nil, no record is kept.
+	Registrations *Registrations
 }
 
 func (Claimed) event() {}

@@ -2,8 +2,8 @@ package api
 
 import "github.com/twmb/franz-go/pkg/kerr"
 
-// These are the replies of a Baton that is not the active controller, or that loses the role while a call is open. CallBody demands the
-// method, so a call without such a reply does not compile.
+// These are the replies of a Baton that is not the active controller, or that loses the role before a call has changed anything.
+// CallBody demands the method, so a call without such a reply does not compile.
 
 // NotControllerReply returns that reply for a call.
 func NotControllerReply(call CallBody) ReplyBody { return call.notController() }

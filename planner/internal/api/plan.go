@@ -65,7 +65,8 @@ const Classes = 3
 
 // WriteBody is one of SetState, CreateState, RestoreState, SaveRemovedTopic, SetTopic, CreateTopic, NextProducerIDs,
 // DeleteNotifications, SetLegacyReassignments, ConfirmMarker, MarkTopic, DropMarker,
-// DeleteTopic, AlterUser, EnableFeatures, SaveDrained, SaveDemoted, SaveForgotten, SaveBrokerHistory, SetThrottle, SaveJob.
+// DeleteTopic, AlterUser, EnableFeatures, SaveDrained, SaveDemoted, SaveForgotten, SaveBrokerHistory, SaveRegistrations, SetThrottle,
+// SaveJob.
 type WriteBody interface{ write() }
 
 // SetState replaces a state znode. State.PartitionEpoch is the version that the znode must have, not the one that it will have.

@@ -119,7 +119,7 @@ func (td *TopicDeletions) removedFromMetadata(c *deleteCall, i int) bool {
 	if _, seen := c.deletingSince[i]; !seen {
 		c.deletingSince[i] = td.env.Now
 	}
-	return td.env.Outbox.DeletionDelivered(t) || td.env.Now-c.deletingSince[i] >= td.env.Settings.ToldWait
+	return td.env.Outbox.DeletionDelivered(t) || td.env.Now >= min(c.HurryAt, c.deletingSince[i]+td.env.Settings.ToldWait)
 }
 
 // DeletesSoon reports whether a topic is marked for deletion, and nothing is known to delay it.

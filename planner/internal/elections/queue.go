@@ -39,6 +39,8 @@ type election struct {
 	asked    []partition.ID
 	all      bool
 	deadline api.Millis
+	hurryAt  api.Millis // see Context.HurryAt
+	hurries  bool       // that time has come
 	answered bool
 	results  map[partition.ID]*kernel.Rejection // the results so far, nil for partitions with a new leader
 
@@ -76,10 +78,10 @@ func (le *LeaderElections) startElection(e *election) {
 	le.elections = append(le.elections, e)
 }
 
-// HasSmall reports whether a small election is active for a partition. Its changes then wait for no portion (kernel.Pace), whichever
-// request comes first.
-func (le *LeaderElections) HasSmall(id partition.ID) bool {
-	return slices.ContainsFunc(le.work.Of(id).elections, func(e *election) bool { return !e.large && !e.automatic })
+// SkipsPortions reports whether a small election is active for a partition, or one whose client would otherwise give up. Its changes then
+// wait for no portion (kernel.Pace), whichever request comes first.
+func (le *LeaderElections) SkipsPortions(id partition.ID) bool {
+	return slices.ContainsFunc(le.work.Of(id).elections, func(e *election) bool { return e.hurries || !e.large && !e.automatic })
 }
 
 // ElectPreferred elects the preferred leaders of a job's partitions, and calls done when each has a result.

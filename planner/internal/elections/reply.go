@@ -19,7 +19,7 @@ func (le *LeaderElections) ElectLeaders(token uint64, c api.ElectLeaders) {
 		return
 	}
 	e := &election{kind: c.Type, named: c.Candidate, cause: causeCall, asker: api.Asked{Who: c.Who, Why: c.Why}, token: token, all: c.All,
-		deadline: le.env.Now + max(c.Timeout, 0)}
+		deadline: le.env.Now + max(c.Timeout, 0), hurryAt: le.env.HurryAt(c.Timeout)}
 	if e.named != nil {
 		e.cause = causeNamed
 	}
@@ -66,6 +66,9 @@ func (le *LeaderElections) AnswerCalls() {
 		if e.open() && le.env.Now >= e.expires {
 			le.timeOut(e)
 		}
+		if e.token != 0 && !e.hurries && le.env.Now >= e.hurryAt {
+			le.hurry(e)
+		}
 		le.answerElection(e)
 		if e.open() || e.token != 0 && !e.answered {
 			open = append(open, e)
@@ -80,10 +83,20 @@ func (le *LeaderElections) AnswerCalls() {
 	le.elections = open
 }
 
+// hurry ends a call's waits for portions, and for brokers to confirm its leaders.
+func (le *LeaderElections) hurry(e *election) {
+	e.hurries = true
+	for id, w := range le.work.All {
+		if e.large && slices.Contains(w.elections, e) {
+			le.env.Scheduler.Recheck(id)
+		}
+	}
+}
+
 // answerElection answers a call. Partitions without a result at the deadline get REQUEST_TIMED_OUT. Their elections continue, as with
 // Kafka's controller.
 func (le *LeaderElections) answerElection(e *election) {
-	if e.token == 0 || e.answered || le.env.Now < e.deadline && (e.open() || !le.delivered(e)) {
+	if e.token == 0 || e.answered || le.env.Now < e.deadline && (e.open() || !e.hurries && !le.delivered(e)) {
 		return
 	}
 	e.answered = true

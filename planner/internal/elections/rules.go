@@ -126,7 +126,13 @@ func (le *LeaderElections) Elect(id partition.ID, in partition.Input) (isr.Leade
 			continue
 		}
 		if e.kind == api.Preferred {
-			if next, why, ok := e.moveLeader(in); ok {
+			next, why, ok := e.moveLeader(in)
+			if ok && le.env.Successors.IsOverdue(next.Leader) {
+				le.settleActive(id, e, kernel.Refuse(kerr.PreferredLeaderNotAvailable,
+					"No leader is elected for %v: broker %d does not answer the controller.", id, next.Leader))
+				continue
+			}
+			if ok {
 				return next, why, e
 			}
 			if le.needsCurrentState(e, id, in) {

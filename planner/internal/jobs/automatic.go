@@ -1,20 +1,37 @@
 package jobs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
+	"baton/cluster"
 	"baton/internal/model/job"
+	"baton/planner/internal/api"
 )
 
 // An automatic repair runs like any other job. But no operator has approved its steps, so those that have lost their reason are skipped.
 // Only such a job has Head.Failures. A round calls skipReturned before it orders the steps, and followOverruling before it starts any.
 
+const (
+	steadyAfter                  = api.Millis(job.SteadyAfterMS)
+	checkReturnsEvery api.Millis = 5_000
+)
+
+// comeback is the registration of a broker whose replicas an automatic repair replaces.
+type comeback struct {
+	epoch     int64      // 0: the broker is offline or suspected
+	at        api.Millis // since when this run knows it
+	restarted bool       // it is newer than the job
+	relapsed  bool       // an earlier one that was newer than the job has ended
+}
+
 // automaticRun is what a run knows about an automatic repair.
 type automaticRun struct {
-	returned  []int32 // the brokers of its failures that have registered again, even if they are offline by now
-	overruled bool    // an operator has cancelled a step with another tool, and the head does not show that yet
-	declined  bool    // no further step starts for that reason
+	brokers   map[job.Failure]comeback
+	checkedAt api.Millis // when skipReturned last looked at all steps
+	overruled bool       // an operator has cancelled a step with another tool, and the head does not show that yet
+	declined  bool       // no further step starts for that reason
 }
 
 // followOverruling stores at once that an operator has cancelled a step with another tool, so that the next Baton knows it, too.
@@ -36,17 +53,56 @@ func (js *Jobs) followOverruling() {
 	}
 }
 
-// skipReturned skips the waiting steps of brokers that have returned. It looks at all steps once for each such broker. A failure has the
-// epoch 0 if its broker was offline, so any registration counts then. After a failed or full disk, only a new one does.
+// skipReturned follows the registrations of the failed brokers, and skips the waiting steps of those that work again.
 func (js *Jobs) skipReturned() {
-	r := js.run
+	a, anySteady := &js.run.automatic, false
+	if a.brokers == nil {
+		a.brokers = map[job.Failure]comeback{}
+	}
 	for _, f := range js.job.Failures {
-		if b := js.env.Image.Broker(f.Broker); b == nil || int64(b.Epoch) == f.Epoch || slices.Contains(r.automatic.returned, f.Broker) {
-			continue
+		c, now := a.brokers[f], int64(0)
+		if b := js.env.Image.Broker(f.Broker); b != nil && !js.env.Image.Suspected(b.ID) {
+			now = int64(b.Epoch)
 		}
-		r.automatic.returned = append(r.automatic.returned, f.Broker)
+		if now != c.epoch {
+			c = comeback{epoch: now, at: js.env.Now, restarted: now != 0 && now != cmp.Or(f.Epoch, f.Registration),
+				relapsed: c.relapsed || c.restarted}
+			a.brokers[f] = c
+		}
+		anySteady = anySteady || js.isSteady(c)
+	}
+	if anySteady && js.env.Now-a.checkedAt >= checkReturnsEvery {
+		a.checkedAt = js.env.Now
 		js.skipUnwanted()
 	}
+}
+
+func (js *Jobs) isSteady(c comeback) bool { return c.epoch != 0 && js.env.Now-c.at >= steadyAfter }
+
+// returned returns a broker whose replica a step would remove although it may work again, and its registration. If it does not catch up
+// after all, the next automatic repair replaces it. p may be nil.
+func (js *Jobs) returned(s *job.Step, p *cluster.Partition) (broker int32, c comeback, found bool) {
+	for _, f := range js.job.Failures {
+		if p == nil || !slices.Contains(s.Removed(), f.Broker) || slices.Contains(p.FailedDirBrokers(), f.Broker) {
+			continue
+		}
+		if c := js.run.automatic.brokers[f]; c.restarted || c.epoch != 0 && !f.OfDisk() && p.State.ISR.Has(f.Broker) {
+			return f.Broker, c, true
+		}
+	}
+	return 0, comeback{}, false
+}
+
+// awaitsSkip reports whether a step does not start, because it will be skipped if its broker stays online. A broker gets that chance once.
+func (js *Jobs) awaitsSkip(s *job.Step, p *cluster.Partition) bool {
+	_, c, found := js.returned(s, p)
+	return found && !c.relapsed
+}
+
+// isLost reports whether an automatic repair counts a replica as offline, even if its broker is registered.
+func (js *Jobs) isLost(p *cluster.Partition, broker int32) bool {
+	return js.job != nil && js.job.State != job.Ended && job.Failure{Broker: broker}.In(js.job.Failures) &&
+		!p.State.ISR.Has(broker) && !slices.Contains(p.Assignment.Adding, broker)
 }
 
 func (js *Jobs) skipUnwanted() {
@@ -63,12 +119,10 @@ func (js *Jobs) skipIfUnwanted(i int) {
 	if a := r.active[i]; r.states[i] != job.StepWaiting || a != nil && r.runs(a) {
 		return
 	}
-	rest, _ := js.restOf(i)
-	returned := slices.IndexFunc(r.automatic.returned, func(b int32) bool { return slices.Contains(rest.Removed(), b) })
-	switch {
+	switch broker, c, found := js.returned(js.restOf(i)); {
 	case r.automatic.declined:
 		js.skip(i, "the partition belongs to an automatic repair that another tool has cancelled")
-	case returned >= 0:
-		js.skip(i, fmt.Sprintf("broker %d has returned", r.automatic.returned[returned]))
+	case found && js.isSteady(c):
+		js.skip(i, fmt.Sprintf("broker %d has returned", broker))
 	}
 }

@@ -22,9 +22,8 @@ func automaticWorld(t *testing.T) *plannertest.JobWorld {
 
 func TestAutomaticRepairStartsNoCopyForAReturnedBroker(t *testing.T) {
 	for name, then := range map[string]func(*plannertest.JobWorld){
-		"it stays":       func(*plannertest.JobWorld) {},
-		"it fails again": func(w *plannertest.JobWorld) { w.Wait(plannertest.Second); w.StopBroker(3) },
-		"a failover":     (*plannertest.JobWorld).Claim,
+		"it stays":   func(*plannertest.JobWorld) {},
+		"a failover": (*plannertest.JobWorld).Claim,
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := automaticWorld(t)
@@ -34,6 +33,20 @@ func TestAutomaticRepairStartsNoCopyForAReturnedBroker(t *testing.T) {
 			w.ExpectNote("is skipped, because broker 3 has returned")
 		})
 	}
+}
+
+func TestAutomaticRepairGoesOnWhileItsBrokerKeepsCrashing(t *testing.T) {
+	w := automaticWorld(t)
+	for range 20 {
+		w.StartBroker(3)
+		w.Wait(25 * plannertest.Second)
+		w.StopBroker(3)
+		w.Wait(5 * plannertest.Second)
+	}
+	if j := w.M.Job(); j.State != job.Ended {
+		t.Errorf("the repair has not ended: %+v", j)
+	}
+	w.ExpectDone(w.Finish(nil), 10, 0)
 }
 
 func TestAutomaticRepairIsHeldUpByItsReceiver(t *testing.T) {

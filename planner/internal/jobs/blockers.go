@@ -67,7 +67,7 @@ func (js *Jobs) blockedByPartition(s *job.Step, p *cluster.Partition) (job.Condi
 	case obstacle == job.WriteStop:
 		return c, blocker{job.WaitPartition, -1, "has fewer replicas than min.insync.replicas, so a copy would stop its writes", true,
 			advise("lower that setting of topic %s to %d, or run `controller job cancel`", s.Topic, len(s.Before))}
-	case !known:
+	case !known, js.awaitsSkip(s, p):
 		return c, blockedForNow
 	case obstacle == job.Lagging && c.Offline.Has(b):
 		return c, blockedByOfflineReplica(b)
@@ -111,8 +111,8 @@ func blockedByLeftover(broker int32) blocker {
 // blockedByLogs asks the online brokers of a step for their logs, and returns what keeps it from starting in their answers. It also has a
 // receiver's old log of the partition deleted. A repair does not wait for a broker that fails to answer, unless that is its receiver.
 // chooseDir and hasLostDir need the receiver's answer, too, so no exception here starts a copy without it.
-func (js *Jobs) blockedByLogs(a *activeChange) (block blocker) {
-	for _, b := range slices.Concat(a.Before, a.Receivers()) {
+func (js *Jobs) blockedByLogs(a *activeChange, p *cluster.Partition) (block blocker) {
+	for _, b := range slices.Concat(a.Before, copiesOf(a.Step, p)) {
 		receives := !slices.Contains(a.Before, b)
 		if receives && js.deleteLeftover(a.index, b) {
 			return js.blockedByFoundLog(b)

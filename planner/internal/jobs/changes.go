@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/model/job"
+	"baton/isr"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
@@ -25,7 +26,8 @@ type reassignments struct{ *Jobs }
 // activeChange is a change that has been chosen to start, or that runs.
 type activeChange struct {
 	activeStep
-	// copies has at most one entry, unless an earlier release or another tool has started the reassignment.
+	// copies has at most one entry, unless an earlier release or another tool has started the reassignment. A receiver that is a
+	// spare has none before the start.
 	copies []*activeCopy
 	sender int32 // the leader, or isr.NoLeader; unset before measureSender
 	large  bool  // it is no small replica, and so needs a throttle; an active change never becomes small
@@ -34,6 +36,8 @@ type activeChange struct {
 	// briefBelow is set if it counts as small to save notifications: the size from which it is large after all.
 	briefBelow int64
 	inherited  bool // the job that this one has replaced has started it, and it is no change of this job's step
+	keepsOld   bool // its copy is complete, and it waits for a replica that stays (awaitedReplica)
+	left       bool // neither the job's end nor a hand-back waits for it (mayLeave)
 
 	copiedAt api.Millis // since when its copies are in the ISR; 0 if they are not, or if it is small
 	whyEnd   string     // in the phases ending and asking, and after its release; empty without a reason to end
@@ -59,12 +63,17 @@ func (a *activeChange) entry(c *activeCopy) job.Replica {
 
 // newChange returns a change of a step as it would be active. It registers nothing, because most are only tried. measureSender fills in the
 // sender and the present size.
-func (js *Jobs) newChange(i int, change *job.Step) *activeChange {
+func (js *Jobs) newChange(i int, change *job.Step, copies []int32) *activeChange {
 	a := &activeChange{activeStep: js.newActive(i, change)}
-	for _, b := range change.Receivers() {
+	for _, b := range copies {
 		a.copies = append(a.copies, &activeCopy{broker: b, lacked: math.MaxInt64})
 	}
 	return a
+}
+
+// copiesOf returns the receivers of a change that has not started, without those that are spares of its partition.
+func copiesOf(change *job.Step, p *cluster.Partition) []int32 {
+	return slices.DeleteFunc(change.Receivers(), isr.Set(p.Assignment.Replicas).Has)
 }
 
 // activateChange does not count the change against the limits. countCopies does that in each round, and tryCopies for those that it starts.
@@ -79,7 +88,7 @@ func (js *Jobs) activateChange(a *activeChange, first phase) {
 // gets a throttle although it runs already.
 func (js *Jobs) adoptChange(i int, p *cluster.Partition) {
 	s := &js.run.steps[i]
-	a := js.newChange(i, js.job.ChangeOf(s, p.Assignment))
+	a := js.newChange(i, js.job.ChangeOf(s, p.Assignment), p.Assignment.Adding)
 	js.AdoptCopies(p, a.Receivers())
 	a.large = len(a.copies) > 0 && a.size >= job.SmallReplica
 	a.inherited = s.State(s.Created, p.Assignment) != job.StepRunning
@@ -163,7 +172,7 @@ func (js *Jobs) setPlaced(i int, p *cluster.Partition) {
 	if p == nil || r.final(i) || len(receivers) < 2 {
 		return
 	}
-	origin := p.Assignment.OriginReplicas()
+	origin := r.steps[i].Rest(p.Assignment).Before
 	placed := slices.DeleteFunc(receivers, func(b int32) bool { return !slices.Contains(origin, b) })
 	if slices.Equal(placed, r.placed[i]) {
 		return
@@ -187,9 +196,9 @@ func (k reassignments) advance() {
 		case a.phase == starting:
 		case p == nil:
 			k.releaseChange(a)
-		case runs && a.hasStarted() && slices.Equal(p.Assignment.TargetReplicas(), a.After):
+		case runs && a.hasStarted() && slices.Equal(p.Assignment.TargetReplicas(), a.After) && len(p.Assignment.Adding) == len(a.copies):
 			k.supervise(a, p)
-		case runs: // another tool has started a change of the step, or a write that seemed to have failed
+		case runs: // another tool has started a change of the step, a write only seemed to have failed, or the spares have changed
 			k.releaseChange(a)
 			k.adoptChange(a.index, p)
 		case a.hasStarted():
@@ -211,8 +220,9 @@ func (js *Jobs) prepare(a *activeChange, p *cluster.Partition) {
 	rest, _ := js.restOf(a.index)
 	cond, block := js.blockedByPartition(rest, p)
 	a.repair = rest.Repairs(cond)
-	if block.blocks() || !js.mayStart(a.repair) || js.isHeld() || !slices.Equal(p.Assignment.Replicas, a.Before) ||
-		js.blockedByReceiver(a, p).blocks() || js.blockedByLogs(a).blocks() || js.blockedByThrottles(a).blocks() || js.hasLostDir(a) {
+	copies := copiesOf(a.Step, p)
+	if block.blocks() || !js.mayStart(a.repair) || js.isHeld() || !slices.Equal(rest.Before, a.Before) || len(copies) != len(a.copies) ||
+		js.blockedByReceiver(a, p).blocks() || js.blockedByLogs(a, p).blocks() || js.blockedByThrottles(a).blocks() || js.hasLostDir(a) {
 		js.releaseChange(a)
 		return
 	}
@@ -222,10 +232,10 @@ func (js *Jobs) prepare(a *activeChange, p *cluster.Partition) {
 	if _, recent := js.env.TopicConfigs.KeptSettings(a.Topic); !recent && minISRMayForbid(rest, cond) {
 		return // min.insync.replicas is being read
 	}
-	js.MarkNewCopies(p, a.Receivers())
+	js.MarkNewCopies(p, copies)
 	if js.mayRequest(a) {
 		js.enter(&a.activeStep, starting)
-		js.env.Reassignments.Reassign(a.ID(), a.Before, a.After, js.afterRequest(a, running, preparing))
+		js.env.Reassignments.Reassign(a.ID(), p.Assignment, a.Start(p.Assignment), js.afterRequest(a, running, preparing))
 	}
 }
 
@@ -262,7 +272,7 @@ func (js *Jobs) Asker(id partition.ID) *api.Asked {
 		return nil
 	}
 	asked := js.asked()
-	if a, p := js.run.byID[id], js.env.Image.Partition(id); a.whyEnd != "" && p != nil && !p.Assignment.Reassigning() {
+	if a, p := js.run.byID[id], js.env.Image.Partition(id); a.whyEnd != "" && p != nil && len(p.Assignment.Adding) == 0 {
 		asked.Cause += ", ended early because " + a.whyEnd
 		if c := js.job.Changed; c != nil && js.endsAllSteps() {
 			asked.Who, asked.Why = cmp.Or(c.Who, asked.Who), c.Why

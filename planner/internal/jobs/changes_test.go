@@ -120,7 +120,7 @@ func TestCancelKeepsTheOnlyReplicaThatAnswers(t *testing.T) {
 		w.Brokers[1].Hangs, w.Brokers[2].Hangs = true, true
 		w.Change(end)
 		w.Wait(9 * plannertest.Second)
-		w.ExpectReplicas(plannertest.Orders0, 1, 3)
+		expectSpare(t, w, 1, 3, 2)
 		w.StopBroker(1)
 		w.StopBroker(2)
 		w.ExpectLedBy(3)
@@ -177,9 +177,14 @@ func TestCancelEndsAlthoughNoReplicaAnswers(t *testing.T) {
 		b.Hangs = true
 	}
 	w.SetState(job.Cancelling)
-	if w.ExpectDone(w.Finish(nil), 0, 1); w.Now > 75*plannertest.Second || len(w.Assignment(plannertest.Orders0).Replicas) != 3 {
+	if w.ExpectDone(w.Finish(nil), 0, 0); w.Now > 75*plannertest.Second || len(w.Assignment(plannertest.Orders0).Replicas) != 3 {
 		t.Errorf("after %d ms: %+v", w.Now, *w.Assignment(plannertest.Orders0))
 	}
+	for _, b := range w.Brokers {
+		b.Hangs = false
+	}
+	w.Claim()
+	expectTakenBack(w, 1, 2)
 }
 
 func TestRepairDoesNotWaitForAMoveBetweenDisks(t *testing.T) {

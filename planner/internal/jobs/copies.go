@@ -26,7 +26,7 @@ const (
 // measure updates a running change from the image and from the last answers of its brokers. supervise calls it in each round, before it
 // looks for a reason to end. The rest of the round relies on it: a halted change leaves its place in the limits to others, wantThrottles
 // unlists a copy that is in sync, and awaitsUnthrottling counts from unlistedAt. A halted change with a leader must keep its grownAt,
-// because endIfIdle is the only limit of its wait.
+// because endIfIdle is the only limit of the wait for its copy.
 func (js *Jobs) measure(x runningChange) {
 	a, now, copying := x.activeChange, js.env.Now, false
 	js.measureSender(a, x.p, sizesEvery)
@@ -47,9 +47,9 @@ func (js *Jobs) measure(x runningChange) {
 			c.unlisted, c.unlistedAt = true, now
 		}
 	}
-	_, awaitsReplica := js.awaitedReplica(x)
+	_, a.keepsOld = x.awaitedReplica()
 	a.repair = x.step.From(a.Before).Repairs(x.cond)
-	a.halted = x.cond.Leader == isr.NoLeader || awaitsReplica || !copying && !a.Copied(x.cond.InSync)
+	a.halted = x.cond.Leader == isr.NoLeader || a.keepsOld || !copying && !a.Copied(x.cond.InSync)
 	if a.halted { // it has a wait of its own
 		a.advancedAt = now
 	}
@@ -101,9 +101,15 @@ func (js *Jobs) reportCopies(x runningChange) {
 			a.ID(), advise("`%s` says why", phrase.Explain(a.ID().String())))
 		return
 	}
-	if b, waits := js.awaitedReplica(x); waits {
-		js.reportWait(job.WaitPartition, false, []int32{b}, "the step of %v keeps its old replica while broker %d is not in sync%s", a.ID(), b,
-			advise("it ends without that broker after %d minutes", giveUpAfter/60_000))
+	if b, waits := x.awaitedReplica(); waits {
+		lasts := js.env.Now-a.grownAt >= giveUpAfter || cond.Offline.Has(b) && js.excused(b)
+		js.reportWait(job.WaitPartition, lasts, []int32{b}, "the step of %v keeps its old replica while broker %d is not in sync%s", a.ID(), b,
+			advise("it ends when that replica has caught up. If it is lost, `controller repair` replaces it"))
+		return
+	}
+	if js.stuck(&a.activeStep) && a.Copied(cond.InSync) {
+		js.reportWait(job.WaitPartition, true, a.After, "the step of %v keeps its old replica until its next leader answers%s", a.ID(),
+			advise("`controller status` names a broker that does not"))
 		return
 	}
 	if js.stuck(&a.activeStep) {

@@ -336,7 +336,7 @@ func (js *Jobs) chooseDir(a *activeChange, c *activeCopy, passed int64) blocker 
 // wait of the kind WaitSpace.
 func (js *Jobs) noSpace(a *activeStep, broker int32, refuses bool) blocker {
 	r := js.run
-	block := blocker{kind: job.WaitSpace, broker: broker, lasts: len(r.active) == 0 && js.env.Now-r.lanes.activeAt > freedAfter}
+	block := blocker{kind: job.WaitSpace, broker: broker, lasts: !r.mayFreeSpace() && js.env.Now-r.lanes.activeAt > freedAfter}
 	if r.hasReported(block.kind) {
 		return block // another step gives the text
 	}

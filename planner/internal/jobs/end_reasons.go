@@ -7,6 +7,7 @@ import (
 	"baton/cluster"
 	"baton/internal/model/job"
 	"baton/isr"
+	"baton/partition"
 	"baton/planner/internal/api"
 )
 
@@ -14,7 +15,7 @@ import (
 // ends it.
 //
 // The rules are asked in each round for each change that has started, and again when its in-sync replicas have answered. So they must not
-// change a step, and a change goes on if its reason ceases. They do not choose the replicas that it ends with; job.Step.EndOf does. Moves
+// change a step, and a change goes on if its reason ceases. They do not choose the replicas that it ends with; job.Step.Ending does. Moves
 // between disks have no such rules.
 //
 // An early end does not skip the step, which is tried again. So a rule that takes a change back needs a blocker that keeps it from starting
@@ -60,8 +61,13 @@ func (js *Jobs) asRunning(a *activeChange, p *cluster.Partition) runningChange {
 	return runningChange{a, &js.run.steps[a.index], p, cond}
 }
 
+// ending returns the assignment with which the change would end now, or nil.
+func (x runningChange) ending() *partition.Assignment {
+	return x.step.Ending(x.Step, x.p.Assignment.Replicas, x.cond)
+}
+
 // unfinished returns a copy that is not in sync, and for which something holds. It goes by x.cond and not by c.inSync, because
-// replicasAtEnd asks between rounds, and leaves out the replicas that are silent.
+// chooseEnd asks between rounds, and leaves out the replicas that are silent.
 func (x runningChange) unfinished(holds func(*activeCopy) bool) *activeCopy {
 	if i := slices.IndexFunc(x.copies, func(c *activeCopy) bool { return !x.cond.InSync.Has(c.broker) && holds(c) }); i >= 0 {
 		return x.copies[i]
@@ -69,11 +75,10 @@ func (x runningChange) unfinished(holds func(*activeCopy) bool) *activeCopy {
 	return nil
 }
 
-// reasonToEnd returns why a change has to end now, or "". A partition without a leader can lose no replica, so only a cancellation, which
-// must not wait for a broker, ends its change.
+// reasonToEnd returns why a change has to end now, or "". A partition without a leader can lose no replica, so its change goes on.
 func (js *Jobs) reasonToEnd(x runningChange) string {
 	if x.cond.Leader == isr.NoLeader {
-		return js.endIfCancelled(x)
+		return ""
 	}
 	for _, rule := range &reasonsToEnd {
 		if why := rule(js, x); why != "" {
@@ -86,17 +91,16 @@ func (js *Jobs) reasonToEnd(x runningChange) string {
 // endsAllSteps reports whether the job is being cancelled or handed back. mayStart is false then, and moves between disks are given up.
 func (js *Jobs) endsAllSteps() bool { return js.job.State == job.Cancelling || js.job.TakeBack }
 
-// endIfCancelled is the only rule that also applies without a leader. whyLeftRunning limits how long the cancellation waits for this end.
-// The job would wait for any change that it spares, at the pace of its throttle.
-func (js *Jobs) endIfCancelled(runningChange) string {
-	if js.job.State == job.Cancelling {
+// endIfCancelled also carries out the cancellations that an earlier job has stored. mayLeave limits how long the job waits for this end.
+func (js *Jobs) endIfCancelled(x runningChange) string {
+	if js.job.State == job.Cancelling || x.Cancelled {
 		return "the job is cancelled"
 	}
 	return ""
 }
 
 // endIfHandedBack leaves the job paused, so its steps start again when an operator resumes it under a Baton. It must spare no change,
-// because the hand-back waits until none runs.
+// because the hand-back waits for each one that could end.
 func (js *Jobs) endIfHandedBack(runningChange) string {
 	if js.job.TakeBack {
 		return "the controller role is handed back"
@@ -133,26 +137,22 @@ func (js *Jobs) endIfForbidden(x runningChange) string {
 // endIfCopied ends a change that would otherwise wait for a replica that stays, although its copy is complete. That replica may never
 // return.
 func (js *Jobs) endIfCopied(x runningChange) string {
-	if _, waits := js.awaitedReplica(x); x.Copied(x.cond.InSync) && !x.Arrived(x.cond.InSync) && !waits {
+	if _, waits := x.awaitedReplica(); x.Copied(x.cond.InSync) && !x.Arrived(x.cond.InSync) && !waits {
 		return "a replica that stays is not in sync"
 	}
 	return ""
 }
 
-// awaitedReplica returns the replica for which a change with a complete copy waits. It does so if its end would cost an in-sync replica
-// while one is missing that the step keeps, and that may be back soon, as in a rolling restart. endIfIdle limits that wait. Meanwhile
-// measure counts the change as halted, and reportCopies names the replica.
-func (js *Jobs) awaitedReplica(x runningChange) (broker int32, waits bool) {
-	if !x.Copied(x.cond.InSync) || x.Arrived(x.cond.InSync) || x.cond.InSync.SubsetOf(x.step.EndOf(x.Step, x.cond)) {
+// awaitedReplica returns the replica for which the last change of a step waits, because its end would cost an in-sync replica. As under
+// Kafka's controller, that wait has no limit: the replica catches up, or a repair replaces it. Meanwhile measure counts the change as
+// halted, and reportCopies names the replica. Any other change ends with spares instead, so that its step can go on.
+func (x runningChange) awaitedReplica() (broker int32, waits bool) {
+	i := slices.IndexFunc(x.After, func(b int32) bool { return !x.cond.InSync.Has(b) })
+	if i < 0 || !x.Copied(x.cond.InSync) || !slices.Equal(x.After, x.step.After) {
 		return -1, false
 	}
-	for _, b := range x.After {
-		lost := x.cond.Offline.Has(b) && js.excused(b) || slices.Contains(x.p.FailedDirBrokers(), b)
-		if !x.cond.InSync.Has(b) && slices.Contains(x.step.After, b) && !lost {
-			return b, true
-		}
-	}
-	return -1, false
+	end := x.ending()
+	return x.After[i], end != nil && end.Reassigning()
 }
 
 // endIfDiskIsFull relies on chooseDir, whose limit for a start is lower.
@@ -185,10 +185,10 @@ func (js *Jobs) endIfReceiverIsLost(x runningChange) string {
 	return ""
 }
 
-// endIfIdle is the limit of all waits of a running change that has a leader. It covers receivers that are offline or hang alike. measure
-// keeps grownAt, and postponeIdleCopies blocks the next start, but only of a copy that has been idle for heldUpAfter.
+// endIfIdle limits the wait for a copy, while its partition has a leader. It covers receivers that are offline or hang alike.
+// measure keeps grownAt, and postponeIdleCopies blocks the next start, but only of a copy that has been idle for heldUpAfter.
 func (js *Jobs) endIfIdle(x runningChange) string {
-	if js.env.Now-x.grownAt < heldUpAfter {
+	if js.env.Now-x.grownAt < heldUpAfter || x.Copied(x.cond.InSync) {
 		return ""
 	}
 	limit, since := giveUpAfter, "15 minutes"
@@ -200,8 +200,6 @@ func (js *Jobs) endIfIdle(x runningChange) string {
 	switch c := x.unfinished(func(*activeCopy) bool { return true }); {
 	case js.env.Now-x.grownAt < limit:
 		return ""
-	case c == nil:
-		return "it has waited " + since + " for a replica that stays"
 	case x.cond.Offline.Has(c.broker):
 		return fmt.Sprintf("broker %d is offline, and its copy has not grown for %s", c.broker, since)
 	default:
@@ -216,7 +214,7 @@ func (js *Jobs) hasOtherReceiver(x runningChange) bool {
 		return false
 	}
 	return slices.ContainsFunc(x.step.Changes(x.Before, x.cond), func(change *job.Step) bool {
-		other := js.newChange(x.index, change)
+		other := js.newChange(x.index, change, change.Receivers())
 		return !slices.Equal(change.Receivers(), x.Receivers()) && len(other.copies) > 0 && change.Repairs(x.cond) &&
 			!js.blockedByReceiver(other, x.p).blocks() && !js.chooseDir(other, other.copies[0], 0).blocks()
 	})

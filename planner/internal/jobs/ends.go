@@ -4,16 +4,15 @@ import (
 	"slices"
 
 	"baton/cluster"
-	"baton/internal/model/job"
-	"baton/internal/model/waits"
 	"baton/isr"
+	"baton/partition"
 )
 
-// This file ends a change early if a rule of end_reasons.go says so. The in-sync replicas are asked first, and job.Step.EndOf then chooses
+// This file ends a change early if a rule of end_reasons.go says so. The in-sync replicas are asked first, and job.Step.Ending then chooses
 // between the replicas before and after the change, by those that have answered.
 //
 // An end raises the leader epoch, and producers would then wait for a new replica that is still throttled. So an early end waits for
-// awaitsUnthrottling, in mayEndNow and again in replicasAtEnd. The ordinary end of a change, which the planner's rules write, has the same
+// awaitsUnthrottling, in mayEndNow and again in chooseEnd. The ordinary end of a change, which the planner's rules write, has the same
 // wait in EndAwaitsUnthrottling. unthrottled.go has both functions, and a change of that wait for all ends belongs there.
 
 // supervise measures a running change, and takes it through the phases running, ending and asking. reassignments.advance calls it in each
@@ -28,18 +27,19 @@ func (js *Jobs) supervise(a *activeChange, p *cluster.Partition) {
 	if a.phase != asking {
 		js.followReason(a, js.reasonToEnd(x))
 	}
-	if a.phase == running || (a.halted || js.stuck(&a.activeStep)) && !js.endsAllSteps() {
+	a.left = js.mayLeave(x)
+	if !a.Cancelled && (a.phase == running || (a.halted || js.stuck(&a.activeStep)) && !js.endsAllSteps()) {
 		js.reportCopies(x)
 	}
 	if a.phase == running {
 		return
 	}
-	if why := js.whyLeftRunning(x); why != "" {
-		js.skip(a.index, why)
+	if js.env.Reassignments.RequestedByZnode(a.ID()) {
+		js.skip(a.index, "another tool has requested its reassignment, too")
 		js.releaseChange(a)
 	} else if a.phase == ending && js.mayEndNow(x) && js.mayRequest(a) {
 		js.enter(&a.activeStep, asking)
-		choose := func(p *cluster.Partition, silent isr.Set) []int32 { return js.replicasAtEnd(a, p, silent) }
+		choose := func(p *cluster.Partition, silent isr.Set) *partition.Assignment { return js.chooseEnd(a, p, silent) }
 		js.env.Reassignments.EndEarly(a.ID(), p.Assignment, choose, js.afterRequest(a, ending, ending))
 	}
 }
@@ -54,36 +54,20 @@ func (js *Jobs) followReason(a *activeChange, why string) {
 	}
 }
 
-// whyLeftRunning returns why the job gives up a change that should end, and leaves its reassignment alone, or "". A cancellation waits for
-// no broker, so it only gives an election and the answers their time. It is asked only of a change with a reason to end. The step is
-// skipped then, and the copy loses its throttle. Reassignments.EndEarly waits for answers for waits.EarlyEndMS, so the last limit has to be
-// longer.
-func (js *Jobs) whyLeftRunning(x runningChange) string {
-	switch waited := js.env.Now - js.run.cancelledAt; {
-	case js.env.Reassignments.RequestedByZnode(x.ID()):
-		return "another tool has requested its reassignment, too"
-	case js.job.State != job.Cancelling || waited < waits.EarlyEndMS:
-	case x.cond.Leader == isr.NoLeader && x.step.EndOf(x.Step, x.cond) == nil || js.blockedByZnodes(x.Step, x.p).blocks():
-		return "the partition has no usable leader; its reassignment stays, and has no throttle when it continues"
-	case waited >= waits.EarlyEndMS+waits.StayingReplicasMS+js.endDelay():
-		return "its replicas do not answer; its reassignment stays, and keeps the old replicas until they do"
-	}
-	return ""
-}
-
 // mayEndNow reports whether it is worth asking the replicas of a change. One that has reached its target only waits for its deletions. The
-// choice is made in replicasAtEnd, which repeats EndOf and awaitsUnthrottling. That wait protects producers, and ordinary ends have it, too
-// (EndAwaitsUnthrottling). Only a cancellation limits how long it may be false, so a new condition needs a limit of its own.
+// choice is made in chooseEnd, which repeats Ending and awaitsUnthrottling. That wait protects producers, and ordinary ends have it, too
+// (EndAwaitsUnthrottling). Nothing limits how long it may be false, so a new condition needs a limit of its own.
 func (js *Jobs) mayEndNow(x runningChange) bool {
-	return x.step.EndOf(x.Step, x.cond) != nil && !x.p.Assignment.TargetReached(x.p.State.LeaderAndISR) &&
+	end := x.ending()
+	return end != nil && !end.Equal(x.p.Assignment) && !x.p.Assignment.TargetReached(x.p.State.LeaderAndISR) &&
 		!js.blockedByZnodes(x.Step, x.p).blocks() && !js.awaitsUnthrottling(x.activeChange)
 }
 
-// replicasAtEnd returns the replicas with which a change ends, or nil if it goes on. It is called when the in-sync replicas have answered
+// chooseEnd returns the assignment with which a change ends, or nil if it goes on. It is called when the in-sync replicas have answered
 // or stayed silent, which may be seconds after the request, so it checks everything again. Reassignments.EndEarly writes the result, and
 // calls it only if the assignment is unchanged and has not reached its target. After nil, a later round asks again. It runs outside of
 // rounds, so it cannot report a wait.
-func (js *Jobs) replicasAtEnd(a *activeChange, p *cluster.Partition, silent isr.Set) []int32 {
+func (js *Jobs) chooseEnd(a *activeChange, p *cluster.Partition, silent isr.Set) *partition.Assignment {
 	if a.phase != asking {
 		return nil
 	}
@@ -94,16 +78,18 @@ func (js *Jobs) replicasAtEnd(a *activeChange, p *cluster.Partition, silent isr.
 	if js.reasonToEnd(x) == "" || js.awaitsUnthrottling(a) {
 		return nil
 	}
-	replicas := x.step.EndOf(a.Step, x.cond)
-	endsByItself := slices.Equal(replicas, a.After) && a.Arrived(x.cond.InSync)
-	if replicas == nil || endsByItself || js.awaitsSuccessor(p, replicas) {
+	end := x.ending()
+	if end == nil || js.awaitsSuccessor(p, end.Replicas) {
 		return nil
 	}
-	return replicas
+	if slices.Equal(end.Replicas, a.After) && a.Arrived(x.cond.InSync) { // it ends by itself
+		return nil
+	}
+	return end
 }
 
 // awaitsSuccessor reports whether an assignment lacks the leader, while it is unknown whether the replicas that may follow it are complete.
-// Their logs are read then. EndOf needs that to keep a replica with the oldest records. LogStarts limits the wait, and supervise shortens
+// Their logs are read then. Ending needs that to keep a replica with the oldest records. LogStarts limits the wait, and supervise shortens
 // it for a hand-back.
 func (js *Jobs) awaitsSuccessor(p *cluster.Partition, replicas isr.Set) bool {
 	if !js.env.Image.HasLeader(p) || replicas.Has(p.State.Leader) {
@@ -117,9 +103,10 @@ func (js *Jobs) awaitsSuccessor(p *cluster.Partition, replicas isr.Set) bool {
 // round. An early end may have chosen the target, too. The next claim forgets a skip, and only overruled reaches the head
 // (followOverruling).
 func (js *Jobs) changeEnded(a *activeChange, p *cluster.Partition) {
-	replicas, whole := isr.Set(p.Assignment.Replicas), &js.run.steps[a.index]
+	replicas, whole := isr.Set(p.Assignment.TargetReplicas()), &js.run.steps[a.index]
 	sameTopic := whole.SameTopic(js.env.Image.Topic(a.Topic).Created)
-	undone := sameTopic && !p.Assignment.Reassigning() && len(replicas) == len(a.Before) && replicas.SubsetOf(a.Before)
+	// A cancellation with Kafka's tool also keeps the spares.
+	undone := sameTopic && len(p.Assignment.Adding) == 0 && isr.Set(a.Before).SubsetOf(replicas) && !isr.Set(a.Receivers()).Any(replicas.Has)
 	switch {
 	case a.isUnneeded(whole) || slices.Equal(replicas, a.After): // the step has nothing to do with it, or it has reached its target
 	case undone && a.whyEnd == "": // starting it again would overrule an operator
@@ -131,9 +118,6 @@ func (js *Jobs) changeEnded(a *activeChange, p *cluster.Partition) {
 	case undone && !js.endsAllSteps(): // the step need not be at fault: a repair also turns to its other receiver in this way
 		js.remark(whole, "was taken back, because %s; it starts again when it can", a.whyEnd)
 		js.postponeIdleCopies(a)
-	case len(replicas) > max(len(whole.Before), len(whole.After)):
-		js.remark(whole, "has kept the replicas %v, because the partition has no leader; `controller replication-factor %s %d` restores "+
-			"the factor", []int32(replicas), a.Topic, len(whole.After))
 	}
 	js.skipIfUnwanted(a.index)
 }

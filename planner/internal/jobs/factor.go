@@ -13,7 +13,7 @@ import (
 // NewFactor returns the replication factor that the job is giving to a topic, or 0. CreatePartitions gives it to new partitions, and itself
 // checks that enough brokers are online. otherFactor uses it to choose the topics, so a cancelled job names no partitions.
 func (js *Jobs) NewFactor(t *cluster.Topic) int {
-	if !js.carriesOut() || js.job.State == job.Cancelling {
+	if !js.carriesOut() || js.job.State == job.Cancelling || js.job.State == job.Ended {
 		return 0
 	}
 	if steps := js.run.byTopic[t.Name]; len(steps) == 0 || !js.run.steps[steps[0]].SameTopic(t.Created) {

@@ -89,9 +89,9 @@ func TestJobCancelEndsWhateverStaysDead(t *testing.T) {
 				w.StopBroker(b + 1)
 			}
 		}
-		if w.Cancel(); dead&7 == 7 {
-			w.ExpectReplicas(plannertest.Orders0, 1, 2, 4, 3)
-		} else {
+		if w.Cancel(); w.Job.StoresCancellations() != (dead&7 == 7) {
+			t.Errorf("with the dead brokers %b: %+v", dead, w.Job.Head)
+		} else if dead&7 != 7 {
 			w.ExpectReplicas(plannertest.Orders0, 1, 2, 3)
 		}
 	}
@@ -133,15 +133,14 @@ func TestJobEndReadsTheISROfOldLeaders(t *testing.T) {
 
 func TestJobKeepsAGoodReplicaWhileAnotherIsDead(t *testing.T) {
 	for name, then := range map[string]func(*plannertest.JobWorld){
-		"it returns":      func(w *plannertest.JobWorld) { w.StartBroker(2) },
 		"it is forgotten": func(w *plannertest.JobWorld) { w.Call(planner.ForgetBroker{ID: 2}) },
 		"it stays dead":   func(w *plannertest.JobWorld) { w.Wait(13 * plannertest.Minute) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := plannertest.NewJobWorld(t, 4)
-			w.Topic("orders", 4, 20*plannertest.MB, 1, 2)
+			w.Topic("orders", 1, 20*plannertest.MB, 1, 2)
 			w.Start(w.Moves("orders", 4, 2))
-			w.UntilCopying(4)
+			w.UntilCopying(1)
 			w.StopBroker(2)
 			w.Wait(3 * plannertest.Minute)
 			if s := w.States[plannertest.Orders0].State; len(s.ISR) != 2 {
@@ -149,9 +148,10 @@ func TestJobKeepsAGoodReplicaWhileAnotherIsDead(t *testing.T) {
 			}
 			w.ExpectHalt(job.WaitPartition, "keeps its old replica while broker 2 is not in sync")
 			then(w)
-			w.Wait(plannertest.Minute)
+			w.Wait(plannertest.Minute, keepsInSync(t, w, 2))
+			w.StartBroker(2)
+			w.ExpectDone(w.Finish(nil), 1, 0)
 			w.ExpectReplicas(plannertest.Orders0, 4, 2)
-			w.ExpectDone(w.Finish(nil), 4, 0)
 		})
 	}
 }

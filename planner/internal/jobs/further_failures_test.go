@@ -109,7 +109,11 @@ func TestPlanToForgetLeavesRunningStepsToTheJob(t *testing.T) {
 			t.Errorf("broker %d: got %+v, %q", broker, plan, refused)
 		}
 		w.Call(planner.ForgetBroker{ID: broker})
-		w.Finish(nil)
+		if broker == 2 {
+			w.UntilWait(job.WaitPartition, "`controller repair` replaces it")
+		} else {
+			w.Finish(nil)
+		}
 	}
 }
 
@@ -152,12 +156,10 @@ func TestJobMovesAReplicaBesideALostOne(t *testing.T) {
 	w.Claim()
 	w.StopBroker(2)
 	w.Start(w.Moves("orders", 4, 2, 3), func(h *job.Head) { h.Leaving, h.Offline = []int32{1}, []int32{2} })
-	w.ExpectDone(w.Finish(nil, func() {
-		if s := w.States[plannertest.Orders0].State; len(s.ISR) < 2 {
-			t.Fatalf("the partition rejects writes: %v", s)
-		}
-	}), 1, 0)
-	if w.Now > plannertest.Minute {
-		t.Errorf("the step has waited for broker 2 until %d ms", w.Now)
+	if wait := w.UntilWait(job.WaitPartition, "keeps its old replica"); !wait.NeedsOperator {
+		t.Errorf("the verdict would not show %+v", wait)
 	}
+	w.Wait(plannertest.Minute, keepsInSync(t, w, 3))
+	w.StartBroker(2)
+	w.ExpectDone(w.Finish(nil, keepsInSync(t, w, 3)), 1, 0)
 }

@@ -57,13 +57,13 @@ func (js *Jobs) AnswerCalls() {
 	})
 }
 
-// begun returns what a job that replaces this one inherits. It is nil if no job is open. The next job adopts the changes, and removes the
+// begun returns what a job that replaces this one inherits. It is nil if none is followed. The next job adopts the changes, and removes the
 // entries that it does not need. Moves between disks are not part of it: the caller takes them from Steps (job.Job.KeepMoves). The call
 // waits while known is false: until the head, the steps and the throttles are read, while a start is being written, and if the job has
 // begun more than job.MaxInherited.
 func (js *Jobs) begun() (_ *job.Inherited, known bool) {
 	switch {
-	case js.job == nil || js.job.State == job.Ended:
+	case js.job == nil || !js.job.NeedsController():
 		return nil, js.watched || !js.expected
 	case js.run == nil: // nothing more will be known about a job whose steps are unreadable
 		return &job.Inherited{}, js.unreadable.Reason != ""
@@ -85,11 +85,11 @@ func (js *Jobs) begun() (_ *job.Inherited, known bool) {
 		if a.phase == starting {
 			return nil, false
 		}
-		if !a.hasStarted() {
+		if p := js.env.Image.Partition(a.ID()); !a.hasStarted() || p == nil || js.asRunning(a, p).hasOnlySpares() {
 			continue
 		}
 		in.Changes = append(in.Changes, job.Step{Topic: a.Topic, Created: a.Created, Partition: a.Partition, Before: a.Before, After: a.After,
-			Size: a.size, AcceptWriteStop: a.AcceptWriteStop})
+			Size: a.size, AcceptWriteStop: a.AcceptWriteStop, Cancelled: a.Cancelled || js.job.State == job.Cancelling})
 		for _, c := range a.copies {
 			if !js.job.KeepThrottles { // a small copy gets an entry if it grows
 				list(a.Topic, a.entry(c))

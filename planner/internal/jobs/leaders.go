@@ -39,12 +39,15 @@ func (l *jobLeaders) add(s *job.Step, p *cluster.Partition) {
 }
 
 // electLeaders starts the next elections. One that is impossible or fails is reported, and the job goes on. Neither is tried again. Only a
-// hand-back stops them; a pause, trouble or a cancellation does not.
+// hand-back stops them; a pause, trouble or a cancellation, whose end waits for them, does not.
 func (js *Jobs) electLeaders() {
 	r := js.run
+	if js.job.TakeBack && js.job.State == job.Paused {
+		return
+	}
 	var steps []*job.Step
 	var ids []partition.ID
-	for l := &r.leaders; len(l.queue) > 0 && !js.job.TakeBack && l.pace.Allows(js.env.Now, jobLeadersPerSecond); l.queue = l.queue[1:] {
+	for l := &r.leaders; len(l.queue) > 0 && l.pace.Allows(js.env.Now, jobLeadersPerSecond); l.queue = l.queue[1:] {
 		s := l.queue[0]
 		if p := js.ledByOther(s); p == nil {
 			continue

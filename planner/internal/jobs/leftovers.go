@@ -26,7 +26,7 @@ type jobLeftovers struct {
 // further than its topics' znodes say, so a log that they do not name may be the only copy. It is called in each tick, also without a job,
 // which ends the doubt.
 func (js *Jobs) protectLeftovers() {
-	open := js.job != nil && js.job.State != job.Ended
+	open := js.job != nil && js.job.NeedsController()
 	if open {
 		js.env.BrokerHistory.KeepFresh()
 	}

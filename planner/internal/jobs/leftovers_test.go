@@ -139,3 +139,15 @@ func TestHistoryStaysFreshOnlyWhileALogDependsOnIt(t *testing.T) {
 		t.Errorf("%d writes beside a job", n)
 	}
 }
+
+func TestRemovalFromAnOfflineBrokerOutlastsAFailover(t *testing.T) {
+	w := automaticWorld(t)
+	w.ExpectDone(w.Finish(nil), 10, 0)
+	w.Wait(plannertest.Second)
+	w.Claim()
+	if n := len(w.Brokers[3].Logs); n != 10 {
+		t.Fatalf("the offline broker has %d logs", n)
+	}
+	w.StartBroker(3)
+	w.Until("the deletions", func() bool { return len(w.Brokers[3].Logs) == 0 && len(w.History.Removed) == 0 })
+}

@@ -104,7 +104,7 @@ func (js *Jobs) orderSteps() bool {
 // hasOfflineReplicas only decides whether steps are ranked again. It has to cover each case of isOffline, by which they are ranked.
 func (js *Jobs) hasOfflineReplicas() bool {
 	im := js.env.Image
-	return im.FailedDirs().Len() > 0 || len(im.OfflineHosts()) > 0 ||
+	return js.job.Automatic() || im.FailedDirs().Len() > 0 || len(im.OfflineHosts()) > 0 ||
 		slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return im.Suspected(b.ID) })
 }
 

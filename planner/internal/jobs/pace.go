@@ -87,8 +87,7 @@ func (js *Jobs) reportTrouble(kind job.WaitKind, needsOperator bool, brokers []i
 // resume`, also if the job was not paused.
 func (pace *jobPace) resume() { pace.calmAt, pace.Halvings = 0, 0 }
 
-// excused reports whether the job goes on without a broker. Otherwise a dead one could never be replaced. awaitedReplica asks, too: a
-// change with a complete copy does not wait for such a broker while it is offline.
+// excused reports whether the job goes on without a broker. Otherwise a dead one could never be replaced.
 func (js *Jobs) excused(broker int32) bool {
 	return slices.Contains(js.job.Leaving, broker) || slices.Contains(js.job.Offline, broker) || js.env.Image.Forgotten(broker)
 }

@@ -49,8 +49,8 @@ func (js *Jobs) Steps() []job.StepStatus {
 }
 
 // Progress returns a copy for other goroutines, or nil without a job. It changes nothing, and reports the waits of the last round. Once the
-// steps are read, setPace reports an unreadable znode as one of these. A hand-back waits until Running and Throttles are 0, and the first
-// wait is not WaitLoading (job.Progress.Idle). Automatic repair and the verdict decide by the waits.
+// steps are read, setPace reports an unreadable znode as one of these. A hand-back waits for job.Progress.Idle.
+// Automatic repair and the verdict decide by the waits.
 func (js *Jobs) Progress() *job.Progress {
 	if js.job == nil {
 		return nil
@@ -88,6 +88,11 @@ func (js *Jobs) addActive(p *job.Progress) {
 			p.Running++
 		case r.states[i] == job.StepWaiting: // ZooKeeper may have the reassignment already
 			p.Waiting, p.Running = p.Waiting-1, p.Running+1
+		}
+	}
+	for _, a := range r.changes {
+		if js.job.TakeBack && a.left && r.runs(&a.activeStep) {
+			p.LeftRunning++
 		}
 	}
 	for _, c := range js.runningCopies() {
@@ -151,7 +156,7 @@ func (c *runningCopy) arrived() int64 {
 func (js *Jobs) advances() bool {
 	r := js.run
 	for kind := range r.waits {
-		if r.hasReported(kind) && kind != job.WaitSlowed && (kind != job.WaitSpace || len(r.active) == 0) {
+		if r.hasReported(kind) && kind != job.WaitSlowed && (kind != job.WaitSpace || !r.mayFreeSpace()) {
 			return false
 		}
 	}
@@ -222,6 +227,9 @@ func (js *Jobs) Verify(v *kernel.Violations) {
 	for i, state := range r.states {
 		if r.isApproved(i) {
 			counts.Count(&r.steps[i], state, 1)
+		}
+		if js.job.State == job.Ended && r.isApproved(i) {
+			continue
 		}
 		v.Require(state != job.StepRunning || r.active[i] != nil || !js.carriesOut(), "a running step is not active")
 		if now, _ := js.stateOf(&r.steps[i]); js.carriesOut() && !r.final(i) {

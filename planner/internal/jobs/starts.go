@@ -50,7 +50,7 @@ func (js *Jobs) startSteps() {
 		try(c)
 	}
 	idle := func() bool {
-		busy := func(a *activeChange) bool { return !a.halted || a.Internal() }
+		busy := func(a *activeChange) bool { return !a.keepsOld && !a.left && (!a.halted || a.Internal()) }
 		moves := func(a *activeMove) bool { return js.env.Image.Broker(a.Move.Broker) != nil || a.Internal() }
 		return !slices.ContainsFunc(r.changes, busy) && !slices.ContainsFunc(r.moves.active, moves)
 	}
@@ -61,7 +61,12 @@ func (js *Jobs) startSteps() {
 			}
 		}
 	}
-	r.lanes.endRound(js.env.Now, len(r.active) > 0, r.hasReported(job.WaitSpace))
+	r.lanes.endRound(js.env.Now, r.mayFreeSpace(), r.hasReported(job.WaitSpace))
+}
+
+// mayFreeSpace reports whether a step is active whose end does not depend on a broker that may never return.
+func (r *jobRun) mayFreeSpace() bool {
+	return len(r.moves.active) > 0 || slices.ContainsFunc(r.changes, func(a *activeChange) bool { return !a.keepsOld && !a.left })
 }
 
 // try activates the first change of a step that can start. A less urgent one starts only if the more urgent ones wait for more than their
@@ -78,7 +83,7 @@ func (k reassignments) try(i int) blocker {
 		if change.Gain(cond) < turnOf {
 			break
 		}
-		a := k.newChange(i, change)
+		a := k.newChange(i, change, copiesOf(change, p))
 		a.repair = rest.Repairs(cond)
 		next := k.blockedByReceiver(a, p)
 		if !next.blocks() {
@@ -107,7 +112,7 @@ func (js *Jobs) tryCopies(a *activeChange, p *cluster.Partition) blocker {
 		block = js.blockedByThrottles(a)
 	}
 	if !block.blocks() {
-		block = js.blockedByLogs(a)
+		block = js.blockedByLogs(a, p)
 	}
 	if !block.blocks() {
 		block = js.blockedByBudget(a)

@@ -84,7 +84,7 @@ func (js *Jobs) loadSteps() {
 		state, p := js.stateOf(s)
 		r.states[i] = state
 		r.count(i, 1)
-		if js.job.State == job.Ended { // the partitions may have changed since, so these states are not its outcome; Head.Result is
+		if js.job.State == job.Ended && r.isApproved(i) { // the partitions may have changed since, so only Head.Result has its outcome
 			continue
 		}
 		r.byTopic[s.Topic] = append(r.byTopic[s.Topic], int32(i))
@@ -122,10 +122,10 @@ func (js *Jobs) restOf(i int) (*job.Step, *cluster.Partition) {
 	return s, nil
 }
 
-// isOffline includes a failed log directory and a suspected broker. It decides which steps are repairs, and their order. It also takes a
+// isOffline includes a failed directory, a suspected broker and isLost. It decides which steps are repairs, and their order. It takes a
 // replica out of the ISR for the rules that end a change. hasOfflineReplicas has to cover each case, or steps are not ranked again.
 func (js *Jobs) isOffline(p *cluster.Partition, broker int32) bool {
-	return js.env.Image.ReplicaStatus(p, broker) == partition.Offline || js.env.Image.Suspected(broker)
+	return js.env.Image.ReplicaStatus(p, broker) == partition.Offline || js.env.Image.Suspected(broker) || js.isLost(p, broker)
 }
 
 // conditionOf describes the partition of a step. known is false until min.insync.replicas has been read once, if the order of the steps or
@@ -144,7 +144,7 @@ func (js *Jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 	settings, known := js.run.settings[s.Topic]
 	if kept, ok := js.env.TopicConfigs.KeptSettings(s.Topic); ok {
 		settings, js.run.settings[s.Topic], known = kept, kept, true
-	} else if !known || lowers || forbids && !p.Assignment.Reassigning() {
+	} else if !known || lowers || forbids && len(p.Assignment.Adding) == 0 {
 		js.env.TopicConfigs.ReadConfig(s.Topic)
 	}
 	if known { // the topic may override the brokers' default
@@ -154,7 +154,7 @@ func (js *Jobs) conditionOf(s *job.Step, p *cluster.Partition) (c job.Condition,
 }
 
 // replicasOf returns the part of a partition's condition that the image has. Offline replicas are not in InSync, even while the ISR has
-// them. With isr.NoLeader, a running change is halted, and only a cancellation ends it.
+// them. With isr.NoLeader, a running change is halted, and does not end.
 func (js *Jobs) replicasOf(p *cluster.Partition) job.Condition {
 	c := job.Condition{Leader: p.State.Leader, InSync: p.State.ISR, Gaps: p.Gaps(), StrictMinISR: js.strict[p.State.Leader]}
 	for _, b := range p.Assignment.Replicas {

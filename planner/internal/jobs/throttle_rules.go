@@ -37,7 +37,9 @@ type notificationBudget struct {
 // remove its throttle afterwards. So one that is complete or cannot end loses it at once. wantThrottles gives it one from the phase
 // preparing on. A large copy that it exempts keeps to no rate of the job, because only small ones are paced by their starts.
 func (js *Jobs) throttled(a *activeChange) bool {
-	return a.large && !js.job.KeepThrottles && !(js.job.TakeBack && (a.copiedAt != 0 || a.halted && a.whyEnd == ""))
+	inherits := a.Cancelled && slices.ContainsFunc(a.copies, func(c *activeCopy) bool { return js.isRecorded(c.broker) })
+	return a.large && !a.keepsOld && (!js.job.KeepThrottles || inherits) &&
+		!(js.job.TakeBack && (a.copiedAt != 0 || a.left || a.halted && a.whyEnd == ""))
 }
 
 // NotificationsCounted follows the length of /config/changes, which includes the notifications of other tools. brokersDelay follows from
@@ -57,7 +59,7 @@ func (js *Jobs) mayNotify(need job.Need) bool {
 func (js *Jobs) brokersDelay() api.Millis { return api.Millis(js.budget.Delay()) }
 
 // endDelay returns how much of that the end of a step waits. A hand-back has no time for it. awaitsUnthrottling adds it to both of its
-// times, and whyLeftRunning to the limit of a cancellation.
+// times, and mayLeave to the limit of a cancellation.
 func (js *Jobs) endDelay() api.Millis {
 	if js.job.TakeBack {
 		return 0

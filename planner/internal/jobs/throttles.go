@@ -160,8 +160,18 @@ func (ts *jobThrottles) lacks(topic string, r job.Replica) bool {
 	return t.known && !listed && !slices.Contains(t.listing, r)
 }
 
-// removed reports whether ZooKeeper is known to have none of the throttles. The job does not end before that.
+// removed reports whether ZooKeeper is known to have none of the throttles.
 func (ts *jobThrottles) removed() bool { return len(ts.all) == 0 }
+
+// areAllNeeded reports whether ZooKeeper is known to have only the throttles of active steps. The job does not end before that.
+func (ts *jobThrottles) areAllNeeded() bool {
+	for _, t := range ts.all {
+		if !t.needed || t.Topic != "" && (!t.known || t.writing || t.differs()) {
+			return false
+		}
+	}
+	return true
+}
 
 // countThrottles returns the number of configurations that have a throttle, or may have one. It is Progress.Throttles, and a hand-back
 // waits until it is 0. It needs a job.

@@ -13,7 +13,7 @@ import (
 // still throttled, the other copies would delay that, and producers would wait for it. So the end waits until the throttle is removed.
 //
 // awaitsUnthrottling is that wait, for both ways in which a change ends: the ordinary end asks through EndAwaitsUnthrottling, and an early
-// end in mayEndNow and replicasAtEnd (ends.go). The table in package waits describes it for the manual.
+// end in mayEndNow and chooseEnd (ends.go). The table in package waits describes it for the manual.
 
 // EndAwaitsUnthrottling reports whether the end of a reassignment whose target is in sync has to wait. The partition is decided again then.
 // The rule awaitUnthrottled asks for any reassignment, and does not wait if the partition needs an election or a smaller ISR anyway. Only
@@ -31,7 +31,7 @@ func (js *Jobs) EndAwaitsUnthrottling(id partition.ID, p *cluster.Partition) boo
 		return false
 	}
 	js.noteCopied(a, p)
-	return js.awaitsUnthrottling(a)
+	return js.awaitsUnthrottling(a) || js.awaitsTakeBack(a)
 }
 
 // noteCopied keeps the time from which the limit of that wait counts. measure calls it in each round, and the ends do before they ask,
@@ -39,7 +39,7 @@ func (js *Jobs) EndAwaitsUnthrottling(id partition.ID, p *cluster.Partition) boo
 // (throttled), and releaseChange requeue the partition.
 func (js *Jobs) noteCopied(a *activeChange, p *cluster.Partition) {
 	switch {
-	case !a.large || !a.Copied(p.State.ISR):
+	case !a.large && !a.Cancelled || !a.Copied(p.State.ISR):
 		a.copiedAt = 0
 	case a.copiedAt == 0:
 		a.copiedAt = max(js.env.Now, 1)

@@ -11,6 +11,9 @@ type Area interface {
 	AnswerCalls()            // at the end of each step: answers the calls whose outcome is known now
 	ForgetTopic(name string) // the topic was deleted, or another one of its name was created
 	ForgetPartition(id partition.ID, p *cluster.Partition)
+	// EndCalls answers the open calls that may have changed something, because the term ends. The machine answers the others with
+	// NOT_CONTROLLER. unwritten: see api.RoleLost.
+	EndCalls(unwritten bool)
 	DropBroker(id int32) // the broker is offline and has no replicas, so nothing about it has to be kept
 	Verify(*Violations)  // checks what holds between any two steps
 }
@@ -20,6 +23,7 @@ type Defaults struct{}
 
 func (Defaults) Tick()                                            {}
 func (Defaults) AnswerCalls()                                     {}
+func (Defaults) EndCalls(bool)                                    {}
 func (Defaults) ForgetTopic(string)                               {}
 func (Defaults) ForgetPartition(partition.ID, *cluster.Partition) {}
 func (Defaults) DropBroker(int32)                                 {}

@@ -43,6 +43,7 @@ type Context struct {
 	Measurements   Measurements
 	TopicConfigs   TopicConfigs
 	LogStarts      LogStarts
+	Successors     Successors
 	Pace           Pace
 	MutationQuotas MutationQuotas
 	DecisionRecord DecisionRecord

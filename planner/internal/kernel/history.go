@@ -20,7 +20,7 @@ import (
 //     for that long;
 //   - while partitions wait for a comparison of their logs (history_comparisons.go);
 //   - when it finds replicas that elections should avoid (history_replicas.go);
-//   - when an online broker does not delete a removed replica (reassign/removal_history.go);
+//   - when a broker does not delete a removed replica (reassign/removal_history.go), or a deleted topic (history_deletions.go);
 //   - every two minutes while a record in ZooKeeper could make the next Baton delete a log (history_backups.go).
 //
 // Nothing else is recorded while all replicas are in sync and complete.
@@ -65,6 +65,7 @@ type History struct {
 	comparisons comparisonHistory
 	incomplete  cluster.Slots // the partitions whose incomplete replicas are recorded
 	removed     []api.RemovedReplica
+	deletions   deletionHistory
 	provenUpTo  map[int32]epoch.Partition // IncompleteReplicas.UpTo of the last record, by slot
 
 	jobFromBackup bool // see history_backups.go
@@ -270,15 +271,22 @@ func (bh *History) saveNow() {
 
 // Tick writes the history when it is due.
 func (bh *History) Tick() {
+	if !bh.urgent {
+		bh.reviewDeletions()
+	}
 	if bh.saving || len(bh.due) == 0 || bh.ctx.Now < bh.due[0] {
 		return
 	}
 	bh.due = slices.DeleteFunc(bh.due, func(at api.Millis) bool { return at <= bh.ctx.Now })
 	bh.saving, bh.urgent, bh.savedAt = true, false, bh.ctx.Now
-	h := bh.current()
+	h, waiting := bh.current(), bh.deletions.waiting
+	bh.deletions.waiting = nil
 	bh.ctx.Write(api.SaveBrokerHistory{BrokerHistory: h}, func(r api.Result) {
 		if h.LossFor > 0 { // also after a failure: a znode that cannot be written must not keep damaged replicas in the ISR
 			bh.comparisons.lossUnsaved = false
+		}
+		for _, then := range waiting {
+			then()
 		}
 		bh.saving = false
 		if r.Outcome != api.Applied {
@@ -298,6 +306,8 @@ func (bh *History) current() api.BrokerHistory {
 		h.Seen = bh.ctx.Now - bh.seenAt
 	}
 	h.Seen = max(h.Seen, bh.ctx.Now-min(bh.FirstFailure(), bh.ctx.Now))
+	bh.updateDeletions()
+	h.Deletions = bh.deletions.stored
 	bh.addComparisons(&h)
 	bh.addIncomplete(&h)
 	bh.addOfflineHosts()

@@ -2,7 +2,7 @@ package kernel
 
 import "baton/planner/internal/api"
 
-// Three records in ZooKeeper make Baton delete a log that no assignment names: an unconfirmed removal, the logs of a forgotten broker, and
+// Three records in ZooKeeper make Baton delete a log that no assignment names: an unconfirmed deletion, the logs of a forgotten broker, and
 // the steps of an open job. Each is true when it is written. But after ZooKeeper was restored from a backup, the partition may have moved
 // to that broker in between, and its log may be the only copy.
 //

@@ -1,6 +1,8 @@
 package kernel
 
 import (
+	"slices"
+
 	"baton/cluster"
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/waits"
@@ -17,20 +19,30 @@ import (
 // just started needs several times longer for its first leaders than for later ones.
 const FirstPortion = 50
 
+const (
+	// doublings is how often the portions grow. A usual broker needs 0.2 s for the 400 states that they then have.
+	doublings = 3
+	// fullPortions of that size are enough for all replicas of a broker. If it has more, all portions are larger by the same factor.
+	fullPortions = 10
+)
+
 // Pace divides planned changes into portions: those of a controlled shutdown, of a drain, and of a large election of preferred leaders.
 type Pace struct {
 	base
-	portion cluster.Slots // the partitions whose changes may be written now
-	states  map[int32]int // how many of them each broker is sent
-	number  int           // how many portions of the same change were before it
-	divides bool          // it belongs to a change that needs several portions
-	beganAt api.Millis    // when it got its first partition
+	portion   cluster.Slots  // the partitions whose changes may be written now
+	states    map[int32]int  // how many of them each broker is sent
+	followers map[int32]bool // the brokers that followed one of them before its change
+	number    int            // how many portions of the same change were before it
+	divides   bool           // it belongs to a change that needs several portions
+	beganAt   api.Millis     // when it got its first partition
 
 	waiting      cluster.Slots // the partitions for which it had no room
 	waitingSince api.Millis    // since when there have been any
 }
 
-func (pc *Pace) Reset(ctx *Context) { *pc = Pace{base: base{ctx: ctx}, states: map[int32]int{}} }
+func (pc *Pace) Reset(ctx *Context) {
+	*pc = Pace{base: base{ctx: ctx}, states: map[int32]int{}, followers: map[int32]bool{}}
+}
 
 func (pc *Pace) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 	pc.portion.Remove(p.Slot())
@@ -39,7 +51,7 @@ func (pc *Pace) ForgetPartition(_ partition.ID, p *cluster.Partition) {
 
 // Delays reports whether a change has to wait for a later portion. If so, the partition is decided again then.
 func (pc *Pace) Delays(p *cluster.Partition, why partition.Strategy) bool {
-	if !isPlanned(why) || !pc.canWait(p) || pc.portion.Has(p.Slot()) || pc.admit(p) {
+	if !isPlanned(why) || pc.portion.Has(p.Slot()) || !pc.canWait(p) || pc.admit(p) {
 		pc.waiting.Remove(p.Slot())
 		return false
 	}
@@ -56,13 +68,15 @@ func isPlanned(why partition.Strategy) bool {
 	return why == partition.ControlledShutdown || why == partition.Shrink || why == partition.PreferredElection || why == partition.Drained
 }
 
-// canWait reports whether a partition works as it is: all of its in-sync replicas run, replicate, and answer Baton.
+// canWait reports whether a partition works as it is: all of its in-sync replicas run and replicate, and its leader answers
+// Baton. A silent follower hurries only a controlled shutdown, which has to happen anyway.
 func (pc *Pace) canWait(p *cluster.Partition) bool {
 	im := pc.ctx.Image
+	stops := p.State.ISR.Any(im.ShuttingDown)
 	return p.State.Leader != isr.NoLeader && !p.State.ISR.Any(func(b int32) bool {
 		s := im.ReplicaStatus(p, b)
 		return s != partition.Alive && s != partition.ShuttingDown || im.Restarted(p, b) || im.Suspected(b) ||
-			im.BrokerState(b).Is(brokerstate.Stalled) || !pc.ctx.Outbox.Serves(b, p.Slot())
+			im.BrokerState(b).Is(brokerstate.Stalled) || (stops || b == p.State.Leader) && !pc.ctx.Outbox.Serves(b, p.Slot())
 	})
 }
 
@@ -79,6 +93,7 @@ func (pc *Pace) admit(p *cluster.Partition) bool {
 	for _, b := range p.State.ISR {
 		if getsState(b) {
 			pc.states[b]++
+			pc.followers[b] = pc.followers[b] || b != p.State.Leader
 		}
 	}
 	return true
@@ -86,17 +101,31 @@ func (pc *Pace) admit(p *cluster.Partition) bool {
 
 // roomOn returns how many states the portion may have for a broker.
 func (pc *Pace) roomOn(broker int32) int {
-	return min(pc.ctx.Outbox.PortionFor(broker, waits.PortionMS), FirstPortion<<min(pc.number, 10))
+	return max(FirstPortion, pc.ctx.Image.HostedBy(broker).Len()/(fullPortions<<doublings)) << min(pc.number, doublings)
 }
 
-// hasEnded reports whether the portion is written, and its brokers know it or have had enough time for that.
+// hasEnded reports whether the portion is written, and its brokers know it or have had enough time for that. A silent follower may still
+// fetch, and more leader epochs that it does not learn would stop the writes of more partitions.
 func (pc *Pace) hasEnded() bool {
+	if pc.ctx.Scheduler.AnyBusy(&pc.portion) {
+		return false
+	}
+	if pc.ctx.Now-pc.beganAt >= waits.PlannedChangesMS {
+		return true
+	}
 	for b := range pc.states {
-		if !pc.isLate() && pc.ctx.Outbox.Answers(b) && pc.ctx.Outbox.LacksAny(b, &pc.portion) {
+		awaited := pc.ctx.Outbox.WorksOn(b, &pc.portion) || pc.ctx.Successors.awaitsAny(b, &pc.portion)
+		if awaited && (pc.ctx.Outbox.Answers(b) || pc.followers[b] && !pc.delaysShutdown()) {
 			return false
 		}
 	}
-	return !pc.ctx.Scheduler.AnyBusy(&pc.portion)
+	return true
+}
+
+// delaysShutdown reports whether a partition of a broker that is shutting down waits for a later portion.
+func (pc *Pace) delaysShutdown() bool {
+	im := pc.ctx.Image
+	return slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool { return im.ShuttingDown(b.ID) && pc.AnyWaits(im.HostedBy(b.ID)) })
 }
 
 func (pc *Pace) isLate() bool { return pc.ctx.Now-pc.beganAt >= waits.SilentBrokerMS }
@@ -112,6 +141,7 @@ func (pc *Pace) NextPortion() {
 	case pc.portion.Len()+pc.waiting.Len() > 0 && pc.hasEnded():
 		pc.portion.Clear()
 		clear(pc.states)
+		clear(pc.followers)
 		pc.number, pc.divides = pc.number+1, pc.waiting.Len() > 0
 		if !pc.divides {
 			pc.number = 0
@@ -122,17 +152,40 @@ func (pc *Pace) NextPortion() {
 
 // fillPortion takes the leaders of brokers that are shutting down first, because these may be killed if they take too long.
 func (pc *Pace) fillPortion() {
-	stops := pc.ctx.Image.ShuttingDown
+	im := pc.ctx.Image
+	// Any other reason for which a partition cannot wait has it decided at once.
+	inTrouble := slices.ContainsFunc(im.Brokers(), func(b *cluster.Broker) bool {
+		return !pc.ctx.Outbox.Answers(b.ID) || im.BrokerState(b.ID).Is(brokerstate.Stalled)
+	})
+	var due, passed cluster.Slots
 	for _, goesNow := range []func(*cluster.Partition) bool{
-		func(p *cluster.Partition) bool { return stops(p.State.Leader) },
-		func(p *cluster.Partition) bool { return p.State.ISR.Any(stops) },
+		func(p *cluster.Partition) bool { return im.ShuttingDown(p.State.Leader) },
+		func(p *cluster.Partition) bool { return p.State.ISR.Any(im.ShuttingDown) },
 		func(*cluster.Partition) bool { return true },
 	} {
-		for _, slot := range pc.waiting.List() {
-			if _, p := pc.ctx.Image.At(slot); goesNow(p) && (!pc.canWait(p) || pc.admit(p)) {
-				pc.waiting.Remove(slot)
-				pc.ctx.Scheduler.Recheck(pc.ctx.Image.ID(slot))
+		for slot := range pc.waiting.All() {
+			if passed.Has(slot) {
+				continue
 			}
+			if _, p := im.At(slot); goesNow(p) {
+				passed.Add(slot)
+				if inTrouble && !pc.canWait(p) || pc.admit(p) {
+					due.Add(slot)
+				} else if !inTrouble {
+					pc.passFullBrokers(p, &passed)
+				}
+			}
+		}
+	}
+	pc.waiting.RemoveAll(&due)
+	pc.ctx.Scheduler.RecheckSlots(&due)
+}
+
+// passFullBrokers adds all partitions of those brokers of a partition that have no room left, because tens of thousands may wait.
+func (pc *Pace) passFullBrokers(p *cluster.Partition, passed *cluster.Slots) {
+	for _, b := range p.State.ISR {
+		if !pc.ctx.Image.ShuttingDown(b) && pc.states[b] >= pc.roomOn(b) {
+			passed.AddAll(pc.ctx.Image.HostedBy(b))
 		}
 	}
 }

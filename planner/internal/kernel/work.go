@@ -14,6 +14,7 @@ type work interface{ Empty() bool }
 type WorkTable[W work] struct {
 	byID map[partition.ID]*workEntry[W]
 	used []*workEntry[W] // the entries that were handed out since the last tick; only they can have become empty
+	last *workEntry[W]   // the entry of byID that was found last, or nil; a decision asks for it many times
 	none W               // stands for the work of a partition that has none; always empty
 }
 
@@ -66,16 +67,23 @@ func (t *WorkTable[W]) Of(id partition.ID) *W {
 }
 
 func (t *WorkTable[W]) find(id partition.ID) *W {
-	e := t.byID[id]
+	e := t.entry(id)
 	if e == nil {
 		return &t.none
 	}
 	return t.use(e)
 }
 
+func (t *WorkTable[W]) entry(id partition.ID) *workEntry[W] {
+	if t.last == nil || t.last.id != id {
+		t.last = t.byID[id]
+	}
+	return t.last
+}
+
 // Add returns a partition's work, for setting fields.
 func (t *WorkTable[W]) Add(id partition.ID) *W {
-	e := t.byID[id]
+	e := t.entry(id)
 	if e == nil {
 		if t.byID == nil {
 			t.byID = map[partition.ID]*workEntry[W]{}
@@ -102,7 +110,10 @@ func (t *WorkTable[W]) All(yield func(partition.ID, *W) bool) {
 	}
 }
 
-func (t *WorkTable[W]) drop(id partition.ID) { delete(t.byID, id) }
+func (t *WorkTable[W]) drop(id partition.ID) {
+	delete(t.byID, id)
+	t.last = nil
+}
 
 // dropEmpty frees memory. A map that was large stays slow to iterate over, so it goes too.
 func (t *WorkTable[W]) dropEmpty() {
@@ -112,7 +123,7 @@ func (t *WorkTable[W]) dropEmpty() {
 			delete(t.byID, e.id)
 		}
 	}
-	t.used = nil
+	t.used, t.last = nil, nil
 	if len(t.byID) == 0 {
 		t.byID = nil
 	}

@@ -21,12 +21,19 @@ type gathered struct {
 	starts     []brokerStart
 }
 
+// scratch is the memory that one decision after the other uses. After a restart of all brokers, each partition is decided several times.
+type scratch struct {
+	facts   gathered
+	decider election.Decider
+}
+
 // gather returns that for a partition. stored is its comparison so far, nil if there is none. copies are its unfinished copies.
+// The result uses the memory of the last one.
 func (lc *LogComparisons) gather(id partition.ID, p *cluster.Partition, in partition.Input, stored *comparison, copies isr.Set) gathered {
 	c, starts := lc.continued(id, p, in, stored, copies)
 	facts := election.Partition{ISR: in.Current.ISR, Damaged: p.State.DamagedReplicas(), LostRecords: p.State.LostRecords,
 		Restored: c.restored, Committed: c.committed, Sampled: c.ofLeader, ReplacesForgotten: lc.ReplacesForgotten(id, p),
-		Requested: in.AllowUnclean, Now: lc.env.Now, Replicas: make([]election.Replica, 0, len(in.Replicas)),
+		Requested: in.AllowUnclean, Now: lc.env.Now, Replicas: lc.facts.Replicas[:0],
 		Ends: election.Deadlines{ShortWait: kernel.Never, LongWait: lc.longWaitEnd(&c), CleanOnly: kernel.Never}}
 	if p.State.Leader != isr.NoLeader {
 		facts.Leader = new(lc.replica(id, p, &c, p.State.Leader))
@@ -64,7 +71,7 @@ func (lc *LogComparisons) continued(id partition.ID, p *cluster.Partition, in pa
 	for _, own := range starts {
 		c.start = waitStart{min(c.start.acknowledged, own.acknowledged), min(c.start.known, own.known)}
 	}
-	var logs election.Logs
+	logs := election.Logs{All: make([]election.ReplicaLog, 0, 4)} // a constant size stays on the stack
 	for _, b := range in.Replicas {
 		if l := lc.knownLog(p, &c, b); l != nil {
 			logs.All = append(logs.All, election.ReplicaLog{ID: b, Log: *l.Log, InSync: p.State.WasInSync(b)})

@@ -32,6 +32,7 @@ import (
 // LogComparisons is the partitions whose logs are compared before an election.
 type LogComparisons struct {
 	base
+	scratch
 	work             *kernel.WorkTable[comparisonWork]
 	count            int                     // the number of partitions with a comparison
 	brokers          map[int32]*brokerLogs   // the logs of each broker that is registered in the outbox

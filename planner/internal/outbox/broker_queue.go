@@ -36,7 +36,6 @@ type brokerQueue struct {
 
 	knowledge
 	pacing
-	costs      // see costs.go
 	rejections // see rejected.go
 	lostRequests
 	probes
@@ -78,6 +77,10 @@ type pacing struct {
 	leadersWentFirst     bool          // new leaders were sent since that request, so the rest is next
 	answeredAt           clock.Millis  // when it last answered a request
 	createdLogAt         clock.Millis  // when it last confirmed a new log
+	manyNewLogsSince     clock.Millis  // see timeNewLogs
+	repeats              bool          // its last request was lost or rejected
+	wasSilent            bool          // its last answer came after silentAfter
+	lags                 bool          // see noteLateness
 	slowUntil            clock.Millis  // see IsSlow
 	leaderAndISRSentAt   clock.Millis  // when it was last sent a LeaderAndIsr, 0: never
 	newLeadersSentAt     clock.Millis  // when it was last sent an UpdateMetadata with new leaders only, 0: never
@@ -114,7 +117,6 @@ type outstanding struct {
 	sentAt         clock.Millis
 	kind           RequestKind
 	turn           turn
-	load           workload
 	items          cluster.Slots
 	isNew          cluster.Slots
 	stops          cluster.Slots // LeaderAndIsr: the items that the broker may lead, and should stop leading
@@ -209,7 +211,7 @@ func (q *brokerQueue) requeue() {
 	for id := range q.inFlight.deletions {
 		q.deletions[id] = struct{}{}
 	}
-	q.inFlight = nil
+	q.inFlight, q.repeats = nil, true
 }
 
 // isUpToDate reports whether the broker has no pending updates for a partition.

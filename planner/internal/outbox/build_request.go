@@ -13,9 +13,6 @@ import (
 // request starts a request, which is in flight from now on.
 func (o *Outbox) request(kind RequestKind, b *cluster.Broker, q *brokerQueue) Request {
 	o.seq++
-	if kind != LeaderAndISR {
-		q.staysBusy(o.now)
-	}
 	q.inFlight = &outstanding{seq: o.seq, kind: kind, sentAt: o.now}
 	return Request{Kind: kind, Broker: b.ID, BrokerEpoch: b.Epoch, Conn: q.conn, Seq: o.seq, ControllerID: o.self.ID, ControllerEpoch: o.controllerEpoch}
 }
@@ -32,11 +29,9 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 	q.takeTurn(leaderAndISRTurn)
 	var leaders []int32
 	var notCurrent cluster.Slots // they remain queued
-	var load workload
 	offline := o.offlineLists()
 	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *PartitionState {
 		q.inFlight.items.Add(slot)
-		load[q.workOf(slot)]++
 		row := o.stateToStopLeading(b.ID, q, p)
 		if row == nil && q.unsent.Has(slot) {
 			q.unsent.Remove(slot)
@@ -59,7 +54,7 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 			q.sent.Add(slot)
 		}
 		if len(o.orphanedLogs) > 0 {
-			o.forgetOrphan(b.ID, o.image.ID(slot))
+			o.doubtOrphan(b.ID, o.image.ID(slot))
 		}
 		if !slices.Contains(leaders, p.State.Leader) {
 			leaders = append(leaders, p.State.Leader)
@@ -73,7 +68,6 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		}
 		return o.rows.of(LeaderAndISR, slot, p, q.isNew.Has(slot), offline)
 	})
-	q.beginWork(load)
 	q.inFlight.named, q.inFlight.isNew = r.Topics, q.isNew.Clone()
 	q.inFlight.isNew.RetainAll(&q.inFlight.items)
 	q.leaderAndISR.RemoveAll(&q.inFlight.items)

@@ -28,17 +28,15 @@ type newEpochs struct {
 
 func (n *newEpochs) add(slot int32) { n.young.Add(slot) }
 
-// age drops the partitions that have waited for long enough, except those for which awaitsBusy, if there is one, is true.
+// age drops the partitions that have waited for long enough, except those for which awaitsBusy is true.
 func (n *newEpochs) age(now clock.Millis, awaitsBusy func(slot int32) bool) {
 	if now-n.began < leaderDelay {
 		return
 	}
 	n.began = now
-	if awaitsBusy != nil {
-		for slot := range n.old.AllExcept(&n.young) {
-			if awaitsBusy(slot) {
-				n.young.Add(slot)
-			}
+	for slot := range n.old.AllExcept(&n.young) {
+		if awaitsBusy(slot) {
+			n.young.Add(slot)
 		}
 	}
 	if n.young.Len()+n.old.Len() > 0 {
@@ -47,18 +45,9 @@ func (n *newEpochs) age(now clock.Millis, awaitsBusy func(slot int32) bool) {
 	}
 }
 
-// ageEpochs ends the waits of brokers for each other at their time limit. The time of long requests does not count, nor that in which a
-// portion is held back.
+// ageEpochs ends the waits of brokers for each other at their time limit. The time does not count while the awaited broker gets on with its
+// requests, or while a portion is held back.
 func (o *Outbox) ageEpochs() {
-	extends := o.progress.Portion != nil
-	for _, q := range o.byBroker {
-		extends = extends || o.now < q.busyUntil && (q.inFlight != nil || q.leaderAndISR.Len() > 0)
-	}
-	if !extends {
-		o.replaced.age(o.now, nil)
-		o.epochs.age(o.now, nil)
-		return
-	}
 	o.replaced.age(o.now, o.awaitsBusyPredecessor)
 	o.epochs.age(o.now, o.awaitsBusyLeader)
 }
@@ -74,7 +63,7 @@ func (n *newEpochs) remove(slot int32) {
 	n.old.Remove(slot)
 }
 
-// awaitsBusyLeader reports whether a partition's followers go on waiting: its leader works through long requests, or waits itself.
+// awaitsBusyLeader reports whether a partition's followers go on waiting: its leader works through its requests, or waits itself.
 func (o *Outbox) awaitsBusyLeader(slot int32) bool {
 	_, p := o.image.At(slot)
 	return o.isHeldBack(slot) || o.replaced.has(slot) || o.isBusyBefore(p.State.Leader, slot)
@@ -89,7 +78,8 @@ func (o *Outbox) waitsForOther(broker int32, q *brokerQueue, p *cluster.Partitio
 	case q.stopsLeading(broker, p):
 		return o.staysUntilReplaced(broker, p)
 	}
-	return o.afterLeader(p.State.Leader, p.Slot())
+	// During a shutdown, a follower that lags would pay its delay twice for each portion, and learns later than its leader anyway.
+	return o.afterLeader(p.State.Leader, p.Slot()) && !(o.progress.ShutdownWaits && q.lags && !o.byBroker[p.State.Leader].lags)
 }
 
 // afterLeader reports whether a follower has to wait until the leader has answered.

@@ -43,13 +43,13 @@ func TestLeadersAreSentElectionsFirst(t *testing.T) {
 	}
 }
 
-// A leader that does not answer delays its followers only briefly.
+// A leader that does not answer delays its followers only until it counts as silent.
 func TestAnUnresponsiveLeaderDelaysNoFollower(t *testing.T) {
 	w := newLogWorld(t, nil)
 	w.pass(1_000)
 	w.silent = 2
 	w.step(planner.BrokersChanged{Brokers: []cluster.Broker{{ID: 2, Epoch: 12}, {ID: 3, Epoch: 13}}})
-	w.pass(1_000)
+	w.pass(2_500)
 	w.m.View().Image.Each(func(topic *cluster.Topic, p *cluster.Partition) {
 		id := partition.ID{Topic: topic.Name, Number: p.Number}
 		if got := w.brokers[3].active[id]; got != p.State.LeaderEpoch {

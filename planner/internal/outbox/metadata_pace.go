@@ -55,7 +55,8 @@ func (o *Outbox) metadataBeforeFollowing(q *brokerQueue) bool {
 
 // overdueMetadata is overdueRequest for metadata. Until a broker has it, its clients are sent to outdated leaders, and it rejects the
 // followers of new topics with UNKNOWN_TOPIC_ID. What does not fit into the request stays overdue, without the partitions that change
-// later. One LeaderAndIsr with new leaders may go before each further part.
+// later. One LeaderAndIsr with new leaders may go before each part: the metadata is of no use to producers until the replicas
+// have the state, and a slow broker would need its whole delay for it.
 func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Request {
 	rest, pending := &q.overdueRest, &q.overdueRest
 	if rest.Len() == 0 {
@@ -70,7 +71,7 @@ func (o *Outbox) overdueMetadata(b *cluster.Broker, q *brokerQueue) func() Reque
 		return nil // all of it is being decided
 	}
 	return func() Request {
-		if rest.Len() > 0 && !q.leadersWentFirst {
+		if !q.leadersWentFirst {
 			if due := o.sendableElections(b.ID, q); len(due) > 0 {
 				q.leadersWentFirst = true
 				return o.leaderAndISR(b, q, due)
@@ -96,13 +97,18 @@ func (o *Outbox) partOfMetadata(b *cluster.Broker, q *brokerQueue, body *metadat
 	return r
 }
 
-// sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now.
+// sendableElections returns the LeaderAndIsr entries with new leaders that can be sent now. It adds all other new leader epochs if they are
+// few, or the broker was silent; see roomForStates.
 func (o *Outbox) sendableElections(broker int32, q *brokerQueue) []int32 {
 	if q.justRegistered {
 		return nil
 	}
 	var all sendable
-	for slot := range q.elected.AllExcept(o.undecided) {
+	urgent := &q.elected
+	if q.wasSilent || q.changed.Len() <= fewStates {
+		urgent = &q.changed
+	}
+	for slot := range urgent.AllExcept(o.undecided) {
 		if t, p := o.image.At(slot); o.canSend(broker, t, p) && !o.waitsForOther(broker, q, p) {
 			u := q.urgencyOf(broker, p)
 			all.slots[u] = append(all.slots[u], slot)

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -10,7 +11,7 @@ import (
 
 // A topic may be deleted while a broker is offline. If the broker's process was only suspended or cut off from ZooKeeper, it still has the topic
 // in its metadata when it registers again, and would name it to clients until it restarts. So the broker is sent the deletions that it has
-// missed.
+// missed. kernel/history_deletions.go stores the newest ones.
 
 // maxMissedDeletions is how many of the newest deleted partitions are kept, at least. At most a quarter more are.
 const maxMissedDeletions = 100_000
@@ -50,6 +51,11 @@ func (o *Outbox) QueueDeletion(id partition.ID) {
 		q.deletions[id] = struct{}{}
 	}
 	o.missedDeletions.add(id)
+	for broker, logs := range o.orphanedLogs {
+		if logs[id].inDoubt { // either log has to be deleted now
+			o.DeleteOrphan(broker, id)
+		}
+	}
 }
 
 // QueueDeletionOn has one registered broker remove a partition from its metadata.
@@ -67,4 +73,45 @@ func (o *Outbox) queueMissedDeletions(broker int32, q *brokerQueue) {
 		}
 	}
 	delete(o.missedDeletions.confirmed, broker)
+}
+
+// LoadMissedDeletion takes over a stored deletion that a broker has missed.
+func (o *Outbox) LoadMissedDeletion(broker int32, id partition.ID) {
+	o.missedDeletions.add(id)
+	o.NoteAbsent(broker)
+	if o.Registered(broker) && o.image.Partition(id) == nil {
+		o.QueueDeletionOn(broker, id)
+	}
+}
+
+// NoteAbsent notes that a broker exists, although it may never have been registered under this claim.
+func (o *Outbox) NoteAbsent(broker int32) {
+	if _, known := o.missedDeletions.confirmed[broker]; !known && !o.Registered(broker) {
+		o.missedDeletions.confirmed[broker] = 0
+	}
+}
+
+// AbsentBrokers returns the brokers that are known to exist, and are not registered, sorted.
+func (o *Outbox) AbsentBrokers() []int32 { return ordered.Keys(o.missedDeletions.confirmed) }
+
+// NewestDeletions returns up to n deleted partitions that do not exist again, the newest first.
+func (o *Outbox) NewestDeletions(n uint64) (ids []partition.ID) {
+	d := &o.missedDeletions
+	for id, number := range d.numbers {
+		if number+n > d.last && (o.image.Partition(id) == nil || o.image.Topic(id.Topic).Deleting) {
+			ids = append(ids, id)
+		}
+	}
+	slices.SortFunc(ids, func(a, b partition.ID) int { return cmp.Compare(d.numbers[b], d.numbers[a]) })
+	return ids
+}
+
+// MissesDeletion reports whether a broker may still have a deleted partition in its metadata.
+func (o *Outbox) MissesDeletion(broker int32, id partition.ID) bool {
+	q := o.byBroker[broker]
+	if q == nil {
+		return o.missedDeletions.numbers[id] > o.missedDeletions.confirmed[broker]
+	}
+	_, pending := q.deletions[id]
+	return pending || q.inFlight != nil && q.inFlight.deletions[id]
 }

@@ -74,6 +74,7 @@ func (o *Outbox) Next(pr Progress) ([]Request, []Fact) {
 	for _, q := range o.byBroker {
 		if q.up {
 			o.timeTurns(q)
+			o.timeNewLogs(q)
 		}
 	}
 	return o.requests, o.takeFacts()
@@ -248,7 +249,7 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 	if o.stillAwaitsLeaders(broker, q) {
 		return nil, false, true
 	}
-	all := sendable{writesWait: o.progress.ShutdownWaits}
+	all := sendable{writesWait: o.progress.ShutdownWaits, leadersWait: o.progress.ElectsLeaders}
 	most, knowsAll := o.maxPartitionsFor(q), q.liveGeneration == o.liveGen
 	leads, waits := false, false
 	skipped := o.undecided
@@ -270,6 +271,7 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 		if o.waitsForOther(broker, q, p) {
 			waits, q.lastWaiting = true, slot
 			all.writesWait = all.writesWait || u < noWriteWaits
+			all.leadersWait = all.leadersWait || u <= followsNewLeader
 			continue
 		}
 		leads = leads || p.State.Leader == broker || q.stopsLeading(broker, p)
@@ -281,7 +283,7 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 	if waits && !leads && o.awaitsLeaders(q) {
 		return nil, false, true
 	}
-	if !waits {
+	if all.othersWait = waits; !waits {
 		q.waitsForLeadersSince = 0
 	}
 	return o.fillRequest(q, &all), unknownLeader, false
@@ -344,4 +346,4 @@ func (o *Outbox) maxPartitionsFor(q *brokerQueue) int {
 	return o.maxPartitions()
 }
 
-func limited[T any](o *Outbox, list []T) []T { return list[:min(len(list), o.maxPartitions())] }
+func limited[T any](o *Outbox, list []T) []T { return firstOf(list, o.maxPartitions()) }

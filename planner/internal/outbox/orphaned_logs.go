@@ -1,46 +1,179 @@
 package outbox
 
 import (
+	"slices"
+
 	"baton/epoch"
 	"baton/internal/base/ordered"
 	"baton/partition"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// An orphaned log is one that a reassignment has left on a broker, because the broker was offline or did not answer until the topic was deleted.
-// The topic deletion does not wait for it, as the broker is not a replica. But the broker would refuse to host a new topic of the same name
-// (INCONSISTENT_TOPIC_ID). ZooKeeper has no record of such logs, so the next controller does not know them.
+// An orphaned log is one of a deleted topic that a broker could not delete: it was offline, or the log is in a failed directory. The broker
+// would reject a later topic of that name (INCONSISTENT_TOPIC_ID), or continue the old log if topics have no ids. So the order is kept until
+// the broker has carried it out, and kernel/history_deletions.go stores it.
+//
+// StopReplica has no topic ids. So an order is in doubt once the broker may have been sent a later partition of that name. It then ends
+// when the broker accepts that partition, and is carried out if the broker rejects its id (topics/id_conflicts.go).
 
-// DeleteOrphan has a broker delete an orphaned log, now or when it registers again.
-func (o *Outbox) DeleteOrphan(broker int32, id partition.ID) {
-	if o.orphanedLogs[broker] == nil {
-		o.orphanedLogs[broker] = map[partition.ID]struct{}{}
-	}
-	o.orphanedLogs[broker][id] = struct{}{}
-	o.DeleteReplica(broker, id, epoch.LeaderDuringDelete, orphan{})
+// orphanedLog is the order to delete one such log.
+type orphanedLog struct {
+	// failedIn is the registration that has found the log in a failed directory, or 0. While that is broken, a broker may not see the log,
+	// and confirm its deletion.
+	failedIn epoch.Broker
+	inDoubt  bool
 }
 
 // orphan is the tag of such a deletion.
 type orphan struct{}
 
-// DeleteOrphansOn asks a broker that has registered to delete its orphaned logs.
-func (o *Outbox) DeleteOrphansOn(broker int32) {
-	for _, id := range ordered.KeysFunc(o.orphanedLogs[broker], partition.Compare) {
-		o.DeleteReplica(broker, id, epoch.LeaderDuringDelete, orphan{})
+func (o *Outbox) putOrphan(broker int32, id partition.ID, l orphanedLog) {
+	if o.orphanedLogs[broker] == nil {
+		o.orphanedLogs[broker] = map[partition.ID]orphanedLog{}
+	}
+	o.orphanedLogs[broker][id] = l
+}
+
+// DeleteOrphan has a broker delete an orphaned log, now or when it registers again.
+func (o *Outbox) DeleteOrphan(broker int32, id partition.ID) {
+	o.putOrphan(broker, id, orphanedLog{failedIn: o.orphanedLogs[broker][id].failedIn})
+	o.DeleteReplica(broker, id, epoch.LeaderDuringDelete, orphan{})
+}
+
+// earlierRegistration is the epoch of no registration that still exists.
+const earlierRegistration epoch.Broker = -1
+
+// DeleteOrphanInFailedDir is DeleteOrphan for a log whose directory is known to have failed.
+func (o *Outbox) DeleteOrphanInFailedDir(broker int32, id partition.ID) {
+	o.putOrphan(broker, id, orphanedLog{failedIn: earlierRegistration})
+	o.DeleteOrphan(broker, id)
+}
+
+// LoadOrphan takes over a stored order, before the broker is sent anything.
+func (o *Outbox) LoadOrphan(broker int32, id partition.ID, failedIn epoch.Broker) {
+	if !o.HasOrphan(broker, id) {
+		o.putOrphan(broker, id, orphanedLog{failedIn, o.image.Partition(id) != nil})
+		o.resumeOrphan(broker, id, false)
 	}
 }
 
-// OrphansOn returns the orphaned logs that a broker has not deleted yet, sorted.
+func (o *Outbox) isRegisteredAs(broker int32, e epoch.Broker) bool {
+	b := o.image.Broker(broker)
+	return b != nil && b.Epoch == e
+}
+
+// DeleteOrphansOn asks a broker that has registered to delete its orphaned logs.
+func (o *Outbox) DeleteOrphansOn(broker int32) {
+	for _, id := range ordered.KeysFunc(o.orphanedLogs[broker], partition.Compare) {
+		o.resumeOrphan(broker, id, true)
+	}
+}
+
+// resumeOrphan carries out an order. A doubt does not count if the later partition has a leader, and no replica on the broker. Without a
+// topic id, a broker that returns cannot reject it, so it is enough that this replica is outside the ISR.
+func (o *Outbox) resumeOrphan(broker int32, id partition.ID, returns bool) {
+	if o.orphanedLogs[broker][id].inDoubt {
+		p := o.image.Partition(id)
+		if p == nil || p.StateError() != "" || !o.image.HasLeader(p) || p.State.ISR.Has(broker) {
+			return
+		}
+		if slices.Contains(p.Assignment.Replicas, broker) && !(returns && o.image.Topic(id.Topic).ID.IsZero()) {
+			return
+		}
+	}
+	o.DeleteOrphan(broker, id)
+}
+
+// orphanAnswered handles the answer to any deletion of a deleted topic's log.
+func (o *Outbox) orphanAnswered(broker int32, id partition.ID, code int16) {
+	if code == kerr.KafkaStorageError.Code {
+		o.putOrphan(broker, id, orphanedLog{failedIn: o.image.Broker(broker).Epoch})
+	} else if o.orphanedLogs[broker][id].failedIn == 0 {
+		o.forgetOrphan(broker, id)
+	}
+}
+
+// doubtOrphan is called when a broker is sent a partition. Even one with the old log in a failed directory may create it in another one.
+func (o *Outbox) doubtOrphan(broker int32, id partition.ID) {
+	if l, has := o.orphanedLogs[broker][id]; has {
+		o.putOrphan(broker, id, orphanedLog{l.failedIn, true})
+	}
+}
+
+// EndDoubts drops the orders whose brokers have accepted a later partition, or whose later partition has vanished without a deletion.
+// Kafka 2.8 rejects an id only when it has opened the log, so only the ISR proves that it has not.
+func (o *Outbox) EndDoubts() {
+	for broker, logs := range o.orphanedLogs {
+		for id, l := range logs {
+			if !l.inDoubt {
+				continue
+			}
+			p := o.image.Partition(id)
+			if p == nil || p.IsVisibleOn(broker) && o.UpToDate(broker, p.Slot()) && !slices.Contains(p.FailedDirBrokers(), broker) &&
+				(p.State.ISR.Has(broker) || o.image.Topic(id.Topic).ID.IsZero()) {
+				o.forgetOrphan(broker, id)
+			}
+		}
+	}
+}
+
+// RestartedWithOrphans returns the registered brokers that have restarted since an orphaned log was in a failed directory, in any order.
+func (o *Outbox) RestartedWithOrphans() (brokers []int32) {
+	for broker, logs := range o.orphanedLogs {
+		if !o.Registered(broker) {
+			continue
+		}
+		for _, l := range logs {
+			if l.failedIn != 0 && !o.isRegisteredAs(broker, l.failedIn) {
+				brokers = append(brokers, broker)
+				break
+			}
+		}
+	}
+	return brokers
+}
+
+// DirsWork is called when such a broker has no failed directory. Its next confirmation ends these orders.
+func (o *Outbox) DirsWork(broker int32) {
+	for id, l := range o.orphanedLogs[broker] {
+		if l.failedIn != 0 && !o.isRegisteredAs(broker, l.failedIn) {
+			o.putOrphan(broker, id, orphanedLog{inDoubt: l.inDoubt})
+			o.resumeOrphan(broker, id, false)
+		}
+	}
+}
+
+// OrphansOn returns the orphaned logs that a broker has not deleted yet, sorted, without those in doubt.
 func (o *Outbox) OrphansOn(broker int32) []partition.ID {
-	return ordered.KeysFunc(o.orphanedLogs[broker], partition.Compare)
+	all := ordered.KeysFunc(o.orphanedLogs[broker], partition.Compare)
+	return slices.DeleteFunc(all, func(id partition.ID) bool { return !o.HasOrphan(broker, id) })
 }
 
 // HasOrphan reports whether a log is one of them.
 func (o *Outbox) HasOrphan(broker int32, id partition.ID) bool {
+	l, has := o.orphanedLogs[broker][id]
+	return has && !l.inDoubt
+}
+
+// MayHaveOrphan also reports an order in doubt.
+func (o *Outbox) MayHaveOrphan(broker int32, id partition.ID) bool {
 	_, has := o.orphanedLogs[broker][id]
 	return has
 }
 
-// forgetOrphan is called when the log was deleted, or when the broker is sent a partition of that name, whose log it must not delete.
+// BrokersWithOrphans returns the brokers with any order, sorted.
+func (o *Outbox) BrokersWithOrphans() []int32 { return ordered.Keys(o.orphanedLogs) }
+
+// OrdersFor returns all orders for a broker, each with the registration that has found its directory failed, or 0.
+func (o *Outbox) OrdersFor(broker int32) map[partition.ID]epoch.Broker {
+	all := make(map[partition.ID]epoch.Broker, len(o.orphanedLogs[broker]))
+	for id, l := range o.orphanedLogs[broker] {
+		all[id] = l.failedIn
+	}
+	return all
+}
+
 func (o *Outbox) forgetOrphan(broker int32, id partition.ID) {
 	delete(o.orphanedLogs[broker], id)
 	if len(o.orphanedLogs[broker]) == 0 {

@@ -43,8 +43,8 @@ type Outbox struct {
 	elected    cluster.Slots // the partitions that got another leader during a large change; empty after it
 
 	missedDeletions missedDeletions
-	rejected        map[int32][]partition.ID            // partitions that brokers rejected under their last registration
-	orphanedLogs    map[int32]map[partition.ID]struct{} // replicas that reassignments have removed while their broker was offline, by broker
+	rejected        map[int32][]partition.ID               // partitions that brokers rejected under their last registration
+	orphanedLogs    map[int32]map[partition.ID]orphanedLog // by broker
 	claimedAt       clock.Millis
 	nextStuck       clock.Millis // when to check next for followers that may not fetch
 
@@ -72,7 +72,7 @@ func New(image *cluster.Image, self cluster.Broker, e epoch.Controller, now cloc
 	return &Outbox{
 		image: image, self: self, controllerEpoch: e, now: now, claimedAt: now, byBroker: map[int32]*brokerQueue{}, predecessors: map[int32][]int32{},
 		missedDeletions: missedDeletions{numbers: map[partition.ID]uint64{}, confirmed: map[int32]uint64{}},
-		rejected:        map[int32][]partition.ID{}, orphanedLogs: map[int32]map[partition.ID]struct{}{},
+		rejected:        map[int32][]partition.ID{}, orphanedLogs: map[int32]map[partition.ID]orphanedLog{},
 		earlier: map[int32]partition.State{},
 	}
 }

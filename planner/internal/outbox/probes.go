@@ -1,5 +1,7 @@
 package outbox
 
+import "baton/internal/base/clock"
+
 // A broker whose host has died stays registered until its session expires, and an idle connection does not show that. Only an answer to a
 // new request proves that it runs. Any request will do. If none is pending, the broker is sent an UpdateMetadata without partitions, for
 // which it copies no metadata.
@@ -22,6 +24,12 @@ func (o *Outbox) Probe(broker int32, seq uint64) {
 func (o *Outbox) HasAnsweredAfter(broker int32, seq uint64) bool {
 	q := o.byBroker[broker]
 	return q == nil || q.up && q.lastAnswered > seq
+}
+
+// HasAnsweredWithin reports whether a broker is connected, and has accepted its last request at most that long ago.
+func (o *Outbox) HasAnsweredWithin(broker int32, age clock.Millis) bool {
+	q := o.byBroker[broker]
+	return q != nil && q.up && !q.repeats && o.now-q.answeredAt <= age
 }
 
 // IsProbed reports whether a broker has yet to answer such a request.

@@ -10,8 +10,6 @@ import (
 	"baton/internal/base/ordered"
 	"baton/isr"
 	"baton/partition"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // removal is the removal of one replica: its broker stops it and deletes its log.
@@ -22,8 +20,7 @@ type removal struct {
 	again clock.Millis
 }
 
-// RemovalRetry is the time until a rejected deletion of a replica is repeated. After a restart the broker is sent the request at once, as its log
-// directory may be online again.
+// RemovalRetry is the time until a rejected deletion of a replica is repeated. After a restart the broker is asked at once.
 const RemovalRetry clock.Millis = 30_000
 
 // cancellable reports whether the removal is dropped if the replica belongs to its partition again. That is not so for topics that are being deleted.
@@ -102,7 +99,7 @@ func (o *Outbox) dueRemovals(broker int32, q *brokerQueue) []partition.ID {
 		}
 	}
 	slices.SortFunc(ids, partition.Compare) // after the selection, because many may wait
-	return ids[:min(len(ids), o.stopReplicaLimit(q), q.roomFor(deleteLog, requestTime))]
+	return ids[:min(len(ids), o.stopReplicaLimit(q), q.deletionsPerRequest())]
 }
 
 // deleteReplicas returns a StopReplica for removals only: up to v2 the delete flag holds for the whole request.
@@ -110,7 +107,6 @@ func (o *Outbox) deleteReplicas(b *cluster.Broker, q *brokerQueue, ids []partiti
 	r := o.request(StopReplica, b, q)
 	r.Delete = true
 	q.takeTurn(removalsTurn)
-	q.beginWork(workload{deleteLog: len(ids)})
 	q.inFlight.removals = make(map[partition.ID]*removal, len(ids))
 	for _, id := range ids {
 		x := q.removals[id]
@@ -174,9 +170,8 @@ func (o *Outbox) removalsReplied(e Response, q *brokerQueue, out *outstanding) {
 		if tag := out.removals[id].tag; tag != (orphan{}) {
 			o.report(ReplicaDeleted{e.Broker, id, code, tag})
 		}
-		// A log in a failed directory may be readable again after the next restart.
-		if !out.removals[id].cancellable() && code != kerr.KafkaStorageError.Code {
-			o.forgetOrphan(e.Broker, id)
+		if !out.removals[id].cancellable() {
+			o.orphanAnswered(e.Broker, id, code)
 		}
 	}
 	if missing > 0 {

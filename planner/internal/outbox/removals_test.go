@@ -130,19 +130,19 @@ func TestDeleteReplicaWaitsForALostLeaderAndISR(t *testing.T) {
 	w.wantCodes(0)
 }
 
-func TestARemovalHasWhatTheBrokerDeletesInTime(t *testing.T) {
+func TestTheSizeOfARemovalDoesNotFollowTheBrokersSpeed(t *testing.T) {
 	w := newWorld(t)
 	for n := range int32(2000) {
 		w.o.DeleteReplica(1, partition.ID{Topic: "x", Number: n}, epoch.LeaderDuringDelete, w)
 	}
 	w.step(nil)
 	var sizes []int
-	for range 3 { // the broker needs 1 ms for each log, half of what is assumed at first
+	for _, took := range []clock.Millis{10, 5000, 10} {
 		sizes = append(sizes, len(w.last[1].Topics[0].Partitions))
-		w.after(clock.Millis(sizes[len(sizes)-1]))
+		w.after(took)
 		w.answer(1)
 	}
-	if want := []int{200, 267, 320}; !slices.Equal(sizes, want) {
+	if want := []int{200, 200, 200}; !slices.Equal(sizes, want) {
 		t.Errorf("the requests have %v replicas, want %v", sizes, want)
 	}
 }

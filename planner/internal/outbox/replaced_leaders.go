@@ -24,8 +24,8 @@ import (
 //     that remains can be avoided with a second leader epoch; see two_epochs.go.
 //
 // This delays the new leader for a limited time: like a new leader for its followers, a replaced one counts for leaderDelay to twice that,
-// and until the next tick, unless it is busy with long requests (costs.go). A broker that is not connected, or backs off after an error,
-// does not count.
+// and until the next tick, and longer while it gets on with its requests (silence.go). A broker that is not connected, or backs off after
+// an error, does not count.
 
 // noteLeader notes who leads a partition by a state that was read from ZooKeeper. Another controller has sent that to the broker. A broker that has
 // restarted since leads nothing yet.
@@ -126,7 +126,7 @@ func (o *Outbox) delaysSuccessor(broker int32, q *brokerQueue, p *cluster.Partit
 }
 
 // awaitsBusyPredecessor is asked at the time limit, and reports whether a new leader goes on waiting because its predecessor works through
-// long requests. The predecessor then waits no longer for it, because two busy connections may never be free at the same time.
+// its requests. The predecessor then waits no longer for it, because two busy connections may never be free at the same time.
 func (o *Outbox) awaitsBusyPredecessor(slot int32) bool {
 	if o.isHeldBack(slot) {
 		return true
@@ -176,7 +176,7 @@ func (o *Outbox) sendReplaced() {
 		}
 		if waits || len(brokers) == 1 || slices.ContainsFunc(brokers, func(b int32) bool {
 			q := o.byBroker[b]
-			return !free[b] || len(due[b]) == min(o.maxPartitionsFor(q), q.roomFor(changeState, requestTime)) || !o.canSend(b, t, p)
+			return !free[b] || len(due[b]) == o.maxPartitionsFor(q) || !o.canSend(b, t, p)
 		}) {
 			continue
 		}

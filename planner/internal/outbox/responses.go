@@ -83,6 +83,7 @@ func (o *Outbox) Answered(e Response) []Fact {
 		return o.takeFacts()
 	}
 	q.answeredAt, q.slowUntil = o.now, max(q.slowUntil, o.now+2*(o.now-q.inFlight.sentAt))
+	q.noteLateness(o.now - q.inFlight.sentAt)
 	if q.inFlight.kind == LeaderAndISR {
 		o.restartTimeLimits(q)
 	}
@@ -97,8 +98,7 @@ func (o *Outbox) Answered(e Response) []Fact {
 // requestAccepted ends the request in flight. What the broker has not confirmed of it is pending again afterwards.
 func (o *Outbox) requestAccepted(e Response, q *brokerQueue) {
 	out := q.inFlight
-	q.inFlight, q.lastAnswered = nil, out.seq
-	q.measure(out.load, o.now-out.sentAt)
+	q.inFlight, q.lastAnswered, q.repeats = nil, out.seq, false
 	switch out.kind {
 	case UpdateMetadata:
 		q.liveGeneration, q.liveBrokers, q.failures = out.liveGeneration, out.liveBrokers, 0

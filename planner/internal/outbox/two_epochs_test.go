@@ -47,7 +47,9 @@ func TestTheWaitForASlowSuccessorBeginsWithItsRequest(t *testing.T) {
 	w.after(leaderDelay)
 	w.want(1, "UpdateMetadata t-0@5")
 	w.answer(1)
+	w.after(silentAfter - 2*leaderDelay)
 	w.want(1, "nothing")
+	w.after(leaderDelay)
 	w.after(leaderDelay)
 	w.want(1, "LeaderAndIsr t-0@5")
 }
@@ -56,8 +58,9 @@ func TestASuccessorWaitsForTheEarlierEpochForALimitedTime(t *testing.T) {
 	w := twoEpochs(t)
 	w.after(leaderDelay)
 	w.answer(2) // UpdateMetadata
-	w.want(2, "nothing")
 	w.after(leaderDelay)
+	w.want(2, "nothing")
+	w.after(silentAfter - 2*leaderDelay)
 	w.want(2, "LeaderAndIsr t-0@5")
 	w.answer(2)
 	w.answer(1)

@@ -1,9 +1,14 @@
 package outbox
 
-import "baton/cluster"
+import (
+	"math"
+	"slices"
 
-// If a broker has to be sent more states than one request has room for, those go first that let writes go on. The metadata of new leaders
-// follows the first two levels; see metadata_pace.go.
+	"baton/cluster"
+)
+
+// A broker answers only when it has done all of a request. So if it has to be sent many states, it gets the new leaders, then their
+// metadata (metadata_pace.go), then all other states, and then new logs.
 
 // urgency is how long a partition's state can wait for a broker. Lower values go first.
 type urgency int
@@ -21,15 +26,15 @@ const (
 
 // urgencyOf says how urgent a queued state is.
 func (q *brokerQueue) urgencyOf(broker int32, p *cluster.Partition) urgency {
-	leads, w := p.State.Leader == broker, q.workOf(p.Slot())
+	leads, creates := p.State.Leader == broker, q.createsLog(p.Slot())
 	switch {
 	case q.stopsLeading(broker, p):
 		return changesLeader
-	case w == createLog && leads:
+	case creates && leads:
 		return leadsNewLog
-	case w == createLog:
+	case creates:
 		return followsNewLog
-	case w == repeatState || !p.State.ISR.Has(broker):
+	case !q.changed.Has(p.Slot()) || !p.State.ISR.Has(broker):
 		return noWriteWaits
 	case q.elected.Has(p.Slot()) && leads:
 		return changesLeader
@@ -46,35 +51,46 @@ type sendable struct {
 	slots [urgencies][]int32
 	// writesWait: more urgent states are about to follow, after another broker's answer or in the next portion of a controlled shutdown.
 	writesWait bool
+	// leadersWait: new leaders are about to follow. othersWait: any states are, so the broker needs another request anyway.
+	leadersWait, othersWait bool
 }
 
-// fillRequest returns the most urgent states that one request has room for, sorted by name. A broker answers only when it has done all of a
-// request, so many new logs neither join more urgent states, nor begin while those are about to follow. One log joins each request, or
-// goes alone when it is overdue, so that they never wait for ever. The first request to a broker is not limited by time: the broker may
-// have just started, and then keeps only the high watermarks of the replicas that it names.
-func (o *Outbox) fillRequest(q *brokerQueue, s *sendable) (due []int32) {
-	var load workload
-	most := o.maxPartitionsFor(q)
-	for u, slots := range s.slots {
-		if q.started && urgency(u) == leadsNewLog && (len(due) > 0 || s.writesWait) {
-			all := load
-			all[createLog] += len(slots) + len(s.slots[followsNewLog])
-			if q.expected(all) > requestTime/2 {
-				if len(due) == 0 && !o.hasWaited(q.waitingSince[leaderAndISRTurn]) {
-					return nil
-				}
-				most = min(most, len(due)+1)
-			}
-		}
-		for _, slot := range slots {
-			w := q.workOf(slot)
-			if len(due) == most || q.started && q.isFull(load, w) {
-				break
-			}
-			load[w]++
-			due = append(due, slot)
-		}
+// fillRequest returns the states of the next request, sorted by name. The first request to a broker has all of them: the broker may have
+// just started, and then keeps only the high watermarks of the replicas that it names.
+func (o *Outbox) fillRequest(q *brokerQueue, s *sendable) []int32 {
+	due, logs := slices.Concat(s.slots[:leadsNewLog]...), slices.Concat(s.slots[leadsNewLog:]...)
+	if q.started {
+		due = firstOf(due, q.roomForStates(s))
+		logs = firstOf(logs, o.roomForLogs(q, len(logs), len(due) > 0, s.writesWait))
 	}
+	due = firstOf(append(due, logs...), o.maxPartitionsFor(q))
 	o.image.SortByName(due)
 	return due
 }
+
+// roomForStates returns how many states a request may have. It keeps many states from delaying an answer that other brokers wait for. But
+// a broker that was silent for its last request would lose more by another one, so it gets all at once.
+func (q *brokerQueue) roomForStates(s *sendable) int {
+	switch leaders := len(s.slots[changesLeader]) + len(s.slots[followsNewLeader]); {
+	case q.wasSilent:
+	case leaders > 0 || s.leadersWait:
+		return max(leaders, fewStates)
+	case s.othersWait && len(s.slots[keepsLeading]) > 0:
+		return max(len(s.slots[keepsLeading]), fewStates)
+	}
+	return math.MaxInt
+}
+
+// roomForLogs returns how many new logs a request may have. Many neither join other states, nor begin while writes wait for such states.
+// One then joins each request, or goes alone when it is overdue, so that they never wait for ever.
+func (o *Outbox) roomForLogs(q *brokerQueue, logs int, hasStates, writesWait bool) int {
+	switch {
+	case logs <= fewNewLogs/2 || !hasStates && !writesWait:
+		return o.newLogsPerRequest(q)
+	case hasStates || o.hasWaited(q.waitingSince[leaderAndISRTurn]):
+		return 1
+	}
+	return 0
+}
+
+func firstOf[T any](list []T, n int) []T { return list[:min(len(list), n)] }

@@ -107,7 +107,7 @@ func (o *Outbox) logsToOpen(broker int32, q *brokerQueue) (ids []partition.ID) {
 			ids = append(ids, id)
 		}
 	}
-	return ids[:min(len(ids), o.maxPartitions(), q.roomFor(repeatState, requestTime))]
+	return limited(o, ids)
 }
 
 // openLogs returns a LeaderAndIsr that names no leaders.

@@ -28,13 +28,14 @@ type reassignmentItem struct {
 	api.Reassignment
 	// before is the assignment that the partition must have. Without it, the request replaces any reassignment in progress.
 	before *partition.Assignment
+	start  *partition.Assignment   // if it is set, it is written in place of the assignment that follows from Replicas
 	end    *earlyEnd               // if it is set, it takes the place of Replicas
 	done   func(*kernel.Rejection) // gets the result, and is nil from then on
 }
 
-// Reassign starts a reassignment of a partition that has these replicas before. So it never replaces the work of another tool.
-func (rs *Reassignments) Reassign(id partition.ID, before, after []int32, done func(*kernel.Rejection)) {
-	rs.request(&reassignmentItem{Reassignment: api.Reassignment{ID: id, Replicas: after}, before: &partition.Assignment{Replicas: before},
+// Reassign starts a reassignment of a partition that has this assignment before. So it never replaces the work of another tool.
+func (rs *Reassignments) Reassign(id partition.ID, before, start *partition.Assignment, done func(*kernel.Rejection)) {
+	rs.request(&reassignmentItem{Reassignment: api.Reassignment{ID: id, Replicas: start.TargetReplicas()}, before: before, start: start,
 		done: done})
 }
 
@@ -163,6 +164,9 @@ func (rs *Reassignments) startReassignments(t *cluster.Topic, parts []api.Partit
 		}
 		next, err := rs.nextAssignment(p, rs.env.TopicDeletions.Queued(t), it.Reassignment)
 		ready := p == nil || rs.canReassign(p)
+		if it.start != nil {
+			next = *it.start
+		}
 		if it.end != nil && p != nil {
 			next, ready = rs.earlyAssignment(it, p)
 			err = nil

@@ -9,22 +9,22 @@ import (
 	"baton/planner/internal/kernel"
 )
 
-// A job can end a reassignment whose target is not in sync, by writing a plain assignment. Kafka's own cancellation would always drop the
-// new replicas, and lose the order of the old ones.
+// A job can end a reassignment whose target is not in sync, by writing an assignment that adds no replica. Kafka's own cancellation would
+// always drop the new replicas, and lose the order of the old ones.
 
-// ChooseReplicas returns the replicas with which a reassignment ends, or nil if it goes on. silent has the members of the ISR that have not
+// ChooseEnd returns the assignment with which a reassignment ends, or nil if it goes on. silent has the members of the ISR that have not
 // answered. It is called in the step that writes the result, and must not request a reassignment itself.
-type ChooseReplicas func(p *cluster.Partition, silent isr.Set) []int32
+type ChooseEnd func(p *cluster.Partition, silent isr.Set) *partition.Assignment
 
 // earlyEnd is the part of a request that ends a reassignment.
 type earlyEnd struct {
 	question
-	choose ChooseReplicas
+	choose ChooseEnd
 }
 
-// EndEarly asks the in-sync replicas of a running reassignment, and then writes the replicas that choose returns. done gets no error if
+// EndEarly asks the in-sync replicas of a running reassignment, and then writes what choose returns. done gets no error if
 // choose lets the reassignment go on, or if it has reached its target meanwhile.
-func (rs *Reassignments) EndEarly(id partition.ID, running *partition.Assignment, choose ChooseReplicas, done func(*kernel.Rejection)) {
+func (rs *Reassignments) EndEarly(id partition.ID, running *partition.Assignment, choose ChooseEnd, done func(*kernel.Rejection)) {
 	rs.request(&reassignmentItem{Reassignment: api.Reassignment{ID: id}, before: running, end: &earlyEnd{choose: choose}, done: done})
 }
 
@@ -52,8 +52,8 @@ func (rs *Reassignments) earlyAssignment(it *reassignmentItem, p *cluster.Partit
 	if !over || rs.env.StateReads.Reading(it.ID) || !rs.canReassign(p) {
 		return partition.Assignment{}, false
 	}
-	if replicas := it.end.choose(p, silent); replicas != nil {
-		return partition.Assignment{Replicas: replicas}, true
+	if end := it.end.choose(p, silent); end != nil {
+		return *end, true
 	}
 	return *p.Assignment, true
 }

@@ -9,7 +9,8 @@ import (
 
 // A broker cannot delete a log in a failed directory. Nothing waits for such a removal, but it is kept, and repeated when the disk works
 // again. That takes a restart, which alone proves nothing: a broker that starts while the directory is still broken does not see the log,
-// and would confirm its deletion. So each new registration is asked for its directories first.
+// and would confirm its deletion. So each new registration is asked for its directories first. The answer also serves the logs of deleted
+// topics (outbox/orphaned_logs.go).
 
 const (
 	describeAgainAfter api.Millis = 10_000
@@ -40,6 +41,11 @@ func (rs *Reassignments) awaitDir(id partition.ID, broker int32, x *ReplicaRemov
 
 // describeDirs asks the brokers that have registered again.
 func (rs *Reassignments) describeDirs() {
+	for _, b := range rs.env.Outbox.RestartedWithOrphans() {
+		if rs.dirs[b] == nil {
+			rs.dirs[b] = &dirWatch{}
+		}
+	}
 	for _, b := range ordered.Keys(rs.dirs) {
 		w, registration := rs.dirs[b], rs.env.Outbox.Registration(b)
 		if registration == 0 || registration == w.known {
@@ -66,24 +72,25 @@ func (rs *Reassignments) LogDirsRead(e api.LogDirsRead) {
 		w.retryAt = rs.env.Now + describeAgainAfter
 		return
 	}
-	if w.known = w.asked; rs.repeatRemovals(e.Broker, e.Load) == 0 {
+	w.known = w.asked
+	rs.repeatRemovals(e.Broker, e.Load)
+	if e.Load == nil || !e.Load.HasFailedDir {
+		rs.env.Outbox.DirsWork(e.Broker)
 		delete(rs.dirs, e.Broker)
 	}
 }
 
-// repeatRemovals has the logs deleted that no failed directory can hide, and returns the number of the others. l is nil if it is unknown.
-func (rs *Reassignments) repeatRemovals(broker int32, l *job.Load) (hidden int) {
+// repeatRemovals has the logs deleted that no failed directory can hide. l is nil if it is unknown.
+func (rs *Reassignments) repeatRemovals(broker int32, l *job.Load) {
 	for id, d := range rs.allRemovals {
 		x := d.brokers[broker]
 		if x == nil || !x.inFailedDir {
 			continue
 		}
 		if l != nil && l.HasFailedDir && l.Logs[id].Dir == "" {
-			hidden++
 			continue
 		}
 		x.done, x.inFailedDir, x.askedOf = false, false, 0
 		rs.env.Scheduler.Recheck(id)
 	}
-	return hidden
 }

@@ -10,16 +10,18 @@ import (
 	"baton/planner/internal/kernel"
 )
 
-// A reassignment ends without a broker that hangs, and its topic's znode then no longer names that broker's log. So /baton/brokers has the
-// deletions that online brokers have not confirmed, and the next active Baton requests them again.
+// A reassignment ends without a broker that is offline or hangs, and its topic's znode then no longer names that broker's log. So
+// /baton/brokers has the deletions that brokers have not confirmed, and the next active Baton requests them again.
 //
 // That includes logs in failed directories (failed_dirs.go). An entry stays until its log is deleted or its broker is forgotten, but does
-// not count if it may have come from a backup (kernel/history_backups.go). The replicas of a broker that is offline at their removal are
-// not recorded: those of one dead broker would leave no room for others.
+// not count if it may have come from a backup (kernel/history_backups.go).
 
 const (
-	// maxRecordedRemovals keeps /baton/brokers below the size limit of a znode, together with the limit in kernel/history_replicas.go.
-	maxRecordedRemovals = 1_000
+	// recordedBytes keeps /baton/brokers below the size limit of a znode, together with the limits in package kernel. An entry takes at most
+	// entryBytes besides the name of its topic.
+	recordedBytes, entryBytes = 340_000, 90
+	// manyRemovals is how many entries are compared and written with each tick.
+	manyRemovals = 100
 	// recordRemovalBefore is how long before a reassignment ends without a broker its replica is recorded.
 	recordRemovalBefore api.Millis = 2 * kernel.RetrySaveAfter
 )
@@ -27,53 +29,57 @@ const (
 // removalHistory is the removals that the next active Baton has to know.
 type removalHistory struct {
 	recorded []api.RemovedReplica
-	added    []deletion.Replica // since the last tick, and those that have found no room; most of them are deleted by the next tick
+	open     []deletion.Replica // these, new ones, and those that have found no room; most new ones are deleted by the next tick
+	reviewAt api.Millis
 }
 
 // rememberRemoval has a removal recorded with the next tick, unless it is done by then.
 func (rs *Reassignments) rememberRemoval(id partition.ID, broker int32, x *ReplicaRemoval) {
-	if !x.isGone() && !x.remembered && rs.env.Image.Broker(broker) != nil {
+	if !x.isGone() && !x.remembered {
 		x.remembered = true
-		rs.history.added = append(rs.history.added, deletion.Replica{ID: id, Broker: broker})
+		rs.history.open = append(rs.history.open, deletion.Replica{ID: id, Broker: broker})
 	}
 }
 
-// appendEntry adds the entry of a removal, if that belongs into the record.
-func (rs *Reassignments) appendEntry(all []api.RemovedReplica, id partition.ID, broker int32) []api.RemovedReplica {
-	if d := rs.work.Of(id).removals; d != nil && !rs.env.Image.Forgotten(broker) {
-		if x := d.brokers[broker]; x != nil && x.remembered && !x.isGone() {
-			created := rs.env.Image.Topic(id.Topic).Created
-			return append(all, api.RemovedReplica{ID: id, Created: created, Broker: broker, InFailedDir: x.inFailedDir})
+// entryOf returns the entry of a removal, if that belongs into the record.
+func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, ok bool) {
+	if d := rs.work.Of(r.ID).removals; d != nil && !rs.env.Image.Forgotten(r.Broker) {
+		if x := d.brokers[r.Broker]; x != nil && x.remembered && !x.isGone() {
+			created := rs.env.Image.Topic(r.ID.Topic).Created
+			return api.RemovedReplica{ID: r.ID, Created: created, Broker: r.Broker, InFailedDir: x.inFailedDir}, true
 		}
 	}
-	return all
+	return entry, false
 }
 
 // recordRemovals brings the record up to date.
 func (rs *Reassignments) recordRemovals() {
 	h := &rs.history
-	var all []api.RemovedReplica
-	for _, r := range h.recorded {
-		all = rs.appendEntry(all, r.ID, r.Broker)
+	if len(h.recorded) > 0 {
+		rs.env.BrokerHistory.KeepFresh()
 	}
-	for _, r := range h.added {
-		all = rs.appendEntry(all, r.ID, r.Broker)
+	if len(h.recorded)+len(h.open) == 0 || len(h.recorded) > manyRemovals && rs.env.Now < h.reviewAt {
+		return
 	}
-	slices.SortFunc(all, func(a, b api.RemovedReplica) int {
-		return cmp.Or(partition.Compare(a.ID, b.ID), cmp.Compare(a.Broker, b.Broker))
+	h.reviewAt = rs.env.Now + kernel.ReviewOrdersEvery
+	slices.SortFunc(h.open, func(a, b deletion.Replica) int {
+		return cmp.Or(cmp.Compare(a.Broker, b.Broker), partition.Compare(a.ID, b.ID))
 	})
-	all = slices.Compact(all)
-	h.added = nil
-	for _, r := range all[min(len(all), maxRecordedRemovals):] {
-		h.added = append(h.added, deletion.Replica{ID: r.ID, Broker: r.Broker})
+	var lists [][]api.RemovedReplica
+	var open []deletion.Replica
+	for _, r := range slices.Compact(h.open) {
+		if entry, ok := rs.entryOf(r); ok {
+			if len(open) == 0 || open[len(open)-1].Broker != r.Broker {
+				lists = append(lists, nil)
+			}
+			open, lists[len(lists)-1] = append(open, r), append(lists[len(lists)-1], entry)
+		}
 	}
-	all = all[:min(len(all), maxRecordedRemovals)]
+	h.open = open
+	all := kernel.ShareRoom(lists, recordedBytes, func(r api.RemovedReplica) int { return entryBytes + len(r.ID.Topic) })
 	if !slices.Equal(all, h.recorded) {
 		h.recorded = all
 		rs.env.BrokerHistory.RecordRemovals(all)
-	}
-	if len(all) > 0 {
-		rs.env.BrokerHistory.KeepFresh()
 	}
 }
 
@@ -90,11 +96,8 @@ func (rs *Reassignments) LoadRemovals(h *api.BrokerHistory) {
 			continue
 		}
 		rs.DeleteUnassignedReplica(r.ID, p, r.Broker)
-		if d := rs.work.Of(r.ID).removals; d != nil && d.brokers[r.Broker] != nil {
-			d.brokers[r.Broker].remembered = true // also if the broker is offline by now
-			if r.InFailedDir {
-				rs.awaitDir(r.ID, r.Broker, d.brokers[r.Broker], 0)
-			}
+		if d := rs.work.Of(r.ID).removals; d != nil && d.brokers[r.Broker] != nil && r.InFailedDir {
+			rs.awaitDir(r.ID, r.Broker, d.brokers[r.Broker], 0)
 		}
 	}
 }

@@ -315,7 +315,7 @@ func (tc *TopicCreations) AnswerCalls() {
 				tc.create(c, i, maxNewPartitions, names)
 			}
 		}
-		if !c.Finished(tc.env.Now, func(i int) bool { return tc.env.isReady(c.reply.Topics[i].Name, c.written[i]) }) {
+		if !c.Finished(tc.env.Now, func(i int) bool { return tc.env.isReady(c.reply.Topics[i].Name, c.written[i], c.HurryAt) }) {
 			return false
 		}
 		for i := range c.Pending {

@@ -19,8 +19,8 @@ import (
 // Brokers store a topic's id next to each log, and reject a partition with another id (INCONSISTENT_TOPIC_ID). That happens if a topic was
 // removed from ZooKeeper, or lost its id there, while no Baton was active. The old log may contain records that are still needed:
 //
-//   - If CreateTopics has created the topic, or the broker had the log when it was forgotten, the old log is deleted, and the broker is
-//     sent the partition again.
+//   - If CreateTopics has created the topic, the old log's deletion is stored, or the broker had it when it was forgotten, it is deleted.
+//     Then the broker is sent the partition again.
 //   - If the topic appeared only a short time ago, it gets no leader. Otherwise a second log would collect records next to the old one. An
 //     operator decides which log to keep; see explainRejection.
 //   - In an older topic, a follower that rejects the topic counts as offline. A leader is sent the partition again and again, and
@@ -78,9 +78,12 @@ func (ti *TopicIDConflicts) ProcessIDError(broker int32, id partition.ID, code i
 	case ti.env.TopicWrites.IsCreating(id.Topic): // the watch has delivered the topic before the result that says who has created it
 		return false
 	}
-	if requested := ti.wasRequested(id.Topic); requested || ti.env.ForgottenBrokers.HasOlderLog(broker, id) {
+	isOrphan := ti.env.Outbox.MayHaveOrphan(broker, id)
+	if requested := ti.wasRequested(id.Topic); requested || isOrphan || ti.env.ForgottenBrokers.HasOlderLog(broker, id) {
 		why := "CreateTopics has created this one"
-		if !requested {
+		if isOrphan {
+			why = "that one was deleted"
+		} else if !requested {
 			why = "that one was deleted while the broker was forgotten"
 		}
 		ti.env.Outbox.QueueNewReplica(broker, p.Slot())

@@ -24,7 +24,8 @@ type readiness struct {
 func (env *Env) newReadiness() *readiness { return &readiness{written: env.Now} }
 
 // isReady reports whether all connected brokers know the leaders of a topic, or the others have not confirmed anything for too long.
-func (env *Env) isReady(name string, r *readiness) bool {
+// From hurryAt on, it is enough that the topic is usable.
+func (env *Env) isReady(name string, r *readiness, hurryAt api.Millis) bool {
 	t := env.Image.Topic(name)
 	if r == nil || t == nil || !env.hasLeaders(t) {
 		return false
@@ -32,7 +33,7 @@ func (env *Env) isReady(name string, r *readiness) bool {
 	if env.allUpToDate(t) {
 		return env.isUsable(name)
 	}
-	if r.last == nil || env.Now >= r.counted+countEvery {
+	if r.last == nil || env.Now >= r.counted+countEvery || r.counted < hurryAt && env.Now >= hurryAt {
 		reach := env.Outbox.ReachOf(t)
 		switch {
 		case r.last == nil:
@@ -42,7 +43,7 @@ func (env *Env) isReady(name string, r *readiness) bool {
 		}
 		r.last, r.counted, r.advanced = &reach, env.Now, max(r.advanced, reach.LastNewLog)
 	}
-	return suffices(*r.last) && env.Now >= r.advanced+max(env.Settings.ToldWait, (r.advanced-r.written)/2)
+	return suffices(*r.last) && env.Now >= min(hurryAt, r.advanced+max(env.Settings.ToldWait, (r.advanced-r.written)/2))
 }
 
 // isUsable reports whether a topic counts as created at the client's time-out, although some brokers may not know it.

@@ -1,0 +1,93 @@
+package logs
+
+import (
+	"slices"
+
+	"baton/cluster"
+	"baton/epoch"
+	"baton/isr"
+	"baton/planner/internal/api"
+	"baton/planner/internal/kernel"
+)
+
+// Registrations keeps /baton/registrations; see api.Registrations. It lists a registration as soon as no state can hide it from the next
+// Baton. Nothing waits for that write.
+type Registrations struct {
+	base
+	atClaim *api.Registrations // nil if the znode was unreadable
+	// unlisted has the brokers whose registration cannot be listed yet, each with the partitions that may still hide it.
+	unlisted        map[int32][]int32
+	changed, saving bool
+	retryAt         api.Millis
+}
+
+// Load marks the restarts that the states of a claim may hide. The image has to be complete.
+func (rs *Registrations) Load(c *api.Claimed) {
+	if c.Registrations == nil {
+		return
+	}
+	rs.atClaim, rs.unlisted = c.Registrations, map[int32][]int32{}
+	for b, ids := range c.Registrations.HiddenRestarts(c) {
+		for _, id := range ids {
+			if p := rs.env.Image.Partition(id); p != nil {
+				p.SetRestartedMembers(p.State.ISR.Filter(func(m int32) bool { return m == b || slices.Contains(p.RestartedMembers(), m) }))
+			}
+		}
+		rs.BrokerRegistered(b)
+	}
+}
+
+// BrokerRegistered is called for each registration after the claim.
+func (rs *Registrations) BrokerRegistered(b int32) {
+	if rs.atClaim != nil {
+		rs.unlisted[b] = rs.env.Image.HostedBy(b).List()
+	}
+}
+
+// mayHide reports whether ZooKeeper has or may get a state that is newer than a broker's registration, but was decided without it.
+func (rs *Registrations) mayHide(slot, b int32) bool {
+	im := rs.env.Image
+	if im.Broker(b) == nil || !im.HostedBy(b).Has(slot) {
+		return false
+	}
+	t, p := im.At(slot)
+	if c := rs.env.Scheduler.ChangeOf(p); c != nil && trusts(c.To.LeaderAndISR, b) && im.RegisteredAfter(c.RegistrationCount, b) {
+		return true
+	}
+	return !t.Deleting && p.StateError() == "" && trusts(p.State.LeaderAndISR, b) && im.Restarted(p, b) && !isOlder(p, im.Broker(b))
+}
+
+// trusts reports whether a claim that finds this state would let a replica lead without a comparison, unless it sees its restart.
+func trusts(s isr.LeaderAndISR, b int32) bool { return s.Leader != isr.NoLeader && s.ISR.Has(b) }
+
+// isOlder reports whether a partition's state is known to be older than a registration.
+func isOlder(p *cluster.Partition, b *cluster.Broker) bool {
+	return p.Seen != 0 && epoch.Broker(p.Seen) < b.Epoch
+}
+
+// Save writes the record if it can list another registration. It is called at the end of each step.
+func (rs *Registrations) Save() {
+	for b, slots := range rs.unlisted {
+		if i := slices.IndexFunc(slots, func(slot int32) bool { return rs.mayHide(slot, b) }); i >= 0 {
+			rs.unlisted[b] = slots[i:]
+		} else {
+			delete(rs.unlisted, b)
+			rs.changed = true
+		}
+	}
+	if !rs.changed || rs.saving || rs.env.Now < rs.retryAt {
+		return
+	}
+	record := rs.atClaim.Next(rs.env.Fence.Epoch, rs.env.Image.UnreadableBrokers())
+	for _, b := range rs.env.Image.Brokers() {
+		if _, unlisted := rs.unlisted[b.ID]; !unlisted {
+			record.Brokers[b.ID] = b.Epoch
+		}
+	}
+	rs.changed, rs.saving = false, true
+	rs.env.Write(api.SaveRegistrations{Registrations: record}, func(r api.Result) {
+		if rs.saving = false; r.Outcome != api.Applied {
+			rs.changed, rs.retryAt = true, rs.env.Now+kernel.RetrySaveAfter
+		}
+	})
+}

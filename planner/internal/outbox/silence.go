@@ -1,0 +1,68 @@
+package outbox
+
+import (
+	"baton/cluster"
+	"baton/internal/base/clock"
+	"baton/internal/model/brokerstate"
+	"baton/internal/model/waits"
+)
+
+// Brokers wait for each other, and planned changes wait for brokers. That pays while the awaited broker gets on with its requests, however
+// slowly. It does not if the broker is silent, or fails at what it is sent.
+
+// silentAfter is how long a request has no response until its broker counts as silent.
+const silentAfter clock.Millis = waits.SilentBrokerMS
+
+// Answers reports whether a broker is connected, accepts requests, and is not silent.
+func (o *Outbox) Answers(broker int32) bool {
+	q := o.byBroker[broker]
+	return q != nil && q.up && o.now >= q.retryAt && (q.inFlight == nil || o.now < q.inFlight.sentAt+silentAfter)
+}
+
+// noteLateness follows a response. A broker lags if it is late even for a small UpdateMetadata, which is next to no work. Either kind of
+// lateness only spares the broker a request, and holds until its next response.
+func (q *brokerQueue) noteLateness(took clock.Millis) {
+	q.wasSilent = took >= silentAfter
+	q.lags = took >= 2*leaderDelay && q.inFlight.kind == UpdateMetadata && q.inFlight.items.Len() <= fewStates
+}
+
+// getsOn reports whether nothing but time keeps a broker from confirming its requests.
+func (o *Outbox) getsOn(broker int32) bool {
+	q := o.byBroker[broker]
+	return q != nil && q.up && o.now >= q.retryAt && !q.repeats && !o.image.BrokerState(broker).Is(brokerstate.Stalled)
+}
+
+// isOnItsWay reports whether a partition's LeaderAndIsr is in flight, or waits only for its turn. One that was rejected does not count.
+func (o *Outbox) isOnItsWay(q *brokerQueue, slot int32) bool {
+	if !q.lacksLeaderAndISR(slot) || q.parked.Has(slot) || q.isolated.Has(slot) {
+		return false
+	}
+	id := o.image.ID(slot)
+	_, rejected := q.delayed[id]
+	return !rejected && (q.removals[id] == nil || q.leads.Has(slot))
+}
+
+// isBusyBefore reports whether a broker lacks a partition's state only because it has not got that far. One that has just answered
+// slowly (IsSlow) does not hang, so its silence counts only from the end of that time.
+func (o *Outbox) isBusyBefore(broker, slot int32) bool {
+	q := o.byBroker[broker]
+	return q != nil && o.isOnItsWay(q, slot) && o.getsOn(broker) &&
+		(q.inFlight == nil || o.now < max(q.inFlight.sentAt, q.slowUntil)+silentAfter)
+}
+
+// WorksOn reports whether the metadata or the LeaderAndIsr of one of some partitions is on its way to a broker, which may be silent.
+func (o *Outbox) WorksOn(broker int32, slots *cluster.Slots) bool {
+	if !o.getsOn(broker) || !o.LacksAny(broker, slots) {
+		return false
+	}
+	q := o.byBroker[broker]
+	if q.metadata.Intersects(slots) || q.inFlight != nil && q.inFlight.kind == UpdateMetadata && q.inFlight.items.Intersects(slots) {
+		return true
+	}
+	for slot := range slots.All() {
+		if o.isOnItsWay(q, slot) {
+			return true
+		}
+	}
+	return false
+}

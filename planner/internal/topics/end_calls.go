@@ -1,0 +1,35 @@
+package topics
+
+import "github.com/twmb/franz-go/pkg/kerr"
+
+// EndCalls reports the written topics as created, because any next controller gives their partitions leaders.
+func (tc *TopicCreations) EndCalls(unwritten bool) {
+	for _, c := range tc.creates {
+		if len(c.written) == 0 && (unwritten || len(c.waiting) == len(c.Pending)) {
+			continue
+		}
+		for i := range c.Pending {
+			if r := &c.reply.Topics[i]; c.written[i] == nil {
+				r.Err, r.Message = kerr.RequestTimedOut, ""
+			}
+		}
+		c.reply.Throttle = c.Throttle(tc.env.Now)
+		tc.env.Reply(c.Token, c.reply)
+	}
+}
+
+// EndCalls reports the written partitions as created, because any next controller gives them leaders.
+func (pa *PartitionAdditions) EndCalls(unwritten bool) {
+	for _, c := range pa.calls {
+		if len(c.written) == 0 && (unwritten || len(c.waiting) == len(c.Pending)) {
+			continue
+		}
+		for i := range c.Pending {
+			if c.written[i] == nil {
+				c.reply.Topics[i].Err = kerr.RequestTimedOut
+			}
+		}
+		c.reply.Throttle = c.Throttle(pa.env.Now)
+		pa.env.Reply(c.Token, c.reply)
+	}
+}

@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"baton/partition"
+	"baton/simbroker"
+)
+
+// storing is a cluster in which broker 2 cannot carry out the deletion of topic t.
+type storing struct {
+	advised
+	baton *process
+}
+
+func (c *storing) until(what string, done func() bool) {
+	c.t.Helper()
+	if !c.within(2*time.Minute, func() bool { time.Sleep(time.Second); return done() }) {
+		c.t.Fatalf("waiting for %s: %s", what, c.get("/baton/brokers"))
+	}
+}
+
+func (c *storing) deleteTopic() {
+	c.put("/admin/delete_topics/t", "")
+	c.until("the deletion", func() bool { return c.get("/brokers/topics/t") == "" })
+}
+
+func (c *storing) failOver(pause time.Duration) {
+	c.kill(c.baton)
+	time.Sleep(pause)
+	c.baton = c.start()
+	c.until("the claim", func() bool { return c.get("/controller") != "" })
+	time.Sleep(10 * time.Second)
+}
+
+func (c *storing) hasNoOrders() bool { return !strings.Contains(c.get("/baton/brokers"), "deletions") }
+
+// restartBroker reports whether broker 2 had a log when it stopped.
+func (c *storing) restartBroker(repaired bool) (hadLog bool) {
+	c.crash(2)
+	disk := c.brokers[2].Disk()
+	if repaired {
+		disk.Repair()
+	}
+	hadLog = len(slices.Concat(disk.Logs()...)) > 0
+	c.run(2)
+	time.Sleep(10 * time.Second)
+	return hadLog
+}
+
+func TestDeletionDoesNotWaitForAFailedDisk(t *testing.T) {
+	const failover = 25 * time.Second
+	createAgain := func(c *storing) {
+		c.put("/brokers/topics/t", `{"version":3,"topic_id":"uAbCdEfGhIjKlMnOpQrStQ","partitions":{"0":[1,2]}}`)
+		time.Sleep(10 * time.Second)
+	}
+	for name, story := range map[string]struct {
+		meanwhile func(*storing)
+		hasLog    bool
+	}{
+		"a failover":                     {func(c *storing) { c.failOver(failover) }, false},
+		"a restart with the broken disk": {func(c *storing) { c.restartBroker(false); c.failOver(failover) }, false},
+		"a record that may be a backup":  {func(c *storing) { c.failOver(11 * time.Minute) }, true},
+		"a later topic":                  {func(c *storing) { createAgain(c); c.failOver(failover) }, true},
+		"a later topic, and a restart":   {func(c *storing) { createAgain(c); c.restartBroker(false); c.failOver(failover) }, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCluster(t, func(c *cluster) { c.topic("t", 1, 1, 2) }, false, func(in *cluster) {
+				c := &storing{advised: advised{cluster: in}}
+				c.rebuild(2, func(o *simbroker.Options) { o.Disk = simbroker.NewDisk(2) })
+				c.baton = c.start()
+				c.until("the log", func() bool { return c.brokers[2].HasWorkingLog(partition.ID{Topic: "t"}) })
+				c.must(c.brokers[2].FailDir(c.brokers[2].DirOf("t", 0)))
+				c.deleteTopic()
+				story.meanwhile(c)
+				if !c.restartBroker(true) {
+					c.t.Fatal("the repaired disk has no log")
+				}
+				if c.until("the end of the order", c.hasNoOrders); c.get("/brokers/topics/t") != "" {
+					c.until("the later topic to be in sync", c.isrHas(2))
+				}
+				if has := c.restartBroker(true); has != story.hasLog {
+					c.t.Errorf("broker 2 has a log: %t", has)
+				}
+			})
+		})
+	}
+}
+
+func TestMissedDeletionOutlastsAFailover(t *testing.T) {
+	inCluster(t, func(c *cluster) { c.topic("t", 1, 1) }, false, func(in *cluster) {
+		c := &storing{advised{cluster: in}, in.start()}
+		listsTopic := func() bool { k, _ := c.brokers[2].Knowledge(); return len(k.Cache) > 0 }
+		c.until("the metadata", listsTopic)
+		c.must(c.brokers[2].Pause())
+		c.until("the end of the session", func() bool { return c.get("/brokers/ids/2") == "" })
+		c.deleteTopic()
+		c.failOver(25 * time.Second)
+		c.must(c.brokers[2].Resume())
+		c.until("broker 2 to drop the topic", func() bool { return !listsTopic() && c.hasNoOrders() })
+	})
+}

@@ -1,0 +1,38 @@
+package zkstore
+
+import (
+	"context"
+
+	"baton/epoch"
+	"baton/planner"
+)
+
+type registrationsJSON struct {
+	Version         int                    `json:"version"`
+	ControllerEpoch epoch.Controller       `json:"controller_epoch"`
+	Brokers         map[int32]epoch.Broker `json:"broker_epochs"`
+}
+
+func encodeRegistrations(r planner.Registrations) []byte {
+	return mustJSON(registrationsJSON{Version: 1, ControllerEpoch: r.ControllerEpoch, Brokers: r.Brokers})
+}
+
+func decodeRegistrations(data []byte) (planner.Registrations, error) {
+	var in registrationsJSON
+	err := decodeOwn(data, &in, &in.Version)
+	return planner.Registrations{ControllerEpoch: in.ControllerEpoch, Brokers: in.Brokers}, err
+}
+
+// renewRegistrations returns what the previous Baton has recorded, nil if that is unreadable. It writes the record of this claim, which has
+// to precede the first state that is written under it.
+func (st *Store) renewRegistrations(ctx context.Context, c *planner.Claimed) (*planner.Registrations, error) {
+	found, _, err := readOwn(ctx, st.s, pathRegistrations, decodeRegistrations)
+	if err != nil {
+		return nil, st.alarmIfUnreadable(err)
+	}
+	r, err := (&commit{st: st, s: st.s}).saveOwn(ctx, pathRegistrations, encodeRegistrations(found.AfterClaim(c)))
+	if err == nil && r.Outcome != planner.Applied {
+		st.alarms = append(st.alarms, "cannot write "+r.Reason+"; "+ownZnode(pathRegistrations).Effect)
+	}
+	return &found, err
+}

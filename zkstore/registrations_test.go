@@ -1,0 +1,30 @@
+package zkstore
+
+import (
+	"testing"
+
+	"baton/epoch"
+	"baton/planner"
+)
+
+func TestALoadRenewsTheRegistrations(t *testing.T) {
+	a, b := pair(t)
+	fence := claim(t, a, 2000001)
+	st := follow(t, a, fence).Store
+	expect := func(want string) {
+		t.Helper()
+		if n, err := b.get(t.Context(), pathRegistrations); err != nil || string(n.data) != want {
+			t.Fatalf("the znode has %s, want %s: %v", n.data, want, err)
+		}
+	}
+	expect(`{"version":1,"controller_epoch":1,"broker_epochs":{}}`)
+
+	saved := planner.Registrations{ControllerEpoch: fence.Epoch, Brokers: map[int32]epoch.Broker{3: 70}}
+	if _, err := commitAll(t, st, planner.SaveRegistrations{Registrations: saved}); err != nil {
+		t.Fatal(err)
+	}
+	expect(`{"version":1,"controller_epoch":1,"broker_epochs":{"3":70}}`)
+	if found, err := st.renewRegistrations(t.Context(), &planner.Claimed{Fence: fence}); err != nil || found.Brokers[3] != 70 {
+		t.Errorf("the next claim finds %v: %v", found, err)
+	}
+}
