@@ -66,24 +66,43 @@ func (s *Session) Claim(ctx context.Context, c Claim) (epoch.Fence, error) {
 		ops = append(ops, s.opDelete(pathHandover, -1))
 	}
 	if c.Replace != nil {
-		ops = append(ops, s.opDelete(pathController, c.Replace.Version))
-	}
-	data := encodeController(c.ID, c.Info, time.Now())
-	ops = append(ops, s.opCreate(pathController, data, jute.FlagEphemeral))
-	if c.Replace != nil && c.AwaitResignation != nil {
-		// The epoch stays, so it does not stop another Baton that has read the same view. The version of /controller has to differ instead.
-		version := int32(0)
-		if c.Replace.Version == 0 {
-			ops, version = append(ops, s.opSet(pathController, data, 0)), 1
+		deletion, err := s.opsToReplace(ctx, c)
+		if err != nil {
+			return epoch.Fence{}, fmt.Errorf("claim: %w", err)
 		}
+		ops = append(ops, deletion...)
+	}
+	ops = append(ops, s.opCreate(pathController, encodeController(c.ID, c.Info, time.Now()), jute.FlagEphemeral))
+	if c.Replace != nil && c.AwaitResignation != nil {
 		ops = append(ops, s.opCheck(pathControllerEpoch, c.EpochVersion))
 		if _, err := s.sendClaim(ctx, c.ID, epoch.Controller(c.EpochValue), ops); err != nil {
 			return epoch.Fence{}, err
 		}
 		c.AwaitResignation(ctx)
-		ops = append(s.opsWithoutHold(), s.opCheck(pathController, version))
+		ops = append(s.opsWithoutHold(), s.opCheck(pathController, 0))
 	}
 	return s.sendClaim(ctx, c.ID, next, append(ops, s.opSet(pathControllerEpoch, strconv.AppendInt(nil, int64(next), 10), c.EpochVersion)))
+}
+
+// opsToReplace delete the /controller that a claim names, and no later one. Usually the epoch ensures that, but a Baton that waits for a
+// broker's resignation has not raised it yet. The version of /controller has to stay 0: brokers from 3.7.1 on check it when they write a
+// configuration or create a topic, and fail the client's request if it has changed. So these claims raise the version of /baton.
+func (s *Session) opsToReplace(ctx context.Context, c Claim) ([]jute.MultiOp, error) {
+	ops := []jute.MultiOp{s.opDelete(pathController, c.Replace.Version)}
+	if c.Replace.Czxid == 0 || c.Replace.Baton != nil && c.AwaitResignation == nil {
+		return ops, nil
+	}
+	root, err := s.conn.Read(ctx, pathBaton)
+	if err != nil {
+		return nil, err
+	}
+	switch n, err := s.conn.Read(ctx, pathController); {
+	case err != nil:
+		return nil, err
+	case !n.Exists || n.Stat.Czxid != c.Replace.Czxid:
+		return nil, ErrTaken
+	}
+	return append(ops, s.opSet(pathBaton, root.Data, root.Stat.Version)), nil
 }
 
 // opsWithoutHold fail if there is a hold, also one that is newer than the RoleView. A multi cannot check that a znode does not exist, so

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"baton/epoch"
+	"baton/jute"
 	"baton/planner"
 )
 
@@ -14,6 +15,11 @@ func TestAClaimFencesAfterTheResignation(t *testing.T) {
 	broker, s := pair(t)
 	old := claim(t, broker, 1)
 	c, rival, awaited := claimFrom(t, s, 2000001), claimFrom(t, broker, 2000002), false
+	c.Replace.Baton, rival.Replace.Baton = nil, nil
+	inFlight, err := broker.opsToReplace(t.Context(), rival)
+	if err != nil {
+		t.Fatal(err)
+	}
 	c.AwaitResignation = func(ctx context.Context) {
 		awaited = true
 		if v, err := s.ReadRole(ctx); err != nil || v.Controller.Owner != s.ID() || v.EpochVersion != old.Version {
@@ -22,10 +28,28 @@ func TestAClaimFencesAfterTheResignation(t *testing.T) {
 		if _, err := broker.Claim(ctx, rival); !errors.Is(err, ErrTaken) {
 			t.Errorf("another claim from the same view: %v", err)
 		}
+		if _, err := broker.conn.Transact(ctx, "claim", inFlight); err == nil {
+			t.Error("a claim that was in flight has deleted /controller")
+		}
 	}
 	fence, err := s.Claim(t.Context(), c)
 	if want := (epoch.Fence{Epoch: old.Epoch + 1, Version: old.Version + 1}); err != nil || !awaited || fence != want {
 		t.Errorf("%v, %v; has waited: %v", fence, err, awaited)
+	}
+}
+
+// A broker reads the version of /controller, and checks it when it writes a configuration, also that of a new topic.
+func TestAClaimLetsABrokerWriteAConfiguration(t *testing.T) {
+	broker, s := pair(t)
+	claim(t, broker, 1)
+	c := claimFrom(t, s, 2000001)
+	c.AwaitResignation = func(ctx context.Context) {
+		if _, err := broker.conn.Transact(ctx, "check", []jute.MultiOp{broker.opCheck(pathController, c.Replace.Version)}); err != nil {
+			t.Errorf("the broker's write: %v", err)
+		}
+	}
+	if _, err := s.Claim(t.Context(), c); err != nil {
+		t.Fatal(err)
 	}
 }
 

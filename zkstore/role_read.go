@@ -27,8 +27,8 @@ func (s *Session) ReadRole(ctx context.Context) (RoleView, error) {
 // readRole reads with the given functions, which may set watches.
 func (s *Session) readRole(ctx context.Context, get getter, list func(context.Context, string) ([]string, error)) (RoleView, error) {
 	// The epoch is read first. Every claim changes it. So a claim from this view fails if another one came after this read, even if
-	// /controller below belongs to the newer controller and its version equals that of the older one's. A claim that has not raised the
-	// epoch yet gives /controller another version.
+	// /controller below belongs to the newer controller and its version equals that of the older one's. For a claim that has not raised
+	// the epoch yet, see opsToReplace.
 	epochNode, err := get(ctx, pathControllerEpoch)
 	if err != nil {
 		return RoleView{}, err

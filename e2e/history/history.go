@@ -187,9 +187,6 @@ type ControllerChange struct {
 func (h *History) Controller() []ControllerChange {
 	var all []ControllerChange
 	for _, c := range h.Path("/controller") {
-		if n := len(all); n > 0 && all[n-1].Zxid == c.Zxid && all[n-1].Op == Create && all[n-1].JSON == string(c.Data) {
-			continue // a claim has only raised the version of its new znode
-		}
 		v := struct {
 			BrokerID int `json:"brokerid"`
 		}{-1}
