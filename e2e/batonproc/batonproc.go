@@ -249,7 +249,7 @@ func (b *Baton) Get(ctx context.Context, path string) (status int, body string, 
 	return resp.StatusCode, string(all), err
 }
 
-// WaitReady waits until /readyz returns 200.
+// WaitReady waits until /readyz returns 200. A Baton that has not begun its claim yet is ready, too, so WaitActive goes first.
 func (b *Baton) WaitReady(ctx context.Context) error {
 	ctx, cancel := limit(ctx)
 	defer cancel()

@@ -73,8 +73,8 @@ func play(t *testing.T, o kafka.Options, settings map[string]string, incident fu
 					w.must(err)
 				}
 				w.baton = batonproc.Start(t, batonproc.Options{Cluster: w.cluster, Sets: sets, Binary: binary})
-				w.must(w.baton.WaitReady(ctx))
 				w.must(w.baton.WaitActive(ctx))
+				w.must(w.baton.WaitReady(ctx))
 			}
 			incident(w)
 		})

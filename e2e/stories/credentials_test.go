@@ -26,7 +26,7 @@ func TestCredentialsFeaturesAndTokens(t *testing.T) {
 	broker := s.cluster.Broker(1).Addr()
 	kafkas := s.credentials(java, broker, broker)
 	b := s.baton(batonproc.Options{Sets: map[string]string{"delegation.token.expiry.check.interval.ms": "200"}})
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	s.must(s.knownAsController(b))
 	batons := s.credentials(java, b.Addr(), broker)
 	if !slices.Equal(kafkas, batons) {

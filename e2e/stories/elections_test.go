@@ -27,7 +27,7 @@ func TestElections(t *testing.T) {
 	}
 	kafkas := under("stock", func() string { return s.cluster.Broker(2).Addr() })
 	b := s.baton(batonproc.Options{})
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	s.must(s.knownAsController(b))
 	batons := under("baton", func() string { return b.Addr() })
 	for i, theirs := range kafkas.said {

@@ -24,7 +24,7 @@ func TestLongerLogIsTheWrongOne(t *testing.T) {
 	s := begin(t, kafka.Options{TwoListeners: true, Proxies: []string{kafka.Internal},
 		Overrides: map[string]string{"min.insync.replicas": "1", "replica.lag.time.max.ms": "60000"}})
 	b := s.baton(batonproc.Options{})
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	topics := []string{"batons", "kafkas"}
 	for _, topic := range topics {
 		s.must(s.cluster.CreateTopicOn(s.ctx, topic, []int32{1, 2, 3}))

@@ -24,7 +24,7 @@ func TestReturnedLeader(t *testing.T) {
 	tier.Need(t, tier.CI, tier.EachKafka)
 	s := begin(t, kafka.Options{Overrides: map[string]string{"min.insync.replicas": "1"}})
 	b := s.baton(batonproc.Options{Sets: map[string]string{"leader.log.sample.interval.ms": "500"}})
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	topics := []string{"longest", "first", "busy"}
 	kill := s.dying(topics)
 	s.write(60, topics...)

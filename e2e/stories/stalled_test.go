@@ -23,7 +23,7 @@ func TestStalledDisk(t *testing.T) {
 	// No leader drops a follower, so only Baton can end the stop.
 	s := begin(t, kafka.Options{Overrides: map[string]string{"replica.lag.time.max.ms": "600000"}})
 	b := s.baton(batonproc.Options{Sets: map[string]string{"leader.log.sample.interval.ms": "1000"}})
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	topics := []string{"one", "two", "three"}
 	for i, replicas := range [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}} {
 		s.must(s.cluster.Create(s.ctx, kafka.NewTopic{Name: topics[i], Replicas: [][]int32{replicas},

@@ -299,7 +299,7 @@ func twoStories(t *testing.T, limit time.Duration, o kafka.Options, sets map[str
 	wg.Wait()
 	kafkas.must(errors.Join(errs[:]...))
 	b = batons.baton(batonproc.Options{Sets: sets})
-	batons.must(b.WaitReady(ctx))
+	batons.leads(b)
 	batons.must(batons.knownAsController(b))
 	return kafkas, batons, b
 }

@@ -21,7 +21,7 @@ func TestRecoveryStrategies(t *testing.T) {
 	own, err := os.ReadFile(config)
 	s.must(err)
 	b := s.baton(batonproc.Options{Config: config})
-	s.must(b.WaitReady(s.ctx))
+	s.leads(b)
 	topics := []string{"longest", "first", "wait", "none"}
 	kill := s.dying(topics)
 	s.write(12, topics...)
