@@ -224,6 +224,9 @@ func (w *World) claimed() planner.Claimed {
 		Topics: in.topics, States: in.states, Batons: []int32{Self}, Defaults: w.defaults("default", false), Reassigning: in.legacy,
 		History: in.history,
 	}
+	if by := w.num("registrations-by", 0); by > 0 { // the controller epoch of a /baton/registrations that lists no broker
+		c.Registrations = &planner.Registrations{ControllerEpoch: epoch.Controller(by)}
+	}
 	if b := w.num("unlisted", -1); b >= 0 {
 		c.PassedOver = []planner.PassedOverReplica{{Broker: int32(b)}}
 	}

@@ -229,6 +229,8 @@ func Target(b planner.WriteBody) string {
 		return "removed-" + b.Name
 	case planner.SaveDrained:
 		return "drained"
+	case planner.SaveRegistrations:
+		return "registrations"
 	case planner.SaveForgotten:
 		return fmt.Sprint("forgotten-", b.ID)
 	case planner.SaveBrokerHistory:
@@ -303,6 +305,8 @@ func showWrite(b planner.WriteBody) string {
 		return fmt.Sprintf("%v: %s, by %d, %s, until its version is %d", b.ID, showState(b.State, false), b.State.ControllerEpoch, over, b.Least)
 	case planner.SaveDrained:
 		return fmt.Sprintf("drained: %v", b.Brokers)
+	case planner.SaveRegistrations:
+		return fmt.Sprintf("registrations: %v", b.Brokers)
 	case planner.SaveForgotten:
 		return showForgotten(b)
 	case planner.SaveBrokerHistory:

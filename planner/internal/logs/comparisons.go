@@ -23,9 +23,6 @@ import (
 //
 // Each decision has three steps: comparison_facts.go gathers what is known, election.Decide decides, and comparison_decision.go acts.
 //
-// One case is not recognised: a broker loses the end of its log and registers again during the milliseconds of a state write that names it
-// as in-sync, and another controller takes over before this one has reacted.
-//
 // If all in-sync replicas have lost records, ZooKeeper says so (partition.State.LostRecords), so that no other controller elects one of
 // them either.
 
