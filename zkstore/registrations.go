@@ -30,7 +30,9 @@ func (st *Store) renewRegistrations(ctx context.Context, c *planner.Claimed) (*p
 	if err != nil {
 		return nil, st.alarmIfUnreadable(err)
 	}
-	r, err := (&commit{st: st, s: st.s}).saveOwn(ctx, pathRegistrations, encodeRegistrations(found.AfterClaim(c)))
+	next := found.AfterClaim(c)
+	next.ControllerEpoch = max(next.ControllerEpoch, planner.HighestEpoch(c.States)+1) // the term raises its epoch to that; see Raise
+	r, err := (&commit{st: st, s: st.s}).saveOwn(ctx, pathRegistrations, encodeRegistrations(next))
 	if err == nil && r.Outcome != planner.Applied {
 		st.alarms = append(st.alarms, "cannot write "+r.Reason+"; "+ownZnode(pathRegistrations).Effect)
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"baton/epoch"
+	"baton/partition"
 	"baton/planner"
 )
 
@@ -26,5 +27,17 @@ func TestALoadRenewsTheRegistrations(t *testing.T) {
 	expect(`{"version":1,"controller_epoch":1,"broker_epochs":{"3":70}}`)
 	if found, err := st.renewRegistrations(t.Context(), &planner.Claimed{Fence: fence}); err != nil || found.Brokers[3] != 70 {
 		t.Errorf("the next claim finds %v: %v", found, err)
+	}
+}
+
+func TestTheRegistrationsCoverARaisedControllerEpoch(t *testing.T) {
+	a, b := pair(t)
+	fence := claim(t, a, 2000001)
+	loaded := &planner.Claimed{Fence: fence, States: []planner.StateRead{{Exists: true, State: partition.State{ControllerEpoch: 40}}}}
+	if _, err := follow(t, a, fence).renewRegistrations(t.Context(), loaded); err != nil {
+		t.Fatal(err)
+	}
+	if got, _, err := readOwn(t.Context(), b, pathRegistrations, decodeRegistrations); err != nil || got.ControllerEpoch != 41 {
+		t.Errorf("the term writes its states in controller epoch 41, and the record is %v: %v", got, err)
 	}
 }
