@@ -21,7 +21,7 @@ type Partition struct {
 	// ISRSince is the time of the last known ISR change, in seconds of the planner's clock.
 	ISRSince int32
 	// Seen is the mzxid of the state znode when the state was read from ZooKeeper, and 0 for states that this
-	// controller wrote. A member of the ISR whose broker epoch is higher has restarted since, so its membership says
+	// controller has only written. A member of the ISR whose broker epoch is higher has restarted since, so its membership says
 	// nothing about its log.
 	Seen int64
 	// Decided is the Image's RegistrationCount when the state was decided or read. A member of the ISR whose

@@ -5,7 +5,9 @@ import (
 
 	"baton/cluster"
 	"baton/epoch"
+	"baton/internal/base/ordered"
 	"baton/isr"
+	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/kernel"
 )
@@ -63,6 +65,34 @@ func trusts(s isr.LeaderAndISR, b int32) bool { return s.Leader != isr.NoLeader 
 // isOlder reports whether a partition's state is known to be older than a registration.
 func isOlder(p *cluster.Partition, b *cluster.Broker) bool {
 	return p.Seen != 0 && epoch.Broker(p.Seen) < b.Epoch
+}
+
+// rewriteTime is how long the states of a broker's partitions usually need to be written again after its registration.
+const rewriteTime api.Millis = 30_000
+
+// RereadStates reads the states that keep a registration unlisted for long, as those of a suspended topic do. The zxid of a state that this
+// controller has written is unknown, and nearly always older than the registration. Without it, one such partition would make the next
+// Baton remove the broker from all ISRs.
+func (rs *Registrations) RereadStates() {
+	for _, b := range ordered.Keys(rs.unlisted) {
+		if rs.env.Now < rs.env.RegisteredAt[b]+rewriteTime {
+			continue
+		}
+		var ids []partition.ID
+		for _, slot := range rs.unlisted[b] {
+			if _, p := rs.env.Image.At(slot); rs.mayHide(slot, b) && p.Seen == 0 && !rs.env.StateReads.Reading(rs.env.Image.ID(slot)) {
+				ids = append(ids, rs.env.Image.ID(slot))
+			}
+		}
+		rs.env.StateReads.ReadStates(ids)
+	}
+}
+
+// StateUnchanged is called when a read has found the state that the image has.
+func (rs *Registrations) StateUnchanged(p *cluster.Partition, zxid int64) {
+	if p.Seen == 0 && p.State.ISR.Any(func(b int32) bool { return rs.unlisted[b] != nil && rs.mayHide(p.Slot(), b) }) {
+		p.Seen = zxid
+	}
 }
 
 // Save writes the record if it can list another registration. It is called at the end of each step.

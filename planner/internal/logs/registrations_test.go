@@ -97,3 +97,33 @@ func TestAnUnreadableRegistrationStaysListed(t *testing.T) {
 		t.Errorf("the record is %v", got)
 	}
 }
+
+// While a registration is not listed, each failover removes that broker from the ISRs of all partitions.
+func TestAStateThatCannotBeRewrittenDelaysARegistrationOnlyIfItIsNewer(t *testing.T) {
+	for zxid, listed := range map[int64]bool{55: true, 65: false} {
+		m, claim := planner.New(), claimWith(t, &planner.Registrations{})
+		m.Step(0, claim)
+		shrink := m.Step(0, planner.BrokersChanged{Brokers: claim.Brokers[:2]})
+		applyWrites(m, shrink)
+		stored := planner.StateRead{ID: claim.States[0].ID, Exists: true, State: writeOf[planner.SetState](shrink).State, Zxid: zxid}
+		stored.State.PartitionEpoch++
+
+		var got *planner.SaveRegistrations
+		events := []planner.Event{planner.BrokersChanged{Brokers: scenario.Claimed(t, "broker 1@11 2@60").Brokers}}
+		for now := planner.Millis(0); now < 120_000 && got == nil; now += 1000 {
+			for events = append(events, planner.Tick{}); len(events) > 0 && got == nil; events = events[1:] {
+				p := m.Step(now, events[0])
+				got = writeOf[planner.SaveRegistrations](p)
+				for _, w := range p.Writes {
+					events = append(events, planner.Committed{Results: []planner.Result{{Seq: w.Seq, Outcome: planner.Failed}}})
+				}
+				if len(p.Reads) > 0 && len(p.Reads[0].States) > 0 {
+					events = append(events, planner.Refreshed{States: []planner.StateRead{stored}})
+				}
+			}
+		}
+		if (got != nil && got.Brokers[2] == 60) != listed {
+			t.Errorf("with a state of zxid %d, the record is %v", zxid, got)
+		}
+	}
+}
