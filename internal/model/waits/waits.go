@@ -21,6 +21,7 @@ const (
 	LeaderFirstMS      = 200
 	MetadataMS         = 500
 	SilentBrokerMS     = 2_000
+	SlowBrokerMS       = 6_000
 	PlannedChangesMS   = 15_000
 	SuccessorMS        = 15_000
 	ShutdownMS         = 500
@@ -161,8 +162,8 @@ var All = []Group{
 	}}},
 	{"A request to a broker, or an answer", []Wait{{
 		For: "A new leader answers before its followers are sent LeaderAndIsr, and a replaced leader before its successor.",
-		Limit: duration(SilentBrokerMS) + " and a tick, and after a slow response twice its time more; " + duration(2*LeaderFirstMS) +
-			" and a tick if the awaited broker is stalled, or has rejected or lost a request",
+		Limit: duration(SilentBrokerMS) + " and a tick, and after a slow response up to " + duration(SlowBrokerMS) + "; " +
+			duration(2*LeaderFirstMS) + " and a tick if the awaited broker is stalled, or has rejected or lost a request",
 		From: "the start of the awaited broker's current request; the shorter limit from the write of the state",
 		Then: "The request is sent.",
 	}, {

@@ -43,11 +43,11 @@ func (o *Outbox) isOnItsWay(q *brokerQueue, slot int32) bool {
 }
 
 // isBusyBefore reports whether a broker lacks a partition's state only because it has not got that far. One that has just answered
-// slowly (IsSlow) does not hang, so its silence counts only from the end of that time.
+// slowly (IsSlow) gets more time. That has a constant limit, because a broker that has hung once may hang again.
 func (o *Outbox) isBusyBefore(broker, slot int32) bool {
 	q := o.byBroker[broker]
 	return q != nil && o.isOnItsWay(q, slot) && o.getsOn(broker) &&
-		(q.inFlight == nil || o.now < max(q.inFlight.sentAt, q.slowUntil)+silentAfter)
+		(q.inFlight == nil || o.now < min(max(q.inFlight.sentAt, q.slowUntil)+silentAfter, q.inFlight.sentAt+waits.SlowBrokerMS))
 }
 
 // WorksOn reports whether the metadata or the LeaderAndIsr of one of some partitions is on its way to a broker, which may be silent.

@@ -109,3 +109,24 @@ func TestALeaderThatIsElectedAgainGetsNoEarlierEpoch(t *testing.T) {
 	w.step(nil)
 	w.want(1, "LeaderAndIsr t-0@6")
 }
+
+func TestTheWaitForALeaderThatHangsAgainHasAConstantLimit(t *testing.T) {
+	w := newWorld(t)
+	w.o.Probe(1, w.seq)
+	w.step(nil)
+	w.after(14_000)
+	w.answer(1)
+	w.decide(2)
+	w.decide(2)
+	w.step(nil)
+	began := w.o.now
+	for w.inFlight(2) != "LeaderAndIsr t-0@5" && w.o.now < began+60_000 {
+		if w.inFlight(2) != "nothing" {
+			w.answer(2)
+		}
+		w.after(leaderDelay)
+	}
+	if waited := w.o.now - began; waited != 6_000 {
+		t.Errorf("the successor has waited for %d ms", waited)
+	}
+}
