@@ -20,6 +20,14 @@ type BrokerProgress struct {
 	Failed, HasRecords           bool
 }
 
+// SilentSince returns the first claim that a broker has not answered since it has acknowledged its replicas, never if there is none.
+func (p BrokerProgress) SilentSince() api.Millis {
+	if p.Awaited > p.Acknowledged {
+		return p.Awaited
+	}
+	return Never
+}
+
 // NoProgress is that of a broker for which no comparison has waited.
 var NoProgress = BrokerProgress{Awaited: Never, Acknowledged: Never, Known: Never}
 
@@ -53,6 +61,9 @@ func (bh *History) loadComparisons(h *api.BrokerHistory, at api.Millis) {
 		p := BrokerProgress{since(c.Awaited), since(c.Acknowledged), since(c.Known), c.Failed, c.HasRecords}
 		ch.inherited = ch.inherited || p.Acknowledged != Never
 		if b := bh.ctx.Image.Broker(c.ID); b != nil && b.Epoch == c.Epoch {
+			if p.Acknowledged != Never && p.SilentSince() == Never {
+				p.Awaited, ch.changed = bh.ctx.Now, true
+			}
 			ch.beforeClaim[c.ID], ch.brokers[c.ID] = p, p
 		} else if p.Acknowledged != Never {
 			bh.doubt()
@@ -163,6 +174,9 @@ func (bh *History) ReplicasAcknowledged(broker int32) {
 		if bh.setProgress(broker, p); p.Awaited != Never {
 			bh.saveNow()
 		}
+	} else if p.SilentSince() != Never {
+		p.Awaited = p.Acknowledged
+		bh.setProgress(broker, p)
 	}
 }
 
