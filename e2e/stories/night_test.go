@@ -25,7 +25,7 @@ func TestNightWithoutAnOperator(t *testing.T) {
 	orders, archive := filledTopic{"orders", inTurns(3, 3, 3), 20}, filledTopic{"archive", inTurns(1, 3, 3), 80}
 	s := beginFilled(t, kafka.Options{Overrides: map[string]string{"log.segment.bytes": "2000000"}}, orders, archive)
 	s.startClients(orders, archive)
-	added := []int{s.addBroker(), s.addBroker()}
+	added := []int{s.addBroker(), s.addBroker(), s.addBroker()} // no repair begins if more than a third of the brokers are dead or hang
 	sets := measuresOften()
 	sets["repair.auto.enable"], sets["repair.auto.delay.ms"] = "true", "10000"
 	b := s.baton(batonproc.Options{Sets: sets})
