@@ -19,7 +19,7 @@ import (
 //  1. The head of a job is written after all its steps, and an ended job stays so. A job that replaces one before its end names all
 //     reassignments that are running. It may end these as the replaced job would have.
 //  2. A job removes no in-sync replica that its partition needs (package jobrules). It changes no partition without a step, also
-//     none of a topic that was created again. Only another tool may do more (OtherToolReassigns).
+//     none of a topic that was created again. Only the very write that another tool has requested may remove such a replica.
 //  3. A step starts only while the job is running, and not again when it is done.
 //  4. When the job ends under a Baton, a copy still runs only if its cancellation is stored, and none starts later. The next job inherits
 //     these.
@@ -289,13 +289,17 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	s := h.stepOf(id)
 	c := jobrules.Change{From: jobrules.Assignment{Replicas: was, Adding: moved.adding, Removing: moved.removing},
 		To: jobrules.Assignment{Replicas: now, Adding: m.adding, Removing: m.removing}}
+	if h.jobs.batons[x.Session] && !slices.ContainsFunc(h.jobs.requested[id], c.Obeys) && !h.fitsRecentState(id, c.CheckFactor) {
+		h.violate(x, "%v: %v", id, c.CheckFactor(ruleState(h.states[id])))
+		return
+	}
 	who := ""
 	if old := h.jobs.inherited[id]; old != nil {
 		who = ", which a repair has taken over"
 		if s != nil {
 			c.Step = jobrules.Step{Before: s.Before, After: s.After}
 		}
-		if s == nil || !h.fitsRecentState(id, c) {
+		if s == nil || !h.fitsRecentState(id, c.Check) {
 			s = old
 		}
 		if !m.copies() {
@@ -313,7 +317,7 @@ func (h *History) checkJobAssignment(x *zkserver.Txn, id partition.ID, was []int
 	case j == nil, completes && (s == nil || j.Ended()), exemption.OtherToolReassigns.If(h.jobs.foreign[id]):
 	case s == nil || j.Ended() && starts:
 		h.violate(x, "%v: the replicas have changed from %v to %v, and no job that runs has a step for it", id, was, now)
-	case !h.fitsRecentState(id, c):
+	case !h.fitsRecentState(id, c.Check):
 		h.violate(x, "%v%s: %v", id, who, c.Check(ruleState(h.states[id])))
 	case starts && (!c.Covers(c.From.Target()) || slices.Equal(was, s.After)):
 		h.violate(x, "%v: the job has changed the replicas %v, which are not those before its step, %v", id, was, s.Before)
@@ -332,15 +336,15 @@ func ruleState(s State) jobrules.State {
 }
 
 // fitsRecentState reports whether a change is right in a partition's state, or in an earlier one on which it may have been decided.
-func (h *History) fitsRecentState(id partition.ID, c jobrules.Change) bool {
+func (h *History) fitsRecentState(id partition.ID, check func(jobrules.State) error) bool {
 	running := ruleState(h.states[id])
 	if h.Record != nil || h.Crashed != nil {
 		running.ISR = slices.DeleteFunc(slices.Clone(running.ISR), h.hasCrashed)
 		_, registered := h.brokers[h.states[id].Leader] // the state names a stopped leader while all that could follow it are suspected
 		running.HasLeader = registered && !h.hasCrashed(h.states[id].Leader)
 	}
-	return c.Check(ruleState(h.states[id])) == nil || c.Check(running) == nil ||
-		slices.ContainsFunc(h.jobs.replaced[id], func(s replacedState) bool { return time.Since(s.at) < decisionAge && c.Check(s.State) == nil })
+	return check(ruleState(h.states[id])) == nil || check(running) == nil ||
+		slices.ContainsFunc(h.jobs.replaced[id], func(s replacedState) bool { return time.Since(s.at) < decisionAge && check(s.State) == nil })
 }
 
 // noteState records the state that a write replaces, and the replicas that it adds to the ISR. Baton knows its own writes, and has one in

@@ -92,6 +92,14 @@ func TestRulesOfJobs(t *testing.T) {
 			s.OtherToolReassigns(partition.ID{Topic: "a"}, []int32{1, 4})
 			s.assign(jute.OpSetData, "1,4,2", "4", "2")
 		}, ""},
+		"a needed replica leaves after another tool's reassignment": {func(s *jobStory) {
+			s.approved()
+			s.OtherToolReassigns(partition.ID{Topic: "a"}, []int32{3, 2})
+			s.start()
+			s.isr("1,3")
+			time.Sleep(decisionAge)
+			s.assign(jute.OpSetData, "3,2", "", "")
+		}, "only 1 of 2 stay"},
 		"a head without steps": {func(s *jobStory) { s.head("running") }, "0 of its 1 steps"},
 		"deleted steps": {func(s *jobStory) {
 			s.approved()

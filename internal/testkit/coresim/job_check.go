@@ -92,7 +92,29 @@ func (j *jobs) checkAssignments(b *baton, w planner.SetTopic) {
 			j.mark("job-step-partly-done")
 		}
 	}
+	j.checkFactors(b, w)
 	j.noteEndsWithoutDead(w)
+}
+
+// checkFactors judges all partitions of a write, whichever tool has begun their reassignments.
+func (j *jobs) checkFactors(b *baton, w planner.SetTopic) {
+	for _, p := range w.Partitions[:min(len(w.Partitions), len(j.zk.topics[w.Name].parts))] {
+		id := partition.ID{Topic: w.Name, Number: p.Number}
+		c := jobrules.Change{From: j.assignmentOf(id), To: jobrules.Assignment(p.Assignment)}
+		if j.zk.states[id] == nil || !c.From.Runs() || slices.ContainsFunc(j.requested[id], c.Obeys) {
+			continue
+		}
+		if err := c.CheckFactor(j.decidedOn(b, id)); err != nil {
+			j.objectf("%v: %v", id, err)
+		}
+	}
+}
+
+// noteRequest is called when another tool asks for a reassignment, or for a cancellation. j may be nil.
+func (j *jobs) noteRequest(r planner.Reassignment) {
+	if j != nil {
+		j.requested[r.ID] = append(j.requested[r.ID], r.Replicas)
+	}
 }
 
 // noteEndsWithoutDead accepts that another tool's reassignment ends without a dead broker of its target, and keeps old replicas for it.

@@ -22,7 +22,8 @@ type jobs struct {
 	failures int  // how many more brokers and disks may fail
 	patient  bool // the operator watches one job that stands still until all of its own time limits have passed
 	// foreign has the partitions that another tool may have reassigned.
-	foreign map[partition.ID]bool
+	foreign   map[partition.ID]bool
+	requested map[partition.ID][][]int32 // the targets of these tools; nil stands for a cancellation
 	// dropped has the steps that have ended early, with the processes that have to delete a log.
 	dropped   map[partition.ID][]*process
 	moves     bool  // jobs also move replicas between the disks of a broker
@@ -34,7 +35,8 @@ const jobTopic = "t1"
 
 // withJobs makes a run one with jobs.
 func (s *sim) withJobs() *sim {
-	s.jobs = &jobs{sim: s, foreign: map[partition.ID]bool{}, dropped: map[partition.ID][]*process{}}
+	s.jobs = &jobs{sim: s, foreign: map[partition.ID]bool{}, dropped: map[partition.ID][]*process{},
+		requested: map[partition.ID][][]int32{}}
 	return s
 }
 

@@ -88,6 +88,7 @@ func (s *sim) reassignCall() {
 			it.Replicas = s.someTarget()
 			s.asked(id, it.Replicas)
 		}
+		s.jobs.noteRequest(it)
 		body.Items = append(body.Items, it)
 	}
 	s.callBaton(b, body, func(r planner.ReplyBody) {
@@ -119,6 +120,7 @@ func (s *sim) reassignLegacy() {
 	id, _ := s.somePartition()
 	n.items = append(n.items, planner.Reassignment{ID: id, Replicas: s.someTarget()})
 	s.asked(id, n.items[0].Replicas)
+	s.jobs.noteRequest(n.items[0])
 	if s.r.chance(20) {
 		n.items = append(n.items, planner.Reassignment{ID: partition.ID{Topic: "unknown"}, Replicas: []int32{1}})
 	}

@@ -68,8 +68,6 @@ type Change struct {
 // Check judges a change that was decided in a state.
 func (c Change) Check(s State) error {
 	target := c.To.Target()
-	inSync := func(replicas []int32) int { return len(s.ISR) - len(without(s.ISR, replicas)) }
-	kept, factor := inSync(c.To.Replicas), max(len(target), len(c.After))
 	var fault string
 	switch {
 	case !c.Covers(target) || !c.Covers(without(c.To.Replicas, c.From.Replicas)):
@@ -85,11 +83,31 @@ func (c Change) Check(s State) error {
 	case len(target) == len(c.Before) && len(without(target, c.Before)) == 0 && !slices.Equal(target, c.Before) &&
 		!slices.Equal(target, c.After):
 		fault = "loses the order of the old replicas"
-	case kept < min(inSync(c.From.Replicas), factor):
-		fault = fmt.Sprintf("removes an in-sync replica, although only %d of %d stay", kept, factor)
 	default:
-		return nil
+		return c.CheckFactor(s)
 	}
+	return c.describe(fault, s)
+}
+
+// CheckFactor is the part of Check that holds for each write that Baton has chosen, also without a step.
+func (c Change) CheckFactor(s State) error {
+	inSync := func(replicas []int32) int { return len(s.ISR) - len(without(s.ISR, replicas)) }
+	if kept, factor := inSync(c.To.Replicas), max(len(c.To.Target()), len(c.After)); kept < min(inSync(c.From.Replicas), factor) {
+		return c.describe(fmt.Sprintf("removes an in-sync replica, although only %d of %d stay", kept, factor), s)
+	}
+	return nil
+}
+
+// Obeys reports whether the write is what Kafka's controller makes of a request for a target, or for a cancellation if that is nil.
+func (c Change) Obeys(target []int32) bool {
+	origin := without(c.From.Replicas, c.From.Adding)
+	if target == nil {
+		target = origin
+	}
+	return slices.Equal(c.To.Target(), target) && len(without(origin, c.To.Replicas)) == 0
+}
+
+func (c Change) describe(fault string, s State) error {
 	return fmt.Errorf("the step from %v to %v %s: %+v becomes %+v with the ISR %v", c.Before, c.After, fault, c.From, c.To, s.ISR)
 }
 
