@@ -90,6 +90,27 @@ func TestDeletionDoesNotWaitForAFailedDisk(t *testing.T) {
 	}
 }
 
+func TestLaterTopicWithoutAnIDWaitsForTheRepairedDisk(t *testing.T) {
+	create := func(c *cluster) { c.put("/brokers/topics/t", `{"version":2,"partitions":{"0":[1,2]}}`) }
+	inCluster(t, create, false, func(in *cluster) {
+		c := &storing{advised: advised{cluster: in}}
+		c.rebuild(2, func(o *simbroker.Options) { o.Disk = simbroker.NewDisk(2) })
+		c.start("inter.broker.protocol.version=2.7")
+		hasLog := func() bool { return c.brokers[2].HasWorkingLog(partition.ID{Topic: "t"}) }
+		c.until("the log", hasLog)
+		c.must(c.brokers[2].FailDir(c.brokers[2].DirOf("t", 0)))
+		c.deleteTopic()
+		c.restartBroker(false)
+		create(in)
+		c.until("the replica to be offline", c.isrHas(1))
+		if time.Sleep(10 * time.Second); hasLog() || c.hasNoOrders() {
+			c.t.Fatalf("broker 2 has a second log, or no order: %s", c.get("/baton/brokers"))
+		}
+		c.restartBroker(true)
+		c.until("the later topic to be in sync", func() bool { return c.isrHas(2)() && c.hasNoOrders() })
+	})
+}
+
 func TestMissedDeletionOutlastsAFailover(t *testing.T) {
 	inCluster(t, func(c *cluster) { c.topic("t", 1, 1) }, false, func(in *cluster) {
 		c := &storing{advised{cluster: in}, in.start()}

@@ -52,6 +52,7 @@ type pendingDeletionJSON struct {
 	Partitions []int32      `json:"partitions"`
 	FailedIn   epoch.Broker `json:"failed_dir_epoch,omitempty"`
 	Metadata   bool         `json:"metadata,omitempty"`
+	Exclusive  bool         `json:"exclusive,omitempty"`
 }
 
 type gapJSON struct {

@@ -15,7 +15,7 @@ func TestBrokerHistoryIsSaved(t *testing.T) {
 	first.Incomplete = []planner.IncompleteReplicas{{ID: partition.ID{Topic: "t", Number: 2}, Created: 1 << 40, Copies: []int32{4},
 		NeverInSync: []int32{4}, UpTo: 6,
 		Gaps: partition.Gaps{{Broker: 1, Epoch: 9, From: 3, To: 80, Compacted: true}}}}
-	first.Deletions = []planner.PendingDeletion{{Broker: 3, Topic: "u", Partitions: []int32{0, 2}, FailedIn: 1 << 40},
+	first.Deletions = []planner.PendingDeletion{{Broker: 3, Topic: "u", Partitions: []int32{0, 2}, FailedIn: 1 << 40, Exclusive: true},
 		{Broker: 4, Topic: "u", Partitions: []int32{1}, Metadata: true}}
 	first.Removed = []planner.RemovedReplica{{ID: partition.ID{Topic: "t", Number: 1}, Created: 1 << 40, Broker: 3}}
 	first.Compared = []planner.ComparedBroker{{ID: 2, Epoch: 1 << 40, Awaited: 9, Acknowledged: 7, Known: -1, Failed: true, HasRecords: true}}

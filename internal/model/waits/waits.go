@@ -28,6 +28,7 @@ const (
 	AnswerMS           = 3_000
 	SlowJoinMS         = 120_000
 	ReplicaRemovalMS   = 30_000
+	StoredOrderMS      = 900_000
 	StayingReplicasMS  = 60_000
 	EarlyEndMS         = 5_000
 	UnthrottledMS      = 2_000
@@ -231,6 +232,12 @@ var All = []Group{
 		Limit: duration(ReplicaRemovalMS),
 		From:  "the request",
 		Then:  "The reassignment ends, and the broker is asked again.",
+	}, {
+		For: "Without topic ids, a [stored deletion](../how/differences.md#stored-deletions) that a broker has carried out is removed " +
+			"from `/baton/brokers`, before that broker is sent a later partition of the same name.",
+		Limit: duration(StoredOrderMS) + ", after which no Baton trusts that znode",
+		From:  "the last successful write",
+		Then:  "The broker is sent the partition.",
 	}, {
 		For: "A replica that a job has copied has been without its throttle for " + duration(UnthrottledMS) + ", so that producers do " +
 			"not wait for it after the new leader epoch. Elections and the removal of failed replicas do not wait.",

@@ -38,8 +38,8 @@ var (
 // This lets a forgotten broker that no Baton has seen return continue the log of a deleted topic.
 var (
 	OldLogUsed = leftovers.row("old-log-without-topic-ids", Physics,
-		"Below inter-broker protocol 2.8, a forgotten broker that returns under Kafka's controller can use its old log for a new "+
-			"topic of the same name. So can a broker that returns with a repaired disk. Start it with empty disks.",
+		"Below inter-broker protocol 2.8, a broker that has missed a deletion can use its old log for a new topic of the same name, "+
+			"if Kafka's controller may have sent it that topic. Start it with empty disks.",
 		"There are no topic ids that tell the two apart.")
 )
 

@@ -58,7 +58,7 @@ type JobWorld struct {
 
 	OldLeaders bool                              // they write ISRs themselves
 	Rebalances bool                              // auto.leader.rebalance.enable
-	Refuses    string                            // an entity whose configuration cannot be written
+	Refuses    string                            // an entity whose configuration cannot be written, or /baton/brokers
 	ChangedAt  map[string]planner.Millis         // when each entry was last added or removed, by topic and entry
 	EpochsAt   map[partition.ID][]planner.Millis // when each leader epoch began
 	Notified   int                               // the job's notifications
@@ -353,6 +353,9 @@ func (w *JobWorld) apply(body planner.WriteBody) planner.Result {
 		delete(w.Topics, b.Name)
 		delete(w.Configs, "topics/"+b.Name)
 	case planner.SaveBrokerHistory:
+		if w.Refuses == "/baton/brokers" {
+			return planner.Result{Outcome: planner.Failed, Reason: "not authorized"}
+		}
 		w.History = &b.BrokerHistory
 	case planner.SaveJob:
 		if b.Version != w.Version {

@@ -281,10 +281,12 @@ func (bh *History) Tick() {
 	bh.saving, bh.urgent, bh.savedAt = true, false, bh.ctx.Now
 	h, waiting := bh.current(), bh.deletions.waiting
 	bh.deletions.waiting = nil
+	bh.noteStoredOrders(h.Deletions)
 	bh.ctx.Write(api.SaveBrokerHistory{BrokerHistory: h}, func(r api.Result) {
 		if h.LossFor > 0 { // also after a failure: a znode that cannot be written must not keep damaged replicas in the ISR
 			bh.comparisons.lossUnsaved = false
 		}
+		bh.ordersWritten(h.Deletions, r)
 		for _, then := range waiting {
 			then()
 		}

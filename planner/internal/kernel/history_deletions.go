@@ -6,6 +6,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/base/ordered"
+	"baton/internal/model/waits"
 	"baton/partition"
 	"baton/planner/internal/api"
 )
@@ -18,16 +19,17 @@ const (
 	// These keep /baton/brokers below the size limit of a znode, together with the limits for removed and incomplete replicas.
 	storedLogBytes, storedMetadataBytes = 120_000, 40_000
 	// An entry takes at most these bytes in the znode, besides the name of its topic.
-	entryBytes, partitionBytes = 90, 8
+	entryBytes, partitionBytes = 100, 8
 	// ReviewOrdersEvery is how often a long list of orders is compared with the stored one.
 	ReviewOrdersEvery api.Millis = 5_000
 )
 
 // deletionHistory is the stored deletions.
 type deletionHistory struct {
-	stored   []api.PendingDeletion
-	waiting  []func() // the deletions of topics that wait for the next write
-	reviewAt api.Millis
+	stored    []api.PendingDeletion
+	waiting   []func() // the deletions of topics that wait for the next write
+	reviewAt  api.Millis
+	appliedAt api.Millis // when a write has last succeeded
 }
 
 // StoreDeletion stores what brokers have yet to do about a deleted topic, if there is anything. It then calls then after the write, also
@@ -71,7 +73,7 @@ func (bh *History) brokersWithMetadata() (ids []int32) {
 
 // reviewDeletions has the history written if the deletions have changed.
 func (bh *History) reviewDeletions() {
-	if bh.ctx.Now >= bh.deletions.reviewAt && bh.updateDeletions() {
+	if (bh.ctx.Outbox.TakeEndedOrder() || bh.ctx.Now >= bh.deletions.reviewAt) && bh.updateDeletions() {
 		bh.saveAt(bh.ctx.Now)
 	}
 	if len(bh.deletions.stored) > 0 {
@@ -89,9 +91,33 @@ func (bh *History) updateDeletions() bool {
 	was := d.stored
 	d.stored, d.reviewAt = append(bh.pendingLogs(), bh.pendingMetadata()...), bh.ctx.Now+ReviewOrdersEvery
 	return !slices.EqualFunc(was, d.stored, func(a, b api.PendingDeletion) bool {
-		return a.Broker == b.Broker && a.Topic == b.Topic && a.FailedIn == b.FailedIn && a.Metadata == b.Metadata &&
-			slices.Equal(a.Partitions, b.Partitions)
+		return alike(a, b) && slices.Equal(a.Partitions, b.Partitions)
 	})
+}
+
+// alike reports whether two entries differ at most in their partitions.
+func alike(a, b api.PendingDeletion) bool {
+	return a.Broker == b.Broker && a.Topic == b.Topic && a.FailedIn == b.FailedIn && a.Metadata == b.Metadata && a.Exclusive == b.Exclusive
+}
+
+// noteStoredOrders has later partitions wait for the exclusive ones among some entries (outbox/later_partitions.go).
+func (bh *History) noteStoredOrders(all []api.PendingDeletion) {
+	for _, d := range all {
+		for i := 0; d.Exclusive && i < len(d.Partitions); i++ {
+			bh.ctx.Outbox.NoteStoredOrder(d.Broker, partition.ID{Topic: d.Topic, Number: d.Partitions[i]})
+		}
+	}
+}
+
+// ordersWritten ends the wait for the entries that a write has removed. If writes keep failing, it ends when no claim trusts the znode.
+func (bh *History) ordersWritten(all []api.PendingDeletion, r api.Result) {
+	if r.Outcome == api.Applied {
+		bh.deletions.appliedAt = bh.ctx.Now
+		bh.ctx.Outbox.ForgetStoredOrders()
+		bh.noteStoredOrders(all)
+	} else if bh.ctx.Now-max(bh.deletions.appliedAt, bh.ctx.ClaimedAt) > waits.StoredOrderMS {
+		bh.ctx.Outbox.ForgetStoredOrders()
+	}
 }
 
 func (bh *History) pendingLogs() []api.PendingDeletion {
@@ -100,7 +126,8 @@ func (bh *History) pendingLogs() []api.PendingDeletion {
 		var list []api.PendingDeletion
 		failedIn := bh.ctx.Outbox.OrdersFor(broker)
 		for _, id := range ordered.KeysFunc(failedIn, partition.Compare) {
-			list = appendPartition(list, api.PendingDeletion{Broker: broker, Topic: id.Topic, FailedIn: failedIn[id]}, id.Number)
+			d := api.PendingDeletion{Broker: broker, Topic: id.Topic, FailedIn: failedIn[id], Exclusive: bh.ctx.Outbox.IsExclusive(broker, id)}
+			list = appendPartition(list, d, id.Number)
 		}
 		lists = append(lists, list)
 	}
@@ -125,7 +152,7 @@ func (bh *History) pendingMetadata() []api.PendingDeletion {
 // appendPartition adds a partition to the last entry if that is like d. Entries stay small, so that a part of a large topic finds room.
 func appendPartition(list []api.PendingDeletion, d api.PendingDeletion, number int32) []api.PendingDeletion {
 	const maxPartitions = 200
-	if n := len(list); n == 0 || list[n-1].Topic != d.Topic || list[n-1].FailedIn != d.FailedIn || len(list[n-1].Partitions) == maxPartitions {
+	if n := len(list); n == 0 || !alike(list[n-1], d) || len(list[n-1].Partitions) == maxPartitions {
 		list = append(list, d)
 	}
 	last := &list[len(list)-1]
@@ -160,6 +187,7 @@ func (bh *History) LoadDeletions(h *api.BrokerHistory, wasRemoved func(topic str
 		return
 	}
 	bh.deletions.stored = h.Deletions
+	bh.noteStoredOrders(h.Deletions)
 	for _, d := range slices.Backward(h.Deletions) { // the oldest first
 		if bh.ctx.BadTopics[d.Topic] != "" || wasRemoved(d.Topic) {
 			continue
@@ -168,7 +196,7 @@ func (bh *History) LoadDeletions(h *api.BrokerHistory, wasRemoved func(topic str
 			if id := (partition.ID{Topic: d.Topic, Number: number}); d.Metadata {
 				bh.ctx.Outbox.LoadMissedDeletion(d.Broker, id)
 			} else {
-				bh.ctx.Outbox.LoadOrphan(d.Broker, id, d.FailedIn)
+				bh.ctx.Outbox.LoadOrphan(d.Broker, id, d.FailedIn, d.Exclusive && !bh.replaced)
 			}
 		}
 	}

@@ -32,6 +32,9 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 	offline := o.offlineLists()
 	r.Topics = o.topicStates(due, func(slot int32, p *cluster.Partition) *PartitionState {
 		q.inFlight.items.Add(slot)
+		if len(o.orphanedLogs) > 0 {
+			o.sendOverOrphan(b.ID, q, slot)
+		}
 		row := o.stateToStopLeading(b.ID, q, p)
 		if row == nil && q.unsent.Has(slot) {
 			q.unsent.Remove(slot)
@@ -52,9 +55,6 @@ func (o *Outbox) leaderAndISRWithout(b *cluster.Broker, q *brokerQueue, due []in
 		}
 		if p.State.Leader != isr.NoLeader {
 			q.sent.Add(slot)
-		}
-		if len(o.orphanedLogs) > 0 {
-			o.doubtOrphan(b.ID, o.image.ID(slot))
 		}
 		if !slices.Contains(leaders, p.State.Leader) {
 			leaders = append(leaders, p.State.Leader)

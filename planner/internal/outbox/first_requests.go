@@ -79,7 +79,7 @@ func (o *Outbox) firstLeaderAndISR(b *cluster.Broker, q *brokerQueue) (Request, 
 		case !p.Known || !p.IsVisibleOn(b.ID):
 			q.dropLeaderAndISR(slot)
 			continue
-		case len(q.removals) > 0 && q.removals[partition.ID{Topic: t.Name, Number: p.Number}] != nil:
+		case len(q.removals) > 0 && q.removals[partition.ID{Topic: t.Name, Number: p.Number}] != nil, o.awaitsOrder(b.ID, slot):
 			continue
 		}
 		ready, unknownLeader := o.isSendable(b.ID, q, t, p, false)

@@ -302,7 +302,7 @@ func (o *Outbox) isSendable(broker int32, q *brokerQueue, t *cluster.Topic, p *c
 		q.parked.Add(p.Slot()) // the entry is kept, because it may have to tell the broker that the replica is new
 		return false, false
 	}
-	if o.mustWait(broker, q, t, p) {
+	if o.mustWait(broker, q, t, p) || o.awaitsOrder(broker, p.Slot()) {
 		return false, false
 	}
 	return true, follows && !knowsAll && !q.liveBrokers[leader]

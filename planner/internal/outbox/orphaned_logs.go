@@ -16,6 +16,7 @@ import (
 //
 // StopReplica has no topic ids. So an order is in doubt once the broker may have been sent a later partition of that name. It then ends
 // when the broker accepts that partition, and is carried out if the broker rejects its id (topics/id_conflicts.go).
+// later_partitions.go avoids that doubt if topics have no ids.
 
 // orphanedLog is the order to delete one such log.
 type orphanedLog struct {
@@ -51,9 +52,9 @@ func (o *Outbox) DeleteOrphanInFailedDir(broker int32, id partition.ID) {
 }
 
 // LoadOrphan takes over a stored order, before the broker is sent anything.
-func (o *Outbox) LoadOrphan(broker int32, id partition.ID, failedIn epoch.Broker) {
+func (o *Outbox) LoadOrphan(broker int32, id partition.ID, failedIn epoch.Broker, exclusive bool) {
 	if !o.HasOrphan(broker, id) {
-		o.putOrphan(broker, id, orphanedLog{failedIn, o.image.Partition(id) != nil})
+		o.putOrphan(broker, id, orphanedLog{failedIn, !exclusive && o.image.Partition(id) != nil})
 		o.resumeOrphan(broker, id, false)
 	}
 }
@@ -71,14 +72,18 @@ func (o *Outbox) DeleteOrphansOn(broker int32) {
 }
 
 // resumeOrphan carries out an order. A doubt does not count if the later partition has a leader, and no replica on the broker. Without a
-// topic id, a broker that returns cannot reject it, so it is enough that this replica is outside the ISR.
+// topic id, a broker that returns cannot reject it, and would continue the old log with other records than its leader has. So it copies a
+// replica again that is outside the ISR. Only another controller leaves such a doubt.
 func (o *Outbox) resumeOrphan(broker int32, id partition.ID, returns bool) {
 	if o.orphanedLogs[broker][id].inDoubt {
 		p := o.image.Partition(id)
 		if p == nil || p.StateError() != "" || !o.image.HasLeader(p) || p.State.ISR.Has(broker) {
 			return
 		}
-		if slices.Contains(p.Assignment.Replicas, broker) && !(returns && o.image.Topic(id.Topic).ID.IsZero()) {
+		if slices.Contains(p.Assignment.Replicas, broker) {
+			if returns && o.image.Topic(id.Topic).ID.IsZero() {
+				o.DeleteReplica(broker, id, epoch.LeaderDuringDelete, orphan{})
+			}
 			return
 		}
 	}
@@ -88,15 +93,17 @@ func (o *Outbox) resumeOrphan(broker int32, id partition.ID, returns bool) {
 // orphanAnswered handles the answer to any deletion of a deleted topic's log.
 func (o *Outbox) orphanAnswered(broker int32, id partition.ID, code int16) {
 	if code == kerr.KafkaStorageError.Code {
-		o.putOrphan(broker, id, orphanedLog{failedIn: o.image.Broker(broker).Epoch})
+		o.putOrphan(broker, id, orphanedLog{o.image.Broker(broker).Epoch, o.orphanedLogs[broker][id].inDoubt})
 	} else if o.orphanedLogs[broker][id].failedIn == 0 {
 		o.forgetOrphan(broker, id)
 	}
 }
 
-// doubtOrphan is called when a broker is sent a partition. Even one with the old log in a failed directory may create it in another one.
-func (o *Outbox) doubtOrphan(broker int32, id partition.ID) {
-	if l, has := o.orphanedLogs[broker][id]; has {
+// sendOverOrphan is called when a broker is sent a partition. Even one with the old log in a failed directory may create a new replica.
+func (o *Outbox) sendOverOrphan(broker int32, q *brokerQueue, slot int32) {
+	if id := o.image.ID(slot); o.IsExclusive(broker, id) {
+		q.isNew.Remove(slot)
+	} else if l, has := o.orphanedLogs[broker][id]; has {
 		o.putOrphan(broker, id, orphanedLog{l.failedIn, true})
 	}
 }
@@ -106,10 +113,11 @@ func (o *Outbox) doubtOrphan(broker int32, id partition.ID) {
 func (o *Outbox) EndDoubts() {
 	for broker, logs := range o.orphanedLogs {
 		for id, l := range logs {
-			if !l.inDoubt {
+			p := o.image.Partition(id)
+			// A broker whose directories work after all creates the log in spite of an exclusive order.
+			if !l.inDoubt && (p == nil || !o.isRegisteredAs(broker, l.failedIn) || !o.HasAccepted(broker, p.Slot())) {
 				continue
 			}
-			p := o.image.Partition(id)
 			if p == nil || p.IsVisibleOn(broker) && o.UpToDate(broker, p.Slot()) && !slices.Contains(p.FailedDirBrokers(), broker) &&
 				(p.State.ISR.Has(broker) || o.image.Topic(id.Topic).ID.IsZero()) {
 				o.forgetOrphan(broker, id)
@@ -140,6 +148,15 @@ func (o *Outbox) DirsWork(broker int32) {
 		if l.failedIn != 0 && !o.isRegisteredAs(broker, l.failedIn) {
 			o.putOrphan(broker, id, orphanedLog{inDoubt: l.inDoubt})
 			o.resumeOrphan(broker, id, false)
+		}
+	}
+}
+
+// DirStillFails is called when such a broker has a failed directory. Its orders wait for the next restart.
+func (o *Outbox) DirStillFails(broker int32) {
+	for id, l := range o.orphanedLogs[broker] {
+		if l.failedIn != 0 {
+			o.putOrphan(broker, id, orphanedLog{o.image.Broker(broker).Epoch, l.inDoubt})
 		}
 	}
 }
@@ -175,6 +192,7 @@ func (o *Outbox) OrdersFor(broker int32) map[partition.ID]epoch.Broker {
 }
 
 func (o *Outbox) forgetOrphan(broker int32, id partition.ID) {
+	o.orderEnded = o.orderEnded || o.storedOrders[logOn{broker, id}]
 	delete(o.orphanedLogs[broker], id)
 	if len(o.orphanedLogs[broker]) == 0 {
 		delete(o.orphanedLogs, broker)

@@ -45,6 +45,8 @@ type Outbox struct {
 	missedDeletions missedDeletions
 	rejected        map[int32][]partition.ID               // partitions that brokers rejected under their last registration
 	orphanedLogs    map[int32]map[partition.ID]orphanedLog // by broker
+	storedOrders    map[logOn]bool                         // see later_partitions.go
+	orderEnded      bool
 	claimedAt       clock.Millis
 	nextStuck       clock.Millis // when to check next for followers that may not fetch
 
@@ -65,6 +67,7 @@ type Settings struct {
 	RetryAfter      clock.Millis // the first pause after a failure
 	WithholdFor     clock.Millis // the time limit of a withheld replica; see withheld_replicas.go
 	LeadersWriteISR bool         // the inter-broker protocol is below 2.7-IV2
+	TopicIDs        bool         // it is at least 2.8-IV0
 }
 
 // New returns the outbox of a controller that has claimed the role at the time now. self is its entry in the list of live brokers.

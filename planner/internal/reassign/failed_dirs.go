@@ -44,6 +44,8 @@ func (rs *Reassignments) describeDirs() {
 	for _, b := range rs.env.Outbox.RestartedWithOrphans() {
 		if rs.dirs[b] == nil {
 			rs.dirs[b] = &dirWatch{}
+		} else if rs.dirs[b].known == rs.env.Outbox.Registration(b) {
+			rs.env.Outbox.DirStillFails(b)
 		}
 	}
 	for _, b := range ordered.Keys(rs.dirs) {

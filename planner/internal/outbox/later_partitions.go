@@ -1,0 +1,52 @@
+package outbox
+
+import (
+	"baton/partition"
+)
+
+// Without topic ids, no answer of a broker says whether its log is an orphaned one, or that of a later partition with the same name. So
+// the broker gets no later log while an order to delete the old one exists, here or in ZooKeeper. Such an order is exclusive: the next
+// Baton can carry it out without a doubt, unless another controller was active in between.
+//
+// A broker that is known to have a failed directory is sent the later partition, but not as new. It then creates no log, and reports the
+// replica as offline.
+
+// logOn is the log of a partition on a broker.
+type logOn struct {
+	Broker int32
+	ID     partition.ID
+}
+
+// IsExclusive reports whether there is such an order.
+func (o *Outbox) IsExclusive(broker int32, id partition.ID) bool {
+	return !o.settings.TopicIDs && o.HasOrphan(broker, id)
+}
+
+// NoteStoredOrder notes that ZooKeeper may have an exclusive order.
+func (o *Outbox) NoteStoredOrder(broker int32, id partition.ID) {
+	if o.storedOrders == nil {
+		o.storedOrders = map[logOn]bool{}
+	}
+	o.storedOrders[logOn{broker, id}] = true
+}
+
+// ForgetStoredOrders is called when these no longer count.
+func (o *Outbox) ForgetStoredOrders() { o.storedOrders = nil }
+
+// TakeEndedOrder reports whether one of them has ended since the last call.
+func (o *Outbox) TakeEndedOrder() (ended bool) {
+	ended, o.orderEnded = o.orderEnded, false
+	return ended
+}
+
+// awaitsOrder reports whether an exclusive order keeps a broker from being sent a partition.
+func (o *Outbox) awaitsOrder(broker, slot int32) bool {
+	if len(o.orphanedLogs)+len(o.storedOrders) == 0 {
+		return false
+	}
+	id := o.image.ID(slot)
+	if o.IsExclusive(broker, id) {
+		return !o.isRegisteredAs(broker, o.orphanedLogs[broker][id].failedIn)
+	}
+	return o.storedOrders[logOn{broker, id}]
+}
