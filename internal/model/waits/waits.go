@@ -28,6 +28,7 @@ const (
 	AnswerMS           = 3_000
 	SlowJoinMS         = 120_000
 	ReplicaRemovalMS   = 30_000
+	StoreDeletionMS    = 60_000
 	StoredOrderMS      = 900_000
 	StayingReplicasMS  = 60_000
 	EarlyEndMS         = 5_000
@@ -232,6 +233,11 @@ var All = []Group{
 		Limit: duration(ReplicaRemovalMS),
 		From:  "the request",
 		Then:  "The reassignment ends, and the broker is asked again.",
+	}, {
+		For:   "`/baton/brokers` has what brokers have yet to delete of a topic, before its znodes are deleted.",
+		Limit: duration(StoreDeletionMS) + " and one more attempt",
+		From:  "the first failed write",
+		Then:  "The znodes are deleted, and only the active Baton knows these orders.",
 	}, {
 		For: "Without topic ids, a [stored deletion](../how/differences.md#stored-deletions) that a broker has carried out is removed " +
 			"from `/baton/brokers`, before that broker is sent a later partition of the same name.",

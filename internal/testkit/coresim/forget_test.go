@@ -28,6 +28,7 @@ func TestRareReturns(t *testing.T) {
 	for name, r := range map[string]Result{
 		"a log that follows a deleted one is deleted too": runForgetting(174, false),
 		"both requests for one deletion get their answer": runForgetting(3867, false),
+		"a failed write of an order is repeated":          runForgetting(5281, false),
 		"the log of an in-sync replica stays":             Run(307133, Bugs{}, false),
 	} {
 		if r.Fail != "" {

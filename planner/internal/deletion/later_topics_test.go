@@ -81,6 +81,17 @@ func TestLaterLogWaitsWhileAClaimWouldTrustTheStoredDeletion(t *testing.T) {
 	}
 }
 
+func TestDeletionWaitsAMinuteForItsOrderToBeStored(t *testing.T) {
+	w := plannertest.NewJobWorld(t, 2)
+	w.Topic("orders", 1, plannertest.MB, 1, 2)
+	w.Claim()
+	w.Brokers[2].Failed, w.Refuses = true, "/baton/brokers"
+	w.Step(planner.WorkChanged{Deleting: []string{"orders"}})
+	if took := w.Until("the deletion", func() bool { return w.Topics["orders"] == nil }); took/plannertest.Minute != 1 {
+		t.Errorf("the znodes were deleted after %d ms", took)
+	}
+}
+
 // The broker may have led the later partition under that controller.
 func TestStoredDeletionIsInDoubtAfterAnotherController(t *testing.T) {
 	w, log := createdAgain(t, 2)

@@ -287,9 +287,7 @@ func (bh *History) Tick() {
 			bh.comparisons.lossUnsaved = false
 		}
 		bh.ordersWritten(h.Deletions, r)
-		for _, then := range waiting {
-			then()
-		}
+		bh.continueDeletions(waiting, r)
 		bh.saving = false
 		if r.Outcome != api.Applied {
 			bh.saveAt(bh.ctx.Now + RetrySaveAfter)

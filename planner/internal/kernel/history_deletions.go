@@ -30,10 +30,10 @@ type deletionHistory struct {
 	waiting   []func() // the deletions of topics that wait for the next write
 	reviewAt  api.Millis
 	appliedAt api.Millis // when a write has last succeeded
+	giveUpAt  api.Millis // when deletions stop waiting for writes that keep failing; 0: the last one has succeeded
 }
 
-// StoreDeletion stores what brokers have yet to do about a deleted topic, if there is anything. It then calls then after the write, also
-// after a failed one, so that no deletion waits for a znode that cannot be written.
+// StoreDeletion stores what brokers have yet to do about a deleted topic, if there is anything. It then calls then after the write.
 func (bh *History) StoreDeletion(t *cluster.Topic, then func()) (writes bool) {
 	anyPartition := func(is func(int32, partition.ID) bool) func(int32) bool {
 		return func(broker int32) bool {
@@ -57,6 +57,20 @@ func (bh *History) StoreDeletion(t *cluster.Topic, then func()) (writes bool) {
 		bh.saveNow()
 	}
 	return writes
+}
+
+// continueDeletions has deletions wait for the repetition of a failed write, but not for a znode that cannot be written at all.
+func (bh *History) continueDeletions(waiting []func(), r api.Result) {
+	d := &bh.deletions
+	if r.Outcome == api.Applied {
+		d.giveUpAt = 0
+	} else if d.giveUpAt = cmp.Or(d.giveUpAt, bh.ctx.Now+waits.StoreDeletionMS); bh.ctx.Now < d.giveUpAt {
+		d.waiting = slices.Concat(waiting, d.waiting)
+		return
+	}
+	for _, then := range waiting {
+		then()
+	}
 }
 
 func (bh *History) brokersWithOrphans() []int32 {
