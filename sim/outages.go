@@ -57,6 +57,18 @@ func (l *look) hasJustRegistered(p history.Partition) bool {
 	})
 }
 
+// isAskedAgain reports whether a Baton has taken over the wait less than a minute ago, and an online replica that may have more records
+// does not answer. That Baton does not know the log that its predecessor may have measured.
+func (l *look) isAskedAgain(p history.Partition) bool {
+	l.linksMu.Lock()
+	claimed := l.claimedAt
+	l.linksMu.Unlock()
+	return time.Since(claimed) < waits.UnmeasuredLogMS*time.Millisecond+allowance && slices.ContainsFunc(p.Replicas, func(id int32) bool {
+		r, online := l.brokers[id]
+		return online && !r.works && l.wasInSyncLately(p, id)
+	})
+}
+
 // isBlank reports whether a broker has no acknowledged record in the partitions whose logs are compared, as if it had new disks.
 func (l *look) isBlank(broker int32) bool {
 	if l.blank == nil {

@@ -175,7 +175,7 @@ type look struct {
 func (l *look) judge(p history.Partition, w want) {
 	more, _ := l.chosen.slack()
 	waited := time.Since(w.since)
-	if waited <= w.within || w.what == awaitsOffline && exemption.LateBroker.If(l.hasJustRegistered(p)) {
+	if waited <= w.within || w.what == awaitsOffline && (l.isAskedAgain(p) || exemption.LateBroker.If(l.hasJustRegistered(p))) {
 		return
 	}
 	slowness, busy := l.conditions.Slowness(p.Replicas, w.since)
