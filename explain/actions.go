@@ -134,7 +134,7 @@ func (a asker) forget() (out []Action) {
 	// A comparison that waits for other brokers does not end if a broker is forgotten again.
 	awaitsOthers := compared && slices.ContainsFunc(a.e.Replicas, func(r Replica) bool { return r.State == Gone && !a.forgotten(r.Broker) })
 	for _, r := range a.e.Replicas {
-		if awaitsOthers && a.forgotten(r.Broker) {
+		if (awaitsOthers || a.doc.AwaitsInSyncLog(a.p)) && a.forgotten(r.Broker) {
 			continue
 		}
 		if r.State == Gone && a.doc.Broker(r.Broker) == nil && (r.InISR || compared) {

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"slices"
 	"time"
 
 	"baton/planner"
@@ -40,6 +41,15 @@ type MeasuredReplica struct {
 	End      int64  `json:"logEnd"`           // offset after the last record
 	EpochMin int32  `json:"lastEpochMin"`     // the lowest leader epoch that the last record can have
 	EpochMax int32  `json:"lastEpochMax"`     // the highest leader epoch that the last record can have
+}
+
+// AwaitsInSyncLog reports whether the election of a partition waits for an online in-sync replica whose log is not measured.
+// Nothing that is done about an offline broker ends that wait.
+func (d *Document) AwaitsInSyncLog(p *Partition) bool {
+	return p.Rescue != nil && p.Rescue.Comparing && slices.ContainsFunc(p.ISR, func(id int32) bool {
+		measured := slices.ContainsFunc(p.Rescue.Measured, func(m MeasuredReplica) bool { return m.Broker == id && m.Silent == "" })
+		return d.Broker(id) != nil && !slices.Contains(p.FailedDirs, id) && !measured
+	})
 }
 
 // setPolicy sets the recovery strategies, if there are any besides Kafka's own behaviour.

@@ -90,9 +90,11 @@ func (s *scan) blame(t *snapshot.Topic, p *snapshot.Partition, h partition.Healt
 		if dm.withoutReplica == "" && s.allLost(p) {
 			dm.withoutReplica = partition.ID{Topic: t.Name, Number: p.Number}.String()
 		}
-		// `elect unclean` measures the logs first, so it fails if no candidate answers.
+		// `elect unclean` measures the logs first, so it fails if no candidate answers. Beside a silent in-sync replica, the step is
+		// to reach that one, which loses nothing.
 		answers := func(id int32) bool { return s.accepts(p, id) && s.f.Brokers[id].Silent.IsZero() }
-		if p.Leader == isr.NoLeader && !p.New && t.Held == "" && slices.ContainsFunc(p.Replicas, answers) {
+		awaitsSilent := s.d.AwaitsInSyncLog(p) && !slices.ContainsFunc(p.ISR, answers)
+		if p.Leader == isr.NoLeader && !p.New && t.Held == "" && !awaitsSilent && slices.ContainsFunc(p.Replicas, answers) {
 			dm.electable++
 		}
 		if l := p.LastLeader; l != nil && (dm.since.IsZero() || l.Lost.Before(dm.since)) {

@@ -41,8 +41,8 @@ func (s *scan) awaits(dm *damage, p *snapshot.Partition, h partition.Health) {
 	if p.LostRecords || !s.candidates(p) && !slices.ContainsFunc(brokers, s.mayStart) {
 		brokers = p.Replicas
 	}
-	// To forget a broker again helps only if there is a replica to elect, and no in-sync one waits in a failed directory.
-	again := (s.candidates(p) || s.anyInSync(p)) && !slices.ContainsFunc(p.ISR, isr.Set(p.FailedDirs).Has)
+	// To forget a broker again helps only if there is a replica to elect, and no in-sync one waits in a failed directory or is silent.
+	again := (s.candidates(p) || s.anyInSync(p)) && !slices.ContainsFunc(p.ISR, isr.Set(p.FailedDirs).Has) && !s.d.AwaitsInSyncLog(p)
 	for _, id := range brokers {
 		if s.mayForget(id) && (!s.isForgotten(id) || again) {
 			dm.awaited[id]++
