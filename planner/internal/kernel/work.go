@@ -12,16 +12,22 @@ type work interface{ Empty() bool }
 // WorkTable has an area's work for the partitions that have some, or had some since the last tick. Most partitions of a cluster can wait
 // in it for hours, so nothing that happens in each tick may iterate over it; see WorkIndex.
 type WorkTable[W work] struct {
-	byID map[partition.ID]*workEntry[W]
-	used []*workEntry[W] // the entries that were handed out since the last tick; only they can have become empty
-	last *workEntry[W]   // the entry of byID that was found last, or nil; a decision asks for it many times
-	none W               // stands for the work of a partition that has none; always empty
+	pages   map[partition.ID]*workPage[W] // by their first partitions
+	used    []*workPage[W]                // the pages of which work was handed out since the last tick; only that can have become empty
+	last    *workPage[W]                  // pages[lastKey], which may be nil
+	lastKey partition.ID
+	none    W // stands for the work of a partition that has none; always empty
 }
 
-type workEntry[W work] struct {
-	work W
-	id   partition.ID
-	used bool
+// pageSize is a power of two, and the number of bits of workPage.used.
+const pageSize = 16
+
+// workPage has the work of consecutive partitions of a topic. A large change handles these one after the other, and asks for each many
+// times, so one look-up serves all of that.
+type workPage[W work] struct {
+	work [pageSize]*W
+	key  partition.ID
+	used uint16
 }
 
 // WorkTables are the tables of all areas.
@@ -60,79 +66,97 @@ func (all WorkTables) Verify(v *Violations) {
 
 // Of returns a partition's work, for reading or clearing fields.
 func (t *WorkTable[W]) Of(id partition.ID) *W {
-	if len(t.byID) == 0 { // nearly always, and each decision asks several tables
+	if len(t.pages) == 0 { // nearly always, and each decision asks several tables
 		return &t.none
 	}
 	return t.find(id)
 }
 
 func (t *WorkTable[W]) find(id partition.ID) *W {
-	e := t.entry(id)
-	if e == nil {
+	page, i := t.locate(id)
+	if page == nil || page.work[i] == nil {
 		return &t.none
 	}
-	return t.use(e)
+	return t.use(page, i)
 }
 
-func (t *WorkTable[W]) entry(id partition.ID) *workEntry[W] {
-	if t.last == nil || t.last.id != id {
-		t.last = t.byID[id]
+// locate returns a partition's page, nil if there is none, and its index there.
+func (t *WorkTable[W]) locate(id partition.ID) (*workPage[W], int32) {
+	i := id.Number & (pageSize - 1)
+	if id.Number -= i; id != t.lastKey {
+		t.last, t.lastKey = t.pages[id], id
 	}
-	return t.last
+	return t.last, i
 }
 
 // Add returns a partition's work, for setting fields.
 func (t *WorkTable[W]) Add(id partition.ID) *W {
-	e := t.entry(id)
-	if e == nil {
-		if t.byID == nil {
-			t.byID = map[partition.ID]*workEntry[W]{}
+	page, i := t.locate(id)
+	if page == nil {
+		if t.pages == nil {
+			t.pages = map[partition.ID]*workPage[W]{}
 		}
-		e = &workEntry[W]{id: id}
-		t.byID[id] = e
+		page = &workPage[W]{key: t.lastKey}
+		t.pages[page.key], t.last = page, page
 	}
-	return t.use(e)
+	if page.work[i] == nil {
+		page.work[i] = new(W)
+	}
+	return t.use(page, i)
 }
 
-func (t *WorkTable[W]) use(e *workEntry[W]) *W {
-	if !e.used {
-		e.used, t.used = true, append(t.used, e)
+func (t *WorkTable[W]) use(page *workPage[W], i int32) *W {
+	if page.used == 0 {
+		t.used = append(t.used, page)
 	}
-	return &e.work
+	page.used |= 1 << i
+	return page.work[i]
 }
 
 // All iterates over the table in any order. Some entries may be empty.
 func (t *WorkTable[W]) All(yield func(partition.ID, *W) bool) {
-	for id, e := range t.byID {
-		if !yield(id, &e.work) {
-			return
+	for id, page := range t.pages {
+		for _, w := range &page.work {
+			if w != nil && !yield(id, w) {
+				return
+			}
+			id.Number++
 		}
 	}
 }
 
 func (t *WorkTable[W]) drop(id partition.ID) {
-	delete(t.byID, id)
-	t.last = nil
+	if page, i := t.locate(id); page != nil {
+		t.use(page, i) // the page may be empty now
+		page.work[i] = nil
+	}
 }
 
 // dropEmpty frees memory. A map that was large stays slow to iterate over, so it goes too.
 func (t *WorkTable[W]) dropEmpty() {
-	for _, e := range t.used {
-		e.used = false
-		if e.work.Empty() && t.byID[e.id] == e {
-			delete(t.byID, e.id)
+	for _, page := range t.used {
+		for i, w := range &page.work {
+			if w != nil && page.used&(1<<i) != 0 && (*w).Empty() {
+				page.work[i] = nil
+			}
+		}
+		if page.used = 0; page.work == [pageSize]*W{} {
+			delete(t.pages, page.key)
 		}
 	}
-	t.used, t.last = nil, nil
-	if len(t.byID) == 0 {
-		t.byID = nil
+	t.used, t.lastKey = nil, partition.ID{}
+	t.last = t.pages[t.lastKey]
+	if len(t.pages) == 0 {
+		t.pages = nil
 	}
 }
 
 func (t *WorkTable[W]) check(v *Violations) {
 	v.Require(t.none.Empty(), "work was set without adding it to its table")
-	for _, e := range t.byID {
-		v.Require(e.used || !e.work.Empty(), "work was cleared without getting it from its table")
+	for _, page := range t.pages {
+		for i, w := range &page.work {
+			v.Require(w == nil || page.used&(1<<i) != 0 || !(*w).Empty(), "work was cleared without getting it from its table")
+		}
 	}
 }
 
