@@ -113,8 +113,11 @@ const (
 )
 
 // Logs returns the measured logs.
-func (p *Partition) Logs() Logs {
-	logs := Logs{All: make([]ReplicaLog, 0, len(p.Replicas)), Restored: p.Restored}
+func (p *Partition) Logs() Logs { return p.logsIn(make([]ReplicaLog, 0, len(p.Replicas))) }
+
+// logsIn is Logs in the memory of a list that is not needed any more.
+func (p *Partition) logsIn(memory []ReplicaLog) Logs {
+	logs := Logs{All: memory[:0], Restored: p.Restored}
 	for i := range p.Replicas {
 		if r := &p.Replicas[i]; r.Status == Measured {
 			logs.All = append(logs.All, r.ReplicaLog)

@@ -45,7 +45,7 @@ type Decider struct{ current question }
 // Decide is the function Decide with that memory.
 func (d *Decider) Decide(p *Partition) Decision {
 	q := &d.current
-	*q = question{Partition: p, Decision: Decision{Elected: isr.NoLeader, Again: Never}}
+	*q = question{Partition: p, Decision: Decision{Elected: isr.NoLeader, Again: Never}, logs: Logs{All: q.logs.All[:0]}}
 	for _, rule := range &inOrder {
 		if rule.applies(q) {
 			q.Rule = rule.name
@@ -171,7 +171,7 @@ func (q *question) electWhatIsLeft() bool {
 
 // compareLogs ranks the logs, and finds the in-sync replicas that have lost records and the replicas to wait for.
 func (q *question) compareLogs() {
-	q.logs = q.Logs()
+	q.logs = q.logsIn(q.logs.All)
 	q.winner, q.best = q.logs.Best()
 	q.Lacking = q.ids(func(r *Replica) bool { return isMeasuredInSync(r) && q.hasLostRecords(r) })
 	q.intact = q.any(func(r *Replica) bool { return isMeasuredInSync(r) && !q.hasLostRecords(r) && !q.mayHaveNewDisk(r) })
@@ -299,4 +299,11 @@ func (q *question) ids(has func(*Replica) bool) (ids []int32) {
 }
 
 // any reports whether there is such a replica.
-func (q *question) any(has func(*Replica) bool) bool { return len(q.ids(has)) > 0 }
+func (q *question) any(has func(*Replica) bool) bool {
+	for i := range q.Replicas {
+		if r := &q.Replicas[i]; counts(r) && has(r) {
+			return true
+		}
+	}
+	return false
+}

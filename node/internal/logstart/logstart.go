@@ -128,13 +128,14 @@ func (w *watch) round(ctx context.Context, full, anyNew bool) (compared int) {
 	}
 	slices.Sort(c.topics)
 	defer w.openPeers()()
+	var changed []planner.GapRead // after a claim or a restart it has all replicas, so it grows only once
 	for len(c.topics) > 0 {
 		if w.View(ctx, c.advance) != nil {
 			return compared
 		}
 		w.addPeers(c.brokers)
 		w.compare(ctx, c.replicas)
-		var changed []planner.GapRead
+		changed = changed[:0]
 		for i := range c.replicas {
 			r := &c.replicas[i]
 			if !r.isJudged() {
@@ -148,7 +149,7 @@ func (w *watch) round(ctx context.Context, full, anyNew bool) (compared int) {
 			}
 		}
 		if compared += len(c.replicas); len(changed) > 0 {
-			w.Found(planner.GapsRead{Replicas: changed})
+			w.Found(planner.GapsRead{Replicas: slices.Clone(changed)})
 		}
 	}
 	if w.withGaps = c.withGaps; full {

@@ -249,7 +249,7 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 	if o.stillAwaitsLeaders(broker, q) {
 		return nil, false, true
 	}
-	all := sendable{writesWait: o.progress.ShutdownWaits, leadersWait: o.progress.ElectsLeaders}
+	all := o.emptySendable()
 	most, knowsAll := o.maxPartitionsFor(q), q.liveGeneration == o.liveGen
 	leads, waits := false, false
 	skipped := o.undecided
@@ -286,7 +286,7 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 	if all.othersWait = waits; !waits {
 		q.waitsForLeadersSince = 0
 	}
-	return o.fillRequest(q, &all), unknownLeader, false
+	return o.fillRequest(q, all), unknownLeader, false
 }
 
 // isSendable reports whether a LeaderAndIsr entry can be sent now, and whether its leader is missing in the broker's list of live brokers. An entry

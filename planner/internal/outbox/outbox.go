@@ -33,11 +33,12 @@ type Outbox struct {
 	earlier              map[int32]partition.State // by slot, the states that the predecessors are sent first; see two_epochs.go
 	leaderISRs           leaderISRs
 
-	live    liveList
-	liveGen uint64 // counts the changes of the list of live brokers
-	rows    sharedStates
-	bodies  []*metadataBody // the last UpdateMetadata that brokers were sent, until it is outdated; at most maxBodies
-	changes uint64          // counts the changes that brokers may have to be sent
+	live     liveList
+	liveGen  uint64 // counts the changes of the list of live brokers
+	rows     sharedStates
+	sendable sendable        // see emptySendable
+	bodies   []*metadataBody // the last UpdateMetadata that brokers were sent, until it is outdated; at most maxBodies
+	changes  uint64          // counts the changes that brokers may have to be sent
 	// changedNow are the partitions of the step that are not in the queues of all brokers yet; see Flush. It is empty between steps.
 	changedNow cluster.Slots
 	elected    cluster.Slots // the partitions that got another leader during a large change; empty after it

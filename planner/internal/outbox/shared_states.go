@@ -42,5 +42,5 @@ func (o *Outbox) freeSharedStates() {
 			return
 		}
 	}
-	o.rows = sharedStates{}
+	o.rows, o.sendable = sharedStates{}, sendable{}
 }

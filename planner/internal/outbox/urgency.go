@@ -55,6 +55,16 @@ type sendable struct {
 	leadersWait, othersWait bool
 }
 
+// emptySendable uses the memory of the last sendable, because each step of a large change fills one for each broker.
+func (o *Outbox) emptySendable() *sendable {
+	s := &o.sendable
+	for u := range s.slots {
+		s.slots[u] = s.slots[u][:0]
+	}
+	s.writesWait, s.leadersWait, s.othersWait = o.progress.ShutdownWaits, o.progress.ElectsLeaders, false
+	return s
+}
+
 // fillRequest returns the states of the next request, sorted by name. The first request to a broker has all of them: the broker may have
 // just started, and then keeps only the high watermarks of the replicas that it names.
 func (o *Outbox) fillRequest(q *brokerQueue, s *sendable) []int32 {
