@@ -138,9 +138,9 @@ func TestJobKeepsAGoodReplicaWhileAnotherIsDead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := plannertest.NewJobWorld(t, 4)
-			w.Topic("orders", 1, 20*plannertest.MB, 1, 2)
+			w.Topic("orders", 4, 20*plannertest.MB, 1, 2)
 			w.Start(w.Moves("orders", 4, 2))
-			w.UntilCopying(1)
+			w.UntilCopying(4)
 			w.StopBroker(2)
 			w.Wait(3 * plannertest.Minute)
 			if s := w.States[plannertest.Orders0].State; len(s.ISR) != 2 {
@@ -150,7 +150,7 @@ func TestJobKeepsAGoodReplicaWhileAnotherIsDead(t *testing.T) {
 			then(w)
 			w.Wait(plannertest.Minute, keepsInSync(t, w, 2))
 			w.StartBroker(2)
-			w.ExpectDone(w.Finish(nil), 1, 0)
+			w.ExpectDone(w.Finish(nil), 4, 0)
 			w.ExpectReplicas(plannertest.Orders0, 4, 2)
 		})
 	}
