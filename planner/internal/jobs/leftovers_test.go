@@ -151,26 +151,3 @@ func TestRemovalFromAnOfflineBrokerOutlastsAFailover(t *testing.T) {
 	w.StartBroker(3)
 	w.Until("the deletions", func() bool { return len(w.Brokers[3].Logs) == 0 && len(w.History.Removed) == 0 })
 }
-
-func TestRemovalFromAnOfflineBrokerIsStoredBeforeItsReassignmentEnds(t *testing.T) {
-	for dead, last := range map[int32][]int32{2: {1, 3}, 3: nil} { // it reaches its target, or is cancelled
-		w := plannertest.NewJobWorld(t, 3)
-		w.Topic("orders", 1, 500*plannertest.MB, 1, 2)
-		w.Claim()
-		w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0, Replicas: []int32{1, 3}}}})
-		w.StopBroker(dead)
-		if w.Wait(plannertest.Second); last == nil {
-			w.Call(planner.AlterReassignments{Items: []planner.Reassignment{{ID: plannertest.Orders0}}})
-		} else {
-			w.SetISR(plannertest.Orders0, last...)
-		}
-		if len(w.Copying()) > 0 {
-			t.Fatalf("the reassignment has not ended: %+v", w.Assignment(plannertest.Orders0))
-		}
-		w.Claim()
-		w.StartBroker(dead)
-		if w.Wait(plannertest.Second); len(w.Brokers[dead].Logs) > 0 {
-			t.Errorf("broker %d keeps its log", dead)
-		}
-	}
-}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"baton/cluster"
 	"baton/partition"
 	"baton/planner/internal/api"
 	"baton/planner/internal/deletion"
@@ -42,35 +41,15 @@ func (rs *Reassignments) rememberRemoval(id partition.ID, broker int32, x *Repli
 	}
 }
 
-// rememberAhead has the replicas recorded that the end of a reassignment may drop without their brokers. Otherwise a failover just after
-// that end would lose their removal. An entry has no effect while its replica is in the assignment.
-func (rs *Reassignments) rememberAhead(id partition.ID, p *cluster.Partition) {
-	for _, b := range p.Assignment.Replicas {
-		if rs.mayLeaveUnasked(p, b) {
-			rs.history.open = append(rs.history.open, deletion.Replica{ID: id, Broker: b})
-		}
-	}
-}
-
-func (rs *Reassignments) mayLeaveUnasked(p *cluster.Partition, broker int32) bool {
-	return (slices.Contains(p.Assignment.Adding, broker) || slices.Contains(p.Assignment.Removing, broker)) &&
-		rs.env.Image.Broker(broker) == nil && !rs.env.Image.IsBaton(broker)
-}
-
 // entryOf returns the entry of a removal, if that belongs into the record.
 func (rs *Reassignments) entryOf(r deletion.Replica) (entry api.RemovedReplica, ok bool) {
-	t, p := rs.env.Image.Topic(r.ID.Topic), rs.env.Image.Partition(r.ID)
-	if p == nil || t.Deleting || rs.env.Image.Forgotten(r.Broker) {
-		return entry, false
-	}
-	entry = api.RemovedReplica{ID: r.ID, Created: t.Created, Broker: r.Broker}
-	if d := rs.work.Of(r.ID).removals; d != nil {
-		if x := d.brokers[r.Broker]; x != nil && (x.remembered || x.done) {
-			entry.InFailedDir = x.inFailedDir
-			return entry, !x.isGone()
+	if d := rs.work.Of(r.ID).removals; d != nil && !rs.env.Image.Forgotten(r.Broker) {
+		if x := d.brokers[r.Broker]; x != nil && x.remembered && !x.isGone() {
+			created := rs.env.Image.Topic(r.ID.Topic).Created
+			return api.RemovedReplica{ID: r.ID, Created: created, Broker: r.Broker, InFailedDir: x.inFailedDir}, true
 		}
 	}
-	return entry, rs.mayLeaveUnasked(p, r.Broker)
+	return entry, false
 }
 
 // recordRemovals brings the record up to date.
