@@ -19,7 +19,7 @@ func findHung(d *snapshot.Document, all []outsider, delay time.Duration) map[*ab
 			hung[o.absence] = true
 		}
 	}
-	blamed := blame(still)
+	blamed := blame(d, still)
 	for _, o := range still {
 		if blamed[o.Broker] && !blamed[o.p.Leader] {
 			hung[o.absence] = true
@@ -53,18 +53,19 @@ func standingStill(d *snapshot.Document, all []outsider, delay time.Duration) (s
 	return still
 }
 
-// blame returns the brokers that lack records of two leaders, or of one that serves another follower. If two brokers only lack each other's
-// records, the network between them may be the cause.
-func blame(still []outsider) map[int32]bool {
+// blame returns the brokers that lack records of two leaders, or of one that serves another follower. One leader is also enough if it
+// answers Baton, and the broker does not. If two brokers only lack each other's records, the network between them may be the cause.
+func blame(d *snapshot.Document, still []outsider) map[int32]bool {
 	type link struct{ follower, leader int32 }
-	servesOthers := map[link]bool{}
+	blamed, servesOthers := map[int32]bool{}, map[link]bool{}
 	for _, o := range still {
 		if size := o.p.SizeOn(o.p.Leader); size != snapshot.UnknownSize && (size > o.p.SizeOn(o.Broker) || o.p.RecentBytesIn > 0) {
 			l := link{o.Broker, o.p.Leader}
 			servesOthers[l] = servesOthers[l] || len(o.p.ISR) > 1
+			blamed[o.Broker] = blamed[o.Broker] || isSilent(d, o.Broker) && !isSilent(d, o.p.Leader)
 		}
 	}
-	blamed, leaders := map[int32]bool{}, map[int32]int{}
+	leaders := map[int32]int{}
 	for l, serves := range servesOthers {
 		_, mutual := servesOthers[link{l.leader, l.follower}]
 		if leaders[l.follower]++; leaders[l.follower] > 1 || serves && !mutual {
@@ -72,4 +73,10 @@ func blame(still []outsider) map[int32]bool {
 		}
 	}
 	return blamed
+}
+
+// isSilent reports whether a broker has not reported its sizes in the last round.
+func isSilent(d *snapshot.Document, broker int32) bool {
+	b := d.Broker(broker)
+	return b == nil || b.LoadError != ""
 }

@@ -74,6 +74,9 @@ func TestWhenAReplicaIsLost(t *testing.T) {
 		"its leader serves no follower": {always(func(_ *doc, p *snapshot.Partition) { p.ISR = ids{1} }), never},
 		"it has all records":            {always(func(_ *doc, p *snapshot.Partition) { p.Sizes[2] = p.Sizes[0] }), never},
 		"it is drained":                 {always(func(d *doc, _ *snapshot.Partition) { d.Drained = ids{3} }), never},
+		"it is silent, and its leader has no other follower": {always(func(d *doc, p *snapshot.Partition) {
+			d.Brokers[2].LoadError, p.Sizes[2], p.ISR = "EOF", -1, ids{1}
+		}), delay},
 		"two of five brokers hang": {always(func(d *doc, _ *snapshot.Partition) {
 			d.Brokers[4].Stalled, d.Topics[0].Partitions[1].ISR = true, ids{2, 4}
 		}), never},
