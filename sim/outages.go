@@ -103,7 +103,7 @@ func (l *look) firstReturn(p history.Partition) time.Time {
 // inheritsDoubt reports whether a Baton has taken over a partition's wait, and a broker has failed again during that wait.
 func (l *look) inheritsDoubt(p history.Partition) bool {
 	returned := l.firstReturn(p)
-	return !l.firstOutageAtClaim(p.ID).IsZero() && slices.ContainsFunc(l.machines, func(m *machine) bool {
+	return !l.firstOutageAtClaim(p.ID, time.Now()).IsZero() && slices.ContainsFunc(l.machines, func(m *machine) bool {
 		return judge.Last(l.conditions.Began(m.id, judge.Unregistered)).After(returned)
 	})
 }
@@ -130,7 +130,7 @@ func (l *look) sawLongerLog(p history.Partition) bool {
 
 // wasInSyncLately reports whether a replica is in the ISR, or may have been until just before the leader failed.
 func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
-	failed := time.Now() // the leader, or the first other in-sync replica
+	failed := l.offlineSince(p) // the leader or its disk, or the first other in-sync replica
 	for _, id := range p.State.ISR {
 		for _, at := range l.conditions.Began(id, judge.Unregistered) {
 			if at.After(p.State.Led) && at.Before(failed) {
@@ -138,7 +138,7 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 			}
 		}
 	}
-	if first := l.firstOutageAtClaim(p.ID); !first.IsZero() && first.Before(failed) {
+	if first := l.firstOutageAtClaim(p.ID, failed); !first.IsZero() && first.Before(failed) {
 		failed = first
 	}
 	// The leader has failed up to a session time-out before it was unregistered, and Baton records that minute a little later.
@@ -149,6 +149,16 @@ func (l *look) wasInSyncLately(p history.Partition, broker int32) bool {
 	return slices.Contains(p.State.ISR, broker) || slices.ContainsFunc(l.conditions.Began(broker, judge.Unregistered), isLate)
 }
 
+// offlineSince returns since when the state of a partition has no leader, and the present if it has one.
+func (l *look) offlineSince(p history.Partition) time.Time {
+	l.records.mu.Lock()
+	defer l.records.mu.Unlock()
+	if from := l.records.offline[p.ID].from; !p.Led() && !from.IsZero() {
+		return from
+	}
+	return time.Now()
+}
+
 func (l *look) lastInSync(id partition.ID, broker int32) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -156,8 +166,9 @@ func (l *look) lastInSync(id partition.ID, broker int32) time.Time {
 }
 
 // firstOutageAtClaim returns when the first of the partitions lost its leader that were offline at the last claim, if a partition is one
-// of them. The next Baton knows only that time, and may wait for more replicas than its predecessor.
-func (l *look) firstOutageAtClaim(id partition.ID) (first time.Time) {
+// of them, or its leader has failed before that claim. The next Baton knows only that time, and may wait for more replicas than its
+// predecessor.
+func (l *look) firstOutageAtClaim(id partition.ID, leaderFailed time.Time) (first time.Time) {
 	l.linksMu.Lock()
 	claimed := l.claimedAt
 	l.linksMu.Unlock()
@@ -166,7 +177,7 @@ func (l *look) firstOutageAtClaim(id partition.ID) (first time.Time) {
 	wasOffline := func(o offlineTime) bool {
 		return !o.from.IsZero() && o.from.Before(claimed) && (o.until.IsZero() || o.until.After(claimed))
 	}
-	if !wasOffline(l.records.offline[id]) {
+	if !wasOffline(l.records.offline[id]) && !leaderFailed.Before(claimed) {
 		return first
 	}
 	for _, o := range l.records.offline {
