@@ -116,7 +116,7 @@ func settledOn(r *problems.Report, kind string, brokers, servers int) bool {
 		return kind == "" && r.Severity == problems.OK
 	}
 	if kind == "" {
-		return len(r.Causes) == 1 && isEndedWait(r.Causes[0])
+		return false
 	}
 	for _, z := range r.Control.ZooKeeper {
 		if z.Offline {
@@ -124,12 +124,6 @@ func settledOn(r *problems.Report, kind string, brokers, servers int) bool {
 		}
 	}
 	return r.Causes[0].Kind == kind && servers == 0 && (kind == "zookeeper-offline" || r.Counts.Brokers == 3-brokers && r.Kinds["catching-up"] == "")
-}
-
-// isEndedWait reports whether a cause is the alarm of an election that has stopped waiting for a broker, which the operator starts later.
-// Such an alarm stays for an hour.
-func isEndedWait(c problems.Cause) bool {
-	return c.Kind == "alarm" && strings.Contains(c.Details[0], "has stopped waiting for replicas")
 }
 
 func (o operator) page(ctx context.Context) (r problems.Report, err error) {

@@ -55,7 +55,7 @@ func OfNote(n planner.Note) Alarm {
 	if n.Offline {
 		a.Offline = &n.Partition
 	}
-	if n.Kind == planner.NoteBad || n.Stuck {
+	if n.Kind == planner.NoteBad || n.Stuck || n.GaveUp == planner.GaveUpWaiting {
 		a.Cause = Reported
 	}
 	return a
