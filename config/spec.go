@@ -287,8 +287,9 @@ func ownSpecs() []spec {
 			"that is online leads, even if its log has lost records, as under Kafka's own controller.",
 			func(c *Config) *time.Duration { return &c.LogComparisonWait }, parseMillisOrOff, formatMillis, reload),
 		build("log.comparison.min.wait.ms", "60000", "After all in-sync replicas have restarted: how long an election waits for offline "+
-			"replicas if no log shows a loss, in ms. 0: if two in-sync replicas are online, or min.insync.replicas if that is more, "+
-			"one of them leads at once. Records that all of them have lost in a power failure then stay lost.",
+			"replicas if no log shows a loss, in ms. Less than a minute applies only if two in-sync replicas are online, or "+
+			"min.insync.replicas if that is more. With 0, one of them leads at once. Records that all of them have lost in a power "+
+			"failure then stay lost.",
 			func(c *Config) *time.Duration { return &c.MinComparisonWait }, parseMillisOrOff, formatMillis, reload),
 		word("standby.image", "warm", "warm: a standby keeps topics and partition states in memory, so that a takeover does not have to read them (ZooKeeper 3.6 or later). cold: "+
 			"a takeover reads everything, and the standby does not sample the leaders' high watermarks.",
