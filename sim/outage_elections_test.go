@@ -422,3 +422,44 @@ func TestUncleanElectionAfterAHandoverReportsItsLoss(t *testing.T) {
 		c.awaitReport(c.second, "t-0 has lost at least 9 records")
 	})
 }
+
+// The controller of a simulated broker elects nothing, so the test writes the state that Kafka's would.
+func TestHandbackDuringAWaitIsAPossibleLoss(t *testing.T) {
+	const possible = "t-0 may have lost records"
+	for elected, want := range map[bool]string{true: possible, false: ""} {
+		inOutage(t, 4, []string{"leader.log.sample.interval.ms=0"}, func(c powerFailure) {
+			c.produce(5)
+			c.powerOff(1, 2, 3)
+			c.awaitOutage()
+			c.powerOn(2)
+			c.await("the wait", func() bool { st, err := c.first.Status(c.t.Context()); return err == nil && st.Awaiting == 1 })
+			ctx, cancel := context.WithTimeout(c.t.Context(), 5*time.Second)
+			defer cancel()
+			if _, err := c.first.Handback(ctx, operator, func(string) {}); admin.KindOf(err) != admin.KindPartly {
+				c.t.Fatal(err)
+			}
+			c.awaitReport(c.second, possible)
+			if elected {
+				state := fmt.Sprintf(`{"controller_epoch":%s,"leader":2,"version":1,"leader_epoch":99,"isr":[2]}`, c.get("/controller_epoch"))
+				_, err := c.zk.Set("/brokers/topics/t/partitions/0/state", []byte(state), -1)
+				c.must(err)
+			}
+			c.must(c.second.Takeover(c.t.Context(), operator, func(string) {}))
+			c.awaitReport(c.second, want)
+		})
+	}
+}
+
+func TestLateBrokerWithoutMoreRecordsLeavesNoAlarm(t *testing.T) {
+	inOutage(t, 4, nil, func(c powerFailure) {
+		c.powerOff(1, 2, 3)
+		c.awaitOutage()
+		c.powerOn(1, 3)
+		c.awaitReport(c.first, "t-0 may have lost records")
+		c.powerOn(2)
+		c.awaitReport(c.first, "")
+		if cause, _ := (advised{c.cluster, "alarm"}).find(c.first); cause != nil {
+			c.t.Errorf("the verdict still has %+v", cause)
+		}
+	})
+}

@@ -71,6 +71,19 @@ func (ls *Losses) Elected(d *planner.Decision, leader *recovery.Sample) {
 	ls.add(loss.Elected(l))
 }
 
+// Abandoned records the elections that Kafka's controller is about to make without waiting. They are written at once, so that a Baton
+// which gets the role instead finds them, and removes them.
+func (ls *Losses) Abandoned(ctx context.Context, s session.Records, elections []planner.ElectionLoss) error {
+	ls.mu.Lock()
+	for i := range elections {
+		l := elections[i].Entry()
+		l.When = now()
+		ls.add(loss.Elected(l))
+	}
+	ls.mu.Unlock()
+	return ls.save(ctx, s)
+}
+
 // Unmade removes the election that was to replace the state with a leader epoch. Its write has failed.
 func (ls *Losses) Unmade(id partition.ID, leaderEpoch int32) {
 	ls.mu.Lock()

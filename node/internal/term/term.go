@@ -135,10 +135,32 @@ func (t *Term) Finish(ctx context.Context) {
 	t.FinishCalls(ctx, waits.NewCallsMS*time.Millisecond)
 }
 
-// End ends the term. With drain, the open calls and the writes in flight complete first. When it returns, no more frames are written.
+// recordTime is how long the end of a term waits for the record of the elections that it leaves to the next controller.
+const recordTime = 2 * time.Second
+
+// recordAbandonedWaits reports a possible loss for each partition that still waits for a replica. Kafka's controller would leave no trace
+// of it.
+func (t *Term) recordAbandonedWaits() {
+	if t.LedIn() == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), recordTime)
+	defer cancel()
+	var elections []planner.ElectionLoss
+	if t.ViewMachine(ctx, func(m *planner.Machine) { elections = m.AbandonedWaits() }) != nil || len(elections) == 0 {
+		return
+	}
+	if err := t.with.Losses.Abandoned(ctx, t.claim.Session, elections); err != nil {
+		t.with.Env.Log.Warn("cannot record the possible losses of waiting partitions before the role is released", zap.Error(err))
+	}
+}
+
+// End ends the term. With drain, any controller may follow, and the open calls and the writes in flight complete first. When it returns,
+// no more frames are written.
 func (t *Term) End(reason error, drain bool) {
 	if drain {
 		t.Finish(context.Background())
+		t.recordAbandonedWaits()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), drainTime)
 	defer cancel()
