@@ -13,12 +13,9 @@ type OpenFault struct {
 	failure *regexp.Regexp
 }
 
-const (
-	restore = "a restore of ZooKeeper"
-)
+const restore = "a restore of ZooKeeper"
 
 var openFaults = []OpenFault{
-
 	open(restore, "brokers are sent the state from which a restored one is decided",
 		`before ZooKeeper has the restored state`),
 	open(restore, "a topic that is created again deletes the logs of the one that the backup lacks",
