@@ -50,7 +50,7 @@ func idleEndpoint(t *testing.T, idle time.Duration, test func(*testing.T, *serve
 		if err := s.Listen(); err != nil {
 			t.Fatal(err)
 		}
-		go func() { _ = s.Serve(t.Context()) }()
+		serveUntilCleanup(t, s)
 		test(t, ctl, (&relayingEndpoint{t: t, ln: ln}).dial())
 	})
 }

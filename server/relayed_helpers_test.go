@@ -278,7 +278,7 @@ listener.name.%[2]s.plain.sasl.jaas.config=a.PlainLoginModule required username=
 		if err := s.Listen(); err != nil {
 			t.Fatal(err)
 		}
-		go func() { _ = s.Serve(t.Context()) }()
+		serveUntilCleanup(t, s)
 		test(t, r)
 		for _, e := range logs.All() {
 			if text := fmt.Sprint(e.Message, e.ContextMap()); strings.Contains(text, secretOf("")) || strings.Contains(text, "wrong secret") {
@@ -354,4 +354,11 @@ func expect[T comparable](t *testing.T, what string, got, want T) {
 	if got != want {
 		t.Errorf("%s: %v, want %v", what, got, want)
 	}
+}
+
+// serveUntilCleanup waits for the server at the end of a test. It may still sleep then, and the clock of a bubble stops with its test.
+func serveUntilCleanup(t *testing.T, s *server.Server) {
+	served := make(chan error, 1)
+	go func() { served <- s.Serve(t.Context()) }()
+	t.Cleanup(func() { <-served })
 }
