@@ -46,7 +46,17 @@ func (c *Decision) mayGoOn(t *snapshot.Topic, p *snapshot.Partition) bool {
 	if j == nil || j.State != job.Running || !p.Step.Open() || c.outrunsJob(p) {
 		return false
 	}
-	return !isHalted(j) || (&job.Step{Before: p.Step.Before, After: p.Step.After}).Repairs(c.doc.ConditionOf(t, p))
+	return !isHalted(j) || (&job.Step{Before: p.Step.Before, After: p.Step.After}).Repairs(c.conditionForJob(t, p))
+}
+
+// conditionForJob returns a partition as the open job sees it. To that job, a broker that hangs or keeps crashing only lags, unless the
+// job was started for it.
+func (c *Decision) conditionForJob(t *snapshot.Topic, p *snapshot.Partition) job.Condition {
+	cond := c.doc.ConditionOf(t, p)
+	cond.Offline = cond.Offline.Filter(func(id int32) bool {
+		return !slices.Contains(c.failing, id) || slices.Contains(p.FailedDirs, id) || job.Failure{Broker: id}.In(c.doc.Job.Failures)
+	})
+	return cond
 }
 
 // covers reports whether an advancing step removes the replica on a broker. One that waits behind a stuck copy does not advance.

@@ -77,6 +77,10 @@ func TestWhenAReplicaIsLost(t *testing.T) {
 		"it is silent, and its leader has no other follower": {always(func(d *doc, p *snapshot.Partition) {
 			d.Brokers[2].LoadError, p.Sizes[2], p.ISR = "EOF", -1, ids{1}
 		}), delay},
+		"a halted job would move it": {always(func(d *doc, _ *snapshot.Partition) {
+			d.Job = &job.Progress{Head: job.Head{ID: "j", Command: "balance", State: job.Running}, Waits: []job.Wait{{Kind: job.WaitLoad}}}
+			wait(d, 0, 1, 2, 4)
+		}), delay},
 		"two of five brokers hang": {always(func(d *doc, _ *snapshot.Partition) {
 			d.Brokers[4].Stalled, d.Topics[0].Partitions[1].ISR = true, ids{2, 4}
 		}), never},
