@@ -28,15 +28,17 @@ type newEpochs struct {
 
 func (n *newEpochs) add(slot int32) { n.young.Add(slot) }
 
-// age drops the partitions that have waited for long enough, except those for which awaitsBusy is true.
-func (n *newEpochs) age(now clock.Millis, awaitsBusy func(slot int32) bool) {
+// age drops the partitions that have waited for long enough, except those for which awaitsBusy is true. That is only asked if anyBusy is.
+func (n *newEpochs) age(now clock.Millis, anyBusy func() bool, awaitsBusy func(slot int32) bool) {
 	if now-n.began < leaderDelay {
 		return
 	}
 	n.began = now
-	for slot := range n.old.AllExcept(&n.young) {
-		if awaitsBusy(slot) {
-			n.young.Add(slot)
+	if n.old.Len() > 0 && anyBusy() {
+		for slot := range n.old.AllExcept(&n.young) {
+			if awaitsBusy(slot) {
+				n.young.Add(slot)
+			}
 		}
 	}
 	if n.young.Len()+n.old.Len() > 0 {
@@ -48,8 +50,18 @@ func (n *newEpochs) age(now clock.Millis, awaitsBusy func(slot int32) bool) {
 // ageEpochs ends the waits of brokers for each other at their time limit. The time does not count while the awaited broker gets on with its
 // requests, or while a portion is held back.
 func (o *Outbox) ageEpochs() {
-	o.replaced.age(o.now, o.awaitsBusyPredecessor)
-	o.epochs.age(o.now, o.awaitsBusyLeader)
+	o.replaced.age(o.now, o.anyBusy, o.awaitsBusyPredecessor)
+	o.epochs.age(o.now, o.anyBusy, o.awaitsBusyLeader)
+}
+
+// anyBusy reports whether any broker can still have a reason to wait for another one.
+func (o *Outbox) anyBusy() bool {
+	for _, q := range o.byBroker {
+		if q.inFlight != nil || q.leaderAndISR.Len() > 0 {
+			return true
+		}
+	}
+	return o.progress.Portion != nil || o.replaced.young.Len()+o.replaced.old.Len() > 0
 }
 
 func (o *Outbox) isHeldBack(slot int32) bool {

@@ -253,7 +253,9 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 	most, knowsAll := o.maxPartitionsFor(q), q.liveGeneration == o.liveGen
 	leads, waits := false, false
 	skipped := o.undecided
-	if q.parked.Len() > 0 {
+	enoughLogs := o.newLogsPerRequest(q)
+	hasManyLogs := q.started && q.isNew.Len() > 2*enoughLogs
+	if q.parked.Len() > 0 || hasManyLogs {
 		o.skipped.Copy(skipped)
 		o.skipped.AddAll(&q.parked)
 		skipped = &o.skipped
@@ -268,6 +270,9 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 			continue
 		}
 		u := q.urgencyOf(broker, p)
+		if hasManyLogs && u == followsNewLog {
+			q.follows.Add(slot)
+		}
 		if o.waitsForOther(broker, q, p) {
 			waits, q.lastWaiting = true, slot
 			all.writesWait = all.writesWait || u < noWriteWaits
@@ -278,6 +283,9 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 		unknownLeader = unknownLeader || unknown
 		if len(all.slots[u]) < most {
 			all.slots[u] = append(all.slots[u], slot)
+			if hasManyLogs && u >= leadsNewLog && len(all.slots[u]) == enoughLogs {
+				o.skipNewLogs(q, u)
+			}
 		}
 	}
 	if waits && !leads && o.awaitsLeaders(q) {
@@ -287,6 +295,18 @@ func (o *Outbox) sendableLeaderAndISR(broker int32, q *brokerQueue) (due []int32
 		q.waitsForLeadersSince = 0
 	}
 	return o.fillRequest(q, all), unknownLeader, false
+}
+
+// skipNewLogs ends the search for new logs of an urgency, and for less urgent ones, because the request is full of them. Otherwise each of
+// the many requests of a large creation would look at all of its partitions.
+func (o *Outbox) skipNewLogs(q *brokerQueue, u urgency) {
+	logs := q.isNew.Clone()
+	logs.RemoveAll(&q.opened)
+	logs.RemoveAll(&q.leads)
+	if u == followsNewLog {
+		logs.RetainAll(&q.follows)
+	}
+	o.skipped.AddAll(&logs)
 }
 
 // isSendable reports whether a LeaderAndIsr entry can be sent now, and whether its leader is missing in the broker's list of live brokers. An entry
