@@ -81,6 +81,7 @@ func (b *baton) measure(q planner.Measure) {
 	if !s.healed && s.r.n(1000) < s.p.replyLost {
 		s.mark("measurement-lost")
 		for _, a := range q.Asks {
+			s.broker(a.Broker.ID).unmeasured = true
 			s.conditions.Drop(a.Broker.ID)
 			s.after(q.Within, func() { s.conditions.Drop(a.Broker.ID) }) // Baton waits for the answer until then
 		}
@@ -113,6 +114,9 @@ func (b *baton) measure(q planner.Measure) {
 				if b.evidence[of].epoch <= e.epoch { // an answer under an earlier registration may come late
 					b.evidence[of] = e
 				}
+			}
+			for _, a := range q.Asks {
+				s.broker(a.Broker.ID).unmeasured = false
 			}
 			b.step(ev)
 		})
