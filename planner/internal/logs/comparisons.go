@@ -1,6 +1,8 @@
 package logs
 
 import (
+	"slices"
+
 	"baton/cluster"
 	"baton/epoch"
 	"baton/internal/model/election"
@@ -43,8 +45,10 @@ type LogComparisons struct {
 	// the brokers' registrations of that time.
 	sameController     bool
 	knownRegistrations map[int32]epoch.Broker
-	awaiting           awaiting
-	gaveUp             gaveUp
+	// unreadAtClaim has the brokers whose registrations have been unreadable since the claim.
+	unreadAtClaim []int32
+	awaiting      awaiting
+	gaveUp        gaveUp
 	// accepted has the leader epoch of a partition's last election that was unclean, or has proved a loss. Records that were committed before
 	// it may be lost, so a replica may lead without them.
 	accepted map[partition.ID]epoch.Leader
@@ -243,9 +247,9 @@ func (lc *LogComparisons) all(yield func(partition.ID, *comparison) bool) {
 // compares reports whether a partition's logs are compared.
 func (lc *LogComparisons) compares(id partition.ID) bool { return lc.work.Of(id).comparison != nil }
 
-// Claimed notes which registrations this process knew when it was the active controller before.
-func (lc *LogComparisons) Claimed(unbroken bool, served map[int32]epoch.Broker) {
-	lc.sameController, lc.knownRegistrations = unbroken, served
+// Claimed notes which registrations this process knew when it was the active controller before, and which ones it cannot read.
+func (lc *LogComparisons) Claimed(unbroken bool, served map[int32]epoch.Broker, unreadable []int32) {
+	lc.sameController, lc.knownRegistrations, lc.unreadAtClaim = unbroken, served, slices.Clone(unreadable)
 }
 
 // LossAccepted notes that an operator has accepted the loss of records from before a leader epoch, perhaps under another Baton.
