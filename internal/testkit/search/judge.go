@@ -97,6 +97,17 @@ func (r *run) noteLayout() {
 	}
 }
 
+// layoutsToTarget returns the layouts of a run without a fault. Beside an offline replica, a step keeps its old one, and reaches its
+// target only when that fails.
+func (r *run) layoutsToTarget() []layout {
+	last := r.layouts[len(r.layouts)-1]
+	inSync := last.isr.Filter(r.Target.Has)
+	if !r.isJob() || !r.Target.Any(r.Offline.Has) || len(inSync) == 0 || len(inSync) == len(last.isr) {
+		return r.layouts
+	}
+	return append(r.layouts, layout{replicas: r.Target, isr: inSync, leader: inSync[0]})
+}
+
 // reached reports whether the copies of a layout had replaced the old replicas, as far as they do, when the last broker failed. That
 // includes the rest of that moment, because no controller can tell a failure just before a write from one just after it.
 func (r *run) reached(l layout) bool {

@@ -65,7 +65,7 @@ func (s *search) try(schedule []event) (longer [][]event) {
 	}
 	o := r.play(schedule)
 	if len(schedule) == 0 {
-		s.layouts = r.layouts
+		s.layouts = r.layoutsToTarget()
 	}
 	if harm := s.judge(r, schedule, o); harm != "" {
 		s.report(schedule, r.cause, harm)
