@@ -76,9 +76,9 @@ func manyPartitions(s *site) {
 // BenchmarkQueries100000 sends the page's requests and all queries to the active Baton of that cluster, and measures what an open page costs.
 func BenchmarkQueries100000(b *testing.B) {
 	s := newSite(b, onlineBrokers, 20*time.Minute, manyPartitions)
-	eventually(b, "verdict with the offline brokers as its only cause", func() error {
+	eventually(b, "verdict with the offline brokers and the uneven racks as its only causes", func() error {
 		var r problems.Report
-		if err := get(s.batons[0]+"api/v1/problems?limit=0", &r); err != nil || r.Counted && len(r.Causes) == 1 {
+		if err := get(s.batons[0]+"api/v1/problems?limit=0", &r); err != nil || r.Counted && len(r.Causes) == 2 {
 			return err
 		}
 		return fmt.Errorf("counted: %t, causes: %+v", r.Counted, r.Causes)
