@@ -31,6 +31,7 @@ const (
 	pathForgotten    = "/baton/forgotten"
 	pathBrokers      = "/baton/brokers"
 	pathRemoved      = "/baton/removed"
+	pathRestored     = "/baton/restored"
 	pathHosts        = "/baton/hosts"
 	pathLogStarts    = "/baton/log-starts"
 	pathQuestions    = "/baton/questions"
@@ -104,6 +105,9 @@ var ownZnodes = []OwnZnode{
 	{Path: pathRemoved, Directory: true, check: checkBy(decodeRemoved),
 		Content: "the last state of each topic whose znode was removed by hand",
 		Effect:  "the saved state of the removed topic is ignored after a failover"},
+	{Path: pathRestored, check: checkBy(decodeRecord[Restored]),
+		Content: "that ZooKeeper was restored, until the logs that it no longer knows are dealt with",
+		Effect:  "Baton assumes that ZooKeeper was restored"},
 	{Path: PathLosses, check: checkBy(decodeRecord[Losses]),
 		Content: "the losses of records that no operator has confirmed",
 		Effect:  "`confirm-loss` fails, and new losses are forgotten when Baton restarts"},

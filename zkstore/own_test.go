@@ -78,6 +78,10 @@ var ownUses = map[string]ownUse{
 	pathRegistrations: {"", saving(planner.SaveRegistrations{})},
 	pathRemoved: {"/orders", saving(planner.SaveRemovedTopic{RemovedTopic: planner.RemovedTopic{Name: "orders", SupersededBy: freshTopicID()}},
 		planner.SaveRemovedTopic{RemovedTopic: planner.RemovedTopic{Name: "orders"}})},
+	pathRestored: {"", func(t *testing.T, s *Session, _ *Store) []error {
+		_, err := s.ReadRestored(t.Context())
+		return []error{err}
+	}},
 	PathLosses: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.ChangeLosses(t.Context(), func(l *Losses) { l.Incomplete = true })}
 	}},
