@@ -39,6 +39,8 @@ func (e *evaluation) brokers() {
 		item := fmt.Sprintf("broker %d", b.ID)
 		switch {
 		case b.Baton, b.TokenErr != "": // see token
+		case e.OnlyCluster && b.Explained:
+			e.add(Warn, item, "", "not checked: %s", b.Err)
 		case e.OnlyCluster && (b.Addr == "" || b.Err != ""):
 			e.add(Warn, item, "if its listeners use TLS or SASL, set --command-config; otherwise check the network", "not checked: %s",
 				cmp.Or(b.Err, "it has no listener with the command's security.protocol"))
@@ -123,10 +125,21 @@ func (e *evaluation) protocols() {
 // settings compares the controller's settings with the brokers', and looks for broker settings that Baton does not support.
 func (e *evaluation) settings() {
 	e.differences()
+	e.ownUncleanSetting()
 	e.policy()
 	e.authorizers()
 	e.protection()
 	e.brokersPolicy()
+}
+
+const uncleanKey = "unclean.leader.election.enable"
+
+// ownUncleanSetting reports a dynamic setting that counts only while its broker is the controller.
+func (e *evaluation) ownUncleanSetting() {
+	for value, ids := range e.brokersBy(func(b Broker) (string, bool) { return b.Configs[uncleanKey], b.dynamic[uncleanKey].own }) {
+		e.add(Warn, uncleanKey, "delete it with kafka-configs, or set it with --entity-default, which Baton follows",
+			"brokers %s have a dynamic value of their own, %q, which has no effect while Baton is the controller", ids, value)
+	}
 }
 
 func (e *evaluation) brokersPolicy() {
@@ -160,7 +173,7 @@ func (e *evaluation) differences() {
 			continue
 		}
 		compared++
-		for _, d := range e.Config.CompareWithBroker(b.Configs) {
+		for _, d := range e.Config.CompareWithBroker(b.Static()) {
 			if d.Key == "inter.broker.protocol.version" {
 				continue // checked by protocols()
 			}

@@ -95,7 +95,7 @@ type Broker struct {
 	// TokenErr is set with Err if Baton has no OAuth token or the broker rejects it, and TokenFix says what helps.
 	TokenErr, TokenFix string
 	APIs               map[int16]Range
-	Configs            map[string]string // from DescribeConfigs; nil if that failed
+	Configs            map[string]string // the effective settings, see also Static; nil if DescribeConfigs failed
 	ConfErr            string
 	Denied             bool // DescribeConfigs was denied by ACLs, so the broker has an authorizer
 	// Unshown are the sensitive settings that are set, whose values brokers never show. Settings that only a plug-in knows, such as
@@ -106,6 +106,7 @@ type Broker struct {
 	From netip.Addr
 
 	logDirs []logDir
+	dynamic map[string]dynamicSetting
 }
 
 // Range is the range of versions of an API that a broker supports.

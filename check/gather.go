@@ -45,6 +45,8 @@ type Prober struct {
 	DialZooKeeper func(ctx context.Context, addr string) (net.Conn, error)
 	// OnlyCluster: the configuration is from config.LoadWithoutNode, so nothing about a Baton is checked. Dial is for the brokers alone.
 	OnlyCluster bool
+	// ClusterID: a broker that names another cluster counts as not reached. If it is empty, brokers are not asked.
+	ClusterID string
 
 	leave  *LeaveFacts   // not nil: read these, too
 	tokens *oauth.Client // with which Dial logs in; nil: it does not use OAUTHBEARER

@@ -5,11 +5,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/netip"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -18,6 +16,7 @@ import (
 
 	"baton/cluster"
 	"baton/config"
+	"baton/internal/base/phrase"
 	"baton/wire"
 )
 
@@ -174,12 +173,40 @@ func (p Prober) broker(ctx context.Context, b *Broker, listener string, settings
 		b.Err, b.Explained = err.Error(), explained(b, listener, err)
 		return
 	}
-	if b.Configs, b.Unshown, err = describe(c, b.ID, b.APIs); err != nil {
+	if id := p.otherCluster(c, b.APIs); id != "" {
+		b.answeredBy("a broker of the cluster " + phrase.Printable(id))
+		return
+	}
+	switch err = b.describe(c); {
+	case errors.Is(err, kerr.InvalidRequest): // a broker describes only itself
+		b.answeredBy("another broker")
+		return
+	case err != nil:
 		b.ConfErr, b.Denied = err.Error(), denied(err)
 	}
 	if settings != nil && settings.LoadInterval > 0 {
 		b.logDirs = askDisks(c, b.APIs)
 	}
+}
+
+// otherCluster returns the id of a broker's cluster if that is not the expected one.
+func (p Prober) otherCluster(c *wire.Conn, apis map[int16]Range) string {
+	const withClusterID = 2 // the first version of Metadata that has it
+	versions := apis[kmsg.Metadata.Int16()]
+	if p.ClusterID == "" || versions.Max < withClusterID {
+		return ""
+	}
+	req := &kmsg.MetadataRequest{Version: max(withClusterID, versions.Min), Topics: []kmsg.MetadataRequestTopic{}}
+	if m, err := ask[*kmsg.MetadataResponse](c, req); err == nil && m.ClusterID != nil && *m.ClusterID != p.ClusterID {
+		return *m.ClusterID
+	}
+	return "" // after an error, the next request fails, too
+}
+
+// answeredBy drops what was learned at the broker's address, because it is about another process.
+func (b *Broker) answeredBy(other string) {
+	b.APIs, b.Principal, b.Explained = nil, "", true
+	b.Err = other + " answers at " + b.Addr + "; each address in advertised.listeners has to lead from this host to its own broker"
 }
 
 // localAddr returns the address of this host on a connection. It is invalid if that is no IP address.
@@ -201,43 +228,4 @@ func apiVersions(c *wire.Conn) (map[int16]Range, error) {
 		out[k.ApiKey] = Range{k.MinVersion, k.MaxVersion}
 	}
 	return out, nil
-}
-
-// describeVersion is the highest version of DescribeConfigs without tagged fields. Brokers since 2.6 support it, older ones
-// only lower versions.
-const describeVersion = 3
-
-const uncleanKey = "unclean.leader.election.enable"
-
-// describe returns the broker's settings, and the names of the sensitive ones that are set, whose values brokers never show.
-func describe(c *wire.Conn, broker int32, apis map[int16]Range) (shown map[string]string, unshown []string, err error) {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	have, ok := apis[req.Key()]
-	if !ok || have.Min > describeVersion {
-		return nil, nil, errors.New("the broker does not support DescribeConfigs on this listener")
-	}
-	req.Version = min(have.Max, describeVersion)
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(broker))}}
-	d, err := ask[*kmsg.DescribeConfigsResponse](c, req)
-	if err != nil {
-		return nil, nil, err
-	}
-	if len(d.Resources) != 1 {
-		return nil, nil, errors.New("DescribeConfigs: unexpected response")
-	}
-	if err := kerr.ErrorForCode(d.Resources[0].ErrorCode); err != nil {
-		return nil, nil, fmt.Errorf("DescribeConfigs: %w", err)
-	}
-	shown = make(map[string]string, len(d.Resources[0].Configs))
-	for _, x := range d.Resources[0].Configs {
-		if x.Name == uncleanKey && x.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig {
-			continue // Baton reads the cluster's dynamic default itself; only the static value is compared
-		}
-		if x.Value != nil {
-			shown[x.Name] = *x.Value
-		} else if x.IsSensitive && x.Source != kmsg.ConfigSourceDefaultConfig {
-			unshown = append(unshown, x.Name)
-		}
-	}
-	return shown, unshown, nil
 }

@@ -137,7 +137,7 @@ const protocolKey = "inter.broker.protocol.version"
 // compareSettings logs each difference between a broker's settings and Baton's once.
 func (r *Registry) compareSettings(b check.Broker) {
 	users := r.Env.Config().CompareKerberos(b.Configs)
-	for _, d := range append(r.Env.Config().CompareWithBroker(b.Configs), users...) {
+	for _, d := range append(r.Env.Config().CompareWithBroker(b.Static()), users...) {
 		if d.Key == protocolKey && !r.Env.Config().Given(protocolKey) {
 			continue // Baton then takes the lowest version of the brokers
 		}

@@ -1,0 +1,83 @@
+package check
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"baton/wire"
+)
+
+// describeVersion is the highest version of DescribeConfigs without tagged fields. Brokers since 2.6 support it, older ones
+// only lower versions.
+const describeVersion = 3
+
+// dynamicSetting is a setting of a broker that was changed with kafka-configs.
+type dynamicSetting struct {
+	own    bool    // it was set for this broker, and not as the default of the cluster
+	static *string // the value of the broker's file, or Kafka's default; nil if there is neither
+}
+
+// Static returns the settings that the broker would have without dynamic ones, which may be those of an incident. They are for writing
+// and comparing files. Configs says how the broker behaves now.
+func (b *Broker) Static() map[string]string {
+	out := maps.Clone(b.Configs)
+	for key, d := range b.dynamic {
+		if delete(out, key); d.static != nil {
+			out[key] = *d.static
+		}
+	}
+	return out
+}
+
+// describe asks the broker for its settings.
+func (b *Broker) describe(c *wire.Conn) error {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	have, ok := b.APIs[req.Key()]
+	if !ok || have.Min > describeVersion {
+		return errors.New("the broker does not support DescribeConfigs on this listener")
+	}
+	req.Version, req.IncludeSynonyms = min(have.Max, describeVersion), true
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: strconv.Itoa(int(b.ID))}}
+	d, err := ask[*kmsg.DescribeConfigsResponse](c, req)
+	if err != nil {
+		return err
+	}
+	if len(d.Resources) != 1 {
+		return errors.New("DescribeConfigs: unexpected response")
+	}
+	if err := kerr.ErrorForCode(d.Resources[0].ErrorCode); err != nil {
+		return fmt.Errorf("DescribeConfigs: %w", err)
+	}
+	b.Configs, b.dynamic = make(map[string]string, len(d.Resources[0].Configs)), map[string]dynamicSetting{}
+	for _, x := range d.Resources[0].Configs {
+		if x.Value != nil {
+			b.Configs[x.Name] = *x.Value
+		} else if x.IsSensitive && x.Source != kmsg.ConfigSourceDefaultConfig {
+			b.Unshown = append(b.Unshown, x.Name)
+		}
+		if isDynamic(x.Source) {
+			b.dynamic[x.Name] = dynamicSetting{own: x.Source == kmsg.ConfigSourceDynamicBrokerConfig, static: staticValue(x)}
+		}
+	}
+	return nil
+}
+
+func isDynamic(s kmsg.ConfigSource) bool {
+	return s == kmsg.ConfigSourceDynamicBrokerConfig || s == kmsg.ConfigSourceDynamicDefaultBrokerConfig
+}
+
+// staticValue looks through the synonyms, which are in the order of their precedence. One with another name can have another unit, as
+// log.retention.hours has for log.retention.ms.
+func staticValue(x kmsg.DescribeConfigsResponseResourceConfig) *string {
+	for _, s := range x.ConfigSynonyms {
+		if s.Name == x.Name && !isDynamic(s.Source) {
+			return s.Value
+		}
+	}
+	return nil
+}
