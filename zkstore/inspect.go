@@ -96,6 +96,12 @@ func (s *Session) FindChroots(ctx context.Context) (found []string) {
 	return found
 }
 
+// HasTopics is false only if the cluster is known to have no topic.
+func (s *Session) HasTopics(ctx context.Context) bool {
+	names, err := s.children(ctx, pathTopics)
+	return err != nil || len(names) > 0
+}
+
 // NeedsLogin reports whether ZooKeeper has refused a read because the session has no login, or another one than the ACL names.
 func NeedsLogin(err error) bool { return client.NeedsLogin(err) }
 

@@ -35,6 +35,20 @@ func (a *app) addressFlags(c *cobra.Command) {
 	_ = c.MarkFlagFilename(commandConfigFlag, "properties")
 }
 
+// zooKeeperFlags adds the flags of a command that works on ZooKeeper itself, and never asks a Baton. It always has a.cluster.
+func (a *app) zooKeeperFlags(c *cobra.Command) {
+	a.addressFlags(c)
+	a.configFlags(c)
+	_ = c.Flags().SetAnnotation(zooKeeperFlag, alwaysNeeded, []string{"true"}) // the flag exists
+}
+
+const alwaysNeeded = "always-needed"
+
+func worksOnZooKeeper(cmd *cobra.Command) bool {
+	f := cmd.Flags().Lookup(zooKeeperFlag)
+	return f != nil && f.Annotations[alwaysNeeded] != nil
+}
+
 // asksBaton reports whether the answer comes from a running Baton, and not from a snapshot in this process. file is that of --snapshot.
 func (a *app) asksBaton(file string) bool { return file == "" && a.cluster == nil }
 
@@ -47,14 +61,20 @@ func (a *app) chooseSource(cmd *cobra.Command) error {
 	switch {
 	case err != nil:
 		return err
+	case !use && worksOnZooKeeper(cmd):
+		return admin.Usage("missing %s, or --config FILE with zookeeper.connect", anAddress)
 	case !use && a.flags.commandConfig != "" && !a.variables[commandConfigFlag]:
 		return admin.Usage("--command-config needs %s", anAddress)
 	case !use:
 		return nil
-	case cmd.Flags().Lookup("yes") != nil && a.flags.yes && !a.variables["yes"]:
+	case cmd.Flags().Lookup("yes") != nil && a.flags.yes && !a.variables["yes"] && !worksOnZooKeeper(cmd):
 		return admin.Usage("--yes needs a running Baton; from an address, use --dry-run, or -o kafka for kafka-reassign-partitions")
 	}
 	o := address.Options{Config: a.addressConfig(), Connect: a.connect, Progress: a.lookProgress()}
+	o.Warn = func(text string) {
+		o.Progress("")
+		a.warning("", text)
+	}
 	if o.Bootstrap, err = bootstrapServers(a.flags.bootstrap); err != nil {
 		return err
 	}
@@ -102,7 +122,7 @@ func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
 		return false, nil
 	case a.flags.zooKeeper != "" && (a.flags.config == "" || a.variables["config"]):
 		return true, nil
-	case (a.flags.config == "" || a.flags.config == a.packaged.config) && len(a.sockets()) > 0 && cmd.Name() != "init":
+	case (a.flags.config == "" || a.flags.config == a.packaged.config) && len(a.sockets()) > 0 && !ignoresNode(cmd):
 		return false, nil // the packages' file may lack node.id, which the service then gets from a variable
 	}
 	return a.onlyNamesZooKeeper(cmd), nil // scripts set BATON_BOOTSTRAP_SERVER for `elect`, and expect other commands to ask Baton
@@ -113,14 +133,17 @@ func (a *app) onlyNamesZooKeeper(cmd *cobra.Command) bool {
 	a.ignoreVariables(cmd, zooKeeperFlag, bootstrapFlag)
 	c, _, err := config.LoadWithoutNode(a.flags.config, a.flags.set, a.environ)
 	ofBaton := []string{"node.id"}
-	switch cmd.Name() {
-	case "init":
-		ofBaton = nil
-	case "check": // it must not pass a Baton's file that lacks the id
+	switch {
+	case ignoresNode(cmd):
+		return err != nil || c.Given("zookeeper.connect") // the command reports the error
+	case cmd.Name() == "check" && cmd.Flag("leave").Value.String() != "true": // it must not pass a Baton's file that lacks the id
 		ofBaton = append(ofBaton, "listeners", "broker.config", "controller.mode")
 	}
 	return err == nil && c.Given("zookeeper.connect") && !slices.ContainsFunc(ofBaton, c.Given)
 }
+
+// ignoresNode reports whether a Baton's file means only its cluster to a command.
+func ignoresNode(cmd *cobra.Command) bool { return cmd.Name() == "init" || worksOnZooKeeper(cmd) }
 
 func bootstrapServers(text string) ([]string, error) {
 	servers := strings.Fields(strings.ReplaceAll(text, ",", " "))
@@ -176,23 +199,6 @@ func (a *app) lookProgress() func(string) {
 		}
 		shows = shows && text != ""
 	}
-}
-
-// look reads the cluster at its address, and says what that could not show.
-func (a *app) look(ctx context.Context, topics ...string) (*address.Look, error) {
-	ctx, cancel := a.withTimeout(ctx)
-	defer cancel()
-	l, err := a.cluster.Look(ctx, topics)
-	if err != nil {
-		return nil, a.withTimeoutHint(ctx, err)
-	}
-	if text := strings.Join(l.Notes, "\n"); text != a.lastNotes { // --watch and --wait look many times
-		a.lastNotes = text
-		last := len(l.Notes) - 1
-		a.warnings(l.Notes[:last])
-		a.stderrf("note: %s.", l.Notes[last])
-	}
-	return l, nil
 }
 
 func (a *app) warnings(texts []string) {

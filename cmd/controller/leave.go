@@ -11,14 +11,10 @@ import (
 
 	"baton/admin"
 	"baton/check"
+	"baton/cmd/controller/internal/address"
 	"baton/internal/base/sleep"
 	"baton/zkstore"
 )
-
-// rollbackFinisher is implemented by ZooKeeper sessions that can write.
-type rollbackFinisher interface {
-	FinishRollback(ctx context.Context, r zkstore.Rollback) error
-}
 
 // finished is the output of `finish-rollback`.
 type finished struct {
@@ -40,24 +36,19 @@ func (a *app) finishRollbackCommand() *cobra.Command {
 			"zookeeper.metadata.migration.enable, one by one. With this setting, a broker that shuts down waits for the KRaft controllers for\n" +
 			"five minutes: either wait, too, or end it with kill -9 when `controller can-stop` says that others can take over. Delete the\n" +
 			"metadata log of the KRaft controllers before another migration.\n\n" + exitCodes,
-		Example: "  controller finish-rollback --config baton.properties\n  controller finish-rollback --config baton.properties --offline 4 --yes",
+		Example: "  controller finish-rollback --zookeeper zk1:2181/kafka\n" +
+			"  controller finish-rollback --config baton.properties --offline 4 --yes",
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.flags.timeout <= check.StillFor {
 				return admin.Usage("--timeout %v: expected more than %v, because /migration is watched for this time", a.flags.timeout, check.StillFor)
 			}
-			cfg, warnings, err := a.load()
+			ctx, cancel := a.withTimeout(cmd.Context())
+			defer cancel()
+			z, err := a.cluster.ZooKeeper(ctx)
 			if err != nil {
 				return err
 			}
-			a.warn(warnings)
-			ctx, cancel := a.withTimeout(cmd.Context())
-			defer cancel()
-			r, err := a.connect(ctx, cfg)
-			if err != nil {
-				return admin.Unreachable("%w", err)
-			}
-			defer r.Close()
-			out, err := a.finishRollback(ctx, r, offline)
+			out, err := a.finishRollback(ctx, z, offline)
 			if err != nil {
 				return err
 			}
@@ -65,16 +56,16 @@ func (a *app) finishRollbackCommand() *cobra.Command {
 		},
 	}
 	c.Flags().Int32SliceVar(&offline, "offline", nil, "`ids` of brokers that are offline, and were not left in KRaft mode")
-	a.configFlags(c)
+	a.zooKeeperFlags(c)
 	a.outputFlag(c)
 	a.timeoutFlag(c, 2*time.Minute)
 	c.Flags().BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation")
 	return c
 }
 
-func (a *app) finishRollback(ctx context.Context, r check.Reader, offline []int32) (out finished, err error) {
+func (a *app) finishRollback(ctx context.Context, z address.Session, offline []int32) (out finished, err error) {
 	a.progress(fmt.Sprintf("watching /migration for %v, to see whether a KRaft controller is running", check.StillFor))
-	plan, err := check.PlanRollback(ctx, r, offline, check.StillFor)
+	plan, err := check.PlanRollback(ctx, z.Reader, offline, check.StillFor)
 	if err != nil {
 		return out, err
 	}
@@ -84,11 +75,7 @@ func (a *app) finishRollback(ctx context.Context, r check.Reader, offline []int3
 	if err := a.confirm(plan.String()); err != nil {
 		return out, err
 	}
-	w, ok := r.(rollbackFinisher)
-	if !ok {
-		return out, admin.Refused("this build cannot write to ZooKeeper")
-	}
-	switch err := w.FinishRollback(ctx, plan.Rollback); {
+	switch err := z.Store.FinishRollback(ctx, plan.Rollback); {
 	case errors.Is(err, zkstore.ErrChanged):
 		return out, admin.Refused("nothing was changed: %w. Make sure that all KRaft controllers are stopped, then try again", err)
 	case err != nil:
@@ -98,7 +85,7 @@ func (a *app) finishRollback(ctx context.Context, r check.Reader, offline []int3
 	out = finished{Epoch: plan.NewEpoch(), Migration: plan.Migration}
 	const next = "Restart the brokers without zookeeper.metadata.migration.enable, one by one."
 	for {
-		role, err := r.ReadRole(ctx)
+		role, err := z.Store.ReadRole(ctx)
 		if err == nil && role.Controller != nil {
 			out.Epoch, out.Controller = role.Epoch, &role.Controller.BrokerID
 			out.Done = fmt.Sprintf("ZooKeeper is cleaned up, and %d is the active controller with controller epoch %d. %s", role.Controller.BrokerID, role.Epoch, next)

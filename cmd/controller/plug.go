@@ -99,10 +99,6 @@ func (r reader) Migration(ctx context.Context) (zkstore.MigrationFacts, error) {
 	return r.s.ReadMigrationFacts(ctx)
 }
 
-func (r reader) FinishRollback(ctx context.Context, x zkstore.Rollback) error {
-	return r.s.FinishRollback(ctx, x)
-}
-
 func (r reader) Topics(ctx context.Context) ([]planner.TopicRead, []planner.StateRead, error) {
 	return r.s.ReadTopics(ctx)
 }

@@ -25,6 +25,8 @@ import (
 const (
 	// seedWait limits the connection to a bootstrap server, the login and the requests together.
 	seedWait = 10 * time.Second
+	// nextSeed is how long a silent bootstrap server delays the next one.
+	nextSeed = time.Second
 	// askedSeeds is how many brokers are asked for zookeeper.connect.
 	askedSeeds = 5
 	// Version 2 of Metadata is the first one with the cluster's id.
@@ -37,25 +39,37 @@ const (
 type seed struct {
 	clusterID string
 	brokers   []cluster.Broker // by id, each with its endpoint on the listener of the bootstrap server
-	zooKeeper string           // zookeeper.connect, if it was wanted
+	kraft     bool             // it runs in KRaft mode
 }
 
-// bootstrap asks the bootstrap servers in turn, and then some brokers for the address of ZooKeeper if that is wanted.
-func (c *Cluster) bootstrap(ctx context.Context, findZooKeeper bool) (s *seed, err error) {
-	for _, addr := range c.Bootstrap {
-		var failed error
-		if s, failed = c.askSeed(ctx, addr); errors.Is(failed, errKRaft) {
-			return nil, kraftError(addr)
-		} else if failed == nil {
-			if findZooKeeper {
-				s.zooKeeper, failed = c.findZooKeeper(ctx, s.brokers)
-			}
-			return s, failed
+// bootstrap returns the first answer of a bootstrap server. It asks the next one when one has failed, or is silent for nextSeed.
+func (c *Cluster) bootstrap(ctx context.Context) (*seed, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	errs, answers := make([]error, len(c.Bootstrap)), make(chan *seed, len(c.Bootstrap))
+	for asked, failed := 0, 0; failed < len(errs); {
+		if i := asked; i < len(errs) {
+			asked++
+			go func() {
+				var s *seed
+				s, errs[i] = c.askSeed(ctx, c.Bootstrap[i])
+				answers <- s
+			}()
 		}
-		if err == nil || c.Client.loginError(failed) != nil { // it says more than the error of a broker that is offline
-			err = failed
+		select {
+		case s := <-answers:
+			if s != nil {
+				return s, nil
+			}
+			failed++
+		case <-time.After(nextSeed):
 		}
 	}
+	if i := slices.Index(errs, errKRaft); i >= 0 {
+		return nil, kraftError(c.Bootstrap[i])
+	}
+	// A rejected login says more than the error of a broker that is offline.
+	err := errs[max(slices.IndexFunc(errs, func(err error) bool { return c.Client.loginError(err) != nil }), 0)]
 	_, asked := errors.AsType[*wire.RequestError](err)
 	if err = c.Client.ConnectError(c.Bootstrap, err); asked && admin.KindOf(err) == admin.KindUnreachable {
 		err = fmt.Errorf("%w. If this is the address of ZooKeeper, use --zookeeper", err)
@@ -63,6 +77,7 @@ func (c *Cluster) bootstrap(ctx context.Context, findZooKeeper bool) (s *seed, e
 	return nil, err
 }
 
+// errKRaft is the answer of a KRaft controller, which has no metadata for clients.
 var errKRaft = errors.New("KRaft mode")
 
 func (c *Cluster) askSeed(ctx context.Context, addr string) (*seed, error) {
@@ -84,7 +99,8 @@ func (c *Cluster) askSeed(ctx context.Context, addr string) (*seed, error) {
 		lowest[kmsg.Key(k.ApiKey)] = k.MinVersion
 	}
 	_, controlled := lowest[kmsg.LeaderAndISR]
-	if _, quorum := lowest[kmsg.DescribeQuorum]; quorum && !controlled { // brokers and controllers say that before a login
+	_, quorum := lowest[kmsg.DescribeQuorum]
+	if _, metadata := lowest[kmsg.Metadata]; quorum && !metadata {
 		return nil, errKRaft
 	}
 	// No list would mean all topics.
@@ -92,7 +108,7 @@ func (c *Cluster) askSeed(ctx context.Context, addr string) (*seed, error) {
 	if resp, err = conn.Ask(ctx, req); err != nil {
 		return nil, err
 	}
-	m, s := resp.(*kmsg.MetadataResponse), &seed{}
+	m, s := resp.(*kmsg.MetadataResponse), &seed{kraft: quorum && !controlled}
 	if m.ClusterID != nil {
 		s.clusterID = *m.ClusterID
 	}
@@ -105,27 +121,61 @@ func (c *Cluster) askSeed(ctx context.Context, addr string) (*seed, error) {
 }
 
 // findZooKeeper returns zookeeper.connect of one of the brokers.
-func (c *Cluster) findZooKeeper(ctx context.Context, brokers []cluster.Broker) (string, error) {
-	answers := make([]check.Broker, min(len(brokers), askedSeeds))
-	parallel.For(len(answers), askedSeeds, func(i int) { answers[i] = c.prober().Broker(ctx, brokers[i], clientprops.Listener) })
-	why := "its metadata has no brokers, so it has not heard from a controller"
+func (c *Cluster) findZooKeeper(ctx context.Context) (string, error) {
+	where := strings.Join(c.Bootstrap, ",")
+	if c.seed.kraft {
+		return "", &NoZooKeeperError{KRaft: true, Err: kraftError(where)}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answers := make([]check.Broker, min(len(c.seed.brokers), askedSeeds))
+	parallel.For(len(answers), askedSeeds, func(i int) {
+		if answers[i] = c.prober().Broker(ctx, c.seed.brokers[i], clientprops.Listener); zooKeeperOf(answers[i]) != "" {
+			cancel() // a silent broker must not delay the command
+		}
+	})
+	why, kraft := "its metadata has no brokers, so it has not heard from a controller", false
 	for _, b := range slices.Backward(answers) { // the reason of the lowest id remains, which is no Baton's
-		_, controlled := b.APIs[kmsg.LeaderAndISR.Int16()]
-		switch connect := b.Configs["zookeeper.connect"]; {
-		case b.Configs["process.roles"] != "", b.Err == "" && !controlled && b.ID < config.MinRecommendedID:
-			return "", kraftError(strings.Join(c.Bootstrap, ","))
-		case strings.Contains(connect, "${"): // this host's config providers would replace it, perhaps with a secret
+		switch {
+		case zooKeeperOf(b) != "":
+			return zooKeeperOf(b), nil
+		case b.Configs["process.roles"] != "", b.Err == "" && !takesLeaderAndISR(b) && b.ID < config.MinRecommendedID:
+			kraft = true
+		case strings.Contains(b.Configs[connectKey], "${"):
 			why = fmt.Sprintf("broker %d at %s: its zookeeper.connect has a reference ${…}", b.ID, b.Addr)
-		case connect != "" && controlled:
-			return onHost(connect, b.Endpoints[0].Host), nil
 		case b.Denied:
 			why = c.Client.denied("DescribeConfigs")
 		default:
 			why = fmt.Sprintf("broker %d at %s: %s", b.ID, b.Addr, cmp.Or(b.Err, b.ConfErr, "it does not show zookeeper.connect"))
 		}
 	}
-	return "", admin.Unreachable("cannot ask the brokers at %s for the address of ZooKeeper: %s. Add --zookeeper HOST:PORT[/CHROOT]",
-		strings.Join(c.Bootstrap, ","), phrase.Printable(why))
+	if kraft {
+		return "", &NoZooKeeperError{KRaft: true, Err: kraftError(where)}
+	}
+	if len(answers) > 0 && !slices.ContainsFunc(answers, func(b check.Broker) bool { return b.Err == "" }) {
+		return "", &NoZooKeeperError{Err: admin.Unreachable("%s has answered, but no broker does at its address in advertised.listeners: %s",
+			where, phrase.Printable(why))}
+	}
+	return "", &NoZooKeeperError{Err: admin.Unreachable("cannot ask the brokers at %s for the address of ZooKeeper: %s. "+
+		"Add --zookeeper HOST:PORT[/CHROOT]", where, phrase.Printable(why))}
+}
+
+const connectKey = "zookeeper.connect"
+
+func takesLeaderAndISR(b check.Broker) bool {
+	_, ok := b.APIs[kmsg.LeaderAndISR.Int16()]
+	return ok
+}
+
+// zooKeeperOf returns a broker's zookeeper.connect for this host, or "". A value with a reference is useless, because this host's config
+// providers would replace it, perhaps with a secret.
+func zooKeeperOf(b check.Broker) string {
+	connect := strings.TrimSpace(b.Configs[connectKey])
+	if connect == "" || strings.Contains(connect, "${") || !takesLeaderAndISR(b) {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(b.Addr) // the broker has answered there
+	return onHost(connect, host)
 }
 
 // onHost returns a broker's zookeeper.connect as other hosts have to write it: its localhost is the host of the broker.

@@ -36,8 +36,6 @@ const (
 // brokers are the registered brokers with their settings.
 type brokers []check.Broker
 
-func (c *Cluster) prober() check.Prober { return check.Prober{Dial: c.Client.dial, OnlyCluster: true} }
-
 // askBrokers asks all registered brokers for their settings. Each one that has not answered has Err.
 func (c *Cluster) askBrokers(ctx context.Context) (brokers, error) {
 	registered, _, err := c.session.ReadBrokers(ctx)

@@ -7,6 +7,7 @@
 package address
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type Options struct {
 	Config   func(zooKeeper string) (*config.Config, error)
 	Connect  check.Connect     // has to return a check.RecordReader
 	Progress func(text string) // is called with "" when a read has ended
+	Warn     func(text string)
 }
 
 // Cluster keeps its session and the sizes from one look to the next, so that repeated looks show the traffic. It is not safe for
@@ -41,6 +43,7 @@ type Cluster struct {
 	reader   check.Reader // nil: there is no session
 	session  *zkstore.Session
 	seed     *seed  // nil without Bootstrap
+	id       string // of the cluster; "" if it is not known
 	listener string // over which brokers have answered
 	history  *usage.History
 }
@@ -56,39 +59,111 @@ func (c *Cluster) Close() {
 	}
 }
 
-// connect opens a session unless there is one.
-func (c *Cluster) connect(ctx context.Context) (err error) {
+func (c *Cluster) prober() check.Prober {
+	return check.Prober{Dial: c.Client.dial, OnlyCluster: true, ClusterID: c.id}
+}
+
+// NoZooKeeperError says why ZooKeeper cannot be read, although a bootstrap server has answered.
+type NoZooKeeperError struct {
+	KRaft bool // the brokers have no ZooKeeper
+	Err   error
+}
+
+func (e *NoZooKeeperError) Error() string { return e.Err.Error() }
+func (e *NoZooKeeperError) Unwrap() error { return e.Err }
+
+// Session is a session with the cluster's ZooKeeper. Cluster.Close ends it.
+type Session struct {
+	Reader    check.Reader
+	Store     *zkstore.Session
+	Config    *config.Config
+	ClusterID string // "" if ZooKeeper has none
+}
+
+// need is what a command needs from ZooKeeper.
+type need int
+
+const (
+	ifReachable need = iota // the brokers can answer instead
+	itsCluster
+	anyTree
+)
+
+// ZooKeeper connects a command that works on the znodes of a cluster. With ZooKeeper's address, it needs no broker.
+func (c *Cluster) ZooKeeper(ctx context.Context) (Session, error) {
+	return c.sessionFor(ctx, itsCluster)
+}
+
+// AnyZooKeeper is ZooKeeper for a tree that may have lost its cluster, or even its chroot.
+func (c *Cluster) AnyZooKeeper(ctx context.Context) (Session, error) {
+	return c.sessionFor(ctx, anyTree)
+}
+
+func (c *Cluster) sessionFor(ctx context.Context, n need) (Session, error) {
+	defer c.Progress("")
+	if err := c.open(ctx, n); err != nil {
+		return Session{}, err
+	}
+	id, _ := c.session.ReadClusterID(ctx) // an unreadable id must not prevent a repair
+	return Session{c.reader, c.session, c.config, id}, nil
+}
+
+// connect opens a session for a look. After a *NoZooKeeperError, c.seed and c.config are valid.
+func (c *Cluster) connect(ctx context.Context) error { return c.open(ctx, ifReachable) }
+
+// open opens a session unless there is one.
+func (c *Cluster) open(ctx context.Context, n need) error {
 	if c.reader != nil && c.session.Connected() {
 		return nil
 	}
 	c.Close()
-	if c.config, err = c.Config(""); err != nil {
+	named, err := c.locate(ctx, n)
+	if err != nil {
 		return err
 	}
-	named := len(c.config.ZooKeeperServers) > 0
-	if len(c.Bootstrap) > 0 {
-		c.Progress("connecting to " + strings.Join(c.Bootstrap, ","))
-		if c.seed, err = c.bootstrap(ctx, !named); err != nil {
-			return err
-		}
-	}
-	if !named {
-		if c.config, err = c.Config(c.seed.zooKeeper); err != nil {
-			return err
-		}
-	}
 	c.Progress("connecting to ZooKeeper " + c.zooKeeper())
-	if err = c.openSession(ctx); err == nil {
-		err = c.verify(ctx)
+	if err = c.openSession(ctx, n); err == nil {
+		err = c.verify(ctx, n)
 	}
 	if err == nil {
 		return nil
 	}
 	if c.Close(); !named {
-		return fmt.Errorf("%w\nThis address is the brokers' zookeeper.connect. If this host reaches ZooKeeper at another one, "+
+		err = fmt.Errorf("%w\nThis address is the brokers' zookeeper.connect. If this host reaches ZooKeeper at another one, "+
 			"add --zookeeper HOST:PORT%s", err, c.config.ZooKeeperChroot)
 	}
+	if c.seed != nil && admin.KindOf(err) == admin.KindUnreachable {
+		return &NoZooKeeperError{Err: err}
+	}
 	return err
+}
+
+// locate sets c.config with the address of ZooKeeper. named is whether the operator has given it, and not a broker.
+func (c *Cluster) locate(ctx context.Context, n need) (named bool, err error) {
+	if c.config, err = c.Config(""); err != nil {
+		return false, err
+	}
+	named = len(c.config.ZooKeeperServers) > 0
+	if len(c.Bootstrap) == 0 {
+		return named, nil
+	}
+	c.Progress("connecting to " + strings.Join(c.Bootstrap, ","))
+	switch c.seed, err = c.bootstrap(ctx); {
+	case err != nil && named && (n != ifReachable || admin.KindOf(err) == admin.KindUnreachable):
+		c.Warn(err.Error())
+		return true, nil // ZooKeeper knows whether the brokers are offline
+	case err != nil:
+		return named, err
+	}
+	if c.id = c.seed.clusterID; named {
+		return true, nil
+	}
+	zooKeeper, err := c.findZooKeeper(ctx)
+	if err != nil {
+		return false, err
+	}
+	c.config, err = c.Config(zooKeeper)
+	return false, err
 }
 
 // zooKeeper returns zookeeper.connect.
@@ -98,15 +173,23 @@ func (c *Cluster) zooKeeper() string { return c.config.Value("zookeeper.connect"
 // 18 s before it reports a mistyped address.
 const offlineWait = 2 * time.Second
 
-func (c *Cluster) openSession(ctx context.Context) error {
+// optionalWait is how long a session may take if no server is known to serve, and the brokers can answer instead.
+const optionalWait = 3 * time.Second
+
+func (c *Cluster) openSession(ctx context.Context, n need) error {
 	settings := *c.config
 	servers := check.AskEnsemble(ctx, c.config, nil)
 	offline := !slices.ContainsFunc(servers, func(s admin.ZooKeeperServer) bool { return !s.Offline })
 	slow := slices.ContainsFunc(servers, func(s admin.ZooKeeperServer) bool {
 		return strings.HasSuffix(s.Error, os.ErrDeadlineExceeded.Error()) || strings.HasSuffix(s.Error, context.DeadlineExceeded.Error())
 	})
-	if offline && !slow && !settings.Given("zookeeper.connection.timeout.ms") {
+	serves := slices.ContainsFunc(servers, func(s admin.ZooKeeperServer) bool { return !s.Offline && !s.NotServing })
+	switch {
+	case settings.Given("zookeeper.connection.timeout.ms"):
+	case offline && !slow:
 		settings.ZooKeeperConnectionTimeout = offlineWait
+	case !serves && n == ifReachable && c.seed != nil:
+		settings.ZooKeeperConnectionTimeout = optionalWait
 	}
 	r, err := c.Connect(ctx, &settings)
 	switch {
@@ -153,7 +236,7 @@ func (c *Cluster) readError(err error) error {
 }
 
 // verify checks that ZooKeeper has a cluster, and that it is the one of the brokers.
-func (c *Cluster) verify(ctx context.Context) error {
+func (c *Cluster) verify(ctx context.Context, n need) error {
 	id, err := c.session.ReadClusterID(ctx)
 	if err != nil && zkstore.NeedsLogin(err) {
 		return c.readError(err)
@@ -162,7 +245,7 @@ func (c *Cluster) verify(ctx context.Context) error {
 		return fmt.Errorf("ZooKeeper %s has cluster %s, but the brokers at %s belong to cluster %s",
 			c.zooKeeper(), phrase.Printable(id), strings.Join(c.Bootstrap, ","), phrase.Printable(c.seed.clusterID))
 	}
-	if id != "" {
+	if c.id = cmp.Or(id, c.id); n == anyTree {
 		return nil
 	}
 	brokers, bad, err := c.session.ReadBrokers(ctx)
@@ -172,14 +255,29 @@ func (c *Cluster) verify(ctx context.Context) error {
 	case err != nil && (zkstore.NeedsLogin(err) || !c.session.Connected()):
 		return c.readError(err)
 	}
-	fix := "set --zookeeper to the brokers' zookeeper.connect, with the chroot at its end"
-	if found := c.session.FindChroots(ctx); len(found) > 0 {
-		fix = "try --zookeeper " + phrase.Quote(strings.Join(c.config.ZooKeeperServers, ",")+found[0])
-		if more := phrase.Each(found[1:], phrase.Printable); len(more) > 0 {
-			fix += ", or the chroots " + phrase.Some(more, namedItems, len(more))
-		}
+	found := c.session.FindChroots(ctx)
+	if id == "" {
+		return fmt.Errorf("ZooKeeper has no Kafka cluster at %s: %s", c.zooKeeper(), c.tryChroots(found))
 	}
-	return fmt.Errorf("ZooKeeper has no Kafka cluster at %s: %s", c.zooKeeper(), fix)
+	// A broker that was once started without the chroot leaves a cluster without topics. One with topics is real, and has an outage.
+	if len(found) > 0 && c.seed == nil && !c.session.HasTopics(ctx) {
+		return fmt.Errorf("the Kafka cluster at %s has neither brokers nor topics: %s", c.zooKeeper(), c.tryChroots(found))
+	}
+	if len(found) > 0 && c.seed == nil {
+		c.Warn("no broker is registered at " + c.zooKeeper() + ". If you mean another cluster, " + c.tryChroots(found))
+	}
+	return nil
+}
+
+func (c *Cluster) tryChroots(found []string) string {
+	if len(found) == 0 {
+		return "set --zookeeper to the brokers' zookeeper.connect, with the chroot at its end"
+	}
+	text := "try --zookeeper " + phrase.Quote(strings.Join(c.config.ZooKeeperServers, ",")+found[0])
+	if more := phrase.Each(found[1:], phrase.Printable); len(more) > 0 {
+		text += ", or the chroots " + phrase.Some(more, namedItems, len(more))
+	}
+	return text
 }
 
 // namedItems limits the lists in messages.
