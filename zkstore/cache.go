@@ -490,7 +490,11 @@ func (sc *standbyCache) answer(q request, h jute.ReplyHeader, d *jute.Decoder) e
 		}
 		sc.img.list(r.Strings)
 	case q.op == jute.OpMultiRead:
-		if err := client.ReadAnswers(d, mapped(q.ids, imagePath), func(i int, n znode) { sc.img.merge(q.ids[i], n) }); err != nil {
+		paths := mapped(q.ids, imagePath)
+		if err := client.ReadAnswers(d, paths, func(i int, n znode) {
+			sc.img.merge(q.ids[i], n)
+			sc.s.trail.saw(paths[i], n.Stat)
+		}); err != nil {
 			return err
 		}
 	case q.op == jute.OpSync && sc.verification != nil:

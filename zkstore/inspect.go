@@ -54,11 +54,15 @@ func (s *Session) ReadClusterID(ctx context.Context) (string, error) {
 	if err != nil || !n.Exists {
 		return "", err
 	}
+	return decodeClusterID(n.Data)
+}
+
+func decodeClusterID(data []byte) (string, error) {
 	var v struct {
 		ID string `json:"id"`
 	}
-	if err := json.Unmarshal(plaintext.Bytes(n.Data), &v); err != nil || v.ID == "" {
-		return "", fmt.Errorf("%s: expected JSON with a string \"id\", found %s", pathClusterID, excerpt(n.Data))
+	if err := json.Unmarshal(plaintext.Bytes(data), &v); err != nil || v.ID == "" {
+		return "", fmt.Errorf("%s: expected JSON with a string \"id\", found %s", pathClusterID, excerpt(data))
 	}
 	return v.ID, nil
 }

@@ -32,6 +32,7 @@ const (
 	pathBrokers      = "/baton/brokers"
 	pathRemoved      = "/baton/removed"
 	pathRestored     = "/baton/restored"
+	pathLastRestore  = "/baton/last-restore"
 	pathHosts        = "/baton/hosts"
 	pathLogStarts    = "/baton/log-starts"
 	pathQuestions    = "/baton/questions"
@@ -111,6 +112,9 @@ var ownZnodes = []OwnZnode{
 	{Path: PathLosses, check: checkBy(decodeRecord[Losses]),
 		Content: "the losses of records that no operator has confirmed",
 		Effect:  "`confirm-loss` fails, and new losses are forgotten when Baton restarts"},
+	{Path: pathLastRestore, check: checkBy(decodeRecord[lastRestore]),
+		Content: "when ZooKeeper was last restored, and from which backup",
+		Effect:  "`restore` fails, and a Baton that notices a restore does not register"},
 	{Path: pathHosts, check: checkBy(decodeRecord[map[int32]Host]),
 		Content: "the last host and rack of each broker",
 		Effect:  "the hosts of offline brokers are forgotten when Baton restarts"},

@@ -97,6 +97,7 @@ var ownUses = map[string]ownUse{
 	pathLogStarts: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.PutLogStarts(t.Context(), []LogStart{{Topic: "t", Offset: 5}})}
 	}},
+	pathLastRestore: {"", func(t *testing.T, s *Session, _ *Store) []error { return []error{s.RecordRestore(t.Context(), Mark{})} }},
 	pathHosts: {"", func(t *testing.T, s *Session, _ *Store) []error {
 		return []error{s.AddHosts(t.Context(), map[int32]Host{1: {Name: "h"}})}
 	}},

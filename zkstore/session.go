@@ -35,6 +35,7 @@ type Session struct {
 	conn *client.Session
 
 	claimed atomic.Int64 // the zxid of this session's newest claim
+	trail   trail
 
 	// These fields are used only if Baton has an identity for ACLs (permissions.go).
 	identities atomic.Pointer[[]clientIdentity] // the identities of this connection; nil until they are read
@@ -64,11 +65,12 @@ func Connect(ctx context.Context, cfg Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, err := client.Connect(ctx, cfg.forClient())
-	if err != nil {
+	s, settings := &Session{cfg: cfg, log: cfg.Log}, cfg.forClient()
+	settings.Saw, settings.Resume = s.trail.saw, s.whyNotResume
+	if s.conn, err = client.Connect(ctx, settings); err != nil {
 		return nil, err
 	}
-	return &Session{cfg: cfg, log: cfg.Log, conn: conn}, nil
+	return s, nil
 }
 
 // ID returns the session id, as ephemeralOwner shows it.

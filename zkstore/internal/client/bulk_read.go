@@ -83,24 +83,33 @@ func (r *BulkReader) Read(ctx context.Context, paths []string, perRequest int, t
 
 // multiRead reads from the first path on, and returns how many znodes it has passed to take.
 func (r *BulkReader) multiRead(ctx context.Context, paths []string, perRequest int, take func(i int, n Znode)) (done int, err error) {
+	err = r.use(ctx, func(c *SideConn) (err error) {
+		done, err = c.readAll(paths, perRequest, take)
+		return err
+	})
+	return done, err
+}
+
+// use gives read a connection whose server has caught up.
+func (r *BulkReader) use(ctx context.Context, read func(*SideConn) error) (err error) {
 	select {
 	case r.turn <- struct{}{}:
 		defer func() { <-r.turn }()
 	case <-ctx.Done():
-		return 0, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
 	if r.conn != nil && r.conn.sync() != nil {
 		r.Close() // its session may have expired while it was idle
 	}
 	if r.conn == nil {
 		if r.conn, err = r.s.DialSide(ctx); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	if done, err = r.conn.readAll(paths, perRequest, take); err != nil {
+	if err = read(r.conn); err != nil {
 		r.Close()
 	}
-	return done, err
+	return err
 }
 
 // readAll sends the requests from another goroutine, because a server may not read more of them until its answers are read.

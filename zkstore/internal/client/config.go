@@ -6,11 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"baton/jute"
+
 	"go.uber.org/zap"
 )
 
-// Config has the settings of a session. zkstore.Config describes those of the same name. Only Dialer, Login, TLS and LeaderEpoch may be
-// nil.
+// Config has the settings of a session. zkstore.Config describes those of the same name. Only Login and the functions may be nil.
 type Config struct {
 	Servers        []string
 	Chroot         Chroot
@@ -23,6 +24,10 @@ type Config struct {
 	Login          *Login
 	TLS            func(host string) *tls.Config
 	LeaderEpoch    func(epoch int64)
+	// Saw is called with each znode that is read alone, and with the first one that a transaction has set. It must not block.
+	Saw func(path string, stat jute.Stat)
+	// Resume is called when the session has reconnected. It returns why the session has to end instead, "" if it may continue.
+	Resume func(Probe) (string, error)
 }
 
 // Dialer opens the TCP connection to one server.

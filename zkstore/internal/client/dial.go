@@ -75,7 +75,8 @@ type libraryConn struct {
 	multis      *multis
 	answered    func(error) // it is called with the result of openSession
 	established func(session int64, timeout time.Duration) error
-	sawZxid     func(zxid int64) // it is called with the zxid of each reply, unless it is nil
+	sawZxid     func(zxid int64)     // it is called with the zxid of each reply, unless it is nil
+	resume      func(net.Conn) error // it is called before a session continues on this connection, unless it is nil
 
 	// omitZxid: the connect request has no zxid. A server rejects clients that have seen a later zxid than its own, without telling them
 	// whether their session has expired. If all servers were restored from an older backup, that would never end.
@@ -154,6 +155,9 @@ func (c *libraryConn) connect(frame []byte) error {
 		c.watches = make(chan struct{})
 	}
 	r, err := openSession(c.Conn, c.server, &request, c.login, c.handshake)
+	if err == nil && r.SessionID != 0 && r.SessionID == request.SessionID && c.resume != nil {
+		err = c.resume(c.Conn)
+	}
 	c.answered(err)
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ type conn struct {
 type Result struct {
 	Version int32 // the new version of a znode that was set
 	Err     error
-	mtime   int64 // the time that the server has given to a znode that was set
+	stat    *jute.Stat // only the first znode that was set has it
 }
 
 // multiPath is the path of the create request that stands for a multi in the library. If such a create ever reached a server, it would
@@ -113,7 +113,7 @@ func (w *multis) of(create []byte) *multi {
 // multiResults decodes the answer to a multi. Its error is that of the first operation that failed.
 func multiResults(answer []byte, ops int) (results []Result, err error) {
 	results = make([]Result, 0, ops)
-	d := jute.NewDecoder(answer)
+	d, first := jute.NewDecoder(answer), true
 	for {
 		var h jute.MultiHeader
 		h.Decode(d)
@@ -129,7 +129,9 @@ func multiResults(answer []byte, ops int) (results []Result, err error) {
 		case jute.OpSetData:
 			var s jute.Stat
 			s.Decode(d)
-			r.Version, r.mtime = s.Version, s.Mtime
+			if r.Version = s.Version; first {
+				r.stat, first = new(s), false
+			}
 		case jute.OpCheck, jute.OpDelete:
 		default:
 			d.Fail(fmt.Errorf("unexpected operation %v", h.Op))

@@ -21,7 +21,7 @@ func TestMultiResults(t *testing.T) {
 	}{
 		{answer: []jute.MultiResult{{Op: jute.OpCheck}, {Op: jute.OpSetData, Response: &stat},
 			{Op: jute.OpCreate, Response: &jute.PathResponse{Path: "/a"}}, {Op: jute.OpDelete}},
-			want: []Result{{}, {Version: 5, mtime: 4}, {}, {}}},
+			want: []Result{{}, {Version: 5, stat: &stat}, {}, {}}},
 		{answer: []jute.MultiResult{failed(0), failed(jute.BadVersion), failed(jute.RuntimeInconsistency)},
 			want: []Result{{}, {Err: zk.ErrBadVersion}, {Err: errors.New("unknown error: -2")}}, err: zk.ErrBadVersion},
 	} {

@@ -112,7 +112,18 @@ func retryCall[T any](ctx context.Context, s *Session, op, path string, f func(L
 
 // Read reads a znode. It is no error if that does not exist.
 func (s *Session) Read(ctx context.Context, path string) (Znode, error) {
-	return retryCall(ctx, s, "get", path, func(c Library) (Znode, error) { return znodeOf(c.Get(s.cfg.Chroot.Abs(path))) })
+	return retryCall(ctx, s, "get", path, func(c Library) (Znode, error) {
+		n, err := znodeOf(c.Get(s.cfg.Chroot.Abs(path)))
+		return s.saw(path, n), err
+	})
+}
+
+// saw passes a znode to Config.Saw, and returns it.
+func (s *Session) saw(path string, n Znode) Znode {
+	if n.Exists && s.cfg.Saw != nil {
+		s.cfg.Saw(path, n.Stat)
+	}
+	return n
 }
 
 // ReadAbs is Read for a znode outside of the chroot.
@@ -146,8 +157,10 @@ func (s *Session) CatchUp(ctx context.Context) error {
 // Transact sends a transaction once; its outcome may be unknown.
 func (s *Session) Transact(ctx context.Context, what string, ops []jute.MultiOp) ([]Result, error) {
 	res, err := call(ctx, s, "multi", what, func(c Library) ([]Result, error) { return c.Multi(ops...) })
-	if i := slices.IndexFunc(res, func(r Result) bool { return r.mtime != 0 }); i >= 0 {
-		s.clock.wrote(res[i].mtime)
+	if i := slices.IndexFunc(res, func(r Result) bool { return r.stat != nil }); i >= 0 && i < len(ops) {
+		s.clock.wrote(res[i].stat.Mtime)
+		path := jute.NewDecoder(ops[i].Request.Append(make([]byte, 0, 256))).String() // each request begins with its path
+		s.saw(s.cfg.Chroot.Relative(path), Znode{Stat: *res[i].stat, Exists: true})
 	}
 	return res, err
 }

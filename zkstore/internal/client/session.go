@@ -197,7 +197,7 @@ func (s *Session) dial(network, address string, timeout time.Duration) (net.Conn
 		return nil, err
 	}
 	return &libraryConn{Conn: c, established: s.established, handshake: s.handshake(), login: s.cfg.Login, server: address,
-		omitZxid: s.outlived(), multis: &s.multis, sawZxid: s.sawZxid,
+		omitZxid: s.outlived(), multis: &s.multis, sawZxid: s.sawZxid, resume: s.resume,
 		answered: func(err error) {
 			if t, ok := c.(*tlsConn); ok {
 				s.subject.Store(&t.subject)
@@ -317,6 +317,9 @@ type zapLogger struct{ log *zap.Logger }
 func (l zapLogger) Printf(format string, a ...any) {
 	l.log.Debug("zookeeper client", zap.String("line", fmt.Sprintf(format, a...)))
 }
+
+// Seen returns the highest zxid of a reply.
+func (s *Session) Seen() int64 { return s.seen.Load() }
 
 // sawZxid is called with the zxid of each reply. Its upper half is the epoch of the ensemble's leader, which each
 // election raises.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"time"
 
@@ -39,7 +40,7 @@ type SideConn struct {
 	xid int32 // the xid of the last request; answers come in the order of the requests
 	out []byte
 
-	in    *bufio.Reader
+	in    io.Reader
 	frame []byte // the last frame that was received; the next one overwrites it
 }
 

@@ -136,7 +136,8 @@ func (s *Session) WatchExisting(ctx context.Context, path string) (Znode, error)
 	}
 	n, err := retryCall(ctx, s, "get", path, func(c Library) (Znode, error) {
 		data, stat, _, err := c.GetW(s.cfg.Chroot.Abs(path))
-		return znodeOf(data, stat, err)
+		n, err := znodeOf(data, stat, err)
+		return s.saw(path, n), err
 	})
 	s.watches.end(k, n.Exists)
 	return n, err

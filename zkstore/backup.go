@@ -1,0 +1,239 @@
+package zkstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"baton/cluster"
+	"baton/jute"
+	"baton/zkstore/internal/client"
+)
+
+// A backup has what describes a cluster, and nothing that orders a change: a deletion or a reassignment that returned with it could remove
+// the only log of a partition. Nor does it have those of Baton's znodes that refer to zxids, which a restore changes.
+var (
+	// savedAlone are saved without their children. Each comes after its parent.
+	savedAlone = []string{"/cluster", pathClusterID, "/brokers", pathBrokerIDs, pathBrokerSequence, pathControllerEpoch, pathProducerIDs,
+		pathFeature, "/admin", pathDeleteTopics, pathISRChanges, pathLogDirEvents, pathConfig, pathConfigChanges, "/kafka-acl-changes",
+		"/kafka-acl-extended-changes", "/delegation_token", pathTokenChanges, pathBaton, pathTakeover, pathDrained, pathHosts, PathLosses}
+	// savedTrees are saved with all below them, one after another. A backup is no single moment of the tree. But a topic's settings are
+	// created before it and deleted after it, so no topic that stays lacks them if they are read later.
+	savedTrees = []string{pathTopics, pathTopicConfigs, pathUserConfigs, pathClientConfigs, "/config/brokers", "/config/ips", "/kafka-acl",
+		"/kafka-acl-extended", pathTokens, "/consumers", pathBatonIDs}
+)
+
+const pathBrokerSequence = "/brokers/seqid"
+
+func isBelow(path, dir string) bool {
+	return len(path) > len(dir) && path[len(dir)] == '/' && path[:len(dir)] == dir
+}
+
+func isSaved(path string) bool {
+	return slices.ContainsFunc(savedTrees, func(dir string) bool { return path == dir || isBelow(path, dir) }) ||
+		slices.Contains(savedAlone, path)
+}
+
+// ErrNothingToSave says that a backup would be of no use, and must not replace an earlier one.
+var ErrNothingToSave = errors.New("nothing was saved")
+
+// backupPortion is how many znodes are read at once. The writes of an election wait for that many reads at most.
+const backupPortion = 500
+
+// Backup reads the cluster's persistent znodes with their ACLs, over a connection of its own. It writes nothing. It calls pause before
+// each portion of reads, unless that is nil.
+func (s *Session) Backup(ctx context.Context, pause func()) (*Backup, error) {
+	head, held, err := s.readBackupHead(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := copier{Backup: &Backup{BackupHead: head}, reader: s.conn.NewBulkReader(client.ManyReads), pause: pause,
+		has: map[string]bool{"": true}}
+	defer c.reader.Close()
+	// After a hand-back, only the operator gives the role to Baton again.
+	alone := slices.DeleteFunc(slices.Clone(savedAlone), func(path string) bool { return held && path == pathTakeover })
+	_, err = c.add(ctx, alone)
+	for _, root := range savedTrees {
+		if err == nil {
+			err = c.addTrees(ctx, []string{root})
+		}
+	}
+	if client.NeedsLogin(err) {
+		return nil, fmt.Errorf("%w: a backup has to read all znodes; %s", err, fixLogin)
+	}
+	if err != nil {
+		return nil, err
+	}
+	topics, err := s.listTopicsAfter(ctx, head.Mark)
+	if err != nil {
+		return nil, err
+	}
+	c.keepTopics(topics)
+	if c.Mark.Topics == 0 || !c.has[pathClusterID] {
+		return nil, fmt.Errorf("%w: the cluster was deleted meanwhile", ErrNothingToSave)
+	}
+	return c.Backup, nil
+}
+
+func (s *Session) readBackupHead(ctx context.Context) (h BackupHead, held bool, err error) {
+	if h.Mark, err = s.ReadMark(ctx); err != nil {
+		return h, false, err
+	}
+	role, err := s.ReadRole(ctx)
+	switch {
+	case err != nil:
+		return h, false, err
+	case h.Mark.ClusterID == "":
+		return h, false, fmt.Errorf("%w: %s is missing or unreadable", ErrNothingToSave, pathClusterID)
+	case h.Mark.Topics == 0:
+		return h, false, fmt.Errorf("%w: the cluster has no topics", ErrNothingToSave)
+	case role.Phase() == Migrated:
+		return h, false, fmt.Errorf("%w: the KRaft controllers have the metadata of this cluster", ErrNothingToSave)
+	}
+	deleting, err := s.ReadDeletions(ctx)
+	if err != nil {
+		return h, false, err
+	}
+	h.Deleting = len(deleting)
+	batons, err := s.ReadBatons(ctx)
+	if err != nil {
+		return h, false, err
+	}
+	h.Mark.Brokers = slices.DeleteFunc(h.Mark.Brokers, func(id int32) bool { return slices.Contains(batons, id) })
+	brokers, _, err := s.ReadBrokers(ctx)
+	for _, b := range brokers {
+		if !slices.Contains(batons, b.ID) {
+			h.Brokers = append(h.Brokers, BackupBroker{b.ID, mapped(b.Endpoints, cluster.Endpoint.Address)})
+		}
+	}
+	return h, role.Hold != nil, err
+}
+
+// listTopicsAfter lists the topics at the end of a backup. It returns an error if the tree has been replaced since a mark.
+func (s *Session) listTopicsAfter(ctx context.Context, m Mark) ([]string, error) {
+	switch why, err := s.WhyBehind(ctx, m); {
+	case err != nil:
+		return nil, err
+	case why != "":
+		return nil, fmt.Errorf("ZooKeeper has returned with older data during the backup: %s", why)
+	}
+	if err := s.conn.CatchUp(ctx); err != nil { // the znodes may be from a server that is ahead
+		return nil, err
+	}
+	return s.conn.List(ctx, pathTopics)
+}
+
+// copier reads znodes into a backup.
+type copier struct {
+	*Backup
+	reader *client.BulkReader
+	pause  func()
+	has    map[string]bool
+}
+
+func (c *copier) addTrees(ctx context.Context, roots []string) error {
+	for portion := range slices.Chunk(roots, backupPortion) {
+		parents, err := c.add(ctx, portion)
+		if err != nil {
+			return err
+		}
+		var children, listed []string
+		for _, parent := range parents {
+			if isBelow(parent, pathTopics) && strings.Count(parent, "/") == 5 { // a partition, whose only child is known
+				children = append(children, childPath(parent, "state"))
+			} else {
+				listed = append(listed, parent)
+			}
+		}
+		lists, err := c.reader.Lists(ctx, listed)
+		if err != nil {
+			return err
+		}
+		for i, names := range lists {
+			sortNames(names)
+			children = append(children, childPaths(listed[i], names)...)
+		}
+		if err := c.addTrees(ctx, children); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add saves the persistent ones of some znodes, and returns those that have children.
+func (c *copier) add(ctx context.Context, paths []string) (parents []string, _ error) {
+	if c.pause != nil {
+		c.pause()
+	}
+	read, err := c.reader.Znodes(ctx, paths, perRequest(paths))
+	if err != nil {
+		return nil, err
+	}
+	acls, err := c.reader.ACLs(ctx, paths)
+	if err != nil {
+		return nil, err
+	}
+	for i, n := range read {
+		switch {
+		case n.Refused != nil:
+			return nil, n.Refused
+		case len(c.znodes) >= maxBackupZnodes:
+			return nil, errBackupTooLarge
+		case !n.Exists || acls[i] == nil || n.Stat.EphemeralOwner != 0 || !c.has[parentOf(paths[i])]:
+			continue
+		}
+		acl := slices.IndexFunc(c.ACLs, func(known []jute.ACL) bool { return slices.Equal(known, acls[i]) })
+		if acl < 0 {
+			acl, c.ACLs = len(c.ACLs), append(c.ACLs, acls[i])
+		}
+		c.znodes, c.has[paths[i]] = append(c.znodes, savedZnode{paths[i], n.Data, acl}), true
+		if n.Stat.NumChildren > 0 {
+			parents = append(parents, paths[i])
+		}
+	}
+	return parents, nil
+}
+
+// perRequest returns how many of some znodes fit into an answer. Only those of partitions are known to be small.
+func perRequest(paths []string) int {
+	if slices.ContainsFunc(paths, func(path string) bool { return !isBelow(parentOf(path), pathTopics) }) {
+		return topicsOfBatch
+	}
+	return backupPortion
+}
+
+// keepTopics drops the topics that were deleted during the backup, which may lack their settings, and counts the others.
+func (b *Backup) keepTopics(names []string) {
+	slices.Sort(names)
+	b.znodes = slices.DeleteFunc(b.znodes, func(z savedZnode) bool {
+		rest, ofTopic := strings.CutPrefix(z.Path, pathTopics+"/")
+		name, _, _ := strings.Cut(rest, "/")
+		_, exists := slices.BinarySearch(names, name)
+		return ofTopic && !exists
+	})
+	b.Znodes, b.Mark.Topics = len(b.znodes), 0
+	for _, z := range b.znodes {
+		if parentOf(z.Path) == pathTopics {
+			_, partitions, moving := withoutMoves(z.Data)
+			b.Mark.Topics, b.Partitions, b.Moving = b.Mark.Topics+1, b.Partitions+partitions, b.Moving+moving
+		}
+	}
+}
+
+// withoutMoves returns a topic's znode in which each reassignment has ended with both its old and its new replicas. Either may have the
+// records by now. An invalid znode stays as it is.
+func withoutMoves(data []byte) (_ []byte, partitions, moving int) {
+	id, parts, _ := decodeTopic(data)
+	for i := range parts {
+		if a := &parts[i].Assignment; len(a.Adding)+len(a.Removing) > 0 {
+			a.Adding, a.Removing = nil, nil
+			moving++
+		}
+	}
+	if moving > 0 {
+		data = encodeTopic(id, parts, wantedReplicas(data))
+	}
+	return data, len(parts), moving
+}

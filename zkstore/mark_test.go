@@ -1,0 +1,91 @@
+package zkstore
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"baton/jute"
+	"baton/zkserver"
+)
+
+// lostChanges leave the controller epoch as it is.
+var lostChanges = map[string]func(*testing.T, *Session){
+	"an election": func(t *testing.T, s *Session) {
+		_, err := s.conn.Transact(t.Context(), "election", []jute.MultiOp{s.opSet(ordersState, nil, -1)})
+		succeed(t, err)
+	},
+	"producer ids": func(t *testing.T, s *Session) {
+		write(t, s, pathProducerIDs, string(encodeBlock(1, 6000)))
+		s.Track(markOf(t, s))
+	},
+	"a topic": func(t *testing.T, s *Session) {
+		write(t, s, "/brokers/topics/new", onBroker1)
+		s.conn.Watch(t.Context(), "/brokers/topics/new")
+	},
+	"a deleted topic": func(t *testing.T, s *Session) {
+		write(t, s, "/brokers/topics/new", onBroker1)
+		s.conn.Watch(t.Context(), "/brokers/topics/new")
+		erase(t, s, "/brokers/topics/new")
+	},
+}
+
+// The older files have the session, and the server's zxid is above all that the session has seen.
+func TestTreeThatHasGoneBack(t *testing.T) {
+	for name, change := range lostChanges {
+		synctest.Test(t, func(t *testing.T) {
+			z := newSite(t)
+			s := z.shop()
+			s.Track(markOf(t, s))
+			older := z.files()
+			change(t, s)
+			z.restart(z.files(), 0)
+			if _, err := s.ReadClusterID(t.Context()); err != nil {
+				t.Fatalf("%s: after a mere restart: %v", name, err)
+			}
+			z.restart(older, 10)
+			if _, err := s.ReadClusterID(t.Context()); !errors.Is(err, ErrSession) {
+				t.Fatalf("%s: the session has continued on older data: %v", name, err)
+			}
+			last, next := s.Mark(), z.connect(true)
+			if why, err := next.WhyBehind(t.Context(), last); why == "" {
+				t.Fatalf("%s: a new session has noticed nothing: %v", name, err)
+			}
+			z.server.Load().Inject(zkserver.Fault{Op: jute.OpMulti, Skip: 1, Times: 1, Do: zkserver.CutAfter})
+			succeed(t, next.RecordRestore(t.Context(), last))
+			succeed(t, next.RecordRestore(t.Context(), last)) // another Baton
+			r, _ := next.ReadRestored(t.Context())
+			if m := markOf(t, next); r == nil || m.NextProducerID < 1e9 || m.Epoch < 1007 || m.Epoch > 2000 {
+				t.Errorf("%s: the marker is %+v, and the tree %+v", name, r, m)
+			}
+		})
+	}
+}
+
+func TestLaggingServerHasNotGoneBack(t *testing.T) {
+	for name, change := range lostChanges {
+		synctest.Test(t, func(t *testing.T) {
+			z := newSite(t)
+			s, lagging := z.shop(), z.connect(true)
+			s.Track(markOf(t, s))
+			time.Sleep(time.Millisecond) // the first sync of the lease would end the lag
+			z.server.Load().Lag(lagging.ID())
+			change(t, s)
+			if why, err := lagging.WhyBehind(t.Context(), s.Mark()); why != "" || err != nil {
+				t.Errorf("%s: %s, %v", name, why, err)
+			}
+		})
+	}
+}
+
+func TestRecordedRestoreLeavesKafkasControllerWorking(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t).shop()
+		succeed(t, s.createEphemeral(t.Context(), pathController, []byte(`{"version":1,"brokerid":1,"timestamp":"1"}`)))
+		succeed(t, s.RecordRestore(t.Context(), markOf(t, s)))
+		if m := markOf(t, s); m.Epoch != 7 || m.NextProducerID < 1e9 {
+			t.Errorf("the tree is %+v", m)
+		}
+	})
+}

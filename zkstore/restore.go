@@ -1,0 +1,251 @@
+package zkstore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"baton/internal/base/phrase"
+	"baton/jute"
+	"baton/zkstore/internal/client"
+)
+
+// unfinishedID is in /cluster/id from the first transaction of a restore until its last. It is no JSON, so each broker exits at its start.
+// A missing id would not stop one that has no meta.properties.
+const unfinishedID = "baton restore has not finished"
+
+// restorePortion is how many znodes one transaction writes at most.
+const restorePortion = 1000
+
+// ErrNotRestorable says that a backup must not be written into this tree.
+var ErrNotRestorable = errors.New("cannot restore")
+
+// RestoreState says how much of a backup a tree has.
+type RestoreState int
+
+// The states.
+const (
+	RestoreNotBegun RestoreState = iota
+	RestoreInterrupted
+	RestoreFinished
+)
+
+func notRestorable(format string, a ...any) (RestoreState, error) {
+	return RestoreNotBegun, fmt.Errorf("%w: %s", ErrNotRestorable, fmt.Sprintf(format, a...))
+}
+
+// CheckRestore returns ErrNotRestorable if the tree has topics that are not from this backup, or is in use. It writes nothing.
+func (s *Session) CheckRestore(ctx context.Context, b *Backup) (RestoreState, error) {
+	now, err := s.ReadMark(ctx)
+	if err != nil {
+		return 0, err
+	}
+	last, _, err := readOwn(ctx, s, pathLastRestore, decodeRecord[lastRestore])
+	if err != nil {
+		return 0, err
+	}
+	batons, err := s.children(ctx, pathBatonMembers)
+	if err != nil {
+		return 0, err
+	}
+	controlled, err := s.conn.Has(ctx, pathController)
+	same, topics := last.ClusterID == b.Mark.ClusterID && last.Saved.Equal(b.Mark.Seen), phrase.Many(now.Topics, "topic")
+	switch acl := b.usualACL(); {
+	case err != nil:
+		return 0, err
+	case now.Topics > 0 && !now.Unfinished && now.ClusterID != b.Mark.ClusterID:
+		return notRestorable("ZooKeeper has %s of another cluster (id %q, the backup has %q); check its address and its chroot",
+			topics, now.ClusterID, b.Mark.ClusterID)
+	case now.Topics > 0 && !now.Unfinished && !same:
+		return notRestorable("ZooKeeper still has this cluster with %s, and a restore needs a tree without topics", topics)
+	case now.Unfinished && !same:
+		return notRestorable("the restore of another backup, saved at %s, has not finished; repeat that one, or empty ZooKeeper again",
+			last.Saved.Format(time.RFC3339))
+	case slices.ContainsFunc(now.Brokers, func(id int32) bool { return !slices.Contains(batons, fmt.Sprint(id)) }):
+		return notRestorable("brokers are registered in ZooKeeper: %v; stop all brokers first", now.Brokers)
+	case now.Topics > 0 && !now.Unfinished:
+		return RestoreFinished, nil
+	case len(batons) > 0:
+		return notRestorable("Batons that do not remember the cluster use this tree: %v; stop them until the restore has finished", batons)
+	case controlled:
+		return notRestorable("%s exists; stop its owner, and wait until its session has ended", pathController)
+	case foundACL{acl: acl, exists: true}.excludes(s.ownIdentities()):
+		return notRestorable("only %s can change the znodes of the backup, and this command has %s; %s",
+			describe(writers(acl)), describe(s.ownIdentities()), fixLogin)
+	case now.Unfinished:
+		return RestoreInterrupted, nil
+	}
+	return RestoreNotBegun, nil
+}
+
+// usualACL is for the znodes that a restore adds to those of the backup.
+func (b *Backup) usualACL() []jute.ACL { return b.ACLs[b.find(pathTopics).ACL] }
+
+// Restore writes a backup into a tree that CheckRestore accepts. It can be repeated after any error. The caller makes sure that no broker
+// runs. progress gets the number of znodes that are done, unless it is nil.
+func (s *Session) Restore(ctx context.Context, b *Backup, progress func(done int)) error {
+	if state, err := s.CheckRestore(ctx, b); err != nil || state == RestoreFinished {
+		return err
+	}
+	r := restorer{s: s, b: b, reader: s.conn.NewBulkReader(client.ManyReads), usual: b.find(pathTopics).ACL}
+	defer r.reader.Close()
+	if err := r.begin(ctx); err != nil {
+		return err
+	}
+	for done := 0; done < len(b.znodes); {
+		portion := r.portion(b.znodes[done:])
+		if err := r.write(ctx, portion); err != nil {
+			return err
+		}
+		if done += len(portion); progress != nil {
+			progress(done)
+		}
+	}
+	if err := s.advanceBrokerIDs(ctx, b.Mark); err != nil {
+		return err
+	}
+	return r.finish(ctx)
+}
+
+type restorer struct {
+	s      *Session
+	b      *Backup
+	reader *client.BulkReader
+	usual  int // the index of Backup.usualACL
+	// fence is the version of /cluster/id during the restore. Each write checks it, because a second restore may finish first.
+	fence int32
+}
+
+// znode returns a znode with a new content, and with its ACL from the backup if that has one.
+func (r *restorer) znode(path string, data []byte) savedZnode {
+	if z := r.b.find(path); z.Path != "" {
+		return savedZnode{path, data, z.ACL}
+	}
+	return savedZnode{path, data, r.usual}
+}
+
+func (r *restorer) record() savedZnode {
+	return r.znode(pathLastRestore, mustJSON(record[lastRestore]{1, lastRestore{time.Now().UTC(), r.b.Mark.ClusterID, r.b.Mark.Seen}}))
+}
+
+func (r *restorer) opCreate(z savedZnode) jute.MultiOp {
+	return jute.MultiOp{Op: jute.OpCreate, Request: &jute.CreateRequest{Path: r.s.abs(z.Path), Data: z.Data, ACL: r.b.ACLs[z.ACL]}}
+}
+
+// missing returns the operations after which the tree has some znodes. It corrects the ACLs of those that exist, which no transaction can.
+func (r *restorer) missing(ctx context.Context, znodes ...savedZnode) (ops []jute.MultiOp, _ error) {
+	read, err := r.reader.Znodes(ctx, mapped(znodes, savedZnode.path), topicsOfBatch)
+	if err != nil {
+		return nil, err
+	}
+	var existing []savedZnode
+	for i, z := range znodes {
+		switch n := read[i]; {
+		case n.Refused != nil:
+			return nil, n.Refused
+		case !n.Exists:
+			ops = append(ops, r.opCreate(z))
+			continue
+		case !bytes.Equal(n.Data, z.Data):
+			ops = append(ops, r.s.opSet(z.Path, z.Data, n.Stat.Version))
+		}
+		existing = append(existing, z)
+	}
+	acls, err := r.reader.ACLs(ctx, mapped(existing, savedZnode.path))
+	for i, z := range existing {
+		if err == nil && !sameACL(acls[i], r.b.ACLs[z.ACL]) {
+			err = r.s.conn.WriteACL(ctx, z.Path, r.b.ACLs[z.ACL])
+		}
+	}
+	return ops, err
+}
+
+func (z savedZnode) path() string { return z.Path }
+
+// begin keeps brokers and Batons out, and records which backup the tree gets.
+func (r *restorer) begin(ctx context.Context) error {
+	if exists, err := r.s.conn.Has(ctx, "/"); err != nil {
+		return err
+	} else if !exists {
+		if err := r.s.ensure(ctx, r.s.abs("/")); err != nil {
+			return err
+		}
+	}
+	return r.s.transactUntilDone(ctx, "beginning the restore", func() ([]jute.MultiOp, error) {
+		id, err := r.s.conn.Read(ctx, pathClusterID)
+		if err != nil {
+			return nil, err
+		}
+		switch state, err := r.s.CheckRestore(ctx, r.b); {
+		case state == RestoreFinished:
+			return nil, errors.New("another restore has finished meanwhile")
+		case err != nil || state == RestoreInterrupted:
+			r.fence = id.Stat.Version
+			return nil, err
+		}
+		return r.missing(ctx, r.znode("/cluster", nil), r.znode(pathClusterID, []byte(unfinishedID)), r.znode(pathBaton, nil), r.record())
+	})
+}
+
+// portion returns the first znodes that fit into a transaction.
+func (r *restorer) portion(znodes []savedZnode) []savedZnode {
+	size, acl := 0, []byte(nil)
+	for i, z := range znodes {
+		acl = jute.AppendACLs(acl[:0], r.b.ACLs[z.ACL])
+		if size += len(r.s.cfg.Chroot) + len(z.Path) + len(z.Data) + len(acl) + 32; i > 0 && size > maxRequest || i == restorePortion {
+			return znodes[:i]
+		}
+	}
+	return znodes
+}
+
+func (r *restorer) write(ctx context.Context, saved []savedZnode) error {
+	var znodes []savedZnode
+	for _, z := range saved {
+		if parentOf(z.Path) == pathTopics {
+			z.Data, _, _ = withoutMoves(z.Data)
+		}
+		if z.Path != pathClusterID && z.Path != pathControllerEpoch && z.Path != pathProducerIDs { // finish writes these
+			znodes = append(znodes, z)
+		}
+	}
+	what, fence := "restoring the znodes from "+saved[0].Path, r.s.opCheck(pathClusterID, r.fence)
+	if _, err := r.s.conn.Transact(ctx, what, append(mapped(znodes, r.opCreate), fence)); err == nil {
+		return nil
+	}
+	// Some exist: an earlier attempt has written them, or a broker that has tried to start.
+	return r.s.transactUntilDone(ctx, what, func() ([]jute.MultiOp, error) {
+		ops, err := r.missing(ctx, znodes...)
+		if len(ops) > 0 {
+			ops = append(ops, fence)
+		}
+		return ops, err
+	})
+}
+
+// finish writes the counters, the marker and the cluster's id in one transaction.
+func (r *restorer) finish(ctx context.Context) error {
+	return r.s.transactUntilDone(ctx, "finishing the restore", func() ([]jute.MultiOp, error) {
+		now, err := r.s.ReadMark(ctx)
+		if err != nil || now.ClusterID == r.b.Mark.ClusterID {
+			return nil, err
+		}
+		if _, err := r.s.CheckRestore(ctx, r.b); err != nil { // a broker may have read its id just before the restore began
+			return nil, err
+		}
+		ops := []jute.MultiOp{r.s.opCheck(pathClusterID, r.fence)}
+		if marked, err := r.s.conn.Has(ctx, pathRestored); err != nil {
+			return nil, err
+		} else if marked {
+			ops = append(ops, r.s.opDelete(pathRestored, -1))
+		}
+		marker := Restored{When: now.Seen, Saved: r.b.Mark.Seen, Brokers: r.b.Mark.Brokers}
+		ops = append(ops, r.opCreate(r.znode(pathRestored, mustJSON(record[Restored]{1, marker}))))
+		last, err := r.missing(ctx, r.znode(pathProducerIDs, blockAbove(r.b.Mark, now)), r.znode(pathControllerEpoch, epochAbove(r.b.Mark, now)),
+			r.record(), r.b.find(pathClusterID))
+		return append(ops, last...), err
+	})
+}
