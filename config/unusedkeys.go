@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"baton/internal/base/spelling"
 )
 
 // settingName matches the name of a setting. No part of a private key or of a user name with a password looks like that.
@@ -151,7 +153,7 @@ func (l *loader) withoutEffectOnListener(key string) string {
 	case specOf(key) != nil, specByKey[rest] != nil, isBrokerKey(rest):
 		return ""
 	}
-	if similar := nearest(rest, listenerKeys()); similar != "" {
+	if similar := spelling.Nearest(rest, listenerKeys()); similar != "" {
 		meant := strings.TrimSuffix(lower, rest) + similar
 		return l.instead(meant, "did you mean "+meant+"?")
 	}
