@@ -194,6 +194,7 @@ func (l *loader) put(key string, g given) {
 	if s := specByKey[key]; s != nil && s.label && g.origin == OriginFile {
 		g.value = asUTF8(g.value)
 	}
+	g.value = l.withoutJoinedSecret(key, g)
 	l.raw[key] = g
 }
 

@@ -72,6 +72,17 @@ func isSecretBrokerKey(key string) bool {
 	return strings.HasSuffix(key, ".password")
 }
 
+// withoutJoinedSecret removes the secret of the next line from a value, so that no table, error or request can repeat it.
+func (l *loader) withoutJoinedSecret(key string, g given) string {
+	before, joined := sensitive.CutJoined(g.value)
+	if !joined || IsSecret(key) {
+		return g.value
+	}
+	l.warn(SeverityWarn, []string{key}, "%s: the value of %s contains another setting; give each one a line that does not end with \\",
+		g.where, key)
+	return before + Hidden
+}
+
 // refuseSecretSet reports an error for a secret key in --set. The values of --set are visible in the list of processes.
 func (l *loader) refuseSecretSet(key string) {
 	l.failed[key] = true

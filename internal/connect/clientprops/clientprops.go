@@ -19,6 +19,7 @@ import (
 	"baton/config"
 	"baton/internal/auth/jaas"
 	"baton/internal/auth/oauth"
+	"baton/internal/base/sensitive"
 )
 
 // Listener is the name of the settings that Read returns. A client does not know the names of the brokers' listeners.
@@ -51,6 +52,7 @@ func Read(path string, env []string) (config.ListenerSecurity, error) {
 		return config.ListenerSecurity{}, err
 	}
 	r := &reader{file: path, props: props, resolve: config.Resolver(props, env), env: env}
+	r.cutJoinedSecrets()
 	s := config.ListenerSecurity{Listener: Listener, Protocol: cmp.Or(strings.ToUpper(r.value("security.protocol")), "PLAINTEXT")}
 	if !slices.Contains(protocols, s.Protocol) {
 		r.bad("security.protocol", "one of "+strings.Join(protocols, ", "))
@@ -62,6 +64,15 @@ func Read(path string, env []string) (config.ListenerSecurity, error) {
 		s.SASL = r.sasl()
 	}
 	return s, errors.Join(r.errs...)
+}
+
+// cutJoinedSecrets removes the secret of the next line from each value, so that no error can repeat it.
+func (r *reader) cutJoinedSecrets() {
+	for i, p := range r.props {
+		if before, joined := sensitive.CutJoined(p.Value); joined && !config.IsSecret(p.Key) {
+			r.props[i].Value = before + config.Hidden
+		}
+	}
 }
 
 func (r *reader) find(key string) *config.Property {
@@ -102,6 +113,9 @@ func (r *reader) bad(key, expected string) {
 		value = config.Hidden
 	} else if key == oauth.URLKey {
 		value = fmt.Sprintf("%.200q", oauth.ShowURL(p.Value))
+	}
+	if strings.HasSuffix(p.Value, config.Hidden) {
+		expected += `; give each setting a line that does not end with \`
 	}
 	r.errs = append(r.errs, fmt.Errorf("%s:%d: %s=%s: expected %s", r.file, p.Line, key, value, expected))
 }
