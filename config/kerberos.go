@@ -118,7 +118,7 @@ func (s scope) kerberosByDefault(mechanism string) string {
 // readZooKeeperKerberos reads the login for ZooKeeper from a Krb5LoginModule of the JAAS file.
 func (l *loader) readZooKeeperKerberos(module jaas.Module) {
 	s := scope{l, ""}
-	k := loginModule{s, jaasPath(l.c.JAASFile), module.Line, module.Options}.readKerberos()
+	k := loginModule{s, jaas.Path(l.c.JAASFile), module.Line, module.Options}.readKerberos()
 	if k == nil {
 		return
 	}

@@ -648,7 +648,7 @@ func (s scope) module(mechanism string) (loginModule, bool) {
 		s.bad(jaasKey, "a JAAS file with the context KafkaServer or "+own)
 		return loginModule{}, false
 	}
-	path := jaasPath(s.c.JAASFile)
+	path := jaas.Path(s.c.JAASFile)
 	for _, m := range context.Modules {
 		if sameModule(m.Class, class) {
 			return loginModule{s, path, m.Line, m.Options}, true

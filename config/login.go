@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -56,15 +55,6 @@ func (l *loader) logIn() {
 	l.bad(setACL, why+"; or a client certificate for ZooKeeper, "+zooKeeperTLSKey+"=true with zookeeper.ssl.keystore.location")
 }
 
-// jaasPath accepts the forms that Java accepts: a path, or a file URL. A second "=" is part of the JVM option -D…==FILE.
-func jaasPath(value string) string {
-	value = strings.TrimPrefix(value, "=")
-	if u, err := url.Parse(value); err == nil && u.Scheme == "file" && u.Path != "" {
-		return u.Path
-	}
-	return value
-}
-
 // jaasFile is the content of the JAAS file.
 type jaasFile struct {
 	contexts []jaas.Context
@@ -87,7 +77,7 @@ func (l *loader) contexts() (contexts []jaas.Context, ok bool) {
 		l.bad(jaasKey, "no value: JAAS files are read only if the configuration is read from a file")
 		return nil, false
 	}
-	path := jaasPath(l.c.JAASFile)
+	path := jaas.Path(l.c.JAASFile)
 	f, err := os.Open(path)
 	if err != nil {
 		l.bad(jaasKey, "a readable JAAS file: "+err.Error())
@@ -105,7 +95,7 @@ func (l *loader) contexts() (contexts []jaas.Context, ok bool) {
 // warnJAAS warns if every user can read the passwords that Baton uses.
 func (l *loader) warnJAAS() {
 	if l.jaas != nil && l.jaas.exposed && l.jaas.hasPasswords() {
-		l.warnReadable(jaasPath(l.c.JAASFile), []string{jaasKey}, "passwords")
+		l.warnReadable(jaas.Path(l.c.JAASFile), []string{jaasKey}, "passwords")
 	}
 }
 
@@ -124,7 +114,8 @@ func (l *loader) readLogin() {
 	}
 	var err error
 	if l.c.ZooKeeperLogin, err = login(context); err != nil {
-		l.fail(jaasKey, fmt.Errorf("%s:%d: %s: %w; to connect to ZooKeeper without a login, set zookeeper.sasl.client=false", jaasPath(l.c.JAASFile), context.Line, context.Name, err))
+		l.fail(jaasKey, fmt.Errorf("%s:%d: %s: %w; to connect to ZooKeeper without a login, set zookeeper.sasl.client=false",
+			jaas.Path(l.c.JAASFile), context.Line, context.Name, err))
 	}
 }
 

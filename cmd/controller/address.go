@@ -15,6 +15,7 @@ import (
 	"baton/admin"
 	"baton/cmd/controller/internal/address"
 	"baton/config"
+	"baton/dev"
 )
 
 const (
@@ -26,12 +27,9 @@ const (
 // addressFlags adds the flags with which a command reads the cluster itself.
 func (a *app) addressFlags(c *cobra.Command) {
 	f := c.Flags()
-	f.StringVar(&a.flags.zooKeeper, zooKeeperFlag, "", "read the cluster at this `address`, host:port[/chroot], without a Baton. "+
-		"--config or --set can have a login for ZooKeeper")
-	f.StringVar(&a.flags.bootstrap, bootstrapFlag, "", "read the cluster of these brokers, `host:port`, comma-separated, without a Baton. "+
-		"They name its ZooKeeper, which this host has to reach")
-	f.StringVar(&a.flags.commandConfig, commandConfigFlag, "", "client properties `file` of Kafka's tools, with TLS and SASL for the "+
-		"brokers of --zookeeper or --bootstrap-server")
+	f.StringVar(&a.flags.zooKeeper, zooKeeperFlag, "", "`address` of the cluster's ZooKeeper, host:port[/chroot]; needs no Baton")
+	f.StringVar(&a.flags.bootstrap, bootstrapFlag, "", "brokers of the cluster, `host:port`, comma-separated; needs no Baton")
+	f.StringVar(&a.flags.commandConfig, commandConfigFlag, "", "client properties `file` of Kafka's tools, for TLS and SASL")
 	_ = c.MarkFlagFilename(commandConfigFlag, "properties")
 }
 
@@ -52,10 +50,13 @@ func worksOnZooKeeper(cmd *cobra.Command) bool {
 // asksBaton reports whether the answer comes from a running Baton, and not from a snapshot in this process. file is that of --snapshot.
 func (a *app) asksBaton(file string) bool { return file == "" && a.cluster == nil }
 
-// chooseSource sets a.cluster if a command that only reads has the address of a cluster. It does not connect yet.
+// chooseSource sets a.cluster if a command has the address of a cluster. It does not connect yet.
 func (a *app) chooseSource(cmd *cobra.Command) error {
 	if cmd.Flags().Lookup(zooKeeperFlag) == nil {
 		return nil
+	}
+	if cmd.Name() == "elect" {
+		return a.chooseForElect(cmd)
 	}
 	use, err := a.hasAddress(cmd)
 	switch {
@@ -70,22 +71,67 @@ func (a *app) chooseSource(cmd *cobra.Command) error {
 	case cmd.Flags().Lookup("yes") != nil && a.flags.yes && !a.variables["yes"] && !worksOnZooKeeper(cmd):
 		return admin.Usage("--yes needs a running Baton; from an address, use --dry-run, or -o kafka for kafka-reassign-partitions")
 	}
+	if !cmd.Flags().Changed("timeout") { // a Baton has the topics in memory, and this command has to read them
+		a.flags.timeout = max(a.flags.timeout, snapshotTimeout)
+	}
+	return a.setCluster()
+}
+
+// setCluster sets a.cluster from the flags. Each command that reaches a cluster without a Baton gets it here.
+func (a *app) setCluster() (err error) {
 	o := address.Options{Config: a.addressConfig(), Connect: a.connect, Progress: a.lookProgress()}
+	last := ""
 	o.Warn = func(text string) {
-		o.Progress("")
-		a.warning("", text)
+		if o.Progress(""); text != last { // --watch and --wait look many times
+			a.warning("", text)
+		}
+		last = text
 	}
 	if o.Bootstrap, err = bootstrapServers(a.flags.bootstrap); err != nil {
 		return err
 	}
-	if o.Client, err = address.ReadClient(a.flags.commandConfig, a.environ); err != nil {
+	if o.Client, err = a.brokerClient(); err != nil {
 		return err
-	}
-	if !cmd.Flags().Changed("timeout") { // a Baton has the topics in memory, and this command has to read them
-		a.flags.timeout = max(a.flags.timeout, snapshotTimeout)
 	}
 	a.cluster = address.New(o)
 	return nil
+}
+
+func (a *app) brokerClient() (address.Client, error) {
+	return address.ReadClient(a.flags.commandConfig, a.environ, func() (string, error) {
+		c, _, err := config.LoadWithoutNode(a.flags.config, a.flags.set, a.environ)
+		if err != nil {
+			return "", err
+		}
+		return c.JAASFile, nil
+	})
+}
+
+// chooseForElect leaves the address that `elect` uses in the flags, if there is one. Unlike other commands, it prefers brokers to a Baton,
+// and only some kinds of elections call setCluster.
+func (a *app) chooseForElect(cmd *cobra.Command) error {
+	if a.isGiven(cmd, zooKeeperFlag) {
+		_, err := a.hasAddress(cmd)
+		return err
+	}
+	if a.flags.socket+a.flags.address != "" || a.hasOwnCluster(cmd) {
+		a.ignoreVariables(cmd, zooKeeperFlag)
+	}
+	return nil
+}
+
+// isGiven reports whether a flag is on the command line.
+func (a *app) isGiven(cmd *cobra.Command, name string) bool {
+	return cmd.Flags().Changed(name) && !a.variables[name]
+}
+
+// hasOwnCluster reports whether a command finds a cluster without an address: that of its settings, or of a Baton on this host.
+func (a *app) hasOwnCluster(cmd *cobra.Command) bool {
+	if cmd.Flags().Lookup("socket") != nil && len(a.sockets())+len(dev.Running(a.tempDir())) > 0 {
+		return true
+	}
+	c, _, err := config.LoadWithoutNode(a.flags.config, a.flags.set, a.environ)
+	return err != nil || c.Given("zookeeper.connect")
 }
 
 // hasAddress decides between an address and the other sources. Flags take precedence over variables, and over what this host has.
@@ -100,9 +146,7 @@ func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
 			flags = append(flags, name)
 		}
 	}
-	given := slices.DeleteFunc([]string{zooKeeperFlag, bootstrapFlag}, func(name string) bool {
-		return !cmd.Flags().Changed(name) || a.variables[name]
-	})
+	given := slices.DeleteFunc([]string{zooKeeperFlag, bootstrapFlag}, func(name string) bool { return !a.isGiven(cmd, name) })
 	for _, name := range given {
 		if cmd.Flags().Lookup(name).Value.String() == "" { // probably a variable of a script that is not set
 			return false, admin.Usage("--%s is empty: expected HOST:PORT", name)
@@ -120,6 +164,10 @@ func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
 		return true, nil
 	case len(flags)+len(variables) > 0, a.demo != nil:
 		return false, nil
+	case a.flags.zooKeeper+a.flags.bootstrap != "" && !a.hasOwnCluster(cmd):
+		return true, nil
+	case a.flags.zooKeeper != "" && worksOnZooKeeper(cmd): // a variable for looking at a cluster must not redirect a change
+		a.warning("", "$"+variable(zooKeeperFlag)+" is ignored, because the settings name a ZooKeeper; --zookeeper overrides them")
 	case a.flags.zooKeeper != "" && (a.flags.config == "" || a.variables["config"]):
 		return true, nil
 	case (a.flags.config == "" || a.flags.config == a.packaged.config) && len(a.sockets()) > 0 && !ignoresNode(cmd):
@@ -216,7 +264,8 @@ func (a *app) withTimeoutHint(ctx context.Context, err error) error {
 
 // addressHint returns a line for the error of a command that has found no Baton, and can do without one.
 func addressHint(cmd *cobra.Command, err error) string {
-	if cmd.Flags().Lookup(zooKeeperFlag) == nil || cmd.Name() == "undo" || !strings.HasPrefix(err.Error(), "no running Baton") {
+	if cmd.Flags().Lookup(zooKeeperFlag) == nil || cmd.Name() == "undo" || cmd.Name() == "elect" ||
+		!strings.HasPrefix(err.Error(), "no running Baton") {
 		return ""
 	}
 	return "\nTo read the cluster without a Baton, set " + anAddress + "."

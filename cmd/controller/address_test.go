@@ -441,7 +441,7 @@ func TestChoiceOfSource(t *testing.T) {
 		{"--socket /s", "BATON_ZOOKEEPER=z:1", false, "other"},
 		{"--snapshot f", "BATON_ZOOKEEPER=z:1", false, "other"},
 		{"--config " + baton, "BATON_ZOOKEEPER=z:1", false, "other"},
-		{"", "BATON_BOOTSTRAP_SERVER=b:1", false, "other"},
+		{"", "BATON_BOOTSTRAP_SERVER=b:1", false, "address"},
 		{"", "BATON_BOOTSTRAP_SERVER=b:1", true, "other"},
 		{"--config " + baton, "BATON_BOOTSTRAP_SERVER=b:1", false, "other"},
 		{"", "BATON_COMMAND_CONFIG=/none", true, "other"},

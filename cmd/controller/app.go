@@ -21,7 +21,6 @@ import (
 	"baton/config"
 	"baton/dev"
 	"baton/internal/base/phrase"
-	"baton/internal/connect/secure"
 )
 
 // app is the state that all commands share. Everything outside of the process is a field, so that tests can replace it.
@@ -37,7 +36,7 @@ type app struct {
 	signals   func() (signals <-chan os.Signal, stop func())
 	newNode   newNode
 	connect   check.Connect
-	elector   func(addrs []string, secured *secure.Listeners) (elector, error)
+	elector   func(addrs []string, c address.Client) (elector, error)
 	simulated *admin.Client // not nil: the command is for this Baton of a simulation
 
 	socketClient func(path string) *admin.Client // nil: admin.NewClient

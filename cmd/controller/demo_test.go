@@ -18,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"baton/admin"
+	"baton/cmd/controller/internal/address"
 	"baton/dev"
-	"baton/internal/connect/secure"
 	"baton/internal/testkit/bubble"
 	"baton/simbroker"
 )
@@ -58,8 +58,9 @@ func (l loopback) dial(ctx context.Context, network, addr string) (net.Conn, err
 	return c, err
 }
 
-func (l loopback) elector(addrs []string, secured *secure.Listeners) (elector, error) {
-	return dialSaramaElector(addrs, secured, l.dial)
+func (l loopback) elector(addrs []string, c address.Client) (elector, error) {
+	c.Network = l.dial
+	return newSaramaElector(addrs, c)
 }
 
 // demo is the cluster of `controller dev` in fake time.

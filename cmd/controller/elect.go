@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -44,9 +43,9 @@ type electionResult struct {
 
 // electFlags are the flags of kafka-leader-election.
 type electFlags struct {
-	bootstrap, kind, topic, file, properties, commandConfig string
-	partition                                               int32
-	all                                                     bool
+	kind, topic, file, properties string
+	partition                     int32
+	all                           bool
 }
 
 // electOutput is the output of elections by Kafka's protocol.
@@ -79,7 +78,7 @@ func (a *app) electCommand() *cobra.Command {
 			"partitions and asks for confirmation. Scripts set --yes --accept-data-loss. With --candidate, it also ends a\n" +
 			"partition's wait for offline replicas after an outage.\n\n" +
 			"Both accept the options of kafka-leader-election, print the same output and work with any controller. Without\n" +
-			"--bootstrap-server, they use the running Baton. If the brokers use TLS or SASL, unclean and --bootstrap-server need the\n" +
+			"an address, they use the running Baton. If the brokers use TLS or SASL, unclean and an address need the\n" +
 			"client properties file of Kafka's tools: --command-config.\n\n" +
 			"unclean with --candidate elects the replica that loses the fewest records, or a given one. The active Baton measures\n" +
 			"the log of each online replica, and the command shows the logs and the loss, and asks for confirmation. Candidates:\n" +
@@ -126,15 +125,14 @@ func (a *app) electCommand() *cobra.Command {
 		},
 	}
 	a.clientFlags(c, electTime)
+	a.addressFlags(c)
 	fl := c.Flags()
-	fl.StringVar(&f.bootstrap, "bootstrap-server", "", "brokers to connect to, `host:port`, comma-separated")
 	fl.StringVar(&f.kind, "election-type", "", "`type` of the election, preferred or unclean, instead of the argument")
 	fl.StringVar(&f.topic, "topic", "", "elect leaders for all partitions of this topic, or for --partition")
 	fl.Int32Var(&f.partition, "partition", 0, "elect a leader for this partition of --topic")
 	fl.StringVar(&f.file, "path-to-json-file", "", "JSON `file` with partitions: {\"partitions\":[{\"topic\":\"t\",\"partition\":0}]}")
 	fl.BoolVar(&f.all, "all-topic-partitions", false, "elect leaders for all partitions of all topics")
 	fl.StringVar(&f.properties, "admin.config", "", "the same as --command-config")
-	fl.StringVar(&f.commandConfig, "command-config", "", "client properties `file` of Kafka's tools, with the settings for TLS and SASL")
 	fl.BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask for confirmation. Without --offline, it also accepts the loss of records that only offline replicas have (deprecated)")
 	a.namedFlags(c, n)
 	return c
@@ -183,41 +181,49 @@ func (f *electFlags) named(withPartition bool, warn func(prefix, text string)) (
 	return nil, nil
 }
 
-// connectElector connects to the given brokers, or to those that the running Baton knows. If these need client properties that are not given, the Baton
-// itself is asked for preferred elections.
+// connectElector connects to the brokers of an address, or to those that the running Baton knows. If these need client properties that
+// are not given, the Baton itself is asked for preferred elections.
 func (a *app) connectElector(ctx context.Context, f *electFlags, unclean bool) (elector, error) {
-	client, err := address.ReadClient(cmp.Or(f.commandConfig, f.properties), a.environ)
+	if a.flags.commandConfig == "" || f.properties != "" && a.variables[commandConfigFlag] && !a.variables["admin.config"] {
+		a.flags.commandConfig = f.properties
+	}
+	if a.flags.bootstrap+a.flags.zooKeeper != "" {
+		if err := a.setCluster(); err != nil {
+			return nil, err
+		}
+		addrs, err := callWithTimeout(ctx, a, a.cluster.Brokers)
+		if err != nil {
+			return nil, err
+		}
+		return a.elector(addrs, a.cluster.Client)
+	}
+	client, err := a.brokerClient()
 	if err != nil {
 		return nil, err
 	}
-	addrs := strings.Fields(strings.ReplaceAll(f.bootstrap, ",", " "))
-	if f.bootstrap == "" {
-		cl, err := a.client()
-		if err != nil {
-			return nil, err
-		}
-		st, err := cl.Status(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if st.Secured && !unclean && f.commandConfig+f.properties == "" {
-			return batonElector{ctx, a, cl}, nil
-		}
-		if addrs = brokerAddresses(st); len(addrs) == 0 {
-			return nil, admin.Unreachable("the Baton at %s knows no broker; set --bootstrap-server", cl)
-		}
-	}
-	cluster, err := a.elector(addrs, client.Secured)
+	cl, err := a.client()
 	if err != nil {
-		return nil, client.ConnectError(addrs, err)
+		return nil, err
 	}
-	return cluster, nil
+	st, err := cl.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if st.Secured && !unclean && client.File == "" {
+		return batonElector{ctx, a, cl}, nil
+	}
+	addrs := brokerAddresses(st, client)
+	if len(addrs) == 0 {
+		return nil, admin.Unreachable("the Baton at %s knows no broker; set --bootstrap-server", cl)
+	}
+	return a.elector(addrs, client)
 }
 
-func brokerAddresses(st admin.Status) (addrs []string) {
+func brokerAddresses(st admin.Status, client address.Client) (addrs []string) {
 	for _, b := range st.Brokers {
 		for _, e := range b.Endpoints {
-			if _, addr, ok := strings.Cut(e, "://"); ok {
+			if listener, addr, ok := strings.Cut(e, "://"); ok {
+				client.SetListener(addr, listener)
 				addrs = append(addrs, addr)
 			}
 		}
@@ -247,7 +253,7 @@ func (a *app) elect(ctx context.Context, cluster elector, unclean bool, n *named
 		}
 		if unclean && !dryRun && len(ids) > 0 {
 			plan, offline := uncleanPlan(ids, current)
-			if err := a.confirmUnclean(n, a.lossByKafkasRule(ctx, f, offline), plan); err != nil {
+			if err := a.confirmUnclean(n, a.lossByKafkasRule(ctx, offline), plan); err != nil {
 				return err
 			}
 		}

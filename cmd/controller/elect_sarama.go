@@ -4,18 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"sync/atomic"
+	"strings"
 	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"baton/admin"
-	"baton/internal/connect/clientprops"
-	"baton/internal/connect/secure"
-	"baton/internal/connect/secure/sasl"
+	"baton/cmd/controller/internal/address"
 	"baton/partition"
 )
 
@@ -25,76 +22,25 @@ type saramaElector struct {
 	admin  sarama.ClusterAdmin
 }
 
-// connectTimeout limits a connection attempt, TLS and SASL another one.
-const connectTimeout = 5 * time.Second
-
-// newSaramaElector connects to the first broker that is reachable. secured is nil for PLAINTEXT.
-func newSaramaElector(addrs []string, secured *secure.Listeners) (elector, error) {
-	return dialSaramaElector(addrs, secured, nil)
-}
-
-// dialFunc opens a connection, like net.Dialer.DialContext.
-type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
-
-// Dial implements the dialer of sarama.
-func (f dialFunc) Dial(network, addr string) (net.Conn, error) {
-	return f(context.Background(), network, addr)
-}
-
-// dialSaramaElector is newSaramaElector on another network than the host's, unless dial is nil.
-func dialSaramaElector(addrs []string, secured *secure.Listeners, dial dialFunc) (elector, error) {
-	cfg := sarama.NewConfig()
-	cfg.ClientID = "baton-elect"
-	cfg.Version = sarama.V2_4_0_0 // the oldest brokers that Baton leads
-	cfg.Net.DialTimeout = connectTimeout
-	cfg.Net.ReadTimeout = 75 * time.Second // the controller responds within 60 s
-	if dial == nil {
-		dial = (&net.Dialer{Timeout: connectTimeout}).DialContext
-	} else {
-		cfg.Net.Proxy.Enable, cfg.Net.Proxy.Dialer = true, dial
-	}
-	dialer := &secureDialer{listeners: secured, dial: dial}
-	if secured != nil {
-		cfg.Net.Proxy.Enable, cfg.Net.Proxy.Dialer = true, dialer
-	}
-	client, err := sarama.NewClient(addrs, cfg)
-	if err != nil {
-		if rejected := dialer.rejected.Load(); rejected != nil {
-			return nil, rejected
-		}
+// newSaramaElector connects to the first broker that is reachable.
+func newSaramaElector(addrs []string, c address.Client) (elector, error) {
+	if err := c.Reach(context.Background(), addrs); err != nil { // sarama's errors do not say how far a connection got
 		return nil, err
 	}
-	admin, err := sarama.NewClusterAdminFromClient(client)
+	cfg := sarama.NewConfig()
+	cfg.ClientID = "baton-elect"
+	cfg.Version = sarama.V2_4_0_0          // the oldest brokers that Baton leads
+	cfg.Net.ReadTimeout = 75 * time.Second // the controller responds within 60 s
+	cfg.Net.Proxy.Enable, cfg.Net.Proxy.Dialer = true, c
+	client, err := sarama.NewClient(addrs, cfg)
 	if err != nil {
-		return nil, errors.Join(err, client.Close())
+		return nil, admin.Unreachable("cannot connect to a broker at %s: %w", strings.Join(addrs, ","), err)
 	}
-	return &saramaElector{client, admin}, nil
-}
-
-// secureDialer opens connections to brokers with TLS and SASL.
-type secureDialer struct {
-	listeners *secure.Listeners
-	dial      dialFunc
-	rejected  atomic.Pointer[sasl.LoginError] // then there are no more attempts: all brokers have the same users
-}
-
-// Dial implements the dialer of sarama.
-func (d *secureDialer) Dial(network, addr string) (net.Conn, error) {
-	if rejected := d.rejected.Load(); rejected != nil {
-		return nil, rejected
+	cluster, err := sarama.NewClusterAdminFromClient(client)
+	if err != nil {
+		return nil, admin.Unreachable("cannot find the controller: %w", errors.Join(err, client.Close()))
 	}
-	dial := func(ctx context.Context, addr string) (net.Conn, error) {
-		return d.dial(ctx, network, addr)
-	}
-	nc, err := secure.Dial(context.Background(), addr, dial, func(nc net.Conn, host string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(context.Background(), 2*connectTimeout)
-		defer cancel()
-		return d.listeners.Client(ctx, nc, clientprops.Listener, host)
-	})
-	if login := (*sasl.LoginError)(nil); errors.As(err, &login) && login.Rejected {
-		d.rejected.Store(login)
-	}
-	return nc, err
+	return &saramaElector{client, cluster}, nil
 }
 
 // Close ends the connections.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"baton/admin"
-	"baton/internal/connect/secure"
+	"baton/cmd/controller/internal/address"
 	"baton/partition"
 )
 
@@ -63,7 +63,7 @@ func TestElect(t *testing.T) {
 	with := func(change func(*app)) func(*app) {
 		return func(a *app) {
 			f = &fakeElector{}
-			a.elector = func(addrs []string, _ *secure.Listeners) (elector, error) { f.addrs = addrs; return f, nil }
+			a.elector = func(addrs []string, _ address.Client) (elector, error) { f.addrs = addrs; return f, nil }
 			if change != nil {
 				change(a)
 			}
@@ -146,7 +146,7 @@ func TestElect(t *testing.T) {
 	run(nil, "elect preferred --topic t --partition 0 --admin.config "+file("security.protocol=PLAINTEXT\n")+to).want(t, 0)
 	run(nil, "elect preferred --topic t --partition 0 --command-config "+file("security.protocol=SASL_SSL\n")+to).want(t, 1, "sasl.mechanism is not set")
 	run(func(a *app) {
-		a.elector = func([]string, *secure.Listeners) (elector, error) { return nil, errors.New("nobody there") }
+		a.elector = func([]string, address.Client) (elector, error) { return nil, admin.Unreachable("nobody there") }
 	},
 		"elect preferred --topic t"+to).want(t, 5, "nobody there")
 }
@@ -163,7 +163,8 @@ func TestManyElections(t *testing.T) {
 	}
 	f := &fakeElector{}
 	run := func() result {
-		return command(t, func(a *app) { a.elector = func([]string, *secure.Listeners) (elector, error) { return f, nil } }, "elect", "preferred", "--path-to-json-file", file, "--bootstrap-server", "b1:1")
+		return command(t, func(a *app) { a.elector = func([]string, address.Client) (elector, error) { return f, nil } },
+			"elect", "preferred", "--path-to-json-file", file, "--bootstrap-server", "b1:1")
 	}
 	run().want(t, 4, "  5000 of 5001 partitions\n", "partitions t-1\n", "t-5000: UNKNOWN_TOPIC_OR_PARTITION", "no leader was elected for 4999 of 5001 partitions")
 	f.after, f.err = 1, errors.New("it went away")
@@ -181,7 +182,7 @@ func TestVariablesOfOtherElections(t *testing.T) {
 	with := func(environ ...string) func(*app) {
 		return func(a *app) {
 			a.environ = append(a.environ, environ...)
-			a.elector = func([]string, *secure.Listeners) (elector, error) { f = &fakeElector{}; return f, nil }
+			a.elector = func([]string, address.Client) (elector, error) { f = &fakeElector{}; return f, nil }
 		}
 	}
 	command(t, with(all...), "elect", "preferred", "--topic", "t", "--partition", "1").want(t, 0, "(PREFERRED) for partitions t-1", "The reason is not recorded")
@@ -209,7 +210,7 @@ func TestVariablesOfOtherElections(t *testing.T) {
 func TestElectFindsTheBrokers(t *testing.T) {
 	f := &fakeElector{}
 	with := func(a *app) {
-		a.elector = func(addrs []string, _ *secure.Listeners) (elector, error) { f.addrs = addrs; return f, nil }
+		a.elector = func(addrs []string, _ address.Client) (elector, error) { f.addrs = addrs; return f, nil }
 	}
 	command(t, with, "elect", "preferred", "--topic", "t", "--partition", "0", "--socket", serve(t, &fakeNode{st: sample()})).want(t, 0)
 	if strings.Join(f.addrs, " ") != "b1:9092 b2:9092 b2:9093" {

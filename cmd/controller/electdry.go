@@ -58,7 +58,7 @@ func predict(unclean bool, ids []partition.ID, current []partitionInfo, refused 
 
 // refusals asks the running Baton why it would refuse preferred elections. Without its answer, the prediction uses only the metadata.
 func (a *app) refusals(ctx context.Context, f *electFlags, unclean bool, named []partition.ID) map[partition.ID]string {
-	if unclean || f.bootstrap != "" {
+	if unclean || a.cluster != nil {
 		return nil
 	}
 	cl, err := a.client()

@@ -136,9 +136,9 @@ func lossTable(w io.Writer, all []admin.Measurement) {
 
 // lossByKafkasRule returns what unclean elections of the first online replicas lose. Only the active Baton can measure that, and --bootstrap-server may name
 // another cluster than that of the Baton on this host.
-func (a *app) lossByKafkasRule(ctx context.Context, f *electFlags, offline []partition.ID) lossSum {
+func (a *app) lossByKafkasRule(ctx context.Context, offline []partition.ID) lossSum {
 	sum := lossSum{len(offline), unknownLoss, unknownLoss}
-	if len(offline) == 0 || f.bootstrap != "" {
+	if len(offline) == 0 || a.cluster != nil {
 		return sum
 	}
 	err := a.withClient(func(cl *admin.Client, req admin.Request) error {

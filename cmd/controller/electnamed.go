@@ -27,7 +27,8 @@ type namedFlags struct {
 }
 
 // kafkaFlags are the flags of kafka-leader-election, which elections with a named leader do not accept.
-var kafkaFlags = []string{"election-type", "topic", "partition", "path-to-json-file", "all-topic-partitions", "admin.config", "command-config"}
+var kafkaFlags = []string{"election-type", "topic", "partition", "path-to-json-file", "all-topic-partitions", "admin.config",
+	commandConfigFlag, zooKeeperFlag}
 
 func (a *app) namedFlags(c *cobra.Command, f *namedFlags) {
 	fl := c.Flags()

@@ -49,7 +49,8 @@ func TestElectSecured(t *testing.T) {
 	elect(protocol, "sasl.mechanism=SCRAM-SHA-256", login("sesame"), truststore).want(t, 1, "sasl.mechanism=SCRAM-SHA-256: the listener of broker", "does not support this mechanism")
 	elect(protocol, mechanism, login("sesame")).want(t, 5, "cannot connect to a broker", "certificate")
 	elect(protocol, mechanism, login("sesame"), "ssl.truststore.location=/none").want(t, 1, "client.properties: ssl.truststore.location: /none")
-	elect().want(t, 5, "If the listener uses TLS or SASL, set --command-config to a client properties file")
+	elect("security.protocol=SSL", truststore).want(t, 5, "with SSL (from ", "expects a login; set security.protocol=SASL_SSL in that file")
+	elect().want(t, 5, "If the listener uses TLS, set --command-config to a client properties file")
 }
 
 // securedBroker starts a broker with the SCRAM user alice, whose password is sesame, and the partition orders-0 without a leader.

@@ -121,7 +121,7 @@ func (a *app) configuredTLS() (config.TLS, error) {
 		}
 		return c.ListenerSecurity(config.AdminListenerName).TLS, nil
 	}
-	s, err := clientprops.Read(a.flags.config, a.environ)
+	s, err := clientprops.Read(a.flags.config, a.environ, nil)
 	if err == nil && s.Protocol != "SSL" && s.Protocol != "SASL_SSL" {
 		err = fmt.Errorf("%s: security.protocol is %s: expected SSL, because --address uses a client certificate", a.flags.config, s.Protocol)
 	}

@@ -12,6 +12,7 @@ package jaas
 import (
 	"fmt"
 	"io"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -69,6 +70,15 @@ type SyntaxError struct {
 
 func (e *SyntaxError) Error() string {
 	return fmt.Sprintf("%s:%d: expected %s, found %s", e.File, e.Line, e.Expected, e.Found)
+}
+
+// Path returns the file that Java would read for an option: a path, or a file URL. A second "=" is part of the JVM option -D…==FILE.
+func Path(value string) string {
+	value = strings.TrimPrefix(value, "=")
+	if u, err := url.Parse(value); err == nil && u.Scheme == "file" && u.Path != "" {
+		return u.Path
+	}
+	return value
 }
 
 // Find returns the context with exactly this name. As in Java, a context without login modules does not count.

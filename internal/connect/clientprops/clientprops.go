@@ -20,6 +20,7 @@ import (
 	"baton/internal/auth/jaas"
 	"baton/internal/auth/oauth"
 	"baton/internal/base/sensitive"
+	"baton/internal/base/spelling"
 )
 
 // Listener is the name of the settings that Read returns. A client does not know the names of the brokers' listeners.
@@ -37,25 +38,36 @@ type reader struct {
 	resolve func(string) (string, error)
 	env     []string
 	errs    []error
+
+	jaasFile func() (string, error)
+	section  string // where the login is, if it is from a JAAS file
 }
 
-// Read reads a file. env is the process's environment, for config providers. All errors are returned together. Each names the setting,
-// the cause and the fix, and none contains a secret.
-func Read(path string, env []string) (config.ListenerSecurity, error) {
+// File is what a file says, with the origins that errors of a connection have to name.
+type File struct {
+	config.ListenerSecurity
+	Origin string // of the protocol, as a phrase such as "from client.properties"
+	Login  string // where the user and the password are
+}
+
+// Read reads a file. env is the process's environment, for config providers and KAFKA_OPTS. jaasFile may be nil. It returns the JAAS file
+// of the command's own settings or "", and is called only if the file has no login. All errors are returned together. Each names the
+// setting, the cause and the fix, and none contains a secret.
+func Read(path string, env []string, jaasFile func() (string, error)) (File, error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return config.ListenerSecurity{}, err
+		return File{}, err
 	}
 	defer f.Close() //nolint:errcheck // opened for reading
 	props, err := config.ParseProperties(f, path)
 	if err != nil {
-		return config.ListenerSecurity{}, err
+		return File{}, err
 	}
-	r := &reader{file: path, props: props, resolve: config.Resolver(props, env), env: env}
+	r := &reader{file: path, props: props, resolve: config.Resolver(props, env), env: env, jaasFile: jaasFile}
 	r.cutJoinedSecrets()
-	s := config.ListenerSecurity{Listener: Listener, Protocol: cmp.Or(strings.ToUpper(r.value("security.protocol")), "PLAINTEXT")}
+	s := config.ListenerSecurity{Listener: Listener, Protocol: cmp.Or(strings.ToUpper(r.value(protocolKey)), "PLAINTEXT")}
 	if !slices.Contains(protocols, s.Protocol) {
-		r.bad("security.protocol", "one of "+strings.Join(protocols, ", "))
+		r.bad(protocolKey, "one of "+strings.Join(protocols, ", "))
 	}
 	if s.Protocol == "SSL" || s.Protocol == "SASL_SSL" {
 		s.TLS = r.tls()
@@ -63,7 +75,22 @@ func Read(path string, env []string) (config.ListenerSecurity, error) {
 	if strings.HasPrefix(s.Protocol, "SASL_") {
 		s.SASL = r.sasl()
 	}
-	return s, errors.Join(r.errs...)
+	return File{s, r.origin(), cmp.Or(r.section, path+": "+loginKey)}, errors.Join(r.errs...)
+}
+
+const protocolKey = "security.protocol"
+
+func (r *reader) origin() string {
+	if r.value(protocolKey) != "" {
+		return "from " + r.file
+	}
+	text := "the default, because " + r.file + " has no " + protocolKey
+	for _, p := range r.props {
+		if p.Key != protocolKey && spelling.Nearest(strings.ToLower(p.Key), []string{protocolKey}) != "" {
+			return fmt.Sprintf("%s; line %d has %q", text, p.Line, p.Key)
+		}
+	}
+	return text
 }
 
 // cutJoinedSecrets removes the secret of the next line from each value, so that no error can repeat it.
@@ -103,6 +130,10 @@ func (r *reader) secret(key string) config.Secret { return config.NewSecret(r.va
 
 // bad reports the value of a setting, or that it is missing.
 func (r *reader) bad(key, expected string) {
+	if key == loginKey && r.section != "" {
+		r.errs = append(r.errs, fmt.Errorf("%s: expected %s", r.section, expected))
+		return
+	}
 	p := r.find(key)
 	if p == nil {
 		r.errs = append(r.errs, fmt.Errorf("%s: %s is not set: expected %s", r.file, key, expected))
@@ -197,14 +228,14 @@ func (r *reader) sasl() config.SASL {
 
 const loginKey = "sasl.jaas.config"
 
-// module reads sasl.jaas.config, which has one login module. expected is an example for errors.
+// module reads sasl.jaas.config, which has one login module, or else a JAAS file. expected is an example that begins with the class.
 func (r *reader) module(expected string) (_ jaas.Module, ok bool) {
 	text := r.value(loginKey)
 	if text == "" {
-		if len(r.errs) == 0 { // otherwise a config provider has failed
-			r.bad(loginKey, expected+" (Baton does not read a JAAS file of the Java option java.security.auth.login.config)")
+		if len(r.errs) > 0 { // a config provider may have failed
+			return jaas.Module{}, false
 		}
-		return jaas.Module{}, false
+		return r.requireSection(expected)
 	}
 	m, err := jaas.ParseModule(text)
 	if err != nil {

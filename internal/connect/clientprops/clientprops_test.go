@@ -63,7 +63,8 @@ func TestRead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c.want.Listener = Listener
 			for form, text := range plaintexttest.Variants(c.text) {
-				got, err := Read(write(t, string(text)), []string{"LOGIN=" + scram})
+				file, err := Read(write(t, string(text)), []string{"LOGIN=" + scram}, nil)
+				got := file.ListenerSecurity
 				if err != nil || !reflect.DeepEqual(got, c.want) {
 					t.Errorf("%s: got %+v, %v\nwant %+v", form, got, err, c.want)
 				}
@@ -93,7 +94,7 @@ func TestReadErrors(t *testing.T) {
 		"config.providers=vault\nsecurity.protocol=SSL\nssl.truststore.password=${vault:a:b}\n":       {"config.providers.vault.class"},
 		"security.protocol=\\u12\n":                                                                   {"client.properties:1: malformed"},
 	} {
-		_, err := Read(write(t, text), nil)
+		_, err := Read(write(t, text), nil, nil)
 		if err == nil {
 			t.Errorf("%q: no error", text)
 			continue
@@ -102,7 +103,7 @@ func TestReadErrors(t *testing.T) {
 			t.Errorf("%q: %v\nexpected %q", text, err, want)
 		}
 	}
-	if _, err := Read("/none", nil); err == nil || !strings.Contains(err.Error(), "/none") {
+	if _, err := Read("/none", nil, nil); err == nil || !strings.Contains(err.Error(), "/none") {
 		t.Error(err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"baton/internal/auth/kerberos"
 )
 
-// confKey is a JVM option of Kafka's tools. Baton takes it from the file.
+// confKey is a JVM option of Kafka's tools. Baton takes it from the file, too.
 const confKey = "java.security.krb5.conf"
 
 // kerberos reads the login for GSSAPI.
@@ -27,7 +27,8 @@ func (r *reader) kerberos(s *config.SASL) {
 		r.bad(loginKey, expected)
 		return
 	}
-	k, err := kerberos.ReadSettings(func(name string) string { return m.Options[name] }, cmp.Or(r.value(confKey), kerberos.DefaultConf), r.env)
+	conf := cmp.Or(r.value(confKey), r.javaOption(confKey), kerberos.DefaultConf)
+	k, err := kerberos.ReadSettings(func(name string) string { return m.Options[name] }, conf, r.env)
 	if _, inConf := errors.AsType[*kerberos.ConfError](err); inConf {
 		r.bad(confKey, "a krb5.conf: "+err.Error())
 		return

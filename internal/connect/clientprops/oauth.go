@@ -24,6 +24,10 @@ func (r *reader) oauth(s *config.SASL) {
 			r.bad(loginKey, expected)
 			return
 		}
+	} else if found, _, err := r.findSection(expected); err == nil && found.Class == oauth.Module {
+		m = found
+	} else { // the file itself can have the credentials, and the JAAS file may be meant for another cluster
+		r.section = ""
 	}
 	var err error
 	s.OAuth, err = oauth.ReadSettings(oauth.Input{Value: r.value, Options: slices.Collect(maps.Keys(m.Options)),

@@ -43,16 +43,16 @@ type seed struct {
 }
 
 // bootstrap returns the first answer of a bootstrap server. It asks the next one when one has failed, or is silent for nextSeed.
-func (c *Cluster) bootstrap(ctx context.Context) (*seed, error) {
+func (c Client) bootstrap(ctx context.Context, addrs []string) (*seed, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	errs, answers := make([]error, len(c.Bootstrap)), make(chan *seed, len(c.Bootstrap))
+	errs, answers := make([]error, len(addrs)), make(chan *seed, len(addrs))
 	for asked, failed := 0, 0; failed < len(errs); {
 		if i := asked; i < len(errs) {
 			asked++
 			go func() {
 				var s *seed
-				s, errs[i] = c.askSeed(ctx, c.Bootstrap[i])
+				s, errs[i] = c.askSeed(ctx, addrs[i])
 				answers <- s
 			}()
 		}
@@ -65,25 +65,22 @@ func (c *Cluster) bootstrap(ctx context.Context) (*seed, error) {
 		case <-time.After(nextSeed):
 		}
 	}
-	if i := slices.Index(errs, errKRaft); i >= 0 {
-		return nil, kraftError(c.Bootstrap[i])
-	}
-	// A rejected login says more than the error of a broker that is offline.
-	err := errs[max(slices.IndexFunc(errs, func(err error) bool { return c.Client.loginError(err) != nil }), 0)]
-	_, asked := errors.AsType[*wire.RequestError](err)
-	if err = c.Client.ConnectError(c.Bootstrap, err); asked && admin.KindOf(err) == admin.KindUnreachable {
-		err = fmt.Errorf("%w. If this is the address of ZooKeeper, use --zookeeper", err)
-	}
-	return nil, err
+	return nil, c.bootstrapError(addrs, errs)
+}
+
+// Reach returns nil as soon as one of some brokers answers, and otherwise says why none does.
+func (c Client) Reach(ctx context.Context, addrs []string) error {
+	_, err := c.bootstrap(ctx, addrs)
+	return err
 }
 
 // errKRaft is the answer of a KRaft controller, which has no metadata for clients.
 var errKRaft = errors.New("KRaft mode")
 
-func (c *Cluster) askSeed(ctx context.Context, addr string) (*seed, error) {
+func (c Client) askSeed(ctx context.Context, addr string) (*seed, error) {
 	ctx, cancel := context.WithTimeout(ctx, seedWait)
 	defer cancel()
-	nc, err := c.Client.connect(ctx, addr)
+	nc, err := c.connect(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +103,7 @@ func (c *Cluster) askSeed(ctx context.Context, addr string) (*seed, error) {
 	// No list would mean all topics.
 	req := &kmsg.MetadataRequest{Version: max(metadataVersion, lowest[kmsg.Metadata]), Topics: []kmsg.MetadataRequestTopic{}}
 	if resp, err = conn.Ask(ctx, req); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", errNoMetadata, err)
 	}
 	m, s := resp.(*kmsg.MetadataResponse), &seed{kraft: quorum && !controlled}
 	if m.ClusterID != nil {

@@ -108,11 +108,35 @@ func (c *Cluster) sessionFor(ctx context.Context, n need) (Session, error) {
 	return Session{c.reader, c.session, c.config, id}, nil
 }
 
+// Brokers returns the addresses for a command that sends its own requests to the brokers. With bootstrap servers, it needs no ZooKeeper.
+func (c *Cluster) Brokers(ctx context.Context) (addrs []string, err error) {
+	if len(c.Bootstrap) > 0 {
+		return c.Bootstrap, nil
+	}
+	if _, err := c.ZooKeeper(ctx); err != nil {
+		return nil, err
+	}
+	all, err := c.askBrokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range all {
+		if b.Err == "" {
+			addrs = append(addrs, b.Addr)
+		}
+	}
+	if len(addrs) == 0 {
+		return nil, admin.Unreachable("no broker of ZooKeeper %s can be asked: %s", c.zooKeeper(), c.whyNoSettings(all))
+	}
+	return addrs, nil
+}
+
 // connect opens a session for a look. After a *NoZooKeeperError, c.seed and c.config are valid.
 func (c *Cluster) connect(ctx context.Context) error { return c.open(ctx, ifReachable) }
 
 // open opens a session unless there is one.
 func (c *Cluster) open(ctx context.Context, n need) error {
+	c.Client.logins.doubt()
 	if c.reader != nil && c.session.Connected() {
 		return nil
 	}
@@ -144,11 +168,14 @@ func (c *Cluster) locate(ctx context.Context, n need) (named bool, err error) {
 		return false, err
 	}
 	named = len(c.config.ZooKeeperServers) > 0
+	if len(c.Bootstrap) == 0 && !named {
+		return false, errors.New("the settings have no zookeeper.connect")
+	}
 	if len(c.Bootstrap) == 0 {
-		return named, nil
+		return true, nil
 	}
 	c.Progress("connecting to " + strings.Join(c.Bootstrap, ","))
-	switch c.seed, err = c.bootstrap(ctx); {
+	switch c.seed, err = c.Client.bootstrap(ctx, c.Bootstrap); {
 	case err != nil && named && (n != ifReachable || admin.KindOf(err) == admin.KindUnreachable):
 		c.Warn(err.Error())
 		return true, nil // ZooKeeper knows whether the brokers are offline
@@ -249,6 +276,9 @@ func (c *Cluster) verify(ctx context.Context, n need) error {
 		return nil
 	}
 	brokers, bad, err := c.session.ReadBrokers(ctx)
+	if c.seed == nil { // otherwise only one listener is used
+		c.Client.setListeners(brokers)
+	}
 	switch {
 	case len(brokers)+len(bad) > 0:
 		return nil

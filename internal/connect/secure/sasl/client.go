@@ -51,7 +51,9 @@ type Broker struct {
 	Host     string // as the broker advertises it
 	Kerberos *kerberos.Client
 	OAuth    *oauth.Client
-	scram    *Proof // of a repeated login
+	// Turn may be nil. It is called when the broker has agreed to the mechanism, and can delay or prevent the sending of credentials.
+	Turn  func() error
+	scram *Proof // of a repeated login
 }
 
 // LoginAt is Login for all mechanisms, with GSSAPI and OAUTHBEARER.
@@ -64,6 +66,7 @@ func LoginAt(ctx context.Context, nc net.Conn, s config.SASL, broker Broker) (ne
 	if l.lifetime > 0 {
 		c := newConn(nc, s, l.lifetime)
 		c.broker = broker
+		c.broker.Turn = nil // it is only for the first login
 		return c, nil
 	}
 	return nc, nil
@@ -162,6 +165,11 @@ func (l *login) exchange(ctx context.Context, ask func(kmsg.Request) (kmsg.Respo
 	}
 	if r, ok := resp.(*kmsg.SASLHandshakeResponse); !ok || r.ErrorCode != 0 {
 		return true, handshakeError(r)
+	}
+	if l.broker.Turn != nil {
+		if err := l.broker.Turn(); err != nil {
+			return false, err
+		}
 	}
 	for {
 		auth := kmsg.NewPtrSASLAuthenticateRequest()
