@@ -125,6 +125,7 @@ func (e *evaluation) protocols() {
 // settings compares the controller's settings with the brokers', and looks for broker settings that Baton does not support.
 func (e *evaluation) settings() {
 	e.differences()
+	e.fewerServers()
 	e.ownUncleanSetting()
 	e.policy()
 	e.authorizers()

@@ -133,3 +133,20 @@ func (p Prober) otherMembers(ctx context.Context, known []Server, r Reader) []Se
 	parallel.For(len(more), maxParallel, func(i int) { others[i] = p.zooKeeper(ctx, more[i]) })
 	return append(known, others...)
 }
+
+// CountServers returns how many servers a value of zookeeper.connect names.
+func CountServers(connect string) int {
+	list, _, _ := strings.Cut(connect, "/")
+	return len(strings.Fields(strings.ReplaceAll(list, ",", " ")))
+}
+
+// fewerServers compares only the number of servers, because hosts may know them by different names.
+func (e *evaluation) fewerServers() {
+	const key = "zookeeper.connect"
+	ours := len(e.Config.ZooKeeperServers)
+	for theirs, ids := range e.brokersBy(func(b Broker) (string, bool) { return b.Configs[key], CountServers(b.Configs[key]) > ours }) {
+		e.add(Warn, key, "set "+key+"="+phrase.Printable(theirs)+" for Baton",
+			"Baton knows %s, and brokers %s know %d: Baton can lose the role while ZooKeeper still has a quorum",
+			phrase.Many(ours, "server"), ids, CountServers(theirs))
+	}
+}

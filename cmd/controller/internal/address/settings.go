@@ -47,7 +47,7 @@ func (l *Look) Settings(packaged bool) (text string, open int, err error) {
 	f.comment("Baton's settings for the cluster " + l.ClusterID + ", from `baton config init`.")
 	f.comment("Replace each text in angle brackets, and then run `baton check --config FILE`.")
 	f.section("The brokers have to use the same ZooKeeper and chroot.")
-	f.set("zookeeper.connect", l.config.Value("zookeeper.connect"))
+	f.zooKeeper(l.brokers, l.config)
 	f.section("observe: only watch until an operator runs `baton takeover`.")
 	if !l.facts.Control.NoTakeover {
 		f.comment("An operator has run it in this cluster, so this Baton can claim the role unless `baton handback` was run since.")
@@ -63,6 +63,10 @@ func (l *Look) Settings(packaged bool) (text string, open int, err error) {
 		f.ask("broker.config", "<path>", "a copy of a broker's server.properties, because the brokers have not shown their settings.")
 		f.comment("If the brokers start with -D" + jaasKey + ", set this key, too.")
 	}
+	if b := l.brokers.controller(l.role.Controller); l.config.ZooKeeperTLS() != nil && (b == nil || b.Configs[zkTLSKey] != "true") {
+		f.section("TLS for ZooKeeper, as this command has used it.")
+		f.zooKeeperTLS(l.config)
+	}
 	f.section("The web page and the metrics. Other Batons have to reach this address.")
 	f.set("admin.listener", f.defaults.AdminListener)
 	prefix := ""
@@ -71,6 +75,41 @@ func (l *Look) Settings(packaged bool) (text string, open int, err error) {
 	}
 	f.WriteString(prefix + "admin.socket=/run/baton/admin.sock\n" + prefix + "journal.dir=/var/lib/baton/journal\n")
 	return f.String(), f.open, nil
+}
+
+// zooKeeper prints the brokers' zookeeper.connect. One server is enough for a command, but a Baton would lose the role with it.
+func (f *settingsFile) zooKeeper(bs brokers, own *config.Config) {
+	used, theirs := own.Value(connectKey), ""
+	for _, b := range bs {
+		if connect := zooKeeperOf(b); check.CountServers(connect) > check.CountServers(theirs) {
+			theirs = connect
+		}
+	}
+	switch {
+	case theirs == "":
+		f.comment("The brokers have not shown theirs. Name all servers of the ensemble, or Baton loses the role when these stop.")
+		theirs = used
+	case check.CountServers(theirs) < len(own.ZooKeeperServers):
+		theirs = used
+	case theirs != used:
+		f.comment("This is their value. The command has reached ZooKeeper at " + used + ".")
+	}
+	f.set(connectKey, theirs)
+}
+
+// zooKeeperTLS adds the settings with which the command has reached ZooKeeper. Brokers do not show those from the options of their JVM.
+func (f *settingsFile) zooKeeperTLS(own *config.Config) {
+	for _, key := range config.Keys() {
+		switch {
+		case !strings.HasPrefix(key, "zookeeper.ssl.") || !own.Given(key):
+		case strings.HasSuffix(key, "store.location"):
+			f.ask(key, "<path>", storeOf(key))
+		case config.IsSecret(key):
+			f.ask(key, "<value>", unshown(key))
+		default:
+			f.set(key, own.Value(key))
+		}
+	}
 }
 
 // freeID returns the first id for Batons that the cluster does not know.
@@ -117,7 +156,7 @@ func (f *settingsFile) listeners(bs brokers) {
 	}
 }
 
-// likeBroker adds the settings that Baton has to share with a broker, as far as they are not the defaults.
+// likeBroker adds the static settings that Baton has to share with a broker, as far as they are not the defaults.
 func (f *settingsFile) likeBroker(b *check.Broker, own *config.Config) {
 	interBroker := strings.ToUpper(cmp.Or(b.Configs["inter.broker.listener.name"], b.Configs["security.inter.broker.protocol"]))
 	f.set("inter.broker.listener.name", cmp.Or(interBroker, config.Plaintext))
@@ -125,14 +164,20 @@ func (f *settingsFile) likeBroker(b *check.Broker, own *config.Config) {
 		f.set("control.plane.listener.name", name)
 	}
 	f.section(fmt.Sprintf("The rest is as on broker %d. On a broker's host, broker.config=/etc/kafka/server.properties can replace it.", b.ID))
-	shared := map[string]bool{}
-	for _, d := range f.defaults.CompareWithBroker(b.Configs) {
+	shared, static := map[string]bool{}, b.Static()
+	for key, value := range b.Configs {
+		// Listeners and stores are often configured only dynamically, and Baton cannot connect without them.
+		if _, ok := static[key]; !ok && (strings.HasPrefix(key, listenerPrefix) || strings.HasSuffix(key, "store.location")) {
+			static[key] = value
+		}
+	}
+	for _, d := range f.defaults.CompareWithBroker(static) {
 		shared[d.Key] = d.Key != "inter.broker.protocol.version" // without a value, Baton follows an upgrade of the brokers
 	}
-	keys := slices.Concat(slices.Collect(maps.Keys(b.Configs)), b.Unshown)
+	keys := slices.Concat(slices.Collect(maps.Keys(static)), b.Unshown)
 	slices.Sort(keys)
 	for _, key := range keys {
-		value, shown := b.Configs[key]
+		value, shown := static[key]
 		switch {
 		case shared[key]:
 			f.set(key, value)
