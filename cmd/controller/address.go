@@ -26,6 +26,7 @@ const (
 
 // addressFlags adds the flags with which a command reads the cluster itself.
 func (a *app) addressFlags(c *cobra.Command) {
+	a.clusterFlag(c)
 	f := c.Flags()
 	f.StringVar(&a.flags.zooKeeper, zooKeeperFlag, "", "`address` of the cluster's ZooKeeper, host:port[/chroot]; needs no Baton")
 	f.StringVar(&a.flags.bootstrap, bootstrapFlag, "", "brokers of the cluster, `host:port`, comma-separated; needs no Baton")
@@ -52,8 +53,8 @@ func (a *app) asksBaton(file string) bool { return file == "" && a.cluster == ni
 
 // chooseSource sets a.cluster if a command has the address of a cluster. It does not connect yet.
 func (a *app) chooseSource(cmd *cobra.Command) error {
-	if cmd.Flags().Lookup(zooKeeperFlag) == nil {
-		return nil
+	if err := a.useNamedCluster(cmd); err != nil || cmd.Flags().Lookup(zooKeeperFlag) == nil {
+		return err
 	}
 	if cmd.Name() == "elect" {
 		return a.chooseForElect(cmd)
@@ -114,7 +115,7 @@ func (a *app) chooseForElect(cmd *cobra.Command) error {
 		_, err := a.hasAddress(cmd)
 		return err
 	}
-	if a.flags.socket+a.flags.address != "" || a.hasOwnCluster(cmd) {
+	if a.flags.socket+a.flags.address != "" || a.entry == nil && a.hasOwnCluster(cmd) {
 		a.ignoreVariables(cmd, zooKeeperFlag)
 	}
 	return nil
@@ -162,9 +163,9 @@ func (a *app) hasAddress(cmd *cobra.Command) (bool, error) {
 			a.flags.set = nil
 		}
 		return true, nil
-	case len(flags)+len(variables) > 0, a.demo != nil:
+	case len(flags)+len(variables) > 0, a.demo != nil && a.entry == nil:
 		return false, nil
-	case a.flags.zooKeeper+a.flags.bootstrap != "" && !a.hasOwnCluster(cmd):
+	case a.flags.zooKeeper+a.flags.bootstrap != "" && (a.entry != nil || !a.hasOwnCluster(cmd)):
 		return true, nil
 	case a.flags.zooKeeper != "" && worksOnZooKeeper(cmd): // a variable for looking at a cluster must not redirect a change
 		a.warning("", "$"+variable(zooKeeperFlag)+" is ignored, because the settings name a ZooKeeper; --zookeeper overrides them")

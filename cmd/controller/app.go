@@ -18,6 +18,7 @@ import (
 	"baton/admin"
 	"baton/check"
 	"baton/cmd/controller/internal/address"
+	"baton/cmd/controller/internal/clusters"
 	"baton/config"
 	"baton/dev"
 	"baton/internal/base/phrase"
@@ -48,6 +49,9 @@ type app struct {
 	flags     flags
 	variables map[string]bool // flags that were set from the environment
 	started   bool            // the command line is valid: later errors are not usage errors
+
+	entry        *clusters.Cluster // not nil: the command is for this named cluster
+	clusterNamed bool              // see nameCluster
 }
 
 type flags struct {
@@ -58,6 +62,7 @@ type flags struct {
 	address, cert, key, ca         string // see remoteFlags
 
 	zooKeeper, bootstrap, commandConfig string // see addressFlags
+	cluster                             string
 }
 
 // exitError ends a command with an exit code and no further message.

@@ -21,6 +21,7 @@ import (
 func (a *app) clientFlags(c *cobra.Command, timeout time.Duration) {
 	c.Flags().StringVar(&a.flags.socket, "socket", "", "`path` of the running Baton's admin.socket; default: from --config, or the only one on this host")
 	a.remoteFlags(c)
+	a.clusterFlag(c)
 	a.configFlags(c)
 	a.outputFlag(c)
 	a.timeoutFlag(c, timeout)
@@ -30,6 +31,9 @@ func (a *app) clientFlags(c *cobra.Command, timeout time.Duration) {
 func (a *app) socket() (string, error) {
 	if a.flags.socket != "" {
 		return a.flags.socket, nil
+	}
+	if a.entry != nil && a.flags.config == "" { // a Baton on this host may belong to another cluster
+		return "", admin.Usage("%s: this command needs a running Baton: add its address or socket to cluster %s", a.entry.Where, a.entry.Name)
 	}
 	found := a.sockets()
 	if a.flags.config != "" && (len(found) != 1 || a.flags.config != a.packaged.config) {
@@ -147,8 +151,9 @@ func (a *app) who() string {
 
 var errNoTerminal = admin.Refused("nothing was changed: no terminal to ask for confirmation; set --yes")
 
-// confirm shows the plan and asks for confirmation. Without a terminal, --yes is required.
+// confirm shows the cluster and the plan, and asks for confirmation. Without a terminal, --yes is required.
 func (a *app) confirm(plan string) error {
+	a.nameCluster()
 	a.showWhole(plan)
 	if a.flags.yes {
 		return nil

@@ -186,6 +186,7 @@ type startedProposal struct {
 
 // startProposal shows a proposal, and starts its plan.
 func (a *app) startProposal(ctx context.Context, p *balance.Proposal, d *snapshot.Document, o balance.Options, plan balance.Plan) error {
+	a.nameCluster()
 	if a.flags.output == "table" {
 		proposalTable(a.textWriter(a.out), p, false)
 	} else {

@@ -51,6 +51,17 @@ type Cluster struct {
 // New returns a cluster that connects when it is first read.
 func New(o Options) *Cluster { return &Cluster{Options: o} }
 
+// String names the cluster for a plan.
+func (c *Cluster) String() string {
+	switch {
+	case c.session == nil:
+		return "that of the brokers at " + strings.Join(c.Bootstrap, ",")
+	case c.id == "":
+		return "that of ZooKeeper " + c.zooKeeper()
+	}
+	return c.id + " (ZooKeeper " + c.zooKeeper() + ")"
+}
+
 // Close ends the session.
 func (c *Cluster) Close() {
 	if c.reader != nil {
