@@ -132,7 +132,7 @@ func (a *app) root() *cobra.Command {
 	root.SetOut(a.out)
 	root.SetErr(a.errs)
 	root.SetIn(a.in)
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return plainFlagError(err) })
+	explainFlags(root)
 	for _, g := range []struct {
 		id, title string
 		commands  []*cobra.Command

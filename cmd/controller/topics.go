@@ -71,6 +71,9 @@ func topicsTable(w io.Writer, l *usage.TopicList, search string) {
 	case l.Matching == 0:
 		parts := phrase.Each(strings.Fields(search), func(part string) string { return fmt.Sprintf("%q", part) })
 		_, _ = fmt.Fprintf(w, "No topic has %s in its name.\n", strings.Join(parts, " and "))
+		if first, _, _ := strings.Cut(search, " "); slices.Contains([]string{"list", "ls", "describe"}, first) { // as in other tools
+			_, _ = fmt.Fprintln(w, "`controller topics` lists all topics, and `controller explain TOPIC` describes one.")
+		}
 		return
 	}
 	columns(w, func(line func(...any)) {
