@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 	"golang.org/x/term"
@@ -30,7 +32,7 @@ func (a *app) printTo(w io.Writer, v any, table func(io.Writer)) error {
 	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
-	if a.flags.output == "yaml" {
+	if text = escapeControls(text); a.flags.output == "yaml" {
 		if text, err = toYAML(text); err != nil {
 			return fmt.Errorf("output: %w", err)
 		}
@@ -39,10 +41,26 @@ func (a *app) printTo(w io.Writer, v any, table func(io.Writer)) error {
 	return err
 }
 
+// escapeControls escapes the characters that JSON allows, but YAML forbids and terminals may obey. Brokers read their files as ISO 8859-1,
+// so a rack with ß has one.
+func escapeControls(text []byte) (out []byte) {
+	for {
+		i := bytes.IndexFunc(text, func(r rune) bool { return r >= 0x7f && r <= 0x9f || r == 0xfeff || r == 0xfffe || r == 0xffff })
+		switch {
+		case i < 0 && out == nil:
+			return text
+		case i < 0:
+			return append(out, text...)
+		}
+		r, size := utf8.DecodeRune(text[i:])
+		out, text = fmt.Appendf(append(out, text[:i]...), `\u%04x`, r), text[i+size:]
+	}
+}
+
 // toYAML converts JSON to YAML's block style. Names and their order stay the same.
 func toYAML(text []byte) ([]byte, error) {
 	var doc yaml.Node
-	if err := yaml.Unmarshal(text, &doc); err != nil {
+	if err := yaml.Unmarshal(escapeControls(text), &doc); err != nil {
 		return nil, err
 	}
 	blockStyle(&doc)
