@@ -1,10 +1,13 @@
 package main
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"baton/internal/base/plaintext"
 	"baton/internal/base/units"
 )
 
@@ -15,6 +18,19 @@ func readAtMost(r io.Reader, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("expected at most %s", units.Size(limit))
 	}
 	return data, err
+}
+
+// readText is readAtMost for a large limit. It refuses binary data by its beginning.
+func readText(r io.Reader, limit int64) ([]byte, error) {
+	const beginning = 4096
+	head, err := io.ReadAll(io.LimitReader(r, beginning))
+	switch {
+	case bytes.IndexByte(plaintext.Bytes(head), 0) >= 0:
+		return nil, errors.New("expected text, found binary data")
+	case err != nil || len(head) < beginning:
+		return head, err
+	}
+	return readAtMost(io.MultiReader(bytes.NewReader(head), r), limit)
 }
 
 // readFileAtMost is os.ReadFile with a limit.

@@ -55,7 +55,7 @@ func (a *app) readKafkaFile(path string) (*balance.KafkaFile, error) {
 		defer f.Close() //nolint:errcheck // opened for reading
 		name, in = path, f
 	}
-	data, err := readAtMost(in, maxKafkaFile)
+	data, err := readText(in, maxKafkaFile)
 	if err != nil {
 		return nil, admin.Usage("cannot read %s: %w", name, err)
 	}
