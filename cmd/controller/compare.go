@@ -104,7 +104,8 @@ func comparisonHead(r *compare.Report) (out []string) {
 		add("Nothing is compared now: %s.", r.Unable)
 	}
 	if r.Decisions == 0 {
-		add("Kafka's controller has decided nothing since %s. A preferred election or the restart of a broker gives it something to decide.", explain.Stamp(r.Since))
+		add("No decision of Kafka's controller has been compared since %s. Each one appears here after 10 s. "+
+			"A preferred election or the restart of a broker gives it something to decide.", explain.Stamp(r.Since))
 		return out
 	}
 	return append(out, tallyLines(r)...)

@@ -25,7 +25,7 @@ func TestComparison(t *testing.T) {
 	s.baton(2000005, "cold", admin.RoleStandby, "observe\nstandby.image=cold")
 	s.cli(4, 1, "compare", "standby.image is cold")
 	for _, i := range []int{2, 3} {
-		s.cli(i, 0, "compare", "Kafka's controller has decided nothing since")
+		s.cli(i, 0, "compare", "No decision of Kafka's controller has been compared since")
 	}
 
 	c, _, err := zk.Connect(s.zk.Servers, s.zk.SessionTimeout, zk.WithLogInfo(false))
