@@ -48,7 +48,7 @@ RUN       = $(GO) run ./internal/testkit/tier/run -go '$(GO)' -kafkas '$(KAFKAS)
 LONG      = CI=true BATON_TIER=release $(GO) test -vet=off -count=1 -timeout $(or $(TIMEOUT),6h)
 PACKAGES  = $(filter-out baton/e2e%,$(shell $(GO) list ./...))
 
-.PHONY: help build install dist run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
+.PHONY: help build install dist release run run-kerberos run-kafka clean test-fast test test-ci test-release lint test-matrix test-kafka
 .PHONY: test-packages fuzz soak disks jobs week bench bench-brokers failover bugs mutants fingerprint docs screenshots record-brokers
 .PHONY: power-failures after-test tools release-tools vet compile bench-go bench-e2e
 
@@ -69,6 +69,9 @@ install: build ## install Baton below PREFIX, /usr/local by default
 
 dist: ## dist/: archives, deb and rpm packages, an SBOM and checksums, for Linux on amd64 and arm64
 	@GO='$(GO)' cmd/controller/packaging/dist.sh '$(VERSION)'
+
+release: ## test-release and dist/ with the toolchain of go.mod, which has the security fixes; Go may fetch it
+	@$(MAKE) test-release GOTOOLCHAIN=$$(sed -n 's/^toolchain //p' go.mod)
 
 run: ## a cluster in one process, in which brokers and Batons fail; needs only Go
 	$(GO) build -buildvcs=false -o bin/demo/baton ./cmd/controller && bin/demo/baton dev

@@ -14,7 +14,7 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2> /dev/null ||
 export VERSION SOURCE_DATE_EPOCH ARCH TREE
 current=$(sed -n 's/^toolchain //p' go.mod) used=$($GO env GOVERSION)
 if [ "$(printf '%s\n' "$current" "$used" | sort -V | head -1)" != "$current" ]; then
-	echo "warning: $used lacks the security fixes of $current; for a release, run make dist GOTOOLCHAIN=$current" >&2
+	echo "warning: $used lacks the security fixes of $current; for a release, run make release" >&2
 fi
 umask 022
 rm -rf dist
