@@ -12,7 +12,7 @@ import (
 
 // readElections reads the JSON file of kafka-leader-election. It rejects a file without partitions.
 func readElections(path string, warn func(prefix, text string)) ([]partition.ID, error) {
-	data, err := readFileAtMost(path, maxKafkaFile)
+	data, err := readFileWith(readText, path, maxKafkaFile)
 	if err != nil {
 		return nil, fmt.Errorf("--path-to-json-file: %w", err)
 	}

@@ -35,12 +35,16 @@ func readText(r io.Reader, limit int64) ([]byte, error) {
 
 // readFileAtMost is os.ReadFile with a limit.
 func readFileAtMost(path string, limit int64) ([]byte, error) {
+	return readFileWith(readAtMost, path, limit)
+}
+
+func readFileWith(read func(io.Reader, int64) ([]byte, error), path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close() //nolint:errcheck // opened for reading
-	data, err := readAtMost(f, limit)
+	data, err := read(f, limit)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %s: %w", path, err)
 	}

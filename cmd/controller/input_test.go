@@ -34,3 +34,8 @@ func TestAFileWithoutAnEnd(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestBinaryDataIsRefusedAtItsBeginning(t *testing.T) {
+	command(t, nil, "reassign", "/dev/zero").want(t, 2, "/dev/zero: expected text")
+	command(t, nil, "elect", "preferred", "--path-to-json-file", "/dev/zero").want(t, 1, "/dev/zero: expected text")
+}

@@ -60,7 +60,7 @@ func escapeControls(text []byte) (out []byte) {
 // toYAML converts JSON to YAML's block style. Names and their order stay the same.
 func toYAML(text []byte) ([]byte, error) {
 	var doc yaml.Node
-	if err := yaml.Unmarshal(escapeControls(text), &doc); err != nil {
+	if err := yaml.Unmarshal(text, &doc); err != nil {
 		return nil, err
 	}
 	blockStyle(&doc)
