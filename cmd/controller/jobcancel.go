@@ -161,36 +161,50 @@ func (a *app) readRemains(ctx context.Context, list func(*snapshot.Document) []r
 	return list(d)
 }
 
+// jobCanceller is implemented by ZooKeeper sessions that can write.
+type jobCanceller interface {
+	ReadJobHead(ctx context.Context) (*job.Head, error)
+	ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error)
+	EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJob, error)
+}
+
 // cancelInZooKeeper cancels the job without a running Baton on this host.
 func (a *app) cancelInZooKeeper(ctx context.Context) error {
-	if err := a.setCluster(); err != nil {
+	cfg, warnings, err := a.load()
+	if err != nil {
 		return err
 	}
+	a.warn(warnings)
 	reading, cancel := a.withTimeout(ctx)
 	defer cancel()
-	z, err := a.cluster.AnyZooKeeper(reading)
+	r, err := a.connect(reading, cfg)
+	if err != nil {
+		return admin.Unreachable("%w", err)
+	}
+	defer r.Close()
+	w, ok := r.(jobCanceller)
+	if !ok {
+		return admin.Refused("this build cannot write to ZooKeeper")
+	}
+	role, err := r.ReadRole(reading)
 	if err != nil {
 		return err
 	}
-	role, err := z.Store.ReadRole(reading)
-	if err != nil {
-		return err
-	}
-	h, err := z.Store.ReadJobHead(reading)
+	h, err := w.ReadJobHead(reading)
 	if h == nil {
 		return cmp.Or(err, errNoJob)
 	}
 	if err := a.confirmCancel(*h, role.Controller != nil && role.Controller.Baton != nil, nil); err != nil {
 		return err
 	}
-	changed, err := callWithTimeout(ctx, a, func(ctx context.Context) (admin.JobChanged, error) { return a.endJob(ctx, z.Store, h.ID) })
+	changed, err := callWithTimeout(ctx, a, func(ctx context.Context) (admin.JobChanged, error) { return a.endJob(ctx, w, h.ID) })
 	if err != nil {
 		return err
 	}
 	return a.printJobChange(changed)
 }
 
-func (a *app) endJob(ctx context.Context, w *zkstore.Session, id string) (admin.JobChanged, error) {
+func (a *app) endJob(ctx context.Context, w jobCanceller, id string) (admin.JobChanged, error) {
 	by := job.Change{Who: a.who(), Why: a.flags.reason, Since: time.Now().UnixMilli()}
 	h, err := w.ChangeJob(ctx, func(h *job.Head) error { return admin.CancelJob.Apply(h, admin.JobChange{ID: id}, by) })
 	if err != nil || !h.NeedsController() {

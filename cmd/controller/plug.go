@@ -13,6 +13,7 @@ import (
 	"baton/internal/auth/kerberos"
 	"baton/internal/connect/secure"
 	"baton/internal/connect/zksettings"
+	"baton/internal/model/job"
 	batonnode "baton/node"
 	"baton/planner"
 	"baton/zkstore"
@@ -75,6 +76,16 @@ func (r reader) Close()                                                 { r.s.Cl
 // ReadEnsemble implements check.EnsembleReader.
 func (r reader) ReadEnsemble(ctx context.Context) ([]string, int, error) {
 	return r.s.ReadEnsemble(ctx)
+}
+
+func (r reader) ChangeJob(ctx context.Context, change func(*job.Head) error) (job.Head, error) {
+	return r.s.ChangeJob(ctx, change)
+}
+
+func (r reader) ReadJobHead(ctx context.Context) (*job.Head, error) { return r.s.ReadJobHead(ctx) }
+
+func (r reader) EndCancelledJob(ctx context.Context, id string) (zkstore.EndedJob, error) {
+	return r.s.EndCancelledJob(ctx, id)
 }
 
 // Records implements check.RecordReader.

@@ -3,7 +3,7 @@
 //
 // ZooKeeper has the state of the cluster, so the address of a broker only serves to find ZooKeeper (bootstrap.go). The brokers add their
 // settings and the sizes of their logs (brokers.go). look.go gives both to the collector that Batons use, and settings.go makes the file of
-// `config init` from the result.
+// `config init` from the result. client.go opens connections to brokers, logins.go limits wrong passwords, and failure.go explains errors.
 package address
 
 import (
@@ -179,9 +179,6 @@ func (c *Cluster) locate(ctx context.Context, n need) (named bool, err error) {
 		return false, err
 	}
 	named = len(c.config.ZooKeeperServers) > 0
-	if len(c.Bootstrap) == 0 && !named {
-		return false, errors.New("the settings have no zookeeper.connect")
-	}
 	if len(c.Bootstrap) == 0 {
 		return true, nil
 	}
