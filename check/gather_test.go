@@ -148,7 +148,8 @@ func TestGather(t *testing.T) {
 	if !slices.Equal(f.Servers, want) {
 		t.Errorf("servers %+v", f.Servers)
 	}
-	if b := f.Brokers[0]; b.Err != "" || b.ConfErr != "" || b.Addr != addr || b.APIs[32] != (Range{1, 4}) || b.Configs["num.partitions"] != "4" || len(b.Configs) != 2 {
+	if b := f.Brokers[0]; b.Err != "" || b.ConfErr != "" || b.Addr != addr || b.APIs[32] != (Range{1, 4}) ||
+		b.Configs["num.partitions"] != "4" || b.Configs[uncleanKey] != "true" || len(b.Static()) != 2 {
 		t.Errorf("broker 1: %+v", b)
 	}
 	if b := f.Brokers[1]; b.Err == "" {

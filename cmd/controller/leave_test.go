@@ -149,7 +149,8 @@ func TestFinishRollback(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}()
-	run("--offline", "4").want(t, 0, "raise /controller_epoch from 5 to 9", "delete /migration (KRaft controller 3000, epoch 7", "and 1 is the active controller with controller epoch 9")
+	run("--offline", "4").want(t, 0, "Cluster: abc (ZooKeeper "+s.address+")\nPlan", "raise /controller_epoch from 5 to 9",
+		"delete /migration (KRaft controller 3000, epoch 7", "and 1 is the active controller with controller epoch 9")
 	<-stop
 	if data, _, err := s.conn.Get("/controller_epoch"); string(data) != "9" || err != nil {
 		t.Errorf("/controller_epoch %s, %v", data, err)

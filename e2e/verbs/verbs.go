@@ -211,10 +211,13 @@ func (p *player) play(st *step) string {
 // release finds the number of this release, so that a new number does not change the script.
 var release = regexp.MustCompile(" " + regexp.QuoteMeta(admin.VersionInfo().Version) + "([ ,])")
 
+// cluster finds the line with which a plan names its cluster. It depends on how a site reaches its Batons.
+var cluster = regexp.MustCompile("(?m)^Cluster: .*\n")
+
 // text is an output as it stands in the script.
 func (p *player) text(r Result) string {
 	out := normal.Columns(normal.Controller(p.site.Names(), release.ReplaceAllString(r.Out, " RELEASE$1")))
-	if errs := normal.Columns(normal.Controller(p.site.Names(), r.Errs)); errs != "" {
+	if errs := normal.Columns(normal.Controller(p.site.Names(), cluster.ReplaceAllString(r.Errs, ""))); errs != "" {
 		out += "-- stderr --\n" + errs
 	}
 	var b strings.Builder

@@ -85,3 +85,18 @@ func TestOnHost(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsHaveTheCommandsTLSForZooKeeper(t *testing.T) {
+	own, _, err := config.LoadWithoutNode("", []string{"zookeeper.connect=zk1:2182", zkTLSKey + "=true",
+		"zookeeper.ssl.truststore.location=/ca.pem"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := &Look{config: own, brokers: brokers{{Configs: map[string]string{zkTLSKey: "false"}}},
+		facts: problems.Facts{Control: &problems.Control{}}}
+	l.Document = &snapshot.Document{}
+	text, _, err := l.Settings(false)
+	if err != nil || !strings.Contains(text, zkTLSKey+"=true\n") || !strings.Contains(text, "zookeeper.ssl.truststore.location=<path>\n") {
+		t.Errorf("%v:\n%s", err, text)
+	}
+}

@@ -1,0 +1,82 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"baton/cmd/controller/internal/address"
+	"baton/docs"
+	"baton/internal/testkit/tier"
+)
+
+// withClusters returns the variable that leads to a file with these clusters.
+func withClusters(t *testing.T, entries ...string) string {
+	dir := filepath.Join(t.TempDir(), "baton")
+	text := "clusters:\n  " + strings.Join(entries, "\n  ")
+	if err := firstError(os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, "clusters.yaml"), []byte(text), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	return "XDG_CONFIG_HOME=" + filepath.Dir(dir)
+}
+
+func TestNamedClusters(t *testing.T) {
+	t.Parallel()
+	s, local, brokers := newLeaving(t, nil, 1), &fakeNode{st: sample()}, &fakeElector{}
+	own, other := serve(t, local), serve(t, &fakeNode{st: sample()})
+	folder := withClusters(t, "prod: {zookeeper: '"+s.address+"'}", "led: {socket: "+other+"}", "far: {brokers: 'SSL://b1:1'}",
+		"both: {zookeeper: '"+s.address+"', socket: "+other+"}", "odd: {brokers: b1}")
+	run := func(line string, environ ...string) result {
+		return command(t, func(a *app) {
+			a.connect, a.packaged = realConnect, packages{config: configFile(t), sockets: own}
+			a.elector = func(addrs []string, _ address.Client) (elector, error) { brokers.addrs = addrs; return brokers, nil }
+			a.environ = append(append(a.environ, folder), environ...)
+		}, strings.Fields(line)...)
+	}
+	run("topics --cluster prod", "BATON_SOCKET=/none", "BATON_COMMAND_CONFIG=/none", "BATON_SET=odd", "BATON_CLUSTER=x").want(t, 0, "orders")
+	run("topics", "BATON_CLUSTER=prod").want(t, 0, "orders")
+	run("status --cluster both -o json").want(t, 0, `"controllerEpoch": 15`)
+	run("config init --cluster both").want(t, 0, "zookeeper.connect="+s.address)
+	run("handback --yes --cluster led").want(t, 0, "Cluster: led ("+other+")\nPlan:")
+	run("handback --yes --socket "+other, "BATON_CLUSTER=prod").want(t, 0, "Cluster: that of the Baton at "+other+"\nPlan:")
+	run("elect preferred --topic t --partition 1 --cluster far").want(t, 0, "Cluster: far")
+	if fmt.Sprint(brokers.addrs) != "[b1:1]" {
+		t.Errorf("elect has used %v", brokers.addrs)
+	}
+	for _, line := range []string{"handback --yes", "job cancel --yes", "elect leader t-1 --replica 2 --yes", "history"} {
+		run(line, "BATON_CLUSTER=prod", "BATON_SOCKET="+own).want(t, 2, "add its address or socket to cluster prod")
+	}
+	if local.req.Who != "" {
+		t.Errorf("the Baton of this host has got a command: %+v", local.req)
+	}
+	run("finish-rollback --cluster led").want(t, 2, "add bootstrap-server or zookeeper")
+	run("status --cluster prod --socket "+own).want(t, 2, "set either --cluster or --socket")
+	run("status --cluster=").want(t, 2, "--cluster is empty")
+	run("status --cluster odd").want(t, 2, "clusters.yaml:6", "expected HOST:PORT")
+	run("status", "BATON_CLUSTER=prd").want(t, 2, "BATON_CLUSTER: ", `no cluster "prd"`)
+	run("status --cluster prod", "XDG_CONFIG_HOME=", "HOME=/none").want(t, 2, "/none/.config/baton/clusters.yaml does not exist")
+	run("__complete status --cluster=").want(t, 0, "led\nodd\nprod\n")
+}
+
+// A command without the flag would ignore BATON_CLUSTER, and change the cluster of this host.
+func TestEachCommandForAClusterTakesItsName(t *testing.T) {
+	for path, c := range runnable() {
+		if (c.Flag("yes") != nil || c.Flag("socket") != nil || c.Flag(zooKeeperFlag) != nil) && c.Flag(clusterFlag) == nil {
+			t.Errorf("%s has no --cluster", path)
+		}
+	}
+}
+
+func TestConnectPage(t *testing.T) {
+	tier.Need(t, tier.CI) // it needs a shell
+	t.Parallel()
+	s := newAddressSite(t, true)
+	s.must(os.Chmod(s.file("baton", fmt.Sprintf("#!/bin/sh\n%s=1 exec %q \"$@\"\n", asController, self(t))), 0o700))
+	s.file("env-1", "export TMPDIR="+s.dir+" HOME="+s.dir+" XDG_CONFIG_HOME=")
+	s.replace = []string{"kafka1:9093,kafka2:9093", s.seed(), "prod.properties", s.login[1], "~/", s.dir + "/"}
+	if out := s.run("connect.md", docs.Text("connect.md")); !strings.Contains(out, "skewed") {
+		t.Errorf("the topics are missing:\n%s", out)
+	}
+}
