@@ -173,7 +173,7 @@ func TestWrongValuesOfFlags(t *testing.T) {
 	}{{`--fail "x": expected numbers, comma-separated`, []string{"whatif", "--fail", "x"}}, {`--timeout "soon": expected a duration such as 30s or 2m`, []string{"status", "--timeout", "soon"}},
 		{`--partition "9999999999": expected a number up to 2147483647`, []string{"explain", "t", "--partition", "9999999999"}},
 		{`unexpected argument "3": the ids of the brokers belong to --fail`, []string{"whatif", "3"}},
-		{"--timeout 5s: expected more than 10s", []string{"finish-rollback", "--timeout", "5s"}}} {
+		{"--timeout 5s: expected more than 10s", []string{"finish-rollback", "--config", configFile(t), "--timeout", "5s"}}} {
 		command(t, nil, c.args...).want(t, 2, c.text)
 	}
 	command(t, func(a *app) { a.environ = append(a.environ, "BATON_TIMEOUT=soon") }, "status").want(t, 2, `BATON_TIMEOUT: --timeout "soon": expected a duration`)
