@@ -8,6 +8,7 @@ import (
 
 	"baton/internal/model/brokerstate"
 	"baton/internal/model/job"
+	"baton/internal/model/waits"
 	"baton/partition"
 	"baton/snapshot"
 )
@@ -16,7 +17,7 @@ import (
 // So this file follows the replicas outside the ISR. One is lost while its broker or its disk keeps it from catching up. Its delay begins
 // when that happens first, and is only reset by steadyAfter in the ISR, or by a whole delay in which it was not lost.
 
-const steadyAfter = job.SteadyAfterMS * time.Millisecond
+const steadyAfter = waits.SteadyMS * time.Millisecond
 
 // absence is the time of a replica outside the ISR.
 type absence struct {

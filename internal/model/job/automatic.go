@@ -5,9 +5,6 @@ import (
 	"slices"
 )
 
-// SteadyAfterMS is how long a broker or a replica has to work before automatic repair counts its failure as over.
-const SteadyAfterMS = 60_000
-
 // Failure is a broker that is offline, keeps crashing or hangs, or that has a failed log directory or a nearly full disk.
 type Failure struct {
 	Broker int32 `json:"broker"`

@@ -17,7 +17,8 @@ import (
 func (s *Step) withSpares(end isr.Set, replicas isr.Set, c Condition) *partition.Assignment {
 	complete := func(b int32) bool { return c.InSync.Has(b) && !c.Gaps.Has(b) }
 	spares := replicas.Filter(func(b int32) bool { return !end.Has(b) && (c.InSync.Has(b) || c.Silent.Has(b)) })
-	if len(spares) == 0 || c.countInSync(end) >= max(len(end), len(s.After)) && (end.Any(complete) || !spares.Any(complete)) {
+	suffices := c.countInSync(end) >= max(len(end), len(s.After)) && !end.Any(c.Unsteady.Has)
+	if len(spares) == 0 || suffices && (end.Any(complete) || !spares.Any(complete)) {
 		return &partition.Assignment{Replicas: end}
 	}
 	return &partition.Assignment{Replicas: slices.Concat(end, spares), Removing: spares}

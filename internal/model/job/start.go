@@ -16,7 +16,9 @@ type Condition struct {
 	InSync  isr.Set // the ISR without the members of Offline
 	Offline isr.Set // the replicas whose broker is offline, or whose log directory has failed
 	Silent  isr.Set // members of the ISR that were asked, and have not answered; they are not in InSync
-	MinISR  int     // min.insync.replicas; 0 if it is unknown
+	// Unsteady are the members of InSync whose brokers have just returned, and may crash again.
+	Unsteady isr.Set
+	MinISR   int // min.insync.replicas; 0 if it is unknown
 	// MinISRUnreadable: the setting cannot be read, so it may have any value.
 	MinISRUnreadable bool
 	StrictMinISR     bool // of the leader; see partition.NeededISR

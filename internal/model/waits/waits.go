@@ -31,6 +31,7 @@ const (
 	StoreDeletionMS    = 60_000
 	StoredOrderMS      = 900_000
 	StayingReplicasMS  = 60_000
+	SteadyMS           = 60_000
 	EarlyEndMS         = 5_000
 	UnthrottledMS      = 2_000
 	StepEndMS          = 10_000
@@ -213,6 +214,11 @@ var All = []Group{
 		From:  "when the target is in sync",
 		Then: "The ISR shrinks to the target. If a replica has left the ISR instead, the reassignment waits for it, " +
 			"as under Kafka's controller.",
+	}, {
+		For:   "A broker of the target that has returned during a job stays online, before the job removes an in-sync replica.",
+		Limit: duration(SteadyMS) + " and a tick; `job cancel` and `handback` end the wait",
+		From:  "its registration",
+		Then:  "The reassignment ends. If the broker has failed again, it waits for that, as under Kafka's controller.",
 	}, {
 		For:   "The in-sync replicas answer a new request, before a job ends a step whose target is not in sync.",
 		Limit: duration(EarlyEndMS) + " and a tick",

@@ -7,6 +7,7 @@ import (
 
 	"baton/cluster"
 	"baton/internal/model/job"
+	"baton/internal/model/waits"
 	"baton/planner/internal/api"
 )
 
@@ -14,7 +15,7 @@ import (
 // Only such a job has Head.Failures. A round calls skipReturned before it orders the steps, and followOverruling before it starts any.
 
 const (
-	steadyAfter                  = api.Millis(job.SteadyAfterMS)
+	steadyAfter       api.Millis = waits.SteadyMS
 	checkReturnsEvery api.Millis = 5_000
 )
 

@@ -40,6 +40,7 @@ type activeChange struct {
 	left       bool // neither the job's end nor a hand-back waits for it (mayLeave)
 
 	copiedAt api.Millis // since when its copies are in the ISR; 0 if they are not, or if it is small
+	keptAt   api.Millis // when keepsOld was first set
 	whyEnd   string     // in the phases ending and asking, and after its release; empty without a reason to end
 }
 

@@ -47,7 +47,9 @@ func (js *Jobs) measure(x runningChange) {
 			c.unlisted, c.unlistedAt = true, now
 		}
 	}
-	_, a.keepsOld = x.awaitedReplica()
+	if _, a.keepsOld = x.awaitedReplica(); a.keepsOld && a.keptAt == 0 {
+		a.keptAt = now
+	}
 	a.repair = x.step.From(a.Before).Repairs(x.cond)
 	a.halted = x.cond.Leader == isr.NoLeader || a.keepsOld || !copying && !a.Copied(x.cond.InSync)
 	if a.halted { // it has a wait of its own
@@ -102,9 +104,13 @@ func (js *Jobs) reportCopies(x runningChange) {
 		return
 	}
 	if b, waits := x.awaitedReplica(); waits {
-		lasts := js.env.Now-a.grownAt >= giveUpAfter || cond.Offline.Has(b) && js.excused(b)
-		js.reportWait(job.WaitPartition, lasts, []int32{b}, "the step of %v keeps its old replica while broker %d is not in sync%s", a.ID(), b,
-			advise("it ends when that replica has caught up. If it is lost, `controller repair` replaces it"))
+		lasts := js.env.Now-a.keptAt >= giveUpAfter || cond.Offline.Has(b) && js.excused(b)
+		state, end := "is not in sync", "that replica has caught up"
+		if cond.Unsteady.Has(b) {
+			state, end = "has only just returned", "that broker has run for a minute"
+		}
+		js.reportWait(job.WaitPartition, lasts, []int32{b}, "the step of %v keeps its old replica while broker %d %s%s", a.ID(), b, state,
+			advise("it ends when %s. If it is lost, `controller repair` replaces it", end))
 		return
 	}
 	if js.stuck(&a.activeStep) && a.Copied(cond.InSync) {

@@ -58,6 +58,7 @@ type runningChange struct {
 // asRunning does not wait for min.insync.replicas, which is 0 in the condition while it is unknown.
 func (js *Jobs) asRunning(a *activeChange, p *cluster.Partition) runningChange {
 	cond, _ := js.conditionOf(a.Step, p)
+	cond.Unsteady = cond.InSync.Filter(js.isUnsteady)
 	return runningChange{a, &js.run.steps[a.index], p, cond}
 }
 
@@ -148,7 +149,10 @@ func (js *Jobs) endIfCopied(x runningChange) string {
 // halted, and reportCopies names the replica. Any other change ends with spares instead, so that its step can go on.
 func (x runningChange) awaitedReplica() (broker int32, waits bool) {
 	i := slices.IndexFunc(x.After, func(b int32) bool { return !x.cond.InSync.Has(b) })
-	if i < 0 || !x.Copied(x.cond.InSync) || !slices.Equal(x.After, x.step.After) {
+	if i < 0 {
+		return x.unsteadyReplica()
+	}
+	if !x.Copied(x.cond.InSync) || !slices.Equal(x.After, x.step.After) {
 		return -1, false
 	}
 	end := x.ending()

@@ -108,3 +108,62 @@ func TestSpareDoesNotHoldUpTheRestOfItsStep(t *testing.T) {
 		t.Errorf("the step took %d ms", w.Now)
 	}
 }
+
+// crash restarts a broker, and lets it run for half a minute.
+func crash(w *plannertest.JobWorld, broker int32, check func()) {
+	w.StopBroker(broker)
+	w.Wait(5*plannertest.Second, check)
+	w.StartBroker(broker)
+	w.Wait(30*plannertest.Second, check)
+}
+
+// keepsLog returns a check that a broker has not deleted its log of orders-0.
+func keepsLog(t *testing.T, w *plannertest.JobWorld, broker int32) func() {
+	log := w.Brokers[broker].Logs[plannertest.Orders0]
+	return func() {
+		if w.Brokers[broker].Logs[plannertest.Orders0] != log {
+			t.Fatalf("at %d ms, broker %d has deleted its log of %+v", w.Now, broker, *w.Assignment(plannertest.Orders0))
+		}
+	}
+}
+
+func TestOldReplicaStaysUntilAReturnedBrokerHasRunForAMinute(t *testing.T) {
+	for _, crashing := range []int32{2, 4} {
+		w := copiedBesideADeadBroker(t)
+		kept := keepsLog(t, w, 1)
+		w.StartBroker(2)
+		for range 3 {
+			crash(w, crashing, kept)
+		}
+		w.UntilWait(job.WaitPartition, "has only just returned")
+		w.Claim()
+		w.Wait(25*plannertest.Second, kept)
+		w.Wait(15 * plannertest.Second)
+		w.ExpectReplicas(plannertest.Orders0, 3, 2, 4)
+	}
+}
+
+func TestRepairOfACrashingBrokerUsesTheOldReplica(t *testing.T) {
+	w := copiedBesideADeadBroker(t)
+	kept := keepsLog(t, w, 1)
+	w.StartBroker(2)
+	crash(w, 2, kept)
+	w.Replace(stepFrom(w, []int32{3, 2, 4}, 3, 1, 4))
+	w.ReadSteps()
+	w.Wait(10*plannertest.Second, kept)
+	crash(w, 2, kept)
+	w.ExpectDone(w.Finish(nil, kept), 1, 0)
+	w.ExpectReplicas(plannertest.Orders0, 3, 1, 4)
+}
+
+func TestCancellationDoesNotWaitForAReturnedBroker(t *testing.T) {
+	w := copiedBesideADeadBroker(t)
+	w.StartBroker(2)
+	w.Wait(10 * plannertest.Second)
+	w.UntilWait(job.WaitPartition, "has only just returned")
+	start := w.Now
+	if w.Cancel(); w.Now-start > 10*plannertest.Second {
+		t.Errorf("the cancellation took %d ms", w.Now-start)
+	}
+	w.ExpectReplicas(plannertest.Orders0, 3, 2, 4)
+}

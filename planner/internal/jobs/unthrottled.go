@@ -81,6 +81,7 @@ func (js *Jobs) Expect(steps bool) {
 			js.env.Scheduler.Recheck(id)
 		}
 		js.delayedEnds = nil
+		js.env.Scheduler.RecheckSlots(&js.unsteady)
 		js.env.Scheduler.RecheckLeaderless()
 	}
 	js.expected, js.expectedAt = steps, js.env.Now

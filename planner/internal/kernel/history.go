@@ -342,6 +342,14 @@ func (bh *History) OfflineSince(broker int32) api.Millis {
 	}
 }
 
+// ReturnedAt returns when an online broker has registered, or long ago if that is not known.
+func (bh *History) ReturnedAt(broker int32) api.Millis {
+	if all := bh.absences[broker]; len(all) > 0 && !bh.isAbsent(broker) {
+		return all[len(all)-1].until
+	}
+	return bh.ctx.Now - LongAgo
+}
+
 // SeenAt returns when the previous active Baton saw the cluster last. No partition that was offline at the claim lost its leader earlier.
 func (bh *History) SeenAt() api.Millis { return bh.seenAt }
 
