@@ -43,6 +43,7 @@ const (
 	FreeRoleMS         = 5_000
 	ResignationMS      = 5_000
 	OpenCallsMS        = 3_000
+	LastRecordMS       = 2_000
 	NewCallsMS         = 8_000
 	DeadBatonMS        = 1_000
 	FailingMS          = 5_000
@@ -277,6 +278,11 @@ var All = []Group{
 		Limit: duration(OpenCallsMS),
 		From:  "when Baton begins to resign",
 		Then:  "The role moves. A written change gets its result, and one with an unknown outcome REQUEST_TIMED_OUT.",
+	}, {
+		For:   "The possible losses of partitions that still wait for a replica are recorded, before Baton releases the role.",
+		Limit: duration(LastRecordMS),
+		From:  "the end of the open requests",
+		Then:  "The role moves, with a warning in the log.",
 	}, {
 		For:   "The role has moved, before a new request of an admin client gets NOT_CONTROLLER.",
 		Limit: duration(NewCallsMS),

@@ -136,7 +136,7 @@ func (t *Term) Finish(ctx context.Context) {
 }
 
 // recordTime is how long the end of a term waits for the record of the elections that it leaves to the next controller.
-const recordTime = 2 * time.Second
+const recordTime = waits.LastRecordMS * time.Millisecond
 
 // recordAbandonedWaits reports a possible loss for each partition that still waits for a replica. Kafka's controller would leave no trace
 // of it.
