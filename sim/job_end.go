@@ -9,6 +9,7 @@ import (
 
 	"baton/admin"
 	"baton/internal/model/job"
+	"baton/internal/model/waits"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/jobrules"
 	"baton/sim/history"
@@ -20,8 +21,8 @@ import (
 
 const (
 	// jobTime is how long a job may take in a healthy cluster, and patientTime if the operator does not end its waits. Such a job waits
-	// for two calm minutes, and may be slow for some more.
-	jobTime     = within + 50*time.Second
+	// for two calm minutes, and may be slow for some more. Any job waits for the brokers that have just returned.
+	jobTime     = within + 50*time.Second + waits.SteadyMS*time.Millisecond
 	patientTime = 7 * time.Minute
 	// namedTime is how long an impatient operator watches a wait before cancelling the job.
 	namedTime = 6 * time.Second

@@ -7,6 +7,7 @@ import (
 
 	"baton/internal/base/ordered"
 	"baton/internal/model/job"
+	"baton/internal/model/waits"
 	"baton/internal/testkit/exemption"
 	"baton/internal/testkit/jobrules"
 	"baton/isr"
@@ -256,7 +257,7 @@ func (j *jobs) watch() {
 		case head.TakeBack, head.State == job.Cancelling:
 		case head.State == job.Paused, calms:
 			j.resume()
-		case stalled:
+		case stalled && !j.awaitsReturnedBroker(begun):
 			if j.checkStalled(p); !j.patient || j.now-begun > patience {
 				j.patient = false
 				j.mark("job-stalled")
@@ -264,6 +265,21 @@ func (j *jobs) watch() {
 			}
 		}
 	}
+}
+
+// awaitsReturnedBroker reports whether a step may keep its old replica, because a broker of its target has just registered again. During
+// the faults, Baton may have learnt that late.
+func (j *jobs) awaitsReturnedBroker(watchedSince planner.Millis) bool {
+	hasReturned := func(b int32) bool {
+		n := j.zk.brokers[b]
+		return n != nil && n.at > stageSet && j.now-max(n.at, watchedSince) < waits.SteadyMS+5_000
+	}
+	for id := range j.steps {
+		if a := j.assignmentOf(id); len(a.Removing) > 0 && slices.ContainsFunc(a.Target(), hasReturned) {
+			return true
+		}
+	}
+	return false
 }
 
 // checkFullDisks checks that no copy goes on to a disk that has been more than 90 % full for some time.

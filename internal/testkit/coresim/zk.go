@@ -60,6 +60,7 @@ type holderNode struct {
 
 type brokerNode struct {
 	czxid int64
+	at    planner.Millis
 	owner int64
 	port  int32
 	bad   bool
@@ -141,7 +142,7 @@ func (z *zookeeper) register(id int32, session int64, port int32) (int64, bool) 
 	if z.brokers[id] != nil || !z.sessions[session] {
 		return 0, false
 	}
-	n := &brokerNode{czxid: z.tick(), owner: session, port: port}
+	n := &brokerNode{czxid: z.tick(), at: z.s.now, owner: session, port: port}
 	z.brokers[id] = n
 	z.setReadable(id, true)
 	z.s.trace("zk: /brokers/ids/%d czxid %d", id, n.czxid)
