@@ -49,6 +49,7 @@ type Config struct {
 	Rebalance
 	Usage
 	Repair
+	Backups
 
 	Mode                      Mode   // controller.mode
 	UncleanLeaderElection     bool   // unclean.leader.election.enable

@@ -76,7 +76,7 @@ var specByKey = func() map[string]*spec {
 func buildSpecs() []spec {
 	all := slices.Concat(zooKeeperSpecs(), listenerSpecs(), topicSpecs(), logSpecs(), internalTopicSpecs(),
 		ownSpecs(), lossSpecs(), rebalanceSpecs(), securitySpecs(), tlsSpecs(), saslSpecs(), oauthSpecs(),
-		zooKeeperTLSSpecs(), adminSpecs(), usageSpecs(), repairSpecs())
+		zooKeeperTLSSpecs(), adminSpecs(), usageSpecs(), repairSpecs(), backupSpecs())
 	slices.SortFunc(all, func(a, b spec) int { return strings.Compare(a.key, b.key) })
 	return all
 }
@@ -265,7 +265,7 @@ func ownSpecs() []spec {
 		text("state.change.log", "", "File for partition state changes in the format of Kafka's state-change.log. Empty: off.",
 			func(c *Config) *string { return &c.StateChangeLog }),
 		text("journal.dir", "", "Directory of the journal, which records each decision for `baton history` and `baton why`. Default: "+
-			"$TMPDIR/baton-<node.id>.journal. Empty: off.",
+			"$TMPDIR/baton-<node.id>.journal. Empty: off. If you set it, Baton also remembers there which cluster ZooKeeper had.",
 			func(c *Config) *string { return &c.JournalDir }),
 		integer("journal.max.bytes", "134217728", 1<<20, math.MaxInt32, "Maximum size of the journal directory, in bytes: half for this Baton's journal, half for copies of the other Batons' journals.",
 			func(c *Config) *int { return &c.JournalMaxBytes }),

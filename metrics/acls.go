@@ -16,8 +16,11 @@ func newACLMetrics(s *Set) aclMetrics {
 	return m
 }
 
-func (m aclMetrics) age() float64 {
-	at := m.current.Load()
+func (m aclMetrics) age() float64 { return ageOf(m.current) }
+
+// ageOf returns the seconds since a Unix time in milliseconds, and -1 for 0.
+func ageOf(since *atomic.Int64) float64 {
+	at := since.Load()
 	if at == 0 {
 		return -1
 	}

@@ -18,6 +18,7 @@ type ownSet struct {
 	aclMetrics
 	securityMetrics
 	lossMetrics
+	backupMetrics
 
 	verdict      *verdictMetrics
 	load         *loadMetrics
@@ -31,6 +32,7 @@ func (s *Set) initOwn() {
 		roleMetrics: newRoleMetrics(s), partitionMetrics: newPartitionMetrics(s), brokerMetrics: newBrokerMetrics(s), logMetrics: newLogMetrics(s),
 		endpointMetrics: newEndpointMetrics(s), journalMetrics: newJournalMetrics(s), standbyMetrics: newStandbyMetrics(s), aclMetrics: newACLMetrics(s),
 		securityMetrics: newSecurityMetrics(s), lossMetrics: newLossMetrics(s), verdict: newVerdictMetrics(s), load: newLoadMetrics(s),
+		backupMetrics: newBackupMetrics(s),
 
 		build:        s.gauges("baton_build_info", "Version, commit and Go version of this Baton. Always 1.", "version", "commit", "go"),
 		loopBusy:     s.counter("baton_loop_busy_seconds_total", "Time that the event loop spent processing events, in seconds. Its rate is the loop's utilisation, from 0 to 1."),

@@ -4,6 +4,7 @@
 //	process     the configuration, log, metrics and network that all parts use
 //	session     a ZooKeeper session, and what it shows of the role
 //	record      alarms, journal entries, lost records
+//	backups     which cluster ZooKeeper had, and copies of its data
 //	security    key stores, Kerberos tickets, secured connections
 //	ensemble    the servers of ZooKeeper
 //	batons      how this Baton presents itself, and how it reaches the others

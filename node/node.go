@@ -63,6 +63,8 @@ type Options struct {
 	Serving func()
 	// MaxBatch is the number of states in one ZooKeeper transaction, 0: the default. With a low one, small clusters have large changes.
 	MaxBatch int
+	// ForgetCluster is the id of a cluster. If ZooKeeper no longer has that one, the Node accepts a new cluster.
+	ForgetCluster string
 }
 
 // Network opens the listeners and connections of a node. Simulations use an implementation without sockets, or one that can be interrupted.

@@ -11,6 +11,7 @@ import (
 	"baton/cluster"
 	"baton/config"
 	"baton/node/internal/access"
+	"baton/node/internal/backups"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/comparison"
@@ -43,6 +44,7 @@ type parts struct {
 	alarms     *record.Alarms
 	journal    record.Journal
 	losses     *record.Losses
+	memory     *backups.Memory
 	security   *security.Security
 	ensemble   *ensemble.Ensemble
 	batons     *batons.Batons
@@ -85,6 +87,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		}
 	}
 	p.env, p.alarms, p.losses = env, record.NewAlarms(env), record.NewLosses(env.Log)
+	p.memory = backups.NewMemory(env, p.journal, o.ForgetCluster)
 	p.security = security.Open(env, p.alarms)
 	p.security.ReadFilesWith(o.Load)
 	p.ensemble, p.batons = ensemble.New(env, p.journal, p.security), batons.New(env, p.security)
@@ -108,7 +111,7 @@ func wireParts(cfg *config.Config, o Options, with standIns) *parts {
 		Stalls:        sample.NewStalls(p.brokers.LongestSessionTimeout, env.Network.Dial),
 		HasConnection: p.server.HasLeader, BrokersChanged: p.view.BrokersChanged}
 	p.campaign = role.NewCampaign(role.Options{Env: env, Published: p.role, Alarms: p.alarms, Journal: p.journal, Batons: p.batons,
-		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: with.connect, Duties: p.sessionDuties(),
+		Brokers: p.brokers, Access: p.access, Liveness: p.liveness, Connect: with.connect, Duties: p.sessionDuties(), Memory: p.memory,
 		AwaitResignation: func(ctx context.Context, b cluster.Broker) error {
 			return p.security.Prober(role.ResignTime).AwaitResignation(ctx, brokers.Address(b, env.Config().ControllerListener()))
 		},
@@ -121,7 +124,7 @@ func (p *parts) node(o Options) *Node {
 	return &Node{
 		env: p.env, journal: o.Journal, security: p.security, batons: p.batons, history: p.history, comparison: p.comparison,
 		campaign: p.campaign, view: p.view, relay: p.relay, server: p.server, duties: p.processDuties(), serving: o.Serving,
-		report: report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble,
+		report: report.New(report.Options{Env: p.env, Role: p.role, Alarms: p.alarms, Losses: p.losses, Ensemble: p.ensemble, Memory: p.memory,
 			Batons: p.batons, Brokers: p.brokers, Access: p.access, Liveness: p.liveness, View: p.view, Comparison: p.comparison,
 			Security: p.security, Repair: p.repair, WhyNoClaim: p.campaign.WhyNoClaim, Stalls: p.terms.Stalls.Findings}),
 		commands: operate.New(operate.Options{Env: p.env, Role: p.role, Campaign: p.campaign, Journal: p.journal, Losses: p.losses,
@@ -145,12 +148,15 @@ func (p *parts) processDuties() []func(context.Context) {
 		p.history.CopyJournals,
 		p.comparison.Run,
 		p.load.Run,
+		p.memory.Store,
+		backups.Copies{Env: p.env, Role: p.role, Busy: func() bool { return p.role.State().Busy() }}.Run,
 	}
 }
 
 // sessionDuties start and end with each ZooKeeper session.
 func (p *parts) sessionDuties() []role.Duty {
 	return []role.Duty{
+		p.memory.Follow,
 		p.losses.Keep,
 		p.watchBrokers,
 		func(ctx context.Context, s session.Session) { p.brokers.KeepHosts(ctx, s, p.role) },

@@ -25,7 +25,7 @@ var _ admin.CompleteNode = (*batonnode.Node)(nil)
 // newRealNode creates the node for `run`.
 func newRealNode(p parts) (node, error) {
 	return batonnode.New(p.config, batonnode.Options{
-		Log: p.log, Metrics: p.metrics, States: p.states, Journal: p.journal, Level: p.level, Serving: p.serving,
+		Log: p.log, Metrics: p.metrics, States: p.states, Journal: p.journal, Level: p.level, Serving: p.serving, ForgetCluster: p.forget,
 		Load: func() (*config.Config, error) {
 			c, _, err := p.load()
 			return c, err

@@ -48,6 +48,7 @@ type parts struct {
 	states  *statelog.Writer
 	journal *journal.Journal // nil: off
 	serving func()           // the node calls it when brokers and clients can connect
+	forget  string           // --forget-cluster
 }
 
 // newNode creates a node without starting it.
@@ -57,6 +58,7 @@ type newNode func(p parts) (node, error)
 const exitInternal = 70
 
 func (a *app) runCommand() *cobra.Command {
+	var forget string
 	c := &cobra.Command{
 		Use: "run", Short: "Start a Baton", Args: cobra.NoArgs,
 		Long: "Starts a Baton, which runs until SIGTERM or SIGINT. On these signals it resigns the controller role cleanly; a second\n" +
@@ -66,13 +68,14 @@ func (a *app) runCommand() *cobra.Command {
 		Example: "  controller run --config baton.properties\n" +
 			"  controller run --config /etc/kafka/server.properties --set node.id=2000001 \\\n" +
 			"      --set listeners=PLAINTEXT://10.0.0.5:9290 --set controller.mode=observe",
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context()) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), forget) },
 	}
+	c.Flags().StringVar(&forget, "forget-cluster", "", "accept a new cluster if ZooKeeper no longer has the one with this `id`")
 	a.configFlags(c)
 	return c
 }
 
-func (a *app) run(ctx context.Context) error {
+func (a *app) run(ctx context.Context, forget string) error {
 	var cfg *config.Config
 	var warnings []config.Warning
 	load := func() (err error) { cfg, warnings, err = a.load(); return err }
@@ -108,7 +111,7 @@ func (a *app) run(ctx context.Context) error {
 		return err
 	}
 	n, err := a.newNode(parts{config: cfg, load: tls.following(a.load), log: log, level: level, metrics: set, states: states, journal: newJournal(cfg, log, set),
-		serving: func() { notifySystemd(log, systemd.SdNotifyReady) }})
+		forget: forget, serving: func() { notifySystemd(log, systemd.SdNotifyReady) }})
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,9 @@ func (f *Facts) blockers() []Cause {
 	if f.Control == nil {
 		return f.doubts()
 	}
+	if l := f.Control.Lost; l != nil {
+		return []Cause{l.cause()}
+	}
 	out := slices.Concat(f.outside(), f.noControl())
 	if len(out) == 2 && out[1].Kind == zooKeeperOffline && (f.Control.hasQuorum() || out[0].Kind == noDNS) {
 		// ZooKeeper is not to blame if this Baton cannot log in to it or find it.
@@ -205,6 +208,8 @@ func (f *Facts) noController() Cause {
 		out.Details = append(out.Details, fmt.Sprintf("%s does not claim the role: %s.", c.self(), shorten(c.Waits, maxText)))
 	}
 	switch {
+	case f.Cluster != nil && len(f.Cluster.Brokers) == 0 && c.Restored:
+		out.Steps, out.noStartBefore = c.roleAfterRestore(), "a Baton has the controller role"
 	case f.Cluster != nil && len(f.Cluster.Brokers) == 0:
 		out.Steps = step("Start the brokers", "the first one becomes the controller", "")
 	case len(c.Batons) == 0 && (c.NoTakeover || c.Held) && c.Unasked != "": // a Baton that starts now could claim the role unasked

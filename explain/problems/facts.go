@@ -168,6 +168,10 @@ type Control struct {
 	// NoSession is why this Baton cannot use ZooKeeper.
 	NoSession string            `json:"noSession,omitempty"`
 	ZooKeeper []ZooKeeperServer `json:"zookeeper"`
+	// Lost is why this Baton does not use a ZooKeeper that it reaches.
+	Lost *LostCluster `json:"-"`
+	// Restored: ZooKeeper was restored. It is only read while there is no active controller.
+	Restored bool `json:"-"`
 }
 
 // Baton is a Baton that runs, or did so until a short time ago.

@@ -59,11 +59,23 @@ func AddRecords(ctx context.Context, f *problems.Facts, zk ZooKeeper, losses fun
 	if err = UnlessInvalid(f, err); err != nil || zk == nil {
 		return err
 	}
+	if r, ok := zk.(restorable); ok && f.Control != nil && f.Control.Active == "" {
+		marker, err := r.ReadRestored(ctx)
+		_, unreadable := zkstore.BadZnode(err)
+		if f.Control.Restored = marker != nil || unreadable; err != nil && !unreadable {
+			return err
+		}
+	}
 	hosts, err := zk.ReadHosts(ctx)
 	for id, h := range hosts {
 		f.Brokers[id] = problems.BrokerFacts{Host: h.Name, Rack: h.Rack}
 	}
 	return UnlessInvalid(f, err)
+}
+
+// restorable is a session that knows of restores. Simplified sessions of tests do not.
+type restorable interface {
+	ReadRestored(ctx context.Context) (*zkstore.Restored, error)
 }
 
 // UnlessInvalid returns the error of a read, unless it is about an invalid znode. That is a fact, and is added.

@@ -14,6 +14,7 @@ import (
 	"baton/internal/report/facts"
 	"baton/internal/report/status"
 	"baton/node/internal/access"
+	"baton/node/internal/backups"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/comparison"
@@ -37,6 +38,7 @@ type Options struct {
 	Alarms     *record.Alarms
 	Losses     *record.Losses
 	Ensemble   *ensemble.Ensemble
+	Memory     *backups.Memory
 	Batons     *batons.Batons
 	Brokers    *brokers.Registry
 	Access     *access.Access

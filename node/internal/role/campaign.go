@@ -13,6 +13,7 @@ import (
 	"baton/epoch"
 	"baton/internal/base/sleep"
 	"baton/node/internal/access"
+	"baton/node/internal/backups"
 	"baton/node/internal/batons"
 	"baton/node/internal/brokers"
 	"baton/node/internal/liveness"
@@ -33,6 +34,7 @@ type Options struct {
 	Brokers   *brokers.Registry
 	Access    *access.Access
 	Liveness  *liveness.Monitor
+	Memory    *backups.Memory
 	// Connect opens a ZooKeeper session.
 	Connect func(context.Context) (session.Session, error)
 	// AwaitResignation returns nil when a broker has answered that it is not the controller.

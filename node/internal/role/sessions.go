@@ -45,6 +45,9 @@ func (c *Campaign) runSession(ctx context.Context) error {
 		return err
 	}
 	defer s.Close()
+	if err := c.Memory.Admit(ctx, s, c.reportLostCluster); err != nil {
+		return err
+	}
 	if err := s.EnsurePaths(ctx); err != nil {
 		return fmt.Errorf("preparing ZooKeeper: %w", err)
 	}
@@ -66,6 +69,12 @@ func (c *Campaign) runSession(ctx context.Context) error {
 		st.Session, st.Seen, st.View, st.viewErr, st.Reason = nil, false, zkstore.RoleView{}, nil, session.ErrNone.Error()
 	})
 	return err
+}
+
+func (c *Campaign) reportLostCluster(why string) {
+	if c.setReason(why) {
+		c.Env.Log.Error("not writing to ZooKeeper; `controller status` has the next step", zap.String("reason", why))
+	}
 }
 
 // watchRole keeps the role view up to date until the session or ctx ends. While the controller znodes cannot be read, for example because a

@@ -1,0 +1,208 @@
+// Package backups prepares for the loss of ZooKeeper's data. Memory knows which cluster ZooKeeper had and how far that had come, and lets a
+// session be used only for that cluster. Copies saves backups in backup.dir.
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"go.uber.org/zap"
+
+	"baton/explain/problems"
+	"baton/internal/base/sleep"
+	"baton/node/internal/process"
+	"baton/node/internal/record"
+	"baton/node/internal/session"
+	"baton/planner"
+	"baton/zkstore"
+)
+
+// tree is a session with ZooKeeper's data. Simplified sessions of tests have none.
+type tree interface {
+	ReadMark(ctx context.Context) (zkstore.Mark, error)
+	WhyBehind(ctx context.Context, m zkstore.Mark) (string, error)
+	Continues(ctx context.Context, earlier, now zkstore.Mark) (bool, error)
+	RecordRestore(ctx context.Context, last zkstore.Mark) error
+	Track(m zkstore.Mark)
+	Mark() zkstore.Mark
+	Backup(ctx context.Context, pause func()) (*zkstore.Backup, error)
+}
+
+var _ tree = session.ZooKeeper{}
+
+const (
+	lookEvery = 5 * time.Second // how often a session reads how far the tree has come
+	lookAgain = time.Second     // the same while ZooKeeper lacks the cluster
+)
+
+// Memory remembers the last cluster that had topics.
+type Memory struct {
+	env     process.Env
+	journal record.Journal
+	forget  string        // the id of a cluster whose loss the operator has accepted
+	loaded  zkstore.Mark  // what the file had at the start
+	changed chan struct{} // one slot: last has to be stored
+
+	mu   sync.Mutex
+	last zkstore.Mark          // without a ClusterID, no cluster is remembered
+	lost *problems.LostCluster // nil unless Admit waits
+}
+
+// NewMemory returns what an earlier process has stored. forget is the value of --forget-cluster.
+func NewMemory(env process.Env, journal record.Journal, forget string) *Memory {
+	m := &Memory{env: env, journal: journal, forget: forget, changed: make(chan struct{}, 1)}
+	m.loaded = m.load()
+	m.last = m.loaded
+	return m
+}
+
+func (m *Memory) remembered() zkstore.Mark {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.last
+}
+
+func (m *Memory) set(last zkstore.Mark) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.last = last
+	sleep.Wake(m.changed)
+}
+
+// remember takes what a session has seen of the remembered cluster, or of the first one that has topics.
+func (m *Memory) remember(t tree) {
+	now, last := t.Mark(), m.remembered()
+	if now.ClusterID == "" || now.Topics == 0 && last.ClusterID == "" {
+		return
+	}
+	if len(now.Brokers) == 0 {
+		now.Brokers = last.Brokers
+	}
+	m.set(now)
+}
+
+// Lost returns why this Baton does not use ZooKeeper, nil if that has the cluster or cannot be reached.
+func (m *Memory) Lost() *problems.LostCluster {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.lost
+}
+
+func (m *Memory) setLost(l *problems.LostCluster) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.lost = l
+}
+
+// lacks reports whether a tree does not have the remembered cluster, or only a part of any.
+func lacks(now, last zkstore.Mark) bool {
+	return now.Unfinished || last.ClusterID != "" && !now.BadID && now.ClusterID != last.ClusterID
+}
+
+// Admit returns when a new session may write. While ZooKeeper lacks the cluster, it calls waits with the reason. If the tree has gone back
+// in time, it records the restore first.
+func (m *Memory) Admit(ctx context.Context, s session.Session, waits func(why string)) error {
+	t, ok := s.(tree)
+	if !ok {
+		return nil
+	}
+	now, err := m.awaitCluster(ctx, t, s.Timeout(), waits)
+	if err != nil {
+		return err
+	}
+	// The creation of a session passes through the ensemble's leader, so its server has all that was committed before.
+	if last := m.remembered(); last.ClusterID != "" && !now.Restored.After(last.Restored) {
+		why, err := t.WhyBehind(ctx, last)
+		if err != nil {
+			return err
+		}
+		if why == "" {
+			t.Track(last)
+		} else if now, err = m.recordRestore(ctx, t, last, why); err != nil {
+			return err
+		}
+	}
+	t.Track(now)
+	m.remember(t)
+	return nil
+}
+
+func (m *Memory) awaitCluster(ctx context.Context, t tree, timeout time.Duration, waits func(string)) (zkstore.Mark, error) {
+	defer m.setLost(nil)
+	newest := sync.OnceValue(func() copyFile { return newestOf(m.env.Config().BackupDir, m.remembered().ClusterID) })
+	for since := time.Now(); ; {
+		read, cancel := context.WithTimeout(ctx, timeout) // ZooKeeper may be stopped, to get its files back
+		now, err := t.ReadMark(read)
+		cancel()
+		last := m.remembered()
+		if err != nil || !lacks(now, last) {
+			return now, err
+		}
+		if last.ClusterID == m.forget && !now.Unfinished {
+			m.env.Log.Warn("accepting a new cluster because of --forget-cluster", zap.String("forgotten", last.ClusterID))
+			m.set(zkstore.Mark{})
+			return now, nil
+		}
+		lost := &problems.LostCluster{ID: last.ClusterID, Topics: last.Topics, Brokers: last.Brokers, Seen: last.Seen, Since: since,
+			FoundID: now.ClusterID, FoundTopics: now.Topics, Unfinished: now.Unfinished, Backup: newest().path, Saved: newest().saved}
+		if c := m.env.Config(); c.ZooKeeperLogin == nil && c.ZooKeeperTLS() == nil {
+			lost.ZooKeeper = c.Value("zookeeper.connect")
+		}
+		m.setLost(lost)
+		waits(lost.Title())
+		if !sleep.For(ctx, lookAgain) {
+			return now, ctx.Err()
+		}
+	}
+}
+
+func (m *Memory) recordRestore(ctx context.Context, t tree, last zkstore.Mark, why string) (zkstore.Mark, error) {
+	if err := t.RecordRestore(ctx, last); err != nil {
+		return last, fmt.Errorf("ZooKeeper has returned with older data, and Baton cannot advance the producer ids: %w", err)
+	}
+	const text = "ZooKeeper has returned with older data, so Baton has advanced the producer ids"
+	m.env.Log.Warn(text, zap.String("proof", why))
+	m.journal.Remark(string(planner.NoteAlarm), text+": "+why)
+	return t.ReadMark(ctx)
+}
+
+// Follow keeps the memory up to date until the session or ctx ends.
+func (m *Memory) Follow(ctx context.Context, s session.Session) {
+	t, ok := s.(tree)
+	if !ok {
+		return
+	}
+	for sleep.For(ctx, lookEvery) {
+		if now, err := m.verify(ctx, s, t); err == nil {
+			t.Track(now)
+			m.remember(t)
+		}
+	}
+	m.remember(t)
+}
+
+// Verify ends the session and returns an error if the cluster's znodes were deleted or replaced during it.
+func (m *Memory) Verify(ctx context.Context, s session.Session) (err error) {
+	if t, ok := s.(tree); ok {
+		_, err = m.verify(ctx, s, t)
+	}
+	return err
+}
+
+var errReplaced = errors.New("ZooKeeper's data was deleted or replaced")
+
+func (m *Memory) verify(ctx context.Context, s session.Session, t tree) (zkstore.Mark, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
+	defer cancel()
+	m.remember(t)
+	now, err := t.ReadMark(ctx)
+	if err == nil && (lacks(now, m.remembered()) || now.Restored.After(t.Mark().Restored)) {
+		m.env.Log.Warn("ending the ZooKeeper session", zap.Error(errReplaced))
+		s.Close()
+		return now, errReplaced
+	}
+	return now, err
+}
