@@ -144,6 +144,7 @@ func (a *app) root() *cobra.Command {
 		{"place", "Show the load, and move replicas:", []*cobra.Command{a.loadCommand(), a.balanceCommand(), a.emptyBrokerCommand(),
 			a.repairCommand(), a.replicationFactorCommand(), a.reassignCommand(), a.jobCommand()}},
 		{"role", "Move the controller role:", []*cobra.Command{a.checkCommand(), a.compareCommand(), a.takeoverCommand(), a.handbackCommand(), a.handoverCommand(), a.finishRollbackCommand()}},
+		{"backup", "Save and restore ZooKeeper's data:", []*cobra.Command{a.backupCommand(), a.restoreCommand()}},
 		{"run", "Run and configure Baton:", []*cobra.Command{a.runCommand(), a.configCommand(), a.devCommand(), a.versionCommand()}},
 	} {
 		root.AddGroup(&cobra.Group{ID: g.id, Title: g.title})
