@@ -240,6 +240,15 @@ groups:
           description: >-
             The cluster is not affected, but `baton why` and `baton history` will miss decisions. Check the disk of journal.dir.
 
+      - alert: BatonBackupOld
+        expr: baton_backup_age_seconds > 3 * baton_backup_interval_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has saved no backup of ZooKeeper for three intervals."
+          description: >-
+            A restore would miss all later changes. `baton status` or Baton's log says why. Check the disk of backup.dir.
+
       # These two end for five minutes with each topic or partition that is finished.
       - alert: BatonTopicDeletionStuck
         expr: |

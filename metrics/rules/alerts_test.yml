@@ -45,6 +45,8 @@ tests:
       - {series: 'baton_under_min_isr_partitions{job="kafka", env="prod", instance="baton1"}', values: '0x240'}
       - {series: 'baton_untold_partitions{job="kafka", env="prod", instance="baton1", broker="1"}', values: '0x240'}
       - {series: 'baton_bad_znodes{job="kafka", env="prod", instance="baton1"}', values: '0x240'}
+      - {series: 'baton_backup_age_seconds{job="kafka", env="prod", instance="baton1"}', values: '2700x240'}
+      - {series: 'baton_backup_interval_seconds{job="kafka", env="prod", instance="baton1"}', values: '900x240'}
       - {series: 'baton_journal_failing{job="kafka", env="prod", instance="baton1"}', values: '0x240'}
       - {series: 'baton_reassigning_partitions{job="kafka", env="prod", instance="baton1"}', values: '0x240'}
       - {series: 'baton_denied_broker_requests_total{job="kafka", env="prod", instance="baton1", api="AlterPartition"}', values: '0x240'}
@@ -127,6 +129,8 @@ tests:
       - {series: 'baton_can_lead{instance="baton2"}', values: '0x240'}
       - {series: 'baton_image_warm{instance="baton1"}', values: '0x240'}
       - {series: 'baton_bad_znodes{instance="baton1"}', values: '1x240'}
+      - {series: 'baton_backup_age_seconds{instance="baton1"}', values: '2701x240'}
+      - {series: 'baton_backup_interval_seconds{instance="baton1"}', values: '900x240'}
       - {series: 'baton_journal_failing{instance="baton1"}', values: '1x240'}
       - {series: 'kafka_controller_kafkacontroller_topicstodeletecount{instance="baton1"}', values: '2x240'}
       - {series: 'baton_reassigning_partitions{instance="baton1"}', values: '5x240'}
@@ -148,6 +152,7 @@ tests:
           - {labels: '{alertname="BatonBrokerFalseAlarm"}', value: 1}
           - {labels: '{alertname="BatonNoWarmStandby"}', value: 1}
           - {labels: '{alertname="BatonInvalidZnodes"}', value: 1}
+          - {labels: '{alertname="BatonBackupOld"}', value: 1}
           - {labels: '{alertname="BatonJournalFailing"}', value: 1}
           - {labels: '{alertname="BatonTopicDeletionStuck"}', value: 1}
           - {labels: '{alertname="BatonReassignmentStuck"}', value: 1}

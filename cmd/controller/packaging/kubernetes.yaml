@@ -21,6 +21,7 @@ data:
     admin.listener=0.0.0.0:9190
     admin.socket=/run/baton/admin.sock
     journal.dir=/var/lib/baton/journal
+    backup.dir=/var/lib/baton/backup
     config.providers=env
     config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
 ---

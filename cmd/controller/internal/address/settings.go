@@ -74,6 +74,12 @@ func (l *Look) Settings(packaged bool) (text string, open int, err error) {
 		prefix = "#"
 	}
 	f.WriteString(prefix + "admin.socket=/run/baton/admin.sock\n" + prefix + "journal.dir=/var/lib/baton/journal\n")
+	f.section("Backups of ZooKeeper, which contain secrets. Use another disk than ZooKeeper's.")
+	if packaged {
+		f.set("backup.dir", "/var/lib/baton/backup")
+	} else {
+		f.set("backup.dir", "baton-backup")
+	}
 	return f.String(), f.open, nil
 }
 
