@@ -175,11 +175,18 @@ func (m *Memory) Follow(ctx context.Context, s session.Session) {
 	if !ok {
 		return
 	}
-	for sleep.For(ctx, lookEvery) {
-		if now, err := m.verify(ctx, s, t); err == nil {
-			t.Track(now)
-			m.remember(t)
+	for readAt := int64(0); sleep.For(ctx, lookEvery); {
+		// The renewals of the lease show ZooKeeper's zxid, so an idle cluster needs no reads.
+		if known := t.Mark(); known.Zxid != readAt {
+			if now, err := m.verify(ctx, s, t); err == nil {
+				readAt = known.Zxid
+				t.Track(now)
+			}
+		} else if s.Connected() {
+			known.Seen = time.Now().UTC()
+			t.Track(known)
 		}
+		m.remember(t)
 	}
 	m.remember(t)
 }
