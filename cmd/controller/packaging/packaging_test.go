@@ -39,7 +39,8 @@ func TestSettings(t *testing.T) {
 		return c
 	}
 	c := load(strings.Replace(text, "#listeners", "listeners", 1))
-	if c.AdminSocket != "/run/baton/admin.sock" || c.JournalDir != "/var/lib/baton/journal" || c.Mode != config.Observe {
+	if c.AdminSocket != "/run/baton/admin.sock" || c.JournalDir != "/var/lib/baton/journal" || c.Mode != config.Observe ||
+		c.BackupDir != "/var/lib/baton/backup" {
 		t.Errorf("%+v", c)
 	}
 	m := readManifest(t)

@@ -33,6 +33,12 @@ func ZooKeeperInFakeTime(t testing.TB, network *simbroker.Memory, host, clientHo
 	l, err := network.Host(host).Listen(":2181")
 	must(t, err)
 	serve(t, l, zkserver.Options{TickTime: time.Second})
+	return ConnectInFakeTime(t, network, host, clientHost)
+}
+
+// ConnectInFakeTime returns a session with the server on port 2181 of a host in memory.
+func ConnectInFakeTime(t testing.TB, network *simbroker.Memory, host, clientHost string) *zk.Conn {
+	t.Helper()
 	t.Cleanup(func() { time.Sleep(30 * time.Second) }) // the client library waits until the server closes its connections
 	conn, _, err := zk.Connect([]string{host + ":2181"}, 20*time.Second,
 		zk.WithDialer(simbroker.ZooKeeperDialer(network.Host(clientHost))), zk.WithLogger(silent{}))

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/go-zookeeper/zk"
+
+	"baton/internal/testkit/testcluster"
+	"baton/zkserver"
+)
+
+// zooKeeperWith starts a server with pairs of a path and its content.
+func zooKeeperWith(t *testing.T, znodes ...string) (string, *zk.Conn) {
+	address := testcluster.ZooKeeper(t, testcluster.AnyPort, zkserver.Options{})
+	conn, _, err := zk.Connect([]string{address}, 30*time.Second, zk.WithLogInfo(false))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(conn.Close)
+	for i := 0; i < len(znodes); i += 2 {
+		testcluster.Put(t, conn, znodes[i], znodes[i+1])
+	}
+	return address, conn
+}
+
+func clusterWithATopic(id string) []string {
+	return []string{"/cluster/id", `{"version":"1","id":"` + id + `"}`, "/brokers/topics/orders", `{"version":2,"partitions":{"0":[1]}}`}
+}
+
+func TestBackupAndRestore(t *testing.T) {
+	t.Parallel()
+	broker, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer broker.Close()
+	shop, _ := zooKeeperWith(t, append(clusterWithATopic("shop"), "/brokers/ids/1", `{"version":4,"endpoints":["PLAINTEXT://`+
+		broker.Addr().String()+`"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"}}`)...)
+	bank, _ := zooKeeperWith(t, clusterWithATopic("bank")...)
+	empty, conn := zooKeeperWith(t)
+	file := filepath.Join(t.TempDir(), "shop.backup")
+	run := func(verb, zooKeeper string, args ...string) result {
+		return command(t, func(a *app) { a.connect = realConnect }, append([]string{verb, file, "--zookeeper", zooKeeper}, args...)...)
+	}
+	os.WriteFile(file, []byte("something else"), 0o644)
+	run("restore", empty, "--yes").want(t, 1, file, "wrong kind of file")
+	run("backup", shop).want(t, 0, "1 topic with 1 partition")
+	if info, err := os.Stat(file); err != nil || info.Mode() != 0o600 {
+		t.Errorf("the file is %v, %v", info, err)
+	}
+	run("backup", empty).want(t, 1, "no Kafka cluster")
+	run("backup", bank).want(t, 3, "a backup of another cluster")
+	run("backup", shop, "-o", "json").want(t, 0, `"shop"`)
+	run("restore", bank, "--yes").want(t, 3, "of another cluster")
+	empty += "/kafka"
+	run("restore", empty, "--yes").want(t, 3, "broker 1 still answers")
+	run("restore", empty, "--dry-run").want(t, 0, "old, from", "revoked ACLs", "outdated ISRs", "would be refused now")
+	go func() { // only a proxy is left
+		for c, err := broker.Accept(); err == nil; c, err = broker.Accept() {
+			c.Close()
+		}
+	}()
+	run("restore", empty).want(t, 3, "--yes")
+	if exists, _, err := conn.Exists("/kafka"); exists || err != nil {
+		t.Fatalf("a refused restore has written, %v", err)
+	}
+	run("restore", empty, "--yes").want(t, 0, "ZooKeeper is restored", "controller takeover")
+	run("restore", empty, "--yes").want(t, 0, "Nothing to do")
+	run("backup", empty).want(t, 3, "from before a restore")
+}
+
+func TestRememberedCluster(t *testing.T) {
+	t.Parallel()
+	shop, _ := zooKeeperWith(t, clusterWithATopic("shop")...)
+	bank, _ := zooKeeperWith(t, clusterWithATopic("bank")...)
+	dir, err := os.MkdirTemp("", "baton") // short enough for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	runUntil := func(zooKeeper, verdict string, args ...string) {
+		t.Helper()
+		ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
+		file := configFile(t, "zookeeper.connect="+zooKeeper, "listeners=PLAINTEXT://127.0.0.1:0", "admin.listener=", "admin.socket="+dir+"/s")
+		a := &app{out: io.Discard, errs: io.Discard, environ: []string{"TMPDIR=" + dir}, newNode: newRealNode,
+			signals: func() (<-chan os.Signal, func()) { return nil, func() {} }}
+		var running sync.WaitGroup
+		running.Go(func() { a.main(ctx, append([]string{"run", "--config", file}, args...)) })
+		defer running.Wait()
+		defer stop()
+		for r := (result{}); !strings.Contains(r.out, verdict); time.Sleep(50 * time.Millisecond) {
+			if r = command(t, nil, "status", "--socket", dir+"/s"); ctx.Err() != nil {
+				t.Fatalf("with %v, want %q in\n%s%s", args, verdict, r.out, r.errs)
+			}
+		}
+	}
+	const accepted, refused = "Start broker 1", "ZooKeeper has another cluster"
+	kept := "--set=journal.dir=" + dir + "/kept"
+	runUntil(shop, accepted)
+	runUntil(bank, accepted) // the default journal.dir remembers nothing
+	runUntil(shop, accepted, kept)
+	runUntil(bank, refused, kept)
+	runUntil(bank, accepted, kept, "--forget-cluster=shop")
+	runUntil(shop, refused, kept, "--forget-cluster=shop") // the flag may stay
+}
