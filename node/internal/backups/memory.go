@@ -34,8 +34,8 @@ type tree interface {
 var _ tree = session.ZooKeeper{}
 
 const (
-	lookEvery = 5 * time.Second // how often a session reads how far the tree has come
-	lookAgain = time.Second     // the same while ZooKeeper lacks the cluster
+	lookEvery = 10 * time.Second // how often a session reads how far the tree has come
+	lookAgain = time.Second      // the same while ZooKeeper lacks the cluster, or none is remembered
 )
 
 // Memory remembers the last cluster that had topics.
@@ -175,7 +175,7 @@ func (m *Memory) Follow(ctx context.Context, s session.Session) {
 	if !ok {
 		return
 	}
-	for readAt := int64(0); sleep.For(ctx, lookEvery); {
+	for readAt := int64(0); sleep.For(ctx, m.nextLook()); {
 		// The renewals of the lease show ZooKeeper's zxid, so an idle cluster needs no reads.
 		if known := t.Mark(); known.Zxid != readAt {
 			if now, err := m.verify(ctx, s, t); err == nil {
@@ -189,6 +189,13 @@ func (m *Memory) Follow(ctx context.Context, s session.Session) {
 		m.remember(t)
 	}
 	m.remember(t)
+}
+
+func (m *Memory) nextLook() time.Duration {
+	if m.remembered().ClusterID == "" {
+		return lookAgain
+	}
+	return lookEvery
 }
 
 // Verify ends the session and returns an error if the cluster's znodes were deleted or replaced during it.
