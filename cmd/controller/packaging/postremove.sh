@@ -4,6 +4,6 @@ set -e
 if [ -d /run/systemd/system ]; then systemctl daemon-reload || true; fi
 case "$1" in
 remove | purge | 0)
-	if [ -d /var/lib/baton ]; then echo 'baton: the journal of the decisions remains in /var/lib/baton'; fi
+	if [ -d /var/lib/baton ]; then echo 'baton: the journal of the decisions remains in /var/lib/baton, and so do backups'; fi
 	;;
 esac

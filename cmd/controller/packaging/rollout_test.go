@@ -108,11 +108,16 @@ func (k *imitation) start(index int) *pod {
 	if !persistent {
 		k.Fatalf("the journal %s is not on the persistent volume", cfg.JournalDir)
 	}
+	backups, persistent := strings.CutPrefix(cfg.BackupDir, k.claimed(k.T))
+	if !persistent {
+		k.Fatalf("backup.dir %q is not on the persistent volume", cfg.BackupDir)
+	}
+	cfg.JournalDir, cfg.BackupDir = volume+below, volume+backups
 	set, err := metrics.New(prometheus.NewRegistry(), nil, metrics.Build{})
 	must(k.T, err)
 	network, log := resolving{k.net.Host(p.address), &k.dns}, zap.NewNop()
 	p.Node = node.New(cfg, node.Options{Log: log, Metrics: set, Level: zap.NewAtomicLevel(), Network: network, Journal: journal.New(
-		journal.Options{Dir: volume + below, MaxBytes: int64(cfg.JournalMaxBytes), Baton: int32(cfg.NodeID), Log: log, Metrics: set.Journal()})})
+		journal.Options{Dir: cfg.JournalDir, MaxBytes: int64(cfg.JournalMaxBytes), Baton: int32(cfg.NodeID), Log: log, Metrics: set.Journal()})})
 	p.ServedAt(cfg.AdminListener)
 	l, err := network.Listen(cfg.AdminListener)
 	must(k.T, err)

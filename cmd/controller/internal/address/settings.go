@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"unicode/utf16"
@@ -75,11 +76,11 @@ func (l *Look) Settings(packaged bool) (text string, open int, err error) {
 	}
 	f.WriteString(prefix + "admin.socket=/run/baton/admin.sock\n" + prefix + "journal.dir=/var/lib/baton/journal\n")
 	f.section("Backups of ZooKeeper, which contain secrets. Use another disk than ZooKeeper's.")
-	if packaged {
-		f.set("backup.dir", "/var/lib/baton/backup")
-	} else {
-		f.set("backup.dir", "baton-backup")
+	backups := "/var/lib/baton/backup"
+	if here, err := filepath.Abs("baton-backup"); err == nil && !packaged {
+		backups = here
 	}
+	f.set("backup.dir", backups)
 	return f.String(), f.open, nil
 }
 
