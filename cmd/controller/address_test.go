@@ -129,7 +129,7 @@ func (s *addressSite) ask(line string) result {
 func (s *addressSite) settings() string {
 	s.Helper()
 	r := s.ask("config init")
-	r.want(s.T, 0, "\ncontroller.mode=observe\n", "\nmin.insync.replicas=2\n", "\nnum.partitions=7\n")
+	r.want(s.T, 0, "\ncontroller.mode=observe\n", "\nmin.insync.replicas=2\n", "\nnum.partitions=7\n", "\nbackup.dir=/")
 	if strings.Contains(r.out+r.errs, "sesame") {
 		s.Errorf("the password is printed:\n%s%s", r.out, r.errs)
 	}
@@ -148,7 +148,7 @@ func (s *addressSite) startPartitions() {
 	ended := make(chan int, 1)
 	go func() {
 		ended <- a.main(ctx, []string{"run", "--config", file, "--set", "controller.mode=active", "--set", "admin.listener=",
-			"--set", "log.level=error"})
+			"--set", "log.level=error", "--set", "backup.dir=" + s.dir})
 	}()
 	s.eventually("replicas", func() error {
 		if len(ended) > 0 {
