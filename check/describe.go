@@ -16,7 +16,7 @@ import (
 // only lower versions.
 const describeVersion = 3
 
-// dynamicSetting is a setting of a broker that was changed with kafka-configs.
+// dynamicSetting is a setting of a broker that kafka-configs has changed or hidden.
 type dynamicSetting struct {
 	own    bool    // it was set for this broker, and not as the default of the cluster
 	static *string // the value of the broker's file, or Kafka's default; nil if there is neither
@@ -61,7 +61,7 @@ func (b *Broker) describe(c *wire.Conn) error {
 			b.Unshown = append(b.Unshown, x.Name)
 		}
 		if isDynamic(x.Source) {
-			b.dynamic[x.Name] = dynamicSetting{own: x.Source == kmsg.ConfigSourceDynamicBrokerConfig, static: staticValue(x)}
+			b.addDynamic(x)
 		}
 	}
 	return nil
@@ -71,13 +71,14 @@ func isDynamic(s kmsg.ConfigSource) bool {
 	return s == kmsg.ConfigSourceDynamicBrokerConfig || s == kmsg.ConfigSourceDynamicDefaultBrokerConfig
 }
 
-// staticValue looks through the synonyms, which are in the order of their precedence. One with another name can have another unit, as
-// log.retention.hours has for log.retention.ms.
-func staticValue(x kmsg.DescribeConfigsResponseResourceConfig) *string {
+// addDynamic records the static values that a dynamic one hides. Those with other names count, too: with a dynamic log.retention.ms, a
+// broker reports the default of log.retention.hours instead of the value in its file. Synonyms are in the order of their precedence.
+func (b *Broker) addDynamic(x kmsg.DescribeConfigsResponseResourceConfig) {
+	b.dynamic[x.Name] = dynamicSetting{own: x.Source == kmsg.ConfigSourceDynamicBrokerConfig}
 	for _, s := range x.ConfigSynonyms {
-		if s.Name == x.Name && !isDynamic(s.Source) {
-			return s.Value
+		if d := b.dynamic[s.Name]; d.static == nil && !isDynamic(s.Source) {
+			d.static = s.Value
+			b.dynamic[s.Name] = d
 		}
 	}
-	return nil
 }

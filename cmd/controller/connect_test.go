@@ -134,6 +134,7 @@ func TestFilesHaveTheBrokersStaticSettingsAndServers(t *testing.T) {
 		{from(own, unclean, "true"), from(kmsg.ConfigSourceDefaultConfig, unclean, "false")},
 		{from(cluster, "log.retention.ms", "1000"), from(file, "log.retention.hours", "24")},
 		{from(file, "zookeeper.connect", ensemble)},
+		{from(file, "log.retention.hours", "168")},
 		{from(file, "inter.broker.listener.name", "PLAINTEXT")},
 	} {
 		settings.Configs = append(settings.Configs,
@@ -147,7 +148,7 @@ func TestFilesHaveTheBrokersStaticSettingsAndServers(t *testing.T) {
 	})
 	s.put("/brokers/ids/1", fmt.Sprintf(`{"version":3,"host":null,"port":-1,"timestamp":"1","endpoints":["PLAINTEXT://%v"]}`, broker))
 	r := s.ask("config init")
-	r.want(t, 0, "\nmin.insync.replicas=2\n", "\nzookeeper.connect="+ensemble+"\n")
+	r.want(t, 0, "\nmin.insync.replicas=2\n", "\nlog.retention.hours=24\n", "\nzookeeper.connect="+ensemble+"\n")
 	if strings.Contains(r.out, unclean) || strings.Contains(r.out, "log.retention.ms") {
 		t.Errorf("the file has a dynamic setting:\n%s", r.out)
 	}
