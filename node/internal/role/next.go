@@ -151,6 +151,9 @@ func nextOfStandby(v zkstore.RoleView, s ownState) (step, string) {
 		if ours {
 			return release, why
 		}
+		if v.Hold != nil && v.Bad[pathHold] == "" && !s.force { // no claim is wanted, so an obstacle is no alarm
+			return wait, heldBy(v.Hold)
+		}
 		return refuse, why
 	}
 	if v.Hold != nil && !s.force {

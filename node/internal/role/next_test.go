@@ -115,6 +115,7 @@ func TestNext(t *testing.T) {
 		"a new hold ends the term":              {over, func(v *zkstore.RoleView) { ours(v); v.Hold = &zkstore.Hold{Who: "y"} }, release},
 		"a hold prevents a claim":               {us, func(v *zkstore.RoleView) { v.Controller, v.Hold = nil, &zkstore.Hold{} }, wait},
 		"an unreadable epoch refuses":           {active, func(v *zkstore.RoleView) { v.Bad["/controller_epoch"] = "x" }, refuse},
+		"under a hold, an obstacle is no alarm": {barred, func(v *zkstore.RoleView) { v.Hold = &zkstore.Hold{} }, wait},
 		"overwritten, it is still ours": {holding, func(v *zkstore.RoleView) {
 			v.Epoch, v.EpochVersion, v.Bad["/controller"] = 6, 6, "x"
 			v.Controller = &zkstore.Registration{BrokerID: -1, KRaftEpoch: -1, Owner: 11}
