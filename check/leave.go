@@ -41,6 +41,7 @@ func EvaluateLeave(f *Facts) Report {
 		e.leaveAbsent()
 	}
 	e.leaveTopics()
+	e.leaveLogs()
 	e.leaveOperations()
 	e.leaveJob()
 	e.leaveConfigs()

@@ -24,6 +24,10 @@ type LeaveFacts struct {
 	WithoutState, Leaderless []string
 	// Still: KRaft controllers have led the cluster, but have not written /migration for StillFor.
 	Still bool
+
+	assigned   map[partition.ID][]int32
+	unreadable []string // topics whose assignment is unknown
+	leftovers  []leftovers
 }
 
 // Replicas counts the replicas of a broker.
@@ -38,7 +42,9 @@ const StillFor = 10 * time.Second
 // GatherLeave is Gather for EvaluateLeave. While KRaft controllers lead the cluster, it takes StillFor longer.
 func (p Prober) GatherLeave(ctx context.Context, c *config.Config, connect Connect) *Facts {
 	p.leave = &LeaveFacts{}
-	return p.Gather(ctx, c, connect)
+	f := p.Gather(ctx, c, connect)
+	p.secured(c).findLeftovers(ctx, f)
+	return f
 }
 
 // migrationReader is implemented by readers that can read MigrationFacts.
@@ -70,15 +76,17 @@ func isStill(ctx context.Context, r Reader, before zkstore.RoleView, wait time.D
 
 // findObstacles looks for what keeps KRaft controllers from loading the topics.
 func (l *LeaveFacts) findObstacles(topics []planner.TopicRead, states []planner.StateRead, registered []int32) {
-	l.Absent = map[int32]Replicas{}
+	l.Absent, l.assigned = map[int32]Replicas{}, make(map[partition.ID][]int32, len(states))
 	for _, t := range topics {
 		if t.Bad != "" {
+			l.unreadable = append(l.unreadable, t.Name)
 			continue
 		}
 		if t.ID == (cluster.TopicID{}) {
 			l.WithoutID = append(l.WithoutID, t.Name)
 		}
 		for _, p := range t.Partitions {
+			l.assigned[partition.ID{Topic: t.Name, Number: p.Number}] = p.Assignment.Replicas
 			for _, id := range p.Assignment.Replicas {
 				if slices.Contains(registered, id) {
 					continue
