@@ -59,6 +59,10 @@ type Document struct {
 	Cautions []string `json:"cautions,omitempty"`
 	// The state of a migration to KRaft that has begun.
 	Migration string `json:"migration,omitempty"`
+	// Why the brokers are the source, and not ZooKeeper. Then broker, controller and partition epochs are unknown, and 0.
+	BrokersOnly string `json:"brokersOnly,omitempty"`
+	// What the brokers have not shown. `can-stop` and proposals refuse then.
+	Missing []Missing `json:"missing,omitempty"`
 	// When sizes and traffic were measured; absent if they were not.
 	Load *Load `json:"load,omitempty"`
 	// The last job, also if it has ended; absent if there is none, or if it cannot be read.
@@ -68,6 +72,13 @@ type Document struct {
 	// The brokers use `defaultThrottles`, because their inter-broker protocol is 3.9. Older releases ignore them.
 	ThrottlesApply bool    `json:"defaultThrottlesApply,omitempty"`
 	Topics         []Topic `json:"topics"` // sorted by name
+}
+
+// Missing is something that could not be found out.
+type Missing struct {
+	What  string `json:"what"`  // the question, such as "whether a controller works"
+	Why   string `json:"why"`   // why it is open
+	First string `json:"first"` // what helps
 }
 
 // Omitted counts the healthy partitions that cannot change when some brokers stop.
@@ -87,6 +98,12 @@ type Controller struct {
 	Watching bool `json:"watching,omitempty"`
 	// A command has read the cluster without a Baton. Then `watching` is set, `id` is -1, and `since` is the time of the read.
 	FromAddress bool `json:"fromAddress,omitempty"`
+	// With `watching`, what has the role: baton, broker, kraft or none; absent: unknown.
+	Kind ControllerKind `json:"kind,omitempty"`
+	// The id of that controller; absent: unknown.
+	Holder *int32 `json:"holder,omitempty"`
+	// How many partitions have a higher controller epoch than the broker that is the controller. It elects no leaders for them.
+	HigherEpochs int `json:"higherEpochs,omitempty"`
 }
 
 // Static has the settings from the Baton's configuration file that affect elections.
@@ -165,6 +182,7 @@ type Origin string
 // The origins, highest precedence first.
 const (
 	FromTopic   Origin = "topic"
+	FromBrokers Origin = "brokers"
 	FromDefault Origin = "dynamic default"
 	FromStatic  Origin = "static"
 	// Unknown: the setting cannot be read, so the safe value applies.
@@ -174,7 +192,7 @@ const (
 // Setting is a value with its origin.
 type Setting[T any] struct {
 	Value      T      `json:"value"`                // the value that applies
-	From       Origin `json:"from"`                 // topic, dynamic default, static (Baton's configuration), or unknown if the setting cannot be read
+	From       Origin `json:"from"`                 // topic, brokers (their answer), dynamic default, static (Baton's file), or unknown
 	Unreadable string `json:"unreadable,omitempty"` // why the setting cannot be read
 }
 

@@ -30,6 +30,7 @@ type Facts struct {
 	// read.
 	Config     map[string]Config
 	Defaults   Config
+	Effective  Config // what the brokers have answered; only a topic's own setting takes precedence
 	Unread     string
 	Registered map[int32]time.Time        // by broker
 	Written    map[partition.ID]time.Time // when states were written
@@ -135,6 +136,10 @@ func makeTopic(d *Document, mem *planner.Memory, t *planner.TopicMemory, f Facts
 	}
 	out.Unclean, out.MinISR = d.effective(f.Config[t.Name], f.Defaults.Bad)
 	c := f.Config[t.Name]
+	if d.Unread == "" && c.Bad == "" {
+		out.Unclean.inherit(f.Effective.Unclean)
+		out.MinISR.inherit(f.Effective.MinISR)
+	}
 	out.Recovery = d.Static.strategy(t.Name, d.Unread == "" && c.Bad == "" && c.Unclean == nil)
 	lost, recoveries := t.Lost, t.Rescues
 	for i := range t.Partitions {
@@ -185,6 +190,13 @@ func (d *Document) effective(c Config, defaultsBad string) (unclean Setting[bool
 		minISR.From, minISR.Unreadable = Unknown, bad
 	}
 	return unclean, minISR
+}
+
+// inherit applies the brokers' answer, which may be nil. It keeps an origin that explains the answer.
+func (s *Setting[T]) inherit(answer *T) {
+	if answer != nil && s.From != FromTopic && (s.From == Unknown || any(s.Value) != any(*answer)) {
+		*s = Setting[T]{Value: *answer, From: FromBrokers}
+	}
 }
 
 func makePartition(im *cluster.Image, p *cluster.Partition) Partition {

@@ -57,6 +57,8 @@ type PartitionList struct {
 	Unread     string          `json:"configurationsUnread,omitempty"`
 	Doubt      string          `json:"doubt,omitempty"` // why another controller may be active by now
 	Partitions []ListPartition `json:"partitions"`      // by state, the most urgent first, then by topic and number
+	// Missing is what the brokers have not shown, if they are the source.
+	Missing []Missing `json:"missing,omitempty"`
 }
 
 // ListPartition is a partition in a PartitionList.
@@ -138,6 +140,7 @@ func (d *Document) ListPartitions(states []PartitionState, limit int) *Partition
 // FilterPartitions lists the partitions that a filter selects.
 func (d *Document) FilterPartitions(f PartitionFilter) *PartitionList {
 	out := &PartitionList{Taken: d.Taken, Counts: map[PartitionState]int{}, Unread: d.Unread, Doubt: d.Doubt, Partitions: []ListPartition{}}
+	out.Missing = d.MissingState()
 	wanted := 0
 	for i, s := range AllPartitionStates {
 		if slices.Contains(f.States, s) {

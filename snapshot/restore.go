@@ -86,11 +86,11 @@ func (p *Partition) state() partition.State {
 // ConfigRead is the result when a machine reads the topic's configuration.
 func (t *Topic) ConfigRead() planner.TopicConfigRead {
 	out := planner.TopicConfigRead{Topic: t.Name}
-	if t.MinISR.From == FromTopic {
+	if t.MinISR.From == FromTopic || t.MinISR.From == FromBrokers {
 		out.MinISR = &t.MinISR.Value
 	}
 	switch t.Unclean.From {
-	case FromTopic:
+	case FromTopic, FromBrokers:
 		out.Unclean = &t.Unclean.Value
 	case Unknown:
 		if t.Recovery == nil || t.Recovery.From != FromStatic { // otherwise the topic's configuration is known to have no such setting
